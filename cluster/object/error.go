@@ -43,9 +43,20 @@ type Error struct {
 	At time.Time `json:"at,omitzero"`
 	// Fields are those that were changed, as far as that is known.
 	Fields []FieldDiff `json:"fields,omitempty"`
+	// Reason refines Code for programs that react to single cases.
+	Reason string `json:"reason,omitempty" older:"omit"`
 
 	cause error
 }
+
+// Reasons of errors with CodeStale. Ref is the revision in both cases.
+const (
+	// StaleApplied means that this very plan has been committed already.
+	StaleApplied = "already_applied"
+	// StaleUnfinished means that a revision that is newer than the plan has waves left, which the
+	// plan would drop. The plan may be applied once they have been written.
+	StaleUnfinished = "unfinished_revision"
+)
 
 // Error is the message with what it is about; the hint is for people (see view).
 func (e *Error) Error() string {
