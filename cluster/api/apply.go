@@ -1,0 +1,235 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+type applyInput struct {
+	ContentType string `header:"Content-Type" hidden:"true"`
+	RawBody     []byte
+}
+
+// postApply commits a sealed plan: one changeset, the stack's next revision.
+func (s *Server) postApply(ctx context.Context, in *applyInput) (*answer[object.Applied], error) {
+	req, err := readPlan(in.ContentType, in.RawBody, s.Each, object.DecodeApply)
+	if err != nil {
+		return nil, err
+	}
+	in.RawBody = nil // the commit takes its time
+	p := &req.Plan
+	noteOf(ctx).plan(p)
+	if err := s.checkSeal(p); err != nil {
+		return nil, err
+	}
+	if err := s.checkPlan(p, nil); err != nil {
+		return nil, err
+	}
+	if len(req.Attempt) > object.AttemptLength {
+		return nil, object.Errorf(object.CodeInvalid, object.Ref{}, "the attempt's name has %d bytes, and may have %d", len(req.Attempt), object.AttemptLength)
+	}
+	if !req.AllowUnplaced && len(p.Forecast.Unplaced) > 0 {
+		return nil, unplaceable(p)
+	}
+	who := identityOf(ctx)
+	v := s.Cluster.Snapshot()
+	if err := mayReadPlanned(s.viewOf(ctx, v), v, p); err != nil { // before errors reveal anything about the planned objects
+		return nil, err
+	}
+	if p.Operation != nil {
+		return s.applyOperation(ctx, req, who.author())
+	}
+	filled := map[object.SecretAt]object.Sensitive{} // encrypt once, however often the commit is tried
+	return s.commit(ctx, req, func(v *state.Snapshot) (c object.Changeset, a object.Applied, err error) {
+		full, err := s.fillValues(v, req, filled)
+		if err != nil {
+			return c, a, err
+		}
+		c, made := object.Commit(full, v.Get, who.author(), s.Now().UTC())
+		setAttempt(&c, req.Attempt)
+		return c, combineApplied(p, made), nil
+	})
+}
+
+// commit writes the changes of a sealed plan, unless the plan is stale.
+func (s *Server) commit(ctx context.Context, req *object.ApplyRequest, changeset func(*state.Snapshot) (object.Changeset, object.Applied, error)) (*answer[object.Applied], error) {
+	p := &req.Plan
+	for try := 1; ; try++ {
+		v := s.Cluster.Snapshot()
+		if a, ok := findAttempt(v, req, identityOf(ctx).author()); ok {
+			return &answer[object.Applied]{Body: a}, nil
+		}
+		if err := checkSequences(v, p); err != nil {
+			return nil, err
+		}
+		may := s.viewOf(ctx, v)
+		if err := s.checkCurrent(v, may, p); err != nil {
+			return nil, err
+		}
+		if err := s.checkFormats(identityOf(ctx), v, p); err != nil { // nodes may have joined since
+			return nil, err
+		}
+		if err := s.checkGuards(ctx, v, req); err != nil {
+			return nil, err
+		}
+		c, applied, err := changeset(v)
+		if err != nil {
+			return nil, err
+		}
+		if err := checkClaims(v, may, p, &c); err != nil {
+			return nil, err
+		}
+		if err := s.admit(ctx, v, &c, p); err != nil {
+			return nil, err
+		}
+		if applied.Index, err = s.Cluster.Propose(ctx, c); err == nil {
+			return &answer[object.Applied]{Body: applied}, nil
+		}
+		switch object.CodeOf(err) {
+		case object.CodeConflict, object.CodeExists, object.CodeNotFound:
+			// Another apply took the number, or the next round finds the plan stale.
+			if try < attempts && ctx.Err() == nil {
+				continue
+			}
+		}
+		return nil, err
+	}
+}
+
+// checkSeal refuses a plan that these masters have not made exactly so, or that has expired.
+func (s *Server) checkSeal(p *object.Plan) error {
+	if p.Seal == "" {
+		return &object.Error{Code: object.CodeInvalid, Message: "the plan has not been sealed by the masters", Hint: "Plan first (POST /v1/plans), then apply what that answers."}
+	}
+	if own := s.Keys.Cluster(); p.Cluster != own {
+		e := object.Errorf(object.CodeInvalid, object.Ref{}, "the plan was made for cluster %s, but this is cluster %s", quoted(p.Cluster), own)
+		e.Hint = "Check the context, or plan again here."
+		return e
+	}
+	holds, err := s.Keys.Verify(s.sealed(p), p.Seal)
+	if err != nil {
+		return err
+	}
+	if !holds {
+		return &object.Error{Code: object.CodeInvalid, Message: "the plan is not as the masters sealed it: it has been edited or damaged", Hint: "Plan again; to change what a plan does, change the configuration."}
+	}
+	return checkExpiry(p, s.Now())
+}
+
+// sealed returns a function that writes what the seal of a plan covers.
+func (s *Server) sealed(p *object.Plan) func(io.Writer) error {
+	return func(w io.Writer) error { return p.WriteSealing(w, s.Each) }
+}
+
+// unplaceable returns the error for a plan whose forecast has pods that fit on no node.
+func unplaceable(p *object.Plan) error {
+	u := p.Forecast.Unplaced
+	e := &object.Error{
+		Code: object.CodeUnplaceable, Ref: u[0].Pod,
+		Message: fmt.Sprintf("fits on no node: %s", u[0].Reason),
+		Hint:    "Ask for less, add nodes, or apply with --allow-unplaced.",
+	}
+	if len(u) > 1 {
+		e.Message = fmt.Sprintf("%d pods fit on no node; the first: %s", len(u), u[0].Reason)
+	}
+	for _, x := range u {
+		e.Diagnostics = append(e.Diagnostics, object.Diagnostic{Severity: object.SeverityError, Address: x.Pod.String(), Summary: "Fits on no node", Detail: x.Reason})
+	}
+	return e
+}
+
+// fillValues completes a plan from the state: current objects as those before the change, since
+// plans of planners have no digests there, and encrypted values.
+func (s *Server) fillValues(v *state.Snapshot, req *object.ApplyRequest, filled map[object.SecretAt]object.Sensitive) (*object.Plan, error) {
+	p := &req.Plan
+	full := *p
+	full.Changes = append([]object.PlannedChange(nil), p.Changes...)
+	for i := range full.Changes {
+		c := &full.Changes[i]
+		c.Before = object.Any{}
+		now := c.Ref
+		if c.Moved() {
+			now = c.From
+		}
+		if o, ok := v.Get(now); ok {
+			if pod, isPod := o.(*object.Pod); isPod {
+				o = v.Expand(pod) // its template may be gone when it has to be restored
+			}
+			c.Before.Object = o
+		}
+	}
+	made, err := s.madeValues(v, req)
+	if err != nil {
+		return nil, err
+	}
+	return full.FillSensitive(v.Get, func(r object.Ref, key string, want object.Sensitive) (object.Sensitive, error) {
+		at := object.SecretAt{Ref: r, Key: key}
+		if have, ok := filled[at]; ok {
+			return have, nil
+		}
+		text, ok := made[want.Digest]
+		if !ok {
+			text, ok = req.Secrets[want.Digest]
+		}
+		if !ok && (p.Target != 0 || p.Restore != nil) {
+			// The configuration of an earlier revision may be gone, but revisions keep the
+			// encrypted values.
+			for _, stack := range p.Stacks() {
+				if former, kept := formerValue(v, stack, r, key, want.Digest); kept {
+					filled[at] = former
+					return former, nil
+				}
+			}
+		}
+		if !ok && p.Restore != nil {
+			var err error
+			if text, ok, err = s.decryptFormer(req, at); err != nil {
+				return object.Sensitive{}, err
+			}
+		}
+		if !ok || want.Digest == "" {
+			e := object.Errorf(object.CodeInvalid, r, "the plan writes key %q, but its value did not come with the plan", key)
+			e.Hint = "A plan holds no secrets: apply it in its configuration's directory, with the same variables."
+			if p.Restore != nil {
+				e.Hint = "A plan holds no secrets: apply it where the snapshot can be read, at " + p.Restore.Snapshot.File + "."
+			}
+			return object.Sensitive{}, e
+		}
+		if s.Keys.Digest(text) != want.Digest {
+			e := object.Errorf(object.CodeStale, r, "the value of key %q is not the one that was planned", key)
+			e.Hint = "Plan again with the present variables."
+			return object.Sensitive{}, e
+		}
+		sealed, err := s.Keys.Seal(r, key, text)
+		if err == nil {
+			filled[at] = sealed
+		}
+		return sealed, err
+	})
+}
+
+// formerValue returns an encrypted value that a secret of the stack had before, by its digest.
+func formerValue(v *state.Snapshot, stack string, secret object.Ref, key, digest string) (object.Sensitive, bool) {
+	if digest == "" {
+		return object.Sensitive{}, false
+	}
+	for rev := range state.All[*object.Revision](v, object.KindRevision, state.OfStack(stack)) {
+		for _, c := range rev.Spec.Changes {
+			if c.Ref != secret {
+				continue
+			}
+			for _, side := range []object.Any{c.Before, c.After} {
+				if s, ok := side.Object.(object.Confidential); ok {
+					if have, _ := s.SensitiveValue(key); have.Digest == digest && len(have.Sealed) > 0 {
+						return have, true
+					}
+				}
+			}
+		}
+	}
+	return object.Sensitive{}, false
+}

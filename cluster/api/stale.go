@@ -1,0 +1,63 @@
+package api
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/rights"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// checkCurrent refuses a plan whose effects would now differ from those that it shows.
+func (s *Server) checkCurrent(v *state.Snapshot, may *rights.View, p *object.Plan) error {
+	for _, x := range p.Expect {
+		if err := checkStale(v, may, p, x, "the plan was made at "+p.Time.UTC().Format(time.RFC3339)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkStale returns an error if an object has changed since a plan saw it.
+func checkStale(v *state.Snapshot, may *rights.View, p *object.Plan, x object.Expectation, since string) error {
+	o, ok := v.Get(x.Ref)
+	e := object.Errorf(object.CodeStale, x.Ref, "")
+	e.Hint = "Plan again."
+	switch {
+	case !ok && x.Version == 0, ok && o.Head().Version == x.Version:
+		return nil
+	case ok && !may.Reads(o):
+		return nameTaken(x.Ref)
+	case !ok:
+		e.Message = "was deleted since " + since
+		if d := deletionOf(v, p, x.Ref); d != nil {
+			e.By, e.At = d.By, d.At
+			e.Message = fmt.Sprintf("was deleted by %s at %s, since %s", d.By, d.At.UTC().Format(time.RFC3339), since)
+		}
+	default:
+		m := o.Head()
+		e.By, e.At = changedBy(v, o), m.ChangedAt
+		what := "was changed"
+		if x.Version == 0 {
+			what = "was created"
+		}
+		e.Message = fmt.Sprintf("%s by %s at %s, since %s", what, e.By, m.ChangedAt.UTC().Format(time.RFC3339), since)
+		if m.ChangedWhy != "" {
+			e.Message += " (" + m.ChangedWhy + ")"
+		}
+		if x.Version != 0 {
+			e.Fields = changedFields(v, p, x, o)
+			e.Message += describeFields(e.Fields)
+		}
+	}
+	return e
+}
+
+// changedBy returns who changed an object last: for changes of a revision, its author.
+func changedBy(v *state.Snapshot, o object.Object) string {
+	if rev := writerOf(v, o); rev != nil && rev.Spec.Author != "" {
+		return rev.Spec.Author
+	}
+	return o.Head().ChangedBy
+}
