@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -67,7 +68,8 @@ func (s *Server) commit(ctx context.Context, req *object.ApplyRequest, changeset
 			return nil, err
 		}
 		may := s.viewOf(ctx, v)
-		if err := s.checkCurrent(v, may, p); err != nil {
+		var current object.Changeset
+		if err := s.checkCurrent(v, may, p, &current); err != nil {
 			return nil, err
 		}
 		if err := s.checkFormats(identityOf(ctx), v, p); err != nil { // nodes may have joined since
@@ -80,9 +82,7 @@ func (s *Server) commit(ctx context.Context, req *object.ApplyRequest, changeset
 		if err != nil {
 			return nil, err
 		}
-		if err := checkClaims(v, may, p, &c); err != nil {
-			return nil, err
-		}
+		c.Expect = slices.Concat(c.Expect, current.Expect)
 		if err := s.admit(ctx, v, &c, p); err != nil {
 			return nil, err
 		}

@@ -9,14 +9,15 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// checkCurrent refuses a plan whose effects would now differ from those that it shows.
-func (s *Server) checkCurrent(v *state.Snapshot, may *rights.View, p *object.Plan) error {
+// checkCurrent refuses a plan whose effects would now differ from those that it shows. It adds
+// to c the expectations under which that holds until the commit; c has no changes yet.
+func (s *Server) checkCurrent(v *state.Snapshot, may *rights.View, p *object.Plan, c *object.Changeset) error {
 	for _, x := range p.Expect {
 		if err := checkStale(v, may, p, x, "the plan was made at "+p.Time.UTC().Format(time.RFC3339)); err != nil {
 			return err
 		}
 	}
-	return nil
+	return checkClaims(v, may, p, c)
 }
 
 // checkStale returns an error if an object has changed since a plan saw it.
