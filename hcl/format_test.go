@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 func TestFormat(t *testing.T) {
@@ -106,7 +108,8 @@ func TestFormatKeepsValues(t *testing.T) {
 		"-1", "a.if - 1", "\"x${- 1}y\"", "[\n1,\n- 2 ]", "{for k, v in a :k=>- v if - v<0}", "f( a , [\n{b=1}\n]...)", "\"%{ if true ~} a %{ else }b%{endif}\"",
 		"<<EOT\n  text ${ E }\n%{ if a }\n x %{ endif }\nEOT\n", "<<-EOT\n    ${join(\",\", [\n  E ,\n 1 ])} # none\n      more\n    EOT\n", "a ? - 1 : (\n b )", "<<EOT\nEOT\n",
 	}
-	random := rand.New(rand.NewPCG(1, 2))
+	seed, _ := seeds.Span(1, 1)
+	random := rand.New(rand.NewPCG(seed, 2))
 	var expression func(depth int) string
 	expression = func(depth int) string {
 		e := expressions[random.IntN(len(expressions))]

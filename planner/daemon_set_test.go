@@ -10,6 +10,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 func daemonSet(name, image string, change ...func(*object.DaemonSet)) *object.DaemonSet {
@@ -33,7 +34,7 @@ func leavesOut(nodes ...string) func(*object.DaemonSet) {
 // the way, however long its pods take.
 func TestPlansOfDaemonSetsHold(t *testing.T) {
 	placed := 0
-	for seed := range uint64(200) {
+	for seed := range seeds.Each(t, 200) {
 		r := rand.New(rand.NewPCG(seed, 7))
 		c := randomCluster(t, r, 12)
 		nodes := slices.Collect(state.All[*object.Node](c.store.Snapshot(), object.KindNode))
@@ -81,7 +82,7 @@ func TestPlansOfDaemonSetsHold(t *testing.T) {
 			placed += rev.Status.Kept
 		}
 	}
-	if placed < 3000 {
+	if seeds.Standard() && placed < 3000 {
 		t.Errorf("only %d placements: this proves little", placed)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 func migrateJob(image string, change ...func(*object.Job)) *object.Job {
@@ -22,7 +23,7 @@ func migrateJob(image string, change ...func(*object.Job)) *object.Job {
 // What a forecast says of a release with a job is what happens, on clusters of any size and
 // however long the job takes: each pod where it was planned, and no new pod before its end.
 func TestForecastsOfJobsComeTrue(t *testing.T) {
-	for seed := range uint64(500) {
+	for seed := range seeds.Each(t, 500) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		c := newCluster(t, 1+r.IntN(6))
 		replicas, parallel, web := 1+r.IntN(5), r.IntN(4), 1+r.IntN(6)

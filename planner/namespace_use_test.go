@@ -9,6 +9,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 func limited(q object.Quota) *object.Namespace {
@@ -88,7 +89,7 @@ func TestQuotaThatWasFullBefore(t *testing.T) {
 // The peak is the highest of what is counted after every write, in rollouts of
 // several workloads that share a quota.
 func TestPeaksOfNamespacesAreWhatIsCounted(t *testing.T) {
-	for seed := range uint64(30) {
+	for seed := range seeds.Each(t, 30) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 5))
 			c := newCluster(t, 3)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 // randomCluster has up to a hundred nodes of different sizes in three zones.
@@ -85,7 +86,7 @@ func clones(objects []object.Object) []object.Object {
 // takes as long as it likes to start, and no workload has fewer ready pods.
 func TestPlansHold(t *testing.T) {
 	placed, plans := 0, 0
-	for seed := range uint64(200) {
+	for seed := range seeds.Each(t, 200) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		c := randomCluster(t, r, 100)
 		objects := randomStack(r)
@@ -112,7 +113,7 @@ func TestPlansHold(t *testing.T) {
 			plans++
 		}
 	}
-	if plans < 400 || placed < 4*plans {
+	if seeds.Standard() && (plans < 400 || placed < 4*plans) {
 		t.Errorf("only %d plans with %d placements: this proves little", plans, placed)
 	}
 	t.Logf("%d plans, %d placements", plans, placed)
@@ -122,7 +123,7 @@ func TestPlansHold(t *testing.T) {
 // ready pod if fewer than the plan's minimum availability would remain.
 func TestThePromisedMinimumIsKept(t *testing.T) {
 	ends := map[string]int{}
-	for seed := range uint64(500) {
+	for seed := range seeds.Each(t, 500) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		c := randomCluster(t, r, 12)
 		objects := randomStack(r)
@@ -168,7 +169,7 @@ func TestThePromisedMinimumIsKept(t *testing.T) {
 		ends[end]++
 	}
 	t.Log(ends)
-	if ends["healthy"] < 250 {
+	if seeds.Standard() && ends["healthy"] < 250 {
 		t.Errorf("few rollouts are complete in the end: %v", ends)
 	}
 	if ends["running"] > 0 {

@@ -10,6 +10,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 // eventful returns a stack with all pods that start and end in another way than those of a
@@ -111,7 +112,7 @@ func occupants(v *state.Snapshot, node string, stacks []string) (own []string, o
 // simulation. Readiness ends there, too, and is nowhere lower than the lowest readiness.
 func TestForecastHasNodesBeforeAndAfter(t *testing.T) {
 	seen := map[string]int{}
-	for seed := range uint64(200) {
+	for seed := range seeds.Each(t, 200) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		c := randomCluster(t, r, 8)
 		carry := func(r plan.Desired) {
@@ -164,7 +165,7 @@ func TestForecastHasNodesBeforeAndAfter(t *testing.T) {
 	}
 	t.Log(seen)
 	for _, what := range []string{"apply healthy", "apply failed", "destroy healthy", "drain healthy", "node-loss healthy", "restart healthy", "scale healthy", "restore healthy", "ended", "stay", "others"} {
-		if seen[what] == 0 {
+		if seeds.Standard() && seen[what] == 0 {
 			t.Errorf("no plan was %q: this proves little", what)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 // One who asks, as a fellow master vouches for them, and the names that grants may use.
@@ -128,7 +129,7 @@ func TestRightsAreAsWritten(t *testing.T) {
 	}
 	ask := w.vouched()
 	yes := map[string]int{}
-	for seed := range uint64(200) {
+	for seed := range seeds.Each(t, 200) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var grants []*object.Grant
 		for i := range 1 + r.IntN(8) {
@@ -171,7 +172,7 @@ func TestRightsAreAsWritten(t *testing.T) {
 		}
 	}
 	for _, what := range []string{"rights", "read", "write"} {
-		if yes[what] < 300 {
+		if seeds.Standard() && yes[what] < 300 {
 			t.Errorf("only %d times yes to %s", yes[what], what)
 		}
 	}
@@ -193,7 +194,7 @@ func TestNoGrantExceedsItsAuthor(t *testing.T) {
 	w.logins()
 	ask := w.vouched()
 	taken := 0
-	for seed := range uint64(150) {
+	for seed := range seeds.Each(t, 150) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var grants []*object.Grant
 		for i := range 1 + r.IntN(5) {
@@ -239,7 +240,7 @@ func TestNoGrantExceedsItsAuthor(t *testing.T) {
 			grants = append(grants, g) // which may be its author's own by now
 		}
 	}
-	if taken < 50 {
+	if seeds.Standard() && taken < 50 {
 		t.Errorf("only %d grants were taken", taken)
 	}
 }

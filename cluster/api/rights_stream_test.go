@@ -18,6 +18,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 // watcher collects what a watch says.
@@ -139,7 +140,7 @@ func TestAWatchResumedAfterAWithdrawal(t *testing.T) {
 // list has, with pods whose sets go before them.
 func TestAWatchEndsAsAList(t *testing.T) {
 	w, ctx := twoTeams(t), t.Context()
-	const seed = 5
+	seed, _ := seeds.Span(5, 5)
 	r := rand.New(rand.NewPCG(seed, seed))
 	kim, kinds := w.as("kim", "user"), []object.Kind{object.KindConfigMap, object.KindPod}
 	var mu sync.Mutex

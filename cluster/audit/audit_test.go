@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 // clock is one that a test sets.
@@ -169,7 +170,7 @@ func TestFlood(t *testing.T) {
 // No refusal is lost in the numbers: those that are written and those that are counted are
 // as many as there were.
 func TestFloodIsCounted(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range seeds.Each(t, 12) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		l, now := newLog(t, 0)
 		clients, want := 1+random.IntN(2*maxKnownGroups), map[bool]int{}
@@ -240,7 +241,7 @@ func TestDiskThatTakesNothing(t *testing.T) {
 // Queries find what a comparison of each entry finds, however the entries lie in files.
 func TestQueries(t *testing.T) {
 	pick := func(r *rand.Rand, list ...string) string { return list[r.IntN(len(list))] }
-	for seed := range uint64(20) {
+	for seed := range seeds.Each(t, 20) {
 		random := rand.New(rand.NewPCG(seed, 2))
 		l, now := newLog(t, 4<<20)
 		var all []object.AuditEntry

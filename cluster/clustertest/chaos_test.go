@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/clustertest/history"
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 // TestChaos runs masters with their API, over mutual TLS, under faults that a seed
@@ -16,7 +17,8 @@ import (
 // cluster/consensus run far more seeds with more faults; this one is for what lies above.
 // CHAOS names the seeds (1-100, or one).
 func TestChaos(t *testing.T) {
-	for _, seed := range history.Seeds(t, 1, 3) {
+	first, last := seeds.Span(1, 3)
+	for _, seed := range history.Seeds(t, first, last) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			t.Parallel()
 			c := Start(t, Options{Disk: true, SnapshotEntries: 200, ElectionTimeout: 300 * time.Millisecond})

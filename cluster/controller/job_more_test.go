@@ -9,6 +9,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 func (w *world) requestRun(id string, env ...string) {
@@ -170,7 +171,7 @@ func TestEndedRunsKeepNoOldContents(t *testing.T) {
 // time begins: each time of the clock has one run, or is counted as missed or left out.
 func TestRandomClocks(t *testing.T) {
 	total := map[string]int{}
-	for seed := range uint64(500) {
+	for seed := range seeds.Each(t, 500) {
 		r := rand.New(rand.NewPCG(seed, 4))
 		w := newWorld(t, 2)
 		w.now = time.Date(2026, []time.Month{3, 10}[r.IntN(2)], 24, 0, 0, 0, 0, time.UTC).Add(time.Duration(r.IntN(24*5)) * time.Hour)
@@ -255,7 +256,7 @@ func TestRandomClocks(t *testing.T) {
 	}
 	t.Log(total)
 	for _, what := range []string{"ran", "missed", "skipped"} {
-		if total[what] == 0 {
+		if seeds.Standard() && total[what] == 0 {
 			t.Errorf("no run was %s: the test shows nothing", what)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -52,7 +54,7 @@ func TestDeadlineWithOutages(t *testing.T) {
 // Whatever outages there were, a deadline leaves exactly its duration of time in which
 // there was none, and one that has passed stays so.
 func TestDeadlineLeavesTheWholeTime(t *testing.T) {
-	for seed := range uint64(500) {
+	for seed := range seeds.Each(t, 500) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		down := make([]bool, 3600) // by the second
 		var o *Uptime

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 func goodDeployment() *Deployment {
@@ -122,7 +124,7 @@ func TestValidate(t *testing.T) {
 // What Berth makes itself passes, and nothing makes Validate fail.
 func TestValidateNeverPanics(t *testing.T) {
 	for _, k := range Kinds() {
-		for seed := range uint64(20) {
+		for seed := range seeds.Each(t, 20) {
 			Validate(everyField(k, seed))
 		}
 		Validate(k.New())

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 func filledApply(seed uint64) *ApplyRequest {
@@ -33,7 +35,7 @@ func mustJSON(t *testing.T, v any) string {
 // What travels in the binary form is what would have travelled as JSON, and seals
 // the same.
 func TestPlansTravel(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range seeds.Each(t, 20) {
 		r := filledApply(seed)
 		b, err := EncodeApply(r, InOrder)
 		if err != nil {

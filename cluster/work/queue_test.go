@@ -8,6 +8,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -195,7 +196,7 @@ func TestQuestions(t *testing.T) {
 // TestNoChangeIsLost drives a queue with random changes, results and lost processes: no two processes
 // have an item at once, and after the last change of an instance its item is given out again.
 func TestNoChangeIsLost(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range seeds.Each(t, 200) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		q, now := New(1, start), start
 		changed, seen := map[string]int{}, map[string]int{} // last change, and the one that a completed step has seen

@@ -14,6 +14,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/operator"
+	"github.com/berthdev/berth/internal/seeds"
 )
 
 // member is a simulated member: its pod, and what PostgreSQL and start.sh do in it.
@@ -286,7 +287,7 @@ func (c *cluster) step() {
 func TestNoRowIsLost(t *testing.T) {
 	slog.SetDefault(slog.New(slog.DiscardHandler))
 	takeovers, rows := 0, 0
-	for seed := range uint64(100) {
+	for seed := range seeds.Each(t, 100) {
 		synctest.Test(t, func(t *testing.T) {
 			c := &cluster{t: t, rand: rand.New(rand.NewPCG(seed, 1)), vars: postgres{Replicas: 2 + int(seed%2), Synced: -1}}
 			for n := range c.vars.Replicas {
@@ -322,7 +323,7 @@ func TestNoRowIsLost(t *testing.T) {
 		}
 	}
 	t.Logf("%d rows, %d takeovers", rows, takeovers)
-	if takeovers < 100 {
+	if seeds.Standard() && takeovers < 100 {
 		t.Errorf("only %d replicas took over", takeovers)
 	}
 }

@@ -1,0 +1,3 @@
+package seal
+
+import _ "github.com/berthdev/berth/internal/seeds" // gives rapid its default seed

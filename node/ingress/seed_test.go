@@ -1,0 +1,3 @@
+package ingress
+
+import _ "github.com/berthdev/berth/internal/seeds" // gives rapid its default seed
