@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"unicode"
 	"unicode/utf8"
 )
@@ -20,6 +21,7 @@ type Writer struct {
 	w         io.Writer
 	encoding  Encoding
 	documents int // number of documents printed as YAML
+	written   atomic.Bool
 }
 
 // NewWriter returns a Writer to w, or w itself if it is one.
@@ -39,8 +41,12 @@ func Raw(w io.Writer) io.Writer {
 	return w
 }
 
+// Written reports whether anything has been written through w, which is a Writer.
+func Written(w io.Writer) bool { return NewWriter(w).written.Load() }
+
 // Write writes text, which must not end within a character.
 func (t *Writer) Write(b []byte) (int, error) {
+	t.written.Store(true)
 	if i := special(b); i < len(b) {
 		if _, err := t.w.Write(appendEscaped(make([]byte, 0, len(b)+64), b, i, "\x1b")); err != nil {
 			return 0, err
@@ -52,6 +58,7 @@ func (t *Writer) Write(b []byte) (int, error) {
 
 // WriteString does the same for a string.
 func (t *Writer) WriteString(s string) (int, error) {
+	t.written.Store(true)
 	if special(s) == len(s) {
 		return io.WriteString(t.w, s)
 	}
