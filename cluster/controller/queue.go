@@ -2,6 +2,7 @@ package controller
 
 import (
 	"container/heap"
+	"maps"
 	"slices"
 	"time"
 
@@ -21,7 +22,8 @@ type Queue struct {
 	tail        []*slot // keys of postponed controllers, served when line is empty
 	slots       map[task]*slot
 	alarms      alarmHeap
-	set         uint64 // number of alarms set so far; breaks ties
+	backoffs    map[task]state.Backoff // of the keys whose last try failed
+	set         uint64                 // number of alarms set so far; breaks ties
 }
 
 // inputOf is an input of a controller, by its position in the queue's list.
@@ -47,7 +49,7 @@ type slot struct {
 
 // NewQueue returns an empty queue for the controllers.
 func NewQueue(controllers []Controller) *Queue {
-	q := &Queue{controllers: controllers, inputs: map[object.Kind][]inputOf{}, last: make([]bool, len(controllers)), slots: map[task]*slot{}}
+	q := &Queue{controllers: controllers, inputs: map[object.Kind][]inputOf{}, last: make([]bool, len(controllers)), slots: map[task]*slot{}, backoffs: map[task]state.Backoff{}}
 	for i, c := range controllers {
 		for _, in := range c.Inputs() {
 			q.inputs[in.Kind] = append(q.inputs[in.Kind], inputOf{i, in.Keys})
@@ -56,9 +58,9 @@ func NewQueue(controllers []Controller) *Queue {
 	return q
 }
 
-// Clone returns a queue with the same waiting keys and alarms.
+// Clone returns a queue with the same waiting keys, alarms and backoffs.
 func (q *Queue) Clone() *Queue {
-	c := &Queue{controllers: q.controllers, inputs: q.inputs, last: slices.Clone(q.last), slots: make(map[task]*slot, q.Len()+len(q.alarms)), set: q.set}
+	c := &Queue{controllers: q.controllers, inputs: q.inputs, last: slices.Clone(q.last), slots: make(map[task]*slot, q.Len()+len(q.alarms)), set: q.set, backoffs: maps.Clone(q.backoffs)}
 	same := func(list []*slot) []*slot {
 		out := make([]*slot, len(list))
 		for i, s := range list {
@@ -127,6 +129,9 @@ func (q *Queue) ObserveDone(v *state.Snapshot, events []state.Event, c Controlle
 func (q *Queue) observe(v *state.Snapshot, e state.Event) {
 	for _, w := range q.inputs[e.Ref.Kind.Base()] {
 		for _, key := range w.keys(v, e) {
+			if key == e.Ref && e.Part != object.PartStatus {
+				q.retryEarly(task{w.controller, key})
+			}
 			q.push(q.slot(task{w.controller, key}))
 		}
 	}
@@ -175,16 +180,29 @@ func (q *Queue) controllerIndex(c Controller) int {
 }
 
 // Next removes and returns the first key, including those whose alarms are due at now. It drops the
-// key's own alarm: the following Reconcile sets a new one if needed. It returns false when nothing
-// waits.
+// key's own alarm: the following Reconcile sets a new one if needed. A key that is backing off is
+// left to its alarm. It returns false when nothing waits.
 func (q *Queue) Next(now time.Time) (Controller, object.Ref, bool) {
 	for len(q.alarms) > 0 && !q.alarms[0].at.After(now) {
 		q.push(heap.Pop(&q.alarms).(*slot))
 	}
-	if q.head == len(q.line) {
-		if len(q.tail) == 0 {
-			return nil, object.Ref{}, false
+	for q.Len() > 0 {
+		s := q.pop()
+		c := q.controllers[s.controller]
+		if b := q.backoffs[s.task]; b.Waits(now) {
+			q.WakeAt(c, s.key, b.Until)
+			continue
 		}
+		q.dropAlarm(s)
+		q.dropIdleSlots()
+		return c, s.key, true
+	}
+	return nil, object.Ref{}, false
+}
+
+// pop removes the first of the waiting keys, of which there must be one.
+func (q *Queue) pop() *slot {
+	if q.head == len(q.line) {
 		clear(q.line)
 		q.line, q.tail, q.head = q.tail, q.line[:0], 0
 	}
@@ -199,9 +217,7 @@ func (q *Queue) Next(now time.Time) (Controller, object.Ref, bool) {
 		q.line, q.head = q.line[:n], 0
 	}
 	s.waiting = false
-	q.dropAlarm(s)
-	q.dropIdleSlots()
-	return q.controllers[s.controller], s.key, true
+	return s
 }
 
 // Len returns the number of waiting keys, not counting alarms.

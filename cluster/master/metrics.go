@@ -13,6 +13,7 @@ type metrics struct {
 	reconciles *prometheus.CounterVec // by controller
 	failures   *prometheus.CounterVec // by controller
 	proposals  *prometheus.CounterVec // by author and result
+	refused    *prometheus.GaugeVec   // by author
 	placed     prometheus.Counter
 	unplaced   prometheus.Gauge
 	rounds     prometheus.Histogram
@@ -24,6 +25,7 @@ func newMetrics(r *prometheus.Registry, node *consensus.Node) metrics {
 		reconciles: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "berth_reconciles_total", Help: "Keys reconciled, by controller."}, []string{"controller"}),
 		failures:   prometheus.NewCounterVec(prometheus.CounterOpts{Name: "berth_reconcile_failures_total", Help: "Reconciles that ended in an error, by controller."}, []string{"controller"}),
 		proposals:  prometheus.NewCounterVec(prometheus.CounterOpts{Name: "berth_proposals_total", Help: "Changesets of controllers and scheduler, by author and result (ok or an error code)."}, []string{"author", "result"}),
+		refused:    prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "berth_refused_objects", Help: "On the leader: objects for which the writes of a controller or the scheduler keep failing, by author."}, []string{"author"}),
 		placed:     prometheus.NewCounter(prometheus.CounterOpts{Name: "berth_pods_placed_total", Help: "Pods given a node by this master."}),
 		unplaced:   prometheus.NewGauge(prometheus.GaugeOpts{Name: "berth_pods_unplaced", Help: "Pods that fit on no node, at the last round of the scheduler."}),
 		rounds:     prometheus.NewHistogram(prometheus.HistogramOpts{Name: "berth_scheduler_round_seconds", Help: "Duration of a round of the scheduler.", Buckets: prometheus.ExponentialBuckets(0.0001, 4, 9)}),
@@ -32,7 +34,7 @@ func newMetrics(r *prometheus.Registry, node *consensus.Node) metrics {
 	gauge := func(name, help string, value func() float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value)
 	}
-	r.MustRegister(m.reconciles, m.failures, m.proposals, m.placed, m.unplaced, m.rounds, m.queue,
+	r.MustRegister(m.reconciles, m.failures, m.proposals, m.refused, m.placed, m.unplaced, m.rounds, m.queue,
 		gauge("berth_leader", "1 on the master that leads.", func() float64 {
 			if node.Leading() {
 				return 1

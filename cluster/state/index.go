@@ -83,6 +83,7 @@ func (s *Store) updateIndexes(r object.Ref, before, after object.Object) {
 	idx := &s.live.idx
 	moveLink(idx.byOwner, &s.dirty.byOwner, r, ownerOf(before), ownerOf(after))
 	s.updateMarks(r, before, after)
+	moveLink(idx.byMark, &s.dirty.byMark, r, refusalMarkOf(before), refusalMarkOf(after))
 	if r.Kind != object.KindPod {
 		return
 	}
