@@ -1,0 +1,28 @@
+package object
+
+import "strings"
+
+// The parts of Unplaced.Reason that name a cause which smaller requests do not remove.
+const (
+	UnplacedNoRoom   = "no room for its volumes"
+	UnplacedApart    = "its volumes are on different nodes"
+	UnplacedTogether = "its new volumes belong elsewhere"
+	UnplacedQuota    = "the quota of namespace"
+)
+
+// Advice returns what would give the pod a node, as the beginning of a sentence that callers can
+// continue with further choices: "Lower the requests, add nodes".
+func (u Unplaced) Advice() string {
+	has := func(part string) bool { return strings.Contains(u.Reason, part) }
+	switch {
+	case has(UnplacedApart):
+		return "Mount these volumes in separate workloads, copy the data to new volumes that are declared together or are on network storage"
+	case has(UnplacedNoRoom):
+		return "Make the new volumes smaller, destroy volumes that are no longer needed, add disk space or nodes"
+	case has(UnplacedTogether):
+		return "Make room on a node that suits all users of these volumes, mount them in separate workloads"
+	case has(UnplacedQuota):
+		return "Lower the requests, raise the quota"
+	}
+	return "Lower the requests, add nodes"
+}
