@@ -109,10 +109,8 @@ func constraintFilter(t *object.PodTemplate) func(*object.Node) bool {
 // claimedPaths has the directories of a node that pods of this round will write.
 type claimedPaths struct{ hostPath, imported []string }
 
-// claimDirectories claims the directories that a pod writes on a node for this round. It returns
-// false if another pod has claimed one of them by its other name.
-func (s *volumeState) claimDirectories(p *object.Pod, node string) bool {
-	var mine claimedPaths
+// writtenPaths returns the directories of its node that a pod writes.
+func (s *volumeState) writtenPaths(p *object.Pod) (mine claimedPaths) {
 	if t := s.v.Template(p); t != nil {
 		mine.hostPath = t.WritesDirectories()
 	}
@@ -122,16 +120,29 @@ func (s *volumeState) claimDirectories(p *object.Pod, node string) bool {
 			mine.imported = append(mine.imported, x.Spec.Source.Path)
 		}
 	}
-	if len(mine.hostPath)+len(mine.imported) == 0 {
-		return true
-	}
-	w := s.claimedDirectories[node]
-	if object.SameDirectory(mine.hostPath, w.imported) != "" || object.SameDirectory(mine.imported, w.hostPath) != "" {
+	return mine
+}
+
+// directoryClaimed reports whether another pod of this round has claimed a directory that a pod
+// writes on a node, by its other name.
+func (s *volumeState) directoryClaimed(p *object.Pod, node string) bool {
+	others, ok := s.claimedDirectories[node]
+	if !ok {
 		return false
+	}
+	mine := s.writtenPaths(p)
+	return object.SameDirectory(mine.hostPath, others.imported) != "" || object.SameDirectory(mine.imported, others.hostPath) != ""
+}
+
+// claimDirectories claims the directories that a pod writes on a node for this round.
+func (s *volumeState) claimDirectories(p *object.Pod, node string) {
+	mine := s.writtenPaths(p)
+	if len(mine.hostPath)+len(mine.imported) == 0 {
+		return
 	}
 	if s.claimedDirectories == nil {
 		s.claimedDirectories = map[string]claimedPaths{}
 	}
+	w := s.claimedDirectories[node]
 	s.claimedDirectories[node] = claimedPaths{append(w.hostPath, mine.hostPath...), append(w.imported, mine.imported...)}
-	return true
 }

@@ -5,14 +5,12 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// placeAtHome places a pod on the only node that it may run on, and returns that node. It returns
-// -1 if the pod does not fit there, and writes the reason into its status.
-func (s *Scheduler) placeAtHome(w *writer, c *class, p *object.Pod, home string) int32 {
-	k := s.kernel
+// homeIfFits returns the only node that a pod may run on. It returns -1 if the pod does not fit
+// there, and writes the reason into its status.
+func (k *kernel) homeIfFits(w *writer, c *class, p *object.Pod, home string) int32 {
 	n := k.nodeIndex(home)
 	switch {
 	case n >= 0 && k.total(c, n) != none:
-		w.place(p, home, "")
 		return n
 	case n >= 0 && k.fitsAfterEnding(w.v, c, n):
 		w.markWaiting(p, "waits until pods on "+home+" have ended")
