@@ -1,0 +1,140 @@
+package controller
+
+import (
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// waveMoves has the moves that one call of writeWave carries out. They take effect together: a revert
+// may give an object a name that another object gives up, or loses, in the same changeset.
+type waveMoves struct {
+	a       *revisionReconciler
+	changes []*object.RevisionChange
+	byRef   map[object.Ref]*object.RevisionChange // the same changes; nil until they are needed
+	freed   map[object.Ref]bool                   // names whose current objects move away or make room for one that moves
+	done    []move
+}
+
+// move is the old and the new name of an object.
+type move struct{ from, to object.Ref }
+
+// changeOf returns the change that the wave has for an object, nil if it has none.
+func (m *waveMoves) changeOf(r object.Ref) *object.RevisionChange {
+	if m.byRef == nil {
+		m.byRef = make(map[object.Ref]*object.RevisionChange, len(m.changes))
+		for _, c := range m.changes {
+			m.byRef[c.Ref] = c
+		}
+	}
+	return m.byRef[r]
+}
+
+// beginMoves prepares the moves of a wave. It returns an error if an object was created under a new
+// name after the plan was made.
+func (a *revisionReconciler) beginMoves(changes []*object.RevisionChange) (*waveMoves, *object.Error) {
+	m := &waveMoves{a: a, changes: changes}
+	if !slices.ContainsFunc(changes, func(c *object.RevisionChange) bool { return !c.From.IsZero() }) {
+		return m, nil
+	}
+	m.freed = map[object.Ref]bool{}
+	opened := openedOf(a.status.Opened, changes)
+	for _, c := range changes {
+		if opened(c.Ref) || c.From.IsZero() {
+			continue
+		}
+		was, taken := a.get(c.From), a.get(c.Ref)
+		switch {
+		case was != nil && !a.mayMove(was):
+		case a.rev.Spec.Cause == causeRevert:
+			m.freed[c.From] = true
+			m.freed[c.Ref] = taken == nil || a.mayMove(taken)
+		case was != nil && taken != nil:
+			return nil, object.Errorf(object.CodeConflict, c.Ref, "was created after the plan, so %s cannot get its name; plan again", c.From)
+		}
+	}
+	return m, nil
+}
+
+// mayMove reports whether the revision may take the name of an object. A revert may also take it from
+// an object that the failed revision has released.
+func (a *revisionReconciler) mayMove(o object.Object) bool {
+	m := o.Head()
+	return m.Owner.IsZero() && (m.Stack == a.rev.Spec.Stack || m.Stack == "" && a.rev.Spec.Cause == causeRevert)
+}
+
+// objectOf returns the current object that a change applies to. There is none if the object with that
+// name gives it up in this wave.
+func (m *waveMoves) objectOf(c *object.RevisionChange) (object.Object, bool) {
+	if m.freed[c.Ref] {
+		return nil, false
+	}
+	return m.a.v.Get(c.Ref)
+}
+
+// finish completes the moves after all changes of the wave have been written, from the position
+// mark of the changeset on. It deletes the objects under their old names, and hands over everything
+// that they own. The sets of a deployment and the pods of a set keep their names, so the containers on
+// the nodes are not affected.
+func (m *waveMoves) finish(mark int) {
+	a := m.a
+	if len(m.done) == 0 {
+		return
+	}
+	moved := make(map[object.Ref]bool, len(m.done))
+	for _, x := range m.done {
+		moved[x.from] = true
+	}
+	var deletes object.Changeset
+	e := newAmender(&a.Changes)
+	for _, x := range m.done {
+		if was := a.get(x.from); was != nil {
+			deletes.Delete(was)
+		}
+		if !moved[x.to] {
+			if taken := a.get(x.to); taken != nil {
+				deletes.Delete(taken)
+			}
+			a.disown(e, x.to)
+		}
+		a.handOver(e, x)
+	}
+	a.Changes.Changes = slices.Insert(a.Changes.Changes, mark, deletes.Changes...) // before the names are used again
+}
+
+// handOver gives the sets, pods and volumes of an object to its new name. Its controller creates
+// everything else again under the new name.
+func (a *revisionReconciler) handOver(e amender, m move) {
+	for o := range a.v.Owned(m.from) {
+		if o.Head().Owner == m.from && o.Ref().Kind.HasPods() && a.get(m.from) != nil {
+			amend(e, o, func(next object.Object) { next.Head().Owner = m.to })
+		}
+	}
+	for x := range a.v.VolumesOf(m.from) {
+		if x.Spec.Stack == a.rev.Spec.Stack || a.get(m.from) != nil {
+			amend(e, x, func(next *object.PersistentVolume) { next.Spec.Of = m.to })
+		}
+	}
+}
+
+// disown separates what an earlier object has left from the object that gets its name. Its pods end,
+// and its volumes are kept without an owner.
+func (a *revisionReconciler) disown(e amender, name object.Ref) {
+	for o := range a.v.Owned(name) {
+		switch x := o.(type) {
+		case *object.Pod:
+			if x.Owner == name {
+				a.stopPod(x, "another "+name.Address()+" has its name now")
+			}
+		case *object.ReplicaSet:
+			if x.Owner == name { // without its annotations it is no version that the deployment could want
+				amend(e, x, func(next *object.ReplicaSet) { next.Spec.Replicas, next.Spec.OutOf, next.Annotations = 0, nil, nil })
+			}
+		}
+	}
+	for x := range a.v.VolumesOf(name) {
+		amend(e, x, func(next *object.PersistentVolume) {
+			next.Spec.Of, next.Spec.Member, next.Spec.As = object.Ref{}, 0, ""
+		})
+	}
+}
