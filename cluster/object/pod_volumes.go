@@ -97,3 +97,12 @@ func (o *Pod) Stopped(why string) *Pod {
 	c.Spec.Stop, c.Spec.StopWhy = true, why
 	return &c
 }
+
+// NewMemberVolume returns the volume that a member of a stateful set gets for a volume of its
+// template, if that name is free.
+func NewMemberVolume(set Ref, member int, v *Volume) *PersistentVolume {
+	return &PersistentVolume{
+		Meta: Meta{Kind: KindVolume, Namespace: set.Namespace, Name: MemberVolume(MemberName(set.Name, member), v.Name)},
+		Spec: PersistentVolumeSpec{Size: v.Size, Class: v.Class, Of: set, Member: member, As: v.Name},
+	}
+}

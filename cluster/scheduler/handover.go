@@ -76,16 +76,18 @@ func (s *volumeState) fitByDirectories(p *object.Pod, t *object.PodTemplate) fit
 	if len(busy) == 0 {
 		return fit{}
 	}
-	admits := constraintFilter(t)
-	var in []string
-	for n := range state.All[*object.Node](s.v, object.KindNode) {
-		if admits(n) && (p.Spec.Within == nil || p.Spec.Within.Admits(n)) && !slices.ContainsFunc(busy, func(b conflictingPod) bool { return b.node == n.Name }) {
-			in = append(in, n.Name)
-		}
+	var nodes []string
+	for _, b := range busy {
+		nodes = append(nodes, b.node)
 	}
+	slices.Sort(nodes)
+	elsewhere := notOn(nodes, "directory "+dirs[0]+" is written by another pod")
 	i := slices.IndexFunc(busy, func(b conflictingPod) bool { return b.pod.Spec.Stop })
-	if i < 0 && len(in) > 0 {
-		return fit{within: &object.Within{By: "node", In: in}}
+	admits := constraintFilter(t)
+	if i < 0 && slices.ContainsFunc(s.allNodes(), func(n *object.Node) bool {
+		return admits(n) && (p.Spec.Within == nil || p.Spec.Within.Admits(n)) && elsewhere.admits(n)
+	}) {
+		return fit{limits: limits{elsewhere}}
 	}
 	b := busy[max(0, i)]
 	return fit{waits: fmt.Sprintf("waits until pod %s on %s has ended: both write %s", b.pod.Name, b.node, dirs[0])}

@@ -88,7 +88,7 @@ type class struct {
 	key        classKey
 	next       *class // same key, other labels or limits
 	namespace  string
-	within     string      // the key of its pods' limit: the nodes on which they may run
+	within     string      // the key of its pods' limits: the nodes on which they may run
 	need       object.Need // what its pods need besides their template
 	template   string
 	labels     map[string]string
@@ -175,6 +175,11 @@ func (k *kernel) class(p *object.Pod, t *object.PodTemplate) *class { return k.c
 
 // classApart returns the class of a waiting pod that must not share a node with some writers.
 func (k *kernel) classApart(p *object.Pod, t *object.PodTemplate, from *conflictingWriters) *class {
+	return k.classLimited(p, t, from, nil)
+}
+
+// classLimited is classApart for a pod whose volumes or directories keep it off some nodes.
+func (k *kernel) classLimited(p *object.Pod, t *object.PodTemplate, from *conflictingWriters, storage limits) *class {
 	set := p.Owner
 	if set.IsZero() {
 		set = p.Ref()
@@ -184,8 +189,11 @@ func (k *kernel) classApart(p *object.Pod, t *object.PodTemplate, from *conflict
 	if p.Spec.Node != "" || p.Home() != "" {
 		limit = nil // the limit is about where to start and not where to stay; or no other node is possible
 	}
+	if p.Home() != "" {
+		storage = nil // its fit was computed for that node alone
+	}
 	need := object.Needs(&p.Spec)
-	within, apart, head := limit.Key(), from.key(), k.classes[key]
+	within, apart, head := limit.Key()+storage.key(), from.key(), k.classes[key]
 	for c := head; c != nil; c = c.next {
 		if c.namespace == p.Namespace && c.within == within && c.writersKey == apart && c.need == need && maps.Equal(c.labels, p.Labels) {
 			return c
@@ -199,7 +207,7 @@ func (k *kernel) classApart(p *object.Pod, t *object.PodTemplate, from *conflict
 		c.set = newTally()
 		k.sets[set] = c.set
 	}
-	c.shape = k.shape(c, t, limit)
+	c.shape = k.shape(c, t, limit, storage)
 	for i := range t.Avoid {
 		a := &t.Avoid[i]
 		c.avoids = append(c.avoids, avoidance{k.term(c.namespace, a), min(max(int64(a.Prefer), 0), maxPoints) * point})
@@ -223,9 +231,9 @@ func (k *kernel) classApart(p *object.Pod, t *object.PodTemplate, from *conflict
 }
 
 // shape returns the shared shape of a class.
-func (k *kernel) shape(c *class, t *object.PodTemplate, limit *object.Within) *shape {
+func (k *kernel) shape(c *class, t *object.PodTemplate, limit *object.Within, storage limits) *shape {
 	weights := k.weights.in(c.namespace)
-	s := &shape{demand: k.demand(t, limit, c.need, c.key.set.Kind, weights), cpu: c.key.cpu, memory: c.key.memory}
+	s := &shape{demand: k.demand(t, limit, storage, c.need, c.key.set.Kind, weights), cpu: c.key.cpu, memory: c.key.memory}
 	for _, containers := range [][]object.Container{t.Init, t.Containers} {
 		for i := range containers {
 			for j := range containers[i].Ports {

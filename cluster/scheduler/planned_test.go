@@ -169,3 +169,25 @@ func TestAnApplyRepeatsItsForecast(t *testing.T) {
 		run(outdated)
 	})
 }
+
+// A revision also plans the pods of other stacks that it restarts or evicts, as long as it runs.
+func TestRevisionsPlanPodsOfOtherStacks(t *testing.T) {
+	w := newWorld(t, disk("n1", nil, nil), disk("n2", nil, nil), disk("n3", nil, nil), template("t", object.PodTemplate{}))
+	w.create(running("shop", map[string]string{"default/own": "n2"})...)
+	w.create(running("older", map[string]string{"default/reader": "n2"})...)
+	w.create(running("base", map[string]string{"default/own": "n3", "default/reader": "n3", "default/stackless": "n3"})...)
+	own, reader := writerOf("own"), writerOf("reader")
+	own.Stack, reader.Stack = "shop", "shop"
+	w.create(own, reader, writerOf("stackless"))
+	s := New()
+	if got, want := places(s.Place(w.v(), t0, 0)), "own>n2 reader>n3 stackless>n3"; got != want {
+		t.Errorf("placed %s, want %s", got, want)
+	}
+	base, _ := w.v().Get(object.Ref{Kind: object.KindRevision, Name: "base-1"})
+	var c object.Changeset
+	c.SetStatus(base, &object.RevisionStatus{Phase: object.RevisionHealthy})
+	w.apply(c)
+	if got, want := places(s.Place(w.v(), t0, 0)), "own>n2 reader>n2 stackless>n1"; got != want {
+		t.Errorf("after the revision has ended: placed %s, want %s", got, want)
+	}
+}

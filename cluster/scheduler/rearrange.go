@@ -14,7 +14,7 @@ import (
 func Rearrange(v *state.Snapshot, by []*object.Scheduling, may func(*object.Pod) bool) []object.Placement {
 	s := &Scheduler{last: v, kernel: newKernel(weightsOf(slices.Values(by)), slices.Collect(state.All[*object.Node](v, object.KindNode)))}
 	s.readTenancies(v)
-	k, disks := s.kernel, volumeState{v: v, claimed: map[object.Ref]bool{}}
+	k, disks := s.kernel, newVolumeState(v, &s.running)
 	var classes []*class
 	for n := range k.nodes {
 		for p := range v.PodsOn(k.nodes[n].obj.Name) {
@@ -22,14 +22,14 @@ func Rearrange(v *state.Snapshot, by []*object.Scheduling, may func(*object.Pod)
 			if t == nil || p.Terminal() || p.Home() != "" || !may(p) {
 				continue
 			}
-			f := disks.fitByVolumes(p)
+			f := disks.fitByVolumes(p, t)
 			if f.why != "" || f.waits != "" || f.later {
 				continue
 			}
 			again := *p
-			again.Spec.Node, again.Spec.Within = "", f.within
+			again.Spec.Node, again.Spec.Within = "", nil
 			k.unbind(k.class(p, t), int32(n))
-			c := k.class(&again, t)
+			c := k.classLimited(&again, t, nil, f.limits)
 			if len(c.queue) == 0 {
 				classes = append(classes, c)
 			}

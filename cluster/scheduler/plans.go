@@ -1,0 +1,118 @@
+package scheduler
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// plans finds the node that a revision, or an operation on its stack, planned for a pod.
+type plans struct {
+	v       *state.Snapshot
+	now     time.Time // zero: placements of operations are ignored
+	running *runningRevisions
+	byStack map[string]map[string]string
+}
+
+// plannedNode returns the node that the pod's own stack has planned for it. Otherwise it returns
+// that of another stack's running revision, which restarts or evicts the pod; "" if there is none.
+func (p *plans) plannedNode(pod *object.Pod) string {
+	own, ok := p.byStack[pod.Stack]
+	if !ok && pod.Stack != "" {
+		own = p.placementsOf(pod.Stack)
+		if p.byStack == nil {
+			p.byStack = map[string]map[string]string{}
+		}
+		p.byStack[pod.Stack] = own
+	}
+	if len(own) == 0 && len(p.running.in(p.v)) == 0 {
+		return ""
+	}
+	name := pod.Namespace + "/" + pod.Name
+	if node, ok := own[name]; ok {
+		return node
+	}
+	return p.running.placements(p.v)[name]
+}
+
+// runningRevisions caches the running revisions of all stacks between rounds.
+type runningRevisions struct {
+	of     *state.Snapshot
+	list   []*object.Revision // the oldest first
+	merged map[string]string  // their placements; nil until they are needed
+}
+
+// in returns the running revisions of a snapshot, the oldest first. It reads no more than the
+// newest revisions of each stack, and nothing while stacks and revisions are unchanged.
+func (r *runningRevisions) in(v *state.Snapshot) []*object.Revision {
+	last := r.of
+	if r.of = v; last == v || last != nil && v.SameObjects(last, object.KindStack) && v.SameObjects(last, object.KindRevision) {
+		return r.list
+	}
+	var list []*object.Revision
+	for s := range v.List(object.KindStack) {
+		if rev := runningRevision(v, s.Head().Name); rev != nil {
+			list = append(list, rev)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b *object.Revision) int { return cmp.Compare(a.Created, b.Created) })
+	if !slices.EqualFunc(list, r.list, samePlacements) {
+		r.merged = nil
+	}
+	r.list = list
+	return list
+}
+
+// samePlacements reports whether two revisions plan the same nodes. Those of two forks can have
+// the same name and version, so only the content decides.
+func samePlacements(a, b *object.Revision) bool {
+	return a == b || maps.Equal(a.Spec.Placements, b.Spec.Placements)
+}
+
+// placements returns the planned nodes of all running revisions. Where two name the same pod, the
+// newer one counts.
+func (r *runningRevisions) placements(v *state.Snapshot) map[string]string {
+	list := r.in(v)
+	if r.merged == nil {
+		r.merged = map[string]string{}
+		for _, rev := range list {
+			maps.Copy(r.merged, rev.Spec.Placements)
+		}
+	}
+	return r.merged
+}
+
+// placementsOf returns the current planned placements of a stack's pods.
+func (p *plans) placementsOf(stack string) map[string]string {
+	if r := runningRevision(p.v, stack); r != nil {
+		return r.Spec.Placements
+	}
+	s, ok := state.Find[*object.Stack](p.v, object.Ref{Kind: object.KindStack, Name: stack})
+	if !ok || p.now.IsZero() || !p.now.Before(s.Status.PlacedUntil) {
+		return nil
+	}
+	return s.Status.Placements
+}
+
+// runningRevision returns the stack's newest running revision, or nil. There is none below a
+// finished one: a newer apply ends those before it.
+func runningRevision(v *state.Snapshot, stack string) *object.Revision {
+	s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: stack})
+	if !ok {
+		return nil
+	}
+	for n := s.Spec.Revision; n > 0; n-- {
+		r, ok := state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: object.RevisionName(stack, n)})
+		if !ok || r.Status.Phase.Final() {
+			return nil
+		}
+		if r.Status.Phase == object.RevisionRunning || r.Status.Phase == "" {
+			return r
+		}
+	}
+	return nil
+}
