@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +16,7 @@ import (
 // stack.
 func (c *check) checkStorage(v *state.Snapshot, p *object.Plan) {
 	concerned := map[object.Ref]bool{} // volumes, by what the plan changes
+	c.expectMemberVolumes(p)
 	for i := range p.Changes {
 		x := &p.Changes[i]
 		if x.Ref.Kind == object.KindVolume {
@@ -24,6 +26,7 @@ func (c *check) checkStorage(v *state.Snapshot, p *object.Plan) {
 			continue
 		}
 		c.checkImport(v, x)
+		c.checkSurge(p, x)
 		for _, r := range object.StorageRefs(x.After.Object) {
 			if r.Kind == object.KindVolume {
 				concerned[r] = true
@@ -49,6 +52,51 @@ func (c *check) checkStorage(v *state.Snapshot, p *object.Plan) {
 	}
 }
 
+// expectMemberVolumes adds the volumes that new members of stateful sets will get to the state
+// after the plan, if a workload of the plan names them. A job can then be declared together with
+// the sets that it backs up, so that their volumes are created on one node.
+func (c *check) expectMemberVolumes(p *object.Plan) {
+	missing := map[object.Ref]bool{}
+	for i := range p.Changes {
+		if x := &p.Changes[i]; !x.After.IsZero() {
+			for _, r := range object.StorageRefs(x.After.Object) {
+				if _, planned := c.after.changed[r]; r.Kind == object.KindVolume && !planned && c.after.get(r) == nil {
+					missing[r] = true
+				}
+			}
+		}
+	}
+	if len(missing) == 0 {
+		return
+	}
+	former := map[object.Ref]object.Ref{}
+	for i := range p.Changes {
+		former[p.Changes[i].Ref] = p.Changes[i].From
+	}
+	for o := range c.after.all(object.KindStatefulSet) {
+		set := o.(*object.StatefulSet)
+		for i := range set.Spec.Pod.Volumes {
+			v := &set.Spec.Pod.Volumes[i]
+			for member := 0; v.Size != 0 && member < set.Spec.Replicas; member++ {
+				if x := object.NewMemberVolume(set.Ref(), member, v); missing[x.Ref()] && !c.hasMemberVolume(cmp.Or(former[set.Ref()], set.Ref()), member, v.Name) {
+					c.after.changed[x.Ref()] = x
+				}
+			}
+		}
+	}
+}
+
+// hasMemberVolume reports whether a member has a volume already. After a rename, that volume still
+// has the name of the former set.
+func (c *check) hasMemberVolume(set object.Ref, member int, as string) bool {
+	for x := range c.after.v.VolumesOf(set) {
+		if x.Spec.Member == member && x.Spec.As == as && !x.Destroyed() {
+			return true
+		}
+	}
+	return false
+}
+
 // deletesClass reports whether the plan deletes a volume class; checkClass reports the error.
 func (c *check) deletesClass(r object.Ref) bool {
 	now, planned := c.after.changed[r]
@@ -69,6 +117,35 @@ func (c *check) checkImport(v *state.Snapshot, x *object.PlannedChange) {
 		names = append(names, n.Head().Name)
 	}
 	c.fail(x.Ref, "", "No such node", "%s", strings.TrimSpace(fmt.Sprintf("%s is to have the directory %s of node %s, which is not in the cluster. %s", x.Ref.Address(), is.Spec.Source.Path, is.Spec.Node, object.DidYouMean(is.Spec.Node, names))))
+}
+
+// checkSurge refuses a daemon set with surge whose pods write a volume alone: the new pod would
+// wait for the old one to end, and the old one for the new one to be ready. Plans that lead back,
+// or that only change a name or an owner, are not refused.
+func (c *check) checkSurge(p *object.Plan, x *object.PlannedChange) {
+	set, ok := x.After.Object.(*object.DaemonSet)
+	if !ok || set.Spec.Update.Surge.N == 0 || p.Cause != "" && p.Cause != "apply" || keepsSpec(x) {
+		return
+	}
+	for _, m := range set.Spec.Pod.Persistent() {
+		what, cure := fmt.Sprintf("the volume %q of their node", m.Name), ""
+		if m.Volume != "" {
+			ref := m.Ref(set.Namespace)
+			if declared, ok := c.after.get(ref).(*object.PersistentVolume); !ok || declared.Spec.Shared {
+				continue
+			}
+			what, cure = ref.Address(), " If they may write it at the same time, set shared = true on the volume."
+		}
+		if !m.ReadOnly {
+			c.fail(x.Ref, "update.surge", "Two pods would write one volume", "surge starts the new pod beside the old one, but only one of them may write %s, so no update could finish. Remove surge: each pod then ends before the next one starts.%s", what, cure)
+			return
+		}
+	}
+}
+
+// keepsSpec reports whether a change only gives an object another name or stack.
+func keepsSpec(x *object.PlannedChange) bool {
+	return slices.Equal(x.Actions, []string{object.ActionNoOp}) || slices.Equal(x.Actions, []string{object.ActionForget})
 }
 
 // failMissing refuses a reference to a volume or class that does not exist.
