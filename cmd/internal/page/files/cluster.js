@@ -3,17 +3,12 @@
 import { make, say, keep, byName } from "./dom.js";
 import { cards, list, pods, podsOn, changedNodes } from "./cards.js";
 import { squares, podsOfWorkload } from "./pods.js";
+import { selected, select, matches } from "./chosen.js";
 import { seen, go, onMove } from "./address.js";
 import { rove, roved } from "./rove.js";
 
 const $ = (id) => document.getElementById(id);
 const layer = (e, shown) => (e.closest(".layer").hidden = !shown);
-
-export let selected = null; // the service whose pods are shown, as a card's name
-let chosen = new Set(); // its pods
-
-// matches reports whether a pod is one of the chosen service.
-export const matches = (key) => chosen.has(key);
 
 export function drawMasters() {
   const all = list("master").sort((a, b) => byName(a.name, b.name));
@@ -50,13 +45,6 @@ export function drawServices() {
   if (!s) return;
   say($("service").firstElementChild, `${s.host} ${s.ports}`);
   $("service").lastElementChild.dataset.ref = selected;
-}
-
-// select takes the chosen service from the address, and its pods from its card.
-function select() {
-  const name = "service/" + seen("service")[0];
-  selected = cards.has(name) ? name : null; // another selection may be without it
-  chosen = new Set(cards.get(selected)?.pods ?? []);
 }
 
 function chooseService(id) {

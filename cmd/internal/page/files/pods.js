@@ -2,7 +2,7 @@
 
 import { make, say, keep, byName } from "./dom.js";
 import { pods } from "./cards.js";
-import { matches } from "./cluster.js";
+import { matches } from "./chosen.js";
 
 // squares draws pods; the words about them are in the label, for a reader who does not see them.
 export function squares(e, pods, named) {
