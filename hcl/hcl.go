@@ -84,6 +84,6 @@ type Configuration struct {
 
 	Variables map[string]string // digests of the values, those of sensitive variables left out
 	Arguments []string          // the variables that Options.Vars set, sorted
-	Source    object.Source     // Commit is left to the caller
+	Source    object.Source     // what git knows is left to the caller
 	Files     map[string][]byte // as read, by the names that ranges use
 }

@@ -130,7 +130,7 @@ func (s *Server) planOf(r reader, req *plan.Request, now time.Time) (*object.Pla
 		if err != nil {
 			return nil, err
 		}
-		back.Version = s.Version
+		back.Version, back.Origin = s.Version, req.Revision.Origin
 		if p, found, err = s.planStack(r, &back, planner.Diff); err != nil {
 			return nil, err
 		}

@@ -17,6 +17,9 @@ func (s *Server) checkCurrent(v *state.Snapshot, may *rights.View, p *object.Pla
 			return err
 		}
 	}
+	if err := checkOrigin(v, p); err != nil {
+		return err
+	}
 	return checkClaims(v, may, p, c)
 }
 

@@ -80,6 +80,11 @@ func (s *Server) planStack(r reader, d *plan.Desired, diff func(*state.Snapshot,
 		return object.Plan{}, nil, err
 	}
 	p, found := diff(v, *d)
+	origin := planner.CheckOrigin(v, d, &p)
+	if origin.HasErrors() { // other mistakes may only follow from this one
+		return p, origin, nil
+	}
+	p.Warnings = append(p.Warnings, origin...)
 	var others []object.Plan
 	for _, other := range planner.Elsewhere(r.v, d) {
 		if err := s.expand(r.v, &other, types); err != nil {

@@ -117,6 +117,7 @@ func Load(name string, environ func(string) string) (Config, error) {
 	if a := environ("BERTH_ADDR"); a != "" {
 		c.Addrs = Addresses(a)
 	} else if len(c.Addrs) > 0 {
+		c.Name = name
 		c.MastersFile = filepath.Join(filepath.Dir(path), "masters-"+url.PathEscape(name)+".json")
 	}
 	if t := environ("BERTH_TOKEN"); t != "" {

@@ -31,6 +31,9 @@ func (c *Client) MakePlan(ctx context.Context, r *plan.Request, ask func(plan.Qu
 			return nil, object.Errorf(object.CodeInvalid, object.Ref{}, "%w", err)
 		}
 		answer, media, err := c.postPlan(ctx, body)
+		if isUnknownField(err) && req.DropOrigin() { // masters of format 2 do not compare origins
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -39,6 +42,7 @@ func (c *Client) MakePlan(ctx context.Context, r *plan.Request, ask func(plan.Qu
 			if err != nil {
 				return nil, object.Errorf(object.CodeUnavailable, object.Ref{}, "the plan cannot be read: %w", err)
 			}
+			p.Context = c.Context()
 			return p, nil
 		}
 		var q plan.Question
@@ -49,6 +53,16 @@ func (c *Client) MakePlan(ctx context.Context, r *plan.Request, ask func(plan.Qu
 			req.Options.Registries = map[string]plan.RegistryAnswer{}
 		}
 	}
+}
+
+// Context returns how the client reaches its cluster.
+func (c *Client) Context() object.ClusterContext {
+	return object.ClusterContext{Name: c.config.Name, Address: c.config.Addrs[0]}
+}
+
+// isUnknownField reports whether the masters refused a request because of a field that they do not know.
+func isUnknownField(err error) bool {
+	return object.IsCode(err, object.CodeInvalid) && strings.Contains(err.Error(), "unknown field")
 }
 
 // postPlan sends a request for a plan and returns the answer with its media type.

@@ -19,6 +19,7 @@ type Desired struct {
 	Reads     []object.Expectation     `json:"reads,omitempty"` // objects of other stacks: the plan is stale once they change
 	Outputs   map[string]object.Output `json:"outputs,omitempty"`
 	Source    object.Source            `json:"source,omitzero"`
+	Origin    *Origin                  `json:"origin,omitempty"`     // set if Stack is only the name of a directory
 	Targets   []string                 `json:"targets,omitempty"`    // addresses: only these and what they depend on; empty: everything
 	Destroy   bool                     `json:"destroy,omitempty"`    // every object of the stack is deleted
 	Data      string                   `json:"data,omitempty"`       // of a destroy: object.DataKeep, object.DataDestroy, or "" if not specified

@@ -50,7 +50,8 @@ type RegistryAnswer struct {
 type Revision struct {
 	Stack  string       `json:"stack"`
 	Number int          `json:"number"`
-	Only   []object.Ref `json:"only,omitempty"` // the objects to roll back; empty: the whole stack
+	Only   []object.Ref `json:"only,omitempty"`   // the objects to roll back; empty: the whole stack
+	Origin *Origin      `json:"origin,omitempty"` // set if Stack is only the name of a directory
 }
 
 // Restore is what a snapshot of the cluster has of some stacks.

@@ -35,7 +35,7 @@ func (p *printer) moves(plan *object.Plan) {
 	refs := make([]object.Ref, 0, len(steps))
 	for r := range steps {
 		refs = append(refs, r)
-		name = max(name, cells(r.Address()))
+		name = max(name, cells(r.Address()+p.namespace(r)))
 	}
 	slices.SortFunc(refs, object.Ref.Compare)
 	for _, r := range refs {
@@ -49,7 +49,7 @@ func (p *printer) moves(plan *object.Plan) {
 			}
 		}
 		p.line()
-		p.line("  ", pad(r.Address(), max(name, 18)), "  ", fmt.Sprintf("%s, %s", verb(starts, "pod", "starts", "start"), verb(stops, "pod", "stops", "stop")))
+		p.line("  ", pad(r.Address()+p.namespace(r), max(name, 18)), "  ", fmt.Sprintf("%s, %s", verb(starts, "pod", "starts", "start"), verb(stops, "pod", "stops", "stop")))
 		p.timeline(steps[r], 6)
 	}
 	if len(refs) == 0 {

@@ -28,6 +28,9 @@ func Plan(w io.Writer, plan *object.Plan, o Options) error {
 	out := bufio.NewWriterSize(Raw(w), 64<<10)
 	p := newPrinter(out, o)
 	p.lowest = plan.Forecast.Lowest
+	to := destinationOf(plan)
+	p.qualify = to.qualify
+	p.destination(to)
 	switch {
 	case plan.Operation != nil:
 		p.operation(plan)
@@ -160,12 +163,13 @@ func (p *printer) changes(changes []object.PlannedChange) {
 		p.alike = map[string]object.Ref{}
 	}
 	list := arrange(changes, p.alike)
+	qualify := p.qualify || len(namespacesOf(changes)) > 1
 	parts := make([]bytes.Buffer, (len(list)+some-1)/some)
 	var next atomic.Int64
 	var g sync.WaitGroup
 	for range min(len(parts), runtime.GOMAXPROCS(0)) {
 		g.Go(func() {
-			part, size := printer{Options: p.Options, verb: p.verb, source: p.source, lowest: p.lowest}, 0
+			part, size := printer{Options: p.Options, verb: p.verb, source: p.source, lowest: p.lowest, qualify: qualify}, 0
 			for i := int(next.Add(1)) - 1; i < len(parts); i = int(next.Add(1)) - 1 {
 				part.w = &parts[i]
 				parts[i].Grow(size + size/8)
@@ -221,6 +225,9 @@ func (p *printer) change(c *object.PlannedChange) {
 		if moved {
 			p.line("  # (moved from ", c.Previous, ")")
 		}
+	}
+	if in := p.namespace(c.Ref); in != "" {
+		p.line("  #", in)
 	}
 	if renamed || c.Moved() && !moved {
 		p.line("  # (its name was ", c.From.Name, " and becomes ", c.Ref.Name, ")")

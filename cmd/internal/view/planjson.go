@@ -18,7 +18,10 @@ func PlanSchema() []byte { return planSchema }
 type jsonPlan struct {
 	Format     string                  `json:"format_version"`
 	Version    string                  `json:"berth_version,omitempty"`
+	Cluster    *jsonCluster            `json:"cluster,omitempty"`
 	Stack      string                  `json:"stack"`
+	Stacks     []string                `json:"stacks"`
+	Changed    []string                `json:"changed_namespaces"`
 	Revision   int                     `json:"revision"`
 	Cause      string                  `json:"cause"`
 	Index      uint64                  `json:"index"`
@@ -63,6 +66,12 @@ type jsonPlan struct {
 	Lack       string                  `json:"lack,omitempty"`
 	Expires    string                  `json:"expires,omitempty"`
 	Explained  *object.Explanation     `json:"explanation,omitempty"`
+}
+
+// jsonCluster is the cluster that a plan is for.
+type jsonCluster struct {
+	ID string `json:"id"`
+	object.ClusterContext
 }
 
 // jsonValues are the changed objects as they will be, and all outputs. Unchanged objects are not in
@@ -166,6 +175,11 @@ func PlanJSON(w io.Writer, plan *object.Plan) error {
 	}
 	if plan.Operation != nil || plan.Restore != nil {
 		out.Revision = 0 // it creates none, or several
+	}
+	to := destinationOf(plan)
+	out.Stacks, out.Changed = orEmpty(to.stacks), orEmpty(to.changed)
+	if plan.Cluster != "" {
+		out.Cluster = &jsonCluster{plan.Cluster, plan.Context}
 	}
 	out.Restore, out.Then = restoreJSON(plan), thenJSON(plan)
 	if !plan.Time.IsZero() {

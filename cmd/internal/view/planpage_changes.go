@@ -24,8 +24,9 @@ func (p *PlanPage) changes(plan *object.Plan, all string) {
 		order[i] = &plan.Changes[i]
 	}
 	slices.SortStableFunc(order, func(a, b *object.PlannedChange) int { return gravity(a) - gravity(b) })
+	names := printer{qualify: destinationOf(plan).qualify}
 	title := func(c *object.PlannedChange) string {
-		t := c.Address + ", " + summary(c)
+		t := c.Address + names.namespace(c.Ref) + ", " + summary(c)
 		if plan.Several() {
 			t += " (stack " + c.Stack() + ")"
 		}
@@ -38,7 +39,7 @@ func (p *PlanPage) changes(plan *object.Plan, all string) {
 	room, shown := maxPageDiffs, 0
 	for _, c := range order {
 		part := PlanPart{Symbol: symbol(c), Title: title(c), Field: firstField(c), Text: styled(maxPageDiff, func(q *printer) {
-			q.source = source
+			q.source, q.qualify = source, names.qualify
 			q.change(c)
 		})}
 		const around = 400 // the elements and the title of the part

@@ -43,10 +43,15 @@ func facts(plan *object.Plan, found object.Diagnostics) []PlanFact {
 	}
 	add("Errors", "alarm", "", errs...)
 
-	groups := map[string][]string{}
+	to := destinationOf(plan)
+	for _, x := range to.rows(oneLine) {
+		add(x.name, "", brief(x.text, mostLine))
+	}
+
+	groups, q := map[string][]string{}, printer{qualify: to.qualify}
 	for i := range plan.Changes {
 		g := changeGroup(&plan.Changes[i])
-		groups[g] = append(groups[g], plan.Changes[i].Address)
+		groups[g] = append(groups[g], plan.Changes[i].Address+q.namespace(plan.Changes[i].Ref))
 	}
 	for _, g := range changeGroups {
 		level := ""

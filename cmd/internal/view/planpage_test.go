@@ -107,6 +107,11 @@ func TestPlanPageHasAllThatTheTerminalHas(t *testing.T) {
 					}
 				}
 				lines++
+				for _, x := range destinationOf(plan).rows(oneLine) { // facts have their names in an element of their own
+					if text, ok := strings.CutPrefix(line, x.name+":"); ok {
+						line = x.name + "\n\n" + strings.TrimSpace(text)
+					}
+				}
 				if !strings.Contains(page, line) {
 					t.Errorf("the page lacks %q", line)
 				}

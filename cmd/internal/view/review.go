@@ -34,6 +34,8 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 		fmt.Fprintf(&out, "### Plan of %s, revision %d\n\n", code(plan.Stack), plan.Base+1)
 	}
 	fmt.Fprintf(&out, "**%s**\n", sentence(plan))
+	to := destinationOf(plan)
+	fmt.Fprintf(&out, "\n%s\n", to.sentence(code))
 	source := ""
 	if plan.Restore != nil {
 		source = "the snapshot"
@@ -59,9 +61,9 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 	}
 	switch {
 	case plan.Operation != nil:
-		section(&out, "Forecast", firstLines(rendered(func(p *printer) { p.operation(plan) }), maxForecastText), true)
+		section(&out, "Forecast", firstLines(rendered(func(p *printer) { p.qualify = to.qualify; p.operation(plan) }), maxForecastText), true)
 	case f.Outcome != "" && len(plan.Changes) > 0:
-		section(&out, "Forecast", firstLines(rendered(func(p *printer) { p.forecast(plan) }), maxForecastText), true)
+		section(&out, "Forecast", firstLines(rendered(func(p *printer) { p.qualify = to.qualify; p.forecast(plan) }), maxForecastText), true)
 	}
 	if len(plan.OutputChanges) > 0 && !plan.Several() {
 		section(&out, "Outputs", firstLines(rendered(func(p *printer) { p.outputs(plan.OutputChanges) }), maxWarningText), false)
@@ -73,7 +75,7 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 			}
 		}
 	}
-	worstFirst(&out, plan.Changes, "`berth show FILE` has the whole plan.", func(p *printer) { p.source, p.lowest = source, f.Lowest })
+	worstFirst(&out, plan.Changes, "`berth show FILE` has the whole plan.", func(p *printer) { p.source, p.lowest, p.qualify = source, f.Lowest, to.qualify })
 	_, err := out.WriteTo(w)
 	return err
 }
@@ -85,9 +87,9 @@ func worstFirst(out *bytes.Buffer, changes []object.PlannedChange, whole string,
 	const around = 400 // the lines of the section and the sentence about omitted changes
 	room := MaxMarkdown - out.Len() - around
 	var text strings.Builder
-	shown := 0
+	shown, qualify := 0, len(namespacesOf(changes)) > 1
 	for i := range order {
-		block := rendered(func(p *printer) { prepare(p); p.listed(&order[i]) })
+		block := rendered(func(p *printer) { p.qualify = qualify; prepare(p); p.listed(&order[i]) })
 		if next := i + 1; next == len(order) || !order[next].brief || order[next].first {
 			block += "\n"
 		}
@@ -232,8 +234,12 @@ func PlanAnnotations(out io.Writer, plan *object.Plan) error {
 	if plan.Several() {
 		title = stacksTitle(plan)
 	}
-	_, err := fmt.Fprintf(w, "%s::notice title=%s%[1]s::%[3]s\n", control, property(title), message(sentence(plan)))
-	return err
+	for _, text := range []string{DestinationSentence(plan), sentence(plan)} {
+		if _, err := fmt.Fprintf(w, "%s::notice title=%s%[1]s::%[3]s\n", control, property(title), message(text)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // shownAnnotations is how many errors, and how many warnings, GitHub shows for one step. The others

@@ -62,6 +62,8 @@ type printer struct {
 	alike map[string]object.Ref
 	// lowest has the lowest readiness of the workloads in a forecast.
 	lowest []object.Availability
+	// qualify is set if the namespace of an object is not obvious, so that each change shows its own.
+	qualify bool
 }
 
 // newPrinter returns a printer that writes to w through a Writer.
