@@ -226,18 +226,20 @@ func (m *statefulSetReconciler) completeRollout() {
 
 // waitMessage says for which nodes members wait, and what a person can do.
 func (m *statefulSetReconciler) waitMessage() string {
-	if len(m.status.Away) == 0 {
+	if len(m.status.Away) == 0 && m.highest < m.set.Spec.Replicas {
 		return ""
 	}
+	var out []string
 	by, data := map[string][]string{}, map[string]bool{} // by node
 	for _, p := range m.orderedPods() {
 		if slices.Contains(m.status.Away, p.Name) {
 			node := m.awaitedNode(p)
 			by[node] = append(by[node], p.Name)
 			data[node] = data[node] || m.hasVolumeOn(p, node)
+		} else if node := p.Spec.Node; p.Spec.Ordinal >= m.set.Spec.Replicas && p.Holds() {
+			out = append(out, fmt.Sprintf("%s was scaled away, but %s does not answer and may still run it. If %s is off for good: %s", p.Name, node, node, object.GiveUpNode(node, m.hasVolumeOn(p, node))))
 		}
 	}
-	var out []string
 	for _, node := range sortedKeys(by) {
 		out = append(out, object.AwaitedNode(by[node], node, data[node]))
 	}
@@ -366,7 +368,7 @@ func (m *statefulSetReconciler) checkDeadline() {
 	}
 	f := failure{reason: ReasonDeadline}
 	for _, p := range m.orderedPods() {
-		if !p.Status.Ready && !m.waitsForNode(p) {
+		if (!p.Status.Ready || p.Spec.Stop) && !m.waitsForNode(p) {
 			f = describePod(p)
 			if p.Spec.Stop {
 				f.message = fmt.Sprintf("pod %s on %s was asked to stop and still runs: nothing may take its place until it has ended. If it does not, restart its machine", p.Name, p.Spec.Node)
