@@ -62,8 +62,7 @@ func (a *revisionReconciler) instanceHealth(r object.Ref) gate {
 	}
 	end := a.startDeadlineAfter(a.status.Since, instanceDeadline)
 	if a.now.Before(end) {
-		a.wakeAt(end)
-		return gate{kind: gateWaits}
+		return a.waitForTime(end)
 	}
 	return gate{kind: gateFailed, failure: failure{reason: ReasonDeadline,
 		message: fmt.Sprintf("its controller %s did not report it ready within %s", t.Spec.Controller, object.Duration(instanceDeadline))}}

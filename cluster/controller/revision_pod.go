@@ -28,8 +28,7 @@ func (a *revisionReconciler) minRunTimeHealth(o object.Object) gate {
 		}
 	}
 	if a.now.Before(from) {
-		a.wakeAt(from)
-		return gate{kind: gateWaits}
+		return a.waitForTime(from)
 	}
 	return gate{}
 }
@@ -38,19 +37,16 @@ func (a *revisionReconciler) minRunTimeHealth(o object.Object) gate {
 // deadline while a container runs, only for the time in which none does.
 func (a *revisionReconciler) runHealth(p *object.Pod) gate {
 	a.runningPods = append(a.runningPods, p.Ref())
-	since := a.status.Since
+	since := latestOf(a.waveStart(), p.CreatedAt) // it may have had to wait for the pod that it replaces
 	if p.Status.Phase == object.PodLost {
 		since = latestOf(since, p.Status.Since)
 	}
 	for i := range p.Status.Containers {
 		c := &p.Status.Containers[i]
 		if c.State == "running" && p.Status.Phase != object.PodLost {
-			return gate{kind: gateWaits}
+			return a.waitForPodToSucceed()
 		}
 		since = latestOf(since, c.Finished)
-	}
-	if since.IsZero() {
-		since = a.rev.CreatedAt
 	}
 	return a.waitForDeadlineFrom(since, "not running", describePod(p))
 }

@@ -38,6 +38,11 @@ func Recovering(v *state.Snapshot, deployment object.Ref) bool {
 // Timed reports whether an object waits for a deadline or pause that does not count outages, and
 // returns the last time in its status.
 func Timed(o object.Object) (last time.Time, ok bool) {
+	if w, ok := o.(object.Workload); ok && o.Head().Kind != object.KindPod && o.Head().Owner.IsZero() {
+		if _, have := w.Pods(); have.Observed != o.Head().Version {
+			return o.Head().ChangedAt, true // a revision waits for its controller
+		}
+	}
 	switch o := o.(type) {
 	case *object.Deployment:
 		st := &o.Status

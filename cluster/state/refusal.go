@@ -47,7 +47,7 @@ func (r *Refusal) Record(v *Snapshot) object.Changeset {
 	if r.Defect {
 		e.Spec.Reason = object.ReasonControllerFailed
 	}
-	c := object.Changeset{Author: r.Author, Reason: "a write has failed", Time: r.At}
+	c := object.Changeset{Author: "master", Reason: "a write has failed", Time: r.At}
 	old, exists := Find[*object.Event](v, ref)
 	if !exists {
 		c.Create(e)
@@ -69,6 +69,16 @@ func (v *Snapshot) Refusals() iter.Seq[*object.Event] {
 			}
 		}
 	}
+}
+
+// RefusalOf returns the event of the last refusal for an object, or nil. It is cheap while the cluster
+// has no refusals.
+func (v *Snapshot) RefusalOf(about object.Ref) *object.Event {
+	for range v.Refusals() {
+		e, _ := Find[*object.Event](v, object.RefusalRef(about))
+		return e
+	}
+	return nil
 }
 
 // refusalsMark is the mark under which the events of refusals are indexed.

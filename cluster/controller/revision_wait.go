@@ -1,0 +1,245 @@
+package controller
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// A revision waits only through the waitFor functions of this file. Each one either sets the time at
+// which the wait ends, or says which person, node or run it is for. A wait that has used none of them
+// fails at podDeadline; see explainWait.
+
+const (
+	// recheckInterval is when a revision looks again at objects whose events may not wake it, because
+	// they are not of its stack.
+	recheckInterval = 10 * time.Second
+	// forPerson and forNode begin the messages of the waits that have no deadline.
+	forPerson = "waits for you: "
+	forNode   = "waits for node "
+	forNodes  = "waits for nodes "
+)
+
+// waits is what one Reconcile call has found that the revision waits for.
+type waits struct {
+	accounted bool   // a waitFor function was called
+	outside   string // the first person or node
+	note      string // the first of the other waits that people should know of
+}
+
+// WaitsForPersonOrNode reports whether a revision cannot end until a person acts or a node answers,
+// and says so: it is paused, or its message names the command or the node. For a revision that waits
+// for its revert or for another one of its sequence, it reports on that one.
+func WaitsForPersonOrNode(v *state.Snapshot, rev *object.Revision) bool {
+	for range v.Count(object.KindRevision) {
+		next, st, s := "", &rev.Status, rev.Spec.Sequence
+		switch {
+		case st.Phase.Final():
+			return false
+		case st.Phase == object.RevisionPaused:
+			return true
+		case st.Phase == object.RevisionReverting:
+			next = object.RevisionName(rev.Spec.Stack, st.RevertedBy)
+		case !st.Rolled.IsZero():
+			next = s.Next
+		case st.Wave == 0 && s.Previous != "":
+			next = s.Previous
+		default:
+			return strings.HasPrefix(st.Message, forPerson) || strings.HasPrefix(st.Message, forNode) || strings.HasPrefix(st.Message, forNodes)
+		}
+		var ok bool
+		if rev, ok = state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: next}); !ok {
+			return false
+		}
+	}
+	return false
+}
+
+// waitForTime waits until t.
+func (a *revisionReconciler) waitForTime(t time.Time) gate {
+	a.wakeAt(t)
+	a.waits.accounted = true
+	return gate{kind: gateWaits}
+}
+
+// waitForCommit waits for the changes of this call, whose events wake the revision. If they are
+// refused, failIfRefused ends the revision.
+func (a *revisionReconciler) waitForCommit() gate {
+	a.waits.accounted = true
+	return gate{kind: gateWaits}
+}
+
+// waitForController waits for a controller that enforces deadlines of its own in the status of an
+// object. If the controller cannot write, withRefusal enforces the deadline in its place.
+func (a *revisionReconciler) waitForController() gate {
+	a.waits.accounted = true
+	return gate{kind: gateWaits}
+}
+
+// waitForPerson waits without a deadline until a person runs a command.
+func (a *revisionReconciler) waitForPerson(command, why string) gate {
+	return a.waitOutside(fmt.Sprintf("%s%s (%s)", forPerson, command, why))
+}
+
+// waitForNode waits without a deadline for the node of a pod that was asked to stop.
+func (a *revisionReconciler) waitForNode(p *object.Pod) gate {
+	node := p.Spec.Node
+	why := fmt.Sprintf("on which pod %s was asked to stop and still runs. If the pod does not end, restart the machine", p.Name)
+	if p.Holds() {
+		why = fmt.Sprintf("which does not answer and may still run pod %s. If %s is off for good: %s", p.Name, node, object.GiveUpNode(node, p.Tied()))
+	}
+	return a.waitOutside(forNode + node + ", " + why)
+}
+
+// waitOutside is the common part of the waits for a person or node.
+func (a *revisionReconciler) waitOutside(message string) gate {
+	if a.waits.outside == "" {
+		a.waits.outside = message
+	}
+	a.waits.accounted = true
+	return gate{kind: gateWaits}
+}
+
+// waitForPodToSucceed waits without a deadline for a pod that runs to its end. waitMessage names it.
+func (a *revisionReconciler) waitForPodToSucceed() gate {
+	a.waits.accounted = true
+	return gate{kind: gateWaits}
+}
+
+// waitForDeadline waits until the wave has been open for podDeadline, and fails then.
+func (a *revisionReconciler) waitForDeadline(how string, f failure) gate {
+	return a.waitForDeadlineFrom(a.waveStart(), how, f)
+}
+
+// waitForDeadlineFrom waits until podDeadline has passed since a time, and fails then.
+func (a *revisionReconciler) waitForDeadlineFrom(since time.Time, how string, f failure) gate {
+	if end := a.startDeadlineAfter(since, podDeadline); a.now.Before(end) {
+		return a.waitForTime(end)
+	}
+	message := fmt.Sprintf("%s after %s", how, object.Duration(podDeadline))
+	if f.message != "" {
+		message += "; " + f.message
+	}
+	return gate{kind: gateFailed, failure: failure{reason: ReasonDeadline, message: message, log: f.log}}
+}
+
+// waveStart returns when the open wave was opened. A revision that has opened none is responsible for
+// the objects of those that it superseded, from its creation on.
+func (a *revisionReconciler) waveStart() time.Time {
+	if a.status.Since.IsZero() {
+		return a.rev.CreatedAt
+	}
+	return a.status.Since
+}
+
+// waitForObservation waits until the controller of a workload has acted on its specification.
+func (a *revisionReconciler) waitForObservation(w object.Workload) gate {
+	since := latestOf(a.waveStart(), w.Head().ChangedAt)
+	if end := a.startDeadlineAfter(since, max(podDeadline, progressDeadline(w))); a.now.Before(end) {
+		return a.waitForTime(end)
+	}
+	return a.waitForDeadlineFrom(since, "its controller has not acted on the change", failure{})
+}
+
+// waitForWorkload waits for a workload whose own status says when it has failed.
+func (a *revisionReconciler) waitForWorkload(w object.Workload) gate {
+	if job, ok := w.(*object.Job); ok {
+		return a.waitForJob(job)
+	}
+	if _, have := w.Pods(); have.Observed != w.Head().Version {
+		return a.waitForObservation(w)
+	}
+	switch r, rolls := w.Rollout(); {
+	case rolls && *r.Paused:
+		return a.waitForPerson("berth rollout resume "+object.Named(w), "the rollout is paused")
+	case rolls && r.Status.Canary != nil && r.Status.Canary.Waits:
+		return a.waitForPerson("berth rollout promote "+object.Named(w), "the rollout is at a manual step")
+	}
+	return a.waitForController()
+}
+
+// waitForJob waits for the run of a job. A run without a timeout has no deadline, so after a while the
+// revision says how a person can end it.
+func (a *revisionReconciler) waitForJob(job *object.Job) gate {
+	if job.Status.Phase != object.JobRunning {
+		if job.Status.Observed != job.Version {
+			return a.waitForObservation(job)
+		}
+		return a.waitForController()
+	}
+	for _, try := range job.Status.Open {
+		if p, ok := a.get(object.Ref{Kind: object.KindPod, Namespace: job.Namespace, Name: try.Pod}).(*object.Pod); ok && p.Spec.Stop && !p.Terminal() {
+			return a.waitForEnd(p)
+		}
+	}
+	if job.Spec.Timeout != 0 {
+		a.wakeIn(podDeadline) // a pod may be asked to stop without a change of the job
+		return a.waitForController()
+	}
+	if end := job.Status.Since.Add(podDeadline); a.now.Before(end) {
+		return a.waitForTime(end)
+	}
+	return a.waitForPerson("berth rollout abort --stack "+a.rev.Spec.Stack, fmt.Sprintf("only if %s should not go on: it is still running and has no timeout", job.Ref().Address()))
+}
+
+// waitForEnd waits until a pod that is no longer wanted is gone. Nothing may take the place of a pod
+// that may still run, so if its node does not end it, the revision names the node.
+func (a *revisionReconciler) waitForEnd(p *object.Pod) gate {
+	a.wakeIn(recheckInterval)
+	var grace time.Duration
+	if t := a.v.Template(p); t != nil {
+		grace = t.Grace.D()
+	}
+	overdue := p.Spec.Stop && p.Spec.Node != "" && !p.Terminal() && a.now.Sub(p.ChangedAt) >= grace+podDeadline
+	if p.Holds() || overdue {
+		return a.waitForNode(p)
+	}
+	return a.waitForController()
+}
+
+// explainWait returns the gate of a wave that waits, and the message of the revision.
+func (a *revisionReconciler) explainWait(g gate) (gate, string) {
+	if !a.waits.accounted {
+		about := g.object
+		g = a.waitForDeadline("not healthy", failure{})
+		g.object = about
+	}
+	if a.waits.outside != "" {
+		return g, a.waits.outside
+	}
+	if u := Uptime(a.v); u.Down() {
+		long := u.Spec.Outages[len(u.Spec.Outages)-1].From.Add(object.LongOutage)
+		if !a.now.Before(long) {
+			return g, forNodes + "to report again, and no deadline passes until they do. See: berth get nodes"
+		}
+		a.wakeAt(long)
+	}
+	if a.waits.note != "" {
+		return g, a.waits.note
+	}
+	return g, a.waitMessage()
+}
+
+// outageKeys returns the open revisions when an outage begins or ends.
+func outageKeys(v *state.Snapshot, e state.Event) []object.Ref {
+	was, _ := e.Before.(*object.Uptime)
+	is, _ := e.After.(*object.Uptime)
+	if was.Down() == is.Down() {
+		return nil
+	}
+	return openRevisions(v)
+}
+
+// openRevisions returns the newest revision of each stack, unless it has ended.
+func openRevisions(v *state.Snapshot) []object.Ref {
+	var keys []object.Ref
+	for s := range state.All[*object.Stack](v, object.KindStack) {
+		if rev, ok := state.Find[*object.Revision](v, revisionRef(s.Name, s.Spec.Revision)); ok && !rev.Status.Phase.Final() {
+			keys = append(keys, rev.Ref())
+		}
+	}
+	return keys
+}
