@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"github.com/berthdev/berth/internal/seeds"
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
 )
 
 func TestFormat(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
-	"github.com/berthdev/berth/internal/seeds"
 )
 
 func daemonSet(name, image string, change ...func(*object.DaemonSet)) *object.DaemonSet {

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
-	"github.com/berthdev/berth/internal/seeds"
 )
 
 // randomCluster has up to a hundred nodes of different sizes in three zones.

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
-	"github.com/berthdev/berth/internal/seeds"
 )
 
 // eventful returns a stack with all pods that start and end in another way than those of a

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
-	"github.com/berthdev/berth/internal/seeds"
 )
 
 // One who asks, as a fellow master vouches for them, and the names that grants may use.

@@ -17,8 +17,8 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/internal/seeds"
 )
 
 // watcher collects what a watch says.

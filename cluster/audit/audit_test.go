@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/internal/seeds"
 )
 
 // clock is one that a test sets.

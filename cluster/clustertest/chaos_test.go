@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/clustertest/history"
-	"github.com/berthdev/berth/internal/seeds"
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
 )
 
 // TestChaos runs masters with their API, over mutual TLS, under faults that a seed

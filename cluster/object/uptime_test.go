@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/berthdev/berth/internal/seeds"
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)

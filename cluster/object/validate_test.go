@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/berthdev/berth/internal/seeds"
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
 )
 
 func goodDeployment() *Deployment {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"github.com/berthdev/berth/internal/seeds"
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
 )
 
 func filledApply(seed uint64) *ApplyRequest {

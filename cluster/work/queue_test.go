@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
-	"github.com/berthdev/berth/internal/seeds"
 )
 
 var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)

@@ -12,9 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/operator"
-	"github.com/berthdev/berth/internal/seeds"
 )
 
 // member is a simulated member: its pod, and what PostgreSQL and start.sh do in it.

@@ -1,3 +1,3 @@
 package network
 
-import _ "github.com/berthdev/berth/internal/seeds" // gives rapid its default seed
+import _ "github.com/berthdev/berth/cluster/clustertest/seeds" // gives rapid its default seed
