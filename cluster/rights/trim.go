@@ -52,6 +52,7 @@ func (x *View) Trim(o object.Object) object.Object {
 			}
 		}
 		x.keepReadable(reflect.ValueOf(&n.Status).Elem())
+		n.Status.Opened = openedAmong(o.Status.Opened, n.Spec.Changes)
 		n.Spec.Placements = x.placements(o.Spec.Placements)
 		n.Status.Deviations = slices.DeleteFunc(slices.Clone(o.Status.Deviations), func(d object.Deviation) bool { return !x.readsPod(d.Pod) })
 		n.Spec.Outputs, n.Spec.Images = nil, nil // of all objects
@@ -61,6 +62,17 @@ func (x *View) Trim(o object.Object) object.Object {
 		return &n
 	}
 	return o
+}
+
+// openedAmong returns those of the opened objects that are among the changes. An identity that may
+// read a change may know whether it was written, also if it reads the object only as a part of an
+// instance.
+func openedAmong(opened []object.Ref, changes []object.RevisionChange) []object.Ref {
+	among := make(map[object.Ref]bool, len(changes))
+	for i := range changes {
+		among[changes[i].Ref] = true
+	}
+	return slices.DeleteFunc(slices.Clone(opened), func(r object.Ref) bool { return !among[r] })
 }
 
 // sequence returns the revisions that roll together, without the names of those that the identity may
