@@ -37,17 +37,17 @@ func (c *ImageImportCmd) Run(s *session) error {
 	if err != nil {
 		return err
 	}
-	if c.JSON {
-		return s.json(nodes)
-	}
 	var errs []error
+	if c.JSON {
+		errs = append(errs, s.json(nodes))
+	}
 	for _, n := range nodes {
 		if n.Error != nil {
 			errs = append(errs, fmt.Errorf("node %s: %w", n.Node, n.Error))
-			continue
-		}
-		for _, i := range n.Images {
-			fmt.Fprintf(s.stdout, "%s: %s\n", n.Node, i.Name)
+		} else if !c.JSON {
+			for _, i := range n.Images {
+				fmt.Fprintf(s.stdout, "%s: %s\n", n.Node, i.Name)
+			}
 		}
 	}
 	if len(nodes) == 0 {

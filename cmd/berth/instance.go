@@ -169,6 +169,11 @@ func (s *session) awaitInstance(ctx context.Context, cl *client.Client, ref obje
 		if *how = missing; ok {
 			return errDone
 		}
+		for _, part := range now.Objects {
+			if hasFailed(part.Object) {
+				return s.tracker(ctx, cl, true).unlessRecovered(part.Object)
+			}
+		}
 		return nil
 	})
 	if errors.Is(err, errDone) {

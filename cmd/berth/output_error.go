@@ -47,6 +47,8 @@ func (s *session) errorObject(err error) *object.Error {
 		return &object.Error{Code: object.CodeUnavailable, Message: "the command was interrupted"}
 	case !errors.As(err, &code):
 		return &object.Error{Code: object.CodeInternal, Message: err.Error()}
+	case len(s.mistakes) > 0:
+		return &object.Error{Code: object.CodeInvalid, Message: "the configuration has mistakes", Diagnostics: s.mistakes}
 	}
 	return nil
 }

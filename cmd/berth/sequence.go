@@ -6,72 +6,52 @@ import (
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cmd/internal/view"
+	"github.com/berthdev/berth/cmd/internal/outcome"
 )
 
-// commitSequence applies a plan whose stacks roll one after another, and follows them in this
-// order. If one fails it waits until all are reverted.
-func (s *session) commitSequence(cl *client.Client, r object.ApplyRequest, detach, asJSON bool) error {
-	applied, err := cl.Apply(s.ctx, r)
-	if err != nil {
-		return err
+// followSequence follows revisions that roll one after another, in their order. If one fails it
+// waits until all are reverted. The masters let no other revision supersede them.
+func (t tracker) followSequence(all []object.Applied, kinds []object.Kind) (applyResult, error) {
+	rolled := func(f *follower) bool {
+		st := &f.rev.Status
+		return hasEnded(st.Phase) || st.Phase == object.RevisionRunning && !st.Rolled.IsZero()
 	}
-	if detach {
-		if asJSON {
-			return s.json(applyResult{Changed: true, Applied: &applied})
-		}
-		for _, a := range append([]object.Applied{applied}, applied.Then...) {
-			s.printCommitted(a)
-		}
-		return nil
-	}
-	kinds := planKinds(&r.Plan)
-	r = object.ApplyRequest{} // it may be large, and is no longer needed
-	all := append([]object.Applied{applied}, applied.Then...)
-	rolled := func(r *object.Revision) bool {
-		return hasEnded(r.Status.Phase) || r.Status.Phase == object.RevisionRunning && !r.Status.Rolled.IsZero()
-	}
-	var failed *object.Revision
+	var paused *object.Revision
 	for i, a := range all {
-		if !asJSON {
-			fmt.Fprintf(s.stdout, "\nStack %s, revision %d (%d of %d):\n", a.Stack, a.Number, i+1, len(all))
-		}
-		rev, err := s.followUntil(cl, a, kinds, asJSON, rolled)
+		fmt.Fprintf(t.out, "\nStack %s, revision %d (%d of %d):\n", a.Stack, a.Number, i+1, len(all))
+		rev, err := t.followUntil(a, kinds, rolled)
 		if err != nil {
-			return err
+			return applyResult{}, t.stopped(a, err)
+		}
+		if rev.Status.Phase == object.RevisionPaused {
+			paused = rev
+			break
 		}
 		if p := rev.Status.Phase; p != object.RevisionRunning && p != object.RevisionHealthy {
-			failed = rev
+			fmt.Fprint(t.out, "\nWaiting until all stacks are reverted.\n")
 			break
 		}
 	}
-	if failed != nil && failed.Status.Phase != object.RevisionPaused && !asJSON {
-		fmt.Fprint(s.stdout, "\nWaiting until all stacks are reverted.\n")
-	}
-	result := applyResult{Changed: true, Applied: &applied}
-	var ended []*object.Revision
-	for _, a := range all {
-		var rev *object.Revision
-		if failed != nil && failed.Status.Phase == object.RevisionPaused {
-			rev, err = client.Get[*object.Revision](s.ctx, cl, a.Revision)
-		} else {
-			rev, err = s.follow(cl, a, kinds, true)
+	stacks := make([]applyResult, len(all))
+	for i, a := range all {
+		rev, err := paused, error(nil)
+		switch {
+		case paused == nil:
+			rev, err = t.quiet().follow(a, nil)
+		case paused.Ref() != a.Revision: // the others wait for it
+			rev, err = client.Get[*object.Revision](t.ctx, t.client, a.Revision)
+		}
+		var end outcome.Outcome
+		if err == nil {
+			end, err = t.awaitOutcome(rev)
 		}
 		if err != nil {
-			return err
+			return applyResult{}, t.stopped(a, err)
 		}
-		ended = append(ended, rev)
-		result.Stacks = append(result.Stacks, applyResult{Changed: true, Applied: &a, Status: &rev.Status})
+		stacks[i] = resultOf(rev, end)
+		stacks[i].Applied = &a
 	}
-	if asJSON {
-		err = s.json(result)
-	} else {
-		err = view.SequenceApplied(s.stdout, ended, s.style(s.stdout))
-	}
-	if err == nil && failed != nil {
-		return exitCode(exitFailed)
-	}
-	return err
+	return resultOfStacks(stacks), nil
 }
 
 // stacksOf returns the stacks of a plan for a question: the stack shop, the stacks platform, pay and 3 more.

@@ -8,6 +8,8 @@ import (
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/outcome"
+	"github.com/berthdev/berth/cmd/internal/view"
 )
 
 // WaitCmd is `berth wait`.
@@ -40,7 +42,8 @@ func (a *awaited) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Run waits for the objects. After the timeout it returns an error with the code timeout.
+// Run waits for the objects. After the timeout it returns an error with the code timeout. If an
+// object has failed and does not become healthy by itself, the exit code is 4 at once.
 func (c *WaitCmd) Run(s *session) error {
 	cl, refs, err := s.named(c.Objects, c.NamespaceFlags, c.Selector)
 	if err != nil {
@@ -60,24 +63,89 @@ func (c *WaitCmd) Run(s *session) error {
 func (c *WaitCmd) wait(ctx context.Context, s *session, cl *client.Client, ref object.Ref) error {
 	last := "does not exist"
 	if ref.Kind.Type() != "" && c.For == "healthy" {
-		return c.waited(ctx, s, ref, s.awaitInstance(ctx, cl, ref, &last), last)
+		err := s.awaitInstance(ctx, cl, ref, &last)
+		return c.waited(ctx, s, ref, err, last)
+	}
+	if c.For == "healthy" {
+		err := s.tracker(ctx, cl, true).awaitHealthy(ref, &last)
+		return c.waited(ctx, s, ref, err, last)
 	}
 	_, err := cl.WaitFor(ctx, ref, func(o object.Object) (bool, error) {
-		switch {
-		case o == nil:
-			last = "does not exist"
-			return c.For == "gone", nil
-		case c.For == "exists":
-			return true, nil
-		case c.For == "gone":
+		if o != nil {
 			last = "still exists"
-			return false, nil
 		}
-		healthy, why := object.Healthy(o)
-		last = why
-		return healthy, nil
+		return (o == nil) == (c.For == "gone"), nil
 	})
 	return c.waited(ctx, s, ref, err, last)
+}
+
+// awaitHealthy waits until an object is healthy, or has failed for good. how has its last state.
+func (t tracker) awaitHealthy(ref object.Ref, how *string) error {
+	for {
+		o, err := t.client.WaitFor(t.ctx, ref, func(o object.Object) (healthy bool, _ error) {
+			if o == nil {
+				*how = "does not exist"
+				return false, nil
+			}
+			healthy, *how = object.Healthy(o)
+			return healthy || hasFailed(o), nil
+		})
+		if err != nil || !hasFailed(o) {
+			return err
+		}
+		if rev, ok := o.(*object.Revision); ok {
+			return t.revisionFailure(rev)
+		}
+		if err := t.unlessRecovered(o); err != nil {
+			return err
+		}
+	}
+}
+
+// hasFailed reports whether an object cannot become healthy unless it is changed.
+func hasFailed(o object.Object) bool {
+	switch x := o.(type) {
+	case *object.Revision:
+		p := x.Status.Phase
+		return p == object.RevisionReverting || p.Final() && p != object.RevisionHealthy
+	case *object.Pod:
+		return x.Status.Phase == object.PodFailed
+	case object.Workload:
+		return x.Health().State == object.HealthFailed
+	}
+	return false
+}
+
+// revisionFailure prints why a revision has failed and returns the exit code. It returns nil if the
+// revision was superseded and a successor completes its changes.
+func (t tracker) revisionFailure(rev *object.Revision) error {
+	end, err := t.awaitOutcome(rev)
+	if err != nil || end.State == outcome.Complete {
+		return err
+	}
+	return errors.Join(view.Shortfall(t.s.stderr, rev, end, t.s.style(t.s.stderr)), exitCode(exitFailed))
+}
+
+// unlessRecovered prints the failure of a workload and returns the exit code, unless the workload
+// is given another version. That is known when the release that changes it has ended, since its
+// revert puts the former version back.
+func (t tracker) unlessRecovered(failed object.Object) error {
+	ref := failed.Ref()
+	if ref.Kind.Rolls() {
+		rev, err := t.s.releaseOf(t.client, failed.Head().Stack, ref)
+		if err == nil && rev != nil {
+			_, err = t.follow(appliedAs(rev), nil)
+		}
+		if err != nil {
+			return err
+		}
+		if now, err := t.client.Get(t.ctx, ref); ignoreUnreadable(err) != nil || err == nil && !hasFailed(now) {
+			return err
+		}
+	}
+	_, how := object.Healthy(failed)
+	t.s.printError(&object.Error{Code: object.CodeConflict, Ref: ref, Message: "has failed and does not become healthy by itself: " + how, Hint: "See: berth describe " + ref.String()})
+	return exitCode(exitFailed)
 }
 
 // waited prints that the object is as desired, or returns the error, with its last state after the timeout.

@@ -1,0 +1,208 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/view"
+)
+
+// ApplyFlags are the flags of the commands that apply a plan and report its result.
+type ApplyFlags struct {
+	JSONFlag
+	JSONInto string          `name:"json-into" placeholder:"FILE" type:"path" help:"Also write the result as JSON to this file."`
+	Detach   bool            `help:"Return when the change is committed; do not follow the rollout."`
+	Timeout  object.Duration `placeholder:"DURATION" help:"How long to wait at most, for an unfinished revision and for the rollout together; default: no limit. The rollout continues on the masters."`
+}
+
+// applyJob is a plan, with what a command has decided about how it is applied.
+type applyJob struct {
+	client  *client.Client
+	request object.ApplyRequest
+
+	show             bool   // print the plan first
+	question, detail string // ask for approval, unless empty
+	unchanged        string // what to print if the plan is empty
+	saved            bool   // the plan is from a file
+	keepsData        bool   // the user has decided what a saved plan has left open
+	// joinsUnfinished makes an empty plan follow the newest revision of its stack if that has not
+	// ended: users who apply again after their job was killed want to see its result.
+	joinsUnfinished bool
+}
+
+// runApply is the whole of a command that applies a plan: it prepares the job, applies it, prints
+// the result and returns its exit code.
+func (s *session) runApply(f ApplyFlags, prepare func(*session) (*applyJob, error)) error {
+	job, err := prepare(s)
+	if err != nil {
+		return s.report(refusal(err), f)
+	}
+	return s.report(s.apply(job, f), f)
+}
+
+// apply is the one procedure by which all commands apply a plan: it shows the plan, refuses it or
+// asks for approval, commits it and follows the rollout. The output format decides only whether the
+// plan and the progress are shown.
+func (s *session) apply(job *applyJob, f ApplyFlags) applyResult {
+	p := &job.request.Plan
+	if err := job.approve(s, f.JSON); err != nil {
+		return refusal(err)
+	}
+	ctx, cancel := s.ctx, context.CancelFunc(func() {})
+	if f.Timeout > 0 {
+		ctx, cancel = context.WithTimeout(ctx, f.Timeout.D())
+	}
+	defer cancel()
+	t := s.tracker(ctx, job.client, f.JSON)
+	if p.Empty() {
+		return job.nothingToChange(t, f.Detach)
+	}
+	applied, err := job.commit(t)
+	if e := staleBecause(err, object.StaleApplied); e != nil {
+		return job.rejoin(t, e, f.Detach)
+	}
+	if err != nil {
+		return uncommitted(err)
+	}
+	return job.follow(t, applied, f.Detach)
+}
+
+// approve shows the plan, and returns an error if it is refused or the user does not approve it.
+// With quiet, standard output is kept for the result: the plan is shown only for a question, and
+// both go to standard error.
+func (job *applyJob) approve(s *session, quiet bool) error {
+	p, w := &job.request.Plan, s.stdout
+	if quiet {
+		w = s.stderr
+	}
+	if job.show && (!quiet || job.question != "" && s.interactive()) {
+		if err := view.Plan(w, p, s.style(w)); err != nil {
+			return err
+		}
+	} else if job.saved && !quiet {
+		if err := view.Destination(w, p, s.style(w)); err != nil {
+			return err
+		}
+		fmt.Fprintln(w)
+	}
+	if p.Empty() {
+		return nil
+	}
+	if err := job.refuse(s); err != nil || job.question == "" {
+		return err
+	}
+	return s.confirmOn(w, job.question, view.DestinationSentence(p)+"\n  "+job.detail)
+}
+
+// refuse returns the reason why the masters would refuse the plan, so that the user is not asked in
+// vain. The masters check all of this again.
+func (job *applyJob) refuse(s *session) error {
+	p := &job.request.Plan
+	if !job.keepsData {
+		if err := s.checkDataChoice(p); err != nil {
+			return errors.Join(err, &object.Error{Code: object.CodeGuard, Message: "the plan destroys a stack and does not say what happens to its data", Hint: "Use --destroy-data or --keep-data."})
+		}
+	}
+	if err := p.LackError(); err != nil {
+		return err
+	}
+	if err := object.Broken(p.Broken); err != nil {
+		return err
+	}
+	if err := s.checkVerdicts(p); err != nil {
+		return err
+	}
+	if !job.saved { // a saved plan may have been made in a freeze that is over
+		if err := object.Refuses(p.Freezes, s.flags.OverrideFreeze); err != nil {
+			return err
+		}
+	}
+	if unplaced := p.Forecast.Unplaced; len(unplaced) > 0 && !job.request.AllowUnplaced {
+		return &object.Error{Code: object.CodeUnplaceable, Message: fmt.Sprintf("%s would fit on no node: %s", plural(len(unplaced), "pod"), unplaced[0].Reason),
+			Hint: unplaced[0].Advice() + ", or apply anyway with --allow-unplaced."}
+	}
+	return nil
+}
+
+// commit sends the plan to the masters. If it would drop the remaining waves of a newer revision,
+// commit waits for those and sends it again.
+func (job *applyJob) commit(t tracker) (object.Applied, error) {
+	waits := map[object.Ref]int{}
+	for {
+		applied, err := job.client.Apply(t.s.ctx, job.request)
+		e := staleBecause(err, object.StaleUnfinished)
+		if e == nil {
+			return applied, err
+		}
+		waits[e.Ref]++
+		if err := t.awaitUnfinished(e, waits[e.Ref]); err != nil {
+			return applied, err
+		}
+	}
+}
+
+// follow follows the rollout of a committed plan to its end, unless detached.
+func (job *applyJob) follow(t tracker, applied object.Applied, detach bool) applyResult {
+	p := &job.request.Plan
+	r, err := applyResult{Outcome: outcomeAccepted, operation: p.Operation}, error(nil)
+	switch kinds := planKinds(p); {
+	case detach:
+	case p.Operation != nil:
+		r, err = t.followOperation(p)
+	default:
+		job.request = object.ApplyRequest{} // it may be large, and is no longer needed
+		r, err = t.followRevisions(applied, kinds)
+	}
+	if err != nil {
+		r = applyResult{Outcome: outcomeUnknown, err: err}
+	}
+	r.Changed, r.Applied = true, &applied
+	return r
+}
+
+// followRevisions follows all revisions that a plan has become.
+func (t tracker) followRevisions(applied object.Applied, kinds []object.Kind) (applyResult, error) {
+	switch {
+	case len(applied.Restored) > 0:
+		return t.followRestore(applied.Restored, kinds)
+	case len(applied.Then) > 0:
+		return t.followSequence(revisionsOf(applied), kinds)
+	}
+	return t.toEnd(applied, kinds)
+}
+
+// revisionsOf returns the revisions that a plan has become, in its order.
+func revisionsOf(a object.Applied) []object.Applied {
+	if len(a.Restored) > 0 {
+		return a.Restored
+	}
+	return append([]object.Applied{a}, a.Then...)
+}
+
+// nothingToChange returns the result of an empty plan.
+func (job *applyJob) nothingToChange(t tracker, detach bool) applyResult {
+	unchanged := applyResult{Outcome: outcomeUnchanged, note: job.unchanged}
+	stack := job.request.Plan.Stack // empty for operations and restores
+	if !job.joinsUnfinished || detach || stack == "" {
+		return unchanged
+	}
+	rows, err := t.s.listHistory(job.client, client.ListOptions{Stack: stack, Rows: true})
+	if ignoreUnreadable(err) != nil {
+		return refusal(err)
+	}
+	if err != nil || rows.revisions[0].Status.Phase.Final() {
+		return unchanged
+	}
+	rev := rows.revisions[0]
+	at := appliedAs(rev)
+	fmt.Fprintf(t.out, "\nRevision %d, by %s, is still in progress. Following it.\n", at.Number, rev.Spec.Author)
+	r, err := t.toEnd(at, revisionKinds(rev))
+	if err != nil {
+		r = applyResult{Outcome: outcomeUnknown, Applied: &at, err: err}
+	}
+	r.Changed = false
+	return r
+}

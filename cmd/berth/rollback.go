@@ -1,0 +1,101 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
+)
+
+// RollbackCmd is `berth rollback`.
+type RollbackCmd struct {
+	ApplyFlags
+	Number        int    `arg:"" optional:"" help:"The revision to return to; default: the last healthy one before the newest."`
+	Stack         string `complete:"stack" placeholder:"NAME" help:"The stack; default: that of the configuration."`
+	AutoApprove   bool   `help:"Do not ask for approval."`
+	AllowUnplaced bool   `help:"Apply even if some pods fit on no node yet."`
+	GuardFlags
+	PinFlag
+}
+
+// Run requests a plan for the rollback, shows it and applies it.
+func (c *RollbackCmd) Run(s *session) error { return s.runApply(c.ApplyFlags, c.prepare) }
+
+func (c *RollbackCmd) prepare(s *session) (*applyJob, error) {
+	past, err := s.stackHistory(c.Stack)
+	if err != nil {
+		return nil, err
+	}
+	number := c.Number
+	if number == 0 {
+		if number = object.HealthyBefore(past.revisions); number == 0 {
+			return nil, &object.Error{Code: object.CodeNotFound, Message: "no earlier revision of " + past.stack + " was healthy", Hint: "See: berth history"}
+		}
+	}
+	options := plan.Options{Guards: c.guards(), PinImages: c.PinImages}
+	p, err := s.makePlan(past.client, &plan.Request{Options: options, Revision: &plan.Revision{Stack: past.stack, Number: number, Origin: s.origin(c.Stack)}})
+	if err != nil {
+		return nil, err
+	}
+	job := &applyJob{client: past.client, request: object.ApplyRequest{Plan: *p, AllowUnplaced: c.AllowUnplaced}, show: true}
+	if !c.AutoApprove {
+		job.question, job.detail = fmt.Sprintf("Roll the stack %s back to revision %d?", past.stack, number), "Configuration, secrets and services included."
+	}
+	return job, nil
+}
+
+// RolloutUndoCmd is `berth rollout undo`.
+type RolloutUndoCmd struct {
+	WorkloadArg
+	ApplyFlags
+	To            int  `complete:"version" placeholder:"N" help:"Revision of the stack whose version to return to; default: the previous one."`
+	AllowUnplaced bool `help:"Apply even if some pods fit on no node yet."`
+}
+
+// Run commits a revision that returns one workload to an earlier version.
+func (c *RolloutUndoCmd) Run(s *session) error { return s.runApply(c.ApplyFlags, c.prepare) }
+
+func (c *RolloutUndoCmd) prepare(s *session) (*applyJob, error) {
+	cl, d, err := s.rolled(c.WorkloadArg)
+	if err != nil {
+		return nil, err
+	}
+	ref := d.Ref()
+	if in := d.Head().Instance; !in.IsZero() {
+		ref = in // the type decides about the workload, and would create the present version again
+	}
+	if d.Head().Stack == "" {
+		return nil, &object.Error{Code: object.CodeInvalid, Ref: ref, Message: "belongs to no stack, so its earlier versions are not recorded", Hint: "Write its earlier specification with the API."}
+	}
+	past, err := s.readHistory(cl, d.Head().Stack)
+	if err != nil {
+		return nil, err
+	}
+	number := c.To
+	if number == 0 {
+		if number = object.VersionBefore(past.revisions, ref); number == 0 {
+			return nil, object.Errorf(object.CodeNotFound, ref, "has no earlier healthy version")
+		}
+	}
+	p, err := s.makePlan(cl, &plan.Request{Options: plan.Options{PinImages: plan.PinAuto}, Revision: &plan.Revision{Stack: past.stack, Number: number, Only: []object.Ref{ref}}})
+	if err != nil {
+		return nil, err
+	}
+	if last := object.ChangedLast(past.revisions, ref); p.Empty() && last != nil && last.Spec.Number > number && restartsOnly(changeOf(last, ref)) {
+		hint := fmt.Sprintf("Roll the whole stack back with: berth rollback %d --stack %s", number, past.stack)
+		if !last.Status.Phase.Final() {
+			hint = "Revert that revision with: berth rollout abort --stack " + past.stack
+		}
+		return nil, &object.Error{Code: object.CodeInvalid, Ref: ref, Hint: hint,
+			Message: fmt.Sprintf("got its present version because revision %d changed a config map or secret that it reads, and undo changes only the workload itself", last.Spec.Number)}
+	}
+	return &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, AllowUnplaced: c.AllowUnplaced}, show: !p.Empty(),
+		unchanged: fmt.Sprintf("%s is already the same as in revision %d.", ref, number)}, nil
+}
+
+// restartsOnly reports whether a change leaves a workload as it is, so that it rolls only because
+// of what it reads.
+func restartsOnly(c *object.RevisionChange) bool {
+	return c.Op == object.OpUpdate && !c.Owns && c.Ref.Kind.Rolls() && !c.Before.IsZero() && !c.After.IsZero() &&
+		object.Equal(c.Before.Object, c.After.Object) && object.SamePins(c.Before.Object, c.After.Object)
+}

@@ -1,0 +1,247 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/outcome"
+	"github.com/berthdev/berth/cmd/internal/view"
+)
+
+// RolloutStatusCmd is `berth rollout status`.
+type RolloutStatusCmd struct {
+	JSONFlag
+	NamespaceFlags
+	Workload string `arg:"" optional:"" complete:"rollout" help:"A workload that rolls, as web or daemon_set/logs; default: the stack's newest release."`
+	Name     string `arg:"" optional:"" help:"The name, if the kind is an argument of its own: daemon_set logs."`
+	Stack    string `complete:"stack" placeholder:"NAME" help:"The stack; default: that of the configuration."`
+	NoWait   bool   `help:"Show the progress and return."`
+}
+
+// Run follows the newest release of a stack, or a single workload. A release is a revision that is
+// not a revert: the exit code is the same before and after the revert of one that has failed.
+func (c *RolloutStatusCmd) Run(s *session) error {
+	cl, err := s.connect()
+	if err != nil {
+		return err
+	}
+	t := s.tracker(s.ctx, cl, c.JSON)
+	if c.Workload == "" {
+		return c.ofStack(t)
+	}
+	return c.ofWorkload(t)
+}
+
+// fellShort reports whether it is certain that a revision does not complete by itself.
+func fellShort(r applyResult) bool {
+	return r.Outcome != outcome.Complete && r.Outcome != outcome.Pending || r.Status.Phase == object.RevisionReverting
+}
+
+// releaseStatus is the JSON output for a stack.
+type releaseStatus struct {
+	*object.Revision
+	Outcome   outcome.State      `json:"outcome"`
+	Successor *outcome.Successor `json:"successor,omitempty"`
+	Lost      []outcome.Loss     `json:"lost,omitempty"`
+}
+
+func (c *RolloutStatusCmd) ofStack(t tracker) error {
+	s := t.s
+	stack, err := s.stack(c.Stack)
+	if err != nil {
+		return err
+	}
+	past, err := s.readHistory(t.client, stack)
+	if err != nil {
+		return err
+	}
+	release, _ := past.release()
+	r, err := t.status(release, !c.NoWait)
+	if err != nil {
+		return err
+	}
+	if c.JSON {
+		err = s.json(releaseStatus{r.revision, r.Outcome, r.Successor, r.Lost})
+	} else {
+		err = t.printRelease(r)
+	}
+	if err == nil && fellShort(r) {
+		return exitCode(exitFailed)
+	}
+	return err
+}
+
+// status returns the result of a revision. With wait it follows the revision until that is known.
+func (t tracker) status(rev *object.Revision, wait bool) (applyResult, error) {
+	end, _, err := t.outcomeNow(rev)
+	if err == nil && wait && end.State == outcome.Pending {
+		return t.toEnd(appliedAs(rev), revisionKinds(rev))
+	}
+	return resultOf(rev, end), err
+}
+
+// printRelease prints a release with its revert, and what it waits for or why it fell short.
+func (t tracker) printRelease(r applyResult) error {
+	s, list := t.s, []*object.Revision{r.revision}
+	if n := r.Status.RevertedBy; n != 0 {
+		revert, err := client.Get[*object.Revision](t.ctx, t.client, object.Ref{Kind: object.KindRevision, Name: object.RevisionName(r.Applied.Stack, n)})
+		if ignoreUnreadable(err) != nil {
+			return err
+		}
+		if err == nil {
+			list = append(list, revert)
+		}
+	}
+	if err := view.History(s.stdout, list, s.style(s.stdout)); err != nil {
+		return err
+	}
+	if fellShort(r) {
+		if err := view.Shortfall(s.stdout, r.revision, r.end(), s.style(s.stdout)); err != nil {
+			return err
+		}
+	}
+	return view.Waiting(s.stdout, list[len(list)-1], s.style(s.stdout))
+}
+
+func (c *RolloutStatusCmd) ofWorkload(t tracker) error {
+	s := t.s
+	ref, err := s.workload(WorkloadArg{c.NamespaceFlags, c.Workload, c.Name})
+	if err != nil {
+		return err
+	}
+	stack, _ := s.stack(c.Stack) // for a workload that a release has yet to create, or that its revert has deleted
+	if o, err := t.client.Get(s.ctx, ref); err == nil {
+		stack = o.Head().Stack
+	}
+	release, err := t.awaitTurn(stack, ref, !c.NoWait)
+	if err != nil {
+		return err
+	}
+	w, missing := t.rollout(ref, c.NoWait)
+	if missing != nil && !object.IsCode(missing, object.CodeNotFound) {
+		return missing
+	}
+	if release == nil { // read it now, since it may have been reverted during the rollout
+		if release, err = t.failedRelease(stack, ref, w); err != nil {
+			return err
+		}
+	}
+	if w == nil && release == nil {
+		return s.withNames(t.client, ref, missing)
+	}
+	switch {
+	case c.JSON:
+		err = s.workloadJSON(w, release)
+	case release != nil:
+		err = view.Shortfall(s.stdout, release.revision, release.end(), s.style(s.stdout))
+	}
+	if err != nil {
+		return err
+	}
+	if release != nil {
+		return exitCode(exitFailed)
+	}
+	if r, _ := w.Rollout(); r.Status.Failed() {
+		return exitCode(exitFailed)
+	}
+	return nil
+}
+
+// awaitTurn waits until the newest release of a stack has written its change of a workload: until
+// then the workload's status describes the former version. It returns the result of the release if
+// that ends without the change.
+func (t tracker) awaitTurn(stack string, ref object.Ref, wait bool) (*applyResult, error) {
+	rev, err := t.s.releaseOf(t.client, stack, ref)
+	if err != nil || rev == nil {
+		return nil, err
+	}
+	if err := view.Waiting(t.out, rev, t.s.style(t.out)); err != nil || rev.Status.Phase != object.RevisionRunning || !unwrittenOf(rev)[ref] {
+		return nil, err
+	}
+	fmt.Fprintf(t.out, "%s: waits for wave %d of revision %d\n", ref.Address(), changeOf(rev, ref).Wave, rev.Spec.Number)
+	if !wait {
+		return nil, nil
+	}
+	at := appliedAs(rev)
+	rev, err = t.quiet().followUntil(at, nil, func(f *follower) bool { return hasEnded(f.rev.Status.Phase) || !unwrittenOf(f.rev)[ref] })
+	if err != nil || !unwrittenOf(rev)[ref] {
+		return nil, t.stopped(at, err)
+	}
+	r, err := t.quiet().status(rev, true)
+	if err != nil || !fellShort(r) {
+		return nil, err
+	}
+	return &r, nil
+}
+
+// failedRelease returns the result of the stack's newest release if that was meant to change the
+// workload and has failed. w is nil if the workload does not exist.
+func (t tracker) failedRelease(stack string, ref object.Ref, w object.Workload) (*applyResult, error) {
+	rev, err := t.s.releaseOf(t.client, stack, ref)
+	if err != nil || rev == nil {
+		return nil, err
+	}
+	st := &rev.Status
+	if w != nil && st.Phase.Final() && object.Person(w.Head().ChangedBy) && w.Head().ChangedAt.After(st.Ended) {
+		return nil, nil // a restart or another change by hand has begun a newer rollout
+	}
+	if st.Phase == object.RevisionPaused && !unwrittenOf(rev)[ref] {
+		return nil, nil // the workload has its new version, and its own status says how that fares
+	}
+	r, err := t.status(rev, false)
+	if err != nil || !fellShort(r) {
+		return nil, err
+	}
+	return &r, nil
+}
+
+// workloadJSON prints a workload, with the release that has failed as the member "release". Either
+// may be nil.
+func (s *session) workloadJSON(w object.Workload, release *applyResult) error {
+	if release == nil {
+		return s.json(w)
+	}
+	members := map[string]json.RawMessage{}
+	if w != nil {
+		b, err := json.Marshal(w)
+		if err == nil {
+			err = json.Unmarshal(b, &members)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	var err error
+	if members["release"], err = json.Marshal(release); err != nil {
+		return err
+	}
+	return s.json(members)
+}
+
+// rollout prints the progress of a workload until its rollout has ended, or only once.
+func (t tracker) rollout(ref object.Ref, once bool) (object.Workload, error) {
+	seen := object.RolloutStatus{}
+	o, err := t.client.WaitFor(t.ctx, ref, func(o object.Object) (bool, error) {
+		w, ok := o.(object.Workload)
+		if !ok {
+			return false, object.Errorf(object.CodeNotFound, ref, "does not exist")
+		}
+		r, _ := w.Rollout()
+		if !reflect.DeepEqual(*r.Status, seen) {
+			seen = *r.Status
+			if err := view.RolloutStatus(t.out, w, time.Now(), t.s.style(t.out)); err != nil {
+				return false, err
+			}
+		}
+		ended := r.Status.Observed == w.Head().Version && r.Status.Phase != object.RolloutProgressing
+		return ended || once, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return o.(object.Workload), nil
+}
