@@ -14,7 +14,7 @@ import (
 // logStartedChecks adds the checks of a deployment that start now to the forecast.
 func (r *simulation) logStartedChecks(v *state.Snapshot, d *object.Deployment, before *object.Deployment) {
 	r.noteOpenChecks(d)
-	if c := d.Status.Canary; c != nil && r.log.concerns(d.Stack) {
+	if c := d.Status.Canary; c != nil && r.log.scope[d.Ref()] {
 		for i := range c.Checks {
 			s := &c.Checks[i]
 			if check := d.Spec.Update.Check(s.Step, s.Name); check != nil && !hadStarted(before, s) {
@@ -43,13 +43,13 @@ func (r *simulation) noteOpenRollouts(v *state.Snapshot) {
 		if c := d.Status.Canary; c != nil {
 			r.noteOpenChecks(d)
 			r.openChecks = r.openChecks || len(d.Pending()) > 0
-			if c.Waits && r.log.concerns(d.Stack) {
+			if c.Waits && r.log.scope[d.Ref()] {
 				r.waiting = append(r.waiting, d.Ref())
 			}
 		}
 	}
 	for set := range state.All[*object.StatefulSet](v, object.KindStatefulSet) {
-		if c := set.Status.Rollout.Canary; c != nil && c.Waits && r.log.concerns(set.Stack) {
+		if c := set.Status.Rollout.Canary; c != nil && c.Waits && r.log.scope[set.Ref()] {
 			r.waiting = append(r.waiting, set.Ref())
 		}
 	}
@@ -71,7 +71,7 @@ func (r *simulation) logOpenChecks() {
 	r.openChecks = false
 	v := r.fork.Snapshot()
 	for d := range state.All[*object.Deployment](v, object.KindDeployment) {
-		if !r.log.concerns(d.Stack) {
+		if !r.log.scope[d.Ref()] {
 			continue
 		}
 		for _, p := range d.Pending() {
@@ -178,20 +178,6 @@ func withoutFailureLimit(c *object.Check) *object.Check {
 	x := *c
 	x.FailureLimit = max(x.FailureLimit, x.Count)
 	return &x
-}
-
-// checksDuration returns how long the checks of a step or a switch take together.
-func checksDuration(checks []object.Check) time.Duration {
-	var longest time.Duration
-	for i := range checks {
-		c := &checks[i]
-		took := time.Duration(c.Times(false)) * c.Interval.D()
-		if c.Run != nil {
-			took += time.Duration(c.Times(false)) * c.Run.Timeout.D()
-		}
-		longest = max(longest, took)
-	}
-	return longest
 }
 
 // addCheck adds a step for a check that starts or continues, with the assumption that it passes.

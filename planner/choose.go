@@ -72,7 +72,7 @@ func (r *simulation) chooseBy(ask Choose) {
 // waits for them.
 func (r *simulation) addUndecided(f *object.Forecast) {
 	for _, ref := range slices.SortedFunc(maps.Keys(r.choices.open), object.Ref.Compare) {
-		if p, ok := state.Find[*object.Pod](r.fork.Snapshot(), ref); ok && p.Spec.Node == "" && !p.Spec.Stop {
+		if p, ok := state.Find[*object.Pod](r.fork.Snapshot(), ref); ok && p.Spec.Node == "" && !p.Spec.Stop && r.log.scope.has(r.fork.Snapshot(), p) {
 			f.Undecided = append(f.Undecided, r.choices.open[ref].Undecided)
 		}
 	}
@@ -80,6 +80,7 @@ func (r *simulation) addUndecided(f *object.Forecast) {
 		return
 	}
 	if f.Outcome != OutcomeHealthy {
+		f.Complete = false
 		f.Outcome, f.Reason = OutcomeUnfinished, fmt.Sprintf("%d pods wait for the answer of %s", len(f.Undecided), f.Undecided[0].Scheduler)
 		if len(f.Undecided) == 1 {
 			f.Reason = "a pod waits for the answer of " + f.Undecided[0].Scheduler

@@ -101,14 +101,17 @@ func (h history) readyTime(image string) (time.Duration, bool) {
 	return d, ok
 }
 
-// usedTimes returns the durations that the forecast used, ordered by image.
-func (h history) usedTimes() []object.StartTime {
+// usedTimes returns the durations that the forecast used for some images, ordered by image.
+func (h history) usedTimes(images func() map[string]bool) []object.StartTime {
 	if len(h.used) == 0 {
 		return nil
 	}
-	out := make([]object.StartTime, 0, len(h.used))
+	var out []object.StartTime
+	wanted := images()
 	for _, image := range slices.Sorted(maps.Keys(h.used)) {
-		out = append(out, object.StartTime{Image: image, Ready: object.Duration(h.used[image])})
+		if wanted[image] {
+			out = append(out, object.StartTime{Image: image, Ready: object.Duration(h.used[image])})
+		}
 	}
 	return out
 }

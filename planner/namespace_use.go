@@ -25,7 +25,7 @@ type namespaceUse struct {
 // shortage has the pods of one workload that a quota does not admit.
 type shortage struct {
 	namespace string
-	stack     string
+	workload  object.Ref
 	request   object.Quota // requests of all missing pods together
 	pods      []object.Ref
 	why       string
@@ -82,7 +82,7 @@ func (t *namespaceUses) record(v *state.Snapshot, events []state.Event) {
 				touched[e.Ref.Namespace] = true
 			}
 			if after != nil && after.Status.Reason == object.ReasonQuota && !after.Terminal() && after.Spec.Pod != nil {
-				s := shortage{namespace: after.Namespace, stack: after.Stack, pods: []object.Ref{e.Ref}, why: after.Status.Message}
+				s := shortage{namespace: after.Namespace, workload: v.WorkloadOf(after), pods: []object.Ref{e.Ref}, why: after.Status.Message}
 				s.request.CPU, s.request.Memory = after.Spec.Pod.Asks()
 				s.request.Pods = 1
 				t.shortages[e.Ref] = s
@@ -137,7 +137,7 @@ func (t *namespaceUses) updateShortage(v *state.Snapshot, r object.Ref) bool {
 	if missing <= 0 {
 		return false
 	}
-	s := shortage{namespace: r.Namespace, stack: set.Head().Stack, why: why}
+	s := shortage{namespace: r.Namespace, workload: v.WorkloadOf(set), why: why}
 	one := object.Quota{Pods: 1}
 	one.CPU, one.Memory = set.Template().Asks()
 	s.request = addQuota(s.request, one, missing)
@@ -150,10 +150,17 @@ func (t *namespaceUses) updateShortage(v *state.Snapshot, r object.Ref) bool {
 	return true
 }
 
-// peaks returns the largest use of the namespaces in which something changed, ordered by name.
-func (t *namespaceUses) peaks() []object.NamespacePeak {
+// peaks returns the largest use of the namespaces of a scope in which something changed, ordered by name.
+func (t *namespaceUses) peaks(own scope) []object.NamespacePeak {
+	names := map[string]bool{}
+	for r := range own {
+		names[r.Namespace] = true
+	}
 	var out []object.NamespacePeak
 	for name, x := range t.spaces {
+		if !names[name] {
+			continue
+		}
 		p := object.NamespacePeak{Namespace: name, Peak: x.peak, Quota: x.quota}
 		if x.need != x.peak {
 			need := x.need
@@ -167,10 +174,10 @@ func (t *namespaceUses) peaks() []object.NamespacePeak {
 
 // unplaced returns the pods that a quota does not admit when the simulation ends. They are never
 // created, so the scheduler does not report them.
-func (t *namespaceUses) unplaced(concerns func(stack string) bool) []object.Unplaced {
+func (t *namespaceUses) unplaced(own scope) []object.Unplaced {
 	var out []object.Unplaced
 	for r, s := range t.shortages {
-		if !concerns(s.stack) || t.wasShort(r) {
+		if !own[s.workload] || t.wasShort(r) {
 			continue
 		}
 		x := t.namespace(s.namespace)

@@ -48,28 +48,10 @@ func (r *simulation) simulateChanges(c object.Changeset, err error, o *object.Op
 		return
 	}
 	r.nodes.addPods(r.fork.Snapshot())
-	if r.runUntilIdle() {
+	if r.advance() {
 		r.summarizeOperation(o)
+		r.complete = r.outcome == OutcomeUnfinished
 	}
-}
-
-// runUntilIdle lets virtual time pass until nothing more would happen, or the look-ahead ends;
-// false if the controllers keep making changes.
-func (r *simulation) runUntilIdle() bool {
-	for r.reconcileAll() {
-		r.logOpenChecks()
-		if r.reportInstances() || r.promoteWaiting() {
-			continue
-		}
-		next, ok := r.nextTime()
-		if !ok || next.After(r.deadline) {
-			return true
-		}
-		r.now = next
-		r.reportStatuses()
-	}
-	r.outcome, r.reason = OutcomeUnfinished, fmt.Sprintf("the controllers were still making changes after %d steps", maxSteps)
-	return false
 }
 
 // summarizeOperation sets the outcome by the readiness of the workloads, and lists the pods that a

@@ -14,7 +14,8 @@ import (
 type recorder struct {
 	from      time.Time
 	index     uint64
-	stacks    []string           // whose pods are recorded
+	stacks    []string           // of the plan
+	scope     scope              // whose pods are recorded
 	wave      map[object.Ref]int // of the plan's objects
 	steps     []object.ForecastStep
 	workloads map[object.Ref]*workload
@@ -29,7 +30,7 @@ type recorder struct {
 
 	tenants *namespaceUses
 
-	allStacks      bool // pods of all stacks are recorded, as for operations
+	allStacks      bool // the plan belongs to no stack, as those of operations
 	unplacedBefore map[object.Ref]bool
 	stays          []object.Placement
 	use            []object.NodeUse      // of a rebalance
@@ -75,7 +76,7 @@ type workload struct {
 
 func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 	b := &recorder{
-		from: from, index: v.Index(), stacks: p.Stacks(), wave: map[object.Ref]int{}, workloads: map[object.Ref]*workload{}, top: map[object.Ref]object.Ref{},
+		from: from, index: v.Index(), stacks: p.Stacks(), scope: scopeOf(v, p), wave: map[object.Ref]int{}, workloads: map[object.Ref]*workload{}, top: map[object.Ref]object.Ref{},
 		unplaced: map[object.Ref]string{}, placed: map[object.Ref]object.Placement{}, running: map[object.Ref]bool{}, nodes: map[string]*nodeLoad{}, tenants: newNamespaceUses(v),
 		ended: map[object.Ref]string{},
 	}
@@ -112,15 +113,12 @@ func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 	}
 	b.peak = b.total
 	for pod := range state.All[*object.Pod](v, object.KindPod, list...) {
-		if pod.Spec.Stop || pod.Terminal() || !b.concerns(pod.Stack) || isScheduledRun(v, pod) {
-			continue
+		if b.counts(v, pod) {
+			b.addExisting(v, pod)
 		}
-		if pod.Spec.Node != "" {
-			b.running[pod.Ref()] = true
-		}
-		if w := b.workload(v, b.workloadOf(v, pod)); isServing(pod) {
-			w.ready++
-		}
+	}
+	if len(list) > 0 {
+		b.addExistingElsewhere(v, p.Stack)
 	}
 	for _, w := range b.workloads {
 		w.existed = w.want > 0
@@ -130,9 +128,62 @@ func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 	return b
 }
 
-// concerns reports whether the pods of a stack are recorded.
-func (b *recorder) concerns(stack string) bool {
-	return b.allStacks || slices.Contains(b.stacks, stack)
+// counts reports whether a pod is part of the plan's totals, if only as an unchanged one.
+func (b *recorder) counts(v *state.Snapshot, p *object.Pod) bool {
+	return b.allStacks || slices.Contains(b.stacks, p.Stack) || b.scope.has(v, p)
+}
+
+// addExisting adds a pod that exists before the plan.
+func (b *recorder) addExisting(v *state.Snapshot, pod *object.Pod) {
+	if pod.Spec.Stop || pod.Terminal() || isScheduledRun(v, pod) {
+		return
+	}
+	if pod.Spec.Node != "" {
+		b.running[pod.Ref()] = true
+	}
+	if w := b.workload(v, b.workloadOf(v, pod)); isServing(pod) {
+		w.ready++
+	}
+}
+
+// addExistingElsewhere adds the pods of the scope that do not belong to a stack.
+func (b *recorder) addExistingElsewhere(v *state.Snapshot, stack string) {
+	for r := range b.scope {
+		o, ok := v.Get(r)
+		if !ok || !r.Kind.HasPods() || o.Head().Stack == stack {
+			continue
+		}
+		if pod, ok := o.(*object.Pod); ok {
+			b.addExisting(v, pod)
+		}
+		for pod := range v.PodsFor(r) {
+			b.addExisting(v, pod)
+		}
+	}
+}
+
+// unreached counts the running pods that a simulation which has not come to its end has left alone,
+// although their workload changes.
+func (b *recorder) unreached(v *state.Snapshot, p *object.Plan) int {
+	open := map[object.Ref]bool{}
+	for _, stack := range p.Stacks() {
+		if rev, ok := v.NewestRevision(stack); ok {
+			for _, c := range rev.Unwritten() {
+				open[c.Ref] = true
+			}
+		}
+	}
+	n := 0
+	for r := range b.running {
+		if pod, ok := state.Find[*object.Pod](v, r); ok {
+			top := v.WorkloadOf(pod)
+			w, ok := state.Find[object.Workload](v, top)
+			if open[top] || ok && b.scope[top] && w.Health().State != object.HealthOK {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // isServing reports whether the pod is ready to serve.
@@ -154,10 +205,7 @@ func (b *recorder) workloadOf(v *state.Snapshot, p *object.Pod) object.Ref {
 	if top, ok := b.top[p.Owner]; ok {
 		return top
 	}
-	top := p.Owner
-	if o, ok := v.Get(top); ok && !o.Head().Owner.IsZero() {
-		top = o.Head().Owner
-	}
+	top := v.WorkloadOf(p)
 	b.top[p.Owner] = top
 	return top
 }
@@ -198,7 +246,7 @@ func (b *recorder) record(v *state.Snapshot, events []state.Event, now time.Time
 		b.addZone(e, at)
 		b.followRename(v, e)
 		if spec || !chosen {
-			if w := b.workloads[e.Ref]; w != nil {
+			if w := b.workloads[e.Ref]; w != nil && b.scope[e.Ref] {
 				w.want, w.gone = 0, e.After == nil
 				if e.After != nil {
 					w.want = desiredPods(e.After)
@@ -255,7 +303,7 @@ func (b *recorder) followRename(v *state.Snapshot, e *state.Event) {
 // addZone adds a step when the rollout continues in another zone.
 func (b *recorder) addZone(e *state.Event, at time.Duration) {
 	d, ok := e.After.(*object.Deployment)
-	if !ok || d.Status.Canary == nil || d.Status.Canary.Zone == "" || !b.concerns(d.Stack) {
+	if !ok || d.Status.Canary == nil || d.Status.Canary.Zone == "" || !b.scope[d.Ref()] {
 		return
 	}
 	c := d.Status.Canary
@@ -278,7 +326,7 @@ func (b *recorder) addPause(d object.Workload, now time.Time) {
 	})
 }
 
-// recordPod adds one event of a pod and returns its workload if pods of its stack are recorded.
+// recordPod adds one event of a pod and returns its workload if that is in the scope.
 func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration) object.Ref {
 	before, _ := e.Before.(*object.Pod)
 	after, _ := e.After.(*object.Pod)
@@ -286,13 +334,14 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 	if p == nil {
 		p = before
 	}
+	top := b.workloadOf(v, p)
+	own := b.scope[top] && !isScheduledRun(v, p)
 	if p.Spec.Node != "" {
-		b.updateNode(v, p.Spec.Node)
+		b.updateNode(v, p.Spec.Node, own)
 	}
-	if !b.concerns(p.Stack) || isScheduledRun(v, p) {
+	if !own {
 		return object.Ref{}
 	}
-	top := b.workloadOf(v, p)
 	w := b.workload(v, top)
 	if isServing(before) {
 		w.ready--
@@ -343,8 +392,9 @@ func isNodeGone(v *state.Snapshot, name string) bool {
 
 func (b *recorder) waveOf(workload object.Ref) int { return b.wave[workload] }
 
-// updateNode updates the resources that pods use on a node, and its peak.
-func (b *recorder) updateNode(v *state.Snapshot, node string) {
+// updateNode updates the resources that pods use on a node, and its peak. The forecast has the nodes
+// on which pods of its own come or go.
+func (b *recorder) updateNode(v *state.Snapshot, node string, own bool) {
 	n := b.nodes[node]
 	if n == nil {
 		return
@@ -352,7 +402,7 @@ func (b *recorder) updateNode(v *state.Snapshot, node string) {
 	u := v.UsageOf(node)
 	b.total.cpu += u.CPU - n.now.cpu
 	b.total.memory += u.Memory - n.now.memory
-	n.now, n.touched = load{u.CPU, u.Memory}, true
+	n.now, n.touched = load{u.CPU, u.Memory}, n.touched || own
 	n.peak.raise(n.now)
 	n.pods = max(n.pods, u.Pods)
 	b.peak.raise(b.total)
@@ -361,7 +411,7 @@ func (b *recorder) updateNode(v *state.Snapshot, node string) {
 // addUnplaced records why pods fit on no node.
 func (b *recorder) addUnplaced(v *state.Snapshot, list []object.Unplaced) {
 	for _, u := range list {
-		if p, ok := state.Find[*object.Pod](v, u.Pod); ok && b.concerns(p.Stack) && !b.unplacedBefore[u.Pod] {
+		if p, ok := state.Find[*object.Pod](v, u.Pod); ok && b.scope.has(v, p) && !isScheduledRun(v, p) && !b.unplacedBefore[u.Pod] {
 			b.unplaced[u.Pod] = u.Reason
 		}
 	}
@@ -369,7 +419,7 @@ func (b *recorder) addUnplaced(v *state.Snapshot, list []object.Unplaced) {
 
 func (b *recorder) forecast(outcome, reason string, now time.Time) object.Forecast {
 	f := object.Forecast{
-		Index: b.index, Outcome: outcome, Reason: reason, Duration: object.Duration(now.Sub(b.from)), Steps: b.steps, Stays: b.stays, Explained: b.explained, Use: b.use, Namespaces: b.tenants.peaks(),
+		Index: b.index, Outcome: outcome, Reason: reason, Duration: object.Duration(now.Sub(b.from)), Steps: b.steps, Stays: b.stays, Explained: b.explained, Use: b.use, Namespaces: b.tenants.peaks(b.scope),
 		Unchanged: len(b.running), PeakCPU: percent(b.peak.cpu, b.capacity.cpu), PeakMemory: percent(b.peak.memory, b.capacity.memory),
 	}
 	for _, s := range b.steps {
@@ -387,7 +437,7 @@ func (b *recorder) forecast(outcome, reason string, now time.Time) object.Foreca
 	for r, why := range b.unplaced {
 		f.Unplaced = append(f.Unplaced, object.Unplaced{Pod: r, Reason: why})
 	}
-	f.Unplaced = append(f.Unplaced, b.tenants.unplaced(b.concerns)...)
+	f.Unplaced = append(f.Unplaced, b.tenants.unplaced(b.scope)...)
 	slices.SortFunc(f.Unplaced, func(x, y object.Unplaced) int { return x.Pod.Compare(y.Pod) })
 	for r, w := range b.workloads {
 		if w.existed && w.watched && !w.gone && w.lowestWant > 0 {

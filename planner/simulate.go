@@ -19,11 +19,11 @@ type SimulationResult struct {
 // reverted. The plan must have its forecast, since the scheduler follows it.
 func Simulate(store *state.Store, p *object.Plan, from time.Time, m NodeModel, each object.Each) SimulationResult {
 	r := newSimulation(nil, store, p, from, m, each)
-	r.simulateRevert = true
+	r.keepsState = true
 	if p.Operation != nil {
 		r.simulateOperation(p.Operation)
-	} else if r.commitPlan(p) && r.runUntilIdle() && !r.hasEnded() {
-		r.outcome, r.reason = OutcomeUnfinished, "nothing more would happen; "+r.describeWaiting()
+	} else {
+		r.run(p)
 	}
 	return SimulationResult{Outcome: r.outcome, Reason: r.reason, At: r.now}
 }

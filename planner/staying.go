@@ -22,7 +22,7 @@ func (b *recorder) addStaying(before, after *state.Snapshot, nodes []object.Node
 			is, ok := state.Find[*object.Pod](after, was.Ref())
 			switch {
 			case !ok || is.Created != was.Created || !live(was) || !live(is):
-			case !b.concerns(was.Stack) && !b.concerns(is.Stack):
+			case !b.counts(before, was) && !b.counts(after, is):
 				n.Others++
 			default:
 				if n.Unnamed++; named < mostStaying {

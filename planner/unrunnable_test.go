@@ -91,7 +91,7 @@ func TestVolumesOfABackupAreCreatedTogether(t *testing.T) {
 	}
 	volumes := []string{"wiki", "mail", "db-0-data", "db-1-data"}
 	for name, user := range map[string]object.Object{
-		"a job with a schedule":    mounting(nightlyJob(1), true, volumes...),
+		"a job with a schedule":        mounting(nightlyJob(1), true, volumes...),
 		"a deployment of a later wave": mounting(deployment("index", "index:1", 1), true, volumes...),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -33,5 +33,6 @@ func (s *Server) forecast(ctx context.Context, v *state.Snapshot, p *object.Plan
 		}
 		defer release()
 	}
-	return s.Forecast(ctx, v, p, now), nil
+	f := s.Forecast(ctx, v, p, now)
+	return f, ctx.Err()
 }

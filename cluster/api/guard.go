@@ -3,33 +3,56 @@ package api
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/rights"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner"
 )
 
-// checkGuards refuses a plan that violates one of its guards in the current state. It makes a new
-// forecast if a guard depends on it and anything was written since the plan was made: if pods are
-// gone by now, others count for more.
+// checkGuards refuses a plan that violates one of its guards in the current state.
 func (s *Server) checkGuards(ctx context.Context, v *state.Snapshot, req *object.ApplyRequest) error {
-	p := &req.Plan
-	all := []object.Guards{p.Guards, req.Guards}
+	p, may := &req.Plan, s.viewOf(ctx, v)
 	f := &p.Forecast
-	if (all[0].Foresee() || all[1].Foresee()) && v.Index() != f.Index {
+	// The plan's own forecast does not do if anything was written since, or if it lacks what its author
+	// may not read.
+	if (p.Guards.Foresee() || req.Guards.Foresee()) && (v.Index() != f.Index || !isWhole(f)) {
 		fresh, err := s.forecast(ctx, v, p, s.Now().UTC())
 		if err != nil {
 			return err
 		}
 		f = &fresh
 	}
-	var found []object.Breach
-	for _, g := range all {
-		if !g.IsZero() {
-			found = append(found, g.Check(p, f, countDeclared(v, p))...)
+	return object.Broken(append(breaches(v, may, p, f, p.Guards), breaches(v, may, p, f, req.Guards)...))
+}
+
+// isWhole reports whether a forecast has all its steps, and an outcome that every release understands.
+func isWhole(f *object.Forecast) bool {
+	steps := 0
+	for i := range f.Steps {
+		if op := f.Steps[i].Op; op == object.StepStart || op == object.StepStop {
+			steps++
 		}
 	}
-	return object.Broken(found)
+	return steps == f.Start+f.Stop && f.Outcome == planner.OutcomeHealthy
+}
+
+// breaches returns the guards that a plan breaks. Workloads that the client may not read count like
+// all others, but are not named.
+func breaches(v *state.Snapshot, may *rights.View, p *object.Plan, f *object.Forecast, g object.Guards) []object.Breach {
+	if g.IsZero() {
+		return nil
+	}
+	shown := *f
+	shown.Reason, shown.Lowest = may.Reason(f.Reason), slices.Clone(f.Lowest)
+	for i := range shown.Lowest {
+		if w := &shown.Lowest[i].Workload; !may.ReadsObject(*w) {
+			w.Name = "(unreadable)"
+		}
+	}
+	return g.Check(p, &shown, countDeclared(v, p))
 }
 
 // countDeclared returns how many objects a plan's stacks declare.

@@ -50,38 +50,19 @@ func (s *Server) postPlans(ctx context.Context, in *planRequest) (*planAnswer, e
 		return nil, err
 	}
 	sent := req.Copy()
-	p, err := s.planOf(r, req, now)
-	if err != nil {
+	if err := s.checkRequest(r, req); err != nil {
 		return nil, located(err, req)
 	}
-	if err := mayReadPlanned(r.may, r.v, p); err != nil { // before images or errors reveal anything about the planned objects
-		return nil, err
+	m := s.planner(ctx, r, now)
+	m.Review = func(p *object.Plan) error { return s.review(ctx, r, p, req) }
+	p, err := m.Make(req)
+	if q := new(openQuestion); errors.As(err, &q) {
+		return jsonAnswer(q.Question)
 	}
-	for _, d := range req.Desires() {
-		for _, x := range d.Reads {
-			if err := checkStale(r.v, r.may, p, x, "the configuration was read"); err != nil {
-				return nil, err
-			}
-		}
+	if err == nil {
+		p, err = s.finish(ctx, r, p)
 	}
-	p.Guards, p.Lifetime = req.Options.Guards, req.Options.Lifetime
-	if req.Options.Explain != "" {
-		p.Explanation = &object.Explanation{Asked: req.Options.Explain}
-	}
-	question, err := s.pinImages(ctx, r, p, req)
 	if err != nil {
-		return nil, err
-	}
-	if !question.Empty() {
-		return jsonAnswer(question)
-	}
-	if err := s.checkPlan(p, req.Created(p)); err != nil {
-		return nil, err
-	}
-	if err := s.checkFormats(r.who, r.v, p); err != nil {
-		return nil, err
-	}
-	if p, err = s.complete(ctx, r, p, now); err != nil {
 		return nil, located(err, req)
 	}
 	locate(p.Warnings, req)
@@ -106,64 +87,60 @@ func (s *Server) readRequest(in *planRequest, r reader) (*plan.Request, error) {
 	})
 }
 
-// planOf returns the changes that a request leads to, without forecast and seal.
-func (s *Server) planOf(r reader, req *plan.Request, now time.Time) (*object.Plan, error) {
+// planner returns the planner for a client.
+func (s *Server) planner(ctx context.Context, r reader, now time.Time) *planner.Planner {
+	return &planner.Planner{
+		State: r.v, Now: now, Version: s.Version, Each: s.Each, Types: s.Types, Digest: s.Keys.Digest, Reveal: s.expander(r.v, nil, nil).Reveal,
+		Forecast: func(p *object.Plan) (object.Forecast, error) { return s.forecast(ctx, r.v, p, now) },
+		Visible:  func(stacks ...*plan.Desired) (*state.Snapshot, error) { return s.visible(r, stacks...) },
+		Reads:    r.may.ReadsObject,
+	}
+}
+
+// checkRequest refuses a request that is not valid.
+func (s *Server) checkRequest(r reader, req *plan.Request) error {
 	if err := req.Check(); err != nil {
-		return nil, err
+		return err
 	}
 	for _, d := range req.Desires() {
 		if err := s.Each(len(d.Objects), func(i int) error { return declarable(d.Stack, &d.Objects[i]) }); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	var p object.Plan
-	var found object.Diagnostics
-	switch {
-	case req.Operation != nil:
-		return &object.Plan{Format: object.PlanFormat, Cause: req.Operation.Name, Operation: req.Operation, Warnings: req.Options.Warnings}, nil
-	case req.Revision != nil:
-		v, err := s.visible(r, &plan.Desired{Stack: req.Revision.Stack})
-		if err != nil {
-			return nil, err
-		}
-		back, err := planner.RollbackTo(v, *req.Revision)
-		if err != nil {
-			return nil, err
-		}
-		back.Version, back.Origin = s.Version, req.Revision.Origin
-		if p, found, err = s.planStack(r, &back, planner.Diff); err != nil {
-			return nil, err
-		}
-	case req.Restore != nil:
-		types := planner.TypesOf(req.Desires())
-		for _, d := range req.Desires() {
-			if err := s.expand(r.v, d, types); err != nil {
-				return nil, err
+	if req.Desired != nil {
+		s.logCompared(r.who, secretKeys(req.Desired))
+	}
+	return nil
+}
+
+// openQuestion ends the making of a plan for which the client has to ask registries first.
+type openQuestion struct{ plan.Question }
+
+func (*openQuestion) Error() string { return "registries have to be asked for images" }
+
+// review checks the changes of a plan for its author, and pins their images.
+func (s *Server) review(ctx context.Context, r reader, p *object.Plan, req *plan.Request) error {
+	if err := mayReadPlanned(r.may, r.v, p); err != nil { // before images or errors reveal anything about the planned objects
+		return err
+	}
+	for _, d := range req.Desires() {
+		for _, x := range d.Reads {
+			if err := checkStale(r.v, r.may, p, x, "the configuration was read"); err != nil {
+				return err
 			}
 		}
-		v, err := s.visible(r, req.Desires()...)
-		if err != nil {
-			return nil, err
-		}
-		p, found = planner.Restore(v, *req.Restore, s.Version)
-	default:
-		d, plans := req.Ownership, planner.PlanOwnership
-		if d == nil {
-			d, plans = req.Desired, planner.Diff
-		}
-		d.Version, d.Now = s.Version, now
-		compared := s.digest(d)
-		s.logCompared(r.who, compared)
-		var err error
-		if p, found, err = s.planStack(r, d, plans); err != nil {
-			return nil, err
-		}
 	}
-	if found.HasErrors() {
-		return nil, &object.Error{Code: object.CodeInvalid, Message: "this cannot be planned", Diagnostics: found}
+	question, err := s.pinImages(ctx, r, p, req)
+	if err != nil {
+		return err
 	}
-	p.Warnings = append(p.Warnings, req.Options.Warnings...)
-	return &p, nil
+	if !question.Empty() {
+		return &openQuestion{question}
+	}
+	if err := s.checkPlan(p, req.Created(p)); err != nil {
+		return err
+	}
+	return s.checkFormats(r.who, r.v, p)
 }
 
 // declarable refuses an object that no configuration can declare, or that is not valid. One without a
@@ -191,30 +168,16 @@ func declarable(stack string, o *plan.Object) error {
 	return check(o.Object)
 }
 
-// digest sets the digests of secret values, and returns the keys that have one. The values themselves
-// stay in the memory of this request: no encoding writes them.
-func (s *Server) digest(d *plan.Desired) (compared []object.SecretAt) {
-	values := make(map[object.SecretAt]string, len(d.Secrets))
-	for _, x := range d.Secrets {
-		values[x.At] = x.Text
-	}
+// secretKeys returns the keys of all secret values in a desired state.
+func secretKeys(d *plan.Desired) (keys []object.SecretAt) {
 	for i := range d.Objects {
 		if secret, ok := d.Objects[i].Object.(object.Confidential); ok {
-			d.Objects[i].Object = secret.ReplaceSensitive(func(key string, v object.Sensitive) object.Sensitive {
-				at := object.SecretAt{Ref: secret.Ref(), Key: key}
-				text, ok := values[at]
-				if !ok { // JSON has it in place
-					text, ok = v.Reveal()
-				}
-				if !ok {
-					return object.Sensitive{}
-				}
-				compared = append(compared, at)
-				return object.NewSensitive(text).WithDigest(s.Keys.Digest(text))
-			})
+			for key := range secret.SensitiveValues() {
+				keys = append(keys, object.SecretAt{Ref: secret.Ref(), Key: key})
+			}
 		}
 	}
-	return compared
+	return keys
 }
 
 // unchanged returns a function that finds the object of a stack with an equal encoding. It finds

@@ -7,20 +7,41 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/rights"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner"
 )
 
 // checkCurrent refuses a plan whose effects would now differ from those that it shows. It adds
 // to c the expectations under which that holds until the commit; c has no changes yet.
 func (s *Server) checkCurrent(v *state.Snapshot, may *rights.View, p *object.Plan, c *object.Changeset) error {
+	var changed error
 	for _, x := range p.Expect {
-		if err := checkStale(v, may, p, x, "the plan was made at "+p.Time.UTC().Format(time.RFC3339)); err != nil {
-			return err
+		if changed = checkStale(v, may, p, x, "the plan was made at "+p.Time.UTC().Format(time.RFC3339)); changed != nil {
+			break
 		}
+	}
+	if e := planner.Committed(v, p); e != nil {
+		if changed != nil {
+			e.Message += ". " + changed.Error()
+		}
+		return e
+	}
+	if changed != nil {
+		return changed
 	}
 	if err := checkOrigin(v, p); err != nil {
 		return err
 	}
-	return checkClaims(v, may, p, c)
+	if err := checkClaims(v, may, p, c); err != nil {
+		return err
+	}
+	e := planner.Stale(v, p, may.ReadsObject)
+	if e == nil {
+		return nil
+	}
+	if e.Diagnostics = may.Diagnostics(e.Diagnostics); !may.ReadsObject(e.Ref) {
+		e = &object.Error{Code: object.CodeStale, Message: "the stack has had a revision since the plan was made, which you may not read", Hint: "Plan again when it has ended."}
+	}
+	return e
 }
 
 // checkStale returns an error if an object has changed since a plan saw it.

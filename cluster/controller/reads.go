@@ -34,7 +34,7 @@ func resolveReads(v *state.Snapshot, namespace string, t *object.PodTemplate) (r
 		}
 		out.add(v, o)
 	}
-	if f := missingKey(v, namespace, t); f != nil {
+	if f := missingKey(v.Get, namespace, t); f != nil {
 		return reads{}, f
 	}
 	if len(out.rolling) == 0 {
@@ -92,16 +92,25 @@ func readsBinaryData(v *state.Snapshot, p *object.Pod, t *object.PodTemplate, fo
 	return false
 }
 
+// MissingKey returns why pods of a template cannot read the config maps and secrets that get returns;
+// "" if they can.
+func MissingKey(get func(object.Ref) (object.Object, bool), namespace string, t *object.PodTemplate) string {
+	if f := missingKey(get, namespace, t); f != nil {
+		return f.message
+	}
+	return ""
+}
+
 // missingKey returns a failure if a container or mount refers to a key that its config map or
 // secret does not have, or that has binary data where text is needed.
-func missingKey(v *state.Snapshot, namespace string, t *object.PodTemplate) *failure {
+func missingKey(get func(object.Ref) (object.Object, bool), namespace string, t *object.PodTemplate) *failure {
 	volumes := map[string]object.Volume{}
 	for _, x := range t.Volumes {
 		volumes[x.Name] = x
 	}
 	lacks := func(k object.Kind, name, key string, isFile bool) *failure {
 		r := object.Ref{Kind: k, Namespace: namespace, Name: name}
-		o, _ := v.Get(r)
+		o, _ := get(r)
 		why := object.LacksText(o, key)
 		if why == "" || isFile && slices.Contains(object.BinaryKeys(o), key) {
 			return nil
@@ -118,7 +127,7 @@ func missingKey(v *state.Snapshot, namespace string, t *object.PodTemplate) *fai
 	}
 	for _, list := range [][]object.Container{t.Init, t.Containers} {
 		for i := range list {
-			if f := binaryEnvironment(v, namespace, &list[i]); f != nil {
+			if f := binaryEnvironment(get, namespace, &list[i]); f != nil {
 				return f
 			}
 			for _, name := range sortedKeys(list[i].Env) {
@@ -151,13 +160,13 @@ func missingKey(v *state.Snapshot, namespace string, t *object.PodTemplate) *fai
 
 // binaryEnvironment returns a failure if a container reads environment variables from a config map
 // or secret with binary data: variables are texts.
-func binaryEnvironment(v *state.Snapshot, namespace string, c *object.Container) *failure {
+func binaryEnvironment(get func(object.Ref) (object.Object, bool), namespace string, c *object.Container) *failure {
 	for _, e := range c.EnvFrom {
 		r := object.Ref{Kind: object.KindConfigMap, Namespace: namespace, Name: e.ConfigMap}
 		if e.Secret != "" {
 			r.Kind, r.Name = object.KindSecret, e.Secret
 		}
-		o, _ := v.Get(r)
+		o, _ := get(r)
 		if keys := object.BinaryKeys(o); len(keys) > 0 {
 			return &failure{reason: object.ReasonConfig, message: fmt.Sprintf("container %s, env_from: %s has the key %q in binary_data, and environment variables are texts; mount it as a volume, or keep its texts in a %s of their own",
 				c.Name, readKey(r), keys[0], strings.ReplaceAll(string(r.Kind), "_", " "))}

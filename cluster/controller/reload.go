@@ -32,7 +32,7 @@ func reloadedContents(v *state.Snapshot, namespace string, t *object.PodTemplate
 			out.add(v, o)
 		}
 	}
-	if len(out.pinned) > 0 && missingKey(v, namespace, t) != nil {
+	if len(out.pinned) > 0 && missingKey(v.Get, namespace, t) != nil {
 		return reads{}
 	}
 	return out

@@ -13,7 +13,7 @@ import (
 // jobs that they waited for.
 func versionInputs(kind object.Kind) []Input {
 	readers := func(v *state.Snapshot, e state.Event) []object.Ref {
-		if e.Op == object.OpUpdate && object.ContentDigest(e.Before) == object.ContentDigest(e.After) {
+		if e.Op == object.OpUpdate && object.ContentDigest(e.Before) == object.ContentDigest(e.After) && object.ReloadOf(e.Before) == object.ReloadOf(e.After) {
 			return nil
 		}
 		return slices.Collect(v.Readers(e.Ref, kind))

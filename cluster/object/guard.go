@@ -62,10 +62,15 @@ func (g Guards) Check(p *Plan, f *Forecast, declared int) []Breach {
 			say(GuardMaxDestroy, "It would destroy %s, %s first; --max-destroy allows %s%s.", count(ends, "object"), first, g.MaxDestroy, of)
 		}
 	}
-	if g.MinReady != nil {
-		if f.Outcome == "failed" { // it ends where the rollout does
-			say(GuardMinReady, "The rollout would fail, so the number of pods that stay ready is unknown: %s.", strings.TrimSuffix(f.Reason, "."))
+	unknown := func(guard, what string) { // the forecast ends where the simulation does
+		if reason := strings.TrimSuffix(f.Reason, "."); f.Outcome == "failed" {
+			say(guard, "The rollout would fail, so the number of pods that %s is unknown: %s.", what, reason)
+		} else if f.Partial() {
+			say(guard, "The forecast is unfinished, so the number of pods that %s is unknown: %s.", what, reason)
 		}
+	}
+	if g.MinReady != nil {
+		unknown(GuardMinReady, "stay ready")
 		for _, a := range f.Lowest {
 			least := g.MinReady.Of(a.Want, true)
 			if a.Ready < least {
@@ -75,6 +80,8 @@ func (g Guards) Check(p *Plan, f *Forecast, declared int) []Breach {
 	}
 	if g.MaxMoved != nil && f.Stop > int(*g.MaxMoved) {
 		say(GuardMaxMoved, "It would stop %s that run now; --max-moved allows %d.", count(f.Stop, "pod"), *g.MaxMoved)
+	} else if g.MaxMoved != nil {
+		unknown(GuardMaxMoved, "stop")
 	}
 	return out
 }

@@ -69,6 +69,9 @@ func (p *Plan) Parts() []*Plan {
 		changes[stack] = append(changes[stack], *c)
 		stackOf[c.Ref] = stack
 	}
+	for _, x := range p.Effects.Restarts {
+		stackOf[x.Workload] = stackOf[x.Cause]
+	}
 	lowest, placements, readiness := map[string][]Availability{}, map[string][]Placement{}, map[string][]ReadinessCurve{}
 	for _, x := range p.Forecast.Lowest {
 		lowest[stackOf[x.Workload]] = append(lowest[stackOf[x.Workload]], x)

@@ -17,6 +17,7 @@ func (x *View) Trim(o object.Object) object.Object {
 	if x.sees {
 		return o
 	}
+	o = x.trimRestarted(o)
 	switch o := o.(type) {
 	case *object.Pod:
 		if !x.readsWhole(o) {
@@ -133,7 +134,7 @@ func (x *View) Forecast(p *object.Plan) {
 		}
 	}
 	f.Starts = slices.DeleteFunc(f.Starts, func(s object.StartTime) bool { return !own[s.Image] })
-	f.Reason = x.Text(f.Reason)
+	f.Reason = x.Reason(f.Reason)
 	for i := range f.Arrangements {
 		a := &f.Arrangements[i]
 		if x.keepReadable(reflect.ValueOf(a).Elem()); !x.nodes {

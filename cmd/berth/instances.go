@@ -16,11 +16,14 @@ func expandInstances(v *state.Snapshot, d *plan.Desired, cfg *hcl.Configuration,
 	for _, t := range cfg.Types {
 		declared[t.Name] = t
 	}
-	e := planner.Expander{Types: types, Each: parallel.Each, Declared: declared, Reveal: func(in *object.Instance, name string, s object.Sensitive) (string, error) {
-		if text, ok := s.Reveal(); ok {
-			return text, nil
-		}
-		return "", object.Errorf(object.CodeInvalid, in.Ref(), "the value of the variable %s is not known", name)
-	}}
+	e := planner.Expander{Types: types, Each: parallel.Each, Declared: declared, Reveal: revealGiven}
 	return e.Expand(v, d)
+}
+
+// revealGiven returns the value of a sensitive variable without masters, which keep the earlier ones.
+func revealGiven(in *object.Instance, name string, s object.Sensitive) (string, error) {
+	if text, ok := s.Reveal(); ok {
+		return text, nil
+	}
+	return "", object.Errorf(object.CodeInvalid, in.Ref(), "the value of the variable %s is not known", name)
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/hcl/policy"
-	"github.com/berthdev/berth/planner"
 )
 
 // TestCmd is `berth test`.
@@ -286,21 +285,23 @@ func (t *testRunner) run(f *hcl.TestFile, run *hcl.TestRun, out *view.TestRunRep
 		diags = append(diags, object.Diagnostic{Severity: object.SeverityError, Summary: summary, Detail: detail, Range: &at, Address: fmt.Sprintf("run %q", run.Name)})
 	}
 	if !diags.HasErrors() {
+		var found object.Diagnostics
 		switch {
 		case len(run.Lose) > 0:
-			out.Plan = t.cluster.operation(object.OperationNodeLoss, run.Lose)
+			out.Plan, found = t.cluster.operation(object.OperationNodeLoss, run.Lose)
 		case len(run.Drain) > 0:
-			out.Plan = t.cluster.operation(object.OperationDrain, run.Drain)
+			out.Plan, found = t.cluster.operation(object.OperationDrain, run.Drain)
 		default:
-			p, found := t.cluster.plan(trial.Configuration)
-			diags = append(diags, found...)
-			if p != nil {
-				diags = append(diags, trial.Judge(p)...)
-				out.Plan = p
+			if out.Plan, found = t.cluster.plan(trial.Configuration); out.Plan != nil {
+				found = slices.Concat(found, trial.Judge(out.Plan))
 			}
 		}
-		if o := out.Plan; o != nil && o.Operation != nil && o.Forecast.Outcome == planner.OutcomeFailed {
-			add("The operation fails", o.Forecast.Reason+".")
+		for _, d := range found {
+			if d.Severity == object.SeverityError && d.Address == "" && d.Range == nil {
+				add(d.Summary, d.Detail)
+			} else {
+				diags = append(diags, d)
+			}
 		}
 	}
 	refused := out.Plan == nil || diags.HasErrors()

@@ -3,11 +3,13 @@ package main
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/parallel"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/planner"
@@ -27,7 +29,12 @@ func newTestCluster(nodes []*object.Node, now time.Time) (*testCluster, error) {
 	for _, n := range nodes {
 		c.Create(n.Clone())
 	}
-	_, err := w.store.Apply(1, c)
+	network, err := object.FoundNetwork(object.NetworkSpec{})
+	if err != nil {
+		return nil, err
+	}
+	c.Create(network)
+	_, err = w.store.Apply(1, c)
 	return w, err
 }
 
@@ -52,53 +59,51 @@ func (w *testCluster) declared(stack string, k object.Kind) ([]object.Object, er
 	return out, nil
 }
 
+// planner returns what makes plans as the masters do.
+func (w *testCluster) planner() *planner.Planner {
+	v := w.store.Snapshot()
+	return &planner.Planner{
+		State: v, Now: w.now, Version: version, Each: parallel.Each, Types: &w.types, Reveal: revealGiven,
+		Digest: func(text string) string {
+			digest := sha256.Sum256([]byte(text)) // which stays in this process, like the value
+			return hex.EncodeToString(digest[:])
+		},
+		Forecast: func(p *object.Plan) (object.Forecast, error) {
+			return planner.Forecast(v.Fork(), p, w.now, planner.DefaultNodes, parallel.Each), nil
+		},
+	}
+}
+
 // plan returns the plan that berth plan would make.
 func (w *testCluster) plan(cfg *hcl.Configuration) (*object.Plan, object.Diagnostics) {
-	d := desiredOf(cfg)
-	d.Version, d.Now = version, w.now
-	diags, err := expandInstances(w.store.Snapshot(), &d, cfg, &w.types)
-	if err != nil {
-		diags = append(diags, object.Diagnostic{Severity: object.SeverityError, Summary: "No plan", Detail: err.Error() + "."})
-	}
-	if diags.HasErrors() {
-		return nil, diags
-	}
-	for i := range d.Objects {
-		secret, ok := d.Objects[i].Object.(object.Confidential)
-		if !ok {
-			continue
-		}
-		d.Objects[i].Object = secret.ReplaceSensitive(func(_ string, v object.Sensitive) object.Sensitive {
-			plain, ok := v.Reveal()
-			if !ok {
-				return v
-			}
-			digest := sha256.Sum256([]byte(plain)) // which stays in this process, like the value
-			return v.WithDigest(hex.EncodeToString(digest[:]))
-		})
-	}
-	p, diags := planner.Diff(w.store.Snapshot(), d)
-	if diags.HasErrors() {
-		return nil, diags
-	}
-	w.forecast(&p)
-	return &p, diags
+	d, m := desiredOf(cfg), w.planner()
+	m.KnownTypes = cfg.Types
+	return withDiagnostics(m, &plan.Request{Desired: &d})
 }
 
 // operation returns the plan that berth plan node-loss or berth plan drain would make.
-func (w *testCluster) operation(name string, nodes []string) *object.Plan {
-	p := &object.Plan{Format: object.PlanFormat, Version: version, Operation: &object.Operation{Name: name}}
+func (w *testCluster) operation(name string, nodes []string) (*object.Plan, object.Diagnostics) {
+	o := &object.Operation{Name: name}
 	for _, n := range nodes {
-		p.Operation.On = append(p.Operation.On, object.Ref{Kind: object.KindNode, Name: n})
+		o.On = append(o.On, object.Ref{Kind: object.KindNode, Name: n})
 	}
-	w.forecast(p)
-	return p
+	return withDiagnostics(w.planner(), &plan.Request{Operation: o})
 }
 
-func (w *testCluster) forecast(p *object.Plan) {
-	v := w.store.Snapshot()
-	p.Index, p.Time = v.Index(), w.now
-	p.Forecast = planner.Forecast(v.Fork(), p, w.now, planner.DefaultNodes, parallel.Each)
+// withDiagnostics returns a plan with its warnings, or the mistakes because of which there is none.
+func withDiagnostics(m *planner.Planner, req *plan.Request) (*object.Plan, object.Diagnostics) {
+	p, err := m.Make(req)
+	if err == nil {
+		return p, p.Warnings
+	}
+	if e := new(object.Error); errors.As(err, &e) && e.Diagnostics.HasErrors() {
+		return nil, e.Diagnostics
+	}
+	summary := "No plan"
+	if req.Operation != nil {
+		summary = "The operation fails"
+	}
+	return nil, object.Diagnostics{{Severity: object.SeverityError, Summary: summary, Detail: err.Error() + "."}}
 }
 
 // apply applies a plan and waits, in virtual time, until the rollout ends. Runs of the jobs in fail
@@ -106,7 +111,7 @@ func (w *testCluster) forecast(p *object.Plan) {
 func (w *testCluster) apply(p *object.Plan, fail ...object.Ref) (summary, detail string) {
 	if n := len(p.Forecast.Unplaced); n > 0 && p.Operation == nil { // berth apply refuses it
 		u := p.Forecast.Unplaced[0]
-		return "A pod fits on no node", u.Pod.Name + ": " + u.Reason + ". Nothing was applied; give the test larger nodes, or lower the requests."
+		return "A pod fits on no node", u.Pod.Name + ": " + u.Reason + ". Nothing was applied. " + u.Advice() + ", or give the test larger nodes."
 	}
 	nodes := planner.DefaultNodes
 	nodes.Fails = func(pod *object.Pod) bool { return slices.Contains(fail, pod.Owner) }

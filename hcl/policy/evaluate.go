@@ -57,7 +57,7 @@ func (p *Policy) evaluate(plan *object.Plan, author string) []object.PolicyVerdi
 			continue // the rule is about changes
 		}
 		if !r.each {
-			if why, broken := r.evaluate(root); broken {
+			if why, broken := r.evaluate(root, &plan.Forecast); broken {
 				out = append(out, p.verdict(r, "", why))
 			}
 			continue
@@ -69,7 +69,7 @@ func (p *Policy) evaluate(plan *object.Plan, author string) []object.PolicyVerdi
 			}
 			ctx := root.NewChild()
 			ctx.Variables = map[string]cty.Value{"change": changes[j]}
-			if why, broken := r.evaluate(ctx); broken {
+			if why, broken := r.evaluate(ctx, &plan.Forecast); broken {
 				out = append(out, p.verdict(r, c.Address, why))
 			}
 		}
@@ -102,7 +102,7 @@ func action(c *object.PlannedChange) string {
 }
 
 // evaluate evaluates a rule; why is the message if it is violated.
-func (r *Rule) evaluate(ctx *hcl2.EvalContext) (why string, broken bool) {
+func (r *Rule) evaluate(ctx *hcl2.EvalContext, f *object.Forecast) (why string, broken bool) {
 	if r.where != nil {
 		holds, err := truth(r.where, ctx)
 		if err != nil {
@@ -116,6 +116,8 @@ func (r *Rule) evaluate(ctx *hcl2.EvalContext) (why string, broken bool) {
 	switch {
 	case err != nil:
 		return "the condition cannot be evaluated: " + err.Error(), true
+	case holds && r.counts && f.Partial():
+		return "the condition cannot be evaluated, because the forecast is unfinished: " + f.Reason, true
 	case holds:
 		return "", false
 	}

@@ -22,6 +22,7 @@ type Rule struct {
 	where, condition, message hcl2.Expression // where may be nil
 	each                      bool            // it is evaluated for every change
 	foresees                  bool            // it refers to the forecast
+	counts                    bool            // and to more of it than its outcome
 }
 
 // Policy has the rules of one file.
@@ -203,6 +204,7 @@ func (r *Rule) refers(t hcl2.Traversal) *hcl2.Diagnostic {
 	}
 	if len(t) == 1 {
 		r.foresees = r.foresees || t.RootName() == "plan"
+		r.counts = r.counts || t.RootName() == "plan"
 		return nil
 	}
 	var name string
@@ -218,7 +220,7 @@ func (r *Rule) refers(t hcl2.Traversal) *hcl2.Diagnostic {
 		return wrong(t[1].SourceRange(), "Unknown attribute", "%s has no attribute %q.%s", t.RootName(), name, hcl.Hint(name, attributes, ""))
 	}
 	if t.RootName() == "plan" && slices.Contains(forecastAttributes, name) {
-		r.foresees = true
+		r.foresees, r.counts = true, r.counts || name != "outcome"
 	}
 	return nil
 }

@@ -39,6 +39,9 @@ func Plan(w io.Writer, plan *object.Plan, o Options) error {
 		p.restore(plan)
 	case len(plan.Then) > 0:
 		p.sequence(plan)
+	case len(plan.Changes) == 0 && len(plan.OutputChanges) == 0 && plan.Effects.Drops():
+		p.line()
+		p.line(wrap("The objects match the configuration now, but a revision in progress is about to change them. Applying this plan cancels those changes.", o.Width))
 	case len(plan.Changes) == 0 && len(plan.OutputChanges) == 0:
 		p.line()
 		p.line(p.paint("1;32", "No changes."), p.paint(bold, strings.TrimPrefix(nothingToDo, "No changes.")))

@@ -57,6 +57,7 @@ type jsonPlan struct {
 	ReachCut   bool                    `json:"reachability_cut,omitempty"`
 	Diagnostic object.Diagnostics      `json:"diagnostics,omitempty"`
 	Images     []object.PinnedImage    `json:"images,omitempty"`
+	Effects    object.Effects          `json:"effects,omitzero"`
 	Drift      []object.Drift          `json:"drift,omitempty"`
 	Guards     object.Guards           `json:"guards,omitzero"`
 	Broken     []object.Breach         `json:"broken_guards,omitempty"`
@@ -185,7 +186,7 @@ func PlanJSON(w io.Writer, plan *object.Plan) error {
 	if !plan.Time.IsZero() {
 		out.Timestamp = plan.Time.UTC().Format("2006-01-02T15:04:05Z")
 	}
-	out.Verdicts, out.Freezes = plan.Verdicts, plan.Freezes
+	out.Effects, out.Verdicts, out.Freezes = plan.Effects, plan.Verdicts, plan.Freezes
 	out.Guards, out.Broken, out.Drift, out.Images = plan.Guards, plan.Broken, plan.Drift, plan.Images
 	out.Missing, out.Lack = plan.Missing, plan.Lack().Text
 	if !plan.Expires.IsZero() {

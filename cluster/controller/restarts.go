@@ -1,0 +1,59 @@
+package controller
+
+import (
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// Restarts returns the workloads whose pods the controllers stop or start when an object is written,
+// ordered by workload: the readers of a config map or secret, the workloads that a node's taints
+// evict, and the daemon sets that gain or lose a node. Plans list them, and revisions wait for them.
+func Restarts(v *state.Snapshot, after object.Object) []object.Restart {
+	if object.ReloadOf(after) == "" && after.Ref().Kind != object.KindNode {
+		return nil
+	}
+	before, _ := v.Get(after.Ref())
+	var out []object.Restart
+	add := func(r object.Ref, pods int) {
+		if o, ok := v.Get(r); ok && o.Head().Owner.IsZero() && pods > 0 {
+			out = append(out, object.Restart{Workload: r, Stack: o.Head().Stack, Cause: after.Ref(), Pods: pods})
+		}
+	}
+	if was, ok := before.(*object.Node); ok {
+		for r, pods := range podsAffectedBy(v, was, after.(*object.Node)) {
+			add(r, pods)
+		}
+	} else if object.RollingDigest(before) != object.RollingDigest(after) {
+		for _, k := range object.Workloads() {
+			if !k.Rolls() {
+				continue
+			}
+			for r := range v.Readers(after.Ref(), k) {
+				if w, ok := state.Find[object.Workload](v, r); ok {
+					want, _ := w.Pods()
+					add(r, want)
+				}
+			}
+		}
+	}
+	slices.SortFunc(out, func(a, b object.Restart) int { return a.Workload.Compare(b.Workload) })
+	return out
+}
+
+// podsAffectedBy counts, by workload, the pods that stop or start when a node changes.
+func podsAffectedBy(v *state.Snapshot, before, after *object.Node) map[object.Ref]int {
+	after = after.Clone().(*object.Node)
+	after.Status = before.Status // constraints may refer to what the node reports
+	pods := map[object.Ref]int{}
+	for p := range podsToEvict(v, after) {
+		pods[v.WorkloadOf(p)]++
+	}
+	for set := range state.All[*object.DaemonSet](v, object.KindDaemonSet) {
+		if runsOn := set.NodeFilter(); runsOn(before) != runsOn(after) {
+			pods[set.Ref()] = 1
+		}
+	}
+	return pods
+}

@@ -1,0 +1,202 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// A wave may restart workloads that its revision does not change, in any stack; see Restarts. The
+// revision keeps them in Status.Awaits until they are healthy, and fails if one of them does. It never
+// writes them: they belong to their own stacks.
+
+// evictionPoll is how often a revision looks at workloads that a node has evicted. Their events do not
+// lead to the revision, as those of readers do.
+const evictionPoll = time.Second
+
+// awaitingKeys returns the revisions that wait for a workload because it reads what they have changed.
+func awaitingKeys(v *state.Snapshot, e state.Event) []object.Ref {
+	w, ok := e.Before.(object.Workload)
+	if !ok {
+		return nil
+	}
+	var keys []object.Ref
+	for _, r := range w.Template().ReadRefs(e.Ref.Namespace) {
+		if read, ok := v.Get(r); ok {
+			if rev, ok := v.NewestRevision(read.Head().Stack); ok && len(rev.Status.Awaits) > 0 && !rev.Status.Phase.Final() {
+				keys = append(keys, rev.Ref())
+			}
+		}
+	}
+	return keys
+}
+
+// Inherited returns the objects that the next revision of a stack takes over from unfinished ones: what
+// these change, and the workloads that they wait for.
+func Inherited(v *state.Snapshot, stack string) []object.Ref {
+	s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: stack})
+	if !ok {
+		return nil
+	}
+	var out []object.Ref
+	for _, rev := range revisionsBetween(v, stack, s.Status.Healthy, s.Spec.Revision) {
+		for i := range rev.Spec.Changes {
+			out = append(out, rev.Spec.Changes[i].Ref)
+		}
+		for _, x := range rev.Status.Awaits {
+			out = append(out, x.Workload)
+		}
+	}
+	return out
+}
+
+// inheritRestarts makes the revision wait for the workloads that the one which it supersedes waited for.
+// A revert finds those that it restarts itself.
+func (a *revisionReconciler) inheritRestarts() {
+	before, ok := a.revision(object.RevisionName(a.rev.Spec.Stack, a.rev.Spec.Parent))
+	if ok && a.rev.Spec.Cause != causeRevert && a.rev.Status.Since.IsZero() && (!before.Status.Phase.Final() || before.Status.Phase == object.RevisionSuperseded) {
+		a.status.Awaits = before.Status.Awaits
+	}
+}
+
+// awaitRestarts notes the workloads that changes restart which are being written.
+func (a *revisionReconciler) awaitRestarts(written []*object.RevisionChange) {
+	var found []object.Restart
+	for _, c := range written {
+		if !c.After.IsZero() {
+			found = append(found, Restarts(a.v, c.After.Object)...)
+		}
+	}
+	if len(found) == 0 {
+		return
+	}
+	known := make(map[object.Ref]bool, len(a.rev.Spec.Changes))
+	for i := range a.rev.Spec.Changes {
+		known[a.rev.Spec.Changes[i].Ref] = true // their own waves wait for them
+	}
+	awaits := slices.Clip(a.status.Awaits)
+	for _, x := range awaits {
+		known[x.Workload] = true
+	}
+	for _, x := range found {
+		w, _ := a.get(x.Workload).(object.Workload)
+		r, rolls := w.Rollout()
+		if known[x.Workload] || !rolls { // nothing replaces the pods of others
+			continue
+		}
+		known[x.Workload] = true
+		want, have := w.Pods()
+		failing := r.Status.Failed() || r.Status.Phase == object.RolloutStable && want > 0 && have.Ready == 0
+		if x.Cause.Kind == object.KindNode && have.Ready < want {
+			continue // there is no number of pods that it could come back to
+		}
+		awaits = append(awaits, object.AwaitedRestart{Workload: x.Workload, Cause: x.Cause, Failing: failing})
+	}
+	a.status.Awaits = awaits
+}
+
+// restartsHealth returns the worst health of the workloads that the revision has restarted, and
+// forgets those that it no longer has to wait for.
+func (a *revisionReconciler) restartsHealth() gate {
+	var worst gate
+	if len(a.status.Awaits) > len(a.rev.Status.Awaits) && a.status.Wave > 0 {
+		return a.waitForCommit() // what restarts them is not written yet
+	}
+	var left []object.AwaitedRestart
+	for _, x := range a.status.Awaits {
+		named := a.waits.outside != ""
+		g := a.restartHealth(x)
+		if g.kind == gateOpen {
+			continue
+		}
+		left = append(left, x)
+		what := fmt.Sprintf("%s, which the change of %s restarts", x.Workload, x.Cause.Address())
+		if !named && a.waits.outside != "" {
+			a.waits.outside += "; that is " + what
+		}
+		if a.waits.note == "" {
+			a.waits.note = "waits for " + what
+		}
+		if g.kind > worst.kind {
+			worst, worst.object = g, x.Workload
+			worst.message = what + ": " + g.message
+		}
+	}
+	a.status.Awaits = left
+	return worst
+}
+
+func (a *revisionReconciler) restartHealth(x object.AwaitedRestart) gate {
+	w, ok := a.get(x.Workload).(object.Workload)
+	if !ok {
+		return gate{}
+	}
+	if r, _ := w.Rollout(); *r.Paused {
+		return gate{} // its pods stay as they are until its own people resume it
+	}
+	w = a.reconciled(w)
+	var g gate
+	if node, ok := a.get(x.Cause).(*object.Node); ok {
+		g = a.evictionHealth(w, node)
+	} else if slices.Contains(w.Template().ReadRefs(x.Workload.Namespace), x.Cause) {
+		g = a.readerHealth(w)
+	}
+	if x.Failing && g.kind > gateWaits {
+		return gate{}
+	}
+	return g
+}
+
+// readerHealth returns the health of a workload that rolls for what it reads.
+func (a *revisionReconciler) readerHealth(w object.Workload) gate {
+	r, _ := w.Rollout()
+	h := w.Health()
+	f := failure{reason: h.Reason, message: h.Message, log: h.Log}
+	switch {
+	case h.State == object.HealthOK:
+		return gate{}
+	case r.Status.Failed(): // on_failure of its own stack does not decide about this revision
+		return gate{kind: gateFailed, failure: f}
+	case h.State == object.HealthPaused:
+		return gate{kind: gatePaused, failure: f}
+	}
+	return a.withRefusal(w.Ref(), a.waitForWorkload(w))
+}
+
+// evictionHealth returns the health of a workload whose pods have to leave a node, or get to run on it.
+func (a *revisionReconciler) evictionHealth(w object.Workload, node *object.Node) gate {
+	want, have := w.Pods()
+	ready := have.Ready
+	for p := range podsToEvict(a.v, node) {
+		if a.v.WorkloadOf(p) == w.Ref() {
+			ready = min(ready, want) - 1
+		}
+	}
+	if ready >= want {
+		return gate{}
+	}
+	a.wakeIn(evictionPoll)
+	return a.waitForDeadline(fmt.Sprintf("%d of %s ready", max(ready, 0), plural(want, "pod")), failure{})
+}
+
+// reconciled returns a workload with the status that its controller gives it now. The stored status of
+// a workload that was not written does not show whether it has taken note of new contents.
+func (a *revisionReconciler) reconciled(w object.Workload) object.Workload {
+	all := All()
+	c := all[slices.IndexFunc(all, func(c Controller) bool { return c.Name() == string(w.Ref().Kind) })]
+	result, err := c.Reconcile(a.v, w.Ref(), a.now)
+	if err != nil {
+		return w
+	}
+	for _, x := range result.Changes.Changes {
+		if x.Ref == w.Ref() && x.Part == object.PartStatus {
+			next := w.Clone().(object.Workload)
+			object.CopyStatus(next, x.Object.Object)
+			return next
+		}
+	}
+	return w
+}

@@ -1,0 +1,53 @@
+package rights
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// ReadsObject reports whether the identity may know of an object, which may exist or be planned.
+func (x *View) ReadsObject(r object.Ref) bool {
+	return x.ReadsRef(r) || !readByContent(r.Kind) && x.ReadsPlanned(r)
+}
+
+// Reason returns a message about a workload that a revision has restarted, or a general one if it
+// names a workload that the identity may not read: the rest of it is about that workload's pods.
+func (x *View) Reason(message string) string {
+	if x.Text(message) != message {
+		return "it concerns a workload that you may not read"
+	}
+	return message
+}
+
+// trimRestarted leaves out what a revision, or an event about one, says about workloads that it
+// restarts without changing them, if the identity may not read these.
+func (x *View) trimRestarted(o object.Object) object.Object {
+	switch o := o.(type) {
+	case *object.Event:
+		if o.Spec.About.Kind == object.KindRevision && x.Reason(o.Spec.Message) != o.Spec.Message {
+			n := *o
+			n.Spec.Message = x.Reason(o.Spec.Message)
+			return &n
+		}
+	case *object.Revision:
+		unread := func(r object.Ref) bool { return !r.IsZero() && !x.ReadsObject(r) }
+		if x.Reason(o.Status.Message) == o.Status.Message &&
+			!slices.ContainsFunc(o.Status.Awaits, func(a object.AwaitedRestart) bool { return unread(a.Workload) }) &&
+			!slices.ContainsFunc(o.Spec.Promise, func(a object.Availability) bool { return unread(a.Workload) }) {
+			return o
+		}
+		n := *o
+		x.keepReadable(reflect.ValueOf(&n.Spec).Elem())
+		x.keepReadable(reflect.ValueOf(&n.Status).Elem())
+		n.Spec.Changes = o.Spec.Changes // Trim has rules of its own for these
+		n.Spec.Placements, n.Status.Message = x.placements(o.Spec.Placements), x.Reason(o.Status.Message)
+		n.Status.Deviations = slices.DeleteFunc(slices.Clone(o.Status.Deviations), func(d object.Deviation) bool { return !x.readsPod(d.Pod) })
+		if unread(n.Status.Object) {
+			n.Status.Object, n.Status.LastLog = object.Ref{}, nil
+		}
+		return &n
+	}
+	return o
+}

@@ -1,0 +1,247 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/controller"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// effectsOf returns what a plan does to objects that it does not change.
+func effectsOf(v *state.Snapshot, p *object.Plan) object.Effects {
+	return object.Effects{Restarts: restartsOf(v, p), Breaks: brokenReferences(v, p), Supersedes: supersededBy(v, p)}
+}
+
+// restartsOf returns the workloads that a plan restarts without changing them, each once, ordered by
+// workload.
+func restartsOf(v *state.Snapshot, p *object.Plan) []object.Restart {
+	var out []object.Restart
+	for i := range p.Changes {
+		if after := p.Changes[i].After; !after.IsZero() {
+			out = append(out, controller.Restarts(v, after.Object)...)
+		}
+	}
+	if len(out) == 0 {
+		return nil
+	}
+	after := overlayOf(v, p)
+	slices.SortStableFunc(out, func(a, b object.Restart) int { return a.Workload.Compare(b.Workload) })
+	var once []object.Restart
+	for _, x := range out {
+		n := len(once) - 1
+		switch _, changed := after.changed[x.Workload]; {
+		case changed:
+		case n < 0 || once[n].Workload != x.Workload:
+			once = append(once, x)
+		case x.Cause.Kind == object.KindNode && once[n].Cause.Kind == object.KindNode: // each node has other pods
+			once[n].Pods += x.Pods
+		case x.Pods > once[n].Pods:
+			once[n] = x
+		}
+	}
+	return once
+}
+
+// overlayOf returns the state as it will be after a plan.
+func overlayOf(v *state.Snapshot, p *object.Plan) overlay {
+	o := overlay{v: v, changed: make(map[object.Ref]object.Object, len(p.Changes))}
+	for i := range p.Changes {
+		if c := &p.Changes[i]; c.Moved() {
+			o.changed[c.From] = nil
+		}
+	}
+	for i := range p.Changes {
+		o.changed[p.Changes[i].Ref] = p.Changes[i].After.Object
+	}
+	return o
+}
+
+// supersededBy returns the revisions that a plan would supersede, with the changes that are lost
+// by that.
+func supersededBy(v *state.Snapshot, p *object.Plan) []object.SupersededRevision {
+	var out []object.SupersededRevision
+	var after overlay
+	for _, stack := range p.Stacks() {
+		rev, ok := v.NewestRevision(stack)
+		if !ok || rev.Status.Phase.Final() || rev.RollsInSequence() { // a sequence takes no other change
+			continue
+		}
+		if after.changed == nil {
+			after = overlayOf(v, p)
+		}
+		x := object.SupersededRevision{Stack: stack, Number: rev.Spec.Number, Author: rev.Spec.Author}
+		for _, c := range rev.Unwritten() {
+			if !fulfils(v, after.get(c.Ref), c) {
+				x.Dropped = append(x.Dropped, c.Ref)
+			}
+		}
+		out = append(out, x)
+	}
+	return out
+}
+
+// fulfils reports whether an object is as a change of a revision would leave it. o is nil if it does
+// not exist.
+func fulfils(v *state.Snapshot, o object.Object, c *object.RevisionChange) bool {
+	if o == nil || c.After.IsZero() {
+		return o == nil && c.After.IsZero()
+	}
+	if pod, ok := o.(*object.Pod); ok && pod.Spec.Pod == nil {
+		o = v.Expand(pod)
+	}
+	return o.Head().Stack == c.After.Head().Stack && len(object.Compare(o, c.After.Object).Fields()) == 0
+}
+
+// readableEffects moves the effects on objects that the author of a plan may not read into the counts.
+func readableEffects(e object.Effects, reads func(object.Ref) bool) object.Effects {
+	hidden := &e.Unreadable
+	e.Restarts = slices.DeleteFunc(e.Restarts, func(x object.Restart) bool {
+		if reads(x.Workload) {
+			return false
+		}
+		hidden.Workloads, hidden.Pods = hidden.Workloads+1, hidden.Pods+x.Pods
+		return true
+	})
+	all := len(e.Breaks)
+	e.Breaks = slices.DeleteFunc(e.Breaks, func(x object.BrokenReference) bool { return !reads(x.From) })
+	hidden.Breaks = all - len(e.Breaks)
+	for i := range e.Supersedes {
+		x := &e.Supersedes[i]
+		all := len(x.Dropped)
+		x.Dropped = slices.DeleteFunc(x.Dropped, func(r object.Ref) bool { return !reads(r) })
+		hidden.Dropped += all - len(x.Dropped)
+	}
+	return e
+}
+
+// addEffects adds to a plan its effects, as data and as warnings, which every format and every
+// release shows.
+func addEffects(v *state.Snapshot, p *object.Plan, e object.Effects) {
+	p.Effects = e
+	for _, x := range e.Supersedes {
+		expectUnchanged(v, p, x.Dropped) // they are not dropped if the revision writes them first
+	}
+	explainRestarts(p)
+	warn := func(summary, detail string) {
+		p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: summary, Detail: detail})
+	}
+	if list := describeRestarts(e); list != "" {
+		warn("Restarts workloads that this plan does not change", list+". The guards count these pods, the apply waits for them, and their failure reverts it.")
+	}
+	if list := describeBreaks(e); list != "" {
+		warn("Breaks references of other objects", list+". Change those objects first, or keep what they refer to.")
+	}
+	for i, x := range e.Supersedes {
+		detail := fmt.Sprintf("Revision %d of %s, by %s, has not ended. This plan takes its place, and waits for what it has changed so far.", x.Number, x.Stack, x.Author)
+		names := make([]string, len(x.Dropped))
+		for i, r := range x.Dropped {
+			names[i] = r.Address()
+		}
+		if n := e.Unreadable.Dropped; n > 0 && i == 0 {
+			names = append(names, counted(n, "object")+" that you may not read")
+		}
+		if len(names) > 0 {
+			detail += " It drops the changes that the revision has not made yet to " + firstOf(names, ", ") + "."
+		}
+		warn("Replaces a rollout in progress", detail+" To let the revision finish, wait for it and plan again: berth rollout status --stack "+x.Stack)
+	}
+}
+
+// expectUnchanged makes a plan stale when one of the objects is created, changed or deleted.
+func expectUnchanged(v *state.Snapshot, p *object.Plan, refs []object.Ref) {
+	if len(refs) == 0 {
+		return
+	}
+	p.Expect = slices.Clone(p.Expect)
+	for _, r := range refs {
+		x := object.Expectation{Ref: r}
+		if o, ok := v.Get(r); ok {
+			x.Version = o.Head().Version
+		}
+		p.Expect = append(p.Expect, x)
+	}
+	slices.SortStableFunc(p.Expect, func(a, b object.Expectation) int { return a.Ref.Compare(b.Ref) })
+	p.Expect = slices.CompactFunc(p.Expect, func(a, b object.Expectation) bool { return a.Ref == b.Ref })
+}
+
+// explainRestarts adds the readers in other stacks to what the changed fields of config maps and
+// secrets say about their own readers.
+func explainRestarts(p *object.Plan) {
+	readers := map[object.Ref][]string{}
+	for _, x := range p.Effects.Restarts {
+		readers[x.Cause] = append(readers[x.Cause], fmt.Sprintf("%s of %s", pods(x.Pods), withStack(x.Workload.Address(), x.Stack)))
+	}
+	if len(readers) == 0 && p.Effects.Unreadable.Workloads == 0 {
+		return
+	}
+	for i := range p.Changes {
+		c := &p.Changes[i]
+		others := firstOf(readers[c.Ref], ", ")
+		for j := range c.Fields {
+			f := &c.Fields[j]
+			rest, none := strings.CutPrefix(f.Why, noReaders)
+			switch own, some := strings.CutPrefix(f.Why, restartsPrefix); {
+			case none && others != "":
+				f.Why = restartsPrefix + others + rest
+			case none && p.Effects.Unreadable.Workloads > 0:
+				f.Why = "restarts the workloads that read it" + rest
+			case some && others != "":
+				f.Why = restartsPrefix + others + ", " + own
+			}
+		}
+	}
+}
+
+func describeRestarts(e object.Effects) string {
+	var list []string
+	for _, x := range e.Restarts {
+		why := "it reads " + x.Cause.Address()
+		if x.Cause.Kind == object.KindNode {
+			why = x.Cause.Address() + " changes"
+		}
+		list = append(list, fmt.Sprintf("%s of %s, because %s", pods(x.Pods), withStack(x.Workload.String(), x.Stack), why))
+	}
+	if n := e.Unreadable; n.Workloads > 0 {
+		list = slices.Insert(list, 0, fmt.Sprintf("%s of %s that you may not read", pods(n.Pods), counted(n.Workloads, "workload")))
+	}
+	return firstOf(list, "; ")
+}
+
+func describeBreaks(e object.Effects) string {
+	var list []string
+	for _, x := range e.Breaks {
+		list = append(list, fmt.Sprintf("%s uses %s, which %s", withStack(x.From.String(), x.Stack), x.To.Address(), x.Detail))
+	}
+	if n := e.Unreadable.Breaks; n > 0 {
+		list = slices.Insert(list, 0, counted(n, "reference")+" of objects that you may not read")
+	}
+	return firstOf(list, "; ")
+}
+
+func withStack(name, stack string) string {
+	if stack == "" {
+		return name + " (no stack)"
+	}
+	return name + " (stack " + stack + ")"
+}
+
+// mostListed is how many effects a message names. The plan's JSON has all of them.
+const mostListed = 20
+
+// firstOf joins the first items of a list, and counts the others.
+func firstOf(list []string, separator string) string {
+	if len(list) > mostListed {
+		list = append(list[:mostListed:mostListed], fmt.Sprintf("and %d more", len(list)-mostListed))
+	}
+	return strings.Join(list, separator)
+}
+
+func counted(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

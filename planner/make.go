@@ -1,0 +1,300 @@
+package planner
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// Planner makes plans for one state at one time. The masters and berth test plan with it, and differ
+// only in its fields. Those that are not marked optional are required.
+type Planner struct {
+	State   *state.Snapshot
+	Now     time.Time
+	Version string // of berth
+	Each    object.Each
+
+	// Types evaluates the modules of resource types.
+	Types plan.Types
+	// KnownTypes stand in for resource types that the state does not have, such as those of a lock file; optional.
+	KnownTypes []*object.ResourceType
+	// Digest returns the digest by which a secret value is compared.
+	Digest func(text string) string
+	// Reveal returns the plain text of a sensitive variable of an instance.
+	Reveal func(in *object.Instance, name string, s object.Sensitive) (string, error)
+	// Forecast simulates a plan on the state.
+	Forecast func(*object.Plan) (object.Forecast, error)
+
+	// Visible returns the part of the state that desired states may be compared with; optional.
+	Visible func(...*plan.Desired) (*state.Snapshot, error)
+	// Reads reports whether the plan may name an object that it does not change; optional.
+	Reads func(object.Ref) bool
+	// Review is called when the changes are known and before anything else is found out about them. It
+	// may add to the plan, or refuse it; optional.
+	Review func(*object.Plan) error
+}
+
+// Make returns the plan for a valid request, which it consumes: the changes, what the cluster assigns to
+// them, their effects on other objects, and the forecast. Mistakes of the request are an
+// *object.Error with diagnostics.
+func (m *Planner) Make(req *plan.Request) (*object.Plan, error) {
+	p, err := m.changes(req)
+	if err != nil {
+		return nil, err
+	}
+	p.Warnings = append(p.Warnings, req.Options.Warnings...)
+	p.Guards, p.Lifetime = req.Options.Guards, req.Options.Lifetime
+	if req.Options.Explain != "" {
+		p.Explanation = &object.Explanation{Asked: req.Options.Explain}
+	}
+	if m.Review != nil {
+		if err := m.Review(p); err != nil {
+			return nil, err
+		}
+	}
+	// A configuration that equals the current state still takes the place of a revision that is
+	// about to change it. Requests for a part of a stack do not.
+	whole := req.Desired != nil && len(req.Desired.Targets) == 0 || req.Revision != nil && len(req.Revision.Only) == 0
+	if err := m.complete(p, whole); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// Complete is the second half of Make, for plans whose changes an older client has found itself.
+func (m *Planner) Complete(p *object.Plan) error { return m.complete(p, false) }
+
+func (m *Planner) complete(p *object.Plan, whole bool) (err error) {
+	p.Version, p.Index, p.Time, p.Effects = m.Version, m.State.Index(), m.Now, object.Effects{}
+	if p.Operation != nil {
+		err = m.checkOperation(p)
+	} else {
+		err = m.checkChanges(p, whole)
+	}
+	if err != nil {
+		return err
+	}
+	p.Forecast, err = m.Forecast(p)
+	return err
+}
+
+// checkChanges evaluates the changes of a plan against the whole cluster.
+func (m *Planner) checkChanges(p *object.Plan, whole bool) error {
+	assigned, found := Check(m.State, p)
+	if found.HasErrors() {
+		return &object.Error{Code: object.CodeInvalid, Message: "the plan conflicts with other objects of the cluster", Diagnostics: found}
+	}
+	p.Assign(assigned)
+	p.Warnings = append(p.Warnings, found...)
+	e := effectsOf(m.State, p)
+	if p.Empty() && !(whole && e.Drops()) {
+		return nil // it is not applied
+	}
+	if m.Reads != nil {
+		e = readableEffects(e, m.Reads)
+	}
+	addEffects(m.State, p, e)
+	return nil
+}
+
+// checkOperation adds what the masters choose for an operation, and the versions of what it changes.
+func (m *Planner) checkOperation(p *object.Plan) error {
+	switch o := p.Operation; {
+	case o.Scheduling != nil && o.Name != object.OperationScheduling:
+		return &object.Error{Code: object.CodeInvalid, Message: "a " + o.Name + " has no weights of the scheduler", Hint: "Leave scheduling out."}
+	case o.Name != object.OperationRebalance:
+	case o.Most < 1:
+		return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("a rebalance cannot move at most %d pods", o.Most), Hint: "Give 1 or more."}
+	case len(o.On) > 0:
+		return &object.Error{Code: object.CodeInvalid, Message: "the masters choose the pods that a rebalance moves", Hint: "Name no pods."}
+	}
+	if p.Operation.Scheduling == nil {
+		o, found := CheckOperation(m.State, p.Operation)
+		p.Operation, p.Warnings = o, append(p.Warnings, found...)
+	}
+	c, err := p.Operation.Changeset(m.State.Get, p.Time)
+	if err != nil {
+		return err
+	}
+	p.Expect = make([]object.Expectation, len(c.Changes))
+	for i, x := range c.Changes {
+		o, _ := m.State.Get(x.Ref)
+		p.Expect[i] = object.Expectation{Ref: x.Ref, Version: o.Head().Version}
+	}
+	return nil
+}
+
+// changes returns the changes that a request leads to.
+func (m *Planner) changes(req *plan.Request) (*object.Plan, error) {
+	var p object.Plan
+	var found object.Diagnostics
+	var err error
+	switch {
+	case req.Operation != nil:
+		p = object.Plan{Format: object.PlanFormat, Cause: req.Operation.Name, Operation: req.Operation}
+	case req.Revision != nil:
+		p, found, err = m.rollback(*req.Revision)
+	case req.Restore != nil:
+		p, found, err = m.restore(req)
+	case req.Ownership != nil:
+		p, found, err = m.stack(m.withDigests(req.Ownership), PlanOwnership)
+	default:
+		p, found, err = m.stack(m.withDigests(req.Desired), Diff)
+	}
+	if err == nil && found.HasErrors() {
+		err = &object.Error{Code: object.CodeInvalid, Message: "this cannot be planned", Diagnostics: found}
+	}
+	return &p, err
+}
+
+func (m *Planner) visible(stacks ...*plan.Desired) (*state.Snapshot, error) {
+	if m.Visible == nil {
+		return m.State, nil
+	}
+	return m.Visible(stacks...)
+}
+
+func (m *Planner) rollback(to plan.Revision) (object.Plan, object.Diagnostics, error) {
+	v, err := m.visible(&plan.Desired{Stack: to.Stack})
+	if err != nil {
+		return object.Plan{}, nil, err
+	}
+	back, err := RollbackTo(v, to)
+	if err != nil {
+		return object.Plan{}, nil, err
+	}
+	back.Version, back.Origin = m.Version, to.Origin
+	return m.stack(&back, Diff)
+}
+
+func (m *Planner) restore(req *plan.Request) (object.Plan, object.Diagnostics, error) {
+	types := TypesOf(req.Desires())
+	for _, d := range req.Desires() {
+		if err := m.expand(d, types); err != nil {
+			return object.Plan{}, nil, err
+		}
+	}
+	v, err := m.visible(req.Desires()...)
+	if err != nil {
+		return object.Plan{}, nil, err
+	}
+	p, found := Restore(v, *req.Restore, m.Version)
+	return p, found, nil
+}
+
+// withDigests prepares what a configuration declares for the comparison: its secret values get their
+// digests. The values themselves stay in memory, and no encoding writes them.
+func (m *Planner) withDigests(d *plan.Desired) *plan.Desired {
+	d.Version, d.Now = m.Version, m.Now
+	values := make(map[object.SecretAt]string, len(d.Secrets))
+	for _, x := range d.Secrets {
+		values[x.At] = x.Text
+	}
+	for i := range d.Objects {
+		if secret, ok := d.Objects[i].Object.(object.Confidential); ok {
+			d.Objects[i].Object = secret.ReplaceSensitive(func(key string, v object.Sensitive) object.Sensitive {
+				text, ok := values[object.SecretAt{Ref: secret.Ref(), Key: key}]
+				if !ok { // JSON has it in place
+					text, ok = v.Reveal()
+				}
+				if !ok {
+					return object.Sensitive{}
+				}
+				return object.NewSensitive(text).WithDigest(m.Digest(text))
+			})
+		}
+	}
+	return d
+}
+
+// stack returns the plan for a desired state. If it changes resource types, the plan is also one
+// of the stacks with their instances.
+func (m *Planner) stack(d *plan.Desired, diff func(*state.Snapshot, plan.Desired) (object.Plan, object.Diagnostics)) (object.Plan, object.Diagnostics, error) {
+	types := TypesOf([]*plan.Desired{d})
+	if err := m.checkTypes(types); err != nil {
+		return object.Plan{}, nil, err
+	}
+	for _, t := range m.KnownTypes {
+		types[t.Name] = t
+	}
+	if err := m.expand(d, types); err != nil {
+		return object.Plan{}, nil, err
+	}
+	v, err := m.visible(d)
+	if err != nil {
+		return object.Plan{}, nil, err
+	}
+	p, found := diff(v, *d)
+	origin := CheckOrigin(v, d, &p)
+	if origin.HasErrors() { // other mistakes may only follow from this one
+		return p, origin, nil
+	}
+	p.Warnings = append(p.Warnings, origin...)
+	var others []object.Plan
+	for _, other := range Elsewhere(m.State, d) {
+		if err := m.expand(&other, types); err != nil {
+			return p, nil, unfit(err, other.Stack)
+		}
+		other.Version, other.OnFailure = m.Version, d.OnFailure
+		changed, more := Diff(m.State, other)
+		changed.Warnings = append(changed.Warnings, StaleOutputs(m.State, &changed)...)
+		others, found = append(others, changed), append(found, more...)
+	}
+	return Join(p, others), found, nil
+}
+
+// expand adds to a desired state what its instances of resource types make.
+func (m *Planner) expand(d *plan.Desired, declared map[string]*object.ResourceType) error {
+	sent := len(d.Objects)
+	found, err := (&Expander{Types: m.Types, Each: m.Each, Declared: declared, Reveal: m.Reveal}).Expand(m.State, d)
+	if err != nil {
+		return err
+	}
+	if found.HasErrors() {
+		return &object.Error{Code: object.CodeInvalid, Message: "an instance of a resource type cannot be made", Diagnostics: found}
+	}
+	for i := sent; i < len(d.Objects); i++ {
+		if x, ok := d.Objects[i].Object.(object.Confidential); ok {
+			d.Objects[i].Object = x.ReplaceSensitive(func(_ string, v object.Sensitive) object.Sensitive {
+				if text, ok := v.Reveal(); ok {
+					return v.WithDigest(m.Digest(text))
+				}
+				return v
+			})
+		}
+	}
+	return nil
+}
+
+// checkTypes returns an error with all mistakes in the modules of resource types.
+func (m *Planner) checkTypes(types map[string]*object.ResourceType) error {
+	var found object.Diagnostics
+	for _, t := range types {
+		wrong := m.Types.Check(t)
+		for i := range wrong {
+			wrong[i].Address = t.DeclaredAt()
+		}
+		found = append(found, wrong...)
+	}
+	if found.Sort(); found.HasErrors() {
+		return &object.Error{Code: object.CodeInvalid, Message: "a resource type has mistakes", Diagnostics: found}
+	}
+	return nil
+}
+
+// unfit adds to the mistakes of a stack's instances that a new version of their type causes them.
+func unfit(err error, stack string) error {
+	if e := new(object.Error); errors.As(err, &e) {
+		e.Message = "the new version of a resource type does not fit its instances"
+		for i := range e.Diagnostics {
+			x := &e.Diagnostics[i]
+			x.Detail = fmt.Sprintf("%s of the stack %s no longer fits its type. %s Give new variables a default and keep those that instances set, or make a type of another name.", x.Address, stack, x.Detail)
+			x.Address, x.Range = "", nil
+		}
+	}
+	return err
+}

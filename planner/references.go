@@ -1,0 +1,247 @@
+package planner
+
+import (
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/controller"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// references finds the references that a plan breaks.
+type references struct {
+	before *state.Snapshot
+	after  overlay
+	gone   map[object.Ref]string // objects that the plan deletes or renames, and which of the two
+	hosts  map[string]object.Ref // addresses and DNS names of services that are gone after the plan
+	found  []object.BrokenReference
+
+	templates *templateIndex // after the plan; see selectsPods
+}
+
+// brokenReferences returns the references that work before a plan and not after it, of objects in any
+// stack, ordered by object.
+func brokenReferences(v *state.Snapshot, p *object.Plan) []object.BrokenReference {
+	if !slices.ContainsFunc(p.Changes, func(c object.PlannedChange) bool { return !c.Before.IsZero() }) {
+		return nil
+	}
+	x := references{before: v, after: overlayOf(v, p), gone: map[object.Ref]string{}, hosts: map[string]object.Ref{}}
+	for i := range p.Changes {
+		switch c := &p.Changes[i]; {
+		case c.Moved() && x.after.get(c.From) == nil:
+			x.noteGone(c.From, "is renamed to "+c.Ref.Name, c.After.Object)
+		case c.After.IsZero():
+			x.noteGone(c.Ref, "is destroyed", nil)
+		}
+	}
+	x.findUsersOfGone()
+	for i := range p.Changes {
+		c := &p.Changes[i]
+		switch before, _ := v.Get(cmp.Or(c.From, c.Ref)); {
+		case before == nil:
+		case c.Ref.Kind.HasPods():
+			x.findEmptiedServices(before, c.After.Object)
+		case c.After.IsZero() || c.Moved():
+		case c.Ref.Kind == object.KindService:
+			x.findLostPorts(before.(*object.Service), c.After.Object.(*object.Service))
+		case object.ReloadOf(before) != "":
+			x.findLostKeys(before)
+		}
+	}
+	slices.SortStableFunc(x.found, func(a, b object.BrokenReference) int { return cmp.Or(a.From.Compare(b.From), a.To.Compare(b.To)) })
+	return slices.CompactFunc(x.found, func(a, b object.BrokenReference) bool { return a.From == b.From && a.To == b.To })
+}
+
+func (x *references) add(from object.Object, to object.Ref, detail string) {
+	x.found = append(x.found, object.BrokenReference{From: from.Ref(), Stack: from.Head().Stack, To: to, Detail: detail})
+}
+
+// noteGone notes an object that no longer has its name after the plan. successor is the object under
+// its new name, or nil.
+func (x *references) noteGone(r object.Ref, how string, successor object.Object) {
+	x.gone[r] = how
+	s, ok := state.Find[*object.Service](x.before, r)
+	if !ok {
+		return
+	}
+	short := s.Name + "." + s.Namespace
+	x.hosts[short], x.hosts[short+".svc"], x.hosts[s.Host()] = r, r, r
+	if next, ok := successor.(*object.Service); s.Spec.Virtual() && (!ok || next.Spec.Address != s.Spec.Address) {
+		x.hosts[s.Spec.Address] = r
+	}
+}
+
+// findUsersOfGone finds the objects that stay and refer to one that does not.
+func (x *references) findUsersOfGone() {
+	if len(x.gone) == 0 {
+		return
+	}
+	for _, k := range object.Kinds() {
+		if !k.Declared {
+			continue
+		}
+		for o := range x.after.all(k.Kind) {
+			if !o.Head().Owner.IsZero() {
+				continue // its owner has the same references
+			}
+			if pod, ok := o.(*object.Pod); ok && pod.Spec.Pod == nil {
+				o = x.before.Expand(pod)
+			}
+			for _, r := range append(referencesOf(o), x.servicesNamedBy(o)...) {
+				if how, gone := x.gone[r]; gone {
+					x.add(o, r, how)
+				}
+			}
+		}
+	}
+}
+
+// referencesOf returns the objects that an object needs by their names. The order that a
+// configuration gave it is no such need.
+func referencesOf(o object.Object) []object.Ref {
+	if x, ok := o.(*object.PersistentVolume); ok && (x.Stack == "" || x.Destroyed()) {
+		return nil // data that was kept or destroyed needs nothing
+	}
+	out := plan.Dependencies(o, nil)
+	if t := object.TemplateOf(o); t != nil && t.Scheduler != "" {
+		out = append(out, t.SchedulerRef())
+	}
+	if in, ok := o.(*object.Ingress); ok {
+		out = append(out, in.SecretRefs()...)
+		for _, d := range in.Destinations() {
+			out = append(out, d.Service)
+		}
+	}
+	return out
+}
+
+// hostText matches what may be a host in a text: its first group is the end of a URL's scheme or user,
+// its second the host, and its third the beginning of a port.
+var hostText = regexp.MustCompile(`(//|@)?([a-z0-9][-a-z0-9.]*)(:[0-9])?`)
+
+// servicesNamedBy returns the services, of those that are gone, whose address or DNS name is in the
+// settings of an object. That is how applications refer to services, and what a data block leaves of
+// its reference. A name without a namespace counts only in a URL or with a port.
+func (x *references) servicesNamedBy(o object.Object) []object.Ref {
+	if len(x.hosts) == 0 {
+		return nil
+	}
+	var out []object.Ref
+	for _, text := range settingsOf(o) {
+		for _, m := range hostText.FindAllStringSubmatch(text, -1) {
+			host := strings.TrimSuffix(m[2], ".")
+			if !strings.Contains(host, ".") && m[1]+m[3] != "" {
+				host += "." + o.Head().Namespace
+			}
+			if r, ok := x.hosts[host]; ok {
+				out = append(out, r)
+			}
+		}
+	}
+	return out
+}
+
+// settingsOf returns the texts by which an object configures an application.
+func settingsOf(o object.Object) []string {
+	switch o := o.(type) {
+	case *object.ConfigMap:
+		return slices.Collect(maps.Values(o.Spec.Data))
+	case *object.Service:
+		return []string{o.Spec.ExternalName}
+	}
+	t := object.TemplateOf(o)
+	if t == nil {
+		return nil
+	}
+	var out []string
+	for _, c := range slices.Concat(t.Init, t.Containers) {
+		out = append(append(out, c.Command...), c.Args...)
+		for _, text := range c.Env {
+			out = append(out, string(text))
+		}
+	}
+	return out
+}
+
+// findLostKeys finds the readers of a config map or secret that need a key which it loses.
+func (x *references) findLostKeys(read object.Object) {
+	r := read.Ref()
+	only := func(version object.Object) func(object.Ref) (object.Object, bool) {
+		return func(asked object.Ref) (object.Object, bool) {
+			if asked == r {
+				return version, true
+			}
+			return x.before.Get(asked)
+		}
+	}
+	for _, k := range object.Workloads() {
+		for reader := range x.before.Readers(r, k) {
+			o := x.after.get(reader)
+			if _, changed := x.after.changed[reader]; changed || o == nil || !o.Head().Owner.IsZero() {
+				continue // the forecast has the failure of a reader that the plan changes
+			}
+			t := templateIn(x.before, o)
+			if t != nil && controller.MissingKey(only(read), r.Namespace, t) == "" && controller.MissingKey(only(x.after.get(r)), r.Namespace, t) != "" {
+				x.add(o, r, "loses a key that is read")
+			}
+		}
+	}
+}
+
+// findLostPorts finds the ingresses that lead to a port which a service loses.
+func (x *references) findLostPorts(before, after *object.Service) {
+	if before.Spec.Type == after.Spec.Type && slices.Equal(before.Spec.Ports, after.Spec.Ports) {
+		return
+	}
+	problems := func(in *object.Ingress, version *object.Service) int {
+		return len(object.CheckDestinations(in, func(r object.Ref) *object.Service {
+			if r == version.Ref() {
+				return version
+			}
+			return nil
+		}))
+	}
+	for in := range state.All[*object.Ingress](x.before, object.KindIngress, state.InNamespace(before.Namespace)) {
+		if _, changed := x.after.changed[in.Ref()]; !changed && problems(in, after) > problems(in, before) {
+			x.add(in, before.Ref(), "loses the port that is used")
+		}
+	}
+}
+
+// findEmptiedServices finds the services that select no pods any more because a workload is
+// destroyed, or its pods get other labels. after is nil if it is destroyed.
+func (x *references) findEmptiedServices(before, after object.Object) {
+	labels, detail := x.podLabels(before), "is destroyed, so the service has no pods left"
+	if after != nil {
+		if maps.Equal(labels, x.podLabels(after)) {
+			return
+		}
+		detail = "gets other labels, so the service has no pods left"
+	}
+	for s := range x.before.ServicesFor(before.Head().Namespace, labels) {
+		if _, changed := x.after.changed[s.Ref()]; !changed && object.HasLabels(labels, s.Spec.Selector) && !x.selectsPods(s) {
+			x.add(s, before.Ref(), detail)
+		}
+	}
+}
+
+// podLabels returns the labels that a workload gives its pods.
+func (x *references) podLabels(o object.Object) map[string]string {
+	if pod, ok := o.(*object.Pod); ok && pod.Spec.Pod == nil {
+		o = x.before.Expand(pod)
+	}
+	return labelsOf(o)
+}
+
+// selectsPods reports whether a service selects the pods of any workload after the plan.
+func (x *references) selectsPods(s *object.Service) bool {
+	if x.templates == nil {
+		x.templates = indexTemplates((&check{after: x.after}).templates())
+	}
+	return len(x.templates.selected(s.Namespace, s.Spec.Selector)) > 0
+}

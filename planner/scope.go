@@ -1,0 +1,118 @@
+package planner
+
+import (
+	"github.com/berthdev/berth/cluster/controller"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// scope has the objects that a plan is responsible for, in any stack: those that it changes, the
+// workloads that it restarts, and what it takes over from unfinished revisions. A simulation runs
+// the whole cluster, but its forecast has only what happens to these.
+type scope map[object.Ref]bool
+
+func scopeOf(v *state.Snapshot, p *object.Plan) scope {
+	s := make(scope, len(p.Changes))
+	if p.Operation != nil {
+		for _, r := range p.Operation.On {
+			s.addWritten(v, r, p.Operation.Name == object.OperationNodeLoss)
+		}
+		return s
+	}
+	quotas := false
+	for i := range p.Changes {
+		c := &p.Changes[i]
+		if s[c.Ref] = true; c.Moved() {
+			s[c.From] = true
+		}
+		if p.Cause == object.CauseWrite {
+			s.addWritten(v, c.Ref, c.After.IsZero())
+		}
+		quotas = quotas || c.Ref.Kind == object.KindNamespace
+	}
+	for _, x := range restartsOf(v, p) {
+		s[x.Workload] = true
+	}
+	for _, stack := range p.Stacks() {
+		for _, r := range controller.Inherited(v, stack) {
+			s[r] = true
+		}
+		if quotas {
+			s.addLimitedByQuota(v, stack)
+		}
+	}
+	for pod := range unplacedBefore(v, p) { // the plan may make room for them
+		s[v.WorkloadOf(pod)] = true
+	}
+	return s
+}
+
+// addWritten adds the workloads that a write of an object outside of a revision affects. Pods that
+// belong to their node are affected only if the node is gone.
+func (s scope) addWritten(v *state.Snapshot, r object.Ref, gone bool) {
+	if o, ok := v.Get(r); ok {
+		s[v.WorkloadOf(o)] = true
+	}
+	if r.Kind != object.KindNode {
+		return
+	}
+	for pod := range v.PodsOn(r.Name) {
+		if live(pod) && (gone || !pod.Owner.Kind.PerNode()) {
+			s[v.WorkloadOf(pod)] = true
+		}
+	}
+}
+
+// addLimitedByQuota adds the workloads of a stack whose pods wait for a larger quota.
+func (s scope) addLimitedByQuota(v *state.Snapshot, stack string) {
+	for _, k := range object.Workloads() {
+		for o := range v.List(k, state.OfStack(stack)) {
+			set, _ := limitedByQuota(v, o.Ref())
+			if pod, ok := o.(*object.Pod); set != nil || ok && pod.Status.Reason == object.ReasonQuota {
+				s[v.WorkloadOf(o)] = true
+			}
+		}
+	}
+}
+
+// has reports whether an object is in the scope, or belongs to a workload that is.
+func (s scope) has(v *state.Snapshot, o object.Object) bool { return s[v.WorkloadOf(o)] }
+
+// hasVolume reports whether a volume is in the scope, or belongs to or is mounted by a workload
+// that is.
+func (s scope) hasVolume(v *state.Snapshot, r object.Ref) bool {
+	if x, ok := state.Find[*object.PersistentVolume](v, r); s[r] || ok && s[x.Spec.Of] {
+		return true
+	}
+	for pod := range v.PodsMounting(r) {
+		if s.has(v, pod) {
+			return true
+		}
+	}
+	return false
+}
+
+// images returns the images that the workloads of the scope run.
+func (s scope) images(v *state.Snapshot) map[string]bool {
+	out := map[string]bool{}
+	for r := range s {
+		o, _ := v.Get(r)
+		if t := templateIn(v, o); t != nil {
+			for _, list := range [][]object.Container{t.Init, t.Containers} {
+				for i := range list {
+					out[list[i].Image] = true
+				}
+			}
+		}
+	}
+	return out
+}
+
+// templateIn returns the pod template of an object, also if the state stores it apart; nil if it
+// has none.
+func templateIn(v *state.Snapshot, o object.Object) *object.PodTemplate {
+	if pod, ok := o.(*object.Pod); ok && pod.Spec.Pod == nil {
+		return v.Template(pod)
+	}
+	return object.TemplateOf(o)
+}

@@ -1,0 +1,213 @@
+package planner
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// Committed returns an error if a sealed plan has been committed before.
+func Committed(v *state.Snapshot, p *object.Plan) *object.Error {
+	for _, stack := range p.Stacks() {
+		for rev := range state.All[*object.Revision](v, object.KindRevision, state.OfStack(stack)) {
+			if rev.Spec.Plan != "" && rev.Spec.Plan == p.ID() {
+				e := staleBy(rev, "is this very plan, which %s applied at %s; it is %s", rev.Spec.Author, stamp(rev.Spec.Time), rev.Status.Phase)
+				e.Reason, e.Hint = object.StaleApplied, "A plan is applied once. Plan again, or see how it went: berth history --stack "+stack
+				return e
+			}
+		}
+	}
+	return nil
+}
+
+// Stale returns an error if a plan would now have other effects than it shows, although all objects
+// that it expects are unchanged. Those expectations cover what the plan saw. This covers what it
+// assumed to be absent, by looking for what is newer than the plan. Changes that are independent of
+// the plan do not make it stale.
+//
+// reads reports whether the error may name an object.
+func Stale(v *state.Snapshot, p *object.Plan, reads func(object.Ref) bool) *object.Error {
+	if v.Index() == p.Index {
+		return nil
+	}
+	s := staleness{v: v, p: p, reads: reads}
+	if p.Operation != nil {
+		return s.ofOperation()
+	}
+	for _, part := range p.Parts() {
+		if e := s.ofStack(part); e != nil {
+			return e
+		}
+	}
+	for _, check := range []func() *object.Error{s.ofRestarts, s.ofReferences, s.ofVolumes, s.ofConflicts} {
+		if e := check(); e != nil {
+			return e
+		}
+	}
+	return nil
+}
+
+// staleness compares a plan with a later state.
+type staleness struct {
+	v     *state.Snapshot
+	p     *object.Plan
+	reads func(object.Ref) bool
+}
+
+func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// staleBy returns the error that a newer revision makes a plan stale.
+func staleBy(rev *object.Revision, format string, args ...any) *object.Error {
+	e := object.Errorf(object.CodeStale, rev.Ref(), format, args...)
+	e.By, e.At, e.Hint = rev.Spec.Author, rev.Spec.Time, "Plan again."
+	return e
+}
+
+// ifNewer returns an error if an object was created or changed after the plan was made. consequence
+// says what the plan would do to it.
+func (s staleness) ifNewer(r object.Ref, consequence string) *object.Error {
+	o, ok := s.v.Get(r)
+	if !ok || o.Head().Version <= s.p.Index {
+		return nil
+	}
+	how := "changed"
+	if o.Head().Created > s.p.Index {
+		how = "created"
+	}
+	e := &object.Error{Code: object.CodeStale, Hint: "Plan again.", Message: fmt.Sprintf("was %s since the plan was made at %s, and %s", how, stamp(s.p.Time), consequence)}
+	if s.reads(r) {
+		e.Ref, e.At = r, o.Head().ChangedAt
+	} else {
+		e.Message = "an object that you may not read " + e.Message
+	}
+	return e
+}
+
+// ofStack compares the plan of one stack with the revisions that the stack has had since.
+func (s staleness) ofStack(part *object.Plan) *object.Error {
+	rev, ok := s.v.NewestRevision(part.Stack)
+	if !ok || rev.Created <= s.p.Index {
+		return nil
+	}
+	since := fmt.Sprintf("was applied by %s at %s, after the plan was made", rev.Spec.Author, stamp(rev.Spec.Time))
+	if part.Cause == "rollback" || part.Cause == object.CauseRestore {
+		return staleBy(rev, "%s, and the %s would not take it back", since, part.Cause)
+	}
+	if left := len(rev.Unwritten()); left > 0 && !rev.Status.Phase.Final() {
+		e := staleBy(rev, "%s, and has %s left that this plan would drop", since, counted(left, "change"))
+		e.Reason = object.StaleUnfinished
+		e.Hint = fmt.Sprintf("Wait for it with berth rollout status --stack %s, and apply this plan again. To replace it instead, make a new plan.", part.Stack)
+		return e
+	}
+	if name, differs := s.changedOutput(part); differs {
+		return staleBy(rev, "%s, and the output %q is no longer as the plan shows it", since, name)
+	}
+	if part.Cause == "destroy" {
+		return s.ofDestroy(part)
+	}
+	return nil
+}
+
+// changedOutput returns an output that the plan changes and that has been changed to a third value since.
+func (s staleness) changedOutput(part *object.Plan) (string, bool) {
+	stack, _ := state.Find[*object.Stack](s.v, object.Ref{Kind: object.KindStack, Name: part.Stack})
+	for _, name := range slices.Sorted(maps.Keys(part.OutputChanges)) {
+		c := part.OutputChanges[name]
+		now, exists := stack.Spec.Outputs[name]
+		is := func(absent string, value any) bool {
+			return exists != slices.Contains(c.Actions, absent) && (c.Sensitive || sameJSON(now.Value, value))
+		}
+		if !is(object.ActionCreate, c.Before) && !is(object.ActionDelete, c.After) {
+			return name, true
+		}
+	}
+	return "", false
+}
+
+// ofDestroy finds newer objects that a destroy of a whole stack would leave. One that leaves older
+// objects has targets.
+func (s staleness) ofDestroy(part *object.Plan) *object.Error {
+	left := Declared(s.v, part.Stack)
+	for i := range part.Changes {
+		delete(left, part.Changes[i].Ref)
+	}
+	var first *object.Error
+	for _, r := range slices.SortedFunc(maps.Keys(left), object.Ref.Compare) {
+		e := s.ifNewer(r, "the destroy would leave it")
+		if e == nil {
+			return nil
+		}
+		if first == nil {
+			first = e
+		}
+	}
+	return first
+}
+
+func (s staleness) ofRestarts() *object.Error {
+	now := restartsOf(s.v, s.p)
+	for _, x := range now {
+		if e := s.ifNewer(x.Workload, "the plan would restart its pods"); e != nil {
+			return e
+		}
+	}
+	shown := s.p.Effects
+	if n := len(shown.Restarts) + shown.Unreadable.Workloads; n > 0 && n != len(now) { // plans of older releases show none
+		return &object.Error{Code: object.CodeStale, Hint: "Plan again.",
+			Message: fmt.Sprintf("the plan restarts %s that it does not change, but would now restart %d", counted(n, "workload"), len(now))}
+	}
+	return nil
+}
+
+func (s staleness) ofReferences() *object.Error {
+	for _, x := range brokenReferences(s.v, s.p) {
+		if e := s.ifNewer(x.From, fmt.Sprintf("it uses %s, which %s", x.To.Address(), x.Detail)); e != nil {
+			return e
+		}
+	}
+	return nil
+}
+
+// ofVolumes finds data that a new workload would take over, although the plan shows new volumes.
+func (s staleness) ofVolumes() *object.Error {
+	for i := range s.p.Changes {
+		c := &s.p.Changes[i]
+		if !c.Ref.Kind.HasPods() || !c.Before.IsZero() {
+			continue
+		}
+		for x := range s.v.VolumesOf(c.Ref) {
+			if x.Created > s.p.Index && !x.Destroyed() {
+				return s.ifNewer(x.Ref(), c.Address+" would use its data")
+			}
+		}
+	}
+	return nil
+}
+
+// ofConflicts repeats the checks against the whole cluster, which the plan has passed once.
+func (s staleness) ofConflicts() *object.Error {
+	_, found := Check(s.v, s.p)
+	found = slices.DeleteFunc(found, func(d object.Diagnostic) bool { return d.Severity != object.SeverityError })
+	if len(found) == 0 {
+		return nil
+	}
+	return &object.Error{Code: object.CodeStale, Hint: "Plan again.", Diagnostics: found,
+		Message: fmt.Sprintf("the plan conflicts with what has changed since it was made at %s", stamp(s.p.Time))}
+}
+
+// ofOperation finds newer workloads whose pods an operation would move.
+func (s staleness) ofOperation() *object.Error {
+	for _, r := range sortedRefs(scopeOf(s.v, s.p)) {
+		if !r.Kind.Rolls() {
+			continue // a drain moves no others
+		}
+		if e := s.ifNewer(r, "the "+s.p.Operation.Name+" would move its pods"); e != nil {
+			return e
+		}
+	}
+	return nil
+}
