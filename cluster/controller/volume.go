@@ -3,6 +3,7 @@ package controller
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -306,9 +307,9 @@ func (s *volumeReconciler) noteInUse() {
 func (w *work) newVolume(pod string, v *object.Volume, spec object.PersistentVolumeSpec, stack string) string {
 	const most = 63
 	ref := object.Ref{Kind: object.KindVolume, Namespace: spec.Of.Namespace, Name: object.MemberVolume(pod, v.Name)}
-	_, taken := w.v.Get(ref) // by the data of an earlier set with this name
-	if taken || slices.ContainsFunc(w.Changes.Changes, func(c object.Change) bool { return c.Ref == ref }) {
-		ref.Name = ref.Name[:min(len(ref.Name), most-7)] + "-" + object.Digest([]any{ref, w.now.UTC(), spec.Node, v.Name})[:6]
+	usual := ref.Name // it may be that of the data of an earlier set
+	for n := 0; w.exists(ref.Kind, ref.Namespace, ref.Name) || hasChange(&w.Changes, ref); n++ {
+		ref.Name = usual[:min(len(usual), most-7)] + "-" + object.Digest([]string{usual, spec.Node, v.Name, strconv.Itoa(n)})[:6]
 	}
 	spec.Size, spec.Class, spec.As, spec.Stack = v.Size, v.Class, v.Name, stack
 	w.Changes.Create(&object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: ref.Namespace, Name: ref.Name}, Spec: spec})

@@ -1,0 +1,47 @@
+package controller
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// A name that a controller derives from its object's name may be taken: a renamed object keeps its
+// sets, pods and volumes under their names, and any stack may declare an object with any name. The
+// controllers therefore choose the first free name of a fixed sequence, so a forecast finds the same
+// name as the apply.
+
+// exists reports whether an object of a kind has a name.
+func (w *work) exists(kind object.Kind, namespace, name string) bool {
+	_, ok := w.v.Get(object.Ref{Kind: kind, Namespace: namespace, Name: name})
+	return ok
+}
+
+// freeSetName returns the name for a new replica set of a deployment's version.
+func (w *work) freeSetName(d *object.Deployment, digest string) string {
+	name := d.Name + "-" + digest[:6]
+	for n := 0; w.exists(object.KindReplicaSet, d.Namespace, name); n++ {
+		name = d.Name + "-" + digest
+		if n > 0 {
+			name = d.Name + "-" + object.Digest([]string{digest, strconv.Itoa(n)})[:6]
+		}
+	}
+	return name
+}
+
+// isPodNameTaken reports whether a pod has a name, or a member of a stateful set needs it. A member
+// cannot have another name, so its name is kept free while it is being replaced.
+func (w *work) isPodNameTaken(namespace, name string) bool {
+	if w.exists(object.KindPod, namespace, name) {
+		return true
+	}
+	i := strings.LastIndexByte(name, '-')
+	number, err := strconv.Atoi(name[i+1:])
+	if i < 0 || err != nil {
+		return false
+	}
+	set, ok := state.Find[*object.StatefulSet](w.v, object.Ref{Kind: object.KindStatefulSet, Namespace: namespace, Name: name[:i]})
+	return ok && number < set.Spec.Replicas
+}
