@@ -356,6 +356,26 @@ func TestZonesThatVanish(t *testing.T) {
 	})
 }
 
+// Old pods that do not work outside the current zone do not block a good version.
+func TestZonesWithBrokenPodsElsewhere(t *testing.T) {
+	t.Run("of a superseded version", func(t *testing.T) {
+		config := []func(*object.Deployment){byZone("b"), budget(1, 0)}
+		w := startedIn(t, zonedWorld(t, "ab", 1), web("ok:1", 2, config...))
+		w.commit(one(web("never:2", 2, byZone("a"), budget(1, 0))))
+		w.passTime(10 * time.Second)
+		w.neverBelow("web", 2)
+		w.waitForPhase(w.commit(one(web("ok:3", 2, config...))), object.RevisionHealthy)
+	})
+	t.Run("in every zone", func(t *testing.T) {
+		config := []func(*object.Deployment){byZone(), budget(1, 0)}
+		w := startedIn(t, zonedWorld(t, "ab", 1), web("ok:1", 2, config...))
+		w.commit(one(web("never:2", 4, budget(0, 2)))) // two more pods, one in each zone
+		w.passTime(10 * time.Second)
+		w.neverBelow("web", 2)
+		w.waitForPhase(w.commit(one(web("ok:3", 4, config...))), object.RevisionHealthy)
+	})
+}
+
 // A new leader goes on in the middle of a zone, and comes to the same end.
 func TestZonesOutliveLeaders(t *testing.T) {
 	end := func(change bool) string {
