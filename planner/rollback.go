@@ -117,32 +117,18 @@ func asDesired(stack string, objects map[object.Ref]object.Object) []plan.Object
 	return out
 }
 
-// movesBack returns the moves that undo those of the given revisions, the newest first.
+// movesBack returns the moves that undo those of the given revisions, which are ordered from the newest
+// to the oldest. With only, it returns the moves of these objects alone.
 func movesBack(revisions []*object.Revision, only []object.Ref) []plan.Move {
-	was := map[object.Ref]object.Ref{} // by the name now
-	var order []object.Ref
-	for _, rev := range revisions {
-		for _, c := range rev.Spec.Changes {
-			if c.From.IsZero() {
-				continue
-			}
-			renamed := false // since
-			for now, then := range was {
-				if then == c.Ref {
-					was[now], renamed = c.From, true
-				}
-			}
-			if renamed || len(only) > 0 && !slices.Contains(only, c.Ref) {
-				continue
-			}
-			was[c.Ref] = c.From
-			order = append(order, c.Ref)
-		}
+	var former object.FormerNames
+	for _, rev := range slices.Backward(revisions) {
+		former.Add(rev)
 	}
-	slices.SortFunc(order, object.Ref.Compare)
 	var out []plan.Move
-	for _, now := range slices.Compact(order) {
-		out = append(out, plan.Move{From: now, To: was[now]})
+	for now, first := range former.All() {
+		if len(only) == 0 || slices.Contains(only, now) {
+			out = append(out, plan.Move{From: now, To: first})
+		}
 	}
 	return out
 }

@@ -9,7 +9,7 @@ import (
 
 // destroyUnusedVolumes destroys the volumes of members that a revert removes and that have never
 // worked: the next try would find half a database. Volumes that have been in use are kept, also if
-// this revision created them.
+// this revision created them, and so are volumes that the revert has a change for.
 func (a *revisionReconciler) destroyUnusedVolumes(now object.Object, c *object.RevisionChange) {
 	set, ok := now.(*object.StatefulSet)
 	if !ok {
@@ -20,7 +20,7 @@ func (a *revisionReconciler) destroyUnusedVolumes(now object.Object, c *object.R
 		keep = was.Spec.Replicas
 	}
 	for x := range a.v.VolumesOf(set.Ref()) {
-		if x.Spec.Member >= keep && x.Status.InUse.IsZero() && !x.Destroyed() && !x.Spec.Source.Imported {
+		if x.Spec.Member >= keep && x.Status.InUse.IsZero() && !x.Destroyed() && !x.Spec.Source.Imported && a.moves.changeOf(x.Ref()) == nil {
 			a.Changes.Update(x, a.destroyedVolume(x))
 		}
 	}
@@ -87,7 +87,7 @@ func (a *revisionReconciler) takeOverVolumes(now, after object.Object) {
 		return
 	}
 	for x := range a.v.VolumesOf(after.Ref()) {
-		if x.Spec.Stack != after.Head().Stack && !x.Destroyed() && !writesSpec(&a.Changes, x.Ref()) {
+		if x.Spec.Stack != after.Head().Stack && !x.Destroyed() && a.moves.changeOf(x.Ref()) == nil && !writesSpec(&a.Changes, x.Ref()) {
 			next := x.Clone().(*object.PersistentVolume)
 			next.Spec.Stack = after.Head().Stack
 			a.Changes.Update(x, next)
