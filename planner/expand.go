@@ -47,13 +47,15 @@ func (e *Expander) Expand(v *state.Snapshot, d *plan.Desired) (object.Diagnostic
 		return nil, nil
 	}
 	objects, made, wrong := slices.Clone(d.Objects), make([][]plan.Object, len(at)), make([]object.Diagnostics, len(at))
+	current := findCurrentInstances(v, d, at)
 	err := e.Each(len(at), func(n int) (err error) {
 		o := &objects[at[n]]
 		in := o.Object.Clone().(*object.Instance)
 		in.Spec.Controlled, in.Spec.ControlledSecrets, in.Spec.Label = nil, nil, "" // no client sets them
-		if now := currentInstance(v, d, in.Ref()); now != nil {
-			in.Spec.Controlled, in.Spec.ControlledSecrets = now.Spec.Controlled, now.Spec.ControlledSecrets
-			in.KeepPodLabel(now)
+		if now := current.of(in.Ref()); now == nil {
+			current.labelNew(in)
+		} else if err := e.continueInstance(in, now); err != nil {
+			return err
 		}
 		o.Object, o.Current = in, nil
 		made[n], wrong[n], err = e.Instance(v, in, o)
@@ -62,38 +64,32 @@ func (e *Expander) Expand(v *state.Snapshot, d *plan.Desired) (object.Diagnostic
 	if err != nil {
 		return nil, err
 	}
-	d.Objects = objects
+	d.Objects, d.Moves = objects, slices.Clip(d.Moves)
 	for n, list := range made {
 		d.Objects = append(d.Objects, list...)
-		moveParts(v, d, &objects[at[n]], list)
+		d.Moves = append(d.Moves, current.partMoves(objects[at[n]].Object.Ref(), list)...)
 	}
 	return slices.Concat(wrong...), nil
 }
 
-// moveParts adds the moves of what an instance makes if the instance itself has moved, so that its pods
-// go on.
-func moveParts(v *state.Snapshot, d *plan.Desired, in *plan.Object, made []plan.Object) {
-	i := slices.IndexFunc(d.Moves, func(m plan.Move) bool { return m.To == in.Object.Ref() })
-	if i < 0 {
-		return
+// continueInstance gives a declared instance the pod label and the controlled variables of the current
+// one. A ciphertext is valid for one name only, so an instance that moves gets the plain texts.
+func (e *Expander) continueInstance(in, now *object.Instance) error {
+	in.Spec.Controlled, in.Spec.ControlledSecrets = now.Spec.Controlled, now.Spec.ControlledSecrets
+	in.KeepPodLabel(now)
+	if in.Ref() == now.Ref() {
+		return nil
 	}
-	m := d.Moves[i]
-	was, ok := v.Get(m.From)
-	if !ok {
-		return
-	}
-	former := map[string]object.Ref{} // by the address within the instance
-	for o := range v.Owned(m.From) {
-		if o.Head().Instance == m.From {
-			former[strings.TrimPrefix(o.Head().DeclaredAt(), was.Head().DeclaredAt())] = o.Ref()
+	in.Spec.ControlledSecrets = maps.Clone(now.Spec.ControlledSecrets)
+	for _, name := range slices.Sorted(maps.Keys(now.Spec.ControlledSecrets)) {
+		sealed := now.Spec.ControlledSecrets[name]
+		text, err := e.Reveal(now, name, sealed)
+		if err != nil {
+			return err
 		}
+		in.Spec.ControlledSecrets[name] = object.NewSensitive(text).WithDigest(sealed.Digest)
 	}
-	for _, o := range made {
-		at := strings.TrimPrefix(o.Address, in.Address)
-		if from, ok := former[at]; ok && from != o.Object.Ref() && from.Kind == o.Object.Ref().Kind {
-			d.Moves = append(slices.Clip(d.Moves), plan.Move{From: from, To: o.Object.Ref(), Previous: was.Head().DeclaredAt() + at, Range: m.Range})
-		}
-	}
+	return nil
 }
 
 // Instance returns what an instance makes, and sets its outputs. at is where it is declared.
@@ -142,20 +138,6 @@ func (e *Expander) Made(t *object.ResourceType, in *object.Instance) (plan.Expan
 	}
 	x, found := e.Types.Expand(t, open.(*object.Instance))
 	return x, found, nil
-}
-
-// currentInstance returns the instance in the state that a declared one continues; nil if it is new.
-func currentInstance(v *state.Snapshot, d *plan.Desired, r object.Ref) *object.Instance {
-	if now, ok := state.Find[*object.Instance](v, r); ok {
-		return now
-	}
-	for _, m := range d.Moves {
-		if m.To == r {
-			now, _ := state.Find[*object.Instance](v, m.From)
-			return now
-		}
-	}
-	return nil
 }
 
 // Elsewhere returns the stacks with instances of resource types that a desired state changes, as they

@@ -52,8 +52,14 @@ func (d *differ) resolveRefactorings() {
 		}
 		x := d.desired[m.To]
 		was, there := d.v.Get(m.From)
-		if x == nil || d.desired[m.From] != nil || !there || was.Head().Stack != d.r.Stack || !was.Head().Owner.IsZero() {
+		if x == nil || !there || !d.owns(was) {
 			continue // done already, or never needed
+		}
+		if holder := d.desired[m.From]; holder != nil {
+			if _, done := d.v.Get(m.To); d.hasData(m.From) && (!done || d.isReturn()) {
+				say(m.Range, x.Address, "Name passes to another object", "%s cannot become %s while %s takes its name %s: that one would get its data. Give it its new name first, in an apply of its own.", m.Previous, m.To.Name, holder.Address, m.From.Name)
+			}
+			continue
 		}
 		if why := object.FixedName(m.From.Kind); why != "" {
 			say(m.Range, x.Address, "Cannot be renamed", "%s is called %s, and cannot become %s: %s. Keep name = %q.", m.Previous, m.From.Name, m.To.Name, why, m.From.Name)

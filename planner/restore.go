@@ -63,9 +63,8 @@ func Restore(v *state.Snapshot, r plan.Restore, version string) (object.Plan, ob
 		f := &r.Stacks[i]
 		d := f.Desired
 		d.Version = version
-		if now, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: f.Desired.Stack}); ok && now.Created == f.Created {
-			newer := slices.DeleteFunc(Revisions(v, f.Desired.Stack), func(r *object.Revision) bool { return r.Spec.Number <= f.Desired.Target })
-			d.Moves = movesBack(newer, nil)
+		if moves, ok := movesSince(v, f); ok {
+			d.Moves = moves
 		}
 		p, diags := Diff(v, d)
 		if f.LeftOut > 0 {
@@ -80,6 +79,25 @@ func Restore(v *state.Snapshot, r plan.Restore, version string) (object.Plan, ob
 	p := joined(r.Snapshot, parts)
 	p.Version = version
 	return p, found
+}
+
+// AddMovesBack adds to the stacks of a restore the moves that give objects their former names. Expander
+// needs them to find the instances that have moved since the snapshot.
+func AddMovesBack(v *state.Snapshot, r *plan.Restore) {
+	for i := range r.Stacks {
+		r.Stacks[i].Desired.Moves, _ = movesSince(v, &r.Stacks[i])
+	}
+}
+
+// movesSince returns the moves that undo those since the snapshot; false if the stack is not the one of
+// the snapshot.
+func movesSince(v *state.Snapshot, f *plan.Former) ([]plan.Move, bool) {
+	now, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: f.Desired.Stack})
+	if !ok || now.Created != f.Created {
+		return nil, false
+	}
+	newer := slices.DeleteFunc(Revisions(v, f.Desired.Stack), func(r *object.Revision) bool { return r.Spec.Number <= f.Desired.Target })
+	return movesBack(newer, nil), true
 }
 
 // joined combines the plans of single stacks into one, without the stacks that do not change.

@@ -1,0 +1,118 @@
+package planner
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// currentInstances finds the instances of the state that the instances of a desired state continue.
+type currentInstances struct {
+	v      *state.Snapshot
+	moved  map[object.Ref]*object.Instance // by the name that they get
+	blocks map[object.Ref]*object.Range    // of the moved blocks, by the same names
+	labels map[place]bool                  // pod labels that instances have kept from a former name
+}
+
+// findCurrentInstances looks up the instances at the given positions of a desired state.
+func findCurrentInstances(v *state.Snapshot, d *plan.Desired, at []int) currentInstances {
+	c := currentInstances{v: v, moved: map[object.Ref]*object.Instance{}, blocks: map[object.Ref]*object.Range{}, labels: map[place]bool{}}
+	desired, allExist := make(map[object.Ref]bool, len(at)), true
+	for _, i := range at {
+		ref := d.Objects[i].Object.Ref()
+		_, exists := v.Get(ref)
+		desired[ref], allExist = true, allExist && exists
+	}
+	if allExist {
+		return c
+	}
+	unwanted := map[place]*object.Instance{} // by address
+	for in := range state.All[*object.Instance](v, object.KindResource) {
+		if in.Spec.Label != "" {
+			c.labels[place{in.Namespace, in.Spec.Label}] = true
+		}
+		if in.Stack == d.Stack && !desired[in.Ref()] {
+			unwanted[place{in.Namespace, in.DeclaredAt()}] = in
+		}
+	}
+	declaredAt := func(namespace, address string) *object.Instance {
+		if in := unwanted[place{namespace, address}]; in != nil {
+			return in
+		}
+		if in := unwanted[place{namespace, object.RefAt(address).Address()}]; in != nil && in.Address == "" {
+			return in // its name follows from the address
+		}
+		return nil
+	}
+	for _, i := range at { // the block is the same, and gives another name
+		x := &d.Objects[i]
+		c.moved[x.Object.Ref()] = declaredAt(x.Object.Ref().Namespace, x.Address)
+	}
+	for _, m := range d.Moves {
+		if !desired[m.To] {
+			continue
+		}
+		in := declaredAt(m.From.Namespace, m.Previous)
+		if in == nil && !desired[m.From] {
+			in, _ = state.Find[*object.Instance](v, m.From)
+		}
+		if in != nil {
+			c.moved[m.To], c.blocks[m.To] = in, m.Range
+		}
+	}
+	return c
+}
+
+// of returns the instance that a declared one continues; nil if it is new.
+func (c currentInstances) of(r object.Ref) *object.Instance {
+	if now, ok := state.Find[*object.Instance](c.v, r); ok {
+		return now
+	}
+	return c.moved[r]
+}
+
+// labelNew gives a new instance a pod label of its own if a moved instance has kept the one that
+// follows from its name. Otherwise the services of each would select the pods of both.
+func (c currentInstances) labelNew(in *object.Instance) {
+	const most = 63
+	usual := in.PodLabel()
+	for n := 0; c.labels[place{in.Namespace, in.PodLabel()}]; n++ {
+		end := "-" + object.Digest([]string{usual, strconv.Itoa(n)})[:6]
+		in.Spec.Label = usual[:min(len(usual), most-len(end))] + end
+	}
+}
+
+// partMoves returns the moves of what an instance makes, so that pods and data continue. The instance
+// moves in this plan, or has moved in a revision that was superseded before it moved the parts.
+func (c currentInstances) partMoves(in object.Ref, made []plan.Object) []plan.Move {
+	was := c.of(in)
+	if was == nil || !slices.ContainsFunc(made, func(x plan.Object) bool { _, exists := c.v.Get(x.Object.Ref()); return !exists }) {
+		return nil
+	}
+	former := map[string]object.Object{}
+	for o := range c.v.Owned(was.Ref()) {
+		if o.Head().Instance == was.Ref() {
+			former[withinInstance(o.Head().DeclaredAt())] = o
+		}
+	}
+	var out []plan.Move
+	for _, x := range made {
+		// With the same address, the part's own block gives it another name; see findRenames.
+		if o := former[withinInstance(x.Address)]; o != nil && o.Ref() != x.Object.Ref() && o.Head().DeclaredAt() != x.Address {
+			out = append(out, plan.Move{From: o.Ref(), To: x.Object.Ref(), Range: c.blocks[in]})
+		}
+	}
+	return out
+}
+
+const addressLabel = `[^.\[]+(\[("(\\.|[^"\\])*"|\d+)\])?\.`
+
+var instanceAddress = regexp.MustCompile(`^(module\.` + addressLabel + `)*resource\.[^.]+\.` + addressLabel)
+
+// withinInstance returns the address of a part without that of its instance: deployment.web for
+// module.site.resource.app.shop.deployment.web.
+func withinInstance(address string) string { return address[len(instanceAddress.FindString(address)):] }
