@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"pgregory.net/rapid"
+
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
@@ -254,4 +256,91 @@ func TestNewInstanceUnderAFormerName(t *testing.T) {
 	if p, diags := c.diff(declared(both)); diags.HasErrors() || !p.Empty() {
 		t.Error(brief(p), diags)
 	}
+}
+
+// Objects get random names in applies that succeed, fail or are superseded. A revert or a rollback
+// brings back the names with their pods and volumes, and every revision ends.
+func TestRandomMovesAreUndone(t *testing.T) {
+	outer := t
+	addresses := []string{"deployment.a", "deployment.b", "stateful_set.a", "stateful_set.b", "resource.app.a", "resource.app.b"}
+	rapid.Check(t, func(t *rapid.T) {
+		c := newCluster(outer, 3)
+		names := map[string]string{"deployment.a": "a", "stateful_set.a": "a", "resource.app.a": "a"}
+		config := func(names map[string]string) plan.Desired {
+			r := request()
+			for _, address := range slices.Sorted(maps.Keys(names)) {
+				r.Objects = append(r.Objects, block(address, names[address]))
+			}
+			return r
+		}
+		c.run(config(names), object.RevisionHealthy)
+		first := c.inventory()
+		healthy, healthyNames, healthyHas := first, names, c.holdings()
+		for range rapid.IntRange(1, 5).Draw(t, "applies") {
+			next := maps.Clone(names)
+			for range rapid.IntRange(1, 3).Draw(t, "edits") {
+				next[rapid.SampledFrom(addresses).Draw(t, "block")] = rapid.SampledFrom([]string{"a", "b", "x"}).Draw(t, "name")
+			}
+			r := config(next)
+			want := rapid.SampledFrom([]object.RevisionPhase{object.RevisionRunning, object.RevisionReverted, object.RevisionHealthy}).Draw(t, "end")
+			if want != object.RevisionHealthy {
+				r = failing(r, rapid.Bool().Draw(t, "fails last"))
+			}
+			p, diags := c.diff(declared(r))
+			if diags.HasErrors() || p.Empty() {
+				continue
+			}
+			rev := c.runPlan(p, want)
+			switch names = next; {
+			case rev.Status.Phase == object.RevisionReverted && want != object.RevisionHealthy:
+				if got := c.inventory(); got != healthy {
+					t.Fatalf("after the revert the stack has\n%s\nwant\n%s", got, healthy)
+				}
+				names = healthyNames
+			case rev.Status.Phase != want:
+				t.Fatalf("revision %d is not %s: %+v", rev.Spec.Number, want, rev.Status)
+			case want == object.RevisionHealthy:
+				has := c.holdings()
+				for address, was := range healthyHas {
+					if has[address] != was {
+						t.Fatalf("%s has %q and had %q", address, has[address], was)
+					}
+				}
+				healthy, healthyNames, healthyHas = c.inventory(), names, has
+			}
+		}
+		p, diags := c.diff(c.rollBack(1))
+		if diags.HasErrors() {
+			if len(names) == 3 { // no other object can have taken a name
+				t.Fatal(diags)
+			}
+			return
+		}
+		if rev := c.runPlan(p, object.RevisionHealthy); rev.Status.Phase != object.RevisionHealthy || c.inventory() != first {
+			t.Fatalf("after the rollback (%+v) the stack has\n%s\nwant\n%s", rev.Status, c.inventory(), first)
+		}
+	})
+}
+
+func TestMoveOfAnInstanceIsUndone(t *testing.T) {
+	t.Run("revert", func(t *testing.T) {
+		c := withInstance(t)
+		want := c.inventory()
+		c.run(failing(movedInstance(), true), object.RevisionReverted)
+		c.expectInventory(want)
+	})
+	t.Run("revert after a superseded move", func(t *testing.T) {
+		c := withInstance(t)
+		want := c.inventory()
+		c.run(failing(movedInstance(), false), object.RevisionRunning)
+		c.run(failing(movedInstance(), true), object.RevisionReverted)
+		c.expectInventory(want)
+	})
+	t.Run("rollback", func(t *testing.T) {
+		c := withInstance(t)
+		want := c.inventory()
+		c.run(movedInstance(), object.RevisionHealthy)
+		c.run(c.rollBack(1), object.RevisionHealthy)
+		c.expectInventory(want)
+	})
 }

@@ -75,6 +75,9 @@ func (d *differ) resolveRefactorings() {
 			continue
 		}
 		if first := d.re.from[m.To]; first != nil {
+			if first.From == m.From {
+				continue // a rollback lists the moves of an instance's parts, and so does Expander
+			}
 			say(m.Range, x.Address, "Moved to an existing object", "%s cannot become %s, for %s becomes that, and both exist. Let one of them end first, or give it another name.", m.Previous, x.Address, first.Previous)
 			continue
 		}

@@ -102,10 +102,13 @@ func (m *waveMoves) finish(mark int) {
 	a.Changes.Changes = slices.Insert(a.Changes.Changes, mark, deletes.Changes...) // before the names are used again
 }
 
-// handOver gives the sets, pods and volumes of an object to its new name. Its controller creates
+// handOver gives the parts, sets, pods and volumes of an object to its new name. Its controller creates
 // everything else again under the new name.
 func (a *revisionReconciler) handOver(e amender, m move) {
 	for o := range a.v.Owned(m.from) {
+		if o.Head().Instance == m.from && a.moves.changeOf(o.Ref()) == nil { // a part's own change names its instance
+			amend(e, o, func(next object.Object) { next.Head().Instance = m.to })
+		}
 		if o.Head().Owner == m.from && o.Ref().Kind.HasPods() && a.get(m.from) != nil {
 			amend(e, o, func(next object.Object) { next.Head().Owner = m.to })
 		}
