@@ -29,7 +29,7 @@ func (a *revisionReconciler) instancesHealth(wave []*object.RevisionChange) gate
 	seen := map[object.Ref]bool{}
 	for _, c := range wave {
 		in := instanceOf(c)
-		if in.IsZero() || last[in] > c.Wave || seen[in] {
+		if in.IsZero() || last[in] > c.Wave || seen[in] || !a.awaits(c) {
 			continue
 		}
 		seen[in] = true

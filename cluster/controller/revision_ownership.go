@@ -1,0 +1,18 @@
+package controller
+
+import "github.com/berthdev/berth/cluster/object"
+
+// changesOnlyOwnership reports whether a change does nothing but import, release or readdress its
+// object. A move to another name does more: the members of a stateful set are replaced.
+func changesOnlyOwnership(c *object.RevisionChange) bool { return c.Owns && c.From.IsZero() }
+
+// awaits reports whether the revision waits for the object of a change that it has written. It is not
+// responsible for the health of an object that has left its stack, or of which it changes only the
+// ownership.
+func (a *revisionReconciler) awaits(c *object.RevisionChange) bool {
+	if c.Op == object.OpDelete {
+		return true
+	}
+	o := a.get(c.Ref)
+	return !changesOnlyOwnership(c) && (o == nil || o.Head().Stack == a.rev.Spec.Stack)
+}
