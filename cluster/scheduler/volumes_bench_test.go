@@ -31,3 +31,19 @@ func BenchmarkPlaceNewVolumes(b *testing.B) {
 		}
 	}
 }
+
+// A round in which 1,000 deployments, each with a job that backs it up, get their first volumes on 1,000 nodes.
+func BenchmarkPlaceVolumesWithLaterUsers(b *testing.B) {
+	objects := []object.Object{template("t", object.PodTemplate{})}
+	for i := range 1000 {
+		name := fmt.Sprintf("n%04d", i)
+		objects = append(objects, disk(name, map[string]object.Bytes{object.DefaultClass: gib(1000)}, nil), jobOf(name, name))
+		objects = append(objects, app(name, gib(1), gib(1))...)
+	}
+	v := newWorld(b, objects...).v()
+	for b.Loop() {
+		if r := New().Place(v, t0, 0); len(r.Placed) != 1000 {
+			b.Fatal(len(r.Placed))
+		}
+	}
+}
