@@ -1,8 +1,9 @@
 package scheduler
 
 import (
-	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -17,14 +18,21 @@ type limit struct {
 	key   string   // the same for equal limits, and for no others
 }
 
+// anywhere is the limit that excludes no node.
+var anywhere = &limit{}
+
 // onlyOn returns a limit that excludes all nodes but these, which are ordered by name.
 func onlyOn(nodes []string, why string) *limit {
-	return &limit{why: why, nodes: nodes, only: true, key: fmt.Sprintf("only %q %s;", why, nodes)}
+	return &limit{why: why, nodes: nodes, only: true, key: "only " + keyOf(nodes, why)}
 }
 
 // notOn returns a limit that excludes these nodes, which are ordered by name.
 func notOn(nodes []string, why string) *limit {
-	return &limit{why: why, nodes: nodes, key: fmt.Sprintf("not %q %s;", why, nodes)}
+	return &limit{why: why, nodes: nodes, key: "not " + keyOf(nodes, why)}
+}
+
+func keyOf(nodes []string, why string) string {
+	return strconv.Quote(why) + strings.Join(nodes, " ") + ";"
 }
 
 // withData returns the limit of a pod whose data is on the disk of a node.

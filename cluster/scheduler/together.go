@@ -68,6 +68,7 @@ func (t *together) join(u user) {
 		return
 	}
 	nodes, suits := t.disks.allNodes(), suitability(u.workload.Kind, u.template)
+	grows := len(g.volumes) > 0 || len(parts) > 1 || g.home != "" // otherwise its nodes have the room already
 	consider := func(i int32) {
 		n := nodes[i]
 		for _, part := range parts {
@@ -75,7 +76,7 @@ func (t *together) join(u user) {
 				return
 			}
 		}
-		if suits(n) && holds(n, state.Usage{}, largest(g.lasting, g.passing)) && t.hasRoom(g, n) {
+		if suits(n) && holds(n, state.Usage{}, largest(g.lasting, g.passing)) && (!grows || t.hasRoom(g, n)) {
 			g.nodes = append(g.nodes, i)
 		}
 	}
@@ -182,7 +183,7 @@ func (t *together) reservedOn(x *object.PersistentVolume) string {
 func (t *together) narrow(own limits, p *object.Pod, template *object.PodTemplate, fresh []*object.PersistentVolume) limits {
 	for _, x := range fresh {
 		g := t.of[x.Ref()]
-		if g == nil || slices.Contains(own, t.limitOf(g)) {
+		if g == nil || t.limitOf(g) == anywhere || slices.Contains(own, g.limit) {
 			continue
 		}
 		suits, asks := suitability(p.Owner.Kind, template), state.Usage{CPU: p.Spec.CPU, Memory: p.Spec.Memory, Pods: 1}
@@ -204,16 +205,20 @@ func (t *together) limitOf(g *volumeGroup) *limit {
 	}
 	nodes := t.disks.allNodes()
 	var names []string
+	reserved := len(t.promised) > 0 // a group that formed later may have taken the room
 	for _, wants := range []state.Usage{plus(g.lasting, g.passing, 1), g.lasting, {}} {
 		for _, i := range g.nodes {
-			// The room is checked again, because groups that formed later may have reserved it.
-			if (wants == (state.Usage{}) || g.home == "" && t.canStart(i, wants)) && t.hasRoom(g, nodes[i]) {
+			if (wants == (state.Usage{}) || g.home == "" && t.canStart(i, wants)) && (!reserved || t.hasRoom(g, nodes[i])) {
 				names = append(names, nodes[i].Name)
 			}
 		}
 		if g.wants = wants; len(names) > 0 {
 			break
 		}
+	}
+	if len(names) == len(nodes) {
+		g.limit = anywhere
+		return g.limit
 	}
 	users := g.users[0].Address()
 	for i, r := range g.users[1:] {
