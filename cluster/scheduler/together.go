@@ -52,20 +52,26 @@ func (s *volumeState) groups() *together {
 			count[x]++
 		}
 	}
+	var unsuited []user
 	for _, u := range users {
 		// A single pod that has its new volumes to itself decides for no other.
-		if u.pods > 1 || slices.ContainsFunc(u.volumes, func(x *object.PersistentVolume) bool { return count[x] > 1 || x.Spec.Node != "" }) {
-			t.join(u)
+		alone := u.pods <= 1 && !slices.ContainsFunc(u.volumes, func(x *object.PersistentVolume) bool { return count[x] > 1 || x.Spec.Node != "" })
+		if !alone && !t.join(u) {
+			unsuited = append(unsuited, u)
 		}
+	}
+	// Requests and constraints can be corrected later, but volumes that are apart stay apart.
+	for _, u := range unsuited {
+		t.join(user{workload: u.workload, template: emptyTemplate, pods: 1, ends: true, volumes: u.volumes})
 	}
 	return t
 }
 
-// join merges the groups of a user's volumes, unless no node would suit the result.
-func (t *together) join(u user) {
+// join merges the groups of a user's volumes. It returns false if no node would suit the result.
+func (t *together) join(u user) bool {
 	g, parts := t.merged(u)
 	if g == nil {
-		return
+		return false
 	}
 	nodes, suits := t.disks.allNodes(), suitability(u.workload.Kind, u.template)
 	grows := len(g.volumes) > 0 || len(parts) > 1 || g.home != "" // otherwise its nodes have the room already
@@ -88,7 +94,7 @@ func (t *together) join(u user) {
 		consider(i)
 	}
 	if len(g.nodes) == 0 {
-		return
+		return false
 	}
 	// The largest part becomes the group, so that a volume changes its group only a few times.
 	into := &volumeGroup{}
@@ -111,6 +117,7 @@ func (t *together) join(u user) {
 	if g.home != "" {
 		t.reserve(into, g.home)
 	}
+	return true
 }
 
 // merged returns the group that a user would be in, without nodes and with only the volumes that

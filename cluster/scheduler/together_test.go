@@ -66,7 +66,7 @@ func TestVolumesThatAreMountedTogether(t *testing.T) {
 		"room for future members":      {slices.Concat(a, list(set, jobOf("j", "a", "db-0-data", "db-1-data"))), "a>n3"},
 		"a later constraint":           {slices.Concat(a, list(on(jobOf("j", "a"), "n2"))), "a>n2"},
 		"a volume that has a node":     {slices.Concat(a, list(placed("c", "n2"), jobOf("j", "a", "c"))), "a>n2"},
-		"a job that can run nowhere":   {slices.Concat(a, b, list(on(jobOf("j", "a", "b"), "n9"))), "a>n1 b>n2"},
+		"a job that can run nowhere":   {slices.Concat(a, b, list(on(jobOf("j", "a", "b"), "n9"))), "a>n1 b>n1"},
 		"volumes that are apart":       {slices.Concat(a, list(placed("c", "n2"), placed("d", "n3"), jobOf("j", "a", "c", "d"))), "a>n1"},
 		"no node holds both":           {slices.Concat(app("a", 1, gib(5)), app("b", 1, gib(5)), list(jobOf("j", "a", "b"))), "a>n1 b>n2"},
 		"memory for all users": {slices.Concat(app("a", 1, gib(1)), app("b", 1, gib(6)), list(busy, jobOf("j", "a", "b"),
