@@ -1,0 +1,511 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/cmd/internal/desired"
+	"github.com/berthdev/berth/planner"
+)
+
+// actor takes one action. config is the stack that has just been edited.
+type actor struct {
+	*world
+	dice
+	config *config
+	id     int
+	waits  bool // for the cluster to come to rest afterwards
+}
+
+// action is something that happens to the cluster. It reports whether it was possible.
+type action struct {
+	name   string
+	weight int
+	do     func(actor) bool
+}
+
+var (
+	applyAction     = action{"apply", 36, actor.applyConfig}
+	bystanderAction = action{"bystander release", 2, actor.releaseBystander}
+
+	actions = []action{
+		applyAction, bystanderAction,
+		{"save a plan", 5, actor.savePlan},
+		{"apply a saved plan", 7, actor.applySaved},
+		{"concurrent plans", 4, actor.race},
+		{"rollback", 5, actor.rollback},
+		{"snapshot", 3, actor.snapshot},
+		{"restore", 4, actor.restore},
+		{"destroy", 1, actor.destroy},
+		{"state rm", 2, actor.forget},
+		{"abort", 3, actor.abort},
+		{"operation", 4, actor.operate},
+		{"delete a pod", 2, actor.deletePod},
+		{"drain", 4, actor.drain},
+		{"uncordon", 4, actor.uncordon},
+		{"node loss", 4, actor.loseNode},
+		{"node return", 6, actor.returnNode},
+		{"leader change", 6, actor.changeLeader},
+	}
+)
+
+// take takes an action, and then waits: until the cluster is at rest, or for a short time, so that
+// the next action meets a rollout.
+func (a actor) take(x action) {
+	if !x.do(a) {
+		return
+	}
+	a.counts[x.name]++
+	a.counts["step"]++
+	if a.waits {
+		a.rest()
+	} else {
+		a.hurry()
+	}
+}
+
+// hurry waits for some seconds, or for less than the controllers need. Their last writes are then
+// committed after those of the next action.
+func (a actor) hurry() {
+	if a.percent(25) {
+		for range a.IntN(4) {
+			a.round()
+		}
+		return
+	}
+	a.pass(time.Duration(oneOf(a.dice, 0, 1, 2, 3, 5, 12, 25)) * time.Second)
+}
+
+// rest waits until the cluster is at rest, and checks it.
+func (w *world) rest() {
+	if !w.atRest {
+		w.comeToRest()
+		w.logf("the cluster is at rest")
+		w.checkAtRest()
+	}
+}
+
+// proposal is a sealed plan with all that its apply needs.
+type proposal struct {
+	title   string
+	request func() (*plan.Request, error)
+	plan    *object.Plan
+	apply   object.ApplyRequest
+
+	revisions []object.Ref // that it has become
+	committed int          // the number of commits of people until then, including it
+}
+
+func (w *world) propose(title string, request func() (*plan.Request, error)) (*proposal, error) {
+	if w.failure != nil {
+		return nil, errors.New("the run has failed")
+	}
+	r, err := request()
+	if err != nil {
+		return nil, err
+	}
+	p, err := w.masters.plan(r)
+	if err != nil {
+		return nil, err
+	}
+	x := &proposal{title: title, request: request, plan: p, apply: object.ApplyRequest{Plan: *p}}
+	if r.Desired != nil {
+		x.apply.Secrets = desired.Secrets(p, r.Desired.Secrets)
+	}
+	return x, nil
+}
+
+// plan requests a plan, and returns nil if it is refused or empty.
+func (w *world) plan(title string, request func() (*plan.Request, error)) *proposal {
+	p, err := w.propose(title, request)
+	if err != nil {
+		w.counts["plan refused"]++
+		w.logf("%s: no plan: %s", title, reasonOf(err))
+		return nil
+	}
+	w.counts["plan made"]++
+	var changes []string
+	for i := range p.plan.Changes {
+		c := &p.plan.Changes[i]
+		changes = append(changes, fmt.Sprintf("%s %s (wave %d)", strings.Join(c.Actions, "+"), c.Address, c.Wave))
+	}
+	f := &p.plan.Forecast
+	w.logf("%s: plan [%s]; %d pods start, %d stop; %s %s", title, strings.Join(changes, ", "), f.Start, f.Stop, f.Outcome, f.Reason)
+	w.require("every forecast is complete", forecastIsComplete(f))
+	if p.plan.Empty() || w.failure != nil {
+		return nil
+	}
+	return p
+}
+
+func reasonOf(err error) string {
+	text := err.Error()
+	if e := new(object.Error); errors.As(err, &e) {
+		for _, d := range e.Diagnostics {
+			if d.Severity == object.SeverityError {
+				return fmt.Sprintf("%s: %s: %s", d.Summary, d.Address, d.Detail)
+			}
+		}
+	}
+	return text
+}
+
+func fixed(r plan.Request) func() (*plan.Request, error) {
+	return func() (*plan.Request, error) { return &r, nil }
+}
+
+// planFiles plans a configuration, and adds the files that have changed to the report.
+func (w *world) planFiles(title, stack string, texts files, onFailure string) *proposal {
+	for _, name := range slices.Sorted(maps.Keys(texts)) {
+		if path := stack + "/" + name; w.shown[path] != texts[name] && w.failure == nil {
+			w.shown[path] = texts[name]
+			w.steps = append(w.steps, filePrefix+path+"\n"+texts[name])
+		}
+	}
+	return w.plan(title, func() (*plan.Request, error) {
+		cfg, err := w.masters.load(stack, texts)
+		if err != nil {
+			return nil, err
+		}
+		d := desired.Of(cfg)
+		d.OnFailure = onFailure
+		return &plan.Request{Desired: &d}, nil
+	})
+}
+
+// commit applies a plan, and reports whether it was accepted. If the cluster is at rest and the
+// actor waits, the apply is undisturbed and is compared with the plan.
+func (a actor) commit(p *proposal) bool {
+	if p == nil {
+		return false
+	}
+	before, undisturbed := a.state(), a.atRest && a.waits
+	fresh := p.plan.Index == before.Index()
+	if undisturbed {
+		a.watch = newWatch(before, p.plan)
+		defer func() { a.watch = nil }()
+	}
+	p.apply.AllowUnplaced = a.percent(40)
+	revisions, err := a.masters.apply(&p.apply)
+	if err != nil {
+		a.counts["apply refused as "+string(object.CodeOf(err))]++
+		a.logf("%s: refused: %s", p.title, reasonOf(err))
+		return false
+	}
+	a.logf("%s: committed %v", p.title, revisions)
+	a.noteCommit(p, revisions, fresh)
+	a.require("no wave is dropped silently", noWaveIsDroppedSilently(before, p.plan))
+	if undisturbed {
+		a.watch.revisions = revisions
+		a.comeToRest()
+		a.require("every revision ends", everyRevisionEnds(a.state()))
+		a.checkApply(fresh)
+		a.checkAtRest()
+	}
+	return true
+}
+
+func (w *world) noteCommit(p *proposal, revisions []object.Ref, fresh bool) {
+	w.counts["commit"]++
+	p.revisions, p.committed = revisions, w.counts["commit"]
+	for i := range p.plan.Changes {
+		w.counts["kind "+string(p.plan.Changes[i].Ref.Kind.Base())]++
+	}
+	switch {
+	case p.plan.Operation != nil:
+		w.noteManualChange()
+	case fresh && p.plan.Cause != "rm":
+		w.history.applied[p.plan.Stacks()[0]] = p
+	}
+}
+
+// noteManualChange records that objects may differ from their configurations for a good reason.
+func (w *world) noteManualChange() { clear(w.history.applied) }
+
+func (w *world) checkApply(fresh bool) {
+	switch x := w.watch; {
+	case x.brokenPods > 0:
+	case fresh:
+		w.counts["undisturbed apply"]++
+		w.require("an undisturbed apply does what was planned", applyDoesWhatWasPlanned(x, w.state()))
+	case !slices.ContainsFunc(x.revisions, func(r object.Ref) bool {
+		rev, ok := state.Find[*object.Revision](w.state(), r)
+		return ok && rev.Status.Phase != object.RevisionHealthy
+	}):
+		w.counts["undisturbed saved plan"]++
+		w.require("a saved plan does only what it showed", planDoesOnlyWhatItShowed(x, w.state()))
+	}
+}
+
+// applyConfig plans and applies the configuration of a stack. If that is refused, its author takes
+// the latest edits back, so that one mistake does not block the stack for good.
+func (a actor) applyConfig() bool {
+	c, title, onFailure := a.config, "berth -C "+a.config.stack+" apply", "revert"
+	if a.percent(8) {
+		title, onFailure = title+" --on-failure pause", "pause"
+	}
+	refused := a.counts["plan refused"]
+	p := a.planFiles(title, c.stack, a.project.render(c, a.state()), onFailure)
+	for _, b := range c.blocks {
+		b.broken = false
+	}
+	accepted := a.commit(p)
+	switch last := a.accepted[c.stack]; {
+	case accepted, p == nil && a.counts["plan refused"] == refused:
+		a.accepted[c.stack] = c.clone()
+	case last != nil:
+		*c = *last.clone()
+	default:
+		for _, b := range c.blocks {
+			maps.DeleteFunc(b.features, func(name, _ string) bool { return name != "module" })
+			b.uses = nil
+		}
+	}
+	return accepted
+}
+
+// planBranch plans the stack's last configuration with a few changes, as for a pull request.
+func (a actor) planBranch(name string) *proposal {
+	c := a.config
+	if last := a.accepted[c.stack]; last != nil && a.percent(70) {
+		c = last
+	}
+	e := editor{a.dice, a.project, c.clone(), a.id}
+	for range 1 + a.IntN(3) {
+		e.change()
+	}
+	return a.planFiles(fmt.Sprintf("berth -C %s plan --out %s-%d.plan", c.stack, name, a.id), c.stack, a.project.render(e.config, a.state()), "")
+}
+
+func (a actor) savePlan() bool {
+	p := a.planBranch("saved")
+	if p != nil {
+		a.saved = append(a.saved, p)
+	}
+	return p != nil
+}
+
+// applySaved applies one of the last saved plans, which may have been applied before.
+func (a actor) applySaved() bool {
+	return len(a.saved) > 0 && a.commit(a.saved[max(0, len(a.saved)-1-a.IntN(2))])
+}
+
+// race makes two plans on the same state, and applies the second while the first rolls out.
+func (a actor) race() bool {
+	first, second := a.planBranch("first"), a.planBranch("second")
+	a.waits = false
+	if !a.commit(first) {
+		return false
+	}
+	a.hurry()
+	a.commit(second)
+	return true
+}
+
+func (a actor) rollback() bool {
+	rev := newestRevision(a.state(), a.config.stack)
+	if rev == nil || rev.Spec.Number < 2 {
+		return false
+	}
+	to := &plan.Revision{Stack: a.config.stack, Number: max(1, rev.Spec.Number-1-a.IntN(3))}
+	return a.commit(a.plan(fmt.Sprintf("berth -C %s rollback %d", to.Stack, to.Number), fixed(plan.Request{Revision: to})))
+}
+
+func (a actor) snapshot() bool {
+	a.backup = a.state()
+	a.logf("berth snapshot save")
+	return true
+}
+
+func (a actor) restore() bool {
+	then := a.backup
+	if then == nil {
+		return false
+	}
+	r := &plan.Restore{Snapshot: object.RestoredFrom{File: "backup.snap", Cluster: a.masters.keys.Cluster(), Index: then.Index(), Time: epoch}}
+	title, all := "berth plan restore", a.percent(60)
+	for _, c := range a.project.configs {
+		if all || c == a.config {
+			r.Stacks = append(r.Stacks, planner.FormerOf(then, c.stack))
+			title += " --stack " + c.stack
+		}
+	}
+	p := a.plan(title, fixed(plan.Request{Restore: r}))
+	if p != nil {
+		p.apply.Sealed = desired.Sealed(p.plan, then)
+	}
+	return a.commit(p)
+}
+
+func (a actor) destroy() bool {
+	d := &plan.Desired{Stack: a.config.stack, Destroy: true, Data: oneOf(a.dice, object.DataKeep, object.DataDestroy)}
+	return a.commit(a.plan(fmt.Sprintf("berth -C %s destroy --%s-data", d.Stack, d.Data), fixed(plan.Request{Desired: d})))
+}
+
+// forget releases an object by a command, and takes its block out of the configuration.
+func (a actor) forget() bool {
+	b := a.pick(a.config.blocks, func(b *block) bool {
+		o, ok := a.state().Get(b.ref())
+		return ok && canChangeStack(b) && o.Head().Stack == a.config.stack
+	})
+	if b == nil {
+		return false
+	}
+	d := &plan.Desired{Stack: a.config.stack, Cause: "rm", Removals: []plan.Removal{{Ref: b.ref()}}}
+	if !a.commit(a.plan(fmt.Sprintf("berth -C %s state rm %s", d.Stack, b.address()), fixed(plan.Request{Ownership: d}))) {
+		return false
+	}
+	a.config.drop(b)
+	a.project.released = append(a.project.released, b)
+	return true
+}
+
+// command logs the result of a request that is no plan, and reports whether it was accepted.
+func (w *world) command(title string, err error) bool {
+	if err != nil {
+		w.logf("%s: refused: %s", title, reasonOf(err))
+		return false
+	}
+	w.counts["commit"]++
+	w.logf("%s", title)
+	return true
+}
+
+func (a actor) abort() bool {
+	for _, ref := range sorted(a.history.unfinished) {
+		if rev, _ := state.Find[*object.Revision](a.state(), ref); rev.Spec.Stack != bystanderStack {
+			return a.command("berth rollout abort --stack "+rev.Spec.Stack, a.masters.abort(rev.Spec.Stack))
+		}
+	}
+	return false
+}
+
+// promote ends the manual pause of one rollout, and reports whether there was one.
+func (w *world) promote() bool {
+	for _, kind := range withRollout {
+		for x := range state.All[object.Workload](w.state(), kind) {
+			r, _ := x.Rollout()
+			if steps := r.Status.Canary; r.Promoted != nil && steps != nil && steps.Waits && *r.Promoted != steps.Token() {
+				next := x.Clone().(object.Workload)
+				r, _ = next.Rollout()
+				*r.Promoted = steps.Token()
+				w.counts["promote"]++
+				w.logf("berth rollout promote %s", x.Ref())
+				w.require("a waiting rollout can be promoted", w.masters.put(next))
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// operate restarts or scales a workload, or rebalances the nodes.
+func (a actor) operate() bool {
+	o := &object.Operation{Name: oneOf(a.dice, object.OperationRestart, object.OperationScale, object.OperationRebalance)}
+	b := a.pick(a.project.blocks(), func(b *block) bool {
+		_, exists := a.state().Get(b.ref())
+		return exists && b.kind.Rolls()
+	})
+	switch {
+	case o.Name == object.OperationRebalance:
+		o.Most = 3
+	case b == nil:
+		return false
+	case o.Name == object.OperationScale && !b.kind.PerNode():
+		o.On, o.Replicas = []object.Ref{b.ref()}, []int{a.IntN(4)}
+	default:
+		o.Name, o.On = object.OperationRestart, []object.Ref{b.ref()}
+	}
+	return a.commit(a.plan(fmt.Sprint("berth plan ", o.Name, " ", o.On, o.Replicas), fixed(plan.Request{Operation: o})))
+}
+
+func (a actor) deletePod() bool {
+	b := a.pick(a.project.blocks(), func(b *block) bool { return b.kind.Owns() != "" })
+	if b == nil {
+		return false
+	}
+	for p := range a.state().PodsWith(b.namespace, map[string]string{"app": app(b.id)}) {
+		return a.command("berth delete "+p.Ref().String(), a.masters.delete(p.Ref()))
+	}
+	return false
+}
+
+func (a actor) machine() *machine { return oneOf(a.dice, a.nodes[1:]...) }
+
+func (a actor) drain() bool {
+	m := a.machine()
+	return a.commit(a.plan("berth node drain "+m.name, fixed(plan.Request{Operation: &object.Operation{Name: object.OperationDrain, On: []object.Ref{m.ref()}}})))
+}
+
+func (a actor) uncordon() bool {
+	for n := range state.All[*object.Node](a.state(), object.KindNode) {
+		if n.Spec.Drain {
+			next := n.Clone().(*object.Node)
+			next.Spec.Drain, next.Spec.Unschedulable = false, false
+			return a.command("berth node uncordon "+n.Name, a.masters.put(next))
+		}
+	}
+	return false
+}
+
+func (a actor) loseNode() bool {
+	m, power := a.machine(), a.percent(60)
+	if !m.connected() {
+		return false
+	}
+	m.disconnect(a.now, power)
+	a.atRest = false
+	a.logf("node %s is cut off from the masters; its pods keep running: %t", m.name, power)
+	return true
+}
+
+func (a actor) returnNode() bool {
+	i := slices.IndexFunc(a.nodes, func(m *machine) bool { return !m.connected() })
+	if i < 0 {
+		return false
+	}
+	a.nodes[i].reconnect(a.now)
+	a.atRest = false
+	a.logf("node %s returns", a.nodes[i].name)
+	return true
+}
+
+// changeLeader starts a new term. The writes that the old leader had not committed are lost.
+func (a actor) changeLeader() bool {
+	a.leader, a.atRest = newLeader(a.state()), false
+	a.logf("another master becomes the leader")
+	return true
+}
+
+// bystanderStack shares nothing but the cluster with the generated stacks.
+const bystanderStack = "bystander"
+
+func (a actor) releaseBystander() bool {
+	a.bystander++
+	text := fmt.Sprintf("berth {\nstack = %[1]q\nnamespace = %[1]q\n}\nnamespace %[1]q {}\n"+
+		"deployment \"web\" {\npod {\ncontainer \"main\" { image = \"web:%[2]d\" }\n}\n}\n", bystanderStack, a.bystander)
+	if !a.commit(a.planFiles("berth -C "+bystanderStack+" apply", bystanderStack, files{"main.hcl": text}, "")) {
+		a.require("bystander stacks make progress", errors.New("a release of the bystander stack is refused"))
+	}
+	return true
+}
+
+// finish ends a scenario: all nodes return, and people give up the revisions that wait for them.
+func (a actor) finish() {
+	a.rest()
+	for a.returnNode() {
+	}
+	a.rest()
+	for range a.project.configs {
+		if a.abort() {
+			a.rest()
+		}
+	}
+}

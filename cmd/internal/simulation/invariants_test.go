@@ -1,0 +1,431 @@
+package simulation
+
+// The invariants compare what the documentation promises with what the state and the machines show.
+// They must not ask the planner what is right.
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/berthdev/berth/cluster/controller"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// checkAtRest runs the invariants that hold whenever the cluster has come to rest. Add new ones of
+// this sort here, such as those about the data in volumes; what a pod writes is in process.writes.
+func (w *world) checkAtRest() {
+	w.require("every revision ends", everyRevisionEnds(w.state()))
+	w.require("bystander stacks make progress", bystandersMakeProgress(w.state()))
+	w.require("success means that the next plan is empty", w.successLeavesNothingToPlan())
+}
+
+func sorted[V any](m map[object.Ref]V) []object.Ref {
+	return slices.SortedFunc(maps.Keys(m), object.Ref.Compare)
+}
+
+// applyDoesWhatWasPlanned holds for a plan that was made and applied while the cluster was at rest,
+// and that nothing disturbed.
+func applyDoesWhatWasPlanned(x *watch, after *state.Snapshot) error {
+	f := &x.plan.Forecast
+	for _, ref := range x.revisions {
+		if rev, ok := state.Find[*object.Revision](after, ref); ok && rev.Status.Phase != object.RevisionHealthy {
+			if f.Outcome == "healthy" {
+				return fmt.Errorf("the forecast is healthy, but %s is: %s", ref, describe(rev))
+			}
+			return nil // the forecast ends with the failure
+		}
+	}
+	if f.Outcome != "healthy" {
+		if len(x.revisions) > 0 {
+			return fmt.Errorf("the apply succeeded, but the forecast is %s: %s", f.Outcome, f.Reason)
+		}
+		return nil
+	}
+	return errors.Join(changesAreMade(x, after), planDoesOnlyWhatItShowed(x, after), podsAreAsPlanned(x, after))
+}
+
+// changesAreMade checks that each object of a plan has become what the plan showed.
+func changesAreMade(x *watch, after *state.Snapshot) error {
+	now := declaredObjects(after)
+	for i := range x.plan.Changes {
+		c := &x.plan.Changes[i]
+		have := now[c.Ref]
+		switch {
+		case c.Moved() && now[c.From] != nil:
+			return fmt.Errorf("%s was to become %s, but still exists", c.From, c.Ref)
+		case c.After.IsZero():
+			if have != nil && (have.Head().Stack != "" || !outlivesItsBlock(c.Ref.Kind)) {
+				return fmt.Errorf("%s was to be deleted, but still exists", c.Ref)
+			}
+		case have == nil && c.Ref.Kind == object.KindVolume && c.After.Head().Stack == "":
+			// The plan destroys its data, or it belongs to a member of a set.
+		default:
+			if d := difference(c.After.Object, have); d != "" {
+				return fmt.Errorf("%s is not as planned: %s", c.Ref, d)
+			}
+		}
+	}
+	return nil
+}
+
+// outlivesItsBlock reports whether objects of a kind stay, without a stack, when their block is removed.
+func outlivesItsBlock(k object.Kind) bool {
+	return k == object.KindVolume || k == object.KindNode || k == object.KindNetwork
+}
+
+// difference says how two objects differ as configuration; it is empty if they do not. Either may be nil.
+func difference(want, have object.Object) string {
+	switch {
+	case want == have:
+		return ""
+	case want == nil:
+		return "it exists"
+	case have == nil:
+		return "it does not exist"
+	case want.Head().Stack != have.Head().Stack:
+		return fmt.Sprintf("its stack is %q instead of %q", have.Head().Stack, want.Head().Stack)
+	case object.Equal(want, have):
+		return ""
+	}
+	var fields []string
+	for _, f := range object.Compare(want, have).Fields() {
+		fields = append(fields, fmt.Sprintf("%s is %v instead of %v", f.Path, f.After, f.Before))
+	}
+	return strings.Join(fields, ", ")
+}
+
+// podsAreAsPlanned compares the pods that started and stopped, their nodes, and the lowest readiness
+// with the forecast.
+func podsAreAsPlanned(x *watch, after *state.Snapshot) error {
+	f := &x.plan.Forecast
+	starts, stops := map[object.Ref]int{}, map[object.Ref]int{}
+	for _, s := range f.Steps {
+		switch s.Op {
+		case object.StepStart:
+			starts[x.current(s.Workload)]++
+		case object.StepStop:
+			stops[x.current(s.Workload)]++
+		}
+	}
+	for _, workload := range sorted(x.shown()) {
+		if x.started[workload] != starts[workload] {
+			return fmt.Errorf("%s started %d pods, and the plan showed %d", workload, x.started[workload], starts[workload])
+		}
+		if n := x.stopped[workload]; n < stops[workload] || n > stops[workload] && !keepsOldPods(after, workload) {
+			return fmt.Errorf("%s stopped %d pods, and the plan showed %d", workload, n, stops[workload])
+		}
+	}
+	for _, p := range f.Placements {
+		if node := x.placed[p.Pod]; node != p.Node {
+			return fmt.Errorf("%s went to node %q, and the plan showed %s", p.Pod, node, p.Node)
+		}
+	}
+	for _, a := range f.Lowest {
+		if n := x.lowest[x.current(a.Workload)]; n < a.Ready {
+			return fmt.Errorf("%s had only %d ready pods, and the plan showed at least %d", a.Workload, n, a.Ready)
+		}
+	}
+	return nil
+}
+
+// keepsOldPods reports whether the old pods of a workload stay until after its rollout is complete,
+// which is where a forecast ends.
+func keepsOldPods(v *state.Snapshot, workload object.Ref) bool {
+	d, ok := state.Find[*object.Deployment](v, workload)
+	return ok && d.Spec.Update.Strategy == "blue_green"
+}
+
+// shown returns the objects that a plan mentions as changed or restarted.
+func (x *watch) shown() map[object.Ref]bool {
+	out := map[object.Ref]bool{}
+	for i := range x.plan.Changes {
+		out[x.plan.Changes[i].Ref] = true
+	}
+	for _, s := range x.plan.Forecast.Steps {
+		out[x.current(s.Workload)] = true
+	}
+	for _, r := range x.plan.Effects.Restarts {
+		out[x.current(r.Workload)] = true
+	}
+	if o := x.plan.Operation; o != nil {
+		for _, r := range o.On {
+			out[r] = true
+		}
+	}
+	return out
+}
+
+// planDoesOnlyWhatItShowed holds for every plan that is accepted while the cluster is at rest, however
+// long ago it was saved: other objects, pods and outputs stay as they are, in all stacks. Workloads
+// that were waiting for something may continue.
+func planDoesOnlyWhatItShowed(x *watch, after *state.Snapshot) error {
+	shown := x.shown()
+	was, is := declaredObjects(x.before), declaredObjects(after)
+	for _, ref := range slices.Concat(sorted(was), sorted(is)) {
+		if d := difference(was[ref], is[ref]); d != "" && !shown[x.current(ref)] && !(ref.Kind == object.KindPod && x.stopped[ref] > 0) {
+			return fmt.Errorf("the plan did not show a change of %s: %s", ref, d)
+		}
+	}
+	for _, workload := range slices.Concat(sorted(x.stopped), sorted(x.started)) {
+		if !shown[workload] && !x.troubled[workload] {
+			return fmt.Errorf("the plan did not show that %s stops %d pods and starts %d", workload, x.stopped[workload], x.started[workload])
+		}
+	}
+	if x.plan.Several() {
+		return nil
+	}
+	outputs := func(v *state.Snapshot) map[string]object.Output {
+		if s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: x.plan.Stack}); ok {
+			return s.Spec.Outputs
+		}
+		return nil
+	}
+	old, current := outputs(x.before), outputs(after)
+	for _, name := range slices.Concat(slices.Sorted(maps.Keys(old)), slices.Sorted(maps.Keys(current))) {
+		if _, ok := x.plan.OutputChanges[name]; !ok && !reflect.DeepEqual(old[name], current[name]) {
+			return fmt.Errorf("the plan did not show that the output %s changes from %v to %v", name, old[name].Value, current[name].Value)
+		}
+	}
+	return nil
+}
+
+// successLeavesNothingToPlan plans each successful apply again, unless its stack has changed since.
+func (w *world) successLeavesNothingToPlan() error {
+	for _, stack := range slices.Sorted(maps.Keys(w.history.applied)) {
+		p, rev := w.history.applied[stack], newestRevision(w.state(), stack)
+		if rev.Ref() == p.revisions[0] && !rev.Status.Phase.Final() {
+			continue
+		}
+		delete(w.history.applied, stack)
+		if rev.Ref() != p.revisions[0] || rev.Status.Phase != object.RevisionHealthy {
+			continue
+		}
+		again, err := w.propose(p.title, p.request)
+		if err != nil {
+			if p.committed == w.counts["commit"] {
+				return fmt.Errorf("%s succeeded, and planning it again fails: %s", rev.Ref(), reasonOf(err))
+			}
+			continue // another stack has taken away what it needs
+		}
+		w.counts["planned again"]++
+		for i := range again.plan.Changes {
+			c := &again.plan.Changes[i]
+			if c.Ref.Kind == object.KindPod && c.Before.IsZero() && p.committed != w.counts["commit"] {
+				continue // a taint has evicted it since
+			}
+			return fmt.Errorf("%s succeeded, and the next plan has: %s %s %s %v", rev.Ref(), c.Actions, c.Ref, c.Reason, c.Fields)
+		}
+		if len(again.plan.OutputChanges) > 0 {
+			return fmt.Errorf("%s succeeded, and the next plan changes outputs: %v", rev.Ref(), again.plan.OutputChanges)
+		}
+	}
+	return nil
+}
+
+// revertRestoresEarlierSpecs compares a stack after a revert with what it was before the revisions
+// that failed.
+func revertRestoresEarlierSpecs(good, after *state.Snapshot, stack string) error {
+	was, is := declaredObjects(good), declaredObjects(after)
+	for _, ref := range slices.Concat(sorted(was), sorted(is)) {
+		want, have := was[ref], is[ref]
+		ours := func(o object.Object) bool { return o != nil && o.Head().Stack == stack }
+		switch {
+		case !ours(want) && !ours(have):
+		case have != nil && have.Head().Stack != "" && !ours(have): // another stack has imported it
+		case want != nil && want.Head().Stack != "" && !ours(want): // another stack has released it
+		case have != nil && len(have.Head().Edits) > 0, want != nil && len(want.Head().Edits) > 0: // what people changed by hand stays
+		case ref.Kind == object.KindVolume && ours(want) && ours(have): // volumes do not shrink
+		default:
+			if d := difference(withoutSizes(want), withoutSizes(have)); d != "" {
+				return fmt.Errorf("%s is not as before the failed revision of the stack %s: %s", ref, stack, d)
+			}
+		}
+	}
+	return nil
+}
+
+// withoutSizes returns a workload without the sizes of its own volumes, which cannot shrink.
+func withoutSizes(o object.Object) object.Object {
+	w, ok := o.(object.Workload)
+	if !ok || w.Template() == nil {
+		return o
+	}
+	t := *w.Template()
+	t.Volumes = slices.Clone(t.Volumes)
+	for i := range t.Volumes {
+		t.Volumes[i].Size = min(t.Volumes[i].Size, 1)
+	}
+	w = w.Clone().(object.Workload)
+	w.SetTemplate(t)
+	return w
+}
+
+// bystandersAreUntouched holds for every write of a controller: a revision changes no object of
+// another stack, and other controllers change nothing that a configuration declares.
+func bystandersAreUntouched(v *state.Snapshot, x write) error {
+	stack := ""
+	if rev, ok := state.Find[*object.Revision](v, x.key); ok {
+		stack = rev.Spec.Stack
+	}
+	for _, c := range x.changes.Changes {
+		if c.Part == object.PartStatus || c.Ref.Kind == object.KindPod || !slices.Contains(declaredKinds, c.Ref.Kind.Base()) {
+			continue
+		}
+		o, ok := v.Get(c.Ref)
+		if !ok || !o.Head().Owner.IsZero() || o.Head().Stack == "" || o.Head().Stack == stack {
+			continue
+		}
+		if d := difference(o, c.Object.Object); d != "" && c.Ref.Kind != object.KindService {
+			return fmt.Errorf("the controller of %s changes %s of the stack %s: %s", x.key, c.Ref, o.Head().Stack, d)
+		}
+	}
+	return nil
+}
+
+// bystanderRevisionSucceeds holds whatever other stacks do, because the bystander stack depends on
+// none of them and always has a node.
+func bystanderRevisionSucceeds(rev *object.Revision) error {
+	if p := rev.Status.Phase; rev.Spec.Stack == bystanderStack && p != object.RevisionHealthy && p != object.RevisionSuperseded {
+		return fmt.Errorf("%s is: %s", rev.Ref(), describe(rev))
+	}
+	return nil
+}
+
+// bystandersMakeProgress holds at rest: the bystander stack is complete, and no pod of any stack
+// waits for a node without a reason.
+func bystandersMakeProgress(v *state.Snapshot) error {
+	for p := range v.Pending() {
+		if p.Status.Reason == "" && p.Status.Message == "" {
+			return fmt.Errorf("%s has no node, and its status does not say why", p.Ref())
+		}
+	}
+	for d := range v.List(object.KindDeployment, state.OfStack(bystanderStack)) {
+		if healthy, how := object.Healthy(d); !healthy {
+			return fmt.Errorf("%s is not healthy: %s", d.Ref(), how)
+		}
+	}
+	return nil
+}
+
+// noVolumeHasTwoWriters holds whenever a machine starts a pod. It counts the pods that really run,
+// also on machines that the masters have lost.
+func noVolumeHasTwoWriters(machines []*machine, starts *process, now time.Time) error {
+	for _, volume := range starts.writes {
+		for _, m := range machines {
+			for _, p := range m.processes {
+				writes := slices.ContainsFunc(p.writes, func(other writtenVolume) bool { return other.id == volume.id })
+				if writes && !volume.shared && p.alive(now) && !m.hasCutOff(p, now) {
+					return fmt.Errorf("%s starts while %s on %s writes the volume %s", starts.pod, p.pod, m.name, volume.id)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// everyRevisionEnds holds at rest: a revision has ended, or it says which person or lost node it
+// waits for, or it waits for another revision that does.
+func everyRevisionEnds(v *state.Snapshot) error {
+	for rev := range state.All[*object.Revision](v, object.KindRevision) {
+		if !rev.Status.Phase.Final() && !waitsForPersonOrNode(v, rev, map[string]bool{}) {
+			return fmt.Errorf("%s waits for no person and no lost node, but is: %s", rev.Ref(), describe(rev))
+		}
+	}
+	return nil
+}
+
+func waitsForPersonOrNode(v *state.Snapshot, rev *object.Revision, seen map[string]bool) bool {
+	s := &rev.Status
+	if seen[rev.Name] || s.Phase.Final() {
+		return false
+	}
+	seen[rev.Name] = true
+	if s.Phase == object.RevisionPaused && s.Reason != "" || strings.HasPrefix(s.Message, "waits for you: berth ") {
+		return true
+	}
+	for n := range state.All[*object.Node](v, object.KindNode) {
+		if n.Status.Condition == object.NodeLost && strings.HasPrefix(s.Message, "waits for node") && strings.Contains(s.Message, n.Name) {
+			return true
+		}
+	}
+	others := []string{rev.Spec.Sequence.Previous, rev.Spec.Sequence.Next, object.RevisionName(rev.Spec.Stack, s.RevertedBy)}
+	return slices.ContainsFunc(others, func(name string) bool {
+		other, ok := state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: name})
+		return ok && waitsForPersonOrNode(v, other, seen)
+	})
+}
+
+// noRevisionMissesItsTurn holds whenever the leader is idle: no revision could end or open a wave if
+// only something woke it. Such a revision would hang until a deadline or another leader.
+func (w *world) noRevisionMissesItsTurn() error {
+	for _, ref := range sorted(w.history.unfinished) {
+		rev, _ := state.Find[*object.Revision](w.state(), ref)
+		r, _ := revisionController.Reconcile(w.state(), ref, w.now)
+		for _, c := range r.Changes.Changes {
+			if next, ok := c.Object.Object.(*object.Revision); ok && c.Ref == ref && (next.Status.Phase != rev.Status.Phase || next.Status.Wave != rev.Status.Wave) {
+				return fmt.Errorf("nothing wakes %s, which could be: %s", ref, describe(next))
+			}
+		}
+	}
+	return nil
+}
+
+var revisionController = func() controller.Controller {
+	all := controller.All()
+	return all[slices.IndexFunc(all, func(c controller.Controller) bool { return c.Name() == "revision" })]
+}()
+
+// forecastIsComplete holds for every plan, since these clusters are far too small for any limit.
+func forecastIsComplete(f *object.Forecast) error {
+	if f.Partial() {
+		return fmt.Errorf("the forecast was cut short: %s", f.Reason)
+	}
+	return nil
+}
+
+// noWriteIsRefusedForever holds for the result of every write of a controller or the scheduler. They
+// are functions of the state, so a write that the very state it was computed from refuses would be
+// made and refused again. Other conflicts must pass before the leader reports them.
+func noWriteIsRefusedForever(writer string, err error, sameState bool, reported *state.Refusal) error {
+	if err != nil && (sameState || reported != nil) {
+		return fmt.Errorf("the write of %s is refused: %w", writer, err)
+	}
+	return nil
+}
+
+// noWaveIsDroppedSilently holds when a plan is committed: it makes the changes that an unfinished
+// revision of its stacks has not written yet, or says that it drops them.
+func noWaveIsDroppedSilently(before *state.Snapshot, p *object.Plan) error {
+	if p.Operation != nil {
+		return nil
+	}
+	var mentioned []object.Ref
+	for _, s := range p.Effects.Supersedes {
+		mentioned = append(mentioned, s.Dropped...)
+	}
+	for i := range p.Changes {
+		mentioned = append(mentioned, p.Changes[i].Ref, p.Changes[i].From)
+	}
+	for _, stack := range p.Stacks() {
+		rev := newestRevision(before, stack)
+		if rev == nil || rev.Status.Phase.Final() {
+			continue
+		}
+		for i := range rev.Spec.Changes {
+			c := &rev.Spec.Changes[i]
+			if slices.Contains(rev.Status.Opened, c.Ref) || slices.Contains(mentioned, c.Ref) || !c.To.IsZero() {
+				continue
+			}
+			if difference(c.After.Object, declaredObjects(before)[c.Ref]) != "" {
+				return fmt.Errorf("the plan does not say that it drops the change of %s in wave %d of %s", c.Ref, c.Wave, rev.Ref())
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,287 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// nodeNames are the nodes of the cluster. The first is never lost, drained or tainted, so that the
+// bystander stack always has a place.
+var nodeNames = []string{"n1", "n2", "n3"}
+
+// How long things take on a node. These differ from the times that forecasts assume: a plan has to
+// hold on nodes that are faster or slower.
+const (
+	startTime   = time.Second
+	probeTime   = time.Second // from running to ready, with a probe
+	runTime     = 2 * time.Second
+	stopTime    = time.Second
+	nodeTimeout = 20 * time.Second
+)
+
+// machine is a node as it really is, which the masters may not know.
+type machine struct {
+	name      string
+	silent    time.Time // since when it is cut off from the masters; zero: it is connected
+	processes []*process
+	changed   bool      // its pods have changed since it last looked
+	next      time.Time // when something happens on it next; zero: nothing will
+}
+
+// process is a pod on a machine.
+type process struct {
+	pod     object.Ref
+	created uint64
+	broken  bool
+	finite  bool          // it runs to its end
+	cutOff  time.Duration // it stops after this time without masters; 0: never
+	writes  []writtenVolume
+
+	running, ready time.Time
+	ends           time.Time // zero: not before it is stopped
+	stopped        bool
+}
+
+type writtenVolume struct {
+	id     string
+	shared bool
+}
+
+func (p *process) alive(now time.Time) bool { return p.ends.IsZero() || now.Before(p.ends) }
+
+func (p *process) stop(at time.Time) {
+	if !p.stopped && p.alive(at) {
+		p.stopped, p.ends = true, at
+	}
+}
+
+func newMachine(name string) *machine { return &machine{name: name} }
+
+func (m *machine) ref() object.Ref { return object.Ref{Kind: object.KindNode, Name: m.name} }
+
+func (m *machine) connected() bool { return m.silent.IsZero() }
+
+func (m *machine) busy() bool { return !m.next.IsZero() }
+
+// register returns the node as its first report creates it. It has no address, so the masters never
+// try to connect to it.
+func (m *machine) register(now time.Time) *object.Node {
+	zone := "east"
+	if m.name == nodeNames[len(nodeNames)-1] {
+		zone = "west"
+	}
+	return &object.Node{
+		Meta: object.Meta{Kind: object.KindNode, Name: m.name, Labels: map[string]string{"zone": zone}},
+		Status: object.NodeStatus{
+			Condition: object.NodeReady, Since: now, CPU: 4000, Memory: 8 << 30, Pods: 110,
+			Attributes: map[string]string{object.FormatAttribute: strconv.Itoa(object.Format)},
+		},
+	}
+}
+
+// observePods wakes the machines whose pods or volumes have changed.
+func (w *world) observePods(events []state.Event) {
+	for i := range events {
+		node := ""
+		switch x := changed(&events[i]).(type) {
+		case *object.Pod:
+			node = x.Spec.Node
+		case *object.PersistentVolume:
+			node = x.Spec.Node
+		}
+		if n := slices.Index(nodeNames, node); n >= 0 {
+			w.nodes[n].changed = true
+		}
+	}
+}
+
+// runNodes lets the machines act and report, and returns whether any had something to report.
+func (w *world) runNodes() bool {
+	var reports []object.Changeset
+	for _, m := range w.nodes {
+		if !m.changed && (m.next.IsZero() || m.next.After(w.now)) {
+			continue
+		}
+		m.changed, m.next = false, time.Time{}
+		c := object.Changeset{Author: "node/" + m.name}
+		w.updateCondition(m, &c)
+		if m.connected() {
+			w.runAgent(m, &c)
+		}
+		if !c.Empty() {
+			reports = append(reports, c)
+		}
+	}
+	if len(reports) > 0 {
+		w.commit(reports)
+	}
+	return len(reports) > 0
+}
+
+func (m *machine) wakeAt(t, now time.Time) {
+	if t.After(now) && (m.next.IsZero() || t.Before(m.next)) {
+		m.next = t
+	}
+}
+
+// updateCondition does what the leader does with the heartbeats of a node.
+func (w *world) updateCondition(m *machine, c *object.Changeset) {
+	n, _ := state.Find[*object.Node](w.state(), m.ref())
+	condition := object.NodeReady
+	if !m.connected() {
+		if lost := m.silent.Add(nodeTimeout); w.now.Before(lost) {
+			m.wakeAt(lost, w.now)
+			return
+		}
+		condition = object.NodeLost
+	}
+	if status := n.Status; status.Condition != condition {
+		status.Condition, status.Since = condition, w.now
+		c.SetStatus(n, &status)
+	}
+}
+
+// disconnect cuts a machine off from the masters. Its pods keep running unless it has lost power.
+func (m *machine) disconnect(now time.Time, power bool) {
+	m.silent, m.changed = now, true
+	if !power {
+		m.processes = nil
+	}
+}
+
+// reconnect ends the silence of a machine. The pods that it has stopped meanwhile can start again.
+func (m *machine) reconnect(now time.Time) {
+	m.processes = slices.DeleteFunc(m.processes, func(p *process) bool { return m.hasCutOff(p, now) })
+	m.silent, m.changed = time.Time{}, true
+}
+
+// hasCutOff reports whether the machine has stopped a pod because it cannot reach the masters.
+func (m *machine) hasCutOff(p *process, now time.Time) bool {
+	return !m.connected() && p.cutOff > 0 && !now.Before(m.silent.Add(p.cutOff+stopTime))
+}
+
+// runAgent starts and stops processes as the pods of a node say, and reports what has changed.
+func (w *world) runAgent(m *machine, c *object.Changeset) {
+	v := w.state()
+	m.processes = slices.DeleteFunc(m.processes, func(x *process) bool {
+		p, ok := state.Find[*object.Pod](v, x.pod)
+		gone := !ok || p.Created != x.created
+		if gone || p.Spec.Stop {
+			x.stop(w.now.Add(stopTime))
+		}
+		m.wakeAt(x.ends, w.now)
+		return gone && !x.alive(w.now)
+	})
+	for p := range v.PodsOn(m.name) {
+		if p.Terminal() && !p.Returns() {
+			continue
+		}
+		var x *process
+		if i := slices.IndexFunc(m.processes, func(x *process) bool { return x.pod == p.Ref() }); i >= 0 {
+			if x = m.processes[i]; x.created != p.Created {
+				continue // the earlier pod of this name has to end first
+			}
+		} else if !p.Spec.Stop {
+			x = w.startProcess(m, p)
+		}
+		if x != nil && !x.stopped {
+			m.wakeAt(x.running, w.now)
+			m.wakeAt(x.ready, w.now)
+			m.wakeAt(x.ends, w.now)
+		}
+		if status := statusOf(v, p, x, w.now); status.Phase != p.Status.Phase || status.Ready != p.Status.Ready || status.Reason != p.Status.Reason {
+			c.SetStatus(p, &status)
+		}
+	}
+	for x := range v.VolumesOf(m.ref()) {
+		if t, status := x.Spec.Task, x.Status; t != nil && t.Granted && t.ID != status.Data.Done {
+			status.Data.Done = t.ID
+			c.SetStatus(x, &status)
+		}
+	}
+}
+
+func (w *world) startProcess(m *machine, p *object.Pod) *process {
+	v := w.state()
+	t := v.Template(p)
+	if t == nil {
+		w.require("a bound pod has its template", fmt.Errorf("the template of %s does not exist", p.Ref()))
+		return nil
+	}
+	x := &process{
+		pod: p.Ref(), created: p.Created, running: w.now.Add(startTime), cutOff: t.StopWhenCutOff.D(),
+		broken: w.isBroken(p, t), finite: p.IsRun() || p.Owner.IsZero() && t.RunsToEnd(),
+	}
+	if x.ready = x.running; x.finite {
+		x.ends = x.running.Add(runTime)
+	}
+	for i := range t.Containers {
+		if c := &t.Containers[i]; c.Readiness != nil || c.Startup != nil {
+			x.ready = x.running.Add(probeTime)
+		}
+		for _, mount := range t.Containers[i].Mounts {
+			if at := slices.IndexFunc(p.Spec.Volumes, func(y object.PodVolume) bool { return y.Name == mount.Volume }); at >= 0 && !mount.ReadOnly {
+				volume, ok := state.Find[*object.PersistentVolume](v, p.Spec.Volumes[at].Ref(p.Namespace))
+				x.writes = append(x.writes, writtenVolume{p.Spec.Volumes[at].Source.ID, ok && volume.Spec.Shared})
+			}
+		}
+	}
+	if x.broken && w.watch != nil {
+		w.watch.brokenPods++
+	}
+	w.require("no volume has two writers", noVolumeHasTwoWriters(w.nodes, x, w.now))
+	m.processes = append(m.processes, x)
+	return x
+}
+
+// isBroken reports whether a pod fails: because of its image, or of a config map or secret.
+func (w *world) isBroken(p *object.Pod, t *object.PodTemplate) bool {
+	for of, digest := range p.Versions(t) {
+		kind, name, _ := strings.Cut(of, "/")
+		name = object.ContentName(object.Ref{Kind: object.Kind(kind), Name: name}, digest)
+		c, ok := state.Find[*object.Content](w.state(), object.Ref{Kind: object.KindContent, Namespace: p.Namespace, Name: name})
+		if !ok || c.Spec.Data["MODE"] == brokenVersion || c.Spec.Keys["MODE"].Digest == w.masters.keys.Digest(brokenVersion) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(t.Containers, func(c object.Container) bool { return strings.HasSuffix(c.Image, ":"+brokenVersion) })
+}
+
+// statusOf returns what a node reports of a pod; x is nil if the pod never started.
+func statusOf(v *state.Snapshot, p *object.Pod, x *process, now time.Time) object.PodStatus {
+	s := object.PodStatus{Since: now, Started: p.Status.Started, Address: fmt.Sprintf("10.64.%d.%d", p.Created/250%250, p.Created%250+2)}
+	container := object.ContainerStatus{State: "running"}
+	switch {
+	case x == nil, x.stopped && !x.alive(now):
+		s.Phase, container.State = object.PodStopped, "exited"
+	case x.stopped:
+		s.Phase = object.PodStopping
+	case now.Before(x.running):
+		s.Phase, container.State = object.PodStarting, "waiting"
+	case !x.alive(now) && x.broken:
+		s.Phase, container.State, container.ExitCode = object.PodFailed, "exited", 1
+	case !x.alive(now):
+		s.Phase, container.State = object.PodSucceeded, "exited"
+	case x.broken && !x.finite:
+		s.Phase, s.Reason, s.Started = object.PodRunning, object.ReasonCrashLoop, x.running
+		container = object.ContainerStatus{State: "waiting", Reason: s.Reason, Restarts: 3, ExitCode: 1}
+	default:
+		s.Phase, s.Started = object.PodRunning, x.running
+		if s.Ready = !now.Before(x.ready); s.Ready {
+			s.ReadySince = x.ready
+		}
+	}
+	if t := v.Template(p); t != nil && (s.Phase != p.Status.Phase || s.Ready != p.Status.Ready || s.Reason != p.Status.Reason) {
+		for i := range t.Containers {
+			container.Name, container.Image, container.Ready, container.Started = t.Containers[i].Name, t.Containers[i].Image, s.Ready, s.Started
+			s.Containers = append(s.Containers, container)
+		}
+	}
+	return s
+}

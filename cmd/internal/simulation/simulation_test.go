@@ -1,0 +1,229 @@
+package simulation
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/berthdev/berth/cluster/clustertest/seeds"
+)
+
+func TestMain(m *testing.M) {
+	seeds.SetChecks(200)
+	debug.SetGCPercent(800) // the heap is small, and nearly all of it is garbage
+	os.Exit(m.Run())
+}
+
+// A scenario begins with edits that write the first configurations, and with their applies. Each of
+// its rounds then has a few edits of one stack, and one action.
+const (
+	firstBlocks   = 15
+	firstEdits    = firstBlocks + 24
+	firstApplies  = 4
+	rounds        = 22
+	editsPerRound = 3
+
+	scenarioLength = firstEdits + firstApplies + rounds*(editsPerRound+1)
+	fewestSteps    = 20 // that have an effect, after the first configurations are written
+)
+
+// scenario is what rapid draws. Each step is a number from which its choices follow; 0 does nothing.
+type scenario struct {
+	steps [scenarioLength]uint64
+	salt  uint64 // rapid prefers small numbers, which would make scenarios alike
+}
+
+var scenarios = rapid.Custom(func(t *rapid.T) *scenario {
+	s := &scenario{}
+	for i := range s.steps {
+		s.steps[i] = rapid.Uint64().Draw(t, "step")
+	}
+	for range 4 {
+		s.salt = mix(s.salt, rapid.Uint64().Draw(t, "salt"))
+	}
+	return s
+})
+
+// GoString keeps rapid from listing the numbers, which say nothing to people.
+func (*scenario) GoString() string { return "see the report" }
+
+// partOf reports whether the scenario is another one with fewer steps.
+func (s *scenario) partOf(whole *scenario) bool {
+	for i, n := range s.steps {
+		if n != 0 && n != whole.steps[i] {
+			return false
+		}
+	}
+	return s.salt == whole.salt
+}
+
+// firstIndex returns where the log of the scenario begins. The server caches objects by their
+// indexes, so different scenarios must not use the same ones.
+func (s *scenario) firstIndex() uint64 {
+	h := s.salt
+	for _, n := range s.steps {
+		h = mix(h, n)
+	}
+	return h >> 32 << 16
+}
+
+// play calls change or act for each step, in order, until one returns false.
+func (s *scenario) play(p *project, change func(editor, edit), act func(a actor, x action) bool) {
+	for i, number := range s.steps {
+		if number == 0 {
+			continue
+		}
+		d := newDice(s.salt, i, number)
+		c, inRounds := p.configs[i%len(p.configs)], i-firstEdits-firstApplies
+		if inRounds >= 0 {
+			c = p.configs[mix(s.salt, uint64(inRounds/(editsPerRound+1)))%uint64(len(p.configs))]
+		}
+		e, a, more := editor{d, p, c, i + 1}, actor{dice: d, config: c, id: i + 1}, true
+		switch {
+		case i < firstBlocks:
+			change(e, createEdit)
+		case i < firstEdits:
+			change(e, oneOf(d, connectEdit, configureEdit))
+		case i == firstEdits:
+			a.waits = true
+			more = act(a, bystanderAction)
+		case inRounds < 0:
+			a.waits = true
+			more = act(a, applyAction)
+		case inRounds%(editsPerRound+1) < editsPerRound:
+			if d.percent(60) {
+				change(e, weighted(d, edits, func(x edit) int { return x.weight }))
+			}
+		default:
+			a.waits = d.percent(65)
+			more = act(a, weighted(d, actions, func(x action) int { return x.weight }))
+		}
+		if !more {
+			return
+		}
+	}
+}
+
+// run plays a scenario in a new cluster.
+func (s *scenario) run(m *masters) (w *world) {
+	w = newWorld(m, s.firstIndex())
+	defer func() {
+		if p := recover(); p != nil {
+			w.require("nothing panics", fmt.Errorf("%v\n%s", p, debug.Stack()))
+		}
+	}()
+	s.play(w.project, func(e editor, x edit) {
+		if x.do(e) != nil {
+			w.counts[x.name]++
+			if e.id > firstEdits {
+				w.counts["step"]++
+			}
+		}
+	}, func(a actor, x action) bool {
+		a.world = w
+		a.take(x)
+		return w.failure == nil
+	})
+	if w.failure == nil {
+		actor{world: w}.finish()
+	}
+	return w
+}
+
+// filePrefix begins a step of the report that is the text of a file.
+const filePrefix = "# "
+
+func (w *world) report() string {
+	var out strings.Builder
+	for _, step := range w.steps {
+		if strings.HasPrefix(step, filePrefix) {
+			step = "\n" + indented(step, "    ")
+		}
+		fmt.Fprintln(&out, step)
+	}
+	return fmt.Sprintf("The steps, with the files that each plan reads:\n%s\nThe cluster in the end:\n%s\nThis does not hold: %s\n%s",
+		&out, describeCluster(w.state()), w.failure.invariant, w.failure.detail)
+}
+
+// TestSimulation runs random scenarios through the whole system; see the comment of the package.
+func TestSimulation(t *testing.T) {
+	m, total := newMasters(t), counts{}
+	var failed *scenario // the first one, which is being shrunk
+	var smallest *world
+	defer func() {
+		if smallest != nil {
+			t.Logf("%s\n\nTo repeat it, with every write if you add -simulation.trace:\n    go test ./cmd/internal/simulation -run TestSimulation -rapid.seed=%d",
+				smallest.report(), seedOfCase(total["case"]))
+		}
+	}()
+	rapid.Check(t, func(t *rapid.T) {
+		s := scenarios.Draw(t, "scenario")
+		if failed != nil && !s.partOf(failed) {
+			t.Skip("another number makes another step, not a simpler one")
+		}
+		w := s.run(m)
+		if failed == nil {
+			total["case"]++
+			for name, n := range w.counts {
+				total[name] += n
+			}
+			if w.failure == nil && w.counts["step"] < fewestSteps {
+				t.Skip("the scenario is too short")
+			}
+		}
+		if w.failure == nil || smallest != nil && smallest.failure.invariant != w.failure.invariant {
+			return
+		}
+		failed, smallest = s, w
+		t.Fatalf("this does not hold: %s", w.failure.invariant)
+	})
+	if testing.Verbose() {
+		for _, name := range slices.Sorted(maps.Keys(total)) {
+			t.Logf("%7d %s", total[name], name)
+		}
+	}
+	if seeds.Standard() {
+		checkEverythingHappened(t, total)
+	}
+}
+
+// seedOfCase returns the seed with which rapid has generated its nth case, counting from 1.
+func seedOfCase(n int) uint64 {
+	seed := flag.Lookup("rapid.seed").Value.(flag.Getter).Get().(uint64)
+	return seed + uint64(n*(n-1)/2)
+}
+
+// checkEverythingHappened fails if the scenarios have become too tame to prove anything.
+func checkEverythingHappened(t *testing.T, total counts) {
+	names := []string{
+		"undisturbed apply", "undisturbed saved plan", "planned again", "promote", "conflict", "apply refused as stale",
+		"revision healthy", "revision reverted", "revision superseded",
+	}
+	for _, x := range edits {
+		names = append(names, x.name)
+	}
+	for _, x := range actions {
+		names = append(names, x.name)
+	}
+	for _, k := range declaredKinds {
+		names = append(names, "kind "+string(k))
+	}
+	for _, name := range names {
+		if total[name] == 0 {
+			t.Errorf("%q never happened in %d scenarios", name, total["case"])
+		}
+	}
+	if made, refused := total["plan made"], total["plan refused"]; made < 4*refused {
+		t.Errorf("%d plans were made and %d refused; at least four of five have to be valid", made, refused)
+	}
+	if n := total["undisturbed apply"]; n < 3*total["case"] {
+		t.Errorf("only %d applies of %d scenarios were compared with their plans", n, total["case"])
+	}
+}

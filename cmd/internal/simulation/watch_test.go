@@ -1,0 +1,196 @@
+package simulation
+
+import (
+	"maps"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// watch records what happens to pods from the commit of a plan until the cluster is at rest.
+// Workloads are known by the names that they have after the plan.
+type watch struct {
+	plan      *object.Plan
+	before    *state.Snapshot
+	revisions []object.Ref
+
+	renamed  map[object.Ref]object.Ref
+	topmost  map[object.Ref]object.Ref // the workload of each owner of pods
+	started  map[object.Ref]int        // pods by workload
+	stopped  map[object.Ref]int
+	ready    map[object.Ref]int
+	lowest   map[object.Ref]int
+	placed   map[object.Ref]string // nodes by pod
+	troubled map[object.Ref]bool   // workloads that were not complete and healthy before
+
+	brokenPods int // how many pods have started that cannot work, which no forecast can know
+}
+
+func newWatch(v *state.Snapshot, p *object.Plan) *watch {
+	x := &watch{
+		plan: p, before: v, renamed: map[object.Ref]object.Ref{}, topmost: map[object.Ref]object.Ref{},
+		started: map[object.Ref]int{}, stopped: map[object.Ref]int{}, ready: map[object.Ref]int{},
+		placed: map[object.Ref]string{}, troubled: map[object.Ref]bool{},
+	}
+	for i := range p.Changes {
+		if c := &p.Changes[i]; c.Moved() {
+			x.renamed[c.From] = c.Ref
+		}
+	}
+	for pod := range state.All[*object.Pod](v, object.KindPod) {
+		workload := x.workloadOf(v, pod)
+		x.ready[workload] += serves(pod)
+		if serves(pod) == 0 && !pod.Over() {
+			x.troubled[workload] = true
+		}
+	}
+	for ref, o := range declaredObjects(v) {
+		if healthy, _ := object.Healthy(o); !healthy && ref.Kind.HasPods() {
+			x.troubled[x.current(ref)] = true
+		}
+	}
+	x.lowest = maps.Clone(x.ready)
+	return x
+}
+
+// current returns the name of an object after the plan.
+func (x *watch) current(r object.Ref) object.Ref {
+	if to, ok := x.renamed[r]; ok {
+		return to
+	}
+	return r
+}
+
+func (x *watch) workloadOf(v *state.Snapshot, p *object.Pod) object.Ref {
+	if p.Owner.IsZero() {
+		return p.Ref()
+	}
+	top, known := x.topmost[p.Owner]
+	if !known {
+		top = p.Owner
+		if o, ok := v.Get(top); ok && !o.Head().Owner.IsZero() {
+			top = o.Head().Owner
+		}
+		top = x.current(top)
+		x.topmost[p.Owner] = top
+	}
+	return top
+}
+
+// serves returns 1 for a pod that is ready for connections, and otherwise 0.
+func serves(p *object.Pod) int {
+	if p != nil && p.Status.Ready && !p.Spec.Stop && !p.IsRun() {
+		return 1
+	}
+	return 0
+}
+
+func (x *watch) observe(v *state.Snapshot, events []state.Event) {
+	for i := range events {
+		p, ok := changed(&events[i]).(*object.Pod)
+		if !ok || isScheduled(v, p) {
+			continue
+		}
+		before, _ := events[i].Before.(*object.Pod)
+		after, _ := events[i].After.(*object.Pod)
+		workload := x.workloadOf(v, p)
+		x.ready[workload] += serves(after) - serves(before)
+		switch wasBound := before != nil && before.Spec.Node != ""; {
+		case !wasBound && p.Spec.Node != "":
+			x.started[workload]++
+			x.placed[p.Ref()] = p.Spec.Node
+		case !wasBound || before.Spec.Stop:
+		case after == nil && !before.Terminal(), after != nil && after.Spec.Stop && (!before.Terminal() || before.Status.Phase == object.PodLost):
+			x.stopped[workload]++
+		}
+	}
+	for workload, n := range x.lowest {
+		x.lowest[workload] = min(n, x.ready[workload])
+	}
+}
+
+// declaredObjects returns the objects that configurations can declare, with or without a stack.
+// Pods have their templates in full.
+func declaredObjects(v *state.Snapshot, where ...state.Where) map[object.Ref]object.Object {
+	out := map[object.Ref]object.Object{}
+	for _, k := range declaredKinds {
+		for o := range v.List(k, where...) {
+			if x, ok := o.(*object.PersistentVolume); !o.Head().Owner.IsZero() || ok && (!x.Spec.Of.IsZero() || x.Destroyed()) {
+				continue
+			}
+			if p, ok := o.(*object.Pod); ok {
+				o = v.Expand(p)
+			}
+			out[o.Ref()] = o
+		}
+	}
+	return out
+}
+
+var declaredKinds = func() (list []object.Kind) {
+	for _, k := range object.Kinds() {
+		if k.Declared {
+			list = append(list, k.Kind)
+		}
+	}
+	return list
+}()
+
+// history is what the invariants remember about revisions.
+type history struct {
+	unfinished map[object.Ref]bool
+	// good has, for each stack with a revision that has not succeeded yet, the cluster as it was
+	// before the first such revision.
+	good map[string]*state.Snapshot
+	// applied has the last plan of each stack until it has been planned again.
+	applied map[string]*proposal
+}
+
+func newHistory() history {
+	return history{unfinished: map[object.Ref]bool{}, good: map[string]*state.Snapshot{}, applied: map[string]*proposal{}}
+}
+
+// observeHistory follows the phases of revisions, and checks those that end.
+func (w *world) observeHistory(before *state.Snapshot, events []state.Event) {
+	h := &w.history
+	for i := range events {
+		rev, ok := events[i].After.(*object.Revision)
+		if !ok {
+			delete(h.unfinished, events[i].Ref)
+			continue
+		}
+		stack := rev.Spec.Stack
+		if events[i].Op == object.OpCreate {
+			h.unfinished[rev.Ref()] = true
+			if h.good[stack] == nil {
+				h.good[stack] = before
+			}
+		}
+		if !rev.Status.Phase.Final() || !h.unfinished[rev.Ref()] {
+			continue
+		}
+		delete(h.unfinished, rev.Ref())
+		w.counts["revision "+string(rev.Status.Phase)]++
+		w.require("bystander stacks make progress", bystanderRevisionSucceeds(rev))
+		if rev.Status.Phase == object.RevisionHealthy && h.good[stack] != nil {
+			if rev.Spec.Cause == object.CauseRevert {
+				w.require("a revert restores the earlier specs", revertRestoresEarlierSpecs(h.good[stack], w.state(), stack))
+			}
+			delete(h.good, stack)
+		}
+	}
+}
+
+// newestRevision returns the last revision of a stack, or nil.
+func newestRevision(v *state.Snapshot, stack string) *object.Revision {
+	s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: stack})
+	if !ok {
+		return nil
+	}
+	rev, _ := state.Find[*object.Revision](v, revisionRef(stack, s.Spec.Revision))
+	return rev
+}
+
+func revisionRef(stack string, n int) object.Ref {
+	return object.Ref{Kind: object.KindRevision, Name: object.RevisionName(stack, n)}
+}
