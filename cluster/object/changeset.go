@@ -50,6 +50,20 @@ type Expectation struct {
 	Version uint64 `json:"version"`
 }
 
+// ScopedExpectation makes a changeset conditional on the objects of a kind within a scope: none of
+// them may be newer than Version. Within is a namespace, a node (its pods or volumes), or a volume (the
+// pods that mount it). Any other scope stands for the whole kind.
+type ScopedExpectation struct {
+	Kind    Kind   `json:"kind"`
+	Within  Ref    `json:"within"`
+	Version uint64 `json:"version"`
+}
+
+// Unscoped returns the expectation for the whole kind, which implies x.
+func (x ScopedExpectation) Unscoped() Expectation {
+	return Expectation{Ref: Ref{Kind: x.Kind}, Version: x.Version}
+}
+
 // Changeset is the only way in which anything is ever written. It is applied
 // whole or, when a Prior or an Expectation does not hold, refused whole with
 // CodeConflict. Clocks are read by the proposer: Time is what Apply stamps.
@@ -59,6 +73,8 @@ type Changeset struct {
 	Time    time.Time     `json:"time"`
 	Expect  []Expectation `json:"expect,omitempty"`
 	Changes []Change      `json:"changes"`
+
+	ExpectWithin []ScopedExpectation `json:"expect_within,omitempty"`
 }
 
 // Empty reports whether there is nothing to write.

@@ -94,6 +94,11 @@ func (s *Store) apply(events []Event, index uint64, c *object.Changeset, owned b
 			return events, conflict(x.Ref, o, object.PartSpec, x.Version)
 		}
 	}
+	for _, x := range c.ExpectWithin {
+		if o := s.live.newerWithin(x); o != nil {
+			return events, conflict(o.Ref(), o, object.PartSpec, x.Version)
+		}
+	}
 	for i := range c.Changes {
 		x := &c.Changes[i]
 		before := get(x.Ref)
