@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -33,71 +34,34 @@ func (s *Server) postApply(ctx context.Context, in *applyInput) (*answer[object.
 	if len(req.Attempt) > object.AttemptLength {
 		return nil, object.Errorf(object.CodeInvalid, object.Ref{}, "the attempt's name has %d bytes, and may have %d", len(req.Attempt), object.AttemptLength)
 	}
-	if !req.AllowUnplaced && len(p.Forecast.Unplaced) > 0 {
-		return nil, unplaceable(p)
-	}
-	who := identityOf(ctx)
-	v := s.Cluster.Snapshot()
-	if err := mayReadPlanned(s.viewOf(ctx, v), v, p); err != nil { // before errors reveal anything about the planned objects
-		return nil, err
-	}
 	if p.Operation != nil {
-		return s.applyOperation(ctx, req, who.author())
+		return s.applyOperation(ctx, req)
 	}
+	var applied object.Applied
 	filled := map[object.SecretAt]object.Sensitive{} // encrypt once, however often the commit is tried
-	return s.commit(ctx, req, func(v *state.Snapshot) (c object.Changeset, a object.Applied, err error) {
-		full, err := s.fillValues(v, req, filled)
-		if err != nil {
-			return c, a, err
-		}
-		c, made := object.Commit(full, v.Get, who.author(), s.Now().UTC())
-		setAttempt(&c, req.Attempt)
-		return c, combineApplied(p, made), nil
-	})
-}
-
-// commit writes the changes of a sealed plan, unless the plan is stale.
-func (s *Server) commit(ctx context.Context, req *object.ApplyRequest, changeset func(*state.Snapshot) (object.Changeset, object.Applied, error)) (*answer[object.Applied], error) {
-	p := &req.Plan
-	for try := 1; ; try++ {
-		v := s.Cluster.Snapshot()
-		if a, ok := findAttempt(v, req, identityOf(ctx).author()); ok {
-			return &answer[object.Applied]{Body: a}, nil
-		}
-		if err := checkSequences(v, p); err != nil {
-			return nil, err
-		}
-		may := s.viewOf(ctx, v)
-		var current object.Changeset
-		if err := s.checkCurrent(v, may, p, &current); err != nil {
-			return nil, err
-		}
-		if err := s.checkFormats(identityOf(ctx), v, p); err != nil { // nodes may have joined since
-			return nil, err
-		}
-		if err := s.checkGuards(ctx, v, req); err != nil {
-			return nil, err
-		}
-		c, applied, err := changeset(v)
-		if err != nil {
-			return nil, err
-		}
-		c.Expect = slices.Concat(c.Expect, current.Expect)
-		if err := s.admit(ctx, v, &c, p); err != nil {
-			return nil, err
-		}
-		if applied.Index, err = s.Cluster.Propose(ctx, c); err == nil {
-			return &answer[object.Applied]{Body: applied}, nil
-		}
-		switch object.CodeOf(err) {
-		case object.CodeConflict, object.CodeExists, object.CodeNotFound:
-			// Another apply took the number, or the next round finds the plan stale.
-			if try < attempts && ctx.Err() == nil {
-				continue
+	index, err := s.submit(ctx, submission{
+		apply: req,
+		done: func(v *state.Snapshot) (found bool) {
+			applied, found = findAttempt(v, req, identityOf(ctx).author())
+			return found
+		},
+		build: func(v *state.Snapshot, c *object.Changeset) error {
+			full, err := s.fillValues(v, req, filled)
+			if err != nil {
+				return err
 			}
-		}
+			revisions, made := object.Commit(full, v.Get, c.Author, c.Time)
+			c.Reason, c.Changes, c.Expect = revisions.Reason, revisions.Changes, slices.Concat(revisions.Expect, c.Expect)
+			setAttempt(c, req.Attempt)
+			applied = combineApplied(p, made)
+			return nil
+		},
+	})
+	if err != nil {
 		return nil, err
 	}
+	applied.Index = cmp.Or(applied.Index, index) // an earlier attempt has its own
+	return &answer[object.Applied]{Body: applied}, nil
 }
 
 // checkSeal refuses a plan that these masters have not made exactly so, or that has expired.
@@ -131,7 +95,7 @@ func unplaceable(p *object.Plan) error {
 	e := &object.Error{
 		Code: object.CodeUnplaceable, Ref: u[0].Pod,
 		Message: fmt.Sprintf("fits on no node: %s", u[0].Reason),
-		Hint:    "Ask for less, add nodes, or apply with --allow-unplaced.",
+		Hint:    u[0].Advice() + ", or apply with --allow-unplaced.",
 	}
 	if len(u) > 1 {
 		e.Message = fmt.Sprintf("%d pods fit on no node; the first: %s", len(u), u[0].Reason)

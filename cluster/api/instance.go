@@ -146,21 +146,3 @@ func orNothing(in *object.Instance) object.Confidential {
 func sameSecrets(a, b *object.Instance) bool {
 	return maps.EqualFunc(maps.Collect(a.SensitiveValues()), maps.Collect(b.SensitiveValues()), object.Sensitive.Same)
 }
-
-// typeByPlan returns the error for a resource type that is not written by a plan: all its instances
-// have to be planned with it.
-func typeByPlan(r object.Ref) error {
-	e := object.Errorf(object.CodeInvalid, r, "can be changed by a plan only, which has all its instances")
-	e.Hint = "Declare it in a configuration: berth apply."
-	return e
-}
-
-// withoutInstances returns an error if a resource type has instances.
-func withoutInstances(v *state.Snapshot, r object.Ref) error {
-	for in := range v.List(object.InstanceKind(r.Name)) {
-		e := object.Errorf(object.CodeInvalid, r, "has instances, such as %s", in.Ref())
-		e.Hint = "Delete these first."
-		return e
-	}
-	return nil
-}

@@ -1,11 +1,21 @@
 package api
 
 import (
+	"context"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
+
+// keepAdministrator refuses a write after which no identity could administer the cluster.
+func (s *Server) keepAdministrator(ctx context.Context, w *write) error {
+	who := identityOf(ctx)
+	if err := s.requireAdmin(w.v, w.c, who); err != nil || who.Role == object.RoleAdmin {
+		return err
+	}
+	return s.requireFullGrant(w.v, w.c, w.plan())
+}
 
 // requireFullGrant refuses a write that removes the last grant that equals the role admin while no
 // administrator has a certificate of their own.
@@ -39,10 +49,14 @@ func (s *Server) requireFullGrant(v *state.Snapshot, c *object.Changeset, p *obj
 			after[g.Ref()] = full(g)
 		}
 	}
-	for _, stays := range after {
-		if stays {
-			return nil
+	for r, stays := range after {
+		if !stays {
+			continue
 		}
+		if g, stored := v.Get(r); stored { // another write could remove it at the same time
+			c.Expect = append(slices.Clip(c.Expect), object.Expectation{Ref: r, Version: g.Head().Version})
+		}
+		return nil
 	}
 	if keeper := s.findAdmin(v, nil); keeper != nil {
 		c.Expect = append(slices.Clip(c.Expect), object.Expectation{Ref: keeper.Ref(), Version: keeper.Version})

@@ -83,12 +83,12 @@ func (s *Server) evaluatePolicies(v *state.Snapshot, p *object.Plan, author stri
 }
 
 // enforcePolicies evaluates the current policies for a write, and refuses it or records that soft
-// ones are overridden. p is the plan that it belongs to, nil for a write of objects. The write
-// conflicts if a policy changes before it is committed.
-func (s *Server) enforcePolicies(ctx context.Context, v *state.Snapshot, c *object.Changeset, p *object.Plan) error {
+// ones are overridden. The write conflicts if a policy changes before it is committed.
+func (s *Server) enforcePolicies(ctx context.Context, w *write) error {
 	if s.Policies == nil {
 		return nil
 	}
+	v, c, p := w.v, w.c, w.plan()
 	judged := object.Plan{Cause: object.CauseWrite, Waves: 1}
 	if p != nil {
 		judged = *p

@@ -24,7 +24,7 @@ func removedRef(node string) object.Ref {
 
 // revokeDependents revokes, in a changeset that deletes a node or token, the certificates that were
 // issued to the node, or to people for the token.
-func (s *Server) revokeDependents(ctx context.Context, v *state.Snapshot, c *object.Changeset, r object.Ref) error {
+func (s *Server) revokeDependents(v *state.Snapshot, c *object.Changeset, r object.Ref) error {
 	switch r.Kind {
 	case object.KindNode:
 		s.markRemoved(v, c, r.Name)
@@ -44,7 +44,6 @@ func (s *Server) revokeDependents(ctx context.Context, v *state.Snapshot, c *obj
 			}
 		}
 		s.revokeAll(v, c, found)
-		return s.requireAdmin(v, c, identityOf(ctx))
 	}
 	return nil
 }
@@ -80,34 +79,18 @@ func checkRemoved(v *state.Snapshot, name string, issued time.Time) error {
 
 // checkProviders refuses new and changed identity providers to temporary credentials: a client that
 // defines logins could log in again.
-func (s *Server) checkProviders(ctx context.Context, v *state.Snapshot, c *object.Changeset) error {
+func (s *Server) checkProviders(ctx context.Context, w *write) error {
 	who := identityOf(ctx)
 	if !who.temporary() {
 		return nil
 	}
-	check := func(o object.Object) error {
+	for o := range w.effect.Written() {
 		p, ok := o.(*object.IdentityProvider)
 		if !ok {
-			return nil
-		}
-		if was, there := state.Find[*object.IdentityProvider](v, p.Ref()); there && object.Digest(was.Spec) == object.Digest(p.Spec) {
-			return nil
-		}
-		return requirePermanent(who, "change "+p.Ref().String())
-	}
-	for _, x := range c.Changes {
-		if x.Op == object.OpDelete {
 			continue
 		}
-		if err := check(x.Object.Object); err != nil {
-			return err
-		}
-		if r, ok := x.Object.Object.(*object.Revision); ok && x.Op == object.OpCreate {
-			for _, y := range r.Spec.Changes {
-				if err := check(y.After.Object); err != nil {
-					return err
-				}
-			}
+		if was, there := state.Find[*object.IdentityProvider](w.v, p.Ref()); !there || object.Digest(was.Spec) != object.Digest(p.Spec) {
+			return requirePermanent(who, "change "+p.Ref().String())
 		}
 	}
 	return nil

@@ -70,11 +70,11 @@ func sequenceWarnings(v *state.Snapshot, p *object.Plan) object.Diagnostics {
 }
 
 // postAbort gives up the revision of a stack that is being applied: it is reverted, and with it its
-// whole sequence. It needs the rights to change all that the revision changes.
+// whole sequence.
 func (s *Server) postAbort(ctx context.Context, in *struct{ place }) (*answer[object.Applied], error) {
 	var out object.Applied
 	who := identityOf(ctx).author()
-	index, err := s.propose(ctx, who, "aborted by hand", func(v *state.Snapshot, c *object.Changeset) error {
+	index, err := s.submit(ctx, submission{reason: "aborted by hand", aborts: in.Name, build: func(v *state.Snapshot, c *object.Changeset) error {
 		ref, may := object.Ref{Kind: object.KindStack, Name: in.Name}, s.viewOf(ctx, v)
 		if stack, ok := v.Get(ref); !ok || !may.Reads(stack) {
 			return notFound(v, may, ref)
@@ -85,24 +85,29 @@ func (s *Server) postAbort(ctx context.Context, in *struct{ place }) (*answer[ob
 			e.Hint = "Go back from a complete one with: berth rollback --stack " + in.Name
 			return e
 		}
-		refs := make([]object.Ref, len(r.Spec.Changes))
-		for i := range r.Spec.Changes {
-			refs[i] = r.Spec.Changes[i].Ref
-		}
-		if err := mayWrite(may, refs...); err != nil {
-			return err
-		}
-		if err := may.Refuse(may.Write([]string{in.Name}, nil)...); err != nil {
-			return err
-		}
-		c.Expect = append(c.Expect, may.Used()...)
 		after := r.Clone().(*object.Revision)
 		after.Spec.Aborted = who
 		c.Update(r, after)
-		noteOf(ctx).changes(c)
 		out = object.Applied{Stack: in.Name, Number: r.Spec.Number, Revision: r.Ref()}
 		return nil
-	})
+	}})
 	out.Index = index
 	return &answer[object.Applied]{Body: out}, err
+}
+
+// authorizeAbort refuses an abort unless its author may change all that the revision changes.
+func authorizeAbort(w *write) error {
+	r := newestRevision(w.v, w.aborts)
+	refs := make([]object.Ref, len(r.Spec.Changes))
+	for i := range r.Spec.Changes {
+		refs[i] = r.Spec.Changes[i].Ref
+	}
+	if err := mayWrite(w.may, refs...); err != nil {
+		return err
+	}
+	if err := w.may.Refuse(w.may.Write([]string{w.aborts}, nil)...); err != nil {
+		return err
+	}
+	w.c.Expect = append(w.c.Expect, w.may.Used()...)
+	return nil
 }

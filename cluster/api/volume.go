@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -106,40 +105,11 @@ func (s *Server) updateTask(before *object.PersistentVolume, asked *object.Volum
 	return t, nil
 }
 
-// workloadsOf returns the addresses of the workloads whose pods mount a volume.
-func workloadsOf(v *state.Snapshot, x *object.PersistentVolume) []string {
-	var out []string
-	for _, k := range object.Workloads() {
-		if k == object.KindPod {
-			continue
-		}
-		for o := range v.List(k, state.InNamespace(x.Namespace)) {
-			if o.Head().Owner.IsZero() && object.UsesVolume(o, x) {
-				out = append(out, o.Ref().Address())
-			}
-		}
-	}
-	return out
-}
-
 // destroyVolume marks a volume as destroyed. It can be restored for as long as its class says.
-// Volumes in use are refused.
 func (s *Server) destroyVolume(v *state.Snapshot, c *object.Changeset, x *object.PersistentVolume) error {
 	if !x.Spec.Destroyed.IsZero() {
 		e := object.Errorf(object.CodeInvalid, x.Ref(), "was destroyed already, and can be restored until %s", x.Spec.Until.UTC().Format(time.RFC3339))
 		e.Hint = fmt.Sprintf("To have its room at once: berth volume purge -n %s %s", x.Namespace, x.Name)
-		return e
-	}
-	var users []string
-	for p := range v.PodsMounting(x.Ref()) {
-		users = append(users, p.Ref().Address())
-	}
-	if len(users) == 0 { // its workload may be replacing the pod
-		users = workloadsOf(v, x)
-	}
-	if len(users) > 0 {
-		e := object.Errorf(object.CodeForbidden, x.Ref(), "is in use by %s", strings.Join(users, ", "))
-		e.Hint = "Take what uses it out of its configuration first."
 		return e
 	}
 	retain := object.DefaultRetain
@@ -154,51 +124,14 @@ func (s *Server) destroyVolume(v *state.Snapshot, c *object.Changeset, x *object
 	return nil
 }
 
-// deleteNodeVolumes deletes the volumes on the disk of a node that a changeset deletes: those of
-// daemon sets, and destroyed ones. The changeset has to delete all others itself, or new members
-// would wait for a node that is gone. given are the changes of the client.
-func deleteNodeVolumes(v *state.Snapshot, c *object.Changeset, node object.Ref, given []object.Change) error {
-	deleted := map[object.Ref]bool{}
-	for _, x := range given {
-		deleted[x.Ref] = x.Op == object.OpDelete
-	}
-	var left []string
+// deleteNodeVolumes deletes the volumes that go with a node without a confirmation: those of daemon sets,
+// and destroyed ones. deleted has the objects that the client deletes itself.
+func deleteNodeVolumes(v *state.Snapshot, c *object.Changeset, node object.Ref, deleted map[object.Ref]bool) {
 	for x := range v.VolumesOf(node) {
-		switch {
-		case x.OnDisk() != node.Name || deleted[x.Ref()]:
-		case x.GoesWithNode():
+		if x.OnDisk() == node.Name && x.GoesWithNode() && !deleted[x.Ref()] {
 			c.Delete(x)
-		default:
-			left = append(left, x.Ref().Address())
 		}
 	}
-	if len(left) > 0 {
-		e := object.Errorf(object.CodeForbidden, node, "has the data of %s on its disk", strings.Join(left, ", "))
-		e.Hint = fmt.Sprintf("If that may go: berth node remove %s --off --destroy-data", node.Name)
-		return e
-	}
-	return nil
-}
-
-// checkVolumeDelete refuses to delete a volume's object while its node exists: the data would stay
-// there forever.
-func checkVolumeDelete(v *state.Snapshot, r object.Ref, given []object.Change) error {
-	x, ok := state.Find[*object.PersistentVolume](v, r)
-	if !ok {
-		return nil
-	}
-	node := object.Ref{Kind: object.KindNode, Name: x.OnDisk()}
-	if _, there := v.Get(node); !there && node.Name != "" {
-		return nil
-	}
-	for _, c := range given {
-		if c.Op == object.OpDelete && c.Ref == node {
-			return nil
-		}
-	}
-	e := object.Errorf(object.CodeForbidden, r, "has data, and a changeset deletes that only with its node")
-	e.Hint = "DELETE /v1/namespaces/{namespace}/volumes/{name} destroys it, and that can be taken back for a while."
-	return e
 }
 
 // volumeSnapshot proxies the archive of a volume's snapshot from or to the node of the volume.

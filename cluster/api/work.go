@@ -253,7 +253,8 @@ func (s *Server) putWork(ctx context.Context, in *workResultInput) (*answer[obje
 // failWork ends a lease with an error that is not the controller's, and records it.
 func (s *Server) failWork(ctx context.Context, q *work.Queue, lease work.Lease, problem error) {
 	r := object.WorkResult{Error: problem.Error()}
-	if object.IsCode(problem, object.CodeInvalid) { // others are about the masters
+	switch object.CodeOf(problem) {
+	case object.CodeInvalid, object.CodeForbidden, object.CodePolicy: // others are about the masters
 		if _, err := s.writeResult(ctx, lease, r); err != nil {
 			s.Log.Warn("the error of a work item could not be recorded", "item", lease.Ref.String(), "error", err)
 		}
@@ -265,7 +266,7 @@ func (s *Server) failWork(ctx context.Context, q *work.Queue, lease work.Lease, 
 // instance's status. It returns 0 if that is nothing.
 func (s *Server) writeResult(ctx context.Context, lease work.Lease, r object.WorkResult) (uint64, error) {
 	written := false
-	index, err := s.propose(ctx, identityOf(ctx).author(), "", func(v *state.Snapshot, c *object.Changeset) error {
+	index, err := s.submit(ctx, submission{result: true, build: func(v *state.Snapshot, c *object.Changeset) error {
 		written = false
 		was, ok := state.Find[*object.Instance](v, lease.Ref)
 		if !ok || was.Status.Cleaned {
@@ -285,7 +286,7 @@ func (s *Server) writeResult(ctx context.Context, lease work.Lease, r object.Wor
 		}
 		written = !c.Empty()
 		return nil
-	})
+	}})
 	if err != nil || !written {
 		return 0, err
 	}

@@ -215,6 +215,40 @@ func (c *Client) Delete(ctx context.Context, r object.Ref, version uint64) (obje
 	return w, err
 }
 
+// NodeRemoval is a request to remove a node.
+type NodeRemoval struct {
+	Name string
+	// Node is the node as the caller saw it; nil if it is gone already and only its volumes are left.
+	Node *object.Node
+	// Volumes are those on its disk that are given up with it.
+	Volumes []*object.PersistentVolume
+	// Off confirms that the machine is off and stays off. Without it the masters refuse to remove a node
+	// that may still run a member of a stateful set or the writer of a volume.
+	Off bool
+}
+
+// RemoveNode deletes a node and volumes on its disk, together or not at all.
+func (c *Client) RemoveNode(ctx context.Context, r NodeRemoval) error {
+	q := url.Values{}
+	if r.Off {
+		q.Set("off", r.Name)
+	}
+	if len(r.Volumes) == 0 {
+		if r.Node != nil {
+			q.Set("version", strconv.FormatUint(r.Node.Version, 10))
+		}
+		return c.exchange(ctx, http.MethodDelete, "/v1/nodes/"+r.Name, q, nil, nil)
+	}
+	all := object.Changeset{Reason: "node " + r.Name + " was given up"}
+	for _, x := range r.Volumes {
+		all.Delete(x)
+	}
+	if r.Node != nil {
+		all.Delete(r.Node)
+	}
+	return c.exchange(ctx, http.MethodPost, "/v1/changesets", q, all, nil)
+}
+
 // Update reads an object, calls change with a clone of it and writes that; after a conflict it
 // tries again. change may be called several times.
 func Update[T object.Object](ctx context.Context, c *Client, r object.Ref, change func(T) error) (T, error) {
