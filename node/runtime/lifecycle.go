@@ -418,7 +418,7 @@ func (r *Runtime) RemovePod(ctx context.Context, p container.Pod) error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	return r.logs.discard(r.logs.podDir(p))
+	return errors.Join(r.endStrayShim(ctx, p), r.logs.discard(r.logs.podDir(p)))
 }
 
 // erase removes all parts of a container that exist: task, container, snapshot and record. The pod
