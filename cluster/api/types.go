@@ -1,6 +1,8 @@
 package api
 
 import (
+	"maps"
+
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner"
@@ -65,7 +67,13 @@ func (s *Server) madeValues(v *state.Snapshot, req *object.ApplyRequest) (map[st
 			instances[x.Instance] = true
 		}
 	}
-	out, e := map[string]string{}, s.expander(v, types, req.Secrets)
+	out, err := s.movedValues(v, &req.Plan)
+	if err != nil {
+		return nil, err
+	}
+	given := maps.Clone(out)
+	maps.Copy(given, req.Secrets)
+	e := s.expander(v, types, given)
 	delete(instances, object.Ref{}) // of secrets that configurations declare
 	for r := range instances {
 		in := after[r]
