@@ -192,6 +192,7 @@ func PlanOwnership(v *state.Snapshot, r plan.Desired) (object.Plan, object.Diagn
 	for _, x := range d.order {
 		d.planChange(x)
 	}
+	d.refuseTakenMemberNames()
 	for _, x := range r.Removals {
 		o, ok := v.Get(x.Ref)
 		if !ok || o.Head().Stack != r.Stack || !o.Head().Owner.IsZero() || d.refuseTyped(o, x.Range, "Keep its block, or let a plan destroy it.") {

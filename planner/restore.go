@@ -81,9 +81,9 @@ func Restore(v *state.Snapshot, r plan.Restore, version string) (object.Plan, ob
 	return p, found
 }
 
-// AddMovesBack adds to the stacks of a restore the moves that give objects their former names. Expander
+// addMovesBack adds to the stacks of a restore the moves that give objects their former names. Expander
 // needs them to find the instances that have moved since the snapshot.
-func AddMovesBack(v *state.Snapshot, r *plan.Restore) {
+func addMovesBack(v *state.Snapshot, r *plan.Restore) {
 	for i := range r.Stacks {
 		r.Stacks[i].Desired.Moves, _ = movesSince(v, &r.Stacks[i])
 	}
