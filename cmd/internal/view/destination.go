@@ -134,3 +134,10 @@ func (p *printer) namespace(r object.Ref) string {
 	}
 	return " (in namespace " + r.Namespace + ")"
 }
+
+// namespaceLine prints the namespace of an object below the heading of its change, unless it is obvious.
+func (p *printer) namespaceLine(r object.Ref) {
+	if in := p.namespace(r); in != "" {
+		p.line("  #", in)
+	}
+}

@@ -294,5 +294,6 @@ func (p *printer) listed(x *listed) {
 	if !x.like.IsZero() {
 		note = fmt.Sprintf(", as in %s: %s", x.like.Address(), p.does(x.PlannedChange))
 	}
-	p.line("  # ", p.paint(bold, x.Address), " ", p.paint(style, verb), p.namespace(x.Ref), note)
+	p.line("  # ", p.paint(bold, x.Address), " ", p.paint(style, verb), note)
+	p.namespaceLine(x.Ref)
 }

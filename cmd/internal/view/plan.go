@@ -229,9 +229,7 @@ func (p *printer) change(c *object.PlannedChange) {
 			p.line("  # (moved from ", c.Previous, ")")
 		}
 	}
-	if in := p.namespace(c.Ref); in != "" {
-		p.line("  #", in)
-	}
+	p.namespaceLine(c.Ref)
 	if renamed || c.Moved() && !moved {
 		p.line("  # (its name was ", c.From.Name, " and becomes ", c.Ref.Name, ")")
 	}
