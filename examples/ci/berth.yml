@@ -56,7 +56,7 @@ jobs:
           status=0
           berth -C "$BERTH_DIR" plan --format github --out plan.berth --html-into plan.html || status=$?
           case $status in
-            0 | 5 | 6) ;; # 5: refused by a policy or guard, 6: pods that fit nowhere; the comment says which
+            0 | 4 | 5 | 6) ;; # 4: the rollout would fail, 5: refused by a policy or guard, 6: pods that fit nowhere; the comment says which
             *) exit "$status" ;;
           esac
           berth show --format markdown plan.berth > plan.md
@@ -141,14 +141,21 @@ jobs:
         id: apply
         run: |
           status=0
-          berth -C "$BERTH_DIR" apply plan.berth || status=$?
-          case $status in
-            0) said="Applied exactly as planned here." ;;
-            3) said="Not applied: the plan is stale, for what it changes was changed since. Nothing was written. Run the workflow by hand to plan anew, look at that plan, and run it again with the number of that run." ;;
-            4) said="The rollout failed and was put back." ;;
-            5) said="Not applied: refused by policy." ;;
-            6) said="Not applied: some pods would fit nowhere." ;;
-            *) said="Not applied: exit code $status." ;;
+          : > result.json
+          berth -C "$BERTH_DIR" apply --json-into result.json plan.berth || status=$?
+          result() { sed -n "s/^  \"$1\": \"\(.*\)\",\{0,1\}\$/\1/p" result.json; }
+          case $status/$(result outcome) in
+            0/*) said="Applied exactly as planned here." ;;
+            3/refused) said="Not applied: the plan is stale. Nothing was written. Run the workflow by hand to plan again, read that plan, and run the workflow again with the number of that run." ;;
+            5/refused) said="Not applied: refused by a policy, a guard or a freeze." ;;
+            6/refused) said="Not applied: some pods would fit nowhere." ;;
+            */refused) said="Not applied: exit code $status." ;;
+            */already_applied) said="An earlier run has applied this plan, with the outcome: $(result earlier_outcome)." ;;
+            */reverted) said="The rollout failed and was reverted." ;;
+            */failed) said="The rollout failed, and some of its changes remain." ;;
+            */paused) said="The rollout is paused and waits for a decision." ;;
+            */superseded) said="Applied only in part: a later apply took over. The log names the changes that were not carried out." ;;
+            *) said="The result is not known (exit code $status); the plan may be rolling out. Run this job again to follow it." ;;
           esac
           echo "said=$said" >> "$GITHUB_OUTPUT"
           echo "$said" >> "$GITHUB_STEP_SUMMARY"
@@ -185,7 +192,7 @@ jobs:
           berth -C "$BERTH_DIR" plan --detailed-exitcode --format markdown > drift.md || status=$?
           case $status in
             0) echo "found=no" >> "$GITHUB_OUTPUT" ;;
-            2 | 6) echo "found=yes" >> "$GITHUB_OUTPUT" ;;
+            2 | 4 | 6) echo "found=yes" >> "$GITHUB_OUTPUT" ;;
             *) exit "$status" ;;
           esac
       - name: Open, update or close the issue

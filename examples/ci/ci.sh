@@ -2,7 +2,8 @@
 # Plan, apply and drift for any CI system; what berth.yml does for GitHub.
 #
 #   ci.sh plan     check, plan, and write plan.berth, plan.md and plan.html to $CI_OUT
-#   ci.sh apply    apply $CI_OUT/plan.berth: exactly what was reviewed, or nothing
+#   ci.sh apply    apply $CI_OUT/plan.berth, the reviewed plan, and write the
+#                  result to $CI_OUT/result.json
 #   ci.sh drift    exit with 2 if the cluster is not as the configuration says;
 #                  $CI_OUT/drift.md says how it differs
 #
@@ -14,8 +15,8 @@
 #                GitHub gives one, the job logs in by its identity token
 # BERTH_TOKEN    instead of both, a token of "berth token create"
 #
-# Exit codes are berth's: 1 error, 3 the plan is stale, 4 the rollout failed and
-# was put back, 5 refused by policy, 6 pods that fit nowhere.
+# Exit codes are berth's: 1 error, 3 the plan is stale or was applied before, 4 not
+# all changes were carried out, 5 refused by policy, 6 pods that fit nowhere.
 set -eu
 
 dir=${BERTH_DIR:-.}
@@ -36,7 +37,7 @@ plan() {
 	status=0
 	berth -C "$dir" plan --out "$out/plan.berth" --html-into "$out/plan.html" || status=$?
 	case $status in
-	0 | 5 | 6) ;; # 5: refused by a policy or guard, 6: pods that fit nowhere; the Markdown says which
+	0 | 4 | 5 | 6) ;; # 4: the rollout would fail, 5: refused by a policy or guard, 6: pods that fit nowhere; the Markdown says which
 	*) exit "$status" ;;
 	esac
 	berth show --format markdown "$out/plan.berth" >"$out/plan.md"
@@ -53,11 +54,26 @@ apply() {
 	fi
 	login deploy
 	status=0
-	berth -C "$dir" apply "$out/plan.berth" || status=$?
-	if [ "$status" = 3 ]; then
-		echo "ci.sh: the reviewed plan is stale; nothing was written. Plan again, and have that plan reviewed." >&2
-	fi
+	: >"$out/result.json"
+	berth -C "$dir" apply --json-into "$out/result.json" "$out/plan.berth" || status=$?
+	case $status/$(result outcome) in
+	0/*) exit 0 ;;
+	3/refused) said="the reviewed plan is stale; nothing was written. Plan again, and have that plan reviewed." ;;
+	*/refused) said="the plan was refused; nothing was written." ;;
+	*/already_applied) said="an earlier run has applied this plan, with the outcome \"$(result earlier_outcome)\"." ;;
+	*/reverted) said="the rollout failed and was reverted." ;;
+	*/failed) said="the rollout failed, and some of its changes remain." ;;
+	*/paused) said="the rollout is paused and waits for a decision." ;;
+	*/superseded) said="a later apply took over, and not all changes of this plan were carried out." ;;
+	*) said="the result is not known; the plan may be rolling out. Run this job again to follow it." ;;
+	esac
+	echo "ci.sh: $said" >&2
 	exit "$status"
+}
+
+# result prints a string at the top level of result.json.
+result() {
+	sed -n "s/^  \"$1\": \"\(.*\)\",\{0,1\}\$/\1/p" "$out/result.json"
 }
 
 drift() {
@@ -66,7 +82,7 @@ drift() {
 	berth -C "$dir" plan --detailed-exitcode --format markdown >"$out/drift.md" || status=$?
 	case $status in
 	0) echo "The cluster is as the configuration says." ;;
-	2 | 6)
+	2 | 4 | 6)
 		cat "$out/drift.md"
 		status=2
 		;;
