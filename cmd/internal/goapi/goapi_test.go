@@ -1,0 +1,139 @@
+package goapi
+
+import (
+	"bytes"
+	"compress/gzip"
+	"flag"
+	"go/types"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/tools/txtar"
+)
+
+const root = "../../.."
+
+var release = flag.String("release", "", "store the API of this commit in testdata")
+
+// TestReleasedAPI fails if a program that imports packages of a release would no longer compile.
+func TestReleasedAPI(t *testing.T) {
+	if *release != "" {
+		store(t, *release)
+	}
+	files, err := filepath.Glob("testdata/*.api.gz")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("testdata has the API of no release: %v", err)
+	}
+	dependOnSources(t)
+	now, err := Load(root)
+	check(t, err)
+	for _, file := range files {
+		b, err := os.ReadFile(file)
+		check(t, err)
+		r, err := gzip.NewReader(bytes.NewReader(b))
+		check(t, err)
+		released, err := Read(r)
+		check(t, err)
+		if n := released.Scope().Len(); n < 1000 {
+			t.Errorf("%s has only %d names", file, n)
+		}
+		for _, b := range Breaks(released, now) {
+			t.Errorf("incompatible with release %s: %s", strings.TrimSuffix(filepath.Base(file), ".api.gz"), b)
+		}
+	}
+}
+
+// dependOnSources keeps go test from reusing a result after a source file has changed. It notices
+// the directories that a test reads itself, but not those that go list reads for it.
+func dependOnSources(t *testing.T) {
+	check(t, filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && path != root && d.IsDir() && (d.Name()[0] == '.' || slices.Contains([]string{"bin", "dist", "testdata"}, d.Name())) {
+			return fs.SkipDir
+		}
+		return err
+	}))
+}
+
+// store writes the API of a commit to testdata.
+func store(t *testing.T, commit string) {
+	dir := t.TempDir()
+	archive := filepath.Join(dir, "source.tar")
+	for _, command := range [][]string{{"git", "-C", root, "archive", "-o", archive, commit}, {"tar", "-xf", archive, "-C", dir}} {
+		if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", command[0], err, out)
+		}
+	}
+	api, err := Load(dir)
+	check(t, err)
+	var b bytes.Buffer
+	w := gzip.NewWriter(&b)
+	check(t, Write(w, api))
+	check(t, w.Close())
+	check(t, os.WriteFile(filepath.Join("testdata", commit+".api.gz"), b.Bytes(), 0o644))
+}
+
+// TestBreaks compares versions of a small module with its release.
+func TestBreaks(t *testing.T) {
+	var stored bytes.Buffer
+	check(t, Write(&stored, example(t, "released")))
+	released, err := Read(&stored)
+	check(t, err)
+	for version, want := range map[string][]string{
+		"released": nil,
+		"moved":    nil,
+		"broken": {
+			"(*a.List[T]).Add: changed from",
+			"a.Item.Mode: tag default changed",
+			"a.Item.Mode: tag enum changed",
+			"a.Item.Name: tag hcl changed",
+			"a.Item.Name: tag json changed",
+			"a.Item.Size: removed",
+			"a.Item: old is comparable, new is not",
+			"a.Limit: value changed",
+			"a.handle.Close: removed",
+			"b.Find: changed from",
+			"c.Gone: removed",
+			"internal/kinds.Store.Put: added",
+		},
+	} {
+		got := Breaks(released, example(t, version))
+		if !slices.EqualFunc(got, want, strings.HasPrefix) {
+			t.Errorf("%s has these breaks:\n%s\nwant:\n%s", version, strings.Join(got, "\n"), strings.Join(want, "\n"))
+		}
+	}
+}
+
+func TestModuleThatDoesNotCompile(t *testing.T) {
+	if _, err := Load(module(t, []byte("-- a/a.go --\npackage a\nvar X Missing\n"))); err == nil || !strings.Contains(err.Error(), "Missing") {
+		t.Errorf("got %v, want the compiler's error", err)
+	}
+}
+
+func example(t *testing.T, version string) *types.Package {
+	b, err := os.ReadFile(filepath.Join("testdata", version+".txtar"))
+	check(t, err)
+	api, err := Load(module(t, b))
+	check(t, err)
+	return api
+}
+
+// module returns the directory of a module with the files of an archive.
+func module(t *testing.T, archive []byte) string {
+	files, err := txtar.FS(txtar.Parse(append(archive, "-- go.mod --\nmodule example.test/m\ngo 1.26\n"...)))
+	check(t, err)
+	dir := t.TempDir()
+	check(t, os.CopyFS(dir, files))
+	return dir
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
