@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -24,6 +25,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cluster/seal"
+	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/hcl/policy"
 	"github.com/berthdev/berth/node/fake"
 )
@@ -31,22 +33,33 @@ import (
 // storedAddress is the API address of the master in testdata/released.
 const storedAddress = "10.237.0.11:7400"
 
-// storedCluster is a copy of what the first release stored (testdata/released), with a
+// releases are the commits of the released formats, beginning with format 1.
+var releases = []string{"5b5c857", "e9513fc4"}
+
+// eachRelease runs a test on a copy of what each release from the given format on has stored.
+func eachRelease(t *testing.T, from int, test func(*testing.T, *storedCluster)) {
+	for format := from; format <= len(releases); format++ {
+		t.Run("format "+strconv.Itoa(format), func(t *testing.T) { test(t, unpackStored(t, format)) })
+	}
+}
+
+// storedCluster is a copy of what a release stored (testdata/released), with a
 // master of this release on it whose clock goes on from when the cluster was stopped.
 type storedCluster struct {
 	t       *testing.T
+	format  int
 	dir     string
 	ca      *pki.CA
 	address string
 	world   []string // berth in the directory of the stack world, with the variables in force
 }
 
-// unpackStored copies what the first release stored to a directory of the test.
+// unpackStored copies what the release of a format stored to a directory of the test.
 // Certificates end after a year, so everybody in it gets a new one of the stored authority.
-func unpackStored(t *testing.T) *storedCluster {
+func unpackStored(t *testing.T, format int) *storedCluster {
 	t.Helper()
-	c := &storedCluster{t: t, dir: t.TempDir()}
-	if out, err := exec.Command("tar", "-xzf", "testdata/released/5b5c857.tgz", "-C", c.dir).CombinedOutput(); err != nil {
+	c := &storedCluster{t: t, format: format, dir: t.TempDir()}
+	if out, err := exec.Command("tar", "-xzf", "testdata/released/"+releases[format-1]+".tgz", "-C", c.dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	var err error
@@ -61,6 +74,9 @@ func unpackStored(t *testing.T) *storedCluster {
 	}
 	configuration, err := filepath.Abs("testdata/released/world")
 	c.check(err)
+	if format > 1 { // later archives contain their configurations
+		configuration = c.path("world")
+	}
 	c.world = []string{"-C", configuration}
 	return c
 }
@@ -108,7 +124,7 @@ func (c *storedCluster) start(log string, found bool) {
 	c.check(err)
 	c.address = listener.Addr().String()
 	config := master.Config{
-		Version: "test", CA: c.ca, Identity: identity, Keys: keys, Listener: listener, Policies: &policy.Engine{},
+		Version: "test", CA: c.ca, Identity: identity, Keys: keys, Listener: listener, Policies: &policy.Engine{}, Types: &hcl.Types{},
 		NodeTimeout: time.Hour, Heartbeat: 100 * time.Millisecond, Spool: c.path("master/spool"),
 		Now: func() time.Time { return stopped.Add(time.Since(began)) },
 		Consensus: consensus.Config{ID: "m1", RaftAddress: "10.237.0.11:7401", APIAddress: storedAddress, Storage: consensus.Disk(c.path(log)),
@@ -169,8 +185,8 @@ func (c *storedCluster) client(name, role string) *client.Client {
 	return k
 }
 
-// sameObjects compares what the master answers to clients of the first release, which
-// send no format, with what that answered.
+// sameObjects compares what the master answers to clients of the release with what the release
+// answered. Those of the first release send no format.
 func (c *storedCluster) sameObjects() {
 	c.t.Helper()
 	var stored map[string][]map[string]any
@@ -179,11 +195,18 @@ func (c *storedCluster) sameObjects() {
 	c.check(err)
 	transport := &http.Transport{TLSClientConfig: identity.ClientTLS(pki.RoleMaster, "")}
 	defer transport.CloseIdleConnections()
-	if len(stored) != 22 {
-		c.t.Errorf("%d kinds are stored, want 22", len(stored))
+	for _, k := range object.Kinds() {
+		if k.Kind.Since() <= c.format && len(stored[k.Plural]) == 0 {
+			c.t.Errorf("the data of format %d has no %s; add one to testdata/released", c.format, k.Kind)
+		}
 	}
 	for kind, want := range stored {
-		answer, err := (&http.Client{Transport: transport, Timeout: time.Minute}).Get("https://" + c.address + "/v1/" + kind)
+		request, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, "https://"+c.address+"/v1/"+kind, nil)
+		c.check(err)
+		if c.format > 1 {
+			request.Header.Set(object.FormatHeader, strconv.Itoa(c.format))
+		}
+		answer, err := (&http.Client{Transport: transport, Timeout: time.Minute}).Do(request)
 		c.check(err)
 		var page struct{ Items []map[string]any }
 		err = json.NewDecoder(answer.Body).Decode(&page)
@@ -200,13 +223,24 @@ func (c *storedCluster) sameObjects() {
 			i := slices.IndexFunc(page.Items, same)
 			if i < 0 {
 				c.t.Errorf("%s: %v is gone", kind, o["meta"])
-			} else if !reflect.DeepEqual(page.Items[i], o) {
+			} else if !reflect.DeepEqual(withoutProgress(page.Items[i]), withoutProgress(o)) {
 				got, _ := json.Marshal(page.Items[i])
 				was, _ := json.Marshal(o)
 				c.t.Errorf("%s differ:\nwas %s\nis  %s", kind, was, got)
 			}
 		}
 	}
+}
+
+// withoutProgress removes the message from a revision that is still running: a new leader writes
+// what the revision waits for, which the releases did not.
+func withoutProgress(o map[string]any) map[string]any {
+	meta, _ := o["meta"].(map[string]any)
+	if status, _ := o["status"].(map[string]any); meta["kind"] == string(object.KindRevision) && status["phase"] == "running" {
+		delete(status, "message")
+		delete(meta, "status_version")
+	}
+	return o
 }
 
 // sameAnswers compares what commands print with --json now with what they printed then.
@@ -236,7 +270,7 @@ func missing(want, got any) string {
 		if !ok {
 			return fmt.Sprintf(" is %v", got)
 		}
-		for _, k := range slices.Sorted(maps.Keys(want)) {
+		for _, k := range slices.Sorted(maps.Keys(withoutProgress(want))) {
 			if slices.Contains([]string{"index", "parts", "score", "summary"}, k) { // the log goes on, pods without requests count in scores now, and sentences are for people
 				continue
 			}
@@ -262,20 +296,22 @@ func missing(want, got any) string {
 	return ""
 }
 
-// TestReleasedData opens what 5b5c857 stored: a master's data, its plans, its snapshot
-// and its clients' configuration.
-func TestReleasedData(t *testing.T) {
-	c := unpackStored(t)
+// TestEveryReleaseHasData fails when a format is frozen and its data is not in these tests.
+func TestEveryReleaseHasData(t *testing.T) {
+	sums, err := os.ReadFile(filepath.Join(root, "cluster/object/formats/SHA256SUMS"))
+	if n := bytes.Count(sums, []byte("\n")); err != nil || n != len(releases) {
+		t.Errorf("%d formats are released, and %d have data; see testdata/released/README.md (%v)", n, len(releases), err)
+	}
+}
+
+// TestReleasedData opens what each release stored: a master's data, its plans and its clients'
+// configuration.
+func TestReleasedData(t *testing.T) { eachRelease(t, 1, testReleasedData) }
+
+func testReleasedData(t *testing.T, c *storedCluster) {
 	c.start("master/raft", false)
 	inForce := append(c.world, "plan", "--var", "release=2", "--var", "replicas=3", "--detailed-exitcode")
-	contains := func(text string, wants ...string) {
-		t.Helper()
-		for _, want := range wants {
-			if !strings.Contains(text, want) {
-				t.Errorf("no %q in:\n%s", want, text)
-			}
-		}
-	}
+	contains := c.contains
 
 	c.sameObjects()
 	c.sameAnswers()
@@ -342,11 +378,43 @@ func list[T object.Object](c *storedCluster, k *client.Client, kind object.Kind)
 	return out
 }
 
-// TestReleasedSnapshot restores a snapshot of 5b5c857 into a cluster without any state,
+// TestReleasedSnapshot restores a snapshot of each release into a cluster without any state,
 // with the keyring that was kept.
 func TestReleasedSnapshot(t *testing.T) {
-	c := unpackStored(t)
-	c.start("new", true)
-	c.berth(exitOK, "snapshot", "restore", "--auto-approve", c.path("snapshot"))
-	c.sameObjects()
+	eachRelease(t, 1, func(_ *testing.T, c *storedCluster) {
+		c.start("new", true)
+		c.berth(exitOK, "snapshot", "restore", "--auto-approve", c.path("snapshot"))
+		c.sameObjects()
+	})
+}
+
+// TestReleasedStore uses the stacks with the kinds that came with format 2: their lock files, and
+// a saved plan that changes a volume and an instance of a resource type.
+func TestReleasedStore(t *testing.T) {
+	eachRelease(t, 2, func(t *testing.T, c *storedCluster) {
+		c.start("master/raft", false)
+		c.node("n1")
+		c.node("n2")
+		for _, stack := range []string{"store", "tenant"} {
+			lock := c.read(stack + "/.berth.lock.hcl")
+			c.berth(exitOK, "-C", c.path(stack), "validate")
+			c.berth(exitOK, "-C", c.path(stack), "init")
+			c.contains(c.berth(exitOK, "-C", c.path(stack), "plan", "--detailed-exitcode"), "No changes")
+			if now := c.read(stack + "/.berth.lock.hcl"); !bytes.Equal(now, lock) {
+				t.Errorf("the lock file of %s has changed:\n%s", stack, now)
+			}
+		}
+		c.contains(c.berth(exitOK, "show", c.path("store.plan")), "volume.dumps", "32Mi", "resource.site.front", "sale")
+		c.berth(exitOK, "-C", c.path("store"), "apply", c.path("store.plan"))
+		c.contains(c.berth(exitOK, "-C", c.path("store"), "plan", "--var", "size=32Mi", "--var", "text=sale", "--detailed-exitcode"), "No changes")
+	})
+}
+
+func (c *storedCluster) contains(text string, wants ...string) {
+	c.t.Helper()
+	for _, want := range wants {
+		if !strings.Contains(text, want) {
+			c.t.Errorf("no %q in:\n%s", want, text)
+		}
+	}
 }

@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -22,8 +23,9 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// released is the commit whose clusters are upgraded.
-const released = "5b5c857"
+// released is the commit whose clusters are upgraded. The oldest release has the longest way; make
+// chaos also upgrades from the newest.
+var released = flag.String("released", releases[0], "the commit from which TestUpgrade upgrades")
 
 // TestUpgrade runs a cluster of the release, masters, nodes and command line, and makes it
 // one of today's program while requests go through a service and writes come in: the
@@ -93,7 +95,7 @@ config_map "ledger" { data = { n = var.n } }
 		c.eventually(node+" runs the new release", func() (string, bool) {
 			for _, n := range get[object.Node](c, "nodes") {
 				if n.Name == node {
-					return fmt.Sprintf("%+v", n.Status), n.Status.Attributes[object.FormatAttribute] != "" && n.Status.Condition == object.NodeReady
+					return fmt.Sprintf("%+v", n.Status), n.Format() == object.Format && n.Status.Condition == object.NodeReady
 				}
 			}
 			return "it is gone", false
@@ -137,7 +139,7 @@ func TestReleasedConfiguration(t *testing.T) {
 	} {
 		for f := range typ.Fields() {
 			if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); !slices.Contains(want, name) {
-				t.Errorf("%s.%s: the command line of %s would refuse a configuration with %q; keep what is new in a file beside it", typ, f.Name, released, name)
+				t.Errorf("%s.%s: the command line of %s would refuse a configuration with %q; keep what is new in a file beside it", typ, f.Name, releases[0], name)
 			}
 		}
 	}
@@ -147,12 +149,12 @@ func TestReleasedConfiguration(t *testing.T) {
 // is skipped where that lacks it.
 func releasedSource(t *testing.T) string {
 	t.Helper()
-	if out, err := exec.Command("git", "-C", root, "cat-file", "-e", released+"^{commit}").CombinedOutput(); err != nil {
-		t.Skipf("needs the source of %s, which this copy's history lacks (in a shallow clone, git fetch --unshallow brings it): %v: %s", released, err, out)
+	if out, err := exec.Command("git", "-C", root, "cat-file", "-e", *released+"^{commit}").CombinedOutput(); err != nil {
+		t.Skipf("needs the source of %s, which this copy's history lacks (in a shallow clone, git fetch --unshallow brings it): %v: %s", *released, err, out)
 	}
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "source.tar")
-	if out, err := exec.Command("git", "-C", root, "archive", "--format", "tar", "-o", archive, released).CombinedOutput(); err != nil {
+	if out, err := exec.Command("git", "-C", root, "archive", "--format", "tar", "-o", archive, *released).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	if out, err := exec.Command("tar", "-xf", archive, "-C", dir).CombinedOutput(); err != nil {

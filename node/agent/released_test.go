@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/berthdev/berth/node/agent"
 	"github.com/berthdev/berth/node/fake"
 	"github.com/berthdev/berth/node/runtime/container"
+	"github.com/berthdev/berth/node/storage"
 	"github.com/berthdev/berth/node/volume"
 )
 
@@ -43,11 +45,16 @@ func (s shown) Apply(ctx context.Context, v *object.NetworkView) error {
 func (shown) Ensure(context.Context) ([]string, error) { return nil, nil }
 func (shown) Purge() error                             { return nil }
 
-// TestReleasedCheckpoint starts an agent on what one of 5b5c857 has left: without masters
+// TestReleasedCheckpoint starts an agent on what one of each release has left: without masters
 // it goes on with the pods and the network that they wanted, and disturbs no container.
 func TestReleasedCheckpoint(t *testing.T) {
+	t.Run("format 1", func(t *testing.T) { resumeReleased(t, "5b5c857", 6, 4) })
+	t.Run("format 2", func(t *testing.T) { resumeReleased(t, "e9513fc4", 9, 5) })
+}
+
+func resumeReleased(t *testing.T, commit string, pods, services int) {
 	dir := t.TempDir()
-	if out, err := exec.Command("tar", "-xzf", "../../cmd/berth/testdata/released/5b5c857.tgz", "-C", dir, "./node").CombinedOutput(); err != nil {
+	if out, err := exec.Command("tar", "-xzf", "../../cmd/berth/testdata/released/"+commit+".tgz", "-C", dir, "./node").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	dir = filepath.Join(dir, "node")
@@ -56,13 +63,18 @@ func TestReleasedCheckpoint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := json.Unmarshal(b, &stored); err != nil || len(stored.Pods) != 6 {
+	if err := json.Unmarshal(b, &stored); err != nil || len(stored.Pods) != pods {
 		t.Fatalf("%d pods, %v", len(stored.Pods), err)
 	}
 	volumes, err := volume.Open(filepath.Join(dir, "volumes"))
 	if err != nil {
 		t.Fatal(err)
 	}
+	data, err := storage.Open(filepath.Join(dir, "agent", "data"), filepath.Join(dir, "mounts"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored.Pods = slices.DeleteFunc(stored.Pods, (*object.Pod).Terminal) // a job's pod must not start again
 
 	// Their containers run.
 	m, runtime, network := newMasters(), fake.NewRuntime(nil), &addresses{pods: map[string]netip.Addr{}}
@@ -88,7 +100,7 @@ func TestReleasedCheckpoint(t *testing.T) {
 	probes, views := make(probed), make(shown)
 	runtime.Attach()
 	a, err := agent.New(agent.Config{Node: "n1", Dir: filepath.Join(dir, "agent"), Masters: m, Runtime: runtime, Sandboxes: fake.Sandboxes{Runtime: runtime},
-		Network: network, Volumes: volumes, Prober: probes, Tools: []agent.NamedTool{{Name: "shown", NetworkTool: views}}, Resolvers: []string{"192.0.2.53"}})
+		Network: network, Volumes: volumes, Storage: data, Prober: probes, Tools: []agent.NamedTool{{Name: "shown", NetworkTool: views}}, Resolvers: []string{"192.0.2.53"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +119,7 @@ func TestReleasedCheckpoint(t *testing.T) {
 		case <-probes:
 			seen++
 		case v := <-views:
-			network = len(v.Services) == 4 && len(v.Nodes) == 2 && len(v.Ingresses) == 1 && len(v.Policies) == 2 && v.Network != nil
+			network = len(v.Services) == services && len(v.Nodes) == 2 && len(v.Ingresses) == 1 && len(v.Policies) == 2 && v.Network != nil
 			if !network {
 				t.Fatalf("the stored view of the network is %+v", v)
 			}

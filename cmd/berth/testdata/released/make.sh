@@ -4,7 +4,11 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd) berth=$(realpath "$1") web=$(realpath "$2") archive=$(realpath "$3")
 tmp=/tmp/berth-released # revisions and plans name the directory
-mkdir "$tmp" && cp -r "$here"/{world,canary} "$tmp"
+mkdir "$tmp" && cp -r "$here"/{world,canary,store,tenant,modules} "$tmp"
+format=$("$berth" version --json | jq -r '.format // 1')
+if ((format >= 2)); then # an apply now waits for the end of a pod that is restarted only on failure
+  sed -i 's/"on_failure"/"always"/' "$tmp/world/main.hcl"
+fi
 out=$tmp/out dev=$tmp/dev client=$tmp/out/client
 export BERTH_CONFIG=$tmp/config BERTH_PIN_IMAGES=cluster NO_COLOR=1
 trap '"$berth" dev --dir "$dev" down >/dev/null; rm -rf "$tmp"' EXIT
@@ -26,6 +30,27 @@ world=("$berth" -C "$tmp/world") canary=("$berth" -C "$tmp/canary")
 until_says 'healthy' "${world[@]}" rollout status --no-wait
 "${canary[@]}" apply --auto-approve
 
+# What came with format 2: its kinds, lock files, and a volume with files, a snapshot and an archive.
+mkdir -p "$out"
+store=("$berth" -C "$tmp/store") kinds=()
+if ((format >= 2)); then
+  kinds=(certificates daemon_sets grants jobs resources resource_types schedulings stateful_sets uptimes volumes volume_classes)
+  git=(git -C "$tmp/modules" -c user.name=example -c user.email=example@example.com)
+  "${git[@]}" init -q && "${git[@]}" add . && "${git[@]}" commit -qm notice && "${git[@]}" tag v1
+  mkdir "$tmp/kept"
+  "${store[@]}" init
+  "${store[@]}" apply --auto-approve
+  "$berth" -C "$tmp/tenant" init
+  "$berth" -C "$tmp/tenant" apply --auto-approve
+  mkdir -p "$tmp/files/rows" && echo monday >"$tmp/files/rows/day" && ln -s rows/day "$tmp/files/latest"
+  "$berth" cp -n shop "$tmp/files/." db-0:/data
+  "$berth" volume snapshot -n shop db-0-data --name monday --auto-approve
+  echo tuesday >"$tmp/files/rows/day" && "$berth" cp -n shop "$tmp/files/rows/day" db-0:/data/rows/day
+  "$berth" volume snapshot -n shop db-0-data --to "$out/volume.tar" --auto-approve
+  echo wednesday >"$tmp/files/rows/day" && "$berth" cp -n shop "$tmp/files/rows/day" db-0:/data/rows/day
+  cp -r "$tmp"/{world,store,tenant} "$out"
+fi
+
 # A restored snapshot leaves one on the disk of the master, and the log goes on after it.
 "$berth" snapshot save "$tmp/early.snapshot"
 "$berth" snapshot restore "$tmp/early.snapshot" --auto-approve
@@ -46,6 +71,9 @@ jq -n --arg token "$token" '{current: "prod", clusters: {
 "${world[@]}" apply --auto-approve --var release=2 --var replicas=3
 "${world[@]}" plan --var release=2 --var replicas=3 --out "$out/nothing.plan" >/dev/null
 "${world[@]}" plan --var release=2 --var replicas=2 --var password=changed --out "$out/ready.plan" >/dev/null
+if ((format >= 2)); then
+  "${store[@]}" plan --var size=32Mi --var text=sale --out "$out/store.plan" >/dev/null
+fi
 sleep 3
 
 # From here on nothing changes: the agents are gone, and not yet missed.
@@ -53,7 +81,7 @@ for node in n1 n2; do kill -9 "$(pid $node)"; done
 sleep 2
 "$berth" snapshot save "$out/snapshot"
 for kind in namespaces nodes networks config_maps secrets pods replica_sets deployments services ingresses network_policies \
-  policies freezes identity_providers templates contents endpoints policy_rules stacks revisions events tokens; do
+  policies freezes identity_providers templates contents endpoints policy_rules stacks revisions events tokens "${kinds[@]}"; do
   "$berth" get "$kind" -A --json | jq -c --arg kind "$kind" '{($kind): .items}'
 done | jq -s add >"$out/objects.json"
 cd "$tmp/world" && while read -r command; do

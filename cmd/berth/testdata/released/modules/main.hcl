@@ -1,0 +1,3 @@
+config_map "notice" {
+  data = { text = "from a module in git" }
+}

@@ -1,0 +1,5 @@
+variable "text" { type = string }
+
+config_map "page" {
+  data = { text = var.text }
+}
