@@ -34,8 +34,8 @@ func hugeNumber(f *big.Float) bool {
 // tooLarge returns how a value exceeds the limits; "" if it does not.
 func tooLarge(v cty.Value) (problem string) {
 	parts, text := 0, 0
-	v, _ = v.UnmarkDeep()
 	_ = cty.Walk(v, func(_ cty.Path, v cty.Value) (bool, error) {
+		v, _ = v.Unmark() // UnmarkDeep would copy the whole value, however large it is
 		parts++
 		switch t := v.Type(); {
 		case v.IsNull() || !v.IsKnown():

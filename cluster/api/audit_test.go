@@ -51,33 +51,42 @@ func TestEveryRouteIsRecordedOnce(t *testing.T) {
 	w := newWorld(t, "m1", "m2", "m3")
 	w.audited()
 	fill := strings.NewReplacer("{namespace}", "default", "{name}", "x", "{snapshot}", "y")
+	type request struct {
+		who, method, route string
+		role               object.Role
+		master, status     int
+	}
+	var asked []request
 	for i, r := range w.servers["m1"].Routes() {
-		route := r.Method + " " + r.Path
 		for j, addr := range w.addrs[:2] {
 			for _, role := range []object.Role{object.RoleAdmin, "stranger"} {
 				who := fmt.Sprintf("u%d-%d-%s", i, j, role) // one for each, so that none is counted as one of many
 				status := w.ask(addr, w.identity(who, string(role)), r.Method, fill.Replace(r.Path), "{}")
-				var found []*object.AuditEntry
-				for _, s := range w.servers {
-					found = slices.AppendSeq(found, s.Audit.Read(t.Context(), object.AuditQuery{Who: who}, nil).Entries())
-				}
-				refused := status == http.StatusUnauthorized || status == http.StatusForbidden
-				want := 0
-				if refused || slices.Contains(reaches, route) && status < http.StatusBadRequest || r.Method != http.MethodGet && !slices.Contains(readsOnly, route) {
-					want = 1
-				}
-				if len(found) != want {
-					t.Errorf("%s at m%d as %s: status %d and %d entries, want %d", route, j+1, role, status, len(found), want)
-					continue
-				}
-				if want == 0 {
-					continue
-				}
-				e := found[0]
-				if e.Route != route || e.Address != "127.0.0.1" || e.Role != role || e.Certificate == "" || e.Action == "" || e.Time.IsZero() || (e.Result == object.AuditRefused) != refused {
-					t.Errorf("%s at m%d as %s, status %d: %+v", route, j+1, role, status, e)
-				}
+				asked = append(asked, request{who, r.Method, r.Method + " " + r.Path, role, j + 1, status})
 			}
+		}
+	}
+	var all []*object.AuditEntry
+	for _, s := range w.servers {
+		all = slices.AppendSeq(all, s.Audit.Read(t.Context(), object.AuditQuery{}, nil).Entries())
+	}
+	for _, r := range asked {
+		found := slices.DeleteFunc(slices.Clone(all), func(e *object.AuditEntry) bool { return !e.By(r.who) })
+		refused := r.status == http.StatusUnauthorized || r.status == http.StatusForbidden
+		want := 0
+		if refused || slices.Contains(reaches, r.route) && r.status < http.StatusBadRequest || r.method != http.MethodGet && !slices.Contains(readsOnly, r.route) {
+			want = 1
+		}
+		if len(found) != want {
+			t.Errorf("%s at m%d as %s: status %d and %d entries, want %d", r.route, r.master, r.role, r.status, len(found), want)
+			continue
+		}
+		if want == 0 {
+			continue
+		}
+		e := found[0]
+		if e.Route != r.route || e.Address != "127.0.0.1" || e.Role != r.role || e.Certificate == "" || e.Action == "" || e.Time.IsZero() || (e.Result == object.AuditRefused) != refused {
+			t.Errorf("%s at m%d as %s, status %d: %+v", r.route, r.master, r.role, r.status, e)
 		}
 	}
 }

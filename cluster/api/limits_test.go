@@ -190,8 +190,9 @@ func TestLimitsOfDocuments(t *testing.T) {
 func TestErrorsRepeatOneLine(t *testing.T) {
 	long := strings.Repeat("äb \"x\" ", 10_000)
 	many := make(object.Diagnostics, 5000)
+	detail := fmt.Sprintf("There is no %q.", long)
 	for i := range many {
-		many[i] = object.Diagnostic{Severity: object.SeverityError, Summary: "Unknown field", Path: long, Detail: fmt.Sprintf("There is no %q.", long)}
+		many[i] = object.Diagnostic{Severity: object.SeverityError, Summary: "Unknown field", Path: long, Detail: detail}
 	}
 	for name, e := range map[string]error{
 		"quoted":      object.Errorf(object.CodeInvalid, object.Ref{}, "stack: %q is not a name", long),

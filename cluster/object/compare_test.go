@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -111,9 +112,13 @@ func mutations(t *testing.T, typ reflect.Type, path string, get func(reflect.Val
 			v.Index(0).Set(b)
 			v.Index(1).Set(a)
 		})
-		for i := range 2 {
-			out = append(out, mutations(t, typ.Elem(), path, func(r reflect.Value) reflect.Value { return get(r).Index(i) })...)
+		// Every field changes in the last element, which a diff that stops early would miss. In the
+		// first element, one change is enough.
+		element := func(i int) []mutation {
+			return mutations(t, typ.Elem(), path, func(r reflect.Value) reflect.Value { return get(r).Index(i) })
 		}
+		first := element(0)
+		out = slices.Concat(out, first[:min(1, len(first))], element(1))
 	case typ.Kind() == reflect.Map:
 		k1 := reflect.ValueOf("k1").Convert(typ.Key())
 		add(path+`["k1"]`, func(v reflect.Value) { v.SetMapIndex(k1, reflect.Value{}) })
