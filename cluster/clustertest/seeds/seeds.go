@@ -81,7 +81,7 @@ func Span(first, last uint64) (uint64, uint64) {
 	switch seed := value(seedFlag); seed {
 	case fixed:
 	case 0:
-		first = Fresh()
+		first = rand.Uint64N(1e12)
 	default:
 		first = seed
 	}
@@ -93,9 +93,6 @@ func Span(first, last uint64) (uint64, uint64) {
 func Standard() bool {
 	return !testing.Short() && !given(checksFlag) && value(seedFlag) == fixed
 }
-
-// Fresh returns a random seed that lies beyond all fixed ones.
-func Fresh() uint64 { return 1e11 + rand.Uint64N(9e11) }
 
 func value(name string) uint64 {
 	n, err := strconv.ParseUint(flag.Lookup(name).Value.String(), 10, 64)
