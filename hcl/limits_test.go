@@ -53,6 +53,9 @@ func TestFunctionsTakeEverything(t *testing.T) {
 
 // Locals that double one another come to an end.
 func TestDoubled(t *testing.T) {
+	if testing.Short() {
+		t.Skip("evaluates millions of values")
+	}
 	text := "locals {\n  a0 = [1, 2]\n"
 	for i := range 40 {
 		text += fmt.Sprintf("  a%d = [local.a%d, local.a%d]\n", i+1, i, i)
@@ -65,6 +68,9 @@ func TestDoubled(t *testing.T) {
 
 // What would take hours, or all of the memory, is refused.
 func TestTooMuch(t *testing.T) {
+	if testing.Short() {
+		t.Skip("evaluates millions of values")
+	}
 	dir, err := filepath.Abs("testdata/functions")
 	if err != nil {
 		t.Fatal(err)

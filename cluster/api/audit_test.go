@@ -48,6 +48,9 @@ var reaches = []string{
 // TestEveryRouteIsRecordedOnce asks every route by the leader and by a follower, with a
 // role that may and with one that may not.
 func TestEveryRouteIsRecordedOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("opens a thousand connections")
+	}
 	w := newWorld(t, "m1", "m2", "m3")
 	w.audited()
 	fill := strings.NewReplacer("{namespace}", "default", "{name}", "x", "{snapshot}", "y")

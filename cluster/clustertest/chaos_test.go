@@ -17,6 +17,9 @@ import (
 // cluster/consensus run far more seeds with more faults; this one is for what lies above.
 // CHAOS names the seeds (1-100, or one).
 func TestChaos(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs masters under load for seconds")
+	}
 	first, last := seeds.Span(1, 3)
 	for _, seed := range history.Seeds(t, first, last) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {

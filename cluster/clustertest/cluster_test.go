@@ -135,11 +135,17 @@ func TestApplyComesUpRollsAndReverts(t *testing.T) {
 // Nothing that was acknowledged is lost, no revision is half there, and writes go
 // on, however often the leader is killed in the middle.
 func TestLeaderKilledWhileApplying(t *testing.T) {
+	if testing.Short() {
+		t.Skip("ends leaders in many rounds")
+	}
 	killLeaders(t, 10, Options{Disk: true})
 }
 
 // The same with the election timeout and the sockets of real masters.
 func TestLeaderKilledWhileApplyingInEarnest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for elections")
+	}
 	killLeaders(t, 3, Options{Disk: true, Sockets: true, ElectionTimeout: consensus.DefaultElectionTimeout})
 }
 

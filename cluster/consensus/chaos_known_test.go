@@ -17,6 +17,9 @@ var found = map[uint64]string{
 // TestChaosFinds takes the cure of a known fault out and runs seeds with faults that aim
 // at it until one is found. With the cure, none of these seeds may find anything.
 func TestChaosFinds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("searches many seeds")
+	}
 	seconds := func(r *rand.Rand, from, to float64) time.Duration {
 		return time.Duration((from + (to-from)*r.Float64()) * float64(time.Second))
 	}

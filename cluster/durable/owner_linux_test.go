@@ -12,7 +12,7 @@ const another = 65534
 
 // A file keeps its owner, group and other names when another user writes it.
 func TestWriteKeepsTheOwner(t *testing.T) {
-	if os.Geteuid() != 0 {
+	if testing.Short() || os.Geteuid() != 0 {
 		t.Skip("only root can give files away")
 	}
 	dir := t.TempDir()

@@ -154,6 +154,9 @@ func names(path string) string { return brackets.ReplaceAllString(path, "") }
 // No configurable field of any kind can change without the diff seeing it, at
 // its path and in both directions.
 func TestCompareSeesEveryField(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compares thousands of objects")
+	}
 	for _, k := range Kinds() {
 		if !k.Declared || k.Kind == KindResource { // which has a test of its own
 			continue

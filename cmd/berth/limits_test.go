@@ -38,6 +38,9 @@ type besieged struct {
 // strangers, by a planner and by an admin. It refuses, goes on answering others, and takes
 // less than 1 GiB.
 func TestMasterWithinOneGigabyte(t *testing.T) {
+	if testing.Short() {
+		t.Skip("sends gigabytes to a master")
+	}
 	m := besiege(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -14,6 +14,9 @@ import (
 // TestPackage: `make package` writes a package that has what a machine needs, and a binary that
 // knows the package's version.
 func TestPackage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the package")
+	}
 	if _, err := exec.LookPath("dpkg-deb"); err != nil {
 		if os.Getenv("CI") != "" {
 			t.Fatal(err)

@@ -30,6 +30,9 @@ const pagePatience = 45 * time.Second
 // Without one on this machine the test is skipped; not in CI, where it has to be there.
 func chromium(t testing.TB) context.Context {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("starts a browser")
+	}
 	program := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
 		if found, err := exec.LookPath(name); err == nil {

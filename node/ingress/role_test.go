@@ -100,7 +100,7 @@ func TestTheLabelMakesAnIngressNode(t *testing.T) {
 
 // TestANodeLosesItsLabel: requests under way are answered, and secrets do not stay.
 func TestANodeLosesItsLabel(t *testing.T) {
-	if os.Getuid() != 0 {
+	if testing.Short() || os.Getuid() != 0 {
 		t.Skip("a file system in memory needs root")
 	}
 	w := newRoleWorld(t, false)

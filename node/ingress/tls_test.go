@@ -104,7 +104,7 @@ func TestTLS(t *testing.T) {
 
 // TestMastersAway: secrets survive a restart in memory, and never reach a disk.
 func TestMastersAway(t *testing.T) {
-	if os.Geteuid() != 0 {
+	if testing.Short() || os.Geteuid() != 0 {
 		t.Skip("mounting tmpfs needs root")
 	}
 	dir, a := t.TempDir()+"/memory", newAuthority(t)

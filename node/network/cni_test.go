@@ -33,7 +33,7 @@ func openCNI(t *testing.T, dir, config string) *CNI {
 
 func needCNI(t *testing.T) {
 	t.Helper()
-	if os.Getuid() != 0 {
+	if testing.Short() || os.Getuid() != 0 {
 		t.Skip("network namespaces need root")
 	}
 	if _, err := os.Stat("/usr/lib/cni/bridge"); err != nil {

@@ -43,7 +43,7 @@ type labNode struct {
 
 func newLab(t testing.TB) *lab {
 	t.Helper()
-	if os.Getuid() != 0 {
+	if testing.Short() || os.Getuid() != 0 {
 		t.Skip("network namespaces need root")
 	}
 	l := &lab{t: t, nodes: map[string]*labNode{}, spec: object.NetworkSpec{Mode: "auto", Pods: "10.77.0.0/16", NodeBits: 24, Services: "10.78.0.0/16"}}

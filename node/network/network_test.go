@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 
 func openNetwork(t testing.TB, dir string) *Network {
 	t.Helper()
-	if os.Getuid() != 0 {
+	if testing.Short() || os.Getuid() != 0 {
 		t.Skip("network namespaces need root")
 	}
 	n, err := Open(Config{Dir: dir, Range: netip.MustParsePrefix("10.77.0.0/22")})

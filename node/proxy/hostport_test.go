@@ -131,7 +131,7 @@ func (p *place) call(network, addr string) string {
 // TestHostPorts calls a pod by a port of its node from another machine, from the
 // node, from a neighbour and from the pod itself.
 func TestHostPorts(t *testing.T) {
-	if os.Getuid() != 0 {
+	if testing.Short() || os.Getuid() != 0 {
 		t.Skip("iptables needs root")
 	}
 	for _, tool := range []string{"iptables", "ip", "nsenter"} {

@@ -38,7 +38,7 @@ func save(t testing.TB) string {
 }
 
 func TestMasquerade(t *testing.T) {
-	if os.Getuid() != 0 {
+	if testing.Short() || os.Getuid() != 0 {
 		t.Skip("iptables needs root")
 	}
 	if _, err := exec.LookPath("iptables"); err != nil {
@@ -90,7 +90,7 @@ func TestMasquerade(t *testing.T) {
 }
 
 func TestMasqueradeFollowsTheNetwork(t *testing.T) {
-	if os.Getuid() != 0 {
+	if testing.Short() || os.Getuid() != 0 {
 		t.Skip("iptables needs root")
 	}
 	f := Following{&Masquerade{Range: netip.MustParsePrefix("10.77.1.0/24")}}

@@ -47,7 +47,7 @@ type testPod struct {
 }
 
 func skipWithoutRoot(t testing.TB) {
-	if os.Getuid() != 0 {
+	if testing.Short() || os.Getuid() != 0 {
 		t.Skip("iptables needs root")
 	}
 	for _, tool := range []string{"iptables", "iptables-restore", "ip", "nsenter"} {

@@ -33,7 +33,7 @@ type site struct {
 
 func newSite(t testing.TB) *site {
 	t.Helper()
-	if os.Getuid() != 0 {
+	if testing.Short() || os.Getuid() != 0 {
 		t.Skip("iptables needs root")
 	}
 	for _, tool := range []string{"iptables", "ip", "nsenter"} {

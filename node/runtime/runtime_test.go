@@ -19,7 +19,7 @@ import (
 // installs it, so its absence is a mistake.
 func needContainers(t testing.TB) {
 	t.Helper()
-	if os.Geteuid() != 0 {
+	if testing.Short() || os.Geteuid() != 0 {
 		t.Skip("real containers need root")
 	}
 	for _, b := range []string{"containerd", "runc"} {

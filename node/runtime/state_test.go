@@ -11,7 +11,7 @@ import (
 // TestStateInMemory mounts for real: a state directory on a disk goes into
 // memory once, and what is there already stays in sight.
 func TestStateInMemory(t *testing.T) {
-	if os.Geteuid() != 0 {
+	if testing.Short() || os.Geteuid() != 0 {
 		t.Skip("mounting needs root")
 	}
 	root := onDisk(t)

@@ -45,7 +45,7 @@ func reopen(t *testing.T, dir string) *Storage {
 // asRoot skips a test that mounts where that is not possible.
 func asRoot(t *testing.T) {
 	t.Helper()
-	if os.Geteuid() != 0 {
+	if testing.Short() || os.Geteuid() != 0 {
 		t.Skip("only root can mount")
 	}
 	if f, err := os.OpenFile("/dev/loop-control", os.O_RDWR, 0); err != nil {

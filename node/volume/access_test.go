@@ -12,7 +12,7 @@ import (
 // TestAccess finds mode and owner of files and directories, also after they were made
 // again and after their content has changed.
 func TestAccess(t *testing.T) {
-	if os.Getuid() != 0 {
+	if testing.Short() || os.Getuid() != 0 {
 		t.Skip("giving files away needs root")
 	}
 	v := open(t)

@@ -113,7 +113,7 @@ func TestMistakes(t *testing.T) {
 }
 
 func TestMemory(t *testing.T) {
-	if os.Getuid() != 0 {
+	if testing.Short() || os.Getuid() != 0 {
 		t.Skip("mounting needs root")
 	}
 	v := open(t)

@@ -48,7 +48,7 @@ func waitFor(t *testing.T, what string, holds func() bool) {
 // A host's agent is found when no command has noted it, and ends with its host; a cluster is
 // found when its dev.json is gone; and neither its name nor its hosts go to another one.
 func TestWhatNoFileKnowsIsFound(t *testing.T) {
-	if os.Geteuid() != 0 {
+	if testing.Short() || os.Geteuid() != 0 {
 		t.Skip("network namespaces need root")
 	}
 	dir := filepath.Join(t.TempDir(), "dev")

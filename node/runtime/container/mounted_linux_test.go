@@ -13,7 +13,7 @@ import (
 // A mounted file, such as a container's /etc/hosts, is not replaced: that would remove the mount
 // from the container.
 func TestUnpackLeavesMounts(t *testing.T) {
-	if os.Getuid() != 0 {
+	if testing.Short() || os.Getuid() != 0 {
 		t.Skip("only root can mount files")
 	}
 	dir, from := t.TempDir(), filepath.Join(t.TempDir(), "hosts")
