@@ -73,6 +73,14 @@ func (p *printer) outcome(plan *object.Plan) {
 		p.line()
 		p.line(p.paint(yellow, "Below full readiness"), ": ", strings.Join(below, ", "))
 	}
+	if plan.Operation.Name == object.OperationDrain && len(f.Runs) > 0 {
+		list := make([]string, len(f.Runs))
+		for i, r := range f.Runs {
+			list[i] = r.Pod.Namespace + "/" + r.Pod.Name
+		}
+		p.line()
+		p.line(p.paint(yellow, "The drain waits for "+plural(len(list), "pod")), " of running jobs, which it does not stop: ", names(list))
+	}
 	tied := slices.DeleteFunc(slices.Clone(f.Stays), func(x object.Placement) bool { return x.Workload.IsZero() })
 	alone := slices.DeleteFunc(slices.Clone(f.Stays), func(x object.Placement) bool { return !x.Workload.IsZero() })
 	if len(tied) > 0 {
