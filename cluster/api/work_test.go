@@ -35,8 +35,12 @@ func (typeVariables) Expand(_ *object.ResourceType, in *object.Instance) (plan.E
 }
 
 func databaseMembers(db object.Ref) *object.StatefulSet {
-	template := object.PodTemplate{Containers: []object.Container{{Name: "postgres", Image: "postgres:17"}}}
-	return &object.StatefulSet{Meta: object.Meta{Kind: object.KindStatefulSet, Namespace: db.Namespace, Name: db.Name + "-members", Instance: db}, Spec: object.StatefulSetSpec{Replicas: 1, Pod: template}}
+	set := &object.StatefulSet{Meta: object.Meta{Kind: object.KindStatefulSet, Namespace: db.Namespace, Name: db.Name + "-members", Instance: db}}
+	main := object.Container{Name: "postgres", Image: "postgres:17"}
+	object.SetDefaults(&set.Spec)
+	object.SetDefaults(&main)
+	set.Spec.Replicas, set.Spec.Pod.Containers = 1, []object.Container{main}
+	return set
 }
 
 // workOf returns the queue as a master has it: only while it leads.
