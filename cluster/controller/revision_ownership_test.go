@@ -33,7 +33,10 @@ func TestReleasedWorkloadIsNotAwaited(t *testing.T) {
 	for _, o := range []object.Object{web("ok:1", 2), db("ok:1", 2), migrate("done:1")} {
 		w := newWorld(t, 2)
 		w.waitForPhase(w.commit(one(o)), object.RevisionHealthy)
+		w.queue = NewQueue([]Controller{revisions{}}) // the controller of the workload comes later
 		w.assertPhaseAtOnce(w.commitOwnership(o.Ref(), object.ActionForget, func(m *object.Meta) { m.Stack = "" }), object.RevisionHealthy)
+		w.queue = NewQueue(All())
+		w.queue.Seed(w.view())
 		w.assertIdle()
 	}
 }
