@@ -300,3 +300,23 @@ func TestSchedulesOfOthersDoNotGrowWithAPause(t *testing.T) {
 		t.Errorf("%d steps for two hours, %d for ten days", short, long)
 	}
 }
+
+func TestAForecastEndsWhereItWaitsForALostNode(t *testing.T) {
+	c := newCluster(t, 1)
+	c.deploy(request(database("db:1", 1)))
+	lost, _ := (&object.Operation{Name: object.OperationNodeLoss, On: []object.Ref{node("node-1").Ref()}}).Changeset(c.store.Snapshot().Get, c.now)
+	if _, err := c.store.Apply(c.store.Snapshot().Index()+1, stamped(lost, "test", c.now)); err != nil {
+		t.Fatal(err)
+	}
+	if f := c.make(request()).Forecast; !f.Partial() || !strings.Contains(f.Reason, "waits for node node-1") {
+		t.Errorf("%s: %s", f.Outcome, f.Reason)
+	}
+}
+
+func TestPodsThatHaveEndedDoNotStop(t *testing.T) {
+	c := newCluster(t, 1)
+	c.deploy(request(migrateJob("job:1")))
+	if f := c.make(request()).Forecast; f.Outcome != OutcomeHealthy || f.Stop != 0 {
+		t.Errorf("%+v", f)
+	}
+}

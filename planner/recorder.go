@@ -2,6 +2,7 @@ package planner
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -236,6 +237,7 @@ func (b *recorder) record(v *state.Snapshot, events []state.Event, now time.Time
 	first := len(b.steps)
 	touched := map[object.Ref]bool{}
 	b.tenants.record(v, events)
+	b.followRenames(events)
 	for i := range events {
 		e := &events[i]
 		spec := e.Part != object.PartStatus && e.Ref.Kind != object.KindPod
@@ -244,13 +246,10 @@ func (b *recorder) record(v *state.Snapshot, events []state.Event, now time.Time
 			b.steps = append(b.steps, object.ForecastStep{At: object.Duration(at), Wave: b.wave[e.Ref], Op: object.StepChange, Ref: e.Ref, Note: string(e.Op)})
 		}
 		b.addZone(e, at)
-		b.followRename(v, e)
 		if spec || !chosen {
 			if w := b.workloads[e.Ref]; w != nil && b.scope[e.Ref] {
-				w.want, w.gone = 0, e.After == nil
-				if e.After != nil {
-					w.want = desiredPods(e.After)
-				}
+				o, exists := v.Get(e.Ref) // a rename may delete and create a name in one write
+				w.want, w.gone = desiredPods(o), !exists
 				touched[e.Ref] = true
 			}
 		}
@@ -274,29 +273,36 @@ func (b *recorder) record(v *state.Snapshot, events []state.Event, now time.Time
 	}
 }
 
-// followRename moves a workload to its new name when the objects that it owned get a new owner.
-func (b *recorder) followRename(v *state.Snapshot, e *state.Event) {
-	if e.Before == nil || e.After == nil {
-		return
-	}
-	was, now := e.Before.Head().Owner, e.After.Head().Owner
-	if was == now || was.IsZero() || now.IsZero() {
-		return
-	}
-	w := b.workloads[was]
-	if w == nil || b.workloads[now] == w {
-		return
-	}
-	for set, top := range b.top {
-		if top == was {
-			b.top[set] = now
+// followRenames moves workloads to their new names when one write gives the objects that they own new
+// owners. The renames take effect together: one workload may get the former name of another.
+func (b *recorder) followRenames(events []state.Event) {
+	var renamed map[object.Ref]object.Ref
+	for i := range events {
+		e := &events[i]
+		if e.Before == nil || e.After == nil {
+			continue
+		}
+		if was, now := e.Before.Head().Owner, e.After.Head().Owner; was != now && !now.IsZero() && b.workloads[was] != nil {
+			if renamed == nil {
+				renamed = map[object.Ref]object.Ref{}
+			}
+			renamed[was] = now
 		}
 	}
-	delete(b.workloads, was)
-	delete(b.top, was)
-	b.workloads[now] = w
-	if o, ok := v.Get(now); ok {
-		w.want = desiredPods(o)
+	if renamed == nil {
+		return
+	}
+	moved := make(map[object.Ref]*workload, len(renamed))
+	for was, now := range renamed {
+		moved[now] = b.workloads[was]
+		delete(b.workloads, was)
+		delete(b.top, was)
+	}
+	maps.Copy(b.workloads, moved)
+	for set, top := range b.top {
+		if now, ok := renamed[top]; ok {
+			b.top[set] = now
+		}
 	}
 }
 
@@ -373,8 +379,8 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 		w.watched = true
 		delete(b.running, e.Ref)
 		delete(b.unplaced, e.Ref)
-		delete(b.ended, e.Ref)
-		if step.Node != "" {
+		if hasRun := before != nil && before.Terminal() && before.Status.Phase != object.PodLost; step.Node != "" && !hasRun {
+			delete(b.ended, e.Ref)
 			step.Op, step.Note, b.last = object.StepStop, p.Spec.StopWhy, at
 			b.steps = append(b.steps, step)
 		}
