@@ -8,6 +8,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/rights"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner"
 )
 
 // rule is one condition for the writes of clients. check returns an error to refuse a write. If it reads
@@ -40,6 +41,9 @@ var rules = []rule{
 		return nil
 	})},
 	{"sequences", onRequest, ofPlans(func(_ *Server, _ context.Context, w *write) error {
+		if planner.Committed(w.v, w.plan()) != nil {
+			return nil // the rule "current" reports that this very plan is the sequence
+		}
 		return checkSequences(w.v, w.plan())
 	})},
 	{"current", onRequest, ofPlans(func(s *Server, _ context.Context, w *write) error {
