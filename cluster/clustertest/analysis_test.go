@@ -39,6 +39,9 @@ func checkIn(v *state.Snapshot, name string) (object.CheckStatus, object.Deploym
 // A leader that dies in the middle of a check takes no measurement with it and has none
 // counted twice: the check passes after as many as it asks for, through all leaders.
 func TestCheckOutlivesItsLeader(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for checks in real time")
+	}
 	t.Parallel()
 	var asked atomic.Int64
 	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

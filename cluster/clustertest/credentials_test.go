@@ -41,6 +41,9 @@ func (l *lines) String() string {
 // what is on disk, nor a log or an event has a byte of it. The next measurement uses the
 // current value, without a rollout; with a deleted secret it is inconclusive.
 func TestCheckAsksWithASecret(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for checks in real time")
+	}
 	t.Parallel()
 	const first, second = "first-token-5b1d", "second-token-77aa"
 	var wanted atomic.Value

@@ -26,6 +26,9 @@ func (c *Cluster) outages() (n int, last time.Duration) {
 // A cluster that is switched off in the middle of a canary goes on with it afterwards, and
 // so does one whose clocks are set forward or back: their time has not passed for it.
 func TestACanaryOutlivesAPowerCut(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for a rollout in real time")
+	}
 	t.Parallel()
 	slow := fake.Behavior{Ready: 3 * time.Second}
 	script := fake.Script{"app:2": slow, "app:3": slow, "app:4": slow}
