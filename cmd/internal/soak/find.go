@@ -29,8 +29,8 @@ func find(root string) (tests []*test, err error) {
 			return err
 		}
 		pkg, err := filepath.Rel(root, dir)
-		for _, name := range slices.Sorted(maps.Keys(uses)) {
-			if strings.HasPrefix(name, "Test") && name != "TestMain" && reachesSeeds(uses, name, map[string]bool{}) {
+		for _, name := range slices.Sorted(maps.Keys(seeded(uses))) {
+			if strings.HasPrefix(name, "Test") && name != "TestMain" {
 				tests = append(tests, &test{dir: dir, pkg: "./" + filepath.ToSlash(pkg), name: name})
 			}
 		}
@@ -84,10 +84,20 @@ func mentions(f *ast.FuncDecl) (names []string) {
 	return names
 }
 
-func reachesSeeds(uses map[string][]string, name string, seen map[string]bool) bool {
-	if seen[name] {
-		return false
+// seeded returns the names that lead to a source of seeds, directly or through other functions.
+func seeded(uses map[string][]string) map[string]bool {
+	users := map[string][]string{}
+	for user, names := range uses {
+		for _, name := range names {
+			users[name] = append(users[name], user)
+		}
 	}
-	seen[name] = true
-	return slices.Contains(seedSources, name) || slices.ContainsFunc(uses[name], func(next string) bool { return reachesSeeds(uses, next, seen) })
+	found := map[string]bool{}
+	for open := slices.Clone(seedSources); len(open) > 0; open = open[1:] {
+		if !found[open[0]] {
+			found[open[0]] = true
+			open = append(open, users[open[0]]...)
+		}
+	}
+	return found
 }
