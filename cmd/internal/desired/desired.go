@@ -15,6 +15,9 @@ import (
 // Of returns the desired state of a configuration, as the masters need it.
 func Of(cfg *hcl.Configuration) plan.Desired {
 	d := plan.Desired{Stack: cfg.Stack, Source: cfg.Source, Outputs: cfg.Outputs, Objects: cfg.Objects, Moves: cfg.Moves, Removals: cfg.Removals, Imports: cfg.Imports, Reads: cfg.Reads}
+	if cfg.Source.DefaultName {
+		d.Origin = &plan.Origin{Source: cfg.Source}
+	}
 	for i := range cfg.Objects {
 		secret, ok := cfg.Objects[i].Object.(object.Confidential)
 		if !ok {

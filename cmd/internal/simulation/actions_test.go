@@ -39,10 +39,10 @@ var (
 		applyAction, bystanderAction,
 		{"save a plan", 5, actor.savePlan},
 		{"apply a saved plan", 7, actor.applySaved},
-		{"concurrent plans", 4, actor.race},
+		{"concurrent plans", 8, actor.race},
 		{"rollback", 5, actor.rollback},
 		{"snapshot", 3, actor.snapshot},
-		{"restore", 4, actor.restore},
+		{"restore", 3, actor.restore},
 		{"destroy", 1, actor.destroy},
 		{"state rm", 2, actor.forget},
 		{"abort", 3, actor.abort},
@@ -56,14 +56,16 @@ var (
 	}
 )
 
-// take takes an action, and then waits: until the cluster is at rest, or for a short time, so that
-// the next action meets a rollout.
 func (a actor) take(x action) {
-	if !x.do(a) {
-		return
+	if x.do(a) {
+		a.counts[x.name]++
+		a.counts["step"]++
+		a.wait()
 	}
-	a.counts[x.name]++
-	a.counts["step"]++
+}
+
+// wait waits until the cluster is at rest, or for a short time, so that the next action meets a rollout.
+func (a actor) wait() {
 	if a.waits {
 		a.rest()
 	} else {
@@ -138,7 +140,7 @@ func (w *world) plan(title string, request func() (*plan.Request, error)) *propo
 	}
 	f := &p.plan.Forecast
 	w.logf("%s: plan [%s]; %d pods start, %d stop; %s %s", title, strings.Join(changes, ", "), f.Start, f.Stop, f.Outcome, f.Reason)
-	w.require("every forecast is complete", forecastIsComplete(f))
+	w.require("every forecast is complete", forecastIsComplete(f, slices.ContainsFunc(w.nodes, (*machine).isSilent)))
 	if p.plan.Empty() || w.failure != nil {
 		return nil
 	}
@@ -235,10 +237,7 @@ func (w *world) checkApply(fresh bool) {
 	case fresh:
 		w.counts["undisturbed apply"]++
 		w.require("an undisturbed apply does what was planned", applyDoesWhatWasPlanned(x, w.state()))
-	case !slices.ContainsFunc(x.revisions, func(r object.Ref) bool {
-		rev, ok := state.Find[*object.Revision](w.state(), r)
-		return ok && rev.Status.Phase != object.RevisionHealthy
-	}):
+	case firstUnhealthy(w.state(), x.revisions) == nil:
 		w.counts["undisturbed saved plan"]++
 		w.require("a saved plan does only what it showed", planDoesOnlyWhatItShowed(x, w.state()))
 	}
@@ -297,14 +296,19 @@ func (a actor) applySaved() bool {
 	return len(a.saved) > 0 && a.commit(a.saved[max(0, len(a.saved)-1-a.IntN(2))])
 }
 
-// race makes two plans on the same state, and applies the second while the first rolls out.
+// race makes two plans on the same state, of one stack or of two, and applies both. The second meets
+// the rollout of the first, or its result.
 func (a actor) race() bool {
-	first, second := a.planBranch("first"), a.planBranch("second")
-	a.waits = false
+	first := a.planBranch("first")
+	if a.percent(30) {
+		a.config = oneOf(a.dice, a.project.configs...)
+	}
+	second := a.planBranch("second")
+	a.waits = a.percent(35)
 	if !a.commit(first) {
 		return false
 	}
-	a.hurry()
+	a.wait()
 	a.commit(second)
 	return true
 }
@@ -326,9 +330,6 @@ func (a actor) snapshot() bool {
 
 func (a actor) restore() bool {
 	then := a.backup
-	if then == nil {
-		return false
-	}
 	r := &plan.Restore{Snapshot: object.RestoredFrom{File: "backup.snap", Cluster: a.masters.keys.Cluster(), Index: then.Index(), Time: epoch}}
 	title, all := "berth plan restore", a.percent(60)
 	for _, c := range a.project.configs {
@@ -441,6 +442,9 @@ func (a actor) machine() *machine { return oneOf(a.dice, a.nodes[1:]...) }
 
 func (a actor) drain() bool {
 	m := a.machine()
+	if n, _ := state.Find[*object.Node](a.state(), m.ref()); n.Spec.Drain {
+		return false
+	}
 	return a.commit(a.plan("berth node drain "+m.name, fixed(plan.Request{Operation: &object.Operation{Name: object.OperationDrain, On: []object.Ref{m.ref()}}})))
 }
 
@@ -457,7 +461,7 @@ func (a actor) uncordon() bool {
 
 func (a actor) loseNode() bool {
 	m, power := a.machine(), a.percent(60)
-	if !m.connected() {
+	if m.isSilent() {
 		return false
 	}
 	m.disconnect(a.now, power)
@@ -467,7 +471,7 @@ func (a actor) loseNode() bool {
 }
 
 func (a actor) returnNode() bool {
-	i := slices.IndexFunc(a.nodes, func(m *machine) bool { return !m.connected() })
+	i := slices.IndexFunc(a.nodes, (*machine).isSilent)
 	if i < 0 {
 		return false
 	}

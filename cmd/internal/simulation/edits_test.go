@@ -93,6 +93,9 @@ func (e editor) create() *block {
 			b.repeat, b.replicas = oneOf(e.dice, "count = 2", `for_each = toset(["eu", "us"])`), 1
 		}
 	}
+	if e.percent(50) {
+		e.toggleFeature(b)
+	}
 	e.config.blocks = append(e.config.blocks, b)
 	return b
 }
@@ -118,6 +121,8 @@ func formsOfUse(from, to *block) []useForm {
 		return []useForm{asHost}
 	case from.is(object.KindIngress) && to.is(object.KindService):
 		return []useForm{asBackend}
+	case from.is(object.KindIngress) && to.is(object.KindSecret):
+		return []useForm{asCredentials}
 	case from.is(object.KindService, object.KindNetworkPolicy) && to.kind.HasPods():
 		return []useForm{asSelected}
 	case from.runs() && to.runs() && to.id < from.id: // the order prevents cycles
@@ -157,12 +162,15 @@ func (e editor) disconnect() *block {
 	return b
 }
 
-// configure adds, changes or removes a feature.
-func (e editor) configure() *block {
-	b := e.own(func(b *block) bool {
-		return slices.ContainsFunc(features, func(f feature) bool { return f.fits(b) })
-	})
-	if b == nil {
+func hasFeatures(b *block) bool {
+	return slices.ContainsFunc(features, func(f feature) bool { return f.fits(b) })
+}
+
+func (e editor) configure() *block { return e.toggleFeature(e.own(hasFeatures)) }
+
+// toggleFeature adds, changes or removes a feature of a block.
+func (e editor) toggleFeature(b *block) *block {
+	if b == nil || !hasFeatures(b) {
 		return nil
 	}
 	f := weighted(e.dice, features, func(f feature) int {

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -89,10 +90,17 @@ const (
 	signalCheck     = "check \"ready\" {\ninterval = \"2s\"\ncount = 2\nfailure_limit = 1\ninconclusive_limit = 5\nsuccess_condition = \">= 1\"\nsignal { metric = \"readiness\" }\n}"
 	restartsCheck   = "check \"restarts\" {\ninterval = \"5s\"\nfailure_condition = \"> 0\"\nsignal { metric = \"restarts\" }\n}"
 	httpCheck       = "\"url\" {\ninterval = \"2s\"\ncount = 2\nhttp { url = \"https://status.example\" }\n}"
+	trafficCheck    = "check \"traffic\" {\ninterval = \"2s\"\ncount = 1\nsuccess_condition = \"< 1%\"\nsignal {\nmetric = \"error_rate\"\nmin_requests = 5\n}\n}"
 	prometheusCheck = "check \"errors\" {\ninterval = \"2s\"\ncount = 1\nsuccess_condition = \"< 1\"\nprometheus {\naddress = \"https://prometheus.example\"\nquery = \"errors\"\n}\n}"
 	runCheck        = "check \"smoke\" {\nrun {\ntimeout = \"1m\"\npod {\ncontainer \"test\" { image = \"test:1\" }\n}\n}\n}"
 )
 
+func constraint(attribute, operator, operand string) string {
+	return fmt.Sprintf("constraint {\nattribute = %q\noperator = %q\n%s\n}", attribute, operator, operand)
+}
+
+// features can use SELF for the value of the label app on the block's pods, and NUMBER for a number
+// from 100 to 255 that no other block has.
 var features = []feature{
 	{"strategy", 30, kinds(object.KindDeployment), inUpdate, []string{
 		`strategy = "recreate"`,
@@ -101,7 +109,7 @@ var features = []feature{
 		"surge = \"100%\"\nunavailable = \"50%\"",
 		"step \"first\" {\nscale = 1\npause = \"10s\"\n}",
 		"strategy = \"canary\"\nstep \"try\" {\nweight = 10\npause = \"10s\"\n}\nstep \"half\" {\nweight = 50\nmanual = true\n}",
-		"strategy = \"canary\"\nstep \"try\" {\nweight = 20\n" + signalCheck + "\n" + prometheusCheck + "\n}",
+		"strategy = \"canary\"\nstep \"try\" {\nweight = 20\n" + trafficCheck + "\n" + prometheusCheck + "\n}",
 		"strategy = \"canary\"\nstep \"try\" {\nweight = 20\n" + runCheck + "\n}\n" + restartsCheck,
 		"strategy = \"blue_green\"\nblue_green {\nafter = \"5s\"\nkeep = \"1m\"\n}",
 		"strategy = \"blue_green\"\nblue_green {\nmanual = true\nkeep = \"0s\"\n}",
@@ -139,12 +147,20 @@ var features = []feature{
 		"avoid {\nlabels = { app = \"SELF\" }\nover = \"zone\"\nprefer = 300\n}",
 		`avoid { labels = { app = "SELF" } }`,
 	}},
-	{"toleration", 2, withPods, inPod, []string{"tolerate {\nkey = \"reserved\"\nvalue = \"yes\"\n}", `tolerate { effect = "no_execute" }`}},
+	{"comparison", 2, withPods, inPod, []string{
+		constraint("node", "!=", `value = "n3"`), constraint("zone", "in", `values = ["east", "north"]`), constraint("disk", "not_exists", ""),
+		constraint("format", ">", `value = "1"`), constraint("format", "<", `value = "99"`),
+		constraint("zone", "regexp", `value = "st$"`), constraint("kernel", "version", `value = ">= 6.0"`),
+	}},
+	{"toleration", 2, withPods, inPod, []string{
+		"tolerate {\nkey = \"reserved\"\nvalue = \"yes\"\n}", `tolerate { effect = "no_execute" }`,
+		`tolerate { effect = "no_schedule" }`, `tolerate { effect = "prefer_no_schedule" }`,
+	}},
 	{"priority", 1, withPods, inPod, []string{"priority = 10"}},
 	{"grace", 1, withPods, inPod, []string{`grace = "1s"`}},
 	{"cut off", 3, kinds(object.KindDeployment, object.KindStatefulSet), inPod, []string{`stop_when_cut_off = "30s"`}},
 	{"restart", 8, kinds(object.KindPod), inPod, []string{`restart = "never"`, `restart = "on_failure"`}},
-	{"host", 1, longRunning, inPod, []string{"host_network = true", "identity = true", `annotations = { scrape = "yes" }`}},
+	{"host", 1, longRunning, inPod, []string{"host_network = true", "host_pid = true", "identity = true", `annotations = { scrape = "yes" }`}},
 	{"containers", 2, withPods, inPod, []string{`init "prepare" { image = "prepare:1" }`, "container \"proxy\" {\nimage = \"proxy:1\"\nsidecar = true\n}"}},
 	{"scratch", 5, withPods, inPod, []string{
 		"volume \"scratch\" {\nempty_dir {}\n}",
@@ -163,6 +179,7 @@ var features = []feature{
 		"readiness {\ndelay = \"2s\"\nperiod = \"1s\"\nsuccess = 2\nhttp { port = 80 }\n}",
 		"startup {\nexec { command = [\"true\"] }\n}",
 	}},
+	{"privileges", 1, withPods, inContainer, []string{"privileged = true", `seccomp = "unconfined"`, `capabilities { add = ["NET_ADMIN"] }`}},
 	{"pull", 1, withPods, inContainer, []string{`pull = "always"`, `pull = "never"`}},
 	{"arguments", 1, withPods, inContainer, []string{"command = [\"serve\"]\nargs = [\"--name\", self.name]"}},
 
@@ -172,6 +189,8 @@ var features = []feature{
 	{"service type", 20, kinds(object.KindService), inObject, []string{
 		`type = "node_port"`, `type = "headless"`, "preview = true", "affinity = \"client_ip\"\naffinity_timeout = \"1h\"",
 		"share \"all\" {\nselector = { tier = \"1\" }\nweight = 10\n}",
+		"type = \"external\"\nexternal_name = \"shop.example\"",
+		"type = \"node_port\"\naddress = \"10.79.200.NUMBER\"\nport \"fixed\" {\nport = 81\nnode_port = 30NUMBER\n}",
 	}},
 	{"rules", 20, kinds(object.KindNetworkPolicy), inObject, []string{
 		"ingress {\nfrom { selector = { tier = \"1\" } }\nfrom { nodes = true }\nport { port = 80 }\n}",
@@ -184,7 +203,9 @@ var features = []feature{
 		`taint "reserved" { effect = "prefer_no_schedule" }`,
 		"taint \"reserved\" {\nvalue = \"yes\"\neffect = \"no_execute\"\n}",
 	}},
-	{"network", 10, kinds(object.KindNetwork), inObject, []string{`mode = "vxlan"`, "mode = \"route\"\nmtu = 1400"}},
+	{"network", 10, kinds(object.KindNetwork), inObject, []string{`mode = "vxlan"`, "mode = \"route\"\nmtu = 1400", `node_ports = "30000-32000"`}},
+	{"scope", 10, kinds(object.KindFreeze), inObject, []string{"namespaces = [\"default\"]\ntime_zone = \"Europe/Berlin\"\nreason = \"Holidays\""}},
+	{"reach", 1, kinds(object.KindResourceType), inObject, []string{"host = true"}},
 	{"weights", 40, kinds(object.KindScheduling), inObject, []string{
 		"algorithm = \"binpack\"\nutilization = 400", "spread_zones = 0\nspread_nodes = 10\ntaints = 10", "images = 100",
 	}},

@@ -33,13 +33,11 @@ func sorted[V any](m map[object.Ref]V) []object.Ref {
 // and that nothing disturbed.
 func applyDoesWhatWasPlanned(x *watch, after *state.Snapshot) error {
 	f := &x.plan.Forecast
-	for _, ref := range x.revisions {
-		if rev, ok := state.Find[*object.Revision](after, ref); ok && rev.Status.Phase != object.RevisionHealthy {
-			if f.Outcome == "healthy" {
-				return fmt.Errorf("the forecast is healthy, but %s is: %s", ref, describe(rev))
-			}
-			return nil // the forecast ends with the failure
+	if rev := firstUnhealthy(after, x.revisions); rev != nil {
+		if f.Outcome == "healthy" {
+			return fmt.Errorf("the forecast is healthy, but %s is: %s", rev.Ref(), describe(rev))
 		}
+		return nil // the forecast ends with the failure
 	}
 	if f.Outcome != "healthy" {
 		if len(x.revisions) > 0 {
@@ -198,17 +196,18 @@ func planDoesOnlyWhatItShowed(x *watch, after *state.Snapshot) error {
 // successLeavesNothingToPlan plans each successful apply again, unless its stack has changed since.
 func (w *world) successLeavesNothingToPlan() error {
 	for _, stack := range slices.Sorted(maps.Keys(w.history.applied)) {
-		p, rev := w.history.applied[stack], newestRevision(w.state(), stack)
-		if rev.Ref() == p.revisions[0] && !rev.Status.Phase.Final() {
+		p := w.history.applied[stack]
+		if slices.ContainsFunc(p.revisions, func(r object.Ref) bool { return w.history.unfinished[r] }) {
 			continue
 		}
 		delete(w.history.applied, stack)
-		if rev.Ref() != p.revisions[0] || rev.Status.Phase != object.RevisionHealthy {
+		rev, latest := newestRevision(w.state(), stack), p.committed == w.counts["commit"]
+		if rev.Ref() != p.revisions[0] || firstUnhealthy(w.state(), p.revisions) != nil || p.plan.Restore != nil && !latest {
 			continue
 		}
 		again, err := w.propose(p.title, p.request)
 		if err != nil {
-			if p.committed == w.counts["commit"] {
+			if latest {
 				return fmt.Errorf("%s succeeded, and planning it again fails: %s", rev.Ref(), reasonOf(err))
 			}
 			continue // another stack has taken away what it needs
@@ -216,7 +215,7 @@ func (w *world) successLeavesNothingToPlan() error {
 		w.counts["planned again"]++
 		for i := range again.plan.Changes {
 			c := &again.plan.Changes[i]
-			if c.Ref.Kind == object.KindPod && c.Before.IsZero() && p.committed != w.counts["commit"] {
+			if c.Ref.Kind == object.KindPod && c.Before.IsZero() && !latest {
 				continue // a taint has evicted it since
 			}
 			return fmt.Errorf("%s succeeded, and the next plan has: %s %s %s %v", rev.Ref(), c.Actions, c.Ref, c.Reason, c.Fields)
@@ -381,9 +380,10 @@ var revisionController = func() controller.Controller {
 	return all[slices.IndexFunc(all, func(c controller.Controller) bool { return c.Name() == "revision" })]
 }()
 
-// forecastIsComplete holds for every plan, since these clusters are far too small for any limit.
-func forecastIsComplete(f *object.Forecast) error {
-	if f.Partial() {
+// forecastIsComplete holds for every plan: these clusters are far too small to use up the budget of
+// a forecast, and only a lost node can hold one up.
+func forecastIsComplete(f *object.Forecast, nodeIsLost bool) error {
+	if f.Partial() && (!nodeIsLost || strings.Contains(f.Reason, "still making changes")) {
 		return fmt.Errorf("the forecast was cut short: %s", f.Reason)
 	}
 	return nil

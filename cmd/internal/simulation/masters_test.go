@@ -3,6 +3,7 @@ package simulation
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -139,18 +140,26 @@ func (m *masters) defect(err error) error {
 	return err
 }
 
-// registry answers for all images, so that plans pin them.
-var registry = func() map[string]plan.RegistryAnswer {
+// registryAnswers returns digests for the images of a request, so that its plan pins them.
+func registryAnswers(r *plan.Request) map[string]plan.RegistryAnswer {
+	images := []string{"app:1"} // the first version of the instances of resource types
+	for _, d := range r.Desires() {
+		for i := range d.Objects {
+			if t := object.TemplateOf(d.Objects[i].Object); t != nil {
+				images = append(images, t.Containers[0].Image)
+			}
+		}
+	}
 	answers := map[string]plan.RegistryAnswer{}
-	for version := range scenarioLength {
-		answers[fmt.Sprint("app:", version)] = plan.RegistryAnswer{Digest: fmt.Sprintf("sha256:%064x", version)}
+	for _, image := range images {
+		answers[image] = plan.RegistryAnswer{Digest: fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(image)))}
 	}
 	return answers
-}()
+}
 
 func (m *masters) plan(r *plan.Request) (*object.Plan, error) {
 	r = r.Declared()
-	r.Options.PinImages, r.Options.Registries = plan.PinAuto, registry
+	r.Options.PinImages, r.Options.Registries = plan.PinAuto, registryAnswers(r)
 	body, err := plan.Encode(r)
 	if err != nil {
 		return nil, m.defect(err)

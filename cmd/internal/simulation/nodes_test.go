@@ -18,16 +18,19 @@ var nodeNames = []string{"n1", "n2", "n3"}
 // How long things take on a node. These differ from the times that forecasts assume: a plan has to
 // hold on nodes that are faster or slower.
 const (
-	startTime   = time.Second
 	probeTime   = time.Second // from running to ready, with a probe
 	runTime     = 2 * time.Second
 	stopTime    = time.Second
 	nodeTimeout = 20 * time.Second
 )
 
+// startTimes are how long a node can take to start a pod. Each node of a scenario has one of them.
+var startTimes = []time.Duration{100 * time.Millisecond, time.Second, time.Second, 4 * time.Second}
+
 // machine is a node as it really is, which the masters may not know.
 type machine struct {
 	name      string
+	startTime time.Duration
 	silent    time.Time // since when it is cut off from the masters; zero: it is connected
 	processes []*process
 	changed   bool      // its pods have changed since it last looked
@@ -61,11 +64,9 @@ func (p *process) stop(at time.Time) {
 	}
 }
 
-func newMachine(name string) *machine { return &machine{name: name} }
-
 func (m *machine) ref() object.Ref { return object.Ref{Kind: object.KindNode, Name: m.name} }
 
-func (m *machine) connected() bool { return m.silent.IsZero() }
+func (m *machine) isSilent() bool { return !m.silent.IsZero() }
 
 func (m *machine) busy() bool { return !m.next.IsZero() }
 
@@ -80,7 +81,7 @@ func (m *machine) register(now time.Time) *object.Node {
 		Meta: object.Meta{Kind: object.KindNode, Name: m.name, Labels: map[string]string{"zone": zone}},
 		Status: object.NodeStatus{
 			Condition: object.NodeReady, Since: now, CPU: 4000, Memory: 8 << 30, Pods: 110,
-			Attributes: map[string]string{object.FormatAttribute: strconv.Itoa(object.Format)},
+			Attributes: map[string]string{object.FormatAttribute: strconv.Itoa(object.Format), "kernel": "6.12.0"},
 		},
 	}
 }
@@ -111,7 +112,7 @@ func (w *world) runNodes() bool {
 		m.changed, m.next = false, time.Time{}
 		c := object.Changeset{Author: "node/" + m.name}
 		w.updateCondition(m, &c)
-		if m.connected() {
+		if !m.isSilent() {
 			w.runAgent(m, &c)
 		}
 		if !c.Empty() {
@@ -134,7 +135,7 @@ func (m *machine) wakeAt(t, now time.Time) {
 func (w *world) updateCondition(m *machine, c *object.Changeset) {
 	n, _ := state.Find[*object.Node](w.state(), m.ref())
 	condition := object.NodeReady
-	if !m.connected() {
+	if m.isSilent() {
 		if lost := m.silent.Add(nodeTimeout); w.now.Before(lost) {
 			m.wakeAt(lost, w.now)
 			return
@@ -163,7 +164,7 @@ func (m *machine) reconnect(now time.Time) {
 
 // hasCutOff reports whether the machine has stopped a pod because it cannot reach the masters.
 func (m *machine) hasCutOff(p *process, now time.Time) bool {
-	return !m.connected() && p.cutOff > 0 && !now.Before(m.silent.Add(p.cutOff+stopTime))
+	return m.isSilent() && p.cutOff > 0 && !now.Before(m.silent.Add(p.cutOff+stopTime))
 }
 
 // runAgent starts and stops processes as the pods of a node say, and reports what has changed.
@@ -215,7 +216,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 		return nil
 	}
 	x := &process{
-		pod: p.Ref(), created: p.Created, running: w.now.Add(startTime), cutOff: t.StopWhenCutOff.D(),
+		pod: p.Ref(), created: p.Created, running: w.now.Add(m.startTime), cutOff: t.StopWhenCutOff.D(),
 		broken: w.isBroken(p, t), finite: p.IsRun() || p.Owner.IsZero() && t.RunsToEnd(),
 	}
 	if x.ready = x.running; x.finite {

@@ -139,7 +139,7 @@ func (r *renderer) block(b *block) string {
 	t.addText(inObject, b.features["labels"])
 	for _, f := range features {
 		if text := b.features[f.name]; text != "" {
-			t.addText(f.place, strings.ReplaceAll(text, "SELF", app(b.id)))
+			t.addText(f.place, strings.ReplaceAll(strings.ReplaceAll(text, "SELF", app(b.id)), "NUMBER", fmt.Sprint(100+b.id)))
 		}
 	}
 	first := r.uses(b, t)
@@ -152,13 +152,18 @@ func (r *renderer) block(b *block) string {
 	case object.KindVolume:
 		t.addText(inObject, sizeOf(b))
 	case object.KindService:
-		t.add(inObject, "selector = { app = %q }\nport \"http\" {\nport = 80\ntarget = 8080\n}", first(asSelected, "none"))
+		if !strings.Contains(b.features["service type"], "external") {
+			t.add(inObject, "selector = { app = %q }\nport \"http\" {\nport = 80\ntarget = 8080\n}", first(asSelected, "none"))
+		}
 	case object.KindNetworkPolicy:
 		t.add(inObject, "selector = { app = %q }", first(asSelected, "none"))
 	case object.KindIngress:
 		t.add(inObject, "host = \"%s.example\"", app(b.id))
+		if secret := first(asCredentials, ""); secret != "" {
+			t.add(inObject, "basic_auth { secret = %s }", secret)
+		}
 		if service := first(asBackend, ""); service != "" {
-			t.add(inObject, "path \"/\" { service = %s }", service)
+			t.add(inObject, "path \"/\" {\nservice = %s\nport = 80\n}", service)
 		} else {
 			t.add(inObject, "path \"/\" {\nredirect { to = \"https://shop.example\" }\n}")
 		}
@@ -295,7 +300,7 @@ func (r *renderer) uses(b *block, t *body) (first func(useForm, string) string) 
 	if list := values[asDependency]; list != nil {
 		t.add(inObject, "depends_on = [%s]", strings.Join(list, ", "))
 	}
-	if list := values[asCredentials]; list != nil {
+	if list := values[asCredentials]; list != nil && b.kind.HasPods() {
 		t.add(inPod, "registry_secret = %s", list[0])
 	}
 	return func(form useForm, otherwise string) string { return append(values[form], otherwise)[0] }

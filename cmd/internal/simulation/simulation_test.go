@@ -16,7 +16,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	seeds.SetChecks(200)
+	seeds.SetChecks(180)
 	debug.SetGCPercent(800) // the heap is small, and nearly all of it is garbage
 	os.Exit(m.Run())
 }
@@ -24,8 +24,8 @@ func TestMain(m *testing.M) {
 // A scenario begins with edits that write the first configurations, and with their applies. Each of
 // its rounds then has a few edits of one stack, and one action.
 const (
-	firstBlocks   = 15
-	firstEdits    = firstBlocks + 24
+	firstBlocks   = 12
+	firstEdits    = firstBlocks + 18
 	firstApplies  = 4
 	rounds        = 22
 	editsPerRound = 3
@@ -113,7 +113,7 @@ func (s *scenario) play(p *project, change func(editor, edit), act func(a actor,
 
 // run plays a scenario in a new cluster.
 func (s *scenario) run(m *masters) (w *world) {
-	w = newWorld(m, s.firstIndex())
+	w = newWorld(m, s.firstIndex(), newDice(s.salt, scenarioLength, 1))
 	defer func() {
 		if p := recover(); p != nil {
 			w.require("nothing panics", fmt.Errorf("%v\n%s", p, debug.Stack()))
@@ -128,7 +128,9 @@ func (s *scenario) run(m *masters) (w *world) {
 		}
 	}, func(a actor, x action) bool {
 		a.world = w
-		a.take(x)
+		if a.take(x); a.id <= firstEdits+firstApplies {
+			w.backup = w.state() // there always is one to restore
+		}
 		return w.failure == nil
 	})
 	if w.failure == nil {

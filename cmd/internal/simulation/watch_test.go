@@ -191,6 +191,16 @@ func newestRevision(v *state.Snapshot, stack string) *object.Revision {
 	return rev
 }
 
+// firstUnhealthy returns the first of some revisions that has not succeeded, or nil.
+func firstUnhealthy(v *state.Snapshot, revisions []object.Ref) *object.Revision {
+	for _, ref := range revisions {
+		if rev, ok := state.Find[*object.Revision](v, ref); ok && rev.Status.Phase != object.RevisionHealthy {
+			return rev
+		}
+	}
+	return nil
+}
+
 func revisionRef(stack string, n int) object.Ref {
 	return object.Ref{Kind: object.KindRevision, Name: object.RevisionName(stack, n)}
 }

@@ -49,7 +49,7 @@ type failure struct {
 	detail    string
 }
 
-func newWorld(m *masters, firstIndex uint64) *world {
+func newWorld(m *masters, firstIndex uint64, d dice) *world {
 	w := &world{
 		masters: m, store: state.Load(firstIndex, nil), now: epoch, lastActive: epoch, project: newProject(),
 		accepted: map[string]*config{}, history: newHistory(), counts: counts{}, shown: map[string]string{},
@@ -61,12 +61,13 @@ func newWorld(m *masters, firstIndex uint64) *world {
 	c := object.Changeset{Author: "master"}
 	c.Create(network)
 	for _, name := range nodeNames {
-		n := newMachine(name)
+		n := &machine{name: name, startTime: oneOf(d, startTimes...)}
 		w.nodes = append(w.nodes, n)
 		c.Create(n.register(w.now))
 	}
 	w.require("the cluster starts", w.write(c))
 	w.comeToRest()
+	w.backup = w.state()
 	return w
 }
 
