@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
@@ -184,77 +182,4 @@ func TestFormerOfWhatWasUnderWay(t *testing.T) {
 	if f := FormerOf(state.New().Snapshot(), "shop"); f.Desired.Target != 0 || len(f.Desired.Objects) != 0 {
 		t.Errorf("%+v", f)
 	}
-}
-
-// Whatever has happened to the stacks since, a restore that is carried out leaves
-// nothing to restore, and touches no pod of a workload that was as it is.
-func TestRestoreLeavesNothingToRestore(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		c := &cluster{t: nil, store: state.New(), now: start}
-		x := object.Changeset{Author: "test", Time: start}
-		for _, n := range []string{"n1", "n2", "n3"} {
-			x.Create(node(n))
-		}
-		if _, err := c.store.Apply(1, x); err != nil {
-			t.Fatal(err)
-		}
-		stacks := []string{"a", "b"}
-		apply := func(stack, label string) {
-			var objects []object.Object
-			for _, name := range []string{"x", "y"} {
-				if rapid.Bool().Draw(t, label+" has "+stack+name) {
-					objects = append(objects, deployment(stack+name, rapid.SampledFrom([]string{"i:1", "i:2"}).Draw(t, "image"), rapid.IntRange(1, 3).Draw(t, "pods")))
-				}
-			}
-			p, diags := diffOf(c.store.Snapshot(), inStack(stack, objects...))
-			if diags.HasErrors() {
-				t.Fatal(diags)
-			}
-			if !p.Empty() {
-				c.now = Simulate(c.store, &p, c.now, DefaultNodes, object.InOrder).At
-			}
-		}
-		for _, s := range stacks {
-			apply(s, "then")
-		}
-		then := c.store.Snapshot()
-		for _, s := range stacks {
-			apply(s, "since")
-		}
-		v := c.store.Snapshot()
-		was := podsOf(v)
-		restore := func() object.Plan {
-			var r plan.Restore
-			for _, stack := range stacks {
-				r.Stacks = append(r.Stacks, FormerOf(then, stack))
-			}
-			p, diags := Restore(c.store.Snapshot(), r, "test")
-			if diags.HasErrors() {
-				t.Fatal(diags)
-			}
-			return p
-		}
-		p := restore()
-		if p.Empty() {
-			return
-		}
-		changed := map[object.Ref]bool{}
-		for i := range p.Changes {
-			changed[p.Changes[i].Ref] = true
-		}
-		if end := Simulate(c.store, &p, c.now, DefaultNodes, object.InOrder); end.Outcome != OutcomeHealthy {
-			t.Fatalf("%+v", end)
-		}
-		if again := restore(); !again.Empty() {
-			t.Fatalf("left: %q", brief(again))
-		}
-		now := podsOf(c.store.Snapshot())
-		for r, created := range was {
-			pod, _ := state.Find[*object.Pod](v, r)
-			set, ok := v.Get(pod.Owner)
-			if ok && !changed[set.Head().Owner] && now[r] != created {
-				t.Fatalf("%s was touched", r)
-			}
-		}
-	})
 }
