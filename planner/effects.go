@@ -119,12 +119,8 @@ func readableEffects(e object.Effects, reads func(object.Ref) bool) object.Effec
 
 // addEffects adds to a plan its effects, as data and as warnings, which every format and every
 // release shows.
-func addEffects(v *state.Snapshot, p *object.Plan, e object.Effects) {
+func addEffects(p *object.Plan, e object.Effects) {
 	p.Effects = e
-	for _, x := range e.Supersedes {
-		expectUnchanged(v, p, x.Dropped) // they are not dropped if the revision writes them first
-	}
-	explainRestarts(p)
 	warn := func(summary, detail string) {
 		p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: summary, Detail: detail})
 	}

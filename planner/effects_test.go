@@ -265,7 +265,7 @@ func TestAStoppedForecastPassesNoGuard(t *testing.T) {
 	p := c.make(request(deployment("web", "web:2", 4), deployment("api", "api:1", 1)))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	f := ForecastContext(ctx, nil, c.store.Snapshot().Fork(), p, c.now, NodeModel{}, object.InOrder)
+	f := ForecastUntil(ctx.Err, nil, c.store.Snapshot().Fork(), p, c.now, NodeModel{}, object.InOrder)
 	if !f.Partial() || f.Start != 0 || f.Unchanged != 1 {
 		t.Fatalf("%+v", f)
 	}
@@ -318,5 +318,36 @@ func TestPodsThatHaveEndedDoNotStop(t *testing.T) {
 	c.deploy(request(migrateJob("job:1")))
 	if f := c.make(request()).Forecast; f.Outcome != OutcomeHealthy || f.Stop != 0 {
 		t.Errorf("%+v", f)
+	}
+}
+
+func TestAnAdoptedWorkloadCountsOnce(t *testing.T) {
+	c := newCluster(t, 2)
+	web := deployment("web", "web:1", 2)
+	c.deploy(request(web))
+	released := request()
+	released.Removals = []plan.Removal{{Ref: web.Ref()}}
+	c.deploy(released)
+	for _, stack := range []string{"shop", "other"} {
+		f := c.make(inStack(stack, deployment("web", "web:2", 2))).Forecast
+		if f.Outcome != OutcomeHealthy || len(f.Lowest) != 1 || f.Lowest[0].Ready != 2 || f.Stop != 2 {
+			t.Errorf("%s: %s, %+v, %d stop", stack, f.Outcome, f.Lowest, f.Stop)
+		}
+	}
+}
+
+func TestARollbackKeepsThePinsOfReaders(t *testing.T) {
+	c := newCluster(t, 2)
+	first := c.make(request(configMap("conf", "a"), deployment("web", "web:1", 2, reading("conf"))))
+	first.Images = []object.PinnedImage{{Image: "web:1", Digest: "sha256:" + strings.Repeat("a", 64)}}
+	c.apply(*first, time.Second)
+	c.deploy(request(configMap("conf", "b"), deployment("web", "web:1", 2, reading("conf"))))
+	back := func() *object.Plan {
+		return c.makeFor(&plan.Request{Revision: &plan.Revision{Stack: "shop", Number: 1}})
+	}
+	c.apply(*back(), time.Second)
+	o, _ := c.store.Snapshot().Get(deployment("web", "", 0).Ref())
+	if again := back(); len(object.PinsOf(o)) != 1 || !again.Empty() {
+		t.Errorf("pinned to %v; then %v", object.PinsOf(o), brief(*again))
 	}
 }

@@ -62,10 +62,15 @@ func (m *Planner) Make(req *plan.Request) (*object.Plan, error) {
 	if err := m.complete(p, whole); err != nil {
 		return nil, err
 	}
+	for _, x := range p.Effects.Supersedes {
+		expectUnchanged(m.State, p, x.Dropped) // they are not dropped if the revision writes them first
+	}
+	explainRestarts(p)
 	return p, nil
 }
 
-// Complete is the second half of Make, for plans whose changes an older client has found itself.
+// Complete is the second half of Make, for plans whose changes an older client has found itself. It
+// leaves their fields and expectations alone, since such a client keeps its own copy of them.
 func (m *Planner) Complete(p *object.Plan) error { return m.complete(p, false) }
 
 func (m *Planner) complete(p *object.Plan, whole bool) (err error) {
@@ -97,7 +102,7 @@ func (m *Planner) checkChanges(p *object.Plan, whole bool) error {
 	if m.Reads != nil {
 		e = readableEffects(e, m.Reads)
 	}
-	addEffects(m.State, p, e)
+	addEffects(p, e)
 	return nil
 }
 

@@ -147,18 +147,20 @@ func (b *recorder) addExisting(v *state.Snapshot, pod *object.Pod) {
 	}
 }
 
-// addExistingElsewhere adds the pods of the scope that do not belong to a stack.
+// addExistingElsewhere adds the pods of the scope that are not of a stack. Those of an imported workload
+// are of the stack that it had when they were created.
 func (b *recorder) addExistingElsewhere(v *state.Snapshot, stack string) {
 	for r := range b.scope {
-		o, ok := v.Get(r)
-		if !ok || !r.Kind.HasPods() || o.Head().Stack == stack {
+		if !r.Kind.HasPods() {
 			continue
 		}
-		if pod, ok := o.(*object.Pod); ok {
+		if pod, ok := state.Find[*object.Pod](v, r); ok && pod.Stack != stack {
 			b.addExisting(v, pod)
 		}
 		for pod := range v.PodsFor(r) {
-			b.addExisting(v, pod)
+			if pod.Stack != stack {
+				b.addExisting(v, pod)
+			}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -31,10 +32,10 @@ func Committed(v *state.Snapshot, p *object.Plan) *object.Error {
 //
 // reads reports whether the error may name an object.
 func Stale(v *state.Snapshot, p *object.Plan, reads func(object.Ref) bool) *object.Error {
-	if v.Index() == p.Index {
-		return nil
-	}
 	s := staleness{v: v, p: p, reads: reads}
+	if e := s.ofTypes(); e != nil || v.Index() == p.Index {
+		return e
+	}
 	if p.Operation != nil {
 		return s.ofOperation()
 	}
@@ -63,7 +64,15 @@ func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 // staleBy returns the error that a newer revision makes a plan stale.
 func staleBy(rev *object.Revision, format string, args ...any) *object.Error {
 	e := object.Errorf(object.CodeStale, rev.Ref(), format, args...)
+	e.Revision = rev.Ref()
 	e.By, e.At, e.Hint = rev.Spec.Author, rev.Spec.Time, "Plan again."
+	return e
+}
+
+// unfinished returns the error that a plan has to wait until a revision has written its waves.
+func unfinished(rev *object.Revision, format string, args ...any) *object.Error {
+	e := staleBy(rev, format, args...)
+	e.Reason, e.Hint = object.StaleUnfinished, fmt.Sprintf("Wait for it with berth rollout status --stack %s, and apply this plan again.", rev.Spec.Stack)
 	return e
 }
 
@@ -98,9 +107,8 @@ func (s staleness) ofStack(part *object.Plan) *object.Error {
 		return staleBy(rev, "%s, and the %s would not take it back", since, part.Cause)
 	}
 	if left := len(rev.Unwritten()); left > 0 && !rev.Status.Phase.Final() {
-		e := staleBy(rev, "%s, and has %s left that this plan would drop", since, counted(left, "change"))
-		e.Reason = object.StaleUnfinished
-		e.Hint = fmt.Sprintf("Wait for it with berth rollout status --stack %s, and apply this plan again. To replace it instead, make a new plan.", part.Stack)
+		e := unfinished(rev, "%s, and has %s left that this plan would drop", since, counted(left, "change"))
+		e.Hint += " To replace it instead, make a new plan."
 		return e
 	}
 	if name, differs := s.changedOutput(part); differs {
@@ -182,6 +190,44 @@ func (s staleness) ofVolumes() *object.Error {
 		for x := range s.v.VolumesOf(c.Ref) {
 			if x.Created > s.p.Index && !x.Destroyed() {
 				return s.ifNewer(x.Ref(), c.Address+" would use its data")
+			}
+		}
+	}
+	return nil
+}
+
+// ofTypes finds instances that a new version of their resource type would miss. A revision has what
+// the type made when it was planned, so that also goes for instances and types in waves that another
+// stack has not written yet.
+func (s staleness) ofTypes() *object.Error {
+	types, instances := map[string]bool{}, map[string]bool{} // that the plan writes, by the type's name
+	for i := range s.p.Changes {
+		switch c := &s.p.Changes[i]; {
+		case c.Ref.Kind == object.KindResourceType && !c.Before.IsZero():
+			types[c.Ref.Name] = true
+		case c.Ref.Kind.Type() != "" && !c.After.IsZero():
+			instances[c.Ref.Kind.Type()] = true
+		}
+	}
+	if len(types)+len(instances) == 0 {
+		return nil
+	}
+	own := s.p.Stacks()
+	for stack := range s.v.List(object.KindStack) {
+		rev, ok := s.v.NewestRevision(stack.Head().Name)
+		if !ok || rev.Status.Phase.Final() || slices.Contains(own, rev.Spec.Stack) {
+			continue
+		}
+		for _, c := range rev.Unwritten() {
+			if c.Ref.Kind == object.KindResourceType && instances[c.Ref.Name] || types[c.Ref.Kind.Type()] && !c.After.IsZero() {
+				return unfinished(rev, "is about to change the resource type %s or an instance of it, which this plan does not know", cmp.Or(c.Ref.Kind.Type(), c.Ref.Name))
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(types)) {
+		for in := range s.v.List(object.InstanceKind(name)) {
+			if e := s.ifNewer(in.Ref(), "the plan changes its resource type without it"); e != nil && (in.Head().Created > s.p.Index || in.Head().ChangedBy == "controller/revision") {
+				return e
 			}
 		}
 	}

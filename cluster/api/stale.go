@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -20,8 +21,9 @@ func (s *Server) checkCurrent(v *state.Snapshot, may *rights.View, p *object.Pla
 		}
 	}
 	if e := planner.Committed(v, p); e != nil {
-		if changed != nil {
-			e.Message += ". " + changed.Error()
+		if first := new(object.Error); errors.As(changed, &first) && first.Code == object.CodeStale {
+			first.Reason, first.Revision, first.Hint = e.Reason, e.Revision, e.Hint // it names the object, as releases do
+			return first
 		}
 		return e
 	}
@@ -39,7 +41,7 @@ func (s *Server) checkCurrent(v *state.Snapshot, may *rights.View, p *object.Pla
 		return nil
 	}
 	if e.Diagnostics = may.Diagnostics(e.Diagnostics); !may.ReadsObject(e.Ref) {
-		e = &object.Error{Code: object.CodeStale, Message: "the stack has had a revision since the plan was made, which you may not read", Hint: "Plan again when it has ended."}
+		e = &object.Error{Code: object.CodeStale, Message: "a revision that you may not read has changed what the plan would do", Hint: "Plan again when it has ended."}
 	}
 	return e
 }

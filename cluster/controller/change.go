@@ -16,6 +16,7 @@ type work struct {
 	v        *state.Snapshot
 	now      time.Time
 	admitted map[string]state.Usage // by namespace: pods that this changeset admits under a quota
+	stopped  map[object.Ref]bool    // pods that this changeset stops: a second write of one would conflict
 	Result
 }
 
@@ -89,9 +90,13 @@ func (w *work) recordEvent(about object.Ref, level, reason, format string, args 
 
 // stopPod requests that a pod be stopped. A pod without a node is deleted at once.
 func (w *work) stopPod(p *object.Pod, why string) {
-	if p.Spec.Stop {
+	if p.Spec.Stop || w.stopped[p.Ref()] {
 		return
 	}
+	if w.stopped == nil {
+		w.stopped = map[object.Ref]bool{}
+	}
+	w.stopped[p.Ref()] = true
 	if p.Spec.Node == "" {
 		w.Changes.Delete(p)
 		return

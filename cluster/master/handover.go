@@ -25,7 +25,7 @@ const queuePatience = 100 * time.Millisecond
 func (m *Master) forecast(ctx context.Context, v *state.Snapshot, p *object.Plan, now time.Time) object.Forecast {
 	nodes := planner.DefaultNodes
 	nodes.Choose = m.chooseForPlan(ctx, v)
-	return planner.ForecastContext(ctx, m.queueAt(ctx, v.Index()), v.Fork(), p, now, nodes, parallel.Each)
+	return planner.ForecastUntil(ctx.Err, m.queueAt(ctx, v.Index()), v.Fork(), p, now, nodes, parallel.Each)
 }
 
 // queueAt returns a copy of the leader's queue at an index; nil if this master does not lead, is

@@ -45,11 +45,13 @@ type Error struct {
 	Fields []FieldDiff `json:"fields,omitempty"`
 	// Reason refines Code for programs that react to single cases.
 	Reason string `json:"reason,omitempty" older:"omit"`
+	// Revision is the one that a Reason is about.
+	Revision Ref `json:"revision,omitzero" older:"omit"`
 
 	cause error
 }
 
-// Reasons of errors with CodeStale. Ref is the revision in both cases.
+// Reasons of errors with CodeStale.
 const (
 	// StaleApplied means that this very plan has been committed already.
 	StaleApplied = "already_applied"

@@ -56,7 +56,7 @@ func (x *View) Trim(o object.Object) object.Object {
 		n.Status.Opened = openedAmong(o.Status.Opened, n.Spec.Changes)
 		n.Spec.Placements = x.placements(o.Spec.Placements)
 		n.Status.Deviations = slices.DeleteFunc(slices.Clone(o.Status.Deviations), func(d object.Deviation) bool { return !x.readsPod(d.Pod) })
-		n.Spec.Outputs, n.Spec.Images = nil, nil // of all objects
+		n.Spec.Outputs, n.Spec.Images, n.Spec.Plan = nil, nil, "" // of all objects
 		if !x.ReadsRef(n.Status.Object) {
 			n.Status.Object, n.Status.Message, n.Status.LastLog = object.Ref{}, "", nil
 		}

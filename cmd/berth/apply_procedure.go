@@ -137,8 +137,8 @@ func (job *applyJob) commit(t tracker) (object.Applied, error) {
 		if e == nil {
 			return applied, err
 		}
-		waits[e.Ref]++
-		if err := t.awaitUnfinished(e, waits[e.Ref]); err != nil {
+		waits[e.Revision]++
+		if err := t.awaitUnfinished(e, waits[e.Revision]); err != nil {
 			return applied, err
 		}
 	}

@@ -27,7 +27,7 @@ func staleBecause(err error, reason string) *object.Error {
 // whether all of the last wave is written, so the second wait lasts until the revision ends.
 func (t tracker) awaitUnfinished(refused *object.Error, try int) error {
 	s := t.s
-	rev, err := client.Get[*object.Revision](s.ctx, t.client, refused.Ref)
+	rev, err := client.Get[*object.Revision](s.ctx, t.client, refused.Revision)
 	if err != nil || try > 2 {
 		return refused
 	}
@@ -75,7 +75,7 @@ func unwrittenOf(rev *object.Revision) map[object.Ref]bool {
 // ended, as after a cancelled pipeline, the result is that of the rollout.
 func (job *applyJob) rejoin(t tracker, stale *object.Error, detach bool) applyResult {
 	r := applyResult{Outcome: outcomeAlreadyApplied, err: stale}
-	applied, revisions, err := job.committedAs(t.s, stale.Ref)
+	applied, revisions, err := job.committedAs(t.s, stale.Revision)
 	if err != nil {
 		return r // the masters' message says enough
 	}

@@ -83,7 +83,7 @@ func newMasters(t *testing.T) *masters {
 
 // forecast hands the leader's queue to the planner when it is idle, as a master does.
 func (m *masters) forecast(ctx context.Context, v *state.Snapshot, p *object.Plan, now time.Time) object.Forecast {
-	return planner.ForecastContext(ctx, m.world.leader.idleQueue(), v.Fork(), p, now, planner.DefaultNodes, object.InOrder)
+	return planner.ForecastUntil(ctx.Err, m.world.leader.idleQueue(), v.Fork(), p, now, planner.DefaultNodes, object.InOrder)
 }
 
 func (m *masters) Propose(_ context.Context, c object.Changeset) (uint64, error) {
