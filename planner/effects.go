@@ -27,13 +27,20 @@ func restartsOf(v *state.Snapshot, p *object.Plan) []object.Restart {
 	if len(out) == 0 {
 		return nil
 	}
-	after := overlayOf(v, p)
+	changed := make(map[object.Ref]bool, len(p.Changes))
+	for i := range p.Changes {
+		if c := &p.Changes[i]; c.Moved() {
+			changed[c.From], changed[c.Ref] = true, true
+		} else if !c.OnlyOwns() { // no wave waits for a workload that is only released
+			changed[c.Ref] = true
+		}
+	}
 	slices.SortStableFunc(out, func(a, b object.Restart) int { return a.Workload.Compare(b.Workload) })
 	var once []object.Restart
 	for _, x := range out {
 		n := len(once) - 1
-		switch _, changed := after.changed[x.Workload]; {
-		case changed:
+		switch {
+		case changed[x.Workload]:
 		case n < 0 || once[n].Workload != x.Workload:
 			once = append(once, x)
 		case x.Cause.Kind == object.KindNode && once[n].Cause.Kind == object.KindNode: // each node has other pods

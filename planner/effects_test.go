@@ -351,3 +351,27 @@ func TestARollbackKeepsThePinsOfReaders(t *testing.T) {
 		t.Errorf("pinned to %v; then %v", object.PinsOf(o), brief(*again))
 	}
 }
+
+func TestAReaderThatIsReleasedOrImportedIsThePlans(t *testing.T) {
+	c := newCluster(t, 2)
+	web := deployment("web", "web:1", 2, reading("conf"))
+	c.deploy(request(configMap("conf", "a"), web))
+	released := request(configMap("conf", "b"))
+	released.Removals = []plan.Removal{{Ref: web.Ref()}}
+	imported := request(configMap("conf", "c"), web)
+	imported.Imports = []plan.Import{{Ref: web.Ref()}}
+	for stack, d := range slices.All([]plan.Desired{released, imported}) {
+		p := c.make(d)
+		if f := p.Forecast; f.Outcome != OutcomeHealthy || f.Stop != 2 {
+			t.Errorf("%v: %s, %d stop", brief(*p), f.Outcome, f.Stop)
+		}
+		if c.apply(*p, time.Second); c.deploymentStatus("web").Phase != object.RolloutStable {
+			t.Errorf("%v did not wait", brief(*p))
+		}
+		for pod := range c.store.Snapshot().PodsFor(web.Ref()) {
+			if want := []string{"", "shop"}[stack]; pod.Stack != want {
+				t.Errorf("%s is of the stack %q, want %q", pod.Name, pod.Stack, want)
+			}
+		}
+	}
+}

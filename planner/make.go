@@ -263,6 +263,9 @@ func (m *Planner) expand(d *plan.Desired, declared map[string]*object.ResourceTy
 	if found.HasErrors() {
 		return &object.Error{Code: object.CodeInvalid, Message: "an instance of a resource type cannot be made", Diagnostics: found}
 	}
+	if d.Target != 0 && len(d.Objects) > sent {
+		pinParts(m.State, d.Stack, d.Target, d.Objects[sent:])
+	}
 	for i := sent; i < len(d.Objects); i++ {
 		if x, ok := d.Objects[i].Object.(object.Confidential); ok {
 			d.Objects[i].Object = x.ReplaceSensitive(func(_ string, v object.Sensitive) object.Sensitive {

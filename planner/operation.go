@@ -69,6 +69,12 @@ func (r *simulation) summarizeOperation(o *object.Operation) {
 		slices.Sort(short)
 		r.outcome, r.reason = OutcomeUnfinished, strings.Join(short, ", ")
 	}
+	for _, ref := range o.On {
+		w, _ := r.fork.Snapshot().Get(ref)
+		if _, x, ok := rolloutOf(w); ok && x.Status.Failed() && r.outcome == OutcomeHealthy {
+			r.outcome, r.reason = OutcomeFailed, ref.Address()+": "+x.Status.Message
+		}
+	}
 	if o.Name != object.OperationDrain {
 		return
 	}

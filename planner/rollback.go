@@ -46,6 +46,21 @@ func RollbackTo(v *state.Snapshot, to plan.Revision) (plan.Desired, error) {
 	return r, requireDigests(want)
 }
 
+// pinParts gives what instances make in a plan that leads back the images that were pinned after a
+// revision. Resource types make these objects again, without pins.
+func pinParts(v *state.Snapshot, stack string, target int, parts []plan.Object) {
+	revisions := Revisions(v, stack)
+	newer := slices.IndexFunc(revisions, func(r *object.Revision) bool { return r.Spec.Number <= target })
+	if newer < 0 {
+		newer = len(revisions)
+	}
+	then := AsOf(Declared(v, stack), revisions[:newer])
+	pinAsOf(then, revisions[newer:])
+	for i := range parts {
+		parts[i].Object = object.Repinned(parts[i].Object, then[parts[i].Object.Ref()])
+	}
+}
+
 // Revisions returns the stored revisions of a stack, the newest first.
 func Revisions(v *state.Snapshot, stack string) []*object.Revision {
 	out := slices.Collect(state.All[*object.Revision](v, object.KindRevision, state.OfStack(stack)))

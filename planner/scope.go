@@ -22,7 +22,7 @@ func scopeOf(v *state.Snapshot, p *object.Plan) scope {
 	quotas := false
 	for i := range p.Changes {
 		c := &p.Changes[i]
-		if c.Ref.Kind.HasPods() && !c.Moved() && len(c.Actions) == 1 && (c.Actions[0] == object.ActionNoOp || c.Actions[0] == object.ActionForget) {
+		if c.Ref.Kind.HasPods() && !c.Moved() && c.OnlyOwns() {
 			continue // only its stack or address changes
 		}
 		if s[c.Ref] = true; c.Moved() {

@@ -16,3 +16,18 @@ func (a *revisionReconciler) awaits(c *object.RevisionChange) bool {
 	o := a.get(c.Ref)
 	return !changesOnlyOwnership(c) && (o == nil || o.Head().Stack == a.rev.Spec.Stack)
 }
+
+// restack gives the sets and pods of a workload that is released or imported its new stack.
+func (a *revisionReconciler) restack(owner object.Ref, stack string) {
+	for o := range a.v.Owned(owner) {
+		if o.Head().Owner != owner || !o.Ref().Kind.HasPods() {
+			continue
+		}
+		if o.Head().Stack != stack {
+			next := o.Clone()
+			next.Head().Stack = stack
+			a.Changes.Update(o, next)
+		}
+		a.restack(o.Ref(), stack)
+	}
+}

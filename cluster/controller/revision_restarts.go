@@ -75,7 +75,9 @@ func (a *revisionReconciler) awaitRestarts(written []*object.RevisionChange) {
 	}
 	known := make(map[object.Ref]bool, len(a.rev.Spec.Changes))
 	for i := range a.rev.Spec.Changes {
-		known[a.rev.Spec.Changes[i].Ref] = true // their own waves wait for them
+		if c := &a.rev.Spec.Changes[i]; !changesOnlyOwnership(c) {
+			known[c.Ref] = true // its own wave waits for it
+		}
 	}
 	awaits := slices.Clip(a.status.Awaits)
 	for _, x := range awaits {

@@ -64,7 +64,7 @@ func (w *work) waitsForWave(o object.Object) bool {
 	ref := o.Ref()
 	for i := range rev.Spec.Changes {
 		if c := &rev.Spec.Changes[i]; c.Wave >= rev.Status.Wave && c.Ref == ref {
-			return !slices.Contains(rev.Status.Opened, ref)
+			return !changesOnlyOwnership(c) && !slices.Contains(rev.Status.Opened, ref)
 		}
 	}
 	return false

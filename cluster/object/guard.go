@@ -62,14 +62,16 @@ func (g Guards) Check(p *Plan, f *Forecast, declared int) []Breach {
 			say(GuardMaxDestroy, "It would destroy %s, %s first; --max-destroy allows %s%s.", count(ends, "object"), first, g.MaxDestroy, of)
 		}
 	}
-	unknown := func(guard, what string) { // the forecast ends where the simulation does
-		if reason := strings.TrimSuffix(f.Reason, "."); f.Outcome == "failed" {
-			say(guard, "The rollout would fail, so the number of pods that %s is unknown: %s.", what, reason)
-		} else if f.Partial() {
+	reason := strings.TrimSuffix(f.Reason, ".")
+	unknown := func(guard, what string) {
+		if f.Partial() {
 			say(guard, "The forecast is unfinished, so the number of pods that %s is unknown: %s.", what, reason)
 		}
 	}
 	if g.MinReady != nil {
+		if f.Outcome == "failed" { // it ends where the rollout does
+			say(GuardMinReady, "The rollout would fail, so the number of pods that stay ready is unknown: %s.", reason)
+		}
 		unknown(GuardMinReady, "stay ready")
 		for _, a := range f.Lowest {
 			least := g.MinReady.Of(a.Want, true)

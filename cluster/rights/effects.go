@@ -12,11 +12,13 @@ func (x *View) ReadsObject(r object.Ref) bool {
 	return x.ReadsRef(r) || !readByContent(r.Kind) && x.ReadsPlanned(r)
 }
 
+const unreadableWorkload = "it concerns a workload that you may not read"
+
 // Reason returns a message about a workload that a revision has restarted, or a general one if it
 // names a workload that the identity may not read: the rest of it is about that workload's pods.
 func (x *View) Reason(message string) string {
 	if x.Text(message) != message {
-		return "it concerns a workload that you may not read"
+		return unreadableWorkload
 	}
 	return message
 }
@@ -45,7 +47,7 @@ func (x *View) trimRestarted(o object.Object) object.Object {
 		n.Spec.Placements, n.Status.Message = x.placements(o.Spec.Placements), x.Reason(o.Status.Message)
 		n.Status.Deviations = slices.DeleteFunc(slices.Clone(o.Status.Deviations), func(d object.Deviation) bool { return !x.readsPod(d.Pod) })
 		if unread(n.Status.Object) {
-			n.Status.Object, n.Status.LastLog = object.Ref{}, nil
+			n.Status.Object, n.Status.Message, n.Status.LastLog = object.Ref{}, unreadableWorkload, nil
 		}
 		return &n
 	}
