@@ -101,8 +101,8 @@ type proposal struct {
 	plan    *object.Plan
 	apply   object.ApplyRequest
 
-	revisions []object.Ref // that it has become
-	committed int          // the number of commits of people until then, including it
+	revisions   []object.Ref // that it has become
+	undisturbed bool         // its apply began at rest, and nothing else happened until its end
 }
 
 func (w *world) propose(title string, request func() (*plan.Request, error)) (*proposal, error) {
@@ -202,7 +202,8 @@ func (a actor) commit(p *proposal) bool {
 		return false
 	}
 	a.logf("%s: committed %v", p.title, revisions)
-	a.noteCommit(p, revisions, fresh)
+	p.revisions, p.undisturbed = revisions, undisturbed
+	a.noteCommit(p, fresh)
 	a.require("no wave is dropped silently", noWaveIsDroppedSilently(before, p.plan))
 	if undisturbed {
 		a.watch.revisions = revisions
@@ -214,9 +215,7 @@ func (a actor) commit(p *proposal) bool {
 	return true
 }
 
-func (w *world) noteCommit(p *proposal, revisions []object.Ref, fresh bool) {
-	w.counts["commit"]++
-	p.revisions, p.committed = revisions, w.counts["commit"]
+func (w *world) noteCommit(p *proposal, fresh bool) {
 	for i := range p.plan.Changes {
 		w.counts["kind "+string(p.plan.Changes[i].Ref.Kind.Base())]++
 	}
@@ -374,7 +373,6 @@ func (w *world) command(title string, err error) bool {
 		w.logf("%s: refused: %s", title, reasonOf(err))
 		return false
 	}
-	w.counts["commit"]++
 	w.logf("%s", title)
 	return true
 }

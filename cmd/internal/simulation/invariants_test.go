@@ -201,13 +201,13 @@ func (w *world) successLeavesNothingToPlan() error {
 			continue
 		}
 		delete(w.history.applied, stack)
-		rev, latest := newestRevision(w.state(), stack), p.committed == w.counts["commit"]
-		if rev.Ref() != p.revisions[0] || firstUnhealthy(w.state(), p.revisions) != nil || p.plan.Restore != nil && !latest {
+		rev := newestRevision(w.state(), stack)
+		if rev.Ref() != p.revisions[0] || firstUnhealthy(w.state(), p.revisions) != nil || p.plan.Restore != nil && !p.undisturbed {
 			continue
 		}
 		again, err := w.propose(p.title, p.request)
 		if err != nil {
-			if latest {
+			if p.undisturbed {
 				return fmt.Errorf("%s succeeded, and planning it again fails: %s", rev.Ref(), reasonOf(err))
 			}
 			continue // another stack has taken away what it needs
@@ -215,7 +215,7 @@ func (w *world) successLeavesNothingToPlan() error {
 		w.counts["planned again"]++
 		for i := range again.plan.Changes {
 			c := &again.plan.Changes[i]
-			if c.Ref.Kind == object.KindPod && c.Before.IsZero() && !latest {
+			if c.Ref.Kind == object.KindPod && c.Before.IsZero() && !p.undisturbed {
 				continue // a taint has evicted it since
 			}
 			return fmt.Errorf("%s succeeded, and the next plan has: %s %s %s %v", rev.Ref(), c.Actions, c.Ref, c.Reason, c.Fields)

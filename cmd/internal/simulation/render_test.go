@@ -168,7 +168,7 @@ func (r *renderer) block(b *block) string {
 			t.add(inObject, "path \"/\" {\nredirect { to = \"https://shop.example\" }\n}")
 		}
 	case object.KindResourceType:
-		dir := fmt.Sprint("type", b.id)
+		dir := b.label
 		r.files[dir+"/main.hcl"] = variablesOfTypes + strings.ReplaceAll(b.features["module"], "VERSION", b.versionText())
 		t.add(inObject, "source = \"./%s\"", dir)
 	case object.KindResource:

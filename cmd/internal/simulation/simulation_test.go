@@ -51,19 +51,6 @@ var scenarios = rapid.Custom(func(t *rapid.T) *scenario {
 	return s
 })
 
-// GoString keeps rapid from listing the numbers, which say nothing to people.
-func (*scenario) GoString() string { return "see the report" }
-
-// partOf reports whether the scenario is another one with fewer steps.
-func (s *scenario) partOf(whole *scenario) bool {
-	for i, n := range s.steps {
-		if n != 0 && n != whole.steps[i] {
-			return false
-		}
-	}
-	return s.salt == whole.salt
-}
-
 // firstIndex returns where the log of the scenario begins. The server caches objects by their
 // indexes, so different scenarios must not use the same ones.
 func (s *scenario) firstIndex() uint64 {
@@ -154,38 +141,48 @@ func (w *world) report() string {
 		&out, describeCluster(w.state()), w.failure.invariant, w.failure.detail)
 }
 
+// shrink returns the run of a scenario without all steps that its failure does not need. A run takes
+// too long for the shrinker of rapid, which tries hundreds of values for each number, although only
+// 0 makes a step simpler.
+func (s scenario) shrink(m *masters, failed *world) *world {
+	for _, n := range []int{32, 8, 3, 1, 1} {
+		for end := len(s.steps); end > 0; end -= n {
+			smaller := s
+			if clear(smaller.steps[max(0, end-n):end]); smaller == s {
+				continue
+			}
+			if w := smaller.run(m); w.failure != nil && w.failure.invariant == failed.failure.invariant {
+				s, failed = smaller, w
+			}
+		}
+	}
+	return failed
+}
+
 // TestSimulation runs random scenarios through the whole system; see the comment of the package.
 func TestSimulation(t *testing.T) {
 	m, total := newMasters(t), counts{}
-	var failed *scenario // the first one, which is being shrunk
-	var smallest *world
-	defer func() {
-		if smallest != nil {
-			t.Logf("%s\n\nTo repeat it, with every write if you add -simulation.trace:\n    go test ./cmd/internal/simulation -run TestSimulation -rapid.seed=%d",
-				smallest.report(), seedOfCase(total["case"]))
-		}
-	}()
+	var failed *world
 	rapid.Check(t, func(t *rapid.T) {
-		s := scenarios.Draw(t, "scenario")
-		if failed != nil && !s.partOf(failed) {
-			t.Skip("another number makes another step, not a simpler one")
-		}
-		w := s.run(m)
-		if failed == nil {
-			total["case"]++
-			for name, n := range w.counts {
-				total[name] += n
-			}
-			if w.failure == nil && w.counts["step"] < fewestSteps {
-				t.Skip("the scenario is too short")
-			}
-		}
-		if w.failure == nil || smallest != nil && smallest.failure.invariant != w.failure.invariant {
+		if failed != nil {
 			return
 		}
-		failed, smallest = s, w
-		t.Fatalf("this does not hold: %s", w.failure.invariant)
+		s := scenarios.Draw(t, "scenario")
+		w := s.run(m)
+		total["case"]++
+		for name, n := range w.counts {
+			total[name] += n
+		}
+		if w.failure != nil {
+			failed = s.shrink(m, w)
+		} else if w.counts["step"] < fewestSteps {
+			t.Skip("the scenario is too short to count")
+		}
 	})
+	if failed != nil {
+		t.Fatalf("%s\n\nTo repeat it, with every write if you add -simulation.trace:\n    go test ./cmd/internal/simulation -run TestSimulation -rapid.seed=%d -rapid.checks=1",
+			failed.report(), seedOfCase(total["case"]))
+	}
 	if testing.Verbose() {
 		for _, name := range slices.Sorted(maps.Keys(total)) {
 			t.Logf("%7d %s", total[name], name)
