@@ -107,9 +107,7 @@ func namespaceOf(b *block) string {
 type body [inContainer + 1]strings.Builder
 
 func (t *body) add(at place, format string, args ...any) {
-	if format != "" {
-		fmt.Fprintf(&t[at], format+"\n", args...)
-	}
+	fmt.Fprintf(&t[at], format+"\n", args...)
 }
 
 func (t *body) addText(at place, text string) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
 	"github.com/berthdev/berth/cluster/clustertest/seeds"
@@ -190,6 +191,18 @@ func TestSimulation(t *testing.T) {
 	}
 	if seeds.Standard() {
 		checkEverythingHappened(t, total)
+	}
+}
+
+// A failure can be shrunk and repeated only if a scenario does the same in every run.
+func TestRunsAreRepeatable(t *testing.T) {
+	first, second := newMasters(t), newMasters(t)
+	for seed := range 3 {
+		s := scenarios.Example(seed)
+		a, b := s.run(first), s.run(second)
+		if diff := cmp.Diff(a.steps, b.steps) + cmp.Diff(describeCluster(a.state()), describeCluster(b.state())); diff != "" {
+			t.Errorf("two runs of scenario %d differ:\n%s", seed, diff)
+		}
 	}
 }
 
