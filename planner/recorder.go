@@ -122,9 +122,7 @@ func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 		b.addExistingElsewhere(v, p.Stack)
 	}
 	for _, w := range b.workloads {
-		w.existed = w.want > 0
-		w.lowest, w.lowestWant = w.ready, w.want
-		w.before = object.ReadinessPoint{Ready: w.ready, Want: w.want}
+		w.begin()
 	}
 	return b
 }
@@ -163,6 +161,27 @@ func (b *recorder) addExistingElsewhere(v *state.Snapshot, stack string) {
 			}
 		}
 	}
+}
+
+// extendScope adds a workload that the plan turns out to restart: another stack's revision has made it
+// a reader since the simulation began.
+func (b *recorder) extendScope(v *state.Snapshot, r object.Ref) {
+	if b.scope[r] {
+		return
+	}
+	b.scope[r] = true
+	delete(b.workloads, r)
+	for pod := range v.PodsFor(r) {
+		b.addExisting(v, pod)
+	}
+	b.workload(v, r).begin()
+}
+
+// begin notes the readiness of a workload before the plan affects it.
+func (w *workload) begin() {
+	w.existed = w.want > 0
+	w.lowest, w.lowestWant = w.ready, w.want
+	w.before = object.ReadinessPoint{Ready: w.ready, Want: w.want}
 }
 
 // unreached counts the running pods that a simulation which has not come to its end has left alone,

@@ -64,8 +64,12 @@ func (d *daemonSetReconciler) advance() {
 		if len(step.places) == 0 {
 			continue
 		}
-		st.Step++
-		if f := d.createOnNodes(d.version, step.places, step.added); f != nil && st.Phase != object.RolloutStable {
+		before := len(d.created)
+		f := d.createOnNodes(d.version, step.places, step.added)
+		if len(d.created) > before { // otherwise the write of the status would wake it to try again, without end
+			st.Step++
+		}
+		if f != nil && st.Phase != object.RolloutStable {
 			d.fail(f)
 			return
 		}

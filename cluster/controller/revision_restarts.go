@@ -25,13 +25,20 @@ func awaitingKeys(v *state.Snapshot, e state.Event) []object.Ref {
 	}
 	var keys []object.Ref
 	for _, r := range w.Template().ReadRefs(e.Ref.Namespace) {
-		if read, ok := v.Get(r); ok {
-			if rev, ok := v.NewestRevision(read.Head().Stack); ok && len(rev.Status.Awaits) > 0 && !rev.Status.Phase.Final() {
-				keys = append(keys, rev.Ref())
-			}
+		read, ok := v.Get(r)
+		if !ok {
+			continue
+		}
+		if rev, ok := v.NewestRevision(read.Head().Stack); ok {
+			keys = append(keys, rev.Ref())
+		} else if read.Head().ChangedBy == "controller/revision" { // a revision has released it
+			keys = append(keys, openRevisions(v)...)
 		}
 	}
-	return keys
+	return slices.DeleteFunc(keys, func(key object.Ref) bool {
+		rev, _ := state.Find[*object.Revision](v, key)
+		return len(rev.Status.Awaits) == 0 || rev.Status.Phase.Final()
+	})
 }
 
 // Inherited returns the objects that the next revision of a stack takes over from unfinished ones: what
