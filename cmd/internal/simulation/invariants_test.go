@@ -166,6 +166,9 @@ func planDoesOnlyWhatItShowed(x *watch, after *state.Snapshot) error {
 	shown := x.shown()
 	was, is := declaredObjects(x.before), declaredObjects(after)
 	for _, ref := range slices.Concat(sorted(was), sorted(is)) {
+		if _, existed := x.before.Get(ref); existed && was[ref] == nil && ref.Kind == object.KindVolume {
+			continue // it belonged to a member of a set, which has another volume now
+		}
 		if d := difference(was[ref], is[ref]); d != "" && !shown[x.current(ref)] && !(ref.Kind == object.KindPod && x.stopped[ref] > 0) {
 			return fmt.Errorf("the plan did not show a change of %s: %s", ref, d)
 		}
