@@ -14,6 +14,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/cmd/internal/desired"
 	"github.com/berthdev/berth/cmd/internal/view"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/hcl/policy"
@@ -221,7 +222,7 @@ func (t *testRunner) file(f *hcl.TestFile) *view.TestFileReport {
 // masters.
 func (t *testRunner) configOptions() hcl.Options {
 	o := t.options
-	o.Read, o.Declared, o.Choose = t.cluster.read, t.cluster.declared, (&addresses{read: func() (*state.Snapshot, error) { return t.cluster.store.Snapshot(), nil }}).choose
+	o.Read, o.Declared, o.Choose = t.cluster.read, t.cluster.declared, (&desired.Addresses{Read: func() (*state.Snapshot, error) { return t.cluster.store.Snapshot(), nil }}).Choose
 	return o
 }
 

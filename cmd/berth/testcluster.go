@@ -11,6 +11,7 @@ import (
 	"github.com/berthdev/berth/cluster/parallel"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/cmd/internal/desired"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/planner"
 )
@@ -76,7 +77,7 @@ func (w *testCluster) planner() *planner.Planner {
 
 // plan returns the plan that berth plan would make.
 func (w *testCluster) plan(cfg *hcl.Configuration) (*object.Plan, object.Diagnostics) {
-	d, m := desiredOf(cfg), w.planner()
+	d, m := desired.Of(cfg), w.planner()
 	m.KnownTypes = cfg.Types
 	return withDiagnostics(m, &plan.Request{Desired: &d})
 }
