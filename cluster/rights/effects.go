@@ -43,6 +43,7 @@ func (x *View) trimRestarted(o object.Object) object.Object {
 		n := *o
 		x.keepReadable(reflect.ValueOf(&n.Spec).Elem())
 		x.keepReadable(reflect.ValueOf(&n.Status).Elem())
+		n.Status.Awaits = slices.DeleteFunc(slices.Clone(o.Status.Awaits), func(a object.AwaitedRestart) bool { return unread(a.Workload) })
 		n.Spec.Changes = o.Spec.Changes // Trim has rules of its own for these
 		n.Spec.Placements, n.Status.Message = x.placements(o.Spec.Placements), x.Reason(o.Status.Message)
 		n.Status.Deviations = slices.DeleteFunc(slices.Clone(o.Status.Deviations), func(d object.Deviation) bool { return !x.readsPod(d.Pod) })
