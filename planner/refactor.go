@@ -143,7 +143,7 @@ func (d *differ) imported(ref object.Ref) bool { return d.re.imports[ref] != nil
 
 // release plans that an object stays, but belongs to no stack any more.
 func (d *differ) release(before object.Object, reason string) {
-	ref := before.Ref()
+	ref, before := before.Ref(), withTemplate(d.v, before)
 	after := before.Clone()
 	m := after.Head()
 	m.Stack, m.Address, m.After, m.PreventDestroy = "", "", nil, false
@@ -162,7 +162,7 @@ func PlanOwnership(v *state.Snapshot, r plan.Desired) (object.Plan, object.Diagn
 		p.Base, p.Outputs = stack.Spec.Revision, stack.Spec.Outputs
 	}
 	keep := func(ref object.Ref, address string, o object.Object) {
-		c := o.Clone()
+		c := withTemplate(v, o).Clone()
 		c.Head().Name = ref.Name
 		address = cmp.Or(address, ref.Address())
 		x := &plan.Object{Address: address, Object: plan.Own(c, r.Stack, address, o.Head().After)}

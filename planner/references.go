@@ -89,9 +89,7 @@ func (x *references) findUsersOfGone() {
 			if !o.Head().Owner.IsZero() {
 				continue // its owner has the same references
 			}
-			if pod, ok := o.(*object.Pod); ok && pod.Spec.Pod == nil {
-				o = x.before.Expand(pod)
-			}
+			o = withTemplate(x.before, o)
 			for _, r := range append(referencesOf(o), x.servicesNamedBy(o)...) {
 				if how, gone := x.gone[r]; gone {
 					x.add(o, r, how)
@@ -185,7 +183,7 @@ func (x *references) findLostKeys(read object.Object) {
 			if _, changed := x.after.changed[reader]; changed || o == nil || !o.Head().Owner.IsZero() {
 				continue // the forecast has the failure of a reader that the plan changes
 			}
-			t := templateIn(x.before, o)
+			t := object.TemplateOf(withTemplate(x.before, o))
 			if t != nil && controller.MissingKey(only(read), r.Namespace, t) == "" && controller.MissingKey(only(x.after.get(r)), r.Namespace, t) != "" {
 				x.add(o, r, "loses a key that is read")
 			}
@@ -216,9 +214,9 @@ func (x *references) findLostPorts(before, after *object.Service) {
 // findEmptiedServices finds the services that select no pods any more because a workload is
 // destroyed, or its pods get other labels. after is nil if it is destroyed.
 func (x *references) findEmptiedServices(before, after object.Object) {
-	labels, detail := x.podLabels(before), "is destroyed, so the service has no pods left"
+	labels, detail := labelsOf(withTemplate(x.before, before)), "is destroyed, so the service has no pods left"
 	if after != nil {
-		if maps.Equal(labels, x.podLabels(after)) {
+		if maps.Equal(labels, labelsOf(after)) {
 			return
 		}
 		detail = "gets other labels, so the service has no pods left"
@@ -228,14 +226,6 @@ func (x *references) findEmptiedServices(before, after object.Object) {
 			x.add(s, before.Ref(), detail)
 		}
 	}
-}
-
-// podLabels returns the labels that a workload gives its pods.
-func (x *references) podLabels(o object.Object) map[string]string {
-	if pod, ok := o.(*object.Pod); ok && pod.Spec.Pod == nil {
-		o = x.before.Expand(pod)
-	}
-	return labelsOf(o)
 }
 
 // selectsPods reports whether a service selects the pods of any workload after the plan.

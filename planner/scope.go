@@ -100,7 +100,7 @@ func (s scope) images(v *state.Snapshot) map[string]bool {
 	out := map[string]bool{}
 	for r := range s {
 		o, _ := v.Get(r)
-		if t := templateIn(v, o); t != nil {
+		if t := object.TemplateOf(withTemplate(v, o)); t != nil {
 			for _, list := range [][]object.Container{t.Init, t.Containers} {
 				for i := range list {
 					out[list[i].Image] = true
@@ -111,11 +111,10 @@ func (s scope) images(v *state.Snapshot) map[string]bool {
 	return out
 }
 
-// templateIn returns the pod template of an object, also if the state stores it apart; nil if it
-// has none.
-func templateIn(v *state.Snapshot, o object.Object) *object.PodTemplate {
+// withTemplate returns an object as it is declared: a pod with its template, which the state stores apart.
+func withTemplate(v *state.Snapshot, o object.Object) object.Object {
 	if pod, ok := o.(*object.Pod); ok && pod.Spec.Pod == nil {
-		return v.Template(pod)
+		return v.Expand(pod)
 	}
-	return object.TemplateOf(o)
+	return o
 }

@@ -111,9 +111,6 @@ func (a *revisionReconciler) awaitRestarts(written []*object.RevisionChange) {
 // forgets those that it no longer has to wait for.
 func (a *revisionReconciler) restartsHealth() gate {
 	var worst gate
-	if len(a.status.Awaits) > len(a.rev.Status.Awaits) && a.status.Wave > 0 {
-		return a.waitForCommit() // what restarts them is not written yet
-	}
 	var left []object.AwaitedRestart
 	for _, x := range a.status.Awaits {
 		named := a.waits.outside != ""

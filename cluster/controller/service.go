@@ -84,7 +84,8 @@ func (w *work) withoutTaken(s *object.Service) *object.Service {
 	for _, claim := range s.Spec.Claims() {
 		older := false
 		for o := range w.v.ServicesClaiming(claim) {
-			older = older || o.Created < s.Created || o.Created == s.Created && o.Ref().Compare(s.Ref()) < 0
+			isOlder := o.Created < s.Created || o.Created == s.Created && o.Ref().Compare(s.Ref()) < 0
+			older = older || isOlder && !(o.Stack == s.Stack && w.waitsForWave(o)) // a later wave takes it from the older one
 		}
 		if !older {
 			continue
@@ -147,6 +148,17 @@ func (a *Allotment) Claim(claim string, r object.Ref) object.Ref {
 	}
 	a.taken[claim] = r
 	return object.Ref{}
+}
+
+// claimUnused claims an address or port that no other service has. One that is deleted keeps its own
+// until its wave.
+func (a *Allotment) claimUnused(claim string, r object.Ref) bool {
+	for s := range a.v.ServicesClaiming(claim) {
+		if s.Ref() != r {
+			return false
+		}
+	}
+	return a.Claim(claim, r).IsZero()
 }
 
 // holder returns a service other than one that has a claim.
@@ -212,7 +224,7 @@ func (a *Allotment) freeAddress(r object.Ref, seed uint64) string {
 	for i := range usable {
 		n := base + 1 + uint32((seed+i)%usable)
 		text := netip.AddrFrom4([4]byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)}).String()
-		if a.Claim(text, r).IsZero() {
+		if a.claimUnused(text, r) {
 			return text
 		}
 	}
@@ -223,7 +235,7 @@ func (a *Allotment) freePort(protocol string, r object.Ref, seed uint64) int {
 	room := uint64(a.ports[1] - a.ports[0] + 1)
 	for i := range room {
 		n := a.ports[0] + int((seed+i)%room)
-		if a.Claim(object.NodePortClaim(protocol, n), r).IsZero() {
+		if a.claimUnused(object.NodePortClaim(protocol, n), r) {
 			return n
 		}
 	}

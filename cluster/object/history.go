@@ -99,10 +99,14 @@ func ScaledByHand(o Object, newestFirst []*Revision) bool {
 	if scaled(o) {
 		return true
 	}
+	name := o.Ref()
 	for _, r := range newestFirst {
-		c := r.change(o.Ref())
+		c := r.change(name)
 		if c == nil {
 			continue
+		}
+		if was := r.change(c.From); was != nil { // it was renamed
+			name, c = c.From, &RevisionChange{Before: Any{Object: Renamed(was.Before.Object, c.Ref)}, After: c.After}
 		}
 		if c.Before.IsZero() || c.After.IsZero() || slices.ContainsFunc(Compare(c.Before.Object, c.After.Object).Fields(), func(f FieldDiff) bool { return f.Path == "replicas" }) {
 			return false
