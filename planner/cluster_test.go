@@ -198,7 +198,7 @@ func (f *scenario) report(v *state.Snapshot, now time.Time) (x object.Changeset,
 			at = l.ends
 		case pod.Owner.Kind == object.KindJob:
 			running(false)
-			st.Phase = object.PodSucceeded
+			st.Phase, st.Since = object.PodSucceeded, now
 		case l.crash.IsZero():
 			running(true)
 		case now.Before(l.crash):

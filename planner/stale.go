@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -111,11 +112,16 @@ func (s staleness) ofStack(part *object.Plan) *object.Error {
 		e.Hint += " To replace it instead, make a new plan."
 		return e
 	}
+	if controller.WaitsForPersonOrNode(s.v, rev) { // this plan would decide about it, and be reverted with it
+		e := unfinished(rev, "%s, and waits for a person or a node: %s", since, cmp.Or(rev.Status.Reason, "see berth why revision/"+rev.Name))
+		e.Hint += " To replace it instead, make a new plan."
+		return e
+	}
 	if name, differs := s.changedOutput(part); differs {
 		return staleBy(rev, "%s, and the output %q is no longer as the plan shows it", since, name)
 	}
 	if part.Cause == "destroy" {
-		return s.ofDestroy(part)
+		return s.ofDestroy(part, rev)
 	}
 	return nil
 }
@@ -136,9 +142,9 @@ func (s staleness) changedOutput(part *object.Plan) (string, bool) {
 	return "", false
 }
 
-// ofDestroy finds newer objects that a destroy of a whole stack would leave. One that leaves older
-// objects has targets.
-func (s staleness) ofDestroy(part *object.Plan) *object.Error {
+// ofDestroy finds newer objects and outputs that a destroy of a whole stack would leave. One that leaves
+// older objects has targets.
+func (s staleness) ofDestroy(part *object.Plan, newest *object.Revision) *object.Error {
 	left := Declared(s.v, part.Stack)
 	for i := range part.Changes {
 		delete(left, part.Changes[i].Ref)
@@ -151,6 +157,12 @@ func (s staleness) ofDestroy(part *object.Plan) *object.Error {
 		}
 		if first == nil {
 			first = e
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(newest.Spec.Outputs)) {
+		_, deleted := part.OutputChanges[name]
+		if _, kept := part.Outputs[name]; first == nil && !deleted && !kept {
+			first = staleBy(newest, "is newer than the plan, and the destroy would leave its output %q", name)
 		}
 	}
 	return first

@@ -54,6 +54,7 @@ func TestWhatMakesASavedPlanStale(t *testing.T) {
 		"the same output":       {withOutputs(request(conf, web), "x", "1"), []plan.Desired{withOutputs(request(conf, web), "x", "2")}, `the output "x"`},
 		"another output":        {withOutputs(request(conf, web), "x", "1"), []plan.Desired{withOutputs(request(conf, web), "y", "2")}, ""},
 		"an object to destroy":  {destroy, []plan.Desired{request(conf, web, configMap("new", ""))}, "would leave it"},
+		"an output to destroy":  {destroy, []plan.Desired{withOutputs(request(conf, web), "x", "1")}, "would leave its output"},
 		"beside the targets":    {targeted, []plan.Desired{request(conf, web, configMap("new", ""))}, ""},
 		"a host that is taken":  {request(conf, web, redirect("a")), []plan.Desired{inStack("other", redirect("b"))}, "conflicts"},
 		"data that was kept":    {request(conf, web, database("db:1", 1)), []plan.Desired{inStack("other", database("db:1", 1)), inStack("other")}, "would use its data"},
@@ -150,5 +151,18 @@ func TestASavedDrainIsStaleWhenItWouldMoveOtherWorkloads(t *testing.T) {
 	c.deploy(inStack("other", deployment("api", "api:1", 2)))
 	if e := c.stale(saved); e == nil || e.Ref.Name != "api" {
 		t.Errorf("%v", e)
+	}
+}
+
+// The plan would fail with the paused rollout and revert it, although a person has to decide about that.
+func TestASavedPlanDoesNotReplaceAPausedRevision(t *testing.T) {
+	c := newCluster(t, 2)
+	c.deploy(request(deployment("web", "web:1", 1), configMap("conf", "a")))
+	saved := c.make(request(deployment("web", "web:1", 1), configMap("conf", "b")))
+	broken := request(deployment("web", "web:2", 1), configMap("conf", "a"))
+	broken.OnFailure = "pause"
+	c.apply(*c.make(broken), 24*time.Hour)
+	if e := c.stale(saved); e == nil || e.Reason != object.StaleUnfinished {
+		t.Errorf("%+v", e)
 	}
 }

@@ -81,7 +81,11 @@ func (g Guards) Check(p *Plan, f *Forecast, declared int) []Breach {
 		}
 	}
 	if g.MaxMoved != nil && f.Stop > int(*g.MaxMoved) {
-		say(GuardMaxMoved, "It would stop %s that run now; --max-moved allows %d.", count(f.Stop, "pod"), *g.MaxMoved)
+		run := "run"
+		if f.Stop == 1 {
+			run = "runs"
+		}
+		say(GuardMaxMoved, "It would stop %s that %s now; --max-moved allows %d.", count(f.Stop, "pod"), run, *g.MaxMoved)
 	} else if g.MaxMoved != nil {
 		unknown(GuardMaxMoved, "stop")
 	}

@@ -1,6 +1,6 @@
 package planner
 
-// These are cases that the simulation of the whole system has found.
+// Regression tests for cases in which two features meet.
 
 import (
 	"testing"
@@ -99,7 +99,9 @@ func TestAScaleByHandSurvivesRollbacksOfARename(t *testing.T) {
 	moved.Moves = []plan.Move{{From: old.Ref(), To: renamed.Ref()}}
 	c.deploy(moved)
 	c.operate(&object.Operation{Name: object.OperationScale, On: []object.Ref{renamed.Ref()}, Replicas: []int{1}})
-	c.apply(*c.rollbackTo(1), time.Second)
+	back := c.rollbackTo(1)
+	back.Changes[0].Before.Object, _ = c.store.Snapshot().Get(renamed.Ref()) // with its edits, as the masters commit it
+	c.apply(*back, time.Second)
 	if again := c.rollbackTo(1); !again.Empty() {
 		t.Errorf("%v", brief(*again))
 	}

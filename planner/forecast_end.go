@@ -1,0 +1,114 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/controller"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// underWay reports whether the plan is still being carried out, however long it has been waiting. It
+// is not if it waits for a person or for a node that is lost.
+func (r *simulation) underWay() bool {
+	v := r.fork.Snapshot()
+	_, busy := r.nodes.nextTime() // such as with a long run of a job
+	if _, measuring := r.nextCheckTime(); measuring {
+		busy = true
+	}
+	for _, ref := range r.revisions {
+		rev, ok := state.Find[*object.Revision](v, ref)
+		if ok && !rev.Status.Phase.Final() && (busy || !controller.WaitsForPersonOrNode(v, rev)) {
+			return true
+		}
+	}
+	return (len(r.revisions) == 0 || r.outcome == OutcomeHealthy && r.hasEnded()) && r.isRolling()
+}
+
+// isRolling reports whether the rollout of a workload in the scope is in progress.
+func (r *simulation) isRolling() bool {
+	v := r.fork.Snapshot()
+	for ref := range r.log.scope {
+		if !ref.Kind.Rolls() {
+			continue
+		}
+		o, _ := v.Get(ref)
+		if _, x, ok := rolloutOf(o); ok && x.Status.Phase == object.RolloutProgressing {
+			return true
+		}
+	}
+	return false
+}
+
+// hasEnded reports whether all revisions have ended, or one has failed, and sets the outcome.
+func (r *simulation) hasEnded() bool {
+	all := true
+	for _, ref := range r.revisions {
+		if !r.hasRevisionEnded(ref) {
+			all = false
+		} else if r.outcome != OutcomeHealthy {
+			return true
+		}
+	}
+	return all
+}
+
+func (r *simulation) hasRevisionEnded(ref object.Ref) bool {
+	rev, ok := state.Find[*object.Revision](r.fork.Snapshot(), ref)
+	if !ok {
+		r.outcome, r.reason = OutcomeFailed, "the revision is gone"
+		return true
+	}
+	switch rev.Status.Phase {
+	case object.RevisionHealthy:
+		r.outcome = OutcomeHealthy
+	case object.RevisionPaused, object.RevisionReverting, object.RevisionReverted, object.RevisionFailed, object.RevisionSuperseded:
+		if isInconclusive(rev) {
+			return false
+		}
+		r.outcome, r.reason = OutcomeFailed, rev.Status.Message
+		if r.reason == "" {
+			r.reason = rev.Status.Reason
+		}
+		if !rev.Status.Object.IsZero() {
+			r.reason = rev.Status.Object.Address() + ": " + r.reason
+		}
+	default:
+		return false
+	}
+	return true
+}
+
+// describeWaiting returns what the revision still waits for.
+func (r *simulation) describeWaiting() string {
+	var rev *object.Revision
+	for _, ref := range r.revisions {
+		x, ok := state.Find[*object.Revision](r.fork.Snapshot(), ref)
+		if !ok {
+			return "the revision is gone"
+		}
+		if rev == nil || rev.Status.Phase == object.RevisionHealthy || !rev.Status.Rolled.IsZero() {
+			rev = x
+		}
+	}
+	s := fmt.Sprintf("wave %d of %d is not healthy", rev.Status.Wave, rev.Spec.Waves)
+	if len(r.revisions) > 1 {
+		s = rev.Spec.Stack + ": " + s
+	}
+	var open []string
+	for _, c := range rev.Spec.Changes {
+		o, _ := r.fork.Snapshot().Get(c.Ref)
+		if _, x, ok := rolloutOf(o); ok && c.Wave == rev.Status.Wave && x.Status.Phase != object.RolloutStable {
+			open = append(open, fmt.Sprintf("%s is %s", c.Ref.Address(), x.Status.Phase))
+		}
+	}
+	slices.Sort(open)
+	for _, o := range open {
+		s += ", " + o
+	}
+	if rev.Status.Message != "" {
+		s += "; it " + rev.Status.Message
+	}
+	return s
+}
