@@ -16,9 +16,7 @@ import (
 func (s *Server) checkGuards(ctx context.Context, v *state.Snapshot, req *object.ApplyRequest) error {
 	p, may := &req.Plan, s.viewOf(ctx, v)
 	f := &p.Forecast
-	// The plan's own forecast does not do if anything was written since, or if it lacks what its author
-	// may not read.
-	if (p.Guards.Foresee() || req.Guards.Foresee()) && (v.Index() != f.Index || !isWhole(f)) {
+	if (p.Guards.Foresee() || req.Guards.Foresee()) && !canReuse(v, f) {
 		fresh, err := s.forecast(ctx, v, p, s.Now().UTC())
 		if err != nil {
 			return err
@@ -28,15 +26,16 @@ func (s *Server) checkGuards(ctx context.Context, v *state.Snapshot, req *object
 	return object.Broken(append(breaches(v, may, p, f, p.Guards), breaches(v, may, p, f, req.Guards)...))
 }
 
-// isWhole reports whether a forecast has all its steps, and an outcome that every release understands.
-func isWhole(f *object.Forecast) bool {
+// canReuse reports whether guards and policies may be evaluated on the forecast of a sealed plan: nothing
+// was written since, no step was left out for its author, and every release understands its outcome.
+func canReuse(v *state.Snapshot, f *object.Forecast) bool {
 	steps := 0
 	for i := range f.Steps {
 		if op := f.Steps[i].Op; op == object.StepStart || op == object.StepStop {
 			steps++
 		}
 	}
-	return steps == f.Start+f.Stop && f.Outcome == planner.OutcomeHealthy
+	return v.Index() == f.Index && steps == f.Start+f.Stop && f.Outcome == planner.OutcomeHealthy
 }
 
 // breaches returns the guards that a plan breaks. Workloads that the client may not read count like

@@ -108,7 +108,7 @@ func (s *Server) enforcePolicies(ctx context.Context, w *write) error {
 	if len(all) == 0 {
 		return nil
 	}
-	if s.Policies.Foresees(all) && (p == nil || v.Index() != p.Forecast.Index) {
+	if s.Policies.Foresees(all) && (p == nil || !canReuse(v, &p.Forecast)) {
 		f, err := s.forecast(ctx, v, &judged, s.Now().UTC())
 		if err != nil {
 			return err
