@@ -3,6 +3,7 @@ package rights
 import (
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -34,8 +35,10 @@ func (x *View) trimRestarted(o object.Object) object.Object {
 			return &n
 		}
 	case *object.Revision:
-		unread := func(r object.Ref) bool { return !r.IsZero() && !x.ReadsObject(r) }
-		if x.Reason(o.Status.Message) == o.Status.Message &&
+		// The object of a readable change need not exist: it may come with a later wave, or be reverted.
+		changed := sync.OnceValue(func() map[object.Ref]bool { return x.readableChanges(o) })
+		unread := func(r object.Ref) bool { return !x.ReadsObject(r) && !changed()[r] }
+		if x.Reason(o.Status.Message) == o.Status.Message && !unread(o.Status.Object) &&
 			!slices.ContainsFunc(o.Status.Awaits, func(a object.AwaitedRestart) bool { return unread(a.Workload) }) &&
 			!slices.ContainsFunc(o.Spec.Promise, func(a object.Availability) bool { return unread(a.Workload) }) {
 			return o
@@ -44,7 +47,7 @@ func (x *View) trimRestarted(o object.Object) object.Object {
 		x.keepReadable(reflect.ValueOf(&n.Spec).Elem())
 		x.keepReadable(reflect.ValueOf(&n.Status).Elem())
 		n.Status.Awaits = slices.DeleteFunc(slices.Clone(o.Status.Awaits), func(a object.AwaitedRestart) bool { return unread(a.Workload) })
-		n.Spec.Changes = o.Spec.Changes // Trim has rules of its own for these
+		n.Spec.Changes, n.Status.Opened = o.Spec.Changes, o.Status.Opened // Trim has rules of its own for these
 		n.Spec.Placements, n.Status.Message = x.placements(o.Spec.Placements), x.Reason(o.Status.Message)
 		n.Status.Deviations = slices.DeleteFunc(slices.Clone(o.Status.Deviations), func(d object.Deviation) bool { return !x.readsPod(d.Pod) })
 		if unread(n.Status.Object) {
@@ -53,4 +56,15 @@ func (x *View) trimRestarted(o object.Object) object.Object {
 		return &n
 	}
 	return o
+}
+
+// readableChanges returns the objects of those changes of a revision that the identity may read.
+func (x *View) readableChanges(r *object.Revision) map[object.Ref]bool {
+	out := make(map[object.Ref]bool, len(r.Spec.Changes))
+	for _, c := range r.Spec.Changes {
+		if x.readsChange(c) {
+			out[c.Ref] = true
+		}
+	}
+	return out
 }
