@@ -253,7 +253,7 @@ func ruleRows(w *world) map[string]ruleRow {
 			{want: "is in use by pod.db-0", stored: objects{dataOn("n1"), writerOn("n1")}, delete: data, only: only("delete " + planRoutes)},
 		}, map[string]string{"post put changeset": "the route cannot mark a volume as destroyed", "operation abort revoke": fixedWrite, "result": "an instance releases its volumes"}},
 		"classes-in-use": {[]violation{
-			{want: "is the class of volume.data", stored: objects{class, dataOn("n1")}, delete: class.Ref()},
+			{want: "is the class of volume/default/data", stored: objects{class, dataOn("n1")}, delete: class.Ref()},
 		}, map[string]string{"post put": noDeletion, "operation abort revoke": fixedWrite, "result": notMade}},
 		"snapshot-names": {[]violation{
 			{want: "already has a snapshot monday", stored: objects{copied}, only: only("put changeset"), put: changed(copied, func(x *object.PersistentVolume) {

@@ -129,19 +129,20 @@ func ClassesInUse(w *Write) error {
 	return nil
 }
 
-// classUsers returns the addresses of the volumes and workloads that use each volume class.
+// classUsers returns the volumes and workloads that use each volume class. They are written with their
+// namespaces, because only then does an error leave out those that the caller may not read.
 func (w *Write) classUsers() map[string][]string {
 	out := map[string][]string{}
 	for _, x := range as[*object.PersistentVolume](w.after(object.KindVolume, "")) {
 		if class := object.ClassName(x.Spec.Class); !x.Destroyed() {
-			out[class] = append(out[class], x.Ref().Address())
+			out[class] = append(out[class], x.Ref().String())
 		}
 	}
 	// Pods and replica sets change all the time, and a replica set cannot have volumes of its own.
 	for _, o := range w.workloads("", object.KindPod, object.KindReplicaSet) {
 		for _, r := range object.StorageRefs(o) {
 			if r.Kind == object.KindVolumeClass {
-				out[r.Name] = append(out[r.Name], o.Ref().Address())
+				out[r.Name] = append(out[r.Name], o.Ref().String())
 			}
 		}
 	}
