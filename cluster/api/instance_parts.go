@@ -41,8 +41,8 @@ func (s *Server) getParts(ctx context.Context, in *addressInput) (*partsAnswer, 
 // plannedParts returns the addresses of the objects of an instance that the current revision of its
 // stack has yet to create or change.
 func plannedParts(v *state.Snapshot, in *object.Instance) []string {
-	rev := newestRevision(v, in.Stack)
-	if rev == nil || rev.Status.Phase != object.RevisionRunning {
+	rev, ok := v.NewestRevision(in.Stack)
+	if !ok || rev.Status.Phase != object.RevisionRunning {
 		return nil
 	}
 	var out []string

@@ -29,24 +29,14 @@ func checkParts(p *object.Plan) error {
 	return nil
 }
 
-// newestRevision returns the newest revision of a stack; nil if there is none.
-func newestRevision(v *state.Snapshot, stack string) *object.Revision {
-	s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: stack})
-	if !ok {
-		return nil
-	}
-	r, _ := state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: object.RevisionName(stack, s.Spec.Revision)})
-	return r
-}
-
 // checkSequences refuses a plan for a stack that rolls in a sequence: another revision could not be
 // reverted together with that of the other stacks. A plan that is a sequence itself is refused also
 // while one of the stacks after the first is being changed: its failure would revert that change.
 func checkSequences(v *state.Snapshot, p *object.Plan) error {
 	for i, stack := range p.Stacks() {
-		r := newestRevision(v, stack)
+		r, ok := v.NewestRevision(stack)
 		switch {
-		case r == nil || r.Status.Phase.Final():
+		case !ok || r.Status.Phase.Final():
 		case r.RollsInSequence():
 			e := object.Errorf(object.CodeConflict, r.Ref(), "is rolled out in a sequence with other stacks, which %s started at %s; until that has ended, %s takes no other change", r.Spec.Author, r.Spec.Time.UTC().Format(time.RFC3339), stack)
 			e.Hint = fmt.Sprintf("Wait for it: berth rollout status --stack %s. Or revert all its stacks: berth rollout abort --stack %[1]s", stack)
@@ -79,8 +69,8 @@ func (s *Server) postAbort(ctx context.Context, in *struct{ place }) (*answer[ob
 		if stack, ok := v.Get(ref); !ok || !may.Reads(stack) {
 			return notFound(v, may, ref)
 		}
-		r := newestRevision(v, in.Name)
-		if r == nil || r.Status.Phase.Final() || r.Status.Phase == object.RevisionReverting || r.Spec.Cause == object.CauseRevert || r.Spec.Aborted != "" {
+		r, ok := v.NewestRevision(in.Name)
+		if !ok || r.Status.Phase.Final() || r.Status.Phase == object.RevisionReverting || r.Spec.Cause == object.CauseRevert || r.Spec.Aborted != "" {
 			e := object.Errorf(object.CodeInvalid, ref, "has no revision that is being applied")
 			e.Hint = "Go back from a complete one with: berth rollback --stack " + in.Name
 			return e
@@ -97,7 +87,7 @@ func (s *Server) postAbort(ctx context.Context, in *struct{ place }) (*answer[ob
 
 // authorizeAbort refuses an abort unless its author may change all that the revision changes.
 func authorizeAbort(w *write) error {
-	r := newestRevision(w.v, w.aborts)
+	r, _ := w.v.NewestRevision(w.aborts) // postAbort has found it
 	refs := make([]object.Ref, len(r.Spec.Changes))
 	for i := range r.Spec.Changes {
 		refs[i] = r.Spec.Changes[i].Ref

@@ -179,12 +179,8 @@ func (w *Write) outstanding(k object.Kind, where ...state.Where) iter.Seq[*objec
 			if r.Status.Phase.Final() || r.Status.Phase == object.RevisionReverting || w.stacks[r.Spec.Stack] {
 				continue
 			}
-			opened := make(map[object.Ref]bool, len(r.Status.Opened))
-			for _, ref := range r.Status.Opened {
-				opened[ref] = true
-			}
-			for i := range r.Spec.Changes {
-				if c := &r.Spec.Changes[i]; c.Ref.Kind == k && !opened[c.Ref] && !yield(c) {
+			for _, c := range r.Unwritten() {
+				if c.Ref.Kind == k && !yield(c) {
 					return
 				}
 			}
