@@ -108,8 +108,8 @@ func hasFailed(o object.Object) bool {
 	case *object.Revision:
 		p := x.Status.Phase
 		return p == object.RevisionReverting || p.Final() && p != object.RevisionHealthy
-	case *object.Pod:
-		return x.Status.Phase == object.PodFailed
+	case *object.Pod: // a member is replaced under its name
+		return x.Status.Phase == object.PodFailed && x.Owner.Kind != object.KindStatefulSet
 	case object.Workload:
 		return x.Health().State == object.HealthFailed
 	}
