@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
-	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/client"
@@ -89,13 +88,12 @@ func (s *session) announce(id hcl.Identity) error {
 	if err != nil {
 		return err
 	}
-	revisions, err := client.List[*object.Revision](s.ctx, cl, object.KindRevision, client.ListOptions{Stack: id.Stack, Rows: true})
-	if err != nil && !object.IsCode(err, object.CodeForbidden) { // the command may need fewer rights
+	past, err := s.listHistory(cl, client.ListOptions{Stack: id.Stack, Rows: true})
+	if ignoreUnreadable(err) != nil { // the command may need fewer rights
 		return err
 	}
-	slices.SortFunc(revisions, func(a, b *object.Revision) int { return b.Spec.Number - a.Spec.Number })
 	other := ""
-	if last := planner.LastConfigured(revisions); last != nil {
+	if last := planner.LastConfigured(past.revisions); last != nil {
 		other = planner.OtherSource(last.Spec.Source, checkoutOf(s.ctx, s.flags.Chdir).addTo(id.Source))
 	}
 	if other != "" {

@@ -113,9 +113,11 @@ func (c *RolloutStatusCmd) ofWorkload(t tracker) error {
 	if err != nil {
 		return err
 	}
-	stack, _ := s.stack(c.Stack) // for a workload that a release has yet to create, or that its revert has deleted
+	var stack string
 	if o, err := t.client.Get(s.ctx, ref); err == nil {
 		stack = o.Head().Stack
+	} else { // a release may have yet to create it, or its revert has deleted it
+		stack, _ = s.stack(c.Stack)
 	}
 	release, err := t.awaitTurn(stack, ref, !c.NoWait)
 	if err != nil {
