@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"go/ast"
 	"go/build"
 	"go/parser"
@@ -46,7 +47,7 @@ func readUses(dir string) (map[string][]string, error) {
 		return nil, nil
 	}
 	p, err := build.ImportDir(dir, 0)
-	if _, excluded := err.(*build.NoGoError); err != nil && !excluded {
+	if excluded := new(build.NoGoError); err != nil && !errors.As(err, &excluded) {
 		return nil, err
 	}
 	uses := map[string][]string{}
