@@ -129,7 +129,10 @@ func addEffects(p *object.Plan, e object.Effects) {
 		p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: summary, Detail: detail})
 	}
 	if list := describeRestarts(e); list != "" {
-		warn("Restarts workloads that this plan does not change", list+". The guards count these pods, the apply waits for them, and their failure reverts it.")
+		if e.Unreadable.Workloads > 0 || slices.ContainsFunc(e.Restarts, func(x object.Restart) bool { return x.Exempt == "" }) {
+			list += ". The guards count these pods, the apply waits for them, and their failure reverts it"
+		}
+		warn("Restarts workloads that this plan does not change", list+".")
 	}
 	if list := describeBreaks(e); list != "" {
 		warn("Breaks references of other objects", list+". Change those objects first, or keep what they refer to.")
@@ -201,6 +204,9 @@ func describeRestarts(e object.Effects) string {
 		why := "it reads " + x.Cause.Address()
 		if x.Cause.Kind == object.KindNode {
 			why = x.Cause.Address() + " changes"
+		}
+		if x.Exempt != "" {
+			why += " (its failure does not revert the apply: " + x.Exempt + ")"
 		}
 		list = append(list, fmt.Sprintf("%s of %s, because %s", pods(x.Pods), withStack(x.Workload.String(), x.Stack), why))
 	}

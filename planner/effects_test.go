@@ -128,7 +128,11 @@ func TestAReaderThatHadFailedDoesNotRevertTheChange(t *testing.T) {
 	if rev := c.apply(*c.make(broken), 24*time.Hour); rev.Status.Phase != object.RevisionPaused {
 		t.Fatalf("%+v", rev.Status)
 	}
-	if rev := c.apply(*c.make(inStack("settings", configMap("conf", "b"))), 24*time.Hour); rev.Status.Phase != object.RevisionHealthy {
+	p := c.make(inStack("settings", configMap("conf", "b")))
+	if said := warning(p, "Restarts"); !strings.Contains(said, "already failed") || strings.Contains(said, "reverts it") {
+		t.Errorf("the plan says %q", said)
+	}
+	if rev := c.apply(*p, 24*time.Hour); rev.Status.Phase != object.RevisionHealthy {
 		t.Errorf("%+v", rev.Status)
 	}
 }
@@ -373,5 +377,22 @@ func TestAReaderThatIsReleasedOrImportedIsThePlans(t *testing.T) {
 				t.Errorf("%s is of the stack %q, want %q", pod.Name, pod.Stack, want)
 			}
 		}
+	}
+}
+
+func TestAnAbortOfAReaderEndsWithTheRevert(t *testing.T) {
+	c := withReader(t)
+	c.begin(c.make(inStack("settings", configMap("conf", "b"))))
+	d, _ := state.Find[*object.Deployment](c.store.Snapshot(), deployment("app", "", 0).Ref())
+	aborted := d.Clone().(*object.Deployment)
+	aborted.Spec.Aborted = d.Status.Set
+	x := object.Changeset{Author: "test", Time: c.now}
+	x.Update(d, aborted)
+	if _, err := c.store.Apply(c.store.Snapshot().Index()+1, x); err != nil {
+		t.Fatal(err)
+	}
+	c.deploy(inStack("bystander", deployment("other", "other:1", 1))) // the revert runs meanwhile
+	if p := c.make(inStack("settings", configMap("conf", "b"))); p.Empty() || p.Forecast.Outcome != OutcomeHealthy {
+		t.Errorf("%v: %s", brief(*p), p.Forecast.Reason)
 	}
 }

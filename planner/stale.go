@@ -53,6 +53,17 @@ func Stale(v *state.Snapshot, p *object.Plan, reads func(object.Ref) bool) *obje
 	return nil
 }
 
+// Overlaps returns an error if a revision that is newer than a plan is still being rolled out. The plan
+// can take it over, but the two are then reverted together if either fails.
+func Overlaps(v *state.Snapshot, p *object.Plan) *object.Error {
+	for _, stack := range p.Stacks() {
+		if rev, ok := v.NewestRevision(stack); ok && rev.Created > p.Index && !rev.Status.Phase.Final() {
+			return unfinished(rev, "was applied by %s at %s, after the plan was made, and has not ended", rev.Spec.Author, stamp(rev.Spec.Time))
+		}
+	}
+	return nil
+}
+
 // staleness compares a plan with a later state.
 type staleness struct {
 	v     *state.Snapshot

@@ -47,7 +47,7 @@ var rules = []rule{
 		return checkSequences(w.v, w.plan())
 	})},
 	{"current", onRequest, ofPlans(func(s *Server, _ context.Context, w *write) error {
-		return s.checkCurrent(w.v, w.may, w.plan(), w.c)
+		return s.checkCurrent(w.v, w.may, w.apply, w.c)
 	})},
 	{"plan-format", onRequest, ofPlans(func(s *Server, ctx context.Context, w *write) error {
 		return s.checkFormats(identityOf(ctx), w.v, w.plan())

@@ -12,6 +12,7 @@ import (
 )
 
 type applyInput struct {
+	Alone       bool   `query:"alone" doc:"Refuse the plan as stale until newer revisions of its stacks have ended, so that it is never reverted together with one."`
 	ContentType string `header:"Content-Type" hidden:"true"`
 	RawBody     []byte
 }
@@ -22,6 +23,7 @@ func (s *Server) postApply(ctx context.Context, in *applyInput) (*answer[object.
 	if err != nil {
 		return nil, err
 	}
+	req.Alone = in.Alone
 	in.RawBody = nil // the commit takes its time
 	p := &req.Plan
 	noteOf(ctx).plan(p)

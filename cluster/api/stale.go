@@ -13,7 +13,8 @@ import (
 
 // checkCurrent refuses a plan whose effects would now differ from those that it shows. It adds
 // to c the expectations under which that holds until the commit; c has no changes yet.
-func (s *Server) checkCurrent(v *state.Snapshot, may *rights.View, p *object.Plan, c *object.Changeset) error {
+func (s *Server) checkCurrent(v *state.Snapshot, may *rights.View, req *object.ApplyRequest, c *object.Changeset) error {
+	p := &req.Plan
 	var changed error
 	for _, x := range p.Expect {
 		if changed = checkStale(v, may, p, x, "the plan was made at "+p.Time.UTC().Format(time.RFC3339)); changed != nil {
@@ -37,6 +38,9 @@ func (s *Server) checkCurrent(v *state.Snapshot, may *rights.View, p *object.Pla
 		return err
 	}
 	e := planner.Stale(v, p, may.ReadsObject)
+	if e == nil && req.Alone {
+		e = planner.Overlaps(v, p)
+	}
 	if e == nil {
 		return nil
 	}

@@ -140,7 +140,11 @@ func (c *Client) Apply(ctx context.Context, r object.ApplyRequest) (object.Appli
 	}
 	var out object.Applied
 	named := r.Plan.Operation == nil
-	err := c.request(ctx, call{method: http.MethodPost, path: "/v1/apply", once: !named, repeatable: named}, r, &out)
+	k := call{method: http.MethodPost, path: "/v1/apply", once: !named, repeatable: named}
+	if r.Alone {
+		k.query = url.Values{"alone": {"true"}}
+	}
+	err := c.request(ctx, k, r, &out)
 	return out, err
 }
 

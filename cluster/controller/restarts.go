@@ -17,8 +17,8 @@ func Restarts(v *state.Snapshot, after object.Object) []object.Restart {
 	before, _ := v.Get(after.Ref())
 	var out []object.Restart
 	add := func(r object.Ref, pods int) {
-		if o, ok := v.Get(r); ok && o.Head().Owner.IsZero() && pods > 0 {
-			out = append(out, object.Restart{Workload: r, Stack: o.Head().Stack, Cause: after.Ref(), Pods: pods})
+		if w, ok := state.Find[object.Workload](v, r); ok && w.Head().Owner.IsZero() && pods > 0 {
+			out = append(out, object.Restart{Workload: r, Stack: w.Head().Stack, Cause: after.Ref(), Pods: pods, Exempt: exemption(w, after.Ref())})
 		}
 	}
 	if was, ok := before.(*object.Node); ok {
@@ -40,6 +40,23 @@ func Restarts(v *state.Snapshot, after object.Object) []object.Restart {
 	}
 	slices.SortFunc(out, func(a, b object.Restart) int { return a.Workload.Compare(b.Workload) })
 	return out
+}
+
+// exemption returns why a workload that a change restarts cannot fail its revision; "" if it can. Trouble
+// that a workload had before must not block every change of what it reads.
+func exemption(w object.Workload, cause object.Ref) string {
+	r, rolls := w.Rollout()
+	switch want, have := w.Pods(); {
+	case !rolls:
+		return "it has no rollout to wait for"
+	case *r.Paused:
+		return "it is paused, and restarts only when it is resumed"
+	case r.Status.Failed(), r.Status.Phase == object.RolloutStable && want > 0 && have.Ready == 0:
+		return "it has already failed"
+	case cause.Kind == object.KindNode && have.Ready < want:
+		return "it already lacks ready pods"
+	}
+	return ""
 }
 
 // podsAffectedBy counts, by workload, the pods that stop or start when a node changes.

@@ -91,18 +91,11 @@ func (a *revisionReconciler) awaitRestarts(written []*object.RevisionChange) {
 		known[x.Workload] = true
 	}
 	for _, x := range found {
-		w, _ := a.get(x.Workload).(object.Workload)
-		r, rolls := w.Rollout()
-		if known[x.Workload] || !rolls { // nothing replaces the pods of others
-			continue
+		// A reader that has failed is waited for all the same: the change may be its repair.
+		if !known[x.Workload] && (x.Exempt == "" || x.Cause.Kind != object.KindNode) {
+			known[x.Workload] = true
+			awaits = append(awaits, object.AwaitedRestart{Workload: x.Workload, Cause: x.Cause, Failing: x.Exempt != ""})
 		}
-		known[x.Workload] = true
-		want, have := w.Pods()
-		failing := r.Status.Failed() || r.Status.Phase == object.RolloutStable && want > 0 && have.Ready == 0
-		if x.Cause.Kind == object.KindNode && have.Ready < want {
-			continue // there is no number of pods that it could come back to
-		}
-		awaits = append(awaits, object.AwaitedRestart{Workload: x.Workload, Cause: x.Cause, Failing: failing})
 	}
 	a.status.Awaits = awaits
 }

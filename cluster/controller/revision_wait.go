@@ -48,7 +48,7 @@ func WaitsForPersonOrNode(v *state.Snapshot, rev *object.Revision) bool {
 		case st.Wave == 0 && s.Previous != "":
 			next = s.Previous
 		default:
-			return strings.HasPrefix(st.Message, forPerson) || strings.HasPrefix(st.Message, forNode) || strings.HasPrefix(st.Message, forNodes)
+			return NamesPersonOrNode(st.Message)
 		}
 		var ok bool
 		if rev, ok = state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: next}); !ok {
@@ -56,6 +56,11 @@ func WaitsForPersonOrNode(v *state.Snapshot, rev *object.Revision) bool {
 		}
 	}
 	return false
+}
+
+// NamesPersonOrNode reports whether the message of a revision says that it waits for a person or a node.
+func NamesPersonOrNode(message string) bool {
+	return strings.HasPrefix(message, forPerson) || strings.HasPrefix(message, forNode) || strings.HasPrefix(message, forNodes)
 }
 
 // waitForTime waits until t.

@@ -16,6 +16,8 @@ type Restart struct {
 	Stack    string `json:"stack,omitempty"` // of the workload
 	Cause    Ref    `json:"cause"`           // a config map or secret that it reads, or a node
 	Pods     int    `json:"pods"`            // how many of its pods are affected
+	// Exempt says why the workload cannot fail the apply; empty if it can.
+	Exempt string `json:"exempt,omitempty"`
 }
 
 // BrokenReference is a reference that works before a plan and not after it.

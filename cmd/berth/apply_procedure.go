@@ -60,6 +60,7 @@ func (s *session) apply(job *applyJob, f ApplyFlags) applyResult {
 	if p.Empty() {
 		return job.nothingToChange(t, f.Detach)
 	}
+	job.request.Alone = !f.Detach // it would have to wait for a revision that it takes over anyway
 	applied, err := job.commit(t)
 	if e := staleBecause(err, object.StaleApplied); e != nil {
 		return job.rejoin(t, e, f.Detach)
@@ -127,8 +128,8 @@ func (job *applyJob) refuse(s *session) error {
 	return nil
 }
 
-// commit sends the plan to the masters. If it would drop the remaining waves of a newer revision,
-// commit waits for those and sends it again.
+// commit sends the plan to the masters. If a newer revision is in the way, commit waits for it and
+// sends the plan again.
 func (job *applyJob) commit(t tracker) (object.Applied, error) {
 	waits := map[object.Ref]int{}
 	for {
@@ -138,7 +139,7 @@ func (job *applyJob) commit(t tracker) (object.Applied, error) {
 			return applied, err
 		}
 		waits[e.Revision]++
-		if err := t.awaitUnfinished(e, waits[e.Revision]); err != nil {
+		if err := t.awaitUnfinished(e, waits[e.Revision], job.request.Alone); err != nil {
 			return applied, err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/outcome"
 	"github.com/berthdev/berth/cmd/internal/view"
@@ -20,19 +21,19 @@ func staleBecause(err error, reason string) *object.Error {
 	return nil
 }
 
-// awaitUnfinished waits until the revision that stands in the way of a plan has written its last
-// wave, or has ended. It returns the masters' refusal if that will not happen without a person.
+// awaitUnfinished waits until the revision that stands in the way of a plan has ended or, unless
+// toEnd is set, has written its last wave. It returns the masters' refusal if that will not happen without a person.
 //
 // try counts the refusals because of this revision. A caller who reads only a part of it cannot see
 // whether all of the last wave is written, so the second wait lasts until the revision ends.
-func (t tracker) awaitUnfinished(refused *object.Error, try int) error {
+func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) error {
 	s := t.s
 	rev, err := client.Get[*object.Revision](s.ctx, t.client, refused.Revision)
 	if err != nil || try > 2 {
 		return refused
 	}
 	if try == 1 && rev.Status.Phase != object.RevisionPaused {
-		fmt.Fprintf(s.stderr, "Revision %d of %s, by %s, is newer than this plan and has waves left. Waiting until it has written them.\n", rev.Spec.Number, rev.Spec.Stack, rev.Spec.Author)
+		fmt.Fprintf(s.stderr, "Revision %d of %s, by %s, is newer than this plan and is being rolled out. Waiting for it.\n", rev.Spec.Number, rev.Spec.Stack, rev.Spec.Author)
 	}
 	var seen *object.Revision
 	var unwritten map[object.Ref]bool
@@ -40,8 +41,8 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int) error {
 	_, err = t.quiet().followUntil(appliedAs(rev), revisionKinds(rev), func(f *follower) bool {
 		if st := f.rev.Status; f.rev != seen {
 			seen, unwritten = f.rev, unwrittenOf(f.rev)
-			free = st.Phase.Final() || try == 1 && st.Phase != object.RevisionReverting && st.Wave >= f.rev.Spec.Waves && len(unwritten) == 0
-			blocked = st.Phase == object.RevisionPaused
+			free = st.Phase.Final() || try == 1 && !toEnd && st.Phase != object.RevisionReverting && st.Wave >= f.rev.Spec.Waves && len(unwritten) == 0
+			blocked = st.Phase == object.RevisionPaused || controller.NamesPersonOrNode(st.Message)
 		}
 		return free || blocked || f.rev.Status.Phase == object.RevisionRunning && f.isHeld(unwritten)
 	})
@@ -51,7 +52,7 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int) error {
 		fmt.Fprintln(s.stderr, "\nInterrupted. Nothing was written.")
 		return errors.Join(exitCode(exitError), refused)
 	case t.ctx.Err() != nil:
-		gaveUp.Hint = strings.TrimSpace("It has not written its waves within the time of --timeout. " + refused.Hint)
+		gaveUp.Hint = strings.TrimSpace("It has not come far enough within the time of --timeout. " + refused.Hint)
 	case err == nil && free:
 		return nil
 	case err == nil:
