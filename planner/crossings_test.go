@@ -106,3 +106,10 @@ func TestAScaleByHandSurvivesRollbacksOfARename(t *testing.T) {
 		t.Errorf("%v", brief(*again))
 	}
 }
+
+func TestARolloutEndsOnADrainedNodeThatHasItsData(t *testing.T) {
+	c := newCluster(t, 1)
+	c.deploy(request(writing(object.KindDeployment, "db:1")...))
+	c.operate(&object.Operation{Name: object.OperationDrain, On: []object.Ref{node("node-1").Ref()}})
+	c.deploy(request(writing(object.KindDeployment, "db:2")...))
+}

@@ -26,9 +26,15 @@ func (r *simulation) underWay() bool {
 	return (len(r.revisions) == 0 || r.outcome == OutcomeHealthy && r.hasEnded()) && r.isRolling()
 }
 
-// isRolling reports whether the rollout of a workload in the scope is in progress.
+// isRolling reports whether a workload in the scope has a rollout in progress, or a pod that is starting
+// and may take the place of another.
 func (r *simulation) isRolling() bool {
 	v := r.fork.Snapshot()
+	for _, x := range r.nodes.transitions {
+		if p, ok := state.Find[*object.Pod](v, x.pod); ok && x.what <= becomeReady && !p.IsRun() && r.log.scope.has(v, p) {
+			return true
+		}
+	}
 	for ref := range r.log.scope {
 		if !ref.Kind.Rolls() {
 			continue

@@ -97,7 +97,7 @@ func (r *simulation) summarizeOperation(o *object.Operation) {
 func unplacedBefore(v *state.Snapshot, p *object.Plan) iter.Seq[*object.Pod] {
 	changed := make(map[object.Ref]bool, len(p.Changes))
 	for i := range p.Changes {
-		changed[p.Changes[i].Ref] = true
+		changed[p.Changes[i].Ref] = !p.Changes[i].OnlyOwns() || p.Changes[i].Moved()
 	}
 	stacks := p.Stacks()
 	return func(yield func(*object.Pod) bool) {

@@ -1,6 +1,8 @@
 package planner
 
 import (
+	"slices"
+
 	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -44,8 +46,11 @@ func scopeOf(v *state.Snapshot, p *object.Plan) scope {
 			s.addLimitedByQuota(v, stack)
 		}
 	}
-	for pod := range unplacedBefore(v, p) { // the plan may make room for them
-		s[v.WorkloadOf(pod)] = true
+	stacks := p.Stacks()
+	for pod := range v.Pending() { // the plan may make room for them
+		if pod.Status.Reason == object.ReasonUnplaceable && slices.Contains(stacks, pod.Stack) {
+			s[v.WorkloadOf(pod)] = true
+		}
 	}
 	return s
 }

@@ -220,8 +220,8 @@ func (s staleness) ofVolumes() *object.Error {
 }
 
 // ofTypes finds instances that a new version of their resource type would miss. A revision has what
-// the type made when it was planned, so that also goes for instances and types in waves that another
-// stack has not written yet.
+// the type made when it was planned, so a type and an instance of it are not changed by two unfinished
+// revisions.
 func (s staleness) ofTypes() *object.Error {
 	types, instances := map[string]bool{}, map[string]bool{} // that the plan writes, by the type's name
 	for i := range s.p.Changes {
@@ -241,9 +241,9 @@ func (s staleness) ofTypes() *object.Error {
 		if !ok || rev.Status.Phase.Final() || slices.Contains(own, rev.Spec.Stack) {
 			continue
 		}
-		for _, c := range rev.Unwritten() {
-			if c.Ref.Kind == object.KindResourceType && instances[c.Ref.Name] || types[c.Ref.Kind.Type()] && !c.After.IsZero() {
-				return unfinished(rev, "is about to change the resource type %s or an instance of it, which this plan does not know", cmp.Or(c.Ref.Kind.Type(), c.Ref.Name))
+		for i := range rev.Spec.Changes {
+			if c := &rev.Spec.Changes[i]; c.Ref.Kind == object.KindResourceType && instances[c.Ref.Name] || types[c.Ref.Kind.Type()] {
+				return unfinished(rev, "changes the resource type %s or an instance of it, and may still be reverted", cmp.Or(c.Ref.Kind.Type(), c.Ref.Name))
 			}
 		}
 	}

@@ -151,9 +151,10 @@ func (w *work) available(p *object.Pod, min object.Duration) (ok bool, from time
 	return true, time.Time{}
 }
 
-// leaving reports whether a pod is to be moved, or its node is being drained.
+// leaving reports whether a pod is to be moved, or its node is being drained. A pod whose data is on
+// its node stays there.
 func leaving(v *state.Snapshot, p *object.Pod) bool {
-	if p.Spec.Node == "" {
+	if p.Spec.Node == "" || p.Tied() {
 		return false
 	}
 	if p.Spec.Move {

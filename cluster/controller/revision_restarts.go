@@ -91,6 +91,9 @@ func (a *revisionReconciler) awaitRestarts(written []*object.RevisionChange) {
 		known[x.Workload] = true
 	}
 	for _, x := range found {
+		if w, ok := a.get(x.Workload).(object.Workload); ok && x.Exempt == "" && !known[x.Workload] {
+			x.Exempt = exemption(a.reconciled(w), x.Cause) // an earlier wave may have broken it just now
+		}
 		// A reader that has failed is waited for all the same: the change may be its repair.
 		if !known[x.Workload] && (x.Exempt == "" || x.Cause.Kind != object.KindNode) {
 			known[x.Workload] = true

@@ -126,7 +126,7 @@ func (m *statefulSetReconciler) surveyMembers() memberSurvey {
 			if m.status.Born == i {
 				m.status.Born++
 			}
-			if moves := leaving(m.v, p) && !p.Tied(); moves && current {
+			if moves := leaving(m.v, p); moves && current {
 				r.old = append(r.old, i)
 				r.next = p
 			} else if !current {
@@ -195,11 +195,12 @@ func (m *statefulSetReconciler) repairMember(i int, p *object.Pod, current bool,
 	}
 }
 
-// lacksVolume reports whether a member without a node has lost a volume.
+// lacksVolume reports whether a member without a node has lost a volume of its own, which a new pod would
+// get again.
 func (m *statefulSetReconciler) lacksVolume(p *object.Pod) bool {
 	return p.Spec.Node == "" && slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool {
 		_, ok := m.v.Get(v.Ref(p.Namespace))
-		return !ok
+		return !ok && !slices.ContainsFunc(m.set.Spec.Pod.Volumes, func(x object.Volume) bool { return x.Volume == v.Volume })
 	})
 }
 
