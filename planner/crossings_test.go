@@ -113,3 +113,23 @@ func TestARolloutEndsOnADrainedNodeThatHasItsData(t *testing.T) {
 	c.operate(&object.Operation{Name: object.OperationDrain, On: []object.Ref{node("node-1").Ref()}})
 	c.deploy(request(writing(object.KindDeployment, "db:2")...))
 }
+
+func TestADeclaredPodMovesOffANodeThatItsPlanTaints(t *testing.T) {
+	c := newCluster(t, 2)
+	c.deploy(request(barePod("once", "a:1")))
+	tainted := &object.Node{Meta: meta(object.KindNode, "node-1"), Spec: object.NodeSpec{Taints: []object.Taint{{Key: "gpu", Effect: "no_execute"}}}}
+	c.deploy(request(barePod("once", "a:1"), tainted))
+	if p, ok := state.Find[*object.Pod](c.store.Snapshot(), barePod("once", "").Ref()); !ok || p.Spec.Node != "node-2" || !p.Status.Ready {
+		t.Errorf("%+v", p)
+	}
+}
+
+func TestARollbackDoesNotDeclareTheVolumesOfMembers(t *testing.T) {
+	c := newCluster(t, 1)
+	c.deploy(request(database("db:1", 1)))
+	c.deploy(plan.Desired{Stack: "shop", Destroy: true, Data: object.DataDestroy})
+	c.apply(*c.rollbackTo(1), time.Second)
+	if p := c.make(request(database("db:1", 1))); !p.Empty() {
+		t.Errorf("%v", brief(*p))
+	}
+}

@@ -179,6 +179,7 @@ func (m *Planner) rollback(to plan.Revision) (object.Plan, object.Diagnostics, e
 func (m *Planner) restore(req *plan.Request) (object.Plan, object.Diagnostics, error) {
 	addMovesBack(m.State, req.Restore)
 	types := TypesOf(req.Desires())
+	addStacksWithInstances(m.State, req.Restore)
 	for _, d := range req.Desires() {
 		if err := m.expand(d, types); err != nil {
 			return object.Plan{}, nil, err

@@ -388,7 +388,9 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 		w.watched = true
 		step.Op, b.last = object.StepStart, at
 		b.steps = append(b.steps, step)
-		if !after.ForCheck() { // it has ended before placements are compared
+		// The pod of a check has ended before placements are compared. One of a job that has waited for
+		// its turn goes wherever another ends first.
+		if _, waited := b.unplaced[e.Ref]; !after.ForCheck() && !(waited && after.IsRun()) {
 			b.placed[e.Ref] = object.Placement{Pod: e.Ref, Node: after.Spec.Node, Workload: top}
 		}
 		delete(b.unplaced, e.Ref)

@@ -55,6 +55,18 @@ func former(v *state.Snapshot, stack string) (plan.Former, map[object.Ref]object
 	return f, objects
 }
 
+// addStacksWithInstances adds to a restore the other stacks, as they are now, that have instances of a
+// resource type which it changes: what those make follows the type.
+func addStacksWithInstances(v *state.Snapshot, r *plan.Restore) {
+	for i := range len(r.Stacks) {
+		for _, other := range Elsewhere(v, &r.Stacks[i].Desired) {
+			if !slices.ContainsFunc(r.Stacks, func(f plan.Former) bool { return f.Desired.Stack == other.Stack }) {
+				r.Stacks = append(r.Stacks, FormerOf(v, other.Stack))
+			}
+		}
+	}
+}
+
 // Restore plans that stacks return to their state in a snapshot of the cluster, all in one plan.
 func Restore(v *state.Snapshot, r plan.Restore, version string) (object.Plan, object.Diagnostics) {
 	var parts []object.Plan

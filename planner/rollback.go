@@ -28,6 +28,10 @@ func RollbackTo(v *state.Snapshot, to plan.Revision) (plan.Desired, error) {
 	r := plan.Desired{Stack: to.Stack, Cause: "rollback", Target: to.Number, Outputs: at.Spec.Outputs, Source: at.Spec.Source, Moves: movesBack(revisions[:target], to.Only)}
 	now := Declared(v, to.Stack)
 	want := AsOf(now, revisions[:target])
+	maps.DeleteFunc(want, func(r object.Ref, o object.Object) bool { // the volumes of members come with their set
+		x, ok := o.(*object.PersistentVolume)
+		return ok && x.Stack == "" && !x.Spec.Of.IsZero() && now[r] == nil
+	})
 	pinAsOf(want, revisions[target:])
 	current := maps.Clone(now)
 	for _, m := range r.Moves {

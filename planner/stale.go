@@ -232,6 +232,11 @@ func (s staleness) ofTypes() *object.Error {
 			instances[c.Ref.Kind.Type()] = true
 		}
 	}
+	for _, x := range s.p.Effects.Supersedes { // it may drop what a new version of their type makes
+		for in := range s.v.List(object.KindResource, state.OfStack(x.Stack)) {
+			instances[in.Ref().Kind.Type()] = true
+		}
+	}
 	if len(types)+len(instances) == 0 {
 		return nil
 	}

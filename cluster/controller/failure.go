@@ -41,7 +41,13 @@ func (w *work) podFailure(p *object.Pod) (f failure, failing bool, later time.Ti
 	}
 	switch reason {
 	case object.ReasonUnplaceable:
-		if until := w.deadlineAfter(p.Status.Since, placePatience); w.now.Before(until) {
+		since := p.Status.Since
+		// What changed its workload may have made room, too. A daemon set goes on without a full node, and
+		// has to keep knowing which ones are.
+		if top, ok := w.v.Get(w.v.WorkloadOf(p)); ok && !p.Owner.Kind.PerNode() {
+			since = latestOf(since, top.Head().ChangedAt)
+		}
+		if until := w.deadlineAfter(since, placePatience); w.now.Before(until) {
 			return failure{}, false, until
 		}
 	case object.ReasonVolume:

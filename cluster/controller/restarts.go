@@ -25,15 +25,18 @@ func Restarts(v *state.Snapshot, after object.Object) []object.Restart {
 		for r, pods := range podsAffectedBy(v, was, after.(*object.Node)) {
 			add(r, pods)
 		}
-	} else if object.RollingDigest(before) != object.RollingDigest(after) {
+	} else if rolls := object.RollingDigest(before) != object.RollingDigest(after); rolls || before == nil {
 		for _, k := range object.Workloads() {
 			if !k.Rolls() {
 				continue
 			}
 			for r := range v.Readers(after.Ref(), k) {
 				if w, ok := state.Find[object.Workload](v, r); ok {
-					want, _ := w.Pods()
-					add(r, want)
+					// A reader that lacked the object goes on with its rollout, however it reloads.
+					if x, _ := w.Rollout(); rolls || x.Status.Reason == object.ReasonConfig {
+						want, _ := w.Pods()
+						add(r, want)
+					}
 				}
 			}
 		}

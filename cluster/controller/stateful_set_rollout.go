@@ -198,9 +198,10 @@ func (m *statefulSetReconciler) repairMember(i int, p *object.Pod, current bool,
 // lacksVolume reports whether a member without a node has lost a volume of its own, which a new pod would
 // get again.
 func (m *statefulSetReconciler) lacksVolume(p *object.Pod) bool {
-	return p.Spec.Node == "" && slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool {
+	t := m.v.Template(p)
+	return p.Spec.Node == "" && t != nil && slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool {
 		_, ok := m.v.Get(v.Ref(p.Namespace))
-		return !ok && !slices.ContainsFunc(m.set.Spec.Pod.Volumes, func(x object.Volume) bool { return x.Volume == v.Volume })
+		return !ok && !slices.ContainsFunc(t.Volumes, func(x object.Volume) bool { return x.Volume == v.Volume })
 	})
 }
 

@@ -161,9 +161,16 @@ func (x *watch) shown() map[object.Ref]bool {
 
 // planDoesOnlyWhatItShowed holds for every plan that is accepted while the cluster is at rest, however
 // long ago it was saved: other objects, pods and outputs stay as they are, in all stacks. Workloads
-// that were waiting for something may continue.
+// that were waiting for something may continue, and so may the paused revision of another stack.
 func planDoesOnlyWhatItShowed(x *watch, after *state.Snapshot) error {
 	shown := x.shown()
+	for rev := range state.All[*object.Revision](x.before, object.KindRevision) {
+		if !rev.Status.Phase.Final() && !slices.Contains(x.plan.Stacks(), rev.Spec.Stack) {
+			for i := range rev.Spec.Changes {
+				shown[rev.Spec.Changes[i].Ref] = true // by the plan of that revision
+			}
+		}
+	}
 	was, is := declaredObjects(x.before), declaredObjects(after)
 	for _, ref := range slices.Concat(sorted(was), sorted(is)) {
 		if _, existed := x.before.Get(ref); existed && was[ref] == nil && ref.Kind == object.KindVolume {
