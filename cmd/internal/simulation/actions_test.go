@@ -140,7 +140,11 @@ func (w *world) plan(title string, request func() (*plan.Request, error)) *propo
 	}
 	f := &p.plan.Forecast
 	w.logf("%s: plan [%s]; %d pods start, %d stop; %s %s", title, strings.Join(changes, ", "), f.Start, f.Stop, f.Outcome, f.Reason)
-	w.require("every forecast is complete", forecastIsComplete(f, slices.ContainsFunc(w.nodes, (*machine).isSilent)))
+	lost := slices.ContainsFunc(w.nodes, (*machine).isSilent)
+	for n := range state.All[*object.Node](w.state(), object.KindNode) {
+		lost = lost || n.Status.Condition == object.NodeLost // it has returned, and has not reported yet
+	}
+	w.require("every forecast is complete", forecastIsComplete(f, lost))
 	if p.plan.Empty() || w.failure != nil {
 		return nil
 	}
