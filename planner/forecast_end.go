@@ -114,7 +114,7 @@ func (r *simulation) describeWaiting() string {
 		s += ", " + o
 	}
 	if rev.Status.Message != "" {
-		s += "; it " + rev.Status.Message
+		s += ": " + rev.Status.Message
 	}
 	return s
 }
