@@ -175,7 +175,7 @@ func expectUnchanged(v *state.Snapshot, p *object.Plan, refs []object.Ref) {
 func explainRestarts(p *object.Plan) {
 	readers := map[object.Ref][]string{}
 	for _, x := range p.Effects.Restarts {
-		readers[x.Cause] = append(readers[x.Cause], fmt.Sprintf("%s of %s", pods(x.Pods), withStack(x.Workload.Address(), x.Stack)))
+		readers[x.Cause] = append(readers[x.Cause], fmt.Sprintf("%s of %s", counted(x.Pods, "pod"), withStack(x.Workload.Address(), x.Stack)))
 	}
 	if len(readers) == 0 && p.Effects.Unreadable.Workloads == 0 {
 		return
@@ -208,10 +208,10 @@ func describeRestarts(e object.Effects) string {
 		if x.Exempt != "" {
 			why += " (its failure does not revert the apply: " + x.Exempt + ")"
 		}
-		list = append(list, fmt.Sprintf("%s of %s, because %s", pods(x.Pods), withStack(x.Workload.String(), x.Stack), why))
+		list = append(list, fmt.Sprintf("%s of %s, because %s", counted(x.Pods, "pod"), withStack(x.Workload.String(), x.Stack), why))
 	}
 	if n := e.Unreadable; n.Workloads > 0 {
-		list = slices.Insert(list, 0, fmt.Sprintf("%s of %s that you may not read", pods(n.Pods), counted(n.Workloads, "workload")))
+		list = slices.Insert(list, 0, fmt.Sprintf("%s of %s that you may not read", counted(n.Pods, "pod"), counted(n.Workloads, "workload")))
 	}
 	return firstOf(list, "; ")
 }
