@@ -225,7 +225,7 @@ func (n *Network) attach(name string, addr netip.Addr, path string) error {
 		return nil
 	}
 	if l, err := n.h.LinkByName(name); err == nil { // left by an interrupted attempt
-		if err := n.h.LinkDel(l); err != nil {
+		if err := deleteLink(n.h, l); err != nil {
 			return err
 		}
 	}
@@ -375,10 +375,19 @@ func (n *Network) removePorts(which func(name string) bool) error {
 	for _, l := range links {
 		a := l.Attrs()
 		if a.MasterIndex == n.link && l.Type() == "veth" && which(a.Name) {
-			if err := n.h.LinkDel(l); err != nil && !errors.Is(err, unix.ENODEV) {
-				return fmt.Errorf("cannot remove %s: %w", a.Name, err)
+			if err := deleteLink(n.h, l); err != nil {
+				return err
 			}
 		}
+	}
+	return nil
+}
+
+// deleteLink deletes a link unless it has vanished since it was looked up. The kernel deletes the veth
+// pairs of a closed namespace in the background, so that can happen at any moment.
+func deleteLink(h *netlink.Handle, l netlink.Link) error {
+	if err := h.LinkDel(l); err != nil && !errors.Is(err, unix.ENODEV) {
+		return fmt.Errorf("cannot remove %s: %w", l.Attrs().Name, err)
 	}
 	return nil
 }
@@ -391,8 +400,8 @@ func (n *Network) Purge() error {
 		return err
 	}
 	if l, err := n.h.LinkByName(n.bridge); err == nil {
-		if err := n.h.LinkDel(l); err != nil {
-			return fmt.Errorf("cannot remove bridge %s: %w", n.bridge, err)
+		if err := deleteLink(n.h, l); err != nil {
+			return err
 		}
 	}
 	return errors.Join(os.RemoveAll(n.ipam.path), os.RemoveAll(spare(n.ipam.path)))

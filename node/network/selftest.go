@@ -120,8 +120,8 @@ func (n *Network) keptOut(ctx context.Context, pod netns.NsHandle, addr, from ne
 func (n *Network) plug(ns netns.NsHandle, from netip.Addr) error {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name = "bertht-" + n.tag
-	if old, err := n.h.LinkByName(attrs.Name); err == nil { // left by a process that was killed
-		if err := n.h.LinkDel(old); err != nil {
+	if old, err := n.h.LinkByName(attrs.Name); err == nil { // left by an earlier test
+		if err := deleteLink(n.h, old); err != nil {
 			return err
 		}
 	}

@@ -70,3 +70,26 @@ func TestSelfTest(t *testing.T) {
 		t.Errorf("the test has kept the address %s", a)
 	}
 }
+
+// The links of one test vanish in the background, possibly just when the next test has found them.
+func TestLinkVanishesBeforeItIsDeleted(t *testing.T) {
+	n := newLab(t).nodes["n1"].net
+	pod, err := newNamespace()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pod.Close()
+	if _, err := n.Attach(testPod, handlePath(pod)); err != nil {
+		t.Fatal(err)
+	}
+	found, err := n.h.LinkByName(n.port(testPod))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := n.h.LinkDel(found); err != nil {
+		t.Fatal(err)
+	}
+	if err := deleteLink(n.h, found); err != nil {
+		t.Error(err)
+	}
+}

@@ -305,7 +305,7 @@ func (c *Cluster) Down(ctx context.Context, report func(string), sweep func(data
 		}
 	}
 	for _, name := range bridges {
-		errs = append(errs, c.removeBridge(name))
+		errs = append(errs, removeLink(name))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err

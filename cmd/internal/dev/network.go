@@ -234,10 +234,8 @@ func (c *Cluster) plug(h *Host, ns netns.NsHandle) error {
 	la := netlink.NewLinkAttrs()
 	la.Name = c.cable(h)
 	la.MasterIndex = bridge.Attrs().Index
-	if old, err := netlink.LinkByName(la.Name); err == nil {
-		if err := netlink.LinkDel(old); err != nil {
-			return err
-		}
+	if err := removeLink(la.Name); err != nil {
+		return err
 	}
 	veth := &netlink.Veth{LinkAttrs: la, PeerName: "eth0", PeerNamespace: netlink.NsFd(int(ns))}
 	if err := netlink.LinkAdd(veth); err != nil {
@@ -272,10 +270,8 @@ func newNamed(name string) error {
 
 // removeHost removes the host's network; its link disappears with the namespace.
 func (c *Cluster) removeHost(h *Host) error {
-	if link, err := netlink.LinkByName(c.cable(h)); err == nil {
-		if err := netlink.LinkDel(link); err != nil {
-			return err
-		}
+	if err := removeLink(c.cable(h)); err != nil {
+		return err
 	}
 	if err := netns.DeleteNamed(c.netns(h.Name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("cannot remove the network namespace %s: %w", c.netns(h.Name), err)
@@ -283,7 +279,9 @@ func (c *Cluster) removeHost(h *Host) error {
 	return nil
 }
 
-func (c *Cluster) removeBridge(name string) error {
+// removeLink deletes a link if it exists. It may vanish at any moment, because the kernel deletes the
+// veth pairs of a closed namespace in the background.
+func removeLink(name string) error {
 	link, err := netlink.LinkByName(name)
 	if errors.As(err, new(netlink.LinkNotFoundError)) {
 		return nil
@@ -291,5 +289,8 @@ func (c *Cluster) removeBridge(name string) error {
 	if err != nil {
 		return err
 	}
-	return netlink.LinkDel(link)
+	if err := netlink.LinkDel(link); err != nil && !errors.Is(err, unix.ENODEV) {
+		return fmt.Errorf("cannot remove the interface %s: %w", name, err)
+	}
+	return nil
 }
