@@ -128,7 +128,7 @@ func TestRightsAreAsWritten(t *testing.T) {
 		w.write(&object.Namespace{Meta: object.Meta{Kind: object.KindNamespace, Name: ns}})
 	}
 	ask := w.vouched()
-	yes := map[string]int{}
+	yes, writes := map[string]int{}, 0
 	for seed := range seeds.Each(t, 200) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var grants []*object.Grant
@@ -136,7 +136,7 @@ func TestRightsAreAsWritten(t *testing.T) {
 			grants = append(grants, randomGrant(r, fmt.Sprintf("g%d", i)))
 		}
 		w.replace(grants)
-		for i := range 50 {
+		for range 50 {
 			who, may, kind, ns := pick(r, askings...), pick(r, object.Levels...), pick(r, "config_map", "deployment", "secret", ""), pick(r, "shop", "shop-a", "pay", "default", "")
 			host, reason := r.IntN(3) == 0, pick(r, "", "because")
 			var status int
@@ -157,7 +157,8 @@ func TestRightsAreAsWritten(t *testing.T) {
 			case "write":
 				ns, kind, host = pick(r, "shop", "pay", "shop-a"), "deployment", r.IntN(2) == 0
 				want = interpret(grants, who, "write", kind, ns, false, reason != "", today) && (!host || interpret(grants, who, "write", kind, ns, true, reason != "", today))
-				body := fmt.Sprintf(`{"spec":{"replicas":%d,"pod":{"containers":[{"name":"a","image":"a:1","privileged":%v}]}}}`, 50*int(seed)+i, host) // never as it was: that would be no write
+				writes++
+				body := fmt.Sprintf(`{"spec":{"replicas":%d,"pod":{"containers":[{"name":"a","image":"a:1","privileged":%v}]}}}`, writes, host) // never as it was: that would be no write
 				status, said = ask(who, reason, "PUT", "/v1/namespaces/"+ns+"/deployments/"+map[bool]string{true: "agent", false: "web"}[host], body)
 				if got = status == http.StatusOK; !got && status != http.StatusForbidden {
 					t.Fatalf("seed %d: %d %s", seed, status, said)
