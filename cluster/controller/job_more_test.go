@@ -261,3 +261,22 @@ func TestRandomClocks(t *testing.T) {
 		}
 	}
 }
+
+// A node may return between the loss of a try and the start of the next one.
+func TestARetryWaitsForAPodThatHasReturned(t *testing.T) {
+	w := newWorld(t, 2)
+	n := w.commit(one(migrate("long:1", func(j *object.Job) { j.Spec.Retries = 1 })))
+	w.passTime(time.Minute)
+	w.watch = func(v *state.Snapshot) {
+		if first, second := w.pod("migrate-1-0"), w.pod("migrate-1-0-2"); first != nil && !first.Terminal() && second != nil {
+			w.t.Fatalf("the second try exists while the first one is %s", first.Status.Phase)
+		}
+	}
+	node := w.pod("migrate-1-0").Spec.Node
+	w.dead[node] = true
+	w.setNode(node, object.NodeLost)
+	w.runUntilIdle()
+	delete(w.dead, node)
+	w.setNode(node, object.NodeReady)
+	w.waitForPhase(n, object.RevisionHealthy)
+}
