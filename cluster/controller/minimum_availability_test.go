@@ -84,3 +84,17 @@ func TestAFailedVersionGoesBackWhateverWasPromised(t *testing.T) {
 	})
 	w.waitForPhase(n, object.RevisionReverted)
 }
+
+// The superseding revision has no promise that would hold the rollout, but is about to replace its version.
+func TestAHeldRolloutWaitsForItsWave(t *testing.T) {
+	w, n := promising(t, 4)
+	w.waitForPhase(n, object.RevisionPaused)
+	w.watch = func(*state.Snapshot) {
+		if pods := w.livePods("web")["ok:2"]; len(pods) > 0 {
+			w.t.Fatalf("the superseded version has started %v", pods)
+		}
+	}
+	next := w.commit(one(web("ok:1", 1, named("first"))), one(web("ok:3", 4, unsurged)))
+	w.queue.Seed(w.view()) // any event may wake the deployment
+	w.waitForPhase(next, object.RevisionHealthy)
+}

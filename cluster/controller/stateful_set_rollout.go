@@ -73,7 +73,7 @@ func (m *statefulSetReconciler) reconcileMembers(problem *failure) {
 		m.wakeIn(retryDelay)
 	case len(r.old) == 0 && !r.busy && !extra: // also after a failure: its cause is gone
 		m.completeRollout()
-	case st.Reason != "" && st.Reason != object.ReasonPromise: // it waits for a new specification, or for a person
+	case st.Reason != "" && (st.Reason != object.ReasonPromise || m.waitsForWave(m.set)): // it waits for a new specification, or for a person
 	case r.bad != nil && st.Phase != object.RolloutStable:
 		m.fail(r.bad)
 	case m.set.Spec.Paused:
