@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -73,17 +74,31 @@ func (r *simulation) hasRevisionEnded(ref object.Ref) bool {
 		if isInconclusive(rev) {
 			return false
 		}
-		r.outcome, r.reason = OutcomeFailed, rev.Status.Message
-		if r.reason == "" {
-			r.reason = rev.Status.Reason
-		}
-		if !rev.Status.Object.IsZero() {
-			r.reason = rev.Status.Object.Address() + ": " + r.reason
-		}
+		r.outcome, r.reason = OutcomeFailed, describeFailure(rev)
 	default:
 		return false
 	}
 	return true
+}
+
+func describeFailure(rev *object.Revision) string {
+	reason := cmp.Or(rev.Status.Message, rev.Status.Reason)
+	if rev.Status.Object.IsZero() {
+		return reason
+	}
+	return rev.Status.Object.Address() + ": " + reason
+}
+
+// outcomeAtRest returns the outcome when nothing more would happen although a revision has not ended.
+// The simulation lets every check pass that can be measured, so one that is still inconclusive cannot
+// run, and the revision stays paused.
+func (r *simulation) outcomeAtRest() (outcome, reason string) {
+	for _, ref := range r.revisions {
+		if rev, ok := state.Find[*object.Revision](r.fork.Snapshot(), ref); ok && isInconclusive(rev) {
+			return OutcomeFailed, describeFailure(rev)
+		}
+	}
+	return OutcomeUnfinished, "nothing more would happen; " + r.describeWaiting()
 }
 
 // describeWaiting returns what the revision still waits for.
