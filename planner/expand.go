@@ -157,7 +157,7 @@ func Elsewhere(v *state.Snapshot, d *plan.Desired) []plan.Desired {
 	slices.Sort(stacks)
 	out := make([]plan.Desired, len(stacks))
 	for i, stack := range stacks {
-		out[i] = FormerOf(v, stack).Desired
+		out[i] = declaredState(v, stack).Desired
 		out[i].Cause, out[i].Target = "", 0
 	}
 	return out

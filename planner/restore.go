@@ -2,6 +2,7 @@ package planner
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -11,8 +12,19 @@ import (
 
 // FormerOf returns the desired state of a stack in a snapshot. A revision that was in progress
 // counts as complete. One that had failed and waited for a decision counts as reverted, and is
-// named.
+// named. Objects that had no stack are released if the stack has taken them over since.
 func FormerOf(v *state.Snapshot, stack string) plan.Former {
+	f := declaredState(v, stack)
+	for _, ref := range slices.SortedFunc(maps.Keys(Declared(v, "")), object.Ref.Compare) {
+		if k := ref.Kind; k != object.KindNode && k != object.KindNetwork && k != object.KindVolume { // these stay anyway
+			f.Desired.Removals = append(f.Desired.Removals, plan.Removal{Ref: ref})
+		}
+	}
+	return f
+}
+
+// declaredState is FormerOf with only the objects of the stack.
+func declaredState(v *state.Snapshot, stack string) plan.Former {
 	f, objects := former(v, stack)
 	f.Desired.Objects = asDesired(stack, objects)
 	return f
@@ -61,7 +73,7 @@ func addStacksWithInstances(v *state.Snapshot, r *plan.Restore) {
 	for i := range len(r.Stacks) {
 		for _, other := range Elsewhere(v, &r.Stacks[i].Desired) {
 			if !slices.ContainsFunc(r.Stacks, func(f plan.Former) bool { return f.Desired.Stack == other.Stack }) {
-				r.Stacks = append(r.Stacks, FormerOf(v, other.Stack))
+				r.Stacks = append(r.Stacks, declaredState(v, other.Stack))
 			}
 		}
 	}
