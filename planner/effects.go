@@ -219,7 +219,11 @@ func describeRestarts(e object.Effects) string {
 func describeBreaks(e object.Effects) string {
 	var list []string
 	for _, x := range e.Breaks {
-		list = append(list, fmt.Sprintf("%s uses %s, which %s", withStack(x.From.String(), x.Stack), x.To.Address(), x.Detail))
+		text := fmt.Sprintf("%s uses %s, which %s", withStack(x.From.String(), x.Stack), x.To.Address(), x.Detail)
+		if x.Revision > 0 {
+			text += fmt.Sprintf(" (revision %d of %s has not ended, and may fail and be reverted)", x.Revision, x.Stack)
+		}
+		list = append(list, text)
 	}
 	if n := e.Unreadable.Breaks; n > 0 {
 		list = slices.Insert(list, 0, counted(n, "reference")+" of objects that you may not read")

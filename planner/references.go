@@ -53,12 +53,35 @@ func brokenReferences(v *state.Snapshot, p *object.Plan) []object.BrokenReferenc
 			x.findLostKeys(before)
 		}
 	}
+	x.noteOpenRevisions(p.Stacks())
 	slices.SortStableFunc(x.found, func(a, b object.BrokenReference) int { return cmp.Or(a.From.Compare(b.From), a.To.Compare(b.To)) })
 	return slices.CompactFunc(x.found, func(a, b object.BrokenReference) bool { return a.From == b.From && a.To == b.To })
 }
 
 func (x *references) add(from object.Object, to object.Ref, detail string) {
 	x.found = append(x.found, object.BrokenReference{From: from.Ref(), Stack: from.Head().Stack, To: to, Detail: detail})
+}
+
+// noteOpenRevisions adds the unfinished revisions that are responsible for the objects with broken
+// references. Those of the plan's own stacks are superseded.
+func (x *references) noteOpenRevisions(own []string) {
+	responsible := map[string]map[object.Ref]bool{} // by stack
+	for i := range x.found {
+		b := &x.found[i]
+		rev, ok := x.before.NewestRevision(b.Stack)
+		if !ok || rev.Status.Phase.Final() || slices.Contains(own, b.Stack) {
+			continue
+		}
+		if responsible[b.Stack] == nil {
+			responsible[b.Stack] = map[object.Ref]bool{}
+			for _, r := range controller.Inherited(x.before, b.Stack) {
+				responsible[b.Stack][r] = true
+			}
+		}
+		if responsible[b.Stack][b.From] {
+			b.Revision = rev.Spec.Number
+		}
+	}
 }
 
 // noteGone notes an object that no longer has its name after the plan. successor is the object under

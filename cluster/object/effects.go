@@ -26,6 +26,8 @@ type BrokenReference struct {
 	Stack  string `json:"stack,omitempty"` // of From
 	To     Ref    `json:"to"`
 	Detail string `json:"detail"` // what becomes of To: "is destroyed"
+	// Revision is the unfinished revision of Stack that is responsible for From, or 0. It may fail by this.
+	Revision int `json:"revision,omitempty"`
 }
 
 // SupersededRevision is a revision that is still being applied when a plan is made.
