@@ -14,6 +14,12 @@ import (
 // it is backing off, so that the pod takes no room. The zero value is ready to use. It is not safe
 // for concurrent use.
 type Binder struct {
+	// ControllersBusy is set by the caller while controllers have work. The change that has made room for
+	// an unplaceable pod may be about to replace that pod, too, so such a round waits for them, as in a
+	// forecast.
+	ControllersBusy bool
+	postponedUntil  time.Time // zero if no round is waiting
+
 	suspects map[object.Ref]*suspect
 	// yield is whether the next round is only for pods that are not backing off. Otherwise many
 	// refused pods could take turns at the last free room.
@@ -34,7 +40,29 @@ type suspect struct {
 // in batches. The caller commits the batches and passes each outcome to Done before the next round.
 func (b *Binder) Place(s *Scheduler, v *state.Snapshot, now time.Time) (Result, []Batch) {
 	r := s.Place(without(v, b.holdBack(v, now)), now, 0)
+	if b.postpones(v, r.Placed, now) {
+		return Result{Unplaced: r.Unplaced}, nil
+	}
 	return r, split(r.Changes, func(pod object.Ref) bool { return b.suspects[pod] != nil })
+}
+
+// controllerPatience is the longest time that a round waits for the controllers, which may never be idle
+// in a large cluster.
+const controllerPatience = time.Second
+
+// postpones reports whether a round has to wait for the controllers.
+func (b *Binder) postpones(v *state.Snapshot, placed []object.Placement, now time.Time) bool {
+	if b.postponedUntil.IsZero() {
+		b.postponedUntil = now.Add(controllerPatience)
+	}
+	if b.ControllersBusy && now.Before(b.postponedUntil) && slices.ContainsFunc(placed, func(x object.Placement) bool {
+		p, _ := state.Find[*object.Pod](v, x.Pod)
+		return p.Status.Reason == object.ReasonUnplaceable
+	}) {
+		return true
+	}
+	b.postponedUntil = time.Time{}
+	return false
 }
 
 // holdBack returns the pods that have to stay out of this round, and forgets those that are no longer
@@ -136,6 +164,9 @@ func (b *Binder) report(v *state.Snapshot, p *object.Pod, r *state.Refusal) (*st
 // NextWake returns when a pod that is held back is due for another round, which may be in the past;
 // false if there is none. A caller that skips rounds while no pod is pending ignores it then.
 func (b *Binder) NextWake() (at time.Time, ok bool) {
+	if at, ok = b.postponedUntil, !b.postponedUntil.IsZero(); ok && !b.ControllersBusy {
+		return at.Add(-controllerPatience), true
+	}
 	for _, x := range b.suspects {
 		if !x.tried && (!ok || x.Until.Before(at)) {
 			at, ok = x.Until, true

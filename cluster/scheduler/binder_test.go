@@ -133,3 +133,26 @@ func TestSplitKeepsBindingsWhole(t *testing.T) {
 		t.Errorf("%d of %d changes in %d batches; second is in %d, p7 in %d", total, len(c.Changes), len(batches), batchOf["second"], batchOf["p7"])
 	}
 }
+
+func TestRoomForAnUnplaceablePodWaitsForTheControllers(t *testing.T) {
+	pod := testPod("web", "web-0", nil, 1000, 0)
+	pod.Status.Reason = object.ReasonUnplaceable
+	w := newWorld(t, testNode("n1", "a", 2000, gib(8)), template("web", object.PodTemplate{}), pod)
+	binds := func(b *Binder, now time.Time) bool {
+		_, batches := b.Place(New(), w.v(), now)
+		return len(batches) > 0
+	}
+	b := &Binder{ControllersBusy: true}
+	if binds(b, t0) {
+		t.Fatal("the round did not wait")
+	}
+	at, ok := b.NextWake()
+	if !ok || at != t0.Add(controllerPatience) || !binds(b, at) {
+		t.Fatalf("with controllers that stay busy, the next round is due at %s (%t), and has to bind the pod", at, ok)
+	}
+	binds(b, t0)
+	b.ControllersBusy = false
+	if at, ok := b.NextWake(); !ok || at.After(t0) || !binds(b, t0) {
+		t.Fatalf("with idle controllers, the next round is due at %s (%t), and has to bind the pod", at, ok)
+	}
+}

@@ -1,0 +1,34 @@
+package scheduler
+
+import (
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// Concerns reports whether an event may change the result of a round, for example by a new pod, free room
+// or a changed node. The leader runs no round without such an event.
+func Concerns(e state.Event) bool {
+	switch e.Ref.Kind {
+	case object.KindPod:
+		if e.Part != object.PartStatus {
+			return true
+		}
+		p, ok := e.After.(*object.Pod)
+		return ok && p.Terminal()
+	case object.KindNode, object.KindTemplate:
+		return true
+	case object.KindVolume: // a pod may wait for its source, or for the end of a task
+		return e.Part != object.PartStatus || e.After.(*object.PersistentVolume).Spec.Task != nil
+	}
+	was, _ := e.Before.(object.Workload)
+	is, _ := e.After.(object.Workload)
+	if was == nil || is == nil {
+		return false
+	}
+	if d, ok := is.(*object.Deployment); ok && d.Status.Phase != was.(*object.Deployment).Status.Phase {
+		return true // see outgoingPods
+	}
+	_, before := was.Pods()
+	_, after := is.Pods()
+	return before.Observed != after.Observed // see awaitsOwner
+}
