@@ -22,6 +22,8 @@ type actor struct {
 	config *config
 	id     int
 	waits  bool // for the cluster to come to rest afterwards
+
+	allowsUnplaced bool // always, and not only by chance
 }
 
 // action is something that happens to the cluster. It reports whether it was possible.
@@ -198,7 +200,7 @@ func (a actor) commit(p *proposal) bool {
 		a.watch = newWatch(before, p.plan)
 		defer func() { a.watch = nil }()
 	}
-	p.apply.AllowUnplaced = a.percent(40)
+	p.apply.AllowUnplaced = a.percent(40) || a.allowsUnplaced
 	revisions, err := a.masters.apply(&p.apply)
 	if err != nil {
 		a.counts["apply refused as "+string(object.CodeOf(err))]++
@@ -332,20 +334,27 @@ func (a actor) snapshot() bool {
 }
 
 func (a actor) restore() bool {
-	then := a.backup
-	r := &plan.Restore{Snapshot: object.RestoredFrom{File: "backup.snap", Cluster: a.masters.keys.Cluster(), Index: then.Index(), Time: epoch}}
-	title, all := "berth plan restore", a.percent(60)
+	var stacks []string
+	all := a.percent(60)
 	for _, c := range a.project.configs {
 		if all || c == a.config {
-			r.Stacks = append(r.Stacks, planner.FormerOf(then, c.stack))
-			title += " --stack " + c.stack
+			stacks = append(stacks, c.stack)
 		}
 	}
-	p := a.plan(title, fixed(plan.Request{Restore: r}))
+	return a.commit(a.planRestore(stacks))
+}
+
+func (w *world) planRestore(stacks []string) *proposal {
+	then := w.backup
+	r := &plan.Restore{Snapshot: object.RestoredFrom{File: "backup.snap", Cluster: w.masters.keys.Cluster(), Index: then.Index(), Time: epoch}}
+	for _, stack := range stacks {
+		r.Stacks = append(r.Stacks, planner.FormerOf(then, stack))
+	}
+	p := w.plan("berth plan restore --stack "+strings.Join(stacks, " --stack "), fixed(plan.Request{Restore: r}))
 	if p != nil {
 		p.apply.Sealed = desired.Sealed(p.plan, then)
 	}
-	return a.commit(p)
+	return p
 }
 
 func (a actor) destroy() bool {

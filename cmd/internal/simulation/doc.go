@@ -6,6 +6,7 @@
 // leaders fail. Everything follows from a seed.
 //
 //	simulation_test.go  the scenario of a seed, shrinking, and the report of a failure
+//	cases_test.go       scenarios in testdata that are written out, for faults that were fixed
 //	config_test.go      the model of a stack's configuration; render_test.go writes it as HCL
 //	features_test.go    the kinds and fields that are generated
 //	edits_test.go       what people change in a configuration

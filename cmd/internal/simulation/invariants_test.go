@@ -171,6 +171,14 @@ func planDoesOnlyWhatItShowed(x *watch, after *state.Snapshot) error {
 			}
 		}
 	}
+	for _, b := range x.plan.Effects.Breaks {
+		if rev, ok := state.Find[*object.Revision](after, revisionRef(b.Stack, b.Revision)); ok && rev.Status.RevertedBy > 0 {
+			back, _ := state.Find[*object.Revision](after, revisionRef(b.Stack, rev.Status.RevertedBy))
+			for i := range back.Spec.Changes {
+				shown[back.Spec.Changes[i].Ref] = true // the plan warned of this revert
+			}
+		}
+	}
 	was, is := declaredObjects(x.before), declaredObjects(after)
 	for _, ref := range slices.Concat(sorted(was), sorted(is)) {
 		if _, existed := x.before.Get(ref); existed && was[ref] == nil && ref.Kind == object.KindVolume {

@@ -40,7 +40,7 @@ func newLeader(v *state.Snapshot) *leader {
 
 func (l *leader) observe(v *state.Snapshot, events []state.Event) {
 	l.queue.Observe(v, events)
-	l.podsDue = l.podsDue || len(events) > 0
+	l.podsDue = l.podsDue || slices.ContainsFunc(events, scheduler.Concerns)
 }
 
 // idleQueue returns a copy of the queue if it has only alarms, and otherwise nil.
@@ -125,7 +125,12 @@ func (w *world) commitProposed() bool {
 // schedule runs a round of the scheduler, and reports whether it has written anything.
 func (w *world) schedule() bool {
 	l := w.leader
-	if !l.podsDue || w.state().PendingCount() == 0 {
+	if w.state().PendingCount() == 0 {
+		l.binder = scheduler.Binder{}
+		return false
+	}
+	l.binder.ControllersBusy = l.queue.Len() > 0
+	if at, ok := l.binder.NextWake(); !l.podsDue && (!ok || w.now.Before(at)) {
 		return false
 	}
 	l.podsDue = false
@@ -135,7 +140,8 @@ func (w *world) schedule() bool {
 		refusal, _ := l.binder.Done(w.state(), b, err, w.now)
 		w.require("no write is refused forever", noWriteIsRefusedForever("the scheduler", err, true, refusal))
 	}
-	return len(batches) > 0
+	_, postponed := l.binder.NextWake()
+	return len(batches) > 0 || postponed && l.binder.ControllersBusy
 }
 
 // round lets every part of the cluster work once, and reports whether any had something to write.

@@ -120,9 +120,22 @@ func (w *world) commit(batch []object.Changeset) []error {
 // isActivity reports whether an event is part of a rollout, and not of routine work.
 func isActivity(v *state.Snapshot, e *state.Event) bool {
 	if p, ok := changed(e).(*object.Pod); ok {
-		return !isScheduled(v, p)
+		return !isScheduled(v, p) && !repeatsCheck(v, p.Owner)
+	}
+	if was, ok := e.Before.(*object.Revision); ok && e.After != nil && was.Status.Reason == object.ReasonInconclusive {
+		return e.After.(*object.Revision).Status.Reason != was.Status.Reason
+	}
+	if repeatsCheck(v, e.Ref) {
+		return false
 	}
 	return e.Ref.Kind == object.KindRevision || e.Ref.Kind == object.KindNode || e.Ref.Kind.Rolls()
+}
+
+// repeatsCheck reports whether a deployment is paused for an inconclusive check, which it repeats until
+// it has a result.
+func repeatsCheck(v *state.Snapshot, r object.Ref) bool {
+	d, ok := state.Find[*object.Deployment](v, r)
+	return ok && d.Status.Reason == object.ReasonInconclusive
 }
 
 // changed returns the object of an event.

@@ -1,0 +1,138 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rogpeppe/go-internal/txtar"
+
+	"github.com/berthdev/berth/cluster/plan"
+)
+
+// TestCases runs the scenarios in testdata/*.txtar against all invariants, on fast and on slow nodes.
+// Unlike a seed, such a case stays the same when the generator changes. Each line is one of:
+//
+//	apply STACK DIR [pause]  plan and apply the files below DIR, and wait until the cluster is at rest
+//	begin STACK DIR [pause]  the same without waiting
+//	rollback STACK NUMBER
+//	snapshot
+//	restore STACK...
+//	lose NODE                cut a node off from the masters
+//	return NODE
+//	wait DURATION
+//	rest                     wait until the cluster is at rest
+//	shows TEXT               the outcome, reason or warnings of the last plan contain the text
+//	is TEXT                  the description of the cluster contains the text
+func TestCases(t *testing.T) {
+	paths, err := filepath.Glob("testdata/*.txtar")
+	if err != nil || len(paths) == 0 {
+		t.Fatal("no cases found: ", err)
+	}
+	m := newMasters(t)
+	runs := uint64(0)
+	for _, path := range paths {
+		t.Run(strings.TrimSuffix(filepath.Base(path), ".txtar"), func(t *testing.T) {
+			archive, err := txtar.ParseFile(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, startTime := range slices.Compact(slices.Clone(startTimes)) {
+				runs++
+				d := newDice(0, 0, 1)
+				s := script{actor: actor{world: newWorld(m, runs<<16, d), dice: d, allowsUnplaced: true}, archive: archive}
+				for _, n := range s.nodes {
+					n.startTime = startTime
+				}
+				if s.run(); s.failure != nil {
+					t.Fatalf("with pods that start in %s:\n%s", startTime, s.report())
+				}
+			}
+		})
+	}
+}
+
+// script runs one case.
+type script struct {
+	actor
+	archive *txtar.Archive
+	last    *proposal
+}
+
+func (s *script) run() {
+	for line := range strings.Lines(string(s.archive.Comment)) {
+		if words := strings.Fields(line); len(words) > 0 && words[0][0] != '#' && s.failure == nil {
+			s.require(strings.TrimSpace(line), s.do(words[0], words[1:]))
+		}
+	}
+	if s.failure == nil {
+		s.finish()
+	}
+}
+
+func (s *script) do(command string, args []string) error {
+	s.waits = command != "begin"
+	text := strings.Join(args, " ")
+	switch command {
+	case "apply", "begin":
+		return s.apply(s.planFiles(command+" "+text, args[0], s.filesIn(args[1]), strings.Join(args[2:], "")))
+	case "rollback":
+		number, err := strconv.Atoi(args[1])
+		if err != nil {
+			return err
+		}
+		return s.apply(s.plan("rollback "+text, fixed(plan.Request{Revision: &plan.Revision{Stack: args[0], Number: number}})))
+	case "snapshot":
+		s.snapshot()
+	case "restore":
+		return s.apply(s.planRestore(args))
+	case "lose":
+		s.nodes[slices.Index(nodeNames, text)].disconnect(s.now, true)
+		s.atRest = false
+	case "return":
+		s.nodes[slices.Index(nodeNames, text)].reconnect(s.now)
+		s.atRest = false
+	case "wait":
+		d, err := time.ParseDuration(text)
+		s.pass(d)
+		return err
+	case "rest":
+		s.rest()
+	case "shows":
+		return contains(fmt.Sprint(s.last.plan.Forecast.Outcome, " ", s.last.plan.Forecast.Reason, " ", s.last.plan.Warnings), text)
+	case "is":
+		return contains(describeCluster(s.state()), text)
+	default:
+		return errors.New("there is no such command")
+	}
+	return nil
+}
+
+func (s *script) apply(p *proposal) error {
+	if s.last = p; !s.commit(p) {
+		return errors.New("the plan is empty or refused")
+	}
+	return nil
+}
+
+func (s *script) filesIn(dir string) files {
+	out := files{}
+	for _, f := range s.archive.Files {
+		if name, ok := strings.CutPrefix(f.Name, dir+"/"); ok {
+			out[name] = string(f.Data)
+		}
+	}
+	return out
+}
+
+func contains(whole, part string) error {
+	if !strings.Contains(whole, part) {
+		return fmt.Errorf("that is not in: %s", whole)
+	}
+	return nil
+}
