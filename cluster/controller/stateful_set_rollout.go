@@ -25,9 +25,12 @@ func (m *statefulSetReconciler) startRollout() {
 		st.Retries, st.Retried = m.set.Spec.Retries, time.Time{}
 		st.Lowest, st.LowestAt = m.set.Spec.Replicas, m.now
 		m.status.From, m.status.Early = m.highest+1, nil
-		if st.Proven == m.version || m.set.Spec.Update.Strategy == "recreate" {
+		if st.Proven == m.version {
 			m.status.From = 0
 		}
+	}
+	if m.set.Spec.Update.Strategy == "recreate" { // also if the rollout began with another strategy
+		m.status.From = 0
 	}
 	if st.Retries != m.set.Spec.Retries {
 		st.Retries, st.Retried = m.set.Spec.Retries, m.now
