@@ -225,6 +225,7 @@ func (w *world) noteCommit(p *proposal, fresh bool) {
 	for i := range p.plan.Changes {
 		w.counts["kind "+string(p.plan.Changes[i].Ref.Kind.Base())]++
 	}
+	maps.DeleteFunc(w.history.applied, func(_ string, x *proposal) bool { return x.plan.Restore != nil }) // it covers this stack, too
 	switch {
 	case p.plan.Operation != nil:
 		w.noteManualChange()

@@ -117,6 +117,9 @@ func (s *script) apply(p *proposal) error {
 	if s.last = p; !s.commit(p) {
 		return errors.New("the plan is empty or refused")
 	}
+	if s.waits {
+		s.rest()
+	}
 	return nil
 }
 
