@@ -1,0 +1,96 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// The stacks of a restore roll side by side, each with its own waves. A workload that reads a config map
+// or secret of another one waits until that has been restored. It would otherwise roll twice, or fail
+// for an object that is about to exist.
+
+// siblingPoll is how often a revision looks at another one of its restore, whose events do not wake it.
+const siblingPoll = time.Second
+
+// awaitedSibling returns the other revision of a restore that has yet to write what a change reads, or
+// nil. Revisions that would wait for each other do not wait.
+func (a *revisionReconciler) awaitedSibling(c *object.RevisionChange) *object.Revision {
+	first := a.siblings.writerOfReads(c)
+	if first == nil || a.siblings.leadsBack(first, map[string]bool{}) {
+		return nil
+	}
+	return first
+}
+
+// waitForSibling waits for a revision that has its own deadlines, or that names a person or node.
+func (a *revisionReconciler) waitForSibling(other *object.Revision) gate {
+	if message := other.Status.Message; NamesPersonOrNode(message) {
+		a.waitOutside(message)
+	} else if a.waits.note == "" {
+		a.waits.note = fmt.Sprintf("waits until %s has restored what its workloads read", other.Name)
+	}
+	return a.waitForTime(a.now.Add(siblingPoll))
+}
+
+// siblings finds the revisions that were committed together with one.
+type siblings struct {
+	v       *state.Snapshot
+	of      *object.Revision
+	writers map[object.Ref]*object.Revision // of the contents that are not written yet; nil: not looked up
+}
+
+// writerOfReads returns the running revision of another stack that has yet to write something that the
+// pods of a change read, or nil.
+func (s *siblings) writerOfReads(c *object.RevisionChange) *object.Revision {
+	t := object.TemplateOf(c.After.Object)
+	if s.of.Spec.Cause != object.CauseRestore || t == nil {
+		return nil
+	}
+	stack := c.After.Head().Stack
+	for _, r := range t.ReadRefs(c.Ref.Namespace) {
+		if o, ok := s.v.Get(r); ok && o.Head().Stack == stack {
+			continue
+		}
+		if rev := s.writerOf(r); rev != nil && rev.Spec.Stack != stack {
+			return rev
+		}
+	}
+	return nil
+}
+
+func (s *siblings) writerOf(content object.Ref) *object.Revision {
+	if s.writers == nil {
+		s.writers = map[object.Ref]*object.Revision{}
+		for _, key := range openRevisions(s.v) {
+			rev, _ := state.Find[*object.Revision](s.v, key)
+			if rev.Created != s.of.Created || rev.Status.Phase != object.RevisionRunning {
+				continue
+			}
+			for _, c := range rev.Unwritten() {
+				if object.ReloadOf(c.After.Object) != "" {
+					s.writers[c.Ref] = rev
+				}
+			}
+		}
+	}
+	return s.writers[content]
+}
+
+// leadsBack reports whether the open wave of a revision waits, directly or not, for the one of s.
+func (s *siblings) leadsBack(rev *object.Revision, seen map[string]bool) bool {
+	if rev.Name == s.of.Name {
+		return true
+	}
+	if seen[rev.Name] {
+		return false
+	}
+	seen[rev.Name] = true
+	return slices.ContainsFunc(rev.Unwritten(), func(c *object.RevisionChange) bool {
+		next := s.writerOfReads(c)
+		return c.Wave <= rev.Status.Wave && next != nil && s.leadsBack(next, seen)
+	})
+}
