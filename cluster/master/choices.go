@@ -147,12 +147,11 @@ func (x *choices) choose(ask scheduler.Question) scheduler.Choice {
 		x.schedulers[ask.Scheduler] = s
 	}
 	if q.answered {
-		q.answered = false
 		why := x.refuse(ask, q)
 		if why == "" {
-			delete(x.pods, key)
-			return scheduler.Choice{Node: q.node}
+			return scheduler.Choice{Node: q.node} // the answer is kept, because the round may be postponed
 		}
+		q.answered = false
 		q.again = x.now.Add(min(firstRetry<<min(q.failures, 20), lastRetry))
 		if q.silent { // a question costs nothing until the program is there again
 			q.again = x.now.Add(firstRetry)

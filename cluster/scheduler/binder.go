@@ -15,8 +15,7 @@ import (
 // for concurrent use.
 type Binder struct {
 	// ControllersBusy is set by the caller while controllers have work. The change that has made room for
-	// an unplaceable pod may be about to replace that pod, too, so such a round waits for them, as in a
-	// forecast.
+	// a waiting pod may be about to remove that pod, too, so such a round waits for them, as in a forecast.
 	ControllersBusy bool
 	postponedUntil  time.Time // zero if no round is waiting
 
@@ -39,29 +38,33 @@ type suspect struct {
 // Place runs a round of s without the pods that are held back, and returns its result and its changes
 // in batches. The caller commits the batches and passes each outcome to Done before the next round.
 func (b *Binder) Place(s *Scheduler, v *state.Snapshot, now time.Time) (Result, []Batch) {
+	if b.ControllersBusy && now.Before(b.postponedUntil) {
+		return Result{}, nil
+	}
 	r := s.Place(without(v, b.holdBack(v, now)), now, 0)
 	if b.postpones(v, r.Placed, now) {
-		return Result{Unplaced: r.Unplaced}, nil
+		return Result{}, nil
 	}
 	return r, split(r.Changes, func(pod object.Ref) bool { return b.suspects[pod] != nil })
 }
 
 // controllerPatience is the longest time that a round waits for the controllers, which may never be idle
 // in a large cluster.
-const controllerPatience = time.Second
+const controllerPatience = 500 * time.Millisecond
 
 // postpones reports whether a round has to wait for the controllers.
 func (b *Binder) postpones(v *state.Snapshot, placed []object.Placement, now time.Time) bool {
-	if b.postponedUntil.IsZero() {
-		b.postponedUntil = now.Add(controllerPatience)
-	}
-	if b.ControllersBusy && now.Before(b.postponedUntil) && slices.ContainsFunc(placed, func(x object.Placement) bool {
-		p, _ := state.Find[*object.Pod](v, x.Pod)
-		return p.Status.Reason == object.ReasonUnplaceable
-	}) {
-		return true
-	}
+	waited := !b.postponedUntil.IsZero()
 	b.postponedUntil = time.Time{}
+	if waited || !b.ControllersBusy {
+		return false
+	}
+	for _, x := range placed {
+		if p, _ := state.Find[*object.Pod](v, x.Pod); p.Status.Message != "" { // an earlier round has said why it waits
+			b.postponedUntil = now.Add(controllerPatience)
+			return true
+		}
+	}
 	return false
 }
 
@@ -161,7 +164,7 @@ func (b *Binder) report(v *state.Snapshot, p *object.Pod, r *state.Refusal) (*st
 	return r, append(records, r.Record(v))
 }
 
-// NextWake returns when a pod that is held back is due for another round, which may be in the past;
+// NextWake returns when a round is due for a pod that is held back or postponed, which may be in the past;
 // false if there is none. A caller that skips rounds while no pod is pending ignores it then.
 func (b *Binder) NextWake() (at time.Time, ok bool) {
 	if at, ok = b.postponedUntil, !b.postponedUntil.IsZero(); ok && !b.ControllersBusy {
@@ -174,6 +177,9 @@ func (b *Binder) NextWake() (at time.Time, ok bool) {
 	}
 	return at, ok
 }
+
+// Postponed reports whether the last round waits for the controllers, and so has no result.
+func (b *Binder) Postponed() bool { return !b.postponedUntil.IsZero() }
 
 // RefusedPods returns the number of pods with a reported refusal.
 func (b *Binder) RefusedPods() int {

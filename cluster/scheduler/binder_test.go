@@ -134,9 +134,9 @@ func TestSplitKeepsBindingsWhole(t *testing.T) {
 	}
 }
 
-func TestRoomForAnUnplaceablePodWaitsForTheControllers(t *testing.T) {
+func TestRoomForAWaitingPodWaitsForTheControllers(t *testing.T) {
 	pod := testPod("web", "web-0", nil, 1000, 0)
-	pod.Status.Reason = object.ReasonUnplaceable
+	pod.Status.Message = "waits until pods on n1 have ended"
 	w := newWorld(t, testNode("n1", "a", 2000, gib(8)), template("web", object.PodTemplate{}), pod)
 	binds := func(b *Binder, now time.Time) bool {
 		_, batches := b.Place(New(), w.v(), now)

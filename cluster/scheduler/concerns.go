@@ -20,15 +20,7 @@ func Concerns(e state.Event) bool {
 	case object.KindVolume: // a pod may wait for its source, or for the end of a task
 		return e.Part != object.PartStatus || e.After.(*object.PersistentVolume).Spec.Task != nil
 	}
-	was, _ := e.Before.(object.Workload)
-	is, _ := e.After.(object.Workload)
-	if was == nil || is == nil {
-		return false
-	}
-	if d, ok := is.(*object.Deployment); ok && d.Status.Phase != was.(*object.Deployment).Status.Phase {
-		return true // see outgoingPods
-	}
-	_, before := was.Pods()
-	_, after := is.Pods()
-	return before.Observed != after.Observed // see awaitsOwner
+	was, _ := e.Before.(*object.Deployment)
+	is, _ := e.After.(*object.Deployment)
+	return was != nil && is != nil && was.Status.Phase != is.Status.Phase // see outgoingPods
 }

@@ -140,8 +140,7 @@ func (w *world) schedule() bool {
 		refusal, _ := l.binder.Done(w.state(), b, err, w.now)
 		w.require("no write is refused forever", noWriteIsRefusedForever("the scheduler", err, true, refusal))
 	}
-	_, postponed := l.binder.NextWake()
-	return len(batches) > 0 || postponed && l.binder.ControllersBusy
+	return len(batches) > 0 || l.binder.Postponed()
 }
 
 // round lets every part of the cluster work once, and reports whether any had something to write.
