@@ -396,3 +396,13 @@ func TestAnAbortOfAReaderEndsWithTheRevert(t *testing.T) {
 		t.Errorf("%v: %s", brief(*p), p.Forecast.Reason)
 	}
 }
+
+// The pods of a reader keep their content while the config map is missing.
+func TestContentThatComesBackRestartsNothing(t *testing.T) {
+	c := withReader(t)
+	c.deploy(inStack("settings"))
+	if p := c.make(inStack("settings", configMap("conf", "a"))); len(p.Effects.Restarts) > 0 || p.Forecast.Start > 0 {
+		t.Errorf("%+v, and %d pods start", p.Effects.Restarts, p.Forecast.Start)
+	}
+	onlyRestart(t, c.make(inStack("settings", configMap("conf", "b"))), "app", 2)
+}

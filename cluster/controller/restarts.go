@@ -2,6 +2,7 @@ package controller
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -26,23 +27,44 @@ func Restarts(v *state.Snapshot, after object.Object) []object.Restart {
 			add(r, pods)
 		}
 	} else if rolls := object.RollingDigest(before) != object.RollingDigest(after); rolls || before == nil {
+		then := sync.OnceValue(func() *state.Snapshot { return withCreated(v, after) })
 		for _, k := range object.Workloads() {
 			if !k.Rolls() {
 				continue
 			}
 			for r := range v.Readers(after.Ref(), k) {
-				if w, ok := state.Find[object.Workload](v, r); ok {
-					// A reader that lacked the object goes on with its rollout, however it reloads.
-					if x, _ := w.Rollout(); rolls || x.Status.Reason == object.ReasonConfig {
-						want, _ := w.Pods()
-						add(r, want)
-					}
+				w, ok := state.Find[object.Workload](v, r)
+				if !ok {
+					continue
+				}
+				// A reader that lacked the object goes on with its rollout, however it reloads, unless its
+				// pods have this very content.
+				x, _ := w.Rollout()
+				lacked := x.Status.Reason == object.ReasonConfig
+				if want, _ := w.Pods(); (rolls || lacked) && !(before == nil && lacked && isComplete(then(), w)) {
+					add(r, want)
 				}
 			}
 		}
 	}
 	slices.SortFunc(out, func(a, b object.Restart) int { return a.Workload.Compare(b.Workload) })
 	return out
+}
+
+// withCreated returns a snapshot in which an object exists.
+func withCreated(v *state.Snapshot, o object.Object) *state.Snapshot {
+	var c object.Changeset
+	c.Create(o.Clone())
+	fork := v.Fork()
+	_, _ = fork.Apply(v.Index()+1, c) // if it is refused, the readers still lack it
+	return fork.Snapshot()
+}
+
+// isComplete reports whether the controller of a workload finds nothing to roll out.
+func isComplete(v *state.Snapshot, w object.Workload) bool {
+	r, _ := w.Rollout()
+	next, _ := reconciled(v, w, r.Status.Progress).Rollout()
+	return next.Status.Phase == object.RolloutStable
 }
 
 // exemption returns why a workload that a change restarts cannot fail its revision; "" if it can. Trouble

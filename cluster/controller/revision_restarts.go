@@ -92,7 +92,7 @@ func (a *revisionReconciler) awaitRestarts(written []*object.RevisionChange) {
 	}
 	for _, x := range found {
 		if w, ok := a.get(x.Workload).(object.Workload); ok && x.Exempt == "" && !known[x.Workload] {
-			x.Exempt = exemption(a.reconciled(w), x.Cause) // an earlier wave may have broken it just now
+			x.Exempt = exemption(reconciled(a.v, w, a.now), x.Cause) // an earlier wave may have broken it just now
 		}
 		// A reader that has failed is waited for all the same: the change may be its repair.
 		if !known[x.Workload] && (x.Exempt == "" || x.Cause.Kind != object.KindNode) {
@@ -139,7 +139,7 @@ func (a *revisionReconciler) restartHealth(x object.AwaitedRestart) gate {
 	if r, _ := w.Rollout(); *r.Paused {
 		return gate{} // its pods stay as they are until its own people resume it
 	}
-	w = a.reconciled(w)
+	w = reconciled(a.v, w, a.now)
 	var g gate
 	if node, ok := a.get(x.Cause).(*object.Node); ok {
 		g = a.evictionHealth(w, node)
@@ -186,10 +186,10 @@ func (a *revisionReconciler) evictionHealth(w object.Workload, node *object.Node
 
 // reconciled returns a workload with the status that its controller gives it now. The stored status of
 // a workload that was not written does not show whether it has taken note of new contents.
-func (a *revisionReconciler) reconciled(w object.Workload) object.Workload {
+func reconciled(v *state.Snapshot, w object.Workload, now time.Time) object.Workload {
 	all := All()
 	c := all[slices.IndexFunc(all, func(c Controller) bool { return c.Name() == string(w.Ref().Kind) })]
-	result, err := c.Reconcile(a.v, w.Ref(), a.now)
+	result, err := c.Reconcile(v, w.Ref(), now)
 	if err != nil {
 		return w
 	}
