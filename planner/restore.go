@@ -83,6 +83,12 @@ func addStacksWithInstances(v *state.Snapshot, r *plan.Restore) {
 func Restore(v *state.Snapshot, r plan.Restore, version string) (object.Plan, object.Diagnostics) {
 	var parts []object.Plan
 	var found object.Diagnostics
+	declared := map[object.Ref]bool{}
+	for i := range r.Stacks {
+		for _, x := range r.Stacks[i].Desired.Objects {
+			declared[x.Object.Ref()] = true
+		}
+	}
 	for i := range r.Stacks {
 		f := &r.Stacks[i]
 		d := f.Desired
@@ -90,7 +96,7 @@ func Restore(v *state.Snapshot, r plan.Restore, version string) (object.Plan, ob
 		if moves, ok := movesSince(v, f); ok {
 			d.Moves = moves
 		}
-		p, diags := Diff(v, d)
+		p, diags := diffBeside(v, d, declared)
 		if f.LeftOut > 0 {
 			w := object.Diagnostic{Severity: object.SeverityWarning, Summary: "A failed revision is left out", Address: f.Desired.Stack,
 				Detail: fmt.Sprintf("Revision %d of %s had failed when the snapshot was taken, and waited for a person. The stack goes back to what it was before it.", f.LeftOut, f.Desired.Stack)}

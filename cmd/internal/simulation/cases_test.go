@@ -28,6 +28,7 @@ import (
 //	wait DURATION
 //	rest                     wait until the cluster is at rest
 //	shows TEXT               the outcome, reason or warnings of the last plan contain the text
+//	omits TEXT               they do not contain it
 //	is TEXT                  the description of the cluster contains the text
 func TestCases(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txtar")
@@ -104,7 +105,11 @@ func (s *script) do(command string, args []string) error {
 	case "rest":
 		s.rest()
 	case "shows":
-		return contains(fmt.Sprint(s.last.plan.Forecast.Outcome, " ", s.last.plan.Forecast.Reason, " ", s.last.plan.Warnings), text)
+		return contains(s.summary(), text)
+	case "omits":
+		if contains(s.summary(), text) == nil {
+			return fmt.Errorf("that is in: %s", s.summary())
+		}
 	case "is":
 		return contains(describeCluster(s.state()), text)
 	default:
@@ -121,6 +126,11 @@ func (s *script) apply(p *proposal) error {
 		s.rest()
 	}
 	return nil
+}
+
+func (s *script) summary() string {
+	p := s.last.plan
+	return fmt.Sprint(p.Forecast.Outcome, " ", p.Forecast.Reason, " ", p.Warnings)
 }
 
 func (s *script) filesIn(dir string) files {

@@ -238,6 +238,10 @@ func (p *printer) change(c *object.PlannedChange) {
 	}
 	switch c.Reason {
 	case object.ReasonForget:
+		if p.source != "" {
+			p.line("  # (because it belongs to no stack in ", p.source, ")")
+			break
+		}
 		p.line("  # (destroy = false is set in the configuration)")
 	case object.ReasonNoConfig:
 		p.line("  # (because ", c.Address, " is not in ", cmp.Or(p.source, "configuration"), ")")
