@@ -52,20 +52,6 @@ func restartsOf(v *state.Snapshot, p *object.Plan) []object.Restart {
 	return once
 }
 
-// overlayOf returns the state as it will be after a plan.
-func overlayOf(v *state.Snapshot, p *object.Plan) overlay {
-	o := overlay{v: v, changed: make(map[object.Ref]object.Object, len(p.Changes))}
-	for i := range p.Changes {
-		if c := &p.Changes[i]; c.Moved() {
-			o.changed[c.From] = nil
-		}
-	}
-	for i := range p.Changes {
-		o.changed[p.Changes[i].Ref] = p.Changes[i].After.Object
-	}
-	return o
-}
-
 // supersededBy returns the revisions that a plan would supersede, with the changes that are lost
 // by that.
 func supersededBy(v *state.Snapshot, p *object.Plan) []object.SupersededRevision {

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 )
 
 func policy(name string, spec object.NetworkPolicySpec) *object.NetworkPolicy {
@@ -324,4 +325,24 @@ func BenchmarkReachability(b *testing.B) {
 	one[2] = policy("app-0", object.NetworkPolicySpec{Selector: map[string]string{"app": "app-0"}})
 	run("policy", one)
 	run("namespace", append(slices.Clone(have), space("default", "egress")))
+}
+
+// The policy no longer exists under its former name, and so allows nothing there.
+func TestReachabilityOfARenamedPolicy(t *testing.T) {
+	db := map[string]string{"app": "db"}
+	shop := []object.Object{deployment("web", "web:1", 2), deployment("api", "api:1", 2), deployment("db", "db:1", 1), serving("db", 5432)}
+	before := policy("old", object.NetworkPolicySpec{Selector: db, Ingress: only("api", "5432")})
+	after := policy("new", object.NetworkPolicySpec{Selector: db, Ingress: only("web", "5432")})
+	v := world(t, "shop", append(shop, before)...).Snapshot()
+	r := request(append(shop, after)...)
+	r.Moves = []plan.Move{{From: before.Ref(), To: after.Ref()}}
+	p, diags := diffOf(v, r)
+	if diags.HasErrors() {
+		t.Fatal(diags)
+	}
+	var f object.Forecast
+	reachability(v, &p, &f)
+	if !slices.ContainsFunc(f.Reach, func(x object.ReachChange) bool { return x.From.Name == "api" && !x.Allowed }) {
+		t.Errorf("the plan does not say that api loses its access: %+v", f.Reach)
+	}
 }

@@ -75,18 +75,10 @@ func compareSchedulings(v *state.Snapshot, o *object.Operation) []object.Arrange
 // compareChangedSchedulings returns how the pods of the namespaces whose weights a plan changes lie
 // now, and how they would by the new ones; nil if it changes none.
 func compareChangedSchedulings(v *state.Snapshot, p *object.Plan) []object.Arrangement {
-	after := overlay{v: v, changed: map[object.Ref]object.Object{}}
-	for i := range p.Changes {
-		if x := &p.Changes[i]; x.Ref.Kind == object.KindScheduling {
-			after.changed[x.Ref] = x.After.Object
-			if x.Moved() {
-				after.changed[x.From] = nil
-			}
-		}
-	}
-	if len(after.changed) == 0 {
+	if !slices.ContainsFunc(p.Changes, func(c object.PlannedChange) bool { return c.Ref.Kind == object.KindScheduling }) {
 		return nil
 	}
+	after := overlayOf(v, p)
 	before, then := slices.Collect(state.All[*object.Scheduling](v, object.KindScheduling)), []*object.Scheduling{}
 	for o := range after.all(object.KindScheduling) {
 		then = append(then, o.(*object.Scheduling))
