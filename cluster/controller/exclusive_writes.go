@@ -48,8 +48,10 @@ func (r *deploymentReconciler) exclusiveNodes() int {
 // once as the configuration allows, but at least one. Scaling up beyond the nodes that they have
 // had to themselves needs all of them.
 func (r *deploymentReconciler) limitToStopFirst(in *rollout.Input) {
-	_, first := object.StopsFirst(r.d)
-	if in.Recreate = first && (r.d.Spec.Update.Strategy == "recreate" || in.Want == 1 || r.d.Status.Alone == 1); first && !in.Recreate {
-		in.Surge, in.Unavailable = 0, max(1, in.Unavailable, in.Want-r.d.Status.Alone+1)
+	d := *r.d
+	d.Status = r.status
+	_, first := object.StopsFirst(&d)
+	if in.Recreate = first && (d.Spec.Update.Strategy == "recreate" || in.Want == 1 || d.Status.Alone == 1); first && !in.Recreate {
+		in.Surge, in.Unavailable = 0, max(1, in.Unavailable, in.Want-d.Status.Alone+1)
 	}
 }
