@@ -41,7 +41,7 @@ func (r *simulation) simulateWrite(p *object.Plan) {
 
 func (r *simulation) simulateChanges(c object.Changeset, err error, o *object.Operation) {
 	if err == nil && !c.Empty() {
-		err = r.apply(stamped(c, "forecast", r.now))
+		err = r.apply(stamped(c, "person", r.now)) // a revert keeps what people have changed
 	}
 	if err != nil {
 		r.outcome, r.reason = OutcomeFailed, err.Error()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 )
 
@@ -21,6 +22,7 @@ import (
 //	apply STACK DIR [pause]  plan and apply the files below DIR, and wait until the cluster is at rest
 //	begin STACK DIR [pause]  the same without waiting
 //	rollback STACK NUMBER
+//	scale DEPLOYMENT REPLICAS
 //	snapshot
 //	restore STACK...
 //	lose NODE                cut a node off from the masters
@@ -88,6 +90,13 @@ func (s *script) do(command string, args []string) error {
 			return err
 		}
 		return s.apply(s.plan("rollback "+text, fixed(plan.Request{Revision: &plan.Revision{Stack: args[0], Number: number}})))
+	case "scale":
+		replicas, err := strconv.Atoi(args[1])
+		if err != nil {
+			return err
+		}
+		o := &object.Operation{Name: object.OperationScale, On: []object.Ref{{Kind: object.KindDeployment, Namespace: "default", Name: args[0]}}, Replicas: []int{replicas}}
+		return s.apply(s.plan("scale "+text, fixed(plan.Request{Operation: o})))
 	case "snapshot":
 		s.snapshot()
 	case "restore":

@@ -40,7 +40,7 @@ func newWatch(v *state.Snapshot, p *object.Plan) *watch {
 	for pod := range state.All[*object.Pod](v, object.KindPod) {
 		workload := x.workloadOf(v, pod)
 		x.ready[workload] += serves(pod)
-		if serves(pod) == 0 && !pod.Over() {
+		if (serves(pod) == 0 || pod.Spec.Move) && !pod.Over() { // one that is to move lacks its replacement
 			x.troubled[workload] = true
 		}
 	}
