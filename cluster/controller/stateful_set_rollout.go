@@ -32,6 +32,11 @@ func (m *statefulSetReconciler) startRollout() {
 	if m.set.Spec.Update.Strategy == "recreate" { // also if the rollout began with another strategy
 		m.status.From = 0
 	}
+	if u := &m.set.Spec.Update; len(u.Steps) == 0 || u.Strategy == "recreate" {
+		st.Canary = nil
+	} else if c := st.Canary; c != nil && c.Step >= len(u.Steps) { // the step at which it waited is gone
+		st.Canary = &object.CanaryStatus{Set: c.Set, Step: c.Step}
+	}
 	if st.Retries != m.set.Spec.Retries {
 		st.Retries, st.Retried = m.set.Spec.Retries, m.now
 		m.recordEvent(m.set.Ref(), levelInfo, "retried", "retrying the version")

@@ -232,6 +232,17 @@ func TestSetPausesAtItsCanary(t *testing.T) {
 	}
 }
 
+func TestSetForgetsAStepThatIsRemoved(t *testing.T) {
+	w := startedSet(t)
+	w.commit(one(db("ok:2", 3, canary(1))))
+	w.passTime(time.Minute)
+	w.commit(one(db("ok:2", 3, func(s *object.StatefulSet) { s.Spec.Update.Strategy = "recreate" })))
+	w.runUntilIdle()
+	if st := w.set().Status.Rollout; st.Phase != object.RolloutProgressing || st.Canary != nil {
+		t.Fatalf("the rollout is %s at %+v", st.Phase, st.Canary)
+	}
+}
+
 // A member that ends while the rollout has not reached it comes back as it was, though nothing
 // but the set knows that template any more.
 func TestSetKeepsTheVersionOfAMemberDuringAPause(t *testing.T) {
