@@ -32,3 +32,27 @@ func TestProgressSaysWhatTheRevisionWaitsFor(t *testing.T) {
 		}
 	}
 }
+
+// A revert makes a workload stable again, which does not complete the change that it has taken back.
+func TestProgressCompletesNoRevertedChange(t *testing.T) {
+	running := func(image string) *object.Deployment {
+		d := &object.Deployment{Meta: object.Meta{Kind: object.KindDeployment, Namespace: "default", Name: "web"}}
+		d.Spec.Pod.Containers, d.Status.Phase = []object.Container{{Name: "main", Image: image}}, object.RolloutStable
+		return d
+	}
+	for image, complete := range map[string]bool{"web:1": false, "web:2": true} {
+		d := running(image)
+		change := object.RevisionChange{Op: object.OpUpdate, Ref: d.Ref(), Wave: 1, After: object.Any{Object: running("web:2")}}
+		rev := &object.Revision{
+			Spec:   object.RevisionSpec{Number: 2, Waves: 1, Changes: []object.RevisionChange{change}},
+			Status: object.RevisionStatus{Phase: object.RevisionReverting, Wave: 1, Opened: []object.Ref{d.Ref()}},
+		}
+		var out strings.Builder
+		if err := NewProgress(&out, Options{}).Update(Rollout{Revision: rev, Objects: []object.Object{d}, Now: time.Unix(0, 0)}); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(out.String(), "complete") != complete {
+			t.Errorf("while %s runs:\n%s", image, &out)
+		}
+	}
+}
