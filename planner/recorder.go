@@ -402,6 +402,10 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 		w.watched = true
 		delete(b.running, e.Ref)
 		delete(b.unplaced, e.Ref)
+		if x, ok := b.placed[e.Ref]; ok {
+			x.Temporary = true
+			b.placed[e.Ref] = x
+		}
 		if hasRun := before != nil && before.Terminal() && before.Status.Phase != object.PodLost; step.Node != "" && !hasRun {
 			delete(b.ended, e.Ref)
 			step.Op, step.Note, b.last = object.StepStop, p.Spec.StopWhy, at

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -47,10 +48,14 @@ func (a *revisionReconciler) get(r object.Ref) object.Object {
 }
 
 // deviations compares the nodes of the pods with the planned ones. kept is the number of pods that
-// run where planned.
+// run where planned. Pods that the plan has stopped again cannot be compared.
 func (a *revisionReconciler) deviations() (kept int, out []object.Deviation) {
-	for _, name := range sortedKeys(a.rev.Spec.Placements) {
-		planned := a.rev.Spec.Placements[name]
+	lasting := maps.Clone(a.rev.Spec.Placements)
+	for _, name := range a.rev.Spec.Temporary {
+		delete(lasting, name)
+	}
+	for _, name := range sortedKeys(lasting) {
+		planned := lasting[name]
 		r, err := object.ParseRef(string(object.KindPod) + "/" + name)
 		if err != nil {
 			continue

@@ -45,7 +45,15 @@ func applyDoesWhatWasPlanned(x *watch, after *state.Snapshot) error {
 		}
 		return nil
 	}
-	return errors.Join(changesAreMade(x, after), planDoesOnlyWhatItShowed(x, after), podsAreAsPlanned(x, after))
+	if err := errors.Join(changesAreMade(x, after), planDoesOnlyWhatItShowed(x, after), podsAreAsPlanned(x, after)); err != nil {
+		return err
+	}
+	for _, ref := range x.revisions { // the report of the apply has to agree
+		if rev, _ := state.Find[*object.Revision](after, ref); len(rev.Status.Deviations) > 0 {
+			return fmt.Errorf("the plan held, but %s reports %+v", ref, rev.Status.Deviations)
+		}
+	}
+	return nil
 }
 
 // changesAreMade checks that each object of a plan has become what the plan showed.
