@@ -103,6 +103,7 @@ func (m *Planner) checkChanges(p *object.Plan, whole bool) error {
 		e = readableEffects(e, m.Reads)
 	}
 	addEffects(p, e)
+	warnOfWaiting(m.State, p, m.Reads)
 	return nil
 }
 

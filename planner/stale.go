@@ -34,7 +34,7 @@ func Committed(v *state.Snapshot, p *object.Plan) *object.Error {
 // reads reports whether the error may name an object.
 func Stale(v *state.Snapshot, p *object.Plan, reads func(object.Ref) bool) *object.Error {
 	s := staleness{v: v, p: p, reads: reads}
-	if e := s.ofTypes(); e != nil || v.Index() == p.Index {
+	if e := cmp.Or(s.ofTypes(), awaitedRevision(v, p)); e != nil || v.Index() == p.Index {
 		return e
 	}
 	if p.Operation != nil {
@@ -185,11 +185,52 @@ func (s staleness) ofRestarts() *object.Error {
 		if e := s.ifNewer(x.Workload, "the plan would restart its pods"); e != nil {
 			return e
 		}
+		if e := s.ofOtherReads(x.Workload); e != nil {
+			return e
+		}
 	}
 	shown := s.p.Effects
 	if n := len(shown.Restarts) + shown.Unreadable.Workloads; n > 0 && n != len(now) { // plans of older releases show none
 		return &object.Error{Code: object.CodeStale, Hint: "Plan again.",
 			Message: fmt.Sprintf("the plan restarts %s that it does not change, but would now restart %d", counted(n, "workload"), len(now))}
+	}
+	return s.ofRestartedPods(now)
+}
+
+// ofRestartedPods compares the numbers of pods. Those that a taint evicts depend on where they run now.
+func (s staleness) ofRestartedPods(now []object.Restart) *object.Error {
+	shown, unreadable := map[object.Ref]int{}, 0
+	for _, x := range s.p.Effects.Restarts {
+		shown[x.Workload] = x.Pods
+	}
+	for _, x := range now {
+		if pods, ok := shown[x.Workload]; !ok {
+			unreadable += x.Pods
+		} else if pods != x.Pods {
+			return &object.Error{Code: object.CodeStale, Hint: "Plan again.",
+				Message: fmt.Sprintf("the plan restarts %s of %s, but would now restart %d", counted(pods, "pod"), x.Workload, x.Pods)}
+		}
+	}
+	if pods := s.p.Effects.Unreadable.Pods; len(shown)+pods > 0 && pods != unreadable {
+		return &object.Error{Code: object.CodeStale, Hint: "Plan again.", Message: "the plan would now restart other pods than it shows"}
+	}
+	return nil
+}
+
+// ofOtherReads returns an error if a workload that the plan restarts has got another version through
+// something else that it reads. The plan shows other pods than it would stop and start.
+func (s staleness) ofOtherReads(workload object.Ref) *object.Error {
+	o, _ := s.v.Get(workload)
+	t := object.TemplateOf(withTemplate(s.v, o))
+	if t == nil {
+		return nil
+	}
+	for _, r := range t.ReadRefs(workload.Namespace) {
+		if read, _ := s.v.Get(r); object.RollingDigest(read) != "" {
+			if e := s.ifNewer(r, "that restarts pods which the plan restarts, too"); e != nil {
+				return e
+			}
+		}
 	}
 	return nil
 }

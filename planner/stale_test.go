@@ -166,3 +166,79 @@ func TestASavedPlanDoesNotReplaceAPausedRevision(t *testing.T) {
 		t.Errorf("%+v", e)
 	}
 }
+
+func TestASavedPlanIsStaleWhenAnotherRestartsItsReader(t *testing.T) {
+	c := newCluster(t, 2)
+	c.deploy(inStack("first", configMap("one", "a")))
+	c.deploy(inStack("second", configMap("two", "a")))
+	c.deploy(inStack("reader", deployment("app", "app:1", 2, func(d *object.Deployment) {
+		d.Spec.Pod.Volumes = []object.Volume{{Name: "one", ConfigMap: "one"}, {Name: "two", ConfigMap: "two"}}
+	})))
+	saved := c.make(inStack("second", configMap("two", "b")))
+	c.deploy(inStack("first", configMap("one", "b")))
+	if e := c.stale(saved); e == nil || e.Ref.Name != "one" {
+		t.Errorf("got %v", e)
+	}
+}
+
+func TestASavedTaintIsStaleWhenItWouldEvictMorePods(t *testing.T) {
+	c := newCluster(t, 2)
+	c.deploy(inStack("apps", deployment("web", "web:1", 2)))
+	tainted := &object.Node{Meta: meta(object.KindNode, "node-1"), Spec: object.NodeSpec{Taints: []object.Taint{{Key: "reserved", Effect: "no_execute"}}}}
+	saved := c.make(inStack("nodes", tainted))
+	onlyRestart(t, saved, "web", 1)
+	var move object.Changeset
+	for p := range state.All[*object.Pod](c.store.Snapshot(), object.KindPod) {
+		moved := p.Clone().(*object.Pod)
+		moved.Name, moved.Spec.Node = p.Name+"0", "node-1"
+		move.Delete(p)
+		move.Create(moved)
+	}
+	if _, err := c.store.Apply(c.store.Snapshot().Index()+1, move); err != nil {
+		t.Fatal(err)
+	}
+	if e := c.stale(saved); e == nil || !strings.Contains(e.Message, "would now restart 2") {
+		t.Errorf("got %v", e)
+	}
+}
+
+func TestAPlanWaitsForWhatAnUnfinishedRevisionMayChange(t *testing.T) {
+	kept, web := configMap("kept", "a"), deployment("web", "web:1", 1)
+	slow := deployment("web", "web:2", 1)
+	reader := func(name string) plan.Desired { return inStack("other", deployment("app", "app:1", 1, reading(name))) }
+	entrance := func(name, host string) object.Object {
+		return &object.Ingress{Meta: meta(object.KindIngress, name), Spec: object.IngressSpec{Host: host, Paths: []object.IngressPath{{Path: "/", Match: "prefix", Redirect: &object.Redirect{To: "/x"}}}}}
+	}
+	door := entrance("door", "a.test")
+	releases, renames, later := request(slow, door), request(slow, door, configMap("new", "a")), request(slow, door, configMap("kept", "b"))
+	releases.Removals = []plan.Removal{{Ref: kept.Ref()}}
+	renames.Moves = []plan.Move{{From: kept.Ref(), To: configMap("new", "").Ref()}}
+	later.Objects[2].DependsOn = []object.Ref{web.Ref()}
+	for name, x := range map[string]struct {
+		open, second plan.Desired
+		want         string // in the error; "": the second plan does not wait
+	}{
+		"an unchanged object": {request(slow, door, kept), reader("kept"), ""},
+		"a written change":    {request(slow, door, configMap("kept", "b")), reader("kept"), ""},
+		"a new object":        {request(slow, door, kept, configMap("new", "a")), reader("new"), "would remove config_map.new again"},
+		"a later change":      {later, reader("kept"), "is about to change config_map.kept"},
+		"a later deletion":    {request(slow, door), reader("kept"), "is about to remove config_map.kept"},
+		"a released object":   {releases, inStack("other", kept), "would need config_map.kept back"},
+		"a former name":       {renames, inStack("other", kept), "would need config_map.kept back"},
+		"a former host":       {request(slow, kept, entrance("door", "b.test")), inStack("other", entrance("side", "a.test")), "would need a.test"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 2)
+			c.deploy(request(web, door, kept))
+			c.begin(c.make(x.open))
+			p := c.make(x.second)
+			e := c.stale(p)
+			if (e == nil) != (x.want == "") || e != nil && (e.Reason != object.StaleUnfinished || !strings.Contains(e.Message, x.want)) {
+				t.Errorf("%v, want %q", e, x.want)
+			}
+			if text := warning(p, "Waits for another stack"); (text == "") != (x.want == "") || !strings.Contains(text, x.want) {
+				t.Errorf("the plan warns: %q", text)
+			}
+		})
+	}
+}

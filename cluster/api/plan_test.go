@@ -410,7 +410,7 @@ func TestPlansInJSON(t *testing.T) {
 	if _, err := w.as("ann", "admin").Apply(ctx, object.ApplyRequest{Plan: sealed}); err != nil {
 		t.Errorf("sealed in JSON, applied in the other form: %v", err)
 	}
-	again, err := w.as("ann", "admin").Plan(ctx, &object.Plan{Format: object.PlanFormat, Stack: "next", Waves: 1, Changes: p.Changes})
+	again, err := w.as("ann", "admin").Plan(ctx, &object.Plan{Format: object.PlanFormat, Stack: "shop", Base: 1, Waves: 1, Changes: p.Changes})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,7 +33,7 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) err
 		return refused
 	}
 	if try == 1 && rev.Status.Phase != object.RevisionPaused {
-		fmt.Fprintf(s.stderr, "Revision %d of %s, by %s, is newer than this plan and is being rolled out. Waiting for it.\n", rev.Spec.Number, rev.Spec.Stack, rev.Spec.Author)
+		fmt.Fprintf(s.stderr, "Revision %d of %s, by %s, is being rolled out. Waiting for it.\n", rev.Spec.Number, rev.Spec.Stack, rev.Spec.Author)
 	}
 	var seen *object.Revision
 	var unwritten map[object.Ref]bool

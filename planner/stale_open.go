@@ -1,0 +1,144 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// An unfinished revision has two possible ends: it writes its remaining waves, or it is reverted. Its plan
+// showed the first for the cluster as it was. A plan of another stack therefore waits for it before it
+// begins to use what either end would change, or takes what the revert would need.
+
+// openChange is what an unfinished revision may still do to an object or a claim.
+type openChange struct {
+	revision *object.Revision
+	says     string // completes "the revision ..."
+}
+
+// openChanges has the open changes of all stacks but some.
+type openChanges struct {
+	unsafe map[object.Ref]openChange // objects that must not get new users
+	needed map[object.Ref]openChange // names that a revert needs back
+	claims map[string]openChange     // addresses, node ports and ingress paths that a revert needs back
+}
+
+// awaitedRevision returns an error if a plan has to wait until a revision of another stack has ended.
+func awaitedRevision(v *state.Snapshot, p *object.Plan) *object.Error {
+	open := findOpenChanges(v, p.Stacks())
+	if len(open.unsafe)+len(open.needed)+len(open.claims) == 0 {
+		return nil
+	}
+	for i := range p.Changes {
+		c := &p.Changes[i]
+		if x, ok := open.blocking(c); ok {
+			return unfinished(x.revision, "has not ended and %s, so %s has to wait for it", x.says, c.Ref.Address())
+		}
+	}
+	return nil
+}
+
+// blocking returns an open change that a planned change has to wait for.
+func (o openChanges) blocking(c *object.PlannedChange) (openChange, bool) {
+	if c.After.IsZero() {
+		return openChange{}, false
+	}
+	if x, ok := o.needed[c.Ref]; ok {
+		return x, true
+	}
+	for _, r := range referencesOf(c.After.Object) {
+		if x, ok := o.unsafe[r]; ok && (c.Before.IsZero() || !slices.Contains(referencesOf(c.Before.Object), r)) {
+			return x, true
+		}
+	}
+	for _, claim := range claimsOf(c.After.Object) {
+		if x, ok := o.claims[claim]; ok {
+			return x, true
+		}
+	}
+	return openChange{}, false
+}
+
+func findOpenChanges(v *state.Snapshot, except []string) openChanges {
+	o := openChanges{unsafe: map[object.Ref]openChange{}, needed: map[object.Ref]openChange{}, claims: map[string]openChange{}}
+	for stack := range state.All[*object.Stack](v, object.KindStack) {
+		newest, ok := v.NewestRevision(stack.Name)
+		if !ok || newest.Status.Phase.Final() || slices.Contains(except, stack.Name) {
+			continue
+		}
+		o.addUnwritten(newest)
+		if newest.Spec.Cause == object.CauseRevert && newest.Status.Wave > 0 {
+			continue // it has taken back what it can
+		}
+		for n := newest.Spec.Number; n > stack.Status.Healthy; n-- { // a revert takes back all of these
+			rev, ok := state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: object.RevisionName(stack.Name, n)})
+			if !ok {
+				break
+			}
+			o.addRevertible(newest, rev)
+		}
+	}
+	return o
+}
+
+// addUnwritten adds the later waves of a revision.
+func (o openChanges) addUnwritten(rev *object.Revision) {
+	for _, c := range rev.Unwritten() {
+		switch {
+		case c.Ref.Kind == object.KindNamespace: // objects do not need it to exist
+		case c.Op == object.OpDelete:
+			o.unsafe[c.Ref] = openChange{rev, "is about to remove " + c.Ref.Address()}
+		case c.Op == object.OpCreate:
+			o.needed[c.Ref] = openChange{rev, "is about to create " + c.Ref.Address()}
+		case object.RollingDigest(c.Before.Object) != object.RollingDigest(c.After.Object):
+			o.unsafe[c.Ref] = openChange{rev, "is about to change " + c.Ref.Address()}
+		}
+	}
+}
+
+// addRevertible adds what the revert of the newest revision would take back of rev.
+func (o openChanges) addRevertible(newest, rev *object.Revision) {
+	for i := range rev.Spec.Changes {
+		c := &rev.Spec.Changes[i]
+		switch {
+		case c.Op == object.OpCreate && c.Ref.Kind != object.KindNamespace:
+			o.unsafe[c.Ref] = openChange{newest, "would remove " + c.Ref.Address() + " again if it fails"}
+		case c.Op == object.OpDelete, !c.After.IsZero() && c.After.Head().Stack == "":
+			o.needed[c.Ref] = openChange{newest, "would need " + c.Ref.Address() + " back if it fails"}
+		}
+		for _, claim := range claimsOf(c.Before.Object) {
+			o.claims[claim] = openChange{newest, "would need " + claim + " back if it fails"}
+		}
+	}
+}
+
+// claimsOf describes what an object has that no other one may have.
+func claimsOf(o object.Object) (out []string) {
+	switch o := o.(type) {
+	case *object.Ingress:
+		for _, c := range o.Claims() {
+			out = append(out, c.String())
+		}
+	case *object.Service:
+		for _, c := range o.Spec.Claims() {
+			out = append(out, describeClaim(c))
+		}
+	}
+	return out
+}
+
+// warnOfWaiting adds a warning to a plan whose apply would have to wait for a revision of another stack.
+// reads is optional.
+func warnOfWaiting(v *state.Snapshot, p *object.Plan, reads func(object.Ref) bool) {
+	e := awaitedRevision(v, p)
+	if e == nil {
+		return
+	}
+	detail := "It depends on an unfinished revision that you may not read."
+	if reads == nil || reads(e.Ref) {
+		detail = fmt.Sprintf("Revision %s %s.", e.Ref.Name, e.Message)
+	}
+	p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Waits for another stack", Detail: detail})
+}
