@@ -406,3 +406,15 @@ func TestContentThatComesBackRestartsNothing(t *testing.T) {
 	}
 	onlyRestart(t, c.make(inStack("settings", configMap("conf", "b"))), "app", 2)
 }
+
+func TestThePromiseCoversReadersInOtherStacks(t *testing.T) {
+	c := newCluster(t, 2)
+	c.deploy(inStack("settings", configMap("conf", "a")))
+	c.deploy(inStack("reader", deployment("app", "app:1", 2, reading("conf"), func(d *object.Deployment) { d.Spec.Update.Strategy = "recreate" })))
+	p := c.make(inStack("settings", configMap("conf", "b")))
+	p.Forecast.Lowest[0].Ready = 1 // as if it had been made under better conditions
+	rev := c.carryOut(*p, &scenario{startup: func() time.Duration { return time.Second }, limit: time.Minute})
+	if st := c.deploymentStatus("app"); rev.Status.Phase != object.RevisionPaused || rev.Status.Reason != object.ReasonPromise || st.Ready != 2 {
+		t.Errorf("the revision is %+v, and its reader %+v", rev.Status, st)
+	}
+}

@@ -20,28 +20,28 @@ const (
 
 // minimumAvailability returns how many pods of a workload with want replicas must stay ready
 // according to the plan that is being applied, and the revision of that plan. The revision is nil
-// if there is no minimum. Reverts have none.
+// if there is no minimum. The plan is that of the workload's stack, or else of a stack that has changed
+// what the workload reads. Reverts have no minimum.
 func minimumAvailability(v *state.Snapshot, o object.Workload, want int) (least int, by *object.Revision) {
-	stack := o.Head().Stack
-	if stack == "" {
-		return 0, nil
+	stacks := []string{o.Head().Stack}
+	for _, r := range o.Template().ReadRefs(o.Head().Namespace) {
+		if read, ok := v.Get(r); ok {
+			stacks = append(stacks, read.Head().Stack)
+		}
 	}
-	s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: stack})
-	if !ok {
-		return 0, nil
+	for _, stack := range stacks {
+		rev, ok := v.NewestRevision(stack)
+		if !ok || rev.Status.Phase.Final() {
+			continue
+		}
+		if r, _ := o.Rollout(); rev.Status.Phase == object.RevisionReverting || rev.Spec.Cause == causeRevert || r.Released != nil && *r.Released == rev.Name {
+			return 0, nil
+		}
+		if p, ok := rev.Spec.Promised(o.Ref()); ok {
+			return p.Least(want), rev
+		}
 	}
-	rev, ok := state.Find[*object.Revision](v, revisionRef(stack, s.Spec.Revision))
-	if !ok || rev.Status.Phase.Final() || rev.Status.Phase == object.RevisionReverting {
-		return 0, nil
-	}
-	if r, _ := o.Rollout(); r.Released != nil && *r.Released == rev.Name {
-		return 0, nil
-	}
-	p, ok := rev.Spec.Promised(o.Ref())
-	if !ok {
-		return 0, nil
-	}
-	return p.Least(want), rev
+	return 0, nil
 }
 
 // stoppableReadyPods returns how many ready pods of a set may be stopped; limited is false if the

@@ -37,6 +37,11 @@ func versionInputs(kind object.Kind) []Input {
 					keys = append(keys, c.Ref)
 				}
 			}
+			for _, p := range after.Spec.Promise { // or that its minimum availability has held
+				if p.Workload.Kind == kind && !opened[p.Workload] {
+					keys = append(keys, p.Workload)
+				}
+			}
 			return keys
 		}},
 		{Kind: object.KindJob, Keys: jobDone(kind)},
@@ -50,24 +55,24 @@ func (w *work) mustKeepVersion(o object.Object) bool {
 }
 
 // waitsForWave reports whether the current revision changes the workload in a wave that has not
-// opened yet.
+// opened yet. A workload without a stack may be about to be imported by any revision.
 func (w *work) waitsForWave(o object.Object) bool {
-	stack := o.Head().Stack
-	s, ok := state.Find[*object.Stack](w.v, object.Ref{Kind: object.KindStack, Name: stack})
-	if !ok {
-		return false
-	}
-	rev, ok := state.Find[*object.Revision](w.v, revisionRef(stack, s.Spec.Revision))
-	if !ok || rev.Status.Phase.Final() {
-		return false
-	}
-	ref := o.Ref()
-	for i := range rev.Spec.Changes {
-		if c := &rev.Spec.Changes[i]; c.Wave >= rev.Status.Wave && c.Ref == ref {
-			return !changesOnlyOwnership(c) && !slices.Contains(rev.Status.Opened, ref)
+	changesLater := func(rev *object.Revision) bool {
+		for i := range rev.Spec.Changes {
+			if c := &rev.Spec.Changes[i]; c.Wave >= rev.Status.Wave && c.Ref == o.Ref() {
+				return !changesOnlyOwnership(c) && !slices.Contains(rev.Status.Opened, c.Ref)
+			}
 		}
+		return false
 	}
-	return false
+	if stack := o.Head().Stack; stack != "" {
+		rev, ok := w.v.NewestRevision(stack)
+		return ok && !rev.Status.Phase.Final() && changesLater(rev)
+	}
+	return slices.ContainsFunc(openRevisions(w.v), func(key object.Ref) bool {
+		rev, _ := state.Find[*object.Revision](w.v, key)
+		return changesLater(rev)
+	})
 }
 
 // wantedVersion returns the version that the pods of a workload should have now, and the one that
