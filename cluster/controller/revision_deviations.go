@@ -48,10 +48,10 @@ func (a *revisionReconciler) get(r object.Ref) object.Object {
 }
 
 // deviations compares the nodes of the pods with the planned ones. kept is the number of pods that
-// run where planned. Pods that the plan has stopped again cannot be compared.
+// run where planned.
 func (a *revisionReconciler) deviations() (kept int, out []object.Deviation) {
 	lasting := maps.Clone(a.rev.Spec.Placements)
-	for _, name := range a.rev.Spec.Temporary {
+	for _, name := range a.rev.Spec.Unchecked {
 		delete(lasting, name)
 	}
 	for _, name := range sortedKeys(lasting) {

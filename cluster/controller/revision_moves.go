@@ -113,6 +113,11 @@ func (a *revisionReconciler) handOver(e amender, m move) {
 			amend(e, o, func(next object.Object) { next.Head().Owner = m.to })
 		}
 	}
+	if was := a.get(m.from); was != nil && was.Head().Stack == "" { // a revert takes back a release, too
+		for _, o := range a.ownedOutside(m.from, a.rev.Spec.Stack) {
+			amend(e, o, func(next object.Object) { next.Head().Stack = a.rev.Spec.Stack })
+		}
+	}
 	for x := range a.v.VolumesOf(m.from) {
 		if x.Spec.Stack == a.rev.Spec.Stack || a.get(m.from) != nil {
 			amend(e, x, func(next *object.PersistentVolume) { next.Spec.Of = m.to })

@@ -19,15 +19,24 @@ func (a *revisionReconciler) awaits(c *object.RevisionChange) bool {
 
 // restack gives the sets and pods of a workload that is released or imported its new stack.
 func (a *revisionReconciler) restack(owner object.Ref, stack string) {
+	for _, o := range a.ownedOutside(owner, stack) {
+		next := o.Clone()
+		next.Head().Stack = stack
+		a.Changes.Update(o, next)
+	}
+}
+
+// ownedOutside returns the sets and pods of a workload that do not belong to a stack.
+func (a *revisionReconciler) ownedOutside(owner object.Ref, stack string) []object.Object {
+	var out []object.Object
 	for o := range a.v.Owned(owner) {
 		if o.Head().Owner != owner || !o.Ref().Kind.HasPods() {
 			continue
 		}
 		if o.Head().Stack != stack {
-			next := o.Clone()
-			next.Head().Stack = stack
-			a.Changes.Update(o, next)
+			out = append(out, o)
 		}
-		a.restack(o.Ref(), stack)
+		out = append(out, a.ownedOutside(o.Ref(), stack)...)
 	}
+	return out
 }

@@ -48,7 +48,7 @@ func (x *View) trimRestarted(o object.Object) object.Object {
 		x.keepReadable(reflect.ValueOf(&n.Status).Elem())
 		n.Status.Awaits = slices.DeleteFunc(slices.Clone(o.Status.Awaits), func(a object.AwaitedRestart) bool { return unread(a.Workload) })
 		n.Spec.Changes, n.Status.Opened = o.Spec.Changes, o.Status.Opened // Trim has rules of its own for these
-		n.Spec.Placements, n.Spec.Temporary, n.Status.Message = x.placements(o.Spec.Placements), nil, x.Reason(o.Status.Message)
+		n.Spec.Placements, n.Spec.Unchecked, n.Status.Message = x.placements(o.Spec.Placements), nil, x.Reason(o.Status.Message)
 		n.Status.Deviations = slices.DeleteFunc(slices.Clone(o.Status.Deviations), func(d object.Deviation) bool { return !x.readsPod(d.Pod) })
 		if unread(n.Status.Object) {
 			n.Status.Object, n.Status.Message, n.Status.LastLog = object.Ref{}, unreadableWorkload, nil

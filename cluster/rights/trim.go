@@ -54,7 +54,7 @@ func (x *View) Trim(o object.Object) object.Object {
 		}
 		x.keepReadable(reflect.ValueOf(&n.Status).Elem())
 		n.Status.Opened = openedAmong(o.Status.Opened, n.Spec.Changes)
-		n.Spec.Placements, n.Spec.Temporary = x.placements(o.Spec.Placements), nil
+		n.Spec.Placements, n.Spec.Unchecked = x.placements(o.Spec.Placements), nil
 		n.Status.Deviations = slices.DeleteFunc(slices.Clone(o.Status.Deviations), func(d object.Deviation) bool { return !x.readsPod(d.Pod) })
 		n.Spec.Outputs, n.Spec.Images, n.Spec.Plan = nil, nil, "" // of all objects
 		if !x.ReadsRef(n.Status.Object) {
