@@ -14,8 +14,9 @@ import (
 // it is backing off, so that the pod takes no room. The zero value is ready to use. It is not safe
 // for concurrent use.
 type Binder struct {
-	// ControllersBusy is set by the caller while controllers have work. The change that has made room for
-	// a waiting pod may be about to remove that pod, too, so such a round waits for them, as in a forecast.
+	// ControllersBusy is set by the caller while controllers have work. A forecast places pods only when
+	// they have none, and a round waits for that where the order matters: the change that has made room
+	// for a waiting pod may be about to remove it, and the pods of a new wave compete for room.
 	ControllersBusy bool
 	postponedUntil  time.Time // zero if no round is waiting
 
@@ -60,7 +61,9 @@ func (b *Binder) postpones(v *state.Snapshot, placed []object.Placement, now tim
 		return false
 	}
 	for _, x := range placed {
-		if p, _ := state.Find[*object.Pod](v, x.Pod); p.Status.Message != "" { // an earlier round has said why it waits
+		p, _ := state.Find[*object.Pod](v, x.Pod)
+		rev := runningRevision(v, p.Stack)
+		if p.Status.Message != "" || rev != nil && now.Sub(rev.Status.Since) < controllerPatience { // the message says why it waits
 			b.postponedUntil = now.Add(controllerPatience)
 			return true
 		}

@@ -1,15 +1,18 @@
 package scheduler
 
 import (
+	"cmp"
+
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// A rolling update starts new pods before it stops old ones, so it borrows room for a while. A pod
-// that lacks only that room waits for it. Whether the pod fails must not depend on how fast the other
-// pods become ready.
+// A rollout borrows room for a while: a rolling update starts new pods before it stops old ones, and
+// the jobs of a revision run to their end. A pod that lacks only that room waits for it. Whether the pod
+// fails must not depend on how fast the others are.
 
-const waitsForRollouts = "waits until rolling updates have stopped their old pods"
+// WaitsForRollouts is the message of such a pod. It goes to whichever node has room first.
+const WaitsForRollouts = "waits until rollouts in progress have made room"
 
 // unfit are waiting pods of one class that fit on no node in this round.
 type unfit struct {
@@ -18,15 +21,15 @@ type unfit struct {
 	reason string
 }
 
-// markUnfit writes into the status of pods that fit nowhere whether they wait for rolling updates or are
+// markUnfit writes into the status of pods that fit nowhere whether they wait for rollouts or are
 // unplaceable. Pods that were unplaceable before stay so, and cost no search in later rounds.
-func (k *kernel) markUnfit(w *writer, list []unfit) {
+func (k *kernel) markUnfit(w *writer, list []unfit, running *runningRevisions) {
 	var restore func()
 	for _, x := range list {
 		waits := false
 		if x.pods[0].Status.Reason != object.ReasonUnplaceable {
 			if restore == nil {
-				restore = k.without(w.v, outgoingPods(w.v, w.Placed))
+				restore = k.without(w.v, append(outgoingPods(w.v, w.Placed), runningJobs(w.v, w.Placed, running.in(w.v))...))
 				defer restore()
 			}
 			n, _ := k.best(x.class)
@@ -34,7 +37,7 @@ func (k *kernel) markUnfit(w *writer, list []unfit) {
 		}
 		for _, p := range x.pods {
 			if waits {
-				w.markWaiting(p, waitsForRollouts)
+				w.markWaiting(p, WaitsForRollouts)
 			} else {
 				w.markUnplaceable(p, x.reason)
 			}
@@ -42,16 +45,22 @@ func (k *kernel) markUnfit(w *writer, list []unfit) {
 	}
 }
 
+// boundPod is a pod with its node, which it may have got in this round.
+type boundPod struct {
+	pod  *object.Pod
+	node string
+}
+
 // without takes pods off their nodes, and returns a function that puts them back.
-func (k *kernel) without(v *state.Snapshot, pods []*object.Pod) (restore func()) {
+func (k *kernel) without(v *state.Snapshot, pods []boundPod) (restore func()) {
 	type binding struct {
 		class *class
 		node  int32
 	}
 	var removed []binding
 	for _, p := range pods {
-		if n, t := k.nodeIndex(p.Spec.Node), v.Template(p); n >= 0 && t != nil {
-			if c := k.class(p, t); k.unbind(c, n) {
+		if n, t := k.nodeIndex(p.node), v.Template(p.pod); n >= 0 && t != nil {
+			if c := k.class(p.pod, t); k.unbind(c, n) {
 				removed = append(removed, binding{c, n})
 			}
 		}
@@ -65,12 +74,12 @@ func (k *kernel) without(v *state.Snapshot, pods []*object.Pod) (restore func())
 
 // outgoingPods returns the old pods of the rolling updates that have more pods on nodes than replicas.
 // Those updates need no further room for their next step. placed are the bindings of this round.
-func outgoingPods(v *state.Snapshot, placed []object.Placement) []*object.Pod {
+func outgoingPods(v *state.Snapshot, placed []object.Placement) []boundPod {
 	added := map[object.Ref]int{} // by replica set
 	for _, x := range placed {
 		added[x.Workload]++
 	}
-	var out []*object.Pod
+	var out []boundPod
 	for d := range state.All[*object.Deployment](v, object.KindDeployment) {
 		if d.Status.Phase != object.RolloutProgressing || d.Spec.Update.Strategy != "rolling" {
 			continue
@@ -83,12 +92,37 @@ func outgoingPods(v *state.Snapshot, placed []object.Placement) []*object.Pod {
 					continue
 				}
 				if bound++; set.Head().Name != d.Status.Set {
-					out = append(out, p)
+					out = append(out, boundPod{p, p.Spec.Node})
 				}
 			}
 		}
 		if bound <= d.Spec.Replicas {
 			out = out[:mark]
+		}
+	}
+	return out
+}
+
+// runningJobs returns the pods of the jobs that revisions run.
+func runningJobs(v *state.Snapshot, placed []object.Placement, revisions []*object.Revision) []boundPod {
+	nodes := make(map[object.Ref]string, len(placed))
+	for _, x := range placed {
+		nodes[x.Pod] = x.Node
+	}
+	var out []boundPod
+	for _, rev := range revisions {
+		for _, r := range rev.Status.Opened {
+			if r.Kind != object.KindJob {
+				continue
+			}
+			if job, ok := state.Find[*object.Job](v, r); !ok || !job.Spec.ByApply() {
+				continue
+			}
+			for p := range v.PodsOf(r) {
+				if node := cmp.Or(p.Spec.Node, nodes[p.Ref()]); node != "" && !p.Terminal() {
+					out = append(out, boundPod{p, node})
+				}
+			}
 		}
 	}
 	return out

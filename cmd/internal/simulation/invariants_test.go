@@ -71,6 +71,8 @@ func changesAreMade(x *watch, after *state.Snapshot) error {
 			}
 		case have == nil && c.Ref.Kind == object.KindVolume && c.After.Head().Stack == "":
 			// The plan destroys its data, or it belongs to a member of a set.
+		case have == nil && c.Ref.Kind == object.KindPod && c.After.Head().Stack == "" && x.stopped[c.Ref] > 0:
+			// The plan releases the pod and evicts it; podsAreAsPlanned checks that it showed the stop.
 		default:
 			if d := difference(c.After.Object, have); d != "" {
 				return fmt.Errorf("%s is not as planned: %s", c.Ref, d)
