@@ -228,6 +228,9 @@ func among(word string, there []string) string {
 	if s := object.DidYouMean(word, there); s != "" {
 		return s
 	}
+	if len(there) == 0 {
+		return "There are none."
+	}
 	if len(there) > 10 {
 		there = append(slices.Clone(there[:10]), "…")
 	}

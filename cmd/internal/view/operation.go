@@ -89,7 +89,7 @@ func (p *printer) outcome(plan *object.Plan) {
 	}
 	if len(alone) > 0 {
 		p.line()
-		p.line(p.paint(yellow, plural(len(alone), "pod")+" would not be moved"), ", since no workload would replace it: ", stayers(alone))
+		p.line(p.paint(yellow, plural(len(alone), "pod")+" would not be moved"), ", since no workload would replace it or its replacement fits on no node: ", stayers(alone))
 	}
 	if !o.Applicable() {
 		p.line()
