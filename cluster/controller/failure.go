@@ -29,7 +29,8 @@ type failure struct {
 	reason  string
 	message string
 	log     []string
-	code    int // exit code of a job's container
+	code    int  // exit code of a job's container
+	passes  bool // pods that are stopping will make room
 }
 
 // podFailure reports whether a pod shows that its version cannot become ready, and why. later is

@@ -47,15 +47,31 @@ func (w *work) quotaRoom(namespace string, cpu object.CPU, memory object.Bytes, 
 	if ns == nil {
 		return n, nil
 	}
-	q := *ns.Spec.Quota
 	used := w.admitted[namespace]
+	staying := used
 	for p := range state.All[*object.Pod](w.v, object.KindPod, state.InNamespace(namespace)) {
 		if (!p.Terminal() || p.Returns()) && p.Spec.Template != "" { // a pod without a template has not been admitted yet
-			used.CPU += p.Spec.CPU
-			used.Memory += p.Spec.Memory
-			used.Pods++
+			addUsage(&used, p)
+			if !p.Spec.Stop && !w.stopped[p.Ref()] {
+				addUsage(&staying, p)
+			}
 		}
 	}
+	room, short := roomWithin(ns.Spec.Quota, used, cpu, memory, n)
+	if short == "" {
+		return n, nil
+	}
+	later, _ := roomWithin(ns.Spec.Quota, staying, cpu, memory, n)
+	return room, &failure{reason: reasonQuota, passes: later > room,
+		message: fmt.Sprintf("the quota of namespace %s leaves room for %d of %s: %s; raise it, or request less", namespace, room, plural(n, "pod"), short)}
+}
+
+func addUsage(u *state.Usage, p *object.Pod) {
+	u.Pods, u.CPU, u.Memory = u.Pods+1, u.CPU+p.Spec.CPU, u.Memory+p.Spec.Memory
+}
+
+// roomWithin returns how many of n pods fit into a quota, and which of its limits keeps out the others.
+func roomWithin(q *object.Quota, used state.Usage, cpu object.CPU, memory object.Bytes, n int) (int, string) {
 	room, short := n, ""
 	limit := func(left, ask int64, what string) {
 		fits := n
@@ -75,8 +91,5 @@ func (w *work) quotaRoom(namespace string, cpu object.CPU, memory object.Bytes, 
 	if q.Memory > 0 {
 		limit(int64(q.Memory-used.Memory), int64(memory), fmt.Sprintf("%s of %s memory are in use, a pod requests %s", used.Memory.Human(), q.Memory.Human(), memory.Human()))
 	}
-	if short == "" {
-		return n, nil
-	}
-	return room, &failure{reason: reasonQuota, message: fmt.Sprintf("the quota of namespace %s leaves room for %d of %s: %s; raise it, or request less", namespace, room, plural(n, "pod"), short)}
+	return room, short
 }
