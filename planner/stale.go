@@ -314,6 +314,32 @@ func (s staleness) ofConflicts() *object.Error {
 		Message: fmt.Sprintf("the plan conflicts with what has changed since it was made at %s", stamp(s.p.Time))}
 }
 
+// ExceedsForecast returns an error if a saved operation would now stop more pods than it shows, or pods
+// of other workloads, or leave fewer ready. now is its forecast on the current state. reads reports
+// whether the plan could name a workload.
+func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref) bool) *object.Error {
+	stale := func(format string, args ...any) *object.Error {
+		return &object.Error{Code: object.CodeStale, Hint: "Plan again.", Message: "the " + p.Operation.Name + " would now " + fmt.Sprintf(format, args...)}
+	}
+	if now.Stop > p.Forecast.Stop {
+		return stale("stop %s, and the plan shows %d", counted(now.Stop, "pod"), p.Forecast.Stop)
+	}
+	shown := make(map[object.Ref]int, len(p.Forecast.Lowest))
+	for _, x := range p.Forecast.Lowest {
+		shown[x.Workload] = x.Ready
+	}
+	for _, x := range now.Lowest {
+		switch ready, ok := shown[x.Workload]; {
+		case !reads(x.Workload):
+		case !ok:
+			return stale("move pods of %s, which the plan does not show", x.Workload)
+		case x.Ready < ready:
+			return stale("leave %d of %d pods of %s ready, and the plan shows %d", x.Ready, x.Want, x.Workload, ready)
+		}
+	}
+	return nil
+}
+
 // ofOperation finds newer workloads whose pods an operation would move.
 func (s staleness) ofOperation() *object.Error {
 	for _, r := range sortedRefs(scopeOf(s.v, s.p)) {

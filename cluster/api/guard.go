@@ -16,14 +16,22 @@ import (
 func (s *Server) checkGuards(ctx context.Context, v *state.Snapshot, req *object.ApplyRequest) error {
 	p, may := &req.Plan, s.viewOf(ctx, v)
 	f := &p.Forecast
-	if (p.Guards.Foresee() || req.Guards.Foresee()) && !canReuse(v, f) {
+	// An operation has no revision that holds it to its forecast.
+	outdated := p.Operation != nil && v.Index() != f.Index
+	if outdated || (p.Guards.Foresee() || req.Guards.Foresee()) && !canReuse(v, f) {
 		fresh, err := s.forecast(ctx, v, p, s.Now().UTC())
 		if err != nil {
 			return err
 		}
 		f = &fresh
 	}
-	return object.Broken(append(breaches(v, may, p, f, p.Guards), breaches(v, may, p, f, req.Guards)...))
+	if err := object.Broken(append(breaches(v, may, p, f, p.Guards), breaches(v, may, p, f, req.Guards)...)); err != nil || !outdated {
+		return err
+	}
+	if e := planner.ExceedsForecast(p, f, may.ReadsObject); e != nil {
+		return e
+	}
+	return nil
 }
 
 // canReuse reports whether guards and policies may be evaluated on the forecast of a sealed plan: nothing

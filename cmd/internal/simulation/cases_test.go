@@ -23,6 +23,8 @@ import (
 //	begin STACK DIR [pause]  the same without waiting
 //	rollback STACK NUMBER
 //	scale DEPLOYMENT REPLICAS
+//	save OPERATION OBJECT    make a plan of an operation: drain node/n1
+//	refused TEXT             the masters refuse the saved plan with the text
 //	snapshot
 //	restore STACK...
 //	lose NODE                cut a node off from the masters
@@ -97,6 +99,15 @@ func (s *script) do(command string, args []string) error {
 		}
 		o := &object.Operation{Name: object.OperationScale, On: []object.Ref{{Kind: object.KindDeployment, Namespace: "default", Name: args[0]}}, Replicas: []int{replicas}}
 		return s.apply(s.plan("scale "+text, fixed(plan.Request{Operation: o})))
+	case "save":
+		on, err := object.ParseRef(args[1])
+		if err != nil {
+			return err
+		}
+		s.saved = append(s.saved, s.plan("plan "+text, fixed(plan.Request{Operation: &object.Operation{Name: args[0], On: []object.Ref{on}}})))
+	case "refused":
+		_, err := s.masters.apply(&s.saved[len(s.saved)-1].apply)
+		return contains(fmt.Sprint(err), text)
 	case "snapshot":
 		s.snapshot()
 	case "restore":
