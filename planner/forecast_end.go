@@ -28,11 +28,11 @@ func (r *simulation) underWay() bool {
 }
 
 // isRolling reports whether a workload in the scope has a rollout in progress, or a pod that is starting
-// and may take the place of another.
+// and may take the place of another, or one that is stopping and may be replaced.
 func (r *simulation) isRolling() bool {
 	v := r.fork.Snapshot()
 	for _, x := range r.nodes.transitions {
-		if p, ok := state.Find[*object.Pod](v, x.pod); ok && x.what <= becomeReady && !p.IsRun() && r.log.scope.has(v, p) {
+		if p, ok := state.Find[*object.Pod](v, x.pod); ok && x.what != succeed && !p.IsRun() && r.log.scope.has(v, p) {
 			return true
 		}
 	}

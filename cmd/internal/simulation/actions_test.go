@@ -208,12 +208,13 @@ func (a actor) commit(p *proposal) bool {
 		return false
 	}
 	a.logf("%s: committed %v", p.title, revisions)
-	p.revisions, p.undisturbed = revisions, undisturbed
+	p.revisions, p.undisturbed = revisions, false
 	a.noteCommit(p, fresh)
 	a.require("no wave is dropped silently", noWaveIsDroppedSilently(before, p.plan))
 	if undisturbed {
 		a.watch.revisions = revisions
 		a.comeToRest()
+		p.undisturbed = !slices.ContainsFunc(revisions, func(r object.Ref) bool { return a.history.unfinished[r] })
 		a.require("every revision ends", everyRevisionEnds(a.state()))
 		a.checkApply(fresh)
 		a.checkAtRest()
