@@ -121,7 +121,7 @@ func addEffects(p *object.Plan, e object.Effects) {
 		warn("Restarts workloads that this plan does not change", list+".")
 	}
 	if list := describeBreaks(e); list != "" {
-		warn("Breaks references of other objects", list+". Change those objects first, or keep what they refer to.")
+		warn("Breaks references of other objects", list+". Change those objects first, or keep what they refer to. To rename an object, declare it under both names until they have changed.")
 	}
 	for i, x := range e.Supersedes {
 		detail := fmt.Sprintf("Revision %d of %s, by %s, has not ended. This plan takes its place, and waits for what it has changed so far.", x.Number, x.Stack, x.Author)
