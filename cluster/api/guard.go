@@ -17,7 +17,7 @@ func (s *Server) checkGuards(ctx context.Context, v *state.Snapshot, req *object
 	p, may := &req.Plan, s.viewOf(ctx, v)
 	f := &p.Forecast
 	// An operation has no revision that holds it to its forecast.
-	outdated := p.Operation != nil && v.Index() != f.Index
+	outdated := p.Operation != nil && v.Index() != p.Index
 	if outdated || (p.Guards.Foresee() || req.Guards.Foresee()) && !canReuse(v, f) {
 		fresh, err := s.forecast(ctx, v, p, s.Now().UTC())
 		if err != nil {

@@ -29,7 +29,7 @@ func (k *kernel) markUnfit(w *writer, list []unfit, running *runningRevisions) {
 		waits := false
 		if x.pods[0].Status.Reason != object.ReasonUnplaceable {
 			if restore == nil {
-				restore = k.without(w.v, append(outgoingPods(w.v, w.Placed), runningJobs(w.v, w.Placed, running.in(w.v))...))
+				restore = k.takeOff(w.v, append(outgoingPods(w.v, w.Placed), runningJobs(w.v, w.Placed, running.in(w.v))...))
 				defer restore()
 			}
 			n, _ := k.best(x.class)
@@ -51,8 +51,8 @@ type boundPod struct {
 	node string
 }
 
-// without takes pods off their nodes, and returns a function that puts them back.
-func (k *kernel) without(v *state.Snapshot, pods []boundPod) (restore func()) {
+// takeOff takes pods off their nodes, and returns a function that puts them back.
+func (k *kernel) takeOff(v *state.Snapshot, pods []boundPod) (restore func()) {
 	type binding struct {
 		class *class
 		node  int32
