@@ -63,7 +63,7 @@ func (m *statefulSetReconciler) reconcileMembers(problem *failure) {
 	if problem == nil && r.bad == nil && slices.Contains([]string{object.ReasonConfig, object.ReasonUnplaceable, object.ReasonVolume}, st.Reason) {
 		m.startRollout() // the config map or secret, room on a node, or the data is there now
 	}
-	if m.set.Spec.Update.Strategy == "recreate" && len(r.old) > 0 {
+	if m.set.Spec.Update.Strategy == "recreate" && (len(r.old) > 0 || m.hasOldSurplus()) {
 		r.missing = nil // all stop before one starts
 	}
 	if st.Phase != object.RolloutStable && st.Ready < st.Lowest {
@@ -89,6 +89,16 @@ func (m *statefulSetReconciler) reconcileMembers(problem *failure) {
 	default:
 		m.advance(r, extra)
 	}
+}
+
+// hasOldSurplus reports whether a member that is being scaled away still runs another version.
+func (m *statefulSetReconciler) hasOldSurplus() bool {
+	for i, p := range m.pods {
+		if i >= m.set.Spec.Replicas && !hasVersion(p, m.version) && !p.Terminal() {
+			return true
+		}
+	}
+	return false
 }
 
 // surveyMembers goes through the members, counts them, and stops those that do not work and can be

@@ -232,6 +232,23 @@ func TestSetPausesAtItsCanary(t *testing.T) {
 	}
 }
 
+func TestRecreateWaitsForMembersThatAreScaledAway(t *testing.T) {
+	w := startedSet(t)
+	w.watch = func(v *state.Snapshot) {
+		versions := map[string]bool{}
+		for p := range v.PodsOf(ref(object.KindStatefulSet, "db")) {
+			if !p.Terminal() {
+				versions[p.Annotations[object.AnnotationVersion]] = true
+			}
+		}
+		if len(versions) > 1 {
+			t.Fatalf("two versions run at once:\n%s", w.dump())
+		}
+	}
+	n := w.commit(one(db("ok:2", 1, func(s *object.StatefulSet) { s.Spec.Update.Strategy = "recreate" })))
+	w.waitForPhase(n, object.RevisionHealthy)
+}
+
 func TestSetForgetsAStepThatIsRemoved(t *testing.T) {
 	w := startedSet(t)
 	w.commit(one(db("ok:2", 3, canary(1))))
