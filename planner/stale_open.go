@@ -21,7 +21,7 @@ type openChange struct {
 // openChanges has the open changes of all stacks but some.
 type openChanges struct {
 	unsafe map[object.Ref]openChange // objects that must not get new users
-	needed map[object.Ref]openChange // names that a revert needs back
+	needed map[object.Ref]openChange // names that a later wave or a revert needs
 	claims map[string]openChange     // addresses, node ports and ingress paths that a revert needs back
 }
 
@@ -86,14 +86,16 @@ func findOpenChanges(v *state.Snapshot, except []string) openChanges {
 // addUnwritten adds the later waves of a revision.
 func (o openChanges) addUnwritten(rev *object.Revision) {
 	for _, c := range rev.Unwritten() {
+		changes := openChange{rev, "is about to change " + c.Ref.Address()}
+		if c.Op != object.OpDelete {
+			o.needed[c.Ref] = changes
+		}
 		switch {
 		case c.Ref.Kind == object.KindNamespace: // objects do not need it to exist
 		case c.Op == object.OpDelete:
 			o.unsafe[c.Ref] = openChange{rev, "is about to remove " + c.Ref.Address()}
-		case c.Op == object.OpCreate:
-			o.needed[c.Ref] = openChange{rev, "is about to create " + c.Ref.Address()}
 		case object.RollingDigest(c.Before.Object) != object.RollingDigest(c.After.Object):
-			o.unsafe[c.Ref] = openChange{rev, "is about to change " + c.Ref.Address()}
+			o.unsafe[c.Ref] = changes
 		}
 	}
 }

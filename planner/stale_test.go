@@ -242,3 +242,14 @@ func TestAPlanWaitsForWhatAnUnfinishedRevisionMayChange(t *testing.T) {
 		})
 	}
 }
+
+func TestAPlanWaitsForANameThatALaterWaveTakes(t *testing.T) {
+	c := newCluster(t, 2)
+	c.deploy(request(deployment("web", "web:1", 1)))
+	open := request(deployment("web", "web:2", 1), configMap("new", "a"))
+	open.Objects[1].DependsOn = []object.Ref{open.Objects[0].Object.Ref()}
+	c.begin(c.make(open))
+	if e := c.stale(c.make(inStack("other", configMap("new", "b")))); e == nil || e.Reason != object.StaleUnfinished {
+		t.Errorf("got %v", e)
+	}
+}
