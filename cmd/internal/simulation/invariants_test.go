@@ -4,6 +4,7 @@ package simulation
 // They must not ask the planner what is right.
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -33,7 +34,7 @@ func sorted[V any](m map[object.Ref]V) []object.Ref {
 // and that nothing disturbed.
 func applyDoesWhatWasPlanned(x *watch, after *state.Snapshot) error {
 	f := &x.plan.Forecast
-	if rev := firstUnhealthy(after, x.revisions); rev != nil {
+	if rev := cmp.Or(firstUnhealthy(after, x.revisions), x.paused); rev != nil {
 		if f.Outcome == "healthy" {
 			return fmt.Errorf("the forecast is healthy, but %s is: %s", rev.Ref(), describe(rev))
 		}

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -23,6 +24,8 @@ type watch struct {
 	placed   map[object.Ref]string // nodes by pod
 	troubled map[object.Ref]bool   // workloads that were not complete and healthy before
 
+	paused *object.Revision // as it was when it paused, at which berth apply exits with 4
+
 	brokenPods int // how many pods have started that cannot work, which no forecast can know
 }
 
@@ -40,7 +43,7 @@ func newWatch(v *state.Snapshot, p *object.Plan) *watch {
 	for pod := range state.All[*object.Pod](v, object.KindPod) {
 		workload := x.workloadOf(v, pod)
 		x.ready[workload] += serves(pod)
-		if (serves(pod) == 0 || pod.Spec.Move) && !pod.Over() { // one that is to move lacks its replacement
+		if (serves(pod) == 0 || lacksReplacement(v, pod)) && !pod.Over() {
 			x.troubled[workload] = true
 		}
 	}
@@ -51,6 +54,12 @@ func newWatch(v *state.Snapshot, p *object.Plan) *watch {
 	}
 	x.lowest = maps.Clone(x.ready)
 	return x
+}
+
+// lacksReplacement reports whether a pod of a cluster at rest is still on a node that it has to leave.
+func lacksReplacement(v *state.Snapshot, p *object.Pod) bool {
+	n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
+	return p.Spec.Move || ok && n.Spec.Drain && !p.Owner.IsZero() && !p.Owner.Kind.PerNode() && !p.Tied()
 }
 
 // current returns the name of an object after the plan.
@@ -87,6 +96,9 @@ func serves(p *object.Pod) int {
 
 func (x *watch) observe(v *state.Snapshot, events []state.Event) {
 	for i := range events {
+		if rev, ok := events[i].After.(*object.Revision); ok && rev.Status.Phase == object.RevisionPaused && slices.Contains(x.revisions, rev.Ref()) {
+			x.paused = rev
+		}
 		p, ok := changed(&events[i]).(*object.Pod)
 		if !ok || isScheduled(v, p) {
 			continue
