@@ -287,9 +287,9 @@ func (s staleness) ofTypes() *object.Error {
 		if !ok || rev.Status.Phase.Final() || slices.Contains(own, rev.Spec.Stack) {
 			continue
 		}
-		for i := range rev.Spec.Changes {
-			if c := &rev.Spec.Changes[i]; c.Ref.Kind == object.KindResourceType && instances[c.Ref.Name] || types[c.Ref.Kind.Type()] {
-				return unfinished(rev, "changes the resource type %s or an instance of it, and may still be reverted", cmp.Or(c.Ref.Kind.Type(), c.Ref.Name))
+		for _, r := range controller.Inherited(s.v, rev.Spec.Stack) { // its revert also takes back what it has superseded
+			if r.Kind == object.KindResourceType && instances[r.Name] || types[r.Kind.Type()] {
+				return unfinished(rev, "changes the resource type %s or an instance of it, and may still be reverted", cmp.Or(r.Kind.Type(), r.Name))
 			}
 		}
 	}

@@ -24,6 +24,7 @@ import (
 //	rollback STACK NUMBER
 //	scale DEPLOYMENT REPLICAS
 //	save OPERATION OBJECT    make a plan of an operation: drain node/n1
+//	plan STACK DIR           make a plan of the files below DIR
 //	refused TEXT             the masters refuse the saved plan with the text
 //	snapshot
 //	restore STACK...
@@ -105,6 +106,8 @@ func (s *script) do(command string, args []string) error {
 			return err
 		}
 		s.saved = append(s.saved, s.plan("plan "+text, fixed(plan.Request{Operation: &object.Operation{Name: args[0], On: []object.Ref{on}}})))
+	case "plan":
+		s.saved = append(s.saved, s.planFiles("plan "+text, args[0], s.filesIn(args[1]), ""))
 	case "refused":
 		_, err := s.masters.apply(&s.saved[len(s.saved)-1].apply)
 		return contains(fmt.Sprint(err), text)
