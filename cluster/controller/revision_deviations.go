@@ -66,7 +66,7 @@ func (a *revisionReconciler) deviations() (kept int, out []object.Deviation) {
 			out = append(out, object.Deviation{Pod: name, Planned: planned, Why: "it is not there any more"})
 		case p.Spec.Node == planned:
 			kept++
-		case p.Spec.Node == "" && p.Status.Reason == "": // a replacement that the revision does not wait for
+		case p.Spec.Node == "": // the revision does not wait for it
 		default:
 			out = append(out, object.Deviation{Pod: name, Planned: planned, Actual: p.Spec.Node, Why: cmp.Or(p.Spec.Elsewhere, deviationReason(a.v, planned))})
 		}
