@@ -4,7 +4,9 @@ import "github.com/berthdev/berth/cluster/object"
 
 // changesOnlyOwnership reports whether a change does nothing but import, release or readdress its
 // object. A move to another name does more: the members of a stateful set are replaced.
-func changesOnlyOwnership(c *object.RevisionChange) bool { return c.Owns && c.From.IsZero() }
+func changesOnlyOwnership(c *object.RevisionChange) bool {
+	return c.Owns && c.From.IsZero() && c.To.IsZero()
+}
 
 // awaits reports whether the revision waits for the object of a change that it has written. It is not
 // responsible for the health of an object that has left its stack, or of which it changes only the

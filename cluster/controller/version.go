@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -60,7 +61,7 @@ func (w *work) waitsForWave(o object.Object) bool {
 	changesLater := func(rev *object.Revision) bool {
 		for i := range rev.Spec.Changes {
 			if c := &rev.Spec.Changes[i]; c.Wave >= rev.Status.Wave && c.Ref == o.Ref() {
-				return !changesOnlyOwnership(c) && !slices.Contains(rev.Status.Opened, c.Ref)
+				return !changesOnlyOwnership(c) && !slices.Contains(rev.Status.Opened, cmp.Or(c.To, c.Ref))
 			}
 		}
 		return false
