@@ -257,8 +257,8 @@ func (w *world) successLeavesNothingToPlan() error {
 }
 
 // revertRestoresEarlierSpecs compares a stack after a revert with what it was before the revisions
-// that failed.
-func revertRestoresEarlierSpecs(good, after *state.Snapshot, stack string) error {
+// that failed. evicted are the pods that a taint of another stack has ended.
+func revertRestoresEarlierSpecs(good, after *state.Snapshot, stack string, evicted map[object.Ref]bool) error {
 	was, is := declaredObjects(good), declaredObjects(after)
 	for _, ref := range slices.Concat(sorted(was), sorted(is)) {
 		want, have := was[ref], is[ref]
@@ -269,6 +269,7 @@ func revertRestoresEarlierSpecs(good, after *state.Snapshot, stack string) error
 		case want != nil && want.Head().Stack != "" && !ours(want): // another stack has released it
 		case have != nil && len(have.Head().Edits) > 0, want != nil && len(want.Head().Edits) > 0: // what people changed by hand stays
 		case ref.Kind == object.KindVolume && ours(want) && ours(have): // volumes do not shrink
+		case have == nil && evicted[ref]:
 		default:
 			if d := difference(withoutSizes(want), withoutSizes(have)); d != "" {
 				return fmt.Errorf("%s is not as before the failed revision of the stack %s: %s", ref, stack, d)

@@ -51,6 +51,11 @@ func newWatch(v *state.Snapshot, p *object.Plan) *watch {
 		if healthy, _ := object.Healthy(o); !healthy && ref.Kind.HasPods() {
 			x.troubled[x.current(ref)] = true
 		}
+		if w, ok := o.(object.Workload); ok && ref.Kind.Rolls() { // a stable one may lack pods, too
+			if want, have := w.Pods(); have.Ready < want {
+				x.troubled[x.current(ref)] = true
+			}
+		}
 	}
 	x.lowest = maps.Clone(x.ready)
 	return x
@@ -156,16 +161,22 @@ type history struct {
 	good map[string]*state.Snapshot
 	// applied has the last plan of each stack until it has been planned again.
 	applied map[string]*proposal
+	// evicted says of each declared pod whether it was last stopped by a taint of another stack.
+	evicted map[object.Ref]bool
 }
 
 func newHistory() history {
-	return history{unfinished: map[object.Ref]bool{}, good: map[string]*state.Snapshot{}, applied: map[string]*proposal{}}
+	return history{unfinished: map[object.Ref]bool{}, good: map[string]*state.Snapshot{}, applied: map[string]*proposal{}, evicted: map[object.Ref]bool{}}
 }
 
 // observeHistory follows the phases of revisions, and checks those that end.
 func (w *world) observeHistory(before *state.Snapshot, events []state.Event) {
 	h := &w.history
 	for i := range events {
+		if p, ok := events[i].After.(*object.Pod); ok && p.Owner.IsZero() && events[i].Part != object.PartStatus {
+			n, ok := state.Find[*object.Node](before, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
+			h.evicted[p.Ref()] = ok && n.Stack != p.Stack && p.Spec.Stop && p.ChangedBy == "controller/node"
+		}
 		rev, ok := events[i].After.(*object.Revision)
 		if !ok {
 			delete(h.unfinished, events[i].Ref)
@@ -186,7 +197,7 @@ func (w *world) observeHistory(before *state.Snapshot, events []state.Event) {
 		w.require("bystander stacks make progress", bystanderRevisionSucceeds(rev))
 		if rev.Status.Phase == object.RevisionHealthy && h.good[stack] != nil {
 			if rev.Spec.Cause == object.CauseRevert {
-				w.require("a revert restores the earlier specs", revertRestoresEarlierSpecs(h.good[stack], w.state(), stack))
+				w.require("a revert restores the earlier specs", revertRestoresEarlierSpecs(h.good[stack], w.state(), stack, h.evicted))
 			}
 			delete(h.good, stack)
 		}
