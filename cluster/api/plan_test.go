@@ -162,8 +162,10 @@ func TestTheWayBackNeedsNoSecrets(t *testing.T) {
 		if err != nil {
 			return nil, err
 		}
-		s := w.get(applied.Revision).(*object.Revision).Spec.Changes[0].After.Object.(*object.Secret)
+		rev := w.get(applied.Revision).(*object.Revision)
+		s := rev.Spec.Changes[0].After.Object.(*object.Secret)
 		var c object.Changeset // as the revision controller would
+		c.SetStatus(rev, &object.RevisionStatus{Phase: object.RevisionHealthy})
 		if exists {
 			c.Update(before, s)
 		} else {
