@@ -30,6 +30,7 @@ func TestGuestsMakePlace(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		t.Cleanup(func() { c.Close() }) // the garbage collector closes a connection that nothing refers to
 		return client, c.(*guest)
 	}
 	known, inside := connect()
