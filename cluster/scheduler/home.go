@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cluster/state"
 )
 
 // homeIfFits returns the only node that a pod may run on. It returns -1 if the pod does not fit
@@ -24,22 +23,4 @@ func (k *kernel) homeIfFits(w *writer, c *class, p *object.Pod, home string) int
 // does not name the node, so that equal reasons of many pods make one event.
 func (k *kernel) unfitReasonAtHome(c *class, home string) string {
 	return "not on the node that it belongs to: " + k.rejectionOf(c, k.nodeIndex(home)).String()
-}
-
-// fitsAfterEnding reports whether a class fits on a node once the pods that are stopping there have
-// ended.
-func (k *kernel) fitsAfterEnding(v *state.Snapshot, c *class, n int32) bool {
-	var ending []*class
-	for p := range v.PodsOn(k.nodes[n].obj.Name) {
-		if t := v.Template(p); p.Spec.Stop && !p.Terminal() && t != nil {
-			if x := k.class(p, t); k.unbind(x, n) {
-				ending = append(ending, x)
-			}
-		}
-	}
-	fits := len(ending) > 0 && k.total(c, n) != none
-	for _, x := range ending {
-		k.bind(x, n)
-	}
-	return fits
 }

@@ -333,38 +333,6 @@ func (k *kernel) tally(c *class, n, delta int32) {
 	k.logChange(n)
 }
 
-// nodeAfterEnding returns the first node that a class fits on once the pods that are stopping there
-// have ended, or "".
-func (k *kernel) nodeAfterEnding(v *state.Snapshot, c *class) string {
-	n, found := int32(-1), ""
-	var ending []*class
-	check := func() bool {
-		if len(ending) > 0 && k.total(c, n) != none {
-			found = k.nodes[n].obj.Name
-		}
-		for _, x := range ending {
-			k.bind(x, n)
-		}
-		ending = ending[:0]
-		return found != ""
-	}
-	for p := range v.Ending() {
-		if n < 0 || k.nodes[n].obj.Name != p.Spec.Node {
-			if check() {
-				return found
-			}
-			n = k.nodeIndex(p.Spec.Node)
-		}
-		if t := v.Template(p); n >= 0 && t != nil {
-			if x := k.class(p, t); k.unbind(x, n) {
-				ending = append(ending, x)
-			}
-		}
-	}
-	check()
-	return found
-}
-
 // logChange records that a node's scores may have changed.
 func (k *kernel) logChange(n int32) {
 	if len(k.log) > 4*len(k.nodes)+16 {

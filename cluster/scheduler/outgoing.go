@@ -29,7 +29,7 @@ func (k *kernel) markUnfit(w *writer, list []unfit, running *runningRevisions) {
 		waits := false
 		if x.pods[0].Status.Reason != object.ReasonUnplaceable {
 			if restore == nil {
-				restore = k.takeOff(w.v, append(outgoingPods(w.v, w.Placed), runningJobs(w.v, w.Placed, running.in(w.v))...))
+				restore, _ = k.takeOff(w.v, append(outgoingPods(w.v, w.Placed), runningJobs(w.v, w.Placed, running.in(w.v))...))
 				defer restore()
 			}
 			n, _ := k.best(x.class)
@@ -41,33 +41,6 @@ func (k *kernel) markUnfit(w *writer, list []unfit, running *runningRevisions) {
 			} else {
 				w.markUnplaceable(p, x.reason)
 			}
-		}
-	}
-}
-
-// boundPod is a pod with its node, which it may have got in this round.
-type boundPod struct {
-	pod  *object.Pod
-	node string
-}
-
-// takeOff takes pods off their nodes, and returns a function that puts them back.
-func (k *kernel) takeOff(v *state.Snapshot, pods []boundPod) (restore func()) {
-	type binding struct {
-		class *class
-		node  int32
-	}
-	var removed []binding
-	for _, p := range pods {
-		if n, t := k.nodeIndex(p.node), v.Template(p.pod); n >= 0 && t != nil {
-			if c := k.class(p.pod, t); k.unbind(c, n) {
-				removed = append(removed, binding{c, n})
-			}
-		}
-	}
-	return func() {
-		for _, b := range removed {
-			k.bind(b.class, b.node)
 		}
 	}
 }

@@ -1,0 +1,72 @@
+package scheduler
+
+import (
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// boundPod is a pod with its node, which it may have got in this round.
+type boundPod struct {
+	pod  *object.Pod
+	node string
+}
+
+// takeOff takes pods off their nodes, to find out what would fit after their end. It returns a function
+// that puts them back, and whether any of them took room.
+func (k *kernel) takeOff(v *state.Snapshot, pods []boundPod) (restore func(), some bool) {
+	type binding struct {
+		class *class
+		node  int32
+	}
+	var removed []binding
+	for _, p := range pods {
+		if n, t := k.nodeIndex(p.node), v.Template(p.pod); n >= 0 && t != nil {
+			if c := k.class(p.pod, t); k.unbind(c, n) {
+				removed = append(removed, binding{c, n})
+			}
+		}
+	}
+	return func() {
+		for _, b := range removed {
+			k.bind(b.class, b.node)
+		}
+	}, len(removed) > 0
+}
+
+// fitsWithout reports whether the end of some pods of one node lets a class fit there.
+func (k *kernel) fitsWithout(v *state.Snapshot, c *class, pods []boundPod) bool {
+	restore, some := k.takeOff(v, pods)
+	defer restore()
+	return some && k.total(c, k.nodeIndex(pods[0].node)) != none
+}
+
+// fitsAfterEnding reports whether a class fits on a node once the pods that are stopping there have
+// ended.
+func (k *kernel) fitsAfterEnding(v *state.Snapshot, c *class, n int32) bool {
+	var ending []boundPod
+	for p := range v.PodsOn(k.nodes[n].obj.Name) {
+		if p.Spec.Stop && !p.Terminal() {
+			ending = append(ending, boundPod{p, p.Spec.Node})
+		}
+	}
+	return k.fitsWithout(v, c, ending)
+}
+
+// nodeAfterEnding returns the first node that a class fits on once the pods that are stopping there
+// have ended, or "".
+func (k *kernel) nodeAfterEnding(v *state.Snapshot, c *class) string {
+	var ending []boundPod // of one node; Ending is ordered by node
+	for p := range v.Ending() {
+		if len(ending) > 0 && ending[0].node != p.Spec.Node {
+			if k.fitsWithout(v, c, ending) {
+				return ending[0].node
+			}
+			ending = ending[:0]
+		}
+		ending = append(ending, boundPod{p, p.Spec.Node})
+	}
+	if k.fitsWithout(v, c, ending) {
+		return ending[0].node
+	}
+	return ""
+}
