@@ -34,7 +34,13 @@ func minimumAvailability(v *state.Snapshot, o object.Workload, want int) (least 
 		if !ok || rev.Status.Phase.Final() {
 			continue
 		}
-		if r, _ := o.Rollout(); rev.Status.Phase == object.RevisionReverting || rev.Spec.Cause == causeRevert || r.Released != nil && *r.Released == rev.Name {
+		if rev.Status.Phase == object.RevisionReverting || rev.Spec.Cause == causeRevert {
+			if stack == o.Head().Stack {
+				return 0, nil
+			}
+			continue // the revert of one stack must not lift the minimum of another
+		}
+		if r, _ := o.Rollout(); r.Released != nil && *r.Released == rev.Name {
 			return 0, nil
 		}
 		if p, ok := rev.Spec.Promised(o.Ref()); ok {

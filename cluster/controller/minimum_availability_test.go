@@ -98,3 +98,23 @@ func TestAHeldRolloutWaitsForItsWave(t *testing.T) {
 	w.queue.Seed(w.view()) // any event may wake the deployment
 	w.waitForPhase(next, object.RevisionHealthy)
 }
+
+func TestTheRevertOfOneStackLeavesTheMinimumOfAnother(t *testing.T) {
+	w := newWorld(t, 1)
+	reader := web("ok:1", 4, func(d *object.Deployment) {
+		d.Spec.Pod.Volumes = []object.Volume{{Name: "a", ConfigMap: "a"}, {Name: "b", ConfigMap: "b"}}
+	})
+	for stack, spec := range map[string]object.RevisionSpec{
+		"a": {Cause: causeRevert},
+		"b": {Cause: "apply", Promise: []object.Availability{{Workload: reader.Ref(), Ready: 3, Want: 4}}},
+	} {
+		content := configMap(stack, "")
+		content.Stack, spec.Stack, spec.Number = stack, stack, 1
+		w.put(content)
+		w.put(&object.Stack{Meta: object.Meta{Kind: object.KindStack, Name: stack}, Spec: object.StackSpec{Revision: 1}})
+		w.put(&object.Revision{Meta: object.Meta{Kind: object.KindRevision, Name: object.RevisionName(stack, 1), Stack: stack}, Spec: spec})
+	}
+	if least, by := minimumAvailability(w.view(), reader, 4); by == nil || least != 3 {
+		t.Errorf("the minimum is %d, by %v", least, by)
+	}
+}
