@@ -66,3 +66,16 @@ func TestNewAddressDoesNotHideAFailingRollout(t *testing.T) {
 	n := w.commitOwnership(ref(object.KindDeployment, "web"), object.ActionNoOp, func(m *object.Meta) { m.Address = "deployment.other" })
 	w.waitForPhase(n, object.RevisionReverted)
 }
+
+func TestARevertSkipsWhatAnotherStackOwns(t *testing.T) {
+	w := newWorld(t, 2)
+	w.waitForPhase(w.commit(one(configMap("conf", "a"), web("ok:1", 1))), object.RevisionHealthy)
+	n := w.commit(one(configMap("conf", "b"), web("crash:1", 1)))
+	w.runUntilIdle()
+	edit(w, ref(object.KindConfigMap, "conf"), func(c *object.ConfigMap) { c.Stack = "other" })
+	w.waitForPhase(n, object.RevisionReverted)
+	conf, _ := w.view().Get(ref(object.KindConfigMap, "conf"))
+	if image := w.deployment("web").Spec.Pod.Containers[0].Image; image != "ok:1" || conf.Head().Stack != "other" {
+		t.Errorf("the deployment runs %s, and the config map belongs to %q", image, conf.Head().Stack)
+	}
+}
