@@ -69,7 +69,7 @@ func (d *daemonSetReconciler) advance() {
 		if len(d.created) > before { // otherwise the write of the status would wake it to try again, without end
 			st.Step++
 		}
-		if f != nil && !f.passes && st.Phase != object.RolloutStable {
+		if f != nil && !f.temporary && st.Phase != object.RolloutStable {
 			d.fail(f)
 			return
 		}

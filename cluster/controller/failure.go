@@ -26,11 +26,11 @@ const (
 
 // failure is the reason why something does not become ready, for the status and for people.
 type failure struct {
-	reason  string
-	message string
-	log     []string
-	code    int  // exit code of a job's container
-	passes  bool // pods that are stopping will make room
+	reason    string
+	message   string
+	log       []string
+	code      int  // exit code of a job's container
+	temporary bool // pods that are stopping will make room
 }
 
 // podFailure reports whether a pod shows that its version cannot become ready, and why. later is

@@ -62,7 +62,7 @@ func (w *work) quotaRoom(namespace string, cpu object.CPU, memory object.Bytes, 
 		return n, nil
 	}
 	later, _ := roomWithin(ns.Spec.Quota, staying, cpu, memory, n)
-	return room, &failure{reason: reasonQuota, passes: later > room,
+	return room, &failure{reason: reasonQuota, temporary: later > room,
 		message: fmt.Sprintf("the quota of namespace %s leaves room for %d of %s: %s; raise it, or request less", namespace, room, plural(n, "pod"), short)}
 }
 

@@ -70,7 +70,7 @@ func (m *statefulSetReconciler) reconcileMembers(problem *failure) {
 		st.Lowest, st.LowestAt = st.Ready, m.now
 	}
 	for _, version := range sortedKeys(r.missing) {
-		if f := m.createMembers(version, r.missing[version]); f != nil && !f.passes && problem == nil && st.Phase != object.RolloutStable {
+		if f := m.createMembers(version, r.missing[version]); f != nil && !f.temporary && problem == nil && st.Phase != object.RolloutStable {
 			problem = f
 		}
 	}
