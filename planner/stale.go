@@ -34,11 +34,14 @@ func Committed(v *state.Snapshot, p *object.Plan) *object.Error {
 // reads reports whether the error may name an object.
 func Stale(v *state.Snapshot, p *object.Plan, reads func(object.Ref) bool) *object.Error {
 	s := staleness{v: v, p: p, reads: reads}
-	if e := cmp.Or(s.ofTypes(), awaitedRevision(v, p)); e != nil || v.Index() == p.Index {
+	if e := awaitedRevision(v, p); e != nil || v.Index() == p.Index {
 		return e
 	}
 	if p.Operation != nil {
 		return s.ofOperation()
+	}
+	if e := s.ofInstances(); e != nil {
+		return e
 	}
 	for _, part := range p.Parts() {
 		if e := s.ofStack(part); e != nil {
@@ -260,41 +263,15 @@ func (s staleness) ofVolumes() *object.Error {
 	return nil
 }
 
-// ofTypes finds instances that a new version of their resource type would miss. A revision has what
-// the type made when it was planned, so a type and an instance of it are not changed by two unfinished
-// revisions.
-func (s staleness) ofTypes() *object.Error {
-	types, instances := map[string]bool{}, map[string]bool{} // that the plan writes, by the type's name
+// ofInstances finds newer instances that a new version of their resource type would miss. A revision
+// has what the type made when it was planned.
+func (s staleness) ofInstances() *object.Error {
 	for i := range s.p.Changes {
-		switch c := &s.p.Changes[i]; {
-		case c.Ref.Kind == object.KindResourceType && !c.Before.IsZero():
-			types[c.Ref.Name] = true
-		case c.Ref.Kind.Type() != "" && !c.After.IsZero():
-			instances[c.Ref.Kind.Type()] = true
-		}
-	}
-	for _, x := range s.p.Effects.Supersedes { // it may drop what a new version of their type makes
-		for in := range s.v.List(object.KindResource, state.OfStack(x.Stack)) {
-			instances[in.Ref().Kind.Type()] = true
-		}
-	}
-	if len(types)+len(instances) == 0 {
-		return nil
-	}
-	own := s.p.Stacks()
-	for stack := range s.v.List(object.KindStack) {
-		rev, ok := s.v.NewestRevision(stack.Head().Name)
-		if !ok || rev.Status.Phase.Final() || slices.Contains(own, rev.Spec.Stack) {
+		c := &s.p.Changes[i]
+		if !changesType(c) {
 			continue
 		}
-		for _, r := range controller.Inherited(s.v, rev.Spec.Stack) { // its revert also takes back what it has superseded
-			if r.Kind == object.KindResourceType && instances[r.Name] || types[r.Kind.Type()] {
-				return unfinished(rev, "changes the resource type %s or an instance of it, and may still be reverted", cmp.Or(r.Kind.Type(), r.Name))
-			}
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(types)) {
-		for in := range s.v.List(object.InstanceKind(name)) {
+		for in := range s.v.List(object.InstanceKind(c.Ref.Name)) {
 			if e := s.ifNewer(in.Ref(), "the plan changes its resource type without it"); e != nil && (in.Head().Created > s.p.Index || in.Head().ChangedBy == "controller/revision") {
 				return e
 			}

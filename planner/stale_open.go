@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -18,23 +19,39 @@ type openChange struct {
 	says     string // completes "the revision ..."
 }
 
+// delays returns the error that the change of an object has to wait.
+func (x openChange) delays(r object.Ref) *object.Error {
+	return unfinished(x.revision, "has not ended and %s, so %s has to wait for it", x.says, r.Address())
+}
+
 // openChanges has the open changes of all stacks but some.
 type openChanges struct {
 	unsafe map[object.Ref]openChange // objects that must not get new users
 	needed map[object.Ref]openChange // names that a later wave or a revert needs
 	claims map[string]openChange     // addresses, node ports and ingress paths that a revert needs back
+
+	// A revision has what a resource type made when it was planned. A type and its instances are
+	// therefore not changed by two unfinished revisions. Both maps have the type's name as their key.
+	types, instances map[string]openChange
 }
 
 // awaitedRevision returns an error if a plan has to wait until a revision of another stack has ended.
 func awaitedRevision(v *state.Snapshot, p *object.Plan) *object.Error {
 	open := findOpenChanges(v, p.Stacks())
-	if len(open.unsafe)+len(open.needed)+len(open.claims) == 0 {
+	for _, x := range p.Effects.Supersedes { // it may drop what a new version of their type makes
+		for in := range v.List(object.KindResource, state.OfStack(x.Stack)) {
+			if x, ok := open.types[in.Ref().Kind.Type()]; ok {
+				return x.delays(in.Ref())
+			}
+		}
+	}
+	if len(open.unsafe)+len(open.needed)+len(open.claims)+len(open.types)+len(open.instances) == 0 {
 		return nil
 	}
 	for i := range p.Changes {
 		c := &p.Changes[i]
 		if x, ok := open.blocking(c); ok {
-			return unfinished(x.revision, "has not ended and %s, so %s has to wait for it", x.says, c.Ref.Address())
+			return x.delays(c.Ref)
 		}
 	}
 	return nil
@@ -42,8 +59,14 @@ func awaitedRevision(v *state.Snapshot, p *object.Plan) *object.Error {
 
 // blocking returns an open change that a planned change has to wait for.
 func (o openChanges) blocking(c *object.PlannedChange) (openChange, bool) {
+	if x, ok := o.instances[c.Ref.Name]; ok && changesType(c) {
+		return x, true
+	}
 	if c.After.IsZero() {
 		return openChange{}, false
+	}
+	if x, ok := o.types[c.Ref.Kind.Type()]; ok {
+		return x, true
 	}
 	if x, ok := o.needed[c.Ref]; ok {
 		return x, true
@@ -61,14 +84,21 @@ func (o openChanges) blocking(c *object.PlannedChange) (openChange, bool) {
 	return openChange{}, false
 }
 
+// changesType reports whether a planned change updates or removes a resource type.
+func changesType(c *object.PlannedChange) bool {
+	return c.Ref.Kind == object.KindResourceType && !c.Before.IsZero()
+}
+
 func findOpenChanges(v *state.Snapshot, except []string) openChanges {
-	o := openChanges{unsafe: map[object.Ref]openChange{}, needed: map[object.Ref]openChange{}, claims: map[string]openChange{}}
+	o := openChanges{unsafe: map[object.Ref]openChange{}, needed: map[object.Ref]openChange{}, claims: map[string]openChange{},
+		types: map[string]openChange{}, instances: map[string]openChange{}}
 	for stack := range state.All[*object.Stack](v, object.KindStack) {
 		newest, ok := v.NewestRevision(stack.Name)
 		if !ok || newest.Status.Phase.Final() || slices.Contains(except, stack.Name) {
 			continue
 		}
 		o.addUnwritten(newest)
+		o.addTypes(newest, controller.Inherited(v, stack.Name))
 		if newest.Spec.Cause == object.CauseRevert && newest.Status.Wave > 0 {
 			continue // it has taken back what it can
 		}
@@ -96,6 +126,17 @@ func (o openChanges) addUnwritten(rev *object.Revision) {
 			o.unsafe[c.Ref] = openChange{rev, "is about to remove " + c.Ref.Address()}
 		case object.RollingDigest(c.Before.Object) != object.RollingDigest(c.After.Object):
 			o.unsafe[c.Ref] = changes
+		}
+	}
+}
+
+// addTypes adds the resource types and instances among what a revision changes or has superseded.
+func (o openChanges) addTypes(rev *object.Revision, changed []object.Ref) {
+	for _, r := range changed {
+		if r.Kind == object.KindResourceType {
+			o.types[r.Name] = openChange{rev, "changes the resource type " + r.Name}
+		} else if name := r.Kind.Type(); name != "" {
+			o.instances[name] = openChange{rev, "changes an instance of the resource type " + name}
 		}
 	}
 }
