@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
+	"sync"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -54,6 +56,7 @@ func (a *revisionReconciler) deviations() (kept int, out []object.Deviation) {
 	for _, name := range a.rev.Spec.Unchecked {
 		delete(lasting, name)
 	}
+	standIns := sync.OnceValue(a.standIns)
 	for _, name := range sortedKeys(lasting) {
 		planned := lasting[name]
 		r, err := object.ParseRef(string(object.KindPod) + "/" + name)
@@ -61,6 +64,11 @@ func (a *revisionReconciler) deviations() (kept int, out []object.Deviation) {
 			continue
 		}
 		p, ok := state.Find[*object.Pod](a.v, r)
+		if !ok || p.Spec.Stop {
+			if other := standIns()[name]; other != nil {
+				p, ok = other, true
+			}
+		}
 		switch {
 		case !ok:
 			out = append(out, object.Deviation{Pod: name, Planned: planned, Why: "it is not there any more"})
@@ -72,6 +80,27 @@ func (a *revisionReconciler) deviations() (kept int, out []object.Deviation) {
 		}
 	}
 	return kept, out
+}
+
+// standIns returns the pods that have another name than in the plan, by their planned names.
+func (a *revisionReconciler) standIns() map[string]*object.Pod {
+	planned, namespaces := a.v.Planned(a.rev.Spec.Placements, a.rev.Created), map[string]bool{}
+	for name := range a.rev.Spec.Placements {
+		namespace, _, _ := strings.Cut(name, "/")
+		namespaces[namespace] = true
+	}
+	out := map[string]*object.Pod{}
+	for namespace := range namespaces {
+		for p := range state.All[*object.Pod](a.v, object.KindPod, state.InNamespace(namespace)) {
+			if p.Created <= a.rev.Created {
+				continue
+			}
+			if name := planned.Name(p); name != "" && name != namespace+"/"+p.Name {
+				out[name] = p
+			}
+		}
+	}
+	return out
 }
 
 // deviationReason returns why a pod may not run on its planned node.

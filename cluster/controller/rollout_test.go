@@ -298,21 +298,14 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-// Where an operation's plan had pods is of no use once its time is over, and does not
-// stay in the stack for ever.
-func TestARevisionClearsThePlacementsOfAnOperationThatIsOver(t *testing.T) {
-	for name, until := range map[string]time.Duration{"over": 0, "not yet": time.Hour} {
-		w := started(t, web("ok:1", 2))
-		stack := w.revision(1).Spec.Stack
-		was := w.stack(stack)
-		next := was.Clone().(*object.Stack)
-		next.Status.Placements, next.Status.PlacedUntil = map[string]string{"default/web-0": "n1"}, w.now.Add(until)
-		c := object.Changeset{Author: "test"}
-		c.UpdateStatus(was, next)
-		w.apply(c)
-		w.waitForPhase(w.commit(one(web("ok:2", 2))), object.RevisionHealthy)
-		if left := len(w.stack(stack).Status.Placements); (left > 0) != (until > 0) {
-			t.Errorf("%s: %d are left", name, left)
+func TestPlacementsOfOperationsAreDeletedWhenTheyExpire(t *testing.T) {
+	w := started(t, web("ok:1", 2))
+	w.put(&object.OperationPlan{Meta: object.Meta{Kind: object.KindOperationPlan, Namespace: "default", Name: object.OperationPlanName},
+		Spec: object.OperationPlanSpec{Nodes: map[string]string{"default/web-0": "n1"}, Until: w.now.Add(time.Hour)}})
+	for _, kept := range []bool{true, false} {
+		w.passTime(40 * time.Minute)
+		if _, ok := w.view().Get(object.OperationPlanOf("default")); ok != kept {
+			t.Errorf("at %s the operation plan exists: %v", w.now, ok)
 		}
 	}
 }

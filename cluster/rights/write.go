@@ -443,7 +443,7 @@ func (x *View) Own(changes []object.Change, stacks []string) []*Missing {
 	var out []*Missing
 	for i := range changes {
 		c := &changes[i]
-		if c.Op == object.OpDelete || slices.Contains([]object.Kind{object.KindTemplate, object.KindStack, object.KindToken}, c.Ref.Kind) {
+		if c.Op == object.OpDelete || slices.Contains([]object.Kind{object.KindTemplate, object.KindStack, object.KindToken, object.KindOperationPlan}, c.Ref.Kind) {
 			continue // the masters add these to a changeset; those of clients are refused
 		}
 		if !x.declares(c, stacks) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -189,5 +190,56 @@ func TestRevisionsPlanPodsOfOtherStacks(t *testing.T) {
 	w.apply(c)
 	if got, want := places(s.Place(w.v(), t0, 0)), "own>n2 reader>n2 stackless>n1"; got != want {
 		t.Errorf("after the revision has ended: placed %s, want %s", got, want)
+	}
+}
+
+// Without a plan, all of these pods would go to n1.
+func TestAPodWithAnotherNumberGoesToThePlannedNode(t *testing.T) {
+	for name, test := range map[string]struct {
+		planned  map[string]string
+		stopping string
+		pods     []string
+		want     map[string]string
+	}{
+		"a former pod still has its name": {
+			planned: map[string]string{"default/web-0": "n2", "default/web-1": "n3"}, stopping: "web-0", pods: []string{"web-1", "web-2"},
+			want: map[string]string{"default/web-1": "n3", "default/web-2": "n2"},
+		},
+		"a former pod has ended early": {
+			planned: map[string]string{"default/web-1": "n2", "default/web-2": "n3"}, pods: []string{"web-0", "web-1"},
+			want: map[string]string{"default/web-0": "n3", "default/web-1": "n2"},
+		},
+		"there are more pods than planned": {
+			planned: map[string]string{"default/web-0": "n2", "default/api-1": "n3"}, pods: []string{"web-0", "web-1"},
+			want: map[string]string{"default/web-0": "n2", "default/web-1": "n1"},
+		},
+	} {
+		w := newWorld(t, testNode("n1", "a", 64000, gib(64)), testNode("n2", "a", 4000, gib(8)), testNode("n3", "a", 4000, gib(8)), template("web", object.PodTemplate{}))
+		if test.stopping != "" {
+			p := bound(testPod("web", test.stopping, nil, 1000, 0), "n1")
+			p.Spec.Stop = true
+			w.create(p)
+		}
+		w.create(running("shop", test.planned)...)
+		for _, name := range test.pods {
+			p := testPod("web", name, nil, 1000, 0)
+			p.Stack = "shop"
+			w.create(p)
+		}
+		if _, got := w.placeAll(); !maps.Equal(got, test.want) {
+			t.Errorf("%s: placed %v, want %v", name, got, test.want)
+		}
+	}
+}
+
+func TestAnOperationPlacesPodsWithoutAStack(t *testing.T) {
+	w := newWorld(t, testNode("n1", "a", 64000, gib(64)), testNode("n2", "a", 4000, gib(8)), template("web", object.PodTemplate{}),
+		&object.OperationPlan{
+			Meta: object.Meta{Kind: object.KindOperationPlan, Namespace: "default", Name: object.OperationPlanName},
+			Spec: object.OperationPlanSpec{Nodes: map[string]string{"default/web-0": "n2"}, Until: t0.Add(time.Minute)},
+		})
+	w.create(testPod("web", "web-0", nil, 1000, 0))
+	if got := places(New().Place(w.v(), t0, 0)); got != "web-0>n2" {
+		t.Errorf("placed %s", got)
 	}
 }

@@ -10,33 +10,62 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// plans finds the node that a revision, or an operation on its stack, planned for a pod.
+// plans finds the node that a revision or an operation planned for a pod, during one round.
 type plans struct {
 	v       *state.Snapshot
 	now     time.Time // zero: placements of operations are ignored
 	running *runningRevisions
-	byStack map[string]map[string]string
+
+	byStack     map[string]*state.Planned // nil for a stack without a running revision
+	byNamespace map[string]*state.Planned // of operations
+	all         *state.Planned            // of all running revisions
 }
 
-// plannedNode returns the node that the pod's own stack has planned for it. Otherwise it returns
-// that of another stack's running revision, which restarts or evicts the pod; "" if there is none.
+// plannedNode returns the node that the running revision of the pod's stack has planned for it, or
+// a recent operation if there is no such revision. Otherwise it returns that of another stack's running
+// revision, which restarts or evicts the pod; "" if there is none.
 func (p *plans) plannedNode(pod *object.Pod) string {
-	own, ok := p.byStack[pod.Stack]
-	if !ok && pod.Stack != "" {
-		own = p.placementsOf(pod.Stack)
-		if p.byStack == nil {
-			p.byStack = map[string]map[string]string{}
-		}
-		p.byStack[pod.Stack] = own
+	own := p.ofStack(pod.Stack)
+	if own == nil {
+		own = p.ofOperations(pod.Namespace)
 	}
-	if len(own) == 0 && len(p.running.in(p.v)) == 0 {
-		return ""
-	}
-	name := pod.Namespace + "/" + pod.Name
-	if node, ok := own[name]; ok {
+	running := p.running.in(p.v)
+	if node := own.Node(pod); node != "" || len(running) == 0 {
 		return node
 	}
-	return p.running.placements(p.v)[name]
+	if p.all == nil {
+		p.all = p.v.Planned(p.running.placements(p.v), running[0].Created)
+	}
+	return p.all.Node(pod)
+}
+
+func (p *plans) ofStack(stack string) *state.Planned {
+	planned, ok := p.byStack[stack]
+	if !ok {
+		if r := runningRevision(p.v, stack); r != nil {
+			planned = p.v.Planned(r.Spec.Placements, r.Created)
+		}
+		if p.byStack == nil {
+			p.byStack = map[string]*state.Planned{}
+		}
+		p.byStack[stack] = planned
+	}
+	return planned
+}
+
+func (p *plans) ofOperations(namespace string) *state.Planned {
+	planned, ok := p.byNamespace[namespace]
+	if !ok {
+		planned = p.v.Planned(nil, 0)
+		if o, ok := state.Find[*object.OperationPlan](p.v, object.OperationPlanOf(namespace)); ok && !p.now.IsZero() {
+			planned = p.v.Planned(o.NodesAt(p.now), o.Created)
+		}
+		if p.byNamespace == nil {
+			p.byNamespace = map[string]*state.Planned{}
+		}
+		p.byNamespace[namespace] = planned
+	}
+	return planned
 }
 
 // runningRevisions caches the running revisions of all stacks between rounds.
@@ -84,18 +113,6 @@ func (r *runningRevisions) placements(v *state.Snapshot) map[string]string {
 		}
 	}
 	return r.merged
-}
-
-// placementsOf returns the current planned placements of a stack's pods.
-func (p *plans) placementsOf(stack string) map[string]string {
-	if r := runningRevision(p.v, stack); r != nil {
-		return r.Spec.Placements
-	}
-	s, ok := state.Find[*object.Stack](p.v, object.Ref{Kind: object.KindStack, Name: stack})
-	if !ok || p.now.IsZero() || !p.now.Before(s.Status.PlacedUntil) {
-		return nil
-	}
-	return s.Status.Placements
 }
 
 // runningRevision returns the stack's newest running revision, or nil. There is none below a

@@ -335,8 +335,9 @@ func TestTheLatestOperationIsFollowed(t *testing.T) {
 		r := &object.Revision{Meta: object.Meta{Kind: object.KindRevision, Name: object.RevisionName("shop", 1)}}
 		r.Status.Phase = c.phase
 		stack := &object.Stack{Meta: object.Meta{Kind: object.KindStack, Name: "shop"}, Spec: object.StackSpec{Revision: 1}}
-		stack.Status.Placements, stack.Status.PlacedUntil = map[string]string{"default/web-0": "n2"}, t0.Add(time.Minute)
-		w := newWorld(t, testNode("n1", "a", 4000, gib(8)), testNode("n2", "b", 1500, gib(8)), template("web", object.PodTemplate{}), stack, r)
+		planned := &object.OperationPlan{Meta: object.Meta{Kind: object.KindOperationPlan, Namespace: "default", Name: object.OperationPlanName},
+			Spec: object.OperationPlanSpec{Nodes: map[string]string{"default/web-0": "n2"}, Until: t0.Add(time.Minute)}}
+		w := newWorld(t, testNode("n1", "a", 4000, gib(8)), testNode("n2", "b", 1500, gib(8)), template("web", object.PodTemplate{}), stack, r, planned)
 		w.create(pod)
 		if got := places(New().Place(w.v(), t0.Add(c.at), 0)); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
