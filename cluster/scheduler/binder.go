@@ -19,6 +19,7 @@ type Binder struct {
 	// for a waiting pod may be about to remove it, and the pods of a new wave compete for room.
 	ControllersBusy bool
 	postponedUntil  time.Time // zero if no round is waiting
+	due             time.Time // see Scheduler
 
 	suspects map[object.Ref]*suspect
 	// yield is whether the next round is only for pods that are not backing off. Otherwise many
@@ -43,7 +44,7 @@ func (b *Binder) Place(s *Scheduler, v *state.Snapshot, now time.Time) (Result, 
 		return Result{}, nil
 	}
 	r := s.Place(without(v, b.holdBack(v, now)), now, 0)
-	if b.postpones(v, r.Placed, now) {
+	if b.due = s.due; b.postpones(v, r.Placed, now) {
 		return Result{}, nil
 	}
 	return r, split(r.Changes, func(pod object.Ref) bool { return b.suspects[pod] != nil })
@@ -172,6 +173,9 @@ func (b *Binder) report(v *state.Snapshot, p *object.Pod, r *state.Refusal) (*st
 func (b *Binder) NextWake() (at time.Time, ok bool) {
 	if at, ok = b.postponedUntil, !b.postponedUntil.IsZero(); ok && !b.ControllersBusy {
 		return at.Add(-controllerPatience), true
+	}
+	if !b.due.IsZero() && (!ok || b.due.Before(at)) {
+		at, ok = b.due, true
 	}
 	for _, x := range b.suspects {
 		if !x.tried && (!ok || x.Until.Before(at)) {

@@ -43,13 +43,17 @@ func (k *kernel) fitsWithout(v *state.Snapshot, c *class, pods []boundPod) bool 
 // fitsAfterEnding reports whether a class fits on a node once the pods that are stopping there have
 // ended.
 func (k *kernel) fitsAfterEnding(v *state.Snapshot, c *class, n int32) bool {
-	var ending []boundPod
-	for p := range v.PodsOn(k.nodes[n].obj.Name) {
+	return k.fitsWithout(v, c, endingOn(v, k.nodes[n].obj.Name))
+}
+
+// endingOn returns the pods that are stopping on a node.
+func endingOn(v *state.Snapshot, node string) (ending []boundPod) {
+	for p := range v.PodsOn(node) {
 		if p.Spec.Stop && !p.Terminal() {
 			ending = append(ending, boundPod{p, p.Spec.Node})
 		}
 	}
-	return k.fitsWithout(v, c, ending)
+	return ending
 }
 
 // nodeAfterEnding returns the first node that a class fits on once the pods that are stopping there

@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -43,6 +44,38 @@ func (k *kernel) markUnfit(w *writer, list []unfit, running *runningRevisions) {
 			}
 		}
 	}
+}
+
+// plannedPatience is how long a pod that fits elsewhere waits for another rollout to leave its planned node.
+const plannedPatience = 30 * time.Second
+
+// waitsForPlannedRoom reports whether a pod waits for its planned node, where other rollouts of its stack
+// are about to stop pods. In the forecast they had done so already: it does not know which is faster.
+func (s *Scheduler) waitsForPlannedRoom(w *writer, c *class, p *object.Pod, node int32) bool {
+	until := p.CreatedAt.Add(plannedPatience)
+	if !w.now.Before(until) {
+		return false
+	}
+	if w.outgoing == nil {
+		w.outgoing = map[string][]boundPod{}
+		for _, x := range outgoingPods(w.v, w.Placed) {
+			w.outgoing[x.node] = append(w.outgoing[x.node], x)
+		}
+	}
+	name, own := s.kernel.nodes[node].obj.Name, w.v.WorkloadOf(p)
+	var leaving []boundPod
+	for _, x := range w.outgoing[name] {
+		if !x.pod.Spec.Stop && x.pod.Stack == p.Stack && w.v.WorkloadOf(x.pod) != own {
+			leaving = append(leaving, x)
+		}
+	}
+	if !s.kernel.fitsWithout(w.v, c, append(leaving, endingOn(w.v, name)...)) {
+		return false
+	}
+	if s.due.IsZero() || until.Before(s.due) {
+		s.due = until
+	}
+	return true
 }
 
 // outgoingPods returns the old pods of the rolling updates that have more pods on nodes than replicas.
