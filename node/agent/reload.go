@@ -20,6 +20,8 @@ func (w *worker) setReads(versions map[string]string) {
 	w.mu.Lock()
 	same := maps.Equal(w.reads, versions)
 	if !same {
+		w.formerSecrets = append(w.formerSecrets, printedForms(w.contents)...)
+		w.formerSecrets = w.formerSecrets[max(0, len(w.formerSecrets)-mostFormerSecrets):]
 		w.reads, w.contents = versions, nil
 	}
 	w.mu.Unlock()

@@ -393,7 +393,12 @@ func (r *runner) probe(ctx context.Context, id string, sick chan<- string) {
 			r.w.setTrouble(kind+" probe of "+r.c.Name, object.ReasonConfig, err.Error())
 			return
 		}
-		r.w.a.cfg.Prober.Watch(ctx, r.w.id+"/"+r.c.Name+"/"+kind, r.w.address, q, r.exec(id), verdict)
+		r.w.a.cfg.Prober.Watch(ctx, r.w.id+"/"+r.c.Name+"/"+kind, r.w.address, q, r.exec(id), func(good bool, why string) {
+			if why != "" { // it has the output of a command, or the body of a response
+				why = r.w.masker(ctx)(why)
+			}
+			verdict(good, why)
+		})
 	}
 	if p := r.c.Startup; p != nil {
 		gate, open := context.WithCancel(ctx)
@@ -583,7 +588,13 @@ func (r *runner) lastLines(ctx context.Context) []string {
 			}
 			break
 		}
-		lines = append(lines, strings.ToValidUTF8(l.Text, "\uFFFD"))
+		lines = append(lines, l.Text)
+	}
+	if len(lines) > 0 {
+		mask := r.w.masker(ctx)
+		for i := range lines {
+			lines[i] = strings.ToValidUTF8(mask(lines[i]), "\uFFFD")
+		}
 	}
 	if len(lines) > lastLines {
 		lines = lines[len(lines)-lastLines:]
