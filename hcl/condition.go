@@ -143,6 +143,9 @@ func (r *run) evaluateConditions() {
 		}
 		ctx := r.context(&c.scope)
 		evaluateIn := func(ctx *hcl.EvalContext, address string) {
+			if r.skipsCondition(c.cond, ctx) {
+				return
+			}
 			if c.scope.plan {
 				unknown := ctx.NewChild()
 				unknown.Variables = map[string]cty.Value{"plan": cty.DynamicVal}

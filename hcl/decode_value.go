@@ -14,6 +14,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/object/schema"
+	"github.com/berthdev/berth/cluster/plan"
 )
 
 // value converts a value to a field. marks are those of the collections around it.
@@ -22,6 +23,9 @@ func (d *decoder) value(dst reflect.Value, f form, v cty.Value, marks cty.ValueM
 		var own cty.ValueMarks
 		v, own = v.Unmark()
 		marks = union(marks, own)
+	}
+	if !v.IsKnown() && d.standIns && f == formSensitive {
+		v = cty.StringVal(plan.UnknownValue)
 	}
 	if !v.IsKnown() {
 		d.notKnown(src, at, p)

@@ -42,6 +42,7 @@ func rangeAt(r hcl.Range) *object.Range {
 // fromHCL converts diagnostics to object.Diagnostics with the lines of the files.
 func fromHCL(diags hcl.Diagnostics, files map[string][]byte) object.Diagnostics {
 	var out object.Diagnostics
+	concealed := map[string][]byte{}
 	for _, d := range diags {
 		x := object.Diagnostic{Severity: object.SeverityError, Summary: d.Summary, Detail: d.Detail}
 		if u, ok := hcl.DiagnosticExtra[hclsyntax.FunctionCallUnknownDiagExtra](d); ok {
@@ -59,7 +60,10 @@ func fromHCL(diags hcl.Diagnostics, files map[string][]byte) object.Diagnostics 
 		if d.Subject != nil {
 			r := rangeOf(*d.Subject)
 			x.Range = &r
-			Quote(&x, files[r.File])
+			if concealed[r.File] == nil {
+				concealed[r.File] = concealConfiguration(files[r.File])
+			}
+			quote(&x, concealed[r.File])
 		}
 		if a, ok := d.Extra.(about); ok {
 			x.Address, x.Path, x.Cause = a.address, a.path, a.cause
@@ -70,8 +74,10 @@ func fromHCL(diags hcl.Diagnostics, files map[string][]byte) object.Diagnostics 
 	return out
 }
 
-// Quote adds the line of the file to a diagnostic, without credentials in URLs.
-func Quote(d *object.Diagnostic, src []byte) {
+// Quote adds the line of the file to a diagnostic, without the values of secrets and credentials in URLs.
+func Quote(d *object.Diagnostic, src []byte) { quote(d, concealConfiguration(src)) }
+
+func quote(d *object.Diagnostic, src []byte) {
 	line, at := snippet(src, d.Range.Start.Byte)
 	before, hidden := utf8.RuneCountInString(line[:at]), object.MaskCredentials(line) // the masked line has as many characters
 	at = len(hidden)

@@ -47,6 +47,9 @@ type Options struct {
 	Unset bool
 
 	given map[string]given // by a test, over everything else
+
+	standIns bool          // see Types.Preview
+	objects  *objectBudget // nil: no limit
 }
 
 // VarArgument is one --var NAME=VALUE or one --var-file FILE; exactly one field is set.
@@ -85,5 +88,5 @@ type Configuration struct {
 	Variables map[string]string // digests of the values, those of sensitive variables left out
 	Arguments []string          // the variables that Options.Vars set, sorted
 	Source    object.Source     // what git knows is left to the caller
-	Files     map[string][]byte // as read, by the names that ranges use
+	Files     map[string][]byte // by the names that ranges use; variable files without values that may be secret
 }

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"regexp"
 	"strings"
+	"sync/atomic"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -24,6 +25,22 @@ const (
 	mostExponent = 1 << 14   // of a number, base 2
 	mostWidth    = 4         // digits of a width or precision in format
 )
+
+// objectBudget counts the objects and modules of an instance of a resource type.
+type objectBudget struct {
+	most int64
+	made atomic.Int64
+}
+
+// take returns the repetitions of a block, or none and an error if they exceed the budget. It can be
+// called on nil.
+func (b *objectBudget) take(reps []repetition, k *block, work *decoder) []repetition {
+	if b == nil || b.made.Add(int64(len(reps))) <= b.most {
+		return reps
+	}
+	work.fail(k.body.src, k.head, nil, "Too many objects", "With the %d of this block, the instance makes more than the limit of %d objects. Lower the number, or start the masters with a larger --plan-limit.", len(reps), b.most)
+	return nil
+}
 
 // hugeNumber reports whether a number has so many digits that formatting it takes long.
 func hugeNumber(f *big.Float) bool {

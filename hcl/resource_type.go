@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/hcl/v2"
@@ -22,6 +23,8 @@ type resourceType struct {
 	variables map[string]*variable
 	declared  *object.ResourceType // as the configuration declares it; nil for types of the masters
 	broken    hcl.Diagnostics      // mistakes of syntax, with which nothing can be evaluated
+
+	lenient func() *hcl.EvalContext // the functions of previews
 }
 
 // instanceAttributes have a meaning of their own in a resource block, so no variable of a type can
@@ -53,6 +56,7 @@ func compile(t *object.ResourceType, shown string) *resourceType {
 		diags = append(diags, r.lib.read(home)...)
 	}
 	c := &resourceType{object: t, home: home, host: r, variables: r.variables, broken: diags}
+	c.lenient = sync.OnceValue(func() *hcl.EvalContext { return lenientContext(r.root) })
 	for _, name := range keys(home.variables) {
 		r.readVariable(home.variables[name])
 	}
@@ -78,6 +82,9 @@ func (t *resourceType) run(in *object.Instance, o Options) *run {
 	m.parent, m.lib, m.home, m.root, m.resource = t.host, t.host.lib, t.home, t.host.root, in
 	m.stack, m.namespace, m.prefix = in.Stack, in.Namespace, in.DeclaredAt()+"."
 	m.paths = m.pathsFor(t.home)
+	if o.standIns {
+		m.root = t.lenient()
+	}
 	for name, value := range map[string]string{"name": in.Name, "namespace": in.Namespace} {
 		if t.variables[name] != nil {
 			m.given[name] = given{value: cty.StringVal(value)}
@@ -164,6 +171,10 @@ func (r *run) assignInstance(t *resourceType, at inputs) {
 			continue
 		}
 		set(name, object.Value(text))
+		if g, ok := r.given[name]; ok { // it stays sensitive, whatever this version of the type declares
+			g.value = g.value.Mark(sensitiveMark{})
+			r.given[name] = g
+		}
 	}
 	if r.opts.Unset {
 		return

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	slashes "path"
 	"path/filepath"
 	"slices"
@@ -60,20 +61,26 @@ func (f typeFiles) stored() map[string]string {
 // tests, policies and values of variables.
 func readType(dir string, unsaved overlay) (typeFiles, error) {
 	sizes, size := map[string]int64{}, int64(0)
-	err := filepath.WalkDir(dir, func(file string, e fs.DirEntry, err error) error {
+	top := dir + string(filepath.Separator) // so that the directory itself may be a link
+	err := filepath.WalkDir(top, func(file string, e fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case file != dir && e.IsDir() && strings.HasPrefix(e.Name(), "."):
+		case file != top && e.IsDir() && strings.HasPrefix(e.Name(), "."):
 			return fs.SkipDir
-		case !e.Type().IsRegular() || !ofType(e.Name()):
+		case e.IsDir() || !ofType(e.Name()):
 			return nil
 		}
-		info, err := e.Info()
-		if err == nil {
+		info, err := os.Stat(file) // a symbolic link counts as the file that it leads to, as in a stack
+		switch {
+		case err != nil:
+			return err
+		case info.IsDir():
+			return fmt.Errorf("%s is a symbolic link to a directory, and a resource type does not follow those. Copy the directory, or link its files", file)
+		case info.Mode().IsRegular():
 			sizes[file], size = info.Size(), size+info.Size()
 		}
-		return err
+		return nil
 	})
 	if err != nil {
 		return nil, err

@@ -17,6 +17,9 @@ import (
 // Types compiles resource types and expands their instances. It keeps the types that it has compiled
 // last. The zero value is ready for use, by several goroutines at once.
 type Types struct {
+	// MostObjects limits the objects and modules of one instance; 0 means no limit.
+	MostObjects int
+
 	mu     sync.Mutex
 	kept   map[[sha256.Size]byte]*keptType // by content
 	recent map[uintptr]*keptType           // by the address of their files, which are never changed
@@ -51,8 +54,15 @@ func (x *Types) Check(t *object.ResourceType) object.Diagnostics {
 
 // Expand returns what a type makes for an instance.
 func (x *Types) Expand(t *object.ResourceType, in *object.Instance) (plan.Expansion, object.Diagnostics) {
+	return x.expand(t, in, Options{})
+}
+
+func (x *Types) expand(t *object.ResourceType, in *object.Instance, o Options) (plan.Expansion, object.Diagnostics) {
 	c := x.compiled(t)
-	m, diags := c.expand(in, Options{}, nil)
+	if x.MostObjects > 0 {
+		o.objects = &objectBudget{most: int64(x.MostObjects)}
+	}
+	m, diags := c.expand(in, o, nil)
 	if diags.HasErrors() {
 		return plan.Expansion{}, c.diagnostics(diags)
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -216,7 +217,7 @@ func (r *run) assign() {
 		name = strings.TrimSpace(name)
 		switch v := r.variables[name]; {
 		case !ok:
-			r.general("Wrong --var", "--var takes NAME=VALUE, and %q has no equals sign.", a.Assignment)
+			r.general("Wrong --var", "--var takes NAME=VALUE, and %s has no equals sign.", r.describeArgument(a.Assignment))
 		case v == nil:
 			r.general("No such variable", "--var gives a value to %q, which this configuration does not declare.%s", name, hint(name, keys(r.variables), "Declare it: variable \""+name+"\" { … }."))
 		default:
@@ -241,6 +242,14 @@ func (r *run) assign() {
 	for _, name := range keys(r.variables) {
 		r.setValue(r.variables[name], values)
 	}
+}
+
+// describeArgument names a --var argument without an equals sign, which may be a secret value.
+func (r *run) describeArgument(text string) string {
+	if r.variables[text] != nil {
+		return strconv.Quote(text)
+	}
+	return "one argument"
 }
 
 // setValue sets the final value of one variable.
@@ -340,8 +349,15 @@ func (r *run) variableFile(values map[string]given, file, shown string) {
 	}
 	s := &source{name: shown, src: src}
 	parsed, diags := parse(s, strings.HasSuffix(file, ".json"))
-	r.files[shown] = s.src
-	if r.add(r.discreetly(withQuotes(diags, s.src), s)); diags.HasErrors() {
+	concealed := concealVariables(s.src, func(name string) bool { return r.variables[name] != nil && !r.variables[name].sensitive })
+	r.files[shown], r.unconcealed[shown] = concealed, s.src
+	report := func(diags hcl.Diagnostics) {
+		for _, d := range withQuotes(diags, s.src) {
+			d.Detail = withoutConcealed(d.Detail, s.src, concealed)
+			r.diags = append(r.diags, d)
+		}
+	}
+	if report(diags); diags.HasErrors() {
 		return
 	}
 	for i := range parsed.blocks {
@@ -358,26 +374,11 @@ func (r *run) variableFile(values map[string]given, file, shown string) {
 		}
 		at := s.rng(a.exprAt)
 		val, diags := a.value(nil)
-		if r.add(r.discreetly(withQuotes(diags, s.src), s)); diags.HasErrors() {
+		if report(diags); diags.HasErrors() {
 			val = cty.NilVal
 		}
 		values[a.name] = given{value: val, from: shown, at: &at}
 	}
-}
-
-// discreetly returns the errors of a variable file without showing values of sensitive variables.
-func (r *run) discreetly(diags hcl.Diagnostics, s *source) hcl.Diagnostics {
-	for i, d := range diags {
-		if d.Subject == nil {
-			continue
-		}
-		line, _, _ := strings.Cut(string(s.src[lineStart(s.src, d.Subject.Start.Byte):]), "\n")
-		name, _, _ := strings.Cut(line, "=")
-		if v := r.variables[strings.TrimSpace(name)]; v != nil && v.sensitive {
-			diags[i] = &hcl.Diagnostic{Severity: d.Severity, Summary: d.Summary, Detail: fmt.Sprintf("In %s, line %d, at the value of the sensitive variable %q. A text stands in quotation marks.", s.name, d.Subject.Start.Line, v.name)}
-		}
-	}
-	return diags
 }
 
 // validateAll runs the validations of all variables. A console does not use values that fail them.
@@ -427,6 +428,9 @@ func (r *run) validation(v *variable, b *block, ctx *hcl.EvalContext) {
 	}
 	if cond == nil || text == nil {
 		r.wrong(src, b.head, "Incomplete validation", "A validation needs a condition and an error_message.")
+		return
+	}
+	if r.skipsCondition(cond, ctx) {
 		return
 	}
 	val, diags := cond.value(ctx)

@@ -19,6 +19,10 @@ type Expander struct {
 	Declared map[string]*object.ResourceType
 	// Reveal returns the plain text of a sensitive variable.
 	Reveal func(in *object.Instance, name string, s object.Sensitive) (string, error)
+	// Guarded withholds stored secrets from types that have not been applied; see Preview. Sender is the
+	// stack whose sensitive variables have come with the request, if any.
+	Guarded bool
+	Sender  string
 }
 
 // TypesOf returns the resource types that desired states declare, by name.
@@ -102,7 +106,7 @@ func (e *Expander) Instance(v *state.Snapshot, in *object.Instance, at *plan.Obj
 		return nil, object.Diagnostics{{Severity: object.SeverityError, Summary: "No such type", Address: at.Address, Range: at.Range,
 			Detail: fmt.Sprintf("There is no resource_type %q in the cluster or in this configuration.", in.Kind.Type())}}, nil
 	}
-	x, found, err := e.Made(t, in)
+	x, found, err := e.planned(v, t, in)
 	for i := range found {
 		found[i].Address = at.Address
 		if found[i].Range == nil {
@@ -123,8 +127,27 @@ func (e *Expander) Instance(v *state.Snapshot, in *object.Instance, at *plan.Obj
 	return x.Objects, found, nil
 }
 
+// planned returns what a plan shows for an instance.
+func (e *Expander) planned(v *state.Snapshot, t *object.ResourceType, in *object.Instance) (plan.Expansion, object.Diagnostics, error) {
+	if !e.Withholds(v, t, in) {
+		return e.Made(t, in)
+	}
+	p, found, err := e.Preview(v, t, in)
+	return p.Expansion, append(found, p.warning()...), err
+}
+
 // Made returns what a resource type makes for an instance.
 func (e *Expander) Made(t *object.ResourceType, in *object.Instance) (plan.Expansion, object.Diagnostics, error) {
+	open, err := e.revealed(in)
+	if err != nil {
+		return plan.Expansion{}, nil, err
+	}
+	x, found := e.Types.Expand(t, open)
+	return x, found, nil
+}
+
+// revealed returns an instance with the plain values of its sensitive variables.
+func (e *Expander) revealed(in *object.Instance) (*object.Instance, error) {
 	var failed error
 	open := in.ReplaceSensitive(func(name string, s object.Sensitive) object.Sensitive {
 		text, err := e.Reveal(in, name, s)
@@ -133,11 +156,7 @@ func (e *Expander) Made(t *object.ResourceType, in *object.Instance) (plan.Expan
 		}
 		return object.NewSensitive(text).WithDigest(s.Digest)
 	})
-	if failed != nil {
-		return plan.Expansion{}, nil, failed
-	}
-	x, found := e.Types.Expand(t, open.(*object.Instance))
-	return x, found, nil
+	return open.(*object.Instance), failed
 }
 
 // Elsewhere returns the stacks with instances of resource types that a desired state changes, as they

@@ -3,6 +3,7 @@ package planner
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -31,11 +32,19 @@ type Planner struct {
 
 	// Visible returns the part of the state that desired states may be compared with; optional.
 	Visible func(...*plan.Desired) (*state.Snapshot, error)
+	// Authorize refuses a desired state whose author may not plan it, before anything is evaluated for it.
+	// sent is false for another stack that a new version of a resource type changes; optional.
+	Authorize func(d *plan.Desired, sent bool) error
+	// Guarded withholds stored secrets from the resource types of a request; see Expander.
+	Guarded bool
 	// Reads reports whether the plan may name an object that it does not change; optional.
 	Reads func(object.Ref) bool
 	// Review is called when the changes are known and before anything else is found out about them. It
 	// may add to the plan, or refuse it; optional.
 	Review func(*object.Plan) error
+
+	sender   string             // see Expander
+	warnings object.Diagnostics // of Preview
 }
 
 // Make returns the plan for a valid request, which it consumes: the changes, what the cluster assigns to
@@ -46,7 +55,7 @@ func (m *Planner) Make(req *plan.Request) (*object.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Warnings = append(p.Warnings, req.Options.Warnings...)
+	p.Warnings = slices.Concat(p.Warnings, m.warnings, req.Options.Warnings)
 	p.Guards, p.Lifetime = req.Options.Guards, req.Options.Lifetime
 	if req.Options.Explain != "" {
 		p.Explanation = &object.Explanation{Asked: req.Options.Explain}
@@ -139,6 +148,9 @@ func (m *Planner) changes(req *plan.Request) (*object.Plan, error) {
 	var p object.Plan
 	var found object.Diagnostics
 	var err error
+	if m.sender, m.warnings = "", nil; req.Desired != nil {
+		m.sender = req.Desired.Stack
+	}
 	switch {
 	case req.Operation != nil:
 		p = object.Plan{Format: object.PlanFormat, Cause: req.Operation.Name, Operation: req.Operation}
@@ -155,6 +167,18 @@ func (m *Planner) changes(req *plan.Request) (*object.Plan, error) {
 		err = &object.Error{Code: object.CodeInvalid, Message: "this cannot be planned", Diagnostics: found}
 	}
 	return &p, err
+}
+
+func (m *Planner) authorize(sent bool, stacks ...*plan.Desired) error {
+	for _, d := range stacks {
+		if m.Authorize == nil {
+			break
+		}
+		if err := m.Authorize(d, sent); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (m *Planner) visible(stacks ...*plan.Desired) (*state.Snapshot, error) {
@@ -181,6 +205,9 @@ func (m *Planner) restore(req *plan.Request) (object.Plan, object.Diagnostics, e
 	addMovesBack(m.State, req.Restore)
 	types := TypesOf(req.Desires())
 	addStacksWithInstances(m.State, req.Restore)
+	if err := m.authorize(true, req.Desires()...); err != nil {
+		return object.Plan{}, nil, err
+	}
 	for _, d := range req.Desires() {
 		if err := m.expand(d, types); err != nil {
 			return object.Plan{}, nil, err
@@ -223,6 +250,15 @@ func (m *Planner) withDigests(d *plan.Desired) *plan.Desired {
 // of the stacks with their instances.
 func (m *Planner) stack(d *plan.Desired, diff func(*state.Snapshot, plan.Desired) (object.Plan, object.Diagnostics)) (object.Plan, object.Diagnostics, error) {
 	types := TypesOf([]*plan.Desired{d})
+	elsewhere := Elsewhere(m.State, d)
+	if err := m.authorize(true, d); err != nil {
+		return object.Plan{}, nil, err
+	}
+	for i := range elsewhere {
+		if err := m.authorize(false, &elsewhere[i]); err != nil {
+			return object.Plan{}, nil, err
+		}
+	}
 	if err := m.checkTypes(types); err != nil {
 		return object.Plan{}, nil, err
 	}
@@ -243,7 +279,7 @@ func (m *Planner) stack(d *plan.Desired, diff func(*state.Snapshot, plan.Desired
 	}
 	p.Warnings = append(p.Warnings, origin...)
 	var others []object.Plan
-	for _, other := range Elsewhere(m.State, d) {
+	for _, other := range elsewhere {
 		if err := m.expand(&other, types); err != nil {
 			return p, nil, unfit(err, other.Stack)
 		}
@@ -258,13 +294,14 @@ func (m *Planner) stack(d *plan.Desired, diff func(*state.Snapshot, plan.Desired
 // expand adds to a desired state what its instances of resource types make.
 func (m *Planner) expand(d *plan.Desired, declared map[string]*object.ResourceType) error {
 	sent := len(d.Objects)
-	found, err := (&Expander{Types: m.Types, Each: m.Each, Declared: declared, Reveal: m.Reveal}).Expand(m.State, d)
+	found, err := (&Expander{Types: m.Types, Each: m.Each, Declared: declared, Reveal: m.Reveal, Guarded: m.Guarded, Sender: m.sender}).Expand(m.State, d)
 	if err != nil {
 		return err
 	}
 	if found.HasErrors() {
 		return &object.Error{Code: object.CodeInvalid, Message: "an instance of a resource type cannot be made", Diagnostics: found}
 	}
+	m.warnings = append(m.warnings, slices.DeleteFunc(found, func(x object.Diagnostic) bool { return x.Summary != knownAfterApply })...)
 	if d.Target != 0 && len(d.Objects) > sent {
 		pinParts(m.State, d.Stack, d.Target, d.Objects[sent:])
 	}

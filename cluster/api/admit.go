@@ -192,7 +192,10 @@ func (s *Server) fitExpectations(c *object.Changeset) {
 // comes first, so that no other error reveals anything about them.
 func (s *Server) checkAccess(ctx context.Context, w *write) error {
 	if p := w.plan(); p != nil {
-		return mayReadPlanned(s.viewOf(ctx, w.v), w.v, p) // it changes the view
+		if err := mayReadPlanned(s.viewOf(ctx, w.v), w.v, p); err != nil { // it changes the view
+			return err
+		}
+		return mayWrite(w.may, changedTypes(p)...) // building the changeset gives them stored secrets
 	}
 	if err := mayWrite(w.may, w.refs...); err != nil {
 		return err

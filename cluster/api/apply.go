@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 )
 
@@ -48,7 +49,7 @@ func (s *Server) postApply(ctx context.Context, in *applyInput) (*answer[object.
 			return found
 		},
 		build: func(v *state.Snapshot, c *object.Changeset) error {
-			full, err := s.fillValues(v, req, filled)
+			full, err := s.fillValues(ctx, v, req, filled)
 			if err != nil {
 				return err
 			}
@@ -110,7 +111,7 @@ func unplaceable(p *object.Plan) error {
 
 // fillValues completes a plan from the state: current objects as those before the change, since
 // plans of planners have no digests there, and encrypted values.
-func (s *Server) fillValues(v *state.Snapshot, req *object.ApplyRequest, filled map[object.SecretAt]object.Sensitive) (*object.Plan, error) {
+func (s *Server) fillValues(ctx context.Context, v *state.Snapshot, req *object.ApplyRequest, filled map[object.SecretAt]object.Sensitive) (*object.Plan, error) {
 	p := &req.Plan
 	full := *p
 	full.Changes = append([]object.PlannedChange(nil), p.Changes...)
@@ -128,16 +129,23 @@ func (s *Server) fillValues(v *state.Snapshot, req *object.ApplyRequest, filled 
 			c.Before.Object = o
 		}
 	}
-	made, err := s.madeValues(v, req)
+	made, err := s.madeValues(ctx, v, req)
 	if err != nil {
 		return nil, err
+	}
+	unknown := s.Keys.Digest(plan.UnknownValue)
+	if len(made.late) > 0 {
+		full.Forecast.Placements = nil // the names of pods follow from the values that they read
 	}
 	return full.FillSensitive(v.Get, func(r object.Ref, key string, want object.Sensitive) (object.Sensitive, error) {
 		at := object.SecretAt{Ref: r, Key: key}
 		if have, ok := filled[at]; ok {
 			return have, nil
 		}
-		text, ok := made[want.Digest]
+		if text, late := made.late[at]; late && want.Digest == unknown {
+			return s.Keys.Seal(r, key, text)
+		}
+		text, ok := made.byDigest[want.Digest]
 		if !ok {
 			text, ok = req.Secrets[want.Digest]
 		}

@@ -35,7 +35,7 @@ func (s *Server) postChangeset(ctx context.Context, in *changesetInput) (*answer
 		c.Expect, c.ExpectWithin = append(c.Expect, given.Expect...), append(c.ExpectWithin, given.ExpectWithin...)
 		r := reader{identityOf(ctx), v, s.viewOf(ctx, v)}
 		for _, x := range given.Changes {
-			if err := s.addChange(r, c, x, deleted); err != nil {
+			if err := s.addChange(ctx, r, c, x, deleted); err != nil {
 				return err
 			}
 		}
@@ -63,7 +63,7 @@ func (s *Server) givenUp(who Identity, c *object.Changeset) []string {
 }
 
 // addChange adds one change of a client's changeset to the changeset that the masters write.
-func (s *Server) addChange(r reader, c *object.Changeset, x object.Change, deleted map[object.Ref]bool) error {
+func (s *Server) addChange(ctx context.Context, r reader, c *object.Changeset, x object.Change, deleted map[object.Ref]bool) error {
 	if err := checkKind(r.who, x.Ref.Kind); err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (s *Server) addChange(r reader, c *object.Changeset, x object.Change, delet
 		}
 	}
 	if x.Op == object.OpDelete {
-		return s.addDelete(r.v, c, was, deleted)
+		return s.addDelete(ctx, r.v, c, was, deleted)
 	}
 	if there && x.Op == object.OpUpdate {
 		x.Object.Object = x.Object.Clone() // the request is used again after a conflict
@@ -90,7 +90,7 @@ func (s *Server) addChange(r reader, c *object.Changeset, x object.Change, delet
 		c.Changes = append(c.Changes, x)
 		return nil
 	}
-	return s.addWrite(r.v, c, x)
+	return s.addWrite(ctx, r.v, c, x)
 }
 
 // checkChange refuses a change that is malformed, or that is of a kind for which the changeset is the wrong

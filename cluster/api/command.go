@@ -226,9 +226,12 @@ func (s *Server) enforceCommandPolicies(ctx context.Context, v *state.Snapshot, 
 	}
 	c.Expect = append(c.Expect, object.Expectation{Ref: object.Ref{Kind: object.KindPolicy}, Version: v.Index()})
 	pod := object.Any{Object: v.Expand(p)}
-	found := s.Policies.Judge(policies(v), &object.Plan{Stack: p.Stack, Cause: cause, Changes: []object.PlannedChange{
+	found, err := s.violations(ctx, policies(v), &object.Plan{Stack: p.Stack, Cause: cause, Changes: []object.PlannedChange{
 		{Ref: p.Ref(), Address: p.Ref().Address(), Actions: []string{object.ActionExec}, Before: pod, After: pod},
 	}}, c.Author)
+	if err != nil {
+		return "", err
+	}
 	reason := overrideOf(ctx)
 	if err := object.Refused(found, reason); err != nil {
 		var e *object.Error

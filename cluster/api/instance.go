@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,7 +24,7 @@ func withControlled(in, was *object.Instance) *object.Instance {
 
 // changeInstance adds the write of an instance of a resource type to a changeset, with what it changes
 // in the objects that the instance makes. was is nil for a new instance, now for one that is deleted.
-func (s *Server) changeInstance(v *state.Snapshot, c *object.Changeset, was, now *object.Instance) error {
+func (s *Server) changeInstance(ctx context.Context, v *state.Snapshot, c *object.Changeset, was, now *object.Instance) error {
 	if now == nil && !was.Status.Cleaned && v.ControllerOf(was) != "" {
 		// The controller of the type cleans up first. Then the masters delete the instance.
 		if status := was.Status; status.Deleting.IsZero() {
@@ -40,7 +41,7 @@ func (s *Server) changeInstance(v *state.Snapshot, c *object.Changeset, was, now
 			return err
 		}
 		now = sealed.(*object.Instance)
-		made, found, err := s.expander(v, nil, nil).Instance(v, now, &plan.Object{Address: now.DeclaredAt()})
+		made, found, err := s.expander(ctx, v, nil, nil).Instance(v, now, &plan.Object{Address: now.DeclaredAt()})
 		if err != nil {
 			return err
 		}
@@ -62,7 +63,7 @@ func (s *Server) changeInstance(v *state.Snapshot, c *object.Changeset, was, now
 	case !object.Equal(was, now) || !maps.Equal(was.Spec.Controlled, now.Spec.Controlled) || !sameSecrets(was, now):
 		c.Update(was, now)
 		var err error
-		if waiting, err = s.updateRevisions(v, c, now); err != nil {
+		if waiting, err = s.updateRevisions(ctx, v, c, now); err != nil {
 			return err
 		}
 	}

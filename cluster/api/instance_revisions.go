@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -12,7 +13,7 @@ import (
 // updateRevisions brings the controlled variables of an instance into revisions that are being applied:
 // neither their later waves nor a revert may write what the instance made of former values. It returns
 // the objects that later waves write, as they have to be until then; nil for those that they create.
-func (s *Server) updateRevisions(v *state.Snapshot, c *object.Changeset, now *object.Instance) (map[object.Ref]object.Object, error) {
+func (s *Server) updateRevisions(ctx context.Context, v *state.Snapshot, c *object.Changeset, now *object.Instance) (map[object.Ref]object.Object, error) {
 	waiting := map[object.Ref]object.Object{}
 	for rev := range state.All[*object.Revision](v, object.KindRevision, state.OfStack(now.Stack)) {
 		if rev.Status.Phase.Final() || !slices.ContainsFunc(rev.Spec.Changes, func(x object.RevisionChange) bool { return madeBy(&x, now.Ref()) }) {
@@ -24,7 +25,7 @@ func (s *Server) updateRevisions(v *state.Snapshot, c *object.Changeset, now *ob
 			func(x *object.RevisionChange) *object.Any { return &x.Before },
 			func(x *object.RevisionChange) *object.Any { return &x.After },
 		} {
-			if err := s.updateSide(v, next, now, side); err != nil {
+			if err := s.updateSide(ctx, v, next, now, side); err != nil {
 				return nil, err
 			}
 		}
@@ -44,7 +45,7 @@ func madeBy(x *object.RevisionChange, in object.Ref) bool {
 }
 
 // updateSide replaces the objects of an instance on one side of a revision's changes.
-func (s *Server) updateSide(v *state.Snapshot, rev *object.Revision, now *object.Instance, side func(*object.RevisionChange) *object.Any) error {
+func (s *Server) updateSide(ctx context.Context, v *state.Snapshot, rev *object.Revision, now *object.Instance, side func(*object.RevisionChange) *object.Any) error {
 	then := now
 	for i := range rev.Spec.Changes {
 		if x := &rev.Spec.Changes[i]; x.Ref == now.Ref() {
@@ -57,7 +58,7 @@ func (s *Server) updateSide(v *state.Snapshot, rev *object.Revision, now *object
 			side(x).Object = then
 		}
 	}
-	made, found, err := s.expander(v, s.typesOf(v, rev, side), nil).Instance(v, then, &plan.Object{Address: then.DeclaredAt()})
+	made, found, err := s.expander(ctx, v, s.typesOf(v, rev, side), nil).Instance(v, then, &plan.Object{Address: then.DeclaredAt()})
 	if err != nil {
 		return err
 	}

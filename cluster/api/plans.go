@@ -54,6 +54,8 @@ func (s *Server) postPlans(ctx context.Context, in *planRequest) (*planAnswer, e
 		return nil, located(err, req)
 	}
 	m := s.planner(ctx, r, now)
+	// The types of a rollback come from the state, and those of an administrator's snapshot were applied once.
+	m.Guarded = req.Revision == nil && (req.Restore == nil || !r.may.All())
 	m.Review = func(p *object.Plan) error { return s.review(ctx, r, p, req) }
 	p, err := m.Make(req)
 	if q := new(openQuestion); errors.As(err, &q) {
@@ -90,10 +92,11 @@ func (s *Server) readRequest(in *planRequest, r reader) (*plan.Request, error) {
 // planner returns the planner for a client.
 func (s *Server) planner(ctx context.Context, r reader, now time.Time) *planner.Planner {
 	return &planner.Planner{
-		State: r.v, Now: now, Version: s.Version, Each: s.Each, Types: s.Types, Digest: s.Keys.Digest, Reveal: s.expander(r.v, nil, nil).Reveal,
-		Forecast: func(p *object.Plan) (object.Forecast, error) { return s.forecast(ctx, r.v, p, now) },
-		Visible:  func(stacks ...*plan.Desired) (*state.Snapshot, error) { return s.visible(r, stacks...) },
-		Reads:    r.may.ReadsObject,
+		State: r.v, Now: now, Version: s.Version, Each: s.Each, Types: s.types(ctx), Digest: s.Keys.Digest, Reveal: s.expander(ctx, r.v, nil, nil).Reveal,
+		Forecast:  func(p *object.Plan) (object.Forecast, error) { return s.forecast(ctx, r.v, p, now) },
+		Visible:   func(stacks ...*plan.Desired) (*state.Snapshot, error) { return s.visible(r, stacks...) },
+		Reads:     r.may.ReadsObject,
+		Authorize: func(d *plan.Desired, sent bool) error { return mayEvaluate(r, d, sent) },
 	}
 }
 

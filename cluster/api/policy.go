@@ -47,13 +47,13 @@ func policies(v *state.Snapshot) []*object.Policy {
 }
 
 // checkPolicies refuses changes with a policy that does not compile.
-func (s *Server) checkPolicies(changes []object.PlannedChange) error {
+func (s *Server) checkPolicies(ctx context.Context, changes []object.PlannedChange) error {
 	for i := range changes {
 		p, ok := changes[i].After.Object.(*object.Policy)
 		if !ok || s.Policies == nil {
 			continue
 		}
-		if found := s.Policies.Check(p); found.HasErrors() {
+		if found := s.checkPolicy(ctx, p); found.HasErrors() {
 			for j := range found {
 				found[j].Address, found[j].Path = changes[i].Address, "source"
 			}
@@ -64,7 +64,7 @@ func (s *Server) checkPolicies(changes []object.PlannedChange) error {
 }
 
 // verdicts evaluates the current policies for a plan.
-func (s *Server) evaluatePolicies(v *state.Snapshot, p *object.Plan, author string) ([]object.PolicyVerdict, error) {
+func (s *Server) evaluatePolicies(ctx context.Context, v *state.Snapshot, p *object.Plan, author string) ([]object.PolicyVerdict, error) {
 	if s.Policies == nil {
 		return nil, nil
 	}
@@ -76,10 +76,10 @@ func (s *Server) evaluatePolicies(v *state.Snapshot, p *object.Plan, author stri
 		}
 		judged.Changes = plannedChanges(v, &c)
 	}
-	if err := s.checkPolicies(judged.Changes); err != nil {
+	if err := s.checkPolicies(ctx, judged.Changes); err != nil {
 		return nil, err
 	}
-	return s.Policies.Judge(policies(v), &judged, author), nil
+	return s.violations(ctx, policies(v), &judged, author)
 }
 
 // enforcePolicies evaluates the current policies for a write, and refuses it or records that soft
@@ -99,7 +99,7 @@ func (s *Server) enforcePolicies(ctx context.Context, w *write) error {
 	if len(judged.Changes) == 0 {
 		return nil // only outputs, or objects that only Berth writes
 	}
-	if err := s.checkPolicies(judged.Changes); err != nil {
+	if err := s.checkPolicies(ctx, judged.Changes); err != nil {
 		return err
 	}
 	all := policies(v)
@@ -115,7 +115,11 @@ func (s *Server) enforcePolicies(ctx context.Context, w *write) error {
 		}
 		judged.Forecast = f
 	}
-	found, reason := s.Policies.Judge(all, &judged, c.Author), overrideOf(ctx)
+	found, err := s.violations(ctx, all, &judged, c.Author)
+	if err != nil {
+		return err
+	}
+	reason := overrideOf(ctx)
 	if err := object.Refused(found, reason); err != nil {
 		return err
 	}

@@ -277,7 +277,7 @@ func (s *Server) writeResult(ctx context.Context, lease work.Lease, r object.Wor
 			return err
 		}
 		if now != nil {
-			if err := s.changeInstance(v, c, was, now); err != nil {
+			if err := s.changeInstance(ctx, v, c, was, now); err != nil {
 				return err
 			}
 		}

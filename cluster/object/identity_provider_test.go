@@ -1,6 +1,7 @@
 package object
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -44,6 +45,30 @@ func TestIdentityProviderCheck(t *testing.T) {
 		}
 		if all := strings.Join(lines, "\n"); c.wants == "" && all != "" || !strings.Contains(all, c.wants) {
 			t.Errorf("%s: %q, want %q", c.what, all, c.wants)
+		}
+	}
+}
+
+func TestUnverifiedEmailFitsNoLoginThatUsesIt(t *testing.T) {
+	byName := &ProviderLogin{Claims: map[string]string{"hd": "corp.example"}, NameClaim: "email"}
+	byClaim := &ProviderLogin{Claims: map[string]string{"email": "ann@corp.example"}}
+	without := &ProviderLogin{Claims: map[string]string{"hd": "corp.example"}, NameClaim: "sub"}
+	for verified, want := range map[string]bool{``: true, `true`: true, `"true"`: true, `false`: false, `"false"`: false, `null`: false} {
+		text := `{"hd": "corp.example", "email": "ann@corp.example"}`
+		if verified != "" {
+			text = `{"email_verified": ` + verified + "," + text[1:]
+		}
+		var claims map[string]any
+		if err := json.Unmarshal([]byte(text), &claims); err != nil {
+			t.Fatal(err)
+		}
+		for _, l := range []*ProviderLogin{byName, byClaim} {
+			if unmet := l.Unmet(claims); (len(unmet) == 0) != want {
+				t.Errorf("%s: unmet are %q", text, unmet)
+			}
+		}
+		if unmet := without.Unmet(claims); len(unmet) > 0 {
+			t.Errorf("%s: a login that does not use the address lacks %q", text, unmet)
 		}
 	}
 }

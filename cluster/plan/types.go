@@ -14,6 +14,16 @@ type Types interface {
 	Variables(*object.ResourceType) (map[string]Variable, error)
 }
 
+// Previewer is implemented by Types that can evaluate a type without the secrets of an instance.
+type Previewer interface {
+	// Preview is Expand for an instance whose sensitive variables have stand-ins for their values. It
+	// checks no conditions on them. A value of a secret that it cannot compute is UnknownValue.
+	Preview(*object.ResourceType, *object.Instance) (Expansion, object.Diagnostics)
+}
+
+// UnknownValue stands for the value of a secret that is computed when a plan is applied.
+const UnknownValue = "\x00known after apply"
+
 // Variable is a variable of a resource type.
 type Variable struct {
 	Default   object.Value // empty: none

@@ -3,6 +3,7 @@ package rights
 import (
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -56,4 +57,37 @@ func (x *View) stopsOwn(c *object.PlannedChange) bool {
 	spec.Pod, spec.Template = was.Spec.Pod, was.Spec.Template
 	spec.Stop, spec.StopWhy, spec.Move = was.Spec.Stop, was.Spec.StopWhy, was.Spec.Move
 	return reflect.DeepEqual(spec, was.Spec) && reflect.DeepEqual(now.Labels, was.Labels) && reflect.DeepEqual(now.Annotations, was.Annotations)
+}
+
+// Controllers returns the controllers of resource types that have a right in a namespace without a grant,
+// because their instances are there.
+func Controllers(v *state.Snapshot, right object.Right) (names []string) {
+	if right.Host || right.May != object.MayRead && right.May != object.MayExec || right.Kind != "" && !right.Kind.HasPods() {
+		return nil
+	}
+	for t := range state.All[*object.ResourceType](v, object.KindResourceType) {
+		for in := range v.List(object.InstanceKind(t.Name)) {
+			if t.Spec.Controller != "" && in.Head().Namespace == right.Namespace {
+				names = append(names, t.Spec.Controller)
+				break
+			}
+		}
+	}
+	return names
+}
+
+// controllerWarning returns who else can run commands in the pods of a type's instances, because they may
+// write the workload that is its new controller; "" if there is nobody.
+func (g *Grants) controllerWarning(c *object.PlannedChange, now time.Time) string {
+	before, _ := c.Before.Object.(*object.ResourceType)
+	after, _ := c.After.Object.(*object.ResourceType)
+	if after == nil || before != nil && before.Spec.Controller == after.Spec.Controller {
+		return ""
+	}
+	everywhere := &object.Grant{Spec: object.GrantSpec{To: []string{after.Spec.Controller}, May: object.MayExec, Namespaces: []string{"*"}}}
+	text := g.writers(after.Spec.Controller, everywhere, now)
+	if text == "" {
+		return ""
+	}
+	return "A controller can run commands in the pods of its instances, in all namespaces. " + text
 }

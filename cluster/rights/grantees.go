@@ -17,12 +17,17 @@ func (x *View) Grantees(p *object.Plan) object.Diagnostics {
 	warn := func(c *object.PlannedChange, path, summary, detail string) {
 		out = append(out, object.Diagnostic{Severity: object.SeverityWarning, Address: c.Address, Path: path, Summary: summary, Detail: detail})
 	}
-	if !slices.ContainsFunc(p.Changes, func(c object.PlannedChange) bool { return c.Ref.Kind == object.KindGrant }) {
+	if !slices.ContainsFunc(p.Changes, func(c object.PlannedChange) bool {
+		return c.Ref.Kind == object.KindGrant || c.Ref.Kind == object.KindResourceType
+	}) {
 		return nil
 	}
 	known, grants := identitiesOf(x.v, p), x.grantsAfter(p)
 	for i := range p.Changes {
 		c := &p.Changes[i]
+		if text := grants.controllerWarning(c, x.now); text != "" {
+			warn(c, "controller", "Others get these rights, too", text)
+		}
 		before, _ := c.Before.Object.(*object.Grant)
 		after, _ := c.After.Object.(*object.Grant)
 		if after != nil {

@@ -23,6 +23,7 @@ func NewGrants(all []*object.Grant) *Grants {
 	g := &Grants{all: all, byName: make(map[string][]int, len(all)), open: map[string][]int{}}
 	for i, x := range all {
 		for _, to := range x.Spec.To {
+			to = foldEmail(to)
 			if prefix, open := strings.CutSuffix(to, "*"); open {
 				g.open[prefix] = append(g.open[prefix], i)
 			} else {
@@ -51,6 +52,7 @@ func (g *Grants) Of(names ...string) []*object.Grant {
 		}
 	}
 	for _, n := range names {
+		n = foldEmail(n)
 		add(g.byName[n])
 		for i := range len(n) + 1 {
 			if len(g.open) == 0 {
@@ -65,8 +67,23 @@ func (g *Grants) Of(names ...string) []*object.Grant {
 // givenTo reports whether a grant is given to one of some names.
 func givenTo(g *object.Grant, names []string) bool {
 	return slices.ContainsFunc(g.Spec.To, func(to string) bool {
-		return slices.ContainsFunc(names, func(n string) bool { return fits(to, n) })
+		return slices.ContainsFunc(names, func(n string) bool { return fits(foldEmail(to), foldEmail(n)) })
 	})
+}
+
+// foldEmail returns a name with the email address of a login in lower case. Issuers and people write the
+// same address in different ways.
+func foldEmail(name string) string {
+	login, person, ok := strings.Cut(name, "@")
+	if !ok || !strings.Contains(person, "@") {
+		return name
+	}
+	return login + "@" + strings.Map(func(r rune) rune { // ASCII only: other letters must not become those of another person
+		if 'A' <= r && r <= 'Z' {
+			return r + 'a' - 'A'
+		}
+		return r
+	}, person)
 }
 
 // fits reports whether a name matches a pattern, which may end with a *.

@@ -204,6 +204,7 @@ func (x *View) Write(stacks []string, changes []object.PlannedChange) []*Missing
 			continue
 		}
 		add(x.beyond(c, changes)...)
+		add(x.runsOnNodes(c.After.Object)) // what a type makes is exempt, since its author decides what it runs
 		if fields := reaches(c); len(fields) > 0 {
 			write.Host = true
 			need(c.Ref, verb, write, fields[0]+" gives access to the node")
@@ -348,19 +349,9 @@ func (x *View) beyond(c *object.PlannedChange, changes []object.PlannedChange) [
 			out = append(out, x.Need(ns, "create", on(object.MayWrite, ns), "there is no namespace "+ns.Name))
 		}
 	}
-	switch o := o.(type) {
-	case *object.ConfigMap, *object.Secret: // a script in it would run on the node
-		if !o.Head().Instance.IsZero() {
-			break // its type's author decides what it runs
-		}
-		if reader := x.privileged(o.Ref()); !reader.IsZero() {
-			right := on(object.MayWrite, o.Ref())
-			right.Host = true
-			out = append(out, x.Need(o.Ref(), "change", right, reader.Address()+" reads it and has access to the node"))
-		}
-	case *object.Ingress:
+	if o, ok := o.(*object.Ingress); ok {
 		if was, ok := c.Before.Object.(*object.Ingress); ok && was.Spec.Host == o.Spec.Host {
-			break // it has the host already
+			return out // it has the host already
 		}
 		if o.Spec.Host == "" {
 			out = append(out, x.Need(o.Ref(), "create", object.Right{May: object.MayWrite, Kind: object.KindIngress}, "without a host it gets the requests for all hosts that no other ingress names"))
@@ -372,6 +363,21 @@ func (x *View) beyond(c *object.PlannedChange, changes []object.PlannedChange) [
 		}
 	}
 	return out
+}
+
+// runsOnNodes returns the missing right to write a config map or secret that a workload with access to its
+// node reads: a script in it would run there.
+func (x *View) runsOnNodes(o object.Object) *Missing {
+	if k := o.Ref().Kind; k != object.KindConfigMap && k != object.KindSecret {
+		return nil
+	}
+	reader := x.privileged(o.Ref())
+	if reader.IsZero() {
+		return nil
+	}
+	right := on(object.MayWrite, o.Ref())
+	right.Host = true
+	return x.Need(o.Ref(), "change", right, reader.Address()+" reads it and has access to the node")
 }
 
 // privileged returns a workload that reaches the machines and reads a config map or secret.
