@@ -98,7 +98,7 @@ func (s *Server) updateTask(before *object.PersistentVolume, asked *object.Volum
 	}
 	task := before.NewTask(asked.Do, asked.Snapshot)
 	t := &task
-	t.ID, t.Asked = asked.ID, s.Now().UTC()
+	t.ID, t.Asked, t.Transient = asked.ID, s.Now().UTC(), asked.Transient && s.Cluster.Format() >= object.FoundVolumesSince
 	if t.ID == "" || t.ID == before.Status.Data.Done {
 		t.ID = object.Digest([]any{before.Ref(), before.Version, *t})
 	}

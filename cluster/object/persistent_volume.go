@@ -2,6 +2,7 @@ package object
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object/schema"
@@ -47,6 +48,11 @@ type PersistentVolumeSpec struct {
 	// Was is the name that it had before it was destroyed: another volume may have that now.
 	Was   string    `json:"was,omitempty" hcl:"-"`
 	Until time.Time `json:"until,omitzero" hcl:"-"`
+	// From is the volume whose data this one has taken over. Both name the same data until the revision is
+	// healthy, so that a revert can go back to the first.
+	From Ref `json:"from,omitzero" hcl:"-" older:"omit"`
+	// Found says that a node had the data and the masters did not know it.
+	Found bool `json:"found,omitempty" hcl:"-" older:"omit"`
 	// Task is what its node is to do next with the data.
 	Task *VolumeTask `json:"task,omitempty" hcl:"-"`
 }
@@ -76,6 +82,9 @@ type VolumeTask struct {
 	Asked    time.Time `json:"asked"`
 	// Live says that pods go on writing, since the file system copies the data in a moment.
 	Live bool `json:"live,omitempty"`
+	// Transient says that the snapshot only carries data to or from a file. If there is no room for a
+	// copy, the node sends the data itself while pods wait. A restore may use the snapshot up.
+	Transient bool `json:"transient,omitempty" older:"omit"`
 	// Granted says that nothing disturbs the task any more: the node may begin.
 	Granted bool `json:"granted,omitempty"`
 }
@@ -110,7 +119,8 @@ type PersistentVolumeStatus struct {
 // VolumeData is the data of a volume, as a node finds it.
 type VolumeData struct {
 	Used      Bytes            `json:"used,omitempty"`
-	Written   time.Time        `json:"written,omitzero"` // the newest change of a file
+	Size      Bytes            `json:"size,omitempty" older:"omit"` // that is allocated, if the size is enforced
+	Written   time.Time        `json:"written,omitzero"`            // the newest change of a file
 	Measured  time.Time        `json:"measured,omitzero"`
 	Live      bool             `json:"live,omitempty"` // its file system can copy it while it is written
 	Snapshots []SnapshotOfData `json:"snapshots,omitempty"`
@@ -134,6 +144,15 @@ type VolumeReport struct {
 	Data VolumeData `json:"data"`
 }
 
+// FoundVolume is data for which a node knows no volume.
+type FoundVolume struct {
+	Source VolumeSource `json:"source"`
+	Size   Bytes        `json:"size,omitempty"` // if it is enforced
+}
+
+// FoundVolumesSince is the format from which masters take reports of such data.
+const FoundVolumesSince = 3
+
 // PersistentVolume is the kind "volume": data that outlives the pods that write it.
 type PersistentVolume struct {
 	Meta   `json:"meta"`
@@ -144,6 +163,28 @@ type PersistentVolume struct {
 func (o *PersistentVolume) SpecPtr() any   { return &o.Spec }
 func (o *PersistentVolume) StatusPtr() any { return &o.Status }
 func (o *PersistentVolume) Clone() Object  { c := *o; return &c }
+
+// Unclaimed reports whether the volume was found on a node, and nothing has adopted it yet.
+func (o *PersistentVolume) Unclaimed() bool {
+	return o.Spec.Found && o.Spec.Stack == "" && o.Spec.Of.IsZero() && !o.Destroyed()
+}
+
+// growFailure begins the trouble of a volume that cannot grow.
+const growFailure = "it cannot grow to "
+
+// GrowFailure returns the trouble of a volume that cannot grow to a size.
+func GrowFailure(size Bytes, err error) string {
+	return growFailure + size.String() + ": " + err.Error()
+}
+
+// Growing reports whether the node has yet to allocate the volume's size, and why it cannot if it has tried.
+func (o *PersistentVolume) Growing() (growing bool, failure string) {
+	d := &o.Status.Data
+	if growing = d.Size > 0 && d.Size < o.Spec.Size; growing && strings.HasPrefix(d.Trouble, growFailure+o.Spec.Size.String()+":") {
+		failure = d.Trouble
+	}
+	return growing, failure
+}
 
 // OnDisk returns the node on whose disk the data lies; "" if other nodes reach it, too, or
 // it has no place yet.

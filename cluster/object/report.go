@@ -14,6 +14,8 @@ type Report struct {
 	// Volumes are those of the persistent volumes that the node looks after whose data has
 	// changed, or on which it has carried out a task.
 	Volumes []VolumeReport `json:"volumes,omitempty"`
+	// Found is data on the node for which it knows no volume.
+	Found []FoundVolume `json:"found,omitempty" older:"omit"`
 	// Applied is the newest index whose services, endpoints and ingresses the
 	// node's proxies have applied: nothing new goes to a pod that had left by then. 0: it does
 	// not proxy, and the masters need not wait for it.

@@ -36,3 +36,17 @@ func IsSnapshotName(name string) bool {
 	}
 	return len(name) <= 63
 }
+
+// FirstRef returns the volume for which the data was created, as its ID says.
+func (s *VolumeSource) FirstRef() (Ref, bool) {
+	parts := strings.Split(s.ID, ".")
+	if len(parts) != 3 || !IsName(parts[0]) || !IsName(parts[1]) || len(parts[2]) != len(Digest("")) || strings.Trim(parts[2], "0123456789abcdef") != "" {
+		return Ref{}, false
+	}
+	return Ref{Kind: KindVolume, Namespace: parts[0], Name: parts[1]}, true
+}
+
+// SamePlace reports whether another export, which may be nil, has the same server and path.
+func (s *NFSStorage) SamePlace(other *NFSStorage) bool {
+	return other != nil && s.Server == other.Server && s.Path == other.Path
+}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,7 +12,6 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/client"
-	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view"
 )
@@ -178,30 +176,14 @@ func (c *VolumeSnapshotCmd) Run(s *session) error {
 		}
 	}
 	t := volumeTask{s: s, cl: cl, out: out, timeout: c.Timeout.D()}
+	if c.To != "" {
+		return t.save(x, name, c)
+	}
 	if err := t.run(x, object.VolumeSnapshot, name, c.AutoApprove); err != nil {
 		return err
 	}
-	if c.To == "" {
-		fmt.Fprintf(out, "To restore it: berth volume restore -n %s %s --from %s\n", x.Namespace, x.Name, name)
-		return nil
-	}
-	var size int64
-	read := func(w io.Writer) (err error) {
-		size, err = cl.ReadSnapshot(s.ctx, x.Ref(), name, w)
-		return err
-	}
-	if c.To == "-" {
-		err = read(s.stdout)
-	} else {
-		err = durable.Write(c.To, 0o600, read)
-	}
-	if c.Name == "" { // it was only needed for the file
-		err = errors.Join(err, t.forget(x.Ref(), name))
-	}
-	if err == nil {
-		fmt.Fprintf(out, "%s is in %s.\n", object.Bytes(size).Human(), c.To)
-	}
-	return err
+	fmt.Fprintf(out, "To restore it: berth volume restore -n %s %s --from %s\n", x.Namespace, x.Name, name)
+	return nil
 }
 
 // amountIn returns the size of a volume's data, or its limit if that has not been measured yet.
@@ -261,15 +243,7 @@ func (c *VolumeRestoreCmd) Run(s *session) error {
 		}
 		return e
 	}
-	if err := t.approve(x, object.VolumeRestore, c.AutoApprove); err != nil {
-		return err
-	}
-	name := "file-" + time.Now().UTC().Format("20060102-150405")
-	fmt.Fprintf(s.stdout, "Sending %s to %s.\n", c.From, x.Spec.Node)
-	if err := cl.WriteSnapshot(s.ctx, x.Ref(), name, func() (io.ReadCloser, error) { return os.Open(c.From) }); err != nil {
-		return err
-	}
-	return errors.Join(t.perform(x, object.VolumeRestore, name), t.forget(x.Ref(), name))
+	return t.load(x, c.From, c.AutoApprove)
 }
 
 // recoverVolume recovers a destroyed volume, and waits until it has its name back.

@@ -20,6 +20,9 @@ type volumeTask struct {
 	cl      *client.Client
 	out     io.Writer
 	timeout time.Duration
+
+	// file describes the file that the data comes from or goes to, if the snapshot is only needed for that.
+	file string
 }
 
 // copyRate is the assumed speed of a copy in bytes a second, if there is no earlier copy.
@@ -67,8 +70,13 @@ func podNames(pods []*object.Pod) string {
 	return strings.Join(out, ", ")
 }
 
+// age says how old data is.
+func age(of time.Time) string {
+	return "is from " + of.UTC().Format("2006-01-02 15:04 MST") + ", " + object.Duration(time.Since(of).Round(time.Second)).String() + " ago"
+}
+
 // approve prints which pods a task affects, and asks for approval.
-func (t *volumeTask) approve(x *object.PersistentVolume, do string, approved bool) error {
+func (t *volumeTask) approve(x *object.PersistentVolume, do, snapshot string, approved bool) error {
 	if x.Spec.Node == "" {
 		return object.Errorf(object.CodeInvalid, x.Ref(), "has no data yet: no pod has used it")
 	}
@@ -89,6 +97,12 @@ func (t *volumeTask) approve(x *object.PersistentVolume, do string, approved boo
 		question = fmt.Sprintf("Replace the data of %s?", x.Ref())
 	}
 	var cost []string
+	if i := slices.IndexFunc(x.Status.Data.Snapshots, func(y object.SnapshotOfData) bool { return y.Name == snapshot }); i >= 0 && do == object.VolumeRestore {
+		y := x.Status.Data.Snapshots[i]
+		cost = append(cost, fmt.Sprintf("The snapshot has %s, and %s.", y.Size.Human(), age(y.Time)))
+	} else if do == object.VolumeRestore {
+		cost = append(cost, t.file)
+	}
 	switch {
 	case do == object.VolumeSnapshot && x.Status.Data.Live:
 		cost = append(cost, "Pods keep running: the file system makes the copy instantly.")
@@ -112,7 +126,7 @@ func (t *volumeTask) approve(x *object.PersistentVolume, do string, approved boo
 
 // run asks for approval, executes a task, and waits until the stopped pods run again.
 func (t *volumeTask) run(x *object.PersistentVolume, do, snapshot string, approved bool) error {
-	if err := t.approve(x, do, approved); err != nil {
+	if err := t.approve(x, do, snapshot, approved); err != nil {
 		return err
 	}
 	return t.perform(x, do, snapshot)
@@ -149,7 +163,7 @@ func (t *volumeTask) perform(x *object.PersistentVolume, do, snapshot string) er
 // cancels the task, so that no pod stays stopped.
 func (t *volumeTask) execute(ref object.Ref, do, snapshot string) (*object.PersistentVolume, error) {
 	x, err := client.Update(t.s.ctx, t.cl, ref, func(x *object.PersistentVolume) error {
-		x.Spec.Task = &object.VolumeTask{Do: do, Snapshot: snapshot, Asked: time.Now()}
+		x.Spec.Task = &object.VolumeTask{Do: do, Snapshot: snapshot, Asked: time.Now(), Transient: t.file != ""}
 		return nil
 	})
 	if err != nil {

@@ -27,10 +27,11 @@ type reporter struct {
 	mu      sync.Mutex
 	pods    map[object.Ref]*reportEntry
 	volumes map[object.Ref]object.VolumeReport
-	status  *object.NodeStatus // to send
-	last    *object.NodeStatus // last one sent
-	applied uint64             // see object.Report
-	retired bool               // the node sends no more requests to pods
+	found   []object.FoundVolume // to send; the next scan finds it again if that fails
+	status  *object.NodeStatus   // to send
+	last    *object.NodeStatus   // last one sent
+	applied uint64               // see object.Report
+	retired bool                 // the node sends no more requests to pods
 	events  []object.NodeEvent
 	wake    chan struct{}
 	first   bool
@@ -143,6 +144,15 @@ func (r *reporter) putVolume(v object.VolumeReport) {
 	defer r.mu.Unlock()
 	r.volumes[v.Ref] = v
 	r.kick()
+}
+
+// putFound queues data for which the node knows no volume.
+func (r *reporter) putFound(found []object.FoundVolume) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.found = found; len(found) > 0 {
+		r.kick()
+	}
 }
 
 // pendingVolume reports whether a status of the volume is queued or being sent.
@@ -296,6 +306,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 			report.Status = r.last
 		}
 	}
+	report.Found, r.found = r.found, nil
 	sent := r.pods
 	r.pods = map[object.Ref]*reportEntry{}
 	volumes := maps.Clone(r.volumes)

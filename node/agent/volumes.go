@@ -35,6 +35,7 @@ type volumes struct {
 	classes map[string]*object.VolumeClass
 	room    map[string]object.Bytes
 	trouble map[string]string
+	scanDue bool          // see rescan
 	wake    chan struct{} // has an element if there is something to do
 	work    sync.WaitGroup
 }
@@ -100,6 +101,7 @@ func (k *volumes) watch(ctx context.Context) {
 					k.removeUnlisted(listed)
 				}
 				listed = nil
+				k.rescan()
 			}
 			since = max(since, e.Index)
 			return nil
@@ -186,9 +188,14 @@ func (k *volumes) run(ctx context.Context) {
 				next = at
 			}
 		}
-		if now := k.classesNow(); object.Digest(now) != classes || time.Since(room) >= roomPeriod {
+		k.mu.Lock()
+		due := k.scanDue
+		k.scanDue = false
+		k.mu.Unlock()
+		if now := k.classesNow(); due || object.Digest(now) != classes || time.Since(room) >= roomPeriod {
 			room, classes = time.Now(), object.Digest(now)
 			k.measureRoom(now)
+			k.reportFound(now)
 		}
 		t := time.NewTimer(max(time.Until(next), 10*time.Millisecond))
 		select {
@@ -238,6 +245,9 @@ func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 		return time.Now().Add(volumePeriod)
 	}
 	due := !time.Now().Before(v.next)
+	if x.Spec.Size < v.tried {
+		v.stuck, due = "", true // a size that it could not reach was taken back
+	}
 	grow := source.Enforced && x.Spec.Size > v.grown && (due || x.Spec.Size != v.tried)
 	v.tried = x.Spec.Size
 	k.mu.Unlock()
@@ -249,25 +259,27 @@ func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 		err := k.a.cfg.Storage.Grow(ctx, &source, x.Spec.Size)
 		k.mu.Lock()
 		if v.stuck = ""; err != nil {
-			v.stuck = err.Error()
+			v.stuck = object.GrowFailure(x.Spec.Size, err)
 		} else {
 			v.grown = x.Spec.Size
 		}
 		k.mu.Unlock()
 	}
-	k.measure(ctx, v, x)
+	measured := k.measure(ctx, v, x)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	v.next = time.Now().Add(max(volumePeriod, volumeShare*time.Since(began)))
+	if v.next = time.Now().Add(volumePeriod); measured { // a timeout says nothing about the cost
+		v.next = time.Now().Add(max(volumePeriod, volumeShare*time.Since(began)))
+	}
 	return v.next
 }
 
 // measure measures a volume's data, and reports it if it has changed enough for an entry of the
-// masters' log.
-func (k *volumes) measure(ctx context.Context, v *volumeState, x *object.PersistentVolume) {
+// masters' log. It returns false after an error.
+func (k *volumes) measure(ctx context.Context, v *volumeState, x *object.PersistentVolume) bool {
 	data, err := k.a.cfg.Storage.Measure(ctx, &x.Spec.Source)
 	if ctx.Err() != nil {
-		return
+		return false
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -287,6 +299,7 @@ func (k *volumes) measure(ctx context.Context, v *volumeState, x *object.Persist
 	if worthReporting(&before, &data, x.Spec.Size) {
 		k.report(v, data)
 	}
+	return err == nil
 }
 
 // report queues a volume's status; volumes.mu is held.

@@ -18,6 +18,9 @@ func readAttributes(f *os.File) (map[string]string, error) {
 	}
 	out := map[string]string{}
 	for name := range strings.SplitSeq(strings.TrimRight(string(names), "\x00"), "\x00") {
+		if name == "system.nfs4_acl" { // an NFS client lists it for every file, and it repeats the mode
+			continue
+		}
 		value, err := grow(func(b []byte) (int, error) { return unix.Fgetxattr(int(f.Fd()), name, b) })
 		if errors.Is(err, unix.ENODATA) {
 			continue
@@ -45,11 +48,27 @@ func grow(read func([]byte) (int, error)) ([]byte, error) {
 	}
 }
 
+// writeAttributes sets extended attributes, except those that the file system cannot have.
 func writeAttributes(f *os.File, attributes map[string]string) error {
 	for name, value := range attributes {
-		if err := unix.Fsetxattr(int(f.Fd()), name, []byte(value), 0); err != nil {
+		if err := unix.Fsetxattr(int(f.Fd()), name, []byte(value), 0); err != nil && !errors.Is(err, unix.ENOTSUP) && !squashed(int(f.Fd()), err) {
 			return fmt.Errorf("attribute %s of %s: %w", name, f.Name(), err)
 		}
 	}
 	return nil
+}
+
+// setOwner sets the owner of a file. Where an NFS server does not let root do that, the file keeps the
+// anonymous user as its owner.
+func setOwner(f *os.File, uid, gid int) error {
+	if err := f.Chown(uid, gid); err != nil && !squashed(int(f.Fd()), err) {
+		return err
+	}
+	return nil
+}
+
+// squashed reports whether an error comes from an NFS server that treats root as an ordinary user.
+func squashed(fd int, err error) bool {
+	var s unix.Statfs_t
+	return errors.Is(err, unix.EPERM) && unix.Fstatfs(fd, &s) == nil && s.Type == unix.NFS_SUPER_MAGIC
 }

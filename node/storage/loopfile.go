@@ -49,7 +49,7 @@ func (d loopFiles) attach(ctx context.Context, v *object.VolumeSource, size obje
 	case errors.Is(err, fs.ErrNotExist):
 		err = makeFileSystem(ctx, d.file(v), size)
 	case err == nil && is.Size() < int64(size):
-		err = reserve(d.file(v), int64(size))
+		_ = reserve(d.file(v), int64(size)) // the pod starts with the size that it has; grow reports the error
 	}
 	if err != nil {
 		return p, err
@@ -98,12 +98,20 @@ func reserve(file string, size int64) error {
 		return err
 	}
 	defer f.Close()
+	is, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if err := requireRoom(filepath.Dir(file), object.Bytes(size-is.Size())); err != nil {
+		return err
+	}
 	err = unix.Fallocate(int(f.Fd()), 0, 0, size)
 	if errors.Is(err, unix.EOPNOTSUPP) { // then the space is allocated when it is written
 		err = f.Truncate(size)
 	}
 	if err != nil {
-		return fmt.Errorf("%s for %s: %w", object.Bytes(size).Human(), file, err)
+		// The kernel keeps what it has allocated so far.
+		return errors.Join(fmt.Errorf("%s for %s: %w", object.Bytes(size).Human(), file, err), f.Truncate(is.Size()))
 	}
 	return nil
 }
@@ -199,7 +207,7 @@ func (d loopFiles) measure(_ context.Context, v *object.VolumeSource, _ stepFunc
 	if err != nil {
 		return usage{}, err
 	}
-	out := usage{written: is.ModTime(), onDisk: blocks(is)}
+	out := usage{written: is.ModTime(), onDisk: blocks(is), size: object.Bytes(is.Size())}
 	if _, ok := d.attached(v); ok {
 		var s unix.Statfs_t
 		if err := unix.Statfs(d.point(v), &s); err != nil {

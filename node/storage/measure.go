@@ -15,6 +15,7 @@ import (
 
 // usage is the space that files need.
 type usage struct {
+	size    object.Bytes // of a file with a file system
 	used    object.Bytes
 	written time.Time    // the latest change of a file; zero if there is no data
 	onDisk  object.Bytes // if it differs from used, for files whose space is allocated completely

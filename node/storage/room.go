@@ -57,7 +57,7 @@ func (s *Storage) measure(ctx context.Context, v *object.VolumeSource, step step
 	if data.Snapshots, err = s.snapshotsIn(p, step); err != nil {
 		return data, err
 	}
-	data.Live = copiesAtOnce(p.data)
+	data.Live, data.Size = copiesAtOnce(p.data), u.size
 	data.Used, data.Written, data.Measured = u.used, u.written.UTC(), time.Now().UTC().Round(0)
 	s.mu.Lock()
 	s.used[v.ID] = volumeUse{v.Path, max(u.used, u.onDisk)}

@@ -76,7 +76,7 @@ func (s *Storage) Do(ctx context.Context, v *object.VolumeSource, t *object.Volu
 	if t.Do == object.VolumePurge {
 		return s.purge(ctx, v)
 	}
-	_, err = with(ctx, s, v, t.Do == object.VolumeRestore, func(_ context.Context, p place, step stepFunc) (struct{}, error) {
+	_, err = with(ctx, s, v, t.Do == object.VolumeRestore, func(ctx context.Context, p place, step stepFunc) (struct{}, error) {
 		var none struct{}
 		if err := p.tidy(step); err != nil {
 			return none, err
@@ -86,7 +86,11 @@ func (s *Storage) Do(ctx context.Context, v *object.VolumeSource, t *object.Volu
 			if t.Live && !copiesAtOnce(p.data) {
 				return none, object.Errorf(object.CodeInvalid, object.Ref{}, "its file system cannot copy it while it is being written to; request a snapshot again")
 			}
-			return none, p.createSnapshot(t.Snapshot, step)
+			err := p.createSnapshot(t.Snapshot, step)
+			if full := new(noRoomError); t.Transient && errors.As(err, &full) {
+				err = s.offer(ctx, v.ID, t.Snapshot, step)
+			}
+			return none, err
 		case object.VolumeRestore:
 			return none, p.restore(t, step)
 		case object.VolumeForget:
@@ -163,17 +167,20 @@ func (p place) restore(t *object.VolumeTask, step stepFunc) error {
 	if err != nil {
 		return err
 	}
-	if there, err := exists(from); err != nil || !there {
-		return errors.Join(err, object.Errorf(object.CodeNotFound, object.Ref{}, "there is no snapshot %s", t.Snapshot))
-	}
 	before := filepath.Join(p.snapshots, former+t.Asked.UTC().Format("20060102-150405.000"))
 	kept, err := exists(before)
 	if err != nil {
 		return err
 	}
+	if kept && !p.fixed {
+		return nil // finishRestore has done the rest
+	}
+	if there, err := exists(from); err != nil || !there {
+		return errors.Join(err, object.Errorf(object.CodeNotFound, object.Ref{}, "there is no snapshot %s", t.Snapshot))
+	}
 	if p.fixed {
 		if !kept {
-			if err := p.createAtomically(before, func(made string) error { return copyTree(p.data, made, step) }); err != nil {
+			if err := p.createAtomically(before, func(made string) error { return copyData(p.data, made, step) }); err != nil {
 				return err
 			}
 		}
@@ -186,11 +193,13 @@ func (p place) restore(t *object.VolumeTask, step stepFunc) error {
 		}
 		return err
 	}
-	if kept {
-		return nil // finishRestore has done the rest
-	}
 	copied := filepath.Join(p.snapshots, ready)
-	if err := p.createAtomically(copied, func(made string) error { return copyData(from, made, step) }); err != nil {
+	if t.Transient { // it needs no room for a second copy
+		err = os.Rename(from, copied)
+	} else {
+		err = p.createAtomically(copied, func(made string) error { return copyData(from, made, step) })
+	}
+	if err != nil {
 		return err
 	}
 	if err := os.Rename(p.data, before); err != nil {

@@ -24,14 +24,15 @@ type Storage struct {
 	patience time.Duration
 	driver   func(*object.VolumeSource) driver
 
-	mu     sync.Mutex
-	works  int
-	held   map[string]*hold       // by ID of the volume
-	silent map[string]*silence    // by server
-	sizes  map[string]snapshotted // of snapshots, by path
-	used   map[string]volumeUse   // by ID, as measured last
-	tasks  map[string]chan struct{}
-	probes map[string]*object.VolumeSource // the exports of classes that Room keeps mounted
+	mu      sync.Mutex
+	works   int
+	held    map[string]*hold       // by ID of the volume
+	silent  map[string]*silence    // by server
+	sizes   map[string]snapshotted // of snapshots, by path
+	used    map[string]volumeUse   // by ID, as measured last
+	tasks   map[string]chan struct{}
+	streams map[string]*stream              // by ID
+	probes  map[string]*object.VolumeSource // the exports of classes that Room keeps mounted
 }
 
 // hold is a volume that is used on this node. While it is busy, one call attaches or detaches it.
@@ -56,7 +57,7 @@ func Open(own, mounts string) (*Storage, error) {
 		mounts = filepath.Join(real, filepath.Base(mounts)) // in the form that the kernel lists
 	}
 	s := &Storage{own: own, mounts: mounts, patience: patience, held: map[string]*hold{}, silent: map[string]*silence{},
-		sizes: map[string]snapshotted{}, used: map[string]volumeUse{}, tasks: map[string]chan struct{}{}, probes: map[string]*object.VolumeSource{}}
+		sizes: map[string]snapshotted{}, used: map[string]volumeUse{}, tasks: map[string]chan struct{}{}, streams: map[string]*stream{}, probes: map[string]*object.VolumeSource{}}
 	local := directories{own}
 	s.driver = func(v *object.VolumeSource) driver {
 		switch {
@@ -330,8 +331,10 @@ func (s *Storage) worker() string {
 // its data is missing later, for example because a disk is not mounted, the volume does not start
 // empty.
 func (s *Storage) knownPath(v *object.VolumeSource) string {
-	return filepath.Join(s.own, ".known", v.ID)
+	return filepath.Join(s.own, knownDirectory, v.ID)
 }
+
+const knownDirectory = ".known"
 
 func (s *Storage) seenBefore(v *object.VolumeSource) bool {
 	_, err := os.Lstat(s.knownPath(v))
@@ -345,7 +348,11 @@ func (s *Storage) markSeen(v *object.VolumeSource) error {
 	if err := os.MkdirAll(filepath.Dir(s.knownPath(v)), 0o700); err != nil {
 		return err
 	}
-	return os.WriteFile(s.knownPath(v), nil, 0o600)
+	text, err := v.Text() // for Found
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(s.knownPath(v), []byte(text), 0o600)
 }
 
 // Grow extends a volume whose size is enforced, also while it is being written to.

@@ -48,6 +48,13 @@ func copiesAtOnce(dir string) bool {
 // copyData copies data to a new directory; a subvolume is copied as one.
 func copyData(from, to string, step stepFunc) error {
 	if !copiesAtOnce(from) {
+		u, err := measureTree(from, step)
+		if err == nil {
+			err = requireRoom(filepath.Dir(to), u.used)
+		}
+		if err != nil {
+			return err
+		}
 		return copyTree(from, to, step)
 	}
 	src, err := os.Open(from)

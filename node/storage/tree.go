@@ -8,6 +8,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/berthdev/berth/node/tarfile"
 )
 
 // piece is how much of a file is copied between two calls of step.
@@ -102,7 +104,7 @@ func (c *copier) entry(src, dst *os.File, name string, s *unix.Stat_t) error {
 			return err
 		}
 	}
-	if err := unix.Fchownat(int(dst.Fd()), name, int(s.Uid), int(s.Gid), unix.AT_SYMLINK_NOFOLLOW); err != nil {
+	if err := unix.Fchownat(int(dst.Fd()), name, int(s.Uid), int(s.Gid), unix.AT_SYMLINK_NOFOLLOW); err != nil && !squashed(int(dst.Fd()), err) {
 		return err
 	}
 	if kind != unix.S_IFLNK {
@@ -139,18 +141,8 @@ func (c *copier) content(from, to *os.File, size int64) error {
 	if err := to.Truncate(size); err != nil {
 		return err
 	}
-	for at := int64(0); at < size; {
-		begin, err := unix.Seek(int(from.Fd()), at, unix.SEEK_DATA)
-		if errors.Is(err, unix.ENXIO) {
-			return nil // the rest is a hole
-		}
-		end := size
-		if err != nil { // the file system does not support finding holes
-			begin = at
-		} else if hole, err := unix.Seek(int(from.Fd()), begin, unix.SEEK_HOLE); err == nil {
-			end = min(hole, size)
-		}
-		for at = begin; at < end; {
+	for _, x := range extentsOf(from, size) {
+		for at, end := x.Offset, x.Offset+x.Length; at < end; {
 			if err := c.step(); err != nil {
 				return err
 			}
@@ -172,6 +164,24 @@ func (c *copier) content(from, to *os.File, size int64) error {
 	return nil
 }
 
+// extentsOf returns the parts of a file that are no holes.
+func extentsOf(f *os.File, size int64) (extents []tarfile.Extent) {
+	for at := int64(0); at < size; {
+		begin, err := unix.Seek(int(f.Fd()), at, unix.SEEK_DATA)
+		if errors.Is(err, unix.ENXIO) || err == nil && begin >= size {
+			break // the rest is a hole
+		}
+		end := size
+		if err != nil { // the file system does not support finding holes
+			begin = at
+		} else if hole, err := unix.Seek(int(f.Fd()), begin, unix.SEEK_HOLE); err == nil && hole > begin {
+			end = min(hole, size)
+		}
+		extents, at = append(extents, tarfile.Extent{Offset: begin, Length: end - begin}), end
+	}
+	return extents
+}
+
 func readLink(dir *os.File, name string, size int64) (string, error) {
 	b := make([]byte, max(size+1, unix.PathMax))
 	n, err := unix.Readlinkat(int(dir.Fd()), name, b)
@@ -184,7 +194,7 @@ func readLink(dir *os.File, name string, size int64) (string, error) {
 // copyAttributes sets the owner, mode, attributes and times of a copy. The mode comes after the owner, whose
 // change clears mode bits; the times come last.
 func copyAttributes(from, to *os.File, s *unix.Stat_t) error {
-	if err := to.Chown(int(s.Uid), int(s.Gid)); err != nil {
+	if err := setOwner(to, int(s.Uid), int(s.Gid)); err != nil {
 		return err
 	}
 	if err := unix.Fchmod(int(to.Fd()), s.Mode&0o7777); err != nil {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/berthdev/berth/node/tarfile"
 )
 
 // sizeless is the size limit for files that report a size of 0, such as those in /proc.
@@ -176,13 +178,10 @@ func Unpack(archive io.Reader, root *os.Root, name string, owner *Owner) (left [
 	if info, err := root.Lstat(u.name); err == nil {
 		u.exists, u.into = true, info.IsDir()
 	}
-	t := tar.NewReader(archive)
+	t := tarfile.NewReader(archive)
 	for {
 		h, err := t.Next()
 		if errors.Is(err, io.EOF) {
-			if _, err := io.Copy(io.Discard, archive); err != nil { // read the padding, so that the sender can finish
-				return u.left, err
-			}
 			return u.left, u.finish()
 		}
 		if err != nil {
