@@ -45,6 +45,40 @@ func (r *run) members() []*object.PersistentVolume {
 	return out
 }
 
+// carryData resolves an import block that gives a new volume the data of another one, or confirms that it
+// has none. The masters find the new volume by its name, because a resource type may make it. It returns
+// false for other import blocks.
+func (r *run) carryData(x *refactoring) bool {
+	src := x.blk.body.src
+	m := plan.Import{Ref: object.Ref{Kind: object.KindVolume, Name: x.to.byAddress()}, Empty: x.empty, Range: rangeAt(src.rng(x.blk.head))}
+	if x.empty && (x.id != nil || x.to.info.Kind != object.KindVolume) {
+		r.wrong(src, x.blk.head, "Wrong import", "empty = true is for a volume that starts without data, and needs no id.")
+		return true
+	}
+	if x.to.info.Kind != object.KindVolume {
+		return false
+	}
+	if _, d := r.find(x.to); d != nil && !d.failed && len(d.has(x.to)) == 1 {
+		m.Ref = d.has(x.to)[0].object.Ref()
+	} else if own := r.member(x.to); own != nil {
+		m.Ref = own.Ref()
+	}
+	if x.id != nil {
+		id, ok := r.textOf(x, x.id)
+		if !ok {
+			return true
+		}
+		if from, err := object.ParseRef(id); err == nil && strings.Count(id, "/") == 2 && from.Kind == object.KindVolume && from != m.Ref {
+			m.From = from
+		}
+	}
+	if !m.Empty && m.From.IsZero() {
+		return false
+	}
+	r.imports = append(r.imports, m)
+	return true
+}
+
 // adoptData resolves an import block for data: a directory of a node, or a volume that another
 // stack has left for a member of a set. It returns false for other import blocks.
 func (r *run) adoptData(x *refactoring) bool {

@@ -20,6 +20,7 @@ type refactoring struct {
 	from, to *target
 	destroy  bool
 	said     bool // destroy is written out
+	empty    bool // an import confirms that a volume starts empty
 	ns, id   *attribute
 }
 
@@ -52,7 +53,7 @@ func (r *run) readRefactoring(k *block) {
 	case "removed":
 		known = append(known, "namespace")
 	case "import":
-		known = append(known, "id")
+		known = append(known, "id", "empty")
 	}
 	before := len(r.diags)
 	for i := range k.body.attrs {
@@ -68,6 +69,8 @@ func (r *run) readRefactoring(k *block) {
 			x.ns = a
 		case a.name == "id":
 			x.id = a
+		case a.name == "empty":
+			x.empty = constant(r, src, a, cty.Bool, cty.Value.True)
 		}
 	}
 	for _, name := range needed {
@@ -449,7 +452,7 @@ func (r *run) adopt(x *refactoring) {
 		r.diags = append(r.diags, wrong(x.to.at, "Wrong address", "%s is a module; import objects one by one: %s.deployment.web.", x.to.text, x.to.text))
 		return
 	}
-	if r.adoptData(x) {
+	if r.carryData(x) || r.adoptData(x) {
 		return
 	}
 	at, d := r.find(x.to)

@@ -128,6 +128,13 @@ func TestARollbackDoesNotDeclareTheVolumesOfMembers(t *testing.T) {
 	c := newCluster(t, 1)
 	c.deploy(request(database("db:1", 1)))
 	c.deploy(plan.Desired{Stack: "shop", Destroy: true, Data: object.DataDestroy})
+	for x := range state.All[*object.PersistentVolume](c.store.Snapshot(), object.KindVolume) {
+		purge := object.Changeset{Author: "test"}
+		purge.Delete(x)
+		if _, err := c.store.Apply(c.store.Snapshot().Index()+1, purge); err != nil {
+			t.Fatal(err)
+		}
+	}
 	c.apply(*c.rollbackTo(1), time.Second)
 	if p := c.make(request(database("db:1", 1))); !p.Empty() {
 		t.Errorf("%v", brief(*p))

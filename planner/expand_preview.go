@@ -21,6 +21,7 @@ import (
 //
 //   - What is equal in both results does not depend on the secrets.
 //   - What the applied module makes of the stand-ins in the same way has its present value.
+//   - Where a secret has the stand-ins unchanged, the real values are inserted afterwards.
 //   - Any other value of a secret is computed when the plan is applied.
 //   - Anything else would show something about the secrets, and is refused.
 
@@ -29,6 +30,9 @@ type Preview struct {
 	plan.Expansion
 	// Late are the values of secrets that are computed when the plan is applied.
 	Late map[object.SecretAt]bool
+	// Inserted are the values of secrets in which the module has left the stand-ins as they are, so that the
+	// real values could be inserted. The apply computes them again.
+	Inserted map[object.SecretAt]string
 }
 
 // Withholds reports whether a type is evaluated for an instance without the instance's secrets.
@@ -68,7 +72,8 @@ func (e *Expander) Preview(v *state.Snapshot, t *object.ResourceType, in *object
 	var trials [2]trial
 	var warnings object.Diagnostics
 	for i := range trials {
-		fake := withStandIns(open, stored, i)
+		var fake *object.Instance
+		fake, trials[i].real = withStandIns(open, stored, i)
 		if trials[i].next, warnings = types.Preview(t, fake); warnings.HasErrors() {
 			return Preview{}, warnings, nil
 		}
@@ -94,7 +99,7 @@ func (p Preview) Confirm(in *object.Instance, made plan.Expansion, found object.
 	same := !found.HasErrors() && shownDifference(p.Expansion, made) == ""
 	planned := secretValues(p.Expansion)
 	for at, text := range secretValues(made) {
-		same = same && (p.Late[at] || planned[at] == text)
+		same = same && (p.Late[at] || p.Inserted[at] != "" || planned[at] == text)
 	}
 	if same {
 		return nil
@@ -108,9 +113,10 @@ func (p Preview) Confirm(in *object.Instance, made plan.Expansion, found object.
 var jsonToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*"(?:\s*:)?|-?\d[\d.eE+-]*|true|false`)
 
 // withStandIns replaces the values of some sensitive variables. A stand-in keeps the keys and the
-// lengths of collections, null and the empty string.
-func withStandIns(in *object.Instance, names []string, trial int) *object.Instance {
-	return in.ReplaceSensitive(func(name string, s object.Sensitive) object.Sensitive {
+// lengths of collections, null and the empty string. The replacer puts the real strings back into a text.
+func withStandIns(in *object.Instance, names []string, trial int) (*object.Instance, *strings.Replacer) {
+	var pairs []string
+	out := in.ReplaceSensitive(func(name string, s object.Sensitive) object.Sensitive {
 		if !slices.Contains(names, name) {
 			return s
 		}
@@ -122,17 +128,25 @@ func withStandIns(in *object.Instance, names []string, trial int) *object.Instan
 			case strings.HasSuffix(token, ":"), token == `""`:
 				return token
 			case token[0] == '"':
-				return `"stand-in-` + object.Digest([]string{name, strconv.Itoa(n), strconv.Itoa(trial)}) + `"`
+				var real string
+				_ = json.Unmarshal([]byte(token), &real)                                                        // it is a string in JSON
+				fake := "Stand-in/" + object.Digest([]string{name, strconv.Itoa(n), strconv.Itoa(trial)}) + "&" // most encodings change it
+				pairs = append(pairs, fake, real)
+				return `"` + fake + `"`
 			case token == "true", token == "false":
 				return strconv.FormatBool(trial == 0)
 			}
 			return strconv.Itoa(1000 + 2*n + trial)
 		}))
-	}).(*object.Instance)
+	})
+	return out.(*object.Instance), strings.NewReplacer(pairs...)
 }
 
 // trial is what both versions of a type make of the same stand-ins.
-type trial struct{ applied, next plan.Expansion }
+type trial struct {
+	applied, next plan.Expansion
+	real          *strings.Replacer
+}
 
 // restoreShown gives the strings that the applied module derives from secrets and shows, such as a
 // checksum in an annotation, their present values.
@@ -227,7 +241,7 @@ func secretValues(x plan.Expansion) map[object.SecretAt]string {
 
 // mergeTrials decides about each value of a secret.
 func mergeTrials(trials [2]trial, present plan.Expansion) Preview {
-	out := Preview{Expansion: trials[0].next, Late: map[object.SecretAt]bool{}}
+	out := Preview{Expansion: trials[0].next, Late: map[object.SecretAt]bool{}, Inserted: map[object.SecretAt]string{}}
 	now, second := secretValues(present), secretValues(trials[1].next)
 	applied := [2]map[object.SecretAt]string{secretValues(trials[0].applied), secretValues(trials[1].applied)}
 	for i := range out.Objects {
@@ -245,6 +259,9 @@ func mergeTrials(trials [2]trial, present plan.Expansion) Preview {
 				return object.NewSensitive(real)
 			case first == second[at]:
 				return value
+			case trials[0].real.Replace(first) == trials[1].real.Replace(second[at]):
+				out.Inserted[at] = trials[0].real.Replace(first)
+				return object.NewSensitive(out.Inserted[at])
 			}
 			out.Late[at] = true
 			return object.NewSensitive(plan.UnknownValue)

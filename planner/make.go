@@ -100,7 +100,7 @@ func (m *Planner) complete(p *object.Plan, whole bool) (err error) {
 func (m *Planner) checkChanges(p *object.Plan, whole bool) error {
 	assigned, found := Check(m.State, p)
 	if found.HasErrors() {
-		return &object.Error{Code: object.CodeInvalid, Message: "the plan conflicts with other objects of the cluster", Diagnostics: found}
+		return &object.Error{Code: codeOf(found), Message: "the plan conflicts with other objects of the cluster", Diagnostics: found}
 	}
 	p.Assign(assigned)
 	p.Warnings = append(p.Warnings, found...)
@@ -114,6 +114,22 @@ func (m *Planner) checkChanges(p *object.Plan, whole bool) error {
 	addEffects(p, e)
 	warnOfWaiting(m.State, p, m.Reads)
 	return nil
+}
+
+// codeOf returns the code of the error for a plan with mistakes. It is another than invalid if all of them
+// are refusals of one kind.
+func codeOf(found object.Diagnostics) (code object.Code) {
+	codes := map[string]object.Code{startsEmpty: object.CodeGuard, noRoom: object.CodeUnplaceable, overQuota: object.CodeUnplaceable}
+	for _, d := range found {
+		if d.Severity != object.SeverityError {
+			continue
+		}
+		if codes[d.Summary] == "" || code != "" && code != codes[d.Summary] {
+			return object.CodeInvalid
+		}
+		code = codes[d.Summary]
+	}
+	return code
 }
 
 // checkOperation adds what the masters choose for an operation, and the versions of what it changes.
@@ -164,7 +180,7 @@ func (m *Planner) changes(req *plan.Request) (*object.Plan, error) {
 		p, found, err = m.stack(m.withDigests(req.Desired), Diff)
 	}
 	if err == nil && found.HasErrors() {
-		err = &object.Error{Code: object.CodeInvalid, Message: "this cannot be planned", Diagnostics: found}
+		err = &object.Error{Code: codeOf(found), Message: "this cannot be planned", Diagnostics: found}
 	}
 	return &p, err
 }
@@ -284,7 +300,7 @@ func (m *Planner) stack(d *plan.Desired, diff func(*state.Snapshot, plan.Desired
 			return p, nil, unfit(err, other.Stack)
 		}
 		other.Version, other.OnFailure = m.Version, d.OnFailure
-		changed, more := Diff(m.State, other)
+		changed, more := diffElsewhere(m.State, other)
 		changed.Warnings = append(changed.Warnings, StaleOutputs(m.State, &changed)...)
 		others, found = append(others, changed), append(found, more...)
 	}

@@ -36,11 +36,11 @@ func newNamespaceUses(v *state.Snapshot) *namespaceUses {
 }
 
 func addQuota(a, b object.Quota, times int) object.Quota {
-	return object.Quota{CPU: a.CPU + object.CPU(times)*b.CPU, Memory: a.Memory + object.Bytes(times)*b.Memory, Pods: a.Pods + times*b.Pods}
+	return object.Quota{CPU: a.CPU + object.CPU(times)*b.CPU, Memory: a.Memory + object.Bytes(times)*b.Memory, Pods: a.Pods + times*b.Pods, Storage: a.Storage + object.Bytes(times)*b.Storage}
 }
 
 func maxQuota(a, b object.Quota) object.Quota {
-	return object.Quota{CPU: max(a.CPU, b.CPU), Memory: max(a.Memory, b.Memory), Pods: max(a.Pods, b.Pods)}
+	return object.Quota{CPU: max(a.CPU, b.CPU), Memory: max(a.Memory, b.Memory), Pods: max(a.Pods, b.Pods), Storage: max(a.Storage, b.Storage)}
 }
 
 // quotaUse returns what a pod counts for in its namespace's quota: nothing if it has ended or was
@@ -52,6 +52,14 @@ func quotaUse(p *object.Pod) object.Quota {
 	return object.Quota{CPU: p.Spec.CPU, Memory: p.Spec.Memory, Pods: 1}
 }
 
+// storageUse returns what a volume, which may be nil, counts for in its namespace's quota.
+func storageUse(o object.Object) object.Bytes {
+	if x, ok := o.(*object.PersistentVolume); ok && x.Spec.From.Namespace != x.Namespace {
+		return x.Spec.Size
+	}
+	return 0
+}
+
 // namespace returns the counts of a namespace. The first call counts its pods.
 func (t *namespaceUses) namespace(namespace string) *namespaceUse {
 	x := t.spaces[namespace]
@@ -59,6 +67,9 @@ func (t *namespaceUses) namespace(namespace string) *namespaceUse {
 		x = &namespaceUse{}
 		for p := range state.All[*object.Pod](t.initial, object.KindPod, state.InNamespace(namespace)) {
 			x.now = addQuota(x.now, quotaUse(p), 1)
+		}
+		for o := range t.initial.List(object.KindVolume, state.InNamespace(namespace)) {
+			x.now.Storage += storageUse(o)
 		}
 		x.peak, x.need = x.now, x.now
 		t.spaces[namespace] = x
@@ -94,6 +105,11 @@ func (t *namespaceUses) record(v *state.Snapshot, events []state.Event) {
 				if _, held := t.shortages[after.Owner]; held {
 					t.updateShortage(v, after.Owner)
 				}
+			}
+		case object.KindVolume:
+			if more := storageUse(e.After) - storageUse(e.Before); more != 0 {
+				t.namespace(e.Ref.Namespace).now.Storage += more
+				touched[e.Ref.Namespace] = true
 			}
 		default:
 			if e.Ref.Kind.Owns() == object.KindPod && t.updateShortage(v, e.Ref) {
@@ -160,6 +176,11 @@ func (t *namespaceUses) peaks(own scope) []object.NamespacePeak {
 	for name, x := range t.spaces {
 		if !names[name] {
 			continue
+		}
+		if x.quota == nil || x.quota.Storage == 0 { // older clients do not know the field
+			if x.peak.Storage, x.need.Storage = 0, 0; x.need == (object.Quota{}) {
+				continue
+			}
 		}
 		p := object.NamespacePeak{Namespace: name, Peak: x.peak, Quota: x.quota}
 		if x.need != x.peak {

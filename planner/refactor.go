@@ -17,6 +17,7 @@ type refactorings struct {
 	explicit map[object.Ref]bool       // by To: a move names the former object
 	forgets  map[object.Ref]bool
 	imports  map[object.Ref]*plan.Import
+	carries  []carry
 }
 
 // resolveRefactorings checks the moves, removals and imports of the request against the state.
@@ -47,7 +48,7 @@ func (d *differ) resolveRefactorings() {
 			continue
 		}
 		if m.From.Kind == object.KindVolume {
-			say(m.Range, m.To.Address(), "Volume cannot be renamed", "%s cannot become %s: its pods mount it by its name. Keep that.", m.Previous, m.To.Address())
+			d.re.carries = append(d.re.carries, carry{m.From, m.To, m.Range})
 			continue
 		}
 		x := d.desired[m.To]
@@ -103,8 +104,11 @@ func (d *differ) resolveRefactorings() {
 	}
 	for i := range d.r.Imports {
 		m := &d.r.Imports[i]
+		if !m.From.IsZero() {
+			d.re.carries = append(d.re.carries, carry{m.From, m.Ref, m.Range})
+		}
 		x := d.desired[m.Ref]
-		if x == nil || m.Volume != nil && m.Volume.Spec.Source.Path != "" {
+		if x == nil || m.Empty || !m.From.IsZero() || m.Volume != nil && m.Volume.Spec.Source.Path != "" {
 			continue // for directories see importData
 		}
 		o, exists := d.v.Get(m.Ref)
@@ -186,6 +190,9 @@ func PlanOwnership(v *state.Snapshot, r plan.Desired) (object.Plan, object.Diagn
 		}
 	}
 	d.resolveRefactorings()
+	for _, c := range d.re.carries {
+		d.fail(nil, "", "Volume cannot be renamed", c.from.Address()+" can get another name only together with the pods that mount it. Write a moved block into the configuration, and apply that.")
+	}
 	if d.diags.HasErrors() {
 		return p, d.diagnostics()
 	}

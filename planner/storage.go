@@ -35,19 +35,53 @@ func (c *check) checkStorage(v *state.Snapshot, p *object.Plan) {
 				c.failMissing(x.Ref, r)
 			}
 		}
-		if x.Ref.Kind == object.KindStatefulSet && (x.Before.IsZero() || x.Before.Head().Stack == x.Stack()) {
+		c.checkMovedServer(v, x)
+		if (x.Ref.Kind == object.KindStatefulSet || x.Ref.Kind == object.KindDaemonSet) && (x.Before.IsZero() || x.Before.Head().Stack == x.Stack()) {
 			c.refuseForeignData(v, x)
 		}
 	}
 	if len(concerned) > 0 {
 		c.findMounters()
 	}
+	c.checkRoom(v, p)
 	for _, r := range slices.SortedFunc(maps.Keys(concerned), object.Ref.Compare) {
 		c.checkVolume(v, r)
 	}
 	for i := range p.Changes {
 		if x := &p.Changes[i]; x.Ref.Kind == object.KindVolumeClass && x.Op() == object.OpDelete {
 			c.checkClass(x.Ref)
+		}
+	}
+}
+
+// Summaries of the errors of checkRoom.
+const (
+	noRoom    = "No room for volumes"
+	overQuota = "Storage quota exceeded"
+)
+
+// checkRoom refuses volumes beyond the quota of their namespace, and growth beyond their disks.
+func (c *check) checkRoom(v *state.Snapshot, p *object.Plan) {
+	changes := state.StorageChanges{After: overlayOf(v, p).changed, Former: map[object.Ref]object.Ref{}}
+	for i := range p.Changes {
+		if x := &p.Changes[i]; x.Moved() {
+			changes.Former[x.Ref] = x.From
+		}
+	}
+	for _, s := range v.StorageShortages(changes) {
+		if s.Quota {
+			c.fail(s.Ref, "", overQuota, "With this plan %s. Choose smaller sizes, or raise the quota.", s.Message)
+		} else {
+			c.fail(s.Ref, "", noRoom, "With this plan %s. Choose a smaller size, purge destroyed volumes, or extend the disk.", s.Message)
+		}
+	}
+}
+
+// checkMovedServer refuses another NFS server or path for a class whose volumes are mounted.
+func (c *check) checkMovedServer(v *state.Snapshot, x *object.PlannedChange) {
+	if class, ok := x.After.Object.(*object.VolumeClass); ok {
+		if pods := v.PodsOnMovedServer(class); len(pods) > 0 {
+			c.fail(x.Ref, "nfs", "Volumes are mounted", "Pods would go on writing to the old place, and their successors would miss that: %s. Stop them first, for example with replicas = 0, then copy the data, and then change the class.", describePods(pods))
 		}
 	}
 }
@@ -166,7 +200,7 @@ func (c *check) failMissing(user, r object.Ref) {
 // refuseForeignData refuses a stateful set whose members would get the volumes that another stack
 // has left.
 func (c *check) refuseForeignData(v *state.Snapshot, x *object.PlannedChange) {
-	set := x.After.Object.(*object.StatefulSet)
+	set := x.After.Object
 	var blocks []string
 	whose := ""
 	for have := range v.VolumesOf(set.Ref()) {

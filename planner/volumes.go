@@ -3,7 +3,6 @@ package planner
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -13,10 +12,12 @@ import (
 
 // volumes is what a plan does with the data of volumes.
 type volumes struct {
-	ends     map[object.Ref]bool         // volumes that it destroys
-	takes    map[object.Ref]bool         // members' volumes that it imports
-	after    map[object.Ref][]object.Ref // dependencies of workloads that they do not name: imported volumes
-	imported []*object.PersistentVolume  // directories that become volumes
+	ends     map[object.Ref]bool           // volumes that it destroys
+	takes    map[object.Ref]bool           // members' volumes that it imports
+	after    map[object.Ref][]object.Ref   // dependencies of workloads that they do not name: imported volumes
+	imported []*object.PersistentVolume    // directories that become volumes
+	renames  map[object.Ref][]object.Ref   // see otherNames
+	carried  [][2]*object.PersistentVolume // old volumes, and the new ones that get their data
 }
 
 // collectVolumes finds the volumes that the request destroys or imports. Volumes of members are not
@@ -39,7 +40,7 @@ func (d *differ) collectVolumes() {
 	}
 	for x := range state.All[*object.PersistentVolume](d.v, object.KindVolume) {
 		switch {
-		case d.r.Destroy && d.r.Data == object.DataDestroy && x.Spec.Of.Kind != object.KindDaemonSet:
+		case d.r.Destroy && d.r.Data == object.DataDestroy:
 			end(x)
 		case !d.r.Destroy && (said[x.Ref()] || said[x.Spec.Of]):
 			end(x)
@@ -51,6 +52,7 @@ func (d *differ) collectVolumes() {
 				d.importData(m)
 			}
 		}
+		d.planCarries()
 	}
 	slices.SortFunc(d.current, func(a, b object.Object) int { return a.Ref().Compare(b.Ref()) })
 	slices.SortStableFunc(d.order, func(a, b *plan.Object) int { return a.Object.Ref().Compare(b.Object.Ref()) })
@@ -122,16 +124,7 @@ func (d *differ) importData(m *plan.Import) {
 		volume.Spec.Source.ID = volume.Namespace + "." + volume.Name + "." + object.Digest([]any{m.Ref, volume.Spec.Node, from.Path, d.v.Index()})
 		d.data.imported = append(d.data.imported, volume)
 	}
-	if x == nil {
-		x = &plan.Object{Address: address, Range: m.Range}
-		d.order = append(d.order, x)
-		d.desired[m.Ref] = x
-	}
-	x.Object = plan.Own(volume, d.r.Stack, x.Address, volume.After)
-	d.data.takes[m.Ref] = true
-	if of := volume.Spec.Of; d.desired[of] != nil {
-		d.data.after[of] = append(d.data.after[of], m.Ref)
-	}
+	d.takeVolume(volume, m.Range)
 }
 
 // nodeSuffix returns " on NODE" for the middle of a sentence; "" without a node.
@@ -150,8 +143,12 @@ func (d *differ) isReturn() bool { return d.r.Cause != "" && d.r.Cause != "apply
 func (d *differ) checkSizes(x *plan.Object, before, after object.Object) {
 	if is, ok := after.(*object.PersistentVolume); ok {
 		was := before.(*object.PersistentVolume)
+		if was.Unclaimed() { // its size and class were not known
+			is.Spec.Size = max(is.Spec.Size, was.Status.Data.Size)
+			return
+		}
 		switch size := is.Spec.Size; {
-		case size >= was.Spec.Size:
+		case size >= was.Spec.Size, d.v.CanLower(was, size):
 		case size == was.Spec.Back:
 			is.Spec.Size, is.Spec.Back = was.Spec.Size, size
 		case d.isReturn():
@@ -182,7 +179,7 @@ func (d *differ) checkSizes(x *plan.Object, before, after object.Object) {
 			have = describeVolume(fullest.Ref().Address(), fullest)
 		}
 		switch {
-		case v.Size >= was.Size:
+		case v.Size >= was.Size, d.canLowerAll(before.Ref(), v):
 		case d.isReturn():
 			d.warn(x, "Volumes stay as large as they are", fmt.Sprintf("The volumes %q of %s had %s then and have %s now: volumes do not shrink.", v.Name, x.Address, v.Size.Human(), was.Size.Human()))
 		default:
@@ -192,6 +189,18 @@ func (d *differ) checkSizes(x *plan.Object, before, after object.Object) {
 			d.failClassChange(x, path+".class", have, was.Class)
 		}
 	}
+}
+
+// canLowerAll reports whether the volumes of a set can get a smaller size, because none has reached its present one.
+func (d *differ) canLowerAll(set object.Ref, v *object.Volume) (can bool) {
+	for x := range d.v.VolumesOf(set) {
+		if x.Spec.As == v.Name && !x.Destroyed() && x.Spec.Size > v.Size {
+			if can = d.v.CanLower(x, v.Size); !can {
+				break
+			}
+		}
+	}
+	return can
 }
 
 // changesBack reports whether a rollback notes another former size at a volume that keeps its size.
@@ -266,79 +275,6 @@ func (d *differ) releaseStorage(before object.Object) bool {
 	return false
 }
 
-// refuseEmptySets refuses a new stateful set with the same pod as one that the plan deletes: it was
-// renamed, and would start without its data.
-func (d *differ) refuseEmptySets() {
-	if d.r.Destroy || d.isReturn() {
-		return
-	}
-	for _, c := range d.made {
-		is, ok := c.After.Object.(*object.StatefulSet)
-		if !ok || c.Op() != object.OpCreate {
-			continue
-		}
-		d.refuseEmptyVolume(c, is)
-		for _, gone := range d.made {
-			was, ok := gone.Before.Object.(*object.StatefulSet)
-			if !ok || gone.Op() != object.OpDelete || was.Namespace != is.Namespace || slices.ContainsFunc(d.r.Removals, func(r plan.Removal) bool { return r.Ref == gone.Ref }) {
-				continue
-			}
-			old, now := was.Clone().(*object.StatefulSet), is.Clone().(*object.StatefulSet)
-			old.Spec, now.Spec = object.StatefulSetSpec{Pod: was.Spec.Pod.Unsized()}, object.StatefulSetSpec{Pod: is.Spec.Pod.Unsized()}
-			old.Meta, now.Meta = object.Meta{Kind: object.KindStatefulSet}, object.Meta{Kind: object.KindStatefulSet}
-			if d.hasData(was.Ref()) && object.Equal(old, now) {
-				d.fail(d.desired[c.Ref], "", "Would begin without its data", fmt.Sprintf("%s is new, has the pod of %s, which is gone, and would begin empty. If it is the same: moved { from = %s  to = %s }. If not: removed { from = %s }", c.Address, gone.Address, gone.Address, c.Address, gone.Address))
-			}
-		}
-	}
-}
-
-// refuseEmptyVolume refuses a new stateful set with an empty volume where a deleted workload had a
-// directory of its node.
-func (d *differ) refuseEmptyVolume(c *object.PlannedChange, is *object.StatefulSet) {
-	for _, gone := range d.made {
-		was, ok := gone.Before.Object.(object.Workload)
-		if !ok || gone.Op() != object.OpDelete || was.Head().Namespace != is.Namespace || was.Template() == nil || slices.ContainsFunc(d.r.Removals, func(r plan.Removal) bool { return r.Ref == gone.Ref }) {
-			continue
-		}
-		written := was.Template().WritesDirectories()
-		for _, v := range is.Spec.Pod.Volumes {
-			name := object.MemberVolume(object.MemberName(is.Name, 0), v.Name)
-			if v.Size == 0 || slices.ContainsFunc(d.r.Imports, func(m plan.Import) bool { return m.Ref.Kind == object.KindVolume && m.Ref.Name == name }) {
-				continue
-			}
-			if dir := directoryAt(was.Template(), pathsOf(&is.Spec.Pod, v.Name)); dir != "" && slices.Contains(written, path.Clean(dir)) {
-				d.fail(d.desired[c.Ref], "", "Would begin without its data", fmt.Sprintf("%s is new and would begin with an empty volume where %s, which is gone, has the directory %s of its node. To take that along: import { to = volume.%s  id = \"NODE:%s\" }. If it is not needed: removed { from = %s }", c.Address, gone.Address, dir, name, dir, gone.Address))
-				return
-			}
-		}
-	}
-}
-
-// pathsOf returns the paths at which the containers of a template mount a volume.
-func pathsOf(t *object.PodTemplate, volume string) []string {
-	var out []string
-	for _, c := range t.Containers {
-		for _, m := range c.Mounts {
-			if m.Volume == volume {
-				out = append(out, m.Path)
-			}
-		}
-	}
-	return out
-}
-
-// directoryAt returns the directory of its node that a template mounts at one of the paths; "" if
-// there is none.
-func directoryAt(t *object.PodTemplate, paths []string) string {
-	for i := range t.Volumes {
-		if dir := t.Volumes[i].HostPath; dir != "" && slices.ContainsFunc(pathsOf(t, t.Volumes[i].Name), func(p string) bool { return slices.Contains(paths, p) }) {
-			return dir
-		}
-	}
-	return ""
-}
-
 // hasData reports whether a set has any data.
 func (d *differ) hasData(set object.Ref) bool {
 	for x := range d.v.VolumesOf(set) {
@@ -349,8 +285,8 @@ func (d *differ) hasData(set object.Ref) bool {
 	return false
 }
 
-// separateWriters makes pods that write an imported directory end before other pods get it under
-// its other name, as a volume or as a host_path: they end in a wave of their own right before. It
+// separateWriters makes pods that write data end before other pods get it under its other name, as a
+// volume or as a host_path: they end in a wave of their own right before. It
 // returns the number of waves.
 func (d *differ) separateWriters(waves int) int {
 	list := slices.Clone(d.data.imported)
@@ -359,34 +295,42 @@ func (d *differ) separateWriters(waves int) int {
 			list = append(list, x)
 		}
 	}
-	first := 0
-	var ends []*object.PlannedChange
+	type writes func(object.Object) bool
+	var handovers [][2]writes // from those that write it under one name to those under the other
+	uses := func(x *object.PersistentVolume) writes {
+		return func(o object.Object) bool { return object.UsesVolume(o, x) }
+	}
 	for _, x := range list {
 		hosts := func(o object.Object) bool {
 			t := object.TemplateOf(o)
 			return t != nil && object.SameDirectory(t.WritesDirectories(), []string{x.Spec.Source.Path}) != ""
 		}
-		uses := func(o object.Object) bool { return object.UsesVolume(o, x) }
-		for _, names := range [][2]func(object.Object) bool{{hosts, uses}, {uses, hosts}} {
-			begins := 0
-			for _, c := range d.made {
-				if c.Op() != object.OpDelete && names[1](c.After.Object) && (begins == 0 || c.Wave < begins) {
-					begins = c.Wave
-				}
+		handovers = append(handovers, [2]writes{hosts, uses(x)}, [2]writes{uses(x), hosts})
+	}
+	for _, x := range d.data.carried {
+		handovers = append(handovers, [2]writes{uses(x[0]), uses(x[1])})
+	}
+	first := 0
+	var ends []*object.PlannedChange
+	for _, names := range handovers {
+		begins := 0
+		for _, c := range d.made {
+			if c.Op() != object.OpDelete && names[1](c.After.Object) && (begins == 0 || c.Wave < begins) {
+				begins = c.Wave
 			}
-			if begins == 0 {
+		}
+		if begins == 0 {
+			continue
+		}
+		for _, c := range d.made {
+			if c.Op() != object.OpDelete || !names[0](c.Before.Object) {
 				continue
 			}
-			for _, c := range d.made {
-				if c.Op() != object.OpDelete || !names[0](c.Before.Object) {
-					continue
-				}
-				if first == 0 || begins < first {
-					first = begins
-				}
-				if !slices.Contains(ends, c) {
-					ends = append(ends, c)
-				}
+			if first == 0 || begins < first {
+				first = begins
+			}
+			if !slices.Contains(ends, c) {
+				ends = append(ends, c)
 			}
 		}
 	}

@@ -108,7 +108,7 @@ func TestASetWithAnotherNameWouldBeginEmpty(t *testing.T) {
 	store := database("db:1", 1, func(s *object.StatefulSet) { s.Name = "store" })
 	r := request(store)
 	_, diags := diffOf(c.store.Snapshot(), r)
-	if !diags.HasErrors() || !strings.Contains(diags[0].Detail, "moved { from = stateful_set.db  to = stateful_set.store }") {
+	if !diags.HasErrors() || !strings.Contains(diags[0].Detail, "moved {\n  from = stateful_set.db\n  to   = stateful_set.store\n}") {
 		t.Fatalf("%v", diags)
 	}
 	r.Removals = []plan.Removal{{Ref: database("", 1).Ref(), Destroy: true}}

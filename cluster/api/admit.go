@@ -72,6 +72,8 @@ var rules = []rule{
 	{"node-off", onChanges, pure(admission.NodeOff)},
 	{"volumes-in-use", onChanges, pure(admission.VolumesInUse)},
 	{"classes-in-use", onChanges, pure(admission.ClassesInUse)},
+	{"mounted-servers", onChanges, pure(admission.MountedServers)},
+	{"storage-room", onChanges, pure(admission.StorageRoom)},
 	{"snapshot-names", onChanges, pure(admission.SnapshotNames)},
 	{"node-formats", onChanges, (*Server).checkWrittenFormats},
 	// These come last: they can be overridden, which is of no use if another rule refuses.

@@ -160,6 +160,12 @@ func ruleRows(w *world) map[string]ruleRow {
 	job := object.Complete(&object.Job{Meta: inDefault(object.KindJob, "backup"), Spec: object.JobSpec{Pod: template}}).(*object.Job)
 	mounts := changed(web, func(d *object.Deployment) { d.Spec.Pod.Volumes = []object.Volume{{Name: "data", Volume: "data"}} })
 	class := &object.VolumeClass{Meta: object.Meta{Kind: object.KindVolumeClass, Name: object.ClassName("")}}
+	nfs := changed(class, func(c *object.VolumeClass) { c.Spec.NFS = &object.NFSStorage{Server: "192.0.2.1", Path: "/export"} })
+	onServer := changed(dataOn("n1"), func(x *object.PersistentVolume) { x.Spec.Source.NFS = nfs.Spec.NFS })
+	limited := &object.Namespace{Meta: object.Meta{Kind: object.KindNamespace, Name: "default"}, Spec: object.NamespaceSpec{Quota: &object.Quota{Storage: 1 << 20}}}
+	members := object.Complete(&object.StatefulSet{Meta: inDefault(object.KindStatefulSet, "db"), Spec: object.StatefulSetSpec{Replicas: 1, Pod: template}}).(*object.StatefulSet)
+	members.Spec.Pod.Volumes = []object.Volume{{Name: "own", Size: 1 << 20}}
+	small := changed(node, func(n *object.Node) { n.Status.Room = map[string]object.Bytes{object.ClassName(""): 2 << 30} })
 	copied := changed(dataOn("n1"), func(x *object.PersistentVolume) { x.Status.Data.Snapshots = []object.SnapshotOfData{{Name: "monday"}} })
 	external := &object.Service{Meta: inDefault(object.KindService, "s"), Spec: object.ServiceSpec{Type: "external", ExternalName: "db.example.com", Affinity: "none"}}
 	freeze := &object.Freeze{Meta: object.Meta{Kind: object.KindFreeze, Name: "long"}, Spec: object.FreezeSpec{From: "2000-01-01 00:00", To: "2200-01-01 00:00", TimeZone: "UTC"}}
@@ -255,6 +261,14 @@ func ruleRows(w *world) map[string]ruleRow {
 		"classes-in-use": {[]violation{
 			{want: "is the class of volume/default/data", stored: objects{class, dataOn("n1")}, delete: class.Ref()},
 		}, map[string]string{"post put": noDeletion, "operation abort revoke": fixedWrite, "result": notMade}},
+		"mounted-servers": {[]violation{
+			{want: "is mounted by", stored: objects{nfs, onServer, writerOn("n1")}, put: changed(nfs, func(c *object.VolumeClass) { c.Spec.NFS = &object.NFSStorage{Server: "192.0.2.2", Path: "/export"} })},
+		}, map[string]string{"post": "a new class has no volumes", "delete": onlyDeletes, "operation abort revoke": fixedWrite, "result": notMade}},
+		"storage-room": {[]violation{
+			{want: "its quota is 1Mi of storage", stored: objects{limited}, put: &object.PersistentVolume{Meta: inDefault(object.KindVolume, "big"), Spec: object.PersistentVolumeSpec{Size: 1 << 30}}, made: true},
+			{want: "its quota is 1Mi of storage", stored: objects{limited, members}, operation: &object.Operation{Name: object.OperationScale, On: []object.Ref{members.Ref()}, Replicas: []int{3}}, only: only("operation")},
+			{want: "would grow by 2Gi", stored: objects{small, dataOn("n1")}, put: changed(dataOn("n1"), func(x *object.PersistentVolume) { x.Spec.Size = 3 << 30 })},
+		}, map[string]string{"delete": onlyDeletes, "abort revoke": fixedWrite}},
 		"snapshot-names": {[]violation{
 			{want: "already has a snapshot monday", stored: objects{copied}, only: only("put changeset"), put: changed(copied, func(x *object.PersistentVolume) {
 				x.Spec.Task = &object.VolumeTask{Do: object.VolumeSnapshot, Snapshot: "monday"}

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 )
 
@@ -133,7 +132,6 @@ func (s *Server) fillValues(ctx context.Context, v *state.Snapshot, req *object.
 	if err != nil {
 		return nil, err
 	}
-	unknown := s.Keys.Digest(plan.UnknownValue)
 	if len(made.late) > 0 {
 		full.Forecast.Placements = nil // the names of pods follow from the values that they read
 	}
@@ -142,7 +140,7 @@ func (s *Server) fillValues(ctx context.Context, v *state.Snapshot, req *object.
 		if have, ok := filled[at]; ok {
 			return have, nil
 		}
-		if text, late := made.late[at]; late && want.Digest == unknown {
+		if text, late := made.late[at]; late && made.byDigest[want.Digest] == "" {
 			return s.Keys.Seal(r, key, text)
 		}
 		text, ok := made.byDigest[want.Digest]

@@ -144,7 +144,7 @@ func (s *Server) addMadeValues(v *state.Snapshot, p *object.Plan, e *planner.Exp
 			for key, value := range secret.SensitiveValues() {
 				text, _ := value.Reveal()
 				out.byDigest[s.Keys.Digest(text)] = text
-				if at := (object.SecretAt{Ref: secret.Ref(), Key: key}); shown.Late[at] {
+				if at := (object.SecretAt{Ref: secret.Ref(), Key: key}); shown.Late[at] || shown.Inserted[at] != "" && shown.Inserted[at] != text {
 					out.late[at] = text
 				}
 			}

@@ -77,7 +77,7 @@ func (s *Server) getUsage(ctx context.Context, in *usageInput) (*answer[object.U
 			continue
 		}
 		if got := measured[n][incarnationOf(p)]; got != nil {
-			p.Used, p.Message = got.Used, got.Message
+			p.Used, p.Disk, p.Message = got.Used, got.Disk, got.Message
 		} else if p.Message = "was not measured yet"; out.Nodes[n].Used == nil {
 			p.Message = "node " + p.Node + ": " + out.Nodes[n].Message
 		}
@@ -127,7 +127,7 @@ func (s *Server) queryUsage(ctx context.Context, v *state.Snapshot, u *object.No
 		}
 		return nil
 	}
-	u.Time, u.Used, u.Machine, u.MachineCapacity, u.Message = got.Time, got.Used, got.Machine, got.MachineCapacity, got.Message
+	u.Time, u.Used, u.Machine, u.MachineCapacity, u.Disk, u.Message = got.Time, got.Used, got.Machine, got.MachineCapacity, got.Disk, got.Message
 	pods := make(map[incarnation]*object.PodUsage, len(got.Measured))
 	for i := range got.Measured {
 		pods[incarnationOf(&got.Measured[i])] = &got.Measured[i]

@@ -24,7 +24,7 @@ func (s *Server) completeVolume(v *state.Snapshot, was, o object.Object) (object
 		after.Spec = object.PersistentVolumeSpec{Size: x.Spec.Size, Class: x.Spec.Class, Shared: x.Spec.Shared}
 		return after, nil
 	}
-	if x.Spec.Size < before.Spec.Size || object.ClassName(x.Spec.Class) != object.ClassName(before.Spec.Class) {
+	if x.Spec.Size < before.Spec.Size && !v.CanLower(before, x.Spec.Size) || object.ClassName(x.Spec.Class) != object.ClassName(before.Spec.Class) {
 		e := object.Errorf(object.CodeInvalid, x.Ref(), "has %s in the class %s, and volumes do not shrink, nor change their class", before.Spec.Size.Human(), object.ClassName(before.Spec.Class))
 		e.Hint = "Declare a new one and copy."
 		return nil, e

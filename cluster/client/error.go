@@ -177,6 +177,9 @@ func (r refusals) exhausted(last error) error {
 	case len(r) > 1:
 		e.Message = fmt.Sprintf("none of %d masters could answer; the last one: %s", len(r), last)
 	}
+	if answer := (*object.Error)(nil); e.Hint == "" && errors.As(last, &answer) {
+		e.Hint = answer.Hint
+	}
 	if e.Hint == "" {
 		e.Hint = "Check that a majority of the masters is running and that the addresses are right."
 	}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -11,19 +12,36 @@ import (
 // worked: the next try would find half a database. Volumes that have been in use are kept, also if
 // this revision created them, and so are volumes that the revert has a change for.
 func (a *revisionReconciler) destroyUnusedVolumes(now object.Object, c *object.RevisionChange) {
-	set, ok := now.(*object.StatefulSet)
-	if !ok {
+	if k := now.Ref().Kind; k != object.KindStatefulSet && (k != object.KindDaemonSet || !c.After.IsZero()) {
 		return
 	}
 	keep := 0
 	if was, ok := c.After.Object.(*object.StatefulSet); ok {
 		keep = was.Spec.Replicas
 	}
-	for x := range a.v.VolumesOf(set.Ref()) {
-		if x.Spec.Member >= keep && x.Status.InUse.IsZero() && !x.Destroyed() && !x.Spec.Source.Imported && a.moves.changeOf(x.Ref()) == nil {
-			a.Changes.Update(x, a.destroyedVolume(x))
+	for x := range a.v.VolumesOf(now.Ref()) {
+		if x.Spec.Member >= keep && !x.Destroyed() && !a.hasData(x) && !x.Spec.Source.Imported && a.moves.changeOf(x.Ref()) == nil {
+			a.destroyUnused(x)
 		}
 	}
+}
+
+// hasData reports whether a volume has data that would be missed. The controller of volumes may not have
+// seen the pods yet, and records a ready pod without a probe only after some time.
+func (a *revisionReconciler) hasData(x *object.PersistentVolume) bool {
+	for p := range a.v.PodsMounting(x.Ref()) {
+		writes := slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool { return v.Volume == x.Name && !v.ReadOnly })
+		if writes && (p.Status.Phase == object.PodSucceeded || p.Status.Ready && !p.IsRun() && maxRestarts(p) == 0) {
+			return true
+		}
+	}
+	return !x.Status.InUse.IsZero()
+}
+
+// destroyUnused destroys a volume in a revert, and says so.
+func (a *revisionReconciler) destroyUnused(x *object.PersistentVolume) {
+	a.Changes.Update(x, a.destroyedVolume(x))
+	a.recordEvent(x.Ref(), levelInfo, "destroyed", "destroyed by the revert %s, because no ready pod and no successful job has written it", a.rev.Name)
 }
 
 // removeVolume removes a volume that the configuration no longer declares. A revert keeps volumes
@@ -33,12 +51,14 @@ func (a *revisionReconciler) removeVolume(x *object.PersistentVolume) {
 	back := a.rev.Spec.Cause == causeRevert
 	switch {
 	case x.Destroyed():
-	case back && x.Spec.Source.Imported:
+	case back && (x.Spec.Source.Imported || !x.Spec.From.IsZero()):
 		after := releasedVolume(x)
 		after.Spec.Destroyed = a.now
 		a.Changes.Update(x, after)
-	case back && !x.Status.InUse.IsZero():
+	case back && a.hasData(x):
 		a.Changes.Update(x, releasedVolume(x))
+	case back:
+		a.destroyUnused(x)
 	default:
 		a.Changes.Update(x, a.destroyedVolume(x))
 	}
@@ -63,7 +83,7 @@ func (a *revisionReconciler) completeVolume(now, after *object.PersistentVolume)
 			}
 		}
 	}
-	if now != nil && now.Spec.Size > after.Spec.Size {
+	if now != nil && now.Spec.Size > after.Spec.Size && !a.v.CanLower(now, after.Spec.Size) {
 		after.Spec.Back, after.Spec.Size = after.Spec.Size, now.Spec.Size
 	}
 	if back {

@@ -347,24 +347,49 @@ func (m *statefulSetReconciler) atStep() bool {
 }
 
 // waitsForAvailability reports whether the next step has to wait because it would go below the
-// plan's minimum availability. After a while it pauses the rollout.
+// plan's minimum availability, or cost the set its majority. After a while it pauses the rollout.
 func (m *statefulSetReconciler) waitsForAvailability() bool {
 	st := &m.status.Rollout
 	least, by := minimumAvailability(m.v, m.set, m.set.Spec.Replicas)
-	if by == nil || st.Ready-1 >= least {
+	holder, why := m.majorityHolder()
+	forMajority := holder != ""
+	if !forMajority && by != nil && st.Ready-1 < least {
+		holder, why = by.Name, fmt.Sprintf("the plan of revision %d needs at least %d. The rollout continues when more are ready", by.Spec.Number, least)
+	}
+	if holder == "" {
 		st.HeldSince, st.HeldBy = time.Time{}, ""
 		return false
 	}
-	if st.HeldSince.IsZero() || st.HeldBy != by.Name {
-		st.HeldSince, st.HeldBy = m.now, by.Name
+	if st.HeldSince.IsZero() || st.HeldBy != holder && !forMajority { // another plan does not restore a majority
+		st.HeldSince = m.now
 	}
+	st.HeldBy = holder
 	if end := m.deadlineAfter(st.HeldSince, availabilityPatience); m.now.Before(end) {
 		m.wakeAt(end)
 		return true
 	}
 	st.Phase, st.Reason = object.RolloutPaused, object.ReasonPromise
-	st.Message = fmt.Sprintf("the next step would leave %d of %d ready; the plan of revision %d needs at least %d. The rollout continues when more are ready", st.Ready-1, m.set.Spec.Replicas, by.Spec.Number, least)
+	st.Message = fmt.Sprintf("the next step would leave %d of %d ready; %s", st.Ready-1, m.set.Spec.Replicas, why)
 	return true
+}
+
+// majorityHolder returns what berth rollout resume has to release if the next step would cost the set its
+// majority because members wait for their nodes, and the reason. A revert does not wait.
+func (m *statefulSetReconciler) majorityHolder() (holder, why string) {
+	if len(m.status.Away) == 0 || m.status.Rollout.Ready != m.set.Spec.Replicas/2+1 {
+		return "", ""
+	}
+	own := "majority-" + m.version
+	holder = own
+	if rev, ok := m.v.NewestRevision(m.set.Stack); ok && !rev.Status.Phase.Final() {
+		if holder = rev.Name; rev.Spec.Cause == causeRevert {
+			return "", ""
+		}
+	}
+	if r, _ := m.set.Rollout(); r.Released != nil && (*r.Released == holder || *r.Released == own) {
+		return "", ""
+	}
+	return holder, "that is no majority. " + m.waitMessage() + ". To go on without a majority: berth rollout resume -n " + m.set.Namespace + " stateful_set/" + m.set.Name
 }
 
 // checkDeadline fails a rollout that has made no progress for too long.

@@ -348,7 +348,7 @@ func TestSetIsRecreated(t *testing.T) {
 	w.waitForMembers("0 ok:2 n1, 1 ok:2 n2, 2 ok:2 n3")
 }
 
-// A node that is cut off keeps its member; all else goes on.
+// A node that is cut off keeps its member. An update waits for it, because the set would lose its majority.
 func TestSetWaitsForALostNode(t *testing.T) {
 	w := startedSet(t)
 	w.setNodeLost("n2", true)
@@ -356,10 +356,15 @@ func TestSetWaitsForALostNode(t *testing.T) {
 	if m := w.set().Status.Rollout.Message; !strings.Contains(m, "db-1 waits for n2") || !strings.Contains(m, "berth node remove n2 --off --destroy-data") {
 		t.Errorf("the set says %q", m)
 	}
-	w.waitForPhase(w.commit(one(db("ok:2", 3)), one(web("ok:1", 1))), object.RevisionHealthy)
-	w.waitForMembers("0 ok:2 n1, 1 ok:1 n2!, 2 ok:2 n3")
+	update := w.commit(one(db("ok:2", 3)), one(web("ok:1", 1)))
+	w.waitForPhase(update, object.RevisionPaused)
+	if m := w.set().Status.Rollout.Message; !strings.Contains(m, "no majority") || !strings.Contains(m, "db-1") {
+		t.Errorf("the set says %q", m)
+	}
+	w.assertMembersStay("0 ok:1 n1, 1 ok:1 n2!, 2 ok:1 n3", time.Hour)
 	t.Run("that returns", func(t *testing.T) {
 		w.setNodeLost("n2", false)
+		w.waitForPhase(update, object.RevisionHealthy)
 		w.waitForMembers("0 ok:2 n1, 1 ok:2 n2, 2 ok:2 n3")
 	})
 	t.Run("that is given up", func(t *testing.T) {

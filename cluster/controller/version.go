@@ -39,9 +39,12 @@ func versionInputs(kind object.Kind) []Input {
 				}
 			}
 			for _, p := range after.Spec.Promise { // or that its minimum availability has held
-				if p.Workload.Kind == kind && !opened[p.Workload] {
+				if p.Workload.Kind == kind && (!opened[p.Workload] || after.Status.Phase == object.RevisionSuperseded) {
 					keys = append(keys, p.Workload)
 				}
+			}
+			if r := after.Status.Object; r.Kind == kind && after.Status.Reason == object.ReasonPromise { // or its majority
+				keys = append(keys, r)
 			}
 			return keys
 		}},

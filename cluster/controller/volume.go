@@ -23,7 +23,7 @@ func (volumes) Inputs() []Input {
 		{Kind: object.KindPod, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
 			p := eventObject(e).(*object.Pod)
 			before, _ := e.Before.(*object.Pod)
-			if len(p.Spec.Volumes) == 0 || e.After != nil && before != nil && before.Status.Ready == p.Status.Ready && before.Over() == p.Over() {
+			if len(p.Spec.Volumes) == 0 || e.After != nil && before != nil && before.Status.Ready == p.Status.Ready && before.Spec.Stop == p.Spec.Stop && before.Over() == p.Over() {
 				return nil
 			}
 			var keys []object.Ref
@@ -45,15 +45,7 @@ func (volumes) Inputs() []Input {
 			}
 			return keys
 		}},
-		{Kind: object.KindDaemonSet, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
-			var keys []object.Ref // volumes that are deleted with their set
-			if e.After == nil {
-				for x := range v.VolumesOf(e.Ref) {
-					keys = append(keys, x.Ref())
-				}
-			}
-			return keys
-		}},
+		{Kind: object.KindStack, Keys: carryingKeys},
 		{Kind: object.KindNode, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
 			before, _ := e.Before.(*object.Node)
 			after, _ := e.After.(*object.Node)
@@ -88,10 +80,7 @@ func (volumes) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (Resu
 	}
 	s := &volumeReconciler{work: w, x: x, spec: x.Spec}
 	s.setSource()
-	if x.Spec.Of.Kind == object.KindDaemonSet && x.Spec.Destroyed.IsZero() && !ownerExists(v, x.Spec.Of) {
-		s.setReason("%s is gone", x.Spec.Of.Address())
-		s.spec.Destroyed, s.spec.Until = now, now.Add(s.retain())
-	}
+	s.finishCarry()
 	if !s.spec.Destroyed.IsZero() && s.removeDestroyed() || s.spec.Destroyed.IsZero() && s.restore() {
 		return w.result()
 	}
@@ -133,9 +122,14 @@ func (s *volumeReconciler) setSource() {
 	if s.spec.Stack == "" {
 		s.spec.Stack = s.x.Stack
 	}
-	if s.spec.Source.Remote && !s.ready(s.spec.Node) && !s.taskMayRun() {
+	if s.spec.Source.Remote && !s.ready(s.spec.Node) && !s.taskMayRun() && !s.belongsToNode() {
 		s.assignNode()
 	}
+}
+
+// belongsToNode reports whether the volume is that of a daemon set's pod, which finds it by its node.
+func (s *volumeReconciler) belongsToNode() bool {
+	return s.spec.Of.Kind.PerNode() && s.spec.Node != "" && s.spec.Destroyed.IsZero()
 }
 
 // assignNode makes the first ready node responsible for the volume. If there is none and a task
@@ -185,8 +179,8 @@ func (s *volumeReconciler) removeDestroyed() bool {
 			return false // its end wakes the volume
 		}
 	}
-	if s.spec.Until.IsZero() {
-		s.setReason("the import of %s was reverted", s.x.Name)
+	if s.spec.Until.IsZero() || s.spec.Was == "" && s.spec.Source.ID != "" && s.hasTwin() {
+		s.setReason("%s is deleted, and its data stays", s.x.Name)
 		s.Changes.Delete(s.x)
 		return true
 	}
@@ -279,8 +273,8 @@ func (s *volumeReconciler) grantTask() {
 	s.spec.Task = &granted
 }
 
-// noteInUse records since when the volume has data that would be missed: a pod that writes it was
-// ready, or without a readiness probe has run for a while.
+// noteInUse records since when the volume has data that would be missed: a pod that writes it has
+// succeeded, was ready, or without a readiness probe has run for a while or until it was stopped.
 func (s *volumeReconciler) noteInUse() {
 	if !s.x.Status.InUse.IsZero() {
 		return
@@ -291,7 +285,7 @@ func (s *volumeReconciler) noteInUse() {
 			continue
 		}
 		ok, from := s.available(p, t.MinReadyTime())
-		if s.wakeAt(from); !ok {
+		if s.wakeAt(from); !ok && p.Status.Phase != object.PodSucceeded && !wasInterrupted(p, t) {
 			continue
 		}
 		after := s.x.Clone().(*object.PersistentVolume)
@@ -302,16 +296,31 @@ func (s *volumeReconciler) noteInUse() {
 	}
 }
 
+// wasInterrupted reports whether a pod without a readiness probe ran without a crash until it was stopped or lost.
+func wasInterrupted(p *object.Pod, t *object.PodTemplate) bool {
+	return (p.Spec.Stop || p.Status.Phase == object.PodLost) && t.MinReadyTime() > 0 && !p.IsRun() && !p.Status.Started.IsZero() && maxRestarts(p) == 0
+}
+
 // newVolume creates a volume for a pod, named after it, and returns its name. spec says what it
-// belongs to.
+// belongs to. Data of that name that belongs to no workload is adopted instead.
 func (w *work) newVolume(pod string, v *object.Volume, spec object.PersistentVolumeSpec, stack string) string {
 	const most = 63
 	ref := object.Ref{Kind: object.KindVolume, Namespace: spec.Of.Namespace, Name: object.MemberVolume(pod, v.Name)}
+	spec.Size, spec.Class, spec.As, spec.Stack = v.Size, v.Class, v.Name, stack
+	if x, ok := w.v.Adoptable(ref, &spec); ok && !hasChange(&w.Changes, ref) {
+		after := x.Clone().(*object.PersistentVolume)
+		if x.Unclaimed() {
+			after.Spec = spec
+			after.Spec.Source, after.Spec.Node = x.Spec.Source, x.Spec.Node
+		}
+		after.Spec.Of, after.Spec.Size = spec.Of, max(v.Size, x.Spec.Size)
+		w.Changes.Update(x, after)
+		return ref.Name
+	}
 	usual := ref.Name // it may be that of the data of an earlier set
 	for n := 0; w.exists(ref.Kind, ref.Namespace, ref.Name) || hasChange(&w.Changes, ref); n++ {
 		ref.Name = usual[:min(len(usual), most-7)] + "-" + object.Digest([]string{usual, spec.Node, v.Name, strconv.Itoa(n)})[:6]
 	}
-	spec.Size, spec.Class, spec.As, spec.Stack = v.Size, v.Class, v.Name, stack
 	w.Changes.Create(&object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: ref.Namespace, Name: ref.Name}, Spec: spec})
 	return ref.Name
 }

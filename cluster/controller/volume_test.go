@@ -155,7 +155,7 @@ func TestDestroyedVolume(t *testing.T) {
 	w.assertIdle()
 }
 
-// A daemon set's volumes stay on their nodes, and go with them or with the set.
+// A daemon set's volumes stay on their nodes, and are kept when the set is deleted.
 func TestVolumesOfADaemonSet(t *testing.T) {
 	w := newWorld(t, 3)
 	data := func(d *object.DaemonSet) { d.Spec.Pod.Volumes = []object.Volume{{Name: "state", Size: 1 << 30}} }
@@ -176,7 +176,7 @@ func TestVolumesOfADaemonSet(t *testing.T) {
 	}
 	w.waitForPhase(w.commit([]object.Object{}), object.RevisionHealthy)
 	w.passTime(100 * time.Hour)
-	if n := w.view().Count(object.KindVolume); n != 0 {
+	if n := w.view().Count(object.KindVolume); n != 3 {
 		t.Errorf("%d volumes are left: %s", n, w.dump())
 	}
 	w.assertIdle()

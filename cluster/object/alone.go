@@ -29,7 +29,7 @@ func (t *PodTemplate) WritesDirectories() []string {
 		}
 		for _, list := range [][]Container{t.Init, t.Containers} {
 			if slices.ContainsFunc(list, func(c Container) bool {
-				return slices.ContainsFunc(c.Mounts, func(m Mount) bool { return m.Volume == v.Name && !m.ReadOnly && m.File == "" })
+				return slices.ContainsFunc(c.Mounts, func(m Mount) bool { return m.Volume == v.Name && !m.ReadOnly })
 			}) {
 				out = append(out, clean)
 				break

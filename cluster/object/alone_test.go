@@ -27,7 +27,7 @@ func TestStopsFirst(t *testing.T) {
 		{"meant to be shared", pod(Volume{HostPath: "/srv/pg", Shared: true}, Mount{Path: "/data"}), 1, Update{}, "", false},
 		{"read only", pod(Volume{HostPath: "/srv/pg"}, Mount{Path: "/data", ReadOnly: true}), 1, Update{}, "", false},
 		{"not mounted", PodTemplate{Volumes: []Volume{{Name: "v", HostPath: "/srv/pg"}}}, 1, Update{}, "", false},
-		{"one file of it", pod(Volume{HostPath: "/srv/pg"}, Mount{Path: "/data", File: "a"}), 1, Update{}, "", false},
+		{"one file of it", pod(Volume{HostPath: "/srv/pg"}, Mount{Path: "/data", File: "a"}), 1, Update{}, "/srv/pg", true},
 		{"a socket", pod(Volume{HostPath: "/var/run/docker.sock"}, Mount{Path: "/d"}), 1, Update{}, "", false},
 		{"devices", pod(Volume{HostPath: "/dev/../dev/dri"}, Mount{Path: "/d"}), 1, Update{}, "", false},
 		{"a file", pod(Volume{HostPath: "/srv/app.yaml"}, Mount{Path: "/d"}), 1, Update{}, "", false},

@@ -119,8 +119,8 @@ type PersistentVolumeStatus struct {
 // VolumeData is the data of a volume, as a node finds it.
 type VolumeData struct {
 	Used      Bytes            `json:"used,omitempty"`
-	Size      Bytes            `json:"size,omitempty" older:"omit"` // that is allocated, if the size is enforced
-	Written   time.Time        `json:"written,omitzero"`            // the newest change of a file
+	Size      Bytes            `json:"size,omitzero" older:"omit"` // that is allocated, if the size is enforced
+	Written   time.Time        `json:"written,omitzero"`           // the newest change of a file
 	Measured  time.Time        `json:"measured,omitzero"`
 	Live      bool             `json:"live,omitempty"` // its file system can copy it while it is written
 	Snapshots []SnapshotOfData `json:"snapshots,omitempty"`

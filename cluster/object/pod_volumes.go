@@ -18,7 +18,7 @@ func (t *PodTemplate) Persistent() []PodVolume {
 func (t *PodTemplate) writes(volume string) bool {
 	for _, list := range [][]Container{t.Init, t.Containers} {
 		if slices.ContainsFunc(list, func(c Container) bool {
-			return slices.ContainsFunc(c.Mounts, func(m Mount) bool { return m.Volume == volume && !m.ReadOnly && m.File == "" })
+			return slices.ContainsFunc(c.Mounts, func(m Mount) bool { return m.Volume == volume && !m.ReadOnly })
 		}) {
 			return true
 		}
@@ -105,4 +105,13 @@ func NewMemberVolume(set Ref, member int, v *Volume) *PersistentVolume {
 		Meta: Meta{Kind: KindVolume, Namespace: set.Namespace, Name: MemberVolume(MemberName(set.Name, member), v.Name)},
 		Spec: PersistentVolumeSpec{Size: v.Size, Class: v.Class, Of: set, Member: member, As: v.Name},
 	}
+}
+
+// NewOwnVolume is NewMemberVolume for a pod of a stateful set or a daemon set. The node counts only for the latter.
+func NewOwnVolume(set Ref, member int, node string, v *Volume) *PersistentVolume {
+	x := NewMemberVolume(set, member, v)
+	if set.Kind.PerNode() {
+		x.Name, x.Spec.Member = MemberVolume(set.Name+"-"+node, v.Name), 0
+	}
+	return x
 }

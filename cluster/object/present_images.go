@@ -47,3 +47,45 @@ func (o *Node) CountImages(images []string) int {
 	}
 	return n
 }
+
+// UnpullableImages returns the images that the template must not pull, like PinnedImages.
+func (t *PodTemplate) UnpullableImages() []string {
+	only := PodTemplate{Images: t.Images}
+	for _, list := range [][]Container{t.Init, t.Containers} {
+		for i := range list {
+			if list[i].Pull == "never" {
+				only.Containers = append(only.Containers, list[i])
+			}
+		}
+	}
+	return only.PinnedImages()
+}
+
+// LacksImages reports whether the node is known to lack one of some images, as PinnedImages returns them. Only
+// nodes with containerd report their images, and a list at its limit may be incomplete.
+func (o *Node) LacksImages(images []string) bool {
+	reports := len(o.Status.Images) > 0 || o.Status.Attributes["containerd"] != "" && o.Format() >= 3
+	return reports && len(o.Status.Images) < MostPresentImages && o.CountImages(images) < len(images)
+}
+
+// NeededImages answers GET /v1/images/needed: the references that workloads and kept revisions name, with their
+// digests where they are pinned.
+type NeededImages struct {
+	Images []string `json:"images,omitempty"`
+}
+
+// ImagesOf returns the images of a workload or a template, as NeededImages has them.
+func ImagesOf(o Object) (out []string) {
+	var templates []*PodTemplate
+	if t, ok := o.(*Template); ok {
+		templates = append(templates, &t.Spec)
+	} else if o != nil {
+		templates = templatesOf(o)
+	}
+	for _, t := range templates {
+		for _, image := range t.images() {
+			out = append(out, t.Pinned(image))
+		}
+	}
+	return out
+}

@@ -44,7 +44,9 @@ type PodUsage struct {
 	Used      *Resource `json:"used,omitempty"`
 	Requested Resource  `json:"requested,omitzero"`
 	Limit     Resource  `json:"limit,omitzero"` // 0: some container has none
-	Message   string    `json:"message,omitempty"`
+	// Disk is what it has written to its containers and empty directories. Absent: it was not measured.
+	Disk    *Bytes `json:"disk,omitzero" older:"omit"`
+	Message string `json:"message,omitempty"`
 }
 
 // NodeUsage is what the pods of a node use, beside what they request and what the node
@@ -60,7 +62,17 @@ type NodeUsage struct {
 	// Machine is what everything on the machine uses, and MachineCapacity what it has.
 	Machine         *Resource `json:"machine,omitempty"`
 	MachineCapacity *Resource `json:"machine_capacity,omitempty"`
-	Message         string    `json:"message,omitempty"`
+	// Disk is the file system of the node's data directory.
+	Disk    *DiskUsage `json:"disk,omitzero" older:"omit"`
+	Message string     `json:"message,omitempty"`
+}
+
+// DiskUsage is the size of a file system and what is free in it. Some have no limit for inodes.
+type DiskUsage struct {
+	Capacity   Bytes `json:"capacity"`
+	Free       Bytes `json:"free"`
+	Inodes     int64 `json:"inodes,omitempty"`
+	FreeInodes int64 `json:"free_inodes,omitempty"`
 }
 
 // MeasuredUsage is what one node has measured last. The node agent answers GET /v1/usage

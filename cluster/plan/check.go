@@ -81,7 +81,7 @@ func (c *checker) desired(field string, d *Desired, causes ...string) {
 		c.add(field+".target", "cannot be %d: it is the number of a revision", d.Target)
 	}
 	for i, m := range d.Imports {
-		if m.Volume != nil && m.Ref.Kind != object.KindVolume {
+		if (m.Volume != nil || m.Empty || !m.From.IsZero()) && m.Ref.Kind != object.KindVolume {
 			c.add(fmt.Sprintf("%s.imports[%d].volume", field, i), "is only for volumes, not for %s", m.Ref)
 		}
 	}

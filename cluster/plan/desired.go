@@ -45,7 +45,11 @@ func (d *Desired) Refs() []object.Ref {
 		out = append(out, m.From, m.To)
 	}
 	for _, x := range d.Imports {
-		out = append(out, x.Ref)
+		if !x.From.IsZero() {
+			out = append(out, x.From)
+		} else if !x.Empty {
+			out = append(out, x.Ref)
+		}
 	}
 	return out
 }
@@ -93,7 +97,11 @@ type Import struct {
 	// Volume has the directory and node of an imported volume, and the member of a stateful set for
 	// which it is, if any; nil for other objects.
 	Volume *object.PersistentVolume `json:"volume,omitempty"`
-	Range  *object.Range            `json:"range,omitempty"`
+	// From is the volume whose data a new volume takes over, and Empty confirms that a new volume has none.
+	// With either, Ref has no namespace if it is not known.
+	From  object.Ref    `json:"from,omitzero"`
+	Empty bool          `json:"empty,omitempty"`
+	Range *object.Range `json:"range,omitempty"`
 }
 
 // SecretValue is the plain value of a secret's key.

@@ -349,6 +349,9 @@ func (x *View) beyond(c *object.PlannedChange, changes []object.PlannedChange) [
 			out = append(out, x.Need(ns, "create", on(object.MayWrite, ns), "there is no namespace "+ns.Name))
 		}
 	}
+	if volume, ok := o.(*object.PersistentVolume); ok && !volume.Spec.From.IsZero() && c.Before.IsZero() {
+		out = append(out, x.Need(volume.Spec.From, "take the data of", on(object.MayWrite, volume.Spec.From), ""))
+	}
 	if o, ok := o.(*object.Ingress); ok {
 		if was, ok := c.Before.Object.(*object.Ingress); ok && was.Spec.Host == o.Spec.Host {
 			return out // it has the host already

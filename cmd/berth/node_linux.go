@@ -30,12 +30,6 @@ import (
 	"github.com/berthdev/berth/node/volume"
 )
 
-// garbage is the policy for garbage collection: images unused for a day are deleted when the disk
-// is 80 percent full, and logs a day after their pod.
-var garbage = runtime.CollectPolicy{DiskPercent: 80, UnusedFor: 24 * time.Hour, LogsFor: 24 * time.Hour}
-
-const garbageInterval = 10 * time.Minute
-
 // Run joins the cluster if the data directory is empty, and then runs the node until ctx ends.
 func (c *NodeRunCmd) Run(s *session) error {
 	s.endsItself.Store(true)
@@ -123,7 +117,7 @@ func (c *NodeRunCmd) state() string { return cmp.Or(c.State, filepath.Join(c.Dat
 func (c *NodeRunCmd) containers() runtime.Config {
 	return runtime.Config{
 		Root: filepath.Join(c.Data, "containers"), State: c.state(),
-		Socket: c.ContainerdSocket, RuntimeBinary: c.Runtime, Insecure: c.Insecure,
+		Socket: c.ContainerdSocket, RuntimeBinary: c.Runtime, Insecure: c.Insecure, Registries: c.RegistryConfig,
 	}
 }
 
@@ -194,7 +188,7 @@ func (c *NodeRunCmd) serve(ctx context.Context, log *slog.Logger, masters *clien
 	listener, ownTLS := (&callers{masters: masters}).guard(listener, identity.MutualTLS(pki.RoleMaster, string(object.RoleAdmin)))
 	config := agent.Config{
 		Node: c.Name, Dir: filepath.Join(c.Data, "agent"), Labels: c.Label, Status: is,
-		Masters: masters, Runtime: containers, Sandboxes: runtime.Sandboxes{Dir: filepath.Join(c.State, "ns")}, Network: pods, Volumes: volumes, Storage: data, Identities: podidentity.Issuer{Masters: masters},
+		Masters: masters, Runtime: containers, Limiter: containers, Sandboxes: runtime.Sandboxes{Dir: filepath.Join(c.State, "ns")}, Network: pods, Volumes: volumes, Storage: data, Identities: podidentity.Issuer{Masters: masters},
 		Prober: prober{probe.New(0)}, Firewall: masquerade, Check: func() error { return errors.Join(routes.Check(), conntrackFull(proxy.Conntrack())) }, Connections: network.Connections, LeaveTime: c.LeaveTimeout.D(), Guard: tools.policies, Traffic: tools.ingress.Traffic, Resolver: func() netip.Addr { return resolver }, Metrics: registry,
 		Tools:     slices.Concat([]agent.NamedTool{{Name: "routes", NetworkTool: routes}, {Name: "masquerade", NetworkTool: proxy.Following{Masquerade: masquerade}}, {Name: "firewall", NetworkTool: firewall}}, tools.list),
 		Disturbed: firewall.disturbed, Listener: listener, TLS: ownTLS, Logger: log,
@@ -229,19 +223,8 @@ func (c *NodeRunCmd) serve(ctx context.Context, log *slog.Logger, masters *clien
 		return nil
 	})
 	g.Go(func() error {
-		for tick := time.NewTicker(garbageInterval); ; {
-			select {
-			case <-tick.C:
-				if done, err := containers.Collect(gctx, garbage); err != nil {
-					log.Warn("garbage collection failed", "error", err)
-				} else if len(done.Images)+done.Snapshots+done.Logs > 0 {
-					log.Info("collected garbage", "images", done.Images, "snapshots", done.Snapshots, "logs", done.Logs)
-				}
-			case <-gctx.Done():
-				tick.Stop()
-				return nil
-			}
-		}
+		collectGarbage(gctx, log, containers, a, masters)
+		return nil
 	})
 	g.Go(func() error {
 		err := renew(gctx, log, identity, files, []string{c.Advertise}, func(ctx context.Context, csr []byte) ([]byte, error) {

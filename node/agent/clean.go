@@ -78,10 +78,14 @@ func (a *Agent) etcPods() ([]string, error) {
 // clean removes everything that was created for a pod, in an order in which nothing is removed
 // while it is used. It can be repeated.
 func (a *Agent) clean(ctx context.Context, p container.Pod) error {
-	id := podID(p)
 	if err := a.cfg.Runtime.RemovePod(ctx, p); err != nil {
 		return err
 	}
+	return a.releaseResources(podID(p))
+}
+
+// releaseResources removes the network and the volumes of a pod without containers. It can be repeated.
+func (a *Agent) releaseResources(id string) error {
 	var ports, guard error
 	if a.cfg.HostPorts != nil {
 		ports = a.cfg.HostPorts.Release(id) // before the address is given to another pod

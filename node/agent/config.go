@@ -53,7 +53,9 @@ type Config struct {
 	// Check adds a condition for the node to be ready, besides those that the agent checks itself
 	// (containers can be started, the disk has space). Optional.
 	Check func() error
-	// MinDisk is the free disk space in bytes below which the node is not ready; default 256 MiB.
+	// Limiter protects the machine from its pods. Without it, pods are evicted only for their empty directories.
+	Limiter Limiter
+	// MinDisk is the free disk space in bytes below which the node is not ready and evicts pods; default 256 MiB.
 	MinDisk int64
 	// Resolver returns the address of the node's own DNS server, which resolves the cluster's
 	// names; it is called for each pod. If nil or the zero Addr, there is none.

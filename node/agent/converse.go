@@ -19,6 +19,7 @@ import (
 const (
 	startTime = time.Minute      // for the client's first message
 	exitTime  = 10 * time.Second // for the client to receive the exit code
+	idleTime  = 20 * time.Second // between messages at most, since load balancers close idle connections
 )
 
 var errClientGone = errors.New("the client has disconnected")
@@ -51,6 +52,11 @@ func Converse(w http.ResponseWriter, r *http.Request, run func(context.Context, 
 		return
 	}
 	go func() { cancel(x.receive()) }()
+	go func() {
+		for sleep(ctx, idleTime) {
+			x.allowMore(0) // clients ignore it
+		}
+	}()
 	code, err := run(ctx, container.Command{
 		Size: size, Sizes: x.sizes, Signals: x.signals,
 		Stdin: x.input, Stdout: x.output(object.StreamOutput), Stderr: x.output(object.StreamErrors),

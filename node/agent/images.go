@@ -48,6 +48,31 @@ func (a *Agent) updateImages(ctx context.Context) {
 	}
 }
 
+// reportImages reports a new list of images at once, and waits briefly until the masters have it: the plan that
+// follows an import has to find the image.
+func (a *Agent) reportImages(ctx context.Context, found []container.Image) {
+	list := digestsOf(found)
+	a.images.mu.Lock()
+	same := slices.Equal(list, a.images.list)
+	a.images.list = list
+	a.images.mu.Unlock()
+	if same {
+		return
+	}
+	a.updateCondition()
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	for !a.reports.hasReportedImages(list) && sleep(ctx, 5*time.Millisecond) {
+	}
+}
+
+// hasReportedImages reports whether the masters have a list of images.
+func (r *reporter) hasReportedImages(list []string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.last != nil && slices.Equal(r.last.Images, list)
+}
+
 // digestsOf returns images as a node's status has them: of too many those that were used last.
 func digestsOf(found []container.Image) []string {
 	found = slices.Clone(found)

@@ -355,6 +355,9 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 	}
 	if r.silence == nil && ctx.Err() == nil {
 		r.log.Warn("cannot report to the masters; pods keep running", "error", err)
+		if object.IsCode(err, object.CodeForbidden) || object.IsCode(err, object.CodeUnauthorized) {
+			r.log.Warn("if this node was removed or its certificate has expired, join it again: delete pki/tls.pem in its data directory, and start it with a new --join-token")
+		}
 	}
 	r.silence = err
 	if status != nil && r.status == nil {

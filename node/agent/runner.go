@@ -67,6 +67,7 @@ func newRunner(w *worker, c *object.Container, init bool) *runner {
 type outcome struct {
 	code     int
 	oom      bool
+	nodeOOM  bool // the node ran out of memory, and not the container
 	at       time.Time
 	ran      time.Duration
 	liveness string // last failure of the liveness or startup probe, if that was the cause
@@ -143,7 +144,7 @@ func (r *runner) attemptOnce(ctx context.Context) (outcome, bool) {
 				r.status.ID, r.status.Started = s.ID, s.Started.UTC().Round(0)
 				r.status.Restarts = max(r.status.Restarts, s.Attempt)
 			})
-			o := outcome{code: s.ExitCode, oom: s.OOM, at: s.Finished, ran: s.Finished.Sub(s.Started), cut: r.cut}
+			o := outcome{code: s.ExitCode, oom: s.OOM, nodeOOM: s.NodeOOM, at: s.Finished, ran: s.Finished.Sub(s.Started), cut: r.cut}
 			if r.cut {
 				o.code = -1 // see resume
 			}
@@ -366,7 +367,7 @@ func (r *runner) watch(ctx context.Context, id string, began time.Time) (outcome
 		case <-again:
 			stop()
 		case e := <-exits:
-			o := outcome{code: e.ExitCode, oom: e.OOM, at: e.Time, ran: e.Time.Sub(began), liveness: why}
+			o := outcome{code: e.ExitCode, oom: e.OOM, nodeOOM: e.NodeOOM, at: e.Time, ran: e.Time.Sub(began), liveness: why}
 			if o.at.IsZero() {
 				o.at, o.ran = time.Now(), time.Since(began)
 			}
@@ -555,6 +556,8 @@ func looping(c *object.Container, times int, bad bool, message string) string {
 // describe returns why an attempt ended, as a reason and a message.
 func describe(c *object.Container, o outcome) (reason, message string) {
 	switch {
+	case o.nodeOOM:
+		return object.ReasonOOM, "killed by the kernel: the node ran out of memory. Pods that use more than they request are killed first"
 	case o.oom:
 		message = "killed by the kernel: out of memory"
 		if l := c.Resources.Limits.Memory; l > 0 {

@@ -254,6 +254,9 @@ func (a *Agent) importImages(w http.ResponseWriter, r *http.Request) {
 	}
 	a.log.Info("images imported", "names", names)
 	a.notifyImported()
+	if list, err := a.cfg.Runtime.ListImages(r.Context()); err == nil {
+		a.reportImages(r.Context(), list)
+	}
 	out := object.NodeImages{Node: a.cfg.Node}
 	for _, name := range names {
 		out.Images = append(out.Images, object.Image{Name: name})
@@ -267,6 +270,7 @@ func (a *Agent) listImages(w http.ResponseWriter, r *http.Request) {
 		fail(w, err)
 		return
 	}
+	a.reportImages(r.Context(), list) // a plan asks for them, and another program may have imported some
 	out := object.NodeImages{Node: a.cfg.Node}
 	for _, i := range list {
 		out.Images = append(out.Images, object.Image{Name: i.Name, Digest: i.Digest, Size: object.Bytes(i.Size)})

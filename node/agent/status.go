@@ -89,11 +89,12 @@ func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 		return done
 	}
 	w.a.requestSave()
-	return w.a.reports.put(object.PodReport{Ref: w.pod.Ref(), Created: w.pod.Created, Status: s})
+	w.reported = w.a.reports.put(object.PodReport{Ref: w.pod.Ref(), Created: w.pod.Created, Status: s})
+	return w.reported
 }
 
 // order has the most important reasons first: those that fail a rollout.
-var order = []string{object.ReasonConfig, object.ReasonImageNotFound, object.ReasonCrashLoop, object.ReasonOOM, object.ReasonImagePull, object.ReasonNodeResources}
+var order = []string{object.ReasonEvicted, object.ReasonConfig, object.ReasonImageNotFound, object.ReasonCrashLoop, object.ReasonOOM, object.ReasonImagePull, object.ReasonNodeResources}
 
 func worst(troubles map[string]trouble) (string, string) {
 	var out trouble

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -55,9 +54,7 @@ func (a *Agent) measure(ctx context.Context) {
 // read takes a reading and calculates the usage since the previous one. It reports whether that was
 // possible for all running containers.
 func (m *meter) read(ctx context.Context, a *Agent) (whole bool) {
-	a.mu.Lock()
-	workers := slices.Collect(maps.Values(a.workers))
-	a.mu.Unlock()
+	workers := a.currentWorkers()
 	is := reading{at: now(), cpu: map[string]time.Duration{}}
 	u := object.MeasuredUsage{NodeUsage: object.NodeUsage{Node: a.cfg.Node, Time: is.at, Used: &object.Resource{}}}
 	u.Capacity = object.Resource{CPU: a.cfg.Status.CPU, Memory: a.cfg.Status.Memory}
@@ -65,6 +62,7 @@ func (m *meter) read(ctx context.Context, a *Agent) (whole bool) {
 	for _, w := range workers {
 		p := object.PodUsage{Namespace: w.key.Namespace, Name: w.key.Name, Created: w.key.Created, Node: a.cfg.Node}
 		p.Requested = object.Resource{CPU: w.pod.Spec.CPU, Memory: w.pod.Spec.Memory}
+		p.Disk = w.diskUsed()
 		s := w.current()
 		var since time.Duration
 		if p.Used, since, p.Message = m.pod(ctx, a.cfg.Runtime, s.Containers, &is); p.Used != nil {
@@ -80,6 +78,9 @@ func (m *meter) read(ctx context.Context, a *Agent) (whole bool) {
 	slices.SortFunc(u.Measured, func(x, y object.PodUsage) int {
 		return cmp.Or(cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Name, y.Name))
 	})
+	if disk, err := diskAt(a.cfg.Dir); err == nil {
+		u.Disk = (*object.DiskUsage)(&disk)
+	}
 	if err := m.machine(&u, &is); err != nil {
 		a.log.Debug("cannot measure the use of the machine", "error", err)
 	}
@@ -215,6 +216,22 @@ func (m *meter) usageMetrics(w io.Writer) {
 	pods("berth_pod_cpu_seconds_total", "counter", "Processor time that the pod used since the agent first measured it.", func(p *object.PodUsage) any {
 		return total[container.Pod{Namespace: p.Namespace, Name: p.Name, Created: p.Created}].Seconds()
 	})
+	family("berth_pod_disk_bytes", "gauge", "Disk space of what the pod has written to its containers and empty directories; berth top pods shows the same.")
+	for _, p := range u.Measured {
+		if p.Disk != nil {
+			fmt.Fprintf(w, "berth_pod_disk_bytes{namespace=%q,pod=%q} %d\n", p.Namespace, p.Name, int64(*p.Disk))
+		}
+	}
+	if d := u.Disk; d != nil {
+		gauge := func(name, help string, value int64) {
+			family(name, "gauge", help+" of the disk with the node's data directory.")
+			fmt.Fprintf(w, "%s %d\n", name, value)
+		}
+		gauge("berth_node_disk_capacity_bytes", "Size", int64(d.Capacity))
+		gauge("berth_node_disk_free_bytes", "Free space", int64(d.Free))
+		gauge("berth_node_disk_inodes", "Inodes", d.Inodes)
+		gauge("berth_node_disk_free_inodes", "Free inodes", d.FreeInodes)
+	}
 	pods("berth_pod_cpu_requested_cores", "gauge", "Processors that the pod requests.", func(p *object.PodUsage) any { return cores(p.Requested.CPU) })
 	pods("berth_pod_memory_requested_bytes", "gauge", "Memory that the pod requests.", func(p *object.PodUsage) any { return int64(p.Requested.Memory) })
 

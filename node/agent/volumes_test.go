@@ -177,7 +177,7 @@ func TestEnforcedVolumesGrow(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.m.editVolume(func(s *object.PersistentVolumeSpec) { s.Size = 2 << 30 })
 		time.Sleep(5 * time.Second)
-		if is, _ := w.m.volumeData(); is.Trouble != "the disk is full" {
+		if is, _ := w.m.volumeData(); is.Trouble != "it cannot grow to 2Gi: the disk is full" {
 			t.Errorf("%+v", is)
 		}
 		time.Sleep(time.Minute)

@@ -41,21 +41,13 @@ func TestWrittenIsReported(t *testing.T) {
 	})
 }
 
-// Why a pod has failed stays known, though an agent that began later measures its directory.
+// Why a pod has failed stays known, also to an agent that starts later.
 func TestWrittenKeepsTheReason(t *testing.T) {
 	inBubble(t, fake.Script{"bad": {Crash: time.Second, ExitCode: 3}}, func(w *world) {
 		p := withRestart("bad", "never")
 		p.Volumes = []object.Volume{{Name: "data", EmptyDir: &object.EmptyDir{}}}
 		ref := w.m.create("a", p)
 		before := w.m.wait(t, ref, time.Minute, "failed", phase(object.PodFailed))
-		pods, err := w.vol.Pods()
-		if err != nil || len(pods) != 1 {
-			w.t.Fatal(pods, err)
-		}
-		dir, _ := w.vol.Paths(pods[0], p.Volumes)
-		if err := os.WriteFile(filepath.Join(dir["data"], "a"), make([]byte, 8<<20), 0o600); err != nil {
-			w.t.Fatal(err)
-		}
 		w.stop()
 		w.start()
 		time.Sleep(time.Minute)

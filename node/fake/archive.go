@@ -1,14 +1,18 @@
 package fake
 
 import (
+	"archive/tar"
+	"errors"
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/tarfile"
 )
 
-// readArchive responds with as many zeros as a snapshot of a volume has bytes.
+// readArchive responds with the archive of a file that is as large as a snapshot, and has only zeros.
 func (n *Node) readArchive(w http.ResponseWriter, r *http.Request) {
 	n.mu.Lock()
 	size := object.Bytes(-1)
@@ -24,14 +28,25 @@ func (n *Node) readArchive(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, `{"error":{"code":"not_found","message":"there is no such snapshot"}}`, http.StatusNotFound)
 		return
 	}
-	_, _ = w.Write(make([]byte, size)) // fails if the client has disconnected
+	archive := tarfile.NewWriter(w)
+	if archive.AddFile(&tar.Header{Name: "data", Mode: 0o644, Size: int64(size)}, strings.NewReader(""), nil) == nil {
+		_ = archive.Close() // fails if the client has disconnected
+	}
 }
 
-// writeArchive creates a snapshot with the size of the request's body.
+// writeArchive creates a snapshot with the size of the files in an archive.
 func (n *Node) writeArchive(w http.ResponseWriter, r *http.Request) {
-	size, err := io.Copy(io.Discard, r.Body)
-	if err != nil {
-		return
+	var size int64
+	for archive := tarfile.NewReader(r.Body); ; {
+		h, err := archive.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			http.Error(w, `{"error":{"code":"invalid","message":"the archive is incomplete or damaged"}}`, http.StatusBadRequest)
+			return
+		}
+		size += h.Size
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

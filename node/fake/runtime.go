@@ -21,18 +21,19 @@ import (
 // follows a Script by image, so that an agent can be tested without containerd and in virtual time.
 // Containers keep running when their agent ends; Attach gives the next agent a new event channel.
 type Runtime struct {
-	mu     sync.Mutex
-	script Script
-	all    map[string]*fakeContainer
-	images map[string]container.Image
-	logs   map[string][]container.LogLine // by pod, container and attempt
-	events chan container.Event
-	broken error
-	stops  error // returned by Stop if not nil
-	starts int
-	pulls  int
-	nsPods map[string]string
-	files  files
+	mu      sync.Mutex
+	script  Script
+	all     map[string]*fakeContainer
+	started map[string]*fakeContainer // also those that were removed, whose logs remain
+	images  map[string]container.Image
+	logs    map[string][]container.LogLine // by pod, container and attempt
+	events  chan container.Event
+	broken  error
+	stops   error // returned by Stop if not nil
+	starts  int
+	pulls   int
+	nsPods  map[string]string
+	files   files
 }
 
 type fakeContainer struct {
@@ -46,7 +47,7 @@ var _ container.Runtime = (*Runtime)(nil)
 
 // NewRuntime returns an empty runtime.
 func NewRuntime(s Script) *Runtime {
-	r := &Runtime{script: maps.Clone(s), all: map[string]*fakeContainer{}, images: map[string]container.Image{},
+	r := &Runtime{script: maps.Clone(s), all: map[string]*fakeContainer{}, started: map[string]*fakeContainer{}, images: map[string]container.Image{},
 		logs: map[string][]container.LogLine{}, nsPods: map[string]string{}}
 	if r.script == nil {
 		r.script = Script{}
@@ -298,7 +299,7 @@ func (r *Runtime) StartContainer(ctx context.Context, s container.Spec) (contain
 	c := &fakeContainer{spec: s, ended: make(chan struct{}), Status: container.Status{
 		ID: id, Pod: s.Pod, Name: s.Name, Attempt: s.Attempt, Image: s.Image, State: container.Running, PID: 1000 + r.starts, Started: time.Now(),
 	}}
-	r.all[id] = c
+	r.all[id], r.started[id] = c, c
 	for _, l := range b.Log {
 		r.logs[id] = append(r.logs[id], container.LogLine{Time: time.Now(), Stream: "stdout", Text: l})
 	}
@@ -385,10 +386,15 @@ func (r *Runtime) RemovePod(_ context.Context, p container.Pod) error {
 	}
 	for _, id := range r.ids(p) {
 		r.end(id, 137, false)
-		r.mu.Lock()
-		delete(r.all, id)
-		delete(r.logs, id)
-		r.mu.Unlock()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for id, c := range r.started {
+		if c.Pod == p {
+			delete(r.all, id)
+			delete(r.logs, id)
+			delete(r.started, id)
+		}
 	}
 	return nil
 }
@@ -449,7 +455,7 @@ func (r *Runtime) Logs(_ context.Context, q container.LogQuery) iter.Seq2[contai
 	return func(yield func(container.LogLine, error) bool) {
 		r.mu.Lock()
 		newest := -1
-		for _, c := range r.all {
+		for _, c := range r.started {
 			if c.Pod == q.Pod && c.Name == q.Container {
 				newest = max(newest, c.Attempt)
 			}

@@ -12,8 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/berthdev/berth/node/runtime/container"
 	"golang.org/x/sys/unix"
+
+	"github.com/berthdev/berth/node/runtime/container"
 )
 
 const cgroupRoot = "/sys/fs/cgroup"
@@ -45,17 +46,24 @@ func detectCgroups(parent string) cgroups {
 // weigh sets the CPU weight of the group with all containers to that of one process for each
 // processor. By default, all containers together would get as much as a single process.
 func (c cgroups) weigh(processors int) error {
-	dir, file := filepath.Join(c.root, "cpu", c.parent), "cpu.shares"
-	if c.unified {
-		if err := os.WriteFile(filepath.Join(c.root, "cgroup.subtree_control"), []byte("+cpu"), 0); err != nil {
-			return err
-		}
-		dir, file = filepath.Join(c.root, c.parent), "cpu.weight"
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := c.enable("cpu"); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, file), []byte(strconv.Itoa(c.weight(processors))), 0)
+	file := "cpu.shares"
+	if c.unified {
+		file = "cpu.weight"
+	}
+	return os.WriteFile(c.file("cpu", "", file), []byte(strconv.Itoa(c.weight(processors))), 0)
+}
+
+// enable creates the group with all containers for a controller.
+func (c cgroups) enable(controller string) error {
+	if c.unified {
+		if err := os.WriteFile(filepath.Join(c.root, "cgroup.subtree_control"), []byte("+"+controller), 0); err != nil {
+			return err
+		}
+	}
+	return os.MkdirAll(c.file(controller, "", ""), 0o755)
 }
 
 // weight returns the kernel's default weight of a group, and of a process beside it, times the
@@ -88,6 +96,37 @@ func (c cgroups) oomKills(id string) int64 {
 	return n
 }
 
+// reachedOwnLimit reports whether a container has reached its own memory limit, and not only that of the node.
+func (c cgroups) reachedOwnLimit(id string) bool {
+	if c.unified {
+		n, _ := field(c.file("", id, "memory.events"), "oom")
+		return n > 0
+	}
+	n, _ := number(c.file("memory", id, "memory.failcnt"))
+	withSwap, _ := number(c.file("memory", id, "memory.memsw.failcnt"))
+	most, _ := number(c.file("memory", id, "memory.max_usage_in_bytes"))
+	limit, _ := number(c.file("memory", id, "memory.limit_in_bytes"))
+	return n+withSwap > 0 || most >= limit
+}
+
+// resident returns the memory of a container that the kernel cannot reclaim; an empty id means all containers.
+func (c cgroups) resident(id string) (int64, error) {
+	usage, prefix := "memory.usage_in_bytes", "total_"
+	if c.unified {
+		usage, prefix = "memory.current", ""
+	}
+	n, err := number(c.file("memory", id, usage))
+	for _, key := range []string{"active_file", "inactive_file", "slab_reclaimable"} {
+		cache, _ := field(c.file("memory", id, "memory.stat"), prefix+key)
+		n -= cache
+	}
+	if !c.unified { // it does not say which part of the kernel's memory is cache, and most is
+		kernel, _ := number(c.file("memory", id, "memory.kmem.usage_in_bytes"))
+		n -= kernel
+	}
+	return max(0, n), err
+}
+
 func (c cgroups) stats(id string) (s container.Stats, err error) {
 	if s.CPU, err = c.cpu(id); err != nil {
 		return s, err
@@ -101,6 +140,7 @@ func (c cgroups) stats(id string) (s container.Stats, err error) {
 		cache, _ = field(c.file("memory", id, "memory.stat"), "total_inactive_file")
 	}
 	s.Memory = max(0, s.Memory-cache)
+	s.Resident, _ = c.resident(id)
 	s.PIDs, _ = number(c.file("pids", id, "pids.current"))
 	s.OOMs = c.oomKills(id)
 	return s, err

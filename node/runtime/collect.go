@@ -14,6 +14,8 @@ import (
 	"github.com/containerd/containerd/v2/core/snapshots"
 	"github.com/containerd/errdefs"
 	"golang.org/x/sys/unix"
+
+	"github.com/berthdev/berth/node/runtime/container"
 )
 
 // CollectPolicy configures the garbage collection.
@@ -25,6 +27,17 @@ type CollectPolicy struct {
 	// Logs of pods without containers are removed LogsFor after their last line. RemovePod removes
 	// its pod's logs itself.
 	LogsFor time.Duration
+	// Wanted is what has to stay although no container uses it. Optional.
+	Wanted Wanted
+}
+
+// Wanted says what the cluster still needs on a node.
+type Wanted interface {
+	// Pods returns the pods whose logs stay.
+	Pods() []container.Pod
+	// NeededImages returns the references of the images that workloads name, with digests where they are
+	// pinned. These images stay unless they came from a registry.
+	NeededImages(ctx context.Context) ([]string, error)
 }
 
 // Collected says what was removed.
@@ -49,7 +62,7 @@ func (r *Runtime) Collect(ctx context.Context, p CollectPolicy) (Collected, erro
 	if out.Images, err = r.collectImages(ctx, p); err != nil {
 		return out, r.unavailable(err)
 	}
-	out.Logs, err = r.collectLogs(p.LogsFor)
+	out.Logs, err = r.collectLogs(p)
 	return out, err
 }
 
@@ -94,6 +107,10 @@ func (r *Runtime) collectImages(ctx context.Context, p CollectPolicy) (removed [
 	if err != nil {
 		return nil, err
 	}
+	if p.Wanted != nil {
+		refs, err := p.Wanted.NeededImages(ctx)
+		keepIrreplaceable(needed, list, refs, err != nil)
+	}
 	r.mu.Lock()
 	last := map[string]time.Time{}
 	for _, img := range list {
@@ -124,6 +141,29 @@ func (r *Runtime) collectImages(ctx context.Context, p CollectPolicy) (removed [
 	return removed, nil
 }
 
+// keepIrreplaceable adds the digests of images that did not come from a registry to needed: of those that refs
+// name, or of all if that is unknown.
+func keepIrreplaceable(needed map[string]bool, list []images.Image, refs []string, unknown bool) {
+	named, pulled := map[string]bool{}, map[string]bool{}
+	for _, ref := range refs {
+		if _, digest, ok := strings.Cut(ref, "@"); ok {
+			named[digest] = true
+		} else if name, err := NormalizeImage(ref); err == nil {
+			named[name] = true
+		}
+	}
+	for _, img := range list {
+		if img.Labels[labelPulled] != "" {
+			pulled[img.Target.Digest.String()] = true
+		}
+	}
+	for _, img := range list {
+		if digest := img.Target.Digest.String(); !pulled[digest] && (unknown || named[digest] || named[img.Name]) {
+			needed[digest] = true
+		}
+	}
+}
+
 // neededImages returns the digests of the images that containers were created from, including
 // containers of other nodes that share this containerd.
 func (r *Runtime) neededImages(ctx context.Context) (map[string]bool, error) {
@@ -141,12 +181,17 @@ func (r *Runtime) neededImages(ctx context.Context) (map[string]bool, error) {
 }
 
 // collectLogs removes the logs of pods that were not removed by RemovePod.
-func (r *Runtime) collectLogs(age time.Duration) (n int, err error) {
+func (r *Runtime) collectLogs(policy CollectPolicy) (n int, err error) {
 	entries, err := os.ReadDir(r.logs.dir)
 	if err != nil {
 		return 0, err
 	}
 	live := map[string]bool{}
+	if policy.Wanted != nil {
+		for _, p := range policy.Wanted.Pods() {
+			live[filepath.Base(r.logs.podDir(p))] = true
+		}
+	}
 	r.mu.Lock()
 	for _, m := range r.monitors {
 		live[filepath.Base(r.logs.podDir(m.status.Pod))] = true
@@ -157,7 +202,7 @@ func (r *Runtime) collectLogs(age time.Duration) (n int, err error) {
 	r.mu.Unlock()
 	var errs []error
 	for _, e := range entries {
-		if live[e.Name()] || time.Since(newest(filepath.Join(r.logs.dir, e.Name()))) < age {
+		if live[e.Name()] || time.Since(newest(filepath.Join(r.logs.dir, e.Name()))) < policy.LogsFor {
 			continue
 		}
 		errs = append(errs, r.logs.discard(filepath.Join(r.logs.dir, e.Name())))

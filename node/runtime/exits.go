@@ -138,6 +138,7 @@ func (r *Runtime) recordExit(id string, code int, at time.Time) {
 	}
 	rec.Exited, rec.ExitCode, rec.Finished = true, code, at
 	rec.OOM = code != 0 && r.cgroups.oomKills(id) > 0
+	rec.NodeOOM = rec.OOM && !r.cgroups.reachedOwnLimit(id)
 	if err := r.records.save(id, rec); err != nil {
 		r.log.Error("cannot record the exit of a container", "container", id, "error", err)
 	}

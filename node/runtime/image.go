@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"regexp"
 	goruntime "runtime"
@@ -16,11 +15,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/berthdev/berth/node/runtime/container"
 	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/core/content"
 	"github.com/containerd/containerd/v2/core/images"
-	"github.com/containerd/containerd/v2/core/remotes"
 	"github.com/containerd/containerd/v2/core/remotes/docker"
 	remoteerrors "github.com/containerd/containerd/v2/core/remotes/errors"
 	"github.com/containerd/containerd/v2/pkg/archive/compression"
@@ -30,11 +27,14 @@ import (
 	"github.com/opencontainers/image-spec/identity"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	"golang.org/x/sys/unix"
+
+	"github.com/berthdev/berth/node/runtime/container"
 )
 
 const (
-	labelUsed    = "berth.dev/used" // of an image: when it was last used, RFC 3339
-	usedInterval = time.Hour        // how often labelUsed is updated
+	labelUsed    = "berth.dev/used"   // of an image: when it was last used, RFC 3339
+	labelPulled  = "berth.dev/pulled" // of an image that came from a registry
+	usedInterval = time.Hour          // how often labelUsed is updated
 )
 
 // imageConfig has what is needed of an image to start a container.
@@ -87,10 +87,10 @@ func (r *Runtime) PullImage(ctx context.Context, ref string, auth *container.Aut
 		}
 	}
 	img, err := r.client.Pull(ctx, name,
-		containerd.WithResolver(r.resolver(auth)),
+		containerd.WithResolver(r.resolver(ctx, auth)),
 		containerd.WithPullUnpack,
 		containerd.WithPullSnapshotter(r.snapshotter),
-		containerd.WithPullLabels(map[string]string{labelUsed: now()}),
+		containerd.WithPullLabels(map[string]string{labelUsed: now(), labelPulled: "true"}),
 	)
 	if err != nil {
 		return container.Image{}, r.imageFault(ctx, ref, err)
@@ -135,38 +135,6 @@ func (r *Runtime) lockPull(ctx context.Context, name string) (unlock func(), err
 			return nil, ctx.Err()
 		}
 	}
-}
-
-// resolver returns a resolver that uses the given credentials.
-func (r *Runtime) resolver(auth *container.Auth) remotes.Resolver {
-	transport := docker.DefaultHTTPTransport(nil)
-	transport.ResponseHeaderTimeout = 30 * time.Second
-	client := &http.Client{Transport: transport}
-	authorizer := docker.NewDockerAuthorizer(
-		docker.WithAuthClient(client),
-		docker.WithAuthCreds(func(host string) (string, string, error) {
-			if host == "registry-1.docker.io" {
-				host = "docker.io" // its API has another host name than its images
-			}
-			username, password := auth.For(host)
-			return username, password, nil
-		}))
-	return docker.NewResolver(docker.ResolverOptions{
-		Hosts: docker.ConfigureDefaultRegistries(
-			docker.WithClient(client),
-			docker.WithAuthorizer(authorizer),
-			docker.WithPlainHTTP(func(host string) (bool, error) {
-				return loopback(host) || slices.Contains(r.cfg.Insecure, host), nil
-			})),
-	})
-}
-
-func loopback(host string) bool {
-	if h, _, err := net.SplitHostPort(host); err == nil {
-		host = h
-	}
-	ip := net.ParseIP(strings.Trim(host, "[]"))
-	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
 // imageFault converts an error of a pull to an *container.ImageError.

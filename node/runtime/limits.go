@@ -34,13 +34,10 @@ func detectLimits() limits {
 	return l
 }
 
-// swaps reports whether the machine has swap now, which memory limits then have to include.
-func swaps() bool {
-	if b, _ := os.ReadFile("/proc/swaps"); strings.Count(string(b), "\n") < 2 {
-		return false
-	}
+// limitsSwap reports whether memory limits can include swap, which may be switched on at any time.
+func limitsSwap() bool {
 	if _, err := os.Stat(cgroupRoot + "/memory/memory.limit_in_bytes"); err != nil {
-		return true // version 2
+		return true // version 2: OCI runtimes accept a kernel without swap if the container gets none
 	}
 	_, err := os.Stat(cgroupRoot + "/memory/memory.memsw.limit_in_bytes")
 	return err == nil // kernels without swap accounting refuse such limits

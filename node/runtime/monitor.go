@@ -10,11 +10,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/berthdev/berth/node/runtime/container"
 	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/containerd/errdefs"
 	"github.com/containerd/errdefs/pkg/errgrpc"
 	specs "github.com/opencontainers/runtime-spec/specs-go"
+
+	"github.com/berthdev/berth/node/runtime/container"
 )
 
 const retryPause = 200 * time.Millisecond
@@ -255,6 +256,7 @@ func (r *Runtime) end(m *monitor, code int, at time.Time, announce bool) {
 	}
 	rec.Exited, rec.ExitCode, rec.Finished = true, code, at
 	rec.OOM = code == 128+int(syscall.SIGKILL) && r.cgroups.oomKills(m.id) > 0 // otherwise a child was killed, and this process has ended by itself
+	rec.NodeOOM = rec.OOM && !r.cgroups.reachedOwnLimit(m.id)
 	if err := r.records.save(m.id, rec); err != nil {
 		r.log.Error("cannot record the exit of a container", "container", m.id, "error", err)
 	}
@@ -270,7 +272,7 @@ func (m *monitor) apply(rec record) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.status.State, m.status.PID = container.Exited, 0
-	m.status.ExitCode, m.status.Finished, m.status.OOM = rec.ExitCode, rec.Finished, rec.OOM
+	m.status.ExitCode, m.status.Finished, m.status.OOM, m.status.NodeOOM = rec.ExitCode, rec.Finished, rec.OOM, rec.NodeOOM
 }
 
 // cleanUp releases the resources of an ended container, completes its log and sends the event.
@@ -297,7 +299,7 @@ func (r *Runtime) cleanUp(m *monitor, rec record, announce bool) {
 	close(m.ended)
 	if announce {
 		r.events.push(container.Event{ID: m.id, Pod: s.Pod, Name: s.Name, Attempt: s.Attempt,
-			ExitCode: rec.ExitCode, OOM: rec.OOM, Time: rec.Finished})
+			ExitCode: rec.ExitCode, OOM: rec.OOM, NodeOOM: rec.NodeOOM, Time: rec.Finished})
 	}
 }
 

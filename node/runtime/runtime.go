@@ -12,12 +12,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/berthdev/berth/node/runtime/container"
 	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/pkg/namespaces"
 	containerdlog "github.com/containerd/log"
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
+
+	"github.com/berthdev/berth/node/runtime/container"
 )
 
 // containerd's client logs to standard error; what matters is in the errors that it returns.
@@ -40,6 +41,8 @@ type Config struct {
 	RuntimeBinary string   // an OCI runtime; default "runc"
 	Containerd    string   // the daemon's binary; default "containerd" from PATH
 	Insecure      []string // registries (host:port) to use over plain HTTP; those on loopback always are
+	// Registries is a directory with containerd's hosts.toml files, which name mirrors and CAs. Optional.
+	Registries string
 
 	LogSize  int64 // bytes of one log file; default 10 MiB
 	LogFiles int   // log files for each attempt of a container; default 3
@@ -52,21 +55,23 @@ type Config struct {
 
 // Runtime runs containers on this machine. Its methods can be called concurrently.
 type Runtime struct {
-	cfg         Config
-	log         *slog.Logger
-	lock        *os.File
-	daemon      *daemon // nil if containerd is not ours
-	client      *containerd.Client
-	snapshotter string
-	imageDisk   string // a directory on the file system with the images
-	binary      string // path of the OCI runtime
-	runc        bool   // it is runc: see start.go
-	cgroups     cgroups
-	limits      limits
-	records     records
-	logs        *logStore
-	events      *eventQueue
-	words       exitListener
+	cfg               Config
+	log               *slog.Logger
+	lock              *os.File
+	daemon            *daemon // nil if containerd is not ours
+	client            *containerd.Client
+	snapshotter       string
+	imageDisk         string     // a directory on the file system with the images
+	binary            string     // path of the OCI runtime
+	runc              bool       // it is runc: see start.go
+	recursiveReadOnly bool       // see protectSubmounts
+	profile           sync.Mutex // see withAppArmor
+	cgroups           cgroups
+	limits            limits
+	records           records
+	logs              *logStore
+	events            *eventQueue
+	words             exitListener
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -135,7 +140,7 @@ func (r *Runtime) open(ctx context.Context) (err error) {
 	}
 	if r.cfg.Socket == "" {
 		if err := stateInMemory(r.cfg.State); err != nil {
-			r.log.Warn("the program of the OCI runtime is not runc; containers start more slowly", "error", err)
+			r.log.Warn("cannot keep containerd's state in memory; containers start more slowly", "error", err)
 		}
 		r.words.bundles = filepath.Join(r.cfg.daemonState(), shimBundle, r.cfg.Namespace)
 		if r.daemon, err = startDaemon(ctx, r.cfg, r.listenAll); err != nil {
@@ -153,7 +158,7 @@ func (r *Runtime) open(ctx context.Context) (err error) {
 	if err := r.findRuntimeBinary(); err != nil {
 		return err
 	}
-	r.runc = isRunc(ctx, r.binary)
+	r.runc, r.recursiveReadOnly = isRunc(ctx, r.binary), supportsRecursiveReadOnly(ctx, r.binary)
 	if err := r.checkVersion(ctx); err != nil {
 		return err
 	}

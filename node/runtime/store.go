@@ -66,6 +66,7 @@ type record struct {
 	Finished time.Time `json:"finished,omitzero"`
 	ExitCode int       `json:"exit_code,omitempty"`
 	OOM      bool      `json:"oom,omitempty"`
+	NodeOOM  bool      `json:"node_oom,omitempty"`
 }
 
 // records stores a file for each container. They need not survive a power failure, since the

@@ -29,11 +29,11 @@ func (v *Volumes) Written(pod string, volumes []object.Volume) object.Bytes {
 			continue
 		}
 		// Files may be deleted meanwhile.
-		_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
+		_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 			if left--; left < 0 {
 				return fs.SkipAll
 			}
-			if err != nil || !e.Type().IsRegular() {
+			if err != nil || path == dir {
 				return nil
 			}
 			if info, err := e.Info(); err == nil {

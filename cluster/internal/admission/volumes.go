@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
 )
 
 // NodeData refuses to separate a volume from the node on whose disk it is. Without the node, pods would
@@ -165,6 +166,38 @@ func SnapshotNames(w *Write) error {
 		if slices.ContainsFunc(before.Status.Data.Snapshots, func(s object.SnapshotOfData) bool { return s.Name == task.Snapshot }) {
 			return refuse(object.CodeExists, x.Ref, "already has a snapshot "+task.Snapshot,
 				fmt.Sprintf("Choose another name, or remove it: berth volume purge -n %s %s --snapshot %s", x.Ref.Namespace, x.Ref.Name, task.Snapshot))
+		}
+	}
+	return nil
+}
+
+// StorageRoom refuses volumes beyond the quota of their namespace, and growth beyond their disks.
+func StorageRoom(w *Write) error {
+	changes := state.StorageChanges{After: map[object.Ref]object.Object{}, Former: map[object.Ref]object.Ref{}}
+	for _, x := range w.Changes {
+		if k := x.Ref.Kind; (x.Written || x.Deleted) && (k == object.KindVolume || k == object.KindNamespace || k == object.KindStatefulSet || k == object.KindDaemonSet) {
+			changes.After[x.Ref], changes.Former[x.Ref] = x.After, x.From
+		}
+	}
+	if short := w.v.StorageShortages(changes); len(short) > 0 {
+		return refuse(object.CodeUnplaceable, short[0].Ref, short[0].Message, "Choose smaller sizes, purge destroyed volumes, or ask for more room.")
+	}
+	return nil
+}
+
+// MountedServers refuses another NFS server or path for a class whose volumes are mounted.
+func MountedServers(w *Write) error {
+	for _, x := range w.Changes {
+		class, ok := x.After.(*object.VolumeClass)
+		if !ok {
+			continue
+		}
+		var names []string
+		for _, p := range w.v.PodsOnMovedServer(class) {
+			names = append(names, p.Ref().String())
+		}
+		if len(names) > 0 {
+			return refuse(object.CodeForbidden, x.Ref, "is mounted by "+some(names)+", which would go on writing to the old place", "Stop them first, then copy the data, and then change the class.")
 		}
 	}
 	return nil

@@ -23,6 +23,8 @@ type Change struct {
 	Planned bool
 	// Renamed is set if Before continues to exist under another name.
 	Renamed bool
+	// From is the present name of an object that gets this one.
+	From object.Ref
 }
 
 // Write is a changeset with the snapshot from which it was built.
@@ -90,7 +92,7 @@ func (w *Write) addRevision(r *object.Revision) {
 	for i := range r.Spec.Changes {
 		c := &r.Spec.Changes[i]
 		x := w.change(c.Ref)
-		x.Planned, x.Renamed = true, !c.To.IsZero()
+		x.Planned, x.Renamed, x.From = true, !c.To.IsZero(), c.From
 		x.After, x.Written = c.After.Object, !c.After.IsZero()
 		x.Deleted = x.Before != nil && (c.Op == object.OpDelete || c.Replaces)
 	}

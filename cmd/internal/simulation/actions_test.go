@@ -210,6 +210,7 @@ func (a actor) commit(p *proposal) bool {
 	a.logf("%s: committed %v", p.title, revisions)
 	p.revisions, p.undisturbed = revisions, false
 	a.noteCommit(p, fresh)
+	a.giveUpMarkers(before, p.plan)
 	a.require("no wave is dropped silently", noWaveIsDroppedSilently(before, p.plan))
 	if undisturbed {
 		a.watch.revisions = revisions

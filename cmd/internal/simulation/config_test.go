@@ -41,9 +41,20 @@ type block struct {
 	replicas int
 	size     int    // in MiB: of a volume, or of the volumes that a set keeps for its pods
 	class    string // of these volumes
+	own      ownVolume
 	uses     []use
 	features map[string]string // the chosen text by the name of the feature
 }
+
+// ownVolume is the label of the volume that a set keeps for its pods.
+type ownVolume struct {
+	suffix string
+	former string // the label whose data is imported; "": none
+	start  int    // the edit that has last confirmed empty volumes
+	fresh  bool   // that is the edit which chose this label
+}
+
+func (o ownVolume) label() string { return "own" + o.suffix }
 
 // use is a reference to another block, which may be in another stack.
 type use struct {

@@ -41,6 +41,7 @@ var (
 		{"release", 3, editor.release},
 		{"import", 6, editor.adopt},
 		{"resize", 3, editor.resize},
+		{"relabel a volume", 4, editor.relabelVolume},
 		{"disconnect", 2, editor.disconnect},
 	}
 )
@@ -314,5 +315,23 @@ func (e editor) resize() *block {
 	if b != nil {
 		b.size += 10
 	}
+	return b
+}
+
+// relabelVolume gives the volume of a set another label. It takes the data along, confirms a fresh start, or
+// does neither.
+func (e editor) relabelVolume() *block {
+	b := e.own(func(b *block) bool { return b.size > 0 && b.kind.HasPods() })
+	if b == nil {
+		return nil
+	}
+	next := ownVolume{suffix: fmt.Sprint(e.id), start: b.own.start}
+	switch n := e.IntN(10); {
+	case n < 6:
+		next.former = b.own.label()
+	case n < 8:
+		next.start, next.fresh = e.id, true
+	}
+	b.own = next
 	return b
 }

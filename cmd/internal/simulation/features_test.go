@@ -197,7 +197,7 @@ var features = []feature{
 		"ingress {\nfrom { namespaces = [\"default\"] }\nfrom { namespace_selector = { tier = \"1\" } }\n}",
 		"isolate = [\"egress\"]\negress {\nto {\ncidr = \"192.0.2.0/24\"\nexcept = [\"192.0.2.0/28\"]\n}\nport {\nport = 50\nto = 60\nprotocol = \"udp\"\n}\n}",
 	}},
-	{"quota", 30, kinds(object.KindNamespace), inObject, []string{"quota { pods = 4 }", "quota {\ncpu = 4\nmemory = \"8Gi\"\n}", `isolate = ["ingress"]`}},
+	{"quota", 30, kinds(object.KindNamespace), inObject, []string{"quota { pods = 4 }", "quota {\ncpu = 4\nmemory = \"8Gi\"\n}", `quota { storage = "3Gi" }`, `isolate = ["ingress"]`}},
 	{"taint", 60, kinds(object.KindNode), inObject, []string{
 		`taint "reserved" { value = "yes" }`,
 		`taint "reserved" { effect = "prefer_no_schedule" }`,

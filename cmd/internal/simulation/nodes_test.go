@@ -39,12 +39,13 @@ type machine struct {
 
 // process is a pod on a machine.
 type process struct {
-	pod     object.Ref
-	created uint64
-	broken  bool
-	finite  bool          // it runs to its end
-	cutOff  time.Duration // it stops after this time without masters; 0: never
-	writes  []writtenVolume
+	pod      object.Ref
+	created  uint64
+	workload object.Ref
+	broken   bool
+	finite   bool          // it runs to its end
+	cutOff   time.Duration // it stops after this time without masters; 0: never
+	writes   []writtenVolume
 
 	running, ready time.Time
 	ends           time.Time // zero: not before it is stopped
@@ -54,6 +55,7 @@ type process struct {
 type writtenVolume struct {
 	id     string
 	shared bool
+	at     dataPlace
 }
 
 func (p *process) alive(now time.Time) bool { return p.ends.IsZero() || now.Before(p.ends) }
@@ -198,6 +200,9 @@ func (w *world) runAgent(m *machine, c *object.Changeset) {
 		}
 		if status := statusOf(v, p, x, w.now); status.Phase != p.Status.Phase || status.Ready != p.Status.Ready || status.Reason != p.Status.Reason {
 			c.SetStatus(p, &status)
+			if status.Phase == object.PodSucceeded || status.Ready && !x.finite && !x.broken {
+				w.writeMarkers(x)
+			}
 		}
 	}
 	for x := range v.VolumesOf(m.ref()) {
@@ -216,7 +221,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 		return nil
 	}
 	x := &process{
-		pod: p.Ref(), created: p.Created, running: w.now.Add(m.startTime), cutOff: t.StopWhenCutOff.D(),
+		pod: p.Ref(), workload: workloadOf(v, p), created: p.Created, running: w.now.Add(m.startTime), cutOff: t.StopWhenCutOff.D(),
 		broken: w.isBroken(p, t), finite: p.IsRun() || p.Owner.IsZero() && t.RunsToEnd(),
 	}
 	if x.ready = x.running; x.finite {
@@ -229,7 +234,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 		for _, mount := range t.Containers[i].Mounts {
 			if at := slices.IndexFunc(p.Spec.Volumes, func(y object.PodVolume) bool { return y.Name == mount.Volume }); at >= 0 && !mount.ReadOnly {
 				volume, ok := state.Find[*object.PersistentVolume](v, p.Spec.Volumes[at].Ref(p.Namespace))
-				x.writes = append(x.writes, writtenVolume{p.Spec.Volumes[at].Source.ID, ok && volume.Spec.Shared})
+				x.writes = append(x.writes, writtenVolume{p.Spec.Volumes[at].Source.ID, ok && volume.Spec.Shared, dataPlaceOf(v, p, mount.Path)})
 			}
 		}
 	}
@@ -237,6 +242,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 		w.watch.brokenPods++
 	}
 	w.require("no volume has two writers", noVolumeHasTwoWriters(w.nodes, x, w.now))
+	w.require("a marker in a volume is there at every later start", w.markersAreFound(x))
 	m.processes = append(m.processes, x)
 	return x
 }

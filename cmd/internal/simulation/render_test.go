@@ -87,6 +87,7 @@ func (r *renderer) refactorings() string {
 		if o, ok := r.cluster.Get(b.ref()); ok && b.imported && o.Head().Stack == "" {
 			fmt.Fprintf(&out, "import { to = %s }\n", b.address())
 		}
+		out.WriteString(r.volumeImports(b))
 	}
 	for _, x := range r.config.removed {
 		if o, ok := r.cluster.Get(x.block.ref()); ok && o.Head().Stack == r.config.stack {
@@ -94,6 +95,23 @@ func (r *renderer) refactorings() string {
 		}
 	}
 	return out.String()
+}
+
+// volumeImports returns the blocks that say what the relabelled volumes of a set start with.
+func (r *renderer) volumeImports(b *block) string {
+	var blocks []string
+	for x := range r.cluster.VolumesOf(b.ref()) {
+		to := object.NewOwnVolume(b.ref(), x.Spec.Member, x.Spec.Node, &object.Volume{Name: b.own.label()}).Ref().Address()
+		switch {
+		case x.Destroyed():
+		case b.own.fresh:
+			blocks = append(blocks, fmt.Sprintf("import {\nto = %s\nempty = true\n}\n", to))
+		case x.Spec.As == b.own.former:
+			blocks = append(blocks, fmt.Sprintf("import {\nto = %s\nid = %q\n}\n", to, x.Ref()))
+		}
+	}
+	slices.Sort(blocks)
+	return strings.Join(slices.Compact(blocks), "")
 }
 
 func namespaceOf(b *block) string {
@@ -193,8 +211,8 @@ func sizeOf(b *block) string {
 // writePods adds the pod template of a workload, and what it says about its pods.
 func writePods(b *block, t *body) {
 	if b.size > 0 {
-		t.add(inPod, "volume \"own\" {\n%s}", sizeOf(b))
-		t.add(inContainer, `mount "own" { path = "/own" }`)
+		t.add(inPod, "volume %q {\n%s}", b.own.label(), sizeOf(b))
+		t.add(inContainer, `mount %q { path = "/own" }`, b.own.label())
 	}
 	if b.features["scratch"] != "" {
 		t.add(inContainer, `mount "scratch" { path = "/scratch" }`)
@@ -202,6 +220,9 @@ func writePods(b *block, t *body) {
 	labels := fmt.Sprintf("app = %q", app(b.id))
 	if tier := b.features["tier"]; tier != "" {
 		labels += fmt.Sprintf(", tier = %q", tier)
+	}
+	if b.own.start != 0 {
+		labels += fmt.Sprintf(", start = \"%d\"", b.own.start)
 	}
 	pod := fmt.Sprintf("labels = { %s }\n%scontainer \"main\" {\nimage = \"app:%s\"\n%s}\n", labels, &t[inPod], b.versionText(), &t[inContainer])
 	switch b.kind {

@@ -33,6 +33,7 @@ type world struct {
 	lastActive time.Time // when a pod, a workload or a revision last changed
 	watch      *watch    // of the apply that is being observed, or nil
 	history    history
+	markers    map[dataPlace]marker
 
 	counts  counts
 	steps   []string // for the report
@@ -52,7 +53,7 @@ type failure struct {
 func newWorld(m *masters, firstIndex uint64, d dice) *world {
 	w := &world{
 		masters: m, store: state.Load(firstIndex, nil), now: epoch, lastActive: epoch, project: newProject(),
-		accepted: map[string]*config{}, history: newHistory(), counts: counts{}, shown: map[string]string{},
+		accepted: map[string]*config{}, history: newHistory(), markers: map[dataPlace]marker{}, counts: counts{}, shown: map[string]string{},
 	}
 	m.world = w
 	w.leader = newLeader(w.state())
@@ -102,6 +103,7 @@ func (w *world) commit(batch []object.Changeset) []error {
 	v := w.state()
 	w.leader.observe(v, events)
 	w.observePods(events)
+	w.followMarkers(v, events)
 	w.observeHistory(before, events)
 	if w.watch != nil {
 		w.watch.observe(v, events)

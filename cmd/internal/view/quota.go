@@ -33,5 +33,8 @@ func against(ask, quota object.Quota) []string {
 	if quota.Memory > 0 {
 		out = append(out, fmt.Sprintf("memory %s of %s", ask.Memory.Human(), quota.Memory.Human()))
 	}
+	if quota.Storage > 0 {
+		out = append(out, fmt.Sprintf("storage %s of %s", ask.Storage.Human(), quota.Storage.Human()))
+	}
 	return out
 }

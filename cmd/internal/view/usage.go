@@ -11,10 +11,14 @@ import (
 
 // PodUsage prints the usage, requests and limits of pods; with all also their namespaces.
 func PodUsage(w io.Writer, list []object.PodUsage, all bool, o Options) error {
-	rows := [][]string{{"NAMESPACE", "NAME", "NODE", "CPU", "REQUESTED", "LIMIT", "MEMORY", "REQUESTED", "LIMIT", "MESSAGE"}}
+	rows := [][]string{{"NAMESPACE", "NAME", "NODE", "CPU", "REQUESTED", "LIMIT", "MEMORY", "REQUESTED", "LIMIT", "DISK", "MESSAGE"}}
 	for i := range list {
 		p := &list[i]
-		rows = append(rows, slices.Concat([]string{p.Namespace, p.Name, p.Node}, amounts(p.Used, &p.Requested, &p.Limit), []string{p.Message}))
+		disk := ""
+		if p.Disk != nil {
+			disk = p.Disk.Human()
+		}
+		rows = append(rows, slices.Concat([]string{p.Namespace, p.Name, p.Node}, amounts(p.Used, &p.Requested, &p.Limit), []string{disk, p.Message}))
 	}
 	if !all {
 		for i := range rows {
@@ -31,7 +35,7 @@ func NodeUsage(w io.Writer, list []object.NodeUsage, o Options) error {
 	if o.Wide {
 		rows[0] = append(rows[0], "MACHINE CPU", "MACHINE MEMORY")
 	}
-	rows[0] = append(rows[0], "MESSAGE")
+	rows[0] = append(rows[0], "DISK", "MESSAGE")
 	for i := range list {
 		n := &list[i]
 		row := slices.Concat([]string{n.Node, strconv.Itoa(n.Pods)}, amounts(n.Used, &n.Requested, &n.Capacity))
@@ -43,17 +47,22 @@ func NodeUsage(w io.Writer, list []object.NodeUsage, o Options) error {
 			}
 			row = append(row, cpu, memory)
 		}
-		rows = append(rows, append(row, n.Message))
+		disk := ""
+		if d := n.Disk; d != nil {
+			disk = fmt.Sprintf("%s of %s", (d.Capacity - d.Free).Human(), d.Capacity.Human())
+		}
+		rows = append(rows, append(row, disk, n.Message))
 	}
 	return usageRows(w, rows, o)
 }
 
-// usageRows prints a table, without its last column if that is empty.
+// usageRows prints a table, without its last two columns if they are empty.
 func usageRows(w io.Writer, rows [][]string, o Options) error {
-	last := len(rows[0]) - 1
-	if !slices.ContainsFunc(rows[1:], func(r []string) bool { return r[last] != "" }) {
-		for i := range rows {
-			rows[i] = rows[i][:last]
+	for _, at := range []int{len(rows[0]) - 1, len(rows[0]) - 2} {
+		if !slices.ContainsFunc(rows[1:], func(r []string) bool { return r[at] != "" }) {
+			for i := range rows {
+				rows[i] = slices.Delete(rows[i], at, at+1)
+			}
 		}
 	}
 	for _, r := range rows {

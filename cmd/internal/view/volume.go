@@ -46,6 +46,9 @@ func volumeUse(x *object.PersistentVolume, pods []*object.Pod) string {
 	if s := volumeState(x); s != "" {
 		return s
 	}
+	if x.Unclaimed() && len(pods) == 0 {
+		return "found on its node; the next declaration of its name gets it"
+	}
 	var write, read, wait []string
 	for _, p := range pods {
 		writes := slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool { return v.Volume == x.Name && !v.ReadOnly })

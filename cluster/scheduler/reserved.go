@@ -1,0 +1,101 @@
+package scheduler
+
+import (
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// A pod whose data is on a node's disk can run nowhere else. While it is stopped for an update, a snapshot
+// or a restore, its processor time and memory stay reserved there.
+
+// reservation is the room of one such pod.
+type reservation struct {
+	class *class
+	node  int32
+	ended bool
+}
+
+// reservedTemplate is the template of reserved room, which has no labels and no ports.
+var reservedTemplate = &object.PodTemplate{}
+
+// reserve takes the room of the tied pods that are being replaced, until the end of the round. It returns
+// the reservations by volume.
+func (s *Scheduler) reserve(v *state.Snapshot) map[object.Ref]*reservation {
+	byVolume, byPod := map[object.Ref]*reservation{}, map[object.Ref]*reservation{}
+	writers := nextWriters{v: v}
+	for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
+		if x.OnDisk() == "" || x.Spec.Writer.Pod == "" || x.Destroyed() || currentWriter(v, x) != nil || isGivenUp(v, x) {
+			continue
+		}
+		pod := object.Ref{Kind: object.KindPod, Namespace: x.Namespace, Name: x.Spec.Writer.Pod}
+		if r := byPod[pod]; r != nil {
+			byVolume[x.Ref()] = r
+			continue
+		}
+		w, n := writers.of(x), s.kernel.nodeIndex(x.OnDisk())
+		if w == nil || n < 0 {
+			continue
+		}
+		p := &object.Pod{Meta: object.Meta{Kind: pod.Kind, Namespace: pod.Namespace, Name: pod.Name}}
+		p.Spec.CPU, p.Spec.Memory = w.Template().Asks()
+		r := &reservation{class: s.kernel.class(p, reservedTemplate), node: n}
+		s.kernel.bind(r.class, n)
+		s.stale = append(s.stale, n)
+		byVolume[x.Ref()], byPod[pod] = r, r
+	}
+	return byVolume
+}
+
+// release gives a pod the room that is reserved for the writer of its volumes.
+func (s *Scheduler) release(reserved map[object.Ref]*reservation, p *object.Pod) {
+	for i := range p.Spec.Volumes {
+		if r := reserved[p.Spec.Volumes[i].Ref(p.Namespace)]; r != nil && !r.ended && !p.Spec.Volumes[i].ReadOnly {
+			r.ended = s.kernel.unbind(r.class, r.node)
+		}
+	}
+}
+
+// isGivenUp reports whether the next writer of a volume has been found unplaceable. Its room would only keep
+// other pods out then.
+func isGivenUp(v *state.Snapshot, x *object.PersistentVolume) bool {
+	for p := range v.PodsMounting(x.Ref()) {
+		if p.Spec.Node == "" && p.Status.Reason == object.ReasonUnplaceable && slices.Contains(p.Writers(), x.Ref()) {
+			return true
+		}
+	}
+	return false
+}
+
+// nextWriters finds the workload that will write a volume again.
+type nextWriters struct {
+	v           *state.Snapshot
+	byNamespace map[string]map[string]object.Workload // by the volumes that they name
+}
+
+func (d *nextWriters) of(x *object.PersistentVolume) object.Workload {
+	if set, ok := state.Find[*object.StatefulSet](d.v, x.Spec.Of); ok && object.UsesVolume(set, x) {
+		return set
+	}
+	if !x.Spec.Of.IsZero() {
+		return nil
+	}
+	if d.byNamespace[x.Namespace] == nil {
+		writers := map[string]object.Workload{}
+		for _, k := range []object.Kind{object.KindDeployment, object.KindStatefulSet} {
+			for w := range state.All[object.Workload](d.v, k, state.InNamespace(x.Namespace)) {
+				for _, m := range w.Template().Persistent() {
+					if want, _ := w.Pods(); want > 0 && !m.ReadOnly {
+						writers[m.Volume] = w
+					}
+				}
+			}
+		}
+		if d.byNamespace == nil {
+			d.byNamespace = map[string]map[string]object.Workload{}
+		}
+		d.byNamespace[x.Namespace] = writers
+	}
+	return d.byNamespace[x.Namespace][x.Name]
+}

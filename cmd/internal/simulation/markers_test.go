@@ -1,0 +1,111 @@
+package simulation
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"strconv"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// A pod that is ready or has succeeded leaves a marker in each volume that it writes. Every later pod in
+// its place has to find that marker, unless a plan has given the data up.
+
+// dataPlace is a path in one pod of a block, whatever the block, its volume and the pod are called.
+type dataPlace struct {
+	app    string
+	start  string // the label that changes when the configuration confirms a fresh start
+	member string // the ordinal in a stateful set, or the node in a daemon set
+	path   string
+}
+
+// marker is what a pod has written.
+type marker struct {
+	volume   string // its ID
+	workload object.Ref
+	// orphaned is set once the workload did not exist. Only one of the same name has to find the marker then.
+	orphaned bool
+}
+
+// workloadOf returns the declared object that a pod belongs to.
+func workloadOf(v *state.Snapshot, p *object.Pod) object.Ref {
+	if owner, ok := v.Get(p.Owner); ok && !owner.Head().Owner.IsZero() {
+		return owner.Head().Owner
+	}
+	return cmp.Or(p.Owner, p.Ref())
+}
+
+func dataPlaceOf(v *state.Snapshot, p *object.Pod, path string) dataPlace {
+	at := dataPlace{app: cmp.Or(p.Labels["app"], workloadOf(v, p).String()), start: p.Labels["start"], path: path}
+	switch p.Owner.Kind {
+	case object.KindStatefulSet:
+		at.member = strconv.Itoa(p.Spec.Ordinal)
+	case object.KindDaemonSet:
+		at.member = p.Spec.Node
+	}
+	return at
+}
+
+// writeMarkers lets a process write its markers.
+func (w *world) writeMarkers(x *process) {
+	for _, to := range x.writes {
+		w.markers[to.at] = marker{volume: to.id, workload: x.workload}
+	}
+}
+
+// markersAreFound holds whenever a machine starts a pod.
+func (w *world) markersAreFound(x *process) error {
+	for _, to := range x.writes {
+		m, written := w.markers[to.at]
+		if !written || m.workload != x.workload && (m.orphaned || stackOf(w.state(), m.workload) != stackOf(w.state(), x.workload)) {
+			continue // another stack may declare a released block under another name, beside the old one
+		}
+		if w.counts["marker checked"]++; m.volume != to.id {
+			return fmt.Errorf("%s has the volume %s at %s, and %s wrote to %s there", x.pod, to.id, to.at.path, m.workload, m.volume)
+		}
+	}
+	return nil
+}
+
+// giveUpMarkers forgets the markers in the volumes that a plan says it destroys.
+func (w *world) giveUpMarkers(before *state.Snapshot, p *object.Plan) {
+	for _, c := range p.DataThat(object.DataDestroyed) {
+		if x, ok := state.Find[*object.PersistentVolume](before, c.Volume); ok {
+			maps.DeleteFunc(w.markers, func(_ dataPlace, m marker) bool { return m.volume == x.Spec.Source.ID })
+		}
+	}
+}
+
+// followMarkers follows the workloads of the markers through renames and deletions.
+func (w *world) followMarkers(v *state.Snapshot, events []state.Event) {
+	for i := range events {
+		if e := &events[i]; e.After == nil && e.Ref.Kind.HasPods() {
+			for at, m := range w.markers {
+				if m.workload == e.Ref {
+					heir := workloadWithApp(v, e.Before.Head(), at.app)
+					m.workload, m.orphaned = cmp.Or(heir, m.workload), heir.IsZero()
+					w.markers[at] = m
+				}
+			}
+		}
+	}
+}
+
+func stackOf(v *state.Snapshot, r object.Ref) string {
+	if o, ok := v.Get(r); ok {
+		return o.Head().Stack
+	}
+	return ""
+}
+
+// workloadWithApp returns the workload that has taken the place of a deleted one in its stack, if there is one.
+func workloadWithApp(v *state.Snapshot, deleted *object.Meta, app string) object.Ref {
+	for o := range v.List(deleted.Kind) {
+		if t := object.TemplateOf(o); t != nil && t.Labels["app"] == app && o.Head().Stack == deleted.Stack {
+			return o.Ref()
+		}
+	}
+	return object.Ref{}
+}

@@ -1,0 +1,431 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// A plan is refused if a path that has data would get an empty volume. The rule compares what pods mount
+// before and after the plan, so it does not matter which edit leads there.
+
+// startsEmpty is the summary of these errors, which are those of a guard.
+const startsEmpty = "Would begin without its data"
+
+// heldData is data that the pods of a workload write at a path.
+type heldData struct {
+	workload object.Object
+	path     string
+	member   int
+	node     string
+	volume   *object.PersistentVolume // nil: it is a directory of the node
+	dir      string
+}
+
+// dataLoss is data whose path gets an empty volume.
+type dataLoss struct {
+	heldData
+	heir  *plan.Object
+	gone  bool                     // the heir is a new workload, and the plan deletes the one with the data
+	empty *object.PersistentVolume // nil: an empty_dir
+}
+
+// writtenMounts calls f for each path at which a template writes a volume.
+func writtenMounts(t *object.PodTemplate, f func(path string, v *object.Volume)) {
+	for _, c := range slices.Concat(t.Init, t.Containers) {
+		for _, m := range c.Mounts {
+			if i := slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == m.Volume }); i >= 0 && !m.ReadOnly {
+				f(m.Path, &t.Volumes[i])
+			}
+		}
+	}
+}
+
+// hasBeenUsed reports whether a volume may have data.
+func hasBeenUsed(x *object.PersistentVolume) bool { return x.Spec.Node != "" && !x.Destroyed() }
+
+// dataOf returns the data of a current workload, including that of members which are scaled away.
+func (d *differ) dataOf(o object.Object) (out []heldData) {
+	t := object.TemplateOf(withTemplate(d.v, o))
+	if t == nil || len(t.Volumes) == 0 {
+		return nil
+	}
+	directories := t.WritesDirectories()
+	writtenMounts(t, func(path string, v *object.Volume) {
+		switch {
+		case v.Volume != "":
+			if x, ok := state.Find[*object.PersistentVolume](d.v, object.Ref{Kind: object.KindVolume, Namespace: o.Head().Namespace, Name: v.Volume}); ok && hasBeenUsed(x) {
+				out = append(out, heldData{workload: o, path: path, node: x.Spec.Node, volume: x})
+			}
+		case v.Size != 0:
+			for x := range d.v.VolumesOf(o.Ref()) {
+				if x.Spec.As == v.Name && hasBeenUsed(x) {
+					out = append(out, heldData{workload: o, path: path, member: x.Spec.Member, node: x.Spec.Node, volume: x})
+				}
+			}
+		case v.HostPath != "" && object.SameDirectory([]string{v.HostPath}, directories) != "":
+			out = append(out, d.directoryData(heldData{workload: o, path: path, node: "NODE", dir: v.HostPath})...)
+		}
+	})
+	return out
+}
+
+// directoryData returns a directory once for each pod that writes it, with the pod's node.
+func (d *differ) directoryData(h heldData) (out []heldData) {
+	for _, p := range podsIn(d.v, h.workload.Ref()) {
+		if live(p) && p.Spec.Node != "" {
+			if h.member, h.node = len(out), p.Spec.Node; p.Owner.Kind == object.KindStatefulSet {
+				h.member = p.Spec.Ordinal
+			}
+			out = append(out, h)
+		}
+	}
+	if len(out) == 0 {
+		return []heldData{h}
+	}
+	return out
+}
+
+// findDataLosses returns the paths that have data and would get an empty volume: in the same workload, or
+// in a new one while the plan deletes the one that has it.
+func (d *differ) findDataLosses() (out []dataLoss) {
+	if d.r.Destroy {
+		return nil
+	}
+	var created map[string][]*plan.Object
+	index := volumeIndex{d: d}
+	for _, o := range slices.Concat(d.current, d.takenOver()) {
+		if !o.Ref().Kind.HasPods() || d.re.forgets[o.Ref()] {
+			continue
+		}
+		heir := d.desired[o.Ref()]
+		if m := d.re.away[o.Ref()]; m != nil {
+			heir = d.desired[m.To]
+		}
+		if heir != nil && heir.Current == o {
+			continue
+		}
+		for _, h := range d.dataOf(o) {
+			heirs := []*plan.Object{heir}
+			if heir == nil {
+				if created == nil {
+					created = d.createdByPath()
+				}
+				heirs = created[h.path]
+			}
+			if loss, ok := index.lossOf(h, heirs, heir == nil); ok {
+				out = append(out, loss)
+			}
+		}
+	}
+	return append(out, index.lossesOfKeptData()...)
+}
+
+// takenOver returns the existing workloads that the stack gets by this plan.
+func (d *differ) takenOver() (out []object.Object) {
+	for _, x := range d.order {
+		ref := x.Object.Ref()
+		if m := d.re.from[ref]; m != nil {
+			ref = m.From
+		}
+		if o, ok := d.v.Get(ref); ok && ref.Kind.HasPods() && o.Head().Stack == "" {
+			out = append(out, o)
+		}
+	}
+	return out
+}
+
+// lossesOfKeptData returns the data of deleted sets that a new set would not get: because the set had another
+// label for it, or because the data has got another name since.
+func (n *volumeIndex) lossesOfKeptData() (out []dataLoss) {
+	renamed := sync.OnceValue(n.d.keptWithOtherNames)
+	for _, heir := range n.d.order {
+		ref, t := heir.Object.Ref(), object.TemplateOf(heir.Object)
+		if _, exists := n.d.currentObject(ref); t == nil || exists {
+			continue
+		}
+		writtenMounts(t, func(path string, v *object.Volume) {
+			if v.Size == 0 {
+				return
+			}
+			var left []*object.PersistentVolume
+			for x := range n.d.v.VolumesOf(ref) {
+				if n.d.isLeftBehind(x) {
+					left = append(left, x)
+				}
+			}
+			for _, x := range renamed() {
+				if x.Spec.Of != ref && slices.Contains(n.d.otherNames(x), object.NewOwnVolume(ref, x.Spec.Member, x.Spec.Node, v).Ref()) {
+					left = append(left, x)
+				}
+			}
+			for _, x := range left {
+				if loss, ok := n.lossOf(heldData{workload: heir.Object, path: path, member: x.Spec.Member, node: x.Spec.Node, volume: x}, []*plan.Object{heir}, false); ok {
+					out = append(out, loss)
+				}
+			}
+		})
+	}
+	return out
+}
+
+// createdByPath returns the new workloads by the paths that they write.
+func (d *differ) createdByPath() map[string][]*plan.Object {
+	out := map[string][]*plan.Object{}
+	for _, x := range d.order {
+		t := object.TemplateOf(x.Object)
+		if _, exists := d.currentObject(x.Object.Ref()); t != nil && !exists {
+			writtenMounts(t, func(path string, _ *object.Volume) { out[path] = append(out[path], x) })
+		}
+	}
+	return out
+}
+
+// volumeIndex finds the volumes that pods have after a plan.
+type volumeIndex struct {
+	d   *differ
+	own map[object.Ref]map[ownVolume]*object.PersistentVolume // by workload; filled when needed
+}
+
+// ownVolume is one volume of one pod of a stateful set or a daemon set.
+type ownVolume struct {
+	as, node string
+	member   int
+}
+
+func ownVolumeOf(of object.Ref, as string, member int, node string) ownVolume {
+	if of.Kind.PerNode() {
+		return ownVolume{as: as, node: node}
+	}
+	return ownVolume{as: as, member: member}
+}
+
+// lossOf returns the first of some workloads that has an empty volume in the place of data, unless one of
+// them gets the data itself.
+func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first dataLoss, found bool) {
+	for _, heir := range heirs {
+		if set, ok := heir.Object.(*object.StatefulSet); ok && gone && h.member >= max(set.Spec.Replicas, 1) {
+			continue
+		}
+		loss, empty, filled := dataLoss{heldData: h, heir: heir, gone: gone}, false, false
+		kept := false
+		writtenMounts(object.TemplateOf(heir.Object), func(path string, v *object.Volume) {
+			if path != h.path {
+				return
+			}
+			switch x := n.volumeAt(heir.Object, v, h); {
+			case x == nil:
+				empty = empty || v.EmptyDir != nil && h.volume != nil && !gone && !n.d.isReturn()
+			case hasBeenUsed(x) && (x.Created > 0 || x.Spec.Source.Imported) || !x.Spec.From.IsZero():
+				filled = true
+				kept = kept || h.volume != nil && (x.Ref() == h.volume.Ref() || x.Spec.From == h.volume.Ref()) || h.volume == nil && x.Spec.Source.Imported
+			default:
+				empty, loss.empty = true, x
+			}
+		})
+		if kept {
+			return dataLoss{}, false
+		}
+		if empty && !filled && !found {
+			first, found = loss, true
+		}
+	}
+	return first, found
+}
+
+// volumeAt returns the volume that a workload has after the plan, in the pod that takes the place of the one
+// with the data. It returns nil if the volume is not persistent.
+func (n *volumeIndex) volumeAt(o object.Object, v *object.Volume, h heldData) *object.PersistentVolume {
+	if v.Volume != "" {
+		return n.d.volumeAfter(object.Ref{Kind: object.KindVolume, Namespace: o.Head().Namespace, Name: v.Volume})
+	}
+	if v.Size == 0 {
+		return nil
+	}
+	if x := n.ownVolumes(o.Ref())[ownVolumeOf(o.Ref(), v.Name, h.member, h.node)]; x != nil {
+		return x
+	}
+	fresh := object.NewOwnVolume(o.Ref(), h.member, h.node, v)
+	fresh.Spec.Stack = n.d.r.Stack
+	if x, ok := n.d.v.Adoptable(fresh.Ref(), &fresh.Spec); ok {
+		return x
+	}
+	return fresh
+}
+
+func (n *volumeIndex) ownVolumes(of object.Ref) map[ownVolume]*object.PersistentVolume {
+	if n.own[of] != nil {
+		return n.own[of]
+	}
+	out := map[ownVolume]*object.PersistentVolume{}
+	add := func(x *object.PersistentVolume) {
+		if !x.Destroyed() && !n.d.data.ends[x.Ref()] {
+			out[ownVolumeOf(of, x.Spec.As, x.Spec.Member, x.Spec.Node)] = x
+		}
+	}
+	former := of
+	if m := n.d.re.from[of]; m != nil {
+		former = m.From
+	}
+	for x := range n.d.v.VolumesOf(former) {
+		add(x)
+	}
+	for _, ref := range n.d.data.after[of] {
+		add(n.d.volumeAfter(ref))
+	}
+	if n.own == nil {
+		n.own = map[object.Ref]map[ownVolume]*object.PersistentVolume{}
+	}
+	n.own[of] = out
+	return out
+}
+
+// volumeAfter returns a volume with the data that it has after the plan.
+func (d *differ) volumeAfter(ref object.Ref) *object.PersistentVolume {
+	if x, ok := state.Find[*object.PersistentVolume](d.v, ref); ok && !x.Destroyed() {
+		return x
+	}
+	if x := d.desired[ref]; x != nil {
+		return x.Object.(*object.PersistentVolume)
+	}
+	return &object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: ref.Namespace, Name: ref.Name}}
+}
+
+// isIntended reports whether the configuration confirms a fresh start, or copies the data itself.
+func (d *differ) isIntended(l *dataLoss) bool {
+	said := func(r object.Ref) bool {
+		return !r.IsZero() && slices.ContainsFunc(d.r.Removals, func(x plan.Removal) bool { return x.Ref == r })
+	}
+	switch {
+	case l.gone && (said(l.workload.Ref()) || said(l.workload.Head().Instance)),
+		l.volume != nil && said(l.volume.Ref()),
+		l.empty != nil && slices.ContainsFunc(d.r.Imports, func(m plan.Import) bool { return m.Empty && m.Ref.Name == l.empty.Name }):
+		return true
+	case l.volume == nil || l.empty == nil:
+		return false
+	}
+	return slices.ContainsFunc(d.order, func(x *plan.Object) bool {
+		return object.UsesVolume(x.Object, l.volume) && (x == l.heir || x.Object.Ref().Kind == object.KindJob && object.UsesVolume(x.Object, l.empty))
+	})
+}
+
+// refuseDataLosses refuses the losses that are not intended, with one error for each path of a workload.
+func (d *differ) refuseDataLosses() {
+	type at struct {
+		heir *plan.Object
+		path string
+	}
+	var order []at
+	groups := map[at][]dataLoss{}
+	for _, l := range d.findDataLosses() {
+		if key := (at{l.heir, l.path}); d.covers(l.heir.Object.Ref()) && !d.isIntended(&l) {
+			if groups[key] == nil {
+				order = append(order, key)
+			}
+			groups[key] = append(groups[key], l)
+		}
+	}
+	for _, key := range order {
+		d.fail(key.heir, "", startsEmpty, d.describeLosses(groups[key]))
+	}
+	if d.isReturn() {
+		d.refuseDestroyedData()
+	}
+}
+
+// describeLosses says what is lost, and shows the blocks for both ways out.
+func (d *differ) describeLosses(list []dataLoss) string {
+	l := &list[0]
+	has := "the directory " + l.dir + " of its node"
+	if l.volume != nil {
+		has = "the data of " + l.volume.Ref().Address()
+	}
+	who := "it has"
+	if l.workload == l.heir.Object {
+		who = "it had"
+	} else if l.gone {
+		who = l.workload.Head().DeclaredAt() + ", which this plan deletes, has"
+	}
+	text := fmt.Sprintf("%s would have an empty volume at %s, where %s %s.", l.heir.Address, l.path, who, has)
+	switch {
+	case d.isReturn():
+		return text + " A " + d.r.Cause + " cannot decide about that. Apply the configuration instead: its plan shows how to take the data along, and how to confirm a fresh start."
+	case d.elsewhere:
+		return text + " The stack " + d.r.Stack + " has to decide about that. Keep the labels of sets and volumes in this type, or make a type of another name."
+	}
+	if blocks := d.carryingBlocks(list); blocks != "" {
+		text += " To take the data along, add:\n\n" + blocks + "\n"
+	} else {
+		text += " To keep the data there, mount the same volume again.\n"
+	}
+	return text + "To start empty and keep the old data where it is, add:\n\n" + strings.TrimSuffix(d.freshStartBlocks(list), "\n")
+}
+
+// carryingBlocks returns the blocks that take the data along; "" if that is not possible.
+func (d *differ) carryingBlocks(list []dataLoss) (blocks string) {
+	l := &list[0]
+	from, to := l.workload.Head(), l.heir.Object.Head()
+	if l.gone && l.volume != nil && l.empty != nil && from.Kind == to.Kind && from.Namespace == to.Namespace && from.Instance.IsZero() && to.Instance.IsZero() &&
+		!l.volume.Spec.Of.IsZero() && l.volume.Spec.As == l.empty.Spec.As && from.DeclaredAt() != l.heir.Address {
+		return fmt.Sprintf("moved {\n  from = %s\n  to   = %s\n}\n", from.DeclaredAt(), l.heir.Address)
+	}
+	taken := map[object.Ref]bool{}
+	for _, l := range list {
+		if l.empty == nil || l.empty.Created > 0 || taken[l.empty.Ref()] {
+			continue
+		}
+		id := l.node + ":" + l.dir
+		if l.volume != nil {
+			id = l.volume.Ref().String()
+		}
+		taken[l.empty.Ref()] = true
+		blocks += fmt.Sprintf("import {\n  to = %s\n  id = %q\n}\n", l.empty.Ref().Address(), id)
+	}
+	return blocks
+}
+
+// freshStartBlocks returns the blocks that confirm empty volumes.
+func (d *differ) freshStartBlocks(list []dataLoss) string {
+	removed := func(address string, r object.Ref) string {
+		if r.Namespace == object.DefaultNamespace && list[0].heir.Object.Head().Namespace == r.Namespace {
+			return fmt.Sprintf("removed {\n  from = %s\n}\n", address)
+		}
+		return fmt.Sprintf("removed {\n  from      = %s\n  namespace = %q\n}\n", address, r.Namespace)
+	}
+	declared := func(address string) bool {
+		return slices.ContainsFunc(d.order, func(x *plan.Object) bool { return x.Address == address })
+	}
+	if m := list[0].workload.Head(); list[0].gone && m.Instance.IsZero() && !declared(m.DeclaredAt()) {
+		return removed(m.DeclaredAt(), m.Ref())
+	}
+	var blocks []string
+	for _, l := range list {
+		if l.empty == nil || l.volume != nil && l.volume.Instance.IsZero() && !declared(l.volume.DeclaredAt()) {
+			blocks = append(blocks, removed(l.volume.DeclaredAt(), l.volume.Ref()))
+		} else {
+			blocks = append(blocks, fmt.Sprintf("import {\n  to    = %s\n  empty = true\n}\n", l.empty.Ref().Address()))
+		}
+	}
+	return strings.Join(slices.Compact(blocks), "")
+}
+
+// refuseDestroyedData refuses a rollback or a restore that creates a volume again while its data can still
+// be recovered. After that, the name would be taken.
+func (d *differ) refuseDestroyedData() {
+	for x := range state.All[*object.PersistentVolume](d.v, object.KindVolume) {
+		if x.Spec.Was == "" || x.Spec.Stack != d.r.Stack || x.Status.InUse.IsZero() || d.v.Successor(x) != nil || x.Spec.Task != nil && x.Spec.Task.Do == object.VolumePurge {
+			continue
+		}
+		ref := cmp.Or(x.Spec.Of, object.Ref{Kind: object.KindVolume, Namespace: x.Namespace, Name: x.Spec.Was})
+		if c := d.changes[ref]; c != nil && !c.After.IsZero() && (x.Spec.Of.IsZero() || object.UsesVolume(c.After.Object, x)) {
+			d.fail(d.desired[ref], "", startsEmpty, fmt.Sprintf("volume.%s was destroyed, and the %s would create it empty, although its data can still be recovered.\n\n"+
+				"To get the data back first: berth volume restore -n %s %s\nTo give it up: berth volume purge -n %[3]s %[4]s", x.Spec.Was, d.r.Cause, x.Namespace, x.Name))
+		}
+	}
+}

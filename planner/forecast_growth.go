@@ -1,0 +1,39 @@
+package planner
+
+import (
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// noteGrowth records the volumes of a plan's objects that their nodes have not enlarged yet.
+func (r *simulation) noteGrowth(v *state.Snapshot, p *object.Plan) {
+	for i := range p.Changes {
+		if ref := p.Changes[i].Ref; ref.Kind == object.KindVolume {
+			r.growing = append(r.growing, ref)
+		} else if ref.Kind.HasPods() {
+			for x := range v.VolumesOf(ref) {
+				r.growing = append(r.growing, x.Ref())
+			}
+		}
+	}
+}
+
+// reportGrowth lets the simulated nodes enlarge volumes, which takes no time; false if none grew.
+func (r *simulation) reportGrowth() (some bool) {
+	refs := r.growing
+	r.growing = nil
+	for _, ref := range refs {
+		x, ok := state.Find[*object.PersistentVolume](r.fork.Snapshot(), ref)
+		if !ok {
+			continue
+		}
+		if growing, failure := x.Growing(); growing && failure == "" {
+			status := x.Status
+			status.Data.Size = x.Spec.Size
+			c := object.Changeset{Author: "node/" + x.Spec.Node, Time: r.now}
+			c.SetStatus(x, &status)
+			some = r.apply(c) == nil || some
+		}
+	}
+	return some
+}
