@@ -55,6 +55,7 @@ job "work" {
 type holdings struct {
 	links, mounts, namespaces, processes, groups int
 	disk, memory                                 object.Bytes // without logs; of the agent
+	commands                                     string       // of the processes
 }
 
 // TestEndurance runs ENDURANCE job pods and a tenth as many rollouts on two real nodes, whose agents and
@@ -111,9 +112,9 @@ func TestEndurance(t *testing.T) {
 	if after.disk > before.disk+16<<20 || after.memory > before.memory*3/2 {
 		t.Errorf("the disk use went from %s to %s, and the agents' memory from %s to %s", before.disk.Human(), after.disk.Human(), before.memory.Human(), after.memory.Human())
 	}
-	after.disk, after.memory = before.disk, before.memory
+	after.disk, after.memory, after.commands = before.disk, before.memory, before.commands
 	if after != before {
-		t.Errorf("before: %+v\nafter:  %+v", before, after)
+		t.Error("the nodes hold more or less than before")
 	}
 }
 
@@ -171,6 +172,7 @@ func (c *realCluster) addHoldings(sum *holdings, node string) {
 	for _, p := range all {
 		if args, _ := p.CmdLine(); strings.Contains(strings.Join(args, " "), data+"/") { // containerd and the shims
 			sum.processes++
+			sum.commands += "\n" + strings.Join(args, " ")
 		}
 	}
 	du, _ := exec.Command("du", "-sxB1", "--exclude=logs", "--exclude=*.log", data).Output() // files may vanish meanwhile

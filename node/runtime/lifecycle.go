@@ -378,12 +378,21 @@ func (r *Runtime) kill(ctx context.Context, m *monitor, sig syscall.Signal) erro
 	return nil
 }
 
-// Remove kills a container if necessary and removes everything except its log.
+// Remove kills a container if necessary and removes everything except its log. The shim of its pod ends
+// with the last one.
 func (r *Runtime) Remove(ctx context.Context, id string) error {
 	m := r.monitor(id)
 	if m == nil {
 		return nil
 	}
+	if err := r.remove(ctx, m); err != nil {
+		return err
+	}
+	return r.endStrayShim(ctx, m.snapshot().Pod)
+}
+
+func (r *Runtime) remove(ctx context.Context, m *monitor) error {
+	id := m.id
 	if err := r.Stop(ctx, id, "", 0); err != nil {
 		return err
 	}

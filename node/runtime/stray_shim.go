@@ -39,9 +39,12 @@ func (r *Runtime) endStrayShim(ctx context.Context, p container.Pod) error {
 		return err
 	}
 	defer unlock()
+	if r.hasContainers(p) {
+		return nil
+	}
 	socket := r.shimSocket(p)
 	pid := shimProcess(r.ns(ctx), socket)
-	if pid == 0 || r.hasContainers(p) {
+	if pid == 0 {
 		return nil
 	}
 	if err := endProcesses(func() []int { return slices.DeleteFunc(shims(r.cfg), func(x int) bool { return x != pid }) }); err != nil {

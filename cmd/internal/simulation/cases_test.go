@@ -26,6 +26,7 @@ import (
 //	save OPERATION OBJECT    make a plan of an operation: drain node/n1
 //	plan STACK DIR           make a plan of the files below DIR
 //	refused TEXT             the masters refuse the saved plan with the text
+//	fails STACK DIR TEXT     planning the files below DIR fails with the text
 //	snapshot
 //	restore STACK...
 //	lose NODE                cut a node off from the masters
@@ -111,6 +112,11 @@ func (s *script) do(command string, args []string) error {
 	case "refused":
 		_, err := s.masters.apply(&s.saved[len(s.saved)-1].apply)
 		return contains(fmt.Sprint(err), text)
+	case "fails":
+		if s.planFiles("plan "+text, args[0], s.filesIn(args[1]), "") != nil {
+			return errors.New("there is a plan")
+		}
+		return contains(strings.TrimPrefix(strings.TrimSpace(s.steps[len(s.steps)-1][9:]), "plan "+text), strings.Join(args[2:], " "))
 	case "snapshot":
 		s.snapshot()
 	case "restore":
