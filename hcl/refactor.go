@@ -319,7 +319,7 @@ func (r *run) move(x *refactoring, froms map[string]*refactoring) {
 			r.diags = append(r.diags, wrong(x.to.at, "Wrong move", "%s cannot become %s: the kind of an object stays.", x.from.text, x.to.text))
 			return
 		}
-		if why := object.FixedName(x.to.info.Kind); why != "" && x.from.byAddress() != x.to.byAddress() && !r.namesItself(x.to) {
+		if why := object.FixedName(x.to.info.Kind); why != "" && x.to.info.Kind != object.KindVolume && x.from.byAddress() != x.to.byAddress() && !r.namesItself(x.to) {
 			r.diags = append(r.diags, wrong(x.from.at, "Wrong move", "A %s cannot be renamed: %s. Keep the name, or take the moved block out: the plan then ends the old one and makes the new.", x.to.info.Kind, why))
 			return
 		}

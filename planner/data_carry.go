@@ -140,6 +140,9 @@ func (d *differ) plannedVolume(name object.Ref, old *object.PersistentVolume) *o
 func (d *differ) carryData(old, to *object.PersistentVolume, at *object.Range) {
 	volume := to.Bare()
 	volume.Spec.From, volume.Spec.Stack = old.Ref(), d.r.Stack
+	if volume.Spec.Of.Kind.PerNode() {
+		volume.Spec.Node = old.Spec.Node // the pod finds it by that
+	}
 	if volume.Spec.Size < old.Spec.Size {
 		volume.Spec.Back, volume.Spec.Size = volume.Spec.Size, old.Spec.Size
 	}

@@ -33,7 +33,7 @@ type dataLoss struct {
 	heldData
 	heir  *plan.Object
 	gone  bool                     // the heir is a new workload, and the plan deletes the one with the data
-	empty *object.PersistentVolume // nil: an empty_dir
+	empty *object.PersistentVolume // nil: an empty_dir, or a directory of another node
 }
 
 // writtenMounts calls f for each path at which a template writes a volume.
@@ -221,10 +221,11 @@ func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first
 			}
 			switch x := n.volumeAt(heir.Object, v, h); {
 			case x == nil:
-				empty = empty || v.EmptyDir != nil && h.volume != nil && !gone && !n.d.isReturn()
-			case hasBeenUsed(x) && (x.Created > 0 || x.Spec.Source.Imported) || !x.Spec.From.IsZero():
+				empty = empty || n.d.startsElsewhere(heir.Object, v, h, gone)
+			case h.volume != nil && (x.Ref() == h.volume.Ref() && x.Created > 0 || x.Spec.From == h.volume.Ref()), h.volume == nil && x.Spec.Source.Imported:
+				kept = true
+			case hasContent(x):
 				filled = true
-				kept = kept || h.volume != nil && (x.Ref() == h.volume.Ref() || x.Spec.From == h.volume.Ref()) || h.volume == nil && x.Spec.Source.Imported
 			default:
 				empty, loss.empty = true, x
 			}
@@ -237,6 +238,32 @@ func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first
 		}
 	}
 	return first, found
+}
+
+// hasContent reports whether a volume that exists or is planned has data of its own. One that only the pods of a
+// failed release have had does not.
+func hasContent(x *object.PersistentVolume) bool {
+	return !x.Spec.From.IsZero() || hasBeenUsed(x) && (x.Spec.Source.Imported || x.Spec.Found || !x.Status.InUse.IsZero() || x.Status.Data.Done != "")
+}
+
+// startsElsewhere reports whether a workload lacks the data of a persistent volume, in whose place it has a
+// volume of another sort.
+func (d *differ) startsElsewhere(o object.Object, v *object.Volume, h heldData, gone bool) bool {
+	switch {
+	case h.volume == nil:
+		return false
+	case v.EmptyDir != nil:
+		return !d.isReturn() && (!gone || o.Head().Name == h.workload.Head().Name)
+	case v.HostPath == "" || !h.volume.Spec.Source.Imported || o.Ref().Kind.PerNode():
+		return false
+	}
+	runsOn := (&object.DaemonSet{Spec: object.DaemonSetSpec{Pod: *object.TemplateOf(o)}}).NodeFilter()
+	for n := range state.All[*object.Node](d.v, object.KindNode) { // the directory is on one node only
+		if n.Name != h.node && runsOn(n) {
+			return true
+		}
+	}
+	return false
 }
 
 // volumeAt returns the volume that a workload has after the plan, in the pod that takes the place of the one
@@ -423,7 +450,16 @@ func (d *differ) refuseDestroyedData() {
 			continue
 		}
 		ref := cmp.Or(x.Spec.Of, object.Ref{Kind: object.KindVolume, Namespace: x.Namespace, Name: x.Spec.Was})
-		if c := d.changes[ref]; c != nil && !c.After.IsZero() && (x.Spec.Of.IsZero() || object.UsesVolume(c.After.Object, x)) {
+		c := d.changes[ref]
+		recreated := c != nil && !c.After.IsZero() && (x.Spec.Of.IsZero() || object.UsesVolume(c.After.Object, x))
+		for _, name := range d.otherNames(x) {
+			if _, exists := d.v.Get(name); !recreated && !exists && !d.data.takes[name] {
+				if y := d.plannedVolume(name, x); y != nil {
+					ref, recreated = cmp.Or(y.Spec.Of, name), true
+				}
+			}
+		}
+		if recreated {
 			d.fail(d.desired[ref], "", startsEmpty, fmt.Sprintf("volume.%s was destroyed, and the %s would create it empty, although its data can still be recovered.\n\n"+
 				"To get the data back first: berth volume restore -n %s %s\nTo give it up: berth volume purge -n %[3]s %[4]s", x.Spec.Was, d.r.Cause, x.Namespace, x.Name))
 		}

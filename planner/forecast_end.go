@@ -75,6 +75,7 @@ func (r *simulation) hasRevisionEnded(ref object.Ref) bool {
 			return false
 		}
 		r.outcome, r.reason = OutcomeFailed, describeFailure(rev)
+		r.waits = rev.Status.Phase == object.RevisionPaused && rev.Status.Reason == object.ReasonPromise
 	default:
 		return false
 	}

@@ -14,7 +14,7 @@ type Evaluation interface {
 	// CheckType and Expand are those of plan.Types.
 	CheckType(*object.ResourceType) object.Diagnostics
 	Expand(*object.ResourceType, *object.Instance) (plan.Expansion, object.Diagnostics)
-	// CheckPolicy and Judge are those of Policies.
+	// The next two methods are those of Policies.
 	CheckPolicy(*object.Policy) object.Diagnostics
 	Judge(policies []*object.Policy, p *object.Plan, author string) ([]object.PolicyVerdict, error)
 	// Err returns the limit that the request has reached, or nil. From then on all evaluations fail.

@@ -15,12 +15,15 @@ func (a *revisionReconciler) destroyUnusedVolumes(now object.Object, c *object.R
 	if k := now.Ref().Kind; k != object.KindStatefulSet && (k != object.KindDaemonSet || !c.After.IsZero()) {
 		return
 	}
-	keep := 0
-	if was, ok := c.After.Object.(*object.StatefulSet); ok {
-		keep = was.Spec.Replicas
+	was, _ := c.After.Object.(*object.StatefulSet)
+	declares := func(set object.Object, x *object.PersistentVolume) bool {
+		return slices.ContainsFunc(object.TemplateOf(set).Volumes, func(v object.Volume) bool { return v.Name == x.Spec.As })
+	}
+	stays := func(x *object.PersistentVolume) bool {
+		return was != nil && x.Spec.Member < was.Spec.Replicas && (declares(was, x) || !declares(now, x))
 	}
 	for x := range a.v.VolumesOf(now.Ref()) {
-		if x.Spec.Member >= keep && !x.Destroyed() && !a.hasData(x) && !x.Spec.Source.Imported && a.moves.changeOf(x.Ref()) == nil {
+		if !stays(x) && !x.Destroyed() && !a.hasData(x) && !x.Spec.Source.Imported && a.moves.changeOf(x.Ref()) == nil {
 			a.destroyUnused(x)
 		}
 	}

@@ -280,6 +280,9 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 	if n := st.Available + st.Updated; n > st.Best {
 		st.Best, st.Progress = n, m.now
 	}
+	if !st.HeldSince.IsZero() && (r.busy || extra || r.next == nil) { // the time for which it was held does not count towards its deadline
+		st.Progress, st.HeldSince, st.HeldBy = m.now, time.Time{}, ""
+	}
 	if st.Phase != object.RolloutStable {
 		st.Phase, st.Reason, st.Message = object.RolloutProgressing, "", m.waitMessage()
 	}
@@ -357,6 +360,9 @@ func (m *statefulSetReconciler) waitsForAvailability() bool {
 		holder, why = by.Name, fmt.Sprintf("the plan of revision %d needs at least %d. The rollout continues when more are ready", by.Spec.Number, least)
 	}
 	if holder == "" {
+		if !st.HeldSince.IsZero() {
+			st.Progress = m.now
+		}
 		st.HeldSince, st.HeldBy = time.Time{}, ""
 		return false
 	}

@@ -149,8 +149,9 @@ type removedLifecycle struct {
 }
 
 type importBlock struct {
-	To word `hcl:"to,required" type:"reference" doc:"Address of the object."`
-	ID word `hcl:"id" doc:"The object, as kind/namespace/name; or a volume's data, as NODE:/DIRECTORY."`
+	To    word `hcl:"to,required" type:"reference" doc:"Address of the object."`
+	ID    word `hcl:"id" doc:"The object, as kind/namespace/name; or a volume's data, as NODE:/DIRECTORY or volume/NAMESPACE/NAME."`
+	Empty bool `hcl:"empty" doc:"Confirms that a volume starts empty, although its path has had data."`
 }
 
 // objectBlock is what every object takes beside the fields of its kind.

@@ -77,7 +77,7 @@ func Controllers(v *state.Snapshot, right object.Right) (names []string) {
 }
 
 // controllerWarning returns who else can run commands in the pods of a type's instances, because they may
-// write the workload that is its new controller; "" if there is nobody.
+// write the workload that is its new controller; "" if there is none.
 func (g *Grants) controllerWarning(c *object.PlannedChange, now time.Time) string {
 	before, _ := c.Before.Object.(*object.ResourceType)
 	after, _ := c.After.Object.(*object.ResourceType)

@@ -89,7 +89,7 @@ func (t *volumeTask) download(ctx context.Context, volume object.Ref, name strin
 // load replaces the data of a volume by that of an archive. The node verifies it before a pod stops.
 func (t *volumeTask) load(x *object.PersistentVolume, file string, approved bool) (err error) {
 	if t.file, err = describeArchive(file); err != nil {
-		return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("%s cannot be restored: %v", file, err), Hint: "Nothing was changed. Use a complete archive, as berth volume snapshot --to writes it."}
+		return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the archive %s cannot be restored: %v", file, err), Hint: "Nothing was changed. Use a complete archive, as berth volume snapshot --to writes it."}
 	}
 	name := "file-" + time.Now().UTC().Format("20060102-150405")
 	if err := t.approve(x, object.VolumeRestore, name, approved); err != nil {

@@ -54,7 +54,7 @@ func (r *Runtime) protectSubmounts(spec *oci.Spec) (notes []string) {
 		if !r.recursiveReadOnly {
 			return []string{"file systems that are mounted below a read-only mount stay writable, since this node lacks Linux 5.12 or runc 1.1"}
 		}
-		spec.Mounts[i].Options = append(m.Options, "rro")
+		spec.Mounts[i].Options = append(spec.Mounts[i].Options, "rro")
 	}
 	return nil
 }

@@ -84,7 +84,7 @@ var goals = []goal{
 	{pkg: "node/proxy", bench: "ServicesConnect", metric: "worst/ten", unit: "x", scale: 1, name: "proxy: connect with 5,000 services against 10", bound: 1.1, time: "1x"},
 	{pkg: "node/proxy", bench: "ServicesConnect", metric: "worst/direct", unit: "x", scale: 1, name: "proxy: connect through one of 5,000 services against direct", bound: 1.3, time: "1x"},
 	{pkg: "node/proxy", bench: "ServicesMemory", metric: "MB", unit: "MB", scale: 1, name: "proxy: memory of a process with 1,000 services", bound: 60, time: "1x"},
-	{pkg: "node/proxy", bench: "ServicesEnsure/quiet", metric: "ns/op", unit: "ms", scale: nsToMs, name: "proxy: looking after 5,000 services, nobody at them", time: "20x"},
+	{pkg: "node/proxy", bench: "ServicesEnsure/quiet", metric: "ns/op", unit: "ms", scale: nsToMs, name: "proxy: looking after 5,000 services, without traffic", time: "20x"},
 }
 
 // goBenchmarks runs each package's benchmarks once and returns the figures; with a name, only those
