@@ -179,7 +179,7 @@ func (m *statefulSetReconciler) repairMember(i int, p *object.Pod, current bool,
 	}
 	f, failing, later := m.podFailure(p)
 	m.wakeAt(later)
-	stays := m.set.Spec.Paused || st.Reason != "" || m.atStep()
+	stays := m.set.Spec.Paused || st.Reason != "" && st.Reason != object.ReasonPromise || m.atStep() // a repair costs no availability
 	switch {
 	case p.Terminal():
 		until := m.deadlineAfter(p.Status.Since, replaceDelay)
