@@ -270,7 +270,11 @@ func (d *differ) startsElsewhere(o object.Object, v *object.Volume, h heldData, 
 // with the data. It returns nil if the volume is not persistent.
 func (n *volumeIndex) volumeAt(o object.Object, v *object.Volume, h heldData) *object.PersistentVolume {
 	if v.Volume != "" {
-		return n.d.volumeAfter(object.Ref{Kind: object.KindVolume, Namespace: o.Head().Namespace, Name: v.Volume})
+		ref := object.Ref{Kind: object.KindVolume, Namespace: o.Head().Namespace, Name: v.Volume}
+		if _, exists := n.d.v.Get(ref); !exists && n.d.desired[ref] == nil {
+			return nil // the check of references reports it
+		}
+		return n.d.volumeAfter(ref)
 	}
 	if v.Size == 0 {
 		return nil

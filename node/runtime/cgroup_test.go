@@ -46,7 +46,7 @@ func TestCountersOfBothVersions(t *testing.T) {
 				}
 			}
 			got, err := c.stats("c")
-			if want := (container.Stats{CPU: 1500 * time.Millisecond, Memory: 8_000_000, PIDs: 4, OOMs: 2}); err != nil || got != want {
+			if want := (container.Stats{CPU: 1500 * time.Millisecond, Memory: 8_000_000, PIDs: 4, OOMs: 2, Resident: 8_000_000}); err != nil || got != want {
 				t.Errorf("%+v, %v; want %+v", got, err, want)
 			}
 			if _, err := c.stats("gone"); err == nil {

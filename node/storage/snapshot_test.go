@@ -295,7 +295,7 @@ func TestSnapshotOnAFullDisk(t *testing.T) {
 	v := volume("db", at(small))
 	write(t, filepath.Join(s.mustAttach(t, "pod1", v), "rows"), strings.Repeat("x", 14*mib))
 	err := s.Do(t.Context(), &v.Source, task(object.VolumeSnapshot, "first"))
-	if !errors.Is(err, unix.ENOSPC) {
+	if err == nil || !strings.Contains(err.Error(), "there is no room: it needs 14Mi") {
 		t.Errorf("%v", err)
 	}
 	if have := listSnapshots(t, s, v); have != "" {
