@@ -67,8 +67,14 @@ func create(t *testing.T, c *clustertest.Cluster, r object.Ref) {
 // start runs a controller with the rights of its name alone, until stop is called.
 func start(t *testing.T, c *clustertest.Cluster, reconcile func(context.Context, *operator.Instance[database]) error) (stop func()) {
 	t.Helper()
+	return startUntil(context.Background(), t, c, reconcile)
+}
+
+// startUntil is start with a context, whose end stops the controller without waiting for it.
+func startUntil(ctx context.Context, t *testing.T, c *clustertest.Cluster, reconcile func(context.Context, *operator.Instance[database]) error) (stop func()) {
+	t.Helper()
 	k := c.ClientOf(c.Identity("operator", object.RoleUser))
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan error, 1)
 	go func() { done <- operator.Run(ctx, k, "db", reconcile) }()
 	stop = sync.OnceFunc(func() {
@@ -147,7 +153,9 @@ func TestControllerSurvivesMasters(t *testing.T) {
 		}
 		return nil
 	}
-	stop := start(t, c, next)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	stop := startUntil(ctx, t, c, next)
 	create(t, c, shopDB)
 	if n := <-begun; n != 0 {
 		t.Fatalf("the first step begins at %d", n)
@@ -157,6 +165,7 @@ func TestControllerSurvivesMasters(t *testing.T) {
 	if n := <-begun; n != 0 {
 		t.Fatalf("after the leader's death a step begins at %d", n)
 	}
+	cancel() // before the step ends: otherwise it may lease the next item, which then waits for a minute
 	ended := make(chan struct{})
 	go func() { stop(); close(ended) }()
 	select {
