@@ -19,6 +19,21 @@ type carry struct {
 	at   *object.Range
 }
 
+// carryKeptData lets a move from a deleted set take the volumes along that the set has left.
+func (d *differ) carryKeptData(m *plan.Move, heir object.Object) {
+	t := object.TemplateOf(heir)
+	if _, exists := d.v.Get(m.To); exists || t == nil || d.desired[m.From] != nil || d.hasData(m.To) {
+		return
+	}
+	d.re.deleted[m.To] = m.From
+	for x := range d.v.VolumesOf(m.From) {
+		i := slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == x.Spec.As && v.Size != 0 })
+		if i >= 0 && d.isLeftBehind(x) {
+			d.re.carries = append(d.re.carries, carry{x.Ref(), object.NewOwnVolume(m.To, x.Spec.Member, x.Spec.Node, &t.Volumes[i]).Ref(), m.Range})
+		}
+	}
+}
+
 // planCarries plans the requests that have not been carried out yet. A rollback or a restore takes data back
 // to the volume that it came from.
 func (d *differ) planCarries() {

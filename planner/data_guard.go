@@ -28,6 +28,9 @@ type heldData struct {
 	dir      string
 }
 
+// isExpected reports whether the volume has no data yet, but may get some before the plan takes effect.
+func (h *heldData) isExpected() bool { return h.volume != nil && !hasBeenUsed(h.volume) }
+
 // dataLoss is data whose path gets an empty volume.
 type dataLoss struct {
 	heldData
@@ -48,9 +51,12 @@ func writtenMounts(t *object.PodTemplate, f func(path string, v *object.Volume))
 }
 
 // hasBeenUsed reports whether a volume may have data.
-func hasBeenUsed(x *object.PersistentVolume) bool { return x.Spec.Node != "" && !x.Destroyed() }
+func hasBeenUsed(x *object.PersistentVolume) bool {
+	return x.Created > 0 && x.Spec.Node != "" && !x.Destroyed()
+}
 
-// dataOf returns the data of a current workload, including that of members which are scaled away.
+// dataOf returns the data of a current workload, including that of members which are scaled away, and of
+// pods that it has yet to start.
 func (d *differ) dataOf(o object.Object) (out []heldData) {
 	t := object.TemplateOf(withTemplate(d.v, o))
 	if t == nil || len(t.Volumes) == 0 {
@@ -60,19 +66,59 @@ func (d *differ) dataOf(o object.Object) (out []heldData) {
 	writtenMounts(t, func(path string, v *object.Volume) {
 		switch {
 		case v.Volume != "":
-			if x, ok := state.Find[*object.PersistentVolume](d.v, object.Ref{Kind: object.KindVolume, Namespace: o.Head().Namespace, Name: v.Volume}); ok && hasBeenUsed(x) {
+			if x, ok := state.Find[*object.PersistentVolume](d.v, object.Ref{Kind: object.KindVolume, Namespace: o.Head().Namespace, Name: v.Volume}); ok && (hasBeenUsed(x) || !x.Destroyed() && startsPods(o)) {
 				out = append(out, heldData{workload: o, path: path, node: x.Spec.Node, volume: x})
 			}
 		case v.Size != 0:
-			for x := range d.v.VolumesOf(o.Ref()) {
-				if x.Spec.As == v.Name && hasBeenUsed(x) {
-					out = append(out, heldData{workload: o, path: path, member: x.Spec.Member, node: x.Spec.Node, volume: x})
-				}
+			for _, x := range d.ownVolumesAs(o, v) {
+				out = append(out, heldData{workload: o, path: path, member: x.Spec.Member, node: x.Spec.Node, volume: x})
 			}
 		case v.HostPath != "" && object.SameDirectory([]string{v.HostPath}, directories) != "":
 			out = append(out, d.directoryData(heldData{workload: o, path: path, node: "NODE", dir: v.HostPath})...)
 		}
 	})
+	return out
+}
+
+// startsPods reports whether a workload has pods without being asked for a run.
+func startsPods(o object.Object) bool {
+	w, ok := o.(object.Workload)
+	if !ok {
+		return false
+	}
+	n, _ := w.Pods()
+	return n > 0 || w.PerNode()
+}
+
+// ownVolumesAs returns the volumes of a set with a label: those with data, and those that its pods have yet to
+// get. The latter are not stored objects.
+func (d *differ) ownVolumesAs(o object.Object, v *object.Volume) (out []*object.PersistentVolume) {
+	have := map[ownVolume]bool{}
+	for x := range d.v.VolumesOf(o.Ref()) {
+		if x.Spec.As == v.Name && hasBeenUsed(x) {
+			out, have[ownVolumeOf(o.Ref(), v.Name, x.Spec.Member, x.Spec.Node)] = append(out, x), true
+		}
+	}
+	expect := func(member int, node string) {
+		if !have[ownVolumeOf(o.Ref(), v.Name, member, node)] {
+			x := object.NewOwnVolume(o.Ref(), member, node, v)
+			x.Spec.Node = node
+			out = append(out, x)
+		}
+	}
+	switch set := o.(type) {
+	case *object.StatefulSet:
+		for member := range set.Spec.Replicas {
+			expect(member, "")
+		}
+	case *object.DaemonSet:
+		runsOn := set.NodeFilter()
+		for n := range state.All[*object.Node](d.v, object.KindNode) {
+			if runsOn(n) {
+				expect(0, n.Name)
+			}
+		}
+	}
 	return out
 }
 
@@ -155,9 +201,11 @@ func (n *volumeIndex) lossesOfKeptData() (out []dataLoss) {
 				return
 			}
 			var left []*object.PersistentVolume
-			for x := range n.d.v.VolumesOf(ref) {
-				if n.d.isLeftBehind(x) {
-					left = append(left, x)
+			for _, set := range []object.Ref{ref, n.d.re.deleted[ref]} {
+				for x := range n.d.v.VolumesOf(set) {
+					if n.d.isLeftBehind(x) {
+						left = append(left, x)
+					}
 				}
 			}
 			for _, x := range renamed() {
@@ -210,7 +258,7 @@ func ownVolumeOf(of object.Ref, as string, member int, node string) ownVolume {
 // them gets the data itself.
 func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first dataLoss, found bool) {
 	for _, heir := range heirs {
-		if set, ok := heir.Object.(*object.StatefulSet); ok && gone && h.member >= max(set.Spec.Replicas, 1) {
+		if set, ok := heir.Object.(*object.StatefulSet); ok && (gone || h.isExpected()) && h.member >= max(set.Spec.Replicas, 1) {
 			continue
 		}
 		loss, empty, filled := dataLoss{heldData: h, heir: heir, gone: gone}, false, false
@@ -222,7 +270,9 @@ func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first
 			switch x := n.volumeAt(heir.Object, v, h); {
 			case x == nil:
 				empty = empty || n.d.startsElsewhere(heir.Object, v, h, gone)
-			case h.volume != nil && (x.Ref() == h.volume.Ref() && x.Created > 0 || x.Spec.From == h.volume.Ref()), h.volume == nil && x.Spec.Source.Imported:
+			case h.volume == nil && x.Spec.Source.Imported,
+				h.volume != nil && (x.Ref() == h.volume.Ref() && x.Created > 0 || x.Spec.From == h.volume.Ref()),
+				h.isExpected() && !gone && v.Size != 0 && v.Name == h.volume.Spec.As:
 				kept = true
 			case hasContent(x):
 				filled = true
@@ -257,7 +307,7 @@ func (d *differ) startsElsewhere(o object.Object, v *object.Volume, h heldData, 
 	case v.HostPath == "" || !h.volume.Spec.Source.Imported || o.Ref().Kind.PerNode():
 		return false
 	}
-	runsOn := (&object.DaemonSet{Spec: object.DaemonSetSpec{Pod: *object.TemplateOf(o)}}).NodeFilter()
+	runsOn := object.TemplateOf(o).NodeFilter(o.Ref().Kind)
 	for n := range state.All[*object.Node](d.v, object.KindNode) { // the directory is on one node only
 		if n.Name != h.node && runsOn(n) {
 			return true
@@ -377,6 +427,9 @@ func (d *differ) describeLosses(list []dataLoss) string {
 	if l.volume != nil {
 		has = "the data of " + l.volume.Ref().Address()
 	}
+	if l.isExpected() {
+		has = l.volume.Ref().Address() + ", which a pod may still write before this plan takes effect"
+	}
 	who := "it has"
 	if l.workload == l.heir.Object {
 		who = "it had"
@@ -415,7 +468,10 @@ func (d *differ) carryingBlocks(list []dataLoss) (blocks string) {
 		if l.volume != nil {
 			id = l.volume.Ref().String()
 		}
-		taken[l.empty.Ref()] = true
+		if taken[l.empty.Ref()] = true; l.isExpected() && l.volume.Created == 0 {
+			blocks += emptyImport(l.empty)
+			continue
+		}
 		blocks += fmt.Sprintf("import {\n  to = %s\n  id = %q\n}\n", l.empty.Ref().Address(), id)
 	}
 	return blocks
@@ -440,10 +496,15 @@ func (d *differ) freshStartBlocks(list []dataLoss) string {
 		if l.empty == nil || l.volume != nil && l.volume.Instance.IsZero() && !declared(l.volume.DeclaredAt()) {
 			blocks = append(blocks, removed(l.volume.DeclaredAt(), l.volume.Ref()))
 		} else {
-			blocks = append(blocks, fmt.Sprintf("import {\n  to    = %s\n  empty = true\n}\n", l.empty.Ref().Address()))
+			blocks = append(blocks, emptyImport(l.empty))
 		}
 	}
 	return strings.Join(slices.Compact(blocks), "")
+}
+
+// emptyImport returns the block that confirms that a volume starts empty.
+func emptyImport(x *object.PersistentVolume) string {
+	return fmt.Sprintf("import {\n  to    = %s\n  empty = true\n}\n", x.Ref().Address())
 }
 
 // refuseDestroyedData refuses a rollback or a restore that creates a volume again while its data can still

@@ -21,7 +21,7 @@ func restartsOf(v *state.Snapshot, p *object.Plan) []object.Restart {
 	var out []object.Restart
 	for i := range p.Changes {
 		if after := p.Changes[i].After; !after.IsZero() {
-			out = append(out, controller.Restarts(v, after.Object)...)
+			out = append(out, controller.Restarts(v, after.Object, p.Runs(&p.Changes[i]))...)
 		}
 	}
 	if len(out) == 0 {
@@ -188,8 +188,11 @@ func describeRestarts(e object.Effects) string {
 	var list []string
 	for _, x := range e.Restarts {
 		why := "it reads " + x.Cause.Address()
-		if x.Cause.Kind == object.KindNode {
+		switch x.Cause.Kind {
+		case object.KindNode:
 			why = x.Cause.Address() + " changes"
+		case object.KindJob:
+			why = x.Cause.Address() + " needs its volume"
 		}
 		if x.Exempt != "" {
 			why += " (its failure does not revert the apply: " + x.Exempt + ")"

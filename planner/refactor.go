@@ -18,11 +18,12 @@ type refactorings struct {
 	forgets  map[object.Ref]bool
 	imports  map[object.Ref]*plan.Import
 	carries  []carry
+	deleted  map[object.Ref]object.Ref // by To: the deleted set whose kept data a move takes along
 }
 
 // resolveRefactorings checks the moves, removals and imports of the request against the state.
 func (d *differ) resolveRefactorings() {
-	d.re = refactorings{from: map[object.Ref]*plan.Move{}, away: map[object.Ref]*plan.Move{}, explicit: map[object.Ref]bool{}, forgets: map[object.Ref]bool{}, imports: map[object.Ref]*plan.Import{}}
+	d.re = refactorings{from: map[object.Ref]*plan.Move{}, away: map[object.Ref]*plan.Move{}, explicit: map[object.Ref]bool{}, forgets: map[object.Ref]bool{}, imports: map[object.Ref]*plan.Import{}, deleted: map[object.Ref]object.Ref{}}
 	if d.r.Destroy {
 		return
 	}
@@ -53,6 +54,9 @@ func (d *differ) resolveRefactorings() {
 		}
 		x := d.desired[m.To]
 		was, there := d.v.Get(m.From)
+		if x != nil && !there {
+			d.carryKeptData(m, x.Object)
+		}
 		if x == nil || !there || !d.owns(was) {
 			continue // done already, or never needed
 		}

@@ -36,6 +36,7 @@ func (c *check) checkStorage(v *state.Snapshot, p *object.Plan) {
 			}
 		}
 		c.checkMovedServer(v, x)
+		c.warnOfTakenVolumeNames(v, x)
 		if (x.Ref.Kind == object.KindStatefulSet || x.Ref.Kind == object.KindDaemonSet) && (x.Before.IsZero() || x.Before.Head().Stack == x.Stack()) {
 			c.refuseForeignData(v, x)
 		}
@@ -82,6 +83,27 @@ func (c *check) checkMovedServer(v *state.Snapshot, x *object.PlannedChange) {
 	if class, ok := x.After.Object.(*object.VolumeClass); ok {
 		if pods := v.PodsOnMovedServer(class); len(pods) > 0 {
 			c.fail(x.Ref, "nfs", "Volumes are mounted", "Pods would go on writing to the old place, and their successors would miss that: %s. Stop them first, for example with replicas = 0, then copy the data, and then change the class.", describePods(pods))
+		}
+	}
+}
+
+// warnOfTakenVolumeNames warns of a new member whose volume cannot get its usual name, because that of a
+// renamed set still has it. Whatever mounts that name does not get the new member's data.
+func (c *check) warnOfTakenVolumeNames(v *state.Snapshot, x *object.PlannedChange) {
+	set, ok := x.After.Object.(*object.StatefulSet)
+	if !ok || x.Op() != object.OpCreate {
+		return
+	}
+	for i := range set.Spec.Pod.Volumes {
+		own := &set.Spec.Pod.Volumes[i]
+		for member := 0; own.Size != 0 && member < set.Spec.Replicas && !c.hasMemberVolume(set.Ref(), member, own.Name); member++ {
+			name := object.NewMemberVolume(set.Ref(), member, own).Ref()
+			if have, ok := state.Find[*object.PersistentVolume](v, name); ok && have.Spec.Of != set.Ref() && c.after.get(have.Spec.Of) != nil {
+				c.warn(x.Ref, "", "Volume name is taken", "%s is the data of %s, so the volume of the new member gets a name with a suffix. "+
+					"Workloads that mount %q, such as backup jobs, do not get the new member's data. After the apply, berth volume list shows its name.",
+					name.Address(), have.Spec.Of.Address(), name.Name)
+				break
+			}
 		}
 	}
 }
@@ -290,7 +312,7 @@ func (c *check) users(x *object.PersistentVolume) []user {
 		if x.Spec.Of == u.ref {
 			u.pods = 1 // the member that it was made for
 		}
-		u.writes = slices.ContainsFunc(w.Template().Persistent(), func(m object.PodVolume) bool { return m.Volume == x.Name && !m.ReadOnly })
+		u.writes = state.Writes(w.Workload, x)
 		out = append(out, u)
 	}
 	return out
@@ -313,21 +335,27 @@ func (c *check) checkVolume(v *state.Snapshot, r object.Ref) {
 		return
 	}
 	writers := slices.DeleteFunc(c.users(x), func(u user) bool { return !u.writes || u.pods == 0 })
-	cure := "`shared = true` there if they have to at the same time, `read_only = true` at the mount of what only reads."
 	for _, u := range writers {
 		if u.pods > 1 {
-			c.fail(u.ref, "", "Several pods would write one volume", "%s is written by the %d pods of %s, and one pod may at a time. %s", r.Address(), u.pods, u.ref.Address(), cure)
+			c.fail(u.ref, "", severalWriters, "%s is written by the %d pods of %s, and one pod may at a time. %s", r.Address(), u.pods, u.ref.Address(), writersAdvice)
 			return
 		}
 	}
-	// Jobs wait for each other; a workload that does not end would block them forever.
-	if i := slices.IndexFunc(writers, func(u user) bool { return !u.waits }); i >= 0 && len(writers) > 1 {
+	// Jobs wait for each other; a workload that does not end would block them forever, unless it takes turns.
+	if i := slices.IndexFunc(writers, func(u user) bool { return !u.waits }); i >= 0 {
+		lasting := c.after.get(writers[i].ref)
+		writers = slices.DeleteFunc(writers, func(u user) bool {
+			job, ok := c.after.get(u.ref).(*object.Job)
+			return ok && state.TakesTurns(x, lasting, job)
+		})
+	}
+	if len(writers) > 1 && slices.ContainsFunc(writers, func(u user) bool { return !u.waits }) {
 		names := make([]string, len(writers))
 		for n, u := range writers {
 			names[n] = u.ref.Address()
 		}
 		last := len(names) - 1
-		c.fail(r, "", "Several pods would write one volume", "%s is written by %s and %s, and one pod may at a time. %s", r.Address(), strings.Join(names[:last], ", "), names[last], cure)
+		c.fail(r, "", severalWriters, "%s is written by %s and %s, and one pod may at a time. %s", r.Address(), strings.Join(names[:last], ", "), names[last], writersAdvice)
 	}
 }
 

@@ -38,6 +38,11 @@ func (d *differ) collectVolumes() {
 	for _, x := range d.r.Removals {
 		said[x.Ref] = x.Data && d.desired[x.Ref] == nil
 	}
+	for _, o := range d.current { // the parts of an instance share its fate
+		if in := o.Head().Instance; said[in] && d.desired[o.Ref()] == nil && d.re.away[o.Ref()] == nil {
+			said[o.Ref()] = true
+		}
+	}
 	for x := range state.All[*object.PersistentVolume](d.v, object.KindVolume) {
 		switch {
 		case d.r.Destroy && d.r.Data == object.DataDestroy:

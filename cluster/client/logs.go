@@ -38,7 +38,9 @@ func (l *notedLog) Read(b []byte) (n int, err error) {
 				if err != nil {
 					return 0, err
 				}
-				l.note(strings.TrimSuffix(text[1:], "\n"))
+				if text = strings.TrimSuffix(text[1:], "\n"); text != "" && l.note != nil { // an empty one is a ping
+					l.note(text)
+				}
 				continue
 			}
 			_, _ = l.in.Discard(1) // it is buffered

@@ -217,6 +217,34 @@ func TestSidecarIsNotToBlame(t *testing.T) {
 	}
 }
 
+func TestCrashingSidecarDoesNotStopTheWork(t *testing.T) {
+	w := newWorld(t, 2)
+	w.put(migrate("long:1", func(j *object.Job) {
+		proxy := j.Spec.Pod.Containers[0]
+		j.Spec.Manual, proxy.Name, proxy.Sidecar = true, "proxy", true
+		j.Spec.Pod.Containers = slices.Insert(j.Spec.Pod.Containers, 0, proxy)
+	}))
+	w.requestRun("a")
+	w.passTime(time.Minute)
+	for _, main := range []string{"running", "waiting"} {
+		p := w.pod("migrate-1-0")
+		loops := p.Clone().(*object.Pod)
+		loops.Status.Reason = object.ReasonCrashLoop
+		loops.Status.Containers = []object.ContainerStatus{
+			{Name: "proxy", State: "waiting", Restarts: 5, Reason: object.ReasonCrashLoop},
+			{Name: "main", State: main},
+		}
+		c := object.Changeset{Author: "test"}
+		c.UpdateStatus(p, loops)
+		w.dead[p.Spec.Node] = true // it says no more
+		w.apply(c)
+		w.passTime(time.Second)
+		if stopped := w.pod(p.Name).Spec.Stop; stopped != (main == "waiting") {
+			t.Errorf("with a main container that is %s, the pod is stopped: %t", main, stopped)
+		}
+	}
+}
+
 // Runs by hand that ended long ago wait for nothing.
 func TestRunByHandOfLongAgo(t *testing.T) {
 	w := newWorld(t, 2)

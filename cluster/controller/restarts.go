@@ -10,9 +10,11 @@ import (
 
 // Restarts returns the workloads whose pods the controllers stop or start when an object is written,
 // ordered by workload: the readers of a config map or secret, the workloads that a node's taints
-// evict, and the daemon sets that gain or lose a node. Plans list them, and revisions wait for them.
-func Restarts(v *state.Snapshot, after object.Object) []object.Restart {
-	if object.ReloadOf(after) == "" && after.Ref().Kind != object.KindNode {
+// evict, the daemon sets that gain or lose a node, and the workloads that give their volumes to a job
+// that runs. Plans list them, and revisions wait for them.
+func Restarts(v *state.Snapshot, after object.Object, runs bool) []object.Restart {
+	job, _ := after.(*object.Job)
+	if object.ReloadOf(after) == "" && after.Ref().Kind != object.KindNode && (job == nil || !runs) {
 		return nil
 	}
 	before, _ := v.Get(after.Ref())
@@ -22,7 +24,11 @@ func Restarts(v *state.Snapshot, after object.Object) []object.Restart {
 			out = append(out, object.Restart{Workload: r, Stack: w.Head().Stack, Cause: after.Ref(), Pods: pods, Exempt: exemption(w, after.Ref())})
 		}
 	}
-	if was, ok := before.(*object.Node); ok {
+	if job != nil {
+		for _, r := range yieldingWorkloads(v, job) {
+			add(r, 1)
+		}
+	} else if was, ok := before.(*object.Node); ok {
 		for r, pods := range podsAffectedBy(v, was, after.(*object.Node)) {
 			add(r, pods)
 		}
@@ -74,7 +80,7 @@ func exemption(w object.Workload, cause object.Ref) string {
 	switch want, have := w.Pods(); {
 	case !rolls:
 		return "it has no rollout to wait for"
-	case *r.Paused:
+	case *r.Paused && cause.Kind != object.KindJob:
 		return "it is paused, and restarts only when it is resumed"
 	case r.Status.Failed(), r.Status.Phase == object.RolloutStable && want > 0 && have.Ready == 0:
 		return "it has already failed"

@@ -74,7 +74,7 @@ func (a *revisionReconciler) awaitRestarts(written []*object.RevisionChange) {
 	var found []object.Restart
 	for _, c := range written {
 		if !c.After.IsZero() {
-			found = append(found, Restarts(a.v, c.After.Object)...)
+			found = append(found, Restarts(a.v, c.After.Object, c.Runs)...)
 		}
 	}
 	if len(found) == 0 {
@@ -136,13 +136,15 @@ func (a *revisionReconciler) restartHealth(x object.AwaitedRestart) gate {
 	if !ok {
 		return gate{}
 	}
-	if r, _ := w.Rollout(); *r.Paused {
+	if r, _ := w.Rollout(); *r.Paused && x.Cause.Kind != object.KindJob {
 		return gate{} // its pods stay as they are until its own people resume it
 	}
 	w = reconciled(a.v, w, a.now)
 	var g gate
 	if node, ok := a.get(x.Cause).(*object.Node); ok {
 		g = a.evictionHealth(w, node)
+	} else if job, ok := a.get(x.Cause).(*object.Job); ok {
+		g = a.turnHealth(w, job)
 	} else if slices.Contains(w.Template().ReadRefs(x.Workload.Namespace), x.Cause) {
 		g = a.readerHealth(w)
 	}

@@ -23,18 +23,37 @@ func (a *revisionReconciler) destroyUnusedVolumes(now object.Object, c *object.R
 		return was != nil && x.Spec.Member < was.Spec.Replicas && (declares(was, x) || !declares(now, x))
 	}
 	for x := range a.v.VolumesOf(now.Ref()) {
-		if !stays(x) && !x.Destroyed() && !a.hasData(x) && !x.Spec.Source.Imported && a.moves.changeOf(x.Ref()) == nil {
+		switch {
+		case stays(x) || x.Destroyed() || a.moves.changeOf(x.Ref()) != nil:
+		case c.After.IsZero() && !x.Spec.Former.IsZero():
+			a.giveBack(x)
+		case !a.hasData(x) && !x.Spec.Source.Imported:
 			a.destroyUnused(x)
 		}
 	}
 }
 
+// giveBack returns an adopted volume to the set that it came from, unless that has got another one since.
+func (a *revisionReconciler) giveBack(x *object.PersistentVolume) {
+	for y := range a.v.VolumesOf(x.Spec.Former) {
+		if !y.Destroyed() && y.Spec.As == x.Spec.As && y.Spec.Member == x.Spec.Member && (y.Spec.Node == x.Spec.Node || !x.Spec.Of.Kind.PerNode()) {
+			return
+		}
+	}
+	after := x.Clone().(*object.PersistentVolume)
+	after.Spec.Of, after.Spec.Former = x.Spec.Former, object.Ref{}
+	a.Changes.Update(x, after)
+}
+
 // hasData reports whether a volume has data that would be missed. The controller of volumes may not have
 // seen the pods yet, and records a ready pod without a probe only after some time.
-func (a *revisionReconciler) hasData(x *object.PersistentVolume) bool {
-	for p := range a.v.PodsMounting(x.Ref()) {
-		writes := slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool { return v.Volume == x.Name && !v.ReadOnly })
-		if writes && (p.Status.Phase == object.PodSucceeded || p.Status.Ready && !p.IsRun() && maxRestarts(p) == 0) {
+func (w *work) hasData(x *object.PersistentVolume) bool {
+	for p := range w.v.PodsMounting(x.Ref()) {
+		works := p.Status.Ready
+		if p.IsRun() { // it may succeed before it is stopped
+			works = p.Spec.Node != "" && !p.Terminal() && p.Status.Reason == ""
+		}
+		if p.Writes(x.Name) && (p.Status.Phase == object.PodSucceeded || works && maxRestarts(p) == 0) {
 			return true
 		}
 	}
@@ -43,7 +62,9 @@ func (a *revisionReconciler) hasData(x *object.PersistentVolume) bool {
 
 // destroyUnused destroys a volume in a revert, and says so.
 func (a *revisionReconciler) destroyUnused(x *object.PersistentVolume) {
-	a.Changes.Update(x, a.destroyedVolume(x))
+	after := a.destroyedVolume(x)
+	after.Spec.Unused = true
+	a.Changes.Update(x, after)
 	a.recordEvent(x.Ref(), levelInfo, "destroyed", "destroyed by the revert %s, because no ready pod and no successful job has written it", a.rev.Name)
 }
 
@@ -90,7 +111,7 @@ func (a *revisionReconciler) completeVolume(now, after *object.PersistentVolume)
 		after.Spec.Back, after.Spec.Size = after.Spec.Size, now.Spec.Size
 	}
 	if back {
-		after.Spec.Destroyed, after.Spec.Until = time.Time{}, time.Time{}
+		after.Spec.Destroyed, after.Spec.Until, after.Spec.Unused = time.Time{}, time.Time{}, false
 	}
 	if after.Stack != "" || !after.Spec.Of.IsZero() {
 		after.Spec.Stack = a.rev.Spec.Stack

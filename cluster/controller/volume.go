@@ -81,10 +81,12 @@ func (volumes) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (Resu
 	s := &volumeReconciler{work: w, x: x, spec: x.Spec}
 	s.setSource()
 	s.finishCarry()
+	s.keepIfUsed()
 	if !s.spec.Destroyed.IsZero() && s.removeDestroyed() || s.spec.Destroyed.IsZero() && s.restore() {
 		return w.result()
 	}
 	s.grantTask()
+	s.makeWayForJob()
 	s.noteInUse()
 	if !equalSpec(&s.spec, &x.Spec) {
 		after := x.Clone().(*object.PersistentVolume)
@@ -170,6 +172,15 @@ func sourceOf(x *object.PersistentVolume, class *object.VolumeClassSpec) object.
 	return out
 }
 
+// keepIfUsed takes back a revert's destruction of the volume if a pod has worked with it since.
+func (s *volumeReconciler) keepIfUsed() {
+	if s.spec.Unused && s.hasData(s.x) {
+		s.setReason("%s has been written", s.x.Name)
+		s.spec.Destroyed, s.spec.Until, s.spec.Unused = time.Time{}, time.Time{}, false
+		s.recordEvent(s.x.Ref(), levelInfo, "kept", "is kept after all, because a pod has worked with it during the revert")
+	}
+}
+
 // removeDestroyed takes the next step in deleting a destroyed volume: it gets another name, so that
 // a new volume can have the old one, and is deleted when it can no longer be restored. It reports
 // whether the volume's row has been replaced or deleted.
@@ -187,7 +198,7 @@ func (s *volumeReconciler) removeDestroyed() bool {
 	if s.spec.Was == "" {
 		after := s.x.Clone().(*object.PersistentVolume)
 		after.Spec = s.spec
-		after.Spec.Was, after.Spec.Writer = s.x.Name, object.VolumeWriter{}
+		after.Spec.Was, after.Spec.Writer, after.Spec.Unused = s.x.Name, object.VolumeWriter{}, false
 		after.Meta = object.Meta{Kind: object.KindVolume, Namespace: s.x.Namespace, Name: formerVolume(s.x), Labels: s.x.Labels}
 		s.setReason("%s was destroyed", s.x.Name)
 		s.Changes.Delete(s.x)
@@ -281,7 +292,7 @@ func (s *volumeReconciler) noteInUse() {
 	}
 	for p := range s.v.PodsMounting(s.x.Ref()) {
 		t := s.v.Template(p)
-		if t == nil || !slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool { return v.Volume == s.x.Name && !v.ReadOnly }) {
+		if t == nil || !p.Writes(s.x.Name) {
 			continue
 		}
 		ok, from := s.available(p, t.MinReadyTime())
@@ -313,7 +324,7 @@ func (w *work) newVolume(pod string, v *object.Volume, spec object.PersistentVol
 			after.Spec = spec
 			after.Spec.Source, after.Spec.Node = x.Spec.Source, x.Spec.Node
 		}
-		after.Spec.Of, after.Spec.Size = spec.Of, max(v.Size, x.Spec.Size)
+		after.Spec.Former, after.Spec.Of, after.Spec.Size = x.Spec.Of, spec.Of, max(v.Size, x.Spec.Size)
 		w.Changes.Update(x, after)
 		return ref.Name
 	}

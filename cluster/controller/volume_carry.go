@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"slices"
+
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -37,7 +39,7 @@ func (s *volumeReconciler) finishCarry() {
 	}
 	old, ok := state.Find[*object.PersistentVolume](s.v, s.spec.From)
 	if ok && old.Spec.Source.ID == s.spec.Source.ID {
-		if owner, _ := s.v.Get(old.Spec.Of); old.Stack != "" || owner != nil && object.UsesVolume(owner, old) {
+		if owner, _ := s.v.Get(old.Spec.Of); old.Stack != "" || hasOwnVolume(owner, old.Spec.As) {
 			return // a later revision has gone back to it
 		}
 		for p := range s.v.PodsMounting(old.Ref()) {
@@ -51,6 +53,12 @@ func (s *volumeReconciler) finishCarry() {
 	}
 	s.setReason("%s has the data of %s", s.x.Name, s.spec.From)
 	s.spec.From = object.Ref{}
+}
+
+// hasOwnVolume reports whether a set has a volume with a label for each pod, however many pods it has.
+func hasOwnVolume(set object.Object, as string) bool {
+	t := object.TemplateOf(set)
+	return t != nil && slices.ContainsFunc(t.Volumes, func(v object.Volume) bool { return v.Name == as && v.Size != 0 })
 }
 
 // hasTwin reports whether another volume, which is not destroyed, has the same data.

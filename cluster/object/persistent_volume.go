@@ -2,6 +2,7 @@ package object
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,12 +46,18 @@ type PersistentVolumeSpec struct {
 	// only the object goes, and the data stays where it lies: a directory whose import was
 	// reverted.
 	Destroyed time.Time `json:"destroyed,omitzero" hcl:"-"`
+	// Unused says that a revert has destroyed it because it had no data. It is kept after all if one of its
+	// pods works before it has ended.
+	Unused bool `json:"unused,omitempty" hcl:"-" older:"omit"`
 	// Was is the name that it had before it was destroyed: another volume may have that now.
 	Was   string    `json:"was,omitempty" hcl:"-"`
 	Until time.Time `json:"until,omitzero" hcl:"-"`
 	// From is the volume whose data this one has taken over. Both name the same data until the revision is
 	// healthy, so that a revert can go back to the first.
 	From Ref `json:"from,omitzero" hcl:"-" older:"omit"`
+	// Former is the deleted set whose volume this was until a set adopted it by its name. If that one is
+	// reverted, the volume goes back.
+	Former Ref `json:"former,omitzero" hcl:"-" older:"omit"`
 	// Found says that a node had the data and the masters did not know it.
 	Found bool `json:"found,omitempty" hcl:"-" older:"omit"`
 	// Task is what its node is to do next with the data.
@@ -228,4 +235,9 @@ type PodVolume struct {
 // Ref returns the volume's reference.
 func (v *PodVolume) Ref(namespace string) Ref {
 	return Ref{Kind: KindVolume, Namespace: namespace, Name: v.Volume}
+}
+
+// Writes reports whether the pod mounts a persistent volume for writing.
+func (o *Pod) Writes(volume string) bool {
+	return slices.ContainsFunc(o.Spec.Volumes, func(m PodVolume) bool { return m.Volume == volume && !m.ReadOnly })
 }

@@ -20,6 +20,9 @@ func Concerns(e state.Event) bool {
 	case object.KindVolume: // a pod may wait for its source, or for the end of a task
 		return e.Part != object.PartStatus || e.After.(*object.PersistentVolume).Spec.Task != nil
 	}
+	if endsTurn(e) {
+		return true
+	}
 	if k := e.Ref.Kind; e.Part != object.PartStatus && e.Before != nil && (k == object.KindStatefulSet || k == object.KindDeployment) {
 		return len(object.TemplateOf(e.Before).Persistent()) > 0 // its reservations may end
 	}

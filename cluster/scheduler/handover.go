@@ -56,7 +56,7 @@ func (s *volumeState) nodesToAvoid(p *object.Pod, dirs []string) []conflictingPo
 			continue
 		}
 		for q := range s.v.PodsMounting(x.Ref()) {
-			if q.Spec.Node != "" && q.Ref() != p.Ref() && !q.Over() && slices.ContainsFunc(q.Spec.Volumes, func(m object.PodVolume) bool { return m.Volume == x.Name && !m.ReadOnly }) {
+			if q.Spec.Node != "" && q.Ref() != p.Ref() && !q.Over() && q.Writes(x.Name) {
 				out = append(out, conflictingPod{x.Spec.Node, q})
 				break
 			}

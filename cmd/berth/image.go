@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/node/ociarchive"
 )
@@ -53,7 +54,18 @@ func (c *ImageImportCmd) Run(s *session) error {
 	if len(nodes) == 0 {
 		return &object.Error{Code: object.CodeUnavailable, Message: "no node is ready to take the image", Hint: "See: berth node list"}
 	}
+	warnOfSkippedNodes(s, cl, nodes)
 	return errors.Join(errs...)
+}
+
+// warnOfSkippedNodes names the nodes that were not ready for an import.
+func warnOfSkippedNodes(s *session, cl *client.Client, reached []object.NodeImages) {
+	all, _ := client.List[*object.Node](s.ctx, cl, object.KindNode, client.ListOptions{}) // the import has succeeded without this
+	for _, n := range all {
+		if !slices.ContainsFunc(reached, func(x object.NodeImages) bool { return x.Node == n.Name }) {
+			fmt.Fprintf(s.stderr, "Warning: node %s is %s and did not get the image. Import it again when the node is ready.\n", n.Name, n.Status.Condition)
+		}
+	}
 }
 
 // ImageListCmd is `berth image list`.

@@ -195,7 +195,6 @@ func (a *Agent) serveLogs(w http.ResponseWriter, r *http.Request) {
 	}
 	q.Pod = worker.key
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	out := http.NewResponseController(w)
 	lines := logText{notes: flag(r, "notes"), times: flag(r, "times")}
 	if lines.times {
 		w.Header().Set(object.LogTimesHeader, "true")
@@ -203,25 +202,20 @@ func (a *Agent) serveLogs(w http.ResponseWriter, r *http.Request) {
 	if lines.notes {
 		w.Header().Set(object.LogNotesHeader, "true")
 	}
-	begun := false
+	out := &logWriter{w: w, text: lines}
+	if q.Follow && lines.notes && flag(r, "pings") {
+		defer out.ping(r.Context(), idleTime)()
+	}
 	for line, err := range a.cfg.Runtime.Logs(r.Context(), q) {
 		if err != nil {
-			if r.Context().Err() != nil {
-				return
-			}
-			if !begun {
-				fail(w, err)
+			if r.Context().Err() != nil || out.refuse(err) {
 				return
 			}
 			a.log.Warn("cannot read the rest of a log", "pod", ref.String(), "container", name, "error", err)
 			panic(http.ErrAbortHandler) // aborts the connection, so that the client does not take this for the end of the log
 		}
-		begun = true
-		if _, err := w.Write(lines.format(line)); err != nil {
+		if out.write(line, q.Follow && !line.More) != nil {
 			return
-		}
-		if q.Follow && !line.More {
-			_ = out.Flush()
 		}
 	}
 }

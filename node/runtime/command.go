@@ -14,15 +14,17 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/berthdev/berth/node/runtime/container"
 	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/pkg/cio"
 	"github.com/containerd/errdefs"
 	specs "github.com/opencontainers/runtime-spec/specs-go"
 	"golang.org/x/sys/unix"
+
+	"github.com/berthdev/berth/node/runtime/container"
 )
 
 const (
+	execStart   = 30 * time.Second // a busy node needs several seconds
 	execCleanup = 10 * time.Second
 	// endedTime is how long Run waits for the exit of the container after its command was killed.
 	endedTime = time.Second
@@ -63,7 +65,7 @@ func (r *Runtime) run(ctx context.Context, id string, c container.Command, how s
 	// then killed.
 	waiting, stopWaiting := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopWaiting()
-	making, made := context.WithTimeout(waiting, execCleanup)
+	making, made := context.WithTimeout(waiting, execStart)
 	defer made()
 	spec, task, err := r.process(making, m)
 	if err != nil {

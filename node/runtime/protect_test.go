@@ -63,7 +63,7 @@ func TestTheNodeIsProtected(t *testing.T) {
 	})
 
 	t.Run("containers together stay within the memory of the node", func(t *testing.T) {
-		if load, err := r.Limit(160 << 20); err != nil || load.MemoryLimit != 160<<20 || load.PIDsLimit >= mostProcesses() {
+		if load, err := r.Limit(160 << 20); err != nil || load.MemoryLimit != 160<<20 || load.PIDsLimit != processesForPods() {
 			t.Fatalf("%+v, %v", load, err)
 		}
 		p := w.For(t)

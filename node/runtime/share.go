@@ -36,8 +36,8 @@ func (r *Runtime) Limit(memory int64) (load container.Load, err error) {
 	if load.PIDs, err = number(c.file("pids", "", "pids.current")); err != nil {
 		return load, err
 	}
-	most := mostProcesses()
-	load.PIDsLimit, err = approach(c.file("pids", "", "pids.max"), most/10*9, load.PIDs+most/10)
+	most := processesForPods()
+	load.PIDsLimit, err = approach(c.file("pids", "", "pids.max"), most, load.PIDs+most/10)
 	return load, err
 }
 
@@ -55,15 +55,16 @@ func approach(file string, want, floor int64) (int64, error) {
 	return next, os.WriteFile(file, []byte(strconv.FormatInt(next, 10)), 0)
 }
 
-// mostProcesses returns how many processes and threads the kernel allows.
-func mostProcesses() int64 {
+// processesForPods returns how many of the processes and threads that the kernel allows are for pods. The
+// reserve includes the lowest 300 IDs, which the kernel never uses twice.
+func processesForPods() int64 {
 	most := int64(1 << 22)
 	for _, name := range []string{"pid_max", "threads-max"} {
 		if n, err := number("/proc/sys/kernel/" + name); err == nil {
 			most = min(most, n)
 		}
 	}
-	return most
+	return max(most-max(most/10, 1024), most/2)
 }
 
 // Written returns the disk space of the files that a container has changed in its own file system. Each file

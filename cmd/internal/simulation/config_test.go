@@ -32,6 +32,7 @@ type block struct {
 	inModule  bool     // it is in the stack's module
 	formers   []string // its earlier addresses, the oldest first
 	imported  bool
+	migrates  bool   // a job that takes turns with the writer of its volume
 	repeat    string // its count or for_each attribute
 	body      string // attributes that never change
 	typeName  string // of an instance

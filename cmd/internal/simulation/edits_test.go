@@ -42,6 +42,7 @@ var (
 		{"import", 6, editor.adopt},
 		{"resize", 3, editor.resize},
 		{"relabel a volume", 4, editor.relabelVolume},
+		{"add a migration", 3, editor.addMigration},
 		{"disconnect", 2, editor.disconnect},
 	}
 )
@@ -334,4 +335,23 @@ func (e editor) relabelVolume() *block {
 	}
 	b.own = next
 	return b
+}
+
+// addMigration gives a workload a volume, and a job that writes the volume before the workload does.
+func (e editor) addMigration() *block {
+	b := e.own(func(b *block) bool {
+		return b.is(object.KindDeployment, object.KindStatefulSet) && b.repeat == "" && !b.inModule
+	})
+	if b == nil {
+		return nil
+	}
+	const apart = 1 << 20 // from the IDs of other blocks
+	volume := &block{id: -e.id, kind: object.KindVolume, label: fmt.Sprint("data", e.id), namespace: b.namespace, size: 10, features: map[string]string{}}
+	job := &block{
+		id: -e.id - apart, kind: object.KindJob, label: fmt.Sprint("migrate", e.id), namespace: b.namespace, migrates: true,
+		version: 1, replicas: 1, uses: []use{{volume.id, asWritten}}, features: map[string]string{},
+	}
+	e.config.blocks = append(e.config.blocks, volume, job)
+	b.replicas, b.uses = 1, append(b.uses, use{volume.id, asWritten}, use{job.id, asDependency})
+	return job
 }

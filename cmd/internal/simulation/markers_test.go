@@ -71,8 +71,8 @@ func (w *world) markersAreFound(x *process) error {
 
 // giveUpMarkers forgets the markers in the volumes that a plan says it destroys.
 func (w *world) giveUpMarkers(before *state.Snapshot, p *object.Plan) {
-	for _, c := range p.DataThat(object.DataDestroyed) {
-		if x, ok := state.Find[*object.PersistentVolume](before, c.Volume); ok {
+	for i := range p.Changes {
+		if x, ok := state.Find[*object.PersistentVolume](before, p.Changes[i].Ref); ok && p.Changes[i].Op() == object.OpDelete {
 			maps.DeleteFunc(w.markers, func(_ dataPlace, m marker) bool { return m.volume == x.Spec.Source.ID })
 		}
 	}

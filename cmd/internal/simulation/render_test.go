@@ -328,7 +328,7 @@ func (r *renderer) uses(b *block, t *body) (first func(useForm, string) string) 
 // mayWrite reports whether a workload is written as a writer of a volume. A volume that is not
 // shared gets one writer with one pod in each stack; the masters have to refuse those of others.
 func (r *renderer) mayWrite(b, volume *block) bool {
-	if volume.body != "" {
+	if volume.body != "" || b.migrates {
 		return true
 	}
 	if r.written[volume.id] || b.is(object.KindDaemonSet) || b.repeat != "" || b.replicas > 1 && !b.is(object.KindPod) {

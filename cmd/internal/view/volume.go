@@ -51,7 +51,7 @@ func volumeUse(x *object.PersistentVolume, pods []*object.Pod) string {
 	}
 	var write, read, wait []string
 	for _, p := range pods {
-		writes := slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool { return v.Volume == x.Name && !v.ReadOnly })
+		writes := p.Writes(x.Name)
 		switch {
 		case p.Terminal() && !p.Holds():
 		case p.Spec.Node == "":

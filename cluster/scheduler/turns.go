@@ -1,0 +1,61 @@
+package scheduler
+
+import (
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// jobInTurn returns the job for which a pod has to leave a volume free; nil if there is none. See state.TakesTurns.
+func (s *volumeState) jobInTurn(x *object.PersistentVolume, p *object.Pod) *object.Job {
+	if p.Stack == "" || !x.Spec.Of.IsZero() {
+		return nil
+	}
+	for job := range state.All[*object.Job](s.v, object.KindJob, state.OfStack(p.Stack)) {
+		if !s.v.YieldsTo(p, x, job) {
+			continue
+		}
+		if job.Status.Phase == object.JobRunning || job.Health().State == object.HealthWaits || s.isReplacedLater(s.v.WorkloadOf(p), job) {
+			return job
+		}
+	}
+	return nil
+}
+
+// isReplacedLater reports whether the revision that has run a job has yet to change a workload. The workload's
+// old version does not start again on data that has been migrated for the new one.
+func (s *volumeState) isReplacedLater(workload object.Ref, job *object.Job) bool {
+	running := s.running.in(s.v)
+	at := slices.IndexFunc(running, func(r *object.Revision) bool {
+		return r.Name == job.Spec.Run && r.Status.Phase == object.RevisionRunning
+	})
+	w, ok := state.Find[object.Workload](s.v, workload)
+	if at < 0 || !ok {
+		return false
+	}
+	if _, have := w.Pods(); have.Observed != w.Head().Version {
+		return true // its controller has yet to replace the pod
+	}
+	return slices.ContainsFunc(running[at].Unwritten(), func(c *object.RevisionChange) bool { return c.Ref == workload && !c.Owns })
+}
+
+// endsTurn reports whether an event may end the wait of jobInTurn.
+func endsTurn(e state.Event) bool {
+	switch was := e.Before.(type) {
+	case *object.Job:
+		return len(was.Spec.Pod.Persistent()) > 0
+	case *object.Revision:
+		is, ok := e.After.(*object.Revision)
+		return ok && is.Status.Phase != was.Status.Phase
+	case object.Workload:
+		is, ok := e.After.(object.Workload)
+		if !ok || !e.Ref.Kind.Rolls() || len(is.Template().Persistent()) == 0 {
+			return false
+		}
+		_, before := was.Pods()
+		_, after := is.Pods()
+		return before.Observed != after.Observed
+	}
+	return false
+}
