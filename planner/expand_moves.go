@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
@@ -16,6 +17,7 @@ type currentInstances struct {
 	moved  map[object.Ref]*object.Instance // by the name that they get
 	blocks map[object.Ref]*object.Range    // of the moved blocks, by the same names
 	labels map[place]bool                  // pod labels that instances have kept from a former name
+	gone   []plan.Move                     // from instances that do not exist
 }
 
 // findCurrentInstances looks up the instances at the given positions of a desired state.
@@ -62,6 +64,8 @@ func findCurrentInstances(v *state.Snapshot, d *plan.Desired, at []int) currentI
 		}
 		if in != nil {
 			c.moved[m.To], c.blocks[m.To] = in, m.Range
+		} else if !desired[m.From] {
+			c.gone = append(c.gone, m)
 		}
 	}
 	return c
@@ -90,7 +94,10 @@ func (c currentInstances) labelNew(in *object.Instance) {
 // moves in this plan, or has moved in a revision that was superseded before it moved the parts.
 func (c currentInstances) partMoves(in object.Ref, made []plan.Object) []plan.Move {
 	was := c.of(in)
-	if was == nil || !slices.ContainsFunc(made, func(x plan.Object) bool { _, exists := c.v.Get(x.Object.Ref()); return !exists }) {
+	if was == nil {
+		return c.keptDataMoves(in, made)
+	}
+	if !slices.ContainsFunc(made, func(x plan.Object) bool { _, exists := c.v.Get(x.Object.Ref()); return !exists }) {
 		return nil
 	}
 	former := map[string]object.Object{}
@@ -104,6 +111,26 @@ func (c currentInstances) partMoves(in object.Ref, made []plan.Object) []plan.Mo
 		// With the same address, the part's own block gives it another name; see findRenames.
 		if o := former[withinInstance(x.Address)]; o != nil && o.Ref() != x.Object.Ref() && o.Head().DeclaredAt() != x.Address {
 			out = append(out, plan.Move{From: o.Ref(), To: x.Object.Ref(), Range: c.blocks[in]})
+		}
+	}
+	return out
+}
+
+// keptDataMoves returns the moves that give a new instance the data of a deleted one that a moved block names.
+// The names of parts begin with that of their instance.
+func (c currentInstances) keptDataMoves(in object.Ref, made []plan.Object) (out []plan.Move) {
+	for _, m := range c.gone {
+		for _, x := range made {
+			to := x.Object.Ref()
+			rest, ok := strings.CutPrefix(to.Name, in.Name)
+			if _, exists := c.v.Get(to); m.To != in || !ok || exists {
+				continue
+			}
+			from := object.Ref{Kind: to.Kind, Namespace: m.From.Namespace, Name: m.From.Name + rest}
+			o, exists := c.v.Get(from)
+			if to.Kind.HasPods() && !exists || to.Kind == object.KindVolume && exists && o.Head().Stack == "" {
+				out = append(out, plan.Move{From: from, To: to, Range: m.Range})
+			}
 		}
 	}
 	return out

@@ -154,3 +154,38 @@ func TestRoomOnSharedStorage(t *testing.T) {
 		}
 	}
 }
+
+// Data that only a node knows becomes a volume once, and never takes the name of another volume.
+func TestNodeReportsUnknownData(t *testing.T) {
+	w := newWorld(t, "m1")
+	w.write(volumeOn("n1", "known"))
+	report := object.Report{Node: "n1"}
+	for _, id := range []string{"default.known.1", "default.known.0123456789", "default.new.0123456789"} {
+		report.Found = append(report.Found, object.FoundVolume{Source: object.VolumeSource{ID: id}})
+	}
+	for range 2 {
+		if _, err := w.as("n1", "node").Report(t.Context(), report); err != nil {
+			t.Fatal(err)
+		}
+	}
+	volumes, err := client.List[*object.PersistentVolume](t.Context(), w.admin(), object.KindVolume, client.ListOptions{})
+	if err != nil || len(volumes) != 3 {
+		t.Fatalf("%d volumes, %v", len(volumes), err)
+	}
+	for i, want := range []string{"known", "known-found-", "new"} {
+		if x := volumes[i]; !strings.HasPrefix(x.Name, want) || x.Unclaimed() != (i > 0) || x.Spec.Node != "n1" {
+			t.Errorf("%s: %+v", x.Name, x.Spec)
+		}
+	}
+}
+
+func TestNodesLearnWhichImagesToKeep(t *testing.T) {
+	w := newWorld(t, "m1")
+	pod := object.PodTemplate{Containers: []object.Container{{Name: "c", Image: "nightly:1"}}}
+	w.write(&object.Job{Meta: object.Meta{Kind: object.KindJob, Namespace: "default", Name: "nightly"}, Spec: object.JobSpec{Manual: true, Pod: pod}})
+	if images, err := w.as("n1", "node").NeededImages(t.Context()); err != nil || !slices.Equal(images, []string{"nightly:1"}) {
+		t.Errorf("a job without pods needs %q, %v", images, err)
+	}
+	_, err := w.as("someone", "reader").NeededImages(t.Context())
+	wantCode(t, err, object.CodeForbidden)
+}

@@ -95,7 +95,7 @@ func (m *waveMoves) finish(mark int) {
 			if taken := a.get(x.to); taken != nil {
 				deletes.Delete(taken)
 			}
-			a.disown(e, x.to)
+			a.disown(e, x)
 		}
 		a.handOver(e, x)
 	}
@@ -127,7 +127,8 @@ func (a *revisionReconciler) handOver(e amender, m move) {
 
 // disown separates what an earlier object has left from the object that gets its name. Its pods end,
 // and its volumes are kept without an owner.
-func (a *revisionReconciler) disown(e amender, name object.Ref) {
+func (a *revisionReconciler) disown(e amender, m move) {
+	name := m.to
 	for o := range a.v.Owned(name) {
 		switch x := o.(type) {
 		case *object.Pod:
@@ -141,8 +142,19 @@ func (a *revisionReconciler) disown(e amender, name object.Ref) {
 		}
 	}
 	for x := range a.v.VolumesOf(name) {
+		if a.isPreparedFor(x, m) {
+			continue
+		}
 		amend(e, x, func(next *object.PersistentVolume) {
 			next.Spec.Of, next.Spec.Member, next.Spec.As = object.Ref{}, 0, ""
 		})
 	}
+}
+
+// isPreparedFor reports whether an earlier wave has given a volume its data for the set that gets a name now.
+func (a *revisionReconciler) isPreparedFor(x *object.PersistentVolume, m move) bool {
+	if old, ok := a.get(x.Spec.From).(*object.PersistentVolume); ok && old.Spec.Of == m.from {
+		return !x.Destroyed()
+	}
+	return x.Created > a.rev.Created && !x.Destroyed()
 }

@@ -87,16 +87,27 @@ func (a *revisionReconciler) awaitRestarts(written []*object.RevisionChange) {
 		}
 	}
 	awaits := slices.Clip(a.status.Awaits)
+	// Each sort of cause has its own condition, so a workload that is evicted and also rolls is awaited for both.
+	sortOf := func(workload, cause object.Ref) [2]object.Ref {
+		if cause.Kind != object.KindNode && cause.Kind != object.KindJob {
+			cause = object.Ref{}
+		}
+		return [2]object.Ref{workload, cause}
+	}
+	awaited := make(map[[2]object.Ref]bool, len(awaits))
 	for _, x := range awaits {
-		known[x.Workload] = true
+		awaited[sortOf(x.Workload, x.Cause)] = true
 	}
 	for _, x := range found {
-		if w, ok := a.get(x.Workload).(object.Workload); ok && x.Exempt == "" && !known[x.Workload] {
+		if known[x.Workload] || awaited[sortOf(x.Workload, x.Cause)] {
+			continue
+		}
+		if w, ok := a.get(x.Workload).(object.Workload); ok && x.Exempt == "" {
 			x.Exempt = exemption(reconciled(a.v, w, a.now), x.Cause) // an earlier wave may have broken it just now
 		}
 		// A reader that has failed is waited for all the same: the change may be its repair.
-		if !known[x.Workload] && (x.Exempt == "" || x.Cause.Kind != object.KindNode) {
-			known[x.Workload] = true
+		if x.Exempt == "" || x.Cause.Kind != object.KindNode {
+			awaited[sortOf(x.Workload, x.Cause)] = true
 			awaits = append(awaits, object.AwaitedRestart{Workload: x.Workload, Cause: x.Cause, Failing: x.Exempt != ""})
 		}
 	}

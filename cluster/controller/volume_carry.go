@@ -55,6 +55,12 @@ func (s *volumeReconciler) finishCarry() {
 	s.spec.From = object.Ref{}
 }
 
+// needsOutdatedVolume reports whether a pod of an older template would get a new volume whose label the set
+// no longer has. Its successor would not find that data, so the pod has to start with the set's own template.
+func needsOutdatedVolume(set object.Object, old *object.PodTemplate, has func(as string) bool) bool {
+	return slices.ContainsFunc(old.Volumes, func(v object.Volume) bool { return v.Size != 0 && !hasOwnVolume(set, v.Name) && !has(v.Name) })
+}
+
 // hasOwnVolume reports whether a set has a volume with a label for each pod, however many pods it has.
 func hasOwnVolume(set object.Object, as string) bool {
 	t := object.TemplateOf(set)

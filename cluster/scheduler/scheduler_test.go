@@ -643,3 +643,25 @@ func TestPodsWaitForThoseThatEnd(t *testing.T) {
 		t.Errorf("%+v", p.Status)
 	}
 }
+
+func TestImagesThatCannotBePulledDecideTheNode(t *testing.T) {
+	never := object.PodTemplate{Containers: []object.Container{{Name: "c", Image: "app@sha256:" + strings.Repeat("a", 64), Pull: "never"}}}
+	for _, holder := range []string{"n1", "n2", "none"} {
+		objects := []object.Object{writerOf("p"), template("t", never)}
+		for _, name := range []string{"n1", "n2"} {
+			n := disk(name, nil, nil)
+			if n.Status.Attributes["containerd"] = "1.7"; name == holder {
+				n.Status.Images = never.PinnedImages()
+			}
+			objects = append(objects, n)
+		}
+		r := New().Place(newWorld(t, objects...).v(), t0, 0)
+		if holder == "none" {
+			if len(r.Unplaced) != 1 || !strings.Contains(r.Unplaced[0].Reason, "berth image import") {
+				t.Errorf("without the image: %q, %+v", places(r), r.Unplaced)
+			}
+		} else if got := places(r); got != "p>"+holder {
+			t.Errorf("with the image on %s, the round placed %q", holder, got)
+		}
+	}
+}

@@ -11,7 +11,15 @@ import (
 
 // readAttributes returns the extended attributes of a file or directory, such as access lists and
 // capabilities. If the file system does not support them, there are none.
-func readAttributes(f *os.File) (map[string]string, error) {
+func readAttributes(f *os.File) (out map[string]string, err error) {
+	err = retryAsOwner(f, "", func() error {
+		out, err = listAttributes(f)
+		return err
+	})
+	return out, err
+}
+
+func listAttributes(f *os.File) (map[string]string, error) {
 	names, err := grow(func(b []byte) (int, error) { return unix.Flistxattr(int(f.Fd()), b) })
 	if err != nil || len(names) == 0 {
 		return nil, err
@@ -51,24 +59,17 @@ func grow(read func([]byte) (int, error)) ([]byte, error) {
 // writeAttributes sets extended attributes, except those that the file system cannot have.
 func writeAttributes(f *os.File, attributes map[string]string) error {
 	for name, value := range attributes {
-		if err := unix.Fsetxattr(int(f.Fd()), name, []byte(value), 0); err != nil && !errors.Is(err, unix.ENOTSUP) && !squashed(int(f.Fd()), err) {
+		if err := unix.Fsetxattr(int(f.Fd()), name, []byte(value), 0); err != nil && !errors.Is(err, unix.ENOTSUP) && !denied(int(f.Fd()), err) {
 			return fmt.Errorf("attribute %s of %s: %w", name, f.Name(), err)
 		}
 	}
 	return nil
 }
 
-// setOwner sets the owner of a file. Where an NFS server does not let root do that, the file keeps the
-// anonymous user as its owner.
+// setOwner sets the owner of a file, unless an NFS server denies that.
 func setOwner(f *os.File, uid, gid int) error {
-	if err := f.Chown(uid, gid); err != nil && !squashed(int(f.Fd()), err) {
+	if err := f.Chown(uid, gid); err != nil && !denied(int(f.Fd()), err) {
 		return err
 	}
 	return nil
-}
-
-// squashed reports whether an error comes from an NFS server that treats root as an ordinary user.
-func squashed(fd int, err error) bool {
-	var s unix.Statfs_t
-	return errors.Is(err, unix.EPERM) && unix.Fstatfs(fd, &s) == nil && s.Type == unix.NFS_SUPER_MAGIC
 }

@@ -88,7 +88,8 @@ func eachEntry(dir *os.File, step stepFunc, f func(name string, s *unix.Stat_t) 
 		names, err := dir.Readdirnames(listed)
 		for _, name := range names {
 			var s unix.Stat_t
-			if err := unix.Fstatat(int(dir.Fd()), name, &s, unix.AT_SYMLINK_NOFOLLOW); errors.Is(err, fs.ErrNotExist) {
+			stat := func() error { return unix.Fstatat(int(dir.Fd()), name, &s, unix.AT_SYMLINK_NOFOLLOW) }
+			if err := retryAsOwner(dir, "", stat); errors.Is(err, fs.ErrNotExist) {
 				continue
 			} else if err != nil {
 				return &fs.PathError{Op: "stat", Path: dir.Name() + "/" + name, Err: err}
@@ -111,7 +112,11 @@ func eachEntry(dir *os.File, step stepFunc, f func(name string, s *unix.Stat_t) 
 func openIn(dir *os.File, name string, flags int) (*os.File, error) {
 	path := dir.Name() + "/" + name
 	for {
-		fd, err := unix.Openat(int(dir.Fd()), name, flags|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+		var fd int
+		err := retryAsOwner(dir, name, func() (err error) {
+			fd, err = unix.Openat(int(dir.Fd()), name, flags|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_CLOEXEC, 0o600)
+			return err
+		})
 		if errors.Is(err, unix.EINTR) {
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -37,21 +38,29 @@ func copyInto(src *os.File, to string, step stepFunc) error {
 		return err
 	}
 	defer dst.Close()
-	c := copier{step: step, links: map[inode]string{}}
-	if err := c.directory(src, dst); err != nil {
+	c := copier{step: step, top: dst, links: map[inode]string{}}
+	if c.creator, err = newCreator(dst); err != nil {
+		return err
+	}
+	if err := errors.Join(c.directory(src, dst), c.admitOwners(dst)); err != nil {
 		return err
 	}
 	return unix.Syncfs(int(dst.Fd())) // a reported snapshot survives a power failure
 }
 
 type copier struct {
+	creator
 	step  stepFunc
-	links map[inode]string // paths of the copies of files with several names
+	top   *os.File
+	links map[inode]string // paths of the copies of files with several names, below top
 }
 
 func (c *copier) directory(src, dst *os.File) error {
+	if err := c.admitOwners(dst); err != nil {
+		return err
+	}
 	err := eachEntry(src, c.step, func(name string, s *unix.Stat_t) error {
-		if err := c.entry(src, dst, name, s); err != nil {
+		if err := c.as(int(s.Uid), int(s.Gid), func() error { return c.entry(src, dst, name, s) }); err != nil {
 			return fmt.Errorf("cannot copy %s/%s: %w", src.Name(), name, err)
 		}
 		return nil
@@ -71,9 +80,9 @@ func (c *copier) entry(src, dst *os.File, name string, s *unix.Stat_t) error {
 	if kind != unix.S_IFDIR && s.Nlink > 1 {
 		i := inode{s.Dev, s.Ino}
 		if first, ok := c.links[i]; ok {
-			return unix.Linkat(unix.AT_FDCWD, first, int(dst.Fd()), name, 0)
+			return unix.Linkat(int(c.top.Fd()), first, int(dst.Fd()), name, 0)
 		}
-		c.links[i] = dst.Name() + "/" + name
+		c.links[i] = "." + strings.TrimPrefix(dst.Name(), c.top.Name()) + "/" + name
 	}
 	switch kind {
 	case unix.S_IFDIR:
@@ -104,7 +113,7 @@ func (c *copier) entry(src, dst *os.File, name string, s *unix.Stat_t) error {
 			return err
 		}
 	}
-	if err := unix.Fchownat(int(dst.Fd()), name, int(s.Uid), int(s.Gid), unix.AT_SYMLINK_NOFOLLOW); err != nil && !squashed(int(dst.Fd()), err) {
+	if err := unix.Fchownat(int(dst.Fd()), name, int(s.Uid), int(s.Gid), unix.AT_SYMLINK_NOFOLLOW); err != nil && !denied(int(dst.Fd()), err) {
 		return err
 	}
 	if kind != unix.S_IFLNK {
@@ -184,7 +193,11 @@ func extentsOf(f *os.File, size int64) (extents []tarfile.Extent) {
 
 func readLink(dir *os.File, name string, size int64) (string, error) {
 	b := make([]byte, max(size+1, unix.PathMax))
-	n, err := unix.Readlinkat(int(dir.Fd()), name, b)
+	var n int
+	err := retryAsOwner(dir, "", func() (err error) {
+		n, err = unix.Readlinkat(int(dir.Fd()), name, b)
+		return err
+	})
 	if err != nil {
 		return "", err
 	}
@@ -257,7 +270,8 @@ func emptyDirectory(dir *os.File, step stepFunc) error {
 					return err
 				}
 			}
-			if err := unix.Unlinkat(int(dir.Fd()), name, flags); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			unlink := func() error { return unix.Unlinkat(int(dir.Fd()), name, flags) }
+			if err := retryAsOwner(dir, name, unlink); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return &fs.PathError{Op: "remove", Path: dir.Name() + "/" + name, Err: err}
 			}
 			return nil

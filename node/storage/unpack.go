@@ -29,7 +29,15 @@ func unpack(archive io.Reader, dir, like string, step stepFunc) error {
 		return err
 	}
 	defer root.Close()
+	made, err := root.Open(".")
+	if err != nil {
+		return err
+	}
+	defer made.Close()
 	u := &unpacker{root: root, step: step, buffer: make([]byte, 1<<20)}
+	if u.creator, err = newCreator(made); err != nil {
+		return err
+	}
 	top := &tar.Header{Name: ".", Mode: 0o755, ModTime: time.Now()}
 	var s unix.Stat_t
 	if unix.Stat(like, &s) == nil {
@@ -45,18 +53,19 @@ func unpack(archive io.Reader, dir, like string, step stepFunc) error {
 			if !slices.ContainsFunc(u.directories, func(h *tar.Header) bool { return path.Clean(h.Name) == "." }) {
 				u.directories = slices.Insert(u.directories, 0, top)
 			}
-			return u.finish()
+			return u.finish(made)
 		}
 		if err != nil {
 			return object.Errorf(object.CodeInvalid, object.Ref{}, "cannot read the archive: %w", err)
 		}
-		if err := u.add(h, t); err != nil {
+		if err := u.as(h.Uid, h.Gid, func() error { return u.add(h, t) }); err != nil {
 			return fmt.Errorf("entry %q of the archive: %w", h.Name, err)
 		}
 	}
 }
 
 type unpacker struct {
+	creator
 	root        *os.Root
 	step        stepFunc
 	directories []*tar.Header
@@ -98,7 +107,7 @@ func (u *unpacker) writeData(f *os.File, b []byte, at int64) error {
 		if to == from {
 			continue
 		}
-		if err := requireRoom(u.root.Name(), object.Bytes(to-from)); err != nil {
+		if err := u.as(0, 0, func() error { return requireRoom(u.root.Name(), object.Bytes(to-from)) }); err != nil {
 			return err
 		}
 		if _, err := f.WriteAt(b[from:to], at+int64(from)); err != nil {
@@ -127,8 +136,10 @@ func (u *unpacker) add(h *tar.Header, content io.Reader) error {
 		if err := u.root.MkdirAll(name, 0o700); err != nil {
 			return err
 		}
-		u.directories = append(u.directories, h)
-		return nil
+		if u.directories = append(u.directories, h); name == "." || !u.squashed {
+			return nil
+		}
+		return u.root.Chmod(name, 0o777) // as admitOwners does
 	}
 	if err := u.root.MkdirAll(path.Dir(name), 0o755); err != nil {
 		return err
@@ -174,7 +185,7 @@ func (u *unpacker) special(h *tar.Header, name string, create func(dir int, name
 	if err := create(dir, name); err != nil {
 		return err
 	}
-	if err := unix.Fchownat(dir, name, h.Uid, h.Gid, unix.AT_SYMLINK_NOFOLLOW); err != nil && !squashed(dir, err) {
+	if err := unix.Fchownat(dir, name, h.Uid, h.Gid, unix.AT_SYMLINK_NOFOLLOW); err != nil && !denied(dir, err) {
 		return err
 	}
 	if h.Typeflag != tar.TypeSymlink {
@@ -214,22 +225,23 @@ func finishEntry(f *os.File, h *tar.Header) error {
 }
 
 // finish sets owners, modes and times of directories, the innermost first.
-func (u *unpacker) finish() error {
+func (u *unpacker) finish(top *os.File) error {
 	for _, h := range slices.Backward(u.directories) {
-		d, err := u.root.Open(path.Clean(h.Name))
-		if err != nil {
-			return err
+		name, uid, gid := path.Clean(h.Name), h.Uid, h.Gid
+		if name == "." {
+			uid, gid = 0, 0 // who has created it
 		}
-		err = finishEntry(d, h)
-		d.Close()
+		err := u.as(uid, gid, func() error {
+			d, err := u.root.Open(name)
+			if err != nil {
+				return err
+			}
+			defer d.Close()
+			return finishEntry(d, h)
+		})
 		if err != nil {
 			return fmt.Errorf("entry %q of the archive: %w", h.Name, err)
 		}
 	}
-	top, err := u.root.Open(".")
-	if err != nil {
-		return err
-	}
-	defer top.Close()
-	return unix.Syncfs(int(top.Fd()))
+	return errors.Join(u.admitOwners(top), unix.Syncfs(int(top.Fd())))
 }
