@@ -28,7 +28,7 @@ func (d *differ) carryKeptData(m *plan.Move, heir object.Object) {
 	d.re.deleted[m.To] = m.From
 	for x := range d.v.VolumesOf(m.From) {
 		i := slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == x.Spec.As && v.Size != 0 })
-		if i >= 0 && d.isLeftBehind(x) {
+		if i >= 0 && x.Kept(d.r.Stack) && d.isLeftBehind(x) {
 			d.re.carries = append(d.re.carries, carry{x.Ref(), object.NewOwnVolume(m.To, x.Spec.Member, x.Spec.Node, &t.Volumes[i]).Ref(), m.Range})
 		}
 	}
@@ -104,10 +104,10 @@ func (d *differ) otherNames(x *object.PersistentVolume) []object.Ref {
 	return names[1:]
 }
 
-// isLeftBehind reports whether a volume has data of a deleted set of the stack, and no desired object uses it.
+// isLeftBehind reports whether a volume has data of a deleted set, and no desired object uses it.
 func (d *differ) isLeftBehind(x *object.PersistentVolume) bool {
 	_, owned := d.v.Get(x.Spec.Of)
-	return !owned && !x.Spec.Of.IsZero() && x.Kept(d.r.Stack) && hasBeenUsed(x) &&
+	return !owned && !x.Spec.Of.IsZero() && hasBeenUsed(x) &&
 		!slices.ContainsFunc(d.order, func(o *plan.Object) bool { return object.UsesVolume(o.Object, x) })
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -18,124 +17,12 @@ import (
 // startsEmpty is the summary of these errors, which are those of a guard.
 const startsEmpty = "Would begin without its data"
 
-// heldData is data that the pods of a workload write at a path.
-type heldData struct {
-	workload object.Object
-	path     string
-	member   int
-	node     string
-	volume   *object.PersistentVolume // nil: it is a directory of the node
-	dir      string
-}
-
-// isExpected reports whether the volume has no data yet, but may get some before the plan takes effect.
-func (h *heldData) isExpected() bool { return h.volume != nil && !hasBeenUsed(h.volume) }
-
 // dataLoss is data whose path gets an empty volume.
 type dataLoss struct {
 	heldData
 	heir  *plan.Object
 	gone  bool                     // the heir is a new workload, and the plan deletes the one with the data
 	empty *object.PersistentVolume // nil: an empty_dir, or a directory of another node
-}
-
-// writtenMounts calls f for each path at which a template writes a volume.
-func writtenMounts(t *object.PodTemplate, f func(path string, v *object.Volume)) {
-	for _, c := range slices.Concat(t.Init, t.Containers) {
-		for _, m := range c.Mounts {
-			if i := slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == m.Volume }); i >= 0 && !m.ReadOnly {
-				f(m.Path, &t.Volumes[i])
-			}
-		}
-	}
-}
-
-// hasBeenUsed reports whether a volume may have data.
-func hasBeenUsed(x *object.PersistentVolume) bool {
-	return x.Created > 0 && x.Spec.Node != "" && !x.Destroyed()
-}
-
-// dataOf returns the data of a current workload, including that of members which are scaled away, and of
-// pods that it has yet to start.
-func (d *differ) dataOf(o object.Object) (out []heldData) {
-	t := object.TemplateOf(withTemplate(d.v, o))
-	if t == nil || len(t.Volumes) == 0 {
-		return nil
-	}
-	directories := t.WritesDirectories()
-	writtenMounts(t, func(path string, v *object.Volume) {
-		switch {
-		case v.Volume != "":
-			if x, ok := state.Find[*object.PersistentVolume](d.v, object.Ref{Kind: object.KindVolume, Namespace: o.Head().Namespace, Name: v.Volume}); ok && (hasBeenUsed(x) || !x.Destroyed() && startsPods(o)) {
-				out = append(out, heldData{workload: o, path: path, node: x.Spec.Node, volume: x})
-			}
-		case v.Size != 0:
-			for _, x := range d.ownVolumesAs(o, v) {
-				out = append(out, heldData{workload: o, path: path, member: x.Spec.Member, node: x.Spec.Node, volume: x})
-			}
-		case v.HostPath != "" && object.SameDirectory([]string{v.HostPath}, directories) != "":
-			out = append(out, d.directoryData(heldData{workload: o, path: path, node: "NODE", dir: v.HostPath})...)
-		}
-	})
-	return out
-}
-
-// startsPods reports whether a workload has pods without being asked for a run.
-func startsPods(o object.Object) bool {
-	w, ok := o.(object.Workload)
-	if !ok {
-		return false
-	}
-	n, _ := w.Pods()
-	return n > 0 || w.PerNode()
-}
-
-// ownVolumesAs returns the volumes of a set with a label: those with data, and those that its pods have yet to
-// get. The latter are not stored objects.
-func (d *differ) ownVolumesAs(o object.Object, v *object.Volume) (out []*object.PersistentVolume) {
-	have := map[ownVolume]bool{}
-	for x := range d.v.VolumesOf(o.Ref()) {
-		if x.Spec.As == v.Name && hasBeenUsed(x) {
-			out, have[ownVolumeOf(o.Ref(), v.Name, x.Spec.Member, x.Spec.Node)] = append(out, x), true
-		}
-	}
-	expect := func(member int, node string) {
-		if !have[ownVolumeOf(o.Ref(), v.Name, member, node)] {
-			x := object.NewOwnVolume(o.Ref(), member, node, v)
-			x.Spec.Node = node
-			out = append(out, x)
-		}
-	}
-	switch set := o.(type) {
-	case *object.StatefulSet:
-		for member := range set.Spec.Replicas {
-			expect(member, "")
-		}
-	case *object.DaemonSet:
-		runsOn := set.NodeFilter()
-		for n := range state.All[*object.Node](d.v, object.KindNode) {
-			if runsOn(n) {
-				expect(0, n.Name)
-			}
-		}
-	}
-	return out
-}
-
-// directoryData returns a directory once for each pod that writes it, with the pod's node.
-func (d *differ) directoryData(h heldData) (out []heldData) {
-	for _, p := range podsIn(d.v, h.workload.Ref()) {
-		if live(p) && p.Spec.Node != "" {
-			if h.member, h.node = len(out), p.Spec.Node; p.Owner.Kind == object.KindStatefulSet {
-				h.member = p.Spec.Ordinal
-			}
-			out = append(out, h)
-		}
-	}
-	if len(out) == 0 {
-		return []heldData{h}
-	}
-	return out
 }
 
 // findDataLosses returns the paths that have data and would get an empty volume: in the same workload, or
@@ -418,93 +305,6 @@ func (d *differ) refuseDataLosses() {
 	if d.isReturn() {
 		d.refuseDestroyedData()
 	}
-}
-
-// describeLosses says what is lost, and shows the blocks for both ways out.
-func (d *differ) describeLosses(list []dataLoss) string {
-	l := &list[0]
-	has := "the directory " + l.dir + " of its node"
-	if l.volume != nil {
-		has = "the data of " + l.volume.Ref().Address()
-	}
-	if l.isExpected() {
-		has = l.volume.Ref().Address() + ", which a pod may still write before this plan takes effect"
-	}
-	who := "it has"
-	if l.workload == l.heir.Object {
-		who = "it had"
-	} else if l.gone {
-		who = l.workload.Head().DeclaredAt() + ", which this plan deletes, has"
-	}
-	text := fmt.Sprintf("%s would have an empty volume at %s, where %s %s.", l.heir.Address, l.path, who, has)
-	switch {
-	case d.isReturn():
-		return text + " A " + d.r.Cause + " cannot decide about that. Apply the configuration instead: its plan shows how to take the data along, and how to confirm a fresh start."
-	case d.elsewhere:
-		return text + " The stack " + d.r.Stack + " has to decide about that. Keep the labels of sets and volumes in this type, or make a type of another name."
-	}
-	if blocks := d.carryingBlocks(list); blocks != "" {
-		text += " To take the data along, add:\n\n" + blocks + "\n"
-	} else {
-		text += " To keep the data there, mount the same volume again.\n"
-	}
-	return text + "To start empty and keep the old data where it is, add:\n\n" + strings.TrimSuffix(d.freshStartBlocks(list), "\n")
-}
-
-// carryingBlocks returns the blocks that take the data along; "" if that is not possible.
-func (d *differ) carryingBlocks(list []dataLoss) (blocks string) {
-	l := &list[0]
-	from, to := l.workload.Head(), l.heir.Object.Head()
-	if l.gone && l.volume != nil && l.empty != nil && from.Kind == to.Kind && from.Namespace == to.Namespace && from.Instance.IsZero() && to.Instance.IsZero() &&
-		!l.volume.Spec.Of.IsZero() && l.volume.Spec.As == l.empty.Spec.As && from.DeclaredAt() != l.heir.Address {
-		return fmt.Sprintf("moved {\n  from = %s\n  to   = %s\n}\n", from.DeclaredAt(), l.heir.Address)
-	}
-	taken := map[object.Ref]bool{}
-	for _, l := range list {
-		if l.empty == nil || l.empty.Created > 0 || taken[l.empty.Ref()] {
-			continue
-		}
-		id := l.node + ":" + l.dir
-		if l.volume != nil {
-			id = l.volume.Ref().String()
-		}
-		if taken[l.empty.Ref()] = true; l.isExpected() && l.volume.Created == 0 {
-			blocks += emptyImport(l.empty)
-			continue
-		}
-		blocks += fmt.Sprintf("import {\n  to = %s\n  id = %q\n}\n", l.empty.Ref().Address(), id)
-	}
-	return blocks
-}
-
-// freshStartBlocks returns the blocks that confirm empty volumes.
-func (d *differ) freshStartBlocks(list []dataLoss) string {
-	removed := func(address string, r object.Ref) string {
-		if r.Namespace == object.DefaultNamespace && list[0].heir.Object.Head().Namespace == r.Namespace {
-			return fmt.Sprintf("removed {\n  from = %s\n}\n", address)
-		}
-		return fmt.Sprintf("removed {\n  from      = %s\n  namespace = %q\n}\n", address, r.Namespace)
-	}
-	declared := func(address string) bool {
-		return slices.ContainsFunc(d.order, func(x *plan.Object) bool { return x.Address == address })
-	}
-	if m := list[0].workload.Head(); list[0].gone && m.Instance.IsZero() && !declared(m.DeclaredAt()) {
-		return removed(m.DeclaredAt(), m.Ref())
-	}
-	var blocks []string
-	for _, l := range list {
-		if l.empty == nil || l.volume != nil && l.volume.Instance.IsZero() && !declared(l.volume.DeclaredAt()) {
-			blocks = append(blocks, removed(l.volume.DeclaredAt(), l.volume.Ref()))
-		} else {
-			blocks = append(blocks, emptyImport(l.empty))
-		}
-	}
-	return strings.Join(slices.Compact(blocks), "")
-}
-
-// emptyImport returns the block that confirms that a volume starts empty.
-func emptyImport(x *object.PersistentVolume) string {
-	return fmt.Sprintf("import {\n  to    = %s\n  empty = true\n}\n", x.Ref().Address())
 }
 
 // refuseDestroyedData refuses a rollback or a restore that creates a volume again while its data can still

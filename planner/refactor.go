@@ -18,6 +18,7 @@ type refactorings struct {
 	forgets  map[object.Ref]bool
 	imports  map[object.Ref]*plan.Import
 	carries  []carry
+	idle     []object.Ref              // the sources of moves that found nothing to move to a new object
 	deleted  map[object.Ref]object.Ref // by To: the deleted set whose kept data a move takes along
 }
 
@@ -58,6 +59,9 @@ func (d *differ) resolveRefactorings() {
 			d.carryKeptData(m, x.Object)
 		}
 		if x == nil || !there || !d.owns(was) {
+			if _, done := d.v.Get(m.To); x != nil && !done {
+				d.re.idle = append(d.re.idle, m.From)
+			}
 			continue // done already, or never needed
 		}
 		if holder := d.desired[m.From]; holder != nil {

@@ -1,0 +1,120 @@
+package planner
+
+import (
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// heldData is data that the pods of a workload write at a path.
+type heldData struct {
+	workload object.Object
+	path     string
+	member   int
+	node     string
+	volume   *object.PersistentVolume // nil: it is a directory of the node
+	dir      string
+}
+
+// isExpected reports whether the volume has no data yet, but may get some before the plan takes effect.
+func (h *heldData) isExpected() bool { return h.volume != nil && !hasBeenUsed(h.volume) }
+
+// writtenMounts calls f for each path at which a template writes a volume.
+func writtenMounts(t *object.PodTemplate, f func(path string, v *object.Volume)) {
+	for _, c := range slices.Concat(t.Init, t.Containers) {
+		for _, m := range c.Mounts {
+			if i := slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == m.Volume }); i >= 0 && !m.ReadOnly {
+				f(m.Path, &t.Volumes[i])
+			}
+		}
+	}
+}
+
+// hasBeenUsed reports whether a volume may have data.
+func hasBeenUsed(x *object.PersistentVolume) bool {
+	return x.Created > 0 && x.Spec.Node != "" && !x.Destroyed()
+}
+
+// dataOf returns the data of a current workload, including that of members which are scaled away, and of
+// pods that it has yet to start.
+func (d *differ) dataOf(o object.Object) (out []heldData) {
+	t := object.TemplateOf(withTemplate(d.v, o))
+	if t == nil || len(t.Volumes) == 0 {
+		return nil
+	}
+	directories := t.WritesDirectories()
+	writtenMounts(t, func(path string, v *object.Volume) {
+		switch {
+		case v.Volume != "":
+			if x, ok := state.Find[*object.PersistentVolume](d.v, object.Ref{Kind: object.KindVolume, Namespace: o.Head().Namespace, Name: v.Volume}); ok && (hasBeenUsed(x) || !x.Destroyed() && startsPods(o)) {
+				out = append(out, heldData{workload: o, path: path, node: x.Spec.Node, volume: x})
+			}
+		case v.Size != 0:
+			for _, x := range d.ownVolumesAs(o, v) {
+				out = append(out, heldData{workload: o, path: path, member: x.Spec.Member, node: x.Spec.Node, volume: x})
+			}
+		case v.HostPath != "" && object.SameDirectory([]string{v.HostPath}, directories) != "":
+			out = append(out, d.directoryData(heldData{workload: o, path: path, node: "NODE", dir: v.HostPath})...)
+		}
+	})
+	return out
+}
+
+// startsPods reports whether a workload has pods without being asked for a run.
+func startsPods(o object.Object) bool {
+	w, ok := o.(object.Workload)
+	if !ok {
+		return false
+	}
+	n, _ := w.Pods()
+	return n > 0 || w.PerNode()
+}
+
+// ownVolumesAs returns the volumes of a set with a label: those with data, and those that its pods have yet to
+// get. The latter are not stored objects.
+func (d *differ) ownVolumesAs(o object.Object, v *object.Volume) (out []*object.PersistentVolume) {
+	have := map[ownVolume]bool{}
+	for x := range d.v.VolumesOf(o.Ref()) {
+		if x.Spec.As == v.Name && hasBeenUsed(x) {
+			out, have[ownVolumeOf(o.Ref(), v.Name, x.Spec.Member, x.Spec.Node)] = append(out, x), true
+		}
+	}
+	expect := func(member int, node string) {
+		if !have[ownVolumeOf(o.Ref(), v.Name, member, node)] {
+			x := object.NewOwnVolume(o.Ref(), member, node, v)
+			x.Spec.Node = node
+			out = append(out, x)
+		}
+	}
+	switch set := o.(type) {
+	case *object.StatefulSet:
+		for member := range set.Spec.Replicas {
+			expect(member, "")
+		}
+	case *object.DaemonSet:
+		runsOn := set.NodeFilter()
+		for n := range state.All[*object.Node](d.v, object.KindNode) {
+			if runsOn(n) {
+				expect(0, n.Name)
+			}
+		}
+	}
+	return out
+}
+
+// directoryData returns a directory once for each pod that writes it, with the pod's node.
+func (d *differ) directoryData(h heldData) (out []heldData) {
+	for _, p := range podsIn(d.v, h.workload.Ref()) {
+		if live(p) && p.Spec.Node != "" {
+			if h.member, h.node = len(out), p.Spec.Node; p.Owner.Kind == object.KindStatefulSet {
+				h.member = p.Spec.Ordinal
+			}
+			out = append(out, h)
+		}
+	}
+	if len(out) == 0 {
+		return []heldData{h}
+	}
+	return out
+}
