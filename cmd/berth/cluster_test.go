@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -34,6 +35,8 @@ type realCluster struct {
 	tree string // of the source that its programs are made of
 	env  []string
 	shop string
+	// patience is how long eventually waits; by default 90 seconds.
+	patience time.Duration
 }
 
 // output is what a command printed and how it ended.
@@ -141,7 +144,7 @@ func (c *realCluster) eventually(what string, ok func() (seen string, done bool)
 	c.t.Helper()
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
-	deadline := time.After(90 * time.Second)
+	deadline := time.After(cmp.Or(c.patience, 90*time.Second))
 	for {
 		seen, done := ok()
 		if done {
