@@ -46,7 +46,7 @@ func (d *differ) carryingBlocks(list []dataLoss) (blocks string) {
 	from, to := l.workload.Head(), l.heir.Object.Head()
 	if l.gone && l.volume != nil && l.empty != nil && from.Kind == to.Kind && from.Namespace == to.Namespace && from.Instance.IsZero() && to.Instance.IsZero() &&
 		!l.volume.Spec.Of.IsZero() && l.volume.Spec.As == l.empty.Spec.As && from.DeclaredAt() != l.heir.Address {
-		return fmt.Sprintf("moved {\n  from = %s\n  to   = %s\n}\n", from.DeclaredAt(), l.heir.Address)
+		return movedBlock(from.DeclaredAt(), l.heir.Address) + "\n"
 	}
 	taken := map[object.Ref]bool{}
 	for _, l := range list {
@@ -94,4 +94,9 @@ func (d *differ) freshStartBlocks(list []dataLoss) string {
 // emptyImport returns the block that confirms that a volume starts empty.
 func emptyImport(x *object.PersistentVolume) string {
 	return fmt.Sprintf("import {\n  to    = %s\n  empty = true\n}\n", x.Ref().Address())
+}
+
+// movedBlock returns a moved block as people can paste it.
+func movedBlock(from, to string) string {
+	return fmt.Sprintf("moved {\n  from = %s\n  to   = %s\n}", from, to)
 }

@@ -151,7 +151,7 @@ func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first
 		loss, empty, filled := dataLoss{heldData: h, heir: heir, gone: gone}, false, false
 		kept := false
 		writtenMounts(object.TemplateOf(heir.Object), func(path string, v *object.Volume) {
-			if path != h.path {
+			if !overlap(path, h.path) {
 				return
 			}
 			switch x := n.volumeAt(heir.Object, v, h); {
@@ -162,7 +162,7 @@ func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first
 				h.isExpected() && !gone && v.Size != 0 && v.Name == h.volume.Spec.As:
 				kept = true
 			case hasContent(x):
-				filled = true
+				filled = filled || path == h.path
 			default:
 				empty, loss.empty = true, x
 			}
@@ -189,9 +189,9 @@ func (d *differ) startsElsewhere(o object.Object, v *object.Volume, h heldData, 
 	switch {
 	case h.volume == nil:
 		return false
-	case v.EmptyDir != nil:
+	case v.EmptyDir != nil, v.HostPath != "" && !h.volume.Spec.Source.Imported:
 		return !d.isReturn() && (!gone || o.Head().Name == h.workload.Head().Name)
-	case v.HostPath == "" || !h.volume.Spec.Source.Imported || o.Ref().Kind.PerNode():
+	case v.HostPath == "" || o.Ref().Kind.PerNode():
 		return false
 	}
 	runsOn := object.TemplateOf(o).NodeFilter(o.Ref().Kind)

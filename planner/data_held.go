@@ -1,7 +1,9 @@
 package planner
 
 import (
+	pathpkg "path"
 	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -25,10 +27,15 @@ func writtenMounts(t *object.PodTemplate, f func(path string, v *object.Volume))
 	for _, c := range slices.Concat(t.Init, t.Containers) {
 		for _, m := range c.Mounts {
 			if i := slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == m.Volume }); i >= 0 && !m.ReadOnly {
-				f(m.Path, &t.Volumes[i])
+				f(pathpkg.Clean(m.Path), &t.Volumes[i])
 			}
 		}
 	}
+}
+
+// overlap reports whether two clean paths are equal, or one is below the other.
+func overlap(a, b string) bool {
+	return strings.HasPrefix(a+"/", b+"/") || strings.HasPrefix(b+"/", a+"/")
 }
 
 // hasBeenUsed reports whether a volume may have data.

@@ -19,7 +19,7 @@ func addDrainedRuns(v *state.Snapshot, o *object.Operation, now time.Time, f *ob
 	for _, n := range o.On {
 		for p := range v.PodsOn(n.Name) {
 			job, ok := state.Find[*object.Job](v, p.Owner)
-			if !ok || p.Terminal() || p.Spec.Stop || p.Tied() {
+			if !ok || p.Terminal() || p.Spec.Stop {
 				continue
 			}
 			run, left := object.RunTime{Pod: p.Ref()}, job.Status.Took.D()

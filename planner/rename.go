@@ -83,7 +83,7 @@ func (d *differ) findRenames(a addresses, say func(at *object.Range, address, su
 			return
 		}
 		passed[ref] = true
-		cure := fmt.Sprintf("Take %s out first, in an apply of its own. If it is the same object under another address, say so: moved { from = %s  to = %s }", from, from, x.Address)
+		cure := fmt.Sprintf("Take %s out first, in an apply of its own. If it is the same object under another address, say so:\n\n%s", from, movedBlock(from, x.Address))
 		if a.desired[from] {
 			cure = fmt.Sprintf("Give %s its new name first, in an apply of its own; to swap two names, a third one.", from)
 		}
@@ -126,7 +126,7 @@ func (d *differ) findRenames(a addresses, say func(at *object.Range, address, su
 			for _, y := range heirs[was] {
 				all = append(all, y.Address)
 			}
-			say(x.Range, x.Address, "Which one is it?", "%s could each be what is called %s now. Say which one it is: moved { from = %s  to = %s }", strings.Join(all, " and "), was.Name, m.Previous, x.Address)
+			say(x.Range, x.Address, "Which one is it?", "%s could each be what is called %s now. Say which one it is:\n\n%s", strings.Join(all, " and "), was.Name, movedBlock(m.Previous, x.Address))
 		case why != "":
 			say(x.Range, x.Address, "Cannot be renamed", "%s is called %s, and cannot become %s: %s. Keep name = %q. For another %s beside or after it, give the block another address, too.", x.Address, was.Name, m.To.Name, why, was.Name, was.Kind)
 		case exists:

@@ -82,7 +82,7 @@ func TestDiffRenames(t *testing.T) {
 		{name: "a new block takes the name", now: []object.Object{web("web")}, want: []plan.Object{at("deployment.web", web("shop-web")), at("deployment.new", web("web", other))},
 			refuse: "Give deployment.web its new name first"},
 		{name: "two could be it", now: []object.Object{web("web")}, want: []plan.Object{at("module.a.deployment.web", web("a-web")), at("module.b.deployment.web", web("b-web"))},
-			refuse: "moved { from = deployment.web  to = module.a.deployment.web }"},
+			refuse: "moved {\n  from = deployment.web\n  to   = module.a.deployment.web\n}"},
 		{name: "and a move says which", now: []object.Object{web("web")}, want: []plan.Object{at("module.a.deployment.web", web("a-web")), at("module.b.deployment.web", web("b-web"))},
 			moves: moved("web", "deployment.web", "b-web"), plan: []string{"a-web create  ", "b-web no-op web deployment.web"}},
 		{name: "a pod", now: []object.Object{barePod("p", "app:1")}, want: []plan.Object{at("pod.p", barePod("q", "app:1"))}, refuse: `Keep name = "p"`},

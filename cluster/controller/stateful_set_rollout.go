@@ -201,6 +201,8 @@ func (m *statefulSetReconciler) repairMember(i int, p *object.Pod, current bool,
 	case stays:
 	case !hasVersion(p, st.Proven), failing:
 		replace("replaced by another version, since it does not work")
+	case p.Spec.Node == "" && m.set.Spec.Replicas == 1: // it has yet to start, and it is the next to be replaced
+		replace("replaced by another version")
 	default:
 		if until := m.deadlineAfter(p.Status.Since, unreadyPatience); m.now.Before(until) {
 			m.wakeAt(until)

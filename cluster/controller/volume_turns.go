@@ -51,7 +51,11 @@ func (a *revisionReconciler) turnHealth(w object.Workload, job *object.Job) gate
 	case job.Health().State == object.HealthFailed, have.Ready >= want:
 		return gate{}
 	default:
-		how := fmt.Sprintf("%d of %s ready", have.Ready, plural(want, "pod"))
-		return a.waitForDeadlineFrom(latestOf(a.waveStart(), job.Status.Ended), how, failure{})
+		deadline := progressDeadline(w)
+		if end := a.startDeadlineAfter(latestOf(a.waveStart(), job.Status.Ended), deadline); a.now.Before(end) {
+			return a.waitForTime(end)
+		}
+		message := fmt.Sprintf("%d of %s ready after %s", have.Ready, plural(want, "pod"), object.Duration(deadline))
+		return gate{kind: gateFailed, failure: failure{reason: ReasonDeadline, message: message}}
 	}
 }

@@ -333,6 +333,9 @@ func (c *VolumePurgeCmd) Run(s *session) error {
 	if err != nil && trouble != "" {
 		return &object.Error{Code: object.CodeUnavailable, Ref: x.Ref(), Message: trouble, Hint: "The node keeps trying."}
 	}
+	if err != nil && ctx.Err() != nil {
+		return &object.Error{Code: object.CodeTimeout, Ref: x.Ref(), Message: "is not deleted yet: node " + x.Spec.Node + " has not confirmed it", Hint: "The request stands, and the node deletes the data when it can."}
+	}
 	if err != nil {
 		return err
 	}

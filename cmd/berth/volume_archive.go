@@ -10,12 +10,16 @@ import (
 
 	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/view"
 	"github.com/berthdev/berth/node/tarfile"
 )
 
 // save takes a snapshot of a volume and writes it to a file. The download runs beside the task, because a
 // node without room for a copy sends the data itself while the task lasts.
 func (t *volumeTask) save(x *object.PersistentVolume, name string, c *VolumeSnapshotCmd) error {
+	if c.To == "-" && terminal(t.s.stdout) {
+		return &object.Error{Code: object.CodeInvalid, Message: "cannot print a tar archive to a terminal", Hint: "Redirect the output, or name a file with --to."}
+	}
 	if c.Name == "" {
 		t.file = c.To
 	}
@@ -32,7 +36,7 @@ func (t *volumeTask) save(x *object.PersistentVolume, name string, c *VolumeSnap
 	}
 	go func() {
 		if c.To == "-" {
-			downloaded <- read(t.s.stdout)
+			downloaded <- read(view.Raw(t.s.stdout))
 		} else {
 			downloaded <- durable.Write(c.To, 0o600, read)
 		}
