@@ -57,7 +57,7 @@ func TestLogs(t *testing.T) {
 		t.Errorf("%q %v", b, err)
 	}
 	_ = r.Close()
-	if got := <-asked; got != "/v1/logs/default/web-0/web?follow=true&tail=10 " {
+	if got := <-asked; got != "/v1/logs/default/web-0/web?follow=true&notes=true&pings=true&tail=10 " {
 		t.Errorf("asked for %q", got)
 	}
 	_, err = c.Logs(ctx, web, client.LogOptions{Container: "wep"})

@@ -126,6 +126,7 @@ func TestTrafficDecides(t *testing.T) {
 		t.Fatalf("reports counted twice: %+v", s)
 	}
 	bad.Until = time.Unix(2, 0)
+	bad.Sets[0].Requests, bad.Sets[0].Errors = 10, 10 // enough without the first five, which may have come before the measuring began
 	if _, err := edge.Report(t.Context(), object.Report{Node: "edge", Traffic: &bad}); err != nil {
 		t.Fatal(err)
 	}

@@ -99,7 +99,7 @@ func TestLinksInDocs(t *testing.T) {
 	anchors := map[string]map[string]bool{} // by page
 	links := map[string][]string{}
 	err := filepath.WalkDir(root, func(path string, d os.DirEntry, err error) error {
-		if name := d.Name(); err == nil && d.IsDir() && (name == "bin" || name == "testdata" || len(name) > 2 && name[0] == '.') {
+		if name := d.Name(); err == nil && d.IsDir() && (name == "bin" || name == "dist" || name == "testdata" || len(name) > 2 && name[0] == '.') {
 			return filepath.SkipDir
 		}
 		if err != nil || filepath.Ext(path) != ".md" {
