@@ -16,10 +16,10 @@ import (
 // siblingPoll is how often a revision looks at another one of its restore, whose events do not wake it.
 const siblingPoll = time.Second
 
-// awaitedSibling returns the other revision of a restore that has yet to write what a change reads, or
+// awaitedSibling returns the other revision of a restore that has yet to write what a change needs, or
 // nil. Revisions that would wait for each other do not wait.
 func (a *revisionReconciler) awaitedSibling(c *object.RevisionChange) *object.Revision {
-	first := a.siblings.writerOfReads(c)
+	first := a.siblings.writerOfNeeds(c)
 	if first == nil || a.siblings.leadsBack(first, map[string]bool{}) {
 		return nil
 	}
@@ -31,7 +31,7 @@ func (a *revisionReconciler) waitForSibling(other *object.Revision) gate {
 	if message := other.Status.Message; NamesPersonOrNode(message) {
 		a.waitOutside(message)
 	} else if a.waits.note == "" {
-		a.waits.note = fmt.Sprintf("waits until %s has restored what its workloads read", other.Name)
+		a.waits.note = fmt.Sprintf("waits until %s has restored what this stack needs", other.Name)
 	}
 	return a.waitForTime(a.now.Add(siblingPoll))
 }
@@ -40,18 +40,27 @@ func (a *revisionReconciler) waitForSibling(other *object.Revision) gate {
 type siblings struct {
 	v       *state.Snapshot
 	of      *object.Revision
-	writers map[object.Ref]*object.Revision // of the contents that are not written yet; nil: not looked up
+	writers map[object.Ref]*object.Revision // of the contents and services that are not written yet; nil: not looked up
 }
 
-// writerOfReads returns the running revision of another stack that has yet to write something that the
-// pods of a change read, or nil.
-func (s *siblings) writerOfReads(c *object.RevisionChange) *object.Revision {
-	t := object.TemplateOf(c.After.Object)
-	if s.of.Spec.Cause != object.CauseRestore || t == nil {
+// writerOfNeeds returns the running revision of another stack that has yet to write something that the
+// pods of a change read, or to free the address or a node port of its service; nil if there is none.
+func (s *siblings) writerOfNeeds(c *object.RevisionChange) *object.Revision {
+	if s.of.Spec.Cause != object.CauseRestore || c.After.IsZero() {
 		return nil
 	}
+	var needs []object.Ref
+	if t := object.TemplateOf(c.After.Object); t != nil {
+		needs = t.ReadRefs(c.Ref.Namespace)
+	} else if service, ok := c.After.Object.(*object.Service); ok {
+		for _, claim := range service.Spec.Claims() {
+			for holder := range s.v.ServicesClaiming(claim) {
+				needs = append(needs, holder.Ref())
+			}
+		}
+	}
 	stack := c.After.Head().Stack
-	for _, r := range t.ReadRefs(c.Ref.Namespace) {
+	for _, r := range needs {
 		if o, ok := s.v.Get(r); ok && o.Head().Stack == stack {
 			continue
 		}
@@ -71,7 +80,7 @@ func (s *siblings) writerOf(content object.Ref) *object.Revision {
 				continue
 			}
 			for _, c := range rev.Unwritten() {
-				if object.ReloadOf(c.After.Object) != "" {
+				if object.ReloadOf(c.After.Object) != "" || c.Ref.Kind == object.KindService {
 					s.writers[c.Ref] = rev
 				}
 			}
@@ -90,7 +99,7 @@ func (s *siblings) leadsBack(rev *object.Revision, seen map[string]bool) bool {
 	}
 	seen[rev.Name] = true
 	return slices.ContainsFunc(rev.Unwritten(), func(c *object.RevisionChange) bool {
-		next := s.writerOfReads(c)
+		next := s.writerOfNeeds(c)
 		return c.Wave <= rev.Status.Wave && next != nil && s.leadsBack(next, seen)
 	})
 }
