@@ -35,7 +35,7 @@ type scratch struct {
 func (w *worker) measureScratch(ctx context.Context) scratch {
 	var s scratch
 	w.mu.Lock()
-	inherits := w.scratch == nil && w.inherited
+	inherits := w.scratch == nil && len(w.inherited) > 0
 	if w.scratch != nil {
 		s.inherited, s.exempt = w.scratch.inherited, w.scratch.exempt
 	}
@@ -55,9 +55,15 @@ func (w *worker) measureScratch(ctx context.Context) scratch {
 		}
 	}
 	s.total = s.directories
+	containers := slices.Clone(w.inherited) // the status names them only after they have been adopted
 	for _, c := range w.current().Containers {
-		if c.ID != "" && w.a.cfg.Limiter != nil {
-			n, _ := w.a.cfg.Limiter.Written(ctx, c.ID) // it may have been removed
+		if c.ID != "" && !slices.Contains(containers, c.ID) {
+			containers = append(containers, c.ID)
+		}
+	}
+	for _, id := range containers {
+		if w.a.cfg.Limiter != nil {
+			n, _ := w.a.cfg.Limiter.Written(ctx, id) // it may have been removed
 			s.total += object.Bytes(n)
 		}
 	}
