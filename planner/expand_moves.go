@@ -95,7 +95,7 @@ func (c currentInstances) labelNew(in *object.Instance) {
 func (c currentInstances) partMoves(in object.Ref, made []plan.Object) []plan.Move {
 	was := c.of(in)
 	if was == nil {
-		return c.keptDataMoves(in, made)
+		return c.keptDataMoves(c.gone, in, made)
 	}
 	if !slices.ContainsFunc(made, func(x plan.Object) bool { _, exists := c.v.Get(x.Object.Ref()); return !exists }) {
 		return nil
@@ -113,13 +113,16 @@ func (c currentInstances) partMoves(in object.Ref, made []plan.Object) []plan.Mo
 			out = append(out, plan.Move{From: o.Ref(), To: x.Object.Ref(), Range: c.blocks[in]})
 		}
 	}
+	if was.Ref() != in { // an earlier version of its type may have made sets that the present one has not
+		out = append(out, c.keptDataMoves([]plan.Move{{From: was.Ref(), To: in, Range: c.blocks[in]}}, in, made)...)
+	}
 	return out
 }
 
-// keptDataMoves returns the moves that give a new instance the data of a deleted one that a moved block names.
+// keptDataMoves returns the moves that give an instance the data which deleted parts have left under its former names.
 // The names of parts begin with that of their instance.
-func (c currentInstances) keptDataMoves(in object.Ref, made []plan.Object) (out []plan.Move) {
-	for _, m := range c.gone {
+func (c currentInstances) keptDataMoves(moves []plan.Move, in object.Ref, made []plan.Object) (out []plan.Move) {
+	for _, m := range moves {
 		for _, x := range made {
 			to := x.Object.Ref()
 			rest, ok := strings.CutPrefix(to.Name, in.Name)
