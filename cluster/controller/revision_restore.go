@@ -11,7 +11,7 @@ import (
 
 // The stacks of a restore roll side by side, each with its own waves. A workload that reads a config map
 // or secret of another one waits until that has been restored. It would otherwise roll twice, or fail
-// for an object that is about to exist.
+// for an object that is about to exist. A service likewise waits until its address and node ports are free.
 
 // siblingPoll is how often a revision looks at another one of its restore, whose events do not wake it.
 const siblingPoll = time.Second
