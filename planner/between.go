@@ -10,13 +10,15 @@ import (
 
 // AsOf returns what a stack declared after one of its revisions: what it declares now, without the
 // changes of newer revisions, which are ordered from the newest. The objects are as revisions store
-// them; their statuses and versions have no meaning.
+// them; their statuses and versions have no meaning. An object that the stack has imported or taken from
+// another one since is included only if the stack still has it.
 func AsOf(now map[object.Ref]object.Object, newer []*object.Revision) map[object.Ref]object.Object {
-	out := maps.Clone(now)
+	out, renamed := maps.Clone(now), map[object.Ref]bool{}
 	for _, rev := range newer { // the oldest comes last and wins
 		for i := range rev.Spec.Changes {
 			c := &rev.Spec.Changes[i]
-			if c.Before.IsZero() {
+			renamed[c.Ref] = renamed[c.Ref] || !c.To.IsZero()
+			if c.Before.IsZero() || c.Before.Head().Stack != rev.Spec.Stack && now[c.Ref] == nil && !renamed[c.Ref] {
 				delete(out, c.Ref)
 			} else {
 				out[c.Ref] = c.Before.Object

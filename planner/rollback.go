@@ -28,10 +28,6 @@ func RollbackTo(v *state.Snapshot, to plan.Revision) (plan.Desired, error) {
 	r := plan.Desired{Stack: to.Stack, Cause: "rollback", Target: to.Number, Outputs: at.Spec.Outputs, Uses: at.Spec.Uses, Source: at.Spec.Source, Moves: movesBack(revisions[:target], to.Only)}
 	now := Declared(v, to.Stack)
 	want := AsOf(now, revisions[:target])
-	maps.DeleteFunc(want, func(r object.Ref, o object.Object) bool { // the volumes of members come with their set
-		x, ok := o.(*object.PersistentVolume)
-		return ok && x.Stack == "" && !x.Spec.Of.IsZero() && now[r] == nil
-	})
 	for _, r := range givenAway(v, to.Stack, revisions[:target]) {
 		delete(want, r)
 	}
