@@ -24,11 +24,12 @@ import (
 //	all STACK=DIR...         plan and apply several stacks together, and wait
 //	plan-all STACK=DIR...    only make that plan
 //	rollback STACK NUMBER [&] with &, without waiting
-//	scale DEPLOYMENT REPLICAS
+//	scale WORKLOAD REPLICAS  a deployment by its name, or stateful_set/default/db
 //	save OPERATION OBJECT    make a plan of an operation: drain node/n1
 //	plan STACK DIR           make a plan of the files below DIR
 //	refused TEXT             the masters refuse the saved plan with the text
 //	fails STACK DIR TEXT     planning the files below DIR fails with the text
+//	abort STACK              abort its rollout, and wait
 //	snapshot
 //	restore STACK...
 //	lose NODE                cut a node off from the masters
@@ -115,7 +116,11 @@ func (s *script) do(command string, args []string) error {
 		if err != nil {
 			return err
 		}
-		o := &object.Operation{Name: object.OperationScale, On: []object.Ref{{Kind: object.KindDeployment, Namespace: "default", Name: args[0]}}, Replicas: []int{replicas}}
+		on, err := object.ParseRef(args[0])
+		if err != nil {
+			on = object.Ref{Kind: object.KindDeployment, Namespace: "default", Name: args[0]}
+		}
+		o := &object.Operation{Name: object.OperationScale, On: []object.Ref{on}, Replicas: []int{replicas}}
 		return s.apply(s.plan("scale "+text, fixed(plan.Request{Operation: o})))
 	case "save":
 		on, err := object.ParseRef(args[1])
@@ -133,6 +138,10 @@ func (s *script) do(command string, args []string) error {
 			return errors.New("there is a plan")
 		}
 		return contains(strings.TrimPrefix(strings.TrimSpace(s.steps[len(s.steps)-1][9:]), "plan "+text), strings.Join(args[2:], " "))
+	case "abort":
+		defer s.rest()
+		s.atRest = false
+		return s.masters.abort(text)
 	case "snapshot":
 		s.snapshot()
 	case "restore":

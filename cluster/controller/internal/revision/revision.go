@@ -344,6 +344,7 @@ func (a *reconciler) writeChange(c *object.RevisionChange) (bool, *object.Error)
 	}
 	if a.rev.Spec.Cause == object.CauseRevert && exists {
 		a.destroyUnusedVolumes(now, c)
+		a.carryBack(now, c)
 	}
 	if c.Op == object.OpDelete {
 		if exists && a.awaitsCleanup(now) {

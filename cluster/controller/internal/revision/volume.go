@@ -42,6 +42,39 @@ func (a *reconciler) destroyUnusedVolumes(now object.Object, c *object.RevisionC
 	}
 }
 
+// carryBack gives the data of members that a set has gained since its volumes were relabelled the label that
+// the revert restores. The other members still have their volumes with that label.
+func (a *reconciler) carryBack(set object.Object, c *object.RevisionChange) {
+	restored := object.TemplateOf(c.After.Object)
+	if restored == nil {
+		return
+	}
+	former := map[string]*object.Volume{} // by the labels that the revert removes
+	for x := range a.State.VolumesOf(set.Ref()) {
+		if old, ok := a.get(x.Spec.From).(*object.PersistentVolume); ok && old.Spec.Of == x.Spec.Of && ownVolume(restored, x.Spec.As) == nil {
+			former[x.Spec.As] = ownVolume(restored, old.Spec.As)
+		}
+	}
+	for x := range a.State.VolumesOf(set.Ref()) {
+		if former[x.Spec.As] == nil || !x.Spec.From.IsZero() || x.Destroyed() || a.HasChange(x.Ref()) {
+			continue
+		}
+		back := object.NewOwnVolume(set.Ref(), x.Spec.Member, x.Spec.Node, former[x.Spec.As])
+		back.Spec.From, back.Spec.Stack = x.Ref(), x.Spec.Stack
+		if !a.Exists(back.Ref()) && a.carryData(back) == nil {
+			a.Changes.Create(back)
+		}
+	}
+}
+
+// ownVolume returns the volume with a label that each pod of a template gets, or nil.
+func ownVolume(t *object.PodTemplate, label string) *object.Volume {
+	if i := slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == label && v.Size != 0 }); i >= 0 {
+		return &t.Volumes[i]
+	}
+	return nil
+}
+
 // giveBack returns an adopted volume to the set that it came from, unless that has got another one since.
 func (a *reconciler) giveBack(x *object.PersistentVolume) {
 	if a.isReplacedAtFormer(x) {
