@@ -45,7 +45,7 @@ type Error struct {
 	Fields []FieldDiff `json:"fields,omitempty"`
 	// Reason refines Code for programs that react to single cases.
 	Reason string `json:"reason,omitempty" older:"omit"`
-	// Revision is the one that a Reason is about.
+	// Revision is the one that a Reason is about, or that is in the way of a sequence.
 	Revision Ref `json:"revision,omitzero" older:"omit"`
 
 	cause error

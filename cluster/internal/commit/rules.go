@@ -198,11 +198,11 @@ func checkSequences(v *state.Snapshot, p *object.Plan) error {
 		case !ok || r.Status.Phase.Final():
 		case r.RollsInSequence():
 			e := object.Errorf(object.CodeConflict, r.Ref(), "is rolled out in a sequence with other stacks, which %s started at %s; until that has ended, %s takes no other change", r.Spec.Author, r.Spec.Time.UTC().Format(time.RFC3339), stack)
-			e.Hint = fmt.Sprintf("Wait for it: berth rollout status --stack %s. Or revert all its stacks: berth rollout abort --stack %[1]s", stack)
+			e.Revision, e.Hint = r.Ref(), fmt.Sprintf("Wait for it: berth rollout status --stack %s. Or revert all its stacks: berth rollout abort --stack %[1]s", stack)
 			return e
 		case i > 0 && len(p.Then) > 0, gives[stack]:
 			e := object.Errorf(object.CodeConflict, r.Ref(), "is still being applied, and this plan changes the stack %s together with others", stack)
-			e.Hint = fmt.Sprintf("Wait for it: berth rollout status --stack %s. Then plan again.", stack)
+			e.Revision, e.Hint = r.Ref(), fmt.Sprintf("Wait for it: berth rollout status --stack %s. Then plan again.", stack)
 			return e
 		}
 	}

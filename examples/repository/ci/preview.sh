@@ -8,7 +8,6 @@ set -eu
 
 env=pr-$NUMBER
 login staging preview
-wait_for_rollouts "$env"
 case $1 in
 apply)
 	berth apply --all stacks --var-file environments/preview.hclvars --var "env=$env" --auto-approve

@@ -1,6 +1,9 @@
 package stack
 
 import (
+	"context"
+
+	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
@@ -9,9 +12,34 @@ import (
 	"github.com/berthdev/berth/hcl"
 )
 
+// beforePlan is called for each stack that --all selects, before any of them is evaluated.
+type beforePlan func(stack string) error
+
+// awaitSequences returns a beforePlan that waits while a stack rolls out or is reverted together with others,
+// as it does after a cancelled job. The masters would refuse the plan, and it would be stale afterwards.
+func awaitSequences(ctx context.Context, s *cli.Session) beforePlan {
+	return func(stack string) error {
+		cl, err := s.Connect()
+		if err != nil {
+			return err
+		}
+		for {
+			rows, err := listHistory(s, cl, client.ListOptions{Stack: stack, Rows: true})
+			if err != nil || rows.revisions[0].Status.Phase.Final() || rows.revisions[0].Spec.Sequence.First == "" {
+				return ignoreUnreadable(err)
+			}
+			refused := object.Errorf(object.CodeConflict, rows.revisions[0].Ref(), "is being rolled out together with other stacks")
+			refused.Revision, refused.Hint = refused.Ref, "To revert all of them: berth rollout abort --stack "+stack
+			if err := newTracker(ctx, s, cl, true).awaitUnfinished(refused, 1, true); err != nil {
+				return err
+			}
+		}
+	}
+}
+
 // desiredOfAll returns the desired states of the stacks that --all selects, and their configurations. For a
 // destroy it evaluates only their berth blocks.
-func desiredOfAll(s *cli.Session, f PlanFlags, destroy bool) (all []plan.Desired, configs []*hcl.Configuration, err error) {
+func desiredOfAll(s *cli.Session, f PlanFlags, destroy bool, before beforePlan) (all []plan.Desired, configs []*hcl.Configuration, err error) {
 	if len(f.Target) > 0 || f.Overrides != (config.Overrides{}) {
 		return nil, nil, &object.Error{Code: object.CodeInvalid, Message: "--all cannot be combined with --target, --stack or --namespace",
 			Hint: "Use variables in the berth blocks to choose stacks and namespaces, or plan one directory with -C."}
@@ -19,6 +47,16 @@ func desiredOfAll(s *cli.Session, f PlanFlags, destroy bool) (all []plan.Desired
 	r, err := config.FindAll(s, f.AllFlag, f.VariableFlags)
 	if err != nil {
 		return nil, nil, err
+	}
+	if before != nil {
+		if err := r.CheckCluster(); err != nil {
+			return nil, nil, err
+		}
+		for _, x := range r.Stacks {
+			if err := before(x.Name); err != nil {
+				return nil, nil, err
+			}
+		}
 	}
 	if destroy {
 		for _, x := range r.Stacks {

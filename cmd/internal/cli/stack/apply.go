@@ -42,7 +42,9 @@ func (c *ApplyCmd) planned(s *cli.Session, data string) (*applyJob, error) {
 	if c.Plan != "" {
 		return c.saved(s, data)
 	}
-	made, err := planStack(s, c.PlanFlags, plan.Options{Guards: c.guards(), PinImages: c.PinImages}, c.Destroy, data, !c.JSON)
+	ctx, cancel := c.limit(s.Ctx)
+	defer cancel()
+	made, err := planStack(s, c.PlanFlags, plan.Options{Guards: c.guards(), PinImages: c.PinImages}, c.Destroy, data, !c.JSON, awaitSequences(ctx, s))
 	if err != nil {
 		return nil, err
 	}

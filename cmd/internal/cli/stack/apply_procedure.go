@@ -19,6 +19,14 @@ type ApplyFlags struct {
 	Timeout  object.Duration `placeholder:"DURATION" help:"Maximum total time to wait for an unfinished revision and for the rollout. The rollout continues on the masters after a timeout. Default: no limit."`
 }
 
+// limit returns a context that ends after the time of --timeout.
+func (f ApplyFlags) limit(ctx context.Context) (context.Context, context.CancelFunc) {
+	if f.Timeout > 0 {
+		return context.WithTimeout(ctx, f.Timeout.D())
+	}
+	return context.WithCancel(ctx)
+}
+
 // applyJob is a plan, with what a command has decided about how it is applied.
 type applyJob struct {
 	client  *client.Client
@@ -52,10 +60,7 @@ func applyPlan(s *cli.Session, job *applyJob, f ApplyFlags) applyResult {
 	if err := job.approve(s, f.JSON); err != nil {
 		return refusal(err)
 	}
-	ctx, cancel := s.Ctx, context.CancelFunc(func() {})
-	if f.Timeout > 0 {
-		ctx, cancel = context.WithTimeout(ctx, f.Timeout.D())
-	}
+	ctx, cancel := f.limit(s.Ctx)
 	defer cancel()
 	t := newTracker(ctx, s, job.client, f.JSON)
 	if p.Empty() {
@@ -135,12 +140,15 @@ func (job *applyJob) commit(t tracker) (object.Applied, error) {
 	waits := map[object.Ref]int{}
 	for {
 		applied, err := job.client.Apply(t.s.Ctx, job.request)
-		e := staleBecause(err, object.StaleUnfinished)
+		e, toEnd := staleBecause(err, object.StaleUnfinished), job.request.Alone
+		if e == nil && job.request.Plan.Root != "" { // without --all, released versions have reported this at once
+			e, toEnd = blockedBySequence(err), true
+		}
 		if e == nil {
 			return applied, err
 		}
 		waits[e.Revision]++
-		if err := t.awaitUnfinished(e, waits[e.Revision], job.request.Alone); err != nil {
+		if err := t.awaitUnfinished(e, waits[e.Revision], toEnd); err != nil {
 			return applied, err
 		}
 	}

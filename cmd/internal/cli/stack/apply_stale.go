@@ -22,6 +22,15 @@ func staleBecause(err error, reason string) *object.Error {
 	return nil
 }
 
+// blockedBySequence returns the error if it says that the plan or an unfinished revision of its stacks is a
+// sequence, and otherwise nil.
+func blockedBySequence(err error) *object.Error {
+	if e := new(object.Error); errors.As(err, &e) && e.Code == object.CodeConflict && !e.Revision.IsZero() {
+		return e
+	}
+	return nil
+}
+
 // awaitUnfinished waits until the revision that stands in the way of a plan has ended or, unless
 // toEnd is set, has written its last wave. It returns the masters' refusal if that will not happen without a person.
 //

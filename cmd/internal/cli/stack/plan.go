@@ -51,7 +51,7 @@ func (c *PlanStackCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	made, err := planStack(s, c.PlanFlags, c.options(c.GuardFlags, c.PinFlag, c.ExplainFlag), c.Destroy, data, format == "text")
+	made, err := planStack(s, c.PlanFlags, c.options(c.GuardFlags, c.PinFlag, c.ExplainFlag), c.Destroy, data, format == "text", nil)
 	if err != nil && made != nil { // a condition refuses the plan
 		return errors.Join(c.into(made.plan, ""), err)
 	}
@@ -190,7 +190,7 @@ type planned struct {
 // planStack loads the configuration and requests a sealed plan with its forecast. data is
 // plan.Desired.Data. If a condition of the configuration fails it returns both the plan and an
 // error; such a plan must not be applied. With show it is printed.
-func planStack(s *cli.Session, f PlanFlags, o plan.Options, destroy bool, data string, show bool) (*planned, error) {
+func planStack(s *cli.Session, f PlanFlags, o plan.Options, destroy bool, data string, show bool, before beforePlan) (*planned, error) {
 	if err := f.promote(&o); err != nil {
 		return nil, err
 	}
@@ -198,7 +198,7 @@ func planStack(s *cli.Session, f PlanFlags, o plan.Options, destroy bool, data s
 	var configs []*hcl.Configuration
 	var err error
 	if f.All != "" {
-		r.Stacks, configs, err = desiredOfAll(s, f, destroy)
+		r.Stacks, configs, err = desiredOfAll(s, f, destroy, before)
 	} else {
 		r.Desired, configs, err = desiredOfOne(s, f, destroy)
 	}
