@@ -50,13 +50,25 @@ func RollbackTo(v *state.Snapshot, to plan.Revision) (plan.Desired, error) {
 }
 
 // givenAway returns the objects that some revisions of a stack, the newest first, have left in it, and that
-// have moved to another stack since. They are no longer this stack's to roll back.
+// have moved to another stack since. They are no longer this stack's to roll back, even if that stack has
+// released or deleted them.
 func givenAway(v *state.Snapshot, stack string, revisions []*object.Revision) (out []object.Ref) {
+	taken := map[object.Ref]uint64{} // the index of the last revision that took each object
+	for rev := range state.All[*object.Revision](v, object.KindRevision) {
+		for i := range rev.Spec.Changes {
+			if c := &rev.Spec.Changes[i]; c.Leaves == stack && rev.Status.Phase == object.RevisionHealthy && rev.Spec.Cause != object.CauseRevert {
+				taken[c.Ref] = max(taken[c.Ref], rev.Created)
+			}
+		}
+	}
 	seen := map[object.Ref]bool{}
 	for _, rev := range revisions {
-		for _, c := range rev.Spec.Changes {
+		for i := range rev.Spec.Changes {
+			c := &rev.Spec.Changes[i]
 			o, exists := v.Get(c.Ref)
-			if !seen[c.Ref] && exists && !c.After.IsZero() && c.After.Head().Stack == stack && o.Head().Stack != stack && o.Head().Stack != "" {
+			switch opened := c.Wave <= rev.Status.Wave; {
+			case seen[c.Ref], c.After.IsZero() || c.After.Head().Stack != stack:
+			case !exists && taken[c.Ref] >= rev.Created, exists && o.Head().Stack != stack && (opened || o.Head().Stack != ""):
 				out = append(out, c.Ref)
 			}
 			seen[c.Ref] = true
