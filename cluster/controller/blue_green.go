@@ -125,3 +125,24 @@ func (r *deploymentReconciler) keepPreviousVersion(in *rollout.Input, sw object.
 	}
 	in.Surge = in.Want // all of them may be stopped
 }
+
+// retirePreviousVersion stops the pods that were kept after the last switch when their time is over. It is for a
+// deployment that cannot advance, because something that its template reads is missing.
+func (r *deploymentReconciler) retirePreviousVersion() {
+	c, u := r.status.Canary, &r.d.Spec.Update
+	if u.Strategy != "blue_green" || r.d.Spec.Paused || c == nil || c.Set != r.status.Proven {
+		return
+	}
+	if end := r.DeadlineAfter(c.Since, u.Switch().Keep.D()); r.Now.Before(end) {
+		r.WakeAt(end)
+		return
+	}
+	for _, x := range r.versions {
+		if x.set.Name != c.Set && x.counts.Size > 0 {
+			rs := x.set.Clone().(*object.ReplicaSet)
+			rs.Spec.Replicas = 0
+			r.SetReason("%s no longer keeps %s", r.d.Name, rs.Name)
+			r.Changes.Update(x.set, rs)
+		}
+	}
+}
