@@ -33,7 +33,7 @@ func awaitingKeys(v *state.Snapshot, e state.Event) []object.Ref {
 			continue
 		}
 		if rev, ok := v.NewestRevision(read.Head().Stack); ok {
-			keys = append(append(keys, rev.Ref()), revertsBeside(v, rev.Spec.Stack)...)
+			keys = slices.AppendSeq(append(keys, rev.Ref()), v.ReturningReverts())
 		} else if read.Head().ChangedBy == "controller/revision" { // a revision has released it
 			keys = append(keys, openRevisions(v)...)
 		}

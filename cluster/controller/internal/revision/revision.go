@@ -40,7 +40,7 @@ func (Controller) Inputs() []reconcile.Input {
 				return
 			}
 			if s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: o.Head().Stack}); ok {
-				keys = append(append(keys, refOf(s.Name, s.Spec.Revision)), revertsBeside(v, s.Name)...)
+				keys = append(keys, refOf(s.Name, s.Spec.Revision))
 			}
 		}
 		add(e.After)
@@ -51,7 +51,7 @@ func (Controller) Inputs() []reconcile.Input {
 				break
 			}
 		}
-		return slices.Compact(keys)
+		return slices.AppendSeq(slices.Compact(keys), v.ReturningReverts())
 	}
 	in := []reconcile.Input{
 		{Kind: object.KindRevision, Keys: func(_ *state.Snapshot, e state.Event) []object.Ref {
@@ -254,9 +254,6 @@ func (a *reconciler) proceed() {
 		case gateWaits:
 			a.resume()
 			st.Message = message
-			if a.returnsObjects() {
-				a.WakeIn(recheckInterval) // revertsBeside no longer finds it once those stacks have been applied again
-			}
 			return
 		}
 		a.resume()

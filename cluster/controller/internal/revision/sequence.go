@@ -158,21 +158,3 @@ func (a *reconciler) awaitsRevertOf(o object.Object) bool {
 	}
 	return changeOf(other, o.Ref()) != nil && (!slices.Contains(other.Status.Opened, o.Ref()) || isStopping(o))
 }
-
-// returnsObjects reports whether the revision is a revert that gives objects back to other stacks.
-func (a *reconciler) returnsObjects() bool {
-	return a.rev.Spec.Cause == object.CauseRevert && slices.ContainsFunc(a.rev.Spec.Changes, func(c object.RevisionChange) bool { return c.Leaves != "" })
-}
-
-// revertsBeside returns the unfinished reverts of the sequence in which a stack has last failed. They may have
-// returned objects to it, and wait for these or their readers.
-func revertsBeside(v *state.Snapshot, stack string) []object.Ref {
-	own, ok := v.NewestRevision(stack)
-	if !ok || own.Spec.Sequence.First == "" || own.Spec.Cause != object.CauseRevert && own.Status.Phase != object.RevisionReverted {
-		return nil
-	}
-	return slices.DeleteFunc(openRevisions(v), func(key object.Ref) bool {
-		r, _ := state.Find[*object.Revision](v, key)
-		return r.Spec.Cause != object.CauseRevert || r.Spec.Sequence.First != own.Spec.Sequence.First
-	})
-}
