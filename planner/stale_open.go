@@ -30,6 +30,7 @@ type openChanges struct {
 	unsafe map[object.Ref]openChange // objects that must not get new users
 	needed map[object.Ref]openChange // names that a later wave or a revert needs
 	claims map[string]openChange     // addresses, node ports and ingress paths that a revert needs back
+	stacks map[string]openChange     // stacks that a revert gives objects back to
 
 	// A revision has what a resource type made when it was planned. A type and its instances are
 	// therefore not changed by two unfinished revisions. Both maps have the type's name as their key.
@@ -39,6 +40,11 @@ type openChanges struct {
 // awaitedRevision returns an error if a plan has to wait until a revision of another stack has ended.
 func awaitedRevision(v *state.Snapshot, p *object.Plan) *object.Error {
 	open := findOpenChanges(v, p.Stacks())
+	for _, stack := range p.Stacks() {
+		if x, ok := open.stacks[stack]; ok {
+			return x.delays(object.Ref{Kind: object.KindStack, Name: stack})
+		}
+	}
 	for _, x := range p.Effects.Supersedes { // it may drop what a new version of their type makes
 		for in := range v.List(object.KindResource, state.OfStack(x.Stack)) {
 			if x, ok := open.types[in.Ref().Kind.Type()]; ok {
@@ -92,7 +98,7 @@ func changesType(c *object.PlannedChange) bool {
 
 func findOpenChanges(v *state.Snapshot, except []string) openChanges {
 	o := openChanges{unsafe: map[object.Ref]openChange{}, needed: map[object.Ref]openChange{}, claims: map[string]openChange{},
-		types: map[string]openChange{}, instances: map[string]openChange{}}
+		stacks: map[string]openChange{}, types: map[string]openChange{}, instances: map[string]openChange{}}
 	for stack := range state.All[*object.Stack](v, object.KindStack) {
 		newest, ok := v.NewestRevision(stack.Name)
 		if !ok || newest.Status.Phase.Final() || slices.Contains(except, stack.Name) {
@@ -108,7 +114,7 @@ func findOpenChanges(v *state.Snapshot, except []string) openChanges {
 			if !ok {
 				break
 			}
-			o.addRevertible(newest, rev)
+			o.addRevertible(v, newest, rev)
 		}
 	}
 	return o
@@ -143,7 +149,7 @@ func (o openChanges) addTypes(rev *object.Revision, changed []object.Ref) {
 }
 
 // addRevertible adds what the revert of the newest revision would take back of rev.
-func (o openChanges) addRevertible(newest, rev *object.Revision) {
+func (o openChanges) addRevertible(v *state.Snapshot, newest, rev *object.Revision) {
 	for i := range rev.Spec.Changes {
 		c := &rev.Spec.Changes[i]
 		switch {
@@ -151,6 +157,9 @@ func (o openChanges) addRevertible(newest, rev *object.Revision) {
 			o.unsafe[c.Ref] = openChange{newest, "would remove " + c.Ref.Address() + " again if it fails"}
 		case c.Op == object.OpDelete, !c.After.IsZero() && c.After.Head().Stack == "":
 			o.needed[c.Ref] = openChange{newest, "would need " + c.Ref.Address() + " back if it fails"}
+		}
+		if x, ok := v.Get(c.Ref); ok && c.Leaves != "" && x.Head().Stack == rev.Spec.Stack {
+			o.stacks[c.Leaves] = openChange{newest, "would give " + c.Ref.Address() + " back if it fails"}
 		}
 		for _, claim := range claimsOf(c.Before.Object) {
 			o.claims[claim] = openChange{newest, "would need " + claim + " back if it fails"}

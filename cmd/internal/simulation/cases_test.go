@@ -31,7 +31,7 @@ import (
 //	fails STACK DIR TEXT     planning the files below DIR fails with the text
 //	abort STACK              abort its rollout, and wait
 //	snapshot
-//	restore STACK...
+//	restore STACK... [&]
 //	lose NODE                cut a node off from the masters
 //	return NODE
 //	wait DURATION
@@ -145,7 +145,7 @@ func (s *script) do(command string, args []string) error {
 	case "snapshot":
 		s.snapshot()
 	case "restore":
-		return s.apply(s.planRestore(args))
+		return s.apply(s.planRestore(slices.DeleteFunc(args, func(a string) bool { return a == "&" })))
 	case "lose":
 		s.nodes[slices.Index(nodeNames, text)].disconnect(s.now, true)
 		s.atRest = false
