@@ -16,33 +16,9 @@ import (
 // revision keeps them in Status.Awaits until they are healthy, and fails if one of them does. It never
 // writes them: they belong to their own stacks.
 
-// evictionPoll is how often a revision looks at workloads that a node has evicted. Their events do not
-// lead to the revision, as those of readers do.
+// evictionPoll is how often a revision looks at workloads that a node has evicted. It counts their pods,
+// whose events do not lead to the revision.
 const evictionPoll = time.Second
-
-// awaitingKeys returns the revisions that wait for a workload because it reads what they have changed.
-func awaitingKeys(v *state.Snapshot, e state.Event) []object.Ref {
-	w, ok := e.Before.(object.Workload)
-	if !ok {
-		return nil
-	}
-	var keys []object.Ref
-	for _, r := range w.Template().ReadRefs(e.Ref.Namespace) {
-		read, ok := v.Get(r)
-		if !ok {
-			continue
-		}
-		if rev, ok := v.NewestRevision(read.Head().Stack); ok {
-			keys = slices.AppendSeq(append(keys, rev.Ref()), v.ReturningReverts())
-		} else if read.Head().ChangedBy == "controller/revision" { // a revision has released it
-			keys = append(keys, openRevisions(v)...)
-		}
-	}
-	return slices.DeleteFunc(keys, func(key object.Ref) bool {
-		rev, _ := state.Find[*object.Revision](v, key)
-		return len(rev.Status.Awaits) == 0 || rev.Status.Phase.Final()
-	})
-}
 
 // Inherited returns the objects that the next revision of a stack takes over from unfinished ones: what
 // these change, and the workloads that they wait for.

@@ -76,13 +76,9 @@ func (Controller) Inputs() []reconcile.Input {
 		{Kind: object.KindUptime, Keys: outageKeys},
 	}
 	for _, k := range append(object.Workloads(), object.KindResource) {
-		keys := declared
-		if k.Rolls() {
-			keys = func(v *state.Snapshot, e state.Event) []object.Ref {
-				return append(declared(v, e), awaitingKeys(v, e)...)
-			}
-		}
-		in = append(in, reconcile.Input{Kind: k, Keys: keys})
+		in = append(in, reconcile.Input{Kind: k, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
+			return slices.AppendSeq(declared(v, e), v.Awaiting(e.Ref))
+		}})
 	}
 	return in
 }

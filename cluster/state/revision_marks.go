@@ -1,0 +1,39 @@
+package state
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+var returningMark = object.Ref{Kind: object.KindRevision, Name: "returning"}
+
+func awaitedMark(workload object.Ref) object.Ref {
+	return labelMark(object.KindRevision, workload.Namespace, string(workload.Kind), workload.Name)
+}
+
+// marksOfRevision returns the marks by which an unfinished revision is found from objects of other stacks.
+func marksOfRevision(o object.Object) (marks []object.Ref) {
+	rev, ok := o.(*object.Revision)
+	if !ok || rev.Status.Phase.Final() {
+		return nil
+	}
+	if rev.Spec.Cause == object.CauseRevert && slices.ContainsFunc(rev.Spec.Changes, func(c object.RevisionChange) bool { return c.Leaves != "" }) {
+		marks = append(marks, returningMark)
+	}
+	for _, x := range rev.Status.Awaits {
+		marks = append(marks, awaitedMark(x.Workload))
+	}
+	return marks
+}
+
+// ReturningReverts yields the unfinished reverts that give objects back to other stacks, ordered by name.
+func (v *Snapshot) ReturningReverts() iter.Seq[object.Ref] {
+	return v.links(v.idx.byMark, returningMark)
+}
+
+// Awaiting yields the unfinished revisions that wait for a workload which they have restarted, ordered by name.
+func (v *Snapshot) Awaiting(workload object.Ref) iter.Seq[object.Ref] {
+	return v.links(v.idx.byMark, awaitedMark(workload))
+}
