@@ -163,12 +163,12 @@ type history struct {
 	applied map[string]*proposal
 	// evicted says of each declared pod whether it was last stopped by a taint of another stack.
 	evicted map[object.Ref]bool
-	// deletedBy has the stack that has last deleted an object, unless it did so in a revert.
-	deletedBy map[object.Ref]string
+	// givenUpBy has the stack that has last deleted or released an object, unless it did so in a revert.
+	givenUpBy map[object.Ref]string
 }
 
 func newHistory() history {
-	return history{unfinished: map[object.Ref]bool{}, good: map[string]*state.Snapshot{}, applied: map[string]*proposal{}, evicted: map[object.Ref]bool{}, deletedBy: map[object.Ref]string{}}
+	return history{unfinished: map[object.Ref]bool{}, good: map[string]*state.Snapshot{}, applied: map[string]*proposal{}, evicted: map[object.Ref]bool{}, givenUpBy: map[object.Ref]string{}}
 }
 
 // observeHistory follows the phases of revisions, and checks those that end.
@@ -179,10 +179,10 @@ func (w *world) observeHistory(before *state.Snapshot, events []state.Event) {
 			n, ok := state.Find[*object.Node](before, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
 			h.evicted[p.Ref()] = ok && n.Stack != p.Stack && p.Spec.Stop && p.ChangedBy == "controller/node"
 		}
-		if e := &events[i]; e.Op == object.OpDelete && e.Before.Head().Owner.IsZero() {
-			delete(h.deletedBy, e.Ref)
+		if e := &events[i]; e.Before != nil && e.Before.Head().Owner.IsZero() && (e.After == nil || e.After.Head().Stack == "" && e.Before.Head().Stack != "") {
+			delete(h.givenUpBy, e.Ref)
 			if by, ok := before.NewestRevision(e.Before.Head().Stack); ok && by.Spec.Cause != object.CauseRevert {
-				h.deletedBy[e.Ref] = by.Spec.Stack
+				h.givenUpBy[e.Ref] = by.Spec.Stack
 			}
 		}
 		rev, ok := events[i].After.(*object.Revision)
