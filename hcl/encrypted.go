@@ -67,12 +67,9 @@ var longWord = regexp.MustCompile(`[\w-]{48,}`)
 
 // originOf returns " (from FILE:LINE)" for the place in a variable file that has a ciphertext, or "".
 func (r *run) originOf(text string) string {
-	for r.parent != nil {
-		r = r.parent
-	}
 	for _, word := range longWord.FindAllString(text, 8) {
 		var places []string
-		for name, data := range r.unconcealed {
+		for name, data := range r.configuration().unconcealed {
 			if at := bytes.Index(data, []byte(word)); at >= 0 && bytes.Count(data, []byte(word)) == 1 {
 				places = append(places, fmt.Sprintf(" (from %s:%d)", name, 1+bytes.Count(data[:at], []byte("\n"))))
 			}

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -95,18 +94,7 @@ func FindAll(s *cli.Session, f AllFlag, vars VariableFlags) (*Repository, error)
 // sharedArguments returns the variables of the flags for several configurations.
 func sharedArguments(s *cli.Session, vars VariableFlags) []hcl.VarArgument {
 	vars.Shared = true
-	all := vars.arguments()
-	for i := range all {
-		if inChdir := filepath.Join(s.Flags.Chdir, all[i].File); all[i].File != "" && all[i].Stream == nil && !exists(all[i].File) && exists(inChdir) {
-			all[i].File = inChdir // each configuration would look in its own directory
-		}
-	}
-	return all
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
+	return vars.arguments()
 }
 
 // CheckCluster refuses stacks that are bound to another cluster than the chosen one.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/hcl"
 )
 
@@ -39,11 +38,6 @@ func VariableMapper() kong.MapperFunc {
 		target.Set(reflect.Append(target, reflect.ValueOf(v)))
 		return nil
 	}
-}
-
-// Undeclared reports the variables that shared flags set and none of the configurations declares.
-func (f VariableFlags) Undeclared(configurations []*hcl.Configuration) object.Diagnostics {
-	return hcl.Undeclared(f.arguments(), configurations)
 }
 
 // arguments returns the values of both flags in the order of the command line.
