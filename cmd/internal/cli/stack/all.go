@@ -1,7 +1,7 @@
 package stack
 
 import (
-	"context"
+	"time"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
@@ -17,8 +17,12 @@ type beforePlan func(stack string) error
 
 // awaitSequences returns a beforePlan that waits while a stack rolls out or is reverted together with others,
 // as it does after a cancelled job. The masters would refuse the plan, and it would be stale afterwards.
-func awaitSequences(ctx context.Context, s *cli.Session) beforePlan {
+// It adds the time that it takes to waited, which counts against the timeout.
+func awaitSequences(s *cli.Session, f ApplyFlags, waited *time.Duration) beforePlan {
 	return func(stack string) error {
+		ctx, cancel := f.limit(s.Ctx, *waited)
+		defer cancel()
+		defer func(began time.Time) { *waited += time.Since(began) }(time.Now())
 		cl, err := s.Connect()
 		if err != nil {
 			return err

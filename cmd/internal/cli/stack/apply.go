@@ -2,6 +2,7 @@ package stack
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
@@ -42,14 +43,13 @@ func (c *ApplyCmd) planned(s *cli.Session, data string) (*applyJob, error) {
 	if c.Plan != "" {
 		return c.saved(s, data)
 	}
-	ctx, cancel := c.limit(s.Ctx)
-	defer cancel()
-	made, err := planStack(s, c.PlanFlags, plan.Options{Guards: c.guards(), PinImages: c.PinImages}, c.Destroy, data, !c.JSON, awaitSequences(ctx, s))
+	var waited time.Duration
+	made, err := planStack(s, c.PlanFlags, plan.Options{Guards: c.guards(), PinImages: c.PinImages}, c.Destroy, data, !c.JSON, awaitSequences(s, c.ApplyFlags, &waited))
 	if err != nil {
 		return nil, err
 	}
 	p := made.plan
-	job := &applyJob{client: made.client, request: object.ApplyRequest{Plan: *p, Secrets: neededSecrets(p, made.secrets)}, show: true}
+	job := &applyJob{client: made.client, request: object.ApplyRequest{Plan: *p, Secrets: neededSecrets(p, made.secrets)}, show: true, waited: waited}
 	switch {
 	case c.AutoApprove:
 	case c.Destroy:

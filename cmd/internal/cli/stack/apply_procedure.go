@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
@@ -19,10 +20,10 @@ type ApplyFlags struct {
 	Timeout  object.Duration `placeholder:"DURATION" help:"Maximum total time to wait for an unfinished revision and for the rollout. The rollout continues on the masters after a timeout. Default: no limit."`
 }
 
-// limit returns a context that ends after the time of --timeout.
-func (f ApplyFlags) limit(ctx context.Context) (context.Context, context.CancelFunc) {
+// limit returns a context that ends after the time of --timeout, less what has been used.
+func (f ApplyFlags) limit(ctx context.Context, used time.Duration) (context.Context, context.CancelFunc) {
 	if f.Timeout > 0 {
-		return context.WithTimeout(ctx, f.Timeout.D())
+		return context.WithTimeout(ctx, f.Timeout.D()-used)
 	}
 	return context.WithCancel(ctx)
 }
@@ -31,6 +32,7 @@ func (f ApplyFlags) limit(ctx context.Context) (context.Context, context.CancelF
 type applyJob struct {
 	client  *client.Client
 	request object.ApplyRequest
+	waited  time.Duration // for other revisions, before the plan was made
 
 	show             bool   // print the plan first
 	question, detail string // ask for approval, unless empty
@@ -60,7 +62,7 @@ func applyPlan(s *cli.Session, job *applyJob, f ApplyFlags) applyResult {
 	if err := job.approve(s, f.JSON); err != nil {
 		return refusal(err)
 	}
-	ctx, cancel := f.limit(s.Ctx)
+	ctx, cancel := f.limit(s.Ctx, job.waited)
 	defer cancel()
 	t := newTracker(ctx, s, job.client, f.JSON)
 	if p.Empty() {
