@@ -23,6 +23,12 @@ import (
 // simulated cluster if there is one, unless root has one with containers, or creates one. It reports whether it
 // had to choose between the two.
 func (d *DevCmd) locate(s *cli.Session, creates bool) (ambiguous bool) {
+	own, _ := filepath.Abs(filepath.Join(filepath.Dir(client.ConfigPath(s.Environ)), "dev")) // the first use reports an error
+	return d.choose(systemDevDir, own, os.Geteuid() == 0 && runtime.GOOS == "linux", creates)
+}
+
+// choose is locate with the default directories of the two kinds of cluster.
+func (d *DevCmd) choose(system, own string, root, creates bool) (ambiguous bool) {
 	has := func(dir string) bool {
 		_, err := os.Stat(filepath.Join(dir, "dev.json"))
 		return err == nil
@@ -31,18 +37,16 @@ func (d *DevCmd) locate(s *cli.Session, creates bool) (ambiguous bool) {
 		cluster, err := dev.Open(dir)
 		return err == nil && d.Name != "" && cluster.File.Name == d.Name
 	}
-	own, _ := filepath.Abs(filepath.Join(filepath.Dir(client.ConfigPath(s.Environ)), "dev")) // the first use reports an error
-	root := os.Geteuid() == 0 && runtime.GOOS == "linux"
 	switch {
 	case d.Dir != "":
 	case d.Simulate, named(own):
 		d.Dir, d.Simulate = own, true
-	case named(systemDevDir), root && (creates || has(systemDevDir)):
-		d.Dir, ambiguous = systemDevDir, !named(systemDevDir) && has(own)
-	case has(own), !root && !creates && !has(systemDevDir):
+	case named(system), root && (creates || has(system)):
+		d.Dir, ambiguous = system, !named(system) && has(own)
+	case has(own), !root && !creates && !has(system):
 		d.Dir = own
 	default:
-		d.Dir = systemDevDir
+		d.Dir = system
 	}
 	cluster, err := dev.Open(d.Dir)
 	d.Simulate = d.Simulate || err == nil && cluster.File.Simulated ||

@@ -34,3 +34,28 @@ func TestDevHostsThatHaveJoined(t *testing.T) {
 		}
 	}
 }
+
+// `dev down` must not guess which of two clusters root wants to delete.
+func TestTwoDevClustersAreAmbiguous(t *testing.T) {
+	system, own := t.TempDir(), t.TempDir()
+	for _, dir := range []string{system, own} {
+		if err := os.WriteFile(filepath.Join(dir, "dev.json"), []byte("{}"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name, x := range map[string]struct {
+		flags           DevCmd
+		own, want       string
+		root, ambiguous bool
+	}{
+		"root":             {own: own, root: true, want: system, ambiguous: true},
+		"another user":     {own: own, want: own},
+		"only a real one":  {own: t.TempDir(), root: true, want: system},
+		"root, --simulate": {flags: DevCmd{Simulate: true}, own: own, root: true, want: own},
+		"root, --dir":      {flags: DevCmd{Dir: system}, own: own, root: true, want: system},
+	} {
+		if got := x.flags.choose(system, x.own, x.root, false); got != x.ambiguous || x.flags.Dir != x.want {
+			t.Errorf("%s: got %s, ambiguous: %t", name, x.flags.Dir, got)
+		}
+	}
+}
