@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"image"
@@ -55,7 +56,7 @@ func TestPicture(t *testing.T) {
 	defer server.CloseClientConnections() // a page that is open keeps its stream
 
 	p := openTab(t, browser, served.URL())
-	p.sees(`market, revision 2`)
+	p.sees(`market, revision 2\s+running`)
 	p.sees(`deployment\.mail`)
 	p.look(1200, "light")
 	height := ask(p, chromedp.Evaluate[int64]("document.documentElement.scrollHeight"))
@@ -113,7 +114,7 @@ func pictured(t *testing.T) *dashboard.Dashboard {
 	if _, err := store.Apply(1, given); err != nil {
 		t.Fatal(err)
 	}
-	apply := func(clock, stack, release string, m planner.NodeModel) {
+	apply := func(clock, stack, release string, until func() error) {
 		t.Helper()
 		now := at(clock)
 		cfg, diags := hcl.Load(filepath.Join("testdata/picture", stack), hcl.Options{Vars: []hcl.VarArgument{{Assignment: "release=" + release}}, Now: now})
@@ -128,16 +129,25 @@ func pictured(t *testing.T) *dashboard.Dashboard {
 		if err != nil {
 			t.Fatal(err)
 		}
-		planner.Simulate(store, p, now, m, parallel.Each)
+		if until == nil {
+			planner.Simulate(store, p, now, planner.DefaultNodes, parallel.Each)
+		} else {
+			planner.ForecastUntil(until, nil, store, p, now, planner.DefaultNodes, parallel.Each)
+		}
 	}
-	apply("01:10:00", "market", "11", planner.DefaultNodes)
-	apply("01:20:00", "mail", "7", planner.DefaultNodes)
-	apply("02:09:00", "mail", "8", planner.DefaultNodes)
-	slow := planner.DefaultNodes
-	slow.Deadline = 19 * time.Second // then the picture is taken
-	apply("02:14:00", "market", "12", slow)
+	apply("01:10:00", "market", "11", nil)
+	apply("01:20:00", "mail", "7", nil)
+	apply("02:09:00", "mail", "8", nil)
+	var taken time.Time
+	apply("02:14:00", "market", "12", func() error {
+		web, _ := state.Find[*object.Deployment](store.Snapshot(), object.Ref{Kind: object.KindDeployment, Namespace: "default", Name: "web"})
+		if taken = web.Status.Progress; web.Status.Phase == object.RolloutProgressing && web.Status.Updated > 2 {
+			return errors.New("the picture is taken")
+		}
+		return nil
+	})
 
-	out := &dashboard.Dashboard{Name: "production", Now: at("02:14:19"), Heard: at("02:14:19"), Whole: map[object.Ref]*object.Revision{}, Usage: dashboard.Measured{Time: at("02:14:15")}}
+	out := &dashboard.Dashboard{Name: "production", Now: taken, Heard: taken, Whole: map[object.Ref]*object.Revision{}, Usage: dashboard.Measured{Time: taken}}
 	for i, name := range []string{"m1", "m2", "m3"} {
 		out.Status.Masters = append(out.Status.Masters, object.Master{Name: name, Leader: i == 0, Voter: true, Alive: true})
 	}
@@ -171,7 +181,7 @@ func pictured(t *testing.T) *dashboard.Dashboard {
 	for i, n := range slices.Sorted(maps.Keys(requested)) {
 		if r := requested[n]; n != "" {
 			share := int64(35 + i*37%50) // percent
-			out.Usage.Nodes = append(out.Usage.Nodes, object.NodeUsage{Node: n, Time: at("02:14:10"),
+			out.Usage.Nodes = append(out.Usage.Nodes, object.NodeUsage{Node: n, Time: taken,
 				Used: &object.Resource{CPU: r.CPU * object.CPU(share) / 100, Memory: r.Memory * object.Bytes(share) / 100}})
 		}
 	}
