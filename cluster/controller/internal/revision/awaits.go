@@ -45,12 +45,20 @@ func Rolls(rev *object.Revision, workload object.Ref) bool {
 		slices.ContainsFunc(rev.Status.Awaits, func(x object.AwaitedRestart) bool { return x.Workload == workload })
 }
 
-// inheritRestarts makes the revision wait for the workloads that the one which it supersedes waited for.
-// A revert finds those that it restarts itself.
+// inheritRestarts makes the revision wait for the workloads that the one which it supersedes waited for,
+// and for those whose eviction the one before it in its sequence has left to later stacks. A revert finds
+// those that it restarts itself.
 func (a *reconciler) inheritRestarts() {
+	if a.rev.Spec.Cause == object.CauseRevert || !a.rev.Status.Since.IsZero() {
+		return
+	}
+	a.status.Awaits = nil
 	before, ok := a.revision(object.RevisionName(a.rev.Spec.Stack, a.rev.Spec.Parent))
-	if ok && a.rev.Spec.Cause != object.CauseRevert && a.rev.Status.Since.IsZero() && (!before.Status.Phase.Final() || before.Status.Phase == object.RevisionSuperseded) {
+	if ok && (!before.Status.Phase.Final() || before.Status.Phase == object.RevisionSuperseded) {
 		a.status.Awaits = slices.Concat(before.Status.Awaits, a.releasedReaders(before))
+	}
+	if previous, ok := a.revision(a.rev.Spec.Sequence.Previous); ok {
+		a.status.Awaits = slices.Concat(a.status.Awaits, previous.Status.Awaits)
 	}
 }
 
