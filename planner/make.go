@@ -92,26 +92,8 @@ func (m *Planner) complete(p *object.Plan, whole bool) (err error) {
 	if err != nil {
 		return err
 	}
-	if p.Forecast, err = m.Forecast(p); err == nil && p.Operation == nil && movesAPod(&p.Forecast) {
-		// A revision plans one node for each pod, the last. The apply would start the pod there at once.
-		p.Forecast = object.Forecast{Placements: p.Forecast.Placements}
-		p.Forecast, err = m.Forecast(p)
-	}
+	p.Forecast, err = m.Forecast(p)
 	return err
-}
-
-// movesAPod reports whether a forecast starts pods of the same name on different nodes.
-func movesAPod(f *object.Forecast) bool {
-	nodes := map[object.Ref]string{}
-	for i := range f.Steps {
-		if s := &f.Steps[i]; s.Op == object.StepStart {
-			if first, again := nodes[s.Ref]; again && first != s.Node {
-				return true
-			}
-			nodes[s.Ref] = s.Node
-		}
-	}
-	return false
 }
 
 // checkChanges evaluates the changes of a plan against the whole cluster.

@@ -33,8 +33,9 @@ const point = 1000
 // and the class's counts on it; part terms are constant inside a part; numbers
 // are integers. TestKernelEqualsNaive compares it with a plain loop.
 type kernel struct {
-	weights weightsByNamespace
-	nodes   []node // ordered by name
+	weights   weightsByNamespace
+	announced announcedTaints
+	nodes     []node // ordered by name
 
 	classes   map[classKey]*class
 	classesBy map[pair][]*class

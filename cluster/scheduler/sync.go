@@ -23,7 +23,8 @@ func (s *Scheduler) sync(v *state.Snapshot) {
 	}
 	last, whole := s.last, len(s.stale) == 0
 	s.last, s.stale = v, s.stale[:0]
-	if !v.SameObjects(last, object.KindScheduling) || !v.SameObjects(last, object.KindNode) && !s.replaceNodes(v) {
+	if !v.SameObjects(last, object.KindRevision) && !k.announced.equal(announcedIn(s.running.in(v))) ||
+		!v.SameObjects(last, object.KindScheduling) || !v.SameObjects(last, object.KindNode) && !s.replaceNodes(v) {
 		s.reset(v)
 		return
 	}
@@ -54,6 +55,7 @@ func (s *Scheduler) reset(v *state.Snapshot) {
 		nodes = append(nodes, n)
 	}
 	s.kernel, s.last, s.stale = newKernel(readWeights(v), nodes), v, s.stale[:0]
+	s.kernel.announced = announcedIn(s.running.in(v))
 	s.readTenancies(v)
 }
 
