@@ -17,11 +17,28 @@ func HoldsVersion(v *state.Snapshot, o object.Object) bool {
 
 // WaitsForWave reports whether the current revision changes the workload in a wave that has not
 // opened yet.
-func WaitsForWave(v *state.Snapshot, o object.Object) bool { return PendingChange(v, o) != nil }
+func WaitsForWave(v *state.Snapshot, o object.Object) bool { return pendingChange(v, o) != nil }
 
-// PendingChange returns the change that a workload waits for, or nil. A workload without a stack may be about
+// HoldsNewVolume reports whether a set has to wait with a pod that needs a new volume, because a wave that has yet to
+// open takes that volume away. Its plan did not know the volume, so it neither carries its data over nor destroys it.
+// has reports whether the pod has the volume with a label.
+func HoldsNewVolume(v *state.Snapshot, set object.Workload, has func(label string) bool) bool {
+	return slices.ContainsFunc(set.Template().Volumes, func(x object.Volume) bool {
+		if x.Size == 0 || has(x.Name) {
+			return false
+		}
+		c := pendingChange(v, set)
+		if c == nil || !c.To.IsZero() {
+			return false
+		}
+		next := object.TemplateOf(c.After.Object)
+		return next == nil || ownVolume(next, x.Name) == nil
+	})
+}
+
+// pendingChange returns the change that a workload waits for, or nil. A workload without a stack may be about
 // to be imported by any revision, and one whose stack rolls in a sequence may be about to move to another stack.
-func PendingChange(v *state.Snapshot, o object.Object) *object.RevisionChange {
+func pendingChange(v *state.Snapshot, o object.Object) *object.RevisionChange {
 	stack := o.Head().Stack
 	if stack != "" {
 		rev, ok := v.NewestRevision(stack)
