@@ -61,5 +61,5 @@ type Failure struct {
 	Message   string
 	Log       []string
 	Code      int  // exit code of a job's container
-	Temporary bool // pods that are stopping will make room
+	Temporary bool // pods that are stopping or run to their end will make room
 }

@@ -49,7 +49,7 @@ func (w *Work) QuotaRoom(namespace string, cpu object.CPU, memory object.Bytes, 
 	for p := range state.All[*object.Pod](w.State, object.KindPod, state.InNamespace(namespace)) {
 		if (!p.Terminal() || p.Returns()) && p.Spec.Template != "" { // a pod without a template has not been admitted yet
 			addUsage(&used, p)
-			if !p.Spec.Stop && !w.stopped[p.Ref()] {
+			if !p.Spec.Stop && !w.stopped[p.Ref()] && !p.IsRun() {
 				addUsage(&staying, p)
 			}
 		}
