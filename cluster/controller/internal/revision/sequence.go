@@ -115,8 +115,8 @@ func (a *reconciler) completeSequence() {
 
 // revertSequence reverts the revision, and with it all of its sequence. The stack whose rollout has
 // begun last goes back first. Those that have rolled are healthy: they follow one by one, so that no
-// more pods are replaced at a time than before. Only the first stack does not wait, since others may
-// depend on what it changes.
+// more pods are replaced at a time than before. Stacks that the others may need reverted do not wait: the
+// first one, and those whose config maps or secrets they read.
 func (a *reconciler) revertSequence() {
 	all := a.sequence()
 	var last *object.Revision
@@ -136,15 +136,33 @@ func (a *reconciler) revertSequence() {
 		}
 		if rev := x.revert(); rev != nil && len(all) > 1 {
 			rev.Spec.Sequence.First = x.rev.Spec.Sequence.First
-			if last != nil && i > 0 {
-				rev.Spec.Sequence.Previous, last.Spec.Sequence.Next = last.Name, rev.Name
+			if last == nil {
+				last = rev
+			} else if i > 0 && !a.isReadElsewhere(rev) {
+				rev.Spec.Sequence.Previous, last.Spec.Sequence.Next, last = last.Name, rev.Name, rev
 			}
-			last = rev
 		}
 		if x != a {
 			x.write()
 		}
 	}
+}
+
+// isReadElsewhere reports whether workloads of other stacks read a config map or secret that a revision updates.
+func (a *reconciler) isReadElsewhere(rev *object.Revision) bool {
+	return slices.ContainsFunc(rev.Spec.Changes, func(c object.RevisionChange) bool {
+		if c.After.IsZero() || object.ContentDigest(c.Before.Object) == object.ContentDigest(c.After.Object) {
+			return false
+		}
+		for _, kind := range object.Workloads() {
+			for reader := range a.State.Readers(c.Ref, kind) {
+				if a.get(reader).Head().Stack != rev.Spec.Stack {
+					return true
+				}
+			}
+		}
+		return false
+	})
 }
 
 // awaitsRevertOf reports whether this revert has to wait until another one of its sequence has given up an
