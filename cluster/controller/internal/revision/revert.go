@@ -215,6 +215,19 @@ func (h *changeHistory) withFormerInstance(o object.Any) object.Any {
 	return o
 }
 
+// podToRestore returns a change of a revert that waits until the pod which it replaces has ended, or nil.
+func (a *reconciler) podToRestore() *object.RevisionChange {
+	if a.rev.Spec.Cause != object.CauseRevert {
+		return nil
+	}
+	for _, c := range a.rev.Unwritten() {
+		if !c.After.IsZero() && isStopping(a.get(c.Ref)) {
+			return c
+		}
+	}
+	return nil
+}
+
 func isStopping(o object.Object) bool {
 	p, ok := o.(*object.Pod)
 	return ok && p.Spec.Stop

@@ -239,6 +239,10 @@ func (a *reconciler) proceed() {
 		if restarted := a.restartsHealth(); restarted.kind > g.kind {
 			g = restarted
 		}
+		if c := a.podToRestore(); c != nil && g.kind > gateWaits { // a revert that fails now would leave the pod deleted
+			g = a.blockedHealth(c)
+			g.object = c.Ref
+		}
 		message := ""
 		if g.kind == gateWaits {
 			g, message = a.explainWait(g)
