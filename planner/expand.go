@@ -178,8 +178,14 @@ func Elsewhere(v *state.Snapshot, d *plan.Desired) []plan.Desired {
 	slices.Sort(stacks)
 	out := make([]plan.Desired, len(stacks))
 	for i, stack := range stacks {
-		out[i] = declaredState(v, stack).Desired
-		out[i].Cause, out[i].Target = "", 0
+		// Not what an unfinished revision leads to: the plan has to wait for its end anyway, and must not revert it.
+		out[i] = plan.Desired{Stack: stack, Objects: asDesired(stack, Declared(v, stack))}
+		if s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: stack}); ok {
+			out[i].Outputs, out[i].Uses = s.Spec.Outputs, s.Spec.Uses
+		}
+		if rev, ok := v.NewestRevision(stack); ok {
+			out[i].Source = rev.Spec.Source
+		}
 	}
 	return out
 }
