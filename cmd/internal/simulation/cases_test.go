@@ -21,12 +21,13 @@ import (
 //
 //	apply STACK DIR [pause]  plan and apply the files below DIR, and wait until the cluster is at rest
 //	begin STACK DIR [pause]  the same without waiting
-//	all STACK=DIR...         plan and apply several stacks together, and wait
+//	all STACK=DIR... [&]     plan and apply several stacks together, and wait
 //	plan-all STACK=DIR...    only make that plan
 //	rollback STACK NUMBER [&] with &, without waiting
 //	scale WORKLOAD REPLICAS  a deployment by its name, or stateful_set/default/db
 //	save OPERATION OBJECT    make a plan of an operation: drain node/n1
 //	plan STACK DIR           make a plan of the files below DIR
+//	saved                    apply the saved plan
 //	refused TEXT             the masters refuse the saved plan with the text
 //	fails STACK DIR TEXT     planning the files below DIR fails with the text
 //	abort STACK              abort its rollout, and wait
@@ -90,6 +91,7 @@ func (s *script) run() {
 
 func (s *script) do(command string, args []string) error {
 	s.waits = command != "begin" && !slices.Contains(args, "&")
+	args = slices.DeleteFunc(args, func(arg string) bool { return arg == "&" })
 	text := strings.Join(args, " ")
 	switch command {
 	case "apply", "begin":
@@ -130,6 +132,8 @@ func (s *script) do(command string, args []string) error {
 		s.saved = append(s.saved, s.plan("plan "+text, fixed(plan.Request{Operation: &object.Operation{Name: args[0], On: []object.Ref{on}}})))
 	case "plan":
 		s.saved = append(s.saved, s.planFiles("plan "+text, args[0], s.filesIn(args[1]), ""))
+	case "saved":
+		return s.apply(s.saved[len(s.saved)-1])
 	case "refused":
 		_, err := s.masters.apply(&s.saved[len(s.saved)-1].apply)
 		return contains(fmt.Sprint(err), text)
@@ -145,7 +149,7 @@ func (s *script) do(command string, args []string) error {
 	case "snapshot":
 		s.snapshot()
 	case "restore":
-		return s.apply(s.planRestore(slices.DeleteFunc(args, func(a string) bool { return a == "&" })))
+		return s.apply(s.planRestore(args))
 	case "lose":
 		s.nodes[slices.Index(nodeNames, text)].disconnect(s.now, true)
 		s.atRest = false
