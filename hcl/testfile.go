@@ -28,10 +28,11 @@ const PolicySuffix = ".policy.hcl"
 
 // TestFile is a test file: a simulated cluster with successive runs.
 type TestFile struct {
-	Name  string // for messages
-	Nodes []*object.Node
-	Given *TestGiven // nil if the cluster is empty at first
-	Runs  []*TestRun
+	Name   string // for messages
+	Nodes  []*object.Node
+	Given  *TestGiven   // the first of Givens; nil if the cluster is empty at first
+	Givens []*TestGiven // in the order in which they are applied
+	Runs   []*TestRun
 
 	dir    string
 	src    *syntax.Source
@@ -127,19 +128,23 @@ func (r *run) readTest(b *syntax.Body) *TestFile {
 		a := &b.Attrs[i]
 		r.wrong(b.Src, a.NameAt, "Attribute outside a block", "%q stands alone. Values of variables belong into a block variables { … }.", a.Name)
 	}
-	single := map[string]*syntax.Block{}
+	var variables *syntax.Block
+	var givens []*syntax.Block
 	names := map[string]*syntax.Block{} // nodes and runs by kind and name
 	rest := make([]*syntax.Block, 0, len(b.Blocks))
 	for i := range b.Blocks {
 		k := &b.Blocks[i]
 		switch k.Kind {
 		case "variables", "given":
-			if len(k.Labels) > 0 {
+			switch {
+			case len(k.Labels) > 0:
 				r.wrong(b.Src, k.Head, "Superfluous name", "A %s block has no name.", k.Kind)
-			} else if before := single[k.Kind]; before != nil {
-				r.duplicate(k, before, "a "+k.Kind+" block")
-			} else {
-				single[k.Kind] = k
+			case k.Kind == "given":
+				givens = append(givens, k)
+			case variables != nil:
+				r.duplicate(k, variables, "a variables block")
+			default:
+				variables = k
 			}
 		case "node", "run":
 			if !r.named(k, k.Kind) {
@@ -155,12 +160,13 @@ func (r *run) readTest(b *syntax.Body) *TestFile {
 			r.wrong(b.Src, k.Head, "Unknown block", "There is no block %q in a test file.%s", k.Kind, diag.Hint(k.Kind, testBlocks, "There are: "+strings.Join(testBlocks, ", ")+"."))
 		}
 	}
-	if k := single["variables"]; k != nil {
-		f.values = r.testValues(k, nil)
+	if variables != nil {
+		f.values = r.testValues(variables, nil)
 	}
 	vars := r.testVariables(f)
-	if k := single["given"]; k != nil {
-		f.Given = r.readGiven(k, vars)
+	for _, k := range givens {
+		f.Givens = append(f.Givens, r.readGiven(k, vars))
+		f.Given = f.Givens[0]
 	}
 	for _, k := range rest {
 		if k.Kind == "node" {

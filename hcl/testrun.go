@@ -25,19 +25,24 @@ type Trial struct {
 	test           *TestRun
 }
 
-// LoadGiven evaluates the configuration that has been applied before the first run. If that is in
-// another directory, it ignores variables that are not declared there.
+// LoadGiven is LoadGivenBlock for the first given block.
 func (f *TestFile) LoadGiven(o Options) (*Configuration, object.Diagnostics) {
+	return f.LoadGivenBlock(f.Given, o)
+}
+
+// LoadGivenBlock evaluates a configuration that is applied before the first run. If that is in
+// another directory, it ignores variables that are not declared there.
+func (f *TestFile) LoadGivenBlock(block *TestGiven, o Options) (*Configuration, object.Diagnostics) {
 	values := map[string]given{}
 	for name, g := range f.values {
-		g.lenient = !f.Given.own
+		g.lenient = !block.own
 		values[name] = g
 	}
-	maps.Copy(values, f.Given.values)
-	if !f.Given.own {
+	maps.Copy(values, block.values)
+	if !block.own {
 		o.Vars = slices.DeleteFunc(slices.Clone(o.Vars), func(a VarArgument) bool { return !a.Shared }) // those are for the tested configuration
 	}
-	c, _, diags := f.load(f.Given.Directory, values, o)
+	c, _, diags := f.load(block.Directory, values, o)
 	return c, diags
 }
 

@@ -265,10 +265,18 @@ func (t *testRunner) prepare(f *hcl.TestFile) object.Diagnostics {
 	if t.cluster, err = newTestCluster(f.Nodes, t.options.Now); err != nil {
 		return object.Diagnostics{{Severity: object.SeverityError, Summary: "The nodes of the test are invalid", Detail: err.Error() + "."}}
 	}
-	if f.Given == nil {
-		return nil
+	var diags object.Diagnostics
+	for _, g := range f.Givens {
+		if diags = append(diags, t.applyGiven(f, g)...); diags.HasErrors() {
+			break
+		}
 	}
-	cfg, diags := f.LoadGiven(t.configOptions())
+	return diags
+}
+
+// applyGiven applies the configuration of a given block, which can read those of the earlier ones.
+func (t *testRunner) applyGiven(f *hcl.TestFile, g *hcl.TestGiven) object.Diagnostics {
+	cfg, diags := f.LoadGivenBlock(g, t.configOptions())
 	if cfg == nil {
 		return diags
 	}
@@ -279,7 +287,7 @@ func (t *testRunner) prepare(f *hcl.TestFile) object.Diagnostics {
 	}
 	if !diags.HasErrors() {
 		if summary, detail := t.cluster.apply(p); summary != "" {
-			at := f.Given.Range
+			at := g.Range
 			diags = append(diags, object.Diagnostic{Severity: object.SeverityError, Summary: summary, Detail: detail, Range: &at})
 		}
 	}

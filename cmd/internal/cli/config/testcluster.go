@@ -46,7 +46,7 @@ func (w *testCluster) read(ref object.Ref) (object.Object, error) {
 		return o, nil
 	}
 	e := object.Errorf(object.CodeNotFound, ref, "does not exist")
-	e.Hint = "The test has it only if its given configuration or an earlier run declares it."
+	e.Hint = "The test has it only if a given configuration or an earlier run declares it."
 	return nil, e
 }
 
