@@ -1,6 +1,7 @@
 package planning
 
 import (
+	"math"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -30,11 +31,16 @@ func driftOf(v *state.Snapshot, p *object.Plan) []object.Drift {
 		newest = all[0].Spec.Time
 	}
 	var back []*object.Revision
+	kept := math.MaxInt // a revert takes back all revisions after its target
 	for _, rev := range all {
+		if rev.Spec.Cause == object.CauseRevert {
+			kept = min(kept, rev.Spec.Target)
+			continue
+		}
+		if rev.Spec.Number > kept || rev.Status.Phase == object.RevisionReverted {
+			continue
+		}
 		if rev.Spec.Cause != "rollback" && rev.Spec.Cause != "undo" && rev.Spec.Cause != object.CauseRestore {
-			if rev.Spec.Cause == "revert" || rev.Status.Phase == object.RevisionReverted {
-				continue // reverted revisions do not count
-			}
 			break
 		}
 		back = append(back, rev)
