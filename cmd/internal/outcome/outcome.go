@@ -40,6 +40,8 @@ type Outcome struct {
 	// It is nil unless the revision was superseded.
 	Successor *Successor
 	Lost      []Loss
+	// WaitsFor is the paused revision of its sequence, if the revision is Paused only because of that one.
+	WaitsFor *object.Revision
 }
 
 // Successor is a revision that has taken over from a superseded one.

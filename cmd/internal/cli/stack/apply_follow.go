@@ -48,10 +48,15 @@ func (t tracker) quiet() tracker {
 	return t
 }
 
-// follow shows the progress of a revision until it has ended or is paused. It returns the revision
-// without the objects that it changed. kinds are those of planKinds.
-func (t tracker) follow(at object.Applied, kinds []object.Kind) (*object.Revision, error) {
-	return t.followUntil(at, kinds, func(f *follower) bool { return hasEnded(f.rev.Status.Phase) })
+// follow shows the progress of a revision until it has ended, is paused, or waits for a paused one of
+// its sequence, which is then returned too. The revisions lack the objects that they changed. kinds are
+// those of planKinds.
+func (t tracker) follow(at object.Applied, kinds []object.Kind) (rev, waitsFor *object.Revision, err error) {
+	rev, err = t.followUntil(at, kinds, func(f *follower) bool {
+		waitsFor = f.waitsFor()
+		return f.hasStopped()
+	})
+	return rev, waitsFor, err
 }
 
 // followUntil is follow with another end. It calls end after every event, once it has the revision.
@@ -62,7 +67,8 @@ func (t tracker) followUntil(at object.Applied, kinds []object.Kind, end func(*f
 	ctx, cancel := context.WithCancel(t.ctx)
 	defer cancel()
 	events := make(chan object.WatchEvent, 256)
-	ended := make(chan error, 1)
+	ended := make(chan error, 2)     // for both watches
+	var pauses chan *object.Revision // nil until the revision is known to roll in a sequence
 	kinds = append([]object.Kind{object.KindRevision}, kinds...)
 	pass := func(e object.WatchEvent) error {
 		select {
@@ -87,9 +93,14 @@ func (t tracker) followUntil(at object.Applied, kinds []object.Kind, end func(*f
 		case e := <-events:
 			f.update(e)
 			fresh = true
+		case f.paused = <-pauses:
 		case <-tick.C:
 		case err := <-ended:
 			return nil, err
+		}
+		if rev := f.rev; pauses == nil && rev != nil && rev.RollsInSequence() {
+			pauses = make(chan *object.Revision)
+			go func() { ended <- watchPauses(ctx, cl, rev, pauses) }()
 		}
 		if w, h := cli.TerminalSize(f.out); w != columns || h != lines {
 			columns, lines, fresh = w, h, true
@@ -143,6 +154,7 @@ type follower struct {
 	progress *view.Progress
 	ref      object.Ref
 	rev      *object.Revision // nil until its first event
+	paused   *object.Revision // the other revision of its sequence that is paused, if there is one
 	stack    client.Mirror
 	uptime   *object.Uptime
 	deleted  bool                // the revision no longer exists
@@ -164,6 +176,17 @@ func (f *follower) update(e object.WatchEvent) {
 		}
 	}
 }
+
+// waitsFor returns the paused revision of its sequence that keeps the revision from continuing, or nil.
+func (f *follower) waitsFor() *object.Revision {
+	if f.rev.Status.Phase != object.RevisionRunning {
+		return nil
+	}
+	return f.paused
+}
+
+// hasStopped reports whether the revision has ended, or continues only after a decision.
+func (f *follower) hasStopped() bool { return hasEnded(f.rev.Status.Phase) || f.waitsFor() != nil }
 
 // isHeld reports whether the revision waits for a workload that waits for a person. A workload that
 // is paused by hand holds it only if the revision has written it; any canary may have been inherited

@@ -31,11 +31,13 @@ type applyResult struct {
 	Duration  object.Duration        `json:"duration,omitempty"`
 	Successor *outcome.Successor     `json:"successor,omitempty"`
 	Lost      []outcome.Loss         `json:"lost,omitempty"`
-	Stacks    []applyResult          `json:"stacks,omitempty"` // of a plan for several stacks
-	Error     *object.Error          `json:"error,omitempty"`  // err, for programs
+	WaitsFor  *object.Applied        `json:"waits_for,omitempty"` // the paused revision of its sequence
+	Stacks    []applyResult          `json:"stacks,omitempty"`    // of a plan for several stacks
+	Error     *object.Error          `json:"error,omitempty"`     // err, for programs
 
 	err       error             // why the apply was refused, or its end is unknown
 	revision  *object.Revision  // for an operation, one that stands for it
+	waitsFor  *object.Revision  // the revision that WaitsFor names
 	operation *object.Operation // nil for other plans
 	note      string            // the text for an empty plan
 }
@@ -43,7 +45,12 @@ type applyResult struct {
 // resultOf returns the result of one revision.
 func resultOf(rev *object.Revision, end outcome.Outcome) applyResult {
 	at := appliedAs(rev)
-	return applyResult{Outcome: end.State, Changed: true, Applied: &at, Status: &rev.Status, Successor: end.Successor, Lost: end.Lost, revision: rev}
+	r := applyResult{Outcome: end.State, Changed: true, Applied: &at, Status: &rev.Status, Successor: end.Successor, Lost: end.Lost, revision: rev}
+	if end.WaitsFor != nil {
+		paused := appliedAs(end.WaitsFor)
+		r.WaitsFor, r.waitsFor = &paused, end.WaitsFor
+	}
+	return r
 }
 
 // resultOfStacks returns the result of a plan for several stacks. If their outcomes differ, a pause
@@ -77,7 +84,7 @@ func uncommitted(err error) applyResult {
 
 // end returns the outcome of the result's revision.
 func (r applyResult) end() outcome.Outcome {
-	return outcome.Outcome{State: r.Outcome, Successor: r.Successor, Lost: r.Lost}
+	return outcome.Outcome{State: r.Outcome, Successor: r.Successor, Lost: r.Lost, WaitsFor: r.waitsFor}
 }
 
 // exit returns the error that gives the exit code of the result.
@@ -135,7 +142,7 @@ func printResult(s *cli.Session, r applyResult) error {
 		}
 	case r.operation != nil:
 		return view.OperationApplied(s.Stdout, r.operation, r.revision, style)
-	case len(r.Applied.Restored) > 0:
+	case r.Applied != nil && len(r.Applied.Restored) > 0: // an empty plan that joins several revisions has none
 		return printRestored(s, r.Stacks)
 	case len(r.Stacks) > 0:
 		revisions := make([]*object.Revision, len(r.Stacks))

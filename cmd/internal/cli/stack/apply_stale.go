@@ -45,7 +45,7 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) err
 	if try == 1 && rev.Status.Phase != object.RevisionPaused {
 		fmt.Fprintf(s.Stderr, "Revision %d of %s, by %s, is being rolled out. Waiting for it.\n", rev.Spec.Number, rev.Spec.Stack, rev.Spec.Author)
 	}
-	var seen *object.Revision
+	var seen, waitsFor *object.Revision
 	var unwritten map[object.Ref]bool
 	var free, blocked bool
 	_, err = t.quiet().followUntil(appliedAs(rev), revisionKinds(rev), func(f *follower) bool {
@@ -54,7 +54,8 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) err
 			free = st.Phase.Final() || try == 1 && !toEnd && st.Phase != object.RevisionReverting && st.Wave >= f.rev.Spec.Waves && len(unwritten) == 0
 			blocked = st.Phase == object.RevisionPaused || controller.NamesPersonOrNode(st.Message)
 		}
-		return free || blocked || f.rev.Status.Phase == object.RevisionRunning && f.isHeld(unwritten)
+		waitsFor = f.waitsFor()
+		return free || blocked || waitsFor != nil || f.rev.Status.Phase == object.RevisionRunning && f.isHeld(unwritten)
 	})
 	gaveUp := *refused
 	switch {
@@ -65,6 +66,8 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) err
 		gaveUp.Hint = strings.TrimSpace("It has not come far enough within the time of --timeout. " + refused.Hint)
 	case err == nil && free:
 		return nil
+	case err == nil && waitsFor != nil:
+		gaveUp.Hint = fmt.Sprintf("It continues only after a decision about revision %d of %s, which is paused. %s", waitsFor.Spec.Number, waitsFor.Spec.Stack, refused.Hint)
 	case err == nil:
 		gaveUp.Hint = strings.TrimSpace("It continues only after a decision or a promotion. " + refused.Hint)
 	}

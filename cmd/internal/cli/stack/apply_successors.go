@@ -14,9 +14,9 @@ import (
 // its successors.
 func (t tracker) toEnd(at object.Applied, kinds []object.Kind) (applyResult, error) {
 	began := time.Now()
-	rev, err := t.follow(at, kinds)
-	var end outcome.Outcome
-	if err == nil {
+	rev, waitsFor, err := t.follow(at, kinds)
+	end := outcome.Outcome{State: outcome.Paused, WaitsFor: waitsFor}
+	if err == nil && waitsFor == nil {
 		end, err = t.awaitOutcome(rev)
 	}
 	if err != nil {

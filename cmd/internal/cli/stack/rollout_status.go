@@ -49,6 +49,7 @@ type releaseStatus struct {
 	Outcome   outcome.State      `json:"outcome"`
 	Successor *outcome.Successor `json:"successor,omitempty"`
 	Lost      []outcome.Loss     `json:"lost,omitempty"`
+	WaitsFor  *object.Applied    `json:"waits_for,omitempty"`
 }
 
 func (c *RolloutStatusCmd) ofStack(t tracker) error {
@@ -67,7 +68,7 @@ func (c *RolloutStatusCmd) ofStack(t tracker) error {
 		return err
 	}
 	if c.JSON {
-		err = s.JSON(releaseStatus{r.revision, r.Outcome, r.Successor, r.Lost})
+		err = s.JSON(releaseStatus{r.revision, r.Outcome, r.Successor, r.Lost, r.WaitsFor})
 	} else {
 		err = t.printRelease(r)
 	}
@@ -82,6 +83,11 @@ func (t tracker) status(rev *object.Revision, wait bool) (applyResult, error) {
 	end, _, err := t.outcomeNow(rev)
 	if err == nil && wait && end.State == outcome.Pending {
 		return t.toEnd(appliedAs(rev), revisionKinds(rev))
+	}
+	if err == nil {
+		if end.WaitsFor, err = t.pausedInSequence(rev); end.WaitsFor != nil {
+			end.State = outcome.Paused
+		}
 	}
 	return resultOf(rev, end), err
 }
@@ -105,6 +111,9 @@ func (t tracker) printRelease(r applyResult) error {
 		if err := view.Shortfall(s.Stdout, r.revision, r.end(), s.Style(s.Stdout)); err != nil {
 			return err
 		}
+	}
+	if r.waitsFor != nil {
+		return nil // the shortfall has named it
 	}
 	return view.Waiting(s.Stdout, list[len(list)-1], s.Style(s.Stdout))
 }
@@ -171,7 +180,7 @@ func (t tracker) awaitTurn(stack string, ref object.Ref, wait bool) (*applyResul
 		return nil, nil
 	}
 	at := appliedAs(rev)
-	rev, err = t.quiet().followUntil(at, nil, func(f *follower) bool { return hasEnded(f.rev.Status.Phase) || !unwrittenOf(f.rev)[ref] })
+	rev, err = t.quiet().followUntil(at, nil, func(f *follower) bool { return f.hasStopped() || !unwrittenOf(f.rev)[ref] })
 	if err != nil || !unwrittenOf(rev)[ref] {
 		return nil, t.stopped(at, err)
 	}
@@ -193,12 +202,12 @@ func (t tracker) failedRelease(stack string, ref object.Ref, w object.Workload) 
 	if w != nil && st.Phase.Final() && object.Person(w.Head().ChangedBy) && w.Head().ChangedAt.After(st.Ended) {
 		return nil, nil // a restart or another change by hand has begun a newer rollout
 	}
-	if st.Phase == object.RevisionPaused && !unwrittenOf(rev)[ref] {
-		return nil, nil // the workload has its new version, and its own status says how that fares
-	}
 	r, err := t.status(rev, false)
 	if err != nil || !fellShort(r) {
 		return nil, err
+	}
+	if (st.Phase == object.RevisionPaused || r.waitsFor != nil) && !unwrittenOf(rev)[ref] {
+		return nil, nil // the workload has its new version, and its own status says how that fares
 	}
 	return &r, nil
 }

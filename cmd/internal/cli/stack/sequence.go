@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
@@ -37,7 +38,7 @@ func (t tracker) followSequence(all []object.Applied, kinds []object.Kind) (appl
 		rev, err := paused, error(nil)
 		switch {
 		case paused == nil:
-			rev, err = t.quiet().follow(a, nil)
+			rev, _, err = t.quiet().follow(a, nil)
 		case paused.Ref() != a.Revision: // the others wait for it
 			rev, err = client.Get[*object.Revision](t.ctx, t.client, a.Revision)
 		}
@@ -52,6 +53,52 @@ func (t tracker) followSequence(all []object.Applied, kinds []object.Kind) (appl
 		stacks[i].Applied = &a
 	}
 	return resultOfStacks(stacks), nil
+}
+
+// pausedAmong returns another revision of the sequence of rev that needs a decision, or nil. An abort of any of
+// them is such a decision. The name of the first revision may be hidden from the caller, so it also compares the
+// entry that has created them all.
+func pausedAmong(all []*object.Revision, rev *object.Revision) (paused *object.Revision) {
+	for _, other := range all {
+		switch {
+		case other.Created != rev.Created || other.Spec.Sequence.First != rev.Spec.Sequence.First:
+		case other.Spec.Aborted != "":
+			return nil
+		case other.Status.Phase == object.RevisionPaused && other.Name != rev.Name:
+			paused = other
+		}
+	}
+	return paused
+}
+
+// pausedInSequence returns the paused revision of its sequence that a revision waits for now, or nil.
+func (t tracker) pausedInSequence(rev *object.Revision) (*object.Revision, error) {
+	if rev.Status.Phase != object.RevisionRunning || !rev.RollsInSequence() {
+		return nil, nil
+	}
+	all, err := client.List[*object.Revision](t.ctx, t.client, object.KindRevision, client.ListOptions{Rows: true})
+	return pausedAmong(all, rev), err
+}
+
+// watchPauses sends another revision of the sequence of rev when it is paused, and nil when none is. It
+// returns only with an error, such as that of ctx.
+func watchPauses(ctx context.Context, cl *client.Client, rev *object.Revision, pauses chan<- *object.Revision) error {
+	together := client.Mirror{Keep: func(o object.Object) bool {
+		return o.Head().Kind == object.KindRevision && o.Head().Created == rev.Created
+	}}
+	watch := client.WatchOptions{Kinds: []object.Kind{object.KindRevision}, Rows: true}
+	return cl.WatchUntil(ctx, watch, &together, func([]object.WatchEvent) (bool, error) {
+		var all []*object.Revision
+		for _, o := range together.Objects {
+			all = append(all, o.(*object.Revision))
+		}
+		select {
+		case pauses <- pausedAmong(all, rev):
+			return false, nil
+		case <-ctx.Done():
+			return false, ctx.Err()
+		}
+	})
 }
 
 // stacksOf returns the stacks of a plan for a question: the stack shop, the stacks platform, pay and 3 more.
