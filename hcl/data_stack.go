@@ -81,6 +81,21 @@ func (r *run) usedOutputs() (uses []object.OutputUse) {
 	return slices.Compact(uses)
 }
 
+// missingOutputs returns the outputs that the configuration refers to and that their stacks do not provide.
+func (r *run) missingOutputs() (missing []object.MissingOutput) {
+	for _, d := range r.stackData() {
+		for _, s := range d.stacks {
+			for _, ref := range d.outputs {
+				if o, ok := s.Spec.Outputs[ref.name]; !ok || o.Sensitive {
+					missing = append(missing, object.MissingOutput{Stack: s.Name, Name: ref.name})
+				}
+			}
+		}
+	}
+	slices.SortFunc(missing, object.MissingOutput.Compare)
+	return slices.Compact(missing)
+}
+
 // explainMissingOutputs rewords the errors about outputs that a stack lacks. They come from the evaluation,
 // and not from the references alone, so that try and can work.
 func (r *run) explainMissingOutputs() {

@@ -98,6 +98,8 @@ type Configuration struct {
 	Modules []string
 	// Uses are the outputs of other stacks that it refers to.
 	Uses []object.OutputUse
+	// MissingOutputs are the outputs of other stacks that it refers to and has not found, as try allows.
+	MissingOutputs []object.MissingOutput
 	// UnknownOutputs are those that Outputs lacks, because only a cluster could say their values.
 	UnknownOutputs []string
 	pending        []pending // see Judge

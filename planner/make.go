@@ -57,6 +57,7 @@ func (m *Planner) Make(req *plan.Request) (*object.Plan, error) {
 	}
 	p.Warnings = slices.Concat(p.Warnings, m.warnings, req.Options.Warnings)
 	p.Guards, p.Lifetime, p.Encrypted = req.Options.Guards, req.Options.Lifetime, req.Encrypted()
+	p.MissingOutputs = missingOutputs(req, p)
 	if req.Options.Explain != "" {
 		p.Explanation = &object.Explanation{Asked: req.Options.Explain}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 )
 
@@ -23,6 +24,12 @@ func (c *check) checkUses(v *state.Snapshot, p *object.Plan) {
 				c.diags = append(c.diags, object.Diagnostic{Severity: object.SeverityError, Summary: "Output has changed",
 					Detail: fmt.Sprintf("The output %q of the stack %s has changed since the stack %s read it. Plan again.", u.Name, u.Stack, stack)})
 			}
+		}
+	}
+	for _, m := range p.MissingOutputs {
+		for _, name := range appearedOutputs(v, parts, m) {
+			c.diags = append(c.diags, object.Diagnostic{Severity: object.SeverityError, Summary: "Output has changed",
+				Detail: fmt.Sprintf("The stack %s now has the output %q, which was missing when the configuration was read. Plan again.", m.Stack, name)})
 		}
 	}
 	if !changesOutputs {
@@ -47,6 +54,47 @@ func (c *check) checkUses(v *state.Snapshot, p *object.Plan) {
 			}
 		}
 	}
+}
+
+// missingOutputs returns the outputs that the configurations of a plan's stacks have not found.
+func missingOutputs(req *plan.Request, p *object.Plan) (missing []object.MissingOutput) {
+	stacks := p.Stacks()
+	for _, d := range req.Configured() {
+		if !d.Destroy && slices.Contains(stacks, d.Stack) {
+			missing = append(missing, d.MissingOutputs...)
+		}
+	}
+	slices.SortFunc(missing, object.MissingOutput.Compare)
+	return slices.Compact(missing)
+}
+
+// appearedOutputs returns the names of the outputs that m stands for and that can be read after a plan.
+func appearedOutputs(v *state.Snapshot, parts map[string]*object.Plan, m object.MissingOutput) []string {
+	names := []string{m.Name}
+	if m.Name == "" {
+		names = unreadOutputs(v, parts, m.Stack)
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		o, ok := outputAfter(v, parts[m.Stack], object.OutputUse{Stack: m.Stack, Name: name})
+		return !ok || o.Sensitive
+	})
+}
+
+// unreadOutputs returns the names of the current outputs of a stack that no part of a plan has read.
+func unreadOutputs(v *state.Snapshot, parts map[string]*object.Plan, stack string) []string {
+	s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: stack})
+	if !ok {
+		return nil
+	}
+	unread := maps.Clone(s.Spec.Outputs)
+	for _, part := range parts {
+		for _, u := range part.Uses {
+			if u.Stack == stack && wasRead(u) {
+				delete(unread, u.Name)
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(unread))
 }
 
 // wasRead reports whether a configuration has read an output for this plan.

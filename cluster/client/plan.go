@@ -40,7 +40,7 @@ func (c *Client) MakePlan(ctx context.Context, r *plan.Request, ask func(plan.Qu
 		if isUnknownField(err) && len(req.Encrypted()) > 0 {
 			return nil, &object.Error{Code: object.CodeInvalid, Message: "these masters run an earlier release, which cannot decrypt encrypted values", Hint: "Upgrade the masters first."}
 		}
-		if isUnknownField(err) && (len(req.Stacks) > 0 || req.Desired != nil && len(req.Desired.Uses) > 0) {
+		if isUnknownField(err) && (len(req.Stacks) > 0 || req.Desired != nil && len(req.Desired.Uses)+len(req.Desired.MissingOutputs) > 0) {
 			return nil, &object.Error{Code: object.CodeInvalid, Message: "these masters run an earlier release, which cannot plan stacks together or record the outputs that they read from each other",
 				Hint: "Upgrade the masters to use --all and data \"stack\" blocks."}
 		}

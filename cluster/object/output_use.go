@@ -14,6 +14,19 @@ type OutputUse struct {
 	Digest string `json:"digest,omitempty"`
 }
 
+// MissingOutput is an output of another stack that a configuration has looked for and not found. Unlike an
+// OutputUse, only requests and plans have it, so it does not restrict what that stack may do.
+type MissingOutput struct {
+	Stack string `json:"stack"`
+	// Name is empty if the configuration has read all outputs. It then stands for all that were not among them.
+	Name string `json:"name,omitempty"`
+}
+
+// Compare orders missing outputs by stack and name.
+func (m MissingOutput) Compare(other MissingOutput) int {
+	return cmp.Or(cmp.Compare(m.Stack, other.Stack), cmp.Compare(m.Name, other.Name))
+}
+
 // Compare orders uses by stack and name.
 func (u OutputUse) Compare(other OutputUse) int {
 	return cmp.Or(cmp.Compare(u.Stack, other.Stack), cmp.Compare(u.Name, other.Name))

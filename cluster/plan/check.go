@@ -129,7 +129,7 @@ func (c *checker) stacks(all []Desired) {
 // ownership checks a request that may only change what a stack owns.
 func (c *checker) ownership(d *Desired) {
 	c.desired("ownership", d, "mv", "rm", "import")
-	if len(d.Objects)+len(d.Targets)+len(d.Outputs)+len(d.Uses)+len(d.Secrets) > 0 || d.Destroy || d.Data != "" || d.Target != 0 {
+	if len(d.Objects)+len(d.Targets)+len(d.Outputs)+len(d.Uses)+len(d.MissingOutputs)+len(d.Secrets) > 0 || d.Destroy || d.Data != "" || d.Target != 0 {
 		c.add("ownership", "can have moves, removals and imports, and nothing else that changes a stack; use desired for that")
 	}
 	if len(d.Moves)+len(d.Removals)+len(d.Imports) == 0 {

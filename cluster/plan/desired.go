@@ -28,6 +28,8 @@ type Desired struct {
 	OnFailure string                   `json:"on_failure,omitempty"` // revert (default) or pause
 	// Secrets are the plain values of the secrets in Objects, whose encodings have none.
 	Secrets []SecretValue `json:"secrets,omitempty"`
+	// MissingOutputs are outputs of other stacks that the configuration has not found. The plan is stale once one exists.
+	MissingOutputs []object.MissingOutput `json:"missing_outputs,omitempty"`
 
 	Version string    `json:"-"` // of berth, for the plan's head
 	Now     time.Time `json:"-"` // when certificates must be valid; zero: they are not checked

@@ -65,6 +65,11 @@ func (x *View) Trim(o object.Object) object.Object {
 	return o
 }
 
+// ReadsOutputs reports whether the identity may see which outputs a stack has, and their values.
+func (x *View) ReadsOutputs(stack object.Object) bool {
+	return x.sees || x.Reads(stack) && !x.sight(stack.Head().Name).hidden
+}
+
 // openedAmong returns those of the opened objects that are among the changes. An identity that may
 // read a change may know whether it was written, also if it reads the object only as a part of an
 // instance.

@@ -41,6 +41,9 @@ func checkCurrent(v *state.Snapshot, may *rights.View, req *object.ApplyRequest,
 	if err := checkClaims(v, may, p, c); err != nil {
 		return err
 	}
+	if err := checkHiddenOutputs(v, may, p); err != nil {
+		return err
+	}
 	e := planner.Stale(v, p, may.ReadsObject)
 	if e == nil && req.Alone {
 		e = planner.Overlaps(v, p)
@@ -106,6 +109,18 @@ func checkOrigin(v *state.Snapshot, p *object.Plan) error {
 	e := object.Errorf(object.CodeStale, object.Ref{Kind: object.KindStack, Name: p.Stack}, "was applied from another directory or for another namespace since the plan was made")
 	e.Hint = `Plan again. If two configurations share the name of their directories, give each a stack of its own: berth { stack = "NAME" }.`
 	return e
+}
+
+// checkHiddenOutputs refuses a plan that has not found an output of a stack, if that stack has changed and the
+// caller may not see its outputs. The answer is the same whether the output exists now or not.
+func checkHiddenOutputs(v *state.Snapshot, may *rights.View, p *object.Plan) error {
+	for _, m := range p.MissingOutputs {
+		if s, ok := v.Get(object.Ref{Kind: object.KindStack, Name: m.Stack}); ok && s.Head().Version > p.Index && !may.ReadsOutputs(s) {
+			return &object.Error{Code: object.CodeStale, Hint: "Plan again.",
+				Message: fmt.Sprintf("the plan depends on outputs of the stack %s that you may not read, and that stack has changed since the plan was made", m.Stack)}
+		}
+	}
+	return nil
 }
 
 // checkClaims refuses a plan if another service has taken an address or a node port of its services

@@ -68,6 +68,7 @@ func (s *Service) Complete(ctx context.Context, r caller.Reader, p *object.Plan)
 			return nil, err
 		}
 	}
+	dropHiddenOutputs(r, p)
 	if err := s.planner(ctx, r).Complete(p); err != nil {
 		return nil, err
 	}
@@ -106,6 +107,7 @@ func (s *Service) review(r caller.Reader, p *object.Plan, req *plan.Request) err
 	if err := mayUse(r, req); err != nil {
 		return err
 	}
+	dropHiddenOutputs(r, p)
 	for _, d := range req.Desires() {
 		for _, x := range d.Reads {
 			if err := commit.CheckExpected(r.State, r.May, p, x, "the configuration was read"); err != nil {

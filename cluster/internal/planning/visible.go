@@ -2,6 +2,7 @@ package planning
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/berthdev/berth/cluster/internal/brief"
 	"github.com/berthdev/berth/cluster/internal/caller"
@@ -111,4 +112,17 @@ func mayUse(r caller.Reader, req *plan.Request) error {
 		}
 	}
 	return nil
+}
+
+// dropHiddenOutputs removes the missing outputs of stacks whose outputs the author of a plan may not see. They
+// are missing for that author whether they exist or not, and a check would reveal which is the case. A stack
+// that does not exist is treated alike, unless the plan creates it.
+func dropHiddenOutputs(r caller.Reader, p *object.Plan) {
+	stacks := p.Stacks()
+	p.MissingOutputs = slices.DeleteFunc(p.MissingOutputs, func(m object.MissingOutput) bool {
+		if s, ok := r.State.Get(object.Ref{Kind: object.KindStack, Name: m.Stack}); ok {
+			return !r.May.ReadsOutputs(s)
+		}
+		return !slices.Contains(stacks, m.Stack)
+	})
 }
