@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,6 +84,10 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 	case problem != nil:
 		m.fail(problem)
 		m.WakeIn(reconcile.RetryDelay)
+	case len(r.old) == 0 && !r.busy && !extra && st.Ready == 0 && len(m.status.Away) > 0 && st.Phase != object.RolloutStable && st.Proven != m.version:
+		if st.Reason == "" { // no member can show that the version works until a node returns; see advance for the deadline
+			st.Message, st.HeldSince = m.waitMessage(), cmp.Or(st.HeldSince, m.Now)
+		}
 	case len(r.old) == 0 && !r.busy && !extra: // also after a failure: its cause is gone
 		m.completeRollout()
 	case st.Reason != "" && (st.Reason != object.ReasonPromise || revision.WaitsForWave(m.State, m.set)): // it waits for a new specification, or for a person

@@ -159,7 +159,10 @@ func (a *reconciler) waitForWorkload(w object.Workload) gate {
 	if _, have := w.Pods(); have.Observed != w.Head().Version {
 		return a.waitForObservation(w)
 	}
+	set, _ := w.(*object.StatefulSet)
 	switch r, rolls := w.Rollout(); {
+	case set != nil && len(set.Status.Away) > 0 && r.Status.Ready == 0 && !r.Status.HeldSince.IsZero():
+		return a.waitOutside(forNodes + "to try the new version of " + set.Ref().Address() + ": " + r.Status.Message)
 	case rolls && *r.Paused:
 		return a.waitForPerson("berth rollout resume "+object.Named(w), "the rollout is paused")
 	case rolls && r.Status.Canary != nil && r.Status.Canary.Waits:
