@@ -9,14 +9,14 @@ func changesOnlyOwnership(c *object.RevisionChange) bool {
 }
 
 // awaits reports whether the revision waits for the object of a change that it has written. It is not
-// responsible for the health of an object that has left its stack, or of which it changes only the
-// ownership.
+// responsible for the health of an object that has left its stack, unless it has returned it as a revert,
+// or of which it changes only the ownership.
 func (a *reconciler) awaits(c *object.RevisionChange) bool {
 	if c.Op == object.OpDelete {
 		return true
 	}
 	o := a.get(c.Ref)
-	return !changesOnlyOwnership(c) && (o == nil || o.Head().Stack == a.rev.Spec.Stack)
+	return !changesOnlyOwnership(c) && (o == nil || o.Head().Stack == a.rev.Spec.Stack || c.Leaves != "" && o.Head().Stack == c.Leaves)
 }
 
 // restack gives the sets and pods of a workload that is released or imported its new stack.
