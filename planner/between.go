@@ -11,14 +11,15 @@ import (
 // AsOf returns what a stack declared after one of its revisions: what it declares now, without the
 // changes of newer revisions, which are ordered from the newest. The objects are as revisions store
 // them; their statuses and versions have no meaning. An object that the stack has imported or taken from
-// another one since is included only if the stack still has it.
+// another one since is as it was when it arrived, unless that change was reverted or never made.
 func AsOf(now map[object.Ref]object.Object, newer []*object.Revision) map[object.Ref]object.Object {
-	out, renamed := maps.Clone(now), map[object.Ref]bool{}
+	out := maps.Clone(now)
 	for _, rev := range newer { // the oldest comes last and wins
 		for i := range rev.Spec.Changes {
 			c := &rev.Spec.Changes[i]
-			renamed[c.Ref] = renamed[c.Ref] || !c.To.IsZero()
-			if c.Before.IsZero() || c.Before.Head().Stack != rev.Spec.Stack && now[c.Ref] == nil && !renamed[c.Ref] {
+			isOwn := func(o object.Any) bool { return o.Head().Stack == rev.Spec.Stack }
+			givesBack := rev.Spec.Cause == object.CauseRevert && !c.After.IsZero() && !isOwn(c.After)
+			if c.Before.IsZero() || givesBack || !isOwn(c.Before) && out[c.Ref] == nil {
 				delete(out, c.Ref)
 			} else {
 				out[c.Ref] = c.Before.Object

@@ -43,6 +43,7 @@ import (
 //	starts NUMBER            the last plan starts that many pods
 //	is TEXT                  the description of the cluster contains the text
 //	lacks TEXT               it does not contain it
+//	exists OBJECT            the cluster has the object: service/default/db
 func TestCases(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(paths) == 0 {
@@ -179,6 +180,11 @@ func (s *script) do(command string, args []string) error {
 		}
 	case "is":
 		return contains(describeCluster(s.state()), text)
+	case "exists":
+		ref, err := object.ParseRef(text)
+		if _, ok := s.state().Get(ref); err != nil || !ok {
+			return errors.Join(err, errors.New("it does not"))
+		}
 	case "lacks":
 		if is := describeCluster(s.state()); strings.Contains(is, text) {
 			return fmt.Errorf("that is in: %s", is)
