@@ -51,7 +51,7 @@ func (d *differ) findDataLosses() (out []dataLoss) {
 					created = d.createdByPath()
 				}
 				if heirs = created[h.path]; len(heirs) == 0 {
-					heirs = slices.DeleteFunc(slices.Clone(d.created[mountIn{o.Head().Namespace, h.path}]), d.isOwn)
+					heirs = d.heirsElsewhere(o, h.path)
 				}
 			}
 			if loss, ok := index.lossOf(h, heirs, heir == nil); ok {
@@ -60,6 +60,14 @@ func (d *differ) findDataLosses() (out []dataLoss) {
 		}
 	}
 	return append(out, index.lossesOfKeptData()...)
+}
+
+// heirsElsewhere returns the new workloads of the plan's other stacks that may take the place of a deleted one: they
+// write the same path, and have its namespace or its name.
+func (d *differ) heirsElsewhere(o object.Object, path string) []*plan.Object {
+	return slices.DeleteFunc(slices.Clone(d.created[path]), func(x *plan.Object) bool {
+		return d.isOwn(x) || x.Object.Head().Namespace != o.Head().Namespace && x.Object.Head().Name != o.Head().Name
+	})
 }
 
 // isOwn reports whether an object is desired by this stack, and not by another one of the same plan.
@@ -213,7 +221,7 @@ func (d *differ) startsElsewhere(o object.Object, v *object.Volume, h heldData, 
 func (n *volumeIndex) volumeAt(o object.Object, v *object.Volume, h heldData) *object.PersistentVolume {
 	if v.Volume != "" {
 		ref := object.Ref{Kind: object.KindVolume, Namespace: o.Head().Namespace, Name: v.Volume}
-		if _, exists := n.d.v.Get(ref); !exists && n.d.desired[ref] == nil {
+		if _, exists := n.d.v.Get(ref); !exists && n.d.desired[ref] == nil && n.d.declared[ref] == nil {
 			return nil // the check of references reports it
 		}
 		return n.d.volumeAfter(ref)
@@ -267,6 +275,9 @@ func (d *differ) volumeAfter(ref object.Ref) *object.PersistentVolume {
 	if x := d.desired[ref]; x != nil {
 		return x.Object.(*object.PersistentVolume)
 	}
+	if x, ok := d.declared[ref].(*object.PersistentVolume); ok {
+		return x
+	}
 	return &object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: ref.Namespace, Name: ref.Name}}
 }
 
@@ -309,12 +320,17 @@ func (d *differ) refuseDataLosses() {
 			d.fail(key.heir, "", startsEmpty, d.describeLosses(groups[key]))
 			continue
 		}
-		d.fail(key.heir, "", startsEmpty, fmt.Sprintf("The stack %s deletes %s, which has data in %s, and %s of the stack %s would start with an empty volume there.\n\n"+
-			"To keep the data, move the object under its old name, and rename it in a second apply. To start empty, add this to the stack %[1]s:\n\n  removed { from = %[2]s }",
-			d.r.Stack, groups[key][0].workload.Head().DeclaredAt(), key.path, key.heir.Address, key.heir.Object.Head().Stack))
+		former := groups[key][0].workload.Head().DeclaredAt()
+		cure := fmt.Sprintf("To keep the data, move the object and its volumes with their names and namespace, and change those in a second apply. To start empty, add this to the stack %s:\n\n  removed { from = %s }", d.r.Stack, former)
+		if d.isReturn() {
+			cure = fmt.Sprintf("To keep the data, first give it its former name in the stack %s, with a moved block.", d.r.Stack)
+		}
+		d.fail(key.heir, "", startsEmpty, fmt.Sprintf("The stack %s deletes %s, which has data in %s, and %s of the stack %s would start with an empty volume there.\n\n%s",
+			d.r.Stack, former, key.path, key.heir.Address, key.heir.Object.Head().Stack, cure))
 	}
 	if d.isReturn() {
 		d.refuseDestroyedData()
+		d.refuseMovedData()
 	}
 }
 
@@ -339,5 +355,23 @@ func (d *differ) refuseDestroyedData() {
 			d.fail(d.desired[ref], "", startsEmpty, fmt.Sprintf("volume.%s was destroyed, and the %s would create it empty, although its data can still be recovered.\n\n"+
 				"To get the data back first: berth volume restore -n %s %s\nTo give it up: berth volume purge -n %[3]s %[4]s", x.Spec.Was, d.r.Cause, x.Namespace, x.Name))
 		}
+	}
+}
+
+// refuseMovedData refuses a rollback or a restore that creates a set again whose data has gone to another stack,
+// where its set has another name now.
+func (d *differ) refuseMovedData() {
+	for _, x := range d.order {
+		set, ok := x.Object.(*object.StatefulSet)
+		if c := d.changes[x.Object.Ref()]; !ok || c == nil || !c.Before.IsZero() || slices.ContainsFunc(d.diags, func(e object.Diagnostic) bool { return e.Address == x.Address }) {
+			continue
+		}
+		writtenMounts(&set.Spec.Pod, func(path string, v *object.Volume) {
+			data, ok := state.Find[*object.PersistentVolume](d.v, object.NewOwnVolume(set.Ref(), 0, "", v).Ref())
+			if ok && v.Size != 0 && !data.Destroyed() && !data.Unclaimed() && data.Spec.Stack != d.r.Stack && data.Spec.Of != set.Ref() && hasBeenUsed(data) {
+				d.fail(x, "", startsEmpty, fmt.Sprintf("%s would have an empty volume at %s, because %s belongs to the stack %s now.\n\n"+
+					"To keep the data, give its set the name %s again in that stack, with a moved block, and include both stacks.", x.Address, path, data.Ref().Address(), data.Spec.Stack, set.Name))
+			}
+		})
 	}
 }

@@ -14,16 +14,13 @@ type together struct {
 	declared map[object.Ref]object.Object // by any stack of the plan
 	arrivals map[object.Ref]string        // objects that change their stack, with the one that they leave
 	earlier  map[string]bool              // stacks that have rolled when the present one begins
-	created  map[mountIn][]*plan.Object   // the new workloads of all stacks of a sequence, by the paths that they write
+	created  map[string][]*plan.Object    // the new workloads of all stacks, by the paths that they write
 }
-
-// mountIn is a path in the containers of a namespace.
-type mountIn struct{ namespace, path string }
 
 // diffTogether returns the plan of each desired state, and the stacks that give objects to others. An object
 // that one of the stacks has and another one declares moves to that one.
 func diffTogether(v *state.Snapshot, stacks []*plan.Desired, inSequence bool) (parts []object.Plan, givers map[string]bool, found object.Diagnostics) {
-	t := together{declared: map[object.Ref]object.Object{}, arrivals: map[object.Ref]string{}, earlier: map[string]bool{}, created: map[mountIn][]*plan.Object{}}
+	t := together{declared: map[object.Ref]object.Object{}, arrivals: map[object.Ref]string{}, earlier: map[string]bool{}, created: map[string][]*plan.Object{}}
 	planned, givers := map[string]bool{}, map[string]bool{}
 	for _, d := range stacks {
 		planned[d.Stack] = true
@@ -40,11 +37,8 @@ func diffTogether(v *state.Snapshot, stacks []*plan.Desired, inSequence bool) (p
 			if exists && o.Head().Owner.IsZero() && o.Head().Stack != d.Stack && planned[o.Head().Stack] {
 				t.arrivals[ref], givers[o.Head().Stack] = o.Head().Stack, true
 			}
-			if template := object.TemplateOf(x.Object); template != nil && !exists && inSequence {
-				writtenMounts(template, func(path string, _ *object.Volume) {
-					at := mountIn{ref.Namespace, path}
-					t.created[at] = append(t.created[at], x)
-				})
+			if template := object.TemplateOf(x.Object); template != nil && !exists {
+				writtenMounts(template, func(path string, _ *object.Volume) { t.created[path] = append(t.created[path], x) })
 			}
 		}
 	}

@@ -31,6 +31,7 @@ import (
 //	refused TEXT             the masters refuse the saved plan with the text
 //	fails STACK DIR TEXT     planning the files below DIR fails with the text
 //	abort STACK              abort its rollout, and wait
+//	guarded COMMAND...       the plan of the command is refused, because a workload would start without its data
 //	snapshot
 //	restore STACK... [&]
 //	lose NODE                cut a node off from the masters
@@ -143,6 +144,11 @@ func (s *script) do(command string, args []string) error {
 			return errors.New("there is a plan")
 		}
 		return contains(strings.TrimPrefix(strings.TrimSpace(s.steps[len(s.steps)-1][9:]), "plan "+text), strings.Join(args[2:], " "))
+	case "guarded":
+		if s.do(args[0], args[1:]) == nil {
+			return errors.New("it is applied")
+		}
+		return contains(s.steps[len(s.steps)-1], "Would begin without its data")
 	case "abort":
 		defer s.rest()
 		s.atRest = false
