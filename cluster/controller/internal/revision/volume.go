@@ -188,12 +188,18 @@ func isSameVolume(now, after object.Object) bool {
 // carryData gives a new volume the data of the one in its Spec.From, which has to be the stack's.
 func (a *reconciler) carryData(x *object.PersistentVolume) *object.Error {
 	old, ok := state.Find[*object.PersistentVolume](a.State, x.Spec.From)
-	if !ok || !old.Kept(a.rev.Spec.Stack) && !old.Unclaimed() {
+	if !ok || !old.Kept(a.rev.Spec.Stack) && !old.Unclaimed() && !a.takesSetOf(old) {
 		return object.Errorf(object.CodeConflict, x.Ref(), "is to get the data of %s, which the stack does not have any more; plan again", x.Spec.From)
 	}
 	x.Spec.Source, x.Spec.Node, x.Spec.Size = old.Spec.Source, old.Spec.Node, max(x.Spec.Size, old.Spec.Size)
 	x.Status = old.Status
 	return nil
+}
+
+// takesSetOf reports whether the set of a volume is about to move to this stack, with its data.
+func (a *reconciler) takesSetOf(x *object.PersistentVolume) bool {
+	c := changeOf(a.rev, x.Spec.Of)
+	return c != nil && c.Leaves != "" && x.Kept(c.Leaves)
 }
 
 // growthHealth waits until the nodes have enlarged a volume, or the volumes of a set. A revert does not wait,
