@@ -54,7 +54,7 @@ func AdmitPod(w *reconcile.Work, p *object.Pod) (*object.Pod, *reconcile.Failure
 	}
 	t.Reads = r.Pinned
 	cpu, memory := t.Asks()
-	if _, problem := w.QuotaRoom(p.Namespace, cpu, memory, 1); problem != nil {
+	if _, problem := w.QuotaRoom(p.Namespace, p.Owner.Kind, cpu, memory, 1); problem != nil {
 		return after, problem
 	}
 	w.AdmitPods(p.Namespace, cpu, memory, 1)

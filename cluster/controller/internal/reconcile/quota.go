@@ -38,20 +38,28 @@ func (w *Work) AdmitPods(namespace string, cpu object.CPU, memory object.Bytes, 
 
 // QuotaRoom returns how many of n pods with these requests fit into the quota of a namespace, and a
 // failure if not all do. Without a quota nothing is counted. Callers that create the pods call
-// AdmitPods.
-func (w *Work) QuotaRoom(namespace string, cpu object.CPU, memory object.Bytes, n int) (int, *Failure) {
+// AdmitPods. owner is the kind of the pods' owner.
+func (w *Work) QuotaRoom(namespace string, owner object.Kind, cpu object.CPU, memory object.Bytes, n int) (int, *Failure) {
 	ns := w.namespaceWithQuota(namespace)
 	if ns == nil {
 		return n, nil
 	}
 	used := w.admitted[namespace]
-	staying := used
+	staying, members := used, map[object.Ref]int{}
 	for p := range state.All[*object.Pod](w.State, object.KindPod, state.InNamespace(namespace)) {
 		if (!p.Terminal() || p.Returns()) && p.Spec.Template != "" { // a pod without a template has not been admitted yet
 			addUsage(&used, p)
+			members[p.Owner]++
 			if !p.Spec.Stop && !w.stopped[p.Ref()] && !p.IsRun() {
 				addUsage(&staying, p)
 			}
+		}
+	}
+	for set := range state.All[*object.StatefulSet](w.State, object.KindStatefulSet, state.InNamespace(namespace)) {
+		// A member stops before its successor is created. Pods that would keep its room must not take it in between.
+		if n := min(set.Spec.Replicas, set.Status.Born) - members[set.Ref()]; n > 0 && owner != object.KindStatefulSet && owner != object.KindJob {
+			cpu, memory := set.Spec.Pod.Asks()
+			used.Pods, used.CPU, used.Memory = used.Pods+n, used.CPU+object.CPU(n)*cpu, used.Memory+object.Bytes(n)*memory
 		}
 	}
 	room, short := roomWithin(ns.Spec.Quota, used, cpu, memory, n)
