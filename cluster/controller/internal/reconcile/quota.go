@@ -45,23 +45,17 @@ func (w *Work) QuotaRoom(namespace string, owner object.Kind, cpu object.CPU, me
 		return n, nil
 	}
 	used := w.admitted[namespace]
-	staying, members := used, map[object.Ref]int{}
+	staying, counted := used, map[object.Ref]int{}
 	for p := range state.All[*object.Pod](w.State, object.KindPod, state.InNamespace(namespace)) {
 		if (!p.Terminal() || p.Returns()) && p.Spec.Template != "" { // a pod without a template has not been admitted yet
 			addUsage(&used, p)
-			members[p.Owner]++
+			counted[p.Owner]++
 			if !p.Spec.Stop && !w.stopped[p.Ref()] && !p.IsRun() {
 				addUsage(&staying, p)
 			}
 		}
 	}
-	for set := range state.All[*object.StatefulSet](w.State, object.KindStatefulSet, state.InNamespace(namespace)) {
-		// A member stops before its successor is created. Pods that would keep its room must not take it in between.
-		if n := min(set.Spec.Replicas, set.Status.Born) - members[set.Ref()]; n > 0 && owner != object.KindStatefulSet && owner != object.KindJob {
-			cpu, memory := set.Spec.Pod.Asks()
-			used.Pods, used.CPU, used.Memory = used.Pods+n, used.CPU+object.CPU(n)*cpu, used.Memory+object.Bytes(n)*memory
-		}
-	}
+	w.addReserved(&used, namespace, owner, counted)
 	room, short := roomWithin(ns.Spec.Quota, used, cpu, memory, n)
 	if short == "" {
 		return n, nil
@@ -69,6 +63,30 @@ func (w *Work) QuotaRoom(namespace string, owner object.Kind, cpu object.CPU, me
 	later, _ := roomWithin(ns.Spec.Quota, staying, cpu, memory, n)
 	return room, &Failure{Reason: object.ReasonQuota, Temporary: later > room,
 		Message: fmt.Sprintf("the quota of namespace %s leaves room for %d of %s: %s; raise it, or request less", namespace, room, Plural(n, "pod"), short)}
+}
+
+// addReserved adds the room that is kept for the next pod of a job, and for a member that is being replaced. Each is
+// created only after the one before it has ended, and pods that would keep its room must not take it in between. counted
+// has the number of pods of each owner.
+func (w *Work) addReserved(u *state.Usage, namespace string, asks object.Kind, counted map[object.Ref]int) {
+	add := func(t *object.PodTemplate, n int) {
+		cpu, memory := t.Asks()
+		u.Pods, u.CPU, u.Memory = u.Pods+n, u.CPU+object.CPU(n)*cpu, u.Memory+object.Bytes(n)*memory
+	}
+	if asks == object.KindJob {
+		return
+	}
+	for job := range state.All[*object.Job](w.State, object.KindJob, state.InNamespace(namespace)) {
+		if job.Status.Phase == object.JobRunning && counted[job.Ref()] == 0 {
+			add(&job.Spec.Pod, 1)
+		}
+	}
+	if asks == object.KindStatefulSet {
+		return
+	}
+	for set := range state.All[*object.StatefulSet](w.State, object.KindStatefulSet, state.InNamespace(namespace)) {
+		add(&set.Spec.Pod, max(0, min(set.Spec.Replicas, set.Status.Born)-counted[set.Ref()]))
+	}
 }
 
 func addUsage(u *state.Usage, p *object.Pod) {
