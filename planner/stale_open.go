@@ -127,6 +127,9 @@ func (o openChanges) addUnwritten(rev *object.Revision) {
 		if c.Op != object.OpDelete {
 			o.needed[c.Ref] = changes
 		}
+		if c.Leaves != "" && rev.Spec.Cause == object.CauseRevert {
+			o.stacks[c.Leaves] = openChange{rev, "is about to give " + c.Ref.Address() + " back"}
+		}
 		switch {
 		case c.Ref.Kind == object.KindNamespace: // objects do not need it to exist
 		case c.Op == object.OpDelete:
