@@ -64,9 +64,10 @@ type memberSurvey struct {
 func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 	st, want := &m.status.Rollout, m.set.Spec.Replicas
 	r := m.surveyMembers()
-	mayPass := slices.Contains([]string{object.ReasonConfig, object.ReasonUnplaceable, object.ReasonVolume}, st.Reason)
+	mayPass := slices.Contains([]string{object.ReasonConfig, object.ReasonUnplaceable, object.ReasonVolume}, st.Reason) ||
+		st.Reason == object.ReasonQuota && len(r.missing) == 0
 	if mayPass && problem == nil && r.bad == nil && !revision.WaitsForWave(m.State, m.set) {
-		m.startRollout() // the config map or secret, room on a node, or the data is there now
+		m.startRollout() // the config map or secret, room on a node or in the quota, or the data is there now
 	}
 	if m.set.Spec.Update.Strategy == "recreate" && (len(r.old) > 0 || m.hasOldSurplus()) {
 		r.missing = nil // all stop before one starts

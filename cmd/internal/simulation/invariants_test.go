@@ -123,6 +123,9 @@ func podsAreAsPlanned(x *watch, after *state.Snapshot) error {
 		}
 	}
 	for _, workload := range sorted(x.shown()) {
+		if x.troubled[workload] && x.isExempt(workload) {
+			continue // it goes on when it gets what it lacked, which may be after the apply
+		}
 		if x.started[workload] != starts[workload] {
 			return fmt.Errorf("%s started %d pods, and the plan showed %d", workload, x.started[workload], starts[workload])
 		}
@@ -141,6 +144,12 @@ func podsAreAsPlanned(x *watch, after *state.Snapshot) error {
 		}
 	}
 	return nil
+}
+
+// isExempt reports whether a plan only restarts a workload, and says that its apply does not depend on the result.
+func (x *watch) isExempt(workload object.Ref) bool {
+	return slices.ContainsFunc(x.plan.Effects.Restarts, func(r object.Restart) bool { return r.Workload == workload && r.Exempt != "" }) &&
+		!slices.ContainsFunc(x.plan.Changes, func(c object.PlannedChange) bool { return c.Ref == workload })
 }
 
 // keepsOldPods reports whether the old pods of a workload stay until after its rollout is complete,
