@@ -90,13 +90,13 @@ func (t tracker) awaitHealthy(ref object.Ref, how *string) error {
 				return false, nil
 			}
 			healthy, *how = object.Healthy(o)
-			return healthy || hasFailed(o) || ref.Kind == object.KindRevision, nil
+			return healthy || hasFailed(o), nil
 		})
-		if rev, ok := o.(*object.Revision); ok && err == nil {
-			return t.awaitRevision(rev, how)
-		}
 		if err != nil || !hasFailed(o) {
 			return err
+		}
+		if rev, ok := o.(*object.Revision); ok {
+			return t.revisionFailure(rev)
 		}
 		if err := t.unlessRecovered(o); err != nil {
 			return err
@@ -118,20 +118,10 @@ func hasFailed(o object.Object) bool {
 	return false
 }
 
-// awaitRevision waits until a revision is healthy, or was superseded and a successor has completed its
-// changes. If it fails or needs a decision, it prints why and returns the exit code. how has its last state.
-func (t tracker) awaitRevision(rev *object.Revision, how *string) (err error) {
-	end := outcome.Outcome{State: outcome.Paused}
-	if rev.Status.Phase != object.RevisionHealthy && !hasFailed(rev) {
-		rev, err = t.followUntil(appliedAs(rev), nil, func(f *follower) bool {
-			_, *how = object.Healthy(f.rev)
-			end.WaitsFor = f.waitsFor()
-			return f.hasStopped() || hasFailed(f.rev)
-		})
-	}
-	if err == nil && end.WaitsFor == nil {
-		end, err = t.awaitOutcome(rev)
-	}
+// revisionFailure prints why a revision has failed and returns the exit code. It returns nil if the
+// revision was superseded and a successor completes its changes.
+func (t tracker) revisionFailure(rev *object.Revision) error {
+	end, err := t.awaitOutcome(rev)
 	if err != nil || end.State == outcome.Complete {
 		return err
 	}
