@@ -42,6 +42,9 @@ func (r *simulation) isRolling() bool {
 			continue
 		}
 		o, _ := v.Get(ref)
+		if set, ok := o.(*object.StatefulSet); ok && set.WaitsForNodes() {
+			continue
+		}
 		if _, x, ok := query.Rollout(o); ok && x.Status.Phase == object.RolloutProgressing {
 			return true
 		}

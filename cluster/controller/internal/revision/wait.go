@@ -161,7 +161,7 @@ func (a *reconciler) waitForWorkload(w object.Workload) gate {
 	}
 	set, _ := w.(*object.StatefulSet)
 	switch r, rolls := w.Rollout(); {
-	case set != nil && len(set.Status.Away) > 0 && r.Status.Ready == 0 && !r.Status.HeldSince.IsZero():
+	case set != nil && set.WaitsForNodes():
 		return a.waitOutside(forNodes + "to try the new version of " + set.Ref().Address() + ": " + r.Status.Message)
 	case rolls && *r.Paused:
 		return a.waitForPerson("berth rollout resume "+object.Named(w), "the rollout is paused")
