@@ -87,7 +87,7 @@ func (s *Server) postWork(ctx context.Context, in *workInput) (*workAnswer, erro
 // nextWork waits for an item of a queue and leases it. It returns false when ctx, this leadership or
 // this master ends.
 func (s *Server) nextWork(ctx context.Context, q *work.Queue, name string) (work.Lease, bool) {
-	for {
+	for ctx.Err() == nil { // an item that is leased to a request that has ended waits until its lease has
 		lease, next, ok := q.Lease(name, s.Now())
 		if ok {
 			return lease, true
@@ -109,9 +109,10 @@ func (s *Server) nextWork(ctx context.Context, q *work.Queue, name string) (work
 		}
 		alarm.Stop()
 		if ended {
-			return lease, false
+			break
 		}
 	}
+	return work.Lease{}, false
 }
 
 // endWork ends a lease whose result the masters have themselves.

@@ -147,8 +147,14 @@ func TestControllerSurvivesMasters(t *testing.T) {
 	c := withDatabases(t, 3)
 	begun, proceed := make(chan int, 10), make(chan struct{})
 	next := func(_ context.Context, db *operator.Instance[database]) error {
-		begun <- db.Vars.Primary
-		<-proceed
+		select {
+		case begun <- db.Vars.Primary:
+		default: // the test no longer reads them
+		}
+		select {
+		case <-proceed:
+		case <-t.Context().Done(): // the test has failed
+		}
 		if db.Vars.Primary < 2 {
 			db.Vars.Primary++
 			db.RequeueAfter = time.Second
@@ -162,12 +168,13 @@ func TestControllerSurvivesMasters(t *testing.T) {
 	if n := <-begun; n != 0 {
 		t.Fatalf("the first step begins at %d", n)
 	}
-	c.Kill(c.Leader())
+	first := c.Leader()
+	c.Kill(first)
 	proceed <- struct{}{} // its result is refused by the new leader, or lost
 	if n := <-begun; n != 0 {
 		t.Fatalf("after the leader's death a step begins at %d", n)
 	}
-	cancel() // before the step ends: otherwise it may lease the next item, which then waits for a minute
+	cancel()
 	ended := make(chan struct{})
 	go func() { stop(); close(ended) }()
 	select {
@@ -179,9 +186,14 @@ func TestControllerSurvivesMasters(t *testing.T) {
 	if got := instance(c, shopDB).Spec.Controlled["primary"]; got != "1" {
 		t.Errorf("the finished step has written %q", got)
 	}
+	c.Restart(first)
+	c.Stop(c.Leader()) // it may have leased the next item to the last request of the stopped controller
 	close(proceed)
 	start(t, c, next)
-	c.Eventually("another process goes on", func() bool { return instance(c, shopDB).Spec.Controlled["primary"] == "2" })
+	c.Eventually("another process goes on", func() bool {
+		in := instance(c, shopDB) // nil on a master that is catching up
+		return in != nil && in.Spec.Controlled["primary"] == "2"
+	})
 }
 
 // TestControllerFails shows the errors of a controller and its panics on the instance.
