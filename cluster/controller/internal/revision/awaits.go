@@ -194,7 +194,8 @@ func (a *reconciler) restartHealth(x object.AwaitedRestart) gate {
 	} else if slices.Contains(w.Template().ReadRefs(x.Workload.Namespace), x.Cause) {
 		g = a.readerHealth(w)
 	}
-	if x.Failing && g.kind > gateWaits {
+	// If its own revision has yet to change it, an earlier wave of that may have renamed what it reads.
+	if g.kind > gateWaits && (x.Failing || g.Reason == object.ReasonConfig && WaitsForWave(a.State, w)) {
 		return gate{}
 	}
 	return g
