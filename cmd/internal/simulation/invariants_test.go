@@ -185,7 +185,10 @@ func (x *watch) shown() map[object.Ref]bool {
 func planDoesOnlyWhatItShowed(x *watch, after *state.Snapshot) error {
 	shown := x.shown()
 	for rev := range state.All[*object.Revision](x.before, object.KindRevision) {
-		if !rev.Status.Phase.Final() && !slices.Contains(x.plan.Stacks(), rev.Spec.Stack) {
+		// An unfinished revision may be reverted together with those that it has superseded.
+		stack, _ := state.Find[*object.Stack](x.before, object.Ref{Kind: object.KindStack, Name: rev.Spec.Stack})
+		open := !rev.Status.Phase.Final() || rev.Spec.Number > stack.Status.Healthy && !newestRevision(x.before, stack.Name).Status.Phase.Final()
+		if open && !slices.Contains(x.plan.Stacks(), rev.Spec.Stack) {
 			for i := range rev.Spec.Changes {
 				shown[rev.Spec.Changes[i].Ref] = true // by the plan of that revision
 			}
