@@ -146,10 +146,8 @@ func (a *reconciler) restartsHealth() gate {
 	var worst gate
 	var left []object.AwaitedRestart
 	for _, x := range a.status.Awaits {
-		if a.get(x.Workload) == nil { // a later wave may have renamed it
-			if i := slices.IndexFunc(a.rev.Spec.Changes, func(c object.RevisionChange) bool { return c.From == x.Workload }); i >= 0 {
-				x.Workload = a.rev.Spec.Changes[i].Ref
-			}
+		if a.get(x.Workload) == nil {
+			x.Workload = a.newNameOf(x.Workload)
 		}
 		if w := a.get(x.Workload); w != nil && x.Cause.Kind == object.KindNode && WaitsForWave(a.State, w) {
 			left = append(left, x) // see leavesWithItsWave in package controller
@@ -175,6 +173,19 @@ func (a *reconciler) restartsHealth() gate {
 	}
 	a.status.Awaits = left
 	return worst
+}
+
+// newNameOf returns the name that a later wave, or the newest revision of another stack, has given an object that no
+// longer exists. It returns the old one if there is none.
+func (a *reconciler) newNameOf(old object.Ref) object.Ref {
+	for s := range state.All[*object.Stack](a.State, object.KindStack) {
+		if rev, ok := a.State.NewestRevision(s.Name); ok {
+			if i := slices.IndexFunc(rev.Spec.Changes, func(c object.RevisionChange) bool { return c.From == old }); i >= 0 {
+				return rev.Spec.Changes[i].Ref
+			}
+		}
+	}
+	return old
 }
 
 func (a *reconciler) restartHealth(x object.AwaitedRestart) gate {

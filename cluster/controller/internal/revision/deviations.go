@@ -84,14 +84,18 @@ func (a *reconciler) deviations() (kept int, out []object.Deviation) {
 }
 
 // isLeftToAnotherStack reports whether a planned pod is of a workload that the running revision of another
-// stack changes. The forecast has its pods if this revision lets that one go on, but nothing here waits for them.
+// stack changes or may restart. The forecast has its pods if this revision lets that one go on, but nothing here waits for them.
 func (a *reconciler) isLeftToAnotherStack(pod object.Ref) bool {
 	starts := func(c object.RevisionChange) bool {
 		return c.Ref.Kind.HasPods() && c.Ref.Namespace == pod.Namespace && strings.HasPrefix(pod.Name, c.Ref.Name+"-")
 	}
 	for s := range state.All[*object.Stack](a.State, object.KindStack) {
 		other, ok := state.Find[*object.Revision](a.State, refOf(s.Name, s.Spec.Revision))
-		if ok && s.Name != a.rev.Spec.Stack && other.Status.Phase == object.RevisionRunning && slices.ContainsFunc(other.Spec.Changes, starts) {
+		if !ok || s.Name == a.rev.Spec.Stack || other.Status.Phase != object.RevisionRunning {
+			continue
+		}
+		sameRestore := other.Spec.Cause == object.CauseRestore && other.Spec.Plan == a.rev.Spec.Plan
+		if sameRestore && len(other.Status.Awaits) > 0 || slices.ContainsFunc(other.Spec.Changes, starts) {
 			return true
 		}
 	}
