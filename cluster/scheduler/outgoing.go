@@ -65,7 +65,7 @@ func (s *Scheduler) waitsForPlannedRoom(w *writer, c *class, p *object.Pod, node
 	name, own := s.kernel.nodes[node].obj.Name, w.v.WorkloadOf(p)
 	var leaving []boundPod
 	for _, x := range w.outgoing[name] {
-		if !x.pod.Spec.Stop && x.pod.Stack == p.Stack && w.v.WorkloadOf(x.pod) != own {
+		if !x.pod.Spec.Stop && x.pod.Stack == p.Stack && (x.pod.IsRun() || w.v.WorkloadOf(x.pod) != own) {
 			leaving = append(leaving, x)
 		}
 	}

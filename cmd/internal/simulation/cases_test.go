@@ -36,6 +36,7 @@ import (
 //	restore STACK... [&]
 //	lose NODE                cut a node off from the masters
 //	return NODE
+//	slow NODE                pods take 10 s longer to start there
 //	wait DURATION
 //	await TEXT               wait until the description of the cluster contains the text
 //	rest                     wait until the cluster is at rest
@@ -160,6 +161,8 @@ func (s *script) do(command string, args []string) error {
 	case "lose":
 		s.nodes[slices.Index(nodeNames, text)].disconnect(s.now, true)
 		s.atRest = false
+	case "slow":
+		s.nodes[slices.Index(nodeNames, text)].startTime += 10 * time.Second
 	case "return":
 		s.nodes[slices.Index(nodeNames, text)].reconnect(s.now)
 		s.atRest = false
