@@ -59,7 +59,32 @@ func (d *differ) findDataLosses() (out []dataLoss) {
 			}
 		}
 	}
-	return append(out, index.lossesOfKeptData()...)
+	return slices.Concat(out, index.lossesOfKeptData(), index.lossesOfUnmountedData())
+}
+
+// lossesOfUnmountedData returns the data that a set has kept under a label which it no longer mounts, if the set is
+// to get an empty volume with a former name of that data.
+func (n *volumeIndex) lossesOfUnmountedData() (out []dataLoss) {
+	for _, heir := range n.d.order {
+		now, exists := n.d.currentObject(heir.Object.Ref())
+		if !exists || heir.Current == now || object.TemplateOf(now) == nil {
+			continue
+		}
+		for x := range n.d.v.VolumesOf(now.Ref()) {
+			if object.UsesVolume(now, x) || x.Destroyed() || !hasBeenUsed(x) || n.d.data.ends[x.Ref()] {
+				continue
+			}
+			writtenMounts(object.TemplateOf(heir.Object), func(path string, v *object.Volume) {
+				if v.Size == 0 || !slices.Contains(n.d.otherNames(x), object.NewOwnVolume(heir.Object.Ref(), x.Spec.Member, x.Spec.Node, v).Ref()) {
+					return
+				}
+				if loss, ok := n.lossOf(heldData{workload: heir.Object, path: path, member: x.Spec.Member, node: x.Spec.Node, volume: x}, []*plan.Object{heir}, false); ok {
+					out = append(out, loss)
+				}
+			})
+		}
+	}
+	return out
 }
 
 // heirsElsewhere returns the new workloads of the plan's other stacks that may take the place of a deleted one: they
