@@ -123,7 +123,7 @@ func podsAreAsPlanned(x *watch, after *state.Snapshot) error {
 		}
 	}
 	for _, workload := range sorted(x.shown()) {
-		if x.troubled[workload] && x.isExempt(workload) {
+		if x.troubled[workload] && (x.isExempt(workload) || x.startedAtEnd[workload] == starts[workload] && x.started[workload] > starts[workload]) {
 			continue // it goes on when it gets what it lacked, which may be after the apply
 		}
 		if x.started[workload] != starts[workload] {

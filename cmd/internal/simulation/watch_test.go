@@ -24,6 +24,8 @@ type watch struct {
 	placed   map[object.Ref]string // nodes by pod
 	troubled map[object.Ref]bool   // workloads that were not complete and healthy before
 
+	startedAtEnd map[object.Ref]int // when the last of the revisions ended
+
 	paused *object.Revision // as it was when it paused, at which berth apply exits with 4
 
 	brokenPods int // how many pods have started that cannot work, which no forecast can know
@@ -103,6 +105,8 @@ func (x *watch) observe(v *state.Snapshot, events []state.Event) {
 	for i := range events {
 		if rev, ok := events[i].After.(*object.Revision); ok && rev.Status.Phase == object.RevisionPaused && slices.Contains(x.revisions, rev.Ref()) {
 			x.paused = rev
+		} else if ok && rev.Status.Phase.Final() && slices.Contains(x.revisions, rev.Ref()) {
+			x.startedAtEnd = maps.Clone(x.started)
 		}
 		p, ok := changed(&events[i]).(*object.Pod)
 		if !ok || isScheduled(v, p) {
