@@ -205,11 +205,20 @@ func (a *reconciler) restartHealth(x object.AwaitedRestart) gate {
 	} else if slices.Contains(w.Template().ReadRefs(x.Workload.Namespace), x.Cause) {
 		g = a.readerHealth(w)
 	}
-	// If its own revision has yet to change it, an earlier wave of that may have renamed what it reads.
-	if g.kind > gateWaits && (x.Failing || g.Reason == object.ReasonConfig && WaitsForWave(a.State, w)) {
+	if g.kind > gateWaits && (x.Failing || g.Reason == object.ReasonConfig && a.lacksRenamed(w)) {
 		return gate{}
 	}
 	return g
+}
+
+// lacksRenamed reports whether a workload reads something by a name that its own revision has changed, one wave
+// before the workload.
+func (a *reconciler) lacksRenamed(w object.Workload) bool {
+	own, ok := a.State.NewestRevision(w.Head().Stack)
+	reads := w.Template().ReadRefs(w.Head().Namespace)
+	return ok && WaitsForWave(a.State, w) && slices.ContainsFunc(own.Spec.Changes, func(c object.RevisionChange) bool {
+		return slices.Contains(reads, c.From) && !a.Exists(c.From)
+	})
 }
 
 // readerHealth returns the health of a workload that rolls for what it reads.
