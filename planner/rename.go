@@ -111,6 +111,8 @@ func (d *differ) findRenames(a addresses, say func(at *object.Range, address, su
 			pass(holder, x.Address)
 		case ours:
 			pass(x, now.Head().DeclaredAt())
+		case d.isReturn() && d.hasData(ref):
+			// The set of that time was deleted and has left its data. The present one is another set at its address.
 		default:
 			heirs[was] = append(heirs[was], x)
 		}

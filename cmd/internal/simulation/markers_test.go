@@ -113,10 +113,7 @@ func (w *world) followMarkers(v *state.Snapshot, events []state.Event) {
 				if m.workload == e.Ref {
 					heir := workloadWithApp(v, e.Before.Head(), at.app)
 					if id, ok := w.lastWritten[placeOf{at, e.Ref}]; ok && isCreatedIn(events, heir) { // a rename
-						// With another label, it may return to the data that it had under that name and label.
-						if now, _ := v.Get(heir); w.lastWritten[placeOf{at, heir}] == "" || labelAt(now, at.path) == labelAt(e.Before, at.path) {
-							w.lastWritten[placeOf{at, heir}] = id
-						}
+						w.lastWritten[placeOf{at, heir}] = id
 					}
 					m.workload, m.orphaned = cmp.Or(heir, m.workload), heir.IsZero()
 					w.markers[at] = m
@@ -124,16 +121,6 @@ func (w *world) followMarkers(v *state.Snapshot, events []state.Event) {
 			}
 		}
 	}
-}
-
-// labelAt returns the label of the volume that a workload mounts at a path.
-func labelAt(workload object.Object, path string) string {
-	for _, c := range object.TemplateOf(workload).Containers {
-		if i := slices.IndexFunc(c.Mounts, func(m object.Mount) bool { return m.Path == path }); i >= 0 {
-			return c.Mounts[i].Volume
-		}
-	}
-	return ""
 }
 
 func isCreatedIn(events []state.Event, r object.Ref) bool {
