@@ -244,7 +244,7 @@ func (a *reconciler) readerHealth(w object.Workload) gate {
 // evictionHealth returns the health of a workload whose pods have to leave a node, or get to run on it.
 func (a *reconciler) evictionHealth(w object.Workload, node *object.Node) gate {
 	changed := slices.ContainsFunc(a.rev.Spec.Changes, func(c object.RevisionChange) bool { return c.Ref == w.Ref() && !changesOnlyOwnership(&c) })
-	if changed && w.Health().State != object.HealthOK {
+	if changed && w.Ref().Kind.Rolls() && w.Health().State != object.HealthOK {
 		return gate{} // the wave waits for its rollout
 	}
 	want, have := w.Pods()
