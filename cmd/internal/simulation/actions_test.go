@@ -106,6 +106,7 @@ type proposal struct {
 	request func() (*plan.Request, error)
 	plan    *object.Plan
 	apply   object.ApplyRequest
+	imports []plan.Import
 
 	revisions   []object.Ref // that it has become
 	undisturbed bool         // its apply began at rest, and nothing else happened until its end
@@ -126,7 +127,7 @@ func (w *world) propose(title string, request func() (*plan.Request, error)) (*p
 	x := &proposal{title: title, request: request, plan: p, apply: object.ApplyRequest{Plan: *p}}
 	var values []plan.SecretValue
 	for _, d := range r.Configured() {
-		values = append(values, d.Secrets...)
+		values, x.imports = append(values, d.Secrets...), append(x.imports, d.Imports...)
 	}
 	x.apply.Secrets = desired.Secrets(p, values)
 	return x, nil
@@ -224,7 +225,7 @@ func (a actor) commit(p *proposal) bool {
 	a.logf("%s: committed %v", p.title, revisions)
 	p.revisions, p.undisturbed = revisions, false
 	a.noteCommit(p, fresh)
-	a.giveUpMarkers(before, p.plan)
+	a.giveUpMarkers(before, p)
 	a.require("no wave is dropped silently", noWaveIsDroppedSilently(before, p.plan))
 	if p.plan.Cause == "apply" || p.plan.Cause == "destroy" {
 		a.require("no output in use is removed", usedOutputsExist(before, a.state()))

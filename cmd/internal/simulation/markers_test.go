@@ -76,6 +76,9 @@ func (w *world) markersAreFound(x *process) error {
 		if w.lastWritten[placeOf{to.at, x.workload}] == to.id {
 			continue // it returns to its own data, after a workload of another name has had other data in its place
 		}
+		if first, ok := (&object.VolumeSource{ID: to.id}).FirstRef(); ok && w.startsEmpty[first.Name] {
+			continue // the configuration has asked for this empty volume
+		}
 		if w.counts["marker checked"]++; m.volume != to.id {
 			return fmt.Errorf("%s has the volume %s at %s, and %s wrote to %s there", x.pod, to.id, to.at.path, m.workload, m.volume)
 		}
@@ -83,8 +86,13 @@ func (w *world) markersAreFound(x *process) error {
 	return nil
 }
 
-// giveUpMarkers forgets the markers in the volumes that a plan says it destroys.
-func (w *world) giveUpMarkers(before *state.Snapshot, p *object.Plan) {
+// giveUpMarkers forgets the markers in the volumes that a plan says it destroys, and notes the empty starts
+// that its configuration confirms.
+func (w *world) giveUpMarkers(before *state.Snapshot, applied *proposal) {
+	for _, m := range applied.imports {
+		w.startsEmpty[m.Ref.Name] = w.startsEmpty[m.Ref.Name] || m.Empty
+	}
+	p := applied.plan
 	for i := range p.Changes {
 		if x, ok := state.Find[*object.PersistentVolume](before, p.Changes[i].Ref); ok && p.Changes[i].Op() == object.OpDelete {
 			w.givenUp[x.Spec.Source.ID] = true

@@ -36,6 +36,7 @@ type world struct {
 	markers     map[dataPlace]marker
 	lastWritten map[placeOf]string // IDs of volumes
 	givenUp     map[string]bool    // IDs of the volumes that plans said they destroy
+	startsEmpty map[string]bool    // names of the volumes for which an applied configuration has confirmed that
 
 	counts  counts
 	steps   []string // for the report
@@ -55,7 +56,7 @@ type failure struct {
 func newWorld(m *masters, firstIndex uint64, d dice) *world {
 	w := &world{
 		masters: m, store: state.Load(firstIndex, nil), now: epoch, lastActive: epoch, project: newProject(),
-		accepted: map[string]*config{}, history: newHistory(), markers: map[dataPlace]marker{}, lastWritten: map[placeOf]string{}, givenUp: map[string]bool{}, counts: counts{}, shown: map[string]string{},
+		accepted: map[string]*config{}, history: newHistory(), markers: map[dataPlace]marker{}, lastWritten: map[placeOf]string{}, givenUp: map[string]bool{}, startsEmpty: map[string]bool{}, counts: counts{}, shown: map[string]string{},
 	}
 	m.world = w
 	w.leader = newLeader(w.state())
