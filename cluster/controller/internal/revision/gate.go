@@ -192,6 +192,9 @@ func (a *reconciler) deletionHealth(r object.Ref, o object.Object) gate {
 	case o == nil && r.Kind.Owns() != "":
 		// The first pod stands for all: one that does not end becomes the first when the others have.
 		for x := range a.State.Owned(r) {
+			if stack := x.Head().Stack; stack != "" && stack != a.rev.Spec.Stack {
+				continue // another stack has had an object of this name, and waits for its end
+			}
 			if p, ok := x.(*object.Pod); ok {
 				return a.waitForEnd(p)
 			}
