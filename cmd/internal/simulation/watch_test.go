@@ -207,6 +207,9 @@ func (w *world) observeHistory(before *state.Snapshot, events []state.Event) {
 		delete(h.unfinished, rev.Ref())
 		w.counts["revision "+string(rev.Status.Phase)]++
 		w.require("bystander stacks make progress", bystanderRevisionSucceeds(rev))
+		if rev.Status.Phase == object.RevisionReverted && rev.Status.RevertedBy == 0 && newestRevision(w.state(), stack).Name == rev.Name {
+			delete(h.good, stack) // it had changed nothing
+		}
 		if rev.Status.Phase == object.RevisionHealthy && h.good[stack] != nil {
 			if rev.Spec.Cause == object.CauseRevert {
 				w.require("a revert restores the earlier specs", h.revertRestoresEarlierSpecs(w.state(), stack))
