@@ -131,7 +131,7 @@ func (m *Planner) stacks(stacks []*plan.Desired) (object.Plan, object.Diagnostic
 			changed = append(changed, *p)
 		}
 	}
-	if found.HasErrors() {
+	if found = append(found, claimsPassed(parts)...); found.HasErrors() {
 		return object.Plan{}, found, nil
 	}
 	others, more, err := m.diffElsewhere(elsewhere, types, stacks[0].OnFailure)
@@ -141,6 +141,33 @@ func (m *Planner) stacks(stacks []*plan.Desired) (object.Plan, object.Diagnostic
 	p := sequence(changed[0], changed[1:])
 	p.Unchanged, p.Warnings = unchanged, append(p.Warnings, warnings...)
 	return p, append(found, more...), err
+}
+
+// claimsPassed refuses addresses, node ports and ingress paths that an object of one stack gives up, and another object
+// of another stack takes. Both would have them at the same time, during the rollout or during its revert.
+func claimsPassed(parts []object.Plan) (found object.Diagnostics) {
+	holders := map[string]object.Object{}
+	for i := range parts {
+		for j := range parts[i].Changes {
+			was := parts[i].Changes[j].Before.Object
+			for _, claim := range claimsOf(was) {
+				holders[claim] = was
+			}
+		}
+	}
+	for i := range parts {
+		for j := range parts[i].Changes {
+			c := &parts[i].Changes[j]
+			for _, claim := range claimsOf(c.After.Object) {
+				if was := holders[claim]; was != nil && was.Ref() != c.Ref && was.Head().Stack != parts[i].Stack && was.Head().Stack != "" {
+					found = append(found, object.Diagnostic{Severity: object.SeverityError, Summary: "Held by another stack", Address: c.Address,
+						Detail: fmt.Sprintf("%s of the stack %s would take %s from %s of the stack %s. Move the object under its present name and rename it in a second apply, or remove it first.",
+							c.Ref, parts[i].Stack, claim, was.Ref(), was.Head().Stack)})
+				}
+			}
+		}
+	}
+	return found
 }
 
 // elsewhereOfAll returns the other stacks that the resource types of some stacks change, each once.

@@ -32,6 +32,7 @@ import (
 //	fails STACK DIR TEXT     planning the files below DIR fails with the text
 //	abort STACK              abort its rollout, and wait
 //	guarded COMMAND...       the plan of the command is refused, because a workload would start without its data
+//	logged TEXT              the last step, such as a plan that is refused, contains the text
 //	snapshot
 //	restore STACK... [&]
 //	lose NODE                cut a node off from the masters
@@ -150,6 +151,8 @@ func (s *script) do(command string, args []string) error {
 			return errors.New("it is applied")
 		}
 		return contains(s.steps[len(s.steps)-1], "Would begin without its data")
+	case "logged":
+		return contains(s.steps[len(s.steps)-1], text)
 	case "abort":
 		defer s.rest()
 		s.atRest = false
