@@ -7,7 +7,10 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-var returningMark = object.Ref{Kind: object.KindRevision, Name: "returning"}
+var (
+	returningMark = object.Ref{Kind: object.KindRevision, Name: "returning"}
+	awaitingMark  = object.Ref{Kind: object.KindRevision, Name: "awaiting"}
+)
 
 func awaitedMark(workload object.Ref) object.Ref {
 	return labelMark(object.KindRevision, workload.Namespace, string(workload.Kind), workload.Name)
@@ -21,6 +24,9 @@ func marksOfRevision(o object.Object) (marks []object.Ref) {
 	}
 	if rev.Spec.Cause == object.CauseRevert && slices.ContainsFunc(rev.Spec.Changes, func(c object.RevisionChange) bool { return c.Leaves != "" }) {
 		marks = append(marks, returningMark)
+	}
+	if len(rev.Status.Awaits) > 0 {
+		marks = append(marks, awaitingMark)
 	}
 	for _, x := range rev.Status.Awaits {
 		marks = append(marks, awaitedMark(x.Workload))
@@ -37,3 +43,6 @@ func (v *Snapshot) ReturningReverts() iter.Seq[object.Ref] {
 func (v *Snapshot) Awaiting(workload object.Ref) iter.Seq[object.Ref] {
 	return v.links(v.idx.byMark, awaitedMark(workload))
 }
+
+// AwaitingAny yields the unfinished revisions that wait for any workload which they have restarted, ordered by name.
+func (v *Snapshot) AwaitingAny() iter.Seq[object.Ref] { return v.links(v.idx.byMark, awaitingMark) }

@@ -229,7 +229,6 @@ func (a *reconciler) readerHealth(w object.Workload) gate {
 	switch {
 	case h.State == object.HealthOK:
 		if job := unfinishedJob(a.State, w); job != nil && job.Health().State == object.HealthWaits { // it rolls after that
-			a.WakeIn(recheckInterval)
 			return a.waitForJob(job)
 		}
 		return gate{}

@@ -77,6 +77,9 @@ func (Controller) Inputs() []reconcile.Input {
 	}
 	for _, k := range append(object.Workloads(), object.KindResource) {
 		in = append(in, reconcile.Input{Kind: k, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
+			if k == object.KindJob { // an awaited reader may roll only after it
+				return slices.AppendSeq(declared(v, e), v.AwaitingAny())
+			}
 			return slices.AppendSeq(declared(v, e), v.Awaiting(e.Ref))
 		}})
 	}
