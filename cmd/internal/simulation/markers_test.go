@@ -116,6 +116,7 @@ func (w *world) followMarkers(v *state.Snapshot, events []state.Event) {
 			delete(w.givenUp, x.Spec.Source.ID)
 		}
 		w.followRenamedData(&events[i])
+		w.followMovedData(v, &events[i])
 		if e := &events[i]; e.After == nil && e.Ref.Kind.HasPods() {
 			for at, m := range w.markers {
 				if m.workload == e.Ref {
@@ -150,6 +151,23 @@ func (w *world) followRenamedData(e *state.Event) {
 	maps.DeleteFunc(w.markers, func(at dataPlace, m marker) bool {
 		return m.orphaned && m.workload == after.Spec.Of && m.volume != after.Spec.Source.ID && at.member == member
 	})
+}
+
+// followMovedData lets a new set count the data of a deleted one as its own, if a moved block gives it that.
+func (w *world) followMovedData(v *state.Snapshot, e *state.Event) {
+	x, _ := e.After.(*object.PersistentVolume)
+	if x == nil || e.Op != object.OpCreate {
+		return
+	}
+	old, ok := state.Find[*object.PersistentVolume](v, x.Spec.From)
+	if !ok {
+		return
+	}
+	for place, id := range maps.Clone(w.lastWritten) {
+		if heir := (placeOf{place.dataPlace, x.Spec.Of}); place.workload == old.Spec.Of && id == x.Spec.Source.ID && w.lastWritten[heir] == "" {
+			w.lastWritten[heir] = id
+		}
+	}
 }
 
 // followKeptData gives the markers of a deleted set to the set that a moved block has given its data for good.
