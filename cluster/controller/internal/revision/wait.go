@@ -47,7 +47,7 @@ func WaitsForPersonOrNode(v *state.Snapshot, rev *object.Revision) bool {
 			next = object.RevisionName(rev.Spec.Stack, st.RevertedBy)
 		case !st.Rolled.IsZero():
 			next = s.Next
-		case st.Wave == 0 && s.Previous != "":
+		case st.Wave == 0 && s.Previous != "" && !NamesPersonOrNode(st.Message): // one without changes has its turn at wave 0
 			next = s.Previous
 		default:
 			return NamesPersonOrNode(st.Message)
