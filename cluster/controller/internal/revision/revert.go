@@ -168,6 +168,8 @@ func (a *reconciler) unhealthyHistory() *changeHistory {
 			if _, known := h.base[c.Ref]; !known {
 				h.base[c.Ref], h.since[c.Ref] = h.withFormerInstance(c.Before), r.Created
 				h.order = append(h.order, c.Ref)
+			} else if c.Leaves != "" && r.Spec.Cause != object.CauseRevert { // it goes back to its stack, whatever had its name here before
+				h.base[c.Ref], h.since[c.Ref], h.changed[c.Ref] = c.Before, r.Created, nil
 			}
 			first := h.former.Of(cmp.Or(c.From, c.Ref))
 			switch {
