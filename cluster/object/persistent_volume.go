@@ -92,6 +92,8 @@ type VolumeTask struct {
 	// Transient says that the snapshot only carries data to or from a file. If there is no room for a
 	// copy, the node sends the data itself while pods wait. A restore may use the snapshot up.
 	Transient bool `json:"transient,omitempty" older:"omit"`
+	// Backup is set if the data goes to the store of a backup, or comes from it.
+	Backup *VolumeBackup `json:"backup,omitempty" older:"omit"`
 	// Granted says that nothing disturbs the task any more: the node may begin.
 	Granted bool `json:"granted,omitempty"`
 }
@@ -121,6 +123,8 @@ type PersistentVolumeStatus struct {
 	Data VolumeData `json:"data,omitzero"`
 	// Warned is how full it was, in percent, when an event last said so; 0 once it has room again.
 	Warned int `json:"warned,omitzero"`
+	// Backup is the newest backup of the data.
+	Backup *BackupCopy `json:"backup,omitempty" older:"omit"`
 }
 
 // VolumeData is the data of a volume, as a node finds it.
@@ -134,6 +138,11 @@ type VolumeData struct {
 	Done      string           `json:"done,omitempty"`    // VolumeTask.ID that was carried out last
 	Took      Duration         `json:"took,omitempty"`    // how long that took
 	Trouble   string           `json:"trouble,omitempty"` // why that failed, or why the data cannot be had
+
+	// Progress is that of the task that is being carried out, if it takes long.
+	Progress *Transfer `json:"progress,omitempty" older:"omit"`
+	// Saved is the backup that the task Done has made.
+	Saved *BackupCopy `json:"saved,omitempty" older:"omit"`
 }
 
 // SnapshotOfData is a copy of a volume's data on the same storage.

@@ -39,11 +39,13 @@ type Config struct {
 	JoinToken   string          `env:"BERTH_JOIN_TOKEN" placeholder:"TOKEN" help:"Join token with the role master, from berth token create --role master."`
 	NodeTimeout object.Duration `default:"30s" placeholder:"DURATION" help:"Mark a node as lost after this long without a heartbeat."`
 	LogLevel    slog.Level      `default:"info" placeholder:"LEVEL" help:"Log level: debug, info, warn or error."`
+	LogFormat   string          `default:"text" enum:"text,json" placeholder:"FORMAT" help:"Log format: text, or json for one JSON object per line."`
 
 	AuditSize object.Bytes `default:"256Mi" placeholder:"SIZE" help:"Maximum size of this master's audit log. The oldest entries are deleted first."`
 
 	PlanLimit object.Bytes `default:"64Mi" placeholder:"SIZE" help:"Maximum size of a plan that this master accepts. Reading a plan takes up to ten times its size in memory."`
 
+	SnapshotFlags
 	FoundingFlags
 
 	Version string    `kong:"-"` // of this program
@@ -71,7 +73,7 @@ const masterGarbage = 75
 // Run creates or joins a cluster if the data directory is empty, and then serves until ctx ends.
 func Run(ctx context.Context, c Config) error {
 	debug.SetGCPercent(masterGarbage)
-	log := slog.New(slog.NewTextHandler(c.Log, &slog.HandlerOptions{Level: c.LogLevel}))
+	log := daemon.NewLogger(c.Log, c.LogFormat, c.LogLevel)
 	if err := daemon.Identify(&c.Name, &c.Advertise, c.Listen); err != nil {
 		return err
 	}
@@ -116,8 +118,8 @@ func Run(ctx context.Context, c Config) error {
 	evaluate, stopEvaluator := NewEvaluator(c.PlanLimit)
 	defer stopEvaluator()
 	config := master.Config{
-		Evaluate: evaluate,
-		Version:  c.Version, Network: network, CA: own.ca, Identity: own.identity, Keys: own.keys, Policies: &policy.Engine{}, Types: &hcl.Types{}, NodeTimeout: c.NodeTimeout.D(), Log: log,
+		Evaluate: evaluate, Backups: c.backups(), Snapshots: c.snapshots(),
+		Version: c.Version, Network: network, CA: own.ca, Identity: own.identity, Keys: own.keys, Policies: &policy.Engine{}, Types: &hcl.Types{}, NodeTimeout: c.NodeTimeout.D(), Log: log,
 		Spool: filepath.Join(c.Data, "spool"), PlanLimit: int64(c.PlanLimit), Audit: filepath.Join(c.Data, "audit"), AuditSize: int64(c.AuditSize),
 		Consensus: consensus.Config{ID: c.Name, RaftAddress: raft, APIAddress: api, Storage: consensus.Disk(c.raftDir()), Joined: joined,
 			ServerTLS: own.identity.PeerTLS(), ClientTLS: own.identity.PeerTLS(), Logger: log},

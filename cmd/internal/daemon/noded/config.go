@@ -32,6 +32,7 @@ type Config struct {
 	LeaveTimeout     object.Duration   `default:"1s" placeholder:"DURATION" help:"Maximum time to delay a pod's stop signal until all nodes have removed the pod from its services."`
 	KeepPods         bool              `help:"Keep pods running when the agent stops, such as for an upgrade, instead of stopping and removing them. Shutting down the machine always stops the pods, and they start again when it boots."`
 	LogLevel         slog.Level        `default:"info" placeholder:"LEVEL" help:"Log level: debug, info, warn or error."`
+	LogFormat        string            `default:"text" enum:"text,json" placeholder:"FORMAT" help:"Log format: text, or json for one JSON object per line."`
 
 	Version string    `kong:"-"` // of this program
 	Log     io.Writer `kong:"-"`

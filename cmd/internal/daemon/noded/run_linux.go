@@ -36,7 +36,7 @@ func Run(ctx context.Context, c Config) error {
 	if os.Geteuid() != 0 {
 		return &object.Error{Code: object.CodeForbidden, Message: "a node needs root: it runs containers and configures their network", Hint: "Run it again with sudo, or as a service."}
 	}
-	log := slog.New(slog.NewTextHandler(c.Log, &slog.HandlerOptions{Level: c.LogLevel}))
+	log := daemon.NewLogger(c.Log, c.LogFormat, c.LogLevel)
 	if len(c.Join) == 0 {
 		return &object.Error{Code: object.CodeInvalid, Message: "no masters to join", Hint: "Set them with --join HOST:PORT,HOST:PORT."}
 	}

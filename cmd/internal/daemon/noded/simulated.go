@@ -2,7 +2,6 @@ package noded
 
 import (
 	"context"
-	"log/slog"
 
 	"golang.org/x/sync/errgroup"
 
@@ -13,7 +12,7 @@ import (
 
 // Simulate joins the cluster if the data directory is empty, and then runs a node without containers until ctx ends.
 func Simulate(ctx context.Context, c Config) error {
-	log := slog.New(slog.NewTextHandler(c.Log, nil))
+	log := daemon.NewLogger(c.Log, c.LogFormat, c.LogLevel)
 	identity, masters, err := c.Connect(ctx)
 	if err != nil {
 		return err

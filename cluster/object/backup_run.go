@@ -1,0 +1,147 @@
+package object
+
+import (
+	"slices"
+	"time"
+)
+
+// BackupStatus is the progress and the result of a backup's runs.
+type BackupStatus struct {
+	Clock JobClock `json:"clock,omitzero"`
+	// Asked is the run that a user has requested. It starts when the current one has ended.
+	Asked *BackupRequest `json:"asked,omitempty"`
+	// Run is the current run, or else the last one.
+	Run *BackupRun `json:"run,omitempty"`
+	// Good is the start of the newest run that saved everything.
+	Good time.Time `json:"good,omitzero"`
+	// Failure says why the newest run that was to save data did not save everything.
+	Failure string `json:"failure,omitempty"`
+	// Verified is the start of the newest verification that found no damage.
+	Verified time.Time `json:"verified,omitzero"`
+	// Damage says why the newest verification failed.
+	Damage string `json:"damage,omitempty"`
+}
+
+// BackupRequest asks for a run.
+type BackupRequest struct {
+	ID     string `json:"id"`               // becomes that of the run
+	Verify bool   `json:"verify,omitempty"` // read and check the stored backups instead of making one
+}
+
+// BackupStep is what a run does at present.
+type BackupStep string
+
+// The steps of a run. The controller of backups starts a run and does BackupVolumes, through tasks for the
+// nodes. The leader does the other steps, because they need the store.
+const (
+	BackupOpen    BackupStep = "open"    // check the store, and create its repositories
+	BackupVolumes BackupStep = "volumes" // save the volumes, one at a time
+	BackupFinish  BackupStep = "finish"  // save the cluster's state, which then names these backups, and apply the retention
+	BackupVerify  BackupStep = "verify"  // the only step of a verification
+	BackupDone    BackupStep = "done"
+)
+
+// BackupRun is one run of a backup.
+type BackupRun struct {
+	BackupRequest
+	Step  BackupStep `json:"step"`
+	Began time.Time  `json:"began"`
+	Ended time.Time  `json:"ended,omitzero"`
+	// Volume is the volume that is being saved. Those before it, in the order of references, are done.
+	Volume Ref `json:"volume,omitzero"`
+	// Task is the ID of the task that Volume has been given.
+	Task  string `json:"task,omitempty"`
+	Saved int    `json:"saved,omitempty"` // number of volumes
+	Size  Bytes  `json:"size,omitempty"`  // of everything that was saved
+	Added Bytes  `json:"added,omitempty"` // to the store
+	// Failed counts what went wrong, and Errors describes the first of these.
+	Failed int      `json:"failed,omitempty"`
+	Errors []string `json:"errors,omitempty"`
+}
+
+// Active reports whether there is a run that has not ended.
+func (r *BackupRun) Active() bool { return r != nil && r.Step != BackupDone }
+
+// NeedsStore reports whether the run waits for the leader to do its step.
+func (r *BackupRun) NeedsStore() bool { return r.Active() && r.Step != BackupVolumes }
+
+// Fail records an error of the run.
+func (r *BackupRun) Fail(message string) {
+	const most = 10
+	if r.Failed++; len(r.Errors) < most {
+		r.Errors = append(slices.Clip(r.Errors), message)
+	}
+}
+
+// AfterStep returns the status after the leader has done the step of the run. state is the backup of the
+// cluster's state if the step made one, and failure is empty if the step succeeded.
+func (st BackupStatus) AfterStep(state BackupCopy, failure string, now time.Time) BackupStatus {
+	run := *st.Run
+	st.Run = &run
+	run.Size, run.Added = run.Size+state.Size, run.Added+state.Added
+	if failure != "" {
+		run.Fail(failure)
+	} else if run.Step == BackupOpen {
+		run.Step = BackupVolumes
+		return st
+	}
+	run.Step, run.Ended = BackupDone, now.UTC()
+	switch {
+	case run.Verify && run.Failed > 0:
+		st.Damage = run.Errors[0]
+	case run.Verify:
+		st.Verified, st.Damage = run.Began, ""
+	case run.Failed > 0:
+		st.Failure = run.Errors[0]
+	default:
+		st.Good, st.Failure = run.Began, ""
+	}
+	return st
+}
+
+// BackupCopy is one stored backup of a volume, or of the cluster's state. It is a snapshot of restic.
+type BackupCopy struct {
+	Store  string    `json:"store,omitempty"` // BackupSpec.Store
+	ID     string    `json:"id"`
+	Volume Ref       `json:"volume,omitzero"` // zero for the cluster's state
+	Time   time.Time `json:"time,omitzero"`
+	Size   Bytes     `json:"size,omitempty"`
+	Added  Bytes     `json:"added,omitempty"` // to the store
+	// Stopped is how long saving the last changes took while the volume's writer was stopped.
+	Stopped Duration `json:"stopped,omitempty"`
+}
+
+// BackupAccess is what opens one of the two restic repositories of a store.
+type BackupAccess struct {
+	Repository      string `json:"repository"` // as restic writes it
+	Password        string `json:"password"`
+	AccessKeyID     string `json:"access_key_id,omitempty"`
+	SecretAccessKey string `json:"secret_access_key,omitempty"`
+	Region          string `json:"region,omitempty"`
+	CA              string `json:"ca,omitempty"` // PEM
+	// Cluster identifies the cluster. It is the host name of the snapshots.
+	Cluster string `json:"cluster,omitempty"`
+}
+
+// VolumeBackup is the part of a volume's task that concerns a store.
+type VolumeBackup struct {
+	Backup Ref `json:"backup"` // whose store it is
+	// Copy is the backup to restore, or the earlier backup whose unchanged files need not be read again.
+	Copy BackupCopy `json:"copy,omitzero"`
+	// Early means that pods go on writing, so that the result is not consistent. It only shortens the next task.
+	Early bool `json:"early,omitempty"`
+	// Limit is how long the task may take; zero if there is no limit.
+	Limit Duration `json:"limit,omitempty"`
+}
+
+// What a node does between a volume and a store.
+const (
+	VolumeBackUp = "backup" // save the data
+	VolumeFetch  = "fetch"  // make a snapshot of a backup
+)
+
+// Transfer is the progress of a long copy.
+type Transfer struct {
+	Done  Bytes `json:"done"`
+	Total Bytes `json:"total,omitempty"` // zero if it is not known
+}
