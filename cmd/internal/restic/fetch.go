@@ -1,0 +1,117 @@
+package restic
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// Fetch restores the directory of a snapshot to the path to, which must not exist, with its owners, modes, links
+// and extended attributes. The path appears when all data is on disk; until then the data is in to+".restic".
+// The snapshot must be a backup of volume, which is zero for the cluster's state. progress may be nil.
+func (r Repository) Fetch(ctx context.Context, id string, volume object.Ref, to string, progress func(object.Transfer)) error {
+	if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
+		return object.Errorf(object.CodeExists, object.Ref{}, "a backup cannot be restored to %s, because that path is in use", to)
+	}
+	s, err := r.find(ctx, id)
+	switch {
+	case err != nil:
+		return err
+	case s.Volume != volume:
+		return r.fail(NoCopy, "the snapshot "+id+" is a backup of something else")
+	case s.Early:
+		return r.fail(NoCopy, "the snapshot "+id+" was made while its data was changing")
+	}
+	temp := to + ".restic"
+	defer os.RemoveAll(temp)
+	// The lock keeps the retention from moving the data. A store that cannot be locked must still be readable.
+	err = r.restore(ctx, s, temp, progress)
+	if Is(err, Locked) || Is(err, Full) || Is(err, Denied) {
+		err = r.restore(ctx, s, temp, progress, "--no-lock")
+	}
+	if err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(temp)
+	if err != nil {
+		return err
+	}
+	if len(entries) != 1 || !entries[0].IsDir() {
+		return r.fail(Damaged, "the snapshot "+id+" does not contain exactly one directory")
+	}
+	if err := syncFileSystem(temp); err != nil {
+		return err
+	}
+	return os.Rename(filepath.Join(temp, entries[0].Name()), to)
+}
+
+// restore extracts a snapshot into a directory, which it empties first.
+func (r Repository) restore(ctx context.Context, s Snapshot, dir string, progress func(object.Transfer), flags ...string) error {
+	if err := os.RemoveAll(dir); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	if restoresSparseFiles(ctx) {
+		flags = append(flags, "--sparse")
+	}
+	var pid atomic.Int64
+	if progress != nil {
+		// restic 0.14 reports no progress of a restore, so this counts what the process has written.
+		defer every(time.Second, func() {
+			progress(object.Transfer{Done: min(object.Bytes(written(int(pid.Load()))), s.Size), Total: s.Size})
+		})()
+	}
+	return r.run(ctx, command{
+		args:    append([]string{"restore", s.ID, "--target", dir}, flags...),
+		started: func(p int) { pid.Store(int64(p)) },
+		fileError: func(message string) error {
+			message = strings.TrimPrefix(message, "ignoring error for ")
+			cause := message[strings.LastIndex(message, ": ")+1:] // the rest has names that users have chosen
+			switch reason, _ := diagnose(cause); {
+			case reason == Full:
+				return &object.Error{Code: object.CodeTooLarge, Message: "the disk of " + filepath.Dir(dir) + " has no room for the backup of " + s.Size.Human(), Hint: "Free some space there."}
+			case reason == Unreachable:
+				return r.fail(reason, message)
+			case reason == Damaged || missing(cause) || containsAny(message, "StreamPack", "<data/"):
+				return r.fail(Damaged, message)
+			}
+			return object.Errorf(object.CodeInvalid, object.Ref{}, "a file of the backup cannot be restored: %s", r.printable(message))
+		},
+	})
+}
+
+// restoresSparseFiles reports whether restic has the flag --sparse, which came with version 0.15.
+func restoresSparseFiles(ctx context.Context) bool {
+	cmd := exec.CommandContext(ctx, "restic", "restore", "--help")
+	cmd.Env = []string{}
+	help, _ := cmd.Output()
+	return strings.Contains(string(help), "--sparse")
+}
+
+// every calls f at intervals until stop is called.
+func every(interval time.Duration, f func()) (stop func()) {
+	done := make(chan struct{})
+	var running sync.WaitGroup
+	running.Go(func() {
+		for {
+			select {
+			case <-done:
+				return
+			case <-time.After(interval):
+				f()
+			}
+		}
+	})
+	return func() { close(done); running.Wait() }
+}

@@ -1,0 +1,99 @@
+package restic
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// The tags of a snapshot.
+const (
+	tagState  = "state"
+	tagVolume = "volume=" // followed by NAMESPACE/NAME
+	tagSize   = "size="   // followed by the bytes of all files, which restic 0.14 does not record
+	tagEarly  = "early"
+	tagSave   = "save=" // followed by a random ID, by which a failed Save finds what it has left behind
+)
+
+// Snapshot is a snapshot that Berth has made.
+type Snapshot struct {
+	object.BackupCopy
+	Cluster string // the ID of the cluster that made it
+	Early   bool   // made while the data could change
+}
+
+// storedSnapshot is a snapshot as restic lists it.
+type storedSnapshot struct {
+	ID       string
+	Time     time.Time
+	Hostname string
+	Tags     []string
+	Summary  struct {
+		Added int64 `json:"data_added_packed"`
+	}
+}
+
+// parse returns false for a snapshot that Berth has not made.
+func (s storedSnapshot) parse() (out Snapshot, ok bool) {
+	out.ID, out.Time, out.Added, out.Cluster = s.ID, s.Time.UTC(), object.Bytes(s.Summary.Added), s.Hostname
+	for _, tag := range s.Tags {
+		if volume, found := strings.CutPrefix(tag, tagVolume); found {
+			out.Volume.Kind = object.KindVolume
+			out.Volume.Namespace, out.Volume.Name, ok = strings.Cut(volume, "/")
+		} else if size, found := strings.CutPrefix(tag, tagSize); found {
+			n, _ := strconv.ParseInt(size, 10, 64)
+			out.Size = object.Bytes(n)
+		}
+	}
+	out.Early = slices.Contains(s.Tags, tagEarly)
+	return out, ok || slices.Contains(s.Tags, tagState)
+}
+
+// Snapshots returns all snapshots that Berth has made, oldest first.
+func (r Repository) Snapshots(ctx context.Context) ([]Snapshot, error) { return r.snapshots(ctx) }
+
+func (r Repository) snapshots(ctx context.Context, filter ...string) ([]Snapshot, error) {
+	stored, err := query[[]storedSnapshot](ctx, r, append([]string{"snapshots"}, filter...)...)
+	var out []Snapshot
+	for _, s := range stored {
+		if snapshot, ok := s.parse(); ok {
+			out = append(out, snapshot)
+		}
+	}
+	slices.SortFunc(out, func(a, b Snapshot) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.ID, b.ID)) })
+	return out, err
+}
+
+// List returns the backups that can be restored, oldest first.
+func (r Repository) List(ctx context.Context) ([]object.BackupCopy, error) {
+	snapshots, err := r.snapshots(ctx)
+	var out []object.BackupCopy
+	for _, s := range snapshots {
+		if !s.Early {
+			out = append(out, s.BackupCopy)
+		}
+	}
+	return out, err
+}
+
+var snapshotID = regexp.MustCompile(`^[0-9a-f]{8,64}$`)
+
+// find returns the snapshot whose ID starts with id.
+func (r Repository) find(ctx context.Context, id string) (Snapshot, error) {
+	if snapshotID.MatchString(id) {
+		all, err := r.snapshots(ctx)
+		if err != nil {
+			return Snapshot{}, err
+		}
+		if all = slices.DeleteFunc(all, func(s Snapshot) bool { return !strings.HasPrefix(s.ID, id) }); len(all) == 1 {
+			return all[0], nil
+		}
+	}
+	return Snapshot{}, r.fail(NoCopy, "no snapshot has the ID "+strconv.Quote(id))
+}

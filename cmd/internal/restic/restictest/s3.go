@@ -1,0 +1,94 @@
+package restictest
+
+import (
+	"bufio"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// S3 is a running rclone serve s3 with one empty bucket.
+type S3 struct {
+	Endpoint        string // http://HOST:PORT
+	Bucket          string
+	AccessKeyID     string
+	SecretAccessKey string
+	Dir             string // has a directory for each bucket
+	// Stop kills the server. The end of the test does that, too.
+	Stop func()
+}
+
+// Store returns the bucket as BackupSpec.Store does.
+func (s *S3) Store() string { return "s3:" + s.Endpoint + "/" + s.Bucket }
+
+// Authorize returns the access with the server's credentials.
+func (s *S3) Authorize(a object.BackupAccess) object.BackupAccess {
+	a.AccessKeyID, a.SecretAccessKey = s.AccessKeyID, s.SecretAccessKey
+	return a
+}
+
+var listening = regexp.MustCompile(`Starting s3 server on \[?(http://\S+?)/?\]?$`)
+
+// StartS3 starts a server on an address such as "127.0.0.1:0". It skips the test if rclone is not installed.
+func StartS3(t testing.TB, address string) *S3 {
+	t.Helper()
+	return ServeS3(t, address, t.TempDir())
+}
+
+// ServeS3 is like StartS3, but keeps the data in dir.
+func ServeS3(t testing.TB, address, dir string) *S3 {
+	t.Helper()
+	s := &S3{Bucket: "backups", AccessKeyID: "test-access-key", SecretAccessKey: "test-secret-key", Dir: dir}
+	cmd := exec.Command(rclone(t), "serve", "s3", "--addr", address, "--config", "", "--cache-dir", t.TempDir(), "--dir-cache-time", "0s", "--etag-hash", "", dir)
+	cmd.Env = []string{`RCLONE_AUTH_KEY="` + s.AccessKeyID + "," + s.SecretAccessKey + `"`, "HOME=" + t.TempDir()}
+	if err := os.MkdirAll(filepath.Join(dir, s.Bucket), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	stderr, err := cmd.StderrPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	s.Stop = sync.OnceFunc(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
+	t.Cleanup(s.Stop)
+	var log []string
+	for lines := bufio.NewScanner(stderr); lines.Scan(); log = append(log, lines.Text()) {
+		if m := listening.FindStringSubmatch(lines.Text()); m != nil {
+			s.Endpoint = m[1]
+			go func() {
+				for lines.Scan() { // the server would block on a full pipe
+				}
+			}()
+			return s
+		}
+	}
+	t.Fatalf("rclone serve s3 did not start:\n%s", strings.Join(log, "\n"))
+	return nil
+}
+
+// rclone returns a program that can serve S3, from PATH or from bin/tools/bin of the repository.
+func rclone(t testing.TB) string {
+	t.Helper()
+	candidates := []string{"rclone"}
+	for dir, _ := os.Getwd(); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			candidates = append(candidates, filepath.Join(dir, "bin", "tools", "bin", "rclone"))
+			break
+		}
+	}
+	for _, program := range candidates {
+		if help, _ := exec.Command(program, "serve", "s3", "--help").Output(); strings.Contains(string(help), "--auth-key") {
+			return program
+		}
+	}
+	t.Skip("rclone 1.65 or later is not installed: run make setup")
+	return ""
+}

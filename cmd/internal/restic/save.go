@@ -1,0 +1,172 @@
+package restic
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// SaveOptions describes a backup.
+type SaveOptions struct {
+	Volume object.Ref // zero for the cluster's state
+	Time   time.Time  // default: now
+	// Parent is the ID of an earlier snapshot whose unchanged files need not be read. It need not exist any more.
+	Parent string
+	// Early says that the files may change meanwhile. The snapshot only serves as the Parent of the next one, so
+	// files that cannot be read are no error.
+	Early    bool
+	Progress func(object.Transfer) // optional; called about once a second
+}
+
+// summary is restic's last message about a backup.
+type summary struct {
+	ID     string `json:"snapshot_id"`
+	Size   int64  `json:"total_bytes_processed"`
+	Added  int64  `json:"data_added"`
+	Packed *int64 `json:"data_added_packed"` // after compression; missing before restic 0.17
+}
+
+// Save backs up a directory, with its own owner and mode, as the only entry of a snapshot. If a file cannot be
+// read, it returns an error and leaves no snapshot.
+func (r Repository) Save(ctx context.Context, dir string, o SaveOptions) (object.BackupCopy, error) {
+	if o.Time.IsZero() {
+		o.Time = time.Now()
+	}
+	dir, err := filepath.EvalSymlinks(dir) // restic would save a link instead of the data
+	if err != nil {
+		return object.BackupCopy{}, err
+	}
+	size, err := sizeOf(ctx, dir)
+	if err != nil {
+		return object.BackupCopy{}, err
+	}
+	if o.Early && r.keyHint() == "" { // this shortens the next pass, for which a pod is stopped
+		if err := r.findKey(ctx); err != nil {
+			return object.BackupCopy{}, err
+		}
+	}
+
+	attempt := tagSave + rand.Text()[:12]
+	s, err := r.backup(ctx, dir, o, size, attempt)
+	if err != nil && o.Parent != "" && unusableParent(err) {
+		o.Parent = ""
+		s, err = r.backup(ctx, dir, o, size, attempt)
+	}
+	if Is(err, Incomplete) && o.Early {
+		err = nil
+	} else if Is(err, Incomplete) {
+		if failed := r.discard(context.WithoutCancel(ctx), attempt); failed != nil {
+			err = fmt.Errorf("%w; remove any snapshot with the tag %s, because this failed: %w", err, attempt, failed)
+		}
+	}
+	if err != nil {
+		return object.BackupCopy{}, err
+	}
+	id, err := r.fullID(ctx, s.ID)
+	if err != nil {
+		return object.BackupCopy{}, err
+	}
+	return object.BackupCopy{ID: id, Volume: o.Volume, Time: o.Time.UTC(), Size: object.Bytes(s.Size), Added: object.Bytes(*cmp.Or(s.Packed, &s.Added))}, nil
+}
+
+func unusableParent(err error) bool {
+	return containsAny(err.Error(), "no matching ID found", "failed to load snapshot", "<snapshot/")
+}
+
+func (r Repository) backup(ctx context.Context, dir string, o SaveOptions, size object.Bytes, attempt string) (summary, error) {
+	what := tagState
+	if !o.Volume.IsZero() {
+		what = tagVolume + o.Volume.Namespace + "/" + o.Volume.Name
+	}
+	args := []string{"backup", "--json", "--host", cmp.Or(r.Access.Cluster, "berth"), "--time", o.Time.UTC().Format("2006-01-02 15:04:05.999999999"),
+		"--tag", what, "--tag", fmt.Sprintf("%s%d", tagSize, int64(size)), "--tag", attempt}
+	if o.Early {
+		args = append(args, "--tag", tagEarly)
+	}
+	if snapshotID.MatchString(o.Parent) {
+		args = append(args, "--parent", o.Parent)
+	} else {
+		args = append(args, "--force") // read all files, instead of trusting a parent that restic chooses
+	}
+	var result summary
+	output := func(line []byte) {
+		var m struct {
+			Type string `json:"message_type"`
+			Done int64  `json:"bytes_done"`
+			summary
+		}
+		switch err := json.Unmarshal(line, &m); {
+		case err != nil:
+		case m.Type == "summary":
+			result = m.summary
+		case m.Type == "status" && o.Progress != nil:
+			o.Progress(object.Transfer{Done: min(object.Bytes(m.Done), size), Total: size})
+		}
+	}
+	err := r.runLocking(ctx, command{
+		args: append(args, "--", filepath.Base(dir)), dir: filepath.Dir(dir), stdout: &lineWriter{line: output},
+		fileError: func(message string) error {
+			if o.Early {
+				return nil
+			}
+			return r.fail(Incomplete, message)
+		},
+	})
+	return result, err
+}
+
+// discard removes the snapshot that a failed Save may have made.
+func (r Repository) discard(ctx context.Context, attempt string) error {
+	left, err := r.snapshots(ctx, "--tag", attempt)
+	if err != nil {
+		return err
+	}
+	return r.Forget(ctx, left)
+}
+
+// Forget removes snapshots. Their data stays in the repository until it is pruned.
+func (r Repository) Forget(ctx context.Context, snapshots []Snapshot) error {
+	if len(snapshots) == 0 {
+		return nil
+	}
+	args := []string{"forget"}
+	for _, s := range snapshots {
+		args = append(args, s.ID)
+	}
+	return r.runLocking(ctx, command{args: args})
+}
+
+// fullID completes the ID that restic 0.14 abbreviates. Looking in the cache saves starting restic again.
+func (r Repository) fullID(ctx context.Context, id string) (string, error) {
+	if len(id) == 64 {
+		return id, nil
+	}
+	if r.Cache != "" && snapshotID.MatchString(id) {
+		if files, _ := fs.Glob(os.DirFS(r.Cache), "*/snapshots/"+id[:2]+"/"+id+"*"); len(files) == 1 {
+			return filepath.Base(files[0]), nil
+		}
+	}
+	s, err := r.find(ctx, id)
+	return s.ID, err
+}
+
+// sizeOf adds up the sizes of the files below a directory. It leaves it to restic to report unreadable ones.
+func sizeOf(ctx context.Context, dir string) (size object.Bytes, err error) {
+	err = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type().IsRegular() {
+			if info, err := entry.Info(); err == nil {
+				size += object.Bytes(info.Size())
+			}
+		}
+		return context.Cause(ctx)
+	})
+	return size, err
+}
