@@ -44,6 +44,8 @@ type callReply struct {
 	Hash    string `json:"hash,omitempty"`    // of the state at callRequest.State; empty: not known
 	Index   uint64 `json:"index,omitempty"`   // everything up to it was committed before the question
 	Error   string `json:"error,omitempty"`
+
+	Storage object.MasterStorage `json:"storage,omitzero"` // see SetStorage
 }
 
 func (r callReply) err() error {
@@ -245,7 +247,7 @@ func (n *Node) handleCall(q callRequest) callReply {
 	if !n.running.Load() {
 		return callReply{Error: "master " + n.config.ID + " is starting"}
 	}
-	r := callReply{Format: object.Format, Problem: n.Problem()}
+	r := callReply{Format: object.Format, Problem: n.Problem(), Storage: n.storageOf(n.config.ID)}
 	ctx, cancel := context.WithTimeout(n.life, n.leaderTimeout()/2)
 	defer cancel()
 	var err error

@@ -2,8 +2,10 @@ package consensus
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 
 	"github.com/hashicorp/go-hclog"
 )
@@ -27,6 +29,17 @@ func (s sink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 		to = slog.LevelWarn
 	case level == hclog.Info:
 		to = slog.LevelInfo
+	}
+	if !s.to.Enabled(context.Background(), to) {
+		return
+	}
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if f, ok := arg.(hclog.Format); ok && len(f) > 0 {
+			args[i] = fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)
+		} else if i%2 == 0 && arg == slog.TimeKey { // it would replace the time of the record
+			args[i] = "duration"
+		}
 	}
 	s.to.Log(context.Background(), to, "raft: "+msg, args...)
 }

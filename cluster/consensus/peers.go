@@ -22,6 +22,8 @@ type peers struct {
 	differing []string             // masters whose state differs from the majority's
 	mute      map[string]time.Time // until when masters that cannot answer are not called
 	stalled   bool                 // too few masters can write
+
+	storage map[string]object.MasterStorage // the last report of each master, including this one
 }
 
 // muteTime is how long a master of the first release is not called: it logs an error for each call.
@@ -106,6 +108,7 @@ func (n *Node) fetchProblems(ctx context.Context) {
 		if r.Problem != "" {
 			problems[id] = r.Problem
 		}
+		n.peers.setStorage(id, r.Storage)
 	}
 	p := &n.peers
 	p.mu.Lock()
@@ -118,6 +121,29 @@ func (n *Node) fetchProblems(ctx context.Context) {
 		}
 	}
 	p.stalled = len(voters) > 0 && writable <= len(voters)/2
+}
+
+// SetStorage sets what this master reports about its disk and its snapshots.
+func (n *Node) SetStorage(s object.MasterStorage) { n.peers.setStorage(n.config.ID, s) }
+
+func (p *peers) setStorage(id string, s object.MasterStorage) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.storage == nil {
+		p.storage = map[string]object.MasterStorage{}
+	}
+	p.storage[id] = s
+}
+
+// storageOf returns the last report of a master. Followers do not ask for the reports of the others,
+// so they return only their own.
+func (n *Node) storageOf(id string) object.MasterStorage {
+	if id != n.config.ID && n.raft.State() == raft.Follower {
+		return object.MasterStorage{}
+	}
+	n.peers.mu.Lock()
+	defer n.peers.mu.Unlock()
+	return n.peers.storage[id]
 }
 
 // diskProblem is the beginning of the problem of a master that cannot write its log.
