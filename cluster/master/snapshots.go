@@ -1,9 +1,16 @@
 package master
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Snapshots configures the snapshots of the state that a master keeps on its own disk.
-type Snapshots struct{}
+type Snapshots struct {
+	Dir      string        // without one, the master keeps no snapshots
+	Interval time.Duration // between scheduled snapshots; zero turns them off
+	Keep     int           // number of scheduled snapshots to keep, at least 1
+}
 
 // keepSnapshots saves snapshots on this master's disk until ctx ends.
 func (m *Master) keepSnapshots(context.Context) {}
