@@ -9,6 +9,7 @@ type MachineFlags struct {
 	Data      string `default:"/var/lib/berth" type:"path" complete:"directory" placeholder:"DIR" help:"Data directory, which holds a master's keys and state and a node's images and volumes."`
 	Listen    string `default:"0.0.0.0:7400" placeholder:"HOST:PORT" help:"Address on which a master's API listens."`
 	Raft      string `default:"0.0.0.0:7401" placeholder:"HOST:PORT" help:"Address on which a master listens for Raft traffic from the other masters."`
+	LogFormat string `default:"text" enum:"text,json" placeholder:"FORMAT" help:"Log format of the services: text, or json for one JSON object per line."`
 	Settings  string `hidden:"" default:"/etc/berth" help:"Directory for the files with the flags of the system services."`
 }
 

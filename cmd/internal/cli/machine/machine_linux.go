@@ -97,6 +97,9 @@ func (m *MachineFlags) flags(role object.Role, more ...string) []string {
 			out = append(out, "--raft="+m.Raft)
 		}
 	}
+	if m.LogFormat == "json" {
+		out = append(out, "--log-format=json")
+	}
 	return append(out, more...)
 }
 

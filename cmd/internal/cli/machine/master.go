@@ -2,6 +2,8 @@ package machine
 
 import (
 	"fmt"
+	"io"
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -24,8 +26,10 @@ type MasterRunCmd struct{ masterd.Config }
 // Run runs a master until the command is interrupted.
 func (c *MasterRunCmd) Run(s *cli.Session) error {
 	s.EndsItself.Store(true)
-	c.Version, c.Log = version.Current, s.Stderr
-	return masterd.Run(s.Ctx, c.Config)
+	return withLog(s, c.LogFormat, c.LogLevel, func(log io.Writer) error {
+		c.Version, c.Log = version.Current, log
+		return masterd.Run(s.Ctx, c.Config)
+	})
 }
 
 // foundingArguments returns the flags for berth master run.
@@ -59,6 +63,10 @@ func (c *MasterListCmd) Run(s *cli.Session) error {
 		return s.JSON(masters)
 	}
 	rows := [][]string{{"NAME", "API", "RAFT", "ROLE", "STATE"}}
+	snapshots := slices.ContainsFunc(masters, func(m object.Master) bool { return m.Storage != object.MasterStorage{} })
+	if snapshots {
+		rows[0] = append(rows[0], "SNAPSHOT")
+	}
 	for _, m := range masters {
 		role := "follower"
 		if m.Leader {
@@ -66,7 +74,11 @@ func (c *MasterListCmd) Run(s *cli.Session) error {
 		} else if !m.Voter {
 			role = "joining"
 		}
-		rows = append(rows, []string{m.Name, m.API, m.Raft, role, view.MasterState(&m, time.Now())})
+		row := []string{m.Name, m.API, m.Raft, role, view.MasterState(&m, time.Now())}
+		if snapshots {
+			row = append(row, view.MasterSnapshots(m.Storage, time.Now()))
+		}
+		rows = append(rows, row)
 	}
 	return s.Table(rows...)
 }
