@@ -1,9 +1,6 @@
 package master
 
-import (
-	"context"
-	"time"
-)
+import "time"
 
 // Snapshots configures the snapshots of the state that a master keeps on its own disk.
 type Snapshots struct {
@@ -11,6 +8,3 @@ type Snapshots struct {
 	Interval time.Duration // between scheduled snapshots; zero turns them off
 	Keep     int           // number of scheduled snapshots to keep, at least 1
 }
-
-// keepSnapshots saves snapshots on this master's disk until ctx ends.
-func (m *Master) keepSnapshots(context.Context) {}
