@@ -19,7 +19,7 @@ const (
 // pods that write it. A volume in a pod is another type, Volume.
 type PersistentVolumeSpec struct {
 	Size   Bytes  `json:"size" hcl:"size,required" effect:"grows" doc:"Size of the volume. It can be increased in place, but not decreased."`
-	Class  string `json:"class,omitempty" hcl:"class" effect:"fixed" doc:"Name of the volume_class (storage class). If unset, the class \"default\" is used, or else a directory on a node's disk."`
+	Class  string `json:"class,omitempty" hcl:"class" effect:"fixed" doc:"Name of the volume_class (storage class). If unset, the class \"default\" is used, or else a directory on a node's disk. To change it, run berth volume move."`
 	Shared bool   `json:"shared,omitempty" hcl:"shared" effect:"in_place" doc:"Allows several pods to write to the volume at the same time. Otherwise only one can; any number can read it."`
 
 	// The masters fill in the rest.
@@ -27,7 +27,7 @@ type PersistentVolumeSpec struct {
 	// Source is where nodes find the data.
 	Source VolumeSource `json:"source,omitzero" hcl:"-" host:"*"`
 	// Node is on whose disk the data lies, or, if all nodes reach it, which of them
-	// looks after it. Of the first kind it is written once, by the binding of a pod.
+	// looks after it. Of the first kind it is written by the binding of a pod, and changed only by a move.
 	Node string `json:"node,omitempty" hcl:"-"`
 	// Stack is whose data it is: the stack may take it up again when it is declared no more.
 	Stack string `json:"stack,omitempty" hcl:"-"`
@@ -62,6 +62,14 @@ type PersistentVolumeSpec struct {
 	Found bool `json:"found,omitempty" hcl:"-" older:"omit"`
 	// Task is what its node is to do next with the data.
 	Task *VolumeTask `json:"task,omitempty" hcl:"-"`
+	// Move is its current or last move.
+	Move *VolumeMove `json:"move,omitempty" hcl:"-" older:"omit"`
+	// LeftClass is the class that a move has taken it out of. A configuration may still name that one.
+	LeftClass string `json:"left_class,omitempty" hcl:"-" older:"omit"`
+	// LeftDirectory is the imported directory that a move has taken it out of, as NODE:PATH.
+	LeftDirectory string `json:"left_directory,omitempty" hcl:"-" older:"omit"`
+	// Leftover says that it is a copy which a move has left behind. See NewLeftover.
+	Leftover bool `json:"leftover,omitempty" hcl:"-" older:"omit"`
 }
 
 // VolumeSource says where a node finds a volume's data. The data is a directory of the name
@@ -73,6 +81,12 @@ type VolumeSource struct {
 	NFS      *NFSStorage `json:"nfs,omitempty"`
 	Remote   bool        `json:"remote,omitempty"`  // all nodes reach it
 	Enforced bool        `json:"enforced,omitzero"` // it lies in a file with a file system of its own
+
+	// Origin is the first ID of data that has moved.
+	Origin string `json:"origin,omitempty" older:"omit"`
+	// Epoch increases with each move, also with one that fails. A node that has handed data over lets only
+	// pods of a later epoch use it, so that masters with an older state start no pod on an outdated copy.
+	Epoch int `json:"epoch,omitempty" older:"omit"`
 }
 
 // VolumeWriter is one incarnation of a pod.
@@ -125,6 +139,8 @@ type PersistentVolumeStatus struct {
 	Warned int `json:"warned,omitzero"`
 	// Backup is the newest backup of the data.
 	Backup *BackupCopy `json:"backup,omitempty" older:"omit"`
+	// Copy is what the target of a move reports. Done is a VolumeMove.Step.
+	Copy *VolumeData `json:"copy,omitempty" older:"omit"`
 }
 
 // VolumeData is the data of a volume, as a node finds it.
@@ -139,6 +155,8 @@ type VolumeData struct {
 	Took      Duration         `json:"took,omitempty"`    // how long that took
 	Trouble   string           `json:"trouble,omitempty"` // why that failed, or why the data cannot be had
 
+	// Changing is the size of the files that were written shortly before the measurement.
+	Changing Bytes `json:"changing,omitempty" older:"omit"`
 	// Progress is that of the task that is being carried out, if it takes long.
 	Progress *Transfer `json:"progress,omitempty" older:"omit"`
 	// Saved is the backup that the task Done has made.
@@ -158,12 +176,16 @@ type VolumeReport struct {
 	Ref  Ref        `json:"ref"`
 	ID   string     `json:"id"`
 	Data VolumeData `json:"data"`
+	// Copy says that the report is about the copy of a move, whose ID it has.
+	Copy bool `json:"copy,omitempty" older:"omit"`
 }
 
 // FoundVolume is data for which a node knows no volume.
 type FoundVolume struct {
 	Source VolumeSource `json:"source"`
 	Size   Bytes        `json:"size,omitempty"` // if it is enforced
+	// Partial says that it is the unfinished copy of a move.
+	Partial bool `json:"partial,omitempty" older:"omit"`
 }
 
 // FoundVolumesSince is the format from which masters take reports of such data.

@@ -9,11 +9,14 @@ import "time"
 func Resumed(o Object, now time.Time) Object {
 	switch x := o.(type) {
 	case *PersistentVolume:
-		if t := x.Spec.Task; t == nil && x.Spec.Until.IsZero() || t != nil && t.Do == VolumePurge {
+		if t := x.Spec.Task; t == nil && x.Spec.Until.IsZero() && !x.Moving() || t != nil && t.Do == VolumePurge {
 			return o // of the latter nothing could be restored any more
 		}
 		after := x.Clone().(*PersistentVolume)
 		after.Spec.Task = nil
+		if x.Moving() { // either copy may have the newest data by now, so neither is overwritten or deleted
+			after.Spec.Move, after.Status.Copy = nil, nil
+		}
 		if !x.Spec.Until.IsZero() {
 			after.Spec.Until = now.UTC().Add(x.Spec.Until.Sub(x.Spec.Destroyed))
 		}

@@ -79,6 +79,13 @@ func (v *Snapshot) diskShortages(growth map[disk]object.Bytes, causes map[disk]o
 			left[at] -= x.Spec.Size
 		}
 	}
+	for x := range v.MovingVolumes() {
+		spare := x.Spec.Move.Spare()
+		at := disk{object.ClassName(spare.Class), spare.OnDisk()}
+		if _, ok := left[at]; ok {
+			left[at] -= x.Spec.Size
+		}
+	}
 	for _, at := range slices.SortedFunc(maps.Keys(left), func(a, b disk) int { return cmp.Or(cmp.Compare(a.class, b.class), cmp.Compare(a.node, b.node)) }) {
 		if growth[at] > left[at] {
 			out = append(out, StorageShortage{Ref: causes[at], Message: fmt.Sprintf("volumes would grow by %s, and %s has %s left for those of the class %s",
@@ -221,5 +228,5 @@ func (v *Snapshot) Adoptable(name object.Ref, spec *object.PersistentVolumeSpec)
 	}
 	_, owned := v.Get(x.Spec.Of)
 	return x, x.Unclaimed() || !owned && x.Kept(spec.Stack) && x.Spec.Of.Kind == spec.Of.Kind && x.Spec.As == spec.As && x.Spec.Member == spec.Member &&
-		object.ClassName(x.Spec.Class) == object.ClassName(spec.Class)
+		slices.Contains([]string{object.ClassName(x.Spec.Class), x.Spec.LeftClass}, object.ClassName(spec.Class))
 }
