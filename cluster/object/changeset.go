@@ -26,6 +26,10 @@ type Part string
 const (
 	PartSpec   Part = "spec"
 	PartStatus Part = "status"
+	// PartSealed is a spec that differs from the stored one only in its ciphertexts. Only a rotation
+	// of the keyring writes it. The object keeps its versions and its author, and watchers get no
+	// event, so that no plan becomes stale and no controller acts.
+	PartSealed Part = "sealed"
 )
 
 // Change is one create, update or delete.

@@ -26,6 +26,8 @@ type Report struct {
 	Events []NodeEvent `json:"events,omitempty"`
 	// Traffic is what the node's ingress has answered; nil: nothing, or it has none.
 	Traffic *Traffic `json:"traffic,omitempty"`
+	// Trust is the newest ReportAnswer.Trust that the credentials of all pods on the node have.
+	Trust int `json:"trust,omitempty" older:"omit"`
 }
 
 // NodeEvent is something that happened on a node.
@@ -55,6 +57,9 @@ type ReportAnswer struct {
 	Storage bool `json:"storage,omitempty"`
 	// Masters are the addresses of all masters' APIs, host:port.
 	Masters []string `json:"masters,omitempty"`
+	// Trust is the version of the set of trusted CAs, once the CA has been rotated. The node renews
+	// the credentials of pods that have an older one.
+	Trust int `json:"trust,omitempty" older:"omit"`
 }
 
 // WatchOp is the operation of a line of a watch.

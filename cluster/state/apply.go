@@ -3,6 +3,7 @@ package state
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -115,7 +116,8 @@ func (s *Store) apply(events []Event, index uint64, c *object.Changeset, owned b
 	for _, e := range events[mark:] {
 		s.put(e.Ref, e.Before, e.After)
 	}
-	return events, nil
+	visible := slices.DeleteFunc(events[mark:], func(e Event) bool { return e.Part == object.PartSealed })
+	return events[:mark+len(visible)], nil
 }
 
 // overlayThreshold is the number of changes up to which a linear search is faster than a map.
@@ -164,7 +166,7 @@ func applyChange(index uint64, c *object.Changeset, x *object.Change, before obj
 		if x.Created != 0 && old.Created != x.Created {
 			return nil, conflict(x.Ref, before, x.Part, x.Prior)
 		}
-		if x.Part != "" && x.Part != object.PartSpec && x.Part != object.PartStatus {
+		if x.Part != "" && x.Part != object.PartSpec && x.Part != object.PartStatus && x.Part != object.PartSealed {
 			return nil, object.Errorf(object.CodeInvalid, x.Ref, "there is no part %q; an update replaces the spec or the status", x.Part)
 		}
 		if x.Part == object.PartStatus {
@@ -191,6 +193,10 @@ func applyChange(index uint64, c *object.Changeset, x *object.Change, before obj
 		after := given()
 		object.CopyStatus(after, before)
 		m := after.Head()
+		if x.Part == object.PartSealed {
+			*m = *old
+			return after, nil
+		}
 		m.Created, m.CreatedAt, m.StatusVersion = old.Created, old.CreatedAt, old.StatusVersion
 		m.Version = index
 		m.ChangedAt, m.ChangedBy, m.ChangedWhy = c.Time, c.Author, c.Reason

@@ -71,6 +71,8 @@ func checkChange(x object.Change) error {
 		return e
 	}
 	switch {
+	case x.Part == object.PartSealed:
+		return object.Errorf(object.CodeForbidden, x.Ref, "the part %q is written by the masters only", x.Part)
 	case x.Op == object.OpDelete:
 	case x.Op != object.OpCreate && x.Op != object.OpUpdate:
 		return object.Errorf(object.CodeInvalid, x.Ref, "there is no operation %q", brief.Quote(string(x.Op)))
