@@ -142,7 +142,11 @@ func (r *reporter) hasStorage() bool {
 func (r *reporter) putVolume(v object.VolumeReport) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.volumes[v.Ref] = v
+	key := v.Ref
+	if v.Copy { // a node can have both the data and its copy
+		key.Name += "/copy"
+	}
+	r.volumes[key] = v
 	r.kick()
 }
 
