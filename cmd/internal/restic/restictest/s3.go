@@ -45,7 +45,7 @@ func StartS3(t testing.TB, address string) *S3 {
 func ServeS3(t testing.TB, address, dir string) *S3 {
 	t.Helper()
 	s := &S3{Bucket: "backups", AccessKeyID: "test-access-key", SecretAccessKey: "test-secret-key", Dir: dir}
-	cmd := exec.Command(rclone(t), "serve", "s3", "--addr", address, "--config", "", "--cache-dir", t.TempDir(), "--dir-cache-time", "0s", "--etag-hash", "", dir)
+	cmd := exec.Command(rclone(t), "serve", "s3", "--addr", address, "--config", "", "--cache-dir", t.TempDir(), "--dir-cache-time", "1s", "--etag-hash", "", dir)
 	cmd.Env = []string{`RCLONE_AUTH_KEY="` + s.AccessKeyID + "," + s.SecretAccessKey + `"`, "HOME=" + t.TempDir()}
 	if err := os.MkdirAll(filepath.Join(dir, s.Bucket), 0o700); err != nil {
 		t.Fatal(err)
