@@ -59,6 +59,8 @@ var actions = map[string]action{
 
 	"DELETE /v1/certificates/{name}": {name: "cert revoke"},
 
+	runRoute: {name: "backup run"}, // or backup verify
+
 	"POST /v1/work/{queue}": {name: "work", reads: true},
 	"PUT /v1/work/{id}":     {name: "work"},
 }

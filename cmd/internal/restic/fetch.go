@@ -28,6 +28,8 @@ func (r Repository) Fetch(ctx context.Context, id string, volume object.Ref, to 
 		return err
 	case s.Volume != volume:
 		return r.fail(NoCopy, "the snapshot "+id+" is a backup of something else")
+	case r.Access.Cluster != "" && s.Cluster != r.Access.Cluster:
+		return r.fail(NoCopy, "the snapshot "+id+" belongs to another cluster")
 	case s.Early:
 		return r.fail(NoCopy, "the snapshot "+id+" was made while its data was changing")
 	}

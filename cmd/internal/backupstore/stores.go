@@ -1,0 +1,239 @@
+package backupstore
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/berthdev/berth/cluster/api"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/restic"
+)
+
+// Stores implements api.Backups with restic.
+type Stores struct {
+	data string // the master's data directory
+
+	steps, lists turns
+}
+
+// New returns the stores as the master with a data directory reaches them. It removes the copies of keys that
+// a killed master has left there.
+func New(data string) *Stores {
+	s := &Stores{data: data}
+	os.RemoveAll(s.scratch())
+	return s
+}
+
+func (s *Stores) scratch() string { return filepath.Join(s.data, "backup", "scratch") }
+
+// store is the store of one backup.
+type store struct {
+	backup         *object.Backup
+	cluster        string
+	state, volumes restic.Repository
+}
+
+func (s *Stores) of(b api.BackupStore) store {
+	spec := &b.Backup.Spec
+	repository := func(a object.BackupAccess) restic.Repository {
+		if a.Cluster = b.Cluster; spec.S3 != nil {
+			a.AccessKeyID, a.SecretAccessKey = strings.TrimSpace(b.Secret[object.BackupAccessKeyID]), strings.TrimSpace(b.Secret[object.BackupSecretAccessKey])
+			a.Region, a.CA = spec.S3.Region, spec.S3.CA
+		}
+		return restic.Repository{Access: a, Cache: filepath.Join(s.data, "backup", "cache")}
+	}
+	passphrase := b.Secret[object.BackupPassphrase]
+	return store{b.Backup, b.Cluster, repository(restic.Cluster(spec.Store(), passphrase)), repository(restic.Volumes(spec.Store(), passphrase))}
+}
+
+// Step implements api.Backups. Backups that share a store take turns, so that none reads what another prunes.
+func (s *Stores) Step(ctx context.Context, b api.BackupStore, cluster api.BackupSource) (object.BackupCopy, error) {
+	done, err := s.steps.take(ctx, b.Backup.Spec.Store())
+	if err != nil {
+		return object.BackupCopy{}, err
+	}
+	defer done()
+	switch step := b.Backup.Status.Run.Step; step {
+	case object.BackupOpen:
+		return object.BackupCopy{}, s.of(b).open(ctx)
+	case object.BackupFinish:
+		return s.finish(ctx, s.of(b), cluster)
+	case object.BackupVerify:
+		return object.BackupCopy{}, s.verify(ctx, s.of(b))
+	default:
+		return object.BackupCopy{}, fmt.Errorf("the step %q does not need the store", step)
+	}
+}
+
+// Copies implements api.Backups. Requests for one store take turns, because each starts a process.
+func (s *Stores) Copies(ctx context.Context, b api.BackupStore, withState bool) ([]object.BackupCopy, error) {
+	location := b.Backup.Spec.Store()
+	done, err := s.lists.take(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	found, err := s.of(b).read(ctx, withState)
+	if err != nil {
+		return nil, err
+	}
+	var copies []object.BackupCopy
+	for _, snapshot := range append(found.state, found.volumes...) {
+		if snapshot.Store = location; !snapshot.Early {
+			copies = append(copies, snapshot.BackupCopy)
+		}
+	}
+	return copies, nil
+}
+
+// NodeAccess implements api.Backups.
+func (s *Stores) NodeAccess(b api.BackupStore) (object.BackupAccess, error) {
+	return restic.ForNodes(s.of(b).volumes.Access)
+}
+
+// contents is what a store contains.
+type contents struct {
+	state, volumes       []restic.Snapshot // oldest first
+	hasState, hasVolumes bool              // whether the repositories exist
+}
+
+// read lists the repository of the volumes, and with withState also that of the state. It refuses a store that
+// has the backups of another cluster.
+func (s store) read(ctx context.Context, withState bool) (c contents, err error) {
+	if c.volumes, c.hasVolumes, err = s.list(ctx, s.volumes, true); err != nil {
+		return c, err
+	}
+	if withState {
+		if c.state, c.hasState, err = s.list(ctx, s.state, false); err != nil {
+			return c, err
+		}
+	}
+	// An empty directory in the place of earlier backups is probably the mount point of a missing share.
+	spec, good := &s.backup.Spec, s.backup.Status.Good
+	if spec.Directory != nil && good.After(s.backup.ChangedAt) && !c.hasState && !c.hasVolumes && (withState || len(spec.Volumes) > 0) {
+		return c, &object.Error{Code: object.CodeNotFound, Reason: restic.NoRepository,
+			Message: fmt.Sprintf("the directory %s no longer contains the backup of %s", spec.Store(), good.UTC().Format(time.RFC3339)),
+			Hint:    "Check that it is mounted on all masters. If its contents are lost, set another path."}
+	}
+	return c, nil
+}
+
+func (s store) list(ctx context.Context, r restic.Repository, ofVolumes bool) (own []restic.Snapshot, exists bool, err error) {
+	all, err := r.Snapshots(ctx)
+	if restic.Is(err, restic.NoRepository) {
+		return nil, false, nil
+	}
+	for _, snapshot := range all {
+		if snapshot.Cluster != s.cluster {
+			return nil, true, &object.Error{Code: object.CodeInvalid,
+				Message: fmt.Sprintf("the store %s has backups of cluster %.64q, but this is cluster %q", s.backup.Spec.Store(), snapshot.Cluster, s.cluster),
+				Hint:    "Nothing in the store was changed. Give each cluster its own prefix or directory. To bring the other cluster back, use berth cluster recover."}
+		}
+		if snapshot.Volume.IsZero() != ofVolumes { // a node cannot pass something off as the state
+			own = append(own, snapshot)
+		}
+	}
+	return own, err == nil, err
+}
+
+// open creates what the backup needs in the store, after it has checked all that is there.
+func (s store) open(ctx context.Context) error {
+	found, err := s.read(ctx, true)
+	if err != nil {
+		return err
+	}
+	if s.backup.Spec.Cluster && !found.hasState {
+		if err := s.state.Init(ctx); err != nil {
+			return err
+		}
+	}
+	if len(s.backup.Spec.Volumes) > 0 && !found.hasVolumes {
+		if err := s.volumes.Init(ctx); err != nil {
+			return err
+		}
+	} else if !found.hasVolumes {
+		return nil
+	}
+	return s.volumes.AdmitNodes(ctx)
+}
+
+// finish saves the state, and applies the retention. It also does that in a full store, to make room.
+func (s *Stores) finish(ctx context.Context, st store, cluster api.BackupSource) (saved object.BackupCopy, err error) {
+	found, err := st.read(ctx, true)
+	if err != nil {
+		return saved, err
+	}
+	if st.backup.Spec.Cluster {
+		if saved, err = s.saveState(ctx, st, cluster); err == nil {
+			found.state = append(found.state, restic.Snapshot{BackupCopy: saved})
+		} else if !restic.Is(err, restic.Full) {
+			return saved, err
+		}
+	}
+	if failed := st.retain(ctx, found, cluster.Snapshot()); failed != nil && err == nil {
+		err = fmt.Errorf("old backups were not removed: %w", failed)
+	}
+	return saved, err
+}
+
+// verify reads all data in the store, and opens the newest state with its keys.
+func (s *Stores) verify(ctx context.Context, st store) error {
+	found, err := st.read(ctx, true)
+	if err != nil {
+		return err
+	}
+	if len(found.state)+len(found.volumes) == 0 {
+		return &object.Error{Code: object.CodeNotFound, Message: "the store " + st.backup.Spec.Store() + " has no backups",
+			Hint: "Make one with: berth backup run -n " + st.backup.Namespace + " " + st.backup.Name}
+	}
+	if found.hasVolumes {
+		if err := st.volumes.Check(ctx, true); err != nil {
+			return err
+		}
+	}
+	if len(found.state) == 0 {
+		return nil
+	}
+	if err := st.state.Check(ctx, true); err != nil {
+		return err
+	}
+	return s.verifyState(ctx, st, found.state[len(found.state)-1].ID)
+}
+
+// turns is a lock for each store.
+type turns struct {
+	mu    sync.Mutex
+	taken map[string]chan struct{} // closed when the turn ends
+}
+
+func (t *turns) take(ctx context.Context, store string) (done func(), err error) {
+	for {
+		t.mu.Lock()
+		ended, taken := t.taken[store]
+		if !taken {
+			if ended = make(chan struct{}); t.taken == nil {
+				t.taken = map[string]chan struct{}{}
+			}
+			t.taken[store] = ended
+		}
+		t.mu.Unlock()
+		if !taken {
+			return func() {
+				t.mu.Lock()
+				defer t.mu.Unlock()
+				delete(t.taken, store)
+				close(ended)
+			}, nil
+		}
+		select {
+		case <-ended:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
