@@ -94,7 +94,8 @@ var columns = map[object.Kind][]column{
 		}),
 		wideCol("IMAGES", func(o *object.ReplicaSet, _ time.Time) string { return images(&o.Spec.Pod) }),
 	},
-	object.KindJob: jobColumns,
+	object.KindJob:    jobColumns,
+	object.KindBackup: backupColumns,
 	object.KindService: {
 		col("TYPE", func(o *object.Service, _ time.Time) string { return o.Spec.Type }),
 		col("HOST", func(o *object.Service, _ time.Time) string { return o.Host() }),

@@ -196,6 +196,16 @@ var commandExamples = map[string][]commandExample{
 	"volume restore": {
 		{"Restore a volume from a snapshot", "berth volume restore db-0-data --from before-upgrade"},
 	},
+	"backup list": {
+		{"List what the backup nightly has stored", "berth backup list nightly"},
+		{"List the backups of one volume, in all stores", "berth backup list --volume db-0-data"},
+	},
+	"backup run": {
+		{"Back up now, and follow the progress", "berth backup run nightly"},
+	},
+	"backup verify": {
+		{"Read and check everything in the store", "berth backup verify nightly"},
+	},
 	"image import": {
 		{"Load an archive from docker save on every node", "berth image import app.tar"},
 	},

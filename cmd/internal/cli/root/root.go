@@ -12,6 +12,7 @@ import (
 
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/access"
+	"github.com/berthdev/berth/cmd/internal/cli/backup"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
 	"github.com/berthdev/berth/cmd/internal/cli/inspect"
 	"github.com/berthdev/berth/cmd/internal/cli/machine"
@@ -65,6 +66,7 @@ type CLI struct {
 	Job    workload.JobCmd    `cmd:"" group:"workloads" help:"Run a job on demand."`
 	Delete workload.DeleteCmd `cmd:"" group:"workloads" help:"Delete a pod so that its workload replaces it."`
 	Volume volume.VolumeCmd   `cmd:"" group:"workloads" help:"List, snapshot, restore and purge volumes."`
+	Backup backup.BackupCmd   `cmd:"" group:"workloads" help:"List, run, verify and restore backups."`
 	Image  workload.ImageCmd  `cmd:"" group:"workloads" help:"List, import and build container images."`
 
 	Dev      machine.DevCmd      `cmd:"" group:"clusters" help:"Run a development cluster on this machine."`

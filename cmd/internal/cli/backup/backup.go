@@ -1,0 +1,64 @@
+package backup
+
+import (
+	"strings"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+)
+
+// BackupCmd groups the commands for backups.
+type BackupCmd struct {
+	List   BackupListCmd   `cmd:"" default:"1" help:"List the stored backups of volumes and of the cluster state."`
+	Run    BackupRunCmd    `cmd:"" help:"Run a backup now."`
+	Verify BackupVerifyCmd `cmd:"" help:"Read all data in the store of a backup, and check it for damage."`
+}
+
+// findBackups returns the backup with a name, or all backups of the namespace if the name is empty.
+func findBackups(s *cli.Session, cl *client.Client, name string, f cli.NamespaceFlags) ([]*object.Backup, error) {
+	if name == "" {
+		namespace, err := s.Namespace(f)
+		if err != nil {
+			return nil, err
+		}
+		return client.List[*object.Backup](s.Ctx, cl, object.KindBackup, client.ListOptions{Namespace: namespace})
+	}
+	ref, err := parseRef(s, name, f, object.KindBackup)
+	if err != nil {
+		return nil, err
+	}
+	b, err := client.Get[*object.Backup](s.Ctx, cl, ref)
+	if err != nil {
+		return nil, lookup.WithNames(s, cl, ref, err)
+	}
+	return []*object.Backup{b}, nil
+}
+
+// findBackup returns the backup with a name, or the only one of the namespace if the name is empty.
+func findBackup(s *cli.Session, cl *client.Client, name string, f cli.NamespaceFlags) (*object.Backup, error) {
+	backups, err := findBackups(s, cl, name, f)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(backups) == 0:
+		return nil, &object.Error{Code: object.CodeNotFound, Message: "this namespace has no backup", Hint: "Declare a backup block, or list those of all namespaces with: berth get backups -A"}
+	case len(backups) > 1:
+		var names []string
+		for _, b := range backups {
+			names = append(names, "-n "+b.Namespace+" "+b.Name)
+		}
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "there are several backups", Hint: "Name one: " + strings.Join(names, ", ")}
+	}
+	return backups[0], nil
+}
+
+// parseRef reads the name of an object that must be of a kind.
+func parseRef(s *cli.Session, text string, f cli.NamespaceFlags, kind object.Kind) (object.Ref, error) {
+	ref, err := lookup.ParseRef(s, text, f, kind)
+	if err == nil && ref.Kind != kind {
+		err = object.Errorf(object.CodeInvalid, ref, "is not a %s", kind)
+	}
+	return ref, err
+}

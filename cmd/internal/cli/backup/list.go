@@ -1,0 +1,72 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/view"
+)
+
+// BackupListCmd is `berth backup list`.
+type BackupListCmd struct {
+	cli.NamespaceFlags
+	Backup string `arg:"" optional:"" complete:"backup" help:"Name of the backup block. Default: all in the namespace."`
+	Volume string `complete:"volume" placeholder:"NAME" help:"List only the backups of this volume, which need not exist any more."`
+	cli.JSONFlag
+}
+
+// Help returns the details for --help.
+func (BackupListCmd) Help() string {
+	return "The masters read the list from the store. It shows the volumes that you may read, and the cluster state if you are an administrator. " +
+		"With --volume and no name, it searches all stores that serve the volume's namespace, including those of the administrators."
+}
+
+// Run lists stored backups. If a store cannot be read, it prints those of the others before it fails.
+func (c *BackupListCmd) Run(s *cli.Session) error {
+	cl, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	copies, failure := c.copies(s, cl)
+	switch {
+	case len(copies) == 0 && failure != nil:
+	case c.JSON:
+		err = s.JSON(append([]object.BackupCopy{}, copies...))
+	case len(copies) > 0:
+		err = view.BackupCopies(s.Stdout, copies, time.Now(), s.Style(s.Stdout))
+	case c.Volume == "" && c.Backup == "":
+		fmt.Fprintln(s.Stderr, "There are no stored backups here. To search the stores of other namespaces, add -A or --volume NAME.")
+	default:
+		fmt.Fprintln(s.Stderr, "There are no stored backups.")
+	}
+	return cmp.Or(failure, err)
+}
+
+func (c *BackupListCmd) copies(s *cli.Session, cl *client.Client) (all []object.BackupCopy, failure error) {
+	var volume object.Ref
+	if c.Volume != "" {
+		var err error
+		if volume, err = parseRef(s, c.Volume, c.NamespaceFlags, object.KindVolume); err != nil {
+			return nil, err
+		}
+		if c.Backup == "" {
+			return cl.VolumeCopies(s.Ctx, volume)
+		}
+	}
+	backups, err := findBackups(s, cl, c.Backup, c.NamespaceFlags)
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range backups {
+		copies, err := cl.BackupCopies(s.Ctx, b.Ref())
+		failure = cmp.Or(failure, err)
+		all = append(all, slices.DeleteFunc(copies, func(x object.BackupCopy) bool { return c.Volume != "" && x.Volume != volume })...)
+	}
+	slices.SortFunc(all, func(a, b object.BackupCopy) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.ID, b.ID)) })
+	return slices.Compact(all), failure // backups can share a store
+}
