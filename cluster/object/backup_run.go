@@ -49,6 +49,9 @@ type BackupRun struct {
 	Ended time.Time  `json:"ended,omitzero"`
 	// Volume is the volume that is being saved. Those before it, in the order of references, are done.
 	Volume Ref `json:"volume,omitzero"`
+	// Since is when its turn began, and Waits says why it has no task yet.
+	Since time.Time `json:"since,omitzero"`
+	Waits string    `json:"waits,omitempty"`
 	// Task is the ID of the task that Volume has been given.
 	Task  string `json:"task,omitempty"`
 	Saved int    `json:"saved,omitempty"` // number of volumes
@@ -130,6 +133,8 @@ type VolumeBackup struct {
 	Copy BackupCopy `json:"copy,omitzero"`
 	// Early means that pods go on writing, so that the result is not consistent. It only shortens the next task.
 	Early bool `json:"early,omitempty"`
+	// Refill means that the volume has no data until the task has restored Copy. It is tried until it succeeds.
+	Refill bool `json:"refill,omitempty"`
 	// Limit is how long the task may take; zero if there is no limit.
 	Limit Duration `json:"limit,omitempty"`
 }
@@ -144,4 +149,12 @@ const (
 type Transfer struct {
 	Done  Bytes `json:"done"`
 	Total Bytes `json:"total,omitempty"` // zero if it is not known
+}
+
+// String returns the progress as "1.2Gi of 5Gi".
+func (t Transfer) String() string {
+	if t.Total == 0 {
+		return t.Done.Human()
+	}
+	return t.Done.Human() + " of " + t.Total.Human()
 }

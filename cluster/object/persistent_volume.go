@@ -156,7 +156,7 @@ type VolumeData struct {
 	Trouble   string           `json:"trouble,omitempty"` // why that failed, or why the data cannot be had
 
 	// Changing is the size of the files that were written shortly before the measurement.
-	Changing Bytes `json:"changing,omitempty" older:"omit"`
+	Changing Bytes `json:"changing,omitzero" older:"omit"`
 	// Progress is that of the task that is being carried out, if it takes long.
 	Progress *Transfer `json:"progress,omitempty" older:"omit"`
 	// Saved is the backup that the task Done has made.
@@ -261,6 +261,8 @@ type PodVolume struct {
 	// InUse says that the volume had data when the pod was bound: a node that does not find it
 	// does not begin with an empty one.
 	InUse bool `json:"in_use,omitzero"`
+	// Refill says that the volume had yet to get the data of a backup when the pod was bound. The pod waits for it.
+	Refill bool `json:"refill,omitempty"`
 }
 
 // Ref returns the volume's reference.

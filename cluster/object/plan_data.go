@@ -22,6 +22,8 @@ type DataChange struct {
 	Used    Bytes     `json:"used,omitempty"`   // how much is in it
 	Written time.Time `json:"written,omitzero"` // when that was written last
 	Until   time.Time `json:"until,omitzero"`   // how long it can be restored once it is destroyed
+
+	Backup time.Time `json:"backup,omitzero" older:"omit"` // of its newest backup
 }
 
 // What becomes of a volume.

@@ -163,6 +163,9 @@ func Dependencies(o object.Object, refs []object.Ref) []object.Ref {
 	for _, k := range object.Credentials(o) {
 		out = append(out, k.Secret)
 	}
+	if b, ok := o.(*object.Backup); ok {
+		out = append(out, b.SecretRef())
+	}
 	out = append(out, object.StorageRefs(o)...)
 	if t, ok := o.(*object.ResourceType); ok {
 		if r, err := object.ParseRef(t.Spec.Controller); err == nil { // which its instances may wait for

@@ -1,0 +1,116 @@
+package object
+
+import (
+	"slices"
+	"time"
+)
+
+// BackupSnapshot is the name of the snapshot through which a lost volume gets the data of its backup.
+const BackupSnapshot = "from-backup"
+
+// FromBackup returns a volume whose node is gone for good as one that gets the data of its newest backup. The
+// node of its next pod restores that before the pod starts. ok is false if the volume has no backup.
+func (o *PersistentVolume) FromBackup(now time.Time) (after *PersistentVolume, ok bool) {
+	saved := o.NewestBackup()
+	if saved == nil || o.Destroyed() {
+		return nil, false
+	}
+	after = o.Clone().(*PersistentVolume)
+	source := o.Spec.Source
+	if source.Imported {
+		source = VolumeSource{}
+	}
+	// With a new ID, the old copy on a disk that returns is not taken for the volume's data.
+	source.ID = o.Namespace + "." + o.Name + "." + Digest([]string{o.Spec.Source.ID, now.UTC().String()})
+	source.Origin = o.Spec.Source.DataID()
+	after.Spec.Source, after.Spec.Node, after.Spec.Writer, after.Spec.Move = source, "", VolumeWriter{}, nil
+	after.Spec.Task = after.RefillTask(*saved, now)
+	return after, true
+}
+
+// NewestBackup returns the backup that would replace the volume's data if its node were lost, or nil.
+func (o *PersistentVolume) NewestBackup() *BackupCopy {
+	if o.Refilling() {
+		return &o.Spec.Task.Backup.Copy
+	}
+	// Teams can write the status of their volumes, so it is no permission to read the data of others.
+	if saved := o.Status.Backup; saved != nil && saved.Volume.Namespace == o.Namespace {
+		return saved
+	}
+	return nil
+}
+
+// RefillTask returns the task that gives a volume without data that of a backup.
+func (o *PersistentVolume) RefillTask(saved BackupCopy, now time.Time) *VolumeTask {
+	return &VolumeTask{
+		ID: Digest([]string{o.Spec.Source.ID, saved.ID, now.UTC().String()}), Do: VolumeRestore, Snapshot: BackupSnapshot, Asked: now.UTC(), Transient: true,
+		Backup: &VolumeBackup{Copy: saved, Refill: true},
+	}
+}
+
+// Refilling reports whether the volume has no data until its node has restored a backup.
+func (o *PersistentVolume) Refilling() bool {
+	t := o.BackupTask()
+	return t != nil && t.Backup.Refill
+}
+
+// BackupTask returns the volume's task if it is unfinished and concerns the store of a backup.
+func (o *PersistentVolume) BackupTask() *VolumeTask {
+	if t := o.Spec.Task; o.HasTask() && t.Backup != nil {
+		return t
+	}
+	return nil
+}
+
+// BackupMethod is how the backup of a volume becomes consistent.
+type BackupMethod string
+
+// The methods of backups. They follow from a volume's file system and its writers.
+const (
+	BackupByStop     BackupMethod = "stop"     // its writer is stopped while the last changes are saved
+	BackupBySnapshot BackupMethod = "snapshot" // the file system takes a snapshot while pods write
+	BackupOfDump     BackupMethod = "dump"     // only jobs write it, and it is saved after a run that succeeded
+	BackupOfIdle     BackupMethod = "idle"     // no workload keeps writing it
+)
+
+// BackupForecast says how a volume will be backed up.
+type BackupForecast struct {
+	Backup  Ref          `json:"backup"`
+	Volume  Ref          `json:"volume"`
+	Method  BackupMethod `json:"method"`
+	Writers []Ref        `json:"writers,omitempty"` // the workloads that are stopped, or the jobs that write the dump
+	// Stopped is how long the last backup kept the writers stopped, and MaxStop is the limit for that.
+	Stopped Duration `json:"stopped,omitempty"`
+	MaxStop Duration `json:"max_stop,omitempty"`
+}
+
+// WritesVolume reports whether the pods of a workload mount a volume for writing.
+func WritesVolume(o Object, x *PersistentVolume) bool {
+	return UsesVolume(o, x) && slices.ContainsFunc(TemplateOf(o).Persistent(), func(m PodVolume) bool {
+		return !m.ReadOnly && (m.Volume == x.Name || m.Volume == "" && m.Name == x.Spec.As)
+	})
+}
+
+// BackupMethodOf returns how a volume is backed up, and the workloads that this concerns. workloads has at least
+// those that write the volume.
+func BackupMethodOf(x *PersistentVolume, workloads []Object) (BackupMethod, []Ref) {
+	var lasting, dumps []Ref
+	for _, o := range workloads {
+		switch job, isJob := o.(*Job); {
+		case !WritesVolume(o, x):
+		case !isJob:
+			lasting = append(lasting, o.Ref())
+		case !job.Spec.ByApply():
+			dumps = append(dumps, o.Ref())
+		}
+	}
+	switch {
+	case len(lasting) > 0 && x.Status.Data.Live:
+		return BackupBySnapshot, nil
+	case len(lasting) > 0:
+		return BackupByStop, lasting
+	case len(dumps) > 0:
+		return BackupOfDump, dumps
+	}
+	return BackupOfIdle, nil
+}
