@@ -80,6 +80,9 @@ func (w *world) runVolumeTasks(c *object.Changeset) (next time.Time) {
 		if t.Snapshot == "fails" {
 			after.Status.Data.Trouble = t.Do + " failed: no space left"
 		}
+		if t.Do == object.VolumeBackUp {
+			after.Status.Data.Saved = &object.BackupCopy{ID: t.ID, Time: w.now}
+		}
 		c.UpdateStatus(x, after)
 	}
 	return next

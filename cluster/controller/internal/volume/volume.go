@@ -50,6 +50,7 @@ func (Controller) Inputs() []reconcile.Input {
 			return keys
 		}},
 		{Kind: object.KindStack, Keys: carryingKeys},
+		{Kind: object.KindBackup, Keys: backupKeys},
 		{Kind: object.KindNode, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
 			before, _ := e.Before.(*object.Node)
 			after, _ := e.After.(*object.Node)
@@ -85,7 +86,11 @@ func (Controller) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (r
 		return w.Finish()
 	}
 	s := &reconciler{Work: w, x: x, spec: x.Spec}
+	if s.inheritBackup() {
+		return w.Finish()
+	}
 	s.setSource()
+	s.followBackup()
 	s.finishCarry()
 	s.keepIfUsed()
 	if s.wasNeverNeeded() {
@@ -213,7 +218,7 @@ func (s *reconciler) removeDestroyed() bool {
 			return false // its end wakes the volume
 		}
 	}
-	if s.spec.Until.IsZero() || s.spec.Was == "" && s.spec.Source.ID != "" && s.hasTwin() {
+	if s.spec.Until.IsZero() || s.spec.Was == "" && s.spec.Source.ID != "" && HasTwin(s.State, s.x) {
 		s.SetReason("%s is deleted, and its data stays", s.x.Name)
 		s.Changes.Delete(s.x)
 		return true
@@ -278,7 +283,7 @@ func formerVolume(x *object.PersistentVolume) string {
 // grantTask lets the node begin a requested task once no pod writes the volume.
 func (s *reconciler) grantTask() {
 	t := s.spec.Task
-	if t == nil || t.Granted || t.ID == s.x.Status.Data.Done {
+	if t == nil || t.Granted || t.ID == s.x.Status.Data.Done || s.x.Refilling() {
 		return
 	}
 	if t.NeedsRest() {

@@ -1,0 +1,108 @@
+package backup
+
+import (
+	"time"
+
+	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// Controller is the controller of backups.
+type Controller struct{}
+
+// Name implements reconcile.Controller.
+func (Controller) Name() string { return "backup" }
+
+// Inputs implements reconcile.Controller.
+func (Controller) Inputs() []reconcile.Input {
+	return []reconcile.Input{
+		{Kind: object.KindBackup, Keys: reconcile.OwnKey},
+		{Kind: object.KindVolume, Keys: func(v *state.Snapshot, e state.Event) (keys []object.Ref) {
+			for b := range state.All[*object.Backup](v, object.KindBackup) {
+				if run := b.Status.Run; run.Active() && run.Volume == e.Ref {
+					keys = append(keys, b.Ref())
+				}
+			}
+			return keys
+		}},
+	}
+}
+
+// Outputs implements reconcile.Controller.
+func (Controller) Outputs() []object.Kind {
+	return []object.Kind{object.KindBackup, object.KindVolume, object.KindEvent}
+}
+
+// reconciler holds the state of one Reconcile call for a backup.
+type reconciler struct {
+	*reconcile.Work
+	backup *object.Backup
+	status object.BackupStatus // its Run is a copy
+}
+
+// Reconcile implements reconcile.Controller.
+func (Controller) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (reconcile.Result, error) {
+	w := reconcile.NewWork("backup", v, now)
+	b, ok := state.Find[*object.Backup](v, key)
+	if !ok {
+		return w.Finish()
+	}
+	r := &reconciler{Work: w, backup: b, status: b.Status}
+	if b.Status.Run != nil {
+		run := *b.Status.Run
+		r.status.Run = &run
+	}
+	r.checkSchedule()
+	switch run := r.status.Run; {
+	case !run.Active():
+		r.startRun()
+	case run.Step == object.BackupVolumes:
+		r.saveVolumes()
+	}
+	reconcile.SetStatus(w, b, &b.Status, &r.status)
+	return w.Finish()
+}
+
+// A backup that came due while no master led is made up for, however late that is.
+const anyDelay = 400 * 24 * time.Hour
+
+// checkSchedule notes a run that has come due. If several come due during a long run, one follows it.
+func (r *reconciler) checkSchedule() {
+	spec, c := &r.backup.Spec, &r.status.Clock
+	s, ok := spec.Clock()
+	if !ok {
+		*c = object.JobClock{}
+		return
+	}
+	if text := spec.Schedule + " " + spec.TimeZone; c.Schedule != text || c.Seen.After(r.Now.Add(time.Hour)) { // or the clock was set back
+		*c = object.JobClock{Schedule: text, Seen: r.Now.UTC(), Waits: c.Waits}
+	}
+	due := s.Due(c.Seen, r.Now, anyDelay)
+	c.Seen, c.Next = due.Seen.UTC(), due.Next.UTC()
+	if !due.Run.IsZero() && c.Waits.IsZero() {
+		c.Waits = due.Run.UTC()
+	}
+	r.WakeAt(c.Next)
+}
+
+// startRun starts the run that a user has requested, or else the one that is due.
+func (r *reconciler) startRun() {
+	st := &r.status
+	run := &object.BackupRun{Step: object.BackupOpen, Began: r.Now.UTC()}
+	switch {
+	case st.Asked != nil:
+		run.BackupRequest, st.Asked = *st.Asked, nil
+	case !st.Clock.Waits.IsZero():
+		run.ID = object.ClockRun(st.Clock.Waits)
+	default:
+		return
+	}
+	if run.Verify {
+		run.Step = object.BackupVerify
+	} else {
+		st.Clock.Waits = time.Time{}
+	}
+	st.Run = run
+	r.SetReason("a run of %s starts", r.backup.Ref().Address())
+}

@@ -1,0 +1,123 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/berthdev/berth/cluster/controller/internal/volume"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+const (
+	// longestWait is how long a volume's turn waits for a job that writes it, or for other work on its data.
+	longestWait = time.Hour
+	// healthWait is how long it waits for a better moment to stop the writer. A workload that stays
+	// unhealthy needs its backup most.
+	healthWait = 5 * time.Minute
+)
+
+// obstacle is why a volume is not saved now.
+type obstacle struct {
+	why      string        // empty if nothing is in the way
+	patience time.Duration // how long its turn waits for that to end
+	passable bool          // it is saved anyway afterwards
+}
+
+// unreachable returns why the node of a volume cannot save it, or "".
+func (r *reconciler) unreachable(x *object.PersistentVolume) string {
+	n, ok := state.Find[*object.Node](r.State, object.Ref{Kind: object.KindNode, Name: x.Spec.Node})
+	switch {
+	case !ok || n.Status.Condition == object.NodeLost:
+		return "its node " + x.Spec.Node + " is unreachable"
+	case n.Format() < object.KindBackup.Since():
+		return "its node " + n.Name + " runs an older release of Berth; upgrade it"
+	}
+	return ""
+}
+
+// obstacleOf returns what keeps a volume from being saved consistently now, or its writer from being stopped.
+func (r *reconciler) obstacleOf(x *object.PersistentVolume) obstacle {
+	if x.Busy() {
+		return obstacle{why: "its node is doing other work on its data", patience: longestWait}
+	}
+	if volume.HasTwin(r.State, x) {
+		return obstacle{why: "a rollout that gives its data another name has not ended", patience: longestWait}
+	}
+	if r.hasOnlyRuns(x) {
+		return r.obstacleOfRuns(x)
+	}
+	if x.Status.Data.Live {
+		return obstacle{}
+	}
+	var least obstacle
+	for _, p := range r.writers(x) {
+		o := r.obstacleToStop(x, p)
+		if o.why != "" && !o.passable {
+			return o
+		}
+		least = cmp.Or(least, o)
+	}
+	return least
+}
+
+// writers returns the pods that may be writing a volume.
+func (r *reconciler) writers(x *object.PersistentVolume) (pods []*object.Pod) {
+	for p := range r.State.PodsMounting(x.Ref()) {
+		if p.Writes(x.Name) && !p.Over() {
+			pods = append(pods, p)
+		}
+	}
+	return pods
+}
+
+// hasOnlyRuns reports whether no pod writes a volume, apart from those of jobs.
+func (r *reconciler) hasOnlyRuns(x *object.PersistentVolume) bool {
+	return !slices.ContainsFunc(r.writers(x), func(p *object.Pod) bool { return p.Owner.Kind != object.KindJob })
+}
+
+// obstacleOfRuns returns why what jobs have written to a volume may be incomplete.
+func (r *reconciler) obstacleOfRuns(x *object.PersistentVolume) obstacle {
+	for job := range state.All[*object.Job](r.State, object.KindJob, state.InNamespace(x.Namespace)) {
+		switch phase := job.Status.Phase; {
+		case !object.WritesVolume(job, x):
+		case phase == object.JobRunning:
+			return obstacle{why: job.Ref().Address() + " is still writing it", patience: longestWait}
+		case !job.Spec.ByApply() && (phase == object.JobFailed || phase == object.JobStopped):
+			return obstacle{why: fmt.Sprintf("the last run of %s did not succeed, so its files may be incomplete; run it again: berth job run -n %s %s", job.Ref().Address(), job.Namespace, job.Name)}
+		}
+	}
+	return obstacle{}
+}
+
+// obstacleToStop returns why a writer of a volume should not be stopped now.
+func (r *reconciler) obstacleToStop(x *object.PersistentVolume, p *object.Pod) obstacle {
+	switch {
+	case p.Owner.Kind == object.KindJob:
+		return obstacle{why: p.Owner.Address() + " is still writing it", patience: longestWait}
+	case p.Owner.IsZero():
+		return obstacle{why: "pod " + p.Name + " writes it and cannot be stopped, because no workload would start it again"}
+	case p.Holds():
+		return obstacle{why: fmt.Sprintf("pod %s may still write it on %s, which is unreachable", p.Name, p.Spec.Node)}
+	}
+	n, ok := state.Find[*object.Node](r.State, object.Ref{Kind: object.KindNode, Name: x.OnDisk()})
+	if t := r.State.Template(p); ok && t != nil && p.Spec.Node != "" && !t.NodeFilter(p.Owner.Kind)(n) {
+		return obstacle{why: fmt.Sprintf("pod %s could not start again after a stop, because a taint or a constraint excludes %s", p.Name, n.Name)}
+	}
+	if ok && p.Spec.Node != "" && n.Status.Condition != object.NodeReady {
+		return obstacle{why: fmt.Sprintf("pod %s could not start again after a stop, because %s is not ready", p.Name, n.Name), patience: healthWait}
+	}
+	workload, ok := r.State.Get(r.State.WorkloadOf(p))
+	if !ok {
+		return obstacle{}
+	}
+	if rev, ok := r.State.NewestRevision(workload.Head().Stack); ok && !rev.Status.Phase.Final() {
+		return obstacle{why: "the stack " + rev.Spec.Stack + " is being applied", patience: healthWait, passable: true}
+	}
+	if healthy, _ := object.Healthy(workload); !healthy {
+		return obstacle{why: workload.Ref().Address() + " is not healthy", patience: healthWait, passable: true}
+	}
+	return obstacle{}
+}

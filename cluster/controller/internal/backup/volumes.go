@@ -1,0 +1,117 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/controller/internal/volume"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// saveVolumes takes the next step with the run's current volume, and goes on to the next one when that is done.
+func (r *reconciler) saveVolumes() {
+	run := r.status.Run
+	if x, ok := state.Find[*object.PersistentVolume](r.State, run.Volume); ok && r.saves(x) && !r.save(x) {
+		return
+	}
+	last := run.Volume
+	run.Volume, run.Task, run.Since, run.Waits = object.Ref{}, "", time.Time{}, ""
+	for x := range state.All[*object.PersistentVolume](r.State, object.KindVolume) {
+		if (last.IsZero() || x.Ref().Compare(last) > 0) && r.saves(x) {
+			r.SetReason("%s is next", x.Ref())
+			run.Volume, run.Since = x.Ref(), r.Now.UTC()
+			return
+		}
+	}
+	r.SetReason("all volumes have had their turn")
+	run.Step = object.BackupFinish
+}
+
+// saves reports whether the backup covers a volume, and the volume has data of its own. An empty backup of one
+// that has none would displace a good one of an earlier volume with its name.
+func (r *reconciler) saves(x *object.PersistentVolume) bool {
+	return r.backup.Covers(x) && x.Spec.Node != "" && !x.Refilling() && volume.HasData(r.State, x)
+}
+
+// save takes the next step with a volume, and reports whether its turn is over. Unless the file system takes a
+// snapshot, the volume is saved twice: early, while pods write it, and then again while they are stopped, which
+// only has to read what has changed since.
+func (r *reconciler) save(x *object.PersistentVolume) (over bool) {
+	run, t := r.status.Run, x.Spec.Task
+	if why := r.unreachable(x); why != "" {
+		return r.fail(x, why)
+	}
+	var early *object.BackupCopy
+	switch {
+	case t == nil || t.ID != run.Task || t.Backup == nil: // not begun, or a user's task has taken its place
+	case t.ID != x.Status.Data.Done:
+		r.WakeIn(reconcile.RetryDelay) // to notice a lost node
+		return !t.Granted && r.Now.Sub(t.Asked) >= longestWait && r.fail(x, "its writer has not stopped")
+	case x.Status.Data.Saved == nil:
+		return r.fail(x, cmp.Or(strings.TrimPrefix(x.Status.Data.Trouble, t.Do+" failed: "), "its node has saved nothing"))
+	case !t.Backup.Early:
+		r.record(x)
+		return true
+	default:
+		early = x.Status.Data.Saved
+	}
+	switch o := r.obstacleOf(x); {
+	case o.why == "":
+	case r.Now.Sub(run.Since) < o.patience:
+		run.Waits = o.why
+		r.WakeIn(time.Second)
+		return false
+	case !o.passable:
+		return r.fail(x, o.why)
+	}
+	r.giveTask(x, early)
+	return false
+}
+
+// giveTask asks the node of a volume to save it. early is the result of the first pass, if that is done.
+func (r *reconciler) giveTask(x *object.PersistentVolume, early *object.BackupCopy) {
+	run := r.status.Run
+	b := &object.VolumeBackup{Backup: r.backup.Ref()}
+	t := &object.VolumeTask{ID: object.Digest([]string{x.Ref().String(), run.ID, strconv.FormatUint(x.Version, 10)}), Do: object.VolumeBackUp, Asked: r.Now.UTC(), Backup: b}
+	if early != nil {
+		b.Copy, b.Limit = *early, r.backup.Spec.MaxStop
+		run.Added += early.Added
+	} else {
+		t.Live, b.Early = true, !x.Status.Data.Live || r.hasOnlyRuns(x)
+		if last := x.Status.Backup; last != nil && last.Store == r.backup.Spec.Store() {
+			b.Copy = *last
+		}
+	}
+	after := x.Clone().(*object.PersistentVolume)
+	after.Spec.Task = t
+	r.SetReason("%s is saved", x.Ref())
+	r.Changes.Update(x, after)
+	run.Task, run.Waits = t.ID, ""
+}
+
+// record notes a finished backup with its volume.
+func (r *reconciler) record(x *object.PersistentVolume) {
+	run, saved := r.status.Run, *x.Status.Data.Saved
+	if b := x.Spec.Task.Backup; b.Limit > 0 {
+		saved.Stopped = x.Status.Data.Took
+	}
+	run.Saved, run.Size, run.Added = run.Saved+1, run.Size+saved.Size, run.Added+saved.Added
+	saved.Volume, saved.Store = x.Ref(), r.backup.Spec.Store()
+	after := x.Clone().(*object.PersistentVolume)
+	after.Status.Backup = &saved
+	r.SetReason("%s has been saved", x.Ref())
+	r.Changes.UpdateStatus(x, after)
+}
+
+// fail ends the turn of a volume without a backup. The controller of volumes then withdraws an unfinished task.
+func (r *reconciler) fail(x *object.PersistentVolume, why string) (over bool) {
+	r.SetReason("%s has not been saved", x.Ref())
+	r.status.Run.Fail(fmt.Sprintf("%s: %s", x.Ref(), why))
+	r.RecordEvent(x.Ref(), reconcile.LevelWarning, "backup_failed", "has not been backed up: %s", why)
+	return true
+}

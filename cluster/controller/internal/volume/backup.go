@@ -1,0 +1,58 @@
+package volume
+
+import (
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// backupKeys returns the volumes whose tasks depend on a backup that has changed.
+func backupKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
+	before, _ := e.Before.(*object.Backup)
+	after, _ := e.After.(*object.Backup)
+	if before != nil && after != nil && before.Version == after.Version {
+		if run := before.Status.Run; run.Active() && !run.Volume.IsZero() {
+			keys = append(keys, run.Volume)
+		}
+		return keys
+	}
+	for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
+		if x.BackupTask() != nil {
+			keys = append(keys, x.Ref())
+		}
+	}
+	return keys
+}
+
+// followBackup keeps an unfinished task in line with the backup whose store it needs. Saving ends when no run
+// waits for it any more, so that no pod stays stopped. A refill starts once a backup leads to its store.
+func (s *reconciler) followBackup() {
+	t := s.x.BackupTask()
+	switch {
+	case t == nil || s.spec.Task != t:
+	case t.Do == object.VolumeBackUp:
+		if b, ok := state.Find[*object.Backup](s.State, t.Backup.Backup); !ok || !b.Status.Run.Active() || b.Status.Run.Task != t.ID || b.Status.Run.Volume != s.x.Ref() {
+			s.SetReason("no backup waits for %s", s.x.Name)
+			s.spec.Task = nil
+		}
+	case t.Backup.Refill:
+		if b := s.State.BackupWith(t.Backup.Copy.Store, s.x.Namespace); b != nil {
+			task, backup := *t, *t.Backup
+			task.Backup, task.Granted, backup.Backup = &backup, true, b.Ref()
+			s.SetReason("%s is restored from %s", s.x.Name, b.Ref())
+			s.spec.Task = &task
+		}
+	}
+}
+
+// inheritBackup gives a volume the newest backup of the one whose data it has taken over.
+func (s *reconciler) inheritBackup() (written bool) {
+	old, ok := state.Find[*object.PersistentVolume](s.State, s.spec.From)
+	if !ok || old.Status.Backup == nil || s.x.Status.Backup != nil || old.Spec.Source.ID != s.spec.Source.ID {
+		return false
+	}
+	after := s.x.Clone().(*object.PersistentVolume)
+	after.Status.Backup = old.Status.Backup
+	s.SetReason("%s has the data of %s", s.x.Name, s.spec.From)
+	s.Changes.UpdateStatus(s.x, after)
+	return true
+}
