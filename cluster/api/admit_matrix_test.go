@@ -103,6 +103,13 @@ func TestEveryWritingRouteIsInTheMatrix(t *testing.T) {
 	}
 }
 
+func backupIn(name, directory string) *object.Backup {
+	b := &object.Backup{Meta: inDefault(object.KindBackup, name)}
+	object.SetDefaults(&b.Spec)
+	b.Spec.Volumes, b.Spec.Secret, b.Spec.Directory = []string{"*"}, "backup", &object.BackupDirectory{Path: directory}
+	return b
+}
+
 // changed returns a copy of an object with a change.
 func changed[T object.Object](o T, change func(T)) T {
 	c := o.Clone().(T)
@@ -274,6 +281,9 @@ func ruleRows(w *world) map[string]ruleRow {
 				x.Spec.Task = &object.VolumeTask{Do: object.VolumeSnapshot, Snapshot: "monday"}
 			})},
 		}, map[string]string{"post": "a new volume has no snapshots", "delete": onlyDeletes, planRoutes + " result": "a configuration cannot request a snapshot", "operation abort revoke": fixedWrite}},
+		"backup-stores": {[]violation{
+			{want: "has the same store", stored: objects{backupIn("first", "/backups")}, put: backupIn("second", "/backups/"), made: true},
+		}, map[string]string{"delete": onlyDeletes, "operation abort revoke": fixedWrite}},
 		"node-formats": {[]violation{
 			{want: "older release: n1", stored: objects{node}, put: external, made: true},
 		}, map[string]string{"delete": onlyDeletes, "operation abort revoke": fixedWrite}},

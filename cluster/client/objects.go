@@ -222,6 +222,8 @@ type NodeRemoval struct {
 	Node *object.Node
 	// Volumes are those on its disk that are given up with it.
 	Volumes []*object.PersistentVolume
+	// Refilled are those that get the data of their newest backups on other nodes instead.
+	Refilled []*object.PersistentVolume
 	// Off confirms that the machine is off and stays off. Without it the masters refuse to remove a node
 	// that may still run a member of a stateful set or the writer of a volume.
 	Off bool
@@ -233,7 +235,7 @@ func (c *Client) RemoveNode(ctx context.Context, r NodeRemoval) error {
 	if r.Off {
 		q.Set("off", r.Name)
 	}
-	if len(r.Volumes) == 0 {
+	if len(r.Volumes)+len(r.Refilled) == 0 {
 		if r.Node != nil {
 			q.Set("version", strconv.FormatUint(r.Node.Version, 10))
 		}
@@ -242,6 +244,11 @@ func (c *Client) RemoveNode(ctx context.Context, r NodeRemoval) error {
 	all := object.Changeset{Reason: "node " + r.Name + " was given up"}
 	for _, x := range r.Volumes {
 		all.Delete(x)
+	}
+	for _, x := range r.Refilled {
+		after := x.Clone().(*object.PersistentVolume)
+		after.Spec.Task = &object.VolumeTask{Do: object.VolumeRestore, Backup: &object.VolumeBackup{Refill: true}}
+		all.Update(x, after)
 	}
 	if r.Node != nil {
 		all.Delete(r.Node)

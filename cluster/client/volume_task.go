@@ -59,7 +59,7 @@ func (c *Client) CancelVolumeTask(ctx context.Context, volume object.Ref, id str
 		switch task := x.Spec.Task; {
 		case task == nil || task.ID != id || x.Status.Data.Done == id:
 			return ErrTaskEnded
-		case !task.Granted:
+		case !task.Granted, task.Do == object.VolumeFetch:
 			x.Spec.Task = nil
 		case task.Do == object.VolumeSnapshot: // an incomplete copy is useless
 			x.Spec.Task = &object.VolumeTask{Do: object.VolumeForget, Snapshot: task.Snapshot, Asked: time.Now()}

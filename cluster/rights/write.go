@@ -183,6 +183,7 @@ func (x *View) Write(stacks []string, changes []object.PlannedChange) []*Missing
 		if x.stopsOwn(c) {
 			continue
 		}
+		add(x.forBackups(c, verb))
 		write := x.change(c.Ref)
 		if in := instanceOf(c); !in.IsZero() {
 			if types[in.Kind.Type()] {

@@ -16,13 +16,17 @@ func NodeData(w *Write) error {
 			return refuse(object.CodeForbidden, x.Ref, "has data, and a changeset deletes that only with its node",
 				"DELETE /v1/namespaces/{namespace}/volumes/{name} destroys it, and that can be taken back for a while.")
 		}
+		if x.refills() && !w.losesNode(x.Before.(*object.PersistentVolume)) {
+			return refuse(object.CodeForbidden, x.Ref, "has data, and a backup takes its place only when its node is removed",
+				fmt.Sprintf("To replace the data on its node: berth backup restore -n %s %s", x.Ref.Namespace, x.Ref.Name))
+		}
 		if !x.removesNode() {
 			continue
 		}
 		w.expectKind(object.KindVolume, x.Ref)
 		var left []string
 		for volume := range w.v.VolumesOf(x.Ref) {
-			if c := w.byRef[volume.Ref()]; volume.OnDisk() == x.Ref.Name && (c == nil || c.After != nil) {
+			if c := w.byRef[volume.Ref()]; volume.OnDisk() == x.Ref.Name && (c == nil || c.After != nil && !c.refills()) {
 				left = append(left, volume.Ref().Address())
 			}
 		}
@@ -31,6 +35,13 @@ func NodeData(w *Write) error {
 		}
 	}
 	return nil
+}
+
+// refills reports whether the change gives up the data of a volume on a node's disk for that of a backup.
+func (x *Change) refills() bool {
+	before, _ := x.Before.(*object.PersistentVolume)
+	after, _ := x.After.(*object.PersistentVolume)
+	return before != nil && after != nil && before.OnDisk() != "" && after.Spec.Node == "" && after.Refilling()
 }
 
 // losesNode reports whether a volume is on the disk of a node that is removed, or was removed earlier.

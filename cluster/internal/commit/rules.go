@@ -80,6 +80,7 @@ var rules = []rule{
 	{"mounted-servers", onChanges, pure(admission.MountedServers)},
 	{"storage-room", onChanges, pure(admission.StorageRoom)},
 	{"snapshot-names", onChanges, pure(admission.SnapshotNames)},
+	{"backup-stores", onChanges, pure(admission.BackupStores)},
 	{"node-formats", onChanges, (*Committer).checkWrittenFormats},
 	// These come last: they can be overridden, which is of no use if another rule refuses.
 	{"freezes", onChanges, (*Committer).checkFreezes},

@@ -35,6 +35,9 @@ func (ed Editor) completeVolume(v *state.Snapshot, was, o object.Object, now tim
 			return nil, err
 		}
 	}
+	if t, has := x.Spec.Task, before.Spec.Task; t != nil && t.Backup != nil && (has == nil || has.ID != t.ID) {
+		return after, restoreBackup(v, before, after, t, now)
+	}
 	var err error
 	after.Spec.Task, err = ed.updateTask(before, x.Spec.Task, now)
 	return after, err
@@ -75,7 +78,7 @@ func (ed Editor) updateTask(before *object.PersistentVolume, asked *object.Volum
 	if now != nil && now.ID != before.Status.Data.Done {
 		withdrawn := asked == nil && !now.Granted
 		forgets := asked != nil && asked.Do == object.VolumeForget && now.Do == object.VolumeSnapshot && asked.Snapshot == now.Snapshot
-		if !withdrawn && !forgets {
+		if !withdrawn && !forgets && !yields(before, asked) {
 			return refuse("has a task already: %s, since %s", now.Do, now.Asked.UTC().Format("15:04:05 MST"))
 		}
 	}
