@@ -93,7 +93,9 @@ func (m *Planner) complete(p *object.Plan, whole bool) (err error) {
 	if err != nil {
 		return err
 	}
-	p.Forecast, err = m.Forecast(p)
+	if p.Forecast, err = m.Forecast(p); err == nil {
+		m.reviewBackups(p)
+	}
 	return err
 }
 

@@ -88,12 +88,32 @@ func volumeState(x *object.PersistentVolume) string {
 		return "its data is being deleted"
 	case !x.Spec.Destroyed.IsZero():
 		return "destroyed; can be restored until " + x.Spec.Until.UTC().Format("2006-01-02 15:04 MST")
+	case x.Refilling():
+		return refillState(x)
+	case t != nil && t.ID != d.Done && d.Progress != nil:
+		return t.Do + " in progress: " + d.Progress.String()
 	case t != nil && t.ID != d.Done && t.Granted:
 		return t.Do + " in progress"
 	case t != nil && t.ID != d.Done:
 		return t.Do + " waits until no pod writes it"
 	}
 	return d.Trouble
+}
+
+// refillState returns the state of a volume that waits for the data of its backup.
+func refillState(x *object.PersistentVolume) string {
+	t, d := x.Spec.Task, &x.Status.Data
+	switch {
+	case !t.Granted:
+		return "waits for a backup block with the store " + t.Backup.Copy.Store
+	case x.Spec.Node == "":
+		return "will be restored from its backup when a pod needs it"
+	case d.Progress != nil:
+		return "being restored from its backup: " + d.Progress.String()
+	case strings.HasPrefix(d.Trouble, t.Do+" failed"):
+		return d.Trouble + " (its node keeps trying)"
+	}
+	return "being restored from its backup"
 }
 
 func volumeUsed(x *object.PersistentVolume) string {
@@ -148,6 +168,9 @@ func volumeFacts(x *object.PersistentVolume, now time.Time) (out [][2]string) {
 		}
 	}
 	add("State", volumeState(x))
+	if saved := x.Status.Backup; saved != nil {
+		add("Last backup", phrase.Duration(now.Sub(saved.Time).Round(time.Second))+" ago")
+	}
 	add("Used", volumeUsed(x))
 	if at := x.Status.Data.Written; !at.IsZero() {
 		add("Written", phrase.Duration(now.Sub(at))+" ago")

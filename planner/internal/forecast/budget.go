@@ -76,6 +76,9 @@ func (r *simulation) isOthers(v *state.Snapshot, key object.Ref) bool {
 // skips reports whether a forecast leaves a key alone: other work beyond its budget, and schedules
 // beyond their horizon. Simulate leaves out nothing, since its state is kept.
 func (r *simulation) skips(v *state.Snapshot, key object.Ref, others bool) bool {
+	if key.Kind == object.KindBackup { // see endBackups
+		return true
+	}
 	if r.keepsState {
 		return false
 	}

@@ -75,7 +75,11 @@ func withKeptData(v *state.Snapshot, p *object.Plan, list []object.DataChange) [
 }
 
 func changeOf(x *object.PersistentVolume) object.DataChange {
-	return object.DataChange{Volume: x.Ref(), Size: x.Spec.Size, Node: x.Spec.Node, Of: x.Spec.Of, Used: x.Status.Data.Used, Written: x.Status.Data.Written}
+	c := object.DataChange{Volume: x.Ref(), Size: x.Spec.Size, Node: x.Spec.Node, Of: x.Spec.Of, Used: x.Status.Data.Used, Written: x.Status.Data.Written}
+	if saved := x.Status.Backup; saved != nil {
+		c.Backup = saved.Time
+	}
+	return c
 }
 
 // destroyedVolume returns the change for a volume that will be deleted, under its name from before;

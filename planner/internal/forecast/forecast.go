@@ -30,6 +30,7 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	r := newSimulation(queue, fork, p, from, m, each)
 	r.stopped = stopped
 	r.requestExplanations(p)
+	r.endBackups()
 	switch {
 	case p.Operation != nil:
 		r.simulateOperation(p.Operation)
@@ -61,6 +62,7 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	addDrainedRuns(before, p.Operation, from, &f)
 	f.Data = withKeptData(before, p, dataChanges(before, after, r.log.scope))
 	f.Room = leastRoom(after, f.Data)
+	f.Backups, f.AtRisk = backupsOf(after, r.log.scope, f.Data), dataOnLostNodes(before, p.Operation)
 	return f
 }
 

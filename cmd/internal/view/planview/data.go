@@ -11,7 +11,7 @@ import (
 )
 
 // data prints the volumes that the plan creates, reuses, keeps and destroys.
-func (p *printer) data(f *object.Forecast) {
+func (p *printer) data(f *object.Forecast, now time.Time) {
 	by := map[string][]object.DataChange{}
 	for _, x := range f.Data {
 		by[x.What] = append(by[x.What], x)
@@ -48,8 +48,9 @@ func (p *printer) data(f *object.Forecast) {
 	})
 	if gone := by[object.DataDestroyed]; len(gone) > 0 {
 		p.Line(p.Paint(display.Red, "Data: "+phrase.Plural(len(gone), "volume")+" to destroy"), ". ", restorable(gone))
-		p.holdings(gone, time.Time{})
+		p.holdings(gone, now, false)
 	}
+	p.backups(f.Backups)
 }
 
 // some prints a line for each of the first volumes, and counts the others.
@@ -96,9 +97,9 @@ func restorable(list []object.DataChange) string {
 	return "It can be restored until " + first.UTC().Format("2006-01-02 15:04 MST") + ", and uses its space until then."
 }
 
-// holdings lists the contents of volumes: their size, node and last write. The last write is
-// printed relative to now, or as a time if now is zero.
-func (p *printer) holdings(list []object.DataChange, now time.Time) {
+// holdings lists the contents of volumes: their size, node, last write and last backup. The last
+// write is printed relative to now, or else as a time.
+func (p *printer) holdings(list []object.DataChange, now time.Time, relative bool) {
 	const most = 20
 	width := 0
 	for _, x := range list {
@@ -119,10 +120,13 @@ func (p *printer) holdings(list []object.DataChange, now time.Time) {
 		how += on(x, " on ")
 		switch {
 		case x.Written.IsZero():
-		case now.IsZero():
+		case !relative:
 			how += ", last written " + x.Written.UTC().Format("2006-01-02 15:04:05 MST")
 		default:
 			how += ", last written " + phrase.Duration(now.Sub(x.Written).Round(time.Second)) + " ago"
+		}
+		if x.Node != "" || !x.Backup.IsZero() {
+			how += ", " + backupAge(x, now)
 		}
 		p.Line("  ", display.Pad(x.Volume.Address(), width), "  ", how)
 	}
@@ -135,7 +139,7 @@ func Undecided(w io.Writer, plan *object.Plan, now time.Time, o display.Options)
 	p.Line()
 	p.Line(p.Paint(display.Red, "Error:"), " ", p.Paint(display.Bold, "This would destroy data"))
 	p.Line()
-	p.holdings(list, now)
+	p.holdings(list, now, true)
 	next := "next stack " + plan.Stack
 	if of := list[0].Of; of.Kind == object.KindStatefulSet {
 		next = "next " + of.Address()

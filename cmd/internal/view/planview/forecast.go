@@ -29,7 +29,7 @@ func (p *printer) forecast(plan *object.Plan) {
 		return
 	}
 	p.rollouts(plan)
-	p.verdict(f)
+	p.verdict(f, plan.Time)
 	p.reach(f)
 	if len(f.Arrangements) > 0 {
 		p.Line()
@@ -286,7 +286,7 @@ func pods(f *object.Forecast) string {
 }
 
 // verdict prints the summary of the pods and the capacity, and everything that will fail.
-func (p *printer) verdict(f *object.Forecast) {
+func (p *printer) verdict(f *object.Forecast, now time.Time) {
 	p.Line()
 	line := pods(f)
 	if len(f.Lowest) > 0 {
@@ -306,7 +306,7 @@ func (p *printer) verdict(f *object.Forecast) {
 	}
 	p.Line(line)
 	p.Line(fmt.Sprintf("Capacity: peak cpu %d%%%s, peak memory %d%%%s.", f.PeakCPU, highest(f.Nodes, func(n object.NodePeak) int { return n.CPU }), f.PeakMemory, highest(f.Nodes, func(n object.NodePeak) int { return n.Memory })))
-	p.data(f)
+	p.data(f, now)
 	p.quotas(f.Namespaces)
 	if len(f.Starts) > 0 {
 		var parts []string

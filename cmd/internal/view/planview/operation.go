@@ -54,7 +54,7 @@ func (p *printer) outcome(plan *object.Plan) {
 		p.use(f.Use)
 		return
 	}
-	p.verdict(f)
+	p.verdict(f, plan.Time)
 	p.use(f.Use)
 	if below := below(f.Lowest); len(below) > 0 {
 		p.Line()
@@ -78,6 +78,7 @@ func (p *printer) outcome(plan *object.Plan) {
 		p.Line()
 		p.Line(p.Paint(display.Yellow, phrase.Plural(len(alone), "pod")+" would not be moved"), ", since no workload would replace it or its replacement fits on no node: ", stayers(alone))
 	}
+	p.atRisk(plan)
 	if !o.Applicable() {
 		p.Line()
 		p.Line("This is only a forecast, and cannot be applied. Times count from when the masters mark the nodes as lost.")

@@ -123,7 +123,7 @@ func (p *Page) rollout(plan *object.Plan) {
 	} else if f.Outcome != "" && len(plan.Changes) > 0 {
 		p.Steps = styled(maxPageSteps, func(q *printer) { q.qualify = qualify; q.rollouts(plan) })
 		p.Forecast = styled(maxPagePart, func(q *printer) {
-			q.verdict(f)
+			q.verdict(f, plan.Time)
 			q.images(plan)
 		})
 		p.Reach = styled(maxPagePart, func(q *printer) { q.reach(f) })

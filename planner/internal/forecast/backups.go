@@ -1,0 +1,97 @@
+package forecast
+
+import (
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// endBackups ends the runs of backups in the fork. The simulation starts none, and its nodes save nothing, so a
+// pod that a backup has stopped would never start again.
+func (r *simulation) endBackups() {
+	for b := range state.All[*object.Backup](r.fork.Snapshot(), object.KindBackup) {
+		if b.Status.Run.Active() {
+			var c object.Changeset
+			c.SetStatus(b, &object.BackupStatus{})
+			_ = r.apply(stamped(c, "forecast", r.now)) // there is no other writer
+		}
+	}
+}
+
+// backupsOf returns how volumes will be backed up: all those of the backups in a scope, and the new volumes
+// that other backups cover.
+func backupsOf(after *state.Snapshot, s scope, data []object.DataChange) (out []object.BackupForecast) {
+	backups := slices.Collect(state.All[*object.Backup](after, object.KindBackup))
+	created := map[object.Ref]bool{}
+	for _, c := range data {
+		created[c.Volume] = c.What == object.DataNew || c.What == object.DataImported
+	}
+	if !slices.ContainsFunc(backups, func(b *object.Backup) bool { return s[b.Ref()] || len(data) > 0 }) {
+		return nil
+	}
+	var mounters map[object.Ref][]object.Object
+	for x := range state.All[*object.PersistentVolume](after, object.KindVolume) {
+		for _, b := range backups {
+			if !s[b.Ref()] && !created[x.Ref()] || !b.Covers(x) {
+				continue
+			}
+			if mounters == nil {
+				mounters = mountersOf(after)
+			}
+			f := object.BackupForecast{Backup: b.Ref(), Volume: x.Ref()}
+			if f.Method, f.Writers = object.BackupMethodOf(x, slices.Concat(mounters[x.Ref()], mounters[x.Spec.Of])); f.Method == object.BackupByStop {
+				if f.MaxStop = b.Spec.MaxStop; x.Status.Backup != nil {
+					f.Stopped = x.Status.Backup.Stopped
+				}
+			}
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// mountersOf returns the workloads by the volumes that they name, or by their own reference if their pods have
+// volumes of their own.
+func mountersOf(v *state.Snapshot) map[object.Ref][]object.Object {
+	out := map[object.Ref][]object.Object{}
+	for _, k := range object.Workloads() {
+		for o := range v.List(k) {
+			if !o.Head().Owner.IsZero() {
+				continue
+			}
+			o = v.WithTemplate(o)
+			t := object.TemplateOf(o)
+			if t == nil {
+				continue
+			}
+			for _, m := range t.Persistent() {
+				at := o.Ref()
+				if m.Volume != "" {
+					at = m.Ref(o.Head().Namespace)
+				}
+				if !slices.Contains(out[at], o) {
+					out[at] = append(out[at], o)
+				}
+			}
+		}
+	}
+	return out
+}
+
+// dataOnLostNodes returns the data that would be missed if the nodes of an operation were lost for good.
+func dataOnLostNodes(v *state.Snapshot, o *object.Operation) (out []object.DataChange) {
+	if o == nil || o.Name != object.OperationNodeLoss {
+		return nil
+	}
+	for _, node := range o.On {
+		for x := range v.VolumesOf(node) {
+			if x.OnDisk() == node.Name && !x.GoesWithNode() {
+				c := changeOf(x)
+				c.What = object.DataKept
+				out = append(out, c)
+			}
+		}
+	}
+	return out
+}
