@@ -26,6 +26,7 @@ type Config struct {
 	Network   Network
 	Volumes   Volumes
 	Storage   Storage // nil: pods with persistent volumes cannot run here
+	Backups   Backups // nil: volumes here cannot be backed up
 	// Identities issues the certificates of pods; nil: pods with an identity cannot run here.
 	Identities Identities
 	Prober     Prober

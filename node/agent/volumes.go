@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -42,15 +43,19 @@ type volumes struct {
 
 // volumeState is what the node knows about a volume; guarded by volumes.mu.
 type volumeState struct {
-	object *object.PersistentVolume
-	data   object.VolumeData // as last reported, or about to be
-	next   time.Time         // time of the next measurement
-	busy   bool              // a task is in progress
-	last   object.VolumeData // report of the last task
-	retry  time.Time         // when to try the failed task again
-	grown  object.Bytes      // size that it was extended to
-	tried  object.Bytes      // size of the last attempt to extend it
-	stuck  string            // why it cannot be extended
+	object  *object.PersistentVolume
+	data    object.VolumeData // as last reported, or about to be
+	next    time.Time         // time of the next measurement
+	busy    bool              // a task is in progress
+	last    object.VolumeData // report of the last task
+	retry   time.Time         // when to try the failed task again
+	retries string            // ID of that task
+	grown   object.Bytes      // size that it was extended to
+	tried   object.Bytes      // size of the last attempt to extend it
+	stuck   string            // why it cannot be extended
+
+	transfer string                  // ID of the last task that needed a store
+	cancel   context.CancelCauseFunc // ends that task
 }
 
 func newVolumes(a *Agent) *volumes {
@@ -140,6 +145,7 @@ func (k *volumes) set(o object.Object) {
 			k.all[x.Ref()] = v
 		}
 		v.object = x
+		v.endWithdrawn()
 		if !k.a.reports.pendingVolume(x.Ref()) {
 			v.data = x.Status.Data
 		}
@@ -152,6 +158,9 @@ func (k *volumes) set(o object.Object) {
 func (k *volumes) drop(ref object.Ref) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if v := k.all[ref]; v != nil && v.cancel != nil {
+		v.cancel(errWithdrawn)
+	}
 	delete(k.all, ref)
 	if ref.Kind == object.KindVolumeClass {
 		delete(k.classes, ref.Name)
@@ -237,7 +246,7 @@ func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 	case v.busy:
 		k.mu.Unlock()
 		return time.Now().Add(volumePeriod) // the end of the task wakes the loop
-	case t != nil && t.Granted && t.ID != v.data.Done && !time.Now().Before(v.retry):
+	case t != nil && t.Granted && t.ID != v.data.Done && (t.ID != v.retries || !time.Now().Before(v.retry)):
 		v.busy = true
 		again := t.ID == v.last.Done // the masters do not have the report yet
 		k.mu.Unlock()
@@ -287,9 +296,9 @@ func (k *volumes) measure(ctx context.Context, v *volumeState, x *object.Persist
 	if err != nil {
 		data = before // keep the last known values
 	}
-	data.Done, data.Took = before.Done, before.Took
+	data.Done, data.Took, data.Saved = before.Done, before.Took, before.Saved
 	data.Trouble = ""
-	if t := v.object.Spec.Task; t != nil && t.ID == before.Done && strings.HasPrefix(before.Trouble, failed(t)) {
+	if t := v.object.Spec.Task; t != nil && (t.ID == before.Done || v.object.Refilling()) && strings.HasPrefix(before.Trouble, failed(t)) {
 		data.Trouble = before.Trouble // keep the message about the task that failed
 	} else if err != nil {
 		data.Trouble = err.Error()
@@ -331,13 +340,18 @@ func worthReporting(before, after *object.VolumeData, size object.Bytes) bool {
 func failed(t *object.VolumeTask) string { return t.Do + " failed: " }
 
 // carryOut carries out a task. It is done even if it fails, so that pods can start again; only a
-// purge is retried until all data is deleted.
+// purge is retried until all data is deleted, and a refill until the volume has data.
 func (k *volumes) carryOut(ctx context.Context, v *volumeState, x *object.PersistentVolume, t *object.VolumeTask, again bool) {
 	began := time.Now()
+	var saved *object.BackupCopy
 	var err error
 	if !again {
 		k.a.log.Info("carrying out a volume's task", "volume", x.Ref().String(), "do", t.Do, "snapshot", t.Snapshot)
-		err = k.a.cfg.Storage.Do(ctx, &x.Spec.Source, t)
+		if t.Backup != nil {
+			saved, err = k.transfer(ctx, v, x, t)
+		} else {
+			err = k.a.cfg.Storage.Do(ctx, &x.Spec.Source, t)
+		}
 	}
 	defer k.kick()
 	if ctx.Err() != nil {
@@ -354,14 +368,17 @@ func (k *volumes) carryOut(ctx context.Context, v *volumeState, x *object.Persis
 		data = v.data
 	}
 	data.Done, data.Took, data.Trouble = t.ID, object.Duration(time.Since(began).Round(time.Millisecond)), ""
+	data.Saved, data.Progress = saved, nil
 	if again {
-		data.Took, data.Trouble = v.last.Took, v.last.Trouble
+		data.Took, data.Trouble, data.Saved = v.last.Took, v.last.Trouble, v.last.Saved
 	}
-	if err != nil {
+	if errors.Is(err, errWithdrawn) {
+		data.Done = v.data.Done
+	} else if err != nil {
 		k.a.log.Warn("cannot carry out a volume's task", "volume", x.Ref().String(), "do", t.Do, "error", err)
 		data.Trouble = failed(t) + err.Error()
-		if t.Do == object.VolumePurge {
-			data.Done, v.retry = v.data.Done, time.Now().Add(taskRetry)
+		if t.Do == object.VolumePurge || t.Backup != nil && t.Backup.Refill {
+			data.Done, v.retry, v.retries = v.data.Done, time.Now().Add(taskRetry), t.ID
 		}
 	}
 	if data.Done == t.ID {

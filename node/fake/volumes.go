@@ -3,6 +3,8 @@ package fake
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -120,6 +122,7 @@ func (n *Node) reconcileVolume(o *object.PersistentVolume) {
 	}
 	if t.ID != x.Data.Done {
 		carryOut(&x.Data, t)
+		transfer(&x.Data, o, t)
 	}
 	n.data.dirty[x.Ref] = true
 	n.kick()
@@ -127,7 +130,10 @@ func (n *Node) reconcileVolume(o *object.PersistentVolume) {
 
 // carryOut changes the data of a volume like a task does.
 func carryOut(d *object.VolumeData, t *object.VolumeTask) {
-	d.Done, d.Trouble, d.Measured = t.ID, "", now()
+	d.Done, d.Trouble, d.Measured, d.Saved = t.ID, "", now(), nil
+	if t.Backup != nil {
+		return
+	}
 	at := slices.IndexFunc(d.Snapshots, func(s object.SnapshotOfData) bool { return s.Name == t.Snapshot })
 	d.Snapshots = slices.Clone(d.Snapshots) // a report with it may be in progress
 	switch t.Do {
@@ -149,5 +155,18 @@ func carryOut(d *object.VolumeData, t *object.VolumeTask) {
 		}
 	case object.VolumePurge:
 		*d = object.VolumeData{Done: t.ID, Measured: now()}
+	}
+}
+
+// transfer changes the data of a volume like a task with the store of a backup does. Nothing is stored.
+func transfer(d *object.VolumeData, o *object.PersistentVolume, t *object.VolumeTask) {
+	switch {
+	case t.Backup == nil:
+	case t.Backup.Refill:
+		d.Used, d.Written, d.Snapshots = t.Backup.Copy.Size, now(), nil
+	case t.Do == object.VolumeFetch:
+		d.Snapshots = append(slices.Clip(d.Snapshots), object.SnapshotOfData{Name: t.Snapshot, Size: t.Backup.Copy.Size, Time: now()})
+	default:
+		d.Saved = &object.BackupCopy{ID: fmt.Sprintf("%x", sha256.Sum256([]byte(t.ID))), Volume: o.Ref(), Time: now(), Size: d.Used}
 	}
 }

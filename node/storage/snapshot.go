@@ -92,7 +92,10 @@ func (s *Storage) Do(ctx context.Context, v *object.VolumeSource, t *object.Volu
 			}
 			return none, err
 		case object.VolumeRestore:
-			return none, p.restore(t, step)
+			if err := p.restore(t, step); err != nil {
+				return none, err
+			}
+			return none, s.markSeen(v) // it may take the place of a refill
 		case object.VolumeForget:
 			return none, p.removeSnapshot(t.Snapshot, step)
 		}

@@ -88,6 +88,9 @@ func (s *Storage) Attach(ctx context.Context, pod string, v *object.PodVolume) (
 	if err := check(&v.Source); err != nil {
 		return "", err
 	}
+	if v.Refill && !s.seenBefore(&v.Source) {
+		return "", fmt.Errorf("volume %s: its data is being restored from a backup; berth volume list shows the progress", v.Volume)
+	}
 	s.use(pod, &v.Source)
 	dir, err := runApart(ctx, s, &v.Source, func(ctx context.Context, _ stepFunc) (string, error) {
 		p, err := s.attach(ctx, &v.Source, v.Size, !v.InUse && !s.seenBefore(&v.Source))
@@ -172,7 +175,7 @@ func (s *Storage) Retain(pods, volumes []string) error {
 	}
 	for _, e := range points {
 		s.mu.Lock()
-		_, used := s.held[e.Name()]
+		_, used := s.held[strings.TrimSuffix(e.Name(), backupSuffix)]
 		s.mu.Unlock()
 		if !used && !slices.Contains(volumes, e.Name()) {
 			errs = append(errs, unmount(filepath.Join(s.mounts, e.Name())))

@@ -1,0 +1,63 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// Backups moves data between volumes and the stores of backups.
+type Backups interface {
+	// Do carries out a task that has a Backup, and returns the backup that it has made, if any. It can be
+	// repeated, and ends soon after ctx.
+	Do(ctx context.Context, x *object.PersistentVolume, t *object.VolumeTask, progress func(object.Transfer)) (*object.BackupCopy, error)
+}
+
+// progressPeriod is how often the progress of a transfer is reported; each report is an entry of the masters' log.
+const progressPeriod = 2 * time.Second
+
+// errWithdrawn ends a transfer whose task the volume no longer has.
+var errWithdrawn = errors.New("the task was withdrawn")
+
+// transfer carries out a task between a volume and a store, within its time limit.
+func (k *volumes) transfer(ctx context.Context, v *volumeState, x *object.PersistentVolume, t *object.VolumeTask) (*object.BackupCopy, error) {
+	if k.a.cfg.Backups == nil {
+		return nil, errors.New("this node does not support backups")
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	if limit := t.Backup.Limit; limit > 0 {
+		late := time.AfterFunc(limit.D(), func() {
+			cancel(fmt.Errorf("its last changes were not saved within %s, so its writer starts again; raise max_stop, or back up a dump", limit))
+		})
+		defer late.Stop()
+	}
+	k.mu.Lock()
+	v.transfer, v.cancel = t.ID, cancel
+	v.endWithdrawn()
+	k.mu.Unlock()
+	reported := time.Now()
+	saved, err := k.a.cfg.Backups.Do(ctx, x, t, func(p object.Transfer) {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		if time.Since(reported) >= progressPeriod && ctx.Err() == nil {
+			data := v.data
+			data.Progress, reported = &p, time.Now()
+			k.report(v, data)
+		}
+	})
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return saved, err
+}
+
+// endWithdrawn ends the transfer of a volume that no longer has its task; volumes.mu is held.
+func (v *volumeState) endWithdrawn() {
+	if t := v.object.Spec.Task; v.cancel != nil && (t == nil || t.ID != v.transfer) {
+		v.cancel(errWithdrawn)
+	}
+}
