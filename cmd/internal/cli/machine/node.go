@@ -42,13 +42,14 @@ type NodeRemoveCmd struct {
 	lookup.NodeArg
 	Force       bool `help:"Remove the node even if it is ready or has pods."`
 	Off         bool `help:"Confirm that the machine is powered off and will stay off, so that pods waiting for it can run elsewhere. Without this flag, Berth asks if there are such pods."`
-	DestroyData bool `help:"Also give up the volumes that are stored on the node's disk."`
+	DestroyData bool `help:"Also give up the volumes that are stored on the node's disk. With --restore-data, this applies only to those without a backup."`
+	RestoreData bool `help:"Restore the volumes on the node's disk from their newest backups, on other nodes and before their pods start."`
 }
 
 // Help returns the details for --help.
 func (NodeRemoveCmd) Help() string {
 	return "Members of a stateful set, and pods that write a volume exclusively, are not replaced while their node does not answer: they may still run there, and two writers would destroy the data. " +
-		"After the node is removed they start on other nodes. Those with data on its disk start with an empty volume."
+		"After the node is removed they start on other nodes. Those with data on its disk start with their newest backup, or with an empty volume."
 }
 
 // Run deletes the node's object, which also revokes its certificate. The volumes on its disk are
@@ -73,6 +74,9 @@ func (c *NodeRemoveCmd) Run(s *cli.Session) error {
 	if missing != nil && len(d.data)+len(d.other) == 0 {
 		return missing // otherwise a pod was bound to the node just when it was removed
 	}
+	if c.RestoreData {
+		d.refillFromBackups()
+	}
 	asks := len(d.waits) > 0 && !c.Off
 	if loses := len(d.data) > 0 && !c.DestroyData; loses || asks && !s.Interactive() {
 		var why []string
@@ -82,7 +86,7 @@ func (c *NodeRemoveCmd) Run(s *cli.Session) error {
 		if loses {
 			why = append(why, "has data on its disk that would be lost: "+strings.Join(d.described(), ", "))
 		}
-		e := &object.Error{Code: object.CodeInvalid, Ref: c.Ref(), Message: strings.Join(why, "; it "), Hint: "If the machine is off and stays off: " + object.GiveUpNode(c.Node, len(d.data) > 0)}
+		e := &object.Error{Code: object.CodeInvalid, Ref: c.Ref(), Message: strings.Join(why, "; it "), Hint: "If the machine is off and stays off: " + d.command(c.Node)}
 		if len(d.waits) > 0 {
 			e.Hint += ". They then start on other nodes; two at a time would destroy their data."
 		}
@@ -93,12 +97,15 @@ func (c *NodeRemoveCmd) Run(s *cli.Session) error {
 			return err
 		}
 	}
-	if err := cl.RemoveNode(s.Ctx, client.NodeRemoval{Name: c.Node, Node: n, Volumes: slices.Concat(d.data, d.other), Off: c.Off || asks}); err != nil {
+	if err := cl.RemoveNode(s.Ctx, client.NodeRemoval{Name: c.Node, Node: n, Volumes: slices.Concat(d.data, d.other), Refilled: d.refilled, Off: c.Off || asks}); err != nil {
 		return err
 	}
 	fmt.Fprintf(s.Stdout, "%s is no longer a node.\n", c.Node)
 	if len(d.data) > 0 {
 		fmt.Fprintf(s.Stdout, "Lost data: %s.\n", strings.Join(d.described(), ", "))
+	}
+	for _, x := range d.refilled {
+		fmt.Fprintf(s.Stdout, "%s/%s is restored from its backup of %s before its pod starts.\n", x.Namespace, x.Ref().Address(), x.NewestBackup().Time.UTC().Format("2006-01-02 15:04 MST"))
 	}
 	if len(d.waits) > 0 {
 		fmt.Fprintf(s.Stdout, "Starting on other nodes: %s.\n", strings.Join(d.waits, ", "))
@@ -111,13 +118,41 @@ type dependents struct {
 	waits []string                   // pods that cannot be replaced while it may still run them
 	data  []*object.PersistentVolume // on its disk
 	other []*object.PersistentVolume // also on its disk, but not missed
+
+	refilled []*object.PersistentVolume // no longer in data, because their backups take its place
+}
+
+// refillFromBackups moves the volumes that have a backup from data to refilled.
+func (d *dependents) refillFromBackups() {
+	all := d.data
+	d.data = nil
+	for _, x := range all {
+		if x.NewestBackup() != nil {
+			d.refilled = append(d.refilled, x)
+		} else {
+			d.data = append(d.data, x)
+		}
+	}
+}
+
+// command returns the command that removes the node and loses the least data.
+func (d dependents) command(node string) string {
+	d.refillFromBackups()
+	if len(d.refilled) > 0 {
+		return object.GiveUpNode(node, len(d.data) > 0) + " --restore-data"
+	}
+	return object.GiveUpNode(node, len(d.data) > 0)
 }
 
 // described returns the volumes whose data would be lost, with its size.
 func (d *dependents) described() []string {
 	var out []string
 	for _, x := range d.data {
-		out = append(out, fmt.Sprintf("%s/%s (%s)", x.Namespace, x.Ref().Address(), lookup.AmountIn(x)))
+		amount := lookup.AmountIn(x)
+		if saved := x.NewestBackup(); saved != nil {
+			amount += ", with a backup of " + saved.Time.UTC().Format("2006-01-02 15:04 MST")
+		}
+		out = append(out, fmt.Sprintf("%s/%s (%s)", x.Namespace, x.Ref().Address(), amount))
 	}
 	return out
 }

@@ -181,9 +181,17 @@ func (t *volumeTask) perform(x *object.PersistentVolume, do, snapshot string) er
 // execute writes a task, and waits until the volume's node has executed it. If it is interrupted it
 // cancels the task, so that no pod stays stopped.
 func (t *volumeTask) execute(ref object.Ref, do, snapshot string) (*object.PersistentVolume, error) {
-	id, err := t.cl.StartVolumeTask(t.s.Ctx, ref, object.VolumeTask{Do: do, Snapshot: snapshot, Transient: t.file != ""})
+	return t.executeTask(ref, object.VolumeTask{Do: do, Snapshot: snapshot, Transient: t.file != ""})
+}
+
+// executeTask is execute for any task.
+func (t *volumeTask) executeTask(ref object.Ref, task object.VolumeTask) (*object.PersistentVolume, error) {
+	id, err := t.cl.StartVolumeTask(t.s.Ctx, ref, task)
 	if err != nil {
 		return nil, err
+	}
+	if task.Backup != nil {
+		defer t.showProgress(ref)()
 	}
 	ctx, cancel := context.WithTimeout(t.s.Ctx, t.timeout)
 	defer cancel()
@@ -195,10 +203,28 @@ func (t *volumeTask) execute(ref object.Ref, do, snapshot string) (*object.Persi
 	late := t.s.Ctx.Err() == nil
 	note := t.cancel(ref, id)
 	if late {
-		return nil, &object.Error{Code: object.CodeTimeout, Ref: ref, Message: fmt.Sprintf("%s was not done after %s", do, object.Duration(t.timeout)), Hint: note}
+		return nil, &object.Error{Code: object.CodeTimeout, Ref: ref, Message: fmt.Sprintf("%s was not done after %s", task.Do, object.Duration(t.timeout)), Hint: note}
 	}
 	fmt.Fprintf(t.s.Stderr, "\nInterrupted. %s\n", note)
 	return nil, cli.ExitCode(cli.ExitError)
+}
+
+// showProgress prints how far the transfers of a volume's node have come, until stop is called.
+func (t *volumeTask) showProgress(volume object.Ref) (stop func()) {
+	ctx, cancel := context.WithCancel(t.s.Ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		var last object.Transfer
+		_, _ = t.cl.WaitFor(ctx, volume, func(o object.Object) (bool, error) { // the task's own wait reports errors
+			if x, ok := o.(*object.PersistentVolume); ok && x.Status.Data.Progress != nil && *x.Status.Data.Progress != last {
+				last = *x.Status.Data.Progress
+				fmt.Fprintf(t.s.Stderr, "  %s\n", last)
+			}
+			return false, nil
+		})
+	}()
+	return func() { cancel(); <-done }
 }
 
 // cancel cancels an unfinished task, and returns what happens to the pods that write the volume.
