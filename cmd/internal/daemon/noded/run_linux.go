@@ -142,6 +142,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 		Tools:     slices.Concat([]agent.NamedTool{{Name: "routes", NetworkTool: routes}, {Name: "masquerade", NetworkTool: proxy.Following{Masquerade: masquerade}}, {Name: "firewall", NetworkTool: firewall}}, tools.list),
 		Disturbed: firewall.disturbed, Listener: listener, TLS: ownTLS, Logger: log,
 	}
+	config.Backups = backups{masters: masters, data: data, cache: filepath.Join(c.Data, "restic")}
 	if ok { // CNI plugins implement host ports themselves
 		config.HostPorts = &proxy.HostPorts{Range: given.Range, Bridge: bridge}
 	}

@@ -1,0 +1,59 @@
+package noded
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/restic"
+	"github.com/berthdev/berth/node/storage"
+)
+
+// backups connects the node's storage with restic. It implements agent.Backups.
+type backups struct {
+	masters *client.Client
+	data    *storage.Storage
+	cache   string // restic's directory
+}
+
+// Do gets the keys of the store for this task only, so that the node keeps none.
+func (b backups) Do(ctx context.Context, x *object.PersistentVolume, t *object.VolumeTask, progress func(object.Transfer)) (*object.BackupCopy, error) {
+	saved, err := b.do(ctx, x, t, progress)
+	if err != nil && ctx.Err() == nil {
+		return nil, errors.New(restic.Describe(err)) // only the text reaches the user, so it has to include the hint
+	}
+	return saved, err
+}
+
+func (b backups) do(ctx context.Context, x *object.PersistentVolume, t *object.VolumeTask, progress func(object.Transfer)) (*object.BackupCopy, error) {
+	access, err := b.masters.VolumeStore(ctx, x.Ref())
+	if err != nil {
+		return nil, err
+	}
+	repository, source := restic.Repository{Access: access, Cache: b.cache}, &x.Spec.Source
+	fetch := func(ctx context.Context, to string) error {
+		return repository.Fetch(ctx, t.Backup.Copy.ID, t.Backup.Copy.Volume, to, progress)
+	}
+	switch {
+	case t.Backup.Refill:
+		return nil, b.data.Refill(ctx, source, x.Spec.Size, t, fetch)
+	case t.Do == object.VolumeFetch:
+		return nil, b.data.Fetch(ctx, source, t, fetch)
+	case t.Do != object.VolumeBackUp:
+		return nil, errors.New("this node does not know the task; upgrade it to the release of the masters")
+	}
+	began, saved := time.Now().UTC(), make(chan object.BackupCopy, 1)
+	err = b.data.BackUp(ctx, source, t, func(ctx context.Context, dir string) error {
+		c, err := repository.Save(ctx, dir, restic.SaveOptions{Volume: x.Ref(), Time: began, Parent: t.Backup.Copy.ID, Early: t.Backup.Early, Progress: progress})
+		saved <- c
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	c := <-saved
+	c.Time = began // the second pass reads again what has changed since
+	return &c, nil
+}
