@@ -7,13 +7,15 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/cli/volume"
 )
 
 // BackupCmd groups the commands for backups.
 type BackupCmd struct {
-	List   BackupListCmd   `cmd:"" default:"1" help:"List the stored backups of volumes and of the cluster state."`
-	Run    BackupRunCmd    `cmd:"" help:"Run a backup now."`
-	Verify BackupVerifyCmd `cmd:"" help:"Read all data in the store of a backup, and check it for damage."`
+	List    BackupListCmd           `cmd:"" default:"withargs" help:"List the stored backups of volumes and of the cluster state."`
+	Run     BackupRunCmd            `cmd:"" help:"Run a backup now."`
+	Verify  BackupVerifyCmd         `cmd:"" help:"Read all data in the store of a backup, and check it for damage."`
+	Restore volume.BackupRestoreCmd `cmd:"" help:"Replace the data of a volume by that of a backup."`
 }
 
 // findBackups returns the backup with a name, or all backups of the namespace if the name is empty.
