@@ -58,6 +58,9 @@ var (
 		{"uncordon", 4, actor.uncordon},
 		{"node loss", 4, actor.loseNode},
 		{"node return", 6, actor.returnNode},
+		{"backup", 4, actor.runBackup},
+		{"restore a backup", 3, actor.restoreBackup},
+		{"replace a node", 2, actor.replaceNode},
 		{"leader change", 6, actor.changeLeader},
 	}
 )

@@ -27,7 +27,8 @@ var exempt = map[string]string{
 		NetworkSpec.cni NetworkSpec.trusted_proxies NetworkSpec.upstream`,
 	"To a plan it is a reference to a service or a secret, like IngressPath.service and BasicAuth.secret.": `
 		IngressPath.backend IngressSpec.tls`,
-	"It is treated like udp.": `ContainerPort.protocol=sctp PolicyPort.protocol=sctp ServicePort.protocol=sctp`,
+	"Only restic reads it, and it changes in place.": `BackupKeep.daily BackupKeep.monthly BackupKeep.weekly BackupS3.ca BackupS3.region`,
+	"It is treated like udp.":                        `ContainerPort.protocol=sctp PolicyPort.protocol=sctp ServicePort.protocol=sctp`,
 	"It says how a check is measured, and the simulated leader lets all measurements over the network pass.": `
 		HTTPSource.body HTTPSource.ca HTTPSource.headers HTTPSource.json HTTPSource.method HTTPSource.password HTTPSource.status
 		HTTPSource.timeout HTTPSource.username PrometheusSource.ca PrometheusSource.headers PrometheusSource.password

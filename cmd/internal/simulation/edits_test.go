@@ -69,7 +69,7 @@ func (e editor) create() *block {
 	}
 	if info, _ := object.Info(k.kind); info.Namespaced {
 		b.namespace = object.DefaultNamespace
-		if ns := e.anywhere(object.KindNamespace); e.percent(30) && ns != nil {
+		if ns := e.anywhere(object.KindNamespace); e.percent(30) && ns != nil && k.kind != object.KindBackup {
 			b.namespace = ns.label
 		}
 	}

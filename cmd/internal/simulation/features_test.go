@@ -33,6 +33,10 @@ var kindsOfBlocks = []kindOfBlock{
 		"directory {\npath = \"/mnt/share\"\nshared_by_nodes = true\n}",
 		"nfs {\nserver = \"nas.example\"\npath = \"/export\"\noptions = [\"nfsvers=4.1\"]\n}",
 	}},
+	{kind: object.KindBackup, weight: 2, bodies: []string{
+		"volumes = [\"*\"]\nmax_stop = \"20s\"\ndirectory { path = \"/backups/SELF\" }",
+		"volumes = [\"*/*\"]\ncluster = true\nschedule = \"0 3 1 6 *\"\ntime_zone = \"Europe/Berlin\"\ns3 {\nendpoint = \"https://s3.example\"\nbucket = \"backups\"\nprefix = \"SELF\"\n}",
+	}},
 	{kind: object.KindService, weight: 6},
 	{kind: object.KindIngress, weight: 2},
 	{kind: object.KindNetworkPolicy, weight: 2},

@@ -23,6 +23,7 @@ import (
 func (w *world) checkAtRest() {
 	w.require("every revision ends", everyRevisionEnds(w.state()))
 	w.require("bystander stacks make progress", bystandersMakeProgress(w.state()))
+	w.require("no backup or restore stays unfinished", w.backupsEnd())
 	w.require("success means that the next plan is empty", w.successLeavesNothingToPlan())
 }
 
@@ -284,6 +285,7 @@ func (h *history) revertRestoresEarlierSpecs(after *state.Snapshot, stack string
 		case want != nil && want.Head().Stack != "" && !ours(want): // another stack has released it
 		case have != nil && len(have.Head().Edits) > 0, want != nil && len(want.Head().Edits) > 0: // what people changed by hand stays
 		case ref.Kind == object.KindVolume && ours(want) && ours(have): // volumes do not shrink
+		case h.lost[ref]: // with its machine
 		case have == nil && h.evicted[ref]: // by a taint of another stack
 		case ours(want) && !ours(have) && cmp.Or(h.givenUpBy[ref], stack) != stack: // another stack has taken it, and deleted or released it later
 		case have == nil && isBeingReturned(after, ref, stack):

@@ -160,7 +160,7 @@ const (
 
 // work does everything that is due at the current time.
 func (w *world) work() {
-	for n := 0; w.failure == nil && (w.round() || w.measureChecks() || w.controlInstances()); n++ {
+	for n := 0; w.failure == nil && (w.round() || w.measureChecks() || w.controlInstances() || w.doStoreSteps()); n++ {
 		if n > mostRounds {
 			var writers []string
 			for _, x := range w.leader.proposed {
@@ -224,7 +224,7 @@ func (w *world) comeToRest() {
 			patience = 15 * time.Minute
 		}
 		limit := w.lastActive.Add(patience)
-		if slices.ContainsFunc(w.nodes, (*machine).busy) {
+		if slices.ContainsFunc(w.nodes, (*machine).busy) || isBackingUp(w.state()) {
 			limit = w.now.Add(patience) // a scheduled job has just started
 		}
 		if !w.advance(limit) {

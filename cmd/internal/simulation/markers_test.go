@@ -95,14 +95,14 @@ func (w *world) giveUpMarkers(before *state.Snapshot, applied *proposal) {
 	p := applied.plan
 	for i := range p.Changes {
 		if x, ok := state.Find[*object.PersistentVolume](before, p.Changes[i].Ref); ok && p.Changes[i].Op() == object.OpDelete {
-			w.givenUp[x.Spec.Source.ID] = true
+			w.givenUp[x.Spec.Source.DataID()] = true
 			w.forgetMarkers(x)
 		}
 	}
 }
 
 func (w *world) forgetMarkers(x *object.PersistentVolume) {
-	maps.DeleteFunc(w.markers, func(_ dataPlace, m marker) bool { return m.volume == x.Spec.Source.ID })
+	maps.DeleteFunc(w.markers, func(_ dataPlace, m marker) bool { return m.volume == x.Spec.Source.DataID() })
 }
 
 // followMarkers follows the workloads of the markers through renames and deletions.
@@ -111,9 +111,9 @@ func (w *world) followMarkers(v *state.Snapshot, events []state.Event) {
 		if x, ok := events[i].Before.(*object.PersistentVolume); ok && events[i].After == nil {
 			w.followKeptData(v, x)
 		}
-		if x, ok := events[i].After.(*object.PersistentVolume); ok && x.Destroyed() && w.givenUp[x.Spec.Source.ID] {
+		if x, ok := events[i].After.(*object.PersistentVolume); ok && x.Destroyed() && w.givenUp[x.Spec.Source.DataID()] {
 			w.forgetMarkers(x) // a pod may have written between the apply and its wave
-			delete(w.givenUp, x.Spec.Source.ID)
+			delete(w.givenUp, x.Spec.Source.DataID())
 		}
 		w.followRenamedData(&events[i])
 		w.followMovedData(v, &events[i])
@@ -149,7 +149,7 @@ func (w *world) followRenamedData(e *state.Event) {
 		member = after.Spec.Node
 	}
 	maps.DeleteFunc(w.markers, func(at dataPlace, m marker) bool {
-		return m.orphaned && m.workload == after.Spec.Of && m.volume != after.Spec.Source.ID && at.member == member
+		return m.orphaned && m.workload == after.Spec.Of && m.volume != after.Spec.Source.DataID() && at.member == member
 	})
 }
 
@@ -164,7 +164,7 @@ func (w *world) followMovedData(v *state.Snapshot, e *state.Event) {
 		return
 	}
 	for place, id := range maps.Clone(w.lastWritten) {
-		if heir := (placeOf{place.dataPlace, x.Spec.Of}); place.workload == old.Spec.Of && id == x.Spec.Source.ID && w.lastWritten[heir] == "" {
+		if heir := (placeOf{place.dataPlace, x.Spec.Of}); place.workload == old.Spec.Of && id == x.Spec.Source.DataID() && w.lastWritten[heir] == "" {
 			w.lastWritten[heir] = id
 		}
 	}
@@ -173,11 +173,11 @@ func (w *world) followMovedData(v *state.Snapshot, e *state.Event) {
 // followKeptData gives the markers of a deleted set to the set that a moved block has given its data for good.
 func (w *world) followKeptData(v *state.Snapshot, former *object.PersistentVolume) {
 	for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
-		if _, owned := v.Get(x.Spec.Of); !owned || x.Destroyed() || x.Spec.Source.ID != former.Spec.Source.ID {
+		if _, owned := v.Get(x.Spec.Of); !owned || x.Destroyed() || x.Spec.Source.DataID() != former.Spec.Source.DataID() {
 			continue
 		}
 		for at, m := range w.markers {
-			if m.orphaned && m.workload == former.Spec.Of && m.volume == x.Spec.Source.ID {
+			if m.orphaned && m.workload == former.Spec.Of && m.volume == x.Spec.Source.DataID() {
 				w.markers[at] = marker{volume: m.volume, workload: x.Spec.Of}
 			}
 		}

@@ -54,6 +54,7 @@ type process struct {
 
 type writtenVolume struct {
 	id     string
+	source string
 	shared bool
 	at     dataPlace
 }
@@ -135,7 +136,10 @@ func (m *machine) wakeAt(t, now time.Time) {
 
 // updateCondition does what the leader does with the heartbeats of a node.
 func (w *world) updateCondition(m *machine, c *object.Changeset) {
-	n, _ := state.Find[*object.Node](w.state(), m.ref())
+	n, ok := state.Find[*object.Node](w.state(), m.ref())
+	if !ok {
+		return
+	}
 	condition := object.NodeReady
 	if m.isSilent() {
 		if lost := m.silent.Add(nodeTimeout); w.now.Before(lost) {
@@ -190,6 +194,8 @@ func (w *world) runAgent(m *machine, c *object.Changeset) {
 			if x = m.processes[i]; x.created != p.Created {
 				continue // the earlier pod of this name has to end first
 			}
+		} else if !p.Spec.Stop && w.stores.waitsForRefill(p) {
+			continue
 		} else if !p.Spec.Stop {
 			x = w.startProcess(m, p)
 		}
@@ -206,10 +212,7 @@ func (w *world) runAgent(m *machine, c *object.Changeset) {
 		}
 	}
 	for x := range v.VolumesOf(m.ref()) {
-		if t, status := x.Spec.Task, x.Status; t != nil && t.Granted && t.ID != status.Data.Done {
-			status.Data.Done = t.ID
-			c.SetStatus(x, &status)
-		}
+		w.runTask(m, x, c)
 	}
 }
 
@@ -234,7 +237,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 		for _, mount := range t.Containers[i].Mounts {
 			if at := slices.IndexFunc(p.Spec.Volumes, func(y object.PodVolume) bool { return y.Name == mount.Volume }); at >= 0 && !mount.ReadOnly {
 				volume, ok := state.Find[*object.PersistentVolume](v, p.Spec.Volumes[at].Ref(p.Namespace))
-				x.writes = append(x.writes, writtenVolume{p.Spec.Volumes[at].Source.ID, ok && volume.Spec.Shared, dataPlaceOf(v, p, mount.Path)})
+				x.writes = append(x.writes, writtenVolume{p.Spec.Volumes[at].Source.DataID(), p.Spec.Volumes[at].Source.ID, ok && volume.Spec.Shared, dataPlaceOf(v, p, mount.Path)})
 			}
 		}
 	}
@@ -243,6 +246,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 	}
 	w.require("no volume has two writers", noVolumeHasTwoWriters(w.nodes, x, w.now))
 	w.require("a marker in a volume is there at every later start", w.markersAreFound(x))
+	w.require("no pod starts before its backup is restored", w.stores.hasItsData(p))
 	m.processes = append(m.processes, x)
 	return x
 }

@@ -168,7 +168,7 @@ func (r *renderer) block(b *block) string {
 		t.add(inObject, "name = %q", b.name)
 	}
 	t.addText(inObject, namespaceOf(b))
-	t.addText(inObject, b.body)
+	t.addText(inObject, strings.ReplaceAll(b.body, "SELF", app(b.id)))
 	t.addText(inObject, b.features["labels"])
 	for _, f := range features {
 		if text := b.features[f.name]; text != "" {
@@ -188,6 +188,8 @@ func (r *renderer) block(b *block) string {
 		t.add(inObject, `data = { MODE = %q, username = "robot", password = "secret" }`, mode)
 	case object.KindVolume:
 		t.addText(inObject, sizeOf(b))
+	case object.KindBackup:
+		t.add(inObject, "secret = %q\nkeep { last = %d }", backupKeys.Name, b.version)
 	case object.KindService:
 		if !strings.Contains(b.features["service type"], "external") {
 			t.add(inObject, "selector = { app = %q }\nport \"http\" {\nport = 80\ntarget = 8080\n}", first(asSelected, "none"))

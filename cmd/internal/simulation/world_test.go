@@ -27,6 +27,7 @@ type world struct {
 	accepted  map[string]*config // the last configuration of each stack whose plan was accepted
 	saved     []*proposal
 	backup    *state.Snapshot
+	stores    stores
 	bystander int // the version of the bystander stack
 
 	atRest      bool      // nothing has happened since the cluster came to rest
@@ -56,7 +57,7 @@ type failure struct {
 func newWorld(m *masters, firstIndex uint64, d dice) *world {
 	w := &world{
 		masters: m, store: state.Load(firstIndex, nil), now: epoch, lastActive: epoch, project: newProject(),
-		accepted: map[string]*config{}, history: newHistory(), markers: map[dataPlace]marker{}, lastWritten: map[placeOf]string{}, givenUp: map[string]bool{}, startsEmpty: map[string]bool{}, counts: counts{}, shown: map[string]string{},
+		accepted: map[string]*config{}, history: newHistory(), stores: newStores(), markers: map[dataPlace]marker{}, lastWritten: map[placeOf]string{}, givenUp: map[string]bool{}, startsEmpty: map[string]bool{}, counts: counts{}, shown: map[string]string{},
 	}
 	m.world = w
 	w.leader = newLeader(w.state())
@@ -70,6 +71,7 @@ func newWorld(m *masters, firstIndex uint64, d dice) *world {
 		c.Create(n.register(w.now))
 	}
 	w.require("the cluster starts", w.write(c))
+	w.require("the cluster starts", w.createBackupKeys())
 	w.comeToRest()
 	w.backup = w.state()
 	return w
@@ -133,7 +135,7 @@ func isActivity(v *state.Snapshot, e *state.Event) bool {
 	if repeatsCheck(v, e.Ref) {
 		return false
 	}
-	return e.Ref.Kind == object.KindRevision || e.Ref.Kind == object.KindNode || e.Ref.Kind.Rolls()
+	return e.Ref.Kind == object.KindRevision || e.Ref.Kind == object.KindBackup || e.Ref.Kind == object.KindNode || e.Ref.Kind.Rolls()
 }
 
 // repeatsCheck reports whether a deployment is paused for an inconclusive check, which it repeats until
@@ -169,7 +171,13 @@ func describe(o object.Object) string {
 	case *object.Event:
 		return x.Spec.Message
 	case *object.PersistentVolume:
-		return fmt.Sprintf("node=%s writer=%s destroyed=%t", x.Spec.Node, x.Spec.Writer.Pod, x.Destroyed())
+		text := fmt.Sprintf("node=%s writer=%s destroyed=%t", x.Spec.Node, x.Spec.Writer.Pod, x.Destroyed())
+		if x.HasTask() {
+			text += fmt.Sprintf(" task=%s live=%t granted=%t", x.Spec.Task.Do, x.Spec.Task.Live, x.Spec.Task.Granted)
+		}
+		return text
+	case *object.Backup:
+		return fmt.Sprintf("%+v", x.Status.Run)
 	case object.Workload:
 		h := x.Health()
 		return fmt.Sprintf("stack=%s %s %s %s", x.Head().Stack, h.How, h.Reason, h.Message)
