@@ -44,6 +44,8 @@ type Change struct {
 	// a status meant for a pod that has been replaced under its name is refused.
 	Created uint64 `json:"created,omitempty"`
 	Object  Any    `json:"object,omitzero"` // absent in a delete
+	// Adopted, if not 0, becomes Meta.Created of a created pod: it is already running, and a recovery has lost its row.
+	Adopted uint64 `json:"adopted,omitempty"`
 }
 
 // Expectation makes a changeset conditional on an object that it does not write:

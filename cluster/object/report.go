@@ -28,6 +28,8 @@ type Report struct {
 	Traffic *Traffic `json:"traffic,omitempty"`
 	// Trust is the newest ReportAnswer.Trust that the credentials of all pods on the node have.
 	Trust int `json:"trust,omitempty" older:"omit"`
+	// Inventory is sent, together with Status, after an answer with Resync.
+	Inventory *Inventory `json:"inventory,omitempty" older:"omit"`
 }
 
 // NodeEvent is something that happened on a node.
@@ -60,6 +62,8 @@ type ReportAnswer struct {
 	// Trust is the version of the set of trusted CAs, once the CA has been rotated. The node renews
 	// the credentials of pods that have an older one.
 	Trust int `json:"trust,omitempty" older:"omit"`
+	// Resync asks for the node's inventory, because the cluster was recovered from an older state.
+	Resync bool `json:"resync,omitempty" older:"omit"`
 }
 
 // WatchOp is the operation of a line of a watch.

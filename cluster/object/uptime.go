@@ -25,6 +25,9 @@ type UptimeSpec struct {
 	Outages []Outage `json:"outages,omitempty"`
 	// SetBack is when the leader's clock was last set back, as it was afterwards.
 	SetBack time.Time `json:"set_back,omitzero"`
+	// History changes with each restore or recovery, and Recovery only with a recovery.
+	History  History   `json:"history,omitempty" older:"omit"`
+	Recovery *Recovery `json:"recovery,omitempty" older:"omit"`
 }
 
 // Outage is a time in which no master led, or nodes could not report.

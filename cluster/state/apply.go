@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -154,7 +155,7 @@ func applyChange(index uint64, c *object.Changeset, x *object.Change, before obj
 		}
 		after := given()
 		m := after.Head()
-		m.Created, m.CreatedAt = index, c.Time
+		m.Created, m.CreatedAt = cmp.Or(x.Adopted, index), c.Time
 		m.Version, m.StatusVersion = index, index
 		m.ChangedAt, m.ChangedBy, m.ChangedWhy = c.Time, c.Author, c.Reason
 		return after, nil

@@ -73,6 +73,8 @@ func checkChange(x object.Change) error {
 	switch {
 	case x.Part == object.PartSealed:
 		return object.Errorf(object.CodeForbidden, x.Ref, "the part %q is written by the masters only", x.Part)
+	case x.Adopted != 0:
+		return object.Errorf(object.CodeForbidden, x.Ref, "only the masters can set adopted")
 	case x.Op == object.OpDelete:
 	case x.Op != object.OpCreate && x.Op != object.OpUpdate:
 		return object.Errorf(object.CodeInvalid, x.Ref, "there is no operation %q", brief.Quote(string(x.Op)))
