@@ -19,13 +19,15 @@ type streams struct {
 	self      raft.ServerAddress
 	clientTLS *tls.Config
 	dial      func(ctx context.Context, network, address string) (net.Conn, error)
+	node      *Node
 }
 
-func newStreams(c *Config, answer func(callRequest) callReply) *streams {
-	s := &streams{listener: c.Listener, accepted: make(chan accepted), answer: answer, self: joinAddress(c.RaftAddress, c.APIAddress), clientTLS: c.ClientTLS, dial: c.Dial}
+func newStreams(c *Config, answer func(callRequest) callReply, n *Node) *streams {
+	s := &streams{node: n, listener: c.Listener, accepted: make(chan accepted), answer: answer, self: joinAddress(c.RaftAddress, c.APIAddress), clientTLS: c.ClientTLS, dial: c.Dial}
 	if c.ServerTLS != nil {
 		s.listener = tls.NewListener(c.Listener, c.ServerTLS)
 	}
+	s.listener = greetedListener{s.listener, n}
 	if s.dial == nil {
 		s.dial = (&net.Dialer{}).DialContext
 	}
@@ -65,7 +67,29 @@ func (s *streams) Dial(address raft.ServerAddress, timeout time.Duration) (net.C
 	return s.connect(ctx, address)
 }
 
+// connect returns a connection to the member that has an address in the membership, wherever it is now. Raft
+// counts responses by address, so connect makes sure that no other master responds in its place.
 func (s *streams) connect(ctx context.Context, address raft.ServerAddress) (net.Conn, error) {
+	name, current := s.node.locate(address)
+	conn, err := s.open(ctx, current)
+	if err != nil {
+		return nil, err
+	}
+	if err = checkPeerName(conn, name); err == nil && s.node.group.ID != "" {
+		err = s.node.greet(ctx, conn)
+	}
+	if err != nil {
+		conn.Close()
+		return nil, err
+	}
+	if current != address {
+		conn = &redirectedConn{Conn: conn, node: s.node, address: address, name: name}
+	}
+	return conn, nil
+}
+
+// open returns a connection to whichever master listens at an address.
+func (s *streams) open(ctx context.Context, address raft.ServerAddress) (net.Conn, error) {
 	host, _ := splitAddress(address)
 	conn, err := s.dial(ctx, "tcp", host)
 	if err != nil || s.clientTLS == nil {
