@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/durable"
+	"github.com/berthdev/berth/cluster/object"
 )
 
 // awayFor is how long an unreachable master is tried after the others.
@@ -28,18 +29,21 @@ type masters struct {
 	away    map[string]time.Time // unreachable ones, and since when
 	reached map[string]bool      // that have answered this client
 	leader  string               // an address of list; empty: not known
+	newest  object.History       // that a master has responded with
 
 	saving sync.Mutex
 	saved  known // content of the file
 }
 
 // known is the content of the file. It is valid for one cluster and for the addresses that were
-// configured when it was written, so that a changed configuration starts without it.
+// configured when it was written, so that a changed configuration starts without it. Only History
+// outlives such a change.
 type known struct {
 	Authority string               `json:"authority,omitempty"`
 	Given     []string             `json:"given"`
 	Masters   []string             `json:"masters"`
 	Away      map[string]time.Time `json:"away,omitempty"`
+	History   object.History       `json:"history,omitempty"`
 }
 
 // newMasters returns the configured masters and those in the file.
@@ -73,7 +77,10 @@ func (m *masters) read() {
 		return
 	}
 	var k known
-	if json.Unmarshal(b, &k) != nil || k.Authority != m.authority || !slices.Equal(k.Given, m.given) {
+	if json.Unmarshal(b, &k) != nil || k.Authority != m.authority {
+		return
+	}
+	if m.newest = k.History; !slices.Equal(k.Given, m.given) {
 		return
 	}
 	m.saved = k
@@ -134,6 +141,20 @@ func (m *masters) failed(addr string, away bool) {
 	}
 }
 
+// history returns the newest history that the client has seen. It follows no master with an earlier one.
+func (m *masters) history() object.History {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.newest
+}
+
+// sawHistory records the history of a response.
+func (m *masters) sawHistory(h object.History) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.newest = max(m.newest, h)
+}
+
 // answered records what comes with a master's answer: that it is reachable, the leader and, unless
 // all is empty, the addresses of all masters.
 func (m *masters) answered(addr, leader, all string) {
@@ -161,14 +182,14 @@ func (m *masters) save() {
 	m.saving.Lock()
 	defer m.saving.Unlock()
 	m.mu.Lock()
-	k := known{Authority: m.authority, Given: m.given, Masters: slices.Sorted(slices.Values(m.list)), Away: maps.Clone(m.away)}
+	k := known{Authority: m.authority, Given: m.given, Masters: slices.Sorted(slices.Values(m.list)), Away: maps.Clone(m.away), History: m.newest}
 	m.mu.Unlock()
 	same := slices.Equal(k.Masters, m.saved.Masters) && len(k.Away) == len(m.saved.Away)
 	for a := range k.Away {
 		_, was := m.saved.Away[a]
 		same = same && was && k.Away[a].Sub(m.saved.Away[a]) < awayFor
 	}
-	if same || len(k.Masters) == len(m.given) && len(k.Away) == 0 && m.saved.Masters == nil {
+	if k.History == m.saved.History && (same || len(k.Masters) == len(m.given) && len(k.Away) == 0 && m.saved.Masters == nil) {
 		return // the configuration has the same addresses
 	}
 	m.saved = k

@@ -160,6 +160,7 @@ func (c *Client) watch(ctx context.Context, o WatchOptions, each func(object.Wat
 	// A master that has disappeared must not block the watch forever.
 	silent := time.AfterFunc(maxSilence, cancel)
 	defer silent.Stop()
+	history := object.History(r.Header.Get(object.HistoryHeader))
 	lines := json.NewDecoder(bufio.NewReaderSize(r.Body, 64<<10))
 	for {
 		var e object.WatchEvent
@@ -170,6 +171,9 @@ func (c *Client) watch(ctx context.Context, o WatchOptions, each func(object.Wat
 			return object.Errorf(object.CodeUnavailable, object.Ref{}, "the watch broke off: %w", err)
 		}
 		silent.Reset(maxSilence)
+		if seen := c.masters.history(); history < seen { // another request has reached newer masters
+			return object.OutdatedMaster(r.Request.URL.Host, seen)
+		}
 		if e.Op == object.WatchError && e.Error != nil {
 			return e.Error
 		}

@@ -50,7 +50,7 @@ func (b *heartbeats) unacknowledged(v *state.Snapshot, index uint64) ([]string, 
 	var out []string
 	for n := range state.All[*object.Node](v, object.KindNode) {
 		x, ever := b.heard[n.Name]
-		if n.Status.Condition == object.NodeLost || ever && x.applied == 0 || x.applied >= index {
+		if n.Status.Condition == object.NodeLost || n.Status.Resync == object.ResyncAwaited || ever && x.applied == 0 || x.applied >= index {
 			continue
 		}
 		out = append(out, n.Name)
@@ -78,6 +78,8 @@ func (b *heartbeats) cannotReport(v *state.Snapshot, now, since time.Time, limit
 			}
 		case n.CreatedAt.After(since):
 			continue // a new node that has never reported
+		case n.Status.Resync != "" && now.Sub(since) > limit:
+			// It may take days to return, and the other nodes' rollouts must go on.
 		case n.Status.Condition != object.NodeLost:
 			missing = true
 		}
@@ -107,13 +109,16 @@ func (b *heartbeats) conditionChanges(v *state.Snapshot, now, since time.Time, l
 	together := limit
 	if limit >= 4*each { // with a shorter limit, nodes that are just late would be lost, too
 		for n := range state.All[*object.Node](v, object.KindNode) {
-			if n.Status.Condition != object.NodeLost && silence(n) > limit {
+			if n.Status.Condition != object.NodeLost && n.Status.Resync == "" && silence(n) > limit {
 				together = limit - each
 			}
 		}
 	}
 	var out []object.Changeset
 	for n := range state.All[*object.Node](v, object.KindNode) {
+		if n.Status.Resync != "" {
+			continue // after a recovery it keeps its pods, however late it reports
+		}
 		x, ever := b.heard[n.Name]
 		heard := x.at
 		lost := n.Status.Condition == object.NodeLost

@@ -15,6 +15,9 @@ import (
 // start together become one entry of the masters' log.
 const gather = 15 * time.Millisecond
 
+// resyncPause is the time between reports while the masters ask for the inventory.
+const resyncPause = 500 * time.Millisecond
+
 // reporter sends statuses to the masters in batches, one request at a time, and a heartbeat if
 // nothing has changed. Statuses that could not be sent stay queued until they are sent or replaced
 // by newer ones.
@@ -41,6 +44,9 @@ type reporter struct {
 	storage bool      // they have volumes or volume classes for this node
 
 	traffic *traffic // nil if the node has no ingress; used only by run
+	resync  bool     // the masters have asked for the inventory; used only by run
+
+	inventory func() *object.Inventory // optional
 
 	repeatPods func()         // queues the statuses of all pods again
 	masterList func([]string) // receives the addresses of all masters; optional
@@ -251,6 +257,9 @@ func (r *reporter) run(ctx context.Context) {
 			if d := answer.Heartbeat.D(); d > 0 {
 				heartbeat, wait = d, d
 			}
+			if r.resync = answer.Resync && r.inventory != nil; r.resync {
+				wait = min(wait, resyncPause)
+			}
 		}
 		t := time.NewTimer(wait)
 		select {
@@ -306,9 +315,9 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 	}
 	if r.first {
 		report.Labels = r.labels
-		if report.Status == nil {
-			report.Status = r.last
-		}
+	}
+	if report.Status == nil && (r.first || r.resync) {
+		report.Status = r.last
 	}
 	report.Found, r.found = r.found, nil
 	sent := r.pods
@@ -317,6 +326,9 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 	status := r.status
 	r.status = nil
 	r.mu.Unlock()
+	if r.resync {
+		report.Inventory = r.inventory()
+	}
 	if r.traffic != nil {
 		report.Traffic = r.traffic.next(report.Time)
 	}
@@ -360,7 +372,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 	if r.silence == nil && ctx.Err() == nil {
 		r.log.Warn("cannot report to the masters; pods keep running", "error", err)
 		if object.IsCode(err, object.CodeForbidden) || object.IsCode(err, object.CodeUnauthorized) {
-			r.log.Warn("if this node was removed or its certificate has expired, join it again: delete pki/tls.pem in its data directory, and start it with a new --join-token")
+			r.log.Warn("if this node was removed or its certificate has expired, join it again: create a token with berth token create --role node --name " + r.node + ", and run berth cluster join with it, or restart the node with it as --join-token")
 		}
 	}
 	r.silence = err

@@ -86,6 +86,7 @@ type Node struct {
 // pod is one incarnation of a pod on the node; guarded by Node.mu.
 type pod struct {
 	created uint64
+	row     *object.Pod // as the masters first sent it
 	status  object.PodStatus
 	spec    *object.PodTemplate
 	cancel  context.CancelFunc
@@ -251,7 +252,7 @@ func (n *Node) updatePod(ctx context.Context, d *object.Pod) {
 			return
 		}
 		ctx, cancel := context.WithCancel(ctx)
-		p = &pod{created: d.Created, spec: d.Spec.Pod, volumes: d.Spec.Volumes, cancel: cancel, stop: make(chan struct{})}
+		p = &pod{created: d.Created, row: d, spec: d.Spec.Pod, volumes: d.Spec.Volumes, cancel: cancel, stop: make(chan struct{})}
 		p.finite = d.IsRun() || d.Owner.IsZero() && p.spec != nil && p.spec.RunsToEnd()
 		if d.Status.Phase == object.PodRunning {
 			p.status = d.Status // only the node was restarted, not the pod
@@ -332,9 +333,12 @@ func now() time.Time { return time.Now().UTC().Round(0) }
 // report sends changes immediately, and otherwise a heartbeat periodically.
 func (n *Node) report(ctx context.Context) {
 	heartbeat := 5 * time.Second
-	first := true
+	first, resync := true, false
 	for ctx.Err() == nil {
-		r, frozen := n.batch(first)
+		r, frozen := n.batch(first || resync)
+		if resync {
+			r.Inventory = n.inventory()
+		}
 		if !frozen {
 			answer, err := n.cfg.Masters.Report(ctx, r)
 			if err != nil {
@@ -344,13 +348,16 @@ func (n *Node) report(ctx context.Context) {
 				}
 				continue
 			}
-			first = false
+			first, resync = false, answer.Resync
 			n.data.found(answer.Storage)
 			if answer.Heartbeat > 0 {
 				heartbeat = answer.Heartbeat.D()
 			}
 		}
 		t := time.NewTimer(heartbeat)
+		if resync {
+			t.Reset(min(heartbeat, 200*time.Millisecond))
+		}
 		select {
 		case <-ctx.Done():
 		case <-n.wake:
@@ -358,6 +365,20 @@ func (n *Node) report(ctx context.Context) {
 		}
 		t.Stop()
 	}
+}
+
+// inventory returns all pods for masters that were recovered from an older state.
+func (n *Node) inventory() *object.Inventory {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	var all object.Inventory
+	for _, ref := range slices.SortedFunc(maps.Keys(n.pods), object.Ref.Compare) {
+		p := n.pods[ref]
+		row := *p.row
+		row.Spec.Stop = p.stopped
+		all.Add(&row, p.status)
+	}
+	return &all
 }
 
 func (n *Node) batch(first bool) (object.Report, bool) {

@@ -16,6 +16,8 @@ type Sender struct {
 	Node     string
 	Format   int  // the newest format that the node knows
 	ClockOff bool // its clock differs from the leader's by more than MaxSkew
+	// Forgotten means that the node joined after a recovered state was saved, so it may have pods.
+	Forgotten bool
 }
 
 // Known reports whether a snapshot has all pods and volumes of a report on the node. If not, they were
@@ -31,9 +33,17 @@ func Write(v *state.Snapshot, c *object.Changeset, from Sender, r object.Report,
 	r = object.As(r, format) // the node sends the dropped fields again when all masters know them
 	r.Status = addVolumeUse(v, r.Status)
 	compat.SetCondition(v, from.Node, from.Format, format, &r)
-	refused = reportNode(t, from.Node, &r)
-	for i := range r.Pods {
-		reportPod(t, from.Node, &r.Pods[i])
+	before := len(c.Changes)
+	step := resyncStep(v, c, from, &r)
+	resynced := map[object.Ref]bool{}
+	for _, x := range c.Changes[before:] {
+		resynced[x.Ref] = true
+	}
+	refused = reportNode(t, from.Node, &r, step)
+	for _, p := range podReports(&r) {
+		if !resynced[p.Ref] {
+			reportPod(t, from.Node, &p)
+		}
 	}
 	for i := range r.Volumes {
 		reportVolume(t, from.Node, &r.Volumes[i])
@@ -44,7 +54,7 @@ func Write(v *state.Snapshot, c *object.Changeset, from Sender, r object.Report,
 }
 
 // reportNode registers a node with its first report, or updates its status if that has changed.
-func reportNode(t *eventRecorder, name string, r *object.Report) (refusedLabels []string) {
+func reportNode(t *eventRecorder, name string, r *object.Report, step object.Resync) (refusedLabels []string) {
 	ref := object.Ref{Kind: object.KindNode, Name: name}
 	v, c, now := t.v, t.c, t.c.Time
 	was, ok := state.Find[*object.Node](v, ref)
@@ -57,20 +67,26 @@ func reportNode(t *eventRecorder, name string, r *object.Report) (refusedLabels 
 		if n.Status.Condition == "" || n.Status.Condition == object.NodeLost {
 			n.Status.Condition = object.NodeReady
 		}
+		setResync(n, step)
 		n.Status.Since = now
 		c.Create(n)
 		return refused
 	}
-	if r.Status == nil {
-		return nil // the masters' loop marks a lost node as ready by its heartbeat
-	}
 	n := was.Clone().(*object.Node)
-	n.Status = *r.Status
+	switch {
+	case r.Status != nil:
+		n.Status = *r.Status
+	case step == was.Status.Resync:
+		return nil // the masters' loop marks a lost node as ready by its heartbeat
+	default: // the heartbeat of an older node after a recovery
+		n.Status.Condition, n.Status.Message = object.NodeReady, ""
+	}
 	if n.Status.Condition == "" || n.Status.Condition == object.NodeLost {
 		n.Status.Condition = object.NodeReady // only masters mark nodes as lost
 	}
+	setResync(n, step)
 	n.Status.Since = was.Status.Since
-	if n.Status.Condition != was.Status.Condition {
+	if n.Status.Condition != was.Status.Condition || step != was.Status.Resync {
 		n.Status.Since = now
 	}
 	if !reflect.DeepEqual(n.Status, was.Status) {
@@ -78,6 +94,13 @@ func reportNode(t *eventRecorder, name string, r *object.Report) (refusedLabels 
 		t.node(was, n)
 	}
 	return nil
+}
+
+// setResync sets the step of a node after a recovery. It is not ready until it is done.
+func setResync(n *object.Node, step object.Resync) {
+	if n.Status.Resync = step; step != "" {
+		n.Status.Condition, n.Status.Message = object.NodeNotReady, step.Message(n.Name)
+	}
 }
 
 // firstLabels returns the labels of a new node: its own without the reserved ones, and those of the
