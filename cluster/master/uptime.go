@@ -17,9 +17,9 @@ const (
 	// standstill is how long the leader loop may pause before that is an outage: the process or its
 	// machine was suspended, or the clock was set forward.
 	standstill = 2 * noteInterval
-	// recovery is the longest time for which an outage continues after all nodes have reported,
+	// restartGrace is the longest time for which an outage continues after all nodes have reported,
 	// while pods that were ready before it start again: checks would blame the version.
-	recovery = 2 * time.Minute
+	restartGrace = 2 * time.Minute
 )
 
 var uptimeTask = task{dutyUptime, object.Ref{Kind: object.KindUptime, Name: object.UptimeName}}
@@ -140,7 +140,7 @@ func (l *leader) trackUptime(v *state.Snapshot, now time.Time) bool {
 // just after its first report, so one round is not enough.
 func (u *uptime) outageIsOver(v *state.Snapshot, record *object.Uptime, now time.Time) bool {
 	began := record.Spec.Outages[len(record.Spec.Outages)-1].From
-	recovers := now.Sub(began) >= object.LongOutage && now.Sub(u.away) < recovery
+	recovers := now.Sub(began) >= object.LongOutage && now.Sub(u.away) < restartGrace
 	u.goodRounds++
 	for ref := range u.timed {
 		if u.away.Equal(now) || recovers && controller.Recovering(v, ref) {

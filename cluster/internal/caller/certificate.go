@@ -71,6 +71,9 @@ func checkRevoked(v *state.Snapshot, who Identity, deps *[]object.Ref) error {
 			issued = r.Spec.Issued // to the nanosecond, where the certificate has seconds
 		}
 	} else if !IsPodLogin(x.Login) { // a pod's holder is no person
+		if err := checkUnknown(v, who); err != nil {
+			return err
+		}
 		holder := who.Name
 		if who.Leaf != nil {
 			holder = who.Leaf.Subject.CommonName
@@ -93,6 +96,17 @@ func checkRevoked(v *state.Snapshot, who Identity, deps *[]object.Ref) error {
 			Hint:    fmt.Sprintf("Get another one with a new token: berth token create --role %s --name %s", who.Role, who.Name)}
 	}
 	return nil
+}
+
+// checkUnknown returns an error if a recovery has revoked the certificates of people that have no record.
+func checkUnknown(v *state.Snapshot, who Identity) error {
+	r := v.Recovery()
+	if r == nil || !r.RevokeUnknown || who.Role == object.RoleNode || who.Role == object.RoleMaster || !who.Session.issued.Before(r.Time.Truncate(time.Second)) {
+		return nil
+	}
+	return &object.Error{Code: object.CodeUnauthorized,
+		Message: fmt.Sprintf("the certificate of %s was revoked when the cluster was recovered at %s", who.Name, brief.Time(r.Time)),
+		Hint:    fmt.Sprintf("Get another one with a new token: berth token create --role %s --name %s", who.Role, who.Name)}
 }
 
 // RemovedPrefix begins the name of a removed node's marker, which distinguishes it from a node that has
