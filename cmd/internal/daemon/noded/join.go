@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/daemon"
@@ -19,16 +20,26 @@ func (c *Config) Connect(ctx context.Context) (*pki.Identity, *client.Client, er
 	}
 	identity, err := c.files().Identity()
 	if err != nil {
-		return nil, nil, fmt.Errorf("cannot read the certificate: %w", err)
+		e := object.Errorf(object.CodeInternal, object.Ref{}, "cannot read the certificate: %w", err)
+		e.Hint = "To replace it, start the node with a new --join-token (berth token create --role node --name " + c.Name + ")."
+		return nil, nil, e
 	}
 	masters, err := client.New(client.Config{Addrs: c.Join, MastersFile: filepath.Join(c.Data, "masters.json"), Authority: identity.CAHash(), TLS: identity.ClientTLS(pki.RoleMaster, "")})
 	return identity, masters, err
 }
 
-// JoinOnce exchanges the token for a certificate, unless the node has one.
+// JoinOnce exchanges the token for a certificate, unless the node has one. A new token replaces a
+// certificate that cannot be used.
 func (c *Config) JoinOnce(ctx context.Context) error {
 	if c.files().Joined() {
-		return nil
+		if !c.hasNewToken() {
+			return nil
+		}
+		problem := c.certificateProblem(ctx)
+		if problem == nil {
+			return nil
+		}
+		c.logger().Warn("the node's certificate cannot be used, so it joins again with the new token", "problem", problem)
 	}
 	joined, key, err := daemon.Join(ctx, object.RoleNode, c.Join, c.JoinToken, daemon.JoinPatience, c.Name, c.Advertise)
 	if err != nil {
@@ -37,7 +48,21 @@ func (c *Config) JoinOnce(ctx context.Context) error {
 	if joined.Role != object.RoleNode {
 		return &object.Error{Code: object.CodeForbidden, Message: fmt.Sprintf("the token is for a %s", joined.Role), Hint: "Create one with: berth token create --role node"}
 	}
-	return c.Keep(joined, key)
+	if err := c.Keep(joined, key); err != nil {
+		return err
+	}
+	token, err := pki.ParseToken(c.JoinToken)
+	if err != nil {
+		return err
+	}
+	return durable.Replace(c.tokenFile(), []byte(token.ID+"\n"))
+}
+
+func (c *Config) logger() *slog.Logger {
+	if c.Log == nil {
+		return slog.New(slog.DiscardHandler)
+	}
+	return daemon.NewLogger(c.Log, c.LogFormat, c.LogLevel)
 }
 
 // Keep stores the credentials that a node got when it joined.
@@ -50,6 +75,7 @@ func (c *Config) Keep(joined object.Joined, key []byte) error {
 
 // keepRenewed renews the node's certificate until ctx ends.
 func (c *Config) keepRenewed(ctx context.Context, log *slog.Logger, masters *client.Client, identity *pki.Identity) error {
+	c.followAddress(ctx, log, masters, identity)
 	return daemon.Renew(ctx, log, identity, c.files(), []string{c.Advertise}, func(ctx context.Context, csr []byte) ([]byte, error) {
 		joined, err := masters.Renew(ctx, csr)
 		return []byte(joined.Certificate), err
