@@ -289,6 +289,9 @@ func (c *LoginCmd) OnMaster(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
+	if own := masterd.Address(c.Data); own != "" && !slices.Contains(addresses, own) {
+		addresses = []string{own} // the configured masters may be gone, and this one names the others
+	}
 	if s.Flags.Address != "" {
 		addresses = client.Addresses(s.Flags.Address)
 	}

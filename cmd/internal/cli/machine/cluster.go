@@ -1,22 +1,27 @@
 package machine
 
 import (
+	"cmp"
+	"crypto/tls"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 )
 
 // ClusterCmd groups the commands for clusters.
 type ClusterCmd struct {
-	Create ClusterCreateCmd `cmd:"" help:"Create a cluster with this machine as its first master and node."`
-	Join   ClusterJoinCmd   `cmd:"" help:"Join this machine to a cluster. The role of the token decides whether it becomes a master or a node."`
-	List   ClusterListCmd   `cmd:"" default:"withargs" help:"List the clusters in the client configuration."`
-	Use    ClusterUseCmd    `cmd:"" help:"Select the cluster that commands use by default."`
-	Add    ClusterAddCmd    `cmd:"" help:"Add the clusters from another client configuration, such as a master's admin directory."`
+	Create     ClusterCreateCmd     `cmd:"" help:"Create a cluster with this machine as its first master and node."`
+	Join       ClusterJoinCmd       `cmd:"" help:"Join this machine to a cluster. The role of the token decides whether it becomes a master or a node."`
+	Recover    ClusterRecoverCmd    `cmd:"" help:"Recover a cluster on this machine from a backup, a snapshot or its surviving master."`
+	List       ClusterListCmd       `cmd:"" default:"withargs" help:"List the clusters in the client configuration."`
+	Use        ClusterUseCmd        `cmd:"" help:"Select the cluster that commands use by default."`
+	Add        ClusterAddCmd        `cmd:"" help:"Add the clusters from another client configuration, such as a master's admin directory."`
+	SetAddress ClusterSetAddressCmd `cmd:"" help:"Replace the addresses of a cluster's masters in the client configuration."`
 }
 
 // ClusterListCmd is `berth cluster list`.
@@ -84,5 +89,34 @@ func (c *ClusterUseCmd) Run(s *cli.Session) error {
 	if other := s.Env("BERTH_CLUSTER"); other != "" && other != c.Name {
 		fmt.Fprintf(s.Stderr, "Warning: BERTH_CLUSTER is set to %s, and takes precedence. Unset it.\n", other)
 	}
+	return nil
+}
+
+// ClusterSetAddressCmd is `berth cluster set-address`.
+type ClusterSetAddressCmd struct {
+	Addresses string `arg:"" help:"Address of a master, as HOST or HOST:PORT. Separate several addresses with commas."`
+}
+
+// Run changes the addresses of the selected cluster, and keeps its credentials.
+func (c *ClusterSetAddressCmd) Run(s *cli.Session) error {
+	path := client.ConfigPath(s.Environ)
+	f, err := client.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	name := cmp.Or(s.Flags.Cluster, f.Current)
+	x, ok := f.Clusters[name]
+	if !ok {
+		return &object.Error{Code: object.CodeNotFound, Message: fmt.Sprintf("%s has no cluster %q", path, name), Hint: "See berth cluster list, and select one with --cluster."}
+	}
+	x.Addresses = client.Addresses(c.Addresses)
+	if _, err := client.New(client.Config{Addrs: x.Addresses, TLS: &tls.Config{}}); err != nil { // it checks the addresses, and does not connect
+		return err
+	}
+	f.Clusters[name] = x
+	if err := f.Write(path); err != nil {
+		return err
+	}
+	fmt.Fprintf(s.Stdout, "The masters of %s are at %s.\n", name, strings.Join(x.Addresses, ", "))
 	return nil
 }

@@ -76,17 +76,30 @@ func (c *ClusterCreateCmd) Run(s *cli.Session) error {
 			return err
 		}
 	}
-	if err := run.start(s.Ctx); err != nil {
-		return err
-	}
-	cl, err := c.administrator(s)
+	cl, masters, err := c.start(s, api)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
+	printExample(s)
+	return printTokens(s, cl, api, masters, "berth cluster create")
+}
+
+// start starts the configured master, logs in, and adds the node. It returns an administrator's client and the number
+// of masters.
+func (c *ClusterCreateCmd) start(s *cli.Session, api string) (*client.Client, int, error) {
+	run := c.service(object.RoleMaster)
+	if err := run.start(s.Ctx); err != nil {
+		return nil, 0, err
+	}
+	cl, err := c.administrator(s)
+	if err != nil {
+		return nil, 0, err
+	}
 	masters, err := cl.Masters(s.Ctx)
 	if err != nil {
-		return run.failed("the master does not answer", err)
+		cl.Close()
+		return nil, 0, run.failed("the master does not answer", err)
 	}
 	fmt.Fprintf(s.Stdout, "Master %s answers.\n", c.Name)
 	if err := c.loginCaller(s, cl, api); err != nil {
@@ -94,10 +107,11 @@ func (c *ClusterCreateCmd) Run(s *cli.Session) error {
 	}
 	if c.Node {
 		if err := c.addNode(s, cl, api); err != nil {
-			return err
+			cl.Close()
+			return nil, 0, err
 		}
 	}
-	return c.next(s, cl, api, len(masters))
+	return cl, len(masters), nil
 }
 
 // errMember returns the error for a machine that already belongs to another cluster.
@@ -148,22 +162,26 @@ func (m *MachineFlags) startNode(s *cli.Session, cl *client.Client) error {
 	return nil
 }
 
-// next prints the next steps.
-func (c *ClusterCreateCmd) next(s *cli.Session, cl *client.Client, api string, masters int) error {
-	var tokens [2]object.IssuedToken
-	for i, r := range []object.TokenRequest{{Role: object.RoleMaster, Uses: moreMasters}, {Role: object.RoleNode, Uses: moreNodes}} {
-		var err error
-		r.Comment = "berth cluster create"
-		if tokens[i], err = cl.CreateToken(s.Ctx, r); err != nil {
-			return err
-		}
-	}
+// printExample prints how to run a first configuration.
+func printExample(s *cli.Session) {
 	fmt.Fprint(s.Stdout, "\nTo run an example:\n")
 	example := "DIRECTORY"
 	if _, err := os.Stat(packagedExample); err == nil {
 		example = packagedExample
 	}
 	fmt.Fprintf(s.Stdout, "  berth -C %s plan\n  berth -C %s apply\n", example, example)
+}
+
+// printTokens prints how to add more machines. by is the command, for the comment of the tokens.
+func printTokens(s *cli.Session, cl *client.Client, api string, masters int, by string) error {
+	var tokens [2]object.IssuedToken
+	for i, r := range []object.TokenRequest{{Role: object.RoleMaster, Uses: moreMasters}, {Role: object.RoleNode, Uses: moreNodes}} {
+		var err error
+		r.Comment = by
+		if tokens[i], err = cl.CreateToken(s.Ctx, r); err != nil {
+			return err
+		}
+	}
 	if masters < 3 {
 		fmt.Fprintf(s.Stdout, "\nTo add two masters, so that the cluster survives the loss of one:\n  sudo berth cluster join %s --token %s\n", api, tokens[0].Token)
 	}

@@ -74,6 +74,9 @@ func (c *ClusterJoinCmd) Run(s *cli.Session) error {
 		if err := run.configure(by, c.flags(role, "--join="+strings.Join(masters, ","))); err != nil {
 			return err
 		}
+		if err := run.restart(s.Ctx); err != nil { // it may be running with a certificate that has expired
+			return err
+		}
 	}
 	if err := c.checkForRole(s, role, masters); err != nil {
 		fmt.Fprintln(s.Stderr, "The machine has joined, but cannot start yet. Fix the following, then run the same command again.")

@@ -26,6 +26,9 @@ func (c *ClusterCreateCmd) Run(*cli.Session) error { return errLinuxOnly("a mast
 // Run returns an error.
 func (c *ClusterJoinCmd) Run(*cli.Session) error { return errLinuxOnly("a master or node") }
 
+// Run returns an error.
+func (c *ClusterRecoverCmd) Run(*cli.Session) error { return errLinuxOnly("a master") }
+
 // needs returns nothing, because the check of the kernel fails anyway.
 func (m *MachineFlags) needs(context.Context, ...object.Role) preflight.Needs {
 	return preflight.Needs{}

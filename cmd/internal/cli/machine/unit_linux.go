@@ -47,6 +47,35 @@ func (u unit) configure(by string, flags []string) error {
 	return durable.Replace(u.file(), []byte(text))
 }
 
+// flags returns the flags of the service, each with its value after an equals sign.
+func (u unit) flags() (flags []string) {
+	b, _ := os.ReadFile(u.file()) // a service that is not configured has none
+	for line := range strings.Lines(string(b)) {
+		text, ok := strings.CutPrefix(line, "FLAGS=")
+		if !ok {
+			continue
+		}
+		flags = nil
+		for word := range strings.FieldsSeq(strings.Trim(strings.TrimSpace(text), `"`)) {
+			if last := len(flags) - 1; last >= 0 && !strings.HasPrefix(word, "-") {
+				flags[last] += "=" + word
+			} else {
+				flags = append(flags, word)
+			}
+		}
+	}
+	return flags
+}
+
+// restart restarts the service if it runs, so that it reads its flags and certificate again.
+func (u unit) restart(ctx context.Context) error {
+	if !u.active(ctx) {
+		return nil
+	}
+	_, err := systemctl(ctx, "restart", u.name())
+	return err
+}
+
 // configured reports whether the service has flags.
 func (u unit) configured() bool {
 	_, err := os.Stat(u.file())

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 
 	"github.com/berthdev/berth/cluster/client"
@@ -22,7 +23,16 @@ const adminName = "admin"
 // Found creates the authority and keys of a new cluster, this master's certificate, and an
 // administrator's client configuration.
 func (c *Config) Found() error {
-	files, api := c.files(), daemon.OnHost(c.Advertise, c.Listen)
+	files := c.files()
+	if _, err := files.CA(); err == nil && !consensus.IsJoining(c.raftDir()) {
+		return c.awaitRestore() // the keys were copied here
+	}
+	if err := os.MkdirAll(c.Data, 0o700); err != nil {
+		return err
+	}
+	if err := consensus.BeginMembership(c.raftDir()); err != nil {
+		return err
+	}
 	keysDir := filepath.Join(c.Data, "keys")
 	keys, err := seal.Open(keysDir) // continue an interrupted run
 	if errors.Is(err, fs.ErrNotExist) {
@@ -40,6 +50,14 @@ func (c *Config) Found() error {
 	if err != nil {
 		return fmt.Errorf("cannot create the cluster's CA: %w", err)
 	}
+	if err := c.issueFirst(ca); err != nil {
+		return err
+	}
+	return c.saveOwn(ca) // last, since Joined checks for it
+}
+
+// issueFirst writes the certificate and the client configuration of the first administrator.
+func (c *Config) issueFirst(ca *pki.CA) error {
 	chain, key, err := issue(ca, adminName, string(object.RoleAdmin))
 	if err != nil {
 		return err
@@ -52,19 +70,18 @@ func (c *Config) Found() error {
 		return err
 	}
 	config := client.File{Current: "berth", Clusters: map[string]client.Context{
-		"berth": {Addresses: []string{api}, CA: "ca.crt", Cert: "tls.pem", Key: "tls.pem"},
+		"berth": {Addresses: []string{c.self().API}, CA: "ca.crt", Cert: "tls.pem", Key: "tls.pem"},
 	}}
-	if err := config.Write(filepath.Join(admin.Dir, "config")); err != nil {
-		return err
-	}
-	chain, key, err = issue(ca, c.Name, string(object.RoleMaster), c.addresses()...)
+	return config.Write(filepath.Join(admin.Dir, "config"))
+}
+
+// saveOwn issues and writes this master's certificate.
+func (c *Config) saveOwn(ca *pki.CA) error {
+	chain, key, err := issue(ca, c.Name, string(object.RoleMaster), c.addresses()...)
 	if err != nil {
 		return err
 	}
-	if err := consensus.BeginMembership(c.raftDir()); err != nil {
-		return err
-	}
-	return files.SaveIdentity(chain, key) // last, since Joined checks for it
+	return c.files().SaveIdentity(chain, key)
 }
 
 // addresses returns the addresses in this master's certificate.

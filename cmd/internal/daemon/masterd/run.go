@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -35,7 +34,7 @@ type Config struct {
 	Raft        string          `default:"0.0.0.0:7401" placeholder:"HOST:PORT" help:"Address on which to listen for Raft traffic from the other masters."`
 	Advertise   string          `placeholder:"HOST" help:"Hostname or IP address at which others reach this master. Default: the host of --listen, or this machine's first address."`
 	Bootstrap   bool            `help:"Create a new cluster, unless the data directory already contains one."`
-	Join        []string        `placeholder:"HOST:PORT" help:"Addresses of the masters of the cluster to join. Ignored if this master has already joined."`
+	Join        []string        `placeholder:"HOST:PORT" help:"Addresses of the masters of the cluster to join. A master that has already joined uses them to find masters whose addresses have changed."`
 	JoinToken   string          `env:"BERTH_JOIN_TOKEN" placeholder:"TOKEN" help:"Join token with the role master, from berth token create --role master."`
 	NodeTimeout object.Duration `default:"30s" placeholder:"DURATION" help:"Mark a node as lost after this long without a heartbeat."`
 	LogLevel    slog.Level      `default:"info" placeholder:"LEVEL" help:"Log level: debug, info, warn or error."`
@@ -84,7 +83,9 @@ func Run(ctx context.Context, c Config) error {
 	if c.AuditSize < audit.LeastSize {
 		return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("--audit-size is %s, and must be %s at least", c.AuditSize, object.Bytes(audit.LeastSize))}
 	}
-	api, raft := daemon.OnHost(c.Advertise, c.Listen), daemon.OnHost(c.Advertise, c.Raft)
+	if err := c.FinishRecovery(); err != nil {
+		return fmt.Errorf("cannot complete the recovery: %w", err)
+	}
 	files := c.files()
 	joined := files.Joined()
 	if !joined {
@@ -114,14 +115,20 @@ func Run(ctx context.Context, c Config) error {
 	if err := own.completeCertificate(files, c.addresses()); err != nil {
 		log.Warn("this master's certificate lacks the name "+object.MastersHost, "error", err)
 	}
-	self := object.Master{Name: c.Name, API: api, Raft: raft}
+	if err := c.followAddress(&own); err != nil {
+		log.Warn("cannot record this master's address in its files and certificate", "error", err)
+	}
+	if err := c.learnGroup(ctx, log, own.identity); err != nil || ctx.Err() != nil {
+		return err
+	}
+	self := c.self()
 	evaluate, stopEvaluator := NewEvaluator(c.PlanLimit)
 	defer stopEvaluator()
 	config := master.Config{
 		Evaluate: evaluate, Backups: c.backups(), Snapshots: c.snapshots(),
 		Version: c.Version, Network: network, CA: own.ca, Identity: own.identity, Keys: own.keys, Policies: &policy.Engine{}, Types: &hcl.Types{}, NodeTimeout: c.NodeTimeout.D(), Log: log,
 		Spool: filepath.Join(c.Data, "spool"), PlanLimit: int64(c.PlanLimit), Audit: filepath.Join(c.Data, "audit"), AuditSize: int64(c.AuditSize),
-		Consensus: consensus.Config{ID: c.Name, RaftAddress: raft, APIAddress: api, Storage: consensus.Disk(c.raftDir()), Joined: joined,
+		Consensus: consensus.Config{ID: c.Name, RaftAddress: self.Raft, APIAddress: self.API, Storage: consensus.Disk(c.raftDir()), Joined: joined,
 			ServerTLS: own.identity.PeerTLS(), ClientTLS: own.identity.PeerTLS(), Logger: log},
 	}
 	if err := os.MkdirAll(config.Spool, 0o700); err != nil {
@@ -150,6 +157,7 @@ func (c *Config) serve(ctx context.Context, config master.Config, self object.Ma
 		return err
 	}
 	defer config.Consensus.Listener.Close()
+	member := c.HasLog()
 	m, err := master.Open(config)
 	if err != nil {
 		return err
@@ -157,9 +165,14 @@ func (c *Config) serve(ctx context.Context, config master.Config, self object.Ma
 	log.Info("master is up", "name", c.Name, "api", self.API, "raft", self.Raft)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return m.Run(ctx) })
-	if !c.Bootstrap {
-		g.Go(func() error { return c.enrol(ctx, log, identity, self) })
-	}
+	g.Go(func() error {
+		c.meetPeers(ctx, log, identity, m) // first: a master that a recovery has replaced must not enrol
+		if c.Bootstrap {
+			return nil
+		}
+		return c.enrol(ctx, log, identity, self, member)
+	})
+	g.Go(func() error { c.keepMeetingPeers(ctx, log, identity, m); return nil })
 	g.Go(func() error { c.registerIssued(ctx, log, identity); return nil })
 	g.Go(func() error {
 		return daemon.Renew(ctx, log, identity, files, c.addresses(), func(_ context.Context, csr []byte) ([]byte, error) {
@@ -175,10 +188,10 @@ func (c *Config) serve(ctx context.Context, config master.Config, self object.Ma
 
 // enrol asks the leader to add this master to the members until that succeeds. For a member it
 // updates the addresses.
-func (c *Config) enrol(ctx context.Context, log *slog.Logger, identity *pki.Identity, self object.Master) error {
-	known := slices.DeleteFunc(slices.Clone(c.Join), func(address string) bool { return address == self.API }) // it knows no leader yet
-	if len(known) == 0 {
-		known = []string{self.API} // restarted without --join: this master will know the leader soon
+func (c *Config) enrol(ctx context.Context, log *slog.Logger, identity *pki.Identity, self object.Master, member bool) error {
+	known := c.others() // a new master knows no leader yet
+	if len(known) == 0 || member {
+		known = append(known, self.API) // it will know the leader soon, even if --join is outdated
 	}
 	cl, err := client.New(client.Config{Addrs: known, TLS: identity.ClientTLS(pki.RoleMaster, ""), Patience: daemon.JoinPatience, MastersFile: filepath.Join(c.Data, "masters.json"), Authority: identity.CAHash()})
 	if err != nil {

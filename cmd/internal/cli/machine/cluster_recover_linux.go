@@ -1,0 +1,195 @@
+package machine
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/berthdev/berth/cluster/durable"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/daemon"
+	"github.com/berthdev/berth/cmd/internal/daemon/masterd"
+	"github.com/berthdev/berth/cmd/internal/preflight"
+)
+
+// Run recovers the cluster, or continues with the services of a recovery whose data is in place.
+func (c *ClusterRecoverCmd) Run(s *cli.Session) error {
+	if err := c.identify(s); err != nil {
+		return err
+	}
+	own := c.master()
+	if !c.DryRun {
+		if err := own.FinishRecovery(); err != nil {
+			return err
+		}
+	}
+	if c.Service && !c.DryRun {
+		roles, job := []object.Role{object.RoleMaster}, "be a master"
+		if c.Node {
+			roles, job = append(roles, object.RoleNode), "be a master and a node"
+		}
+		if err := requireMachine(s, preflight.Run(s.Ctx, c.needs(s.Ctx, roles...)), job, "To only prepare the data directory, use --no-service."); err != nil {
+			return err
+		}
+		if _, err := os.Stat(c.unfinishedFile()); err == nil {
+			fmt.Fprintln(s.Stdout, "The cluster's data is already recovered. Continuing with its services.")
+			return c.startServices(s)
+		}
+	}
+	if err := c.recoverData(s, own); err != nil || c.DryRun {
+		return err
+	}
+	if !c.Service {
+		fmt.Fprintf(s.Stdout, "\nTo start the master, and to log in:\n  berth master run %s\n  berth login --local --data=%s\n", strings.Join(c.flags(object.RoleMaster), " "), own.Data)
+		return nil
+	}
+	if err := durable.Replace(c.unfinishedFile(), nil); err != nil {
+		return err
+	}
+	return c.startServices(s)
+}
+
+// unfinishedFile exists while the data is recovered and the services are not set up.
+func (c *ClusterRecoverCmd) unfinishedFile() string {
+	return filepath.Join(c.master().Data, "recovery.services")
+}
+
+// identify completes this machine's name and addresses. A machine that has been a master keeps those it had.
+func (c *ClusterRecoverCmd) identify(s *cli.Session) error {
+	if was, err := c.files(object.RoleMaster).Identity(); err == nil {
+		c.Name = cmp.Or(c.Name, was.Name())
+	}
+	if host, _, err := net.SplitHostPort(masterd.Address(c.master().Data)); err == nil && c.From == "" {
+		c.Advertise = cmp.Or(c.Advertise, host)
+	}
+	for _, flag := range c.serviceFlags() {
+		switch name, value, _ := strings.Cut(flag, "="); {
+		case name == "--listen" && c.Listen == "0.0.0.0:7400":
+			c.Listen = value
+		case name == "--raft" && c.Raft == "0.0.0.0:7401":
+			c.Raft = value
+		}
+	}
+	return c.complete(s, outside)
+}
+
+// serviceFlags returns the flags that the master's service has so far.
+func (c *ClusterRecoverCmd) serviceFlags() []string {
+	if !c.Service {
+		return nil
+	}
+	return c.service(object.RoleMaster).flags()
+}
+
+// recoverData shows what the recovery does and, once that is approved, writes the master's data directory.
+func (c *ClusterRecoverCmd) recoverData(s *cli.Session, own *masterd.Config) error {
+	scratch, err := os.MkdirTemp("", "berth-recover-*")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(scratch)
+	from, err := c.read(s, own, scratch)
+	if err != nil {
+		return err
+	}
+	after, err := from.Recovered(c.LostNodes, c.Revoke)
+	if err != nil {
+		return err
+	}
+	fmt.Fprint(s.Stdout, &preview{from: from, after: after, now: time.Now()})
+	if err := c.check(s, own, from, after); err != nil {
+		if !c.DryRun {
+			return err
+		}
+		fmt.Fprintf(s.Stderr, "\nWarning: the recovery would be refused: %v\n", err)
+	}
+	if c.DryRun {
+		fmt.Fprintln(s.Stdout, "\nThis was a dry run. Nothing was changed.")
+		return nil
+	}
+	api := daemon.OnHost(c.Advertise, c.Listen)
+	if !c.AutoApprove {
+		if err := s.Confirm("Recover the cluster on this machine?", fmt.Sprintf("%s at %s becomes its only master, and the former masters cannot return.", c.Name, api)); err != nil {
+			return err
+		}
+		// Schedules have gone on while the user was deciding.
+		if after, err = from.Recovered(c.LostNodes, c.Revoke); err != nil {
+			return err
+		}
+	}
+	if err := own.Recover(from.Saved, after); err != nil {
+		return err
+	}
+	fmt.Fprintf(s.Stdout, "\nRecovered the cluster, with %s at %s as its only master.\n", c.Name, api)
+	if _, err := os.Stat(own.FormerDir(after)); err == nil {
+		fmt.Fprintf(s.Stdout, "The previous files are in %s.\n", own.FormerDir(after))
+	}
+	if after.Count(object.KindNode) > 0 {
+		fmt.Fprintf(s.Stdout, "Nodes that do not know this address need it as --join=%s. berth node list shows which have yet to report.\n", api)
+	}
+	return nil
+}
+
+// check returns an error if the recovery would harm a cluster or a node that exists.
+func (c *ClusterRecoverCmd) check(s *cli.Session, own *masterd.Config, from source, after *state.Snapshot) error {
+	if err := own.CheckRecovery(from.Saved); err != nil {
+		return err
+	}
+	if alive := from.FormerLeaders(s.Ctx); len(alive) > 0 {
+		return &object.Error{Code: object.CodeConflict, Message: "the cluster still has a leader, according to its master at " + strings.Join(alive, ", "),
+			Hint: "Nothing was changed. To replace a single master, remove it and join a new one. To go back to the saved state, use berth snapshot restore, or stop all masters first."}
+	}
+	if !c.Service || !c.Node {
+		return nil
+	}
+	_, awaited := after.Get(object.Ref{Kind: object.KindNode, Name: c.Name})
+	if awaited && !c.files(object.RoleNode).Joined() {
+		return &object.Error{Code: object.CodeExists, Message: "the cluster has a node " + c.Name + ", and this machine does not have its data",
+			Hint: "Nothing was changed. If that node is gone, add it to --lost-nodes. Otherwise, use another --name, or --no-node."}
+	}
+	return nil
+}
+
+// startServices sets up the services as berth cluster create does.
+func (c *ClusterRecoverCmd) startServices(s *cli.Session) error {
+	const by = "berth cluster recover"
+	api := daemon.OnHost(c.Advertise, c.Listen)
+	kept := slices.DeleteFunc(c.serviceFlags(), hasFlag("--name", "--advertise", "--data", "--listen", "--raft", "--join", "--bootstrap"))
+	if err := c.service(object.RoleMaster).configure(by, c.flags(object.RoleMaster, kept...)); err != nil {
+		return err
+	}
+	create := &ClusterCreateCmd{MachineFlags: c.MachineFlags, Node: c.Node}
+	if node := c.service(object.RoleNode); c.files(object.RoleNode).Joined() && node.configured() {
+		create.Node = false // it survived, and only needs the master's address
+		if err := node.configure(by, append(slices.DeleteFunc(node.flags(), hasFlag("--join")), "--join="+api)); err != nil {
+			return err
+		}
+		if err := node.restart(s.Ctx); err != nil {
+			return err
+		}
+	}
+	cl, masters, err := create.start(s, api)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	if err := os.Remove(c.unfinishedFile()); err != nil {
+		return err
+	}
+	return printTokens(s, cl, api, masters, by)
+}
+
+// hasFlag returns a function that reports whether an argument is one of some flags.
+func hasFlag(names ...string) func(string) bool {
+	return func(argument string) bool {
+		name, _, _ := strings.Cut(argument, "=")
+		return slices.Contains(names, name)
+	}
+}

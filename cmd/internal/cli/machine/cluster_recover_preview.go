@@ -1,0 +1,173 @@
+package machine
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/berthdev/berth/cluster/master"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/view/display"
+)
+
+// preview shows what a recovery brings back, and what may be missing.
+type preview struct {
+	from  source
+	after *state.Snapshot
+	now   time.Time
+	text  strings.Builder
+}
+
+// line adds a line. Its arguments may come from the saved state, so control characters are escaped.
+func (p *preview) line(format string, args ...any) {
+	p.text.WriteString(display.OneLine(fmt.Sprintf(format, args...)) + "\n")
+}
+
+func (p *preview) section(title string) { p.text.WriteString("\n" + title + "\n") }
+
+func (p *preview) String() string {
+	p.text.Reset()
+	v := p.from.State
+	p.line("Cluster %s, from %s", p.from.Cluster, p.from.name)
+	p.line("  The state is of %s (%s) and has %s. Later changes are missing.", stamp(p.from.Time), p.age(p.from.Time), cli.Plural(v.Count(object.KindStack), "stack"))
+	if len(p.from.other) > 0 {
+		p.line("  Other backups, for --backup: %s", describeBackups(p.from.other))
+	}
+	p.nodes()
+	p.volumes()
+	p.jobs()
+	p.credentials()
+	return p.text.String()
+}
+
+func (p *preview) age(t time.Time) string {
+	d := max(0, p.now.Sub(t)).Round(time.Second)
+	if d > time.Hour {
+		d = d.Round(time.Minute)
+	}
+	return object.Duration(d).String() + " ago"
+}
+
+func (p *preview) nodes() {
+	var awaited, lost []string
+	for n := range state.All[*object.Node](p.from.State, object.KindNode) {
+		if _, kept := p.after.Get(n.Ref()); kept {
+			awaited = append(awaited, n.Name)
+		} else {
+			lost = append(lost, n.Name)
+		}
+	}
+	if len(awaited)+len(lost) > 0 {
+		p.section("Nodes")
+	}
+	if len(awaited) > 0 {
+		p.line("  Expected to return, with their pods: %s", abridge(awaited))
+		p.line("  Name those that are gone for good with --lost-nodes.")
+	}
+	if len(lost) > 0 {
+		p.line("  Removed, so they must be off and stay off: %s", abridge(lost))
+	}
+}
+
+func (p *preview) volumes() {
+	first := true
+	for x := range state.All[*object.PersistentVolume](p.from.State, object.KindVolume) {
+		if x.Destroyed() || x.Spec.Node == "" && x.Status.Backup == nil {
+			continue
+		}
+		if first {
+			p.section("Volumes")
+			first = false
+		}
+		p.line("  %s/%s: %s", x.Namespace, x.Name, p.fate(x))
+	}
+}
+
+// fate says where the data of a volume comes from.
+func (p *preview) fate(x *object.PersistentVolume) string {
+	backup := "it has no backup"
+	if b := x.Status.Backup; b != nil {
+		backup = fmt.Sprintf("its backup is of %s (%s)", stamp(b.Time), p.age(b.Time))
+	}
+	node := x.OnDisk()
+	_, survives := p.after.Get(object.Ref{Kind: object.KindNode, Name: node})
+	switch {
+	case x.Spec.Source.Remote:
+		return "stays on its network storage; " + backup
+	case survives:
+		return "stays on " + node + "; " + backup
+	case x.Status.Backup != nil:
+		return "is restored before its pods start; " + backup
+	}
+	return "was on " + node + ", and " + backup + "; its pods wait until you give up the data: " + object.GiveUpNode(node, true)
+}
+
+func (p *preview) jobs() {
+	v := p.from.State
+	if v.Count(object.KindJob) > 0 {
+		p.section("Jobs")
+		p.line("  No run is repeated or made up for. If one is still needed, start it with berth job run.")
+	}
+	for job := range state.All[*object.Job](v, object.KindJob) {
+		if runs := master.SkippedRuns(job, p.now); len(runs) > 0 {
+			p.line("  %s/%s: %s", job.Namespace, job.Name, strings.Join(runs, "; "))
+		}
+	}
+	var unfinished []string
+	for stack := range v.List(object.KindStack) {
+		if r, ok := v.NewestRevision(stack.Head().Name); ok && !r.Status.Phase.Final() {
+			unfinished = append(unfinished, r.Name)
+		}
+	}
+	if len(unfinished) > 0 {
+		p.section("Rollouts")
+		p.line("  These revisions were unfinished. They continue, but fail if they have to start a job: %s", abridge(unfinished))
+	}
+}
+
+func (p *preview) credentials() {
+	people, tokens := validCredentials(p.after, p.now)
+	hadPeople, hadTokens := validCredentials(p.from.State, p.now)
+	valid := slices.Concat(people, tokens)
+	revoked := slices.DeleteFunc(slices.Concat(hadPeople, hadTokens), func(name string) bool { return slices.Contains(valid, name) })
+	p.section("Access")
+	if len(valid) > 0 {
+		p.line("  Revocations since %s are missing. To repeat one, use --revoke NAME. These are valid:", stamp(p.from.Time))
+	}
+	if len(people) > 0 {
+		p.line("    Certificates of %s", strings.Join(people, ", "))
+	}
+	for _, t := range tokens {
+		p.line("    Token %s", t)
+	}
+	if len(revoked) > 0 {
+		p.line("  Revoked: %s", strings.Join(revoked, ", "))
+	}
+	if p.after.Recovery().RevokeUnknown {
+		p.line("  Certificates that people have got since then are revoked.")
+	} else {
+		p.line("  Certificates issued since then are valid, but berth cert list does not show them. To revoke those of people, use --revoke unknown.")
+	}
+	p.line("  Tokens created since then are missing. The former masters can no longer be members.")
+}
+
+// validCredentials returns the holders of certificates, and the descriptions of tokens.
+func validCredentials(v *state.Snapshot, now time.Time) (people, tokens []string) {
+	people, valid := master.ValidCredentials(v, now)
+	for _, t := range valid {
+		tokens = append(tokens, fmt.Sprintf("%s (%s)", t.Name, strings.TrimSpace(string(t.Spec.Role)+" "+t.Spec.Name)))
+	}
+	return people, tokens
+}
+
+// abridge joins the first elements of a list, and counts the others.
+func abridge(list []string) string {
+	const most = 10
+	if more := len(list) - most; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(list[:most], ", "), more)
+	}
+	return strings.Join(list, ", ")
+}
