@@ -115,6 +115,9 @@ func (k *snapshotKeeper) readyToRaise(n *consensus.Node, masters []object.Master
 			return fmt.Errorf("master %s cannot save snapshots: %s", m.Name, m.Storage.Failure)
 		}
 	}
+	if k.now().Sub(k.report(n).Snapshot) < time.Hour { // repeated attempts must not displace older snapshots
+		return nil
+	}
 	return k.saveScheduled(n)
 }
 
