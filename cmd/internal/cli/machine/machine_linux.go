@@ -197,6 +197,8 @@ func poll(ctx context.Context, done func(context.Context) (bool, error)) error {
 // Run runs a node until the command is interrupted.
 func (c *NodeRunCmd) Run(s *cli.Session) error {
 	s.EndsItself.Store(true)
-	c.Version, c.Log = version.Current, s.Stderr
-	return noded.Run(s.Ctx, c.Config)
+	return withLog(s, c.LogFormat, c.LogLevel, func(log io.Writer) error {
+		c.Version, c.Log = version.Current, log
+		return noded.Run(s.Ctx, c.Config)
+	})
 }
