@@ -19,6 +19,8 @@ const (
 	CANotice = 90 * 24 * time.Hour
 	// RevertNotice is how long a reverted revision is reported, unless its stack is applied again.
 	RevertNotice = 24 * time.Hour
+	// MoveNotice is how long the failed move of a volume is reported, unless another move follows it.
+	MoveNotice = 24 * time.Hour
 )
 
 const (
@@ -92,6 +94,15 @@ func MissedRun(j *object.Job) (at time.Time, why string, ok bool) {
 		}
 	}
 	return time.Time{}, "", false
+}
+
+// MoveFailure returns when the last move of a volume has failed. It is zero if the move has not failed,
+// or if a user has cancelled it.
+func MoveFailure(v *object.PersistentVolume) time.Time {
+	if m := v.Spec.Move; m != nil && m.Phase == object.MoveFailed && !m.Cancel && !v.Destroyed() {
+		return m.Since
+	}
+	return time.Time{}
 }
 
 // nextBackupDeadline returns when the first scheduled run after a time must have succeeded; zero if

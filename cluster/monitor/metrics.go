@@ -267,6 +267,7 @@ var (
 	volumeCapacity       = metric("berth_volume_capacity_bytes", "Size of a volume.", objectLabels...)
 	volumeUsed           = metric("berth_volume_used_bytes", "Size of the data in a volume, as its node last measured it.", objectLabels...)
 	volumeProblem        = metric("berth_volume_problem", "1 if a node cannot provide a volume, or its last operation on the volume has failed.", objectLabels...)
+	volumeMoveFailure    = metric("berth_volume_move_failure_timestamp_seconds", "Time at which the last move of a volume failed, unless it was cancelled.", objectLabels...)
 	volumeBackupTime     = metric("berth_volume_last_backup_timestamp_seconds", "Time of the newest backup of a volume.", objectLabels...)
 	volumeBackupDeadline = metric("berth_volume_backup_deadline_timestamp_seconds", "Time after which the backup of a volume is overdue, if a scheduled backup covers it.", objectLabels...)
 )
@@ -290,6 +291,7 @@ func (s Scrape) storage(out sink) {
 		out.gauge(volumeCapacity, float64(v.Spec.Size), labels...)
 		out.gauge(volumeUsed, float64(v.Status.Data.Used), labels...)
 		out.flag(volumeProblem, v.Status.Data.Trouble != "", labels...)
+		out.timestamp(volumeMoveFailure, MoveFailure(v), labels...)
 		if last := v.Status.Backup; last != nil {
 			out.timestamp(volumeBackupTime, last.Time, labels...)
 		}
