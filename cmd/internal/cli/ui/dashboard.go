@@ -73,11 +73,11 @@ func clusterName(s *cli.Session) string {
 	return cmp.Or(s.Flags.Cluster, s.Env("BERTH_CLUSTER"), f.Current)
 }
 
-// onPage are the kinds on the page; older are those that all masters know.
-var (
-	older  = []object.Kind{object.KindNode, object.KindPod, object.KindReplicaSet, object.KindDeployment, object.KindService, object.KindEndpoints, object.KindRevision}
-	onPage = append(append(slices.DeleteFunc(object.Workloads(), func(k object.Kind) bool { return slices.Contains(older, k) }), older...), object.KindVolume, object.KindStack)
-)
+// onPage returns the kinds on the page, without those that are newer than a format.
+func onPage(format int) []object.Kind {
+	kinds := append(object.Workloads(), object.KindNode, object.KindService, object.KindEndpoints, object.KindRevision, object.KindVolume, object.KindStack, object.KindBackup, object.KindCertificate)
+	return slices.DeleteFunc(kinds, func(k object.Kind) bool { return k.Since() > format })
+}
 
 // run follows the cluster until ctx ends. The page shows unavailable masters and expired logins,
 // and run continues when they are back.
@@ -138,9 +138,11 @@ func (d *feed) watch(ctx context.Context) error {
 			d.update(func() { d.limited = !me.Allowed })
 		}
 	})
-	err := cl.Watch(own, client.WatchOptions{Kinds: onPage, Rows: true}, d.event)
-	if object.IsCode(err, object.CodeInvalid) { // older masters know fewer kinds
-		err = cl.Watch(own, client.WatchOptions{Kinds: older, Rows: true}, d.event)
+	var err error
+	for format := object.Format; format > 0; format-- { // older masters know fewer kinds
+		if err = cl.Watch(own, client.WatchOptions{Kinds: onPage(format), Rows: true}, d.event); !object.IsCode(err, object.CodeInvalid) {
+			break
+		}
 	}
 	if own.Err() != nil && ctx.Err() == nil {
 		err = nil

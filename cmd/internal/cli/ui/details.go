@@ -42,7 +42,7 @@ func (d *feed) Details(ctx context.Context, name string, each func(dashboard.Sec
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(onPage, ref.Kind) {
+	if !slices.Contains(onPage(object.Format), ref.Kind) {
 		return object.Errorf(object.CodeForbidden, ref, "is not shown in the web UI")
 	}
 	ctx, cancel := context.WithTimeout(ctx, detailsTime)

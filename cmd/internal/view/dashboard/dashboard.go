@@ -116,6 +116,7 @@ type cardSet struct {
 
 	revisions map[string][]*object.Revision    // by stack, see history
 	dark      map[object.Ref][]*object.Service // by workload, see unserved
+	refusals  map[object.Ref]string            // by workload, see uncreated
 }
 
 // The states of a pod or another object on the page, each with a colour and a symbol.

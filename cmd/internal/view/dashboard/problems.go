@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/berthdev/berth/cluster/monitor"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
@@ -98,14 +99,36 @@ func (x *cardSet) problem(name string, t problem) {
 	x.cards["problem/"+name] = t
 }
 
+// aspect separates the name of an object from the sort of its problem, in the names of cards of which an
+// object can have several.
+const aspect = " #"
+
 // problems adds the problems that depend on several objects.
 func (x *cardSet) problems() {
+	var backups []*object.Backup
+	expiries := monitor.Expiries{}
+	for _, o := range x.Objects {
+		switch o := o.(type) {
+		case *object.Backup:
+			backups = append(backups, o)
+		case *object.Certificate:
+			expiries.Add(o)
+		}
+	}
 	for _, o := range x.Objects {
 		switch o := o.(type) {
 		case *object.Node:
 			x.nodeProblem(o)
+			x.nodeDisk(o)
+			x.certificate(o.Ref().String(), monitor.Machine{Role: object.RoleNode, Name: o.Name}, expiries)
 		case *object.PersistentVolume:
 			x.volume(o)
+			x.failedMove(o)
+			x.volumeBackup(o, backups)
+		case *object.Backup:
+			x.backup(o)
+		case *object.Job:
+			x.missedRun(o)
 		case *object.ReplicaSet:
 			if o.Owner.IsZero() {
 				x.replicaSet(o)
@@ -123,7 +146,10 @@ func (x *cardSet) problems() {
 	x.quorum()
 	for _, m := range x.Status.Masters {
 		x.masterProblem(m)
+		x.masterStorage(m)
+		x.certificate("master/"+m.Name, monitor.Machine{Role: object.RoleMaster, Name: m.Name}, expiries)
 	}
+	x.authority()
 }
 
 // several is how many problems of one sort have separate cards.

@@ -6,13 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/monitor"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view/internal/progress"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
-
-// shownFor is how long the page shows the problem of a reverted revision, unless the stack changes.
-const shownFor = 24 * time.Hour
 
 // failure adds the problem of a revision that failed, with its result. Its workloads then have no
 // problems of their own, see isCovered.
@@ -35,7 +33,7 @@ func (x *cardSet) failure(r *object.Revision) {
 	x.since(&t, cmp.Or(st.Ended, began))
 	switch st.Phase {
 	case object.RevisionReverted:
-		if x.Now.Sub(st.Ended) > shownFor {
+		if x.Now.Sub(st.Ended) > monitor.RevertNotice {
 			return
 		}
 		t.Health, t.Rank, t.Why = healthReady, rankKnown, d.Detail

@@ -4,11 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/berthdev/berth/cluster/monitor"
 	"github.com/berthdev/berth/cluster/object"
 )
-
-// fullAt is how full a volume is, in percent, when the page shows a problem.
-const fullAt = 90
 
 // volume adds the problem of a volume that is nearly full or unavailable, or that is kept without a
 // pod.
@@ -24,7 +22,7 @@ func (x *cardSet) volume(v *object.PersistentVolume) {
 		return
 	case d.Trouble != "":
 		t.Title, t.Why, t.sort = called(v.Ref())+" has a problem", d.Trouble, "volumes have problems"
-	case v.Spec.Size > 0 && d.Used*100 >= v.Spec.Size*fullAt:
+	case monitor.AlmostFull(d.Used, v.Spec.Size):
 		t.Title, t.sort = fmt.Sprintf("%s is %d %% full", called(v.Ref()), d.Used*100/v.Spec.Size), "volumes are nearly full"
 		t.Why = fmt.Sprintf("%s of %s are used. Increase its size in the configuration; no pod restarts.", d.Used.Human(), v.Spec.Size.Human())
 	case !used && !v.Status.InUse.IsZero() && v.Stack == "":
@@ -36,6 +34,18 @@ func (x *cardSet) volume(v *object.PersistentVolume) {
 		return
 	}
 	x.problem(v.Ref().String(), t)
+}
+
+// failedMove adds the problem of a volume whose last move has failed recently.
+func (x *cardSet) failedMove(v *object.PersistentVolume) {
+	at := monitor.MoveFailure(v)
+	if at.IsZero() || x.Now.Sub(at) > monitor.MoveNotice {
+		return
+	}
+	t := problem{Health: healthStopping, Rank: rankKnown, Title: "The move of " + called(v.Ref()) + " to " + v.Spec.Move.Destination() + " failed",
+		Why: v.Spec.Move.Message + "\nThe volume keeps its old location and its data.", Look: x.command("describe %s", v.Ref()), subject: called(v.Ref()), sort: "volumes were not moved"}
+	x.since(&t, at)
+	x.problem(v.Ref().String()+aspect+"move", t)
 }
 
 // giveUpCommand returns the command that gives up a lost node that pods wait for, or "".

@@ -80,7 +80,11 @@ func (x *cardSet) lacking(o object.Object, pods []*object.Pod, ready, want int) 
 		}
 		return p.Status.Ready || x.mayBecomeReady(p)
 	})
-	if len(pods) == 0 || ready >= want && !loops {
+	if ready >= want && !loops {
+		return
+	}
+	if len(pods) == 0 {
+		x.uncreated(o, ready, want)
 		return
 	}
 	slices.SortFunc(pods, func(a, b *object.Pod) int {
@@ -119,6 +123,25 @@ func (x *cardSet) lacking(o object.Object, pods []*object.Pod, ready, want int) 
 		t.Look = x.command("why %s", worst.Ref()) // it shows why each node was rejected
 	}
 	x.problem(o.Ref().String(), t)
+}
+
+// uncreated adds the problem of a workload whose missing pods cannot be created, for example because
+// of a quota.
+func (x *cardSet) uncreated(o object.Object, ready, want int) {
+	if x.refusals == nil {
+		x.refusals = map[object.Ref]string{}
+		for _, maker := range x.Objects {
+			if w, ok := maker.(object.Workload); ok {
+				if wanted, have := w.Pods(); have.LastFailure != "" && have.Ready < wanted {
+					x.refusals[cmp.Or(w.Head().Owner, w.Ref())] = have.LastFailure
+				}
+			}
+		}
+	}
+	if why := x.refusals[o.Ref()]; why != "" && len(x.pods[o.Ref()]) < want {
+		x.problem(o.Ref().String(), problem{Health: healthFailing, Rank: rankFailing, Title: fmt.Sprintf("%s has %d of %s ready", called(o.Ref()), ready, phrase.Plural(want, "pod")),
+			Why: why, Look: x.command("describe %s", o.Ref()), subject: called(o.Ref()), sort: "workloads cannot create pods"})
+	}
 }
 
 // looping reports whether a container of the pod is in a crash loop, even if it runs just now.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/berthdev/berth/cluster/monitor"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/internal/notation"
@@ -62,8 +63,7 @@ const (
 // revision adds the card of a stack's newest revision, and the problem of a failed one.
 func (x *cardSet) revision(r *object.Revision) {
 	newest, phase := x.newest[r.Spec.Stack], r.Status.Phase
-	if phase == object.RevisionReverting || phase == object.RevisionReverted && (newest == r || newest.Spec.Number == r.Status.RevertedBy) ||
-		newest == r && (phase == object.RevisionPaused || phase == object.RevisionFailed) {
+	if phase == object.RevisionReverting || monitor.RevertIsCurrent(r, newest) || newest == r && monitor.RevisionStopped(r) {
 		x.failure(r)
 	}
 	if newest != r {

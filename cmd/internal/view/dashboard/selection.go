@@ -87,6 +87,7 @@ func (x *cardSet) removeUnselected(s Selection) (failing int) {
 	}
 	for name, c := range x.cards {
 		of, wrong := strings.CutPrefix(name, "problem/")
+		of, _, _ = strings.Cut(of, aspect)
 		var keep bool
 		if stack, ok := strings.CutPrefix(name, "rollout/"); ok {
 			keep = x.newest[stack] == nil || shown(x.newest[stack])

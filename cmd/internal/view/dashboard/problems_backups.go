@@ -1,0 +1,62 @@
+package dashboard
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/monitor"
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// backup adds the problem of a backup that is damaged, has failed or is overdue. The title names the
+// worst of these, and the text all of them.
+func (x *cardSet) backup(b *object.Backup) {
+	st, name := &b.Status, called(b.Ref())
+	t := problem{Health: healthFailing, Rank: rankFailing, Look: x.command("describe %s", b.Ref()), subject: name}
+	deadline := monitor.BackupDeadline(b)
+	overdue := monitor.Overdue(deadline, x.Now)
+	switch {
+	case st.Damage != "":
+		t.Title, t.sort = name+" is damaged", "backups are damaged"
+	case st.Failure != "":
+		t.Title, t.sort = "The last run of "+name+" failed", "backups failed"
+	case overdue && st.Good.IsZero():
+		t.Title, t.sort = name+" has never succeeded", "backups have never succeeded"
+	case overdue:
+		t.Title, t.sort = name+" is overdue", "backups are overdue"
+	default:
+		return
+	}
+	last := "No run has saved everything yet."
+	if !st.Good.IsZero() {
+		last = "The last complete backup began " + x.ago(st.Good) + " ago."
+	}
+	t.Why = strings.Join(slices.DeleteFunc([]string{st.Damage, st.Failure, last}, func(s string) bool { return s == "" }), "\n")
+	if st.Damage != "" {
+		t.Ways = append(t.Ways, way{"Check it again after a repair", x.command("backup verify -n %s %s", b.Namespace, b.Name)})
+	}
+	if overdue || st.Failure != "" {
+		t.Ways = append(t.Ways, way{"Run it now", x.command("backup run -n %s %s", b.Namespace, b.Name)})
+	}
+	if overdue {
+		x.since(&t, deadline)
+	}
+	x.problem(b.Ref().String(), t)
+}
+
+// volumeBackup adds the problem of a volume whose scheduled backup is overdue.
+func (x *cardSet) volumeBackup(v *object.PersistentVolume, backups []*object.Backup) {
+	deadline := monitor.VolumeBackupDeadline(v, backups)
+	if !monitor.Overdue(deadline, x.Now) {
+		return
+	}
+	t := problem{Health: healthFailing, Rank: rankFailing, Title: "The backup of " + called(v.Ref()) + " is overdue", Why: "It has never been backed up.",
+		Look: x.command("describe %s", v.Ref()), subject: called(v.Ref()), sort: "volumes have no recent backup"}
+	if last := v.Status.Backup; last != nil {
+		t.Why = "Its last backup is " + x.ago(last.Time) + " old."
+	}
+	b := backups[slices.IndexFunc(backups, func(b *object.Backup) bool { return b.Covers(v) })]
+	t.Ways = []way{{"Back it up now", x.command("backup run -n %s %s", b.Namespace, b.Name)}}
+	x.since(&t, deadline)
+	x.problem(v.Ref().String()+aspect+"backup", t)
+}
