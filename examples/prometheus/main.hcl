@@ -1,6 +1,7 @@
 # A Prometheus that finds what there is to measure by itself: it asks the masters, as the
 # workload that it is, with the certificate that `identity` puts into /run/berth. They list
 # the ready pods behind every service port called "metrics", the nodes and the masters.
+# It evaluates the rules in alerts.yml. dashboard.json is a dashboard to import into Grafana.
 #
 #   berth -C examples/prometheus apply
 #   berth port-forward -n monitoring stateful_set/prometheus 9090
@@ -48,17 +49,20 @@ stateful_set "prometheus" {
   }
 }
 
-# What it may read: the pods behind services, nodes and masters.
+# The masters report metrics only for the objects that Prometheus may read. This grant does not
+# reveal the values of secrets.
 grant "prometheus" {
   to         = ["stateful_set/monitoring/prometheus"]
   may        = "read"
   namespaces = ["*"]
-  kinds      = ["endpoints", "node"]
 }
 
 config_map "prometheus" {
   reload = "signal" # Prometheus reads its configuration again after a SIGHUP
-  data   = { "prometheus.yml" = file("prometheus.yml") }
+  data = {
+    "prometheus.yml" = file("prometheus.yml")
+    "alerts.yml"     = file("alerts.yml")
+  }
 }
 
 service "prometheus" {

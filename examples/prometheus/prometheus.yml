@@ -1,6 +1,10 @@
 # The masters say where there are metrics, and pass on those of the nodes.
 global:
   scrape_interval: 15s
+  evaluation_interval: 15s
+
+rule_files:
+  - alerts.yml
 
 scrape_configs:
   - job_name: berth

@@ -1,0 +1,135 @@
+package monitoring
+
+import (
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// scenario is a change to the healthy cluster, with the alerts that it raises and the title of the
+// problem in the web UI. Without alerts, the web UI must list no problem either.
+type scenario struct {
+	name    string
+	change  func(w *world)
+	alerts  []string
+	problem string
+}
+
+func m3(w *world) *object.Master { return &w.status.Masters[2] }
+
+// scenarios have cases on both sides of each threshold. Times are an hour from their threshold, because
+// the clock of Prometheus advances during the test.
+var scenarios = []scenario{
+	{name: "healthy", change: func(*world) {}},
+
+	{"no master answers", func(w *world) { w.silent = true }, []string{"BerthMetricsMissing"}, "No master answers"},
+	{"no leader", func(w *world) { w.status.Leader = "" }, []string{"BerthNoLeader"}, "There is no leader"},
+	{"master down", func(w *world) { m3(w).Alive = false }, []string{"BerthMasterDown"}, "Master m3 is silent"},
+	{"master differs", func(w *world) { m3(w).Problem = "its state differs" }, []string{"BerthMasterProblem"}, "Master m3 has a problem"},
+	{"master's clock", func(w *world) { m3(w).ClockOff = "1h behind" }, []string{"BerthMasterProblem"}, "The clock of master m3 is wrong"},
+	{"master's disk at 90%", func(w *world) { m3(w).Storage.Disk.Free = 10 }, []string{"BerthMasterDiskAlmostFull"}, "The disk of master m3 is 90 % full"},
+	{name: "master's disk at 89%", change: func(w *world) { m3(w).Storage.Disk.Free = 11 }},
+	{"snapshot fails", func(w *world) { m3(w).Storage.Failure = "no space" }, []string{"BerthMasterSnapshotFailed"}, "Master m3 cannot save snapshots"},
+	{"snapshot of 25 hours", func(w *world) { m3(w).Storage.Snapshot = w.ago(25 * time.Hour) }, []string{"BerthMasterSnapshotFailed"}, "The snapshot of master m3 is overdue"},
+	{name: "snapshot of 23 hours", change: func(w *world) { m3(w).Storage.Snapshot = w.ago(23 * time.Hour) }},
+	{name: "snapshots off", change: func(w *world) { m3(w).Storage.Snapshot, m3(w).Storage.Interval = w.ago(9*day), 0 }},
+
+	{"node lost", func(w *world) { w.node.Status.Condition = object.NodeLost }, []string{"BerthNodeLost"}, "Node n1 is lost"},
+	{"node not ready", func(w *world) { w.node.Status.Condition = object.NodeNotReady }, []string{"BerthNodeNotReady"}, "Node n1 is not ready"},
+	{"node's disk at 90%", func(w *world) { w.disk.Free = 10 }, []string{"BerthNodeDiskAlmostFull"}, "The disk of node n1 is 90 % full"},
+	{name: "node's disk at 89%", change: func(w *world) { w.disk.Free = 11 }},
+
+	{"one pod fails", func(w *world) { w.breakPods(1) }, []string{"BerthWorkloadDegraded"}, "deployment.web in shop has 1 of 2 pods ready"},
+	{"all pods fail", func(w *world) { w.breakPods(2) }, []string{"BerthWorkloadDegraded", "BerthWorkloadDown"}, "deployment.web in shop has 0 of 2 pods ready"},
+	{"quota refuses a pod", func(w *world) {
+		w.pods, w.web.Status.Ready, w.set.Status = w.pods[:1], 1, object.ReplicaSetStatus{Ready: 1, LastFailure: "quota: no pods are left"}
+	}, []string{"BerthWorkloadDegraded"}, "deployment.web in shop has 1 of 2 pods ready"},
+	{name: "scaled to zero", change: func(w *world) { w.pods, w.web.Spec.Replicas, w.web.Status.Ready = nil, 0, 0 }},
+	{"revision pauses", func(w *world) {
+		w.revision.Status.Phase, w.revision.Status.Object, w.web.Status.Phase = object.RevisionPaused, w.web.Ref(), object.RolloutFailed
+	}, []string{"BerthRevisionFailed"}, "Revision 1 of shop failed"},
+	{name: "failed revision is fixed", change: func(w *world) {
+		w.revision.Status.Phase = object.RevisionFailed
+		w.more = append(w.more, w.revise(2, object.RevisionHealthy))
+	}},
+	{"reverted 23 hours ago", func(w *world) { w.revert(23 * time.Hour) }, []string{"BerthRevisionReverted"}, "Revision 1 of shop failed and was reverted"},
+	{name: "reverted 25 hours ago", change: func(w *world) { w.revert(25 * time.Hour) }},
+	{name: "reverted and applied again", change: func(w *world) {
+		w.revert(time.Hour)
+		w.more = append(w.more, w.revise(3, object.RevisionHealthy))
+	}},
+	{"restart fails", func(w *world) { w.web.Status.Phase = object.RolloutFailed }, []string{"BerthRolloutFailed"}, "The rollout of deployment.web in shop failed"},
+
+	{"job fails", func(w *world) { w.run(object.JobFailed, w.ago(time.Hour)) }, []string{"BerthJobFailed"}, "The last run of job.report in shop failed"},
+	{"failed job runs again", func(w *world) {
+		w.run(object.JobFailed, w.ago(time.Hour))
+		w.run(object.JobRunning, w.now)
+	}, []string{"BerthJobFailed"}, "The last run of job.report in shop failed"},
+	{name: "failed job succeeds", change: func(w *world) {
+		w.run(object.JobFailed, w.ago(time.Hour))
+		w.run(object.JobSucceeded, w.now)
+	}},
+	{"job misses a run", func(w *world) { w.job.Status.Miss(w.ago(time.Hour), "no leader", 0) }, []string{"BerthJobMissed"}, "job.report in shop has missed a run"},
+	{"job hangs past its next time", func(w *world) { w.run(object.JobRunning, w.ago(day)) }, []string{"BerthJobMissed"}, "job.report in shop has missed a run"},
+	{name: "job runs after a missed run", change: func(w *world) {
+		w.job.Status.Miss(w.ago(time.Hour), "no leader", 0)
+		w.run(object.JobRunning, w.now)
+	}},
+
+	{"volume at 90%", func(w *world) { w.volume.Status.Data.Used = 90 }, []string{"BerthVolumeAlmostFull"}, "volume.data in shop is 90 % full"},
+	{name: "volume at 89%", change: func(w *world) { w.volume.Status.Data.Used = 89 }},
+	{name: "full volume is destroyed", change: func(w *world) { w.volume.Status.Data.Used, w.volume.Spec.Destroyed = 100, w.now }},
+	{"volume has a problem", func(w *world) { w.volume.Status.Data.Trouble = "cannot mount" }, []string{"BerthVolumeProblem"}, "volume.data in shop has a problem"},
+	{"move failed 23 hours ago", func(w *world) { w.failMove(23 * time.Hour) }, []string{"BerthVolumeMoveFailed"}, "The move of volume.data in shop to n2 failed"},
+	{name: "move failed 25 hours ago", change: func(w *world) { w.failMove(25 * time.Hour) }},
+	{name: "move was cancelled", change: func(w *world) {
+		w.failMove(time.Hour)
+		w.volume.Spec.Move.Cancel = true
+	}},
+
+	{"backup fails", func(w *world) { w.backup.Status.Failure = "unreachable" }, []string{"BerthBackupFailed"}, "The last run of backup.nightly in shop failed"},
+	{"backup is damaged", func(w *world) { w.backup.Status.Damage = "bad pack" }, []string{"BerthBackupDamaged"}, "backup.nightly in shop is damaged"},
+	{"backup is two hours late", func(w *world) { w.backup.Status.Good = w.ago(day) }, []string{"BerthBackupOverdue"}, "backup.nightly in shop is overdue"},
+	{name: "backup has run for two hours", change: func(w *world) {
+		w.backup.Status.Good, w.backup.Status.Run = w.ago(day), &object.BackupRun{Step: object.BackupVolumes}
+	}},
+	{"backup has run for a day", func(w *world) {
+		w.backup.Status.Good, w.backup.Status.Run = w.ago(2*day), &object.BackupRun{Step: object.BackupVolumes}
+	}, []string{"BerthBackupOverdue"}, "backup.nightly in shop is overdue"},
+	{name: "monthly backup is ten days old", change: func(w *world) { w.backup.Spec.Schedule, w.backup.Status.Good = "@monthly", w.ago(10*day) }},
+	{name: "manual backup is old", change: func(w *world) { w.backup.Spec.Schedule, w.backup.Status.Good = "", w.ago(20*day) }},
+	{"new backup misses its first time", func(w *world) {
+		w.backup.CreatedAt, w.backup.Status = w.ago(3*time.Hour), object.BackupStatus{}
+	}, []string{"BerthBackupNeverSucceeded"}, "backup.nightly in shop has never succeeded"},
+	{name: "new backup is not due", change: func(w *world) {
+		w.backup.CreatedAt, w.backup.Status, w.volume.Status.Backup = w.ago(time.Hour), object.BackupStatus{}, nil
+	}},
+	{"manual backup never runs", func(w *world) {
+		w.backup.Spec.Schedule, w.backup.Status = "", object.BackupStatus{}
+	}, []string{"BerthBackupNeverSucceeded"}, "backup.nightly in shop has never succeeded"},
+	{"volume is left out", func(w *world) { w.volume.Status.Backup.Time = w.ago(day) }, []string{"BerthVolumeBackupOverdue"}, "The backup of volume.data in shop is overdue"},
+	{"volume was never saved", func(w *world) { w.volume.Status.Backup = nil }, []string{"BerthVolumeBackupOverdue"}, "The backup of volume.data in shop is overdue"},
+	{name: "volume is new", change: func(w *world) { w.volume.Status.Backup, w.volume.Status.InUse = nil, w.ago(time.Hour) }},
+	{name: "volume is not covered", change: func(w *world) { w.volume.Status.Backup, w.backup.Spec.Volumes = nil, []string{"other"} }},
+
+	{"certificate is not renewed", func(w *world) { w.cert.Spec.Expires = w.now.Add(7*day - time.Hour) }, []string{"BerthCertificateExpiring"}, "The certificate of node n1 expires"},
+	{"master's certificate has expired", func(w *world) {
+		w.cert.Spec = object.CertificateSpec{Holder: "m2", Role: object.RoleMaster, Expires: w.ago(time.Minute)}
+	}, []string{"BerthCertificateExpiring"}, "The certificate of master m2 expired"},
+	{name: "certificate has over a week", change: func(w *world) { w.cert.Spec.Expires = w.now.Add(7*day + time.Hour) }},
+	{name: "certificate was renewed", change: func(w *world) {
+		old := w.cert.Clone().(*object.Certificate)
+		old.Name, old.Spec.Expires = "a2", w.now
+		w.more = append(w.more, old)
+	}},
+	{name: "certificate of a removed node", change: func(w *world) { w.cert.Spec.Holder, w.cert.Spec.Expires = "n9", w.now }},
+	{"CA expires", func(w *world) { w.status.CAExpires = w.now.Add(90*day - time.Hour) }, []string{"BerthCAExpiring"}, "The certificate of the cluster's CA expires"},
+	{name: "CA has over 90 days", change: func(w *world) { w.status.CAExpires = w.now.Add(90*day + time.Hour) }},
+}
+
+// world returns the cluster of the scenario.
+func (s scenario) world() *world {
+	w := newWorld(time.Date(2026, 3, 20, 12, 0, 0, 0, time.UTC))
+	s.change(w)
+	return w
+}
