@@ -3,10 +3,10 @@ package object
 import "strings"
 
 // GiveUpNode returns the command by which a person says that a node is off for good; data says
-// that volumes lie on its disk, which are lost by that.
+// that volumes lie on its disk. Those that have a backup are then restored, and the others are lost.
 func GiveUpNode(node string, data bool) string {
 	if data {
-		return "berth node remove " + node + " --off --destroy-data"
+		return "berth node remove " + node + " --off --destroy-data --restore-data"
 	}
 	return "berth node remove " + node + " --off"
 }
@@ -21,7 +21,7 @@ func AwaitedNode(pods []string, node string, data bool) string {
 	who := strings.Join(pods, ", ")
 	text := who + verb + node + ", which does not answer and may still run " + it + ". If " + node + " is off for good: " + GiveUpNode(node, data) + "; " + who + begin
 	if data {
-		text += " with an empty volume"
+		text += " from a backup, or with an empty volume if there is none"
 	}
 	return text
 }

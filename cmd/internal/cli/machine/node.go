@@ -138,8 +138,8 @@ func (d *dependents) refillFromBackups() {
 // command returns the command that removes the node and loses the least data.
 func (d dependents) command(node string) string {
 	d.refillFromBackups()
-	if len(d.refilled) > 0 {
-		return object.GiveUpNode(node, len(d.data) > 0) + " --restore-data"
+	if len(d.refilled) > 0 && len(d.data) == 0 {
+		return object.GiveUpNode(node, false) + " --restore-data"
 	}
 	return object.GiveUpNode(node, len(d.data) > 0)
 }
