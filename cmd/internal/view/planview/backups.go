@@ -17,7 +17,8 @@ func (p *printer) backups(list []object.BackupForecast) {
 			p.Line(fmt.Sprintf("Backup: and %d more volumes.", len(list)-most))
 			return
 		}
-		p.Line("Backup: ", f.Volume.Address(), p.namespace(f.Volume), " is saved ", backupMethod(f), ".")
+		names := printer{qualify: p.qualify || f.Volume.Namespace != f.Backup.Namespace}
+		p.Line("Backup: ", f.Volume.Address(), names.namespace(f.Volume), " is saved ", backupMethod(f), ".")
 	}
 }
 
