@@ -14,7 +14,11 @@ import (
 const workloads = "../clusters/testdata/workloads"
 
 // exampleFlags are what an example cannot be checked without.
-var exampleFlags = map[string][]string{"patterns-config": {"--var", "api_key=opensesame"}, "repository": {"--all"}}
+var exampleFlags = map[string][]string{
+	"backup":          {"--var", "passphrase=a", "--var", "access_key_id=b", "--var", "secret_access_key=c"},
+	"patterns-config": {"--var", "api_key=opensesame"},
+	"repository":      {"--all"},
+}
 
 // berth runs a command without an environment, and returns its exit code and output.
 func berth(t *testing.T, args ...string) (int, string) {
