@@ -1,7 +1,6 @@
 package pki
 
 import (
-	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -17,6 +16,8 @@ import (
 	"net"
 	"regexp"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -46,31 +47,56 @@ func Lifetime(role string) time.Duration {
 // IssuedAt returns when an authority of Berth issued a certificate, to the second.
 func IssuedAt(c *x509.Certificate) time.Time { return c.NotBefore.Add(backdate) }
 
-// CA is the certificate authority of one cluster. It may be used by any number
-// of goroutines.
+// CA is the certificate authority of one cluster. It follows rotations, during which it has two
+// keys. It may be used by any number of goroutines.
 type CA struct {
-	cert    *x509.Certificate
-	key     *ecdsa.PrivateKey
-	certPEM []byte
-	now     func() time.Time
+	*authority
+	now          func() time.Time
+	olderRelease bool // see ForOlderReleases
+}
+
+// authority is what the copies of a CA share.
+type authority struct {
+	state atomic.Pointer[caState]
+	mu    sync.Mutex // serializes changes of state
+	files *Files     // where changes are stored; nil: nowhere
+}
+
+// signer is a root certificate with its key.
+type signer struct {
+	cert *x509.Certificate
+	key  *ecdsa.PrivateKey
 }
 
 // NewCA creates the authority of a new cluster.
 func NewCA(cluster string) (*CA, error) { return newCA(cluster, time.Now) }
 
 func newCA(cluster string, now func() time.Time) (*CA, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	first, err := newSigner(pkix.Name{CommonName: "Berth cluster " + cluster}, now())
 	if err != nil {
 		return nil, err
+	}
+	return caOf(&caState{current: first}, now), nil
+}
+
+func caOf(s *caState, now func() time.Time) *CA {
+	ca := &CA{authority: &authority{}, now: now}
+	ca.state.Store(s)
+	return ca
+}
+
+func newSigner(subject pkix.Name, at time.Time) (signer, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return signer{}, err
 	}
 	serial, err := newSerial()
 	if err != nil {
-		return nil, err
+		return signer{}, err
 	}
-	at := now()
 	t := &x509.Certificate{
 		SerialNumber:          serial,
-		Subject:               pkix.Name{CommonName: "Berth cluster " + cluster},
+		Subject:               subject,
 		NotBefore:             at.Add(-backdate),
 		NotAfter:              at.Add(caLifetime),
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature,
@@ -80,42 +106,58 @@ func newCA(cluster string, now func() time.Time) (*CA, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, t, t, &key.PublicKey, key)
 	if err != nil {
-		return nil, err
+		return signer{}, err
 	}
 	cert, err := x509.ParseCertificate(der)
+	return signer{cert, key}, err
+}
+
+// ParseCA reads an authority from the results of CertPEM and KeyPEM.
+func ParseCA(certPEM, keyPEM []byte) (*CA, error) {
+	s, err := parseRotated(keyPEM)
 	if err != nil {
 		return nil, err
 	}
-	return &CA{cert: cert, key: key, certPEM: encodeCert(der), now: now}, nil
+	if s == nil {
+		certs, err := parseCerts(certPEM)
+		if err != nil {
+			return nil, fmt.Errorf("the CA certificate: %w", err)
+		}
+		s = &caState{}
+		if s.current, err = parseSigner(certs[0], keyPEM); err != nil {
+			return nil, err
+		}
+	}
+	return caOf(s, time.Now), nil
 }
 
-// ParseCA reads an authority from its certificate and key in PEM.
-func ParseCA(certPEM, keyPEM []byte) (*CA, error) {
-	certs, err := parseCerts(certPEM)
-	if err != nil {
-		return nil, fmt.Errorf("the CA certificate: %w", err)
-	}
-	if !certs[0].IsCA {
-		return nil, errors.New("the CA certificate is not one of a certificate authority")
+func parseSigner(cert *x509.Certificate, keyPEM []byte) (signer, error) {
+	if !cert.IsCA {
+		return signer{}, errors.New("the CA certificate is not one of a certificate authority")
 	}
 	key, err := parseKey(keyPEM)
 	if err != nil {
-		return nil, fmt.Errorf("the CA key: %w", err)
+		return signer{}, fmt.Errorf("the CA key: %w", err)
 	}
-	if !key.PublicKey.Equal(certs[0].PublicKey) {
-		return nil, errors.New("the CA key does not belong to the CA certificate")
+	if !key.PublicKey.Equal(cert.PublicKey) {
+		return signer{}, errors.New("the CA key does not belong to the CA certificate")
 	}
-	return &CA{cert: certs[0], key: key, certPEM: encodeCert(certs[0].Raw), now: time.Now}, nil
+	return signer{cert, key}, nil
 }
 
-// CertPEM returns the authority's certificate.
-func (ca *CA) CertPEM() []byte { return bytes.Clone(ca.certPEM) }
+// CertPEM returns the authority's certificate. During a rotation the new one follows it.
+func (ca *CA) CertPEM() []byte { return ca.state.Load().announced().bundle() }
 
-// KeyPEM returns the authority's key: only for the disk and for joining masters.
-func (ca *CA) KeyPEM() ([]byte, error) { return encodeKey(ca.key) }
+// KeyPEM returns the authority's key, with the state of its rotation: only for the disk and for
+// other masters.
+func (ca *CA) KeyPEM() ([]byte, error) { return ca.state.Load().encode() }
 
-// Hash returns the SHA-256 of a certificate's public key (its SubjectPublicKeyInfo), in hex.
-func (ca *CA) Hash() string { return Hash(ca.cert) }
+// Hash returns the pin: the result of the function Hash for the authority's certificate. It changes
+// at the end of a rotation.
+func (ca *CA) Hash() string { return Hash(ca.state.Load().current.cert) }
+
+// Expires returns when the authority's certificate expires. It changes at the end of a rotation.
+func (ca *CA) Expires() time.Time { return ca.state.Load().current.cert.NotAfter }
 
 // Hash is the SHA-256 of a certificate's public key (its SubjectPublicKeyInfo), in hex.
 func Hash(cert *x509.Certificate) string {
@@ -206,14 +248,16 @@ func (ca *CA) issue(r *Request, name, role, login string, lifetime time.Duration
 		addresses = slices.DeleteFunc(addresses, func(a string) bool { return slices.Contains(r.Withheld, a) })
 		t.DNSNames, t.IPAddresses = alternativeNames(addresses)
 	}
-	if t.NotAfter.After(ca.cert.NotAfter) {
-		t.NotAfter = ca.cert.NotAfter
+	s := ca.state.Load()
+	by := s.signer(role, ca.olderRelease)
+	if t.NotAfter.After(by.cert.NotAfter) {
+		t.NotAfter = by.cert.NotAfter
 	}
-	der, err := x509.CreateCertificate(rand.Reader, t, ca.cert, r.key, ca.key)
+	der, err := x509.CreateCertificate(rand.Reader, t, by.cert, r.key, by.key)
 	if err != nil {
 		return nil, err
 	}
-	return append(encodeCert(der), ca.certPEM...), nil
+	return append(encodeCert(der), encodeCerts(s.announced().chain())...), nil
 }
 
 // alternativeNames divides addresses into names and IP addresses, without ports.

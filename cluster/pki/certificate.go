@@ -44,9 +44,13 @@ func (ca *CA) Issued(text []byte) ([]*x509.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	certs = slices.DeleteFunc(certs, ca.cert.Equal)
+	t := ca.state.Load().accepted()
+	certs = slices.DeleteFunc(certs, func(c *x509.Certificate) bool { return c.IsCA && ca.HasPin(Hash(c)) })
 	for _, c := range certs {
-		if c.IsCA || c.CheckSignatureFrom(ca.cert) != nil {
+		if t.retired(c) {
+			return nil, retiredProblem(c)
+		}
+		if c.IsCA || !t.signed(c) {
 			return nil, fmt.Errorf("the certificate of %q was not issued by this cluster's CA", c.Subject.CommonName)
 		}
 	}

@@ -6,4 +6,7 @@
 // key, so that the very first connection is already safe. The package knows neither objects nor
 // HTTP: cluster/api decides who gets a certificate, cluster/master and node/agent keep theirs on
 // disk through Identity, which renews it while everything runs.
+//
+// A rotation replaces the CA in steps; see Phase. Each master stores its step with its key. All
+// other members learn which CAs to trust from the chains that the masters present.
 package pki

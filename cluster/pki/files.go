@@ -11,8 +11,8 @@ import (
 
 // Files are the certificates and keys of a machine:
 //
-//	ca.crt    the cluster's authority
-//	ca.key    its key; on masters only
+//	ca.crt    the cluster's authority; during a rotation the old and the new one
+//	ca.key    its key and the state of its rotation; on masters only
 //	tls.pem   this machine's key, certificate and the authority's: one file, so
 //	          that no crash can leave a key beside another key's certificate
 //
@@ -41,10 +41,12 @@ func (f Files) Identity() (*Identity, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.Dir, err)
 	}
+	id.files, id.caFile = &f, f.path("ca.crt")
 	return id, nil
 }
 
-// CA reads the authority with its key; fs.ErrNotExist means that there is none.
+// CA reads the authority with its key; fs.ErrNotExist means that there is none. The authority
+// stores the steps of its rotations in the same files.
 func (f Files) CA() (*CA, error) {
 	cert, err := f.read("ca.crt")
 	if err != nil {
@@ -58,19 +60,23 @@ func (f Files) CA() (*CA, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.Dir, err)
 	}
+	ca.files = &f
 	return ca, nil
 }
 
 // SaveCA writes the authority with its key.
-func (f Files) SaveCA(ca *CA) error {
-	key, err := ca.KeyPEM()
+func (f Files) SaveCA(ca *CA) error { return f.saveState(ca.state.Load()) }
+
+// saveState writes the key first: from the first rotation on, ca.crt is derived from it.
+func (f Files) saveState(s *caState) error {
+	key, err := s.encode()
 	if err != nil {
 		return err
 	}
 	if err := f.write("ca.key", key); err != nil {
 		return err
 	}
-	return f.write("ca.crt", ca.CertPEM())
+	return f.write("ca.crt", s.announced().bundle())
 }
 
 // SaveRoot writes the authority's certificate, on machines that do not have its key.

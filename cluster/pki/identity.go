@@ -21,25 +21,34 @@ var protocols = []string{"http/1.1"}
 
 // Identity is a certificate with its key, and the authority that it trusts. Its TLS configurations
 // follow Install: connections made after a renewal use the new certificate, nothing has to be
-// restarted. It may be used by any number of goroutines.
+// restarted. It learns of a rotation of the CA from the masters that it connects to. It may be used
+// by any number of goroutines.
 type Identity struct {
-	root    *x509.Certificate
+	trusted atomic.Pointer[trust]
 	current atomic.Pointer[tls.Certificate]
 	now     func() time.Time
+
+	files    *Files        // where Follow stores a new certificate; nil: nowhere
+	caFile   string        // see KeepTrustIn
+	ofMaster atomic.Bool   // see Follow
+	changing sync.Mutex    // serializes changes of trusted
+	learned  chan struct{} // wakes Renew
+	peers    peers
 
 	mu       sync.Mutex
 	verified map[[32]byte]bool // hashes of certificates whose chain has been checked
 }
 
 // NewIdentity returns an identity with a chain (leaf, then authority), the leaf's key and the
-// authority, all in PEM. An expired certificate is accepted: a machine may have one on its disk,
-// and its peers refuse it and say why.
+// authority, all in PEM. A certificate that has expired or whose CA is retired is accepted: a
+// machine may have one on its disk, and its peers refuse it and say why.
 func NewIdentity(chainPEM, keyPEM, caPEM []byte) (*Identity, error) {
 	roots, err := parseCerts(caPEM)
 	if err != nil {
 		return nil, fmt.Errorf("the CA certificate: %w", err)
 	}
-	i := &Identity{root: roots[0], now: time.Now, verified: map[[32]byte]bool{}}
+	i := &Identity{now: time.Now, learned: make(chan struct{}, 1), verified: map[[32]byte]bool{}}
+	i.trusted.Store(new(trustOf(roots)))
 	if err := i.Install(chainPEM, keyPEM); err != nil {
 		return nil, err
 	}
@@ -48,23 +57,32 @@ func NewIdentity(chainPEM, keyPEM, caPEM []byte) (*Identity, error) {
 
 // Install replaces the certificate and key.
 func (i *Identity) Install(chainPEM, keyPEM []byte) error {
+	install, err := i.prepare(chainPEM, keyPEM)
+	if err == nil {
+		install()
+	}
+	return err
+}
+
+// prepare checks a certificate and its key, and returns a function that installs them.
+func (i *Identity) prepare(chainPEM, keyPEM []byte) (install func(), err error) {
 	c, err := tls.X509KeyPair(chainPEM, keyPEM)
 	if err != nil {
-		return fmt.Errorf("the certificate and its key: %w", err)
+		return nil, fmt.Errorf("the certificate and its key: %w", err)
 	}
-	if c.Leaf == nil {
-		if c.Leaf, err = x509.ParseCertificate(c.Certificate[0]); err != nil {
-			return err
-		}
+	chain, err := parseCerts(chainPEM)
+	if err != nil {
+		return nil, err
 	}
-	if err := c.Leaf.CheckSignatureFrom(i.root); err != nil {
-		return explainRejection(err, c.Leaf, i.root, i.now())
+	c.Leaf = chain[0]
+	t := i.trustFor(chain)
+	if !t.signed(c.Leaf) && !t.retired(c.Leaf) {
+		return nil, explainRejection(x509.UnknownAuthorityError{Cert: c.Leaf}, c.Leaf, t, i.now())
 	}
 	if len(c.Certificate) == 1 {
-		c.Certificate = append(c.Certificate, i.root.Raw) // clients that pin the authority need it
+		c.Certificate = append(c.Certificate, t.roots[0].Raw) // clients that pin the authority need it
 	}
-	i.current.Store(&c)
-	return nil
+	return func() { i.learn(t); i.current.Store(&c) }, nil
 }
 
 // Name returns the certificate's name.
@@ -77,7 +95,7 @@ func (i *Identity) Role() string { return roleOf(i.current.Load().Leaf) }
 func (i *Identity) Expires() time.Time { return i.current.Load().Leaf.NotAfter }
 
 // CAHash returns the hash that tokens of this cluster pin.
-func (i *Identity) CAHash() string { return Hash(i.root) }
+func (i *Identity) CAHash() string { return Hash(i.trusted.Load().roots[0]) }
 
 func (i *Identity) base() *tls.Config {
 	return &tls.Config{
@@ -113,9 +131,9 @@ func (i *Identity) Authenticate(s tls.ConnectionState) (name, role string, err e
 	i.mu.Lock()
 	known := i.verified[key]
 	i.mu.Unlock()
-	// A verified chain stays valid, except for its dates.
-	if !known || now.After(leaf.NotAfter) || now.Before(leaf.NotBefore) {
-		if _, err := verify(s, i.root, x509.ExtKeyUsageClientAuth, now); err != nil {
+	// A verified chain stays valid, except for its dates and the retirement of its CA.
+	if !known || i.trusted.Load().retired(leaf) || now.After(leaf.NotAfter) || now.Before(leaf.NotBefore) {
+		if _, err := i.verifyPeer(s, x509.ExtKeyUsageClientAuth); err != nil {
 			return "", "", err
 		}
 		i.mu.Lock()
@@ -134,7 +152,7 @@ func (i *Identity) MutualTLS(roles ...string) *tls.Config {
 	c := i.base()
 	c.ClientAuth = tls.RequireAnyClientCert
 	c.VerifyConnection = func(s tls.ConnectionState) error {
-		leaf, err := verify(s, i.root, x509.ExtKeyUsageClientAuth, i.now())
+		leaf, err := i.verifyPeer(s, x509.ExtKeyUsageClientAuth)
 		if err != nil {
 			return err
 		}
@@ -152,7 +170,7 @@ func (i *Identity) MutualTLS(roles ...string) *tls.Config {
 func (i *Identity) PeerTLS() *tls.Config {
 	c := i.MutualTLS(RoleMaster)
 	check := func(s tls.ConnectionState) error {
-		leaf, err := verify(s, i.root, x509.ExtKeyUsageServerAuth, i.now())
+		leaf, err := i.verifyPeer(s, x509.ExtKeyUsageServerAuth)
 		if err != nil {
 			return err
 		}
@@ -160,6 +178,18 @@ func (i *Identity) PeerTLS() *tls.Config {
 	}
 	c.InsecureSkipVerify = true // VerifyConnection does it, by role instead of host name
 	c.VerifyConnection = check  // masters' certificates are valid for both sides
+	server := c.Clone()
+	c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		own := server.Clone()
+		own.VerifyConnection = func(s tls.ConnectionState) error {
+			err := check(s)
+			if err == nil {
+				i.peers.add(hello.Conn, s.PeerCertificates[0])
+			}
+			return err
+		}
+		return own, nil
+	}
 	return c
 }
 
@@ -170,7 +200,7 @@ func (i *Identity) ClientTLS(role, name string) *tls.Config {
 	c := i.base()
 	c.InsecureSkipVerify = true // VerifyConnection does it, by role instead of host name
 	c.VerifyConnection = func(s tls.ConnectionState) error {
-		leaf, err := verify(s, i.root, x509.ExtKeyUsageServerAuth, i.now())
+		leaf, err := i.verifyPeer(s, x509.ExtKeyUsageServerAuth)
 		if err != nil {
 			return err
 		}
@@ -189,18 +219,20 @@ func renewAt(c *x509.Certificate) time.Time {
 const renewalEvery = 10 * time.Minute
 
 // Renew requests a new certificate with a new key whenever two thirds of the old one's life are
-// over, installs it and passes it to keep, which stores it. It returns when ctx ends. A failed
-// attempt is passed to failed and repeated after a minute, then more slowly, up to an hour.
+// over or the CA is being rotated, passes it to keep, which stores it, and installs it. It returns
+// when ctx ends. A failed attempt is passed to failed and repeated after a minute, then more slowly,
+// up to an hour. During a rotation it is repeated after a second, up to a minute.
 func (i *Identity) Renew(ctx context.Context, addresses []string, ask func(ctx context.Context, csrPEM []byte) (chainPEM []byte, err error), keep func(chainPEM, keyPEM []byte) error, failed func(error)) error {
 	delays := backoff.ExponentialBackOff{InitialInterval: time.Minute, Multiplier: 2, MaxInterval: time.Hour}
+	hurried := backoff.ExponentialBackOff{InitialInterval: time.Second, Multiplier: 2, MaxInterval: time.Minute}
 	due := i.renewalDue()
 	for {
 		wait := due.Sub(i.now())
 		if i.now().Before(i.current.Load().Leaf.NotBefore) {
 			wait = 0 // it was issued by a clock that was ahead
 		}
-		if wait > 0 {
-			if err := sleep(ctx, min(wait, renewalEvery)); err != nil {
+		if wait > 0 && !i.Outdated() {
+			if err := i.sleep(ctx, min(wait, renewalEvery)); err != nil {
 				return err
 			}
 			continue
@@ -211,22 +243,35 @@ func (i *Identity) Renew(ctx context.Context, addresses []string, ask func(ctx c
 			}
 			failed(fmt.Errorf("renewing the certificate of %q, which expires at %s: %w", i.Name(), i.Expires().UTC().Format(time.RFC3339), err))
 			delay := delays.NextBackOff()
-			if err := sleep(ctx, delay+rand.N(delay/4)); err != nil {
+			if i.Outdated() {
+				delay = hurried.NextBackOff()
+			}
+			if err := i.sleep(ctx, delay+rand.N(delay/4)); err != nil {
 				return err
 			}
 			continue
+		}
+		if i.Outdated() { // the master that answered has not switched to the new CA yet
+			if err := i.sleep(ctx, hurried.NextBackOff()); err != nil {
+				return err
+			}
+		} else {
+			hurried.Reset()
 		}
 		delays.Reset()
 		due = i.renewalDue()
 	}
 }
 
-func sleep(ctx context.Context, d time.Duration) error {
+// sleep waits for a duration, or until the identity learns of a step of a rotation.
+func (i *Identity) sleep(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
+	case <-i.learned:
+		return nil
 	case <-t.C:
 		return nil
 	}
@@ -255,8 +300,14 @@ func (i *Identity) renew(ctx context.Context, addresses []string, ask func(conte
 	if certs[0].Subject.CommonName != i.Name() || roleOf(certs[0]) != i.Role() {
 		return errors.New("the new certificate has another name or role")
 	}
-	if err := i.Install(chain, key); err != nil {
+	install, err := i.prepare(chain, key)
+	if err != nil {
 		return err
 	}
-	return keep(chain, key)
+	// The masters retire a CA when they see the new certificate, so it must be on the disk by then.
+	// A certificate that is about to expire is replaced in any case.
+	if err = keep(chain, key); err == nil || !i.Outdated() || i.now().After(renewAt(i.Leaf())) {
+		install()
+	}
+	return err
 }

@@ -85,7 +85,8 @@ func TestMutualTLS(t *testing.T) {
 	admin := testIdentity(t, ca, "ann", "admin")
 	other := testIdentity(t, testCA(t, "b", at(start)), "m1", RoleMaster)
 	later := func(id *Identity, d time.Duration) *Identity {
-		c := &Identity{root: id.root, now: at(start.Add(d)), verified: map[[32]byte]bool{}}
+		c := &Identity{now: at(start.Add(d)), verified: map[[32]byte]bool{}}
+		c.trusted.Store(id.trusted.Load())
 		c.current.Store(id.current.Load())
 		return c
 	}

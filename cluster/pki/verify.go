@@ -1,6 +1,7 @@
 package pki
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -43,26 +44,54 @@ func (p *Problem) Remote(machine string) string {
 // Unwrap returns the error of crypto/x509.
 func (p *Problem) Unwrap() error { return p.cause }
 
-// verify checks a peer's chain against an authority and returns its leaf.
-func verify(state tls.ConnectionState, root *x509.Certificate, usage x509.ExtKeyUsage, now time.Time) (*x509.Certificate, error) {
+// verify checks a peer's chain against the trusted CAs and returns its leaf.
+func verify(state tls.ConnectionState, t trust, usage x509.ExtKeyUsage, now time.Time) (*x509.Certificate, error) {
 	if len(state.PeerCertificates) == 0 {
 		return nil, &Problem{Message: "the other side showed no certificate"}
 	}
 	leaf := state.PeerCertificates[0]
 	pool := x509.NewCertPool()
-	pool.AddCert(root)
+	for _, root := range t.roots {
+		pool.AddCert(root)
+	}
 	_, err := leaf.Verify(x509.VerifyOptions{Roots: pool, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}})
 	if err != nil {
-		return nil, explainRejection(err, leaf, root, now)
+		return nil, explainRejection(err, leaf, t, now)
 	}
 	return leaf, nil
 }
 
-func explainRejection(err error, leaf, root *x509.Certificate, now time.Time) error {
+// retiredProblem returns the problem of a certificate whose CA has been retired.
+func retiredProblem(leaf *x509.Certificate) *Problem {
+	p := &Problem{Message: fmt.Sprintf("the certificate of %s %q was issued by a CA that has been retired", roleOf(leaf), leaf.Subject.CommonName)}
+	switch {
+	case roleOf(leaf) == RoleMaster:
+		p.Hint = "that master has missed a rotation: if it is a member, copy pki/ca.key from another master and restart it"
+	case roleOf(leaf) == RoleNode:
+		p.Hint = "delete pki/tls.pem in the node's data directory, and join with a new token: berth token create --role node --name " + leaf.Subject.CommonName
+	case byProvider(leaf):
+		p.Hint = "log in again with berth login --oidc"
+	default:
+		p.Hint = "log in with a new token (berth login); if no administrator is left, run berth login --local on a master"
+	}
+	return p
+}
+
+func explainRejection(err error, leaf *x509.Certificate, t trust, now time.Time) error {
+	root := cmp.Or(t.issuerOf(leaf), t.newest())
 	who := fmt.Sprintf("the certificate of %s %q", roleOf(leaf), leaf.Subject.CommonName)
 	stamp := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	// Whose it is comes first: a foreign certificate that has also expired is foreign.
-	if leaf.CheckSignatureFrom(root) != nil {
+	switch {
+	case t.retired(leaf):
+		return retiredProblem(leaf)
+	case leaf.Issuer.CommonName == root.Subject.CommonName && GenerationOf(leaf) > generation(root):
+		return &Problem{
+			Message: who + " was issued by a newer CA of this cluster, and the machine that checks it has missed the rotation",
+			Hint:    "log in or join again with a new token; on a master, copy pki/ca.key from another master and restart it",
+			cause:   err,
+		}
+	case leaf.CheckSignatureFrom(root) != nil:
 		return &Problem{
 			Message: who + " was issued by another cluster's CA (" + leaf.Issuer.CommonName + ", not " + root.Subject.CommonName + ")",
 			Hint:    "check that the address, the certificate files and the context belong to the same cluster",
@@ -123,7 +152,7 @@ func checkPeer(leaf *x509.Certificate, wantRole, wantName string) error {
 }
 
 // PinnedTLS returns the configuration for a connection to a master with nothing but a token: the
-// chain that the master sends must end in the authority that the token pins.
+// chain that the master sends must end in the authority that the token pins, or in its successor.
 func PinnedTLS(t Token) *tls.Config { return pinnedTLS(t, time.Now) }
 
 func pinnedTLS(t Token, now func() time.Time) *tls.Config {
@@ -136,7 +165,7 @@ func pinnedTLS(t Token, now func() time.Time) *tls.Config {
 		VerifyConnection: func(s tls.ConnectionState) error {
 			for _, c := range s.PeerCertificates {
 				if c.IsCA && Hash(c) == t.CAHash {
-					leaf, err := verify(s, c, x509.ExtKeyUsageServerAuth, now())
+					leaf, err := verify(s, trustOf([]*x509.Certificate{c}).follow(s.PeerCertificates), x509.ExtKeyUsageServerAuth, now())
 					if err != nil {
 						return err
 					}
@@ -145,7 +174,7 @@ func pinnedTLS(t Token, now func() time.Time) *tls.Config {
 			}
 			return &Problem{
 				Message: "the master is not of the cluster that the token was made for",
-				Hint:    "check the address and the token",
+				Hint:    "check the address and the token; a token or pin also stops working after two rotations of the CA",
 			}
 		},
 	}
