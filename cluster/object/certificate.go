@@ -14,6 +14,8 @@ type CertificateSpec struct {
 	Login   string    `json:"login,omitempty"`   // login of an identity provider that it was issued for
 	Renews  string    `json:"renews,omitempty"`  // serial number of the certificate that it renews
 	Comment string    `json:"comment,omitempty"` // that of the token
+	// Generation is that of the CA that issued it: the number of rotations before.
+	Generation int `json:"generation,omitempty" older:"omit"`
 	// Revoked is since when the certificate is refused.
 	Revoked time.Time `json:"revoked,omitzero"`
 	// PEM is the certificate itself, in a request that makes it known; it is not kept.

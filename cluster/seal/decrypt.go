@@ -46,12 +46,21 @@ func (k *Keyring) open(c object.Ciphertext, of object.Ref) ([]byte, error) {
 	if err := c.Scope.Allows(of); err != nil {
 		return nil, err
 	}
+	var identities []age.Identity
+	k.mu.RLock()
+	for _, pair := range k.pairs {
+		identities = append(identities, oneRecipient{pair})
+	}
+	k.mu.RUnlock()
 	var payload []byte
-	r, err := age.Decrypt(bytes.NewReader(c.Payload), oneRecipient{k.identity})
+	r, err := age.Decrypt(bytes.NewReader(c.Payload), identities...)
 	if err == nil {
 		payload, err = io.ReadAll(r)
 	}
 	plain, bound := bytes.CutPrefix(payload, []byte(c.Scope.String()+"\n"))
+	if err != nil && k.isRetired(rootPair) {
+		return nil, errors.New("cannot be decrypted: the ciphertext was made with a public key that has been retired, or was edited. Encrypt the value again with the key that berth secret public-key prints")
+	}
 	if err != nil || !bound {
 		return nil, errors.New("cannot be decrypted: the ciphertext was edited, or made with another key. Encrypt the value again with the key that berth secret public-key prints")
 	}

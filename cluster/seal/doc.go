@@ -9,4 +9,7 @@
 //
 // A cluster also has a PublicKey, with which people encrypt the values that they commit. The masters
 // decrypt these when they make and apply a plan, and store them like any other value.
+//
+// A rotation replaces the key that encrypts, and on request the key pair; see Keyring.Advance. The root
+// key never changes, so digests and the seals of saved plans stay valid.
 package seal

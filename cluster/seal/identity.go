@@ -9,10 +9,9 @@ import (
 	"filippo.io/age"
 )
 
-// identityOf derives the private key of a cluster from its root key. Every keyring has a root key, and
-// no rotation changes it, so nothing has to be stored, shared between masters or migrated.
-func identityOf(root []byte) (*age.X25519Identity, error) {
-	key, err := hkdf.Key(sha256.New, root, nil, "berth age identity", 32)
+// identityOf derives a private key from a seed. The seed of a cluster's first key pair is its root key.
+func identityOf(seed []byte) (*age.X25519Identity, error) {
+	key, err := hkdf.Key(sha256.New, seed, nil, "berth age identity", 32)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package seal
 
 import (
+	"cmp"
 	"crypto/cipher"
 	"crypto/hkdf"
 	"crypto/rand"
@@ -24,23 +25,27 @@ import (
 const file = "keyring.json"
 
 // Keyring holds the keys of one cluster: those that encrypt data keys, of which the primary
-// encrypts and all decrypt, and a root key for digests, signatures and the public key. It may be used
-// by any number of goroutines.
+// encrypts and all decrypt, key pairs for the secrets in repositories, and a root key for digests
+// and signatures. It may be used by any number of goroutines.
 type Keyring struct {
 	dir string
 
-	mu   sync.RWMutex
-	ring ring
-	keys map[string]cipher.AEAD // by id
+	mu    sync.RWMutex
+	ring  ring
+	keys  map[string]cipher.AEAD         // by id
+	pairs map[string]*age.X25519Identity // by id
+	// lingering has the keys that were retired within the last lingerTime, by id.
+	lingering map[string]cipher.AEAD
 	// derived from ring.Root, which never changes: digests have to stay comparable
 	digest, sign []byte
-	identity     *age.X25519Identity
+
+	writes sync.RWMutex // held for reading from Admit until the proposal ends
 }
 
 // ringFormat is the newest format of keyrings that this program reads. To add a field to ring,
 // raise it, write it to Format where the field is set, and set the field only when all masters know
 // that format: older masters would drop it when they rewrite the file.
-const ringFormat = 1
+const ringFormat = 2
 
 // ring is the file's content.
 type ring struct {
@@ -49,6 +54,11 @@ type ring struct {
 	Root    []byte   `json:"root"`
 	Primary string   `json:"primary"`
 	Keys    []keyRow `json:"keys"`
+
+	// The following fields are of format 2.
+	progress
+	Pairs   []keyRow `json:"pairs,omitempty"`   // the seeds of the key pairs besides rootPair
+	Retired []string `json:"retired,omitempty"` // the IDs of deleted keys and key pairs, sorted; no merge brings them back
 }
 
 type keyRow struct {
@@ -151,7 +161,8 @@ func (k *Keyring) Promote(id string) error {
 	return k.replace(next)
 }
 
-// Merge adds the keys of another master's exported keyring, and uses its primary key.
+// Merge adds the keys of another master's exported keyring and deletes those that it has retired. It
+// uses the other's primary key, unless this keyring is at a later step of a rotation.
 func (k *Keyring) Merge(exported []byte) error {
 	o, err := parse(exported)
 	if err != nil {
@@ -162,15 +173,7 @@ func (k *Keyring) Merge(exported []byte) error {
 	if o.ring.Cluster != k.ring.Cluster || string(o.ring.Root) != string(k.ring.Root) {
 		return object.Errorf(object.CodeInvalid, object.Ref{}, "the keyring to merge belongs to cluster %s, this one to %s", o.ring.Cluster, k.ring.Cluster)
 	}
-	next := k.ring
-	next.Primary = o.ring.Primary
-	next.Keys = slices.Clone(k.ring.Keys)
-	for _, row := range o.ring.Keys {
-		if _, ok := k.keys[row.ID]; !ok {
-			next.Keys = append(next.Keys, row)
-		}
-	}
-	return k.replace(next)
+	return k.replace(k.ring.merged(o.ring))
 }
 
 // replace writes a new ring, then uses it; the caller holds mu.
@@ -182,7 +185,8 @@ func (k *Keyring) replace(next ring) error {
 	if err := n.save(); err != nil {
 		return err
 	}
-	k.ring, k.keys = n.ring, n.keys
+	k.linger(n.keys)
+	k.ring, k.keys, k.pairs = n.ring, n.keys, n.pairs
 	return nil
 }
 
@@ -223,10 +227,19 @@ func (k *Keyring) load(r ring) error {
 	if k.sign, err = hkdf.Key(sha256.New, r.Root, nil, "berth seal of a plan", 32); err != nil {
 		return err
 	}
-	if k.identity, err = identityOf(r.Root); err != nil {
-		return err
+	pairs := map[string]*age.X25519Identity{}
+	for _, row := range append([]keyRow{{ID: rootPair, Key: r.Root}}, r.Pairs...) {
+		if slices.Contains(r.Retired, row.ID) {
+			continue
+		}
+		if pairs[row.ID], err = identityOf(row.Key); err != nil {
+			return err
+		}
 	}
-	k.ring, k.keys = r, keys
+	if pairs[cmp.Or(r.Pair, rootPair)] == nil {
+		return fmt.Errorf("the key pair %q is missing", cmp.Or(r.Pair, rootPair))
+	}
+	k.ring, k.keys, k.pairs = r, keys, pairs
 	return nil
 }
 

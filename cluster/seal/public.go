@@ -2,6 +2,7 @@ package seal
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -25,8 +26,12 @@ const publicKeyStart = "berth-public-key:"
 
 var publicKeyForm = regexp.MustCompile(`^` + publicKeyStart + `([0-9a-f]{16}):(age1\w+)$`)
 
-// PublicKey returns the cluster's public key. It is derived from the root key, so it never changes.
-func (k *Keyring) PublicKey() PublicKey { return PublicKey{k.Cluster(), k.identity.Recipient()} }
+// PublicKey returns the cluster's public key. It changes only in a rotation that asks for it.
+func (k *Keyring) PublicKey() PublicKey {
+	k.mu.RLock()
+	defer k.mu.RUnlock()
+	return PublicKey{k.ring.Cluster, k.pairs[cmp.Or(k.ring.Pair, rootPair)].Recipient()}
+}
 
 // ParsePublicKey reads what String returns. Empty lines and lines that begin with # are ignored. Errors
 // do not quote the text, which may be a secret that was passed by mistake.

@@ -29,24 +29,32 @@ func (k *Keyring) Seal(secret object.Ref, key, plaintext string) (object.Sensiti
 	if err := RefuseCiphertext(secret, key, plaintext); err != nil {
 		return object.Sensitive{}, err
 	}
+	record, err := k.encrypt(secret, key, plaintext)
+	if err != nil {
+		return object.Sensitive{}, err
+	}
+	return object.Sensitive{Sealed: record, Digest: k.Digest(plaintext)}, nil
+}
+
+// encrypt returns the record of a value under the primary key.
+func (k *Keyring) encrypt(secret object.Ref, key, plaintext string) ([]byte, error) {
 	k.mu.RLock()
 	primary, kek := k.ring.Primary, k.keys[k.ring.Primary]
 	k.mu.RUnlock()
 	id, err := hex.DecodeString(primary)
 	if err != nil {
-		return object.Sensitive{}, err
+		return nil, err
 	}
 	dataKey := random(dataKeySize)
 	dek, err := newAEAD(dataKey)
 	if err != nil {
-		return object.Sensitive{}, err
+		return nil, err
 	}
 	bound := binding(secret, key)
 	record := slices.Grow([]byte{version}, headSize+overhead+len(plaintext))
 	record = append(record, id...)
 	record = kek.Seal(record, nil, dataKey, bound)
-	record = dek.Seal(record, nil, []byte(plaintext), bound)
-	return object.Sensitive{Sealed: record, Digest: k.Digest(plaintext)}, nil
+	return dek.Seal(record, nil, []byte(plaintext), bound), nil
 }
 
 // Reveal decrypts the result of Seal for the same secret and key. CodeInvalid: it was made for
@@ -57,9 +65,10 @@ func (k *Keyring) Reveal(secret object.Ref, key string, s object.Sensitive) (str
 		return "", object.Errorf(object.CodeInvalid, secret, "the encrypted value of key %q is cut off or of an unknown version", key)
 	}
 	id := hex.EncodeToString(r[1 : 1+idSize])
-	k.mu.RLock()
-	kek := k.keys[id]
-	k.mu.RUnlock()
+	kek := k.decrypter(id)
+	if kek == nil && k.isRetired(id) {
+		return "", errRetired(secret, key, id)
+	}
 	if kek == nil {
 		e := object.Errorf(object.CodeUnavailable, secret, "the value of key %q is encrypted by key %s, which this master's keyring lacks", key, id)
 		e.Hint = "Copy keyring.json from another master and restart this one."

@@ -101,7 +101,7 @@ func (s *Service) decryptFormer(req *object.ApplyRequest, at object.SecretAt) (s
 	if i < 0 {
 		return "", false, nil
 	}
-	text, err := s.Keys.Reveal(at.Ref, at.Key, req.Sealed[i].Value)
+	text, err := s.Keys.RevealSaved(at.Ref, at.Key, req.Sealed[i].Value)
 	return text, err == nil, err
 }
 
