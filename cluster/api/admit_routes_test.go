@@ -120,7 +120,8 @@ func columnsOf(method, path string) (columns []string, reason string) {
 		return nil, "it writes nothing that its caller chooses"
 	case "POST /v1/join", "POST /v1/login", "POST /v1/renew", "POST /v1/tokens", "POST /v1/certificates", "POST /v1/namespaces/{namespace}/pods/{name}/certificate":
 		return nil, credentials
-	case "POST /v1/masters", "DELETE /v1/masters/{name}", "PUT /v1/keyring", "POST /v1/keyring/rotate":
+	case "POST /v1/masters", "DELETE /v1/masters/{name}", "PUT /v1/keyring", "POST /v1/keyring/rotate",
+		"POST /v1/rotations/ca", "PUT /v1/rotations/ca", "POST /v1/rotations/keyring", "PUT /v1/rotations/keyring":
 		return nil, membership
 	case "POST /v1/nodes/{name}/report":
 		return nil, "a node reports facts, which no rule may refuse"

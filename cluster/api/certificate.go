@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"strconv"
@@ -31,7 +32,7 @@ func (s *Server) certificateRoutes() {
 func newRecord(leaf *x509.Certificate) *object.Certificate {
 	return &object.Certificate{
 		Meta: object.Meta{Kind: object.KindCertificate, Name: pki.Serial(leaf)},
-		Spec: object.CertificateSpec{Holder: leaf.Subject.CommonName, Role: object.Role(pki.RoleOf(leaf)), Login: loginOf(leaf), Issued: pki.IssuedAt(leaf).UTC(), Expires: leaf.NotAfter.UTC()},
+		Spec: object.CertificateSpec{Holder: leaf.Subject.CommonName, Role: object.Role(pki.RoleOf(leaf)), Login: loginOf(leaf), Issued: pki.IssuedAt(leaf).UTC(), Expires: leaf.NotAfter.UTC(), Generation: pki.GenerationOf(leaf)},
 	}
 }
 
@@ -98,6 +99,9 @@ func (s *Server) recordRenewal(ctx context.Context, old *x509.Certificate, r *ob
 // since the authority's signature is proof enough.
 func (s *Server) postCertificate(ctx context.Context, r object.Certificate) (*answer[object.Written], error) {
 	certs, err := s.CA.Issued([]byte(r.Spec.PEM))
+	if retired := new(pki.Problem); errors.As(err, &retired) {
+		return nil, object.Errorf(object.CodeForbidden, object.Ref{}, "%w", err)
+	}
 	if err != nil {
 		return nil, object.Errorf(object.CodeInvalid, object.Ref{}, "spec.pem: %w", err)
 	}

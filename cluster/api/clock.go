@@ -3,8 +3,6 @@ package api
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"net/http"
@@ -192,13 +190,8 @@ func (c *clocks) tlsIgnoringDates(name string) *tls.Config {
 		MinVersion:         tls.VersionTLS13,
 		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection does it, but for the dates
 		VerifyConnection: func(s tls.ConnectionState) error {
-			block, _ := pem.Decode(c.CA.CertPEM())
-			root, err := x509.ParseCertificate(block.Bytes)
-			if err != nil {
-				return err
-			}
 			leaf := s.PeerCertificates[0]
-			if err := leaf.CheckSignatureFrom(root); err != nil {
+			if _, err := c.CA.Issued(pki.EncodeCertificate(leaf)); err != nil {
 				return err
 			}
 			if !slices.Equal(leaf.Subject.Organization, []string{pki.RoleMaster}) || leaf.Subject.CommonName != name {

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"io"
@@ -10,15 +9,27 @@ import (
 
 	"github.com/berthdev/berth/cluster/api/internal/serve"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/pki"
 )
 
 type rotation struct {
 	Primary string `json:"primary"` // id of the key that encrypts from now on
 }
 
-// postRotation gives the cluster a new encryption key. Every other master must have it before it is
-// used, or could not decrypt what follows.
+// postRotation gives the cluster a new encryption key, and keeps the old ones.
 func (s *Server) postRotation(ctx context.Context, _ *noInput) (*answer[rotation], error) {
+	if s.mayRotate() != nil {
+		return s.addKey(ctx)
+	}
+	if err := s.rotate(ctx, rotatingKeyring{s}, object.RotationRequest{Target: s.Keys.Stage().Generation + 1, KeepOldKeys: true}); err != nil {
+		return nil, err
+	}
+	return &answer[rotation]{Body: rotation{Primary: s.Keys.Primary()}}, nil
+}
+
+// addKey is the rotation that masters of older formats know. Every other master must have the key before
+// it is used, or could not decrypt what follows.
+func (s *Server) addKey(ctx context.Context) (*answer[rotation], error) {
 	id, err := s.Keys.Prepare()
 	if err != nil {
 		return nil, err
@@ -68,28 +79,22 @@ func (s *Server) shareKeys(ctx context.Context) error {
 // keysTime is how long a master may take to accept keys.
 const keysTime = 10 * time.Second
 
-// sendKeys sends an exported keyring to a master.
+// sendKeys sends an exported keyring to a master, and the CA if it has ever been rotated.
 func (s *Server) sendKeys(ctx context.Context, m object.Master, ring []byte) error {
 	if m.Name == s.Name {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, keysTime)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodPut, "https://"+m.API+"/v1/keyring", bytes.NewReader(ring))
-	if err != nil {
-		return err
+	_, err := s.putToMaster(ctx, m, "/v1/keyring", ring)
+	if at := s.CA.Stage(); err == nil && (at.Generation > 0 || at.Phase != pki.Stable) {
+		var ca []byte
+		if ca, err = s.CA.KeyPEM(); err == nil {
+			_, err = s.exchange(ctx, rotatingCA{s}, m, ca)
+		}
 	}
-	r.Header.Set("Content-Type", "application/json")
-	resp, err := s.transport(object.RoleMaster, m.Name).RoundTrip(r)
 	if err != nil {
 		e := object.Errorf(object.CodeUnavailable, object.Ref{}, "master %s did not accept the keys that encrypt secrets: %w", m.Name, err)
 		e.Hint = "All masters must be running to rotate keys; remove those that will not come back."
 		return e
-	}
-	defer resp.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, smallBody))
-	if err != nil || resp.StatusCode >= 300 {
-		return object.Errorf(object.CodeUnavailable, object.Ref{}, "master %s did not accept the keys that encrypt secrets: %s %s", m.Name, resp.Status, bytes.TrimSpace(answer))
 	}
 	return nil
 }

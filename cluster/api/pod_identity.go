@@ -48,7 +48,7 @@ func (s *Server) postPodCertificate(ctx context.Context, in *podCertificateInput
 		e.Hint = "Write identity = true in its pod block."
 		return nil, e
 	}
-	out, _, err := s.issue(req.CSR, grant{name: p.Name, role: object.RoleUser, login: caller.PodLogin(p), most: podLifetime})
+	out, _, err := s.issue(ctx, req.CSR, grant{name: p.Name, role: object.RoleUser, login: caller.PodLogin(p), most: podLifetime})
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package client
 import (
 	"os"
 	"sync"
+	"time"
 
 	"github.com/berthdev/berth/cluster/pki"
 )
@@ -16,6 +17,9 @@ type certificateFiles struct {
 	mu       sync.Mutex
 	read     os.FileInfo // of cert, before it was read
 	replaced int         // number of certificates after the first
+
+	renewing sync.Mutex // held by followRotation
+	failed   time.Time  // when that last failed
 }
 
 // current returns how many certificates have replaced the first one. It reads the files again if

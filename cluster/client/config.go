@@ -197,7 +197,10 @@ func (x Context) load(dir string, c *Config) error {
 	if err != nil {
 		return object.Errorf(object.CodeInvalid, object.Ref{}, "the client's certificate: %w", fmt.Errorf("%s: %w", x.Cert, err))
 	}
-	c.TLS, c.Authority = id.ClientTLS(pki.RoleMaster, ""), id.CAHash()
+	if info, err := os.Stat(files[2]); err == nil && info.Mode().Perm()&0o200 != 0 && ownFile(info) {
+		id.KeepTrustIn(files[2])
+	}
+	c.TLS, c.Authority = id.ClientTLS(pki.RoleMaster, ""), id.Origin()
 	c.Certificate = newCertificate(b[0], b[2], files[0], files[1])
 	c.files = &certificateFiles{identity: id, cert: files[0], key: files[1], read: before}
 	return nil

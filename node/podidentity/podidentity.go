@@ -75,3 +75,8 @@ func (Issuer) Locate(files map[string]string, masters []string) (map[string]stri
 	out[configFile] = string(config) + "\n"
 	return out, nil
 }
+
+// TrustVersion returns the version of the trusted CAs in the files; see pki.TrustVersion.
+func (Issuer) TrustVersion(files map[string]string) int {
+	return pki.TrustVersion([]byte(files[caFile]))
+}

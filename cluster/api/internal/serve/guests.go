@@ -68,10 +68,11 @@ func newGuests(l net.Listener, ended <-chan struct{}) *guests {
 // guest is a connection that may not have been authenticated yet.
 type guest struct {
 	net.Conn
-	of    *guests
-	since time.Time   // when it was opened, or a request began or ended
-	busy  bool        // with a request
-	left  atomic.Bool // it is authenticated or closed
+	of     *guests
+	opened time.Time
+	since  time.Time   // when it was opened, or a request began or ended
+	busy   bool        // with a request
+	left   atomic.Bool // it is authenticated or closed
 }
 
 // Accept implements net.Listener. It waits while there are too many guests.
@@ -88,7 +89,7 @@ func (g *guests) Accept() (net.Conn, error) {
 			return nil, net.ErrClosed
 		}
 	}
-	x := &guest{Conn: c, of: g, since: time.Now()}
+	x := &guest{Conn: c, of: g, opened: time.Now(), since: time.Now()}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.open[x] = true
@@ -162,6 +163,14 @@ type guestKey struct{}
 // connected adds a connection to the contexts of its requests, as http.Server.ConnContext.
 func connected(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, guestKey{}, guestOf(c))
+}
+
+// Opened returns when the connection of a request was accepted; zero in tests that have none.
+func Opened(ctx context.Context) time.Time {
+	if x, _ := ctx.Value(guestKey{}).(*guest); x != nil {
+		return x.opened
+	}
+	return time.Time{}
 }
 
 // MarkAuthenticated records that a client was authenticated on the connection of a request.

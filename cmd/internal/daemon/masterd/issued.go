@@ -70,6 +70,11 @@ func (c *Config) registerIssued(ctx context.Context, log *slog.Logger, identity 
 				log.Debug("cannot register a certificate yet", "file", file, "error", err)
 			}
 		}
+		if version := pki.TrustVersion(identity.TrustedPEM()); version > 1 {
+			if err := c.followWithAdmin(ctx, version); err != nil {
+				log.Debug("cannot renew the first administrator's certificate yet", "error", err)
+			}
+		}
 		select {
 		case <-ctx.Done():
 			t.Stop()
@@ -77,4 +82,34 @@ func (c *Config) registerIssued(ctx context.Context, log *slog.Logger, identity 
 		case <-t.C:
 		}
 	}
+}
+
+// followWithAdmin takes the client configuration that Found has created through a rotation of the CA,
+// unless it has the version of the trusted CAs already. It is often unused, and the rotation would wait
+// for it forever.
+func (c *Config) followWithAdmin(ctx context.Context, version int) error {
+	files := pki.Files{Dir: filepath.Join(c.Data, "admin")}
+	if !files.Joined() {
+		return nil
+	}
+	admin, err := files.Identity()
+	if err != nil || time.Now().After(admin.Expires()) {
+		return err
+	}
+	if pki.TrustVersion(admin.TrustedPEM()) >= version && !admin.Outdated() {
+		return nil
+	}
+	env := map[string]string{"BERTH_CONFIG": filepath.Join(files.Dir, "config"), "BERTH_ADDR": daemon.OnHost(c.Advertise, c.Listen)}
+	config, err := client.Load("", func(name string) string { return env[name] })
+	if err != nil {
+		return err
+	}
+	config.Patience = -1
+	cl, err := client.New(config)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	_, err = cl.CA(ctx) // with any request a client follows a rotation
+	return err
 }
