@@ -16,6 +16,8 @@ import (
 type CertCmd struct {
 	List   CertListCmd   `cmd:"" default:"withargs" help:"List the valid certificates."`
 	Revoke CertRevokeCmd `cmd:"" help:"Revoke one certificate, or all certificates issued to a name."`
+
+	RotateCA CertRotateCACmd `cmd:"" name:"rotate-ca" help:"Replace the cluster's CA and all certificates, and retire the old CA."`
 }
 
 // CertListCmd is `berth cert list`.
@@ -91,6 +93,7 @@ func (c *CertListCmd) Run(s *cli.Session) error {
 		}
 		rows = append(rows, row)
 	}
+	defer noteCA(s, cl)
 	return s.Table(rows...)
 }
 

@@ -57,15 +57,24 @@ func clusterAt(file client.File, names, addresses []string) string {
 	return ""
 }
 
-// offeredPin returns the unverified pin of the CA that a master presents. It ends the handshake
-// there, so it sends no request.
+// offeredPin returns the unverified pin of the CA that a master presents.
 func offeredPin(s *cli.Session, addresses []string) (string, error) {
-	offered := make(chan string, 1)
+	state, err := handshake(s, addresses)
+	if err != nil {
+		return "", err
+	}
+	return pinsOf(state)[0], nil
+}
+
+// handshake returns the unverified certificates of a master, among which is a CA. It ends the handshake
+// there, so it sends no request.
+func handshake(s *cli.Session, addresses []string) (tls.ConnectionState, error) {
+	offered := make(chan tls.ConnectionState, 1)
 	config := pki.PinnedTLS(pki.Token{})
 	config.VerifyConnection = func(state tls.ConnectionState) error {
-		if pins := pinsOf(state); len(pins) > 0 {
+		if len(pinsOf(state)) > 0 {
 			select {
-			case offered <- pins[0]:
+			case offered <- state:
 			default:
 			}
 		}
@@ -73,15 +82,15 @@ func offeredPin(s *cli.Session, addresses []string) (string, error) {
 	}
 	cl, err := client.New(client.Config{Addrs: addresses, TLS: config, Patience: -1})
 	if err != nil {
-		return "", err
+		return tls.ConnectionState{}, err
 	}
 	defer cl.Close()
 	_, err = cl.LoginProviders(s.Ctx)
 	select {
-	case pin := <-offered:
-		return pin, nil
+	case state := <-offered:
+		return state, nil
 	default:
-		return "", err
+		return tls.ConnectionState{}, err
 	}
 }
 
@@ -129,4 +138,23 @@ func pinnedTLS(pin string) *tls.Config {
 		return verify(state)
 	}
 	return config
+}
+
+// sameCluster returns a function that reports whether a cluster of the client configuration is the one with a
+// pin. A rotation of the CA may lie between that pin and the stored one. Therefore, the cluster that the flags
+// select also matches if a master at its stored addresses has a certificate that is valid under both pins.
+func sameCluster(s *cli.Session, file client.File, pin string) func(name string) bool {
+	names := append([]string{file.Current}, slices.Sorted(maps.Keys(file.Clusters))...)
+	selected := cmp.Or(s.Flags.Cluster, file.Current)
+	if s.Flags.Address != "" && s.Flags.Cluster == "" {
+		selected = clusterAt(file, names, client.Addresses(s.Flags.Address))
+	}
+	return func(name string) bool {
+		stored := storedPin(s, name)
+		if stored == pin || stored == "" || name != selected {
+			return stored == pin
+		}
+		state, err := handshake(s, file.Clusters[name].Addresses)
+		return err == nil && pinnedTLS(pin).VerifyConnection(state) == nil && pinnedTLS(stored).VerifyConnection(state) == nil
+	}
 }
