@@ -59,6 +59,13 @@ var actions = map[string]action{
 
 	"DELETE /v1/certificates/{name}": {name: "cert revoke"},
 
+	"POST /v1/rotations/ca":      {name: "cert rotate-ca"},
+	"PUT /v1/rotations/ca":       {name: "cert rotate-ca"},
+	"GET /v1/rotations/ca":       {name: "cert rotate-ca", reads: true},
+	"POST /v1/rotations/keyring": {name: "keyring rotate"},
+	"PUT /v1/rotations/keyring":  {name: "keyring rotate"},
+	"GET /v1/rotations/keyring":  {name: "keyring rotate", reads: true},
+
 	runRoute: {name: "backup run"}, // or backup verify
 
 	"POST /v1/work/{queue}": {name: "work", reads: true},

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/consensus"
@@ -73,23 +71,12 @@ func checkSecrets(v *state.Snapshot, keys *seal.Keyring) error {
 		return nil
 	}
 	var failure error
-	check := func(of object.Ref, values ...map[string]object.Sensitive) {
-		for _, m := range values {
-			for _, key := range slices.Sorted(maps.Keys(m)) {
-				if failure == nil && len(m[key].Sealed) > 0 {
-					_, failure = keys.Reveal(of, key, m[key])
-				}
+	for _, k := range object.Kinds() {
+		for o := range v.List(k.Kind) {
+			if failure == nil {
+				failure = keys.CheckSaved(o)
 			}
 		}
-	}
-	for s := range state.All[*object.Secret](v, object.KindSecret) {
-		check(s.Ref(), s.Spec.Data, s.Spec.BinaryData)
-	}
-	for c := range state.All[*object.Content](v, object.KindContent) {
-		check(c.Spec.Of, c.Spec.Keys, c.Spec.BinaryKeys)
-	}
-	for r := range state.All[*object.Instance](v, object.KindResource) {
-		check(r.Ref(), r.Spec.Secrets, r.Spec.ControlledSecrets)
 	}
 	var cause *object.Error
 	if !errors.As(failure, &cause) {

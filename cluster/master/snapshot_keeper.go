@@ -86,7 +86,7 @@ func (k *snapshotKeeper) due(s object.MasterStorage) bool {
 	if k.failure != nil {
 		return k.now().Sub(k.failedAt).Abs() >= snapshotRetry
 	}
-	return k.config.Interval > 0 && k.now().Sub(s.Snapshot) >= k.config.Interval
+	return k.config.Interval > 0 && (k.now().Sub(s.Snapshot) >= k.config.Interval || k.keys.Outdates(s.Snapshot, k.now()))
 }
 
 func (k *snapshotKeeper) saveScheduled(n *consensus.Node) error {

@@ -43,6 +43,8 @@ type reporter struct {
 	format  int       // the format that all masters support; 0 if they have not said
 	storage bool      // they have volumes or volume classes for this node
 
+	trust podTrust
+
 	traffic *traffic // nil if the node has no ingress; used only by run
 	resync  bool     // the masters have asked for the inventory; used only by run
 
@@ -251,6 +253,7 @@ func (r *reporter) run(ctx context.Context) {
 				r.repeat()
 			}
 			format = answer.Format
+			r.trust.announce(answer.Trust)
 			if r.masterList != nil {
 				r.masterList(answer.Masters)
 			}
@@ -309,7 +312,7 @@ func (r *reporter) wakeUnless(err error) <-chan struct{} {
 func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 	began := time.Now()
 	r.mu.Lock()
-	report := object.Report{Node: r.node, Status: r.status, Applied: r.applied, Time: now(), Events: r.events}
+	report := object.Report{Node: r.node, Status: r.status, Applied: r.applied, Time: now(), Events: r.events, Trust: r.trust.reached()}
 	if r.retired {
 		report.Applied = 0
 	}

@@ -333,9 +333,10 @@ func now() time.Time { return time.Now().UTC().Round(0) }
 // report sends changes immediately, and otherwise a heartbeat periodically.
 func (n *Node) report(ctx context.Context) {
 	heartbeat := 5 * time.Second
-	first, resync := true, false
+	first, resync, trust := true, false, 0
 	for ctx.Err() == nil {
 		r, frozen := n.batch(first || resync)
+		r.Trust = trust // its pods have no credentials to renew
 		if resync {
 			r.Inventory = n.inventory()
 		}
@@ -348,7 +349,7 @@ func (n *Node) report(ctx context.Context) {
 				}
 				continue
 			}
-			first, resync = false, answer.Resync
+			first, resync, trust = false, answer.Resync, answer.Trust
 			n.data.found(answer.Storage)
 			if answer.Heartbeat > 0 {
 				heartbeat = answer.Heartbeat.D()

@@ -200,7 +200,7 @@ func userName(s *cli.Session) string {
 // addresses and the name for its login: another name if the cluster already has a certificate that
 // is not from a login.
 func loginPlace(s *cli.Session, path string, file client.File, hash string) (name string, addresses []string, err error) {
-	same := func(n string) bool { return storedPin(s, n) == hash }
+	same := sameCluster(s, file, hash)
 	if name = s.Flags.Cluster; name != "" {
 		if err := pki.CheckName(name); err != nil {
 			return "", nil, &object.Error{Code: object.CodeInvalid, Message: "--cluster: " + err.Error()}

@@ -292,7 +292,12 @@ var commandExamples = map[string][]commandExample{
 		{"Encrypt a value for the secret db in the namespace production", "berth secret encrypt --key production.pub -n production --secret db"},
 	},
 	"keyring rotate": {
-		{"Switch to a new encryption key", "berth keyring rotate"},
+		{"Encrypt all secrets with a new key, and retire the old keys", "berth keyring rotate"},
+		{"Show which committed secrets a new public key would affect", "berth keyring rotate --public-key --dry-run"},
+	},
+	"cert rotate-ca": {
+		{"Show which nodes, users and pins depend on the CA", "berth cert rotate-ca --dry-run"},
+		{"Replace the CA, or continue an interrupted rotation", "berth cert rotate-ca"},
 	},
 	"audit": {
 		{"Show the requests that were refused in the last week", "berth audit --refused --since 7d"},

@@ -193,7 +193,7 @@ func (c *Config) enrol(ctx context.Context, log *slog.Logger, identity *pki.Iden
 	if len(known) == 0 || member {
 		known = append(known, self.API) // it will know the leader soon, even if --join is outdated
 	}
-	cl, err := client.New(client.Config{Addrs: known, TLS: identity.ClientTLS(pki.RoleMaster, ""), Patience: daemon.JoinPatience, MastersFile: filepath.Join(c.Data, "masters.json"), Authority: identity.CAHash()})
+	cl, err := client.New(client.Config{Addrs: known, TLS: identity.ClientTLS(pki.RoleMaster, ""), Patience: daemon.JoinPatience, MastersFile: filepath.Join(c.Data, "masters.json"), Authority: identity.Origin()})
 	if err != nil {
 		return err
 	}
