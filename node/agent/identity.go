@@ -70,13 +70,19 @@ const (
 	identityFirst  = time.Second // first delay after a failure; it doubles from there
 )
 
-// keepIdentity renews the pod's certificate and follows the masters' addresses until ctx ends.
+// keepIdentity renews the pod's certificate and follows the masters' addresses and CAs until ctx ends.
 func (w *worker) keepIdentity(ctx context.Context) {
 	if w.identity.files == nil { // the pod was started by an earlier agent: renew, whatever the age of the certificate
 		w.identity.files = readFiles(w.paths[identityVolume])
 	}
+	trust := &w.a.reports.trust
+	defer trust.forget(w)
 	retry := doubling(identityFirst, identityPeriod)
 	wait := w.untilRenewal()
+	behind, rotated := trust.check(w)
+	if behind {
+		wait = 0
+	}
 	for {
 		masters, moved := w.a.located.get()
 		if err := w.locate(masters); err != nil {
@@ -90,21 +96,31 @@ func (w *worker) keepIdentity(ctx context.Context) {
 		case <-moved:
 			t.Stop()
 			continue
+		case <-rotated:
+			t.Stop()
 		case <-t.C:
 		}
-		if wait = w.untilRenewal(); wait > 0 {
+		behind, rotated = trust.check(w)
+		if wait = w.untilRenewal(); wait > 0 && !behind {
 			continue
 		}
+		before := w.identity
 		err := w.issue(ctx)
 		if err == nil {
 			err = w.replaceIdentity()
 		}
+		if err != nil {
+			w.identity = before // what the pod has
+		}
+		behind, rotated = trust.check(w)
 		switch {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
 			wait = retry.NextBackOff()
 			w.log.Warn("cannot renew the pod's certificate yet; retrying", "error", err)
+		case behind: // the master that answered has not taken the step yet
+			wait = retry.NextBackOff()
 		default:
 			retry.Reset()
 			wait = w.untilRenewal()
