@@ -150,7 +150,7 @@ func usersOfOldCA(v *state.Snapshot, generation int, except string, now time.Tim
 			x.Generation >= generation || replaced[r.Name] || !x.Revoked.IsZero() || !now.Before(x.Expires) {
 			continue
 		}
-		why := "has to run any berth command to renew the certificate " + r.Name[:min(12, len(r.Name))]
+		why := "has to run any command of a current berth to renew the certificate " + r.Name[:min(12, len(r.Name))]
 		if x.Login != "" {
 			why = "has a temporary login until " + brief.Time(x.Expires)
 		}

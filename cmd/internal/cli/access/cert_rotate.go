@@ -78,7 +78,7 @@ func (c *CertRotateCACmd) preview(w io.Writer, r object.Rotation) {
 	}
 	fmt.Fprintf(w, "\nThe pin changes. Tokens and CI settings with the old pin\n\n  %s\n\n"+
 		"keep working until the next rotation, but they still trust the old key, so replace them afterwards.\n"+
-		"Programs such as curl with their own copy of ca.crt stop working until they get the new file.\n", r.CA.Pin)
+		"Older releases of berth need a new login or token, and programs such as curl need the new ca.crt.\n", r.CA.Pin)
 	if r.CA.FormerPin != "" {
 		fmt.Fprintf(w, "\nThe pin from before the rotation of %s stops working:\n\n  %s\n", day(r.CA.Rotated), r.CA.FormerPin)
 	}

@@ -100,8 +100,8 @@ func previewKeyring(s *cli.Session, w io.Writer, r object.Rotation, req object.R
 	if !req.KeepOldKeys {
 		old := slices.DeleteFunc(slices.Clone(r.Keyring.Keys), func(id string) bool { return id == r.Keyring.Next })
 		fmt.Fprintf(w, "\nThese keys will be retired: %s\n"+
-			"Earlier snapshots with secrets, including the masters' own in snapshots/, can then be restored only on a new cluster, with an\n"+
-			"earlier copy of keys/keyring.json. Backups in a store have their own keys, and are not affected.\n", strings.Join(old, ", "))
+			"berth snapshot restore then refuses earlier snapshots with secrets, including the masters' own in snapshots/. They need\n"+
+			"berth cluster recover and an earlier copy of keys/keyring.json. Backups in a store have their own keys, and are not affected.\n", strings.Join(old, ", "))
 	}
 	replaces := req.PublicKey || r.Keyring.ReplacesPublicKey
 	switch {
