@@ -24,6 +24,9 @@ func (c *Cluster) CA(name string) *pki.CA { return c.own[name].ca }
 // Keys returns a master's keyring. Changes to that of a stopped master take effect when it starts.
 func (c *Cluster) Keys(name string) *seal.Keyring { return c.own[name].keys }
 
+// DataDir returns the directory that has a master's keys/ and pki/ if Options.Disk is set.
+func (c *Cluster) DataDir(name string) string { return c.disk(name) }
+
 // load returns the credentials of a master that starts. With Options.Disk it reads them from its files.
 func (c *Cluster) load(name string) *credentials {
 	c.t.Helper()
