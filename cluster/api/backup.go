@@ -103,7 +103,7 @@ func (s *Server) postBackupRun(ctx context.Context, in *backupRunInput) (*answer
 		}
 		status := b.Status
 		switch out = request; {
-		case status.Run != nil && status.Run.BackupRequest == request:
+		case status.Run != nil && status.Run.Request() == request:
 			return nil
 		case status.Asked != nil && status.Asked.Verify == request.Verify:
 			out = *status.Asked
@@ -156,27 +156,18 @@ func (s *Server) getVolumeCopies(ctx context.Context, in *revealInput) (*answer[
 	if err := r.May.Refuse(r.May.Read(ref)); err != nil {
 		return nil, err
 	}
-	byStore := map[string][]*object.Backup{}
-	for b := range state.All[*object.Backup](r.State, object.KindBackup) {
-		if b.Serves(ref.Namespace) {
-			byStore[b.Spec.Store()] = append(byStore[b.Spec.Store()], b)
-		}
-	}
 	var (
 		listing  sync.WaitGroup
 		mu       sync.Mutex
 		found    []object.BackupCopy
 		failures []error
 	)
-	for _, backups := range byStore {
+	for b := range state.All[*object.Backup](r.State, object.KindBackup) {
+		if !b.Serves(ref.Namespace) {
+			continue
+		}
 		listing.Go(func() {
-			var copies []object.BackupCopy
-			var err error
-			for _, b := range backups { // their secrets may differ
-				if copies, err = s.copiesIn(ctx, r, b, false); err == nil {
-					break
-				}
-			}
+			copies, err := s.copiesIn(ctx, r, b, false)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {

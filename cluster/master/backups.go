@@ -32,7 +32,7 @@ func stepOf(b *object.Backup) backupStep {
 	if !run.NeedsStore() {
 		return backupStep{}
 	}
-	return backupStep{b.Ref(), b.Version, run.BackupRequest, run.Began.UnixNano(), run.Step}
+	return backupStep{b.Ref(), b.Version, run.Request(), run.Began.UnixNano(), run.Step}
 }
 
 // runBackups does the steps of backups that need their stores, each in a goroutine of its own. It runs on the

@@ -43,10 +43,11 @@ const (
 
 // BackupRun is one run of a backup.
 type BackupRun struct {
-	BackupRequest
-	Step  BackupStep `json:"step"`
-	Began time.Time  `json:"began"`
-	Ended time.Time  `json:"ended,omitzero"`
+	ID     string     `json:"id"`
+	Verify bool       `json:"verify,omitempty"` // as in BackupRequest
+	Step   BackupStep `json:"step"`
+	Began  time.Time  `json:"began"`
+	Ended  time.Time  `json:"ended,omitzero"`
 	// Volume is the volume that is being saved. Those before it, in the order of references, are done.
 	Volume Ref `json:"volume,omitzero"`
 	// Since is when its turn began, and Waits says why it has no task yet.
@@ -61,6 +62,9 @@ type BackupRun struct {
 	Failed int      `json:"failed,omitempty"`
 	Errors []string `json:"errors,omitempty"`
 }
+
+// Request returns the request that the run carries out.
+func (r *BackupRun) Request() BackupRequest { return BackupRequest{ID: r.ID, Verify: r.Verify} }
 
 // Active reports whether there is a run that has not ended.
 func (r *BackupRun) Active() bool { return r != nil && r.Step != BackupDone }

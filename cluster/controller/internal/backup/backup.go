@@ -92,7 +92,7 @@ func (r *reconciler) startRun() {
 	run := &object.BackupRun{Step: object.BackupOpen, Began: r.Now.UTC()}
 	switch {
 	case st.Asked != nil:
-		run.BackupRequest, st.Asked = *st.Asked, nil
+		run.ID, run.Verify, st.Asked = st.Asked.ID, st.Asked.Verify, nil
 	case !st.Clock.Waits.IsZero():
 		run.ID = object.ClockRun(st.Clock.Waits)
 	default:
