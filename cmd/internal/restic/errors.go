@@ -20,6 +20,7 @@ const (
 	Denied          = "store_denied"
 	Locked          = "store_locked"
 	Incomplete      = "incomplete_backup"
+	NewerFormat     = "newer_format"
 )
 
 // Is reports whether an error has the reason.
@@ -43,7 +44,7 @@ var failures = map[string]struct {
 	format, hint string
 }{
 	NotInstalled:    {object.CodeInvalid, "restic is not installed, so %s cannot be opened", "Install the package restic on all masters and nodes."},
-	WrongPassphrase: {object.CodeInvalid, "the passphrase does not open %s", "Use the passphrase with which the store was created. Nothing in the store was changed."},
+	WrongPassphrase: {object.CodeInvalid, "the passphrase does not open %s", "Nothing in the store was changed. Use its current passphrase. To change that, first add the new one to the store with restic key add, and then run the backup."},
 	NoRepository:    {object.CodeNotFound, "there is no repository at %s", "Check the location of the store. A directory must be mounted on all masters and nodes."},
 	NoCopy:          {object.CodeNotFound, "the backup is not in %s", "List the backups with: berth backup list"},
 	Unreachable:     {object.CodeTimeout, "the store %s cannot be reached", "Check its location, that its service runs and has free space, and that all masters and nodes can connect to it."},
@@ -51,6 +52,7 @@ var failures = map[string]struct {
 	Damaged:         {object.CodeInvalid, "the store %s is damaged", "Back up to a new store, and keep this one until you have repaired it with restic or no longer need it."},
 	Denied:          {object.CodeInvalid, "the store %s denies access", "Check access_key_id and secret_access_key, and the permissions of the bucket or directory."},
 	Locked:          {object.CodeConflict, "another process has locked the store %s", "Try again when it has ended. The lock of a process that was killed on another machine expires after 30 minutes."},
+	NewerFormat:     {object.CodeInvalid, "the store %s has a newer format than the installed restic can read", "Nothing in the store was changed. Upgrade restic on all masters and nodes."},
 	Incomplete:      {object.CodeInvalid, "some files could not be read, so no backup was saved in %s", "Check the disk that holds the data."},
 }
 
@@ -85,11 +87,12 @@ var symptoms = []struct {
 	texts  []string
 }{
 	{WrongPassphrase, []string{"wrong password or no key found"}},
+	{NewerFormat, []string{"unsupported repository version"}},
 	{Full, []string{"no space left on device", "quota exceeded", "quota has been exceeded", "minimum free d", "storage full", "insufficient storage", "cap exceeded"}},
 	{Denied, []string{"access denied", "accessdenied", "access key", "signature", "forbidden", "permission denied", "read-only file system", "operation not permitted"}},
-	{Locked, []string{"repository is already locked"}},
+	{Locked, []string{"repository is already locked", "invalid lock file"}},
 	{Unreachable, []string{"connection refused", "connection reset", "no route to host", "no such host", "i/o timeout", "network is unreachable", "x509:", "tls:"}},
-	{Damaged, []string{"ciphertext verification failed", "is damaged", "repository contains errors", "invalid data returned", "not found in repository", "not found in index", "does not match", "wrong data returned"}},
+	{Damaged, []string{"ciphertext verification failed", "is damaged", "repository contains errors", "invalid data returned", "not found in repository", "not found in index", "does not match", "wrong data returned", "repository already contains"}},
 	{NoRepository, []string{"is there a repository at", "repository does not exist", "bucket does not exist"}},
 }
 
@@ -118,7 +121,7 @@ func containsAny(s string, texts ...string) bool {
 func (r Repository) explain(command string, messages []string, exit error) error {
 	switch reason, message := diagnose(messages...); reason {
 	case "":
-	case WrongPassphrase, NoRepository:
+	case WrongPassphrase, NoRepository, NewerFormat:
 		return r.fail(reason, "")
 	default:
 		message, _, _ = strings.Cut(message, "\n")

@@ -71,7 +71,8 @@ func (r Repository) restore(ctx context.Context, s Snapshot, dir string, progres
 	if progress != nil {
 		// restic 0.14 reports no progress of a restore, so this counts what the process has written.
 		defer every(time.Second, func() {
-			progress(object.Transfer{Done: min(object.Bytes(written(int(pid.Load()))), s.Size), Total: s.Size})
+			_, written, _ := transferred(int(pid.Load()))
+			progress(object.Transfer{Done: min(object.Bytes(written), s.Size), Total: s.Size})
 		})()
 	}
 	return r.run(ctx, command{

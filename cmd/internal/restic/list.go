@@ -82,6 +82,13 @@ func (r Repository) List(ctx context.Context) ([]object.BackupCopy, error) {
 	return out, err
 }
 
+// files returns the IDs of the repository's files of a type, such as locks.
+func (r Repository) files(ctx context.Context, fileType string) ([]string, error) {
+	var list strings.Builder
+	err := r.run(ctx, command{args: []string{"list", fileType, "--no-lock"}, stdout: &list})
+	return strings.Fields(list.String()), err
+}
+
 var snapshotID = regexp.MustCompile(`^[0-9a-f]{8,64}$`)
 
 // find returns the snapshot whose ID starts with id.
@@ -93,6 +100,10 @@ func (r Repository) find(ctx context.Context, id string) (Snapshot, error) {
 		}
 		if all = slices.DeleteFunc(all, func(s Snapshot) bool { return !strings.HasPrefix(s.ID, id) }); len(all) == 1 {
 			return all[0], nil
+		}
+		// restic only warns of a snapshot that it cannot read.
+		if files, err := r.files(ctx, "snapshots"); err == nil && len(id) == 64 && slices.Contains(files, id) {
+			return Snapshot{}, r.fail(Damaged, "the snapshot "+id+" cannot be read")
 		}
 	}
 	return Snapshot{}, r.fail(NoCopy, "no snapshot has the ID "+strconv.Quote(id))

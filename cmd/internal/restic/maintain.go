@@ -2,6 +2,7 @@ package restic
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -48,7 +49,7 @@ func (r Repository) Check(ctx context.Context, readData bool) error {
 	}
 	r.Cache = "" // a cached file would hide damage to the stored one
 	err := r.run(ctx, command{args: args})
-	if e, ok := err.(*object.Error); ok && e.Reason == "" && strings.HasPrefix(e.Message, "restic check") {
+	if e, ok := errors.AsType[*object.Error](err); ok && e.Reason == "" && strings.HasPrefix(e.Message, "restic check") {
 		return r.fail(Damaged, e.Message)
 	}
 	return err

@@ -75,7 +75,8 @@ func (r Repository) run(ctx context.Context, c command) error {
 	}
 	program, err := exec.LookPath("restic")
 	if err != nil {
-		return r.fail(NotInstalled, "")
+		host, _ := os.Hostname()
+		return r.fail(NotInstalled, "it is not in the PATH on "+cmp.Or(host, "this machine"))
 	}
 	if err := r.probe(ctx); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
@@ -93,7 +94,8 @@ func (r Repository) run(ctx context.Context, c command) error {
 	cmd := exec.CommandContext(ctx, program, append(args, c.args...)...)
 	log := &errorLog{repository: r, fileError: c.fileError, abort: abort}
 	cmd.Dir, cmd.Env = c.dir, append(r.environment(), c.env...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(c.stdin), c.stdout, &lineWriter{line: log.add}
+	stall := &stallWatch{limit: longestStall}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(c.stdin), stall.count(c.stdout), stall.count(&lineWriter{line: log.add})
 	// An interrupted restic removes its lock. One that has missed a file must not get to save its snapshot.
 	cmd.Cancel = func() error {
 		if Is(context.Cause(ctx), Incomplete) || cmd.Process.Signal(os.Interrupt) != nil {
@@ -110,6 +112,7 @@ func (r Repository) run(ctx context.Context, c command) error {
 		return cmp.Or[error](context.Cause(ctx), object.Errorf(object.CodeInvalid, object.Ref{}, "restic cannot be started: %w", err))
 	}
 	deprioritize(cmd.Process.Pid)
+	go stall.watch(ctx, r, cmd.Process.Pid, abort)
 	if c.started != nil {
 		c.started(cmd.Process.Pid)
 	}
@@ -153,27 +156,6 @@ func (r Repository) flags() (args []string, cleanUp func(), err error) {
 		return nil, nil, err
 	}
 	return append(args, "--cacert", file.Name()), cleanUp, nil
-}
-
-// runLocking runs a command that locks the repository. If it is locked, stale locks are removed, and the command
-// is repeated for as long as the short operations of other backups take.
-func (r Repository) runLocking(ctx context.Context, c command) error {
-	err := r.run(ctx, c)
-	for began, pause := time.Now(), time.Duration(0); Is(err, Locked); pause = patience / 10 {
-		if pause > 0 && time.Since(began) > patience {
-			break
-		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(pause):
-		}
-		if err := r.run(ctx, command{args: []string{"unlock"}}); err != nil {
-			return err
-		}
-		err = r.run(ctx, c)
-	}
-	return err
 }
 
 // query runs a command that only reads, and decodes its output.

@@ -1,7 +1,10 @@
 package restic
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"syscall"
@@ -24,14 +27,23 @@ func deprioritize(pid int) {
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte("500"), 0)
 }
 
-// written returns how many bytes a process has written, or zero if that is not known.
-func written(pid int) int64 {
+// transferred returns how many bytes a process has read and written, on disks and on the network.
+func transferred(pid int) (read, written int64, known bool) {
 	process, err := procfs.NewProc(pid)
 	if err != nil {
-		return 0
+		return 0, 0, false
 	}
-	io, _ := process.IO()
-	return int64(io.WChar)
+	io, err := process.IO()
+	return int64(io.RChar), int64(io.WChar), err == nil
+}
+
+// mayBeRestic returns false if no process has the ID, or if it runs another program.
+func mayBeRestic(pid int) bool {
+	name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	return bytes.HasPrefix(name, []byte("restic"))
 }
 
 // syncFileSystem writes the file system of a directory to its disk.

@@ -4,7 +4,8 @@ package restic
 
 import "os/exec"
 
-func confine(*exec.Cmd)           {}
-func deprioritize(int)            {}
-func written(int) int64           { return 0 }
-func syncFileSystem(string) error { return nil }
+func confine(*exec.Cmd)                                 {}
+func deprioritize(int)                                  {}
+func transferred(int) (read, written int64, known bool) { return 0, 0, false }
+func mayBeRestic(int) bool                              { return true }
+func syncFileSystem(string) error                       { return nil }

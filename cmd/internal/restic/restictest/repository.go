@@ -5,14 +5,17 @@ import (
 	"crypto/cipher"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/sha512"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"golang.org/x/crypto/poly1305" //nolint:staticcheck // restic's format uses it
 	"golang.org/x/crypto/scrypt"
@@ -55,9 +58,8 @@ func Init(t testing.TB, dir string, passwords ...string) {
 	for _, name := range []string{"data", "index", "keys", "locks", "snapshots"} {
 		must(os.MkdirAll(filepath.Join(dir, name), 0o700))
 	}
-	master := random(64)
-	config := fmt.Appendf(nil, `{"version":2,"id":"%x","chunker_polynomial":"3da3358b4dc173"}`, random(32))
-	must(os.WriteFile(filepath.Join(dir, "config"), encrypt(master, config), 0o600))
+	master := masterKey[:]
+	SetVersion(t, dir, 2)
 
 	type mac struct {
 		K []byte `json:"k"`
@@ -82,6 +84,47 @@ func Init(t testing.TB, dir string, passwords ...string) {
 		name := sha256.Sum256(file)
 		must(os.WriteFile(filepath.Join(dir, "keys", hex.EncodeToString(name[:])), file, 0o600))
 	}
+}
+
+// masterKey encrypts all repositories that Init writes.
+var masterKey = sha512.Sum512([]byte("restictest"))
+
+// SetVersion writes the configuration of a repository that Init has made, with a version of restic's format.
+func SetVersion(t testing.TB, dir string, version int) {
+	t.Helper()
+	config := fmt.Appendf(nil, `{"version":%d,"id":"%x","chunker_polynomial":"3da3358b4dc173"}`, version, random(32))
+	if err := os.WriteFile(filepath.Join(dir, "config"), encrypt(masterKey[:], config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Lock adds the exclusive lock of a process to a repository that Init has made, and returns its file.
+func Lock(t testing.TB, dir, host string, pid int, at time.Time) string {
+	t.Helper()
+	content := encrypt(masterKey[:], fmt.Appendf(nil, `{"time":%q,"exclusive":true,"hostname":%q,"pid":%d}`, at.Format(time.RFC3339), host, pid))
+	file := filepath.Join(dir, "locks", fmt.Sprintf("%x", sha256.Sum256(content)))
+	if err := os.WriteFile(file, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+// Files returns the contents of the files below a directory by their paths.
+func Files(t testing.TB, dir string) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		files[path] = string(content)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
 }
 
 func random(n int) []byte {
