@@ -3,6 +3,7 @@ package backupstore
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,25 +14,22 @@ import (
 
 // retain removes the snapshots that nothing keeps. It first checks each repository, so that a damaged backup
 // never replaces a good one; after a failed verification, that check reads all data.
-func (s store) retain(ctx context.Context, found contents, v *state.Snapshot) error {
-	r, idle := retentionOf(v, s.backup.Spec.Store())
-	if !idle {
-		return nil // the next run that finishes removes them
-	}
-	suspect := slices.ContainsFunc(r.backups, func(b *object.Backup) bool { return b.Status.Damage != "" })
+func (s store) retain(ctx context.Context, found contents, r retention) error {
 	remove := func(from restic.Repository, expired []restic.Snapshot) error {
 		if len(expired) == 0 {
 			return nil
 		}
-		if err := from.Check(ctx, suspect); err != nil {
+		if err := from.Check(ctx, s.backup.Status.Damage != ""); err != nil {
 			return err
 		}
-		if err := from.Forget(ctx, expired); restic.Is(err, restic.Locked) && r.restoring {
-			return nil
-		} else if err != nil {
-			return err
+		err := from.Forget(ctx, expired)
+		if err == nil {
+			err = from.Prune(ctx)
 		}
-		return from.Prune(ctx)
+		if restic.Is(err, restic.Locked) && r.restoring {
+			return nil // the next run removes them
+		}
+		return err
 	}
 	states, volumes := r.expired(found)
 	if err := remove(s.state, states); err != nil {
@@ -40,73 +38,86 @@ func (s store) retain(ctx context.Context, found contents, v *state.Snapshot) er
 	return remove(s.volumes, volumes)
 }
 
-// retention decides what a store keeps.
+// retention decides what the store of a backup keeps.
 type retention struct {
-	backups []*object.Backup // all that use the store
-	named   map[string]bool  // the IDs of the copies that volumes refer to
-
-	restoring bool // a volume waits for data from the store
+	backup    *object.Backup
+	good      time.Time       // the start of the last run that saved everything, unless the current one has
+	named     map[string]bool // the IDs of the snapshots that stay whatever their times are
+	restoring bool            // a volume waits for data from the store
 }
 
-// retentionOf returns the retention of a store. idle is false while another backup saves volumes there: removing
-// snapshots locks the store, which would keep a stopped pod waiting.
-func retentionOf(v *state.Snapshot, store string) (r retention, idle bool) {
-	r.named = map[string]bool{}
-	for b := range state.All[*object.Backup](v, object.KindBackup) {
-		if b.Spec.Store() != store {
-			continue
-		}
-		if b.Status.Run.Active() && b.Status.Run.Step == object.BackupVolumes {
-			return r, false
-		}
-		r.backups = append(r.backups, b)
+// retentionOf returns the retention of a backup in the current state. complete says that the current run has
+// saved everything.
+func retentionOf(b *object.Backup, v *state.Snapshot, complete bool) retention {
+	r := retention{backup: b, named: map[string]bool{}}
+	if !complete {
+		r.good = b.Status.Good
 	}
+	r.keepNamedBy(v)
+	for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
+		if t := x.BackupTask(); t != nil && t.Do != object.VolumeBackUp && t.Backup.Backup == b.Ref() {
+			r.restoring = true
+		}
+	}
+	return r
+}
+
+// keepNamedBy keeps the copies that the volumes of a state refer to.
+func (r retention) keepNamedBy(v *state.Snapshot) {
 	for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
 		if x.Status.Backup != nil {
 			r.named[x.Status.Backup.ID] = true
 		}
-		if task := x.Spec.Task; task != nil && task.Backup != nil && x.Status.Data.Done != task.ID {
-			r.named[task.Backup.Copy.ID] = true
-			r.restoring = r.restoring || task.Do == object.VolumeFetch && slices.ContainsFunc(r.backups, func(b *object.Backup) bool { return b.Ref() == task.Backup.Backup })
+		if t := x.BackupTask(); t != nil {
+			r.named[t.Backup.Copy.ID] = true
 		}
 	}
-	return r, true
 }
 
-// expired returns the snapshots that no backup keeps. It leaves those of volumes that no backup names any more.
+// expired returns the snapshots that the backup does not keep. It leaves those of anything that the backup no
+// longer saves.
 func (r retention) expired(found contents) (states, volumes []restic.Snapshot) {
+	b := r.backup
 	series := map[object.Ref][]restic.Snapshot{} // the zero reference stands for the state
 	for _, s := range slices.Concat(found.state, found.volumes) {
 		if !s.Early {
 			series[s.Volume] = append(series[s.Volume], s)
 		}
 	}
-	kept, covered := map[string]bool{}, map[object.Ref]bool{}
-	for _, b := range r.backups {
-		// Besides its rules, a backup keeps what was newest when it was last verified, and when each state that it
-		// keeps was saved, because that state refers to those copies.
-		moments := []time.Time{b.Status.Verified}
-		keep := func(of object.Ref) []restic.Snapshot {
-			selected := selectKept(series[of], &b.Spec, moments)
-			for _, s := range selected {
-				kept[s.ID] = true
-			}
-			covered[of] = true
-			return selected
+	kept := maps.Clone(r.named)
+	keep := func(all []restic.Snapshot, saved bool, moments []time.Time) {
+		if saved {
+			all = append(selectKept(all, &b.Spec, moments), ofLastGoodRun(all, r.good)...)
 		}
-		if b.Spec.Cluster {
-			for _, s := range keep(object.Ref{}) {
-				moments = append(moments, s.Time)
-			}
-		}
-		for volume := range series {
-			if !volume.IsZero() && slices.ContainsFunc(b.Spec.Volumes, func(entry string) bool { return b.Names(entry, volume) }) {
-				keep(volume)
-			}
+		for _, s := range all {
+			kept[s.ID] = true
 		}
 	}
-	stays := func(s restic.Snapshot) bool { return r.named[s.ID] || kept[s.ID] || !s.Early && !covered[s.Volume] }
+	// Besides the rules, it keeps what was newest at the last verification. It also keeps what was newest when
+	// each remaining state was saved, because that state refers to those copies.
+	moments := []time.Time{b.Status.Verified}
+	keep(series[object.Ref{}], b.Spec.Cluster, moments)
+	for _, s := range found.state {
+		if kept[s.ID] {
+			moments = append(moments, s.Time)
+		}
+	}
+	for volume, all := range series {
+		if !volume.IsZero() {
+			keep(all, slices.ContainsFunc(b.Spec.Volumes, func(entry string) bool { return b.Names(entry, volume) }), moments)
+		}
+	}
+	stays := func(s restic.Snapshot) bool { return kept[s.ID] }
 	return slices.DeleteFunc(slices.Clone(found.state), stays), slices.DeleteFunc(slices.Clone(found.volumes), stays)
+}
+
+// ofLastGoodRun returns the snapshot of a series that the last complete run has made, if any. good is its start.
+func ofLastGoodRun(series []restic.Snapshot, good time.Time) []restic.Snapshot {
+	i := slices.IndexFunc(series, func(s restic.Snapshot) bool { return !s.Time.Before(good) })
+	if good.IsZero() || i < 0 {
+		return nil
+	}
+	return series[i : i+1]
 }
 
 // selectKept returns the snapshots of a series, oldest first, that a backup's rules select, and the newest one

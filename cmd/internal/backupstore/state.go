@@ -34,9 +34,9 @@ func (s *Stores) inScratch(f func(dir string) error) error {
 	return f(filepath.Join(parent, "state"))
 }
 
-// saveState backs up the state with its keys. A state that does not open is still saved, because most of it may
-// be of use, but it is reported as an error.
-func (s *Stores) saveState(ctx context.Context, st store, cluster api.BackupSource) (saved object.BackupCopy, err error) {
+// saveState backs up the state with its keys, and returns it as it was saved. A state that does not open is still
+// saved, because most of it may be of use, but it is reported as an error.
+func (s *Stores) saveState(ctx context.Context, st store, cluster api.BackupSource) (saved object.BackupCopy, v *state.Snapshot, err error) {
 	err = s.inScratch(func(dir string) (err error) {
 		if err := s.collect(ctx, dir, cluster); err != nil {
 			return fmt.Errorf("the state and its keys cannot be collected on the leader's disk: %w", err)
@@ -44,9 +44,16 @@ func (s *Stores) saveState(ctx context.Context, st store, cluster api.BackupSour
 		if saved, err = st.state.Save(ctx, dir, restic.SaveOptions{}); err != nil {
 			return err
 		}
-		return openState(dir, saved.ID)
+		if v, err = openState(dir); err != nil {
+			return errUnusableState(saved.ID, err, "Check the directories keys and pki in the leader's data directory, and run the backup again.")
+		}
+		return nil
 	})
-	return saved, err
+	return saved, v, err
+}
+
+func errUnusableState(id string, cause error, hint string) error {
+	return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the backup %.8s of the cluster's state cannot be opened: %v", id, cause), Hint: hint}
 }
 
 // collect writes the state and the keys into a directory. They belong together if the keys are the same before
@@ -106,51 +113,50 @@ func (s *Stores) keyFiles() (map[string]string, error) {
 	return files, nil
 }
 
-func (s *Stores) verifyState(ctx context.Context, st store, id string) error {
-	return s.inScratch(func(dir string) error {
+// fetchState returns a stored state, if a cluster could be recovered from it.
+func (s *Stores) fetchState(ctx context.Context, st store, id string) (v *state.Snapshot, err error) {
+	err = s.inScratch(func(dir string) (err error) {
 		if err := st.state.Fetch(ctx, id, object.Ref{}, dir, nil); err != nil {
 			return err
 		}
-		return openState(dir, id)
+		if v, err = openState(dir); err != nil {
+			return errUnusableState(id, err, "Nothing in the store was changed. If a newer release made it, upgrade the masters. Otherwise, run the backup again.")
+		}
+		return nil
 	})
+	return v, err
 }
 
-// openState checks that a cluster could be recovered from the directory of a snapshot: the state and the CA can
-// be read, and the keyring decrypts every secret.
-func openState(dir, id string) (err error) {
-	defer func() {
-		if err != nil {
-			err = &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the backup %.8s of the cluster's state cannot be opened: %v", id, err),
-				Hint: "Check the directories keys and pki in the leader's data directory, and run the backup again."}
-		}
-	}()
-	if _, err := (pki.Files{Dir: filepath.Join(dir, restic.PKIDir)}).CA(); err != nil {
-		return err
-	}
-	keys, err := seal.Open(filepath.Join(dir, restic.KeysDir))
-	if err != nil {
-		return err
-	}
+// openState returns the state in the directory of a snapshot. It checks that a cluster could be recovered from
+// it: the state and the CA can be read, and the keyring decrypts every secret.
+func openState(dir string) (*state.Snapshot, error) {
 	file, err := os.Open(filepath.Join(dir, restic.StateFile))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer file.Close()
 	head, v, err := consensus.ReadBackup(file, filepath.Dir(dir))
 	if err != nil {
-		return err
+		return nil, err
+	}
+	if _, err := (pki.Files{Dir: filepath.Join(dir, restic.PKIDir)}).CA(); err != nil {
+		return nil, err
+	}
+	keys, err := seal.Open(filepath.Join(dir, restic.KeysDir))
+	if err != nil {
+		return nil, err
 	}
 	if head.Cluster != keys.Cluster() {
-		return fmt.Errorf("it is of cluster %s, but its keyring is of cluster %s", head.Cluster, keys.Cluster())
+		return nil, fmt.Errorf("it is of cluster %s, but its keyring is of cluster %s", head.Cluster, keys.Cluster())
 	}
 	for secret := range state.All[*object.Secret](v, object.KindSecret) {
 		for _, values := range []map[string]object.Sensitive{secret.Spec.Data, secret.Spec.BinaryData} {
 			for key, sealed := range values {
 				if _, err := keys.Reveal(secret.Ref(), key, sealed); err != nil {
-					return err
+					return nil, err
 				}
 			}
 		}
 	}
-	return nil
+	return v, nil
 }

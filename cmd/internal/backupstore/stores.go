@@ -11,6 +11,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/api"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cmd/internal/restic"
 )
 
@@ -51,7 +52,7 @@ func (s *Stores) of(b api.BackupStore) store {
 	return store{b.Backup, b.Cluster, repository(restic.Cluster(spec.Store(), passphrase)), repository(restic.Volumes(spec.Store(), passphrase))}
 }
 
-// Step implements api.Backups. Backups that share a store take turns, so that none reads what another prunes.
+// Step implements api.Backups. A step waits for a cancelled one in the same store, which may still be pruning.
 func (s *Stores) Step(ctx context.Context, b api.BackupStore, cluster api.BackupSource) (object.BackupCopy, error) {
 	done, err := s.steps.take(ctx, b.Backup.Spec.Store())
 	if err != nil {
@@ -64,7 +65,7 @@ func (s *Stores) Step(ctx context.Context, b api.BackupStore, cluster api.Backup
 	case object.BackupFinish:
 		return s.finish(ctx, s.of(b), cluster)
 	case object.BackupVerify:
-		return object.BackupCopy{}, s.verify(ctx, s.of(b))
+		return object.BackupCopy{}, s.verify(ctx, s.of(b), cluster.Snapshot())
 	default:
 		return object.BackupCopy{}, fmt.Errorf("the step %q does not need the store", step)
 	}
@@ -168,41 +169,74 @@ func (s *Stores) finish(ctx context.Context, st store, cluster api.BackupSource)
 	if err != nil {
 		return saved, err
 	}
+	var newest *state.Snapshot // of the states in the store
 	if st.backup.Spec.Cluster {
-		if saved, err = s.saveState(ctx, st, cluster); err == nil {
+		saved, newest, err = s.saveState(ctx, st, cluster)
+		switch {
+		case err == nil:
 			found.state = append(found.state, restic.Snapshot{BackupCopy: saved})
-		} else if !restic.Is(err, restic.Full) {
+		case !restic.Is(err, restic.Full):
 			return saved, err
+		case len(found.state) > 0:
+			if newest, _ = s.fetchState(ctx, st, found.state[len(found.state)-1].ID); newest == nil {
+				return saved, err // nothing is removed, because it is not known which copies that state needs
+			}
 		}
 	}
-	if failed := st.retain(ctx, found, cluster.Snapshot()); failed != nil && err == nil {
+	r := retentionOf(st.backup, cluster.Snapshot(), err == nil && st.backup.Status.Run.Failed == 0)
+	if newest != nil {
+		r.keepNamedBy(newest)
+		r.named[found.state[len(found.state)-1].ID] = true // even if a wrong clock has given others later times
+	}
+	if failed := st.retain(ctx, found, r); failed != nil && err == nil {
 		err = fmt.Errorf("old backups were not removed: %w", failed)
 	}
 	return saved, err
 }
 
-// verify reads all data in the store, and opens the newest state with its keys.
-func (s *Stores) verify(ctx context.Context, st store) error {
-	found, err := st.read(ctx, true)
+// verify reads all data in the store, looks for the copies that the volumes name, and opens the newest state
+// with its keys.
+func (s *Stores) verify(ctx context.Context, st store, v *state.Snapshot) error {
+	// Only a backup of the cluster reads the state: the leader must not unpack what a team has put in its store.
+	b := st.backup
+	found, err := st.read(ctx, b.Spec.Cluster)
 	if err != nil {
 		return err
 	}
-	if len(found.state)+len(found.volumes) == 0 {
-		return &object.Error{Code: object.CodeNotFound, Message: "the store " + st.backup.Spec.Store() + " has no backups",
-			Hint: "Make one with: berth backup run -n " + st.backup.Namespace + " " + st.backup.Name}
+	lacks := func(what string) error {
+		return &object.Error{Code: object.CodeNotFound, Reason: restic.NoCopy, Message: "the store " + b.Spec.Store() + " " + what,
+			Hint: "Make a backup with: berth backup run -n " + b.Namespace + " " + b.Name}
 	}
 	if found.hasVolumes {
 		if err := st.volumes.Check(ctx, true); err != nil {
 			return err
 		}
 	}
-	if len(found.state) == 0 {
+	if found.hasState {
+		if err := st.state.Check(ctx, true); err != nil {
+			return err
+		}
+	}
+	if len(found.state)+len(found.volumes) == 0 {
+		return lacks("has no backups")
+	}
+	stored := map[string]bool{}
+	for _, snapshot := range found.volumes {
+		stored[snapshot.ID] = true
+	}
+	for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
+		if last := x.Status.Backup; last != nil && last.Store == b.Spec.Store() && b.Covers(x) && !stored[last.ID] {
+			return lacks(fmt.Sprintf("does not contain %.8s, the last backup of %s", last.ID, x.Ref()))
+		}
+	}
+	if !b.Spec.Cluster {
 		return nil
 	}
-	if err := st.state.Check(ctx, true); err != nil {
-		return err
+	if len(found.state) == 0 {
+		return lacks("has no backup of the cluster's state")
 	}
-	return s.verifyState(ctx, st, found.state[len(found.state)-1].ID)
+	_, err = s.fetchState(ctx, st, found.state[len(found.state)-1].ID)
+	return err
 }
 
 // turns is a lock for each store.
