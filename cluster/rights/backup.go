@@ -15,19 +15,63 @@ func (x *View) forBackups(c *object.PlannedChange, verb string) *Missing {
 			return x.Need(c.Ref, verb, administer, "it backs up more than the volumes of its own namespace")
 		}
 	}
+	if b := x.clusterWideWith(append(secretsUsedBy(c.After.Object), c.Ref)); b != nil {
+		because := "the secret " + b.Spec.Secret + " has the passphrase of a backup that covers more than its namespace"
+		if m := x.Need(c.Ref, verb, administer, because); m != nil {
+			return m
+		}
+	}
 	switch o := c.After.Object.(type) {
 	case *object.Backup:
 		return x.Need(c.Ref, verb, object.Right{May: object.MayWrite, Kind: object.KindVolume, Namespace: o.Namespace}, "it copies the data of volumes and stops their writers")
 	case *object.PersistentVolume:
 		before, _ := c.Before.Object.(*object.PersistentVolume)
-		if t := o.Spec.Task; t != nil && t.Backup != nil && !t.Backup.Copy.Volume.IsZero() && (before == nil || before.Spec.Task == nil || before.Spec.Task.ID != t.ID) {
-			return x.Need(t.Backup.Copy.Volume, "restore the backup of", on(object.MayWrite, t.Backup.Copy.Volume), "")
+		switch saved := copyOfTask(o); {
+		case saved == object.BackupCopy{} || saved == copyOfTask(before):
+		case saved.Volume.IsZero():
+			return x.Need(c.Ref, verb, administer, "its task names a backup of the cluster's state")
+		default:
+			return x.Need(saved.Volume, "restore the backup of", on(object.MayWrite, saved.Volume), "")
 		}
 	}
-	if c.Ref.Kind == object.KindSecret {
-		for b := range state.All[*object.Backup](x.v, object.KindBackup, state.InNamespace(c.Ref.Namespace)) {
-			if b.ClusterWide() && b.SecretRef() == c.Ref {
-				return x.Need(c.Ref, verb, administer, "it has the passphrase of a backup of the whole cluster")
+	return nil
+}
+
+// copyOfTask identifies the stored backup that the task of a volume names, if there is one. x may be nil.
+func copyOfTask(x *object.PersistentVolume) object.BackupCopy {
+	if x == nil || x.Spec.Task == nil || x.Spec.Task.Backup == nil {
+		return object.BackupCopy{}
+	}
+	saved := x.Spec.Task.Backup.Copy
+	return object.BackupCopy{ID: saved.ID, Volume: saved.Volume}
+}
+
+// secretsUsedBy returns references that include all secrets whose values an object uses. o may be nil.
+func secretsUsedBy(o object.Object) (refs []object.Ref) {
+	switch o := o.(type) {
+	case *object.Backup:
+		return []object.Ref{o.SecretRef()}
+	case *object.Ingress:
+		return o.SecretRefs()
+	}
+	if t := object.TemplateOf(o); t != nil {
+		refs = t.ReadRefs(o.Head().Namespace)
+	}
+	for _, c := range object.Credentials(o) {
+		refs = append(refs, c.Secret)
+	}
+	return refs
+}
+
+// clusterWideWith returns a backup of more than its own namespace whose secret is among refs, or nil.
+func (x *View) clusterWideWith(refs []object.Ref) *object.Backup {
+	for _, ref := range refs {
+		if ref.Kind != object.KindSecret {
+			continue
+		}
+		for b := range state.All[*object.Backup](x.v, object.KindBackup, state.InNamespace(ref.Namespace)) {
+			if b.ClusterWide() && b.SecretRef() == ref {
+				return b
 			}
 		}
 	}
