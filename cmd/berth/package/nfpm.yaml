@@ -35,16 +35,16 @@ contents:
   - {src: dist/berth/docs, dst: /usr/share/doc/berth/docs, type: tree}
   - {src: dist/berth/examples, dst: /usr/share/doc/berth/examples, type: tree}
 
-# Only nodes need what is recommended. For a client: apt-get install --no-install-recommends, or dnf --setopt=install_weak_deps=False.
+# Only masters and nodes need what is recommended. For a client: apt-get install --no-install-recommends, or dnf --setopt=install_weak_deps=False.
 overrides:
   deb:
-    recommends: [containerd | containerd.io, runc | containerd.io, iptables, iproute2, e2fsprogs]
+    recommends: [containerd | containerd.io, runc | containerd.io, iptables, iproute2, e2fsprogs, restic (>= 0.14), rsync]
     scripts:
       postinstall: cmd/berth/package/postinst
       preremove: cmd/berth/package/prerm
       postremove: cmd/berth/package/postrm
   rpm:
-    recommends: [containerd, runc, iptables, iproute, e2fsprogs]
+    recommends: [containerd, runc, iptables, iproute, e2fsprogs, restic, rsync]
     scripts:
       postinstall: cmd/berth/package/rpm-post
       preremove: cmd/berth/package/rpm-preun

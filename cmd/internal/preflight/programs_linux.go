@@ -21,6 +21,37 @@ var programs = []struct{ name, deb, rpm string }{
 	{"mkfs.ext4", "e2fsprogs", "e2fsprogs"},
 }
 
+// featurePrograms are what only one feature runs. Their packages have their names.
+var featurePrograms = []struct {
+	name, feature string
+	onlyNodes     bool
+}{
+	{"restic", "backups", false},
+	{"rsync", "moves of volumes", true},
+}
+
+// installHint returns the fix that installs packages, by their names on Debian and on Fedora.
+func installHint(debs, rpms []string) string {
+	if find("dnf") != "" && find("apt-get") == "" {
+		return "Install with: sudo dnf install " + strings.Join(rpms, " ")
+	}
+	return "Install with: sudo apt-get install " + strings.Join(debs, " ")
+}
+
+// checkFeaturePrograms only warns of missing programs, because a cluster works without those features.
+func checkFeaturePrograms(node bool) (r Report) {
+	for _, p := range featurePrograms {
+		switch packages := []string{p.name}; {
+		case p.onlyNodes && !node:
+		case find(p.name) == "":
+			r = append(r, Result{"programs", Warning, p.name + " is not installed, so " + p.feature + " will fail on this machine", installHint(packages, packages)})
+		default:
+			r = append(r, Result{Check: "programs", Status: OK, Detail: p.name + ", for " + p.feature})
+		}
+	}
+	return r
+}
+
 // find returns the path of a program as root would find it, or "".
 func find(name string) string {
 	candidates := []string{name}
@@ -45,11 +76,7 @@ func checkPrograms(ctx context.Context, privileged bool) (r Report) {
 		}
 	}
 	if len(missing) > 0 {
-		install := "apt-get install " + strings.Join(debs, " ")
-		if find("dnf") != "" && find("apt-get") == "" {
-			install = "dnf install " + strings.Join(rpms, " ")
-		}
-		r = append(r, Result{"programs", Problem, "not found: " + strings.Join(missing, ", "), "Install with: sudo " + install})
+		r = append(r, Result{"programs", Problem, "not found: " + strings.Join(missing, ", "), installHint(debs, rpms)})
 	}
 	if path := find("containerd"); path != "" {
 		if old := new(container.UnavailableError); errors.As(runtime.CheckContainerd(ctx, path), &old) {

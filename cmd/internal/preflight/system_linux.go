@@ -41,6 +41,7 @@ func checkSystem(ctx context.Context, n Needs) (r Report) {
 		}
 		r = append(r, checkPrograms(ctx, privileged)...)
 	}
+	r = append(r, checkFeaturePrograms(n.Containers)...)
 	for _, x := range n.Ranges {
 		r = append(r, checkRange(x))
 	}
