@@ -53,6 +53,52 @@ func backupState(st *object.BackupStatus) string {
 	return "succeeded"
 }
 
+// backupFacts returns the lines that describe prints about the state of a backup.
+func backupFacts(b *object.Backup, now time.Time) [][2]string {
+	st := &b.Status
+	facts := [][2]string{{"Status", backupState(st)}, {"Store", b.Spec.Store()}, {"Last success", agoOrNever(st.Good, now)}, {"Verified", agoOrNever(st.Verified, now)}}
+	add := func(title, text string) {
+		if text != "" {
+			facts = append(facts, [2]string{title, text})
+		}
+	}
+	if zone, err := time.LoadLocation(b.Spec.TimeZone); err == nil && !st.Clock.Next.IsZero() {
+		add("Next run", st.Clock.Next.In(zone).Format("Mon 2006-01-02 15:04 MST"))
+	}
+	failure := st.Failure
+	switch run := st.Run; {
+	case run.Active():
+		add("Current run", "started "+agoOrNever(run.Began, now)+"; "+backupActivity(run))
+	case run != nil && !run.Verify:
+		add("Last run", fmt.Sprintf("took %s, saved %s with %s, and added %s to the store",
+			phrase.Duration(run.Ended.Sub(run.Began)), run.Size.Human(), phrase.Plural(run.Saved, "volume"), run.Added.Human()))
+	}
+	if run := st.Run; run != nil && !run.Verify && run.Failed > 0 {
+		if failure = strings.Join(run.Errors, "\n"); run.Failed > len(run.Errors) {
+			failure += fmt.Sprintf("\nand %d more", run.Failed-len(run.Errors))
+		}
+	}
+	add("Failure", failure)
+	add("Verification", st.Damage)
+	return facts
+}
+
+func backupActivity(run *object.BackupRun) string {
+	switch {
+	case run.Step == object.BackupOpen:
+		return "opening the store"
+	case run.Step == object.BackupVerify:
+		return "reading and checking the store"
+	case run.Step == object.BackupFinish:
+		return "finishing, and removing expired backups"
+	case run.Volume.IsZero():
+		return "saving volumes"
+	case run.Waits != "":
+		return run.Volume.String() + " waits because " + run.Waits
+	}
+	return "saving " + run.Volume.String()
+}
+
 func agoOrNever(t, now time.Time) string {
 	if t.IsZero() {
 		return "never"

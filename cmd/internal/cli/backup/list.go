@@ -68,5 +68,5 @@ func (c *BackupListCmd) copies(s *cli.Session, cl *client.Client) (all []object.
 		all = append(all, slices.DeleteFunc(copies, func(x object.BackupCopy) bool { return c.Volume != "" && x.Volume != volume })...)
 	}
 	slices.SortFunc(all, func(a, b object.BackupCopy) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.ID, b.ID)) })
-	return slices.Compact(all), failure // backups can share a store
+	return all, failure
 }

@@ -56,12 +56,12 @@ func (c *runFlags) start(s *cli.Session, verify bool) error {
 	if err != nil {
 		return err
 	}
-	where := fmt.Sprintf("See its result with: berth get backup -n %s %s", b.Namespace, b.Name)
+	where := fmt.Sprintf("See its result with: berth describe -n %s backup/%s", b.Namespace, b.Name)
 	switch {
 	case c.Detach && c.JSON:
 		return s.JSON(request)
 	case c.Detach:
-		fmt.Fprintf(s.Stdout, "The run of %s is requested. %s\n", b.Ref(), where)
+		fmt.Fprintf(s.Stdout, "Requested a run of %s. %s\n", b.Ref(), where)
 		return nil
 	}
 	run, err := follow(s, cl, b.Ref(), request.ID)

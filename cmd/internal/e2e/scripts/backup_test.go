@@ -1,0 +1,101 @@
+package scripts
+
+import (
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/berthdev/berth/cluster/clustertest"
+	"github.com/berthdev/berth/cluster/consensus"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/seal"
+	"github.com/berthdev/berth/cmd/internal/backupstore"
+	"github.com/berthdev/berth/cmd/internal/restic"
+	"github.com/berthdev/berth/cmd/internal/restic/restictest"
+)
+
+// TestBackups runs testdata/backups/*.txtar with the real restic. Besides some commands of TestScripts:
+//
+//	ports NAME…                  set variables to free addresses on loopback
+//	s3                           start an S3 server with the bucket $WORK/s3/backups, at $BERTH_VAR_endpoint
+//	store DIR PASSPHRASE         create the repositories of a store, with keys that open quickly
+//	save DIR PASSPHRASE VOLUME FILES
+//	                             save a directory as a node saves the volume NAMESPACE/NAME
+//	cluster                      start a master with a simulated node
+//
+// Scripts named *_drill run only if DRILLS is set, because restic takes seconds to create a real key.
+func TestBackups(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short runs only the basic scripts")
+	}
+	restictest.Require(t)
+	files, err := filepath.Glob("testdata/backups/*.txtar")
+	if err != nil || len(files) == 0 {
+		t.Fatal("there are no scripts", err)
+	}
+	for _, file := range files {
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".txtar"), func(t *testing.T) {
+			if strings.HasSuffix(file, "_drill.txtar") && os.Getenv("DRILLS") == "" {
+				t.Skip("make soak runs it")
+			}
+			t.Parallel()
+			w := &scriptWorld{t: t}
+			testscript.Run(t, testscript.Params{
+				Files: []string{file},
+				Setup: func(e *testscript.Env) error {
+					e.Setenv("HOME", filepath.Join(e.WorkDir, "home"))
+					e.Setenv("BERTH_PIN_IMAGES", "cluster")
+					return nil
+				},
+				Cmds: map[string]func(*testscript.TestScript, bool, []string){
+					"as": w.as, "code": exitsWith, "soon": soon, "json": jsonMember, "lose": w.lose, "sub": substitute,
+					"ports": freePorts, "s3": w.serveS3, "store": w.initStore, "save": w.saveVolume, "cluster": w.clusterWithStores,
+				},
+			})
+		})
+	}
+}
+
+func freePorts(ts *testscript.TestScript, _ bool, names []string) {
+	for _, name := range names {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		ts.Check(err)
+		defer l.Close()
+		ts.Setenv(name, l.Addr().String())
+	}
+}
+
+func (w *scriptWorld) serveS3(ts *testscript.TestScript, _ bool, _ []string) {
+	s3 := restictest.ServeS3(w.t, "127.0.0.1:0", ts.MkAbs("s3"))
+	ts.Defer(s3.Stop)
+	ts.Setenv("BERTH_VAR_endpoint", s3.Endpoint)
+}
+
+func (w *scriptWorld) initStore(ts *testscript.TestScript, _ bool, args []string) {
+	restictest.InitStore(w.t, ts.MkAbs(args[0]), args[1])
+}
+
+func (w *scriptWorld) saveVolume(ts *testscript.TestScript, _ bool, args []string) {
+	r := restic.Repository{Access: restic.Volumes(ts.MkAbs(args[0]), args[1])}
+	if w.c != nil {
+		status, err := w.c.Client().Status(w.t.Context())
+		ts.Check(err)
+		r.Access.Cluster = status.Cluster
+	} else { // the script has started a master with this data directory
+		keys, err := seal.Open(ts.MkAbs("master/keys"))
+		ts.Check(err)
+		r.Access.Cluster = keys.Cluster()
+	}
+	namespace, name, _ := strings.Cut(args[2], "/")
+	_, err := r.Save(w.t.Context(), ts.MkAbs(args[3]), restic.SaveOptions{Volume: object.Ref{Kind: object.KindVolume, Namespace: namespace, Name: name}})
+	ts.Check(err)
+}
+
+func (w *scriptWorld) clusterWithStores(ts *testscript.TestScript, _ bool, _ []string) {
+	w.c = clustertest.Start(w.t, clustertest.Options{Masters: 1, Nodes: 1, Backups: backupstore.New(w.t.TempDir()), ElectionTimeout: consensus.DefaultElectionTimeout})
+	w.as(ts, false, []string{"config", "admin"})
+}
