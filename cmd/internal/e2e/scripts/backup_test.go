@@ -23,7 +23,7 @@ import (
 //	ports NAME…                  set variables to free addresses on loopback
 //	s3                           start an S3 server with the bucket $WORK/s3/backups, at $BERTH_VAR_endpoint
 //	store DIR PASSPHRASE         create the repositories of a store, with keys that open quickly
-//	save DIR PASSPHRASE VOLUME FILES
+//	save STORE PASSPHRASE VOLUME FILES
 //	                             save a directory as a node saves the volume NAMESPACE/NAME
 //	cluster                      start a master with a simulated node
 //
@@ -80,7 +80,8 @@ func (w *scriptWorld) initStore(ts *testscript.TestScript, _ bool, args []string
 }
 
 func (w *scriptWorld) saveVolume(ts *testscript.TestScript, _ bool, args []string) {
-	r := restic.Repository{Access: restic.Volumes(ts.MkAbs(args[0]), args[1])}
+	r := restic.Repository{Access: restic.Volumes(args[0], args[1])}
+	r.Access.AccessKeyID, r.Access.SecretAccessKey = ts.Getenv("AWS_ACCESS_KEY_ID"), ts.Getenv("AWS_SECRET_ACCESS_KEY")
 	if w.c != nil {
 		status, err := w.c.Client().Status(w.t.Context())
 		ts.Check(err)
