@@ -10,6 +10,7 @@ import (
 	"github.com/berthdev/berth/cluster/controller/internal/health"
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/controller/internal/revision"
+	"github.com/berthdev/berth/cluster/controller/internal/volume"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -146,6 +147,10 @@ func (m *statefulSetReconciler) surveyMembers() memberSurvey {
 		if health.Live(p) && p.Status.Ready {
 			st.Ready++
 			r.busy = r.busy || m.isAboutToBeEvicted(p) // its stop wakes the set
+			if volume.IsPausing(m.State, p) {
+				r.busy = true
+				m.WakeIn(availabilityRetry)
+			}
 			ok, from := health.Available(m.Work, p, m.minReady)
 			if m.WakeAt(from); ok {
 				st.Available++

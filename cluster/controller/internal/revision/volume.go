@@ -128,10 +128,10 @@ func (a *reconciler) removeVolume(x *object.PersistentVolume) {
 func (a *reconciler) completeVolume(now, after *object.PersistentVolume) *object.PersistentVolume {
 	back := a.rev.Spec.Cause == object.CauseRevert
 	if now == nil && back {
-		was := after.Spec.Source.ID
+		was := after.Spec.Source.DataID()
 		after = after.Bare()
 		for x := range state.All[*object.PersistentVolume](a.State, object.KindVolume, state.InNamespace(after.Namespace)) {
-			if x.Spec.Was == after.Name && x.Spec.Source.ID == was && !purgeStarted(x) {
+			if x.Spec.Was == after.Name && x.Spec.Source.DataID() == was && !purgeStarted(x) {
 				size := after.Spec.Size
 				after.Spec = x.Spec
 				after.Spec.Size = max(size, x.Spec.Size)
@@ -141,6 +141,11 @@ func (a *reconciler) completeVolume(now, after *object.PersistentVolume) *object
 				break
 			}
 		}
+	}
+	if now == nil {
+		after.Spec.Move = nil
+	} else if !now.Unclaimed() && object.ClassName(now.Spec.Class) != object.ClassName(after.Spec.Class) {
+		after.Spec.Class = now.Spec.Class // it has moved since the plan was made
 	}
 	if now != nil && now.Spec.Size > after.Spec.Size && !a.State.CanLower(now, after.Spec.Size) {
 		after.Spec.Back, after.Spec.Size = after.Spec.Size, now.Spec.Size
@@ -192,7 +197,12 @@ func (a *reconciler) carryData(x *object.PersistentVolume) *object.Error {
 		return object.Errorf(object.CodeConflict, x.Ref(), "is to get the data of %s, which the stack does not have any more; plan again", x.Spec.From)
 	}
 	x.Spec.Source, x.Spec.Node, x.Spec.Size = old.Spec.Source, old.Spec.Node, max(x.Spec.Size, old.Spec.Size)
+	x.Spec.LeftClass, x.Spec.LeftDirectory = old.Spec.LeftClass, old.Spec.LeftDirectory
+	if object.ClassName(x.Spec.Class) != object.ClassName(old.Spec.Class) {
+		x.Spec.Class = old.Spec.Class
+	}
 	x.Status = old.Status
+	a.Expect(old) // a move must not switch its location meanwhile
 	return nil
 }
 

@@ -23,17 +23,25 @@ func (Controller) Name() string { return "volume" }
 // Inputs implements reconcile.Controller.
 func (Controller) Inputs() []reconcile.Input {
 	return []reconcile.Input{
-		{Kind: object.KindVolume, Keys: reconcile.OwnKey},
+		{Kind: object.KindVolume, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
+			if reconcile.EventObject(e).(*object.PersistentVolume).Spec.Move == nil {
+				return []object.Ref{e.Ref}
+			}
+			return append(movingKeys(v, e), e.Ref)
+		}},
 		{Kind: object.KindPod, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
 			p := reconcile.EventObject(e).(*object.Pod)
 			before, _ := e.Before.(*object.Pod)
-			if len(p.Spec.Volumes) == 0 || e.After != nil && before != nil && before.Status.Ready == p.Status.Ready && before.Spec.Stop == p.Spec.Stop && before.Over() == p.Over() {
+			if len(p.Spec.Volumes) == 0 || e.After != nil && before != nil && before.Status.Ready == p.Status.Ready && before.Spec.Stop == p.Spec.Stop && before.Over() == p.Over() && before.Status.Reason == p.Status.Reason {
 				return nil
 			}
 			var keys []object.Ref
 			for i := range p.Spec.Volumes {
 				ref := p.Spec.Volumes[i].Ref(p.Namespace)
-				if x, ok := state.Find[*object.PersistentVolume](v, ref); ok && p.Spec.Volumes[i].ReadOnly && !x.Destroyed() && x.Spec.Task == nil {
+				x, ok := state.Find[*object.PersistentVolume](v, ref)
+				if ok && x.Moving() {
+					keys = append(keys, object.Ref{Kind: ref.Kind, Namespace: ref.Namespace, Name: x.Spec.Move.With[0]})
+				} else if ok && p.Spec.Volumes[i].ReadOnly && !x.Destroyed() && x.Spec.Task == nil {
 					continue // thousands may read it, and nothing waits for them
 				}
 				keys = append(keys, ref)
@@ -54,10 +62,10 @@ func (Controller) Inputs() []reconcile.Input {
 		{Kind: object.KindNode, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
 			before, _ := e.Before.(*object.Node)
 			after, _ := e.After.(*object.Node)
+			keys := movingKeys(v, e)
 			if before != nil && after != nil && before.Status.Condition == after.Status.Condition {
-				return nil
+				return keys
 			}
-			var keys []object.Ref
 			for x := range v.VolumesOf(e.Ref) {
 				keys = append(keys, x.Ref())
 			}
@@ -68,7 +76,7 @@ func (Controller) Inputs() []reconcile.Input {
 
 // Outputs implements reconcile.Controller.
 func (Controller) Outputs() []object.Kind {
-	return []object.Kind{object.KindVolume, object.KindPod, object.KindEvent}
+	return []object.Kind{object.KindVolume, object.KindPod, object.KindStatefulSet, object.KindEvent}
 }
 
 // reconciler holds the state of one Reconcile call for a volume.
@@ -88,6 +96,11 @@ func (Controller) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (r
 	s := &reconciler{Work: w, x: x, spec: x.Spec}
 	if s.inheritBackup() {
 		return w.Finish()
+	}
+	if x.Moving() {
+		if advanceMove(w, x); !w.Changes.Empty() || x.Destroyed() { // its move has to end before it gets another name
+			return w.Finish()
+		}
 	}
 	s.setSource()
 	s.followBackup()
@@ -140,7 +153,7 @@ func (s *reconciler) setSource() {
 	if s.spec.Stack == "" {
 		s.spec.Stack = s.x.Stack
 	}
-	if s.spec.Source.Remote && !s.ready(s.spec.Node) && !s.taskMayRun() && !s.belongsToNode() {
+	if s.spec.Source.Remote && !s.ready(s.spec.Node) && !s.taskMayRun() && !s.belongsToNode() && !s.x.Moving() {
 		s.assignNode()
 	}
 }
@@ -181,11 +194,7 @@ func (s *reconciler) ready(node string) bool {
 // sourceOf returns where the data of a new volume is.
 func sourceOf(x *object.PersistentVolume, class *object.VolumeClassSpec) object.VolumeSource {
 	id := x.Namespace + "." + x.Name + "." + object.Digest([]any{x.Ref(), x.Created, x.CreatedAt.UTC()}) // readable, since people will search for it
-	out := object.VolumeSource{ID: id, Remote: class.Everywhere(), Enforced: class.Enforce, NFS: class.NFS}
-	if class.Directory != nil {
-		out.Path = class.Directory.Path
-	}
-	return out
+	return class.NewSource(id)
 }
 
 // keepIfUsed takes back a revert's destruction of the volume if a pod has worked with it since.
@@ -266,6 +275,10 @@ func (s *reconciler) restore() bool {
 	after := s.x.Clone().(*object.PersistentVolume)
 	after.Spec = s.spec
 	after.Spec.Was, after.Spec.Until = "", time.Time{}
+	if after.Spec.Leftover { // it becomes a volume of its own, which its node lets pods use again
+		after.Spec.Leftover, after.Spec.Found, after.Status.InUse = false, true, s.Now
+		after.Spec.Source.Epoch++
+	}
 	after.Meta = object.Meta{Kind: object.KindVolume, Namespace: name.Namespace, Name: name.Name, Labels: s.x.Labels}
 	s.SetReason("%s is restored", name.Name)
 	s.Changes.Delete(s.x)

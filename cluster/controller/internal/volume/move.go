@@ -1,0 +1,455 @@
+package volume
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/berthdev/berth/cluster/controller/internal/health"
+	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// startPatience is how long pods may take to become ready after the switch.
+const startPatience = 10 * time.Minute
+
+// mover takes the next step of a move, for all of its volumes in one changeset. The old data is never
+// written or deleted until the pods work on the copy, so every failure can end the move on the old data.
+type mover struct {
+	*reconcile.Work
+	volumes []*object.PersistentVolume
+	pods    []*object.Pod
+	move    object.VolumeMove // of the first volume; all have the same progress
+}
+
+// advanceMove takes the next step of a volume's move if it is the first volume of that move.
+func advanceMove(w *reconcile.Work, x *object.PersistentVolume) {
+	m := &mover{Work: w, move: *x.Spec.Move}
+	for _, name := range m.move.With {
+		y, ok := state.Find[*object.PersistentVolume](w.State, object.Ref{Kind: object.KindVolume, Namespace: x.Namespace, Name: name})
+		if ok && y.Moving() && y.Spec.Move.ID == m.move.ID {
+			m.volumes = append(m.volumes, y)
+		}
+	}
+	if len(m.volumes) == 0 || m.volumes[0] != x {
+		return
+	}
+	m.pods = w.State.PodsUsing(m.volumes)
+	if !m.move.Switched() {
+		if why := m.obstacle(); why != "" {
+			m.fail(why)
+			return
+		}
+	}
+	switch m.move.Phase {
+	case object.MoveQueued, object.MoveCopying:
+		m.awaitCopy()
+	case object.MoveStopping:
+		m.stopPods()
+	case object.MoveFinishing:
+		if m.isCopied() {
+			m.switchOver()
+		}
+	case object.MoveStarting:
+		m.awaitStart()
+	case object.MoveReturning:
+		m.goBack()
+	}
+}
+
+// movingKeys returns all moving volumes for an event that may let one of them go on.
+func movingKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
+	for x := range v.MovingVolumes() {
+		if e.Ref.Kind != object.KindNode || x.Concerns(e.Ref.Name) {
+			keys = append(keys, x.Ref())
+		}
+	}
+	return keys
+}
+
+func (m *mover) node(name string) *object.Node {
+	n, _ := state.Find[*object.Node](m.State, object.Ref{Kind: object.KindNode, Name: name})
+	return n
+}
+
+// obstacle returns why a move that has not switched has to be given up, or "".
+func (m *mover) obstacle() string {
+	if slices.ContainsFunc(m.volumes, func(x *object.PersistentVolume) bool { return x.Spec.Move.Cancel }) {
+		return "it was cancelled"
+	}
+	for _, name := range []string{m.move.From.Node, m.move.To.Node} {
+		switch n := m.node(name); {
+		case n == nil:
+			return "node " + name + " was removed"
+		case n.Status.Condition == object.NodeLost:
+			return "node " + name + " does not answer"
+		case n.Format() < object.VolumeMovesSince:
+			return "node " + name + " runs an older release, which cannot move volumes"
+		}
+	}
+	switch target := m.move.To.OnDisk(); {
+	case len(m.volumes) < len(m.move.With):
+		return "a volume that moves with it was deleted"
+	case m.move.Drain && !m.node(m.move.From.Node).Spec.Drain:
+		return "the drain of " + m.move.From.Node + " was ended"
+	case target != "" && target != m.move.From.OnDisk() && m.node(target).Spec.Unschedulable:
+		return "node " + target + " was cordoned"
+	}
+	for _, x := range m.volumes {
+		to := &x.Spec.Move.To
+		if _, failure := x.Copied(); failure != "" {
+			return failure
+		}
+		switch why := m.State.Immovable(x); {
+		case why != "":
+			return x.Ref().Address() + " cannot move: " + why
+		case x.HasTask() && m.move.Phase != object.MoveQueued:
+			return x.Ref().Address() + " has got a task: " + x.Spec.Task.Do
+		case object.ClassName(to.Class) != object.DefaultClass && !m.Exists(object.Ref{Kind: object.KindVolumeClass, Name: to.Class}):
+			return "the class " + to.Class + " was deleted"
+		}
+	}
+	if y := m.leftApart(m.move.To.OnDisk()); y != nil {
+		return fmt.Sprintf("a pod mounts it together with %s, which is on %s", y.Ref().Address(), y.OnDisk())
+	}
+	return ""
+}
+
+// leftApart returns a volume outside the move that could not be mounted together with its volumes if
+// they were on the disk of a node, or nil.
+func (m *mover) leftApart(node string) *object.PersistentVolume {
+	for _, x := range m.volumes {
+		for _, y := range m.State.MountedWith(x) {
+			if node != "" && y.OnDisk() != node && !slices.Contains(m.move.With, y.Name) {
+				return y
+			}
+		}
+	}
+	return nil
+}
+
+func (m *mover) isCopied() bool {
+	return !slices.ContainsFunc(m.volumes, func(x *object.PersistentVolume) bool { done, _ := x.Copied(); return !done })
+}
+
+// awaitCopy starts the copy when it is the move's turn, and the pause when the copy is complete.
+func (m *mover) awaitCopy() {
+	m.describePods()
+	m.move.Address, m.move.Message = m.node(m.move.From.Node).Status.Address, ""
+	switch {
+	case m.move.Phase == object.MoveQueued:
+		if m.move.Message = m.awaitedTurn(); m.move.Message == "" {
+			m.enter(object.MoveCopying)
+			m.RecordEvent(m.volumes[0].Ref(), reconcile.LevelInfo, "moving", "is being moved from %s to %s", m.move.From.Node, m.move.Destination())
+		}
+	case m.isCopied():
+		if m.move.Message = m.awaitedPause(); m.move.Message != "" {
+			m.WakeIn(reconcile.RetryDelay)
+			break
+		}
+		m.enter(object.MoveStopping)
+		m.expectVolumes() // the move of another member may have seen the same state
+	}
+	m.write(nil)
+}
+
+// describePods records what the target has to prepare for the pods.
+func (m *mover) describePods() {
+	var images []string
+	cpu, memory := object.CPU(0), object.Bytes(0)
+	for _, p := range m.pods {
+		t := m.State.Template(p)
+		if t == nil || p.IsRun() || p.Spec.Stop {
+			continue
+		}
+		cpu, memory = cpu+p.Spec.CPU, memory+p.Spec.Memory
+		for _, c := range slices.Concat(t.Init, t.Containers) {
+			if c.Pull != "never" && t.Credentials == "" { // a node gets credentials only for its own pods
+				images = append(images, t.Pinned(c.Image))
+			}
+		}
+	}
+	slices.Sort(images)
+	if len(m.pods) > 0 {
+		m.move.Images, m.move.CPU, m.move.Memory = slices.Compact(images), cpu, memory
+	}
+}
+
+// expectVolumes makes the changeset fail if any volume has been created or changed since the snapshot.
+func (m *mover) expectVolumes() {
+	m.Changes.Expect = append(m.Changes.Expect, object.Expectation{Ref: object.Ref{Kind: object.KindVolume}, Version: m.State.Index()})
+}
+
+// stopPods stops the pods, and lets the target finish the copy when they have ended. A binding conflicts
+// with the write that began this phase, so no further pod can start.
+func (m *mover) stopPods() {
+	if m.move.Stopped.IsZero() {
+		if m.move.Message = m.awaitedPause(); m.move.Message != "" { // a pod has started or failed just before
+			m.enter(object.MoveCopying)
+			m.write(nil)
+			return
+		}
+		m.move.Stopped = m.Now
+		for _, p := range m.pods {
+			if health.Live(p) && p.Status.Ready {
+				m.move.Ready++
+			}
+		}
+	}
+	if !m.stopAll(m.volumes[0].Ref().Address() + " moves to " + m.move.Destination()) {
+		m.enter(object.MoveFinishing)
+	}
+	m.write(nil)
+}
+
+// stopAll stops the pods that have a node, and reports whether there are any.
+func (m *mover) stopAll(why string) (some bool) {
+	for _, p := range m.pods {
+		if p.Spec.Node != "" {
+			m.SetReason("%s", why)
+			m.StopPod(p, why)
+			some = true
+		}
+	}
+	return some
+}
+
+// switchOver gives the volumes their new location.
+func (m *mover) switchOver() {
+	m.enter(object.MoveStarting)
+	m.expectVolumes() // a rename must not take over the old location
+	m.write(func(x *object.PersistentVolume) {
+		x.Spec.Move.Writer = x.Spec.Writer
+		relocate(x, &x.Spec.Move.To)
+	})
+}
+
+// relocate gives a volume a location, and forgets what was measured of the storage at the last one.
+func relocate(x *object.PersistentVolume, to *object.VolumeLocation) {
+	x.Spec.Node, x.Spec.Class, x.Spec.Source = to.Node, to.Class, to.Source
+	x.Status.Data.Size, x.Status.Data.Live, x.Status.Copy = 0, false, nil
+	if x.Spec.Task == nil {
+		x.Status.Data.Trouble = ""
+	}
+}
+
+// awaitStart ends the move when the pods work on the copy, or returns to the old data if they fail.
+func (m *mover) awaitStart() {
+	if target := m.move.To.OnDisk(); target != "" {
+		n := m.node(target)
+		bound := slices.ContainsFunc(m.pods, func(p *object.Pod) bool { return p.Spec.Node != "" })
+		switch {
+		case n == nil:
+			m.beginReturn("node " + target + " was removed")
+			return
+		case n.Status.Condition != object.NodeLost:
+		case !bound && !m.hasNewWriter():
+			m.beginReturn("node " + target + " does not answer")
+			return
+		case bound: // they may be writing the copy
+			m.move.Message = fmt.Sprintf("waits for node %s, which may be running the pods. If it is off for good, this returns to the old data: %s", target, object.GiveUpNode(target, false))
+			m.write(nil)
+			return
+		}
+	}
+	works, failure := m.surveyStart()
+	switch {
+	case works:
+		m.complete(false)
+	case m.move.Ready == 0 || m.isUnobserved():
+		m.complete(len(m.pods) > 0 || m.hasNewWriter())
+	case failure != "":
+		m.beginReturn(failure)
+	default:
+		m.move.Message = ""
+		m.write(nil)
+	}
+}
+
+// surveyStart reports whether a pod has proven the copy, and otherwise why the start has failed, if it has.
+func (m *mover) surveyStart() (works bool, failure string) {
+	end := m.DeadlineAfter(m.move.Since, startPatience)
+	m.WakeAt(end)
+	for _, p := range m.pods {
+		t := m.State.Template(p)
+		if t == nil || p.IsRun() {
+			continue
+		}
+		ok, from := health.Available(m.Work, p, t.MinReadyTime())
+		if m.WakeAt(from); ok {
+			m.move.Pause = object.Duration(max(0, cmp.Or(p.Status.ReadySince, m.Now).Sub(m.move.Stopped)))
+			return true, ""
+		}
+		f, failing, later := health.PodFailure(m.Work, p)
+		if m.WakeAt(later); failing {
+			failure = f.Message
+		} else if !m.Now.Before(end) && from.IsZero() {
+			failure = fmt.Sprintf("%s, after %s", health.DescribePod(p).Message, object.Duration(startPatience))
+		}
+	}
+	return false, failure
+}
+
+func (m *mover) hasNewWriter() bool {
+	return slices.ContainsFunc(m.volumes, func(x *object.PersistentVolume) bool { return x.Spec.Writer != x.Spec.Move.Writer })
+}
+
+// isUnobserved reports whether the move cannot learn if the copy works: a job or a pod that has been
+// stopped since may have written it, or no workload wants to run a pod any more.
+func (m *mover) isUnobserved() bool {
+	for _, p := range m.pods {
+		if p.Spec.Node != "" && (p.Spec.Stop || p.IsRun() || p.Owner.IsZero()) {
+			return true
+		}
+	}
+	wanted := len(m.pods) > 0
+	for _, x := range m.volumes {
+		writer := x.Spec.Writer
+		p, ok := state.Find[*object.Pod](m.State, object.Ref{Kind: object.KindPod, Namespace: x.Namespace, Name: writer.Pod})
+		if writer != x.Spec.Move.Writer && (!ok || p.Created != writer.Created || p.Over() && p.Status.Phase != object.PodFailed) || x.Destroyed() {
+			return true
+		}
+		wanted = wanted || slices.ContainsFunc(m.State.VolumeUsers(x), func(user object.Object) bool {
+			w, ok := user.(object.Workload)
+			if !ok || !user.Ref().Kind.Rolls() {
+				return false
+			}
+			want, _ := w.Pods()
+			return want > 0
+		})
+	}
+	m.WakeIn(reconcile.RetryDelay) // workloads are no inputs of this controller
+	return !wanted || len(m.pods) == 0 && !m.Now.Before(m.DeadlineAfter(m.move.Since, startPatience))
+}
+
+// beginReturn begins to return to the old data. If that is not possible any more, the move is complete.
+func (m *mover) beginReturn(why string) {
+	if !m.canReturn() {
+		m.complete(true)
+		return
+	}
+	m.move.Message = why
+	m.enter(object.MoveReturning)
+	for _, p := range m.pods {
+		if p.Spec.Node != "" {
+			m.Changes.UpdateStatus(p, p) // conflicts if the pod has just become ready
+		}
+	}
+	m.stopAll(m.volumes[0].Ref().Address() + " returns to " + m.move.From.Node)
+	m.write(nil)
+}
+
+func (m *mover) canReturn() bool {
+	source := m.move.From.OnDisk()
+	return (source == "" || m.node(source) != nil) && m.leftApart(source) == nil && len(m.volumes) == len(m.move.With) &&
+		!slices.ContainsFunc(m.volumes, func(x *object.PersistentVolume) bool { return m.State.Twin(x) != nil })
+}
+
+// goBack gives the volumes their old location when the pods on the copy have ended.
+func (m *mover) goBack() {
+	switch {
+	case !m.canReturn():
+		m.complete(true)
+	case !m.stopAll(m.volumes[0].Ref().Address() + " returns to " + m.move.From.Node):
+		m.expectVolumes()
+		m.fail(m.move.Message)
+	}
+}
+
+// fail ends the move with the old location. A copy on which a pod has run is kept as destroyed data is.
+func (m *mover) fail(why string) {
+	was := m.move.Phase
+	m.move.Message = why
+	m.enter(object.MoveFailed)
+	m.write(func(x *object.PersistentVolume) {
+		move := x.Spec.Move
+		if was != object.MoveQueued {
+			m.leave(x, move.To, was == object.MoveReturning && (x.Spec.Shared || x.Spec.Writer != move.Writer))
+		}
+		if was == object.MoveReturning {
+			relocate(x, &move.From)
+		}
+		if was == object.MoveReturning || was == object.MoveFinishing { // its node may have handed the data over
+			x.Spec.Source.Epoch = move.To.Source.Epoch + 1
+		}
+		x.Status.Copy = nil
+		m.RecordEvent(x.Ref(), reconcile.LevelWarning, "move_failed", "was not moved to %s, and keeps its data on %s: %s", move.Destination(), move.From.Node, why)
+	})
+}
+
+// complete ends the move with the new location. If keep is set, the old data is kept as destroyed data is.
+func (m *mover) complete(keep bool) {
+	m.move.Message = ""
+	m.enter(object.MoveDone)
+	m.write(func(x *object.PersistentVolume) {
+		from := x.Spec.Move.From
+		m.leave(x, from, keep)
+		if class := object.ClassName(from.Class); class != object.ClassName(x.Spec.Class) {
+			x.Spec.LeftClass = class
+			adoptClass(m.Work, x)
+		}
+		if from.Source.Imported {
+			x.Spec.LeftDirectory = from.Node + ":" + from.Source.Path
+		}
+		m.RecordEvent(x.Ref(), reconcile.LevelInfo, "moved", "has moved from %s to %s", from.Node, x.Spec.Move.Destination())
+	})
+}
+
+// adoptClass gives the template of a set the class of a member's volume if those of all other members have it, too.
+func adoptClass(w *reconcile.Work, x *object.PersistentVolume) {
+	set, ok := state.Find[*object.StatefulSet](w.State, x.Spec.Of)
+	if !ok || w.HasChange(set.Ref()) {
+		return
+	}
+	for y := range w.State.VolumesOf(set.Ref()) {
+		if y.Spec.As == x.Spec.As && !y.Destroyed() && object.ClassName(y.Spec.Class) != object.ClassName(x.Spec.Class) {
+			return
+		}
+	}
+	at := slices.IndexFunc(set.Spec.Pod.Volumes, func(v object.Volume) bool { return v.Name == x.Spec.As && v.Size != 0 })
+	if at < 0 || set.Spec.Pod.Volumes[at].Class == x.Spec.Class {
+		return
+	}
+	after := set.Clone().(*object.StatefulSet)
+	after.Spec.Pod.Volumes = slices.Clone(set.Spec.Pod.Volumes)
+	after.Spec.Pod.Volumes[at].Class = x.Spec.Class
+	w.Changes.Update(set, after)
+}
+
+// leave hands a copy that is not needed any more to the mechanism that deletes destroyed volumes.
+func (m *mover) leave(x *object.PersistentVolume, at object.VolumeLocation, keep bool) {
+	if at.OnDisk() != "" && m.node(at.Node) == nil {
+		return
+	}
+	until := m.Now
+	if keep {
+		until = until.Add(class(m.State, at.Class).Retain.D())
+	}
+	if left := object.NewLeftover(x.Ref(), at, x.Spec.Size, m.Now, until); !m.Exists(left.Ref()) {
+		m.Changes.Create(left)
+	}
+}
+
+func (m *mover) enter(phase object.MovePhase) {
+	m.SetReason("the move of %s is %s", m.volumes[0].Name, phase)
+	m.move.Phase, m.move.Since = phase, m.Now
+}
+
+// write stores the progress in all volumes. change, which may be nil, can make further changes to each.
+func (m *mover) write(change func(*object.PersistentVolume)) {
+	for _, x := range m.volumes {
+		move, own := m.move, x.Spec.Move
+		move.From, move.To, move.Writer, move.Cancel = own.From, own.To, own.Writer, own.Cancel
+		after := x.Clone().(*object.PersistentVolume)
+		if after.Spec.Move = &move; change != nil {
+			change(after)
+		}
+		if !equalSpec(&after.Spec, &x.Spec) {
+			m.SetReason("%s moves", x.Name)
+			m.Changes.Update(x, after)
+		}
+		reconcile.SetStatus(m.Work, x, &x.Status, &after.Status)
+	}
+}
