@@ -61,8 +61,8 @@ func (d *differ) planCarries() {
 			say("Volume has data already", "%s exists, so it cannot take the data of %s. Choose another name, or destroy it first.", to.Ref(), c.from)
 		case d.desired[c.from] != nil || slices.ContainsFunc(d.order, func(x *plan.Object) bool { return object.UsesVolume(x.Object, old) }):
 			say("Volume is in use", "%s cannot pass its data on while this configuration declares or mounts it.", c.from)
-		case object.ClassName(old.Spec.Class) != object.ClassName(to.Spec.Class):
-			say("Volume of another class", "%s has the class %s, and volumes do not change their class. Take a snapshot to a file, and restore that into the new volume.", c.from, object.ClassName(old.Spec.Class))
+		case object.ClassName(old.Spec.Class) != object.ClassName(to.Spec.Class) && !d.isReturn() && old.Spec.LeftClass != object.ClassName(to.Spec.Class):
+			say("Volume of another class", "%s has the class %s, and its data does not change its class by getting another name. Move it first: %s --class %s", c.from, object.ClassName(old.Spec.Class), object.MoveCommand(c.from), object.ClassName(to.Spec.Class))
 		default:
 			d.carryData(old, to, c.at)
 		}

@@ -146,6 +146,9 @@ func (m *Planner) checkOperation(p *object.Plan) error {
 	case len(o.On) > 0:
 		return &object.Error{Code: object.CodeInvalid, Message: "the masters choose the pods that a rebalance moves", Hint: "Name no pods."}
 	}
+	if err := chooseMoves(m.State, p); err != nil {
+		return err
+	}
 	if p.Operation.Scheduling == nil {
 		o, found := CheckOperation(m.State, p.Operation)
 		p.Operation, p.Warnings = o, append(p.Warnings, found...)

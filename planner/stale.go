@@ -336,5 +336,5 @@ func (s staleness) ofOperation() *object.Error {
 			return e
 		}
 	}
-	return nil
+	return s.ofMoves()
 }

@@ -111,6 +111,8 @@ func (d *differ) importData(m *plan.Import) {
 			say("Directory of another stack", "%s:%s is the data of stack %q already. Without the id, the import block takes that volume over.", have.Spec.Node, from.Path, cmp.Or(have.Stack, have.Spec.Stack))
 		}
 		return // done already
+	case have != nil && from.Path != "" && have.Kept(d.r.Stack) && have.Spec.LeftDirectory == m.Volume.Spec.Node+":"+from.Path:
+		return // done already, and the data has moved since
 	case have != nil && from.Path != "":
 		say("Volume has data already", "%s is there, with other data%s. To have that of %s:%s instead, end it first: removed { from = %s  lifecycle { destroy = true } }", address, nodeSuffix(have.Spec.Node), m.Volume.Spec.Node, from.Path, m.Ref.Address())
 		return
@@ -143,7 +145,7 @@ func nodeSuffix(node string) string {
 // isReturn reports whether the plan is a rollback, an undo or a restore: these leave data as it is.
 func (d *differ) isReturn() bool { return d.r.Cause != "" && d.r.Cause != "apply" }
 
-// checkSizes refuses volumes that would shrink or change their class. Rollbacks and restores keep
+// checkSizes refuses volumes that would shrink or change their class without a move. Rollbacks and restores keep
 // them as they are.
 func (d *differ) checkSizes(x *plan.Object, before, after object.Object) {
 	if is, ok := after.(*object.PersistentVolume); ok {
@@ -163,7 +165,9 @@ func (d *differ) checkSizes(x *plan.Object, before, after object.Object) {
 			d.fail(x, "size", "Volume would shrink", fmt.Sprintf("Volumes do not shrink. %s. Declare a new one and copy.", describeVolume(x.Address, was)))
 		}
 		if object.ClassName(is.Spec.Class) != object.ClassName(was.Spec.Class) {
-			d.failClassChange(x, "class", describeVolume(x.Address, was), was.Spec.Class)
+			is.Spec.Class = d.checkClass(x, "class", is.Spec.Class, was.Spec.Class, []*object.PersistentVolume{was})
+		} else if was.Spec.LeftClass != "" {
+			is.Spec.Class = was.Spec.Class // the default class can be written in two ways
 		}
 		return
 	}
@@ -171,6 +175,7 @@ func (d *differ) checkSizes(x *plan.Object, before, after object.Object) {
 	if old == nil || now == nil {
 		return
 	}
+	now.Volumes = slices.Clone(now.Volumes) // classes are changed below
 	for i := range now.Volumes {
 		v := &now.Volumes[i]
 		at := slices.IndexFunc(old.Volumes, func(w object.Volume) bool { return w.Name == v.Name && w.Size != 0 })
@@ -191,7 +196,9 @@ func (d *differ) checkSizes(x *plan.Object, before, after object.Object) {
 			d.fail(x, path+".size", "Volume would shrink", fmt.Sprintf("Volumes do not shrink. %s. Declare a new one under another name, and copy.", have))
 		}
 		if object.ClassName(v.Class) != object.ClassName(was.Class) {
-			d.failClassChange(x, path+".class", have, was.Class)
+			v.Class = d.checkClass(x, path+".class", v.Class, was.Class, d.ownVolumes(before.Ref(), v.Name))
+		} else if fullest != nil && fullest.Spec.LeftClass != "" {
+			v.Class = was.Class // the default class can be written in two ways
 		}
 	}
 }
@@ -212,10 +219,6 @@ func (d *differ) canLowerAll(set object.Ref, v *object.Volume) (can bool) {
 func changesBack(before, after object.Object) bool {
 	was, ok := before.(*object.PersistentVolume)
 	return ok && was.Spec.Back != after.(*object.PersistentVolume).Spec.Back
-}
-
-func (d *differ) failClassChange(x *plan.Object, path, have, class string) {
-	d.fail(x, path, "Volume of another class", fmt.Sprintf("Volumes do not change their class. %s, and the class %s. Declare a new one under another name, and copy.", have, object.ClassName(class)))
 }
 
 // describeVolume returns how large a volume is and how much of it is used.

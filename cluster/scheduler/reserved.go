@@ -25,6 +25,7 @@ var reservedTemplate = &object.PodTemplate{}
 func (s *Scheduler) reserve(v *state.Snapshot) map[object.Ref]*reservation {
 	byVolume, byPod := map[object.Ref]*reservation{}, map[object.Ref]*reservation{}
 	writers := nextWriters{v: v}
+	s.reserveForMoves(v)
 	for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
 		if x.OnDisk() == "" || x.Spec.Writer.Pod == "" || x.Destroyed() || currentWriter(v, x) != nil || isGivenUp(v, x) {
 			continue

@@ -14,12 +14,12 @@ func dataChanges(before, after *state.Snapshot, s scope) []object.DataChange {
 	names, carried := map[string]object.Ref{}, map[object.Ref]bool{} // by the ID of the data; volumes whose data gets another name
 	for x := range state.All[*object.PersistentVolume](before, object.KindVolume) {
 		if x.Spec.Source.ID != "" && !x.Destroyed() {
-			names[x.Spec.Source.ID] = x.Ref()
+			names[x.Spec.Source.DataID()] = x.Ref()
 		}
 	}
 	for x := range state.All[*object.PersistentVolume](after, object.KindVolume) {
 		was, there := state.Find[*object.PersistentVolume](before, x.Ref())
-		if there && was.Spec.Source.ID != "" && was.Spec.Source.ID != x.Spec.Source.ID {
+		if there && was.Spec.Source.ID != "" && was.Spec.Source.DataID() != x.Spec.Source.DataID() {
 			there = false // another volume of that name
 		}
 		if x.Destroyed() {
@@ -29,7 +29,7 @@ func dataChanges(before, after *state.Snapshot, s scope) []object.DataChange {
 			continue
 		}
 		c := changeOf(x)
-		if from, ok := names[x.Spec.Source.ID]; ok && !there {
+		if from, ok := names[x.Spec.Source.DataID()]; ok && !there {
 			c.What, carried[from] = object.DataTaken, true
 			out = append(out, c)
 			continue
@@ -90,7 +90,7 @@ func destroyedVolume(before *state.Snapshot, x *object.PersistentVolume) (object
 		c.Volume.Name = x.Spec.Was
 	}
 	was, there := state.Find[*object.PersistentVolume](before, c.Volume)
-	if !there || was.Destroyed() || was.Spec.Source.ID != x.Spec.Source.ID {
+	if !there || was.Destroyed() || was.Spec.Source.DataID() != x.Spec.Source.DataID() {
 		return c, false
 	}
 	c.What, c.Until = object.DataDestroyed, x.Spec.Until

@@ -60,6 +60,7 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 		f.Arrangements = compareChangedSchedulings(before, p)
 	}
 	addDrainedRuns(before, p.Operation, from, &f)
+	addMoves(before, after, p.Operation, &f)
 	f.Data = withKeptData(before, p, dataChanges(before, after, r.log.scope))
 	f.Room = leastRoom(after, f.Data)
 	f.Backups, f.AtRisk = backupsOf(after, r.log.scope, f.Data), dataOnLostNodes(before, p.Operation)
@@ -103,6 +104,7 @@ type simulation struct {
 	instances    []object.Ref        // of resource types, which their controllers have to make ready
 	deleting     []object.Ref        // instances after which their controllers have to clean up
 	growing      []object.Ref        // volumes that may have to be enlarged
+	copies       []dueCopy           // the work of the targets of moves, by time
 	checks       map[object.Ref]bool // deployments with pending checks, which are not measured here
 	loggedChecks map[checkStart]bool // checks that the forecast has already
 	openChecks   bool                // pending checks of earlier rollouts are still to be added
@@ -135,6 +137,7 @@ func (r *simulation) run(p *object.Plan) {
 func (r *simulation) advance() bool {
 	for r.reconcileAll() {
 		r.logOpenChecks()
+		r.scheduleCopies()
 		if r.reportGrowth() || r.reportInstances() {
 			continue
 		}
@@ -146,7 +149,7 @@ func (r *simulation) advance() bool {
 			continue
 		}
 		next, ok := r.nextTime()
-		if !ok || next.Sub(r.from) > r.log.last+r.nodes.model.Deadline && !r.underWay() {
+		if !ok || next.Sub(r.from) > r.log.last+r.nodes.model.Deadline && !r.underWay() && !r.isCopying() {
 			return true
 		}
 		r.now = next
@@ -258,6 +261,7 @@ func promotableRollout(o object.Object) (object.Workload, *object.CanaryStatus) 
 // reportStatuses applies the statuses that the simulated nodes report by now, and lets checks pass.
 func (r *simulation) reportStatuses() {
 	r.passChecks()
+	r.reportCopies()
 	batch := r.nodes.report(r.fork.Snapshot(), r.now)
 	if len(batch) == 0 {
 		return
@@ -272,6 +276,9 @@ func (r *simulation) nextTime() (time.Time, bool) {
 	b, okB := r.nodes.nextTime()
 	if c, ok := r.nextCheckTime(); ok && (!okB || c.Before(b)) {
 		b, okB = c, true
+	}
+	if len(r.copies) > 0 && (!okB || r.copies[0].at.Before(b)) {
+		b, okB = r.copies[0].at, true
 	}
 	if c, ok := r.binder.NextWake(); ok && (!okB || c.Before(b)) && r.awaitsBinding() {
 		b, okB = c, true

@@ -23,6 +23,7 @@ func scopeOf(v *state.Snapshot, p *object.Plan) scope {
 		for _, r := range p.Operation.On {
 			s.addWritten(v, r, p.Operation.Name == object.OperationNodeLoss)
 		}
+		s.addMoves(v, p.Operation)
 		return s
 	}
 	quotas := false
