@@ -26,7 +26,7 @@ func NodeData(w *Write) error {
 		w.expectKind(object.KindVolume, x.Ref)
 		var left []string
 		for volume := range w.v.VolumesOf(x.Ref) {
-			if c := w.byRef[volume.Ref()]; volume.OnDisk() == x.Ref.Name && (c == nil || c.After != nil && !c.refills()) {
+			if c := w.byRef[volume.Ref()]; volume.OnDisk() == x.Ref.Name && !volume.SurvivesNode() && (c == nil || c.After != nil && !c.refills()) {
 				left = append(left, volume.Ref().Address())
 			}
 		}
@@ -147,6 +147,10 @@ func (w *Write) classUsers() map[string][]string {
 	out := map[string][]string{}
 	for _, x := range as[*object.PersistentVolume](w.after(object.KindVolume, "")) {
 		if class := object.ClassName(x.Spec.Class); !x.Destroyed() {
+			out[class] = append(out[class], x.Ref().String())
+		}
+		if x.Moving() {
+			class := object.ClassName(x.Spec.Move.Spare().Class)
 			out[class] = append(out[class], x.Ref().String())
 		}
 	}

@@ -161,6 +161,9 @@ func (r Reader) MayReadPlan(p *object.Plan) error {
 	}
 	if p.Operation != nil {
 		refs = append(refs, p.Operation.On...)
+		if p.Operation.MoveVolumes { // the plan names volumes of all namespaces
+			refs = append(refs, object.Ref{Kind: object.KindVolume})
+		}
 	}
 	missing := x.Expect(p.Expect)
 	asked := map[object.Ref]bool{}

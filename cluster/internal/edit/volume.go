@@ -23,9 +23,14 @@ func (ed Editor) completeVolume(v *state.Snapshot, was, o object.Object, now tim
 		after.Spec = object.PersistentVolumeSpec{Size: x.Spec.Size, Class: x.Spec.Class, Shared: x.Spec.Shared}
 		return after, nil
 	}
-	if x.Spec.Size < before.Spec.Size && !v.CanLower(before, x.Spec.Size) || object.ClassName(x.Spec.Class) != object.ClassName(before.Spec.Class) {
-		e := object.Errorf(object.CodeInvalid, x.Ref(), "has %s in the class %s, and volumes do not shrink, nor change their class", before.Spec.Size.Human(), object.ClassName(before.Spec.Class))
+	if x.Spec.Size < before.Spec.Size && !v.CanLower(before, x.Spec.Size) {
+		e := object.Errorf(object.CodeInvalid, x.Ref(), "has %s in the class %s, and volumes do not shrink", before.Spec.Size.Human(), object.ClassName(before.Spec.Class))
 		e.Hint = "Declare a new one and copy."
+		return nil, e
+	}
+	if class := object.ClassName(x.Spec.Class); class != object.ClassName(before.Spec.Class) {
+		e := object.Errorf(object.CodeInvalid, x.Ref(), "has the class %s, and only a move can change the class of a volume", object.ClassName(before.Spec.Class))
+		e.Hint = "Run: " + object.MoveCommand(x.Ref()) + " --class " + brief.Quote(class)
 		return nil, e
 	}
 	after.Spec = before.Spec
@@ -39,6 +44,9 @@ func (ed Editor) completeVolume(v *state.Snapshot, was, o object.Object, now tim
 		return after, restoreBackup(v, before, after, t, now)
 	}
 	var err error
+	if after.Spec.Move, err = updateMove(before, x.Spec.Move); err != nil {
+		return nil, err
+	}
 	after.Spec.Task, err = ed.updateTask(before, x.Spec.Task, now)
 	return after, err
 }
@@ -85,6 +93,9 @@ func (ed Editor) updateTask(before *object.PersistentVolume, asked *object.Volum
 	if asked == nil {
 		return nil, nil
 	}
+	if before.Moving() && before.Spec.Move.Phase != object.MoveQueued {
+		return nil, object.AlreadyMoving(before)
+	}
 	switch asked.Do {
 	case object.VolumeSnapshot, object.VolumeRestore, object.VolumeForget:
 	case object.VolumePurge:
@@ -105,6 +116,22 @@ func (ed Editor) updateTask(before *object.PersistentVolume, asked *object.Volum
 		t.ID = object.Digest([]any{before.Ref(), before.Version, *t})
 	}
 	return t, nil
+}
+
+// updateMove returns the move of a volume after a client's write, which can only cancel it.
+func updateMove(before *object.PersistentVolume, asked *object.VolumeMove) (*object.VolumeMove, error) {
+	now := before.Spec.Move
+	if !now.Active() || asked == nil || asked.ID != now.ID || !asked.Cancel || now.Cancel {
+		return now, nil
+	}
+	if now.Switched() {
+		e := object.Errorf(object.CodeInvalid, before.Ref(), "has been switched to its copy, which pods may have written, so its move cannot be cancelled any more")
+		e.Hint = "The move returns to the old data by itself if the pods fail. Otherwise, move the volume back afterwards."
+		return nil, e
+	}
+	cancelled := *now
+	cancelled.Cancel = true
+	return &cancelled, nil
 }
 
 // destroyVolume marks a volume as destroyed. It can be restored for as long as its class says.

@@ -21,7 +21,7 @@ const (
 // of the same name, or is on another node.
 func reportedVolume(v *state.Snapshot, node string, r *object.VolumeReport) *object.PersistentVolume {
 	x, ok := state.Find[*object.PersistentVolume](v, r.Ref)
-	if !ok || x.Spec.Source.ID != r.ID || x.Spec.Node != node {
+	if !ok || r.Copy && !isCopyOf(x, node, r) || !r.Copy && (x.Spec.Source.ID != r.ID || x.Spec.Node != node) {
 		return nil
 	}
 	return x
@@ -40,8 +40,12 @@ func reportVolume(t *eventRecorder, node string, r *object.VolumeReport) {
 		return
 	}
 	n := x.Clone().(*object.PersistentVolume)
-	n.Status.Data = r.Data
-	t.volume(x, n)
+	if n.Status = takeStatus(t.c, x); r.Copy {
+		n.Status.Copy = new(r.Data)
+	} else {
+		n.Status.Data = r.Data
+		t.volume(x, n)
+	}
 	if !reflect.DeepEqual(n.Status, x.Status) {
 		t.c.UpdateStatus(x, n)
 	}
@@ -108,15 +112,30 @@ func reportFound(t *eventRecorder, node string, found []object.FoundVolume) {
 	known, taken := map[string]bool{}, map[object.Ref]bool{}
 	for x := range state.All[*object.PersistentVolume](t.v, object.KindVolume) {
 		known[x.Spec.Source.ID], taken[x.Ref()] = true, true
+		if x.Moving() {
+			known[x.Spec.Move.Spare().Source.ID] = true
+		}
 	}
 	for _, f := range found {
 		ref, ok := f.Source.FirstRef()
 		if !ok || known[f.Source.ID] || f.Source.Imported {
 			continue
 		}
+		if f.Partial { // it is of no use, and must never be taken for the volume's data
+			left := object.NewLeftover(ref, object.VolumeLocation{Node: node, Class: classOf(t.v, &f.Source), Source: f.Source}, max(f.Size, 1<<20), t.c.Time, t.c.Time)
+			if !taken[left.Ref()] {
+				taken[left.Ref()] = true
+				t.c.Create(left)
+			}
+			continue
+		}
 		message := "data that the masters did not know was found on " + node + "; the next declaration of this name gets it"
 		if taken[ref] {
-			message = "older data of " + ref.Address() + " was found on " + node + "; to use it, take a snapshot of it to a file and restore that"
+			age := "older"
+			if hasMovedOn(t.v, ref, &f.Source) {
+				age = "newer"
+			}
+			message = age + " data of " + ref.Address() + " was found on " + node + "; to use it, take a snapshot of it to a file and restore that"
 			ref.Name = object.MemberVolume(ref.Name, "found-"+object.Digest(f.Source.ID)[:6])
 		}
 		if taken[ref] {

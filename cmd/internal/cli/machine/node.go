@@ -175,7 +175,7 @@ func dependentsOf(s *cli.Session, cl *client.Client, node string) (dependents, e
 	}
 	for _, x := range volumes {
 		switch {
-		case x.OnDisk() != node:
+		case x.OnDisk() != node, x.SurvivesNode():
 		case x.GoesWithNode():
 			d.other = append(d.other, x)
 		default:
