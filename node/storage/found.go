@@ -22,20 +22,34 @@ func (s *Storage) Found(classes []*object.VolumeClass) []object.FoundVolume {
 			addDirectory(found, d.Path, d.Path)
 		}
 	}
-	marks, _ := os.ReadDir(filepath.Join(s.own, knownDirectory)) // there is none before the first volume
-	for _, e := range marks {
-		var v object.VolumeSource
-		text, err := os.ReadFile(filepath.Join(s.own, knownDirectory, e.Name()))
-		if _, seen := found[e.Name()]; seen || err != nil || json.Unmarshal(text, &v) != nil || v.Imported { // earlier releases left the file empty
-			continue
-		}
-		if v.Remote {
-			found[v.ID] = object.FoundVolume{Source: v}
-		} else if v.Path != "" {
+	marked := slices.Concat(s.marked(knownDirectory), s.marked(partialDirectory))
+	for _, v := range marked {
+		if _, seen := found[v.ID]; v.Remote {
+			found[v.ID] = object.FoundVolume{}
+		} else if !seen && v.Path != "" {
 			addDirectory(found, v.Path, v.Path) // its class is not known any more
 		}
 	}
+	for _, v := range marked { // only marks have the origin of data that has moved
+		if x, ok := found[v.ID]; ok {
+			x.Source, x.Partial = v, s.isPartial(&v)
+			found[v.ID] = x
+		}
+	}
 	return slices.SortedFunc(maps.Values(found), func(a, b object.FoundVolume) int { return strings.Compare(a.Source.ID, b.Source.ID) })
+}
+
+// marked returns the sources in a directory of marks, except those of imported directories.
+func (s *Storage) marked(directory string) (out []object.VolumeSource) {
+	marks, _ := os.ReadDir(filepath.Join(s.own, directory)) // there is none before the first volume
+	for _, e := range marks {
+		var v object.VolumeSource
+		text, err := os.ReadFile(filepath.Join(s.own, directory, e.Name()))
+		if err == nil && json.Unmarshal(text, &v) == nil && v.ID == e.Name() && !v.Imported { // earlier releases left the file empty
+			out = append(out, v)
+		}
+	}
+	return out
 }
 
 // addDirectory adds the volumes in a directory. path is what their sources say.

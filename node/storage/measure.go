@@ -19,7 +19,12 @@ type usage struct {
 	used    object.Bytes
 	written time.Time    // the latest change of a file; zero if there is no data
 	onDisk  object.Bytes // if it differs from used, for files whose space is allocated completely
+	// changing is the size of the files that were written within changingTime.
+	changing object.Bytes
 }
+
+// changingTime is how long a file counts as being written. A move has to compare such files during its pause.
+const changingTime = time.Minute
 
 // inode identifies a file that has several names.
 type inode struct{ device, number uint64 }
@@ -31,7 +36,7 @@ const listed = 1024
 // names once. A missing directory uses none, and files may be deleted meanwhile.
 func measureTree(dir string, step stepFunc) (usage, error) {
 	var u usage
-	seen := map[inode]bool{}
+	seen, recent := map[inode]bool{}, time.Now().Add(-changingTime)
 	var walk func(dir *os.File) error
 	count := func(s *unix.Stat_t) {
 		if s.Nlink > 1 && s.Mode&unix.S_IFMT != unix.S_IFDIR {
@@ -42,8 +47,12 @@ func measureTree(dir string, step stepFunc) (usage, error) {
 			seen[i] = true
 		}
 		u.used += object.Bytes(s.Blocks) * 512
-		if at := time.Unix(s.Mtim.Unix()); at.After(u.written) {
+		at := time.Unix(s.Mtim.Unix())
+		if at.After(u.written) {
 			u.written = at
+		}
+		if at.After(recent) {
+			u.changing += object.Bytes(s.Blocks) * 512
 		}
 	}
 	walk = func(dir *os.File) error {

@@ -57,7 +57,10 @@ func (s *Storage) measure(ctx context.Context, v *object.VolumeSource, step step
 	if data.Snapshots, err = s.snapshotsIn(p, step); err != nil {
 		return data, err
 	}
-	data.Live, data.Size = copiesAtOnce(p.data), u.size
+	if u.size > 0 && time.Since(u.written) < changingTime { // the files in a file system of its own were not examined
+		u.changing = u.used
+	}
+	data.Live, data.Size, data.Changing = copiesAtOnce(p.data), u.size, u.changing
 	data.Used, data.Written, data.Measured = u.used, u.written.UTC(), time.Now().UTC().Round(0)
 	s.mu.Lock()
 	s.used[v.ID] = volumeUse{v.Path, max(u.used, u.onDisk)}

@@ -95,7 +95,8 @@ func (s *Storage) Do(ctx context.Context, v *object.VolumeSource, t *object.Volu
 			if err := p.restore(t, step); err != nil {
 				return none, err
 			}
-			return none, s.markSeen(v) // it may take the place of a refill
+			// It may take the place of a refill, or of data that a move has made outdated.
+			return none, errors.Join(s.markSeen(v), s.removeMark(handedDirectory, v))
 		case object.VolumeForget:
 			return none, p.removeSnapshot(t.Snapshot, step)
 		}
@@ -264,7 +265,7 @@ func (s *Storage) purge(ctx context.Context, v *object.VolumeSource) error {
 	if err := os.Remove(s.knownPath(v)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return nil
+	return s.forgetMove(v) // the mark of a handover stays, so that no pod starts with an empty volume in its place
 }
 
 // snapshotted is the cached size of a snapshot, which is immutable.
@@ -306,7 +307,7 @@ func (s *Storage) snapshotsIn(p place, step stepFunc) ([]object.SnapshotOfData, 
 			s.sizes[path] = have
 			s.mu.Unlock()
 		}
-		out = append(out, object.SnapshotOfData{Name: e.Name(), Size: have.size, Time: at})
+		out = append(out, object.SnapshotOfData{Name: e.Name(), Size: have.size, Time: p.takenAt(e.Name(), at)})
 	}
 	slices.SortStableFunc(out, func(a, b object.SnapshotOfData) int { return a.Time.Compare(b.Time) })
 	return out, nil

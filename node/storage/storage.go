@@ -33,6 +33,9 @@ type Storage struct {
 	tasks   map[string]chan struct{}
 	streams map[string]*stream              // by ID
 	probes  map[string]*object.VolumeSource // the exports of classes that Room keeps mounted
+
+	rounds   map[string][]*round  // the last two of each volume that a move reads, by ID
+	received map[string]*received // by the ID of the copy
 }
 
 // hold is a volume that is used on this node. While it is busy, one call attaches or detaches it.
@@ -57,7 +60,8 @@ func Open(own, mounts string) (*Storage, error) {
 		mounts = filepath.Join(real, filepath.Base(mounts)) // in the form that the kernel lists
 	}
 	s := &Storage{own: own, mounts: mounts, patience: patience, held: map[string]*hold{}, silent: map[string]*silence{},
-		sizes: map[string]snapshotted{}, used: map[string]volumeUse{}, tasks: map[string]chan struct{}{}, streams: map[string]*stream{}, probes: map[string]*object.VolumeSource{}}
+		sizes: map[string]snapshotted{}, used: map[string]volumeUse{}, tasks: map[string]chan struct{}{}, streams: map[string]*stream{}, probes: map[string]*object.VolumeSource{},
+		rounds: map[string][]*round{}, received: map[string]*received{}}
 	local := directories{own}
 	s.driver = func(v *object.VolumeSource) driver {
 		switch {
@@ -91,7 +95,10 @@ func (s *Storage) Attach(ctx context.Context, pod string, v *object.PodVolume) (
 	if v.Refill && !s.seenBefore(&v.Source) {
 		return "", fmt.Errorf("volume %s: its data is being restored from a backup; berth volume list shows the progress", v.Volume)
 	}
-	s.use(pod, &v.Source)
+	s.use(pod, &v.Source) // before the check, so that a move which hands the data over sees the pod
+	if err := s.checkCurrent(&v.Source); err != nil {
+		return "", fmt.Errorf("volume %s: %w", v.Volume, err)
+	}
 	dir, err := runApart(ctx, s, &v.Source, func(ctx context.Context, _ stepFunc) (string, error) {
 		p, err := s.attach(ctx, &v.Source, v.Size, !v.InUse && !s.seenBefore(&v.Source))
 		if err != nil {
@@ -108,7 +115,7 @@ func (s *Storage) Attach(ctx context.Context, pod string, v *object.PodVolume) (
 // Attached returns the directory that Attach returned, also after a restart of the process; false
 // if Attach has to be called again. It does not access the storage, which may not answer.
 func (s *Storage) Attached(pod string, v *object.PodVolume) (string, bool) {
-	if check(&v.Source) != nil {
+	if check(&v.Source) != nil || s.checkCurrent(&v.Source) != nil {
 		return "", false
 	}
 	p, ok := s.driver(&v.Source).attached(&v.Source)
