@@ -27,6 +27,9 @@ type Config struct {
 	Volumes   Volumes
 	Storage   Storage // nil: pods with persistent volumes cannot run here
 	Backups   Backups // nil: volumes here cannot be backed up
+	Moves     Moves   // nil: volumes cannot move to or from this node
+	// NodeTLS returns the configuration for a connection to another node. Moves needs it.
+	NodeTLS func(node string) *tls.Config
 	// Identities issues the certificates of pods; nil: pods with an identity cannot run here.
 	Identities Identities
 	Prober     Prober

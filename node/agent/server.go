@@ -18,7 +18,7 @@ import (
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
-// Handler returns the node's own API. Everything but /healthz requires a client certificate with
+// Handler returns the node's own API. Everything but /healthz and /v1/moves requires a client certificate with
 // the role master or admin:
 //
 //	GET  /v1/logs/{namespace}/{pod}/{container}?follow&tail=N&previous&since=TIME&notes   text, one line per line
@@ -30,6 +30,7 @@ import (
 //	GET  /v1/files/{namespace}/{pod}/{container}?path=PATH&write         the same with a tar archive of files
 //	GET  /v1/volumes/{snapshot}?source=JSON     a snapshot of the volume at an object.VolumeSource, as a tar archive
 //	PUT  /v1/volumes/{snapshot}?source=JSON     makes a snapshot from a tar archive
+//	GET  /v1/moves/{namespace}/{name}?step=ID   an upgrade by which the target of a volume's move reads the volume
 //	GET  /metrics         Prometheus text
 //	GET  /healthz         200 if the node can take pods, else 503 and the reason
 func (a *Agent) Handler() http.Handler {
@@ -43,6 +44,7 @@ func (a *Agent) Handler() http.Handler {
 	m.HandleFunc("GET /v1/files/{namespace}/{pod}/{container}", allowed(a.serveFiles))
 	m.HandleFunc("GET /v1/volumes/{snapshot}", allowed(a.readSnapshot))
 	m.HandleFunc("PUT /v1/volumes/{snapshot}", allowed(a.writeSnapshot))
+	m.HandleFunc("GET /v1/moves/{namespace}/{name}", a.volumes.moves.serve)
 	m.HandleFunc("GET /metrics", allowed(a.serveMetrics))
 	m.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		if why := a.notReadyMessage(); why != "" {

@@ -22,6 +22,8 @@ const (
 	// writtenLate is how much later the masters may learn that a volume was written to: each report
 	// is an entry of their log.
 	writtenLate = 10 * time.Minute
+	// changingStep is the least difference in object.VolumeData.Changing that matters to the pause of a move.
+	changingStep = 256 << 20
 	// taskRetry is the delay before a failed purge is tried again.
 	taskRetry = time.Minute
 )
@@ -29,7 +31,8 @@ const (
 // volumes manages the persistent volumes that the masters assigned to this node: it measures them,
 // extends them and carries out tasks.
 type volumes struct {
-	a *Agent
+	a     *Agent
+	moves *moves
 
 	mu      sync.Mutex
 	all     map[object.Ref]*volumeState
@@ -59,7 +62,7 @@ type volumeState struct {
 }
 
 func newVolumes(a *Agent) *volumes {
-	return &volumes{a: a, all: map[object.Ref]*volumeState{}, classes: map[string]*object.VolumeClass{}, wake: make(chan struct{}, 1)}
+	return &volumes{a: a, moves: &moves{a: a, steps: map[object.Ref]*moveStep{}}, all: map[object.Ref]*volumeState{}, classes: map[string]*object.VolumeClass{}, wake: make(chan struct{}, 1)}
 }
 
 // resume restores the space that an earlier agent measured.
@@ -84,6 +87,7 @@ func (k *volumes) watch(ctx context.Context) {
 			return
 		}
 	}
+	defer k.moves.work.Wait()
 	var since uint64
 	var listed map[object.Ref]bool
 	retry := doubling(250*time.Millisecond, 5*time.Second)
@@ -99,11 +103,16 @@ func (k *volumes) watch(ctx context.Context) {
 					listed[e.Ref] = true
 				}
 				k.set(e.Object.Object)
+				if x, ok := e.Object.Object.(*object.PersistentVolume); ok {
+					k.moves.set(ctx, x)
+				}
 			case object.WatchDelete:
 				k.drop(e.Ref)
+				k.moves.retain(func(r object.Ref) bool { return r != e.Ref })
 			case object.WatchSynced:
 				if listed != nil {
 					k.removeUnlisted(listed)
+					k.moves.retain(func(r object.Ref) bool { return listed[r] })
 				}
 				listed = nil
 				k.rescan()
@@ -139,6 +148,10 @@ func (k *volumes) set(o object.Object) {
 	case *object.VolumeClass:
 		k.classes[x.Name] = x
 	case *object.PersistentVolume:
+		if x.Moving() && x.Spec.Node != k.a.cfg.Node { // the node has only the other copy of its move
+			delete(k.all, x.Ref())
+			return
+		}
 		v := k.all[x.Ref()]
 		if v == nil || v.object.Spec.Source.ID != x.Spec.Source.ID {
 			v = &volumeState{}
@@ -322,6 +335,9 @@ func worthReporting(before, after *object.VolumeData, size object.Bytes) bool {
 	a, b := *before, *after
 	a.Used, a.Written, a.Measured = 0, time.Time{}, time.Time{}
 	b.Used, b.Written, b.Measured = 0, time.Time{}, time.Time{}
+	if max(a.Changing, b.Changing) < 2*min(a.Changing, b.Changing)+changingStep {
+		a.Changing = b.Changing
+	}
 	if object.Digest(a) != object.Digest(b) || before.Measured.IsZero() != after.Measured.IsZero() {
 		return true
 	}

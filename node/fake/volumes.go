@@ -19,10 +19,15 @@ type volumes struct {
 	dirty map[object.Ref]bool
 	once  *sync.Once
 	exist chan struct{} // closed when the masters have volumes or classes for the node
+
+	copying  Copying
+	incoming map[object.Ref]*object.PersistentVolume // those that the node is copying
+	copied   map[string]object.VolumeData            // the data of copies that nothing has used yet, by ID
 }
 
 func newVolumes() volumes {
-	return volumes{all: map[object.Ref]*object.VolumeReport{}, dirty: map[object.Ref]bool{}, once: &sync.Once{}, exist: make(chan struct{})}
+	return volumes{all: map[object.Ref]*object.VolumeReport{}, dirty: map[object.Ref]bool{}, once: &sync.Once{}, exist: make(chan struct{}),
+		incoming: map[object.Ref]*object.PersistentVolume{}, copied: map[string]object.VolumeData{}}
 }
 
 // found closes exist if the masters have something to watch.
@@ -47,7 +52,7 @@ func (v *volumes) changed() []object.VolumeReport {
 // requeue adds changes that could not be delivered.
 func (v *volumes) requeue(list []object.VolumeReport) {
 	for _, x := range list {
-		v.dirty[x.Ref] = true
+		v.dirty[reportKey(&x)] = true
 	}
 }
 
@@ -55,6 +60,10 @@ func (v *volumes) requeue(list []object.VolumeReport) {
 func (v *volumes) get(ref object.Ref, id string, data object.VolumeData) *object.VolumeReport {
 	x := v.all[ref]
 	if x == nil || x.ID != id {
+		if copied, ok := v.copied[id]; ok {
+			data = copied
+			delete(v.copied, id)
+		}
 		x = &object.VolumeReport{Ref: ref, ID: id, Data: data}
 		v.all[ref] = x
 	}
@@ -99,6 +108,7 @@ func (n *Node) watchVolumes(ctx context.Context) {
 			if e.Op == object.WatchDelete {
 				n.mu.Lock()
 				delete(n.data.all, e.Ref)
+				delete(n.data.incoming, e.Ref)
 				n.mu.Unlock()
 			}
 			return nil
@@ -113,7 +123,7 @@ func (n *Node) watchVolumes(ctx context.Context) {
 func (n *Node) reconcileVolume(o *object.PersistentVolume) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if o.Spec.Source.ID == "" {
+	if n.receive(o); o.Spec.Source.ID == "" || o.Moving() && o.Spec.Node != n.cfg.Name {
 		return
 	}
 	x, t := n.data.get(o.Ref(), o.Spec.Source.ID, o.Status.Data), o.Spec.Task

@@ -3,6 +3,7 @@ package noded
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
@@ -134,7 +135,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 		return err
 	}
 	defer end()
-	listener, ownTLS := (&callers{masters: masters}).guard(listener, identity.MutualTLS(pki.RoleMaster, string(object.RoleAdmin)))
+	listener, ownTLS := (&callers{masters: masters}).guard(listener, identity.MutualTLS(pki.RoleMaster, string(object.RoleAdmin), pki.RoleNode))
 	config := agent.Config{
 		Node: c.Name, Dir: filepath.Join(c.Data, "agent"), Labels: c.Label, Status: is,
 		Masters: masters, Runtime: containers, Limiter: containers, Sandboxes: runtime.Sandboxes{Dir: filepath.Join(c.State, "ns")}, Network: pods, Volumes: volumes, Storage: data, Identities: podidentity.Issuer{Masters: masters},
@@ -143,6 +144,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 		Disturbed: firewall.disturbed, Listener: listener, TLS: ownTLS, Logger: log,
 	}
 	config.Backups = backups{masters: masters, data: data, cache: filepath.Join(c.Data, "restic")}
+	config.Moves, config.NodeTLS = data, func(node string) *tls.Config { return identity.ClientTLS(pki.RoleNode, node) }
 	if ok { // CNI plugins implement host ports themselves
 		config.HostPorts = &proxy.HostPorts{Range: given.Range, Bridge: bridge}
 	}
