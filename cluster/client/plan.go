@@ -34,6 +34,9 @@ func (c *Client) MakePlan(ctx context.Context, r *plan.Request, ask func(plan.Qu
 		if isUnknownField(err) && req.DropOrigin() { // masters of format 2 do not compare origins
 			continue
 		}
+		if cannotMove(req.Operation, err) {
+			return nil, &object.Error{Code: object.CodeInvalid, Message: "these masters run an earlier release, which cannot move volumes", Hint: "Upgrade the masters and the nodes first."}
+		}
 		if isUnknownField(err) && len(req.Options.Images) > 0 && strings.Contains(err.Error(), `"images"`) {
 			return nil, &object.Error{Code: object.CodeInvalid, Message: "these masters run an earlier release, which cannot pin images to promoted digests", Hint: "Upgrade the masters first."}
 		}
@@ -73,6 +76,12 @@ func (c *Client) Context() object.ClusterContext {
 // isUnknownField reports whether the masters refused a request because of a field that they do not know.
 func isUnknownField(err error) bool {
 	return object.IsCode(err, object.CodeInvalid) && strings.Contains(err.Error(), "unknown field")
+}
+
+// cannotMove reports whether the masters refused an operation because they do not know moves of volumes.
+func cannotMove(o *object.Operation, err error) bool {
+	return o != nil && err != nil && (o.MoveVolumes || o.Name == object.OperationMove) &&
+		(isUnknownField(err) || strings.Contains(err.Error(), `there is no operation "move"`))
 }
 
 // postPlan sends a request for a plan and returns the answer with its media type.

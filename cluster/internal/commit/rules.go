@@ -159,6 +159,9 @@ func Rules() []string {
 
 // CheckFormats returns an error if the client, the masters or the nodes do not know all of a plan.
 func (m *Committer) CheckFormats(r caller.Reader, p *object.Plan) error {
+	if o := p.Operation; o != nil && (o.MoveVolumes || o.Name == object.OperationMove) && m.Cluster.Format() < object.VolumeMovesSince {
+		return &object.Error{Code: object.CodeInvalid, Message: "not all masters run a release that can move volumes", Hint: "Upgrade all masters first; see berth master list."}
+	}
 	return compat.Client{Format: r.Who.Format, Masters: m.Version}.CheckPlan(r.State, p, m.Cluster.Knows)
 }
 

@@ -86,8 +86,12 @@ func volumeState(x *object.PersistentVolume) string {
 	switch {
 	case t != nil && t.ID != d.Done && t.Do == object.VolumePurge:
 		return "its data is being deleted"
+	case x.Spec.Leftover:
+		return "left behind by a move; can be restored until " + x.Spec.Until.UTC().Format("2006-01-02 15:04 MST")
 	case !x.Spec.Destroyed.IsZero():
 		return "destroyed; can be restored until " + x.Spec.Until.UTC().Format("2006-01-02 15:04 MST")
+	case x.Moving():
+		return MoveState(x)
 	case x.Refilling():
 		return refillState(x)
 	case t != nil && t.ID != d.Done && d.Progress != nil:
@@ -170,6 +174,9 @@ func volumeFacts(x *object.PersistentVolume, now time.Time) (out [][2]string) {
 	add("State", volumeState(x))
 	if saved := x.Status.Backup; saved != nil {
 		add("Last backup", phrase.Duration(now.Sub(saved.Time).Round(time.Second))+" ago")
+	}
+	if m := x.Spec.Move; m != nil && !m.Active() {
+		add("Last move", phrase.Duration(now.Sub(m.Since).Round(time.Second))+" ago, "+MoveState(x))
 	}
 	add("Used", volumeUsed(x))
 	if at := x.Status.Data.Written; !at.IsZero() {

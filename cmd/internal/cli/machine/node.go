@@ -216,8 +216,9 @@ func changeNode(s *cli.Session, a lookup.NodeArg, done string, change func(*obje
 // NodeDrainCmd is `berth node drain`.
 type NodeDrainCmd struct {
 	lookup.NodeArg
-	Timeout object.Duration `default:"5m" placeholder:"DURATION" help:"Maximum time to wait."`
-	NoWait  bool            `help:"Return immediately, without waiting for the result."`
+	MoveVolumes bool            `help:"Also move the volumes on the node's disk to other nodes. Their pods are stopped for a short pause; berth plan drain --move-volumes shows it."`
+	Timeout     object.Duration `default:"5m" placeholder:"DURATION" help:"Maximum time to wait. The time for moving volumes does not count."`
+	NoWait      bool            `help:"Return immediately, without waiting for the result."`
 }
 
 // Run cordons the node, moves its pods, and waits until none is left. It starts with the warnings
@@ -226,6 +227,9 @@ func (c *NodeDrainCmd) Run(s *cli.Session) error {
 	cl, err := s.Connect()
 	if err != nil {
 		return err
+	}
+	if c.MoveVolumes {
+		return stack.DrainWithVolumes(s, cl, c.Ref(), !c.NoWait, c.Timeout)
 	}
 	o := object.Operation{Name: object.OperationDrain, On: []object.Ref{c.Ref()}}
 	if p, err := cl.MakePlan(s.Ctx, &plan.Request{Operation: &o}, nil); err == nil { // after an error the drain itself reports what is wrong

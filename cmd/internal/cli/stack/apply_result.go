@@ -39,7 +39,7 @@ type applyResult struct {
 	revision  *object.Revision  // for an operation, one that stands for it
 	waitsFor  *object.Revision  // the revision that WaitsFor names
 	operation *object.Operation // nil for other plans
-	note      string            // the text for an empty plan
+	note      string            // the text for an empty plan, or for a result without a plan
 }
 
 // resultOf returns the result of one revision.
@@ -130,7 +130,7 @@ func printResult(s *cli.Session, r applyResult) error {
 	style := s.Style(s.Stdout)
 	switch {
 	case r.err != nil:
-	case r.Outcome == outcomeUnchanged:
+	case r.Outcome == outcomeUnchanged, r.note != "":
 		if r.note != "" {
 			fmt.Fprintln(s.Stdout, r.note)
 		}

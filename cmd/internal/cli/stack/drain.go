@@ -14,6 +14,11 @@ import (
 
 // AwaitDrained waits until no pod that can move is left on a node.
 func AwaitDrained(ctx context.Context, s *cli.Session, cl *client.Client, node string, quiet bool) error {
+	return awaitDrained(ctx, s, cl, node, quiet, false)
+}
+
+// awaitDrained suggests moving the node's volumes, unless the drain was asked to do that.
+func awaitDrained(ctx context.Context, s *cli.Session, cl *client.Client, node string, quiet, withVolumes bool) error {
 	out := s.Stdout
 	if quiet {
 		out = io.Discard
@@ -27,6 +32,9 @@ func AwaitDrained(ctx context.Context, s *cli.Session, cl *client.Client, node s
 		}
 		if len(d.Unowned) > 0 {
 			fmt.Fprintf(out, "%s: not moved, since no workload would replace them: %s\n", node, strings.Join(d.Unowned, ", "))
+		}
+		if !withVolumes {
+			fmt.Fprint(out, suggestMoves(s, cl, node))
 		}
 		fmt.Fprintf(out, "%s is drained. To schedule pods on it again: berth node uncordon %s\n", node, node)
 		return nil

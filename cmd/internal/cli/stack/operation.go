@@ -18,6 +18,7 @@ type PlanCmd struct {
 	Stack     PlanStackCmd     `cmd:"" default:"withargs" help:"Plan the changes that the configuration requires."`
 	Drain     PlanDrainCmd     `cmd:"" help:"Plan a node drain, showing which pods move and where they go."`
 	NodeLoss  PlanNodeLossCmd  `cmd:"" help:"Forecast what happens if nodes fail. This plan cannot be applied."`
+	Move      PlanMoveCmd      `cmd:"" help:"Plan the move of a volume to another node or class."`
 	Restart   PlanRestartCmd   `cmd:"" help:"Plan a rolling restart of a workload."`
 	Scale     PlanScaleCmd     `cmd:"" help:"Plan a change in the number of replicas."`
 	Rebalance PlanRebalanceCmd `cmd:"" help:"Plan pod moves that balance the load across the nodes."`
@@ -37,6 +38,7 @@ func (PlanCmd) Help() string {
 // PlanDrainCmd is `berth plan drain`.
 type PlanDrainCmd struct {
 	lookup.NodeArg
+	MoveVolumes bool `help:"Also move the volumes on the node's disk to other nodes, with the pods that mount them."`
 	GuardFlags
 	PlanOutput
 	ExplainFlag
@@ -52,7 +54,7 @@ func (c *PlanDrainCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	return planOperation(s, cl, object.Operation{Name: object.OperationDrain, On: refs}, c.PlanOutput, c.options(c.GuardFlags, lookup.PinFlag{}, c.ExplainFlag))
+	return planOperation(s, cl, object.Operation{Name: object.OperationDrain, On: refs, MoveVolumes: c.MoveVolumes}, c.PlanOutput, c.options(c.GuardFlags, lookup.PinFlag{}, c.ExplainFlag))
 }
 
 // PlanNodeLossCmd is `berth plan node-loss`.

@@ -17,7 +17,10 @@ import (
 // followOperation follows a committed operation to its end, and compares that with its plan.
 func (t tracker) followOperation(p *object.Plan) (applyResult, error) {
 	s, began := t.s, time.Now()
-	end := object.RevisionStatus{Phase: object.RevisionHealthy}
+	end, err := t.awaitMoves(movedVolumes(p.Operation))
+	if err != nil {
+		return applyResult{}, err
+	}
 	ctx, cancel := context.WithTimeout(t.ctx, p.Forecast.Duration.D()+overtime)
 	defer cancel()
 	for i, on := range p.Operation.On {
@@ -56,7 +59,9 @@ func (t tracker) awaitOperation(ctx context.Context, o *object.Operation, i int)
 	s, cl, on := t.s, t.client, o.On[i]
 	switch {
 	case on.Kind == object.KindNode:
-		return nil, AwaitDrained(ctx, s, cl, on.Name, t.out == io.Discard)
+		return nil, awaitDrained(ctx, s, cl, on.Name, t.out == io.Discard, o.MoveVolumes)
+	case on.Kind == object.KindVolume:
+		return nil, nil // see awaitMoves
 	case on.Kind.Rolls():
 		w, err := t.rollout(on, false)
 		if err != nil {
@@ -136,7 +141,13 @@ func printCommittedOperation(s *cli.Session, o *object.Operation) {
 	for i, ref := range o.On {
 		switch o.Name {
 		case object.OperationDrain:
-			fmt.Fprintf(s.Stdout, "%s is being drained. Follow it with: berth node drain %s\n", ref.Name, ref.Name)
+			command := "berth node drain " + ref.Name
+			if o.MoveVolumes {
+				command += " --move-volumes"
+			}
+			fmt.Fprintf(s.Stdout, "%s is being drained. Follow it with: %s\n", ref.Name, command)
+		case object.OperationMove:
+			fmt.Fprintf(s.Stdout, "%s is being moved. Follow it with: %s\n", ref, object.MoveCommand(ref))
 		case object.OperationRestart:
 			fmt.Fprintf(s.Stdout, "%s restarts step by step. Follow it with: berth rollout status -n %s %s\n", ref, ref.Namespace, ref.Name)
 		case object.OperationScale:

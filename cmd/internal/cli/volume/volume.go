@@ -15,15 +15,17 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/cli/stack"
 	"github.com/berthdev/berth/cmd/internal/view"
 )
 
 // VolumeCmd groups the commands for volumes and their data.
 type VolumeCmd struct {
-	List     VolumeListCmd     `cmd:"" default:"1" help:"List volumes and the pods that use them, including destroyed volumes and snapshots."`
-	Snapshot VolumeSnapshotCmd `cmd:"" help:"Take a snapshot of a volume's data."`
-	Restore  VolumeRestoreCmd  `cmd:"" help:"Restore a volume from a snapshot or a file, or recover a destroyed volume."`
-	Purge    VolumePurgeCmd    `cmd:"" help:"Permanently delete a destroyed volume or a snapshot to free its disk space."`
+	List     VolumeListCmd       `cmd:"" default:"1" help:"List volumes and the pods that use them, including destroyed volumes and snapshots."`
+	Snapshot VolumeSnapshotCmd   `cmd:"" help:"Take a snapshot of a volume's data."`
+	Restore  VolumeRestoreCmd    `cmd:"" help:"Restore a volume from a snapshot or a file, or recover a destroyed volume."`
+	Move     stack.VolumeMoveCmd `cmd:"" help:"Move a volume to another node or class, with a short pause of its pods."`
+	Purge    VolumePurgeCmd      `cmd:"" help:"Permanently delete a destroyed volume or a snapshot to free its disk space."`
 }
 
 // VolumeListCmd is `berth volume list`.

@@ -77,6 +77,8 @@ var images = fake.Script{
 //	                            is in $BERTH_VAR_source
 //	answer prometheus VALUE|nonsense, answer json TEXT|away
 //	                            what it says from now on
+//	target NODE ok|full|crash|copying|finishing
+//	                            how the node does as the target of moves; a phase makes it hold that
 //	issuer                      start a CI system of the script's own; its address is in $ISSUER
 //	job CLAIM=VALUE…            the job that it runs from now on
 //	identity FILE               write the job's identity token
@@ -119,7 +121,7 @@ func TestScripts(t *testing.T) {
 					"lose": w.lose, "minute": w.minute, "json": jsonMember, "behave": w.behave, "killed": killed, "soon": soon, "capture": capture,
 					"samepods": samePods, "containers": w.containers, "registry": w.registry,
 					"issuer": w.startCI, "job": w.runJob, "identity": w.writeToken, "workflow": w.runWorkflow,
-					"sub": substitute, "source": w.source, "answer": w.answer,
+					"sub": substitute, "source": w.source, "answer": w.answer, "target": w.target,
 				},
 			})
 		})

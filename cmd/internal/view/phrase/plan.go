@@ -61,7 +61,7 @@ func OperationTitle(o *object.Operation) string {
 		}
 		on = append(on, x)
 	}
-	title := map[string]string{object.OperationDrain: "Drain", object.OperationNodeLoss: "Loss", object.OperationRestart: "Restart", object.OperationScale: "Scale", object.OperationRebalance: "Move"}[o.Name]
+	title := map[string]string{object.OperationDrain: "Drain", object.OperationNodeLoss: "Loss", object.OperationRestart: "Restart", object.OperationScale: "Scale", object.OperationRebalance: "Move", object.OperationMove: "Move"}[o.Name]
 	return title + " of " + Names(on)
 }
 

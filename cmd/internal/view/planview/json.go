@@ -54,6 +54,7 @@ type jsonPlan struct {
 	Use        []object.NodeUse        `json:"use,omitempty"`
 	Arranged   []object.Arrangement    `json:"arrangements,omitempty"`
 	Data       []object.DataChange     `json:"data,omitempty"`
+	Moves      []object.MoveForecast   `json:"volume_moves,omitempty"`
 	AtRisk     []object.DataChange     `json:"data_at_risk,omitempty"`
 	Backups    []object.BackupForecast `json:"backups,omitempty"`
 	DataRoom   *object.DataRoom        `json:"data_room,omitempty"`
@@ -175,7 +176,7 @@ func JSON(w io.Writer, plan *object.Plan) error {
 		Applyable: !plan.Empty() && (plan.Operation == nil || plan.Operation.Applicable()), Operation: plan.Operation, Explained: plan.Explanation, Stays: f.Stays, Complete: f.Outcome != "unfinished", Errored: f.Outcome == "failed", Waves: plan.Waves,
 		Changes: []jsonChange{}, Summary: jsonSummary{n.Added, n.Changed, n.Destroyed},
 		Forecast:  jsonForecast{f.Outcome, f.Reason, f.Duration, f.Start, f.Stop, f.Unchanged, f.PeakCPU, f.PeakMemory, f.Starts, f.Runs},
-		Placement: orEmpty(f.Placements), Unplaced: orEmpty(f.Unplaced), Undecided: f.Undecided, Timeline: orEmpty(f.Steps), Available: orEmpty(f.Lowest), Readiness: f.Readiness, Nodes: orEmpty(f.Nodes), Namespaces: orEmpty(f.Namespaces), Use: f.Use, Arranged: f.Arrangements, Data: f.Data, AtRisk: f.AtRisk, Backups: f.Backups, DataRoom: f.Room,
+		Placement: orEmpty(f.Placements), Unplaced: orEmpty(f.Unplaced), Undecided: f.Undecided, Timeline: orEmpty(f.Steps), Available: orEmpty(f.Lowest), Readiness: f.Readiness, Nodes: orEmpty(f.Nodes), Namespaces: orEmpty(f.Namespaces), Use: f.Use, Arranged: f.Arrangements, Data: f.Data, Moves: f.Moves, AtRisk: f.AtRisk, Backups: f.Backups, DataRoom: f.Room,
 		Reach: orEmpty(f.Reach), ReachMore: f.ReachMore, ReachCut: f.ReachCut,
 		Diagnostic: plan.Warnings, Planned: jsonValues{Root: jsonModule{Resources: []jsonResource{}}},
 	}

@@ -54,6 +54,7 @@ func (p *printer) outcome(plan *object.Plan) {
 		p.use(f.Use)
 		return
 	}
+	p.volumeMoves(f.Moves)
 	p.verdict(f, plan.Time)
 	p.use(f.Use)
 	if below := below(f.Lowest); len(below) > 0 {
@@ -73,6 +74,9 @@ func (p *printer) outcome(plan *object.Plan) {
 	if len(tied) > 0 {
 		p.Line()
 		p.Line(p.Paint(display.Yellow, phrase.Plural(len(tied), "pod")+" would not be moved"), ", since its data is there: ", stayers(tied))
+		if !o.MoveVolumes {
+			p.Line("To move pods together with their volumes, add --move-volumes.")
+		}
 	}
 	if len(alone) > 0 {
 		p.Line()
