@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"crypto/x509"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -16,7 +17,13 @@ const JoinPatience = time.Minute
 
 // Renew renews an identity before it expires, until ctx ends.
 func Renew(ctx context.Context, log *slog.Logger, identity *pki.Identity, files pki.Files, addresses []string, request func(context.Context, []byte) ([]byte, error)) error {
-	err := identity.Renew(ctx, addresses, request, files.SaveIdentity, func(err error) { log.Warn("cannot renew the certificate", "error", err) })
+	err := identity.Renew(ctx, addresses, request, files.SaveIdentity, func(err error) {
+		details := []any{"error", err}
+		if e, ok := errors.AsType[*object.Error](err); ok && e.Hint != "" {
+			details = append(details, "hint", e.Hint)
+		}
+		log.Warn("cannot renew the certificate", details...)
+	})
 	if ctx.Err() != nil {
 		return nil
 	}

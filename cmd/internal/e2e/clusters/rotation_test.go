@@ -105,8 +105,8 @@ config_map "ledger" { data = { n = nonsensitive(var.n) } }
 	c.must(0, "-C", web, "plan", "-detailed-exitcode")
 
 	c.run(c.dev("start", "n3")...) // whether it fails depends on how soon the agent is refused
-	c.eventually("the node reports the cause", func() (string, bool) {
-		lines := c.grep("CA that has been retired")
+	c.eventually("the node reports the remedy", func() (string, bool) {
+		lines := c.grep("join with a new token")
 		return lines, strings.Contains(lines, "n3.log")
 	})
 	c.must(0, c.dev("stop", "n3", "--kill")...)
