@@ -96,7 +96,7 @@ func previewKeyring(s *cli.Session, w io.Writer, r object.Rotation, req object.R
 	if r.Unfinished {
 		fmt.Fprintf(w, "A rotation of the keyring is in progress, in the phase %s, and will be continued.\n", r.Stage.Phase)
 	}
-	fmt.Fprintf(w, "The masters will encrypt %s with a new key. No pod restarts, and saved plans stay valid.\n", cli.Plural(r.Values, "stored value"))
+	fmt.Fprintf(w, "The masters will encrypt %s with a new key. No pod restarts.\n", cli.Plural(r.Values, "stored value"))
 	if !req.KeepOldKeys {
 		old := slices.DeleteFunc(slices.Clone(r.Keyring.Keys), func(id string) bool { return id == r.Keyring.Next })
 		fmt.Fprintf(w, "\nThese keys will be retired: %s\n"+
@@ -112,7 +112,7 @@ func previewKeyring(s *cli.Session, w io.Writer, r object.Rotation, req object.R
 	case len(r.Keyring.OldPublicKeys) > 0 && !req.KeepOldKeys:
 		fmt.Fprintf(w, "\nThese replaced public keys will be retired. Plans, also saved ones, fail if they still have their ciphertexts:\n\n  %s\n", strings.Join(r.Keyring.OldPublicKeys, "\n  "))
 	default:
-		fmt.Fprintln(w, "\nThe public key does not change, so the ciphertexts in your repositories stay valid.")
+		fmt.Fprintln(w, "\nThe public key does not change, so saved plans and the ciphertexts in your repositories stay valid.")
 		return
 	}
 	if found := findCiphertexts(s.Flags.Chdir, r.Keyring.PublicKey); len(found) > 0 {
