@@ -83,6 +83,9 @@ func (i *Identity) saveTrust(t trust) error {
 // what the CA does, and gets a new certificate if it needs one. From then on it does not learn from
 // other masters, so the caller has to repeat the call after each change of the CA.
 func (i *Identity) Follow(ca *CA) error {
+	if i.current.Load() == nil {
+		return nil // the zero Identity, of a server that is used without TLS
+	}
 	i.changing.Lock()
 	defer i.changing.Unlock()
 	i.ofMaster.Store(true)
