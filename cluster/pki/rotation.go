@@ -60,7 +60,7 @@ func (s *caState) accepted() trust {
 	return trust{roots: []*x509.Certificate{s.current.cert, s.next.cert}, proof: slices.Concat([]*x509.Certificate{s.endorsement}, s.proof)}
 }
 
-// announced returns the CAs that the master tells others to trust.
+// announced returns the CAs that the master asks others to trust.
 func (s *caState) announced() trust {
 	if s.phase < Switch {
 		return trust{roots: []*x509.Certificate{s.current.cert}, proof: s.proof}
