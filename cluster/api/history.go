@@ -51,7 +51,8 @@ type raftPeer interface {
 // addRaftHeader tells another master where this one's Raft listens. It needs neither a leader nor a membership, which
 // is what masters with new addresses lack.
 func (s *Server) addRaftHeader(h http.Header, r *http.Request) {
-	peer, ok := s.Cluster.(raftPeer)
+	noting, _ := s.Cluster.(notingCluster)
+	peer, ok := noting.Cluster.(raftPeer)
 	if !ok || r.TLS == nil || r.URL.Path != "/healthz" {
 		return
 	}
