@@ -2,6 +2,7 @@ package client
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -146,6 +147,21 @@ func (m *masters) history() object.History {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.newest
+}
+
+// outdated returns the error for a master of an earlier history.
+func (m *masters) outdated(addr string, seen object.History) *object.Error {
+	e := object.OutdatedMaster(addr, seen)
+	if m.file != "" {
+		e.Hint += " If that recovery was only a test, delete " + m.file + "."
+	}
+	return e
+}
+
+// concernsRecovery reports whether an error is that of a master whose state is outdated or has yet to be restored.
+func concernsRecovery(err error) bool {
+	e, ok := errors.AsType[*object.Error](err)
+	return ok && (e.Reason == object.ReasonOutdatedMaster || e.Reason == object.ReasonAwaitsRestore)
 }
 
 // sawHistory records the history of a response.

@@ -172,7 +172,7 @@ func (c *Client) watch(ctx context.Context, o WatchOptions, each func(object.Wat
 		}
 		silent.Reset(maxSilence)
 		if seen := c.masters.history(); history < seen { // another request has reached newer masters
-			return object.OutdatedMaster(r.Request.URL.Host, seen)
+			return c.masters.outdated(r.Request.URL.Host, seen)
 		}
 		if e.Op == object.WatchError && e.Error != nil {
 			return e.Error

@@ -40,9 +40,12 @@ func (h History) Began() time.Time {
 
 // OutdatedMaster returns the error for a master whose state is of an earlier history than the client has seen.
 func OutdatedMaster(master string, seen History) *Error {
-	return &Error{Code: CodeUnavailable, Message: "master " + master + " has the state from before the cluster was restored or recovered at " + seen.Began().Format(time.RFC3339),
+	return &Error{Code: CodeUnavailable, Reason: ReasonOutdatedMaster, Message: "master " + master + " has the state from before the cluster was restored or recovered at " + seen.Began().Format(time.RFC3339),
 		Hint: "Use the addresses of the current masters. If this master has been replaced, stop it."}
 }
+
+// ReasonOutdatedMaster is the reason of the error that OutdatedMaster returns.
+const ReasonOutdatedMaster = "outdated_master"
 
 // ReasonAwaitsRestore is the reason of the error for nodes of an earlier cluster, while Recovery.Empty is set.
 const ReasonAwaitsRestore = "awaits_restore"
