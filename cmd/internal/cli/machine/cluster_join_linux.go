@@ -155,10 +155,12 @@ func (c *ClusterJoinCmd) unfinished(ctx context.Context, masters []string, token
 		if err != nil {
 			continue // not a member with this role
 		}
-		if id.CAHash() != token.CAHash {
+		if same, err := daemon.SameCluster(ctx, masters, token, id); err != nil {
+			return "", err
+		} else if !same {
 			return "", errMember("a " + string(role))
 		}
-		if run := c.service(role); run.madeBy(by) || !run.configured() && !removed(ctx, masters, id) {
+		if run := c.service(role); run.madeBy(by) || !run.configured() && id.CAHash() == token.CAHash && !removed(ctx, masters, id) {
 			found, c.Name = role, id.Name()
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 
 	"github.com/berthdev/berth/cluster/client"
-	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/daemon"
@@ -35,9 +34,15 @@ func (c *Config) JoinOnce(ctx context.Context) error {
 		if !c.hasNewToken() {
 			return nil
 		}
-		problem := c.certificateProblem(ctx)
+		accepted, problem := c.checkCertificate(ctx)
+		if accepted {
+			return c.recordToken() // otherwise it would let the node in again after its removal
+		}
 		if problem == nil {
 			return nil
+		}
+		if err := c.checkCluster(ctx); err != nil {
+			return err
 		}
 		c.logger().Warn("the node's certificate cannot be used, so it joins again with the new token", "problem", problem)
 	}
@@ -51,11 +56,7 @@ func (c *Config) JoinOnce(ctx context.Context) error {
 	if err := c.Keep(joined, key); err != nil {
 		return err
 	}
-	token, err := pki.ParseToken(c.JoinToken)
-	if err != nil {
-		return err
-	}
-	return durable.Replace(c.tokenFile(), []byte(token.ID+"\n"))
+	return c.recordToken()
 }
 
 func (c *Config) logger() *slog.Logger {

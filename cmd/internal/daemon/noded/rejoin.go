@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
+	"github.com/berthdev/berth/cmd/internal/daemon"
 )
 
 // tokenFile returns the file with the ID of the token by which the node has joined.
@@ -26,30 +28,54 @@ func (c *Config) hasNewToken() bool {
 	return err == nil && token.ID != strings.TrimSpace(string(used))
 }
 
-// probeTimeout limits how long a node with a new token asks whether its certificate is accepted.
-const probeTimeout = 5 * time.Second
-
-// certificateProblem returns why the node cannot use its certificate. It returns nil if the masters cannot be reached.
-func (c *Config) certificateProblem(ctx context.Context) error {
-	identity, err := c.files().Identity()
+// recordToken marks the token among the node's flags as used.
+func (c *Config) recordToken() error {
+	token, err := pki.ParseToken(c.JoinToken)
 	if err != nil {
 		return err
 	}
+	return durable.Replace(c.tokenFile(), []byte(token.ID+"\n"))
+}
+
+// probeTimeout limits how long a node with a new token asks whether its certificate is accepted.
+const probeTimeout = 5 * time.Second
+
+// checkCertificate reports whether the masters accept the node's certificate, or why the node cannot use it. It
+// returns neither if the masters cannot be reached.
+func (c *Config) checkCertificate(ctx context.Context) (accepted bool, problem error) {
+	identity, err := c.files().Identity()
+	if err != nil {
+		return false, err
+	}
 	if time.Now().After(identity.Expires()) {
-		return object.Errorf(object.CodeUnauthorized, object.Ref{}, "it expired at %s", identity.Expires().UTC().Format(time.RFC3339))
+		return false, object.Errorf(object.CodeUnauthorized, object.Ref{}, "it expired at %s", identity.Expires().UTC().Format(time.RFC3339))
 	}
 	masters, err := client.New(client.Config{Addrs: c.Join, TLS: identity.ClientTLS(pki.RoleMaster, ""), Patience: -1})
 	if err != nil {
-		return nil
+		return false, nil
 	}
 	defer masters.Close()
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	_, err = masters.Get(ctx, object.Ref{Kind: object.KindNode, Name: identity.Name()})
 	if e, ok := errors.AsType[*object.Error](err); ok && (e.Code == object.CodeUnauthorized || e.Code == object.CodeForbidden || e.Reason == object.ReasonAwaitsRestore) {
+		return false, err
+	}
+	return err == nil, nil
+}
+
+// checkCluster returns an error if the token would take the node with its data to another cluster.
+func (c *Config) checkCluster(ctx context.Context) error {
+	token, err := pki.ParseToken(c.JoinToken)
+	identity, unreadable := c.files().Identity()
+	if err != nil || unreadable != nil {
 		return err
 	}
-	return nil
+	if same, err := daemon.SameCluster(ctx, c.Join, token, identity); same || err != nil {
+		return err
+	}
+	return &object.Error{Code: object.CodeExists, Message: c.Data + " has the data of a node of another cluster than the token's",
+		Hint: "Nothing was changed. Check --join and the token. To move the machine to that cluster, give it an empty data directory."}
 }
 
 // followAddress replaces a certificate that lacks the node's current address. Masters identify nodes by name, so
