@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/internal/caller"
 	"github.com/berthdev/berth/cluster/internal/revocation"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -114,11 +115,12 @@ func (r *Request) lostNodes(v *state.Snapshot) ([]string, error) {
 		return names, nil
 	}
 	for _, name := range r.LostNodes {
-		if !known[name] {
+		_, removed := v.Get(caller.RemovedRef(name)) // as after an earlier run of the same recovery
+		if !known[name] && !removed {
 			return nil, &object.Error{Code: object.CodeNotFound, Ref: object.Ref{Kind: object.KindNode, Name: name}, Message: "is not in the saved state", Hint: object.DidYouMean(name, names)}
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(r.LostNodes))), nil
+	return slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(r.LostNodes, name) }), nil
 }
 
 // removeNode removes a node that is gone. Its volumes are to be restored from their backups. Those without one stay

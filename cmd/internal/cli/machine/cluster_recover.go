@@ -37,6 +37,8 @@ type ClusterRecoverCmd struct {
 	MachineFlags
 	Service bool `default:"true" negatable:"" help:"Install and start the system services, and log in. With --no-service, only prepare the data directory for berth master run."`
 	Node    bool `default:"true" negatable:"" help:"Also run a node on this machine."`
+
+	MasterData string `type:"path" complete:"directory" placeholder:"DIR" help:"With --no-service, the directory that berth master run gets as --data. Default: master in the data directory."`
 }
 
 // Help returns the details for --help.
@@ -52,6 +54,8 @@ func (c *ClusterRecoverCmd) Validate() error {
 		return errors.New("--backup, --passphrase-file and the flags for S3 need --from")
 	case c.Snapshot == "" && c.Keys != "":
 		return errors.New("--keys needs --snapshot")
+	case c.Service && c.MasterData != "":
+		return errors.New("--master-data needs --no-service")
 	}
 	return nil
 }
@@ -60,14 +64,15 @@ func (c *ClusterRecoverCmd) Validate() error {
 type source struct {
 	*masterd.Saved
 	name  string              // for people
+	store string              // empty unless it is a backup
 	other []object.BackupCopy // the store's other backups
 }
 
-// read reads the saved state. The keys from a store are kept in scratch.
-func (c *ClusterRecoverCmd) read(s *cli.Session, own *masterd.Config, scratch string) (from source, err error) {
+// read reads the saved state.
+func (c *ClusterRecoverCmd) read(s *cli.Session, own *masterd.Config) (from source, err error) {
 	switch {
 	case c.From != "":
-		return c.fetch(s, scratch)
+		return c.fetch(s)
 	case c.Snapshot != "":
 		from.name = "the snapshot " + c.Snapshot
 		from.Saved, err = masterd.ReadSnapshot(c.Snapshot, cmp.Or(c.Keys, own.Data))
@@ -79,12 +84,16 @@ func (c *ClusterRecoverCmd) read(s *cli.Session, own *masterd.Config, scratch st
 }
 
 // fetch reads a backup from the store.
-func (c *ClusterRecoverCmd) fetch(s *cli.Session, scratch string) (from source, err error) {
+func (c *ClusterRecoverCmd) fetch(s *cli.Session) (from source, err error) {
 	repository, err := c.repository(s)
 	if err != nil {
 		return from, err
 	}
 	copies, err := repository.List(s.Ctx)
+	if restic.Is(err, restic.NoRepository) {
+		return from, &object.Error{Code: object.CodeNotFound, Message: "there is no backup of a cluster's state at " + repository.Access.Repository,
+			Hint: "Give the location of the backup block, which contains the directories cluster and volumes. Check that it is mounted, and that the block had cluster = true."}
+	}
 	if err != nil {
 		return from, err
 	}
@@ -92,13 +101,23 @@ func (c *ClusterRecoverCmd) fetch(s *cli.Session, scratch string) (from source, 
 	if err != nil {
 		return from, err
 	}
+	s.EndsItself.Store(true) // the keys must not stay in the temporary directory
+	defer s.EndsItself.Store(false)
+	scratch, err := os.MkdirTemp("", "berth-recover-*")
+	if err != nil {
+		return from, err
+	}
+	defer os.RemoveAll(scratch)
 	chosen, dir := copies[at], filepath.Join(scratch, "backup")
-	if err := repository.Fetch(s.Ctx, chosen.ID, object.Ref{}, dir, nil); err != nil {
+	if err = repository.Fetch(s.Ctx, chosen.ID, object.Ref{}, dir, nil); err == nil {
+		from.Saved, err = masterd.ReadSnapshot(filepath.Join(dir, restic.StateFile), dir)
+	}
+	if err != nil {
 		return from, withOlder(err, copies[:at])
 	}
-	from.name, from.other = "backup "+shortID(chosen.ID)+" of "+c.From, slices.Delete(copies, at, at+1)
-	from.Saved, err = masterd.ReadSnapshot(filepath.Join(dir, restic.StateFile), dir)
-	return from, err
+	from.store = strings.TrimSuffix(repository.Access.Repository, "/cluster")
+	from.name, from.other = "backup "+shortID(chosen.ID)+" of "+from.store, slices.Delete(copies, at, at+1)
+	return from, nil
 }
 
 // chooseBackup returns the position of the backup whose ID begins with id, or of the newest.

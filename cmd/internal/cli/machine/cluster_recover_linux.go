@@ -12,11 +12,13 @@ import (
 
 	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/daemon"
 	"github.com/berthdev/berth/cmd/internal/daemon/masterd"
 	"github.com/berthdev/berth/cmd/internal/preflight"
+	"github.com/berthdev/berth/cmd/internal/view/display"
 )
 
 // Run recovers the cluster, or continues with the services of a recovery whose data is in place.
@@ -24,7 +26,7 @@ func (c *ClusterRecoverCmd) Run(s *cli.Session) error {
 	if err := c.identify(s); err != nil {
 		return err
 	}
-	own := c.master()
+	own := c.own()
 	if !c.DryRun {
 		if err := own.FinishRecovery(); err != nil {
 			return err
@@ -47,13 +49,25 @@ func (c *ClusterRecoverCmd) Run(s *cli.Session) error {
 		return err
 	}
 	if !c.Service {
-		fmt.Fprintf(s.Stdout, "\nTo start the master, and to log in:\n  berth master run %s\n  berth login --local --data=%s\n", strings.Join(c.flags(object.RoleMaster), " "), own.Data)
+		flags := append(slices.DeleteFunc(c.flags(object.RoleMaster), hasFlag("--data")), "--data="+own.Data)
+		for i, flag := range flags {
+			name, value, _ := strings.Cut(flag, "=")
+			flags[i] = name + "=" + display.ShellWord(value)
+		}
+		fmt.Fprintf(s.Stdout, "\nTo start the master, and to log in:\n  berth master run %s\n  berth login --local %s\n", strings.Join(flags, " "), flags[len(flags)-1])
 		return nil
 	}
 	if err := durable.Replace(c.unfinishedFile(), nil); err != nil {
 		return err
 	}
 	return c.startServices(s)
+}
+
+// own returns the settings of the master that the recovery writes.
+func (c *ClusterRecoverCmd) own() *masterd.Config {
+	own := c.master()
+	own.Data = cmp.Or(c.MasterData, own.Data)
+	return own
 }
 
 // unfinishedFile exists while the data is recovered and the services are not set up.
@@ -63,11 +77,13 @@ func (c *ClusterRecoverCmd) unfinishedFile() string {
 
 // identify completes this machine's name and addresses. A machine that has been a master keeps those it had.
 func (c *ClusterRecoverCmd) identify(s *cli.Session) error {
-	if was, err := c.files(object.RoleMaster).Identity(); err == nil {
-		c.Name = cmp.Or(c.Name, was.Name())
+	if (&masterd.Config{Data: c.Data}).HasLog() && c.MasterData == "" {
+		return &object.Error{Code: object.CodeInvalid, Message: c.Data + " is the directory of a master, and --data expects the one above it",
+			Hint: "To recover in this directory, use --no-service --master-data instead of --data."}
 	}
-	if host, _, err := net.SplitHostPort(masterd.Address(c.master().Data)); err == nil && c.From == "" {
-		c.Advertise = cmp.Or(c.Advertise, host)
+	data := c.own().Data
+	if was, err := (pki.Files{Dir: filepath.Join(data, "pki")}).Identity(); err == nil {
+		c.Name = cmp.Or(c.Name, was.Name())
 	}
 	for _, flag := range c.serviceFlags() {
 		switch name, value, _ := strings.Cut(flag, "="); {
@@ -76,6 +92,10 @@ func (c *ClusterRecoverCmd) identify(s *cli.Session) error {
 		case name == "--raft" && c.Raft == "0.0.0.0:7401":
 			c.Raft = value
 		}
+	}
+	if listens, _, err := net.SplitHostPort(c.Listen); err == nil && daemon.Everywhere(listens) {
+		had, _, _ := net.SplitHostPort(masterd.Address(data)) // empty on a new machine
+		c.Advertise = cmp.Or(c.Advertise, had)
 	}
 	return c.complete(s, outside)
 }
@@ -90,12 +110,7 @@ func (c *ClusterRecoverCmd) serviceFlags() []string {
 
 // recoverData shows what the recovery does and, once that is approved, writes the master's data directory.
 func (c *ClusterRecoverCmd) recoverData(s *cli.Session, own *masterd.Config) error {
-	scratch, err := os.MkdirTemp("", "berth-recover-*")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(scratch)
-	from, err := c.read(s, own, scratch)
+	from, err := c.read(s, own)
 	if err != nil {
 		return err
 	}
@@ -124,6 +139,11 @@ func (c *ClusterRecoverCmd) recoverData(s *cli.Session, own *masterd.Config) err
 			return err
 		}
 	}
+	if run := c.service(object.RoleMaster); c.Service && run.configured() {
+		// systemd keeps restarting a master that fails, which must not see the files while they are replaced. The
+		// command fails if the unit is not installed yet.
+		_, _ = systemctl(s.Ctx, "stop", run.name())
+	}
 	if err := own.Recover(from.Saved, after); err != nil {
 		return err
 	}
@@ -149,10 +169,22 @@ func (c *ClusterRecoverCmd) check(s *cli.Session, own *masterd.Config, from sour
 	if !c.Service || !c.Node {
 		return nil
 	}
-	_, awaited := after.Get(object.Ref{Kind: object.KindNode, Name: c.Name})
-	if awaited && !c.files(object.RoleNode).Joined() {
-		return &object.Error{Code: object.CodeExists, Message: "the cluster has a node " + c.Name + ", and this machine does not have its data",
-			Hint: "Nothing was changed. If that node is gone, add it to --lost-nodes. Otherwise, use another --name, or --no-node."}
+	node, err := c.files(object.RoleNode).Identity()
+	if err != nil {
+		if _, awaited := after.Get(object.Ref{Kind: object.KindNode, Name: c.Name}); awaited {
+			return &object.Error{Code: object.CodeExists, Message: "the cluster has a node " + c.Name + ", and this machine does not have its data",
+				Hint: "Nothing was changed. If that node is gone, add it to --lost-nodes. Otherwise, use another --name, or --no-node."}
+		}
+		return nil
+	}
+	if !from.Issued(node) {
+		return errMember("a node")
+	}
+	ref := object.Ref{Kind: object.KindNode, Name: node.Name()}
+	_, was := from.State.Get(ref)
+	if _, stays := after.Get(ref); was && !stays {
+		return &object.Error{Code: object.CodeInvalid, Ref: ref, Message: "is among the lost nodes, but this machine has its data",
+			Hint: "Nothing was changed. To keep its pods and volumes, name only the other nodes with --lost-nodes. To give them up, stop the node and move " + c.node().Data + " away."}
 	}
 	return nil
 }
@@ -161,7 +193,7 @@ func (c *ClusterRecoverCmd) check(s *cli.Session, own *masterd.Config, from sour
 func (c *ClusterRecoverCmd) startServices(s *cli.Session) error {
 	const by = "berth cluster recover"
 	api := daemon.OnHost(c.Advertise, c.Listen)
-	kept := slices.DeleteFunc(c.serviceFlags(), hasFlag("--name", "--advertise", "--data", "--listen", "--raft", "--join", "--bootstrap"))
+	kept := slices.DeleteFunc(c.serviceFlags(), hasFlag("--name", "--advertise", "--data", "--listen", "--raft", "--join", "--join-token", "--bootstrap"))
 	if err := c.service(object.RoleMaster).configure(by, c.flags(object.RoleMaster, kept...)); err != nil {
 		return err
 	}

@@ -75,7 +75,7 @@ func (p *preview) nodes() {
 func (p *preview) volumes() {
 	first := true
 	for x := range state.All[*object.PersistentVolume](p.from.State, object.KindVolume) {
-		if x.Destroyed() || x.Spec.Node == "" && x.Status.Backup == nil {
+		if x.Destroyed() || x.Spec.Node == "" && !x.Refilling() {
 			continue
 		}
 		if first {
@@ -89,7 +89,8 @@ func (p *preview) volumes() {
 // fate says where the data of a volume comes from.
 func (p *preview) fate(x *object.PersistentVolume) string {
 	backup := "it has no backup"
-	if b := x.Status.Backup; b != nil {
+	b := x.NewestBackup()
+	if b != nil {
 		backup = fmt.Sprintf("its backup is of %s (%s)", stamp(b.Time), p.age(b.Time))
 	}
 	node := x.OnDisk()
@@ -99,7 +100,9 @@ func (p *preview) fate(x *object.PersistentVolume) string {
 		return "stays on its network storage; " + backup
 	case survives:
 		return "stays on " + node + "; " + backup
-	case x.Status.Backup != nil:
+	case b != nil && b.Store != p.from.store:
+		return "is restored from " + b.Store + " before its pods start; " + backup
+	case b != nil:
 		return "is restored before its pods start; " + backup
 	}
 	return "was on " + node + ", and " + backup + "; its pods wait until you give up the data: " + object.GiveUpNode(node, true)

@@ -23,9 +23,9 @@ type Saved struct {
 	consensus.Backup
 	State *state.Snapshot
 
-	dir  string // has keys/ and pki/
-	keys *seal.Keyring
-	ca   *pki.CA
+	keys  *seal.Keyring
+	ca    *pki.CA
+	files map[string][]byte // of both, by their paths in a data directory
 }
 
 // ReadSnapshot reads a snapshot file, and the keys/ and pki/ of a master from a directory.
@@ -35,11 +35,11 @@ func ReadSnapshot(file, keys string) (*Saved, error) {
 		return nil, err
 	}
 	defer f.Close()
-	s := &Saved{dir: keys}
+	s := &Saved{}
 	if s.Backup, s.State, err = consensus.ReadBackup(f, ""); err != nil {
 		return nil, err
 	}
-	if err := s.readKeys(); err != nil {
+	if err := s.readKeys(keys); err != nil {
 		return nil, err
 	}
 	if s.Cluster != "" && s.Cluster != s.keys.Cluster() {
@@ -55,20 +55,27 @@ func (c *Config) ReadOwn() (s *Saved, err error) {
 	if !c.HasLog() {
 		return nil, &object.Error{Code: object.CodeNotFound, Message: c.Data + " has no Raft log of a master", Hint: "Run this on a surviving master, or recover from a backup with --from, or from a file with --snapshot."}
 	}
-	s = &Saved{dir: c.Data}
+	s = &Saved{}
 	if s.Backup, s.State, err = consensus.ReadDisk(c.raftDir()); err != nil {
 		return nil, err
 	}
-	if err := s.readKeys(); err != nil {
+	if err := s.readKeys(c.Data); err != nil {
 		return nil, err
 	}
 	s.Cluster = s.keys.Cluster()
 	return s, nil
 }
 
-func (s *Saved) readKeys() (err error) {
-	if s.keys, err = seal.Open(filepath.Join(s.dir, "keys")); err == nil {
-		s.ca, err = pki.Files{Dir: filepath.Join(s.dir, "pki")}.CA()
+// readKeys reads the keyring and the CA from a directory, which is not needed afterwards.
+func (s *Saved) readKeys(dir string) (err error) {
+	if s.keys, err = seal.Open(filepath.Join(dir, "keys")); err == nil {
+		s.ca, err = pki.Files{Dir: filepath.Join(dir, "pki")}.CA()
+	}
+	s.files = map[string][]byte{}
+	for _, name := range []string{"keys/keyring.json", "pki/ca.crt", "pki/ca.key"} {
+		if err == nil {
+			s.files[name], err = os.ReadFile(filepath.Join(dir, name))
+		}
 	}
 	if err != nil {
 		e := object.Errorf(object.CodeInvalid, object.Ref{}, "cannot read the cluster's keys: %w", err)
@@ -81,6 +88,13 @@ func (s *Saved) readKeys() (err error) {
 // Recovered returns the state from which the cluster would continue.
 func (s *Saved) Recovered(lostNodes, revoke []string) (*state.Snapshot, error) {
 	return master.Recover(s.State, s.keys, master.Recovery{Saved: s.Time, LostNodes: lostNodes, Revoke: revoke}, time.Now())
+}
+
+// Issued reports whether a machine's certificate is of the saved state's cluster.
+func (s *Saved) Issued(id *pki.Identity) bool {
+	theirs, err := pki.Leaf(id.TrustedPEM())
+	ours, _ := pki.Leaf(s.ca.CertPEM())
+	return err == nil && theirs.Subject.CommonName == ours.Subject.CommonName // a rotation keeps the name
 }
 
 // CheckRecovery returns an error if the data directory belongs to another cluster, or to a running master.
@@ -98,7 +112,7 @@ func (c *Config) CheckRecovery(s *Saved) error {
 // any start of the master completes it by moving them into place.
 const (
 	stagingDir   = "recovery.tmp"
-	committedDir = "recovery"
+	committedDir = "recovery.committed"
 	// formerPrefix begins the name of the directory that keeps the replaced entries.
 	formerPrefix = "before-recovery-"
 )
@@ -117,10 +131,18 @@ func (c *Config) Recover(s *Saved, v *state.Snapshot) error {
 	if err := c.stage(s, v); err != nil {
 		return errors.Join(fmt.Errorf("cannot write the recovered master, so nothing was changed: %w", err), os.RemoveAll(filepath.Join(c.Data, stagingDir)))
 	}
-	if err := durable.Move(filepath.Join(c.Data, stagingDir), filepath.Join(c.Data, committedDir)); err != nil {
+	return c.commit(durable.Move)
+}
+
+// mover renames a file or directory. Each call is a step at which a recovery can be interrupted.
+type mover func(from, to string) error
+
+// commit replaces the entries of the data directory with those in stagingDir.
+func (c *Config) commit(move mover) error {
+	if err := move(filepath.Join(c.Data, stagingDir), filepath.Join(c.Data, committedDir)); err != nil {
 		return err
 	}
-	return c.FinishRecovery()
+	return c.finish(move)
 }
 
 // stage writes all files of the recovered master to stagingDir.
@@ -130,8 +152,12 @@ func (c *Config) stage(s *Saved, v *state.Snapshot) error {
 	if err := os.RemoveAll(staged.Data); err != nil {
 		return err
 	}
-	for _, name := range []string{"keys", "pki"} {
-		if err := copyFiles(filepath.Join(s.dir, name), filepath.Join(staged.Data, name)); err != nil {
+	for name, content := range s.files {
+		path := filepath.Join(staged.Data, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			return err
+		}
+		if err := os.WriteFile(path, content, 0o600); err != nil {
 			return err
 		}
 	}
@@ -150,32 +176,10 @@ func (c *Config) stage(s *Saved, v *state.Snapshot) error {
 	return durable.SyncTree(staged.Data)
 }
 
-// copyFiles copies the files of a directory to a new one that only its owner can read.
-func copyFiles(from, to string) error {
-	entries, err := os.ReadDir(from)
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(to, 0o700); err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if e.IsDir() {
-			continue
-		}
-		b, err := os.ReadFile(filepath.Join(from, e.Name()))
-		if err != nil {
-			return err
-		}
-		if err := durable.Replace(filepath.Join(to, e.Name()), b); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // FinishRecovery completes a recovery that was committed, if there is one.
-func (c *Config) FinishRecovery() error {
+func (c *Config) FinishRecovery() error { return c.finish(durable.Move) }
+
+func (c *Config) finish(move mover) error {
 	committed := filepath.Join(c.Data, committedDir)
 	entries, err := os.ReadDir(committed)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -187,20 +191,20 @@ func (c *Config) FinishRecovery() error {
 	// The directory for the replaced entries is among the new ones, and is moved last.
 	at := slices.IndexFunc(entries, func(e fs.DirEntry) bool { ok, _ := filepath.Match(formerPrefix+"*", e.Name()); return ok })
 	if at < 0 {
-		return os.Remove(committed) // it is empty, unless it is not ours
+		return os.Remove(committed) // it is empty
 	}
 	former := entries[at].Name()
 	for _, e := range slices.Delete(entries, at, at+1) {
 		place := filepath.Join(c.Data, e.Name())
-		if err := durable.Move(place, filepath.Join(committed, former, e.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := move(place, filepath.Join(committed, former, e.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		if err := durable.Move(filepath.Join(committed, e.Name()), place); err != nil {
+		if err := move(filepath.Join(committed, e.Name()), place); err != nil {
 			return err
 		}
 	}
 	if os.Remove(filepath.Join(committed, former)) != nil { // it is not empty
-		if err := durable.Move(filepath.Join(committed, former), filepath.Join(c.Data, former)); err != nil {
+		if err := move(filepath.Join(committed, former), filepath.Join(c.Data, former)); err != nil {
 			return err
 		}
 	}
@@ -210,8 +214,8 @@ func (c *Config) FinishRecovery() error {
 // awaitRestore gives a new master with the keys of an earlier cluster a state that keeps that cluster's nodes and
 // masters away until it is restored.
 func (c *Config) awaitRestore() error {
-	s := &Saved{dir: c.Data}
-	if err := s.readKeys(); err != nil {
+	s := &Saved{}
+	if err := s.readKeys(c.Data); err != nil {
 		return err
 	}
 	s.Cluster = s.keys.Cluster()
