@@ -1,0 +1,66 @@
+package nodereport
+
+import (
+	"testing"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// A node gets the secrets of the pods that the masters adopt, so they adopt only what the owner would create there.
+func TestAdoptedPods(t *testing.T) {
+	const recovered = 1000
+	now := time.Date(2026, time.March, 1, 0, 0, 0, 0, time.UTC)
+	pod := func(name string, ordinal int, node string) *object.Pod {
+		return &object.Pod{
+			Meta:   object.Meta{Kind: object.KindPod, Namespace: "shop", Name: name, Created: 500, Owner: object.Ref{Kind: object.KindReplicaSet, Namespace: "shop", Name: "web"}},
+			Spec:   object.PodSpec{Template: "web-1", Ordinal: ordinal, Node: node},
+			Status: object.PodStatus{Phase: object.PodRunning},
+		}
+	}
+	for name, c := range map[string]struct {
+		change  func(*object.Pod)
+		step    object.Resync
+		adopted bool
+	}{
+		"a replacement":           {func(*object.Pod) {}, object.ResyncAwaited, true},
+		"without a recovery":      {func(*object.Pod) {}, "", false},
+		"of a later revision":     {func(p *object.Pod) { p.Spec.Template = "web-2" }, object.ResyncAwaited, false},
+		"of an unknown owner":     {func(p *object.Pod) { p.Owner.Name = "api" }, object.ResyncAwaited, false},
+		"with another name":       {func(p *object.Pod) { p.Name = "db-0" }, object.ResyncAwaited, false},
+		"in another namespace":    {func(p *object.Pod) { p.Namespace = "bank" }, object.ResyncAwaited, false},
+		"with another volume":     {func(p *object.Pod) { p.Spec.Volumes = []object.PodVolume{{}} }, object.ResyncAwaited, false},
+		"that is stopping":        {func(p *object.Pod) { p.Spec.Stop = true }, object.ResyncAwaited, false},
+		"from after the recovery": {func(p *object.Pod) { p.Created = recovered + 1 }, object.ResyncAwaited, false},
+		"that another node runs":  {func(p *object.Pod) { p.Name, p.Spec.Ordinal = "web-0", 0 }, object.ResyncAwaited, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			store, first := state.New(), object.Changeset{Time: now}
+			first.Create(&object.Uptime{Meta: object.Meta{Kind: object.KindUptime, Name: object.UptimeName}, Spec: object.UptimeSpec{Recovery: &object.Recovery{Index: recovered}}})
+			first.Create(&object.Node{Meta: object.Meta{Kind: object.KindNode, Name: "n1"}, Status: object.NodeStatus{Resync: c.step}})
+			first.Create(&object.Node{Meta: object.Meta{Kind: object.KindNode, Name: "n2"}})
+			first.Create(&object.Template{Meta: object.Meta{Kind: object.KindTemplate, Namespace: "shop", Name: "web-1"}})
+			first.Create(pod("web-0", 0, "n2"))
+			if _, err := store.Apply(1, first); err != nil {
+				t.Fatal(err)
+			}
+			reported := pod("web-7", 7, "n1")
+			c.change(reported)
+			changes := object.Changeset{Time: now}
+			Write(store.Snapshot(), &changes, Sender{Node: "n1", Format: object.Format},
+				object.Report{Node: "n1", Status: &object.NodeStatus{}, Inventory: &object.Inventory{Pods: []*object.Pod{reported}}}, object.Format)
+			if _, err := store.Apply(recovered+2, changes); err != nil {
+				t.Fatal(err)
+			}
+			v := store.Snapshot()
+			row, ok := state.Find[*object.Pod](v, reported.Ref())
+			if adopted := ok && row.Spec.Node == "n1" && row.Created == reported.Created; adopted != c.adopted {
+				t.Errorf("adopted is %t: %+v", adopted, row)
+			}
+			if step := v.Resync("n1"); step.Undecided() {
+				t.Errorf("the node is still %s", step)
+			}
+		})
+	}
+}
