@@ -10,7 +10,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e"
 )
 
-// A master saves snapshots without being told to. One of them and the master's keys are enough to get the
+// A master saves snapshots by default. One of them and the master's keys are enough to get the
 // stacks back, with their secrets, after the Raft log is lost. A damaged copy is refused.
 func TestScheduledSnapshotIsRestored(t *testing.T) {
 	t.Parallel()
