@@ -49,6 +49,7 @@ func TestPackage(t *testing.T) {
 		"lib/systemd/system/berth-master.service", "lib/systemd/system/berth-node.service", "usr/share/man/man1/berth.1.gz", "usr/share/doc/berth/copyright",
 		"usr/share/bash-completion/completions/berth", "usr/share/zsh/vendor-completions/_berth", "usr/share/fish/vendor_completions.d/berth.fish",
 		"usr/share/doc/berth/docs/language.md", "usr/share/doc/berth/examples/hello/main.hcl", "DEBIAN/postinst", "DEBIAN/prerm", "DEBIAN/postrm",
+		"usr/share/doc/berth/examples/prometheus/alerts.yml", "usr/share/doc/berth/examples/prometheus/dashboard.json",
 	} {
 		if _, err := os.Stat(filepath.Join(dir, file)); err != nil {
 			t.Error(err)
