@@ -36,7 +36,7 @@ var parts = []struct {
 	name  string
 	nodes int
 	run   func(*bed) error
-}{{"literals", 0, literals}, {"modules", 0, modules}, {"stacks", 0, stacks}, {"revert", 3, revert}}
+}{{"literals", 0, literals}, {"modules", 0, modules}, {"stacks", 0, stacks}, {"revert", 3, revert}, {"backup", 1, backups}}
 
 // commandLine runs the measurements of the command line: all parts, or one.
 func commandLine(berth, only string, at place) (figures []Figure, err error) {

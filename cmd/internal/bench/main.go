@@ -1,6 +1,6 @@
 // Command bench measures Berth: the Go benchmarks of the packages, the command line with ten
-// thousand deployments and three masters, and the revert of a release of three tiers. It prints a
-// table of figures with their goals and saves them as JSON.
+// thousand deployments and three masters, the revert of a release of three tiers, and backups.
+// It prints a table of figures with their goals and saves them as JSON.
 //
 // It knows only the names of the benchmarks and the goals. Figures depend on the machine: compare
 // only runs on the same one.
@@ -47,7 +47,7 @@ type report struct {
 func main() {
 	berth := flag.String("berth", "bin/berth", "the binary to measure")
 	out := flag.String("o", "bench.json", "where to save the figures")
-	only := flag.String("only", "", "go or cli: only that half; page: only the web page; literals, modules, stacks or revert: only that part of cli")
+	only := flag.String("only", "", "go or cli: only that half; page: only the web page; literals, modules, stacks, revert or backup: only that part of cli")
 	var at place
 	flag.StringVar(&at.name, "name", "bench", "name of the development clusters")
 	flag.StringVar(&at.subnet, "subnet", "10.79.0.0/24", "their hosts' addresses")
