@@ -35,16 +35,19 @@ contents:
   - {src: dist/berth/docs, dst: /usr/share/doc/berth/docs, type: tree}
   - {src: dist/berth/examples, dst: /usr/share/doc/berth/examples, type: tree}
 
-# Only masters and nodes need what is recommended. For a client: apt-get install --no-install-recommends, or dnf --setopt=install_weak_deps=False.
+# Only nodes need what is recommended, apart from restic in the RPM package: RHEL has it only in EPEL.
+# For a client: apt-get install --no-install-recommends, or dnf --setopt=install_weak_deps=False.
 overrides:
   deb:
-    recommends: [containerd | containerd.io, runc | containerd.io, iptables, iproute2, e2fsprogs, restic (>= 0.14), rsync]
+    depends: [restic (>= 0.14), rsync]
+    recommends: [containerd | containerd.io, runc | containerd.io, iptables, iproute2, e2fsprogs]
     scripts:
       postinstall: cmd/berth/package/postinst
       preremove: cmd/berth/package/prerm
       postremove: cmd/berth/package/postrm
   rpm:
-    recommends: [containerd, runc, iptables, iproute, e2fsprogs, restic, rsync]
+    depends: [rsync]
+    recommends: [containerd, runc, iptables, iproute, e2fsprogs, restic]
     scripts:
       postinstall: cmd/berth/package/rpm-post
       preremove: cmd/berth/package/rpm-preun
