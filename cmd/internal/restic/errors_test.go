@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -60,6 +61,7 @@ func through(t *testing.T, r restic.Repository, s3 *restictest.S3, intercept fun
 	target, err := url.Parse(s3.Endpoint)
 	must(t, err)
 	forward := httputil.NewSingleHostReverseProxy(target)
+	forward.ErrorLog = log.New(io.Discard, "", 0)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		if !intercept(w, request) {
 			forward.ServeHTTP(w, request)
@@ -155,6 +157,13 @@ func TestFailuresOfAService(t *testing.T) {
 		}
 	})
 	t.Run("gone", func(t *testing.T) {
+		leaving := through(t, r, s3, func(_ http.ResponseWriter, request *http.Request) bool {
+			if request.Method == http.MethodPut && strings.Contains(request.URL.Path, "/data/") {
+				request.Context().Value(http.ServerContextKey).(*http.Server).Close() // in the middle of the backup
+			}
+			return false
+		})
+		wantReason(t, trySave(t, leaving, []byte("two")), restic.Unreachable)
 		s3.Stop()
 		wantReason(t, trySave(t, r, []byte("two")), restic.Unreachable)
 	})
