@@ -44,7 +44,8 @@ func TestBackupDuringARotationHasItsKeys(t *testing.T) {
 	for i, step := range []func() error{advance, advance, retire} {
 		dir := t.TempDir()
 		err := New(c.DataDir("m1")).collect(ctx, dir, &interruptedSource{c.Master("m1"), step})
-		if err := errors.Join(err, openState(dir, "test")); err != nil {
+		_, unusable := openState(dir)
+		if err := errors.Join(err, unusable); err != nil {
 			t.Errorf("step %d: %v", i+1, err)
 		}
 	}
