@@ -71,7 +71,7 @@ func (c *ClusterJoinCmd) Run(s *cli.Session) error {
 		}
 	}
 	if run := c.service(role); !run.madeBy(by) {
-		if err := run.configure(by, c.flags(role, "--join="+strings.Join(masters, ","))); err != nil {
+		if err := run.configure(by, c.withServiceFlags(role, "--join="+strings.Join(masters, ","))); err != nil {
 			return err
 		}
 		if err := run.restart(s.Ctx); err != nil { // it may be running with a certificate that has expired

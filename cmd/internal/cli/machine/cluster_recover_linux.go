@@ -85,8 +85,9 @@ func (c *ClusterRecoverCmd) identify(s *cli.Session) error {
 	if was, err := (pki.Files{Dir: filepath.Join(data, "pki")}).Identity(); err == nil {
 		c.Name = cmp.Or(c.Name, was.Name())
 	}
-	for _, flag := range c.serviceFlags() {
+	for _, flag := range c.service(object.RoleMaster).flags() {
 		switch name, value, _ := strings.Cut(flag, "="); {
+		case !c.Service:
 		case name == "--listen" && c.Listen == "0.0.0.0:7400":
 			c.Listen = value
 		case name == "--raft" && c.Raft == "0.0.0.0:7401":
@@ -98,14 +99,6 @@ func (c *ClusterRecoverCmd) identify(s *cli.Session) error {
 		c.Advertise = cmp.Or(c.Advertise, had)
 	}
 	return c.complete(s, outside)
-}
-
-// serviceFlags returns the flags that the master's service has so far.
-func (c *ClusterRecoverCmd) serviceFlags() []string {
-	if !c.Service {
-		return nil
-	}
-	return c.service(object.RoleMaster).flags()
 }
 
 // recoverData shows what the recovery does and, once that is approved, writes the master's data directory.
@@ -193,8 +186,7 @@ func (c *ClusterRecoverCmd) check(s *cli.Session, own *masterd.Config, from sour
 func (c *ClusterRecoverCmd) startServices(s *cli.Session) error {
 	const by = "berth cluster recover"
 	api := daemon.OnHost(c.Advertise, c.Listen)
-	kept := slices.DeleteFunc(c.serviceFlags(), hasFlag("--name", "--advertise", "--data", "--listen", "--raft", "--join", "--join-token", "--bootstrap"))
-	if err := c.service(object.RoleMaster).configure(by, c.flags(object.RoleMaster, kept...)); err != nil {
+	if err := c.service(object.RoleMaster).configure(by, c.withServiceFlags(object.RoleMaster)); err != nil {
 		return err
 	}
 	create := &ClusterCreateCmd{MachineFlags: c.MachineFlags, Node: c.Node}
@@ -216,6 +208,18 @@ func (c *ClusterRecoverCmd) startServices(s *cli.Session) error {
 		return err
 	}
 	return printTokens(s, cl, api, masters, by)
+}
+
+// withServiceFlags is like flags, and keeps the other settings that the role's service has so far.
+func (m *MachineFlags) withServiceFlags(role object.Role, more ...string) []string {
+	replaced := []string{"--name", "--advertise", "--data", "--join", "--join-token", "--bootstrap"}
+	if role == object.RoleMaster {
+		replaced = append(replaced, "--listen", "--raft")
+	}
+	if m.LogFormat == "json" {
+		replaced = append(replaced, "--log-format")
+	}
+	return m.flags(role, append(slices.DeleteFunc(m.service(role).flags(), hasFlag(replaced...)), more...)...)
 }
 
 // hasFlag returns a function that reports whether an argument is one of some flags.

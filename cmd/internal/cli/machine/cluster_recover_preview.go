@@ -32,7 +32,7 @@ func (p *preview) String() string {
 	p.text.Reset()
 	v := p.from.State
 	p.line("Cluster %s, from %s", p.from.Cluster, p.from.name)
-	p.line("  The state is of %s (%s) and has %s. Later changes are missing.", stamp(p.from.Time), p.age(p.from.Time), cli.Plural(v.Count(object.KindStack), "stack"))
+	p.line("  The state is of %s (%s), at index %d, and has %s. Later changes are missing.", stamp(p.from.Time), p.age(p.from.Time), v.Index(), cli.Plural(v.Count(object.KindStack), "stack"))
 	if len(p.from.other) > 0 {
 		p.line("  Other backups, for --backup: %s", describeBackups(p.from.other))
 	}
