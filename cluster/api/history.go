@@ -25,7 +25,7 @@ func (s *Server) checkHistory(r *http.Request, who caller.Identity) error {
 	return nil
 }
 
-// addHistoryHeader tells a client which history the response belongs to.
+// addHistoryHeader names the history that the response belongs to.
 func (s *Server) addHistoryHeader(h http.Header) {
 	if history := s.Cluster.Snapshot().History(); history != "" {
 		h.Set(object.HistoryHeader, string(history))
@@ -48,7 +48,7 @@ type raftPeer interface {
 	Peer() (address string, group object.History)
 }
 
-// addRaftHeader tells another master where this one's Raft listens. It needs neither a leader nor a membership, which
+// addRaftHeader gives another master the address of this one's Raft. It needs neither a leader nor a membership, which
 // is what masters with new addresses lack.
 func (s *Server) addRaftHeader(h http.Header, r *http.Request) {
 	noting, _ := s.Cluster.(notingCluster)

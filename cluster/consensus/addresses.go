@@ -15,7 +15,7 @@ import (
 )
 
 // Only a leader can change the addresses in the membership, and masters that have all moved cannot elect one by
-// those addresses. So masters tell each other their current addresses in greetings, and use these until a leader
+// those addresses. So masters exchange their current addresses in greetings, and use these until a leader
 // has written them into the membership.
 
 // moved is the current address of a member. It is valid while the membership has the address from.

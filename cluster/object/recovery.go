@@ -23,7 +23,7 @@ type History string
 // historyTime is the layout of the time with which an ID begins.
 const historyTime = "20060102T150405Z"
 
-// Next returns the ID of a history that replaces h. random tells apart histories that begin in the same second.
+// Next returns the ID of a history that replaces h. random distinguishes histories that begin in the same second.
 func (h History) Next(now time.Time, random string) History {
 	if began := h.Began(); now.Before(began.Add(time.Second)) {
 		now = began.Add(time.Second)

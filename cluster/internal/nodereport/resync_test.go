@@ -64,3 +64,21 @@ func TestAdoptedPods(t *testing.T) {
 		})
 	}
 }
+
+// An agent of an earlier release sends no inventory, and after its first report only heartbeats.
+func TestOlderNodeIsReadyAfterARecovery(t *testing.T) {
+	store, first := state.New(), object.Changeset{}
+	awaited := &object.Node{Meta: object.Meta{Kind: object.KindNode, Name: "n1"}, Status: object.NodeStatus{Condition: object.NodeNotReady, Resync: object.ResyncAwaited, CPU: 4000}}
+	first.Create(awaited)
+	if _, err := store.Apply(1, first); err != nil {
+		t.Fatal(err)
+	}
+	var changes object.Changeset
+	Write(store.Snapshot(), &changes, Sender{Node: "n1", Format: object.HistorySince - 1}, object.Report{Node: "n1"}, object.Format)
+	if _, err := store.Apply(2, changes); err != nil {
+		t.Fatal(err)
+	}
+	if n, _ := state.Find[*object.Node](store.Snapshot(), awaited.Ref()); n.Status.Condition != object.NodeReady || n.Status.Resync != "" || n.Status.CPU != 4000 {
+		t.Errorf("%+v", n.Status)
+	}
+}

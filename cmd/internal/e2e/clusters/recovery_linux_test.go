@@ -138,6 +138,9 @@ func TestMastersAndAddressesAreLost(t *testing.T) {
 	check()
 	c.must(0, "-C", tmp, "apply", "--auto-approve", "--var", "replicas=5")
 	c.serviceReachesAllPods()
+	if lines := c.grep("cannot get a certificate", "cannot record"); lines != "" {
+		t.Errorf("not all machines have followed their addresses:\n%s", lines)
+	}
 }
 
 // serviceReachesAllPods waits until each pod of the service web has answered through one node.

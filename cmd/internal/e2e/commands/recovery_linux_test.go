@@ -293,7 +293,7 @@ backup "all" {
 		s.check(json.Unmarshal([]byte(s.must("get", "volume", "db-0-data", "--json")), &list))
 		return list.Items[0]
 	}
-	was, jobs := volume(), s.jobPods()
+	was := volume()
 	s.refused("cluster still has a leader", from(store)...)
 	s.kill("m1")
 
@@ -320,17 +320,18 @@ backup "all" {
 
 	s.has(s.must(from(store, "--lost-nodes", saved+","+unsaved)...), "db-0-data: is restored before its pods start; its backup is of",
 		"db-1-data: was on "+unsaved+", and it has no backup; .*berth node remove "+unsaved+" --off --destroy-data")
+	lost := map[string]*siteNode{saved: s.nodes[saved], unsaved: s.nodes[unsaved]}
+	delete(s.nodes, saved)
+	delete(s.nodes, unsaved)
+	jobs := s.jobPods()
 	s.start("m1.new", 1)
 	s.login("m1.new")
 
 	// The lost nodes have been running all along, with old copies of the volumes.
-	for _, name := range []string{saved, unsaved} {
-		n := s.nodes[name]
+	for name, n := range lost {
 		s.until(name+" is refused", func() (string, bool) {
 			return n.lastFailure(), strings.Contains(n.lastFailure(), "was removed from the cluster")
 		})
-		delete(s.nodes, name)
-		jobs -= len(n.jobPods)
 	}
 	s.soon(`db-0 +1/1`, "get", "pods")
 	if now := volume(); now.Spec.Node != s.nodeOf("db-0") || now.Spec.Source.ID == was.Spec.Source.ID || now.Refilling() || now.Status.Data.Used != was.Status.Backup.Size {
