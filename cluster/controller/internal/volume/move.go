@@ -257,7 +257,7 @@ func (m *mover) awaitStart() {
 	works, failure := m.surveyStart()
 	switch {
 	case works:
-		m.complete(false)
+		m.complete(failure != "")
 	case m.move.Ready == 0 || m.isUnobserved():
 		m.complete(len(m.pods) > 0 || m.hasNewWriter())
 	case failure != "":
@@ -268,9 +268,10 @@ func (m *mover) awaitStart() {
 	}
 }
 
-// surveyStart reports whether a pod has proven the copy, and otherwise why the start has failed, if it has.
+// surveyStart reports whether a pod has proven the copy, and why the start of another has failed, if it has. A
+// failure does not count while a pod serves clients: a return would lose what they write.
 func (m *mover) surveyStart() (works bool, failure string) {
-	end := m.DeadlineAfter(m.move.Since, startPatience)
+	end, serves := m.DeadlineAfter(m.move.Since, startPatience), false
 	m.WakeAt(end)
 	for _, p := range m.pods {
 		t := m.State.Template(p)
@@ -279,17 +280,23 @@ func (m *mover) surveyStart() (works bool, failure string) {
 		}
 		ok, from := health.Available(m.Work, p, t.MinReadyTime())
 		if m.WakeAt(from); ok {
-			m.move.Pause = object.Duration(max(0, cmp.Or(p.Status.ReadySince, m.Now).Sub(m.move.Stopped)))
-			return true, ""
+			works, m.move.Pause = true, object.Duration(max(0, cmp.Or(p.Status.ReadySince, m.Now).Sub(m.move.Stopped)))
+			continue
 		}
 		f, failing, later := health.PodFailure(m.Work, p)
-		if m.WakeAt(later); failing {
+		switch m.WakeAt(later); {
+		case failing:
 			failure = f.Message
-		} else if !m.Now.Before(end) && from.IsZero() {
+		case !from.IsZero():
+			serves = true
+		case !m.Now.Before(end):
 			failure = fmt.Sprintf("%s, after %s", health.DescribePod(p).Message, object.Duration(startPatience))
 		}
 	}
-	return false, failure
+	if serves && !works {
+		return false, ""
+	}
+	return works, failure
 }
 
 func (m *mover) hasNewWriter() bool {
