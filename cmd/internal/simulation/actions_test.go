@@ -55,6 +55,8 @@ var (
 		{"operation", 4, actor.operate},
 		{"delete a pod", 2, actor.deletePod},
 		{"drain", 4, actor.drain},
+		{"move a volume", 10, actor.moveVolume},
+		{"drain with volumes", 4, actor.drainWithVolumes},
 		{"uncordon", 4, actor.uncordon},
 		{"node loss", 4, actor.loseNode},
 		{"node return", 6, actor.returnNode},
@@ -268,6 +270,7 @@ func (w *world) checkApply(fresh bool) {
 	case x.brokenPods > 0:
 	case fresh:
 		w.counts["undisturbed apply"]++
+		w.require("the forecast of a move is true", movesAreAsPlanned(x.plan, w.state()))
 		w.require("an undisturbed apply does what was planned", applyDoesWhatWasPlanned(x, w.state()))
 		if firstUnhealthy(w.state(), x.revisions) == nil {
 			w.require("a move to another stack restarts nothing", movesKeepPods(x))

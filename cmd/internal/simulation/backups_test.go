@@ -68,6 +68,8 @@ func (w *world) runTask(m *machine, x *object.PersistentVolume, c *object.Change
 	}
 	status.Data.Done, status.Data.Saved = t.ID, nil
 	switch {
+	case t.Do == object.VolumePurge:
+		w.disks.unusable[x.Spec.Source.ID] = "deleted"
 	case t.Backup == nil:
 	case t.Do == object.VolumeBackUp:
 		status.Data.Saved = &object.BackupCopy{ID: fmt.Sprintf("%x", sha256.Sum256([]byte(t.ID))), Time: w.now}
@@ -82,6 +84,7 @@ func (w *world) runTask(m *machine, x *object.PersistentVolume, c *object.Change
 			w.require("a lost volume gets a consistent backup of its own data", fmt.Errorf("%s has the data %s, and gets %q", x.Ref(), x.Spec.Source.DataID(), have))
 		}
 		s.restored[x.Spec.Source.ID], m.changed = true, true
+		w.disks.write(x.Spec.Source.DataID(), x.Spec.Source.ID)
 	}
 	c.SetStatus(x, &status)
 }
@@ -220,12 +223,13 @@ func (w *world) replace(m *machine) bool {
 	m.processes, w.atRest = nil, false
 	w.logf("node %s is destroyed", m.name)
 	w.pass(nodeTimeout + time.Second)
+	w.giveUpCopies(m)
 	v := w.state()
 	var c object.Changeset
 	var emptied []*object.PersistentVolume
 	for x := range v.VolumesOf(m.ref()) {
 		switch saved := x.NewestBackup(); {
-		case x.OnDisk() == "":
+		case x.OnDisk() == "", x.SurvivesNode():
 		case saved != nil && !x.GoesWithNode() && v.BackupWith(saved.Store, x.Namespace) != nil:
 			after := x.Clone().(*object.PersistentVolume)
 			after.Spec.Task = &object.VolumeTask{Do: object.VolumeRestore, Backup: &object.VolumeBackup{Refill: true}}
@@ -250,7 +254,7 @@ func (w *world) replace(m *machine) bool {
 	}
 	w.history.lost[m.ref()] = true
 	for x := range state.All[*object.PersistentVolume](w.state(), object.KindVolume) {
-		if was, ok := state.Find[*object.PersistentVolume](v, x.Ref()); ok && was.OnDisk() == m.name {
+		if was, ok := state.Find[*object.PersistentVolume](v, x.Ref()); ok && was.OnDisk() == m.name && !was.SurvivesNode() {
 			w.stores.lost[x.Spec.Source.ID] = true
 		}
 	}

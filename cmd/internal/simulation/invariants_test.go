@@ -22,6 +22,8 @@ import (
 // this sort here, such as those about the data in volumes; what a pod writes is in process.writes.
 func (w *world) checkAtRest() {
 	w.require("every revision ends", everyRevisionEnds(w.state()))
+	w.require("every move ends", w.everyMoveEnds())
+	w.require("no move loses data", w.noDataIsLost())
 	w.require("bystander stacks make progress", bystandersMakeProgress(w.state()))
 	w.require("no backup or restore stays unfinished", w.backupsEnd())
 	w.require("success means that the next plan is empty", w.successLeavesNothingToPlan())

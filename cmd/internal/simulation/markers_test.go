@@ -60,6 +60,7 @@ func (w *world) writeMarkers(x *process) {
 	for _, to := range x.writes {
 		w.markers[to.at] = marker{volume: to.id, workload: x.workload}
 		w.lastWritten[placeOf{to.at, x.workload}] = to.id
+		w.disks.write(to.id, to.source)
 	}
 }
 

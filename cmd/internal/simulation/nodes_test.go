@@ -214,6 +214,7 @@ func (w *world) runAgent(m *machine, c *object.Changeset) {
 	for x := range v.VolumesOf(m.ref()) {
 		w.runTask(m, x, c)
 	}
+	w.runCopies(m, c)
 }
 
 func (w *world) startProcess(m *machine, p *object.Pod) *process {
@@ -225,7 +226,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 	}
 	x := &process{
 		pod: p.Ref(), workload: workloadOf(v, p), created: p.Created, running: w.now.Add(m.startTime), cutOff: t.StopWhenCutOff.D(),
-		broken: w.isBroken(p, t), finite: p.IsRun() || p.Owner.IsZero() && t.RunsToEnd(),
+		broken: w.isBroken(p, t) || w.failsOnCopy(p), finite: p.IsRun() || p.Owner.IsZero() && t.RunsToEnd(),
 	}
 	if x.ready = x.running; x.finite {
 		x.ends = x.running.Add(runTime)
@@ -247,6 +248,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 	w.require("no volume has two writers", noVolumeHasTwoWriters(w.nodes, x, w.now))
 	w.require("a marker in a volume is there at every later start", w.markersAreFound(x))
 	w.require("no pod starts before its backup is restored", w.stores.hasItsData(p))
+	w.require("a pod starts on the only current copy of its data", w.startsOnNewestData(p))
 	m.processes = append(m.processes, x)
 	return x
 }

@@ -28,6 +28,7 @@ type world struct {
 	saved     []*proposal
 	backup    *state.Snapshot
 	stores    stores
+	disks     disks
 	bystander int // the version of the bystander stack
 
 	atRest      bool      // nothing has happened since the cluster came to rest
@@ -57,7 +58,7 @@ type failure struct {
 func newWorld(m *masters, firstIndex uint64, d dice) *world {
 	w := &world{
 		masters: m, store: state.Load(firstIndex, nil), now: epoch, lastActive: epoch, project: newProject(),
-		accepted: map[string]*config{}, history: newHistory(), stores: newStores(), markers: map[dataPlace]marker{}, lastWritten: map[placeOf]string{}, givenUp: map[string]bool{}, startsEmpty: map[string]bool{}, counts: counts{}, shown: map[string]string{},
+		accepted: map[string]*config{}, history: newHistory(), stores: newStores(), disks: newDisks(), markers: map[dataPlace]marker{}, lastWritten: map[placeOf]string{}, givenUp: map[string]bool{}, startsEmpty: map[string]bool{}, counts: counts{}, shown: map[string]string{},
 	}
 	m.world = w
 	w.leader = newLeader(w.state())
@@ -109,6 +110,7 @@ func (w *world) commit(batch []object.Changeset) []error {
 	w.leader.observe(v, events)
 	w.observePods(events)
 	w.followMarkers(v, events)
+	w.followMoves(events)
 	w.observeHistory(before, events)
 	if w.watch != nil {
 		w.watch.observe(v, events)
@@ -174,6 +176,9 @@ func describe(o object.Object) string {
 		text := fmt.Sprintf("node=%s writer=%s destroyed=%t", x.Spec.Node, x.Spec.Writer.Pod, x.Destroyed())
 		if x.HasTask() {
 			text += fmt.Sprintf(" task=%s live=%t granted=%t", x.Spec.Task.Do, x.Spec.Task.Live, x.Spec.Task.Granted)
+		}
+		if m := x.Spec.Move; m != nil {
+			text += fmt.Sprintf(" move to %s: %s %s", m.Destination(), m.Phase, m.Message)
 		}
 		return text
 	case *object.Backup:
