@@ -149,6 +149,11 @@ func TestMoveKeepsEverything(t *testing.T) {
 		"to enforced":   func(*testing.T) (from, to func(*object.PodVolume)) { return plain, enforced(16 * mib) },
 		"from enforced": func(*testing.T) (from, to func(*object.PodVolume)) { return enforced(16 * mib), plain },
 		"btrfs":         func(t *testing.T) (from, to func(*object.PodVolume)) { return at(onBtrfs(t)), at(onBtrfs(t)) },
+		"network storage": func(t *testing.T) (from, to func(*object.PodVolume)) {
+			dir := t.TempDir()
+			shared := func(v *object.PodVolume) { v.Source.Path, v.Source.Remote = dir, true }
+			return shared, shared
+		},
 		"odd path": func(t *testing.T) (from, to func(*object.PodVolume)) {
 			dir := filepath.Join(t.TempDir(), "a %PATH% 'b'\n[c]: *")
 			if err := os.Mkdir(dir, 0o700); err != nil {
