@@ -271,8 +271,10 @@ func (m *mover) awaitStart() {
 // surveyStart reports whether a pod has proven the copy, and why the start of another has failed, if it has. A
 // failure does not count while a pod serves clients: a return would lose what they write.
 func (m *mover) surveyStart() (works bool, failure string) {
-	end, serves := m.DeadlineAfter(m.move.Since, startPatience), false
-	m.WakeAt(end)
+	end, serves := m.startDeadline(), false
+	if m.Now.Before(end) {
+		m.WakeAt(end)
+	}
 	for _, p := range m.pods {
 		t := m.State.Template(p)
 		if t == nil || p.IsRun() {
@@ -297,6 +299,15 @@ func (m *mover) surveyStart() (works bool, failure string) {
 		return false, ""
 	}
 	return works, failure
+}
+
+// startDeadline returns until when the pods have to be ready. A target that was lost gets the whole time again.
+func (m *mover) startDeadline() time.Time {
+	since := m.move.Since
+	if n := m.node(m.move.To.OnDisk()); n != nil && n.Status.Condition == object.NodeReady && n.Status.Since.After(since) {
+		since = n.Status.Since
+	}
+	return m.DeadlineAfter(since, startPatience)
 }
 
 func (m *mover) hasNewWriter() bool {
@@ -328,7 +339,7 @@ func (m *mover) isUnobserved() bool {
 		})
 	}
 	m.WakeIn(reconcile.RetryDelay) // workloads are no inputs of this controller
-	return !wanted || len(m.pods) == 0 && !m.Now.Before(m.DeadlineAfter(m.move.Since, startPatience))
+	return !wanted || len(m.pods) == 0 && !m.Now.Before(m.startDeadline())
 }
 
 // beginReturn begins to return to the old data. If that is not possible any more, the move is complete.
