@@ -25,8 +25,13 @@ func takeStatus(c *object.Changeset, x *object.PersistentVolume) object.Persiste
 	return status
 }
 
-// hasMovedOn reports whether found data is what a volume has become by a move that the masters do not know.
-func hasMovedOn(v *state.Snapshot, ref object.Ref, found *object.VolumeSource) bool {
-	x, ok := state.Find[*object.PersistentVolume](v, ref)
-	return ok && found.DataID() == x.Spec.Source.DataID() && found.Epoch > x.Spec.Source.Epoch
+// ageOf returns how found data relates to that of the volume which has its name.
+func ageOf(v *state.Snapshot, ref object.Ref, found *object.VolumeSource) string {
+	switch x, ok := state.Find[*object.PersistentVolume](v, ref); {
+	case !ok || found.DataID() != x.Spec.Source.DataID() || found.Epoch < x.Spec.Source.Epoch:
+		return "older"
+	case found.Epoch > x.Spec.Source.Epoch: // it has moved, and the masters do not know that
+		return "newer"
+	}
+	return "possibly newer" // a backup has taken its place
 }

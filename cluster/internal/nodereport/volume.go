@@ -131,11 +131,7 @@ func reportFound(t *eventRecorder, node string, found []object.FoundVolume) {
 		}
 		message := "data that the masters did not know was found on " + node + "; the next declaration of this name gets it"
 		if taken[ref] {
-			age := "older"
-			if hasMovedOn(t.v, ref, &f.Source) {
-				age = "newer"
-			}
-			message = age + " data of " + ref.Address() + " was found on " + node + "; to use it, take a snapshot of it to a file and restore that"
+			message = ageOf(t.v, ref, &f.Source) + " data of " + ref.Address() + " was found on " + node + "; to use it, take a snapshot of it to a file and restore that"
 			ref.Name = object.MemberVolume(ref.Name, "found-"+object.Digest(f.Source.ID)[:6])
 		}
 		if taken[ref] {
