@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -293,4 +294,75 @@ func (a actor) cancelMove() bool {
 		}
 	}
 	return false
+}
+
+const movingStack = `berth { stack = "shop" }
+stateful_set "db" {
+  pod {
+    volume "data" { size = "1Gi" }
+    container "main" {
+      image = "db:1"
+      mount "data" { path = "/data" }
+    }
+  }
+}`
+
+// The invariants have to hold, and the pod has to run in the end, whatever fails in whichever phase of a move.
+func TestMovesSurviveFailures(t *testing.T) {
+	m, index := newMasters(t), uint64(0)
+	ref := object.Ref{Kind: object.KindVolume, Namespace: object.DefaultNamespace, Name: "db-0-data"}
+	outage := func(node int, d time.Duration) func(actor) {
+		return func(a actor) {
+			a.nodes[node].disconnect(a.now, false)
+			a.pass(d)
+			a.nodes[node].reconnect(a.now)
+		}
+	}
+	for name, fail := range map[string]func(actor){
+		"short power cut of the source": outage(1, 5*time.Second),
+		"long power cut of the source":  outage(1, time.Hour),
+		"short power cut of the target": outage(2, 5*time.Second),
+		"long power cut of the target":  outage(2, time.Hour),
+		"destroyed target":              func(a actor) { a.replace(a.nodes[2]) },
+		"leader change":                 func(a actor) { a.changeLeader() },
+		"cancel":                        func(a actor) { a.cancelMove() },
+	} {
+		for _, phase := range []object.MovePhase{object.MoveQueued, object.MoveCopying, object.MoveStopping, object.MoveFinishing, object.MoveStarting, object.MoveReturning} {
+			index += 1 << 16
+			d := newDice(1, 1, 1)
+			a := actor{world: newWorld(m, index, d), dice: d}
+			volume := func() *object.PersistentVolume {
+				x, _ := state.Find[*object.PersistentVolume](a.state(), ref)
+				return x
+			}
+			move := func(to string) {
+				a.commit(a.plan("berth volume move", fixed(plan.Request{Operation: &object.Operation{Name: object.OperationMove, On: []object.Ref{ref}, To: to}})))
+			}
+			a.commit(a.planFiles("berth apply", "shop", files{"main.hcl": movingStack}, ""))
+			a.comeToRest()
+			move("n2")
+			a.comeToRest()
+			move("n3")
+			if phase == object.MoveReturning {
+				a.disks.faults[volume().Spec.Move.To.Source.ID] = failsToStart
+			}
+			for n := 0; volume().Spec.Move.Phase != phase && n < 1000; n++ {
+				if !a.round() {
+					a.now = a.now.Add(100 * time.Millisecond)
+				}
+			}
+			if volume().Spec.Move.Phase != phase {
+				t.Fatalf("the move has not reached the phase %s: %s", phase, describe(volume()))
+			}
+			fail(a)
+			a.atRest = false
+			a.rest()
+			if volume().Moving() || !isReady(a.state(), ref.Namespace, "db-0") || volume().Spec.Source.Origin == "" {
+				a.require("the move has ended, and the pod runs on its data", fmt.Errorf("the volume is: %s", describe(volume())))
+			}
+			if a.failure != nil {
+				t.Errorf("%s in the phase %s:\n%s", name, phase, a.report())
+			}
+		}
+	}
 }
