@@ -17,6 +17,9 @@ import (
 // followOperation follows a committed operation to its end, and compares that with its plan.
 func (t tracker) followOperation(p *object.Plan) (applyResult, error) {
 	s, began := t.s, time.Now()
+	if len(p.Operation.Moves) > 0 {
+		fmt.Fprintln(t.out)
+	}
 	end, err := t.awaitMoves(movedVolumes(p.Operation))
 	if err != nil {
 		return applyResult{}, err
