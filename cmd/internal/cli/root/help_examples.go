@@ -239,6 +239,14 @@ var commandExamples = map[string][]commandExample{
 	"cluster join": {
 		{"Join with a token from berth token create (as root)", `berth cluster join 10.0.0.1 --token "$TOKEN"`},
 	},
+	"cluster recover": {
+		{"Show what the newest backup of a store would bring back", "berth cluster recover --from /mnt/backups --dry-run"},
+		{"Recover after the loss of all machines (as root)", "berth cluster recover --from s3:https://s3.example/backups --lost-nodes all"},
+		{"Continue from this machine's stopped master, after the loss of the majority", "berth cluster recover"},
+	},
+	"cluster set-address": {
+		{"Use the masters at their new addresses", "berth cluster set-address 10.1.0.11,10.1.0.12,10.1.0.13"},
+	},
 	"cluster use": {
 		{"Send the following commands to the cluster prod", "berth cluster use prod"},
 	},
