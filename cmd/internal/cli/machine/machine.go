@@ -11,6 +11,8 @@ type MachineFlags struct {
 	Raft      string `default:"0.0.0.0:7401" placeholder:"HOST:PORT" help:"Address on which a master listens for Raft traffic from the other masters."`
 	LogFormat string `default:"text" enum:"text,json" placeholder:"FORMAT" help:"Log format of the services: text, or json for one JSON object per line."`
 	Settings  string `hidden:"" default:"/etc/berth" help:"Directory for the files with the flags of the system services."`
+
+	staleLogins bool // existing logins may be revoked, or have the addresses of lost masters
 }
 
 // ClusterCreateCmd is `berth cluster create`.

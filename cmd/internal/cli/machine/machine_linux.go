@@ -139,7 +139,7 @@ func (m *MachineFlags) administrator(s *cli.Session) (*client.Client, error) {
 		}
 		return s.Env(name)
 	}}
-	if pin, err := client.Pin(flags.Cluster, root.Environ); err != nil || pin != ca.Hash() {
+	if pin, err := client.Pin(flags.Cluster, root.Environ); err != nil || pin != ca.Hash() || m.staleLogins {
 		if err := (&access.LoginCmd{Data: filepath.Join(m.Data, "master")}).OnMaster(&root); err != nil {
 			return nil, err
 		}
@@ -163,7 +163,7 @@ func (m *MachineFlags) loginCaller(s *cli.Session, cl *client.Client, address st
 	home := func(k string) string { return map[string]string{"HOME": person.HomeDir}[k] }
 	if ca, err := m.files(object.RoleMaster).CA(); err != nil {
 		return err
-	} else if pin, err := client.Pin("", home); err == nil && pin == ca.Hash() {
+	} else if pin, err := client.Pin("", home); err == nil && pin == ca.Hash() && !m.staleLogins {
 		return nil
 	}
 	t, err := cl.CreateToken(s.Ctx, object.TokenRequest{Role: object.RoleAdmin, Uses: 1, Name: name, Comment: "sudo berth cluster"})
