@@ -55,8 +55,8 @@ func TestPackage(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if depends := strings.TrimSpace(output("dpkg-deb", "--field", made, "Depends")); depends != "" {
-		t.Errorf("a client would need %s", depends)
+	if depends := strings.TrimSpace(output("dpkg-deb", "--field", made, "Depends")); depends != "restic (>= 0.14), rsync" {
+		t.Errorf("the package depends on %q; what only nodes need must be recommended", depends)
 	}
 	program := filepath.Join(dir, "usr/bin/berth")
 	f, err := elf.Open(program)
