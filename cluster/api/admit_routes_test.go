@@ -129,6 +129,8 @@ func columnsOf(method, path string) (columns []string, reason string) {
 		return nil, "it records an event"
 	case "POST /v1/images", "PUT /v1/namespaces/{namespace}/volumes/{name}/snapshots/{snapshot}":
 		return nil, "it sends an archive to nodes"
+	case "POST /v1/namespaces/{namespace}/backups/{name}/runs":
+		return nil, "it records a request in a status, and changes no configuration"
 	case "PUT /v1/snapshot":
 		return nil, "it replaces the whole state, rules included"
 	}
