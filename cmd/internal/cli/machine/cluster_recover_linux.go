@@ -190,6 +190,7 @@ func (c *ClusterRecoverCmd) startServices(s *cli.Session) error {
 		return err
 	}
 	create := &ClusterCreateCmd{MachineFlags: c.MachineFlags, Node: c.Node}
+	create.staleLogins = true
 	if node := c.service(object.RoleNode); c.files(object.RoleNode).Joined() && node.configured() {
 		create.Node = false // it survived, and only needs the master's address
 		if err := node.configure(by, append(slices.DeleteFunc(node.flags(), hasFlag("--join")), "--join="+api)); err != nil {
