@@ -10,7 +10,6 @@ import (
 
 	"github.com/berthdev/berth/cluster/monitor"
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cluster/pki"
 )
 
 // scrapePatience is how long a scrape waits for the master to catch up with a leader. It is longer than
@@ -36,7 +35,7 @@ func (s *Server) scrape(ctx context.Context) monitor.Scrape {
 	patient, cancel := context.WithTimeout(ctx, scrapePatience)
 	defer cancel()
 	current := s.Cluster.CaughtUp(patient) == nil
-	out := monitor.Scrape{Status: object.ClusterStatus{Self: s.Name, Leader: s.Cluster.Leader().Name, Masters: s.masters(), CAExpires: s.caExpires()}}
+	out := monitor.Scrape{Status: object.ClusterStatus{Self: s.Name, Leader: s.Cluster.Leader().Name, Masters: s.masters(), CAExpires: s.CA.Expires()}}
 	if current {
 		r := s.reader(ctx)
 		out.State, out.Visible = r.State, func(o object.Object) object.Object {
@@ -47,13 +46,4 @@ func (s *Server) scrape(ctx context.Context) monitor.Scrape {
 		}
 	}
 	return out
-}
-
-// caExpires returns when the certificate of the CA expires.
-func (s *Server) caExpires() time.Time {
-	cert, err := pki.Leaf(s.CA.CertPEM())
-	if err != nil {
-		return time.Time{} // the CA has parsed it before
-	}
-	return cert.NotAfter
 }
