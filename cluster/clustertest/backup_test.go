@@ -246,9 +246,11 @@ func TestRightsOfBackups(t *testing.T) {
 	c.createBackup(team, own)
 	borrower, pod := backupOf("shop", "borrower", false, "*"), deployment("web", "app:1", 0)
 	borrower.Spec.Secret, pod.Namespace, pod.Spec.Pod.Containers[0].EnvFrom = "all", "shop", []object.EnvFrom{{Secret: "all"}}
+	elsewhere := backupOf("shop", "elsewhere", false, "*")
+	elsewhere.Spec.S3.Endpoint = "https://inside.example"
 	for o, because := range map[object.Object]string{
 		backupOf("shop", "state", true): "more than", backupOf("shop", "wide", false, "bank/db"): "more than", backupOf("shop", "pattern", false, "sh*/db"): "more than",
-		borrower: "passphrase", pod: "passphrase",
+		borrower: "passphrase", pod: "passphrase", elsewhere: "s3.endpoint",
 	} {
 		if b, ok := o.(*object.Backup); ok && b != borrower {
 			b.Spec.Secret = own.Spec.Secret

@@ -32,7 +32,7 @@ type BackupDirectory struct {
 
 // BackupS3 keeps backups in an S3-compatible bucket.
 type BackupS3 struct {
-	Endpoint string `json:"endpoint" hcl:"endpoint,required" doc:"URL of the S3 service, such as \"https://s3.example\". The masters and the nodes connect to it."`
+	Endpoint string `json:"endpoint" hcl:"endpoint,required" host:"*" doc:"URL of the S3 service, such as \"https://s3.example\". The masters and the nodes connect to it."`
 	Bucket   string `json:"bucket" hcl:"bucket,required" doc:"Name of the bucket."`
 	Prefix   string `json:"prefix,omitempty" hcl:"prefix" doc:"Path within the bucket, such as \"production\"."`
 	Region   string `json:"region,omitempty" hcl:"region" doc:"Region of the bucket, if the service requires one."`

@@ -77,3 +77,21 @@ func (x *View) clusterWideWith(refs []object.Ref) *object.Backup {
 	}
 	return nil
 }
+
+// hasApprovedStore reports whether a change is of a backup that sends the masters and nodes to no new place: it keeps
+// its store, or it uses the same S3 service as a backup of the administrators.
+func (x *View) hasApprovedStore(c *object.PlannedChange) bool {
+	after, ok := c.After.Object.(*object.Backup)
+	if !ok {
+		return false
+	}
+	if before, ok := c.Before.Object.(*object.Backup); ok && before.Spec.Store() == after.Spec.Store() {
+		return true
+	}
+	for b := range state.All[*object.Backup](x.v, object.KindBackup) {
+		if b.ClusterWide() && b.Spec.S3 != nil && after.Spec.S3 != nil && b.Spec.S3.Endpoint == after.Spec.S3.Endpoint {
+			return true
+		}
+	}
+	return false
+}

@@ -210,7 +210,7 @@ func (x *View) Write(stacks []string, changes []object.PlannedChange) []*Missing
 		}
 		add(x.beyond(c, changes)...)
 		add(x.runsOnNodes(c.After.Object)) // what a type makes is exempt, since its author decides what it runs
-		if fields := reaches(c); len(fields) > 0 {
+		if fields := reaches(c); len(fields) > 0 && !x.hasApprovedStore(c) {
 			write.Host = true
 			need(c.Ref, verb, write, fields[0]+" gives access to the node")
 		}
