@@ -115,6 +115,21 @@ func TestBackupOfASnapshotStopsNothing(t *testing.T) {
 	}
 }
 
+func TestBackupIsNotAttributedToAnotherStore(t *testing.T) {
+	w := backedUpSet(t, "")
+	w.beginBackup()
+	w.untilStoppedFor("db-0-data")
+	moved := w.backup().Clone().(*object.Backup)
+	moved.Spec.Directory = &object.BackupDirectory{Path: "/elsewhere"}
+	w.put(moved)
+	w.succeed()
+	w.doStep(object.BackupFinish)
+	if saved, st := w.volume("db-0-data").Status.Backup, w.backup().Status; saved != nil || !strings.Contains(st.Failure, "has changed during the run") {
+		t.Errorf("the volume has the backup %+v, and the run the failure %q", saved, st.Failure)
+	}
+	w.waitForMembers(three)
+}
+
 func TestBackupKeepsItsSchedule(t *testing.T) {
 	w := backedUpSet(t, "03:00")
 	if w.passTime(2 * time.Hour); w.backup().Status.Run != nil {

@@ -49,6 +49,8 @@ func (r *reconciler) save(x *object.PersistentVolume) (over bool) {
 	var early *object.BackupCopy
 	switch {
 	case t == nil || t.ID != run.Task || t.Backup == nil: // not begun, or a user's task has taken its place
+	case t.Backup.Copy.Store != r.backup.Spec.Store(): // it is unknown which of the two the node has written
+		return r.fail(x, "the store of the backup has changed during the run")
 	case t.ID != x.Status.Data.Done:
 		r.WakeIn(reconcile.RetryDelay) // to notice a lost node
 		return !t.Granted && r.Now.Sub(t.Asked) >= longestWait && r.fail(x, "its writer has not stopped")
@@ -87,6 +89,7 @@ func (r *reconciler) giveTask(x *object.PersistentVolume, early *object.BackupCo
 			b.Copy = *last
 		}
 	}
+	b.Copy.Store = r.backup.Spec.Store()
 	after := x.Clone().(*object.PersistentVolume)
 	after.Spec.Task = t
 	r.SetReason("%s is saved", x.Ref())
