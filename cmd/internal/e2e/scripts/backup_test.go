@@ -1,11 +1,14 @@
 package scripts
 
 import (
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
@@ -25,7 +28,7 @@ import (
 //	store DIR PASSPHRASE         create the repositories of a store, with keys that open quickly
 //	save STORE PASSPHRASE VOLUME FILES
 //	                             save a directory as a node saves the volume NAMESPACE/NAME
-//	cluster                      start a master with a simulated node
+//	cluster [NODES TIMEOUT]      start a master with simulated nodes, by default one that is never lost
 //
 // Scripts named *_drill run only if DRILLS is set, because restic takes seconds to create a real key.
 func TestBackups(t *testing.T) {
@@ -40,7 +43,7 @@ func TestBackups(t *testing.T) {
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txtar"), func(t *testing.T) {
 			if strings.HasSuffix(file, "_drill.txtar") && os.Getenv("DRILLS") == "" {
-				t.Skip("make soak runs it")
+				t.Skip("make drills runs it")
 			}
 			t.Parallel()
 			w := &scriptWorld{t: t}
@@ -96,7 +99,14 @@ func (w *scriptWorld) saveVolume(ts *testscript.TestScript, _ bool, args []strin
 	ts.Check(err)
 }
 
-func (w *scriptWorld) clusterWithStores(ts *testscript.TestScript, _ bool, _ []string) {
-	w.c = clustertest.Start(w.t, clustertest.Options{Masters: 1, Nodes: 1, Backups: backupstore.New(w.t.TempDir()), ElectionTimeout: consensus.DefaultElectionTimeout})
+func (w *scriptWorld) clusterWithStores(ts *testscript.TestScript, _ bool, args []string) {
+	o := clustertest.Options{Masters: 1, Nodes: 1, Backups: backupstore.New(w.t.TempDir()), ElectionTimeout: consensus.DefaultElectionTimeout}
+	if len(args) == 2 {
+		var badNodes, badTimeout error
+		o.Nodes, badNodes = strconv.Atoi(args[0])
+		o.NodeTimeout, badTimeout = time.ParseDuration(args[1])
+		ts.Check(errors.Join(badNodes, badTimeout))
+	}
+	w.c = clustertest.Start(w.t, o)
 	w.as(ts, false, []string{"config", "admin"})
 }
