@@ -30,8 +30,7 @@ func TestEveryDiskIsLost(t *testing.T) {
 	c := startReal(t, "bk", "10.233.17.0/24", "10.228.0.0/16", "--services", "10.229.0.0/16", "--masters", "1", "--nodes", "2")
 	s3 := restictest.StartS3(t, "10.233.17.1:0") // this machine's address on the cluster's bridge
 	const passphrase = "seven brown owls"
-	tmp := t.TempDir()
-	keys := filepath.Join(tmp, "backup.hclvars")
+	keys := filepath.Join(t.TempDir(), "backup.hclvars")
 	writeFile(t, keys, fmt.Sprintf("endpoint = %q\npassphrase = %q\naccess_key_id = %q\nsecret_access_key = %q\n", s3.Endpoint, passphrase, s3.AccessKeyID, s3.SecretAccessKey))
 	backups := e2e.Root + "/examples/backup"
 	images := func() {
@@ -65,12 +64,9 @@ func TestEveryDiskIsLost(t *testing.T) {
 
 	// The hosts of a development cluster have no service manager, so berth dev up starts the recovered master.
 	recovery := []string{"cluster", "recover", "--from", s3.Store(), "--lost-nodes", "all", "--auto-approve",
-		"--no-service", "--name", "m1", "--advertise", "10.233.17.11", "--data", filepath.Join(tmp, "machine")}
+		"--no-service", "--name", "m1", "--advertise", "10.233.17.11", "--master-data", filepath.Join(c.dir, "m1")}
 	c.env = append(c.env, "AWS_ACCESS_KEY_ID="+s3.AccessKeyID, "AWS_SECRET_ACCESS_KEY="+s3.SecretAccessKey, "BERTH_BACKUP_PASSPHRASE="+passphrase)
 	t.Log(c.must(0, recovery...).stdout)
-	if err := os.Rename(filepath.Join(tmp, "machine", "master"), filepath.Join(c.dir, "m1")); err != nil {
-		t.Fatal(err)
-	}
 	c.must(0, c.dev("up")...)
 	images() // there is no registry to pull them from
 

@@ -51,11 +51,11 @@ service "web" {
 }
 `
 
-// TestMastersAndAddressesAreLost follows docs/recovery.md after the loss of two of three masters, after the loss of
+// TestRecoveryDrill follows docs/recovery.md after the loss of two of three masters, after the loss of
 // all masters with an older snapshot, and after a change of all addresses. No container may restart.
-func TestMastersAndAddressesAreLost(t *testing.T) {
+func TestRecoveryDrill(t *testing.T) {
 	if os.Getenv("DRILLS") == "" {
-		t.Skip("a drill of make soak; set DRILLS=1")
+		t.Skip("make drills runs it")
 	}
 	shareMachine(t)
 	const oldNet, newNet = "10.233.14.", "10.233.15."

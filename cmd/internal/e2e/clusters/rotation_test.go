@@ -39,7 +39,7 @@ deployment "reader" {
 // clients write. One node is offline, and returns first before and then after the retirement of a CA.
 func TestRotationDrill(t *testing.T) {
 	if os.Getenv("DRILLS") == "" {
-		t.Skip("a drill of make soak; set DRILLS=1")
+		t.Skip("make drills runs it")
 	}
 	c := startReal(t, "by", "10.233.16.0/24", "10.224.0.0/16", "--services", "10.225.0.0/16", "--masters", "3", "--nodes", "3", "--node-timeout", "15s")
 	program, tmp := c.image("1", ""), filepath.Dir(c.dir)
