@@ -233,12 +233,16 @@ func (c *storedCluster) sameObjects() {
 }
 
 // withoutProgress removes the message from a revision that is still running: a new leader writes
-// what the revision waits for, which the releases did not.
+// what the revision waits for, which the releases did not. It also removes the version of the uptime,
+// in which a restore notes that a new history begins.
 func withoutProgress(o map[string]any) map[string]any {
 	meta, _ := o["meta"].(map[string]any)
 	if status, _ := o["status"].(map[string]any); meta["kind"] == string(object.KindRevision) && status["phase"] == "running" {
 		delete(status, "message")
 		delete(meta, "status_version")
+	}
+	if meta["kind"] == string(object.KindUptime) {
+		delete(meta, "version")
 	}
 	return o
 }
