@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -196,16 +195,24 @@ func (m *moves) connect(ctx context.Context, x *object.PersistentVolume) (io.Rea
 	r.Header.Set("Upgrade", moveProtocol)
 	config := m.a.cfg.NodeTLS(move.From.Node)
 	config.NextProtos = []string{"http/1.1"}
-	dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTime}, Config: config}
-	transport := &http.Transport{DialTLSContext: dialer.DialContext, ResponseHeaderTimeout: dialTime}
-	defer transport.CloseIdleConnections()
+	raw, err := (&net.Dialer{Timeout: dialTime}).DialContext(ctx, "tcp", move.Address)
+	if err != nil {
+		return nil, fmt.Errorf("node %s does not answer: %w", move.From.Node, err)
+	}
+	below := newReadAhead(raw)
+	transport := &http.Transport{
+		DialContext:     func(context.Context, string, string) (net.Conn, error) { return below, nil },
+		TLSClientConfig: config, TLSHandshakeTimeout: dialTime, ResponseHeaderTimeout: dialTime,
+	}
 	response, err := transport.RoundTrip(r)
 	if err != nil {
+		_ = raw.Close() // it may be closed already
 		return nil, fmt.Errorf("node %s does not answer at %s: %w", move.From.Node, move.Address, err)
 	}
 	if conn, ok := response.Body.(io.ReadWriteCloser); ok && response.StatusCode == http.StatusSwitchingProtocols {
-		return conn, nil
+		return bulkReader{conn, below}, nil
 	}
+	defer raw.Close()
 	defer response.Body.Close()
 	var body struct{ Error object.Error }
 	_ = json.NewDecoder(io.LimitReader(response.Body, 4096)).Decode(&body) // the status says enough

@@ -260,7 +260,11 @@ func (r *receiver) copyFiles(ctx context.Context, snapshot, dir string, s *summa
 		options = append(options, "--sparse")
 	}
 	return whileAnswering(dir, r.step, func() error {
+		stop := keepFlushing(dir)
 		_, err := pull(options...)
+		if err := stop(); err != nil {
+			return err
+		}
 		if e := new(rsyncError); err != nil && (atRest || !errors.As(err, &e) || e.code != rsyncVanished) {
 			return err
 		}
@@ -273,6 +277,31 @@ func (r *receiver) copyFiles(ctx context.Context, snapshot, dir string, s *summa
 		}
 		return err
 	})
+}
+
+// keepFlushing writes what arrives in a directory to the disk until stop is called, so that the disk works during
+// the transfer instead of after it.
+func keepFlushing(dir string) (stop func() error) {
+	stopped, done := make(chan struct{}), make(chan error, 1)
+	go func() {
+		tick := time.NewTicker(500 * time.Millisecond)
+		defer tick.Stop()
+		var err error
+		for err == nil {
+			select {
+			case <-tick.C:
+				err = flush(dir)
+			case <-stopped:
+				done <- nil
+				return
+			}
+		}
+		done <- err
+	}()
+	return func() error {
+		close(stopped)
+		return <-done
+	}
 }
 
 // copySnapshots gives the copy the snapshots of the source, with the times at which they were taken.

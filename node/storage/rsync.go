@@ -119,12 +119,12 @@ func runRsync(ctx context.Context, conn io.ReadWriteCloser, prepare func(cmd *ex
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)
-		if _, err := io.Copy(conn, ours); err != nil {
+		if err := relay(conn, ours); err != nil {
 			_ = ours.Close()
 		}
 	}()
 	go func() {
-		_, _ = io.Copy(ours, conn)
+		_ = relay(ours, conn)
 		_ = ours.CloseWrite()
 	}()
 	err = cmd.Wait()
@@ -144,10 +144,22 @@ func runRsync(ctx context.Context, conn io.ReadWriteCloser, prepare func(cmd *ex
 	return stdout.String(), err
 }
 
+// relaySize is the size of the buffers between rsync and a connection.
+const relaySize = 256 << 10
+
+// relay is io.Copy with a buffer of relaySize, which the ReadFrom and WriteTo of connections would replace.
+func relay(to io.Writer, from io.Reader) error {
+	_, err := io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{from}, make([]byte, relaySize))
+	return err
+}
+
 func socketPair() (*net.UnixConn, *os.File, error) {
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, nil, err
+	}
+	for _, fd := range fds {
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUFFORCE, 2*relaySize) // it only saves time
 	}
 	ours, theirs := os.NewFile(uintptr(fds[0]), "rsync"), os.NewFile(uintptr(fds[1]), "rsync")
 	defer ours.Close()

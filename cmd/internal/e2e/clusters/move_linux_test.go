@@ -156,7 +156,7 @@ func TestMoveSpeed(t *testing.T) {
 		t.Skip("make bench runs it")
 	}
 	c := startMoving(t, size+1<<30)
-	c.fill(size)
+	c.fill(max(size/2, size-1<<30)) // the rest is its write-ahead log
 	stop := c.write()
 
 	data, plain := c.copies(c.from)[0], filepath.Join(filepath.Dir(c.dir), "plain")
