@@ -307,7 +307,7 @@ func (m *mover) startDeadline() time.Time {
 	if n := m.node(m.move.To.OnDisk()); n != nil && n.Status.Condition == object.NodeReady && n.Status.Since.After(since) {
 		since = n.Status.Since
 	}
-	return m.DeadlineAfter(since, startPatience)
+	return m.StartDeadlineAfter(since, startPatience)
 }
 
 func (m *mover) hasNewWriter() bool {
