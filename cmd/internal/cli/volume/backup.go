@@ -76,12 +76,14 @@ func (c *BackupRestoreCmd) choose(s *cli.Session, cl *client.Client, x *object.P
 		former, err = cl.VolumeCopies(s.Ctx, last.Volume)
 		copies = append(copies, slices.DeleteFunc(former, func(y object.BackupCopy) bool { return y.Time.After(last.Time) && y.ID != last.ID })...)
 	}
-	if err != nil {
-		return object.BackupCopy{}, err
-	}
 	copies = slices.DeleteFunc(copies, func(y object.BackupCopy) bool { return !strings.HasPrefix(y.ID, strings.ToLower(c.ID)) })
 	list := fmt.Sprintf("See: berth backup list -n %s --volume %s", of.Namespace, of.Name)
 	switch {
+	case err != nil && len(copies) == 0:
+		return object.BackupCopy{}, err
+	case err != nil && c.ID == "":
+		return object.BackupCopy{}, &object.Error{Code: object.CodeInvalid, Ref: of, Message: "may have a newer backup in a store that cannot be read: " + err.Error(),
+			Hint: "To restore a backup from another store, name it with --id. " + list}
 	case len(copies) == 0:
 		return object.BackupCopy{}, &object.Error{Code: object.CodeNotFound, Ref: of, Message: strings.TrimSpace("has no backup " + c.ID), Hint: list}
 	case len(copies) > 1 && c.ID != "":

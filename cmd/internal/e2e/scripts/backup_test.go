@@ -55,7 +55,7 @@ func TestBackups(t *testing.T) {
 					return nil
 				},
 				Cmds: map[string]func(*testscript.TestScript, bool, []string){
-					"as": w.as, "code": exitsWith, "soon": soon, "json": jsonMember, "lose": w.lose, "sub": substitute,
+					"as": w.as, "code": exitsWith, "soon": soon, "json": jsonMember, "lose": w.lose, "sub": substitute, "capture": capture,
 					"ports": freePorts, "s3": w.serveS3, "store": w.initStore, "save": w.saveVolume, "cluster": w.clusterWithStores,
 				},
 			})
