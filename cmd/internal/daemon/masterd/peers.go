@@ -86,9 +86,9 @@ const peerTimeout = 2 * time.Second
 // askPeers returns the masters that respond at the addresses of --join. They need no leader for that.
 func (c *Config) askPeers(ctx context.Context, identity *pki.Identity) (peers []peer) {
 	transport := &http.Transport{TLSClientConfig: identity.ClientTLS(pki.RoleMaster, ""), DisableKeepAlives: true}
-	for _, resp := range askHealth(ctx, transport, c.others()) {
-		if resp != nil {
-			raft, group, _ := strings.Cut(resp.Header.Get(object.RaftHeader), " ")
+	for _, h := range askHealth(ctx, transport, c.others()) {
+		if h.status != 0 {
+			raft, group, _ := strings.Cut(h.raft, " ")
 			peers = append(peers, peer{raft, object.History(group)})
 		}
 	}
@@ -160,19 +160,25 @@ func (c *Config) keepMeetingPeers(ctx context.Context, log *slog.Logger, identit
 func (s *Saved) FormerLeaders(ctx context.Context) (addresses []string) {
 	transport := &http.Transport{TLSClientConfig: pki.PinnedTLS(pki.Token{CAHash: s.ca.Hash()}), DisableKeepAlives: true}
 	list := client.Addresses(s.Masters)
-	for i, resp := range askHealth(ctx, transport, list) {
-		if resp != nil && resp.StatusCode == http.StatusOK {
+	for i, h := range askHealth(ctx, transport, list) {
+		if h.status == http.StatusOK {
 			addresses = append(addresses, list[i])
 		}
 	}
 	return addresses
 }
 
-// askHealth requests /healthz from several masters at once. A master that does not respond has nil.
-func askHealth(ctx context.Context, transport http.RoundTripper, addresses []string) []*http.Response {
+// health is a master's response to /healthz. It is zero if the master did not respond.
+type health struct {
+	status int
+	raft   string // see object.RaftHeader
+}
+
+// askHealth requests /healthz from several masters at once.
+func askHealth(ctx context.Context, transport http.RoundTripper, addresses []string) []health {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	responses := make([]*http.Response, len(addresses))
+	responses := make([]health, len(addresses))
 	var all sync.WaitGroup
 	for i, address := range addresses {
 		all.Go(func() {
@@ -182,7 +188,7 @@ func askHealth(ctx context.Context, transport http.RoundTripper, addresses []str
 			}
 			if resp, err := transport.RoundTrip(r); err == nil {
 				resp.Body.Close()
-				responses[i] = resp
+				responses[i] = health{resp.StatusCode, resp.Header.Get(object.RaftHeader)}
 			}
 		})
 	}
