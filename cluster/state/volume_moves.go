@@ -30,14 +30,14 @@ func (v *Snapshot) VolumesFor(node string) iter.Seq[*object.PersistentVolume] {
 	}
 }
 
-// Twin returns another volume that has the same data, as it does during a rename, or nil.
-func (v *Snapshot) Twin(x *object.PersistentVolume) *object.PersistentVolume {
+// HasSecondName reports whether another volume has the same data, as it does during a rename.
+func (v *Snapshot) HasSecondName(x *object.PersistentVolume) bool {
 	for y := range All[*object.PersistentVolume](v, object.KindVolume) {
 		if y.Spec.Source.ID == x.Spec.Source.ID && y.Ref() != x.Ref() {
-			return y
+			return true
 		}
 	}
-	return nil
+	return false
 }
 
 // VolumeUsers returns the workloads without an owner whose pods mount a volume, now or when they next run.
@@ -123,7 +123,7 @@ func (v *Snapshot) Immovable(x *object.PersistentVolume) string {
 		return "it has no data yet, because no pod has used it"
 	case x.Spec.Of.Kind.PerNode():
 		return "it belongs to " + x.Spec.Of.Address() + ", which has a volume of its own on each node"
-	case v.Twin(x) != nil:
+	case v.HasSecondName(x):
 		return "a rollout has given its data a second name, and has not ended"
 	}
 	for _, user := range v.VolumeUsers(x) {

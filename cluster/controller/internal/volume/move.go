@@ -362,7 +362,7 @@ func (m *mover) beginReturn(why string) {
 func (m *mover) canReturn() bool {
 	source := m.move.From.OnDisk()
 	return (source == "" || m.node(source) != nil) && m.leftApart(source) == nil && len(m.volumes) == len(m.move.With) &&
-		!slices.ContainsFunc(m.volumes, func(x *object.PersistentVolume) bool { return m.State.Twin(x) != nil })
+		!slices.ContainsFunc(m.volumes, m.State.HasSecondName)
 }
 
 // goBack gives the volumes their old location when the pods on the copy have ended.
