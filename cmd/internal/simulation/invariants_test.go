@@ -210,6 +210,9 @@ func planDoesOnlyWhatItShowed(x *watch, after *state.Snapshot) error {
 		if _, existed := x.before.Get(ref); existed && was[ref] == nil && ref.Kind == object.KindVolume {
 			continue // it belonged to a member of a set, which has another volume now
 		}
+		if x.showsClassOf(ref) && difference(withoutClasses(was[ref]), withoutClasses(is[ref])) == "" {
+			continue
+		}
 		if d := difference(was[ref], is[ref]); d != "" && !shown[x.current(ref)] && !(ref.Kind == object.KindPod && x.stopped[ref] > 0) {
 			return fmt.Errorf("the plan did not show a change of %s: %s", ref, d)
 		}
@@ -291,6 +294,7 @@ func (h *history) revertRestoresEarlierSpecs(after *state.Snapshot, stack string
 		case have == nil && h.evicted[ref]: // by a taint of another stack
 		case ours(want) && !ours(have) && cmp.Or(h.givenUpBy[ref], stack) != stack: // another stack has taken it, and deleted or released it later
 		case have == nil && isBeingReturned(after, ref, stack):
+		case h.reclassed[ref] && difference(withoutClasses(withoutSizes(want)), withoutClasses(withoutSizes(have))) == "": // a revert moves no data back
 		default:
 			if d := difference(withoutSizes(want), withoutSizes(have)); d != "" {
 				return fmt.Errorf("%s is not as before the failed revision of the stack %s: %s", ref, stack, d)
@@ -337,7 +341,7 @@ func bystandersAreUntouched(v *state.Snapshot, x write) error {
 		if together[o.Head().Stack] && !c.Object.IsZero() && c.Object.Head().Stack == stack {
 			continue
 		}
-		if d := difference(o, c.Object.Object); d != "" && c.Ref.Kind != object.KindService {
+		if d := difference(o, c.Object.Object); d != "" && c.Ref.Kind != object.KindService && !isClassOfMove(v, o, c.Object.Object) {
 			return fmt.Errorf("the controller of %s changes %s of the stack %s: %s", x.key, c.Ref, o.Head().Stack, d)
 		}
 	}

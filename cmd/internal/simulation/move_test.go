@@ -144,7 +144,47 @@ func (w *world) followMoves(events []state.Event) {
 		if phase := x.Spec.Move.Phase; !before.Moving() || before.Spec.Move.Phase != phase {
 			w.counts["move "+string(phase)]++
 		}
+		if x.Spec.Class != before.Spec.Class {
+			w.counts["class changed"]++
+			w.history.reclassed[x.Spec.Of] = true
+		}
 	}
+}
+
+// withoutClasses returns a volume or a workload without the classes that moves change.
+func withoutClasses(o object.Object) object.Object {
+	switch x := o.(type) {
+	case *object.PersistentVolume:
+		x = x.Clone().(*object.PersistentVolume)
+		x.Spec.Class = ""
+		return x
+	case *object.StatefulSet:
+		x = x.Clone().(*object.StatefulSet)
+		x.Spec.Pod.Volumes = slices.Clone(x.Spec.Pod.Volumes)
+		for i := range x.Spec.Pod.Volumes {
+			x.Spec.Pod.Volumes[i].Class = ""
+		}
+		return x
+	}
+	return o
+}
+
+// isClassOfMove reports whether a controller changes nothing but the class of a moving volume, or its set's.
+func isClassOfMove(v *state.Snapshot, before, after object.Object) bool {
+	for x := range v.MovingVolumes() {
+		if m := x.Spec.Move; m.From.Class != m.To.Class && (x.Ref() == before.Ref() || x.Spec.Of == before.Ref()) {
+			return difference(withoutClasses(before), withoutClasses(after)) == ""
+		}
+	}
+	return false
+}
+
+// showsClassOf reports whether a plan shows another class for a volume of a set.
+func (x *watch) showsClassOf(set object.Ref) bool {
+	return slices.ContainsFunc(x.plan.Forecast.Moves, func(m object.MoveForecast) bool {
+		volume, ok := state.Find[*object.PersistentVolume](x.before, m.Volume)
+		return ok && m.Class != "" && volume.Spec.Of == set
+	})
 }
 
 // giveUpCopies notes that a machine is destroyed. What pods have written on it since a move's switch is lost with it.
@@ -218,11 +258,11 @@ func movesAreAsPlanned(p *object.Plan, after *state.Snapshot) error {
 	return nil
 }
 
-// moveVolume moves a volume to a node that the user or the masters choose.
+// moveVolume moves a volume to another class, or to a node that the user or the masters choose.
 func (a actor) moveVolume() bool {
 	volumes := slices.Collect(state.All[*object.PersistentVolume](a.state(), object.KindVolume))
 	volumes = slices.DeleteFunc(volumes, func(x *object.PersistentVolume) bool {
-		return x.OnDisk() == "" || x.Moving() || a.state().Immovable(x) != ""
+		return x.Moving() || a.state().Immovable(x) != ""
 	})
 	if len(volumes) == 0 {
 		return false
@@ -232,7 +272,16 @@ func (a actor) moveVolume() bool {
 	if to := oneOf(a.dice, nodeNames...); to != x.Spec.Node {
 		o.To = to
 	}
-	return a.commitMoves(fmt.Sprintf("berth volume move %s --to %q", x.Ref(), o.To), o)
+	classes := []string{object.DefaultClass}
+	for c := range a.state().List(object.KindVolumeClass) {
+		classes = append(classes, c.Ref().Name)
+	}
+	if class := oneOf(a.dice, classes...); class != object.ClassName(x.Spec.Class) {
+		if o.Class = class; a.percent(70) {
+			o.To = ""
+		}
+	}
+	return a.commitMoves(fmt.Sprintf("berth volume move %s --to %q --class %q", x.Ref(), o.To, o.Class), o)
 }
 
 func (a actor) drainWithVolumes() bool {

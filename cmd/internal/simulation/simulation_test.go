@@ -217,7 +217,7 @@ func checkEverythingHappened(t *testing.T, total counts) {
 	names := []string{
 		"undisturbed apply", "undisturbed saved plan", "planned again", "promote", "conflict", "apply refused as stale",
 		"revision healthy", "revision reverted", "revision superseded", "encrypted value",
-		"move done", "move failed", "move cancelled", "volume saved", "volume refilled",
+		"move done", "move failed", "move cancelled", "class changed", "volume saved", "volume refilled",
 	}
 	for _, x := range edits {
 		names = append(names, x.name)

@@ -170,11 +170,12 @@ type history struct {
 	// givenUpBy has the stack that has last deleted or released an object, unless it did so in a revert.
 	givenUpBy map[object.Ref]string
 	// lost has the nodes that were removed, and the volumes that were given up with them.
-	lost map[object.Ref]bool
+	lost      map[object.Ref]bool
+	reclassed map[object.Ref]bool // sets whose volumes have moved to another class
 }
 
 func newHistory() history {
-	return history{unfinished: map[object.Ref]bool{}, good: map[string]*state.Snapshot{}, applied: map[string]*proposal{}, evicted: map[object.Ref]bool{}, givenUpBy: map[object.Ref]string{}, lost: map[object.Ref]bool{}}
+	return history{unfinished: map[object.Ref]bool{}, good: map[string]*state.Snapshot{}, applied: map[string]*proposal{}, evicted: map[object.Ref]bool{}, givenUpBy: map[object.Ref]string{}, lost: map[object.Ref]bool{}, reclassed: map[object.Ref]bool{}}
 }
 
 // observeHistory follows the phases of revisions, and checks those that end.
