@@ -214,7 +214,7 @@ func (a actor) commit(p *proposal) bool {
 	if p == nil {
 		return false
 	}
-	before, undisturbed := a.state(), a.atRest && a.waits
+	before, undisturbed := a.state(), a.atRest && a.waits && !isMoving(a.state()) // the apply may let a waiting move go on
 	fresh := p.plan.Index == before.Index()
 	if undisturbed {
 		a.watch = newWatch(before, p.plan)

@@ -220,7 +220,7 @@ func (w *world) comeToRest() {
 			continue
 		}
 		patience := 3 * time.Minute
-		if len(w.history.unfinished) > 0 || len(slices.Collect(w.state().MovingVolumes())) > 0 {
+		if len(w.history.unfinished) > 0 || isMoving(w.state()) {
 			patience = 15 * time.Minute
 		}
 		limit := w.lastActive.Add(patience)

@@ -233,6 +233,8 @@ func (w *world) everyMoveEnds() error {
 	return nil
 }
 
+func isMoving(v *state.Snapshot) bool { return len(slices.Collect(v.MovingVolumes())) > 0 }
+
 func isReady(v *state.Snapshot, namespace, pod string) bool {
 	p, _ := state.Find[*object.Pod](v, object.Ref{Kind: object.KindPod, Namespace: namespace, Name: pod})
 	return serves(p) == 1 && !slices.ContainsFunc(p.Spec.Volumes, func(m object.PodVolume) bool {
