@@ -417,3 +417,37 @@ func TestMovesSurviveFailures(t *testing.T) {
 		}
 	}
 }
+
+func TestUnfitTargetsAreRefused(t *testing.T) {
+	m, index := newMasters(t), uint64(0)
+	ref := object.Ref{Kind: object.KindVolume, Namespace: object.DefaultNamespace, Name: "db-0-data"}
+	for want, change := range map[string]func(*object.NodeStatus){
+		"it has 512Mi left for volumes": func(s *object.NodeStatus) { s.Room = map[string]object.Bytes{object.DefaultClass: 512 << 20} },
+		"older release":                 func(s *object.NodeStatus) { s.Attributes = map[string]string{object.FormatAttribute: "2"} },
+		"memory":                        func(s *object.NodeStatus) { s.Memory = 1 << 20 },
+	} {
+		index += 1 << 16
+		d := newDice(1, 1, 1)
+		a := actor{world: newWorld(m, index, d), dice: d}
+		stack := strings.Replace(movingStack, "mount", "resources { memory = \"1Gi\" }\nmount", 1)
+		a.commit(a.planFiles("berth apply", "shop", files{"main.hcl": stack}, ""))
+		a.comeToRest()
+		request := fixed(plan.Request{Operation: &object.Operation{Name: object.OperationMove, On: []object.Ref{ref}, To: "n3"}})
+		saved, err := a.propose("berth plan move", request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n, _ := state.Find[*object.Node](a.state(), a.nodes[2].ref())
+		status, c := n.Status, object.Changeset{Author: "node/n3"}
+		change(&status)
+		if c.SetStatus(n, &status); a.write(c) != nil {
+			t.Fatal("the node cannot report")
+		}
+		if _, err := a.propose("berth plan move", request); !object.IsCode(err, object.CodeUnplaceable) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: the plan has the error %v", want, err)
+		}
+		if _, err := m.apply(&saved.apply); !object.IsCode(err, object.CodeStale) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: the saved plan has the error %v", want, err)
+		}
+	}
+}
