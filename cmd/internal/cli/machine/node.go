@@ -216,9 +216,9 @@ func changeNode(s *cli.Session, a lookup.NodeArg, done string, change func(*obje
 // NodeDrainCmd is `berth node drain`.
 type NodeDrainCmd struct {
 	lookup.NodeArg
-	MoveVolumes bool            `help:"Also move the volumes on the node's disk to other nodes. Their pods are stopped for a short pause; berth plan drain --move-volumes shows it."`
 	Timeout     object.Duration `default:"5m" placeholder:"DURATION" help:"Maximum time to wait. The time for moving volumes does not count."`
 	NoWait      bool            `help:"Return immediately, without waiting for the result."`
+	MoveVolumes bool            `help:"Also move the volumes on the node's disk to other nodes. Their pods are stopped for a short pause; berth plan drain --move-volumes shows it."`
 }
 
 // Run cordons the node, moves its pods, and waits until none is left. It starts with the warnings
