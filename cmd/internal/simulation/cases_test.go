@@ -37,6 +37,7 @@ import (
 //	restore STACK... [&]
 //	lose NODE                cut a node off from the masters
 //	return NODE
+//	replace NODE             destroy a node with its disk, remove it, and join a new one with its name
 //	slow NODE                pods take 10 s longer to start there
 //	wait DURATION
 //	await TEXT               wait until the description of the cluster contains the text
@@ -164,6 +165,8 @@ func (s *script) do(command string, args []string) error {
 	case "lose":
 		s.nodes[slices.Index(nodeNames, text)].disconnect(s.now, true)
 		s.atRest = false
+	case "replace":
+		s.replace(s.nodes[slices.Index(nodeNames, text)])
 	case "slow":
 		s.nodes[slices.Index(nodeNames, text)].startTime += 10 * time.Second
 	case "return":
