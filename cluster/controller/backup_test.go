@@ -130,6 +130,19 @@ func TestBackupIsNotAttributedToAnotherStore(t *testing.T) {
 	w.waitForMembers(three)
 }
 
+func TestBackupWaitsAnHourOnlyOnce(t *testing.T) {
+	w := backedUpSet(t, "")
+	for x := range state.All[*object.PersistentVolume](w.view(), object.KindVolume) {
+		second := &object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: "other", Name: x.Name}, Spec: object.PersistentVolumeSpec{Size: x.Spec.Size, Source: x.Spec.Source, Node: x.Spec.Node}}
+		w.put(second)
+	}
+	w.beginBackup()
+	w.passTime(time.Hour + 11*time.Minute)
+	if run := w.backup().Status.Run; run.Step != object.BackupFinish || run.Failed != 3 {
+		t.Errorf("run: %+v", run)
+	}
+}
+
 func TestBackupKeepsItsSchedule(t *testing.T) {
 	w := backedUpSet(t, "03:00")
 	if w.passTime(2 * time.Hour); w.backup().Status.Run != nil {

@@ -53,6 +53,8 @@ type BackupRun struct {
 	// Since is when its turn began, and Waits says why it has no task yet.
 	Since time.Time `json:"since,omitzero"`
 	Waits string    `json:"waits,omitempty"`
+	// Delayed says that the run has waited for a volume in vain. It waits only briefly for the others.
+	Delayed bool `json:"delayed,omitempty"`
 	// Task is the ID of the task that Volume has been given.
 	Task  string `json:"task,omitempty"`
 	Saved int    `json:"saved,omitempty"` // number of volumes

@@ -30,15 +30,19 @@ func (v *Snapshot) VolumesFor(node string) iter.Seq[*object.PersistentVolume] {
 	}
 }
 
-// HasSecondName reports whether another volume has the same data, as it does during a rename.
-func (v *Snapshot) HasSecondName(x *object.PersistentVolume) bool {
+// NamesOfData returns a volume and the others that have the same data, as they do during a rename.
+func (v *Snapshot) NamesOfData(x *object.PersistentVolume) []*object.PersistentVolume {
+	names := []*object.PersistentVolume{x}
 	for y := range All[*object.PersistentVolume](v, object.KindVolume) {
-		if y.Spec.Source.ID == x.Spec.Source.ID && y.Ref() != x.Ref() {
-			return true
+		if x.Spec.Source.ID != "" && y.Spec.Source.ID == x.Spec.Source.ID && y.Ref() != x.Ref() {
+			names = append(names, y)
 		}
 	}
-	return false
+	return names
 }
+
+// HasSecondName reports whether another volume has the same data.
+func (v *Snapshot) HasSecondName(x *object.PersistentVolume) bool { return len(v.NamesOfData(x)) > 1 }
 
 // VolumeUsers returns the workloads without an owner whose pods mount a volume, now or when they next run.
 func (v *Snapshot) VolumeUsers(x *object.PersistentVolume) (users []object.Object) {

@@ -89,9 +89,13 @@ func (w *world) runTask(m *machine, x *object.PersistentVolume, c *object.Change
 	c.SetStatus(x, &status)
 }
 
-// nothingWrites holds while a node works on a task that needs the volume at rest.
+// nothingWrites holds while a node works on a task that needs the volume at rest. As docs/backups.md says, nothing
+// stops the writers of a shared volume on a node that does not answer.
 func (w *world) nothingWrites(x *object.PersistentVolume) error {
 	for _, m := range w.nodes {
+		if x.Spec.Shared && m.isSilent() {
+			continue
+		}
 		for _, p := range m.processes {
 			if p.alive(w.now) && !m.hasCutOff(p, w.now) && slices.ContainsFunc(p.writes, func(v writtenVolume) bool { return v.source == x.Spec.Source.ID }) {
 				return fmt.Errorf("%s on %s writes %s during its task %s", p.pod, m.name, x.Ref(), x.Spec.Task.Do)

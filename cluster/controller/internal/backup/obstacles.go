@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/berthdev/berth/cluster/controller/internal/volume"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -43,7 +42,7 @@ func (r *reconciler) obstacleOf(x *object.PersistentVolume) obstacle {
 	if x.Busy() {
 		return obstacle{why: "its node is doing other work on its data", patience: longestWait}
 	}
-	if volume.HasTwin(r.State, x) {
+	if r.State.HasSecondName(x) {
 		return obstacle{why: "a rollout that gives its data another name has not ended", patience: longestWait}
 	}
 	if r.hasOnlyRuns(x) {

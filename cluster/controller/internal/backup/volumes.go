@@ -53,7 +53,7 @@ func (r *reconciler) save(x *object.PersistentVolume) (over bool) {
 		return r.fail(x, "the store of the backup has changed during the run")
 	case t.ID != x.Status.Data.Done:
 		r.WakeIn(reconcile.RetryDelay) // to notice a lost node
-		return !t.Granted && r.Now.Sub(t.Asked) >= longestWait && r.fail(x, "its writer has not stopped")
+		return !t.Granted && r.hasWaited(t.Asked, longestWait) && r.fail(x, "its writer has not stopped")
 	case x.Status.Data.Saved == nil:
 		return r.fail(x, cmp.Or(strings.TrimPrefix(x.Status.Data.Trouble, t.Do+" failed: "), "its node has saved nothing"))
 	case !t.Backup.Early:
@@ -64,7 +64,7 @@ func (r *reconciler) save(x *object.PersistentVolume) (over bool) {
 	}
 	switch o := r.obstacleOf(x); {
 	case o.why == "":
-	case r.Now.Sub(run.Since) < o.patience:
+	case !r.hasWaited(run.Since, o.patience):
 		run.Waits = o.why
 		r.WakeIn(time.Second)
 		return false
@@ -73,6 +73,18 @@ func (r *reconciler) save(x *object.PersistentVolume) (over bool) {
 	}
 	r.giveTask(x, early)
 	return false
+}
+
+// hasWaited reports whether a wait is over. A run spends longestWait only once, so that a few blocked volumes do not
+// hold back the others, and the cluster's state, for many hours.
+func (r *reconciler) hasWaited(since time.Time, patience time.Duration) bool {
+	run := r.status.Run
+	if run.Delayed {
+		patience = min(patience, healthWait)
+	}
+	over := r.Now.Sub(since) >= patience
+	run.Delayed = run.Delayed || over && patience == longestWait
+	return over
 }
 
 // giveTask asks the node of a volume to save it. early is the result of the first pass, if that is done.

@@ -57,8 +57,8 @@ func hasOwnVolume(set object.Object, as string) bool {
 	return t != nil && slices.ContainsFunc(t.Volumes, func(v object.Volume) bool { return v.Name == as && v.Size != 0 })
 }
 
-// HasTwin reports whether another volume, which is not destroyed, has the same data.
-func HasTwin(v *state.Snapshot, x *object.PersistentVolume) bool {
+// hasTwin reports whether another volume, which is not destroyed, has the same data.
+func hasTwin(v *state.Snapshot, x *object.PersistentVolume) bool {
 	for y := range state.All[*object.PersistentVolume](v, object.KindVolume) {
 		if y != x && y.Spec.Source.ID == x.Spec.Source.ID && (!y.Destroyed() || y.Spec.Was != "") {
 			return true

@@ -227,7 +227,7 @@ func (s *reconciler) removeDestroyed() bool {
 			return false // its end wakes the volume
 		}
 	}
-	if s.spec.Until.IsZero() || s.spec.Was == "" && s.spec.Source.ID != "" && HasTwin(s.State, s.x) {
+	if s.spec.Until.IsZero() || s.spec.Was == "" && s.spec.Source.ID != "" && hasTwin(s.State, s.x) {
 		s.SetReason("%s is deleted, and its data stays", s.x.Name)
 		s.Changes.Delete(s.x)
 		return true
@@ -301,14 +301,16 @@ func (s *reconciler) grantTask() {
 	}
 	if t.NeedsRest() {
 		writes := false
-		for p := range s.State.PodsMounting(s.x.Ref()) {
-			if !slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool { return v.Volume == s.x.Name && t.Disturbs(&v) }) {
+		for _, p := range s.State.PodsUsing(s.State.NamesOfData(s.x)) {
+			if !slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool { return v.Source.ID == s.x.Spec.Source.ID && t.Disturbs(&v) }) {
 				continue
 			}
-			if p.Spec.Node == "" || p.Over() {
+			if p.Spec.Node == "" {
 				continue
 			}
-			writes = true
+			if writes = true; s.State.HasSecondName(s.x) {
+				s.WakeIn(reconcile.RetryDelay) // the end of a pod wakes only the names that it mounts
+			}
 			if p.Owner.IsZero() || p.Owner.Kind == object.KindJob {
 				continue // nothing would start it again, or its work would be lost: it runs to its end
 			}
