@@ -37,7 +37,8 @@ func HoldsNewVolume(v *state.Snapshot, set object.Workload, has func(label strin
 }
 
 // pendingChange returns the change that a workload waits for, or nil. A workload without a stack may be about
-// to be imported by any revision, and one whose stack rolls in a sequence may be about to move to another stack.
+// to be imported by any revision. One whose stack rolls in a sequence, or is restored, may be about to move to
+// another stack.
 func pendingChange(v *state.Snapshot, o object.Object) *object.RevisionChange {
 	stack := o.Head().Stack
 	if stack != "" {
@@ -47,7 +48,7 @@ func pendingChange(v *state.Snapshot, o object.Object) *object.RevisionChange {
 		}
 		if c := changeOf(rev, o.Ref()); isUnopened(rev, c) {
 			return c
-		} else if c != nil || !rev.RollsInSequence() {
+		} else if c != nil || !rev.RollsInSequence() && rev.Spec.Cause != object.CauseRestore {
 			return nil
 		}
 	}
