@@ -153,13 +153,19 @@ func isBackingUp(v *state.Snapshot) bool {
 
 // runBackup requests a run of one of the declared backups, or of one of all volumes that belongs to no stack.
 func (a actor) runBackup() bool {
+	return a.backupOfAll() != nil && a.requestRun(oneOf(a.dice, slices.Collect(state.All[*object.Backup](a.state(), object.KindBackup))...))
+}
+
+// backupOfAll returns the backup of all volumes, which it creates if necessary, or nil if the masters refuse that.
+func (w *world) backupOfAll() *object.Backup {
 	all := &object.Backup{Meta: object.Meta{Kind: object.KindBackup, Namespace: backupKeys.Namespace, Name: "all"}}
 	object.SetDefaults(&all.Spec)
 	all.Spec.Volumes, all.Spec.Secret, all.Spec.Directory = []string{"*/*"}, backupKeys.Name, &object.BackupDirectory{Path: "/backups/all"}
-	if _, ok := a.state().Get(all.Ref()); !ok && !a.command("berth creates "+all.Ref().String(), a.masters.put(all)) {
-		return false
+	if _, ok := w.state().Get(all.Ref()); !ok {
+		w.command("berth creates "+all.Ref().String(), w.masters.put(all))
 	}
-	return a.requestRun(oneOf(a.dice, slices.Collect(state.All[*object.Backup](a.state(), object.KindBackup))...))
+	all, _ = state.Find[*object.Backup](w.state(), all.Ref())
+	return all
 }
 
 func (w *world) requestRun(b *object.Backup) bool {

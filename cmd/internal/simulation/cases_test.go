@@ -33,6 +33,7 @@ import (
 //	abort STACK              abort its rollout, and wait
 //	guarded COMMAND...       the plan of the command is refused, because a workload would start without its data
 //	logged TEXT              the last step, such as a plan that is refused, contains the text
+//	backup                   start a backup of all volumes
 //	snapshot
 //	restore STACK... [&]
 //	lose NODE                cut a node off from the masters
@@ -165,6 +166,8 @@ func (s *script) do(command string, args []string) error {
 	case "lose":
 		s.nodes[slices.Index(nodeNames, text)].disconnect(s.now, true)
 		s.atRest = false
+	case "backup":
+		s.requestRun(s.backupOfAll())
 	case "replace":
 		s.replace(s.nodes[slices.Index(nodeNames, text)])
 	case "slow":

@@ -201,6 +201,9 @@ func (a *reconciler) carryData(x *object.PersistentVolume) *object.Error {
 	if object.ClassName(x.Spec.Class) != object.ClassName(old.Spec.Class) {
 		x.Spec.Class = old.Spec.Class
 	}
+	if old.Refilling() {
+		x.Spec.Task = old.Spec.Task
+	}
 	x.Status = old.Status
 	a.Expect(old) // a move must not switch its location meanwhile
 	return nil
