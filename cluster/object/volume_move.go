@@ -178,6 +178,19 @@ func NewLeftover(of Ref, at VolumeLocation, size Bytes, now, until time.Time) *P
 	}
 }
 
+// WithClassOf returns a copy of the set whose template names the class that a member's volume has. It reports
+// false if the template names that class already, or does not have the volume any more.
+func (o *StatefulSet) WithClassOf(x *PersistentVolume) (*StatefulSet, bool) {
+	at := slices.IndexFunc(o.Spec.Pod.Volumes, func(v Volume) bool { return v.Name == x.Spec.As && v.Size != 0 })
+	if at < 0 || o.Spec.Pod.Volumes[at].Class == x.Spec.Class {
+		return nil, false
+	}
+	after := o.Clone().(*StatefulSet)
+	after.Spec.Pod.Volumes = slices.Clone(o.Spec.Pod.Volumes)
+	after.Spec.Pod.Volumes[at].Class = x.Spec.Class
+	return after, true
+}
+
 // PlannedMove is the move of one volume, as the masters have chosen it for an operation.
 type PlannedMove struct {
 	Volume Ref            `json:"volume"`

@@ -25,6 +25,11 @@ func (p *Policy) Foresees() bool {
 // a rule about one stack always applies; all see the whole forecast, and the same violation is
 // reported once.
 func (p *Policy) Judge(plan *object.Plan, author string) []object.PolicyVerdict {
+	if plan.Operation != nil && len(plan.Changes) == 0 {
+		withChanges := *plan
+		withChanges.Changes = plan.OperationChanges
+		plan = &withChanges
+	}
 	if !plan.Several() {
 		return p.evaluate(plan, author)
 	}

@@ -19,6 +19,7 @@ func (m *Committer) Assess(r caller.Reader, p *object.Plan) (err error) {
 	} else if c, err = edit.Operation(v, p); err != nil {
 		return err
 	}
+	p.OperationChanges = readableChanges(r, operationChanges(v, &c))
 	p.Broken = breaches(v, may, p, &p.Forecast, p.Guards)
 	if p.Verdicts, err = m.evaluatePolicies(v, &c, p, r.Who.Author()); err != nil {
 		return err

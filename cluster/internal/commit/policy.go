@@ -40,7 +40,7 @@ func (m *Committer) evaluatePolicies(v *state.Snapshot, c *object.Changeset, p *
 	}
 	judged := *p
 	if p.Operation != nil {
-		judged.Changes = plannedChanges(v, c)
+		judged.Changes = operationChanges(v, c)
 	}
 	if err := m.checkPolicies(judged.Changes); err != nil {
 		return nil, err
@@ -59,8 +59,10 @@ func (m *Committer) enforcePolicies(ctx context.Context, w *write) error {
 	if p != nil {
 		judged = *p
 	}
-	if p == nil || p.Operation != nil {
+	if p == nil {
 		judged.Changes = plannedChanges(v, c)
+	} else if p.Operation != nil {
+		judged.Changes = operationChanges(v, c)
 	}
 	if len(judged.Changes) == 0 {
 		return nil // only outputs, or objects that only Berth writes

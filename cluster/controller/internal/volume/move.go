@@ -426,14 +426,9 @@ func adoptClass(w *reconcile.Work, x *object.PersistentVolume) {
 			return
 		}
 	}
-	at := slices.IndexFunc(set.Spec.Pod.Volumes, func(v object.Volume) bool { return v.Name == x.Spec.As && v.Size != 0 })
-	if at < 0 || set.Spec.Pod.Volumes[at].Class == x.Spec.Class {
-		return
+	if after, differs := set.WithClassOf(x); differs {
+		w.Changes.Update(set, after)
 	}
-	after := set.Clone().(*object.StatefulSet)
-	after.Spec.Pod.Volumes = slices.Clone(set.Spec.Pod.Volumes)
-	after.Spec.Pod.Volumes[at].Class = x.Spec.Class
-	w.Changes.Update(set, after)
 }
 
 // leave hands a copy that is not needed any more to the mechanism that deletes destroyed volumes.
