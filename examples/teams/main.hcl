@@ -50,6 +50,14 @@ grant "team" {
   namespaces = [each.key]
 }
 
+# Teams must be able to read a storage class in order to name it, or to move a volume to it.
+grant "classes" {
+  to         = flatten([for team in var.teams : ["login/corp/staff/${team}", "login/gitlab/main/acme/${team}"]])
+  may        = "read"
+  namespaces = ["*"]
+  kinds      = ["volume_class"]
+}
+
 # Jobs that plan merge requests, and a dashboard.
 grant "look" {
   to         = ["login/gitlab/any", "deployment/tools/dashboard"]

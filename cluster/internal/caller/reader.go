@@ -164,6 +164,9 @@ func (r Reader) MayReadPlan(p *object.Plan) error {
 		if p.Operation.MoveVolumes { // the plan names volumes of all namespaces
 			refs = append(refs, object.Ref{Kind: object.KindVolume})
 		}
+		if class := p.Operation.Class; object.ClassName(class) != object.DefaultClass { // as for a configuration that names it
+			refs = append(refs, object.Ref{Kind: object.KindVolumeClass, Name: class})
+		}
 	}
 	missing := x.Expect(p.Expect)
 	asked := map[object.Ref]bool{}

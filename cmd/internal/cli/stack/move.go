@@ -186,12 +186,16 @@ func (t tracker) awaitMoves(volumes []object.Ref) (object.RevisionStatus, error)
 // adviseOnClass says what to change in the configuration of a volume that has moved to another class.
 func (t tracker) adviseOnClass(x *object.PersistentVolume) {
 	class := object.ClassName(x.Spec.Class)
+	edit := fmt.Sprintf("set class = %q in", class)
+	if class == object.DefaultClass { // naming it would need a volume_class block, and the permission to read that
+		edit = "remove the class from"
+	}
 	switch {
 	case class == object.ClassName(x.Spec.Move.From.Class) || x.Spec.Stack == "":
 	case x.Spec.Of.IsZero():
-		fmt.Fprintf(t.out, "In the configuration of the stack %s, set class = %q in %s.\n", x.Spec.Stack, class, cmp.Or(x.Address, x.Ref().Address()))
+		fmt.Fprintf(t.out, "In the configuration of the stack %s, %s %s.\n", x.Spec.Stack, edit, cmp.Or(x.Address, x.Ref().Address()))
 	default:
-		fmt.Fprintf(t.out, "When the volumes of all members have moved, set class = %q in the volume %q of %s, in the configuration of the stack %s.\n", class, x.Spec.As, x.Spec.Of.Address(), x.Spec.Stack)
+		fmt.Fprintf(t.out, "When the volumes of all members have moved, %s the volume %q of %s, in the configuration of the stack %s.\n", edit, x.Spec.As, x.Spec.Of.Address(), x.Spec.Stack)
 	}
 }
 
