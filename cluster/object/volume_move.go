@@ -52,7 +52,8 @@ type VolumeMove struct {
 	With []string `json:"with"`
 	// Drain is set if the move is part of a drain, and ends with it.
 	Drain bool `json:"drain,omitempty"`
-	// Cancel asks the controller to give the move up.
+	// Cancel asks the controller to give the move up. The controller sets it in all volumes of a move that a user
+	// has ended, also by ending its drain, so that it is not reported as a failure.
 	Cancel bool `json:"cancel,omitempty"`
 
 	Phase MovePhase `json:"phase"`

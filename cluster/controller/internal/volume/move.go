@@ -38,7 +38,11 @@ func advanceMove(w *reconcile.Work, x *object.PersistentVolume) {
 	}
 	m.pods = w.State.PodsUsing(m.volumes)
 	if !m.move.Switched() {
-		if why := m.obstacle(); why != "" {
+		why := m.cancellation()
+		if m.move.Cancel = why != ""; !m.move.Cancel {
+			why = m.obstacle()
+		}
+		if why != "" {
 			m.fail(why)
 			return
 		}
@@ -74,11 +78,19 @@ func (m *mover) node(name string) *object.Node {
 	return n
 }
 
-// obstacle returns why a move that has not switched has to be given up, or "".
-func (m *mover) obstacle() string {
+// cancellation returns how a user has cancelled a move that has not switched, or "".
+func (m *mover) cancellation() string {
 	if slices.ContainsFunc(m.volumes, func(x *object.PersistentVolume) bool { return x.Spec.Move.Cancel }) {
 		return "it was cancelled"
 	}
+	if n := m.node(m.move.From.Node); m.move.Drain && n != nil && !n.Spec.Drain {
+		return "it was cancelled, because the drain of " + n.Name + " was ended"
+	}
+	return ""
+}
+
+// obstacle returns why a move that has not switched has to be given up, or "".
+func (m *mover) obstacle() string {
 	for _, name := range []string{m.move.From.Node, m.move.To.Node} {
 		switch n := m.node(name); {
 		case n == nil:
@@ -92,8 +104,6 @@ func (m *mover) obstacle() string {
 	switch target := m.move.To.OnDisk(); {
 	case len(m.volumes) < len(m.move.With):
 		return "a volume that moves with it was deleted"
-	case m.move.Drain && !m.node(m.move.From.Node).Spec.Drain:
-		return "the drain of " + m.move.From.Node + " was ended"
 	case target != "" && target != m.move.From.OnDisk() && m.node(target).Spec.Unschedulable:
 		return "node " + target + " was cordoned"
 	}
@@ -393,7 +403,11 @@ func (m *mover) fail(why string) {
 			x.Spec.Source.Epoch = move.To.Source.Epoch + 1
 		}
 		x.Status.Copy = nil
-		m.RecordEvent(x.Ref(), reconcile.LevelWarning, "move_failed", "was not moved to %s, and keeps its data on %s: %s", move.Destination(), move.From.Node, why)
+		level, reason := reconcile.LevelWarning, "move_failed"
+		if move.Cancel {
+			level, reason = reconcile.LevelInfo, "move_cancelled"
+		}
+		m.RecordEvent(x.Ref(), level, reason, "was not moved to %s, and keeps its data on %s: %s", move.Destination(), move.From.Node, why)
 	})
 }
 
@@ -454,7 +468,7 @@ func (m *mover) enter(phase object.MovePhase) {
 func (m *mover) write(change func(*object.PersistentVolume)) {
 	for _, x := range m.volumes {
 		move, own := m.move, x.Spec.Move
-		move.From, move.To, move.Writer, move.Cancel = own.From, own.To, own.Writer, own.Cancel
+		move.From, move.To, move.Writer = own.From, own.To, own.Writer
 		after := x.Clone().(*object.PersistentVolume)
 		if after.Spec.Move = &move; change != nil {
 			change(after)
