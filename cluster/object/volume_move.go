@@ -248,7 +248,7 @@ func (o *Operation) addMoves(c *Changeset, current func(Ref) (Object, bool), at 
 // AlreadyMoving returns the error for a request that has to wait for the end of a volume's move.
 func AlreadyMoving(x *PersistentVolume) *Error {
 	e := Errorf(CodeInvalid, x.Ref(), "is being moved to %s", x.Spec.Move.Destination())
-	e.Hint = fmt.Sprintf("Follow the move with: %s. To cancel it, add --cancel.", MoveCommand(x.Ref()))
+	e.Hint = fmt.Sprintf("Follow the move with: %s --follow. To cancel it, use --cancel instead.", MoveCommand(x.Ref()))
 	return e
 }
 

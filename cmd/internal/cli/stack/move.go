@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
@@ -54,6 +55,7 @@ func (c *PlanMoveCmd) Run(s *cli.Session) error {
 // VolumeMoveCmd is `berth volume move`.
 type VolumeMoveCmd struct {
 	MoveArgs
+	Follow      bool `help:"Follow the move of the volume, or show how its last move has ended. This never starts a move."`
 	Cancel      bool `help:"Cancel the move of the volume. Its pods stay on the old data, or start on it again."`
 	AutoApprove bool `help:"Skip the interactive approval."`
 	GuardFlags
@@ -63,7 +65,7 @@ type VolumeMoveCmd struct {
 // Help returns the details for --help.
 func (VolumeMoveCmd) Help() string {
 	return "The data is copied while the pods run. They are stopped for the last changes, and start on the copy when it has been verified. After any failure they continue on the old data. " +
-		"Volumes that one pod mounts move together. The move continues if the command is interrupted; run it again to follow the move."
+		"Volumes that one pod mounts move together. The move continues if the command is interrupted."
 }
 
 // Run plans and applies a move, or follows or cancels the one that the volume has.
@@ -75,6 +77,9 @@ func (c *VolumeMoveCmd) run(s *cli.Session) applyResult {
 	if c.Cancel && (c.To != "" || c.Class != "") {
 		return refusal(&object.Error{Code: object.CodeInvalid, Message: "--cancel cannot be combined with --to or --class", Hint: "Cancel the move first, and then start another one."})
 	}
+	if c.Follow && (c.To != "" || c.Class != "" || c.Cancel || c.Detach) {
+		return refusal(&object.Error{Code: object.CodeInvalid, Message: "--follow cannot be combined with --to, --class, --cancel or --detach", Hint: "To start a move and follow it, leave --follow out."})
+	}
 	cl, err := s.Connect()
 	if err != nil {
 		return refusal(err)
@@ -84,7 +89,10 @@ func (c *VolumeMoveCmd) run(s *cli.Session) applyResult {
 		return refusal(err)
 	}
 	o := c.operation(x)
-	if c.Cancel || x.Moving() && c.asksFor(x.Spec.Move) {
+	if c.Follow && x.Spec.Move == nil {
+		return refusal(object.Errorf(object.CodeInvalid, x.Ref(), "has never been moved"))
+	}
+	if c.Cancel || c.Follow || x.Moving() && c.asksFor(x.Spec.Move) {
 		ctx, cancel := c.limit(s.Ctx, 0)
 		defer cancel()
 		t := newTracker(ctx, s, cl, c.JSON)
@@ -104,13 +112,17 @@ func (c *VolumeMoveCmd) run(s *cli.Session) applyResult {
 	return applyPlan(s, job, c.ApplyFlags)
 }
 
-// rejoinMove follows a move that an earlier command has begun.
+// rejoinMove follows a move that an earlier command has begun, or reports how it has ended.
 func (t tracker) rejoinMove(x *object.PersistentVolume, o *object.Operation, detach bool) applyResult {
 	if detach {
 		return applyResult{Outcome: outcomeAccepted, operation: o}
 	}
-	fmt.Fprintf(t.out, "%s is being moved to %s. Following the move.\n", x.Ref(), x.Spec.Move.Destination())
-	end, err := t.awaitMoves([]object.Ref{x.Ref()})
+	if m := x.Spec.Move; m.Active() {
+		fmt.Fprintf(t.out, "%s is being moved to %s. Following the move.\n", x.Ref(), m.Destination())
+	} else {
+		fmt.Fprintf(t.out, "The last move of %s ended at %s.\n", x.Ref(), m.Since.UTC().Format("2006-01-02 15:04 MST"))
+	}
+	end, err := t.awaitMoves(o, []object.Ref{x.Ref()})
 	if err != nil {
 		return applyResult{Outcome: outcomeUnknown, err: err}
 	}
@@ -140,8 +152,9 @@ func (t tracker) cancelMove(x *object.PersistentVolume, detach bool) applyResult
 	return applyResult{Outcome: outcome.Complete, Changed: true, note: fmt.Sprintf("The move of %s is cancelled. Its data stays on %s.", x.Ref(), x.Spec.Move.From.Node)}
 }
 
-// awaitMoves shows the progress of moves until all have ended. The result describes the first one that has failed.
-func (t tracker) awaitMoves(volumes []object.Ref) (object.RevisionStatus, error) {
+// awaitMoves shows the progress of an operation's moves until all have ended. The result describes the first one
+// that has failed.
+func (t tracker) awaitMoves(o *object.Operation, volumes []object.Ref) (object.RevisionStatus, error) {
 	end := object.RevisionStatus{Phase: object.RevisionHealthy}
 	if len(volumes) == 0 {
 		return end, nil
@@ -175,12 +188,32 @@ func (t tracker) awaitMoves(volumes []object.Ref) (object.RevisionStatus, error)
 	})
 	switch {
 	case t.s.Ctx.Err() != nil && len(open) > 0:
-		fmt.Fprintf(t.s.Stderr, "\nInterrupted. The move continues on the masters. Follow it with: %s\n", object.MoveCommand(open[0]))
+		fmt.Fprintf(t.s.Stderr, "\nInterrupted. %s\n", howToFollow(o))
 		return end, cli.ExitCode(cli.ExitError)
 	case t.ctx.Err() != nil && len(open) > 0:
-		return end, &object.Error{Code: object.CodeTimeout, Ref: open[0], Message: "has not been moved within the time of --timeout", Hint: "The move continues on the masters. Follow it with: " + object.MoveCommand(open[0])}
+		return end, &object.Error{Code: object.CodeTimeout, Ref: open[0], Message: "has not been moved within the time of --timeout", Hint: howToFollow(o)}
 	}
 	return end, err
+}
+
+// howToFollow returns advice for a move or a drain that the command does not wait for any longer.
+func howToFollow(o *object.Operation) string {
+	commands := make([]string, len(o.On))
+	for i, on := range o.On {
+		commands[i] = followCommand(o, on)
+	}
+	return fmt.Sprintf("The %s continues on the masters. Follow it with: %s", o.Name, strings.Join(commands, "; "))
+}
+
+// followCommand returns the command that follows the move of a volume or the drain of a node.
+func followCommand(o *object.Operation, on object.Ref) string {
+	switch {
+	case o.Name == object.OperationMove:
+		return object.MoveCommand(on) + " --follow"
+	case o.MoveVolumes:
+		return "berth node drain " + on.Name + " --move-volumes"
+	}
+	return "berth node drain " + on.Name
 }
 
 // adviseOnClass says what to change in the configuration of a volume that has moved to another class.
@@ -232,7 +265,7 @@ func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, wait b
 			moving = append(moving, x.Ref())
 		}
 	}
-	end, err := newTracker(s.Ctx, s, cl, false).awaitMoves(moving)
+	end, err := newTracker(s.Ctx, s, cl, false).awaitMoves(&o, moving)
 	if err != nil {
 		return err
 	}

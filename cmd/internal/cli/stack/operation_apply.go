@@ -20,7 +20,7 @@ func (t tracker) followOperation(p *object.Plan) (applyResult, error) {
 	if len(p.Operation.Moves) > 0 {
 		fmt.Fprintln(t.out)
 	}
-	end, err := t.awaitMoves(movedVolumes(p.Operation))
+	end, err := t.awaitMoves(p.Operation, movedVolumes(p.Operation))
 	if err != nil {
 		return applyResult{}, err
 	}
@@ -144,13 +144,9 @@ func printCommittedOperation(s *cli.Session, o *object.Operation) {
 	for i, ref := range o.On {
 		switch o.Name {
 		case object.OperationDrain:
-			command := "berth node drain " + ref.Name
-			if o.MoveVolumes {
-				command += " --move-volumes"
-			}
-			fmt.Fprintf(s.Stdout, "%s is being drained. Follow it with: %s\n", ref.Name, command)
+			fmt.Fprintf(s.Stdout, "%s is being drained. Follow it with: %s\n", ref.Name, followCommand(o, ref))
 		case object.OperationMove:
-			fmt.Fprintf(s.Stdout, "%s is being moved. Follow it with: %s\n", ref, object.MoveCommand(ref))
+			fmt.Fprintf(s.Stdout, "%s is being moved. Follow it with: %s\n", ref, followCommand(o, ref))
 		case object.OperationRestart:
 			fmt.Fprintf(s.Stdout, "%s restarts step by step. Follow it with: berth rollout status -n %s %s\n", ref, ref.Namespace, ref.Name)
 		case object.OperationScale:
