@@ -218,7 +218,8 @@ type NodeDrainCmd struct {
 	lookup.NodeArg
 	Timeout     object.Duration `default:"5m" placeholder:"DURATION" help:"Maximum time to wait. The time for moving volumes does not count."`
 	NoWait      bool            `help:"Return immediately, without waiting for the result."`
-	MoveVolumes bool            `help:"Also move the volumes on the node's disk to other nodes. Their pods are stopped for a short pause; berth plan drain --move-volumes shows it."`
+	MoveVolumes bool            `help:"Also move the volumes on the node's disk to other nodes. Their pods are stopped for a short pause, so the command shows the plan and asks for approval."`
+	AutoApprove bool            `help:"Skip the interactive approval of --move-volumes."`
 }
 
 // Run cordons the node, moves its pods, and waits until none is left. It starts with the warnings
@@ -229,7 +230,7 @@ func (c *NodeDrainCmd) Run(s *cli.Session) error {
 		return err
 	}
 	if c.MoveVolumes {
-		return stack.DrainWithVolumes(s, cl, c.Ref(), !c.NoWait, c.Timeout)
+		return stack.DrainWithVolumes(s, cl, c.Ref(), stack.DrainOptions{AutoApprove: c.AutoApprove, NoWait: c.NoWait, Timeout: c.Timeout})
 	}
 	o := object.Operation{Name: object.OperationDrain, On: []object.Ref{c.Ref()}}
 	if p, err := cl.MakePlan(s.Ctx, &plan.Request{Operation: &o}, nil); err == nil { // after an error the drain itself reports what is wrong

@@ -232,9 +232,16 @@ func (t tracker) adviseOnClass(x *object.PersistentVolume) {
 	}
 }
 
-// DrainWithVolumes drains a node and moves its volumes, or follows the drain that does so. timeout applies to the
-// pods that are left when the volumes have moved.
-func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, wait bool, timeout object.Duration) error {
+// DrainOptions are the flags of a drain that moves volumes.
+type DrainOptions struct {
+	AutoApprove bool
+	NoWait      bool
+	Timeout     object.Duration // for the pods that are left when the volumes have moved
+}
+
+// DrainWithVolumes drains a node and moves its volumes, or follows the drain that does so. It asks for approval
+// if it starts a move.
+func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, options DrainOptions) error {
 	o := object.Operation{Name: object.OperationDrain, On: []object.Ref{node}, MoveVolumes: true}
 	p, err := makePlan(s, cl, &plan.Request{Operation: &o})
 	if err != nil {
@@ -242,6 +249,10 @@ func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, wait b
 	}
 	if len(p.Operation.Moves) > 0 {
 		job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, AllowUnplaced: true}, show: true}
+		if !options.AutoApprove {
+			job.question = fmt.Sprintf("Do you want to drain %s and move %s?", node.Name, cli.Plural(len(p.Operation.Moves), "volume"))
+			job.detail = "The pods that mount a volume will be stopped for the pause that is shown above."
+		}
 		if r := applyPlan(s, job, ApplyFlags{Detach: true}); r.err != nil {
 			return r.err
 		}
@@ -252,7 +263,7 @@ func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, wait b
 			return err
 		}
 	}
-	if fmt.Fprintf(s.Stdout, "%s is being drained\n", node.Name); !wait {
+	if fmt.Fprintf(s.Stdout, "%s is being drained\n", node.Name); options.NoWait {
 		return nil
 	}
 	volumes, err := lookup.ListVolumes(s, cl, "")
@@ -272,7 +283,7 @@ func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, wait b
 	if end.Phase == object.RevisionFailed {
 		return reportResult(s, applyResult{Outcome: outcome.Failed, revision: &object.Revision{Status: end}, operation: &o}, ApplyFlags{})
 	}
-	ctx, cancel := context.WithTimeout(s.Ctx, timeout.D())
+	ctx, cancel := context.WithTimeout(s.Ctx, options.Timeout.D())
 	defer cancel()
 	return awaitDrained(ctx, s, cl, node.Name, false, true)
 }

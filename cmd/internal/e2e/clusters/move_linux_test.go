@@ -132,7 +132,7 @@ func TestVolumeMoves(t *testing.T) {
 	if len(c.copies(c.from)) != 1 {
 		t.Fatalf("%s has the data in %q", c.from, c.copies(c.from))
 	}
-	t.Log(c.must(0, "node", "drain", c.from, "--move-volumes").stdout)
+	t.Log(c.must(0, "node", "drain", c.from, "--move-volumes", "--auto-approve").stdout)
 	if at := c.home("db-0"); at != c.to {
 		t.Fatalf("db-0 is on %s", at)
 	}
