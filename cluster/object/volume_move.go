@@ -202,7 +202,7 @@ type PlannedMove struct {
 // MoveForecast is how the move of a volume is expected to go.
 type MoveForecast struct {
 	Volume Ref    `json:"volume"`
-	From   string `json:"from"` // the node
+	From   string `json:"from"` // the node; empty for network storage
 	To     string `json:"to"`   // the node; empty for network storage
 	Class  string `json:"class,omitempty"`
 	// Size is that of the data and its snapshots.

@@ -231,7 +231,7 @@ func planFor(who caller.Identity, p *object.Plan) *object.Plan {
 	return &older
 }
 
-// operationStacks returns the stacks of the workloads that an operation affects and the caller may read.
+// operationStacks returns the stacks of the workloads and volumes that an operation affects and the caller may read.
 func operationStacks(v *state.Snapshot, may *rights.View, p *object.Plan) []string {
 	if p.Operation == nil {
 		return nil
@@ -247,6 +247,11 @@ func operationStacks(v *state.Snapshot, may *rights.View, p *object.Plan) []stri
 	for r := range refs {
 		if o, ok := v.Get(r); ok && r.Namespace != "" && o.Head().Stack != "" && may.Reads(o) {
 			stacks[may.Trim(o).Head().Stack] = true
+		}
+	}
+	for i := range p.Operation.Moves { // no pod may be running with them
+		if x, ok := state.Find[*object.PersistentVolume](v, p.Operation.Moves[i].Volume); ok && may.Reads(x) {
+			stacks[x.Spec.Stack] = true
 		}
 	}
 	delete(stacks, "") // of a pod that the caller knows only by its node

@@ -17,6 +17,7 @@ type targets struct {
 }
 
 // MovesOfVolume returns the moves that take a volume to a node, a class or both. Either may be empty.
+// There are none if the volume is there already.
 func MovesOfVolume(v *state.Snapshot, ref object.Ref, node, class string) ([]object.PlannedMove, *object.Error) {
 	refuse := func(code object.Code, hint, format string, args ...any) ([]object.PlannedMove, *object.Error) {
 		return nil, &object.Error{Code: code, Ref: ref, Message: fmt.Sprintf(format, args...), Hint: hint}
@@ -28,6 +29,10 @@ func MovesOfVolume(v *state.Snapshot, ref object.Ref, node, class string) ([]obj
 	if x.Moving() {
 		return nil, object.AlreadyMoving(x)
 	}
+	newClass := class != "" && class != object.ClassName(x.Spec.Class)
+	if !newClass && !x.Destroyed() && (node == "" && class != "" || node != "" && node == x.OnDisk()) {
+		return nil, nil
+	}
 	if why := v.Immovable(x); why != "" {
 		return refuse(object.CodeInvalid, "", "cannot move: %s", why)
 	}
@@ -38,12 +43,9 @@ func MovesOfVolume(v *state.Snapshot, ref object.Ref, node, class string) ([]obj
 	if !ok {
 		return refuse(object.CodeNotFound, "Declare a volume_class block and apply it first.", "cannot move to the class %q, which does not exist", cmp.Or(class, x.Spec.Class))
 	}
-	newClass := class != "" && class != object.ClassName(x.Spec.Class)
 	switch {
 	case !newClass && x.OnDisk() == "":
 		return refuse(object.CodeInvalid, "To move it to other storage, use --class.", "is on network storage, which every node reaches")
-	case !newClass && (node == x.Spec.Node || node == "" && class != ""):
-		return refuse(object.CodeInvalid, "", "is on %s and has the class %s already", x.Spec.Node, object.ClassName(x.Spec.Class))
 	case spec.Everywhere() && node != "":
 		return refuse(object.CodeInvalid, "Leave --to out.", "cannot move to a node, because the class %s is network storage", cmp.Or(class, x.Spec.Class))
 	}
@@ -63,6 +65,15 @@ func MovesOfVolume(v *state.Snapshot, ref object.Ref, node, class string) ([]obj
 	classes := map[string]string{}
 	if newClass {
 		classes[x.Name] = class
+	}
+	if node == "" && x.OnDisk() == "" { // its pods stay where they run, if that node fits
+		pods := v.PodsUsing(group)
+		runsPod := func(n string) bool {
+			return slices.ContainsFunc(pods, func(p *object.Pod) bool { return p.Spec.Node == n })
+		}
+		if moves, e := (targets{v, scheduler.NewMover(v)}).choose(group, classes, runsPod); e == nil {
+			return moves, nil
+		}
 	}
 	t := targets{v, scheduler.NewMover(v)}
 	moves, e := t.choose(group, classes, func(n string) bool { return n == node || node == "" && n != x.OnDisk() })

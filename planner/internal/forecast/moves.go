@@ -116,7 +116,7 @@ func addMoves(before, after *state.Snapshot, o *object.Operation, f *object.Fore
 			continue
 		}
 		m := x.Spec.Move
-		out := object.MoveForecast{Volume: x.Ref(), From: m.From.Node, To: m.To.OnDisk(), Size: was.Status.Data.Total(), Copy: object.Duration(copyTime(was)), Pause: m.Pause}
+		out := object.MoveForecast{Volume: x.Ref(), From: m.From.OnDisk(), To: m.To.OnDisk(), Size: was.Status.Data.Total(), Copy: object.Duration(copyTime(was)), Pause: m.Pause}
 		if class := object.ClassName(m.To.Class); class != object.ClassName(m.From.Class) {
 			out.Class = class
 		}

@@ -32,6 +32,9 @@ func destinationOf(plan *object.Plan) destination {
 		for _, r := range plan.Operation.On {
 			namespaces[r.Namespace] = true
 		}
+		for i := range plan.Operation.Moves {
+			namespaces[plan.Operation.Moves[i].Volume.Namespace] = true
+		}
 		for i := range plan.Forecast.Steps {
 			namespaces[plan.Forecast.Steps[i].Workload.Namespace] = true
 		}

@@ -48,6 +48,10 @@ func (p *printer) moves(plan *object.Plan) {
 // outcome prints the result of an operation.
 func (p *printer) outcome(plan *object.Plan) {
 	o, f := plan.Operation, &plan.Forecast
+	if o.Idle() && o.Name == object.OperationMove {
+		p.inPlace(o)
+		return
+	}
 	if o.Idle() {
 		p.Line()
 		p.Line(p.Paint(display.Bold, "Nothing to move."), " No node is more than 5 points above the mean of all, in cpu, memory or pods, or no pod may be moved that would make it better.")

@@ -100,7 +100,7 @@ func NewPage(plan *object.Plan, saved string) *Page {
 // planTitle returns the title of a plan.
 func planTitle(plan *object.Plan) string {
 	switch {
-	case plan.Operation != nil && plan.Operation.Idle():
+	case plan.Operation != nil && len(plan.Operation.On) == 0 && plan.Operation.Idle():
 		return "Rebalance"
 	case plan.Operation != nil:
 		return brief(phrase.OperationTitle(plan.Operation), mostName)
