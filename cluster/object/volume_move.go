@@ -58,7 +58,7 @@ type VolumeMove struct {
 
 	Phase MovePhase `json:"phase"`
 	Since time.Time `json:"since"` // of Phase
-	// Message says what the move waits for, or why it has failed.
+	// Message says what the move waits for or why it has failed, and which data it has left behind.
 	Message string `json:"message,omitempty"`
 	// Address is that of the API of the node that has the old data.
 	Address string `json:"address,omitempty"`

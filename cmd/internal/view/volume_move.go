@@ -13,10 +13,14 @@ func MoveState(x *object.PersistentVolume) string {
 	m := x.Spec.Move
 	switch m.Phase {
 	case object.MoveDone:
+		text := "moved to " + m.Destination()
 		if m.Pause > 0 {
-			return "moved to " + m.Destination() + ", with a pause of " + phrase.Duration(m.Pause.D())
+			text += ", with a pause of " + phrase.Duration(m.Pause.D())
 		}
-		return "moved to " + m.Destination()
+		if m.Message != "" {
+			text += "; " + m.Message
+		}
+		return text
 	case object.MoveFailed:
 		return "not moved to " + m.Destination() + ", and its data stays on " + m.From.Node + ": " + m.Message
 	case object.MoveReturning:

@@ -394,7 +394,9 @@ func (m *mover) fail(why string) {
 	m.write(func(x *object.PersistentVolume) {
 		move := x.Spec.Move
 		if was != object.MoveQueued {
-			m.leave(x, move.To, was == object.MoveReturning && (x.Spec.Shared || x.Spec.Writer != move.Writer))
+			if kept := m.leave(x, move.To, was == object.MoveReturning && (x.Spec.Shared || x.Spec.Writer != move.Writer)); kept != "" {
+				move.Message += "; the copy " + kept
+			}
 		}
 		if was == object.MoveReturning {
 			relocate(x, &move.From)
@@ -407,7 +409,7 @@ func (m *mover) fail(why string) {
 		if move.Cancel {
 			level, reason = reconcile.LevelInfo, "move_cancelled"
 		}
-		m.RecordEvent(x.Ref(), level, reason, "was not moved to %s, and keeps its data on %s: %s", move.Destination(), move.From.Node, why)
+		m.RecordEvent(x.Ref(), level, reason, "was not moved to %s, and keeps its data on %s: %s", move.Destination(), move.From.Node, move.Message)
 	})
 }
 
@@ -417,7 +419,11 @@ func (m *mover) complete(keep bool) {
 	m.enter(object.MoveDone)
 	m.write(func(x *object.PersistentVolume) {
 		from := x.Spec.Move.From
-		m.leave(x, from, keep)
+		text := "has moved from " + from.Node + " to " + x.Spec.Move.Destination()
+		if kept := m.leave(x, from, keep); kept != "" {
+			x.Spec.Move.Message = "the old data " + kept + ", because the move could not confirm that all pods work on the copy"
+			text += "; " + x.Spec.Move.Message
+		}
 		if class := object.ClassName(from.Class); class != object.ClassName(x.Spec.Class) {
 			x.Spec.LeftClass = class
 			adoptClass(m.Work, x)
@@ -425,7 +431,7 @@ func (m *mover) complete(keep bool) {
 		if from.Source.Imported {
 			x.Spec.LeftDirectory = from.Node + ":" + from.Source.Path
 		}
-		m.RecordEvent(x.Ref(), reconcile.LevelInfo, "moved", "has moved from %s to %s", from.Node, x.Spec.Move.Destination())
+		m.RecordEvent(x.Ref(), reconcile.LevelInfo, "moved", "%s", text)
 	})
 }
 
@@ -445,18 +451,24 @@ func adoptClass(w *reconcile.Work, x *object.PersistentVolume) {
 	}
 }
 
-// leave hands a copy that is not needed any more to the mechanism that deletes destroyed volumes.
-func (m *mover) leave(x *object.PersistentVolume, at object.VolumeLocation, keep bool) {
+// leave hands a copy that is not needed any more to the mechanism that deletes destroyed volumes. If the copy
+// is kept for some time, it returns the end of a sentence that says so.
+func (m *mover) leave(x *object.PersistentVolume, at object.VolumeLocation, keep bool) (kept string) {
 	if at.OnDisk() != "" && m.node(at.Node) == nil {
-		return
+		return ""
 	}
 	until := m.Now
 	if keep {
 		until = until.Add(class(m.State, at.Class).Retain.D())
 	}
-	if left := object.NewLeftover(x.Ref(), at, x.Spec.Size, m.Now, until); !m.Exists(left.Ref()) {
+	left := object.NewLeftover(x.Ref(), at, x.Spec.Size, m.Now, until)
+	if !m.Exists(left.Ref()) {
 		m.Changes.Create(left)
 	}
+	if !until.After(m.Now) {
+		return ""
+	}
+	return fmt.Sprintf("is kept as %s until %s", left.Name, until.UTC().Format("2006-01-02 15:04 MST"))
 }
 
 func (m *mover) enter(phase object.MovePhase) {
