@@ -39,11 +39,18 @@ func (r *reconciler) unreachable(x *object.PersistentVolume) string {
 
 // obstacleOf returns what keeps a volume from being saved consistently now, or its writer from being stopped.
 func (r *reconciler) obstacleOf(x *object.PersistentVolume) obstacle {
+	if x.Moving() && x.Spec.Move.Message != "" { // that may take days
+		return obstacle{why: "its move " + x.Spec.Move.Message, patience: healthWait}
+	}
 	if x.Busy() {
 		return obstacle{why: "its node is doing other work on its data", patience: longestWait}
 	}
 	if r.State.HasSecondName(x) {
-		return obstacle{why: "a rollout that gives its data another name has not ended", patience: longestWait}
+		o := obstacle{why: "a rollout that gives its data another name has not ended", patience: longestWait}
+		if rev, ok := r.State.NewestRevision(x.Spec.Stack); ok && (rev.Status.Phase == object.RevisionPaused || rev.Status.Phase.Final()) {
+			o.patience = healthWait // it waits for a person
+		}
+		return o
 	}
 	if r.hasOnlyRuns(x) {
 		return r.obstacleOfRuns(x)
