@@ -211,13 +211,11 @@ func (a *reconciler) restartHealth(x object.AwaitedRestart) gate {
 	return g
 }
 
-// lacksRenamed reports whether a workload reads something by a name that its own revision has changed, one wave
-// before the workload.
+// lacksRenamed reports whether a workload that waits for its wave reads something by a name that has been changed
+// meanwhile, by its own revision or by another one of the same restore.
 func (a *reconciler) lacksRenamed(w object.Workload) bool {
-	own, ok := a.State.NewestRevision(w.Head().Stack)
-	reads := w.Template().ReadRefs(w.Head().Namespace)
-	return ok && WaitsForWave(a.State, w) && slices.ContainsFunc(own.Spec.Changes, func(c object.RevisionChange) bool {
-		return slices.Contains(reads, c.From) && !a.Exists(c.From)
+	return WaitsForWave(a.State, w) && slices.ContainsFunc(w.Template().ReadRefs(w.Head().Namespace), func(read object.Ref) bool {
+		return !a.Exists(read) && a.newNameOf(read) != read
 	})
 }
 
