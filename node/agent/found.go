@@ -1,32 +1,65 @@
 package agent
 
-import "github.com/berthdev/berth/cluster/object"
+import (
+	"context"
+
+	"github.com/berthdev/berth/cluster/object"
+)
 
 // finder is a Storage that can list the data that it has.
 type finder interface {
 	Found(classes []*object.VolumeClass) []object.FoundVolume
+	Exists(ctx context.Context, v *object.VolumeSource) (bool, error)
+	CheckCurrent(v *object.VolumeSource) error
 }
 
 // reportFound reports data for which the masters have given this node no volume, such as that of volumes
 // which are newer than a restored snapshot of the cluster. They ignore what they know by now.
-func (k *volumes) reportFound(classes []*object.VolumeClass) {
+func (k *volumes) reportFound(ctx context.Context, classes []*object.VolumeClass) {
 	storage, ok := k.a.cfg.Storage.(finder)
 	if !ok || !k.a.reports.knows(object.FoundVolumesSince) {
 		return
 	}
 	known := map[string]bool{}
 	k.mu.Lock()
+	defer k.mu.Unlock()
 	for _, v := range k.all {
 		known[v.object.Spec.Source.ID] = true
 	}
-	k.mu.Unlock()
-	var unknown []object.FoundVolume
-	for _, x := range storage.Found(classes) {
-		if !known[x.Source.ID] {
-			unknown = append(unknown, x)
-		}
+	if k.scanning {
+		k.scanDue = true
+		return
 	}
-	k.a.reports.putFound(unknown)
+	k.scanning = true
+	k.work.Go(func() { // network storage may be slow to answer
+		var unknown []object.FoundVolume
+		for _, x := range storage.Found(classes) {
+			if known[x.Source.ID] {
+				continue
+			}
+			if there, err := storage.Exists(ctx, &x.Source); err != nil {
+				k.a.log.Debug("cannot look for a volume's data", "id", x.Source.ID, "error", err)
+			} else if there {
+				unknown = append(unknown, x)
+			}
+		}
+		k.a.reports.putFound(unknown)
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		if k.scanning = false; k.scanDue {
+			k.kick()
+		}
+	})
+}
+
+// checkCurrent returns an error if the node refuses to give a volume to pods because of a move that the
+// masters do not know.
+func (k *volumes) checkCurrent(x *object.PersistentVolume) error {
+	storage, ok := k.a.cfg.Storage.(finder)
+	if !ok || x.Moving() || x.Destroyed() || x.Unclaimed() {
+		return nil
+	}
+	return storage.CheckCurrent(&x.Spec.Source)
 }
 
 // rescan makes the node look for unknown data at once, because the masters may have lost volumes.

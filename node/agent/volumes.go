@@ -42,6 +42,8 @@ type volumes struct {
 	scanDue bool          // see rescan
 	wake    chan struct{} // has an element if there is something to do
 	work    sync.WaitGroup
+
+	scanning bool // reportFound is looking for data; guarded by mu
 }
 
 // volumeState is what the node knows about a volume; guarded by volumes.mu.
@@ -217,7 +219,7 @@ func (k *volumes) run(ctx context.Context) {
 		if now := k.classesNow(); due || object.Digest(now) != classes || time.Since(room) >= roomPeriod {
 			room, classes = time.Now(), object.Digest(now)
 			k.measureRoom(now)
-			k.reportFound(now)
+			k.reportFound(ctx, now)
 		}
 		t := time.NewTimer(max(time.Until(next), 10*time.Millisecond))
 		select {
@@ -313,6 +315,8 @@ func (k *volumes) measure(ctx context.Context, v *volumeState, x *object.Persist
 	data.Trouble = ""
 	if t := v.object.Spec.Task; t != nil && (t.ID == before.Done || v.object.Refilling()) && strings.HasPrefix(before.Trouble, failed(t)) {
 		data.Trouble = before.Trouble // keep the message about the task that failed
+	} else if outdated := k.checkCurrent(v.object); outdated != nil {
+		data.Trouble = outdated.Error()
 	} else if err != nil {
 		data.Trouble = err.Error()
 	} else if v.stuck != "" {

@@ -1,7 +1,9 @@
 package storage
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -39,6 +41,51 @@ func (s *Storage) Found(classes []*object.VolumeClass) []object.FoundVolume {
 	return slices.SortedFunc(maps.Values(found), func(a, b object.FoundVolume) int { return strings.Compare(a.Source.ID, b.Source.ID) })
 }
 
+// Exists reports whether data that Found has returned is still there. A mark says only that this node has
+// used data on network storage, which another node may have moved or purged since.
+func (s *Storage) Exists(ctx context.Context, v *object.VolumeSource) (bool, error) {
+	if !v.Remote {
+		return true, nil
+	}
+	if err := check(v); err != nil {
+		return false, err
+	}
+	return runApart(ctx, s, v, func(ctx context.Context, _ stepFunc) (bool, error) {
+		d, ok := s.driver(v).(nfs)
+		if !ok { // the mark stays, because the storage may only be unmounted
+			p, _ := s.driver(v).attached(v)
+			return exists(p.data)
+		}
+		user := s.worker()
+		s.use(user, v)
+		h, err := s.beginBusy(ctx, v, true)
+		if err != nil {
+			return false, errors.Join(err, s.Release(user))
+		}
+		there, err := s.existsOnExport(ctx, d, v)
+		return there, errors.Join(err, s.endBusy(h), s.Release(user))
+	})
+}
+
+// existsOnExport mounts an export and looks for a volume. It removes the marks of one that was purged, so
+// that the export is not mounted for it again.
+func (s *Storage) existsOnExport(ctx context.Context, d nfs, v *object.VolumeSource) (bool, error) {
+	p, err := d.place(v)
+	if err == nil {
+		err = d.mount(ctx, v.NFS, d.point(v))
+	}
+	if err != nil {
+		return false, err
+	}
+	if there, err := exists(p.data); there || err != nil {
+		return there, err
+	}
+	if restoring, err := exists(p.snapshots); restoring || err != nil {
+		return false, err
+	}
+	return false, errors.Join(s.removeMark(knownDirectory, v), s.removeMark(partialDirectory, v))
+}
+
 // marked returns the sources in a directory of marks, except those of imported directories.
 func (s *Storage) marked(directory string) (out []object.VolumeSource) {
 	marks, _ := os.ReadDir(filepath.Join(s.own, directory)) // there is none before the first volume
@@ -66,4 +113,13 @@ func addDirectory(found map[string]object.FoundVolume, dir, path string) {
 		}
 		found[id] = x
 	}
+}
+
+// CheckCurrent returns the error that a pod would get because a move has not completed the data, or has
+// taken it elsewhere.
+func (s *Storage) CheckCurrent(v *object.VolumeSource) error {
+	if err := check(v); err != nil {
+		return err
+	}
+	return s.checkCurrent(v)
 }

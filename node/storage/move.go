@@ -117,8 +117,11 @@ func (s *Storage) checkCurrent(v *object.VolumeSource) error {
 	if handed, err := object.ParseVolumeSource(string(text)); err == nil && v.Epoch > handed.Epoch {
 		return nil
 	}
-	return fmt.Errorf("a move has taken its data to another place, so the copy on this node may be outdated; berth volume list shows data that other nodes have found. "+
-		"Restore that into this volume, or delete %s on this node to use the old copy", path)
+	const moved = "a move has taken its data to another place; berth volume list shows that data as found, and berth why volume/NAME shows how to restore it"
+	if !s.seenBefore(v) { // the old copy was purged
+		return errors.New(moved)
+	}
+	return fmt.Errorf("%s. To use the outdated copy on this node instead, delete %s", moved, path)
 }
 
 // whileAnswering calls f, which runs a program on a directory. A long transfer is no sign that network storage hangs.

@@ -277,6 +277,7 @@ func TestOldCopyIsNotServed(t *testing.T) {
 	s := reopen(t, m.fromDir)
 	_, err := s.Attach(t.Context(), "p", m.old)
 	wantError(t, err, "a move has taken its data to another place")
+	wantError(t, err, handedDirectory)
 	if _, ok := s.Attached("p", m.old); ok {
 		t.Error("a pod of the checkpoint gets the old copy")
 	}
@@ -287,6 +288,9 @@ func TestOldCopyIsNotServed(t *testing.T) {
 	m.must(s.Do(t.Context(), &m.old.Source, &object.VolumeTask{Do: object.VolumePurge}))
 	_, err = s.Attach(t.Context(), "p", m.old)
 	wantError(t, err, "a move has taken its data to another place")
+	if strings.Contains(err.Error(), handedDirectory) {
+		t.Errorf("the deleted copy is offered: %v", err)
+	}
 }
 
 func TestMoveToFullTarget(t *testing.T) {
