@@ -288,7 +288,9 @@ func (s Scrape) storage(out sink) {
 			continue
 		}
 		labels := []string{v.Namespace, v.Name, cmp.Or(v.Stack, v.Spec.Stack)}
-		out.gauge(volumeCapacity, float64(v.Spec.Size), labels...)
+		if v.HasSize() {
+			out.gauge(volumeCapacity, float64(v.Spec.Size), labels...)
+		}
 		out.gauge(volumeUsed, float64(v.Status.Data.Used), labels...)
 		out.flag(volumeProblem, v.Status.Data.Trouble != "", labels...)
 		out.timestamp(volumeMoveFailure, MoveFailure(v), labels...)

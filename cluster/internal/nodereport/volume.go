@@ -55,7 +55,7 @@ func reportVolume(t *eventRecorder, node string, r *object.VolumeReport) {
 func (t *eventRecorder) volume(before, after *object.PersistentVolume) {
 	is, size := &after.Status, after.Spec.Size
 	switch used := is.Data.Used * 100; {
-	case used < size*volumeEased:
+	case used < size*volumeEased, !after.HasSize():
 		is.Warned = 0
 	case used >= size*volumeFull && is.Warned < volumeFull:
 		is.Warned = volumeFull
@@ -131,8 +131,9 @@ func reportFound(t *eventRecorder, node string, found []object.FoundVolume) {
 		}
 		message := "data that the masters did not know was found on " + node + "; the next declaration of this name gets it"
 		if taken[ref] {
-			message = ageOf(t.v, ref, &f.Source) + " data of " + ref.Address() + " was found on " + node + "; to use it, take a snapshot of it to a file and restore that"
-			ref.Name = object.MemberVolume(ref.Name, "found-"+object.Digest(f.Source.ID)[:6])
+			of := ref
+			ref.Name = object.MemberVolume(of.Name, "found-"+object.Digest(f.Source.ID)[:6])
+			message = ageOf(t.v, of, &f.Source) + " data of " + of.Address() + " was found on " + node + "; to use it, run: " + object.UseCopy(ref, of.Name)
 		}
 		if taken[ref] {
 			continue

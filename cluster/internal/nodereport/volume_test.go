@@ -95,3 +95,13 @@ func TestNodeReportsUnknownData(t *testing.T) {
 		}
 	}
 }
+
+func TestFoundDataIsNeverFull(t *testing.T) {
+	x := volumeOn("n1", "db")
+	x.Spec.Size, x.Spec.Found = 1<<20, true
+	w := newCluster(t, x)
+	w.report(object.Report{Node: "n1", Volumes: []object.VolumeReport{{Ref: x.Ref(), ID: x.Spec.Source.ID, Data: object.VolumeData{Used: 1 << 30}}}})
+	if s := w.get(x.Ref()).(*object.PersistentVolume).Status; s.Data.Used != 1<<30 || s.Warned != 0 {
+		t.Errorf("the status is %+v", s)
+	}
+}

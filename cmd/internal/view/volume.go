@@ -31,7 +31,7 @@ func Volumes(w io.Writer, list []*object.PersistentVolume, pods map[object.Ref][
 		return append(rows, cells)
 	}
 	for _, x := range list {
-		rows = add(rows, x, x.Name, x.Spec.Size.Human(), volumeUsed(x), cmp.Or(x.Spec.Node, "-"), volumeOf(x), volumeUse(x, pods[x.Ref()]), phrase.Age(x.CreatedAt, now))
+		rows = add(rows, x, x.Name, volumeSize(x), volumeUsed(x), cmp.Or(x.Spec.Node, "-"), volumeOf(x), volumeUse(x, pods[x.Ref()]), phrase.Age(x.CreatedAt, now))
 		for _, y := range x.Status.Data.Snapshots {
 			snapshots = add(snapshots, x, x.Name, y.Name, y.Size.Human(), phrase.Age(y.Time, now))
 		}
@@ -48,6 +48,9 @@ func Volumes(w io.Writer, list []*object.PersistentVolume, pods map[object.Ref][
 func volumeUse(x *object.PersistentVolume, pods []*object.Pod) string {
 	if s := volumeState(x); s != "" {
 		return s
+	}
+	if of, ok := x.CopyOf(); ok && len(pods) == 0 {
+		return "found; a copy of " + of + " that no pod uses (see berth why)"
 	}
 	if x.Unclaimed() && len(pods) == 0 {
 		return "found on its node; the next declaration of its name gets it"
@@ -120,6 +123,22 @@ func refillState(x *object.PersistentVolume) string {
 	return "being restored from its backup"
 }
 
+func volumeSize(x *object.PersistentVolume) string {
+	if !x.HasSize() {
+		return "-"
+	}
+	return x.Spec.Size.Human()
+}
+
+// FoundAdvice returns the commands that use or discard found data, one per line.
+func FoundAdvice(x *object.PersistentVolume) []string {
+	use := "To use it, declare a volume with this name, and apply."
+	if of, ok := x.CopyOf(); ok {
+		use = "To replace the data of " + of + " with it: " + object.UseCopy(x.Ref(), of)
+	}
+	return []string{use, "To discard it: berth delete -n " + x.Namespace + " volume/" + x.Name}
+}
+
 func volumeUsed(x *object.PersistentVolume) string {
 	if x.Status.Data.Measured.IsZero() {
 		return "-"
@@ -147,6 +166,11 @@ func VolumeWhy(w io.Writer, x *object.PersistentVolume, pods []*object.Pod, node
 	}
 	p.Line(x.Ref().Address(), " ", place, ".")
 	p.Line("  ", volumeUse(x, pods))
+	if x.Unclaimed() && len(pods) == 0 {
+		for _, line := range FoundAdvice(x) {
+			p.Line("  ", line)
+		}
+	}
 	if t := x.Spec.Task; t != nil && t.ID != x.Status.Data.Done && !t.Granted && t.NeedsRest() {
 		for _, q := range pods {
 			if q.Spec.Node != "" && (!q.Terminal() || q.Holds()) {

@@ -154,6 +154,9 @@ func (c *VolumeRestoreCmd) Run(s *cli.Session) error {
 	}
 	names := snapshotsOf(x)
 	if c.From == "" {
+		if x.Unclaimed() {
+			return errFound(x)
+		}
 		if x.Spec.Destroyed.IsZero() {
 			e := &object.Error{Code: object.CodeInvalid, Ref: x.Ref(), Message: "was not destroyed", Hint: "To restore older data: --from FILE, or --from SNAPSHOT. It has no snapshots."}
 			if len(names) > 0 {
@@ -177,6 +180,11 @@ func (c *VolumeRestoreCmd) Run(s *cli.Session) error {
 	return t.load(x, c.From, c.AutoApprove)
 }
 
+// errFound returns the error of a command for destroyed volumes that was given found data.
+func errFound(x *object.PersistentVolume) error {
+	return &object.Error{Code: object.CodeInvalid, Ref: x.Ref(), Message: "is found data, and was not destroyed", Hint: strings.Join(view.FoundAdvice(x), "\n")}
+}
+
 // recoverVolume recovers a destroyed volume, and waits until it has its name back.
 func recoverVolume(s *cli.Session, cl *client.Client, x *object.PersistentVolume, timeout time.Duration) error {
 	if _, err := client.Update(s.Ctx, cl, x.Ref(), func(x *object.PersistentVolume) error {
@@ -189,14 +197,17 @@ func recoverVolume(s *cli.Session, cl *client.Client, x *object.PersistentVolume
 	name.Name = cmp.Or(x.Spec.Was, x.Name)
 	ctx, cancel := context.WithTimeout(s.Ctx, timeout)
 	defer cancel()
-	if _, err := cl.WaitFor(ctx, name, func(o object.Object) (bool, error) {
+	recovered, err := cl.WaitFor(ctx, name, func(o object.Object) (bool, error) {
 		v, ok := o.(*object.PersistentVolume)
 		return ok && v.Spec.Destroyed.IsZero(), nil
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	fmt.Fprintf(s.Stdout, "%s is recovered, with %s.\n", name, x.Status.Data.Used.Human())
-	if x.Spec.Stack != "" {
+	if v, ok := recovered.(*object.PersistentVolume); ok && v.Unclaimed() {
+		fmt.Fprintln(s.Stdout, strings.Join(view.FoundAdvice(v), "\n"))
+	} else if x.Spec.Stack != "" {
 		fmt.Fprintf(s.Stdout, "The stack %s uses it again when it declares a volume with this name.\n", x.Spec.Stack)
 	}
 	return nil
@@ -236,6 +247,9 @@ func (c *VolumePurgeCmd) Run(s *cli.Session) error {
 		}
 		fmt.Fprintf(s.Stdout, "The snapshot %s is deleted.\n", c.Snapshot)
 		return nil
+	}
+	if x.Unclaimed() {
+		return errFound(x)
 	}
 	if x.Spec.Destroyed.IsZero() {
 		return &object.Error{Code: object.CodeInvalid, Ref: x.Ref(), Message: "was not destroyed", Hint: "Only destroyed volumes can be purged. To destroy it, use a removed block with lifecycle { destroy = true }, or berth delete volume/" + x.Name + " if no pod uses it."}

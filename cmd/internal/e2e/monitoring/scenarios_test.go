@@ -78,6 +78,7 @@ var scenarios = []scenario{
 
 	{"volume at 90%", func(w *world) { w.volume.Status.Data.Used = 90 }, []string{"BerthVolumeAlmostFull"}, "volume.data in shop is 90 % full"},
 	{name: "volume at 89%", change: func(w *world) { w.volume.Status.Data.Used = 89 }},
+	{name: "found volume has no size", change: func(w *world) { w.volume.Status.Data.Used, w.volume.Spec.Found = 2867, true }},
 	{name: "full volume is destroyed", change: func(w *world) { w.volume.Status.Data.Used, w.volume.Spec.Destroyed = 100, w.now }},
 	{"volume has a problem", func(w *world) { w.volume.Status.Data.Trouble = "cannot mount" }, []string{"BerthVolumeProblem"}, "volume.data in shop has a problem"},
 	{"move failed 23 hours ago", func(w *world) { w.failMove(23 * time.Hour) }, []string{"BerthVolumeMoveFailed"}, "The move of volume.data in shop to n2 failed"},

@@ -22,7 +22,7 @@ func (x *cardSet) volume(v *object.PersistentVolume) {
 		return
 	case d.Trouble != "":
 		t.Title, t.Why, t.sort = called(v.Ref())+" has a problem", d.Trouble, "volumes have problems"
-	case monitor.AlmostFull(d.Used, v.Spec.Size):
+	case v.HasSize() && monitor.AlmostFull(d.Used, v.Spec.Size):
 		t.Title, t.sort = fmt.Sprintf("%s is %d %% full", called(v.Ref()), d.Used*100/v.Spec.Size), "volumes are nearly full"
 		t.Why = fmt.Sprintf("%s of %s are used. Increase its size in the configuration; no pod restarts.", d.Used.Human(), v.Spec.Size.Human())
 	case !used && !v.Status.InUse.IsZero() && v.Stack == "":
