@@ -13,6 +13,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/view"
 )
 
 // volumeTask makes the node of a volume execute a task on its data, and waits for it.
@@ -171,10 +172,16 @@ func (t *volumeTask) perform(x *object.PersistentVolume, do, snapshot string) er
 		return nil
 	}
 	fmt.Fprintf(t.out, "%s; %s starts again.\n", what, podNames(stop))
-	if err := t.awaitPods(x, do, stop); err != nil {
+	unready, err := t.awaitPods(x, do, stop)
+	if err != nil {
 		return err
 	}
-	fmt.Fprintf(t.out, "%s is ready, after %s in all.\n", podNames(stop), object.Duration(time.Since(began).Round(time.Second)))
+	for _, p := range unready {
+		fmt.Fprintf(t.out, "%s is not ready: it is %s. See: berth why -n %s %s\n", p.Name, view.PodStatus(p), p.Namespace, p.Name)
+	}
+	if len(unready) == 0 {
+		fmt.Fprintf(t.out, "%s is ready, after %s in all.\n", podNames(stop), object.Duration(time.Since(began).Round(100*time.Millisecond)))
+	}
 	return nil
 }
 
@@ -246,31 +253,58 @@ func (t *volumeTask) forget(ref object.Ref, snapshot string) error {
 	return err
 }
 
-// awaitPods waits until the workloads of the stopped pods have as many ready pods again.
-func (t *volumeTask) awaitPods(x *object.PersistentVolume, do string, stopped []*object.Pod) error {
+// awaitPods waits for the pods that replace the stopped ones, and returns those that are not ready.
+func (t *volumeTask) awaitPods(x *object.PersistentVolume, do string, stopped []*object.Pod) (unready []*object.Pod, err error) {
 	ctx, cancel := context.WithTimeout(t.s.Ctx, t.timeout)
 	defer cancel()
-	want := 0
-	for _, p := range stopped {
-		if p.Status.Ready {
-			want++
-		}
-	}
-	ready := client.Mirror{Keep: func(o object.Object) bool {
+	next := client.Mirror{Keep: func(o object.Object) bool {
 		p := o.(*object.Pod)
 		before := slices.ContainsFunc(stopped, func(q *object.Pod) bool { return q.Created == p.Created })
-		return disturbed(p, x, do) && !before && p.Status.Ready && !p.Spec.Stop
+		return disturbed(p, x, do) && !before && !p.Spec.Stop && !p.Over()
 	}}
-	err := t.cl.WatchUntil(ctx, client.WatchOptions{Kinds: []object.Kind{object.KindPod}, Namespace: x.Namespace, Rows: true}, &ready,
-		func([]object.WatchEvent) (bool, error) { return len(ready.Objects) >= want, nil })
+	err = t.cl.WatchUntil(ctx, client.WatchOptions{Kinds: []object.Kind{object.KindPod}, Namespace: x.Namespace, Rows: true}, &next,
+		func([]object.WatchEvent) (done bool, _ error) {
+			var pods []*object.Pod
+			for _, o := range next.Objects {
+				pods = append(pods, o.(*object.Pod))
+			}
+			unready, done = restarted(do, stopped, pods)
+			return done, nil
+		})
 	switch {
 	case err == nil:
-		return nil
+		return unready, nil
 	case ctx.Err() != nil && t.s.Ctx.Err() == nil:
-		return &object.Error{Code: object.CodeTimeout, Ref: x.Ref(), Message: podNames(stopped) + " is not ready yet", Hint: fmt.Sprintf("See: berth why -n %s %s", x.Namespace, stopped[0].Name)}
+		return nil, &object.Error{Code: object.CodeTimeout, Ref: x.Ref(), Message: podNames(stopped) + " is not ready yet", Hint: fmt.Sprintf("See: berth why -n %s %s", x.Namespace, stopped[0].Name)}
 	case ctx.Err() != nil:
 		fmt.Fprintf(t.s.Stderr, "\nInterrupted. The data is safe, and %s starts again.\n", podNames(stopped))
-		return cli.ExitCode(cli.ExitError)
+		return nil, cli.ExitCode(cli.ExitError)
 	}
-	return err
+	return nil, err
+}
+
+// restarted reports whether the wait for the successors of stopped pods is over, and returns those that are not
+// ready. As many must be ready as before. A restore may repair the others, so it waits until they are ready or
+// report a problem, such as another volume that has yet to be restored.
+func restarted(do string, stopped, successors []*object.Pod) (unready []*object.Pod, done bool) {
+	replaced, wanted, ready, starting := 0, 0, 0, 0
+	for _, p := range stopped {
+		if !p.Spec.Stop { // one that was stopping already may get no successor
+			replaced++
+		}
+		if p.Status.Ready {
+			wanted++
+		}
+	}
+	for _, p := range successors {
+		if p.Status.Ready {
+			ready++
+			continue
+		}
+		if unready = append(unready, p); p.Status.Reason == "" && do == object.VolumeRestore {
+			starting++
+		}
+	}
+	slices.SortFunc(unready, func(a, b *object.Pod) int { return strings.Compare(a.Name, b.Name) })
+	return unready, ready >= wanted && len(successors)-starting >= replaced
 }
