@@ -166,6 +166,9 @@ func (r refusals) exhausted(last error) error {
 		}
 		return &e
 	}
+	if answer, ok := errors.AsType[*object.Error](last); ok && answer.Code == object.CodeUnavailable && answer.Ref.Kind == object.KindPod {
+		return last // a master has answered, and the pod is what is unavailable
+	}
 	e := *object.Errorf(object.CodeOf(last), object.Ref{}, "%w", last)
 	switch {
 	case len(unfit) > 0:
