@@ -40,6 +40,8 @@ type feed struct {
 	name    string // of the cluster
 	opened  func() // called when a page starts to read: its browser knows the secret
 
+	patience time.Duration // how long a new page waits for the usage of the nodes
+
 	mu      sync.Mutex
 	client  *client.Client
 	again   context.CancelFunc // ends the watch, so that it starts again
@@ -53,6 +55,7 @@ type feed struct {
 	heard   time.Time // time of the last answer from a master
 	led     time.Time // time of the last answer that had a leader
 	usage   dashboard.Measured
+	due     time.Time                       // of the next measurement
 	uptime  *object.Uptime                  // nil if no outage is known
 	pages   int                             // open pages
 	whole   map[object.Ref]*object.Revision // with the objects before and after, which never change
@@ -60,7 +63,7 @@ type feed struct {
 }
 
 func newFeed(s *cli.Session, cl *client.Client) *feed {
-	return &feed{session: s, client: cl, name: clusterName(s), opened: func() {}, heard: time.Now(), led: time.Now(), again: func() {},
+	return &feed{session: s, client: cl, name: clusterName(s), opened: func() {}, patience: 2 * time.Second, heard: time.Now(), led: time.Now(), again: func() {},
 		changed: make(chan struct{}), whole: map[object.Ref]*object.Revision{}, missed: map[object.Ref]time.Time{}}
 }
 
@@ -234,29 +237,52 @@ func (d *feed) restart() {
 
 // measure requests the usage of the nodes while a page is open.
 func (d *feed) measure(ctx context.Context) error {
-	for pause := time.Second; ; {
-		if !wait(ctx, pause) {
+	for {
+		if !d.await(ctx, d.watched) {
 			return ctx.Err()
-		}
-		pause = time.Second
-		if !d.watched() {
-			continue
 		}
 		began := time.Now()
 		u, err := d.connection().Usage(ctx, client.ListOptions{}, false)
+		pause := max(measurePause, measureShare*time.Since(began))
 		d.update(func() {
+			d.due = time.Now().Add(pause)
 			if d.usage.Error = err; err == nil {
 				d.usage.Nodes, d.usage.Time = u.Nodes, time.Now()
 			}
 		})
-		pause = max(measurePause, measureShare*time.Since(began))
+		if !wait(ctx, pause) {
+			return ctx.Err()
+		}
 	}
 }
 
-// watched reports whether a page is open and the nodes are known.
+// await waits for a condition, which it calls with d.mu held. It returns false if ctx ends first.
+func (d *feed) await(ctx context.Context, met func() bool) bool {
+	for {
+		d.mu.Lock()
+		ok, changed := met(), d.changed
+		d.mu.Unlock()
+		if ok {
+			return true
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-changed:
+		}
+	}
+}
+
+// awaitUsage waits briefly for a current measurement. Without one, a page would omit the problems of the
+// nodes' disks.
+func (d *feed) awaitUsage(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, d.patience)
+	defer cancel()
+	d.await(ctx, func() bool { return d.fault != nil || time.Now().Before(d.due) })
+}
+
+// watched reports whether a page is open and the nodes are known; d.mu is held.
 func (d *feed) watched() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	return d.pages > 0 && d.synced && d.fault == nil
 }
 
@@ -292,6 +318,7 @@ func (d *feed) Cards(ctx context.Context, selected dashboard.Selection, each fun
 	d.opened()
 	d.open(1)
 	defer d.open(-1)
+	d.awaitUsage(ctx)
 	for {
 		now, changed := d.now()
 		if now != nil {
@@ -314,9 +341,7 @@ func (d *feed) Cards(ctx context.Context, selected dashboard.Selection, each fun
 
 // open adds n to the number of open pages.
 func (d *feed) open(n int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.pages += n
+	d.update(func() { d.pages += n })
 }
 
 // now returns the data to show, and a channel that is closed at the next change. It returns nil

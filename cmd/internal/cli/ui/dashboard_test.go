@@ -204,3 +204,19 @@ func serialOf(t *testing.T, file string) string {
 	}
 	return pki.Serial(leaf)
 }
+
+// The problems of the nodes' disks come from their measurements.
+func TestNewPageHasTheUsageOfNodes(t *testing.T) {
+	d, _, _ := openDashboard(t, clustertest.Start(t, clustertest.Options{Masters: 1, Nodes: 1}))
+	d.patience = time.Minute
+	shown := errors.New("shown")
+	err := d.Cards(t.Context(), dashboard.Selection{}, func(map[string]any) error {
+		if now, _ := d.now(); len(now.Usage.Nodes) != 1 {
+			t.Errorf("the first cards are based on %+v", now.Usage)
+		}
+		return shown
+	})
+	if !errors.Is(err, shown) {
+		t.Fatal(err)
+	}
+}
