@@ -18,7 +18,7 @@ func Resumed(o Object, now time.Time) Object {
 			after.Spec.Move, after.Status.Copy = nil, nil
 		}
 		if !x.Spec.Until.IsZero() {
-			after.Spec.Until = now.UTC().Add(x.Spec.Until.Sub(x.Spec.Destroyed))
+			after.Spec.Destroyed, after.Spec.Until = now.UTC(), now.UTC().Add(x.Spec.Until.Sub(x.Spec.Destroyed))
 		}
 		return after
 	case *Node:

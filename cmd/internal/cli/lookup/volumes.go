@@ -71,7 +71,7 @@ func FindVolume(s *cli.Session, cl *client.Client, a VolumeArg) (*object.Persist
 	if len(former) > 1 {
 		var all []string
 		for _, x := range former {
-			all = append(all, fmt.Sprintf("%s, destroyed %s", x.Name, x.Spec.Destroyed.UTC().Format(time.RFC3339)))
+			all = append(all, fmt.Sprintf("%s, destroyed %s", x.Name, x.CreatedAt.UTC().Format(time.RFC3339))) // it got this name then
 		}
 		e.Message, e.Hint = fmt.Sprintf("was the name of %d destroyed volumes", len(former)), "Choose one: "+strings.Join(all, "; ")
 	}
