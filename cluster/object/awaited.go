@@ -19,9 +19,15 @@ func AwaitedNode(pods []string, node string, data bool) string {
 		verb, begin, it = " wait for ", " then begin elsewhere", "them"
 	}
 	who := strings.Join(pods, ", ")
-	text := who + verb + node + ", which does not answer and may still run " + it + ". If " + node + " is off for good: " + GiveUpNode(node, data) + "; " + who + begin
+	text := who + verb + node + ", which does not answer and may still run " + it + ". If " + node + " is running, see berth describe node/" + node + ". If " + node + " is off for good: " + GiveUpNode(node, data) + "; " + who + begin
 	if data {
 		text += " from a backup, or with an empty volume if there is none"
 	}
 	return text
+}
+
+// RejoinNode returns the remedy for a node whose certificate the masters no longer accept.
+func RejoinNode(node string) string {
+	return "join it again with a new token (berth token create --role node --name " + node + "): pass the token to berth cluster join, " +
+		"or as --join-token if you start the agent yourself; in a development cluster, run berth dev up"
 }

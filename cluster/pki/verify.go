@@ -68,7 +68,7 @@ func retiredProblem(leaf *x509.Certificate) *Problem {
 	case roleOf(leaf) == RoleMaster:
 		p.Hint = "that master has missed a rotation: if it is a member, copy pki/ca.key from another master and restart it"
 	case roleOf(leaf) == RoleNode:
-		p.Hint = "delete pki/tls.pem in the node's data directory, and join with a new token: berth token create --role node --name " + leaf.Subject.CommonName
+		p.Hint = "join it again with a new token (berth token create --role node --name " + leaf.Subject.CommonName + ")"
 	case byProvider(leaf):
 		p.Hint = "log in again with berth login --oidc"
 	default:

@@ -375,7 +375,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 	if r.silence == nil && ctx.Err() == nil {
 		r.log.Warn("cannot report to the masters; pods keep running", "error", err)
 		if object.IsCode(err, object.CodeForbidden) || object.IsCode(err, object.CodeUnauthorized) {
-			r.log.Warn("if this node was removed or its certificate has expired, join it again: create a token with berth token create --role node --name " + r.node + ", and run berth cluster join with it, or restart the node with it as --join-token")
+			r.log.Warn("if this node was removed, or its certificate has expired or is of a retired CA, " + object.RejoinNode(r.node))
 		}
 	}
 	r.silence = err

@@ -134,7 +134,11 @@ func (u *devUp) masters(ctx context.Context) error {
 func (u *devUp) nodes(ctx context.Context) error {
 	hosts := u.of(dev.RoleNode)
 	for _, h := range hosts {
-		if err := u.start(ctx, h); err != nil {
+		start := u.start
+		if u.refused(ctx, h) {
+			start = u.rejoin
+		}
+		if err := start(ctx, h); err != nil {
 			return err
 		}
 	}
@@ -165,6 +169,34 @@ func (u *devUp) nodes(ctx context.Context) error {
 		fmt.Fprintf(u.s.Stdout, "  node   %s  %s  (%d of %d)\n", h.Name, where, i+1, len(hosts))
 	}
 	return nil
+}
+
+// refused reports whether the masters no longer accept the certificate of a node that is still a member.
+func (u *devUp) refused(ctx context.Context, h *dev.Host) bool {
+	node := noded.Config{Name: h.Name, Data: u.cluster.DataDir(h), Join: strings.Split(u.addresses(), ",")}
+	if h.Stopped || !u.joined(h) || !node.Refused(ctx) {
+		return false
+	}
+	_, err := u.client.Get(ctx, object.Ref{Kind: object.KindNode, Name: h.Name})
+	return err == nil
+}
+
+// rejoin restarts a node with a new token. It keeps its data.
+func (u *devUp) rejoin(ctx context.Context, h *dev.Host) error {
+	fmt.Fprintf(u.s.Stdout, "  node   %s  joins again, because its certificate is no longer accepted\n", h.Name)
+	if h.Process.Alive() {
+		if err := u.cluster.Stop(ctx, h, noded.Sweep); err != nil {
+			return err
+		}
+		h.Stopped = false
+		if err := connectHosts(ctx, u.cluster); err != nil {
+			return err
+		}
+	}
+	if err := u.launch(ctx, h, true); err != nil {
+		return err
+	}
+	return u.cluster.Routes()
 }
 
 // await polls a condition until it is met, the host's process has ended, or ctx ends.
@@ -212,12 +244,17 @@ func (u *devUp) start(ctx context.Context, h *dev.Host) error {
 	if h.Stopped || h.Process.Alive() {
 		return nil
 	}
+	return u.launch(ctx, h, u.client != nil && !u.joined(h))
+}
+
+// launch starts the process of a host that is not running.
+func (u *devUp) launch(ctx context.Context, h *dev.Host, withToken bool) error {
 	exe, err := os.Executable()
 	if err != nil {
 		return err
 	}
 	argv, env := append([]string{exe}, u.arguments(h)...), []string(nil)
-	if u.client != nil && !u.joined(h) {
+	if withToken {
 		r := object.TokenRequest{Role: object.Role(h.Role), Name: h.Name, Uses: 1, TTL: object.Duration(10 * time.Minute), Comment: "berth dev up"}
 		if h.Role == dev.RoleNode {
 			r.Labels = map[string]string{object.LabelIngress: "true"}

@@ -64,6 +64,12 @@ func (c *Config) checkCertificate(ctx context.Context) (accepted bool, problem e
 	return err == nil, nil
 }
 
+// Refused reports whether the node needs a new token, because its certificate has expired or is of a retired CA.
+func (c *Config) Refused(ctx context.Context) bool {
+	_, problem := c.checkCertificate(ctx)
+	return object.IsCode(problem, object.CodeUnauthorized)
+}
+
 // checkCluster returns an error if the token would take the node with its data to another cluster.
 func (c *Config) checkCluster(ctx context.Context) error {
 	token, err := pki.ParseToken(c.JoinToken)

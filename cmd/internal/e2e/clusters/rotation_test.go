@@ -106,13 +106,9 @@ config_map "ledger" { data = { n = nonsensitive(var.n) } }
 
 	c.run(c.dev("start", "n3")...) // whether it fails depends on how soon the agent is refused
 	c.eventually("the node reports the remedy", func() (string, bool) {
-		lines := c.grep("join with a new token")
+		lines := c.grep("join it again with a new token")
 		return lines, strings.Contains(lines, "n3.log")
 	})
-	c.must(0, c.dev("stop", "n3", "--kill")...)
-	if err := os.Remove(filepath.Join(c.dir, "n3", "pki", "tls.pem")); err != nil {
-		t.Fatal(err)
-	}
 	c.must(0, c.dev("up", "--masters", "3", "--nodes", "3")...)
 	awaitNode(object.NodeReady)
 }

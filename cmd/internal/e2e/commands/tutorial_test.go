@@ -143,6 +143,9 @@ deployment "web" {
 		{0, "berth node drain n1", ""},
 		{0, "berth dev stop n2 --kill", "n2 has lost power."},
 		{0, `until [ "$(berth get pods | grep -c '^web.* 1/1 .* n3 ')" = 3 ]; do [ $((tries += 1)) -lt 2000 ] || exit 1; done`, ""},
+		{0, "berth cert rotate-ca --force --auto-approve && berth dev start n2", ""},
+		{0, `until berth describe node/n2 | grep -q 'has missed a rotation'; do [ $((again += 1)) -lt 500 ] || exit 1; done`, ""},
+		{0, "berth dev up", "node n2 joins again, because its certificate is no longer accepted"},
 		{0, "berth dev stop m1 && berth dev up && berth wait node/n2 && berth plan --detailed-exitcode", "No changes.…"},
 		{0, "berth dev down && ! pgrep -f \"[d]ata $BERTH_DEV_DIR\" && ! ls $BERTH_DEV_DIR $HOME/.berth/config", "The cluster is deleted."},
 	} {

@@ -1,0 +1,83 @@
+package clusters
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+const twoVolumes = `
+stateful_set "db" {
+  pod {
+    volume "data" { size = "1Gi" }
+    volume "wal" { size = "1Gi" }
+
+    container "web" {
+      image   = "shop/web:1"
+      command = ["/web", "web"]
+
+      mount "data" { path = "/data" }
+      mount "wal" { path = "/wal" }
+    }
+  }
+}
+`
+
+// TestForgottenMoveDrill restores a state from before a move, and gets the data back as the manual says. Then
+// the node with the data misses a rotation of the CA, and joins again.
+func TestForgottenMoveDrill(t *testing.T) {
+	if os.Getenv("DRILLS") == "" {
+		t.Skip("make drills runs it")
+	}
+	c := startReal(t, "bfo", "10.233.41.0/24", "10.190.0.0/16", "--services", "10.191.0.0/16", "--masters", "1", "--nodes", "2", "--node-timeout", "8s")
+	c.image("1", "")
+	in := func(name string) string { return filepath.Join(filepath.Dir(c.dir), name) }
+	shows := func(text string, args ...string) {
+		t.Helper()
+		c.eventually(strings.Join(args, " ")+" shows "+text, func() (string, bool) {
+			out := c.run(args...)
+			return out.stdout + out.stderr, strings.Contains(out.stdout+out.stderr, text)
+		})
+	}
+	writeFile(t, in("stack/main.hcl"), twoVolumes)
+	c.must(0, "-C", in("stack"), "apply", "--auto-approve")
+	home := c.home("db-0")
+	c.must(0, "snapshot", "save", in("before.snap"))
+	c.must(0, "volume", "move", "db-0-data", "--auto-approve")
+	writeFile(t, in("order"), "written after the move")
+	c.must(0, "cp", in("order"), "db-0:/data/order")
+	c.must(0, "snapshot", "restore", in("before.snap"), "--auto-approve")
+
+	shows(object.ReasonVolume, "get", "pods")
+	shows("a move has taken its data", "describe", "volume/db-0-data")
+	for _, step := range [][2]string{{"db-0-data", "db-0 is not ready"}, {"db-0-wal", "db-0 is ready"}} {
+		name, found := step[0], ""
+		shows("a copy of "+name, "volume", "list")
+		for _, x := range get[object.PersistentVolume](c, "volumes") {
+			if of, ok := x.CopyOf(); ok && of == name {
+				found = x.Name
+			}
+		}
+		t.Log(c.must(0, "volume", "list").stdout, c.must(1, "volume", "restore", found).stderr)
+		c.must(0, "volume", "snapshot", found, "--to", in(name+".tar"))
+		if out := c.must(0, "volume", "restore", name, "--from", in(name+".tar"), "--auto-approve").stdout; !strings.Contains(out, step[1]) {
+			t.Errorf("the restore of %s prints:\n%s", name, out)
+		}
+		c.must(0, "delete", "volume/"+found)
+	}
+
+	c.must(0, c.dev("stop", home, "--kill")...)
+	shows(string(object.NodeLost), "get", "node/"+home)
+	c.must(0, "cert", "rotate-ca", "--auto-approve", "--force")
+	c.must(0, c.dev("start", home)...)
+	shows("has missed a rotation", "describe", "node/"+home)
+	c.must(0, c.dev("up")...)
+	c.eventually("the pod runs again", func() (string, bool) {
+		out := c.run("cp", "db-0:/data/order", in("restored"))
+		text, _ := os.ReadFile(in("restored")) // it is missing until the copy succeeds
+		return out.stderr, string(text) == "written after the move"
+	})
+}
