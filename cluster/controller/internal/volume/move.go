@@ -66,7 +66,7 @@ func advanceMove(w *reconcile.Work, x *object.PersistentVolume) {
 // movingKeys returns all moving volumes for an event that may let one of them go on.
 func movingKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
 	for x := range v.MovingVolumes() {
-		if e.Ref.Kind != object.KindNode || x.Concerns(e.Ref.Name) {
+		if e.Ref.Kind != object.KindNode || x.Concerns(e.Ref.Name) || x.Spec.Shared {
 			keys = append(keys, x.Ref())
 		}
 	}
@@ -121,8 +121,25 @@ func (m *mover) obstacle() string {
 			return "the class " + to.Class + " was deleted"
 		}
 	}
+	if node := m.unknownWriter(); node != "" {
+		return "node " + node + " does not answer, and its pods may still write the shared volume"
+	}
 	if y := m.leftApart(m.move.To.OnDisk()); y != nil {
 		return fmt.Sprintf("a pod mounts it together with %s, which is on %s", y.Ref().Address(), y.OnDisk())
+	}
+	return ""
+}
+
+// unknownWriter returns a lost node if the move has a shared volume on network storage, or "". The pods of such a
+// volume are replaced without waiting for their node, so the state does not show whether it still runs one.
+func (m *mover) unknownWriter() string {
+	if !slices.ContainsFunc(m.volumes, func(x *object.PersistentVolume) bool { return x.Spec.Shared && x.Spec.Source.Remote }) {
+		return ""
+	}
+	for n := range state.All[*object.Node](m.State, object.KindNode) {
+		if n.Status.Condition == object.NodeLost {
+			return n.Name
+		}
 	}
 	return ""
 }
