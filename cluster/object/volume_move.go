@@ -89,6 +89,9 @@ func (m *VolumeMove) Halts() bool {
 	return m != nil && (m.Phase == MoveStopping || m.Phase == MoveFinishing || m.Phase == MoveReturning)
 }
 
+// EpochAfterFailure returns the epoch with which pods can use the old data although its node has handed it over.
+func (m *VolumeMove) EpochAfterFailure() int { return m.To.Source.Epoch + 1 }
+
 // Spare returns the one of the two locations that the volume does not have now.
 func (m *VolumeMove) Spare() *VolumeLocation {
 	if m.Switched() {

@@ -201,6 +201,9 @@ func (a *reconciler) carryData(x *object.PersistentVolume) *object.Error {
 	if object.ClassName(x.Spec.Class) != object.ClassName(old.Spec.Class) {
 		x.Spec.Class = old.Spec.Class
 	}
+	if m := old.Spec.Move; m.Halts() && !m.Switched() { // the move fails now, but its source may have handed the data over
+		x.Spec.Source.Epoch = m.EpochAfterFailure()
+	}
 	if old.Refilling() {
 		x.Spec.Task = old.Spec.Task
 	}

@@ -419,7 +419,7 @@ func (m *mover) fail(why string) {
 			relocate(x, &move.From)
 		}
 		if was == object.MoveReturning || was == object.MoveFinishing { // its node may have handed the data over
-			x.Spec.Source.Epoch = move.To.Source.Epoch + 1
+			x.Spec.Source.Epoch = move.EpochAfterFailure()
 		}
 		x.Status.Copy = nil
 		level, reason := reconcile.LevelWarning, "move_failed"
