@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/controller/internal/volume"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -122,8 +123,24 @@ func (r *reconciler) obstacleToStop(x *object.PersistentVolume, p *object.Pod) o
 	if rev, ok := r.State.NewestRevision(workload.Head().Stack); ok && !rev.Status.Phase.Final() {
 		return obstacle{why: "the stack " + rev.Spec.Stack + " is being applied", patience: healthWait, passable: true}
 	}
-	if healthy, _ := object.Healthy(workload); !healthy {
+	for other := range r.State.PodsOf(p.Owner) {
+		if volume.IsAboutToStop(r.State, other) {
+			return obstacle{why: "pod " + other.Name + " is being stopped for other work on a volume", patience: healthWait, passable: true}
+		}
+	}
+	if healthy, _ := object.Healthy(workload); !healthy || lacksPods(workload) {
 		return obstacle{why: workload.Ref().Address() + " is not healthy", patience: healthWait, passable: true}
 	}
 	return obstacle{}
+}
+
+// lacksPods reports whether a workload has fewer ready pods than it wants, as it does while the pod of the
+// previous volume starts again. Its rollout is healthy then.
+func lacksPods(o object.Object) bool {
+	w, ok := o.(object.Workload)
+	if !ok {
+		return false
+	}
+	want, have := w.Pods()
+	return have.Ready < want
 }

@@ -95,6 +95,8 @@ func (r *reconciler) giveTask(x *object.PersistentVolume, early *object.BackupCo
 	if early != nil {
 		b.Copy, b.Limit = *early, r.backup.Spec.MaxStop
 		run.Added += early.Added
+		// A move or another backup may have seen the same state, and be about to stop another member.
+		r.Changes.Expect = append(r.Changes.Expect, object.Expectation{Ref: object.Ref{Kind: object.KindVolume}, Version: r.State.Index()})
 	} else {
 		t.Live, b.Early = true, !x.Status.Data.Live || r.hasOnlyRuns(x)
 		if last := x.Status.Backup; last != nil && last.Store == r.backup.Spec.Store() {

@@ -82,7 +82,7 @@ func (m *mover) awaitedMember(set *object.StatefulSet) string {
 		p, ok := state.Find[*object.Pod](m.State, object.Ref{Kind: object.KindPod, Namespace: set.Namespace, Name: name})
 		switch {
 		case ok && slices.Contains(m.pods, p):
-		case ok && health.Live(p) && p.Status.Ready && !IsPausing(m.State, p):
+		case ok && health.Live(p) && p.Status.Ready && !IsAboutToStop(m.State, p):
 			ready++
 		case slices.Contains(set.Status.Away, name):
 			away++
@@ -101,5 +101,13 @@ func IsPausing(v *state.Snapshot, p *object.Pod) bool {
 	return slices.ContainsFunc(p.Spec.Volumes, func(mount object.PodVolume) bool {
 		x, ok := state.Find[*object.PersistentVolume](v, mount.Ref(p.Namespace))
 		return ok && (x.Spec.Move.Halts() || x.Spec.Move.Switched())
+	})
+}
+
+// IsAboutToStop reports whether a move or the task of a volume stops a pod, which may still be ready.
+func IsAboutToStop(v *state.Snapshot, p *object.Pod) bool {
+	return IsPausing(v, p) || slices.ContainsFunc(p.Spec.Volumes, func(mount object.PodVolume) bool {
+		x, ok := state.Find[*object.PersistentVolume](v, mount.Ref(p.Namespace))
+		return ok && x.Resting() && x.Spec.Task.Disturbs(&mount)
 	})
 }
