@@ -124,14 +124,19 @@ func (r *Request) lostNodes(v *state.Snapshot) ([]string, error) {
 }
 
 // removeNode removes a node that is gone. Its volumes are to be restored from their backups. Those without one stay
-// on the node, so that their pods wait until an administrator gives the data up.
+// on the node, so that their pods wait until an administrator gives the data up. Destroyed volumes and those of
+// daemon sets are deleted, as in any removal of a node.
 func removeNode(name string) step {
 	return func(v *state.Snapshot, c *object.Changeset) error {
 		ref := object.Ref{Kind: object.KindNode, Name: name}
 		node, _ := v.Get(ref)
 		c.Delete(node)
 		for x := range v.VolumesOf(ref) {
-			if x.OnDisk() != name || x.Destroyed() {
+			if x.OnDisk() != name {
+				continue
+			}
+			if x.GoesWithNode() {
+				c.Delete(x)
 				continue
 			}
 			next, ok := x.FromBackup(c.Time)

@@ -100,6 +100,8 @@ func (p *preview) fate(x *object.PersistentVolume) string {
 		return "stays on its network storage; " + backup
 	case survives:
 		return "stays on " + node + "; " + backup
+	case node != "" && x.GoesWithNode():
+		return "is deleted with " + node + ", because it belongs to a daemon set; " + backup
 	case b != nil && b.Store != p.from.store:
 		return "is restored from " + b.Store + " before its pods start; " + backup
 	case b != nil:

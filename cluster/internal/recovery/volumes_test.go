@@ -1,0 +1,44 @@
+package recovery
+
+import (
+	"testing"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+var noon = time.Date(2026, time.March, 1, 12, 0, 0, 0, time.UTC)
+
+// backedUpVolume returns a volume on the disk of a node.
+func backedUpVolume(name, node string) *object.PersistentVolume {
+	x := &object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: "shop", Name: name}}
+	x.Spec.Node, x.Spec.Source.ID = node, name
+	x.Status.Backup = &object.BackupCopy{ID: "saved", Volume: x.Ref()}
+	return x
+}
+
+// withoutN1 recovers a state with the nodes n1 and n2, of which n1 is lost.
+func withoutN1(t *testing.T, objects ...object.Object) *state.Snapshot {
+	t.Helper()
+	for _, name := range []string{"n1", "n2"} {
+		objects = append(objects, &object.Node{Meta: object.Meta{Kind: object.KindNode, Name: name}})
+	}
+	v, err := Prepare(state.Load(1, objects).Snapshot(), Request{Recovery: object.Recovery{Time: noon, Index: 100}, LostNodes: []string{"n1"}}, 100, noon)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return v
+}
+
+func TestVolumesThatGoWithALostNode(t *testing.T) {
+	destroyed, elsewhere, ofDaemon, used := backedUpVolume("a", "n1"), backedUpVolume("b", "n2"), backedUpVolume("c", "n1"), backedUpVolume("d", "n1")
+	destroyed.Spec.Destroyed, elsewhere.Spec.Destroyed = noon, noon
+	ofDaemon.Spec.Of = object.Ref{Kind: object.KindDaemonSet, Namespace: "shop", Name: "agent"}
+	v := withoutN1(t, destroyed, elsewhere, ofDaemon, used)
+	for x, want := range map[*object.PersistentVolume]bool{destroyed: false, elsewhere: true, ofDaemon: false, used: true} {
+		if _, kept := v.Get(x.Ref()); kept != want {
+			t.Errorf("%s is kept: %t, want %t", x.Name, kept, want)
+		}
+	}
+}
