@@ -200,7 +200,7 @@ func (s *resync) mount(row, model, p *object.Pod) (volumes []*object.PersistentV
 	}
 	for i, m := range model.Spec.Volumes {
 		x, ok := state.Find[*object.PersistentVolume](s.v, m.Ref(p.Namespace))
-		if !ok || x.Destroyed() || x.Spec.Task != nil || x.Spec.Source.ID != p.Spec.Volumes[i].Source.ID || x.OnDisk() != "" && x.OnDisk() != s.node {
+		if !ok || x.Destroyed() || x.Spec.Task != nil && !x.Refilling() || x.Spec.Source.ID != p.Spec.Volumes[i].Source.ID || x.OnDisk() != "" && x.OnDisk() != s.node {
 			return nil, false
 		}
 		m.Source, m.Shared, m.InUse = x.Spec.Source, x.Spec.Shared, !x.Status.InUse.IsZero()
