@@ -46,7 +46,7 @@ type place struct {
 type missingError struct{ path string }
 
 func (e *missingError) Error() string {
-	return fmt.Sprintf("its data is missing: %s does not exist. If its disk or network storage is not mounted, mount it; if the data is lost, restore a snapshot, or create the directory to begin with an empty volume", e.path)
+	return fmt.Sprintf("its data is missing: %s does not exist. If its disk or network storage is not mounted, mount it; if the data is lost, restore a backup with berth backup restore or a snapshot with berth volume restore, or create the directory to begin with an empty volume", e.path)
 }
 
 // begin makes sure that the data exists: if create is set, it creates an empty directory.
