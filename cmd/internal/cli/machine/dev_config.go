@@ -14,12 +14,11 @@ import (
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/dev"
 )
 
 // context returns the administrator's client context for the cluster.
 func (u *devUp) context() client.Context {
-	admin := filepath.Join(u.cluster.DataDir(u.of(dev.RoleMaster)[0]), "admin")
+	admin := filepath.Join(u.cluster.DataDir(u.leadingMaster()), "admin")
 	return client.Context{Addresses: strings.Split(u.addresses(), ","),
 		CA: filepath.Join(admin, "ca.crt"), Cert: filepath.Join(admin, "tls.pem"), Key: filepath.Join(admin, "tls.pem")}
 }
