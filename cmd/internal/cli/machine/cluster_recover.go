@@ -94,6 +94,9 @@ func (c *ClusterRecoverCmd) fetch(s *cli.Session) (from source, err error) {
 		return from, &object.Error{Code: object.CodeNotFound, Message: "there is no backup of a cluster's state at " + repository.Access.Repository,
 			Hint: "Give the location of the backup block, which contains the directories cluster and volumes. Check that it is mounted, and that the block had cluster = true."}
 	}
+	if e, ok := errors.AsType[*object.Error](err); ok && e.Reason == restic.WrongPassphrase {
+		e.Hint = "Nothing was changed. Use the value of passphrase in the backup's secret, as it was at the last successful run."
+	}
 	if err != nil {
 		return from, err
 	}
@@ -163,6 +166,9 @@ func (c *ClusterRecoverCmd) repository(s *cli.Session) (r restic.Repository, err
 	store, s3 := c.From, strings.HasPrefix(c.From, "s3:")
 	if s3 && strings.Contains(store, "@") {
 		return r, &object.Error{Code: object.CodeInvalid, Message: "--from must not contain credentials", Hint: "Pass the keys with --s3-keys-file, or in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."}
+	}
+	if lower := strings.ToLower(store); strings.HasPrefix(lower, "http://") || strings.HasPrefix(lower, "https://") {
+		return r, &object.Error{Code: object.CodeInvalid, Message: "--from is a URL without the prefix s3:", Hint: "Write the store as s3:URL/BUCKET/PREFIX, for example s3:https://s3.example/backups/production."}
 	}
 	if !s3 {
 		if store, err = filepath.Abs(store); err != nil {

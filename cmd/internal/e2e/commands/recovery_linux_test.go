@@ -301,6 +301,8 @@ backup "all" {
 	intact := s.unchanged("store")
 	s.env["BERTH_BACKUP_PASSPHRASE"], s.env["AWS_ACCESS_KEY_ID"], s.env["AWS_SECRET_ACCESS_KEY"] = "another passphrase", "id", "key"
 	s.refused("passphrase does not open", s.recovery("m1.new", 1, "--from", store)...)
+	s.refused("as it was at the last successful run", s.recovery("m1.new", 1, "--from", store)...)
+	s.refused("without the prefix s3:", from("http://"+s.api(9)+"/backups")...)
 	s.refused("cannot be reached", from("s3:http://"+s.api(9)+"/backups")...)
 	s.refused("There is no backup of a cluster's state at", from(s.path("unmounted"))...)
 	s.refused("does not identify one backup", from(store, "--backup", "x")...)
