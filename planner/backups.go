@@ -28,10 +28,23 @@ func (c *check) checkBackups(p *object.Plan) {
 		case secret != nil && (changed || rekeyed):
 			c.checkBackupSecret(b, secret.(*object.Secret), severity)
 		}
+		if changed && c.sharesStore(b) {
+			c.report(object.SeverityError, b.Ref(), "", "Store in use", "It has the same store as another backup: %s. Give each backup its own directory or prefix.", b.Spec.Store())
+		}
 		if changed && b.ClusterWide() {
 			c.warnOfPassphraseReaders(b)
 		}
 	}
+}
+
+// sharesStore reports whether another backup has the store of b after the plan.
+func (c *check) sharesStore(b *object.Backup) bool {
+	for o := range c.after.All(object.KindBackup) {
+		if o.Ref() != b.Ref() && o.(*object.Backup).Spec.Store() == b.Spec.Store() {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *check) checkBackupSecret(b *object.Backup, secret *object.Secret, severity object.Severity) {
@@ -83,8 +96,12 @@ func (m *Planner) reviewBackups(p *object.Plan) {
 		}
 		for _, entry := range b.Spec.Volumes {
 			if strings.Trim(entry, "*/") != "" && !slices.ContainsFunc(f.Backups, func(x object.BackupForecast) bool { return b.Names(entry, x.Volume) }) {
+				effect := "this entry backs up nothing yet"
+				if !strings.Contains(entry, "*") {
+					effect = "runs of the backup fail until it exists"
+				}
 				p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Address: p.Changes[i].Address, Path: "volumes", Summary: "No such volume",
-					Detail: fmt.Sprintf("No volume matches %q, so this entry backs up nothing yet. The volumes of a stateful set have names such as \"db-0-data\"; berth volume list shows them.", entry)})
+					Detail: fmt.Sprintf("No volume matches %q, so %s. The volumes of a stateful set have names such as \"db-0-data\"; berth volume list shows them.", entry, effect)})
 			}
 		}
 	}

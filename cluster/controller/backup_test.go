@@ -130,6 +130,19 @@ func TestBackupIsNotAttributedToAnotherStore(t *testing.T) {
 	w.waitForMembers(three)
 }
 
+func TestBackupFailsForANameWithoutAVolume(t *testing.T) {
+	w := backedUpSet(t, "")
+	w.put(&object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: "default", Name: "unused"}})
+	edit(w, backupRef, func(b *object.Backup) {
+		b.Spec.Volumes = []string{"db-0-dta", "default/db-1-data", "unused", "later-*"}
+	})
+	w.beginBackup()
+	w.doStep(object.BackupFinish)
+	if st := w.backup().Status; st.Run.Saved != 1 || st.Run.Failed != 1 || !st.Good.IsZero() || !strings.Contains(st.Failure, `"db-0-dta"`) {
+		t.Errorf("status: %+v, %+v", st, st.Run)
+	}
+}
+
 func TestBackupWaitsAnHourOnlyOnce(t *testing.T) {
 	w := backedUpSet(t, "")
 	for x := range state.All[*object.PersistentVolume](w.view(), object.KindVolume) {

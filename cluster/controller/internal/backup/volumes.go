@@ -29,7 +29,27 @@ func (r *reconciler) saveVolumes() {
 		}
 	}
 	r.SetReason("all volumes have had their turn")
+	r.failMissingVolumes()
 	run.Step = object.BackupFinish
+}
+
+// failMissingVolumes fails the run for each entry that names one volume, if that does not exist. Otherwise, a
+// misspelt name would go unnoticed until the backup is needed.
+func (r *reconciler) failMissingVolumes() {
+	for _, entry := range r.backup.Spec.Volumes {
+		if !strings.Contains(entry, "*") && !r.hasVolume(entry) {
+			r.status.Run.Fail(fmt.Sprintf("no volume matches %q; correct or remove this entry of volumes", entry))
+		}
+	}
+}
+
+func (r *reconciler) hasVolume(entry string) bool {
+	for x := range state.All[*object.PersistentVolume](r.State, object.KindVolume) {
+		if !x.Destroyed() && r.backup.Names(entry, x.Ref()) {
+			return true
+		}
+	}
+	return false
 }
 
 // saves reports whether the backup covers a volume, and the volume has data of its own. An empty backup of one
