@@ -146,9 +146,21 @@ func (s *Server) getBackupCopies(ctx context.Context, in *revealInput) (*answer[
 	if err != nil {
 		return nil, err
 	}
-	return newBackupCopies(slices.DeleteFunc(copies, func(c object.BackupCopy) bool {
-		return !c.Volume.IsZero() && !(b.Serves(c.Volume.Namespace) && r.May.ReadsRef(c.Volume))
-	})), nil
+	return newBackupCopies(slices.DeleteFunc(copies, func(c object.BackupCopy) bool { return !c.Volume.IsZero() && !mayList(r, b, c) })), nil
+}
+
+// mayList reports whether a caller may see the backup of a volume in the store of b.
+func mayList(r caller.Reader, b *object.Backup, c object.BackupCopy) bool {
+	return b.Serves(c.Volume.Namespace) && r.May.ReadsRef(c.Volume)
+}
+
+// errForeignStore stands in for the error of a store whose backup the caller may not read, and so cannot repair.
+func errForeignStore(b *object.Backup) error {
+	message := "the store of a backup that you may not read is failing"
+	if b.ClusterWide() {
+		message = "a backup store of the administrators cannot be read"
+	}
+	return &object.Error{Code: object.CodeInvalid, Message: message, Hint: "Ask an administrator to run the same command, which shows them the cause."}
 }
 
 func (s *Server) getVolumeCopies(ctx context.Context, in *revealInput) (*answer[backupCopies], error) {
@@ -156,6 +168,7 @@ func (s *Server) getVolumeCopies(ctx context.Context, in *revealInput) (*answer[
 	if err := r.May.Refuse(r.May.Read(ref)); err != nil {
 		return nil, err
 	}
+	x, _ := state.Find[*object.PersistentVolume](r.State, ref)
 	var (
 		listing  sync.WaitGroup
 		mu       sync.Mutex
@@ -170,10 +183,13 @@ func (s *Server) getVolumeCopies(ctx context.Context, in *revealInput) (*answer[
 			copies, err := s.copiesIn(ctx, r, b, false)
 			mu.Lock()
 			defer mu.Unlock()
+			if err != nil && !r.May.ReadsRef(b.Ref()) {
+				err = errForeignStore(b)
+			}
 			if err != nil {
 				failures = append(failures, err)
 			}
-			found = append(found, slices.DeleteFunc(copies, func(c object.BackupCopy) bool { return c.Volume != ref })...)
+			found = append(found, slices.DeleteFunc(copies, func(c object.BackupCopy) bool { return !c.IsOf(ref, x) || !mayList(r, b, c) })...)
 		})
 	}
 	listing.Wait()

@@ -25,8 +25,9 @@ func (c *Client) BackupCopies(ctx context.Context, backup object.Ref) ([]object.
 	return c.copies(ctx, backup)
 }
 
-// VolumeCopies lists the backups of a volume in all stores that serve its namespace, oldest first. The volume
-// need not exist any more. If only some stores can be read, it returns their copies together with an error.
+// VolumeCopies lists the backups of a volume in all stores that serve its namespace, oldest first, as
+// object.BackupCopy.IsOf selects them. The volume need not exist any more. If only some stores can be read, it
+// returns their copies together with an error.
 func (c *Client) VolumeCopies(ctx context.Context, volume object.Ref) ([]object.BackupCopy, error) {
 	return c.copies(ctx, volume)
 }

@@ -40,6 +40,16 @@ func (o *PersistentVolume) NewestBackup() *BackupCopy {
 	return nil
 }
 
+// IsOf reports whether a backup is of the volume with a name. If that volume exists, x is it. The backups of a
+// volume that was renamed after its newest one include those that were made under its former name.
+func (c BackupCopy) IsOf(name Ref, x *PersistentVolume) bool {
+	if c.Volume == name || x == nil {
+		return c.Volume == name
+	}
+	last := x.NewestBackup()
+	return last != nil && c.Volume == last.Volume && (c.ID == last.ID || !c.Time.After(last.Time))
+}
+
 // RefillTask returns the task that gives a volume without data that of a backup.
 func (o *PersistentVolume) RefillTask(saved BackupCopy, now time.Time) *VolumeTask {
 	return &VolumeTask{

@@ -241,7 +241,8 @@ func (x *View) Plans(p *object.Plan) {
 	}
 }
 
-var addressText = regexp.MustCompile(`\b([a-z_]+|resource\.[-a-z0-9]+)/([a-z0-9][-a-z0-9]*)/([a-z0-9][-a-z0-9.]*)\b`)
+// addressText also matches the whole location of an S3 store, so that no part of its path is taken for an address.
+var addressText = regexp.MustCompile(`\bs3:https?://\S+|\b([a-z_]+|resource\.[-a-z0-9]+)/([a-z0-9][-a-z0-9]*)/([a-z0-9][-a-z0-9.]*)\b`)
 
 // Text replaces the addresses of objects that the identity may not know of in a message. Messages
 // about objects of several namespaces write them as KIND/NAMESPACE/NAME.

@@ -45,15 +45,24 @@ func findBackup(s *cli.Session, cl *client.Client, name string, f cli.NamespaceF
 	case err != nil:
 		return nil, err
 	case len(backups) == 0:
-		return nil, &object.Error{Code: object.CodeNotFound, Message: "this namespace has no backup", Hint: "Declare a backup block, or list those of all namespaces with: berth get backups -A"}
-	case len(backups) > 1:
-		var names []string
-		for _, b := range backups {
-			names = append(names, "-n "+b.Namespace+" "+b.Name)
+		hint := "Declare a backup block. Only administrators can run a backup that covers several namespaces."
+		if others, err := client.List[*object.Backup](s.Ctx, cl, object.KindBackup, client.ListOptions{}); err == nil && len(others) > 0 {
+			hint = "Name one of another namespace: " + asArguments(others)
 		}
-		return nil, &object.Error{Code: object.CodeInvalid, Message: "there are several backups", Hint: "Name one: " + strings.Join(names, ", ")}
+		return nil, &object.Error{Code: object.CodeNotFound, Message: "this namespace has no backup", Hint: hint}
+	case len(backups) > 1:
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "there are several backups", Hint: "Name one: " + asArguments(backups)}
 	}
 	return backups[0], nil
+}
+
+// asArguments lists the arguments that select each backup.
+func asArguments(backups []*object.Backup) string {
+	var names []string
+	for _, b := range backups {
+		names = append(names, "-n "+b.Namespace+" "+b.Name)
+	}
+	return strings.Join(names, ", ")
 }
 
 // parseRef reads the name of an object that must be of a kind.

@@ -39,6 +39,8 @@ func (c *BackupListCmd) Run(s *cli.Session) error {
 		err = s.JSON(append([]object.BackupCopy{}, copies...))
 	case len(copies) > 0:
 		err = view.BackupCopies(s.Stdout, copies, time.Now(), s.Style(s.Stdout))
+	case c.Volume == "" && c.Backup == "" && c.AllNamespaces:
+		fmt.Fprintln(s.Stderr, "There are no stored backups that you can list. To search the stores of the administrators, use -n NAMESPACE --volume NAME.")
 	case c.Volume == "" && c.Backup == "":
 		fmt.Fprintln(s.Stderr, "There are no stored backups here. To search the stores of other namespaces, add -A or --volume NAME.")
 	default:
@@ -49,6 +51,7 @@ func (c *BackupListCmd) Run(s *cli.Session) error {
 
 func (c *BackupListCmd) copies(s *cli.Session, cl *client.Client) (all []object.BackupCopy, failure error) {
 	var volume object.Ref
+	var existing *object.PersistentVolume
 	if c.Volume != "" {
 		var err error
 		if volume, err = parseRef(s, c.Volume, c.NamespaceFlags, object.KindVolume); err != nil {
@@ -56,6 +59,9 @@ func (c *BackupListCmd) copies(s *cli.Session, cl *client.Client) (all []object.
 		}
 		if c.Backup == "" {
 			return cl.VolumeCopies(s.Ctx, volume)
+		}
+		if existing, err = client.Get[*object.PersistentVolume](s.Ctx, cl, volume); err != nil && !object.IsCode(err, object.CodeNotFound) {
+			return nil, err
 		}
 	}
 	backups, err := findBackups(s, cl, c.Backup, c.NamespaceFlags)
@@ -65,7 +71,7 @@ func (c *BackupListCmd) copies(s *cli.Session, cl *client.Client) (all []object.
 	for _, b := range backups {
 		copies, err := cl.BackupCopies(s.Ctx, b.Ref())
 		failure = cmp.Or(failure, err)
-		all = append(all, slices.DeleteFunc(copies, func(x object.BackupCopy) bool { return c.Volume != "" && x.Volume != volume })...)
+		all = append(all, slices.DeleteFunc(copies, func(x object.BackupCopy) bool { return c.Volume != "" && !x.IsOf(volume, existing) })...)
 	}
 	slices.SortFunc(all, func(a, b object.BackupCopy) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.ID, b.ID)) })
 	return all, failure

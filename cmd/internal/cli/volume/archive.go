@@ -108,7 +108,7 @@ func (t *volumeTask) load(x *object.PersistentVolume, file string, approved bool
 	if err := t.cl.WriteSnapshot(t.s.Ctx, x.Ref(), name, func() (io.ReadCloser, error) { return os.Open(file) }); err != nil {
 		return err
 	}
-	return errors.Join(t.perform(x, object.VolumeRestore, name), t.forget(x.Ref(), name))
+	return t.restoreTransient(x, name)
 }
 
 // describeArchive verifies an archive, and returns its size and age for the question.

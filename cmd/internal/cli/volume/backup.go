@@ -3,7 +3,6 @@ package volume
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -53,10 +52,10 @@ func (c *BackupRestoreCmd) Run(s *cli.Session) error {
 		return err
 	}
 	fmt.Fprintf(t.out, "%s downloads the backup. Pods keep running meanwhile.\n", x.Spec.Node)
-	if _, err := t.executeTask(x.Ref(), fetch); err != nil {
+	if x, err = t.executeTask(x.Ref(), fetch); err != nil {
 		return err
 	}
-	return errors.Join(t.perform(x, object.VolumeRestore, name), t.forget(x.Ref(), name))
+	return t.restoreTransient(x, name)
 }
 
 // choose returns the backup that the flags select.
@@ -71,18 +70,13 @@ func (c *BackupRestoreCmd) choose(s *cli.Session, cl *client.Client, x *object.P
 		return object.BackupCopy{}, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("--from %q is not the name of a volume", c.From), Hint: "Write VOLUME or NAMESPACE/VOLUME. To choose one of the volume's own backups, use --id."}
 	}
 	copies, err := cl.VolumeCopies(s.Ctx, of)
-	if last := x.NewestBackup(); err == nil && c.From == "" && last != nil && last.Volume != of { // the volume has been renamed since
-		var former []object.BackupCopy
-		former, err = cl.VolumeCopies(s.Ctx, last.Volume)
-		copies = append(copies, slices.DeleteFunc(former, func(y object.BackupCopy) bool { return y.Time.After(last.Time) && y.ID != last.ID })...)
-	}
 	copies = slices.DeleteFunc(copies, func(y object.BackupCopy) bool { return !strings.HasPrefix(y.ID, strings.ToLower(c.ID)) })
 	list := fmt.Sprintf("See: berth backup list -n %s --volume %s", of.Namespace, of.Name)
 	switch {
 	case err != nil && len(copies) == 0:
 		return object.BackupCopy{}, err
 	case err != nil && c.ID == "":
-		return object.BackupCopy{}, &object.Error{Code: object.CodeInvalid, Ref: of, Message: "may have a newer backup in a store that cannot be read: " + err.Error(),
+		return object.BackupCopy{}, &object.Error{Code: object.CodeInvalid, Ref: of, Message: "may have a newer backup: " + err.Error(),
 			Hint: "To restore a backup from another store, name it with --id. " + list}
 	case len(copies) == 0:
 		return object.BackupCopy{}, &object.Error{Code: object.CodeNotFound, Ref: of, Message: strings.TrimSpace("has no backup " + c.ID), Hint: list}
