@@ -45,6 +45,9 @@ func TestBackups(t *testing.T) {
 			if strings.HasSuffix(file, "_drill.txtar") && os.Getenv("DRILLS") == "" {
 				t.Skip("make drills runs it")
 			}
+			if script, _ := os.ReadFile(file); strings.Contains(string(script), "\ns3\n") {
+				restictest.RequireS3(t) // a verb cannot skip the test
+			}
 			t.Parallel()
 			w := &scriptWorld{t: t}
 			testscript.Run(t, testscript.Params{

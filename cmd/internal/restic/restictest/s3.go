@@ -35,6 +35,12 @@ func (s *S3) Authorize(a object.BackupAccess) object.BackupAccess {
 
 var listening = regexp.MustCompile(`Starting s3 server on \[?(http://\S+?)/?\]?$`)
 
+// RequireS3 skips the test if no S3 server can be started.
+func RequireS3(t testing.TB) {
+	t.Helper()
+	rclone(t)
+}
+
 // StartS3 starts a server on an address such as "127.0.0.1:0". It skips the test if rclone is not installed.
 func StartS3(t testing.TB, address string) *S3 {
 	t.Helper()
