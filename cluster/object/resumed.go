@@ -13,7 +13,10 @@ func Resumed(o Object, now time.Time) Object {
 			return o // of the latter nothing could be restored any more
 		}
 		after := x.Clone().(*PersistentVolume)
-		after.Spec.Task = nil
+		// A refill is kept, because a node skips it if it has the data. Network storage may have been filled by another node.
+		if !x.Refilling() || x.Spec.Source.Remote {
+			after.Spec.Task = nil
+		}
 		if x.Moving() { // either copy may have the newest data by now, so neither is overwritten or deleted
 			after.Spec.Move, after.Status.Copy = nil, nil
 		}

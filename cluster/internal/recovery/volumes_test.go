@@ -31,6 +31,16 @@ func withoutN1(t *testing.T, objects ...object.Object) *state.Snapshot {
 	return v
 }
 
+func TestPendingRefillIsKept(t *testing.T) {
+	for _, node := range []string{"", "n1", "n2"} {
+		x, _ := backedUpVolume("dumps", "gone").FromBackup(noon.Add(-time.Hour))
+		x.Spec.Node = node
+		if x, _ = state.Find[*object.PersistentVolume](withoutN1(t, x), x.Ref()); !x.Refilling() {
+			t.Errorf("on node %q, the volume has the task %+v", node, x.Spec.Task)
+		}
+	}
+}
+
 func TestVolumesThatGoWithALostNode(t *testing.T) {
 	destroyed, elsewhere, ofDaemon, used := backedUpVolume("a", "n1"), backedUpVolume("b", "n2"), backedUpVolume("c", "n1"), backedUpVolume("d", "n1")
 	destroyed.Spec.Destroyed, elsewhere.Spec.Destroyed = noon, noon

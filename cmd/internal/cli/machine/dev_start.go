@@ -66,7 +66,10 @@ func (u *devUp) restartStopped() {
 // masters starts the first master, then the others with a token each. They join one after the
 // other, since Raft changes its membership in single steps.
 func (u *devUp) masters(ctx context.Context) error {
-	hosts := u.of(dev.RoleMaster)
+	hosts, err := u.prepareMasters()
+	if err != nil {
+		return err
+	}
 	founder := hosts[0]
 	fresh := !u.joined(founder)
 	if err := u.start(ctx, founder); err != nil {
@@ -280,7 +283,7 @@ func (u *devUp) arguments(h *dev.Host) (argv []string) {
 	case h.Role == dev.RoleMaster:
 		argv = []string{"master", "run", "--name", h.Name, "--data", data, "--listen", h.API(), "--raft", h.Raft()}
 		add("--node-timeout", f.NodeTimeout)
-		if h != u.of(dev.RoleMaster)[0] {
+		if h != u.of(dev.RoleMaster)[0] || h != u.leadingMaster() {
 			return append(argv, "--join", u.addresses())
 		}
 		argv = append(argv, "--bootstrap", "--pods", f.Pods)

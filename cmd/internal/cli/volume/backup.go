@@ -51,7 +51,6 @@ func (c *BackupRestoreCmd) Run(s *cli.Session) error {
 	if err := t.approve(x, object.VolumeRestore, name, c.AutoApprove); err != nil {
 		return err
 	}
-	fmt.Fprintf(t.out, "%s downloads the backup. Pods keep running meanwhile.\n", x.Spec.Node)
 	if x, err = t.executeTask(x.Ref(), fetch); err != nil {
 		return err
 	}

@@ -197,7 +197,8 @@ func (t *volumeTask) executeTask(ref object.Ref, task object.VolumeTask) (*objec
 	if err != nil {
 		return nil, err
 	}
-	if task.Backup != nil {
+	if task.Do == object.VolumeFetch {
+		fmt.Fprintln(t.out, "The volume's node downloads the backup. Pods keep running meanwhile.")
 		defer t.showProgress(ref)()
 	}
 	ctx, cancel := context.WithTimeout(t.s.Ctx, t.timeout)
