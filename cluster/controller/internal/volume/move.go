@@ -130,10 +130,15 @@ func (m *mover) obstacle() string {
 	return ""
 }
 
-// unknownWriter returns a lost node if the move has a shared volume on network storage, or "". The pods of such a
-// volume are replaced without waiting for their node, so the state does not show whether it still runs one.
+// isShared reports whether the move has a shared volume. Its pods are replaced without waiting for a lost node, so
+// the state does not show whether that node still runs one.
+func (m *mover) isShared() bool {
+	return slices.ContainsFunc(m.volumes, func(x *object.PersistentVolume) bool { return x.Spec.Shared })
+}
+
+// unknownWriter returns a lost node if the move takes a shared volume off network storage, or "".
 func (m *mover) unknownWriter() string {
-	if !slices.ContainsFunc(m.volumes, func(x *object.PersistentVolume) bool { return x.Spec.Shared && x.Spec.Source.Remote }) {
+	if !m.isShared() || !m.move.From.Source.Remote {
 		return ""
 	}
 	for n := range state.All[*object.Node](m.State, object.KindNode) {
@@ -266,7 +271,7 @@ func relocate(x *object.PersistentVolume, to *object.VolumeLocation) {
 func (m *mover) awaitStart() {
 	if target := m.move.To.OnDisk(); target != "" {
 		n := m.node(target)
-		bound := slices.ContainsFunc(m.pods, func(p *object.Pod) bool { return p.Spec.Node != "" })
+		bound := m.isShared() || slices.ContainsFunc(m.pods, func(p *object.Pod) bool { return p.Spec.Node != "" })
 		switch {
 		case n == nil:
 			m.beginReturn("node " + target + " was removed")
@@ -394,9 +399,10 @@ func (m *mover) canReturn() bool {
 
 // goBack gives the volumes their old location when the pods on the copy have ended.
 func (m *mover) goBack() {
-	switch {
+	switch target := m.node(m.move.To.OnDisk()); {
 	case !m.canReturn():
 		m.complete(true)
+	case m.isShared() && target != nil && target.Status.Condition == object.NodeLost: // it may still run them
 	case !m.stopAll(m.volumes[0].Ref().Address() + " returns to " + m.move.From.Node):
 		m.expectVolumes()
 		m.fail(m.move.Message)
