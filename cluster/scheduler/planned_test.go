@@ -193,6 +193,27 @@ func TestRevisionsPlanPodsOfOtherStacks(t *testing.T) {
 	}
 }
 
+// A rollback can bring back the pod names that an earlier restart has planned.
+func TestTheNewerOfAnOperationAndARevisionPlansAPod(t *testing.T) {
+	for last, want := range map[string]string{"revision": "reader>n3", "operation": "reader>n2"} {
+		w := newWorld(t, disk("n1", nil, nil), disk("n2", nil, nil), disk("n3", nil, nil), template("t", object.PodTemplate{}))
+		ref := object.OperationPlanOf("default")
+		plans := [][]object.Object{
+			{&object.OperationPlan{Meta: object.Meta{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}, Spec: object.OperationPlanSpec{Nodes: map[string]string{"default/reader": "n2"}, Until: t0.Add(time.Minute)}}},
+			running("base", map[string]string{"default/reader": "n3"}),
+		}
+		if last == "operation" {
+			slices.Reverse(plans)
+		}
+		w.create(plans[0]...)
+		w.create(plans[1]...)
+		w.create(writerOf("reader"))
+		if got := places(New().Place(w.v(), t0, 0)); got != want {
+			t.Errorf("after the %s: placed %s, want %s", last, got, want)
+		}
+	}
+}
+
 // Without a plan, all of these pods would go to n1.
 func TestAPodWithAnotherNumberGoesToThePlannedNode(t *testing.T) {
 	for name, test := range map[string]struct {

@@ -22,21 +22,23 @@ type plans struct {
 }
 
 // plannedNode returns the node that the running revision of the pod's stack has planned for it, or
-// a recent operation if there is no such revision. Otherwise it returns that of another stack's running
-// revision, which restarts or evicts the pod; "" if there is none.
+// a recent operation if there is no such revision. Otherwise, or if that operation is older, it returns that of
+// another stack's running revision, which restarts or evicts the pod; "" if there is none.
 func (p *plans) plannedNode(pod *object.Pod) string {
-	own := p.ofStack(pod.Stack)
+	own, running, outdated := p.ofStack(pod.Stack), p.running.in(p.v), false
 	if own == nil {
 		own = p.ofOperations(pod.Namespace)
+		o, ok := p.v.Get(object.OperationPlanOf(pod.Namespace))
+		outdated = ok && len(running) > 0 && o.Head().Version < running[len(running)-1].Created
 	}
-	running := p.running.in(p.v)
-	if node := own.Node(pod); node != "" || len(running) == 0 {
+	node := own.Node(pod)
+	if node != "" && !outdated || len(running) == 0 {
 		return node
 	}
 	if p.all == nil {
 		p.all = p.v.Planned(p.running.placements(p.v), running[0].Created)
 	}
-	return p.all.Node(pod)
+	return cmp.Or(p.all.Node(pod), node)
 }
 
 func (p *plans) ofStack(stack string) *state.Planned {
