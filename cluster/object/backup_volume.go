@@ -1,7 +1,9 @@
 package object
 
 import (
+	"path"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -20,8 +22,9 @@ func (o *PersistentVolume) FromBackup(now time.Time) (after *PersistentVolume, o
 	if source.Imported {
 		source = VolumeSource{}
 	}
-	// With a new ID, the old copy on a disk that returns is not taken for the volume's data.
-	source.ID = o.Namespace + "." + o.Name + "." + Digest([]string{o.Spec.Source.ID, now.UTC().String()})
+	// With a new ID, the old copy on a disk that returns is not taken for the volume's data. The ID does not depend on
+	// the volume's name, so that the two names of a rename keep the same data.
+	source.ID = strings.TrimSuffix(o.Spec.Source.ID, path.Ext(o.Spec.Source.ID)) + "." + Digest([]string{o.Spec.Source.ID, now.UTC().String()})
 	source.Origin = o.Spec.Source.DataID()
 	after.Spec.Source, after.Spec.Node, after.Spec.Writer, after.Spec.Move = source, "", VolumeWriter{}, nil
 	after.Spec.Task = after.RefillTask(*saved, now)

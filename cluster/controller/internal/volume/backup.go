@@ -41,7 +41,32 @@ func (s *reconciler) followBackup() {
 			s.SetReason("%s is restored from %s", s.x.Name, b.Ref())
 			s.spec.Task = &task
 		}
+		s.followOtherName()
 	}
+}
+
+// followOtherName gives a volume that waits for its refill the node that refills the same data under another name.
+func (s *reconciler) followOtherName() {
+	if s.spec.Node != "" {
+		return
+	}
+	for _, y := range s.State.NamesOfData(s.x) {
+		if y.Spec.Node != "" {
+			s.SetReason("%s has the data of %s", s.x.Name, y.Ref())
+			s.spec.Node = y.Spec.Node
+		}
+	}
+}
+
+// otherNameKeys returns the other names of a volume that has just got the node for its refill.
+func otherNameKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
+	before, _ := e.Before.(*object.PersistentVolume)
+	if x, _ := e.After.(*object.PersistentVolume); x != nil && before != nil && before.Spec.Node != x.Spec.Node && x.Refilling() {
+		for _, y := range v.NamesOfData(x)[1:] {
+			keys = append(keys, y.Ref())
+		}
+	}
+	return keys
 }
 
 // inheritBackup gives a volume the newest backup of the one whose data it has taken over.

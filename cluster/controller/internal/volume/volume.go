@@ -25,7 +25,7 @@ func (Controller) Inputs() []reconcile.Input {
 	return []reconcile.Input{
 		{Kind: object.KindVolume, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
 			if reconcile.EventObject(e).(*object.PersistentVolume).Spec.Move == nil {
-				return []object.Ref{e.Ref}
+				return append(otherNameKeys(v, e), e.Ref)
 			}
 			return append(movingKeys(v, e), e.Ref)
 		}},
