@@ -56,6 +56,11 @@ func (w *world) runTask(m *machine, x *object.PersistentVolume, c *object.Change
 	if !x.HasTask() || !t.Granted {
 		return
 	}
+	if x.Refilling() && s.restored[x.Spec.Source.ID] { // under another name; see storage.Refill
+		status.Data.Done = t.ID
+		c.SetStatus(x, &status)
+		return
+	}
 	if t.NeedsRest() {
 		w.require("no pod writes a volume while it is saved or replaced", w.nothingWrites(x))
 	}
@@ -98,7 +103,7 @@ func (w *world) nothingWrites(x *object.PersistentVolume) error {
 		}
 		for _, p := range m.processes {
 			if p.alive(w.now) && !m.hasCutOff(p, w.now) && slices.ContainsFunc(p.writes, func(v writtenVolume) bool { return v.source == x.Spec.Source.ID }) {
-				return fmt.Errorf("%s on %s writes %s during its task %s", p.pod, m.name, x.Ref(), x.Spec.Task.Do)
+				return fmt.Errorf("%s on %s writes %s", p.pod, m.name, x.Ref())
 			}
 		}
 	}

@@ -76,7 +76,12 @@ func (w *world) runCopies(m *machine, c *object.Changeset) {
 		}
 		if last {
 			d.handed[x.Spec.Source.ID] = x.Spec.Source.Epoch
-			w.require("no pod writes a volume during the last copy", w.nothingWrites(x))
+			writer := w.nothingWrites(x)
+			if writer != nil && x.Spec.Shared && !x.Spec.Source.Remote { // its row can be deleted while it stops; see storage.prepareSending
+				d.begun[step] = w.now
+			} else {
+				w.require("no pod writes a volume during the last copy", writer)
+			}
 		}
 		if end := d.begun[step].Add(copyTime); w.now.Before(end) {
 			m.wakeAt(end, w.now)
