@@ -249,6 +249,16 @@ func (k *volumes) classesNow() []*object.VolumeClass {
 	return slices.SortedFunc(maps.Values(k.classes), func(a, b *object.VolumeClass) int { return a.Ref().Compare(b.Ref()) })
 }
 
+// isDisturbed reports whether a pod of this node has to end before the task of a volume can begin. The masters do
+// not wait for a pod with a shared volume whose row was deleted, for example while this node was unreachable.
+func (k *volumes) isDisturbed(x *object.PersistentVolume) bool {
+	disturbs := func(m object.PodVolume) bool { return m.Source.ID == x.Spec.Source.ID && x.Spec.Task.Disturbs(&m) }
+	return !x.Refilling() && slices.ContainsFunc(k.a.currentWorkers(), func(w *worker) bool {
+		p := object.Pod{Status: w.current()}
+		return !p.Terminal() && slices.ContainsFunc(w.pod.Spec.Volumes, disturbs)
+	})
+}
+
 // reconcile does what is due for a volume and returns when to call it again.
 func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 	k.mu.Lock()
@@ -262,8 +272,13 @@ func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 		k.mu.Unlock()
 		return time.Now().Add(volumePeriod) // the end of the task wakes the loop
 	case t != nil && t.Granted && t.ID != v.data.Done && (t.ID != v.retries || !time.Now().Before(v.retry)):
-		v.busy = true
 		again := t.ID == v.last.Done // the masters do not have the report yet
+		k.mu.Unlock()
+		if !again && k.isDisturbed(x) {
+			return time.Now().Add(time.Second)
+		}
+		k.mu.Lock()
+		v.busy = true
 		k.mu.Unlock()
 		k.work.Go(func() { k.carryOut(ctx, v, x, t, again) })
 		return time.Now().Add(volumePeriod)

@@ -88,6 +88,27 @@ func TestVolumesAreMeasured(t *testing.T) {
 	})
 }
 
+func TestATaskWaitsForTheNodesOwnWriters(t *testing.T) {
+	inBubble(t, fake.Script{}, func(w *world) {
+		w.m.keepVolume(100 << 20)
+		tpl, bind := member("default.db-0-data.1")
+		ref := w.m.create("db-0", tpl, bind)
+		w.m.wait(t, ref, time.Minute, "ready", ready)
+		w.m.editVolume(func(s *object.PersistentVolumeSpec) {
+			s.Task = &object.VolumeTask{ID: "1", Do: object.VolumeSnapshot, Snapshot: "first", Granted: true, Asked: time.Now()}
+		})
+		time.Sleep(time.Minute)
+		if is, _ := w.m.volumeData(); is.Done != "" {
+			t.Fatalf("the task ran beside a writer: %+v", is)
+		}
+		w.m.remove(ref)
+		time.Sleep(time.Minute)
+		if is, _ := w.m.volumeData(); is.Done != "1" || len(is.Snapshots) != 1 {
+			t.Errorf("after the writer has ended: %+v", is)
+		}
+	})
+}
+
 func TestVolumeTasks(t *testing.T) {
 	inBubble(t, fake.Script{}, func(w *world) {
 		w.m.keepVolume(100 << 20)
