@@ -61,6 +61,10 @@ func (w *world) runTask(m *machine, x *object.PersistentVolume, c *object.Change
 		c.SetStatus(x, &status)
 		return
 	}
+	if x.Spec.Shared && t.NeedsRest() && m.writerOf(x, w.now) != nil { // see isDisturbed in package agent
+		m.wakeAt(w.now.Add(time.Second), w.now)
+		return
+	}
 	if t.NeedsRest() {
 		w.require("no pod writes a volume while it is saved or replaced", w.nothingWrites(x))
 	}
@@ -101,10 +105,18 @@ func (w *world) nothingWrites(x *object.PersistentVolume) error {
 		if x.Spec.Shared && m.isSilent() {
 			continue
 		}
-		for _, p := range m.processes {
-			if p.alive(w.now) && !m.hasCutOff(p, w.now) && slices.ContainsFunc(p.writes, func(v writtenVolume) bool { return v.source == x.Spec.Source.ID }) {
-				return fmt.Errorf("%s on %s writes %s", p.pod, m.name, x.Ref())
-			}
+		if p := m.writerOf(x, w.now); p != nil {
+			return fmt.Errorf("%s on %s writes %s", p.pod, m.name, x.Ref())
+		}
+	}
+	return nil
+}
+
+// writerOf returns a process of the machine that writes the data of a volume, or nil.
+func (m *machine) writerOf(x *object.PersistentVolume, now time.Time) *process {
+	for _, p := range m.processes {
+		if p.alive(now) && !m.hasCutOff(p, now) && slices.ContainsFunc(p.writes, func(v writtenVolume) bool { return v.source == x.Spec.Source.ID }) {
+			return p
 		}
 	}
 	return nil

@@ -195,6 +195,9 @@ func (w *world) runAgent(m *machine, c *object.Changeset) {
 				continue // the earlier pod of this name has to end first
 			}
 		} else if !p.Spec.Stop && w.stores.waitsForRefill(p) {
+			if p.Status.Phase != object.PodStarting {
+				c.SetStatus(p, &object.PodStatus{Phase: object.PodStarting, Since: w.now})
+			}
 			continue
 		} else if !p.Spec.Stop {
 			x = w.startProcess(m, p)
