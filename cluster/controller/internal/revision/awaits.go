@@ -126,9 +126,11 @@ func (a *reconciler) awaitRestarts(written []*object.RevisionChange) {
 		if known[x.Workload] && x.Cause.Kind != object.KindNode || awaited[sortOf(x.Workload, x.Cause)] {
 			continue
 		}
-		if known[x.Workload] && x.Workload.Kind == object.KindReplicaSet {
-			x.Exempt = "" // the revision is responsible for it, although it has no rollout
-		} else if w, ok := a.get(x.Workload).(object.Workload); ok && x.Exempt == "" {
+		w, ok := a.get(x.Workload).(object.Workload)
+		changedLater := ok && x.Cause.Kind == object.KindNode && a.rev.RollsInSequence() && WaitsForWave(a.State, w)
+		if (known[x.Workload] || changedLater) && x.Workload.Kind == object.KindReplicaSet {
+			x.Exempt = "" // the revision or its sequence is responsible for it, although it has no rollout
+		} else if ok && x.Exempt == "" {
 			x.Exempt = exemption(a.workloads.Reconciled(a.State, w, a.Now), x.Cause) // an earlier wave may have broken it just now
 		}
 		// A reader that has failed is waited for all the same: the change may be its repair.
