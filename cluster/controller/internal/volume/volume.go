@@ -381,6 +381,9 @@ func Create(w *reconcile.Work, pod string, v *object.Volume, spec object.Persist
 	for n := 0; w.Exists(ref) || w.HasChange(ref); n++ {
 		ref.Name = usual[:min(len(usual), most-7)] + "-" + object.Digest([]string{usual, spec.Node, v.Name, strconv.Itoa(n)})[:6]
 	}
+	if stack, ok := w.State.Get(object.Ref{Kind: object.KindStack, Name: spec.Stack}); ok {
+		w.Expect(stack) // the plan of a revision that is committed meanwhile does not know the volume
+	}
 	w.Changes.Create(&object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: ref.Namespace, Name: ref.Name}, Spec: spec})
 	return ref.Name
 }
