@@ -122,7 +122,7 @@ func (w *world) followMarkers(v *state.Snapshot, events []state.Event) {
 			for at, m := range w.markers {
 				if m.workload == e.Ref {
 					heir := workloadWithApp(v, e.Before.Head(), at.app)
-					if id, ok := w.lastWritten[placeOf{at, e.Ref}]; ok && isCreatedIn(events, heir) { // a rename
+					if id, ok := w.lastWritten[placeOf{at, e.Ref}]; ok && isCreatedIn(events, heir) && !w.returnsInPlaceOf(v, placeOf{at, heir}, e.Ref) { // a rename
 						w.lastWritten[placeOf{at, heir}] = id
 					}
 					m.workload, m.orphaned = cmp.Or(heir, m.workload), heir.IsZero()
@@ -131,6 +131,14 @@ func (w *world) followMarkers(v *state.Snapshot, events []state.Event) {
 			}
 		}
 	}
+}
+
+// returnsInPlaceOf reports whether a workload that has had data of its own is created again while another is deleted,
+// without being its new name.
+func (w *world) returnsInPlaceOf(v *state.Snapshot, heir placeOf, deleted object.Ref) bool {
+	rev, ok := v.NewestRevision(stackOf(v, heir.workload))
+	return ok && w.lastWritten[heir] != "" &&
+		!slices.ContainsFunc(rev.Spec.Changes, func(c object.RevisionChange) bool { return c.Ref == heir.workload && c.From == deleted })
 }
 
 func isCreatedIn(events []state.Event, r object.Ref) bool {
