@@ -141,25 +141,41 @@ func (a *reconciler) disown(e amender, m move) {
 			}
 		}
 	}
-	brings := map[string]bool{} // the labels of the volumes that the object has data for
+	brings := map[volumePlace]bool{} // where the object has data
 	for x := range a.State.VolumesOf(m.from) {
-		brings[x.Spec.As] = true
+		brings[placeOf(x)] = true
 	}
 	for x := range a.State.VolumesOf(name) {
-		brings[x.Spec.As] = brings[x.Spec.As] || a.isPreparedFor(x, m)
+		brings[placeOf(x)] = brings[placeOf(x)] || a.isPreparedFor(x, m)
 	}
 	for x := range a.State.VolumesOf(name) {
-		if a.isPreparedFor(x, m) || x.Kept(a.rev.Spec.Stack) && !brings[x.Spec.As] {
+		if a.isPreparedFor(x, m) {
 			continue
 		}
 		if x.Spec.Former == m.from && !a.isReplacedAtFormer(x) { // it was adopted from the set that moves here
 			amend(e, x, func(next *object.PersistentVolume) { next.Spec.Former = object.Ref{} })
 			continue
 		}
+		if x.Kept(a.rev.Spec.Stack) && !brings[placeOf(x)] {
+			continue
+		}
 		amend(e, x, func(next *object.PersistentVolume) {
 			next.Spec.Of, next.Spec.Member, next.Spec.As = object.Ref{}, 0, ""
 		})
 	}
+}
+
+// volumePlace identifies one volume of one pod within a stateful set or a daemon set.
+type volumePlace struct {
+	label, node string
+	member      int
+}
+
+func placeOf(x *object.PersistentVolume) volumePlace {
+	if x.Spec.Of.Kind.PerNode() {
+		return volumePlace{label: x.Spec.As, node: x.Spec.Node}
+	}
+	return volumePlace{label: x.Spec.As, member: x.Spec.Member}
 }
 
 // isPreparedFor reports whether an earlier wave has given a volume its data for the set that gets a name now.
