@@ -363,6 +363,48 @@ stateful_set "db" {
   }
 }`
 
+const sharedStack = `berth { stack = "shop" }
+volume "files" {
+  size   = "1Gi"
+  shared = true
+}
+deployment "web" {
+  pod {
+    volume "files" { volume = volume.files.name }
+    container "main" {
+      image = "web:1"
+      mount "files" { path = "/files" }
+    }
+  }
+}`
+
+// The pod of a shared volume is replaced while its unreachable node may still run it on the copy.
+func TestSharedVolumeStaysOnATargetThatWasCutOff(t *testing.T) {
+	d := newDice(1, 1, 1)
+	a := actor{world: newWorld(newMasters(t), 1<<16, d), dice: d}
+	ref := object.Ref{Kind: object.KindVolume, Namespace: object.DefaultNamespace, Name: "files"}
+	volume := func() *object.PersistentVolume {
+		x, _ := state.Find[*object.PersistentVolume](a.state(), ref)
+		return x
+	}
+	a.commit(a.planFiles("berth apply", "shop", files{"main.hcl": sharedStack}, ""))
+	a.comeToRest()
+	target := a.nodes[(slices.Index(nodeNames, volume().Spec.Node)+1)%len(a.nodes)]
+	a.commit(a.plan("berth volume move", fixed(plan.Request{Operation: &object.Operation{Name: object.OperationMove, On: []object.Ref{ref}, To: target.name}})))
+	for n := 0; target.writerOf(volume(), a.now) == nil && n < 1000; n++ {
+		if !a.round() {
+			a.now = a.now.Add(100 * time.Millisecond)
+		}
+	}
+	target.disconnect(a.now, true)
+	a.pass(time.Hour)
+	target.reconnect(a.now)
+	a.atRest = false
+	if a.rest(); a.failure != nil || volume().Spec.Move.Phase != object.MoveDone {
+		t.Errorf("the volume is: %s\n%s", describe(volume()), a.report())
+	}
+}
+
 // The invariants have to hold, and the pod has to run in the end, whatever fails in whichever phase of a move.
 func TestMovesSurviveFailures(t *testing.T) {
 	m, index := newMasters(t), uint64(0)

@@ -15,6 +15,9 @@ import (
 // startPatience is how long pods may take to become ready after the switch.
 const startPatience = 10 * time.Minute
 
+// returnGrace is how long a target that was lost gets to report its pods, and to stop those that were replaced.
+const returnGrace = time.Minute
+
 // mover takes the next step of a move, for all of its volumes in one changeset. The old data is never
 // written or deleted until the pods work on the copy, so every failure can end the move on the old data.
 type mover struct {
@@ -287,6 +290,9 @@ func (m *mover) awaitStart() {
 		}
 	}
 	works, failure := m.surveyStart()
+	if failure != "" && !works && m.targetWasAway() {
+		failure = "" // it may be of the time without the node
+	}
 	switch {
 	case works:
 		m.complete(failure != "")
@@ -331,6 +337,20 @@ func (m *mover) surveyStart() (works bool, failure string) {
 		return false, ""
 	}
 	return works, failure
+}
+
+// targetWasAway reports whether the target is lost, or has returned during the move and less than returnGrace ago.
+func (m *mover) targetWasAway() bool {
+	n := m.node(m.move.To.OnDisk())
+	if n == nil || n.Status.Condition == object.NodeLost {
+		return n != nil
+	}
+	end := n.Status.Since.Add(returnGrace)
+	if n.Status.Since.After(m.move.Asked) && m.Now.Before(end) {
+		m.WakeAt(end)
+		return true
+	}
+	return false
 }
 
 // startDeadline returns until when the pods have to be ready. A target that was lost gets the whole time again.
@@ -399,10 +419,10 @@ func (m *mover) canReturn() bool {
 
 // goBack gives the volumes their old location when the pods on the copy have ended.
 func (m *mover) goBack() {
-	switch target := m.node(m.move.To.OnDisk()); {
+	switch {
 	case !m.canReturn():
 		m.complete(true)
-	case m.isShared() && target != nil && target.Status.Condition == object.NodeLost: // it may still run them
+	case m.isShared() && m.targetWasAway(): // it may still run them
 	case !m.stopAll(m.volumes[0].Ref().Address() + " returns to " + m.move.From.Node):
 		m.expectVolumes()
 		m.fail(m.move.Message)
