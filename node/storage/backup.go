@@ -137,20 +137,7 @@ func (s *Storage) expose(ctx context.Context, v *object.VolumeSource, dir string
 	if err := unix.Mount("", point, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_NOSYMFOLLOW|unix.MS_NODEV|flags, ""); err != nil {
 		return fmt.Errorf("cannot protect the mount of %s: %w", dir, err)
 	}
-	done := make(chan error, 1)
-	go func() { done <- f(ctx, point) }()
-	alive := time.NewTicker(time.Second)
-	defer alive.Stop()
-	for {
-		select {
-		case err := <-done:
-			return err
-		case <-alive.C: // a long transfer is no sign that network storage hangs
-			if unix.Statfs(dir, new(unix.Statfs_t)) == nil {
-				_ = step() // f ends with ctx
-			}
-		}
-	}
+	return whileAnswering(dir, step, func() error { return f(ctx, point) })
 }
 
 // adopt makes a fetched directory the data at another path, and writes it to the disk. On btrfs, data has to be
