@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -35,6 +36,14 @@ type boltFile struct {
 	seen     map[uint64]bool
 }
 
+// keyRange limits the keys of a page to those that its parent leads to: from is included
+// and before is not. A nil before is no limit.
+type keyRange struct{ from, before []byte }
+
+func (r keyRange) contains(key []byte) bool {
+	return bytes.Compare(key, r.from) >= 0 && (r.before == nil || bytes.Compare(key, r.before) < 0)
+}
+
 // checkFile checks the file and reports whether it has data. A missing, empty or new file has none.
 func checkFile(path string) (used bool, err error) {
 	f, err := os.Open(path)
@@ -57,7 +66,7 @@ func checkFile(path string) (used bool, err error) {
 	if need := int64(b.high) * b.pageSize; need > b.size {
 		return false, fmt.Errorf("it is cut short: %d bytes of %d", b.size, need)
 	}
-	return b.high > boltFirstPages, b.page(root, 0)
+	return b.high > boltFirstPages, b.page(root, keyRange{}, 0)
 }
 
 // meta returns the root page from the newer valid meta page.
@@ -98,19 +107,16 @@ func (b *boltFile) meta() (root uint64, err error) {
 }
 
 // page checks a page and all pages below it.
-func (b *boltFile) page(id uint64, depth int) error {
+func (b *boltFile) page(id uint64, within keyRange, depth int) error {
 	bad := func(format string, args ...any) error {
 		return fmt.Errorf("page %d (byte %d): %s", id, int64(id)*b.pageSize, fmt.Sprintf(format, args...))
 	}
 	switch {
 	case id < 2 || id >= b.high:
 		return bad("is outside of the %d pages in use", b.high)
-	case b.seen[id]:
-		return bad("is referred to twice")
 	case depth > 64:
 		return bad("the tree has no end")
 	}
-	b.seen[id] = true
 	head := make([]byte, boltPageHeader)
 	if _, err := b.r.ReadAt(head, int64(id)*b.pageSize); err != nil {
 		return bad("cannot be read: %v", err)
@@ -123,23 +129,32 @@ func (b *boltFile) page(id uint64, depth int) error {
 	if id+uint64(overflow) >= b.high {
 		return bad("reaches beyond the pages in use")
 	}
+	for part := id; part <= id+uint64(overflow); part++ {
+		if b.seen[part] {
+			return bad("is referred to twice")
+		}
+		b.seen[part] = true
+	}
 	buf := make([]byte, (int64(overflow)+1)*b.pageSize)
 	if _, err := b.r.ReadAt(buf, int64(id)*b.pageSize); err != nil {
 		return bad("cannot be read: %v", err)
 	}
-	return b.elements(buf, flags, count, depth, bad)
+	return b.elements(buf, flags, count, within, depth, bad)
 }
 
 // elements checks the elements of a page, or of a bucket that is stored inline.
-func (b *boltFile) elements(buf []byte, flags uint16, count, depth int, bad func(string, ...any) error) error {
+func (b *boltFile) elements(buf []byte, flags uint16, count int, within keyRange, depth int, bad func(string, ...any) error) error {
 	if flags != boltBranch && flags != boltLeaf {
 		return bad("has the unknown type %#x", flags)
 	}
 	if boltPageHeader+count*boltElement > len(buf) {
 		return bad("has %d elements, more than fit", count)
 	}
-	var last []byte
-	for i := range count {
+	if flags == boltBranch && count == 0 {
+		return bad("is a branch without elements")
+	}
+	// A child's range ends at the key of the next child, so the elements are read from the last.
+	for i := count - 1; i >= 0; i-- {
 		at := boltPageHeader + i*boltElement
 		e := buf[at : at+boltElement]
 		var pos, ksize, vsize uint64
@@ -153,13 +168,12 @@ func (b *boltFile) elements(buf []byte, flags uint16, count, depth int, bad func
 			return bad("element %d reaches beyond the page", i)
 		}
 		k, v := buf[start:start+ksize], buf[start+ksize:start+ksize+vsize]
-		if i > 0 && string(k) <= string(last) {
+		if !within.contains(k) {
 			return bad("element %d is out of order", i)
 		}
-		last = k
 		switch {
 		case flags == boltBranch:
-			if err := b.page(binary.NativeEndian.Uint64(e[8:]), depth+1); err != nil {
+			if err := b.page(binary.NativeEndian.Uint64(e[8:]), keyRange{k, within.before}, depth+1); err != nil {
 				return err
 			}
 		case binary.NativeEndian.Uint32(e)&boltIsBucket != 0:
@@ -167,6 +181,7 @@ func (b *boltFile) elements(buf []byte, flags uint16, count, depth int, bad func
 				return err
 			}
 		}
+		within.before = k
 	}
 	return nil
 }
@@ -176,11 +191,11 @@ func (b *boltFile) bucket(v []byte, depth int, bad func(string, ...any) error) e
 		return bad("a bucket is cut short")
 	}
 	if root := binary.NativeEndian.Uint64(v); root != 0 {
-		return b.page(root, depth+1)
+		return b.page(root, keyRange{}, depth+1)
 	}
 	inline := v[16:]
 	if len(inline) < boltPageHeader {
 		return bad("an inline bucket is cut short")
 	}
-	return b.elements(inline, binary.NativeEndian.Uint16(inline[8:]), int(binary.NativeEndian.Uint16(inline[10:])), depth+1, bad)
+	return b.elements(inline, binary.NativeEndian.Uint16(inline[8:]), int(binary.NativeEndian.Uint16(inline[10:])), keyRange{}, depth+1, bad)
 }
