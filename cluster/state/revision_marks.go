@@ -22,7 +22,10 @@ func marksOfRevision(o object.Object) (marks []object.Ref) {
 	if !ok || rev.Status.Phase.Final() {
 		return nil
 	}
-	if rev.Spec.Cause == object.CauseRevert && slices.ContainsFunc(rev.Spec.Changes, func(c object.RevisionChange) bool { return c.Leaves != "" }) {
+	returns := func(c object.RevisionChange) bool {
+		return c.Leaves != "" || !c.After.IsZero() && c.After.Head().Stack != rev.Spec.Stack
+	}
+	if rev.Spec.Cause == object.CauseRevert && slices.ContainsFunc(rev.Spec.Changes, returns) {
 		marks = append(marks, returningMark)
 	}
 	if len(rev.Status.Awaits) > 0 {
@@ -34,7 +37,7 @@ func marksOfRevision(o object.Object) (marks []object.Ref) {
 	return marks
 }
 
-// ReturningReverts yields the unfinished reverts that give objects back to other stacks, ordered by name.
+// ReturningReverts yields the unfinished reverts that give objects back to other stacks or to none, ordered by name.
 func (v *Snapshot) ReturningReverts() iter.Seq[object.Ref] {
 	return v.links(v.idx.byMark, returningMark)
 }

@@ -142,6 +142,8 @@ func (a *reconciler) reportedHealth(c *object.RevisionChange) gate {
 			return gate{}
 		case writesSpec(&a.Changes, c.Ref) || a.HasChange(c.Ref):
 			return a.waitForCommit()
+		case a.rev.Spec.Cause == object.CauseRevert && !c.After.IsZero() && c.After.Head().Stack == "":
+			return gate{} // the revert has undone its import, so anyone may delete it
 		}
 		return gate{kind: gateFailed, Failure: reconcile.Failure{Reason: "deleted", Message: "it was deleted while the revision was being applied"}}
 	}
