@@ -56,7 +56,8 @@ func (a *reconciler) carryBack(set object.Object, c *object.RevisionChange) {
 		}
 	}
 	for x := range a.State.VolumesOf(set.Ref()) {
-		if former[x.Spec.As] == nil || !x.Spec.From.IsZero() || x.Destroyed() || a.HasChange(x.Ref()) {
+		// The revert may also have a change for the volume. That only releases one that has data.
+		if former[x.Spec.As] == nil || !x.Spec.From.IsZero() || x.Destroyed() || a.HasChange(x.Ref()) && !volume.HasData(a.State, x) {
 			continue
 		}
 		back := object.NewOwnVolume(set.Ref(), x.Spec.Member, x.Spec.Node, former[x.Spec.As])
