@@ -1,0 +1,34 @@
+package object
+
+// Mount shows a volume in a container.
+type Mount struct {
+	Volume   string `json:"volume" hcl:"volume,label" doc:"Name of the pod's volume to mount."`
+	Path     string `json:"path" hcl:"path,required" doc:"Mount path in the container."`
+	ReadOnly bool   `json:"read_only,omitempty" hcl:"read_only" doc:"Mounts the volume read-only. Config maps and secrets are always read-only."`
+	File     string `json:"file,omitempty" hcl:"file" doc:"Mounts only this file of the volume at path."`
+}
+
+// Volume is a directory that lives as long as its pod. Exactly one source is set.
+type Volume struct {
+	Name      string    `json:"name" hcl:"name,label" doc:"Name by which mount blocks refer to the volume."`
+	ConfigMap string    `json:"config_map,omitempty" hcl:"config_map" doc:"Name of a config map to mount. Each key becomes a file."`
+	Secret    string    `json:"secret,omitempty" hcl:"secret" doc:"Name of a secret to mount. Each key becomes a file that is kept in memory."`
+	EmptyDir  *EmptyDir `json:"empty_dir,omitempty" hcl:"empty_dir,block" doc:"A temporary directory that starts empty."`
+	HostPath  string    `json:"host_path,omitempty" hcl:"host_path" doc:"Existing path on the node to mount. It keeps its mode and owner."`
+	Mode      FileMode  `json:"mode,omitzero" hcl:"mode" doc:"File mode of the files or of the empty_dir, such as \"0755\" for scripts or \"0600\" for keys. Default: \"0444\", or \"1777\" for an empty_dir."`
+	Owner     string    `json:"owner,omitempty" hcl:"owner" doc:"Numeric owner of the files or of the empty_dir: \"UID\", \"UID:GID\" or \":GID\". Default: root."`
+	Size      Bytes     `json:"size,omitzero" hcl:"size" effect:"grows" doc:"Creates a persistent volume of this size for each member of a stateful set or each node of a daemon set, which keeps it for its whole lifetime. The size can be increased in place, but not decreased."`
+	Class     string    `json:"class,omitempty" hcl:"class" effect:"fixed" doc:"Name of the volume_class (storage class) for a volume that has a size."`
+	Volume    string    `json:"volume,omitempty" hcl:"volume" doc:"Name of a separately declared volume object, which several workloads can mount."`
+	Shared    bool      `json:"shared,omitempty" hcl:"shared" doc:"Allows several pods to write to a host_path at the same time. Otherwise, the one pod that uses the directory on a node stops before its replacement starts there."`
+}
+
+// EmptyDir is scratch space.
+type EmptyDir struct {
+	Size   Bytes `json:"size,omitempty" hcl:"size" doc:"Size limit. On disk, a pod that exceeds it is evicted. In memory, it defaults to the pod's memory limit."`
+	Memory bool  `json:"memory,omitempty" hcl:"memory" doc:"Keeps the directory in memory (tmpfs)."`
+}
+
+// KeepsOnDisk reports whether a volume is an empty directory on disk: what pods write there
+// stays as long as they do.
+func (v Volume) KeepsOnDisk() bool { return v.EmptyDir != nil && !v.EmptyDir.Memory }
