@@ -1,8 +1,8 @@
 package object
 
-// IngressSpec leads requests from outside to services, by host and path.
+// IngressSpec leads requests from outside to services, by host and path, and forwards TCP and UDP ports.
 type IngressSpec struct {
-	Host      string        `json:"host,omitempty" hcl:"host" effect:"in_place" doc:"Host name to serve. A wildcard such as \"*.example\" matches one additional DNS label. If unset, the ingress serves all hosts that no other ingress names."`
+	Host      string        `json:"host,omitempty" hcl:"host" effect:"in_place" doc:"Host name to serve. A wildcard such as \"*.example\" matches one additional DNS label. If unset, the paths serve all hosts that no other ingress names."`
 	TLS       *IngressTLS   `json:"tls,omitempty" hcl:"tls,block" effect:"in_place" doc:"Enables HTTPS in addition to HTTP."`
 	Paths     []IngressPath `json:"paths,omitempty" hcl:"path,block" effect:"in_place" doc:"Routing rules by URL path. The longest matching path wins."`
 	Allow     []string      `json:"allow,omitempty" hcl:"allow" effect:"in_place" doc:"Client IP addresses or CIDR ranges to allow. Default: all clients."`
@@ -12,6 +12,10 @@ type IngressSpec struct {
 	Headers   *HeaderRules  `json:"headers,omitempty" hcl:"headers,block" effect:"in_place" doc:"Sets and removes HTTP headers."`
 	BodyLimit Bytes         `json:"body_limit,omitempty" hcl:"body_limit" effect:"in_place" doc:"Maximum size of a request body. Larger requests get status 413. Default: no limit."`
 	Gzip      bool          `json:"gzip,omitempty" hcl:"gzip" effect:"in_place" doc:"Compresses responses for clients that accept gzip."`
+
+	Ports           []IngressPort `json:"ports,omitempty" hcl:"port,block" effect:"in_place" doc:"TCP or UDP ports of the ingress nodes to forward to services. An ingress with only port blocks claims no host name."`
+	CORS            *CORS         `json:"cors,omitempty" hcl:"cors,block" effect:"in_place" doc:"Allows web pages of other origins to send requests (cross-origin resource sharing)."`
+	ConnectionLimit int           `json:"connection_limit,omitempty" hcl:"connection_limit" effect:"in_place" doc:"Maximum number of concurrent HTTP requests and TCP connections of each client IP address, on each ingress node. Default: no limit."`
 }
 
 // IngressTLS says where the certificate comes from.

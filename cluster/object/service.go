@@ -16,6 +16,8 @@ type ServiceSpec struct {
 	AffinityTimeout Duration          `json:"affinity_timeout,omitempty" hcl:"affinity_timeout" effect:"in_place" doc:"How long session affinity lasts after the client's last connection. Default: 3h."`
 	Preview         bool              `json:"preview,omitempty" hcl:"preview" effect:"in_place" doc:"Sends traffic only to the newest version of the selected deployments, once it is ready. Use it to test a canary or blue-green update."`
 	Shares          []ServiceShare    `json:"shares,omitempty" hcl:"share,block" effect:"in_place" doc:"Splits connections between groups of pods by weight. Pods that are in no share then get no connections."`
+	IncludeUnready  bool              `json:"include_unready,omitempty" hcl:"include_unready" effect:"in_place" doc:"Gives pods traffic and DNS records as soon as they have an address, even if they are not ready. Pods that are stopping still leave the service."`
+	Aliases         []string          `json:"aliases,omitempty" hcl:"aliases" effect:"in_place" doc:"Additional DNS names of the service, which resolve only for pods of the same namespace. They can contain dots, underscores and capitals."`
 }
 
 // ServiceShare is the part of a service's connections that a set of its pods gets.
@@ -86,6 +88,17 @@ type EndpointsSpec struct {
 	Leaving []Endpoint `json:"leaving,omitempty"`
 }
 
+// CountUnready returns how many pods are listed as ready only because the service has include_unready.
+func (s *EndpointsSpec) CountUnready() int {
+	n := 0
+	for i := range s.Ready {
+		if s.Ready[i].Unready {
+			n++
+		}
+	}
+	return n
+}
+
 // EndpointShare is the part of the connections for the endpoints of that share.
 type EndpointShare struct {
 	Name   string `json:"name"`
@@ -112,6 +125,8 @@ type Endpoint struct {
 	Address string         `json:"address"`
 	Share   string         `json:"share,omitempty"` // the service's share that it counts for
 	Ports   map[string]int `json:"ports,omitempty"` // by the service port's name
+	// Unready marks a pod that is listed as ready only because the service has include_unready.
+	Unready bool `json:"unready,omitempty" older:"omit"`
 }
 
 // Endpoints carries the name of its service.

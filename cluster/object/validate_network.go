@@ -34,9 +34,13 @@ func (s *ServiceSpec) check(c *checker, at *step) {
 		nodePorts[key] = true
 	}
 	c.labels(s.Selector, at.to("selector"))
+	s.checkAliases(c, at)
 	if s.Type == "external" {
 		s.checkExternal(c, at)
 		return
+	}
+	if s.Virtual() && len(s.Ports) == 0 {
+		c.warn(at, "Service without ports", "A service of type %q forwards only the ports that it declares, so this one refuses every connection. Add a port block, or set type = \"headless\" to make its name resolve to the pods on all ports.", s.Type)
 	}
 	if len(s.Selector) == 0 {
 		c.fail(at.to("selector"), "Missing attribute", "\"selector\" is needed here: a service of type %q leads to the pods that it picks.", s.Type)
@@ -66,6 +70,9 @@ func (s *ServiceSpec) checkExternal(c *checker, at *step) {
 	}
 	if len(s.Selector) > 0 || s.Address != "" || len(s.Shares) > 0 {
 		c.fail(at, "Superfluous attribute", "A service of type \"external\" is another name and nothing more: it has no selector, address or shares.")
+	}
+	if s.IncludeUnready {
+		c.fail(at.to("include_unready"), "Superfluous attribute", "A service of type \"external\" has no pods to include.")
 	}
 }
 
@@ -201,9 +208,10 @@ func (i *IngressSpec) check(c *checker, at *step) {
 	if i.Host != "" && !ingressHost().MatchString(i.Host) {
 		c.fail(at.to("host"), "Wrong host", "%q is not a host name in lower case, such as \"shop.example\" or \"*.shop.example\".", i.Host)
 	}
-	if len(i.Paths) == 0 {
-		c.fail(at.to("path"), "Missing block", "An ingress without a path leads nowhere; add path \"/\" { service = … }.")
+	if len(i.Paths)+len(i.Ports) == 0 {
+		c.fail(at.to("path"), "Missing block", "An ingress without a path leads nowhere; add path \"/\" { service = … }, or a port block.")
 	}
+	i.checkPorts(c, at)
 	c.prefixes(i.Allow, at.to("allow"))
 	c.prefixes(i.Deny, at.to("deny"))
 	if t := i.TLS; t != nil {
