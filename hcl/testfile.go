@@ -84,7 +84,7 @@ const (
 
 var (
 	testBlocks     = []string{"given", "node", "run", "variables"}
-	testNodeNames  = []string{"attributes", "count", "cpu", "labels", "memory", "pods", "zone"}
+	testNodeNames  = []string{"attributes", "count", "cpu", "devices", "labels", "memory", "pods", "zone"}
 	testTaintNames = []string{"effect", "value"}
 	testRunNames   = []string{"command", "drain", "expect_error", "expect_failures", "expect_refusals", "fail", "lose"}
 )
@@ -175,7 +175,9 @@ func (r *run) readTest(b *syntax.Body) *TestFile {
 	}
 	if len(f.Nodes) == 0 {
 		for i := range testNodes {
-			f.Nodes = append(f.Nodes, newTestNode(fmt.Sprintf("node-%d", i+1)))
+			n := newTestNode(fmt.Sprintf("node-%d", i+1))
+			n.Status.Devices.Any = true
+			f.Nodes = append(f.Nodes, n)
 		}
 	}
 	for _, k := range rest {

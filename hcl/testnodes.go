@@ -3,6 +3,7 @@ package hcl
 import (
 	"encoding"
 	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -95,6 +96,8 @@ func (r *run) fillTestNode(n *object.Node, k *syntax.Block, vars, index map[stri
 				key, text := it.Element()
 				into[key.AsString()] = text.AsString()
 			}
+		case "devices":
+			n.Status.Devices = r.testDevices(src, a, vars, index)
 		case "cpu":
 			to = &n.Status.CPU
 		case "memory":
@@ -140,6 +143,32 @@ func (r *run) fillTestNode(n *object.Node, k *syntax.Block, vars, index map[stri
 		}
 		n.Spec.Taints = append(n.Spec.Taints, t)
 	}
+}
+
+// testDevices reads the devices of a node: paths of device files, and CDI names.
+func (r *run) testDevices(src *syntax.Source, a *syntax.Attribute, vars, index map[string]cty.Value) (out object.NodeDevices) {
+	v, ok := r.testTexts(src, a, cty.List(cty.String), vars, index)
+	if !ok {
+		return out
+	}
+	var names []string
+	for _, e := range v.AsValueSlice() {
+		names = append(names, e.AsString())
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		switch {
+		case strings.HasPrefix(name, "/"):
+			out.Paths = append(out.Paths, path.Clean(name))
+		case !object.IsCDIName(name):
+			r.wrong(src, a.ExprAt, "Wrong device", "%q is neither a path such as \"/dev/dri/card0\" nor a CDI name such as \"nvidia.com/gpu=0\".", name)
+		case strings.HasSuffix(name, "="+object.AllDevices):
+			out.Aliases = append(out.Aliases, name)
+		default:
+			out.Counted = append(out.Counted, name)
+		}
+	}
+	return out
 }
 
 func (r *run) testNodes(f *TestFile, src *syntax.Source, a *syntax.Attribute, vars map[string]cty.Value) []string {

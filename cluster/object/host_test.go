@@ -130,6 +130,8 @@ func set(v reflect.Value, path []int, host string) {
 	switch v.Kind() {
 	case reflect.Bool:
 		v.SetBool(true)
+	case reflect.Map:
+		v.Set(reflect.ValueOf(map[string]string{"net.core.somaxconn": "1"}))
 	case reflect.Int:
 		v.SetInt(1)
 	case reflect.String:

@@ -21,6 +21,7 @@ const (
 	SelfIndex       = "index"        // the pod's number within its set or job, from 0
 	SelfAddress     = "address"      // of the pod
 	SelfNode        = "node"         // the node's name
+	SelfNodeAddress = "node_address" // the node's IP address
 	SelfNodeLabels  = "node_labels"  // a label of the node, by its key; empty if it has none
 	SelfMemoryLimit = "memory_limit" // of the container, in bytes; without a limit the node's memory
 	SelfCPULimit    = "cpu_limit"    // of the container, in whole cores, rounded up; without a limit the node's
@@ -34,6 +35,7 @@ var PlaceholderDocs = []struct{ Name, Doc string }{
 	{SelfMemoryLimit, "The most memory that the container may use, in bytes; without a limit the node's."},
 	{SelfName, "The pod's name."},
 	{SelfNode, "The name of the node that the pod runs on."},
+	{SelfNodeAddress, "The IP address of that node."},
 	{SelfNodeLabels, "Labels of that node: self.node_labels[\"zone\"]. Empty if the node has no such label."},
 }
 
@@ -57,7 +59,7 @@ func (p Placeholder) Reference() string {
 // String returns the placeholder as it stands in a text.
 func (p Placeholder) String() string { return "${" + p.Reference() + "}" }
 
-var placeholder = regexp.MustCompile(`\$\{self\.(?:(name|index|address|node|memory_limit|cpu_limit)|(node_labels)\["([A-Za-z0-9._/-]+)"\])\}`)
+var placeholder = regexp.MustCompile(`\$\{self\.(?:(name|index|address|node|node_address|memory_limit|cpu_limit)|(node_labels)\["([A-Za-z0-9._/-]+)"\])\}`)
 
 // IsNodeLabel reports whether a placeholder can name a node's label of this key.
 func IsNodeLabel(key string) bool {
@@ -131,6 +133,21 @@ func (x *Container) EnvHasPlaceholders(name string) bool {
 	return slices.Contains(x.Placeholders, textsOfEnv+"["+strconv.Quote(name)+"]")
 }
 
+// hasNodeAddress reports whether a text with placeholders has that of the node's address.
+func (x *Container) hasNodeAddress() (found bool) {
+	note := func(p Placeholder) string {
+		found = found || p.Name == SelfNodeAddress
+		return ""
+	}
+	x.FillCommand(note)
+	for name, text := range x.Env {
+		if x.EnvHasPlaceholders(name) && strings.Contains(string(text), Placeholder{Name: SelfNodeAddress}.String()) {
+			return true
+		}
+	}
+	return found
+}
+
 // adoptPlaceholders gives each container of t the placeholders that the container of the
 // same name has in from, in the texts that chosen picks by their path in the template.
 func (t *PodTemplate) adoptPlaceholders(from *PodTemplate, chosen func(path string) bool) {
@@ -153,14 +170,17 @@ func (t *PodTemplate) adoptPlaceholders(from *PodTemplate, chosen func(path stri
 				}
 			}
 			slices.Sort(next)
-			if slices.Equal(next, x.Placeholders) {
+			adopted := *x
+			adopted.Placeholders = next
+			nodeAddress := (x.NodeAddress || (*lists.from)[j].NodeAddress) && adopted.hasNodeAddress()
+			if slices.Equal(next, x.Placeholders) && nodeAddress == x.NodeAddress {
 				continue
 			}
 			if !copied {
 				*lists.to, copied = slices.Clone(*lists.to), true
 				x = &(*lists.to)[i]
 			}
-			x.Placeholders = next
+			x.Placeholders, x.NodeAddress = next, nodeAddress
 			if len(next) == 0 {
 				x.Placeholders = nil
 			}

@@ -80,7 +80,7 @@ func said(to []Item, f *schema.Field, v reflect.Value) []Item {
 			to = append(to, Item{Name: f.Name, Form: schema.FormBlock, Value: v})
 		}
 	case !f.Scalar && t.Kind() == reflect.Map:
-		if v.Len() > 0 {
+		if v = reflect.Indirect(v); v.Len() > 0 {
 			to = append(to, Item{Name: f.Name, Form: schema.FormMap, Value: v})
 		}
 	case !f.Scalar && t.Kind() == reflect.Slice:

@@ -8,6 +8,8 @@ const (
 	UnplacedApart    = "its volumes are on different nodes"
 	UnplacedTogether = "its new volumes belong elsewhere"
 	UnplacedQuota    = "the quota of namespace"
+	UnplacedNoDevice = "without the device "
+	UnplacedDevices  = "devices "
 )
 
 // Advice returns what would give the pod a node, as the beginning of a sentence that callers can
@@ -21,6 +23,10 @@ func (u Unplaced) Advice() string {
 		return "Make the new volumes smaller, destroy volumes that are no longer needed, add disk space or nodes"
 	case has(UnplacedTogether):
 		return "Make room on a node that suits all users of these volumes, mount them in separate workloads"
+	case has(UnplacedDevices):
+		return "Request fewer devices, let old pods stop first with surge = 0 and unavailable = 1, add nodes that have the devices"
+	case has(UnplacedNoDevice):
+		return "Correct the device's name, attach it to a node"
 	case has(UnplacedQuota):
 		return "Lower the requests, raise the quota"
 	}

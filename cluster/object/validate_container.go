@@ -51,6 +51,9 @@ var signals = []string{
 	"SIGSTKFLT", "SIGSTOP", "SIGSYS", "SIGTERM", "SIGTRAP", "SIGTSTP", "SIGTTIN", "SIGTTOU", "SIGURG", "SIGUSR1", "SIGUSR2", "SIGVTALRM", "SIGWINCH", "SIGXCPU", "SIGXFSZ",
 }
 
+// explicitTerm is the stop signal that sends SIGTERM whatever the image says.
+const explicitTerm = "TERM"
+
 var capabilities = []string{
 	"ALL", "AUDIT_CONTROL", "AUDIT_READ", "AUDIT_WRITE", "BLOCK_SUSPEND", "BPF", "CHECKPOINT_RESTORE", "CHOWN", "DAC_OVERRIDE", "DAC_READ_SEARCH", "FOWNER", "FSETID", "IPC_LOCK", "IPC_OWNER",
 	"KILL", "LEASE", "LINUX_IMMUTABLE", "MAC_ADMIN", "MAC_OVERRIDE", "MKNOD", "NET_ADMIN", "NET_BIND_SERVICE", "NET_BROADCAST", "NET_RAW", "PERFMON", "SETFCAP", "SETGID", "SETPCAP", "SETUID",
@@ -65,7 +68,7 @@ func (x *Container) checkNames(c *checker, at *step) {
 		c.fail(at.to("user"), "Wrong user", "%q is not a user; write a uid, uid:gid, or a name that the image knows.", x.User)
 	}
 	for _, f := range []struct{ name, signal, such string }{{"stop_signal", x.StopSignal, "SIGTERM"}, {"reload_signal", x.ReloadSignal, "SIGHUP"}} {
-		if s := f.signal; s != "" && !slices.Contains(signals, s) && !realTimeSignal.MatchString(s) {
+		if s := f.signal; s != "" && !slices.Contains(signals, s) && (f.name != "stop_signal" || s != explicitTerm) && !realTimeSignal.MatchString(s) {
 			hint := DidYouMean(s, signals)
 			if long := "SIG" + strings.ToUpper(s); slices.Contains(signals, long) {
 				hint = "Write \"" + long + "\"."

@@ -118,7 +118,7 @@ func compareField(d *Difference, f Field, b, a reflect.Value, path, effect strin
 	case IsScalar(t):
 		compareValue(d, &Difference{Name: f.Name, Form: FormAttribute, Path: p, Effect: effect}, f.Written(b), f.Written(a))
 	case t.Kind() == reflect.Map:
-		compareMap(d, &Difference{Name: f.Name, Form: FormMap, Path: p, Effect: effect}, b, a)
+		compareMap(d, &Difference{Name: f.Name, Form: FormMap, Path: p, Effect: effect}, reflect.Indirect(b), reflect.Indirect(a))
 	case t.Kind() == reflect.Slice:
 		compareList(d, &Difference{Name: f.Name, Form: FormList, Path: p, Effect: effect}, b, a)
 	default:

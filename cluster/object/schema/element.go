@@ -122,6 +122,8 @@ func typeText(t reflect.Type) string {
 		return "number"
 	case t.Kind() == reflect.Bool:
 		return "bool"
+	case t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Map:
+		return typeText(t.Elem())
 	case t.Kind() == reflect.Map:
 		return "map of " + typeText(t.Elem())
 	case t.Kind() == reflect.Slice:

@@ -36,6 +36,7 @@ func Run(ctx context.Context, c Config) error {
 		Status: object.NodeStatus{
 			Address: c.Listener.Addr().String(), Version: c.Version, Message: "simulated: no container runs",
 			Attributes: map[string]string{"os": "linux", "arch": "amd64", "simulated": "true", object.FormatAttribute: strconv.Itoa(object.Format)},
+			Devices:    object.NodeDevices{Any: true},
 		},
 	})
 	server := &http.Server{Handler: handler(c.Name, node), TLSConfig: c.TLS, ReadHeaderTimeout: time.Minute}

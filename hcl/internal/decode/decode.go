@@ -74,6 +74,9 @@ func formOf(t reflect.Type) form {
 	case ptr.Implements(textUnmarshaler) || ptr.Implements(numberSetter):
 		return formUnit
 	}
+	if schema.Deref(t).Kind() == reflect.Map {
+		return formMap
+	}
 	switch t.Kind() {
 	case reflect.String:
 		return formString
@@ -81,8 +84,6 @@ func formOf(t reflect.Type) form {
 		return formInt
 	case reflect.Bool:
 		return formBool
-	case reflect.Map:
-		return formMap
 	case reflect.Slice:
 		return formSlice
 	}

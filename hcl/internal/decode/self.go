@@ -161,6 +161,7 @@ func (d *Decoder) takesSelf(selves []mark.Self, v cty.Value, src *syntax.Source,
 			d.Report(hcl.Diagnostics{computedSelf(src.Range(at), s.Reference())}, p)
 			return false
 		}
+		d.container.NodeAddress = d.container.NodeAddress || s.Name == object.SelfNodeAddress
 	}
 	d.container.Placeholders = append(d.container.Placeholders, field.step+p.step)
 	return true

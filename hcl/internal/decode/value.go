@@ -146,6 +146,13 @@ func (d *Decoder) mapValue(dst reflect.Value, v cty.Value, marks cty.ValueMarks,
 		d.Fail(src, at, p, "Wrong type", "%s is needed here, not %s.", diag.Capital(wanted(dst.Type(), formMap)), diag.Describe(v))
 		return
 	}
+	if dst.Kind() == reflect.Pointer { // it stays nil for an empty map
+		m := reflect.New(dst.Type().Elem())
+		if d.mapValue(m.Elem(), v, marks, src, at, p); m.Elem().Len() > 0 {
+			dst.Set(m)
+		}
+		return
+	}
 	elems := v.AsValueMap()
 	if !d.openKeys(formOf(dst.Type().Elem()), elems, marks, src, at, p) {
 		return
@@ -219,6 +226,9 @@ func wanted(t reflect.Type, f form) string {
 	case formBool:
 		return "true or false"
 	case formMap:
+		if schema.ElementType(t).Kind() == reflect.Int {
+			return "a map of numbers such as { gpu = 1 }"
+		}
 		return "a map of strings such as { key = \"value\" }"
 	case formSlice:
 		return "a list such as [\"a\", \"b\"]"
@@ -228,6 +238,8 @@ func wanted(t reflect.Type, f form) string {
 		return "an amount of cpu such as \"250m\" or 1.5"
 	case reflect.TypeFor[object.Bytes]():
 		return "an amount of bytes such as \"64Mi\""
+	case reflect.TypeFor[object.LockedMemory]():
+		return "an amount of bytes such as \"64Mi\", or \"unlimited\""
 	case reflect.TypeFor[object.Duration]():
 		return "a duration such as \"5s\""
 	case reflect.TypeFor[object.Amount]():
