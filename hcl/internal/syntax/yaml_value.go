@@ -8,6 +8,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/berthdev/berth/cluster/yamlfile"
 	"github.com/berthdev/berth/hcl/internal/diag"
 	"github.com/berthdev/berth/hcl/internal/limit"
 )
@@ -31,14 +32,14 @@ type yamlReader struct {
 var yamlTags = []string{"!!str", "!!null", "!!bool", "!!int", "!!float", "!!timestamp", "!!map", "!!seq"}
 
 func (y *yamlReader) value(at *yaml.Node, t cty.Type) cty.Value {
-	n := resolved(at)
+	n := yamlfile.Resolved(at)
 	switch {
 	case n.Style&yaml.TaggedStyle != 0 && !slices.Contains(yamlTags, n.Tag):
 		return y.refuse(n, "begins with !, which YAML reads as a tag. Write a string in quotation marks")
 	case n.Kind == yaml.MappingNode:
 		attrs := map[string]cty.Value{}
-		for _, p := range yamlPairs(n) {
-			attrs[p.key.Value] = y.value(p.value, typeOfKey(t, p.key.Value))
+		for _, p := range yamlfile.Pairs(n) {
+			attrs[p.Key.Value] = y.value(p.Value, typeOfKey(t, p.Key.Value))
 		}
 		return cty.ObjectVal(attrs)
 	case n.Kind == yaml.SequenceNode:
