@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // Op is what a change does.
@@ -156,18 +157,22 @@ func compareBlocks(d *Difference, f Field, b, a reflect.Value, path, effect stri
 		}
 		return
 	}
-	name := func(v reflect.Value) string { return reflect.Indirect(v).Field(label.Index).String() }
+	// Blocks that share a label, as mounts may, are matched in their order: each repetition adds a zero byte.
+	name := func(v reflect.Value, seen map[string]reflect.Value) string {
+		k := reflect.Indirect(v).Field(label.Index).String()
+		for seen[k].IsValid() {
+			k += "\x00"
+		}
+		seen[k] = v
+		return k
+	}
 	var keys, was, is []string
 	old, cur := map[string]reflect.Value{}, map[string]reflect.Value{}
 	for i := range length(b) {
-		v := at(b, i)
-		old[name(v)] = v
-		was = append(was, name(v))
+		was = append(was, name(at(b, i), old))
 	}
 	for i := range length(a) {
-		v := at(a, i)
-		cur[name(v)] = v
-		is = append(is, name(v))
+		is = append(is, name(at(a, i), cur))
 	}
 	keys = append(keys, is...)
 	for i, k := range was {
@@ -176,14 +181,15 @@ func compareBlocks(d *Difference, f Field, b, a reflect.Value, path, effect stri
 		}
 	}
 	for _, k := range keys {
-		compareBlock(d, &Difference{Name: f.Name, Label: k, Form: FormBlock, Path: path + "[" + strconv.Quote(k) + "]", Effect: effect}, Deref(t), old[k], cur[k])
+		l := strings.TrimRight(k, "\x00")
+		compareBlock(d, &Difference{Name: f.Name, Label: l, Form: FormBlock, Path: path + "[" + strconv.Quote(l) + "]", Effect: effect}, Deref(t), old[k], cur[k])
 	}
 	// The same blocks in another order: init containers run in order, and a
 	// template is named by its content, so this matters.
 	common := func(list []string, other map[string]reflect.Value) (out []string) {
 		for _, k := range list {
 			if _, ok := other[k]; ok {
-				out = append(out, k)
+				out = append(out, strings.TrimRight(k, "\x00"))
 			}
 		}
 		return out

@@ -1,0 +1,85 @@
+package object
+
+import (
+	"slices"
+	"strings"
+)
+
+func (x *Container) checkMounts(c *checker, at *step, declared []Volume, used map[string]bool) {
+	var volumes []string
+	for _, v := range declared {
+		volumes = append(volumes, v.Name)
+	}
+	paths := map[string]bool{}
+	for _, m := range x.Mounts {
+		here := &step{up: at, name: "mount", label: m.Volume, key: true}
+		used[m.Volume] = true
+		if m.Volume != "" && !slices.Contains(volumes, m.Volume) {
+			hint := DidYouMean(m.Volume, volumes)
+			if hint == "" {
+				hint = "Declare it in the pod: volume \"" + m.Volume + "\" { … }."
+			}
+			c.fail(here, "No such volume", "The pod has no volume %q. %s", m.Volume, hint)
+		}
+		if paths[m.Path] {
+			c.fail(here.to("path"), "Path used twice", "Something is mounted at %s already.", m.Path)
+		}
+		paths[m.Path] = true
+	}
+}
+
+func (m *Mount) check(c *checker, at *step) {
+	if m.Path != "" && !strings.HasPrefix(m.Path, "/") {
+		c.fail(at.to("path"), "Relative path", "%q is not an absolute path.", m.Path)
+	}
+	if strings.HasPrefix(m.File, "/") || slices.Contains(strings.Split(m.File, "/"), "..") {
+		c.fail(at.to("file"), "Wrong file", "%q is not the name of a file in the volume.", m.File)
+	}
+}
+
+func (v *Volume) check(c *checker, at *step) {
+	n := 0
+	for _, set := range []bool{v.ConfigMap != "", v.Secret != "", v.EmptyDir != nil, v.HostPath != "", v.Size != 0, v.Volume != ""} {
+		if set {
+			n++
+		}
+	}
+	if n != 1 {
+		c.fail(at, "Not one source", "A volume has exactly one of size, volume, config_map, secret, empty_dir and host_path; this has %d.", n)
+	}
+	if v.Class != "" && v.Size == 0 {
+		c.fail(at.to("class"), "Only with a size", "class says where the data of a volume with a size is stored.")
+	}
+	switch {
+	case !v.Shared || v.HostPath != "":
+	case v.Volume != "":
+		c.fail(at.to("shared"), "Only for a host_path", "Whether several pods may write %s at the same time is said once, where it is declared: volume %q { shared = true }.", v.Volume, v.Volume)
+	default:
+		c.fail(at.to("shared"), "Only for a host_path", "Other volumes belong to one pod, or cannot be written.")
+	}
+	if v.HostPath != "" && !strings.HasPrefix(v.HostPath, "/") {
+		c.fail(at.to("host_path"), "Relative path", "%q is not an absolute path.", v.HostPath)
+	}
+	v.checkAccess(c, at)
+}
+
+func (v *Volume) checkAccess(c *checker, at *step) {
+	const ofNode = "A host_path belongs to the node, and other programs may use it: it keeps the mode and owner that it has there. Change them on the node, with chmod and chown."
+	if v.HostPath != "" && v.Mode != 0 {
+		c.fail(at.to("mode"), "Not for a host_path", ofNode)
+	}
+	if v.HostPath != "" && v.Owner != "" {
+		c.fail(at.to("owner"), "Not for a host_path", ofNode)
+	}
+	if persistent := v.Size != 0 || v.Volume != ""; persistent && (v.Mode != 0 || v.Owner != "") {
+		c.fail(at, "Not for a persistent volume", "It gets the owner and mode that the image has at the path where it is mounted, else the container's user, and keeps them. Take mode and owner out.")
+	}
+	if most := FileMode(0o7777); v.Mode < 0 || v.Mode > most {
+		c.fail(at.to("mode"), "Wrong mode", "%d is not a mode; \"%s\" is the highest.", int(v.Mode), most)
+	} else if v.Mode > 0o777 && v.EmptyDir == nil {
+		c.fail(at.to("mode"), "Wrong mode", "%s is for directories: files have \"0777\" at most.", v.Mode)
+	}
+	if _, _, err := ParseOwner(v.Owner); err != nil {
+		c.fail(at.to("owner"), "Wrong owner", "%s. Names are not known here: the containers of a pod may have different images. The command id shows a user's numbers.", sentence(err.Error()))
+	}
+}
