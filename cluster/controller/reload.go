@@ -66,7 +66,7 @@ func reloadPods(w *reconcile.Work, owner object.Ref, t *object.PodTemplate, pods
 		}
 		after := p.Clone().(*object.Pod)
 		after.Spec.Reads = reads
-		after.Spec.Binary = podtemplate.HasBinaryData(w.State, after, own, now)
+		after.Spec.Binary, after.Spec.KeyPaths = podtemplate.ContentForms(w.State, after, own, now)
 		w.Changes.Update(p, after)
 		given++
 		before := p.Versions(own)

@@ -22,8 +22,8 @@ func ReloadOf(o Object) string {
 
 // ConfigMapSpec is configuration as named texts.
 type ConfigMapSpec struct {
-	Data       map[string]string `json:"data,omitempty" hcl:"data" effect:"reloads" doc:"String values by key. In a volume, each key becomes a file."`
-	BinaryData map[string]Binary `json:"binary_data,omitempty" hcl:"binary_data" effect:"reloads" doc:"Base64-encoded binary values by key, such as filebase64(\"logo.png\"). They can only be used in volumes."`
+	Data       map[string]string `json:"data,omitempty" hcl:"data" later:"paths" effect:"reloads" doc:"String values by key. In a volume, each key becomes a file, and a key such as \"conf.d/app.conf\" creates directories."`
+	BinaryData map[string]Binary `json:"binary_data,omitempty" hcl:"binary_data" later:"paths" effect:"reloads" doc:"Base64-encoded binary values by key, such as filebase64(\"logo.png\"). They can only be used in volumes."`
 	Reload     string            `json:"reload" hcl:"reload" default:"restart" enum:"restart,signal,none" doc:"How running pods get changed data. restart rolls out the workloads that read it. signal updates the files in running pods and sends their reload_signal. With none, only new pods get the change."`
 }
 
@@ -39,8 +39,8 @@ func (o *ConfigMap) Clone() Object  { c := *o; return &c }
 
 // SecretSpec is named values that are never shown.
 type SecretSpec struct {
-	Data       map[string]Sensitive `json:"data,omitempty" hcl:"data" effect:"reloads" doc:"Secret values by key. In a volume, each key becomes a file that is kept in memory."`
-	BinaryData map[string]Sensitive `json:"binary_data,omitempty" hcl:"binary_data" effect:"reloads" doc:"Base64-encoded binary values by key, such as filebase64(\"keystore.p12\"). They can only be used in volumes."`
+	Data       map[string]Sensitive `json:"data,omitempty" hcl:"data" later:"paths" effect:"reloads" doc:"Secret values by key. In a volume, each key becomes a file that is kept in memory, and a key such as \"tls/key.pem\" creates directories."`
+	BinaryData map[string]Sensitive `json:"binary_data,omitempty" hcl:"binary_data" later:"paths" effect:"reloads" doc:"Base64-encoded binary values by key, such as filebase64(\"keystore.p12\"). They can only be used in volumes."`
 	Reload     string               `json:"reload" hcl:"reload" default:"restart" enum:"restart,signal,none" doc:"How running pods get changed data. restart rolls out the workloads that read it. signal updates the files in running pods and sends their reload_signal. With none, only new pods get the change."`
 }
 
@@ -57,11 +57,11 @@ func (o *Secret) Clone() Object  { c := *o; return &c }
 // ContentSpec is one immutable version of a config map's or a secret's data.
 type ContentSpec struct {
 	Of   Ref                  `json:"of"`
-	Data map[string]string    `json:"data,omitempty"`
-	Keys map[string]Sensitive `json:"keys,omitempty"` // of a secret; sealed
+	Data map[string]string    `json:"data,omitempty" later:"paths"`
+	Keys map[string]Sensitive `json:"keys,omitempty" later:"paths"` // of a secret; sealed
 	// Binary and BinaryKeys are the same of binary_data.
-	Binary     map[string]Binary    `json:"binary,omitempty"`
-	BinaryKeys map[string]Sensitive `json:"binary_keys,omitempty"`
+	Binary     map[string]Binary    `json:"binary,omitempty" later:"paths"`
+	BinaryKeys map[string]Sensitive `json:"binary_keys,omitempty" later:"paths"`
 }
 
 // Content is kept as long as a template reads it, so that a pod of an old

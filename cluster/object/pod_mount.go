@@ -2,10 +2,12 @@ package object
 
 // Mount shows a volume in a container.
 type Mount struct {
-	Volume   string `json:"volume" hcl:"volume,label" doc:"Name of the pod's volume to mount."`
-	Path     string `json:"path" hcl:"path,required" doc:"Mount path in the container."`
-	ReadOnly bool   `json:"read_only,omitempty" hcl:"read_only" doc:"Mounts the volume read-only. Config maps and secrets are always read-only."`
-	File     string `json:"file,omitempty" hcl:"file" doc:"Mounts only this file of the volume at path."`
+	Volume    string `json:"volume" hcl:"volume,label" doc:"Name of the pod's volume to mount."`
+	Path      string `json:"path" hcl:"path,required" doc:"Mount path in the container."`
+	ReadOnly  bool   `json:"read_only,omitempty" hcl:"read_only" doc:"Mounts the volume read-only. Config maps and secrets are always read-only."`
+	File      string `json:"file,omitempty" hcl:"file" doc:"Mounts only this file of the volume at path, such as \"app.conf\" or \"conf.d/app.conf\". The file must exist."`
+	Directory string `json:"directory,omitempty" hcl:"directory" doc:"Mounts only this subdirectory of the volume at path. It is created if it does not exist. For a config map or secret, it selects the keys below that directory."`
+	FromImage bool   `json:"from_image,omitempty" hcl:"from_image" doc:"Fills a persistent volume or empty_dir, or its directory, with the files that the image has at path, if it is empty when the container starts."`
 }
 
 // Volume is a directory that lives as long as its pod. Exactly one source is set.
@@ -15,13 +17,19 @@ type Volume struct {
 	Secret    string    `json:"secret,omitempty" hcl:"secret" doc:"Name of a secret to mount. Each key becomes a file that is kept in memory."`
 	EmptyDir  *EmptyDir `json:"empty_dir,omitempty" hcl:"empty_dir,block" doc:"A temporary directory that starts empty."`
 	HostPath  string    `json:"host_path,omitempty" hcl:"host_path" doc:"Existing path on the node to mount. It keeps its mode and owner."`
-	Mode      FileMode  `json:"mode,omitzero" hcl:"mode" doc:"File mode of the files or of the empty_dir, such as \"0755\" for scripts or \"0600\" for keys. Default: \"0444\", or \"1777\" for an empty_dir."`
-	Owner     string    `json:"owner,omitempty" hcl:"owner" doc:"Numeric owner of the files or of the empty_dir: \"UID\", \"UID:GID\" or \":GID\". Default: root."`
+	Mode      FileMode  `json:"mode,omitzero" hcl:"mode" later:"persistent" doc:"File mode of the files of a config map or secret, such as \"0755\" for scripts, or of the directory of an empty_dir or an empty persistent volume, such as \"2775\". Default: \"0444\" for files, \"1777\" for an empty_dir, and the mode of the image's directory for a persistent volume."`
+	Owner     string    `json:"owner,omitempty" hcl:"owner" later:"persistent" doc:"Numeric owner of the files of a config map or secret, or of the directory of an empty_dir or an empty persistent volume: \"UID\", \"UID:GID\" or \":GID\". Default: root. For a persistent volume, the owner of the image's directory, or else the container's user."`
 	Size      Bytes     `json:"size,omitzero" hcl:"size" effect:"grows" doc:"Creates a persistent volume of this size for each member of a stateful set or each node of a daemon set, which keeps it for its whole lifetime. The size can be increased in place, but not decreased."`
 	Class     string    `json:"class,omitempty" hcl:"class" effect:"fixed" doc:"Name of the volume_class (storage class) for a volume that has a size."`
 	Volume    string    `json:"volume,omitempty" hcl:"volume" doc:"Name of a separately declared volume object, which several workloads can mount."`
 	Shared    bool      `json:"shared,omitempty" hcl:"shared" doc:"Allows several pods to write to a host_path at the same time. Otherwise, the one pod that uses the directory on a node stops before its replacement starts there."`
 }
+
+// persistent reports whether the data of the volume outlives its pod.
+func (v *Volume) persistent() bool { return v.Size != 0 || v.Volume != "" }
+
+// HasForm implements schema.Formed: mode and owner were accepted for other volumes first.
+func (v Volume) HasForm(form string) bool { return form == "persistent" && v.persistent() }
 
 // EmptyDir is scratch space.
 type EmptyDir struct {

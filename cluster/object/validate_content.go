@@ -1,8 +1,12 @@
 package object
 
+import (
+	"path"
+	"slices"
+)
+
 func (s *ConfigMapSpec) check(c *checker, at *step) {
-	c.dataKeys("data", sortedKeys(s.Data), at)
-	c.dataKeys("binary_data", sortedKeys(s.BinaryData), at)
+	c.dataKeys(sortedKeys(s.Data), sortedKeys(s.BinaryData), at)
 	for _, k := range sortedKeys(s.BinaryData) {
 		_, twice := s.Data[k]
 		c.binary(k, s.BinaryData[k], twice, at)
@@ -10,8 +14,7 @@ func (s *ConfigMapSpec) check(c *checker, at *step) {
 }
 
 func (s *SecretSpec) check(c *checker, at *step) {
-	c.dataKeys("data", sortedKeys(s.Data), at)
-	c.dataKeys("binary_data", sortedKeys(s.BinaryData), at)
+	c.dataKeys(sortedKeys(s.Data), sortedKeys(s.BinaryData), at)
 	for _, k := range sortedKeys(s.BinaryData) {
 		_, twice := s.Data[k]
 		text, _ := s.BinaryData[k].Reveal() // a value that only its digest stands for was checked before
@@ -19,13 +22,32 @@ func (s *SecretSpec) check(c *checker, at *step) {
 	}
 }
 
-// dataKeys checks the keys of a field, which are names of files.
-func (c *checker) dataKeys(field string, keys []string, at *step) {
-	for _, k := range keys {
-		if !IsDataKey(k) {
-			c.fail(&step{up: at, name: field, label: k, key: true}, "Wrong key", "%q is not a key: each key is the name of a file, so use letters, digits and -_.", k)
+// dataKeys checks the sorted keys of data and binary_data, which are the paths of files in one tree.
+func (c *checker) dataKeys(texts, binary []string, at *step) {
+	isKey := func(k string) bool {
+		_, text := slices.BinarySearch(texts, k)
+		_, bytes := slices.BinarySearch(binary, k)
+		return text || bytes
+	}
+	check := func(field string, keys []string) {
+		for _, k := range keys {
+			if IsDataKey(k) {
+				continue
+			}
+			here := &step{up: at, name: field, label: k, key: true}
+			if why := wrongFilePath(k); why != "" {
+				c.fail(here, "Wrong key", "Each key is the relative path of a file, and %q is not: %s.", k, why)
+				continue
+			}
+			for dir := path.Dir(k); dir != "."; dir = path.Dir(dir) {
+				if isKey(dir) {
+					c.fail(here, "Key is a file and a directory", "%q needs the directory %q, but that is a key too, and so a file. Rename one of them.", k, dir)
+				}
+			}
 		}
 	}
+	check("data", texts)
+	check("binary_data", binary)
 }
 
 // binary checks a value of binary_data; twice says that data has its key as well.

@@ -21,6 +21,9 @@ func (x *Container) checkMounts(c *checker, at *step, declared []Volume, used ma
 			}
 			c.fail(here, "No such volume", "The pod has no volume %q. %s", m.Volume, hint)
 		}
+		if i := slices.Index(volumes, m.Volume); i >= 0 && m.FromImage && !declared[i].persistent() && declared[i].EmptyDir == nil {
+			c.fail(here.to("from_image"), "Volume that cannot be filled", "from_image fills a persistent volume or an empty_dir, and %q is neither. Remove from_image.", m.Volume)
+		}
 		if paths[m.Path] {
 			c.fail(here.to("path"), "Path used twice", "Something is mounted at %s already.", m.Path)
 		}
@@ -34,6 +37,15 @@ func (m *Mount) check(c *checker, at *step) {
 	}
 	if strings.HasPrefix(m.File, "/") || slices.Contains(strings.Split(m.File, "/"), "..") {
 		c.fail(at.to("file"), "Wrong file", "%q is not the name of a file in the volume.", m.File)
+	}
+	if why := wrongFilePath(m.Directory); m.Directory != "" && why != "" {
+		c.fail(at.to("directory"), "Wrong directory", "%q is not the relative path of a directory in the volume: %s.", m.Directory, why)
+	}
+	if m.File != "" && m.Directory != "" {
+		c.fail(at.to("directory"), "Both a file and a directory", "A mount has either file or directory. For a file in that directory, write file = %q.", m.Directory+"/"+m.File)
+	}
+	if m.File != "" && m.FromImage {
+		c.fail(at.to("from_image"), "Not for a file", "from_image fills a directory, and this mount has a single file. Remove from_image, or mount the file's directory.")
 	}
 }
 
@@ -71,12 +83,9 @@ func (v *Volume) checkAccess(c *checker, at *step) {
 	if v.HostPath != "" && v.Owner != "" {
 		c.fail(at.to("owner"), "Not for a host_path", ofNode)
 	}
-	if persistent := v.Size != 0 || v.Volume != ""; persistent && (v.Mode != 0 || v.Owner != "") {
-		c.fail(at, "Not for a persistent volume", "It gets the owner and mode that the image has at the path where it is mounted, else the container's user, and keeps them. Take mode and owner out.")
-	}
 	if most := FileMode(0o7777); v.Mode < 0 || v.Mode > most {
 		c.fail(at.to("mode"), "Wrong mode", "%d is not a mode; \"%s\" is the highest.", int(v.Mode), most)
-	} else if v.Mode > 0o777 && v.EmptyDir == nil {
+	} else if v.Mode > 0o777 && v.EmptyDir == nil && !v.persistent() {
 		c.fail(at.to("mode"), "Wrong mode", "%s is for directories: files have \"0777\" at most.", v.Mode)
 	}
 	if _, _, err := ParseOwner(v.Owner); err != nil {

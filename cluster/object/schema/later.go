@@ -37,6 +37,8 @@ type laterField struct {
 	name   string         // in JSON
 	since  int            // format of the field itself
 	values map[string]int // formats of later values, if it is a text or a list of texts
+	form   string         // a later form of its value; see Formed
+	formed int            // format of that form
 	omit   bool           // older releases may lose it
 	deep   bool           // the values in it may have later fields
 }
@@ -61,7 +63,7 @@ func laterFields(t reflect.Type) []laterField {
 			}
 			for _, f := range fields {
 				inner := ElementType(s.Field(f.index).Type)
-				if f.since > 1 || f.values != nil || isDeep(inner) {
+				if f.since > 1 || f.values != nil || f.form != "" || isDeep(inner) {
 					deep[s], changed = true, true
 					break
 				}
@@ -73,7 +75,7 @@ func laterFields(t reflect.Type) []laterField {
 		for _, f := range fields {
 			inner := ElementType(s.Field(f.index).Type)
 			f.deep = isDeep(inner)
-			if f.since > 1 || f.values != nil || f.deep {
+			if f.since > 1 || f.values != nil || f.form != "" || f.deep {
 				later = append(later, f)
 			}
 		}
@@ -108,6 +110,9 @@ func reachStructs(t reflect.Type, reached map[reflect.Type][]laterField) {
 		if name != "" {
 			word := t.Name() + "." + name
 			f.since = formats.Since(word)
+			if f.form = sf.Tag.Get("later"); f.form != "" {
+				f.formed = formats.Since(FormWord(word, f.form))
+			}
 			for _, v := range EnumOf(sf) {
 				if n := formats.Since(word + "=" + v); n > f.since {
 					if f.values == nil {
@@ -159,3 +164,6 @@ func EnumOf(f reflect.StructField) []string {
 	}
 	return out
 }
+
+// FormWord returns the word for the later form of a field, as the files of the formats list it.
+func FormWord(field, form string) string { return field + "=<" + form + ">" }

@@ -13,6 +13,13 @@ type Need struct {
 	What   string // the part that needs it, such as "containers.nice"; empty for format 1
 }
 
+// Formed is a struct with a field that accepts more than it did in an earlier format. The tag
+// later:"FORM" of the field names what is new.
+type Formed interface {
+	// HasForm reports whether the struct uses its fields in that form.
+	HasForm(form string) bool
+}
+
 func (n *Need) raise(format int, what func() string) {
 	if format > n.Format {
 		*n = Need{format, what()}
@@ -58,6 +65,9 @@ func (n *Need) addFields(v reflect.Value) {
 			continue
 		}
 		n.raise(f.since, func() string { return f.name })
+		if f.formed > n.Format && v.Interface().(Formed).HasForm(f.form) {
+			*n = Need{f.formed, f.name + " (" + f.form + ")"}
+		}
 		for value, since := range f.values {
 			if since > n.Format && says(field, value) {
 				*n = Need{since, f.name + " = " + strconv.Quote(value)}

@@ -43,6 +43,11 @@ func (d *Decoder) allowed(dst reflect.Value, f form, v cty.Value, marks cty.Valu
 		return false
 	}
 	for _, s := range secrets {
+		if !object.IsDataKey(s.Key) {
+			d.Fail(src, at, p, "Key that is a path",
+				"The key %q of the secret %s can only be mounted as a file. To use its value here, name it with letters, digits and -_. only.", s.Key, s.Name)
+			return false
+		}
 		if v.Type() != cty.String || !strings.Contains(v.AsString(), s.String()) {
 			d.Fail(src, at, p, "Computation with a secret",
 				"The value of %s is not known here: it can be put into a string, \"password=%s\", but nothing can be computed from it.", s, s)
@@ -84,7 +89,7 @@ func (d *Decoder) openKeys(f form, elems map[string]cty.Value, marks cty.ValueMa
 		d.Fail(src, at, hidden, "Sensitive key",
 			"A key of %s comes from a sensitive value, and the keys of a secret are shown. Put sensitive values behind keys. If the keys are names, say so: { for k in nonsensitive(keys(var.NAME)) : k => var.NAME[k] }.", p)
 	} else if !allDataKeys(elems) {
-		d.Fail(src, at, hidden, "Wrong key", "A key of %s is none; it is not shown, for it comes from a sensitive value. Each key is the name of a file, so use letters, digits and -_.", p)
+		d.Fail(src, at, hidden, "Wrong key", "A key of %s is none; it is not shown, for it comes from a sensitive value. Use letters, digits and -_. in such keys, or declare that they are not secret with nonsensitive(keys(…)).", p)
 	} else {
 		return true
 	}

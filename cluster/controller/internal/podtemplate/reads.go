@@ -73,9 +73,9 @@ func (r *Reads) add(v *state.Snapshot, o object.Object) {
 	}
 }
 
-// HasBinaryData reports whether a version that a pod reads has binary data. The versions are
-// stored, or among those found that are about to be stored.
-func HasBinaryData(v *state.Snapshot, p *object.Pod, t *object.PodTemplate, found ...Reads) bool {
+// ContentForms reports whether a version that a pod reads has binary data, and whether one has keys
+// that are paths. The versions are stored, or among those found that are about to be stored.
+func ContentForms(v *state.Snapshot, p *object.Pod, t *object.PodTemplate, found ...Reads) (binary, keyPaths bool) {
 	for key, digest := range p.Versions(t) {
 		kind, name, _ := strings.Cut(key, "/")
 		of := object.Ref{Kind: object.Kind(kind), Namespace: p.Namespace, Name: name}
@@ -88,15 +88,16 @@ func HasBinaryData(v *state.Snapshot, p *object.Pod, t *object.PodTemplate, foun
 				}
 			}
 		}
-		if c, ok := o.(*object.Content); ok && len(c.Spec.Binary)+len(c.Spec.BinaryKeys) > 0 {
-			return true
+		if c, ok := o.(*object.Content); ok {
+			binary = binary || len(c.Spec.Binary)+len(c.Spec.BinaryKeys) > 0
+			keyPaths = keyPaths || c.Spec.HasForm("paths")
 		}
 	}
-	return false
+	return binary, keyPaths
 }
 
-// CheckKeys returns a failure if a container or mount refers to a key that its config map or
-// secret does not have, or that has binary data where text is needed.
+// CheckKeys returns a failure if a container or mount refers to a key or directory that its config
+// map or secret does not have, or to binary data or a path where a variable is needed.
 func CheckKeys(get func(object.Ref) (object.Object, bool), namespace string, t *object.PodTemplate) *reconcile.Failure {
 	volumes := map[string]object.Volume{}
 	for _, x := range t.Volumes {
@@ -121,7 +122,7 @@ func CheckKeys(get func(object.Ref) (object.Object, bool), namespace string, t *
 	}
 	for _, list := range [][]object.Container{t.Init, t.Containers} {
 		for i := range list {
-			if f := binaryEnvironment(get, namespace, &list[i]); f != nil {
+			if f := unfitEnvironment(get, namespace, &list[i]); f != nil {
 				return f
 			}
 			for _, name := range slices.Sorted(maps.Keys(list[i].Env)) {
@@ -136,6 +137,10 @@ func CheckKeys(get func(object.Ref) (object.Object, bool), namespace string, t *
 				x := volumes[m.Volume]
 				var f *reconcile.Failure
 				switch {
+				case m.Directory != "" && x.ConfigMap != "":
+					f = lacksDirectory(get, object.Ref{Kind: object.KindConfigMap, Namespace: namespace, Name: x.ConfigMap}, m.Directory)
+				case m.Directory != "" && x.Secret != "":
+					f = lacksDirectory(get, object.Ref{Kind: object.KindSecret, Namespace: namespace, Name: x.Secret}, m.Directory)
 				case m.File == "":
 				case x.ConfigMap != "":
 					f = lacks(object.KindConfigMap, x.ConfigMap, m.File, true)
@@ -152,9 +157,18 @@ func CheckKeys(get func(object.Ref) (object.Object, bool), namespace string, t *
 	return nil
 }
 
-// binaryEnvironment returns a failure if a container reads environment variables from a config map
-// or secret with binary data: variables are texts.
-func binaryEnvironment(get func(object.Ref) (object.Object, bool), namespace string, c *object.Container) *reconcile.Failure {
+// lacksDirectory returns a failure if no key of a config map or secret is below a directory.
+func lacksDirectory(get func(object.Ref) (object.Object, bool), r object.Ref, dir string) *reconcile.Failure {
+	o, _ := get(r)
+	if slices.ContainsFunc(object.DataKeys(o), func(k string) bool { return strings.HasPrefix(k, dir+"/") }) {
+		return nil
+	}
+	return &reconcile.Failure{Reason: object.ReasonConfig, Message: fmt.Sprintf("%s has no key below the directory %q", ReadKey(r), dir)}
+}
+
+// unfitEnvironment returns a failure if a container reads environment variables from a config map
+// or secret with binary data, or with keys that are paths.
+func unfitEnvironment(get func(object.Ref) (object.Object, bool), namespace string, c *object.Container) *reconcile.Failure {
 	for _, e := range c.EnvFrom {
 		r := object.Ref{Kind: object.KindConfigMap, Namespace: namespace, Name: e.ConfigMap}
 		if e.Secret != "" {
@@ -164,6 +178,10 @@ func binaryEnvironment(get func(object.Ref) (object.Object, bool), namespace str
 		if keys := object.BinaryKeys(o); len(keys) > 0 {
 			return &reconcile.Failure{Reason: object.ReasonConfig, Message: fmt.Sprintf("container %s, env_from: %s has the key %q in binary_data, and environment variables are strings; mount it as a volume, or keep its strings in a %s of their own",
 				c.Name, ReadKey(r), keys[0], strings.ReplaceAll(string(r.Kind), "_", " "))}
+		}
+		if key := object.FirstKeyPath(o); key != "" {
+			return &reconcile.Failure{Reason: object.ReasonConfig, Message: fmt.Sprintf("container %s, env_from: %s has the key %q, which is not the name of an environment variable; mount it as a volume, or use only letters, digits and -_. in its keys",
+				c.Name, ReadKey(r), key)}
 		}
 	}
 	return nil

@@ -59,7 +59,8 @@ func AdmitPod(w *reconcile.Work, p *object.Pod) (*object.Pod, *reconcile.Failure
 	}
 	w.AdmitPods(p.Namespace, cpu, memory, 1)
 	StoreContents(w, r)
-	after.Spec.Template, after.Spec.Pod, after.Spec.Binary = Store(w, p.Namespace, &t), nil, HasBinaryData(w.State, p, &t, r)
+	after.Spec.Template, after.Spec.Pod = Store(w, p.Namespace, &t), nil
+	after.Spec.Binary, after.Spec.KeyPaths = ContentForms(w.State, p, &t, r)
 	after.Spec.CPU, after.Spec.Memory, after.Spec.Volumes = cpu, memory, t.Persistent()
 	if len(after.Labels) == 0 {
 		after.Labels = t.Labels
