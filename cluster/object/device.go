@@ -127,7 +127,7 @@ type NodeDevices struct {
 
 // unreportedDevices matches the device files that are numerous on every machine, or come and go with its
 // processes and volumes.
-var unreportedDevices = regexp.MustCompile(`^/dev/(?:(?:pts|shm|fd|mqueue|char|block|cpu|disk/by-(?:diskseq|loop-ref|loop-inode))(?:/|$)|(?:tty|loop|ram|nbd|vcs[au]?)[0-9]|std(?:in|out|err)$)`)
+var unreportedDevices = regexp.MustCompile(`^/dev/(?:(?:pts|shm|fd|mqueue|char|block|cpu|disk/by-(?:diskseq|loop-ref|loop-inode|path|partuuid|partlabel))(?:/|$)|(?:tty|ttyS|loop|ram|nbd|vcs[au]?)[0-9]|std(?:in|out|err)$)`)
 
 // ReportsDevice reports whether nodes list the device files at a path. The scheduler assumes that every
 // node has the others, and the node checks them when it starts the container.

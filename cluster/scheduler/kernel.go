@@ -70,6 +70,7 @@ type node struct {
 	obj     *object.Node
 	tenancy *state.Tenancy // from which used, ports and pods were read
 	ports   []hostPort
+	devices object.DeviceCounts // requested by its pods
 	pods    []*class
 }
 
@@ -110,7 +111,8 @@ type shape struct {
 	cpu        object.CPU   // requested
 	memory     object.Bytes // requested
 	ports      []hostPort
-	spreadNode int64 // thousandths lost for each pod of the set on the node
+	devices    object.DeviceCounts // requested
+	spreadNode int64               // thousandths lost for each pod of the set on the node
 	spread     []domainWeight
 	partition  *partition
 	trees      forest // nil when not built
@@ -234,7 +236,7 @@ func (k *kernel) classLimited(p *object.Pod, t *object.PodTemplate, from *confli
 // shape returns the shared shape of a class.
 func (k *kernel) shape(c *class, t *object.PodTemplate, limit *object.Within, storage limits) *shape {
 	weights := k.weights.in(c.namespace)
-	s := &shape{demand: k.demand(t, limit, storage, c.need, c.key.set.Kind, weights), cpu: c.key.cpu, memory: c.key.memory}
+	s := &shape{demand: k.demand(t, limit, storage, c.need, c.key.set.Kind, weights), cpu: c.key.cpu, memory: c.key.memory, devices: t.DeviceCounts()}
 	for _, containers := range [][]object.Container{t.Init, t.Containers} {
 		for i := range containers {
 			for j := range containers[i].Ports {
@@ -263,7 +265,7 @@ func (k *kernel) shape(c *class, t *object.PodTemplate, limit *object.Within, st
 		}
 	}
 	var key strings.Builder
-	fmt.Fprintf(&key, "%p %d %d %v %d", s.demand, s.cpu, s.memory, s.ports, s.spreadNode)
+	fmt.Fprintf(&key, "%p %d %d %v %v %d", s.demand, s.cpu, s.memory, s.ports, s.devices, s.spreadNode)
 	for _, x := range s.spread {
 		fmt.Fprintf(&key, " %q %d", x.d.key, x.weight)
 	}
@@ -294,6 +296,7 @@ func (k *kernel) bind(c *class, n int32) {
 	x.counts.Memory += memory
 	x.pods = append(x.pods, c)
 	x.ports = append(x.ports, c.shape.ports...)
+	x.addDevices(c.shape.devices, 1)
 	k.tally(c, n, 1)
 }
 
@@ -316,8 +319,28 @@ func (k *kernel) unbind(c *class, n int32) bool {
 			x.ports = slices.Delete(x.ports, j, j+1)
 		}
 	}
+	x.addDevices(c.shape.devices, -1)
 	k.tally(c, n, -1)
 	return true
+}
+
+// addDevices adds the devices of one pod to those that are requested on the node, or subtracts them.
+func (n *node) addDevices(counts object.DeviceCounts, sign int) {
+	for key, count := range counts {
+		if n.devices == nil {
+			n.devices = object.DeviceCounts{}
+		}
+		n.devices[key] += sign * count
+	}
+}
+
+// deviceShortage returns the first kind or class of which the node has too few free devices for a shape, and how
+// many are free. The key is empty if there are enough.
+func (n *node) deviceShortage(s *shape) (key string, free int) {
+	if s.devices == nil {
+		return "", 0
+	}
+	return n.obj.Status.Devices.Shortage(n.devices, s.devices)
 }
 
 func (k *kernel) tally(c *class, n, delta int32) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -49,6 +50,10 @@ func (k *kernel) rejections(c *class, n int32, yield func(rejection) bool) {
 		if slices.Contains(x.ports, p) && !yield(rejection{what: fmt.Sprintf("host port %d/%s taken", p.port, p.protocol)}) {
 			return
 		}
+	}
+	if key, free := x.deviceShortage(s); key != "" && x.obj.Status.Devices.Count(key) > 0 &&
+		!yield(rejection{what: object.UnplacedDevices + key, asks: strconv.Itoa(s.devices[key]), free: strconv.Itoa(free), n: int64(free)}) {
+		return
 	}
 	zone := k.domain("zone")
 	near := func(t *tally, inZone bool) bool {

@@ -8,7 +8,7 @@ import (
 )
 
 // A pod whose data is on a node's disk can run nowhere else. While it is stopped for an update, a snapshot
-// or a restore, its processor time and memory stay reserved there.
+// or a restore, its processor time, memory and devices stay reserved there.
 
 // reservation is the room of one such pod.
 type reservation struct {
@@ -19,6 +19,15 @@ type reservation struct {
 
 // reservedTemplate is the template of reserved room, which has no labels and no ports.
 var reservedTemplate = &object.PodTemplate{}
+
+// reservedFor returns the template of the room that is reserved for a pod of a template.
+func reservedFor(t *object.PodTemplate) *object.PodTemplate {
+	devices := t.DeviceCounts()
+	if devices == nil {
+		return reservedTemplate
+	}
+	return &object.PodTemplate{Containers: []object.Container{{Resources: object.Resources{Devices: &devices}}}}
+}
 
 // reserve takes the room of the tied pods that are being replaced, until the end of the round. It returns
 // the reservations by volume.
@@ -41,7 +50,7 @@ func (s *Scheduler) reserve(v *state.Snapshot) map[object.Ref]*reservation {
 		}
 		p := &object.Pod{Meta: object.Meta{Kind: pod.Kind, Namespace: pod.Namespace, Name: pod.Name}}
 		p.Spec.CPU, p.Spec.Memory = w.Template().Asks()
-		r := &reservation{class: s.kernel.class(p, reservedTemplate), node: n}
+		r := &reservation{class: s.kernel.class(p, reservedFor(w.Template())), node: n}
 		s.kernel.bind(r.class, n)
 		s.stale = append(s.stale, n)
 		byVolume[x.Ref()], byPod[pod] = r, r

@@ -53,6 +53,9 @@ func (k *kernel) score(c *class, n int32) int64 {
 			return none
 		}
 	}
+	if short, _ := x.deviceShortage(s); short != "" {
+		return none
+	}
 	score += s.weights.utilizationScore(x.share(s)) - s.weights.podPenalty(x)
 	if s.spreadNode != 0 {
 		score -= s.spreadNode * int64(c.set.nodes[n])
