@@ -98,6 +98,7 @@ func (r *Runtime) adopt(ctx context.Context) error {
 		}
 	}
 	r.endCommands(ctx)
+	r.endLonePauses(ctx)
 	return r.forgetErased(ctx)
 }
 
@@ -297,7 +298,7 @@ func (r *Runtime) cleanUp(m *monitor, rec record, announce bool) {
 	}
 	m.apply(rec)
 	close(m.ended)
-	if announce {
+	if announce && s.Name != pauseName {
 		r.events.push(container.Event{ID: m.id, Pod: s.Pod, Name: s.Name, Attempt: s.Attempt,
 			ExitCode: rec.ExitCode, OOM: rec.OOM, NodeOOM: rec.NodeOOM, Time: rec.Finished})
 	}
@@ -325,6 +326,11 @@ func (r *Runtime) deleteTask(ctx context.Context, m *monitor, p container.Pod) e
 // List returns all containers, running or ended, sorted by pod, name and attempt. It also works
 // while containerd is not reachable.
 func (r *Runtime) List(context.Context) ([]container.Status, error) {
+	return slices.DeleteFunc(r.statuses(), func(s container.Status) bool { return s.Name == pauseName }), nil
+}
+
+// statuses is List including the pause containers.
+func (r *Runtime) statuses() []container.Status {
 	r.mu.Lock()
 	monitors := make([]*monitor, 0, len(r.monitors))
 	for _, m := range r.monitors {
@@ -339,7 +345,7 @@ func (r *Runtime) List(context.Context) ([]container.Status, error) {
 		return cmp.Or(cmp.Compare(a.Pod.String(), b.Pod.String()), cmp.Compare(a.Pod.Created, b.Pod.Created),
 			cmp.Compare(a.Name, b.Name), cmp.Compare(a.Attempt, b.Attempt))
 	})
-	return out, nil
+	return out
 }
 
 // unavailable converts errors that mean that containerd is not reachable to

@@ -43,6 +43,8 @@ type Config struct {
 	Insecure      []string // registries (host:port) to use over plain HTTP; those on loopback always are
 	// Registries is a directory with containerd's hosts.toml files, which name mirrors and CAs. Optional.
 	Registries string
+	// CDIDirs are the directories with specifications of the Container Device Interface; default /etc/cdi and /var/run/cdi.
+	CDIDirs []string
 
 	LogSize  int64 // bytes of one log file; default 10 MiB
 	LogFiles int   // log files for each attempt of a container; default 3

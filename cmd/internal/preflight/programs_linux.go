@@ -28,6 +28,7 @@ var featurePrograms = []struct {
 }{
 	{"restic", "backups", false},
 	{"rsync", "moves of volumes", true},
+	{"catatonit", "pods with reap or share_pid", true},
 }
 
 // installHint returns the fix that installs packages, by their names on Debian and on Fedora.

@@ -7,7 +7,7 @@ import (
 
 func TestProgramsOfFeaturesOnlyWarn(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
-	for node, want := range map[bool]string{false: "restic", true: "restic rsync"} {
+	for node, want := range map[bool]string{false: "restic", true: "restic rsync catatonit"} {
 		var missing []string
 		for _, x := range Run(t.Context(), Needs{Containers: node, Dir: t.TempDir()}).With(Warning) {
 			if program, _, ok := strings.Cut(x.Detail, " is not installed"); ok && strings.HasSuffix(x.Fix, " install "+program) {
