@@ -37,6 +37,8 @@ type NodeEvent struct {
 	Reason  string `json:"reason"` // a word, such as rules_repaired
 	Warning bool   `json:"warning,omitempty"`
 	Message string `json:"message"`
+	// Pod is the node's pod that the event is about; zero if it is about the node itself.
+	Pod Ref `json:"pod,omitzero" older:"omit"`
 }
 
 // PodReport is the status of one incarnation of a pod. One that is meant for

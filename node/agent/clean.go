@@ -50,6 +50,7 @@ func (a *Agent) removeLeftovers(ids map[string]bool, orphans []container.Pod) {
 	}
 	remove(a.cfg.Sandboxes.Pods, a.cfg.Sandboxes.Remove)
 	remove(a.cfg.Volumes.Pods, a.cfg.Volumes.Remove)
+	remove(a.devices.pods, a.devices.release)
 	remove(a.etcPods, func(id string) error { return os.RemoveAll(a.etcDir(id)) })
 	errs = append(errs, a.cfg.Network.Retain(busy), a.retainData(busy))
 	if a.cfg.HostPorts != nil {
@@ -99,6 +100,7 @@ func (a *Agent) releaseResources(id string) error {
 		a.cfg.Network.Detach(id),
 		a.cfg.Volumes.Remove(id),
 		a.releaseData(id),
+		a.devices.release(id),
 		os.RemoveAll(a.etcDir(id)),
 	)
 }

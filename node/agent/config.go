@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/runtime/container"
 )
 
 // Config configures an Agent. Node, Dir, Masters and the tools from Runtime to Prober are required.
@@ -35,6 +36,8 @@ type Config struct {
 	Prober     Prober
 	Firewall   Firewall  // optional
 	HostPorts  HostPorts // nil: pods with host ports cannot run here
+	// Devices lists the machine's devices; it may return some together with an error. If nil, the node has none.
+	Devices func() (container.Devices, error)
 	// LeaveTime is how long a pod's stop signal waits at most for all nodes to stop sending it new
 	// requests; default 1 s.
 	LeaveTime time.Duration

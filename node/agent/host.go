@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -21,7 +22,7 @@ func (w *worker) hostname() string {
 	if w.onHost() {
 		return w.a.cfg.Node
 	}
-	return w.pod.Name
+	return cmp.Or(w.pod.Spec.Pod.Hostname, w.pod.Name)
 }
 
 // sandbox creates or finds the namespaces that the pod's containers share.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -108,7 +109,7 @@ func (r *reporter) setStatus(s object.NodeStatus) {
 	}
 	if have != nil && have.Condition == s.Condition && have.Message == s.Message && have.Address == s.Address &&
 		have.CPU == s.CPU && have.Memory == s.Memory && have.Pods == s.Pods && maps.Equal(have.Attributes, s.Attributes) &&
-		maps.Equal(have.Room, s.Room) && maps.Equal(have.Trouble, s.Trouble) && slices.Equal(have.Images, s.Images) {
+		maps.Equal(have.Room, s.Room) && maps.Equal(have.Trouble, s.Trouble) && slices.Equal(have.Images, s.Images) && reflect.DeepEqual(have.Devices, s.Devices) {
 		return
 	}
 	r.status = &s

@@ -55,6 +55,7 @@ type runner struct {
 	versions map[string]string    // versions of the files it mounts, as of its start or last signal; nil if it is not running
 	exits    chan container.Event // exits of the current attempt
 	waitFor  int
+	prepared string // id of the attempt in which before_stop has run
 }
 
 func newRunner(w *worker, c *object.Container, init bool) *runner {
@@ -166,7 +167,9 @@ func (r *runner) attemptOnce(ctx context.Context) (outcome, bool) {
 
 func (r *runner) takeOver(s *container.Status) {
 	r.expectExit(s.Attempt)
+	devices := r.exclusiveDevices()
 	r.w.change(func(*object.PodStatus) {
+		r.status.Devices = devices
 		r.started, r.running = true, s.ID // adopt has set its versions
 		r.status.State, r.status.ID, r.status.Started = "running", s.ID, s.Started.UTC().Round(0)
 		r.status.Restarts = max(r.status.Restarts, s.Attempt)
@@ -310,8 +313,9 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 	for _, note := range started.Notes {
 		r.w.log.Info("reduced", "container", r.c.Name, "note", note)
 	}
+	devices := r.exclusiveDevices()
 	r.w.change(func(*object.PodStatus) {
-		r.started, r.running = true, started.ID
+		r.started, r.running, r.status.Devices = true, started.ID, devices
 		r.status.State, r.status.ID, r.status.Started, r.status.Finished = "running", started.ID, began, time.Time{}
 		r.status.Restarts = r.attempt
 		r.status.ExitCode, r.status.Reason, r.status.Message = 0, "", ""
@@ -357,7 +361,7 @@ func (r *runner) watch(ctx context.Context, id string, began time.Time) (outcome
 	retry := doubling(time.Second, 30*time.Second)
 	stop := func() {
 		again = nil
-		if err := r.w.a.cfg.Runtime.Stop(ctx, id, stopSignal(r.c), r.w.pod.Spec.Pod.Grace.D()); err != nil && ctx.Err() == nil {
+		if err := r.w.a.cfg.Runtime.Stop(ctx, id, stopSignal(r.c), r.beforeStop(ctx, id, r.w.pod.Spec.Pod.Grace.D())); err != nil && ctx.Err() == nil {
 			r.w.log.Warn("cannot stop the container", "container", id, "error", err)
 			again = time.After(retry.NextBackOff()) // its probes have ended
 		}
@@ -479,6 +483,11 @@ func (r *runner) resolve(p *object.Probe) (object.Probe, error) {
 		t := *p.TCP
 		t.Port, err = number(t.Port)
 		q.TCP = &t
+	}
+	if p.GRPC != nil {
+		g := *p.GRPC
+		g.Port, err = number(g.Port)
+		q.GRPC = &g
 	}
 	return q, err
 }

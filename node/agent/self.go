@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"net/netip"
 	"slices"
 	"strconv"
 
@@ -9,9 +10,10 @@ import (
 
 // self resolves the placeholders in a container's fields.
 type self struct {
-	w   *worker
-	c   *object.Container
-	err error // set if a value is not known yet
+	w       *worker
+	c       *object.Container
+	address func() (netip.Addr, error) // of the node
+	err     error                      // set if a value is not known yet
 }
 
 func (s *self) value(p object.Placeholder) string {
@@ -25,6 +27,15 @@ func (s *self) value(p object.Placeholder) string {
 		return s.w.address
 	case object.SelfNode:
 		return node.Node
+	case object.SelfNodeAddress:
+		if !s.c.NodeAddress {
+			return p.String()
+		}
+		addr, err := s.address()
+		if err != nil {
+			s.err = err
+		}
+		return addr.String()
 	case object.SelfNodeLabels:
 		labels, err := s.w.a.labels()
 		if err != nil {

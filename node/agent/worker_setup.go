@@ -86,6 +86,9 @@ func (w *worker) setup(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := w.a.devices.assign(w.id, w.pod.Spec.Pod.DeviceCounts()); err != nil {
+		return err
+	}
 	data, err := w.attachData(ctx) // network storage may be slow and must not block other pods
 	if err != nil {
 		return err

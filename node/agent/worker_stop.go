@@ -82,15 +82,15 @@ func (w *worker) stopContainers(ctx context.Context) bool {
 	if err != nil {
 		w.log.Warn("cannot list the containers; stopping those that this agent started", "error", err)
 	}
-	live := map[string]*object.Container{} // by id
+	live := map[string]*runner{} // by id
 	for _, r := range w.runners {
 		if id := r.runningID(); id != "" {
-			live[id] = r.c
+			live[id] = r
 		}
 	}
 	for _, s := range all {
 		if r := w.runner(s.Name); s.Pod == w.key && s.State == container.Running && r != nil {
-			live[s.ID] = r.c
+			live[s.ID] = r
 		}
 	}
 	grace, begun := 30*time.Second, time.Now()
@@ -109,11 +109,12 @@ func (w *worker) stopContainers(ctx context.Context) bool {
 		}
 		var wg sync.WaitGroup
 		for _, id := range slices.Sorted(maps.Keys(live)) {
-			if live[id].Sidecar != sidecars {
+			r := live[id]
+			if r.c.Sidecar != sidecars {
 				continue
 			}
 			wg.Go(func() {
-				if err := w.a.cfg.Runtime.Stop(ctx, id, stopSignal(live[id]), left); err != nil && ctx.Err() == nil {
+				if err := w.a.cfg.Runtime.Stop(ctx, id, stopSignal(r.c), r.beforeStop(ctx, id, left)); err != nil && ctx.Err() == nil {
 					w.log.Warn("cannot stop the container", "container", id, "error", err)
 				}
 			})

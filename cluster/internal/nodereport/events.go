@@ -81,7 +81,14 @@ func (t *eventRecorder) report(node string, r *object.Report, clockOff bool) {
 		if e.Warning {
 			level = "warning"
 		}
-		t.record(about, level, e.Reason, e.Message)
+		switch p, found := state.Find[*object.Pod](t.v, e.Pod); {
+		case e.Pod.IsZero():
+			t.record(about, level, e.Reason, e.Message)
+		case found && p.Spec.Node == node:
+			t.record(e.Pod, level, e.Reason, e.Message)
+		default: // a node cannot write the events of other nodes' pods
+			t.record(about, level, e.Reason, "pod "+e.Pod.Namespace+"/"+e.Pod.Name+": "+e.Message)
+		}
 	}
 	if !clockOff {
 		return
