@@ -49,6 +49,9 @@ func (r *Runtime) StartContainer(ctx context.Context, s container.Spec) (contain
 			return container.Started{}, err
 		}
 	}
+	if err := r.joinPID(ctx, &s); err != nil {
+		return container.Started{}, err
+	}
 	ctx = r.ns(ctx)
 	unlock, err := r.lockPod(ctx, s.Pod)
 	if err != nil {
@@ -380,7 +383,8 @@ func (r *Runtime) Remove(ctx context.Context, id string) error {
 	if err := r.remove(ctx, m); err != nil {
 		return err
 	}
-	return r.endStrayShim(ctx, m.snapshot().Pod)
+	pod := m.snapshot().Pod
+	return errors.Join(r.endPause(ctx, pod), r.endStrayShim(ctx, pod))
 }
 
 func (r *Runtime) remove(ctx context.Context, m *monitor) error {
@@ -416,7 +420,7 @@ func (r *Runtime) RemovePod(ctx context.Context, p container.Pod) error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	return errors.Join(r.endStrayShim(ctx, p), r.logs.discard(r.logs.podDir(p)))
+	return errors.Join(r.endPause(ctx, p), r.endStrayShim(ctx, p), r.logs.discard(r.logs.podDir(p)))
 }
 
 // erase removes all parts of a container that exist: task, container, control groups, snapshot and

@@ -67,7 +67,7 @@ func (c *Config) state() string { return cmp.Or(c.State, filepath.Join(c.Data, "
 func (c *Config) containers() runtime.Config {
 	return runtime.Config{
 		Root: filepath.Join(c.Data, "containers"), State: c.state(),
-		Socket: c.ContainerdSocket, RuntimeBinary: c.Runtime, Insecure: c.Insecure, Registries: c.RegistryConfig,
+		Socket: c.ContainerdSocket, RuntimeBinary: c.Runtime, Insecure: c.Insecure, Registries: c.RegistryConfig, CDIDirs: c.CDIDir,
 	}
 }
 
@@ -138,7 +138,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 	listener, ownTLS := (&callers{masters: masters}).guard(listener, identity.MutualTLS(pki.RoleMaster, string(object.RoleAdmin), pki.RoleNode))
 	config := agent.Config{
 		Node: c.Name, Dir: filepath.Join(c.Data, "agent"), Labels: c.Label, Status: is,
-		Masters: masters, Runtime: containers, Limiter: containers, Sandboxes: runtime.Sandboxes{Dir: filepath.Join(c.State, "ns")}, Network: pods, Volumes: volumes, Storage: data, Identities: podidentity.Issuer{Masters: masters},
+		Masters: masters, Runtime: containers, Limiter: containers, Devices: containers.Devices, Sandboxes: runtime.Sandboxes{Dir: filepath.Join(c.State, "ns")}, Network: pods, Volumes: volumes, Storage: data, Identities: podidentity.Issuer{Masters: masters},
 		Prober: prober{probe.New(0)}, Firewall: masquerade, Check: func() error { return errors.Join(routes.Check(), conntrackFull(proxy.Conntrack())) }, Connections: network.Connections, LeaveTime: c.LeaveTimeout.D(), Guard: tools.policies, Traffic: tools.ingress.Traffic, Resolver: func() netip.Addr { return resolver }, Metrics: registry,
 		Tools:     slices.Concat([]agent.NamedTool{{Name: "routes", NetworkTool: routes}, {Name: "masquerade", NetworkTool: proxy.Following{Masquerade: masquerade}}, {Name: "firewall", NetworkTool: firewall}}, tools.list),
 		Disturbed: firewall.disturbed, Listener: listener, TLS: ownTLS, Logger: log,
