@@ -58,7 +58,7 @@ func notPinned(key, who string) error {
 	return object.Errorf(object.CodeInvalid, object.Ref{}, "%s reads %s %q, but the pod's template has no version of it; does it exist?", who, strings.ReplaceAll(kind, "_", " "), name)
 }
 
-// checkMounts returns an error if a container mounts a volume or file that does not exist.
+// checkMounts returns an error if a container mounts a volume, file or directory that does not exist.
 func (w *worker) checkMounts(files map[string]map[string]string) error {
 	for _, r := range w.runners {
 		for _, m := range r.c.Mounts {
@@ -67,6 +67,9 @@ func (w *worker) checkMounts(files map[string]map[string]string) error {
 				return object.Errorf(object.CodeInvalid, object.Ref{}, "container %s mounts volume %q, but the pod has no such volume", r.c.Name, m.Volume)
 			}
 			data, isContent := files[m.Volume]
+			if m.Directory != "" && isContent && !slices.ContainsFunc(slices.Collect(maps.Keys(data)), func(k string) bool { return strings.HasPrefix(k, m.Directory+"/") }) {
+				return object.Errorf(object.CodeInvalid, object.Ref{}, "container %s mounts directory %q of volume %s, which has no key below it", r.c.Name, m.Directory, m.Volume)
+			}
 			if _, ok := data[m.File]; m.File != "" && isContent && !ok {
 				keys := slices.Sorted(maps.Keys(data))
 				return object.Errorf(object.CodeInvalid, object.Ref{}, "container %s mounts file %q of volume %s, which only has: %s%s",

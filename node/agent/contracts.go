@@ -91,8 +91,8 @@ type Volumes interface {
 	// map and secret volumes by volume name. CodeInvalid means that a retry cannot succeed.
 	Prepare(pod string, volumes []object.Volume, files map[string]map[string]string) (map[string]string, error)
 	// Replace updates the files in the config map and secret volumes of a running pod. fixed has,
-	// by volume, the files that are mounted one by one. These are written in place, since such a
-	// mount keeps showing the original file.
+	// by volume, the paths that are mounted by themselves or are mount points. These are never
+	// removed, and files among them are written in place, since a mount keeps the original file.
 	Replace(pod string, volumes []object.Volume, files map[string]map[string]string, fixed map[string][]string) error
 	// Paths returns what Prepare returned; false if a volume no longer exists.
 	Paths(pod string, volumes []object.Volume) (map[string]string, bool)

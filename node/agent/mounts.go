@@ -1,9 +1,12 @@
 package agent
 
 import (
+	"cmp"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/node/runtime/container"
@@ -14,16 +17,16 @@ import (
 func (w *worker) mounts(c *object.Container) ([]container.Mount, error) {
 	var out []container.Mount
 	for _, m := range c.Mounts {
-		source := w.paths[m.Volume]
-		if m.File != "" {
-			source = filepath.Join(source, m.File)
-			if v := persistentVolume(w.pod, m.Volume); v != nil && v.Source.Remote {
-				// network storage may hang
-			} else if _, err := os.Stat(source); err != nil {
+		if v := persistentVolume(w.pod, m.Volume); m.File != "" && (v == nil || !v.Source.Remote) { // network storage may hang
+			if _, err := os.Lstat(filepath.Join(w.paths[m.Volume], m.File)); err != nil {
 				return nil, object.Errorf(object.CodeInvalid, object.Ref{}, "container %s mounts file %q of volume %s, which does not exist", c.Name, m.File, m.Volume)
 			}
 		}
-		out = append(out, container.Mount{Source: source, Target: m.Path, ReadOnly: m.ReadOnly || given(w.pod.Spec.Pod.Volumes, m.Volume), Own: persistentVolume(w.pod, m.Volume) != nil && m.File == ""})
+		mount, err := w.mount(m)
+		if err != nil {
+			return nil, object.Errorf(object.CodeInvalid, object.Ref{}, "volume %s: %w", m.Volume, err)
+		}
+		out = append(out, mount)
 	}
 	if w.hasIdentity() {
 		out = append(out, w.identityMount())
@@ -37,9 +40,66 @@ func (w *worker) mounts(c *object.Container) ([]container.Mount, error) {
 	return out, nil
 }
 
-// given reports whether a volume is a config map or a secret, which containers must not write to.
-func given(volumes []object.Volume, name string) bool {
-	return slices.ContainsFunc(volumes, func(v object.Volume) bool {
-		return v.Name == name && (v.ConfigMap != "" || v.Secret != "")
+// mount converts one mount block.
+func (w *worker) mount(m object.Mount) (container.Mount, error) {
+	v := w.volume(m.Volume)
+	out := container.Mount{Source: w.paths[m.Volume], Target: m.Path, ReadOnly: m.ReadOnly}
+	switch {
+	case contentKey(&v) != "": // no container can write it, so it has no links
+		out.Source, out.ReadOnly = filepath.Join(out.Source, m.Directory, m.File), true
+		return out, nil
+	case m.File != "" && isSystemDirectory(v.HostPath):
+		out.Source, out.Foreign = filepath.Join(out.Source, m.File), m.ReadOnly
+		return out, nil
+	}
+	out.Subpath, out.Directory, out.FromImage = cmp.Or(m.Directory, m.File), m.Directory != "", m.FromImage
+	out.Own = persistentVolume(w.pod, m.Volume) != nil && m.File == ""
+	out.Foreign = v.HostPath != "" && m.ReadOnly
+	uid, gid, err := object.ParseOwner(v.Owner)
+	user, _, grouped := strings.Cut(v.Owner, ":")
+	out.Owner = container.IDs{UID: uid, GID: gid, HasUID: user != "", HasGID: grouped}
+	out.Mode = uint32(v.Mode) //nolint:gosec // four octal digits
+	return out, err
+}
+
+// volume returns the volume block of the pod with a name, or an empty one.
+func (w *worker) volume(name string) object.Volume {
+	for _, v := range w.pod.Spec.Pod.Volumes {
+		if v.Name == name {
+			return v
+		}
+	}
+	return object.Volume{}
+}
+
+// isSystemDirectory reports whether a host_path belongs to the operating system. Links such as
+// /etc/localtime are followed there, because a container that can write it controls the node anyway.
+func isSystemDirectory(dir string) bool {
+	dir = path.Clean(dir)
+	return dir == "/" || slices.ContainsFunc([]string{"/dev/", "/etc/", "/proc/", "/sys/", "/usr/"}, func(system string) bool {
+		return strings.HasPrefix(dir+"/", system) && !strings.HasPrefix(dir+"/", "/dev/shm/")
 	})
+}
+
+// heldPaths returns, by volume, the paths in the pod's volumes that mounts depend on: those that are
+// mounted by themselves, and the mount points of other mounts.
+func (w *worker) heldPaths() map[string][]string {
+	held := map[string][]string{}
+	for _, r := range w.runners {
+		targets := []string{object.IdentityDir}
+		for _, m := range r.c.Mounts {
+			targets = append(targets, path.Clean(m.Path))
+		}
+		for _, m := range r.c.Mounts {
+			if own := cmp.Or(m.Directory, m.File); own != "" {
+				held[m.Volume] = append(held[m.Volume], own)
+			}
+			for _, target := range targets {
+				if below, ok := strings.CutPrefix(target, path.Clean(m.Path)+"/"); ok {
+					held[m.Volume] = append(held[m.Volume], path.Join(m.Directory, below))
+				}
+			}
+		}
+	}
+	return held
 }

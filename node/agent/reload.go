@@ -151,13 +151,5 @@ func (w *worker) replaceFiles(ctx context.Context, given map[string]string) erro
 	if err := w.checkMounts(files); err != nil {
 		return err
 	}
-	fixed := map[string][]string{}
-	for _, r := range w.runners {
-		for _, m := range r.c.Mounts {
-			if m.File != "" {
-				fixed[m.Volume] = append(fixed[m.Volume], m.File)
-			}
-		}
-	}
-	return w.a.cfg.Volumes.Replace(w.id, w.pod.Spec.Pod.Volumes, files, fixed)
+	return w.a.cfg.Volumes.Replace(w.id, w.pod.Spec.Pod.Volumes, files, w.heldPaths())
 }

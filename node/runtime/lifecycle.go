@@ -155,6 +155,14 @@ func (r *Runtime) prepare(ctx context.Context, m *monitor, s container.Spec, img
 	if err != nil {
 		return nil, nil, "", err
 	}
+	if err := createMountPoints(s.Mounts); err != nil {
+		return nil, nil, "", err
+	}
+	pins, err := r.pinSubpaths(m.id, s.Mounts, spec)
+	defer r.unpin(pins) // the task has mounts of its own
+	if err != nil {
+		return nil, nil, "", err
+	}
 	c, err := r.client.NewContainer(ctx, m.id,
 		func(_ context.Context, _ *containerd.Client, c *containers.Container) error {
 			c.Snapshotter, c.SnapshotKey, c.Image = r.snapshotter, m.id, img.Name()

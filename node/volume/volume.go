@@ -4,16 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/node/internal/mounts"
 )
@@ -85,9 +82,9 @@ func (v *Volumes) prepare(pod string, vol *object.Volume, files map[string]strin
 		if err := tmpfs(dir, secretLimit, access{mode: 0o755}); err != nil {
 			return "", err
 		}
-		return dir, writeFiles(dir, files, of)
+		return dir, writeFiles(dir, files, nil, of)
 	case vol.ConfigMap != "":
-		return dir, writeFiles(dir, files, of)
+		return dir, writeFiles(dir, files, nil, of)
 	case vol.EmptyDir != nil:
 		return dir, tmpfs(dir, int64(vol.EmptyDir.Size), of)
 	}
@@ -95,41 +92,23 @@ func (v *Volumes) prepare(pod string, vol *object.Volume, files map[string]strin
 }
 
 // Replace updates the contents of the config map and secret volumes of a running pod. Files are
-// replaced atomically. Those in fixed, by volume, are mounted one by one and are written in place,
-// since such a mount keeps showing the original file.
+// replaced atomically. Mounts depend on the paths in fixed, by volume: these are never removed, and
+// files among them are written in place.
 func (v *Volumes) Replace(pod string, volumes []object.Volume, files map[string]map[string]string, fixed map[string][]string) error {
 	for _, vol := range volumes {
 		if vol.ConfigMap == "" && vol.Secret == "" {
 			continue
 		}
 		dir, err := v.dir(pod, vol.Name)
-		if err == nil {
-			err = writeInPlace(dir, files[vol.Name], fixed[vol.Name])
-		}
 		var of access
 		if err == nil {
 			of, err = accessOf(&vol)
 		}
 		if err == nil {
-			err = writeFiles(dir, files[vol.Name], of)
+			err = writeFiles(dir, files[vol.Name], fixed[vol.Name], of)
 		}
 		if err != nil {
 			return fmt.Errorf("volume %s: %w", vol.Name, err)
-		}
-	}
-	return nil
-}
-
-// writeInPlace changes the content of the files, but not their inode, mode or owner.
-func writeInPlace(dir string, files map[string]string, names []string) error {
-	for _, name := range names {
-		path := filepath.Join(dir, name)
-		text, wanted := files[name]
-		if b, err := os.ReadFile(path); !wanted || err != nil || string(b) == text {
-			continue
-		}
-		if err := os.WriteFile(path, []byte(text), 0o444); err != nil {
-			return err
 		}
 	}
 	return nil
@@ -178,40 +157,6 @@ func (v *Volumes) Paths(pod string, volumes []object.Volume) (map[string]string,
 		paths[vol.Name] = path
 	}
 	return paths, true
-}
-
-// underWay is the suffix of a file that is being written. No key has a tilde.
-const underWay = ".~"
-
-// writeFiles makes dir contain exactly these files. They have their mode and owner from the moment
-// that they are visible.
-func writeFiles(dir string, files map[string]string, of access) error {
-	for name := range files {
-		if name == "" || name == "." || name == ".." || strings.ContainsAny(name, "/\x00") || len(name) > 255 {
-			return object.Errorf(object.CodeInvalid, object.Ref{}, "key %q is not a valid file name", name)
-		}
-	}
-	have, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	for _, e := range have {
-		if _, ok := files[e.Name()]; !ok {
-			if err := os.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
-				return err
-			}
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		path := filepath.Join(dir, name)
-		if b, err := os.ReadFile(path); err == nil && string(b) == files[name] {
-			continue
-		}
-		if err := durable.Swap(path, filepath.Join(dir, underWay), []byte(files[name]), 0o600, func(f *os.File) error { return of.apply(f.Name()) }); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // tmpfs mounts a tmpfs at dir unless something is mounted there.
