@@ -87,7 +87,7 @@ func copyForFill(ctx context.Context, dir, from *os.File, a Access) error {
 		return err
 	}
 	defer partial.Close()
-	if err := copyInto(src, PathOf(partial), ctx.Err); err != nil {
+	if err := retryAsOwner(partial, "", func() error { return copyInto(src, PathOf(partial), ctx.Err) }); err != nil {
 		return err
 	}
 	attributes, err := readAttributes(src)
