@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -258,11 +259,19 @@ func hasOnly(dir *os.File, except ...string) (bool, error) {
 		return false, err
 	}
 	defer d.Close()
-	names, err := d.Readdirnames(len(except) + 1)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return false, err
+	for {
+		names, err := d.Readdirnames(1)
+		switch {
+		case errors.Is(err, io.EOF):
+			return true, nil
+		case err != nil:
+			return false, err
+		case slices.Contains(except, names[0]):
+		case strings.HasPrefix(names[0], ".nfs") && isNFS(int(d.Fd())): // a deleted file that is still open, such as the lock
+		default:
+			return false, nil
+		}
 	}
-	return !slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(except, name) }), nil
 }
 
 func hasEntry(dir *os.File, name string) bool {
