@@ -42,19 +42,19 @@ func (w *worker) mounts(c *object.Container) ([]container.Mount, error) {
 
 // mount converts one mount block.
 func (w *worker) mount(m object.Mount) (container.Mount, error) {
-	v := w.volume(m.Volume)
+	v, persistent := w.volume(m.Volume), persistentVolume(w.pod, m.Volume) != nil
+	ofNode := v.HostPath != "" && !persistent // see withData
 	out := container.Mount{Source: w.paths[m.Volume], Target: m.Path, ReadOnly: m.ReadOnly}
 	switch {
 	case contentKey(&v) != "": // no container can write it, so it has no links
 		out.Source, out.ReadOnly = filepath.Join(out.Source, m.Directory, m.File), true
 		return out, nil
-	case m.File != "" && isSystemDirectory(v.HostPath):
+	case ofNode && m.File != "" && isSystemDirectory(v.HostPath):
 		out.Source, out.Foreign = filepath.Join(out.Source, m.File), m.ReadOnly
 		return out, nil
 	}
 	out.Subpath, out.Directory, out.FromImage = cmp.Or(m.Directory, m.File), m.Directory != "", m.FromImage
-	out.Own = persistentVolume(w.pod, m.Volume) != nil && m.File == ""
-	out.Foreign = v.HostPath != "" && m.ReadOnly
+	out.Own, out.Foreign = persistent && m.File == "", ofNode && m.ReadOnly
 	uid, gid, err := object.ParseOwner(v.Owner)
 	user, _, grouped := strings.Cut(v.Owner, ":")
 	out.Owner = container.IDs{UID: uid, GID: gid, HasUID: user != "", HasGID: grouped}
