@@ -98,6 +98,7 @@ func (r *Runtime) adopt(ctx context.Context) error {
 		}
 	}
 	r.endCommands(ctx)
+	r.unpinAll()
 	r.endLonePauses(ctx)
 	return r.forgetErased(ctx)
 }

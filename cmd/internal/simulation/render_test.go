@@ -239,6 +239,9 @@ func writePods(b *block, t *body) {
 	}
 	if b.features["scratch"] != "" {
 		t.add(inContainer, `mount "scratch" { path = "/scratch" }`)
+		if strings.Contains(b.features["scratch"], "empty_dir") {
+			t.add(inContainer, "mount \"scratch\" {\npath = \"/seeded\"\ndirectory = \"seeded\"\nfrom_image = true\n}")
+		}
 	}
 	labels := fmt.Sprintf("app = %q", app(b.id))
 	if tier := b.features["tier"]; tier != "" {
