@@ -36,7 +36,7 @@ func (w *worker) endEvicted(ctx context.Context, e *eviction) {
 			r.ready = false
 		}
 	})
-	if wasReady {
+	if wasReady || w.servesUnready() {
 		w.awaitLeft(ctx, reported)
 	}
 	for retry := doubling(time.Second, 30*time.Second); !w.stopContainers(ctx); {

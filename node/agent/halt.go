@@ -89,7 +89,7 @@ func (w *worker) halt(ctx context.Context) {
 		s.Phase, s.Ready, s.ReadySince = object.PodStopping, false, time.Time{}
 		s.Reason, s.Message = reasonNodeStopped, "its node is being shut down"
 	})
-	if wasReady {
+	if wasReady || w.servesUnready() {
 		w.awaitLeft(ctx, reported)
 		w.awaitQuiet(ctx)
 	}

@@ -46,6 +46,8 @@ type view struct {
 	leaving   bool          // an endpoint was removed in an entry that has not arrived completely
 	left      bool          // an endpoint was removed since the last take
 	changed   chan struct{} // has an element if the view has changed
+
+	applied appliedView
 }
 
 // ordered has objects sorted by Ref. Lists returned by publish are never modified.
@@ -334,6 +336,7 @@ func (a *Agent) applyViews(ctx context.Context) {
 		}
 		retry.Reset()
 		applied = v
+		a.view.applied.set(v)
 		acknowledged = a.acknowledge(ctx, v.Index, left, acknowledged)
 		a.touchView(v)
 	}

@@ -63,6 +63,7 @@ type servingState struct {
 	created                 uint64
 	node, address, template string
 	ready, leaving          bool
+	ending                  bool // its node stops it without a request of the masters
 }
 
 // servingStateOf returns where a pod can be reached; the zero value if nowhere. Pods that are
@@ -71,7 +72,8 @@ func servingStateOf(p *object.Pod) servingState {
 	if p == nil || p.Terminal() || p.Spec.Node == "" || p.Status.Address == "" {
 		return servingState{}
 	}
-	return servingState{p.Created, p.Spec.Node, p.Status.Address, p.Spec.Template, p.Status.Ready && !p.Spec.Stop, p.Spec.Stop}
+	ending := p.Status.Phase == object.PodStopping || p.Status.Reason == object.ReasonEvicted
+	return servingState{p.Created, p.Spec.Node, p.Status.Address, p.Spec.Template, p.Status.Ready && !p.Spec.Stop, p.Spec.Stop, ending}
 }
 
 // Reconcile implements reconcile.Controller.
@@ -106,7 +108,8 @@ func (Endpoints) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (re
 		switch {
 		case at.leaving:
 			want.Spec.Leaving = append(want.Spec.Leaving, e)
-		case at.ready:
+		case at.ready, svc.Spec.IncludeUnready && !at.ending:
+			e.Unready = !at.ready
 			want.Spec.Ready = append(want.Spec.Ready, e)
 		default:
 			want.Spec.NotReady = append(want.Spec.NotReady, e)

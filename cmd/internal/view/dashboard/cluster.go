@@ -235,7 +235,9 @@ func (x *cardSet) service(s *object.Service) {
 	c := serviceCard{Name: s.Name, Space: s.Namespace, Host: s.Host(), Ports: view.Cell(object.KindService, "PORTS", s, x.Now), Health: healthReady, Pods: []string{}}
 	if e, ok := x.objects[object.Ref{Kind: object.KindEndpoints, Namespace: s.Namespace, Name: s.Name}].(*object.Endpoints); ok {
 		for _, p := range e.Spec.Ready {
-			c.Pods = append(c.Pods, s.Namespace+"/"+p.Pod)
+			if !p.Unready {
+				c.Pods = append(c.Pods, s.Namespace+"/"+p.Pod)
+			}
 		}
 	}
 	c.Text = "leads to " + phrase.Plural(len(c.Pods), "ready pod")
