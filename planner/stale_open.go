@@ -29,7 +29,7 @@ func (x openChange) delays(r object.Ref) *object.Error {
 type openChanges struct {
 	unsafe map[object.Ref]openChange // objects that must not get new users
 	needed map[object.Ref]openChange // names that a later wave or a revert needs
-	claims map[string]openChange     // addresses, node ports and ingress paths that a revert needs back
+	claims map[string]openChange     // addresses, ports, aliases and ingress paths that a revert needs back
 	stacks map[string]openChange     // stacks that a revert gives objects back to
 
 	// A revision has what a resource type made when it was planned. A type and its instances are
@@ -87,6 +87,9 @@ func (o openChanges) blocking(c *object.PlannedChange) (openChange, bool) {
 		if x, ok := o.claims[claim]; ok {
 			return x, true
 		}
+	}
+	if s, ok := c.After.Object.(*object.Service); ok {
+		return o.blockingName(s)
 	}
 	return openChange{}, false
 }
@@ -177,12 +180,34 @@ func claimsOf(o object.Object) (out []string) {
 		for _, c := range o.Claims() {
 			out = append(out, c.String())
 		}
+		for _, c := range object.NodePorts(o) {
+			out = append(out, describeClaim(c))
+		}
 	case *object.Service:
 		for _, c := range o.Spec.Claims() {
 			out = append(out, describeClaim(c))
 		}
+		for _, name := range o.Spec.AliasNames() {
+			out = append(out, describeAlias(o.Namespace, name))
+		}
 	}
 	return out
+}
+
+func describeAlias(namespace, name string) string {
+	return "the alias " + name + " in namespace " + namespace
+}
+
+// blockingName returns an open change that needs the name of a service as an alias, or one of its aliases
+// as a name.
+func (o openChanges) blockingName(s *object.Service) (openChange, bool) {
+	for _, name := range s.Spec.AliasNames() {
+		if x, ok := o.needed[object.Ref{Kind: object.KindService, Namespace: s.Namespace, Name: name}]; ok {
+			return x, true
+		}
+	}
+	x, ok := o.claims[describeAlias(s.Namespace, s.Name)]
+	return x, ok
 }
 
 // warnOfWaiting adds a warning to a plan whose apply would have to wait for a revision of another stack.

@@ -164,6 +164,12 @@ func ruleRows(w *world) map[string]ruleRow {
 	scheduling := func(name string) object.Object {
 		return object.Complete(&object.Scheduling{Meta: object.Meta{Kind: object.KindScheduling, Name: name}, Spec: object.SchedulingSpec{Namespaces: []string{"default"}}})
 	}
+	aliased := func(name string, aliases ...string) object.Object {
+		return object.Complete(&object.Service{Meta: inDefault(object.KindService, name), Spec: object.ServiceSpec{Type: "headless", Selector: map[string]string{"app": name}, Aliases: aliases}})
+	}
+	forwarding := func(name string, port int) object.Object {
+		return object.Complete(&object.Ingress{Meta: inDefault(object.KindIngress, name), Spec: object.IngressSpec{Ports: []object.IngressPort{{Name: "p", Port: port, Protocol: "tcp", Service: "db"}}}})
+	}
 	job := object.Complete(&object.Job{Meta: inDefault(object.KindJob, "backup"), Spec: object.JobSpec{Pod: template}}).(*object.Job)
 	mounts := changed(web, func(d *object.Deployment) { d.Spec.Pod.Volumes = []object.Volume{{Name: "data", Volume: "data"}} })
 	class := &object.VolumeClass{Meta: object.Meta{Kind: object.KindVolumeClass, Name: object.ClassName("")}}
@@ -242,6 +248,14 @@ func ruleRows(w *world) map[string]ruleRow {
 			{want: "a cluster has a network", stored: objects{network}, delete: network.Ref()},
 			{want: "Node left out", stored: objects{changed(node, func(n *object.Node) { n.Spec.PodRange = "10.2.7.0/24" })}, put: network},
 		}, map[string]string{"operation abort revoke": fixedWrite, "result": notMade}},
+		"service-aliases": {[]violation{
+			{want: "two services claim one name", stored: objects{aliased("a", "My_DB")}, put: aliased("b", "my_db")},
+			{want: "two services claim one name", stored: objects{aliased("a", "b")}, put: aliased("b")},
+		}, map[string]string{"delete": onlyDeletes, "operation abort revoke": fixedWrite}},
+		"ingress-ports": {[]violation{
+			{want: "port is taken", stored: objects{forwarding("a", 5432)}, put: forwarding("b", 5432)},
+			{want: "port is taken", put: forwarding("a", 443)},
+		}, map[string]string{"delete": onlyDeletes, "operation abort revoke": fixedWrite}},
 		"one-scheduling": {[]violation{
 			{want: "has scheduling.a already", stored: objects{scheduling("a")}, put: scheduling("b")},
 		}, map[string]string{"delete": onlyDeletes, "operation abort revoke": fixedWrite, "result": notMade}},

@@ -362,7 +362,11 @@ func (x *View) beyond(c *object.PlannedChange, changes []object.PlannedChange) [
 		out = append(out, x.Need(volume.Spec.From, "take the data of", on(object.MayWrite, volume.Spec.From), ""))
 	}
 	if o, ok := o.(*object.Ingress); ok {
-		if was, ok := c.Before.Object.(*object.Ingress); ok && was.Spec.Host == o.Spec.Host {
+		out = append(out, x.forwardsPorts(c.Before.Object, o)...)
+		if len(o.Spec.Paths) == 0 {
+			return out // it claims no host
+		}
+		if was, ok := c.Before.Object.(*object.Ingress); ok && was.Spec.Host == o.Spec.Host && len(was.Spec.Paths) > 0 {
 			return out // it has the host already
 		}
 		if o.Spec.Host == "" {

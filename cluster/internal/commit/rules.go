@@ -70,6 +70,8 @@ var rules = []rule{
 	{"types-in-use", onChanges, pure(admission.TypesInUse)},
 	{"owned-templates", onChanges, pure(admission.OwnedTemplates)},
 	{"network", onChanges, pure(admission.Network)},
+	{"service-aliases", onChanges, pure(admission.ServiceAliases)},
+	{"ingress-ports", onChanges, pure(admission.IngressPorts)},
 	{"one-scheduling", onChanges, pure(admission.OneScheduling)},
 	{"job-runs", onChanges, pure(admission.JobRuns)},
 	{"writer-pods", onChanges, pure(admission.WriterPods)},

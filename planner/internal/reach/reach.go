@@ -219,15 +219,8 @@ func (w *reachWorld) fill(keys map[string]bool) {
 	w.target(reachTarget{object.ReachOutside, outsidePort, "tcp"}, &reachPlace{backends: []reachBackend{{outside, outsidePort}}})
 	entered := map[object.Ref]bool{}
 	for x := range w.o.All(object.KindIngress) {
-		i := x.(*object.Ingress)
-		for _, path := range i.Spec.Paths {
-			names := []string{path.Service}
-			for _, b := range path.Backends {
-				names = append(names, b.Service)
-			}
-			for _, n := range names {
-				entered[object.Ref{Kind: object.KindService, Namespace: i.Namespace, Name: n}] = true
-			}
+		for _, d := range x.(*object.Ingress).Destinations() {
+			entered[d.Service] = true
 		}
 	}
 	for x := range w.o.All(object.KindService) {

@@ -123,6 +123,8 @@ type Allotment struct {
 	ending map[object.Ref]bool   // services whose claims no longer count
 	known  bool                  // there is a network; without it nothing can be chosen
 	err    error
+
+	forwarded map[string]bool // ports of ingresses; nil before the first use
 }
 
 // NewAllotment returns an allotment based on a snapshot.
@@ -145,6 +147,24 @@ func (a *Allotment) Within(n *object.Network) {
 
 // End marks a service that is deleted or changed: what it has in the state no longer counts.
 func (a *Allotment) End(r object.Ref) { a.ending[r] = true }
+
+// Avoid keeps the allotment from choosing the ports of an ingress that is not in the state yet.
+func (a *Allotment) Avoid(in *object.Ingress) {
+	for _, claim := range object.NodePorts(in) {
+		a.forwardedPorts()[claim] = true
+	}
+}
+
+// forwardedPorts returns the ports that ingresses forward.
+func (a *Allotment) forwardedPorts() map[string]bool {
+	if a.forwarded == nil {
+		a.forwarded = map[string]bool{}
+		for in := range state.All[*object.Ingress](a.v, object.KindIngress) {
+			a.Avoid(in)
+		}
+	}
+	return a.forwarded
+}
 
 // Claim claims an address or port for a service. It returns the other service that has it, or the
 // zero Ref on success.
@@ -241,7 +261,7 @@ func (a *Allotment) freePort(protocol string, r object.Ref, seed uint64) int {
 	room := uint64(a.ports[1] - a.ports[0] + 1)
 	for i := range room {
 		n := a.ports[0] + int((seed+i)%room)
-		if a.claimUnused(object.NodePortClaim(protocol, n), r) {
+		if claim := object.NodePortClaim(protocol, n); !a.forwardedPorts()[claim] && a.claimUnused(claim, r) {
 			return n
 		}
 	}

@@ -1,0 +1,30 @@
+package rights
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// forwardsPorts returns the missing rights for the ports that a change adds to an ingress. The network's
+// node ports are open to all who can write services. Any other port may belong to a program of the machine,
+// whose clients the ingress would get while that program is stopped, so it needs access to the node.
+func (x *View) forwardsPorts(before object.Object, after *object.Ingress) []*Missing {
+	var network object.NetworkSpec
+	if n, ok := state.Find[*object.Network](x.v, object.Ref{Kind: object.KindNetwork, Name: object.NetworkName}); ok {
+		network = n.Spec
+	}
+	first, last, _ := network.PortRange()
+	var out []*Missing
+	for _, p := range after.Spec.Ports {
+		if p.Port >= first && p.Port <= last || slices.Contains(object.NodePorts(before), p.Claim()) {
+			continue
+		}
+		right := on(object.MayWrite, after.Ref())
+		right.Host = true
+		out = append(out, x.Need(after.Ref(), "change", right, fmt.Sprintf("it opens port %s of the ingress nodes, which is outside the node ports %d-%d", p.Claim(), first, last)))
+	}
+	return out
+}
