@@ -28,6 +28,7 @@ type Config struct {
 	// ResolvConf has the machine's own name servers, which are used for names outside the cluster
 	// if the network names none. Default: /etc/resolv.conf.
 	ResolvConf string
+	Clients    *Clients              // the node's pods, which get the aliases of their namespaces; optional
 	Registerer prometheus.Registerer // for its metrics; optional
 	Logger     *slog.Logger          // default: discard
 }
@@ -236,7 +237,7 @@ func (s *Server) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 	if _, tcp := w.RemoteAddr().(*net.TCPAddr); tcp {
 		size = dns.MaxMsgSize
 	}
-	r := s.answer(q, opt)
+	r := s.answer(q, opt, s.cfg.Clients.namespaceOf(w.RemoteAddr()))
 	r.into(m)
 	s.metrics.answered(r.source, r.rcode)
 	m.Truncate(size)
@@ -262,7 +263,8 @@ func (r *reply) into(m *dns.Msg) {
 	m.Extra = append(m.Extra, opt)
 }
 
-func (s *Server) answer(q *dns.Msg, opt *dns.OPT) reply {
+// answer answers a query of a pod in a namespace, which is empty for other clients.
+func (s *Server) answer(q *dns.Msg, opt *dns.OPT, namespace string) reply {
 	ask := q.Question[0]
 	switch {
 	case opt != nil && opt.Version() != 0:
@@ -273,18 +275,21 @@ func (s *Server) answer(q *dns.Msg, opt *dns.OPT) reply {
 		return reply{rcode: dns.RcodeRefused, source: fromNowhere}
 	}
 	do := opt != nil && opt.Do()
-	r := s.resolve(ask, q.RecursionDesired, do, q.CheckingDisabled)
+	r := s.resolve(ask, namespace, q.RecursionDesired, do, q.CheckingDisabled)
 	r.authenticated = r.authenticated && (do || q.AuthenticatedData) // RFC 6840, 5.8
 	return r
 }
 
 // resolve answers a question from one zone, and from other name servers if an alias leads outside.
-func (s *Server) resolve(ask dns.Question, recurse, do, cd bool) reply {
+func (s *Server) resolve(ask dns.Question, namespace string, recurse, do, cd bool) reply {
 	z, f, self := s.zone.Load(), s.forward.Load(), *s.self.Load()
 	var aliases []dns.RR
 	owner := ask.Name
 	for range maxAliases {
-		r, ok := z.lookup(owner, ask.Qtype, self)
+		r, ok := z.lookupAlias(owner, ask.Qtype, namespace)
+		if !ok {
+			r, ok = z.lookup(owner, ask.Qtype, self)
+		}
 		if !ok {
 			name := strings.ToLower(owner)
 			switch {

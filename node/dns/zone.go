@@ -17,6 +17,7 @@ type zone struct {
 	index    uint64
 	viewed   bool       // the masters have sent the network: names that are missing here do not exist
 	services []*service // sorted by namespace and name
+	aliases  map[alias]*service
 	reverse  reverse
 	ranges   []netip.Prefix // address ranges that belong to the cluster
 	masters  []netip.Addr
@@ -27,6 +28,7 @@ type service struct {
 	object    *object.Service
 	endpoints *object.Endpoints // nil if there are none yet
 	host      string            // its full name with the final dot
+	aliases   []string          // in lower case
 	address   netip.Addr        // virtual address, or that of an external service with an address; may be the zero Addr
 	outside   string            // name that an external service stands for, with the final dot
 	pods      []pod             // all, sorted by name
@@ -108,6 +110,7 @@ func (z *zone) next(v *object.NetworkView) (next *zone, notes []string) {
 	for _, s := range old {
 		edit.remove(s)
 	}
+	n.aliases = aliasesOf(n.services)
 	return n, notes
 }
 
@@ -132,7 +135,7 @@ func (z *zone) hasNamespace(name string) bool {
 }
 
 func newService(svc *object.Service, eps *object.Endpoints) (s *service, notes []string) {
-	s = &service{object: svc, endpoints: eps, host: svc.Host() + "."}
+	s = &service{object: svc, endpoints: eps, host: svc.Host() + ".", aliases: svc.Spec.AliasNames()}
 	read := func(pod, text string) netip.Addr {
 		a, err := netip.ParseAddr(text)
 		if err != nil {
