@@ -31,6 +31,8 @@ type Opening struct {
 	Pods  netip.Prefix     // everything from the pods of all nodes
 	Nodes []netip.Addr     // VXLAN packets from other nodes
 	Ports []netip.AddrPort // TCP ports of this node, open to all
+	// UDPPorts are UDP ports of this node, open to all.
+	UDPPorts []netip.AddrPort
 }
 
 // Firewall configures the firewalld of this machine, if there is one. Its methods can be called
@@ -170,13 +172,17 @@ func (f *Firewall) rules(ctx context.Context) error {
 	for _, a := range f.want.Nodes {
 		want = append(want, fmt.Sprintf(mark+`family="ipv4" source address="%s" port port="%d" protocol="udp" accept`, a, portTunnel))
 	}
-	for _, p := range f.want.Ports {
-		to := ""
-		if !p.Addr().IsUnspecified() {
-			to = fmt.Sprintf(`family="ipv4" destination address="%s" `, p.Addr())
+	accept := func(protocol string, ports []netip.AddrPort) {
+		for _, p := range ports {
+			to := ""
+			if !p.Addr().IsUnspecified() {
+				to = fmt.Sprintf(`family="ipv4" destination address="%s" `, p.Addr())
+			}
+			want = append(want, fmt.Sprintf(mark+`%sport port="%d" protocol="%s" accept`, to, p.Port(), protocol))
 		}
-		want = append(want, fmt.Sprintf(mark+`%sport port="%d" protocol="tcp" accept`, to, p.Port()))
 	}
+	accept("tcp", f.want.Ports)
+	accept("udp", f.want.UDPPorts)
 	var all string
 	if err := f.line.call(ctx, service+".getDefaultZone", &all); err != nil {
 		return fmt.Errorf("firewalld: cannot read the default zone: %w", err)

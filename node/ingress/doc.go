@@ -5,4 +5,7 @@
 // (net/http, httputil.ReverseProxy), and certmagic gets certificates by ACME. The package does not
 // know where views and secrets come from, and does not use iptables or the virtual addresses of
 // services.
+//
+// The same table has the TCP and UDP ports that ingresses forward. The server relays their connections
+// and datagrams to pods in the same way as requests.
 package ingress

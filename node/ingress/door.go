@@ -42,7 +42,7 @@ func (s *Server) openDoors() (mended []string, err error) {
 		l, err := net.Listen("tcp", d.address)
 		if err != nil {
 			d.failed = true
-			all = append(all, explain(d.address, err))
+			all = append(all, explain("tcp", d.address, err))
 			continue
 		}
 		if d.failed {
@@ -158,10 +158,10 @@ func (s *Server) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 }
 
 // explain returns an error that names the process that uses a port, with a hint.
-func explain(address string, err error) error {
+func explain(protocol, address string, err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		e := object.Errorf(object.CodeUnavailable, object.Ref{}, "the ingress cannot listen on %s: it is in use by %s", address, holder(address))
+		e := object.Errorf(object.CodeUnavailable, object.Ref{}, "the ingress cannot listen on %s: it is in use by %s", address, holder(protocol, address))
 		e.Hint = "Stop the program that listens there, or choose other addresses for the ingress; it retries automatically."
 		return e
 	case errors.Is(err, fs.ErrPermission):
@@ -173,13 +173,13 @@ func explain(address string, err error) error {
 }
 
 // holder returns the name of the process that listens on the port of an address.
-func holder(address string) string {
+func holder(protocol, address string) string {
 	const unknown = "another process"
 	_, text, err := net.SplitHostPort(address)
 	if err != nil {
 		return unknown
 	}
-	port, err := net.LookupPort("tcp", text)
+	port, err := net.LookupPort(protocol, text)
 	if err != nil {
 		return unknown
 	}
@@ -188,17 +188,25 @@ func holder(address string) string {
 		return unknown
 	}
 	sockets := map[string]bool{}
-	const listening = 10     // TCP_LISTEN
-	four, _ := proc.NetTCP() //nolint:staticcheck // its successor needs a netlink of its own, and /proc is read for the processes all the same
-	for _, l := range four {
-		if l.St == listening && l.LocalPort == uint64(port) {
-			sockets[fmt.Sprintf("socket:[%d]", l.Inode)] = true
+	add := func(local, inode uint64) {
+		if local == uint64(port) {
+			sockets[fmt.Sprintf("socket:[%d]", inode)] = true
 		}
 	}
-	six, _ := proc.NetTCP6() //nolint:staticcheck // as above
-	for _, l := range six {
-		if l.St == listening && l.LocalPort == uint64(port) {
-			sockets[fmt.Sprintf("socket:[%d]", l.Inode)] = true
+	if protocol == "udp" {
+		four, _ := proc.NetUDP()
+		six, _ := proc.NetUDP6()
+		for _, l := range append(four, six...) {
+			add(l.LocalPort, l.Inode)
+		}
+	} else {
+		const listening = 10     // TCP_LISTEN
+		four, _ := proc.NetTCP() //nolint:staticcheck // its successor needs a netlink of its own, and /proc is read for the processes all the same
+		six, _ := proc.NetTCP6() //nolint:staticcheck // as above
+		for _, l := range append(four, six...) {
+			if l.St == listening {
+				add(l.LocalPort, l.Inode)
+			}
 		}
 	}
 	all, _ := proc.AllProcs()

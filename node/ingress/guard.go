@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"strings"
+	"sync"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -36,13 +37,19 @@ func newLimiter(r object.RateLimit) *limiter {
 	return l
 }
 
-// allow counts a request of a client, or returns how long it has to wait. An IPv6 client can use a
-// whole /64, so that counts as one client.
-func (l *limiter) allow(client netip.Addr, now time.Time) (wait time.Duration, ok bool) {
+// countedAs returns the address under which limits count a client. An IPv6 client can use a whole
+// /64, so that counts as one client.
+func countedAs(client netip.Addr) netip.Addr {
 	if client.Is6() {
 		p, _ := client.WithZone("").Prefix(64) // 64 is valid
-		client = p.Addr()
+		return p.Addr()
 	}
+	return client
+}
+
+// allow counts a request of a client, or returns how long it has to wait.
+func (l *limiter) allow(client netip.Addr, now time.Time) (wait time.Duration, ok bool) {
+	client = countedAs(client)
 	one, known := l.clients.Get(client)
 	if !known {
 		one = rate.NewLimiter(l.every, l.burst)
@@ -59,6 +66,40 @@ func (l *limiter) allow(client netip.Addr, now time.Time) (wait time.Duration, o
 		return wait, false
 	}
 	return 0, true
+}
+
+// connectionLimit limits the concurrent requests and TCP connections of each client.
+type connectionLimit struct {
+	most int
+	*clientCounts
+}
+
+// clientCounts has the number of open requests and connections of each client that has any. It is kept
+// when the ingress changes.
+type clientCounts struct {
+	mu   sync.Mutex
+	open map[netip.Addr]int
+}
+
+// enter counts a request or connection until leave; it returns false if the client has too many.
+func (l *connectionLimit) enter(client netip.Addr) bool {
+	client = countedAs(client)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.open[client] >= l.most {
+		return false
+	}
+	l.open[client]++
+	return true
+}
+
+func (l *connectionLimit) leave(client netip.Addr) {
+	client = countedAs(client)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.open[client]--; l.open[client] == 0 {
+		delete(l.open, client)
+	}
 }
 
 // passwordsKept is the number of verified passwords that are cached.

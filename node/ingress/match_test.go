@@ -25,6 +25,8 @@ func (l loose) upstream(k upstreamKey) *upstream {
 
 func (loose) series(k seriesKey) *series { return &series{key: k} }
 
+func (loose) portSeries(portLabels) *portSeries { return &portSeries{} }
+
 func path(p, match, service string) object.IngressPath {
 	return object.IngressPath{Path: p, Match: match, Service: service, Protocol: "http"}
 }

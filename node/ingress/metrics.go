@@ -31,6 +31,7 @@ type metrics struct {
 	requests *prometheus.CounterVec
 	took     *prometheus.HistogramVec
 	retries  prometheus.Counter
+	ports    *portMetrics
 	close    func() // unregisters the metrics for the next server
 
 	mu    sync.Mutex
@@ -48,9 +49,9 @@ func newMetrics(r prometheus.Registerer, active func() float64) (*metrics, error
 		took: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "berth_ingress_request_seconds", Help: "Time from the first byte of a request to the last byte of its answer.",
 			Buckets: object.TrafficBounds()}, labels),
 		retries: prometheus.NewCounter(prometheus.CounterOpts{Name: "berth_ingress_retries_total", Help: "Attempts at another pod after a failed connection."}),
-		known:   map[seriesKey]*series{}, sets: map[setKey]*tally{},
+		known:   map[seriesKey]*series{}, sets: map[setKey]*tally{}, ports: newPortMetrics(),
 	}
-	all := []prometheus.Collector{m.requests, m.took, m.retries,
+	all := []prometheus.Collector{m.requests, m.took, m.retries, m.ports.connections, m.ports.bytes, m.ports.active,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "berth_ingress_requests_active", Help: "Requests and streams in progress at pods."}, active)}
 	m.close = func() {
 		for _, c := range all {

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rs/cors"
+
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -20,6 +22,7 @@ type table struct {
 	view    *object.NetworkView
 	list    []*compiled // in the order of view.Ingresses
 	sites   map[string]*site
+	ports   map[portKey]*port
 	acme    map[string]object.ACME // hosts with certificates by ACME
 	lacks   []string               // what cannot be served, for messages
 	trusted []netip.Prefix         // trusted proxies
@@ -37,6 +40,7 @@ type secrets map[object.Ref]*object.IngressSecrets
 type lasting interface {
 	upstream(upstreamKey) *upstream
 	series(seriesKey) *series
+	portSeries(portLabels) *portSeries
 }
 
 // compiled is an ingress prepared for serving, with the objects it was built from. It is reused
@@ -48,6 +52,7 @@ type compiled struct {
 	secrets   *object.IngressSecrets
 	front     *front
 	routes    []*route
+	ports     []*port
 	upstreams []*upstream // without duplicates
 	cert      *tls.Certificate
 	lacks     []string
@@ -128,7 +133,7 @@ func (t *table) arrange(before *table) {
 	t.sites = maps.Clone(before.sites)
 	var order []*compiled
 	for _, c := range t.list {
-		if changed[c.ingress.Spec.Host] {
+		if changed[c.ingress.Spec.Host] && len(c.routes) > 0 {
 			order = append(order, c)
 		}
 	}
@@ -150,6 +155,7 @@ func (t *table) arrange(before *table) {
 		}
 		t.lacks = append(t.lacks, s.lacks...)
 	}
+	t.arrangePorts()
 	slices.Sort(t.lacks)
 }
 
@@ -204,18 +210,25 @@ func find[T object.Object](list []T, ref object.Ref) (T, bool) {
 	return none, false
 }
 
-// front has the settings for all paths of an ingress.
+// front has the settings for all paths and ports of an ingress.
 type front struct {
 	ref         object.Ref
 	name        string // namespace/name
 	host        string
 	allow, deny []netip.Prefix
 	limit       *limiter
+	connections *connectionLimit
+	cors        *cors.Cors
 	auth        *auth
 	headers     *object.HeaderRules
 	bodyLimit   int64
 	gzip        bool
 	redirect    bool // redirect plain requests to HTTPS
+}
+
+// allows reports whether allow and deny let a client pass.
+func (f *front) allows(client netip.Addr) bool {
+	return (len(f.allow) == 0 || contains(f.allow, client)) && !contains(f.deny, client)
 }
 
 // route is one path of an ingress.
@@ -251,7 +264,13 @@ func (c *compiled) compile(v *object.NetworkView, l lasting, was *compiled) {
 		ref: c.ref, name: c.ingress.Namespace + "/" + c.ingress.Name, host: spec.Host, allow: prefixes(spec.Allow), deny: prefixes(spec.Deny),
 		headers: spec.Headers, bodyLimit: int64(spec.BodyLimit), gzip: spec.Gzip, redirect: spec.TLS != nil && spec.TLS.Redirect,
 	}
-	c.front = f
+	c.front, f.cors = f, newCORS(spec.CORS)
+	if n := spec.ConnectionLimit; n > 0 {
+		f.connections = &connectionLimit{most: n, clientCounts: &clientCounts{open: map[netip.Addr]int{}}}
+		if was != nil && was.front.connections != nil {
+			f.connections.clientCounts = was.front.connections.clientCounts
+		}
+	}
 	if r := spec.RateLimit; r != nil {
 		f.limit = newLimiter(*r)
 		if was != nil && was.front.limit != nil && was.front.limit.rule == *r {
@@ -272,6 +291,9 @@ func (c *compiled) compile(v *object.NetworkView, l lasting, was *compiled) {
 	}
 	for i := range spec.Paths {
 		c.path(v, l, &spec.Paths[i], was)
+	}
+	for i := range spec.Ports {
+		c.port(v, l, &spec.Ports[i], was)
 	}
 }
 
@@ -356,48 +378,66 @@ func (c *compiled) pool(v *object.NetworkView, l lasting, r *route, p *object.In
 			}
 		}
 	}
-	s, ok := find(v.Services, object.Ref{Kind: object.KindService, Namespace: c.ref.Namespace, Name: service})
+	to := object.Destination{Service: object.Ref{Kind: object.KindService, Namespace: c.ref.Namespace, Name: service}, Port: ref}
+	c.fill(out, v, r.path, to, func(pod, address string) target {
+		up := l.upstream(upstreamKey{pod: pod, address: address, protocol: p.Protocol, connect: p.ConnectTimeout.D(), answer: p.Timeout.D()})
+		return target{up, l.series(seriesKey{c.front.name, r.label, service, up.revision, up.namespace()})}
+	})
+	return out
+}
+
+// fill adds the pods of a destination to a pool, and returns the addresses of those that are stopping.
+// label names the path or port in messages. Of a service with include_unready, it adds pods that are not
+// ready only if no pod is ready, so that a rollout loses no requests.
+func (c *compiled) fill(out *pool, v *object.NetworkView, label string, to object.Destination, newTarget func(pod, address string) target) (leaving []string) {
+	service := to.Service.Name
+	s, ok := find(v.Services, to.Service)
 	if !ok {
 		out.lacks = fmt.Sprintf("service %s does not exist", service)
-		c.lack("%s: %s", r.path, out.lacks)
-		return out
+		c.lack("%s: %s", label, out.lacks)
+		return nil
 	}
-	port, err := s.FindPort(ref)
+	port, err := to.FindPort(s)
 	if err != nil {
 		out.lacks = err.Error()
-		c.lack("%s: %s", r.path, out.lacks)
-		return out
+		c.lack("%s: %s", label, out.lacks)
+		return nil
+	}
+	address := func(at object.Endpoint) string {
+		return net.JoinHostPort(at.Address, strconv.Itoa(at.Ports[port.Name]))
 	}
 	e, ok := find(v.Endpoints, object.Ref{Kind: object.KindEndpoints, Namespace: c.ref.Namespace, Name: service})
+	if ok {
+		for _, at := range e.Spec.Leaving {
+			leaving = append(leaving, address(at))
+		}
+	}
 	if !ok || len(e.Spec.Ready) == 0 {
 		out.lacks = fmt.Sprintf("service %s has no ready pod", service)
-		return out
+		return leaving
 	}
 	names := []object.ServiceShare{{Weight: 1}}
 	split := s.Spec.SharesIn(e)
 	if len(split) > 0 {
 		names = split
 	}
+	someReady := e.Spec.CountUnready() < len(e.Spec.Ready)
 	out.shares = make([]share, len(names))
 	for i, n := range names {
 		out.shares[i].weight = n.Weight
 		for _, at := range e.Spec.Ready {
-			number := at.Ports[port.Name]
-			if number == 0 || len(split) > 0 && at.Share != n.Name {
+			if at.Ports[port.Name] == 0 || len(split) > 0 && at.Share != n.Name || at.Unready && someReady {
 				continue
 			}
-			up := l.upstream(upstreamKey{
-				pod: c.ingress.Namespace + "/" + at.Pod, address: net.JoinHostPort(at.Address, strconv.Itoa(number)),
-				protocol: p.Protocol, connect: p.ConnectTimeout.D(), answer: p.Timeout.D(),
-			})
-			if !slices.Contains(c.upstreams, up) {
-				c.upstreams = append(c.upstreams, up)
+			t := newTarget(c.ingress.Namespace+"/"+at.Pod, address(at))
+			if !slices.Contains(c.upstreams, t.up) {
+				c.upstreams = append(c.upstreams, t.up)
 			}
-			out.shares[i].targets = append(out.shares[i].targets, target{up, l.series(seriesKey{c.front.name, r.label, service, up.revision, up.namespace()})})
+			out.shares[i].targets = append(out.shares[i].targets, t)
 		}
 	}
 	out.lacks = fmt.Sprintf("service %s has no ready pod with port %q", service, port.Name)
-	return out
+	return leaving
 }
 
 func parseCondition(s string) *condition {

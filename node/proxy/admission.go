@@ -28,6 +28,8 @@ type Opening struct {
 	Pods  netip.Prefix     // the pods of all nodes, to which its probes and its ingress connect
 	Nodes []netip.Addr     // sorted addresses of the nodes with which it exchanges VXLAN packets
 	Ports []netip.AddrPort // TCP ports of its ingress; an unspecified address means all addresses
+	// UDPPorts are the UDP ports of its ingress.
+	UDPPorts []netip.AddrPort
 	// Masters has the addresses of the masters' APIs, one of which may be on this machine.
 	Masters []netip.AddrPort
 }
@@ -69,13 +71,17 @@ func (o *Opening) chains() map[string][]string {
 		in = append(in, fmt.Sprintf("-s %s -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT", o.Pods.Masked()))
 		out = append(out, fmt.Sprintf("-d %s -j ACCEPT", o.Pods.Masked()))
 	}
-	for _, p := range o.Ports {
-		to := ""
-		if !p.Addr().IsUnspecified() {
-			to = fmt.Sprintf("-d %s/32 ", p.Addr())
+	accept := func(protocol string, ports []netip.AddrPort) {
+		for _, p := range ports {
+			to := ""
+			if !p.Addr().IsUnspecified() {
+				to = fmt.Sprintf("-d %s/32 ", p.Addr())
+			}
+			in = append(in, fmt.Sprintf("%s-p %s -m %[2]s --dport %d -j ACCEPT", to, protocol, p.Port()))
 		}
-		in = append(in, fmt.Sprintf("%s-p tcp -m tcp --dport %d -j ACCEPT", to, p.Port()))
 	}
+	accept("tcp", o.Ports)
+	accept("udp", o.UDPPorts)
 	if len(o.Nodes) > 0 {
 		// Other packets skip the list of nodes.
 		jump := fmt.Sprintf("-p udp -m udp --dport %d -j %s", portTunnel, chainTunnel)

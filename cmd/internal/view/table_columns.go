@@ -109,8 +109,12 @@ var columns = map[object.Kind][]column{
 		wideCol("SELECTOR", func(o *object.Service, _ time.Time) string { return labels(o.Spec.Selector) }),
 	},
 	object.KindEndpoints: {
-		col("READY", func(o *object.Endpoints, _ time.Time) string { return strconv.Itoa(len(o.Spec.Ready)) }),
-		col("NOT READY", func(o *object.Endpoints, _ time.Time) string { return strconv.Itoa(len(o.Spec.NotReady)) }),
+		col("READY", func(o *object.Endpoints, _ time.Time) string {
+			return strconv.Itoa(len(o.Spec.Ready) - o.Spec.CountUnready())
+		}),
+		col("NOT READY", func(o *object.Endpoints, _ time.Time) string {
+			return strconv.Itoa(len(o.Spec.NotReady) + o.Spec.CountUnready())
+		}),
 		col("ADDRESSES", func(o *object.Endpoints, _ time.Time) string {
 			var parts []string
 			for _, x := range o.Spec.Ready {
@@ -121,7 +125,7 @@ var columns = map[object.Kind][]column{
 	},
 	object.KindIngress: {
 		col("HOST", func(o *object.Ingress, _ time.Time) string {
-			if o.Spec.Host == "" {
+			if o.Spec.Host == "" && len(o.Spec.Paths) > 0 {
 				return "any other"
 			}
 			return o.Spec.Host
@@ -140,6 +144,9 @@ var columns = map[object.Kind][]column{
 			var parts []string
 			for i := range o.Spec.Paths {
 				parts = append(parts, leads(&o.Spec.Paths[i]))
+			}
+			for _, p := range o.Spec.Ports {
+				parts = append(parts, fmt.Sprintf("%d/%s -> %s", p.Port, p.Protocol, p.Service))
 			}
 			return strings.Join(parts, ", ")
 		}),

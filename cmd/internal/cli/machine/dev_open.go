@@ -41,7 +41,7 @@ func (c *DevOpenCmd) Run(s *cli.Session) error {
 	}
 	fmt.Fprintln(s.Stdout, address)
 	browser, err := exec.LookPath("xdg-open")
-	if c.Print || err != nil || s.Environ("DISPLAY") == "" && s.Environ("WAYLAND_DISPLAY") == "" {
+	if c.Print || !strings.HasPrefix(address, "http") || err != nil || s.Environ("DISPLAY") == "" && s.Environ("WAYLAND_DISPLAY") == "" {
 		return nil
 	}
 	return exec.CommandContext(s.Ctx, browser, address).Run()
@@ -77,6 +77,16 @@ func ingressURL(s *cli.Session, cl *client.Client, ref object.Ref) (string, erro
 		host, _, err := net.SplitHostPort(n.Status.Address)
 		if err != nil {
 			continue
+		}
+		var ports []string
+		for _, p := range in.Spec.Ports {
+			ports = append(ports, p.Protocol+"://"+net.JoinHostPort(host, strconv.Itoa(p.Port)))
+		}
+		if len(in.Spec.Paths) == 0 {
+			return strings.Join(ports, "\n"), nil
+		}
+		if len(ports) > 0 {
+			fmt.Fprintf(s.Stderr, "Node %s also forwards %s.\n", n.Name, strings.Join(ports, ", "))
 		}
 		if in.Spec.Host == "" {
 			return "http://" + host + "/", nil

@@ -14,6 +14,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/node/firewalld"
+	"github.com/berthdev/berth/node/ingress"
 	"github.com/berthdev/berth/node/network"
 	"github.com/berthdev/berth/node/proxy"
 )
@@ -43,12 +44,13 @@ type nodeFirewall struct {
 	changed   chan struct{} // firewalld needs other settings
 	disturbed chan struct{} // see agent.Config
 
-	mu       sync.Mutex
-	view     *object.NetworkView // applied last; nil if none was
-	opened   bool                // the rules are those of view and nodes
-	nodes    []netip.Addr        // nodes whose packets arrive encapsulated
-	repaired []string            // what watch has repaired, not reported yet
-	failed   error               // of the last check
+	mu        sync.Mutex
+	view      *object.NetworkView // applied last; nil if none was
+	opened    bool                // the rules are those of view and nodes
+	nodes     []netip.Addr        // nodes whose packets arrive encapsulated
+	forwarded []ingress.Socket    // where the ingress listens for forwarded ports
+	repaired  []string            // what watch has repaired, not reported yet
+	failed    error               // of the last check
 
 	watching sync.Mutex      // held during a check, for which Purge waits
 	blocked  network.Blocked // in the last test; this field and the following are only for watch
@@ -107,24 +109,47 @@ func (f *nodeFirewall) setNodes(nodes []netip.Addr) {
 	}
 }
 
+// setForwarded sets the sockets of the ports that the ingress forwards. A port is opened only while the
+// ingress holds it, so that an ingress cannot expose another program that listens there.
+func (f *nodeFirewall) setForwarded(sockets []ingress.Socket) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.forwarded = sockets
+	if f.view == nil {
+		return // Apply will open it
+	}
+	if err := f.open(context.Background()); err != nil { // Ensure tries again, and reports the error
+		f.log.Warn("cannot update the machine's firewall for the ports of ingresses yet", "error", err)
+	}
+}
+
 // open applies the rules for the last view. f.mu is held.
 func (f *nodeFirewall) open(ctx context.Context) error {
 	nudge(f.changed)
-	pods, ports := f.needs()
-	err := f.rules.Open(ctx, proxy.Opening{Own: f.own, Pods: pods, Nodes: f.nodes, Ports: ports, Masters: f.view.Masters})
+	pods, tcp, udp := f.needs()
+	err := f.rules.Open(ctx, proxy.Opening{Own: f.own, Pods: pods, Nodes: f.nodes, Ports: tcp, UDPPorts: udp, Masters: f.view.Masters})
 	f.opened = err == nil
 	return err
 }
 
 // needs returns the range of all pods, and the ports of the ingress if the node serves one. f.mu is
 // held.
-func (f *nodeFirewall) needs() (pods netip.Prefix, ports []netip.AddrPort) {
+func (f *nodeFirewall) needs() (pods netip.Prefix, tcp, udp []netip.AddrPort) {
 	pods, _ = object.Prefix(f.view.Network.Spec.Pods)
 	serves := f.always || slices.ContainsFunc(f.view.Nodes, func(n *object.Node) bool { return n.Name == f.node && n.ServesIngress() })
 	if serves {
-		ports = f.ports
+		tcp = slices.Clone(f.ports)
 	}
-	return pods, ports
+	for _, s := range f.forwarded {
+		switch {
+		case !s.Address.Addr().Is4():
+		case s.Protocol == "udp":
+			udp = append(udp, s.Address)
+		default:
+			tcp = append(tcp, s.Address)
+		}
+	}
+	return pods, tcp, udp
 }
 
 // nudge sends to a channel with a capacity of one, unless it is full.
@@ -182,8 +207,8 @@ func (f *nodeFirewall) check(ctx context.Context) {
 		f.mu.Unlock()
 		return
 	}
-	pods, ports := f.needs()
-	o := firewalld.Opening{Pods: pods, Nodes: f.nodes, Ports: ports}
+	pods, tcp, udp := f.needs()
+	o := firewalld.Opening{Pods: pods, Nodes: f.nodes, Ports: tcp, UDPPorts: udp}
 	f.mu.Unlock()
 	repaired, err := f.zones.Open(ctx, o)
 	err = errors.Join(err, f.test(ctx, view))

@@ -87,7 +87,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 	defer containers.Close()
 	address := daemon.OnHost(c.Advertise, c.Listen)
 	status := func(podRange string) (object.NodeStatus, error) {
-		return agent.Machine(agent.Capacity{CPU: c.CPU, Memory: c.Memory}, c.Version, address, podRange, containers.Attributes())
+		return agent.Machine(agent.Capacity{CPU: c.CPU, Memory: c.Memory}, c.Version, address, podRange, c.withHTTPPorts(containers.Attributes()))
 	}
 	given, err := c.nodeNetwork(ctx, log, masters, status)
 	if ctx.Err() != nil {
@@ -130,7 +130,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 		firewall.pods = built
 	}
 	firewall.resolver = resolver
-	tools, end, err := c.tools(log, masters, registry, given, bridge, resolver)
+	tools, end, err := c.tools(log, masters, registry, given, bridge, resolver, firewall)
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 	config := agent.Config{
 		Node: c.Name, Dir: filepath.Join(c.Data, "agent"), Labels: c.Label, Status: is,
 		Masters: masters, Runtime: containers, Limiter: containers, Devices: containers.Devices, Sandboxes: runtime.Sandboxes{Dir: filepath.Join(c.State, "ns")}, Network: pods, Volumes: volumes, Storage: data, Identities: podidentity.Issuer{Masters: masters},
-		Prober: prober{probe.New(0)}, Firewall: masquerade, Check: func() error { return errors.Join(routes.Check(), conntrackFull(proxy.Conntrack())) }, Connections: network.Connections, LeaveTime: c.LeaveTimeout.D(), Guard: tools.policies, Traffic: tools.ingress.Traffic, Resolver: func() netip.Addr { return resolver }, Metrics: registry,
+		Prober: prober{probe.New(0)}, Firewall: masquerade, Check: func() error { return errors.Join(routes.Check(), conntrackFull(proxy.Conntrack())) }, Connections: network.Connections, LeaveTime: c.LeaveTimeout.D(), Guard: tools, Traffic: tools.ingress.Traffic, Resolver: func() netip.Addr { return resolver }, Metrics: registry,
 		Tools:     slices.Concat([]agent.NamedTool{{Name: "routes", NetworkTool: routes}, {Name: "masquerade", NetworkTool: proxy.Following{Masquerade: masquerade}}, {Name: "firewall", NetworkTool: firewall}}, tools.list),
 		Disturbed: firewall.disturbed, Listener: listener, TLS: ownTLS, Logger: log,
 	}

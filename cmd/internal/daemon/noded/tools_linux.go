@@ -6,12 +6,18 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
+	"net"
 	"net/netip"
 	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/node/agent"
 	"github.com/berthdev/berth/node/dns"
 	"github.com/berthdev/berth/node/ingress"
@@ -22,7 +28,46 @@ import (
 type nodeTools struct {
 	list     []agent.NamedTool
 	policies *proxy.Policies
+	clients  dns.Clients
 	ingress  *ingress.Role
+}
+
+// Guard applies the network policies to a pod, and makes its namespace known to the DNS server.
+func (t *nodeTools) Guard(id string, pod *object.Pod, address netip.Addr, running bool) error {
+	t.clients.Add(id, pod.Namespace, address)
+	return t.policies.Guard(id, pod, address, running)
+}
+
+// Release implements agent.Guard.
+func (t *nodeTools) Release(id string) error {
+	t.clients.Remove(id)
+	return t.policies.Release(id)
+}
+
+// Retain implements agent.Guard.
+func (t *nodeTools) Retain(ids []string) error {
+	t.clients.Retain(ids)
+	return t.policies.Retain(ids)
+}
+
+// withHTTPPorts returns the attributes of the node with the ports of its HTTP and HTTPS listeners, which
+// the masters keep free of forwarded ports.
+func (c *Config) withHTTPPorts(attributes map[string]string) map[string]string {
+	var ports []int
+	for _, at := range slices.Concat(c.IngressHTTP, c.IngressHTTPS) {
+		_, text, _ := net.SplitHostPort(at) // the ingress reports invalid addresses
+		if port, err := net.LookupPort("tcp", text); err == nil {
+			ports = append(ports, port)
+		}
+	}
+	slices.Sort(ports)
+	var list []string
+	for _, port := range slices.Compact(ports) {
+		list = append(list, strconv.Itoa(port))
+	}
+	out := map[string]string{object.HTTPPortsAttribute: strings.Join(list, ",")}
+	maps.Copy(out, attributes)
+	return out
 }
 
 // Limits of the ingress's access log: the size of a file, and the number of old files.
@@ -34,11 +79,11 @@ const (
 // tools opens the services, policies, DNS server and ingress of the node. bridge is the pods'
 // bridge, empty with CNI plugins; resolver is the address of the DNS server. The returned function
 // closes them; their rules in the kernel stay.
-func (c *Config) tools(log *slog.Logger, masters *client.Client, registry *prometheus.Registry, given nodeNetwork, bridge string, resolver netip.Addr) (*nodeTools, func(), error) {
+func (c *Config) tools(log *slog.Logger, masters *client.Client, registry *prometheus.Registry, given nodeNetwork, bridge string, resolver netip.Addr, firewall *nodeFirewall) (*nodeTools, func(), error) {
 	t := &nodeTools{policies: &proxy.Policies{Logger: log}}
 	names, err := dns.Open(dns.Config{
 		Listen:     func() []netip.AddrPort { return []netip.AddrPort{netip.AddrPortFrom(resolver, 53)} },
-		ResolvConf: c.ResolvConf, Registerer: registry, Logger: log,
+		ResolvConf: c.ResolvConf, Clients: &t.clients, Registerer: registry, Logger: log,
 	})
 	if err != nil {
 		return nil, nil, err
@@ -63,7 +108,7 @@ func (c *Config) tools(log *slog.Logger, masters *client.Client, registry *prome
 	access := ingress.LogFile(filepath.Join(c.Data, "ingress", "access.log"), accessLogMegabytes, accessLogFiles)
 	t.ingress, err = ingress.OpenRole(c.Name, c.Ingress, ingress.Config{
 		HTTP: c.IngressHTTP, HTTPS: c.IngressHTTPS, Dir: filepath.Join(c.Data, "ingress"), Memory: filepath.Join(c.State, "ingress"),
-		Secrets: masters, Access: access, Registry: registry, Logger: log,
+		Gateway: gateway, Listening: firewall.setForwarded, Secrets: masters, Access: access, Registry: registry, Logger: log,
 	})
 	if err != nil {
 		end()
