@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -289,5 +290,20 @@ func TestUnreadyPodsGetRequestsOnlyIfNoneIsReady(t *testing.T) {
 			}
 		}
 		delete(pods, "b")
+	}
+}
+
+func TestPortsOnAllAddressesLeaveOutLoopbackAndTheGateway(t *testing.T) {
+	s := &Server{cfg: Config{HTTP: []string{":80"}, HTTPS: []string{"192.0.2.7:443"}}}
+	all, err := s.portAddresses()
+	given := netip.MustParseAddr("192.0.2.7")
+	if err != nil || !slices.Contains(all, given) || slices.ContainsFunc(all, netip.Addr.IsLoopback) {
+		t.Fatalf("got %v, %v", all, err)
+	}
+	for _, a := range all {
+		s.cfg.Gateway = a
+		if got, _ := s.portAddresses(); slices.Contains(got, a) != (a == given) {
+			t.Errorf("with the gateway %s: %v", a, got)
+		}
 	}
 }

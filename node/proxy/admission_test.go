@@ -28,7 +28,8 @@ func TestAdmission(t *testing.T) {
 	t.Cleanup(func() { a.Purge() })
 	o := Opening{Own: netip.MustParsePrefix("10.77.1.0/24"), Pods: netip.MustParsePrefix("10.77.0.0/16"),
 		Nodes: []netip.Addr{netip.MustParseAddr("198.51.100.2")}, Ports: []netip.AddrPort{netip.MustParseAddrPort("0.0.0.0:80"), netip.MustParseAddrPort("192.0.2.9:81")},
-		Masters: []netip.AddrPort{netip.MustParseAddrPort("192.0.2.1:7400"), netip.MustParseAddrPort("192.0.2.9:7400")}}
+		UDPPorts: []netip.AddrPort{netip.MustParseAddrPort("192.0.2.1:81")},
+		Masters:  []netip.AddrPort{netip.MustParseAddrPort("192.0.2.1:7400"), netip.MustParseAddrPort("192.0.2.9:7400")}}
 	if err := a.Open(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
@@ -44,6 +45,7 @@ func TestAdmission(t *testing.T) {
 			{"a pod asks for names", s.pods[0], "tcp", "10.77.1.1:53", "names 10.77.1.2"},
 			{"a pod asks the master on its machine", s.pods[0], "tcp", "192.0.2.1:7400", "master 10.77.1.2"},
 			{"a client asks the ingress", s.outside, "tcp", "192.0.2.1:80", "ingress 192.0.2.2"},
+			{"a client asks a forwarded port", s.outside, "udp", "192.0.2.1:81", "private 192.0.2.2"},
 			{"the node probes a pod", s.node, "tcp", "10.77.1.2:8080", "a 10.77.1.1"},
 			{"another node sends wrapped packets", s.far, "udp", "198.51.100.1:8472", "tunnel 198.51.100.2"},
 		} {
