@@ -249,11 +249,11 @@ func ruleRows(w *world) map[string]ruleRow {
 			{want: "Node left out", stored: objects{changed(node, func(n *object.Node) { n.Spec.PodRange = "10.2.7.0/24" })}, put: network},
 		}, map[string]string{"operation abort revoke": fixedWrite, "result": notMade}},
 		"service-aliases": {[]violation{
-			{want: "two services claim one name", stored: objects{aliased("a", "My_DB")}, put: aliased("b", "my_db")},
+			{want: "two services claim one name", stored: objects{aliased("a", "My_DB")}, put: aliased("b", "my_db"), made: true},
 			{want: "two services claim one name", stored: objects{aliased("a", "b")}, put: aliased("b")},
 		}, map[string]string{"delete": onlyDeletes, "operation abort revoke": fixedWrite}},
 		"ingress-ports": {[]violation{
-			{want: "port is taken", stored: objects{forwarding("a", 5432)}, put: forwarding("b", 5432)},
+			{want: "port is taken", stored: objects{forwarding("a", 5432)}, put: forwarding("b", 5432), made: true},
 			{want: "port is taken", put: forwarding("a", 443)},
 		}, map[string]string{"delete": onlyDeletes, "operation abort revoke": fixedWrite}},
 		"one-scheduling": {[]violation{
