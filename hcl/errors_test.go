@@ -131,6 +131,7 @@ variable "version" {
 }
 service "api" {
   selector = local.labels
+  type     = "headless"
 }
 `, `4:18 No such local value; "lables"; Did you mean "labels"?
 8:13 No such variable; "versoin"; Did you mean "version"?
