@@ -30,7 +30,7 @@ func TestFirewallIsOpenForIngressesOfIngressNodes(t *testing.T) {
 	}{{"true", false, true}, {"false", false, false}, {"", false, false}, {"", true, true}} {
 		f := &nodeFirewall{node: "n1", ports: ports, always: c.always, view: &object.NetworkView{
 			Network: &object.Network{Spec: object.NetworkSpec{Pods: "10.78.0.0/16"}}, Nodes: []*object.Node{node("n0", "true"), node("n1", c.label)}}}
-		pods, open := f.needs()
+		pods, open, _ := f.needs()
 		if pods.String() != "10.78.0.0/16" || slices.Equal(open, ports) != c.open {
 			t.Errorf("label %q, --ingress %v: pods %s, ports %v", c.label, c.always, pods, open)
 		}
