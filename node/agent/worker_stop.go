@@ -34,7 +34,7 @@ func (w *worker) shutdown(ctx context.Context, why error) {
 			s.Reason, s.Message = "", message // earlier problems are not the reason for the stop
 		}
 	})
-	if wasReady && !errors.Is(why, errRemoved) {
+	if (wasReady || w.servesUnready()) && !errors.Is(why, errRemoved) {
 		w.awaitLeft(ctx, reported)
 		w.awaitQuiet(ctx)
 	}
