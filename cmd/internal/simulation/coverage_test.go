@@ -24,10 +24,12 @@ var exempt = map[string]string{
 		BasicAuth.realm IngressPath.connect_timeout IngressPath.headers IngressPath.match IngressPath.protocol IngressPath.retries
 		IngressPath.rewrite IngressPath.sticky IngressPath.strip_prefix IngressPath.timeout IngressSpec.allow IngressSpec.body_limit
 		IngressSpec.deny IngressSpec.gzip IngressSpec.headers IngressSpec.rate_limit Redirect.code
+		IngressSpec.connection_limit IngressSpec.cors
 		NetworkSpec.cni NetworkSpec.trusted_proxies NetworkSpec.upstream`,
 	"To a plan it is a reference to a service or a secret, like IngressPath.service and BasicAuth.secret.": `
 		IngressPath.backend IngressSpec.tls`,
 	"Only restic reads it, and it changes in place.": `BackupKeep.daily BackupKeep.monthly BackupKeep.weekly BackupS3.ca BackupS3.region`,
+	"To a plan, udp is a claim like tcp.":            `IngressPort.protocol`,
 	"It is treated like udp.":                        `ContainerPort.protocol=sctp PolicyPort.protocol=sctp ServicePort.protocol=sctp`,
 	"It says how a check is measured, and the simulated leader lets all measurements over the network pass.": `
 		HTTPSource.body HTTPSource.ca HTTPSource.headers HTTPSource.json HTTPSource.method HTTPSource.password HTTPSource.status

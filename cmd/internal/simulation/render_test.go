@@ -203,6 +203,9 @@ func (r *renderer) block(b *block) string {
 		}
 		if service := first(asBackend, ""); service != "" {
 			t.add(inObject, "path \"/\" {\nservice = %s\nport = 80\n}", service)
+			if b.id%2 == 0 && first(asCredentials, "") == "" {
+				t.add(inObject, "port \"raw\" {\nport = %d\nservice = %s\ntarget = 80\n}", 9000+b.id, service)
+			}
 		} else {
 			t.add(inObject, "path \"/\" {\nredirect { to = \"https://shop.example\" }\n}")
 		}
