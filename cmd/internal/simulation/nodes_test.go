@@ -83,7 +83,7 @@ func (m *machine) register(now time.Time) *object.Node {
 	return &object.Node{
 		Meta: object.Meta{Kind: object.KindNode, Name: m.name, Labels: map[string]string{"zone": zone}},
 		Status: object.NodeStatus{
-			Condition: object.NodeReady, Since: now, CPU: 4000, Memory: 8 << 30, Pods: 110,
+			Condition: object.NodeReady, Since: now, CPU: 4000, Memory: 8 << 30, Pods: 110, Devices: devicesOfNodes[m.name],
 			Attributes: map[string]string{object.FormatAttribute: strconv.Itoa(object.Format), "kernel": "6.12.0"},
 		},
 	}

@@ -109,6 +109,7 @@ func (w *world) commit(batch []object.Changeset) []error {
 	v := w.state()
 	w.leader.observe(v, events)
 	w.observePods(events)
+	w.require("no node's devices are overcommitted", devicesSuffice(v, events))
 	w.followMarkers(v, events)
 	w.followMoves(events)
 	w.observeHistory(before, events)
