@@ -40,14 +40,14 @@ contents:
 overrides:
   deb:
     depends: [restic (>= 0.14), rsync]
-    recommends: [containerd | containerd.io, runc | containerd.io, iptables, iproute2, e2fsprogs]
+    recommends: [containerd | containerd.io, runc | containerd.io, iptables, iproute2, e2fsprogs, catatonit]
     scripts:
       postinstall: cmd/berth/package/postinst
       preremove: cmd/berth/package/prerm
       postremove: cmd/berth/package/postrm
   rpm:
     depends: [rsync]
-    recommends: [containerd, runc, iptables, iproute, e2fsprogs, restic]
+    recommends: [containerd, runc, iptables, iproute, e2fsprogs, restic, catatonit]
     scripts:
       postinstall: cmd/berth/package/rpm-post
       preremove: cmd/berth/package/rpm-preun
