@@ -88,6 +88,7 @@ type world struct {
 	minDisk   int64
 	runtime   agent.Runtime // instead of r
 	issuer    agent.Identities
+	devices   func() (container.Devices, error)
 	disturbed chan struct{} // packet rules were removed
 	// connections says until when pods have some.
 	connections atomic.Pointer[time.Time]
@@ -144,7 +145,7 @@ func (w *world) start() {
 	metrics.MustRegister(counter)
 	a, err := agent.New(agent.Config{
 		Node: "n1", Dir: filepath.Join(w.dir, "agent"), Labels: map[string]string{"zone": "a"}, Status: object.NodeStatus{CPU: 2000, Memory: 1 << 30, Address: "192.0.2.1:7403"},
-		Masters: w.m, Limiter: w.limiter, MinDisk: w.minDisk, Runtime: cmp.Or[agent.Runtime](w.runtime, w.r), Sandboxes: fake.Sandboxes{Runtime: w.r}, Network: w.net, Volumes: w.vol, Storage: w.data, Moves: w.moves, Identities: w.issuer, Prober: probe.New(0), Tools: w.tools, Disturbed: w.disturbed, Guard: w.guard, Connections: w.connected, Check: w.check, Resolver: w.resolver, Resolvers: []string{"192.0.2.53"}, Metrics: metrics,
+		Masters: w.m, Limiter: w.limiter, MinDisk: w.minDisk, Runtime: cmp.Or[agent.Runtime](w.runtime, w.r), Sandboxes: fake.Sandboxes{Runtime: w.r}, Network: w.net, Volumes: w.vol, Storage: w.data, Moves: w.moves, Identities: w.issuer, Devices: w.devices, Prober: probe.New(0), Tools: w.tools, Disturbed: w.disturbed, Guard: w.guard, Connections: w.connected, Check: w.check, Resolver: w.resolver, Resolvers: []string{"192.0.2.53"}, Metrics: metrics,
 	})
 	if err != nil {
 		w.t.Fatal(err)

@@ -287,7 +287,7 @@ func TestTry(t *testing.T) {
 		{"tcp closed", object.Probe{TCP: &object.TCPProbe{Port: closed}}, "connection refused"},
 		{"exec", object.Probe{Exec: &object.ExecProbe{Command: []string{"true"}}}, ""},
 		{"exec fails", object.Probe{Exec: &object.ExecProbe{Command: []string{"false"}}}, "exit code 1"},
-		{"nothing", object.Probe{}, "none of http, tcp, exec"},
+		{"nothing", object.Probe{}, "none of http, tcp, grpc, exec"},
 	}
 	exec := func(_ context.Context, command []string) error {
 		if command[0] == "true" {
