@@ -13,8 +13,8 @@ import (
 )
 
 // Containers that need an init process get the node's catatonit, as those of Podman do. It is linked
-// statically, so it runs in any image, and each instance has about 40 KiB of memory of its own; this program
-// would have several MiB and threads that count against the container's limit. The mount keeps the file
+// statically, so it runs in any image, and each instance has about 50 KiB of memory of its own; this program
+// would have about 10 MiB, and threads that count against the container's limit. The mount keeps the file
 // that the container has started with, also when the package is upgraded.
 
 // initTarget is the path of the init program in containers.
