@@ -15,14 +15,13 @@ import (
 const signalTime = 2 * time.Second
 
 // beforeStop runs the before_stop command of a running container, and returns what is left of the grace period.
-// It runs once for each attempt, unless the agent is restarted during the stop.
+// It runs once for each attempt, unless it is interrupted.
 func (r *runner) beforeStop(ctx context.Context, id string, grace time.Duration) time.Duration {
 	if len(r.c.BeforeStop) == 0 || grace <= 0 {
 		return grace
 	}
 	r.w.mu.Lock()
 	again := r.prepared == id
-	r.prepared = id
 	r.w.mu.Unlock()
 	if again {
 		return grace
@@ -32,8 +31,14 @@ func (r *runner) beforeStop(ctx context.Context, id string, grace time.Duration)
 	defer cancel()
 	err := r.exec(id)(limited, r.c.BeforeStop)
 	left := max(grace-time.Since(begun), reserve)
+	if ctx.Err() != nil {
+		return left
+	}
+	r.w.mu.Lock()
+	r.prepared = id
+	r.w.mu.Unlock()
 	var ended *container.NotFoundError // the command may stop the container itself
-	if err == nil || errors.As(err, &ended) || ctx.Err() != nil {
+	if err == nil || errors.As(err, &ended) {
 		return left
 	}
 	why := r.w.masker(ctx)(err.Error())
