@@ -244,6 +244,20 @@ func newMortal(t *testing.T) *mortal {
 	return m
 }
 
+// copyLiveDirectory copies a directory that an agent is writing. It begins again if a file vanishes meanwhile, as
+// the temporary file of a checkpoint does.
+func copyLiveDirectory(to, from string) (err error) {
+	for range 100 {
+		if err = os.CopyFS(to, os.DirFS(from)); !errors.Is(err, os.ErrNotExist) {
+			break
+		}
+		if err := os.RemoveAll(to); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
 // start runs an agent that dies at the left-th step; 0: never.
 func (m *mortal) start(left int, after bool) *crash {
 	m.t.Helper()
@@ -252,7 +266,7 @@ func (m *mortal) start(left int, after bool) *crash {
 	from, to := m.dir, m.t.TempDir()
 	c.now = func() {
 		m.dir = to
-		if err := os.CopyFS(to, os.DirFS(from)); err != nil {
+		if err := copyLiveDirectory(to, from); err != nil {
 			m.t.Error(err)
 		}
 	}
