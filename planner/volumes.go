@@ -127,11 +127,32 @@ func (d *differ) importData(m *plan.Import) {
 	}
 	volume.Spec.Stack = d.r.Stack
 	if have == nil {
+		if server := d.nfsServerOf(volume.Spec.Class); server != "" && !d.isReturn() {
+			say("Import into an NFS class", "%s has the class %q, which stores data on the NFS server %s, but the import would use the directory %s of node %s and keep the pods there. "+
+				"To put the data on the server, remove the import block, pack the directory with tar, and restore that archive with berth volume restore. "+
+				"To use the directory where it is, give the volume a class without nfs.", address, object.ClassName(volume.Spec.Class), server, from.Path, volume.Spec.Node)
+			if volume.Spec.Class == "" { // the configuration has not asked for NFS
+				d.diags[len(d.diags)-1].Severity = object.SeverityWarning
+			}
+		}
 		volume.Spec.Source.Imported = true
 		volume.Spec.Source.ID = volume.Namespace + "." + volume.Name + "." + object.Digest([]any{m.Ref, volume.Spec.Node, from.Path, d.v.Index()})
 		d.data.imported = append(d.data.imported, volume)
 	}
 	d.takeVolume(volume, m.Range)
+}
+
+// nfsServerOf returns the NFS server that a volume class has after the plan; "" if it has none.
+func (d *differ) nfsServerOf(class string) string {
+	ref := object.Ref{Kind: object.KindVolumeClass, Name: object.ClassName(class)}
+	o, _ := d.v.Get(ref)
+	if x := d.desired[ref]; x != nil {
+		o = x.Object
+	}
+	if c, ok := o.(*object.VolumeClass); ok && c.Spec.NFS != nil {
+		return c.Spec.NFS.Server
+	}
+	return ""
 }
 
 // nodeSuffix returns " on NODE" for the middle of a sentence; "" without a node.
