@@ -257,7 +257,7 @@ func (x *reader) read(ask func(object.Ref) (object.Object, error), ref object.Re
 // readValue returns the value of an object that was read. It is like that of a declared object,
 // with its stack and status.
 func readValue(o object.Object) cty.Value {
-	vals := values.Of(o).AsValueMap()
+	vals := values.MarkSecretArguments(values.Of(o), o).AsValueMap()
 	vals["stack"], vals["status"] = cty.StringVal(o.Head().Stack), cty.EmptyObjectVal
 	if st := o.StatusPtr(); st != nil {
 		if text, err := json.Marshal(st); err == nil {

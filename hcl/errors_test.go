@@ -213,7 +213,6 @@ output "o" {
 `, `6:10 Copy of a secret
 9:10 Secret where none can be
 17:19 upper(); is not known here
-19:14 Secret where none can be
 20:18 Secret where none can be
 28:13 Computation with a secret
 32:11 Secret in an output`},

@@ -163,27 +163,32 @@ func (t *PodTemplate) adoptPlaceholders(from *PodTemplate, chosen func(path stri
 				continue
 			}
 			at := lists.name + "[" + strconv.Quote(x.Name) + "]."
-			next := slices.DeleteFunc(slices.Clone(x.Placeholders), func(text string) bool { return chosen(at + text) })
-			for _, text := range (*lists.from)[j].Placeholders {
-				if chosen(at + text) {
-					next = append(next, text)
+			adopt := func(own, others []string) (out []string) {
+				for _, text := range own {
+					if !chosen(at + text) {
+						out = append(out, text)
+					}
 				}
+				for _, text := range others {
+					if chosen(at + text) {
+						out = append(out, text)
+					}
+				}
+				slices.Sort(out)
+				return out
 			}
-			slices.Sort(next)
+			next, secrets := adopt(x.Placeholders, (*lists.from)[j].Placeholders), adopt(x.SecretArguments, (*lists.from)[j].SecretArguments)
 			adopted := *x
 			adopted.Placeholders = next
 			nodeAddress := (x.NodeAddress || (*lists.from)[j].NodeAddress) && adopted.hasNodeAddress()
-			if slices.Equal(next, x.Placeholders) && nodeAddress == x.NodeAddress {
+			if slices.Equal(next, x.Placeholders) && nodeAddress == x.NodeAddress && slices.Equal(secrets, x.SecretArguments) {
 				continue
 			}
 			if !copied {
 				*lists.to, copied = slices.Clone(*lists.to), true
 				x = &(*lists.to)[i]
 			}
-			x.Placeholders, x.NodeAddress = next, nodeAddress
-			if len(next) == 0 {
-				x.Placeholders = nil
-			}
+			x.Placeholders, x.NodeAddress, x.SecretArguments = next, nodeAddress, secrets
 		}
 	}
 }

@@ -29,7 +29,10 @@ func (r *runner) beforeStop(ctx context.Context, id string, grace time.Duration)
 	reserve, begun := min(signalTime, grace/2), time.Now()
 	limited, cancel := context.WithTimeout(ctx, grace-reserve)
 	defer cancel()
-	err := r.exec(id)(limited, r.c.BeforeStop)
+	command, err := r.arguments(limited, "before_stop", object.Placeholder.String)
+	if err == nil {
+		err = r.exec(id, r.c.BeforeStop[0])(limited, command)
+	}
 	left := max(grace-time.Since(begun), reserve)
 	if ctx.Err() != nil {
 		return left

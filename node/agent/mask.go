@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -76,8 +77,9 @@ func formsOf(value string) []string {
 		return nil
 	}
 	quoted, _ := json.Marshal(value) // a string can always be encoded
+	inGo := strconv.Quote(value)     // as the runtime quotes the name of a program
 	forms := []string{value, url.QueryEscape(value), url.PathEscape(value), url.User(value).String(), string(quoted[1 : len(quoted)-1]),
-		base64.RawStdEncoding.EncodeToString([]byte(value))}
+		base64.RawStdEncoding.EncodeToString([]byte(value)), inGo[1 : len(inGo)-1]}
 	for line := range strings.Lines(value) {
 		forms = append(forms, strings.TrimSpace(line))
 	}

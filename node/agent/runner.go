@@ -56,6 +56,8 @@ type runner struct {
 	exits    chan container.Event // exits of the current attempt
 	waitFor  int
 	prepared string // id of the attempt in which before_stop has run
+
+	contents map[string]object.Revealed // that the current attempt was started with; nil for an adopted one
 }
 
 func newRunner(w *worker, c *object.Container, init bool) *runner {
@@ -296,7 +298,7 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 				return err
 			}
 			failures++
-			problem := &startError{r.c.Name, failures, err}
+			problem := &startError{r.c.Name, failures, r.withoutSecrets(ctx, err)}
 			// An attempt that did not start counts like one that ended, so that a rollout whose
 			// containers cannot be started fails as soon.
 			r.w.change(func(*object.PodStatus) {
@@ -400,7 +402,16 @@ func (r *runner) probe(ctx context.Context, id string, sick chan<- string) {
 			r.w.setTrouble(kind+" probe of "+r.c.Name, object.ReasonConfig, err.Error())
 			return
 		}
-		r.w.a.cfg.Prober.Watch(ctx, r.w.id+"/"+r.c.Name+"/"+kind, r.w.address, q, r.exec(id), func(good bool, why string) {
+		command := kind + ".exec.command"
+		// Without its secrets the probe waits instead of failing, so that an outage of the masters restarts nothing.
+		if q.Exec != nil && !r.w.persist(ctx, kind+" probe of "+r.c.Name, func() error {
+			arguments, err := r.arguments(ctx, command, object.Placeholder.String)
+			q.Exec = &object.ExecProbe{Command: arguments}
+			return err
+		}) {
+			return
+		}
+		r.w.a.cfg.Prober.Watch(ctx, r.w.id+"/"+r.c.Name+"/"+kind, r.w.address, q, r.exec(id, r.programOf(command)), func(good bool, why string) {
 			if why != "" { // it has the output of a command, or the body of a response
 				why = r.w.masker(ctx)(why)
 			}
@@ -492,8 +503,8 @@ func (r *runner) resolve(p *object.Probe) (object.Probe, error) {
 	return q, err
 }
 
-// exec returns a function that runs a probe's command in the container.
-func (r *runner) exec(id string) func(context.Context, []string) error {
+// exec returns a function that runs a command in the container. Its errors call the command program.
+func (r *runner) exec(id, program string) func(context.Context, []string) error {
 	return func(ctx context.Context, command []string) error {
 		timeout := 30 * time.Second
 		if d, ok := ctx.Deadline(); ok {
@@ -501,7 +512,7 @@ func (r *runner) exec(id string) func(context.Context, []string) error {
 		}
 		res, err := r.w.a.cfg.Runtime.Exec(ctx, id, command, timeout)
 		if err != nil {
-			return fmt.Errorf("%s: %w", command[0], err)
+			return fmt.Errorf("%s: %w", program, err)
 		}
 		if res.ExitCode != 0 {
 			out := strings.TrimSpace(string(res.Stderr))
@@ -509,7 +520,7 @@ func (r *runner) exec(id string) func(context.Context, []string) error {
 				out = strings.TrimSpace(string(res.Stdout))
 			}
 			line, _, _ := strings.Cut(out, "\n")
-			return fmt.Errorf("%s: exit code %d%s", command[0], res.ExitCode, prefixed(": ", line))
+			return fmt.Errorf("%s: exit code %d%s", program, res.ExitCode, prefixed(": ", line))
 		}
 		return nil
 	}

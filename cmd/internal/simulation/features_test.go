@@ -261,6 +261,7 @@ pod {
 container "main" {
 image = var.image
 env_from { secret = secret.login.name }
+args = ["--password", secret.login.data.password]
 mount "data" { path = "/data" }
 }
 volume "data" { size = "10Mi" }

@@ -180,6 +180,9 @@ type Decoder struct {
 	Broken       []syntax.Span // references with reported mistakes
 	Originals    Restorer      // may be nil
 	StandIns     bool          // a sensitive field whose value is unknown gets plan.UnknownValue
+	// Copied reports whether a reference to a secret may have been copied from the env of another object. If it
+	// is nil, none was.
+	Copied func(object.SecretKey) bool
 
 	Diags   hcl.Diagnostics
 	Unknown hcl.Diagnostics // see NotKnown
@@ -269,6 +272,7 @@ func (d *Decoder) structure(b *syntax.Body, v reflect.Value, ctx *hcl.EvalContex
 		d.container, d.containerAt = x, at
 		defer func() {
 			slices.Sort(x.Placeholders) // independent of the order of the attributes
+			slices.Sort(x.SecretArguments)
 			d.container, d.containerAt = nil, nil
 		}()
 	}

@@ -1,6 +1,7 @@
 package decode
 
 import (
+	"bytes"
 	"reflect"
 	"slices"
 	"strings"
@@ -37,9 +38,10 @@ func (d *Decoder) allowed(dst reflect.Value, f form, v cty.Value, marks cty.Valu
 			"The value of %s is bytes, and environment variables, headers and passwords are strings. Mount the secret as a volume, or put what is a string into its data.", secrets[0])
 		return false
 	}
-	if f != formText {
+	argument, inCommand := d.argumentAt(p)
+	if f != formText && !inCommand {
 		d.Fail(src, at, p, "Secret where none can be",
-			"The value of %s is put in where it is used and nowhere else: in the env of a container, and in headers, username and password of a check. Use it there, or mount the secret as a volume.", secrets[0])
+			"The value of %s is put in where it is used and nowhere else: in the env, command, args, before_stop and exec probes of a container, and in headers, username and password of a check. Use it there, or mount the secret as a volume.", secrets[0])
 		return false
 	}
 	for _, s := range secrets {
@@ -56,6 +58,37 @@ func (d *Decoder) allowed(dst reflect.Value, f form, v cty.Value, marks cty.Valu
 		if s.Namespace != d.Namespace {
 			d.Fail(src, at, p, "Secret of another namespace",
 				"%s is in the namespace %q and this object in %q; pods and checks read only secrets of their own namespace.", s.SecretKey, s.Namespace, d.Namespace)
+			return false
+		}
+	}
+	if inCommand {
+		if !d.hasNoLookalike(v, marks, src, at, p) {
+			return false
+		}
+		d.container.SecretArguments = append(d.container.SecretArguments, argument)
+	}
+	return true
+}
+
+// argumentAt returns the path within its container of an argument that can refer to secrets.
+func (d *Decoder) argumentAt(p *Path) (string, bool) {
+	if d.container == nil {
+		return "", false
+	}
+	command, ok := strings.CutPrefix(p.up.String(), d.containerAt.String()+".")
+	return command + p.step, ok && object.IsCommand(command)
+}
+
+// hasNoLookalike checks a text in which the node inserts secrets. It reports plain text that looks like a
+// reference, because the node would replace that too.
+func (d *Decoder) hasNoLookalike(v cty.Value, marks cty.ValueMarks, src *syntax.Source, at syntax.Span, p *Path) bool {
+	text, own := values.Text(v), mark.Secrets(marks)
+	for _, k := range object.Text(text).Secrets() {
+		referred := slices.ContainsFunc(own, func(m mark.Secret) bool { return m.SecretKey == k }) || d.Copied != nil && d.Copied(k)
+		alsoEscaped := strings.Count(text, k.String()) > 1 && bytes.Contains(src.Data[at.Start:at.End], []byte("$"+k.String()))
+		if !referred || alsoEscaped {
+			d.Fail(src, at, p, "Text that looks like a secret",
+				"%s is plain text here, but the node would replace it with the value of the secret. To use that value, refer to secret.%s.data.%s, or to a data \"secret\" block for a secret of another stack. To pass the text itself, use a config map with env_from, or an argument that refers to no secret.", k, k.Name, k.Key)
 			return false
 		}
 	}

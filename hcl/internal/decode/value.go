@@ -51,6 +51,9 @@ func (d *Decoder) value(dst reflect.Value, f form, v cty.Value, marks cty.ValueM
 	if f == formText && d.ResourceType != "" && !d.readsOwnSecrets(v, marks, src, at, p) {
 		return
 	}
+	if f == formText && d.container != nil && !d.hasNoLookalike(v, marks, src, at, p) {
+		return
+	}
 	d.scalar(dst, f, v, src, at, p)
 }
 
@@ -164,7 +167,7 @@ func (d *Decoder) mapValue(dst reflect.Value, v cty.Value, marks cty.ValueMarks,
 				return
 			}
 		case *map[string]object.Text:
-			if d.ResourceType == "" && plainTexts(to, elems, d.original) {
+			if !anyLooksLikeSecret(elems) && plainTexts(to, elems, d.original) {
 				return
 			}
 		}
@@ -180,6 +183,16 @@ func (d *Decoder) mapValue(dst reflect.Value, v cty.Value, marks cty.ValueMarks,
 	if m.Len() > 0 {
 		dst.Set(m)
 	}
+}
+
+// anyLooksLikeSecret reports whether an unmarked text among some values has the form of a reference to a secret.
+func anyLooksLikeSecret(elems map[string]cty.Value) bool {
+	for _, v := range elems {
+		if !v.IsMarked() && v.Type() == cty.String && v.IsKnown() && !v.IsNull() && len(object.Text(v.AsString()).Secrets()) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // plainTexts fills a map if all values are unmarked texts; otherwise it changes nothing and returns

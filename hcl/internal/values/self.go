@@ -9,13 +9,14 @@ import (
 	"github.com/berthdev/berth/hcl/internal/mark"
 )
 
-// MarkSelf marks the texts of an object in which the node inserts values of self, so that
-// references to them get placeholders, too.
+// MarkSelf marks the texts of an object in which the node inserts values of self, and its arguments with
+// secrets, so that references to them get placeholders, too.
 func MarkSelf(v cty.Value, o object.Object) cty.Value {
 	t := object.TemplateOf(o)
 	if t == nil {
 		return v
 	}
+	v = MarkSecretArguments(v, o)
 	texts := map[string]bool{} // by container and text
 	for _, list := range [][]object.Container{t.Init, t.Containers} {
 		for i := range list {
@@ -40,6 +41,44 @@ func MarkSelf(v cty.Value, o object.Object) cty.Value {
 			e = e.Mark(mark.Self{Placeholder: p})
 			return ""
 		}, func(string) (string, error) { return "", nil })
+		return e, nil
+	})
+	if err != nil {
+		return v // the function above returns no error
+	}
+	return out
+}
+
+// MarkSecretArguments marks the references to secrets in the commands of an object's containers.
+func MarkSecretArguments(v cty.Value, o object.Object) cty.Value {
+	t := object.TemplateOf(o)
+	if t == nil {
+		return v
+	}
+	secrets := map[string][]object.SecretKey{} // by container and argument
+	for _, list := range [][]object.Container{t.Init, t.Containers} {
+		for i := range list {
+			for path, k := range list[i].SecretsInCommands() {
+				at := list[i].Name + "." + path
+				secrets[at] = append(secrets[at], k)
+			}
+		}
+	}
+	if len(secrets) == 0 {
+		return v
+	}
+	out, err := cty.Transform(v, func(at cty.Path, e cty.Value) (cty.Value, error) {
+		if len(at) < 3 || e.Type() != cty.String {
+			return e, nil
+		}
+		n := len(at)
+		path := nameOf(at[n-3]) + "." + nameOf(at[n-2]) + keyOf(at[n-1])
+		if n >= 5 && nameOf(at[n-3]) == "exec" && nameOf(at[n-4]) != "container" && nameOf(at[n-4]) != "init" {
+			path = nameOf(at[n-5]) + "." + nameOf(at[n-4]) + "." + path
+		}
+		for _, k := range secrets[path] {
+			e = e.Mark(mark.Secret{SecretKey: k, Namespace: o.Head().Namespace})
+		}
 		return e, nil
 	})
 	if err != nil {

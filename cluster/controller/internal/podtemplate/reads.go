@@ -133,6 +133,12 @@ func CheckKeys(get func(object.Ref) (object.Object, bool), namespace string, t *
 					}
 				}
 			}
+			for path, k := range list[i].SecretsInCommands() {
+				if f := lacks(object.KindSecret, k.Name, k.Key, false); f != nil {
+					f.Message = fmt.Sprintf("container %s, %s: %s", list[i].Name, path, f.Message)
+					return f
+				}
+			}
 			for _, m := range list[i].Mounts {
 				x := volumes[m.Volume]
 				var f *reconcile.Failure
