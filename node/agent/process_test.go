@@ -168,3 +168,22 @@ func TestBeforeStop(t *testing.T) {
 		})
 	}
 }
+
+func TestAMemberHasItsDNSNameInHosts(t *testing.T) {
+	inBubble(t, nil, func(w *world) {
+		for member, test := range map[string]struct{ hostname, names string }{
+			"db-0": {"", " db-0.db.default.svc.cluster.local db-0\n"},
+			"db-1": {"mail", " mail db-1\n"},
+		} {
+			pod := one("web:1")
+			pod.Hostname = test.hostname
+			spec := w.started(t, w.m.create(member, pod, func(p *object.Pod) {
+				p.Owner = object.Ref{Kind: object.KindStatefulSet, Namespace: p.Namespace, Name: "db"}
+			}))
+			hosts := spec.Mounts[slices.IndexFunc(spec.Mounts, func(m container.Mount) bool { return m.Target == "/etc/hosts" })]
+			if b, err := os.ReadFile(hosts.Source); err != nil || !strings.HasSuffix(string(b), test.names) {
+				t.Errorf("%s: %s %v", member, b, err)
+			}
+		}
+	})
+}
