@@ -186,3 +186,10 @@ func TestDiffOfManyLines(t *testing.T) {
 		t.Errorf("got\n%s", d)
 	}
 }
+
+// TestFormatRefusesAStrayTemplateEnd has the end of a template sequence outside any template.
+func TestFormatRefusesAStrayTemplateEnd(t *testing.T) {
+	if _, diags := FormatSource("main.hcl", []byte("~}\n<<-EOT")); !diags.HasErrors() {
+		t.Error("it is accepted")
+	}
+}

@@ -63,7 +63,7 @@ func ParseNative(src []byte, name string) (*hclsyntax.Body, hcl.Diagnostics) {
 		return nil, diags
 	}
 	b, _ := f.Body.(*hclsyntax.Body) // a file in native syntax always has this type
-	if b != nil && bytes.Contains(src, []byte("<<-")) && (bytes.Contains(src, []byte("~}\n")) || bytes.Contains(src, []byte("~}\r\n"))) {
+	if b != nil && !diags.HasErrors() && bytes.Contains(src, []byte("<<-")) && (bytes.Contains(src, []byte("~}\n")) || bytes.Contains(src, []byte("~}\r\n"))) {
 		dedent(b, src, name)
 	}
 	if b != nil && bytes.Contains(src, []byte("<<")) && bytes.Contains(src, []byte("\r\n")) {
