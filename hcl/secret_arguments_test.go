@@ -55,5 +55,8 @@ func TestTextThatLooksLikeASecret(t *testing.T) {
 	} {
 		_, diags := Load(write(t, map[string]string{"main.hcl": secretAndReader + containerWith(lines)}), Options{})
 		matches(t, diags, "main.hcl:"+want)
+		if released := strings.HasPrefix(lines, "env"); diags.HasErrors() == released {
+			t.Errorf("%s: only env gets a warning instead of an error: %v", lines, diags)
+		}
 	}
 }

@@ -6,9 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/hcl/internal/diag"
 	"github.com/berthdev/berth/hcl/internal/mark"
 	"github.com/berthdev/berth/hcl/internal/syntax"
 	"github.com/berthdev/berth/hcl/internal/values"
@@ -87,9 +89,16 @@ func (d *Decoder) hasNoLookalike(v cty.Value, marks cty.ValueMarks, src *syntax.
 		referred := slices.ContainsFunc(own, func(m mark.Secret) bool { return m.SecretKey == k }) || d.Copied != nil && d.Copied(k)
 		alsoEscaped := strings.Count(text, k.String()) > 1 && bytes.Contains(src.Data[at.Start:at.End], []byte("$"+k.String()))
 		if !referred || alsoEscaped {
-			d.Fail(src, at, p, "Text that looks like a secret",
+			x := diag.At(src.Range(at), "Text that looks like a secret",
 				"%s is plain text here, but the node would replace it with the value of the secret. To use that value, refer to secret.%s.data.%s, or to a data \"secret\" block for a secret of another stack. To pass the text itself, use a config map with env_from, or an argument that refers to no secret.", k, k.Name, k.Key)
-			return false
+			if _, isArgument := d.argumentAt(p); isArgument {
+				d.Report(hcl.Diagnostics{x}, p)
+				return false
+			}
+			// Released configurations may rely on it in env.
+			x.Severity, x.Extra = hcl.DiagWarning, diag.About{Address: d.Address, Path: p.String()}
+			d.Diags = append(d.Diags, x)
+			break
 		}
 	}
 	return true
