@@ -37,13 +37,22 @@ type File struct {
 	// Aliased has the nodes that an alias refers to.
 	Aliased map[*yaml.Node]bool
 
-	maxAliasValues int
-	values, text   int // what the aliases stand for
+	options      Options
+	values, text int // what the aliases stand for
 }
 
-// Parse reads a text in UTF-8. All aliases together may stand for maxAliasValues values.
-func Parse(text []byte, maxAliasValues int) (*File, *Mistake) {
-	f := &File{Aliased: map[*yaml.Node]bool{}, maxAliasValues: maxAliasValues}
+// Options says what a file may have.
+type Options struct {
+	// AliasValues is how many values all aliases together may stand for.
+	AliasValues int
+	// Repetitions accepts a key that is repeated with the same scalar value, as templates produce it. The
+	// nodes have it once.
+	Repetitions bool
+}
+
+// Parse reads a text in UTF-8.
+func Parse(text []byte, o Options) (*File, *Mistake) {
+	f := &File{Aliased: map[*yaml.Node]bool{}, options: o}
 	for d := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		doc := new(yaml.Node)
 		switch err := d.Decode(doc); {
@@ -106,8 +115,8 @@ func (f *File) check(n *yaml.Node, depth int, alias *yaml.Node) *Mistake {
 		f.values, f.text = f.values+1, f.text+len(n.Value)
 	}
 	switch {
-	case alias != nil && (depth > maxDepth || f.values > f.maxAliasValues || f.text > maxAliasText):
-		return mistake(alias, "This alias contains itself, or the aliases stand for too much: the limits are %d values, %d MiB and %d levels.", f.maxAliasValues, maxAliasText>>20, maxDepth)
+	case alias != nil && (depth > maxDepth || f.values > f.options.AliasValues || f.text > maxAliasText):
+		return mistake(alias, "This alias contains itself, or the aliases stand for too much: the limits are %d values, %d MiB and %d levels.", f.options.AliasValues, maxAliasText>>20, maxDepth)
 	case depth > maxDepth:
 		return mistake(n, "Values are nested more than %d levels deep.", maxDepth)
 	case n.Kind == yaml.AliasNode:
@@ -117,7 +126,7 @@ func (f *File) check(n *yaml.Node, depth int, alias *yaml.Node) *Mistake {
 		}
 		return f.check(n.Alias, depth, alias)
 	case n.Kind == yaml.MappingNode:
-		if m := checkKeys(n); m != nil {
+		if m := f.checkKeys(n); m != nil {
 			return m
 		}
 	}
@@ -130,24 +139,28 @@ func (f *File) check(n *yaml.Node, depth int, alias *yaml.Node) *Mistake {
 }
 
 // checkKeys returns the first mistake in the keys of a mapping.
-func checkKeys(n *yaml.Node) *Mistake {
-	lines := map[string]int{}
+func (f *File) checkKeys(n *yaml.Node) *Mistake {
+	seen := make(map[string]Pair, len(n.Content)/2)
+	kept := n.Content[:0]
 	for i := 0; i < len(n.Content); i += 2 {
-		k := n.Content[i]
-		switch {
+		k, v := n.Content[i], n.Content[i+1]
+		switch first, repeated := seen[k.Value]; {
 		case k.Kind != yaml.ScalarNode:
 			return mistake(k, "A key has to be a string. If this is a value that begins with {{, write it in quotation marks.")
-		case lines[k.Value] > 0:
-			return mistake(k, "This key is in line %d already. Remove one of them.", lines[k.Value])
+		case repeated && f.options.Repetitions && v.Kind == yaml.ScalarNode && v.Tag == first.Value.Tag && v.Value == first.Value.Value:
+			continue
+		case repeated:
+			return mistake(k, "This key is in line %d already. Remove one of them.", first.Key.Line)
 		case k.Tag == "!!merge":
-			for _, from := range merges(n.Content[i+1]) {
+			for _, from := range merges(v) {
 				if from.Kind != yaml.MappingNode {
 					return mistake(k, "The key << takes a mapping, or a list of mappings.")
 				}
 			}
 		}
-		lines[k.Value] = k.Line
+		seen[k.Value], kept = Pair{k, v}, append(kept, k, v)
 	}
+	n.Content = kept
 	return nil
 }
 

@@ -30,7 +30,7 @@ type yamlFile struct {
 // ParseYAML returns the entries of a file in UTF-8 that has one mapping, or its first mistake.
 func ParseYAML(s *Source) ([]YAMLEntry, *hcl.Diagnostic) {
 	f := &yamlFile{src: s}
-	parsed, m := yamlfile.Parse(s.Data, yamlAliasValues)
+	parsed, m := yamlfile.Parse(s.Data, yamlfile.Options{AliasValues: yamlAliasValues})
 	switch {
 	case m != nil:
 		return nil, f.wrong(&yaml.Node{Line: m.Line, Column: m.Column}, "%s", m.Detail)
