@@ -16,6 +16,9 @@ const (
 	longestFilePath = 1024
 )
 
+// IsFileKey reports whether a text can be a key of a config map or secret that is only mounted.
+func IsFileKey(text string) bool { return wrongFilePath(text) == "" }
+
 // wrongFilePath returns why a text is not the relative path of a file in a volume, or "".
 func wrongFilePath(text string) string {
 	names := strings.Split(text, "/")

@@ -64,7 +64,7 @@ func evaluate(s *cli.Session, o hcl.Options, m *masters) (*hcl.Configuration, er
 	a := &desired.Addresses{Read: sync.OnceValues(m.services)}
 	o.Read, o.Declared, o.Service, o.Choose = m.read, m.declared, a.Service, a.Choose
 	cfg, diags := hcl.Load(s.Flags.Chdir, o)
-	others := m.others(diags)
+	others := m.others(suggestConvert(diags, s.Flags.Chdir))
 	if failed := s.Diagnose(others); len(others) < len(diags) {
 		return nil, m.lost
 	} else if failed {

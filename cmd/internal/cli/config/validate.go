@@ -44,7 +44,7 @@ func (c *ValidateCmd) Run(s *cli.Session) error {
 func (c *ValidateCmd) evaluate(s *cli.Session) ([]*hcl.Configuration, object.Diagnostics, error) {
 	if c.All == "" {
 		cfg, diags := hcl.Load(s.Flags.Chdir, Options(s, c.VariableFlags))
-		return []*hcl.Configuration{cfg}, diags, nil
+		return []*hcl.Configuration{cfg}, suggestConvert(diags, s.Flags.Chdir), nil
 	}
 	r, err := FindAll(s, c.AllFlag, c.VariableFlags)
 	if err != nil {

@@ -58,6 +58,10 @@ var commandExamples = map[string][]commandExample{
 		{"Format this directory and its subdirectories", "berth fmt --recursive"},
 		{"Check the formatting in CI", "berth fmt --check --diff"},
 	},
+	"convert": {
+		{"Convert the Compose project or the manifests in this directory", "berth convert . --out berth"},
+		{"Convert a Helm chart", "helm template shop ./chart | berth convert - --out shop"},
+	},
 	"test": {
 		{"Run all tests", "berth test"},
 		{"Run one file and show its plans", "berth test --filter shop.berthtest.hcl --verbose"},

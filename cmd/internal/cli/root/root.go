@@ -34,6 +34,7 @@ type CLI struct {
 	Destroy  stack.DestroyCmd   `cmd:"" group:"workflow" help:"Destroy all objects in the stack."`
 
 	Fmt     config.FmtCmd     `cmd:"" group:"configuration" help:"Format configuration files in the standard style."`
+	Convert config.ConvertCmd `cmd:"" group:"configuration" help:"Translate a Compose file or Kubernetes manifests."`
 	Test    config.TestCmd    `cmd:"" group:"configuration" help:"Run the configuration's tests in a simulated cluster."`
 	Console config.ConsoleCmd `cmd:"" group:"configuration" help:"Evaluate expressions interactively, without a cluster."`
 	Explain config.ExplainCmd `cmd:"" group:"configuration" help:"List the kinds of objects, or document their fields."`

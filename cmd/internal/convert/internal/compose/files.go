@@ -1,0 +1,187 @@
+package compose
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/convert/internal/draft"
+	"github.com/berthdev/berth/cmd/internal/convert/internal/input"
+)
+
+// files is what a bind mount, a secret or a config gives to a container. It becomes a config map or a secret.
+type files struct {
+	name         string
+	entries      []entry
+	directory    bool
+	secret       bool
+	live         bool // it has files that a running program writes
+	executable   bool
+	withPassword string // the key of a file that seems to have a password
+	mentions     []draft.Mention
+
+	// For a single file that is not on the disk, at says where it is named, and one of the others is set.
+	at       *input.Node
+	value    *input.Node // it has the content
+	variable string      // it has the content
+	missing  string      // the user has to supply what this describes
+
+	content *draft.Content
+}
+
+type entry struct {
+	key  string
+	data []byte
+}
+
+// Limits of a file or directory that is taken for configuration. Anything larger is data.
+const (
+	maxFilesSize  = 4 << 20
+	maxFilesCount = 500
+)
+
+var (
+	errData  = errors.New("it is data, not configuration")
+	errEmpty = errors.New("it has no files")
+)
+
+// readFiles reads a file or a directory tree. It fails for anything that a config map cannot stand for.
+func readFiles(name string) (*files, error) {
+	root, err := filepath.EvalSymlinks(name)
+	if err != nil {
+		return nil, err
+	}
+	f, size := &files{}, int64(0)
+	err = filepath.WalkDir(root, func(file string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.Name() == ".git":
+			return errData
+		case d.IsDir():
+			f.directory = true
+			return nil
+		case d.Name() == ".gitkeep" || d.Name() == ".gitignore" || d.Name() == ".DS_Store":
+			return nil
+		}
+		key := filepath.Base(name)
+		if f.directory {
+			key = filepath.ToSlash(strings.TrimPrefix(file, root+string(filepath.Separator)))
+			// A container would not see what a link leads to outside the mount.
+			if file, err = filepath.EvalSymlinks(file); err != nil || !strings.HasPrefix(file, root+string(filepath.Separator)) {
+				return errData
+			}
+		}
+		info, err := os.Stat(file)
+		if err != nil || !info.Mode().IsRegular() || !object.IsFileKey(key) {
+			return errData
+		}
+		if size += info.Size(); size > maxFilesSize || len(f.entries) == maxFilesCount {
+			return errData
+		}
+		data, err := os.ReadFile(file)
+		f.entries = append(f.entries, entry{key, data})
+		f.executable = f.executable || info.Mode()&0o100 != 0
+		f.secret = f.secret || holdsSecrets(key, data)
+		f.live = f.live || liveFile.MatchString(key)
+		if passwordSetting.Match(data) {
+			f.withPassword = key
+		}
+		return err
+	})
+	if err == nil && len(f.entries) == 0 {
+		err = errEmpty
+	}
+	return f, err
+}
+
+var liveFile = regexp.MustCompile(`\.(db|sqlite3?|rdb|aof|wal|pid|log)$|(^|/)(PG_VERSION|ibdata1|acme\.json)$`)
+
+var passwordSetting = regexp.MustCompile(`(?im)^[^#;\n]*(password|secret)["']?\s*[:=][ \t]*["']?\w`)
+
+// holdsSecrets reports whether a file must not be committed.
+func holdsSecrets(name string, data []byte) bool {
+	name = strings.ToLower(path.Base(name))
+	switch path.Ext(name) {
+	case ".env", ".key", ".p12", ".pfx", ".jks", ".htpasswd", ".pgpass", ".netrc":
+		return true
+	case "", ".txt", ".json":
+		if draft.IsSecretName(strings.TrimSuffix(name, path.Ext(name))) {
+			return true
+		}
+	}
+	return draft.HasPrivateKey(string(data))
+}
+
+// namedFiles returns a top-level secret or config.
+func (c *converter) namedFiles(section string, source *input.Node) *files {
+	name := source.Text()
+	id := section + ":" + name
+	if c.contents[id] != nil {
+		return c.contents[id]
+	}
+	n := c.declared(section, name)
+	f := &files{entries: []entry{{key: name}}, at: source, value: n.Get("content"), variable: n.Get("environment").Text()}
+	switch file := n.Get("file").Text(); {
+	case file != "":
+		if read, err := readFiles(under(c.Dir, file)); err == nil {
+			if f = read; !f.directory && object.IsDataKey(name) {
+				f.entries[0].key = name
+			}
+		} else {
+			f.missing = "the content of " + file + ", which cannot be read"
+		}
+	case f.value != nil:
+		f.entries[0].data = []byte(f.value.Peek())
+	case f.variable == "":
+		n.Get("external").True()
+		f.missing = "the content of " + name + ", which is stored outside the project"
+	}
+	f.name, f.secret = name, f.secret || section == "secrets"
+	c.contents[id] = f
+	return f
+}
+
+// contentOf returns the config map or secret of the files.
+func (c *converter) contentOf(f *files) *draft.Content {
+	if f.content != nil {
+		return f.content
+	}
+	var value draft.Expr
+	switch {
+	case f.missing != "":
+		value = c.Ask(f.name, draft.String, f.secret, f.at, "%s", f.missing).Ref()
+	case f.variable != "":
+		v := c.variable(f.variable, f.at)
+		v.required, v.fallbacks, v.secret = true, []string{""}, v.secret || f.secret && v.declared == nil
+		value, f.secret = c.declare(f.variable, f.at, draft.String).declared.Ref(), f.secret || v.secret
+	case c.templates[f.value] != nil:
+		value = c.read(f.value, func(_ string, code draft.Code) draft.Text {
+			f.secret = true
+			return draft.Insert(code)
+		})
+	}
+	f.value.Done()
+	kind := object.KindConfigMap
+	if f.secret {
+		kind = object.KindSecret
+	}
+	f.content = c.Content(kind, c.Namespace, f.name)
+	for _, e := range f.entries {
+		if value != nil {
+			f.content.Put(e.key, value)
+		} else {
+			f.content.PutBytes(e.key, e.data, true)
+		}
+	}
+	if f.directory {
+		f.content.ReadDirectory()
+	}
+	c.Place(f.content.Object)
+	return f.content
+}

@@ -1,0 +1,199 @@
+package compose
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/convert/internal/draft"
+	"github.com/berthdev/berth/cmd/internal/convert/internal/input"
+)
+
+// declareService decides how other pods reach this one. Docker resolves a name to the container, on every
+// port, which a headless service does too. But a proxy that reads the name from a file may resolve it only
+// once, so it gets a virtual address if all ports that are used are known.
+func (p *pod) declareService() {
+	o := p.object
+	if o.Kind == object.KindJob || p.main.Get("network_mode").Peek() == "none" {
+		return
+	}
+	inFile := slices.ContainsFunc(p.mentions, func(m mention) bool { return m.inFile })
+	allKnown := !slices.ContainsFunc(p.mentions, func(m mention) bool { return m.port == 0 })
+	p.stable = inFile && allKnown || p.address != nil && (p.main.Get("ports") != nil || p.main.Get("expose") != nil)
+	for _, m := range p.members {
+		if m.Key != o.Name {
+			p.aliases = append(p.aliases, alias{name: m.Key})
+		}
+	}
+	// A stateful set has a name already, which resolves once a member is ready.
+	implicit := o.Kind == object.KindStatefulSet && len(p.aliases) == 0 && !p.order.InCycle(o) && !p.stable
+	if reachable := len(p.pods) > 1 || len(p.mentions) > 0; reachable && !implicit || p.routed() {
+		p.service = p.Declare(object.KindService, p.Namespace, o.Name)
+	}
+}
+
+func (p *pod) translateService() {
+	if p.address != nil {
+		p.Check(p.block, p.address, "Pods have no fixed addresses. In env, this one is replaced by the address of the service; replace it in files yourself.")
+		p.address.Done()
+	}
+	s := p.service
+	if s == nil {
+		return
+	}
+	s.Set("enabled", p.enabled(p.main))
+	if !p.stable {
+		s.Set("type", draft.Text("headless"))
+	}
+	s.Set("selector", draft.Map{{Key: "app", Value: draft.Literal(p.object.Name)}})
+	if !p.segmented() {
+		s.Set("selector", p.object.Ref("pod.labels"))
+	}
+	var aliases draft.List
+	for _, a := range p.aliases {
+		switch name := draft.Literal(a.name); {
+		case strings.EqualFold(a.name, s.Name):
+		case a.node != nil:
+			aliases = append(aliases, p.text(a.node))
+		default:
+			aliases = append(aliases, name)
+		}
+	}
+	s.Set("aliases", aliases).SetIf("include_unready", p.order.InCycle(p.object))
+	if p.stable {
+		for _, m := range p.mentions {
+			if m.port > 0 && m.port < 1<<16 {
+				p.servicePort(m.port, "tcp")
+			}
+		}
+		for _, x := range p.ports {
+			p.servicePort(x.number, x.protocol)
+		}
+	}
+	p.Place(s)
+}
+
+// servicePort adds a port to the pod's service, unless it has it, and returns its name.
+func (p *pod) servicePort(number int, protocol string) draft.Text {
+	at := port{number: number, protocol: protocol}
+	if p.servicePorts[at] == "" {
+		if p.servicePorts == nil {
+			p.servicePorts = map[port]string{}
+		}
+		p.servicePorts[at] = p.servicePortNames.TakePort("", number, protocol)
+		draft.SetPort(p.service.Add("port", p.servicePorts[at]), draft.Int(number), protocol)
+	}
+	return draft.Literal(p.servicePorts[at])
+}
+
+// networks returns the networks of Docker that the pod is in.
+func (p *pod) networks() []string {
+	var out []string
+	for _, n := range p.main.Get("networks").Entries() {
+		out = append(out, n.Key)
+	}
+	if mode := p.main.Get("network_mode").Peek(); len(out) == 0 && mode != "none" && mode != "host" {
+		return []string{"default"}
+	}
+	return out
+}
+
+func networkLabel(network string) string { return "network/" + draft.Name(network) }
+
+func (c *converter) internal(network string) bool {
+	return c.declared("networks", network).Get("internal").True()
+}
+
+// segmented reports whether the networks keep any service from reaching another, or the Internet.
+func (c *converter) segmented() bool {
+	if c.segments == nil {
+		c.segments = new(bool)
+		members, all := map[string]int{}, 0
+		for _, p := range c.pods {
+			for _, network := range p.networks() {
+				members[network]++
+				*c.segments = c.internal(network) || *c.segments
+			}
+			if len(p.networks()) > 0 {
+				all++
+			}
+		}
+		common := all == 0
+		for _, count := range members {
+			common = common || count == all
+		}
+		*c.segments = *c.segments || !common
+	}
+	return *c.segments
+}
+
+// networkPolicies lets only the pods of a network reach each other, as in Docker.
+func (c *converter) networkPolicies() {
+	seen := map[string]bool{}
+	selector := func(network string) draft.Map {
+		return draft.Map{{Key: networkLabel(network), Value: draft.Text("true")}}
+	}
+	for _, p := range c.pods {
+		for _, network := range p.networks() {
+			if !seen[network] {
+				seen[network] = true
+				c.networkSettings(c.declared("networks", network))
+				if c.segmented() {
+					o := c.Place(c.Declare(object.KindNetworkPolicy, c.Namespace, network))
+					o.Set("selector", selector(network)).Add("ingress", "").Add("from", "").Set("selector", selector(network))
+				}
+			}
+		}
+	}
+	for _, p := range c.pods {
+		none := p.main.Get("network_mode").Peek() == "none"
+		rules := p.publicRules()
+		if networks := p.networks(); len(networks) > 0 && !slices.ContainsFunc(networks, func(n string) bool { return !c.internal(n) }) {
+			egress := &draft.Block{Type: "egress"}
+			for _, network := range networks {
+				egress.Add("to", "").Set("selector", selector(network))
+			}
+			rules = append(rules, egress)
+		}
+		if none || c.segmented() && len(rules) > 0 {
+			o := c.Place(c.Declare(object.KindNetworkPolicy, c.Namespace, p.object.Name))
+			o.Set("selector", draft.Map{{Key: "app", Value: draft.Literal(p.object.Name)}})
+			if none {
+				p.block.Set("labels", draft.Map{{Key: "app", Value: draft.Literal(p.object.Name)}})
+				o.Set("isolate", draft.Strings([]string{"ingress", "egress"}))
+			} else {
+				o.Append(rules...)
+			}
+		}
+	}
+}
+
+// publicRules allows the connections that come from outside the project.
+func (p *pod) publicRules() []*draft.Block {
+	var rules []*draft.Block
+	public := &draft.Block{Type: "ingress"}
+	for i, x := range p.ports {
+		if x.published && !slices.ContainsFunc(p.ports[:i], func(y port) bool { return y.published && y.number == x.number && y.protocol == x.protocol }) {
+			draft.SetPort(public.Add("port", ""), draft.Int(x.number), x.protocol)
+			rules = []*draft.Block{public}
+		}
+	}
+	if p.routed() {
+		ingress := &draft.Block{Type: "ingress"}
+		ingress.Add("from", "").Set("nodes", draft.True)
+		rules = append(rules, ingress)
+	}
+	return rules
+}
+
+func (c *converter) networkSettings(n *input.Node) {
+	if n.Get("external").True() {
+		c.Check(nil, n, "The network %s is shared with other projects. Pods of other namespaces reach these services as NAME.%s.", n.Key, c.Namespace)
+	}
+	n.Get("driver").OneOf("bridge", "overlay")
+	n.Get("enable_ipv6").OneOf("false")
+	n.Ignore("ipam", "attachable", "enable_ipv4") // the cluster has one range for all pods
+	if !strings.HasSuffix(n.Get("driver").Peek(), "vlan") {
+		n.Ignore("driver_opts")
+	}
+}

@@ -1,0 +1,158 @@
+package compose
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/convert/internal/draft"
+	"github.com/berthdev/berth/cmd/internal/convert/internal/input"
+)
+
+// service is a service of the project, which becomes a container.
+type service struct {
+	*input.Node
+	pod      *pod
+	block    *draft.Block
+	mounts   []*mount
+	envFiles []*envFile
+	awaited  bool // another service waits until it has completed
+}
+
+func (s *service) profiles() []string { return s.Get("profiles").Texts() }
+
+// findServices decides which services share a pod.
+func (c *converter) findServices() error {
+	for _, n := range c.root.Get("services").Entries() {
+		switch {
+		case c.replacedByIngress(n):
+		case n.Get("provider") != nil:
+			c.Lost(nil, n, "The service %s is not translated: it is provided by a plugin of Docker.", n.Key)
+		case n.Get("image") == nil && n.Get("build") == nil:
+			return n.Errorf("Missing image", "The service %s has neither image nor build. If this file only overrides another, name both: berth convert FILE OVERRIDE", n.Key)
+		default:
+			s := &service{Node: n}
+			c.services, c.byName[n.Key] = append(c.services, s), s
+		}
+	}
+	if len(c.root.Get("services").Entries()) == 0 {
+		return c.root.Errorf("No services", "The Compose file declares no services.")
+	}
+	for _, s := range c.services {
+		for _, d := range s.Get("depends_on").Entries() {
+			if target := c.byName[d.Key]; target != nil && d.Get("condition").Peek() == "service_completed_successfully" {
+				target.awaited = true
+			}
+		}
+	}
+	for _, s := range c.services {
+		if c.networkOwner(s) == nil {
+			s.pod = &pod{converter: c, main: s, members: []*service{s}}
+			c.pods = append(c.pods, s.pod)
+		}
+	}
+	for _, s := range c.services {
+		if owner := c.networkOwner(s); owner != nil {
+			s.pod, owner.pod.members = owner.pod, append(owner.pod.members, s)
+			s.Ignore("network_mode")
+		}
+	}
+	return nil
+}
+
+// networkOwner returns the service whose network a service uses, if they can be containers of one pod.
+func (c *converter) networkOwner(s *service) *service {
+	name, shares := strings.CutPrefix(s.Get("network_mode").Peek(), "service:")
+	owner := c.byName[name]
+	if !shares || owner == nil || strings.HasPrefix(owner.Get("network_mode").Peek(), "service:") ||
+		s.awaited || owner.awaited || !slices.Equal(s.profiles(), owner.profiles()) {
+		return nil
+	}
+	return owner
+}
+
+var oneOffName = regexp.MustCompile(`(?i)(^|[_.-])(migrat\w*|init|setup|seed\w*|bootstrap|import|install|create\w*|provision\w*|genkeys|pull)($|[_.-])`)
+
+// runsOnce reports whether a service is probably meant to exit, although no other one waits for that.
+func (p *pod) runsOnce() bool {
+	s := p.main
+	restart := cmp.Or(s.Get("deploy", "restart_policy", "condition").Peek(), s.Get("restart").Peek())
+	if s.Get("ports") != nil || s.Get("expose") != nil || s.Get("healthcheck") != nil || len(p.mentions) > 0 || len(p.members) > 1 {
+		return false
+	}
+	named := oneOffName.MatchString(s.Key) || oneOffName.MatchString(s.Get("container_name").Peek())
+	return named && !slices.Contains([]string{"always", "unless-stopped", "any"}, restart) ||
+		!p.needed && slices.Contains([]string{"no", "none", "false"}, restart) && (s.Get("command") != nil || s.Get("entrypoint") != nil)
+}
+
+func (p *pod) replicas() *input.Node {
+	return cmp.Or(p.main.Get("deploy", "replicas"), p.main.Get("scale"))
+}
+
+// single reports whether there is at most one pod.
+func (p *pod) single() bool {
+	return slices.Contains([]string{"", "0", "1"}, p.replicas().Peek()) && !strings.HasPrefix(p.main.Get("deploy", "mode").Peek(), "global")
+}
+
+// declareWorkloads chooses the kind of each workload, and the order in which they start.
+func (c *converter) declareWorkloads() {
+	// A service whose name is valid keeps it, even if another one's would be changed to the same.
+	validFirst := slices.Concat(c.podsWhere(true), c.podsWhere(false))
+	for _, p := range validFirst {
+		s, kind, guessed := p.main, object.KindDeployment, false
+		switch mode := s.Get("deploy", "mode"); {
+		case mode.OneOf("replicated-job") || s.awaited:
+			kind = object.KindJob
+		case mode.OneOf("global"):
+			kind = object.KindDaemonSet
+		case p.runsOnce():
+			kind, guessed = object.KindJob, true
+		case p.keepsData():
+			kind = object.KindStatefulSet
+		}
+		s.Get("deploy", "mode").OneOf("replicated")
+		p.object = c.Declare(kind, c.Namespace, s.Key)
+		if guessed {
+			c.Check(p.object.Block, s.Node, "The service %s seems to run once, so it is a job. If it keeps running, make it a deployment.", s.Key)
+		}
+	}
+	for _, p := range c.pods {
+		for _, target := range p.dependsOn {
+			c.order.Require(p.object, target.object)
+		}
+		for _, target := range p.connects {
+			if target.object.Kind != object.KindJob {
+				c.order.Prefer(p.object, target.object)
+			}
+		}
+		p.object.Set("enabled", c.enabled(p.main))
+	}
+	c.order.Resolve()
+	for _, p := range c.pods {
+		p.declareService()
+	}
+}
+
+// podsWhere returns the pods whose service has a valid name, or those whose service has not.
+func (c *converter) podsWhere(validName bool) []*pod {
+	return slices.DeleteFunc(slices.Clone(c.pods), func(p *pod) bool { return object.IsName(p.main.Key) != validName })
+}
+
+// enabled returns the condition under which a service with profiles runs, or nil.
+func (c *converter) enabled(s *service) draft.Expr {
+	var conditions []string
+	for _, profile := range s.profiles() {
+		if c.profiles == nil {
+			c.profiles = c.Variable("profiles", draft.StringSet, draft.Strings(c.Profiles))
+		}
+		conditions = append(conditions, string(draft.Call("contains", c.profiles.Ref(), draft.Literal(profile))))
+	}
+	return draft.Code(strings.Join(conditions, " || "))
+}
+
+// active reports whether a service runs with the default profiles.
+func (c *converter) active(s *service) bool {
+	return len(s.profiles()) == 0 || slices.ContainsFunc(s.profiles(), func(p string) bool { return slices.Contains(c.Profiles, p) })
+}

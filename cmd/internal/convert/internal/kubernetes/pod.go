@@ -1,0 +1,141 @@
+package kubernetes
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/convert/internal/draft"
+	"github.com/berthdev/berth/cmd/internal/convert/internal/input"
+)
+
+// pod is the translation of one pod template.
+type pod struct {
+	*converter
+	*draft.Block
+	w    *workload
+	spec *input.Node
+
+	fsGroup     int // -1 if there is none
+	groups      []int
+	volumes     map[string]*volume
+	volumeNames draft.Names
+	declared    []*draft.Block // the volumes that a container mounts
+	portNames   draft.Names
+	ports       map[containerPort]bool
+	startTime   int // how many seconds the probes allow for a start
+}
+
+func (p *pod) translate() error {
+	s, meta := p.spec, p.w.template.Get("metadata")
+	p.Set("labels", p.podLabels(p.w))
+	if p.w.kind != "Pod" {
+		meta.Ignore("name", "namespace", "creationTimestamp")
+		for _, l := range p.w.labels.Entries() {
+			p.injected(p.Block, l)
+		}
+		p.Set("annotations", p.annotations(p.Block, meta.Get("annotations")))
+	}
+	p.Set("grace", seconds(s.Get("terminationGracePeriodSeconds").IntOr(30), 30))
+	p.restartPolicy()
+	p.namespaces()
+	p.podSecurity()
+	p.registrySecret()
+	p.placement()
+	p.findVolumes()
+
+	sidecars := false
+	for _, n := range s.Get("initContainers").Items() {
+		b, err := p.container("init", n)
+		if err != nil {
+			return err
+		}
+		if sidecars = sidecars || b.Type == "container"; sidecars && b.Type == "init" {
+			p.Check(b, n, "Berth starts sidecars after all init containers, so this one cannot use them.")
+		}
+	}
+	for _, n := range s.Get("containers").Items() {
+		if _, err := p.container("container", n); err != nil {
+			return err
+		}
+	}
+	p.finishVolumes()
+	slices.Sort(p.groups)
+	var groups draft.List
+	for _, g := range slices.Compact(p.groups) {
+		groups = append(groups, draft.Int(g))
+	}
+	p.Set("groups", groups)
+	s.Ignore("serviceAccount", "serviceAccountName", "automountServiceAccountToken", "enableServiceLinks", "preemptionPolicy", "os")
+	return nil
+}
+
+func (p *pod) restartPolicy() {
+	switch policy := p.spec.Get("restartPolicy"); {
+	case p.w.object.Kind == object.KindJob: // the job repeats failed pods
+		policy.OneOf("Never", "OnFailure")
+	case policy.OneOf("Never"):
+		p.Set("restart", draft.Text("never"))
+	case policy.OneOf("OnFailure"):
+		p.Set("restart", draft.Text("on_failure"))
+	default:
+		policy.OneOf("Always")
+	}
+}
+
+// namespaces translates what the pod shares with its node, and its names.
+func (p *pod) namespaces() {
+	s := p.spec
+	hostNetwork := s.Get("hostNetwork").True()
+	p.SetIf("host_network", hostNetwork).SetIf("host_pid", s.Get("hostPID").True()).SetIf("share_pid", s.Get("shareProcessNamespace").True())
+	if hostname := s.Get("hostname").Text(); !hostNetwork {
+		p.Set("hostname", draft.Literal(hostname))
+	}
+	for _, key := range []string{"hostIPC", "setHostnameAsFQDN"} {
+		s.Get(key).OneOf("false")
+	}
+	s.Get("hostUsers").OneOf("true")
+	s.Get("dnsPolicy").OneOf("ClusterFirst", "ClusterFirstWithHostNet", "Default")
+	if options := s.Get("dnsConfig", "options"); options != nil {
+		p.Info(p.Block, options, "The resolver options are left out: Berth sets its own, with ndots:3.")
+	}
+	if aliases := s.Get("hostAliases"); len(aliases.Items()) > 0 {
+		p.Lost(p.Block, aliases, "hostAliases is not translated. Add the names to the DNS servers of the nodes.")
+	}
+}
+
+// podSecurity translates the part of the pod's security context that does not belong to containers.
+func (p *pod) podSecurity() {
+	context := p.spec.Get("securityContext")
+	if p.fsGroup = context.Get("fsGroup").IntOr(-1); p.fsGroup >= 0 {
+		p.groups = append(p.groups, p.fsGroup)
+	}
+	for _, g := range context.Get("supplementalGroups").Items() {
+		if id, ok := g.Int(); ok {
+			p.groups = append(p.groups, id)
+		}
+	}
+	var sysctls draft.Map
+	for _, n := range context.Get("sysctls").Items() {
+		sysctls = append(sysctls, draft.Pair{Key: strings.ReplaceAll(n.Get("name").Text(), "/", "."), Value: draft.Literal(n.Get("value").Text())})
+	}
+	p.Set("sysctls", sysctls)
+	context.Ignore("fsGroupChangePolicy", "seLinuxChangePolicy")
+	context.Get("supplementalGroupsPolicy").OneOf("Merge")
+}
+
+func (p *pod) registrySecret() {
+	secrets := p.spec.Get("imagePullSecrets").Items()
+	if len(secrets) == 0 {
+		account := id{"ServiceAccount", p.w.namespace, p.spec.Get("serviceAccountName").Peek()}
+		secrets = p.node(account).Get("imagePullSecrets").Items()
+	}
+	for i, n := range secrets {
+		if i > 0 {
+			p.Lost(p.Block, n, "A pod has only one registry_secret, so this one is left out.")
+		} else if x := p.content("Secret", p.w.namespace, n.Get("name"), false); x != nil {
+			x.forRegistry = true
+			p.Set("registry_secret", x.Ref("name"))
+		}
+	}
+}

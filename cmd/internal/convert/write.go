@@ -1,0 +1,107 @@
+package convert
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/textfile"
+	"github.com/berthdev/berth/cmd/internal/convert/internal/draft"
+)
+
+const ignoreFile = ".gitignore"
+
+// Write writes the files into a directory, and returns their names. Unless overwrite is set, it writes
+// nothing if a file exists with another content. No name or link can lead it out of the directory.
+func (r *Result) Write(dir string, overwrite bool) ([]string, error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return nil, err
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+	if conflicts := r.conflicts(root); len(conflicts) > 0 && !overwrite {
+		const shown = 5
+		list := strings.Join(conflicts[:min(len(conflicts), shown)], ", ")
+		if len(conflicts) > shown {
+			list += fmt.Sprintf(" and %d more files", len(conflicts)-shown)
+		}
+		return nil, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the directory %s already has %s, so nothing was written", dir, list),
+			Hint: "Choose another directory with --out, or replace the files with --force."}
+	}
+	written := r.Paths()
+	if slices.Contains(written, draft.SecretsFile) { // first, so that git never sees the secrets
+		if err := ignoreSecrets(root); err != nil {
+			return nil, err
+		}
+		written = append(written, ignoreFile)
+	}
+	for _, f := range r.Files {
+		if err := write(root, f); err != nil {
+			return nil, err
+		}
+	}
+	return written, nil
+}
+
+func (r *Result) conflicts(root *os.Root) []string {
+	var out []string
+	for _, f := range r.Files {
+		if info, err := root.Lstat(f.Path); errors.Is(err, fs.ErrNotExist) {
+			continue
+		} else if err == nil && info.Mode().IsRegular() && info.Size() == int64(len(f.Data)) {
+			if old, err := root.ReadFile(f.Path); err == nil && bytes.Equal(old, f.Data) {
+				continue
+			}
+		}
+		out = append(out, f.Path)
+	}
+	return out
+}
+
+// write replaces a file atomically. The new one has its own mode, whatever the old one had.
+func write(root *os.Root, f File) error {
+	mode := fs.FileMode(0o644)
+	if f.Private {
+		mode = 0o600
+	}
+	if err := root.MkdirAll(path.Dir(f.Path), 0o755); err != nil {
+		return err
+	}
+	temporary := path.Join(path.Dir(f.Path), fmt.Sprintf(".berth-convert-%d", os.Getpid()))
+	file, err := root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(f.Data)
+	if err = errors.Join(err, file.Close()); err == nil {
+		err = root.Rename(temporary, f.Path)
+	}
+	if err != nil {
+		_ = root.Remove(temporary)
+	}
+	return err
+}
+
+// ignoreSecrets adds the file of secrets to .gitignore, and keeps the other lines of that.
+func ignoreSecrets(root *os.Root) error {
+	old, err := root.ReadFile(ignoreFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if text, err := textfile.Plain(old); err == nil && slices.Contains(strings.Split(string(text), "\n"), draft.SecretsFile) {
+		return nil
+	}
+	if len(old) > 0 && !bytes.HasSuffix(old, []byte("\n")) {
+		old = append(old, '\n')
+	}
+	return write(root, File{Path: ignoreFile, Data: append(old, draft.SecretsFile+"\n"...)})
+}
