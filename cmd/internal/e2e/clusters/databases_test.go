@@ -34,6 +34,15 @@ func (c *realCluster) debian(name string, args ...string) {
 	c.must(0, "image", "import", once(c.t, e2e.Root, append([]string{"go", "run", "./examples/database/image", "-tag", name}, args...)...))
 }
 
+// debianSoftware gives the nodes the images of PostgreSQL, Redis and nginx.
+func (c *realCluster) debianSoftware() {
+	c.t.Helper()
+	conf, _ := filepath.Abs("testdata/nginx.conf")
+	c.debian("shop/postgres:1", "-user", "999:999", "-signal", "SIGINT", "postgresql")
+	c.debian("t/redis:1", "-user", "999:999", "redis-server")
+	c.debian("t/nginx:1", "-signal", "SIGQUIT", "-file", "/etc/nginx.conf="+conf, "nginx")
+}
+
 // software is what people run, as its images have it, each with its own stop signal: a
 // database in a directory of a node, which one pod alone may write, and others with volumes.
 const software = `
@@ -190,24 +199,6 @@ service "nginx" {
 }
 `
 
-// nginxConf answers /slow within two seconds, so that at each moment requests are open.
-const nginxConf = `
-user www-data;
-daemon off;
-pid /tmp/pid;
-error_log stderr;
-events {}
-http {
-  access_log off;
-  client_body_temp_path /tmp/a; proxy_temp_path /tmp/b; fastcgi_temp_path /tmp/c; uwsgi_temp_path /tmp/d; scgi_temp_path /tmp/e;
-  server {
-    listen 80;
-    location = /slow { root /tmp; limit_rate 20000; }
-    location / { return 200 "ok"; }
-  }
-}
-`
-
 // patience is how long a client of a database tries again before that is an error.
 const patience = 30 * time.Second
 
@@ -223,12 +214,8 @@ func TestStatefulSoftware(t *testing.T) {
 	}
 	shareMachine(t)
 	c := startReal(t, "bd", "10.233.10.0/24", "10.242.0.0/16", "--services", "10.243.0.0/16", "--masters", "1", "--nodes", "3", "--leave-timeout", "10s")
-	conf := filepath.Join(t.TempDir(), "nginx.conf")
-	writeFile(t, conf, nginxConf)
-	c.debian("shop/postgres:1", "-user", "999:999", "-signal", "SIGINT", "postgresql")
-	c.debian("t/redis:1", "-user", "999:999", "redis-server")
+	c.debianSoftware()
 	c.debian("t/etcd:1", "-user", "999:999", "etcd-server")
-	c.debian("t/nginx:1", "-signal", "SIGQUIT", "-file", "/etc/nginx.conf="+conf, "nginx")
 
 	// All hosts of a development cluster see one disk, as with storage in the network.
 	data := filepath.Join(t.TempDir(), "data")

@@ -83,7 +83,7 @@ func TestProcessesAndDevices(t *testing.T) {
 	t.Setenv("BERTH_CDI_DIR", cdi)
 	writeFile(t, filepath.Join(cdi, "gpu.yaml"), processCDI)
 	writeFile(t, filepath.Join(stack, "main.hcl"), processStack)
-	c := startReal(t, "bpr", "10.233.53.0/24", "10.172.0.0/16", "--services", "10.173.0.0/16", "--masters", "1", "--nodes", "1")
+	c := startReal(t, "bpr", "10.233.54.0/24", "10.174.0.0/16", "--services", "10.175.0.0/16", "--masters", "1", "--nodes", "1")
 	c.debian("t/busybox:1", "busybox")
 	apply := func(code int, release string) output {
 		return c.must(code, "-C", stack, "apply", "-auto-approve", "-var", "notes="+notes, "-var", "release="+release)
