@@ -34,9 +34,11 @@ type step struct {
 // parts are the measurements of the command line, each in a new cluster.
 var parts = []struct {
 	name  string
-	nodes int
+	nodes int // noCluster if it needs none
 	run   func(*bed) error
-}{{"literals", 0, literals}, {"modules", 0, modules}, {"stacks", 0, stacks}, {"revert", 3, revert}, {"backup", 1, backups}}
+}{{"literals", 0, literals}, {"modules", 0, modules}, {"stacks", 0, stacks}, {"revert", 3, revert}, {"backup", 1, backups}, {"convert", noCluster, conversions}}
+
+const noCluster = -1
 
 // commandLine runs the measurements of the command line: all parts, or one.
 func commandLine(berth, only string, at place) (figures []Figure, err error) {
@@ -64,6 +66,9 @@ func commandLine(berth, only string, at place) (figures []Figure, err error) {
 
 // within calls do with a new cluster of three masters.
 func (b *bed) within(nodes int, do func(*bed) error) (err error) {
+	if nodes == noCluster {
+		return do(b)
+	}
 	dev := []string{"dev", "--dir", filepath.Join(b.tmp, "dev"), "--name", b.at.name}
 	up := slices.Concat(dev, []string{"up", "--masters", "3", "--nodes", fmt.Sprint(nodes), "--resolv-conf", "/dev/null",
 		"--subnet", b.at.subnet, "--pods", b.at.pods, "--services", b.at.services})

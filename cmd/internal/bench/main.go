@@ -47,7 +47,7 @@ type report struct {
 func main() {
 	berth := flag.String("berth", "bin/berth", "the binary to measure")
 	out := flag.String("o", "bench.json", "where to save the figures")
-	only := flag.String("only", "", "go or cli: only that half; page: only the web page; literals, modules, stacks, revert or backup: only that part of cli")
+	only := flag.String("only", "", "go or cli: only that half; page: only the web page; literals, modules, stacks, revert, backup or convert: only that part of cli")
 	var at place
 	flag.StringVar(&at.name, "name", "bench", "name of the development clusters")
 	flag.StringVar(&at.subnet, "subnet", "10.79.0.0/24", "their hosts' addresses")
