@@ -60,7 +60,7 @@ var commandExamples = map[string][]commandExample{
 	},
 	"convert": {
 		{"Convert the Compose project or the manifests in this directory", "berth convert . --out berth"},
-		{"Convert a Helm chart", "helm template shop ./chart | berth convert - --out shop"},
+		{"Convert the output of helm template or kustomize build", "berth convert rendered.yaml --out shop"},
 	},
 	"test": {
 		{"Run all tests", "berth test"},
