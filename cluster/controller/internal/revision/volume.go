@@ -104,6 +104,13 @@ func (a *reconciler) destroyUnused(x *object.PersistentVolume) {
 	a.RecordEvent(x.Ref(), reconcile.LevelInfo, "destroyed", "destroyed by the revert %s, because no ready pod and no successful job has written it", a.rev.Name)
 }
 
+// isMountedElsewhere reports whether a ready pod mounts a volume that a workload of another stack names. Such a
+// volume is in use even if nothing has written it.
+func (a *reconciler) isMountedElsewhere(x *object.PersistentVolume) bool {
+	ready := slices.ContainsFunc(slices.Collect(a.State.PodsMounting(x.Ref())), func(p *object.Pod) bool { return p.Status.Ready && !p.Spec.Stop })
+	return ready && slices.ContainsFunc(a.State.VolumeUsers(x), func(o object.Object) bool { return o.Head().Stack != a.rev.Spec.Stack })
+}
+
 // removeVolume removes a volume that the configuration no longer declares. A revert keeps volumes
 // that have been in use, since their data would be missed; of an imported directory only the object
 // is deleted.
@@ -115,7 +122,7 @@ func (a *reconciler) removeVolume(x *object.PersistentVolume) {
 		after := volume.Released(x)
 		after.Spec.Destroyed = a.Now
 		a.Changes.Update(x, after)
-	case back && volume.HasData(a.State, x):
+	case back && (volume.HasData(a.State, x) || a.isMountedElsewhere(x)):
 		a.Changes.Update(x, volume.Released(x))
 	case back:
 		a.destroyUnused(x)
