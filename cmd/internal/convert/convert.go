@@ -19,9 +19,9 @@ type Options struct {
 	Paths []string
 	Dir   string
 	Stdin io.Reader
-	// Stack and Namespace override the names that come from the input. Fallback names the stack if the
-	// input has no name.
-	Stack, Namespace, Fallback string
+	// Stack and Namespace override the names that come from the input. The absolute path Out names the stack
+	// if the input has no name.
+	Stack, Namespace, Out string
 	// EnvFiles and Profiles are for Compose.
 	EnvFiles, Profiles []string
 }
@@ -77,7 +77,7 @@ func Convert(ctx context.Context, o Options) (*Result, object.Diagnostics) {
 		c, err = compose.Convert(ctx, compose.Source{Dir: in.dir, Files: in.compose, EnvFiles: o.EnvFiles, Profiles: o.Profiles}, o.Stack, o.Namespace)
 	} else {
 		format = "kubernetes"
-		c, err = kubernetes.Convert(in.manifests, cmp.Or(o.Stack, draft.Name(cmp.Or(in.name, o.Fallback))), o.Namespace)
+		c, err = kubernetes.Convert(in.manifests, cmp.Or(o.Stack, draft.Name(cmp.Or(in.name, nameOf(o.Out)))), o.Namespace)
 	}
 	if err != nil {
 		return nil, diagnose(err)
@@ -86,6 +86,7 @@ func Convert(ctx context.Context, o Options) (*Result, object.Diagnostics) {
 		c.Info(nil, n, "The file is neither a Compose file nor a manifest, so it is left out.")
 	}
 	r := &Result{Format: format, Stack: c.Stack, Namespace: c.Namespace, Converted: c.Converted, Total: c.Total, Unit: c.Unit, Files: c.Files(in.shown)}
+	c.CheckLeaks(r.Files)
 	r.Notes = append([]Note{}, c.Notes()...)
 	return r, nil
 }

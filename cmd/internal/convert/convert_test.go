@@ -22,9 +22,9 @@ import (
 
 var update = flag.Bool("update", false, "write the expected results")
 
-// project writes files into a directory named app, and returns it. Scripts are executable.
+// project writes files into a directory named shop, and returns it. Scripts are executable.
 func project(t testing.TB, files ...txtar.File) string {
-	dir := filepath.Join(t.TempDir(), "app")
+	dir := filepath.Join(t.TempDir(), "shop")
 	for _, f := range files {
 		name, mode := filepath.Join(dir, f.Name), os.FileMode(0o644)
 		if strings.HasSuffix(name, ".sh") {
@@ -118,7 +118,7 @@ func TestExamples(t *testing.T) {
 				t.Errorf("the result differs (-want +got):\n%s", cmp.Diff(string(want), string(got)))
 			}
 			for _, n := range r.Notes {
-				if start := fmt.Sprintf("# %s %s:%d:", strings.ToUpper(string(n.Kind)), n.File, n.Line); !bytes.Contains(comments, []byte(start)) {
+				if start := fmt.Sprintf("# %s %s:%d:", strings.ToUpper(string(n.Kind)), n.File, n.Line); n.Path != "" && !bytes.Contains(comments, []byte(start)) {
 					t.Errorf("no comment has the note %v", n)
 				}
 			}
@@ -128,5 +128,34 @@ func TestExamples(t *testing.T) {
 				t.Errorf("a second conversion differs:\n%s", cmp.Diff(r, again))
 			}
 		})
+	}
+}
+
+func TestComposeFileOfTheEnvironment(t *testing.T) {
+	r := convert(t, project(t, file(".env", "COMPOSE_FILE=compose.yaml:live.yaml\n"), file("compose.yaml", service),
+		file("compose.override.yaml", "services: {web: {image: development}}"), file("live.yaml", "services: {web: {image: live}}")))
+	if image := objects[*object.Deployment](load(t, r))[0].Spec.Pod.Containers[0].Image; image != "live" {
+		t.Errorf("the image is %s", image)
+	}
+}
+
+func TestGenericNamesAreNoStacks(t *testing.T) {
+	if r := convert(t, filepath.Join(project(t, file("deploy/k8s/all.yaml", manifest)), "deploy/k8s")); r.Stack != "shop" {
+		t.Errorf("the stack is %s", r.Stack)
+	}
+}
+
+// TestPasswordsThatStayAreReported has passwords in places from which they cannot be moved.
+func TestPasswordsThatStayAreReported(t *testing.T) {
+	r := convert(t, project(t, file("init.sql", "SELECT 1;\nALTER USER web PASSWORD 'known-value';\n"), file("redis.conf", "requirepass other\n"),
+		file("compose.yaml", service+"    environment: {DB_PASSWORD: known-value, DB_PASSWORD_FILE: /run/a}\n    command: [redis-cli, -a, third]\n"+
+			"    volumes: [./init.sql:/init.sql:ro, ./redis.conf:/redis.conf:ro]\n")))
+	var got []string
+	for _, n := range r.Notes {
+		lines := strings.Split(string(r.Files[slices.Index(r.Paths(), n.File)].Data), "\n")
+		got = append(got, strings.Join(strings.Fields(lines[n.Line-1]), " "))
+	}
+	if want := []string{"ALTER USER web PASSWORD 'known-value';", "requirepass other", `args = ["redis-cli", "-a", "third"]`}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

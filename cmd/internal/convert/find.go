@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -46,7 +47,7 @@ func read(o Options) (*sources, error) {
 			shown[len(shown)-1] = "standard input"
 			err = s.addStream(o, path)
 		case statErr == nil && info.IsDir():
-			s.name, err = filepath.Base(path), s.addDirectory(path)
+			s.name, err = nameOf(path), s.addDirectory(path)
 		default:
 			if statErr == nil && info.Mode().IsRegular() {
 				s.name = nameOf(path)
@@ -67,11 +68,18 @@ func read(o Options) (*sources, error) {
 	return s, nil
 }
 
-// nameOf returns the name of the application in a file: that of the file, or else that of its directory.
+// genericName matches the names of files and directories that many applications have. As the name of a
+// stack, one of them would let an application replace another.
+var genericName = regexp.MustCompile(`(?i)^(manifests?|all|apps?|install|deploy(ments?)?|k8s|kube(rnetes)?|rendered|export|base|overlays?|prod(uction)?|staging|dev|berth|out(put)?|config|ya?ml|resources|infra)$`)
+
+// nameOf returns the name of the application at a path: the last element that is not generic.
 func nameOf(path string) string {
-	name := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
-	if slices.Contains([]string{"manifest", "manifests", "all", "app", "install", "deploy", "deployment", "k8s", "kubernetes", "rendered", "export"}, name) {
-		return filepath.Base(filepath.Dir(path))
+	name := filepath.Base(path)
+	if isYAMLName(name) {
+		name = strings.TrimSuffix(name, filepath.Ext(name))
+	}
+	if parent := filepath.Dir(path); genericName.MatchString(name) && parent != path && filepath.Dir(parent) != parent {
+		return nameOf(parent)
 	}
 	return name
 }
@@ -131,13 +139,14 @@ func exists(dir string, names ...string) string {
 // addDirectory adds the Compose file of a directory with its override, or else all manifests below it
 // that are not part of an earlier result.
 func (s *sources) addDirectory(dir string) error {
-	if name := exists(dir, composeNames...); name != "" {
-		base := strings.TrimSuffix(name, filepath.Ext(name)) + ".override"
-		for _, name := range []string{name, exists(dir, base+".yaml", base+".yml")} {
-			if name != "" {
-				if err := s.addFile(filepath.Join(dir, name), name, true); err != nil {
-					return err
-				}
+	if names := composeFiles(dir); len(names) > 0 {
+		for _, name := range names {
+			path := name
+			if !filepath.IsAbs(name) {
+				path = filepath.Join(dir, name)
+			}
+			if err := s.addFile(path, name, true); err != nil {
+				return err
 			}
 		}
 		return nil
@@ -163,6 +172,22 @@ func (s *sources) addDirectory(dir string) error {
 		err = &input.Error{Summary: "Nothing to convert", Detail: fmt.Sprintf("The directory %s has no Compose file and no Kubernetes manifest.", filepath.Base(dir))}
 	}
 	return err
+}
+
+var composeFileSetting = regexp.MustCompile(`(?m)^\s*(?:export\s+)?COMPOSE_FILE\s*=\s*["']?([^"'\s#]+)`)
+
+// composeFiles returns the files that Compose reads in a directory.
+func composeFiles(dir string) []string {
+	env, _ := input.OpenText(filepath.Join(dir, ".env"), ".env") // a mistake in it is reported later
+	if m := composeFileSetting.FindSubmatch(env); m != nil {
+		return strings.FieldsFunc(string(m[1]), func(r rune) bool { return r == ':' || r == ';' || r == ',' })
+	}
+	name := exists(dir, composeNames...)
+	if name == "" {
+		return nil
+	}
+	base := strings.TrimSuffix(name, filepath.Ext(name)) + ".override"
+	return strings.Fields(name + " " + exists(dir, base+".yaml", base+".yml"))
 }
 
 func isYAMLName(name string) bool {

@@ -97,7 +97,7 @@ func TestMistakes(t *testing.T) {
 		{manifests(strings.Replace(manifest, "name: web", "name: {{ .Release.Name }}", 1)), "a.yaml:4: Unrendered Helm template: helm template"},
 		{manifests("{{- if .Values.enabled }}\n" + manifest + "{{- end }}\n"), "a.yaml:1: Unrendered Helm template: helm template"},
 		{manifests(strings.Replace(manifest, "nginx", `"{{ .Values.image }}"`, 1)), "a.yaml:7: Unrendered Helm template: helm template"},
-		{append(manifests(manifest), file("Chart.yaml", "name: a\n")), "app/Chart.yaml:0: Unrendered Helm template: helm template"},
+		{append(manifests(manifest), file("Chart.yaml", "name: a\n")), "shop/Chart.yaml:0: Unrendered Helm template: helm template"},
 		{append(manifests(manifest), file("kustomization.yaml", "resources: [a.yaml]\n")), "kustomization.yaml:0: Unrendered kustomization: kustomize build"},
 		{manifests(manifest + "---\nNOTES: enjoy\n"), "a.yaml:9: Not a Kubernetes object: apiVersion and kind"},
 		{manifests("apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: a}\nspec: {replicas: 2}\n"), "a.yaml:1: Missing containers: patch"},
@@ -212,7 +212,7 @@ func FuzzConvert(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		r, diags := Convert(t.Context(), Options{Paths: []string{"-"}, Dir: dir, Stdin: bytes.NewReader(text), Fallback: "a"})
+		r, diags := Convert(t.Context(), Options{Paths: []string{"-"}, Dir: dir, Stdin: bytes.NewReader(text), Out: "a"})
 		if r == nil {
 			if len(diags) != 1 || diags[0].Detail == "" {
 				t.Fatalf("want one error about the input, got %v", diags)

@@ -52,6 +52,25 @@ func (r *Result) Write(dir string, overwrite bool) ([]string, error) {
 	return written, nil
 }
 
+// Leftovers returns the files in a directory that an earlier conversion may have written, and this one has not.
+// They are still part of the configuration, but may have been edited, so they are not deleted.
+func (r *Result) Leftovers(dir string) []string {
+	own := map[string]bool{}
+	for _, name := range r.Paths() {
+		own[name] = true
+	}
+	var out []string
+	for _, top := range []string{draft.VariablesFile, draft.SecretsFile, draft.FilesDir} {
+		_ = fs.WalkDir(os.DirFS(dir), top, func(name string, d fs.DirEntry, err error) error {
+			if err == nil && !d.IsDir() && !own[name] {
+				out = append(out, name)
+			}
+			return nil
+		})
+	}
+	return out
+}
+
 func (r *Result) conflicts(root *os.Root) []string {
 	var out []string
 	for _, f := range r.Files {

@@ -44,7 +44,7 @@ func (c *ConvertCmd) Run(s *cli.Session) error {
 	out := inDirectory(s, c.Out)
 	o := convert.Options{Paths: c.Inputs, Dir: s.Flags.Chdir, Stdin: s.Stdin, Stack: c.Stack, Namespace: c.Namespace, Profiles: c.Profile}
 	if abs, err := filepath.Abs(out); err == nil {
-		o.Fallback = filepath.Base(abs)
+		o.Out = abs
 	}
 	for _, f := range c.EnvFile {
 		o.EnvFiles = append(o.EnvFiles, inDirectory(s, f))
@@ -61,6 +61,10 @@ func (c *ConvertCmd) Run(s *cli.Session) error {
 			return err
 		}
 		_, report.Diagnostics = hcl.Load(out, hcl.Options{Unset: true})
+		if left := r.Leftovers(out); len(left) > 0 && c.Force {
+			report.Diagnostics = append(report.Diagnostics, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Files of an earlier conversion",
+				Detail: "These files are not part of this result, but may still affect the configuration. Delete those that you do not need: " + strings.Join(left, ", ")})
+		}
 		report.Valid = !report.Diagnostics.HasErrors()
 	}
 	if c.JSON {
@@ -134,7 +138,8 @@ func (c *conversion) print(w io.Writer, out string) {
 		names = append(names, cli.Plural(others, "file")+" for config maps")
 	}
 	fmt.Fprintf(w, "Wrote to %s: %s.\n", out, strings.Join(names, ", "))
-	fmt.Fprintf(w, "Converted %d of %s. %d lost, %d to supply, %d to check.\n", c.Converted, cli.Plural(c.Total, c.Unit), c.Count(convert.Lost), c.Count(convert.Value), c.Count(convert.Check))
+	fmt.Fprintf(w, "Converted %d of %s to the stack %s. %d lost, %d to supply, %d to check.\n",
+		c.Converted, cli.Plural(c.Total, c.Unit), c.Stack, c.Count(convert.Lost), c.Count(convert.Value), c.Count(convert.Check))
 	if c.Valid {
 		fmt.Fprintf(w, "Next: berth -C %s test, and then berth -C %[1]s plan\n", display.ShellWord(out))
 	} else {

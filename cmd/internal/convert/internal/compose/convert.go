@@ -87,9 +87,6 @@ func (c *converter) report() {
 			c.CheckStrings(nil, c.envNodes[name])
 		}
 	}
-	if n := c.envNodes["COMPOSE_FILE"]; n != nil && len(c.Source.Files) == 1 {
-		c.Check(nil, n, "COMPOSE_FILE is not read. To convert several files, name them as arguments.")
-	}
 	c.root.Ignore("name", "version")
 	for _, section := range []string{"volumes", "networks", "secrets", "configs"} {
 		for _, n := range c.root.Get(section).Entries() {

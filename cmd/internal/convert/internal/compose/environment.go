@@ -103,6 +103,9 @@ func (p *pod) environment(s *service) {
 		} else if e.Is(input.Null) { // it passes a variable of the project on
 			p.templates[e] = template{{name: e.Key}}
 		}
+		if gateway == "" && strings.Contains(e.Peek(), "host.docker.internal") {
+			p.Check(s.block, e, "host.docker.internal does not resolve in Berth. self.node_address is the address of the pod's node.")
+		}
 		value := p.ConcealEnv(p.object, e.Key, p.secretText(e, p.object))
 		env = append(env, draft.Pair{Key: e.Key, Value: p.replaceAddresses(value, gateway)})
 	}

@@ -16,14 +16,13 @@ import (
 
 // files is what a bind mount, a secret or a config gives to a container. It becomes a config map or a secret.
 type files struct {
-	name         string
-	entries      []entry
-	directory    bool
-	secret       bool
-	live         bool // it has files that a running program writes
-	executable   bool
-	withPassword string // the key of a file that seems to have a password
-	mentions     []draft.Mention
+	name       string
+	entries    []entry
+	directory  bool
+	secret     bool
+	live       bool // it has files that a running program writes
+	executable bool
+	mentions   []draft.Mention
 
 	// For a single file that is not on the disk, at says where it is named, and one of the others is set.
 	at       *input.Node
@@ -87,11 +86,8 @@ func readFiles(name string) (*files, error) {
 		data, err := os.ReadFile(file)
 		f.entries = append(f.entries, entry{key, data})
 		f.executable = f.executable || info.Mode()&0o100 != 0
-		f.secret = f.secret || holdsSecrets(key, data)
+		f.secret = f.secret || holdsSecrets(key, data) || info.Mode().Perm()&0o044 == 0
 		f.live = f.live || liveFile.MatchString(key)
-		if passwordSetting.Match(data) {
-			f.withPassword = key
-		}
 		return err
 	})
 	if err == nil && len(f.entries) == 0 {
@@ -101,8 +97,6 @@ func readFiles(name string) (*files, error) {
 }
 
 var liveFile = regexp.MustCompile(`\.(db|sqlite3?|rdb|aof|wal|pid|log)$|(^|/)(PG_VERSION|ibdata1|acme\.json)$`)
-
-var passwordSetting = regexp.MustCompile(`(?im)^[^#;\n]*(password|secret)["']?\s*[:=][ \t]*["']?\w`)
 
 // holdsSecrets reports whether a file must not be committed.
 func holdsSecrets(name string, data []byte) bool {
@@ -181,6 +175,9 @@ func (c *converter) contentOf(f *files) *draft.Content {
 	}
 	if f.directory {
 		f.content.ReadDirectory()
+	}
+	if f.secret && c.templates[f.value] != nil {
+		c.Check(f.content.Block, f.value, "A secret is part of this text. An encrypted value must be the whole text, so encrypt the file instead of its variable.")
 	}
 	c.Place(f.content.Object)
 	return f.content

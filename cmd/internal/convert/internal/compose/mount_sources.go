@@ -207,7 +207,7 @@ func (c *converter) bindMount(m *mount, source string) {
 		switch {
 		case errors.Is(err, fs.ErrNotExist) && draft.IsFileName(source):
 			f = &files{entries: []entry{{key: path.Base(source)}}, at: m.node, missing: "the content of " + source + ", which does not exist", secret: holdsSecrets(source, nil)}
-		case err != nil || f.directory && !m.readOnly && !strings.Contains(m.target, "initdb") && (f.live || dataPath.MatchString(source) || dataPath.MatchString(m.target)):
+		case err != nil || f.live && !m.readOnly && path.Ext(source) != ".log" || f.directory && !m.readOnly && !strings.Contains(m.target, "initdb") && (dataPath.MatchString(source) || dataPath.MatchString(m.target)):
 			f = nil
 		}
 		if f != nil {

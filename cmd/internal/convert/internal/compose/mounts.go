@@ -67,11 +67,7 @@ func (m *mount) access(volume *draft.Block) *draft.Block {
 }
 
 func (p *pod) mountFiles(b *draft.Block, m *mount) {
-	first := m.files.content == nil
 	x := p.contentOf(m.files)
-	if first && !m.files.secret && m.files.withPassword != "" {
-		p.Check(x.Block, m.node, "The file %s seems to contain a password. If it does, move it to a secret before you commit it.", m.files.withPassword)
-	}
 	if m.mode == 0 && m.files.executable {
 		m.mode = 0o755
 	}

@@ -97,14 +97,14 @@ type File struct {
 	Private bool // only its owner may read it
 }
 
-// filesDir has the files that config maps read.
-const filesDir = "files"
+// FilesDir has the files that config maps read.
+const FilesDir = "files"
 
 // AddFile stores a file of a config map, and returns its path. ok is false if the key cannot be a path.
 func (c *Config) AddFile(of *Object, key string, data []byte) (name string, ok bool) {
-	name = path.Join(filesDir, of.Label, key)
+	name = path.Join(FilesDir, of.Label, key)
 	folded := strings.ToLower(name) // some file systems ignore case
-	if name != filesDir+"/"+of.Label+"/"+key || strings.ContainsAny(key, "\\:\x00") || c.paths[folded] || strings.HasPrefix(path.Base(folded), ".git") {
+	if name != FilesDir+"/"+of.Label+"/"+key || strings.ContainsAny(key, "\\:\x00") || c.paths[folded] || strings.HasPrefix(path.Base(folded), ".git") {
 		return "", false
 	}
 	c.paths[folded] = true

@@ -3,6 +3,7 @@ package draft
 import (
 	"encoding/base64"
 	"path"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -52,12 +53,17 @@ func (x *Content) putBinary(key string, value Expr) {
 	x.Set("binary_data", x.binary)
 }
 
+// IsString reports whether a string of HCL, which is normalized, can hold exactly this value.
+func IsString(value []byte) bool {
+	return utf8.Valid(value) && !slices.Contains(value, 0) && norm.NFC.IsNormal(value)
+}
+
 // PutBytes adds a key with exactly this value. The value of a secret goes to the file of secrets. That
 // of a config map goes to a file of its own if it is one, or is longer than a line.
 func (x *Content) PutBytes(key string, value []byte, isFile bool) {
 	text, encoded := string(value), base64.StdEncoding.EncodeToString(value)
 	isText := utf8.Valid(value) && !strings.Contains(text, "\x00")
-	inline := isText && norm.NFC.IsNormal(value) // HCL normalizes strings
+	inline := IsString(value)
 	if x.Kind == object.KindSecret {
 		name := key
 		if !strings.Contains(variableName(key), variableName(x.Name)) {
@@ -96,7 +102,7 @@ func (x *Content) PutBytes(key string, value []byte, isFile bool) {
 // the same. Files that are added to the directory later then reach the pods, as with a bind mount.
 func (x *Content) ReadDirectory() {
 	if x.files > 0 && x.files == len(x.values) {
-		dir := path.Join(filesDir, x.Label)
+		dir := path.Join(FilesDir, x.Label)
 		x.Set("data", Code(`{ for f in fileset("`+dir+`", "**") : f => file("`+dir+`/${f}") }`))
 	}
 }

@@ -46,7 +46,7 @@ func (c *Config) Files(source string) []File {
 }
 
 // IsHCL reports whether the file is one of those that Files generates in HCL.
-func (f File) IsHCL() bool { return !strings.HasPrefix(f.Path, filesDir+"/") }
+func (f File) IsHCL() bool { return !strings.HasPrefix(f.Path, FilesDir+"/") }
 
 func writeBlocks(out *strings.Builder, blocks []*Block) {
 	for i, b := range blocks {

@@ -27,13 +27,13 @@ type ownSecret struct {
 }
 
 var (
-	secretName = regexp.MustCompile(`(?i)passw(or)?d|passphrase|secret|token|credential|apikey|(^|[_.-])(pass|pwd|pw|key|salt|cookie|dsn)$|(api|private|access|encryption)[_.-]key`)
+	secretName = regexp.MustCompile(`(?i)passw(or)?d|passphrase|secret|token|credential|apikey|authkey|(^|[_.-])(pass|pwd|pw|key|salt|cookie|dsn)$|(api|private|access|encryption)[_.-]key`)
 	// plainName matches names that only describe a secret, such as DB_PASSWORD_FILE.
 	plainName = regexp.MustCompile(`(?i)^(old)?pwd$|public|[_.-](file|path|dir|name|length|size|ttl|timeout|lifetime|minutes|hours|days|seconds|type|url|uri|header|enabled?|interval|expiry|expiration)$`)
 	// plainValue matches the values of switches, and absolute paths with an extension.
 	plainValue = regexp.MustCompile(`(?i)^(|true|false|yes|no|on|off|[01]|(/[\w.-]+)+\.\w+)$`)
 
-	secretFlag = `--?[\w.-]*(?:password|passwd|requirepass|masterauth|secret|token)`
+	secretFlag = `--?(?:(?:[a-mo-z]|n[a-np-z])[\w.-]*)?(?:password|passwd|requirepass|masterauth|secret|token)`
 	// embedded matches passwords inside a text: in a URL, a connection string or a command line. Its last
 	// group that matches is the password.
 	embedded  = regexp.MustCompile(`(?i)://[^/\s:@]*:([^/\s@$]+)@|(?:^|\s)` + secretFlag + `(?:=|\s+)["']?([^\s"'$;&|<>(` + "`" + `-][^\s"';&|]*)|\b(?:password|pwd)=([^\s"'$;&]+)`)
@@ -50,8 +50,11 @@ func IsSecret(name, value string) bool {
 	return IsSecretName(name) && !plainValue.MatchString(value) || HasPrivateKey(value)
 }
 
-// HasPrivateKey reports whether a text has a private key in PEM format.
-func HasPrivateKey(text string) bool { return strings.Contains(text, "PRIVATE KEY-----") }
+// HasPrivateKey reports whether a text has a private key, in PEM format or for WireGuard.
+func HasPrivateKey(text string) bool {
+
+	return strings.Contains(text, "PRIVATE KEY-----") || strings.Contains(text, "PrivateKey =")
+}
 
 // HasPassword reports whether a text contains a password, as a URL or a command line may.
 func HasPassword(text string) bool {

@@ -13,6 +13,8 @@ import (
 type claim struct {
 	object   *draft.Object
 	hostPath draft.Text
+	blocks   []*draft.Block // the volumes of pods that name it, and have no fsGroup
+	group    int            // the fsGroup of another pod; 0 if there is none
 	writers  int
 }
 
@@ -105,4 +107,14 @@ func (c *converter) claim(namespace string, name *input.Node) *claim {
 		c.claims[of] = &claim{object: o}
 	}
 	return c.claims[of]
+}
+
+// shareGroup gives the volume to the fsGroup of one pod in all pods, because Berth sets the owner only while the
+// volume is empty, whichever pod comes first.
+func (x *claim) shareGroup() {
+	for _, b := range x.blocks {
+		if x.group > 0 {
+			setGroup(b, x.group)
+		}
+	}
 }

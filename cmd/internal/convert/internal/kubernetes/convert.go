@@ -16,6 +16,7 @@ type converter struct {
 	claims    map[id]*claim
 	unbound   map[string][]*manifest // the PersistentVolumes by their class
 	exports   map[string]draft.Text  // see nfs
+	grown     map[id]int64           // the largest claim of a stateful set's members, by its name without the index
 	workloads []*workload
 	byLabel   map[podLabel][]*workload
 	services  map[id]*service
@@ -35,7 +36,7 @@ func Convert(documents []*input.Node, stack, namespace string) (*draft.Config, e
 	}
 	c := &converter{
 		Config: draft.New(stack, m.namespace), manifests: m, contents: map[id]*content{}, claims: map[id]*claim{},
-		byLabel: map[podLabel][]*workload{}, services: map[id]*service{}, published: map[publicPort]bool{}, exports: map[string]draft.Text{},
+		byLabel: map[podLabel][]*workload{}, services: map[id]*service{}, published: map[publicPort]bool{}, grown: map[id]int64{}, exports: map[string]draft.Text{},
 	}
 	c.Unit, c.Total = "object", len(m.all)
 	c.leaveOut()
@@ -58,6 +59,9 @@ func Convert(documents []*input.Node, stack, namespace string) (*draft.Config, e
 	c.orderWorkloads()
 	for _, x := range c.inOrder {
 		c.fill(x)
+	}
+	for _, x := range c.claims {
+		x.shareGroup()
 	}
 	c.report()
 	return c.Config, nil

@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -33,7 +34,7 @@ func (p *pod) environment(b *draft.Block, container *input.Node) *environment {
 			kind, attribute, ref = "Secret", "secret", n.Get("secretRef")
 		}
 		if x := p.content(kind, p.w.namespace, ref.Get("name"), ref.Get("optional").True()); x != nil {
-			b.Add("env_from", "").Set(attribute, x.whole()).Set("prefix", draft.Literal(n.Get("prefix").Text()))
+			e.readAll(x, attribute, n)
 			e.sources = append(e.sources, envSource{x, n.Get("prefix").Peek()})
 			p.w.connects = append(p.w.connects, p.mentionedIn(x)...)
 		}
@@ -57,6 +58,23 @@ func (p *pod) environment(b *draft.Block, container *input.Node) *environment {
 		e.set(name, value)
 	}
 	return e
+}
+
+// readAll makes a variable of every key. env_from refuses binary values, so with those it lists the other keys.
+func (e *environment) readAll(x *content, attribute string, n *input.Node) {
+	prefix := n.Get("prefix").Text()
+	if !slices.ContainsFunc(x.keys, func(key string) bool { return !draft.IsString(x.values[key]) }) {
+		e.container.Add("env_from", "").Set(attribute, x.whole()).Set("prefix", draft.Literal(prefix))
+		return
+	}
+	for _, key := range x.keys {
+		if draft.IsString(x.values[key]) {
+			x.use(key, false)
+			e.set(prefix+key, draft.Insert(x.Ref("data").Index(key)))
+		} else {
+			e.Check(e.container, n, "The key %s is binary, so it is not an environment variable. Mount it as a file.", key)
+		}
+	}
 }
 
 func (e *environment) set(name string, value draft.Text) {

@@ -29,8 +29,12 @@ func (c *converter) ingress(m *manifest) {
 	a := newAnnotations(m)
 	for _, host := range hosts {
 		s := c.newSite(m, host, len(hosts) > 1)
-		if class := cmp.Or(spec.Get("ingressClassName"), m.Get("metadata", "annotations", "kubernetes.io/ingress.class")); draft.IsPrivate(class.Text()) {
+		class := cmp.Or(spec.Get("ingressClassName"), a.all.Get("kubernetes.io/ingress.class"))
+		switch entry := a.all.Get("traefik.ingress.kubernetes.io/router.entrypoints"); {
+		case draft.IsPrivate(class.Text()), class.Peek() == "alb" && a.all.Get("alb.ingress.kubernetes.io/scheme").Peek() != "internet-facing": // AWS's default is internal
 			c.restrictToPrivate(s, class)
+		case draft.IsPrivate(entry.Peek()):
+			c.restrictToPrivate(s, entry)
 		}
 		c.siteAnnotations(s, a)
 		c.ingressTLS(s, spec.Get("tls"), a)

@@ -32,6 +32,8 @@ func (c *converter) leaveOut() {
 		case c.isGenerated(m):
 			c.Info(nil, m.Node, "%s is left out: Kubernetes or Helm has generated it.", m)
 		case member != nil && templates[id{m.kind, m.namespace, member[1]}]:
+			of := id{m.kind, m.namespace, member[1]}
+			c.grown[of] = max(c.grown[of], quantity(m.Get("spec", "resources", "requests", "storage"), 1))
 			c.Info(nil, m.Node, "%s is left out: the stateful set creates the volumes of its members. Their data is not copied.", m)
 		default:
 			m.leftOut = false

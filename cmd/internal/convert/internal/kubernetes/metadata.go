@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"regexp"
+	"slices"
 
 	"github.com/berthdev/berth/cmd/internal/convert/internal/draft"
 	"github.com/berthdev/berth/cmd/internal/convert/internal/input"
@@ -16,7 +17,7 @@ var (
 	groupingLabel = regexp.MustCompile(`^(app|release|component|k8s-app|app\.kubernetes\.io/.*)$`)
 	// toolAnnotation matches the bookkeeping of tools. Checksums restart pods after a change of their
 	// configuration, which Berth does by itself.
-	toolAnnotation = regexp.MustCompile(`(?i)checksum|^((meta\.)?helm\.sh|(kubectl|deployment|pv|volume|volume\.beta|batch|config)\.kubernetes\.io|deprecated\.daemonset\.template\.generation|argocd\.argoproj\.io|reloader\.stakater\.com|kompose\.)|^kubernetes\.io/change-cause$`)
+	toolAnnotation = regexp.MustCompile(`(?i)checksum|last-applied|/(original|applied)(-diff.*)?$|^((meta\.)?helm\.sh|(kubectl|deployment|pv|volume|volume\.beta|batch|config)\.kubernetes\.io|deprecated\.daemonset\.template\.generation|argocd\.argoproj\.io|reloader\.stakater\.com|kompose\.)|^kubernetes\.io/change-cause$`)
 	// injection matches the annotations and labels with which a webhook changes pods.
 	injection = regexp.MustCompile(`^(sidecar\.istio\.io/inject|istio-injection|linkerd\.io/inject|vault\.hashicorp\.com/agent-inject|consul\.hashicorp\.com/connect-inject|dapr\.io/enabled|k8s\.v1\.cni\.cncf\.io/networks)$`)
 )
@@ -33,6 +34,12 @@ func (c *converter) metadata(m *manifest) {
 			l.Done()
 		} else {
 			labels = append(labels, draft.Pair{Key: l.Key, Value: draft.Literal(l.Text())})
+		}
+	}
+	if a := meta.Get("annotations"); m.kind == "Secret" && slices.ContainsFunc(a.Entries(), func(n *input.Node) bool { return !toolAnnotation.MatchString(n.Key) }) {
+		c.Info(m.block, a, "The annotations of a secret are left out, because tools copy its data into them.")
+		for _, n := range a.Entries() {
+			n.Done()
 		}
 	}
 	m.block.Set("labels", labels).Set("annotations", c.annotations(m.block, meta.Get("annotations")))

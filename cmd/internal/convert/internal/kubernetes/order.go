@@ -75,6 +75,9 @@ func (c *converter) orderWorkloads() {
 			}
 		}
 	}
+	released := slices.DeleteFunc(slices.Clone(c.workloads), func(w *workload) bool {
+		return w.kind != "Job" || !slices.ContainsFunc(w.hooks(), isReleaseHook) || len(w.hooks()[0]) < 3
+	})
 	for _, job := range c.workloads {
 		hooks := job.hooks()
 		has := func(prefix string) bool {
@@ -83,25 +86,35 @@ func (c *converter) orderWorkloads() {
 		switch {
 		case job.kind != "Job" || job.spec.Get("suspend").True():
 		case has("pre-"):
-			c.runBefore(job, servers)
+			c.runBefore(job, servers, slices.Contains(hooks, "pre-install")) // Helm runs it before any of them exists
 		case has("post-"):
 			for _, w := range servers {
 				c.order.Prefer(job.object, w.object)
 			}
 		case len(hooks) == 0: // a job with the image of a server is usually its migration
-			c.runBefore(job, byImage[job.namespace+" "+job.images[0]])
+			c.runBefore(job, byImage[job.namespace+" "+job.images[0]], false)
+		}
+		for _, earlier := range released {
+			if len(hooks) > 0 && strings.HasPrefix(hooks[0], earlier.hooks()[0][:3]) && earlier.hookWeight() < job.hookWeight() && slices.ContainsFunc(hooks, isReleaseHook) {
+				c.order.Prefer(job.object, earlier.object)
+			}
 		}
 	}
 	c.order.Resolve()
 }
 
 // runBefore makes workloads wait for a job, except those that the job needs. A job that names no host
-// may connect to any database, so only deployments that are clients themselves wait for it.
-func (c *converter) runBefore(job *workload, workloads []*workload) {
+// may connect to any database, so only deployments that are clients themselves wait for it, unless
+// it is known to need none.
+func (c *converter) runBefore(job *workload, workloads []*workload, needsNone bool) {
 	needs := c.order.Needs(job.object)
 	for _, w := range workloads {
-		if !needs[w.object] && (len(needs) > 1 || w.object.Kind == object.KindDeployment && len(w.connects) > 0) {
+		if !needs[w.object] && (needsNone || len(needs) > 1 || w.object.Kind == object.KindDeployment && len(w.connects) > 0) {
 			c.order.Prefer(w.object, job.object)
 		}
 	}
+}
+
+func (m *manifest) hookWeight() int {
+	return m.Get("metadata", "annotations", "helm.sh/hook-weight").IntOr(0)
 }

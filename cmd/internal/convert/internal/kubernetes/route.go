@@ -21,6 +21,11 @@ func (c *converter) route(m *manifest) {
 		c.Info(nil, m.Node, "%s is left out: an ingress with a tls block redirects to HTTPS by itself.", m)
 		return
 	}
+	if parents := spec.Get("parentRefs").Items(); len(parents) > 0 && !slices.ContainsFunc(parents, func(p *input.Node) bool { return p.Get("kind").Peek() != "Service" }) {
+		m.leftOut = true
+		c.Lost(nil, m.Node, "%s is not translated: it routes requests inside a service mesh.", m)
+		return
+	}
 	for _, host := range hosts {
 		s := c.newSite(m, host, len(hosts) > 1)
 		c.gateways(s, spec.Get("parentRefs"))

@@ -108,8 +108,8 @@ type publicPort struct {
 	number   int
 }
 
-// internalBalancer matches the annotations with which clouds keep a load balancer off the Internet.
-var internalBalancer = regexp.MustCompile(`(?i)load-?balancer-(internal|private)\S*=(true|0\.0\.0\.0/0)|load-?balancer\S*=(internal|private|intranet)|tailscale`)
+// internalBalancer matches the settings that keep a load balancer off the Internet.
+var internalBalancer = regexp.MustCompile(`(?i)load-?balancer-(internal|private)\S*=(true|0\.0\.0\.0/0)|load-?balancer\S*=(internal|private|intranet)|tailscale|(load-?balancer-?ips?|lb-ipam-ips)=(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.)`)
 
 // loadBalancer forwards the ports of a LoadBalancer service from the ingress nodes. Kubernetes gives each
 // such service an address of its own, while all ingresses share one, so a port may be taken.
@@ -117,7 +117,7 @@ func (c *converter) loadBalancer(m *manifest, s *service) {
 	spec := m.Get("spec")
 	o := c.Declare(object.KindIngress, m.namespace, m.name+"-public")
 	allow := draft.Strings(append(spec.Get("loadBalancerSourceRanges").Texts(), commaList(m.Get("metadata", "annotations", "service.beta.kubernetes.io/load-balancer-source-ranges"))...))
-	for _, a := range append(slices.Clone(m.Get("metadata", "annotations").Entries()), spec.Get("loadBalancerClass")) {
+	for _, a := range append(slices.Clone(m.Get("metadata", "annotations").Entries()), spec.Get("loadBalancerClass"), spec.Get("loadBalancerIP")) {
 		if a != nil && len(allow) == 0 && internalBalancer.MatchString(a.Key+"="+a.Peek()) {
 			allow = draft.PrivateRanges
 			c.Check(o.Block, a, "The load balancer was internal, so only private addresses are allowed. Narrow the list to your network.")

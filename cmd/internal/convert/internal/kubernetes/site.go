@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -51,10 +52,18 @@ func (s *site) path(path string, exact bool) *draft.Block {
 	return s.paths[path]
 }
 
+// guardedService matches the annotations by which ingress controllers attach authentication to a service.
+var guardedService = regexp.MustCompile(`konghq\.com/plugins|backend-config|getambassador|auth|oidc|jwt|middleware`)
+
 // backend returns the name and the port of the service to which a site sends requests.
 func (c *converter) backend(s *site, name, port *input.Node) (draft.Expr, draft.Expr) {
 	of := id{"Service", s.from.namespace, name.Text()}
 	s.backends = append(s.backends, of)
+	for _, a := range c.node(of).Get("metadata", "annotations").Entries() {
+		if guardedService.MatchString(a.Key) && !s.open {
+			c.disable(s, a, "The annotation "+a.Key+" of the service")
+		}
+	}
 	if target := c.services[of]; target != nil {
 		return target.Ref("name"), target.port(port)
 	}

@@ -69,12 +69,18 @@ func (p *pod) translateVolume(name string, v *volume) {
 	case v.template:
 		v.block = p.newVolume(name)
 		p.claimSpec(v.block, n)
+		if grown := p.grown[id{"PersistentVolumeClaim", p.w.namespace, name + "-" + p.w.name}]; grown > quantity(n.Get("spec", "resources", "requests", "storage"), 1) {
+			v.block.Set("size", draft.Bytes(grown))
+		}
 		p.ownedByGroup(v.block)
 		n.Ignore("metadata", "apiVersion", "kind", "status")
 	case n.Get("persistentVolumeClaim", "claimName") != nil:
 		v.block, v.claim = p.newVolume(name), p.claim(p.w.namespace, n.Get("persistentVolumeClaim", "claimName"))
 		if v.readOnly = n.Get("persistentVolumeClaim", "readOnly").True(); v.claim.object != nil {
 			p.ownedByGroup(v.block.Set("volume", v.claim.object.Ref("name")))
+			if v.claim.group = cmp.Or(v.claim.group, max(p.fsGroup, 0)); p.fsGroup < 0 {
+				v.claim.blocks = append(v.claim.blocks, v.block)
+			}
 		} else {
 			v.block.Set("host_path", v.claim.hostPath).SetIf("shared", p.w.replicas > 1)
 		}
@@ -111,8 +117,12 @@ func (p *pod) translateVolume(name string, v *volume) {
 // ownedByGroup gives a new persistent volume to the pod's fsGroup.
 func (p *pod) ownedByGroup(b *draft.Block) {
 	if p.fsGroup >= 0 {
-		b.Set("owner", draft.Text(":"+strconv.Itoa(p.fsGroup))).Set("mode", draft.Mode(0o2775))
+		setGroup(b, p.fsGroup)
 	}
+}
+
+func setGroup(b *draft.Block, group int) {
+	b.Set("owner", draft.Text(":"+strconv.Itoa(group))).Set("mode", draft.Mode(0o2775))
 }
 
 // contentVolume translates a config map or secret. With items, or as a part of a projected volume, it

@@ -178,6 +178,9 @@ func (c *converter) statefulSet(w *workload) {
 			c.Info(w.object.Block, when, "Berth keeps the volumes of removed members until a removed block destroys them.")
 		}
 	}
+	if name := s.Get("serviceName"); name.Peek() != "" && name.Peek() != w.object.Name {
+		c.Check(w.object.Block, name, "Members resolve under %s as before, but hostname -f prints MEMBER.%s. Check programs that store that name.", name.Peek(), w.object.Name)
+	}
 	s.Ignore("serviceName") // members resolve under every service that selects them
 }
 
@@ -192,6 +195,10 @@ func (c *converter) job(w *workload) {
 	o.SetInt("retries", s.Get("backoffLimitPerIndex").IntOr(s.Get("backoffLimit").IntOr(6)), 0)
 	o.Set("timeout", seconds(s.Get("activeDeadlineSeconds").IntOr(0), 0))
 	o.SetIf("manual", s.Get("suspend").True())
+	if status := w.Get("status"); w.kind == "Job" && cmp.Or(status.Get("completionTime"), status.Get("succeeded"), status.Get("failed"), status.Get("conditions")) != nil {
+		o.Set("manual", draft.True)
+		c.Check(o.Block, status, "The job has run already, so it is manual. Otherwise the first apply would run it again.")
+	}
 	s.Ignore("ttlSecondsAfterFinished", "manualSelector", "podReplacementPolicy", "completionMode", "backoffLimit")
 	if hooks := w.hooks(); len(hooks) > 0 && !slices.ContainsFunc(hooks, isReleaseHook) {
 		o.Set("manual", draft.True)

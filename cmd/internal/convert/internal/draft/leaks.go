@@ -1,0 +1,64 @@
+package draft
+
+import (
+	"bytes"
+	"regexp"
+	"strings"
+)
+
+var (
+	// passwordSetting matches a setting with a secret, and has its value as the last group that matches.
+	passwordSetting = regexp.MustCompile(`(?i)(?:passw(?:or)?d|secret|token|(?:auth|api|private)_?key|_auth|authorization)\\?["']?\s*[:=]\s*\\?["']?([\w+!@#^&*-][^\s"']{2,})` +
+		`|(?:requirepass|masterauth|redis-cli.*[ "]-a|curl.*[ "]-u|mysql\w*.*[ "]-p)[", ]*([\w+!@#^&*][^\s"']{2,})|hooks\.slack\.com/(\w+)`)
+	// noLiteral matches values that are references or switches.
+	noLiteral = regexp.MustCompile(`^(?i:(var|secret|config_map)\.|file\(|(true|false|yes|off|none|null)\b)`)
+	word      = regexp.MustCompile(`[\w+!@#^&*-]+`)
+	// hints are a quick test for the lines that passwordSetting may match.
+	hints = []string{"pass", "secret", "token", "key", "auth", "redis-cli", "curl", "mysql", "slack"}
+)
+
+// CheckLeaks reports the lines of the files that are meant for git and seem to have a password. These notes
+// are about the result, so they are not comments in it.
+func (c *Config) CheckLeaks(files []File) {
+	known := map[string]bool{}
+	for _, v := range c.variables {
+		// A short value, or a plain word such as postgres, would match too much.
+		if t, ok := v.secret.(Text); ok && len(t) >= 6 && (len(t) >= 12 || strings.ContainsFunc(string(t), func(r rune) bool { return r < 'a' || r > 'z' })) && IsSecretName(v.Name) {
+			known[string(t)] = true
+		}
+	}
+	for _, f := range files {
+		number := 0
+		for line := range bytes.Lines(f.Data) {
+			if number++; !f.Private && leaks(strings.TrimSpace(string(line)), known) {
+				c.notes = append(c.notes, Note{Kind: Check, File: f.Path, Line: number,
+					Message: "This line of the result seems to have a password. If it does, move it to a secret before you commit the file."})
+			}
+		}
+	}
+}
+
+func leaks(line string, known map[string]bool) bool {
+	if strings.HasPrefix(line, "#") {
+		return false
+	}
+	if len(known) > 0 {
+		for _, w := range word.FindAllString(line, -1) {
+			if known[w] || known[strings.TrimPrefix(w, "-p")] {
+				return true
+			}
+		}
+	}
+	lower := strings.ToLower(line)
+	for _, hint := range hints {
+		if strings.Contains(lower, hint) {
+			for _, m := range passwordSetting.FindAllStringSubmatch(line, -1) {
+				if !noLiteral.MatchString(m[1] + m[2] + m[3]) {
+					return true
+				}
+			}
+			break
+		}
+	}
+	return false
+}
