@@ -159,3 +159,13 @@ func TestPasswordsThatStayAreReported(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestWriteAfterAKill(t *testing.T) {
+	out := project(t, file(temporary, "half"))
+	if _, err := convert(t, project(t, file("compose.yaml", service))).Write(out, false); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(filepath.Join(out, temporary)); err == nil {
+		t.Error("the file of the killed run is still there")
+	}
+}

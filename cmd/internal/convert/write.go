@@ -17,6 +17,10 @@ import (
 
 const ignoreFile = ".gitignore"
 
+// temporary has one name, so that the next run replaces what a killed one has left. It is at the top of the
+// directory, because config maps read every file of their own directories.
+const temporary = ".berth-convert.tmp"
+
 // Write writes the files into a directory, and returns their names. Unless overwrite is set, it writes
 // nothing if a file exists with another content. No name or link can lead it out of the directory.
 func (r *Result) Write(dir string, overwrite bool) ([]string, error) {
@@ -95,7 +99,9 @@ func write(root *os.Root, f File) error {
 	if err := root.MkdirAll(path.Dir(f.Path), 0o755); err != nil {
 		return err
 	}
-	temporary := path.Join(path.Dir(f.Path), fmt.Sprintf(".berth-convert-%d", os.Getpid()))
+	if err := root.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	file, err := root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
