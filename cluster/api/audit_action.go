@@ -41,6 +41,9 @@ var actions = map[string]action{
 	"GET /v1/namespaces/{namespace}/volumes/{name}/snapshots/{snapshot}": {name: "volume snapshot"},
 	"GET /v1/snapshot": {name: "snapshot save"},
 
+	"GET " + masterProfilePath: {name: "master profile"},
+	"GET " + nodeProfilePath:   {name: "node profile"},
+
 	"PUT /v1/namespaces/{namespace}/volumes/{name}/snapshots/{snapshot}": {name: "volume restore"},
 	"PUT /v1/snapshot": {name: "snapshot restore"},
 	"POST /v1/images":  {name: "image import"},

@@ -34,7 +34,7 @@ var readsOnly = []string{"POST /v1/plan", "POST /v1/plans", "POST /v1/digests", 
 // reaches are the routes with GET that are recorded all the same, if they succeed: they open a shell or take data away.
 var reaches = []string{
 	"GET /v1/namespaces/{namespace}/pods/{name}/exec", "GET /v1/namespaces/{namespace}/pods/{name}/files", "GET /v1/namespaces/{namespace}/pods/{name}/forward",
-	"GET /v1/namespaces/{namespace}/volumes/{name}/snapshots/{snapshot}", "GET /v1/snapshot",
+	"GET /v1/namespaces/{namespace}/volumes/{name}/snapshots/{snapshot}", "GET /v1/snapshot", "GET /v1/masters/{name}/profile", "GET /v1/nodes/{name}/profile",
 }
 
 // TestEveryRouteIsRecordedOnce asks every route by the leader and by a follower, with a

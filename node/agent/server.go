@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/profile"
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
@@ -31,6 +32,7 @@ import (
 //	GET  /v1/volumes/{snapshot}?source=JSON     a snapshot of the volume at an object.VolumeSource, as a tar archive
 //	PUT  /v1/volumes/{snapshot}?source=JSON     makes a snapshot from a tar archive
 //	GET  /v1/moves/{namespace}/{name}?step=ID   an upgrade by which the target of a volume's move reads the volume
+//	GET  /v1/profile?type=TYPE&duration=30s     a profile of the agent, in the format of pprof
 //	GET  /metrics         Prometheus text
 //	GET  /healthz         200 if the node can take pods, else 503 and the reason
 func (a *Agent) Handler() http.Handler {
@@ -45,6 +47,11 @@ func (a *Agent) Handler() http.Handler {
 	m.HandleFunc("GET /v1/volumes/{snapshot}", allowed(a.readSnapshot))
 	m.HandleFunc("PUT /v1/volumes/{snapshot}", allowed(a.writeSnapshot))
 	m.HandleFunc("GET /v1/moves/{namespace}/{name}", a.volumes.moves.serve)
+	m.HandleFunc("GET "+profile.AgentPath, allowed(func(w http.ResponseWriter, r *http.Request) {
+		if err := profile.Serve(w, r); err != nil {
+			fail(w, err)
+		}
+	}))
 	m.HandleFunc("GET /metrics", allowed(a.serveMetrics))
 	m.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		if why := a.notReadyMessage(); why != "" {
@@ -112,7 +119,7 @@ func allowed(next http.HandlerFunc) http.HandlerFunc {
 
 var statuses = map[object.Code]int{
 	object.CodeInvalid: http.StatusBadRequest, object.CodeNotFound: http.StatusNotFound, object.CodeUnauthorized: http.StatusUnauthorized,
-	object.CodeForbidden: http.StatusForbidden, object.CodeUnavailable: http.StatusServiceUnavailable,
+	object.CodeForbidden: http.StatusForbidden, object.CodeUnavailable: http.StatusServiceUnavailable, object.CodeConflict: http.StatusConflict,
 }
 
 // fail writes an error as the response.

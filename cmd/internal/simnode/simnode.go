@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/profile"
 	"github.com/berthdev/berth/node/fake"
 )
 
@@ -66,12 +67,18 @@ func behavior(c *object.Container, finite bool) fake.Behavior {
 	return b
 }
 
-// handler answers the masters. Only volumes have anything to offer.
+// handler answers the masters. Only volumes and profiles have anything to offer.
 func handler(name string, node *fake.Node) http.Handler {
 	m := http.NewServeMux()
 	m.Handle("/v1/volumes/", node.Handler())
 	m.HandleFunc("GET /v1/images", func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(object.NodeImages{Node: name}) // the master notices a failure
+	})
+	m.HandleFunc("GET "+profile.AgentPath, func(w http.ResponseWriter, r *http.Request) {
+		var refusal *object.Error
+		if errors.As(profile.Serve(w, r), &refusal) { // any other error means that the master has disconnected
+			refuse(w, refusal)
+		}
 	})
 	for route, lacks := range map[string]string{
 		"/v1/exec/":       "there is no container to run a program in",
@@ -81,13 +88,15 @@ func handler(name string, node *fake.Node) http.Handler {
 		"POST /v1/images": "it needs no images",
 		"/":               "there is nothing to measure",
 	} {
-		m.HandleFunc(route, func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			w.WriteHeader(http.StatusBadRequest)
-			_ = json.NewEncoder(w).Encode(map[string]*object.Error{"error": Refusal("node "+name, lacks)}) // the master notices a failure
-		})
+		m.HandleFunc(route, func(w http.ResponseWriter, _ *http.Request) { refuse(w, Refusal("node "+name, lacks)) })
 	}
 	return m
+}
+
+func refuse(w http.ResponseWriter, e *object.Error) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(http.StatusBadRequest)
+	_ = json.NewEncoder(w).Encode(map[string]*object.Error{"error": e}) // the master notices a failure
 }
 
 // Refusal returns the error for something that needs real containers.

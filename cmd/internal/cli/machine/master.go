@@ -15,9 +15,10 @@ import (
 
 // MasterCmd groups the commands for masters.
 type MasterCmd struct {
-	Run    MasterRunCmd    `cmd:"" help:"Run a master in the foreground."`
-	List   MasterListCmd   `cmd:"" default:"1" help:"List the masters."`
-	Remove MasterRemoveCmd `cmd:"" help:"Remove a master from the cluster."`
+	Run     MasterRunCmd     `cmd:"" help:"Run a master in the foreground."`
+	List    MasterListCmd    `cmd:"" default:"1" help:"List the masters."`
+	Remove  MasterRemoveCmd  `cmd:"" help:"Remove a master from the cluster."`
+	Profile MasterProfileCmd `cmd:"" help:"Save a CPU or memory profile of a master."`
 }
 
 // MasterRunCmd is `berth master run`.

@@ -24,6 +24,7 @@ type NodeCmd struct {
 	Uncordon NodeUncordonCmd `cmd:"" help:"Mark a node as schedulable again."`
 	Drain    NodeDrainCmd    `cmd:"" help:"Move all pods off a node, starting their replacements first."`
 	Remove   NodeRemoveCmd   `cmd:"" help:"Remove a node from the cluster."`
+	Profile  NodeProfileCmd  `cmd:"" help:"Save a CPU or memory profile of a node's agent."`
 }
 
 // NodeRunCmd is `berth node run`.

@@ -263,11 +263,17 @@ var commandExamples = map[string][]commandExample{
 	"node remove": {
 		{"Remove a node whose machine is permanently off", "berth node remove n2 --off"},
 	},
+	"node profile": {
+		{"Show what uses the memory of a node's agent", "berth node profile n2 --type heap --out n2.pprof"},
+	},
 	"master list": {
 		{"Show the masters and their leader", "berth master list"},
 	},
 	"master remove": {
 		{"Remove a master that has been replaced", "berth master remove m3"},
+	},
+	"master profile": {
+		{"Record where a master spends its processor time", "berth master profile m1 --duration 10s --out m1.pprof"},
 	},
 	"snapshot save": {
 		{"Back up the cluster state", "berth snapshot save cluster.snapshot"},
