@@ -7,11 +7,37 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// Tenancy identifies the pods that are bound to a node and have not ended. Equal pointers mean the
-// same node, and that none of its pods was added or removed, or changed its requests, owner,
-// template or labels. This holds across snapshots and forks. The scheduler reads a node's pods
-// again only when its tenancy has changed.
-type Tenancy struct{ _ byte } // not empty: two of them must have different addresses
+// Tenancy sums up the pods that are bound to a node and have not ended. It never changes. Equal pointers
+// mean the same node, and that none of its pods was added or removed, or changed its requests, owner,
+// template or labels. This holds across snapshots and forks.
+type Tenancy struct {
+	Usage
+	WithoutCPU, WithoutMemory int // the numbers of pods that request none
+}
+
+// plus returns a new tenancy with one pod more or less. t may be nil.
+func (t *Tenancy) plus(pod Usage, sign int) *Tenancy {
+	next := new(Tenancy)
+	if t != nil {
+		*next = *t
+	}
+	next.Usage = Usage{CPU: next.CPU + pod.CPU*object.CPU(sign), Memory: next.Memory + pod.Memory*object.Bytes(sign), Pods: next.Pods + sign}
+	if pod.CPU == 0 {
+		next.WithoutCPU += sign
+	}
+	if pod.Memory == 0 {
+		next.WithoutMemory += sign
+	}
+	return next
+}
+
+// TenancyOf returns the sums of the pods that are bound to a node.
+func (v *Snapshot) TenancyOf(node string) Tenancy {
+	if u, ok := v.idx.usage.Get(nodeUsage{node: node}); ok {
+		return *u.tenancy
+	}
+	return Tenancy{}
+}
 
 // Tenancies yields the nodes that have pods bound, ordered by name.
 func (v *Snapshot) Tenancies() iter.Seq2[string, *Tenancy] {
