@@ -83,6 +83,7 @@ func (s *Store) updateIndexes(r object.Ref, before, after object.Object) {
 	idx := &s.live.idx
 	moveLink(idx.byOwner, &s.dirty.byOwner, r, ownerOf(before), ownerOf(after))
 	s.updateMarks(r, before, after)
+	s.live.plan.update(s.live, r, before, after)
 	moveLink(idx.byMark, &s.dirty.byMark, r, refusalMarkOf(before), refusalMarkOf(after))
 	if r.Kind != object.KindPod {
 		return
@@ -167,7 +168,7 @@ func (s *Store) addUsage(ask nodeUsage, sign int) {
 	}
 	s.dirty.usage = true
 	u, _ := s.live.idx.usage.Get(nodeUsage{node: ask.node})
-	u.node, u.tenancy = ask.node, new(Tenancy)
+	u.node, u.tenancy = ask.node, u.tenancy.plus(ask.Usage, sign)
 	u.CPU += ask.CPU * object.CPU(sign)
 	u.Memory += ask.Memory * object.Bytes(sign)
 	u.Pods += sign

@@ -77,6 +77,7 @@ type Snapshot struct {
 	index  uint64
 	tables []*table // by kindOrder
 	idx    indexes
+	plan   planIndexes
 	// copying guards Copy of the trees below: it marks its source, and a tree may
 	// be shared by several snapshots and forks of one family. Readers need no lock.
 	copying *sync.Mutex
@@ -107,6 +108,7 @@ func New() *Store { return newStore(0) }
 
 func newStore(index uint64) *Store {
 	live := &Snapshot{index: index, idx: newIndexes(), copying: new(sync.Mutex)}
+	live.plan = newPlanIndexes()
 	for range kindOrder {
 		live.tables = append(live.tables, newTable())
 	}
@@ -125,6 +127,7 @@ func (s *Store) publish() {
 	defer s.live.copying.Unlock()
 	last := s.published.Load()
 	v := &Snapshot{index: s.live.index, tables: last.tables, idx: last.idx, copying: s.live.copying}
+	v.plan = s.live.plan.publish(&last.plan)
 	shared := true
 	for i, changed := range s.dirty.tables {
 		if !changed {
@@ -162,6 +165,7 @@ func (v *Snapshot) copy() *Snapshot {
 	v.copying.Lock()
 	defer v.copying.Unlock()
 	c := &Snapshot{index: v.index, tables: make([]*table, len(v.tables)), idx: v.idx.copy(), copying: v.copying}
+	c.plan = v.plan.copy()
 	for i, t := range v.tables {
 		c.tables[i] = t.Copy()
 	}
@@ -228,6 +232,7 @@ type Where func(*filter)
 
 type filter struct {
 	namespace string
+	stack     string
 	match     []func(object.Object) bool
 }
 
@@ -244,9 +249,13 @@ func WithLabels(labels map[string]string) Where {
 	return Matching(func(o object.Object) bool { return object.HasLabels(o.Head().Labels, labels) })
 }
 
-// OfStack keeps the objects that a stack declares.
+// OfStack keeps the objects that a stack declares. With the name of a stack, List visits no others.
 func OfStack(stack string) Where {
-	return Matching(func(o object.Object) bool { return o.Head().Stack == stack })
+	keep := Matching(func(o object.Object) bool { return o.Head().Stack == stack })
+	return func(f *filter) {
+		f.stack = stack
+		keep(f)
+	}
 }
 
 // List yields a kind's objects ordered by namespace and name; the order is part of the contract.
@@ -260,11 +269,11 @@ func (v *Snapshot) List(k object.Kind, where ...Where) iter.Seq[object.Object] {
 		Matching(func(o object.Object) bool { return o.Head().Kind == k })(&f)
 	}
 	return func(yield func(object.Object) bool) {
-		t := v.table(k)
-		if t == nil {
+		order, ok := orderOf(k)
+		if !ok {
 			return
 		}
-		t.Ascend(entry{key: key{f.namespace, ""}}, func(e entry) bool {
+		v.plan.ascend(v.tables[order], order, f.stack, key{f.namespace, ""}, func(e entry) bool {
 			if f.namespace != "" && e.key.namespace != f.namespace {
 				return false
 			}
