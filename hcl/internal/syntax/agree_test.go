@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
@@ -26,12 +25,12 @@ func agree(t interface {
 	if !ok {
 		return false
 	}
-	f, diags := hclsyntax.ParseConfig(s.Data, s.Name, hcl.InitialPos)
+	native, diags := ParseNative(s.Data, s.Name)
 	if len(diags) > 0 {
 		t.Errorf("accepted what hclsyntax refuses: %v\n%s", diags, text)
 		return true
 	}
-	slow := fromNative(s, f.Body.(*hclsyntax.Body))
+	slow := fromNative(s, native)
 	same(t, &fast, &slow, text)
 	return true
 }
@@ -89,6 +88,8 @@ var oddities = []string{
 	"a = <<E\nx\nE\n", "a = <<-E\n  x\n  E\n", "a = /* c */ 1", "a = 1 /* c */", "/* c */", "a == 1", "a => 1", "a = = 1", "a =", "a = \n1", "a = a.b + \n 1", "a = (a.b +\n \"x\")", "a = upper(\n\"x\"\n)", "a = upper(\"}\")", "a = [\"]\", a.b]",
 	"a = a.b == \"}\" ? 1 : 2", "a = \"${upper(\"}\")}\"", "a = \"${a.b\n}\"", "a = a.b # \"", "b { a = a.b }", "b { a = a.b # }\n}", "b { a = [a.b, {}] }", "a = {}", "a = []", "a = [[], {}]", "a = \"\u00e9\"", "a = \"e\u0301\"", "\u00e9 = 1", "a\u00e9 = 1", "a = { \u00e9 = 1 }", "\ufeffa = 1", "a = 1\r\n", "a = \"x\ny\"", "a = 'x'", "a ! 1", "a",
 	"_a = 1", "-a = 1", "a-b = 1", "a-", "1a = 2", "a = a.b[0]", "a = a[\"b\"]", "a = a.*.b", "a = !true", "a = true && false", "a = true\n&& false", "a = 1 > 0", "a = ...", "b \"x${a}\" {\n}", "b \"x\\n\" {\n}", "b x.y {\n}", "b [x] {\n}", "b = {\n}\n", "b {\n a = 1\n a = 2\n}\n", "a = 1\na = 2\n", "a = \"x\" # y\n# z\n\n", "\ta\t=\t1\t", "}", "b {", "b \"x", "a = \"x", "a = [", "a = {", "a = (", "a = \"${", "a = ${a}", "a = @", "a = 1 }", "b {\n}}\n", "a = {b=1}}", "a = [\n# c\n1, # d\n]", "a = {\n# c\nb = 1 # d\n}", "a = { b = 1 # d }\n}", "a = { b = { c = [ 1, { d = \"e\" } ] } }", "a = 5.0", "a = 0.1", "a = \"\"", "a = \"\\\"\"", "a = { \"x y\" = 1 }", "a = { x-y = 1 }", "a = {b==1}", "a = {b::1}", "a = {b=>1}",
+	"a = <<E\nE\n", "a = <<E\nx\nE", "a = <<E\nx\nE \n", "a = <<E \nx\nE\n", "a = <<E\n${a.b}E\nE\n", "a = <<E\n${\nE\n}\nE\n", "a = <<E\n${<<E\nx\nE\n}\nE\n", "a = <<E\n$${ \" # \\\n$\nE\n",
+	"a = { b = <<-E\n  x\n  E\n c = 1 }", "a = upper(<<E\n)\nE\n)", "a = <<E\nx\nE\n== 1", "b { a = <<E\nx\nE\n}", "a = \"${<<E\nx\nE\n}\"", "a = <<-E\n  %{ if true ~}\n  x\n  %{ endif ~}\n  E\n",
 	"b {\n a = 1\n c {\n  d = \"e\"\n }\n}\n", "b \"a\"\n{\n}\n", "b # c\n{\n}\n", "b { # c\n}\n", "a = true ? 1 : 2", "a = \"x\" == \"x\"", "a = {}.b", "a = [1][0]", "a = \"x\".y", "a = 1.x", "a = 1 .x",
 }
 
@@ -118,7 +119,7 @@ func TestQuickAgrees(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		agree(t, strings.Join(rapid.SliceOfN(rapid.SampledFrom(oddities), 1, 6).Draw(t, "lines"), rapid.SampledFrom([]string{"\n", " ", "", ","}).Draw(t, "between")))
 	})
-	pieces := []string{"a", "b", " ", " ", "=", "=", "\n", "\n", "{", "}", "[", "]", "(", ")", "\"", "\"", "1", ".", ",", ":", "${", "%{", "$", "#", "//", "true", "null", "a.b", "upper", "\\", "-", "?", "é", "for", "<<", "x = 1\n", "b {\n", "}\n"}
+	pieces := []string{"a", "b", " ", " ", "=", "=", "\n", "\n", "{", "}", "[", "]", "(", ")", "\"", "\"", "1", ".", ",", ":", "${", "%{", "$", "#", "//", "true", "null", "a.b", "upper", "\\", "-", "?", "é", "for", "<<", "<<E\n", "<<-E\n", "\nE\n", "x = 1\n", "b {\n", "}\n"}
 	rapid.Check(t, func(t *rapid.T) {
 		agree(t, strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieces), 0, 14).Draw(t, "pieces"), ""))
 	})

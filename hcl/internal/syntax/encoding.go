@@ -72,14 +72,19 @@ func ParseNative(src []byte, name string) (*hclsyntax.Body, hcl.Diagnostics) {
 	return b, diags
 }
 
+// isWideBlank reports whether a token is a non-ASCII space in code.
+func isWideBlank(t hclsyntax.Token) bool {
+	const blanks = "\u00a0\u2002\u2003\u2009\u202f\u3000\ufeff"
+	return t.Type == hclsyntax.TokenInvalid && strings.Contains(blanks, string(t.Bytes))
+}
+
 // asciiBlanks returns a text of the same length in which non-ASCII spaces in code are replaced by
 // ASCII ones, or nil if there are none.
 func asciiBlanks(src []byte, name string) []byte {
-	const blanks = "\u00a0\u2002\u2003\u2009\u202f\u3000\ufeff"
 	var out []byte
 	tokens, _ := hclsyntax.LexConfig(src, name, hcl.InitialPos)
 	for _, t := range tokens {
-		if t.Type == hclsyntax.TokenInvalid && strings.Contains(blanks, string(t.Bytes)) {
+		if isWideBlank(t) {
 			if out == nil {
 				out = bytes.Clone(src)
 			}

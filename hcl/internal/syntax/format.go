@@ -11,98 +11,88 @@ import (
 	"github.com/berthdev/berth/cluster/textfile"
 )
 
-// Format returns a valid text in canonical form, in which only white space differs. It uses hclwrite,
-// but hides two things from it: multi-line expressions in heredocs, after which it shifts
-// everything to the left, and minus signs that it formats as subtractions.
-func Format(text []byte, name string) []byte {
-	if ascii := asciiBlanks(text, name); ascii != nil {
-		text = ascii
-	}
-	text, _ = textfile.Plain(text) // it is valid UTF-8
-	signs := signsIn(text)
-	text = replaceTokens(text, signs, '!') // hclwrite adds no space after it either
-	var texts [][]byte
-	short, from := []byte(nil), 0
-	heredocs := heredocsIn(text)
-	for _, h := range heredocs {
-		texts = append(texts, text[h.Start:h.End])
-		if h.lines {
-			short, from = append(short, text[from:h.Start]...), int(h.End)
+// Format returns a text in canonical form, in which only white space differs, or its syntax errors.
+// The text has to be valid UTF-8.
+func Format(text []byte, name string) ([]byte, hcl.Diagnostics) {
+	plain, _ := textfile.Plain(text) // it is valid UTF-8
+	body, valid := quickParse(&Source{Name: name, Data: plain})
+	if !valid {
+		if _, diags := ParseNative(text, name); diags.HasErrors() {
+			return nil, diags
 		}
+		body = Body{}
 	}
-	formatted := hclwrite.Format(append(short, text[from:]...))
-	if from > 0 {
-		var whole []byte
-		from = 0
-		for i, h := range heredocsIn(formatted) {
-			if heredocs[i].lines {
-				whole, from = append(append(whole, formatted[from:h.Start]...), texts[i]...), int(h.End)
-			}
-		}
-		formatted = append(whole, formatted[from:]...)
+	var tokens hclwrite.Tokens
+	start := int32(0)
+	for i := range body.Blocks { // the lexer is slow for long texts, because it grows one list of large tokens
+		end := body.Blocks[i].Head.Start
+		tokens = appendTokens(tokens, plain[start:end])
+		tokens, start = tokens[:len(tokens)-1], end // without the end of the file
 	}
-	return replaceTokens(formatted, signs, '-')
+	f := hclwrite.NewEmptyFile()
+	f.Body().AppendUnstructuredTokens(appendTokens(tokens, plain[start:]))
+	out := bytes.NewBuffer(make([]byte, 0, len(plain)))
+	_, _ = f.WriteTo(out) // it formats the tokens, and a buffer does not fail
+	return out.Bytes(), nil
 }
 
-// heredoc is the text of a heredoc that is not inside another one.
-type heredoc struct {
-	Span
-	lines bool // it has a multi-line expression
-}
-
-func heredocsIn(text []byte) []heredoc {
-	var out []heredoc
+// appendTokens appends the tokens of a text for hclwrite, and hides two things from it. A heredoc
+// with a multi-line expression becomes one literal, because hclwrite shifts everything after such an
+// expression to the left. Minus signs that hclwrite would format as subtractions get the type of "!",
+// after which it adds no space.
+func appendTokens(out hclwrite.Tokens, text []byte) hclwrite.Tokens {
 	tokens, _ := hclsyntax.LexConfig(text, "", hcl.InitialPos)
-	depth := 0
-	for _, t := range tokens {
+	if slices.ContainsFunc(tokens, isWideBlank) {
+		return appendTokens(out, asciiBlanks(text, ""))
+	}
+	all := make([]hclwrite.Token, 0, len(tokens))
+	var (
+		end       int  // of the previous token
+		depth     int  // of open heredocs
+		first     int  // the index in all at which the text of the outermost heredoc begins
+		start     int  // the offset of that text
+		multiline bool // that heredoc has a multi-line expression
+	)
+	for i := range tokens {
+		t := &tokens[i]
+		next := hclwrite.Token{Type: t.Type, Bytes: t.Bytes, SpacesBefore: t.Range.Start.Byte - end}
+		end = t.Range.End.Byte
 		switch t.Type {
+		case hclsyntax.TokenMinus:
+			if beginsExpression(tokens[:i]) {
+				next.Type = hclsyntax.TokenBang
+			}
 		case hclsyntax.TokenOHeredoc:
 			if depth++; depth == 1 {
-				out = append(out, heredoc{Span: Span{Start: int32(t.Range.End.Byte)}})
-			}
-		case hclsyntax.TokenCHeredoc:
-			if depth--; depth == 0 {
-				out[len(out)-1].End = int32(t.Range.Start.Byte)
+				first, start, multiline = len(all)+1, end, false
 			}
 		case hclsyntax.TokenNewline, hclsyntax.TokenComment:
-			if depth > 0 {
-				out[len(out)-1].lines = true
+			multiline = true
+		case hclsyntax.TokenCHeredoc, hclsyntax.TokenEOF: // the lexer does not end a heredoc without a final newline
+			if depth--; depth == 0 && multiline {
+				all = append(all[:first], hclwrite.Token{Type: hclsyntax.TokenStringLit, Bytes: text[start:t.Range.Start.Byte]})
 			}
 		}
+		all = append(all, next)
+	}
+	for i := range all {
+		out = append(out, &all[i])
 	}
 	return out
 }
 
-// signsIn returns the tokens that are minus signs at the beginning of an expression, except after a
-// bracket, comma or operator.
-func signsIn(text []byte) []int {
-	var out []int
-	tokens, _ := hclsyntax.LexConfig(text, "", hcl.InitialPos)
-	for i, t := range tokens {
-		if t.Type != hclsyntax.TokenMinus || i == 0 {
-			continue
-		}
-		switch before := tokens[i-1]; before.Type {
-		case hclsyntax.TokenTemplateInterp, hclsyntax.TokenTemplateControl, hclsyntax.TokenFatArrow:
-			out = append(out, i)
-		case hclsyntax.TokenIdent:
-			if slices.Contains([]string{"if", "in"}, string(before.Bytes)) && tokens[max(i-2, 0)].Type != hclsyntax.TokenDot {
-				out = append(out, i)
-			}
-		}
+// beginsExpression reports whether an expression begins after some tokens, in the cases that hclwrite
+// does not recognize. It recognizes those after a bracket, comma or operator.
+func beginsExpression(before hclsyntax.Tokens) bool {
+	n := len(before)
+	if n == 0 {
+		return false
 	}
-	return out
-}
-
-// replaceTokens replaces some tokens of a text by another character.
-func replaceTokens(text []byte, which []int, with byte) []byte {
-	if len(which) == 0 {
-		return text
+	switch last := before[n-1]; last.Type {
+	case hclsyntax.TokenTemplateInterp, hclsyntax.TokenTemplateControl, hclsyntax.TokenFatArrow:
+		return true
+	case hclsyntax.TokenIdent:
+		return (string(last.Bytes) == "if" || string(last.Bytes) == "in") && before[max(n-2, 0)].Type != hclsyntax.TokenDot
 	}
-	tokens, _ := hclsyntax.LexConfig(text, "", hcl.InitialPos)
-	text = bytes.Clone(text)
-	for _, i := range which {
-		text[tokens[i].Range.Start.Byte] = with
-	}
-	return text
+	return false
 }

@@ -13,7 +13,7 @@ import (
 
 // quick parses the part of the native syntax that makes up most of a large configuration, blocks of
 // attributes with literal values, about twenty times faster than hclsyntax. Other expressions are
-// passed to hclsyntax. If it meets anything else (heredocs, block comments, carriage returns,
+// passed to hclsyntax. If it meets anything else (block comments, carriage returns,
 // possible errors), it gives up, and hclsyntax parses the whole file. So every syntax error comes
 // from hclsyntax, and TestQuickAgrees compares the results of both.
 type quick struct {
@@ -205,7 +205,11 @@ func (q *quick) attr(mark int, name string, nameAt Span) bool {
 		return false
 	}
 	end := start + len(strings.TrimRight(q.s[start:q.i], " \t"))
-	e, diags := hclsyntax.ParseExpression([]byte(q.s[start:end]), q.src.Name, q.src.Pos(int32(start)))
+	text := q.src.Data[start:end]
+	if q.peek() == '\n' {
+		text = q.src.Data[start : q.i+1] // a heredoc ends with its newline
+	}
+	e, diags := hclsyntax.ParseExpression(text, q.src.Name, q.src.Pos(int32(start)))
 	if len(diags) > 0 {
 		return false
 	}
@@ -436,7 +440,12 @@ func (q *quick) skip(template bool) bool {
 			}
 			q.blank(false)
 			continue
-		case (c == '/' && next == '*') || (c == '<' && next == '<'):
+		case c == '<' && next == '<':
+			if !q.skipHeredoc() {
+				return false
+			}
+			continue
+		case c == '/' && next == '*':
 			return false
 		}
 		q.i++
@@ -445,31 +454,62 @@ func (q *quick) skip(template bool) bool {
 }
 
 func (q *quick) skipQuoted() bool {
-	q.i++
-	for q.i < len(q.s) {
-		rest := q.s[q.i:]
-		switch c := rest[0]; {
-		case c == '\\':
+	for q.i++; q.i < len(q.s); q.i++ {
+		switch q.s[q.i] {
+		case '\\':
 			q.i++
-		case c == '"':
+		case '"':
 			q.i++
 			return true
-		case c == '\n':
+		case '\n':
 			return false
-		case strings.HasPrefix(rest, "$$") || strings.HasPrefix(rest, "%%"):
-			if len(rest) > 2 && rest[2] == c { // $$${: left to hclsyntax
-				return false
-			}
-			if len(rest) > 2 && rest[2] == '{' {
-				q.i += 2
-			}
-		case strings.HasPrefix(rest, "${") || strings.HasPrefix(rest, "%{"):
-			q.i += 2
-			if !q.skip(true) || q.peek() != '}' {
+		case '$', '%':
+			if !q.skipSequence() {
 				return false
 			}
 		}
-		q.i++
 	}
 	return false
+}
+
+// skipHeredoc moves to the newline after the closing marker of a heredoc. It leaves those with "~}" to
+// ParseNative, which corrects their indentation.
+func (q *quick) skipHeredoc() bool {
+	start := q.i
+	if q.i += len("<<"); q.peek() == '-' {
+		q.i++
+	}
+	marker, ok := q.ident()
+	if !ok || q.peek() != '\n' {
+		return false
+	}
+	for ; q.i < len(q.s); q.i++ {
+		switch q.s[q.i] {
+		case '\n':
+			if line, _, ended := strings.Cut(q.s[q.i+1:], "\n"); strings.TrimSpace(line) == marker {
+				q.i += 1 + len(line)
+				return ended && strings.HasSuffix(line, marker) && !strings.Contains(q.s[start:q.i], "~}")
+			}
+		case '$', '%':
+			if !q.skipSequence() {
+				return false
+			}
+		}
+	}
+	return false
+}
+
+// skipSequence moves from a "$" or "%" in a template to the last byte of the interpolation, directive
+// or escape that begins there, if there is one.
+func (q *quick) skipSequence() bool {
+	switch rest, c := q.s[q.i+1:], q.s[q.i]; {
+	case len(rest) > 1 && rest[0] == c && rest[1] == c: // $$${: left to hclsyntax
+		return false
+	case len(rest) > 1 && rest[0] == c && rest[1] == '{':
+		q.i += 2
+	case strings.HasPrefix(rest, "{"):
+		q.i += 2
+		return q.skip(true) && q.peek() == '}'
+	}
+	return true
 }
