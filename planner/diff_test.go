@@ -362,12 +362,12 @@ func TestDiffOutputs(t *testing.T) {
 func TestDiffIsDeterministic(t *testing.T) {
 	have := []object.Object{configMap("conf", "a"), configMap("old", "a"), deployment("web", "a", 4, reading("conf")), service("web"), secret("db", "a"), barePod("once", "a")}
 	want := []object.Object{configMap("conf", "b"), configMap("more", "a"), deployment("web", "b", 4, reading("conf", "more")), service("web"), secret("db", "b"), barePod("once", "b"), deployment("api", "b", 2)}
+	for _, o := range have {
+		o.Head().Stack = "shop"
+	}
 	var first []byte
 	rapid.Check(t, func(t *rapid.T) {
 		s := state.Load(9, rapid.Permutation(slices.Clone(have)).Draw(t, "have"))
-		for _, o := range have {
-			o.Head().Stack = "shop"
-		}
 		p, diags := diffOf(s.Snapshot(), request(rapid.Permutation(slices.Clone(want)).Draw(t, "want")...))
 		if diags.HasErrors() {
 			t.Fatal(diags)
