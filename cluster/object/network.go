@@ -2,6 +2,7 @@ package object
 
 import (
 	"cmp"
+	"maps"
 	"net/netip"
 	"time"
 )
@@ -115,13 +116,27 @@ func (o *Node) Ranges() []netip.Prefix {
 	return out
 }
 
+// ForNetwork returns what other nodes need of a node: its labels, its address and its pod ranges.
+func (o *Node) ForNetwork() *Node {
+	return &Node{
+		Meta:   Meta{Kind: o.Kind, Name: o.Name, Labels: o.Labels, Created: o.Created, Version: o.Version, StatusVersion: o.StatusVersion},
+		Spec:   NodeSpec{PodRange: o.Spec.PodRange},
+		Status: NodeStatus{Address: o.Status.Address, PodRange: o.Status.PodRange},
+	}
+}
+
+// SameForNetwork reports whether the results of ForNetwork for two versions of a node differ only in their versions.
+func (o *Node) SameForNetwork(x *Node) bool {
+	return o.Spec.PodRange == x.Spec.PodRange && o.Status.PodRange == x.Status.PodRange && o.Status.Address == x.Status.Address && maps.Equal(o.Labels, x.Labels)
+}
+
 // NetworkView is what a node has to know of the cluster's network at one index.
 // The lists are ordered by Ref; objects that did not change keep their pointers
 // from view to view. It must not be changed.
 type NetworkView struct {
 	Index     uint64
 	Network   *Network // nil before the first answer of the masters
-	Nodes     []*Node
+	Nodes     []*Node  // may have only the fields of Node.ForNetwork
 	Services  []*Service
 	Endpoints []*Endpoints
 	Ingresses []*Ingress

@@ -89,4 +89,6 @@ type WatchEvent struct {
 	Ref    Ref     `json:"ref,omitzero"`
 	Object Any     `json:"object,omitzero"`
 	Error  *Error  `json:"error,omitempty"` // of WatchError
+
+	Patch *EndpointsPatch `json:"patch,omitempty"` // of WatchPatch
 }

@@ -86,6 +86,9 @@ type EndpointsSpec struct {
 	// Leaving are pods that are stopping: nothing new is led to them, what they have
 	// goes on. One that is in no list is gone.
 	Leaving []Endpoint `json:"leaving,omitempty"`
+	// LastRemoval is the last version of the object in which an endpoint stopped being ready, or its first
+	// version. It is 0 if that is this version. A pod that stops waits until the nodes have applied it.
+	LastRemoval uint64 `json:"last_removal,omitempty" older:"omit"`
 }
 
 // CountUnready returns how many pods are listed as ready only because the service has include_unready.

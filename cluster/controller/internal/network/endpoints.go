@@ -1,6 +1,7 @@
 package network
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -93,6 +94,11 @@ func (Endpoints) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (re
 		}
 		return w.Finish()
 	}
+	if exists {
+		if next := have.ChangedAt.Add(endpointsPause(v, have)); !now.Before(have.ChangedAt) && now.Before(next) {
+			return reconcile.Result{Wake: next}, nil
+		}
+	}
 	want := &object.Endpoints{Meta: object.Meta{Kind: object.KindEndpoints, Namespace: key.Namespace, Name: key.Name, Labels: svc.Labels, Stack: svc.Stack, Owner: key}}
 	split := map[object.Ref]int{} // weights of the canaries' replica sets
 	if len(svc.Spec.Shares) == 0 && !svc.Spec.Preview {
@@ -116,13 +122,26 @@ func (Endpoints) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (re
 		}
 	}
 	w.SetReason("pods of service %s", key.Name)
-	switch {
-	case !exists:
+	if !exists {
 		w.Changes.Create(want)
-	case !reflect.DeepEqual(have.Spec, want.Spec) || have.Stack != want.Stack || have.Owner != want.Owner || !maps.Equal(have.Labels, want.Labels):
+		return w.Finish()
+	}
+	want.Spec.LastRemoval = have.Spec.LastRemoval
+	if !reflect.DeepEqual(have.Spec, want.Spec) || have.Stack != want.Stack || have.Owner != want.Owner || !maps.Equal(have.Labels, want.Labels) {
+		if want.Spec.LastRemoval = cmp.Or(have.Spec.LastRemoval, have.Version); want.Spec.Lacks(&have.Spec) {
+			want.Spec.LastRemoval = 0
+		}
 		w.Changes.Update(have, want)
 	}
 	return w.Finish()
+}
+
+// endpointsPause returns how long changes are collected after a write of a service's endpoints. Each write
+// stores all endpoints, goes to all nodes and may be acknowledged by each, so the pause grows with both
+// numbers. Below a hundred of each there is none.
+func endpointsPause(v *state.Snapshot, e *object.Endpoints) time.Duration {
+	n := max(v.Count(object.KindNode), len(e.Spec.Ready)+len(e.Spec.NotReady)+len(e.Spec.Leaving))
+	return min(time.Duration(n/100)*10*time.Millisecond, 200*time.Millisecond)
 }
 
 // canaryState has everything about a deployment that endpoints depend on: its newest version, the
