@@ -12,9 +12,9 @@ import (
 // heartbeats records when each node was last heard. It is in the leader's memory: the reports of
 // five thousand nodes every five seconds must not become a thousand log entries each second.
 type heartbeats struct {
-	mu           sync.Mutex
-	heard        map[string]heartbeat
-	acknowledged chan struct{} // closed and replaced when a node has acknowledged more
+	mu      sync.Mutex
+	heard   map[string]heartbeat
+	awaited map[uint64]*acknowledgements // by their index
 }
 
 // heartbeat is the last report of a node.
@@ -26,11 +26,11 @@ type heartbeat struct {
 func (b *heartbeats) record(node string, applied uint64, at time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	more := applied != b.heard[node].applied
 	b.heard[node] = heartbeat{at, applied}
-	if more && b.acknowledged != nil {
-		close(b.acknowledged)
-		b.acknowledged = nil
+	for index, a := range b.awaited {
+		if applied == 0 || applied >= index {
+			a.remove(node)
+		}
 	}
 }
 
@@ -39,26 +39,6 @@ func (b *heartbeats) reset() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	clear(b.heard)
-}
-
-// unacknowledged returns the nodes with a proxy that have not acknowledged an index, in order, and
-// a channel that is closed when a node has acknowledged more. Lost nodes are left out, since their
-// state is unknown. A node that has not reported since this master leads may have a proxy.
-func (b *heartbeats) unacknowledged(v *state.Snapshot, index uint64) ([]string, <-chan struct{}) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	var out []string
-	for n := range state.All[*object.Node](v, object.KindNode) {
-		x, ever := b.heard[n.Name]
-		if n.Status.Condition == object.NodeLost || n.Status.Resync == object.ResyncAwaited || ever && x.applied == 0 || x.applied >= index {
-			continue
-		}
-		out = append(out, n.Name)
-	}
-	if b.acknowledged == nil {
-		b.acknowledged = make(chan struct{})
-	}
-	return out, b.acknowledged
 }
 
 // cannotReport reports whether an outage keeps nodes from reporting: a node that existed at since

@@ -1,8 +1,10 @@
 package master
 
 import (
+	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -20,25 +22,27 @@ func TestBehind(t *testing.T) {
 	for name, applied := range map[string]uint64{"behind": 9, "lost": 3, "plain": 0, "there": 10, "unwell": 9} {
 		b.record(name, applied, now)
 	}
-	got, heard := b.unacknowledged(v, 10)
-	if want := []string{"behind", "unheard", "unwell"}; !slices.Equal(got, want) {
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if got, want := b.awaitAcknowledgements(ended, v, 10), []string{"behind", "unheard", "unwell"}; !slices.Equal(got, want) {
 		t.Fatalf("%v, want %v", got, want)
 	}
-	b.record("behind", 9, now)
-	select {
-	case <-heard:
-		t.Error("woken by a report that says nothing new")
-	default:
-	}
-	for _, name := range got {
-		b.record(name, 11, now)
-	}
-	select {
-	case <-heard:
-	default:
-		t.Error("not woken")
-	}
-	if got, _ = b.unacknowledged(v, 10); len(got) != 0 {
-		t.Errorf("still waiting for %v", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		results := make(chan []string, 2)
+		for range cap(results) {
+			go func() { results <- b.awaitAcknowledgements(t.Context(), v, 10) }()
+		}
+		synctest.Wait()
+		b.record("behind", 11, now)
+		b.record("unheard", 0, now)
+		b.record("unwell", 9, now)
+		b.excuseAbsent(v)
+		if synctest.Wait(); len(results) > 0 {
+			t.Fatal("the wait has ended although a node is behind")
+		}
+		b.excuseAbsent(state.Load(2, []object.Object{node("unwell", object.NodeLost)}).Snapshot())
+		if got := append(<-results, <-results...); len(got) != 0 || len(b.awaited) != 0 {
+			t.Errorf("still waiting for %v, with %d indexes", got, len(b.awaited))
+		}
+	})
 }
