@@ -78,7 +78,7 @@ const nodeEvery = time.Second
 // its cause: a node without power does not close its connections.
 func (s *Server) whileNodeLives(r *http.Request) (context.Context, context.CancelFunc) {
 	pod := object.Ref{Kind: object.KindPod, Namespace: r.PathValue("namespace"), Name: r.PathValue("name")}
-	return untilError(r.Context(), nodeEvery, func() error {
+	return s.untilError(r.Context(), nodeEvery, func() error {
 		v := s.Cluster.Snapshot()
 		p, ok := state.Find[*object.Pod](v, pod)
 		if !ok || p.Spec.Node == "" {

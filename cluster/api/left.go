@@ -1,12 +1,13 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/berthdev/berth/cluster/api/internal/fanout"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -61,7 +62,11 @@ func (s *Server) getLeft(ctx context.Context, in *leftInput) (*answer[leftAnswer
 // change.
 func (s *Server) outOfEndpoints(ctx context.Context, ref object.Ref, created uint64, node string) (uint64, error) {
 	v := s.Cluster.Snapshot()
-	log, err := s.Cluster.Watch(v.Index())
+	log, err := s.events.Subscribe(v.Index(), []fanout.Topic{
+		{Kind: object.KindPod, Field: fanout.Name, Value: ref.Name},
+		{Kind: object.KindService, Field: fanout.Namespace, Value: ref.Namespace},
+		{Kind: object.KindEndpoints, Field: fanout.Namespace, Value: ref.Namespace},
+	})
 	if err != nil {
 		return 0, err
 	}
@@ -92,10 +97,10 @@ func serviceOf(v *state.Snapshot, p *object.Pod) (since uint64, service string) 
 		if !ok {
 			continue
 		}
-		if slices.ContainsFunc(e.Spec.Ready, func(x object.Endpoint) bool { return x.Pod == p.Name && x.Address == p.Status.Address }) {
+		if e.Spec.Serves(p.Name, p.Status.Address) {
 			return 0, svc.Name
 		}
-		since = max(since, e.Version)
+		since = max(since, cmp.Or(e.Spec.LastRemoval, e.Version)) // nodes acknowledge other versions only with their next heartbeat
 	}
 	return since, ""
 }
