@@ -75,6 +75,12 @@ func (c *Client) WatchNetwork(ctx context.Context, since uint64, each func(objec
 	return c.watchOnce(ctx, WatchOptions{Kinds: networkKinds, Since: since}, each)
 }
 
+// WatchNetworkChanges is WatchNetwork with less data. A change of endpoints may arrive as a WatchPatch, and
+// nodes may have only the fields of object.Node.ForNetwork. Masters before format 3 send whole objects.
+func (c *Client) WatchNetworkChanges(ctx context.Context, since uint64, each func(object.WatchEvent) error) error {
+	return c.watchOnce(ctx, WatchOptions{Kinds: networkKinds, Since: since, network: true}, each)
+}
+
 // AwaitLeft returns when no node opens new connections to a pod that is stopping. It returns
 // CodeTimeout if some nodes have not acknowledged that in time; the message names them.
 func (c *Client) AwaitLeft(ctx context.Context, pod object.Ref, created uint64) error {

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -26,6 +25,8 @@ type WatchOptions struct {
 	Since     uint64          // begin after this index; 0: begin with the objects that exist
 	Rows      bool            // pods without their templates
 	Stale     bool            // accept the state of any master at the start, which may be behind
+
+	network bool // see WatchNetworkChanges
 }
 
 // Watch follows changes until ctx ends or each returns an error, which it then returns. It
@@ -147,6 +148,9 @@ func (c *Client) watch(ctx context.Context, o WatchOptions, each func(object.Wat
 	if o.Stale {
 		q.Set("stale", "true")
 	}
+	if o.network {
+		q.Set("network", "true")
+	}
 	if o.Since != 0 {
 		q.Set("since", strconv.FormatUint(o.Since, 10))
 	}
@@ -161,7 +165,7 @@ func (c *Client) watch(ctx context.Context, o WatchOptions, each func(object.Wat
 	silent := time.AfterFunc(maxSilence, cancel)
 	defer silent.Stop()
 	history := object.History(r.Header.Get(object.HistoryHeader))
-	lines := json.NewDecoder(bufio.NewReaderSize(r.Body, 64<<10))
+	lines := json.NewDecoder(r.Body)
 	for {
 		var e object.WatchEvent
 		if err := lines.Decode(&e); err != nil {

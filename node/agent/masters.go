@@ -38,3 +38,9 @@ type Masters interface {
 	// or of a secret that a pod of this node reads. CodeNotFound means that it does not exist.
 	Reveal(ctx context.Context, namespace, name string) (object.Revealed, error)
 }
+
+// patchingMasters are Masters that can send changes of the network as patches.
+type patchingMasters interface {
+	// WatchNetworkChanges works like WatchNetwork, but may deliver a change of endpoints as a WatchPatch.
+	WatchNetworkChanges(ctx context.Context, since uint64, each func(object.WatchEvent) error) error
+}

@@ -129,6 +129,22 @@ func (v *view) beginList() {
 	v.policies.beginList()
 }
 
+// resolve turns a patch into an update. It returns CodeGone if the view lacks the version that it applies to.
+func (v *view) resolve(e object.WatchEvent) (object.WatchEvent, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if i, ok := v.endpoints.find(e.Ref); ok && e.Patch != nil {
+		have := v.endpoints.list[i]
+		if have.Version != e.Patch.Version { // a watch that resumes repeats the lines of an incomplete entry
+			have = e.Patch.Apply(have)
+		}
+		if have != nil {
+			return object.WatchEvent{Index: e.Index, Op: object.WatchUpdate, Ref: e.Ref, Object: object.Any{Object: have}}, nil
+		}
+	}
+	return e, object.Errorf(object.CodeGone, e.Ref, "has changed from a version that this node does not have")
+}
+
 // event handles an event of the watch.
 func (v *view) event(e object.WatchEvent) {
 	v.mu.Lock()
@@ -161,7 +177,7 @@ func (v *view) put(o object.Object) {
 	case *object.Service:
 		v.services.set(x)
 	case *object.Endpoints:
-		if before := v.endpoints.set(x); before != nil && before != x && lostEndpoint(before.Spec.Ready, x.Spec.Ready) {
+		if before := v.endpoints.set(x); before != nil && before != x && x.Spec.Lacks(&before.Spec) {
 			v.leaving = true
 		}
 	case *object.Ingress:
@@ -186,13 +202,6 @@ func (v *view) drop(r object.Ref) {
 	case object.KindPolicyRules:
 		v.policies.remove(r)
 	}
-}
-
-// lostEndpoint reports whether an endpoint is missing in after.
-func lostEndpoint(before, after []object.Endpoint) bool {
-	return slices.ContainsFunc(before, func(e object.Endpoint) bool {
-		return !slices.ContainsFunc(after, func(x object.Endpoint) bool { return x.Pod == e.Pod && x.Address == e.Address })
-	})
 }
 
 // advance notes that all events up to an index have arrived.
@@ -259,12 +268,21 @@ func (a *Agent) watchNetwork(ctx context.Context) {
 	var since uint64
 	listing := false
 	retry := doubling(250*time.Millisecond, 5*time.Second)
+	watch := a.cfg.Masters.WatchNetwork
+	if m, ok := a.cfg.Masters.(patchingMasters); ok {
+		watch = m.WatchNetworkChanges
+	}
 	for ctx.Err() == nil {
 		if since == 0 {
 			listing = true
 			a.view.beginList()
 		}
-		err := a.cfg.Masters.WatchNetwork(ctx, since, func(e object.WatchEvent) error {
+		err := watch(ctx, since, func(e object.WatchEvent) (err error) {
+			if e.Op == object.WatchPatch {
+				if e, err = a.view.resolve(e); err != nil {
+					return err
+				}
+			}
 			retry.Reset()
 			a.view.event(e)
 			if e.Op == object.WatchSynced {

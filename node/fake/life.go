@@ -266,6 +266,7 @@ func (n *Node) end(ctx context.Context, ref object.Ref, p *pod) {
 			s.Containers[i].Ready = false
 		}
 	})
+	n.awaitLeft(ctx, ref, p)
 	if !sleep(ctx, min(stop, grace)) {
 		return
 	}

@@ -35,6 +35,9 @@ type Config struct {
 	// Reveal makes the node fetch the contents that a pod reads before it starts it, as a real one
 	// does.
 	Reveal bool
+	// Network makes the node watch and acknowledge the cluster's network, and delay the end of a pod
+	// until the other nodes have done so, as a real one does; optional.
+	Network Network
 }
 
 // Script has the behavior of containers by image reference, as in the pod template; "" is for all
@@ -81,6 +84,8 @@ type Node struct {
 	timers sync.WaitGroup
 	files  files
 	data   volumes
+
+	network network
 }
 
 // pod is one incarnation of a pod on the node; guarded by Node.mu.
@@ -161,6 +166,9 @@ func (n *Node) Run(ctx context.Context) error {
 	wg.Go(func() { n.watch(ctx) })
 	wg.Go(func() { n.report(ctx) })
 	wg.Go(func() { n.watchVolumes(ctx) })
+	if n.cfg.Network != nil {
+		wg.Go(func() { n.watchNetwork(ctx) })
+	}
 	wg.Wait()
 	n.timers.Wait()
 	return ctx.Err()
@@ -362,6 +370,9 @@ func (n *Node) report(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-n.wake:
+			if n.cfg.Network != nil {
+				sleep(ctx, gather)
+			}
 		case <-t.C:
 		}
 		t.Stop()
@@ -385,7 +396,7 @@ func (n *Node) inventory() *object.Inventory {
 func (n *Node) batch(first bool) (object.Report, bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	r := object.Report{Node: n.cfg.Name}
+	r := object.Report{Node: n.cfg.Name, Applied: n.network.applied.Load()}
 	if n.frozen {
 		return r, true
 	}
