@@ -31,6 +31,7 @@ type transport struct {
 	closing       chan struct{}
 	log           raft.LogStore
 	deleteLogUpTo func(index uint64) error
+	applied       *progress                 // of this master's state
 	follower      atomic.Pointer[raft.Raft] // nil until Raft runs; log and forget are set before
 
 	mu        sync.Mutex
@@ -188,6 +189,7 @@ type pipeline struct {
 	raft.AppendPipeline
 	of      *transport
 	answers chan raft.AppendFuture
+	commits *announcer
 	closed  chan struct{}
 	once    sync.Once
 }
@@ -204,9 +206,18 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 		return nil, errors.Join(raft.ErrTransportShutdown, inner.Close())
 	}
 	p := &pipeline{AppendPipeline: inner, of: t, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
+	p.commits = startAnnouncer(t.awaitCommit, func(q *raft.AppendEntriesRequest) {
+		_ = t.Transport.AppendEntries(id, target, q, &raft.AppendEntriesResponse{}) // Raft's next request repeats the index
+	})
 	t.pipelines[p] = true
 	go p.forward()
 	return p, nil
+}
+
+// AppendEntries implements raft.AppendPipeline.
+func (p *pipeline) AppendEntries(request *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	p.commits.sent(request)
+	return p.AppendPipeline.AppendEntries(request, answer)
 }
 
 // Consumer implements raft.AppendPipeline.
@@ -219,6 +230,9 @@ func (p *pipeline) forward() {
 		select {
 		case f := <-p.AppendPipeline.Consumer():
 			refused := f.Error() != nil || !f.Response().Success
+			if !refused {
+				p.commits.stored(f.Request())
+			}
 			select {
 			case p.answers <- f:
 			case <-p.closed:
@@ -237,6 +251,7 @@ func (p *pipeline) forward() {
 // Close implements raft.AppendPipeline. It may be called more than once.
 func (p *pipeline) Close() error {
 	p.once.Do(func() { close(p.closed) })
+	p.commits.stop()
 	p.of.mu.Lock()
 	delete(p.of.pipelines, p)
 	p.of.mu.Unlock()
