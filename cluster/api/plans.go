@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"mime"
 	"reflect"
 	"slices"
 	"strings"
@@ -48,7 +47,8 @@ func (s *Server) postPlans(ctx context.Context, in *planRequest) (*planAnswer, e
 	if err := req.CheckCluster(s.Keys.Cluster()); err != nil {
 		return nil, err
 	}
-	sent := req.Copy()
+	sent, binary := req.Copy(), slices.ContainsFunc(strings.Split(in.Accept, ","), isBinary)
+	plans.Limits = s.applyLimits(binary)
 	p, question, err := plans.Make(ctx, r, req)
 	if err != nil {
 		return nil, err
@@ -56,7 +56,7 @@ func (s *Server) postPlans(ctx context.Context, in *planRequest) (*planAnswer, e
 	if p == nil {
 		return jsonAnswer(question)
 	}
-	if !slices.ContainsFunc(strings.Split(in.Accept, ","), func(t string) bool { media, _, _ := mime.ParseMediaType(t); return media == object.PlanMediaType }) {
+	if !binary {
 		return jsonAnswer(p)
 	}
 	body, err := plan.EncodeAnswer(p, sent, s.Each)
@@ -65,7 +65,7 @@ func (s *Server) postPlans(ctx context.Context, in *planRequest) (*planAnswer, e
 
 // readRequest reads a request in either of its forms.
 func (s *Server) readRequest(in *planRequest, unchanged func(string, object.Ref, []byte) object.Object) (*plan.Request, error) {
-	if media, _, _ := mime.ParseMediaType(in.ContentType); media != object.PlanMediaType {
+	if !isBinary(in.ContentType) {
 		req := new(plan.Request)
 		return req, decode(in.RawBody, req)
 	}

@@ -42,6 +42,9 @@ func (s *Service) Make(ctx context.Context, r caller.Reader, req *plan.Request) 
 	if p.Seal, err = s.Keys.Sign(s.sealed(p)); err != nil {
 		return nil, nil, err
 	}
+	if err := s.checkSize(r.State, p, req); err != nil {
+		return nil, nil, err
+	}
 	return p, nil, nil
 }
 
@@ -77,6 +80,9 @@ func (s *Service) Complete(ctx context.Context, r caller.Reader, p *object.Plan)
 		return nil, err
 	}
 	if p.Seal, err = s.Keys.Sign(s.sealed(p)); err != nil {
+		return nil, err
+	}
+	if err := s.checkSize(v, p, nil); err != nil {
 		return nil, err
 	}
 	return p, nil

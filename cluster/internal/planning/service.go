@@ -28,6 +28,7 @@ type Service struct {
 	Fingerprints *Fingerprints
 	Forecast     func(ctx context.Context, v *state.Snapshot, p *object.Plan, now time.Time) (object.Forecast, error)
 	Stores       imagepin.Stores
+	Limits       Limits
 	Each         object.Each
 	Now          func() time.Time
 	Format       int    // that every master knows

@@ -10,18 +10,13 @@ import (
 	"github.com/berthdev/berth/planner"
 )
 
-// fillValues completes a plan from the state: current objects as those before the change, since
-// plans of planners have no digests there, and encrypted values.
-func (s *Service) fillValues(v *state.Snapshot, req *object.ApplyRequest, filled map[object.SecretAt]object.Sensitive) (*object.Plan, error) {
-	p := &req.Plan
+// withCurrent returns a plan with the current objects as those before its changes, since plans of planners
+// have no digests there.
+func withCurrent(v *state.Snapshot, p *object.Plan) *object.Plan {
 	full := *p
 	full.Changes = append([]object.PlannedChange(nil), p.Changes...)
-	written := map[object.Ref]object.Confidential{}
 	for i := range full.Changes {
 		c := &full.Changes[i]
-		if secret, ok := c.After.Object.(object.Confidential); ok {
-			written[c.Ref] = secret
-		}
 		c.Before = object.Any{}
 		now := c.Ref
 		if c.Moved() {
@@ -29,6 +24,19 @@ func (s *Service) fillValues(v *state.Snapshot, req *object.ApplyRequest, filled
 		}
 		if o, ok := v.Get(now); ok {
 			c.Before.Object = v.WithTemplate(o) // the template of a pod may be gone when it has to be restored
+		}
+	}
+	return &full
+}
+
+// fillValues completes a plan from the state: with the current objects, and with encrypted values.
+func (s *Service) fillValues(v *state.Snapshot, req *object.ApplyRequest, filled map[object.SecretAt]object.Sensitive) (*object.Plan, error) {
+	p := &req.Plan
+	full := withCurrent(v, p)
+	written := map[object.Ref]object.Confidential{}
+	for i := range p.Changes {
+		if secret, ok := p.Changes[i].After.Object.(object.Confidential); ok {
+			written[p.Changes[i].Ref] = secret
 		}
 	}
 	made, err := s.madeValues(v, req)

@@ -225,14 +225,9 @@ func (b *Body) makeRoom(n int64) error {
 // admit checks the structure of a document, and waits for the memory that it needs when decoded; a
 // plan waits for its turn first, since a sender that stalls must not hold up others.
 func (b *Body) admit(document []byte) error {
-	var x shape
-	if b.binary {
-		x.cbor(document)
-	} else {
-		x.json(document)
-	}
-	if err := b.limits.check(x); err != nil {
-		return err
+	x := shapeOf(document, b.binary)
+	if has := b.limits.excess(x, int64(len(document))); has != "" {
+		return b.limits.exceeded("the body has %s", has)
 	}
 	need, of := x.memory(len(document)), b.rooms.large
 	if need <= smallNeed {

@@ -14,14 +14,20 @@ type Limits struct {
 	plan   bool
 }
 
+// A document may have one value, and one list or object, for so many bytes of its greatest length.
+const (
+	bytesPerValue = 8
+	bytesPerNode  = 64
+)
+
 // DocumentLimits returns the limits for JSON documents of up to a length.
 func DocumentLimits(length int64) Limits {
-	return Limits{Length: length, Values: int(min(length/8, 1_000_000)), Nodes: int(min(length/64, 200_000))}
+	return Limits{Length: length, Values: int(min(length/bytesPerValue, 1_000_000)), Nodes: int(min(length/bytesPerNode, 200_000))}
 }
 
 // PlanLimits returns the limits for plans of up to a length, in either of their encodings.
 func PlanLimits(length int64) Limits {
-	return Limits{Length: length, Values: int(length / 8), Nodes: int(length / 64), plan: true}
+	return Limits{Length: length, Values: int(length / bytesPerValue), Nodes: int(length / bytesPerNode), plan: true}
 }
 
 // Limits of documents for every route.
@@ -43,17 +49,37 @@ func (l Limits) exceeded(format string, args ...any) error {
 	return e
 }
 
-// check refuses a document that exceeds the limits of its route.
-func (l Limits) check(x shape) error {
+// excess returns what a document has beyond the limits, or "" if it keeps them.
+func (l Limits) excess(x shape, length int64) string {
 	switch {
 	case x.depth > deepest:
-		return l.exceeded("the body has lists and objects nested deeper than %d", deepest)
+		return fmt.Sprintf("lists and objects nested deeper than %d", deepest)
 	case x.name > longestName:
-		return l.exceeded("the body has a name or key of more than %d bytes", longestName)
+		return fmt.Sprintf("a name or key of more than %d bytes", longestName)
+	case length > l.Length:
+		return fmt.Sprintf("%d bytes, and may have no more than %d bytes", length, l.Length)
 	case x.nodes > l.Nodes:
-		return l.exceeded("the body has more than %d lists and objects", l.Nodes)
+		return fmt.Sprintf("%d lists and objects, and may have no more than %d lists and objects", x.nodes, l.Nodes)
 	case x.values > l.Values:
-		return l.exceeded("the body has more than %d values", l.Values)
+		return fmt.Sprintf("%d values, and may have no more than %d values", x.values, l.Values)
 	}
-	return nil
+	return ""
+}
+
+// CheckApply returns an error for the author of a plan if the body that applies it would be refused with
+// some more bytes. The hint names the plan limit that is needed.
+func (l Limits) CheckApply(body []byte, binary bool, more int64) error {
+	x, length := shapeOf(body, binary), int64(len(body))+more
+	has := l.excess(x, length)
+	if has == "" {
+		return nil
+	}
+	e := &object.Error{Code: object.CodeTooLarge, Message: "the plan is too large to apply: it has " + has}
+	const mebibyte = 1 << 20
+	need := max(length, int64(x.values)*bytesPerValue, int64(x.nodes)*bytesPerNode)
+	need = (need + need/100 + mebibyte) / mebibyte * mebibyte // the next plan may be slightly larger
+	if PlanLimits(need).excess(x, length) == "" {
+		e.Hint = fmt.Sprintf("To apply it at once, start the masters with --plan-limit %s or more.", object.Bytes(need))
+	}
+	return e
 }

@@ -11,6 +11,16 @@ type shape struct {
 	name   int // the longest name of a member, in bytes
 }
 
+// shapeOf counts a document in JSON, or in the binary encoding of plans.
+func shapeOf(document []byte, binary bool) (x shape) {
+	if binary {
+		x.cbor(document)
+	} else {
+		x.json(document)
+	}
+	return x
+}
+
 // memory is about how much a document takes while it is decoded and used.
 func (x shape) memory(length int) int64 {
 	return 2*int64(length) + 512*int64(x.nodes) + 48*int64(x.values)

@@ -1,0 +1,4 @@
+package consensus
+
+// MaxChangeset is the size of the largest encoded changeset that masters accept, in bytes.
+const MaxChangeset = maxStaged
