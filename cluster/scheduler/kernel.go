@@ -36,6 +36,7 @@ type kernel struct {
 	weights   weightsByNamespace
 	announced announcedTaints
 	nodes     []node // ordered by name
+	occupants occupants
 
 	classes   map[classKey]*class
 	classesBy map[pair][]*class
@@ -67,10 +68,11 @@ type node struct {
 	// memory in KiB.
 	cpu, memory int64
 
-	obj     *object.Node
-	tenancy *state.Tenancy // from which used, ports and pods were read
+	obj *object.Node
+
+	// These have only the pods that the kernel has read or bound; see occupants.
 	ports   []hostPort
-	devices object.DeviceCounts // requested by its pods
+	devices object.DeviceCounts // requested
 	pods    []*class
 }
 
@@ -103,6 +105,7 @@ type class struct {
 	avoids     []avoidance // terms that it avoids
 	avoidedBy  []*term     // terms that match it
 	live       int         // bound pods
+	informed   bool        // see readFor
 	queue      []*object.Pod
 }
 
@@ -183,6 +186,13 @@ func (k *kernel) classApart(p *object.Pod, t *object.PodTemplate, from *conflict
 
 // classLimited is classApart for a pod whose volumes or directories keep it off some nodes.
 func (k *kernel) classLimited(p *object.Pod, t *object.PodTemplate, from *conflictingWriters, storage limits) *class {
+	c := k.findClass(p, t, from, storage)
+	k.readFor(c)
+	return c
+}
+
+// findClass is classLimited for a class that is only counted, and for which no node is evaluated.
+func (k *kernel) findClass(p *object.Pod, t *object.PodTemplate, from *conflictingWriters, storage limits) *class {
 	set := p.Owner
 	if set.IsZero() {
 		set = p.Ref()
@@ -202,13 +212,9 @@ func (k *kernel) classLimited(p *object.Pod, t *object.PodTemplate, from *confli
 			return c
 		}
 	}
-	c := &class{key: key, next: head, namespace: p.Namespace, within: within, writersKey: apart, need: need, template: p.Spec.Template, labels: p.Labels, writes: t.WritesDirectories(), set: k.sets[set]}
+	c := &class{key: key, next: head, namespace: p.Namespace, within: within, writersKey: apart, need: need, template: p.Spec.Template, labels: p.Labels, writes: t.WritesDirectories(), set: k.set(set)}
 	if t.Scheduler != "" {
 		c.chooser = t.SchedulerRef()
-	}
-	if c.set == nil {
-		c.set = newTally()
-		k.sets[set] = c.set
 	}
 	c.shape = k.shape(c, t, limit, storage)
 	for i := range t.Avoid {
@@ -231,6 +237,16 @@ func (k *kernel) classLimited(p *object.Pod, t *object.PodTemplate, from *confli
 	k.classes[key] = c
 	k.count++
 	return c
+}
+
+// set returns the tally of the pods of an owner.
+func (k *kernel) set(owner object.Ref) *tally {
+	t := k.sets[owner]
+	if t == nil {
+		t = newTally()
+		k.sets[owner] = t
+	}
+	return t
 }
 
 // shape returns the shared shape of a class.
@@ -285,43 +301,40 @@ func (k *kernel) shape(c *class, t *object.PodTemplate, limit *object.Within, st
 	return s
 }
 
-// bind adds a pod of the class to a node.
-func (k *kernel) bind(c *class, n int32) {
-	x := &k.nodes[n]
-	x.used.CPU += c.key.cpu
-	x.used.Memory += c.key.memory
-	x.used.Pods++
-	cpu, memory := estimate(c.key.cpu, c.key.memory)
-	x.counts.CPU += cpu
-	x.counts.Memory += memory
-	x.pods = append(x.pods, c)
-	x.ports = append(x.ports, c.shape.ports...)
-	x.addDevices(c.shape.devices, 1)
-	k.tally(c, n, 1)
+// bind adds a pod of the class to a node, until the kernel follows another snapshot.
+func (k *kernel) bind(c *class, n int32) { k.try(c, n, 1) }
+
+// unbind removes one pod of the class from a node likewise; false if there is none.
+func (k *kernel) unbind(c *class, n int32) bool {
+	there := slices.Contains(k.nodes[n].pods, c)
+	if there {
+		k.try(c, n, -1)
+	}
+	return there
 }
 
-// unbind removes one pod of the class from a node; false if there is none.
-func (k *kernel) unbind(c *class, n int32) bool {
-	x := &k.nodes[n]
-	i := slices.Index(x.pods, c)
-	if i < 0 {
-		return false
+func (k *kernel) try(c *class, n, delta int32) {
+	k.nodes[n].addRequests(c, delta)
+	k.tally(c, n, delta)
+	if o := &k.occupants; o.from != nil {
+		o.trials = append(o.trials, trial{occupant{c, n}, delta})
 	}
-	x.pods = slices.Delete(x.pods, i, i+1)
-	x.used.CPU -= c.key.cpu
-	x.used.Memory -= c.key.memory
-	x.used.Pods--
+}
+
+// addRequests adds the requests of one pod to those of the node, or subtracts them.
+func (n *node) addRequests(c *class, delta int32) {
+	n.used.CPU += c.key.cpu * object.CPU(delta)
+	n.used.Memory += c.key.memory * object.Bytes(delta)
+	n.used.Pods += int(delta)
 	cpu, memory := estimate(c.key.cpu, c.key.memory)
-	x.counts.CPU -= cpu
-	x.counts.Memory -= memory
-	for _, p := range c.shape.ports {
-		if j := slices.Index(x.ports, p); j >= 0 {
-			x.ports = slices.Delete(x.ports, j, j+1)
-		}
-	}
-	x.addDevices(c.shape.devices, -1)
-	k.tally(c, n, -1)
-	return true
+	n.counts.CPU += cpu * object.CPU(delta)
+	n.counts.Memory += memory * object.Bytes(delta)
+}
+
+// withoutOne removes one element from a list that has it.
+func withoutOne[T comparable](list []T, x T) []T {
+	i := slices.Index(list, x)
+	return slices.Delete(list, i, i+1)
 }
 
 // addDevices adds the devices of one pod to those that are requested on the node, or subtracts them.
@@ -343,7 +356,18 @@ func (n *node) deviceShortage(s *shape) (key string, free int) {
 	return n.obj.Status.Devices.Shortage(n.devices, s.devices)
 }
 
+// tally counts one pod more or less on a node, in all but its requests.
 func (k *kernel) tally(c *class, n, delta int32) {
+	x := &k.nodes[n]
+	if delta > 0 {
+		x.pods, x.ports = append(x.pods, c), append(x.ports, c.shape.ports...)
+	} else {
+		x.pods = withoutOne(x.pods, c)
+		for _, p := range c.shape.ports {
+			x.ports = withoutOne(x.ports, p)
+		}
+	}
+	x.addDevices(c.shape.devices, int(delta))
 	c.live += int(delta)
 	c.set.add(n, delta)
 	for _, t := range c.avoidedBy {

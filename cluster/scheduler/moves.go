@@ -142,6 +142,5 @@ func (s *Scheduler) reserveForMoves(v *state.Snapshot) {
 		p := &object.Pod{Meta: object.Meta{Kind: object.KindPod, Namespace: x.Namespace, Name: x.Name}}
 		p.Spec.CPU, p.Spec.Memory = m.CPU, m.Memory
 		s.kernel.bind(s.kernel.class(p, reservedTemplate), n)
-		s.stale = append(s.stale, n)
 	}
 }

@@ -12,8 +12,8 @@ import (
 // fits nowhere then has no node. Where several nodes are equally good it keeps its own, and so it does
 // if it waits for a volume. Nothing is written, and equal arguments give equal results.
 func Rearrange(v *state.Snapshot, by []*object.Scheduling, may func(*object.Pod) bool) []object.Placement {
-	s := &Scheduler{last: v, kernel: newKernel(weightsOf(slices.Values(by)), slices.Collect(state.All[*object.Node](v, object.KindNode)))}
-	s.readTenancies(v)
+	s := &Scheduler{kernel: newKernel(weightsOf(slices.Values(by)), slices.Collect(state.All[*object.Node](v, object.KindNode)))}
+	s.kernel.occupy(v)
 	k, disks := s.kernel, newVolumeState(v, &s.running)
 	var classes []*class
 	for n := range k.nodes {

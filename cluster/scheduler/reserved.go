@@ -35,8 +35,8 @@ func (s *Scheduler) reserve(v *state.Snapshot) map[object.Ref]*reservation {
 	byVolume, byPod := map[object.Ref]*reservation{}, map[object.Ref]*reservation{}
 	writers := nextWriters{v: v}
 	s.reserveForMoves(v)
-	for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
-		if x.OnDisk() == "" || x.Spec.Writer.Pod == "" || x.Destroyed() || currentWriter(v, x) != nil || isGivenUp(v, x) {
+	for x := range v.VacatedVolumes() {
+		if x.OnDisk() == "" || x.Destroyed() || isGivenUp(v, x) {
 			continue
 		}
 		pod := object.Ref{Kind: object.KindPod, Namespace: x.Namespace, Name: x.Spec.Writer.Pod}
@@ -52,7 +52,6 @@ func (s *Scheduler) reserve(v *state.Snapshot) map[object.Ref]*reservation {
 		p.Spec.CPU, p.Spec.Memory = w.Template().Asks()
 		r := &reservation{class: s.kernel.class(p, reservedFor(w.Template())), node: n}
 		s.kernel.bind(r.class, n)
-		s.stale = append(s.stale, n)
 		byVolume[x.Ref()], byPod[pod] = r, r
 	}
 	return byVolume

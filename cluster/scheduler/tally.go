@@ -12,6 +12,8 @@ import (
 type tally struct {
 	nodes map[int32]int32
 	by    []domainTally
+	// complete is whether the kernel has read all pods that it counts; see occupants.
+	complete bool
 }
 
 type domainTally struct {
