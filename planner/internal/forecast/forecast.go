@@ -29,6 +29,7 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	}
 	r := newSimulation(queue, fork, p, from, m, each)
 	r.stopped = stopped
+	r.queue.Omit(controller.ForNodesOnly) // the simulated nodes have no network
 	r.requestExplanations(p)
 	r.endBackups()
 	switch {

@@ -3,7 +3,6 @@ package forecast
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -13,39 +12,58 @@ import (
 // history has how long images took to become ready and pods to run to their end, according to the
 // existing pods. A new version of an image is assumed to be as fast as the one before, until its
 // own pods have been measured.
+//
+// It reads the pods of an image when it is first asked about that image. The zero value knows nothing.
 type history struct {
-	measured map[string]time.Duration     // by image, and by image without tag
-	inits    map[string]time.Duration     // of init containers, from their start to that of the next, by name and image likewise
-	used     map[string]time.Duration     // durations that the forecast used
-	runs     map[object.Ref]time.Duration // of pods that have succeeded
+	v        *state.Snapshot
+	read     map[string]bool          // images without tag
+	measured map[string]time.Duration // by image, and by image without tag
+	inits    map[string]time.Duration // of init containers, from their start to that of the next, by name and image likewise
+	used     map[string]time.Duration // durations that the forecast used
 }
 
 // longestStart is the longest start that counts: a pod that became ready later than this had lost
 // its readiness in between.
 const longestStart = 5 * time.Minute
 
-// newHistory reads the durations from the pods of a state and keeps the medians. In a pod of
-// several containers each one with a readiness or startup probe counts.
 func newHistory(v *state.Snapshot) history {
-	h := history{used: map[string]time.Duration{}, runs: map[object.Ref]time.Duration{}}
+	return history{v: v, read: map[string]bool{}, measured: map[string]time.Duration{}, inits: map[string]time.Duration{}, used: map[string]time.Duration{}}
+}
+
+// lastRun returns how long a pod without an owner ran until it succeeded; 0 if that is unknown.
+func (h history) lastRun(pod object.Ref) time.Duration {
+	if p, ok := state.Find[*object.Pod](h.v, pod); ok && p.Owner.IsZero() {
+		return runTime(&p.Status)
+	}
+	return 0
+}
+
+// measure reads the durations from the pods that run any version of an image, and keeps the medians. In a
+// pod of several containers each one with a readiness or startup probe counts.
+func (h history) measure(image string) {
+	name := state.ImageName(image)
+	if h.v == nil || h.read[name] {
+		return
+	}
+	h.read[name] = true
 	took, inits := map[string][]time.Duration{}, map[string][]time.Duration{}
-	for p := range state.All[*object.Pod](v, object.KindPod) {
+	for p := range h.v.PodsWithImage(image) {
 		st := &p.Status
-		if took := runTime(st); took > 0 && p.Owner.IsZero() {
-			h.runs[p.Ref()] = took
-		}
 		d := st.ReadySince.Sub(st.Started)
 		if !st.Ready || st.Started.IsZero() || d <= 0 || d > longestStart || slices.ContainsFunc(st.Containers, func(c object.ContainerStatus) bool { return c.Restarts > 0 }) {
 			continue
 		}
-		t := v.Template(p)
+		t := h.v.Template(p)
 		if t == nil {
 			continue
 		}
 		note := func(in map[string][]time.Duration, prefix, image string, d time.Duration) {
+			if state.ImageName(image) != name {
+				return
+			}
 			in[prefix+image] = append(in[prefix+image], d)
-			if bare := withoutTag(image); bare != image {
-				in[prefix+bare] = append(in[prefix+bare], d)
+			if name != image {
+				in[prefix+name] = append(in[prefix+name], d)
 			}
 		}
 		for i := range t.Containers {
@@ -66,34 +84,34 @@ func newHistory(v *state.Snapshot) history {
 			next = began
 		}
 	}
-	h.measured, h.inits = medians(took), medians(inits)
-	return h
+	addMedians(h.measured, took)
+	addMedians(h.inits, inits)
 }
 
-func medians(of map[string][]time.Duration) map[string]time.Duration {
-	out := make(map[string]time.Duration, len(of))
+func addMedians(to map[string]time.Duration, of map[string][]time.Duration) {
 	for key, list := range of {
 		slices.Sort(list)
-		out[key] = list[len(list)/2]
+		to[key] = list[len(list)/2]
 	}
-	return out
 }
 
 // initTime returns how long an init container takes, until the next one starts; false if it is
 // unknown.
 func (h history) initTime(c *object.Container) (time.Duration, bool) {
+	h.measure(c.Image)
 	d, ok := h.inits[c.Name+" "+c.Image]
 	if !ok {
-		d, ok = h.inits[c.Name+" "+withoutTag(c.Image)]
+		d, ok = h.inits[c.Name+" "+state.ImageName(c.Image)]
 	}
 	return d, ok
 }
 
 // readyTime returns how long an image takes to become ready; false if it is unknown.
 func (h history) readyTime(image string) (time.Duration, bool) {
+	h.measure(image)
 	d, ok := h.measured[image]
 	if !ok {
-		d, ok = h.measured[withoutTag(image)]
+		d, ok = h.measured[state.ImageName(image)]
 	}
 	if ok {
 		h.used[image] = d
@@ -114,13 +132,4 @@ func (h history) usedTimes(images func() map[string]bool) []object.StartTime {
 		}
 	}
 	return out
-}
-
-// withoutTag returns an image's name without tag and digest.
-func withoutTag(image string) string {
-	image, _, _ = strings.Cut(image, "@")
-	if i := strings.LastIndexByte(image, ':'); i > strings.LastIndexByte(image, '/') {
-		image = image[:i]
-	}
-	return image
 }

@@ -10,7 +10,7 @@ import (
 
 func TestWithoutTag(t *testing.T) {
 	for image, want := range map[string]string{"web": "web", "web:1": "web", "host:5000/web": "host:5000/web", "host:5000/web:1": "host:5000/web", "web@sha256:00": "web", "a/b:1@sha256:00": "a/b"} {
-		if got := withoutTag(image); got != want {
+		if got := state.ImageName(image); got != want {
 			t.Errorf("%s: %s", image, got)
 		}
 	}

@@ -60,14 +60,12 @@ func storageUse(o object.Object) object.Bytes {
 	return 0
 }
 
-// namespace returns the counts of a namespace. The first call counts its pods.
+// namespace returns the counts of a namespace.
 func (t *namespaceUses) namespace(namespace string) *namespaceUse {
 	x := t.spaces[namespace]
 	if x == nil {
-		x = &namespaceUse{}
-		for p := range state.All[*object.Pod](t.initial, object.KindPod, state.InNamespace(namespace)) {
-			x.now = addQuota(x.now, quotaUse(p), 1)
-		}
+		u := t.initial.UsageIn(namespace)
+		x = &namespaceUse{now: object.Quota{CPU: u.CPU, Memory: u.Memory, Pods: u.Pods}}
 		for o := range t.initial.List(object.KindVolume, state.InNamespace(namespace)) {
 			x.now.Storage += storageUse(o)
 		}

@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"cmp"
 	"container/heap"
 	"slices"
 	"time"
@@ -56,27 +57,40 @@ func newFleet(m NodeModel, from time.Time, p *object.Plan) *fleet {
 // addPods schedules what the existing pods do next.
 func (f *fleet) addPods(v *state.Snapshot) {
 	f.history = newHistory(v)
-	for n := range state.All[*object.Node](v, object.KindNode) {
-		if n.Status.Condition != object.NodeReady {
+	for _, p := range f.changingPods(v) {
+		n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
+		if !ok || n.Status.Condition != object.NodeReady {
 			continue // lost nodes report nothing; see the node controller
 		}
-		for p := range v.PodsOn(n.Name) {
-			_, failing := p.Failing()
-			switch {
-			case p.Terminal() || failing:
-			case p.Spec.Stop:
-				f.stopPod(v, p, f.from)
-			case p.Status.Phase == object.PodRunning && p.IsRun():
-				f.schedule(f.from.Add(f.runDuration(v, p)), p, succeed)
-			case p.Status.Phase == object.PodRunning && f.isAwaited(v, p):
-				f.schedule(f.endTime(p, f.from), p, succeed)
-			case p.Status.Phase == object.PodRunning && !p.Status.Ready:
-				f.schedule(f.readyAt(v.Template(p), f.from), p, becomeReady)
-			case p.Status.Phase != object.PodRunning:
-				f.startPod(v, p, f.from)
-			}
+		_, failing := p.Failing()
+		switch {
+		case p.Terminal() || failing:
+		case p.Spec.Stop:
+			f.stopPod(v, p, f.from)
+		case p.Status.Phase == object.PodRunning && p.IsRun():
+			f.schedule(f.from.Add(f.runDuration(v, p)), p, succeed)
+		case p.Status.Phase == object.PodRunning && f.isAwaited(v, p):
+			f.schedule(f.endTime(p, f.from), p, succeed)
+		case p.Status.Phase == object.PodRunning && !p.Status.Ready:
+			f.schedule(f.readyAt(v.Template(p), f.from), p, becomeReady)
+		case p.Status.Phase != object.PodRunning:
+			f.startPod(v, p, f.from)
 		}
 	}
+}
+
+// changingPods returns the pods that may change without a request, ordered by node and name.
+func (f *fleet) changingPods(v *state.Snapshot) []*object.Pod {
+	pods := slices.Collect(v.Unsettled())
+	for _, stack := range f.stacks {
+		if isUnfinished(v, stack) { // see isAwaited
+			pods = slices.AppendSeq(pods, state.All[*object.Pod](v, object.KindPod, state.OfStack(stack)))
+		}
+	}
+	slices.SortFunc(pods, func(a, b *object.Pod) int {
+		return cmp.Or(cmp.Compare(a.Spec.Node, b.Spec.Node), a.Ref().Compare(b.Ref()))
+	})
+	return slices.Compact(pods)
 }
 
 // startPod schedules the start of a pod that has just been bound.

@@ -96,8 +96,8 @@ func (r *simulation) summarizeOperation(o *object.Operation) {
 // cause.
 func unplacedPods(v *state.Snapshot) map[object.Ref]bool {
 	out := map[object.Ref]bool{}
-	for p := range state.All[*object.Pod](v, object.KindPod) {
-		if p.Spec.Node == "" && !p.Spec.Stop && !p.Terminal() {
+	for p := range v.Unsettled() {
+		if p.Spec.Node == "" && !p.Spec.Stop {
 			out[p.Ref()] = true
 		}
 	}

@@ -34,6 +34,7 @@ type recorder struct {
 	tenants *namespaceUses
 
 	allStacks      bool // the plan belongs to no stack, as those of operations
+	bystanders     int  // running pods that such a plan does not concern
 	unplacedBefore map[object.Ref]bool
 	stays          []object.Placement
 	use            []object.NodeUse      // of a rebalance
@@ -83,12 +84,8 @@ func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 		unplaced: map[object.Ref]string{}, placed: map[object.Ref]object.Placement{}, running: map[object.Ref]bool{}, nodes: map[string]*nodeLoad{}, tenants: newNamespaceUses(v),
 		ended: map[object.Ref]string{},
 	}
-	var list []state.Where
-	if !p.Several() {
-		list = append(list, state.OfStack(p.Stack))
-	}
 	if p.Operation != nil || p.Cause == object.CauseWrite {
-		b.allStacks, b.unplacedBefore, list = true, unplacedPods(v), nil
+		b.allStacks, b.unplacedBefore = true, unplacedPods(v)
 		if p.Operation != nil && p.Operation.Name == object.OperationRebalance {
 			b.use = useBefore(v)
 		}
@@ -115,13 +112,9 @@ func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 		b.total.memory += x.now.memory
 	}
 	b.peak = b.total
-	for pod := range state.All[*object.Pod](v, object.KindPod, list...) {
-		if b.counts(v, pod) {
-			b.addExisting(v, pod)
-		}
-	}
-	if len(list) > 0 {
-		b.addExistingElsewhere(v, p.Stack)
+	b.addExistingPods(v)
+	if b.allStacks {
+		b.bystanders = countRunning(v) - len(b.running)
 	}
 	for _, w := range b.workloads {
 		w.begin()
@@ -147,22 +140,41 @@ func (b *recorder) addExisting(v *state.Snapshot, pod *object.Pod) {
 	}
 }
 
-// addExistingElsewhere adds the pods of the scope that are not of a stack. Those of an imported workload
-// are of the stack that it had when they were created.
-func (b *recorder) addExistingElsewhere(v *state.Snapshot, stack string) {
+// addExistingPods adds the pods of the plan's stacks and of its scope. Those of an imported workload are of
+// the stack that it had when they were created.
+func (b *recorder) addExistingPods(v *state.Snapshot) {
+	for _, stack := range b.stacks {
+		for pod := range state.All[*object.Pod](v, object.KindPod, state.OfStack(stack)) {
+			b.addExisting(v, pod)
+		}
+	}
+	add := func(pod *object.Pod, of object.Ref) {
+		if !slices.Contains(b.stacks, pod.Stack) && b.workloadOf(v, pod) == of {
+			b.addExisting(v, pod)
+		}
+	}
 	for r := range b.scope {
 		if !r.Kind.HasPods() {
 			continue
 		}
-		if pod, ok := state.Find[*object.Pod](v, r); ok && pod.Stack != stack {
-			b.addExisting(v, pod)
+		if pod, ok := state.Find[*object.Pod](v, r); ok {
+			add(pod, r)
 		}
 		for pod := range v.PodsFor(r) {
-			if pod.Stack != stack {
-				b.addExisting(v, pod)
-			}
+			add(pod, r)
 		}
 	}
+}
+
+// countRunning returns the number of pods of the cluster that addExisting would count as running.
+func countRunning(v *state.Snapshot) int {
+	n := v.SettledCount()
+	for pod := range v.Unsettled() {
+		if pod.Spec.Node != "" && !pod.Spec.Stop && !isScheduledRun(v, pod) {
+			n++
+		}
+	}
+	return n
 }
 
 // extendScope adds a workload that the plan turns out to restart: another stack's revision has made it
@@ -448,7 +460,7 @@ func (b *recorder) addUnplaced(v *state.Snapshot, list []object.Unplaced) {
 func (b *recorder) forecast(outcome, reason string, now time.Time) object.Forecast {
 	f := object.Forecast{
 		Index: b.index, Outcome: outcome, Reason: reason, Duration: object.Duration(now.Sub(b.from)), Steps: b.steps, Stays: b.stays, Explained: b.explained, Use: b.use, Namespaces: b.tenants.peaks(b.scope),
-		Unchanged: len(b.running), PeakCPU: percent(b.peak.cpu, b.capacity.cpu), PeakMemory: percent(b.peak.memory, b.capacity.memory),
+		Unchanged: len(b.running) + b.bystanders, PeakCPU: percent(b.peak.cpu, b.capacity.cpu), PeakMemory: percent(b.peak.memory, b.capacity.memory),
 	}
 	for _, s := range b.steps {
 		switch s.Op {

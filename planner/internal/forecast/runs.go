@@ -25,7 +25,7 @@ func runTime(st *object.PodStatus) time.Duration {
 // endTime returns when a pod that starts now and runs to its end will have succeeded: after the
 // duration of its last run, or at once if that is unknown.
 func (f *fleet) endTime(p *object.Pod, now time.Time) time.Time {
-	took := f.history.runs[p.Ref()]
+	took := f.history.lastRun(p.Ref())
 	if slices.Contains(f.stacks, p.Stack) {
 		f.runs = append(f.runs, object.RunTime{Pod: p.Ref(), Took: object.Duration(took)})
 	}
@@ -35,11 +35,13 @@ func (f *fleet) endTime(p *object.Pod, now time.Time) time.Time {
 // isAwaited reports whether the plan's revision waits for the end of a pod that runs already,
 // because a revision that is not healthy yet has started it.
 func (f *fleet) isAwaited(v *state.Snapshot, p *object.Pod) bool {
-	if !slices.Contains(f.stacks, p.Stack) {
-		return false
-	}
-	s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: p.Stack})
-	return ok && s.Status.Healthy < s.Spec.Revision && v.Expand(p).RunsToEnd()
+	return slices.Contains(f.stacks, p.Stack) && isUnfinished(v, p.Stack) && v.Expand(p).RunsToEnd()
+}
+
+// isUnfinished reports whether the newest revision of a stack is not healthy yet.
+func isUnfinished(v *state.Snapshot, stack string) bool {
+	s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: stack})
+	return ok && s.Status.Healthy < s.Spec.Revision
 }
 
 // runTimes returns the durations of the plan's pods that run to their end, ordered by pod.
