@@ -83,7 +83,7 @@ func compareStackPins(v *state.Snapshot, p *object.Plan) object.Diagnostics {
 	}
 	others := map[string]int{}
 	var images []string
-	for _, r := range runningImages(v, nil, state.OfStack(p.Stack)) {
+	for _, r := range runningImages(v, nil, state.All[*object.Pod](v, object.KindPod, state.OfStack(p.Stack))) {
 		if was, ok := past[r.image]; ok && was.digest != r.digest && !warned[r.image] {
 			if others[r.image]++; others[r.image] == 1 {
 				images = append(images, r.image)

@@ -2,6 +2,7 @@ package imagepin
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -28,7 +29,7 @@ func Resolve(r caller.Reader, req object.ImageQuestion, ask Stores) object.Image
 	for _, image := range req.Images {
 		want[image] = !slices.Contains(req.Anew, image)
 	}
-	running := newestContents(v, runningImages(v, want, state.Matching(runs)))
+	running := newestContents(v, runningImages(v, want, podsWithImages(v, req.Images, runs)))
 	out := object.ImageAnswer{Images: make([]object.PinnedImage, len(req.Images))}
 	var unknown []*object.PinnedImage
 	for i, image := range req.Images {
@@ -115,13 +116,28 @@ type running struct {
 	pod           *object.Pod
 }
 
+// podsWithImages yields the pods that have any version of some images and that keep accepts, ordered by
+// namespace and name.
+func podsWithImages(v *state.Snapshot, images []string, keep func(object.Object) bool) iter.Seq[*object.Pod] {
+	var pods []*object.Pod
+	seen := map[string]bool{}
+	for _, image := range images {
+		if name := state.ImageName(image); !seen[name] {
+			seen[name] = true
+			pods = slices.AppendSeq(pods, v.PodsWithImage(image))
+		}
+	}
+	slices.SortFunc(pods, func(a, b *object.Pod) int { return a.Ref().Compare(b.Ref()) })
+	return slices.Values(slices.DeleteFunc(slices.Compact(pods), func(p *object.Pod) bool { return !keep(p) }))
+}
+
 // runningImages returns the digests that containers report for some images; if want is nil, for all
 // images that have neither a digest nor a pin.
-func runningImages(v *state.Snapshot, want map[string]bool, where ...state.Where) []running {
+func runningImages(v *state.Snapshot, want map[string]bool, pods iter.Seq[*object.Pod]) []running {
 	var out []running
 	type template struct{ namespace, name string }
 	matters := map[template][]object.Container{} // by template: most pods share a few
-	for p := range state.All[*object.Pod](v, object.KindPod, where...) {
+	for p := range pods {
 		if p.Terminal() || len(p.Status.Containers) == 0 {
 			continue
 		}
