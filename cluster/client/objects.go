@@ -23,8 +23,11 @@ type ListOptions struct {
 	Labels    map[string]string
 	Selector  object.Selector // besides Labels
 	Node      string          // pods bound to it
-	Stale     bool            // accept the state of any master, which may be behind
-	Rows      bool            // without templates, and revisions without the objects that they change
+	// Of asks for what belongs to an object: what it owns, the pods of a node, the templates of those pods, and
+	// the events about any of them. Masters of older releases ignore it and return all objects.
+	Of    object.Ref
+	Stale bool // accept the state of any master, which may be behind
+	Rows  bool // without templates, and revisions without the objects that they change
 }
 
 // query returns the parameters. Masters of older releases know no selectors but "key=value", so the
@@ -38,6 +41,9 @@ func (o ListOptions) query() url.Values {
 	}
 	set("stack", o.Stack)
 	set("node", o.Node)
+	if !o.Of.IsZero() {
+		q.Set("of", o.Of.String())
+	}
 	var labels []string
 	for _, k := range slices.Sorted(maps.Keys(o.Labels)) {
 		labels = append(labels, k+"="+o.Labels[k])

@@ -67,11 +67,13 @@ func Describe(ctx context.Context, s *cli.Session, cl *client.Client, ref object
 		}
 	}
 	kind := ref.Kind.Owns()
+	// The objects are filtered here, too, because older masters ignore Of.
+	below := client.ListOptions{Namespace: ref.Namespace, Of: ref, Rows: true}
 	if ref.Kind == object.KindNode {
-		kind = object.KindPod
+		kind, below.Node = object.KindPod, ref.Name
 	}
 	for ; kind != ""; kind = kind.Owns() { // no other kinds, since older masters may not know them
-		page, err := cl.List(ctx, kind, client.ListOptions{Namespace: ref.Namespace, Rows: true})
+		page, err := cl.List(ctx, kind, below)
 		if err != nil {
 			return d, err
 		}
@@ -85,10 +87,10 @@ func Describe(ctx context.Context, s *cli.Session, cl *client.Client, ref object
 			}
 		}
 	}
-	if err := expand(ctx, cl, d.Pods, ref.Namespace); err != nil {
+	if err := expand(ctx, cl, d.Pods, ref); err != nil {
 		return d, err
 	}
-	events, err := client.List[*object.Event](ctx, cl, object.KindEvent, client.ListOptions{})
+	events, err := client.List[*object.Event](ctx, cl, object.KindEvent, client.ListOptions{Of: ref})
 	if err != nil {
 		return d, err
 	}
@@ -100,12 +102,12 @@ func Describe(ctx context.Context, s *cli.Session, cl *client.Client, ref object
 	return d, nil
 }
 
-// expand sets the templates of pods that were listed as rows.
-func expand(ctx context.Context, cl *client.Client, pods []*object.Pod, namespace string) error {
+// expand sets the templates of an object's pods that were listed as rows.
+func expand(ctx context.Context, cl *client.Client, pods []*object.Pod, of object.Ref) error {
 	if len(pods) == 0 {
 		return nil
 	}
-	templates, err := client.List[*object.Template](ctx, cl, object.KindTemplate, client.ListOptions{Namespace: namespace})
+	templates, err := client.List[*object.Template](ctx, cl, object.KindTemplate, client.ListOptions{Namespace: of.Namespace, Of: of})
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,11 @@ func (c *EventsCmd) Run(s *cli.Session) error {
 		ours := known && x.Kind == object.KindRevision && x.Name[:strings.LastIndexByte(x.Name, '-')+1] == here.Stack+"-"
 		return (about == nil || slices.Contains(about, x)) && (namespace == "" || object.EventNamespace(x) == namespace || ours)
 	}
-	page, err := cl.List(s.Ctx, object.KindEvent, client.ListOptions{})
+	var only client.ListOptions
+	if len(about) == 1 {
+		only.Of = about[0]
+	}
+	page, err := cl.List(s.Ctx, object.KindEvent, only)
 	if err != nil {
 		return err
 	}
