@@ -1,6 +1,7 @@
 // Command bench measures Berth: the Go benchmarks of the packages, the command line with ten
 // thousand deployments and three masters, the revert of a release of three tiers, and backups.
-// It prints a table of figures with their goals and saves them as JSON.
+// It prints a table of figures with their goals and saves them as JSON. Package scale adds a second
+// table, which compares this build with the last release and with peers.
 //
 // It knows only the names of the benchmarks and the goals. Figures depend on the machine: compare
 // only runs on the same one.
@@ -8,6 +9,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -15,6 +17,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/berthdev/berth/cmd/internal/bench/scale"
 )
 
 // Figure is a measured value. Goal is an upper limit, or a lower limit if Higher is set; 0 means
@@ -38,30 +42,61 @@ func (f Figure) verdict() string {
 }
 
 type report struct {
-	Time    time.Time `json:"time"`
-	Go      string    `json:"go"`
-	CPUs    int       `json:"cpus"`
-	Figures []Figure  `json:"figures"`
+	Time    time.Time    `json:"time"`
+	Go      string       `json:"go"`
+	CPUs    int          `json:"cpus"`
+	Figures []Figure     `json:"figures,omitempty"`
+	Scale   scale.Report `json:"scale,omitzero"`
 }
 
 func main() {
-	berth := flag.String("berth", "bin/berth", "the binary to measure")
+	var err error
+	if child := scale.Child(os.Args[1:]); child != nil {
+		err = child(os.Stdin, os.Stdout)
+	} else {
+		err = run()
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
+		os.Exit(1)
+	}
+}
+
+func run() error {
+	var o scale.Options
+	flag.StringVar(&o.Build, "berth", "bin/berth", "the binary to measure")
+	flag.StringVar(&o.Release, "release", "", "scale: the binary of the release to compare with; default: none")
+	flag.IntVar(&o.Divide, "divide", 1, "scale: divide all sizes by this number")
+	flag.Float64Var(&o.Patience, "patience", 1, "scale: multiply all time limits by this number")
+	flag.StringVar(&o.Profiles, "profile", "", "scale: save the profiles of the masters in this directory")
 	out := flag.String("o", "bench.json", "where to save the figures")
-	only := flag.String("only", "", "go or cli: only that half; page: only the web page; literals, modules, stacks, revert, backup or convert: only that part of cli")
+	only := flag.String("only", "", "go or cli: only that half; page: only the web page; literals, modules, stacks, revert, backup or convert: only that part of cli; scale or scale/ROW,ROW: only that table")
 	var at place
 	flag.StringVar(&at.name, "name", "bench", "name of the development clusters")
 	flag.StringVar(&at.subnet, "subnet", "10.79.0.0/24", "their hosts' addresses")
 	flag.StringVar(&at.pods, "pods", "10.80.0.0/16", "their pods' addresses")
 	flag.StringVar(&at.services, "services", "10.81.0.0/16", "their services' addresses")
 	flag.Parse()
-	if err := measure(*berth, *out, *only, at); err != nil {
-		fmt.Fprintln(os.Stderr, "bench:", err)
-		os.Exit(1)
+	r := report{Time: time.Now().UTC(), Go: runtime.Version(), CPUs: runtime.NumCPU()}
+	part, rows, _ := strings.Cut(*only, "/")
+	if part != "scale" {
+		if err := r.measure(o.Build, *only, at); err != nil {
+			return err
+		}
 	}
+	var err error
+	if part == "scale" || part == "" {
+		o.Rows = strings.FieldsFunc(rows, func(c rune) bool { return c == ',' })
+		r.Scale, err = scale.Measure(o, os.Stdout)
+	}
+	if len(r.Figures)+len(r.Scale.Rows) == 0 {
+		return err // the figures of an earlier run stay
+	}
+	return errors.Join(err, r.save(*out))
 }
 
-func measure(berth, out, only string, at place) error {
-	r := report{Time: time.Now().UTC(), Go: runtime.Version(), CPUs: runtime.NumCPU()}
+// measure adds the figures of the Go benchmarks and of the command line, and prints them.
+func (r *report) measure(berth, only string, at place) error {
 	if only == "" || only == "go" || only == "page" {
 		f, err := goBenchmarks(map[string]string{"page": "Page"}[only])
 		if err != nil {
@@ -89,9 +124,10 @@ func measure(berth, out, only string, at place) error {
 		}
 		fmt.Fprintf(w, "%s\t%.4g %s\t%s\t%s\n", f.Name, f.Value, f.Unit, goal, f.verdict())
 	}
-	if err := w.Flush(); err != nil {
-		return err
-	}
+	return w.Flush()
+}
+
+func (r *report) save(out string) error {
 	b, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return err

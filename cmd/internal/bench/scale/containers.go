@@ -1,0 +1,256 @@
+package scale
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/berthdev/berth/cmd/internal/bench/lab"
+	"github.com/berthdev/berth/cmd/internal/bench/table"
+)
+
+// inDevCluster calls do with a development cluster of three masters and one node, and the process ID of the
+// node's agent. The cluster's bridge is in the benchmark's network namespace, so it has no outside link. Where
+// containers cannot run, it records that for the figures instead.
+func (t *trial) inDevCluster(ctx context.Context, figures []figure, do func(c *cluster, agent int) error) error {
+	if _, err := exec.LookPath("containerd"); err != nil || !t.Privileged {
+		for _, f := range figures {
+			t.put(f, table.Value{State: table.Skipped, Reason: "needs root, containerd"})
+		}
+		return nil
+	}
+	return t.inBed(func(c *cluster) error {
+		dev := func(ctx context.Context, args ...string) (lab.Result, error) {
+			return c.berth(ctx, append([]string{"dev", "--dir", c.Path("dev"), "--name", devName()}, args...)...)
+		}
+		if err := c.Write("resolv.conf", ""); err != nil {
+			return err
+		}
+		c.Defer(func() error {
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupLimit)
+			defer cancel()
+			_, err := dev(ctx, "down")
+			return err
+		})
+		_, err := dev(ctx, "up", "--masters=3", "--nodes=1", "--resolv-conf", c.Path("resolv.conf"),
+			"--subnet=10.150.0.0/24", "--pods=10.151.0.0/16", "--services=10.152.0.0/16")
+		if err != nil {
+			return err
+		}
+		status, err := dev(ctx, "status", "--json")
+		if err != nil {
+			return err
+		}
+		agent, err := c.adoptHosts(status.Output)
+		if err != nil {
+			return err
+		}
+		if err := c.connect(""); err != nil {
+			return err
+		}
+		if err := c.awaitQuietBriefly(ctx); err != nil {
+			return err
+		}
+		return do(c, agent)
+	})
+}
+
+const cleanupLimit = 2 * time.Minute
+
+// devName is the name of the development cluster, which differs from that of any other run on this machine.
+func devName() string { return fmt.Sprintf("sc%x", os.Getpid()) }
+
+// adoptHosts records the masters in the output of berth dev status, and returns the process ID of the agent.
+func (c *cluster) adoptHosts(status string) (agent int, err error) {
+	var dev struct {
+		Hosts []struct {
+			Name, Role string
+			Process    struct{ PID int }
+		}
+	}
+	if err := json.Unmarshal([]byte(status), &dev); err != nil {
+		return 0, fmt.Errorf("berth dev status: %w", err)
+	}
+	for _, h := range dev.Hosts {
+		if h.Role == "master" {
+			c.masters, c.names = append(c.masters, h.Process.PID), append(c.names, h.Name)
+		} else {
+			agent = h.Process.PID
+		}
+	}
+	if agent == 0 || slices.Contains(c.masters, 0) {
+		return 0, errors.New("berth dev status does not show a process for each host")
+	}
+	return agent, nil
+}
+
+// idle measures one long period, so that it includes the work that is done only now and then.
+func idle(ctx context.Context, t *trial) error {
+	third := &table.Goal{Limit: 1.0 / 3, Of: table.OfRelease}
+	figures := []figure{{"leader", "% of a core", third}, {"follower", "% of a core", nil}, {"agent", "% of a core", third}}
+	return t.inDevCluster(ctx, figures, func(c *cluster, agent int) error {
+		if err := lab.Sleep(ctx, t.window(5*time.Second)); err != nil { // the processes have just started
+			return err
+		}
+		status, err := c.admin.Status(ctx)
+		if err != nil {
+			return err
+		}
+		leader := slices.Index(c.names, status.Leader)
+		if leader < 0 {
+			return fmt.Errorf("the leader %q is not among the masters %v", status.Leader, c.names)
+		}
+		return c.profile(ctx, "", func() error {
+			var g errgroup.Group
+			percent := make([]float64, len(figures))
+			for i, pid := range []int{c.masters[leader], c.masters[(leader+1)%len(c.masters)], agent} {
+				g.Go(func() error {
+					cost, err := lab.Group{pid}.Measure(func() error { return lab.Sleep(ctx, t.window(20*time.Second)) })
+					percent[i] = 100 * cost.CPU.Seconds() / cost.Wall.Seconds()
+					return err
+				})
+			}
+			if err := g.Wait(); err != nil {
+				return err
+			}
+			for i, f := range figures {
+				t.put(f, measured(percent[i]))
+			}
+			return nil
+		})
+	})
+}
+
+const (
+	webImage = "localhost/web:1"
+	webPod   = `pod {
+    grace = "1s"
+
+    container "a" {
+      image = "` + webImage + `"
+      pull  = "never"
+      port "http" { port = 8080 }
+      readiness {
+        http {
+          port = "http"
+          path = "/healthz"
+        }
+      }
+    }
+  }`
+)
+
+// applyToReady compares the wall-clock time of an apply that starts one pod with that of ctr run on the same
+// containerd. The two take turns, and the medians count.
+func applyToReady(ctx context.Context, t *trial) error {
+	f := figure{"time", "ms", &table.Goal{Limit: 1.6, Of: table.OfPeer}}
+	return t.inDevCluster(ctx, []figure{f}, func(c *cluster, _ int) error {
+		archive, err := c.importWebImage(ctx)
+		if err != nil {
+			return err
+		}
+		var containers *ctr
+		if t.measuresPeer("ctr", f) {
+			if containers, err = newCtr(ctx, c.Bed, archive); err != nil {
+				return err
+			}
+		}
+		var ours, theirs []float64
+		err = c.profile(ctx, "", func() error {
+			for i := range max(t.size(15), 3) {
+				took, err := c.startOnePod(ctx, fmt.Sprint("r", i))
+				if ours = append(ours, milliseconds(took)); err == nil && containers != nil {
+					took, err = containers.runOnce(ctx)
+					theirs = append(theirs, milliseconds(took))
+				}
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		if t.put(f, measured(median(ours))); containers != nil {
+			t.putPeer("ctr", f, measured(median(theirs)))
+		}
+		return nil
+	})
+}
+
+// importWebImage builds the demo's server, imports it on the node, and returns the path of its archive.
+func (c *cluster) importWebImage(ctx context.Context) (string, error) {
+	program, archive := c.Path("web"), c.Path("web.tar")
+	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", program, "./examples/shop/web")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOTMPDIR="+c.Path())
+	if out, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("cannot build the demo's server: %w\n%s", err, out)
+	}
+	if _, err := c.berth(ctx, "image", "pack", program, "--tag", webImage, "--out", archive); err != nil {
+		return "", err
+	}
+	_, err := c.berth(ctx, "image", "import", archive)
+	return archive, err
+}
+
+// pauseAfterRemoval lets containerd finish the removal of a container before the next one is measured.
+const pauseAfterRemoval = 300 * time.Millisecond
+
+// startOnePod returns the duration of the apply of a new stack, which it then destroys.
+func (c *cluster) startOnePod(ctx context.Context, name string) (time.Duration, error) {
+	r, err := c.apply(ctx, name, hclBlock("deployment", name, "replicas = 1", webPod), "--pin-images=cluster")
+	if err != nil {
+		return 0, err
+	}
+	if _, err := c.berth(ctx, "-C", name, "destroy", "--auto-approve"); err != nil {
+		return 0, err
+	}
+	return r.Wall, lab.Sleep(ctx, pauseAfterRemoval)
+}
+
+// ctr is containerd's client, in its own namespace of the containerd of a development cluster.
+type ctr struct {
+	bed    *lab.Bed
+	socket string
+}
+
+func newCtr(ctx context.Context, bed *lab.Bed, archive string) (*ctr, error) {
+	c := &ctr{bed: bed}
+	err := filepath.WalkDir(bed.Path("dev"), func(path string, _ fs.DirEntry, _ error) error {
+		if filepath.Base(path) != "containerd.sock" {
+			return nil
+		}
+		c.socket = path
+		return fs.SkipAll
+	})
+	if err != nil || c.socket == "" {
+		return nil, errors.Join(err, errors.New("the development cluster has no socket of containerd"))
+	}
+	_, err = c.run(ctx, "images", "import", archive)
+	return c, err
+}
+
+func (c *ctr) run(ctx context.Context, args ...string) (lab.Result, error) {
+	return c.bed.Run(ctx, "ctr", append([]string{"--address", c.socket, "--namespace", "compare"}, args...)...)
+}
+
+// runOnce returns the time that starting a container takes, and removes the container. An interrupt takes
+// effect only afterwards, so that no container is left behind.
+func (c *ctr) runOnce(ctx context.Context) (time.Duration, error) {
+	steady, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupLimit)
+	defer cancel()
+	r, runErr := c.run(steady, "run", "--detach", "--null-io", "--cgroup", "/"+devName()+"-ctr", "--runc-root", c.bed.Path("runc"), webImage, "c")
+	_, taskErr := c.run(steady, "task", "rm", "--force", "c")
+	_, containerErr := c.run(steady, "container", "rm", "c")
+	return r.Wall, errors.Join(runErr, taskErr, containerErr, lab.Sleep(ctx, pauseAfterRemoval))
+}
