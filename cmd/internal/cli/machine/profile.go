@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -54,15 +55,16 @@ func (f *ProfileFlags) save(s *cli.Session, fetch func(*client.Client, context.C
 		return err
 	}
 	var data []byte
+	var refused error
 	err = cli.WriteNamed(f.Out, func(w io.Writer) error {
-		if data, err = fetch(cl, s.Ctx, name, options); err != nil {
-			return err
+		if data, refused = fetch(cl, s.Ctx, name, options); refused != nil {
+			return refused
 		}
-		_, err = w.Write(data)
+		_, err := w.Write(data)
 		return err
 	})
 	if err != nil {
-		return err
+		return cmp.Or(refused, err) // err would blame the file
 	}
 	fmt.Fprintf(s.Stderr, "Saved the %s profile of %s to %s (%s). Open it with go tool pprof.\n", f.Type, name, f.Out, object.Bytes(len(data)).Human())
 	return nil
