@@ -15,8 +15,12 @@ import (
 type ManCmd struct{}
 
 // Run prints the manual page, generated from the structs of the commands.
-func (c *ManCmd) Run(s *cli.Session, k *kong.Context) error {
-	manual(s.Stdout, k.Model)
+func (c *ManCmd) Run(s *cli.Session) error {
+	all, err := allCommands(s)
+	if err != nil {
+		return err
+	}
+	manual(s.Stdout, all)
 	return nil
 }
 

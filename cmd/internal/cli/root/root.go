@@ -23,7 +23,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view/display"
 )
 
-// CLI is the tree of commands.
+// CLI is the tree of commands. No field may have the name of a field of cli.Globals, because onlyCommands would leave out both.
 type CLI struct {
 	cli.Globals `group:"global"`
 
@@ -72,14 +72,14 @@ type CLI struct {
 
 	Dev      machine.DevCmd      `cmd:"" group:"clusters" help:"Run a development cluster on this machine."`
 	Doctor   machine.DoctorCmd   `cmd:"" group:"clusters" help:"Check that this machine meets the requirements."`
-	Cluster  machine.ClusterCmd  `cmd:"" group:"clusters" help:"Create or join a cluster, or select the one to use."`
+	Clusters machine.ClusterCmd  `cmd:"" name:"cluster" group:"clusters" help:"Create or join a cluster, or select the one to use."`
 	Node     machine.NodeCmd     `cmd:"" group:"clusters" help:"List, cordon, drain, remove and run nodes."`
 	Master   machine.MasterCmd   `cmd:"" group:"clusters" help:"List, remove and run masters."`
 	Snapshot machine.SnapshotCmd `cmd:"" group:"clusters" help:"Back up and restore the cluster state."`
 
 	Login   access.LoginCmd   `cmd:"" group:"access" help:"Log in with a token, with a browser, or with the OIDC token of a CI job."`
 	Auth    access.AuthCmd    `cmd:"" group:"access" help:"Show identities and check permissions."`
-	Token   access.TokenCmd   `cmd:"" group:"access" help:"Manage the tokens for joining and logging in."`
+	Tokens  access.TokenCmd   `cmd:"" name:"token" group:"access" help:"Manage the tokens for joining and logging in."`
 	Cert    access.CertCmd    `cmd:"" group:"access" help:"List and revoke user and machine certificates."`
 	Secret  access.SecretCmd  `cmd:"" group:"access" help:"Encrypt values so that they can be committed to git."`
 	Keyring access.KeyringCmd `cmd:"" group:"access" help:"Manage the keys that encrypt secrets."`
@@ -125,7 +125,7 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	var tree CLI
 	s := &cli.Session{Ctx: ctx, Stdin: stdin, Stdout: stdout, Stderr: stderr, Env: env, Flags: &tree.Globals}
 	exited := -1
-	parser, err := newParser(&tree, s, kong.Exit(func(c int) { exited = c; panic(cli.ExitCode(c)) }))
+	parser, err := parserFor(args, &tree, s, kong.Exit(func(c int) { exited = c; panic(cli.ExitCode(c)) }))
 	if err != nil {
 		fmt.Fprintln(stderr, "berth:", err)
 		return cli.ExitError
@@ -156,7 +156,11 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	k, err := parser.Parse(args)
 	if err != nil {
-		if hint := spelling(parser.Model, args); hint != "" {
+		hint := ""
+		if all, err := allCommands(s); err == nil {
+			hint = spelling(all, args)
+		}
+		if hint != "" {
 			wrong, _, _ := strings.Cut(err.Error(), ", did you mean ")
 			fmt.Fprintf(stderr, "berth: %s\n%s\n", wrong, hint)
 		} else {
