@@ -26,7 +26,10 @@ type Masquerade struct {
 	Range netip.Prefix   // the pods' addresses on this node
 	Keep  []netip.Prefix // destinations that see the pods' own addresses: all pods and services (see Following)
 
-	mu sync.Mutex
+	mu       sync.Mutex
+	k        *kernel
+	verified uint32 // the kernel's generation when all rules were last correct
+	known    bool   // verified is valid
 }
 
 // rule is a rule in one of our chains.
@@ -64,7 +67,8 @@ func openTables() (*iptables.IPTables, error) {
 	return t, nil
 }
 
-// Ensure creates missing rules and removes wrong ones. It can be repeated at any time.
+// Ensure creates missing rules and removes wrong ones. It can be repeated at any time. If no rule of the
+// machine has changed, it costs one request to the kernel.
 func (m *Masquerade) Ensure() error {
 	_, err := m.repair()
 	return err
@@ -74,10 +78,16 @@ func (m *Masquerade) Ensure() error {
 func (m *Masquerade) repair() (mended []string, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	t, err := openTables()
-	if err != nil {
-		return nil, err
+	if m.k == nil {
+		if m.k, err = openKernel(); err != nil {
+			return nil, err
+		}
 	}
+	at, counted := m.k.generation()
+	if counted && m.known && at == m.verified {
+		return nil, nil
+	}
+	t := m.k.t
 	want := map[[2]string][]rule{}
 	var chains [][2]string
 	for _, r := range m.rules() {
@@ -111,6 +121,7 @@ func (m *Masquerade) repair() (mended []string, err error) {
 		}
 		mended = append(mended, fmt.Sprintf("jump from %s (%s)", j.chain, j.table))
 	}
+	m.known, m.verified = counted && len(mended) == 0, at
 	return mended, nil
 }
 
@@ -146,7 +157,7 @@ func (m *Masquerade) setKeep(ranges []netip.Prefix) bool {
 	if slices.Equal(m.Keep, ranges) {
 		return false
 	}
-	m.Keep = ranges
+	m.Keep, m.known = ranges, false
 	return true
 }
 

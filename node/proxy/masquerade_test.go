@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -122,5 +123,52 @@ func TestMasqueradeFollowsTheNetwork(t *testing.T) {
 	}
 	if now := save(t); now != rules {
 		t.Errorf("not put right:\n%s\ninstead of\n%s", now, rules)
+	}
+}
+
+func TestMasqueradeRunsNoProgramWhileNoRuleChanges(t *testing.T) {
+	if testing.Short() || !machine.Privileged() {
+		t.Skip("iptables needs root")
+	}
+	program, err := exec.LookPath("iptables")
+	if err != nil {
+		t.Skip("iptables is not installed")
+	}
+	dir := t.TempDir()
+	calls := filepath.Join(dir, "calls")
+	if err := os.WriteFile(filepath.Join(dir, "iptables"), fmt.Appendf(nil, "#!/bin/sh\necho >>'%s'\nexec '%s' \"$@\"\n", calls, program), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	f := Following{&Masquerade{Range: netip.MustParsePrefix("10.77.1.0/24")}}
+	defer f.Purge()
+	// ensure returns how often iptables was run.
+	ensure := func() int {
+		if err := os.WriteFile(calls, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := f.Ensure(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		lines, err := os.ReadFile(calls)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(lines)
+	}
+	if created, verified := ensure(), ensure(); created == 0 || verified == 0 {
+		t.Fatalf("the rules were created with %d runs of iptables, and verified with %d", created, verified)
+	}
+	if version, _ := exec.Command(program, "--version").Output(); !strings.Contains(string(version), "nf_tables") {
+		return // the legacy backend does not count changes
+	}
+	if n := ensure(); n != 0 {
+		t.Errorf("iptables was run %d times although no rule had changed", n)
+	}
+	if err := f.Apply(t.Context(), &object.NetworkView{Network: &object.Network{Spec: object.NetworkSpec{Pods: "10.77.0.0/16"}}}); err != nil {
+		t.Fatal(err)
+	}
+	if rules := save(t); !strings.Contains(rules, "-d 10.77.0.0/16 -j RETURN") {
+		t.Errorf("the rules lack the new range:\n%s", rules)
 	}
 }
