@@ -31,7 +31,8 @@ func silentFor(since time.Time) time.Duration {
 	return max(time.Since(since), time.Now().Round(0).Sub(since.Round(0)))
 }
 
-// watchCutOff stops pods whose stop_when_cut_off has passed without an answer of the masters.
+// watchCutOff stops pods whose stop_when_cut_off has passed without an answer of the masters. It sleeps while the
+// node has no such pods.
 func (a *Agent) watchCutOff(ctx context.Context) {
 	kept := time.Now()
 	if !sleep(ctx, firstContact) {
@@ -56,6 +57,12 @@ func (a *Agent) watchCutOff(ctx context.Context) {
 		if some && silent < contactKept && time.Since(kept) >= contactKept {
 			kept = time.Now()
 			a.requestSave() // the next agent continues from this time
+		}
+		if !some {
+			select {
+			case <-a.cutOffPods:
+			case <-ctx.Done():
+			}
 		}
 		if !sleep(ctx, cutOffPeriod) {
 			return

@@ -79,10 +79,13 @@ func (l line) text(name, value string) line {
 
 // lines buffers lines of the access log, so that not every request causes a write.
 type lines struct {
-	w  io.Writer
-	mu sync.Mutex
-	b  bytes.Buffer
+	w   io.Writer
+	due *time.Timer // started by the first line in the buffer
+	mu  sync.Mutex
+	b   bytes.Buffer
 }
+
+func newLines(w io.Writer) *lines { return &lines{w: w, due: time.NewTimer(linesWait)} }
 
 const (
 	linesSize = 64 << 10
@@ -92,6 +95,9 @@ const (
 func (l *lines) add(p []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.b.Len() == 0 {
+		l.due.Reset(linesWait)
+	}
 	l.b.Write(p)
 	if l.b.Len() >= linesSize {
 		l.flush()
@@ -107,13 +113,11 @@ func (l *lines) flush() {
 	}
 }
 
-// run flushes periodically until ctx ends, and then once more.
+// run flushes each line after at most linesWait, until ctx ends, and then once more. It sleeps while the buffer is empty.
 func (l *lines) run(ctx context.Context) {
-	tick := time.NewTicker(linesWait)
-	defer tick.Stop()
 	for ended := false; !ended; {
 		select {
-		case <-tick.C:
+		case <-l.due.C:
 		case <-ctx.Done():
 			ended = true
 		}
