@@ -13,7 +13,7 @@ import (
 )
 
 // gather is how long a report is delayed after the first change, so that the statuses of pods that
-// start together become one entry of the masters' log.
+// start together become one entry of the masters' log. The delay ends when all of them are ready.
 const gather = 15 * time.Millisecond
 
 // resyncPause is the time between reports while the masters ask for the inventory.
@@ -44,6 +44,9 @@ type reporter struct {
 	format  int       // the format that all masters support; 0 if they have not said
 	storage bool      // they have volumes or volume classes for this node
 
+	unready  map[object.Ref]bool // pods that are starting, or running but not ready
+	gathered chan struct{}       // has an element if the last of them has become ready since the last report
+
 	trust podTrust
 
 	traffic *traffic // nil if the node has no ingress; used only by run
@@ -63,7 +66,8 @@ type reportEntry struct {
 
 func newReporter(node string, labels map[string]string, m Masters, log *slog.Logger) *reporter {
 	return &reporter{node: node, labels: labels, masters: m, log: log,
-		pods: map[object.Ref]*reportEntry{}, volumes: map[object.Ref]object.VolumeReport{}, answer: time.Now(), wake: make(chan struct{}, 1), first: true}
+		pods: map[object.Ref]*reportEntry{}, volumes: map[object.Ref]object.VolumeReport{}, answer: time.Now(), wake: make(chan struct{}, 1), first: true,
+		unready: map[object.Ref]bool{}, gathered: make(chan struct{}, 1)}
 }
 
 // put queues a pod's status. The channel is closed when the masters have stored it, or a later one.
@@ -79,13 +83,32 @@ func (r *reporter) put(p object.PodReport) <-chan struct{} {
 	e.report = p
 	e.waiters = append(e.waiters, done)
 	r.kick()
+	r.trackReadiness(p)
 	return done
+}
+
+// trackReadiness ends the delay of the next report when the last unready pod becomes ready, because no further
+// statuses are to be expected; r.mu is held.
+func (r *reporter) trackReadiness(p object.PodReport) {
+	if s := p.Status; !s.Ready && (s.Phase == object.PodStarting || s.Phase == object.PodRunning) {
+		r.unready[p.Ref] = true
+		return
+	}
+	last := r.unready[p.Ref] && len(r.unready) == 1
+	delete(r.unready, p.Ref)
+	if last && p.Status.Ready {
+		select {
+		case r.gathered <- struct{}{}:
+		default:
+		}
+	}
 }
 
 // forget removes the queued status of a deleted pod.
 func (r *reporter) forget(ref object.Ref, created uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	delete(r.unready, ref)
 	if e := r.pods[ref]; e != nil && e.report.Created == created {
 		e.release()
 		delete(r.pods, ref)
@@ -272,9 +295,12 @@ func (r *reporter) run(ctx context.Context) {
 			return
 		case <-t.C:
 		case <-r.wakeUnless(err):
-			t.Stop()
-			if !sleep(ctx, gather) {
+			t.Reset(gather)
+			select {
+			case <-ctx.Done():
 				return
+			case <-t.C:
+			case <-r.gathered:
 			}
 		}
 	}
@@ -324,6 +350,10 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 		report.Status = r.last
 	}
 	report.Found, r.found = r.found, nil
+	select {
+	case <-r.gathered: // this report has that status
+	default:
+	}
 	sent := r.pods
 	r.pods = map[object.Ref]*reportEntry{}
 	volumes := maps.Clone(r.volumes)

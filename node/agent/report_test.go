@@ -1,0 +1,61 @@
+package agent
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// countedReports passes on the number of pods in each report that has any.
+type countedReports struct {
+	Masters
+	pods chan int
+}
+
+func (m countedReports) Report(_ context.Context, r object.Report) (object.ReportAnswer, error) {
+	if len(r.Pods) > 0 {
+		m.pods <- len(r.Pods)
+	}
+	return object.ReportAnswer{}, nil
+}
+
+func TestReportWaitsOnlyWhileOtherPodsAreStarting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		masters := countedReports{pods: make(chan int, 10)}
+		r := newReporter("n1", nil, masters, slog.New(slog.DiscardHandler))
+		go r.run(t.Context())
+		put := func(name string, ready bool) {
+			synctest.Wait()
+			r.put(object.PodReport{Ref: object.Ref{Kind: object.KindPod, Name: name}, Status: object.PodStatus{Phase: object.PodRunning, Ready: ready}})
+		}
+		expect := func(when string, want ...int) {
+			t.Helper()
+			synctest.Wait()
+			var got []int
+			for len(masters.pods) > 0 {
+				got = append(got, <-masters.pods)
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("%s, the reports had %v pods, want %v", when, got, want)
+			}
+		}
+		put("a", false)
+		put("b", false)
+		put("a", true)
+		expect("while b was starting")
+		put("b", true)
+		expect("when both were ready", 2)
+
+		put("c", false)
+		put("d", false)
+		put("c", true)
+		expect("while d was starting")
+		time.Sleep(gather)
+		expect("after the delay", 2)
+	})
+}
