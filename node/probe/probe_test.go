@@ -130,6 +130,7 @@ func TestQuickAttempts(t *testing.T) {
 		attempts int           // at most, if it never listens, within half a period
 	}{
 		{"web, default period", web, 5 * time.Second, 20 * time.Millisecond, 25 * time.Millisecond, 9},
+		{"web, fast program", web, 5 * time.Second, 3 * time.Millisecond, 4 * time.Millisecond, 9},
 		{"web, long period", web, time.Minute, 90 * time.Millisecond, 100 * time.Millisecond, 9},
 		{"web, shortest period", web, 100 * time.Millisecond, 4 * time.Millisecond, 5 * time.Millisecond, 5},
 		{"command", command, 5 * time.Second, 20 * time.Millisecond, 250 * time.Millisecond, 5},
@@ -220,9 +221,11 @@ func TestHangingProbesDelayNoOthers(t *testing.T) {
 		for range 3 {
 			watch("hangs", time.Hour, func(bool, string) {})
 		}
+		time.Sleep(earliest)
 		synctest.Wait()
 		good := make(chan bool, 1)
 		watch("answers", time.Second, func(g bool, _ string) { good <- g })
+		time.Sleep(earliest)
 		synctest.Wait()
 		select {
 		case g := <-good:
