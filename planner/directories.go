@@ -150,7 +150,7 @@ func (c *check) checkWriters(p *object.Plan) {
 		}
 	}
 	if len(starts) == 0 {
-		return // going through all pods of the cluster takes time
+		return
 	}
 	var all []directoryWriter
 	add := func(o object.Object) {
@@ -169,7 +169,7 @@ func (c *check) checkWriters(p *object.Plan) {
 		}
 	}
 	for _, k := range object.Workloads() {
-		for o := range c.after.All(k) {
+		for o := range c.after.Unowned(k) {
 			add(o)
 		}
 	}

@@ -110,10 +110,7 @@ func (x *references) findUsersOfGone() {
 		if !k.Declared {
 			continue
 		}
-		for o := range x.after.All(k.Kind) {
-			if !o.Head().Owner.IsZero() {
-				continue // its owner has the same references
-			}
+		for o := range x.after.Unowned(k.Kind) {
 			o = x.before.WithTemplate(o)
 			for _, r := range append(referencesOf(o), x.servicesNamedBy(o)...) {
 				if how, gone := x.gone[r]; gone {

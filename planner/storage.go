@@ -253,9 +253,9 @@ func (c *check) findMounters() {
 	c.mounters = map[object.Ref][]mounter{}
 	place := 0
 	for _, k := range object.Workloads() {
-		for o := range c.after.All(k) {
+		for o := range c.after.Unowned(k) {
 			w, ok := o.(object.Workload)
-			if !ok || !o.Head().Owner.IsZero() {
+			if !ok {
 				continue
 			}
 			t := object.TemplateOf(o)
@@ -365,8 +365,8 @@ func (c *check) checkClass(r object.Ref) {
 		}
 	}
 	for _, k := range object.Workloads() {
-		for o := range c.after.All(k) {
-			if o.Head().Owner.IsZero() && slices.Contains(object.StorageRefs(o), r) {
+		for o := range c.after.Unowned(k) {
+			if slices.Contains(object.StorageRefs(o), r) {
 				used = append(used, o.Ref().Address())
 			}
 		}

@@ -34,6 +34,9 @@ func (a stackEntry) less(b stackEntry) bool {
 	return a.key.less(b.key)
 }
 
+// unownedPods is the name under which byStack also has all pods without an owner. No stack has this name.
+const unownedPods = "\x00"
+
 type namespaceUsage struct {
 	namespace string
 	Usage
@@ -122,6 +125,9 @@ func (x *planIndexes) update(v *Snapshot, r object.Ref, before, after object.Obj
 }
 
 func (x *planIndexes) updatePod(r object.Ref, old, now *object.Pod) {
+	if is := isUnowned(now); is != isUnowned(old) {
+		x.byStack.put(stackEntry{unownedPods, kindOrder[object.KindPod], keyAt(r)}, is)
+	}
 	if is := isUnsettled(now); is != isUnsettled(old) {
 		x.unsettled.put(keyAt(r), is)
 	}
@@ -150,6 +156,8 @@ func stackOf(o object.Object) string {
 	}
 	return o.Head().Stack
 }
+
+func isUnowned(p *object.Pod) bool { return p != nil && p.Owner.IsZero() }
 
 func isSettled(p *object.Pod) bool {
 	return p != nil && p.Spec.Node != "" && p.Status.Phase == object.PodRunning && p.Status.Ready && !p.Spec.Stop && !p.IsRun()

@@ -8,6 +8,16 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
+// Unowned is List for the objects that have no owner. It does not visit the pods of workloads in other stacks.
+func (v *Snapshot) Unowned(k object.Kind, where ...Where) iter.Seq[object.Object] {
+	return v.List(k, append(slices.Clip(where), func(f *filter) {
+		if k == object.KindPod && f.stack == "" {
+			f.stack = unownedPods
+		}
+		f.match = append(f.match, func(o object.Object) bool { return o.Head().Owner.IsZero() })
+	})...)
+}
+
 // Unsettled yields the pods that have not ended and are still expected to change: those that wait, start, stop
 // or are not ready, and the runs of jobs and checks. They are ordered by namespace and name.
 func (v *Snapshot) Unsettled() iter.Seq[*object.Pod] {

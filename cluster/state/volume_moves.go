@@ -47,8 +47,8 @@ func (v *Snapshot) HasSecondName(x *object.PersistentVolume) bool { return len(v
 // VolumeUsers returns the workloads without an owner whose pods mount a volume, now or when they next run.
 func (v *Snapshot) VolumeUsers(x *object.PersistentVolume) (users []object.Object) {
 	for _, k := range object.Workloads() {
-		for o := range v.List(k, InNamespace(x.Namespace)) {
-			if p, ok := o.(*object.Pod); !o.Head().Owner.IsZero() || ok && p.Over() {
+		for o := range v.Unowned(k, InNamespace(x.Namespace)) {
+			if p, ok := o.(*object.Pod); ok && p.Over() {
 				continue
 			}
 			if o = v.WithTemplate(o); object.UsesVolume(o, x) {

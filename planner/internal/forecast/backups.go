@@ -56,10 +56,7 @@ func backupsOf(after *state.Snapshot, s scope, data []object.DataChange) (out []
 func mountersOf(v *state.Snapshot) map[object.Ref][]object.Object {
 	out := map[object.Ref][]object.Object{}
 	for _, k := range object.Workloads() {
-		for o := range v.List(k) {
-			if !o.Head().Owner.IsZero() {
-				continue
-			}
+		for o := range v.Unowned(k) {
 			o = v.WithTemplate(o)
 			t := object.TemplateOf(o)
 			if t == nil {

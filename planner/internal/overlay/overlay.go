@@ -42,10 +42,20 @@ func (o State) Get(r object.Ref) object.Object {
 // All yields the objects of a kind as they will be: the existing ones in the order of the state,
 // then the new ones by reference.
 func (o State) All(k object.Kind) iter.Seq[object.Object] {
+	return o.list(k, o.Base.List(k), func(object.Object) bool { return true })
+}
+
+// Unowned is All for the objects that have no owner. It does not visit the pods of workloads.
+func (o State) Unowned(k object.Kind) iter.Seq[object.Object] {
+	return o.list(k, o.Base.Unowned(k), func(x object.Object) bool { return x.Head().Owner.IsZero() })
+}
+
+// list yields the objects of a kind that keep will accept. today has those that it accepts now.
+func (o State) list(k object.Kind, today iter.Seq[object.Object], keep func(object.Object) bool) iter.Seq[object.Object] {
 	return func(yield func(object.Object) bool) {
-		for x := range o.Base.List(k) {
+		for x := range today {
 			if now, planned := o.Changed[x.Ref()]; planned {
-				if x = now; x == nil {
+				if x = now; x == nil || !keep(x) {
 					continue
 				}
 			}
@@ -55,10 +65,10 @@ func (o State) All(k object.Kind) iter.Seq[object.Object] {
 		}
 		var fresh []object.Object
 		for r, x := range o.Changed {
-			if r.Kind != k || x == nil {
+			if r.Kind != k || x == nil || !keep(x) {
 				continue
 			}
-			if _, there := o.Base.Get(r); !there {
+			if was, there := o.Base.Get(r); !there || !keep(was) {
 				fresh = append(fresh, x)
 			}
 		}

@@ -199,10 +199,7 @@ func (w *reachWorld) fill(keys map[string]bool) {
 	sorted := slices.Sorted(maps.Keys(keys))
 	byMark := map[string][]object.Object{}
 	for _, k := range object.Workloads() {
-		for o := range w.o.All(k) {
-			if !o.Head().Owner.IsZero() {
-				continue // its owner has the same template
-			}
+		for o := range w.o.Unowned(k) {
 			if p, ok := o.(*object.Pod); ok {
 				o = w.o.Base.Expand(p)
 			}
