@@ -350,9 +350,11 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 		report.Status = r.last
 	}
 	report.Found, r.found = r.found, nil
-	select {
-	case <-r.gathered: // this report has that status
-	default:
+	for _, signal := range []chan struct{}{r.wake, r.gathered} { // this report has all that they announce
+		select {
+		case <-signal:
+		default:
+		}
 	}
 	sent := r.pods
 	r.pods = map[object.Ref]*reportEntry{}

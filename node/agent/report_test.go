@@ -11,16 +11,14 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// countedReports passes on the number of pods in each report that has any.
+// countedReports passes on the number of pods in each report.
 type countedReports struct {
 	Masters
 	pods chan int
 }
 
 func (m countedReports) Report(_ context.Context, r object.Report) (object.ReportAnswer, error) {
-	if len(r.Pods) > 0 {
-		m.pods <- len(r.Pods)
-	}
+	m.pods <- len(r.Pods)
 	return object.ReportAnswer{}, nil
 }
 
@@ -44,6 +42,7 @@ func TestReportWaitsOnlyWhileOtherPodsAreStarting(t *testing.T) {
 				t.Errorf("%s, the reports had %v pods, want %v", when, got, want)
 			}
 		}
+		expect("at the start", 0)
 		put("a", false)
 		put("b", false)
 		put("a", true)
@@ -57,5 +56,7 @@ func TestReportWaitsOnlyWhileOtherPodsAreStarting(t *testing.T) {
 		expect("while d was starting")
 		time.Sleep(gather)
 		expect("after the delay", 2)
+		time.Sleep(time.Second)
+		expect("before the next heartbeat")
 	})
 }
