@@ -22,10 +22,7 @@ func (t *transport) correctAppend(r raft.RPC) raft.RPC {
 	if !ok || f == nil || q.PrevLogEntry == 0 {
 		return r
 	}
-	compared := q.PrevLogEntry
-	if n := len(q.Entries); n > 0 {
-		compared = q.Entries[n-1].Index
-	}
+	compared, _ := lastEntry(q)
 	applied := f.AppliedIndex()
 	covered := q.PrevLogEntry <= applied && q.PrevLogEntry < f.LastIndex() &&
 		f.CurrentTerm() <= q.Term && // read last: an earlier leader may lack what was applied

@@ -82,7 +82,7 @@ func TestSlimEntriesMeanTheSame(t *testing.T) {
 func TestEventsOfLargeEntriesAreNotKeptForLong(t *testing.T) {
 	l := newEventLog(1000)
 	for i := range uint64(10) {
-		l.append(i+1, []state.Event{{Index: i + 1}}, historyBytes/4)
+		l.append(i+1, []state.Event{{Index: i + 1}}, historyBytes/4, 0)
 	}
 	if l.events != 4 || l.bytes != historyBytes {
 		t.Errorf("%d events of %d bytes are kept", l.events, l.bytes)
@@ -92,6 +92,25 @@ func TestEventsOfLargeEntriesAreNotKeptForLong(t *testing.T) {
 	}
 	if _, err := l.watch(6); err != nil {
 		t.Error(err)
+	}
+}
+
+// A small state keeps few old events, and a large one as many as it has objects. Recent ones are always kept.
+func TestOldEventsAreKeptInProportionToTheState(t *testing.T) {
+	for objects, want := range map[int]int{10: historyFloor, 2 * historyFloor: 2 * historyFloor} {
+		l := newEventLog(100_000)
+		for i := range uint64(3 * historyFloor) {
+			l.append(i+1, []state.Event{{Index: i + 1}}, 1, objects)
+		}
+		if l.events != 3*historyFloor {
+			t.Errorf("with %d objects, only %d recent events are kept", objects, l.events)
+		}
+		for _, c := range l.cells {
+			c.added = c.added.Add(-2 * historyTime)
+		}
+		if l.append(3*historyFloor+1, []state.Event{{}}, 1, objects); l.events != want {
+			t.Errorf("with %d objects, %d old events are kept, want %d", objects, l.events, want)
+		}
 	}
 }
 

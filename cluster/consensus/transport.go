@@ -31,8 +31,9 @@ type transport struct {
 	closing       chan struct{}
 	log           raft.LogStore
 	deleteLogUpTo func(index uint64) error
-	applied       *progress                 // of this master's state
 	follower      atomic.Pointer[raft.Raft] // nil until Raft runs; log and forget are set before
+
+	commits commitNotices
 
 	mu        sync.Mutex
 	closed    bool
@@ -42,6 +43,7 @@ type transport struct {
 func newTransport(inner raft.Transport, m *member, old asReleased) *transport {
 	t := &transport{
 		Transport: inner, member: m, old: old, requests: make(chan raft.RPC), contacts: make(chan raft.RPC, 1), closing: make(chan struct{}), pipelines: map[*pipeline]bool{},
+		commits: commitNotices{followers: map[raft.ServerID]*followerLog{}, wake: make(chan struct{}, 1)},
 	}
 	go t.deliver()
 	return t
@@ -188,8 +190,9 @@ func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 type pipeline struct {
 	raft.AppendPipeline
 	of      *transport
+	id      raft.ServerID
+	target  raft.ServerAddress
 	answers chan raft.AppendFuture
-	commits *announcer
 	closed  chan struct{}
 	once    sync.Once
 }
@@ -205,19 +208,10 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	if t.closed {
 		return nil, errors.Join(raft.ErrTransportShutdown, inner.Close())
 	}
-	p := &pipeline{AppendPipeline: inner, of: t, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
-	p.commits = startAnnouncer(t.awaitCommit, func(q *raft.AppendEntriesRequest) {
-		_ = t.Transport.AppendEntries(id, target, q, &raft.AppendEntriesResponse{}) // Raft's next request repeats the index
-	})
+	p := &pipeline{AppendPipeline: inner, of: t, id: id, target: target, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
 	t.pipelines[p] = true
 	go p.forward()
 	return p, nil
-}
-
-// AppendEntries implements raft.AppendPipeline.
-func (p *pipeline) AppendEntries(request *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	p.commits.sent(request)
-	return p.AppendPipeline.AppendEntries(request, answer)
 }
 
 // Consumer implements raft.AppendPipeline.
@@ -231,7 +225,7 @@ func (p *pipeline) forward() {
 		case f := <-p.AppendPipeline.Consumer():
 			refused := f.Error() != nil || !f.Response().Success
 			if !refused {
-				p.commits.stored(f.Request())
+				p.of.commits.accepted(p.id, p.target, f.Request())
 			}
 			select {
 			case p.answers <- f:
@@ -251,7 +245,6 @@ func (p *pipeline) forward() {
 // Close implements raft.AppendPipeline. It may be called more than once.
 func (p *pipeline) Close() error {
 	p.once.Do(func() { close(p.closed) })
-	p.commits.stop()
 	p.of.mu.Lock()
 	delete(p.of.pipelines, p)
 	p.of.mu.Unlock()
