@@ -102,7 +102,7 @@ func (s *Server) catchUp(ctx context.Context) error {
 	}
 	r.Header.Set(forwardedHeader, s.Name) // so that it is not forwarded again: only the leader answers
 	r.Header.Set(identityHeader, string(object.RoleMaster)+"/"+s.Name)
-	resp, err := s.transport(object.RoleMaster, l.Name).RoundTrip(r)
+	resp, err := s.relayTo(l).RoundTrip(r)
 	if err != nil {
 		return s.leaderError(r, l, err)
 	}

@@ -43,6 +43,10 @@ func (t *transports) reset() {
 	for _, old := range t.byID {
 		old.CloseIdleConnections() // the others end when they become idle
 	}
+	for _, old := range t.relays {
+		old.Close()
+	}
+	t.relays = nil
 	t.byID = nil
 }
 
