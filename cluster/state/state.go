@@ -295,8 +295,8 @@ func (v *Snapshot) Declared(where ...Where) iter.Seq[object.Object] {
 			if !info.Declared {
 				continue
 			}
-			for o := range v.List(info.Kind, where...) {
-				if o.Head().Owner.IsZero() && !yield(o) {
+			for o := range v.Unowned(info.Kind, where...) {
+				if !yield(o) {
 					return
 				}
 			}
