@@ -3,6 +3,7 @@ package scheduler
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
@@ -38,7 +39,7 @@ type kernel struct {
 	nodes     []node // ordered by name
 	occupants occupants
 
-	classes   map[classKey]*class
+	classes   map[classVariant]*class
 	classesBy map[pair][]*class
 	count     int // of classes
 	sets      map[object.Ref]*tally
@@ -88,25 +89,41 @@ type classKey struct {
 	memory object.Bytes
 }
 
+// classVariant has all that tells classes apart, with a hash in place of the labels. Each member of a stateful
+// set has a class of its own, because one of its labels is its index.
+type classVariant struct {
+	classKey
+	namespace, within, writersKey string
+	need                          object.Need
+	labels                        uint32
+}
+
+// hashLabels returns a hash that does not depend on the order of the labels.
+func hashLabels(labels map[string]string) (sum uint32) {
+	for key, value := range labels {
+		sum += crc32.ChecksumIEEE([]byte(key + "=" + value))
+	}
+	return sum
+}
+
 type class struct {
-	key        classKey
-	next       *class // same key, other labels or limits
-	namespace  string
-	within     string      // the key of its pods' limits: the nodes on which they may run
-	need       object.Need // what its pods need besides their template
-	template   string
-	labels     map[string]string
-	writes     []string // directories of its node that it does not share
-	writersKey string   // key of the writers that it must not share a node with
-	fallback   *class   // the class as which its pods are placed when they fit nowhere; may be nil
-	shape      *shape
-	chooser    object.Ref  // the workload that chooses its pods' nodes; zero: this scheduler does
-	set        *tally      // pods of the same owner
-	avoids     []avoidance // terms that it avoids
-	avoidedBy  []*term     // terms that match it
-	live       int         // bound pods
-	informed   bool        // see readFor
-	queue      []*object.Pod
+	key       classKey
+	next      *class // of the same variant, with other labels
+	namespace string
+	within    string      // the key of its pods' limits: the nodes on which they may run
+	need      object.Need // what its pods need besides their template
+	template  string
+	labels    map[string]string
+	writes    []string // directories of its node that it does not share
+	fallback  *class   // the class as which its pods are placed when they fit nowhere; may be nil
+	shape     *shape
+	chooser   object.Ref  // the workload that chooses its pods' nodes; zero: this scheduler does
+	set       *tally      // pods of the same owner
+	avoids    []avoidance // terms that it avoids
+	avoidedBy []*term     // terms that match it
+	live      int         // bound pods
+	informed  bool        // see readFor
+	queue     []*object.Pod
 }
 
 type shape struct {
@@ -134,7 +151,7 @@ type domainWeight struct {
 func newKernel(w weightsByNamespace, nodes []*object.Node) *kernel {
 	k := &kernel{
 		weights: w, nodes: make([]node, len(nodes)),
-		classes: map[classKey]*class{}, classesBy: map[pair][]*class{}, sets: map[object.Ref]*tally{},
+		classes: map[classVariant]*class{}, classesBy: map[pair][]*class{}, sets: map[object.Ref]*tally{},
 		shapes: map[string]*shape{}, demands: map[string]*demand{}, domains: map[string]*domain{}, parts: map[string]*partition{},
 		terms: map[termKey]*term{}, termsBy: map[pair][]*term{}, round: 1,
 	}
@@ -206,13 +223,15 @@ func (k *kernel) findClass(p *object.Pod, t *object.PodTemplate, from *conflicti
 		storage = nil // its fit was computed for that node alone
 	}
 	need := object.Needs(&p.Spec)
-	within, apart, head := limit.Key()+storage.key(), from.key(), k.classes[key]
+	within := limit.Key() + storage.key()
+	variant := classVariant{key, p.Namespace, within, from.key(), need, hashLabels(p.Labels)}
+	head := k.classes[variant]
 	for c := head; c != nil; c = c.next {
-		if c.namespace == p.Namespace && c.within == within && c.writersKey == apart && c.need == need && maps.Equal(c.labels, p.Labels) {
+		if maps.Equal(c.labels, p.Labels) {
 			return c
 		}
 	}
-	c := &class{key: key, next: head, namespace: p.Namespace, within: within, writersKey: apart, need: need, template: p.Spec.Template, labels: p.Labels, writes: t.WritesDirectories(), set: k.set(set)}
+	c := &class{key: key, next: head, namespace: p.Namespace, within: within, need: need, template: p.Spec.Template, labels: p.Labels, writes: t.WritesDirectories(), set: k.set(set)}
 	if t.Scheduler != "" {
 		c.chooser = t.SchedulerRef()
 	}
@@ -234,7 +253,7 @@ func (k *kernel) findClass(p *object.Pod, t *object.PodTemplate, from *conflicti
 		}
 		k.classesBy[by] = append(k.classesBy[by], c)
 	}
-	k.classes[key] = c
+	k.classes[variant] = c
 	k.count++
 	return c
 }

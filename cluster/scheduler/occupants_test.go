@@ -74,3 +74,14 @@ func TestRoundsReadOnlyWhatMatters(t *testing.T) {
 		t.Error("it has read the pods of another set")
 	}
 }
+
+// Finding the class of a member does not go through those of all other members.
+func TestMembersHaveClassesOfTheirOwn(t *testing.T) {
+	k, spec := newKernel(readWeights(newWorld(t).v()), nil), &object.PodTemplate{}
+	for i := range 100 {
+		member := testPod("db", fmt.Sprint("db-", i), map[string]string{"app": "db", object.LabelIndex: fmt.Sprint(i)}, 10, 0)
+		if c := k.class(member, spec); c.next != nil || k.class(member, spec) != c {
+			t.Fatalf("the class of member %d is chained to another one, or is not found again", i)
+		}
+	}
+}
