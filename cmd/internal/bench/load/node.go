@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"strconv"
 	"sync"
 	"time"
@@ -19,8 +20,9 @@ import (
 // it can count what it reports.
 type node struct {
 	*client.Client
-	config fake.Config
-	live   *fake.Node // nil for a register-only node
+	network network
+	config  fake.Config
+	live    *fake.Node // nil for a register-only node
 
 	mu    sync.Mutex
 	ready map[incarnation]bool
@@ -54,6 +56,7 @@ func join(ctx context.Context, guest *client.Client, all Nodes, number int) (*no
 	if n.Client, err = client.New(client.Config{Addrs: all.Masters, TLS: identity.ClientTLS(pki.RoleMaster, "")}); err != nil {
 		return nil, err
 	}
+	n.network = network{n.Client, &http.Client{Transport: &http.Transport{TLSClientConfig: identity.ClientTLS(pki.RoleMaster, "")}}, all.Masters}
 	n.config = fake.Config{
 		Name: name, Masters: n, Labels: map[string]string{"zone": fmt.Sprint("z", number%3)},
 		Status: object.NodeStatus{
@@ -77,7 +80,7 @@ func (n *node) start(ctx context.Context, mode Mode) {
 		return
 	}
 	if mode == WithNetwork {
-		n.config.Network = n.Client
+		n.config.Network = n.network
 	}
 	n.live = fake.New(n.config)
 	go func() { _ = n.live.Run(ctx) }() // it returns only the error of ctx
