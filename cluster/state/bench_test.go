@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"runtime"
 	"testing"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -69,4 +70,28 @@ func BenchmarkDecode100k(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+// The memory of a state with sets of a hundred pods, and the time to fill it.
+func BenchmarkSetsOf100(b *testing.B) {
+	const pods = 100_000
+	var s *Store
+	for b.Loop() {
+		s = New()
+		for i := range pods / 100 {
+			set := object.Ref{Kind: object.KindReplicaSet, Namespace: "default", Name: fmt.Sprintf("web%d", i)}
+			var c object.Changeset
+			for j := range 100 {
+				c.Create(&object.Pod{Meta: object.Meta{Kind: object.KindPod, Namespace: set.Namespace, Name: object.MemberName(set.Name, j), Owner: set},
+					Spec: object.PodSpec{Template: "t", Ordinal: j, Node: fmt.Sprintf("node-%04d", (100*i+j)*7919%5000)}})
+			}
+			if _, err := s.Apply(uint64(i+1), c); err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	b.ReportMetric(float64(m.HeapAlloc)/float64(s.Snapshot().Count(object.KindPod)), "B/pod")
 }

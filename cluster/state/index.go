@@ -17,7 +17,8 @@ type indexes struct {
 	pending *btree.BTreeG[link] // pods that wait for a node
 	ending  *btree.BTreeG[link] // node -> bound pods that were requested to stop and have not ended
 	usage   *btree.BTreeG[nodeUsage]
-	byMark  *btree.BTreeG[link] // labels, templates, selectors and what is read -> pods, services and readers; see marks.go
+	byMark  *btree.BTreeG[link]       // labels, templates, selectors and what is read -> pods, services and readers; see marks.go
+	pods    *btree.BTreeG[ownerEntry] // owner -> its pods with their counts; see PodSet
 }
 
 type link struct{ from, to object.Ref }
@@ -54,13 +55,13 @@ func newLinks() *btree.BTreeG[link] {
 
 func newIndexes() indexes {
 	return indexes{
-		byOwner: newLinks(), byNode: newLinks(), pending: newLinks(), ending: newLinks(), byMark: newLinks(),
+		byOwner: newLinks(), byNode: newLinks(), pending: newLinks(), ending: newLinks(), byMark: newLinks(), pods: newOwners(),
 		usage: btree.NewBTreeGOptions(func(a, b nodeUsage) bool { return a.node < b.node }, btree.Options{NoLocks: true}),
 	}
 }
 
 func (x indexes) copy() indexes {
-	return indexes{byOwner: x.byOwner.Copy(), byNode: x.byNode.Copy(), pending: x.pending.Copy(), ending: x.ending.Copy(), usage: x.usage.Copy(), byMark: x.byMark.Copy()}
+	return indexes{byOwner: x.byOwner.Copy(), byNode: x.byNode.Copy(), pending: x.pending.Copy(), ending: x.ending.Copy(), usage: x.usage.Copy(), byMark: x.byMark.Copy(), pods: x.pods.Copy()}
 }
 
 // put writes one object into its table and every index. before is what the table holds now; either
@@ -77,19 +78,34 @@ func (s *Store) put(r object.Ref, before, after object.Object) {
 	s.updateIndexes(r, before, after)
 }
 
-// updateIndexes updates the indexes where before and after differ. Most writes are status reports,
-// which change no index.
+// updateIndexes updates the indexes where before and after differ.
 func (s *Store) updateIndexes(r object.Ref, before, after object.Object) {
 	idx := &s.live.idx
 	moveLink(idx.byOwner, &s.dirty.byOwner, r, ownerOf(before), ownerOf(after))
 	s.updateMarks(r, before, after)
 	s.live.plan.update(s.live, r, before, after)
 	moveLink(idx.byMark, &s.dirty.byMark, r, refusalMarkOf(before), refusalMarkOf(after))
-	if r.Kind != object.KindPod {
-		return
+	switch r.Kind {
+	case object.KindPod:
+		old, _ := before.(*object.Pod)
+		now, _ := after.(*object.Pod)
+		s.updatePodIndexes(r, old, now)
+	case object.KindNode:
+		old, _ := before.(*object.Node)
+		now, _ := after.(*object.Node)
+		s.indexNode(r.Name, old, now)
+		moveLink(idx.byMark, &s.dirty.byMark, r, resyncMarkOf(old), resyncMarkOf(now))
+	case object.KindDaemonSet:
+		s.indexDaemonSet(r, before, after)
+	case object.KindVolume:
+		moveLink(idx.byMark, &s.dirty.byMark, r, growthMarkOf(before), growthMarkOf(after))
 	}
-	old, _ := before.(*object.Pod)
-	now, _ := after.(*object.Pod)
+}
+
+func (s *Store) updatePodIndexes(r object.Ref, old, now *object.Pod) {
+	idx := &s.live.idx
+	s.indexPod(old, now)
+	s.replaceMarks(r, marksOfOverrides(old), marksOfOverrides(now))
 	moveLink(idx.byNode, &s.dirty.byNode, r, boundTo(old), boundTo(now))
 	moveLink(idx.ending, &s.dirty.ending, r, endsOn(old), endsOn(now))
 	if was, is := isPending(old), isPending(now); was != is {

@@ -101,6 +101,7 @@ type dirty struct {
 	ending  bool
 	usage   bool
 	byMark  bool
+	pods    []ownerEntry
 }
 
 // New returns an empty store at index 0.
@@ -123,6 +124,7 @@ func (s *Store) Snapshot() *Snapshot { return s.published.Load() }
 // publish makes the result of Apply visible. Copying a tree is O(1): both sides copy nodes on write
 // from then on.
 func (s *Store) publish() {
+	s.closePods()
 	s.live.copying.Lock()
 	defer s.live.copying.Unlock()
 	last := s.published.Load()
@@ -156,6 +158,9 @@ func (s *Store) publish() {
 	}
 	if s.dirty.byMark {
 		v.idx.byMark = s.live.idx.byMark.Copy()
+	}
+	if len(s.dirty.pods) > 0 {
+		v.idx.pods = s.live.idx.pods.Copy()
 	}
 	s.dirty = dirty{tables: s.dirty.tables}
 	s.published.Store(v)
