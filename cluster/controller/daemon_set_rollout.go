@@ -21,7 +21,7 @@ func (d *daemonSetReconciler) startRollout() {
 		}
 		st.Set, st.Since, st.Step = d.version, d.Now, 0
 		st.Retries, st.Retried = d.set.Spec.Retries, time.Time{}
-		st.Lowest, st.LowestAt = len(d.nodes), d.Now
+		st.Lowest, st.LowestAt = d.nodeCount, d.Now
 	}
 	if st.Retries != d.set.Spec.Retries {
 		st.Retries, st.Retried = d.set.Spec.Retries, d.Now
@@ -41,15 +41,14 @@ func (d *daemonSetReconciler) advance() {
 	}
 	complete, done := true, 0
 	var lacking []*nodePods
-	for i := range d.nodes {
-		x := &d.nodes[i]
+	for _, x := range d.nodes {
 		if x.needsPod() {
 			lacking = append(lacking, x)
 		}
 		switch {
 		case !x.needsRollout():
 		case len(x.old) == 0 && len(x.current) > 0 && x.available:
-			done++
+			done += x.run.Len
 		default:
 			complete = false
 		}
@@ -96,8 +95,7 @@ func (d *daemonSetReconciler) replaceOldPods() (beside, instead []*nodePods) {
 	if surge == 0 && missing == 0 {
 		missing = 1 // otherwise it could take no step
 	}
-	for i := range d.nodes {
-		x := &d.nodes[i]
+	for _, x := range d.nodes {
 		if x.needsRollout() && !x.available {
 			missing--
 		}
@@ -115,8 +113,7 @@ func (d *daemonSetReconciler) replaceOldPods() (beside, instead []*nodePods) {
 		}
 	}
 	const renewed = "replaced by a new version"
-	for i := range d.nodes {
-		x := &d.nodes[i]
+	replace := func(x *nodePods) {
 		switch {
 		case !x.nodeReady: // it is replaced when the node is back
 		case len(x.current) > 1:
@@ -141,6 +138,18 @@ func (d *daemonSetReconciler) replaceOldPods() (beside, instead []*nodePods) {
 			give(x.old, renewed)
 		}
 	}
+	for _, x := range d.nodes {
+		switch {
+		case !x.run.Steady:
+			replace(x)
+		case len(x.old) > 0 && (surge > 0 || missing > 0):
+			for one := range x.each() {
+				if replace(one); surge <= 0 && missing <= 0 {
+					break
+				}
+			}
+		}
+	}
 	return beside, instead
 }
 
@@ -162,12 +171,11 @@ func (d *daemonSetReconciler) isOlderThanRetry(p *object.Pod) bool {
 func (d *daemonSetReconciler) versionFailure() *reconcile.Failure {
 	full, nodes := 0, 0
 	var f, first *reconcile.Failure
-	for i := range d.nodes {
-		x := &d.nodes[i]
+	for _, x := range d.nodes {
 		if !x.nodeReady {
 			continue
 		}
-		nodes++
+		nodes += x.run.Len
 		if why := d.noRoomFailure(x); why != nil {
 			full++
 			first = cmp.Or(first, why)
@@ -224,16 +232,17 @@ func (d *daemonSetReconciler) checkDeadline() {
 	f := reconcile.Failure{Reason: health.ReasonDeadline}
 	var without []string
 	nodes := 0
-	for i := range d.nodes {
-		x := &d.nodes[i]
+	for _, x := range d.nodes {
 		if !x.needsRollout() {
 			continue
 		}
-		nodes++
+		nodes += x.run.Len
 		if x.available && len(x.current) > 0 && len(x.old) == 0 {
 			continue
 		}
-		without = append(without, x.node)
+		for one := range x.each() {
+			without = append(without, one.node)
+		}
 		if len(x.current) > 0 && f.Message == "" {
 			f = health.DescribePod(x.current[0])
 			f.Reason = health.ReasonDeadline

@@ -73,12 +73,7 @@ func stoppableReadyPods(w *reconcile.Work, rs *object.ReplicaSet) (n int, limite
 		if !ok {
 			continue
 		}
-		ready := 0
-		for p := range w.State.PodsOf(x.Ref()) {
-			if health.Live(p) && p.Status.Ready {
-				ready++
-			}
-		}
+		ready := w.State.PodSet(x.Ref()).Count(state.PodReady)
 		total += ready
 		if x.Name < rs.Name {
 			before += max(0, ready-x.Spec.Replicas)

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -93,7 +94,17 @@ func TestLeastWanted(t *testing.T) {
 		pod("alone", "n3", true, 5, 3), pod("unready", "n1", false, 1, 4), pod("unbound", "", false, 1, 5), pod("young", "n1", true, 9, 6),
 	}
 	want := []string{"unbound", "unready", "young", "crowd", "alone", "crowded", "old"}
-	for i, p := range removalOrder(pods) {
+	set := ref(object.KindReplicaSet, "web")
+	var objects []object.Object
+	for _, p := range pods {
+		p.Owner = set
+		objects = append(objects, p)
+	}
+	got := slices.Collect(state.Load(9, objects).Snapshot().PodSet(set).LeastWanted())
+	if len(got) != len(want) {
+		t.Fatalf("%d pods, want %d", len(got), len(want))
+	}
+	for i, p := range got {
 		if p.Name != want[i] {
 			t.Errorf("place %d: %s, want %s", i, p.Name, want[i])
 		}

@@ -30,8 +30,11 @@ func recoveredFailure() reconcile.Failure {
 
 // mayHaveStalePods reports whether a set has adopted pods after a recovery, and also counts pods that their nodes
 // have yet to confirm. The first may have replaced the second, so the set must not stop any as surplus.
-func mayHaveStalePods(v *state.Snapshot, pods []*object.Pod) bool {
-	recovery := v.Recovery()
+func mayHaveStalePods(v *state.Snapshot, n *podCensus) bool {
+	if !v.HasUndecidedNodes() {
+		return false
+	}
+	recovery, pods := v.Recovery(), n.stayingPods()
 	return slices.ContainsFunc(pods, func(p *object.Pod) bool { return recovery.Lost(&p.Meta) }) &&
 		slices.ContainsFunc(pods, func(p *object.Pod) bool { return v.Resync(p.Spec.Node).Undecided() })
 }

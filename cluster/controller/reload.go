@@ -46,10 +46,26 @@ func readOverrides(given, pinned, wanted map[string]string) map[string]string {
 	return out
 }
 
+// outdatedReaders returns the live pods of a workload to which reloadPods has to give other contents, in
+// the order of their state.PodSet.
+func outdatedReaders(w *reconcile.Work, set object.Workload) []*object.Pod {
+	now := podtemplate.Reloaded(w.State, set.Head().Namespace, set.Template())
+	if len(now.Pinned) == 0 {
+		return nil
+	}
+	return slices.Collect(w.State.PodSet(set.Ref()).Like(state.PodLive, func(p *object.Pod) bool {
+		own := w.State.Template(p)
+		return own != nil && !maps.Equal(readOverrides(p.Spec.Reads, own.Reads, now.Pinned), p.Spec.Reads)
+	}))
+}
+
 // reloadPods gives running pods the current versions of what they read with reload = "signal", as
 // many as one changeset may write. Their events start the next batch, also for pods that this
 // changeset writes for another reason.
 func reloadPods(w *reconcile.Work, owner object.Ref, t *object.PodTemplate, pods []*object.Pod) {
+	if len(pods) == 0 {
+		return
+	}
 	now := podtemplate.Reloaded(w.State, owner.Namespace, t)
 	if len(now.Pinned) == 0 {
 		return

@@ -12,15 +12,19 @@ import (
 // others in their place.
 func stopMisplacedPods(w *reconcile.Work, rs *object.ReplicaSet, n *podCensus) {
 	into := rs.Spec.Into
-	n.staying = slices.DeleteFunc(n.staying, func(p *object.Pod) bool {
-		limit := p.Spec.Within
-		if p.Spec.Node != "" || into == nil && limit == nil || into != nil && (limit.Equal(into.Here()) || limit.Equal(into.Wide())) {
-			return false
+	suspects := state.PodUnbound
+	if into == nil {
+		suspects = state.PodConfined
+	}
+	for _, p := range n.pods.ByName(suspects) {
+		if limit := p.Spec.Within; into != nil && (limit.Equal(into.Here()) || limit.Equal(into.Wide())) {
+			continue
 		}
 		w.SetReason("%s creates pods in another zone now", rs.Name)
 		w.StopPod(p, "created in another zone instead")
-		return true
-	})
+		n.staying--
+		n.drop(p)
+	}
 }
 
 // missingInZone returns how many pods the set lacks in the zone that is being updated.
@@ -31,7 +35,7 @@ func missingInZone(w *reconcile.Work, rs *object.ReplicaSet, n *podCensus) int {
 	}
 	here := into.Here()
 	there := 0
-	for _, p := range slices.Concat(n.staying, n.backingOff) {
+	for _, p := range slices.Concat(n.stayingPods(), n.backingOff) {
 		if p.Spec.Node == "" && p.Spec.Within.Equal(here) || runsWithin(w, p, here) {
 			there++
 		}
@@ -60,10 +64,18 @@ func runsWithin(w *reconcile.Work, p *object.Pod, limit *object.Within) bool {
 // podsToRemove returns the surplus pods that a set removes first. During an update by zones these
 // are only pods in the current zone, or without a node.
 func podsToRemove(w *reconcile.Work, rs *object.ReplicaSet, n *podCensus, extra int) []*object.Pod {
-	pods := removalOrder(n.staying)
+	var zone *object.Within
 	if o := rs.Spec.OutOf; o != nil {
-		zone := &object.Within{By: o.By, In: []string{o.In}}
-		pods = slices.DeleteFunc(pods, func(p *object.Pod) bool { return p.Spec.Node != "" && !runsWithin(w, p, zone) })
+		zone = &object.Within{By: o.By, In: []string{o.In}}
 	}
-	return pods[:min(extra, len(pods))]
+	var pods []*object.Pod
+	for p := range n.pods.LeastWanted() {
+		if n.dropped[p] || zone != nil && p.Spec.Node != "" && !runsWithin(w, p, zone) {
+			continue
+		}
+		if pods = append(pods, p); len(pods) == extra {
+			break
+		}
+	}
+	return pods
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/rollout"
+	"github.com/berthdev/berth/cluster/state"
 )
 
 // noteRetry records that a person has requested another try of the version. Its caller startRollout
@@ -44,8 +45,8 @@ func (r *deploymentReconciler) countStaleFailures() int {
 		return 0
 	}
 	n := 0
-	for p := range r.State.PodsOf(r.wanted.set.Ref()) {
-		if _, failing, _ := health.PodFailure(r.Work, p); failing && health.Live(p) && r.isOlderThanRetry(p) && !leaving(r.State, p) {
+	for p := range r.wanted.pods.With(state.PodFailing) {
+		if _, failing, _ := health.PodFailure(r.Work, p); failing && health.Live(p) && r.isOlderThanRetry(p) && !r.State.Leaving(p) {
 			n++
 		}
 	}

@@ -28,8 +28,19 @@ func (m *statefulSetReconciler) versionedTemplate() object.PodTemplate {
 
 // noteFirstClass records the class that the members' template has for a volume that has moved to another.
 func (m *statefulSetReconciler) noteFirstClass(v *object.Volume) {
-	for _, p := range m.orderedPods() {
-		t, x := m.State.Template(p), m.memberVolume(p.Spec.Ordinal, v.Name)
+	var numbers []int
+	for x := range m.State.ReclassedVolumesOf(m.set.Ref()) {
+		if x.Spec.As == v.Name {
+			numbers = append(numbers, x.Spec.Member)
+		}
+	}
+	slices.Sort(numbers)
+	for _, i := range numbers {
+		p := m.pods.Member(i)
+		if p == nil {
+			continue
+		}
+		t, x := m.State.Template(p), m.memberVolume(i, v.Name)
 		if t == nil || x == nil || x.Spec.LeftClass == "" {
 			continue
 		}

@@ -54,9 +54,10 @@ func (m *statefulSetReconciler) startRollout() {
 type memberSurvey struct {
 	busy    bool               // a member is starting or stopping: no ready one may stop
 	next    *object.Pod        // the highest member that is ready and of another version
-	old     []int              // numbers of all members of another version
+	old     []state.PodRun     // all members of another version
 	missing map[string][]int   // numbers without a pod, by the version that they should have
 	bad     *reconcile.Failure // failure of a member of the wanted version
+	gap     bool               // a lower member is missing or does not work
 	reached int                // members of the wanted version, counted from the highest
 }
 
@@ -104,8 +105,11 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 
 // hasOldSurplus reports whether a member that is being scaled away still runs another version.
 func (m *statefulSetReconciler) hasOldSurplus() bool {
-	for i, p := range m.pods {
-		if i >= m.set.Spec.Replicas && !hasVersion(p, m.version) && !p.Terminal() {
+	for p := range m.members(m.pods.Backward()) {
+		if p.Spec.Ordinal < m.set.Spec.Replicas {
+			break
+		}
+		if !hasVersion(p, m.version) && !p.Terminal() {
 			return true
 		}
 	}
@@ -118,60 +122,118 @@ func (m *statefulSetReconciler) surveyMembers() memberSurvey {
 	st := &m.status.Rollout
 	r := memberSurvey{missing: map[string][]int{}}
 	st.Ready, st.Available, st.Updated, m.status.Away = 0, 0, 0, nil
-	before := true // all lower members are ready
-	for i := range m.set.Spec.Replicas {
-		p := m.pods[i]
-		if p == nil {
-			r.busy = true
-			if before || i < m.status.Born || m.set.Spec.Start == "together" {
-				r.missing[m.memberVersion(i)] = append(r.missing[m.memberVersion(i)], i)
-			}
-			before = false
-			continue
-		}
-		current := hasVersion(p, m.version) && p.Name == podName(m.set.Name, i)
-		if current {
-			st.Updated++
-		}
-		if !(health.Live(p) && p.Status.Ready) && m.waitsForNode(p) { // it can only wait, and the others do not wait for it
-			m.status.Away = append(m.status.Away, p.Name)
-			continue
-		}
-		if r.reached++; !current {
-			r.old, r.reached = append(r.old, i), 0
-		}
-		if health.Live(p) && p.Status.Ready && m.isNodeLost(p.Spec.Node) {
-			r.busy = true // the pod will be marked as lost soon, which wakes the set
-			continue
-		}
-		if health.Live(p) && p.Status.Ready {
-			st.Ready++
-			r.busy = r.busy || m.isAboutToBeEvicted(p) // its stop wakes the set
-			if volume.IsPausing(m.State, p) {
-				r.busy = true
-				m.WakeIn(availabilityRetry)
-			}
-			ok, from := health.Available(m.Work, p, m.minReady)
-			if m.WakeAt(from); ok {
-				st.Available++
-			} else if current {
-				r.busy = true
-			}
-			if m.status.Born == i {
-				m.status.Born++
-			}
-			if moves := leaving(m.State, p); moves && current {
-				r.old = append(r.old, i)
-				r.next = p
-			} else if !current {
-				r.next = p
-			}
-			continue
-		}
-		before, r.busy = false, true
-		m.repairMember(i, p, current, &r)
+	want, next := m.set.Spec.Replicas, 0
+	pausing := m.pausingMembers()
+	whole := func(run state.PodRun) bool {
+		first, last := run.First.Spec.Ordinal, run.Last.Spec.Ordinal
+		return first >= want || first >= 0 && last < want && health.AllAvailable(m.Work, run, m.minReady) &&
+			!slices.ContainsFunc(pausing, func(i int) bool { return first <= i && i <= last })
 	}
+	for run := range m.pods.Runs(whole) {
+		first := run.First.Spec.Ordinal
+		if first >= want {
+			break
+		}
+		if first < 0 {
+			continue
+		}
+		m.surveyMissing(next, first, &r)
+		if next = first + run.Len; run.Steady {
+			m.surveySteady(run, &r)
+		} else {
+			m.surveyMember(run, &r)
+		}
+	}
+	m.surveyMissing(next, want, &r)
 	return r
+}
+
+// pausingMembers returns the numbers of the members that a move of a volume may pause.
+func (m *statefulSetReconciler) pausingMembers() (numbers []int) {
+	for x := range m.State.MovingVolumes() {
+		if x.Namespace != m.set.Namespace {
+			continue
+		}
+		for p := range m.State.PodsMounting(x.Ref()) {
+			if p.Owner == m.set.Ref() {
+				numbers = append(numbers, p.Spec.Ordinal)
+			}
+		}
+	}
+	return numbers
+}
+
+// surveyMissing records that the numbers from first to end, exclusive, have no pods.
+func (m *statefulSetReconciler) surveyMissing(first, end int, r *memberSurvey) {
+	for i := first; i < end; i++ {
+		r.busy = true
+		if r.gap && i >= m.status.Born && m.set.Spec.Start != "together" {
+			return // this member and the following ones wait for a lower one
+		}
+		version := m.memberVersion(i)
+		r.missing[version], r.gap = append(r.missing[version], i), true
+	}
+}
+
+// surveySteady counts a run of available members, with the same result as surveyMember for each of them.
+func (m *statefulSetReconciler) surveySteady(run state.PodRun, r *memberSurvey) {
+	st := &m.status.Rollout
+	st.Ready, st.Available = st.Ready+run.Len, st.Available+run.Len
+	if hasVersion(run.First, m.version) {
+		st.Updated, r.reached = st.Updated+run.Len, r.reached+run.Len
+	} else {
+		r.old, r.reached, r.next = append(r.old, run), 0, run.Last
+	}
+	if born := m.status.Born; run.First.Spec.Ordinal <= born && born <= run.Last.Spec.Ordinal {
+		m.status.Born = run.Last.Spec.Ordinal + 1
+	}
+}
+
+// surveyMember counts the member of a run that is not steady, and repairs it if it does not work.
+func (m *statefulSetReconciler) surveyMember(run state.PodRun, r *memberSurvey) {
+	st, p := &m.status.Rollout, run.Last
+	i := p.Spec.Ordinal
+	current := hasVersion(p, m.version) && p.Name == podName(m.set.Name, i)
+	if current {
+		st.Updated++
+	}
+	ready := health.Live(p) && p.Status.Ready
+	if !ready && m.waitsForNode(p) { // it can only wait, and the others do not wait for it
+		m.status.Away = append(m.status.Away, p.Name)
+		return
+	}
+	if r.reached++; !current {
+		r.old, r.reached = append(r.old, run), 0
+	}
+	if !ready {
+		r.gap, r.busy = true, true
+		m.repairMember(i, p, current, r)
+		return
+	}
+	if m.isNodeLost(p.Spec.Node) {
+		r.busy = true // the pod will be marked as lost soon, which wakes the set
+		return
+	}
+	st.Ready++
+	r.busy = r.busy || m.isAboutToBeEvicted(p) // its stop wakes the set
+	if volume.IsPausing(m.State, p) {
+		r.busy = true
+		m.WakeIn(availabilityRetry)
+	}
+	ok, from := health.Available(m.Work, p, m.minReady)
+	if m.WakeAt(from); ok {
+		st.Available++
+	} else if current {
+		r.busy = true
+	}
+	if m.status.Born == i {
+		m.status.Born++
+	}
+	if !current {
+		r.next = p
+	} else if m.State.Leaving(p) {
+		r.old, r.next = append(r.old, run), p
+	}
 }
 
 // isNodeLost reports whether a node is lost.
@@ -270,8 +332,8 @@ func (m *statefulSetReconciler) completeRollout() {
 	}
 	st.Reason, st.Message, st.LastLog, st.HeldSince, st.HeldBy = "", m.waitMessage(), nil, time.Time{}, ""
 	m.status.From, m.status.Early = 0, nil
-	for _, p := range m.orderedPods() {
-		if p.Status.Ready && hasVersion(p, m.version) {
+	for p := range m.membersOf(m.version, state.AnyPod) {
+		if p.Status.Ready {
 			m.status.Kept = p.Spec.Template
 			break
 		}
@@ -285,7 +347,7 @@ func (m *statefulSetReconciler) waitMessage() string {
 	}
 	var out []string
 	by, data := map[string][]string{}, map[string]bool{} // by node
-	for _, p := range m.orderedPods() {
+	for p := range m.membersWith(state.PodUnready) {
 		if slices.Contains(m.status.Away, p.Name) {
 			node := m.awaitedNode(p)
 			by[node] = append(by[node], p.Name)
@@ -323,8 +385,10 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 	switch {
 	case m.set.Spec.Update.Strategy == "recreate" && len(r.old) > 0:
 		m.SetReason("%s rolls", m.set.Name)
-		for _, i := range r.old {
-			m.StopPod(m.pods[i], "replaced by another version")
+		for _, run := range r.old {
+			for p := range m.members(run.Pods()) {
+				m.StopPod(p, "replaced by another version")
+			}
 		}
 		m.checkDeadline()
 	case r.busy || extra || r.next == nil:
@@ -438,8 +502,8 @@ func (m *statefulSetReconciler) checkDeadline() {
 	limit, since := u.ProgressDeadline.D()+u.MinReadyTime.D(), st.Progress
 	if m.atStep() { // while it pauses only the members that it has reached count, from when they were ready last
 		since = time.Time{}
-		for i, p := range m.pods {
-			if i >= m.status.From && !p.Status.Ready && p.Status.Since.After(since) && !m.waitsForNode(p) {
+		for p := range m.membersWith(state.PodUnready) {
+			if p.Spec.Ordinal >= m.status.From && !p.Status.Ready && p.Status.Since.After(since) && !m.waitsForNode(p) {
 				since = p.Status.Since
 			}
 		}
@@ -452,7 +516,7 @@ func (m *statefulSetReconciler) checkDeadline() {
 		return
 	}
 	f := reconcile.Failure{Reason: health.ReasonDeadline}
-	for _, p := range m.orderedPods() {
+	for p := range m.membersWith(state.PodUnready) {
 		if (!p.Status.Ready || p.Spec.Stop) && !m.waitsForNode(p) {
 			f = health.DescribePod(p)
 			if p.Spec.Stop {
@@ -463,7 +527,7 @@ func (m *statefulSetReconciler) checkDeadline() {
 		}
 	}
 	text := fmt.Sprintf("no progress for %s: %d of %s ready", object.Duration(limit), st.Ready, reconcile.Plural(m.set.Spec.Replicas, "member"))
-	if m.set.Spec.Start == "in_order" && m.status.Born+1 < m.set.Spec.Replicas && len(m.pods) < m.set.Spec.Replicas {
+	if m.set.Spec.Start == "in_order" && m.status.Born+1 < m.set.Spec.Replicas && m.pods.Places() < m.set.Spec.Replicas {
 		text += fmt.Sprintf("; %s waits for %s. If they need one another to become ready: start = \"together\"", podName(m.set.Name, m.status.Born+1), podName(m.set.Name, m.status.Born))
 	}
 	f.Message = strings.TrimSuffix(text+"; "+f.Message, "; ")

@@ -38,7 +38,7 @@ func (r *deploymentReconciler) removeBlockingPods(in rollout.Input) bool {
 		absent := min(most, max(0, size-x.counts.Pods)) // pods that have ended or cannot be created
 		size, most = size-absent, most-absent
 		for p := range r.State.PodsOf(x.set.Ref()) {
-			if most > 0 && size > 0 && health.Live(p) && !p.Status.Ready && !leaving(r.State, p) && !runsWithin(r.Work, p, zone) {
+			if most > 0 && size > 0 && health.Live(p) && !p.Status.Ready && !r.State.Leaving(p) && !runsWithin(r.Work, p, zone) {
 				r.StopPod(p, "it is not ready, and blocks the update of "+r.zoneTurn.by+" "+r.zoneTurn.zone)
 				size, most = size-1, most-1
 			}

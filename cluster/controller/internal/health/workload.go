@@ -6,6 +6,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
 )
 
 // ReasonDeadline is the reason of a rollout that has made no progress for too long.
@@ -35,17 +36,29 @@ func FirstAvailableAt(w *reconcile.Work, set object.Workload) time.Time {
 	if least == 0 {
 		return time.Time{}
 	}
-	var first time.Time
-	for p := range w.State.PodsOf(set.Ref()) {
-		ok, from := Available(w, p, least)
-		if ok {
-			return time.Time{}
-		}
-		if !from.IsZero() && (first.IsZero() || from.Before(first)) {
-			first = from
-		}
+	n, first := CountAvailable(w, w.State.PodSet(set.Ref()), least)
+	if n > 0 {
+		return time.Time{}
 	}
 	return first
+}
+
+// CountAvailable returns how many pods of a set are Available, and when the next one will be.
+func CountAvailable(w *reconcile.Work, pods state.PodSet, least object.Duration) (n int, next time.Time) {
+	if least == 0 {
+		return pods.Count(state.PodReady), time.Time{}
+	}
+	return pods.Available(w.Now, func(p *object.Pod) time.Time {
+		_, from := Available(w, p, least)
+		return from
+	})
+}
+
+// AllAvailable reports whether all pods of a steady run are certainly Available.
+func AllAvailable(w *reconcile.Work, run state.PodRun, least object.Duration) bool {
+	ok, _ := Available(w, run.NewestReady, least)
+	// A time in the future may be due to a clock that was set back, and then says nothing about earlier ones.
+	return ok && (least == 0 || !run.NewestReady.Status.ReadySince.After(w.Now))
 }
 
 // LastFailure splits PodCounts.LastFailure into reason and message.

@@ -44,21 +44,19 @@ func (w *Work) QuotaRoom(namespace string, owner object.Kind, cpu object.CPU, me
 	if ns == nil {
 		return n, nil
 	}
-	used := w.admitted[namespace]
-	staying, counted := used, map[object.Ref]int{}
-	for p := range state.All[*object.Pod](w.State, object.KindPod, state.InNamespace(namespace)) {
-		if (!p.Terminal() || p.Returns()) && p.Spec.Template != "" { // a pod without a template has not been admitted yet
-			addUsage(&used, p)
-			counted[p.Owner]++
-			if !p.Spec.Stop && !w.stopped[p.Ref()] && !p.IsRun() {
-				addUsage(&staying, p)
-			}
-		}
-	}
-	w.addReserved(&used, namespace, owner, counted)
+	used, made := w.State.UsageIn(namespace), w.admitted[namespace]
+	used.Pods, used.CPU, used.Memory = used.Pods+made.Pods, used.CPU+made.CPU, used.Memory+made.Memory
+	w.addReserved(&used, namespace, owner)
 	room, short := roomWithin(ns.Spec.Quota, used, cpu, memory, n)
 	if short == "" {
 		return n, nil
+	}
+	staying := made
+	for p := range state.All[*object.Pod](w.State, object.KindPod, state.InNamespace(namespace)) {
+		// A pod without a template has not been admitted yet.
+		if (!p.Terminal() || p.Returns()) && p.Spec.Template != "" && !p.Spec.Stop && !w.stopped[p.Ref()] && !p.IsRun() {
+			addUsage(&staying, p)
+		}
 	}
 	later, _ := roomWithin(ns.Spec.Quota, staying, cpu, memory, n)
 	return room, &Failure{Reason: object.ReasonQuota, Temporary: later > room,
@@ -66,9 +64,8 @@ func (w *Work) QuotaRoom(namespace string, owner object.Kind, cpu object.CPU, me
 }
 
 // addReserved adds the room that is kept for the next pod of a job, and for a member that is being replaced. Each is
-// created only after the one before it has ended, and pods that would keep its room must not take it in between. counted
-// has the number of pods of each owner.
-func (w *Work) addReserved(u *state.Usage, namespace string, asks object.Kind, counted map[object.Ref]int) {
+// created only after the one before it has ended, and pods that would keep its room must not take it in between.
+func (w *Work) addReserved(u *state.Usage, namespace string, asks object.Kind) {
 	add := func(t *object.PodTemplate, n int) {
 		cpu, memory := t.Asks()
 		u.Pods, u.CPU, u.Memory = u.Pods+n, u.CPU+object.CPU(n)*cpu, u.Memory+object.Bytes(n)*memory
@@ -77,7 +74,7 @@ func (w *Work) addReserved(u *state.Usage, namespace string, asks object.Kind, c
 		return
 	}
 	for job := range state.All[*object.Job](w.State, object.KindJob, state.InNamespace(namespace)) {
-		if job.Status.Phase == object.JobRunning && counted[job.Ref()] == 0 {
+		if job.Status.Phase == object.JobRunning && w.State.PodSet(job.Ref()).Count(state.PodCharged) == 0 {
 			add(&job.Spec.Pod, 1)
 		}
 	}
@@ -85,7 +82,7 @@ func (w *Work) addReserved(u *state.Usage, namespace string, asks object.Kind, c
 		return
 	}
 	for set := range state.All[*object.StatefulSet](w.State, object.KindStatefulSet, state.InNamespace(namespace)) {
-		add(&set.Spec.Pod, max(0, min(set.Spec.Replicas, set.Status.Born)-counted[set.Ref()]))
+		add(&set.Spec.Pod, max(0, min(set.Spec.Replicas, set.Status.Born)-w.State.PodSet(set.Ref()).Count(state.PodCharged)))
 	}
 }
 

@@ -225,7 +225,7 @@ func (a *reconciler) podsHealth(w object.Workload) gate {
 	if have.Observed != w.Head().Version {
 		return a.waitForObservation(w)
 	}
-	for p := range a.State.PodsOf(w.Ref()) {
+	for _, p := range a.State.PodSet(w.Ref()).ByName(state.PodFailing) {
 		f, failing, later := health.PodFailure(a.Work, p)
 		if failing {
 			return gate{kind: gateFailed, Failure: f}

@@ -233,7 +233,7 @@ func (a *reconciler) growthHealth(o object.Object) (worst gate) {
 	if x, ok := o.(*object.PersistentVolume); ok {
 		list = append(list, x)
 	} else if o.Ref().Kind.HasPods() {
-		list = slices.Collect(a.State.VolumesOf(o.Ref()))
+		list = slices.Collect(a.State.GrowingVolumesOf(o.Ref()))
 	}
 	for _, x := range list {
 		growing, why := x.Growing()

@@ -12,8 +12,8 @@ func Resize(w *reconcile.Work, set object.Workload) {
 		if v.Size == 0 {
 			continue
 		}
-		for x := range w.State.VolumesOf(set.Ref()) {
-			if x.Spec.As != v.Name || x.Destroyed() || x.Spec.Size >= v.Size && !w.State.CanLower(x, v.Size) {
+		for _, x := range w.State.VolumesOfOtherSize(set.Ref(), v.Name, v.Size) {
+			if x.Destroyed() || x.Spec.Size >= v.Size && !w.State.CanLower(x, v.Size) {
 				continue
 			}
 			after := x.Clone().(*object.PersistentVolume)
