@@ -54,4 +54,11 @@ func TestListsOfWhatBelongsToAnObject(t *testing.T) {
 	}
 	_, err := w.admin().List(t.Context(), object.KindPod, client.ListOptions{Of: ref("nonsense", "web")})
 	wantCode(t, err, object.CodeInvalid)
+
+	w.write(grant("elsewhere", "kim", object.MayRead, "other"))
+	for _, k := range []object.Kind{object.KindPod, object.KindTemplate, object.KindEvent} {
+		if page, err := w.as("kim", "user").List(t.Context(), k, client.ListOptions{Of: n2}); err != nil || len(page.Items) > 0 {
+			t.Errorf("a user of another namespace gets %d objects of kind %s, %v", len(page.Items), k, err)
+		}
+	}
 }
