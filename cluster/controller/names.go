@@ -18,6 +18,10 @@ import (
 
 // freeSetName returns the name for a new replica set of a deployment's version.
 func freeSetName(w *reconcile.Work, d *object.Deployment, digest string) string {
+	if rev, ok := w.State.NewestRevision(d.Stack); ok && rev.Spec.Cause == object.CauseRestore && !rev.Status.Phase.Final() {
+		// The stacks of a restore roll side by side, so it would depend on timing whether another one has freed the usual name.
+		digest = object.Digest([]string{digest, rev.Name})
+	}
 	name := d.Name + "-" + digest[:6]
 	for n := 0; w.Exists(object.Ref{Kind: object.KindReplicaSet, Namespace: d.Namespace, Name: name}); n++ {
 		name = d.Name + "-" + digest
