@@ -95,9 +95,9 @@ func TestEventsOfLargeEntriesAreNotKeptForLong(t *testing.T) {
 	}
 }
 
-// A small state keeps few old events, and a large one as many as it has objects. Recent ones are always kept.
+// A small state keeps few old events, and a large one more. Recent ones are always kept.
 func TestOldEventsAreKeptInProportionToTheState(t *testing.T) {
-	for objects, want := range map[int]int{10: historyFloor, 2 * historyFloor: 2 * historyFloor} {
+	for objects, want := range map[int]int{10: historyFloor, 2 * historyFloor / historyPerObject: 2 * historyFloor} {
 		l := newEventLog(100_000)
 		for i := range uint64(3 * historyFloor) {
 			l.append(i+1, []state.Event{{Index: i + 1}}, 1, objects)
