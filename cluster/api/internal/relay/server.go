@@ -41,18 +41,45 @@ func Serve(w http.ResponseWriter, r *http.Request, h http.Handler, closing <-cha
 		}
 	}()
 	var open sync.WaitGroup
+	idle := make(chan *message)
 	_ = receive(conn, func(m *message) { // the follower reports a broken connection
-		open.Go(func() {
-			select {
-			case answers <- answer(ctx, h, r, m):
-			case <-ctx.Done():
-			}
-		})
+		select {
+		case idle <- m:
+		default:
+			open.Go(func() {
+				work(m, idle, func(m *message) {
+					select {
+					case answers <- answer(ctx, h, r, m):
+					case <-ctx.Done():
+					}
+				})
+			})
+		}
 	})
+	close(idle)
 	open.Wait()
 	close(answers)
 	<-ctx.Done()
 	return nil
+}
+
+// idleTime is how long a goroutine waits for another request.
+const idleTime = 100 * time.Millisecond
+
+// work handles a message, and further ones as long as they keep coming. A new goroutine for each would spend a
+// tenth of the request's time growing its stack.
+func work(m *message, more <-chan *message, handle func(*message)) {
+	timer := time.NewTimer(idleTime)
+	defer timer.Stop()
+	for m != nil {
+		handle(m)
+		timer.Reset(idleTime)
+		select {
+		case m = <-more:
+		case <-timer.C:
+			return
+		}
+	}
 }
 
 // answer calls the handler for a message that has arrived on the connection of a request.
