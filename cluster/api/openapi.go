@@ -2,6 +2,7 @@ package api
 
 import (
 	"encoding/json"
+	"maps"
 	"net/http"
 	"reflect"
 	"strings"
@@ -29,16 +30,27 @@ func mustNew(k object.Kind) object.Object {
 	return info.New()
 }
 
-// describeObjects adds a schema for each kind, made from the same tags as the language.
-func describeObjects(r huma.Registry) {
+// describeComponents adds a schema for each kind, made from the same tags as the language, and fills in those
+// of the structs that the routes refer to. They take megabytes, so that waits until the document is asked for.
+func describeComponents(r huma.Registry) {
 	b := schemaBuilder{r}
 	for _, k := range object.Kinds() {
-		o := k.New()
-		s := b.object(reflect.TypeOf(o).Elem())
+		s := b.object(reflect.TypeOf(k.New()).Elem())
 		s.Extensions["description"] = k.Doc
 		r.Map()[schemaName(k.Kind)] = s
 	}
+	for more := true; more; {
+		more = false
+		for name, s := range maps.Clone(r.Map()) {
+			if t, pending := s.Extensions[pendingType].(reflect.Type); pending {
+				r.Map()[name], more = b.object(t), true
+			}
+		}
+	}
 }
+
+// pendingType is the extension in which a component has its Go type until it is described.
+const pendingType = "x-pending"
 
 // registry describes every struct by schemaBuilder, and leaves to huma what is its own: parameters.
 type registry struct{ huma.Registry }
@@ -84,8 +96,7 @@ func (b schemaBuilder) component(t reflect.Type) map[string]any {
 	}
 	name := strings.ToUpper(t.Name()[:1]) + t.Name()[1:]
 	if _, ok := b.Map()[name]; !ok {
-		b.Map()[name] = &huma.Schema{} // a type may contain itself
-		b.Map()[name] = b.object(t)
+		b.Map()[name] = &huma.Schema{Extensions: map[string]any{pendingType: t}}
 	}
 	return refTo(name)
 }

@@ -12,8 +12,8 @@ import (
 
 func TestSchemasHaveTypes(t *testing.T) {
 	r := registry{huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)}
-	describeObjects(r)
 	schemaBuilder{r}.of(reflect.TypeFor[object.Plan]())
+	describeComponents(r)
 	text, err := json.Marshal(r)
 	if err != nil {
 		t.Fatal(err)
