@@ -89,7 +89,7 @@ type classKey struct {
 	memory object.Bytes
 }
 
-// classVariant has all that tells classes apart, with a hash in place of the labels. Each member of a stateful
+// classVariant has all that distinguishes classes, with a hash in place of the labels. Each member of a stateful
 // set has a class of its own, because one of its labels is its index.
 type classVariant struct {
 	classKey

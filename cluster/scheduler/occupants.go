@@ -11,7 +11,7 @@ import (
 // occupants are the bound pods that the kernel has read from its snapshot.
 //
 // Most pods matter to the placement of another one only by their requests, whose sums the snapshot has for
-// each node. The kernel therefore reads a pod only when it can tell a class apart from others: it is of the
+// each node. The kernel therefore reads a pod only when it can distinguish a class from others: it is of the
 // class's set, one of the two avoids the other, or they compete for a host port or for devices. It also reads
 // every pod that changes afterwards, so what it has read for a class stays complete.
 type occupants struct {

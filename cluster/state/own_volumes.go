@@ -9,8 +9,8 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// ownMark returns a mark of the volumes that were created for the pods of a workload. All that tells such
-// marks apart is in the name, so those with a common beginning are adjacent in the index.
+// ownMark returns a mark of the volumes that were created for the pods of a workload. Such marks differ
+// only in the name, so those with a common beginning are adjacent in the index.
 func ownMark(of object.Ref, what, value string) object.Ref {
 	return object.Ref{Kind: object.KindVolume, Name: of.Name + "\x00" + of.Namespace + "\x00" + string(of.Kind) + "\x00" + what + "\x00" + value}
 }

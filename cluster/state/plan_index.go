@@ -13,8 +13,8 @@ import (
 // concern them.
 type planIndexes struct {
 	byStack     sharedTree[stackEntry]
-	unsettled   sharedTree[key] // see Unsettled
-	settled     int             // see SettledCount
+	unsteady    sharedTree[key] // see Unsteady
+	steady      int             // see SteadyCount
 	byNamespace sharedTree[namespaceUsage]
 	byTrait     sharedTree[link] // see traits.go
 	bindings    bindingLog
@@ -44,7 +44,7 @@ type namespaceUsage struct {
 
 func newPlanIndexes() planIndexes {
 	return planIndexes{
-		byStack: newSharedTree(stackEntry.less), unsettled: newSharedTree(key.less), byTrait: newSharedTree(link.less),
+		byStack: newSharedTree(stackEntry.less), unsteady: newSharedTree(key.less), byTrait: newSharedTree(link.less),
 		byNamespace: newSharedTree(func(a, b namespaceUsage) bool { return a.namespace < b.namespace }),
 	}
 }
@@ -52,14 +52,14 @@ func newPlanIndexes() planIndexes {
 // publish returns the indexes for a snapshot. They share the trees of the last one where nothing has changed.
 func (x *planIndexes) publish(last *planIndexes) planIndexes {
 	out := *x
-	out.byStack, out.unsettled = x.byStack.publish(last.byStack), x.unsettled.publish(last.unsettled)
+	out.byStack, out.unsteady = x.byStack.publish(last.byStack), x.unsteady.publish(last.unsteady)
 	out.byNamespace, out.byTrait = x.byNamespace.publish(last.byNamespace), x.byTrait.publish(last.byTrait)
 	return out
 }
 
 func (x *planIndexes) copy() planIndexes {
 	out := *x
-	out.byStack, out.unsettled, out.byNamespace, out.byTrait = x.byStack.copy(), x.unsettled.copy(), x.byNamespace.copy(), x.byTrait.copy()
+	out.byStack, out.unsteady, out.byNamespace, out.byTrait = x.byStack.copy(), x.unsteady.copy(), x.byNamespace.copy(), x.byTrait.copy()
 	return out
 }
 
@@ -128,14 +128,14 @@ func (x *planIndexes) updatePod(r object.Ref, old, now *object.Pod) {
 	if is := isUnowned(now); is != isUnowned(old) {
 		x.byStack.put(stackEntry{unownedPods, kindOrder[object.KindPod], keyAt(r)}, is)
 	}
-	if is := isUnsettled(now); is != isUnsettled(old) {
-		x.unsettled.put(keyAt(r), is)
+	if is := isUnsteady(now); is != isUnsteady(old) {
+		x.unsteady.put(keyAt(r), is)
 	}
-	if isSettled(old) {
-		x.settled--
+	if isSteady(old) {
+		x.steady--
 	}
-	if isSettled(now) {
-		x.settled++
+	if isSteady(now) {
+		x.steady++
 	}
 	if was, is := admittedUsage(old), admittedUsage(now); was != is {
 		u, _ := x.byNamespace.Get(namespaceUsage{namespace: r.Namespace})
@@ -159,11 +159,11 @@ func stackOf(o object.Object) string {
 
 func isUnowned(p *object.Pod) bool { return p != nil && p.Owner.IsZero() }
 
-func isSettled(p *object.Pod) bool {
+func isSteady(p *object.Pod) bool {
 	return p != nil && p.Spec.Node != "" && p.Status.Phase == object.PodRunning && p.Status.Ready && !p.Spec.Stop && !p.IsRun()
 }
 
-func isUnsettled(p *object.Pod) bool { return p != nil && !p.Terminal() && !isSettled(p) }
+func isUnsteady(p *object.Pod) bool { return p != nil && !p.Terminal() && !isSteady(p) }
 
 // admittedUsage returns what a pod counts for in its namespace: nothing if it has ended or has not been
 // admitted yet.

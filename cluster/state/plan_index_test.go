@@ -103,7 +103,7 @@ func checkPlanIndexes(t *rapid.T, v *Snapshot) {
 	}
 	pods("of a stack", sortedRefs(v.List(object.KindPod, OfStack("shop"))), func(p *object.Pod) bool { return p.Stack == "shop" })
 	pods("unowned", sortedRefs(v.Unowned(object.KindPod)), isUnowned)
-	pods("unsettled", sortedRefs(v.Unsettled()), isUnsettled)
+	pods("unsteady", sortedRefs(v.Unsteady()), isUnsteady)
 	pods("with an image", sortedRefs(v.PodsWithImage("web:3")), func(p *object.Pod) bool {
 		return v.Template(p) != nil && v.Template(p).Containers[0].Image != "db:1"
 	})
@@ -130,8 +130,8 @@ func checkPlanIndexes(t *rapid.T, v *Snapshot) {
 			tenancy = *tenancy.plus(Usage{CPU: p.Spec.CPU}, 1)
 		}
 	}
-	if v.UsageIn("default") != admitted || v.TenancyOf("n1") != tenancy || v.SettledCount()+len(sortedRefs(v.Unsettled())) != live {
-		t.Fatalf("at %d: %v, %v and %d settled pods, but the table has %v, %v and %d live ones", v.Index(), v.UsageIn("default"), v.TenancyOf("n1"), v.SettledCount(), admitted, tenancy, live)
+	if v.UsageIn("default") != admitted || v.TenancyOf("n1") != tenancy || v.SteadyCount()+len(sortedRefs(v.Unsteady())) != live {
+		t.Fatalf("at %d: %v, %v and %d steady pods, but the table has %v, %v and %d live ones", v.Index(), v.UsageIn("default"), v.TenancyOf("n1"), v.SteadyCount(), admitted, tenancy, live)
 	}
 }
 

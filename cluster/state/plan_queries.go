@@ -18,20 +18,20 @@ func (v *Snapshot) Unowned(k object.Kind, where ...Where) iter.Seq[object.Object
 	})...)
 }
 
-// Unsettled yields the pods that have not ended and are still expected to change: those that wait, start, stop
+// Unsteady yields the pods that have not ended and are still expected to change: those that wait, start, stop
 // or are not ready, and the runs of jobs and checks. They are ordered by namespace and name.
-func (v *Snapshot) Unsettled() iter.Seq[*object.Pod] {
+func (v *Snapshot) Unsteady() iter.Seq[*object.Pod] {
 	return func(yield func(*object.Pod) bool) {
 		w := lookup{v: v}
-		v.plan.unsettled.Scan(func(k key) bool {
+		v.plan.unsteady.Scan(func(k key) bool {
 			p, ok := w.pod(object.Ref{Kind: object.KindPod, Namespace: k.namespace, Name: k.name})
 			return !ok || yield(p)
 		})
 	}
 }
 
-// SettledCount returns the number of pods that have not ended and that Unsettled does not yield. O(1).
-func (v *Snapshot) SettledCount() int { return v.plan.settled }
+// SteadyCount returns the number of pods that have not ended and that Unsteady does not yield. O(1).
+func (v *Snapshot) SteadyCount() int { return v.plan.steady }
 
 // UsageIn returns the sum of the requests of a namespace's pods, as quotas count them: without the pods
 // that have ended or have not been admitted yet.

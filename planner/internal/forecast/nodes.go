@@ -81,7 +81,7 @@ func (f *fleet) addPods(v *state.Snapshot) {
 
 // changingPods returns the pods that may change without a request, ordered by node and name.
 func (f *fleet) changingPods(v *state.Snapshot) []*object.Pod {
-	pods := slices.Collect(v.Unsettled())
+	pods := slices.Collect(v.Unsteady())
 	for _, stack := range f.stacks {
 		if isUnfinished(v, stack) { // see isAwaited
 			pods = slices.AppendSeq(pods, state.All[*object.Pod](v, object.KindPod, state.OfStack(stack)))

@@ -96,7 +96,7 @@ func (r *simulation) summarizeOperation(o *object.Operation) {
 // cause.
 func unplacedPods(v *state.Snapshot) map[object.Ref]bool {
 	out := map[object.Ref]bool{}
-	for p := range v.Unsettled() {
+	for p := range v.Unsteady() {
 		if p.Spec.Node == "" && !p.Spec.Stop {
 			out[p.Ref()] = true
 		}

@@ -168,8 +168,8 @@ func (b *recorder) addExistingPods(v *state.Snapshot) {
 
 // countRunning returns the number of pods of the cluster that addExisting would count as running.
 func countRunning(v *state.Snapshot) int {
-	n := v.SettledCount()
-	for pod := range v.Unsettled() {
+	n := v.SteadyCount()
+	for pod := range v.Unsteady() {
 		if pod.Spec.Node != "" && !pod.Spec.Stop && !isScheduledRun(v, pod) {
 			n++
 		}
