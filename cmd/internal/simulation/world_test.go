@@ -117,6 +117,7 @@ func (w *world) commit(batch []object.Changeset) []error {
 		w.watch.observe(v, events)
 	}
 	for i := range events {
+		w.require("nodes can follow the endpoints", nodesFollowEndpoints(events[i]))
 		if isActivity(v, &events[i]) {
 			w.lastActive = w.now
 		}
