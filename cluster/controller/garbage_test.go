@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -28,6 +29,37 @@ func TestCertificateRecordsGo(t *testing.T) {
 			}
 			if (len(r.Changes.Changes) == 1) != goes || !goes && !r.Wake.Equal(epoch.Add(after)) {
 				t.Errorf("%s, %s after its end: %+v", role, now.Sub(epoch), r)
+			}
+		}
+	}
+}
+
+// Events go when they are old, and the oldest when their namespace has far too many. Deciding that none has to
+// go does not collect the others.
+func TestEventsGoByAgeAndNumber(t *testing.T) {
+	const full = eventLimit + eventSlack
+	for _, x := range []struct{ events, old, deleted int }{{10, 0, 0}, {10, 10, 10}, {full, 0, 0}, {full + 1, 0, eventSlack + 1}, {full + 1, 1, 1}, {full + 5, 2, eventSlack + 5}} {
+		var all []object.Object
+		for _, namespace := range []string{"a", "b", "c"} {
+			for i := range x.events {
+				all = append(all, &object.Event{Meta: object.Meta{Kind: object.KindEvent, Namespace: namespace, Name: strconv.Itoa(-i)}, Spec: object.EventSpec{Last: epoch.Add(time.Duration(i) * time.Second)}})
+			}
+		}
+		v := state.Load(1, all).Snapshot()
+		var r Result
+		allocations := testing.AllocsPerRun(1, func() {
+			r, _ = garbage{}.Reconcile(v, object.Ref{Kind: object.KindEvent, Namespace: "b"}, epoch.Add(eventAge+time.Duration(x.old-1)*time.Second))
+		})
+		wake := epoch.Add(time.Duration(x.deleted)*time.Second + eventAge + time.Minute)
+		if x.deleted == x.events {
+			wake = time.Time{}
+		}
+		if len(r.Changes.Changes) != x.deleted || !r.Wake.Equal(wake) || x.deleted == 0 && allocations > 10 {
+			t.Errorf("%+v: %d deleted with %v allocations, next at %s", x, len(r.Changes.Changes), allocations, r.Wake)
+		}
+		for _, c := range r.Changes.Changes {
+			if i, _ := strconv.Atoi(c.Ref.Name); c.Ref.Namespace != "b" || -i >= x.deleted {
+				t.Errorf("%+v: %s is deleted", x, c.Ref)
 			}
 		}
 	}

@@ -17,8 +17,9 @@ type indexes struct {
 	pending *btree.BTreeG[link] // pods that wait for a node
 	ending  *btree.BTreeG[link] // node -> bound pods that were requested to stop and have not ended
 	usage   *btree.BTreeG[nodeUsage]
-	byMark  *btree.BTreeG[link]       // labels, templates, selectors and what is read -> pods, services and readers; see marks.go
-	pods    *btree.BTreeG[ownerEntry] // owner -> its pods with their counts; see PodSet
+	byMark  *btree.BTreeG[link]          // labels, templates, selectors and what is read -> pods, services and readers; see marks.go
+	pods    *btree.BTreeG[ownerEntry]    // owner -> its pods with their counts; see PodSet
+	events  *btree.BTreeG[*object.Event] // see EventsByAge
 }
 
 type link struct{ from, to object.Ref }
@@ -55,13 +56,16 @@ func newLinks() *btree.BTreeG[link] {
 
 func newIndexes() indexes {
 	return indexes{
-		byOwner: newLinks(), byNode: newLinks(), pending: newLinks(), ending: newLinks(), byMark: newLinks(), pods: newOwners(),
+		byOwner: newLinks(), byNode: newLinks(), pending: newLinks(), ending: newLinks(), byMark: newLinks(), pods: newOwners(), events: newEventAges(),
 		usage: btree.NewBTreeGOptions(func(a, b nodeUsage) bool { return a.node < b.node }, btree.Options{NoLocks: true}),
 	}
 }
 
 func (x indexes) copy() indexes {
-	return indexes{byOwner: x.byOwner.Copy(), byNode: x.byNode.Copy(), pending: x.pending.Copy(), ending: x.ending.Copy(), usage: x.usage.Copy(), byMark: x.byMark.Copy(), pods: x.pods.Copy()}
+	return indexes{
+		byOwner: x.byOwner.Copy(), byNode: x.byNode.Copy(), pending: x.pending.Copy(), ending: x.ending.Copy(), usage: x.usage.Copy(), byMark: x.byMark.Copy(),
+		pods: x.pods.Copy(), events: x.events.Copy(),
+	}
 }
 
 // put writes one object into its table and every index. before is what the table holds now; either
@@ -97,6 +101,8 @@ func (s *Store) updateIndexes(r object.Ref, before, after object.Object) {
 		moveLink(idx.byMark, &s.dirty.byMark, r, resyncMarkOf(old), resyncMarkOf(now))
 	case object.KindDaemonSet:
 		s.indexDaemonSet(r, before, after)
+	case object.KindEvent:
+		s.indexEvent(before, after)
 	case object.KindVolume:
 		moveLink(idx.byMark, &s.dirty.byMark, r, growthMarkOf(before), growthMarkOf(after))
 	}

@@ -101,6 +101,7 @@ type dirty struct {
 	ending  bool
 	usage   bool
 	byMark  bool
+	events  bool
 	pods    []ownerEntry
 }
 
@@ -158,6 +159,9 @@ func (s *Store) publish() {
 	}
 	if s.dirty.byMark {
 		v.idx.byMark = s.live.idx.byMark.Copy()
+	}
+	if s.dirty.events {
+		v.idx.events = s.live.idx.events.Copy()
 	}
 	if len(s.dirty.pods) > 0 {
 		v.idx.pods = s.live.idx.pods.Copy()
