@@ -332,7 +332,7 @@ func (m *statefulSetReconciler) completeRollout() {
 	}
 	st.Reason, st.Message, st.LastLog, st.HeldSince, st.HeldBy = "", m.waitMessage(), nil, time.Time{}, ""
 	m.status.From, m.status.Early = 0, nil
-	for p := range m.membersOf(m.version, state.AnyPod) {
+	for p := range m.membersOf(m.version) {
 		if p.Status.Ready {
 			m.status.Kept = p.Spec.Template
 			break

@@ -5,7 +5,6 @@ import (
 	"math/bits"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -133,39 +132,4 @@ func (s PodSet) FreeOrdinal(from int) int {
 		from += 64 - from%64
 	}
 	return from
-}
-
-// Available returns how many ready pods are available at a time, and when the next one will be, or the zero
-// time if none is waiting. from returns when a ready pod becomes available, or the zero time if it is. Among
-// pods that were ready before now, it must not return an earlier time for one that became ready later.
-func (s PodSet) Available(now time.Time, from func(*object.Pod) time.Time) (n int, next time.Time) {
-	note := func(count int, at time.Time) {
-		if at.IsZero() {
-			n += count
-		} else if next.IsZero() || at.Before(next) {
-			next = at
-		}
-	}
-	var visit func(*podNode)
-	visit = func(x *podNode) {
-		if x == nil || x.newestReady == nil {
-			return
-		}
-		if !x.newestReady.Status.ReadySince.After(now) {
-			if at := from(x.oldestReady); !at.IsZero() || from(x.newestReady).IsZero() {
-				note(x.count(PodReady), at)
-				return
-			}
-		}
-		for _, c := range x.children {
-			visit(c)
-		}
-		for _, e := range x.entries {
-			if e.flags&PodReady != 0 {
-				note(1, from(e.pod))
-			}
-		}
-	}
-	visit(s.root)
-	return n, next
 }

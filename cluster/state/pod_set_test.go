@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -189,6 +190,27 @@ func TestIndexedAnswersAreThoseOfScans(t *testing.T) {
 	}
 }
 
+// Pods become ready in any order. The set asks about only a few of them to find the available ones.
+func TestAvailabilityAsksAboutFewPods(t *testing.T) {
+	const pods = 2000
+	w := setWorld{rand.New(rand.NewPCG(1, 1)), pods, math.MaxInt32}
+	var all []object.Object
+	for i := range pods {
+		all = append(all, w.pod(setOwners[1], i))
+	}
+	set, now, asked := Load(1, all).Snapshot().PodSet(setOwners[1]), setEpoch.Add(100*time.Second), 0
+	n, _ := set.Available(now, func(p *object.Pod) time.Time {
+		asked++
+		if at := p.Status.ReadySince.Add(50 * time.Second); at.After(now) {
+			return at
+		}
+		return time.Time{}
+	})
+	if n == 0 || n == pods || asked > 50 {
+		t.Errorf("%d pods are available, and it asked about %d", n, asked)
+	}
+}
+
 func where[T any](all iter.Seq[T], keep func(T) bool) []T {
 	return slices.DeleteFunc(slices.Collect(all), func(x T) bool { return !keep(x) })
 }
@@ -242,14 +264,16 @@ func checkCounts(t *testing.T, v *Snapshot, owner object.Ref) {
 	backward := slices.Collect(set.Backward())
 	slices.Reverse(backward)
 	same(t, "backward", backward, slices.Collect(set.With(AnyPod)))
-	for _, match := range []func(*object.Pod) bool{
+	matches := []func(*object.Pod) bool{
+		func(*object.Pod) bool { return true },
 		func(p *object.Pod) bool { return p.Spec.Template == "u" },
 		func(p *object.Pod) bool { return p.Spec.Reads["c"] != "1" },
 		func(p *object.Pod) bool { return p.Annotations[object.AnnotationVersion] == "2" },
-	} {
+	}
+	for _, match := range matches {
 		same(t, "like", slices.Collect(set.Like(PodLive, match)), where(set.With(PodLive), match))
 	}
-	for _, seconds := range []time.Duration{0, 50, 105, 200} {
+	for _, seconds := range []time.Duration{0, 5, 50, 75, 105, 200} {
 		now := setEpoch.Add(seconds * time.Second)
 		from := func(p *object.Pod) time.Time {
 			if at := p.Status.ReadySince.Add(10 * time.Second); at.After(now) && p.Status.ReadySince.Before(now.Add(30*time.Second)) {
@@ -268,6 +292,12 @@ func checkCounts(t *testing.T, v *Snapshot, owner object.Ref) {
 		}
 		if n, at := set.Available(now, from); n != count || !at.Equal(next) {
 			t.Fatalf("%d pods are available and the next at %s, want %d and %s", n, at, count, next)
+		}
+		for i, match := range matches {
+			want := slices.ContainsFunc(where(v.PodsOf(owner), ready), func(p *object.Pod) bool { return match(p) && from(p).IsZero() })
+			if set.AnyAvailable(now, from, match) != want {
+				t.Fatalf("AnyAvailable with filter %d is not %t", i, want)
+			}
 		}
 	}
 }

@@ -36,11 +36,24 @@ func FirstAvailableAt(w *reconcile.Work, set object.Workload) time.Time {
 	if least == 0 {
 		return time.Time{}
 	}
-	n, first := CountAvailable(w, w.State.PodSet(set.Ref()), least)
-	if n > 0 {
+	pods := w.State.PodSet(set.Ref())
+	if AnyAvailable(w, pods, least, nil) {
 		return time.Time{}
 	}
+	_, first := CountAvailable(w, pods, least)
 	return first
+}
+
+func availableFrom(w *reconcile.Work, least object.Duration) state.AvailableFrom {
+	return func(p *object.Pod) time.Time {
+		_, from := Available(w, p, least)
+		return from
+	}
+}
+
+// AnyAvailable reports whether a pod of a set is Available. match selects the pods as for state.PodSet.Like.
+func AnyAvailable(w *reconcile.Work, pods state.PodSet, least object.Duration, match func(*object.Pod) bool) bool {
+	return pods.AnyAvailable(w.Now, availableFrom(w, least), match)
 }
 
 // CountAvailable returns how many pods of a set are Available, and when the next one will be.
@@ -48,10 +61,7 @@ func CountAvailable(w *reconcile.Work, pods state.PodSet, least object.Duration)
 	if least == 0 {
 		return pods.Count(state.PodReady), time.Time{}
 	}
-	return pods.Available(w.Now, func(p *object.Pod) time.Time {
-		_, from := Available(w, p, least)
-		return from
-	})
+	return pods.Available(w.Now, availableFrom(w, least))
 }
 
 // AllAvailable reports whether all pods of a steady run are certainly Available.
