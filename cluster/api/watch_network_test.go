@@ -3,9 +3,12 @@ package api_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -60,5 +63,27 @@ func TestWatchOfTheNetwork(t *testing.T) {
 	}
 	if after := got[1].Patch.Apply(before); after == nil || !after.Spec.Serves("web-0", "") {
 		t.Errorf("the patch %+v gives %+v", got[1].Patch, after)
+	}
+}
+
+// A watch that gets no events does not keep the state of its last one in memory.
+func TestQuietWatchKeepsNoSnapshot(t *testing.T) {
+	w := newWorld(t, "m1")
+	n1, admin := w.as("n1", "node"), w.admin()
+	first := weak.Make(w.shared.store.Snapshot())
+	err := n1.WatchPods(t.Context(), "n1", 0, func(object.WatchEvent) error {
+		for i := 0; first.Value() != nil; i++ {
+			if i == 100 {
+				return errors.New("the snapshot is still in memory")
+			}
+			if _, err := admin.Create(t.Context(), configMap("default", fmt.Sprint("c", i), nil)); err != nil {
+				return err
+			}
+			runtime.GC()
+		}
+		return errDone
+	})
+	if !errors.Is(err, errDone) {
+		t.Fatal(err)
 	}
 }

@@ -73,6 +73,19 @@ func (x *View) Name() string { return x.who.Name }
 // All reports whether the identity may do everything.
 func (x *View) All() bool { return x.all }
 
+// WithoutState returns a view that does not refer to the snapshot if the identity may do everything, because
+// then nothing depends on the snapshot. Otherwise it returns x.
+func (x *View) WithoutState() *View {
+	if !x.all || x.v == emptyState {
+		return x
+	}
+	c := *x
+	c.v = emptyState
+	return &c
+}
+
+var emptyState = state.New().Snapshot()
+
 // Reader reports whether the identity can read everything and write nothing, as planners.
 func (x *View) Reader() bool {
 	return !x.all && x.sees && !slices.ContainsFunc(x.held.all, func(g *object.Grant) bool { return g.Spec.May != object.MayRead })

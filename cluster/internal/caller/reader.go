@@ -42,6 +42,15 @@ type Reader struct {
 	May   *rights.View
 }
 
+// WithoutState returns a reader that keeps no snapshot in memory while it is not used, if its rights do not
+// depend on one. The caller sets State before the next use.
+func (r Reader) WithoutState() Reader {
+	if r.May.All() {
+		r.State, r.May = nil, r.May.WithoutState()
+	}
+	return r
+}
+
 // Present returns an object as it is sent: a pod with its template, and without what the reader may not
 // see or its format does not know.
 func (r Reader) Present(o object.Object) object.Object {
