@@ -153,6 +153,7 @@ const (
 // containerd. The two take turns, and the medians count.
 func applyToReady(ctx context.Context, t *trial) error {
 	f := figure{"time", "ms", &table.Goal{Limit: 1.6, Of: table.OfPeer}}
+	filtered := figure{work: "the same, beside ctr run --seccomp", unit: "ms"} // pods have a seccomp filter, too
 	return t.inDevCluster(ctx, []figure{f}, func(c *cluster, _ int) error {
 		archive, err := c.importWebImage(ctx)
 		if err != nil {
@@ -164,13 +165,17 @@ func applyToReady(ctx context.Context, t *trial) error {
 				return err
 			}
 		}
-		var ours, theirs []float64
+		var ours, theirs, theirsFiltered []float64
 		err = c.profile(ctx, "", func() error {
 			for i := range max(t.size(15), 3) {
 				took, err := c.startOnePod(ctx, fmt.Sprint("r", i))
 				if ours = append(ours, milliseconds(took)); err == nil && containers != nil {
 					took, err = containers.runOnce(ctx)
 					theirs = append(theirs, milliseconds(took))
+				}
+				if err == nil && containers != nil {
+					took, err = containers.runOnce(ctx, "--seccomp")
+					theirsFiltered = append(theirsFiltered, milliseconds(took))
 				}
 				if err != nil {
 					return err
@@ -183,6 +188,8 @@ func applyToReady(ctx context.Context, t *trial) error {
 		}
 		if t.put(f, measured(median(ours))); containers != nil {
 			t.putPeer("ctr", f, measured(median(theirs)))
+			t.put(filtered, measured(median(ours)))
+			t.putPeer("ctr", filtered, measured(median(theirsFiltered)))
 		}
 		return nil
 	})
@@ -246,10 +253,10 @@ func (c *ctr) run(ctx context.Context, args ...string) (lab.Result, error) {
 
 // runOnce returns the time that starting a container takes, and removes the container. An interrupt takes
 // effect only afterwards, so that no container is left behind.
-func (c *ctr) runOnce(ctx context.Context) (time.Duration, error) {
+func (c *ctr) runOnce(ctx context.Context, flags ...string) (time.Duration, error) {
 	steady, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupLimit)
 	defer cancel()
-	r, runErr := c.run(steady, "run", "--detach", "--null-io", "--cgroup", "/"+devName()+"-ctr", "--runc-root", c.bed.Path("runc"), webImage, "c")
+	r, runErr := c.run(steady, slices.Concat([]string{"run"}, flags, []string{"--detach", "--null-io", "--cgroup", "/" + devName() + "-ctr", "--runc-root", c.bed.Path("runc"), webImage, "c"})...)
 	_, taskErr := c.run(steady, "task", "rm", "--force", "c")
 	_, containerErr := c.run(steady, "container", "rm", "c")
 	return r.Wall, errors.Join(runErr, taskErr, containerErr, lab.Sleep(ctx, pauseAfterRemoval))
