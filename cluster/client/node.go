@@ -14,7 +14,7 @@ import (
 func (c *Client) Report(ctx context.Context, r object.Report) (object.ReportAnswer, error) {
 	var out object.ReportAnswer
 	// Thousands of nodes keep a connection each, distributed among the masters.
-	err := c.request(ctx, call{method: http.MethodPost, path: "/v1/nodes/" + r.Node + "/report", once: true, spread: true}, r, &out)
+	err := c.request(ctx, call{method: http.MethodPost, path: "/v1/nodes/" + r.Node + "/report", once: true, spread: true, prompt: true}, r, &out)
 	return out, err
 }
 

@@ -130,9 +130,6 @@ func completeIndex(e object.WatchEvent) uint64 {
 	return e.Index - 1
 }
 
-// maxSilence is the longest time without events on a watch; the masters send bookmarks more often.
-const maxSilence = 45 * time.Second
-
 // watch is a watch on one connection.
 func (c *Client) watch(ctx context.Context, o WatchOptions, each func(object.WatchEvent) error) error {
 	q := ListOptions{Stack: o.Stack, Labels: o.Labels, Selector: o.Selector, Node: o.Node, Rows: o.Rows}.query()
@@ -156,13 +153,16 @@ func (c *Client) watch(ctx context.Context, o WatchOptions, each func(object.Wat
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	r, err := c.do(ctx, call{method: http.MethodGet, path: "/v1/watch", query: q})
+	r, err := c.do(ctx, call{method: http.MethodGet, path: "/v1/watch", query: q, prompt: true, repeatable: true})
 	if err != nil {
 		return err
 	}
 	defer r.Body.Close()
 	// A master that has disappeared must not block the watch forever.
-	silent := time.AfterFunc(maxSilence, cancel)
+	silent := time.AfterFunc(c.maxSilence, func() {
+		c.masters.failed(r.Request.URL.Host, false)
+		cancel()
+	})
 	defer silent.Stop()
 	history := object.History(r.Header.Get(object.HistoryHeader))
 	lines := json.NewDecoder(r.Body)
@@ -174,7 +174,7 @@ func (c *Client) watch(ctx context.Context, o WatchOptions, each func(object.Wat
 			}
 			return object.Errorf(object.CodeUnavailable, object.Ref{}, "the watch broke off: %w", err)
 		}
-		silent.Reset(maxSilence)
+		silent.Reset(c.maxSilence)
 		if seen := c.masters.history(); history < seen { // another request has reached newer masters
 			return c.masters.outdated(r.Request.URL.Host, seen)
 		}

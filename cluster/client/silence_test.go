@@ -1,0 +1,71 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/pki"
+)
+
+// besideHangingMaster returns a client that asks a master first which hangs after it has sent some text, and
+// then one that sends an answer.
+func besideHangingMaster(t *testing.T, before, answer string) *Client {
+	t.Helper()
+	c := newCluster(t, "ours")
+	hanging := c.serve(c.identity("m1", pki.RoleMaster).ServerTLS(), func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		if before != "" {
+			_, _ = io.WriteString(w, before)
+			_ = http.NewResponseController(w).Flush()
+		}
+		<-r.Context().Done()
+	})
+	working := c.serve(c.identity("m2", pki.RoleMaster).ServerTLS(), func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, answer)
+	})
+	k, err := New(Config{Addrs: []string{hanging, working}, TLS: c.identity("n1", pki.RoleNode).ClientTLS(pki.RoleMaster, "")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	begin(k, hanging)
+	t.Cleanup(k.Close)
+	return k
+}
+
+func TestReportsLeaveAHangingMaster(t *testing.T) {
+	k := besideHangingMaster(t, "", `{"format":3}`)
+	k.answerTime = 50 * time.Millisecond
+	if _, err := k.Report(t.Context(), object.Report{Node: "n1"}); !object.IsCode(err, object.CodeTimeout) {
+		t.Fatalf("the first report returned %v, want a timeout", err)
+	}
+	k.answerTime = time.Minute
+	if answer, err := k.Report(t.Context(), object.Report{Node: "n1"}); err != nil || answer.Format != 3 {
+		t.Fatalf("the second report returned %+v and %v, want the answer of the other master", answer, err)
+	}
+}
+
+func TestWatchesLeaveAHangingMaster(t *testing.T) {
+	for name, before := range map[string]string{"before its answer": "", "after a line": `{"index":1,"op":"synced"}` + "\n"} {
+		t.Run(name, func(t *testing.T) {
+			k := besideHangingMaster(t, before, `{"index":2,"op":"bookmark"}`+"\n")
+			k.answerTime, k.maxSilence = 200*time.Millisecond, 200*time.Millisecond
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			arrived := errors.New("the line of the other master has arrived")
+			err := k.Watch(ctx, WatchOptions{}, func(e object.WatchEvent) error {
+				if e.Index == 2 {
+					return arrived
+				}
+				return nil
+			})
+			if !errors.Is(err, arrived) {
+				t.Fatal(err)
+			}
+		})
+	}
+}
