@@ -120,6 +120,11 @@ func (s *Server) postCertificate(ctx context.Context, r object.Certificate) (*an
 	}
 	var by string
 	var old *x509.Certificate
+	if n := noteOf(ctx); identityOf(ctx).Role == "" {
+		// As with renewals, the audit trail has only the certificates of people and programs, and each once.
+		_, known := s.Cluster.Snapshot().Get(caller.CertificateRef(pki.Serial(certs[0])))
+		n.who, n.machine = holder, holder.Machine() || known
+	}
 	if who := identityOf(ctx); who.Role == object.RoleMaster && s.isMember(who.Name) {
 		by = who.Author()
 		if len(certs) > 1 {
