@@ -65,26 +65,26 @@ func (c *EventsCmd) Run(s *cli.Session) error {
 	if c.JSON && !c.Follow {
 		return s.JSON(events)
 	}
-	show := func(events []*object.Event) error {
-		if c.JSON {
-			for _, e := range events {
-				if err := s.JSON(e); err != nil {
-					return err
-				}
-			}
-			return nil
-		}
-		return view.Events(s.Stdout, events, time.Now(), s.Style(s.Stdout))
-	}
-	if err := show(events); err != nil || !c.Follow {
+	if !c.Follow {
+		err := view.Events(s.Stdout, events, time.Now(), s.Style(s.Stdout))
 		if len(events) == 0 {
 			lookup.HintLimited(s, s.Stderr, cl)
 		}
 		return err
 	}
+	spans := slices.ContainsFunc(events, func(e *object.Event) bool { return e.Namespace != events[0].Namespace })
+	feed := eventFeed{s: s, shown: map[object.Ref]*object.Event{}}
+	if !c.JSON {
+		feed.table = view.NewObjectTable(object.KindEvent, spans || c.AllNamespaces, s.Style(s.Stdout))
+	}
+	if err := feed.show(events...); err != nil {
+		return err
+	}
 	err = cl.Watch(s.Ctx, client.WatchOptions{Kinds: []object.Kind{object.KindEvent}, Since: page.Index}, func(w object.WatchEvent) error {
-		if e, ok := w.Object.Object.(*object.Event); ok && wanted(e) {
-			return show([]*object.Event{e})
+		if w.Op == object.WatchDelete {
+			delete(feed.shown, w.Ref)
+		} else if e, ok := w.Object.Object.(*object.Event); ok && wanted(e) {
+			return feed.show(e)
 		}
 		return nil
 	})
@@ -92,4 +92,29 @@ func (c *EventsCmd) Run(s *cli.Session) error {
 		return nil
 	}
 	return err
+}
+
+// eventFeed prints events under one heading, and each occurrence once, even if a watch lists them again.
+type eventFeed struct {
+	s     *cli.Session
+	table *view.ObjectTable            // nil: JSON
+	shown map[object.Ref]*object.Event // the last occurrence that was printed
+}
+
+func (f eventFeed) show(events ...*object.Event) error {
+	var rows []object.Object
+	for _, e := range events {
+		if last := f.shown[e.Ref()]; last == nil || e.Spec.Last.After(last.Spec.Last) || e.Spec.Count > last.Spec.Count {
+			f.shown[e.Ref()], rows = e, append(rows, e)
+		}
+	}
+	if f.table != nil {
+		return f.table.Print(f.s.Stdout, rows, time.Now())
+	}
+	for _, e := range rows {
+		if err := f.s.JSON(e); err != nil {
+			return err
+		}
+	}
+	return nil
 }
