@@ -69,6 +69,8 @@ func smallerPlan(p *object.Plan) string {
 		return "Restore fewer stacks at a time."
 	case p.Target != 0:
 		return "Roll back one revision at a time, or apply the earlier configuration in parts with --target."
+	case len(p.Changes) == 1 && p.Changes[0].Op() != object.OpDelete:
+		return "Make " + p.Changes[0].Ref.String() + " smaller."
 	case p.Several():
 		return "Apply the stacks one at a time, or in parts with --target."
 	case !slices.ContainsFunc(p.Changes, func(c object.PlannedChange) bool { return c.Op() != object.OpDelete }):

@@ -122,7 +122,7 @@ func (b *Body) Read(p []byte) (int, error) {
 		b.ended.Store(true)
 	case errors.As(err, &tooLarge):
 		b.refused.Store(true)
-		err = b.limits.TooLong()
+		err = b.limits.TooLong(b.limits.Length + 1)
 	case b.givenUp.Load() && err != nil:
 		err = errBusy()
 	case errors.As(err, &broken) && broken.Timeout():
@@ -227,7 +227,7 @@ func (b *Body) makeRoom(n int64) error {
 func (b *Body) admit(document []byte) error {
 	x := shapeOf(document, b.binary)
 	if has := b.limits.excess(x, int64(len(document))); has != "" {
-		return b.limits.exceeded("the body has %s", has)
+		return b.limits.exceeded(x, int64(len(document)), "the body has "+has)
 	}
 	need, of := x.memory(len(document)), b.rooms.large
 	if need <= smallNeed {

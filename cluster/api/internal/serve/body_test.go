@@ -87,6 +87,19 @@ func TestLimitsOfDocuments(t *testing.T) {
 	}
 }
 
+func TestPlanRequestsNameTheLimitThatTheyNeed(t *testing.T) {
+	limits := PlanLimits(smallBody)
+	b := NewMemory(largeBody).Receive(httptest.NewRecorder(),
+		httptest.NewRequest(http.MethodPost, "/", strings.NewReader("["+strings.Repeat("{},", smallBody/32)+"1]")), Terms{Limits: limits})
+	defer b.done()
+	_, tooMany := io.Copy(new(bytes.Buffer), b)
+	for want, err := range map[string]error{"at least 3Mi": tooMany, "at least 6Mi": limits.TooLong(5 << 20)} {
+		if e, ok := errors.AsType[*object.Error](err); !ok || !strings.Contains(e.Hint, want) {
+			t.Errorf("got %#v, want a hint with %q", err, want)
+		}
+	}
+}
+
 // A sender that has stalled gives its memory to one that sends.
 func TestStalledBodiesMakeRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

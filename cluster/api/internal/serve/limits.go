@@ -36,17 +36,27 @@ const (
 	longestName = 1024 // bytes of a member's name
 )
 
-// TooLong returns the error for a body that is longer than allowed.
-func (l Limits) TooLong() error {
-	return l.exceeded("the body is larger than %s", object.Bytes(l.Length))
+// TooLong returns the error for a body that is longer than allowed, and has at least a length.
+func (l Limits) TooLong(length int64) error {
+	return l.exceeded(shape{}, length, "the body is larger than "+object.Bytes(l.Length).String())
 }
 
-func (l Limits) exceeded(format string, args ...any) error {
-	e := &object.Error{Code: object.CodeTooLarge, Message: fmt.Sprintf(format, args...)}
-	if l.plan {
-		e.Hint = "Split the configuration into several stacks, or start the masters with a larger --plan-limit."
+func (l Limits) exceeded(x shape, length int64, message string) error {
+	e := &object.Error{Code: object.CodeTooLarge, Message: message}
+	if need := planLimitFor(x, length); l.plan && need > 0 {
+		e.Hint = fmt.Sprintf("Split the configuration into several stacks, or start the masters with a larger --plan-limit: this request needs at least %s.", need)
 	}
 	return e
+}
+
+// planLimitFor returns the plan limit that admits a document and slightly larger ones, or 0 if none does.
+func planLimitFor(x shape, length int64) object.Bytes {
+	const mebibyte = 1 << 20
+	need := max(length, int64(x.values)*bytesPerValue, int64(x.nodes)*bytesPerNode)
+	if need = (need + need/100 + mebibyte) / mebibyte * mebibyte; PlanLimits(need).excess(x, length) != "" {
+		return 0
+	}
+	return object.Bytes(need)
 }
 
 // excess returns what a document has beyond the limits, or "" if it keeps them.
@@ -75,11 +85,8 @@ func (l Limits) CheckApply(body []byte, binary bool, more int64) error {
 		return nil
 	}
 	e := &object.Error{Code: object.CodeTooLarge, Message: "the plan is too large to apply: it has " + has}
-	const mebibyte = 1 << 20
-	need := max(length, int64(x.values)*bytesPerValue, int64(x.nodes)*bytesPerNode)
-	need = (need + need/100 + mebibyte) / mebibyte * mebibyte // the next plan may be slightly larger
-	if PlanLimits(need).excess(x, length) == "" {
-		e.Hint = fmt.Sprintf("To apply it at once, start the masters with --plan-limit %s or more.", object.Bytes(need))
+	if need := planLimitFor(x, length); need > 0 {
+		e.Hint = fmt.Sprintf("To apply it at once, start the masters with --plan-limit %s or more.", need)
 	}
 	return e
 }
