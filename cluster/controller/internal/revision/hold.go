@@ -19,6 +19,12 @@ func HoldsVersion(v *state.Snapshot, o object.Object) bool {
 // opened yet.
 func WaitsForWave(v *state.Snapshot, o object.Object) bool { return pendingChange(v, o) != nil }
 
+// WaitsForDeletion reports whether the current revision deletes the workload in a wave that has not opened yet.
+func WaitsForDeletion(v *state.Snapshot, o object.Object) bool {
+	c := pendingChange(v, o)
+	return c != nil && c.After.IsZero() && c.To.IsZero()
+}
+
 // HoldsNewVolume reports whether a set has to wait with a pod that needs a new volume, because a wave that has yet to
 // open takes that volume away. Its plan did not know the volume, so it neither carries its data over nor destroys it.
 // has reports whether the pod has the volume with a label.
