@@ -26,6 +26,7 @@ import (
 //	rollback STACK NUMBER [&] with &, without waiting
 //	scale WORKLOAD REPLICAS  a deployment by its name, or stateful_set/default/db
 //	save OPERATION OBJECT    make a plan of an operation: drain node/n1
+//	move VOLUME NODE [CLASS] [&]
 //	plan STACK DIR           make a plan of the files below DIR
 //	saved                    apply the saved plan
 //	refused TEXT             the masters refuse the saved plan with the text
@@ -136,6 +137,9 @@ func (s *script) do(command string, args []string) error {
 			return err
 		}
 		s.saved = append(s.saved, s.plan("plan "+text, fixed(plan.Request{Operation: &object.Operation{Name: args[0], On: []object.Ref{on}}})))
+	case "move":
+		on := []object.Ref{{Kind: object.KindVolume, Namespace: object.DefaultNamespace, Name: args[0]}}
+		s.commit(s.plan("volume move "+text, fixed(plan.Request{Operation: &object.Operation{Name: object.OperationMove, On: on, To: args[1], Class: strings.Join(args[2:], "")}})))
 	case "plan":
 		s.saved = append(s.saved, s.planFiles("plan "+text, args[0], s.filesIn(args[1]), ""))
 	case "saved":

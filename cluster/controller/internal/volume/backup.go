@@ -61,7 +61,11 @@ func (s *reconciler) followOtherName() {
 // otherNameKeys returns the other names of a volume that has just got the node for its refill.
 func otherNameKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
 	before, _ := e.Before.(*object.PersistentVolume)
-	if x, _ := e.After.(*object.PersistentVolume); x != nil && before != nil && before.Spec.Node != x.Spec.Node && x.Refilling() {
+	x, _ := e.After.(*object.PersistentVolume)
+	if x != nil && before == nil && !x.Spec.From.IsZero() {
+		return movingKeys(v, e) // a move of the data under its former name has to end before a pod writes it
+	}
+	if x != nil && before != nil && before.Spec.Node != x.Spec.Node && x.Refilling() {
 		for _, y := range v.NamesOfData(x)[1:] {
 			keys = append(keys, y.Ref())
 		}
