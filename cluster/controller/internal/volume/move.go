@@ -236,6 +236,10 @@ func (m *mover) stopPods() {
 	if !m.stopAll(m.volumes[0].Ref().Address() + " moves to " + m.move.Destination()) {
 		m.enter(object.MoveFinishing)
 	}
+	m.move.Message = ""
+	if i := slices.IndexFunc(m.pods, func(p *object.Pod) bool { return p.Status.Phase == object.PodLost }); i >= 0 { // that may take days, so other moves go first
+		m.move.Message = fmt.Sprintf("waits until pod %s has ended, but its node %s does not answer", m.pods[i].Name, m.pods[i].Spec.Node)
+	}
 	m.write(nil)
 }
 
