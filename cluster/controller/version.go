@@ -33,6 +33,9 @@ func wantedVersion(w *reconcile.Work, o object.Workload, t object.PodTemplate, r
 	if problem != nil {
 		return r.Status.Set, "", problem
 	}
+	if st := r.Status; st.Set == "" && st.Reason == object.ReasonConfig && st.Observed == o.Head().Version && revision.WaitsForWave(w.State, o) {
+		return "", "", &reconcile.Failure{Reason: st.Reason, Message: st.Message} // it would start a version that is about to be replaced
+	}
 	t.Reads = found.Rolling
 	declared = versionDigest(t, restarted)
 	if declared != r.Status.Set && r.Status.Set != "" && r.Status.Observed == o.Head().Version && revision.HoldsVersion(w.State, o) {
