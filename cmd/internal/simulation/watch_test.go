@@ -169,13 +169,14 @@ type history struct {
 	evicted map[object.Ref]bool
 	// givenUpBy has the stack that has last deleted or released an object, unless it did so in a revert.
 	givenUpBy map[object.Ref]string
+	givenUpAt map[object.Ref]uint64
 	// lost has the nodes that were removed, and the volumes that were given up with them.
 	lost      map[object.Ref]bool
 	reclassed map[object.Ref]bool // sets whose volumes have moved to another class
 }
 
 func newHistory() history {
-	return history{unfinished: map[object.Ref]bool{}, good: map[string]*state.Snapshot{}, applied: map[string]*proposal{}, evicted: map[object.Ref]bool{}, givenUpBy: map[object.Ref]string{}, lost: map[object.Ref]bool{}, reclassed: map[object.Ref]bool{}}
+	return history{unfinished: map[object.Ref]bool{}, good: map[string]*state.Snapshot{}, applied: map[string]*proposal{}, evicted: map[object.Ref]bool{}, givenUpBy: map[object.Ref]string{}, givenUpAt: map[object.Ref]uint64{}, lost: map[object.Ref]bool{}, reclassed: map[object.Ref]bool{}}
 }
 
 // observeHistory follows the phases of revisions, and checks those that end.
@@ -187,9 +188,11 @@ func (w *world) observeHistory(before *state.Snapshot, events []state.Event) {
 			h.evicted[p.Ref()] = ok && n.Stack != p.Stack && p.Spec.Stop && p.ChangedBy == "controller/node"
 		}
 		if e := &events[i]; e.Before != nil && e.Before.Head().Owner.IsZero() && (e.After == nil || e.After.Head().Stack == "" && e.Before.Head().Stack != "") {
-			delete(h.givenUpBy, e.Ref)
+			good := h.good[e.Before.Head().Stack]
 			if by, ok := before.NewestRevision(e.Before.Head().Stack); ok && by.Spec.Cause != object.CauseRevert {
-				h.givenUpBy[e.Ref] = by.Spec.Stack
+				h.givenUpBy[e.Ref], h.givenUpAt[e.Ref] = by.Spec.Stack, e.Index
+			} else if good == nil || h.givenUpAt[e.Ref] <= good.Index() { // otherwise the revert deletes a successor
+				delete(h.givenUpBy, e.Ref)
 			}
 		}
 		rev, ok := events[i].After.(*object.Revision)
