@@ -30,7 +30,8 @@ func (r *run) members() []*object.PersistentVolume {
 			if !ok {
 				continue
 			}
-			for i := range set.Spec.Replicas {
+			_, members := object.PodRange(set)
+			for i := range members {
 				for _, v := range set.Spec.Pod.Volumes {
 					if v.Size == 0 {
 						continue
@@ -141,7 +142,7 @@ func (d *declaration) warnOfCount(r *run) {
 	var names []string
 	for _, in := range d.instances {
 		set, ok := in.object.(*object.StatefulSet)
-		if !ok || set.Spec.Replicas != 1 {
+		if !ok || set.Spec.Replicas != 1 || set.Spec.Autoscale != nil {
 			return // both are set, so it is intended
 		}
 		names = append(names, object.MemberName(set.Name, 0))

@@ -32,6 +32,7 @@ func (r *run) warnOfJobs(all []*declaration) {
 	for _, d := range all {
 		d.warnOfIdleJobs(r)
 		d.warnOfCount(r)
+		d.warnOfIgnoredReplicas(r)
 		if d.info.Kind == object.KindJob || len(byImage) == 0 {
 			continue
 		}

@@ -134,7 +134,7 @@ func (d *differ) plannedVolume(name object.Ref, old *object.PersistentVolume) *o
 		}
 		t, members, node := object.TemplateOf(x.Object), 1, ""
 		if set, ok := x.Object.(*object.StatefulSet); ok {
-			members = set.Spec.Replicas
+			members = mostPods(set)
 		}
 		if old != nil {
 			members, node = max(members, old.Spec.Member+1), old.Spec.Node

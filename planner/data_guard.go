@@ -183,7 +183,7 @@ func ownVolumeOf(of object.Ref, as string, member int, node string) ownVolume {
 // them gets the data itself.
 func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first dataLoss, found bool) {
 	for _, heir := range heirs {
-		if set, ok := heir.Object.(*object.StatefulSet); ok && (gone || h.isExpected()) && h.member >= max(set.Spec.Replicas, 1) {
+		if set, ok := heir.Object.(*object.StatefulSet); ok && (gone || h.isExpected()) && h.member >= max(mostPods(set), 1) {
 			continue
 		}
 		loss, empty, filled := dataLoss{heldData: h, heir: heir, gone: gone}, false, false

@@ -97,7 +97,7 @@ func (d *differ) ownVolumesAs(o object.Object, v *object.Volume) (out []*object.
 	}
 	switch set := o.(type) {
 	case *object.StatefulSet:
-		for member := range set.Spec.Replicas {
+		for member := range set.Replicas() {
 			expect(member, "")
 		}
 	case *object.DaemonSet:

@@ -25,7 +25,7 @@ func (c *check) checkDirectories(v *state.Snapshot, p *object.Plan) {
 		c.warnOfCrowding(v, x)
 		after, ok := x.After.Object.(*object.Deployment)
 		now, exists := state.Find[*object.Deployment](v, cmp.Or(x.From, x.Ref))
-		if !ok || !exists || !replacesPods(x) || after.Spec.Replicas == 0 {
+		if !ok || !exists || !replacesPods(x) || after.Replicas() == 0 {
 			continue
 		}
 		d := *after
@@ -38,7 +38,7 @@ func (c *check) checkDirectories(v *state.Snapshot, p *object.Plan) {
 		switch strategy := d.Spec.Update.Strategy; {
 		case len(pods) == 0, strategy == "recreate":
 		case strategy == "blue_green":
-			if free := freeNodes(v, pods); d.Spec.Replicas == 1 || free < d.Spec.Replicas {
+			if free := freeNodes(v, pods); d.Replicas() == 1 || free < d.Replicas() {
 				c.fail(x.Ref, "update", "Two pods would write one directory", "A blue-green update runs the new pods beside the old ones, and each has %s alone on its node (%s). Write strategy = \"recreate\" or \"rolling\", which stop the old pod first, or shared = true at that volume.", dir, describePods(pods))
 			}
 		default:

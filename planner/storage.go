@@ -98,7 +98,7 @@ func (c *check) warnOfTakenVolumeNames(v *state.Snapshot, x *object.PlannedChang
 	}
 	for i := range set.Spec.Pod.Volumes {
 		own := &set.Spec.Pod.Volumes[i]
-		for member := 0; own.Size != 0 && member < set.Spec.Replicas && !c.hasMemberVolume(set.Ref(), member, own.Name); member++ {
+		for member := 0; own.Size != 0 && member < set.Replicas() && !c.hasMemberVolume(set.Ref(), member, own.Name); member++ {
 			name := object.NewMemberVolume(set.Ref(), member, own).Ref()
 			if have, ok := state.Find[*object.PersistentVolume](v, name); ok && have.Spec.Of != set.Ref() && c.after.Get(have.Spec.Of) != nil {
 				c.warn(x.Ref, "", "Volume name is taken", "%s is the data of %s, so the volume of the new member gets a name with a suffix. "+
@@ -135,7 +135,7 @@ func (c *check) expectMemberVolumes(p *object.Plan) {
 		set := o.(*object.StatefulSet)
 		for i := range set.Spec.Pod.Volumes {
 			v := &set.Spec.Pod.Volumes[i]
-			for member := 0; v.Size != 0 && member < set.Spec.Replicas; member++ {
+			for member := 0; v.Size != 0 && member < set.Replicas(); member++ {
 				if x := object.NewMemberVolume(set.Ref(), member, v); missing[x.Ref()] && !c.hasMemberVolume(cmp.Or(former[set.Ref()], set.Ref()), member, v.Name) {
 					c.after.Changed[x.Ref()] = x
 				}
@@ -295,7 +295,7 @@ func (c *check) users(x *object.PersistentVolume) []user {
 			continue
 		}
 		u := user{ref: w.Ref()}
-		u.pods, _ = w.Pods()
+		_, u.pods = object.PodRange(w.Workload)
 		if job, ok := w.Workload.(*object.Job); ok {
 			u.waits = true // until other runs have ended
 			u.pods = max(1, job.Spec.Replicas)
@@ -333,6 +333,10 @@ func (c *check) checkVolume(v *state.Snapshot, r object.Ref) {
 	}
 	writers := slices.DeleteFunc(c.users(x), func(u user) bool { return !u.writes || u.pods == 0 })
 	for _, u := range writers {
+		if u.pods > 1 && object.AutoscaleOf(c.after.Get(u.ref)) != nil {
+			c.fail(u.ref, "autoscale", severalWriters, "Only one pod may write %s at a time, and autoscaling could give %s up to %d. Remove the autoscale block, or use a stateful set, whose members each have a volume. A volume with shared = true can have several writers.", r.Address(), u.ref.Address(), u.pods)
+			return
+		}
 		if u.pods > 1 {
 			c.fail(u.ref, "", severalWriters, "%s is written by the %d pods of %s, and one pod may at a time. %s", r.Address(), u.pods, u.ref.Address(), writersAdvice)
 			return

@@ -151,38 +151,59 @@ func jsonReading(v gjson.Result, path string) (object.Reading, error) {
 }
 
 func measurePrometheus(ctx context.Context, by *authorizedClient, c *object.Check, about object.Subject) object.Measurement {
-	p := c.Prometheus
-	client, err := api.NewClient(api.Config{Address: p.Address, Client: by.client})
+	number, err := by.query(ctx, c.Prometheus.Address, about.In(c.Prometheus.Query))
 	if err != nil {
-		return object.Inconclusive("%s", by.errorText(err))
+		return object.Inconclusive("%v", err)
 	}
-	host := p.Address
-	if u, err := url.Parse(p.Address); err == nil {
+	return c.Judge(by.maskValue(object.Reading{Number: number}))
+}
+
+// Query returns the single value of a Prometheus query. It returns within the source's timeout, or when ctx ends.
+// The error is for people, and has nothing of the secrets that open returns.
+func (s *Sources) Query(ctx context.Context, p *object.PrometheusSource, open Open) (float64, error) {
+	by, err := s.clientFor((&object.Check{Prometheus: p}).Access(), open)
+	if err != nil {
+		return 0, err
+	}
+	defer by.close()
+	ctx, cancel := context.WithTimeout(ctx, p.Timeout.D())
+	defer cancel()
+	number, err := by.query(ctx, p.Address, p.Query)
+	if err == nil && by.maskValue(object.Reading{Number: number}) != (object.Reading{Number: number}) {
+		return 0, errors.New("the result is the value of a secret")
+	}
+	return number, err
+}
+
+func (by *authorizedClient) query(ctx context.Context, address, query string) (float64, error) {
+	client, err := api.NewClient(api.Config{Address: address, Client: by.client})
+	if err != nil {
+		return 0, errors.New(by.errorText(err))
+	}
+	host := address
+	if u, err := url.Parse(address); err == nil {
 		host = u.Host
 	}
-	value, _, _, err := prometheus.NewAPI(client).Query(ctx, about.In(p.Query), time.Now())
+	value, _, _, err := prometheus.NewAPI(client).Query(ctx, query, time.Now())
 	var said *prometheus.Error
 	switch {
 	case errors.As(err, &said) && said.Type != prometheus.ErrClient && said.Type != prometheus.ErrBadResponse:
-		return object.Inconclusive("%s answered: %s: %s", host, said.Type, by.shorten(said.Msg))
+		return 0, fmt.Errorf("%s answered: %s: %s", host, said.Type, by.shorten(said.Msg))
 	case errors.As(err, &said):
-		return object.Inconclusive("%s did not answer as a Prometheus does: %s", host, by.shorten(said.Msg))
+		return 0, fmt.Errorf("%s did not answer as a Prometheus does: %s", host, by.shorten(said.Msg))
 	case err != nil:
-		return object.Inconclusive("%s cannot be queried: %s", host, by.errorText(err))
+		return 0, fmt.Errorf("%s cannot be queried: %s", host, by.errorText(err))
 	}
-	var number float64
 	switch v := value.(type) {
 	case *model.Scalar:
-		number = float64(v.Value)
+		return float64(v.Value), nil
 	case model.Vector:
 		if len(v) != 1 {
-			return object.Inconclusive("the query has %d values at %s, one is needed", len(v), host)
+			return 0, fmt.Errorf("the query has %d values at %s, one is needed", len(v), host)
 		}
-		number = float64(v[0].Value)
-	default:
-		return object.Inconclusive("the query has a %s as its result, one value is needed", value.Type())
+		return float64(v[0].Value), nil
 	}
-	return c.Judge(by.maskValue(object.Reading{Number: number}))
+	return 0, fmt.Errorf("the query has a %s as its result, one value is needed", value.Type())
 }
 
 // errorText returns the text of an error without its URL, which the reader knows.

@@ -29,7 +29,7 @@ func stoppedByCheck(reason string) bool {
 // from the state. The step is "" for background checks and for those before a switch. It reports
 // whether all have passed. The leader writes measurements that need the network into the status.
 func (r *deploymentReconciler) runChecks(c *object.CanaryStatus, step string, checks []object.Check, beside bool) (passed bool) {
-	if r.d.Spec.Replicas == 0 {
+	if r.d.Replicas() == 0 {
 		return true // there will never be a pod to measure
 	}
 	passed = true

@@ -23,7 +23,7 @@ func writesExclusively(w *reconcile.Work, namespace string, t *object.PodTemplat
 // node is lost or full counts as before: otherwise the next one could be placed beside another.
 func (r *deploymentReconciler) exclusiveNodes() int {
 	if writesExclusively(r.Work, r.d.Namespace, &r.d.Spec.Pod) {
-		return r.d.Spec.Replicas
+		return r.d.Replicas()
 	}
 	writes := func(x *version) bool { return x.rows > 0 && len(x.set.Spec.Pod.WritesDirectories()) > 0 }
 	if len(r.d.Spec.Pod.WritesDirectories()) == 0 && !slices.ContainsFunc(r.versions, writes) {
@@ -41,7 +41,7 @@ func (r *deploymentReconciler) exclusiveNodes() int {
 			on[p.Spec.Node] = true
 		}
 	}
-	return min(max(len(on), r.status.Alone), r.d.Spec.Replicas)
+	return min(max(len(on), r.status.Alone), r.d.Replicas())
 }
 
 // limitToStopFirst makes a rollout stop pods before it starts their replacements if each of them

@@ -63,7 +63,7 @@ func stoppableReadyPods(w *reconcile.Work, rs *object.ReplicaSet) (n int, limite
 	if !ok {
 		return 0, false
 	}
-	least, by := minimumAvailability(w.State, d, d.Spec.Replicas)
+	least, by := minimumAvailability(w.State, d, d.Replicas())
 	if by == nil {
 		return 0, false
 	}
@@ -104,7 +104,7 @@ func maySparePod(w *reconcile.Work, rs *object.ReplicaSet, n *podCensus, p *obje
 // limitStep replaces a step that would go below the plan's minimum availability by a smaller one.
 // It reports whether even that has to wait.
 func (r *deploymentReconciler) limitStep(in rollout.Input, step rollout.Step) (rollout.Step, bool) {
-	least, by := minimumAvailability(r.State, r.d, r.d.Spec.Replicas)
+	least, by := minimumAvailability(r.State, r.d, r.d.Replicas())
 	if by == nil || r.allowsStep(step, least) {
 		return step, false
 	}
@@ -139,7 +139,7 @@ func (r *deploymentReconciler) readyAfterStep(step rollout.Step) int {
 // time pauses the rollout.
 func (r *deploymentReconciler) waitForAvailability(step rollout.Step) {
 	st := &r.status
-	least, by := minimumAvailability(r.State, r.d, r.d.Spec.Replicas)
+	least, by := minimumAvailability(r.State, r.d, r.d.Replicas())
 	if st.HeldSince.IsZero() || st.HeldBy != by.Name {
 		st.HeldSince, st.HeldBy = r.Now, by.Name
 	}
@@ -148,7 +148,7 @@ func (r *deploymentReconciler) waitForAvailability(step rollout.Step) {
 		return
 	}
 	st.Phase, st.Reason = object.RolloutPaused, object.ReasonPromise
-	st.Message = fmt.Sprintf("the next step would leave %d of %d ready; the plan of revision %d needs at least %d. The rollout continues when more are ready", r.readyAfterStep(step), r.d.Spec.Replicas, by.Spec.Number, least)
+	st.Message = fmt.Sprintf("the next step would leave %d of %d ready; the plan of revision %d needs at least %d. The rollout continues when more are ready", r.readyAfterStep(step), r.d.Replicas(), by.Spec.Number, least)
 	r.SetReason("%s is paused: %s", r.d.Name, st.Message)
 	r.RecordEvent(r.d.Ref(), reconcile.LevelWarning, "rollout_paused", "%s", st.Message)
 }

@@ -44,7 +44,7 @@ func isPodNameTaken(w *reconcile.Work, namespace, name string) bool {
 		return false
 	}
 	set, ok := state.Find[*object.StatefulSet](w.State, object.Ref{Kind: object.KindStatefulSet, Namespace: namespace, Name: name[:i]})
-	return ok && number < set.Spec.Replicas
+	return ok && number < set.Replicas()
 }
 
 // sortedKeys returns the keys of a map in order, for loops whose order matters.

@@ -28,7 +28,7 @@ func (m *statefulSetReconciler) startRollout() {
 		}
 		st.Set, st.Since, st.Step = m.version, m.Now, 0
 		st.Retries, st.Retried = m.set.Spec.Retries, time.Time{}
-		st.Lowest, st.LowestAt = m.set.Spec.Replicas, m.Now
+		st.Lowest, st.LowestAt = m.set.Replicas(), m.Now
 		m.status.From, m.status.Early = m.highest+1, nil
 		if st.Proven == m.version {
 			m.status.From = 0
@@ -64,7 +64,7 @@ type memberSurvey struct {
 // reconcileMembers counts the members and takes the next step. Members that do not work are
 // repaired at once; a ready one is stopped only while all others are ready.
 func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
-	st, want := &m.status.Rollout, m.set.Spec.Replicas
+	st, want := &m.status.Rollout, m.set.Replicas()
 	r := m.surveyMembers()
 	mayPass := slices.Contains([]string{object.ReasonConfig, object.ReasonUnplaceable, object.ReasonVolume}, st.Reason) ||
 		st.Reason == object.ReasonQuota && len(r.missing) == 0
@@ -106,7 +106,7 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 // hasOldSurplus reports whether a member that is being scaled away still runs another version.
 func (m *statefulSetReconciler) hasOldSurplus() bool {
 	for p := range m.members(m.pods.Backward()) {
-		if p.Spec.Ordinal < m.set.Spec.Replicas {
+		if p.Spec.Ordinal < m.set.Replicas() {
 			break
 		}
 		if !hasVersion(p, m.version) && !p.Terminal() {
@@ -122,7 +122,7 @@ func (m *statefulSetReconciler) surveyMembers() memberSurvey {
 	st := &m.status.Rollout
 	r := memberSurvey{missing: map[string][]int{}}
 	st.Ready, st.Available, st.Updated, m.status.Away = 0, 0, 0, nil
-	want, next := m.set.Spec.Replicas, 0
+	want, next := m.set.Replicas(), 0
 	pausing := m.pausingMembers()
 	whole := func(run state.PodRun) bool {
 		first, last := run.First.Spec.Ordinal, run.Last.Spec.Ordinal
@@ -295,7 +295,7 @@ func (m *statefulSetReconciler) repairMember(i int, p *object.Pod, current bool,
 	case stays:
 	case !hasVersion(p, st.Proven), failing:
 		replace("replaced by another version, since it does not work")
-	case p.Spec.Node == "" && m.set.Spec.Replicas == 1: // it has yet to start, and it is the next to be replaced
+	case p.Spec.Node == "" && m.set.Replicas() == 1: // it has yet to start, and it is the next to be replaced
 		replace("replaced by another version")
 	default:
 		if until := m.DeadlineAfter(p.Status.Since, unreadyPatience); m.Now.Before(until) {
@@ -324,10 +324,10 @@ func (m *statefulSetReconciler) lacksVolume(p *object.Pod) bool {
 func (m *statefulSetReconciler) completeRollout() {
 	st := &m.status.Rollout
 	if st.Phase != object.RolloutStable && st.Proven != "" && st.Proven != m.version {
-		m.RecordEvent(m.set.Ref(), reconcile.LevelInfo, "rolled", "is complete: %s", reconcile.Plural(m.set.Spec.Replicas, "member"))
+		m.RecordEvent(m.set.Ref(), reconcile.LevelInfo, "rolled", "is complete: %s", reconcile.Plural(m.set.Replicas(), "member"))
 	}
 	st.Phase, st.Retried, st.Canary = object.RolloutStable, time.Time{}, nil
-	if st.Available > 0 || m.set.Spec.Replicas == 0 { // otherwise all wait for their nodes, and nothing shows that the version works
+	if st.Available > 0 || m.set.Replicas() == 0 { // otherwise all wait for their nodes, and nothing shows that the version works
 		st.Proven = m.version
 	}
 	st.Reason, st.Message, st.LastLog, st.HeldSince, st.HeldBy = "", m.waitMessage(), nil, time.Time{}, ""
@@ -342,7 +342,7 @@ func (m *statefulSetReconciler) completeRollout() {
 
 // waitMessage says for which nodes members wait, and what a person can do.
 func (m *statefulSetReconciler) waitMessage() string {
-	if len(m.status.Away) == 0 && m.highest < m.set.Spec.Replicas {
+	if len(m.status.Away) == 0 && m.highest < m.set.Replicas() {
 		return ""
 	}
 	var out []string
@@ -352,7 +352,7 @@ func (m *statefulSetReconciler) waitMessage() string {
 			node := m.awaitedNode(p)
 			by[node] = append(by[node], p.Name)
 			data[node] = data[node] || m.hasVolumeOn(p, node)
-		} else if node := p.Spec.Node; p.Spec.Ordinal >= m.set.Spec.Replicas && p.Holds() {
+		} else if node := p.Spec.Node; p.Spec.Ordinal >= m.set.Replicas() && p.Holds() {
 			out = append(out, fmt.Sprintf("%s was scaled away, but %s does not answer and may still run it. If %s is off for good: %s", p.Name, node, node, object.GiveUpNode(node, m.hasVolumeOn(p, node))))
 		}
 	}
@@ -397,12 +397,25 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 		}
 	case m.pausesAtStep(r.reached):
 	case m.waitsForAvailability():
+	case hasVersion(r.next, m.version) && m.State.Leaving(r.next):
+		m.moveMember(r.next)
 	default:
 		st.Step++
 		m.SetReason("%s rolls", m.set.Name)
 		m.status.From = min(m.status.From, r.next.Spec.Ordinal)
 		m.StopPod(r.next, "replaced by another version")
 	}
+}
+
+// moveMember stops a member that has to leave its node, unless the disruption budget cannot spare it.
+func (m *statefulSetReconciler) moveMember(p *object.Pod) {
+	if b, ok := m.Disrupt("moved away from node "+p.Spec.Node, p); !ok {
+		m.ReportBlocked(p, b)
+		return
+	}
+	m.status.Rollout.Step++
+	m.SetReason("%s moves a member", m.set.Name)
+	m.status.From = min(m.status.From, p.Spec.Ordinal)
 }
 
 // pausesAtStep reports whether the rollout pauses at a step. reached is the number of updated
@@ -420,7 +433,7 @@ func (m *statefulSetReconciler) pausesAtStep(reached int) bool {
 	defer func() { st.Canary = &c }()
 	for c.Step < len(u.Steps) {
 		s := u.Steps[c.Step]
-		if reached < min(s.Members, m.set.Spec.Replicas) {
+		if reached < min(s.Members, m.set.Replicas()) {
 			return false
 		}
 		if c.Since.IsZero() {
@@ -451,7 +464,7 @@ func (m *statefulSetReconciler) atStep() bool {
 // plan's minimum availability, or cost the set its majority. After a while it pauses the rollout.
 func (m *statefulSetReconciler) waitsForAvailability() bool {
 	st := &m.status.Rollout
-	least, by := minimumAvailability(m.State, m.set, m.set.Spec.Replicas)
+	least, by := minimumAvailability(m.State, m.set, m.set.Replicas())
 	holder, why := m.majorityHolder()
 	forMajority := holder != ""
 	if !forMajority && by != nil && st.Ready-1 < least {
@@ -473,14 +486,14 @@ func (m *statefulSetReconciler) waitsForAvailability() bool {
 		return true
 	}
 	st.Phase, st.Reason = object.RolloutPaused, object.ReasonPromise
-	st.Message = fmt.Sprintf("the next step would leave %d of %d ready; %s", st.Ready-1, m.set.Spec.Replicas, why)
+	st.Message = fmt.Sprintf("the next step would leave %d of %d ready; %s", st.Ready-1, m.set.Replicas(), why)
 	return true
 }
 
 // majorityHolder returns what berth rollout resume has to release if the next step would cost the set its
 // majority because members wait for their nodes, and the reason. A revert of the set does not wait.
 func (m *statefulSetReconciler) majorityHolder() (holder, why string) {
-	if len(m.status.Away) == 0 || m.status.Rollout.Ready != m.set.Spec.Replicas/2+1 {
+	if len(m.status.Away) == 0 || m.status.Rollout.Ready != m.set.Replicas()/2+1 {
 		return "", ""
 	}
 	own := "majority-" + m.version
@@ -526,8 +539,8 @@ func (m *statefulSetReconciler) checkDeadline() {
 			break
 		}
 	}
-	text := fmt.Sprintf("no progress for %s: %d of %s ready", object.Duration(limit), st.Ready, reconcile.Plural(m.set.Spec.Replicas, "member"))
-	if m.set.Spec.Start == "in_order" && m.status.Born+1 < m.set.Spec.Replicas && m.pods.Places() < m.set.Spec.Replicas {
+	text := fmt.Sprintf("no progress for %s: %d of %s ready", object.Duration(limit), st.Ready, reconcile.Plural(m.set.Replicas(), "member"))
+	if m.set.Spec.Start == "in_order" && m.status.Born+1 < m.set.Replicas() && m.pods.Places() < m.set.Replicas() {
 		text += fmt.Sprintf("; %s waits for %s. If they need one another to become ready: start = \"together\"", podName(m.set.Name, m.status.Born+1), podName(m.set.Name, m.status.Born))
 	}
 	f.Message = strings.TrimSuffix(text+"; "+f.Message, "; ")

@@ -170,7 +170,7 @@ func (l *leader) secretReader(v *state.Snapshot, namespace string) analysis.Open
 		}
 		plain, err := l.m.config.Keys.Reveal(r, k.Key, secret.Spec.Data[k.Key])
 		if err != nil {
-			l.m.log.Error("a secret cannot be opened", "for", "a check", "secret", r.String(), "key", k.Key, "error", err)
+			l.m.log.Error("a secret cannot be opened", "for", "a check or query", "secret", r.String(), "key", k.Key, "error", err)
 			return "", fmt.Errorf("secret/%s cannot be opened by this master; its log says more", k.Name)
 		}
 		return plain, nil

@@ -9,6 +9,11 @@ type DeploymentSpec struct {
 	History  int         `json:"history" hcl:"history" default:"10" doc:"Number of old versions to keep for berth rollout undo."`
 	Pod      PodTemplate `json:"pod" hcl:"pod,block,required" doc:"Template of the pods. A change replaces them in a rollout."`
 
+	Autoscale *Autoscale        `json:"autoscale,omitempty" hcl:"autoscale,block" effect:"in_place" doc:"Autoscaling: chooses the number of pods by their load, in place of replicas."`
+	Budget    *DisruptionBudget `json:"disruption_budget,omitempty" hcl:"disruption_budget,block" effect:"in_place" doc:"Limits how many pods drains, rebalancing, volume moves and preemption may stop."`
+	// KeepsReplicas says that the autoscale block was removed without setting replicas. The last number stays until it is set.
+	KeepsReplicas bool `json:"keeps_replicas,omitempty" hcl:"-,derived" effect:"in_place"`
+
 	// What people do by hand to a running rollout is not configuration; a plan
 	// leaves it as it is.
 	Paused    bool      `json:"paused,omitempty" hcl:"-"`
@@ -34,15 +39,16 @@ func (o *Deployment) Owns() Kind                { return KindReplicaSet }
 func (o *Deployment) Template() *PodTemplate    { return &o.Spec.Pod }
 func (o *Deployment) SetTemplate(t PodTemplate) { o.Spec.Pod = t }
 func (o *Deployment) Pods() (int, PodCounts) {
-	return o.Spec.Replicas, PodCounts{Observed: o.Status.Observed, Ready: o.Status.Ready}
+	return o.Replicas(), PodCounts{Observed: o.Status.Observed, Ready: o.Status.Ready}
 }
 func (o *Deployment) PerNode() bool  { return false }
-func (o *Deployment) Health() Health { return o.Status.health(o.Version, o.Spec.Replicas) }
+func (o *Deployment) Health() Health { return o.Status.health(o.Version, o.Replicas()) }
 func (o *Deployment) Rollout() (Rollout, bool) {
 	s := &o.Spec
 	return Rollout{
 		Update: &s.Update, Status: &o.Status, Replicas: &s.Replicas, Paused: &s.Paused, Restarted: &s.Restarted,
 		Promoted: &s.Promoted, Aborted: &s.Aborted, Released: &s.Released, Retries: &s.Retries,
+		Autoscale: s.Autoscale, KeepsReplicas: &s.KeepsReplicas,
 	}, true
 }
 

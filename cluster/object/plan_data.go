@@ -89,7 +89,7 @@ func UsesVolume(o Object, x *PersistentVolume) bool {
 	if t == nil {
 		return false
 	}
-	if set, ok := o.(*StatefulSet); ok && set.Ref() == x.Spec.Of && x.Spec.Member >= set.Spec.Replicas {
+	if set, ok := o.(*StatefulSet); ok && set.Ref() == x.Spec.Of && x.Spec.Member >= set.Replicas() {
 		return false
 	}
 	for _, v := range t.Persistent() {

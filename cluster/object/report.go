@@ -30,6 +30,8 @@ type Report struct {
 	Trust int `json:"trust,omitempty" older:"omit"`
 	// Inventory is sent, together with Status, after an answer with Resync.
 	Inventory *Inventory `json:"inventory,omitempty" older:"omit"`
+	// Load is a new measurement, after an answer with Measure.
+	Load *Load `json:"load,omitempty" older:"omit"`
 }
 
 // NodeEvent is something that happened on a node.
@@ -66,6 +68,8 @@ type ReportAnswer struct {
 	Trust int `json:"trust,omitempty" older:"omit"`
 	// Resync asks for the node's inventory, because the cluster was recovered from an older state.
 	Resync bool `json:"resync,omitempty" older:"omit"`
+	// Measure asks for the node's Load in each LoadPeriod, because autoscaling needs it.
+	Measure bool `json:"measure,omitempty" older:"omit"`
 }
 
 // WatchOp is the operation of a line of a watch.

@@ -116,6 +116,8 @@ type DeploymentStatus struct {
 	// Alone is how many pods there were when the deployment was last stable, if each had
 	// the directories that it writes alone on its node; 0 if some shared them, or write none.
 	Alone int `json:"alone,omitempty" older:"omit"`
+	// Scale has the number of pods of an autoscaled workload.
+	Scale *ScaleStatus `json:"scale,omitempty" older:"omit"`
 }
 
 // Failed reports whether the rollout has failed, also if it waits for a decision because of

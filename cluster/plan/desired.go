@@ -70,6 +70,8 @@ type Object struct {
 	DependsOn []object.Ref  `json:"depends_on,omitempty"`     // those of them that depends_on names
 	Ignore    []string      `json:"ignore_changes,omitempty"` // paths such as replicas or pod.labels; "all"
 	Range     *object.Range `json:"range,omitempty"`
+	// NoReplicas says that the block of a workload does not set replicas.
+	NoReplicas bool `json:"no_replicas,omitempty"`
 
 	// Current is the object in the state, set by the masters if it equals Object: then the two are
 	// not compared.

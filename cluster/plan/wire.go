@@ -30,6 +30,8 @@ type wireObject[O any] struct {
 	Ignore    []string
 	File      string
 	At        []int // line, column and byte of the range's start, then of its end; empty: no range
+
+	NoReplicas bool
 }
 
 // Encode returns a request as object.PlanMediaType.
@@ -52,7 +54,7 @@ func Encode(r *Request) ([]byte, error) {
 }
 
 func toWire(o *Object) wireObject[object.Object] {
-	w := wireObject[object.Object]{Ref: o.Object.Ref().String(), Object: o.Object, Address: o.Address, Ignore: o.Ignore}
+	w := wireObject[object.Object]{Ref: o.Object.Ref().String(), Object: o.Object, Address: o.Address, Ignore: o.Ignore, NoReplicas: o.NoReplicas}
 	for _, r := range o.DependsOn {
 		w.DependsOn = append(w.DependsOn, r.String())
 	}
@@ -97,7 +99,7 @@ func (o *Object) decode(stack string, w *wireObject[cbor.RawMessage], current fu
 	if err != nil {
 		return err
 	}
-	o.Address, o.Ignore = w.Address, w.Ignore
+	o.Address, o.Ignore, o.NoReplicas = w.Address, w.Ignore, w.NoReplicas
 	for _, text := range w.DependsOn {
 		r, err := object.ParseRef(text)
 		if err != nil {

@@ -3,6 +3,7 @@ package rights
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -83,6 +84,8 @@ func (x *View) writeNamespace(grants []*object.Grant, c *object.PlannedChange, s
 	case after == nil: // there is nothing to delete
 	case there && !maps.Equal(before.Labels, after.Labels), !there && len(after.Labels) > 0:
 		why = "the labels of a namespace can give access to others, because policies select by them"
+	case there && !reflect.DeepEqual(before.Spec.MaxPriority, after.Spec.MaxPriority), !there && after.Spec.MaxPriority != nil:
+		why = "max_priority lets its pods preempt those of other namespaces"
 	case there:
 	case !slices.Contains(stacks, after.Stack):
 		why = "it can be created only by applying a stack"

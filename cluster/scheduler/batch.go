@@ -55,10 +55,17 @@ func bindingsOf(c object.Changeset) (bindings []*binding, common []object.Expect
 	}
 	groups := newGroups(len(c.Changes))
 	mounts := map[object.Ref][]int{} // the changes of the pods that mount a volume
+	victims := map[string]int{}      // by node: the change of a preempted pod
 	for i, x := range c.Changes {
 		groups.join(i, first[x.Ref])
 		switch o := x.Object.Object.(type) {
 		case *object.Pod:
+			if o.Spec.Preempted { // only all of them make room
+				if at, ok := victims[o.Spec.Node]; ok {
+					groups.join(i, at)
+				}
+				victims[o.Spec.Node] = i
+			}
 			for j := range o.Spec.Volumes {
 				ref := o.Spec.Volumes[j].Ref(o.Namespace)
 				mounts[ref] = append(mounts[ref], i)

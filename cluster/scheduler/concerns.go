@@ -20,7 +20,7 @@ func Concerns(e state.Event) bool {
 	case object.KindVolume: // a pod may wait for its source, or for the end of a task
 		return e.Part != object.PartStatus || e.After.(*object.PersistentVolume).Spec.Task != nil
 	}
-	if endsTurn(e) {
+	if endsTurn(e) || mayAllowPreemption(e) {
 		return true
 	}
 	if k := e.Ref.Kind; e.Part != object.PartStatus && e.Before != nil && (k == object.KindStatefulSet || k == object.KindDeployment) {
@@ -29,4 +29,17 @@ func Concerns(e state.Event) bool {
 	was, _ := e.Before.(*object.Deployment)
 	is, _ := e.After.(*object.Deployment)
 	return was != nil && is != nil && was.Status.Phase != is.Status.Phase // see outgoingPods
+}
+
+// mayAllowPreemption reports whether an event changes a limit of priorities, or what a disruption budget can spare.
+func mayAllowPreemption(e state.Event) bool {
+	if e.Ref.Kind == object.KindNamespace {
+		return e.Part != object.PartStatus
+	}
+	if object.BudgetOf(e.Before) == nil || e.After == nil {
+		return false
+	}
+	wanted, had := e.Before.(object.Workload).Pods()
+	want, have := e.After.(object.Workload).Pods()
+	return e.Part != object.PartStatus || have.Ready > had.Ready || want < wanted
 }

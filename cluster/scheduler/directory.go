@@ -49,7 +49,7 @@ func findConflictingWriters(v *state.Snapshot, p *object.Pod, t *object.PodTempl
 			w.sets = append(w.sets, r)
 		}
 	}
-	if d.Spec.Replicas > d.Status.Alone {
+	if d.Replicas() > d.Status.Alone {
 		w.otherSets = &conflictingWriters{sets: w.sets[1:], dirs: dirs}
 	}
 	return w

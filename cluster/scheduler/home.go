@@ -14,7 +14,7 @@ func (k *kernel) homeIfFits(w *writer, c *class, p *object.Pod, home string) int
 	case n >= 0 && k.fitsAfterEnding(w.v, c, n):
 		w.markWaiting(p, "waits until pods on "+home+" have ended")
 	default:
-		w.markUnplaceable(p, k.unfitReasonAtHome(c, home))
+		w.markUnplaceable(p, k.unfitReasonAtHome(c, home)+w.obstacleOf(c))
 	}
 	return -1
 }

@@ -124,6 +124,7 @@ type class struct {
 	live      int         // bound pods
 	informed  bool        // see readFor
 	queue     []*object.Pod
+	priority  int // of the queue; see state.Snapshot.Priority
 }
 
 type shape struct {

@@ -102,7 +102,7 @@ func outgoingPods(v *state.Snapshot, placed []object.Placement) []boundPod {
 				}
 			}
 		}
-		if bound <= d.Spec.Replicas-d.Spec.Update.Unavailable.Of(d.Spec.Replicas, false) {
+		if bound <= d.Replicas()-d.Spec.Update.Unavailable.Of(d.Replicas(), false) {
 			out = out[:mark]
 		}
 	}

@@ -114,6 +114,10 @@ func (s *Store) apply(events []Event, index uint64, c *object.Changeset, owned b
 		}
 		events = append(events, Event{Index: index, Op: x.Op, Part: x.Part, Ref: x.Ref, Before: before, After: after})
 	}
+	if err := s.live.checkDisruptions(events[mark:]); err != nil {
+		clear(events[mark:])
+		return events[:mark], err
+	}
 	for _, e := range events[mark:] {
 		s.put(e.Ref, e.Before, e.After)
 	}

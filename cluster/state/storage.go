@@ -174,7 +174,7 @@ func (d *storageDemand) addSet(v *Snapshot, o object.Object, have []*object.Pers
 	pods := 0
 	switch set := o.(type) {
 	case *object.StatefulSet:
-		pods = set.Spec.Replicas
+		pods = set.Replicas()
 	case *object.DaemonSet:
 		runsOn := set.NodeFilter()
 		for n := range All[*object.Node](v, object.KindNode) {

@@ -49,6 +49,9 @@ type reporter struct {
 
 	trust podTrust
 
+	measures bool         // the leader has asked for the node's load
+	load     *object.Load // to send
+
 	traffic *traffic // nil if the node has no ingress; used only by run
 	resync  bool     // the masters have asked for the inventory; used only by run
 
@@ -350,6 +353,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 		report.Status = r.last
 	}
 	report.Found, r.found = r.found, nil
+	report.Load, r.load = r.load, nil
 	for _, signal := range []chan struct{}{r.wake, r.gathered} { // this report has all that they announce
 		select {
 		case <-signal:
@@ -387,6 +391,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 			}
 		}
 		r.traffic.delivered()
+		r.measures = answer.Measure
 		for _, e := range sent {
 			e.release()
 		}

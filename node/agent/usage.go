@@ -18,7 +18,7 @@ import (
 )
 
 // usagePeriod is how often the node measures the resources that its pods use. CPU usage is an
-// average over this period.
+// average over this period, or over object.LoadPeriod while autoscaling needs it.
 const usagePeriod = 5 * time.Second
 
 // meter stores the last measurement. GET /v1/usage and /metrics both serve it, so that they show
@@ -40,9 +40,16 @@ type reading struct {
 
 // measure reads the control groups of all containers periodically until ctx ends.
 func (a *Agent) measure(ctx context.Context) {
+	var load loadMeter
 	for {
-		wait := usagePeriod
-		if !a.meter.read(ctx, a) {
+		wait, whole := usagePeriod, a.meter.read(ctx, a)
+		if a.reports.wantsLoad() {
+			wait = object.LoadPeriod
+			a.reports.sendLoad(load.read(&a.meter.usage, a.cfg.Traffic)) // only this goroutine writes the usage
+		} else {
+			load = loadMeter{}
+		}
+		if !whole {
 			wait = time.Second // the next reading has the averages that this one lacks
 		}
 		if !sleep(ctx, wait) {

@@ -68,6 +68,8 @@ type Behavior struct {
 	// Writes is the size of the data that a pod has in each of its persistent volumes once it is
 	// ready; default 1 MiB.
 	Writes object.Bytes
+	// Uses is the CPU and memory that the container uses, as reported for autoscaling.
+	Uses object.Resource
 }
 
 // Node is a fake node. Call Run once; Behave can change its script meanwhile.
@@ -341,12 +343,15 @@ func now() time.Time { return time.Now().UTC().Round(0) }
 // report sends changes immediately, and otherwise a heartbeat periodically.
 func (n *Node) report(ctx context.Context) {
 	heartbeat := 5 * time.Second
-	first, resync, trust := true, false, 0
+	first, resync, measure, trust := true, false, false, 0
 	for ctx.Err() == nil {
 		r, frozen := n.batch(first || resync)
 		r.Trust = trust // its pods have no credentials to renew
 		if resync {
 			r.Inventory = n.inventory()
+		}
+		if measure {
+			r.Load = n.load()
 		}
 		if !frozen {
 			answer, err := n.cfg.Masters.Report(ctx, r)
@@ -357,13 +362,16 @@ func (n *Node) report(ctx context.Context) {
 				}
 				continue
 			}
-			first, resync, trust = false, answer.Resync, answer.Trust
+			first, resync, measure, trust = false, answer.Resync, answer.Measure, answer.Trust
 			n.data.found(answer.Storage)
 			if answer.Heartbeat > 0 {
 				heartbeat = answer.Heartbeat.D()
 			}
 		}
 		t := time.NewTimer(heartbeat)
+		if measure {
+			t.Reset(min(heartbeat, object.LoadPeriod))
+		}
 		if resync {
 			t.Reset(min(heartbeat, 200*time.Millisecond))
 		}

@@ -16,15 +16,22 @@ func (m *Committer) checkGuards(ctx context.Context, v *state.Snapshot, may *rig
 	f := &p.Forecast
 	// An operation has no revision that holds it to its forecast.
 	outdated := p.Operation != nil && v.Index() != p.Index
-	if outdated || (p.Guards.Foresee() || req.Guards.Foresee()) && !canReuse(v, f) {
+	preempts := v.Index() != p.Index && planner.MayPreempt(p)
+	if outdated || preempts || (p.Guards.Foresee() || req.Guards.Foresee()) && !canReuse(v, f) {
 		fresh, err := m.Forecast(ctx, v, p, m.Now().UTC())
 		if err != nil {
 			return err
 		}
 		f = &fresh
 	}
-	if err := object.Broken(append(breaches(v, may, p, f, p.Guards), breaches(v, may, p, f, req.Guards)...)); err != nil || !outdated {
+	if err := object.Broken(append(breaches(v, may, p, f, p.Guards), breaches(v, may, p, f, req.Guards)...)); err != nil {
 		return err
+	}
+	if e := planner.ExceedsPreemptions(p, f, may.ReadsObject); e != nil {
+		return e
+	}
+	if !outdated {
+		return nil
 	}
 	if e := planner.ExceedsForecast(p, f, may.ReadsObject); e != nil {
 		return e

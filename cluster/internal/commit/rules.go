@@ -74,6 +74,7 @@ var rules = []rule{
 	{"ingress-ports", onChanges, pure(admission.IngressPorts)},
 	{"one-scheduling", onChanges, pure(admission.OneScheduling)},
 	{"job-runs", onChanges, pure(admission.JobRuns)},
+	{"priorities", onChanges, pure(admission.Priorities)},
 	{"writer-pods", onChanges, pure(admission.WriterPods)},
 	{"node-data", onChanges, pure(admission.NodeData)},
 	{"node-off", onChanges, pure(admission.NodeOff)},

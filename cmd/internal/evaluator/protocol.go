@@ -87,16 +87,17 @@ func (w *withSecrets) unpacked() object.Object {
 
 // madeObject is a plan.Object of an expansion.
 type madeObject struct {
-	Object    *withSecrets
-	Address   string
-	DependsOn []object.Ref `json:",omitempty"`
-	Ignore    []string     `json:",omitempty"`
+	Object     *withSecrets
+	Address    string
+	DependsOn  []object.Ref `json:",omitempty"`
+	Ignore     []string     `json:",omitempty"`
+	NoReplicas bool         `json:",omitempty"`
 }
 
 func (r *reply) setExpansion(x plan.Expansion) {
 	r.Outputs = x.Outputs
 	for _, o := range x.Objects {
-		r.Objects = append(r.Objects, madeObject{Object: packed(o.Object), Address: o.Address, DependsOn: o.DependsOn, Ignore: o.Ignore})
+		r.Objects = append(r.Objects, madeObject{Object: packed(o.Object), Address: o.Address, DependsOn: o.DependsOn, Ignore: o.Ignore, NoReplicas: o.NoReplicas})
 	}
 }
 
@@ -106,7 +107,7 @@ func (r *reply) expansion() plan.Expansion {
 		x.Outputs = map[string]object.Value{}
 	}
 	for _, o := range r.Objects {
-		x.Objects = append(x.Objects, plan.Object{Object: o.Object.unpacked(), Address: o.Address, DependsOn: o.DependsOn, Ignore: o.Ignore})
+		x.Objects = append(x.Objects, plan.Object{Object: o.Object.unpacked(), Address: o.Address, DependsOn: o.DependsOn, Ignore: o.Ignore, NoReplicas: o.NoReplicas})
 	}
 	return x
 }

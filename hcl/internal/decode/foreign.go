@@ -28,6 +28,10 @@ var foreign = map[reflect.Type]map[string]string{
 		"user":               "People get a token, by which they log in: berth token create --name NAME. What they may do says a block: " + aGrant,
 		"group":              "Groups come with the logins of an identity_provider. What they may do says a block: " + aGrant,
 
+		"horizontalpodautoscaler": autoscaling, "hpa": autoscaling, "autoscale": autoscaling,
+		"poddisruptionbudget": "Write a disruption_budget block in the deployment or stateful set.",
+		"priorityclass":       "Write priority and preempt in the pod block. A namespace limits them with max_priority.",
+
 		"cronjob": "A job runs periodically when it has a schedule: job \"NAME\" { schedule = \"03:00\" … }.",
 	},
 	reflect.TypeFor[object.JobSpec](): {
@@ -67,8 +71,15 @@ var foreign = map[reflect.Type]map[string]string{
 		"labels":    "Grants choose by namespace and kind: who may write an object may write its labels. Finer rules are policies.",
 	},
 	reflect.TypeFor[object.DaemonSetSpec](): {
-		"replicas": "A daemon_set has one pod on every node; constraint blocks in its pod leave nodes out.",
-		"template": "Write pod { … }.",
+		"replicas":         "A daemon_set has one pod on every node; constraint blocks in its pod leave nodes out.",
+		"autoscale":        "A daemon_set has one pod on every node, so it cannot be autoscaled. Use a deployment.",
+		"disruptionbudget": "A daemon_set needs no budget, because drains and preemption do not stop its pods.",
+		"template":         "Write pod { … }.",
+	},
+	reflect.TypeFor[object.Autoscale](): {
+		"minreplicas": "Write min.",
+		"maxreplicas": "Write max.",
+		"behavior":    "It scales up at once, and scale_down_after sets the stabilization window.",
 	},
 	reflect.TypeFor[object.NodeUpdate](): {
 		"maxunavailable": "unavailable says how many nodes may be without a ready pod.",
@@ -81,6 +92,8 @@ var foreign = map[reflect.Type]map[string]string{
 		"tolerations":   "Write a tolerate block for each: tolerate { key = \"gpu\" }.",
 	},
 }
+
+const autoscaling = "Write an autoscale block in the deployment or stateful set."
 
 // aGrant shows the block that replaces roles and their bindings.
 const aGrant = "grant \"NAME\" { to = [\"ann\"], may = \"write\", namespaces = [\"shop\"] }, on lines of their own."

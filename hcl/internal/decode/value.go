@@ -257,6 +257,8 @@ func wanted(t reflect.Type, f form) string {
 		return "a duration such as \"5s\""
 	case reflect.TypeFor[object.Amount]():
 		return "a number or a share such as \"25%\""
+	case reflect.TypeFor[object.Utilization]():
+		return "a percentage such as \"70%\""
 	case reflect.TypeFor[object.PortRef]():
 		return "a port by number or name"
 	case reflect.TypeFor[object.FileMode]():

@@ -62,6 +62,9 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	}
 	addDrainedRuns(before, p.Operation, from, &f)
 	addMoves(before, after, p.Operation, &f)
+	r.log.addPreemptions(after, &f)
+	addBlocked(after, r.log.scope, &f)
+	r.addAutoscaled(after, &f)
 	f.Data = withKeptData(before, p, dataChanges(before, after, r.log.scope))
 	f.Room = leastRoom(after, f.Data)
 	f.Backups, f.AtRisk = backupsOf(after, r.log.scope, f.Data), dataOnLostNodes(before, p.Operation)

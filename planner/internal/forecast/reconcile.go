@@ -40,6 +40,7 @@ func (r *simulation) placePods() bool {
 		return false
 	}
 	res, batches := r.binder.Place(r.scheduler, v, r.now)
+	r.log.expectPreemptions(v, res.Preempted)
 	r.log.addUnplaced(v, res.Unplaced)
 	r.log.addExplanations(res.Explained, r.now)
 	if len(batches) == 0 {

@@ -33,6 +33,10 @@ type recorder struct {
 
 	tenants *namespaceUses
 
+	victims   map[object.Ref]object.Preemption // pods that the scheduler is about to preempt
+	preempted []object.Preemption
+	displaced map[object.Ref]bool // workloads that are in the scope only because of that
+
 	allStacks      bool // the plan belongs to no stack, as those of operations
 	bystanders     int  // running pods that such a plan does not concern
 	unplacedBefore map[object.Ref]bool
@@ -368,7 +372,7 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 		p = before
 	}
 	top := b.workloadOf(v, p)
-	own := b.scope[top] && !isScheduledRun(v, p)
+	own := b.scope[top] && (!isScheduledRun(v, p) || p.Spec.Preempted)
 	if p.Spec.Node != "" {
 		b.updateNode(v, p.Spec.Node, own)
 	}
@@ -405,6 +409,9 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 	b.countUpdated(w, e.Ref, before, after)
 	stops := after != nil && after.Spec.Stop && (before == nil || !before.Spec.Stop)
 	vanishes := after == nil && !before.Spec.Stop && !before.Terminal()
+	if x, expected := b.victims[e.Ref]; expected && stops && after.Spec.Preempted {
+		b.preempted = append(b.preempted, x)
+	}
 	if stops || vanishes {
 		w.watched = true
 		delete(b.running, e.Ref)

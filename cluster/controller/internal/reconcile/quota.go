@@ -40,18 +40,11 @@ func (w *Work) AdmitPods(namespace string, cpu object.CPU, memory object.Bytes, 
 // failure if not all do. Without a quota nothing is counted. Callers that create the pods call
 // AdmitPods. owner is the kind of the pods' owner.
 func (w *Work) QuotaRoom(namespace string, owner object.Kind, cpu object.CPU, memory object.Bytes, n int) (int, *Failure) {
-	ns := w.namespaceWithQuota(namespace)
-	if ns == nil {
-		return n, nil
-	}
-	used, made := w.State.UsageIn(namespace), w.admitted[namespace]
-	used.Pods, used.CPU, used.Memory = used.Pods+made.Pods, used.CPU+made.CPU, used.Memory+made.Memory
-	w.addReserved(&used, namespace, owner)
-	room, short := roomWithin(ns.Spec.Quota, used, cpu, memory, n)
+	room, short := w.QuotaLimit(namespace, owner, cpu, memory, n)
 	if short == "" {
 		return n, nil
 	}
-	staying := made
+	ns, staying := w.namespaceWithQuota(namespace), w.admitted[namespace]
 	for p := range state.All[*object.Pod](w.State, object.KindPod, state.InNamespace(namespace)) {
 		// A pod without a template has not been admitted yet.
 		if (!p.Terminal() || p.Returns()) && p.Spec.Template != "" && !p.Spec.Stop && !w.stopped[p.Ref()] && !p.IsRun() {
@@ -61,6 +54,18 @@ func (w *Work) QuotaRoom(namespace string, owner object.Kind, cpu object.CPU, me
 	later, _ := roomWithin(ns.Spec.Quota, staying, cpu, memory, n)
 	return room, &Failure{Reason: object.ReasonQuota, Temporary: later > room,
 		Message: fmt.Sprintf("the quota of namespace %s leaves room for %d of %s: %s; raise it, or request less", namespace, room, Plural(n, "pod"), short)}
+}
+
+// QuotaLimit is QuotaRoom that only says which limit of the quota keeps pods out.
+func (w *Work) QuotaLimit(namespace string, owner object.Kind, cpu object.CPU, memory object.Bytes, n int) (int, string) {
+	ns := w.namespaceWithQuota(namespace)
+	if ns == nil {
+		return n, ""
+	}
+	used, made := w.State.UsageIn(namespace), w.admitted[namespace]
+	used.Pods, used.CPU, used.Memory = used.Pods+made.Pods, used.CPU+made.CPU, used.Memory+made.Memory
+	w.addReserved(&used, namespace, owner)
+	return roomWithin(ns.Spec.Quota, used, cpu, memory, n)
 }
 
 // addReserved adds the room that is kept for the next pod of a job, and for a member that is being replaced. Each is
@@ -82,7 +87,7 @@ func (w *Work) addReserved(u *state.Usage, namespace string, asks object.Kind) {
 		return
 	}
 	for set := range state.All[*object.StatefulSet](w.State, object.KindStatefulSet, state.InNamespace(namespace)) {
-		add(&set.Spec.Pod, max(0, min(set.Spec.Replicas, set.Status.Born)-w.State.PodSet(set.Ref()).Count(state.PodCharged)))
+		add(&set.Spec.Pod, max(0, min(set.Replicas(), set.Status.Born)-w.State.PodSet(set.Ref()).Count(state.PodCharged)))
 	}
 }
 

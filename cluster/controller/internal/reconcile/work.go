@@ -14,10 +14,11 @@ import (
 // Work collects the changes and the next wake-up time of one Reconcile call. State and Now are the
 // arguments of that call.
 type Work struct {
-	State    *state.Snapshot
-	Now      time.Time
-	admitted map[string]state.Usage // by namespace: pods that this changeset admits under a quota
-	stopped  map[object.Ref]bool    // pods that this changeset stops: a second write of one would conflict
+	State     *state.Snapshot
+	Now       time.Time
+	admitted  map[string]state.Usage // by namespace: pods that this changeset admits under a quota
+	stopped   map[object.Ref]bool    // pods that this changeset stops: a second write of one would conflict
+	disrupted state.Disruptions
 	Result
 }
 

@@ -111,6 +111,7 @@ func (a *reconciler) revertChanges() []object.RevisionChange {
 			was.Object = was.Clone()
 			keepEdits(was.Object, same, h.since[ref], h.changed[ref]...)
 		}
+		was.Object = object.KeepScaledUp(was.Object, a.get(cmp.Or(from[ref], ref)))
 		c := object.RevisionChange{Ref: ref, Wave: 1, From: from[ref], After: was}
 		if changes := h.changed[ref]; len(changes) > 0 {
 			c.Leaves = changes[0].Leaves // a pod that is being replaced is still of the stack that it was to leave

@@ -23,7 +23,7 @@ func (a *reconciler) destroyUnusedVolumes(now object.Object, c *object.RevisionC
 		return slices.ContainsFunc(object.TemplateOf(set).Volumes, func(v object.Volume) bool { return v.Name == x.Spec.As })
 	}
 	stays := func(x *object.PersistentVolume) bool {
-		return was != nil && x.Spec.Member < was.Spec.Replicas && (declares(was, x) || !declares(now, x))
+		return was != nil && x.Spec.Member < was.Replicas() && (declares(was, x) || !declares(now, x))
 	}
 	used := map[object.Ref]bool{} // volumes whose data has been in use under a new name
 	for x := range a.State.VolumesOf(now.Ref()) {

@@ -220,6 +220,7 @@ func (m *mover) expectVolumes() {
 // stopPods stops the pods, and lets the target finish the copy when they have ended. A binding conflicts
 // with the write that began this phase, so no further pod can start.
 func (m *mover) stopPods() {
+	why := m.volumes[0].Ref().Address() + " moves to " + m.move.Destination()
 	if m.move.Stopped.IsZero() {
 		if m.move.Message = m.awaitedPause(); m.move.Message != "" { // a pod has started or failed just before
 			m.enter(object.MoveCopying)
@@ -227,13 +228,11 @@ func (m *mover) stopPods() {
 			return
 		}
 		m.move.Stopped = m.Now
-		for _, p := range m.pods {
-			if health.Live(p) && p.Status.Ready {
-				m.move.Ready++
-			}
-		}
+		ready := slices.DeleteFunc(slices.Clone(m.pods), func(p *object.Pod) bool { return !health.Live(p) || !p.Status.Ready })
+		m.move.Ready += len(ready)
+		m.Disrupt(why, ready...) // awaitedPause has asked the budgets
 	}
-	if !m.stopAll(m.volumes[0].Ref().Address() + " moves to " + m.move.Destination()) {
+	if !m.stopAll(why) {
 		m.enter(object.MoveFinishing)
 	}
 	m.move.Message = ""

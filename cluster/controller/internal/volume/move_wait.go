@@ -70,6 +70,9 @@ func (m *mover) awaitedPause() string {
 			}
 		}
 	}
+	if b, ok := (state.Disruptions{}).Add(m.State, m.pods...); !ok {
+		return "waits for more ready pods: " + b.String()
+	}
 	return ""
 }
 
@@ -77,7 +80,7 @@ func (m *mover) awaitedPause() string {
 // all others have to be ready, except those on lost nodes while a majority remains.
 func (m *mover) awaitedMember(set *object.StatefulSet) string {
 	ready, away := 0, 0
-	for i := range set.Spec.Replicas {
+	for i := range set.Replicas() {
 		name := object.MemberName(set.Name, i)
 		p, ok := state.Find[*object.Pod](m.State, object.Ref{Kind: object.KindPod, Namespace: set.Namespace, Name: name})
 		switch {
@@ -90,7 +93,7 @@ func (m *mover) awaitedMember(set *object.StatefulSet) string {
 			return "waits until " + name + " is ready: the members of a set stop one at a time"
 		}
 	}
-	if away > 0 && 2*ready <= set.Spec.Replicas && 2*(ready+1) > set.Spec.Replicas {
+	if away > 0 && 2*ready <= set.Replicas() && 2*(ready+1) > set.Replicas() {
 		return fmt.Sprintf("waits until %s is back: the pause would leave no majority of %s ready", set.Status.Away[0], set.Ref().Address())
 	}
 	return ""

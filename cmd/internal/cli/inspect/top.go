@@ -21,7 +21,7 @@ type TopCmd struct {
 
 // Help returns the details for --help.
 func (TopCmd) Help() string {
-	return "CPU usage is averaged over five seconds. Memory usage excludes reclaimable page cache. The nodes' metrics report the same values."
+	return "CPU usage is averaged over five seconds, or over two on nodes with autoscaled pods. Memory usage excludes reclaimable page cache. The nodes' metrics report the same values."
 }
 
 // topFlags are the flags of both commands.

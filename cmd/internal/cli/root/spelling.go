@@ -19,7 +19,7 @@ var foreignCommands = map[string]string{
 	"api-versions":   "There is only one API version. For the format: berth version",
 	"attach":         "To follow its output: berth logs -f POD; for a shell in it: berth exec -it POD -- sh",
 	"acl":            "Grants define who may do what: berth explain grant, berth get grants, berth auth whoami",
-	"autoscale":      "There is no autoscaling. To scale: berth plan scale NAME=N --out FILE, then berth apply FILE",
+	"autoscale":      "Add an autoscale block to the workload, and run: berth apply",
 	"build":          "Build images with docker or podman; from a static program: berth image pack",
 	"certificate":    "That is: berth cert list",
 	"cluster-info":   "berth master list and berth node list show the cluster.",

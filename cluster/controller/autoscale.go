@@ -1,0 +1,52 @@
+package controller
+
+import (
+	"time"
+
+	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/rollout"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// QuotaRoom returns how many of n more pods of a workload fit into the quota of its namespace, and which limit keeps
+// out the others.
+func QuotaRoom(v *state.Snapshot, w object.Workload, n int) (room int, why string) {
+	if n <= 0 {
+		return 0, ""
+	}
+	cpu, memory := w.Template().Asks()
+	room, short := reconcile.NewWork("", v, time.Time{}).QuotaLimit(w.Head().Namespace, w.Ref().Kind, cpu, memory, n)
+	if short == "" {
+		return room, ""
+	}
+	return room, "the quota of namespace " + w.Head().Namespace + " is the limit: " + short
+}
+
+// scaledKey returns the key of a workload whose number of pods has changed with its status.
+func scaledKey(_ *state.Snapshot, e state.Event) []object.Ref {
+	if e.Part != object.PartStatus {
+		return nil
+	}
+	was, _ := e.Before.(object.Workload).Pods()
+	if is, _ := e.After.(object.Workload).Pods(); is == was {
+		return nil
+	}
+	return []object.Ref{e.Ref}
+}
+
+// isRescaled reports whether autoscaling has changed the number of pods since the sets were last sized. Unlike a
+// change of the specification, that does not start the rollout again.
+func (r *deploymentReconciler) isRescaled() bool {
+	return r.status.Scale != nil && r.status.Observed == r.d.Version && r.status.Sized != r.d.Replicas()
+}
+
+// followScale gives a deployment whose rollout stands still the number of pods that autoscaling has chosen. Each
+// version keeps its share.
+func (r *deploymentReconciler) followScale() {
+	if r.isRescaled() {
+		in := r.rolloutInput()
+		in.Paused = true
+		r.resizeExistingSets(rollout.Next(in))
+	}
+}

@@ -1,0 +1,168 @@
+package scheduler
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// A pod that may preempt and fits nowhere stops pods of lower priority on one node, and waits for their end. Nothing
+// records which node that was: in each round the pod finds the node on which it fits once the stopping pods have
+// ended, and holds that room until the round is over. Classes take their turns by priority, so the replacements
+// of the victims never get the room first.
+
+// preemptions is what a round knows about the room that it has made.
+type preemptions struct {
+	ending    map[string][]boundPod // by node: pods that are stopping, the victims of this round included
+	disrupted state.Disruptions
+	searches  map[*class]*search
+}
+
+// search is the state of one class in a round. A round only takes room away, so a node that has failed stays so.
+type search struct {
+	vacating []int32  // nodes with stopping pods that may have room
+	options  []option // for each node that has victims; nil until they are needed
+	obstacle string   // why there are no options, if there would be some otherwise
+}
+
+// option is the room that can be made on a node.
+type option struct {
+	node    int32
+	victims []victim
+}
+
+// makeRoom lets a pod that fits nowhere wait for room that is being made, and preempts pods if there is none.
+// preferred is the node to take if possible. It returns false if the pod has to wait in another way, or is unplaceable.
+func (s *Scheduler) makeRoom(w *writer, c *class, p *object.Pod, preferred string) bool {
+	k := s.kernel
+	if !c.key.tmpl.Preempt || c.fallback != nil && k.fitsSomewhere(c.fallback) || k.nodeAfterWriters(c) != "" {
+		return false
+	}
+	x := w.searchFor(k, c, p.Home())
+	at := k.nodeIndex(preferred)
+	if !slices.Contains(x.vacating, at) || !k.fitsWithout(w.v, c, w.ending[preferred]) {
+		for len(x.vacating) > 0 && !k.fitsWithout(w.v, c, w.ending[k.nodes[x.vacating[0]].obj.Name]) {
+			x.vacating = x.vacating[1:]
+		}
+		if len(x.vacating) > 0 {
+			at = x.vacating[0]
+		} else if at = s.preempt(w, c, p, x, at); at < 0 {
+			return false
+		}
+	}
+	k.bind(c, at)
+	w.markWaiting(p, "waits until pods on "+k.nodes[at].obj.Name+" have ended")
+	return true
+}
+
+func (k *kernel) fitsSomewhere(c *class) bool {
+	n, _ := k.best(c)
+	return n >= 0
+}
+
+// searchFor returns the search of a class. Pods with a home share their class, so each gets a search of its own.
+func (w *writer) searchFor(k *kernel, c *class, home string) *search {
+	if w.ending == nil {
+		w.preemptions = preemptions{ending: map[string][]boundPod{}, disrupted: state.Disruptions{}, searches: map[*class]*search{}}
+		for p := range w.v.Ending() {
+			w.ending[p.Spec.Node] = append(w.ending[p.Spec.Node], boundPod{p, p.Spec.Node})
+		}
+	}
+	if w.searches[c] == nil || home != "" {
+		x := &search{}
+		for name := range w.ending {
+			if n := k.nodeIndex(name); n >= 0 && (home == "" || name == home) {
+				x.vacating = append(x.vacating, n)
+			}
+		}
+		slices.Sort(x.vacating)
+		w.searches[c] = x
+	}
+	return w.searches[c]
+}
+
+// preempt stops the fewest pods that make room for a pod, and returns their node; -1 if there are none.
+func (s *Scheduler) preempt(w *writer, c *class, p *object.Pod, x *search, preferred int32) int32 {
+	k := s.kernel
+	if x.options == nil {
+		s.findOptions(w, c, p.Home(), x)
+	}
+	for len(x.options) > 0 {
+		i := slices.IndexFunc(x.options, func(o option) bool { return o.node == preferred })
+		if i < 0 {
+			best := slices.MinFunc(x.options, compareOptions)
+			i = slices.IndexFunc(x.options, func(o option) bool { return o.node == best.node })
+		}
+		// Earlier pods of the round may have used the node or a budget since.
+		o := option{x.options[i].node, k.victimsOn(w, c, x.options[i].node, x)}
+		if len(o.victims) == 0 {
+			x.options = slices.Delete(x.options, i, i+1)
+			continue
+		}
+		worse := compareOptions(o, x.options[i]) > 0
+		if x.options[i] = o; worse && o.node != preferred {
+			continue
+		}
+		for _, victim := range o.victims {
+			w.preempt(victim, p)
+		}
+		x.vacating = append(x.vacating, o.node)
+		return o.node
+	}
+	return -1
+}
+
+// findOptions finds the victims on each node. There are none if rollouts are about to make room anyway.
+func (s *Scheduler) findOptions(w *writer, c *class, home string, x *search) {
+	k := s.kernel
+	x.options = []option{}
+	if home == "" {
+		restore, some := k.takeOff(w.v, append(outgoingPods(w.v, w.Placed), runningJobs(w.v, w.Placed, s.running.in(w.v))...))
+		waits := some && k.fitsSomewhere(c)
+		if restore(); waits {
+			return
+		}
+	}
+	k.ensureStaticScores(c.shape)
+	for i := range k.nodes {
+		if n := int32(i); c.shape.static[n] != none && (home == "" || k.nodes[n].obj.Name == home) {
+			if victims := k.victimsOn(w, c, n, x); len(victims) > 0 {
+				x.options = append(x.options, option{n, victims})
+			}
+		}
+	}
+}
+
+// compareOptions orders options by the number of victims, then by their highest priority.
+func compareOptions(a, b option) int {
+	highest := func(o option) int {
+		return slices.MaxFunc(o.victims, func(x, y victim) int { return cmp.Compare(x.priority, y.priority) }).priority
+	}
+	return cmp.Or(cmp.Compare(len(a.victims), len(b.victims)), cmp.Compare(highest(a), highest(b)), cmp.Compare(a.node, b.node))
+}
+
+// obstacleOf returns a suffix for the reason why a class is unplaceable, which says what has kept it from preempting.
+func (w *writer) obstacleOf(c *class) string {
+	if x := w.searches[c]; x != nil && x.obstacle != "" {
+		return "; " + x.obstacle
+	}
+	return ""
+}
+
+// preempt stops a pod for another one.
+func (w *writer) preempt(x victim, by *object.Pod) {
+	p, why := x.pod, "preempted by a pod of higher priority"
+	if by.Namespace == p.Namespace { // others may not be allowed to know it
+		why = "preempted by pod " + by.Name
+	}
+	w.disrupted.Add(w.v, p) // victimsOn has left out what the budget cannot spare
+	w.ending[p.Spec.Node] = append(w.ending[p.Spec.Node], boundPod{p, p.Spec.Node})
+	stopped := p.Stopped(why)
+	stopped.Spec.Disrupted, stopped.Spec.Preempted = true, true
+	w.Changes.Update(p, stopped)
+	workload := w.v.WorkloadOf(p)
+	w.recordEvent(workload, "warning", "preempted", "pod "+p.Name+" on "+p.Spec.Node+" was "+why)
+	w.Preempted = append(w.Preempted, object.Preemption{Pod: p.Ref(), Workload: workload, Stack: p.Stack, Node: p.Spec.Node, Priority: x.priority, For: by.Ref()})
+}

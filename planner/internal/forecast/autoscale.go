@@ -1,0 +1,32 @@
+package forecast
+
+import (
+	"github.com/berthdev/berth/cluster/autoscale"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// addAutoscaled adds the number of pods that the forecast has assumed for each autoscaled workload of its scope, and
+// how many would fit in the end. The forecast knows no load, so it does not run the autoscaler.
+func (r *simulation) addAutoscaled(v *state.Snapshot, f *object.Forecast) {
+	var refs scope
+	for ref := range r.log.scope {
+		if !ref.Kind.Rolls() {
+			continue
+		}
+		if o, _ := v.Get(ref); object.AutoscaleOf(o) != nil {
+			if refs == nil {
+				refs = scope{}
+			}
+			refs[ref] = true
+		}
+	}
+	for _, ref := range sortedRefs(refs) {
+		w, _ := state.Find[object.Workload](v, ref)
+		a := object.AutoscaleOf(w)
+		x := object.AutoscaleForecast{Workload: ref, Min: a.Min, Max: a.Max}
+		x.Replicas, _ = w.Pods()
+		x.Fit, x.Limit = autoscale.Fit(r.scheduler, v, w, a.Max)
+		f.Autoscaled = append(f.Autoscaled, x)
+	}
+}

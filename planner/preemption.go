@@ -1,0 +1,50 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// checkPriorities refuses workloads whose priority is above the limit of their namespace.
+func (c *check) checkPriorities(p *object.Plan) {
+	for i := range p.Changes {
+		x := &p.Changes[i]
+		if x.After.IsZero() || !x.Ref.Kind.HasPods() {
+			continue
+		}
+		ns, _ := c.after.Get(object.Ref{Kind: object.KindNamespace, Name: x.Ref.Namespace}).(*object.Namespace)
+		if why := object.PriorityExcess(ns, x.Before.Object, x.After.Object); why != "" {
+			c.fail(x.Ref, "pod.priority", "Priority is too high", "%s %s. %s", x.Address, why, object.PriorityAdvice)
+		}
+	}
+}
+
+// MayPreempt reports whether a plan writes a workload whose pods may preempt others.
+func MayPreempt(p *object.Plan) bool {
+	return p.Forecast.Preemptions > 0 || slices.ContainsFunc(p.Changes, func(c object.PlannedChange) bool {
+		t := object.TemplateOf(c.After.Object)
+		return t != nil && t.Preempt
+	})
+}
+
+// ExceedsPreemptions returns an error if a plan would now preempt more pods than it shows, or pods of other workloads.
+func ExceedsPreemptions(p *object.Plan, now *object.Forecast, reads func(object.Ref) bool) *object.Error {
+	stale := func(format string, args ...any) *object.Error {
+		return &object.Error{Code: object.CodeStale, Hint: "Plan again.", Message: "the plan would now preempt " + fmt.Sprintf(format, args...)}
+	}
+	if now.Preemptions > p.Forecast.Preemptions {
+		return stale("%s, and it shows %d", counted(now.Preemptions, "pod"), p.Forecast.Preemptions)
+	}
+	shown := map[object.Ref]int{}
+	for _, x := range p.Forecast.Preempted {
+		shown[x.Workload]++
+	}
+	for _, x := range now.Preempted {
+		if shown[x.Workload]--; shown[x.Workload] < 0 && reads(x.Workload) {
+			return stale("more pods of %s than it shows", x.Workload)
+		}
+	}
+	return nil
+}
