@@ -308,6 +308,7 @@ func (p *printer) verdict(f *object.Forecast, now time.Time) {
 	p.Line(fmt.Sprintf("Capacity: peak cpu %d%%%s, peak memory %d%%%s.", f.PeakCPU, highest(f.Nodes, func(n object.NodePeak) int { return n.CPU }), f.PeakMemory, highest(f.Nodes, func(n object.NodePeak) int { return n.Memory })))
 	p.data(f, now)
 	p.quotas(f.Namespaces)
+	p.autoscaled(f.Autoscaled)
 	if len(f.Starts) > 0 {
 		var parts []string
 		for _, x := range f.Starts {
@@ -323,6 +324,8 @@ func (p *printer) verdict(f *object.Forecast, now time.Time) {
 		p.Line(p.Paint(display.Red, phrase.Plural(len(g.pods), "pod")+" will fit on no node"), ": ", phrase.Names(g.pods))
 		p.Line("  ", g.reason)
 	}
+	p.preempted(f)
+	p.blocked(f.Blocked)
 	p.undecided(f.Undecided)
 	switch f.Outcome {
 	case "failed":

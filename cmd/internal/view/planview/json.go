@@ -17,62 +17,66 @@ var planSchema []byte
 func Schema() []byte { return planSchema }
 
 type jsonPlan struct {
-	Format     string                  `json:"format_version"`
-	Version    string                  `json:"berth_version,omitempty"`
-	Cluster    *jsonCluster            `json:"cluster,omitempty"`
-	Stack      string                  `json:"stack"`
-	Stacks     []string                `json:"stacks"`
-	Changed    []string                `json:"changed_namespaces"`
-	Revision   int                     `json:"revision"`
-	Cause      string                  `json:"cause"`
-	Index      uint64                  `json:"index"`
-	Timestamp  string                  `json:"timestamp,omitempty"`
-	Source     object.Source           `json:"source,omitzero"`
-	Applyable  bool                    `json:"applyable"`
-	Complete   bool                    `json:"complete"`
-	Errored    bool                    `json:"errored"`
-	Waves      int                     `json:"waves"`
-	Operation  *object.Operation       `json:"operation,omitempty"`
-	Restore    *jsonRestore            `json:"restore,omitempty"`
-	Then       []jsonPart              `json:"then,omitempty"`
-	Unchanged  []string                `json:"unchanged_stacks,omitempty"`
-	Uses       []object.OutputUse      `json:"uses,omitempty"`
-	Changes    []jsonChange            `json:"resource_changes"`
-	Planned    jsonValues              `json:"planned_values"`
-	Outputs    map[string]jsonOutput   `json:"output_changes,omitempty"`
-	Summary    jsonSummary             `json:"summary"`
-	Forecast   jsonForecast            `json:"forecast"`
-	Placement  []object.Placement      `json:"placement"`
-	Unplaced   []object.Unplaced       `json:"unplaced"`
-	Undecided  []object.Undecided      `json:"undecided,omitempty"`
-	Timeline   []object.ForecastStep   `json:"timeline"`
-	Stays      []object.Placement      `json:"stays,omitempty"`
-	Available  []object.Availability   `json:"availability"`
-	Readiness  []object.ReadinessCurve `json:"readiness,omitempty"`
-	Nodes      []object.NodePeak       `json:"nodes"`
-	Namespaces []object.NamespacePeak  `json:"namespaces"`
-	Use        []object.NodeUse        `json:"use,omitempty"`
-	Arranged   []object.Arrangement    `json:"arrangements,omitempty"`
-	Data       []object.DataChange     `json:"data,omitempty"`
-	Moves      []object.MoveForecast   `json:"volume_moves,omitempty"`
-	AtRisk     []object.DataChange     `json:"data_at_risk,omitempty"`
-	Backups    []object.BackupForecast `json:"backups,omitempty"`
-	DataRoom   *object.DataRoom        `json:"data_room,omitempty"`
-	Reach      []object.ReachChange    `json:"reachability"`
-	ReachMore  int                     `json:"reachability_more,omitempty"`
-	ReachCut   bool                    `json:"reachability_cut,omitempty"`
-	Diagnostic object.Diagnostics      `json:"diagnostics,omitempty"`
-	Images     []object.PinnedImage    `json:"images,omitempty"`
-	Effects    object.Effects          `json:"effects,omitzero"`
-	Drift      []object.Drift          `json:"drift,omitempty"`
-	Guards     object.Guards           `json:"guards,omitzero"`
-	Broken     []object.Breach         `json:"broken_guards,omitempty"`
-	Verdicts   []object.PolicyVerdict  `json:"policy_verdicts,omitempty"`
-	Freezes    []object.Frozen         `json:"freezes,omitempty"`
-	Missing    []object.MissingRight   `json:"missing_rights,omitempty"`
-	Lack       string                  `json:"lack,omitempty"`
-	Expires    string                  `json:"expires,omitempty"`
-	Explained  *object.Explanation     `json:"explanation,omitempty"`
+	Format     string                     `json:"format_version"`
+	Version    string                     `json:"berth_version,omitempty"`
+	Cluster    *jsonCluster               `json:"cluster,omitempty"`
+	Stack      string                     `json:"stack"`
+	Stacks     []string                   `json:"stacks"`
+	Changed    []string                   `json:"changed_namespaces"`
+	Revision   int                        `json:"revision"`
+	Cause      string                     `json:"cause"`
+	Index      uint64                     `json:"index"`
+	Timestamp  string                     `json:"timestamp,omitempty"`
+	Source     object.Source              `json:"source,omitzero"`
+	Applyable  bool                       `json:"applyable"`
+	Complete   bool                       `json:"complete"`
+	Errored    bool                       `json:"errored"`
+	Waves      int                        `json:"waves"`
+	Operation  *object.Operation          `json:"operation,omitempty"`
+	Restore    *jsonRestore               `json:"restore,omitempty"`
+	Then       []jsonPart                 `json:"then,omitempty"`
+	Unchanged  []string                   `json:"unchanged_stacks,omitempty"`
+	Uses       []object.OutputUse         `json:"uses,omitempty"`
+	Changes    []jsonChange               `json:"resource_changes"`
+	Planned    jsonValues                 `json:"planned_values"`
+	Outputs    map[string]jsonOutput      `json:"output_changes,omitempty"`
+	Summary    jsonSummary                `json:"summary"`
+	Forecast   jsonForecast               `json:"forecast"`
+	Placement  []object.Placement         `json:"placement"`
+	Unplaced   []object.Unplaced          `json:"unplaced"`
+	Undecided  []object.Undecided         `json:"undecided,omitempty"`
+	Timeline   []object.ForecastStep      `json:"timeline"`
+	Stays      []object.Placement         `json:"stays,omitempty"`
+	Autoscaled []object.AutoscaleForecast `json:"autoscaled,omitempty"`
+	Preempted  []object.Preemption        `json:"preempted,omitempty"`
+	Victims    int                        `json:"pods_preempted,omitempty"`
+	Blocked    []object.Blocked           `json:"blocked,omitempty"`
+	Available  []object.Availability      `json:"availability"`
+	Readiness  []object.ReadinessCurve    `json:"readiness,omitempty"`
+	Nodes      []object.NodePeak          `json:"nodes"`
+	Namespaces []object.NamespacePeak     `json:"namespaces"`
+	Use        []object.NodeUse           `json:"use,omitempty"`
+	Arranged   []object.Arrangement       `json:"arrangements,omitempty"`
+	Data       []object.DataChange        `json:"data,omitempty"`
+	Moves      []object.MoveForecast      `json:"volume_moves,omitempty"`
+	AtRisk     []object.DataChange        `json:"data_at_risk,omitempty"`
+	Backups    []object.BackupForecast    `json:"backups,omitempty"`
+	DataRoom   *object.DataRoom           `json:"data_room,omitempty"`
+	Reach      []object.ReachChange       `json:"reachability"`
+	ReachMore  int                        `json:"reachability_more,omitempty"`
+	ReachCut   bool                       `json:"reachability_cut,omitempty"`
+	Diagnostic object.Diagnostics         `json:"diagnostics,omitempty"`
+	Images     []object.PinnedImage       `json:"images,omitempty"`
+	Effects    object.Effects             `json:"effects,omitzero"`
+	Drift      []object.Drift             `json:"drift,omitempty"`
+	Guards     object.Guards              `json:"guards,omitzero"`
+	Broken     []object.Breach            `json:"broken_guards,omitempty"`
+	Verdicts   []object.PolicyVerdict     `json:"policy_verdicts,omitempty"`
+	Freezes    []object.Frozen            `json:"freezes,omitempty"`
+	Missing    []object.MissingRight      `json:"missing_rights,omitempty"`
+	Lack       string                     `json:"lack,omitempty"`
+	Expires    string                     `json:"expires,omitempty"`
+	Explained  *object.Explanation        `json:"explanation,omitempty"`
 }
 
 // jsonCluster is the cluster that a plan is for.
@@ -177,6 +181,7 @@ func JSON(w io.Writer, plan *object.Plan) error {
 		Changes: []jsonChange{}, Summary: jsonSummary{n.Added, n.Changed, n.Destroyed},
 		Forecast:  jsonForecast{f.Outcome, f.Reason, f.Duration, f.Start, f.Stop, f.Unchanged, f.PeakCPU, f.PeakMemory, f.Starts, f.Runs},
 		Placement: orEmpty(f.Placements), Unplaced: orEmpty(f.Unplaced), Undecided: f.Undecided, Timeline: orEmpty(f.Steps), Available: orEmpty(f.Lowest), Readiness: f.Readiness, Nodes: orEmpty(f.Nodes), Namespaces: orEmpty(f.Namespaces), Use: f.Use, Arranged: f.Arrangements, Data: f.Data, Moves: f.Moves, AtRisk: f.AtRisk, Backups: f.Backups, DataRoom: f.Room,
+		Autoscaled: f.Autoscaled, Preempted: f.Preempted, Victims: f.Preemptions, Blocked: f.Blocked,
 		Reach: orEmpty(f.Reach), ReachMore: f.ReachMore, ReachCut: f.ReachCut,
 		Diagnostic: plan.Warnings, Planned: jsonValues{Root: jsonModule{Resources: []jsonResource{}}},
 	}

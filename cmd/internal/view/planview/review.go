@@ -242,7 +242,7 @@ func misfits(plan *object.Plan) object.Diagnostics {
 	if plan.Forecast.Outcome == "failed" {
 		out = append(out, object.Diagnostic{Severity: object.SeverityError, Summary: "The rollout would fail", Detail: plan.Forecast.Reason})
 	}
-	return out
+	return append(out, scalingFindings(&plan.Forecast)...)
 }
 
 // Annotations prints the findings of a plan and its summary as workflow commands of GitHub
