@@ -64,6 +64,7 @@ var (
 		{"restore a backup", 3, actor.restoreBackup},
 		{"replace a node", 2, actor.replaceNode},
 		{"leader change", 6, actor.changeLeader},
+		{"load change", 7, actor.changeLoad},
 	}
 )
 

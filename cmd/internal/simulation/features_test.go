@@ -99,6 +99,10 @@ const (
 	runCheck        = "check \"smoke\" {\nrun {\ntimeout = \"1m\"\npod {\ncontainer \"test\" { image = \"test:1\" }\n}\n}\n}"
 )
 
+func autoscaled(targets string) string {
+	return "autoscale {\nscale_down_after = \"40s\"\nwarm_up = \"10s\"\n" + targets + "\n}"
+}
+
 func constraint(attribute, operator, operand string) string {
 	return fmt.Sprintf("constraint {\nattribute = %q\noperator = %q\n%s\n}", attribute, operator, operand)
 }
@@ -141,6 +145,16 @@ var features = []feature{
 	}},
 	{"tries", 10, kinds(object.KindJob), inObject, []string{"retries = 1\nno_retry = [2]", "parallel = 1", `timeout = "1m"`}},
 	{"lifecycle", 2, kinds(object.KindDeployment, object.KindStatefulSet), inObject, []string{"lifecycle { ignore_changes = [replicas] }", "lifecycle { prevent_destroy = true }"}},
+	{"autoscale", 18, kinds(object.KindDeployment, object.KindStatefulSet), inObject, []string{
+		autoscaled("max = 4\ncpu = \"70%\""),
+		autoscaled("min = 2\nmax = 6\nmemory = \"80%\"\nrequests_per_second = 100"),
+		autoscaled("max = 3\nrequests_per_second = 10"),
+		autoscaled("min = 0\nmax = 3\nprometheus \"queue\" {\naddress = \"https://prometheus.example\"\nquery = \"queued\"\nper_pod = 30\ninterval = \"5s\"\n}"),
+		autoscaled("max = 3\nschedule \"morning\" {\nstart = \"10:15\"\ntime_zone = \"Europe/Berlin\"\nduration = \"10m\"\nmin = 3\n}"),
+	}},
+	{"budget", 18, kinds(object.KindDeployment, object.KindStatefulSet), inObject, []string{
+		"disruption_budget { min_available = 1 }", "disruption_budget { min_available = 2 }", `disruption_budget { min_available = "100%" }`, "disruption_budget { max_unavailable = 1 }",
+	}},
 	{"annotations", 1, append(kinds(object.KindConfigMap, object.KindService), withRollout...), inObject, []string{`annotations = { owner = "shop" }`}},
 
 	{"placement", 8, withPods, inPod, []string{
@@ -160,7 +174,9 @@ var features = []feature{
 		"tolerate {\nkey = \"reserved\"\nvalue = \"yes\"\n}", `tolerate { effect = "no_execute" }`,
 		`tolerate { effect = "no_schedule" }`, `tolerate { effect = "prefer_no_schedule" }`,
 	}},
-	{"priority", 1, withPods, inPod, []string{"priority = 10"}},
+	{"priority", 22, withPods, inPod, []string{
+		"priority = 10", "priority = 1 # large", "priority = 1 # large", "priority = 10 # large\npreempt = true", "priority = 20 # large\npreempt = true",
+	}},
 	{"grace", 1, withPods, inPod, []string{`grace = "1s"`}},
 	{"cut off", 3, kinds(object.KindDeployment, object.KindStatefulSet), inPod, []string{`stop_when_cut_off = "30s"`}},
 	{"restart", 8, kinds(object.KindPod), inPod, []string{`restart = "never"`, `restart = "on_failure"`}},
@@ -210,6 +226,7 @@ var features = []feature{
 		"isolate = [\"egress\"]\negress {\nto {\ncidr = \"192.0.2.0/24\"\nexcept = [\"192.0.2.0/28\"]\n}\nport {\nport = 50\nto = 60\nprotocol = \"udp\"\n}\n}",
 	}},
 	{"quota", 30, kinds(object.KindNamespace), inObject, []string{"quota { pods = 4 }", "quota {\ncpu = 4\nmemory = \"8Gi\"\n}", `quota { storage = "3Gi" }`, `isolate = ["ingress"]`}},
+	{"priority limit", 20, kinds(object.KindNamespace), inObject, []string{"max_priority = 10", "max_priority = 20"}},
 	{"taint", 60, kinds(object.KindNode), inObject, []string{
 		`taint "reserved" { value = "yes" }`,
 		`taint "reserved" { effect = "prefer_no_schedule" }`,

@@ -23,6 +23,7 @@ import (
 func (w *world) checkAtRest() {
 	w.require("every revision ends", everyRevisionEnds(w.state()))
 	w.require("every move ends", w.everyMoveEnds())
+	w.require("the number of pods settles at the load", w.countsFitTheLoad())
 	w.require("no move loses data", w.noDataIsLost())
 	w.require("bystander stacks make progress", bystandersMakeProgress(w.state()))
 	w.require("no backup or restore stays unfinished", w.backupsEnd())
@@ -93,9 +94,10 @@ func outlivesItsBlock(k object.Kind) bool {
 
 // difference says how two objects differ as configuration; it is empty if they do not. Either may be nil.
 func difference(want, have object.Object) string {
-	switch {
-	case want == have:
+	if want == have {
 		return ""
+	}
+	switch want, have = withoutAssumedReplicas(want), withoutAssumedReplicas(have); {
 	case want == nil:
 		return "it exists"
 	case have == nil:
@@ -294,6 +296,7 @@ func (h *history) revertRestoresEarlierSpecs(after *state.Snapshot, stack string
 		case have == nil && h.evicted[ref]: // by a taint of another stack
 		case ours(want) && !ours(have) && cmp.Or(h.givenUpBy[ref], stack) != stack: // another stack has taken it, and deleted or released it later
 		case have == nil && isBeingReturned(after, ref, stack):
+		case h.scaled[ref] && difference(withoutReplicas(withoutSizes(want)), withoutReplicas(withoutSizes(have))) == "": // a revert leaves what the load needs
 		case h.reclassed[ref] && difference(withoutClasses(withoutSizes(want)), withoutClasses(withoutSizes(have))) == "": // a revert moves no data back
 		default:
 			if d := difference(withoutSizes(want), withoutSizes(have)); d != "" {

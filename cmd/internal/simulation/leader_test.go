@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/berthdev/berth/cluster/autoscale"
 	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/scheduler"
@@ -18,6 +19,8 @@ type leader struct {
 	scheduler *scheduler.Scheduler
 	binder    scheduler.Binder
 	podsDue   bool
+	scaler    *autoscale.Scaler
+	decides   time.Time // when the scaler runs next
 
 	// proposed are the writes of a round that have not been committed yet, and seen is the state
 	// from which they were computed.
@@ -33,13 +36,14 @@ type write struct {
 }
 
 func newLeader(v *state.Snapshot) *leader {
-	l := &leader{queue: controller.NewQueue(controller.All()), scheduler: scheduler.New(), podsDue: true}
+	l := &leader{queue: controller.NewQueue(controller.All()), scheduler: scheduler.New(), podsDue: true, scaler: autoscale.NewScaler(v)}
 	l.queue.Seed(v)
 	return l
 }
 
 func (l *leader) observe(v *state.Snapshot, events []state.Event) {
 	l.queue.Observe(v, events)
+	l.scaler.Observe(events)
 	l.podsDue = l.podsDue || slices.ContainsFunc(events, scheduler.Concerns)
 }
 
@@ -160,7 +164,7 @@ const (
 
 // work does everything that is due at the current time.
 func (w *world) work() {
-	for n := 0; w.failure == nil && (w.round() || w.measureChecks() || w.controlInstances() || w.doStoreSteps()); n++ {
+	for n := 0; w.failure == nil && (w.round() || w.measureChecks() || w.controlInstances() || w.doStoreSteps() || w.autoscale()); n++ {
 		if n > mostRounds {
 			var writers []string
 			for _, x := range w.leader.proposed {
@@ -187,6 +191,9 @@ func (w *world) advance(limit time.Time) bool {
 	}
 	for _, c := range w.pendingChecks() {
 		consider(c.due)
+	}
+	if w.leader.scaler.Len() > 0 {
+		consider(w.leader.decides)
 	}
 	if next.Sub(w.now) > 5*time.Second {
 		w.require("every revision ends", w.noRevisionMissesItsTurn())

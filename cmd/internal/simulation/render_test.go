@@ -246,6 +246,13 @@ func writePods(b *block, t *body) {
 			t.add(inContainer, "mount \"scratch\" {\npath = \"/seeded\"\ndirectory = \"seeded\"\nfrom_image = true\n}")
 		}
 	}
+	switch {
+	case b.features["resources"] != "":
+	case strings.Contains(b.features["priority"], "# large"): // two of them fill a node
+		t.add(inContainer, "resources {\ncpu = 1\nmemory = \"4Gi\"\n}")
+	case strings.Contains(b.features["autoscale"], "%"):
+		t.add(inContainer, "resources {\ncpu = \"500m\"\nmemory = \"1Gi\"\n}")
+	}
 	labels := fmt.Sprintf("app = %q", app(b.id))
 	if tier := b.features["tier"]; tier != "" {
 		labels += fmt.Sprintf(", tier = %q", tier)
@@ -262,7 +269,9 @@ func writePods(b *block, t *body) {
 		t.add(inObject, "replicas = %d", max(b.replicas, 1))
 	case object.KindDaemonSet:
 	default:
-		t.add(inObject, "replicas = %d", b.replicas)
+		if b.features["autoscale"] == "" && b.replicas != 1 {
+			t.add(inObject, "replicas = %d", b.replicas)
+		}
 	}
 	if t[inUpdate].Len() > 0 {
 		t.add(inObject, "update {\n%s}", &t[inUpdate])
@@ -363,7 +372,7 @@ func (r *renderer) mayWrite(b, volume *block) bool {
 	if volume.body != "" || b.migrates {
 		return true
 	}
-	if r.written[volume.id] || b.is(object.KindDaemonSet) || b.repeat != "" || b.replicas > 1 && !b.is(object.KindPod) {
+	if r.written[volume.id] || b.is(object.KindDaemonSet) || b.repeat != "" || b.replicas > 1 && !b.is(object.KindPod) || b.features["autoscale"] != "" {
 		return false
 	}
 	r.written[volume.id] = true

@@ -218,6 +218,7 @@ func checkEverythingHappened(t *testing.T, total counts) {
 		"undisturbed apply", "undisturbed saved plan", "planned again", "promote", "conflict", "apply refused as stale",
 		"revision healthy", "revision reverted", "revision superseded", "encrypted value",
 		"move done", "move failed", "move cancelled", "class changed", "volume saved", "volume refilled",
+		"scaled up", "scaled down", "count fits the load", "pod preempted", "budget used",
 	}
 	for _, x := range edits {
 		names = append(names, x.name)

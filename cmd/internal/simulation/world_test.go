@@ -22,6 +22,7 @@ type world struct {
 	now     time.Time
 	leader  *leader
 	nodes   []*machine
+	load    load
 
 	project   *project
 	accepted  map[string]*config // the last configuration of each stack whose plan was accepted
@@ -60,7 +61,7 @@ func newWorld(m *masters, firstIndex uint64, d dice) *world {
 		masters: m, store: state.Load(firstIndex, nil), now: epoch, lastActive: epoch, project: newProject(),
 		accepted: map[string]*config{}, history: newHistory(), stores: newStores(), disks: newDisks(), markers: map[dataPlace]marker{}, lastWritten: map[placeOf]string{}, givenUp: map[string]bool{}, startsEmpty: map[string]bool{}, counts: counts{}, shown: map[string]string{},
 	}
-	m.world = w
+	m.world, w.load = w, load{pods: 1.5}
 	w.leader = newLeader(w.state())
 	network, err := object.FoundNetwork(object.NetworkSpec{})
 	w.require("the cluster starts", err)
@@ -112,6 +113,8 @@ func (w *world) commit(batch []object.Changeset) []error {
 	w.require("no node's devices are overcommitted", devicesSuffice(v, events))
 	w.followMarkers(v, events)
 	w.followMoves(events)
+	w.followScaling(events)
+	w.followDisruptions(before, events)
 	w.observeHistory(before, events)
 	if w.watch != nil {
 		w.watch.observe(v, events)
