@@ -65,6 +65,7 @@ var (
 )
 
 func formOf(t reflect.Type) form {
+	t = schema.Deref(t)
 	ptr := reflect.PointerTo(t)
 	switch {
 	case t == textType:
@@ -74,7 +75,7 @@ func formOf(t reflect.Type) form {
 	case ptr.Implements(textUnmarshaler) || ptr.Implements(numberSetter):
 		return formUnit
 	}
-	if schema.Deref(t).Kind() == reflect.Map {
+	if t.Kind() == reflect.Map {
 		return formMap
 	}
 	switch t.Kind() {

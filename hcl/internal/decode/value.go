@@ -33,6 +33,10 @@ func (d *Decoder) value(dst reflect.Value, f form, v cty.Value, marks cty.ValueM
 		d.NotKnown(src, at, p)
 		return
 	}
+	if dst.Kind() == reflect.Pointer && f != formMap { // its zero value differs from an attribute that is not set
+		dst.Set(reflect.New(dst.Type().Elem()))
+		dst = dst.Elem()
+	}
 	if v.IsNull() {
 		d.Fail(src, at, p, "Missing value", "There is null where %s is needed.", wanted(dst.Type(), f))
 		return

@@ -68,6 +68,12 @@ func structValues(vals map[string]cty.Value, v reflect.Value, which *selection) 
 }
 
 func fieldValue(v reflect.Value, which *selection) cty.Value {
+	if v.Kind() == reflect.Pointer && schema.IsScalar(v.Type().Elem()) {
+		if v.IsNil() {
+			return cty.NullVal(cty.DynamicPseudoType)
+		}
+		v = v.Elem()
+	}
 	switch x := v.Interface().(type) {
 	case object.Amount:
 		if !x.Percent {
