@@ -1,6 +1,10 @@
 package scheduler
 
-import "github.com/berthdev/berth/cluster/object"
+import (
+	"cmp"
+
+	"github.com/berthdev/berth/cluster/object"
+)
 
 // batchSize is the number of changes at which a batch is full.
 const batchSize = 512
@@ -55,16 +59,17 @@ func bindingsOf(c object.Changeset) (bindings []*binding, common []object.Expect
 	}
 	groups := newGroups(len(c.Changes))
 	mounts := map[object.Ref][]int{} // the changes of the pods that mount a volume
-	victims := map[string]int{}      // by node: the change of a preempted pod
+	preemptions := map[string]int{}  // by node: the change of a preempted or nominated pod
 	for i, x := range c.Changes {
 		groups.join(i, first[x.Ref])
 		switch o := x.Object.Object.(type) {
 		case *object.Pod:
-			if o.Spec.Preempted { // only all of them make room
-				if at, ok := victims[o.Spec.Node]; ok {
+			if o.Spec.Preempted || o.Spec.Node == "" && o.Spec.Nominated != "" { // only all of them make room
+				node := cmp.Or(o.Spec.Node, o.Spec.Nominated)
+				if at, ok := preemptions[node]; ok {
 					groups.join(i, at)
 				}
-				victims[o.Spec.Node] = i
+				preemptions[node] = i
 			}
 			for j := range o.Spec.Volumes {
 				ref := o.Spec.Volumes[j].Ref(o.Namespace)

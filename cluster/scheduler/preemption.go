@@ -8,10 +8,9 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// A pod that may preempt and fits nowhere stops pods of lower priority on one node, and waits for their end. Nothing
-// records which node that was: in each round the pod finds the node on which it fits once the stopping pods have
-// ended, and holds that room until the round is over. Classes take their turns by priority, so the replacements
-// of the victims never get the room first.
+// A pod that may preempt and fits nowhere stops pods of lower priority on one node, is nominated for that node, and
+// waits for their end. In each round until then it holds the room that they will leave. Classes take their turns by
+// priority, so the replacements of the victims never get that room first.
 
 // preemptions is what a round knows about the room that it has made.
 type preemptions struct {
@@ -31,6 +30,24 @@ type search struct {
 type option struct {
 	node    int32
 	victims []victim
+	score   int64 // of the node without them
+}
+
+// followNomination binds a pod to the node on which room was made for it, or lets it wait there. It returns false if
+// the pod has no such node, or if others have taken the room.
+func (s *Scheduler) followNomination(w *writer, disks *volumeState, c *class, p *object.Pod, planned string) bool {
+	k := s.kernel
+	switch n := k.nodeIndex(p.Spec.Nominated); {
+	case n < 0:
+		return false
+	case k.total(c, n) != none:
+		s.bind(w, disks, c, p, n, planned)
+	case k.fitsWithout(w.v, c, w.endingPods()[p.Spec.Nominated]):
+		k.bind(c, n)
+	default:
+		return false
+	}
+	return true
 }
 
 // makeRoom lets a pod that fits nowhere wait for room that is being made, and preempts pods if there is none.
@@ -53,7 +70,11 @@ func (s *Scheduler) makeRoom(w *writer, c *class, p *object.Pod, preferred strin
 		}
 	}
 	k.bind(c, at)
-	w.markWaiting(p, "waits until pods on "+k.nodes[at].obj.Name+" have ended")
+	nominated := *p
+	if nominated.Spec.Nominated = k.nodes[at].obj.Name; nominated.Spec.Nominated != p.Spec.Nominated {
+		w.Changes.Update(p, &nominated)
+	}
+	w.markWaiting(p, "waits until pods on "+nominated.Spec.Nominated+" have ended")
 	return true
 }
 
@@ -62,17 +83,22 @@ func (k *kernel) fitsSomewhere(c *class) bool {
 	return n >= 0
 }
 
-// searchFor returns the search of a class. Pods with a home share their class, so each gets a search of its own.
-func (w *writer) searchFor(k *kernel, c *class, home string) *search {
+// endingPods returns the pods that are stopping, by node.
+func (w *writer) endingPods() map[string][]boundPod {
 	if w.ending == nil {
 		w.preemptions = preemptions{ending: map[string][]boundPod{}, disrupted: state.Disruptions{}, searches: map[*class]*search{}}
 		for p := range w.v.Ending() {
 			w.ending[p.Spec.Node] = append(w.ending[p.Spec.Node], boundPod{p, p.Spec.Node})
 		}
 	}
-	if w.searches[c] == nil || home != "" {
+	return w.ending
+}
+
+// searchFor returns the search of a class. Pods with a home share their class, so each gets a search of its own.
+func (w *writer) searchFor(k *kernel, c *class, home string) *search {
+	if ending := w.endingPods(); w.searches[c] == nil || home != "" {
 		x := &search{}
-		for name := range w.ending {
+		for name := range ending {
 			if n := k.nodeIndex(name); n >= 0 && (home == "" || name == home) {
 				x.vacating = append(x.vacating, n)
 			}
@@ -96,7 +122,7 @@ func (s *Scheduler) preempt(w *writer, c *class, p *object.Pod, x *search, prefe
 			i = slices.IndexFunc(x.options, func(o option) bool { return o.node == best.node })
 		}
 		// Earlier pods of the round may have used the node or a budget since.
-		o := option{x.options[i].node, k.victimsOn(w, c, x.options[i].node, x)}
+		o := k.optionOn(w, c, x.options[i].node, x)
 		if len(o.victims) == 0 {
 			x.options = slices.Delete(x.options, i, i+1)
 			continue
@@ -128,19 +154,19 @@ func (s *Scheduler) findOptions(w *writer, c *class, home string, x *search) {
 	k.ensureStaticScores(c.shape)
 	for i := range k.nodes {
 		if n := int32(i); c.shape.static[n] != none && (home == "" || k.nodes[n].obj.Name == home) {
-			if victims := k.victimsOn(w, c, n, x); len(victims) > 0 {
-				x.options = append(x.options, option{n, victims})
+			if o := k.optionOn(w, c, n, x); len(o.victims) > 0 {
+				x.options = append(x.options, o)
 			}
 		}
 	}
 }
 
-// compareOptions orders options by the number of victims, then by their highest priority.
+// compareOptions orders options by the number of victims, then by their highest priority, then as for any pod.
 func compareOptions(a, b option) int {
 	highest := func(o option) int {
 		return slices.MaxFunc(o.victims, func(x, y victim) int { return cmp.Compare(x.priority, y.priority) }).priority
 	}
-	return cmp.Or(cmp.Compare(len(a.victims), len(b.victims)), cmp.Compare(highest(a), highest(b)), cmp.Compare(a.node, b.node))
+	return cmp.Or(cmp.Compare(len(a.victims), len(b.victims)), cmp.Compare(highest(a), highest(b)), cmp.Compare(b.score, a.score), cmp.Compare(a.node, b.node))
 }
 
 // obstacleOf returns a suffix for the reason why a class is unplaceable, which says what has kept it from preempting.
@@ -157,7 +183,7 @@ func (w *writer) preempt(x victim, by *object.Pod) {
 	if by.Namespace == p.Namespace { // others may not be allowed to know it
 		why = "preempted by pod " + by.Name
 	}
-	w.disrupted.Add(w.v, p) // victimsOn has left out what the budget cannot spare
+	w.disrupted.Add(w.v, p) // optionOn has left out what the budget cannot spare
 	w.ending[p.Spec.Node] = append(w.ending[p.Spec.Node], boundPod{p, p.Spec.Node})
 	stopped := p.Stopped(why)
 	stopped.Spec.Disrupted, stopped.Spec.Preempted = true, true

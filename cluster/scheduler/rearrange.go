@@ -31,7 +31,7 @@ func Rearrange(v *state.Snapshot, by []*object.Scheduling, may func(*object.Pod)
 			k.unbind(k.class(p, t), int32(n))
 			c := k.classLimited(&again, t, nil, f.limits)
 			if len(c.queue) == 0 {
-				classes = append(classes, c)
+				classes, c.priority = append(classes, c), v.Priority(p.Namespace, t)
 			}
 			c.queue = append(c.queue, p)
 		}

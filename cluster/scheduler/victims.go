@@ -56,11 +56,11 @@ func (k *kernel) lowerPods(v *state.Snapshot, c *class, n int32) (allowed, forei
 	return allowed, foreign
 }
 
-// victimsOn returns the fewest pods whose end lets a class fit on a node; nil if there are none.
-func (k *kernel) victimsOn(w *writer, c *class, n int32, x *search) []victim {
+// optionOn returns the fewest pods whose end lets a class fit on a node. The option has no victims if there are none.
+func (k *kernel) optionOn(w *writer, c *class, n int32, x *search) option {
 	all, foreign := k.lowerPods(w.v, c, n)
 	if len(all)+len(foreign) == 0 {
-		return nil
+		return option{}
 	}
 	ending := w.ending[k.nodes[n].obj.Name]
 	restore, _ := k.takeOff(w.v, ending)
@@ -76,13 +76,15 @@ func (k *kernel) victimsOn(w *writer, c *class, n int32, x *search) []victim {
 	t := attempt{k: k, class: c, node: n}
 	switch {
 	case t.fitsWithout(spare):
-		return t.fewest(spare)
+		victims := t.fewest(spare)
+		defer t.putBack(t.remove(victims)...)
+		return option{n, victims, k.total(c, n)}
 	case len(spare) < len(all) && t.fitsWithout(all):
 		x.obstacle = "a disruption budget keeps it from preempting pods of lower priority"
 	case x.obstacle == "" && len(foreign) > 0 && t.fitsWithout(append(all, foreign...)):
 		x.obstacle = "it can preempt pods of other namespaces only if an administrator sets max_priority for the namespace " + c.namespace
 	}
-	return nil
+	return option{}
 }
 
 // attempt tries which pods of a node have to end for a class to fit there.

@@ -1,0 +1,164 @@
+package scheduler
+
+import (
+	"fmt"
+	"math/bits"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// priorityTemplates returns templates for the sets low, middle and high, of which the last may preempt.
+func priorityTemplates() []object.Object {
+	return []object.Object{
+		template("low", object.PodTemplate{Priority: 1}), template("middle", object.PodTemplate{Priority: 5}),
+		template("high", object.PodTemplate{Priority: 9, Preempt: true}),
+	}
+}
+
+func runningPod(name, node string, cpu object.CPU) *object.Pod {
+	set, _, _ := strings.Cut(name, "-")
+	p := bound(testPod(set, name, nil, cpu, 0), node)
+	p.Status = object.PodStatus{Phase: object.PodRunning, Ready: true}
+	return p
+}
+
+func victimsOf(r Result) string {
+	var names []string
+	for _, x := range r.Preempted {
+		names = append(names, x.Pod.Name)
+	}
+	slices.Sort(names)
+	return strings.Join(names, " ")
+}
+
+func withBudget(name string, replicas, least int) *object.StatefulSet {
+	return &object.StatefulSet{
+		Meta: object.Meta{Kind: object.KindStatefulSet, Namespace: "default", Name: name},
+		Spec: object.StatefulSetSpec{Replicas: replicas, Budget: &object.DisruptionBudget{MinAvailable: &object.Amount{N: least}}},
+	}
+}
+
+func TestWhichPodsArePreempted(t *testing.T) {
+	changed := func(p *object.Pod, change func(*object.Pod)) *object.Pod { change(p); return p }
+	member := func(p *object.Pod) { p.Owner.Kind = object.KindStatefulSet }
+	foreign := func(p *object.Pod) { p.Namespace, p.Owner.Namespace = "other", "other" }
+	foreignTemplate := template("low", object.PodTemplate{Priority: 1})
+	foreignTemplate.Namespace = "other"
+	limit := func(n int) object.Object {
+		return &object.Namespace{Meta: object.Meta{Kind: object.KindNamespace, Name: "default"}, Spec: object.NamespaceSpec{MaxPriority: &n}}
+	}
+	for name, c := range map[string]struct {
+		objects         []object.Object // on two nodes with 1,000 each
+		pending         int             // pods that request 1,000
+		victims, reason string
+	}{
+		"the fewest":      {[]object.Object{runningPod("low-0", "n1", 500), runningPod("low-1", "n1", 500), runningPod("middle-0", "n2", 900)}, 1, "middle-0", ""},
+		"then the lowest": {[]object.Object{runningPod("middle-0", "n1", 900), runningPod("low-0", "n2", 900)}, 1, "low-0", ""},
+		"for each pod":    {[]object.Object{runningPod("middle-0", "n1", 900), runningPod("low-0", "n2", 900)}, 3, "low-0 middle-0", "cpu"},
+		"none if it fits": {[]object.Object{runningPod("low-0", "n1", 900)}, 1, "", ""},
+		"none while others make room": {[]object.Object{
+			runningPod("low-0", "n1", 900), changed(runningPod("middle-0", "n2", 900), func(p *object.Pod) { p.Spec.Stop = true })}, 1, "", ""},
+		"none in vain": {[]object.Object{runningPod("low-0", "n1", 500), runningPod("high-8", "n1", 500), runningPod("high-9", "n2", 500)}, 1, "", "cpu"},
+		"none that nothing replaces": {[]object.Object{
+			changed(runningPod("low-0", "n1", 900), func(p *object.Pod) { p.Owner = object.Ref{} }),
+			changed(runningPod("low-1", "n2", 900), func(p *object.Pod) { p.Owner.Kind = object.KindDaemonSet })}, 1, "", "cpu"},
+		"as far as the budget allows": {[]object.Object{
+			withBudget("low", 2, 1), changed(runningPod("low-0", "n1", 900), member), changed(runningPod("low-1", "n2", 900), member)}, 2, "low-0", "disruption budget"},
+		"none of other namespaces": {[]object.Object{
+			foreignTemplate, changed(runningPod("low-0", "n1", 900), foreign), runningPod("high-9", "n2", 900)}, 1, "", "max_priority"},
+		"of other namespaces within a limit": {[]object.Object{
+			limit(2), foreignTemplate, changed(runningPod("low-0", "n1", 900), foreign), runningPod("high-9", "n2", 900)}, 1, "low-0", ""},
+		"none that the limit makes equal": {[]object.Object{limit(5), runningPod("middle-0", "n1", 900), runningPod("middle-1", "n2", 900)}, 1, "", "cpu"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, slices.Concat(priorityTemplates(), c.objects, []object.Object{testNode("n1", "", 1000, gib(4)), testNode("n2", "", 1000, gib(4))})...)
+			for i := range c.pending {
+				w.create(testPod("high", fmt.Sprint("high-", i), nil, 1000, 0))
+			}
+			s := New()
+			r := s.Place(w.v(), t0, 0)
+			if got := victimsOf(r); got != c.victims {
+				t.Errorf("the victims are %q, want %q", got, c.victims)
+			}
+			if (c.reason == "") != (len(r.Unplaced) == 0) || c.reason != "" && !strings.Contains(r.Unplaced[0].Reason, c.reason) {
+				t.Errorf("unplaced are %+v, want a reason with %q", r.Unplaced, c.reason)
+			}
+			w.apply(r.Changes)
+			if again := victimsOf(s.Place(w.v(), t0, 0)); again != "" {
+				t.Errorf("the next round preempts %s, too", again)
+			}
+		})
+	}
+}
+
+func TestTheRoomOfVictimsGoesToThePreemptingPod(t *testing.T) {
+	w := newWorld(t, append(priorityTemplates(), testNode("n1", "", 1000, gib(4)),
+		runningPod("low-0", "n1", 500), runningPod("low-1", "n1", 500), testPod("high", "high-0", nil, 1000, 0))...)
+	s := New()
+	w.apply(s.Place(w.v(), t0, 0).Changes)
+	w.create(testPod("low", "low-2", nil, 500, 0), testPod("low", "low-3", nil, 500, 0))
+	for _, step := range []struct{ ends, placed string }{{"low-0", ""}, {"low-1", "high-0>n1"}} {
+		var c object.Changeset
+		c.Delete(w.pod(step.ends))
+		w.apply(c)
+		r := s.Place(w.v(), t0, 0)
+		if w.apply(r.Changes); places(r) != step.placed || victimsOf(r) != "" {
+			t.Fatalf("after the end of %s, %q is placed and %q preempted; want only %q", step.ends, places(r), victimsOf(r), step.placed)
+		}
+	}
+}
+
+func TestTwoWritersCannotUseTheSameSparePod(t *testing.T) {
+	a, b := runningPod("low-0", "n1", 900), runningPod("low-1", "n2", 900)
+	a.Owner.Kind, b.Owner.Kind = object.KindStatefulSet, object.KindStatefulSet
+	w := newWorld(t, append(priorityTemplates(), testNode("n1", "", 1000, gib(4)), testNode("n2", "", 1000, gib(4)),
+		withBudget("low", 2, 1), a, b, testPod("high", "high-0", nil, 1000, 0))...)
+	r := New().Place(w.v(), t0, 0)
+	var drain object.Changeset
+	drained := w.pod("low-1").Stopped("drained")
+	drained.Spec.Disrupted = true
+	drain.Update(w.pod("low-1"), drained)
+	w.apply(drain)
+	if _, err := w.store.Apply(w.index+1, r.Changes); victimsOf(r) != "low-0" || !object.IsCode(err, object.CodeConflict) {
+		t.Errorf("the preemption of %q returned %v, want a conflict", victimsOf(r), err)
+	}
+}
+
+func TestNoSmallerSetOfVictimsIsEnough(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		size := func(most int, name string) (object.CPU, object.Bytes) {
+			return object.CPU(rapid.IntRange(1, most).Draw(t, name+" cpu")), object.Bytes(rapid.IntRange(1, most).Draw(t, name+" memory"))
+		}
+		node := testNode("n1", "", 0, 0)
+		objects := append(priorityTemplates(), node)
+		var pods []*object.Pod
+		for i := range rapid.IntRange(1, 9).Draw(t, "pods") {
+			p := runningPod(fmt.Sprint(rapid.SampledFrom([]string{"low-", "middle-"}).Draw(t, "set"), i), "n1", 0)
+			p.Spec.CPU, p.Spec.Memory = size(9, "pod")
+			node.Status.CPU, node.Status.Memory = node.Status.CPU+p.Spec.CPU, node.Status.Memory+p.Spec.Memory
+			objects, pods = append(objects, p), append(pods, p)
+		}
+		cpu, memory := size(25, "need")
+		fewest := 0
+		for subset := range uint(1) << len(pods) {
+			var free object.Resource
+			for i, p := range pods {
+				if subset>>i&1 == 1 {
+					free = free.Add(object.Resource{CPU: p.Spec.CPU, Memory: p.Spec.Memory})
+				}
+			}
+			if n := bits.OnesCount(subset); free.CPU >= cpu && free.Memory >= memory && (fewest == 0 || n < fewest) {
+				fewest = n
+			}
+		}
+		w := newWorld(t, append(objects, testPod("high", "high-0", nil, cpu, memory))...)
+		if r := New().Place(w.v(), t0, 0); len(r.Preempted) != fewest {
+			t.Fatalf("the victims are %q, and %d are enough", victimsOf(r), fewest)
+		}
+	})
+}
