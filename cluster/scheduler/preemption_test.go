@@ -20,6 +20,13 @@ func priorityTemplates() []object.Object {
 	}
 }
 
+// currentNode returns a node of this release.
+func currentNode(name string, cpu object.CPU, memory object.Bytes) *object.Node {
+	n := testNode(name, "", cpu, memory)
+	n.Status.Attributes = map[string]string{object.FormatAttribute: fmt.Sprint(object.Format)}
+	return n
+}
+
 func runningPod(name, node string, cpu object.CPU) *object.Pod {
 	set, _, _ := strings.Cut(name, "-")
 	p := bound(testPod(set, name, nil, cpu, 0), node)
@@ -76,7 +83,7 @@ func TestWhichPodsArePreempted(t *testing.T) {
 		"none that the limit makes equal": {[]object.Object{limit(5), runningPod("middle-0", "n1", 900), runningPod("middle-1", "n2", 900)}, 1, "", "cpu"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, slices.Concat(priorityTemplates(), c.objects, []object.Object{testNode("n1", "", 1000, gib(4)), testNode("n2", "", 1000, gib(4))})...)
+			w := newWorld(t, slices.Concat(priorityTemplates(), c.objects, []object.Object{currentNode("n1", 1000, gib(4)), currentNode("n2", 1000, gib(4))})...)
 			for i := range c.pending {
 				w.create(testPod("high", fmt.Sprint("high-", i), nil, 1000, 0))
 			}
@@ -97,7 +104,7 @@ func TestWhichPodsArePreempted(t *testing.T) {
 }
 
 func TestTheRoomOfVictimsGoesToThePreemptingPod(t *testing.T) {
-	w := newWorld(t, append(priorityTemplates(), testNode("n1", "", 1000, gib(4)),
+	w := newWorld(t, append(priorityTemplates(), currentNode("n1", 1000, gib(4)),
 		runningPod("low-0", "n1", 500), runningPod("low-1", "n1", 500), testPod("high", "high-0", nil, 1000, 0))...)
 	s := New()
 	w.apply(s.Place(w.v(), t0, 0).Changes)
@@ -116,7 +123,7 @@ func TestTheRoomOfVictimsGoesToThePreemptingPod(t *testing.T) {
 func TestTwoWritersCannotUseTheSameSparePod(t *testing.T) {
 	a, b := runningPod("low-0", "n1", 900), runningPod("low-1", "n2", 900)
 	a.Owner.Kind, b.Owner.Kind = object.KindStatefulSet, object.KindStatefulSet
-	w := newWorld(t, append(priorityTemplates(), testNode("n1", "", 1000, gib(4)), testNode("n2", "", 1000, gib(4)),
+	w := newWorld(t, append(priorityTemplates(), currentNode("n1", 1000, gib(4)), currentNode("n2", 1000, gib(4)),
 		withBudget("low", 2, 1), a, b, testPod("high", "high-0", nil, 1000, 0))...)
 	r := New().Place(w.v(), t0, 0)
 	var drain object.Changeset
@@ -134,7 +141,7 @@ func TestNoSmallerSetOfVictimsIsEnough(t *testing.T) {
 		size := func(most int, name string) (object.CPU, object.Bytes) {
 			return object.CPU(rapid.IntRange(1, most).Draw(t, name+" cpu")), object.Bytes(rapid.IntRange(1, most).Draw(t, name+" memory"))
 		}
-		node := testNode("n1", "", 0, 0)
+		node := currentNode("n1", 0, 0)
 		objects := append(priorityTemplates(), node)
 		var pods []*object.Pod
 		for i := range rapid.IntRange(1, 9).Draw(t, "pods") {

@@ -14,6 +14,9 @@ import (
 // decoder has to decode the attribute or report mistakes, whatever is in the field.
 // TestDirectAgrees compares the results of both.
 func direct(dst reflect.Value, f form, a *syntax.Attribute) bool {
+	if dst.Kind() == reflect.Pointer && f != formMap {
+		return false
+	}
 	switch f {
 	case formBool:
 		b, ok := a.PlainBool()
