@@ -109,6 +109,28 @@ func (c *converter) claim(namespace string, name *input.Node) *claim {
 	return c.claims[of]
 }
 
+// exclusiveClaim returns the name of a claim that a workload writes to and that may not be meant for several
+// writers, or "".
+func (c *converter) exclusiveClaim(w *workload) string {
+	written := map[string]bool{}
+	for _, container := range slices.Concat(w.containers()) {
+		for _, m := range container.Get("volumeMounts").Items() {
+			if !m.Get("readOnly").True() {
+				written[m.Get("name").Peek()] = true
+			}
+		}
+	}
+	for _, v := range w.template.Get("spec", "volumes").Items() {
+		source := v.Get("persistentVolumeClaim")
+		of := id{"PersistentVolumeClaim", w.namespace, source.Get("claimName").Peek()}
+		if of.name != "" && written[v.Get("name").Peek()] && !source.Get("readOnly").True() &&
+			!slices.Contains(c.node(of).Get("spec", "accessModes").Texts(), "ReadWriteMany") {
+			return of.name
+		}
+	}
+	return ""
+}
+
 // shareGroup gives the volume to the fsGroup of one pod in all pods, because Berth sets the owner only while the
 // volume is empty, whichever pod comes first.
 func (x *claim) shareGroup() {

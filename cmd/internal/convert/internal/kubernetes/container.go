@@ -149,9 +149,14 @@ func (p *pod) containerPorts(b *draft.Block, container *input.Node) map[string]d
 	return byName
 }
 
+// requestOf returns a request among the resources of a container. A limit alone is also the request.
+func requestOf(resources *input.Node, name string) *input.Node {
+	return cmp.Or(resources.Get("requests", name), resources.Get("limits", name))
+}
+
 func (p *pod) resources(container *draft.Block, n *input.Node) {
 	requests, limits := n.Get("requests"), n.Get("limits")
-	request := func(name string) *input.Node { return cmp.Or(requests.Get(name), limits.Get(name)) } // a limit alone is also the request
+	request := func(name string) *input.Node { return requestOf(n, name) }
 	b := container.In("resources").Set("cpu", cpuOf(request("cpu"))).Set("memory", bytesOf(request("memory")))
 	b.In("limits").Set("cpu", cpuOf(limits.Get("cpu"))).Set("memory", bytesOf(limits.Get("memory")))
 	var devices draft.Map

@@ -18,6 +18,7 @@ type converter struct {
 	exports   map[string]draft.Text  // see nfs
 	grown     map[id]int64           // the largest claim of a stateful set's members, by its name without the index
 	workloads []*workload
+	byName    map[id]*workload
 	byLabel   map[podLabel][]*workload
 	services  map[id]*service
 	selecting map[string]bool // see selectorKeys
@@ -25,6 +26,8 @@ type converter struct {
 	published map[publicPort]bool
 	order     draft.Order
 	podRange  *draft.Variable
+
+	defaultClass *input.Node // the PriorityClass with globalDefault
 }
 
 // Convert translates the documents into one stack. Objects that name no namespace are in the given one;
@@ -36,15 +39,18 @@ func Convert(documents []*input.Node, stack, namespace string) (*draft.Config, e
 	}
 	c := &converter{
 		Config: draft.New(stack, m.namespace), manifests: m, contents: map[id]*content{}, claims: map[id]*claim{},
-		byLabel: map[podLabel][]*workload{}, services: map[id]*service{}, published: map[publicPort]bool{}, grown: map[id]int64{}, exports: map[string]draft.Text{},
+		byName: map[id]*workload{}, byLabel: map[podLabel][]*workload{}, services: map[id]*service{}, published: map[publicPort]bool{}, grown: map[id]int64{}, exports: map[string]draft.Text{},
 	}
 	c.Unit, c.Total = "object", len(m.all)
 	c.leaveOut()
 
 	c.each(c.namespaceObject, "Namespace")
+	c.each(c.priorityClass, "PriorityClass")
 	c.each(c.declareContent, "ConfigMap", "Secret")
 	c.each(c.declareClaim, "PersistentVolumeClaim")
 	c.each(c.declareWorkload, "Deployment", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job", "CronJob", "Pod")
+	c.each(c.autoscaler, "HorizontalPodAutoscaler")
+	c.each(c.disruptionBudget, "PodDisruptionBudget")
 	c.each(c.declareService, "Service")
 	for _, w := range c.workloads {
 		if err := c.workload(w); err != nil {
@@ -102,13 +108,12 @@ func (c *converter) namespaceObject(m *manifest) {
 
 // unneeded has the kinds that are left out without a loss, with the reason.
 var unneeded = map[string]string{
-	"ServiceAccount":      "pods need none. For access to Berth's own API, set identity = true",
-	"PodDisruptionBudget": "a drain follows the update settings of each workload",
-	"StorageClass":        "volumes use the default volume_class of the cluster",
-	"IngressClass":        "the ingress is built into the nodes",
-	"PriorityClass":       "pods state their priority themselves",
-	"PersistentVolume":    "a volume block stands for both the claim and its volume",
-	"ServiceMonitor":      monitored, "PodMonitor": monitored, "PrometheusRule": monitored,
+	"ServiceAccount":   "pods need none. For access to Berth's own API, set identity = true",
+	"StorageClass":     "volumes use the default volume_class of the cluster",
+	"IngressClass":     "the ingress is built into the nodes",
+	"PriorityClass":    "pods state their priority themselves",
+	"PersistentVolume": "a volume block stands for both the claim and its volume",
+	"ServiceMonitor":   monitored, "PodMonitor": monitored, "PrometheusRule": monitored,
 	"Role": granted, "ClusterRole": granted, "RoleBinding": granted, "ClusterRoleBinding": granted,
 	"Issuer": issued, "ClusterIssuer": issued, "Certificate": issued,
 	"SealedSecret": external, "ExternalSecret": external, "SecretStore": external, "ClusterSecretStore": external,
@@ -135,8 +140,6 @@ func (c *converter) report() {
 			c.Converted++
 		case unneeded[m.kind] != "":
 			c.Info(nil, m.Node, "%s is left out: %s.", m, unneeded[m.kind])
-		case m.kind == "HorizontalPodAutoscaler":
-			c.Lost(c.scaledBy(m), m.Node, "%s is not translated: Berth has no autoscaling. The workload keeps a fixed number of replicas.", m)
 		case len(m.Unread()) > 0:
 			c.Lost(nil, m.Node, "%s is not translated: Berth has no equivalent for this kind.", m)
 		}

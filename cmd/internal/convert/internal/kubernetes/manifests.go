@@ -18,7 +18,8 @@ type id struct{ kind, namespace, name string }
 type manifest struct {
 	*input.Node
 	id
-	group string
+	group   string
+	version string // with the group
 
 	block   *draft.Block // what it has become, if anything
 	merged  bool         // it has become part of another object, or needs no translation at all
@@ -32,8 +33,7 @@ type manifests struct {
 	all       []*manifest
 	byID      map[id]*manifest
 	namespace string // that of most objects
-	// named has, by the object that they name, the manifests that supply a secret, scale a workload or
-	// attach a policy to a route.
+	// named has, by the object that they name, the manifests that supply a secret or attach a policy to a route.
 	named map[id][]*manifest
 }
 
@@ -43,7 +43,7 @@ var builtIn = map[string][]string{
 	"Namespace": {""}, "ConfigMap": {""}, "Secret": {""}, "PersistentVolumeClaim": {""}, "Pod": {""}, "Service": {""}, "ReplicationController": {""},
 	"Deployment": {"apps", "extensions"}, "ReplicaSet": {"apps", "extensions"}, "DaemonSet": {"apps", "extensions"}, "StatefulSet": {"apps"},
 	"Job": {"batch"}, "CronJob": {"batch"}, "Ingress": {"networking.k8s.io", "extensions"}, "NetworkPolicy": {"networking.k8s.io", "extensions"},
-	"HTTPRoute": {gatewayGroup}, "Gateway": {gatewayGroup},
+	"HTTPRoute": {gatewayGroup}, "Gateway": {gatewayGroup}, "HorizontalPodAutoscaler": {"autoscaling"}, "PodDisruptionBudget": {"policy"},
 }
 
 const gatewayGroup = "gateway.networking.k8s.io"
@@ -134,7 +134,7 @@ func (ms *manifests) add(n, list *input.Node) error {
 
 func (ms *manifests) addObject(n *input.Node, kind, version string) error {
 	meta := n.Get("metadata")
-	m := &manifest{Node: n, id: id{kind, meta.Get("namespace").Text(), cmp.Or(meta.Get("name").Text(), strings.TrimRight(meta.Get("generateName").Text(), "-"))}}
+	m := &manifest{Node: n, version: version, id: id{kind, meta.Get("namespace").Text(), cmp.Or(meta.Get("name").Text(), strings.TrimRight(meta.Get("generateName").Text(), "-"))}}
 	if group, _, ok := strings.Cut(version, "/"); ok {
 		m.group = group
 	}
@@ -153,7 +153,7 @@ func (ms *manifests) addObject(n *input.Node, kind, version string) error {
 	return nil
 }
 
-// targetsOf returns the objects that a manifest supplies, scales or restricts.
+// targetsOf returns the objects that a manifest supplies or restricts.
 func targetsOf(m *manifest) []id {
 	spec := m.Get("spec")
 	secret := func(name *input.Node) []id { return []id{{"Secret", m.namespace, cmp.Or(name.Peek(), m.name)}} }
@@ -166,7 +166,7 @@ func targetsOf(m *manifest) []id {
 		return secret(spec.Get("secretName"))
 	}
 	var out []id
-	for _, ref := range slices.Concat([]*input.Node{spec.Get("scaleTargetRef"), spec.Get("targetRef")}, spec.Get("targetRefs").Items()) {
+	for _, ref := range slices.Concat([]*input.Node{spec.Get("targetRef")}, spec.Get("targetRefs").Items()) {
 		if ref != nil {
 			out = append(out, id{ref.Get("kind").Peek(), m.namespace, ref.Get("name").Peek()})
 		}

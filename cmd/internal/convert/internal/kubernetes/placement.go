@@ -143,15 +143,34 @@ func (p *pod) tolerations() {
 // systemPriorities has the classes that every Kubernetes cluster has.
 var systemPriorities = map[string]int{"system-cluster-critical": 2_000_000_000, "system-node-critical": 2_000_001_000}
 
+// priority translates the priority class. An export also has its value and its policy in the pod.
 func (p *pod) priority() {
-	name := p.spec.Get("priorityClassName")
-	priority, known := p.node(id{"PriorityClass", "", name.Text()}).Get("value").Int()
+	name, own := p.spec.Get("priorityClassName"), p.spec.Get("priority")
+	class := p.node(id{"PriorityClass", "", name.Text()})
+	if name.Peek() == "" && own == nil {
+		class = p.defaultClass
+	}
+	priority, known := class.Get("value").Int()
 	if !known {
-		priority = p.spec.Get("priority").IntOr(systemPriorities[name.Peek()])
+		priority = own.IntOr(systemPriorities[name.Peek()])
 	}
-	p.spec.Ignore("priority")
-	if !known && priority == 0 && name.Peek() != "" {
-		p.Check(p.Block, name, "The PriorityClass %s is not in the input. Set priority to its value.", name.Peek())
-	}
+	policy := cmp.Or(p.spec.Get("preemptionPolicy"), class.Get("preemptionPolicy"))
+	p.spec.Ignore("priority", "preemptionPolicy")
 	p.SetInt("priority", max(priority, 0), 0)
+	switch at := cmp.Or(name, own, class.Get("globalDefault")); {
+	case !known && priority == 0 && name.Peek() != "":
+		p.Check(p.Block, at, "The PriorityClass %s is not in the input. Set priority to its value, and preempt = true unless its preemptionPolicy is Never.", name.Peek())
+	case priority < 0:
+		p.Lost(p.Block, at, "Berth has no negative priorities, so pods without a priority do not preempt this one.")
+	case priority > 0 && policy.Peek() != "Never":
+		p.Set("preempt", draft.True)
+		p.Check(p.Block, at, "The pod preempts only within its namespace, unless an administrator gives that a max_priority of at least %d.", priority)
+	}
+}
+
+// priorityClass records the class of the pods that name none. Of several defaults, Kubernetes takes the lowest.
+func (c *converter) priorityClass(m *manifest) {
+	if m.Get("globalDefault").True() && (c.defaultClass == nil || m.Get("value").IntOr(0) < c.defaultClass.Get("value").IntOr(0)) {
+		c.defaultClass = m.Node
+	}
 }

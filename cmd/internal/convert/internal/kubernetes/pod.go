@@ -66,7 +66,7 @@ func (p *pod) translate() error {
 		groups = append(groups, draft.Int(g))
 	}
 	p.Set("groups", groups)
-	s.Ignore("serviceAccount", "serviceAccountName", "automountServiceAccountToken", "enableServiceLinks", "preemptionPolicy", "os")
+	s.Ignore("serviceAccount", "serviceAccountName", "automountServiceAccountToken", "enableServiceLinks", "os")
 	return nil
 }
 

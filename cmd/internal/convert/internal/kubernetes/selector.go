@@ -26,6 +26,34 @@ func (c *converter) selected(namespace string, selector *input.Node) []*workload
 	})
 }
 
+// matching returns the workloads of a namespace whose pods match a LabelSelector.
+func (c *converter) matching(namespace string, selector *input.Node) []*workload {
+	candidates := c.selected(namespace, selector.Get("matchLabels"))
+	if len(selector.Get("matchLabels").Entries()) == 0 {
+		candidates = slices.Clone(c.workloads)
+	}
+	return slices.DeleteFunc(candidates, func(w *workload) bool {
+		return w.namespace != namespace || slices.ContainsFunc(selector.Get("matchExpressions").Items(), func(e *input.Node) bool { return !meets(w.labels, e) })
+	})
+}
+
+// meets reports whether labels meet one of the matchExpressions of a selector.
+func meets(labels, expression *input.Node) bool {
+	label := labels.Entry(expression.Get("key").Peek())
+	listed := label != nil && slices.Contains(expression.Get("values").Texts(), label.Peek())
+	switch expression.Get("operator").Peek() {
+	case "In":
+		return listed
+	case "NotIn":
+		return !listed
+	case "Exists":
+		return label != nil
+	case "DoesNotExist":
+		return label == nil
+	}
+	return false
+}
+
 // selector returns the expression for a map of labels: a reference if it is the labels of one workload.
 // The selected pods keep these labels, even those of tools.
 func (c *converter) selector(namespace string, labels *input.Node) draft.Expr {

@@ -49,7 +49,7 @@ func (p *pod) finishVolumes() {
 			v.node.Done()
 		}
 		if v.claim != nil && v.claim.object != nil && v.written {
-			v.claim.writers += max(p.w.replicas, 1)
+			v.claim.writers += max(p.w.mostReplicas, 1)
 			v.claim.object.SetIf("shared", v.claim.writers > 1 || p.w.object.Kind == object.KindDaemonSet)
 		}
 	}
@@ -82,7 +82,7 @@ func (p *pod) translateVolume(name string, v *volume) {
 				v.claim.blocks = append(v.claim.blocks, v.block)
 			}
 		} else {
-			v.block.Set("host_path", v.claim.hostPath).SetIf("shared", p.w.replicas > 1)
+			v.block.Set("host_path", v.claim.hostPath).SetIf("shared", p.w.mostReplicas > 1)
 		}
 	case n.Get("configMap") != nil:
 		p.contentVolume(name, v, "ConfigMap", n.Get("configMap"), n.Get("configMap", "defaultMode"), false)
@@ -91,7 +91,7 @@ func (p *pod) translateVolume(name string, v *volume) {
 	case n.Get("projected") != nil:
 		p.projected(name, v)
 	case n.Get("hostPath") != nil:
-		v.block = p.newVolume(name).Set("host_path", draft.Literal(n.Get("hostPath", "path").Text())).SetIf("shared", p.w.replicas > 1)
+		v.block = p.newVolume(name).Set("host_path", draft.Literal(n.Get("hostPath", "path").Text())).SetIf("shared", p.w.mostReplicas > 1)
 		if kind := n.Get("hostPath", "type"); strings.HasSuffix(kind.Text(), "OrCreate") {
 			p.Check(v.block, kind, "Berth does not create a host_path. Create it on the nodes first.")
 		}

@@ -17,7 +17,12 @@ type workload struct {
 	spec     *input.Node // of a CronJob, that of its jobs
 	template *input.Node
 	labels   *input.Node
-	replicas int
+	replicas int // with autoscaling, the minimum
+
+	mostReplicas int // with autoscaling, the maximum
+	autoscaled   bool
+	scaledBy     *manifest // its HorizontalPodAutoscaler, even if that cannot be translated
+	budget       *manifest
 
 	services []*service // those that are written after it
 	connects []*service // those that its pods name
@@ -38,7 +43,8 @@ func (c *converter) declareWorkload(m *manifest) {
 		w.template = m.Node
 	}
 	w.labels = w.template.Get("metadata", "labels")
-	w.replicas = w.spec.Get("replicas").IntOr(c.minimumReplicas(m))
+	w.replicas = w.spec.Get("replicas").IntOr(1)
+	w.mostReplicas, c.byName[m.id] = w.replicas, w
 	for _, l := range w.labels.Entries() {
 		at := podLabel{m.namespace, l.Key, l.Peek()}
 		c.byLabel[at] = append(c.byLabel[at], w)
@@ -46,22 +52,22 @@ func (c *converter) declareWorkload(m *manifest) {
 	c.workloads = append(c.workloads, w)
 }
 
-// minimumReplicas returns the number of pods of a workload that does not state it.
-func (c *converter) minimumReplicas(m *manifest) int {
-	if scaler := c.namedBy("HorizontalPodAutoscaler", m.id); scaler != nil {
-		return scaler.Get("spec", "minReplicas").IntOr(1)
-	}
-	return 1
+// isReplicated reports whether the workload has a chosen number of long-running pods.
+func (w *workload) isReplicated() bool {
+	return w.object.Kind == object.KindDeployment || w.object.Kind == object.KindStatefulSet
 }
 
-// scaledBy returns the block of the workload that an autoscaler names, or nil.
-func (c *converter) scaledBy(scaler *manifest) *draft.Block {
-	for _, target := range targetsOf(scaler) {
-		if m := c.byID[target]; m != nil {
-			return m.block
+// containers returns the containers that run together, including sidecars, and the init containers.
+func (w *workload) containers() (running, initial []*input.Node) {
+	running = slices.Clone(w.template.Get("spec", "containers").Items())
+	for _, n := range w.template.Get("spec", "initContainers").Items() {
+		if n.Get("restartPolicy").Peek() == "Always" {
+			running = append(running, n)
+		} else {
+			initial = append(initial, n)
 		}
 	}
-	return nil
+	return running, initial
 }
 
 // defaultDeadline is Kubernetes' progress deadline in seconds, and that of Berth's stateful sets.
@@ -73,7 +79,7 @@ func (c *converter) workload(w *workload) error {
 		return w.Errorf("Missing containers", "%s has no containers. If it is a patch, render the whole configuration first, for example with kustomize build.", w.manifest)
 	}
 	w.spec.Ignore("selector", "templateGeneration")
-	if o.Kind == object.KindDeployment || o.Kind == object.KindStatefulSet {
+	if w.isReplicated() && !w.autoscaled {
 		o.SetInt("replicas", w.replicas, 1)
 	}
 	b := o.Block
@@ -131,7 +137,7 @@ func (c *converter) deployment(w *workload) {
 		return
 	}
 	// Kubernetes' default of 25% is rounded down, so it equals Berth's for fewer than four pods.
-	if w.replicas >= 4 {
+	if w.mostReplicas >= 4 {
 		w.object.In("update").Set("unavailable", draft.Text("25%"))
 	}
 	if rolling := strategy.Get("rollingUpdate"); rolling.Get("maxSurge").OneOf("0", "0%") {
