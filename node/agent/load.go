@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -13,9 +14,9 @@ type loadMeter struct {
 }
 
 // read returns the load since the previous call. traffic is nil if the node has no ingress.
-func (m *loadMeter) read(u *object.MeasuredUsage, traffic func() []object.SetTraffic) *object.Load {
+func (m *loadMeter) read(pods []object.PodUsage, traffic func() []object.SetTraffic) *object.Load {
 	load := &object.Load{}
-	for _, p := range u.Measured {
+	for _, p := range pods {
 		if p.Used != nil {
 			load.Pods = append(load.Pods, object.PodLoad{Namespace: p.Namespace, Name: p.Name, Created: p.Created, Used: *p.Used})
 		}
@@ -23,10 +24,11 @@ func (m *loadMeter) read(u *object.MeasuredUsage, traffic func() []object.SetTra
 	if traffic == nil {
 		return load
 	}
-	before, during := m.requests, u.Time.Sub(m.at)
-	m.at, m.requests = u.Time, map[trafficKey]uint64{}
+	counters, at := traffic(), time.Now()
+	before, during := m.requests, at.Sub(m.at)
+	m.at, m.requests = at, map[trafficKey]uint64{}
 	load.Ingress = before != nil && during > 0
-	for _, x := range traffic() {
+	for _, x := range counters {
 		key := trafficKey{x.Namespace, x.Set}
 		m.requests[key] = x.Requests
 		n := x.Requests
@@ -45,6 +47,34 @@ func (r *reporter) wantsLoad() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.measures
+}
+
+// setMeasures records whether the leader asks for the node's load; r.mu is held.
+func (r *reporter) setMeasures(asked bool) {
+	if asked && !r.measures {
+		select {
+		case r.asked <- struct{}{}:
+		default:
+		}
+	}
+	r.measures = asked
+}
+
+// awaitReading waits for the time until the next reading, which shrinks to object.LoadPeriod when the leader begins
+// to ask for the load. It returns false if ctx ends first.
+func (r *reporter) awaitReading(ctx context.Context, wait time.Duration) bool {
+	began, timer := time.Now(), time.NewTimer(wait)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-timer.C:
+			return true
+		case <-r.asked:
+			timer.Reset(min(wait, object.LoadPeriod) - time.Since(began))
+		}
+	}
 }
 
 // sendLoad sends a load with the next report, at once. A report that fails does not repeat it.

@@ -49,8 +49,9 @@ type reporter struct {
 
 	trust podTrust
 
-	measures bool         // the leader has asked for the node's load
-	load     *object.Load // to send
+	measures bool          // the leader has asked for the node's load
+	asked    chan struct{} // has an element if it has just begun to ask
+	load     *object.Load  // to send
 
 	traffic *traffic // nil if the node has no ingress; used only by run
 	resync  bool     // the masters have asked for the inventory; used only by run
@@ -70,7 +71,7 @@ type reportEntry struct {
 func newReporter(node string, labels map[string]string, m Masters, log *slog.Logger) *reporter {
 	return &reporter{node: node, labels: labels, masters: m, log: log,
 		pods: map[object.Ref]*reportEntry{}, volumes: map[object.Ref]object.VolumeReport{}, answer: time.Now(), wake: make(chan struct{}, 1), first: true,
-		unready: map[object.Ref]bool{}, gathered: make(chan struct{}, 1)}
+		unready: map[object.Ref]bool{}, gathered: make(chan struct{}, 1), asked: make(chan struct{}, 1)}
 }
 
 // put queues a pod's status. The channel is closed when the masters have stored it, or a later one.
@@ -391,7 +392,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 			}
 		}
 		r.traffic.delivered()
-		r.measures = answer.Measure
+		r.setMeasures(answer.Measure)
 		for _, e := range sent {
 			e.release()
 		}

@@ -34,8 +34,14 @@ type meter struct {
 // reading has the values of the counters at one time.
 type reading struct {
 	at      time.Time
-	cpu     map[string]time.Duration // by container
+	cpu     map[string]cpuTime // by container
 	machine time.Duration
+}
+
+// cpuTime is the counter of a container. It has its own time, because a busy node can take long to read all of them.
+type cpuTime struct {
+	total time.Duration
+	at    time.Time
 }
 
 // measure reads the control groups of all containers periodically until ctx ends.
@@ -45,14 +51,14 @@ func (a *Agent) measure(ctx context.Context) {
 		wait, whole := usagePeriod, a.meter.read(ctx, a)
 		if a.reports.wantsLoad() {
 			wait = object.LoadPeriod
-			a.reports.sendLoad(load.read(&a.meter.usage, a.cfg.Traffic)) // only this goroutine writes the usage
+			a.reports.sendLoad(load.read(a.meter.usage.Measured, a.cfg.Traffic)) // only this goroutine writes the usage
 		} else {
 			load = loadMeter{}
 		}
 		if !whole {
 			wait = time.Second // the next reading has the averages that this one lacks
 		}
-		if !sleep(ctx, wait) {
+		if !a.reports.awaitReading(ctx, wait) {
 			return
 		}
 	}
@@ -62,8 +68,8 @@ func (a *Agent) measure(ctx context.Context) {
 // possible for all running containers.
 func (m *meter) read(ctx context.Context, a *Agent) (whole bool) {
 	workers := a.currentWorkers()
-	is := reading{at: now(), cpu: map[string]time.Duration{}}
-	u := object.MeasuredUsage{NodeUsage: object.NodeUsage{Node: a.cfg.Node, Time: is.at, Used: &object.Resource{}}}
+	is := reading{at: time.Now(), cpu: map[string]cpuTime{}} // monotonic, so that setting the clock distorts no average
+	u := object.MeasuredUsage{NodeUsage: object.NodeUsage{Node: a.cfg.Node, Time: now(), Used: &object.Resource{}}}
 	u.Capacity = object.Resource{CPU: a.cfg.Status.CPU, Memory: a.cfg.Status.Memory}
 	spent := make(map[container.Pod]time.Duration, len(workers))
 	for _, w := range workers {
@@ -128,7 +134,7 @@ func (m *meter) pod(ctx context.Context, r Runtime, list []object.ContainerStatu
 		if err != nil {
 			return nil, 0, "could not be measured: " + err.Error()
 		}
-		is.cpu[c.ID] = stats.CPU
+		is.cpu[c.ID] = cpuTime{stats.CPU, time.Now()}
 		was, known := m.before.cpu[c.ID]
 		if !known && c.Started.Before(m.before.at.Add(-usagePeriod)) || m.before.at.IsZero() {
 			message = notYet // it started before this agent
@@ -137,13 +143,17 @@ func (m *meter) pod(ctx context.Context, r Runtime, list []object.ContainerStatu
 		if message == notRunning {
 			message = ""
 		}
-		spent += max(0, stats.CPU-was)
+		if !known {
+			was.at = m.before.at
+		}
+		busy := max(0, stats.CPU-was.total)
+		spent += busy
+		used.CPU += average(busy, is.cpu[c.ID].at.Sub(was.at))
 		used.Memory += object.Bytes(stats.Memory)
 	}
 	if message != "" {
 		return nil, 0, message
 	}
-	used.CPU = average(spent, is.at.Sub(m.before.at))
 	return &used, spent, ""
 }
 
