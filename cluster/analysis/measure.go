@@ -169,7 +169,7 @@ func (s *Sources) Query(ctx context.Context, p *object.PrometheusSource, open Op
 	ctx, cancel := context.WithTimeout(ctx, p.Timeout.D())
 	defer cancel()
 	number, err := by.query(ctx, p.Address, p.Query)
-	if err == nil && by.maskValue(object.Reading{Number: number}) != (object.Reading{Number: number}) {
+	if err == nil && by.maskValue(object.Reading{Number: number}).Words == sensitiveValue {
 		return 0, errors.New("the result is the value of a secret")
 	}
 	return number, err
