@@ -1,7 +1,6 @@
 package autoscale
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -28,7 +27,17 @@ type Value struct {
 	Problem string
 }
 
+// Unmeasured returns the problem that the measurements of a node are missing.
+func Unmeasured(v *state.Snapshot, node string) string {
+	if n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: node}); ok && n.Format() < loadFormat {
+		return "node " + node + " runs an older release, which sends no measurements, and has to be upgraded"
+	}
+	return "node " + node + " has sent no recent measurements"
+}
+
 const (
+	// loadFormat is the first format whose nodes report their load.
+	loadFormat = 3
 	// tolerance is by how much the load may exceed the target before pods are added.
 	tolerance = 0.1
 	// settleTime is how long a pod must be ready before measurements show the load that it has taken from the others.
@@ -53,6 +62,7 @@ func (e *estimate) recommend(current int) int {
 
 // observation is the state of a workload's pods at one time.
 type observation struct {
+	v       *state.Snapshot
 	now     time.Time
 	current int
 	warmUp  time.Duration
@@ -62,7 +72,7 @@ type observation struct {
 }
 
 func observe(v *state.Snapshot, w object.Workload, a *object.Autoscale, now time.Time) *observation {
-	o := &observation{now: now, warmUp: max(a.WarmUp.D(), settleTime)}
+	o := &observation{v: v, now: now, warmUp: max(a.WarmUp.D(), settleTime)}
 	if o.current, _ = w.Pods(); !a.MeasuresPods() {
 		return o
 	}
@@ -110,7 +120,9 @@ func (o *observation) byUsage(m Measurements, r resource, target object.Utilizat
 		case request == 0:
 			unknown = true // it is of an older version
 		case !measured:
-			unknown, e.problem = true, cmp.Or(e.problem, "node "+p.Spec.Node+" has sent no recent measurements")
+			if unknown = true; e.problem == "" {
+				e.problem = Unmeasured(o.v, p.Spec.Node)
+			}
 		case o.isReadyFor(p, o.warmUp):
 			warm = append(warm, percent)
 		default:

@@ -19,9 +19,12 @@ type scaling struct {
 	scaler *autoscale.Scaler
 	next   time.Time // of the next decisions; zero if no workload is autoscaled
 
+	// slots has an element for each query that is being sent. The others wait in line, so that none is left out when
+	// more are due than may run at once.
+	slots chan struct{}
+
 	mu      sync.Mutex
 	queries map[queryID]*query
-	running int
 }
 
 // queryID identifies a query of one version of a workload.
@@ -112,7 +115,7 @@ func (m *measurements) readIngresses() {
 		if rates := m.l.m.loads.of(n.Name, m.now).sets; rates != nil {
 			m.ingresses = append(m.ingresses, rates)
 		} else if m.missing == "" {
-			m.missing = "the ingress on node " + n.Name + " has sent no recent measurements"
+			m.missing = autoscale.Unmeasured(m.v, n.Name)
 		}
 	}
 	if len(m.ingresses) == 0 && m.missing == "" {
@@ -130,9 +133,8 @@ func (m *measurements) Query(w object.Workload, target *object.QueryTarget) auto
 		q = &query{}
 		s.queries[id] = q
 	}
-	if q.used = m.now; !q.running && s.running < maxRunning && m.now.Sub(q.began) >= target.Interval.D() {
+	if q.used = m.now; !q.running && m.now.Sub(q.began) >= target.Interval.D() {
 		q.running, q.began = true, m.now
-		s.running++
 		m.l.checks.pending.Go(func() { m.ask(q, w, &target.Source) })
 	}
 	if m.now.Sub(q.answered) > 2*target.Interval.D()+target.Source.Timeout.D() {
@@ -143,6 +145,13 @@ func (m *measurements) Query(w object.Workload, target *object.QueryTarget) auto
 
 // ask sends a query, and stores its result.
 func (m *measurements) ask(q *query, w object.Workload, source *object.PrometheusSource) {
+	s := &m.l.scaling
+	select {
+	case s.slots <- struct{}{}:
+		defer func() { <-s.slots }()
+	case <-m.ctx.Done():
+		return
+	}
 	var result autoscale.Value
 	var err error
 	if defect := catchPanic(func() {
@@ -153,9 +162,7 @@ func (m *measurements) ask(q *query, w object.Workload, source *object.Prometheu
 	} else if err != nil {
 		result.Problem = err.Error()
 	}
-	s := &m.l.scaling
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	q.result, q.answered, q.running = result, m.l.m.config.Now(), false
-	s.running--
 }
