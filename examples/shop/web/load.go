@@ -82,7 +82,7 @@ func load(ctx context.Context, args []string) {
 	began := time.Now()
 	progress := time.NewTicker(time.Second)
 	defer progress.Stop()
-	pace := time.NewTicker(time.Millisecond)
+	pace := time.NewTicker(max(time.Millisecond, time.Second/time.Duration(4*max(*rate, 1))))
 	defer pace.Stop()
 send:
 	for given := 0; given < *requests; {

@@ -61,6 +61,10 @@ func main() {
 			http.Error(w, "the prices cannot be read", http.StatusInternalServerError)
 			return
 		}
+		if err := work(r.URL.Query().Get("work")); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
 		greeting := "Welcome to the shop."
 		if b, err := os.ReadFile("/etc/shop/greeting.txt"); err == nil {
 			greeting = strings.TrimSpace(string(b))
@@ -80,6 +84,9 @@ func main() {
 		log.Print("stopping")
 		if abrupt != "" {
 			os.Exit(0)
+		}
+		if d, err := time.ParseDuration(os.Getenv("LINGER")); err == nil { // as a server that has work to finish
+			time.Sleep(d)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
