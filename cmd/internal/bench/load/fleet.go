@@ -40,6 +40,7 @@ type Counts struct {
 	Ready  int // pods whose readiness the masters have accepted
 	// InTime counts the stopped pods that all nodes had removed from their services by then, and Late the others.
 	InTime, Late int
+	Loads        int // reports with measurements for autoscaling that the masters have accepted
 	Unvisited    int // nodes for which the current visit is not complete
 }
 
@@ -92,7 +93,7 @@ func (f Fleet) ask(r request) (sum Counts, err error) {
 			c.Kill()
 			return sum, c.Err()
 		}
-		sum = Counts{sum.Joined + n.Joined, sum.Ready + n.Ready, sum.InTime + n.InTime, sum.Late + n.Late, sum.Unvisited + n.Unvisited}
+		sum = Counts{sum.Joined + n.Joined, sum.Ready + n.Ready, sum.InTime + n.InTime, sum.Late + n.Late, sum.Loads + n.Loads, sum.Unvisited + n.Unvisited}
 	}
 	return sum, nil
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
@@ -15,6 +16,9 @@ import (
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/node/fake"
 )
+
+// CPUUsage is what each container of a simulated node uses.
+const CPUUsage object.CPU = 70
 
 // node is a simulated node with its own certificate and connections. It implements fake.Masters, so that
 // it can count what it reports.
@@ -26,6 +30,7 @@ type node struct {
 
 	mu    sync.Mutex
 	ready map[incarnation]bool
+	loads atomic.Int64
 }
 
 // incarnation distinguishes pods that have had the same name.
@@ -58,7 +63,7 @@ func join(ctx context.Context, guest *client.Client, all Nodes, number int) (*no
 	}
 	n.network = network{n.Client, &http.Client{Transport: &http.Transport{TLSClientConfig: identity.ClientTLS(pki.RoleMaster, "")}}, all.Masters}
 	n.config = fake.Config{
-		Name: name, Masters: n, Labels: map[string]string{"zone": fmt.Sprint("z", number%3)},
+		Name: name, Masters: n, Script: fake.Script{"": {Uses: object.Resource{CPU: CPUUsage}}}, Labels: map[string]string{"zone": fmt.Sprint("z", number%3)},
 		Status: object.NodeStatus{
 			CPU: 64000, Memory: 256 << 30, Pods: 250, Condition: object.NodeReady, Room: map[string]object.Bytes{"default": 1 << 40},
 			Attributes: map[string]string{"os": "linux", "arch": "amd64", object.FormatAttribute: strconv.Itoa(object.Format)},
@@ -86,9 +91,12 @@ func (n *node) start(ctx context.Context, mode Mode) {
 	go func() { _ = n.live.Run(ctx) }() // it returns only the error of ctx
 }
 
-// Report sends a report, and records the pods that it declares ready.
+// Report sends a report, and counts its load and the pods that it declares ready.
 func (n *node) Report(ctx context.Context, r object.Report) (object.ReportAnswer, error) {
 	answer, err := n.Client.Report(ctx, r)
+	if err == nil && r.Load != nil {
+		n.loads.Add(1)
+	}
 	for _, p := range r.Pods {
 		if err == nil && p.Status.Ready {
 			n.markReady(p.Ref, p.Created)
@@ -112,6 +120,7 @@ func (n *node) addTo(sum *Counts) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	sum.Ready += len(n.ready)
+	sum.Loads += int(n.loads.Load())
 }
 
 // visit runs the node until the masters show all its pods as ready.

@@ -37,6 +37,7 @@ var rows = []row{
 	{name: "blocks", title: "validate, plan and apply of 50,000 blocks, against 10,000", run: manyBlocks},
 	{name: "ready", title: "apply to ready pod, with real containers", run: applyToReady},
 	{name: "idle", title: "an idle cluster of three masters and one real node", run: idle},
+	{name: "autoscale", title: "1,000 autoscaled deployments under steady load on 100 nodes, three masters", run: steadyAutoscaling, buildOnly: true},
 	{name: "applies", title: "a small master after 2,000 applies", run: manyApplies, together: true},
 
 	{name: "register5000", title: "10,000 pods on 5,000 register-only nodes", run: placeOnRegistered(5000), extra: true},
