@@ -57,6 +57,7 @@ type memberSurvey struct {
 	old     []state.PodRun     // all members of another version
 	missing map[string][]int   // numbers without a pod, by the version that they should have
 	bad     *reconcile.Failure // failure of a member of the wanted version
+	blocked *object.Pod        // a member that the disruption budget keeps on a node that it has to leave
 	gap     bool               // a lower member is missing or does not work
 	reached int                // members of the wanted version, counted from the highest
 }
@@ -81,6 +82,10 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 		if f := m.createMembers(version, r.missing[version]); f != nil && !f.Temporary && problem == nil && st.Phase != object.RolloutStable {
 			problem = f
 		}
+	}
+	if r.blocked != nil && !r.busy {
+		b, _ := m.State.BudgetFor(r.blocked)
+		m.ReportBlocked(r.blocked, b)
 	}
 	extra := m.scaleDown(want)
 	switch {
@@ -232,7 +237,11 @@ func (m *statefulSetReconciler) surveyMember(run state.PodRun, r *memberSurvey) 
 	if !current {
 		r.next = p
 	} else if m.State.Leaving(p) {
-		r.old, r.next = append(r.old, run), p
+		if b, limited := m.State.BudgetFor(p); limited && b.Spare() == 0 {
+			r.blocked = p // it does not hold up the rollout
+		} else {
+			r.old, r.next = append(r.old, run), p
+		}
 	}
 }
 
@@ -387,7 +396,7 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 		m.SetReason("%s rolls", m.set.Name)
 		for _, run := range r.old {
 			for p := range m.members(run.Pods()) {
-				m.StopPod(p, "replaced by another version")
+				m.replace(p)
 			}
 		}
 		m.checkDeadline()
@@ -397,25 +406,22 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 		}
 	case m.pausesAtStep(r.reached):
 	case m.waitsForAvailability():
-	case hasVersion(r.next, m.version) && m.State.Leaving(r.next):
-		m.moveMember(r.next)
 	default:
 		st.Step++
 		m.SetReason("%s rolls", m.set.Name)
 		m.status.From = min(m.status.From, r.next.Spec.Ordinal)
-		m.StopPod(r.next, "replaced by another version")
+		m.replace(r.next)
 	}
 }
 
-// moveMember stops a member that has to leave its node, unless the disruption budget cannot spare it.
-func (m *statefulSetReconciler) moveMember(p *object.Pod) {
-	if b, ok := m.Disrupt("moved away from node "+p.Spec.Node, p); !ok {
-		m.ReportBlocked(p, b)
+// replace stops a member that has another version, or that has to leave its node. The disruption budget limits only
+// the latter.
+func (m *statefulSetReconciler) replace(p *object.Pod) {
+	if hasVersion(p, m.version) && m.State.Leaving(p) {
+		m.Disrupt("moved away from node "+p.Spec.Node, p)
 		return
 	}
-	m.status.Rollout.Step++
-	m.SetReason("%s moves a member", m.set.Name)
-	m.status.From = min(m.status.From, p.Spec.Ordinal)
+	m.StopPod(p, "replaced by another version")
 }
 
 // pausesAtStep reports whether the rollout pauses at a step. reached is the number of updated
