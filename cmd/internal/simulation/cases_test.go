@@ -35,6 +35,7 @@ import (
 //	guarded COMMAND...       the plan of the command is refused, because a workload would start without its data
 //	logged TEXT              the last step, such as a plan that is refused, contains the text
 //	backup                   start a backup of all volumes
+//	load PODS                set the load of all autoscaled workloads
 //	snapshot
 //	restore STACK... [&]
 //	lose NODE                cut a node off from the masters
@@ -44,7 +45,7 @@ import (
 //	wait DURATION
 //	await TEXT               wait until the description of the cluster contains the text
 //	rest                     wait until the cluster is at rest
-//	shows TEXT               the outcome, reason or warnings of the last plan contain the text
+//	shows TEXT               the outcome, warnings, or unplaced, preempted or blocked pods of the last plan contain the text
 //	omits TEXT               they do not contain it
 //	starts NUMBER            the last plan starts that many pods
 //	is TEXT                  the description of the cluster contains the text
@@ -136,12 +137,14 @@ func (s *script) do(command string, args []string) error {
 		if err != nil {
 			return err
 		}
-		s.saved = append(s.saved, s.plan("plan "+text, fixed(plan.Request{Operation: &object.Operation{Name: args[0], On: []object.Ref{on}}})))
+		s.last = s.plan("plan "+text, fixed(plan.Request{Operation: &object.Operation{Name: args[0], On: []object.Ref{on}}}))
+		s.saved = append(s.saved, s.last)
 	case "move":
 		on := []object.Ref{{Kind: object.KindVolume, Namespace: object.DefaultNamespace, Name: args[0]}}
 		s.commit(s.plan("volume move "+text, fixed(plan.Request{Operation: &object.Operation{Name: object.OperationMove, On: on, To: args[1], Class: strings.Join(args[2:], "")}})))
 	case "plan":
-		s.saved = append(s.saved, s.planFiles("plan "+text, args[0], s.filesIn(args[1]), ""))
+		s.last = s.planFiles("plan "+text, args[0], s.filesIn(args[1]), "")
+		s.saved = append(s.saved, s.last)
 	case "saved":
 		return s.apply(s.saved[len(s.saved)-1])
 	case "refused":
@@ -170,6 +173,10 @@ func (s *script) do(command string, args []string) error {
 	case "lose":
 		s.nodes[slices.Index(nodeNames, text)].disconnect(s.now, true)
 		s.atRest = false
+	case "load":
+		pods, err := strconv.ParseFloat(text, 64)
+		s.load, s.atRest = load{pods: pods}, false
+		return err
 	case "backup":
 		s.requestRun(s.backupOfAll())
 	case "replace":
@@ -229,7 +236,7 @@ func (s *script) apply(p *proposal) error {
 
 func (s *script) summary() string {
 	p := s.last.plan
-	return fmt.Sprint(p.Forecast.Outcome, " ", p.Forecast.Reason, " ", p.Warnings)
+	return fmt.Sprint(p.Forecast.Outcome, " ", p.Forecast.Reason, " ", p.Warnings, p.Forecast.Unplaced, p.Forecast.Preempted, p.Forecast.Blocked)
 }
 
 func (s *script) filesIn(dir string) files {

@@ -45,7 +45,7 @@ func addUnrunnable(before, after *state.Snapshot, p *object.Plan, f *object.Fore
 	if !ended && everywhere {
 		after = withNodesAndQuotas(after, p)
 	}
-	was, is := &prospects{v: before, partial: true}, &prospects{v: after, partial: !ended}
+	was, is := &prospects{v: before, partial: !ended}, &prospects{v: after, partial: !ended}
 	count := len(f.Unplaced)
 	examine := func(o object.Object, own bool) {
 		if o == nil || reported[o.Ref()] {
