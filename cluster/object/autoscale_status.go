@@ -104,6 +104,9 @@ func KeepScaledUp(then, now Object) Object {
 		return then
 	}
 	have, _ := now.(Workload).Pods()
+	if r, _ := now.(Workload).Rollout(); r.Status.Scale == nil || len(r.Status.Scale.Readings) == 0 {
+		return then // no load has decided the number
+	}
 	if r, _ := then.(Workload).Rollout(); r.CountsInStatus() || have <= max(*r.Replicas, a.Min) {
 		return then
 	}
