@@ -77,9 +77,12 @@ func isOutranked(v *state.Snapshot, victim *object.Pod) error {
 	return fmt.Errorf("no pending pod may preempt %s", victim.Ref())
 }
 
-// waitsForBudget reports whether a pod that mounts a volume is of a workload with a budget that has no pod to spare.
+// waitsForBudget reports whether a move would take a workload below its budget.
 func waitsForBudget(v *state.Snapshot, x *object.PersistentVolume) bool {
-	users := slices.Collect(v.PodsMounting(x.Ref()))
+	var users []*object.Pod
+	for _, name := range x.Spec.Move.With {
+		users = slices.AppendSeq(users, v.PodsMounting(object.Ref{Kind: object.KindVolume, Namespace: x.Namespace, Name: name}))
+	}
 	return slices.ContainsFunc(users, func(p *object.Pod) bool {
 		w, _ := state.Find[object.Workload](v, v.WorkloadOf(p))
 		if object.BudgetOf(w) == nil {

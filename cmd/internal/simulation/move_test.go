@@ -230,7 +230,7 @@ func (w *world) everyMoveEnds() error {
 		case m.Phase == object.MoveQueued && strings.HasPrefix(m.Message, "waits until the task") && slices.ContainsFunc(v.MountedWith(x), (*object.PersistentVolume).HasTask):
 		case m.Phase == object.MoveCopying && strings.HasPrefix(m.Message, "waits until revision") && !newestRevision(v, words[7]).Status.Phase.Final():
 		case m.Phase == object.MoveCopying && strings.Contains(m.Message, "stop one at a time") && !isReady(v, x.Namespace, words[2]):
-		case m.Phase == object.MoveCopying && strings.Contains(m.Message, "disruption budget") && slices.ContainsFunc(v.MountedWith(x), func(y *object.PersistentVolume) bool { return waitsForBudget(v, y) }):
+		case m.Phase == object.MoveCopying && strings.Contains(m.Message, "disruption budget") && waitsForBudget(v, x):
 		case m.Phase == object.MoveCopying && strings.Contains(m.Message, "no majority") && slices.ContainsFunc(w.nodes, (*machine).isSilent):
 		default:
 			return fmt.Errorf("the move of %s is still %s: %s", x.Ref(), m.Phase, m.Message)

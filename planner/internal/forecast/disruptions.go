@@ -62,7 +62,13 @@ func addBlocked(v *state.Snapshot, s scope, f *object.Forecast) {
 		if x.Spec.Move.Phase != object.MoveCopying || !s.hasVolume(v, x.Ref()) {
 			continue
 		}
-		pods := v.PodsUsing([]*object.PersistentVolume{x})
+		var together []*object.PersistentVolume
+		for y := range v.MovingVolumes() {
+			if y.Spec.Move.ID == x.Spec.Move.ID {
+				together = append(together, y)
+			}
+		}
+		pods := v.PodsUsing(together)
 		if b, ok := (state.Disruptions{}).Add(v, pods...); !ok {
 			for _, p := range pods {
 				if v.WorkloadOf(p) == b.Workload {
