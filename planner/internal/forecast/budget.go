@@ -63,10 +63,10 @@ func (b *budget) spend(other bool) {
 func (b *budget) exhausted() bool { return b.own > b.limit }
 
 // isOthers reports whether a controller's key is work that the plan has no part in. Nodes and volumes
-// are shared by all stacks.
+// are shared by all stacks, and a timeline is about the whole cluster.
 func (r *simulation) isOthers(v *state.Snapshot, key object.Ref) bool {
 	o, ok := v.Get(key)
-	if !ok || key.Kind == object.KindNode || key.Kind == object.KindVolume {
+	if !ok || r.timeline != nil || key.Kind == object.KindNode || key.Kind == object.KindVolume {
 		return false
 	}
 	stack := o.Head().Stack

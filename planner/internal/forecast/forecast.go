@@ -115,10 +115,11 @@ type simulation struct {
 	from, now    time.Time
 	budget       budget
 	log          *recorder
-	failed       bool // the revision failed: its revert is not forecast
-	keepsState   bool // the fork is used afterwards, so the revert is simulated, too; see Apply
-	complete     bool // an operation has been simulated until nothing more would happen
-	waits        bool // it has failed by pausing at a minimum availability or a majority
+	timeline     *Timeline // of which the simulation is a part, or nil
+	failed       bool      // the revision failed: its revert is not forecast
+	keepsState   bool      // the fork is used afterwards, so the revert is simulated, too; see Apply
+	complete     bool      // an operation has been simulated until nothing more would happen
+	waits        bool      // it has failed by pausing at a minimum availability or a majority
 	outcome      string
 	reason       string
 	conflicts    int // keys with conflicts within one entry, to be reconciled one by one
@@ -153,8 +154,12 @@ func (r *simulation) advance() bool {
 			continue
 		}
 		next, ok := r.nextTime()
-		if !ok || next.Sub(r.from) > r.log.last+r.nodes.model.Deadline && !r.underWay() && !r.isCopying() {
+		if !ok || next.Sub(r.from) > r.log.last+r.lookAhead() && !r.underWay() && !r.isCopying() {
 			return true
+		}
+		if r.timeline != nil {
+			r.timeline.moveTo(r, r.timeline.nextStop(next))
+			continue
 		}
 		r.now = next
 		r.reportStatuses()
@@ -221,6 +226,9 @@ func (r *simulation) recordEvents(v *state.Snapshot, events []state.Event) {
 		}
 	}
 	r.log.record(v, events, r.now)
+	if r.timeline != nil {
+		r.timeline.observe(events)
+	}
 }
 
 // promoteWaiting promotes the rollouts that wait for a person and notes it in the forecast; false
@@ -296,11 +304,11 @@ func (r *simulation) nextTime() (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// awaitsBinding reports whether a pod of the plan has no node yet.
+// awaitsBinding reports whether a pod of the plan, or any pod of a timeline, has no node yet.
 func (r *simulation) awaitsBinding() bool {
 	v := r.fork.Snapshot()
 	for p := range v.Pending() {
-		if r.log.scope.has(v, p) {
+		if r.timeline != nil || r.log.scope.has(v, p) {
 			return true
 		}
 	}
@@ -319,10 +327,15 @@ func latest(a, b time.Time) time.Time {
 func Apply(store *state.Store, p *object.Plan, from time.Time, m NodeModel, each object.Each) (outcome, reason string, end time.Time) {
 	r := newSimulation(nil, store, p, from, m, each)
 	r.keepsState = true
+	r.carryOut(p)
+	return r.outcome, r.reason, r.now
+}
+
+// carryOut simulates the operation or the revisions of a plan.
+func (r *simulation) carryOut(p *object.Plan) {
 	if p.Operation != nil {
 		r.simulateOperation(p.Operation)
 	} else {
 		r.run(p)
 	}
-	return r.outcome, r.reason, r.now
 }

@@ -41,6 +41,7 @@ type fleet struct {
 	images      map[string]map[string]time.Time // node -> image -> when its pull has ended
 	pulled      map[string]bool                 // images that every node has
 	history     history
+	durations   map[object.Ref]time.Duration // of the pods of jobs; nil outside a timeline
 
 	stacks []string         // of the plan
 	runs   []object.RunTime // of their pods that run to their end
@@ -67,6 +68,8 @@ func (f *fleet) addPods(v *state.Snapshot) {
 		case p.Terminal() || failing:
 		case p.Spec.Stop:
 			f.stopPod(v, p, f.from)
+		case p.Status.Phase == object.PodRunning && p.IsRun() && f.durations != nil:
+			f.schedule(latest(f.from, p.Status.Started.Add(f.runDuration(v, p))), p, succeed)
 		case p.Status.Phase == object.PodRunning && p.IsRun():
 			f.schedule(f.from.Add(f.runDuration(v, p)), p, succeed)
 		case p.Status.Phase == object.PodRunning && f.isAwaited(v, p):
@@ -217,6 +220,9 @@ func (f *fleet) runDuration(v *state.Snapshot, p *object.Pod) time.Duration {
 	job, ok := state.Find[*object.Job](v, p.Owner)
 	if !ok {
 		return f.model.Check
+	}
+	if f.durations != nil { // the last run includes the start of its pods, so each would take longer than the one before
+		return f.durations[p.Owner]
 	}
 	took := job.Status.Took
 	if job.Spec.ByApply() && slices.Contains(f.stacks, p.Stack) {
