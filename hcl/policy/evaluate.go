@@ -203,12 +203,14 @@ func planValue(p *object.Plan, changes []cty.Value, author string) cty.Value {
 	if p.Operation != nil {
 		cause = p.Operation.Name
 	}
-	return cty.ObjectVal(map[string]cty.Value{
+	vals := map[string]cty.Value{
 		"stack": cty.StringVal(p.Stack), "author": cty.StringVal(author), "cause": cty.StringVal(cause), "changes": cty.TupleVal(changes),
 		"outcome": cty.StringVal(f.Outcome), "duration": cty.NumberFloatVal(f.Duration.D().Seconds()),
 		"pods_started": cty.NumberIntVal(int64(f.Start)), "pods_stopped": cty.NumberIntVal(int64(f.Stop)),
 		"lowest": cty.TupleVal(lowest), "placements": cty.TupleVal(placements), "unplaced": cty.TupleVal(unplaced),
-	})
+	}
+	maps.Copy(vals, hcl.ScalingValues(f))
+	return cty.ObjectVal(vals)
 }
 
 func wrong(at hcl2.Range, summary, detail string, args ...any) *hcl2.Diagnostic {

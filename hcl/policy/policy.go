@@ -32,7 +32,7 @@ type Policy struct {
 }
 
 // forecastAttributes are the attributes of plan that need a forecast.
-var forecastAttributes = []string{"outcome", "duration", "pods_started", "pods_stopped", "lowest", "placements", "unplaced"}
+var forecastAttributes = []string{"outcome", "duration", "pods_started", "pods_stopped", "lowest", "placements", "unplaced", "autoscaled", "preempted", "pods_preempted", "blocked"}
 
 var planAttributes = append([]string{"stack", "author", "cause", "changes"}, forecastAttributes...)
 

@@ -30,6 +30,9 @@ func partsOf(o object.Object, which *selection) cty.Value {
 	if which.has("annotations") {
 		vals["annotations"] = textMap(m.Annotations)
 	}
+	if w, ok := o.(interface{ Replicas() int }); ok && which.has("replicas") { // autoscaling keeps the number in the status
+		vals["replicas"] = cty.NumberIntVal(int64(w.Replicas()))
+	}
 	if h, ok := o.(host); ok && which.has("host") {
 		vals["host"] = cty.StringVal(h.Host())
 	}
