@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
@@ -33,6 +34,7 @@ type TestFile struct {
 	Given  *TestGiven   // the first of Givens; nil if the cluster is empty at first
 	Givens []*TestGiven // in the order in which they are applied
 	Runs   []*TestRun
+	Start  time.Time // of its clock; zero if the file neither sets nor advances one
 
 	dir    string
 	src    *syntax.Source
@@ -59,7 +61,10 @@ type TestRun struct {
 	// plan.
 	ExpectRefusals []string
 	Range          object.Range
+	// Advance is the time from the beginning of the run to its end, unless its apply takes longer.
+	Advance time.Duration
 
+	loads    []*TestLoadBlock
 	values   map[string]given
 	asserts  []*condition
 	failures []expectedFailure
@@ -74,6 +79,14 @@ type expectedFailure struct {
 // Asserts reports whether the run has assertions about the plan.
 func (t *TestRun) Asserts() bool { return len(t.asserts) > 0 }
 
+// Plans reports whether the run makes a plan, and does not only let time pass.
+func (t *TestRun) Plans() bool { return t.Apply || t.Advance == 0 }
+
+// assertRules returns the names that the assertions of the run can use.
+func (t *TestRun) assertRules() rules {
+	return rules{plan: t.Plans(), output: true, test: true, result: t.Advance > 0}
+}
+
 // Defaults of a node block, and the nodes of a file without such blocks.
 const (
 	testCPU    = "4"
@@ -83,10 +96,10 @@ const (
 )
 
 var (
-	testBlocks     = []string{"given", "node", "run", "variables"}
+	testBlocks     = []string{"clock", "given", "node", "run", "variables"}
 	testNodeNames  = []string{"attributes", "count", "cpu", "devices", "labels", "memory", "pods", "zone"}
 	testTaintNames = []string{"effect", "value"}
-	testRunNames   = []string{"command", "drain", "expect_error", "expect_failures", "expect_refusals", "fail", "lose"}
+	testRunNames   = []string{"advance", "command", "drain", "expect_error", "expect_failures", "expect_refusals", "fail", "lose"}
 )
 
 // ReadTests reads the test files of a directory, sorted by name, and reports all mistakes that can
@@ -128,19 +141,23 @@ func (r *run) readTest(b *syntax.Body) *TestFile {
 		a := &b.Attrs[i]
 		r.wrong(b.Src, a.NameAt, "Attribute outside a block", "%q stands alone. Values of variables belong into a block variables { … }.", a.Name)
 	}
-	var variables *syntax.Block
+	var variables, clock *syntax.Block
 	var givens []*syntax.Block
 	names := map[string]*syntax.Block{} // nodes and runs by kind and name
 	rest := make([]*syntax.Block, 0, len(b.Blocks))
 	for i := range b.Blocks {
 		k := &b.Blocks[i]
 		switch k.Kind {
-		case "variables", "given":
+		case "variables", "given", "clock":
 			switch {
 			case len(k.Labels) > 0:
 				r.wrong(b.Src, k.Head, "Superfluous name", "A %s block has no name.", k.Kind)
 			case k.Kind == "given":
 				givens = append(givens, k)
+			case k.Kind == "clock" && clock != nil:
+				r.duplicate(k, clock, "a clock block")
+			case k.Kind == "clock":
+				clock = k
 			case variables != nil:
 				r.duplicate(k, variables, "a variables block")
 			default:
@@ -185,6 +202,7 @@ func (r *run) readTest(b *syntax.Body) *TestFile {
 			f.Runs = append(f.Runs, r.readTestRun(f, k, vars))
 		}
 	}
+	r.readClock(f, clock, vars)
 	if !slices.ContainsFunc(b.Blocks, func(k syntax.Block) bool { return k.Kind == "run" }) {
 		r.wrong(b.Src, b.At, "No runs", "A test file needs a run: run \"NAME\" { assert { … } }.")
 	}
@@ -382,8 +400,10 @@ func (r *run) readTestRun(f *TestFile, k *syntax.Block, vars map[string]cty.Valu
 			c := &condition{title: "Test assertion failed", sides: true}
 			r.readCondition(b, c, fmt.Sprintf("run %q", t.Name))
 			t.asserts = append(t.asserts, c)
+		case "load":
+			r.readLoad(t, b, vars)
 		default:
-			known := []string{"assert", "variables"}
+			known := []string{"assert", "load", "variables"}
 			r.wrong(src, b.Head, "Unknown block", "A run has no block %q.%s", b.Kind, diag.Hint(b.Kind, known, "There are: "+strings.Join(known, ", ")+"."))
 		}
 	}
@@ -396,6 +416,8 @@ func (r *run) readTestRun(f *TestFile, k *syntax.Block, vars map[string]cty.Valu
 				commands := []string{"plan", "apply"}
 				r.wrong(src, a.ExprAt, "Wrong command", "A run does not %q.%s", text, diag.Hint(text, commands, "There are plan, which is the default, and apply."))
 			}
+		case "advance":
+			t.Advance = r.testDuration(src, a, vars, time.Second)
 		case "lose":
 			t.Lose = r.testNodes(f, src, a, vars)
 		case "drain":
@@ -412,15 +434,15 @@ func (r *run) readTestRun(f *TestFile, k *syntax.Block, vars map[string]cty.Valu
 		case "fail":
 			t.Fail = r.readFailing(src, a)
 		default:
-			r.wrong(src, a.NameAt, "Unknown attribute", "A run has no attribute %q.%s", a.Name, diag.Hint(a.Name, testRunNames, "There are: "+strings.Join(testRunNames, ", ")+", and blocks variables and assert."))
+			r.wrong(src, a.NameAt, "Unknown attribute", "A run has no attribute %q.%s", a.Name, diag.Hint(a.Name, testRunNames, "There are: "+strings.Join(testRunNames, ", ")+", and blocks variables, load and assert."))
 		}
 	}
 	lose, drain, expect := k.Body.Attr("lose"), k.Body.Attr("drain"), k.Body.Attr("expect_error")
 	if refusals := k.Body.Attr("expect_refusals"); refusals != nil && (lose != nil || expect != nil) {
 		r.wrong(src, refusals.NameAt, "A refusal that cannot come", "Policies are evaluated for what can be applied: neither a loss of nodes nor a plan that ends with an error.")
 	}
-	if fail := k.Body.Attr("fail"); fail != nil && (!t.Apply || lose != nil || drain != nil) {
-		r.wrong(src, fail.NameAt, "Nothing that could fail", "Jobs run when a configuration is applied. Add command = \"apply\", and neither lose nor drain.")
+	if fail := k.Body.Attr("fail"); fail != nil && t.Advance == 0 && (!t.Apply || lose != nil || drain != nil) {
+		r.wrong(src, fail.NameAt, "Nothing that could fail", "Jobs run when a configuration is applied, or when time passes. Add command = \"apply\" and neither lose nor drain, or add advance.")
 	}
 	switch {
 	case lose != nil && drain != nil:
@@ -428,6 +450,7 @@ func (r *run) readTestRun(f *TestFile, k *syntax.Block, vars map[string]cty.Valu
 	case (lose != nil || drain != nil) && variables != nil:
 		r.wrong(src, variables.Head, "Variables without effect", "A run that loses or drains nodes plans that, and not the configuration. Give the variables to a run before it, with command = \"apply\".")
 	}
+	r.checkAdvance(f, t, k)
 	if expect != nil && len(t.asserts) > 0 {
 		r.wrong(src, t.asserts[0].at, "An assertion that is never reached", "The run expects an error, and then there is no plan to look at. Take it out, or make a run of its own for it.")
 	}

@@ -61,6 +61,12 @@ func TestMistakesInTestFiles(t *testing.T) {
     condition     = true
     error_message = "x"
   }`
+	curve := func(body string) string {
+		return "run \"a\" {\n  advance = \"1h\"\n  load \"deployment\" \"web\" {\n" + body + "\n}\n}"
+	}
+	asserting := func(attribute, condition string) string {
+		return "run \"a\" {\n" + attribute + "\nassert {\ncondition = " + condition + "\nerror_message = \"x\"\n}\n}"
+	}
 	for _, c := range []struct{ text, at, want string }{
 		{"nod \"a\" {}\nrun \"a\" {}", "1:1", `Did you mean "node"`},
 		{"x = 1\nrun \"a\" {}", "1:1", "stands alone"},
@@ -116,6 +122,33 @@ func TestMistakesInTestFiles(t *testing.T) {
 		{"run \"a\" {\n  assert {\n    condition     = lengt([]) == 1\n    error_message = \"x\"\n  }\n}", "3:21", `Did you mean "length"`},
 		{"run \"a\" {\n  assert {\n    condition     = self.replicas == 1\n    error_message = \"x\"\n  }\n}", "3:21", "No self here"},
 		{"run \"a\" {", "", "Unclosed"},
+		{"clock { start = \"monday\" }\nrun \"a\" {}", "1:17", "RFC 3339"},
+		{"clock { start = \"0001-01-01T00:00:00Z\" }\nrun \"a\" {}", "1:17", "from 2000 to 2200"},
+		{"clock {}\nclock {}\nrun \"a\" {}", "2:1", "a clock block already"},
+		{"run \"a\" {\n  advance = 5\n}", "2:13", "has no unit"},
+		{"run \"a\" {\n  advance = \"0s\"\n}", "2:13", "0s is not from 1s to 100d"},
+		{"run \"a\" {\n  advance = \"101d\"\n}", "2:13", "101d is not from 1s to 100d"},
+		{"run \"a\" { advance = \"60d\" }\nrun \"b\" { advance = \"60d\" }\nrun \"c\" { advance = \"1d\" }", "2:21", "100 days in total"},
+		{"run \"a\" {\n  advance = \"1h\"\n  drain = [\"node-1\"]\n}", "3:3", "only to apply it"},
+		{"run \"a\" {\n  advance = \"1h\"\n  variables {}\n}", "3:3", "only lets time pass"},
+		{"run \"a\" {\n  load \"job\" \"a\" { duration = \"1m\" }\n}", "2:3", "Load without time"},
+		{"run \"a\" {\n  advance = \"1h\"\n  load \"web\" {}\n}", "3:3", "a kind and a workload"},
+		{"run \"a\" {\n  advance = \"1h\"\n  load \"daemon_set\" \"a\" {}\n}", "3:8", "not a kind that has a load"},
+		{curve(``), "3:3", `"points" is needed`},
+		{curve(`points = []`), "4:10", "at least one point"},
+		{curve(`points = [null]`), "4:11", "a point is an object"},
+		{curve(`points = [{ at = "1m" }]`), "4:11", "the first point must be"},
+		{curve(`points = [{ at = "0s", ramp = true }]`), "4:11", "set ramp at point 2"},
+		{curve(`points = [{ at = "0s" }, { at = "2m" }, { at = "1m" }]`), "4:41", "1m is not after the previous point"},
+		{curve(`points = [for x in [1, -1] : { at = "${1 - x}m", cpu = x }]`), "4:10", "Point 2: cpu: -1 is negative"},
+		{curve(`points = [{ at = "0s", memory = 5 }]`), "4:11", "memory: 5 has no unit"},
+		{curve(`points = [{ at = "0s", requests_per_second = "many" }]`), "4:11", "not a finite number"},
+		{curve(`points = [{ at = "0s", prometheus = 1 }]`), "4:11", "by the names of the targets"},
+		{curve(`points = [{ at = "0s", cpus = 1 }]`), "4:11", `Did you mean "cpu"`},
+		{curve("points = [{ at = \"0s\" }, { at = \"2h\" }]\nrepeat = \"1h\""), "5:10", "repeat before its last point"},
+		{asserting("", `result.time == ""`), "4:13", "No result here"},
+		{asserting(`advance = "1h"`, `plan.add == 0`), "4:13", "makes no plan"},
+		{asserting(`advance = "1h"`, `result.job["a"].run == 0`), "", `Did you mean "runs"`},
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			_, _, diags := tested(t, c.text+"\n")

@@ -1,6 +1,7 @@
 package hcl
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -74,7 +75,7 @@ func (f *TestFile) Check(o Options) object.Diagnostics {
 		}
 		for _, a := range t.asserts {
 			c := *a
-			r.link(&c.node, mentionsOf(c.body, nil, nil), rules{plan: true, output: true})
+			r.link(&c.node, mentionsOf(c.body, nil, nil), t.assertRules())
 			out = append(out, c.diags...)
 			for _, x := range []*syntax.Attribute{c.cond, c.message} {
 				if x.Expr != nil {
@@ -120,7 +121,10 @@ func (f *TestFile) convertFound(r *run, found hcl.Diagnostics) object.Diagnostic
 }
 
 // Assert evaluates the assertions of the run for its plan.
-func (x *Trial) Assert(p *object.Plan) object.Diagnostics {
+func (x *Trial) Assert(p *object.Plan) object.Diagnostics { return x.AssertResult(p, &TestResult{}) }
+
+// AssertResult evaluates the assertions of the run for the cluster at its end, and for its plan unless that is nil.
+func (x *Trial) AssertResult(p *object.Plan, result *TestResult) object.Diagnostics {
 	r := x.run
 	var out hcl.Diagnostics
 	outputs := map[string]cty.Value{}
@@ -129,14 +133,20 @@ func (x *Trial) Assert(p *object.Plan) object.Diagnostics {
 			outputs[name] = o.value.Mark(mark.Sensitive{})
 		}
 	}
-	seen := map[string]cty.Value{"plan": r.foreseen(p), "output": cty.ObjectVal(outputs)}
+	seen := map[string]cty.Value{"output": cty.ObjectVal(outputs)}
+	if p != nil {
+		seen["plan"] = r.foreseen(p)
+	}
+	if x.test.Advance > 0 {
+		seen["result"] = x.resultValue(result)
+	}
 	for _, a := range x.test.asserts {
 		c := *a
-		r.link(&c.node, mentionsOf(c.body, nil, nil), rules{plan: true, output: true})
+		r.link(&c.node, mentionsOf(c.body, nil, nil), x.test.assertRules())
 		bad := c.diags.HasErrors()
 		out = append(out, c.diags...)
 		for _, t := range slices.Concat(c.cond.Traversals(), c.message.Traversals()) {
-			if d := r.foresees(t); d != nil {
+			if d := cmp.Or(r.foresees(t), x.checkResult(t, result)); d != nil {
 				out = append(out, d)
 				bad = true
 			}
@@ -144,7 +154,7 @@ func (x *Trial) Assert(p *object.Plan) object.Diagnostics {
 		if bad {
 			continue
 		}
-		ctx := r.context(&c.scope).NewChild()
+		ctx := withCurrentReplicas(r.context(&c.scope), &c.scope, result.Workloads).NewChild()
 		ctx.Variables = seen
 		if v, diags := c.cond.Value(ctx); !diags.HasErrors() && !v.IsKnown() {
 			out = append(out, diag.At(c.src.Range(c.cond.ExprAt), "Unknown condition", "What this depends on has no value in a test, so it neither holds nor fails."))

@@ -48,6 +48,7 @@ type TestRunReport struct {
 	Seconds     float64            `json:"seconds"`
 	Diagnostics object.Diagnostics `json:"diagnostics,omitempty"`
 	Plan        *object.Plan       `json:"-"`
+	Activity    []string           `json:"-"` // lines about the time that the run has let pass
 }
 
 // Count counts the results of the runs.
@@ -87,6 +88,20 @@ func TestBegins(w io.Writer, file string, o display.Options) error {
 func TestRan(w io.Writer, r *TestRunReport, o display.Options) error {
 	p := display.NewPrinter(w, o)
 	p.Line(fmt.Sprintf("  run %q... %s", r.Name, testEnded(p, r.Status)))
+	return p.Err()
+}
+
+// TestActivity prints what has happened while a run let time pass.
+func TestActivity(w io.Writer, r *TestRunReport, o display.Options) error {
+	if len(r.Activity) == 0 {
+		return nil
+	}
+	p := display.NewPrinter(w, o)
+	p.Line()
+	for _, line := range r.Activity {
+		p.Line(line)
+	}
+	p.Line()
 	return p.Err()
 }
 

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/parallel"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cmd/internal/cli"
@@ -21,6 +23,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view/planview"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/hcl/policy"
+	"github.com/berthdev/berth/planner"
 )
 
 // TestCmd is `berth test`.
@@ -30,7 +33,7 @@ type TestCmd struct {
 	cli.JSONFlag
 	Filter  []string `complete:"file" placeholder:"FILE" help:"Run only this test file. Can be repeated."`
 	JUnit   string   `name:"junit" placeholder:"FILE" type:"path" help:"Also write the results as JUnit XML to this file."`
-	Verbose bool     `help:"Show the plan of each run block."`
+	Verbose bool     `help:"Show the plan of each run block, and what happens while its time passes."`
 }
 
 // suite is the tests of one directory.
@@ -175,6 +178,11 @@ func (c *TestCmd) show(s *cli.Session, f *view.TestFileReport) error {
 			}
 			fmt.Fprintln(s.Stdout)
 		}
+		if c.Verbose {
+			if err := view.TestActivity(s.Stdout, x, s.Style(s.Stdout)); err != nil {
+				return err
+			}
+		}
 		s.Diagnose(x.Diagnostics)
 	}
 	return view.TestEnds(s.Stdout, f, s.Style(s.Stdout))
@@ -230,6 +238,8 @@ func (t *testRunner) file(f *hcl.TestFile) *view.TestFileReport {
 		x := &view.TestRunReport{Name: run.Name, Command: "plan", Status: view.TestSkip}
 		if run.Apply {
 			x.Command = "apply"
+		} else if !run.Plans() {
+			x.Command = "advance"
 		}
 		if !skip && t.ctx.Err() == nil {
 			start := time.Now()
@@ -254,16 +264,23 @@ func (t *testRunner) file(f *hcl.TestFile) *view.TestFileReport {
 // configOptions returns the options for loading a configuration, with the test's cluster instead of
 // masters.
 func (t *testRunner) configOptions() hcl.Options {
-	o := t.options
-	o.Read, o.Declared, o.Choose = t.cluster.read, t.cluster.declared, (&desired.Addresses{Read: func() (*state.Snapshot, error) { return t.cluster.store.Snapshot(), nil }}).Choose
+	o, v := t.options, t.cluster.store.Snapshot()
+	if t.cluster.timeline != nil {
+		o.Now = t.cluster.now.Truncate(time.Second)
+	}
+	o.Read = func(ref object.Ref) (object.Object, error) { return readObject(v, ref) }
+	o.Declared, o.Choose = t.cluster.declared, (&desired.Addresses{Read: func() (*state.Snapshot, error) { return t.cluster.store.Snapshot(), nil }}).Choose
 	return o
 }
 
 // prepare creates the cluster and applies what the test file has as given.
 func (t *testRunner) prepare(f *hcl.TestFile) object.Diagnostics {
 	var err error
-	if t.cluster, err = newTestCluster(f.Nodes, t.options.Now); err != nil {
+	if t.cluster, err = newTestCluster(f.Nodes, cmp.Or(f.Start, t.options.Now)); err != nil {
 		return object.Diagnostics{{Severity: object.SeverityError, Summary: "The nodes of the test are invalid", Detail: err.Error() + "."}}
+	}
+	if !f.Start.IsZero() {
+		t.cluster.timeline = planner.NewTimeline(t.ctx.Err, t.cluster.store, f.Start, parallel.Each)
 	}
 	var diags object.Diagnostics
 	for _, g := range f.Givens {
@@ -294,10 +311,11 @@ func (t *testRunner) applyGiven(f *hcl.TestFile, g *hcl.TestGiven) object.Diagno
 	return diags
 }
 
-// apply applies the plan of a run, and reports whether the result differs from what the run
-// expects.
-func (t *testRunner) apply(run *hcl.TestRun, cfg *hcl.Configuration, p *object.Plan, add func(summary, detail string)) (broken bool) {
+// carryOut applies the plan of a run and lets its time pass, and reports whether the outcome differs from what
+// the run expects.
+func (t *testRunner) carryOut(run *hcl.TestRun, cfg *hcl.Configuration, p *object.Plan, result *hcl.TestResult, add func(summary, detail string)) (broken bool) {
 	var fail []object.Ref
+	var failsApply []string
 	for _, address := range run.Fail {
 		i := slices.IndexFunc(cfg.Objects, func(o plan.Object) bool { return o.Address == address })
 		if i < 0 {
@@ -305,17 +323,44 @@ func (t *testRunner) apply(run *hcl.TestRun, cfg *hcl.Configuration, p *object.P
 			return true
 		}
 		fail = append(fail, cfg.Objects[i].Object.Ref())
+		if job, ok := cfg.Objects[i].Object.(*object.Job); !ok || job.Spec.Schedule == "" || run.Advance == 0 {
+			failsApply = append(failsApply, address)
+		}
 	}
-	summary, detail := t.cluster.apply(p, fail...)
+	var summary, detail string
+	if run.Apply {
+		summary, detail = t.cluster.apply(p, fail...)
+	}
 	switch {
-	case summary != "" && (len(fail) == 0 || run.ExpectError != ""):
+	case summary != "" && (len(failsApply) == 0 || run.ExpectError != ""):
 		add(summary, detail)
-	case summary == "" && len(fail) > 0:
-		add("The apply succeeds", "It was expected to fail with "+strings.Join(run.Fail, " and ")+", which this apply does not run.")
-	default:
+	case len(failsApply) > 0 && !run.Apply:
+		add("Nothing that could fail", failsApply[0]+" has no schedule, so it does not run while time passes.")
+	case summary == "" && len(failsApply) > 0:
+		add("The apply succeeds", "It was expected to fail with "+strings.Join(failsApply, " and ")+", which this apply does not run.")
+	case run.Advance == 0:
 		return false
+	default:
+		var err error
+		if result.Activity, err = t.cluster.advanceTo(result.Began.Add(run.Advance), fail); err == nil {
+			return false
+		}
+		add("The simulation has stopped", "The clock could not be advanced: "+err.Error()+".")
 	}
 	return true
+}
+
+// startLoads starts the loads of a run that advances the clock. p is the plan that it is about to apply, or nil.
+func (t *testRunner) startLoads(trial *hcl.Trial, p *object.Plan) object.Diagnostics {
+	var changes []object.PlannedChange
+	if p != nil {
+		changes = p.Changes
+	}
+	loads, diags := trial.Loads(t.cluster.workloads(changes))
+	if !diags.HasErrors() {
+		t.cluster.play(loads)
+	}
+	return diags
 }
 
 // run executes one run: it plans, compares errors with the expected ones, and checks the
@@ -326,7 +371,7 @@ func (t *testRunner) run(f *hcl.TestFile, run *hcl.TestRun, out *view.TestRunRep
 		at := run.Range
 		diags = append(diags, object.Diagnostic{Severity: object.SeverityError, Summary: summary, Detail: detail, Range: &at, Address: fmt.Sprintf("run %q", run.Name)})
 	}
-	if !diags.HasErrors() {
+	if !diags.HasErrors() && run.Plans() {
 		var found object.Diagnostics
 		switch {
 		case len(run.Lose) > 0:
@@ -346,18 +391,26 @@ func (t *testRunner) run(f *hcl.TestFile, run *hcl.TestRun, out *view.TestRunRep
 			}
 		}
 	}
-	refused := out.Plan == nil || diags.HasErrors()
+	refused := out.Plan == nil && run.Plans() || diags.HasErrors()
 	broken := refused
 	stopped := false // by an expected refusal of a policy
-	if !refused {
+	if !refused && run.Plans() {
 		var found object.Diagnostics
 		if stopped, found = t.checkRefusals(run, out.Plan, add); found.HasErrors() {
 			broken = true
 		}
 		diags = append(diags, found...)
 	}
-	if !broken && !stopped && run.Apply {
-		broken = t.apply(run, trial.Configuration, out.Plan, add)
+	if !broken && !stopped && run.Advance > 0 {
+		found := t.startLoads(trial, out.Plan)
+		diags, broken = append(diags, found...), found.HasErrors()
+	}
+	result := &hcl.TestResult{Began: t.cluster.now}
+	if !broken && !stopped && (run.Apply || run.Advance > 0) {
+		broken = t.carryOut(run, trial.Configuration, out.Plan, result, add)
+	}
+	if result.Ended, result.Workloads = t.cluster.now, t.cluster.workloads(nil); result.Activity != nil {
+		out.Activity = describeResult(result)
 	}
 	diags = trial.Settle(diags)
 	if refused && run.Asserts() && !diags.HasErrors() {
@@ -367,7 +420,7 @@ func (t *testRunner) run(f *hcl.TestFile, run *hcl.TestRun, out *view.TestRunRep
 	case diags.HasErrors() && broken:
 		out.Status = view.TestError
 	case !refused:
-		if diags = append(diags, trial.Assert(out.Plan)...); diags.HasErrors() {
+		if diags = append(diags, trial.AssertResult(out.Plan, result)...); diags.HasErrors() {
 			out.Status = view.TestFail // also of a check; later runs can still run
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -23,6 +22,8 @@ type testCluster struct {
 	store *state.Store
 	types hcl.Types
 	now   time.Time
+	// timeline runs the cluster of a file that has a clock. Without one, an apply lasts until nothing more happens.
+	timeline *planner.Timeline
 }
 
 func newTestCluster(nodes []*object.Node, now time.Time) (*testCluster, error) {
@@ -40,9 +41,9 @@ func newTestCluster(nodes []*object.Node, now time.Time) (*testCluster, error) {
 	return w, err
 }
 
-// read returns an object for data blocks.
-func (w *testCluster) read(ref object.Ref) (object.Object, error) {
-	if o, ok := w.store.Snapshot().Get(ref); ok {
+// readObject returns an object for data blocks.
+func readObject(v *state.Snapshot, ref object.Ref) (object.Object, error) {
+	if o, ok := v.Get(ref); ok {
 		return o, nil
 	}
 	e := object.Errorf(object.CodeNotFound, ref, "does not exist")
@@ -115,9 +116,13 @@ func (w *testCluster) apply(p *object.Plan, fail ...object.Ref) (summary, detail
 		u := p.Forecast.Unplaced[0]
 		return "A pod fits on no node", u.Pod.Name + ": " + u.Reason + ". Nothing was applied. " + u.Advice() + ", or give the test larger nodes."
 	}
-	nodes := planner.DefaultNodes
-	nodes.Fails = func(pod *object.Pod) bool { return slices.Contains(fail, pod.Owner) }
-	end := planner.Simulate(w.store, p, w.now, nodes, parallel.Each)
+	var end planner.SimulationResult
+	if w.timeline == nil {
+		end = planner.Simulate(w.store, p, w.now, failingNodes(fail), parallel.Each)
+	} else {
+		end.Outcome, end.Reason = w.timeline.Apply(p, failingNodes(fail))
+		end.At = w.timeline.Now()
+	}
 	w.now = end.At
 	if end.Outcome != planner.OutcomeHealthy {
 		return "The apply fails", "It is " + end.Outcome + ": " + end.Reason + "."
