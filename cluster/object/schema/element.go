@@ -112,6 +112,7 @@ type Typed interface{ TypeText() string }
 
 // typeText returns what the manual calls a type.
 func typeText(t reflect.Type) string {
+	t = Deref(t)
 	if typed, ok := reflect.Zero(t).Interface().(Typed); ok {
 		return typed.TypeText()
 	}
@@ -122,8 +123,6 @@ func typeText(t reflect.Type) string {
 		return "number"
 	case t.Kind() == reflect.Bool:
 		return "bool"
-	case t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Map:
-		return typeText(t.Elem())
 	case t.Kind() == reflect.Map:
 		return "map of " + typeText(t.Elem())
 	case t.Kind() == reflect.Slice:
