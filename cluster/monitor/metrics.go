@@ -224,6 +224,8 @@ func (s Scrape) workloads(out sink) {
 			out.gauge(podsReady, float64(have.Ready), labels...)
 			if kind.Rolls() {
 				out.flag(rolloutFailed, RolloutStopped(w), labels...)
+				autoscaling(out, w, labels)
+				s.budget(out, w, labels)
 			}
 		}
 	}

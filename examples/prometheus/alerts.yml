@@ -164,6 +164,16 @@ groups:
           summary: "The rollout of {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has failed."
           runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthrolloutfailed
 
+      - alert: BerthAutoscaleProblem
+        expr: max without (instance, master) (berth_autoscale_problem) == 1
+        for: 15m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} cannot scale with its load."
+          runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthautoscaleproblem
+
       - alert: BerthJobFailed
         expr: max without (instance, master) (berth_job_failed) == 1
         for: 1m

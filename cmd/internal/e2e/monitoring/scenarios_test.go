@@ -59,6 +59,12 @@ var scenarios = []scenario{
 		w.more = append(w.more, w.revise(3, object.RevisionHealthy))
 	}},
 	{"restart fails", func(w *world) { w.web.Status.Phase = object.RolloutFailed }, []string{"BerthRolloutFailed"}, "The rollout of deployment.web in shop failed"},
+	{name: "autoscaling works", change: func(w *world) { w.autoscale("") }},
+	{"autoscaling lacks a measurement", func(w *world) { w.autoscale("prometheus.queue: there is no recent result") }, []string{"BerthAutoscaleProblem"}, "deployment.web in shop cannot scale with its load"},
+	{name: "autoscaling with a problem was removed", change: func(w *world) {
+		w.autoscale("no more pods fit")
+		w.web.Spec.Autoscale, w.web.Spec.Replicas = nil, 2
+	}},
 
 	{"job fails", func(w *world) { w.run(object.JobFailed, w.ago(time.Hour)) }, []string{"BerthJobFailed"}, "The last run of job.report in shop failed"},
 	{"failed job runs again", func(w *world) {

@@ -59,6 +59,7 @@ func startCluster(t *testing.T) *cluster {
 	w := newWorld(time.Now().UTC())
 	w.revert(time.Hour)
 	w.failMove(time.Hour)
+	w.autoscale("")
 	c.create(w.objects()...)
 
 	c.grant("prometheus", "*")
@@ -146,7 +147,7 @@ func TestMetricsFollowRights(t *testing.T) {
 	c.grant("neighbour", "blog")
 	c.grant("team", "shop")
 	all := []string{"berth_node_condition{", "berth_job_failed{", "berth_volume_used_bytes{", "berth_workload_pods_ready{", "berth_stack_revision_failed{", "berth_stack_revert_timestamp_seconds{",
-		"berth_backup_failed{", "berth_volume_backup_deadline_timestamp_seconds{", "berth_certificate_expiry_timestamp_seconds{"}
+		"berth_autoscale_reading_pods{", "berth_disruption_budget_spare_pods{", "berth_backup_failed{", "berth_volume_backup_deadline_timestamp_seconds{", "berth_certificate_expiry_timestamp_seconds{"}
 	for user, visible := range map[string]int{"prometheus": len(all), "reports": 3, "machines": 1, "neighbour": 1, "team": 0} {
 		metrics := c.get(user, "/metrics")
 		for i, name := range all {

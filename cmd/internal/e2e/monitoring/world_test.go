@@ -83,6 +83,17 @@ func (w *world) failMove(ago time.Duration) {
 		Phase: object.MoveFailed, Since: w.ago(ago), Message: "node n2 does not answer"}
 }
 
+// autoscale gives the deployment a disruption budget, and lets autoscaling have chosen its two pods.
+func (w *world) autoscale(problem string) {
+	var one object.Amount
+	if err := one.UnmarshalText([]byte("1")); err != nil {
+		panic(err)
+	}
+	w.web.Spec.Replicas, w.web.Spec.Autoscale, w.web.Spec.Budget = 5, &object.Autoscale{Min: 1, Max: 5, CPU: 70}, &object.DisruptionBudget{MinAvailable: &one}
+	w.web.Status.Scale = &object.ScaleStatus{Replicas: 2, From: 5, At: w.ago(time.Hour), Problem: problem,
+		Readings: []object.ScaleReading{{Target: "cpu", Value: 25, Goal: 70, Replicas: 2}, {Target: "schedule.day", Replicas: 1}}}
+}
+
 // breakPods makes n pods of the deployment fail.
 func (w *world) breakPods(n int) {
 	for _, p := range w.pods[:n] {

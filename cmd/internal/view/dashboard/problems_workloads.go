@@ -21,6 +21,7 @@ const patience = 15 * time.Second
 // if that has no revision.
 func (x *cardSet) rolling(d object.Workload) {
 	x.operation(d)
+	x.autoscaling(d)
 	if x.isCovered(d.Head().Stack, d.Ref()) {
 		return
 	}
