@@ -58,7 +58,7 @@ func (p *printer) rollouts(plan *object.Plan) {
 			label, name = p.rollout(part, steps, plan.Forecast.LastRuns)
 		}
 	}
-	p.others(steps, plan.Effects.Restarts, label, name)
+	p.others(steps, plan.Effects.Restarts, plan.Forecast.Preempted, label, name)
 }
 
 // rollout prints the waves of one stack, and deletes the printed steps from steps.
@@ -94,7 +94,7 @@ func (p *printer) rollout(plan *object.Plan, steps map[object.Ref][]object.Forec
 }
 
 // others prints workloads whose pods move although the plan does not change them.
-func (p *printer) others(steps map[object.Ref][]object.ForecastStep, restarts []object.Restart, label, name int) {
+func (p *printer) others(steps map[object.Ref][]object.ForecastStep, restarts []object.Restart, victims []object.Preemption, label, name int) {
 	restarted := make(map[object.Ref]object.Restart, len(restarts))
 	for _, x := range restarts {
 		restarted[x.Workload] = x
@@ -105,6 +105,8 @@ func (p *printer) others(steps map[object.Ref][]object.ForecastStep, restarts []
 			if why = "restarts for " + x.Cause.Address(); x.Stack != "" {
 				why = "of the stack " + x.Stack + ", " + why
 			}
+		} else if slices.ContainsFunc(victims, func(x object.Preemption) bool { return x.Workload == r }) {
+			why = "loses pods to preemption"
 		} else if slices.ContainsFunc(steps[r], hasNote) {
 			why = "continues a running rollout"
 		}

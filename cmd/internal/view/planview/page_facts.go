@@ -76,6 +76,22 @@ func facts(plan *object.Plan, found object.Diagnostics) []Fact {
 			}
 		}
 		add("Waits for you", "warning", "", waits...)
+		var blocked, preempted []string
+		for _, x := range f.Blocked {
+			blocked = append(blocked, podName(x.Pod))
+		}
+		add("Blocked by budgets", "alarm", "", blocked...)
+		for _, x := range f.Preempted {
+			preempted = append(preempted, podName(x.Pod))
+		}
+		if f.Preemptions > 0 {
+			add("Preemption", "warning", preemptedTitle(f), preempted...)
+		}
+		level = ""
+		if slices.ContainsFunc(f.Autoscaled, func(x object.AutoscaleForecast) bool { return x.Fit < x.Max }) {
+			level = "warning"
+		}
+		add("Autoscaling", level, "", assumedPods(plan)...)
 	}
 	add("Guards", "", strings.Join(guards(&plan.Guards), ", "))
 	add("Made", "", made(plan))

@@ -262,6 +262,9 @@ func (p *printer) change(c *object.PlannedChange) {
 		tree = &schema.Difference{Form: schema.FormBlock, Op: object.OpUpdate, Name: string(c.Ref.Kind), Label: c.Ref.Name, Hidden: c.Hidden}
 	}
 	b := body{printer: p, whole: tree.Op != object.OpUpdate}
+	if b.whole {
+		notation.OmitAssumedReplicas(tree, cmp.Or(c.After.Object, c.Before.Object))
+	}
 	b.counted = b.whole && c.Ref.Kind == object.KindResourceType
 	known := map[string]bool{}
 	if !b.whole { // fields of created and deleted objects have no reasons

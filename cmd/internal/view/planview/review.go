@@ -70,6 +70,9 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 	case f.Outcome != "" && len(plan.Changes) > 0:
 		section(&out, "Forecast", firstLines(rendered(func(p *printer) { p.qualify = to.qualify; p.forecast(plan) }), maxForecastText), true)
 	}
+	if lines := assumedPods(plan); len(lines) > 0 && !bytes.Contains(out.Bytes(), []byte(lines[len(lines)-1])) { // the forecast is too long
+		section(&out, "Autoscaling", firstLines(rendered(func(p *printer) { p.qualify = to.qualify; p.autoscaled(f.Autoscaled) }), maxWarningText), true)
+	}
 	if slices.ContainsFunc(plan.Images, func(x object.PinnedImage) bool { return x.Promoted }) {
 		section(&out, "Images", firstLines(strings.TrimPrefix(rendered(func(p *printer) { p.images(plan) }), "\n"), maxWarningText), true)
 	}
@@ -242,7 +245,7 @@ func misfits(plan *object.Plan) object.Diagnostics {
 	if plan.Forecast.Outcome == "failed" {
 		out = append(out, object.Diagnostic{Severity: object.SeverityError, Summary: "The rollout would fail", Detail: plan.Forecast.Reason})
 	}
-	return append(out, scalingFindings(&plan.Forecast)...)
+	return append(out, scalingFindings(plan)...)
 }
 
 // Annotations prints the findings of a plan and its summary as workflow commands of GitHub
@@ -262,7 +265,11 @@ func Annotations(w io.Writer, plan *object.Plan) error {
 	if plan.Several() {
 		title = stacksTitle(plan)
 	}
-	for _, text := range []string{DestinationSentence(plan), sentence(plan)} {
+	notices := []string{DestinationSentence(plan), sentence(plan)}
+	if lines := assumedPods(plan); len(lines) > 0 {
+		notices = append(notices, "Autoscaling: "+strings.Join(lines, "\nAutoscaling: "))
+	}
+	for _, text := range notices {
 		if err := display.Notice(w, title, text); err != nil {
 			return err
 		}

@@ -2,30 +2,44 @@ package planview
 
 import (
 	"fmt"
+	"io"
+	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
 
-// mostAutoscaled is how many autoscaled workloads whose maximum fits are listed.
-const mostAutoscaled = 10
+// Limits of the lists in a forecast. JSON has all entries.
+const (
+	mostAutoscaled = 10 // workloads whose maximum fits
+	mostPreempted  = 20
+)
 
 // autoscaled prints the number of pods that the forecast assumes for each autoscaled workload, and whether its
 // maximum fits.
 func (p *printer) autoscaled(list []object.AutoscaleForecast) {
-	fitting := 0
+	for _, line := range p.autoscaledLines(list) {
+		p.Line("Autoscaling: ", line)
+	}
+}
+
+// autoscaledLines describes all workloads whose maximum does not fit, and then the first of the others.
+func (p *printer) autoscaledLines(list []object.AutoscaleForecast) []string {
+	var tight, fitting []string
 	for _, x := range list {
-		line := fmt.Sprintf("Autoscaling: %s%s is assumed to have %s (min %d, max %d). ", x.Workload.Address(), p.namespace(x.Workload), phrase.Plural(x.Replicas, "pod"), x.Min, x.Max)
+		line := fmt.Sprintf("%s%s is assumed to have %s (min %d, max %d). ", x.Workload.Address(), p.namespace(x.Workload), phrase.Plural(x.Replicas, "pod"), x.Min, x.Max)
 		if x.Fit < x.Max {
-			p.Line(line, p.Paint(display.Yellow, fitOf(x)), ": ", x.Limit)
-		} else if fitting++; fitting <= mostAutoscaled {
-			p.Line(line, "The maximum fits.")
+			tight = append(tight, line+p.Paint(display.Yellow, fitOf(x))+": "+x.Limit)
+		} else {
+			fitting = append(fitting, line+"The maximum fits.")
 		}
 	}
-	if fitting > mostAutoscaled {
-		p.Line(fmt.Sprintf("Autoscaling: the maximum also fits for %s.", phrase.Plural(fitting-mostAutoscaled, "more workload")))
+	if more := len(fitting) - mostAutoscaled; more > 1 {
+		fitting = append(fitting[:mostAutoscaled], fmt.Sprintf("the maximum also fits for %d more workloads.", more))
 	}
+	return append(tight, fitting...)
 }
 
 func fitOf(x object.AutoscaleForecast) string {
@@ -38,61 +52,110 @@ func (p *printer) preempted(f *object.Forecast) {
 		return
 	}
 	p.Line()
-	p.Line(p.Paint(display.Yellow, phrase.Plural(f.Preemptions, "pod")+" will be preempted"), ":")
-	for _, x := range f.Preempted {
-		p.Line("  ", preemption(x))
-	}
-	if hidden := f.Preemptions - len(f.Preempted); hidden > 0 {
-		p.Line("  ", phrase.Plural(hidden, "pod"), " that you may not read")
+	p.Line(p.Paint(display.Yellow, preemptedTitle(f)), ":")
+	for _, line := range preemptedLines(f) {
+		p.Line("  ", line)
 	}
 }
 
-func preemption(x object.Preemption) string {
-	text := fmt.Sprintf("%s/%s on %s (priority %d", x.Pod.Namespace, x.Pod.Name, x.Node, x.Priority)
-	if x.Stack != "" {
-		text += ", stack " + x.Stack
+func preemptedTitle(f *object.Forecast) string {
+	return phrase.Plural(f.Preemptions, "pod") + " will be preempted"
+}
+
+// preemptedLines describes the first victims, and counts the others.
+func preemptedLines(f *object.Forecast) (out []string) {
+	for _, x := range f.Preempted[:min(len(f.Preempted), mostPreempted)] {
+		text := fmt.Sprintf("%s on %s (priority %d", podName(x.Pod), x.Node, x.Priority)
+		if x.Stack != "" {
+			text += ", stack " + x.Stack
+		}
+		if text += ") makes room for " + x.For.Name; x.Waits {
+			text += "; its workload then waits for room"
+		}
+		out = append(out, text)
 	}
-	if text += ") makes room for " + x.For.Name; x.Waits {
-		text += "; its workload then waits for room"
+	var others []string // workloads
+	for _, x := range f.Preempted[len(out):] {
+		others = append(others, x.Workload.Namespace+"/"+x.Workload.Address())
 	}
-	return text
+	if more := len(others); more > 0 {
+		slices.Sort(others)
+		out = append(out, fmt.Sprintf("… and %s of %s", phrase.Plural(more, "more pod"), phrase.FirstNames(slices.Compact(others), mostPreempted)))
+	}
+	if hidden := f.Preemptions - len(f.Preempted); hidden > 0 {
+		out = append(out, phrase.Plural(hidden, "pod")+" that the author of the plan may not read")
+	}
+	return out
+}
+
+func podName(pod object.Ref) string { return pod.Namespace + "/" + pod.Name }
+
+// BudgetAdvice says what to do about pods that a disruption budget keeps from moving.
+const BudgetAdvice = "Lower the budget, or run more pods."
+
+// IsBlocked reports whether a plan is for moving pods, and disruption budgets would keep it from ending.
+func IsBlocked(plan *object.Plan) bool {
+	o := plan.Operation
+	return o != nil && len(plan.Forecast.Blocked) > 0 && (o.Name == object.OperationDrain || o.Name == object.OperationRebalance || o.Name == object.OperationMove)
 }
 
 // blocked prints the pods that disruption budgets keep from moving.
 func (p *printer) blocked(list []object.Blocked) {
-	for _, g := range blockedByReason(list) {
+	for _, g := range blockedByWorkload(list) {
 		p.Line()
 		p.Line(p.Paint(display.Red, phrase.Verb(len(g.pods), "pod", "is", "are")+" blocked from moving"), ": ", phrase.Names(g.pods))
-		p.Line("  ", g.reason, ". Lower the budget, or run more pods.")
+		p.Line("  ", phrase.Capital(g.reason), ". ", BudgetAdvice)
 	}
 }
 
-func blockedByReason(list []object.Blocked) []unplacedGroup {
-	same := make([]object.Unplaced, len(list))
-	for i, x := range list {
-		same[i] = object.Unplaced{Pod: x.Pod, Reason: x.Reason}
-	}
-	return unplacedByReason(same)
+// blockedGroup has the blocked pods of one workload.
+type blockedGroup struct {
+	workload object.Ref
+	reason   string
+	pods     []string
 }
 
-// scalingFindings returns what autoscaled, preempted and blocked print as warnings.
-func scalingFindings(f *object.Forecast) (out object.Diagnostics) {
-	warn := func(summary, detail, address string) {
-		out = append(out, object.Diagnostic{Severity: object.SeverityWarning, Summary: summary, Detail: detail, Address: address})
-	}
-	for _, x := range f.Autoscaled {
-		if x.Fit < x.Max {
-			warn("The maximum of pods does not fit", fitOf(x)+": "+x.Limit, x.Workload.Address())
+func blockedByWorkload(list []object.Blocked) (out []blockedGroup) {
+	for _, x := range list {
+		i := slices.IndexFunc(out, func(g blockedGroup) bool { return g.workload == x.Workload })
+		if i < 0 {
+			out, i = append(out, blockedGroup{workload: x.Workload, reason: x.Reason}), len(out)
 		}
-	}
-	for _, x := range f.Preempted {
-		warn("A pod will be preempted", preemption(x), x.Pod.String())
-	}
-	if hidden := f.Preemptions - len(f.Preempted); hidden > 0 {
-		warn("Pods will be preempted", "The plan preempts "+phrase.Plural(hidden, "pod")+" that its author may not read.", "")
-	}
-	for _, g := range blockedByReason(f.Blocked) {
-		warn("A disruption budget blocks the plan", phrase.Names(g.pods)+": "+g.reason, "")
+		out[i].pods = append(out[i].pods, podName(x.Pod))
 	}
 	return out
+}
+
+// BlockedFindings returns one finding for each workload whose disruption budget keeps pods from moving.
+func BlockedFindings(list []object.Blocked, severity object.Severity) (out object.Diagnostics) {
+	for _, g := range blockedByWorkload(list) {
+		out = append(out, object.Diagnostic{Severity: severity, Summary: "A disruption budget keeps pods from moving", Address: g.workload.Address(),
+			Detail: fmt.Sprintf("%s cannot move: %s. %s", phrase.Names(g.pods), g.reason, BudgetAdvice)})
+	}
+	return out
+}
+
+// scalingFindings returns the maximums that do not fit, the preempted pods and the blocked pods as findings.
+func scalingFindings(plan *object.Plan) (out object.Diagnostics) {
+	f := &plan.Forecast
+	for _, x := range f.Autoscaled {
+		if x.Fit < x.Max {
+			out = append(out, object.Diagnostic{Severity: object.SeverityWarning, Summary: "The maximum number of pods does not fit", Detail: fitOf(x) + ": " + x.Limit, Address: x.Workload.Address()})
+		}
+	}
+	if f.Preemptions > 0 {
+		out = append(out, object.Diagnostic{Severity: object.SeverityWarning, Summary: preemptedTitle(f), Detail: strings.Join(preemptedLines(f), "\n")})
+	}
+	severity := object.SeverityWarning
+	if IsBlocked(plan) {
+		severity = object.SeverityError
+	}
+	return append(out, BlockedFindings(f.Blocked, severity)...)
+}
+
+// assumedPods returns autoscaledLines without colours.
+func assumedPods(plan *object.Plan) []string {
+	p := newPrinter(io.Discard, display.Options{})
+	p.qualify = destinationOf(plan).qualify
+	return p.autoscaledLines(plan.Forecast.Autoscaled)
 }
