@@ -28,7 +28,11 @@ func columnsOf(kind object.Kind) []column {
 	if kind.Rolls() {
 		out = append(out, rolloutColumns...)
 	}
-	return append(out, stackColumn, wideCol("IMAGES", func(o object.Workload, _ time.Time) string { return images(o.Template()) }))
+	out = append(out, stackColumn, wideCol("IMAGES", func(o object.Workload, _ time.Time) string { return images(o.Template()) }))
+	if kind.Rolls() && !kind.PerNode() {
+		out = append(out, autoscaleColumn)
+	}
+	return out
 }
 
 // rolloutColumns are the columns for workloads that roll.

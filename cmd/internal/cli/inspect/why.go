@@ -19,7 +19,7 @@ import (
 type WhyCmd struct {
 	cli.NamespaceFlags
 	cli.JSONFlag
-	Pod string `arg:"" complete:"pod" help:"Pod to explain. You can also name a deployment to explain its rollout (deployment/web), a job (job/migrate), a volume (volume/db-0-data), an instance of a resource type (webapp/shop) or a revision (revision/shop-3)."`
+	Pod string `arg:"" complete:"pod" help:"Pod to explain. You can also name a deployment to explain its rollout and its autoscaling (deployment/web), a job (job/migrate), a volume (volume/db-0-data), an instance of a resource type (webapp/shop) or a revision (revision/shop-3)."`
 }
 
 // Run prints how the scheduler rates every node for the pod, or what a rollout waits for.
@@ -66,7 +66,7 @@ func (c *WhyCmd) why(s *cli.Session, cl *client.Client, ref object.Ref) error {
 	}
 	pod, err := client.Get[*object.Pod](s.Ctx, cl, ref)
 	if err != nil {
-		return err
+		return withPreemption(s.Ctx, cl, ref, err)
 	}
 	why, err := cl.Why(s.Ctx, ref)
 	if object.IsCode(err, object.CodeNotFound) { // older masters
@@ -85,6 +85,9 @@ func (c *WhyCmd) why(s *cli.Session, cl *client.Client, ref object.Ref) error {
 		fmt.Fprintf(s.Stdout, "%s\n\n", text)
 	}
 	if text := pod.Unended(time.Now()); text != "" {
+		fmt.Fprintf(s.Stdout, "%s\n\n", text)
+	}
+	for _, text := range Disruptions(s.Ctx, cl, pod) {
 		fmt.Fprintf(s.Stdout, "%s\n\n", text)
 	}
 	return planview.Explanation(s.Stdout, &why, s.Style(s.Stdout))
@@ -112,7 +115,7 @@ func whyVolume(s *cli.Session, cl *client.Client, a lookup.VolumeArg, asJSON boo
 	return view.VolumeWhy(s.Stdout, x, pods[x.Ref()], node, time.Now(), s.Style(s.Stdout))
 }
 
-// whyRollout prints what a rollout waits for, with the results of its checks.
+// whyRollout prints what a rollout waits for, with the results of its checks, and the last decision of autoscaling.
 func whyRollout(s *cli.Session, cl *client.Client, ref object.Ref, asJSON bool) error {
 	w, err := client.Get[object.Workload](s.Ctx, cl, ref)
 	if err != nil {
@@ -121,7 +124,12 @@ func whyRollout(s *cli.Session, cl *client.Client, ref object.Ref, asJSON bool) 
 	if asJSON {
 		return s.JSON(w.StatusPtr())
 	}
-	return view.RolloutWhy(s.Stdout, w, time.Now(), s.Style(s.Stdout))
+	now, style := time.Now(), s.Style(s.Stdout)
+	if err := view.RolloutWhy(s.Stdout, w, now, style); err != nil || object.AutoscaleOf(w) == nil {
+		return err
+	}
+	fmt.Fprintln(s.Stdout)
+	return view.Autoscaling(s.Stdout, w, now, style)
 }
 
 // Explain runs the scheduler locally on the current nodes and pods.

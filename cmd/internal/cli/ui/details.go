@@ -99,6 +99,11 @@ func (d *feed) sections(ctx context.Context, cl *client.Client, ref object.Ref) 
 			if err != nil {
 				return err
 			}
+			if pod, err := client.Get[*object.Pod](ctx, cl, ref); err == nil {
+				for _, text := range inspect.Disruptions(ctx, cl, pod) {
+					fmt.Fprintf(w, "%s\n\n", text)
+				}
+			}
 			return planview.Explanation(w, &why, display.Options{})
 		}})
 	default:
@@ -116,11 +121,26 @@ func (d *feed) sections(ctx context.Context, cl *client.Client, ref object.Ref) 
 			return view.RolloutWhy(w, o, about.Now, display.Options{})
 		})})
 	}
+	if d.isAutoscaled(ref) {
+		out = append(out, section{"Why it has this many pods", described(func(w io.Writer, about view.Description) error {
+			o, ok := about.Object.(object.Workload)
+			if !ok {
+				return nil
+			}
+			return view.Autoscaling(w, o, about.Now, display.Options{})
+		})})
+	}
 	switch ref.Kind {
 	case object.KindNode, object.KindDeployment, object.KindReplicaSet, object.KindPod:
 		out = append(out, section{"Used and requested", described(func(w io.Writer, about view.Description) error { return usageOf(ctx, cl, about, w) })})
 	}
 	return append(out, section{"Description", described(func(w io.Writer, about view.Description) error { return view.Facts(w, about, display.Options{}) })})
+}
+
+func (d *feed) isAutoscaled(ref object.Ref) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return object.AutoscaleOf(d.mirror.Objects[ref]) != nil
 }
 
 // lastLines writes the end of the logs of a pod's containers.
