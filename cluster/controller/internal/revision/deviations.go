@@ -70,7 +70,7 @@ func (a *reconciler) deviations() (kept int, out []object.Deviation) {
 			}
 		}
 		switch {
-		case !ok && a.isLeftToAnotherStack(r):
+		case !ok && (a.isScaledAway(r) || a.isLeftToAnotherStack(r)):
 		case !ok:
 			out = append(out, object.Deviation{Pod: name, Planned: planned, Why: "it is not there any more"})
 		case p.Spec.Node == planned:
@@ -81,6 +81,24 @@ func (a *reconciler) deviations() (kept int, out []object.Deviation) {
 		}
 	}
 	return kept, out
+}
+
+// isScaledAway reports whether a planned pod is of a workload that autoscaling has given fewer pods than the plan
+// assumed, or has resized during the revision. Its absence is then no deviation.
+func (a *reconciler) isScaledAway(pod object.Ref) bool {
+	set := pod.Name[:max(0, strings.LastIndexByte(pod.Name, '-'))]
+	for _, kind := range []object.Kind{object.KindReplicaSet, object.KindStatefulSet} {
+		owner := a.get(object.Ref{Kind: kind, Namespace: pod.Namespace, Name: set})
+		if owner == nil {
+			continue
+		}
+		if w, ok := a.get(a.State.WorkloadOf(owner)).(object.Workload); ok && object.AutoscaleOf(w) != nil {
+			r, _ := w.Rollout()
+			last := r.Status.Scale
+			return last != nil && (last.Replicas < *r.Replicas || last.At.After(a.rev.Spec.Time))
+		}
+	}
+	return false
 }
 
 // isLeftToAnotherStack reports whether a planned pod is of a workload that the running revision of another

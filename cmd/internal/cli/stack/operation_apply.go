@@ -88,13 +88,14 @@ func (t tracker) awaitOperation(ctx context.Context, o *object.Operation, i int)
 // it, or nil.
 func operationShortfall(o *object.Operation, i int, w object.Workload) *object.RolloutStatus {
 	r, _ := w.Rollout()
+	want, _ := w.Pods()
 	switch st := r.Status; {
 	case st.Phase == object.RolloutFailed, st.Phase == object.RolloutPaused && st.Reason != "":
 		return st
 	case st.Phase == object.RolloutPaused && o.Name == object.OperationRestart:
 		return &object.RolloutStatus{Reason: "paused", Message: "The rollout is paused by hand. Continue it with: berth rollout resume " + object.Named(w)}
-	case o.Name == object.OperationScale && r.Replicas != nil && *r.Replicas != o.Replicas[i]:
-		return &object.RolloutStatus{Reason: outcome.Replaced, Message: fmt.Sprintf("A later change by %s set the replicas to %d instead of %d.", w.Head().ChangedBy, *r.Replicas, o.Replicas[i])}
+	case o.Name == object.OperationScale && r.Replicas != nil && want != o.Replicas[i]:
+		return &object.RolloutStatus{Reason: outcome.Replaced, Message: fmt.Sprintf("A later change by %s set the replicas to %d instead of %d.", w.Head().ChangedBy, want, o.Replicas[i])}
 	}
 	return nil
 }
@@ -115,10 +116,11 @@ func operationResult(s *cli.Session, cl *client.Client, p *object.Plan, end obje
 	for _, pod := range pods {
 		at[pod.Ref()] = pod.Spec.Node
 	}
+	rescaled := rescaledSince(s, cl, p)
 	for _, x := range p.Forecast.Placements {
 		name := x.Pod.Namespace + "/" + x.Pod.Name
 		out.Spec.Placements[name] = x.Node
-		if x.Temporary {
+		if _, exists := at[x.Pod]; x.Temporary || !exists && rescaled[x.Workload] {
 			continue
 		}
 		if at[x.Pod] == x.Node {
@@ -133,6 +135,18 @@ func operationResult(s *cli.Session, cl *client.Client, p *object.Plan, end obje
 	}
 	slices.SortFunc(out.Status.Deviations, func(a, b object.Deviation) int { return cmp.Compare(a.Pod, b.Pod) })
 	return out, nil
+}
+
+// rescaledSince returns the workloads of a plan whose number of pods autoscaling has changed since it was made.
+func rescaledSince(s *cli.Session, cl *client.Client, p *object.Plan) map[object.Ref]bool {
+	out := map[object.Ref]bool{}
+	for _, x := range p.Forecast.Autoscaled {
+		if w, err := client.Get[object.Workload](s.Ctx, cl, x.Workload); err == nil {
+			r, _ := w.Rollout()
+			out[x.Workload] = r.Status.Scale != nil && r.Status.Scale.At.After(p.Time)
+		}
+	}
+	return out
 }
 
 // printCommittedOperation prints how to follow an operation after --detach.
