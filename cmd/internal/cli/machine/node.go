@@ -235,7 +235,7 @@ func (c *NodeDrainCmd) Run(s *cli.Session) error {
 	}
 	o := object.Operation{Name: object.OperationDrain, On: []object.Ref{c.Ref()}}
 	if p, err := cl.MakePlan(s.Ctx, &plan.Request{Operation: &o}, nil); err == nil { // after an error the drain itself reports what is wrong
-		s.Diagnose(p.Warnings)
+		stack.WarnOfDrain(s, p)
 	}
 	if err := changeNode(s, c.NodeArg, "is being drained", (*object.Node).Drain); err != nil || c.NoWait {
 		return err

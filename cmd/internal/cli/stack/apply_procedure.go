@@ -107,7 +107,8 @@ func (job *applyJob) approve(s *cli.Session, quiet bool) error {
 }
 
 // refuse returns the reason why the masters would refuse the plan, so that the user is not asked in
-// vain. The masters check all of this again.
+// vain. The masters check all of this again, except disruption budgets: for those they would accept the
+// plan, and then wait.
 func (job *applyJob) refuse(s *cli.Session) error {
 	p := &job.request.Plan
 	if !job.keepsData {
@@ -133,7 +134,7 @@ func (job *applyJob) refuse(s *cli.Session) error {
 		return &object.Error{Code: object.CodeUnplaceable, Message: fmt.Sprintf("%s would fit on no node: %s", cli.Plural(len(unplaced), "pod"), unplaced[0].Reason),
 			Hint: unplaced[0].Advice() + ", or apply anyway with --allow-unplaced."}
 	}
-	return nil
+	return blockedError(p)
 }
 
 // commit sends the plan to the masters. If a newer revision is in the way, commit waits for it and

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/cli/lookup"
 )
 
 // AwaitDrained waits until no pod that can move is left on a node.
@@ -24,7 +26,21 @@ func awaitDrained(ctx context.Context, s *cli.Session, cl *client.Client, node s
 		out = io.Discard
 	}
 	began := time.Now()
-	d, err := cl.AwaitDrained(ctx, node, func(left int) { fmt.Fprintf(out, "%s: %s left\n", node, cli.Plural(left, "pod")) })
+	budgets := &drainBudgets{Budgets: lookup.Budgets{Client: cl}, node: node}
+	var mu sync.Mutex // for out
+	say := func(text string) {
+		mu.Lock()
+		defer mu.Unlock()
+		fmt.Fprintf(out, "%s: %s\n", node, text)
+	}
+	var reporter sync.WaitGroup
+	waiting, stop := context.WithCancel(ctx)
+	if !quiet {
+		reporter.Go(func() { budgets.report(waiting, say) })
+	}
+	d, err := cl.AwaitDrained(ctx, node, func(left int) { say(cli.Plural(left, "pod") + " left") })
+	stop()
+	reporter.Wait()
 	switch {
 	case err == nil:
 		if len(d.Tied) > 0 {
@@ -42,11 +58,11 @@ func awaitDrained(ctx context.Context, s *cli.Session, cl *client.Client, node s
 		fmt.Fprintf(s.Stderr, "\nInterrupted. The drain continues; end it with: berth node uncordon %s\n", node)
 		return cli.ExitCode(cli.ExitError)
 	case ctx.Err() != nil && len(d.Runs) > 0:
-		return &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node}, Message: fmt.Sprintf("%s left after %s, of which these run to their end: %s", cli.Plural(d.Left, "pod"), object.Duration(time.Since(began).Round(time.Second)), strings.Join(d.Runs, ", ")),
-			Hint: "A drain waits for the runs of jobs. To stop one immediately: berth delete -n NAMESPACE POD"}
+		return budgets.explain(s.Ctx, &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node}, Message: fmt.Sprintf("%s left after %s, of which these run to their end: %s", cli.Plural(d.Left, "pod"), object.Duration(time.Since(began).Round(time.Second)), strings.Join(d.Runs, ", ")),
+			Hint: "A drain waits for the runs of jobs. To stop one immediately: berth delete -n NAMESPACE POD"})
 	case ctx.Err() != nil:
-		return &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node}, Message: fmt.Sprintf("%s left after %s", cli.Plural(d.Left, "pod"), object.Duration(time.Since(began).Round(time.Second))),
-			Hint: "Their replacements may fit on no other node. See: berth get pods -A, and berth why POD."}
+		return budgets.explain(s.Ctx, &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node}, Message: fmt.Sprintf("%s left after %s", cli.Plural(d.Left, "pod"), object.Duration(time.Since(began).Round(time.Second))),
+			Hint: "Their replacements may fit on no other node. See: berth get pods -A, and berth why POD."})
 	}
 	return err
 }

@@ -258,7 +258,7 @@ func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, option
 		}
 		fmt.Fprintln(s.Stdout)
 	} else {
-		s.Diagnose(p.Warnings)
+		WarnOfDrain(s, p)
 		if _, err := client.Update(s.Ctx, cl, node, func(n *object.Node) error { n.Drain(); return nil }); err != nil {
 			return err
 		}

@@ -106,6 +106,8 @@ func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
 		return checkDataChoice(s, p)
 	case len(p.Forecast.Unplaced) > 0:
 		return cli.ExitCode(cli.ExitUnplaceable)
+	case planview.IsBlocked(p):
+		return cli.ExitCode(cli.ExitPolicy)
 	case p.Forecast.Outcome == planner.OutcomeFailed:
 		return cli.ExitCode(cli.ExitFailed)
 	case o.DetailedExitcode && !p.Empty():
@@ -117,7 +119,7 @@ func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
 // showSaved prints where a plan was saved, and how to apply it unless it is refused.
 func showSaved(s *cli.Session, p *object.Plan, file string) {
 	fmt.Fprintf(s.Stdout, "\nSaved the plan to: %s\n", file)
-	if len(p.Broken) == 0 && len(p.Undecided()) == 0 && object.Refused(p.Verdicts, s.Flags.OverridePolicy) == nil {
+	if len(p.Broken) == 0 && len(p.Undecided()) == 0 && !planview.IsBlocked(p) && object.Refused(p.Verdicts, s.Flags.OverridePolicy) == nil {
 		fmt.Fprintf(s.Stdout, "\nTo perform exactly these actions, run:\n    berth apply %q\n", file)
 	}
 }

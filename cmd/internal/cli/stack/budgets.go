@@ -1,0 +1,83 @@
+package stack
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/view/planview"
+)
+
+// blockedError returns an error for an operation that disruption budgets would keep from ending, or nil.
+func blockedError(p *object.Plan) error {
+	if !planview.IsBlocked(p) {
+		return nil
+	}
+	first := p.Forecast.Blocked[0]
+	e := &object.Error{Code: object.CodeGuard, Hint: planview.BudgetAdvice,
+		Message: fmt.Sprintf("%s could not be moved: in namespace %s, %s", cli.Plural(len(p.Forecast.Blocked), "pod"), first.Workload.Namespace, first.Reason)}
+	if o := p.Operation; o.Name == object.OperationDrain && len(o.On) == 1 {
+		e.Hint += " To start the drain anyway, without moving volumes: berth node drain " + o.On[0].Name
+	}
+	return e
+}
+
+// WarnOfDrain prints the warnings of a drain's plan, including the pods that disruption budgets will keep on the node.
+func WarnOfDrain(s *cli.Session, p *object.Plan) {
+	s.Diagnose(slices.Concat(p.Warnings, planview.BlockedFindings(p.Forecast.Blocked, object.SeverityWarning)))
+}
+
+// budgetPause is the time between two looks at the disruption budgets that a drain may wait for.
+const budgetPause = 2 * time.Second
+
+// drainBudgets follows the disruption budgets of the pods on a node.
+type drainBudgets struct {
+	lookup.Budgets
+	node string
+}
+
+// exhausted describes the budgets that keep pods on the node now.
+func (d *drainBudgets) exhausted(ctx context.Context) (out []string) {
+	pods, _ := client.List[*object.Pod](ctx, d.Client, object.KindPod, client.ListOptions{Node: d.node, Rows: true}) // the drain's watch reports errors
+	for _, b := range d.Exhausted(ctx, slices.DeleteFunc(pods, (*object.Pod).Tied)...) {
+		out = append(out, fmt.Sprintf("in namespace %s, %s", b.Workload.Namespace, b))
+	}
+	return out
+}
+
+// report prints each budget that the drain begins to wait for, and each change of its numbers, until ctx ends.
+func (d *drainBudgets) report(ctx context.Context, say func(string)) {
+	var shown []string
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(budgetPause):
+		}
+		now := d.exhausted(ctx)
+		for _, text := range now {
+			if !slices.Contains(shown, text) {
+				say("waiting for more ready pods: " + text)
+			}
+		}
+		shown = now
+	}
+}
+
+// explain adds the budgets that keep pods on the node to the error of a drain that has timed out.
+func (d *drainBudgets) explain(ctx context.Context, e *object.Error) *object.Error {
+	if list := d.exhausted(ctx); len(list) > 0 {
+		e.Message += ": " + strings.Join(list[:min(len(list), 3)], "; ")
+		if len(list) > 3 {
+			e.Message += "; " + "and " + cli.Plural(len(list)-3, "more budget")
+		}
+		e.Hint = planview.BudgetAdvice + " The drain continues on the masters. " + e.Hint
+	}
+	return e
+}
