@@ -302,25 +302,40 @@ func (s staleness) ofConflicts() *object.Error {
 
 // ExceedsForecast returns an error if a saved operation would now stop more pods than it shows, or pods
 // of other workloads, or leave fewer ready. now is its forecast on the current state. reads reports
-// whether the plan could name a workload.
+// whether the plan could name a workload. An autoscaled workload may have another number of pods than the plan
+// assumed: it may then stop the added pods too, and must not lack more pods than the plan shows.
 func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref) bool) *object.Error {
 	stale := func(format string, args ...any) *object.Error {
 		return &object.Error{Code: object.CodeStale, Hint: "Plan again.", Message: "the " + p.Operation.Name + " would now " + fmt.Sprintf(format, args...)}
 	}
-	if now.Stop > p.Forecast.Stop {
+	assumed, added := map[object.Ref]int{}, 0
+	for _, x := range p.Forecast.Autoscaled {
+		assumed[x.Workload] = x.Replicas
+	}
+	for _, x := range now.Autoscaled {
+		if n, ok := assumed[x.Workload]; ok {
+			added += max(0, x.Replicas-n)
+		}
+	}
+	if now.Stop > p.Forecast.Stop+added {
 		return stale("stop %s, and the plan shows %d", counted(now.Stop, "pod"), p.Forecast.Stop)
 	}
-	shown := make(map[object.Ref]int, len(p.Forecast.Lowest))
+	shown := make(map[object.Ref]object.Availability, len(p.Forecast.Lowest))
 	for _, x := range p.Forecast.Lowest {
-		shown[x.Workload] = x.Ready
+		shown[x.Workload] = x
 	}
 	for _, x := range now.Lowest {
-		switch ready, ok := shown[x.Workload]; {
+		planned, ok := shown[x.Workload]
+		ready := planned.Ready
+		if _, autoscaled := assumed[x.Workload]; autoscaled {
+			ready = planned.Least(x.Want)
+		}
+		switch {
 		case !reads(x.Workload):
 		case !ok:
 			return stale("move pods of %s, which the plan does not show", x.Workload)
 		case x.Ready < ready:
-			return stale("leave %d of %d pods of %s ready, and the plan shows %d", x.Ready, x.Want, x.Workload, ready)
+			return stale("leave %d of %d pods of %s ready, and the plan shows %d", x.Ready, x.Want, x.Workload, planned.Ready)
 		}
 	}
 	return nil
