@@ -96,23 +96,25 @@ func CurrentScale(w Workload, now time.Time) *ScaleStatus {
 	}
 }
 
-// KeepScaledUp returns then, an earlier state of a workload without autoscaling, with the pods that autoscaling has
-// added since: going back must not take away what the load needs. Otherwise it returns then itself.
+// KeepScaledUp returns then, an earlier state of a workload without autoscaling, so that it keeps the pods that
+// autoscaling has added since: going back must not take away what the load needs. Otherwise it returns then itself.
 func KeepScaledUp(then, now Object) Object {
-	a := AutoscaleOf(now)
-	if a == nil || then == nil || then.Ref().Kind != now.Ref().Kind {
+	w, ok := now.(Workload)
+	if !ok || then == nil || then.Ref().Kind != now.Ref().Kind {
 		return then
 	}
-	have, _ := now.(Workload).Pods()
-	if r, _ := now.(Workload).Rollout(); r.Status.Scale == nil || len(r.Status.Scale.Readings) == 0 {
-		return then // no load has decided the number
-	}
-	if r, _ := then.(Workload).Rollout(); r.CountsInStatus() || have <= max(*r.Replicas, a.Min) {
+	is, _ := w.Rollout()
+	was, _ := then.(Workload).Rollout()
+	if !is.CountsInStatus() || is.Status.Scale == nil || was.CountsInStatus() {
 		return then
+	}
+	have, _ := w.Pods()
+	if have <= *was.Replicas || is.Autoscale != nil && (have <= is.Autoscale.Min || len(is.Status.Scale.Readings) == 0) {
+		return then // no load has raised the number
 	}
 	next := then.Clone()
-	r, _ := next.(Workload).Rollout()
-	*r.Replicas = have
+	was, _ = next.(Workload).Rollout()
+	*was.Replicas, *was.KeepsReplicas = have, true
 	return next
 }
 

@@ -123,19 +123,22 @@ func hasQuota(v *state.Snapshot, namespace string) bool {
 func withoutAssumedReplicas(o object.Object) object.Object {
 	if w, ok := o.(object.Workload); ok {
 		if r, _ := w.Rollout(); r.CountsInStatus() {
-			return withoutReplicas(o)
+			o = o.Clone()
+			r, _ = o.(object.Workload).Rollout()
+			*r.Replicas = 0
 		}
 	}
 	return o
 }
 
-func withoutReplicas(o object.Object) object.Object {
-	if _, ok := o.(object.Workload); !ok {
-		return o
+// keepingReplicas returns a workload as it is when it keeps its current number of pods.
+func keepingReplicas(o object.Object) object.Object {
+	if w, ok := o.(object.Workload); ok {
+		if r, _ := w.Rollout(); r.KeepsReplicas != nil && r.Autoscale == nil {
+			o = o.Clone()
+			r, _ = o.(object.Workload).Rollout()
+			*r.KeepsReplicas = true
+		}
 	}
-	w := o.Clone().(object.Workload)
-	if r, _ := w.Rollout(); r.Replicas != nil {
-		*r.Replicas = 0
-	}
-	return w
+	return o
 }
