@@ -264,6 +264,10 @@ func ruleRows(w *world) map[string]ruleRow {
 				j.Spec.Hand = []object.JobHand{{ID: "1", Env: map[string]string{"TARGET": "all"}}}
 			})},
 		}, map[string]string{"delete": onlyDeletes, planRoutes + " result": "a configuration cannot request a run by hand", "operation abort revoke": fixedWrite}},
+		"priorities": {[]violation{
+			{want: "allows at most 5", stored: objects{changed(limited, func(n *object.Namespace) { n.Spec.MaxPriority = new(5) })}, made: true,
+				put: changed(web, func(d *object.Deployment) { d.Spec.Pod.Priority = 6 })},
+		}, map[string]string{"delete": onlyDeletes, "operation abort revoke": fixedWrite}},
 		"writer-pods": {[]violation{
 			{want: "would let another pod take its place", stored: objects{writerOn("n1")}, put: writerOn(""), only: only("put changeset")},
 			{want: "writes volumes", stored: objects{writerOn("n1")}, delete: writerOn("").Ref(), only: only("changeset")},
