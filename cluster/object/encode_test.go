@@ -31,6 +31,8 @@ func fill(v reflect.Value, r *rand.Rand, depth int) {
 		*x = NewSensitive(plaintext).WithDigest(fmt.Sprint("d", r.IntN(100)))
 		x.Sealed = []byte{1, byte(r.IntN(255))}
 		return
+	case *Utilization:
+		*x = Utilization(1 + r.IntN(maxUtilization))
 	case *Amount:
 		*x = Amount{N: 1 + r.IntN(99), Percent: r.IntN(2) == 0}
 		return

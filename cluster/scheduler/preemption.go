@@ -38,7 +38,7 @@ type option struct {
 func (s *Scheduler) followNomination(w *writer, disks *volumeState, c *class, p *object.Pod, planned string) bool {
 	k := s.kernel
 	switch n := k.nodeIndex(p.Spec.Nominated); {
-	case n < 0:
+	case n < 0 || !c.key.tmpl.Preempt:
 		return false
 	case k.total(c, n) != none:
 		s.bind(w, disks, c, p, n, planned)

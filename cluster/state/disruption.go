@@ -70,7 +70,7 @@ func (d Disruptions) Add(v *Snapshot, pods ...*object.Pod) (exceeded Budget, ok 
 func (v *Snapshot) checkDisruptions(events []Event) error {
 	var pods []*object.Pod
 	for i := range events {
-		if after, ok := events[i].After.(*object.Pod); ok && after.Spec.Disrupted && events[i].Part != object.PartStatus && events[i].Before != nil {
+		if after, ok := events[i].After.(*object.Pod); ok && after.Spec.Disrupted && after.Spec.Stop && events[i].Part != object.PartStatus && events[i].Before != nil {
 			pods = append(pods, events[i].Before.(*object.Pod))
 		}
 	}
