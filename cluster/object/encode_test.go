@@ -33,6 +33,7 @@ func fill(v reflect.Value, r *rand.Rand, depth int) {
 		return
 	case *Utilization:
 		*x = Utilization(1 + r.IntN(maxUtilization))
+		return
 	case *Amount:
 		*x = Amount{N: 1 + r.IntN(99), Percent: r.IntN(2) == 0}
 		return

@@ -19,6 +19,10 @@ func (a *reconciler) destroyUnusedVolumes(now object.Object, c *object.RevisionC
 		return
 	}
 	was, _ := c.After.Object.(*object.StatefulSet)
+	if was != nil { // with autoscaling, the status has the number of members after the revert
+		was = was.Clone().(*object.StatefulSet)
+		object.CopyStatus(was, now)
+	}
 	declares := func(set object.Object, x *object.PersistentVolume) bool {
 		return slices.ContainsFunc(object.TemplateOf(set).Volumes, func(v object.Volume) bool { return v.Name == x.Spec.As })
 	}
