@@ -20,6 +20,7 @@ func (w *window) add(replicas int, now time.Time, length time.Duration) int {
 	for len(list) > 0 && now.Sub(list[0].until) >= length {
 		list = list[1:]
 	}
-	*w = append(list, recommendation{replicas, now})
-	return (*w)[0].replicas
+	list = append(list, recommendation{replicas, now})
+	*w = list
+	return list[0].replicas
 }
