@@ -130,6 +130,9 @@ func (r *deploymentReconciler) readyAfterStep(step rollout.Step) int {
 			size = step.Old[i]
 			i++
 		}
+		if size > 0 && r.d.Spec.Budget != nil { // it may keep pods that have to leave beside their replacements
+			size += x.pods.Count(state.PodLeaving)
+		}
 		left += min(x.ready, size)
 	}
 	return left

@@ -198,7 +198,7 @@ func (m *statefulSetReconciler) surveySteady(run state.PodRun, r *memberSurvey) 
 func (m *statefulSetReconciler) surveyMember(run state.PodRun, r *memberSurvey) {
 	st, p := &m.status.Rollout, run.Last
 	i := p.Spec.Ordinal
-	current := hasVersion(p, m.version) && p.Name == podName(m.set.Name, i)
+	current := m.isCurrent(p)
 	if current {
 		st.Updated++
 	}
@@ -243,6 +243,11 @@ func (m *statefulSetReconciler) surveyMember(run state.PodRun, r *memberSurvey) 
 			r.old, r.next = append(r.old, run), p
 		}
 	}
+}
+
+// isCurrent reports whether a member has the wanted version, and the name that belongs to the set's present one.
+func (m *statefulSetReconciler) isCurrent(p *object.Pod) bool {
+	return hasVersion(p, m.version) && p.Name == podName(m.set.Name, p.Spec.Ordinal)
 }
 
 // isNodeLost reports whether a node is lost.
@@ -417,7 +422,7 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 // replace stops a member that has another version, or that has to leave its node. The disruption budget limits only
 // the latter.
 func (m *statefulSetReconciler) replace(p *object.Pod) {
-	if hasVersion(p, m.version) && m.State.Leaving(p) {
+	if m.isCurrent(p) && m.State.Leaving(p) {
 		m.Disrupt("moved away from node "+p.Spec.Node, p)
 		return
 	}

@@ -74,7 +74,7 @@ func (w *world) followScaling(events []state.Event) {
 		switch {
 		case e.Part == object.PartStatus && from != to:
 			w.noteSurprise() // a forecast knows no load
-			if w.history.scaled[e.After.Head().Created] = true; to > from {
+			if w.history.scaled[e.After.Head().Stack] = true; to > from {
 				w.counts["scaled up"]++
 			} else if w.counts["scaled down"]++; w.load.missing && measures(is) {
 				w.require("missing measurements never scale down", fmt.Errorf("%s went from %d to %d", e.Ref, from, to))

@@ -15,9 +15,9 @@ func (b *recorder) expectPreemptions(v *state.Snapshot, list []object.Preemption
 			continue
 		}
 		if b.victims == nil {
-			b.victims, b.displaced = map[object.Ref]object.Preemption{}, map[object.Ref]bool{}
+			b.victims, b.losesPods, b.displaced = map[object.Ref]object.Preemption{}, map[object.Ref]bool{}, map[object.Ref]bool{}
 		}
-		b.victims[x.Pod] = x
+		b.victims[x.Pod], b.losesPods[x.Workload] = x, true
 		if !b.scope[x.Workload] {
 			running := len(b.running)
 			b.displaced[x.Workload] = true

@@ -35,6 +35,7 @@ type recorder struct {
 
 	victims   map[object.Ref]object.Preemption // pods that the scheduler is about to preempt
 	preempted []object.Preemption
+	losesPods map[object.Ref]bool // the workloads of the victims
 	displaced map[object.Ref]bool // workloads that are in the scope only because of that
 
 	allStacks      bool // the plan belongs to no stack, as those of operations
@@ -399,9 +400,9 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 		step.Op, b.last = object.StepStart, at
 		b.steps = append(b.steps, step)
 		// The pod of a check has ended before placements are compared. That of a job which has waited for its
-		// turn goes wherever another ends first.
+		// turn goes wherever another ends first, and so does the replacement of a preempted pod.
 		_, unplaced := b.unplaced[e.Ref]
-		if waited := after.IsRun() && (unplaced || before != nil && before.Status.Message == scheduler.WaitsForRollouts); !after.ForCheck() && !waited {
+		if waited := (after.IsRun() || b.losesPods[top]) && (unplaced || before != nil && before.Status.Message == scheduler.WaitsForRollouts); !after.ForCheck() && !waited {
 			b.placed[e.Ref] = object.Placement{Pod: e.Ref, Node: after.Spec.Node, Workload: top}
 		}
 		delete(b.unplaced, e.Ref)

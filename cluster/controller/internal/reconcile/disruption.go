@@ -1,6 +1,8 @@
 package reconcile
 
 import (
+	"maps"
+
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -8,10 +10,9 @@ import (
 // Disrupt is StopPod for pods that are moved without a rollout. It stops all of them, or none if a disruption budget
 // cannot spare them; then it returns that budget and false.
 func (w *Work) Disrupt(why string, pods ...*object.Pod) (state.Budget, bool) {
-	if w.disrupted == nil {
-		w.disrupted = state.Disruptions{}
-	}
-	if b, ok := w.disrupted.Add(w.State, pods...); !ok {
+	used := state.Disruptions{}
+	maps.Copy(used, w.disrupted)
+	if b, ok := used.Add(w.State, pods...); !ok {
 		return b, false
 	}
 	for _, p := range pods {
@@ -22,6 +23,16 @@ func (w *Work) Disrupt(why string, pods ...*object.Pod) (state.Budget, bool) {
 		}
 	}
 	return state.Budget{}, true
+}
+
+// countStop counts a pod that stops for any reason against its budget, so that Disrupt does not rely on it.
+func (w *Work) countStop(p *object.Pod) {
+	if b, limited := w.State.BudgetFor(p); limited {
+		if w.disrupted == nil {
+			w.disrupted = state.Disruptions{}
+		}
+		w.disrupted[b.Workload]++
+	}
 }
 
 // ReportBlocked records an event, once, that a budget keeps a pod on its node.

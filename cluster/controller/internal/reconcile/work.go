@@ -102,6 +102,7 @@ func (w *Work) StopPod(p *object.Pod, why string) {
 		w.stopped = map[object.Ref]bool{}
 	}
 	w.stopped[p.Ref()] = true
+	w.countStop(p)
 	if p.Spec.Node == "" {
 		w.Changes.Delete(p)
 		return
