@@ -23,12 +23,7 @@ func (k *kernel) takeOff(v *state.Snapshot, pods []boundPod) (restore func(), so
 	var removed []binding
 	for _, p := range pods {
 		if n, t := k.nodeIndex(p.node), v.Template(p.pod); n >= 0 && t != nil {
-			c := k.class(p.pod, t)
-			alike := func(x *class) bool { return x.key == c.key }
-			if on := k.nodes[n].pods; !slices.Contains(on, c) && slices.ContainsFunc(on, alike) {
-				c = on[slices.IndexFunc(on, alike)] // this round has bound it, with the limits of its volumes
-			}
-			if k.unbind(c, n) {
+			if c := k.classOn(n, p.pod, t); k.unbind(c, n) {
 				removed = append(removed, binding{c, n})
 			}
 		}
@@ -38,6 +33,17 @@ func (k *kernel) takeOff(v *state.Snapshot, pods []boundPod) (restore func(), so
 			k.bind(b.class, b.node)
 		}
 	}, len(removed) > 0
+}
+
+// classOn returns the class as which the kernel counts a pod on a node. That may be a variant of the pod's class: this
+// round has bound it with the limits of its volumes, or it has changed in a way that does not concern the others.
+func (k *kernel) classOn(n int32, p *object.Pod, t *object.PodTemplate) *class {
+	c := k.class(p, t)
+	on := k.nodes[n].pods
+	if i := slices.IndexFunc(on, func(x *class) bool { return x.key == c.key }); i >= 0 && !slices.Contains(on, c) {
+		return on[i]
+	}
+	return c
 }
 
 // fitsWithout reports whether the end of some pods of one node lets a class fit there.

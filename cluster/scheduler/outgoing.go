@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -30,7 +31,7 @@ func (k *kernel) markUnfit(w *writer, list []unfit, running *runningRevisions) {
 		waits := false
 		if x.pods[0].Status.Reason != object.ReasonUnplaceable {
 			if restore == nil {
-				restore, _ = k.takeOff(w.v, append(outgoingPods(w.v, w.Placed), runningJobs(w.v, w.Placed, running.in(w.v))...))
+				restore, _ = k.takeOff(w.v, w.borrowers(running.in(w.v)))
 				defer restore()
 			}
 			n, _ := k.best(x.class)
@@ -44,6 +45,50 @@ func (k *kernel) markUnfit(w *writer, list []unfit, running *runningRevisions) {
 			}
 		}
 	}
+}
+
+// borrowers returns the pods whose room rollouts will give back. That includes the room which is being made for jobs.
+func (w *writer) borrowers(revisions []*object.Revision) []boundPod {
+	jobs := runningJobs(w.v, append(slices.Clip(w.Placed), w.nominated...), revisions)
+	out := append(outgoingPods(w.v, w.Placed), jobs...)
+	vacated := map[string]bool{}
+	for _, x := range jobs {
+		if x.pod.Spec.Nominated == x.node && x.pod.Spec.Node == "" && !vacated[x.node] {
+			vacated[x.node], out = true, append(out, w.ending[x.node]...)
+		}
+	}
+	return out
+}
+
+// waitsInVain reports whether a pod has waited for rollouts, and is about to be removed: a rolling update replaces
+// its version, or a running revision has yet to delete its workload. It stays without a node, so that the number of
+// pods that an apply starts does not depend on how fast its jobs are.
+func waitsInVain(v *state.Snapshot, p *object.Pod, revisions []*object.Revision) bool {
+	if p.Status.Message != WaitsForRollouts {
+		return false
+	}
+	workload := v.WorkloadOf(p)
+	if d, ok := state.Find[*object.Deployment](v, workload); ok && rollsOn(d) && p.Owner.Name != d.Status.Set {
+		return true
+	}
+	return slices.ContainsFunc(revisions, func(r *object.Revision) bool {
+		return r.Status.Phase == object.RevisionRunning && slices.ContainsFunc(r.Unwritten(), func(c *object.RevisionChange) bool {
+			return c.Ref == workload && c.After.IsZero()
+		})
+	})
+}
+
+// rollsOn reports whether a deployment is in a rolling update that has no pauses.
+func rollsOn(d *object.Deployment) bool {
+	u := &d.Spec.Update
+	return d.Status.Phase == object.RolloutProgressing && u.Strategy == "rolling" && len(u.Steps) == 0 && u.By == ""
+}
+
+// endsRolling reports whether an event may end the wait of waitsInVain for a deployment.
+func endsRolling(e state.Event) bool {
+	was, ok := e.Before.(*object.Deployment)
+	is, exists := e.After.(*object.Deployment)
+	return ok && exists && rollsOn(was) && (!rollsOn(is) || is.Status.Set != was.Status.Set)
 }
 
 // plannedPatience is how long a pod that fits elsewhere waits for another rollout to leave its planned node.

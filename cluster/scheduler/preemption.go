@@ -16,6 +16,7 @@ import (
 type preemptions struct {
 	ending    map[string][]boundPod // by node: pods that are stopping, the victims of this round included
 	disrupted state.Disruptions
+	nominated []object.Placement // pods that hold the room which others are leaving
 	searches  map[*class]*search
 }
 
@@ -44,6 +45,7 @@ func (s *Scheduler) followNomination(w *writer, disks *volumeState, c *class, p 
 		s.bind(w, disks, c, p, n, planned)
 	case k.fitsWithout(w.v, c, w.endingPods()[p.Spec.Nominated]):
 		k.bind(c, n)
+		w.nominated = append(w.nominated, object.Placement{Pod: p.Ref(), Node: p.Spec.Nominated})
 	default:
 		return false
 	}
@@ -112,6 +114,9 @@ func (w *writer) searchFor(k *kernel, c *class, home string) *search {
 // preempt stops the fewest pods that make room for a pod, and returns their node; -1 if there are none.
 func (s *Scheduler) preempt(w *writer, c *class, p *object.Pod, x *search, preferred int32) int32 {
 	k := s.kernel
+	if s.Yields != nil && s.Yields(w.v, p) {
+		return -1
+	}
 	if x.options == nil {
 		s.findOptions(w, c, p.Home(), x)
 	}

@@ -103,6 +103,33 @@ func TestWhichPodsArePreempted(t *testing.T) {
 	}
 }
 
+func TestRoomCountsOnlyThePodsThatMayBePreempted(t *testing.T) {
+	a, b := runningPod("low-0", "n1", 900), runningPod("low-1", "n2", 900)
+	a.Owner.Kind, b.Owner.Kind = object.KindStatefulSet, object.KindStatefulSet
+	for least, want := range []int{4, 2, 0} {
+		w := newWorld(t, append(priorityTemplates(), currentNode("n1", 1000, gib(4)), currentNode("n2", 1000, gib(4)), withBudget("low", 2, least), a.Clone(), b.Clone())...)
+		p := testPod("high", "high-0", nil, 500, 0)
+		if n, why := New().Room(w.v(), p, w.v().Template(p), 5); n != want || strings.Contains(why, "disruption budget") != (least > 0) {
+			t.Errorf("with a minimum of %d there is room for %d (%s), want %d", least, n, why, want)
+		}
+	}
+}
+
+func TestAPodThatHasChangedOnItsNodeIsPreempted(t *testing.T) {
+	w := newWorld(t, append(priorityTemplates(), currentNode("n1", 1000, gib(4)), runningPod("low-0", "n1", 900), testPod("low", "low-1", nil, 900, 0))...)
+	s := New()
+	s.Place(w.v(), t0, 0) // it reads the pods of the set
+	changed := w.pod("low-0").Clone().(*object.Pod)
+	changed.Spec.Binary = true
+	var c object.Changeset
+	c.Update(w.pod("low-0"), changed)
+	w.apply(c)
+	w.create(testPod("high", "high-0", nil, 1000, 0))
+	if got := victimsOf(s.Place(w.v(), t0, 0)); got != "low-0" {
+		t.Errorf("the victims are %q, want low-0", got)
+	}
+}
+
 func TestTheRoomOfVictimsGoesToThePreemptingPod(t *testing.T) {
 	w := newWorld(t, append(priorityTemplates(), currentNode("n1", 1000, gib(4)),
 		runningPod("low-0", "n1", 500), runningPod("low-1", "n1", 500), testPod("high", "high-0", nil, 1000, 0))...)

@@ -6,7 +6,7 @@ import (
 )
 
 // Room returns how many more pods like p fit on the nodes, up to a number, and why the next one does not. The pod
-// need not exist. If it may preempt, it gets the room of all pods that it could displace. Room uses the same caches
+// need not exist. If it may preempt, it gets the room of the pods that it could displace. Room uses the same caches
 // as Place and must not run at the same time.
 func (s *Scheduler) Room(v *state.Snapshot, p *object.Pod, t *object.PodTemplate, most int) (n int, why string) {
 	if most <= 0 {
@@ -26,17 +26,44 @@ func (s *Scheduler) Room(v *state.Snapshot, p *object.Pod, t *object.PodTemplate
 		ending = append(ending, boundPod{p, p.Spec.Node})
 	}
 	k.takeOff(v, ending) // the next sync takes back all trials
-	if n = k.fill(c, most); n < most && t.Preempt {
+	w, x := &writer{v: v}, &search{}
+	w.disrupted = state.Disruptions{}
+	if n = k.fill(c, most); t.Preempt {
+		k.ensureStaticScores(c.shape)
 		for i := range k.nodes {
-			lower, _ := k.lowerPods(v, c, int32(i))
-			(&attempt{k: k, node: int32(i)}).remove(lower)
+			if c.shape.static[i] != none {
+				n += k.fillByPreemption(w, c, int32(i), x, most-n)
+			}
 		}
-		n += k.fill(c, most-n)
 	}
-	if n < most {
-		why = k.unfitReason(c)
+	if n >= most {
+		return n, ""
+	}
+	if why = k.unfitReason(c); x.obstacle != "" {
+		why += "; " + x.obstacle
 	}
 	return n, why
+}
+
+// fillByPreemption binds up to a number of pods of a class to a node in place of victims, and returns how many.
+func (k *kernel) fillByPreemption(w *writer, c *class, node int32, x *search, most int) (n int) {
+	name := k.nodes[node].obj.Name
+	var gone []boundPod
+	for ; n < most; n++ {
+		if k.total(c, node) == none {
+			o := k.optionAmong(w, c, node, x, gone)
+			if len(o.victims) == 0 {
+				break
+			}
+			for _, y := range o.victims {
+				w.disrupted.Add(w.v, y.pod)
+				k.unbind(y.class, node)
+				gone = append(gone, boundPod{y.pod, name})
+			}
+		}
+		k.bind(c, node)
+	}
+	return n
 }
 
 // fill binds up to a number of pods of a class, and returns how many have fitted.

@@ -39,9 +39,9 @@ func (k *kernel) lowerPods(v *state.Snapshot, c *class, n int32) (allowed, forei
 		switch priority := v.Priority(p.Namespace, t); {
 		case priority >= own || !isPreemptible(v, p):
 		case limited || p.Namespace == c.namespace:
-			allowed = append(allowed, victim{p, k.class(p, t), priority})
+			allowed = append(allowed, victim{p, k.classOn(n, p, t), priority})
 		default:
-			foreign = append(foreign, victim{p, k.class(p, t), priority})
+			foreign = append(foreign, victim{p, k.classOn(n, p, t), priority})
 		}
 	}
 	ready := func(x victim) int {
@@ -58,15 +58,20 @@ func (k *kernel) lowerPods(v *state.Snapshot, c *class, n int32) (allowed, forei
 
 // optionOn returns the fewest pods whose end lets a class fit on a node. The option has no victims if there are none.
 func (k *kernel) optionOn(w *writer, c *class, n int32, x *search) option {
+	ending := w.ending[k.nodes[n].obj.Name]
+	restore, _ := k.takeOff(w.v, ending)
+	defer restore()
+	return k.optionAmong(w, c, n, x, ending)
+}
+
+// optionAmong is optionOn for a node from which some pods have been taken off.
+func (k *kernel) optionAmong(w *writer, c *class, n int32, x *search, gone []boundPod) option {
 	all, foreign := k.lowerPods(w.v, c, n)
 	if len(all)+len(foreign) == 0 {
 		return option{}
 	}
-	ending := w.ending[k.nodes[n].obj.Name]
-	restore, _ := k.takeOff(w.v, ending)
-	defer restore()
 	all = slices.DeleteFunc(all, func(y victim) bool {
-		return slices.ContainsFunc(ending, func(e boundPod) bool { return e.pod == y.pod })
+		return slices.ContainsFunc(gone, func(e boundPod) bool { return e.pod == y.pod })
 	})
 	disrupted := maps.Clone(w.disrupted)
 	spare := slices.DeleteFunc(slices.Clone(all), func(y victim) bool {

@@ -84,6 +84,8 @@ func newSimulation(queue *controller.Queue, fork *state.Store, p *object.Plan, f
 	}
 	r.budget = newBudget(fork.Snapshot(), p, r.log.scope)
 	r.chooseBy(m.Choose)
+	// When a scheduled run starts is no part of the plan, and neither is whom it preempts.
+	r.scheduler.Yields = func(v *state.Snapshot, p *object.Pod) bool { return !r.keepsState && isScheduledRun(v, p) }
 	r.noteOpenRollouts(fork.Snapshot())
 	if u := controller.Uptime(fork.Snapshot()); u.Down() { // in a simulation all nodes report
 		c := object.Changeset{Author: "forecast", Time: from}
