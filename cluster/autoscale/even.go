@@ -30,14 +30,26 @@ func (e *even) Usage(p *object.Pod) (object.Resource, bool) {
 	w := e.v.WorkloadOf(p)
 	if _, counted := e.ready[w]; !counted {
 		for x := range e.v.PodsFor(w) {
-			if x.Status.Ready && !x.Spec.Stop && !x.Terminal() && !x.ForCheck() {
+			if x.Status.Ready && !x.Spec.Stop && !x.Terminal() && !x.ForCheck() && !e.isStandby(w, x) {
 				e.ready[w]++
 			}
 		}
 	}
 	l, ok := e.load(w)
+	if e.isStandby(w, p) {
+		return object.Resource{}, ok
+	}
 	n := max(e.ready[w], 1)
 	return object.Resource{CPU: l.Usage.CPU / object.CPU(n), Memory: l.Usage.Memory / object.Bytes(n)}, ok
+}
+
+// isStandby reports whether a pod is of the version of a blue-green update that gets no connections.
+func (e *even) isStandby(workload object.Ref, p *object.Pod) bool {
+	d, ok := state.Find[*object.Deployment](e.v, workload)
+	if !ok || d.Spec.Update.Strategy != "blue_green" || d.Status.Canary == nil {
+		return false
+	}
+	return (p.Owner.Name == d.Status.Canary.Set) != (d.Status.Canary.Weight > 0)
 }
 
 func (e *even) Requests(w object.Workload) Value {

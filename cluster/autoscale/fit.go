@@ -13,27 +13,36 @@ import (
 // Fit returns the highest number of pods up to wanted for which the nodes and the quota of a workload have room, and
 // why there is none for more. It leaves room for the extra pods of a rollout in progress.
 func Fit(s *scheduler.Scheduler, v *state.Snapshot, w object.Workload, wanted int) (fit int, why string) {
-	live, bound := 0, 0
+	live, bound, kept := 0, 0, 0
 	for p := range v.PodsFor(w.Ref()) {
 		if !p.Spec.Stop && !p.Terminal() && !p.ForCheck() {
 			if live++; p.Spec.Node != "" {
 				bound++
 			}
+			if isKept(w, p) {
+				kept++
+			}
 		}
 	}
-	total := peak(w, wanted)
+	total := peak(w, wanted) + kept
 	if room, short := controller.QuotaRoom(v, w, total-live); short != "" {
 		total, why = live+room, short
 	}
 	if room, short := s.Room(v, nextPod(v, w), w.Template(), total-bound); short != "" {
 		total, why = bound+room, short
 	}
-	fit = sort.Search(wanted, func(n int) bool { return peak(w, n+1) > total })
+	fit = sort.Search(wanted, func(n int) bool { return peak(w, n+1)+kept > total })
 	if storageShortage(v, w, fit) != "" {
 		fit = sort.Search(fit, func(n int) bool { return storageShortage(v, w, n+1) != "" })
 		why = "more volumes would exceed the storage quota of namespace " + w.Head().Namespace
 	}
 	return fit, why
+}
+
+// isKept reports whether a pod is of the version that a complete blue-green update keeps for a rollback.
+func isKept(w object.Workload, p *object.Pod) bool {
+	r, _ := w.Rollout()
+	return r.Update.Strategy == "blue_green" && r.Status.Proven == r.Status.Set && p.Owner.Name != r.Status.Set
 }
 
 // peak returns how many pods a workload that wants a number of them may have at once until its rollout has ended.

@@ -142,7 +142,7 @@ func (s *Scaler) decide(v *state.Snapshot, w object.Workload, h *history, m Meas
 	}
 	decision := &object.ScaleStatus{Replicas: next, From: current, At: now, Problem: problem, Reason: "no schedule is active"}
 	for i := range list {
-		list[i].Text = list[i].describe()
+		list[i].Text = list[i].describe(current)
 		decision.Readings = append(decision.Readings, list[i].ScaleReading)
 	}
 	if highest != nil {

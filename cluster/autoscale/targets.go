@@ -169,7 +169,7 @@ func (o *observation) byTotal(target string, x Value, perPod int, doubt bool) es
 }
 
 // describe returns the figures of an estimate for people.
-func (e *estimate) describe() string {
+func (e *estimate) describe(current int) string {
 	number := func(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 	switch {
 	case e.Goal == 0:
@@ -178,6 +178,8 @@ func (e *estimate) describe() string {
 		return e.Target + " is unknown"
 	case e.Target == cpu.name || e.Target == memory.name:
 		return fmt.Sprintf("%s is at %s%% of the request, and the target is %s%%", e.Target, number(e.Value), number(e.Goal))
+	case current == 0:
+		return fmt.Sprintf("%s is at %s, and the target is %s per pod", e.Target, number(e.Value), number(e.Goal))
 	}
 	return fmt.Sprintf("%s is at %s per pod, and the target is %s", e.Target, number(e.Value), number(e.Goal))
 }

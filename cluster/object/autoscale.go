@@ -89,7 +89,7 @@ func (a *Autoscale) check(c *checker, at *step) {
 	}
 	switch rules := len(a.Queries) + len(a.Schedules); {
 	case rules == 0 && !a.MeasuresPods():
-		c.fail(at, "No target", "Add at least one of cpu, memory, requests_per_second, a prometheus block or a schedule block, for example cpu = \"70%%\".")
+		c.fail(at, "No target", "Add at least one of cpu, memory, requests_per_second, a prometheus block or a schedule block, for example cpu = %q. A target of 0 counts as none.", "70%")
 	case rules > maxScaleRules:
 		c.fail(at, "Too many rules", "There are %d prometheus and schedule blocks, and the limit is %d.", rules, maxScaleRules)
 	}

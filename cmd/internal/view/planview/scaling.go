@@ -30,6 +30,9 @@ func (p *printer) autoscaledLines(list []object.AutoscaleForecast) []string {
 	var tight, fitting []string
 	for _, x := range list {
 		line := fmt.Sprintf("%s%s is assumed to have %s (min %d, max %d). ", x.Workload.Address(), p.namespace(x.Workload), phrase.Plural(x.Replicas, "pod"), x.Min, x.Max)
+		if x.Replicas == 0 {
+			line += "Without a pod, the apply cannot show whether it works. "
+		}
 		if x.Fit < x.Max {
 			tight = append(tight, line+p.Paint(display.Yellow, fitOf(x))+": "+x.Limit)
 		} else {
