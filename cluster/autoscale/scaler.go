@@ -87,6 +87,7 @@ func (s *Scaler) Decide(v *state.Snapshot, m Measurements, now time.Time) (out [
 	if s.order == nil {
 		s.order = slices.SortedFunc(maps.Keys(s.workloads), object.Ref.Compare)
 	}
+	s.scheduler.ShareRoom()
 	for _, ref := range s.order {
 		w, ok := state.Find[object.Workload](v, ref)
 		if !ok || object.AutoscaleOf(w) == nil {

@@ -204,6 +204,18 @@ func TestTheHighestOfTargetsAndSchedulesWins(t *testing.T) {
 	c.expect(time.Minute, 1)
 }
 
+func TestWorkloadsThatGrowTogetherShareTheRoom(t *testing.T) {
+	c := newCluster(t, 0, object.Autoscale{Max: 20, Queries: []object.QueryTarget{{Name: "queue", PerPod: 1}}})
+	set, _ := state.Find[*object.StatefulSet](c.store.Snapshot(), web)
+	first := set.Clone().(*object.StatefulSet)
+	first.Meta = object.Meta{Kind: web.Kind, Namespace: web.Namespace, Name: "api"}
+	var x object.Changeset
+	x.Create(first)
+	c.write(x)
+	c.scaler, c.total.Number = NewScaler(c.store.Snapshot()), 7
+	c.expect(Period, 3)
+}
+
 func TestGrowthEndsAtTheLimits(t *testing.T) {
 	for want, x := range map[string]struct {
 		max, quota, replicas int

@@ -12,20 +12,23 @@ func (s *Scheduler) Room(v *state.Snapshot, p *object.Pod, t *object.PodTemplate
 	if most <= 0 {
 		return 0, ""
 	}
-	s.sync(v)
+	if !s.sharesRoom || s.roomIn != v || s.kernel == nil {
+		s.sync(v) // it takes back all trials
+		s.reserve(v)
+		var ending []boundPod
+		for p := range v.Ending() {
+			ending = append(ending, boundPod{p, p.Spec.Node})
+		}
+		s.kernel.takeOff(v, ending)
+		s.roomIn = v
+	}
 	defer s.dropUnusedClasses()
 	k := s.kernel
 	f := newVolumeState(v, &s.running).fitByLocation(p, t)
 	if f.why != "" {
 		return 0, f.why
 	}
-	s.reserve(v)
 	c := k.classLimited(p, t, findConflictingWriters(v, p, t), f.limits)
-	var ending []boundPod
-	for p := range v.Ending() {
-		ending = append(ending, boundPod{p, p.Spec.Node})
-	}
-	k.takeOff(v, ending) // the next sync takes back all trials
 	w, x := &writer{v: v}, &search{}
 	w.disrupted = state.Disruptions{}
 	if n = k.fill(c, most); t.Preempt {
@@ -44,6 +47,10 @@ func (s *Scheduler) Room(v *state.Snapshot, p *object.Pod, t *object.PodTemplate
 	}
 	return n, why
 }
+
+// ShareRoom begins a series of calls of Room with one snapshot, in which each leaves out the room that the earlier
+// ones have found.
+func (s *Scheduler) ShareRoom() { s.sharesRoom, s.roomIn = true, nil }
 
 // fillByPreemption binds up to a number of pods of a class to a node in place of victims, and returns how many.
 func (k *kernel) fillByPreemption(w *writer, c *class, node int32, x *search, most int) (n int) {
