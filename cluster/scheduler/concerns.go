@@ -20,7 +20,7 @@ func Concerns(e state.Event) bool {
 	case object.KindVolume: // a pod may wait for its source, or for the end of a task
 		return e.Part != object.PartStatus || e.After.(*object.PersistentVolume).Spec.Task != nil
 	}
-	if endsTurn(e) || endsRolling(e) || mayAllowPreemption(e) {
+	if endsTurn(e) || mayAllowPreemption(e) {
 		return true
 	}
 	if k := e.Ref.Kind; e.Part != object.PartStatus && e.Before != nil && (k == object.KindStatefulSet || k == object.KindDeployment) {

@@ -60,21 +60,25 @@ func (w *writer) borrowers(revisions []*object.Revision) []boundPod {
 	return out
 }
 
-// waitsInVain reports whether a pod has waited for rollouts, and is about to be removed: a rolling update replaces
-// its version, or a running revision has yet to delete its workload. It stays without a node, so that the number of
-// pods that an apply starts does not depend on how fast its jobs are.
+// waitsInVain reports whether a pod has waited for rollouts, and may be about to be removed: a running revision has
+// yet to change or delete its workload, or a rolling update replaces its version. It stays without a node, so that the
+// number of pods that an apply starts does not depend on how fast its jobs are.
 func waitsInVain(v *state.Snapshot, p *object.Pod, revisions []*object.Revision) bool {
 	if p.Status.Message != WaitsForRollouts {
 		return false
 	}
-	workload := v.WorkloadOf(p)
-	if d, ok := state.Find[*object.Deployment](v, workload); ok && rollsOn(d) && p.Owner.Name != d.Status.Set {
+	w, ok := state.Find[object.Workload](v, v.WorkloadOf(p))
+	if !ok || !w.Ref().Kind.Rolls() {
+		return false
+	}
+	if _, have := w.Pods(); have.Observed != w.Head().Version {
+		return true // its controller has yet to see the change
+	}
+	if d, ok := w.(*object.Deployment); ok && rollsOn(d) && p.Owner.Name != d.Status.Set {
 		return true
 	}
 	return slices.ContainsFunc(revisions, func(r *object.Revision) bool {
-		return r.Status.Phase == object.RevisionRunning && slices.ContainsFunc(r.Unwritten(), func(c *object.RevisionChange) bool {
-			return c.Ref == workload && c.After.IsZero()
-		})
+		return r.Status.Phase == object.RevisionRunning && willChange(r, w.Ref())
 	})
 }
 
@@ -82,13 +86,6 @@ func waitsInVain(v *state.Snapshot, p *object.Pod, revisions []*object.Revision)
 func rollsOn(d *object.Deployment) bool {
 	u := &d.Spec.Update
 	return d.Status.Phase == object.RolloutProgressing && u.Strategy == "rolling" && len(u.Steps) == 0 && u.By == ""
-}
-
-// endsRolling reports whether an event may end the wait of waitsInVain for a deployment.
-func endsRolling(e state.Event) bool {
-	was, ok := e.Before.(*object.Deployment)
-	is, exists := e.After.(*object.Deployment)
-	return ok && exists && rollsOn(was) && (!rollsOn(is) || is.Status.Set != was.Status.Set)
 }
 
 // plannedPatience is how long a pod that fits elsewhere waits for another rollout to leave its planned node.

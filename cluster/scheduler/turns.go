@@ -37,10 +37,15 @@ func (s *volumeState) isReplacedLater(workload object.Ref, job *object.Job) bool
 	if _, have := w.Pods(); have.Observed != w.Head().Version {
 		return true // its controller has yet to replace the pod
 	}
-	return slices.ContainsFunc(running[at].Unwritten(), func(c *object.RevisionChange) bool { return c.Ref == workload && !c.Owns })
+	return willChange(running[at], workload)
 }
 
-// endsTurn reports whether an event may end the wait of jobInTurn.
+// willChange reports whether a revision has yet to change or delete an object.
+func willChange(r *object.Revision, ref object.Ref) bool {
+	return slices.ContainsFunc(r.Unwritten(), func(c *object.RevisionChange) bool { return c.Ref == ref && !c.Owns })
+}
+
+// endsTurn reports whether an event may end the wait of jobInTurn or waitsInVain.
 func endsTurn(e state.Event) bool {
 	switch was := e.Before.(type) {
 	case *object.Job:
@@ -50,7 +55,7 @@ func endsTurn(e state.Event) bool {
 		return ok && is.Status.Phase != was.Status.Phase
 	case object.Workload:
 		is, ok := e.After.(object.Workload)
-		if !ok || !e.Ref.Kind.Rolls() || len(is.Template().Persistent()) == 0 {
+		if !ok || !e.Ref.Kind.Rolls() {
 			return false
 		}
 		_, before := was.Pods()
