@@ -74,6 +74,7 @@ func (w *world) followScaling(events []state.Event) {
 		switch {
 		case e.Part == object.PartStatus && from != to:
 			w.noteSurprise() // a forecast knows no load
+			w.history.resized[e.Ref] = true
 			if w.history.scaled[e.After.Head().Stack] = true; to > from {
 				w.counts["scaled up"]++
 			} else if w.counts["scaled down"]++; w.load.missing && measures(is) {

@@ -173,11 +173,12 @@ type history struct {
 	// lost has the nodes that were removed, and the volumes that were given up with them.
 	lost      map[object.Ref]bool
 	scaled    map[string]bool     // stacks in which autoscaling has changed a workload
+	resized   map[object.Ref]bool // those workloads, which a revert may return to another stack
 	reclassed map[object.Ref]bool // sets whose volumes have moved to another class
 }
 
 func newHistory() history {
-	return history{unfinished: map[object.Ref]bool{}, good: map[string]*state.Snapshot{}, applied: map[string]*proposal{}, evicted: map[object.Ref]bool{}, givenUpBy: map[object.Ref]string{}, givenUpAt: map[object.Ref]uint64{}, lost: map[object.Ref]bool{}, reclassed: map[object.Ref]bool{}, scaled: map[string]bool{}}
+	return history{unfinished: map[object.Ref]bool{}, good: map[string]*state.Snapshot{}, applied: map[string]*proposal{}, evicted: map[object.Ref]bool{}, givenUpBy: map[object.Ref]string{}, givenUpAt: map[object.Ref]uint64{}, lost: map[object.Ref]bool{}, reclassed: map[object.Ref]bool{}, scaled: map[string]bool{}, resized: map[object.Ref]bool{}}
 }
 
 // observeHistory follows the phases of revisions, and checks those that end.
