@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -79,7 +80,22 @@ func openTab(t testing.TB, browser context.Context, address string) *tab {
 	p.do(command(emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true}))
 	p.look(1280, "light")
 	p.do(chromedp.Navigate(address))
+	for try := 0; try < 5 && p.lostItsNetwork(); try++ {
+		p.do(chromedp.Reload())
+	}
 	return p
+}
+
+// lostItsNetwork reports whether Chromium has cancelled requests because a network interface of the machine has
+// changed, as other tests cause. It then forgets the complaints.
+func (p *tab) lostItsNetwork() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	lost := strings.Contains(strings.Join(p.faults, " "), "ERR_NETWORK_CHANGED")
+	if lost {
+		p.faults = nil
+	}
+	return lost
 }
 
 // hear keeps what a page complains of.
