@@ -49,6 +49,13 @@ func (r repository) git(ctx context.Context, args ...string) (string, error) {
 	var out, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &stderr
 	err := cmd.Run()
+	if cmd.ProcessState != nil && !cmd.ProcessState.Exited() {
+		// Ctrl-C reaches git and this process together, and git may end before the context does.
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Second):
+		}
+	}
 	switch {
 	case ctx.Err() != nil:
 		return "", ctx.Err()
