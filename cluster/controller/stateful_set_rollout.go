@@ -309,7 +309,8 @@ func (m *statefulSetReconciler) repairMember(i int, p *object.Pod, current bool,
 	case stays:
 	case !hasVersion(p, st.Proven), failing:
 		replace("replaced by another version, since it does not work")
-	case p.Spec.Node == "" && m.set.Replicas() == 1: // it has yet to start, and it is the next to be replaced
+	case p.Spec.Node == "" && (m.set.Replicas() == 1 || p.Created < m.set.Version):
+		// It has yet to start, and it is the next to be replaced or was already waiting before the change.
 		replace("replaced by another version")
 	default:
 		if until := m.DeadlineAfter(p.Status.Since, unreadyPatience); m.Now.Before(until) {

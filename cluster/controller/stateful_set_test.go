@@ -497,3 +497,31 @@ func TestSetTakesNoStepBeforeAnEviction(t *testing.T) {
 		t.Errorf("the members are %s, although member 0 is about to be evicted", got)
 	}
 }
+
+// Whether such a member counts as failing depends on when the scheduler last looked at it.
+func TestAMemberThatWaitedBeforeAChangeDoesNotStartWithTheOldVersion(t *testing.T) {
+	w := startedSet(t)
+	waiting := w.pod("db-0").Clone().(*object.Pod)
+	waiting.Spec.Node, waiting.Status = "", object.PodStatus{Phase: object.PodPending, Since: w.now}
+	var gone, again, changed object.Changeset
+	gone.Delete(w.pod("db-0"))
+	w.apply(gone)
+	again.Create(waiting)
+	w.apply(again)
+	updated := w.set().Clone().(*object.StatefulSet)
+	updated.Spec.Pod = db("ok:2", 3).Spec.Pod
+	changed.Update(w.set(), updated)
+	w.apply(changed)
+	for range 3 { // before the scheduler has had its turn
+		result, err := statefulSets{}.Reconcile(w.view(), updated.Ref(), w.now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !result.Changes.Empty() {
+			w.apply(result.Changes)
+		}
+	}
+	if got, want := w.members(), "0 ok:2 !, 1 ok:1 n2, 2 ok:1 n3"; got != want {
+		t.Errorf("the members are %s, want %s", got, want)
+	}
+}
