@@ -147,7 +147,9 @@ func (a *reconciler) completeVolume(now, after *object.PersistentVolume) *object
 				size := after.Spec.Size
 				after.Spec = x.Spec
 				after.Spec.Size = max(size, x.Spec.Size)
-				after.Spec.Was, after.Spec.Task = "", nil
+				if after.Spec.Was = ""; !x.Refilling() { // otherwise it has no data until the task is done
+					after.Spec.Task = nil
+				}
 				after.Status = x.Status
 				a.Changes.Delete(x)
 				break
