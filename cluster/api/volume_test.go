@@ -97,6 +97,22 @@ func TestTasksOfVolumes(t *testing.T) {
 	}
 }
 
+// Moves and backups rely on the row of a pod to tell whether it may still write.
+func TestADeletedPodWithASharedVolumeIsStoppedFirst(t *testing.T) {
+	w := newWorld(t, "m1")
+	pod := &object.Pod{
+		Meta: object.Meta{Kind: object.KindPod, Namespace: "default", Name: "web-0"},
+		Spec: object.PodSpec{Node: "n1", Template: "x", Volumes: []object.PodVolume{{Name: "data", Volume: "data", Shared: true}}},
+	}
+	w.write(dataOn("n1"), pod, readyNode("n1", "127.0.0.1:1"))
+	if _, err := w.admin().Delete(t.Context(), pod.Ref(), 0); err != nil {
+		t.Fatal(err)
+	}
+	if p, ok := w.get(pod.Ref()).(*object.Pod); !ok || !p.Spec.Stop {
+		t.Errorf("the pod is %+v, and should be stopping", p)
+	}
+}
+
 func TestDeletedVolumesAreDestroyed(t *testing.T) {
 	w, ctx := newWorld(t, "m1"), context.Background()
 	pod := &object.Pod{Meta: object.Meta{Kind: object.KindPod, Namespace: "default", Name: "db-0"}, Spec: object.PodSpec{Node: "n1", Template: "x", Volumes: []object.PodVolume{{Name: "data", Volume: "data"}}}}

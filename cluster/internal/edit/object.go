@@ -60,7 +60,7 @@ func (ed Editor) Delete(r caller.Reader, c *object.Changeset, ref object.Ref, ve
 	if version != 0 && was.Head().Version != version {
 		return changedSince(was, version)
 	}
-	if p, ok := was.(*object.Pod); ok && p.Occupies() {
+	if p, ok := was.(*object.Pod); ok && (p.Occupies() || mayUseVolumes(p)) {
 		c.Update(p, p.Stopped(object.StopRequested))
 		return nil
 	}
@@ -68,6 +68,12 @@ func (ed Editor) Delete(r caller.Reader, c *object.Changeset, ref object.Ref, ve
 		return destroyVolume(v, c, x)
 	}
 	return ed.addDelete(v, c, was, nil)
+}
+
+// mayUseVolumes reports whether a pod has persistent volumes and may still run. Moves, backups and restores wait for
+// its end, which only its row shows, even if the volumes are shared.
+func mayUseVolumes(p *object.Pod) bool {
+	return p.Spec.Node != "" && !p.Terminal() && len(p.Spec.Volumes) > 0
 }
 
 // changedSince returns the error for an object that no longer has the version which a client saw.
