@@ -260,6 +260,11 @@ func (t *together) canStart(i int32, wants state.Usage) bool {
 		for _, n := range nodes {
 			t.usage = append(t.usage, t.disks.v.UsageOf(n.Name))
 		}
+		for p := range t.disks.v.Ending() { // the choice must not depend on how fast they stop
+			if at, ok := t.index(p.Spec.Node); ok {
+				t.usage[at] = plus(t.usage[at], state.Usage{CPU: p.Spec.CPU, Memory: p.Spec.Memory, Pods: 1}, -1)
+			}
+		}
 	}
 	n := nodes[i]
 	return n.Status.Condition == object.NodeReady && !n.Spec.Unschedulable && !n.Spec.Drain && holds(n, plus(t.usage[i], t.promised[n.Name], 1), wants)

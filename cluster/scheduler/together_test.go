@@ -50,6 +50,7 @@ func TestVolumesThatAreMountedTogether(t *testing.T) {
 	checked.Spec.Update.Checks = []object.Check{{Name: "smoke", Run: &object.RunSource{Pod: jobOf("", "a", "b").Spec.Pod}}}
 	busy := bound(testPod("busy", "busy-0", nil, 0, gib(3)), "n1")
 	busy.Spec.Template = "t"
+	stopping := busy.Stopped("replaced")
 	a, b := app("a", gib(1), 0), app("b", gib(1), 0)
 	// n1 and n2 have room for 4Gi of volumes, and n3 for 9Gi.
 	for name, test := range map[string]struct {
@@ -71,6 +72,8 @@ func TestVolumesThatAreMountedTogether(t *testing.T) {
 		"no node holds both":           {slices.Concat(app("a", 1, gib(5)), app("b", 1, gib(5)), list(jobOf("j", "a", "b"))), "a>n1 b>n2"},
 		"memory for all users": {slices.Concat(app("a", 1, gib(1)), app("b", 1, gib(6)), list(busy, jobOf("j", "a", "b"),
 			&object.Scheduling{Meta: object.Meta{Kind: object.KindScheduling, Name: object.DefaultScheduling}, Spec: binpack()})), "a>n2 b>n2"},
+		"stopping pods do not count": {slices.Concat(app("a", 1, gib(1)), app("b", 1, gib(6)), list(stopping, jobOf("j", "a", "b"),
+			&object.Scheduling{Meta: object.Meta{Kind: object.KindScheduling, Name: object.DefaultScheduling}, Spec: binpack()})), "a>n1"},
 		"room is reserved": {slices.Concat(app("a", gib(3), 0), list(volume("c", "", gib(2)), placed("d", "n1"), jobOf("j", "c", "d"))), "a>n2"},
 	} {
 		t.Run(name, func(t *testing.T) {
