@@ -63,6 +63,8 @@ type Preemption struct {
 	Node     string `json:"node"`
 	Priority int    `json:"priority"`
 	For      Ref    `json:"for"` // the pod that gets the room
+	// Stable says that the workload has completed its rollout at that moment.
+	Stable bool `json:"stable,omitempty"`
 	// Waits says, in a forecast, that a pod of the workload fits on no node afterwards.
 	Waits bool `json:"waits,omitempty"`
 }

@@ -140,6 +140,9 @@ func Commit(p *Plan, get func(Ref) (Object, bool), author string, at time.Time) 
 			c.Reason = revisions[0].Spec.Cause + " of " + count(len(made), "stack")
 		}
 	}
+	if len(revisions) > 0 { // the first revision of a sequence runs until all have ended
+		revisions[0].Spec.Order = p.Forecast.startOrder()
+	}
 	if len(p.Then) > 0 {
 		joinSequence(revisions)
 	}

@@ -16,7 +16,8 @@ import (
 type Binder struct {
 	// ControllersBusy is set by the caller while controllers have work. A forecast places pods only when
 	// they have none, and a round waits for that where the order matters: the change that has made room
-	// for a waiting pod may be about to remove it, and the pods of a new wave compete for room.
+	// for a waiting pod may be about to remove it, the pods of a new wave compete for room, and a preemption
+	// may be about to become unnecessary.
 	ControllersBusy bool
 	postponedUntil  time.Time // zero if no round is waiting
 	due             time.Time // see Scheduler
@@ -44,7 +45,7 @@ func (b *Binder) Place(s *Scheduler, v *state.Snapshot, now time.Time) (Result, 
 		return Result{}, nil
 	}
 	r := s.Place(without(v, b.holdBack(v, now)), now, 0)
-	if b.due = s.due; b.postpones(v, r.Placed, now) {
+	if b.due = s.due; b.postpones(v, &r, now) {
 		return Result{}, nil
 	}
 	return r, split(r.Changes, func(pod object.Ref) bool { return b.suspects[pod] != nil })
@@ -55,21 +56,21 @@ func (b *Binder) Place(s *Scheduler, v *state.Snapshot, now time.Time) (Result, 
 const controllerPatience = 500 * time.Millisecond
 
 // postpones reports whether a round has to wait for the controllers.
-func (b *Binder) postpones(v *state.Snapshot, placed []object.Placement, now time.Time) bool {
+func (b *Binder) postpones(v *state.Snapshot, r *Result, now time.Time) bool {
 	waited := !b.postponedUntil.IsZero()
 	b.postponedUntil = time.Time{}
 	if waited || !b.ControllersBusy {
 		return false
 	}
-	for _, x := range placed {
+	mayChange := func(x object.Placement) bool {
 		p, _ := state.Find[*object.Pod](v, x.Pod)
 		rev := runningRevision(v, p.Stack)
-		if p.Status.Message != "" || rev != nil && now.Sub(rev.Status.Since) < controllerPatience { // the message says why it waits
-			b.postponedUntil = now.Add(controllerPatience)
-			return true
-		}
+		return p.Status.Message != "" || rev != nil && now.Sub(rev.Status.Since) < controllerPatience // the message says why it waits
 	}
-	return false
+	if len(r.Preempted) > 0 || slices.ContainsFunc(r.Placed, mayChange) {
+		b.postponedUntil = now.Add(controllerPatience)
+	}
+	return b.Postponed()
 }
 
 // holdBack returns the pods that have to stay out of this round, and forgets those that are no longer

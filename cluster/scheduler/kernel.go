@@ -124,7 +124,8 @@ type class struct {
 	live      int         // bound pods
 	informed  bool        // see readFor
 	queue     []*object.Pod
-	priority  int // of the queue; see state.Snapshot.Priority
+	nominated []*object.Pod // the waiting pods that hold room; they are not in queue
+	priority  int           // of the queue; see state.Snapshot.Priority
 }
 
 type shape struct {

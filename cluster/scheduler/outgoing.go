@@ -111,13 +111,7 @@ func (s *Scheduler) waitsForPlannedRoom(w *writer, c *class, p *object.Pod, node
 			leaving = append(leaving, x)
 		}
 	}
-	if !s.kernel.fitsWithout(w.v, c, append(leaving, endingOn(w.v, name)...)) {
-		return false
-	}
-	if s.due.IsZero() || until.Before(s.due) {
-		s.due = until
-	}
-	return true
+	return s.kernel.fitsWithout(w.v, c, append(leaving, endingOn(w.v, name)...)) && s.waitsUntil(w.now, until)
 }
 
 // outgoingPods returns the old pods of the rolling updates that have more pods on nodes than must be

@@ -72,6 +72,7 @@ func (s *Scheduler) makeRoom(w *writer, c *class, p *object.Pod, preferred strin
 		}
 	}
 	k.bind(c, at)
+	w.orders.noteStart(p)
 	nominated := *p
 	if nominated.Spec.Nominated = k.nodes[at].obj.Name; nominated.Spec.Nominated != p.Spec.Nominated {
 		w.Changes.Update(p, &nominated)
@@ -195,5 +196,8 @@ func (w *writer) preempt(x victim, by *object.Pod) {
 	w.Changes.Update(p, stopped)
 	workload := w.v.WorkloadOf(p)
 	w.recordEvent(workload, "warning", "preempted", "pod "+p.Name+" on "+p.Spec.Node+" was "+why)
-	w.Preempted = append(w.Preempted, object.Preemption{Pod: p.Ref(), Workload: workload, Stack: p.Stack, Node: p.Spec.Node, Priority: x.priority, For: by.Ref()})
+	w.Preempted = append(w.Preempted, object.Preemption{
+		Pod: p.Ref(), Workload: workload, Stack: p.Stack, Node: p.Spec.Node, Priority: x.priority, For: by.Ref(),
+		Stable: isStable(w.v, workload),
+	})
 }

@@ -196,3 +196,25 @@ func TestNoSmallerSetOfVictimsIsEnough(t *testing.T) {
 		}
 	})
 }
+
+func TestAPodDoesNotTakeTheRoomThatWasMadeForItsSibling(t *testing.T) {
+	w := newWorld(t, append(priorityTemplates(), currentNode("n1", 1000, gib(4)), currentNode("n2", 1000, gib(4)),
+		runningPod("low-0", "n1", 900), runningPod("middle-0", "n2", 900), pendingPod("high-1", 1000))...)
+	w.apply(New().Place(w.v(), t0, 0).Changes)
+	w.create(pendingPod("high-0", 1000))
+	w.apply(New().Place(w.v(), t0, 0).Changes)
+	if first, second := w.pod("high-1").Spec.Nominated, w.pod("high-0").Spec.Nominated; first != "n1" || second != "n2" {
+		t.Errorf("the first pod waits for %q and the second for %q, want n1 and n2", first, second)
+	}
+}
+
+func TestAPreemptionWaitsForTheControllers(t *testing.T) {
+	w := newWorld(t, append(priorityTemplates(), currentNode("n1", 1000, gib(4)), runningPod("low-0", "n1", 900), pendingPod("high-0", 1000))...)
+	b := &Binder{ControllersBusy: true}
+	if r, _ := b.Place(New(), w.v(), t0); victimsOf(r) != "" {
+		t.Fatal("the round did not wait")
+	}
+	if r, _ := b.Place(New(), w.v(), t0.Add(controllerPatience)); victimsOf(r) != "low-0" {
+		t.Errorf("with controllers that stay busy, the victims are %q", victimsOf(r))
+	}
+}

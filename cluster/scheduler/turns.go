@@ -45,14 +45,14 @@ func willChange(r *object.Revision, ref object.Ref) bool {
 	return slices.ContainsFunc(r.Unwritten(), func(c *object.RevisionChange) bool { return c.Ref == ref && !c.Owns })
 }
 
-// endsTurn reports whether an event may end the wait of jobInTurn or waitsInVain.
+// endsTurn reports whether an event may end the wait of jobInTurn, waitsInVain or holdsForTurn.
 func endsTurn(e state.Event) bool {
 	switch was := e.Before.(type) {
 	case *object.Job:
 		return len(was.Spec.Pod.Persistent()) > 0
 	case *object.Revision:
 		is, ok := e.After.(*object.Revision)
-		return ok && is.Status.Phase != was.Status.Phase
+		return ok && (is.Status.Phase != was.Status.Phase || !slices.Equal(is.Status.Started, was.Status.Started))
 	case object.Workload:
 		is, ok := e.After.(object.Workload)
 		if !ok || !e.Ref.Kind.Rolls() {

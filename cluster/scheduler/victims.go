@@ -28,7 +28,8 @@ func isPreemptible(v *state.Snapshot, p *object.Pod) bool {
 
 // lowerPods returns the preemptible pods on a node whose priority is below that of a class, those to stop first at
 // the front. foreign are those that the class may not preempt, because its namespace has no limit for priorities.
-func (k *kernel) lowerPods(v *state.Snapshot, c *class, n int32) (allowed, foreign []victim) {
+func (k *kernel) lowerPods(w *writer, c *class, n int32) (allowed, foreign []victim) {
+	v := w.v
 	own := v.Priority(c.namespace, c.key.tmpl)
 	_, limited := v.PriorityLimit(c.namespace)
 	for p := range v.PodsOn(k.nodes[n].obj.Name) {
@@ -44,14 +45,17 @@ func (k *kernel) lowerPods(v *state.Snapshot, c *class, n int32) (allowed, forei
 			foreign = append(foreign, victim{p, k.classOn(n, p, t), priority})
 		}
 	}
-	ready := func(x victim) int {
-		if x.pod.Status.Ready {
+	reluctance := func(x victim) int {
+		switch {
+		case w.orders.isVictim(x.pod):
+			return 0
+		case !x.pod.Status.Ready:
 			return 1
 		}
-		return 0
+		return 2
 	}
 	slices.SortFunc(allowed, func(a, b victim) int {
-		return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(ready(a), ready(b)), cmp.Compare(b.pod.Spec.Ordinal, a.pod.Spec.Ordinal), a.pod.Ref().Compare(b.pod.Ref()))
+		return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(reluctance(a), reluctance(b)), cmp.Compare(b.pod.Spec.Ordinal, a.pod.Spec.Ordinal), a.pod.Ref().Compare(b.pod.Ref()))
 	})
 	return allowed, foreign
 }
@@ -66,7 +70,7 @@ func (k *kernel) optionOn(w *writer, c *class, n int32, x *search) option {
 
 // optionAmong is optionOn for a node from which some pods have been taken off.
 func (k *kernel) optionAmong(w *writer, c *class, n int32, x *search, gone []boundPod) option {
-	all, foreign := k.lowerPods(w.v, c, n)
+	all, foreign := k.lowerPods(w, c, n)
 	if len(all)+len(foreign) == 0 {
 		return option{}
 	}

@@ -44,7 +44,7 @@ func (s *Service) fillValues(v *state.Snapshot, req *object.ApplyRequest, filled
 		return nil, err
 	}
 	if len(made.late) > 0 {
-		full.Forecast.Placements = nil // the names of pods follow from the values that they read
+		full.Forecast.Placements, full.Forecast.Order = nil, nil // the names of pods follow from the values that they read
 	}
 	return full.FillSensitive(v.Get, func(r object.Ref, key string, want object.Sensitive) (object.Sensitive, error) {
 		at := object.SecretAt{Ref: r, Key: key}

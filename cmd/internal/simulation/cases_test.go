@@ -236,7 +236,7 @@ func (s *script) apply(p *proposal) error {
 
 func (s *script) summary() string {
 	p := s.last.plan
-	return fmt.Sprint(p.Forecast.Outcome, " ", p.Forecast.Reason, " ", p.Warnings, p.Forecast.Unplaced, p.Forecast.Preempted, p.Forecast.Blocked)
+	return fmt.Sprint(p.Forecast.Outcome, " ", p.Forecast.Reason, " ", p.Warnings, p.Forecast.Unplaced, fmt.Sprintf("%+v", p.Forecast.Preempted), p.Forecast.Blocked)
 }
 
 func (s *script) filesIn(dir string) files {

@@ -4,35 +4,69 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/scheduler"
 	"github.com/berthdev/berth/cluster/state"
 )
 
 // expectPreemptions adds the workloads that lose pods to those of the plan to the scope, so that the forecast and
-// its guards count them. v is the state before their pods stop.
-func (b *recorder) expectPreemptions(v *state.Snapshot, list []object.Preemption) {
-	for _, x := range list {
+// its guards count them. If the plan may preempt, so are those whose waiting pods get room, which they may lose
+// again. v is the state before the round of the scheduler.
+func (b *recorder) expectPreemptions(v *state.Snapshot, round *scheduler.Result) {
+	for i := 0; i < len(round.Placed) && b.mayPreempt; i++ {
+		if p, ok := v.Get(round.Placed[i].Pod); ok && b.order.outside[p.Ref()] {
+			b.addDisplaced(v, v.WorkloadOf(p))
+		}
+	}
+	for _, x := range round.Preempted {
 		if by, ok := v.Get(x.For); !ok || !b.scope.has(v, by) && !b.scope[x.Workload] {
 			continue
 		}
 		if b.victims == nil {
-			b.victims, b.losesPods, b.displaced = map[object.Ref]object.Preemption{}, map[object.Ref]bool{}, map[object.Ref]bool{}
+			b.victims, b.losesPods = map[object.Ref]object.Preemption{}, map[object.Ref]bool{}
 		}
-		b.victims[x.Pod], b.losesPods[x.Workload] = x, true
-		if !b.scope[x.Workload] {
-			running := len(b.running)
-			b.displaced[x.Workload] = true
-			if b.extendScope(v, x.Workload); b.allStacks {
-				b.bystanders -= len(b.running) - running
-			}
+		b.victims[x.Pod], b.losesPods[x.Workload], b.order.preemptors[x.For] = x, true, true
+		b.addDisplaced(v, x.Workload)
+	}
+}
+
+// addDisplaced adds a workload to the scope that the plan concerns only because they compete for room.
+func (b *recorder) addDisplaced(v *state.Snapshot, workload object.Ref) {
+	if b.scope[workload] {
+		return
+	}
+	running := len(b.running)
+	b.displaced[workload] = true
+	if b.extendScope(v, workload); b.allStacks {
+		b.bystanders -= len(b.running) - running
+	}
+}
+
+// mayPreempt reports whether a plan starts or restarts pods that may preempt others.
+func mayPreempt(v *state.Snapshot, p *object.Plan, s scope) bool {
+	preempts := func(o object.Object) bool {
+		t := object.TemplateOf(o)
+		return t != nil && t.Preempt
+	}
+	for ref := range s {
+		if o, _ := v.Get(ref); preempts(o) {
+			return true
 		}
 	}
+	return slices.ContainsFunc(p.Changes, func(c object.PlannedChange) bool { return preempts(c.After.Object) })
 }
 
 // addPreemptions lists the pods that were preempted. It is to be expected that their replacements fit nowhere, so
 // these are not among the unplaced pods that keep a plan from being applied.
 func (b *recorder) addPreemptions(v *state.Snapshot, f *object.Forecast) {
 	f.Preempted, f.Preemptions = b.preempted, len(b.preempted)
+	late := map[object.Ref]bool{} // workloads that get room only after the apply
+	for i := 0; i < len(f.Steps) && len(f.Preempted) > 0; i++ {
+		if s := &f.Steps[i]; s.Op == object.StepStart && s.At > f.Duration {
+			late[s.Workload] = true
+		}
+	}
 	for i := range f.Preempted {
+		f.Preempted[i].Waits = late[f.Preempted[i].Workload]
 		for p := range v.PodsFor(f.Preempted[i].Workload) {
 			f.Preempted[i].Waits = f.Preempted[i].Waits || p.Spec.Node == "" && !p.Spec.Stop
 		}
@@ -41,6 +75,26 @@ func (b *recorder) addPreemptions(v *state.Snapshot, f *object.Forecast) {
 		p, ok := v.Get(u.Pod)
 		return ok && b.displaced[v.WorkloadOf(p)]
 	})
+}
+
+// awaitsKeptRoom reports whether the replacement of a preempted pod has no node while a blue-green deployment of
+// the plan keeps its old pods, whose room it may get.
+func (r *simulation) awaitsKeptRoom() bool {
+	v, waits := r.fork.Snapshot(), false
+	for ref := range r.log.losesPods {
+		for p := range v.PodsFor(ref) {
+			waits = waits || p.Spec.Node == ""
+		}
+	}
+	if !waits {
+		return false
+	}
+	for ref := range r.log.scope {
+		if d, ok := state.Find[*object.Deployment](v, ref); ok && d.Spec.Update.Strategy == "blue_green" && d.Status.Canary != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // addBlocked lists the pods of the scope that should have moved, and that their disruption budgets keep in place.

@@ -63,6 +63,9 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	addDrainedRuns(before, p.Operation, from, &f)
 	addMoves(before, after, p.Operation, &f)
 	r.log.addPreemptions(after, &f)
+	if len(r.revisions) > 0 && f.Outcome == OutcomeHealthy {
+		f.Order = r.log.startOrder()
+	}
 	addBlocked(after, r.log.scope, &f)
 	r.addAutoscaled(after, &f)
 	f.Data = withKeptData(before, p, dataChanges(before, after, r.log.scope))
@@ -149,7 +152,7 @@ func (r *simulation) advance() bool {
 			continue
 		}
 		// A released workload goes on with a rollout that the superseded revision had held back.
-		if len(r.revisions) > 0 && !r.keepsState && r.hasEnded() && (r.outcome != OutcomeHealthy || !r.isRolling()) {
+		if len(r.revisions) > 0 && !r.keepsState && r.hasEnded() && (r.outcome != OutcomeHealthy || !r.isRolling() && !r.awaitsKeptRoom()) {
 			return true
 		}
 		if r.promoteWaiting() {

@@ -40,7 +40,7 @@ func (r *simulation) placePods() bool {
 		return false
 	}
 	res, batches := r.binder.Place(r.scheduler, v, r.now)
-	r.log.expectPreemptions(v, res.Preempted)
+	r.log.expectPreemptions(v, &res)
 	r.log.addUnplaced(v, res.Unplaced)
 	r.log.addExplanations(res.Explained, r.now)
 	if len(batches) == 0 {
@@ -51,8 +51,10 @@ func (r *simulation) placePods() bool {
 	for i := range batches {
 		entry[i] = stamped(batches[i].Changes, scheduler.Author, r.now)
 	}
+	starts := len(r.log.order.starts)
 	events, errs := r.fork.ApplyOwned(v.Index()+1, entry)
 	r.observe(events)
+	r.log.order.sortRound(starts, &res.Changes)
 	for i := range batches {
 		_, records := r.binder.Done(r.fork.Snapshot(), batches[i], errs[i], r.now)
 		for _, c := range records {

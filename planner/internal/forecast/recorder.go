@@ -32,11 +32,13 @@ type recorder struct {
 	peak      load
 
 	tenants *namespaceUses
+	order   *startLog
 
-	victims   map[object.Ref]object.Preemption // pods that the scheduler is about to preempt
-	preempted []object.Preemption
-	losesPods map[object.Ref]bool // the workloads of the victims
-	displaced map[object.Ref]bool // workloads that are in the scope only because of that
+	victims    map[object.Ref]object.Preemption // pods that the scheduler is about to preempt
+	preempted  []object.Preemption
+	losesPods  map[object.Ref]bool // the workloads of the victims
+	displaced  map[object.Ref]bool // workloads that are in the scope only because they compete for room
+	mayPreempt bool                // pods wait for room, and the plan may preempt them after they have got it
 
 	allStacks      bool // the plan belongs to no stack, as those of operations
 	bystanders     int  // running pods that such a plan does not concern
@@ -63,9 +65,9 @@ func percent[T ~int64](part, whole T) int {
 }
 
 type nodeLoad struct {
-	now, peak, capacity load
-	pods                int
-	touched             bool
+	before, now, peak, capacity load
+	pods                        int
+	touched                     bool
 }
 
 // workload is the readiness of what users see as one thing: a deployment, or a pod without an
@@ -89,6 +91,8 @@ func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 		unplaced: map[object.Ref]string{}, placed: map[object.Ref]object.Placement{}, running: map[object.Ref]bool{}, nodes: map[string]*nodeLoad{}, tenants: newNamespaceUses(v),
 		ended: map[object.Ref]string{},
 	}
+	b.order, b.displaced = newStartLog(v, b.scope), map[object.Ref]bool{}
+	b.mayPreempt = len(b.order.outside) > 0 && mayPreempt(v, p, b.scope)
 	if p.Operation != nil || p.Cause == object.CauseWrite {
 		b.allStacks, b.unplacedBefore = true, unplacedPods(v)
 		if p.Operation != nil && p.Operation.Name == object.OperationRebalance {
@@ -107,7 +111,7 @@ func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 	for n := range state.All[*object.Node](v, object.KindNode) {
 		u := v.UsageOf(n.Name)
 		x := &nodeLoad{now: load{u.CPU, u.Memory}, capacity: load{n.Status.CPU, n.Status.Memory}, pods: u.Pods}
-		x.peak = x.now
+		x.before, x.peak = x.now, x.now
 		b.nodes[n.Name] = x
 		if n.Status.Condition == object.NodeReady {
 			b.capacity.cpu += x.capacity.cpu
@@ -376,6 +380,9 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 	own := b.scope[top] && (!isScheduledRun(v, p) || p.Spec.Preempted)
 	if p.Spec.Node != "" {
 		b.updateNode(v, p.Spec.Node, own)
+	}
+	if own || b.order.outside[e.Ref] {
+		b.order.record(top, before, after, at)
 	}
 	if !own {
 		return object.Ref{}

@@ -1,0 +1,224 @@
+package scheduler
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// Where room is scarce, the result of an apply depends on which pod asks first, and no forecast knows which rollout
+// is faster. The revision therefore has the order of its forecast, and a pod that is early waits for its turn.
+
+// waitsForItsTurn is the message of such a pod.
+const waitsForItsTurn = "waits for earlier steps of the plan, which share its room"
+
+// startOrder is the progress of a revision's order during one round.
+type startOrder struct {
+	revision *object.Revision
+	starts   []object.PlannedStart
+	started  []byte // a bit for each start
+}
+
+func (o *startOrder) hasStarted(i int) bool { return o.started[i/8]&(1<<(i%8)) != 0 }
+
+// slot is the place of a waiting pod in an order.
+type slot struct {
+	order *startOrder
+	index int
+}
+
+func (x slot) start() *object.PlannedStart { return &x.order.starts[x.index] }
+
+// isDue reports whether the pods that come before the slot have started.
+func (x slot) isDue() bool {
+	own := x.start()
+	for i, earlier := range x.order.starts[:x.index] {
+		if !x.order.hasStarted(i) && earlier.Node != "" && (earlier.Node == own.Node || own.Node == "" || own.Preempts) {
+			return false
+		}
+	}
+	return true
+}
+
+// startOrders are the orders of the running revisions.
+type startOrders struct {
+	list  []*startOrder
+	slots map[object.Ref]slot // by waiting pod
+}
+
+func newStartOrders(v *state.Snapshot, running []*object.Revision) startOrders {
+	var all startOrders
+	for _, r := range running {
+		if starts := r.Spec.Order.Starts; len(starts) > 0 {
+			o := &startOrder{revision: r, starts: starts, started: make([]byte, (len(starts)+7)/8)}
+			copy(o.started, r.Status.Started)
+			all.list = append(all.list, o)
+		}
+	}
+	if len(all.list) > 0 {
+		all.slots = map[object.Ref]slot{}
+	}
+	for _, o := range all.list { // a newer revision takes precedence
+		o.assign(v, all.slots)
+	}
+	return all
+}
+
+// assign gives the waiting pods their slots.
+func (o *startOrder) assign(v *state.Snapshot, slots map[object.Ref]slot) {
+	byName, bySet := map[object.Ref]int{}, map[object.Ref][]int{}
+	for i, x := range o.starts {
+		if o.hasStarted(i) {
+			continue
+		}
+		if _, earlier := byName[x.Pod]; !earlier {
+			byName[x.Pod] = i
+		}
+		bySet[setOf(x.Pod)] = append(bySet[setOf(x.Pod)], i)
+	}
+	replicas := map[object.Ref][]object.Ref{}
+	for p := range v.Pending() {
+		ref, set := p.Ref(), setOf(p.Ref())
+		switch i, named := byName[ref]; {
+		case p.Spec.Nominated != "" || len(bySet[set]) == 0:
+		case p.Owner.Kind == object.KindReplicaSet:
+			replicas[set] = append(replicas[set], ref)
+		case p.Owner.Kind.PerNode():
+			if at := slices.IndexFunc(bySet[set], func(i int) bool { return o.starts[i].Node == p.Home() }); at >= 0 {
+				slots[ref] = slot{o, bySet[set][at]}
+			}
+		case named:
+			slots[ref] = slot{o, i}
+		}
+	}
+	// The number of a replica depends on when earlier ones end. The replicas of a set therefore share its next slots.
+	for set, pods := range replicas {
+		next := bySet[set][:min(len(pods), len(bySet[set]))]
+		last, taken := next[len(next)-1], map[int]bool{}
+		pods = slices.DeleteFunc(pods, func(pod object.Ref) bool {
+			i, named := byName[pod]
+			if named && i <= last {
+				slots[pod], taken[i] = slot{o, i}, true
+			}
+			return named && i <= last
+		})
+		for _, i := range next {
+			if !taken[i] {
+				slots[pods[0]], pods = slot{o, i}, pods[1:]
+			}
+		}
+	}
+}
+
+// setOf returns the name of a pod without its last part, which is its number.
+func setOf(pod object.Ref) object.Ref {
+	if i := strings.LastIndexByte(pod.Name, '-'); i > 0 {
+		pod.Name = pod.Name[:i]
+	}
+	return pod
+}
+
+// noteStart records that a pod has got room.
+func (all startOrders) noteStart(p *object.Pod) {
+	if x, ok := all.slots[p.Ref()]; ok {
+		x.order.started[x.index/8] |= 1 << (x.index % 8)
+	}
+}
+
+// isVictim reports whether a plan has shown that a pod is preempted.
+func (all startOrders) isVictim(p *object.Pod) bool {
+	return slices.ContainsFunc(all.list, func(o *startOrder) bool {
+		return slices.ContainsFunc(o.revision.Spec.Order.Victims, func(x object.PlannedVictim) bool { return x.Pod == p.Ref() })
+	})
+}
+
+// writeProgress adds the progress of the round to the revisions.
+func (all startOrders) writeProgress(c *object.Changeset) {
+	for _, o := range all.list {
+		before := make([]byte, len(o.started))
+		if copy(before, o.revision.Status.Started); !slices.Equal(before, o.started) {
+			status := o.revision.Status
+			status.Started = o.started
+			c.SetStatus(o.revision, &status)
+		}
+	}
+}
+
+// holdsForTurn reports whether a pod has to wait for earlier steps of a plan, and writes that into its status. If a
+// pod has waited too long, the rollout is not going as forecast, and its order is given up.
+func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) bool {
+	if x.order.hasStarted(x.index) || s.kernel.mayGoOn(w, c, x) {
+		return false
+	}
+	since := w.now
+	if p.Status.Message == waitsForItsTurn {
+		since = p.Status.Since
+	}
+	if forecast := x.order.revision.Spec.Time.Add(x.start().At.D()); forecast.After(since) {
+		since = forecast
+	}
+	if s.waitsUntil(w.now, since.Add(plannedPatience)) {
+		w.markWaiting(p, waitsForItsTurn)
+		return true
+	}
+	for i := range x.order.started {
+		x.order.started[i] = 0xff
+	}
+	return false
+}
+
+// mayGoOn reports whether a pod can be scheduled as any other, without departing from the order.
+func (k *kernel) mayGoOn(w *writer, c *class, x slot) bool {
+	start := x.start()
+	if start.Node == "" {
+		return x.isDue() || !c.key.tmpl.Preempt && !k.fitsSomewhere(c)
+	}
+	n := k.nodeIndex(start.Node)
+	if k.ensureStaticScores(c.shape); !start.Queues || n < 0 || c.shape.static[n] == none {
+		return true
+	}
+	fits := func(c *class) bool { return c != nil && (k.total(c, n) != none || k.fitsAfterEnding(w.v, c, n)) }
+	return x.isDue() && (start.Preempts && x.maySpareVictims(w) || fits(c) || fits(c.fallback))
+}
+
+// maySpareVictims reports whether the workloads that lose pods to the slot's pod are as far as in the forecast, so that
+// their rollouts do not fail and they keep the availability that the plan showed.
+func (x slot) maySpareVictims(w *writer) bool {
+	lost := map[object.Ref]bool{}
+	for _, y := range w.Preempted {
+		lost[y.Pod] = true
+	}
+	victims := slices.DeleteFunc(slices.Clone(x.order.revision.Spec.Order.Victims), func(y object.PlannedVictim) bool {
+		p, ok := state.Find[*object.Pod](w.v, y.Pod)
+		return y.For != x.start().Pod || !ok || p.Spec.Node != x.start().Node
+	})
+	for _, y := range victims {
+		lost[y.Pod] = true
+	}
+	return !slices.ContainsFunc(victims, func(y object.PlannedVictim) bool {
+		ready := 0
+		for p := range w.v.PodsFor(y.Workload) {
+			if p.Status.Ready && !p.Spec.Stop && !lost[p.Ref()] {
+				ready++
+			}
+		}
+		return ready < y.Least || y.Stable && !isStable(w.v, y.Workload)
+	})
+}
+
+// isStable reports whether a workload has a rollout that is complete.
+func isStable(v *state.Snapshot, workload object.Ref) bool {
+	x, ok := state.Find[object.Workload](v, workload)
+	return ok && workload.Kind.Rolls() && x.Health().State == object.HealthOK
+}
+
+// waitsUntil reports whether a time is still to come, and asks for a round at that time.
+func (s *Scheduler) waitsUntil(now, until time.Time) bool {
+	if now.Before(until) && (s.due.IsZero() || until.Before(s.due)) {
+		s.due = until
+	}
+	return now.Before(until)
+}

@@ -1,0 +1,108 @@
+package scheduler
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// ordered returns a world with two nodes of 1,000 each, and a running revision with a start order.
+func ordered(t *testing.T, order object.StartOrder, objects ...object.Object) *world {
+	t.Helper()
+	stack := running("shop", nil)
+	rev := stack[1].(*object.Revision)
+	rev.Spec.Order, rev.Spec.Time = order, t0
+	return newWorld(t, slices.Concat(priorityTemplates(), stack, objects, []object.Object{currentNode("n1", 1000, gib(4)), currentNode("n2", 1000, gib(4))})...)
+}
+
+// startsOf returns the starts of a text such as "low-0>n1 high-0>n2".
+func startsOf(text string) (starts []object.PlannedStart) {
+	for _, x := range strings.Fields(text) {
+		pod, node, _ := strings.Cut(x, ">")
+		starts = append(starts, object.PlannedStart{Pod: podRef(pod), Node: node, Queues: node != ""})
+	}
+	return starts
+}
+
+func pendingPod(name string, cpu object.CPU) *object.Pod {
+	set, _, _ := strings.Cut(name, "-")
+	return testPod(set, name, nil, cpu, 0)
+}
+
+func TestPodsStartInTheOrderOfThePlan(t *testing.T) {
+	for name, c := range map[string]struct {
+		order   string
+		arrives []string // one after another, each when the scheduler is idle
+		want    string
+	}{
+		"an early pod waits":                    {"low-0>n1 middle-0>n1", []string{"middle-0", "low-0"}, "low-0>n1, middle-0>n1"},
+		"other nodes do not wait":               {"low-0>n1 middle-0>n2", []string{"middle-0", "low-0"}, "middle-0>n2, low-0>n1"},
+		"a pod that never started is last":      {"low-0>n1 middle-0>", []string{"middle-0", "low-0"}, "low-0>n1, middle-0>n2"},
+		"a replica has another number":          {"low-0>n2 middle-0>n2 low-1>n1", []string{"middle-0", "low-1", "low-0"}, "low-1>n2, middle-0>n2, low-0>n1"},
+		"a pod outside the order does not wait": {"low-0>n1", []string{"middle-0"}, "middle-0>n1"},
+		"the planned node is gone":              {"low-0>n9 middle-0>n9", []string{"middle-0"}, "middle-0>n1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := ordered(t, object.StartOrder{Starts: startsOf(c.order)})
+			var got []string
+			for _, pod := range c.arrives {
+				w.create(pendingPod(pod, 400))
+				rounds, _ := w.placeAll()
+				got = append(got, rounds...)
+			}
+			if strings.Join(got, ", ") != c.want {
+				t.Errorf("placed %q, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+func TestAnOrderIsGivenUpWhenAPodIsOverdue(t *testing.T) {
+	starts := startsOf("low-0>n1 middle-0>n1 low-1>n2 middle-1>n2")
+	starts[1].At = object.Duration(time.Minute)
+	w := ordered(t, object.StartOrder{Starts: starts}, pendingPod("middle-0", 400))
+	var b Binder
+	place := func(now time.Time) string {
+		r, _ := b.Place(New(), w.v(), now)
+		w.apply(r.Changes)
+		return places(r)
+	}
+	if got := place(t0); got != "" {
+		t.Fatalf("placed %q before its turn", got)
+	}
+	due, _ := b.NextWake()
+	if want := t0.Add(time.Minute + plannedPatience); due != want {
+		t.Fatalf("the next round is due at %s, want %s", due, want)
+	}
+	if got := place(due); got != "middle-0>n1" {
+		t.Fatalf("placed %q when the pod was overdue", got)
+	}
+	w.create(pendingPod("middle-1", 400))
+	if got := place(due); got == "" {
+		t.Error("the next pod waits again")
+	}
+}
+
+func TestAPreemptionFollowsThePlan(t *testing.T) {
+	starts := startsOf("high-0>n1")
+	starts[0].Preempts = true
+	victim := object.PlannedVictim{Pod: podRef("low-0"), Workload: pendingPod("low-0", 0).Owner, For: podRef("high-0"), Least: 2}
+	starting := runningPod("low-1", "n1", 500)
+	starting.Status.Ready = false
+	w := ordered(t, object.StartOrder{Starts: starts, Victims: []object.PlannedVictim{victim}},
+		runningPod("low-0", "n1", 500), starting, runningPod("low-2", "n2", 1000), pendingPod("high-0", 500))
+	if got := victimsOf(New().Place(w.v(), t0, 0)); got != "" {
+		t.Fatalf("%s is preempted, although fewer pods remain ready than the plan showed", got)
+	}
+	ready := *w.pod("low-1")
+	ready.Status.Ready = true
+	var c object.Changeset
+	c.UpdateStatus(w.pod("low-1"), &ready)
+	w.apply(c)
+	if got := victimsOf(New().Place(w.v(), t0, 0)); got != "low-0" {
+		t.Errorf("the victims are %q, and the plan showed low-0", got)
+	}
+}

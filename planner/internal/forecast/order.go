@@ -1,0 +1,120 @@
+package forecast
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// startLog records the order in which pods get room, and finds the nodes on which that order matters.
+type startLog struct {
+	starts     []object.PlannedStart
+	waiting    map[object.Ref]object.Ref // the workloads of the pods that have not got room
+	preemptors map[object.Ref]bool       // pods for which the current round of the scheduler stops others
+	outside    map[object.Ref]bool       // pods outside the scope that lacked room before the plan, and may take what it frees
+	growth     map[string]map[object.Ref]*growth
+}
+
+// growth is how much more a workload requests on a node than before the plan.
+type growth struct{ now, peak load }
+
+func newStartLog(v *state.Snapshot, s scope) *startLog {
+	l := &startLog{waiting: map[object.Ref]object.Ref{}, preemptors: map[object.Ref]bool{}, outside: map[object.Ref]bool{}, growth: map[string]map[object.Ref]*growth{}}
+	for p := range v.Pending() {
+		if p.Status.Reason == object.ReasonUnplaceable && !isScheduledRun(v, p) {
+			l.waiting[p.Ref()], l.outside[p.Ref()] = v.WorkloadOf(p), !s.has(v, p)
+		}
+	}
+	return l
+}
+
+// sortRound puts the starts from an index on into the order in which a round of the scheduler has decided them.
+func (l *startLog) sortRound(from int, round *object.Changeset) {
+	if len(l.starts)-from < 2 || len(l.starts) > object.MaxStartOrder {
+		return
+	}
+	position := map[object.Ref]int{}
+	for i := range round.Changes {
+		position[round.Changes[i].Ref] = i
+	}
+	slices.SortFunc(l.starts[from:], func(a, b object.PlannedStart) int { return position[a.Pod] - position[b.Pod] })
+}
+
+// record adds a change of a pod of a workload. One of before and after may be nil.
+func (l *startLog) record(workload object.Ref, before, after *object.Pod, at time.Duration) {
+	if after != nil && roomOf(after) == "" {
+		l.waiting[after.Ref()] = workload
+	} else if after != nil && (before == nil || roomOf(before) == "") {
+		ref := after.Ref()
+		l.starts = append(l.starts, object.PlannedStart{Pod: ref, Workload: workload, At: object.Duration(at), Node: roomOf(after), Preempts: l.preemptors[ref]})
+		delete(l.waiting, ref)
+		delete(l.preemptors, ref)
+	}
+	if was, is := takesRoom(before), takesRoom(after); is && !was {
+		l.grow(workload, after, 1)
+	} else if was && !is {
+		l.grow(workload, before, -1)
+	}
+}
+
+// roomOf returns the node that a pod is bound to or nominated for.
+func roomOf(p *object.Pod) string {
+	if p.Spec.Node != "" {
+		return p.Spec.Node
+	}
+	return p.Spec.Nominated
+}
+
+func takesRoom(p *object.Pod) bool { return p != nil && p.Spec.Node != "" && !p.Terminal() }
+
+func (l *startLog) grow(workload object.Ref, p *object.Pod, sign int) {
+	if l.growth[p.Spec.Node] == nil {
+		l.growth[p.Spec.Node] = map[object.Ref]*growth{}
+	}
+	g := l.growth[p.Spec.Node][workload]
+	if g == nil {
+		g = &growth{}
+		l.growth[p.Spec.Node][workload] = g
+	}
+	g.now.cpu += object.CPU(sign) * p.Spec.CPU
+	g.now.memory += object.Bytes(sign) * p.Spec.Memory
+	g.peak.raise(g.now)
+}
+
+// isContended reports whether a node would be too small if several workloads had their peaks at the same time.
+func (l *startLog) isContended(name string, n *nodeLoad) bool {
+	var sum load
+	for _, g := range l.growth[name] {
+		sum.cpu, sum.memory = sum.cpu+g.peak.cpu, sum.memory+g.peak.memory
+	}
+	return len(l.growth[name]) > 1 &&
+		(sum.cpu > 0 && n.before.cpu+sum.cpu > n.capacity.cpu || sum.memory > 0 && n.before.memory+sum.memory > n.capacity.memory)
+}
+
+// startOrder returns the order that the apply has to follow; nil if any order has the same result. The replacement
+// of a preempted pod takes the first room that it finds, so then the order matters on every node.
+func (b *recorder) startOrder() []object.PlannedStart {
+	l := b.order
+	if len(l.starts)+len(l.waiting) > object.MaxStartOrder {
+		return nil
+	}
+	contended, matters := map[string]bool{}, false
+	for name, n := range b.nodes {
+		contended[name] = len(b.preempted) > 0 || l.isContended(name, n)
+	}
+	for i := range l.starts {
+		l.starts[i].Queues = contended[l.starts[i].Node]
+		matters = matters || l.starts[i].Queues
+	}
+	if !matters {
+		return nil
+	}
+	last := l.starts[len(l.starts)-1].At
+	for _, pod := range slices.SortedFunc(maps.Keys(l.waiting), object.Ref.Compare) {
+		l.starts = append(l.starts, object.PlannedStart{Pod: pod, Workload: l.waiting[pod], At: last})
+	}
+	return l.starts
+}
