@@ -158,6 +158,13 @@ func (w *world) plan(title string, request func() (*plan.Request, error)) *propo
 	}
 	f := &p.plan.Forecast
 	w.logf("%s: plan [%s]; %d pods start, %d stop; %s %s", title, strings.Join(changes, ", "), f.Start, f.Stop, f.Outcome, f.Reason)
+	if len(f.Order) > 0 {
+		var order []string
+		for _, x := range f.Order {
+			order = append(order, fmt.Sprintf("%s>%s at %s", x.Pod.Name, x.Node, x.At))
+		}
+		w.logf("its start order is %s; it preempts %v", strings.Join(order, ", "), f.Preempted)
+	}
 	lost := slices.ContainsFunc(w.nodes, (*machine).isSilent)
 	for n := range state.All[*object.Node](w.state(), object.KindNode) {
 		lost = lost || n.Status.Condition == object.NodeLost // it has returned, and has not reported yet
@@ -268,7 +275,7 @@ func (w *world) noteManualChange() { clear(w.history.applied) }
 
 func (w *world) checkApply(fresh bool) {
 	switch x := w.watch; {
-	case x.brokenPods > 0:
+	case x.brokenPods > 0, x.disturbed:
 	case fresh:
 		w.counts["undisturbed apply"]++
 		w.require("the forecast of a move is true", movesAreAsPlanned(x.plan, w.state()))

@@ -116,6 +116,7 @@ func (w *world) followMarkers(v *state.Snapshot, events []state.Event) {
 			w.forgetMarkers(x) // a pod may have written between the apply and its wave
 			delete(w.givenUp, x.Spec.Source.DataID())
 		}
+		w.followSecondSet(v, &events[i])
 		w.followRenamedData(&events[i])
 		w.followMovedData(v, &events[i])
 		if e := &events[i]; e.After == nil && e.Ref.Kind.HasPods() {
@@ -143,6 +144,24 @@ func (w *world) returnsInPlaceOf(v *state.Snapshot, heir placeOf, deleted object
 
 func isCreatedIn(events []state.Event, r object.Ref) bool {
 	return slices.ContainsFunc(events, func(e state.Event) bool { return e.Ref == r && e.Op == object.OpCreate })
+}
+
+// followSecondSet notes a new volume of a set that exists beside a workload of another stack with the same block. Such
+// a set has data of its own, even if its pod starts only after that workload has changed its stack.
+func (w *world) followSecondSet(v *state.Snapshot, e *state.Event) {
+	x, _ := e.After.(*object.PersistentVolume)
+	if x == nil || e.Op != object.OpCreate {
+		return
+	}
+	set, ok := state.Find[object.Workload](v, x.Spec.Of)
+	if !ok {
+		return
+	}
+	for at, m := range w.markers {
+		if other, exists := v.Get(m.workload); exists && at.app == set.Template().Labels["app"] && other.Head().Stack != set.Head().Stack {
+			w.startsEmpty[x.Name] = true
+		}
+	}
 }
 
 // followRenamedData forgets the markers of a deleted set when another set is renamed to its name: that

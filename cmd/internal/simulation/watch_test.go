@@ -29,6 +29,8 @@ type watch struct {
 	paused *object.Revision // as it was when it paused, at which berth apply exits with 4
 
 	brokenPods int // how many pods have started that cannot work, which no forecast can know
+	// disturbed is set if a scheduled run has preempted a pod. Such a run is no part of any plan.
+	disturbed bool
 }
 
 func newWatch(v *state.Snapshot, p *object.Plan) *watch {
@@ -109,6 +111,7 @@ func (x *watch) observe(v *state.Snapshot, events []state.Event) {
 			x.startedAtEnd = maps.Clone(x.started)
 		}
 		p, ok := changed(&events[i]).(*object.Pod)
+		x.disturbed = x.disturbed || ok && p.Spec.Nominated != "" && isScheduled(v, p) && preempts(events)
 		if !ok || isScheduled(v, p) {
 			continue
 		}
@@ -128,6 +131,15 @@ func (x *watch) observe(v *state.Snapshot, events []state.Event) {
 	for workload, n := range x.lowest {
 		x.lowest[workload] = min(n, x.ready[workload])
 	}
+}
+
+// preempts reports whether an entry stops a pod to make room for another.
+func preempts(events []state.Event) bool {
+	return slices.ContainsFunc(events, func(e state.Event) bool {
+		was, _ := e.Before.(*object.Pod)
+		is, _ := e.After.(*object.Pod)
+		return was != nil && is != nil && is.Spec.Preempted && !was.Spec.Preempted
+	})
 }
 
 // declaredObjects returns the objects that configurations can declare, with or without a stack.
