@@ -129,7 +129,8 @@ func usedOutputsExist(before, after *state.Snapshot) error {
 func movesKeepPods(x *watch) error {
 	for i := range x.plan.Changes {
 		c := &x.plan.Changes[i]
-		restarted := slices.ContainsFunc(x.plan.Effects.Restarts, func(r object.Restart) bool { return r.Workload == c.Ref })
+		restarted := slices.ContainsFunc(x.plan.Effects.Restarts, func(r object.Restart) bool { return r.Workload == c.Ref }) ||
+			slices.ContainsFunc(x.plan.Forecast.Preempted, func(p object.Preemption) bool { return p.Workload == c.Ref })
 		if c.Leaves() != "" && c.OnlyOwns() && !restarted && !x.troubled[c.Ref] && x.stopped[c.Ref]+x.started[c.Ref] > 0 {
 			return fmt.Errorf("%s only moved from the stack %s, and %d of its pods stopped and %d started", c.Ref, c.Leaves(), x.stopped[c.Ref], x.started[c.Ref])
 		}
