@@ -71,15 +71,8 @@ func waitsInVain(v *state.Snapshot, p *object.Pod, revisions []*object.Revision)
 	if !ok || !w.Ref().Kind.Rolls() {
 		return false
 	}
-	if _, have := w.Pods(); have.Observed != w.Head().Version {
-		return true // its controller has yet to see the change
-	}
-	if d, ok := w.(*object.Deployment); ok && rollsOn(d) && p.Owner.Name != d.Status.Set {
-		return true
-	}
-	return slices.ContainsFunc(revisions, func(r *object.Revision) bool {
-		return r.Status.Phase == object.RevisionRunning && willChange(r, w.Ref())
-	})
+	d, ok := w.(*object.Deployment)
+	return ok && rollsOn(d) && p.Owner.Name != d.Status.Set || awaitsChange(w, revisions...)
 }
 
 // rollsOn reports whether a deployment is in a rolling update that has no pauses.

@@ -31,18 +31,19 @@ func (s *volumeState) isReplacedLater(workload object.Ref, job *object.Job) bool
 		return r.Name == job.Spec.Run && r.Status.Phase == object.RevisionRunning
 	})
 	w, ok := state.Find[object.Workload](s.v, workload)
-	if at < 0 || !ok {
-		return false
-	}
-	if _, have := w.Pods(); have.Observed != w.Head().Version {
-		return true // its controller has yet to replace the pod
-	}
-	return willChange(running[at], workload)
+	return at >= 0 && ok && awaitsChange(w, running[at])
 }
 
-// willChange reports whether a revision has yet to change or delete an object.
-func willChange(r *object.Revision, ref object.Ref) bool {
-	return slices.ContainsFunc(r.Unwritten(), func(c *object.RevisionChange) bool { return c.Ref == ref && !c.Owns })
+// awaitsChange reports whether one of some revisions has yet to change or delete a workload, or its controller has
+// yet to see a change.
+func awaitsChange(w object.Workload, revisions ...*object.Revision) bool {
+	if _, have := w.Pods(); have.Observed != w.Head().Version {
+		return true
+	}
+	return slices.ContainsFunc(revisions, func(r *object.Revision) bool {
+		return r.Status.Phase == object.RevisionRunning &&
+			slices.ContainsFunc(r.Unwritten(), func(c *object.RevisionChange) bool { return c.Ref == w.Ref() && !c.Owns })
+	})
 }
 
 // endsTurn reports whether an event may end the wait of jobInTurn, waitsInVain or holdsForTurn.
