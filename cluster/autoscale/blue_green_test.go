@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/scheduler"
 	"github.com/berthdev/berth/cluster/state"
@@ -33,7 +34,7 @@ func TestKeptPodsTakeRoomButNoLoad(t *testing.T) {
 		}
 	}
 	v := state.Load(1, objects).Snapshot()
-	if fit, why := Fit(scheduler.New(), v, d, 8); fit != 6 || why == "" {
+	if fit, why := Fit(scheduler.New(), controller.NewQuotas(v), v, d, 8); fit != 6 || why == "" {
 		t.Errorf("%d pods fit (%s), want 6 beside the 4 kept ones", fit, why)
 	}
 	m := Even(v, func(object.Ref) (Load, bool) { return Load{Usage: object.Resource{CPU: 400}}, true })

@@ -12,7 +12,7 @@ import (
 
 // Fit returns the highest number of pods up to wanted for which the nodes and the quota of a workload have room, and
 // why there is none for more. It leaves room for the extra pods of a rollout in progress.
-func Fit(s *scheduler.Scheduler, v *state.Snapshot, w object.Workload, wanted int) (fit int, why string) {
+func Fit(s *scheduler.Scheduler, quotas controller.Quotas, v *state.Snapshot, w object.Workload, wanted int) (fit int, why string) {
 	live, bound, kept := 0, 0, 0
 	for p := range v.PodsFor(w.Ref()) {
 		if !p.Spec.Stop && !p.Terminal() && !p.ForCheck() {
@@ -25,7 +25,7 @@ func Fit(s *scheduler.Scheduler, v *state.Snapshot, w object.Workload, wanted in
 		}
 	}
 	total := peak(w, wanted) + kept
-	if room, short := controller.QuotaRoom(v, w, total-live); short != "" {
+	if room, short := quotas.Room(w, total-live); short != "" {
 		total, why = live+room, short
 	}
 	if room, short := s.Room(v, nextPod(v, w), w.Template(), total-bound); short != "" {

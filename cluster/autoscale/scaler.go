@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/scheduler"
 	"github.com/berthdev/berth/cluster/state"
@@ -33,6 +34,7 @@ type Scaler struct {
 	workloads map[object.Ref]*history
 	order     []object.Ref // sorted keys of workloads; nil when they have changed
 	scheduler *scheduler.Scheduler
+	quotas    controller.Quotas // of the current call of Decide
 }
 
 // history is what a Scaler remembers of a workload.
@@ -88,6 +90,7 @@ func (s *Scaler) Decide(v *state.Snapshot, m Measurements, now time.Time) (out [
 		s.order = slices.SortedFunc(maps.Keys(s.workloads), object.Ref.Compare)
 	}
 	s.scheduler.ShareRoom()
+	s.quotas = controller.NewQuotas(v)
 	for _, ref := range s.order {
 		w, ok := state.Find[object.Workload](v, ref)
 		if !ok || object.AutoscaleOf(w) == nil {
@@ -176,10 +179,11 @@ func (s *Scaler) grow(v *state.Snapshot, w object.Workload, h *history, wanted i
 	if h.full != "" && now.Sub(h.fullAt) < roomRetry {
 		return current, h.full
 	}
-	fit, why := Fit(s.scheduler, v, w, wanted)
+	fit, why := Fit(s.scheduler, s.quotas, v, w, wanted)
 	if h.full = ""; fit <= current {
 		h.full, h.fullAt = why, now
 	}
+	s.quotas.Take(w, max(fit-current, 0))
 	return max(fit, current), why
 }
 

@@ -205,15 +205,18 @@ func TestTheHighestOfTargetsAndSchedulesWins(t *testing.T) {
 }
 
 func TestWorkloadsThatGrowTogetherShareTheRoom(t *testing.T) {
-	c := newCluster(t, 0, object.Autoscale{Max: 20, Queries: []object.QueryTarget{{Name: "queue", PerPod: 1}}})
-	set, _ := state.Find[*object.StatefulSet](c.store.Snapshot(), web)
-	first := set.Clone().(*object.StatefulSet)
-	first.Meta = object.Meta{Kind: web.Kind, Namespace: web.Namespace, Name: "api"}
-	var x object.Changeset
-	x.Create(first)
-	c.write(x)
-	c.scaler, c.total.Number = NewScaler(c.store.Snapshot()), 7
-	c.expect(Period, 3)
+	for quota, left := range map[int]int{0: 3, 9: 2} { // the nodes have room for 10 pods, and the first workload gets 7
+		c := newCluster(t, 0, object.Autoscale{Max: 20, Queries: []object.QueryTarget{{Name: "queue", PerPod: 1}}})
+		set, _ := state.Find[*object.StatefulSet](c.store.Snapshot(), web)
+		first := set.Clone().(*object.StatefulSet)
+		first.Meta = object.Meta{Kind: web.Kind, Namespace: web.Namespace, Name: "api"}
+		var x object.Changeset
+		x.Create(first)
+		x.Create(&object.Namespace{Meta: object.Meta{Kind: object.KindNamespace, Name: "default"}, Spec: object.NamespaceSpec{Quota: &object.Quota{Pods: quota}}})
+		c.write(x)
+		c.scaler, c.total.Number = NewScaler(c.store.Snapshot()), 7
+		c.expect(Period, left)
+	}
 }
 
 func TestGrowthEndsAtTheLimits(t *testing.T) {

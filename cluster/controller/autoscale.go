@@ -9,18 +9,30 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// QuotaRoom returns how many of n more pods of a workload fit into the quota of its namespace, and which limit keeps
+// Quotas are the quotas of a snapshot, of which workloads that are about to grow have taken a part.
+type Quotas struct{ work *reconcile.Work }
+
+// NewQuotas returns the quotas of a snapshot.
+func NewQuotas(v *state.Snapshot) Quotas { return Quotas{reconcile.NewWork("", v, time.Time{})} }
+
+// Room returns how many of n more pods of a workload fit into the quota of its namespace, and which limit keeps
 // out the others.
-func QuotaRoom(v *state.Snapshot, w object.Workload, n int) (room int, why string) {
+func (q Quotas) Room(w object.Workload, n int) (room int, why string) {
 	if n <= 0 {
 		return 0, ""
 	}
 	cpu, memory := w.Template().Asks()
-	room, short := reconcile.NewWork("", v, time.Time{}).QuotaLimit(w.Head().Namespace, w.Ref().Kind, cpu, memory, n)
+	room, short := q.work.QuotaLimit(w.Head().Namespace, w.Ref().Kind, cpu, memory, n)
 	if short == "" {
 		return room, ""
 	}
 	return room, "the quota of namespace " + w.Head().Namespace + " is the limit: " + short
+}
+
+// Take counts n more pods of a workload in later calls of Room.
+func (q Quotas) Take(w object.Workload, n int) {
+	cpu, memory := w.Template().Asks()
+	q.work.AdmitPods(w.Head().Namespace, cpu, memory, n)
 }
 
 // scaledKey returns the key of a workload whose number of pods has changed with its status.

@@ -2,6 +2,7 @@ package forecast
 
 import (
 	"github.com/berthdev/berth/cluster/autoscale"
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -26,7 +27,7 @@ func (r *simulation) addAutoscaled(v *state.Snapshot, f *object.Forecast) {
 		a := object.AutoscaleOf(w)
 		x := object.AutoscaleForecast{Workload: ref, Min: a.Min, Max: a.Max}
 		x.Replicas, _ = w.Pods()
-		x.Fit, x.Limit = autoscale.Fit(r.scheduler, v, w, a.Max)
+		x.Fit, x.Limit = autoscale.Fit(r.scheduler, controller.NewQuotas(v), v, w, a.Max)
 		f.Autoscaled = append(f.Autoscaled, x)
 	}
 }
