@@ -65,7 +65,7 @@ type Preemption struct {
 	For      Ref    `json:"for"` // the pod that gets the room
 	// Stable says that the workload has completed its rollout at that moment.
 	Stable bool `json:"stable,omitempty"`
-	// Waits says, in a forecast, that a pod of the workload fits on no node afterwards.
+	// Waits says, in a forecast, that a pod of the workload still fits on no node at the end of the apply.
 	Waits bool `json:"waits,omitempty"`
 }
 

@@ -13,6 +13,8 @@ type PlannedStart struct {
 	Node string `json:"node,omitempty"`
 	// Queues is set if the pod waits for the earlier pods of its node.
 	Queues bool `json:"queues,omitempty"`
+	// Unplaceable is set if the pod fits nowhere for some time before. It is then reported as such, which may let others go on.
+	Unplaceable bool `json:"unplaceable,omitempty"`
 	// Preempts is set if the pod displaces others. It waits for all earlier pods.
 	Preempts bool `json:"preempts,omitempty"`
 }

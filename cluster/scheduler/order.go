@@ -24,6 +24,13 @@ type startOrder struct {
 
 func (o *startOrder) hasStarted(i int) bool { return o.started[i/8]&(1<<(i%8)) != 0 }
 
+// giveUp lets all pods go on.
+func (o *startOrder) giveUp() {
+	for i := range o.started {
+		o.started[i] = 0xff
+	}
+}
+
 // slot is the place of a waiting pod in an order.
 type slot struct {
 	order *startOrder
@@ -147,40 +154,65 @@ func (all startOrders) writeProgress(c *object.Changeset) {
 	}
 }
 
-// holdsForTurn reports whether a pod has to wait for earlier steps of a plan, and writes that into its status. If a
-// pod has waited too long, the rollout is not going as forecast, and its order is given up.
+// holdsForTurn reports whether a pod has to wait for earlier steps of a plan, and writes the reason into its status.
+// If a pod has waited too long, the rollout is not going as forecast, and its order is given up.
 func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) bool {
-	if x.order.hasStarted(x.index) || s.kernel.mayGoOn(w, c, x) {
+	k, start := s.kernel, x.start()
+	if x.order.hasStarted(x.index) || k.mayGoOn(w, c, x) {
 		return false
 	}
-	since := w.now
-	if p.Status.Message == waitsForItsTurn {
-		since = p.Status.Since
+	unplaceable := (start.Unplaceable || start.Node == "") && !k.fitsSoon(w.v, c, p.Home())
+	if unplaceable && !c.key.tmpl.Preempt {
+		return false // it takes no room
 	}
-	if forecast := x.order.revision.Spec.Time.Add(x.start().At.D()); forecast.After(since) {
-		since = forecast
+	since := x.order.revision.Spec.Time.Add(start.At.D())
+	switch {
+	case p.Status.Message == waitsForItsTurn:
+		since = latest(since, p.Status.Since)
+	case !unplaceable:
+		since = latest(since, w.now)
 	}
-	if s.waitsUntil(w.now, since.Add(plannedPatience)) {
+	switch {
+	case !s.waitsUntil(w.now, since.Add(plannedPatience)):
+		x.order.giveUp()
+		return false
+	case !unplaceable:
 		w.markWaiting(p, waitsForItsTurn)
-		return true
+	case p.Home() != "":
+		w.markUnplaceable(p, k.unfitReasonAtHome(c, p.Home()))
+	default:
+		w.unfit = append(w.unfit, unfit{c, []*object.Pod{p}, k.unfitReason(c)})
 	}
-	for i := range x.order.started {
-		x.order.started[i] = 0xff
+	return true
+}
+
+func latest(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return b
 	}
-	return false
+	return a
+}
+
+// fitsSoon reports whether a class fits now or once the stopping pods have ended. home is its only node, if it has one.
+func (k *kernel) fitsSoon(v *state.Snapshot, c *class, home string) bool {
+	if home == "" {
+		return k.fitsSomewhere(c) || k.nodeAfterEnding(v, c) != ""
+	}
+	n := k.nodeIndex(home)
+	return n >= 0 && (k.total(c, n) != none || k.fitsAfterEnding(v, c, n))
 }
 
 // mayGoOn reports whether a pod can be scheduled as any other, without departing from the order.
 func (k *kernel) mayGoOn(w *writer, c *class, x slot) bool {
 	start := x.start()
 	if start.Node == "" {
-		return x.isDue() || !c.key.tmpl.Preempt && !k.fitsSomewhere(c)
+		return x.isDue()
 	}
 	n := k.nodeIndex(start.Node)
 	if k.ensureStaticScores(c.shape); !start.Queues || n < 0 || c.shape.static[n] == none {
 		return true
 	}
-	fits := func(c *class) bool { return c != nil && (k.total(c, n) != none || k.fitsAfterEnding(w.v, c, n)) }
+	fits := func(c *class) bool { return c != nil && k.fitsSoon(w.v, c, start.Node) }
 	return x.isDue() && (start.Preempts && x.maySpareVictims(w) || fits(c) || fits(c.fallback))
 }
 

@@ -86,6 +86,18 @@ func TestAnOrderIsGivenUpWhenAPodIsOverdue(t *testing.T) {
 	}
 }
 
+// A daemon set is complete without a pod that is unplaceable, and the next wave may be what makes room for it.
+func TestAPodThatWasUnplaceableInTheForecastIsSoInTheApply(t *testing.T) {
+	for _, pod := range []string{"middle-0", "high-0"} {
+		starts := startsOf("low-9>n1 " + pod + ">n1")
+		starts[1].Unplaceable = true
+		w := ordered(t, object.StartOrder{Starts: starts}, runningPod("low-0", "n1", 900), runningPod("low-1", "n2", 900), pendingPod(pod, 500))
+		if r := New().Place(w.v(), t0, 0); len(r.Unplaced) != 1 || victimsOf(r) != "" {
+			t.Errorf("for %s, %v is unplaced and %q preempted", pod, r.Unplaced, victimsOf(r))
+		}
+	}
+}
+
 func TestAPreemptionFollowsThePlan(t *testing.T) {
 	starts := startsOf("high-0>n1")
 	starts[0].Preempts = true

@@ -12,9 +12,9 @@ import (
 // startLog records the order in which pods get room, and finds the nodes on which that order matters.
 type startLog struct {
 	starts     []object.PlannedStart
-	waiting    map[object.Ref]object.Ref // the workloads of the pods that have not got room
-	preemptors map[object.Ref]bool       // pods for which the current round of the scheduler stops others
-	outside    map[object.Ref]bool       // pods outside the scope that lacked room before the plan, and may take what it frees
+	waiting    map[object.Ref]object.PlannedStart // pods that have not got room
+	preemptors map[object.Ref]bool                // pods for which the current round of the scheduler stops others
+	outside    map[object.Ref]bool                // pods outside the scope that lacked room before the plan, and may take what it frees
 	growth     map[string]map[object.Ref]*growth
 }
 
@@ -22,10 +22,11 @@ type startLog struct {
 type growth struct{ now, peak load }
 
 func newStartLog(v *state.Snapshot, s scope) *startLog {
-	l := &startLog{waiting: map[object.Ref]object.Ref{}, preemptors: map[object.Ref]bool{}, outside: map[object.Ref]bool{}, growth: map[string]map[object.Ref]*growth{}}
+	l := &startLog{waiting: map[object.Ref]object.PlannedStart{}, preemptors: map[object.Ref]bool{}, outside: map[object.Ref]bool{}, growth: map[string]map[object.Ref]*growth{}}
 	for p := range v.Pending() {
 		if p.Status.Reason == object.ReasonUnplaceable && !isScheduledRun(v, p) {
-			l.waiting[p.Ref()], l.outside[p.Ref()] = v.WorkloadOf(p), !s.has(v, p)
+			l.waiting[p.Ref()] = object.PlannedStart{Pod: p.Ref(), Workload: v.WorkloadOf(p), Unplaceable: true}
+			l.outside[p.Ref()] = !s.has(v, p)
 		}
 	}
 	return l
@@ -46,10 +47,13 @@ func (l *startLog) sortRound(from int, round *object.Changeset) {
 // record adds a change of a pod of a workload. One of before and after may be nil.
 func (l *startLog) record(workload object.Ref, before, after *object.Pod, at time.Duration) {
 	if after != nil && roomOf(after) == "" {
-		l.waiting[after.Ref()] = workload
+		unplaceable := after.Status.Reason == object.ReasonUnplaceable || before != nil && l.waiting[after.Ref()].Unplaceable
+		l.waiting[after.Ref()] = object.PlannedStart{Pod: after.Ref(), Workload: workload, Unplaceable: unplaceable}
 	} else if after != nil && (before == nil || roomOf(before) == "") {
 		ref := after.Ref()
-		l.starts = append(l.starts, object.PlannedStart{Pod: ref, Workload: workload, At: object.Duration(at), Node: roomOf(after), Preempts: l.preemptors[ref]})
+		l.starts = append(l.starts, object.PlannedStart{
+			Pod: ref, Workload: workload, At: object.Duration(at), Node: roomOf(after), Unplaceable: l.waiting[ref].Unplaceable, Preempts: l.preemptors[ref],
+		})
 		delete(l.waiting, ref)
 		delete(l.preemptors, ref)
 	}
@@ -114,7 +118,9 @@ func (b *recorder) startOrder() []object.PlannedStart {
 	}
 	last := l.starts[len(l.starts)-1].At
 	for _, pod := range slices.SortedFunc(maps.Keys(l.waiting), object.Ref.Compare) {
-		l.starts = append(l.starts, object.PlannedStart{Pod: pod, Workload: l.waiting[pod], At: last})
+		x := l.waiting[pod]
+		x.At = last
+		l.starts = append(l.starts, x)
 	}
 	return l.starts
 }

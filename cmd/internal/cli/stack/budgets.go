@@ -75,7 +75,7 @@ func (d *drainBudgets) explain(ctx context.Context, e *object.Error) *object.Err
 	if list := d.exhausted(ctx); len(list) > 0 {
 		e.Message += ": " + strings.Join(list[:min(len(list), 3)], "; ")
 		if len(list) > 3 {
-			e.Message += "; " + "and " + cli.Plural(len(list)-3, "more budget")
+			e.Message += "; and " + cli.Plural(len(list)-3, "more budget")
 		}
 		e.Hint = planview.BudgetAdvice + " The drain continues on the masters. " + e.Hint
 	}
