@@ -164,7 +164,7 @@ func (a *reconciler) reportedHealth(c *object.RevisionChange) gate {
 	}
 	h := w.Health()
 	// Another stack may have created what it lacked just now, or this revision has replaced the plan that paused it.
-	if (h.State == object.HealthFailed && h.Reason == object.ReasonConfig || h.State == object.HealthPaused && h.Reason == object.ReasonPromise) && c.Ref.Kind.Rolls() {
+	if (h.Reason == object.ReasonConfig || h.State == object.HealthPaused && h.Reason == object.ReasonPromise) && c.Ref.Kind.Rolls() {
 		w = a.workloads.Reconciled(a.State, w, a.Now)
 		h = w.Health()
 	}
@@ -233,7 +233,7 @@ func (a *reconciler) podsHealth(w object.Workload) gate {
 		a.WakeAt(later)
 	}
 	f := health.LastFailure(have)
-	if have.Failing > 0 && f.Reason == object.ReasonConfig {
+	if have.Failing > 0 && f.Reason == object.ReasonConfig && !canRead(a.State, w) { // otherwise its status is outdated
 		return gate{kind: gateFailed, Failure: f}
 	}
 	return a.waitForDeadline(fmt.Sprintf("%d of %s ready", have.Ready, reconcile.Plural(want, "pod")), f)
