@@ -23,6 +23,7 @@ func (a *reconciler) rename(c *object.RevisionChange, after object.Object) bool 
 	}
 	if a.rev.Spec.Cause == object.CauseRevert {
 		a.destroyUnusedVolumes(was, c)
+		a.carryBack(was, c)
 		if d, ok := after.(*object.Deployment); ok {
 			d.Spec.Aborted = "" // as in writeChange
 		}

@@ -64,7 +64,7 @@ func (a *reconciler) carryBack(set object.Object, c *object.RevisionChange) {
 		if former[x.Spec.As] == nil || !x.Spec.From.IsZero() || x.Destroyed() || a.HasChange(x.Ref()) && !volume.HasData(a.State, x) {
 			continue
 		}
-		back := object.NewOwnVolume(set.Ref(), x.Spec.Member, x.Spec.Node, former[x.Spec.As])
+		back := object.NewOwnVolume(c.Ref, x.Spec.Member, x.Spec.Node, former[x.Spec.As])
 		back.Spec.From, back.Spec.Stack = x.Ref(), x.Spec.Stack
 		if !a.Exists(back.Ref()) && a.carryData(back) == nil {
 			a.Changes.Create(back)
