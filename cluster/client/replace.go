@@ -49,7 +49,7 @@ func (c *Client) PlanReplacement(ctx context.Context, pod *object.Pod, now bool)
 		return stops("%s stops %s before it starts it again: %d of %d %s ready until then.", set.Ref(), pod.Name, ready, want, members)
 	case first && want == 1:
 		return stops("%s stops its pod before it starts the new one: it has none in between.", set.Ref())
-	case now:
+	case now, pod.Tied(): // the masters move no pod whose data is on its node
 		return stops("%s has %d of %d pods ready until the new one is.", set.Ref(), ready, want)
 	}
 	return Replacement{Pod: pod}, nil

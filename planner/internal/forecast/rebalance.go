@@ -7,12 +7,12 @@ import (
 )
 
 // PodsToRebalance returns the pods that a rebalance moves, up to a number. It takes them only from replica sets that are
-// complete and have no rollout in progress. Pods that write a directory of their node stay, since
+// complete and have no rollout in progress. Pods with a volume or directory on their node stay, since
 // their data would, and so do those whose nodes a scheduler of one's own chooses.
 func PodsToRebalance(v *state.Snapshot, most int) []object.Ref {
 	calm := map[object.Ref]bool{}
 	may := func(p *object.Pod) bool {
-		if p.Owner.Kind != object.KindReplicaSet || !isServing(p) || p.Spec.Move {
+		if p.Owner.Kind != object.KindReplicaSet || !isServing(p) || p.Spec.Move || p.Tied() {
 			return false
 		}
 		ok, known := calm[p.Owner]
