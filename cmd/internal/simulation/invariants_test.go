@@ -264,6 +264,9 @@ func (w *world) successLeavesNothingToPlan() error {
 		if !p.undisturbed && !slices.Equal(usesOf(p.plan), usesOf(again.plan)) {
 			continue // another stack has changed an output that it reads
 		}
+		if !p.undisturbed && usesChangedType(w.state(), stack, p.plan.Forecast.Index) {
+			continue // a revert of another stack has changed what its instances make
+		}
 		w.counts["planned again"]++
 		for i := range again.plan.Changes {
 			c := &again.plan.Changes[i]
@@ -277,6 +280,23 @@ func (w *world) successLeavesNothingToPlan() error {
 		}
 	}
 	return nil
+}
+
+// usesChangedType reports whether a stack has an instance of a resource type that the revert of another stack has
+// changed after an index.
+func usesChangedType(v *state.Snapshot, stack string, index uint64) bool {
+	for t := range v.List(object.KindResourceType) {
+		m := t.Head()
+		if by, ok := v.NewestRevision(m.Stack); !ok || m.Stack == stack || m.Version <= index || by.Spec.Cause != object.CauseRevert {
+			continue
+		}
+		for ref := range declaredObjects(v, state.OfStack(stack)) {
+			if ref.Kind.Type() == m.Name {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // revertRestoresEarlierSpecs compares a stack after a revert with what it was before the revisions
