@@ -175,6 +175,7 @@ func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) boo
 	switch {
 	case !s.waitsUntil(w.now, since.Add(plannedPatience)):
 		x.order.giveUp()
+		w.recordEvent(x.order.revision.Ref(), "warning", "start_order", "no longer follows the start order of its plan, because a step is late; pods may go to other nodes, and preempt other pods than planned")
 		return false
 	case !unplaceable:
 		w.markWaiting(p, waitsForItsTurn)

@@ -80,6 +80,9 @@ func TestAnOrderIsGivenUpWhenAPodIsOverdue(t *testing.T) {
 	if got := place(due); got != "middle-0>n1" {
 		t.Fatalf("placed %q when the pod was overdue", got)
 	}
+	if !slices.ContainsFunc(slices.Collect(w.v().List(object.KindEvent)), func(o object.Object) bool { return o.(*object.Event).Spec.Reason == "start_order" }) {
+		t.Error("no event says that the order was given up")
+	}
 	w.create(pendingPod("middle-1", 400))
 	if got := place(due); got == "" {
 		t.Error("the next pod waits again")
