@@ -138,8 +138,12 @@ func podsAreAsPlanned(x *watch, after *state.Snapshot) error {
 			return fmt.Errorf("%s stopped %d pods, and the plan showed %d", workload, n, stops[workload])
 		}
 	}
+	unplanned := maps.Clone(x.replicas)
 	for _, p := range f.Placements {
-		if node := x.placed[p.Pod]; node != p.Node {
+		delete(unplanned, p.Pod)
+	}
+	for _, p := range f.Placements {
+		if node := x.placed[p.Pod]; node != p.Node && (node != "" || !x.takeStandIn(unplanned, p)) {
 			return fmt.Errorf("%s went to node %q, and the plan showed %s", p.Pod, node, p.Node)
 		}
 	}
@@ -149,6 +153,19 @@ func podsAreAsPlanned(x *watch, after *state.Snapshot) error {
 		}
 	}
 	return nil
+}
+
+// takeStandIn removes from some unplanned replicas the one that has started in place of a planned pod, and reports
+// whether there is one. The number of a replica depends on when earlier ones end, but its set and its node do not.
+func (x *watch) takeStandIn(unplanned map[object.Ref]object.Ref, planned object.Placement) bool {
+	set := planned.Pod.Name[:max(0, strings.LastIndexByte(planned.Pod.Name, '-'))]
+	for _, pod := range sorted(unplanned) {
+		if pod.Namespace == planned.Pod.Namespace && unplanned[pod].Name == set && x.placed[pod] == planned.Node {
+			delete(unplanned, pod)
+			return true
+		}
+	}
+	return false
 }
 
 // isExempt reports whether a plan only restarts a workload, and says that its apply does not depend on the result.

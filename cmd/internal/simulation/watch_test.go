@@ -21,8 +21,9 @@ type watch struct {
 	stopped  map[object.Ref]int
 	ready    map[object.Ref]int
 	lowest   map[object.Ref]int
-	placed   map[object.Ref]string // nodes by pod
-	troubled map[object.Ref]bool   // workloads that were not complete and healthy before
+	placed   map[object.Ref]string     // nodes by pod
+	replicas map[object.Ref]object.Ref // the replica sets of the pods among them that have one
+	troubled map[object.Ref]bool       // workloads that were not complete and healthy before
 
 	startedAtEnd map[object.Ref]int // when the last of the revisions ended
 
@@ -37,7 +38,7 @@ func newWatch(v *state.Snapshot, p *object.Plan) *watch {
 	x := &watch{
 		plan: p, before: v, renamed: map[object.Ref]object.Ref{}, topmost: map[object.Ref]object.Ref{},
 		started: map[object.Ref]int{}, stopped: map[object.Ref]int{}, ready: map[object.Ref]int{},
-		placed: map[object.Ref]string{}, troubled: map[object.Ref]bool{},
+		placed: map[object.Ref]string{}, replicas: map[object.Ref]object.Ref{}, troubled: map[object.Ref]bool{},
 	}
 	for i := range p.Changes {
 		if c := &p.Changes[i]; c.Moved() {
@@ -122,7 +123,9 @@ func (x *watch) observe(v *state.Snapshot, events []state.Event) {
 		switch wasBound := before != nil && before.Spec.Node != ""; {
 		case !wasBound && p.Spec.Node != "":
 			x.started[workload]++
-			x.placed[p.Ref()] = p.Spec.Node
+			if x.placed[p.Ref()] = p.Spec.Node; p.Owner.Kind == object.KindReplicaSet {
+				x.replicas[p.Ref()] = p.Owner
+			}
 		case !wasBound || before.Spec.Stop:
 		case after == nil && !before.Terminal(), after != nil && after.Spec.Stop && (!before.Terminal() || before.Status.Phase == object.PodLost):
 			x.stopped[workload]++
