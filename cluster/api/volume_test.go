@@ -97,7 +97,7 @@ func TestTasksOfVolumes(t *testing.T) {
 	}
 }
 
-// Moves and backups rely on the row of a pod to tell whether it may still write.
+// Moves and backups rely on the row of a pod, which shows whether it may still write.
 func TestADeletedPodWithASharedVolumeIsStoppedFirst(t *testing.T) {
 	w := newWorld(t, "m1")
 	pod := &object.Pod{
