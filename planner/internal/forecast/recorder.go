@@ -408,8 +408,10 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 		b.steps = append(b.steps, step)
 		// The pod of a check has ended before placements are compared. That of a job which has waited for its
 		// turn goes wherever another ends first, and so does the replacement of a preempted pod.
+		// A workload that only takes room which the plan frees goes on at its own pace, also after the apply.
 		_, unplaced := b.unplaced[e.Ref]
-		if waited := (after.IsRun() || b.losesPods[top]) && (unplaced || before != nil && before.Status.Message == scheduler.WaitsForRollouts); !after.ForCheck() && !waited {
+		waited := (after.IsRun() || b.losesPods[top]) && (unplaced || before != nil && before.Status.Message == scheduler.WaitsForRollouts)
+		if !after.ForCheck() && !waited && (!b.displaced[top] || b.losesPods[top]) {
 			b.placed[e.Ref] = object.Placement{Pod: e.Ref, Node: after.Spec.Node, Workload: top}
 		}
 		delete(b.unplaced, e.Ref)
