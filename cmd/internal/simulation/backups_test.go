@@ -287,7 +287,11 @@ func (w *world) replace(m *machine) bool {
 	}
 	w.pass(time.Second)
 	join := object.Changeset{Author: "node/" + m.name}
-	join.Create(m.register(w.now))
+	if declared, ok := w.state().Get(m.ref()); ok { // a running revision has created it again
+		join.UpdateStatus(declared, m.register(w.now))
+	} else {
+		join.Create(m.register(w.now))
+	}
 	m.reconnect(w.now)
 	w.require("a new node can join", w.write(join))
 	return true
