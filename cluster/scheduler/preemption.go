@@ -16,7 +16,8 @@ import (
 type preemptions struct {
 	ending    map[string][]boundPod // by node: pods that are stopping, the victims of this round included
 	disrupted state.Disruptions
-	nominated []object.Placement // pods that hold the room which others are leaving
+	nominated []object.Placement  // pods that hold the room which others are leaving
+	mounted   map[object.Ref]bool // the volumes of the pods that are nominated
 	searches  map[*class]*search
 }
 
@@ -45,6 +46,7 @@ func (s *Scheduler) followNomination(w *writer, disks *volumeState, c *class, p 
 		s.bind(w, disks, c, p, n, planned)
 	case k.fitsWithout(w.v, c, w.endingPods()[p.Spec.Nominated]):
 		k.bind(c, n)
+		w.noteMounts(p)
 		w.nominated = append(w.nominated, object.Placement{Pod: p.Ref(), Node: p.Spec.Nominated})
 	default:
 		return false
@@ -54,10 +56,14 @@ func (s *Scheduler) followNomination(w *writer, disks *volumeState, c *class, p 
 
 // makeRoom lets a pod that fits nowhere wait for room that is being made, and preempts pods if there is none.
 // preferred is the node to take if possible. It returns false if the pod has to wait in another way, or is unplaceable.
-func (s *Scheduler) makeRoom(w *writer, c *class, p *object.Pod, preferred string) bool {
+func (s *Scheduler) makeRoom(w *writer, disks *volumeState, c *class, p *object.Pod, preferred string) bool {
 	k := s.kernel
 	if !c.key.tmpl.Preempt || c.fallback != nil && k.fitsSomewhere(c.fallback) || k.nodeAfterWriters(c) != "" {
 		return false
+	}
+	if volume := w.unsettledVolume(disks, p); !volume.IsZero() {
+		w.markWaiting(p, "waits until another pod has created "+volume.Address())
+		return true
 	}
 	x := w.searchFor(k, c, p.Home())
 	at := k.nodeIndex(preferred)
@@ -73,12 +79,34 @@ func (s *Scheduler) makeRoom(w *writer, c *class, p *object.Pod, preferred strin
 	}
 	k.bind(c, at)
 	w.orders.noteStart(p)
+	w.noteMounts(p)
 	nominated := *p
 	if nominated.Spec.Nominated = k.nodes[at].obj.Name; nominated.Spec.Nominated != p.Spec.Nominated {
 		w.Changes.Update(p, &nominated)
 	}
 	w.markWaiting(p, "waits until pods on "+nominated.Spec.Nominated+" have ended")
 	return true
+}
+
+func (w *writer) noteMounts(p *object.Pod) {
+	for i := range p.Spec.Volumes {
+		w.mounted[p.Spec.Volumes[i].Ref(p.Namespace)] = true
+	}
+}
+
+// unsettledVolume returns a new volume of a pod that another pod is about to create on its node. Until then, room
+// might be made on the wrong node.
+func (w *writer) unsettledVolume(disks *volumeState, p *object.Pod) object.Ref {
+	for i := range p.Spec.Volumes {
+		ref := p.Spec.Volumes[i].Ref(p.Namespace)
+		if x, ok := state.Find[*object.PersistentVolume](w.v, ref); !ok || x.Spec.Node != "" || x.Spec.Source.Remote {
+			continue
+		}
+		if disks.claimed[ref] != "" || w.mounted[ref] {
+			return ref
+		}
+	}
+	return object.Ref{}
 }
 
 func (k *kernel) fitsSomewhere(c *class) bool {
@@ -89,7 +117,7 @@ func (k *kernel) fitsSomewhere(c *class) bool {
 // endingPods returns the pods that are stopping, by node.
 func (w *writer) endingPods() map[string][]boundPod {
 	if w.ending == nil {
-		w.preemptions = preemptions{ending: map[string][]boundPod{}, disrupted: state.Disruptions{}, searches: map[*class]*search{}}
+		w.preemptions = preemptions{ending: map[string][]boundPod{}, disrupted: state.Disruptions{}, mounted: map[object.Ref]bool{}, searches: map[*class]*search{}}
 		for p := range w.v.Ending() {
 			w.ending[p.Spec.Node] = append(w.ending[p.Spec.Node], boundPod{p, p.Spec.Node})
 		}

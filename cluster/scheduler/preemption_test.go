@@ -218,3 +218,21 @@ func TestAPreemptionWaitsForTheControllers(t *testing.T) {
 		t.Errorf("with controllers that stay busy, the victims are %q", victimsOf(r))
 	}
 }
+
+func TestPodsThatShareANewVolumePreemptOnlyOnItsNode(t *testing.T) {
+	data := volume("data", "", 1)
+	data.Spec.Shared = true
+	w := newWorld(t, append(priorityTemplates(), currentNode("n1", 1000, gib(4)), currentNode("n2", 1000, gib(4)), data,
+		runningPod("low-0", "n1", 900), runningPod("low-1", "n2", 900))...)
+	for _, name := range []string{"high-0", "high-1"} {
+		p := pendingPod(name, 600)
+		p.Spec.Volumes = writerOf(name, "data").Spec.Volumes
+		w.create(p)
+	}
+	for _, want := range []string{"low-0", ""} {
+		r := New().Place(w.v(), t0, 0)
+		if w.apply(r.Changes); victimsOf(r) != want {
+			t.Fatalf("the victims are %q, want %q; unplaced are %v", victimsOf(r), want, r.Unplaced)
+		}
+	}
+}
