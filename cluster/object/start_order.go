@@ -9,6 +9,8 @@ type PlannedStart struct {
 	Pod      Ref      `json:"pod"`
 	Workload Ref      `json:"workload"`
 	At       Duration `json:"at"` // since the apply
+	// Template distinguishes the versions of a pod that keeps its name.
+	Template string `json:"template,omitempty"`
 	// Node is empty if the pod never gets one in the forecast. Such a pod waits until all others have started.
 	Node string `json:"node,omitempty"`
 	// Queues is set if the pod waits for the earlier pods of its node.

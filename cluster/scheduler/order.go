@@ -98,7 +98,7 @@ func (o *startOrder) assign(v *state.Snapshot, slots map[object.Ref]slot) {
 				slots[ref] = slot{o, bySet[set][at]}
 			}
 		case named:
-			slots[ref] = slot{o, i}
+			slots[ref] = slot{o, o.ofVersion(p, i)}
 		}
 	}
 	// The number of a replica depends on when earlier ones end. The replicas of a set therefore share its next slots.
@@ -118,6 +118,16 @@ func (o *startOrder) assign(v *state.Snapshot, slots map[object.Ref]slot) {
 			}
 		}
 	}
+}
+
+// ofVersion returns the open slot for a pod's version, given the first one with its name.
+func (o *startOrder) ofVersion(p *object.Pod, first int) int {
+	for i := first; i < len(o.starts); i++ {
+		if x := &o.starts[i]; !o.hasStarted(i) && x.Pod == p.Ref() && x.Template == p.Spec.Template {
+			return i
+		}
+	}
+	return first
 }
 
 // setOf returns the name of a pod without its last part, which is its number.

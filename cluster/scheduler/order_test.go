@@ -101,6 +101,16 @@ func TestAPodThatWasUnplaceableInTheForecastIsSoInTheApply(t *testing.T) {
 	}
 }
 
+func TestAnOldMemberDoesNotTakeTheTurnOfItsSuccessor(t *testing.T) {
+	starts := startsOf("low-0>n1 low-0>")
+	starts[0].Template, starts[1].Template = "middle", "low"
+	old := pendingPod("low-0", 400)
+	old.Owner.Kind = object.KindStatefulSet
+	if rounds, _ := ordered(t, object.StartOrder{Starts: starts}, old).placeAll(); len(rounds) > 0 {
+		t.Errorf("placed %q, which the forecast has replaced before it started", rounds)
+	}
+}
+
 func TestAPreemptionFollowsThePlan(t *testing.T) {
 	starts := startsOf("high-0>n1")
 	starts[0].Preempts = true

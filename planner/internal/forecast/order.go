@@ -13,6 +13,7 @@ import (
 type startLog struct {
 	starts     []object.PlannedStart
 	waiting    map[object.Ref]object.PlannedStart // pods that have not got room
+	dropped    []object.PlannedStart              // pods that were deleted before they got room
 	preemptors map[object.Ref]bool                // pods for which the current round of the scheduler stops others
 	outside    map[object.Ref]bool                // pods outside the scope that lacked room before the plan, and may take what it frees
 	growth     map[string]map[object.Ref]*growth
@@ -25,7 +26,7 @@ func newStartLog(v *state.Snapshot, s scope) *startLog {
 	l := &startLog{waiting: map[object.Ref]object.PlannedStart{}, preemptors: map[object.Ref]bool{}, outside: map[object.Ref]bool{}, growth: map[string]map[object.Ref]*growth{}}
 	for p := range v.Pending() {
 		if p.Status.Reason == object.ReasonUnplaceable && !isScheduledRun(v, p) {
-			l.waiting[p.Ref()] = object.PlannedStart{Pod: p.Ref(), Workload: v.WorkloadOf(p), Unplaceable: true}
+			l.waiting[p.Ref()] = object.PlannedStart{Pod: p.Ref(), Workload: v.WorkloadOf(p), Template: p.Spec.Template, Unplaceable: true}
 			l.outside[p.Ref()] = !s.has(v, p)
 		}
 	}
@@ -46,13 +47,19 @@ func (l *startLog) sortRound(from int, round *object.Changeset) {
 
 // record adds a change of a pod of a workload. One of before and after may be nil.
 func (l *startLog) record(workload object.Ref, before, after *object.Pod, at time.Duration) {
-	if after != nil && roomOf(after) == "" {
+	if after == nil {
+		if x, ok := l.waiting[before.Ref()]; ok {
+			l.dropped = append(l.dropped, x)
+			delete(l.waiting, before.Ref())
+		}
+	} else if roomOf(after) == "" {
 		unplaceable := after.Status.Reason == object.ReasonUnplaceable || before != nil && l.waiting[after.Ref()].Unplaceable
-		l.waiting[after.Ref()] = object.PlannedStart{Pod: after.Ref(), Workload: workload, Unplaceable: unplaceable}
-	} else if after != nil && (before == nil || roomOf(before) == "") {
+		l.waiting[after.Ref()] = object.PlannedStart{Pod: after.Ref(), Workload: workload, Template: after.Spec.Template, Unplaceable: unplaceable}
+	} else if before == nil || roomOf(before) == "" {
 		ref := after.Ref()
 		l.starts = append(l.starts, object.PlannedStart{
-			Pod: ref, Workload: workload, At: object.Duration(at), Node: roomOf(after), Unplaceable: l.waiting[ref].Unplaceable, Preempts: l.preemptors[ref],
+			Pod: ref, Workload: workload, At: object.Duration(at), Node: roomOf(after), Template: after.Spec.Template,
+			Unplaceable: l.waiting[ref].Unplaceable, Preempts: l.preemptors[ref],
 		})
 		delete(l.waiting, ref)
 		delete(l.preemptors, ref)
@@ -102,7 +109,7 @@ func (l *startLog) isContended(name string, n *nodeLoad) bool {
 // of a preempted pod takes the first room that it finds, so then the order matters on every node.
 func (b *recorder) startOrder() []object.PlannedStart {
 	l := b.order
-	if len(l.starts)+len(l.waiting) > object.MaxStartOrder {
+	if len(l.starts)+len(l.dropped)+len(l.waiting) > object.MaxStartOrder {
 		return nil
 	}
 	contended, matters := map[string]bool{}, false
@@ -118,7 +125,9 @@ func (b *recorder) startOrder() []object.PlannedStart {
 	}
 	last := l.starts[len(l.starts)-1].At
 	for _, pod := range slices.SortedFunc(maps.Keys(l.waiting), object.Ref.Compare) {
-		x := l.waiting[pod]
+		l.dropped = append(l.dropped, l.waiting[pod])
+	}
+	for _, x := range l.dropped {
 		x.At = last
 		l.starts = append(l.starts, x)
 	}
