@@ -145,6 +145,12 @@ func (all startOrders) noteStart(p *object.Pod) {
 	}
 }
 
+// starts reports whether the forecast of a plan has given a node to a waiting pod.
+func (all startOrders) starts(p *object.Pod) bool {
+	x, ok := all.slots[p.Ref()]
+	return ok && x.start().Node != ""
+}
+
 // isVictim reports whether a plan has shown that a pod is preempted.
 func (all startOrders) isVictim(p *object.Pod) bool {
 	return slices.ContainsFunc(all.list, func(o *startOrder) bool {

@@ -111,6 +111,17 @@ func TestAnOldMemberDoesNotTakeTheTurnOfItsSuccessor(t *testing.T) {
 	}
 }
 
+func TestAPodThatWaitedForRolloutsStartsIfThePlanShowedIt(t *testing.T) {
+	for order, want := range map[string]string{"low-0>n1": "low-0>n1", "middle-0>n1": ""} {
+		member := pendingPod("low-0", 400)
+		member.Owner.Kind, member.Status.Message = object.KindStatefulSet, WaitsForRollouts
+		w := ordered(t, object.StartOrder{Starts: startsOf(order)}, withBudget("low", 1, 0), member) // its controller has not seen the set
+		if rounds, _ := w.placeAll(); strings.Join(rounds, " ") != want {
+			t.Errorf("with the order %s, placed %q", order, rounds)
+		}
+	}
+}
+
 func TestAPreemptionFollowsThePlan(t *testing.T) {
 	starts := startsOf("high-0>n1")
 	starts[0].Preempts = true
