@@ -332,7 +332,7 @@ func (h *history) revertRestoresEarlierSpecs(after *state.Snapshot, stack string
 		case h.lost[ref]: // with its machine
 		case have == nil && h.evicted[ref]: // by a taint of another stack
 		case ours(want) && !ours(have) && cmp.Or(h.givenUpBy[ref], stack) != stack: // another stack has taken it, and deleted or released it later
-		case have == nil && isBeingReturned(after, ref, stack):
+		case have == nil && (isBeingReturned(after, ref, stack) || isBeingTaken(after, ref, stack)):
 		case (h.scaled[stack] || h.resized[ref]) && difference(keepingReplicas(withoutSizes(want)), withoutSizes(have)) == "": // a revert leaves what the load needs
 		case h.reclassed[ref] && difference(withoutClasses(withoutSizes(want)), withoutClasses(withoutSizes(have))) == "": // a revert moves no data back
 		default:

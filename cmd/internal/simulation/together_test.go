@@ -156,3 +156,16 @@ func isBeingReturned(v *state.Snapshot, ref object.Ref, to string) bool {
 	}
 	return false
 }
+
+// isBeingTaken reports whether the running revision of another stack is replacing an object that it takes from a stack.
+func isBeingTaken(v *state.Snapshot, ref object.Ref, from string) bool {
+	for r := range state.All[*object.Revision](v, object.KindRevision) {
+		takes := func(c *object.RevisionChange) bool {
+			return c.Ref == ref && c.Leaves == from && c.Wave == r.Status.Wave
+		}
+		if r.Spec.Stack != from && r.Status.Phase == object.RevisionRunning && slices.ContainsFunc(r.Unwritten(), takes) {
+			return true
+		}
+	}
+	return false
+}
