@@ -117,7 +117,9 @@ func (c currentInstances) partMoves(in object.Ref, made []plan.Object) []plan.Mo
 	if was.Ref() != in {
 		moves = append(slices.Clip(moves), plan.Move{From: was.Ref(), To: in, Range: c.blocks[in]})
 	}
-	return append(out, c.keptDataMoves(moves, in, made)...)
+	// A part that exists has its own data. What is kept under a former name is then that of another instance.
+	added := slices.DeleteFunc(slices.Clone(made), func(x plan.Object) bool { return former[withinInstance(x.Address)] != nil })
+	return append(out, c.keptDataMoves(moves, in, added)...)
 }
 
 // keptDataMoves returns the moves that give an instance the data which deleted parts have left under its former names.

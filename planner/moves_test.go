@@ -240,6 +240,17 @@ func TestSupersededMoveOfAnInstance(t *testing.T) {
 	c.expectHoldings(want)
 }
 
+// The instance has taken the name of one that was reverted and has left its data, but its parts have not followed.
+func TestRollbackLeavesTheDataOfAnotherInstance(t *testing.T) {
+	c := withInstance(t)
+	want := c.inventory()
+	c.run(failing(blocks(block("resource.app.a", "a"), block("resource.app.b", "b")), true), object.RevisionReverted)
+	c.run(blocks(block("resource.app.a", "x")), object.RevisionHealthy)
+	c.run(failing(blocks(block("resource.app.a", "b")), false), object.RevisionRunning)
+	c.run(c.rollBack(1), object.RevisionHealthy)
+	c.expectInventory(want)
+}
+
 func TestNewInstanceUnderAFormerName(t *testing.T) {
 	c := withInstance(t)
 	c.run(movedInstance(), object.RevisionHealthy)
