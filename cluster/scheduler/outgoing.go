@@ -138,7 +138,7 @@ func outgoingPods(v *state.Snapshot, placed []object.Placement) []boundPod {
 	return out
 }
 
-// runningJobs returns the pods of the jobs that revisions run.
+// runningJobs returns the pods of the jobs that revisions run, or have taken over from those that they superseded.
 func runningJobs(v *state.Snapshot, placed []object.Placement, revisions []*object.Revision) []boundPod {
 	nodes := make(map[object.Ref]string, len(placed))
 	for _, x := range placed {
@@ -146,14 +146,11 @@ func runningJobs(v *state.Snapshot, placed []object.Placement, revisions []*obje
 	}
 	var out []boundPod
 	for _, rev := range revisions {
-		for _, r := range rev.Status.Opened {
-			if r.Kind != object.KindJob {
+		for job := range state.All[*object.Job](v, object.KindJob, state.OfStack(rev.Spec.Stack)) {
+			if !job.Spec.ByApply() || job.Health().State == object.HealthOK { // the latter may run by hand
 				continue
 			}
-			if job, ok := state.Find[*object.Job](v, r); !ok || !job.Spec.ByApply() {
-				continue
-			}
-			for p := range v.PodsOf(r) {
+			for p := range v.PodsOf(job.Ref()) {
 				if node := cmp.Or(p.Spec.Node, nodes[p.Ref()]); node != "" && !p.Terminal() {
 					out = append(out, boundPod{p, node})
 				}
