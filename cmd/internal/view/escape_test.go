@@ -122,7 +122,7 @@ func TestTextOfOthersStaysText(t *testing.T) {
 		viewtest.Harmless(t, "outputs", func(w io.Writer) error { return Outputs(w, rev.Spec.Outputs, o) })
 		viewtest.Harmless(t, "explanation", func(w io.Writer) error { return planview.Explanation(w, planted[*object.Explanation](""), o) })
 		d := planted[*object.Deployment](object.KindDeployment)
-		viewtest.Harmless(t, "rollout", func(w io.Writer) error { return RolloutWhy(w, d, viewtest.Now, o) })
+		viewtest.Harmless(t, "rollout", func(w io.Writer) error { return RolloutWhy(w, d, nil, viewtest.Now, o) })
 		diags := object.Diagnostics{*planted[*object.Diagnostic]("")}
 		viewtest.Harmless(t, "diagnostics", func(w io.Writer) error { return display.Diagnostics(w, diags, o) })
 		viewtest.Harmless(t, "error", func(w io.Writer) error { return display.Error(w, planted[*object.Error](""), o) })

@@ -80,7 +80,7 @@ func Job(w io.Writer, job *object.Job, pods []*object.Pod, now time.Time, o disp
 	for _, x := range pods {
 		switch {
 		case x.Terminal() || x.Owner != job.Ref():
-		case x.Status.Reason != "":
+		case x.Status.Reason != "" || progress.IsStuck(x, now):
 			p.Line("  ", x.Name, ": ", progress.PodTrouble(x))
 		case x.Spec.Node == "":
 			p.Line("  ", x.Name, " waits for a node")

@@ -124,8 +124,9 @@ func whyRollout(s *cli.Session, cl *client.Client, ref object.Ref, asJSON bool) 
 	if asJSON {
 		return s.JSON(w.StatusPtr())
 	}
+	d, _ := Describe(s.Ctx, s, cl, ref) // the pods only add detail, and need more rights
 	now, style := time.Now(), s.Style(s.Stdout)
-	if err := view.RolloutWhy(s.Stdout, w, now, style); err != nil || object.AutoscaleOf(w) == nil {
+	if err := view.RolloutWhy(s.Stdout, w, d.Pods, now, style); err != nil || object.AutoscaleOf(w) == nil {
 		return err
 	}
 	fmt.Fprintln(s.Stdout)

@@ -118,7 +118,7 @@ func (d *feed) sections(ctx context.Context, cl *client.Client, ref object.Ref) 
 			if !ok {
 				return nil
 			}
-			return view.RolloutWhy(w, o, about.Now, display.Options{})
+			return view.RolloutWhy(w, o, about.Pods, about.Now, display.Options{})
 		})})
 	}
 	if d.isAutoscaled(ref) {

@@ -18,7 +18,7 @@ type State struct {
 	Phase  int // one of the constants below
 	Text   string
 	Pace   string        // how far it is behind its plan; "" or the end of the text
-	Pods   []*object.Pod // the pods with errors
+	Pods   []*object.Pod // the pods with errors, and those that wait for a node
 }
 
 // These are the phases of a change.
@@ -39,7 +39,7 @@ func States(rev *object.Revision, list []object.Object, uptime *object.Uptime, n
 	}
 	for _, o := range list {
 		p, ok := o.(*object.Pod)
-		if !ok || p.Spec.Stop || p.Status.Reason == "" {
+		if !ok || !IsStuck(p, now) {
 			continue
 		}
 		top := p.Owner
@@ -80,10 +80,11 @@ func States(rev *object.Revision, list []object.Object, uptime *object.Uptime, n
 				}
 			case job != nil && c.Op != object.OpDelete:
 				s.Phase, s.Text = jobState(job, s.Phase, now)
+				s.Pods = slices.DeleteFunc(trouble[c.Ref], func(p *object.Pod) bool { return p.Spec.Node != "" }) // the text has the failed tries
 			case up(c, o, now):
 				s.Phase = Done
 			case c.Op != object.OpDelete:
-				s.Text = podText(c, o)
+				s.Text = podText(c, o, now)
 			}
 			if w != nil && c.Wave >= rev.Status.Wave && isRewritten(rev, c, w) {
 				s = State{Change: c, Phase: Open}
@@ -138,12 +139,12 @@ func LeftBehind(rev *object.Revision, all []State) string {
 const promotionText = "waits for you: berth rollout promote "
 
 // podText returns the progress of a declared pod that is not healthy yet.
-func podText(c object.RevisionChange, o object.Object) string {
+func podText(c object.RevisionChange, o object.Object, now time.Time) string {
 	p, ok := o.(*object.Pod)
 	switch {
 	case !ok:
 		return ""
-	case p.Status.Reason != "":
+	case p.Status.Reason != "" || IsStuck(p, now):
 		return PodTrouble(p)
 	case c.RunsToEnd && p.Status.Phase == object.PodRunning:
 		return "running, healthy when it has succeeded"
@@ -158,10 +159,19 @@ func FirstPods(list []*object.Pod, n int) []*object.Pod {
 	return list[:min(n, len(list))]
 }
 
+// noticeableWait is how long a pod waits for a node before that is shown. Most rollouts have shorter waits.
+const noticeableWait = 3 * time.Second
+
+// IsStuck reports whether a pod has an error, or has been waiting for a node for some time.
+func IsStuck(p *object.Pod, now time.Time) bool {
+	waits := p.Spec.Node == "" && p.Status.Message != "" && !p.Terminal() && now.Sub(p.Status.Since) >= noticeableWait
+	return !p.Spec.Stop && (p.Status.Reason != "" || waits)
+}
+
 // PodTrouble returns the reason in the status of a pod, with its message.
 func PodTrouble(p *object.Pod) string {
-	if p.Status.Message != "" {
+	if p.Status.Reason != "" && p.Status.Message != "" {
 		return p.Status.Reason + ": " + p.Status.Message
 	}
-	return p.Status.Reason
+	return p.Status.Reason + p.Status.Message
 }
