@@ -63,10 +63,14 @@ type Preemption struct {
 	Node     string `json:"node"`
 	Priority int    `json:"priority"`
 	For      Ref    `json:"for"` // the pod that gets the room
+	// ForWorkload is the workload of that pod.
+	ForWorkload Ref `json:"for_workload,omitzero"`
 	// Stable says that the workload has completed its rollout at that moment.
 	Stable bool `json:"stable,omitempty"`
 	// Waits says, in a forecast, that a pod of the workload still fits on no node at the end of the apply.
 	Waits bool `json:"waits,omitempty"`
+	// Delayed says, in a forecast, that a pod of the workload fits on no node until the apply has made room again.
+	Delayed bool `json:"delayed,omitempty"`
 }
 
 // Blocked is a pod that a plan cannot move, because the disruption budget of its workload has no pod to spare.

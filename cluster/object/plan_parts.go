@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -59,7 +60,7 @@ func (p *Plan) Stacks() []string {
 
 // Parts are the plans of single stacks that a plan consists of; it itself, unless it
 // has several. What a part has of the forecast is what its revision keeps: placements
-// and readiness of workloads that it changes. What a plan expects of
+// and readiness of workloads that it changes or preempts. What a plan expects of
 // objects stays with the whole.
 func (p *Plan) Parts() []*Plan {
 	if !p.Several() {
@@ -76,6 +77,12 @@ func (p *Plan) Parts() []*Plan {
 	}
 	for _, x := range p.Effects.Restarts {
 		stackOf[x.Workload] = stackOf[x.Cause]
+	}
+	preempted := map[string][]Preemption{}
+	for _, x := range p.Forecast.Preempted {
+		stack := cmp.Or(stackOf[x.ForWorkload], stackOf[x.Workload], parts[0].Stack)
+		preempted[stack] = append(preempted[stack], x)
+		stackOf[x.Workload] = cmp.Or(stackOf[x.Workload], stack)
 	}
 	lowest, placements, readiness := map[string][]Availability{}, map[string][]Placement{}, map[string][]ReadinessCurve{}
 	for _, x := range p.Forecast.Lowest {
@@ -96,6 +103,7 @@ func (p *Plan) Parts() []*Plan {
 		part.Outputs, part.OutputChanges, part.Uses, part.UsedBefore = x.Outputs, x.OutputChanges, x.Uses, x.UsedBefore
 		part.Changes = changes[x.Stack]
 		part.Forecast.Lowest, part.Forecast.Placements, part.Forecast.Readiness = lowest[x.Stack], placements[x.Stack], readiness[x.Stack]
+		part.Forecast.Preempted, part.Forecast.Preemptions = preempted[x.Stack], len(preempted[x.Stack])+p.Forecast.UnnamedVictims()
 		out[i] = &part
 	}
 	return out
@@ -131,6 +139,7 @@ func Commit(p *Plan, get func(Ref) (Object, bool), author string, at time.Time) 
 			if rev, ok := one.Changes[i].Object.Object.(*Revision); ok {
 				revisions = append(revisions, rev)
 				rev.noteTransfers(p)
+				rev.Spec.Victims, rev.Spec.UnnamedVictims = part.Forecast.plannedVictims(p.Forecast.Lowest), p.Forecast.UnnamedVictims()
 			}
 		}
 		made = append(made, a)
@@ -141,7 +150,7 @@ func Commit(p *Plan, get func(Ref) (Object, bool), author string, at time.Time) 
 		}
 	}
 	if len(revisions) > 0 { // the first revision of a sequence runs until all have ended
-		revisions[0].Spec.Order = p.Forecast.startOrder()
+		revisions[0].Spec.Order = p.Forecast.Order
 	}
 	if len(p.Then) > 0 {
 		joinSequence(revisions)

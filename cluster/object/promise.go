@@ -24,9 +24,22 @@ func (s *RevisionStatus) LowestOf(workload Ref) (Availability, bool) {
 	return availability(s.Lowest, workload)
 }
 
+// NoteReadiness records the readiness of a workload if it is the lowest so far.
+func (s *RevisionStatus) NoteReadiness(seen Availability) {
+	switch i, ok := slices.BinarySearchFunc(s.Lowest, seen.Workload, compareWorkload); {
+	case !ok:
+		s.Lowest = slices.Insert(slices.Clone(s.Lowest), i, seen)
+	case seen.Ready < s.Lowest[i].Ready:
+		s.Lowest = slices.Clone(s.Lowest) // the old slice belongs to a snapshot
+		s.Lowest[i] = seen
+	}
+}
+
+func compareWorkload(a Availability, r Ref) int { return a.Workload.Compare(r) }
+
 // availability finds a workload in a list that is ordered by workload.
 func availability(list []Availability, workload Ref) (Availability, bool) {
-	i, ok := slices.BinarySearchFunc(list, workload, func(a Availability, r Ref) int { return a.Workload.Compare(r) })
+	i, ok := slices.BinarySearchFunc(list, workload, compareWorkload)
 	if !ok {
 		return Availability{}, false
 	}
@@ -51,7 +64,7 @@ func (o *Revision) Measured() bool {
 }
 
 // Held reports whether the plan of a revision came true: every pod went where it
-// was planned, and no workload had fewer ready pods than promised.
+// was planned, no workload had fewer ready pods than promised, and none lost more pods to preemption than shown.
 func (o *Revision) Held() bool {
-	return o.Measured() && len(o.Status.Deviations) == 0 && len(o.Broken()) == 0
+	return o.Measured() && len(o.Status.Deviations) == 0 && len(o.Broken()) == 0 && o.Status.UnplannedPreemptions == 0
 }

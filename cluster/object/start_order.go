@@ -20,34 +20,3 @@ type PlannedStart struct {
 	// Preempts is set if the pod displaces others. It waits for all earlier pods.
 	Preempts bool `json:"preempts,omitempty"`
 }
-
-// PlannedVictim is a pod that the forecast of a plan has preempted, with the state that its workload has to reach before.
-type PlannedVictim struct {
-	Pod      Ref  `json:"pod"`
-	Workload Ref  `json:"workload"`
-	For      Ref  `json:"for"`
-	Least    int  `json:"least,omitempty"`  // ready pods that must remain
-	Stable   bool `json:"stable,omitempty"` // its rollout must be complete
-}
-
-// StartOrder is the order in which the forecast of a plan gave room to pods.
-type StartOrder struct {
-	Starts  []PlannedStart  `json:"starts,omitempty"`
-	Victims []PlannedVictim `json:"victims,omitempty"`
-}
-
-// startOrder returns the start order of a forecast.
-func (f *Forecast) startOrder() StartOrder {
-	order := StartOrder{Starts: f.Order}
-	if len(f.Order) == 0 {
-		return order
-	}
-	least := map[Ref]int{}
-	for _, x := range f.Lowest {
-		least[x.Workload] = x.Ready
-	}
-	for _, x := range f.Preempted {
-		order.Victims = append(order.Victims, PlannedVictim{Pod: x.Pod, Workload: x.Workload, For: x.For, Least: least[x.Workload], Stable: x.Stable})
-	}
-	return order
-}

@@ -25,7 +25,7 @@ func (x *View) Reason(message string) string {
 }
 
 // trimRestarted leaves out what a revision, or an event about one, says about workloads that it
-// restarts without changing them, if the identity may not read these.
+// restarts or preempts without changing them, if the identity may not read these.
 func (x *View) trimRestarted(o object.Object) object.Object {
 	switch o := o.(type) {
 	case *object.Event:
@@ -40,6 +40,8 @@ func (x *View) trimRestarted(o object.Object) object.Object {
 		unread := func(r object.Ref) bool { return !x.ReadsObject(r) && !changed()[r] }
 		if x.Reason(o.Status.Message) == o.Status.Message && !unread(o.Status.Object) &&
 			!slices.ContainsFunc(o.Status.Awaits, func(a object.AwaitedRestart) bool { return unread(a.Workload) }) &&
+			!slices.ContainsFunc(o.Spec.Victims, func(a object.PlannedVictim) bool { return unread(a.Workload) }) &&
+			!slices.ContainsFunc(o.Status.Victims, func(a object.Victim) bool { return unread(a.Workload) }) &&
 			!slices.ContainsFunc(o.Spec.Promise, func(a object.Availability) bool { return unread(a.Workload) }) {
 			return o
 		}

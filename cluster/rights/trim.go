@@ -39,9 +39,9 @@ func (x *View) Trim(o object.Object) object.Object {
 	case *object.Revision:
 		n := *o
 		n.Spec.Sequence = x.sequence(o.Spec.Sequence)
-		n.Spec.Order, n.Status.Started = object.StartOrder{}, nil // it has the pods of other stacks
+		n.Spec.Order, n.Status.Started = nil, nil // it has the pods of other stacks
 		if !slices.ContainsFunc(o.Spec.Changes, func(c object.RevisionChange) bool { return !x.readsChange(c) }) {
-			if n.Spec.Sequence == o.Spec.Sequence && len(o.Spec.Order.Starts) == 0 {
+			if n.Spec.Sequence == o.Spec.Sequence && len(o.Spec.Order) == 0 {
 				return o
 			}
 			return &n

@@ -78,6 +78,10 @@ func bindingsOf(c object.Changeset) (bindings []*binding, common []object.Expect
 					groups.join(i, at)
 				}
 			}
+		case *object.Revision: // it records the victims
+			for _, at := range preemptions {
+				groups.join(i, at)
+			}
 		case *object.Event: // about a pod, or about the owner of the pod before it
 			if at, ok := first[o.Spec.About]; ok {
 				groups.join(i, at)

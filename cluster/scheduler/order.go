@@ -52,14 +52,16 @@ func (x slot) isDue() bool {
 
 // startOrders are the orders of the running revisions.
 type startOrders struct {
-	list  []*startOrder
-	slots map[object.Ref]slot // by waiting pod
+	list    []*startOrder
+	slots   map[object.Ref]slot // by waiting pod
+	victims []object.PlannedVictim
 }
 
 func newStartOrders(v *state.Snapshot, running []*object.Revision) startOrders {
 	var all startOrders
 	for _, r := range running {
-		if starts := r.Spec.Order.Starts; len(starts) > 0 {
+		all.victims = append(all.victims, r.Spec.Victims...)
+		if starts := r.Spec.Order; len(starts) > 0 {
 			o := &startOrder{revision: r, starts: starts, started: make([]byte, (len(starts)+7)/8)}
 			copy(o.started, r.Status.Started)
 			all.list = append(all.list, o)
@@ -151,23 +153,17 @@ func (all startOrders) starts(p *object.Pod) bool {
 	return ok && x.start().Node != ""
 }
 
-// isVictim reports whether a plan has shown that a pod is preempted.
-func (all startOrders) isVictim(p *object.Pod) bool {
-	return slices.ContainsFunc(all.list, func(o *startOrder) bool {
-		return slices.ContainsFunc(o.revision.Spec.Order.Victims, func(x object.PlannedVictim) bool { return x.Pod == p.Ref() })
-	})
+// plannedNode returns the node that the order has for a waiting pod, or else the one of the plans.
+func (all startOrders) plannedNode(plans *plans, p *object.Pod) string {
+	if all.starts(p) {
+		return all.slots[p.Ref()].start().Node
+	}
+	return plans.plannedNode(p)
 }
 
-// writeProgress adds the progress of the round to the revisions.
-func (all startOrders) writeProgress(c *object.Changeset) {
-	for _, o := range all.list {
-		before := make([]byte, len(o.started))
-		if copy(before, o.revision.Status.Started); !slices.Equal(before, o.started) {
-			status := o.revision.Status
-			status.Started = o.started
-			c.SetStatus(o.revision, &status)
-		}
-	}
+// isVictim reports whether a plan has shown that a pod is preempted.
+func (all startOrders) isVictim(p *object.Pod) bool {
+	return slices.ContainsFunc(all.victims, func(x object.PlannedVictim) bool { return x.Pod == p.Ref() })
 }
 
 // holdsForTurn reports whether a pod has to wait for earlier steps of a plan, and writes the reason into its status.
@@ -182,11 +178,12 @@ func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) boo
 		return false // it takes no room
 	}
 	since := x.order.revision.Spec.Time.Add(start.At.D())
-	switch {
-	case p.Status.Message == waitsForItsTurn:
-		since = latest(since, p.Status.Since)
-	case !unplaceable:
-		since = latest(since, w.now)
+	held := w.now
+	if p.Status.Message == waitsForItsTurn {
+		held = p.Status.Since
+	}
+	if (p.Status.Message == waitsForItsTurn || !unplaceable) && held.After(since) {
+		since = held
 	}
 	switch {
 	case !s.waitsUntil(w.now, since.Add(plannedPatience)):
@@ -201,13 +198,6 @@ func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) boo
 		w.unfit = append(w.unfit, unfit{c, []*object.Pod{p}, k.unfitReason(c)})
 	}
 	return true
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return b
-	}
-	return a
 }
 
 // fitsSoon reports whether a class fits now or once the stopping pods have ended. home is its only node, if it has one.
@@ -236,11 +226,8 @@ func (k *kernel) mayGoOn(w *writer, c *class, x slot) bool {
 // maySpareVictims reports whether the workloads that lose pods to the slot's pod are as far as in the forecast, so that
 // their rollouts do not fail and they keep the availability that the plan showed.
 func (x slot) maySpareVictims(w *writer) bool {
-	lost := map[object.Ref]bool{}
-	for _, y := range w.Preempted {
-		lost[y.Pod] = true
-	}
-	victims := slices.DeleteFunc(slices.Clone(x.order.revision.Spec.Order.Victims), func(y object.PlannedVictim) bool {
+	lost := w.lostPods()
+	victims := slices.DeleteFunc(slices.Clone(w.orders.victims), func(y object.PlannedVictim) bool {
 		p, ok := state.Find[*object.Pod](w.v, y.Pod)
 		return y.For != x.start().Pod || !ok || p.Spec.Node != x.start().Node
 	})
@@ -248,13 +235,7 @@ func (x slot) maySpareVictims(w *writer) bool {
 		lost[y.Pod] = true
 	}
 	return !slices.ContainsFunc(victims, func(y object.PlannedVictim) bool {
-		ready := 0
-		for p := range w.v.PodsFor(y.Workload) {
-			if p.Status.Ready && !p.Spec.Stop && !lost[p.Ref()] {
-				ready++
-			}
-		}
-		return ready < y.Least || y.Stable && !isStable(w.v, y.Workload)
+		return readyWithout(w.v, y.Workload, lost) < y.Least || y.Stable && !isStable(w.v, y.Workload)
 	})
 }
 

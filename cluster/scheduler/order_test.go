@@ -10,11 +10,18 @@ import (
 )
 
 // ordered returns a world with two nodes of 1,000 each, and a running revision with a start order.
-func ordered(t *testing.T, order object.StartOrder, objects ...object.Object) *world {
+func ordered(t *testing.T, order []object.PlannedStart, objects ...object.Object) *world {
+	t.Helper()
+	return withRevision(t, func(r *object.Revision) { r.Spec.Order = order }, objects...)
+}
+
+// withRevision is ordered for any running revision.
+func withRevision(t *testing.T, edit func(*object.Revision), objects ...object.Object) *world {
 	t.Helper()
 	stack := running("shop", nil)
 	rev := stack[1].(*object.Revision)
-	rev.Spec.Order, rev.Spec.Time = order, t0
+	rev.Spec.Time = t0
+	edit(rev)
 	return newWorld(t, slices.Concat(priorityTemplates(), stack, objects, []object.Object{currentNode("n1", 1000, gib(4)), currentNode("n2", 1000, gib(4))})...)
 }
 
@@ -46,7 +53,7 @@ func TestPodsStartInTheOrderOfThePlan(t *testing.T) {
 		"the planned node is gone":              {"low-0>n9 middle-0>n9", []string{"middle-0"}, "middle-0>n1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := ordered(t, object.StartOrder{Starts: startsOf(c.order)})
+			w := ordered(t, startsOf(c.order))
 			var got []string
 			for _, pod := range c.arrives {
 				w.create(pendingPod(pod, 400))
@@ -63,7 +70,7 @@ func TestPodsStartInTheOrderOfThePlan(t *testing.T) {
 func TestAnOrderIsGivenUpWhenAPodIsOverdue(t *testing.T) {
 	starts := startsOf("low-0>n1 middle-0>n1 low-1>n2 middle-1>n2")
 	starts[1].At = object.Duration(time.Minute)
-	w := ordered(t, object.StartOrder{Starts: starts}, pendingPod("middle-0", 400))
+	w := ordered(t, starts, pendingPod("middle-0", 400))
 	var b Binder
 	place := func(now time.Time) string {
 		r, _ := b.Place(New(), w.v(), now)
@@ -94,7 +101,7 @@ func TestAPodThatWasUnplaceableInTheForecastIsSoInTheApply(t *testing.T) {
 	for _, pod := range []string{"middle-0", "high-0"} {
 		starts := startsOf("low-9>n1 " + pod + ">n1")
 		starts[1].Unplaceable = true
-		w := ordered(t, object.StartOrder{Starts: starts}, runningPod("low-0", "n1", 900), runningPod("low-1", "n2", 900), pendingPod(pod, 500))
+		w := ordered(t, starts, runningPod("low-0", "n1", 900), runningPod("low-1", "n2", 900), pendingPod(pod, 500))
 		if r := New().Place(w.v(), t0, 0); len(r.Unplaced) != 1 || victimsOf(r) != "" {
 			t.Errorf("for %s, %v is unplaced and %q preempted", pod, r.Unplaced, victimsOf(r))
 		}
@@ -106,7 +113,7 @@ func TestAnOldMemberDoesNotTakeTheTurnOfItsSuccessor(t *testing.T) {
 	starts[0].Template, starts[1].Template = "middle", "low"
 	old := pendingPod("low-0", 400)
 	old.Owner.Kind = object.KindStatefulSet
-	if rounds, _ := ordered(t, object.StartOrder{Starts: starts}, old).placeAll(); len(rounds) > 0 {
+	if rounds, _ := ordered(t, starts, old).placeAll(); len(rounds) > 0 {
 		t.Errorf("placed %q, which the forecast has replaced before it started", rounds)
 	}
 }
@@ -115,7 +122,7 @@ func TestAPodThatWaitedForRolloutsStartsIfThePlanShowedIt(t *testing.T) {
 	for order, want := range map[string]string{"low-0>n1": "low-0>n1", "middle-0>n1": ""} {
 		member := pendingPod("low-0", 400)
 		member.Owner.Kind, member.Status.Message = object.KindStatefulSet, WaitsForRollouts
-		w := ordered(t, object.StartOrder{Starts: startsOf(order)}, withBudget("low", 1, 0), member) // its controller has not seen the set
+		w := ordered(t, startsOf(order), withBudget("low", 1, 0), member) // its controller has not seen the set
 		if rounds, _ := w.placeAll(); strings.Join(rounds, " ") != want {
 			t.Errorf("with the order %s, placed %q", order, rounds)
 		}
@@ -128,7 +135,7 @@ func TestAPreemptionFollowsThePlan(t *testing.T) {
 	victim := object.PlannedVictim{Pod: podRef("low-0"), Workload: pendingPod("low-0", 0).Owner, For: podRef("high-0"), Least: 2}
 	starting := runningPod("low-1", "n1", 500)
 	starting.Status.Ready = false
-	w := ordered(t, object.StartOrder{Starts: starts, Victims: []object.PlannedVictim{victim}},
+	w := withRevision(t, func(r *object.Revision) { r.Spec.Order, r.Spec.Victims = starts, []object.PlannedVictim{victim} },
 		runningPod("low-0", "n1", 500), starting, runningPod("low-2", "n2", 1000), pendingPod("high-0", 500))
 	if got := victimsOf(New().Place(w.v(), t0, 0)); got != "" {
 		t.Fatalf("%s is preempted, although fewer pods remain ready than the plan showed", got)
@@ -140,5 +147,12 @@ func TestAPreemptionFollowsThePlan(t *testing.T) {
 	w.apply(c)
 	if got := victimsOf(New().Place(w.v(), t0, 0)); got != "low-0" {
 		t.Errorf("the victims are %q, and the plan showed low-0", got)
+	}
+}
+
+func TestTheExplanationOfAPodFollowsTheOrder(t *testing.T) {
+	w := ordered(t, startsOf("low-0>n2 middle-0>n2"), pendingPod("middle-0", 400))
+	if e, err := New().Explain(w.v(), podRef("middle-0")); err != nil || e.Best != "n2" {
+		t.Errorf("%q, %v", e.Summary, err)
 	}
 }

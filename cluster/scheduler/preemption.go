@@ -226,6 +226,6 @@ func (w *writer) preempt(x victim, by *object.Pod) {
 	w.recordEvent(workload, "warning", "preempted", "pod "+p.Name+" on "+p.Spec.Node+" was "+why)
 	w.Preempted = append(w.Preempted, object.Preemption{
 		Pod: p.Ref(), Workload: workload, Stack: p.Stack, Node: p.Spec.Node, Priority: x.priority, For: by.Ref(),
-		Stable: isStable(w.v, workload),
+		ForWorkload: w.v.WorkloadOf(by), Stable: isStable(w.v, workload),
 	})
 }

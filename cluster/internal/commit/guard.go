@@ -42,13 +42,7 @@ func (m *Committer) checkGuards(ctx context.Context, v *state.Snapshot, may *rig
 // canReuse reports whether guards and policies may be evaluated on the forecast of a sealed plan: nothing
 // was written since, no step was left out for its author, and every release understands its outcome.
 func canReuse(v *state.Snapshot, f *object.Forecast) bool {
-	steps := 0
-	for i := range f.Steps {
-		if op := f.Steps[i].Op; op == object.StepStart || op == object.StepStop {
-			steps++
-		}
-	}
-	return v.Index() == f.Index && steps == f.Start+f.Stop && f.Outcome == planner.OutcomeHealthy
+	return v.Index() == f.Index && !f.Trimmed() && f.Outcome == planner.OutcomeHealthy
 }
 
 // breaches returns the guards that a plan breaks. Workloads that the client may not read count like

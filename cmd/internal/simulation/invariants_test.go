@@ -56,6 +56,8 @@ func applyDoesWhatWasPlanned(x *watch, after *state.Snapshot) error {
 	for _, ref := range x.revisions { // the report of the apply has to agree
 		if rev, _ := state.Find[*object.Revision](after, ref); len(rev.Status.Deviations) > 0 {
 			return fmt.Errorf("the plan held, but %s reports %+v", ref, rev.Status.Deviations)
+		} else if rev.Status.UnplannedPreemptions > 0 {
+			return fmt.Errorf("the plan held, but %s reports the victims %+v", ref, rev.Status.Victims)
 		}
 	}
 	return nil

@@ -22,7 +22,7 @@ func (b *recorder) expectPreemptions(v *state.Snapshot, round *scheduler.Result)
 			continue
 		}
 		if b.victims == nil {
-			b.victims, b.losesPods = map[object.Ref]object.Preemption{}, map[object.Ref]bool{}
+			b.victims, b.losesPods, b.delayed = map[object.Ref]object.Preemption{}, map[object.Ref]bool{}, map[object.Ref]bool{}
 		}
 		b.victims[x.Pod], b.losesPods[x.Workload], b.order.preemptors[x.For] = x, true, true
 		b.addDisplaced(v, x.Workload)
@@ -66,7 +66,7 @@ func (b *recorder) addPreemptions(v *state.Snapshot, f *object.Forecast) {
 		}
 	}
 	for i := range f.Preempted {
-		f.Preempted[i].Waits = late[f.Preempted[i].Workload]
+		f.Preempted[i].Waits, f.Preempted[i].Delayed = late[f.Preempted[i].Workload], b.delayed[f.Preempted[i].Workload]
 		for p := range v.PodsFor(f.Preempted[i].Workload) {
 			f.Preempted[i].Waits = f.Preempted[i].Waits || p.Spec.Node == "" && !p.Spec.Stop
 		}

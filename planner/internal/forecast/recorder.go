@@ -37,6 +37,7 @@ type recorder struct {
 	victims    map[object.Ref]object.Preemption // pods that the scheduler is about to preempt
 	preempted  []object.Preemption
 	losesPods  map[object.Ref]bool // the workloads of the victims
+	delayed    map[object.Ref]bool // those of them whose pods have lacked room for some time
 	displaced  map[object.Ref]bool // workloads that are in the scope only because they compete for room
 	mayPreempt bool                // pods wait for room, and the plan may preempt them after they have got it
 
@@ -411,6 +412,9 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 		// A workload that only takes room which the plan frees goes on at its own pace, also after the apply.
 		_, unplaced := b.unplaced[e.Ref]
 		waited := (after.IsRun() || b.losesPods[top]) && (unplaced || before != nil && before.Status.Message == scheduler.WaitsForRollouts)
+		if waited && b.losesPods[top] {
+			b.delayed[top] = true
+		}
 		if !after.ForCheck() && !waited && (!b.displaced[top] || b.losesPods[top]) {
 			b.placed[e.Ref] = object.Placement{Pod: e.Ref, Node: after.Spec.Node, Workload: top}
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 // noteLowestReadiness records the lowest readiness of workloads for which the plan has a minimum
-// availability, from when the revision has changed them.
+// availability, from when the revision has changed them. The scheduler records what preemptions take.
 func (a *reconciler) noteLowestReadiness() {
 	for _, p := range a.rev.Spec.Promise {
 		seen := object.Availability{Workload: p.Workload}
@@ -31,15 +31,7 @@ func (a *reconciler) noteLowestReadiness() {
 			}
 		}
 		seen.Ready, seen.Want, seen.At = have.Ready, want, object.Duration(at.Sub(a.rev.Spec.Time))
-		low := a.status.Lowest
-		i, ok := slices.BinarySearchFunc(low, p.Workload, func(x object.Availability, r object.Ref) int { return x.Workload.Compare(r) })
-		switch {
-		case !ok:
-			a.status.Lowest = slices.Insert(slices.Clone(low), i, seen)
-		case seen.Ready < low[i].Ready:
-			a.status.Lowest = slices.Clone(low) // the old slice belongs to the snapshot
-			a.status.Lowest[i] = seen
-		}
+		a.status.NoteReadiness(seen)
 	}
 }
 

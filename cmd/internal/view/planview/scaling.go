@@ -74,6 +74,8 @@ func preemptedLines(f *object.Forecast) (out []string) {
 		}
 		if text += ") makes room for " + x.For.Name; x.Waits {
 			text += "; its workload then waits for room"
+		} else if x.Delayed {
+			text += "; its workload then waits until the apply has made room"
 		}
 		out = append(out, text)
 	}
@@ -85,7 +87,7 @@ func preemptedLines(f *object.Forecast) (out []string) {
 		slices.Sort(others)
 		out = append(out, fmt.Sprintf("… and %s of %s", phrase.Plural(more, "more pod"), phrase.FirstNames(slices.Compact(others), mostPreempted)))
 	}
-	if hidden := f.Preemptions - len(f.Preempted); hidden > 0 {
+	if hidden := f.UnnamedVictims(); hidden > 0 {
 		out = append(out, phrase.Plural(hidden, "pod")+" that the author of the plan may not read")
 	}
 	return out

@@ -43,6 +43,11 @@ func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 	if len(missed) > 0 {
 		parts = append(parts, "lowest ready "+strings.Join(missed, ", "))
 	}
+	if n := rev.Status.UnplannedPreemptions; n > 0 {
+		parts = append(parts, fmt.Sprintf("%s preempted, %d of them unplanned", phrase.Plural(rev.Status.Preemptions, "pod"), n))
+	} else if n := rev.Status.Preemptions; n > 0 {
+		parts = append(parts, phrase.Plural(n, "pod")+" preempted")
+	}
 	if !rev.Status.Ended.IsZero() && rev.Spec.Duration > 0 {
 		parts = append(parts, fmt.Sprintf("%s of %s", phrase.Duration(rev.Status.Ended.Sub(rev.Spec.Time)), phrase.RoundUp(rev.Spec.Duration.D())))
 	}
@@ -58,11 +63,27 @@ func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 	}
 	p.Line()
 	p.Line(word, strings.Join(parts, ", "), ".")
-	for i, d := range moved {
-		if i == 10 {
-			p.Line("  … and ", phrase.Plural(len(moved)-10, "more pod"))
-			break
+	lines := deviationLines(&rev.Status)
+	shown := lines[:min(len(lines), mostDeviations)]
+	for _, line := range shown {
+		p.Line("  ", line)
+	}
+	if more := len(moved) + rev.Status.UnplannedPreemptions - len(shown); more > 0 && len(shown) > 0 {
+		p.Line("  … and ", phrase.Plural(more, "more pod"))
+	}
+}
+
+// mostDeviations is the number of pods that PrintAccuracy lists.
+const mostDeviations = 10
+
+// deviationLines describes the pods that were preempted or placed contrary to the plan.
+func deviationLines(st *object.RevisionStatus) (out []string) {
+	for _, x := range st.Victims {
+		if x.Unplanned {
+			out = append(out, fmt.Sprintf("%s/%s on %s was preempted, which the plan did not show", x.Pod.Namespace, x.Pod.Name, x.Node))
 		}
+	}
+	for _, d := range st.Deviations {
 		why := ""
 		if d.Why != "" {
 			why = ": " + d.Why
@@ -71,8 +92,9 @@ func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 		if d.Actual != "" {
 			where = "went to " + d.Actual + " instead of " + d.Planned
 		}
-		p.Line("  ", d.Pod, " ", where, why)
+		out = append(out, d.Pod+" "+where+why)
 	}
+	return out
 }
 
 // AccuracyInBrief returns how the forecast compares with the rollout, for a column: "held", "10/12 placed, web 2/4 ready".
@@ -86,6 +108,9 @@ func AccuracyInBrief(rev *object.Revision) string {
 	var parts []string
 	if n := len(rev.Status.Deviations); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d/%d placed", rev.Status.Kept, rev.Status.Kept+n))
+	}
+	if n := rev.Status.UnplannedPreemptions; n > 0 {
+		parts = append(parts, phrase.Plural(n, "unplanned preemption"))
 	}
 	for _, seen := range rev.Broken() {
 		parts = append(parts, fmt.Sprintf("%s %d/%d ready", seen.Workload.Name, seen.Ready, seen.Want))
