@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -45,10 +46,7 @@ func (c *PolicyCheckCmd) Run(s *cli.Session) error {
 		return err
 	}
 	checked := *plan
-	checked.Verdicts = nil
-	for _, p := range list {
-		checked.Verdicts = append(checked.Verdicts, p.Judge(plan, "")...)
-	}
+	checked.Verdicts = localVerdicts(s, plan, list)
 	if showRefusal(s, &checked) {
 		return cli.ExitCode(cli.ExitPolicy)
 	}
@@ -106,11 +104,24 @@ func checkLocally(s *cli.Session, p *object.Plan, paths []string) (*object.Plan,
 		return p, err
 	}
 	checked := *p
-	checked.Verdicts = append([]object.PolicyVerdict(nil), p.Verdicts...)
-	for _, x := range list {
-		checked.Verdicts = append(checked.Verdicts, x.Judge(p, "")...)
-	}
+	checked.Verdicts = slices.Concat(p.Verdicts, localVerdicts(s, p, list))
 	return &checked, nil
+}
+
+// localVerdicts evaluates policies for a plan. It warns of those that need more of the forecast than the plan has.
+func localVerdicts(s *cli.Session, p *object.Plan, list []*policy.Policy) (verdicts []object.PolicyVerdict) {
+	var warnings object.Diagnostics
+	for _, x := range list {
+		verdicts = append(verdicts, x.Judge(p, "")...)
+		if x.Foresees() && p.Forecast.Trimmed() {
+			warnings = append(warnings, object.Diagnostic{
+				Severity: object.SeverityWarning, Summary: "The policy " + x.Name + " saw only a part of the forecast",
+				Detail: "The plan leaves out pods that its author may not read. The masters evaluate installed policies on the whole forecast, and may refuse the plan.",
+			})
+		}
+	}
+	s.Diagnose(warnings)
+	return verdicts
 }
 
 // showRefusal prints the verdicts of policies, and reports whether they refuse the plan.
@@ -127,9 +138,12 @@ func showRefusal(s *cli.Session, p *object.Plan) bool {
 func checkVerdicts(s *cli.Session, p *object.Plan) error {
 	err := object.Refused(p.Verdicts, s.Flags.OverridePolicy)
 	var warnings object.Diagnostics
-	for _, d := range object.Judged(p.Verdicts) {
-		if d.Severity == object.SeverityWarning || err == nil {
-			d.Severity = object.SeverityWarning
+	for i := range p.Verdicts {
+		switch v, d := &p.Verdicts[i], p.Verdicts[i].Diagnostic(); {
+		case v.Enforcement == object.PolicyAdvisory:
+			warnings = append(warnings, d)
+		case err == nil:
+			d.Severity, d.Summary = object.SeverityWarning, fmt.Sprintf("Overriding the soft policy %s.%s", v.Policy, v.Rule)
 			warnings = append(warnings, d)
 		}
 	}
