@@ -78,11 +78,8 @@ func (p *Plan) Parts() []*Plan {
 	for _, x := range p.Effects.Restarts {
 		stackOf[x.Workload] = stackOf[x.Cause]
 	}
-	preempted := map[string][]Preemption{}
 	for _, x := range p.Forecast.Preempted {
-		stack := cmp.Or(stackOf[x.ForWorkload], stackOf[x.Workload], parts[0].Stack)
-		preempted[stack] = append(preempted[stack], x)
-		stackOf[x.Workload] = cmp.Or(stackOf[x.Workload], stack)
+		stackOf[x.Workload] = cmp.Or(stackOf[x.Workload], stackOf[x.ForWorkload], parts[0].Stack)
 	}
 	lowest, placements, readiness := map[string][]Availability{}, map[string][]Placement{}, map[string][]ReadinessCurve{}
 	for _, x := range p.Forecast.Lowest {
@@ -103,7 +100,6 @@ func (p *Plan) Parts() []*Plan {
 		part.Outputs, part.OutputChanges, part.Uses, part.UsedBefore = x.Outputs, x.OutputChanges, x.Uses, x.UsedBefore
 		part.Changes = changes[x.Stack]
 		part.Forecast.Lowest, part.Forecast.Placements, part.Forecast.Readiness = lowest[x.Stack], placements[x.Stack], readiness[x.Stack]
-		part.Forecast.Preempted, part.Forecast.Preemptions = preempted[x.Stack], len(preempted[x.Stack])+p.Forecast.UnnamedVictims()
 		out[i] = &part
 	}
 	return out
@@ -139,7 +135,7 @@ func Commit(p *Plan, get func(Ref) (Object, bool), author string, at time.Time) 
 			if rev, ok := one.Changes[i].Object.Object.(*Revision); ok {
 				revisions = append(revisions, rev)
 				rev.noteTransfers(p)
-				rev.Spec.Victims, rev.Spec.UnnamedVictims = part.Forecast.plannedVictims(p.Forecast.Lowest), p.Forecast.UnnamedVictims()
+				rev.Spec.Victims, rev.Spec.UnnamedVictims = p.Forecast.plannedVictims(), p.Forecast.UnnamedVictims()
 			}
 		}
 		made = append(made, a)

@@ -25,10 +25,10 @@ type Victim struct {
 // UnnamedVictims returns the number of preempted pods that the author of the plan may not read.
 func (f *Forecast) UnnamedVictims() int { return f.Preemptions - len(f.Preempted) }
 
-// plannedVictims returns the victims of a forecast. lowest is the readiness of all workloads of its plan.
-func (f *Forecast) plannedVictims(lowest []Availability) (out []PlannedVictim) {
+// plannedVictims returns the victims of a forecast.
+func (f *Forecast) plannedVictims() (out []PlannedVictim) {
 	for _, x := range f.Preempted {
-		least, _ := availability(lowest, x.Workload)
+		least, _ := availability(f.Lowest, x.Workload)
 		out = append(out, PlannedVictim{Pod: x.Pod, Workload: x.Workload, For: x.For, Least: least.Ready, Stable: x.Stable})
 	}
 	return out

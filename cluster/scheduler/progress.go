@@ -49,9 +49,6 @@ func (w *writer) victimsByRevision(running []*object.Revision) map[*object.Revis
 	}
 	by := map[object.Ref]*object.Revision{} // by workload
 	for _, r := range running {
-		for _, x := range r.Spec.Victims {
-			by[x.Workload] = r
-		}
 		for _, x := range r.Status.Victims { // their replacements may preempt in turn
 			by[x.Workload] = r
 		}
