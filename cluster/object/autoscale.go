@@ -108,10 +108,14 @@ func (c *checker) scaleTime(d Duration, least time.Duration, at *step) {
 	}
 }
 
-func (q *QueryTarget) check(c *checker, at *step) {
-	if q.PerPod < 1 {
-		c.fail(at.to("per_pod"), "Invalid target", "per_pod must be at least 1. For a smaller target, multiply the query.")
+func (q *QueryTarget) advice(field string) string {
+	if field == "per_pod" {
+		return "For a smaller target, multiply the query."
 	}
+	return ""
+}
+
+func (q *QueryTarget) check(c *checker, at *step) {
 	c.scaleTime(q.Interval, time.Second, at.to("interval"))
 }
 

@@ -191,3 +191,19 @@ func TestOrdinaryImage(t *testing.T) {
 		}
 	})
 }
+
+// A required number that is 0 is not missing: it is valid, or gets one error that says what is wrong.
+func TestRequiredNumbersThatAreZero(t *testing.T) {
+	service := &Service{Meta: Meta{Kind: KindService, Namespace: "default", Name: "web"}, Spec: ServiceSpec{
+		Selector: map[string]string{"app": "web"}, Ports: []ServicePort{{Name: "http", Port: 80, Protocol: "tcp"}},
+		Shares: []ServiceShare{{Name: "old", Selector: map[string]string{"v": "1"}}, {Name: "new", Selector: map[string]string{"v": "2"}, Weight: 1}},
+	}}
+	SetDefaults(service)
+	if found := Validate(service); len(found) > 0 {
+		t.Errorf("a share with the weight 0: %v", found)
+	}
+	service.Spec.Ports[0].Port = 0
+	if found := Validate(service); len(found) != 1 || !strings.Contains(found[0].Detail, "greater than 0") {
+		t.Errorf("the port 0: %v", found)
+	}
+}

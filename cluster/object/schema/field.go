@@ -14,6 +14,7 @@ import (
 //
 //	hcl:"name"           an attribute
 //	hcl:"name,required"  an attribute that must be there
+//	hcl:"name,required,zero"  the same for a number that may be 0
 //	hcl:"name,block"     a nested block; of a slice, any number of them; a map is not a block
 //	hcl:"name,label"     the block's label
 //	hcl:",remain"        the fields of the struct (or pointer to struct) stand here
@@ -40,6 +41,7 @@ type Field struct {
 	Enum     []string
 	Effect   string
 	Required bool
+	Zero     bool // a required number may be 0
 	Block    bool
 	Label    bool
 	Remain   bool
@@ -82,6 +84,8 @@ func Fields(t reflect.Type) []Field {
 			switch o {
 			case "required":
 				f.Required = true
+			case "zero":
+				f.Zero = true
 			case "block":
 				f.Block = true
 			case "label":
