@@ -23,6 +23,7 @@ type Input struct {
 	Target      int
 	Hold        bool // with Canary: old pods are removed as new ones replace them, up to Target
 	Keep        bool // old pods stay, and the update is done while they still run
+	Back        bool // New has worked before, so old pods that are not available need not stay in case it does not
 	Zone        *Zone
 	New         Set
 	Old         []Set // newest first
@@ -155,10 +156,14 @@ func (p *stepBuilder) replaceOld() {
 	// that are not available may never be.
 	budget := total - p.minAvailable() - (p.size[0] - min(p.New.Available, p.size[0]))
 	budget = min(budget, total-p.size[0]-keep)
-	for i := len(p.sets) - 1; i > 0 && budget > 0; i-- {
-		n := min(p.size[i]-min(p.sets[i].Available, p.size[i]), budget)
+	useless := budget
+	if p.Back {
+		useless = total - p.size[0] - keep
+	}
+	for i := len(p.sets) - 1; i > 0 && useless > 0; i-- {
+		n := min(p.size[i]-min(p.sets[i].Available, p.size[i]), useless)
 		p.size[i] -= n
-		budget -= n
+		budget, useless = budget-n, useless-n
 	}
 	spare := available - p.minAvailable()
 	for i := len(p.sets) - 1; i > 0 && spare > 0 && budget > 0; i-- {

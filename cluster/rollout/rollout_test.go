@@ -24,6 +24,8 @@ func TestNext(t *testing.T) {
 		{"broken old pods go at once", Input{Want: 4, Surge: 4, New: set(4, 0), Old: []Set{set(4, 0)}}, Step{New: 4, Old: []int{4}}},
 		{"broken old pods go when new ones work", Input{Want: 4, Surge: 2, New: set(2, 2), Old: []Set{set(4, 2)}}, Step{New: 2, Old: []int{2}, Changed: true}},
 		{"back: the good ones stay, the bad ones go", Input{Want: 4, Surge: 1, New: set(4, 4), Old: []Set{set(1, 0)}}, Step{New: 4, Old: []int{0}, Changed: true}},
+		{"back with too few good ones: the bad ones make room", Input{Want: 4, Surge: 1, Back: true, New: set(4, 3), Old: []Set{set(1, 0)}}, Step{New: 4, Old: []int{0}, Changed: true}},
+		{"back: bad ones that are available stay for now", Input{Want: 4, Surge: 1, Back: true, New: set(4, 3), Old: []Set{set(1, 1)}}, Step{New: 4, Old: []int{1}}},
 		{"oldest first", Input{Want: 4, Surge: 2, New: set(2, 2), Old: []Set{set(2, 2), set(2, 2)}}, Step{New: 2, Old: []int{2, 0}, Changed: true}},
 		{"done", Input{Want: 2, Surge: 1, New: set(2, 2), Old: []Set{set(0, 0)}}, Step{New: 2, Old: []int{0}, Done: true}},
 		{"scaled in place", Input{Want: 6, Surge: 1, Scaled: true, New: set(4, 4)}, Step{New: 6, Changed: true}},
