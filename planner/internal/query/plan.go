@@ -51,12 +51,12 @@ func KeepsSpec(x *object.PlannedChange) bool {
 	return slices.Equal(x.Actions, []string{object.ActionNoOp}) || slices.Equal(x.Actions, []string{object.ActionForget})
 }
 
-// UnplacedBefore yields the pods of a plan's stacks that already fit on no node and whose workload
-// the plan does not change.
+// UnplacedBefore yields the pods of a plan's stacks that already fit on no node and that
+// the plan does not concern.
 func UnplacedBefore(v *state.Snapshot, p *object.Plan) iter.Seq[*object.Pod] {
 	changed := make(map[object.Ref]bool, len(p.Changes))
 	for i := range p.Changes {
-		changed[p.Changes[i].Ref] = !p.Changes[i].OnlyOwns() || p.Changes[i].Moved()
+		changed[p.Changes[i].Ref] = !p.Changes[i].OnlyOwns() && !keepsItsPods(v, &p.Changes[i]) || p.Changes[i].Moved()
 	}
 	stacks := p.Stacks()
 	return func(yield func(*object.Pod) bool) {
@@ -70,4 +70,17 @@ func UnplacedBefore(v *state.Snapshot, p *object.Plan) iter.Seq[*object.Pod] {
 			}
 		}
 	}
+}
+
+// keepsItsPods reports whether a change leaves the version and the number of pods of a workload whose rollout is complete.
+func keepsItsPods(v *state.Snapshot, c *object.PlannedChange) bool {
+	now, exists := state.Find[object.Workload](v, c.Ref)
+	after, stays := c.After.Object.(object.Workload)
+	if !exists || !stays || !c.Ref.Kind.Rolls() || c.Replaces() || c.Reason == object.ReasonReads {
+		return false
+	}
+	r, _ := now.Rollout()
+	was, _ := now.Pods()
+	want, _ := after.Pods()
+	return r.Status.Phase == object.RolloutStable && want == was && !slices.ContainsFunc(c.Fields, func(f object.FieldDiff) bool { return f.Effect == "rolls" })
 }

@@ -35,11 +35,12 @@ func (w *Work) countStop(p *object.Pod) {
 	}
 }
 
-// ReportBlocked records an event, once, that a budget keeps a pod on its node.
+// ReportBlocked records an event, once, that a budget keeps a pod on its node. If this call has used up the budget,
+// the next one reports it.
 func (w *Work) ReportBlocked(p *object.Pod, b state.Budget) {
 	const reason = "disruption_blocked"
 	message := "pods stay on node " + p.Spec.Node + ": " + b.String()
-	if !w.Exists(object.Ref{Kind: object.KindEvent, Namespace: p.Namespace, Name: object.EventName(b.Workload, reason, message)}) {
+	if b.Spare() == 0 && !w.Exists(object.Ref{Kind: object.KindEvent, Namespace: p.Namespace, Name: object.EventName(b.Workload, reason, message)}) {
 		w.SetReason("%s has no pod to spare", b.Workload.Name)
 		w.RecordEvent(b.Workload, LevelWarning, reason, "%s", message)
 	}
