@@ -2,6 +2,9 @@ package object
 
 import "slices"
 
+// EventPreempted is the reason of the event about a workload that has lost a pod to preemption.
+const EventPreempted = "preempted"
+
 // maxRecordedVictims is the number of preempted pods that the status of a revision lists.
 const maxRecordedVictims = 1000
 

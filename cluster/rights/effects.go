@@ -29,6 +29,11 @@ func (x *View) Reason(message string) string {
 func (x *View) trimRestarted(o object.Object) object.Object {
 	switch o := o.(type) {
 	case *object.Event:
+		if o.Spec.Reason == object.EventPreempted { // it names the pod that has got the room
+			n := *o
+			n.Spec.Message = x.Text(o.Spec.Message)
+			return &n
+		}
 		if o.Spec.About.Kind == object.KindRevision && x.Reason(o.Spec.Message) != o.Spec.Message {
 			n := *o
 			n.Spec.Message = x.Reason(o.Spec.Message)

@@ -149,29 +149,37 @@ func (s *Scheduler) preempt(w *writer, c *class, p *object.Pod, x *search, prefe
 	if x.options == nil {
 		s.findOptions(w, c, p.Home(), x)
 	}
+	o := x.best(preferred, func(n int32) option { return k.optionOn(w, c, n, x) })
+	if len(o.victims) == 0 {
+		return -1
+	}
+	for _, victim := range o.victims {
+		w.preempt(victim, p)
+	}
+	x.vacating = append(x.vacating, o.node)
+	return o.node
+}
+
+// best returns the option on the preferred node, or else the best one. It has no victims if there is none. current
+// returns the option of a node now, because earlier pods may have used the node or a budget since it was found.
+func (x *search) best(preferred int32, current func(node int32) option) option {
 	for len(x.options) > 0 {
 		i := slices.IndexFunc(x.options, func(o option) bool { return o.node == preferred })
 		if i < 0 {
 			best := slices.MinFunc(x.options, compareOptions)
 			i = slices.IndexFunc(x.options, func(o option) bool { return o.node == best.node })
 		}
-		// Earlier pods of the round may have used the node or a budget since.
-		o := k.optionOn(w, c, x.options[i].node, x)
+		o := current(x.options[i].node)
 		if len(o.victims) == 0 {
 			x.options = slices.Delete(x.options, i, i+1)
 			continue
 		}
 		worse := compareOptions(o, x.options[i]) > 0
-		if x.options[i] = o; worse && o.node != preferred {
-			continue
+		if x.options[i] = o; !worse || o.node == preferred {
+			return o
 		}
-		for _, victim := range o.victims {
-			w.preempt(victim, p)
-		}
-		x.vacating = append(x.vacating, o.node)
-		return o.node
 	}
-	return -1
+	return option{}
 }
 
 // findOptions finds the victims on each node. There are none if rollouts are about to make room anyway.
@@ -185,14 +193,21 @@ func (s *Scheduler) findOptions(w *writer, c *class, home string, x *search) {
 			return
 		}
 	}
+	x.options = k.options(c, home, func(n int32) option { return k.optionOn(w, c, n, x) })
+}
+
+// options returns the options that have victims, on all nodes that a class may use. home is its only node, if it has one.
+func (k *kernel) options(c *class, home string, on func(node int32) option) []option {
+	out := []option{}
 	k.ensureStaticScores(c.shape)
 	for i := range k.nodes {
 		if n := int32(i); c.shape.static[n] != none && (home == "" || k.nodes[n].obj.Name == home) {
-			if o := k.optionOn(w, c, n, x); len(o.victims) > 0 {
-				x.options = append(x.options, o)
+			if o := on(n); len(o.victims) > 0 {
+				out = append(out, o)
 			}
 		}
 	}
+	return out
 }
 
 // compareOptions orders options by the number of victims, then by their highest priority, then as for any pod.
@@ -214,8 +229,9 @@ func (w *writer) obstacleOf(c *class) string {
 // preempt stops a pod for another one.
 func (w *writer) preempt(x victim, by *object.Pod) {
 	p, why := x.pod, "preempted by a pod of higher priority"
-	if by.Namespace == p.Namespace { // others may not be allowed to know it
-		why = "preempted by pod " + by.Name
+	which := " (" + by.Ref().String() + ")" // only in the event, from which the masters remove it for those who may not read it
+	if by.Namespace == p.Namespace {
+		why, which = "preempted by pod "+by.Name, ""
 	}
 	w.disrupted.Add(w.v, p) // optionOn has left out what the budget cannot spare
 	w.ending[p.Spec.Node] = append(w.ending[p.Spec.Node], boundPod{p, p.Spec.Node})
@@ -223,7 +239,7 @@ func (w *writer) preempt(x victim, by *object.Pod) {
 	stopped.Spec.Disrupted, stopped.Spec.Preempted = true, true
 	w.Changes.Update(p, stopped)
 	workload := w.v.WorkloadOf(p)
-	w.recordEvent(workload, "warning", "preempted", "pod "+p.Name+" on "+p.Spec.Node+" was "+why)
+	w.recordEvent(workload, "warning", object.EventPreempted, "pod "+p.Name+" on "+p.Spec.Node+" was "+why+which)
 	w.Preempted = append(w.Preempted, object.Preemption{
 		Pod: p.Ref(), Workload: workload, Stack: p.Stack, Node: p.Spec.Node, Priority: x.priority, For: by.Ref(),
 		ForWorkload: w.v.WorkloadOf(by), Stable: isStable(w.v, workload),

@@ -115,6 +115,32 @@ func TestRoomCountsOnlyThePodsThatMayBePreempted(t *testing.T) {
 	}
 }
 
+// Autoscaling adds as many pods as Room counts, so all of them must then be placed.
+func TestAllPodsThatRoomCountsArePlaced(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		objects, members := priorityTemplates(), 0
+		for i := range rapid.IntRange(1, 4).Draw(t, "nodes") {
+			node := fmt.Sprint("n", i)
+			objects = append(objects, currentNode(node, 2000, gib(4)))
+			for range rapid.IntRange(0, 3).Draw(t, "members") {
+				p := runningPod(fmt.Sprint("low-", members), node, 600)
+				p.Owner.Kind = object.KindStatefulSet
+				objects, members = append(objects, p), members+1
+			}
+		}
+		w := newWorld(t, append(objects, withBudget("low", members, rapid.IntRange(0, members).Draw(t, "least")))...)
+		size := object.CPU(rapid.IntRange(3, 14).Draw(t, "size") * 100)
+		p := testPod("high", "high-0", nil, size, 0)
+		room, _ := New().Room(w.v(), p, w.v().Template(p), 12)
+		for i := range room {
+			w.create(testPod("high", fmt.Sprint("high-", i), nil, size, 0))
+		}
+		if r := New().Place(w.v(), t0, 0); len(r.Unplaced) > 0 {
+			t.Fatalf("there is room for %d pods, but these are unplaced: %+v", room, r.Unplaced)
+		}
+	})
+}
+
 func TestAPodThatHasChangedOnItsNodeIsPreempted(t *testing.T) {
 	w := newWorld(t, append(priorityTemplates(), currentNode("n1", 1000, gib(4)), runningPod("low-0", "n1", 900), testPod("low", "low-1", nil, 900, 0))...)
 	s := New()

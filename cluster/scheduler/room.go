@@ -20,7 +20,7 @@ func (s *Scheduler) Room(v *state.Snapshot, p *object.Pod, t *object.PodTemplate
 			ending = append(ending, boundPod{p, p.Spec.Node})
 		}
 		s.kernel.takeOff(v, ending)
-		s.roomIn = v
+		s.roomIn, s.trial = v, &writer{v: v, preemptions: preemptions{ending: map[string][]boundPod{}, disrupted: state.Disruptions{}}}
 	}
 	defer s.dropUnusedClasses()
 	k := s.kernel
@@ -29,15 +29,9 @@ func (s *Scheduler) Room(v *state.Snapshot, p *object.Pod, t *object.PodTemplate
 		return 0, f.why
 	}
 	c := k.classLimited(p, t, findConflictingWriters(v, p, t), f.limits)
-	w, x := &writer{v: v}, &search{}
-	w.disrupted = state.Disruptions{}
-	if n = k.fill(c, most); t.Preempt {
-		k.ensureStaticScores(c.shape)
-		for i := range k.nodes {
-			if c.shape.static[i] != none {
-				n += k.fillByPreemption(w, c, int32(i), x, most-n)
-			}
-		}
+	x := &search{}
+	if n = k.fill(c, most); t.Preempt && n < most {
+		n += k.fillByPreemption(s.trial, c, x, most-n)
 	}
 	if n >= most {
 		return n, ""
@@ -52,23 +46,24 @@ func (s *Scheduler) Room(v *state.Snapshot, p *object.Pod, t *object.PodTemplate
 // ones have found.
 func (s *Scheduler) ShareRoom() { s.sharesRoom, s.roomIn = true, nil }
 
-// fillByPreemption binds up to a number of pods of a class to a node in place of victims, and returns how many.
-func (k *kernel) fillByPreemption(w *writer, c *class, node int32, x *search, most int) (n int) {
-	name := k.nodes[node].obj.Name
-	var gone []boundPod
-	for ; n < most; n++ {
-		if k.total(c, node) == none {
-			o := k.optionAmong(w, c, node, x, gone)
-			if len(o.victims) == 0 {
-				break
-			}
-			for _, y := range o.victims {
-				w.disrupted.Add(w.v, y.pod)
-				k.unbind(y.class, node)
-				gone = append(gone, boundPod{y.pod, name})
-			}
+// fillByPreemption binds up to a number of pods of a class in place of victims, and returns how many. It chooses the
+// victims for one pod after another, as Place does: another choice could make more of a disruption budget.
+func (k *kernel) fillByPreemption(w *writer, c *class, x *search, most int) (n int) {
+	current := func(node int32) option { return k.optionAmong(w, c, node, x, w.ending[k.nodes[node].obj.Name]) }
+	x.options = k.options(c, "", current)
+	for n < most {
+		o := x.best(-1, current)
+		if len(o.victims) == 0 {
+			break
 		}
-		k.bind(c, node)
+		name := k.nodes[o.node].obj.Name
+		for _, y := range o.victims {
+			w.disrupted.Add(w.v, y.pod)
+			k.unbind(y.class, o.node)
+			w.ending[name] = append(w.ending[name], boundPod{y.pod, name})
+		}
+		k.bind(c, o.node)
+		n += 1 + k.fill(c, most-n-1)
 	}
 	return n
 }
