@@ -25,7 +25,8 @@ type startOrder struct {
 func (o *startOrder) hasStarted(i int) bool { return o.started[i/8]&(1<<(i%8)) != 0 }
 
 // giveUp lets all pods go on.
-func (o *startOrder) giveUp() {
+func (o *startOrder) giveUp(w *writer, why string) {
+	w.recordEvent(o.revision.Ref(), "warning", "start_order", "no longer follows the start order of its plan, because "+why+"; pods may go to other nodes, and preempt other pods than planned")
 	for i := range o.started {
 		o.started[i] = 0xff
 	}
@@ -186,9 +187,11 @@ func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) boo
 		since = held
 	}
 	switch {
+	case hasGrownSince(w.v, w.v.WorkloadOf(p), x.order.revision.Spec.Time):
+		x.order.giveUp(w, "autoscaling has added pods")
+		return false
 	case !s.waitsUntil(w.now, since.Add(plannedPatience)):
-		x.order.giveUp()
-		w.recordEvent(x.order.revision.Ref(), "warning", "start_order", "no longer follows the start order of its plan, because a step is late; pods may go to other nodes, and preempt other pods than planned")
+		x.order.giveUp(w, "a step is late")
 		return false
 	case !unplaceable:
 		w.markWaiting(p, waitsForItsTurn)
@@ -198,6 +201,17 @@ func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) boo
 		w.unfit = append(w.unfit, unfit{c, []*object.Pod{p}, k.unfitReason(c)})
 	}
 	return true
+}
+
+// hasGrownSince reports whether the last decision of autoscaling has added pods to a workload after a time.
+func hasGrownSince(v *state.Snapshot, workload object.Ref, t time.Time) bool {
+	x, ok := state.Find[object.Workload](v, workload)
+	if !ok || object.AutoscaleOf(x) == nil {
+		return false
+	}
+	r, _ := x.Rollout()
+	last := r.Status.Scale
+	return last != nil && len(last.Readings) > 0 && last.Replicas > last.From && last.At.After(t)
 }
 
 // fitsSoon reports whether a class fits now or once the stopping pods have ended. home is its only node, if it has one.

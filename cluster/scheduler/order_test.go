@@ -96,6 +96,18 @@ func TestAnOrderIsGivenUpWhenAPodIsOverdue(t *testing.T) {
 	}
 }
 
+func TestAnOrderIsGivenUpWhenAutoscalingAddsPods(t *testing.T) {
+	for decided, want := range map[time.Time]string{t0.Add(-time.Second): "", t0.Add(time.Second): "middle-0>n1"} {
+		set, p := withBudget("middle", 2, 0), pendingPod("middle-0", 400)
+		set.Spec.Autoscale, p.Owner.Kind = &object.Autoscale{Min: 1, Max: 9, CPU: 50}, set.Kind
+		set.Status.Rollout.Scale = &object.ScaleStatus{From: 1, Replicas: 2, At: decided, Readings: []object.ScaleReading{{Target: "cpu"}}}
+		w := ordered(t, startsOf("low-0>n1 middle-0>n1"), set, p)
+		if got := places(New().Place(w.v(), t0.Add(2*time.Second), 0)); got != want {
+			t.Errorf("after a decision at %s, placed %q, want %q", decided, got, want)
+		}
+	}
+}
+
 // A daemon set is complete without a pod that is unplaceable, and the next wave may be what makes room for it.
 func TestAPodThatWasUnplaceableInTheForecastIsSoInTheApply(t *testing.T) {
 	for _, pod := range []string{"middle-0", "high-0"} {
