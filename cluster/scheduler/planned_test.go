@@ -195,21 +195,26 @@ func TestRevisionsPlanPodsOfOtherStacks(t *testing.T) {
 
 // A rollback can bring back the pod names that an earlier restart has planned.
 func TestTheNewerOfAnOperationAndARevisionPlansAPod(t *testing.T) {
-	for last, want := range map[string]string{"revision": "reader>n3", "operation": "reader>n2"} {
+	for _, c := range []struct{ stack, last, want string }{
+		{"base", "revision", "reader>n3"}, {"base", "operation", "reader>n2"},
+		{"own", "revision", "reader>n3"}, {"own", "operation", "reader>n2"},
+	} {
 		w := newWorld(t, disk("n1", nil, nil), disk("n2", nil, nil), disk("n3", nil, nil), template("t", object.PodTemplate{}))
 		ref := object.OperationPlanOf("default")
 		plans := [][]object.Object{
 			{&object.OperationPlan{Meta: object.Meta{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}, Spec: object.OperationPlanSpec{Nodes: map[string]string{"default/reader": "n2"}, Until: t0.Add(time.Minute)}}},
-			running("base", map[string]string{"default/reader": "n3"}),
+			running(c.stack, map[string]string{"default/reader": "n3"}),
 		}
-		if last == "operation" {
+		if c.last == "operation" {
 			slices.Reverse(plans)
 		}
 		w.create(plans[0]...)
 		w.create(plans[1]...)
-		w.create(writerOf("reader"))
-		if got := places(New().Place(w.v(), t0, 0)); got != want {
-			t.Errorf("after the %s: placed %s, want %s", last, got, want)
+		reader := writerOf("reader")
+		reader.Stack = "own"
+		w.create(reader)
+		if got := places(New().Place(w.v(), t0, 0)); got != c.want {
+			t.Errorf("with a revision of %s, after the %s: placed %s, want %s", c.stack, c.last, got, c.want)
 		}
 	}
 }

@@ -22,16 +22,18 @@ type plans struct {
 }
 
 // plannedNode returns the node that the running revision of the pod's stack has planned for it, or
-// a recent operation if there is no such revision. Otherwise, or if that operation is older, it returns that of
+// a recent operation if that is newer or there is no such revision. Otherwise, or if that operation is older, it returns that of
 // another stack's running revision, which restarts or evicts the pod; "" if there is none.
 func (p *plans) plannedNode(pod *object.Pod) string {
-	own, running, outdated := p.ofStack(pod.Stack), p.running.in(p.v), false
-	if own == nil {
-		own = p.ofOperations(pod.Namespace)
-		o, ok := p.v.Get(object.OperationPlanOf(pod.Namespace))
-		outdated = ok && len(running) > 0 && o.Head().Version < running[len(running)-1].Created
+	running, node, outdated := p.running.in(p.v), "", false
+	own := p.ofStack(pod.Stack)
+	if o, ok := p.v.Get(object.OperationPlanOf(pod.Namespace)); ok && (own == nil || o.Head().Version > runningRevision(p.v, pod.Stack).Created) {
+		node = p.ofOperations(pod.Namespace).Node(pod)
+		outdated = len(running) > 0 && o.Head().Version < running[len(running)-1].Created
 	}
-	node := own.Node(pod)
+	if node == "" && own != nil {
+		node, outdated = own.Node(pod), false
+	}
 	if node != "" && !outdated || len(running) == 0 {
 		return node
 	}
