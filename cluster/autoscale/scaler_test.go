@@ -172,6 +172,18 @@ func TestPodsThatDoNotShowTheLoad(t *testing.T) {
 	}
 }
 
+func TestAPodOnALostNodeIsReported(t *testing.T) {
+	c := newCluster(t, 3, byCPU)
+	c.addPods(time.Hour, 100, 100)
+	var x object.Changeset
+	x.Create(&object.Node{Meta: object.Meta{Kind: object.KindNode, Name: "n2"}, Status: object.NodeStatus{Condition: object.NodeLost}})
+	x.Create(&object.Pod{Meta: object.Meta{Kind: object.KindPod, Namespace: web.Namespace, Name: "web-2", Owner: web}, Spec: object.PodSpec{Node: "n2", CPU: 100, Ordinal: 2}})
+	c.write(x)
+	if s := c.expect(time.Minute, 4); !strings.Contains(s.Problem, "pod web-2 is on the lost node n2") || !strings.Contains(s.Reason, "on 2 of 3 pods") {
+		t.Errorf("the reason is %q, and the problem %q", s.Reason, s.Problem)
+	}
+}
+
 func TestUnusableResultsChangeNothingAndAreReported(t *testing.T) {
 	for want, result := range map[string]Value{
 		"the result is NaN": {Number: math.NaN()}, "the result is +Inf": {Number: math.Inf(1)}, "negative": {Number: -1}, "2 values": {Problem: "the query has 2 values"},

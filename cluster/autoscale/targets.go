@@ -1,6 +1,7 @@
 package autoscale
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -49,6 +50,7 @@ type estimate struct {
 	object.ScaleReading
 	least, most float64 // certainly needed, and possibly needed; most is +Inf if it is not known
 	problem     string
+	measured    int // pods whose usage counts
 }
 
 // recommend returns the number of pods that an estimate asks for.
@@ -69,6 +71,7 @@ type observation struct {
 	serving []*object.Pod
 	// unsteady says that a pod is starting, warming up, crashing or lost, so that the others may show less than the load.
 	unsteady bool
+	silent   string // the problem that a pod is on a node that does not report
 }
 
 func observe(v *state.Snapshot, w object.Workload, a *object.Autoscale, now time.Time) *observation {
@@ -84,6 +87,9 @@ func observe(v *state.Snapshot, w object.Workload, a *object.Autoscale, now time
 			o.unsteady = o.unsteady || !o.isReadyFor(p, o.warmUp)
 		default:
 			o.unsteady = true
+			if n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node}); ok && n.Status.Condition == object.NodeLost && o.silent == "" {
+				o.silent = "pod " + p.Name + " is on the lost node " + n.Name
+			}
 		}
 	}
 	o.unsteady = o.unsteady || len(o.serving) == 0
@@ -141,6 +147,7 @@ func (o *observation) byUsage(m Measurements, r resource, target object.Utilizat
 	if e.least, e.most = sum(busiest)/e.Goal, sum(counted)/e.Goal; unknown {
 		e.most = math.Inf(1)
 	}
+	e.problem, e.measured = cmp.Or(e.problem, o.silent), len(busiest)
 	e.Value = math.Round(sum(busiest) / float64(max(len(busiest), 1)))
 	return e
 }
@@ -177,7 +184,11 @@ func (e *estimate) describe(current int) string {
 	case e.problem != "" && e.least == 0:
 		return e.Target + " is unknown"
 	case e.Target == cpu.name || e.Target == memory.name:
-		return fmt.Sprintf("%s is at %s%% of the request, and the target is %s%%", e.Target, number(e.Value), number(e.Goal))
+		where := ""
+		if e.measured > 0 && e.measured < current {
+			where = fmt.Sprintf(" on %d of %d pods", e.measured, current)
+		}
+		return fmt.Sprintf("%s is at %s%% of the request%s, and the target is %s%%", e.Target, number(e.Value), where, number(e.Goal))
 	case current == 0:
 		return fmt.Sprintf("%s is at %s, and the target is %s per pod", e.Target, number(e.Value), number(e.Goal))
 	}
@@ -197,7 +208,9 @@ func estimates(v *state.Snapshot, w object.Workload, starts []object.Schedule, m
 		out = append(out, o.byUsage(m, memory, a.Memory))
 	}
 	if a.RequestsPerSecond > 0 {
-		out = append(out, o.byTotal("requests_per_second", m.Requests(w), a.RequestsPerSecond, o.unsteady))
+		requests := m.Requests(w)
+		requests.Problem = cmp.Or(requests.Problem, o.silent)
+		out = append(out, o.byTotal("requests_per_second", requests, a.RequestsPerSecond, o.unsteady))
 	}
 	for i := range a.Queries {
 		q := &a.Queries[i]
