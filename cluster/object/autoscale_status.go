@@ -126,6 +126,8 @@ type AutoscaleForecast struct {
 	Max      int    `json:"max"`
 	Fit      int    `json:"fit"`             // how many pods fit if no other workload grows; at most Max
 	Limit    string `json:"limit,omitempty"` // why no more fit
+	// ByPreemption is how many of the pods that fit need the room of others.
+	ByPreemption int `json:"by_preemption,omitempty"`
 }
 
 // Load is what a node has measured for autoscaling. The leader keeps it in memory.

@@ -28,6 +28,13 @@ func (r *simulation) addAutoscaled(v *state.Snapshot, f *object.Forecast) {
 		x := object.AutoscaleForecast{Workload: ref, Min: a.Min, Max: a.Max}
 		x.Replicas, _ = w.Pods()
 		x.Fit, x.Limit = autoscale.Fit(r.scheduler, controller.NewQuotas(v), v, w, a.Max)
+		if t := *w.Template(); t.Preempt {
+			modest := w.Clone().(object.Workload)
+			t.Preempt = false
+			modest.SetTemplate(t)
+			free, _ := autoscale.Fit(r.scheduler, controller.NewQuotas(v), v, modest, x.Fit)
+			x.ByPreemption = x.Fit - free
+		}
 		f.Autoscaled = append(f.Autoscaled, x)
 	}
 }

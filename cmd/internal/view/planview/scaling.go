@@ -33,10 +33,14 @@ func (p *printer) autoscaledLines(list []object.AutoscaleForecast) []string {
 		if x.Replicas == 0 {
 			line += "Without a pod, the apply cannot show whether it works. "
 		}
+		how := ""
+		if x.ByPreemption > 0 {
+			how = fmt.Sprintf(", %s by preemption", phrase.Plural(x.ByPreemption, "pod"))
+		}
 		if x.Fit < x.Max {
-			tight = append(tight, line+p.Paint(display.Yellow, fitOf(x))+": "+x.Limit)
+			tight = append(tight, line+p.Paint(display.Yellow, fitOf(x))+how+": "+x.Limit)
 		} else {
-			fitting = append(fitting, line+"The maximum fits.")
+			fitting = append(fitting, line+"The maximum fits"+how+".")
 		}
 	}
 	if more := len(fitting) - mostAutoscaled; more > 1 {
