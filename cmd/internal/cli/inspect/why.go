@@ -126,8 +126,14 @@ func whyRollout(s *cli.Session, cl *client.Client, ref object.Ref, asJSON bool) 
 	}
 	d, _ := Describe(s.Ctx, s, cl, ref) // the pods only add detail, and need more rights
 	now, style := time.Now(), s.Style(s.Stdout)
-	if err := view.RolloutWhy(s.Stdout, w, d.Pods, now, style); err != nil || object.AutoscaleOf(w) == nil {
+	if err := view.RolloutWhy(s.Stdout, w, d.Pods, now, style); err != nil {
 		return err
+	}
+	for _, text := range disruptionsAmong(s.Ctx, cl, d.Pods) {
+		fmt.Fprintf(s.Stdout, "\n%s\n", text)
+	}
+	if object.AutoscaleOf(w) == nil {
+		return nil
 	}
 	fmt.Fprintln(s.Stdout)
 	return view.Autoscaling(s.Stdout, w, now, style)

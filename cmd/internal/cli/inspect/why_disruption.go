@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/berthdev/berth/cluster/client"
@@ -30,24 +31,38 @@ func Disruptions(ctx context.Context, cl *client.Client, p *object.Pod) (out []s
 			}
 		}
 	}
-	if isLeaving(ctx, cl, p) {
+	return append(out, disruptionsAmong(ctx, cl, []*object.Pod{p})...)
+}
+
+// disruptionsAmong returns sentences about some pods of one workload: the last preemption if one of them waits for room,
+// and the first one that a disruption budget keeps from moving.
+func disruptionsAmong(ctx context.Context, cl *client.Client, pods []*object.Pod) (out []string) {
+	if i := slices.IndexFunc(pods, func(p *object.Pod) bool { return p.Spec.Node == "" && !p.Spec.Stop && !p.Owner.IsZero() }); i >= 0 {
+		for _, e := range slices.Backward(preemptions(ctx, cl, pods[i].Namespace)) {
+			if owner := pods[i].Owner; owner == e.Spec.About || owner.Kind == object.KindReplicaSet && strings.HasPrefix(e.Spec.Message, "pod "+owner.Name+"-") {
+				out = append(out, preemptionText(e))
+				break
+			}
+		}
+	}
+	drained := sync.OnceValue(func() map[string]bool {
+		nodes, _ := client.List[*object.Node](ctx, cl, object.KindNode, client.ListOptions{}) // they only add detail
+		names := map[string]bool{}
+		for _, n := range nodes {
+			names[n.Name] = n.Spec.Drain
+		}
+		return names
+	})
+	leaves := func(p *object.Pod) bool {
+		return p.Spec.Node != "" && !p.Spec.Stop && !p.Tied() && (p.Spec.Move || drained()[p.Spec.Node])
+	}
+	if i := slices.IndexFunc(pods, leaves); i >= 0 {
+		p := pods[i]
 		for _, b := range (&lookup.Budgets{Client: cl}).Exhausted(ctx, p) {
 			out = append(out, fmt.Sprintf("%s has to leave %s, but %s. It moves when more pods are ready, or when the budget is lowered.", p.Name, p.Spec.Node, b))
 		}
 	}
 	return out
-}
-
-// isLeaving reports whether a drain or a rebalance is to move a pod.
-func isLeaving(ctx context.Context, cl *client.Client, p *object.Pod) bool {
-	if p.Spec.Node == "" || p.Tied() {
-		return false
-	}
-	if p.Spec.Move {
-		return true
-	}
-	n, err := client.Get[*object.Node](ctx, cl, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
-	return err == nil && n.Spec.Drain
 }
 
 // withPreemption adds to the error about a missing pod that it was preempted, if an event says so.
@@ -69,7 +84,7 @@ func withPreemption(ctx context.Context, cl *client.Client, pod object.Ref, err 
 // preemptions returns the events about preempted pods of a namespace, oldest first.
 func preemptions(ctx context.Context, cl *client.Client, namespace string) []*object.Event {
 	events, _ := client.List[*object.Event](ctx, cl, object.KindEvent, client.ListOptions{Namespace: namespace}) // they only add detail
-	events = slices.DeleteFunc(events, func(e *object.Event) bool { return e.Spec.Reason != "preempted" })
+	events = slices.DeleteFunc(events, func(e *object.Event) bool { return e.Spec.Reason != object.EventPreempted })
 	slices.SortStableFunc(events, func(a, b *object.Event) int { return a.Spec.Last.Compare(b.Spec.Last) })
 	return events
 }

@@ -66,8 +66,8 @@ func (d *feed) Details(ctx context.Context, name string, each func(dashboard.Sec
 	return g.Wait()
 }
 
-// sections returns the sections about an object in the order of the page: events, logs,
-// explanations and the description.
+// sections returns the sections about an object in the order of the page: the last decision of autoscaling, events,
+// logs, explanations and the description.
 func (d *feed) sections(ctx context.Context, cl *client.Client, ref object.Ref) []section {
 	describe := sync.OnceValues(func() (view.Description, error) { return inspect.Describe(ctx, d.session, cl, ref) })
 	described := func(show func(io.Writer, view.Description) error) func(io.Writer) error {
@@ -79,13 +79,23 @@ func (d *feed) sections(ctx context.Context, cl *client.Client, ref object.Ref) 
 			return show(w, about)
 		}
 	}
-	out := []section{{"Events", described(func(w io.Writer, about view.Description) error {
+	var out []section
+	if d.isAutoscaled(ref) {
+		out = append(out, section{"Why it has this many pods", described(func(w io.Writer, about view.Description) error {
+			o, ok := about.Object.(object.Workload)
+			if !ok {
+				return nil
+			}
+			return view.Autoscaling(w, o, about.Now, display.Options{})
+		})})
+	}
+	out = append(out, section{"Events", described(func(w io.Writer, about view.Description) error {
 		if len(about.Events) == 0 {
 			fmt.Fprintln(w, "none in the last hour")
 			return nil
 		}
 		return view.Events(w, about.Events, about.Now, display.Options{})
-	})}}
+	})})
 	switch ref.Kind {
 	case object.KindPod:
 		out = append(out, section{"Last lines of the log", func(w io.Writer) error {
@@ -119,15 +129,6 @@ func (d *feed) sections(ctx context.Context, cl *client.Client, ref object.Ref) 
 				return nil
 			}
 			return view.RolloutWhy(w, o, about.Pods, about.Now, display.Options{})
-		})})
-	}
-	if d.isAutoscaled(ref) {
-		out = append(out, section{"Why it has this many pods", described(func(w io.Writer, about view.Description) error {
-			o, ok := about.Object.(object.Workload)
-			if !ok {
-				return nil
-			}
-			return view.Autoscaling(w, o, about.Now, display.Options{})
 		})})
 	}
 	switch ref.Kind {

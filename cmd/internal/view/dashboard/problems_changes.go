@@ -3,6 +3,7 @@ package dashboard
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -43,7 +44,8 @@ func (x *cardSet) addLastChange(t *problem, o object.Object, began time.Time, re
 	if last == nil {
 		return
 	}
-	t.Changed, t.Fields = fmt.Sprintf("Last change: revision %d of %s, %s", last.Spec.Number, last.Spec.Stack, x.describeRevision(last)), x.fields(last, o.Ref())
+	change := x.change(last, o.Ref())
+	t.Changed, t.Fields = fmt.Sprintf("Last change: revision %d of %s, %s", last.Spec.Number, last.Spec.Stack, x.describeRevision(last)), changedFields(change)
 	switch reason {
 	case object.ReasonNodeLost, object.ReasonNodeResources, object.ReasonImagePull: // the version is not the cause
 		return
@@ -56,7 +58,7 @@ func (x *cardSet) addLastChange(t *problem, o object.Object, began time.Time, re
 		return // a rollback would undo an intended revert, or not help
 	}
 	before := object.VersionBefore(x.history(m.Stack), o.Ref())
-	if before == 0 {
+	if before == 0 || changesOnlyLimits(change) {
 		return
 	}
 	if last == x.newest[m.Stack] {
@@ -77,8 +79,19 @@ func (x *cardSet) rollback(stack string) []way {
 	return nil
 }
 
-// fields returns what a revision changed of an object.
-func (x *cardSet) fields(r *object.Revision, ref object.Ref) []string {
+// changesOnlyLimits reports whether a change concerns nothing but the disruption budget or the autoscaling of a workload.
+func changesOnlyLimits(c *object.RevisionChange) bool {
+	if c == nil || c.Before.IsZero() || c.After.IsZero() {
+		return false
+	}
+	fields := object.Compare(c.Before.Object, c.After.Object).Fields()
+	return len(fields) > 0 && !slices.ContainsFunc(fields, func(f object.FieldDiff) bool {
+		return !strings.HasPrefix(f.Path, "disruption_budget") && !strings.HasPrefix(f.Path, "autoscale")
+	})
+}
+
+// change returns what a revision did to an object, or nil if the whole revision is not there yet.
+func (x *cardSet) change(r *object.Revision, ref object.Ref) *object.RevisionChange {
 	whole := x.Whole[r.Ref()]
 	if whole == nil {
 		x.Lacks = append(x.Lacks, r.Ref())
@@ -86,7 +99,7 @@ func (x *cardSet) fields(r *object.Revision, ref object.Ref) []string {
 	}
 	for i := range whole.Spec.Changes {
 		if c := &whole.Spec.Changes[i]; c.Ref == ref {
-			return changedFields(c)
+			return c
 		}
 	}
 	return nil
@@ -103,6 +116,9 @@ func (x *cardSet) describeRevision(r *object.Revision) string {
 
 // changedFields returns lines such as: pod.container["web"].image "shop/web:1" -> "shop/web:2".
 func changedFields(c *object.RevisionChange) []string {
+	if c == nil {
+		return nil
+	}
 	if c.Before.IsZero() || c.After.IsZero() {
 		return []string{c.Title() + " " + map[object.Op]string{object.OpCreate: "was created", object.OpDelete: "was destroyed"}[c.Op]}
 	}

@@ -17,7 +17,7 @@ import (
 func (x *cardSet) failure(r *object.Revision) {
 	d, st := progress.Failure(r), &r.Status
 	t := problem{Health: healthFailing, Rank: rankFailing, Title: d.Summary, Why: cmp.Or(st.Message, st.Reason), Log: st.LastLog,
-		Changed: "The change: " + x.describeRevision(r), Fields: x.fields(r, st.Object), Look: x.command("show revision %d --stack %s", r.Spec.Number, r.Spec.Stack)}
+		Changed: "The change: " + x.describeRevision(r), Fields: changedFields(x.change(r, st.Object)), Look: x.command("show revision %d --stack %s", r.Spec.Number, r.Spec.Stack)}
 	if inNamespace(st.Object) != "" {
 		t.Title += " (" + called(st.Object) + ")"
 	}

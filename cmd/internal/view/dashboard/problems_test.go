@@ -110,6 +110,16 @@ failing: deployment.web in shop has 0 of 4 pods ready
   Service web has no ready pod.
   4 pods like web-2-0 on n1: image_not_found: no such image
   Undo that change: berth rollout undo deployment/shop/web --to 1`},
+		"only the budget has changed: going back does not help": {func(s *shop) {
+			s.fail(1, object.ReasonCrashLoop, "ended 5 times")
+			c := &s.Whole[s.revision.Ref()].Spec.Changes[0]
+			after := c.Before.Clone().(*object.Deployment)
+			after.Spec.Budget = &object.DisruptionBudget{MinAvailable: &object.Amount{N: 1}}
+			c.After.Object = after
+		}, `
+failing: deployment.web in shop is in a crash loop
+  3 of 4 pods ready
+  web-2-0 on n1: crash_loop: ended 5 times`},
 		"the registry is away: going back does not help": {func(s *shop) { s.fail(1, object.ReasonImagePull, "timeout") }, `
 failing: deployment.web in shop has 3 of 4 pods ready
   web-2-0 on n1: image_pull: timeout`},

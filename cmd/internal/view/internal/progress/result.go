@@ -43,10 +43,8 @@ func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 	if len(missed) > 0 {
 		parts = append(parts, "lowest ready "+strings.Join(missed, ", "))
 	}
-	if n := rev.Status.UnplannedPreemptions; n > 0 {
-		parts = append(parts, fmt.Sprintf("%s preempted, %d of them unplanned", phrase.Plural(rev.Status.Preemptions, "pod"), n))
-	} else if n := rev.Status.Preemptions; n > 0 {
-		parts = append(parts, phrase.Plural(n, "pod")+" preempted")
+	if rev.Status.Preemptions > 0 {
+		parts = append(parts, preemptionsText(&rev.Status))
 	}
 	if !rev.Status.Ended.IsZero() && rev.Spec.Duration > 0 {
 		parts = append(parts, fmt.Sprintf("%s of %s", phrase.Duration(rev.Status.Ended.Sub(rev.Spec.Time)), phrase.RoundUp(rev.Spec.Duration.D())))
@@ -71,6 +69,15 @@ func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 	if more := len(moved) + rev.Status.UnplannedPreemptions - len(shown); more > 0 && len(shown) > 0 {
 		p.Line("  … and ", phrase.Plural(more, "more pod"))
 	}
+}
+
+// preemptionsText counts the victims of a revision: "3 pods preempted, 2 of them unplanned".
+func preemptionsText(st *object.RevisionStatus) string {
+	text := phrase.Plural(st.Preemptions, "pod") + " preempted"
+	if n := st.UnplannedPreemptions; n > 0 {
+		text += fmt.Sprintf(", %d of them unplanned", n)
+	}
+	return text
 }
 
 // mostDeviations is the number of pods that PrintAccuracy lists.
@@ -200,6 +207,9 @@ func Failure(rev *object.Revision) object.Diagnostic {
 		d.Severity = object.SeverityWarning
 	case object.RevisionFailed:
 		d.Summary = fmt.Sprintf("Revision %d of %s failed and could not be reverted", rev.Spec.Number, rev.Spec.Stack)
+	}
+	if st.Preemptions > 0 {
+		detail += fmt.Sprintf("\nDuring the revision: %s.", preemptionsText(&st))
 	}
 	d.Detail = strings.TrimSpace(detail)
 	return d
