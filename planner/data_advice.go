@@ -25,7 +25,11 @@ func (d *differ) describeLosses(list []dataLoss) string {
 	} else if l.gone {
 		who = l.workload.Head().DeclaredAt() + ", which this plan deletes, has"
 	}
-	text := fmt.Sprintf("%s would have an empty volume at %s, where %s %s.", l.heir.Address, l.path, who, has)
+	gets, anyway := "an empty volume", "To start empty"
+	if l.empty != nil && hasContent(l.empty) {
+		gets, anyway = "the data that a deleted set has left in "+l.empty.Ref().Address(), "To use that data"
+	}
+	text := fmt.Sprintf("%s would have %s at %s, where %s %s.", l.heir.Address, gets, l.path, who, has)
 	switch {
 	case d.isReturn():
 		return text + " A " + d.r.Cause + " cannot decide about that. Apply the configuration instead: its plan shows how to take the data along, and how to confirm a fresh start."
@@ -37,7 +41,7 @@ func (d *differ) describeLosses(list []dataLoss) string {
 	} else {
 		text += " To keep the data there, mount the same volume again.\n"
 	}
-	return text + "To start empty and keep the old data where it is, add:\n\n" + strings.TrimSuffix(d.freshStartBlocks(list), "\n")
+	return text + anyway + " and keep the old data where it is, add:\n\n" + strings.TrimSuffix(d.freshStartBlocks(list), "\n")
 }
 
 // carryingBlocks returns the blocks that take the data along; "" if that is not possible.

@@ -22,7 +22,7 @@ type dataLoss struct {
 	heldData
 	heir  *plan.Object
 	gone  bool                     // the heir is a new workload, and the plan deletes the one with the data
-	empty *object.PersistentVolume // nil: an empty_dir, or a directory of another node
+	empty *object.PersistentVolume // or a stranger's; nil: an empty_dir, or a directory of another node
 }
 
 // findDataLosses returns the paths that have data and would get an empty volume: in the same workload, or
@@ -199,7 +199,7 @@ func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first
 				h.volume != nil && (x.Ref() == h.volume.Ref() && x.Created > 0 || x.Spec.From == h.volume.Ref()),
 				h.isExpected() && !gone && v.Size != 0 && v.Name == h.volume.Spec.As:
 				kept = true
-			case hasContent(x):
+			case hasContent(x) && !n.d.isStranger(x, heir):
 				filled = filled || path == h.path
 			default:
 				empty, loss.empty = true, x
@@ -213,6 +213,13 @@ func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first
 		}
 	}
 	return first, found
+}
+
+// isStranger reports whether a set that a plan renames would find a volume under its new name that a deleted set has
+// left. Nobody has asked for that data.
+func (d *differ) isStranger(x *object.PersistentVolume, heir *plan.Object) bool {
+	ref := heir.Object.Ref()
+	return !d.isReturn() && x.Created > 0 && x.Spec.Of == ref && d.re.from[ref] != nil
 }
 
 // hasContent reports whether a volume that exists or is planned has data of its own. One that only the pods of a
