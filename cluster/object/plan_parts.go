@@ -145,7 +145,7 @@ func Commit(p *Plan, get func(Ref) (Object, bool), author string, at time.Time) 
 			c.Reason = revisions[0].Spec.Cause + " of " + count(len(made), "stack")
 		}
 	}
-	if len(revisions) > 0 { // the first revision of a sequence runs until all have ended
+	if len(revisions) > 0 { // the scheduler follows it until all have ended
 		revisions[0].Spec.Order = p.Forecast.Order
 	}
 	if len(p.Then) > 0 {

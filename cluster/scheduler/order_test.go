@@ -67,6 +67,25 @@ func TestPodsStartInTheOrderOfThePlan(t *testing.T) {
 	}
 }
 
+// The revisions of a restore run side by side, and only the first has the order.
+func TestAnOrderLastsUntilAllRevisionsOfItsPlanHaveEnded(t *testing.T) {
+	for together, want := range map[bool]string{true: "", false: "middle-0>n1"} {
+		first := running("first", nil)
+		rev := first[1].(*object.Revision)
+		rev.Spec.Time, rev.Spec.Order, rev.Status.Phase = t0, startsOf("low-0>n1 middle-0>n1"), object.RevisionHealthy
+		w := newWorld(t, append(priorityTemplates(), currentNode("n1", 1000, gib(4)), pendingPod("middle-0", 400))...)
+		if together {
+			w.create(append(first, running("second", nil)...)...)
+		} else {
+			w.create(first...)
+			w.create(running("second", nil)...)
+		}
+		if got := places(New().Place(w.v(), t0, 0)); got != want {
+			t.Errorf("in one plan: %t; placed %q, want %q", together, got, want)
+		}
+	}
+}
+
 func TestAnOrderIsGivenUpWhenAPodIsOverdue(t *testing.T) {
 	starts := startsOf("low-0>n1 middle-0>n1 low-1>n2 middle-1>n2")
 	starts[1].At = object.Duration(time.Minute)
@@ -134,6 +153,17 @@ func TestAPodThatWaitedForRolloutsStartsIfThePlanShowedIt(t *testing.T) {
 	for order, want := range map[string]string{"low-0>n1": "low-0>n1", "middle-0>n1": ""} {
 		member := pendingPod("low-0", 400)
 		member.Owner.Kind, member.Status.Message = object.KindStatefulSet, WaitsForRollouts
+		w := ordered(t, startsOf(order), withBudget("low", 1, 0), member) // its controller has not seen the set
+		if rounds, _ := w.placeAll(); strings.Join(rounds, " ") != want {
+			t.Errorf("with the order %s, placed %q", order, rounds)
+		}
+	}
+}
+
+func TestAnUnplaceablePodThatThePlanReplacesTakesNoRoom(t *testing.T) {
+	for order, want := range map[string]string{"low-0>": "", "middle-0>n2": "low-0>n1"} {
+		member := pendingPod("low-0", 400)
+		member.Owner.Kind, member.Status.Reason = object.KindStatefulSet, object.ReasonUnplaceable
 		w := ordered(t, startsOf(order), withBudget("low", 1, 0), member) // its controller has not seen the set
 		if rounds, _ := w.placeAll(); strings.Join(rounds, " ") != want {
 			t.Errorf("with the order %s, placed %q", order, rounds)

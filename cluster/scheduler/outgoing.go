@@ -60,19 +60,21 @@ func (w *writer) borrowers(revisions []*object.Revision) []boundPod {
 	return out
 }
 
-// waitsInVain reports whether a pod has waited for rollouts, and may be about to be removed: a running revision has
-// yet to change or delete its workload, or a rolling update replaces its version. It stays without a node, so that the
-// number of pods that an apply starts does not depend on how fast its jobs are.
-func waitsInVain(v *state.Snapshot, p *object.Pod, revisions []*object.Revision) bool {
-	if p.Status.Message != WaitsForRollouts {
+// waitsInVain reports whether a pod has waited for room, and may be about to be removed: a running revision has
+// yet to change or delete its workload, or a rolling update replaces its version. Unless its plan has started it, it stays
+// without a node, so that the number of pods that an apply starts does not depend on how fast its jobs and rollouts are.
+func waitsInVain(w *writer, p *object.Pod, revisions []*object.Revision) bool {
+	_, foreseen := w.orders.slots[p.Ref()]
+	waited := p.Status.Message == WaitsForRollouts || foreseen && p.Status.Reason == object.ReasonUnplaceable
+	if !waited || w.orders.starts(p) {
 		return false
 	}
-	w, ok := state.Find[object.Workload](v, v.WorkloadOf(p))
-	if !ok || !w.Ref().Kind.Rolls() {
+	x, ok := state.Find[object.Workload](w.v, w.v.WorkloadOf(p))
+	if !ok || !x.Ref().Kind.Rolls() {
 		return false
 	}
-	d, ok := w.(*object.Deployment)
-	return ok && rollsOn(d) && p.Owner.Name != d.Status.Set || awaitsChange(w, revisions...)
+	d, ok := x.(*object.Deployment)
+	return ok && rollsOn(d) && p.Owner.Name != d.Status.Set || awaitsChange(x, revisions...)
 }
 
 // rollsOn reports whether a deployment is in a rolling update that has no pauses.

@@ -77,6 +77,8 @@ type runningRevisions struct {
 	of     *state.Snapshot
 	list   []*object.Revision // the oldest first
 	merged map[string]string  // their placements; nil until they are needed
+	// ended are the complete revisions that have the start order of a plan whose other stacks are still running.
+	ended []*object.Revision
 }
 
 // in returns the running revisions of a snapshot, the oldest first. It reads no more than the
@@ -86,18 +88,31 @@ func (r *runningRevisions) in(v *state.Snapshot) []*object.Revision {
 	if r.of = v; last == v || last != nil && v.SameObjects(last, object.KindStack) && v.SameObjects(last, object.KindRevision) {
 		return r.list
 	}
-	var list []*object.Revision
-	for s := range v.List(object.KindStack) {
-		if rev := runningRevision(v, s.Head().Name); rev != nil {
-			list = append(list, rev)
+	var list, ended []*object.Revision
+	commits := map[uint64]bool{}
+	for s := range state.All[*object.Stack](v, object.KindStack) {
+		if rev := runningRevision(v, s.Name); rev != nil {
+			list, commits[rev.Created] = append(list, rev), true
+		} else if rev, ok := revisionOf(v, s.Name, s.Spec.Revision); ok && len(rev.Spec.Order) > 0 && rev.Status.Phase == object.RevisionHealthy {
+			ended = append(ended, rev)
 		}
 	}
+	r.ended = slices.DeleteFunc(ended, func(rev *object.Revision) bool { return !commits[rev.Created] })
 	slices.SortStableFunc(list, func(a, b *object.Revision) int { return cmp.Compare(a.Created, b.Created) })
 	if !slices.EqualFunc(list, r.list, samePlacements) {
 		r.merged = nil
 	}
 	r.list = list
 	return list
+}
+
+// followed returns the revisions whose start orders and victims are in force, the running ones last.
+func (r *runningRevisions) followed(v *state.Snapshot) []*object.Revision {
+	running := r.in(v)
+	if len(r.ended) == 0 {
+		return running
+	}
+	return slices.Concat(r.ended, running)
 }
 
 // samePlacements reports whether two revisions plan the same nodes. Those of two forks can have
@@ -127,7 +142,7 @@ func runningRevision(v *state.Snapshot, stack string) *object.Revision {
 		return nil
 	}
 	for n := s.Spec.Revision; n > 0; n-- {
-		r, ok := state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: object.RevisionName(stack, n)})
+		r, ok := revisionOf(v, stack, n)
 		if !ok || r.Status.Phase.Final() {
 			return nil
 		}
@@ -136,4 +151,8 @@ func runningRevision(v *state.Snapshot, stack string) *object.Revision {
 		}
 	}
 	return nil
+}
+
+func revisionOf(v *state.Snapshot, stack string, number int) (*object.Revision, bool) {
+	return state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: object.RevisionName(stack, number)})
 }

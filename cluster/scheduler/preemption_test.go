@@ -234,6 +234,15 @@ func TestAPodDoesNotTakeTheRoomThatWasMadeForItsSibling(t *testing.T) {
 	}
 }
 
+func TestAPodThatHasLostItsRoomLeavesThatOfItsSibling(t *testing.T) {
+	displaced, sibling := testPod("high", "high-0", nil, 1000, 0), testPod("high", "high-1", nil, 1000, 0)
+	displaced.Spec.Nominated, sibling.Spec.Nominated = "n1", "n2"
+	w := newWorld(t, append(priorityTemplates(), currentNode("n1", 1000, gib(4)), currentNode("n2", 1000, gib(4)), runningPod("high-9", "n1", 900), displaced, sibling)...)
+	if got := places(New().Place(w.v(), t0, 0)); got != "high-1>n2" {
+		t.Errorf("placed %q, want high-1>n2", got)
+	}
+}
+
 func TestAPreemptionWaitsForTheControllers(t *testing.T) {
 	w := newWorld(t, append(priorityTemplates(), currentNode("n1", 1000, gib(4)), runningPod("low-0", "n1", 900), pendingPod("high-0", 1000))...)
 	b := &Binder{ControllersBusy: true}

@@ -11,12 +11,12 @@ import (
 
 // writeProgress adds to the running revisions which pods of their start orders have got room in this round, and
 // which pods were preempted. A victim may be gone before a controller could see it.
-func (w *writer) writeProgress(running []*object.Revision) {
+func (w *writer) writeProgress(revisions *runningRevisions) {
 	if len(w.orders.list)+len(w.Preempted) == 0 {
 		return
 	}
-	victims, lost := w.victimsByRevision(running), w.lostPods()
-	for _, r := range running {
+	victims, lost := w.victimsByRevision(revisions.in(w.v)), w.lostPods()
+	for _, r := range revisions.followed(w.v) {
 		status := r.Status
 		for _, o := range w.orders.list {
 			if o.revision == r && slices.ContainsFunc(o.started, func(b byte) bool { return b != 0 }) {
@@ -29,7 +29,7 @@ func (w *writer) writeProgress(running []*object.Revision) {
 		noted := map[object.Ref]bool{}
 		for _, x := range w.Preempted {
 			workload, ok := state.Find[object.Workload](w.v, x.Workload)
-			if _, promised := r.Spec.Promised(x.Workload); ok && promised && !noted[x.Workload] {
+			if _, promised := r.Spec.Promised(x.Workload); ok && promised && !noted[x.Workload] && !r.Status.Phase.Final() {
 				noted[x.Workload] = true
 				want, _ := workload.Pods()
 				status.NoteReadiness(object.Availability{Workload: x.Workload, Ready: readyWithout(w.v, x.Workload, lost), Want: want, At: object.Duration(w.now.Sub(r.Spec.Time))})
