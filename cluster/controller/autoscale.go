@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/controller/internal/revision"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/rollout"
 	"github.com/berthdev/berth/cluster/state"
@@ -61,4 +62,20 @@ func (r *deploymentReconciler) followScale() {
 		in.Paused = true
 		r.resizeExistingSets(rollout.Next(in))
 	}
+}
+
+// MembersWithoutHold returns how many of n members a workload can have before one has to wait for a running revision,
+// which is about to take away the volumes that the member would get.
+func MembersWithoutHold(v *state.Snapshot, w object.Workload, n int) int {
+	set, ok := w.(*object.StatefulSet)
+	if !ok || !revision.HoldsNewVolume(v, set, func(string) bool { return false }) {
+		return n
+	}
+	m := &statefulSetReconciler{Work: reconcile.NewWork("", v, time.Time{}), set: set}
+	for i := range n {
+		if m.isHeld(i) {
+			return i
+		}
+	}
+	return n
 }
