@@ -216,7 +216,7 @@ func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first
 }
 
 // isStranger reports whether a set that a plan renames would find a volume under its new name that a deleted set has
-// left. Nobody has asked for that data.
+// left. The configuration has not asked for that data.
 func (d *differ) isStranger(x *object.PersistentVolume, heir *plan.Object) bool {
 	ref := heir.Object.Ref()
 	return !d.isReturn() && x.Created > 0 && x.Spec.Of == ref && d.re.from[ref] != nil

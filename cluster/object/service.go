@@ -24,7 +24,7 @@ type ServiceSpec struct {
 type ServiceShare struct {
 	Name     string            `json:"name" hcl:"name,label" doc:"Name of the share."`
 	Selector map[string]string `json:"selector" hcl:"selector,required" doc:"Labels that select this share's pods among those of the service. A pod belongs to the first share that matches."`
-	Weight   int               `json:"weight" hcl:"weight,required,zero" doc:"Weight from 0 to 10000, relative to the sum of all weights. If a share has no ready pods, the other shares get its connections."`
+	Weight   int               `json:"weight" hcl:"weight,required" zero:"valid" doc:"Weight from 0 to 10000, relative to the sum of all weights. If a share has no ready pods, the other shares get its connections."`
 }
 
 // ServicePort leads from a port of the service to one of the pods.

@@ -106,7 +106,7 @@ func (r *runningRevisions) in(v *state.Snapshot) []*object.Revision {
 	return list
 }
 
-// followed returns the revisions whose start orders and victims are in force, the running ones last.
+// followed returns the revisions whose start orders and victims the scheduler follows, the running ones last.
 func (r *runningRevisions) followed(v *state.Snapshot) []*object.Revision {
 	running := r.in(v)
 	if len(r.ended) == 0 {

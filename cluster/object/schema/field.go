@@ -14,7 +14,6 @@ import (
 //
 //	hcl:"name"           an attribute
 //	hcl:"name,required"  an attribute that must be there
-//	hcl:"name,required,zero"  the same for a number that may be 0
 //	hcl:"name,block"     a nested block; of a slice, any number of them; a map is not a block
 //	hcl:"name,label"     the block's label
 //	hcl:",remain"        the fields of the struct (or pointer to struct) stand here
@@ -22,6 +21,7 @@ import (
 //	hcl:"-,settled"      the same, but written by an apply: KeepOperational leaves it alone
 //	hcl:"-,derived"      the same, but the language derives it from what people write: it is compared
 //	doc default enum     what they say; enum values are separated by commas
+//	zero:"valid"         a required number may be 0
 //	type                 what the manual calls the type, if not as usual
 //	host                 the value by which it reaches the machines: see object.Reaches
 //	effect               what a change of it does: rolls, scales, in_place, reloads, replaces, new_pods,
@@ -79,13 +79,11 @@ func Fields(t reflect.Type) []Field {
 		if f.Internal {
 			f.Name = f.JSON
 		}
-		f.Host = hostTag(sf.Tag, name)
+		f.Host, f.Zero = hostTag(sf.Tag, name), sf.Tag.Get("zero") == "valid"
 		for o := range strings.SplitSeq(opts, ",") {
 			switch o {
 			case "required":
 				f.Required = true
-			case "zero":
-				f.Zero = true
 			case "block":
 				f.Block = true
 			case "label":
