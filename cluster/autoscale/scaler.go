@@ -35,6 +35,7 @@ type Scaler struct {
 	order     []object.Ref // sorted keys of workloads; nil when they have changed
 	scheduler *scheduler.Scheduler
 	quotas    controller.Quotas // of the current call of Decide
+	last      *state.Snapshot   // of the last call
 }
 
 // history is what a Scaler remembers of a workload.
@@ -43,8 +44,9 @@ type history struct {
 	starts           []object.Schedule
 	last             time.Time // of the last decision
 	window           window
-	differsSince     time.Time // since when the problem is another than that of the status
-	full             string    // why no more pods have fitted
+	pods             []*object.Pod // nil unless they are known to be current
+	differsSince     time.Time     // since when the problem is another than that of the status
+	full             string        // why no more pods have fitted
 	fullAt           time.Time
 }
 
@@ -74,6 +76,7 @@ func (s *Scaler) track(ref object.Ref, o object.Object) {
 	switch {
 	case object.AutoscaleOf(o) == nil:
 		delete(s.workloads, ref)
+		s.last = nil // there may be no further call that replaces it
 	case s.workloads[ref] == nil:
 		s.workloads[ref] = &history{}
 	}
@@ -91,7 +94,12 @@ func (s *Scaler) Decide(v *state.Snapshot, m Measurements, now time.Time) (out [
 	}
 	s.scheduler.ShareRoom()
 	s.quotas = controller.NewQuotas(v)
+	samePods := s.last != nil && v.SameObjects(s.last, object.KindPod) && v.SameObjects(s.last, object.KindReplicaSet)
+	s.last = v
 	for _, ref := range s.order {
+		if !samePods {
+			s.workloads[ref].pods = nil
+		}
 		w, ok := state.Find[object.Workload](v, ref)
 		if !ok || object.AutoscaleOf(w) == nil {
 			continue
@@ -111,7 +119,10 @@ func (s *Scaler) decide(v *state.Snapshot, w object.Workload, h *history, m Meas
 	a, was := r.Autoscale, r.Status.Scale
 	current, _ := w.Pods()
 	h.follow(w, current, now)
-	list := estimates(v, w, h.starts, m, now)
+	if h.pods == nil && a.MeasuresPods() {
+		h.pods = slices.Collect(v.PodsFor(w.Ref()))
+	}
+	list := estimates(v, w, h, m, now)
 	var highest *estimate
 	var problems []string
 	wanted := a.Min

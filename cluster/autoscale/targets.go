@@ -74,12 +74,13 @@ type observation struct {
 	silent   string // the problem that a pod is on a node that does not report
 }
 
-func observe(v *state.Snapshot, w object.Workload, a *object.Autoscale, now time.Time) *observation {
+func observe(v *state.Snapshot, w object.Workload, pods []*object.Pod, a *object.Autoscale, now time.Time) *observation {
 	o := &observation{v: v, now: now, warmUp: max(a.WarmUp.D(), settleTime)}
 	if o.current, _ = w.Pods(); !a.MeasuresPods() {
 		return o
 	}
-	for p := range v.PodsFor(w.Ref()) {
+	o.serving = make([]*object.Pod, 0, len(pods))
+	for _, p := range pods {
 		switch {
 		case p.Spec.Stop || p.Spec.Node == "" || p.ForCheck():
 		case p.Status.Ready && !p.Terminal():
@@ -116,7 +117,7 @@ var (
 // because each uses something without any load.
 func (o *observation) byUsage(m Measurements, r resource, target object.Utilization) estimate {
 	e := estimate{ScaleReading: object.ScaleReading{Target: r.name, Goal: float64(target)}}
-	var warm, young []float64 // percentages of the request
+	warm, young := make([]float64, 0, 16), make([]float64, 0, 16) // percentages of the request; few stay on the stack
 	unknown := o.unsteady
 	for _, p := range o.serving {
 		used, measured := m.Usage(p)
@@ -195,11 +196,10 @@ func (e *estimate) describe(current int) string {
 	return fmt.Sprintf("%s is at %s per pod, and the target is %s", e.Target, number(e.Value), number(e.Goal))
 }
 
-// estimates returns what each target and each active schedule of a workload asks for. starts has the parsed
-// schedules.
-func estimates(v *state.Snapshot, w object.Workload, starts []object.Schedule, m Measurements, now time.Time) []estimate {
+// estimates returns what each target and each active schedule of a workload asks for.
+func estimates(v *state.Snapshot, w object.Workload, h *history, m Measurements, now time.Time) []estimate {
 	a := object.AutoscaleOf(w)
-	o := observe(v, w, a, now)
+	o := observe(v, w, h.pods, a, now)
 	var out []estimate
 	if a.CPU > 0 {
 		out = append(out, o.byUsage(m, cpu, a.CPU))
@@ -220,7 +220,7 @@ func estimates(v *state.Snapshot, w object.Workload, starts []object.Schedule, m
 		out[i].Replicas = out[i].recommend(o.current)
 	}
 	for i, s := range a.Schedules {
-		if start := starts[i].Next(now.Add(-s.Duration.D())); !start.IsZero() && !start.After(now) {
+		if start := h.starts[i].Next(now.Add(-s.Duration.D())); !start.IsZero() && !start.After(now) {
 			out = append(out, estimate{ScaleReading: object.ScaleReading{Target: "schedule." + s.Name, Replicas: s.Min}})
 		}
 	}
