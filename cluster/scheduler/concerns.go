@@ -31,6 +31,22 @@ func Concerns(e state.Event) bool {
 	return was != nil && is != nil && was.Status.Phase != is.Status.Phase // see outgoingPods
 }
 
+// Concerns is the function Concerns for the pods of the last round. One that waits for its turn may wait for the
+// workloads of its victims to become ready.
+func (b *Binder) Concerns(e state.Event) bool {
+	if Concerns(e) {
+		return true
+	}
+	was, ok := e.Before.(object.Workload)
+	is, stays := e.After.(object.Workload)
+	if b.due.IsZero() || !ok || !stays {
+		return false
+	}
+	_, had := was.Pods()
+	_, have := is.Pods()
+	return have.Ready > had.Ready || was.Health().State != is.Health().State
+}
+
 // mayAllowPreemption reports whether an event changes a limit of priorities, or what a disruption budget can spare.
 func mayAllowPreemption(e state.Event) bool {
 	if e.Ref.Kind == object.KindNamespace {

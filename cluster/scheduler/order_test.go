@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
 )
 
 // ordered returns a world with two nodes of 1,000 each, and a running revision with a start order.
@@ -189,6 +190,21 @@ func TestAPreemptionFollowsThePlan(t *testing.T) {
 	w.apply(c)
 	if got := victimsOf(New().Place(w.v(), t0, 0)); got != "low-0" {
 		t.Errorf("the victims are %q, and the plan showed low-0", got)
+	}
+}
+
+func TestAPodThatWaitsForItsTurnIsWokenByReadiness(t *testing.T) {
+	before := &object.ReplicaSet{Meta: object.Meta{Kind: object.KindReplicaSet, Namespace: "default", Name: "low"}, Spec: object.ReplicaSetSpec{Replicas: 2}}
+	after := *before
+	after.Status.Ready = 1
+	ready := state.Event{Op: object.OpUpdate, Part: object.PartStatus, Ref: before.Ref(), Before: before, After: &after}
+	var b Binder
+	if b.Concerns(ready) {
+		t.Error("readiness starts a round although no pod waits")
+	}
+	b.Place(New(), ordered(t, startsOf("low-0>n1 middle-0>n1"), pendingPod("middle-0", 400)).v(), t0)
+	if !b.Concerns(ready) {
+		t.Error("readiness starts no round although a pod waits")
 	}
 }
 

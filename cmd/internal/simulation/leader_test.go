@@ -44,7 +44,7 @@ func newLeader(v *state.Snapshot) *leader {
 func (l *leader) observe(v *state.Snapshot, events []state.Event) {
 	l.queue.Observe(v, events)
 	l.scaler.Observe(events)
-	l.podsDue = l.podsDue || slices.ContainsFunc(events, scheduler.Concerns)
+	l.podsDue = l.podsDue || slices.ContainsFunc(events, l.binder.Concerns)
 }
 
 // idleQueue returns a copy of the queue if it has only alarms, and otherwise nil.
