@@ -3,6 +3,7 @@ package scheduler
 import (
 	"cmp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -86,7 +87,7 @@ func rollsOn(d *object.Deployment) bool {
 // plannedPatience is how long a pod that fits elsewhere waits for another rollout to leave its planned node.
 const plannedPatience = 30 * time.Second
 
-// waitsForPlannedRoom reports whether a pod waits for its planned node, where other rollouts of its stack
+// waitsForPlannedRoom reports whether a pod waits for its planned node, where rollouts of its stack
 // are about to stop pods, or its jobs to end. In the forecast they had done so already: it does not know which is faster.
 func (s *Scheduler) waitsForPlannedRoom(w *writer, c *class, p *object.Pod, node int32) bool {
 	until := p.CreatedAt.Add(plannedPatience)
@@ -100,13 +101,27 @@ func (s *Scheduler) waitsForPlannedRoom(w *writer, c *class, p *object.Pod, node
 		}
 	}
 	name, own := s.kernel.nodes[node].obj.Name, w.v.WorkloadOf(p)
+	goesOn := sync.OnceValue(func() bool { return hasStartingPods(w.v, own) })
 	var leaving []boundPod
 	for _, x := range w.outgoing[name] {
-		if !x.pod.Spec.Stop && x.pod.Stack == p.Stack && (x.pod.IsRun() || w.v.WorkloadOf(x.pod) != own) {
+		if !x.pod.Spec.Stop && x.pod.Stack == p.Stack && (x.pod.IsRun() || w.v.WorkloadOf(x.pod) != own || goesOn()) {
 			leaving = append(leaving, x)
 		}
 	}
 	return s.kernel.fitsWithout(w.v, c, append(leaving, endingOn(w.v, name)...)) && s.waitsUntil(w.now, until)
+}
+
+// hasStartingPods reports whether a deployment has pods on nodes that are not available yet. Its rolling update then
+// takes another step without the pods that wait.
+func hasStartingPods(v *state.Snapshot, deployment object.Ref) bool {
+	d, ok := state.Find[*object.Deployment](v, deployment)
+	bound := 0
+	for p := range v.PodsFor(deployment) {
+		if p.Spec.Node != "" && !p.Spec.Stop && !p.Terminal() {
+			bound++
+		}
+	}
+	return ok && bound > d.Status.Available
 }
 
 // outgoingPods returns the old pods of the rolling updates that have more pods on nodes than must be
