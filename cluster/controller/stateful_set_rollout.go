@@ -434,7 +434,7 @@ func (m *statefulSetReconciler) replace(p *object.Pod) {
 // members.
 func (m *statefulSetReconciler) pausesAtStep(reached int) bool {
 	st, u := &m.status.Rollout, &m.set.Spec.Update
-	if len(u.Steps) == 0 || st.Proven == "" || st.Proven == m.version {
+	if len(u.Steps) == 0 || st.Proven == "" || st.Proven == m.version || m.isReverted() {
 		st.Canary = nil
 		return false
 	}
@@ -464,6 +464,12 @@ func (m *statefulSetReconciler) pausesAtStep(reached int) bool {
 		c.Step, c.Since, c.Waits, st.Progress = c.Step+1, time.Time{}, false, m.Now
 	}
 	return false
+}
+
+// isReverted reports whether a revert rolls the set. Its failed revision may have completed the rollout of the set.
+func (m *statefulSetReconciler) isReverted() bool {
+	rev, ok := m.State.NewestRevision(m.set.Stack)
+	return ok && rev.Spec.Cause == object.CauseRevert && !rev.Status.Phase.Final() && revision.Rolls(rev, m.set.Ref())
 }
 
 // atStep reports whether the rollout has reached a step and pauses there.
