@@ -286,6 +286,11 @@ func (w *world) replace(m *machine) bool {
 		}
 	}
 	w.pass(time.Second)
+	for p := range state.All[*object.Pod](v, object.KindPod) {
+		if p.Spec.Node == m.name && p.Owner.IsZero() {
+			w.history.evicted[p.Ref()] = true
+		}
+	}
 	join := object.Changeset{Author: "node/" + m.name}
 	if declared, ok := w.state().Get(m.ref()); ok { // a running revision has created it again
 		join.UpdateStatus(declared, m.register(w.now))

@@ -332,7 +332,7 @@ func (h *history) revertRestoresEarlierSpecs(after *state.Snapshot, stack string
 		case have != nil && len(have.Head().Edits) > 0, want != nil && len(want.Head().Edits) > 0: // what people changed by hand stays
 		case ref.Kind == object.KindVolume && ours(want) && ours(have): // volumes do not shrink
 		case h.lost[ref]: // with its machine
-		case have == nil && h.evicted[ref]: // by a taint of another stack
+		case have == nil && h.evicted[ref]: // by a taint of another stack, or by the removal of its node
 		case ours(want) && !ours(have) && cmp.Or(h.givenUpBy[ref], stack) != stack: // another stack has taken it, and deleted or released it later
 		case have == nil && (isBeingReturned(after, ref, stack) || isBeingTaken(after, ref, stack)):
 		case (h.scaled[stack] || h.resized[ref]) && difference(keepingReplicas(withoutSizes(want)), withoutSizes(have)) == "": // a revert leaves what the load needs
