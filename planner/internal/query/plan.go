@@ -56,7 +56,8 @@ func KeepsSpec(x *object.PlannedChange) bool {
 func UnplacedBefore(v *state.Snapshot, p *object.Plan) iter.Seq[*object.Pod] {
 	changed := make(map[object.Ref]bool, len(p.Changes))
 	for i := range p.Changes {
-		changed[p.Changes[i].Ref] = !p.Changes[i].OnlyOwns() && !keepsItsPods(v, &p.Changes[i]) || p.Changes[i].Moved()
+		c := &p.Changes[i]
+		changed[c.Ref] = (!c.OnlyOwns() || c.Moved()) && !keepsItsPods(v, c)
 	}
 	stacks := p.Stacks()
 	return func(yield func(*object.Pod) bool) {
