@@ -119,12 +119,16 @@ func (s *Scaler) decide(v *state.Snapshot, w object.Workload, h *history, m Meas
 	a, was := r.Autoscale, r.Status.Scale
 	current, _ := w.Pods()
 	h.follow(w, current, now)
-	if h.pods == nil && a.MeasuresPods() {
+	if h.pods == nil {
 		h.pods = slices.Collect(v.PodsFor(w.Ref()))
 	}
-	list := estimates(v, w, h, m, now)
+	seen := observe(v, w, h.pods, a, now)
+	list := seen.estimates(w, h.starts, m)
 	var highest *estimate
 	var problems []string
+	if seen.stranded != "" {
+		problems = append(problems, seen.stranded)
+	}
 	wanted := a.Min
 	for i := range list {
 		e := &list[i]

@@ -184,6 +184,17 @@ func TestAPodOnALostNodeIsReported(t *testing.T) {
 	}
 }
 
+func TestAPodWithoutANodeIsReportedWithAnyTarget(t *testing.T) {
+	c := newCluster(t, 1, object.Autoscale{Max: 9, Queries: []object.QueryTarget{{Name: "queue", PerPod: 10}}})
+	c.total.Number = 10
+	var x object.Changeset
+	x.Create(&object.Pod{Meta: object.Meta{Kind: object.KindPod, Namespace: web.Namespace, Name: "web-0", Owner: web}, Status: object.PodStatus{Reason: object.ReasonUnplaceable}})
+	c.write(x)
+	if s := c.expect(time.Minute, 1); s.Problem != "pod web-0 fits on no node" {
+		t.Errorf("the problem is %q", s.Problem)
+	}
+}
+
 func TestUnusableResultsChangeNothingAndAreReported(t *testing.T) {
 	for want, result := range map[string]Value{
 		"the result is NaN": {Number: math.NaN()}, "the result is +Inf": {Number: math.Inf(1)}, "negative": {Number: -1}, "2 values": {Problem: "the query has 2 values"},

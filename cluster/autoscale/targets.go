@@ -1,7 +1,6 @@
 package autoscale
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -71,25 +70,27 @@ type observation struct {
 	serving []*object.Pod
 	// unsteady says that a pod is starting, warming up, crashing or lost, so that the others may show less than the load.
 	unsteady bool
-	silent   string // the problem that a pod is on a node that does not report
+	stranded string // the problem that a pod is on a lost node, or fits on none
 }
 
 func observe(v *state.Snapshot, w object.Workload, pods []*object.Pod, a *object.Autoscale, now time.Time) *observation {
 	o := &observation{v: v, now: now, warmUp: max(a.WarmUp.D(), settleTime)}
-	if o.current, _ = w.Pods(); !a.MeasuresPods() {
-		return o
-	}
+	o.current, _ = w.Pods()
 	o.serving = make([]*object.Pod, 0, len(pods))
 	for _, p := range pods {
 		switch {
-		case p.Spec.Stop || p.Spec.Node == "" || p.ForCheck():
+		case p.Spec.Stop || p.ForCheck():
+		case p.Spec.Node == "":
+			if p.Status.Reason == object.ReasonUnplaceable && o.stranded == "" {
+				o.stranded = "pod " + p.Name + " fits on no node"
+			}
 		case p.Status.Ready && !p.Terminal():
 			o.serving = append(o.serving, p)
 			o.unsteady = o.unsteady || !o.isReadyFor(p, o.warmUp)
 		default:
 			o.unsteady = true
-			if n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node}); ok && n.Status.Condition == object.NodeLost && o.silent == "" {
-				o.silent = "pod " + p.Name + " is on the lost node " + n.Name
+			if n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node}); ok && n.Status.Condition == object.NodeLost && o.stranded == "" {
+				o.stranded = "pod " + p.Name + " is on the lost node " + n.Name
 			}
 		}
 	}
@@ -148,7 +149,7 @@ func (o *observation) byUsage(m Measurements, r resource, target object.Utilizat
 	if e.least, e.most = sum(busiest)/e.Goal, sum(counted)/e.Goal; unknown {
 		e.most = math.Inf(1)
 	}
-	e.problem, e.measured = cmp.Or(e.problem, o.silent), len(busiest)
+	e.measured = len(busiest)
 	e.Value = math.Round(sum(busiest) / float64(max(len(busiest), 1)))
 	return e
 }
@@ -196,10 +197,10 @@ func (e *estimate) describe(current int) string {
 	return fmt.Sprintf("%s is at %s per pod, and the target is %s", e.Target, number(e.Value), number(e.Goal))
 }
 
-// estimates returns what each target and each active schedule of a workload asks for.
-func estimates(v *state.Snapshot, w object.Workload, h *history, m Measurements, now time.Time) []estimate {
-	a := object.AutoscaleOf(w)
-	o := observe(v, w, h.pods, a, now)
+// estimates returns what each target and each active schedule of a workload asks for. starts has the parsed
+// schedules.
+func (o *observation) estimates(w object.Workload, starts []object.Schedule, m Measurements) []estimate {
+	a, now := object.AutoscaleOf(w), o.now
 	var out []estimate
 	if a.CPU > 0 {
 		out = append(out, o.byUsage(m, cpu, a.CPU))
@@ -208,9 +209,7 @@ func estimates(v *state.Snapshot, w object.Workload, h *history, m Measurements,
 		out = append(out, o.byUsage(m, memory, a.Memory))
 	}
 	if a.RequestsPerSecond > 0 {
-		requests := m.Requests(w)
-		requests.Problem = cmp.Or(requests.Problem, o.silent)
-		out = append(out, o.byTotal("requests_per_second", requests, a.RequestsPerSecond, o.unsteady))
+		out = append(out, o.byTotal("requests_per_second", m.Requests(w), a.RequestsPerSecond, o.unsteady))
 	}
 	for i := range a.Queries {
 		q := &a.Queries[i]
@@ -220,7 +219,7 @@ func estimates(v *state.Snapshot, w object.Workload, h *history, m Measurements,
 		out[i].Replicas = out[i].recommend(o.current)
 	}
 	for i, s := range a.Schedules {
-		if start := h.starts[i].Next(now.Add(-s.Duration.D())); !start.IsZero() && !start.After(now) {
+		if start := starts[i].Next(now.Add(-s.Duration.D())); !start.IsZero() && !start.After(now) {
 			out = append(out, estimate{ScaleReading: object.ScaleReading{Target: "schedule." + s.Name, Replicas: s.Min}})
 		}
 	}
