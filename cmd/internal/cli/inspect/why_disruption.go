@@ -57,9 +57,12 @@ func disruptionsAmong(ctx context.Context, cl *client.Client, pods []*object.Pod
 		return p.Spec.Node != "" && !p.Spec.Stop && !p.Tied() && (p.Spec.Move || drained()[p.Spec.Node])
 	}
 	if i := slices.IndexFunc(pods, leaves); i >= 0 {
-		p := pods[i]
+		p, when := pods[i], "when more pods are ready, or when the budget is lowered"
+		if p.Owner.Kind == object.KindReplicaSet {
+			when = "once its replacement is ready, if the budget can spare it then"
+		}
 		for _, b := range (&lookup.Budgets{Client: cl}).Exhausted(ctx, p) {
-			out = append(out, fmt.Sprintf("%s has to leave %s, but %s. It moves when more pods are ready, or when the budget is lowered.", p.Name, p.Spec.Node, b))
+			out = append(out, fmt.Sprintf("%s has to leave %s, but %s. It moves %s.", p.Name, p.Spec.Node, b, when))
 		}
 	}
 	return out
