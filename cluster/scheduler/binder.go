@@ -67,7 +67,7 @@ func (b *Binder) postpones(v *state.Snapshot, r *Result, now time.Time) bool {
 		rev := runningRevision(v, p.Stack)
 		return p.Status.Message != "" || rev != nil && now.Sub(rev.Status.Since) < controllerPatience // the message says why it waits
 	}
-	if len(r.Preempted) > 0 || slices.ContainsFunc(r.Placed, mayChange) {
+	if len(r.Preempted) > 0 || r.nominates || slices.ContainsFunc(r.Placed, mayChange) {
 		b.postponedUntil = now.Add(controllerPatience)
 	}
 	return b.Postponed()

@@ -83,6 +83,7 @@ func (s *Scheduler) makeRoom(w *writer, disks *volumeState, c *class, p *object.
 	nominated := *p
 	if nominated.Spec.Nominated = k.nodes[at].obj.Name; nominated.Spec.Nominated != p.Spec.Nominated {
 		w.Changes.Update(p, &nominated)
+		w.nominates = true
 	}
 	w.markWaiting(p, "waits until pods on "+nominated.Spec.Nominated+" have ended")
 	return true

@@ -254,6 +254,17 @@ func TestAPreemptionWaitsForTheControllers(t *testing.T) {
 	}
 }
 
+// The rollout that stops a pod may be about to create the one that needs its room.
+func TestANominationWaitsForTheControllers(t *testing.T) {
+	stopping := runningPod("middle-0", "n1", 900)
+	stopping.Spec.Stop = true
+	w := newWorld(t, append(priorityTemplates(), currentNode("n1", 1000, gib(4)), stopping, testPod("high", "high-0", nil, 1000, 0))...)
+	b := Binder{ControllersBusy: true}
+	if _, batches := b.Place(New(), w.v(), t0); len(batches) > 0 || !b.Postponed() {
+		t.Errorf("the round has not waited, and has %d batches", len(batches))
+	}
+}
+
 func TestPodsThatShareANewVolumePreemptOnlyOnItsNode(t *testing.T) {
 	data := volume("data", "", 1)
 	data.Spec.Shared = true
