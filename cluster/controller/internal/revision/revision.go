@@ -398,6 +398,7 @@ func (a *reconciler) writeChange(c *object.RevisionChange) (bool, *object.Error)
 	keepEdits(after, now, a.rev.Created, c)
 	a.requestRun(c, now, after)
 	a.takeOverVolumes(now, after)
+	a.keepClasses(now, after)
 	if x, ok := after.(*object.PersistentVolume); ok {
 		after = a.completeVolume(now.(*object.PersistentVolume), x)
 	}

@@ -135,6 +135,29 @@ func (a *reconciler) removeVolume(x *object.PersistentVolume) {
 	}
 }
 
+// keepClasses gives a stateful set that the revision writes the classes to which its volumes have moved since the plan
+// was made.
+func (a *reconciler) keepClasses(now, after object.Object) {
+	was, existed := now.(*object.StatefulSet)
+	set, ok := after.(*object.StatefulSet)
+	if !existed || !ok {
+		return
+	}
+	for x := range a.State.VolumesOf(was.Ref()) {
+		names := func(s *object.StatefulSet, class string) bool {
+			return slices.ContainsFunc(s.Spec.Pod.Volumes, func(v object.Volume) bool {
+				return v.Name == x.Spec.As && object.ClassName(v.Class) == class
+			})
+		}
+		if x.Destroyed() || !names(was, object.ClassName(x.Spec.Class)) || !names(set, x.Spec.LeftClass) {
+			continue
+		}
+		if moved, differs := set.WithClassOf(x); differs {
+			set.Spec.Pod.Volumes = moved.Spec.Pod.Volumes
+		}
+	}
+}
+
 // completeVolume completes a volume that the revision writes. now is the current volume, or nil. A
 // revert keeps the current size, and restores a destroyed volume with its data.
 func (a *reconciler) completeVolume(now, after *object.PersistentVolume) *object.PersistentVolume {
