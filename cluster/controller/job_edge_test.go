@@ -405,3 +405,27 @@ func TestPlacedLate(t *testing.T) {
 		t.Errorf("on node %q, stopped: %q", p.Spec.Node, p.Spec.StopWhy)
 	}
 }
+
+// A node whose clock is an hour behind reports that a pod is starting. The pod still has its whole start deadline.
+func TestStartDeadlineWithANodeClockThatIsBehind(t *testing.T) {
+	w := newWorld(t, 1)
+	w.put(migrate("done:1", func(j *object.Job) { j.Spec.Manual, j.Spec.Retries = true, 0 }))
+	w.requestRun("a")
+	w.runUntilIdle()
+	p := w.pod("migrate-1-0")
+	w.dead[p.Spec.Node] = true // it reports nothing else
+	starting := p.Clone().(*object.Pod)
+	starting.Status = object.PodStatus{Phase: object.PodStarting, Since: w.now.Add(-time.Hour)}
+	var c object.Changeset
+	c.UpdateStatus(p, starting)
+	w.apply(c)
+
+	w.passTime(startDeadline - time.Second)
+	if w.pod(p.Name).Spec.Stop {
+		t.Fatalf("the pod was stopped before its deadline: %+v", w.job().Status)
+	}
+	w.passTime(time.Minute)
+	if !w.pod(p.Name).Spec.Stop {
+		t.Fatalf("the pod was not stopped after its deadline: %+v", w.job().Status)
+	}
+}
