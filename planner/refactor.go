@@ -150,6 +150,14 @@ func (d *differ) currentObject(ref object.Ref) (object.Object, bool) {
 	return object.Renamed(o, ref), true
 }
 
+// storedRef returns the name that an object has in the state, which is its former name if the plan renames it.
+func (d *differ) storedRef(ref object.Ref) object.Ref {
+	if _, exists := d.v.Get(ref); !exists && d.re.from[ref] != nil {
+		return d.re.from[ref].From
+	}
+	return ref
+}
+
 // imported reports whether an import block names the object.
 func (d *differ) imported(ref object.Ref) bool { return d.re.imports[ref] != nil || d.data.takes[ref] }
 

@@ -197,6 +197,7 @@ func (d *differ) checkSizes(x *plan.Object, before, after object.Object) {
 		return
 	}
 	now.Volumes = slices.Clone(now.Volumes) // classes are changed below
+	set := d.storedRef(before.Ref())
 	for i := range now.Volumes {
 		v := &now.Volumes[i]
 		at := slices.IndexFunc(old.Volumes, func(w object.Volume) bool { return w.Name == v.Name && w.Size != 0 })
@@ -204,20 +205,20 @@ func (d *differ) checkSizes(x *plan.Object, before, after object.Object) {
 			continue
 		}
 		was, path := &old.Volumes[at], fmt.Sprintf("pod.volume[%q]", v.Name)
-		fullest := d.fullest(before.Ref(), v.Name)
+		fullest := d.fullest(set, v.Name)
 		have := fmt.Sprintf("%s has volumes of %s", x.Address, was.Size.Human())
 		if fullest != nil {
 			have = describeVolume(fullest.Ref().Address(), fullest)
 		}
 		switch {
-		case v.Size >= was.Size, d.canLowerAll(before.Ref(), v):
+		case v.Size >= was.Size, d.canLowerAll(set, v):
 		case d.isReturn():
 			d.warn(x, "Volumes stay as large as they are", fmt.Sprintf("The volumes %q of %s had %s then and have %s now: volumes do not shrink.", v.Name, x.Address, v.Size.Human(), was.Size.Human()))
 		default:
 			d.fail(x, path+".size", "Volume would shrink", fmt.Sprintf("Volumes do not shrink. %s. Declare a new one under another name, and copy.", have))
 		}
 		if object.ClassName(v.Class) != object.ClassName(was.Class) {
-			v.Class = d.checkClass(x, path+".class", v.Class, was.Class, d.ownVolumes(before.Ref(), v.Name))
+			v.Class = d.checkClass(x, path+".class", v.Class, was.Class, d.ownVolumes(set, v.Name))
 		} else if fullest != nil && fullest.Spec.LeftClass != "" {
 			v.Class = was.Class // the default class can be written in two ways
 		}

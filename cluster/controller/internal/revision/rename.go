@@ -15,6 +15,7 @@ func (a *reconciler) rename(c *object.RevisionChange, after object.Object) bool 
 		return false
 	}
 	object.KeepOperational(after, was)
+	a.keepClasses(was, after)
 	if old := a.moves.changeOf(c.From); old != nil {
 		keepEdits(after, was, a.rev.Created, &object.RevisionChange{Before: old.Before, After: c.After})
 	}
