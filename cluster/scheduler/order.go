@@ -162,6 +162,16 @@ func (all startOrders) plannedNode(plans *plans, p *object.Pod) string {
 	return plans.plannedNode(p)
 }
 
+// isNominatedAsPlanned reports whether an order has a pod of the same set preempt others on a pod's nominated node.
+func (all startOrders) isNominatedAsPlanned(p *object.Pod) bool {
+	set := setOf(p.Ref())
+	return slices.ContainsFunc(all.list, func(o *startOrder) bool {
+		return slices.ContainsFunc(o.starts, func(x object.PlannedStart) bool {
+			return x.Preempts && x.Node == p.Spec.Nominated && setOf(x.Pod) == set
+		})
+	})
+}
+
 // isVictim reports whether a plan has shown that a pod is preempted.
 func (all startOrders) isVictim(p *object.Pod) bool {
 	return slices.ContainsFunc(all.victims, func(x object.PlannedVictim) bool { return x.Pod == p.Ref() })
