@@ -144,6 +144,9 @@ func (s *Scaler) decide(v *state.Snapshot, w object.Workload, h *history, m Meas
 	}
 	// A recommendation beyond the current number counts only once the workload has grown, and by then it is made again.
 	next, full := min(current, a.Limit(h.window.add(min(wanted, current), now, a.ScaleDownAfter.D()))), ""
+	if next < current && w.Owns() == object.KindPod {
+		next = min(current, seen.membersFor(next))
+	}
 	wanted = a.Limit(wanted)
 	if most := controller.MembersWithoutHold(v, w, max(wanted, current)); most < max(wanted, current) {
 		wanted, problems = min(wanted, most), append(problems, "new members wait for a revision that is about to delete the set or change its volumes")

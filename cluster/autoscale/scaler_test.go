@@ -256,3 +256,22 @@ func TestGrowthEndsAtTheLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestStatefulSetKeepsEnoughReadyMembers(t *testing.T) {
+	c := newCluster(t, 5, object.Autoscale{Min: 1, Max: 6, Queries: []object.QueryTarget{{Name: "queue", PerPod: 10}}})
+	for _, readyFor := range []time.Duration{unready, time.Hour, unready, time.Hour, time.Hour} {
+		c.addPods(readyFor, 0)
+	}
+	c.total.Number = 20
+	c.expect(6*time.Minute, 4) // members 1 and 3
+	c.total.Number = 10
+	c.expect(6*time.Minute, 2)
+
+	first, _ := state.Find[*object.Pod](c.store.Snapshot(), object.Ref{Kind: object.KindPod, Namespace: web.Namespace, Name: "web-0"})
+	back := first.Clone().(*object.Pod)
+	back.Status.Ready = true
+	var x object.Changeset
+	x.UpdateStatus(first, back)
+	c.write(x)
+	c.expect(Period, 1)
+}

@@ -102,6 +102,20 @@ func (o *observation) isReadyFor(p *object.Pod, d time.Duration) bool {
 	return o.now.Sub(p.Status.ReadySince) >= d
 }
 
+// membersFor returns how many members a stateful set has to keep so that a number of them are ready, or else all that
+// are ready now. A set removes its highest members, even if the lower ones are lost or failing.
+func (o *observation) membersFor(ready int) int {
+	numbers := make([]int, len(o.serving))
+	for i, p := range o.serving {
+		numbers[i] = p.Spec.Ordinal
+	}
+	slices.Sort(numbers)
+	if n := min(ready, len(numbers)); n > 0 {
+		return max(ready, numbers[n-1]+1)
+	}
+	return ready
+}
+
 // resource is a part of a pod's usage.
 type resource struct {
 	name string
