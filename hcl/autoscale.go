@@ -1,6 +1,11 @@
 package hcl
 
-import "github.com/berthdev/berth/cluster/object"
+import (
+	"github.com/hashicorp/hcl/v2"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/hcl/internal/syntax"
+)
 
 // warnOfIgnoredReplicas warns about replicas beside an autoscale block.
 func (d *declaration) warnOfIgnoredReplicas(r *run) {
@@ -13,4 +18,13 @@ func (d *declaration) warnOfIgnoredReplicas(r *run) {
 			return
 		}
 	}
+}
+
+// isUnset reports whether an attribute is missing or null.
+func isUnset(a *syntax.Attribute, ctx *hcl.EvalContext) bool {
+	if a == nil {
+		return true
+	}
+	v, diags := a.Value(ctx) // the decoder reports the errors
+	return !diags.HasErrors() && v.IsNull()
 }
