@@ -129,9 +129,7 @@ func whyRollout(s *cli.Session, cl *client.Client, ref object.Ref, asJSON bool) 
 	if err := view.RolloutWhy(s.Stdout, w, d.Pods, now, style); err != nil {
 		return err
 	}
-	for _, text := range disruptionsAmong(s.Ctx, cl, d.Pods) {
-		fmt.Fprintf(s.Stdout, "\n%s\n", text)
-	}
+	printDisruptions(s, cl, d.Pods)
 	if object.AutoscaleOf(w) == nil {
 		return nil
 	}
@@ -182,5 +180,9 @@ func whyJob(s *cli.Session, cl *client.Client, ref object.Ref, asJSON bool) erro
 	if asJSON {
 		return s.JSON(&job.Status)
 	}
-	return view.Job(s.Stdout, job, d.Pods, d.Now, s.Style(s.Stdout))
+	if err := view.Job(s.Stdout, job, d.Pods, d.Now, s.Style(s.Stdout)); err != nil {
+		return err
+	}
+	printDisruptions(s, cl, d.Pods)
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
@@ -32,6 +33,13 @@ func Disruptions(ctx context.Context, cl *client.Client, p *object.Pod) (out []s
 		}
 	}
 	return append(out, disruptionsAmong(ctx, cl, []*object.Pod{p})...)
+}
+
+// printDisruptions prints a paragraph for each sentence of disruptionsAmong.
+func printDisruptions(s *cli.Session, cl *client.Client, pods []*object.Pod) {
+	for _, text := range disruptionsAmong(s.Ctx, cl, pods) {
+		fmt.Fprintf(s.Stdout, "\n%s\n", text)
+	}
 }
 
 // disruptionsAmong returns sentences about some pods of one workload: the last preemption if one of them waits for room,
