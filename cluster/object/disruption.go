@@ -42,16 +42,16 @@ func (b *DisruptionBudget) checkRoom(c *checker, at *step, replicas int, a *Auto
 	if b == nil || c.isUnknownBelow("autoscale") || c.isUnknownBelow("disruption_budget") {
 		return
 	}
-	pods := count(replicas, "pod")
+	pods, more := count(replicas, "pod"), "run more pods"
 	if a != nil {
-		replicas, pods = a.Min, fmt.Sprintf("as few as %s", count(a.Min, "pod"))
+		replicas, pods, more = a.Min, fmt.Sprintf("as few as %s", count(a.Min, "pod")), "raise min in the autoscale block"
 	}
 	switch least := b.Least(replicas); {
 	case replicas == 0:
 	case least > replicas:
-		c.warn(at.to("disruption_budget"), "Budget blocks every drain", "The budget requires %d ready, but the workload has %s, so no drain could move them. Lower the budget, or run more pods.", least, pods)
+		c.warn(at.to("disruption_budget"), "Budget blocks every drain", "The budget requires %d ready, but the workload has %s, so no drain could move them. Lower the budget, or %s.", least, pods, more)
 	case least == replicas && !replacesFirst:
-		c.warn(at.to("disruption_budget"), "Budget blocks every drain", "The budget requires %d ready of %s, and each has to stop before its replacement starts, so no drain could move them. Lower the budget, or run more pods.", least, pods)
+		c.warn(at.to("disruption_budget"), "Budget blocks every drain", "The budget requires %d ready of %s, and each has to stop before its replacement starts, so no drain could move them. Lower the budget, or %s.", least, pods, more)
 	}
 }
 
