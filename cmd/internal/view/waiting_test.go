@@ -36,24 +36,25 @@ func TestProgressSaysWhatTheRevisionWaitsFor(t *testing.T) {
 
 // A revert makes a workload stable again, which does not complete the change that it has taken back.
 func TestProgressCompletesNoRevertedChange(t *testing.T) {
-	running := func(image string) *object.Deployment {
-		d := &object.Deployment{Meta: object.Meta{Kind: object.KindDeployment, Namespace: "default", Name: "web"}}
-		d.Spec.Pod.Containers, d.Status.Phase = []object.Container{{Name: "main", Image: image}}, object.RolloutStable
-		return d
-	}
-	for image, complete := range map[string]bool{"web:1": false, "web:2": true} {
-		d := running(image)
-		change := object.RevisionChange{Op: object.OpUpdate, Ref: d.Ref(), Wave: 1, After: object.Any{Object: running("web:2")}}
+	const revertCreated = 20
+	for version, complete := range map[uint64]bool{revertCreated - 1: true, revertCreated + 1: false} {
+		d := &object.Deployment{Meta: object.Meta{Kind: object.KindDeployment, Namespace: "default", Name: "web", Version: version}}
+		d.Status.Phase, d.Status.Observed = object.RolloutStable, version
+		changes := []object.RevisionChange{{Op: object.OpUpdate, Ref: d.Ref(), Wave: 1}} // without objects, as in a watch
 		rev := &object.Revision{
-			Spec:   object.RevisionSpec{Number: 2, Waves: 1, Changes: []object.RevisionChange{change}},
+			Spec:   object.RevisionSpec{Number: 2, Waves: 1, Changes: changes},
 			Status: object.RevisionStatus{Phase: object.RevisionReverting, Wave: 1, Opened: []object.Ref{d.Ref()}},
 		}
+		revert := &object.Revision{
+			Meta: object.Meta{Kind: object.KindRevision, Name: "a-3", Created: revertCreated},
+			Spec: object.RevisionSpec{Number: 3, Cause: object.CauseRevert, Changes: changes},
+		}
 		var out strings.Builder
-		if err := NewProgress(&out, display.Options{}).Update(Rollout{Revision: rev, Objects: []object.Object{d}, Now: time.Unix(0, 0)}); err != nil {
+		if err := NewProgress(&out, display.Options{}).Update(Rollout{Revision: rev, Objects: []object.Object{d, revert}, Now: time.Unix(0, 0)}); err != nil {
 			t.Fatal(err)
 		}
 		if strings.Contains(out.String(), "complete") != complete {
-			t.Errorf("while %s runs:\n%s", image, &out)
+			t.Errorf("with the deployment at version %d:\n%s", version, &out)
 		}
 	}
 }

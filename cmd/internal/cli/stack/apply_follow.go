@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -214,11 +215,7 @@ func waitsForPerson(o object.Object) bool {
 
 func (f *follower) draw(now time.Time) error {
 	r := view.Rollout{Revision: f.rev, Uptime: f.uptime, Now: now}
-	for ref, o := range f.stack.Objects {
-		if ref.Kind != object.KindRevision {
-			r.Objects = append(r.Objects, o)
-		}
-	}
+	r.Objects = slices.Collect(maps.Values(f.stack.Objects))
 	return f.progress.Update(r)
 }
 

@@ -29,7 +29,7 @@ const (
 	Failed
 )
 
-// States returns the state of each change of a revision. list has the current workloads and pods, in
+// States returns the state of each change of a revision. list has the current workloads, pods and revisions, in
 // any order; uptime is nil if no outage is known.
 func States(rev *object.Revision, list []object.Object, uptime *object.Uptime, now time.Time) []State {
 	objects := make(map[object.Ref]object.Object, len(list))
@@ -52,6 +52,7 @@ func States(rev *object.Revision, list []object.Object, uptime *object.Uptime, n
 	for _, ref := range rev.Status.Opened {
 		opened[ref] = true
 	}
+	overtaken := rewritten(rev, objects)
 	var out []State
 	for _, c := range rev.Spec.Changes {
 		if !c.To.IsZero() {
@@ -86,7 +87,7 @@ func States(rev *object.Revision, list []object.Object, uptime *object.Uptime, n
 			case c.Op != object.OpDelete:
 				s.Text = podText(c, o, now)
 			}
-			if w != nil && c.Wave >= rev.Status.Wave && isRewritten(rev, c, w) {
+			if Rolls(w) && c.Op != object.OpDelete && c.Wave >= rev.Status.Wave && overtaken[c.Ref] {
 				s = State{Change: c, Phase: Open}
 			}
 		case c.Wave <= 1:
@@ -97,11 +98,22 @@ func States(rev *object.Revision, list []object.Object, uptime *object.Uptime, n
 	return out
 }
 
-// isRewritten reports whether a later revision has changed a workload, so that its status no longer shows
-// the progress of this change.
-func isRewritten(rev *object.Revision, c object.RevisionChange, w object.Workload) bool {
-	ended := rev.Status.Phase.Final() || rev.Status.Phase == object.RevisionReverting
-	return ended && Rolls(w) && !c.After.IsZero() && !object.Equal(c.After.Object, w)
+// rewritten returns the objects that a later revision of the stack has written, so that their status no longer shows
+// the progress of this one. It compares versions, because the revisions of a watch lack the objects that they change.
+func rewritten(rev *object.Revision, objects map[object.Ref]object.Object) map[object.Ref]bool {
+	out := map[object.Ref]bool{}
+	for _, o := range objects {
+		later, ok := o.(*object.Revision)
+		if !ok || later.Spec.Stack != rev.Spec.Stack || later.Spec.Number <= rev.Spec.Number {
+			continue
+		}
+		for i := range later.Spec.Changes {
+			if x := objects[later.Spec.Changes[i].Ref]; x != nil && x.Head().Version > later.Created {
+				out[x.Ref()] = true
+			}
+		}
+	}
+	return out
 }
 
 // up reports whether an applied change has reached its end. Objects without pods have then, and
