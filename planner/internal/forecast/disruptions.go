@@ -143,3 +143,16 @@ func addBlocked(v *state.Snapshot, s scope, f *object.Forecast) {
 func awaitsReplacement(v *state.Snapshot, p *object.Pod) bool {
 	return p.Owner.Kind == object.KindReplicaSet && v.PodSet(p.Owner).Count(state.PodUnbound) > 0
 }
+
+// earlyVictims returns, by workload, the most pods that one pod preempts during the workload's rollout. If that rollout
+// is faster than forecast, they are ready by then, and it has no surplus pods any more.
+func (b *recorder) earlyVictims() map[object.Ref]int {
+	most, byPreemptor := map[object.Ref]int{}, map[[2]object.Ref]int{}
+	for _, x := range b.preempted {
+		if key := [2]object.Ref{x.Workload, x.For}; !x.Stable {
+			byPreemptor[key]++
+			most[x.Workload] = max(most[x.Workload], byPreemptor[key])
+		}
+	}
+	return most
+}

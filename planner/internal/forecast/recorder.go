@@ -500,9 +500,10 @@ func (b *recorder) forecast(outcome, reason string, now time.Time) object.Foreca
 	}
 	f.Unplaced = append(f.Unplaced, b.tenants.unplaced(b.scope)...)
 	slices.SortFunc(f.Unplaced, func(x, y object.Unplaced) int { return x.Pod.Compare(y.Pod) })
+	early := b.earlyVictims()
 	for r, w := range b.workloads {
 		if w.existed && w.watched && !w.gone && w.lowestWant > 0 {
-			f.Lowest = append(f.Lowest, object.Availability{Workload: r, Ready: min(w.lowest, max(w.lowestWant, w.want)), Want: w.lowestWant, At: object.Duration(w.lowestAt)})
+			f.Lowest = append(f.Lowest, object.Availability{Workload: r, Ready: min(w.lowest, max(0, max(w.lowestWant, w.want)-early[r])), Want: w.lowestWant, At: object.Duration(w.lowestAt)})
 		}
 	}
 	slices.SortFunc(f.Lowest, func(x, y object.Availability) int { return x.Workload.Compare(y.Workload) })
