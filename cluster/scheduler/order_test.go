@@ -87,6 +87,30 @@ func TestAnOrderLastsUntilAllRevisionsOfItsPlanHaveEnded(t *testing.T) {
 	}
 }
 
+// A revision is complete while its last old pods still stop, and the replacements of its victims wait for their room.
+func TestAnOrderOutlastsItsRevisionForTheReplacementsOfVictims(t *testing.T) {
+	victim := []object.PlannedVictim{{Pod: podRef("low-1"), For: podRef("high-0")}}
+	for name, c := range map[string]struct {
+		victims []object.PlannedVictim
+		after   time.Duration
+		want    string
+	}{
+		"just after the end": {victim, time.Second, "low-0>n2"},
+		"much later":         {victim, plannedPatience, "low-0>n1"},
+		"without victims":    {nil, time.Second, "low-0>n1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := withRevision(t, func(r *object.Revision) {
+				r.Spec.Order, r.Spec.Victims = startsOf("low-0>n2"), c.victims
+				r.Status.Phase, r.Status.Ended = object.RevisionHealthy, t0
+			}, pendingPod("low-0", 400))
+			if got := places(New().Place(w.v(), t0.Add(c.after), 0)); got != c.want {
+				t.Errorf("placed %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
 func TestAnOrderIsGivenUpWhenAPodIsOverdue(t *testing.T) {
 	starts := startsOf("low-0>n1 middle-0>n1 low-1>n2 middle-1>n2")
 	starts[1].At = object.Duration(time.Minute)

@@ -77,7 +77,7 @@ type runningRevisions struct {
 	of     *state.Snapshot
 	list   []*object.Revision // the oldest first
 	merged map[string]string  // their placements; nil until they are needed
-	// ended are the complete revisions that have the start order of a plan whose other stacks are still running.
+	// ended are the complete revisions that have the start order of a plan.
 	ended []*object.Revision
 }
 
@@ -89,15 +89,14 @@ func (r *runningRevisions) in(v *state.Snapshot) []*object.Revision {
 		return r.list
 	}
 	var list, ended []*object.Revision
-	commits := map[uint64]bool{}
 	for s := range state.All[*object.Stack](v, object.KindStack) {
 		if rev := runningRevision(v, s.Name); rev != nil {
-			list, commits[rev.Created] = append(list, rev), true
+			list = append(list, rev)
 		} else if rev, ok := revisionOf(v, s.Name, s.Spec.Revision); ok && len(rev.Spec.Order) > 0 && rev.Status.Phase == object.RevisionHealthy {
 			ended = append(ended, rev)
 		}
 	}
-	r.ended = slices.DeleteFunc(ended, func(rev *object.Revision) bool { return !commits[rev.Created] })
+	r.ended = ended
 	slices.SortStableFunc(list, func(a, b *object.Revision) int { return cmp.Compare(a.Created, b.Created) })
 	if !slices.EqualFunc(list, r.list, samePlacements) {
 		r.merged = nil
@@ -106,13 +105,20 @@ func (r *runningRevisions) in(v *state.Snapshot) []*object.Revision {
 	return list
 }
 
-// followed returns the revisions whose start orders and victims the scheduler follows, the running ones last.
-func (r *runningRevisions) followed(v *state.Snapshot) []*object.Revision {
+// followed returns the revisions whose start orders and victims the scheduler follows, the running ones last. The order
+// of a complete revision lasts while other stacks of its plan are running. Unless there is a newer plan, it also lasts a
+// little longer for the replacements of victims, which wait for the room of the last old pods. A zero time leaves
+// that out.
+func (r *runningRevisions) followed(v *state.Snapshot, now time.Time) []*object.Revision {
 	running := r.in(v)
-	if len(r.ended) == 0 {
-		return running
+	var out []*object.Revision
+	for _, rev := range r.ended {
+		lingers := len(running) == 0 && len(rev.Spec.Victims) > 0 && !now.IsZero() && now.Before(rev.Status.Ended.Add(plannedPatience))
+		if lingers || slices.ContainsFunc(running, func(x *object.Revision) bool { return x.Created == rev.Created }) {
+			out = append(out, rev)
+		}
 	}
-	return slices.Concat(r.ended, running)
+	return append(out, running...)
 }
 
 // samePlacements reports whether two revisions plan the same nodes. Those of two forks can have

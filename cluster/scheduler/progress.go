@@ -16,7 +16,7 @@ func (w *writer) writeProgress(revisions *runningRevisions) {
 		return
 	}
 	victims, lost := w.victimsByRevision(revisions.in(w.v)), w.lostPods()
-	for _, r := range revisions.followed(w.v) {
+	for _, r := range revisions.followed(w.v, w.now) {
 		status := r.Status
 		for _, o := range w.orders.list {
 			if o.revision == r && slices.ContainsFunc(o.started, func(b byte) bool { return b != 0 }) {
