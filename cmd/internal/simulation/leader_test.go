@@ -186,6 +186,9 @@ func (w *world) advance(limit time.Time) bool {
 	}
 	alarm, _ := w.leader.queue.NextWake()
 	consider(alarm)
+	if at, _ := w.leader.binder.NextWake(); at.After(w.now) {
+		consider(at)
+	}
 	for _, m := range w.nodes {
 		consider(m.next)
 	}
