@@ -48,15 +48,18 @@ func (k *kernel) markUnfit(w *writer, list []unfit, running *runningRevisions) {
 	}
 }
 
-// borrowers returns the pods whose room rollouts will give back. That includes the room which is being made for jobs.
+// borrowers returns the pods whose room rollouts will give back. A pod for which room is being made counts as if it had
+// that room already.
 func (w *writer) borrowers(revisions []*object.Revision) []boundPod {
-	jobs := runningJobs(w.v, append(slices.Clip(w.Placed), w.nominated...), revisions)
-	out := append(outgoingPods(w.v, w.Placed), jobs...)
+	coming := slices.Concat(w.Placed, w.nominated)
+	out := append(outgoingPods(w.v, coming), runningJobs(w.v, coming, revisions)...)
 	vacated := map[string]bool{}
-	for _, x := range jobs {
-		if x.pod.Spec.Nominated == x.node && x.pod.Spec.Node == "" && !vacated[x.node] {
-			vacated[x.node], out = true, append(out, w.ending[x.node]...)
-		}
+	for _, x := range w.nominated {
+		vacated[x.Node] = true
+	}
+	out = slices.DeleteFunc(out, func(x boundPod) bool { return x.pod.Spec.Stop && vacated[x.node] }) // they are added below
+	for node := range vacated {
+		out = append(out, w.ending[node]...)
 	}
 	return out
 }

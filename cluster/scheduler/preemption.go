@@ -46,8 +46,7 @@ func (s *Scheduler) followNomination(w *writer, disks *volumeState, c *class, p 
 		s.bind(w, disks, c, p, n, planned)
 	case k.fitsWithout(w.v, c, w.endingPods()[p.Spec.Nominated]):
 		k.bind(c, n)
-		w.noteMounts(p)
-		w.nominated = append(w.nominated, object.Placement{Pod: p.Ref(), Node: p.Spec.Nominated})
+		w.noteNomination(p, p.Spec.Nominated)
 	default:
 		return false
 	}
@@ -79,7 +78,7 @@ func (s *Scheduler) makeRoom(w *writer, disks *volumeState, c *class, p *object.
 	}
 	k.bind(c, at)
 	w.orders.noteStart(p)
-	w.noteMounts(p)
+	w.noteNomination(p, k.nodes[at].obj.Name)
 	nominated := *p
 	if nominated.Spec.Nominated = k.nodes[at].obj.Name; nominated.Spec.Nominated != p.Spec.Nominated {
 		w.Changes.Update(p, &nominated)
@@ -89,7 +88,9 @@ func (s *Scheduler) makeRoom(w *writer, disks *volumeState, c *class, p *object.
 	return true
 }
 
-func (w *writer) noteMounts(p *object.Pod) {
+// noteNomination records that a pod holds room on a node in this round.
+func (w *writer) noteNomination(p *object.Pod, node string) {
+	w.nominated = append(w.nominated, object.Placement{Pod: p.Ref(), Node: node, Workload: p.Owner})
 	for i := range p.Spec.Volumes {
 		w.mounted[p.Spec.Volumes[i].Ref(p.Namespace)] = true
 	}
