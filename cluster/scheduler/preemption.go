@@ -60,8 +60,8 @@ func (s *Scheduler) makeRoom(w *writer, disks *volumeState, c *class, p *object.
 	if !c.key.tmpl.Preempt || c.fallback != nil && k.fitsSomewhere(c.fallback) || k.nodeAfterWriters(c) != "" {
 		return false
 	}
-	if volume := w.unsettledVolume(disks, p); !volume.IsZero() {
-		w.markWaiting(p, "waits until another pod has created "+volume.Address())
+	if volume := w.newVolume(p, func(x object.Ref) bool { return disks.claimed[x] != "" || w.mounted[x] }); !volume.IsZero() {
+		w.markWaiting(p, waitsForCreationOf(volume)) // until then, room might be made on the wrong node
 		return true
 	}
 	x := w.searchFor(k, c, p.Home())
@@ -96,19 +96,20 @@ func (w *writer) noteNomination(p *object.Pod, node string) {
 	}
 }
 
-// unsettledVolume returns a new volume of a pod that another pod is about to create on its node. Until then, room
-// might be made on the wrong node.
-func (w *writer) unsettledVolume(disks *volumeState, p *object.Pod) object.Ref {
+// newVolume returns a volume of a pod that has no node yet, and that another pod is about to create on its node.
+func (w *writer) newVolume(p *object.Pod, isClaimed func(object.Ref) bool) object.Ref {
 	for i := range p.Spec.Volumes {
-		ref := p.Spec.Volumes[i].Ref(p.Namespace)
-		if x, ok := state.Find[*object.PersistentVolume](w.v, ref); !ok || x.Spec.Node != "" || x.Spec.Source.Remote {
-			continue
-		}
-		if disks.claimed[ref] != "" || w.mounted[ref] {
-			return ref
+		if ref := p.Spec.Volumes[i].Ref(p.Namespace); isClaimed(ref) {
+			if x, ok := state.Find[*object.PersistentVolume](w.v, ref); ok && x.Spec.Node == "" && !x.Spec.Source.Remote {
+				return ref
+			}
 		}
 	}
 	return object.Ref{}
+}
+
+func waitsForCreationOf(volume object.Ref) string {
+	return "waits until another pod has created " + volume.Address()
 }
 
 func (k *kernel) fitsSomewhere(c *class) bool {
