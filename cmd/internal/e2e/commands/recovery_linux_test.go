@@ -335,7 +335,9 @@ backup "all" {
 			return n.lastFailure(), strings.Contains(n.lastFailure(), "was removed from the cluster")
 		})
 	}
-	s.soon(`db-0 +1/1`, "get", "pods")
+	for survivor := range s.nodes { // the saved state still has a ready db-0 on a lost node
+		s.soon(`db-0 +1/1 .* `+survivor+` `, "get", "pods")
+	}
 	if now := volume(); now.Spec.Node != s.nodeOf("db-0") || now.Spec.Source.ID == was.Spec.Source.ID || now.Refilling() || now.Status.Data.Used != was.Status.Backup.Size {
 		t.Errorf("the volume does not have its backup: %+v", now)
 	}
