@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -51,17 +52,50 @@ func (k *kernel) markUnfit(w *writer, list []unfit, running *runningRevisions) {
 // borrowers returns the pods whose room rollouts will give back. A pod for which room is being made counts as if it had
 // that room already.
 func (w *writer) borrowers(revisions []*object.Revision) []boundPod {
-	coming := slices.Concat(w.Placed, w.nominated)
+	coming := slices.Concat(w.Placed, w.nominated, w.deferred)
 	out := append(outgoingPods(w.v, coming), runningJobs(w.v, coming, revisions)...)
 	vacated := map[string]bool{}
 	for _, x := range w.nominated {
 		vacated[x.Node] = true
 	}
 	out = slices.DeleteFunc(out, func(x boundPod) bool { return x.pod.Spec.Stop && vacated[x.node] }) // they are added below
-	for node := range vacated {
+	for _, node := range slices.Sorted(maps.Keys(vacated)) {
 		out = append(out, w.ending[node]...)
 	}
 	return out
+}
+
+// queuedJobs returns the classes of jobs that revisions run, and whose pods are waiting for borrowed room.
+func queuedJobs(v *state.Snapshot, classes []*class, revisions []*object.Revision) []*class {
+	return slices.DeleteFunc(slices.Clone(classes), func(c *class) bool {
+		job, ok := state.Find[*object.Job](v, c.key.set)
+		return !ok || !isRunByApply(job) ||
+			!slices.ContainsFunc(revisions, func(r *object.Revision) bool { return r.Spec.Stack == job.Stack }) ||
+			!slices.ContainsFunc(c.queue, func(p *object.Pod) bool { return p.Status.Message == WaitsForRollouts })
+	})
+}
+
+// strandsJob reports whether a pod would take for good the last room that a job of its stack is waiting for. The job
+// gives that room back, so both can run if the job goes first, whatever their priorities are.
+func (s *Scheduler) strandsJob(w *writer, c *class, p *object.Pod, node int32) bool {
+	k := s.kernel
+	jobs := slices.DeleteFunc(slices.Clone(w.jobs), func(job *class) bool { return job.queue[0].Stack != p.Stack || job.priority >= c.priority })
+	if len(jobs) == 0 || p.IsRun() {
+		return false
+	}
+	placed := object.Placement{Pod: p.Ref(), Node: k.nodes[node].obj.Name, Workload: p.Owner}
+	fitting := func() int {
+		restore, _ := k.takeOff(w.v, w.borrowers(s.running.in(w.v)))
+		defer restore()
+		return len(slices.DeleteFunc(slices.Clone(jobs), func(job *class) bool { return !k.fitsSomewhere(job) }))
+	}
+	before := fitting()
+	k.bind(c, node)
+	w.deferred = append(w.deferred, placed)
+	after := fitting()
+	w.deferred = w.deferred[:len(w.deferred)-1]
+	k.unbind(c, node)
+	return after < before
 }
 
 // waitsInVain reports whether a pod has waited for room, and may be about to be removed: a running revision has
@@ -167,7 +201,7 @@ func runningJobs(v *state.Snapshot, placed []object.Placement, revisions []*obje
 	var out []boundPod
 	for _, rev := range revisions {
 		for job := range state.All[*object.Job](v, object.KindJob, state.OfStack(rev.Spec.Stack)) {
-			if !job.Spec.ByApply() || job.Health().State == object.HealthOK { // the latter may run by hand
+			if !isRunByApply(job) {
 				continue
 			}
 			for p := range v.PodsOf(job.Ref()) {
@@ -178,4 +212,9 @@ func runningJobs(v *state.Snapshot, placed []object.Placement, revisions []*obje
 		}
 	}
 	return out
+}
+
+// isRunByApply reports whether the pods of a job belong to an apply. After its success, it may run by hand.
+func isRunByApply(job *object.Job) bool {
+	return job.Spec.ByApply() && job.Health().State != object.HealthOK
 }
