@@ -26,7 +26,7 @@ type even struct {
 
 const noMeasurement = "there is no measurement"
 
-func (e *even) Usage(p *object.Pod) (object.Resource, bool) {
+func (e *even) Usage(p *object.Pod) (used object.Resource, problem string) {
 	w := e.v.WorkloadOf(p)
 	if _, counted := e.ready[w]; !counted {
 		for x := range e.v.PodsFor(w) {
@@ -36,11 +36,14 @@ func (e *even) Usage(p *object.Pod) (object.Resource, bool) {
 		}
 	}
 	l, ok := e.load(w)
+	if !ok {
+		return used, noMeasurement
+	}
 	if e.isStandby(w, p) {
-		return object.Resource{}, ok
+		return used, ""
 	}
 	n := max(e.ready[w], 1)
-	return object.Resource{CPU: l.Usage.CPU / object.CPU(n), Memory: l.Usage.Memory / object.Bytes(n)}, ok
+	return object.Resource{CPU: l.Usage.CPU / object.CPU(n), Memory: l.Usage.Memory / object.Bytes(n)}, ""
 }
 
 // isStandby reports whether a pod is of the version of a blue-green update that gets no connections.

@@ -70,8 +70,11 @@ func (c *cluster) addPods(readyFor time.Duration, usage ...object.CPU) {
 	c.write(x)
 }
 
-func (c *cluster) Usage(p *object.Pod) (object.Resource, bool) {
-	return object.Resource{CPU: c.cpu[p.Name]}, c.cpu[p.Name] != unmeasured
+func (c *cluster) Usage(p *object.Pod) (used object.Resource, problem string) {
+	if c.cpu[p.Name] == unmeasured {
+		return used, Unmeasured(c.store.Snapshot(), p.Spec.Node)
+	}
+	return object.Resource{CPU: c.cpu[p.Name]}, ""
 }
 func (c *cluster) Requests(object.Workload) Value                   { return c.total }
 func (c *cluster) Query(object.Workload, *object.QueryTarget) Value { return c.total }

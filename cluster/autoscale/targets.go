@@ -1,6 +1,7 @@
 package autoscale
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -13,8 +14,8 @@ import (
 
 // Measurements are the recent measurements of all workloads.
 type Measurements interface {
-	// Usage returns what a pod on a node uses; false if there is no recent measurement.
-	Usage(p *object.Pod) (object.Resource, bool)
+	// Usage returns what a pod on a node uses, or why there is no recent measurement.
+	Usage(p *object.Pod) (used object.Resource, problem string)
 	// Requests returns the requests per second that a workload receives through ingresses.
 	Requests(w object.Workload) Value
 	// Query returns the result of a workload's query.
@@ -63,7 +64,6 @@ func (e *estimate) recommend(current int) int {
 
 // observation is the state of a workload's pods at one time.
 type observation struct {
-	v       *state.Snapshot
 	now     time.Time
 	current int
 	warmUp  time.Duration
@@ -74,7 +74,7 @@ type observation struct {
 }
 
 func observe(v *state.Snapshot, w object.Workload, pods []*object.Pod, a *object.Autoscale, now time.Time) *observation {
-	o := &observation{v: v, now: now, warmUp: max(a.WarmUp.D(), settleTime)}
+	o := &observation{now: now, warmUp: max(a.WarmUp.D(), settleTime)}
 	o.current, _ = w.Pods()
 	o.serving = make([]*object.Pod, 0, len(pods))
 	for _, p := range pods {
@@ -135,16 +135,14 @@ func (o *observation) byUsage(m Measurements, r resource, target object.Utilizat
 	warm, young := make([]float64, 0, 16), make([]float64, 0, 16) // percentages of the request; few stay on the stack
 	unknown := o.unsteady
 	for _, p := range o.serving {
-		used, measured := m.Usage(p)
+		used, problem := m.Usage(p)
 		request := r.of(object.Resource{CPU: p.Spec.CPU, Memory: p.Spec.Memory})
 		switch percent := 100 * float64(r.of(used)) / float64(max(request, 1)); {
 		case !o.isReadyFor(p, settleTime):
 		case request == 0:
 			unknown = true // it is of an older version
-		case !measured:
-			if unknown = true; e.problem == "" {
-				e.problem = Unmeasured(o.v, p.Spec.Node)
-			}
+		case problem != "":
+			unknown, e.problem = true, cmp.Or(e.problem, problem)
 		case o.isReadyFor(p, o.warmUp):
 			warm = append(warm, percent)
 		default:

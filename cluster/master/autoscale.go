@@ -80,9 +80,12 @@ type measurements struct {
 }
 
 // Usage implements autoscale.Measurements.
-func (m *measurements) Usage(p *object.Pod) (object.Resource, bool) {
+func (m *measurements) Usage(p *object.Pod) (used object.Resource, problem string) {
 	used, ok := m.l.m.loads.of(p.Spec.Node, m.now).pods[podID{p.Namespace, p.Name, p.Created}]
-	return used, ok
+	if !ok {
+		return used, autoscale.Unmeasured(m.v, p.Spec.Node)
+	}
+	return used, ""
 }
 
 // Requests implements autoscale.Measurements.
