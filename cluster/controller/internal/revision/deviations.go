@@ -62,7 +62,7 @@ func (a *reconciler) deviations() (kept int, out []object.Deviation) {
 			}
 		}
 		switch {
-		case !ok && (a.isScaledAway(r) || a.isLeftToAnotherStack(r)):
+		case !ok && (a.mayBeAbsent(r) || a.isLeftToAnotherStack(r)):
 		case !ok:
 			out = append(out, object.Deviation{Pod: name, Planned: planned, Why: "it is not there any more"})
 		case p.Spec.Node == planned:
@@ -75,19 +75,21 @@ func (a *reconciler) deviations() (kept int, out []object.Deviation) {
 	return kept, out
 }
 
-// isScaledAway reports whether a planned pod is of a workload that autoscaling has given fewer pods than the plan
-// assumed, or has resized during the revision. Its absence is then no deviation.
-func (a *reconciler) isScaledAway(pod object.Ref) bool {
+// mayBeAbsent reports whether the absence of a planned pod is no deviation. Its workload is either still rolling out,
+// so the revision has not waited for it, or autoscaling has given it fewer pods than the plan assumed, or has resized it
+// during the revision.
+func (a *reconciler) mayBeAbsent(pod object.Ref) bool {
 	set := pod.Name[:max(0, strings.LastIndexByte(pod.Name, '-'))]
 	for _, kind := range []object.Kind{object.KindReplicaSet, object.KindStatefulSet} {
 		owner := a.get(object.Ref{Kind: kind, Namespace: pod.Namespace, Name: set})
 		if owner == nil {
 			continue
 		}
-		if w, ok := a.get(a.State.WorkloadOf(owner)).(object.Workload); ok && object.AutoscaleOf(w) != nil {
+		if w, ok := a.get(a.State.WorkloadOf(owner)).(object.Workload); ok && w.Ref().Kind.Rolls() {
 			r, _ := w.Rollout()
 			last := r.Status.Scale
-			return last != nil && (last.Replicas < *r.Replicas || last.At.After(a.rev.Spec.Time))
+			return r.Status.Phase == object.RolloutProgressing ||
+				r.Autoscale != nil && last != nil && (last.Replicas < *r.Replicas || last.At.After(a.rev.Spec.Time))
 		}
 	}
 	return false
