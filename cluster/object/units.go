@@ -208,7 +208,7 @@ func (a *Amount) UnmarshalText(b []byte) error {
 	num, pct := strings.CutSuffix(s, "%")
 	n, err := strconv.Atoi(num)
 	if err != nil || n < 0 || (pct && n > 100) {
-		return fmt.Errorf("%q is neither a whole number nor a share; write 2 or \"25%%\"", s)
+		return fmt.Errorf("%q is neither a whole number nor a share of up to 100%%; write 2 or \"25%%\"", s)
 	}
 	*a = Amount{N: n, Percent: pct}
 	return nil
