@@ -69,7 +69,7 @@ func (w *writer) borrowers(revisions []*object.Revision) []boundPod {
 func queuedJobs(v *state.Snapshot, classes []*class, revisions []*object.Revision) []*class {
 	return slices.DeleteFunc(slices.Clone(classes), func(c *class) bool {
 		job, ok := state.Find[*object.Job](v, c.key.set)
-		return !ok || !isRunByApply(job) ||
+		return !ok || !job.RunsForApply() ||
 			!slices.ContainsFunc(revisions, func(r *object.Revision) bool { return r.Spec.Stack == job.Stack }) ||
 			!slices.ContainsFunc(c.queue, func(p *object.Pod) bool { return p.Status.Message == WaitsForRollouts })
 	})
@@ -201,7 +201,7 @@ func runningJobs(v *state.Snapshot, placed []object.Placement, revisions []*obje
 	var out []boundPod
 	for _, rev := range revisions {
 		for job := range state.All[*object.Job](v, object.KindJob, state.OfStack(rev.Spec.Stack)) {
-			if !isRunByApply(job) {
+			if !job.RunsForApply() {
 				continue
 			}
 			for p := range v.PodsOf(job.Ref()) {
@@ -212,9 +212,4 @@ func runningJobs(v *state.Snapshot, placed []object.Placement, revisions []*obje
 		}
 	}
 	return out
-}
-
-// isRunByApply reports whether the pods of a job belong to an apply. After its success, it may run by hand.
-func isRunByApply(job *object.Job) bool {
-	return job.Spec.ByApply() && job.Health().State != object.HealthOK
 }

@@ -42,6 +42,7 @@ type fleet struct {
 	pulled      map[string]bool                 // images that every node has
 	history     history
 	durations   map[object.Ref]time.Duration // of the pods of jobs; nil outside a timeline
+	ongoing     map[jobRun]time.Duration     // see noteOngoingRun
 
 	stacks []string         // of the plan
 	runs   []object.RunTime // of their pods that run to their end
@@ -49,6 +50,7 @@ type fleet struct {
 
 func newFleet(m NodeModel, from time.Time, p *object.Plan) *fleet {
 	f := &fleet{model: m, from: from, stacks: p.Stacks(), busyUntil: map[string]time.Time{}, images: map[string]map[string]time.Time{}, pulled: map[string]bool{}}
+	f.ongoing = map[jobRun]time.Duration{}
 	for i := range p.Images {
 		f.pulled[p.Images[i].Image] = p.Images[i].Everywhere
 	}
@@ -59,6 +61,7 @@ func newFleet(m NodeModel, from time.Time, p *object.Plan) *fleet {
 func (f *fleet) addPods(v *state.Snapshot) {
 	f.history = newHistory(v)
 	for _, p := range f.changingPods(v) {
+		f.noteOngoingRun(v, p)
 		n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
 		if !ok || n.Status.Condition != object.NodeReady {
 			continue // lost nodes report nothing; see the node controller
@@ -223,6 +226,9 @@ func (f *fleet) runDuration(v *state.Snapshot, p *object.Pod) time.Duration {
 	}
 	if f.durations != nil { // the last run includes the start of its pods, so each would take longer than the one before
 		return f.durations[p.Owner]
+	}
+	if d, ok := f.ongoing[jobRun{p.Owner, job.Status.Number}]; ok {
+		return d
 	}
 	took := job.Status.Took
 	if job.Spec.ByApply() && slices.Contains(f.stacks, p.Stack) {

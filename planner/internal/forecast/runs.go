@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -30,6 +31,25 @@ func (f *fleet) endTime(p *object.Pod, now time.Time) time.Time {
 		f.runs = append(f.runs, object.RunTime{Pod: p.Ref(), Took: object.Duration(took)})
 	}
 	return now.Add(took)
+}
+
+// jobRun identifies a run of a job.
+type jobRun struct {
+	job    object.Ref
+	number int
+}
+
+// firstRunTime is how long the first run of a job is assumed to go on at least. It is longer than a rollout waits for room.
+const firstRunTime = time.Minute
+
+// noteOngoingRun estimates the time for which the pods of a run keep their room, if the run has begun by hand or by a
+// schedule. No apply waits for such a run, so a plan must not rely on its early end.
+func (f *fleet) noteOngoingRun(v *state.Snapshot, p *object.Pod) {
+	job, ok := state.Find[*object.Job](v, p.Owner)
+	if !ok || job.Status.Phase != object.JobRunning || job.RunsForApply() {
+		return
+	}
+	f.ongoing[jobRun{p.Owner, job.Status.Number}] = max(cmp.Or(job.Status.Took.D(), firstRunTime), f.from.Sub(job.Status.Since))
 }
 
 // isAwaited reports whether the plan's revision waits for the end of a pod that runs already,
