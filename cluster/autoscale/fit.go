@@ -74,7 +74,7 @@ func nextPod(v *state.Snapshot, w object.Workload) *object.Pod {
 
 // storageShortage returns why the volumes of a number of pods would exceed a quota, or "".
 func storageShortage(v *state.Snapshot, w object.Workload, n int) string {
-	if !slices.ContainsFunc(w.Template().Volumes, func(x object.Volume) bool { return x.Size > 0 }) {
+	if !hasOwnVolumes(w) {
 		return ""
 	}
 	grown := w.Clone().(object.Workload)

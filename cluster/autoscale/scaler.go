@@ -36,6 +36,7 @@ type Scaler struct {
 	scheduler *scheduler.Scheduler
 	quotas    controller.Quotas // of the current call of Decide
 	last      *state.Snapshot   // of the last call
+	search    dataSearch
 }
 
 // history is what a Scaler remembers of a workload.
@@ -92,6 +93,7 @@ func (s *Scaler) Decide(v *state.Snapshot, m Measurements, now time.Time) (out [
 	if s.order == nil {
 		s.order = slices.SortedFunc(maps.Keys(s.workloads), object.Ref.Compare)
 	}
+	s.search.follow(v, now)
 	s.scheduler.ShareRoom()
 	s.quotas = controller.NewQuotas(v)
 	samePods := s.last != nil && v.SameObjects(s.last, object.KindPod) && v.SameObjects(s.last, object.KindReplicaSet)
@@ -150,6 +152,9 @@ func (s *Scaler) decide(v *state.Snapshot, w object.Workload, h *history, m Meas
 	wanted = a.Limit(wanted)
 	if most := controller.MembersWithoutHold(v, w, max(wanted, current)); most < max(wanted, current) {
 		wanted, problems = min(wanted, most), append(problems, "new members wait for a revision that is about to delete the set or change its volumes")
+	}
+	if wanted > current && s.search.delays(w, now) {
+		wanted, problems = current, append(problems, "new members wait until the nodes have reported the data of volumes that the restored state lacks")
 	}
 	if wanted > current {
 		if next, full = s.grow(v, w, h, wanted, now); full != "" {

@@ -28,7 +28,9 @@ func takeStatus(c *object.Changeset, x *object.PersistentVolume) object.Persiste
 // ageOf returns how found data relates to that of the volume which has its name.
 func ageOf(v *state.Snapshot, ref object.Ref, found *object.VolumeSource) string {
 	switch x, ok := state.Find[*object.PersistentVolume](v, ref); {
-	case !ok || found.DataID() != x.Spec.Source.DataID() || found.Epoch < x.Spec.Source.Epoch:
+	case !ok || found.DataID() != x.Spec.Source.DataID(): // it is of another volume that had the name
+		return "different"
+	case found.Epoch < x.Spec.Source.Epoch:
 		return "older"
 	case found.Epoch > x.Spec.Source.Epoch: // it has moved, and the masters do not know that
 		return "newer"
