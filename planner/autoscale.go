@@ -36,6 +36,20 @@ func (d *differ) assumeReplicas() {
 	}
 }
 
+// warnOfNoReplicas warns of workloads that lose their autoscale block while they have no pods.
+func (c *check) warnOfNoReplicas(p *object.Plan) {
+	for i := range p.Changes {
+		x := &p.Changes[i]
+		w, ok := x.After.Object.(object.Workload)
+		if !ok || object.AutoscaleOf(x.Before.Object) == nil {
+			continue
+		}
+		if r, _ := w.Rollout(); r.Autoscale == nil && *r.KeepsReplicas && *r.Replicas == 0 {
+			c.warn(x.Ref, "", "Workload stays without pods", "Autoscaling has removed all of its pods, and without the autoscale block it keeps that number. To start pods, set replicas.")
+		}
+	}
+}
+
 // withReplicas returns a stored object with the number of pods that it has now in its specification.
 func withReplicas(o object.Object) object.Object {
 	w, ok := o.(object.Workload)

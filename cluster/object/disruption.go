@@ -42,16 +42,19 @@ func (b *DisruptionBudget) checkRoom(c *checker, at *step, replicas int, a *Auto
 	if b == nil || c.isUnknownBelow("autoscale") || c.isUnknownBelow("disruption_budget") {
 		return
 	}
-	pods, more := count(replicas, "pod"), "run more pods"
+	pods, more := count(replicas, "pod"), ", or run more pods"
 	if a != nil {
-		replicas, pods, more = a.Min, fmt.Sprintf("as few as %s", count(a.Min, "pod")), "raise min in the autoscale block"
+		replicas, pods, more = a.Min, fmt.Sprintf("as few as %s", count(a.Min, "pod")), ", or raise min in the autoscale block"
+	}
+	if b.Least(maxPods) == maxPods { // it requires all pods, however many there are
+		more = ""
 	}
 	switch least := b.Least(replicas); {
 	case replicas == 0:
 	case least > replicas:
-		c.warn(at.to("disruption_budget"), "Budget blocks every drain", "The budget requires %d ready, but the workload has %s, so no drain could move them. Lower the budget, or %s.", least, pods, more)
+		c.warn(at.to("disruption_budget"), "Budget blocks every drain", "The budget requires %d ready, but the workload has %s, so no drain could move them. Lower the budget%s.", least, pods, more)
 	case least == replicas && !replacesFirst:
-		c.warn(at.to("disruption_budget"), "Budget blocks every drain", "The budget requires %d ready of %s, and each has to stop before its replacement starts, so no drain could move them. Lower the budget, or %s.", least, pods, more)
+		c.warn(at.to("disruption_budget"), "Budget blocks every drain", "The budget requires %d ready of %s, and each has to stop before its replacement starts, so no drain could move them. Lower the budget%s.", least, pods, more)
 	}
 }
 
