@@ -7,6 +7,7 @@ package e2e
 import (
 	"context"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -29,7 +30,22 @@ var Releases = []string{"5b5c857", "e9513fc4"}
 // Main runs the tests of a package with the test binary on the PATH as berth. When the binary is
 // started under that name, Main runs the program instead.
 func Main(m *testing.M) {
-	testscript.Main(m, map[string]func(){"berth": root.Main})
+	testscript.Main(isolated{m}, map[string]func(){"berth": root.Main})
+}
+
+// isolated runs tests without the variables with which a developer selects a cluster or sets flags. The parser of the
+// command line reads them from the process, also if a command runs with an Env.
+type isolated struct{ *testing.M }
+
+// Run implements testscript.TestingM.
+func (m isolated) Run() int {
+	for _, v := range os.Environ() {
+		name, _, _ := strings.Cut(v, "=")
+		if strings.HasPrefix(name, "BERTH_") && !strings.HasPrefix(name, "BERTH_TEST_") && name != "BERTH_DISPOSABLE_MACHINE" {
+			_ = os.Unsetenv(name) // the name is valid, because it is set
+		}
+	}
+	return m.M.Run()
 }
 
 // DependOn makes Go's test cache notice changes below directories that only other processes read.
