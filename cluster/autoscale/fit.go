@@ -85,3 +85,8 @@ func storageShortage(v *state.Snapshot, w object.Workload, n int) string {
 	}
 	return ""
 }
+
+// hasOwnVolumes reports whether each pod of a workload gets persistent volumes of its own.
+func hasOwnVolumes(w object.Workload) bool {
+	return slices.ContainsFunc(w.Template().Volumes, func(x object.Volume) bool { return x.Size > 0 })
+}

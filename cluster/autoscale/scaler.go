@@ -154,7 +154,7 @@ func (s *Scaler) decide(v *state.Snapshot, w object.Workload, h *history, m Meas
 		wanted, problems = min(wanted, most), append(problems, "new members wait for a revision that is about to delete the set or change its volumes")
 	}
 	if wanted > current && s.search.delays(w, now) {
-		wanted, problems = current, append(problems, "new members wait until the nodes have reported the data of volumes that the restored state lacks")
+		wanted, problems = current, append(problems, "new members wait until the nodes have reported the data of volumes that the recovered state lacks")
 	}
 	if wanted > current {
 		if next, full = s.grow(v, w, h, wanted, now); full != "" {

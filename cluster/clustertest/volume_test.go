@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
@@ -55,4 +56,23 @@ func TestNodesCareForVolumes(t *testing.T) {
 		s.Was, s.Destroyed, s.Until = "db", time.Now().Add(-time.Hour), time.Now().Add(-time.Minute)
 	})
 	c.Eventually("its data and its row are gone", func() bool { return find() == nil })
+}
+
+// The restored state has the newer volume even if its node never reports it.
+func TestRestoreKeepsNewerData(t *testing.T) {
+	t.Parallel()
+	c := Start(t, Options{Masters: 1})
+	ctx := testContext(t)
+	var snapshot bytes.Buffer
+	must(t, c.Master(c.Leader()).Save(ctx, &snapshot))
+	x := &object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: "default", Name: "db"},
+		Spec:   object.PersistentVolumeSpec{Size: 1 << 30, Node: "n9", Source: object.VolumeSource{ID: "default.db.0123456789"}},
+		Status: object.PersistentVolumeStatus{InUse: time.Now()}}
+	var create object.Changeset
+	create.Create(x)
+	_, err := c.Propose(ctx, create)
+	must(t, err, c.Master(c.Leader()).Restore(ctx, &snapshot))
+	if kept, ok := state.Find[*object.PersistentVolume](c.Snapshot(), x.Ref()); !ok || !kept.Unclaimed() || kept.Spec.Source != x.Spec.Source {
+		t.Errorf("after the restore, the volume is %+v", kept)
+	}
 }

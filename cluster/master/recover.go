@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/consensus"
+	"github.com/berthdev/berth/cluster/internal/nodereport"
 	"github.com/berthdev/berth/cluster/internal/recovery"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/seal"
@@ -56,11 +57,14 @@ func (c Cluster) Restore(ctx context.Context, r io.Reader) error {
 		}
 		present := c.Snapshot()
 		founded := present.Recovery()
-		if founded == nil || !founded.Empty {
-			return saved, nil
+		switch {
+		case founded != nil && founded.Empty:
+			index := max(present.Index(), saved.Index()) + 1
+			return recovery.Prepare(saved, recovery.Request{History: saved.History(), Recovery: object.Recovery{Time: founded.Time, Index: index, Saved: b.Time}}, index, c.m.config.Now())
+		case c.Format() >= object.FoundVolumesSince:
+			return nodereport.KeepNewerData(saved, present, "master/restore", c.m.config.Now())
 		}
-		index := max(present.Index(), saved.Index()) + 1
-		return recovery.Prepare(saved, recovery.Request{History: saved.History(), Recovery: object.Recovery{Time: founded.Time, Index: index, Saved: b.Time}}, index, c.m.config.Now())
+		return saved, nil
 	})
 	return err
 }

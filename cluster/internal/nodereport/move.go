@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cluster/state"
 )
 
 // isCopyOf reports whether a node is making the copy of a volume that it reports.
@@ -23,17 +22,4 @@ func takeStatus(c *object.Changeset, x *object.PersistentVolume) object.Persiste
 	status := c.Changes[at].Object.Object.(*object.PersistentVolume).Status
 	c.Changes = slices.Delete(c.Changes, at, at+1)
 	return status
-}
-
-// ageOf returns how found data relates to that of the volume which has its name.
-func ageOf(v *state.Snapshot, ref object.Ref, found *object.VolumeSource) string {
-	switch x, ok := state.Find[*object.PersistentVolume](v, ref); {
-	case !ok || found.DataID() != x.Spec.Source.DataID(): // it is of another volume that had the name
-		return "different"
-	case found.Epoch < x.Spec.Source.Epoch:
-		return "older"
-	case found.Epoch > x.Spec.Source.Epoch: // it has moved, and the masters do not know that
-		return "newer"
-	}
-	return "possibly newer" // a backup has taken its place
 }

@@ -26,14 +26,19 @@ func newSetWithVolumes(t *testing.T) *cluster {
 	return c
 }
 
-func TestNewMembersWaitForTheirDataAfterARestore(t *testing.T) {
+// markRecovered records a recovery in the state.
+func (c *cluster) markRecovered() {
+	var x object.Changeset
+	x.Create(&object.Uptime{Meta: object.Meta{Kind: object.KindUptime, Name: object.UptimeName}, Spec: object.UptimeSpec{Recovery: &object.Recovery{Time: c.now, Index: 1}}})
+	c.write(x)
+}
+
+func TestNewMembersWaitForTheirDataAfterARecovery(t *testing.T) {
 	c := newSetWithVolumes(t)
 	c.total.Number = 2
 	c.expect(Period, 2)
 
-	var x object.Changeset
-	x.Create(&object.Uptime{Meta: object.Meta{Kind: object.KindUptime, Name: object.UptimeName}, Spec: object.UptimeSpec{History: object.History("").Next(c.now, "a")}})
-	c.write(x)
+	c.markRecovered()
 	c.total.Number = 4
 	c.expect(searchTime, 2)
 	c.expect(Period, 4)
@@ -41,6 +46,7 @@ func TestNewMembersWaitForTheirDataAfterARestore(t *testing.T) {
 
 func TestNewMembersWaitForAllNodesAfterARecovery(t *testing.T) {
 	c := newSetWithVolumes(t)
+	c.markRecovered()
 	node := &object.Node{Meta: object.Meta{Kind: object.KindNode, Name: "n2"}, Status: object.NodeStatus{Resync: object.ResyncAwaited}}
 	var join, remove object.Changeset
 	join.Create(node)
