@@ -27,18 +27,23 @@ func isPreemptible(v *state.Snapshot, p *object.Pod) bool {
 }
 
 // lowerPods returns the preemptible pods on a node whose priority is below that of a class, those to stop first at
-// the front. foreign are those that the class may not preempt, because its namespace has no limit for priorities.
+// the front. foreign are those that the class may not preempt, because its namespace has no limit for priorities. Pods
+// of its own workload are in neither list, because its update strategy decides when those stop.
 func (k *kernel) lowerPods(w *writer, c *class, n int32) (allowed, foreign []victim) {
 	v := w.v
 	own := v.Priority(c.namespace, c.key.tmpl)
 	_, limited := v.PriorityLimit(c.namespace)
+	workload := c.key.set
+	if set, ok := v.Get(workload); ok {
+		workload = v.WorkloadOf(set)
+	}
 	for p := range v.PodsOn(k.nodes[n].obj.Name) {
 		t := v.Template(p)
 		if t == nil {
 			continue
 		}
 		switch priority := v.Priority(p.Namespace, t); {
-		case priority >= own || !isPreemptible(v, p):
+		case priority >= own || !isPreemptible(v, p) || v.WorkloadOf(p) == workload:
 		case limited || p.Namespace == c.namespace:
 			allowed = append(allowed, victim{p, k.classOn(n, p, t), priority})
 		default:
