@@ -65,13 +65,13 @@ func (w *writer) borrowers(revisions []*object.Revision) []boundPod {
 	return out
 }
 
-// queuedJobs returns the classes of jobs that revisions run, and whose pods are waiting for borrowed room.
+// queuedJobs returns the classes of jobs that revisions run, unless their pods are known to fit nowhere.
 func queuedJobs(v *state.Snapshot, classes []*class, revisions []*object.Revision) []*class {
 	return slices.DeleteFunc(slices.Clone(classes), func(c *class) bool {
 		job, ok := state.Find[*object.Job](v, c.key.set)
 		return !ok || !job.RunsForApply() ||
 			!slices.ContainsFunc(revisions, func(r *object.Revision) bool { return r.Spec.Stack == job.Stack }) ||
-			!slices.ContainsFunc(c.queue, func(p *object.Pod) bool { return p.Status.Message == WaitsForRollouts })
+			!slices.ContainsFunc(c.queue, func(p *object.Pod) bool { return p.Status.Reason != object.ReasonUnplaceable })
 	})
 }
 
