@@ -47,6 +47,7 @@ import (
 //	rest                     wait until the cluster is at rest
 //	shows TEXT               the outcome, warnings, or unplaced, preempted or blocked pods of the last plan contain the text
 //	omits TEXT               they do not contain it
+//	held STACK               the newest revision of the stack reports no deviation from its plan
 //	starts NUMBER            the last plan starts that many pods
 //	is TEXT                  the description of the cluster contains the text
 //	lacks TEXT               it does not contain it
@@ -199,6 +200,10 @@ func (s *script) do(command string, args []string) error {
 		s.rest()
 	case "shows":
 		return contains(s.summary(), text)
+	case "held":
+		if rev, ok := s.state().NewestRevision(text); !ok || len(rev.Status.Deviations) > 0 {
+			return fmt.Errorf("the revision is %+v", rev)
+		}
 	case "starts":
 		if n := s.last.plan.Forecast.Start; strconv.Itoa(n) != text {
 			return fmt.Errorf("it starts %d", n)

@@ -75,9 +75,9 @@ func (a *reconciler) deviations() (kept int, out []object.Deviation) {
 	return kept, out
 }
 
-// mayBeAbsent reports whether the absence of a planned pod is no deviation. Its workload is either still rolling out,
-// so the revision has not waited for it, or autoscaling has given it fewer pods than the plan assumed, or has resized it
-// during the revision.
+// mayBeAbsent reports whether the absence of a planned pod is no deviation. Its workload is either still rolling out or
+// growing with its load, so the revision has not waited for it, or autoscaling has given it fewer pods than the plan
+// assumed, or has resized it during the revision.
 func (a *reconciler) mayBeAbsent(pod object.Ref) bool {
 	set := pod.Name[:max(0, strings.LastIndexByte(pod.Name, '-'))]
 	for _, kind := range []object.Kind{object.KindReplicaSet, object.KindStatefulSet} {
@@ -87,9 +87,10 @@ func (a *reconciler) mayBeAbsent(pod object.Ref) bool {
 		}
 		if w, ok := a.get(a.State.WorkloadOf(owner)).(object.Workload); ok && w.Ref().Kind.Rolls() {
 			r, _ := w.Rollout()
+			want, have := w.Pods()
 			last := r.Status.Scale
 			return r.Status.Phase == object.RolloutProgressing ||
-				r.Autoscale != nil && last != nil && (last.Replicas < *r.Replicas || last.At.After(a.rev.Spec.Time))
+				r.Autoscale != nil && last != nil && (have.Ready < want || last.Replicas < *r.Replicas || last.At.After(a.rev.Spec.Time))
 		}
 	}
 	return false
