@@ -34,3 +34,19 @@ func TestAPodWhoseVolumeIsAboutToMoveReplacesNoOther(t *testing.T) {
 		}
 	}
 }
+
+func TestADrainWarnsOnlyOfPodsWhoseVolumesStay(t *testing.T) {
+	for _, move := range []*object.VolumeMove{nil, {Phase: object.MoveCopying}} {
+		node := &object.Node{Meta: object.Meta{Kind: object.KindNode, Name: "n1"}, Spec: object.NodeSpec{Drain: true}}
+		data := &object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: "default", Name: "data"}, Spec: object.PersistentVolumeSpec{Node: "n1", Move: move}}
+		member := &object.Pod{Meta: object.Meta{Kind: object.KindPod, Namespace: "default", Name: "db-0", Owner: ref(object.KindStatefulSet, "db")},
+			Spec: object.PodSpec{Node: "n1", Volumes: []object.PodVolume{{Name: "data", Volume: "data"}}}, Status: object.PodStatus{Phase: object.PodRunning}}
+		r, err := nodes{}.Reconcile(state.Load(1, []object.Object{node, data, member}).Snapshot(), node.Ref(), time.Time{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if warned := !r.Changes.Empty(); warned != (move == nil) {
+			t.Errorf("with the move %+v, there is a warning: %t", move, warned)
+		}
+	}
+}
