@@ -1,6 +1,7 @@
 package nodereport
 
 import (
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -13,7 +14,7 @@ import (
 func KeepNewerData(saved, present *state.Snapshot, author string, now time.Time) (*state.Snapshot, error) {
 	f, store := newFinder(saved), saved.Fork()
 	for x := range state.All[*object.PersistentVolume](present, object.KindVolume) {
-		if x.Status.InUse.IsZero() || x.Spec.Node == "" || x.Destroyed() || x.Moving() || x.Refilling() {
+		if x.Spec.Node == "" || !wasMounted(present, x) || x.Destroyed() || x.Moving() || x.Refilling() {
 			continue // only its node knows whether it has data
 		}
 		data := object.FoundVolume{Source: x.Spec.Source}
@@ -29,4 +30,14 @@ func KeepNewerData(saved, present *state.Snapshot, author string, now time.Time)
 		}
 	}
 	return store.Snapshot(), nil
+}
+
+// wasMounted reports whether a pod has run with a volume, so that its node has created it.
+func wasMounted(v *state.Snapshot, x *object.PersistentVolume) bool {
+	for p := range v.PodsMounting(x.Ref()) {
+		if !p.Status.Started.IsZero() && slices.ContainsFunc(p.Spec.Volumes, func(m object.PodVolume) bool { return m.Source.ID == x.Spec.Source.ID }) {
+			return true
+		}
+	}
+	return !x.Status.InUse.IsZero()
 }

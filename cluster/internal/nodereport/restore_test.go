@@ -20,8 +20,11 @@ func TestKeepNewerData(t *testing.T) {
 	const first, second = "0123456789", "9876543210"
 	empty, destroyed, enforced := used("empty", first), used("destroyed", first), used("enforced", first)
 	empty.Status.InUse, destroyed.Spec.Destroyed, enforced.Spec.Source.Enforced = time.Time{}, now, true
+	young, pod := used("young", first), &object.Pod{Meta: object.Meta{Kind: object.KindPod, Namespace: "default", Name: "db-0"}}
+	young.Status.InUse, pod.Status.Started = time.Time{}, now
+	pod.Spec.Node, pod.Spec.Volumes = "n1", []object.PodVolume{{Volume: young.Name, Source: young.Spec.Source}}
 	saved := newCluster(t, used("same", first), used("replaced", first)).store.Snapshot()
-	present := newCluster(t, used("same", first), used("replaced", second), used("new", first), empty, destroyed, enforced).store.Snapshot()
+	present := newCluster(t, used("same", first), used("replaced", second), used("new", first), empty, destroyed, enforced, young, pod).store.Snapshot()
 
 	v, err := KeepNewerData(saved, present, "master/restore", now)
 	if err != nil {
@@ -37,7 +40,7 @@ func TestKeepNewerData(t *testing.T) {
 		}
 	}
 	other := "replaced-found-" + object.Digest("default.replaced." + second)[:6]
-	if want := []string{"enforced 100Gi", "new 1Mi", other + " 1Mi"}; !slices.Equal(found, want) {
+	if want := []string{"enforced 100Gi", "new 1Mi", other + " 1Mi", "young 1Mi"}; !slices.Equal(found, want) {
 		t.Errorf("the found volumes are %q, want %q", found, want)
 	}
 	events := slices.Collect(state.All[*object.Event](v, object.KindEvent))
