@@ -64,6 +64,22 @@ func (r *deploymentReconciler) followScale() {
 	}
 }
 
+// addBehindRollout lets the members that autoscaling adds from a number on start with the proven version. They may have
+// data from an earlier time, which an unproven version must reach one member at a time, and only as far as its steps say.
+func (m *statefulSetReconciler) addBehindRollout(first int) {
+	st := &m.status
+	if st.Rollout.Proven == "" || st.Rollout.Proven == st.Rollout.Set || m.set.Spec.Update.Strategy == "recreate" {
+		return
+	}
+	var reached []int
+	for i := range first {
+		if m.isReached(i) {
+			reached = append(reached, i)
+		}
+	}
+	st.From, st.Early = m.set.Replicas(), reached
+}
+
 // MembersWithoutHold returns how many of n members a workload can have before one has to wait for a running revision,
 // which is about to take away the volumes that the member would get.
 func MembersWithoutHold(v *state.Snapshot, w object.Workload, n int) int {

@@ -150,6 +150,9 @@ func (m *statefulSetReconciler) surveyMembers() memberSurvey {
 		}
 	}
 	m.surveyMissing(next, want, &r)
+	if st.Scale != nil { // autoscaling adds members of the proven version above the updated ones
+		r.reached = st.Updated
+	}
 	return r
 }
 
@@ -279,7 +282,7 @@ func (m *statefulSetReconciler) repairMember(i int, p *object.Pod, current bool,
 	}
 	st := &m.status.Rollout
 	replace := func(why string) {
-		if !current && !slices.Contains(m.status.Early, i) && i < m.status.From {
+		if !current && !m.isReached(i) {
 			m.status.Early = append(slices.Clone(m.status.Early), i)
 		}
 		m.SetReason("%s has a member that does not work", m.set.Name)
@@ -534,7 +537,7 @@ func (m *statefulSetReconciler) checkDeadline() {
 	if m.atStep() { // while it pauses only the members that it has reached count, from when they were ready last
 		since = time.Time{}
 		for p := range m.membersWith(state.PodUnready) {
-			if p.Spec.Ordinal >= m.status.From && !p.Status.Ready && p.Status.Since.After(since) && !m.waitsForNode(p) {
+			if m.isReached(p.Spec.Ordinal) && !p.Status.Ready && p.Status.Since.After(since) && !m.waitsForNode(p) {
 				since = p.Status.Since
 			}
 		}
