@@ -83,6 +83,11 @@ func (s *Scheduler) strandsJob(w *writer, c *class, p *object.Pod, node int32) b
 	if len(jobs) == 0 || p.IsRun() {
 		return false
 	}
+	k.bind(c, node)
+	jobs = slices.DeleteFunc(jobs, k.fitsSomewhere) // usually all do, which spares the search for borrowed room
+	if k.unbind(c, node); len(jobs) == 0 {
+		return false
+	}
 	placed := object.Placement{Pod: p.Ref(), Node: k.nodes[node].obj.Name, Workload: p.Owner}
 	fitting := func() int {
 		restore, _ := k.takeOff(w.v, w.borrowers(s.running.in(w.v)))
