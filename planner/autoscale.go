@@ -66,6 +66,19 @@ func withReplicas(o object.Object) object.Object {
 	return next
 }
 
+// withAssumedReplicasOf returns an earlier state of an autoscaled workload with the number of pods that was assumed for
+// a later one, because that number is not configuration. It returns other objects unchanged.
+func withAssumedReplicasOf(earlier, later object.Object) object.Object {
+	if object.AutoscaleOf(earlier) == nil || object.AutoscaleOf(later) == nil {
+		return earlier
+	}
+	next := earlier.Clone().(object.Workload)
+	to, _ := next.Rollout()
+	from, _ := later.(object.Workload).Rollout()
+	*to.Replicas = *from.Replicas
+	return next
+}
+
 // mostPods returns the highest number of pods that a workload can get without another plan.
 func mostPods(w object.Workload) int {
 	_, most := object.PodRange(w)

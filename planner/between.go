@@ -67,7 +67,7 @@ func Between(before, after map[object.Ref]object.Object, addresses map[object.Re
 	slices.SortFunc(refs, object.Ref.Compare)
 	var out []object.PlannedChange
 	for _, r := range refs {
-		b, a := before[r], after[r]
+		b, a := withAssumedReplicasOf(before[r], after[r]), after[r]
 		c := object.PlannedChange{Ref: r, Address: addresses[r]}
 		if c.Address == "" {
 			c.Address = r.Address()
