@@ -59,7 +59,7 @@ type memberSurvey struct {
 	bad     *reconcile.Failure // failure of a member of the wanted version
 	blocked *object.Pod        // a member that the disruption budget keeps on a node that it has to leave
 	gap     bool               // a lower member is missing or does not work
-	reached int                // members of the wanted version, counted from the highest
+	reached int                // members of the wanted version, counted from the highest unless the set is autoscaled
 }
 
 // reconcileMembers counts the members and takes the next step. Members that do not work are

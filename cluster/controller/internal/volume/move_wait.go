@@ -99,6 +99,14 @@ func (m *mover) awaitedMember(set *object.StatefulSet) string {
 	return ""
 }
 
+// IsMoving reports whether a volume of a pod has a move that has not ended.
+func IsMoving(v *state.Snapshot, p *object.Pod) bool {
+	return slices.ContainsFunc(p.Spec.Volumes, func(mount object.PodVolume) bool {
+		x, ok := state.Find[*object.PersistentVolume](v, mount.Ref(p.Namespace))
+		return ok && x.Moving()
+	})
+}
+
 // IsPausing reports whether a move is about to stop a pod, or waits for it to work on the copy.
 func IsPausing(v *state.Snapshot, p *object.Pod) bool {
 	return slices.ContainsFunc(p.Spec.Volumes, func(mount object.PodVolume) bool {
