@@ -6,17 +6,15 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"github.com/berthdev/berth/cluster/object"
 )
 
 // newEventAges returns an index of events by namespace, the time of their last occurrence, and name.
-func newEventAges() *btree.BTreeG[*object.Event] {
+func newEventAges() tree[*object.Event] {
 	less := func(a, b *object.Event) bool {
 		return cmp.Or(strings.Compare(a.Namespace, b.Namespace), a.Spec.Last.Compare(b.Spec.Last), strings.Compare(a.Name, b.Name)) < 0
 	}
-	return btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
+	return newTree(defaultDegree, less)
 }
 
 func (s *Store) indexEvent(before, after object.Object) {

@@ -11,7 +11,7 @@ import (
 // or a restore. It caches the hash of each object, so the next Sum costs only what has changed
 // since. It must be used by one goroutine.
 type Hasher struct {
-	tables []*table         // of the last Sum, by kindOrder
+	tables []table          // of the last Sum, by kindOrder
 	hashes [][]hashedObject // in the order of the tables
 }
 
@@ -23,7 +23,7 @@ type hashedObject struct {
 // Sum returns the hash of a snapshot: the sum of the hashes of its objects.
 func (h *Hasher) Sum(v *Snapshot) (sum uint64, err error) {
 	if h.tables == nil {
-		h.tables, h.hashes = make([]*table, len(v.tables)), make([][]hashedObject, len(v.tables))
+		h.tables, h.hashes = make([]table, len(v.tables)), make([][]hashedObject, len(v.tables))
 	}
 	for i, t := range v.tables {
 		if t != h.tables[i] {
@@ -40,7 +40,7 @@ func (h *Hasher) Sum(v *Snapshot) (sum uint64, err error) {
 
 // update updates the hashes of one kind's objects. Both lists are in the order of their keys, and a
 // written object has another pointer.
-func (h *Hasher) update(i int, t *table) (err error) {
+func (h *Hasher) update(i int, t table) (err error) {
 	old, updated := h.hashes[i], make([]hashedObject, 0, t.Len())
 	t.Scan(func(e entry) bool {
 		for len(old) > 0 && old[0].obj != e.obj && keyOf(old[0].obj).less(e.key) {

@@ -4,22 +4,20 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"github.com/berthdev/berth/cluster/object"
 )
 
 // indexes are the derived tables that Apply maintains, so that nothing has to scan a hundred
 // thousand pods. Each is a persistent tree, copied like the tables.
 type indexes struct {
-	byOwner *btree.BTreeG[link] // owner -> owned
-	byNode  *btree.BTreeG[link] // node -> bound pods
-	pending *btree.BTreeG[link] // pods that wait for a node
-	ending  *btree.BTreeG[link] // node -> bound pods that were requested to stop and have not ended
-	usage   *btree.BTreeG[nodeUsage]
-	byMark  *btree.BTreeG[link]          // labels, templates, selectors and what is read -> pods, services and readers; see marks.go
-	pods    *btree.BTreeG[ownerEntry]    // owner -> its pods with their counts; see PodSet
-	events  *btree.BTreeG[*object.Event] // see EventsByAge
+	byOwner tree[link] // owner -> owned
+	byNode  tree[link] // node -> bound pods
+	pending tree[link] // pods that wait for a node
+	ending  tree[link] // node -> bound pods that were requested to stop and have not ended
+	usage   tree[nodeUsage]
+	byMark  tree[link]          // labels, templates, selectors and what is read -> pods, services and readers; see marks.go
+	pods    tree[ownerEntry]    // owner -> its pods with their counts; see PodSet
+	events  tree[*object.Event] // see EventsByAge
 }
 
 type link struct{ from, to object.Ref }
@@ -50,14 +48,14 @@ type nodeUsage struct {
 	tenancy *Tenancy // replaced in every change
 }
 
-func newLinks() *btree.BTreeG[link] {
-	return btree.NewBTreeGOptions(link.less, btree.Options{NoLocks: true})
+func newLinks() tree[link] {
+	return newTree(defaultDegree, link.less)
 }
 
 func newIndexes() indexes {
 	return indexes{
 		byOwner: newLinks(), byNode: newLinks(), pending: newLinks(), ending: newLinks(), byMark: newLinks(), pods: newOwners(), events: newEventAges(),
-		usage: btree.NewBTreeGOptions(func(a, b nodeUsage) bool { return a.node < b.node }, btree.Options{NoLocks: true}),
+		usage: newTree(defaultDegree, func(a, b nodeUsage) bool { return a.node < b.node }),
 	}
 }
 
@@ -128,7 +126,7 @@ func (s *Store) updatePodIndexes(r object.Ref, old, now *object.Pod) {
 	}
 }
 
-func moveLink(t *btree.BTreeG[link], changed *bool, r, from, to object.Ref) {
+func moveLink(t tree[link], changed *bool, r, from, to object.Ref) {
 	if from == to {
 		return
 	}
@@ -223,7 +221,7 @@ func (v *Snapshot) Expand(p *object.Pod) *object.Pod {
 	return &c
 }
 
-func (v *Snapshot) links(t *btree.BTreeG[link], from object.Ref) iter.Seq[object.Ref] {
+func (v *Snapshot) links(t tree[link], from object.Ref) iter.Seq[object.Ref] {
 	return func(yield func(object.Ref) bool) {
 		t.Ascend(link{from: from}, func(l link) bool { return l.from == from && yield(l.to) })
 	}

@@ -1,8 +1,6 @@
 package state
 
 import (
-	"github.com/tidwall/btree"
-
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -21,7 +19,7 @@ func (s *Store) get(r object.Ref) object.Object {
 type lookup struct {
 	v    *Snapshot
 	kind object.Kind
-	it   *btree.IterG[entry] // at the last one, from the second of a kind on
+	it   cursor[entry] // at the last one, from the second of a kind on
 }
 
 func (w *lookup) get(r object.Ref) (object.Object, bool) {
@@ -35,8 +33,7 @@ func (w *lookup) get(r object.Ref) (object.Object, bool) {
 		if t == nil {
 			return nil, false
 		}
-		w.it = new(btree.IterG[entry])
-		w.it.Init(t, false)
+		w.it = t.Cursor()
 	case w.it.Next() && w.it.Item().key == k:
 		return w.it.Item().obj, true
 	}

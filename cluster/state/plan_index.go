@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -65,12 +63,12 @@ func (x *planIndexes) copy() planIndexes {
 
 // sharedTree is a tree that knows whether it has changed since it was last published.
 type sharedTree[T any] struct {
-	*btree.BTreeG[T]
+	tree[T]
 	changed bool
 }
 
 func newSharedTree[T any](less func(a, b T) bool) sharedTree[T] {
-	return sharedTree[T]{BTreeG: btree.NewBTreeGOptions(less, btree.Options{NoLocks: true, Degree: 16})}
+	return sharedTree[T]{tree: newTree(16, less)}
 }
 
 // put adds or replaces an item, or removes it.
@@ -82,7 +80,7 @@ func (t *sharedTree[T]) put(item T, present bool) {
 	}
 }
 
-func (t *sharedTree[T]) copy() sharedTree[T] { return sharedTree[T]{BTreeG: t.Copy()} }
+func (t *sharedTree[T]) copy() sharedTree[T] { return sharedTree[T]{tree: t.Copy()} }
 
 func (t *sharedTree[T]) publish(last sharedTree[T]) sharedTree[T] {
 	if !t.changed {

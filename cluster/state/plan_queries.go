@@ -109,7 +109,7 @@ func (v *Snapshot) EventsAbout(r object.Ref) iter.Seq[*object.Event] {
 
 func withTrait[T object.Object](v *Snapshot, trait object.Ref) iter.Seq[T] {
 	return func(yield func(T) bool) {
-		for r := range v.links(v.plan.byTrait.BTreeG, trait) {
+		for r := range v.links(v.plan.byTrait.tree, trait) {
 			if o, ok := Find[T](v, r); ok && !yield(o) {
 				return
 			}

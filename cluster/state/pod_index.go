@@ -3,8 +3,6 @@ package state
 import (
 	"slices"
 
-	"github.com/tidwall/btree"
-
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -25,7 +23,7 @@ type ownerEntry struct {
 	pods  *ownedPods
 }
 
-func newOwners() *btree.BTreeG[ownerEntry] {
+func newOwners() tree[ownerEntry] {
 	less := func(a, b ownerEntry) bool {
 		if a.owner.Name != b.owner.Name {
 			return a.owner.Name < b.owner.Name
@@ -33,7 +31,7 @@ func newOwners() *btree.BTreeG[ownerEntry] {
 		return a.owner.Compare(b.owner) < 0
 	}
 	// Every write of a pod copies a path of this tree, so its nodes are small.
-	return btree.NewBTreeGOptions(less, btree.Options{NoLocks: true, Degree: 6})
+	return newTree(6, less)
 }
 
 // editPods returns the index of an owner's pods for a change.

@@ -3,7 +3,7 @@ package state
 import "github.com/tidwall/btree"
 
 // ascend visits the entries of a table from a key on. With a stack, it visits only that stack's entries.
-func (x *planIndexes) ascend(t *table, order int, stack string, from key, visit func(entry) bool) {
+func (x *planIndexes) ascend(t table, order int, stack string, from key, visit func(entry) bool) {
 	if stack == "" {
 		t.Ascend(entry{key: from}, visit)
 		return

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/tidwall/btree"
-
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -30,7 +28,7 @@ func (k key) less(o key) bool {
 	return k.name < o.name
 }
 
-type table = btree.BTreeG[entry]
+type table = tree[entry]
 
 // entry keeps the key beside the object, so that comparisons in the tree stay
 // in one cache line.
@@ -39,8 +37,8 @@ type entry struct {
 	obj object.Object
 }
 
-func newTable() *table {
-	return btree.NewBTreeGOptions(func(a, b entry) bool { return a.key.less(b.key) }, btree.Options{NoLocks: true})
+func newTable() table {
+	return newTree(defaultDegree, func(a, b entry) bool { return a.key.less(b.key) })
 }
 
 // kindOrder maps each kind to the position of its table in a snapshot.
@@ -75,7 +73,7 @@ var kindTypes = func() []reflect.Type {
 // goroutines.
 type Snapshot struct {
 	index  uint64
-	tables []*table // by kindOrder
+	tables []table // by kindOrder
 	idx    indexes
 	plan   planIndexes
 	// copying guards Copy of the trees below: it marks its source, and a tree may
@@ -137,7 +135,7 @@ func (s *Store) publish() {
 			continue
 		}
 		if shared {
-			v.tables, shared = append([]*table(nil), last.tables...), false
+			v.tables, shared = append([]table(nil), last.tables...), false
 		}
 		v.tables[i] = s.live.tables[i].Copy()
 		s.dirty.tables[i] = false
@@ -173,7 +171,7 @@ func (s *Store) publish() {
 func (v *Snapshot) copy() *Snapshot {
 	v.copying.Lock()
 	defer v.copying.Unlock()
-	c := &Snapshot{index: v.index, tables: make([]*table, len(v.tables)), idx: v.idx.copy(), copying: v.copying}
+	c := &Snapshot{index: v.index, tables: make([]table, len(v.tables)), idx: v.idx.copy(), copying: v.copying}
 	c.plan = v.plan.copy()
 	for i, t := range v.tables {
 		c.tables[i] = t.Copy()
@@ -192,7 +190,7 @@ func (v *Snapshot) Fork() *Store {
 // Index returns the Raft index of the last entry that this state contains.
 func (v *Snapshot) Index() uint64 { return v.index }
 
-func (v *Snapshot) table(k object.Kind) *table {
+func (v *Snapshot) table(k object.Kind) table {
 	i, ok := orderOf(k)
 	if !ok {
 		return nil

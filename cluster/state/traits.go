@@ -118,7 +118,7 @@ func (x *planIndexes) updatePodTraits(v *Snapshot, r object.Ref, old, now *objec
 	if old != nil && now != nil && old.Over() == now.Over() || v.Count(object.KindVolume) == 0 {
 		return
 	}
-	for _, volume := range slices.Collect(v.links(x.byTrait.BTreeG, writerTrait(r.Namespace, r.Name))) {
+	for _, volume := range slices.Collect(v.links(x.byTrait.tree, writerTrait(r.Namespace, r.Name))) {
 		x.updateVacancy(v, volume)
 	}
 }
