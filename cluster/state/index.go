@@ -223,7 +223,7 @@ func (v *Snapshot) Expand(p *object.Pod) *object.Pod {
 
 func (v *Snapshot) links(t tree[link], from object.Ref) iter.Seq[object.Ref] {
 	return func(yield func(object.Ref) bool) {
-		t.Ascend(link{from: from}, func(l link) bool { return l.from == from && yield(l.to) })
+		ascendLinks(t, link{from: from}, func(l link) bool { return l.from == from && yield(l.to) })
 	}
 }
 

@@ -68,7 +68,7 @@ func (v *Snapshot) ReclassedVolumesOf(set object.Ref) iter.Seq[*object.Persisten
 func (v *Snapshot) VolumesOfOtherSize(set object.Ref, as string, size object.Bytes) (out []*object.PersistentVolume) {
 	all, same := ownMark(set, "size", as+"\x00").Name, sizeMark(set, as, size).Name
 	collect := func(from string, while func(mark string) bool) {
-		v.idx.byMark.Ascend(link{from: object.Ref{Name: from}}, func(l link) bool {
+		ascendLinks(v.idx.byMark, link{from: object.Ref{Name: from}}, func(l link) bool {
 			if !strings.HasPrefix(l.from.Name, all) || !while(l.from.Name) {
 				return false
 			}

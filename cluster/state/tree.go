@@ -10,10 +10,8 @@ import "github.com/tidwall/btree"
 type tree[T any] interface {
 	Len() int
 	Get(key T) (T, bool)
-	GetHint(key T, hint *btree.PathHint) (T, bool)
 	GetAt(index int) (T, bool)
 	Scan(visit func(T) bool)
-	Ascend(from T, visit func(T) bool)
 	Cursor() cursor[T]
 	Set(item T) (T, bool)
 	Load(item T) (T, bool)
@@ -37,6 +35,13 @@ func newTree[T any](degree int, less func(a, b T) bool) tree[T] {
 }
 
 type bTree[T any] struct{ *btree.BTreeG[T] }
+
+// concrete returns the B-tree itself. Frequent iterations use it, because a callback that is passed through an
+// interface is allocated, with all that it refers to. Mark the caller go:noinline, or importers see the type again.
+func concrete[T any](t tree[T]) *btree.BTreeG[T] { return t.(bTree[T]).BTreeG }
+
+//go:noinline
+func ascendLinks(t tree[link], from link, visit func(link) bool) { concrete(t).Ascend(from, visit) }
 
 // Copy implements tree.
 func (t bTree[T]) Copy() tree[T] { return bTree[T]{t.BTreeG.Copy()} }
