@@ -26,14 +26,7 @@ func (c *Client) MakePlan(ctx context.Context, r *plan.Request, ask func(plan.Qu
 		req.Options.PinImages = plan.PinCluster
 	}
 	for {
-		body, err := plan.Encode(req)
-		if err != nil {
-			return nil, object.Errorf(object.CodeInvalid, object.Ref{}, "%w", err)
-		}
-		answer, media, err := c.postPlan(ctx, body)
-		if isUnknownField(err) && req.DropOrigin() { // masters of format 2 do not compare origins
-			continue
-		}
+		answer, media, err := c.requestPlan(ctx, req)
 		if cannotMove(req.Operation, err) {
 			return nil, &object.Error{Code: object.CodeInvalid, Message: "these masters run an earlier release, which cannot move volumes", Hint: "Upgrade the masters and the nodes first."}
 		}
@@ -84,11 +77,33 @@ func cannotMove(o *object.Operation, err error) bool {
 		(isUnknownField(err) || strings.Contains(err.Error(), `there is no operation "move"`))
 }
 
-// postPlan sends a request for a plan and returns the answer with its media type.
-func (c *Client) postPlan(ctx context.Context, body []byte) ([]byte, string, error) {
+// requestPlan sends a request for a plan and returns the answer with its media type. If older masters refuse the
+// request and their format encodes it differently, it sends that encoding.
+func (c *Client) requestPlan(ctx context.Context, r *plan.Request) (answer []byte, media string, err error) {
+	var refused []byte
+	for format := object.Format; ; {
+		body, invalid := plan.EncodeFor(r, format)
+		if invalid != nil {
+			return nil, "", object.Errorf(object.CodeInvalid, object.Ref{}, "%w", invalid)
+		}
+		if bytes.Equal(body, refused) {
+			return nil, "", err
+		}
+		theirs := format
+		answer, media, err = c.postPlan(ctx, body, &theirs)
+		if !object.IsCode(err, object.CodeInvalid) || theirs >= format {
+			return answer, media, err
+		}
+		refused, format = body, theirs
+	}
+}
+
+// postPlan sends one encoding of a request, and sets format to that of the master that answers.
+func (c *Client) postPlan(ctx context.Context, body []byte, format *int) ([]byte, string, error) {
 	k := call{method: http.MethodPost, path: "/v1/plans", contentType: object.PlanMediaType, header: http.Header{"Accept": {object.PlanMediaType}}, repeatable: true} // it only reads
 	k.body = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
 	k.needs = func() object.Need { return object.Need{Format: 2, What: k.path} }
+	k.format = format
 	r, err := c.do(ctx, k)
 	if e := new(object.Error); errors.As(err, &e) && e.Code == object.CodeNotFound && strings.HasSuffix(e.Message, k.path) {
 		e.Message = "these masters run an earlier release, with which this one cannot plan"

@@ -13,15 +13,18 @@ import (
 
 // wireRequest is the encoding of a Request as object.PlanMediaType. Single values are JSON, so that
 // outputs are as in a saved plan. Objects, of which there may be ten thousand, are in their
-// canonical encoding, which is several times faster. O is object.Object for writing, and
-// cbor.RawMessage for reading: most objects need not be decoded.
-type wireRequest[O any] struct {
+// canonical encoding, which is several times faster. W is a wireObject or a wireObject2.
+//
+// Releases refuse arrays of another length, so these structs cannot grow. Add new values to the JSON.
+type wireRequest[W any] struct {
 	_       struct{} `cbor:",toarray"`
 	Request []byte
-	Objects [][]wireObject[O] // of each Desired
+	Objects [][]W // of each Desired
 }
 
-type wireObject[O any] struct {
+// wireObject2 is an Object in format 2. O is object.Object for writing, and cbor.RawMessage for
+// reading: most objects need not be decoded.
+type wireObject2[O any] struct {
 	_         struct{} `cbor:",toarray"`
 	Ref       string
 	Object    O
@@ -30,18 +33,38 @@ type wireObject[O any] struct {
 	Ignore    []string
 	File      string
 	At        []int // line, column and byte of the range's start, then of its end; empty: no range
+}
 
+// wireObject is an Object from format 3 on: the same array with one more element.
+type wireObject[O any] struct {
+	_ struct{} `cbor:",toarray"`
+	wireObject2[O]
 	NoReplicas bool
 }
 
 // Encode returns a request as object.PlanMediaType.
-func Encode(r *Request) ([]byte, error) {
-	head := r.Copy() // without the objects
-	var w wireRequest[object.Object]
+func Encode(r *Request) ([]byte, error) { return EncodeFor(r, object.Format) }
+
+// EncodeFor is Encode for masters of a format. It leaves out what those masters do not know and do not need.
+// Features that they lack stay in the request, so that they refuse it.
+func EncodeFor(r *Request, format int) ([]byte, error) {
+	head := r.Copy()
+	if format < 3 {
+		head.DropOrigin()
+		return encode(head, toWire)
+	}
+	return encode(head, func(o *Object) wireObject[object.Object] {
+		return wireObject[object.Object]{wireObject2: toWire(o), NoReplicas: o.NoReplicas}
+	})
+}
+
+// encode takes the objects out of head.
+func encode[W any](head *Request, convert func(*Object) W) ([]byte, error) {
+	var w wireRequest[W]
 	for _, d := range head.Desires() {
-		list := make([]wireObject[object.Object], len(d.Objects))
+		list := make([]W, len(d.Objects))
 		for i := range list {
-			list[i] = toWire(&d.Objects[i])
+			list[i] = convert(&d.Objects[i])
 		}
 		d.Objects = nil
 		w.Objects = append(w.Objects, list)
@@ -53,8 +76,8 @@ func Encode(r *Request) ([]byte, error) {
 	return object.Encode(&w)
 }
 
-func toWire(o *Object) wireObject[object.Object] {
-	w := wireObject[object.Object]{Ref: o.Object.Ref().String(), Object: o.Object, Address: o.Address, Ignore: o.Ignore, NoReplicas: o.NoReplicas}
+func toWire(o *Object) wireObject2[object.Object] {
+	w := wireObject2[object.Object]{Ref: o.Object.Ref().String(), Object: o.Object, Address: o.Address, Ignore: o.Ignore}
 	for _, r := range o.DependsOn {
 		w.DependsOn = append(w.DependsOn, r.String())
 	}
@@ -64,12 +87,29 @@ func toWire(o *Object) wireObject[object.Object] {
 	return w
 }
 
-// Decode reads what Encode writes, and refuses unknown fields. current returns the object of a
+// decodeWire reads the arrays of any release.
+func decodeWire(b []byte) (w wireRequest[wireObject[cbor.RawMessage]], err error) {
+	var older wireRequest[wireObject2[cbor.RawMessage]]
+	if err := object.DecodeStrictly(b, &w); err == nil || object.DecodeStrictly(b, &older) != nil {
+		return w, err
+	}
+	w.Request, w.Objects = older.Request, nil
+	for _, objects := range older.Objects {
+		list := make([]wireObject[cbor.RawMessage], len(objects))
+		for i := range list {
+			list[i].wireObject2 = objects[i]
+		}
+		w.Objects = append(w.Objects, list)
+	}
+	return w, nil
+}
+
+// Decode reads what EncodeFor writes, and refuses unknown fields. current returns the object of a
 // stack with a canonical encoding, or nil: of ten thousand declared objects most are unchanged and
 // need not be decoded.
 func Decode(b []byte, each object.Each, current func(stack string, r object.Ref, encoding []byte) object.Object) (*Request, error) {
-	var w wireRequest[cbor.RawMessage]
-	if err := object.DecodeStrictly(b, &w); err != nil {
+	w, err := decodeWire(b)
+	if err != nil {
 		return nil, err
 	}
 	r := new(Request)
