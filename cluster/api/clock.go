@@ -166,7 +166,7 @@ func (c *clocks) readClock(ctx context.Context, m object.Master) (time.Duration,
 	if err != nil {
 		return 0, err
 	}
-	t := newTransport(c.tlsIgnoringDates(m.Name))
+	t := c.newTransport(c.tlsIgnoringDates(m.Name))
 	t.DisableKeepAlives = true
 	began := c.Now()
 	resp, err := t.RoundTrip(r)
