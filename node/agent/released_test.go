@@ -50,6 +50,7 @@ func (shown) Purge() error                             { return nil }
 func TestReleasedCheckpoint(t *testing.T) {
 	t.Run("format 1", func(t *testing.T) { resumeReleased(t, "5b5c857", 6, 4) })
 	t.Run("format 2", func(t *testing.T) { resumeReleased(t, "e9513fc4", 9, 5) })
+	t.Run("format 3", func(t *testing.T) { resumeReleased(t, "764d9572", 10, 5) })
 }
 
 func resumeReleased(t *testing.T, commit string, pods, services int) {

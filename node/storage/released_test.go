@@ -1,22 +1,33 @@
 package storage
 
 import (
+	"bytes"
+	"encoding/gob"
 	"encoding/json"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// TestReleasedVolume opens a volume that a node of format 2 has stored, with a snapshot beside it,
+// TestReleasedVolume opens a volume that a node of each release has stored, with a snapshot beside it,
 // and the archive that berth volume snapshot --to has written. Each has another day in a file.
 func TestReleasedVolume(t *testing.T) {
+	for _, commit := range []string{"e9513fc4", "764d9572"} {
+		t.Run(commit, func(t *testing.T) { openReleasedVolume(t, commit) })
+	}
+}
+
+func openReleasedVolume(t *testing.T, commit string) {
 	dir := t.TempDir()
-	if out, err := exec.Command("tar", "-xzf", "../../cmd/internal/e2e/released/testdata/e9513fc4.tgz", "-C", dir, "./node", "./objects.json", "./volume.tar").CombinedOutput(); err != nil {
+	if out, err := exec.Command("tar", "-xzf", "../../cmd/internal/e2e/released/testdata/"+commit+".tgz", "-C", dir, "./node", "./objects.json", "./volume.tar").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	check := func(err error) {
@@ -63,4 +74,47 @@ func TestReleasedVolume(t *testing.T) {
 	check(s.WriteArchive(t.Context(), &volume.Source, "archived", archive))
 	restore("archived")
 	holds("tuesday")
+}
+
+// TestReleasedMove reads the first round of a volume's move between nodes of each release that has moves.
+// cmd/internal/e2e/released/testdata/record.sh records it.
+func TestReleasedMove(t *testing.T) {
+	files, _ := filepath.Glob("testdata/move-*.in")
+	if len(files) == 0 {
+		t.Fatal("testdata has no recording")
+	}
+	for _, file := range files {
+		rewriteGob[request](t, file)
+		answers := rewriteGob[answer](t, strings.TrimSuffix(file, ".in")+".out")
+		if len(answers) != 2 || answers[0].Path != "file" || !answers[1].End || answers[1].Summary.Used == 0 || len(answers[1].Summary.Snapshots) == 0 {
+			t.Errorf("%s: the answers are %+v, want one file and a summary with a snapshot", file, answers)
+		}
+	}
+}
+
+// rewriteGob returns the values of a recorded stream. gob matches fields by name and drops the others without an
+// error, so it also checks that writing the values again gives all names of the recording.
+func rewriteGob[T request | answer](t *testing.T, file string) (values []T) {
+	recorded, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, stream, upgraded := bytes.Cut(recorded, []byte("\r\n\r\n")); upgraded {
+		recorded = stream
+	}
+	var written bytes.Buffer
+	in := bytes.NewReader(recorded)
+	for decoder, encoder := gob.NewDecoder(in), gob.NewEncoder(&written); in.Len() > 0; {
+		var v T
+		if err := errors.Join(decoder.Decode(&v), encoder.Encode(&v)); err != nil {
+			t.Fatalf("%s: %v", file, err)
+		}
+		values = append(values, v)
+	}
+	for _, name := range regexp.MustCompile(`(?s).[A-Z][a-z]\w+\x01`).FindAll(recorded, -1) { // with its length before it
+		if !bytes.Contains(written.Bytes(), name) {
+			t.Errorf("%s: the name %q is gone", file, name)
+		}
+	}
+	return values
 }

@@ -2,188 +2,25 @@ package released
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
-	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/berthdev/berth/cluster/client"
-	"github.com/berthdev/berth/cluster/clustertest"
-	"github.com/berthdev/berth/cluster/consensus"
-	"github.com/berthdev/berth/cluster/master"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
-	"github.com/berthdev/berth/cluster/seal"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/daemon"
 	"github.com/berthdev/berth/cmd/internal/e2e"
-	"github.com/berthdev/berth/hcl"
-	"github.com/berthdev/berth/hcl/policy"
-	"github.com/berthdev/berth/node/fake"
 )
-
-// storedAddress is the API address of the master in testdata.
-const storedAddress = "10.237.0.11:7400"
-
-// eachRelease runs a test on a copy of what each release from the given format on has stored.
-func eachRelease(t *testing.T, from int, test func(*testing.T, *storedCluster)) {
-	for format := from; format <= len(e2e.Releases); format++ {
-		t.Run("format "+strconv.Itoa(format), func(t *testing.T) { test(t, unpackStored(t, format)) })
-	}
-}
-
-// storedCluster is a copy of what a release stored (testdata), with a
-// master of this release on it whose clock goes on from when the cluster was stopped.
-type storedCluster struct {
-	t       *testing.T
-	format  int
-	dir     string
-	ca      *pki.CA
-	address string
-	world   []string // berth in the directory of the stack world, with the current variables
-}
-
-// unpackStored copies what the release of a format stored to a directory of the test.
-// Certificates end after a year, so everybody in it gets a new one of the stored authority.
-func unpackStored(t *testing.T, format int) *storedCluster {
-	t.Helper()
-	c := &storedCluster{t: t, format: format, dir: t.TempDir()}
-	if out, err := exec.Command("tar", "-xzf", "testdata/"+e2e.Releases[format-1]+".tgz", "-C", c.dir).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	var err error
-	c.ca, err = pki.Files{Dir: c.path("master/pki")}.CA()
-	c.check(err)
-	for _, dir := range []string{"master/pki", "master/admin", "client", "node/pki"} {
-		files := pki.Files{Dir: c.path(dir)}
-		old, err := files.Identity()
-		c.check(err)
-		chain, key := c.issue(old.Name(), old.Role())
-		c.check(files.SaveIdentity(chain, key))
-	}
-	configuration, err := filepath.Abs("testdata/world")
-	c.check(err)
-	if format > 1 { // later archives contain their configurations
-		configuration = c.path("world")
-	}
-	c.world = []string{"-C", configuration}
-	return c
-}
-
-func (c *storedCluster) check(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
-func (c *storedCluster) path(name string) string {
-	return filepath.Join(c.dir, filepath.FromSlash(name))
-}
-
-func (c *storedCluster) read(name string) []byte {
-	c.t.Helper()
-	b, err := os.ReadFile(c.path(name))
-	c.check(err)
-	return b
-}
-
-func (c *storedCluster) issue(name, role string) (chain, key []byte) {
-	c.t.Helper()
-	key, csr, err := pki.NewRequest(name, "127.0.0.1")
-	c.check(err)
-	request, err := pki.ParseRequest(csr)
-	c.check(err)
-	chain, err = c.ca.Issue(request, name, role)
-	c.check(err)
-	return chain, key
-}
-
-// start runs the master m1 on a log of the copy, until the test ends.
-func (c *storedCluster) start(log string, found bool) {
-	c.t.Helper()
-	stopped, err := time.Parse(time.RFC3339, strings.TrimSpace(string(c.read("time"))))
-	c.check(err)
-	began := time.Now()
-	identity, err := pki.Files{Dir: c.path("master/pki")}.Identity()
-	c.check(err)
-	keys, err := seal.Open(c.path("master/keys"))
-	c.check(err)
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	c.check(err)
-	c.address = listener.Addr().String()
-	config := master.Config{
-		Version: "test", CA: c.ca, Identity: identity, Keys: keys, Listener: listener, Policies: &policy.Engine{}, Types: &hcl.Types{},
-		NodeTimeout: time.Hour, Heartbeat: 100 * time.Millisecond, Spool: c.path("master/spool"),
-		Now: func() time.Time { return stopped.Add(time.Since(began)) },
-		Consensus: consensus.Config{ID: "m1", RaftAddress: "10.237.0.11:7401", APIAddress: storedAddress, Storage: consensus.Disk(c.path(log)),
-			Network: consensus.NewNetwork(), ElectionTimeout: 150 * time.Millisecond},
-	}
-	if found {
-		config.Consensus.Bootstrap = []object.Master{{Name: "m1", Raft: config.Consensus.RaftAddress, API: storedAddress}}
-	}
-	m, err := master.Open(config)
-	c.check(err)
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- m.Run(ctx) }()
-	c.t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			c.t.Error(err)
-		}
-	})
-	clustertest.Eventually(c.t, "the master leads", m.Leading)
-}
-
-// berth runs a command with the stored client configuration, as it stands but for the
-// master's address.
-func (c *storedCluster) berth(code int, args ...string) string {
-	c.t.Helper()
-	config := c.path("client/config-here")
-	c.check(os.WriteFile(config, bytes.ReplaceAll(c.read("client/config"), []byte(storedAddress), []byte(c.address)), 0o600))
-	env := e2e.Env{"BERTH_CONFIG": config, "NO_COLOR": "1", "HOME": c.dir}
-	c.t.Setenv("BERTH_PIN_IMAGES", "cluster")
-	ctx, cancel := context.WithTimeout(c.t.Context(), e2e.Patience)
-	defer cancel()
-	r := e2e.Run(ctx, env, args...)
-	if r.Code != code {
-		c.t.Fatalf("berth %s ended with %d, want %d\n%s", strings.Join(args, " "), r.Code, code, r.Output())
-	}
-	return r.Output()
-}
-
-// node runs a simulated node with the name of a stored one.
-func (c *storedCluster) node(name string) {
-	c.t.Helper()
-	k := c.client(name, pki.RoleNode)
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() { defer close(done); _ = fake.New(fake.Config{Name: name, Masters: k, Reveal: true}).Run(ctx) }() // ends by its context
-	c.t.Cleanup(func() { cancel(); <-done })
-}
-
-func (c *storedCluster) client(name, role string) *client.Client {
-	c.t.Helper()
-	chain, key := c.issue(name, role)
-	identity, err := pki.NewIdentity(chain, key, c.ca.CertPEM())
-	c.check(err)
-	k, err := client.New(client.Config{Addrs: []string{c.address}, TLS: identity.ClientTLS(pki.RoleMaster, "")})
-	c.check(err)
-	c.t.Cleanup(k.Close)
-	return k
-}
 
 // sameObjects compares what the master answers to clients of the release with what the release
 // answered. Those of the first release send no format.
@@ -191,10 +28,6 @@ func (c *storedCluster) sameObjects() {
 	c.t.Helper()
 	var stored map[string][]map[string]any
 	c.check(json.Unmarshal(c.read("objects.json"), &stored))
-	identity, err := pki.Files{Dir: c.path("client")}.Identity()
-	c.check(err)
-	transport := &http.Transport{TLSClientConfig: identity.ClientTLS(pki.RoleMaster, "")}
-	defer transport.CloseIdleConnections()
 	for _, k := range object.Kinds() {
 		if k.Kind.Since() <= c.format && len(stored[k.Plural]) == 0 {
 			c.t.Errorf("the data of format %d has no %s; add one to testdata", c.format, k.Kind)
@@ -206,7 +39,7 @@ func (c *storedCluster) sameObjects() {
 		if c.format > 1 {
 			request.Header.Set(object.FormatHeader, strconv.Itoa(c.format))
 		}
-		answer, err := (&http.Client{Transport: transport, Timeout: time.Minute}).Do(request)
+		answer, err := c.http("tester", string(object.RoleAdmin)).Do(request)
 		c.check(err)
 		var page struct{ Items []map[string]any }
 		err = json.NewDecoder(answer.Body).Decode(&page)
@@ -233,7 +66,7 @@ func (c *storedCluster) sameObjects() {
 }
 
 // withoutProgress removes the message from a revision that is still running: a new leader writes
-// what the revision waits for, which the releases did not. It also removes the version of the uptime,
+// what the revision waits for, which the releases did not. It also removes the version and history of the uptime,
 // in which a restore notes that a new history begins.
 func withoutProgress(o map[string]any) map[string]any {
 	meta, _ := o["meta"].(map[string]any)
@@ -243,6 +76,7 @@ func withoutProgress(o map[string]any) map[string]any {
 	}
 	if meta["kind"] == string(object.KindUptime) {
 		delete(meta, "version")
+		delete(o["spec"].(map[string]any), "history")
 	}
 	return o
 }
@@ -258,7 +92,7 @@ func (c *storedCluster) sameAnswers() {
 	for command, want := range stored {
 		var got any
 		text := c.berth(cli.ExitOK, slices.Concat(c.world, strings.Fields(strings.ReplaceAll(command, "../out", c.dir)), []string{"--json"})...)
-		if err := json.Unmarshal([]byte(text), &got); err != nil {
+		if err := json.Unmarshal([]byte(strings.ReplaceAll(text, c.address, storedAddress)), &got); err != nil {
 			c.t.Errorf("berth %s --json: %v\n%s", command, err, text)
 		} else if lacks := missing(want, got); lacks != "" {
 			c.t.Errorf("berth %s --json: %s", command, lacks)
@@ -275,7 +109,7 @@ func missing(want, got any) string {
 			return fmt.Sprintf(" is %v", got)
 		}
 		for _, k := range slices.Sorted(maps.Keys(withoutProgress(want))) {
-			if slices.Contains([]string{"index", "parts", "score", "summary"}, k) { // the log goes on, pods without requests count in scores now, and sentences are for people
+			if slices.Contains([]string{"index", "parts", "score", "storage", "summary"}, k) { // the log goes on, on another disk, pods without requests count in scores now, and sentences are for people
 				continue
 			}
 			if lacks := missing(want[k], m[k]); lacks != "" {

@@ -3,19 +3,9 @@
 # demo's program WEB and writes what the cluster stored, and what it answered, to ARCHIVE.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd) berth=$(realpath "$1") web=$(realpath "$2") archive=$(realpath "$3")
-tmp=/tmp/berth-released # revisions and plans name the directory
-mkdir "$tmp" && cp -r "$here"/{world,canary,store,tenant,modules} "$tmp"
-format=$("$berth" version --json | jq -r '.format // 1')
-if ((format >= 2)); then # an apply now waits for the end of a pod that is restarted only on failure
-  sed -i 's/"on_failure"/"always"/' "$tmp/world/main.hcl"
-fi
-out=$tmp/out dev=$tmp/dev client=$tmp/out/client
-export BERTH_CONFIG=$tmp/config BERTH_PIN_IMAGES=cluster NO_COLOR=1
-trap '"$berth" dev --dir "$dev" down >/dev/null; rm -rf "$tmp"' EXIT
-pid() { "$berth" dev --dir "$dev" status --json | jq -r ".hosts[] | select(.name == \"$1\").process.pid"; }
-until_says() { for _ in $(seq 150); do "${@:2}" 2>&1 | grep -q "$1" && return; sleep 0.2; done; echo "never said: $1"; "${@:2}"; exit 1; }
+. "$here/cluster.sh"
 
-"$berth" dev --dir "$dev" --name rel up --masters 1 --nodes 2 --subnet 10.237.0.0/24 --pods 10.238.0.0/16 --services 10.239.0.0/16 --resolv-conf /dev/null --node-timeout 5m
+up --masters 1
 for release in 1 2; do
   "$berth" image pack "$web" --tag "shop/web:$release" --out "$tmp/$release.tar"
   "$berth" image import "$tmp/$release.tar"
@@ -27,7 +17,7 @@ world=("$berth" -C "$tmp/world") canary=("$berth" -C "$tmp/canary")
 "${world[@]}" apply --auto-approve --var release=2
 "${world[@]}" apply --auto-approve --var release=missing && exit 1
 "$berth" rollout restart deployment/web -n shop
-until_says 'healthy' "${world[@]}" rollout status --no-wait
+"$berth" rollout status deployment/web -n shop
 "${canary[@]}" apply --auto-approve
 
 # What came with format 2: its kinds, lock files, and a volume with files, a snapshot and an archive.
@@ -49,6 +39,19 @@ if ((format >= 2)); then
   "$berth" volume snapshot -n shop db-0-data --to "$out/volume.tar" --auto-approve
   echo wednesday >"$tmp/files/rows/day" && "$berth" cp -n shop "$tmp/files/rows/day" db-0:/data/rows/day
   cp -r "$tmp"/{world,store,tenant} "$out"
+fi
+
+# What came with format 3: its kinds, ciphertexts, a public key, an image file and the store of a backup.
+if ((format >= 3)); then
+  kinds+=(backups operation_plans)
+  apply_fleet
+  "$berth" wait -n shop stateful_set/db
+  "$berth" plan restart deployment/app -n shop --out "$tmp/restart.plan" && "$berth" apply "$tmp/restart.plan"
+  secrets second >"$out/second.hclvars"
+  secrets third >"$out/third.hclvars"
+  "$berth" secret public-key >"$out/cluster.pub"
+  "$berth" image digests app --out "$out/images.json"
+  cp -r "$tmp"/{fleet,backups} "$out"
 fi
 
 # A restored snapshot leaves one on the disk of the master, and the log goes on after it.
@@ -74,6 +77,9 @@ jq -n --arg token "$token" '{current: "prod", clusters: {
 if ((format >= 2)); then
   "${store[@]}" plan --var size=32Mi --var text=sale --out "$out/store.plan" >/dev/null
 fi
+if ((format >= 3)); then
+  "$berth" plan --all "$tmp/fleet" --var-file "$out/second.hclvars" --var edition=second --images "$out/images.json" --out "$out/fleet.plan" >/dev/null
+fi
 sleep 3
 
 # From here on nothing changes: the agents are gone, and not yet missed.
@@ -94,5 +100,4 @@ while kill -0 "$(pid m1)" 2>/dev/null; do sleep 0.1; done
 cp -r "$dev/m1" "$out/master"
 mkdir "$out/node"
 (cd "$dev/n1" && find . -maxdepth 1 -mindepth 1 ! -name containers ! -name run -exec cp -r {} "$out/node/" \;)
-date -u +%FT%TZ >"$out/time"
-tar -C "$out" --owner 0 --group 0 --numeric-owner --sort name -cf - . | gzip -9n >"$archive"
+pack "$archive"
