@@ -24,20 +24,28 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e"
 )
 
-// released is the commit whose clusters are upgraded. The oldest release has the longest way; make
-// chaos also upgrades from the newest.
-var released = flag.String("released", e2e.Releases[0], "the commit from which TestUpgrade upgrades")
+var released = flag.String("released", e2e.Releases[len(e2e.Releases)-1], "the commit from which TestUpgrade upgrades, or all")
 
 // TestUpgrade runs a cluster of the release, masters, nodes and command line, and makes it
 // one of today's program while requests go through a service and writes come in: the
 // masters first, the leader last, then the nodes with --keep-pods. No request, no
-// acknowledged write and no pod may be lost, and the release's command line goes on.
+// acknowledged write and no pod may be lost, and both command lines plan and apply at each stage.
 func TestUpgrade(t *testing.T) {
 	if testing.Short() || !machine.Privileged() {
 		t.Skip("starts a whole cluster, which needs root")
 	}
-	c := startRealOf(t, releasedSource(t), "bu", "10.233.9.0/24", "10.240.0.0/16", "--services", "10.241.0.0/16", "--masters", "3", "--nodes", "2",
-		"--leave-timeout", "10s") // as in TestNoRequestIsLost
+	if *released != "all" && !slices.Contains(e2e.Releases, *released) {
+		t.Fatalf("-released must be all or one of %v", e2e.Releases)
+	}
+	for i, commit := range e2e.Releases {
+		if *released == commit || *released == "all" {
+			t.Run(commit, func(t *testing.T) { upgradeFrom(t, commit, i+1) })
+		}
+	}
+}
+
+func upgradeFrom(t *testing.T, commit string, format int) {
+	c := startRealOf(t, releasedSource(t, commit), "bu", "10.233.9.0/24", "10.240.0.0/16", "--services", "10.241.0.0/16", "--masters", "3", "--nodes", "2")
 	c.image("1", "")
 	program := c.image("2", "")
 	tmp := filepath.Dir(c.dir)
@@ -75,11 +83,16 @@ config_map "ledger" { data = { n = var.n } }
 	}
 
 	stop := c.underLoad(program, ledger)
+	clients := newBothClients(c, next, format)
+	clients.deploy("before the upgrade", true)
 	leader := c.leader()
 	followers := slices.DeleteFunc([]string{"m1", "m2", "m3"}, func(m string) bool { return m == leader })
 	for _, m := range append(followers, leader) {
 		s := c.service(m)
 		c.must(0, c.dev("stop", m)...)
+		if m == leader {
+			clients.deploy("with a new leader of a cluster of the old format", false)
+		}
 		s.start(next)
 		c.eventually(m+" is back", func() (string, bool) {
 			out := c.run("master", "list", "--json")
@@ -89,6 +102,7 @@ config_map "ledger" { data = { n = var.n } }
 			}
 			return out.stdout, len(masters) == 3 && !slices.ContainsFunc(masters, func(m object.Master) bool { return !m.Alive || !m.Voter })
 		})
+		clients.deploy("after the upgrade of "+m, m != leader)
 	}
 	for _, node := range []string{"n1", "n2"} {
 		agents[node].stop()
@@ -101,6 +115,7 @@ config_map "ledger" { data = { n = var.n } }
 			}
 			return "it is gone", false
 		})
+		clients.deploy("after the upgrade of "+node, false)
 	}
 	if after := containers(ready()); fmt.Sprint(after) != fmt.Sprint(before) {
 		t.Errorf("the upgrade changed containers:\nbefore %v\nafter  %v", before, after)
@@ -115,7 +130,7 @@ config_map "ledger" { data = { n = var.n } }
 	c.must(0, "-C", web, "rollout", "status")
 	c.must(0, "-C", web, "rollback", "1", "--auto-approve")
 	for _, k := range object.Kinds() {
-		if k.Kind.Since() == 1 {
+		if k.Kind.Since() <= format {
 			c.must(0, "get", k.Plural, "-A")
 		}
 	}
@@ -133,14 +148,14 @@ config_map "ledger" { data = { n = var.n } }
 
 // releasedSource is the source of the release, out of the repository's history. The test
 // is skipped where that lacks it.
-func releasedSource(t *testing.T) string {
+func releasedSource(t *testing.T, commit string) string {
 	t.Helper()
-	if out, err := exec.Command("git", "-C", e2e.Root, "cat-file", "-e", *released+"^{commit}").CombinedOutput(); err != nil {
-		t.Skipf("needs the source of %s, which this copy's history lacks (in a shallow clone, git fetch --unshallow brings it): %v: %s", *released, err, out)
+	if out, err := exec.Command("git", "-C", e2e.Root, "cat-file", "-e", commit+"^{commit}").CombinedOutput(); err != nil {
+		t.Skipf("needs the source of %s, which this copy's history lacks (in a shallow clone, git fetch --unshallow brings it): %v: %s", commit, err, out)
 	}
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "source.tar")
-	if out, err := exec.Command("git", "-C", e2e.Root, "archive", "--format", "tar", "-o", archive, *released).CombinedOutput(); err != nil {
+	if out, err := exec.Command("git", "-C", e2e.Root, "archive", "--format", "tar", "-o", archive, commit).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	if out, err := exec.Command("tar", "-xf", archive, "-C", dir).CombinedOutput(); err != nil {
