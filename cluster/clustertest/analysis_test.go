@@ -96,7 +96,7 @@ func TestTrafficDecides(t *testing.T) {
 	object.SetDefaults(check.Signal)
 	check.Signal.Metric, check.Signal.MinRequests, check.Interval = object.SignalErrorRate, 10, object.Duration(time.Second)
 
-	c := Start(t, Options{Masters: 1, Nodes: 2, NodeTimeout: 2 * time.Second})
+	c := Start(t, Options{Masters: 1, Nodes: 2, NodeTimeout: 5 * time.Second})
 	edge := c.ClientOf(c.Identity("edge", object.RoleNode))
 	if _, err := edge.Report(t.Context(), object.Report{Node: "edge", Status: &object.NodeStatus{Condition: object.NodeReady}}); err != nil {
 		t.Fatal(err)

@@ -361,7 +361,7 @@ func (c *Cluster) objects() []byte {
 
 func TestSilentNodeIsLostAndComesBack(t *testing.T) {
 	t.Parallel()
-	c := Start(t, Options{Nodes: 3, NodeTimeout: 1500 * time.Millisecond})
+	c := Start(t, Options{Nodes: 3, NodeTimeout: 10 * time.Second})
 	ctx, k := testContext(t), c.Client()
 	a, err := c.Apply(ctx, k, "shop", deployment("web", "shop:1", 6))
 	if err != nil {

@@ -255,7 +255,7 @@ func TestRotationsResumeAfterEachStep(t *testing.T) {
 }
 
 func TestRetirementOfTheCAWaits(t *testing.T) {
-	c, ctx := Start(t, Options{Nodes: 2, NodeTimeout: time.Second}), testContext(t)
+	c, ctx := Start(t, Options{Nodes: 2, NodeTimeout: 5 * time.Second}), testContext(t)
 	admin, kim := c.login(t, "ann")(), c.login(t, "kim")
 	lee := c.login(t, "lee")
 	token, err := admin.CreateToken(ctx, object.TokenRequest{Role: object.RolePlanner})

@@ -22,6 +22,11 @@ variable "password" {
   sensitive = true
 }
 
+variable "size" {
+  type    = string
+  default = "10Gi"
+}
+
 secret "db" {
   data = { password = var.password }
 }
@@ -41,14 +46,15 @@ stateful_set "db" {
       port "sql" { port = 5432 }
 
       readiness {
-        period = "1s"
+        period  = "1s"
+        timeout = "5s"
         exec { command = ["/bin/sh", "-c", "exec /usr/lib/postgresql/*/bin/pg_isready -h 127.0.0.1"] }
       }
 
       mount "data" { path = "/data" }
     }
 
-    volume "data" { size = "10Gi" }
+    volume "data" { size = var.size }
   }
 }
 

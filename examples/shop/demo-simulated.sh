@@ -7,7 +7,7 @@ set -euo pipefail
 . "$(dirname "$0")/steps.sh"
 
 step "Three real masters and three simulated nodes: no container runs"
-run dev up --simulate --masters 3 --nodes 3 --node-timeout 8s
+run dev up --simulate --masters 3 --nodes 3 --node-timeout 15s
 export BERTH_DEV_DIR=${BERTH_DEV_DIR:-$(dirname "${BERTH_CONFIG:-$HOME/.berth/config}")/dev}
 export BERTH_CONFIG=$BERTH_DEV_DIR/config # and no other cluster that may be the current one
 run node list

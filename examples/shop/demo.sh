@@ -10,7 +10,7 @@ set -euo pipefail
 go=${GO:-go}
 
 step "Three masters and three nodes, each a host of its own on this machine"
-run dev up --masters 3 --nodes 3
+run dev up --masters 3 --nodes 3 --leave-timeout 10s # on a busy machine, nodes can need more than the default of 1s
 export BERTH_CONFIG=${BERTH_DEV_DIR:-/var/lib/berth-dev}/config # and no other cluster that may be the current one
 if ! "$berth" get jobs --all-namespaces >/dev/null 2>&1; then
   step "This cluster runs an older release: its hosts are upgraded one after another"
@@ -26,7 +26,7 @@ for v in 1 2 3 4; do
   flags="-X main.version=$v"
   if [ "$v" = 3 ]; then flags="$flags -X main.broken=yes"; fi
   if [ "$v" = 4 ]; then flags="$flags -X main.broken=migration"; fi
-  (cd "$here/../.." && CGO_ENABLED=0 "$go" build -trimpath -ldflags "$flags" -o "$work/web" ./examples/shop/web)
+  (cd "$here/../.." && CGO_ENABLED=0 "$go" build -trimpath -ldflags "-s -w $flags" -o "$work/web" ./examples/shop/web)
   run image pack "$work/web" --tag "shop/web:$v" --out "$work/web-$v.tar"
   run image import "$work/web-$v.tar"
 done
@@ -54,15 +54,15 @@ run dev open --print ingress/shop --namespace shop
 url=$("$berth" dev open --print ingress/shop --namespace shop)
 for path in "" stock; do
   printf '%s$ curl %s%s%s\n' "$d" "$url" "$path" "$n"
-  curl -sS --max-time 10 "$url$path"
+  curl -sS --max-time 60 "$url$path"
 done
 
 # orders prints how many orders there are. It asks again while the database starts.
-orders() { curl -sS --fail --max-time 10 --retry 60 --retry-delay 1 --retry-all-errors "${url}orders" 2>/dev/null; }
+orders() { curl -sS --fail --max-time 10 --retry 180 --retry-delay 1 --retry-all-errors "${url}orders" 2>/dev/null; }
 
 step "Fifty orders, which the front ends write into the database"
 printf '%s$ curl -X POST "%sorders?item=[1-50]"%s\n' "$d" "$url" "$n"
-curl -sS --fail --max-time 10 -X POST "${url}orders?item=[1-50]" | tail -n 1
+curl -sS --fail --max-time 60 -X POST "${url}orders?item=[1-50]" | tail -n 1
 before=$(orders)
 
 step "Version 2: what will happen, and what did, while 500 requests a second come in"

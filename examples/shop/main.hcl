@@ -79,7 +79,8 @@ deployment "stock" {
       }
 
       readiness {
-        period = "500ms"
+        period  = "500ms"
+        timeout = "5s"
         http {
           path = "/healthz"
           port = "http"
@@ -130,7 +131,8 @@ stateful_set "db" {
       }
 
       readiness {
-        period = "500ms"
+        period  = "500ms"
+        timeout = "5s"
         exec { command = ["/bin/sh", "-c", "exec /usr/lib/postgresql/*/bin/pg_isready -h 127.0.0.1"] }
       }
 
@@ -192,7 +194,7 @@ deployment "web" {
     surge             = 1
     unavailable       = 0
     min_ready_time    = "1s"
-    progress_deadline = "1m"
+    progress_deadline = "3m"
   }
 
   pod {
@@ -226,7 +228,8 @@ deployment "web" {
       }
 
       readiness {
-        period = "500ms"
+        period  = "500ms"
+        timeout = "5s"
         http {
           path = "/healthz"
           port = "http"

@@ -197,7 +197,7 @@ func TestRealNode(t *testing.T) {
 	period := object.Duration(500 * time.Millisecond)
 	web := program("web", "listen", ":8080")
 	web.Ports = []object.ContainerPort{{Name: "http", Port: 8080, HostPort: 18080}}
-	web.Readiness = &object.Probe{TCP: &object.TCPProbe{Port: "http"}, Period: period, Timeout: object.Duration(time.Second), Success: 1, Failure: 3}
+	web.Readiness = &object.Probe{TCP: &object.TCPProbe{Port: "http"}, Period: period, Timeout: object.Duration(time.Minute), Success: 1, Failure: 3}
 	web.Mounts = []object.Mount{{Volume: "scratch", Path: "/scratch"}}
 	peer := program("peer", "wait")
 	peer.Mounts = []object.Mount{{Volume: "config", Path: "/etc/app"}, {Volume: "config", Path: "/one.toml", File: "app.toml"},

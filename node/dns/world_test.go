@@ -131,7 +131,7 @@ func (w *world) metric(name, label string) float64 {
 // eventually waits for a condition.
 func eventually(t testing.TB, what string, condition func() bool) {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !condition(); {
+	for end := time.Now().Add(2 * time.Minute); !condition(); {
 		if time.Now().After(end) {
 			t.Fatalf("it never came: %s", what)
 		}

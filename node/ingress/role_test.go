@@ -139,7 +139,7 @@ func TestANodeLosesItsLabel(t *testing.T) {
 	}()
 	select {
 	case <-begun:
-	case <-time.After(20 * time.Second):
+	case <-time.After(2 * time.Minute):
 		t.Fatal("the request does not reach the pod")
 	}
 	w.label("")

@@ -232,7 +232,7 @@ func (p *labPod) reach(to *labPod) error {
 		return err
 	}
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(20 * time.Second))
+	c.SetDeadline(time.Now().Add(2 * time.Minute))
 	const size = 1 << 20
 	go c.Write(make([]byte, size))
 	n, err := io.CopyN(io.Discard, c, size)

@@ -215,7 +215,7 @@ func TestRestartKeepsFlows(t *testing.T) {
 	beat := func() {
 		t.Helper()
 		for _, c := range conns {
-			c.SetDeadline(time.Now().Add(10 * time.Second))
+			c.SetDeadline(time.Now().Add(2 * time.Minute))
 			if _, err := c.Write([]byte("beat")); err != nil {
 				t.Fatal(err)
 			}

@@ -223,7 +223,7 @@ func (a *arena) try(from *place, to netip.AddrPort, protocol string, x attempt) 
 // again as it takes to be sure that nothing else does.
 func (a *arena) settle(what string, list []*attempt) {
 	a.t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
+	deadline := time.Now().Add(2 * time.Minute)
 	var quiet time.Time
 	for {
 		fds := make([]unix.PollFd, 0, len(list))

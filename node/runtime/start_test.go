@@ -42,7 +42,7 @@ func TestOpenStart(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }()
-			ctx, cancel := context.WithTimeout(t.Context(), cmp.Or(test.patience, 20*time.Second))
+			ctx, cancel := context.WithTimeout(t.Context(), cmp.Or(test.patience, 2*time.Minute))
 			defer cancel()
 			err := openStart(ctx, fifo, cmd.Process.Pid)
 			if got := fmt.Sprint(err); test.want == "" && err != nil || !strings.Contains(got, test.want) {

@@ -132,7 +132,11 @@ func TestDigestsWithHelpers(t *testing.T) {
 		{"slow", private, "", "docker-credential-slow does not answer"},
 	} {
 		write(t, filepath.Join(noLogins(t), "config.json"), fmt.Sprintf(`{"credsStore": %q}`, c.helper), 0o600)
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		patience := time.Minute
+		if c.helper == "slow" && c.host == private { // the only case that waits for the time limit
+			patience = 5 * time.Second
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		got := Digests(ctx, []string{c.host + "/web:1"})[c.host+"/web:1"]
 		cancel()
 		if got.Digest != c.digest || !strings.Contains(got.Why, c.why) || (got.Why == "") != (c.why == "") {

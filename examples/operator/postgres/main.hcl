@@ -58,7 +58,8 @@ stateful_set "members" {
       port "sql" { port = 5432 }
 
       readiness {
-        period = "1s"
+        period  = "1s"
+        timeout = "5s"
         exec { command = ["/bin/sh", "-c", "exec /usr/lib/postgresql/*/bin/pg_isready -h 127.0.0.1"] }
       }
 

@@ -31,7 +31,8 @@ stateful_set "db" {
       args    = [secret.db.data.password, "$${secret.db.data.password}"]
 
       readiness {
-        period = "200ms"
+        period  = "200ms"
+        timeout = "20s"
         exec { command = ["/bin/busybox", "grep", "^${secret.db.data.password} ", "/given"] }
       }
     }

@@ -31,7 +31,7 @@ deployment "NAME" {
   update {
     surge             = 2
     unavailable       = 0
-    progress_deadline = "1m"
+    progress_deadline = "3m"
   }
 
   pod {
@@ -46,7 +46,8 @@ deployment "NAME" {
       resources { cpu = "40m" }
 
       readiness {
-        period = "500ms"
+        period  = "500ms"
+        timeout = "20s"
         http {
           path = "/healthz"
           port = "http"
@@ -84,8 +85,7 @@ var scaledFronts = []struct {
 // TestAutoscaling triples the load at the ingresses and takes it back. Then it releases a crashing and a good
 // version without any load. With AUTOSCALE_SPEED, which make bench sets, it also limits the time to the first new pod.
 func TestAutoscaling(t *testing.T) {
-	c := startReal(t, "bas", "10.233.80.0/24", "10.180.0.0/16", "--services", "10.181.0.0/16", "--masters", "1", "--nodes", "2",
-		"--leave-timeout", "10s") // a machine that is busy with other tests may need longer than a second
+	c := startReal(t, "bas", "10.233.80.0/24", "10.180.0.0/16", "--services", "10.181.0.0/16", "--masters", "1", "--nodes", "2")
 	program := c.image("1", "-X main.abrupt=yes")
 	c.image("2", "")
 	c.image("3", "-X main.broken=yes")
@@ -223,7 +223,8 @@ deployment %q {
       resources { cpu = %q }
 
       readiness {
-        period = "500ms"
+        period  = "500ms"
+        timeout = "20s"
         http {
           path = "/healthz"
           port = "http"

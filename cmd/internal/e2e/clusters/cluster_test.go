@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -51,7 +52,7 @@ type output struct {
 
 func (c *realCluster) run(args ...string) output {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute) // clean-up outlives the test
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute) // clean-up outlives the test
 	defer cancel()
 	cmd := exec.CommandContext(ctx, c.bin, args...)
 	cmd.Env = c.env
@@ -164,7 +165,7 @@ func (c *realCluster) eventually(what string, ok func() (seen string, done bool)
 
 // shopVersion asks a pod over its address what it is.
 func (c *realCluster) shopVersion(p object.Pod) (string, error) {
-	client := http.Client{Timeout: 5 * time.Second}
+	client := http.Client{Timeout: e2e.Patience}
 	r, err := client.Get("http://" + p.Status.Address + ":8080/")
 	if err != nil {
 		return "", err
@@ -268,9 +269,9 @@ func startReal(t *testing.T, name, subnet, pods string, up ...string) *realClust
 	return startRealOf(t, e2e.Root, name, subnet, pods, up...)
 }
 
-// busy has room for as many busy clusters as a machine of two processors carries at once. Tests
+// busy has room for as many busy clusters as the tests may use CPUs. Tests
 // that must not lose a single request are not parallel: they have the machine for themselves.
-var busy = make(chan struct{}, 2)
+var busy = make(chan struct{}, min(runtime.GOMAXPROCS(0), 6)) // more would wait for the disk
 
 // shareMachine makes a test parallel, and waits until there is room for its cluster.
 func shareMachine(t *testing.T) {
@@ -304,7 +305,8 @@ func startRealOf(t *testing.T, tree, name, subnet, pods string, up ...string) *r
 			t.Errorf("dev down: %s%s", out.stdout, out.stderr)
 		}
 	})
-	c.must(0, c.dev(append([]string{"up", "--subnet", subnet, "--pods", pods, "--resolv-conf", "/dev/null"}, up...)...)...)
+	// On a busy machine, nodes can need longer than the default of one second to remove a pod from its services.
+	c.must(0, c.dev(append([]string{"up", "--subnet", subnet, "--pods", pods, "--resolv-conf", "/dev/null", "--leave-timeout", "10s"}, up...)...)...)
 	return c
 }
 
@@ -371,7 +373,7 @@ func (c *realCluster) image(version, flags string) string {
 // nodes, real containers, and everything that can be killed is killed.
 func TestRealCluster(t *testing.T) {
 	shareMachine(t)
-	c := startReal(t, "bt", "10.233.7.0/24", "10.234.0.0/16", "--services", "10.246.0.0/16", "--masters", "3", "--nodes", "3", "--node-timeout", "6s")
+	c := startReal(t, "bt", "10.233.7.0/24", "10.234.0.0/16", "--services", "10.246.0.0/16", "--masters", "3", "--nodes", "3")
 	tmp := filepath.Dir(c.dir)
 	again := c.must(0, c.dev("up", "--masters", "3", "--nodes", "3")...)
 	if !strings.Contains(again.stdout, "The cluster is ready") {

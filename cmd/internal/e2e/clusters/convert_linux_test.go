@@ -50,7 +50,7 @@ func TestConvertedApplications(t *testing.T) {
 				address = net.JoinHostPort(addresses[p.Spec.Node], "8080")
 			}
 		}
-		client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+		client := &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 		for i := 1; i <= 2; i++ {
 			var body []byte
 			c.eventually("the application answers", func() (string, bool) {

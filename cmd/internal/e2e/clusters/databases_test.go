@@ -81,7 +81,8 @@ deployment "postgres" {
       mount "data" { path = "/data" }
 
       readiness {
-        period = "500ms"
+        period  = "500ms"
+        timeout = "20s"
         exec { command = ["/bin/sh", "-c", "exec /usr/lib/postgresql/*/bin/pg_isready -h 127.0.0.1"] }
       }
     }
@@ -92,7 +93,7 @@ stateful_set "redis" {
   pod {
     labels = { app = "redis" }
 
-    volume "data" { size = "1Gi" }
+    volume "data" { size = "256Mi" }
 
     container "redis" {
       image = "t/redis:1"
@@ -104,7 +105,8 @@ stateful_set "redis" {
       mount "data" { path = "/data" }
 
       readiness {
-        period = "500ms"
+        period  = "500ms"
+        timeout = "20s"
         tcp { port = "redis" }
       }
     }
@@ -118,7 +120,7 @@ stateful_set "etcd" {
   pod {
     labels = { app = "etcd" }
 
-    volume "data" { size = "1Gi" }
+    volume "data" { size = "256Mi" }
 
     container "etcd" {
       image = "t/etcd:1"
@@ -135,7 +137,8 @@ stateful_set "etcd" {
       mount "data" { path = "/data" }
 
       readiness {
-        period = "500ms"
+        period  = "500ms"
+        timeout = "20s"
         http {
           path = "/health"
           port = "clients"
@@ -167,7 +170,8 @@ deployment "nginx" {
       port "http" { port = 80 }
 
       readiness {
-        period = "500ms"
+        period  = "500ms"
+        timeout = "20s"
         http { port = "http" }
       }
     }
@@ -200,20 +204,20 @@ service "nginx" {
 `
 
 // patience is how long a client of a database tries again before that is an error.
-const patience = 30 * time.Second
+const patience = e2e.Patience
 
 // TestStatefulSoftware rolls, drains, reboots and kills the nodes of databases while clients
 // use them: PostgreSQL in a directory of a node, as a deployment has it, and with a replica
 // and volumes, as in examples/database; Redis; and etcd, whose three members keep their
 // quorum. They lose and double nothing that they have confirmed, and no client has to try
-// again for longer than 30 seconds. nginx beside them cuts no request. At last the directory
+// again for longer than patience. nginx beside them cuts no request. At last the directory
 // becomes a volume, with all that is in it.
 func TestStatefulSoftware(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")
 	}
 	shareMachine(t)
-	c := startReal(t, "bd", "10.233.10.0/24", "10.242.0.0/16", "--services", "10.243.0.0/16", "--masters", "1", "--nodes", "3", "--leave-timeout", "10s")
+	c := startReal(t, "bd", "10.233.10.0/24", "10.242.0.0/16", "--services", "10.243.0.0/16", "--masters", "1", "--nodes", "3")
 	c.debianSoftware()
 	c.debian("t/etcd:1", "-user", "999:999", "etcd-server")
 
@@ -229,7 +233,7 @@ func TestStatefulSoftware(t *testing.T) {
 		c.must(0, "-C", dir, "apply", "-auto-approve", "-var", "data="+data, "-var", "release="+release)
 	}
 	apply("1")
-	c.must(0, "-C", e2e.Root+"/examples/database", "apply", "-auto-approve", "-var", "image=shop/postgres:1")
+	c.must(0, "-C", e2e.Root+"/examples/database", "apply", "-auto-approve", "-var", "image=shop/postgres:1", "-var", "size=512Mi")
 
 	entry := ""
 	for _, n := range get[object.Node](c, "nodes") {
@@ -312,7 +316,7 @@ func TestStatefulSoftware(t *testing.T) {
 		c.eventually(name+" confirms again", func() (string, bool) { return strconv.Itoa(done()), done() > before })
 	}
 
-	becomes := strings.NewReplacer(`deployment "postgres"`, `stateful_set "postgres"`, "deployment.postgres", "stateful_set.postgres", `host_path = "${var.data}/postgres"`, `size = "1Gi"`)
+	becomes := strings.NewReplacer(`deployment "postgres"`, `stateful_set "postgres"`, "deployment.postgres", "stateful_set.postgres", `host_path = "${var.data}/postgres"`, `size = "256Mi"`)
 	writeFile(t, filepath.Join(dir, "main.hcl"), becomes.Replace(software)+`
 import {
   to = volume.postgres-0-data
@@ -452,7 +456,7 @@ func (i *inserts) run(ctx context.Context) error {
 
 // count returns how many rows there are.
 func (i *inserts) count(ctx context.Context) (n int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	conn, err := i.connect(ctx)
 	if err != nil {

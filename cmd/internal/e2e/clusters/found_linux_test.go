@@ -12,8 +12,8 @@ import (
 const twoVolumes = `
 stateful_set "db" {
   pod {
-    volume "data" { size = "1Gi" }
-    volume "wal" { size = "1Gi" }
+    volume "data" { size = "256Mi" }
+    volume "wal" { size = "256Mi" }
 
     container "web" {
       image   = "shop/web:1"
@@ -32,7 +32,7 @@ func TestForgottenMoveDrill(t *testing.T) {
 	if os.Getenv("DRILLS") == "" {
 		t.Skip("make drills runs it")
 	}
-	c := startReal(t, "bfo", "10.233.41.0/24", "10.190.0.0/16", "--services", "10.191.0.0/16", "--masters", "1", "--nodes", "2", "--node-timeout", "8s")
+	c := startReal(t, "bfo", "10.233.41.0/24", "10.190.0.0/16", "--services", "10.191.0.0/16", "--masters", "1", "--nodes", "2")
 	c.image("1", "")
 	in := func(name string) string { return filepath.Join(filepath.Dir(c.dir), name) }
 	shows := func(text string, args ...string) {

@@ -35,6 +35,7 @@ deployment "asker" {
       env   = { SSL_CERT_FILE = "/run/berth/ca.crt" }
       port "http" { port = 8080 }
       readiness {
+        timeout = "20s"
         http {
           port = "http"
           path = "/healthz"
@@ -84,7 +85,7 @@ func (c *realCluster) podIdentity() {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(ca)
 	// As any program does that knows nothing of Berth.
-	web := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true,
+	web := http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{DisableKeepAlives: true,
 		TLSClientConfig: &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots, ServerName: object.MastersHost}}}
 	ask := func(addr string) string {
 		r, err := web.Get("https://" + addr + "/v1/targets")

@@ -70,7 +70,7 @@ func TestJobsOfPrograms(t *testing.T) {
 		t.Errorf("not each sea was drawn once:\n%s", logs.stdout)
 	}
 
-	client := http.Client{Timeout: 5 * time.Second}
+	client := http.Client{Timeout: 30 * time.Second}
 	for _, n := range get[object.Node](c, "nodes") {
 		address, _, _ := strings.Cut(n.Status.Address, ":")
 		r, err := client.Get("http://" + address + ":9100/metrics")

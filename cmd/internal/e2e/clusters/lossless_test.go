@@ -48,7 +48,7 @@ deployment "web" {
   update {
     surge             = 1
     unavailable       = 0
-    progress_deadline = "30s"
+    progress_deadline = "3m"
   }
 
   pod {
@@ -68,7 +68,8 @@ deployment "web" {
       }
 
       readiness {
-        period = "500ms"
+        period  = "500ms"
+        timeout = "20s"
         http {
           path = "/healthz"
           port = "http"
@@ -100,8 +101,7 @@ ingress "web" {
 // The servers end at once on SIGTERM: what keeps requests from being lost is that
 // every node has taken a pod out before it receives that signal.
 func TestNoRequestIsLost(t *testing.T) {
-	c := startReal(t, "bl", "10.233.8.0/24", "10.235.0.0/16", "--services", "10.248.0.0/16", "--masters", "1", "--nodes", "3",
-		"--leave-timeout", "10s") // a machine that is busy with other tests may need longer than a second
+	c := startReal(t, "bl", "10.233.8.0/24", "10.235.0.0/16", "--services", "10.248.0.0/16", "--masters", "1", "--nodes", "3")
 	tmp := filepath.Dir(c.dir)
 	program := c.build("", "./examples/shop/web")
 	c.image("1", "-X main.abrupt=yes")

@@ -49,7 +49,8 @@ stateful_set "db" {
       mount "data" { path = "/data" }
 
       readiness {
-        period = "250ms"
+        period  = "250ms"
+        timeout = "20s"
         exec { command = ["/bin/sh", "-c", "exec /usr/lib/postgresql/*/bin/pg_isready -h 127.0.0.1"] }
       }
     }

@@ -118,6 +118,7 @@ func TestProcessesAndDevices(t *testing.T) {
     command = ["/bin/busybox", "sleep", "3603"]
     reap    = true
     readiness {
+      timeout = "20s"
       exec { command = ["/bin/busybox", "true"] }
     }
     resources { devices = { "vendor.example/gpu" = ` + gpus + ` } }

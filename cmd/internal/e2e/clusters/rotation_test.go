@@ -41,7 +41,7 @@ func TestRotationDrill(t *testing.T) {
 	if os.Getenv("DRILLS") == "" {
 		t.Skip("make drills runs it")
 	}
-	c := startReal(t, "by", "10.233.16.0/24", "10.224.0.0/16", "--services", "10.225.0.0/16", "--masters", "3", "--nodes", "3", "--node-timeout", "15s")
+	c := startReal(t, "by", "10.233.16.0/24", "10.224.0.0/16", "--services", "10.225.0.0/16", "--masters", "3", "--nodes", "3")
 	program, tmp := c.image("1", ""), filepath.Dir(c.dir)
 	c.must(0, "node", "drain", "n3")
 	web, ledger := filepath.Join(tmp, "web-stack"), filepath.Join(tmp, "ledger")

@@ -136,7 +136,7 @@ deployment "web" {
 		{1, "berth dev up --simulate --split a,b", "Error: A simulated cluster has no network"},
 		{1, "mkdir -p mine/logs && berth dev up --simulate --dir mine", "Error: …"},
 		{0, "test -d mine/logs && ! test -e mine/dev.json && rm -r mine", ""},
-		{0, "berth dev up --simulate --masters 1 --node-timeout 6s", "Its masters are real, and its nodes are simulated: no container runs."},
+		{0, "berth dev up --simulate --masters 1 --node-timeout 15s", "Its masters are real, and its nodes are simulated: no container runs."},
 		{1, "berth dev down --name other", "Nothing was changed.…"},
 		{0, "berth apply --auto-approve", "Note: this cluster is simulated. No container runs…\nApply complete!…"},
 		{cli.ExitCommand, "berth exec deployment/web -- sh", "Error: Node n1 is simulated and runs no containers, so there is no container to run a program in"},

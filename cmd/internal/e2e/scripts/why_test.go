@@ -41,6 +41,6 @@ func TestRefusedWritesAreShown(t *testing.T) {
 			e.Setenv("BERTH_PIN_IMAGES", "cluster")
 			return nil
 		},
-		Cmds: map[string]func(*testscript.TestScript, bool, []string){"as": w.as, "code": exitsWith, "soon": soon},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){"as": w.as, "code": exitsWith, "soon": soon, "sub": substitute},
 	})
 }

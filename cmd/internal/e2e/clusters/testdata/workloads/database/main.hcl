@@ -46,7 +46,8 @@ deployment "postgres" {
       port "sql" { port = 5432 }
 
       readiness {
-        period = "500ms"
+        period  = "500ms"
+        timeout = "20s"
         exec { command = ["/bin/sh", "-c", "exec /usr/lib/postgresql/*/bin/pg_isready -h 127.0.0.1"] }
       }
     }

@@ -18,7 +18,8 @@ daemon_set "node-exporter" {
       command = concat(var.command, ["--path.rootfs=/node", "--web.listen-address=:9100"])
 
       readiness {
-        period = "500ms"
+        period  = "500ms"
+        timeout = "20s"
         http {
           path = "/metrics"
           port = 9100

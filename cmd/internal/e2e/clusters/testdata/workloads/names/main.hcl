@@ -18,6 +18,7 @@ stateful_set "db" {
       env   = { VERSION = var.release }
 
       readiness {
+        timeout = "20s"
         exec { command = ["/echo", "dial", "db:7000"] }
         period = "1s"
       }
