@@ -2,12 +2,14 @@ package parallel
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 )
 
 // A defect that one object of a plan brings out costs the request, not the master.
 func TestPanicsOfParallelWorkAreTheCallers(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // with one CPU, Each starts no goroutines
 	defer func() {
 		text := fmt.Sprint(recover())
 		if !strings.HasPrefix(text, "no such thing\n") || !strings.Contains(text, "parallel_test.go") {
