@@ -90,7 +90,7 @@ func (c *Client) requestPlan(ctx context.Context, r *plan.Request) (answer []byt
 			return nil, "", err
 		}
 		theirs := format
-		answer, media, err = c.postPlan(ctx, body, &theirs)
+		answer, media, err = c.postPlan(ctx, r, body, &theirs)
 		if !object.IsCode(err, object.CodeInvalid) || theirs >= format {
 			return answer, media, err
 		}
@@ -99,10 +99,10 @@ func (c *Client) requestPlan(ctx context.Context, r *plan.Request) (answer []byt
 }
 
 // postPlan sends one encoding of a request, and sets format to that of the master that answers.
-func (c *Client) postPlan(ctx context.Context, body []byte, format *int) ([]byte, string, error) {
+func (c *Client) postPlan(ctx context.Context, req *plan.Request, body []byte, format *int) ([]byte, string, error) {
 	k := call{method: http.MethodPost, path: "/v1/plans", contentType: object.PlanMediaType, header: http.Header{"Accept": {object.PlanMediaType}}, repeatable: true} // it only reads
 	k.body = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
-	k.needs = func() object.Need { return object.Need{Format: 2, What: k.path} }
+	k.needs = func() object.Need { return needsOfPlan(req, k.path) }
 	k.format = format
 	r, err := c.do(ctx, k)
 	if e := new(object.Error); errors.As(err, &e) && e.Code == object.CodeNotFound && strings.HasSuffix(e.Message, k.path) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 )
 
 // tooNew adds to the hint of a refusal if the master's release does not know something in the
@@ -54,6 +55,28 @@ func needsOf(in any) object.Need {
 		for _, c := range r.Claims {
 			if since := c.Ref.Kind.Since(); since > need.Format {
 				need = object.Need{Format: since, What: "kind " + string(c.Ref.Kind)}
+			}
+		}
+	}
+	return need
+}
+
+// needsOfPlan returns the format that a request for a plan needs: that of its route, or of its newest declaration.
+func needsOfPlan(r *plan.Request, route string) object.Need {
+	need := object.Need{Format: 2, What: route}
+	raise := func(format int, what string, in object.Ref) {
+		if format > need.Format {
+			need = object.Need{Format: format, What: what + " of " + in.Address()}
+		}
+	}
+	for _, d := range r.Desires() {
+		for _, o := range d.Objects {
+			n := object.Needs(o.Object)
+			raise(n.Format, n.What, o.Object.Ref())
+		}
+		for _, x := range d.Imports {
+			if x.Empty || !x.From.IsZero() {
+				raise(3, "this form of the import block", x.Ref)
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -136,11 +137,17 @@ func TestPlansWithReleasedMasters(t *testing.T) {
 		config := client.File{Current: "old", Clusters: map[string]client.Context{"old": {Addresses: []string{address}, CA: "master/pki/ca.crt", Cert: "client/tls.pem"}}}
 		c.check(config.Write(c.path("config")))
 		env := e2e.Env{"BERTH_CONFIG": c.path("config"), "NO_COLOR": "1", "HOME": c.dir}
-		r := e2e.Run(t.Context(), env, "-C", c.path("world"), "plan", "--var", "replicas=4", "--pin-images", "cluster", "--detailed-exitcode")
+		args := []string{"-C", c.path("world"), "plan", "--var", "replicas=4", "--pin-images", "cluster", "--detailed-exitcode"}
+		r := e2e.Run(t.Context(), env, args...)
 		if r.Code != cli.ExitChanges {
 			t.Errorf("berth plan ended with %d", r.Code)
 		}
 		c.contains(r.Output(), "2 -> 4", "0 to add, 1 to change")
+
+		if c.format == 2 { // the error names a field that came later
+			c.check(os.WriteFile(c.path("world/new.hcl"), []byte("pod \"new\" {\n  share_pid = true\n  container \"c\" { image = \"shop/web:1\" }\n}\n"), 0o600))
+			c.contains(e2e.Run(t.Context(), env, args...).Stderr, "share_pid of pod.new", "upgrade the masters first")
+		}
 	})
 }
 
