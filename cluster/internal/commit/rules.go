@@ -165,6 +165,10 @@ func (m *Committer) CheckFormats(r caller.Reader, p *object.Plan) error {
 	if o := p.Operation; o != nil && (o.MoveVolumes || o.Name == object.OperationMove) && m.Cluster.Format() < object.VolumeMovesSince {
 		return &object.Error{Code: object.CodeInvalid, Message: "not all masters run a release that can move volumes", Hint: "Upgrade all masters first; see berth master list."}
 	}
+	const outputUsesSince = 3 // before, the log would drop them, and nothing would protect the outputs
+	if m.Cluster.Format() < outputUsesSince && slices.ContainsFunc(p.Parts(), func(part *object.Plan) bool { return len(part.Uses) > 0 }) {
+		return &object.Error{Code: object.CodeInvalid, Message: `not all masters run a release that can record what a data "stack" block reads`, Hint: "Upgrade all masters first; see berth master list."}
+	}
 	return compat.Client{Format: r.Who.Format, Masters: m.Version}.CheckPlan(r.State, p, m.Cluster.Knows)
 }
 
