@@ -122,6 +122,10 @@ func TestPlansWithReleasedMasters(t *testing.T) {
 		}
 		address := c.serve("m1", pki.RoleMaster, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set(object.FormatHeader, strconv.Itoa(c.format))
+			if r.URL.Path == "/v1/status" { // the client asks for the version only to put it into a hint
+				http.NotFound(w, r)
+				return
+			}
 			if body, _ := io.ReadAll(r.Body); r.URL.Path == "/v1/plans" {
 				for part := range shapeOf(t, body) {
 					if !known[part] {
