@@ -11,6 +11,9 @@ import (
 )
 
 func TestTreesAreReplacedAroundMounts(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("writing a read-only file in place needs root")
+	}
 	v, vols := open(t), []object.Volume{{Name: "c", ConfigMap: "x"}}
 	paths, err := v.Prepare("p", vols, map[string]map[string]string{"c": {
 		"becomes dir": "1", "becomes file/x": "1", "gone/deep/x": "1", "mounted/old": "1", "sub/é @+.conf": "1", "covered": "1", underWay: "1",

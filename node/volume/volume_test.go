@@ -162,6 +162,9 @@ func TestMemory(t *testing.T) {
 }
 
 func TestReplaceKeepsFilesThatAreMountedOneByOne(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("writing a read-only file in place needs root")
+	}
 	v := open(t)
 	vols := []object.Volume{{Name: "config", ConfigMap: "web"}, {Name: "scratch", EmptyDir: &object.EmptyDir{}}}
 	paths, err := v.Prepare("p1", vols, map[string]map[string]string{"config": {"a": "long before", "b": "1", "gone": "x"}})
