@@ -57,18 +57,19 @@ func TestCases(t *testing.T) {
 	if err != nil || len(paths) == 0 {
 		t.Fatal("no cases found: ", err)
 	}
-	m := newMasters(t)
-	runs := uint64(0)
-	for _, path := range paths {
+	pool := newPool(t)
+	for i, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".txtar"), func(t *testing.T) {
+			t.Parallel()
+			m := <-pool
+			defer func() { pool <- m }()
 			archive, err := txtar.ParseFile(path)
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, startTime := range slices.Compact(slices.Clone(startTimes)) {
-				runs++
+			for run, startTime := range slices.Compact(slices.Clone(startTimes)) {
 				d := newDice(0, 0, 1)
-				s := script{actor: actor{world: newWorld(m, runs<<16, d), dice: d, allowsUnplaced: true}, archive: archive}
+				s := script{actor: actor{world: newWorld(m, uint64(i*len(startTimes)+run+1)<<16, d), dice: d, allowsUnplaced: true}, archive: archive}
 				for _, n := range s.nodes {
 					n.startTime = startTime
 				}

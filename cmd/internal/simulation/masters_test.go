@@ -14,6 +14,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"testing"
 	"time"
@@ -30,7 +31,7 @@ import (
 	"github.com/berthdev/berth/planner"
 )
 
-// masters is the real API server on the state of a world. It is expensive to create, so all
+// masters is the real API server on the state of a world. It is expensive to create, so many
 // scenarios of a test use the same one, one after another.
 type masters struct {
 	api.Cluster // nil: the routes in use call only the methods below
@@ -79,6 +80,15 @@ func newMasters(t *testing.T) *masters {
 	})
 	check(err)
 	return m
+}
+
+// newPool returns masters for each CPU. A scenario takes one, and puts it back when it has ended.
+func newPool(t *testing.T) chan *masters {
+	pool := make(chan *masters, runtime.GOMAXPROCS(0))
+	for range cap(pool) {
+		pool <- newMasters(t)
+	}
+	return pool
 }
 
 // forecast hands the leader's queue to the planner when it is idle, as a master does.

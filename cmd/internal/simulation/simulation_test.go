@@ -14,7 +14,10 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/berthdev/berth/cluster/clustertest/seeds"
+	"github.com/berthdev/berth/cluster/parallel"
 )
+
+var shrinks = flag.Bool("simulation.shrink", true, "shrink and report the first scenario that fails; otherwise only list the seeds")
 
 func TestMain(m *testing.M) {
 	seeds.SetChecks(180)
@@ -32,7 +35,7 @@ const (
 	editsPerRound = 3
 
 	scenarioLength = firstEdits + firstApplies + rounds*(editsPerRound+1)
-	fewestSteps    = 20 // that have an effect, after the first configurations are written
+	fewestSteps    = 20 // that have an effect on average, after the first configurations are written
 )
 
 // scenario is what rapid draws. Each step is a number from which its choices follow; 0 does nothing.
@@ -162,34 +165,39 @@ func (s scenario) shrink(m *masters, failed *world) *world {
 
 // TestSimulation runs random scenarios through the whole system; see the comment of the package.
 func TestSimulation(t *testing.T) {
-	m, total := newMasters(t), counts{}
-	var failed *world
-	rapid.Check(t, func(t *rapid.T) {
-		if failed != nil {
-			return
+	var list []*scenario
+	rapid.Check(t, func(t *rapid.T) { list = append(list, scenarios.Draw(t, "scenario")) })
+	results, failed := make([]counts, len(list)), make([]*world, len(list))
+	pool := newPool(t)
+	_ = parallel.Each(len(list), func(i int) error {
+		m := <-pool
+		defer func() { pool <- m }()
+		w := list[i].run(m)
+		if results[i] = w.counts; w.failure != nil {
+			failed[i] = w
 		}
-		s := scenarios.Draw(t, "scenario")
-		w := s.run(m)
-		total["case"]++
-		for name, n := range w.counts {
+		return nil
+	})
+	total := counts{"case": len(list)}
+	for i, w := range failed {
+		for name, n := range results[i] {
 			total[name] += n
 		}
-		if w.failure != nil {
-			failed = s.shrink(m, w)
-		} else if w.counts["step"] < fewestSteps {
-			t.Skip("the scenario is too short to count")
+		switch {
+		case w == nil:
+		case t.Failed() || !*shrinks:
+			t.Errorf("Seed %d fails: %s: %s", seedOfCase(i+1), w.failure.invariant, w.failure.detail)
+		default:
+			t.Errorf("%s\n\nTo repeat it, with every write if you add -simulation.trace:\n    go test ./cmd/internal/simulation -run TestSimulation -rapid.seed=%d -rapid.checks=1",
+				list[i].shrink(<-pool, w).report(), seedOfCase(i+1))
 		}
-	})
-	if failed != nil {
-		t.Fatalf("%s\n\nTo repeat it, with every write if you add -simulation.trace:\n    go test ./cmd/internal/simulation -run TestSimulation -rapid.seed=%d -rapid.checks=1",
-			failed.report(), seedOfCase(total["case"]))
 	}
 	if testing.Verbose() {
 		for _, name := range slices.Sorted(maps.Keys(total)) {
 			t.Logf("%7d %s", total[name], name)
 		}
 	}
-	if seeds.Standard() {
+	if seeds.Standard() && !t.Failed() {
 		checkEverythingHappened(t, total)
 	}
 }
@@ -233,6 +241,9 @@ func checkEverythingHappened(t *testing.T, total counts) {
 		if total[name] == 0 {
 			t.Errorf("%q never happened in %d scenarios", name, total["case"])
 		}
+	}
+	if total["step"] < fewestSteps*total["case"] {
+		t.Errorf("only %d steps of %d scenarios had an effect", total["step"], total["case"])
 	}
 	if made, refused := total["plan made"], total["plan refused"]; made < 4*refused {
 		t.Errorf("%d plans were made and %d refused; at least four of five have to be valid", made, refused)
