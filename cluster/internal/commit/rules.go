@@ -162,14 +162,22 @@ func Rules() []string {
 
 // CheckFormats returns an error if the client, the masters or the nodes do not know all of a plan.
 func (m *Committer) CheckFormats(r caller.Reader, p *object.Plan) error {
-	if o := p.Operation; o != nil && (o.MoveVolumes || o.Name == object.OperationMove) && m.Cluster.Format() < object.VolumeMovesSince {
-		return &object.Error{Code: object.CodeInvalid, Message: "not all masters run a release that can move volumes", Hint: "Upgrade all masters first; see berth master list."}
-	}
-	const outputUsesSince = 3 // before, the log would drop them, and nothing would protect the outputs
-	if m.Cluster.Format() < outputUsesSince && slices.ContainsFunc(p.Parts(), func(part *object.Plan) bool { return len(part.Uses) > 0 }) {
-		return &object.Error{Code: object.CodeInvalid, Message: `not all masters run a release that can record what a data "stack" block reads`, Hint: "Upgrade all masters first; see berth master list."}
+	if ability := lackedAbility(p, m.Cluster.Format()); ability != "" {
+		return &object.Error{Code: object.CodeInvalid, Message: "not all masters run a release that can " + ability, Hint: "Upgrade all masters first; see berth master list."}
 	}
 	return compat.Client{Format: r.Who.Format, Masters: m.Version}.CheckPlan(r.State, p, m.Cluster.Knows)
+}
+
+// lackedAbility returns what a plan needs, apart from the fields of its objects, that masters of a format cannot do.
+func lackedAbility(p *object.Plan, format int) string {
+	const outputUsesSince = 3 // before, the log would drop them, and nothing would protect the outputs
+	switch o := p.Operation; {
+	case format < object.VolumeMovesSince && o != nil && (o.MoveVolumes || o.Name == object.OperationMove):
+		return "move volumes"
+	case format < outputUsesSince && slices.ContainsFunc(p.Parts(), func(part *object.Plan) bool { return len(part.Uses) > 0 }):
+		return `record what a data "stack" block reads`
+	}
+	return ""
 }
 
 // unplaceable returns the error for a plan whose forecast has pods that fit on no node.
