@@ -32,7 +32,13 @@ func startKeepers(t *testing.T) *keepers {
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = n.Close() })
+		t.Cleanup(func() {
+			// Raft never answers a call that is pending when it stops, such as the barrier of a master that has just
+			// been handed the leadership. Let that end first, in virtual time.
+			time.Sleep(5 * time.Second)
+			synctest.Wait()
+			_ = n.Close()
+		})
 		k.nodes, k.all = append(k.nodes, n), append(k.all, keeper)
 	}
 	time.Sleep(5 * time.Second)
