@@ -22,7 +22,7 @@ func throughSnapshot(t *testing.T, f *fsm) *fsm {
 		t.Fatal(err)
 	}
 	var b bytes.Buffer
-	if err := s.(*image).write(&b); err != nil {
+	if err := s.(*ownImage).image.write(&b); err != nil {
 		t.Fatal(err)
 	}
 	g := newFSM(10, f.fail)

@@ -57,7 +57,7 @@ func FuzzReadImage(f *testing.F) {
 		f.Fatal(err)
 	}
 	var b bytes.Buffer
-	if err := s.(*image).write(&b); err != nil {
+	if err := s.(*ownImage).image.write(&b); err != nil {
 		f.Fatal(err)
 	}
 	f.Add(b.Bytes())
