@@ -48,6 +48,8 @@ type Diagnostic struct {
 
 	// Cause is the error that the diagnostic passes on, if it does.
 	Cause error `json:"-"`
+	// Code is that of a request which fails only with such diagnostics; empty means CodeInvalid.
+	Code Code `json:"-"`
 }
 
 // Bytes that Quote takes of a line.

@@ -73,10 +73,18 @@ func (g Guards) Check(p *Plan, f *Forecast, declared int) []Breach {
 			say(GuardMinReady, "The rollout would fail, so the number of pods that stay ready is unknown: %s.", reason)
 		}
 		unknown(GuardMinReady, "stay ready")
+		earlier := len(out)
 		for _, a := range f.Lowest {
 			least := g.MinReady.Of(a.Want, true)
 			if a.Ready < least {
 				say(GuardMinReady, "%s would fall to %d of %d ready at +%s; --min-ready asks for %s.", a.Workload.Address(), a.Ready, a.Want, Duration(a.At.D().Round(time.Second/10)), g.MinReady)
+			} else if n := a.Serving().Ready; n < least {
+				say(GuardMinReady, "Only %d of %s of %s would receive traffic; --min-ready asks for %s.", n, count(a.Want, "pod"), a.Workload.Address(), g.MinReady)
+			}
+		}
+		for _, gap := range f.Gaps { // a lasting one is either counted above, or its pods are removed on purpose
+			if len(out) == earlier && !gap.Lasting && g.MinReady.Of(1, true) > 0 {
+				say(GuardMinReady, "%s; --min-ready asks for %s.", gap, g.MinReady)
 			}
 		}
 	}

@@ -70,20 +70,27 @@ var ownPorts = map[string]string{
 	"tcp/7400": "the API of the masters", "tcp/7401": "Raft between the masters", "tcp/7410": "the API of the nodes", "udp/8472": "VXLAN between the nodes",
 }
 
+// httpPorts returns the ports on which an ingress node serves HTTP and HTTPS.
+func httpPorts(n *Node) (claims []string) {
+	for port := range strings.SplitSeq(cmp.Or(n.Status.Attributes[HTTPPortsAttribute], "80,443"), ",") {
+		claims = append(claims, "tcp/"+port)
+	}
+	return claims
+}
+
 // reservedPorts returns what uses each port that Berth needs on some ingress nodes.
 func reservedPorts(nodes []*Node) map[string]string {
-	const defaultHTTP = "80,443"
 	out := map[string]string{}
-	addHTTP := func(list, where string) {
-		for port := range strings.SplitSeq(list, ",") {
-			out["tcp/"+port] = "the HTTP and HTTPS listeners of " + where
+	addHTTP := func(n *Node, where string) {
+		for _, claim := range httpPorts(n) {
+			out[claim] = "the HTTP and HTTPS listeners of " + where
 		}
 	}
 	if len(nodes) == 0 {
-		addHTTP(defaultHTTP, "ingress nodes")
+		addHTTP(&Node{}, "ingress nodes")
 	}
 	for _, n := range nodes {
-		addHTTP(cmp.Or(n.Status.Attributes[HTTPPortsAttribute], defaultHTTP), "the ingress node "+n.Name)
+		addHTTP(n, "the ingress node "+n.Name)
 		if api, err := netip.ParseAddrPort(n.Status.Address); err == nil {
 			out[NodePortClaim("tcp", int(api.Port()))] = "the API of node " + n.Name
 		}
@@ -130,31 +137,38 @@ type forwardedPort struct {
 
 // portCheck collects the conflicts of forwarded ports.
 type portCheck struct {
-	changed func(Ref) bool
-	ports   map[string][]forwardedPort // by claim
-	found   []Conflict
+	changed  func(Ref) bool
+	ports    map[string][]forwardedPort // by claim
+	services map[string]Object          // by their node ports
+	apis     map[string]string          // the ports of the nodes' own APIs
+	site     *Ingress                   // one that needs the HTTP and HTTPS ports, if possible an unchanged one
+	found    []Conflict
 }
 
-// IngressPortConflicts returns the conflicts between the ports of ingresses and other uses of those ports on
-// ingress nodes, as far as a changed object takes part. all yields the objects of a kind, and pods with their
-// templates. A node counts as changed only if it becomes an ingress node.
+// IngressPortConflicts returns the conflicts between the ingresses, node ports and host ports that need the same port of a
+// node, as far as a changed object takes part. all yields the objects of a kind, and pods with their
+// templates. An object counts as changed if ClaimsNodePorts holds for its change.
 func IngressPortConflicts(all func(Kind) iter.Seq[Object], changed func(Ref) bool) []Conflict {
-	c := &portCheck{changed: changed, ports: map[string][]forwardedPort{}}
+	c := &portCheck{changed: changed, ports: map[string][]forwardedPort{}, services: map[string]Object{}, apis: map[string]string{}}
 	var forwarded []forwardedPort
 	for o := range all(KindIngress) {
 		in := o.(*Ingress)
+		if len(in.Spec.Paths) > 0 && (c.site == nil || changed(c.site.Ref())) {
+			c.site = in
+		}
 		for i := range in.Spec.Ports {
 			x := forwardedPort{in, &in.Spec.Ports[i]}
 			c.add(x.port.Claim(), in, x.port.path()+".port", "a port of "+claimant(in), nil)
 			c.ports[x.port.Claim()], forwarded = append(c.ports[x.port.Claim()], x), append(forwarded, x)
 		}
 	}
-	if len(forwarded) == 0 {
-		return nil
-	}
 	var nodes []*Node
 	for o := range all(KindNode) {
-		if n := o.(*Node); n.ServesIngress() {
+		n := o.(*Node)
+		if api, err := netip.ParseAddrPort(n.Status.Address); err == nil {
+			c.apis[NodePortClaim("tcp", int(api.Port()))] = "the API of node " + n.Name
+		}
+		if n.ServesIngress() {
 			nodes = append(nodes, n)
 		}
 	}
@@ -167,6 +181,7 @@ func IngressPortConflicts(all func(Kind) iter.Seq[Object], changed func(Ref) boo
 	for o := range all(KindService) {
 		for _, claim := range NodePorts(o) {
 			c.add(claim, o, "", "a node port of "+claimant(o), nil)
+			c.services[claim] = o
 		}
 	}
 	for _, k := range Workloads() {
@@ -180,16 +195,32 @@ func IngressPortConflicts(all func(Kind) iter.Seq[Object], changed func(Ref) boo
 // addHostPorts checks the host ports of a workload whose pods can run on one of the ingress nodes.
 func (c *portCheck) addHostPorts(o Object, nodes []*Node) {
 	for _, claim := range NodePorts(o) {
-		if len(c.ports[claim]) == 0 {
-			continue
+		if service := c.services[claim]; service != nil {
+			c.contest(fmt.Sprintf("The port %s is a node port of %s, and also a host port of %s. Choose another port for one of them.", claim, claimant(service), claimant(o)), o, service)
+		}
+		if use := c.apis[claim]; use != "" {
+			c.contest(fmt.Sprintf("The port %s is reserved for %s, and is also a host port of %s. Choose another host port.", claim, use, claimant(o)), o)
 		}
 		allowed := TemplateOf(o).NodeFilter(o.Ref().Kind)
 		for _, n := range nodes {
-			if allowed(n) && c.add(claim, o, "", fmt.Sprintf("a host port of %s, whose pods can run on the ingress node %s", claimant(o), n.Name), n) {
+			if c.site != nil && slices.Contains(httpPorts(n), claim) && allowed(n) && c.contest(fmt.Sprintf("The port %s of the ingress node %s serves %s, and is also a host port of %s. "+
+				"Put the pods behind an ingress, choose another host port, or keep the pods off the ingress nodes with a constraint.", claim, n.Name, claimant(c.site), claimant(o)), o, c.site, n) {
+				break
+			}
+			if len(c.ports[claim]) > 0 && allowed(n) && c.add(claim, o, "", fmt.Sprintf("a host port of %s, whose pods can run on the ingress node %s", claimant(o), n.Name), n) {
 				break
 			}
 		}
 	}
+}
+
+// contest adds a conflict for the first of its parties that has changed, and reports whether one has.
+func (c *portCheck) contest(detail string, parties ...Object) bool {
+	i := slices.IndexFunc(parties, func(o Object) bool { return c.changed(o.Ref()) })
+	if i >= 0 {
+		c.found = append(c.found, Conflict{parties[i].Ref(), "", portTaken, detail})
+	}
+	return i >= 0
 }
 
 // add compares a claim of an object with the ports of other ingresses, and reports whether it found a
@@ -225,4 +256,10 @@ func BecomesIngressNode(before, after Object) bool {
 	was, _ := before.(*Node)
 	is, _ := after.(*Node)
 	return is != nil && is.ServesIngress() && (was == nil || !was.ServesIngress())
+}
+
+// ClaimsNodePorts reports whether a change can lead to a conflict about the ports of nodes. Either object may be nil.
+func ClaimsNodePorts(before, after Object) bool {
+	servesHTTP := func(o Object) bool { in, ok := o.(*Ingress); return ok && len(in.Spec.Paths) > 0 }
+	return len(NodePorts(after)) > 0 || BecomesIngressNode(before, after) || servesHTTP(after) && !servesHTTP(before)
 }

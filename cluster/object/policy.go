@@ -64,12 +64,13 @@ type PolicyPort struct {
 
 // NetworkPolicy allows packets to and from pods.
 type NetworkPolicy struct {
-	Meta `json:"meta"`
-	Spec NetworkPolicySpec `json:"spec"`
+	Meta   `json:"meta"`
+	Spec   NetworkPolicySpec   `json:"spec"`
+	Status NetworkPolicyStatus `json:"status,omitzero" older:"omit"`
 }
 
 func (o *NetworkPolicy) SpecPtr() any   { return &o.Spec }
-func (o *NetworkPolicy) StatusPtr() any { return nil }
+func (o *NetworkPolicy) StatusPtr() any { return &o.Status }
 func (o *NetworkPolicy) Clone() Object  { c := *o; return &c }
 
 // PolicyRulesSpec is a network policy, or the isolation of a namespace, with its

@@ -13,6 +13,17 @@ func (a Availability) Least(want int) int {
 	return max(0, min(a.Ready, want-(a.Want-a.Ready)))
 }
 
+// Serving returns the availability as clients see it: Ready counts only the pods that receive traffic.
+func (a Availability) Serving() Availability {
+	a.Ready, a.Unserved = a.Ready-a.Unserved, 0
+	return a
+}
+
+// Keeps reports whether an availability that was seen is no worse than the planned one.
+func (a Availability) Keeps(planned Availability) bool {
+	return a.Ready >= planned.Least(a.Want) && a.Serving().Ready >= planned.Serving().Least(a.Want)
+}
+
 // Promised is the lowest readiness that the plan promised of a workload; false if
 // it promised nothing.
 func (s *RevisionSpec) Promised(workload Ref) (Availability, bool) {
@@ -29,7 +40,10 @@ func (s *RevisionStatus) NoteReadiness(seen Availability) {
 	switch i, ok := slices.BinarySearchFunc(s.Lowest, seen.Workload, compareWorkload); {
 	case !ok:
 		s.Lowest = slices.Insert(slices.Clone(s.Lowest), i, seen)
-	case seen.Ready < s.Lowest[i].Ready:
+	case seen.Ready < s.Lowest[i].Ready || seen.Serving().Ready < s.Lowest[i].Serving().Ready:
+		serving := min(seen.Serving().Ready, s.Lowest[i].Serving().Ready)
+		seen.Ready = min(seen.Ready, s.Lowest[i].Ready)
+		seen.Unserved = seen.Ready - serving
 		s.Lowest = slices.Clone(s.Lowest) // the old slice belongs to a snapshot
 		s.Lowest[i] = seen
 	}
@@ -50,7 +64,7 @@ func availability(list []Availability, workload Ref) (Availability, bool) {
 func (o *Revision) Broken() []Availability {
 	var out []Availability
 	for _, p := range o.Spec.Promise {
-		if seen, ok := o.Status.LowestOf(p.Workload); ok && seen.Ready < p.Least(seen.Want) {
+		if seen, ok := o.Status.LowestOf(p.Workload); ok && !seen.Keeps(p) {
 			out = append(out, seen)
 		}
 	}

@@ -7,8 +7,8 @@ const CauseRevert = "revert"
 // after another. All of them become healthy together, when the last one has rolled, or all are
 // reverted. The fields are names of revisions.
 //
-// The revisions that revert a sequence are one themselves: each begins when the one before it has
-// ended, well or not.
+// Objects are deleted after all stacks have rolled, in the reverse order. The revisions that revert a
+// sequence are one themselves, in the same order.
 type Sequence struct {
 	First    string `json:"first,omitempty"`    // by which the sequence is known
 	Previous string `json:"previous,omitempty"` // after which this one rolls

@@ -38,12 +38,13 @@ type ServicePort struct {
 
 // Service is one name for the ready pods that its selector picks.
 type Service struct {
-	Meta `json:"meta"`
-	Spec ServiceSpec `json:"spec"`
+	Meta   `json:"meta"`
+	Spec   ServiceSpec   `json:"spec"`
+	Status ServiceStatus `json:"status,omitzero" older:"omit"`
 }
 
 func (o *Service) SpecPtr() any   { return &o.Spec }
-func (o *Service) StatusPtr() any { return nil }
+func (o *Service) StatusPtr() any { return &o.Status }
 func (o *Service) Clone() Object  { c := *o; return &c }
 
 // Virtual reports whether the service has an address of its own.

@@ -69,6 +69,9 @@ type CanaryStatus struct {
 	Zones int      `json:"zones,omitempty"` // how many have or get a turn
 	Later int      `json:"later,omitempty"` // pods that are lacking and are left to other turns; less than 0: too many
 	Done  []string `json:"done,omitempty"`  // that have had theirs, in the order of their names
+
+	// Replaced has the weights of earlier canaries by their sets, until other pods can take their connections.
+	Replaced map[string]int `json:"replaced,omitempty" older:"omit"`
 }
 
 // Token names the pause that the canary is at, so that a promotion ends this

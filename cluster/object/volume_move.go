@@ -74,6 +74,8 @@ type VolumeMove struct {
 	Writer VolumeWriter `json:"writer,omitzero"`
 	// Pause is the time from Stopped until the pods were ready again.
 	Pause Duration `json:"pause,omitempty"`
+	// Wait is what keeps a queued move from starting.
+	Wait Wait `json:"wait,omitempty" older:"omit"`
 }
 
 // Active reports whether the move has not ended. It can be called on nil.

@@ -59,7 +59,7 @@ func (x *View) Trim(o object.Object) object.Object {
 		n.Status.Deviations = slices.DeleteFunc(slices.Clone(o.Status.Deviations), func(d object.Deviation) bool { return !x.readsPod(d.Pod) })
 		n.Spec.Outputs, n.Spec.Uses, n.Spec.Images, n.Spec.Plan = nil, nil, nil, "" // of all objects
 		if !x.ReadsRef(n.Status.Object) {
-			n.Status.Object, n.Status.Message, n.Status.LastLog = object.Ref{}, "", nil
+			n.Status.Object, n.Status.Message, n.Status.Wait, n.Status.LastLog = object.Ref{}, "", "", nil
 		}
 		return &n
 	}

@@ -27,12 +27,12 @@ func ServiceAliases(w *Write) error {
 	return refuseConflicts(object.AliasConflicts(services, func(r object.Ref) bool { return written[r] }))
 }
 
-// IngressPorts refuses a second use of a port that an ingress forwards.
+// IngressPorts refuses a second use of a port of a node.
 func IngressPorts(w *Write) error {
 	changed, forwards := map[object.Ref]bool{}, false
 	for _, x := range w.Changes {
-		if x.Written && (len(object.NodePorts(x.After)) > 0 || object.BecomesIngressNode(x.Before, x.After)) {
-			changed[x.Ref], forwards = true, forwards || x.Ref.Kind == object.KindIngress
+		if x.Written && object.ClaimsNodePorts(x.Before, x.After) {
+			changed[x.Ref], forwards = true, forwards || x.Ref.Kind == object.KindIngress && len(object.NodePorts(x.After)) > 0
 		}
 	}
 	if len(changed) == 0 {

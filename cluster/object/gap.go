@@ -1,0 +1,32 @@
+package object
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Gap is a time in which no pod receives the traffic of a service or of an ingress route.
+type Gap struct {
+	Ref   Ref      `json:"ref"`
+	Route string   `json:"route,omitempty"` // the block of an ingress: path["/"]
+	At    Duration `json:"at"`              // when the first interruption begins
+	For   Duration `json:"for"`             // the sum of the interruptions until the forecast ends
+	// Lasting is set if there is still no pod when the forecast ends.
+	Lasting bool `json:"lasting,omitempty"`
+}
+
+// String returns the gap as a sentence without its period.
+func (g Gap) String() string {
+	what, at := g.Ref.Address(), Duration(g.At.D().Round(time.Second/10))
+	if g.Route != "" {
+		what = g.Route + " of " + what
+	}
+	if g.Lasting {
+		return fmt.Sprintf("%s would have no ready pod from +%s on", what, at)
+	}
+	return fmt.Sprintf("%s would have no ready pod for about %s, starting at +%s", what, Duration(max(time.Second, g.For.D().Round(time.Second))), at)
+}
+
+// Route returns the block of the ingress that has the destination: path["/"].
+func (d Destination) Route() string { return d.Path[:strings.LastIndex(d.Path, "].")+1] }
