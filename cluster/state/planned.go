@@ -117,3 +117,10 @@ func cutOrdinal(name string) (set string, n int, ok bool) {
 	n, err := strconv.Atoi(name[i+1:])
 	return name[:max(i, 0)], n, i > 0 && err == nil
 }
+
+// PlannedSet returns the set that a planned pod belongs to, as a reference to a pod with the name of that set.
+func PlannedSet(pod object.Ref) object.Ref {
+	set, _, _ := cutOrdinal(pod.Name)
+	pod.Name = cmp.Or(set, pod.Name)
+	return pod
+}

@@ -49,3 +49,26 @@ func (v *Snapshot) Awaiting(workload object.Ref) iter.Seq[object.Ref] {
 
 // AwaitingAny yields the unfinished revisions that wait for any workload which they have restarted, ordered by name.
 func (v *Snapshot) AwaitingAny() iter.Seq[object.Ref] { return v.links(v.idx.byMark, awaitingMark) }
+
+// Reverting returns the change by which an unfinished revert restores a workload of a stack, or nil. The change is
+// empty if the revert only restarts the workload.
+func (v *Snapshot) Reverting(stack string, workload object.Ref) *object.RevisionChange {
+	reverts := slices.AppendSeq(slices.Collect(v.ReturningReverts()), v.Awaiting(workload))
+	if rev, ok := v.NewestRevision(stack); ok {
+		reverts = append(reverts, rev.Ref())
+	}
+	for _, ref := range slices.Backward(reverts) {
+		rev, _ := Find[*object.Revision](v, ref)
+		if rev.Spec.Cause != object.CauseRevert || rev.Status.Phase.Final() {
+			continue
+		}
+		if i := slices.IndexFunc(rev.Spec.Changes, func(c object.RevisionChange) bool { return c.To == workload }); i >= 0 {
+			return &rev.Spec.Changes[i] // it has the workload under its former name
+		} else if i := slices.IndexFunc(rev.Spec.Changes, func(c object.RevisionChange) bool { return c.Ref == workload }); i >= 0 {
+			return &rev.Spec.Changes[i]
+		} else if slices.ContainsFunc(rev.Status.Awaits, func(x object.AwaitedRestart) bool { return x.Workload == workload }) {
+			return &object.RevisionChange{}
+		}
+	}
+	return nil
+}
