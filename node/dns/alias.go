@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"cmp"
 	"maps"
 	"net"
 	"net/netip"
@@ -14,18 +15,23 @@ import (
 // alias is an additional name of a service, in lower case, in the namespace of that service.
 type alias struct{ namespace, name string }
 
-// aliasesOf returns the services by their aliases, or nil if there are none. The masters refuse
+// aliasesOf returns the services by their aliases. The masters refuse
 // duplicates; if there is one nevertheless, the older service keeps it.
 func aliasesOf(services []*service) map[alias]*service {
-	var out map[alias]*service
+	out := map[alias]*service{}
 	for _, s := range services {
 		for _, name := range s.aliases {
-			if out == nil {
-				out = map[alias]*service{}
-			}
 			key := alias{s.object.Namespace, name}
 			if other := out[key]; other == nil || s.object.Created < other.object.Created {
 				out[key] = s
+			}
+		}
+	}
+	for _, s := range services { // one in transition keeps those that no other has taken
+		for _, x := range s.object.Status.Versions {
+			for _, name := range x.Aliases {
+				key := alias{s.object.Namespace, name}
+				out[key] = cmp.Or(out[key], s)
 			}
 		}
 	}

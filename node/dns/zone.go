@@ -18,6 +18,7 @@ type zone struct {
 	viewed   bool       // the masters have sent the network: names that are missing here do not exist
 	services []*service // sorted by namespace and name
 	aliases  map[alias]*service
+	renamed  map[alias]*service // by the other names of services in transition
 	reverse  reverse
 	ranges   []netip.Prefix // address ranges that belong to the cluster
 	masters  []netip.Addr
@@ -110,7 +111,12 @@ func (z *zone) next(v *object.NetworkView) (next *zone, notes []string) {
 	for _, s := range old {
 		edit.remove(s)
 	}
-	n.aliases = aliasesOf(n.services)
+	n.aliases, n.renamed = aliasesOf(n.services), map[alias]*service{}
+	for _, s := range n.services {
+		for _, x := range s.object.Status.Versions {
+			n.renamed[alias{s.object.Namespace, x.Name}] = s
+		}
+	}
 	return n, notes
 }
 
@@ -123,7 +129,7 @@ func compare(m *object.Meta, namespace, name string) int {
 func (z *zone) service(namespace, name string) *service {
 	i, ok := slices.BinarySearchFunc(z.services, name, func(s *service, name string) int { return compare(&s.object.Meta, namespace, name) })
 	if !ok {
-		return nil
+		return z.renamed[alias{namespace, name}]
 	}
 	return z.services[i]
 }

@@ -392,12 +392,17 @@ func (c *compiled) pool(v *object.NetworkView, l lasting, r *route, p *object.In
 func (c *compiled) fill(out *pool, v *object.NetworkView, label string, to object.Destination, newTarget func(pod, address string) target) (leaving []string) {
 	service := to.Service.Name
 	s, ok := find(v.Services, to.Service)
+	for i := 0; !ok && i < len(v.Services); i++ { // a release may have renamed it before it changes the ingress
+		if s = v.Services[i]; s.Namespace == to.Service.Namespace && s.HasVersionNamed(service) {
+			ok, c.to = true, append(c.to, object.Destination{Service: s.Ref()})
+		}
+	}
 	if !ok {
 		out.lacks = fmt.Sprintf("service %s does not exist", service)
 		c.lack("%s: %s", label, out.lacks)
 		return nil
 	}
-	port, err := to.FindPort(s)
+	port, err := to.FindOpenPort(s)
 	if err != nil {
 		out.lacks = err.Error()
 		c.lack("%s: %s", label, out.lacks)
@@ -406,7 +411,7 @@ func (c *compiled) fill(out *pool, v *object.NetworkView, label string, to objec
 	address := func(at object.Endpoint) string {
 		return net.JoinHostPort(at.Address, strconv.Itoa(at.Ports[port.Name]))
 	}
-	e, ok := find(v.Endpoints, object.Ref{Kind: object.KindEndpoints, Namespace: c.ref.Namespace, Name: service})
+	e, ok := find(v.Endpoints, object.Ref{Kind: object.KindEndpoints, Namespace: c.ref.Namespace, Name: s.Name})
 	if ok {
 		for _, at := range e.Spec.Leaving {
 			leaving = append(leaving, address(at))

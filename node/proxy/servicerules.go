@@ -120,8 +120,8 @@ func (l layout) part(svc *object.Service, eps *object.Endpoints) *part {
 		p.problem(svc, "affinity to a client's address needs the match \"recent\" of iptables, which this node's kernel lacks; connections are spread without it. Load the module xt_recent")
 	}
 	p.addr, p.chains = addr, map[string][]string{}
-	for i := range svc.Spec.Ports {
-		l.port(p, svc, &svc.Spec.Ports[i], addr, eps)
+	for _, port := range svc.OpenPorts() {
+		l.port(p, svc, &port, addr, eps)
 	}
 	slices.SortFunc(p.local, netip.Addr.Compare)
 	p.local = slices.Compact(p.local)
