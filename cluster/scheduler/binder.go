@@ -65,7 +65,7 @@ func (b *Binder) postpones(v *state.Snapshot, r *Result, now time.Time) bool {
 	mayChange := func(x object.Placement) bool {
 		p, _ := state.Find[*object.Pod](v, x.Pod)
 		rev := runningRevision(v, p.Stack)
-		return p.Status.Message != "" || rev != nil && now.Sub(rev.Status.Since) < controllerPatience // the message says why it waits
+		return p.Status.Wait != "" || p.Status.Reason != "" || rev != nil && now.Sub(rev.Status.Since) < controllerPatience
 	}
 	if len(r.Preempted) > 0 || r.nominates || slices.ContainsFunc(r.Placed, mayChange) {
 		b.postponedUntil = now.Add(controllerPatience)
@@ -157,7 +157,7 @@ func (b *Binder) report(v *state.Snapshot, p *object.Pod, r *state.Refusal) (*st
 	}
 	var records []object.Changeset
 	w := writer{v: v, now: r.At, Result: Result{Changes: object.Changeset{Author: Author, Reason: "the binding was refused", Time: r.At}}}
-	if w.markWaiting(p, r.Message()); !w.Changes.Empty() {
+	if w.markWaiting(p, object.WaitScheduler, r.Message()); !w.Changes.Empty() {
 		records = append(records, w.Changes)
 	}
 	if !p.Owner.IsZero() {

@@ -136,7 +136,7 @@ func TestSplitKeepsBindingsWhole(t *testing.T) {
 
 func TestRoomForAWaitingPodWaitsForTheControllers(t *testing.T) {
 	pod := testPod("web", "web-0", nil, 1000, 0)
-	pod.Status.Message = "waits until pods on n1 have ended"
+	pod.Status.Wait = object.WaitEnding
 	w := newWorld(t, testNode("n1", "a", 2000, gib(8)), template("web", object.PodTemplate{}), pod)
 	binds := func(b *Binder, now time.Time) bool {
 		_, batches := b.Place(New(), w.v(), now)

@@ -12,7 +12,7 @@ func (k *kernel) homeIfFits(w *writer, c *class, p *object.Pod, home string) int
 	case n >= 0 && k.total(c, n) != none:
 		return n
 	case n >= 0 && k.fitsAfterEnding(w.v, c, n):
-		w.markWaiting(p, "waits until pods on "+home+" have ended")
+		w.markWaiting(p, object.WaitEnding, "waits until pods on "+home+" have ended")
 	default:
 		w.markUnplaceable(p, k.unfitReasonAtHome(c, home)+w.obstacleOf(c))
 	}

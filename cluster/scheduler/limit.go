@@ -11,11 +11,12 @@ import (
 // limit keeps a pod off some nodes because of its volumes or directories, and says why. Many pods
 // can share one.
 type limit struct {
-	why   string   // the rejection by the nodes that it excludes
-	nodes []string // ordered
-	only  bool     // it excludes all other nodes, instead of these
-	home  bool     // the pod's data is on the only node, so the pod may return while that is cordoned
-	key   string   // the same for equal limits, and for no others
+	why     string   // the rejection by the nodes that it excludes
+	nodes   []string // ordered
+	only    bool     // it excludes all other nodes, instead of these
+	home    bool     // the pod's data is on the only node, so the pod may return while that is cordoned
+	returns bool     // a revert restores the pod, so it may also return despite a no_schedule taint
+	key     string   // the same for equal limits, and for no others
 }
 
 // anywhere is the limit that excludes no node.

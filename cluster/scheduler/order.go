@@ -2,7 +2,7 @@ package scheduler
 
 import (
 	"slices"
-	"strings"
+	"sync"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -15,11 +15,15 @@ import (
 // waitsForItsTurn is the message of such a pod.
 const waitsForItsTurn = "waits for earlier steps of the plan, which share its room"
 
+// plannedPatience is how long the order is kept while no step of its plan is under way.
+const plannedPatience = 30 * time.Second
+
 // startOrder is the progress of a revision's order during one round.
 type startOrder struct {
 	revision *object.Revision
 	starts   []object.PlannedStart
-	started  []byte // a bit for each start
+	started  []byte           // a bit for each start
+	progress func() time.Time // of its plan
 }
 
 func (o *startOrder) hasStarted(i int) bool { return o.started[i/8]&(1<<(i%8)) != 0 }
@@ -58,12 +62,13 @@ type startOrders struct {
 	victims []object.PlannedVictim
 }
 
-func newStartOrders(v *state.Snapshot, running []*object.Revision) startOrders {
+func newStartOrders(v *state.Snapshot, running []*object.Revision, now time.Time) startOrders {
 	var all startOrders
 	for _, r := range running {
 		all.victims = append(all.victims, r.Spec.Victims...)
 		if starts := r.Spec.Order; len(starts) > 0 {
 			o := &startOrder{revision: r, starts: starts, started: make([]byte, (len(starts)+7)/8)}
+			o.progress = sync.OnceValue(func() time.Time { return v.PlanProgress(r, now) })
 			copy(o.started, r.Status.Started)
 			all.list = append(all.list, o)
 		}
@@ -87,11 +92,11 @@ func (o *startOrder) assign(v *state.Snapshot, slots map[object.Ref]slot) {
 		if _, earlier := byName[x.Pod]; !earlier {
 			byName[x.Pod] = i
 		}
-		bySet[setOf(x.Pod)] = append(bySet[setOf(x.Pod)], i)
+		bySet[state.PlannedSet(x.Pod)] = append(bySet[state.PlannedSet(x.Pod)], i)
 	}
 	replicas := map[object.Ref][]object.Ref{}
 	for p := range v.Pending() {
-		ref, set := p.Ref(), setOf(p.Ref())
+		ref, set := p.Ref(), state.PlannedSet(p.Ref())
 		switch i, named := byName[ref]; {
 		case p.Spec.Nominated != "" || len(bySet[set]) == 0:
 		case p.Owner.Kind == object.KindReplicaSet:
@@ -133,14 +138,6 @@ func (o *startOrder) ofVersion(p *object.Pod, first int) int {
 	return first
 }
 
-// setOf returns the name of a pod without its last part, which is its number.
-func setOf(pod object.Ref) object.Ref {
-	if i := strings.LastIndexByte(pod.Name, '-'); i > 0 {
-		pod.Name = pod.Name[:i]
-	}
-	return pod
-}
-
 // noteStart records that a pod has got room.
 func (all startOrders) noteStart(p *object.Pod) {
 	if x, ok := all.slots[p.Ref()]; ok {
@@ -164,10 +161,10 @@ func (all startOrders) plannedNode(plans *plans, p *object.Pod) string {
 
 // isNominatedAsPlanned reports whether an order has a pod of the same set preempt others on a pod's nominated node.
 func (all startOrders) isNominatedAsPlanned(p *object.Pod) bool {
-	set := setOf(p.Ref())
+	set := state.PlannedSet(p.Ref())
 	return slices.ContainsFunc(all.list, func(o *startOrder) bool {
 		return slices.ContainsFunc(o.starts, func(x object.PlannedStart) bool {
-			return x.Preempts && x.Node == p.Spec.Nominated && setOf(x.Pod) == set
+			return x.Preempts && x.Node == p.Spec.Nominated && state.PlannedSet(x.Pod) == set
 		})
 	})
 }
@@ -178,7 +175,7 @@ func (all startOrders) isVictim(p *object.Pod) bool {
 }
 
 // holdsForTurn reports whether a pod has to wait for earlier steps of a plan, and writes the reason into its status.
-// If a pod has waited too long, the rollout is not going as forecast, and its order is given up.
+// If nothing else happens meanwhile, the rollout is not going as forecast, and its order is given up.
 func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) bool {
 	k, start := s.kernel, x.start()
 	if x.order.hasStarted(x.index) || k.mayGoOn(w, c, x) {
@@ -188,23 +185,15 @@ func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) boo
 	if unplaceable && !c.key.tmpl.Preempt {
 		return false // it takes no room
 	}
-	since := x.order.revision.Spec.Time.Add(start.At.D())
-	held := w.now
-	if p.Status.Message == waitsForItsTurn {
-		held = p.Status.Since
-	}
-	if (p.Status.Message == waitsForItsTurn || !unplaceable) && held.After(since) {
-		since = held
-	}
 	switch {
 	case hasGrownSince(w.v, w.v.WorkloadOf(p), x.order.revision.Spec.Time):
 		x.order.giveUp(w, "autoscaling has added pods")
 		return false
-	case !s.waitsUntil(w.now, since.Add(plannedPatience)):
+	case !s.waitsUntil(w.now, x.order.progress().Add(plannedPatience)):
 		x.order.giveUp(w, "a step is late")
 		return false
 	case !unplaceable:
-		w.markWaiting(p, waitsForItsTurn)
+		w.markWaiting(p, object.WaitTurn, waitsForItsTurn)
 	case p.Home() != "":
 		w.markUnplaceable(p, k.unfitReasonAtHome(c, p.Home()))
 	default:

@@ -111,9 +111,8 @@ func TestAnOrderOutlastsItsRevisionForTheReplacementsOfVictims(t *testing.T) {
 	}
 }
 
-func TestAnOrderIsGivenUpWhenAPodIsOverdue(t *testing.T) {
+func TestAnOrderIsGivenUpWhenNoStepIsUnderWay(t *testing.T) {
 	starts := startsOf("low-0>n1 middle-0>n1 low-1>n2 middle-1>n2")
-	starts[1].At = object.Duration(time.Minute)
 	w := ordered(t, starts, pendingPod("middle-0", 400))
 	var b Binder
 	place := func(now time.Time) string {
@@ -125,7 +124,7 @@ func TestAnOrderIsGivenUpWhenAPodIsOverdue(t *testing.T) {
 		t.Fatalf("placed %q before its turn", got)
 	}
 	due, _ := b.NextWake()
-	if want := t0.Add(time.Minute + plannedPatience); due != want {
+	if want := t0.Add(plannedPatience); due != want {
 		t.Fatalf("the next round is due at %s, want %s", due, want)
 	}
 	if got := place(due); got != "middle-0>n1" {
@@ -177,7 +176,7 @@ func TestAnOldMemberDoesNotTakeTheTurnOfItsSuccessor(t *testing.T) {
 func TestAPodThatWaitedForRolloutsStartsIfThePlanShowedIt(t *testing.T) {
 	for order, want := range map[string]string{"low-0>n1": "low-0>n1", "middle-0>n1": ""} {
 		member := pendingPod("low-0", 400)
-		member.Owner.Kind, member.Status.Message = object.KindStatefulSet, WaitsForRollouts
+		member.Owner.Kind, member.Status.Wait = object.KindStatefulSet, object.WaitRoom
 		w := ordered(t, startsOf(order), withBudget("low", 1, 0), member) // its controller has not seen the set
 		if rounds, _ := w.placeAll(); strings.Join(rounds, " ") != want {
 			t.Errorf("with the order %s, placed %q", order, rounds)

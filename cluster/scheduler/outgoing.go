@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -41,7 +39,7 @@ func (k *kernel) markUnfit(w *writer, list []unfit, running *runningRevisions) {
 		}
 		for _, p := range x.pods {
 			if waits {
-				w.markWaiting(p, WaitsForRollouts)
+				w.markWaiting(p, object.WaitRoom, WaitsForRollouts)
 			} else {
 				w.markUnplaceable(p, x.reason)
 			}
@@ -108,7 +106,7 @@ func (s *Scheduler) strandsJob(w *writer, c *class, p *object.Pod, node int32) b
 // without a node, so that the number of pods that an apply starts does not depend on how fast its jobs and rollouts are.
 func waitsInVain(w *writer, p *object.Pod, revisions []*object.Revision) bool {
 	_, foreseen := w.orders.slots[p.Ref()]
-	waited := p.Status.Message == WaitsForRollouts || foreseen && p.Status.Reason == object.ReasonUnplaceable
+	waited := p.Status.Wait == object.WaitRoom || foreseen && p.Status.Reason == object.ReasonUnplaceable
 	if !waited || w.orders.starts(p) {
 		return false
 	}
@@ -124,46 +122,6 @@ func waitsInVain(w *writer, p *object.Pod, revisions []*object.Revision) bool {
 func rollsOn(d *object.Deployment) bool {
 	u := &d.Spec.Update
 	return d.Status.Phase == object.RolloutProgressing && u.Strategy == "rolling" && len(u.Steps) == 0 && u.By == ""
-}
-
-// plannedPatience is how long a pod that fits elsewhere waits for another rollout to leave its planned node.
-const plannedPatience = 30 * time.Second
-
-// waitsForPlannedRoom reports whether a pod waits for its planned node, where rollouts of its stack
-// are about to stop pods, or its jobs to end. In the forecast they had done so already: it does not know which is faster.
-func (s *Scheduler) waitsForPlannedRoom(w *writer, c *class, p *object.Pod, node int32) bool {
-	until := p.CreatedAt.Add(plannedPatience)
-	if !w.now.Before(until) {
-		return false
-	}
-	if w.outgoing == nil {
-		w.outgoing = map[string][]boundPod{}
-		for _, x := range append(outgoingPods(w.v, w.Placed), runningJobs(w.v, w.Placed, s.running.in(w.v))...) {
-			w.outgoing[x.node] = append(w.outgoing[x.node], x)
-		}
-	}
-	name, own := s.kernel.nodes[node].obj.Name, w.v.WorkloadOf(p)
-	goesOn := sync.OnceValue(func() bool { return hasStartingPods(w.v, own) })
-	var leaving []boundPod
-	for _, x := range w.outgoing[name] {
-		if !x.pod.Spec.Stop && x.pod.Stack == p.Stack && (x.pod.IsRun() || w.v.WorkloadOf(x.pod) != own || goesOn()) {
-			leaving = append(leaving, x)
-		}
-	}
-	return s.kernel.fitsWithout(w.v, c, append(leaving, endingOn(w.v, name)...)) && s.waitsUntil(w.now, until)
-}
-
-// hasStartingPods reports whether a deployment has pods on nodes that are not available yet. Its rolling update then
-// takes another step without the pods that wait.
-func hasStartingPods(v *state.Snapshot, deployment object.Ref) bool {
-	d, ok := state.Find[*object.Deployment](v, deployment)
-	bound := 0
-	for p := range v.PodsFor(deployment) {
-		if p.Spec.Node != "" && !p.Spec.Stop && !p.Terminal() {
-			bound++
-		}
-	}
-	return ok && bound > d.Status.Available
 }
 
 // outgoingPods returns the old pods of the rolling updates that have more pods on nodes than must be

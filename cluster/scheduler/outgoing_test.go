@@ -24,24 +24,3 @@ func TestAPodWaitsForAJobThatARevisionHasInherited(t *testing.T) {
 		}
 	}
 }
-
-// Which old pod a rolling update stops first depends on which new ones become available together.
-func TestAPodWaitsForItsOwnRolloutOnlyIfThatGoesOn(t *testing.T) {
-	for available, want := range map[int]string{1: "", 2: "middle-1>n2"} {
-		d := &object.Deployment{Meta: object.Meta{Kind: object.KindDeployment, Namespace: "default", Name: "web", Stack: "shop"}}
-		d.Spec.Replicas, d.Spec.Update.Strategy = 1, "rolling"
-		d.Status = object.RolloutStatus{Phase: object.RolloutProgressing, Set: "middle", Available: available}
-		objects := []object.Object{d}
-		for _, name := range []string{"low", "middle"} {
-			objects = append(objects, &object.ReplicaSet{Meta: object.Meta{Kind: object.KindReplicaSet, Namespace: "default", Name: name, Owner: d.Ref()}})
-		}
-		for _, p := range []*object.Pod{runningPod("low-0", "n1", 900), runningPod("middle-0", "n2", 400), pendingPod("middle-1", 400)} {
-			p.Stack, p.CreatedAt = "shop", t0
-			objects = append(objects, p)
-		}
-		w := withRevision(t, func(r *object.Revision) { r.Spec.Placements = map[string]string{"default/middle-1": "n1"} }, objects...)
-		if got := places(New().Place(w.v(), w.pod("middle-1").CreatedAt, 0)); got != want {
-			t.Errorf("with %d available pods, placed %q, want %q", available, got, want)
-		}
-	}
-}

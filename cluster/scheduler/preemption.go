@@ -61,7 +61,7 @@ func (s *Scheduler) makeRoom(w *writer, disks *volumeState, c *class, p *object.
 		return false
 	}
 	if volume := w.newVolume(p, func(x object.Ref) bool { return disks.claimed[x] != "" || w.mounted[x] }); !volume.IsZero() {
-		w.markWaiting(p, waitsForCreationOf(volume)) // until then, room might be made on the wrong node
+		w.markWaiting(p, object.WaitVolume, waitsForCreationOf(volume)) // until then, room might be made on the wrong node
 		return true
 	}
 	x := w.searchFor(k, c, p.Home())
@@ -84,7 +84,7 @@ func (s *Scheduler) makeRoom(w *writer, disks *volumeState, c *class, p *object.
 		w.Changes.Update(p, &nominated)
 		w.nominates = true
 	}
-	w.markWaiting(p, "waits until pods on "+nominated.Spec.Nominated+" have ended")
+	w.markWaiting(p, object.WaitEnding, "waits until pods on "+nominated.Spec.Nominated+" have ended")
 	return true
 }
 
