@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/controller/internal/traffic"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/rollout"
 )
@@ -166,7 +167,7 @@ func (r *deploymentReconciler) isAborted() bool {
 func (r *deploymentReconciler) returnToProven(in rollout.Input) {
 	st := &r.status
 	if c := st.Canary; c != nil && (c.Step < len(r.d.Spec.Update.Steps) || r.d.Spec.Update.Strategy == "blue_green") {
-		st.Canary = &object.CanaryStatus{Set: r.name, Step: c.Step} // its pods get no connection from now on
+		st.Canary = &object.CanaryStatus{Set: r.name, Step: c.Step} // its pods get only the connections that others cannot take
 	} else {
 		st.Canary = nil // too few old pods may be left to take all of them at once
 	}
@@ -177,7 +178,50 @@ func (r *deploymentReconciler) returnToProven(in rollout.Input) {
 	r.wanted, r.name = r.provenVersion(), st.Proven
 	again := r.rolloutInput()
 	again.Paused, again.Scaled = false, false
-	if step := rollout.Next(again); step.Changed || r.needsNewPlacement(step) {
+	step := rollout.Next(again)
+	if r.shareShortfall(step); step.Changed || r.needsNewPlacement(step) {
 		r.resizeSets(again, step)
 	}
+}
+
+// shareShortfall gives unproven versions the connections for which the proven one has too few pods after a step, so that
+// no ready pod is idle while others are overloaded. The canary gets no more than the weight of its next step, and a
+// version that was replaced or aborted no more than it had.
+func (r *deploymentReconciler) shareShortfall(step rollout.Step) {
+	want, steps := r.d.Replicas(), r.d.Spec.Update.Steps
+	if r.status.Canary == nil || r.d.Spec.Update.Strategy != "canary" || want == 0 {
+		return
+	}
+	c, pods := *r.status.Canary, r.readyBySet(step)
+	lacking := want - pods[r.status.Proven]
+	share := func(set string, most int) int {
+		if most == 0 {
+			return 0
+		}
+		n := max(0, min(lacking, pods[set]))
+		lacking -= n
+		return min(most, (n*100+want-1)/want)
+	}
+	if c.Replaced = nil; c.Set == r.name {
+		next := 100
+		if c.Step < len(steps) {
+			next = max(c.Weight, steps[c.Step].Weight)
+		}
+		c.Weight = max(c.Weight, share(c.Set, next))
+	}
+	for _, x := range r.versions {
+		had, _ := traffic.Weight(r.d, x.set.Name)
+		if x == r.wanted || x.set.Name == r.status.Proven {
+			continue
+		}
+		if weight := share(x.set.Name, had); x.set.Name == c.Set {
+			c.Weight = max(c.Weight, weight)
+		} else if weight > 0 {
+			if c.Replaced == nil {
+				c.Replaced = map[string]int{}
+			}
+			c.Replaced[x.set.Name] = weight
+		}
+	}
+	r.status.Canary = &c
 }

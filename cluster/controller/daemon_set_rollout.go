@@ -225,7 +225,7 @@ func (d *daemonSetReconciler) checkDeadline() {
 		return
 	}
 	limit := u.ProgressDeadline.D() + u.MinReadyTime.D()
-	if end := d.StartDeadlineAfter(d.status.Rollout.Progress, limit); d.Now.Before(end) {
+	if end := d.ProgressDeadline(d.set, d.status.Rollout.Progress, limit); d.Now.Before(end) {
 		d.WakeAt(end)
 		return
 	}

@@ -122,8 +122,16 @@ func (r *deploymentReconciler) allowsStep(step rollout.Step, least int) bool {
 }
 
 // readyAfterStep returns how many of the pods that are ready now remain after a step.
-func (r *deploymentReconciler) readyAfterStep(step rollout.Step) int {
-	left, i := 0, 0
+func (r *deploymentReconciler) readyAfterStep(step rollout.Step) (left int) {
+	for _, n := range r.readyBySet(step) {
+		left += n
+	}
+	return left
+}
+
+// readyBySet is readyAfterStep by the names of the replica sets.
+func (r *deploymentReconciler) readyBySet(step rollout.Step) map[string]int {
+	left, i := make(map[string]int, len(r.versions)), 0
 	for _, x := range r.versions {
 		size := step.New
 		if x != r.wanted {
@@ -133,7 +141,7 @@ func (r *deploymentReconciler) readyAfterStep(step rollout.Step) int {
 		if size > 0 && r.d.Spec.Budget != nil { // it may keep pods that have to leave beside their replacements
 			size += x.pods.Count(state.PodLeaving)
 		}
-		left += min(x.ready, size)
+		left[x.set.Name] = min(x.ready, size)
 	}
 	return left
 }

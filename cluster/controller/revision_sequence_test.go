@@ -202,8 +202,8 @@ func TestSequenceFailsAsAWhole(t *testing.T) {
 	}
 }
 
-// The stacks that have rolled go back one by one, and each revision says why.
-func TestSequenceGoesBackInReverse(t *testing.T) {
+// The failed workload goes back at once, the stacks that have rolled go back one by one, and each revision says why.
+func TestSequenceGoesBackInItsOrder(t *testing.T) {
 	w := newWorld(t, 3)
 	stacks := []string{"first", "second", "third", "fourth", "waits"}
 	roll := func(images ...string) {
@@ -216,8 +216,8 @@ func TestSequenceGoesBackInReverse(t *testing.T) {
 	roll("ok:1", "ok:1", "ok:1", "ok:1", "ok:1")
 	w.until("the first version", func(*state.Snapshot) bool { return w.phases(1, stacks...) == "healthy healthy healthy healthy healthy" })
 	roll("ok:2", "ok:2", "ok:2", "crash:2", "ok:2")
-	w.until("the failure", func(*state.Snapshot) bool { return w.revisionOf("fourth", 2).Status.Phase == object.RevisionReverted })
-	if got := w.phases(2, stacks...); got != "reverting reverting reverting reverted reverted" {
+	w.until("the failure", func(*state.Snapshot) bool { return w.revisionOf("fourth", 2).Status.Phase == object.RevisionReverting })
+	if got := w.phases(2, stacks...); got != "reverting reverting reverting reverting reverted" {
 		t.Errorf("phases: %s", got)
 	}
 	const why = "fourth-2, which rolls in a sequence with it, has failed"
@@ -229,15 +229,15 @@ func TestSequenceGoesBackInReverse(t *testing.T) {
 	if got := w.revisionOf("first", 2).Status; !strings.HasPrefix(got.Message, why+": pod fourth-") || got.Object != ref(object.KindDeployment, "fourth") {
 		t.Errorf("the first does not say why: %+v", got)
 	}
-	if got := w.revisionOf("second", 3); got.Spec.Sequence != (object.Sequence{First: "first-2", Previous: "third-3"}) || got.Status.Message != "waits until third-3 has ended" {
-		t.Errorf("the second goes back %+v %+v", got.Spec.Sequence, got.Status)
+	for i, s := range stacks[:2] {
+		w.until(s+" has its old pods", func(*state.Snapshot) bool { return len(w.livePods(s)["ok:1"]) == 4 })
+		if next, failed := w.livePods(stacks[i+1]), w.livePods("fourth"); len(next["ok:1"])+len(failed["crash:2"]) > 0 {
+			t.Errorf("when %s has gone back, the next stack runs %v, and the failed one %v", s, next, failed)
+		}
 	}
 	w.until("the end", func(*state.Snapshot) bool {
 		return w.phases(2, stacks...) == "reverted reverted reverted reverted reverted"
 	})
-	if second, third := w.revisionOf("second", 3).Status, w.revisionOf("third", 3).Status; second.Since.Before(third.Ended) || !second.Ended.After(third.Ended) {
-		t.Errorf("the second went back from %s to %s, the third until %s", second.Since, second.Ended, third.Ended)
-	}
 	w.assertIdle()
 }
 

@@ -545,7 +545,7 @@ func (m *statefulSetReconciler) checkDeadline() {
 			return // their pods wake the set
 		}
 	}
-	if end := m.StartDeadlineAfter(since, limit); m.Now.Before(end) {
+	if end := m.ProgressDeadline(m.set, since, limit); m.Now.Before(end) {
 		m.WakeAt(end)
 		return
 	}

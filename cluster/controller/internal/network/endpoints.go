@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/controller/internal/traffic"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -22,6 +23,9 @@ func (Endpoints) Name() string { return "endpoints" }
 func (Endpoints) Inputs() []reconcile.Input {
 	return []reconcile.Input{
 		{Kind: object.KindService, Keys: reconcile.OwnKey},
+		{Kind: object.KindEndpoints, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
+			return ifOrphaned(v, e, object.Ref{Kind: object.KindService, Namespace: e.Ref.Namespace, Name: e.Ref.Name})
+		}},
 		{Kind: object.KindDeployment, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
 			before, _ := e.Before.(*object.Deployment)
 			after, _ := e.After.(*object.Deployment)
@@ -54,6 +58,14 @@ func (Endpoints) Inputs() []reconcile.Input {
 			return keys
 		}},
 	}
+}
+
+// ifOrphaned returns a key if the owner of a derived object is gone. A new leader has not seen that deletion.
+func ifOrphaned(v *state.Snapshot, e state.Event, key object.Ref) []object.Ref {
+	if _, exists := v.Get(reconcile.EventObject(e).Head().Owner); exists || e.After == nil {
+		return nil
+	}
+	return []object.Ref{key}
 }
 
 // Outputs implements reconcile.Controller.
@@ -105,12 +117,13 @@ func (Endpoints) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (re
 		split = canaryWeights(v, svc)
 	}
 	want.Spec.Shares = endpointShares(split)
-	for p := range v.PodsWith(key.Namespace, svc.Spec.Selector) {
+	targets := traffic.Targets(v, svc)
+	for p := range traffic.Backends(v, svc) {
 		at := servingStateOf(p)
 		if at == (servingState{}) || svc.Spec.Preview && !isNewestVersion(v, p) {
 			continue
 		}
-		e := object.Endpoint{Pod: p.Name, Node: at.node, Address: at.address, Share: shareOf(svc, split, p), Ports: targetPorts(svc, v.Template(p))}
+		e := object.Endpoint{Pod: p.Name, Node: at.node, Address: at.address, Share: shareOf(svc, split, p), Ports: targets(p)}
 		switch {
 		case at.leaving:
 			want.Spec.Leaving = append(want.Spec.Leaving, e)
@@ -148,7 +161,7 @@ func endpointsPause(v *state.Snapshot, e *object.Endpoints) time.Duration {
 // one that was stable last, and the canary with its share of the connections.
 type canaryState struct {
 	newest, proven, canary string
-	weight                 int
+	weight, replaced       int
 }
 
 // canaryStateOf returns the zero value for nil.
@@ -159,31 +172,25 @@ func canaryStateOf(d *object.Deployment) canaryState {
 	s := canaryState{newest: d.Status.Set}
 	if c := d.Status.Canary; c != nil && (d.Spec.Update.Strategy != "rolling" || c.Set != d.Status.Set) {
 		s.proven, s.canary, s.weight = d.Status.Proven, c.Set, c.Weight
+		for _, weight := range c.Replaced {
+			s.replaced += weight
+		}
 	}
 	return s
 }
 
-// canaryWeights returns the percentages of the canaries behind a service, by replica set. A version
-// that was given up before it was stable gets 0.
+// canaryWeights returns the percentages of the canaries behind a service, by replica set.
 func canaryWeights(v *state.Snapshot, svc *object.Service) map[object.Ref]int {
-	out := map[object.Ref]int{}
-	seen := map[object.Ref]bool{}
-	for p := range v.PodsWith(svc.Namespace, svc.Spec.Selector) {
-		if seen[p.Owner] {
+	out, seen := map[object.Ref]int{}, map[object.Ref]bool{}
+	for p := range traffic.Backends(v, svc) {
+		if seen[p.Owner] || p.Owner.Kind != object.KindReplicaSet {
 			continue
 		}
 		seen[p.Owner] = true
-		rs, ok := state.Find[*object.ReplicaSet](v, p.Owner)
-		if !ok {
-			continue
-		}
-		d, ok := state.Find[*object.Deployment](v, rs.Owner)
-		switch s := canaryStateOf(d); {
-		case !ok || s.canary == "":
-		case s.canary == rs.Name:
-			out[p.Owner] = s.weight
-		case rs.Name != s.proven && rs.Name != d.Status.Previous:
-			out[p.Owner] = 0
+		if d, ok := state.Find[*object.Deployment](v, v.WorkloadOf(p)); ok {
+			if weight, weighed := traffic.Weight(d, p.Owner.Name); weighed {
+				out[p.Owner] = weight
+			}
 		}
 	}
 	return out
@@ -227,40 +234,5 @@ func shareOf(svc *object.Service, split map[object.Ref]int, p *object.Pod) strin
 		}
 		return stableShare
 	}
-	for i := range svc.Spec.Shares {
-		if object.HasLabels(p.Labels, svc.Spec.Shares[i].Selector) {
-			return svc.Spec.Shares[i].Name
-		}
-	}
-	return ""
-}
-
-// targetPorts returns the pod's ports by the names of the service's ports. A port that the template
-// does not name is left out: nothing listens there.
-func targetPorts(svc *object.Service, t *object.PodTemplate) map[string]int {
-	if len(svc.Spec.Ports) == 0 {
-		return nil
-	}
-	ports := make(map[string]int, len(svc.Spec.Ports))
-	for _, sp := range svc.Spec.Ports {
-		if sp.Target == "" {
-			ports[sp.Name] = sp.Port
-			continue
-		}
-		if n, ok := sp.Target.Number(); ok {
-			ports[sp.Name] = n
-			continue
-		}
-		if t == nil {
-			continue
-		}
-		for i := range t.Containers {
-			for _, cp := range t.Containers[i].Ports {
-				if cp.Name == string(sp.Target) {
-					ports[sp.Name] = cp.Port
-				}
-			}
-		}
-	}
-	return ports
+	return traffic.ShareOf(svc, p).Name
 }

@@ -5,9 +5,11 @@ import (
 	"net/netip"
 	"reflect"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/controller/internal/traffic"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -40,11 +42,12 @@ func (Policies) Inputs() []reconcile.Input {
 		{Kind: object.KindNetworkPolicy, Keys: func(_ *state.Snapshot, e state.Event) []object.Ref {
 			return []object.Ref{rulesOf(e.Ref.Namespace, e.Ref.Name)}
 		}},
+		{Kind: object.KindPolicyRules, Keys: func(v *state.Snapshot, e state.Event) []object.Ref { return ifOrphaned(v, e, e.Ref) }},
 		{Kind: object.KindNamespace, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
 			before, _ := e.Before.(*object.Namespace)
 			after, _ := e.After.(*object.Namespace)
 			var keys []object.Ref
-			if !slices.Equal(isolated(before), isolated(after)) {
+			if before == nil || !slices.Equal(isolated(before), isolated(after)) {
 				keys = append(keys, rulesOf(e.Ref.Name, object.NamespaceRules))
 			}
 			if before != nil && after != nil && maps.Equal(before.Labels, after.Labels) {
@@ -101,7 +104,7 @@ func isolated(ns *object.Namespace) []string {
 func policiesWith(v *state.Snapshot, such func(*object.PolicyPeer) bool) []object.Ref {
 	var keys []object.Ref
 	for p := range state.All[*object.NetworkPolicy](v, object.KindNetworkPolicy) {
-		for q := range p.Spec.Peers() {
+		for _, q := range peersOf(p) {
 			if such(q) {
 				keys = append(keys, rulesOf(p.Namespace, p.Name))
 				break
@@ -111,10 +114,19 @@ func policiesWith(v *state.Snapshot, such func(*object.PolicyPeer) bool) []objec
 	return keys
 }
 
+// peersOf returns the peers of all versions of a policy.
+func peersOf(p *object.NetworkPolicy) []*object.PolicyPeer {
+	peers := slices.Collect(p.Spec.Peers())
+	for i := range p.Status.Versions {
+		peers = slices.AppendSeq(peers, p.Status.Versions[i].Spec.Peers())
+	}
+	return peers
+}
+
 // selectsPod reports whether a pod is among the peers of a policy.
 func selectsPod(v *state.Snapshot, policy *object.NetworkPolicy, p *object.Pod) bool {
 	ns, _ := state.Find[*object.Namespace](v, object.Ref{Kind: object.KindNamespace, Name: p.Namespace})
-	for q := range policy.Spec.Peers() {
+	for _, q := range peersOf(policy) {
 		if q.CIDR == "" && !q.Nodes && object.HasLabels(p.Labels, q.Selector) && q.Covers(policy.Namespace, p.Namespace, ns) {
 			return true
 		}
@@ -153,45 +165,53 @@ func nodeAddresses(n *object.Node) []netip.Addr {
 	return out
 }
 
-// Reconcile implements reconcile.Controller.
+// Reconcile implements reconcile.Controller. Each selector of a policy in transition has rules of its own, whose
+// names end in a number.
 func (Policies) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (reconcile.Result, error) {
 	w := reconcile.NewWork("network_policy", v, now)
-	have, exists := state.Find[*object.PolicyRules](v, key)
-	want := &object.PolicyRules{Meta: object.Meta{Kind: object.KindPolicyRules, Namespace: key.Namespace, Name: key.Name}}
-	var of object.Object
-	if key.Name == object.NamespaceRules {
-		ns, ok := state.Find[*object.Namespace](v, object.Ref{Kind: object.KindNamespace, Name: key.Namespace})
-		if ok && len(ns.Spec.Isolate) > 0 {
-			of = ns
-			if slices.Contains(ns.Spec.Isolate, "ingress") {
-				want.Spec.Ingress = &object.PolicyRuleSet{}
-			}
-			if slices.Contains(ns.Spec.Isolate, "egress") {
-				want.Spec.Egress = &object.PolicyRuleSet{}
-			}
-		}
-	} else if p, ok := state.Find[*object.NetworkPolicy](v, object.Ref{Kind: object.KindNetworkPolicy, Namespace: key.Namespace, Name: key.Name}); ok {
-		of, want.Spec = p, resolvePolicy(v, p)
-	}
-	if of == nil {
-		if exists {
-			w.SetReason("policy %s no longer exists", key.Name)
+	of, specs := resolveRules(v, key)
+	for i, ref := 0, key; i < len(specs) || w.Exists(ref); i, ref.Name = i+1, key.Name+"@"+strconv.Itoa(i+1) {
+		have, exists := state.Find[*object.PolicyRules](v, ref)
+		if i >= len(specs) {
+			w.SetReason("policy %s no longer exists", ref.Name)
 			w.Changes.Delete(have)
+			continue
 		}
-		return w.Finish()
-	}
-	want.Stack, want.Owner = of.Head().Stack, of.Ref()
-	w.SetReason("peers of %s", of.Ref().Address())
-	switch {
-	case !exists:
-		w.Changes.Create(want)
-	case reflect.DeepEqual(have.Spec, want.Spec) && have.Stack == want.Stack && have.Owner == want.Owner:
-	case now.Before(have.ChangedAt.Add(rulesPause)) && addressesIn(&have.Spec) > rulesLarge && of.Head().Version < have.Version:
-		w.WakeAt(have.ChangedAt.Add(rulesPause))
-	default:
-		w.Changes.Update(have, want)
+		want := &object.PolicyRules{Meta: object.Meta{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name, Stack: of.Head().Stack, Owner: of.Ref()}, Spec: specs[i]}
+		w.SetReason("peers of %s", of.Ref().Address())
+		switch {
+		case !exists:
+			w.Changes.Create(want)
+		case reflect.DeepEqual(have.Spec, want.Spec) && have.Stack == want.Stack && have.Owner == want.Owner:
+		case now.Before(have.ChangedAt.Add(rulesPause)) && addressesIn(&have.Spec) > rulesLarge && of.Head().Version < have.Version:
+			w.WakeAt(have.ChangedAt.Add(rulesPause))
+		default:
+			w.Changes.Update(have, want)
+		}
 	}
 	return w.Finish()
+}
+
+// resolveRules returns the policy or namespace of a key, and its rules.
+func resolveRules(v *state.Snapshot, key object.Ref) (of object.Object, specs []object.PolicyRulesSpec) {
+	if p, ok := state.Find[*object.NetworkPolicy](v, object.Ref{Kind: object.KindNetworkPolicy, Namespace: key.Namespace, Name: key.Name}); ok {
+		for _, spec := range traffic.PolicySpecs(p) {
+			specs = append(specs, resolvePolicy(v, &object.NetworkPolicy{Meta: p.Meta, Spec: spec}))
+		}
+		return p, specs
+	}
+	ns, _ := state.Find[*object.Namespace](v, object.Ref{Kind: object.KindNamespace, Name: key.Namespace})
+	if key.Name != object.NamespaceRules || len(isolated(ns)) == 0 {
+		return nil, nil
+	}
+	var spec object.PolicyRulesSpec
+	if slices.Contains(ns.Spec.Isolate, "ingress") {
+		spec.Ingress = &object.PolicyRuleSet{}
+	}
+	if slices.Contains(ns.Spec.Isolate, "egress") {
+		spec.Egress = &object.PolicyRuleSet{}
+	}
+	return ns, append(specs, spec)
 }
 
 func addressesIn(s *object.PolicyRulesSpec) int {

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -31,4 +32,32 @@ func Latest(a, b time.Time) time.Time {
 		return b
 	}
 	return a
+}
+
+// ProgressDeadline returns when a workload has failed that has made no progress since a time. The time in which its
+// pods wait for other steps of the plan does not count.
+func (w *Work) ProgressDeadline(of object.Workload, since time.Time, limit time.Duration) time.Time {
+	end := w.StartDeadlineAfter(since, limit)
+	if w.Now.Before(end) {
+		return end
+	}
+	pods := slices.Collect(w.State.PodsFor(of.Ref()))
+	if p, ok := of.(*object.Pod); ok {
+		pods = append(pods, p)
+	}
+	for _, p := range pods { // pods that are created again and again must not extend it
+		if p.Spec.Node != "" && !p.Spec.Stop && p.CreatedAt.Before(end) {
+			since = Latest(since, p.Spec.Waited)
+		}
+	}
+	if w.State.IsHeldBack(of) {
+		rev, ok := w.State.NewestRevision(of.Head().Stack)
+		for other := range w.State.Awaiting(of.Ref()) {
+			rev, ok = state.Find[*object.Revision](w.State, other)
+		}
+		if ok {
+			since = Latest(since, w.State.PlanProgress(rev, w.Now))
+		}
+	}
+	return w.StartDeadlineAfter(since, limit)
 }

@@ -207,18 +207,10 @@ func (a *reconciler) restartHealth(x object.AwaitedRestart) gate {
 	} else if slices.Contains(w.Template().ReadRefs(x.Workload.Namespace), x.Cause) {
 		g = a.readerHealth(w)
 	}
-	if g.kind > gateWaits && (x.Failing || g.Reason == object.ReasonConfig && a.lacksRenamed(w)) {
+	if g.kind > gateWaits && (x.Failing || g.Reason == object.ReasonConfig && WaitsForWave(a.State, w)) { // its own change may read another name or key
 		return gate{}
 	}
 	return g
-}
-
-// lacksRenamed reports whether a workload that waits for its wave reads something by a name that has been changed
-// meanwhile, by its own revision or by another one of the same restore.
-func (a *reconciler) lacksRenamed(w object.Workload) bool {
-	return WaitsForWave(a.State, w) && slices.ContainsFunc(w.Template().ReadRefs(w.Head().Namespace), func(read object.Ref) bool {
-		return !a.Exists(read) && a.newNameOf(read) != read
-	})
 }
 
 // readerHealth returns the health of a workload that rolls for what it reads.
@@ -257,7 +249,7 @@ func (a *reconciler) evictionHealth(w object.Workload, node *object.Node) gate {
 		return gate{}
 	}
 	a.WakeIn(evictionPoll)
-	return a.waitForDeadline(fmt.Sprintf("%d of %s ready", max(ready, 0), reconcile.Plural(want, "pod")), reconcile.Failure{})
+	return a.waitForPods(w, a.waveStart(), fmt.Sprintf("%d of %s ready", max(ready, 0), reconcile.Plural(want, "pod")), reconcile.Failure{})
 }
 
 // turnHealth returns the health of a workload that was stopped for a job.
@@ -274,7 +266,7 @@ func (a *reconciler) turnHealth(w object.Workload, cause object.Ref) gate {
 		return gate{}
 	default:
 		deadline := health.ProgressDeadline(w)
-		if end := a.StartDeadlineAfter(since, deadline); a.Now.Before(end) {
+		if end := a.ProgressDeadline(w, since, deadline); a.Now.Before(end) {
 			return a.waitForTime(end)
 		}
 		message := fmt.Sprintf("%d of %s ready after %s", have.Ready, reconcile.Plural(want, "pod"), object.Duration(deadline))

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/berthdev/berth/cluster/controller/internal/traffic"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -31,6 +32,9 @@ func (a *reconciler) noteLowestReadiness() {
 			}
 		}
 		seen.Ready, seen.Want, seen.At = have.Ready, want, object.Duration(at.Sub(a.rev.Spec.Time))
+		if !p.Service.IsZero() {
+			seen.Unserved = max(0, seen.Ready-traffic.Receiving(a.State, p.Workload, p.Service))
+		}
 		a.status.NoteReadiness(seen)
 	}
 }
@@ -79,7 +83,7 @@ func (a *reconciler) deviations() (kept int, out []object.Deviation) {
 // growing with its load, so the revision has not waited for it, or autoscaling has given it fewer pods than the plan
 // assumed, or has resized it during the revision.
 func (a *reconciler) mayBeAbsent(pod object.Ref) bool {
-	set := pod.Name[:max(0, strings.LastIndexByte(pod.Name, '-'))]
+	set := state.PlannedSet(pod).Name
 	for _, kind := range []object.Kind{object.KindReplicaSet, object.KindStatefulSet} {
 		owner := a.get(object.Ref{Kind: kind, Namespace: pod.Namespace, Name: set})
 		if owner == nil {

@@ -236,7 +236,7 @@ func (a *reconciler) podsHealth(w object.Workload) gate {
 	if have.Failing > 0 && f.Reason == object.ReasonConfig && !canRead(a.State, w) { // otherwise its status is outdated
 		return gate{kind: gateFailed, Failure: f}
 	}
-	return a.waitForDeadline(fmt.Sprintf("%d of %s ready", have.Ready, reconcile.Plural(want, "pod")), f)
+	return a.waitForPods(w, a.waveStart(), fmt.Sprintf("%d of %s ready", have.Ready, reconcile.Plural(want, "pod")), f)
 }
 
 // podHealth returns the health of a declared pod that is not healthy.
@@ -249,7 +249,7 @@ func (a *reconciler) podHealth(p *object.Pod) gate {
 	if p.RunsToEnd() {
 		return a.runHealth(p)
 	}
-	return a.waitForDeadlineFrom(reconcile.Latest(a.waveStart(), p.CreatedAt), "not ready", health.DescribePod(p))
+	return a.waitForPods(p, reconcile.Latest(a.waveStart(), p.CreatedAt), "not ready", health.DescribePod(p))
 }
 
 // revisionsSince returns the stack's revisions after the last healthy one, up to and including n,

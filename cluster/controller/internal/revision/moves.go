@@ -2,6 +2,7 @@ package revision
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -108,6 +109,13 @@ func (a *reconciler) handOver(e amender, m move) {
 	for o := range a.State.Owned(m.from) {
 		if o.Head().Instance == m.from && a.moves.changeOf(o.Ref()) == nil { // a part's own change names its instance
 			amend(e, o, func(next object.Object) { next.Head().Instance = m.to })
+		}
+		if k := o.Ref().Kind; k == object.KindEndpoints || k == object.KindPolicyRules { // nodes must never lack them
+			same := o.Clone()
+			same.Head().Name, same.Head().Owner = m.to.Name+strings.TrimPrefix(o.Head().Name, m.from.Name), m.to
+			if !a.Exists(same.Ref()) {
+				a.Changes.Create(same)
+			}
 		}
 		if o.Head().Owner == m.from && o.Ref().Kind.HasPods() && a.get(m.from) != nil {
 			amend(e, o, func(next object.Object) { next.Head().Owner = m.to })

@@ -28,8 +28,8 @@ func (a *reconciler) awaitedSibling(c *object.RevisionChange) *object.Revision {
 
 // waitForSibling waits for a revision that has its own deadlines, or that names a person or node.
 func (a *reconciler) waitForSibling(other *object.Revision) gate {
-	if message := other.Status.Message; NamesPersonOrNode(message) {
-		a.waitOutside(message)
+	if wait := WaitOf(&other.Status); wait != "" {
+		a.waitOutside(wait, other.Status.Message)
 	} else if a.waits.note == "" {
 		a.waits.note = fmt.Sprintf("waits until %s has restored what this stack needs", other.Name)
 	}

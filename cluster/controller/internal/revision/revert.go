@@ -69,7 +69,7 @@ func (a *reconciler) revert() *object.Revision {
 		Meta: object.Meta{Kind: object.KindRevision, Name: object.RevisionName(a.stack.Name, number), Stack: a.stack.Name},
 		Spec: object.RevisionSpec{
 			Stack: a.stack.Name, Number: number, Parent: a.rev.Spec.Number, Cause: object.CauseRevert, Target: target,
-			Author: a.Changes.Author, Time: a.Now, Changes: back, Waves: 1,
+			Author: a.Changes.Author, Time: a.Now, Changes: back,
 		},
 		Status: object.RevisionStatus{Phase: object.RevisionRunning},
 	}
@@ -87,8 +87,7 @@ func (a *reconciler) revert() *object.Revision {
 
 // revertChanges returns the changes that lead from the current state back to the last healthy
 // revision. An object goes back to what the first unhealthy revision found: if this revision
-// superseded an unfinished one, its own "before" was never healthy. All changes are in one wave: a
-// config map and its readers must change together, or healthy pods would be replaced.
+// superseded an unfinished one, its own "before" was never healthy.
 func (a *reconciler) revertChanges() []object.RevisionChange {
 	h := a.unhealthyHistory()
 	from, to := map[object.Ref]object.Ref{}, map[object.Ref]object.Ref{} // the moves back
@@ -112,8 +111,11 @@ func (a *reconciler) revertChanges() []object.RevisionChange {
 			keepEdits(was.Object, same, h.since[ref], h.changed[ref]...)
 		}
 		was.Object = object.KeepScaledUp(was.Object, a.get(cmp.Or(from[ref], ref)))
-		c := object.RevisionChange{Ref: ref, Wave: 1, From: from[ref], After: was}
+		c := object.RevisionChange{Ref: ref, From: from[ref], After: was}
 		if changes := h.changed[ref]; len(changes) > 0 {
+			if last := changes[len(changes)-1]; last.Op != object.OpDelete { // what was deleted comes back first
+				c.Wave = last.Wave
+			}
 			c.Leaves = changes[0].Leaves // a pod that is being replaced is still of the stack that it was to leave
 		}
 		if p, ok := was.Object.(*object.Pod); ok {
@@ -175,7 +177,7 @@ func (a *reconciler) unhealthyHistory() *changeHistory {
 			first := h.former.Of(cmp.Or(c.From, c.Ref))
 			switch {
 			case !c.From.IsZero():
-				h.changed[first] = append(h.changed[first], &object.RevisionChange{Before: left[c.Ref], After: c.After})
+				h.changed[first] = append(h.changed[first], &object.RevisionChange{Wave: c.Wave, Before: left[c.Ref], After: c.After})
 			case c.To.IsZero():
 				h.changed[first] = append(h.changed[first], c)
 			}

@@ -54,13 +54,13 @@ func (Controller) Inputs() []reconcile.Input {
 		return slices.AppendSeq(slices.Compact(keys), v.ReturningReverts())
 	}
 	in := []reconcile.Input{
-		{Kind: object.KindRevision, Keys: func(_ *state.Snapshot, e state.Event) []object.Ref {
+		{Kind: object.KindRevision, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
 			r := reconcile.EventObject(e).(*object.Revision)
 			keys := []object.Ref{e.Ref}
 			if r.Spec.Cause == object.CauseRevert {
 				keys = append(keys, refOf(r.Spec.Stack, r.Spec.Parent))
 			}
-			return append(keys, sequenceKeys(e)...)
+			return append(keys, sequenceKeys(v, e)...)
 		}},
 		{Kind: object.KindStack, Keys: func(_ *state.Snapshot, e state.Event) []object.Ref {
 			var keys []object.Ref
@@ -88,7 +88,7 @@ func (Controller) Inputs() []reconcile.Input {
 
 // Outputs implements reconcile.Controller.
 func (Controller) Outputs() []object.Kind {
-	out := []object.Kind{object.KindRevision, object.KindStack, object.KindEvent, object.KindTemplate, object.KindContent}
+	out := []object.Kind{object.KindRevision, object.KindStack, object.KindEvent, object.KindTemplate, object.KindContent, object.KindEndpoints, object.KindPolicyRules}
 	for _, k := range object.Kinds() {
 		if k.Declared {
 			out = append(out, k.Kind)
@@ -126,6 +126,9 @@ func (c Controller) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) 
 	w := reconcile.NewWork("revision", v, now)
 	rev, ok := state.Find[*object.Revision](v, key)
 	if !ok || rev.Status.Phase.Final() {
+		if ok {
+			endTransitions(w, rev)
+		}
 		return w.Finish()
 	}
 	a := &reconciler{Work: w, workloads: c.Workloads, rev: rev, status: rev.Status, siblings: siblings{v: v, of: rev}}
@@ -150,6 +153,11 @@ func (c Controller) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) 
 
 // write writes the status of the revision if it has changed.
 func (a *reconciler) write() {
+	if a.status.Message != a.rev.Status.Message { // older masters would drop a write of the wait alone
+		if a.status.Wait = ""; a.status.Phase == object.RevisionRunning && a.status.Message != "" {
+			a.status.Wait = a.waits.wait
+		}
+	}
 	reconcile.SetStatus(a.Work, a.rev, &a.rev.Status, &a.status)
 	if a.stack != nil && !a.Changes.Empty() && !writesSpec(&a.Changes, a.stack.Ref()) {
 		a.Expect(a.stack) // a newer apply takes the right to write from this one
@@ -174,30 +182,11 @@ func (a *reconciler) finishAs(p object.RevisionPhase, message string) {
 	}
 }
 
-// nextWave returns the next wave with changes, 0 if there is none.
-func (a *reconciler) nextWave(wave int) int {
-	next := 0
-	for i := range a.rev.Spec.Changes {
-		if n := a.rev.Spec.Changes[i].Wave; n > wave && (next == 0 || n < next) {
-			next = n
-		}
-	}
-	return next
-}
-
-// lastWave returns the number of the last wave with changes.
-func (a *reconciler) lastWave() int {
-	n := 0
-	for i := range a.rev.Spec.Changes {
-		n = max(n, a.rev.Spec.Changes[i].Wave)
-	}
-	return n
-}
-
+// changesOfWave returns the changes that the open wave n waits for. In the last wave of a revert, these are all.
 func (a *reconciler) changesOfWave(n int) []*object.RevisionChange {
 	var out []*object.RevisionChange
 	for i := range a.rev.Spec.Changes {
-		if c := &a.rev.Spec.Changes[i]; c.Wave == n {
+		if c := &a.rev.Spec.Changes[i]; c.Wave == n || a.rev.Spec.Cause == object.CauseRevert && !a.hasLaterWaves() {
 			out = append(out, c)
 		}
 	}
@@ -217,60 +206,83 @@ func (a *reconciler) proceed() {
 		a.abort()
 		return
 	}
-	if a.waitsForSequence() {
+	if a.revertsIfIncomplete() || a.waitsForTurn() {
 		return
 	}
+	if st.Rolled.IsZero() {
+		if !a.isWaveHealthy() {
+			return
+		}
+		if st.Rolled = a.Now; a.waitsForTurn() {
+			a.SetReason("revision %s leaves the turn to the other stacks", a.rev.Name)
+			return
+		}
+	}
+	st.Rolled = time.Time{}
+	switch next := nextWave(a.rev); {
+	case next == 0 && a.rev.RollsInSequence():
+		a.completeSequence()
+	case next == 0:
+		a.complete()
+	default:
+		a.SetReason("revision %s opens wave %d of %d", a.rev.Name, next, a.rev.Spec.Waves)
+		st.Wave, st.Since = next, a.Now
+		changes := a.changesOfWave(next)
+		if a.rev.Spec.Cause == object.CauseRevert {
+			changes = a.openRevertWave()
+		}
+		if problem := a.writeWave(changes); problem != nil {
+			a.failWave(failedGate(problem))
+		}
+	}
+}
+
+// isWaveHealthy does what the open wave still needs, and reports whether the next one may open.
+func (a *reconciler) isWaveHealthy() bool {
+	st := &a.status
 	if st.Wave == 0 {
+		if a.inheritRestarts(); a.beginTransitions() {
+			return false
+		}
 		a.rerunFailedJobs()
-		a.inheritRestarts()
 	}
 	a.noteLowestReadiness()
 	g := a.inheritedHealth()
 	a.inheritedPods = slices.Clone(a.runningPods)
-	if st.Wave > 0 {
-		written := len(a.Changes.Changes)
-		if problem := a.writeWave(a.changesOfWave(st.Wave)); problem != nil {
-			g = failedGate(problem)
-		} else if len(a.Changes.Changes) > written {
-			return // the statuses are older than these writes, and a revert would not know of them
-		} else if own := a.waveHealth(a.changesOfWave(st.Wave)); own.kind >= g.kind {
-			g = own
-		}
+	if st.Wave == 0 && len(a.rev.Spec.Changes) > 0 {
+		return true // the first wave opens whatever earlier revisions have left: it may correct them
 	}
-	// The first wave opens whatever earlier revisions have left: it may correct them.
-	if st.Wave > 0 || a.lastWave() == 0 {
+	changes, written := a.changesOfWave(st.Wave), len(a.Changes.Changes)
+	if problem := a.writeWave(changes); problem != nil {
+		g = failedGate(problem)
+	} else if len(a.Changes.Changes) > written {
+		return false // the statuses are older than these writes, and a revert would not know of them
+	} else if own := a.waveHealth(changes); own.kind >= g.kind {
+		g = own
+	}
+	if !a.hasLaterWaves() {
 		if restarted := a.restartsHealth(); restarted.kind > g.kind {
 			g = restarted
 		}
-		if c := a.podToRestore(); c != nil && g.kind > gateWaits { // a revert that fails now would leave the pod deleted
-			g = a.blockedHealth(c)
-			g.object = c.Ref
-		}
-		message := ""
-		if g.kind == gateWaits {
-			g, message = a.explainWait(g)
-		}
-		switch g.kind {
-		case gateFailed, gatePaused:
-			a.failWave(g)
-			return
-		case gateWaits:
-			a.resume()
-			st.Message = message
-			return
-		}
-		a.resume()
 	}
-	next := a.nextWave(st.Wave)
-	if next == 0 {
-		a.finishHealthy()
-		return
+	if c := a.podToRestore(); c != nil && g.kind > gateWaits { // a revert that fails now would leave the pod deleted
+		g = a.blockedHealth(c)
+		g.object = c.Ref
 	}
-	a.SetReason("revision %s opens wave %d of %d", a.rev.Name, next, a.lastWave())
-	st.Wave, st.Since = next, a.Now
-	if problem := a.writeWave(a.changesOfWave(next)); problem != nil {
-		a.failWave(failedGate(problem))
+	message := ""
+	if g.kind == gateWaits {
+		g, message = a.explainWait(g)
 	}
+	if a.hasLaterWaves() && (g.kind > gateWaits || a.waits.wait != "") {
+		return true // it must not keep the rest from going back
+	}
+	if g.kind > gateWaits {
+		a.failWave(g)
+		return false
+	}
+	a.resume()
+	st.Message = message
+	return g.kind == gateOpen
 }
 
 // resume ends a pause whose reason is gone.
@@ -474,19 +486,6 @@ func (a *reconciler) declarePod(old, want *object.Pod, replace bool) bool {
 	}
 	a.Changes.Create(row)
 	return true
-}
-
-// finishHealthy ends a revision whose last wave is healthy. In a sequence the last one ends all.
-func (a *reconciler) finishHealthy() {
-	switch s := a.rev.Spec.Sequence; {
-	case s.IsZero() || a.rev.Spec.Cause == object.CauseRevert:
-		a.complete()
-	case s.Next == "":
-		a.completeSequence()
-	default:
-		a.SetReason("revision %s is complete, and %s is next", a.rev.Name, s.Next)
-		a.status.Rolled = a.Now
-	}
 }
 
 // complete ends the revision as healthy.

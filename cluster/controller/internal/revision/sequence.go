@@ -1,7 +1,7 @@
 package revision
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
@@ -9,55 +9,16 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// sequenceKeys returns the revisions before and after one in its sequence, if an event changes what
-// they wait for.
-func sequenceKeys(e state.Event) []object.Ref {
-	was, _ := e.Before.(*object.Revision)
-	is, _ := e.After.(*object.Revision)
-	if was != nil && is != nil && was.Status.Phase == is.Status.Phase && was.Status.Rolled.Equal(is.Status.Rolled) {
-		return nil
-	}
-	var keys []object.Ref
-	s := reconcile.EventObject(e).(*object.Revision).Spec.Sequence
-	for _, name := range []string{s.Previous, s.Next} {
-		if name != "" {
-			keys = append(keys, object.Ref{Kind: object.KindRevision, Name: name})
-		}
-	}
-	return keys
-}
-
-// waitsForSequence reports whether the revision has nothing to do because of the others of its
-// sequence: it is not its turn, or it has rolled and others have not.
-func (a *reconciler) waitsForSequence() bool {
-	s := a.rev.Spec.Sequence
-	before, exists := a.revision(s.Previous)
-	if a.rev.Spec.Cause == object.CauseRevert {
-		if !exists || before.Status.Phase.Final() || a.status.Wave > 0 {
-			return false
-		}
-		a.status.Message = fmt.Sprintf("waits until %s has ended", before.Name)
-		return true
-	}
-	for _, name := range []string{s.Previous, s.Next} {
-		if name == "" {
-			continue
-		}
-		// The revisions of a sequence end in one entry. This one was deleted, or its stack.
-		if r, ok := a.revision(name); !ok || !r.RollsInSequence() {
+// revertsIfIncomplete reverts a sequence if a neighbor of this revision was deleted, or its stack, and reports
+// whether it did. The revisions of a sequence otherwise end in one entry.
+func (a *reconciler) revertsIfIncomplete() bool {
+	for _, name := range []string{a.rev.Spec.Sequence.Previous, a.rev.Spec.Sequence.Next} {
+		if r, ok := a.revision(name); name != "" && a.rev.RollsInSequence() && (!ok || !r.RollsInSequence()) {
 			a.revertWithout(name)
 			return true
 		}
 	}
-	switch {
-	case !a.status.Rolled.IsZero():
-		a.status.Message = "waits for the stacks after it"
-	case exists && before.Status.Rolled.IsZero():
-		a.status.Message = fmt.Sprintf("waits until %s is complete", before.Name)
-	default:
-		return false
-	}
-	return true
+	return false
 }
 
 // revision returns a revision by its name; false for "".
@@ -68,12 +29,8 @@ func (a *reconciler) revision(name string) (*object.Revision, bool) {
 // sequence returns the revisions of the sequence that exist, in their order, ready to be written
 // together with this one.
 func (a *reconciler) sequence() []*reconciler {
-	first := a.rev
-	for r, ok := first, true; ok; r, ok = a.revision(r.Spec.Sequence.Previous) {
-		first = r
-	}
 	var all []*reconciler
-	for r, ok := first, true; ok; r, ok = a.revision(r.Spec.Sequence.Next) {
+	for _, r := range sequenceOf(a.State, a.rev) {
 		x := a
 		if r.Name != a.rev.Name {
 			x = &reconciler{Work: a.Work, workloads: a.workloads, rev: r, status: r.Status}
@@ -95,7 +52,7 @@ func (a *reconciler) revertWithout(name string) {
 // completeSequence ends all revisions of the sequence as healthy, after the last one has rolled.
 func (a *reconciler) completeSequence() {
 	all := a.sequence()
-	if lost := all[0].rev.Spec.Sequence.Previous; lost != "" {
+	if lost := cmp.Or(all[0].rev.Spec.Sequence.Previous, all[len(all)-1].rev.Spec.Sequence.Next); lost != "" {
 		a.revertWithout(lost)
 		return
 	}
@@ -113,15 +70,11 @@ func (a *reconciler) completeSequence() {
 	}
 }
 
-// revertSequence reverts the revision, and with it all of its sequence. The stack whose rollout has
-// begun last goes back first. Those that have rolled are healthy: they follow one by one, so that no
-// more pods are replaced at a time than before. Stacks that the others may need reverted do not wait: the
-// first one, and those whose config maps or secrets they read.
+// revertSequence reverts the revision, and with it all of its sequence.
 func (a *reconciler) revertSequence() {
 	all := a.sequence()
-	var last *object.Revision
-	for i := len(all) - 1; i >= 0; i-- {
-		x := all[i]
+	var reverts []*object.Revision
+	for i, x := range all {
 		if x != a {
 			if x.stack == nil || !x.rev.RollsInSequence() {
 				continue
@@ -134,43 +87,26 @@ func (a *reconciler) revertSequence() {
 			}
 			x.RecordEvent(x.rev.Ref(), reconcile.LevelWarning, "failed", "%s", x.status.Message)
 		}
-		if rev := x.revert(); rev != nil && len(all) > 1 {
+		if rev := x.revert(); rev != nil {
 			rev.Spec.Sequence.First = x.rev.Spec.Sequence.First
-			if last == nil {
-				last = rev
-			} else if i > 0 && !a.isReadElsewhere(rev) {
-				rev.Spec.Sequence.Previous, last.Spec.Sequence.Next, last = last.Name, rev.Name, rev
+			if n := len(reverts); n > 0 {
+				rev.Spec.Sequence.Previous, reverts[n-1].Spec.Sequence.Next = reverts[n-1].Name, rev.Name
 			}
+			reverts = append(reverts, rev)
 		}
 		if x != a {
 			x.write()
 		}
 	}
-}
-
-// isReadElsewhere reports whether workloads of other stacks read a config map or secret that a revision updates.
-func (a *reconciler) isReadElsewhere(rev *object.Revision) bool {
-	return slices.ContainsFunc(rev.Spec.Changes, func(c object.RevisionChange) bool {
-		if c.After.IsZero() || object.ContentDigest(c.Before.Object) == object.ContentDigest(c.After.Object) {
-			return false
-		}
-		for _, kind := range object.Workloads() {
-			for reader := range a.State.Readers(c.Ref, kind) {
-				if a.get(reader).Head().Stack != rev.Spec.Stack {
-					return true
-				}
-			}
-		}
-		return false
-	})
+	orderReverts(a.State, reverts)
 }
 
 // awaitsRevertOf reports whether this revert has to wait until another one of its sequence has given up an
-// object. It does not wait if that one may be waiting for it.
+// object.
 func (a *reconciler) awaitsRevertOf(o object.Object) bool {
 	ours := a.rev.Spec.Sequence
 	other, ok := a.State.NewestRevision(o.Head().Stack)
-	if !ok || a.rev.Spec.Cause != object.CauseRevert || ours.First == "" || ours.Next != "" ||
+	if !ok || a.rev.Spec.Cause != object.CauseRevert || ours.First == "" ||
 		other.Spec.Cause != object.CauseRevert || other.Spec.Sequence.First != ours.First || other.Status.Phase.Final() {
 		return false
 	}

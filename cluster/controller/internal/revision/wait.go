@@ -27,42 +27,38 @@ const (
 
 // waits is what one Reconcile call has found that the revision waits for.
 type waits struct {
-	accounted bool   // a waitFor function was called
-	outside   string // the first person or node
-	note      string // the first of the other waits that people should know of
+	accounted bool        // a waitFor function was called
+	wait      object.Wait // the first person or node
+	outside   string      // its message
+	note      string      // the first of the other waits that people should know of
 }
 
-// WaitsForPersonOrNode reports whether a revision cannot end until a person acts or a node answers,
-// and says so: it is paused, or its message names the command or the node. For a revision that waits
-// for its revert or for another one of its sequence, it reports on that one.
+// WaitsForPersonOrNode reports whether a revision cannot end until a person acts or a node answers. For a revision
+// that waits for its revert or for another one of its sequence, it reports on that one.
 func WaitsForPersonOrNode(v *state.Snapshot, rev *object.Revision) bool {
-	for range v.Count(object.KindRevision) {
-		next, st, s := "", &rev.Status, rev.Spec.Sequence
-		switch {
-		case st.Phase.Final():
-			return false
-		case st.Phase == object.RevisionPaused:
-			return true
+	for n := v.Count(object.KindRevision); n > 0 && rev != nil && !rev.Status.Phase.Final(); n-- {
+		switch st := &rev.Status; {
 		case st.Phase == object.RevisionReverting:
-			next = object.RevisionName(rev.Spec.Stack, st.RevertedBy)
-		case !st.Rolled.IsZero():
-			next = s.Next
-		case st.Wave == 0 && s.Previous != "" && !NamesPersonOrNode(st.Message): // one without changes has its turn at wave 0
-			next = s.Previous
+			rev = revisionNamed(v, object.RevisionName(rev.Spec.Stack, st.RevertedBy))
+		case st.Phase == object.RevisionPaused || WaitOf(st) != "":
+			return true
 		default:
-			return NamesPersonOrNode(st.Message)
-		}
-		var ok bool
-		if rev, ok = state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: next}); !ok {
-			return false
+			rev = awaitedBy(v, rev)
 		}
 	}
 	return false
 }
 
-// NamesPersonOrNode reports whether the message of a revision says that it waits for a person or a node.
-func NamesPersonOrNode(message string) bool {
-	return strings.HasPrefix(message, forPerson) || strings.HasPrefix(message, forNode) || strings.HasPrefix(message, forNodes)
+// WaitOf returns the wait of a revision. Masters before format 4 have stored only its message.
+func WaitOf(st *object.RevisionStatus) object.Wait {
+	switch {
+	case st.Wait != "":
+	case strings.HasPrefix(st.Message, forPerson):
+		return object.WaitPerson
+	case strings.HasPrefix(st.Message, forNode), strings.HasPrefix(st.Message, forNodes):
+		return object.WaitNode
+	}
+	return st.Wait
 }
 
 // waitForTime waits until t.
@@ -88,7 +84,7 @@ func (a *reconciler) waitForController() gate {
 
 // waitForPerson waits without a deadline until a person runs a command.
 func (a *reconciler) waitForPerson(command, why string) gate {
-	return a.waitOutside(fmt.Sprintf("%s%s (%s)", forPerson, command, why))
+	return a.waitOutside(object.WaitPerson, fmt.Sprintf("%s%s (%s)", forPerson, command, why))
 }
 
 // waitForNode waits without a deadline for the node of a pod that was asked to stop.
@@ -98,13 +94,13 @@ func (a *reconciler) waitForNode(p *object.Pod) gate {
 	if p.Holds() {
 		why = fmt.Sprintf("which does not answer and may still run pod %s. If %s is off for good: %s", p.Name, node, object.GiveUpNode(node, p.Tied()))
 	}
-	return a.waitOutside(forNode + node + ", " + why)
+	return a.waitOutside(object.WaitNode, forNode+node+", "+why)
 }
 
 // waitOutside is the common part of the waits for a person or node.
-func (a *reconciler) waitOutside(message string) gate {
+func (a *reconciler) waitOutside(wait object.Wait, message string) gate {
 	if a.waits.outside == "" {
-		a.waits.outside = message
+		a.waits.wait, a.waits.outside = wait, message
 	}
 	a.waits.accounted = true
 	return gate{kind: gateWaits}
@@ -131,6 +127,14 @@ func (a *reconciler) waitForDeadlineFrom(since time.Time, how string, f reconcil
 		message += "; " + f.Message
 	}
 	return gate{kind: gateFailed, Failure: reconcile.Failure{Reason: health.ReasonDeadline, Message: message, Log: f.Log}}
+}
+
+// waitForPods is waitForDeadlineFrom for pods that may have to wait for other steps of the plan.
+func (a *reconciler) waitForPods(w object.Workload, since time.Time, how string, f reconcile.Failure) gate {
+	if end := a.ProgressDeadline(w, since, health.PodDeadline); a.Now.Before(end) {
+		return a.waitForTime(end)
+	}
+	return a.waitForDeadlineFrom(since, how, f)
 }
 
 // waveStart returns when the open wave was opened. A revision that has opened none is responsible for
@@ -162,7 +166,7 @@ func (a *reconciler) waitForWorkload(w object.Workload) gate {
 	set, _ := w.(*object.StatefulSet)
 	switch r, rolls := w.Rollout(); {
 	case set != nil && set.WaitsForNodes():
-		return a.waitOutside(forNodes + "to try the new version of " + set.Ref().Address() + ": " + r.Status.Message)
+		return a.waitOutside(object.WaitNode, forNodes+"to try the new version of "+set.Ref().Address()+": "+r.Status.Message)
 	case rolls && *r.Paused:
 		return a.waitForPerson("berth rollout resume "+object.Named(w), "the rollout is paused")
 	case rolls && r.Status.Canary != nil && r.Status.Canary.Waits:
@@ -223,6 +227,7 @@ func (a *reconciler) explainWait(g gate) (gate, string) {
 	if u := reconcile.Uptime(a.State); u.Down() {
 		long := u.Spec.Outages[len(u.Spec.Outages)-1].From.Add(object.LongOutage)
 		if !a.Now.Before(long) {
+			a.waits.wait = object.WaitNode
 			return g, forNodes + "to report again, and no deadline passes until they do. See: berth get nodes"
 		}
 		a.WakeAt(long)

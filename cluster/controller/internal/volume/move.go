@@ -175,7 +175,11 @@ func (m *mover) awaitCopy() {
 	m.move.Address, m.move.Message = m.node(m.move.From.Node).Status.Address, ""
 	switch {
 	case m.move.Phase == object.MoveQueued:
-		if m.move.Message = m.awaitedTurn(); m.move.Message == "" {
+		wait, message := m.awaitedTurn()
+		if message != m.volumes[0].Spec.Move.Message { // older masters would drop a write of the wait alone
+			m.move.Wait = wait
+		}
+		if m.move.Message = message; wait == "" {
 			m.enter(object.MoveCopying)
 			m.RecordEvent(m.volumes[0].Ref(), reconcile.LevelInfo, "moving", "is being moved from %s to %s", m.move.From.Node, m.move.Destination())
 		}

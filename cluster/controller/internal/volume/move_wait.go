@@ -12,10 +12,10 @@ import (
 
 // awaitedTurn returns what a queued move waits for, or "". The moves from one node take turns, so that they
 // do not prolong each other's pauses. One that waits for something else lets the next begin.
-func (m *mover) awaitedTurn() string {
+func (m *mover) awaitedTurn() (wait object.Wait, message string) {
 	for _, x := range m.volumes {
 		if x.HasTask() {
-			return fmt.Sprintf("waits until the task of %s is done: %s", x.Ref().Address(), x.Spec.Task.Do)
+			return object.WaitVolume, fmt.Sprintf("waits until the task of %s is done: %s", x.Ref().Address(), x.Spec.Task.Do)
 		}
 	}
 	first := m.volumes[0]
@@ -27,16 +27,16 @@ func (m *mover) awaitedTurn() string {
 		earlier := cmp.Or(other.Asked.Compare(m.move.Asked), x.Ref().Compare(first.Ref())) < 0
 		switch other.Phase {
 		case object.MoveQueued:
-			if earlier && (other.Message == "" || other.Message == awaitsTurn) {
-				return awaitsTurn
+			if earlier && (other.Message == "" || other.Wait == object.WaitTurn) {
+				return object.WaitTurn, awaitsTurn
 			}
 		case object.MoveCopying, object.MoveStopping, object.MoveFinishing:
 			if other.Message == "" {
-				return awaitsTurn
+				return object.WaitTurn, awaitsTurn
 			}
 		}
 	}
-	return ""
+	return "", ""
 }
 
 // awaitsTurn does not name the other volume, which may belong to another team.

@@ -1,0 +1,129 @@
+package revision
+
+import (
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// A revert follows the order of the release. Its first wave restores everything that needs no rollout, and the
+// workloads that are not healthy. The other workloads go back in the order of their stacks and waves, so that each
+// finds what it depends on. The last wave removes what was in use until then. Only that wave can fail, after it has
+// tried the failed workloads again: they may have lacked a dependency, or the room of what it removes.
+
+// orderReverts assigns the waves of the reverts of a sequence. Their changes have the waves of the release.
+func orderReverts(v *state.Snapshot, reverts []*object.Revision) {
+	o := revertOrder{v: v, ops: map[object.Ref][]object.Op{}}
+	for _, r := range reverts {
+		for i := range r.Spec.Changes {
+			c := &r.Spec.Changes[i]
+			o.ops[c.Ref] = append(o.ops[c.Ref], c.Op)
+			o.rolls = o.rolls || startsPods(c)
+			o.reroutes = o.reroutes || c.Ref.Kind == object.KindService || c.Ref.Kind == object.KindNetworkPolicy
+		}
+	}
+	first, ordered := 1, false // the wave of the first workloads of a stack
+	for _, r := range reverts {
+		var levels []int
+		for i := range r.Spec.Changes {
+			if c := &r.Spec.Changes[i]; startsPods(c) && !slices.Contains(levels, c.Wave) {
+				levels = append(levels, c.Wave)
+			}
+		}
+		slices.Sort(levels)
+		r.Spec.Waves = max(2, first+len(levels))
+		for i := range r.Spec.Changes {
+			switch c := &r.Spec.Changes[i]; {
+			case c.Op == object.OpUpdate && c.Ref.Kind.Rolls() && o.mayWait(c):
+				c.Wave = first + slices.Index(levels, c.Wave)
+			case o.rolls && o.isInUse(c) && o.mayWait(c):
+				c.Wave = r.Spec.Waves
+			default:
+				c.Wave = 1
+			}
+			ordered = ordered || r.Spec.Changes[i].Wave > 1
+		}
+		if ordered = ordered || r.Spec.Waves > 2; len(levels) > 0 {
+			first = 2
+		}
+	}
+	for i := 0; i < len(reverts) && !ordered; i++ {
+		reverts[i].Spec.Waves = 1
+	}
+}
+
+// revertOrder is what the reverts of a sequence do together.
+type revertOrder struct {
+	v               *state.Snapshot
+	ops             map[object.Ref][]object.Op
+	rolls, reroutes bool // they start pods; they change services or network policies
+}
+
+func startsPods(c *object.RevisionChange) bool {
+	return c.Op != object.OpDelete && c.Ref.Kind.HasPods() && c.Ref.Kind != object.KindJob
+}
+
+// mayWait reports whether a change is independent of the first wave, in which names, stacks and data change hands.
+func (o revertOrder) mayWait(c *object.RevisionChange) bool {
+	for x := range o.v.VolumesOf(c.Ref) {
+		if len(o.ops[x.Ref()]) > 0 || !x.Spec.Former.IsZero() {
+			return false
+		}
+	}
+	for _, side := range []object.Any{c.Before, c.After} {
+		if !side.IsZero() && (side.Head().Stack != c.Before.Head().Stack || slices.ContainsFunc(object.StorageRefs(side.Object), func(r object.Ref) bool {
+			return r.Kind == object.KindVolume && !slices.Contains(o.ops[r], object.OpDelete)
+		})) {
+			return false
+		}
+	}
+	return c.To.IsZero() && c.Leaves == "" && len(o.ops[c.Ref]) == 1
+}
+
+// isInUse reports whether a change takes away something that the pods of the release may need until they are replaced.
+func (o revertOrder) isInUse(c *object.RevisionChange) bool {
+	if c.Op != object.OpDelete {
+		return object.LowersQuota(c.Before.Object, c.After.Object)
+	}
+	switch x := c.Before.Object.(type) {
+	case *object.NetworkPolicy: // only if its pods stay isolated, so that it allows and denies nothing further
+		for other := range state.All[*object.PolicyRules](o.v, object.KindPolicyRules, state.InNamespace(x.Namespace)) {
+			if !slices.Contains(o.ops[other.Owner], object.OpDelete) && object.HasLabels(x.Spec.Selector, other.Spec.Selector) {
+				return true
+			}
+		}
+	case object.Workload:
+		return o.reroutes && c.Ref.Kind.Rolls() && x.Health().State == object.HealthOK && len(object.NodePorts(x)) == 0 && object.AloneIn(x) == ""
+	case *object.PersistentVolume:
+		return o.reroutes && x.Spec.Of.IsZero() && x.Spec.From.IsZero()
+	case *object.Service, *object.ConfigMap, *object.Secret, *object.VolumeClass, *object.Instance, *object.ResourceType:
+		return o.reroutes
+	}
+	return false
+}
+
+// hasLaterWaves reports whether the revision is a revert whose open wave cannot fail.
+func (a *reconciler) hasLaterWaves() bool {
+	return a.rev.Spec.Cause == object.CauseRevert && a.status.Wave < a.rev.Spec.Waves
+}
+
+// openRevertWave returns the changes that a revert writes when a wave opens. It tries the workloads of the wave again
+// that were written before and have failed.
+func (a *reconciler) openRevertWave() (changes []*object.RevisionChange) {
+	opened := openedOf(a.status.Opened, nil)
+	for i := range a.rev.Spec.Changes {
+		c := &a.rev.Spec.Changes[i]
+		w, _ := a.get(c.Ref).(object.Workload)
+		troubled := w != nil && c.Op != object.OpDelete && c.Ref.Kind.Rolls() && w.Health().State != object.HealthOK
+		switch due := c.Wave == a.status.Wave || !a.hasLaterWaves(); {
+		case !opened(c.Ref) && (due || troubled):
+			changes = append(changes, c)
+		case due && troubled && a.awaits(c):
+			if again := w.Clone().(object.Workload); object.Retry(again) == nil {
+				a.Changes.Update(w, again)
+			}
+		}
+	}
+	return changes
+}

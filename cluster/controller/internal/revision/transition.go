@@ -1,0 +1,72 @@
+package revision
+
+import (
+	"sync"
+	"time"
+
+	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/controller/internal/traffic"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// announceTime is how long the first wave waits, so that endpoints and nodes have all versions by then.
+const announceTime = 250 * time.Millisecond
+
+// transitionGrace limits how long a transition lasts after its revision, for the old pods that are still stopping.
+const transitionGrace = time.Minute
+
+// beginTransitions starts the transitions of the services and network policies of all stacks of the plan, and reports
+// whether the first wave has to wait for that.
+func (a *reconciler) beginTransitions() bool {
+	if end := a.status.Since.Add(announceTime); a.Now.Before(end) && !a.Now.Before(a.status.Since) {
+		a.WakeAt(end)
+		return true
+	}
+	if !a.status.Since.IsZero() || a.rev.Spec.Sequence.Previous != "" {
+		return false
+	}
+	revisions, earlier := sequenceOf(a.State, a.rev), map[uint64]bool{}
+	for _, r := range revisions {
+		addUnhealthy(a.State, r, earlier)
+	}
+	if traffic.BeginTransitions(a.Work, revisions, earlier); a.Changes.Empty() {
+		return false
+	}
+	a.SetReason("revision %s announces its changes of services and network policies", a.rev.Name)
+	a.status.Since = a.Now
+	return true
+}
+
+// addUnhealthy adds the indexes of a revision and of those before it, back to the last healthy one.
+func addUnhealthy(v *state.Snapshot, newest *object.Revision, to map[uint64]bool) {
+	if s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: newest.Spec.Stack}); ok {
+		for _, r := range revisionsBetween(v, s.Name, s.Status.Healthy, newest.Spec.Number) {
+			to[r.Created] = true
+		}
+	}
+}
+
+// endTransitions ends, after a revision, the transitions of all releases that have succeeded or have been reverted.
+// After a revert that has failed, pods of both versions may remain.
+func endTransitions(w *reconcile.Work, ended *object.Revision) {
+	if newest, ok := w.State.NewestRevision(ended.Spec.Stack); ok && newest != ended {
+		return
+	}
+	open := sync.OnceValue(func() map[uint64]bool {
+		indexes := map[uint64]bool{}
+		for s := range w.State.List(object.KindStack) {
+			if r, ok := w.State.NewestRevision(s.Head().Name); ok && r.Status.Phase != object.RevisionReverted {
+				addUnhealthy(w.State, r, indexes)
+			}
+		}
+		for p := range w.State.Ending() {
+			if r, ok := w.State.NewestRevision(p.Stack); ok && w.Now.Before(r.Status.Ended.Add(transitionGrace)) {
+				indexes[r.Created] = true
+				w.WakeIn(time.Second)
+			}
+		}
+		return indexes
+	})
+	traffic.EndTransitions(w, func(index uint64) bool { return open()[index] })
+}

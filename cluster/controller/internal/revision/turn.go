@@ -1,0 +1,138 @@
+package revision
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// stage is a part of a release. No revision of a sequence begins a stage before all have finished the earlier ones.
+type stage int
+
+const (
+	stageRestore stage = iota // the first wave of reverts, which each opens right after the one before it
+	stageRoll                 // creations and updates, stack by stack
+	stageRemove               // deletions, in the reverse order of the stacks; in reverts, in all stacks at once
+	stageDone
+)
+
+// nextWave returns the wave that follows the open one, or 0.
+func nextWave(r *object.Revision) (next int) {
+	wave := r.Status.Wave
+	if r.Spec.Cause == object.CauseRevert && wave < r.Spec.Waves { // its first and last wave may be empty
+		return wave + 1
+	}
+	for i := range r.Spec.Changes {
+		if n := r.Spec.Changes[i].Wave; n > wave && (next == 0 || n < next) {
+			next = n
+		}
+	}
+	return next
+}
+
+// stageOf returns the stage that a revision is in, or that it waits for.
+func stageOf(r *object.Revision) stage {
+	wave, waits := r.Status.Wave, !r.Status.Rolled.IsZero()
+	if waits {
+		wave = nextWave(r)
+	}
+	writes := func(c object.RevisionChange) bool { return c.Wave >= wave && c.Op != object.OpDelete && !c.Last }
+	switch reverts := r.Spec.Cause == object.CauseRevert; {
+	case r.Status.Phase.Final(), waits && wave == 0:
+		return stageDone
+	case reverts && wave <= 1:
+		return stageRestore
+	case reverts && wave < r.Spec.Waves, !reverts && (wave == 0 || r.Spec.Cause == "destroy" || slices.ContainsFunc(r.Spec.Changes, writes)):
+		return stageRoll
+	}
+	return stageRemove
+}
+
+// revisionNamed returns a revision, or nil.
+func revisionNamed(v *state.Snapshot, name string) *object.Revision {
+	r, _ := state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: name})
+	return r
+}
+
+// sequenceOf returns a revision together with the others of its sequence that exist, in their order.
+func sequenceOf(v *state.Snapshot, of *object.Revision) (all []*object.Revision) {
+	for r := of; r != nil; r = revisionNamed(v, r.Spec.Sequence.Previous) {
+		all = append(all, r)
+	}
+	slices.Reverse(all)
+	for r := revisionNamed(v, of.Spec.Sequence.Next); r != nil; r = revisionNamed(v, r.Spec.Sequence.Next) {
+		all = append(all, r)
+	}
+	return all
+}
+
+// whoseTurn returns the revisions of a sequence that may go on. While the stacks roll one by one, a neighbor of the
+// given revision stands for those beyond it.
+func whoseTurn(v *state.Snapshot, of *object.Revision) (due []*object.Revision) {
+	reverts := of.Spec.Cause == object.CauseRevert
+	for _, r := range []*object.Revision{revisionNamed(v, of.Spec.Sequence.Previous), of, revisionNamed(v, of.Spec.Sequence.Next)} {
+		if r != nil && (!reverts && stageOf(r) == stageRoll || reverts && r.Status.Wave == 0 && stageOf(r) == stageRestore) {
+			return append(due, r)
+		}
+	}
+	first := stageDone
+	for _, r := range sequenceOf(v, of) {
+		if s := stageOf(r); s < first || s == first && s == stageRemove && !reverts {
+			first, due = s, append(due[:0], r)
+		} else if s == first && s != stageRoll {
+			due = append(due, r)
+		}
+	}
+	return due
+}
+
+// awaitedBy returns another revision of its sequence for which a revision waits, or nil.
+func awaitedBy(v *state.Snapshot, r *object.Revision) *object.Revision {
+	if r.Spec.Sequence.IsZero() || r.Status.Rolled.IsZero() && r.Status.Wave > 0 {
+		return nil
+	}
+	if due := whoseTurn(v, r); !slices.Contains(due, r) {
+		return due[0]
+	}
+	return nil
+}
+
+// sequenceKeys returns the revisions that may go on because of an event, and the neighbors of its revision.
+func sequenceKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
+	was, _ := e.Before.(*object.Revision)
+	is, _ := e.After.(*object.Revision)
+	r := cmp.Or(is, was)
+	if was == nil || r.Spec.Sequence.IsZero() || is != nil && was.Status.Phase == is.Status.Phase && was.Status.Wave == is.Status.Wave && was.Status.Rolled.Equal(is.Status.Rolled) {
+		return nil
+	}
+	woken := []*object.Revision{revisionNamed(v, r.Spec.Sequence.Previous), revisionNamed(v, r.Spec.Sequence.Next)}
+	if r.RollsInSequence() || r.Spec.Cause == object.CauseRevert {
+		woken = append(woken, whoseTurn(v, r)...)
+	}
+	for _, x := range woken {
+		if x != nil && !x.Status.Phase.Final() {
+			keys = append(keys, x.Ref())
+		}
+	}
+	return keys
+}
+
+// waitsForTurn reports whether the revision has to wait for another one of its sequence, and says so.
+func (a *reconciler) waitsForTurn() bool {
+	now := *a.rev
+	now.Status = a.status
+	switch other := awaitedBy(a.State, &now); {
+	case other == nil:
+		return false
+	case a.status.Rolled.IsZero():
+		a.status.Message = fmt.Sprintf("waits until %s is complete", other.Name)
+	case a.rev.Spec.Cause == object.CauseRevert || a.rev.Spec.Sequence.Next == "":
+		a.status.Message = "waits for the other stacks"
+	default:
+		a.status.Message = "waits for the stacks after it"
+	}
+	return true
+}

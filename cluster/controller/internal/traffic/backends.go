@@ -1,0 +1,125 @@
+package traffic
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// Backends yields the pods behind a service, ready or not, ordered by name.
+func Backends(v *state.Snapshot, s *object.Service) iter.Seq[*object.Pod] {
+	own, versions := v.PodsWith(s.Namespace, s.Spec.Selector), versionsOf(s)
+	if len(versions) == 0 {
+		return own
+	}
+	pods := slices.Collect(own)
+	served := slices.ContainsFunc(pods, isReady)
+	for _, x := range versions {
+		if (x.Active || x.Standby && !served) && !maps.Equal(x.Selector, s.Spec.Selector) {
+			pods = slices.AppendSeq(pods, v.PodsWith(s.Namespace, x.Selector))
+		}
+	}
+	slices.SortFunc(pods, func(a, b *object.Pod) int { return cmp.Compare(a.Name, b.Name) })
+	return slices.Values(slices.Compact(pods))
+}
+
+func isReady(p *object.Pod) bool { return p.Status.Ready && !p.Spec.Stop && !p.Terminal() }
+
+// versionsOf returns the versions of a service in transition. A change by hand overrides them.
+func versionsOf(s *object.Service) []object.ServiceVersion {
+	if slices.ContainsFunc(s.Status.Versions, func(x object.ServiceVersion) bool { return leadsAlike(x, s) }) {
+		return s.Status.Versions
+	}
+	return nil
+}
+
+// leadsAlike reports whether a version has the selector and the ports of a service.
+func leadsAlike(x object.ServiceVersion, s *object.Service) bool {
+	return maps.Equal(x.Selector, s.Spec.Selector) && slices.Equal(x.Ports, s.Spec.Ports)
+}
+
+// Targets returns a function for the ports of a backend, by the names of the service's ports in all its versions.
+// A port that the pod does not have is left out.
+func Targets(v *state.Snapshot, s *object.Service) func(*object.Pod) map[string]int {
+	ports, born := slices.Clip(s.OpenPorts()), map[string]uint64{} // the oldest pod of each template
+	for _, x := range s.Status.Versions {
+		for _, p := range x.Ports { // nodes get the service and its endpoints one after the other
+			numbered := p
+			numbered.Name = object.NodePortClaim(p.Protocol, p.Port)
+			ports = append(ports, p, numbered)
+		}
+	}
+	if len(s.Status.Versions) > 0 {
+		for p := range Backends(v, s) {
+			born[p.Spec.Template] = min(p.Created, cmp.Or(born[p.Spec.Template], p.Created))
+		}
+	}
+	return func(p *object.Pod) map[string]int {
+		if len(ports) == 0 {
+			return nil
+		}
+		t, out := v.Template(p), make(map[string]int, len(ports))
+		own := portsFor(s, p, t, born[p.Spec.Template])
+		for _, port := range ports {
+			if n := targetOf(counterpart(s, own, port), t); n != 0 && out[port.Name] == 0 {
+				out[port.Name] = n
+			}
+		}
+		return out
+	}
+}
+
+// portsFor returns the ports of the version of a service that was written for a pod. Among those that select it,
+// that is the one with most targets that the pod declares, and then the one that was desired when its version started.
+func portsFor(s *object.Service, p *object.Pod, t *object.PodTemplate, born uint64) []object.ServicePort {
+	ports, best := s.Spec.Ports, -1
+	for _, x := range versionsOf(s) {
+		if !object.HasLabels(p.Labels, x.Selector) || !x.Active && object.HasLabels(p.Labels, s.Spec.Selector) {
+			continue
+		}
+		declared := 0
+		for _, port := range x.Ports {
+			if slices.ContainsFunc(t.PortsOf(), func(c object.ContainerPort) bool { return c.Port == targetOf(port, t) }) {
+				declared++
+			}
+		}
+		if declared > best || declared == best && x.Since < born {
+			ports, best = x.Ports, declared
+		}
+	}
+	return ports
+}
+
+// counterpart returns the port among those of one version that has the number of a port, or a name that this number
+// has in any version. Without one, it returns the port itself.
+func counterpart(s *object.Service, among []object.ServicePort, port object.ServicePort) object.ServicePort {
+	same := func(x object.ServicePort) bool { return x.Port == port.Port && x.Protocol == port.Protocol }
+	if i := slices.IndexFunc(among, same); i >= 0 {
+		return among[i]
+	}
+	for _, version := range s.Status.Versions {
+		for _, x := range version.Ports {
+			if i := slices.IndexFunc(among, func(y object.ServicePort) bool { return y.Name == x.Name }); i >= 0 && same(x) {
+				return among[i]
+			}
+		}
+	}
+	return port
+}
+
+// targetOf returns the port of a pod to which a port of a service leads, or 0.
+func targetOf(port object.ServicePort, t *object.PodTemplate) int {
+	if n, ok := port.Target.Number(); ok || port.Target == "" {
+		return cmp.Or(n, port.Port)
+	}
+	for _, c := range slices.Backward(t.PortsOf()) {
+		if c.Name == string(port.Target) {
+			return c.Port
+		}
+	}
+	return 0
+}

@@ -1,0 +1,178 @@
+package traffic
+
+import (
+	"cmp"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// release has what the revisions of one plan change.
+type release struct {
+	index      uint64
+	after      map[object.Ref]object.Object // services and policies, by their present names
+	workloads  map[label][]replacement      // by the labels of their new pods, and by their namespace alone
+	namespaces map[string]bool              // of those workloads
+}
+
+type label struct{ namespace, key, value string }
+
+// replacement has the labels of a workload's pods before and after a change. before is nil for a new workload.
+type replacement struct{ before, after map[string]string }
+
+// BeginTransitions gives the services and network policies that some revisions are about to change their present
+// and their desired version. earlier has the indexes of the unhealthy revisions that these supersede or revert,
+// whose transitions go on.
+func BeginTransitions(w *reconcile.Work, revisions []*object.Revision, earlier map[uint64]bool) {
+	r := release{index: revisions[0].Created, after: map[object.Ref]object.Object{}, workloads: map[label][]replacement{}, namespaces: map[string]bool{}}
+	for o := range w.State.InTransition() {
+		if earlier[lastRequest(o)] {
+			r.after[o.Ref()] = o
+		}
+	}
+	var changed []*object.RevisionChange
+	for _, rev := range revisions {
+		for i := range rev.Spec.Changes {
+			switch c := &rev.Spec.Changes[i]; {
+			case c.After.IsZero():
+			case c.Ref.Kind.HasPods():
+				changed = append(changed, c)
+			case (c.Ref.Kind == object.KindService || c.Ref.Kind == object.KindNetworkPolicy) && w.Exists(cmp.Or(c.From, c.Ref)):
+				r.after[cmp.Or(c.From, c.Ref)] = c.After.Object
+			}
+		}
+	}
+	for i := 0; i < len(changed) && len(r.after) > 0; i++ {
+		r.addWorkload(w.State, changed[i])
+	}
+	for _, ref := range slices.SortedFunc(maps.Keys(r.after), object.Ref.Compare) {
+		switch now, _ := w.State.Get(ref); now := now.(type) {
+		case *object.Service:
+			reconcile.SetStatus(w, now, &now.Status, &object.ServiceStatus{Versions: r.ofService(now, r.after[ref].(*object.Service))})
+		case *object.NetworkPolicy:
+			reconcile.SetStatus(w, now, &now.Status, &object.NetworkPolicyStatus{Versions: r.ofPolicy(now, r.after[ref].(*object.NetworkPolicy))})
+		}
+	}
+}
+
+// EndTransitions ends all transitions except those of the revisions with some indexes.
+func EndTransitions(w *reconcile.Work, open func(index uint64) bool) {
+	for o := range w.State.InTransition() {
+		if !open(lastRequest(o)) {
+			w.SetReason("the release that changed %s has ended", o.Ref().Address())
+			w.Changes.SetStatus(o, nil)
+		}
+	}
+}
+
+// lastRequest returns the index of the newest version of an object in transition.
+func lastRequest(o object.Object) uint64 {
+	if s, ok := o.(*object.Service); ok {
+		return s.Status.Versions[len(s.Status.Versions)-1].Since
+	}
+	versions := o.(*object.NetworkPolicy).Status.Versions
+	return versions[len(versions)-1].Since
+}
+
+func (r release) addWorkload(v *state.Snapshot, c *object.RevisionChange) {
+	x := replacement{after: PodLabels(c.After.Object)}
+	if now, ok := v.Get(cmp.Or(c.From, c.Ref)); ok {
+		x.before = PodLabels(now)
+	}
+	r.namespaces[c.Ref.Namespace] = true
+	for key, value := range object.UnionLabels(x.after, map[string]string{"": ""}) {
+		r.workloads[label{c.Ref.Namespace, key, value}] = append(r.workloads[label{c.Ref.Namespace, key, value}], x)
+	}
+}
+
+// PodLabels returns the labels of a workload's pods.
+func PodLabels(o object.Object) map[string]string {
+	if p, ok := o.(*object.Pod); ok && len(p.Labels) > 0 {
+		return p.Labels
+	}
+	t := object.TemplateOf(o)
+	if t == nil {
+		return o.Head().Labels
+	}
+	if set, ok := o.(*object.StatefulSet); ok {
+		return object.UnionLabels(t.Labels, map[string]string{object.LabelSet: set.Name})
+	}
+	return t.Labels
+}
+
+// selected returns the changed workloads whose new pods a selector selects.
+func (r release) selected(namespace string, selector map[string]string) []replacement {
+	fewest := r.workloads[label{namespace: namespace}]
+	for key, value := range selector {
+		if list := r.workloads[label{namespace, key, value}]; len(list) < len(fewest) {
+			fewest = list
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(fewest), func(x replacement) bool { return !object.HasLabels(x.after, selector) })
+}
+
+// follows reports whether a selector stays with a workload that changes. It does not if it switches to other pods,
+// which has to happen at once and in its own wave.
+func (r release) follows(namespace string, before, after map[string]string) bool {
+	return slices.ContainsFunc(r.selected(namespace, after), func(x replacement) bool {
+		needed := !object.HasLabels(x.before, after) || !object.HasLabels(x.after, before)
+		return x.before != nil && object.HasLabels(x.before, before) && (needed || maps.Equal(before, after))
+	})
+}
+
+// followsPods is follows that also holds if the selector turns to a new workload.
+func (r release) followsPods(namespace string, before, after map[string]string) bool {
+	return r.follows(namespace, before, after) || len(after) > 0 && slices.ContainsFunc(r.selected(namespace, after), func(x replacement) bool { return x.before == nil })
+}
+
+func (r release) ofService(now, after *object.Service) []object.ServiceVersion {
+	version := func(s *object.Service, since uint64) object.ServiceVersion {
+		return object.ServiceVersion{Since: since, Name: s.Name, Aliases: s.Spec.AliasNames(), Ports: s.Spec.Ports, Selector: s.Spec.Selector}
+	}
+	versions, next := slices.Clone(versionsOf(now)), version(after, r.index)
+	if len(versions) == 0 {
+		if versions = append(versions, version(now, 0)); reflect.DeepEqual(versions[0], version(after, 0)) {
+			return nil
+		}
+	}
+	for i := range versions {
+		if x := &versions[i]; x.Active && leadsAlike(*x, after) || r.follows(now.Namespace, x.Selector, next.Selector) {
+			x.Active, next.Active = true, true
+		} else if leadsAlike(*x, now) {
+			x.Standby = len(r.selected(now.Namespace, next.Selector)) > 0
+		}
+	}
+	return append(versions, next)
+}
+
+// ofPolicy returns no versions unless pods are replaced that the policy selects or has as peers, so that any other
+// change applies at once. It never isolates further pods ahead of its wave.
+func (r release) ofPolicy(now, after *object.NetworkPolicy) []object.NetworkPolicyVersion {
+	versions, next := slices.Clip(now.Status.Versions), object.NetworkPolicyVersion{Since: r.index, Spec: after.Spec}
+	if hasVersion(now, &after.Spec) {
+		return append(versions, next)
+	}
+	if !hasVersion(now, &now.Spec) {
+		versions = []object.NetworkPolicyVersion{{Spec: now.Spec}}
+	}
+	was := &versions[len(versions)-1].Spec
+	follows := r.followsPods(now.Namespace, was.Selector, after.Spec.Selector)
+	for namespace := range r.namespaces {
+		if follows || !maps.Equal(was.Selector, after.Spec.Selector) {
+			break
+		}
+		for peer := range after.Spec.Peers() {
+			for old := range was.Peers() {
+				follows = follows || !maps.Equal(old.Selector, peer.Selector) && r.followsPods(namespace, old.Selector, peer.Selector)
+			}
+		}
+	}
+	if !follows || object.Digest(was) == object.Digest(&after.Spec) || was.Isolates("ingress") != after.Spec.Isolates("ingress") || was.Isolates("egress") != after.Spec.Isolates("egress") {
+		return nil
+	}
+	return append(versions, next)
+}
