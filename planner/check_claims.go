@@ -24,11 +24,11 @@ func (c *check) checkAliases(p *object.Plan) {
 	c.addConflicts(object.AliasConflicts(services, func(r object.Ref) bool { return changed[r] }))
 }
 
-// checkIngressPorts refuses a second use of a port that an ingress forwards.
+// checkIngressPorts refuses a second use of a port of a node.
 func (c *check) checkIngressPorts(p *object.Plan) {
 	changed := map[object.Ref]bool{}
 	for i := range p.Changes {
-		if x := &p.Changes[i]; len(object.NodePorts(x.After.Object)) > 0 || object.BecomesIngressNode(x.Before.Object, x.After.Object) {
+		if x := &p.Changes[i]; object.ClaimsNodePorts(x.Before.Object, x.After.Object) {
 			changed[x.Ref] = true
 		}
 	}
@@ -37,7 +37,7 @@ func (c *check) checkIngressPorts(p *object.Plan) {
 	}
 	all := func(k object.Kind) iter.Seq[object.Object] {
 		return func(yield func(object.Object) bool) {
-			for o := range c.after.All(k) {
+			for o := range c.after.Unowned(k) {
 				if !yield(c.after.Base.WithTemplate(o)) {
 					return
 				}

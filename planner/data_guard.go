@@ -14,8 +14,11 @@ import (
 // A plan is refused if a path that has data would get an empty volume. The rule compares what pods mount
 // before and after the plan, so it does not matter which edit leads there.
 
-// startsEmpty is the summary of these errors, which are those of a guard.
-const startsEmpty = "Would begin without its data"
+// refuseEmptyStart adds such an error, which is that of a guard.
+func (d *differ) refuseEmptyStart(x *plan.Object, detail string) {
+	d.fail(x, "", "Would begin without its data", detail)
+	d.diags[len(d.diags)-1].Code = object.CodeGuard
+}
 
 // dataLoss is data whose path gets an empty volume.
 type dataLoss struct {
@@ -349,7 +352,7 @@ func (d *differ) refuseDataLosses() {
 	}
 	for _, key := range order {
 		if d.isOwn(key.heir) {
-			d.fail(key.heir, "", startsEmpty, d.describeLosses(groups[key]))
+			d.refuseEmptyStart(key.heir, d.describeLosses(groups[key]))
 			continue
 		}
 		former := groups[key][0].workload.Head().DeclaredAt()
@@ -357,7 +360,7 @@ func (d *differ) refuseDataLosses() {
 		if d.isReturn() {
 			cure = fmt.Sprintf("To keep the data, first give it its former name in the stack %s, with a moved block.", d.r.Stack)
 		}
-		d.fail(key.heir, "", startsEmpty, fmt.Sprintf("The stack %s deletes %s, which has data in %s, and %s of the stack %s would start with an empty volume there.\n\n%s",
+		d.refuseEmptyStart(key.heir, fmt.Sprintf("The stack %s deletes %s, which has data in %s, and %s of the stack %s would start with an empty volume there.\n\n%s",
 			d.r.Stack, former, key.path, key.heir.Address, key.heir.Object.Head().Stack, cure))
 	}
 	if d.isReturn() {
@@ -384,7 +387,7 @@ func (d *differ) refuseDestroyedData() {
 			}
 		}
 		if recreated {
-			d.fail(d.desired[ref], "", startsEmpty, fmt.Sprintf("volume.%s was destroyed, and the %s would create it empty, although its data can still be recovered.\n\n"+
+			d.refuseEmptyStart(d.desired[ref], fmt.Sprintf("volume.%s was destroyed, and the %s would create it empty, although its data can still be recovered.\n\n"+
 				"To get the data back first: berth volume restore -n %s %s\nTo give it up: berth volume purge -n %[3]s %[4]s", x.Spec.Was, d.r.Cause, x.Namespace, x.Name))
 		}
 	}
@@ -401,7 +404,7 @@ func (d *differ) refuseMovedData() {
 		writtenMounts(&set.Spec.Pod, func(path string, v *object.Volume) {
 			data, ok := state.Find[*object.PersistentVolume](d.v, object.NewOwnVolume(set.Ref(), 0, "", v).Ref())
 			if ok && v.Size != 0 && !data.Destroyed() && !data.Unclaimed() && data.Spec.Stack != d.r.Stack && data.Spec.Of != set.Ref() && hasBeenUsed(data) {
-				d.fail(x, "", startsEmpty, fmt.Sprintf("%s would have an empty volume at %s, because %s belongs to the stack %s now.\n\n"+
+				d.refuseEmptyStart(x, fmt.Sprintf("%s would have an empty volume at %s, because %s belongs to the stack %s now.\n\n"+
 					"To keep the data, give its set the name %s again in that stack, with a moved block, and include both stacks.", x.Address, path, data.Ref().Address(), data.Spec.Stack, set.Name))
 			}
 		})

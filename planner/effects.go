@@ -103,8 +103,12 @@ func addEffects(p *object.Plan, e object.Effects) {
 	}
 }
 
-// expectUnchanged makes a plan stale when one of the objects is created, changed or deleted.
-func expectUnchanged(v *state.Snapshot, p *object.Plan, refs []object.Ref) {
+// expectDropped makes a plan stale if a revision that it supersedes writes one of the changes that it would drop.
+func expectDropped(v *state.Snapshot, p *object.Plan) {
+	var refs []object.Ref
+	for _, x := range p.Effects.Supersedes {
+		refs = append(refs, x.Dropped...)
+	}
 	if len(refs) == 0 {
 		return
 	}
@@ -207,4 +211,20 @@ func counted(n int, noun string) string {
 		return "1 " + noun
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// warnOfGaps adds the gaps of a plan's forecast as a warning, which every format and every release shows.
+func (m *Planner) warnOfGaps(p *object.Plan) {
+	var list []string
+	for _, gap := range p.Forecast.Gaps {
+		if m.Reads == nil || m.Reads(gap.Ref) {
+			list = append(list, gap.String())
+		}
+	}
+	if hidden := len(p.Forecast.Gaps) - len(list); hidden > 0 {
+		list = append(list, fmt.Sprintf("services or routes that you may not read would have no ready pod (%d)", hidden))
+	}
+	if len(list) > 0 {
+		p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Requests would fail", Detail: firstOf(list, "; ") + "."})
+	}
 }

@@ -198,7 +198,7 @@ func (d *differ) keepUsedType(o object.Object) {
 	}
 	var left []string
 	for in := range d.v.List(object.InstanceKind(t.Name)) {
-		if d.earlier[in.Head().Stack] && d.declared[in.Ref()] == nil {
+		if d.deletesFirst[in.Head().Stack] && d.declared[in.Ref()] == nil {
 			continue // its stack deletes it first
 		}
 		if in.Head().Stack != d.r.Stack || d.desired[in.Ref()] != nil || !d.covers(in.Ref()) {

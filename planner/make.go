@@ -55,46 +55,61 @@ func (m *Planner) Make(req *plan.Request) (*object.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Warnings = slices.Concat(p.Warnings, m.warnings, req.Options.Warnings)
-	p.Guards, p.Lifetime, p.Encrypted = req.Options.Guards, req.Options.Lifetime, req.Encrypted()
-	p.MissingOutputs = missingOutputs(req, p)
-	if req.Options.Explain != "" {
-		p.Explanation = &object.Explanation{Asked: req.Options.Explain}
-	}
+	m.addOptions(p, req)
 	if m.Review != nil {
 		if err := m.Review(p); err != nil {
 			return nil, err
 		}
 	}
-	// A configuration that equals the current state still takes the place of a revision that is
-	// about to change it. Requests for a part of a stack do not.
-	whole := len(req.Stacks) > 0 || req.Desired != nil && len(req.Desired.Targets) == 0 || req.Revision != nil && len(req.Revision.Only) == 0
-	if err := m.complete(p, whole); err != nil {
+	if err := m.check(p, coversWholeStacks(req)); err != nil {
 		return nil, err
 	}
-	for _, x := range p.Effects.Supersedes {
-		expectUnchanged(m.State, p, x.Dropped) // they are not dropped if the revision writes them first
+	if err := m.forecast(p); err != nil {
+		return nil, err
 	}
+	expectDropped(m.State, p)
 	explainRestarts(p)
 	return p, nil
 }
 
 // Complete is the second half of Make, for plans whose changes an older client has found itself. It
 // leaves their fields and expectations alone, since such a client keeps its own copy of them.
-func (m *Planner) Complete(p *object.Plan) error { return m.complete(p, false) }
-
-func (m *Planner) complete(p *object.Plan, whole bool) (err error) {
-	p.Version, p.Index, p.Time, p.Effects = m.Version, m.State.Index(), m.Now, object.Effects{}
-	if p.Operation != nil {
-		err = m.checkOperation(p)
-	} else {
-		err = m.checkChanges(p, whole)
-	}
-	if err != nil {
+func (m *Planner) Complete(p *object.Plan) error {
+	if err := m.check(p, false); err != nil {
 		return err
 	}
+	return m.forecast(p)
+}
+
+// addOptions adds to a plan what its request asks for besides the changes.
+func (m *Planner) addOptions(p *object.Plan, req *plan.Request) {
+	p.Warnings = slices.Concat(p.Warnings, m.warnings, req.Options.Warnings)
+	p.Guards, p.Lifetime, p.Encrypted = req.Options.Guards, req.Options.Lifetime, req.Encrypted()
+	p.MissingOutputs = missingOutputs(req, p)
+	if req.Options.Explain != "" {
+		p.Explanation = &object.Explanation{Asked: req.Options.Explain}
+	}
+}
+
+// coversWholeStacks reports whether a request takes the place of an unfinished revision even if it equals the
+// current state. Requests for a part of a stack do not.
+func coversWholeStacks(req *plan.Request) bool {
+	return len(req.Stacks) > 0 || req.Desired != nil && len(req.Desired.Targets) == 0 || req.Revision != nil && len(req.Revision.Only) == 0
+}
+
+func (m *Planner) check(p *object.Plan, whole bool) error {
+	p.Version, p.Index, p.Time, p.Effects = m.Version, m.State.Index(), m.Now, object.Effects{}
+	if p.Operation != nil {
+		return m.checkOperation(p)
+	}
+	return m.checkChanges(p, whole)
+}
+
+// forecast adds the forecast, and the warnings that follow from it.
+func (m *Planner) forecast(p *object.Plan) (err error) {
 	if p.Forecast, err = m.Forecast(p); err == nil {
 		m.reviewBackups(p)
+		m.warnOfGaps(p)
 	}
 	return err
 }
@@ -122,15 +137,14 @@ func (m *Planner) checkChanges(p *object.Plan, whole bool) error {
 // codeOf returns the code of the error for a plan with mistakes. It is another than invalid if all of them
 // are refusals of one kind.
 func codeOf(found object.Diagnostics) (code object.Code) {
-	codes := map[string]object.Code{startsEmpty: object.CodeGuard, noRoom: object.CodeUnplaceable, overQuota: object.CodeUnplaceable}
 	for _, d := range found {
 		if d.Severity != object.SeverityError {
 			continue
 		}
-		if codes[d.Summary] == "" || code != "" && code != codes[d.Summary] {
+		if d.Code == "" || code != "" && code != d.Code {
 			return object.CodeInvalid
 		}
-		code = codes[d.Summary]
+		code = d.Code
 	}
 	return code
 }

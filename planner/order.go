@@ -9,7 +9,7 @@ import (
 )
 
 // inOrder returns the stacks of a plan in the order in which they roll. A stack comes after those whose
-// outputs and objects it uses, and before one that deletes what it has used so far. Where these rules
+// outputs and objects it uses, or has used so far. Deletions, and a destroy, have the reverse order. Where these rules
 // contradict each other, the earlier one wins. Otherwise the stacks keep the given order.
 func inOrder(v *state.Snapshot, stacks []*plan.Desired) []*plan.Desired {
 	at, declarer := map[string]int{}, map[object.Ref]int{}
@@ -43,24 +43,23 @@ func inOrder(v *state.Snapshot, stacks []*plan.Desired) []*plan.Desired {
 		}
 	}
 	for i, d := range stacks {
+		hasUsed := func(stack string) {
+			if j, ok := at[stack]; ok && d.Destroy {
+				o.add(i, j)
+			} else if ok {
+				o.add(j, i)
+			}
+		}
 		if s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: d.Stack}); ok {
 			for _, u := range s.Spec.Uses {
-				if j, ok := at[u.Stack]; ok {
-					if _, stays := stacks[j].Outputs[u.Name]; !stays || d.Destroy {
-						o.add(i, j)
-					}
-				}
+				hasUsed(u.Stack)
 			}
 		}
 		for x := range v.Declared(state.OfStack(d.Stack)) {
 			for _, r := range x.Head().After {
-				if _, stays := declarer[r]; stays {
-					continue
-				}
-				if used, ok := v.Get(r); ok {
-					if j, ok := at[used.Head().Stack]; ok {
-						o.add(i, j)
-					}
+				_, stays := declarer[r]
+				if used, ok := v.Get(r); ok && !stays {
+					hasUsed(used.Head().Stack)
 				}
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
-	"github.com/berthdev/berth/planner/internal/forecast"
 	"github.com/berthdev/berth/planner/internal/query"
 )
 
@@ -40,7 +39,7 @@ func Stale(v *state.Snapshot, p *object.Plan, reads func(object.Ref) bool) *obje
 		return e
 	}
 	if p.Operation != nil {
-		return s.ofOperation()
+		return s.ofMoves()
 	}
 	if e := s.ofInstances(); e != nil {
 		return e
@@ -190,52 +189,11 @@ func (s staleness) ofRestarts() *object.Error {
 		if e := s.ifNewer(x.Workload, "the plan would restart its pods"); e != nil {
 			return e
 		}
-		if e := s.ofOtherReads(x.Workload); e != nil {
-			return e
-		}
 	}
 	shown := s.p.Effects
 	if n := len(shown.Restarts) + shown.Unreadable.Workloads; n > 0 && n != len(now) { // plans of older releases show none
 		return &object.Error{Code: object.CodeStale, Hint: "Plan again.",
 			Message: fmt.Sprintf("the plan restarts %s that it does not change, but would now restart %d", counted(n, "workload"), len(now))}
-	}
-	return s.ofRestartedPods(now)
-}
-
-// ofRestartedPods compares the numbers of pods. Those that a taint evicts depend on where they run now.
-func (s staleness) ofRestartedPods(now []object.Restart) *object.Error {
-	shown, unreadable := map[object.Ref]int{}, 0
-	for _, x := range s.p.Effects.Restarts {
-		shown[x.Workload] = x.Pods
-	}
-	for _, x := range now {
-		if pods, ok := shown[x.Workload]; !ok {
-			unreadable += x.Pods
-		} else if pods != x.Pods {
-			return &object.Error{Code: object.CodeStale, Hint: "Plan again.",
-				Message: fmt.Sprintf("the plan restarts %s of %s, but would now restart %d", counted(pods, "pod"), x.Workload, x.Pods)}
-		}
-	}
-	if pods := s.p.Effects.Unreadable.Pods; len(shown)+pods > 0 && pods != unreadable {
-		return &object.Error{Code: object.CodeStale, Hint: "Plan again.", Message: "the plan would now restart other pods than it shows"}
-	}
-	return nil
-}
-
-// ofOtherReads returns an error if a workload that the plan restarts has got another version through
-// something else that it reads. The plan shows other pods than it would stop and start.
-func (s staleness) ofOtherReads(workload object.Ref) *object.Error {
-	o, _ := s.v.Get(workload)
-	t := object.TemplateOf(s.v.WithTemplate(o))
-	if t == nil {
-		return nil
-	}
-	for _, r := range t.ReadRefs(workload.Namespace) {
-		if read, _ := s.v.Get(r); object.RollingDigest(read) != "" {
-			if e := s.ifNewer(r, "that restarts pods which the plan restarts, too"); e != nil {
-				return e
-			}
-		}
 	}
 	return nil
 }
@@ -298,58 +256,4 @@ func (s staleness) ofConflicts() *object.Error {
 	}
 	return &object.Error{Code: object.CodeStale, Hint: "Plan again.", Diagnostics: found,
 		Message: fmt.Sprintf("the plan conflicts with what has changed since it was made at %s", stamp(s.p.Time))}
-}
-
-// ExceedsForecast returns an error if a saved operation would now stop more pods than it shows, or pods
-// of other workloads, or leave fewer ready. now is its forecast on the current state. reads reports
-// whether the plan could name a workload. An autoscaled workload may have another number of pods than the plan
-// assumed: it may then stop the added pods too, and must not lack more pods than the plan shows.
-func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref) bool) *object.Error {
-	stale := func(format string, args ...any) *object.Error {
-		return &object.Error{Code: object.CodeStale, Hint: "Plan again.", Message: "the " + p.Operation.Name + " would now " + fmt.Sprintf(format, args...)}
-	}
-	assumed, added := map[object.Ref]int{}, 0
-	for _, x := range p.Forecast.Autoscaled {
-		assumed[x.Workload] = x.Replicas
-	}
-	for _, x := range now.Autoscaled {
-		if n, ok := assumed[x.Workload]; ok {
-			added += max(0, x.Replicas-n)
-		}
-	}
-	if now.Stop > p.Forecast.Stop+added {
-		return stale("stop %s, and the plan shows %d", counted(now.Stop, "pod"), p.Forecast.Stop)
-	}
-	shown := make(map[object.Ref]object.Availability, len(p.Forecast.Lowest))
-	for _, x := range p.Forecast.Lowest {
-		shown[x.Workload] = x
-	}
-	for _, x := range now.Lowest {
-		planned, ok := shown[x.Workload]
-		ready := planned.Ready
-		if _, autoscaled := assumed[x.Workload]; autoscaled {
-			ready = planned.Least(x.Want)
-		}
-		switch {
-		case !reads(x.Workload):
-		case !ok:
-			return stale("move pods of %s, which the plan does not show", x.Workload)
-		case x.Ready < ready:
-			return stale("leave %d of %d pods of %s ready, and the plan shows %d", x.Ready, x.Want, x.Workload, planned.Ready)
-		}
-	}
-	return nil
-}
-
-// ofOperation finds newer workloads whose pods an operation would move.
-func (s staleness) ofOperation() *object.Error {
-	for _, r := range forecast.ObjectsInScope(s.v, s.p) {
-		if !r.Kind.Rolls() {
-			continue // a drain moves no others
-		}
-		if e := s.ifNewer(r, "the "+s.p.Operation.Name+" would move its pods"); e != nil {
-			return e
-		}
-	}
-	return s.ofMoves()
 }

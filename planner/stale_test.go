@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -23,7 +24,8 @@ func (c *cluster) stale(p *object.Plan) *object.Error {
 			c.t.Fatalf("%s has changed, so the test shows nothing about Stale", x.Ref)
 		}
 	}
-	return Stale(v, p, func(object.Ref) bool { return true })
+	reads, now := func(object.Ref) bool { return true }, Forecast(v.Fork(), p, c.now, NodeModel{}, object.InOrder)
+	return cmp.Or(Stale(v, p, reads), ExceedsForecast(p, &now, reads))
 }
 
 func withOutputs(d plan.Desired, pairs ...string) plan.Desired {
@@ -149,7 +151,7 @@ func TestASavedDrainIsStaleWhenItWouldMoveOtherWorkloads(t *testing.T) {
 		t.Errorf("without new pods: %v", e)
 	}
 	c.deploy(inStack("other", deployment("api", "api:1", 2)))
-	if e := c.stale(saved); e == nil || e.Ref.Name != "api" {
+	if e := c.stale(saved); e == nil || !strings.Contains(e.Message, "move pods of deployment/default/api") {
 		t.Errorf("%v", e)
 	}
 }
@@ -167,7 +169,7 @@ func TestASavedPlanDoesNotReplaceAPausedRevision(t *testing.T) {
 	}
 }
 
-func TestASavedPlanIsStaleWhenAnotherRestartsItsReader(t *testing.T) {
+func TestASavedPlanAppliesAfterAnotherHasRestartedItsReader(t *testing.T) {
 	c := newCluster(t, 2)
 	c.deploy(inStack("first", configMap("one", "a")))
 	c.deploy(inStack("second", configMap("two", "a")))
@@ -176,7 +178,7 @@ func TestASavedPlanIsStaleWhenAnotherRestartsItsReader(t *testing.T) {
 	})))
 	saved := c.make(inStack("second", configMap("two", "b")))
 	c.deploy(inStack("first", configMap("one", "b")))
-	if e := c.stale(saved); e == nil || e.Ref.Name != "one" {
+	if e := c.stale(saved); e != nil {
 		t.Errorf("got %v", e)
 	}
 }
@@ -197,7 +199,7 @@ func TestASavedTaintIsStaleWhenItWouldEvictMorePods(t *testing.T) {
 	if _, err := c.store.Apply(c.store.Snapshot().Index()+1, move); err != nil {
 		t.Fatal(err)
 	}
-	if e := c.stale(saved); e == nil || !strings.Contains(e.Message, "would now restart 2") {
+	if e := c.stale(saved); e == nil || !strings.Contains(e.Message, "would now leave 0 of 2") {
 		t.Errorf("got %v", e)
 	}
 }

@@ -57,12 +57,6 @@ func (c *check) checkStorage(v *state.Snapshot, p *object.Plan) {
 	}
 }
 
-// Summaries of the errors of checkRoom.
-const (
-	noRoom    = "No room for volumes"
-	overQuota = "Storage quota exceeded"
-)
-
 // checkRoom refuses volumes beyond the quota of their namespace, and growth beyond their disks.
 func (c *check) checkRoom(v *state.Snapshot, p *object.Plan) {
 	changes := state.StorageChanges{After: overlay.Of(v, p).Changed, Former: map[object.Ref]object.Ref{}}
@@ -73,10 +67,11 @@ func (c *check) checkRoom(v *state.Snapshot, p *object.Plan) {
 	}
 	for _, s := range v.StorageShortages(changes) {
 		if s.Quota {
-			c.fail(s.Ref, "", overQuota, "With this plan %s. Choose smaller sizes, or raise the quota.", s.Message)
+			c.fail(s.Ref, "", "Storage quota exceeded", "With this plan %s. Choose smaller sizes, or raise the quota.", s.Message)
 		} else {
-			c.fail(s.Ref, "", noRoom, "With this plan %s. Choose a smaller size, purge destroyed volumes, or extend the disk.", s.Message)
+			c.fail(s.Ref, "", "No room for volumes", "With this plan %s. Choose a smaller size, purge destroyed volumes, or extend the disk.", s.Message)
 		}
+		c.diags[len(c.diags)-1].Code = object.CodeUnplaceable
 	}
 }
 

@@ -11,19 +11,19 @@ import (
 
 // together is what the stacks of one plan know of each other. The zero value is that of a single stack.
 type together struct {
-	declared map[object.Ref]object.Object // by any stack of the plan
-	arrivals map[object.Ref]string        // objects that change their stack, with the one that they leave
-	earlier  map[string]bool              // stacks that have rolled when the present one begins
-	created  map[string][]*plan.Object    // the new workloads of all stacks, by the paths that they write
+	declared     map[object.Ref]object.Object // by any stack of the plan
+	arrivals     map[object.Ref]string        // objects that change their stack, with the one that they leave
+	deletesFirst map[string]bool              // for each stack, whether its deletions come before those of the present one
+	created      map[string][]*plan.Object    // the new workloads of all stacks, by the paths that they write
 }
 
 // diffTogether returns the plan of each desired state, and the stacks that give objects to others. An object
 // that one of the stacks has and another one declares moves to that one.
 func diffTogether(v *state.Snapshot, stacks []*plan.Desired, inSequence bool) (parts []object.Plan, givers map[string]bool, found object.Diagnostics) {
-	t := together{declared: map[object.Ref]object.Object{}, arrivals: map[object.Ref]string{}, earlier: map[string]bool{}, created: map[string][]*plan.Object{}}
+	t := together{declared: map[object.Ref]object.Object{}, arrivals: map[object.Ref]string{}, deletesFirst: map[string]bool{}, created: map[string][]*plan.Object{}}
 	planned, givers := map[string]bool{}, map[string]bool{}
 	for _, d := range stacks {
-		planned[d.Stack] = true
+		planned[d.Stack], t.deletesFirst[d.Stack] = true, inSequence && !d.Destroy
 	}
 	for _, d := range stacks {
 		for i := 0; i < len(d.Objects) && !d.Destroy; i++ {
@@ -57,7 +57,7 @@ func diffTogether(v *state.Snapshot, stacks []*plan.Desired, inSequence bool) (p
 			}
 		}
 		parts, found = append(parts, p), append(found, diags...)
-		t.earlier[d.Stack] = inSequence
+		t.deletesFirst[d.Stack] = inSequence && d.Destroy
 	}
 	return parts, givers, found
 }

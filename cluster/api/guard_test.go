@@ -57,7 +57,7 @@ func TestGuardsHoldWhatIsCommitted(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// A plan without guards gets no new forecast.
+	// An outdated plan without guards gets one new forecast.
 	free, err := admin.Plan(ctx, cmPlan("other"))
 	if err != nil {
 		t.Fatal(err)
@@ -67,8 +67,8 @@ func TestGuardsHoldWhatIsCommitted(t *testing.T) {
 	if _, err := admin.Apply(ctx, object.ApplyRequest{Plan: *free}); err != nil {
 		t.Fatal(err)
 	}
-	if rehearsed != before {
-		t.Error("it got a new forecast")
+	if rehearsed != before+1 {
+		t.Errorf("it got %d new forecasts", rehearsed-before)
 	}
 }
 

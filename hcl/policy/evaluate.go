@@ -186,7 +186,7 @@ func planValue(p *object.Plan, changes []cty.Value, author string) cty.Value {
 	for _, a := range f.Lowest {
 		lowest = append(lowest, cty.ObjectVal(map[string]cty.Value{
 			"workload": cty.StringVal(a.Workload.Address()), "kind": cty.StringVal(string(a.Workload.Kind)), "name": cty.StringVal(a.Workload.Name), "namespace": cty.StringVal(a.Workload.Namespace),
-			"ready": cty.NumberIntVal(int64(a.Ready)), "want": cty.NumberIntVal(int64(a.Want)), "at": cty.NumberFloatVal(a.At.D().Seconds()),
+			"ready": cty.NumberIntVal(int64(a.Serving().Ready)), "want": cty.NumberIntVal(int64(a.Want)), "at": cty.NumberFloatVal(a.At.D().Seconds()),
 		}))
 	}
 	for _, x := range f.Placements {

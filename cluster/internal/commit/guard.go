@@ -10,30 +10,50 @@ import (
 	"github.com/berthdev/berth/planner"
 )
 
-// checkGuards refuses a plan that violates one of its guards in the current state.
-func (m *Committer) checkGuards(ctx context.Context, v *state.Snapshot, may *rights.View, req *object.ApplyRequest) error {
-	p := &req.Plan
-	f := &p.Forecast
-	// An operation has no revision that holds it to its forecast.
-	outdated := p.Operation != nil && v.Index() != p.Index
-	preempts := v.Index() != p.Index && planner.MayPreempt(p)
-	if outdated || preempts || (p.Guards.Foresee() || req.Guards.Foresee()) && !canReuse(v, f) {
-		fresh, err := m.Forecast(ctx, v, p, m.Now().UTC())
+// forecastNow returns the forecast of a write's plan on the current state. All rules share it.
+func (m *Committer) forecastNow(ctx context.Context, w *write, p *object.Plan) (*object.Forecast, error) {
+	if w.forecast == nil {
+		f, err := m.Forecast(ctx, w.v, p, m.Now().UTC())
 		if err != nil {
+			return nil, err
+		}
+		w.forecast = &f
+	}
+	return w.forecast, nil
+}
+
+// checkGuards refuses a plan that violates one of its guards in the current state, or that would preempt
+// more pods than it shows.
+func (m *Committer) checkGuards(ctx context.Context, w *write) (err error) {
+	v, may, p := w.v, w.r.May, w.plan()
+	f, outdated := &p.Forecast, v.Index() != p.Index
+	if outdated || (p.Guards.Foresee() || w.Apply.Guards.Foresee()) && !canReuse(v, f) {
+		if f, err = m.forecastNow(ctx, w, p); err != nil {
 			return err
 		}
-		f = &fresh
 	}
-	if err := object.Broken(append(breaches(v, may, p, f, p.Guards), breaches(v, may, p, f, req.Guards)...)); err != nil {
+	if err := object.Broken(append(breaches(v, may, p, f, p.Guards), breaches(v, may, p, f, w.Apply.Guards)...)); err != nil {
 		return err
 	}
 	if e := planner.ExceedsPreemptions(p, f, may.ReadsObject); e != nil {
 		return e
 	}
-	if !outdated {
+	return nil
+}
+
+// checkForecast refuses an outdated plan whose result would now be worse than it shows.
+func (m *Committer) checkForecast(ctx context.Context, w *write) error {
+	if w.plan() == nil || w.v.Index() == w.plan().Index {
 		return nil
 	}
-	if e := planner.ExceedsForecast(p, f, may.ReadsObject); e != nil {
+	f, err := m.forecastNow(ctx, w, w.plan())
+	if err != nil {
+		return err
+	}
+	shown := *f
+	shown.Reason = w.r.May.Reason(f.Reason)
+	if e := planner.ExceedsForecast(w.plan(), &shown, w.r.May.ReadsObject); e != nil {
+		e.Message = w.r.May.Text(e.Message)
 		return e
 	}
 	return nil
@@ -56,6 +76,12 @@ func breaches(v *state.Snapshot, may *rights.View, p *object.Plan, f *object.For
 	for i := range shown.Lowest {
 		if w := &shown.Lowest[i].Workload; !may.ReadsObject(*w) {
 			w.Name = "(unreadable)"
+		}
+	}
+	shown.Gaps = slices.Clone(f.Gaps)
+	for i := range shown.Gaps {
+		if gap := &shown.Gaps[i]; !may.ReadsObject(gap.Ref) {
+			gap.Ref.Name, gap.Route = "(unreadable)", ""
 		}
 	}
 	return g.Check(p, &shown, countDeclared(v, p))

@@ -77,11 +77,11 @@ func (m *Committer) enforcePolicies(ctx context.Context, w *write) error {
 		return nil
 	}
 	if m.Policies.Foresees(all) && (p == nil || !canReuse(v, &p.Forecast)) {
-		f, err := m.Forecast(ctx, v, &judged, m.Now().UTC())
+		f, err := m.forecastNow(ctx, w, &judged)
 		if err != nil {
 			return err
 		}
-		judged.Forecast = f
+		judged.Forecast = *f
 	}
 	found, err := m.Policies.Judge(all, &judged, c.Author)
 	if err != nil {

@@ -57,9 +57,7 @@ var rules = []rule{
 	{"plan-format", onPlan, func(m *Committer, _ context.Context, w *write) error {
 		return m.CheckFormats(w.r, w.plan())
 	}},
-	{"guards", onPlan, func(m *Committer, ctx context.Context, w *write) error {
-		return m.checkGuards(ctx, w.v, w.r.May, w.Apply)
-	}},
+	{"guards", onPlan, (*Committer).checkGuards},
 
 	{"rights", onChanges, (*Committer).authorizeWrite},
 	{"identity-providers", onChanges, (*Committer).checkProviders},
@@ -85,9 +83,11 @@ var rules = []rule{
 	{"snapshot-names", onChanges, pure(admission.SnapshotNames)},
 	{"backup-stores", onChanges, pure(admission.BackupStores)},
 	{"node-formats", onChanges, (*Committer).checkWrittenFormats},
-	// These come last: they can be overridden, which is of no use if another rule refuses.
+	// These come late: they can be overridden, which is of no use if another rule refuses.
 	{"freezes", onChanges, (*Committer).checkFreezes},
 	{"policies", onChanges, (*Committer).enforcePolicies},
+	// A rule above gives a more specific reason, and scripts rely on its exit code.
+	{"forecast", onChanges, (*Committer).checkForecast},
 }
 
 // pure returns the check for a rule of package admission.
@@ -98,11 +98,12 @@ func pure(check func(*admission.Write) error) func(*Committer, context.Context, 
 // write is a submission on one snapshot, as the rules see it.
 type write struct {
 	Submission
-	by     caller.Request
-	v      *state.Snapshot
-	r      caller.Reader
-	c      *object.Changeset
-	effect *admission.Write // nil until the changeset is built
+	by       caller.Request
+	v        *state.Snapshot
+	r        caller.Reader
+	c        *object.Changeset
+	effect   *admission.Write // nil until the changeset is built
+	forecast *object.Forecast // see forecastNow
 }
 
 // plan returns the plan that the write applies, or nil.

@@ -18,7 +18,7 @@ func (b *recorder) expectPreemptions(v *state.Snapshot, round *scheduler.Result)
 		}
 	}
 	for _, x := range round.Preempted {
-		if by, ok := v.Get(x.For); !ok || !b.scope.has(v, by) && !b.scope[x.Workload] {
+		if by, ok := v.Get(x.For); !ok || !b.scope.has(v, by) && !b.scope[x.Workload] && !b.order.outside[x.For] { // the plan may have freed the rest of its room
 			continue
 		}
 		if b.victims == nil {

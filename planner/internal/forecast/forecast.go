@@ -49,6 +49,7 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	f := r.log.forecast(r.outcome, r.reason, end)
 	f.Complete, f.Waits = r.complete, r.waits
 	r.addUndecided(&f)
+	r.log.clients.addTo(after, &f)
 	if f.Partial() {
 		f.Unchanged -= r.log.unreached(after, p)
 	}

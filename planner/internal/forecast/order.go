@@ -16,14 +16,11 @@ type startLog struct {
 	dropped    []object.PlannedStart              // pods that were deleted before they got room
 	preemptors map[object.Ref]bool                // pods for which the current round of the scheduler stops others
 	outside    map[object.Ref]bool                // pods outside the scope that lacked room before the plan, and may take what it frees
-	growth     map[string]map[object.Ref]*growth
+	added      map[string]load                    // the requests of all starts, by node
 }
 
-// growth is how much more a workload requests on a node than before the plan.
-type growth struct{ now, peak load }
-
 func newStartLog(v *state.Snapshot, s scope) *startLog {
-	l := &startLog{waiting: map[object.Ref]object.PlannedStart{}, preemptors: map[object.Ref]bool{}, outside: map[object.Ref]bool{}, growth: map[string]map[object.Ref]*growth{}}
+	l := &startLog{waiting: map[object.Ref]object.PlannedStart{}, preemptors: map[object.Ref]bool{}, outside: map[object.Ref]bool{}, added: map[string]load{}}
 	for p := range v.Pending() {
 		if p.Status.Reason == object.ReasonUnplaceable && !isScheduledRun(v, p) {
 			l.waiting[p.Ref()] = object.PlannedStart{Pod: p.Ref(), Workload: v.WorkloadOf(p), Template: p.Spec.Template, Unplaceable: true}
@@ -61,13 +58,10 @@ func (l *startLog) record(workload object.Ref, before, after *object.Pod, at tim
 			Pod: ref, Workload: workload, At: object.Duration(at), Node: roomOf(after), Template: after.Spec.Template,
 			Unplaceable: l.waiting[ref].Unplaceable, Preempts: l.preemptors[ref],
 		})
+		sum := l.added[roomOf(after)]
+		l.added[roomOf(after)] = load{sum.cpu + after.Spec.CPU, sum.memory + after.Spec.Memory}
 		delete(l.waiting, ref)
 		delete(l.preemptors, ref)
-	}
-	if was, is := takesRoom(before), takesRoom(after); is && !was {
-		l.grow(workload, after, 1)
-	} else if was && !is {
-		l.grow(workload, before, -1)
 	}
 }
 
@@ -79,32 +73,6 @@ func roomOf(p *object.Pod) string {
 	return p.Spec.Nominated
 }
 
-func takesRoom(p *object.Pod) bool { return p != nil && p.Spec.Node != "" && !p.Terminal() }
-
-func (l *startLog) grow(workload object.Ref, p *object.Pod, sign int) {
-	if l.growth[p.Spec.Node] == nil {
-		l.growth[p.Spec.Node] = map[object.Ref]*growth{}
-	}
-	g := l.growth[p.Spec.Node][workload]
-	if g == nil {
-		g = &growth{}
-		l.growth[p.Spec.Node][workload] = g
-	}
-	g.now.cpu += object.CPU(sign) * p.Spec.CPU
-	g.now.memory += object.Bytes(sign) * p.Spec.Memory
-	g.peak.raise(g.now)
-}
-
-// isContended reports whether a node would be too small if several workloads had their peaks at the same time.
-func (l *startLog) isContended(name string, n *nodeLoad) bool {
-	var sum load
-	for _, g := range l.growth[name] {
-		sum.cpu, sum.memory = sum.cpu+g.peak.cpu, sum.memory+g.peak.memory
-	}
-	return len(l.growth[name]) > 1 &&
-		(sum.cpu > 0 && n.before.cpu+sum.cpu > n.capacity.cpu || sum.memory > 0 && n.before.memory+sum.memory > n.capacity.memory)
-}
-
 // startOrder returns the order that the apply has to follow; nil if any order has the same result. The replacement
 // of a preempted pod takes the first room that it finds, so then the order matters on every node.
 func (b *recorder) startOrder() []object.PlannedStart {
@@ -114,7 +82,8 @@ func (b *recorder) startOrder() []object.PlannedStart {
 	}
 	contended, matters := map[string]bool{}, false
 	for name, n := range b.nodes {
-		contended[name] = len(b.preempted) > 0 || l.isContended(name, n)
+		sum := l.added[name] // if they do not fit all at once, some need the room of pods that end
+		contended[name] = len(b.preempted) > 0 || n.before.cpu+sum.cpu > n.capacity.cpu || n.before.memory+sum.memory > n.capacity.memory
 	}
 	for i := range l.starts {
 		l.starts[i].Queues = contended[l.starts[i].Node]

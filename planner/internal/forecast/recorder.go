@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cluster/scheduler"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner/internal/query"
 )
@@ -33,6 +32,7 @@ type recorder struct {
 
 	tenants *namespaceUses
 	order   *startLog
+	clients *clientLog
 
 	victims    map[object.Ref]object.Preemption // pods that the scheduler is about to preempt
 	preempted  []object.Preemption
@@ -90,7 +90,7 @@ func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 	b := &recorder{
 		from: from, index: v.Index(), stacks: p.Stacks(), scope: scopeOf(v, p), wave: map[object.Ref]int{}, workloads: map[object.Ref]*workload{}, top: map[object.Ref]object.Ref{},
 		unplaced: map[object.Ref]string{}, placed: map[object.Ref]object.Placement{}, running: map[object.Ref]bool{}, nodes: map[string]*nodeLoad{}, tenants: newNamespaceUses(v),
-		ended: map[object.Ref]string{},
+		ended: map[object.Ref]string{}, clients: newClientLog(v, p),
 	}
 	b.order, b.displaced = newStartLog(v, b.scope), map[object.Ref]bool{}
 	b.mayPreempt = len(b.order.outside) > 0 && mayPreempt(v, p, b.scope)
@@ -275,6 +275,7 @@ func (b *recorder) record(v *state.Snapshot, events []state.Event, now time.Time
 	touched := map[object.Ref]bool{}
 	b.tenants.record(v, events)
 	b.followRenames(events)
+	b.clients.record(v, events, func(o object.Object) bool { return b.scope.has(v, o) || b.scope[b.top[o.Head().Owner]] }, at)
 	for i := range events {
 		e := &events[i]
 		spec := e.Part != object.PartStatus && e.Ref.Kind != object.KindPod
@@ -411,7 +412,7 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 		// turn goes wherever another ends first, and so does the replacement of a preempted pod.
 		// A workload that only takes room which the plan frees goes on at its own pace, also after the apply.
 		_, unplaced := b.unplaced[e.Ref]
-		waited := (after.IsRun() || b.losesPods[top]) && (unplaced || before != nil && before.Status.Message == scheduler.WaitsForRollouts)
+		waited := (after.IsRun() || b.losesPods[top]) && (unplaced || before != nil && before.Status.Wait == object.WaitRoom)
 		if waited && b.losesPods[top] {
 			b.delayed[top] = true
 		}

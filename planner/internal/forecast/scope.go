@@ -13,10 +13,6 @@ import (
 // cluster, but its forecast has only what happens to these.
 type scope map[object.Ref]bool
 
-// ObjectsInScope returns the objects that a plan is responsible for, in order: those that it changes, the
-// workloads that it restarts, and what it takes over from unfinished revisions.
-func ObjectsInScope(v *state.Snapshot, p *object.Plan) []object.Ref { return sortedRefs(scopeOf(v, p)) }
-
 func scopeOf(v *state.Snapshot, p *object.Plan) scope {
 	s := make(scope, len(p.Changes))
 	if p.Operation != nil {

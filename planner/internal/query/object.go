@@ -1,6 +1,7 @@
 package query
 
 import (
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -26,16 +27,4 @@ func DesiredPods(o object.Object) int {
 }
 
 // Labels returns the labels of a workload's pods.
-func Labels(o object.Object) map[string]string {
-	if p, ok := o.(*object.Pod); ok && len(p.Labels) > 0 {
-		return p.Labels
-	}
-	t := object.TemplateOf(o)
-	if t == nil {
-		return o.Head().Labels
-	}
-	if set, ok := o.(*object.StatefulSet); ok {
-		return object.UnionLabels(t.Labels, map[string]string{object.LabelSet: set.Name})
-	}
-	return t.Labels
-}
+func Labels(o object.Object) map[string]string { return controller.PodLabels(o) }

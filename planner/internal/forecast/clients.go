@@ -1,0 +1,185 @@
+package forecast
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/berthdev/berth/cluster/controller"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/query"
+)
+
+// clientLog records what the clients of services and ingresses see during a simulation.
+type clientLog struct {
+	before  *state.Snapshot
+	final   map[object.Ref]object.Ref // the names of services and ingresses after the plan; zero for deleted ones
+	first   map[object.Ref]object.Ref // the names of the renamed ones before it
+	entries map[entryKey]*entry
+	serving map[object.Ref]object.Availability // by workload: the lowest number of pods that receive traffic
+}
+
+// entryKey is a service or a route of an ingress, by its name after the plan.
+type entryKey struct {
+	ref   object.Ref
+	route string
+}
+
+type entry struct {
+	worked bool        // before the plan
+	gap    *object.Gap // Lasting while it is down
+	since  time.Duration
+}
+
+func newClientLog(v *state.Snapshot, p *object.Plan) *clientLog {
+	l := &clientLog{before: v, final: map[object.Ref]object.Ref{}, first: map[object.Ref]object.Ref{}, entries: map[entryKey]*entry{}, serving: map[object.Ref]object.Availability{}}
+	for i := range p.Changes {
+		if c := &p.Changes[i]; c.Moved() {
+			l.final[c.From], l.first[c.Ref] = c.Ref, c.From
+		} else if c.After.IsZero() {
+			l.final[c.Ref] = object.Ref{}
+		}
+	}
+	return l
+}
+
+// nameAfter returns the name of an object after the plan, and false if the plan deletes it.
+func (l *clientLog) nameAfter(r object.Ref) (object.Ref, bool) {
+	if name, changed := l.final[r]; changed {
+		return name, !name.IsZero()
+	}
+	return r, true
+}
+
+// record looks at the services and routes that a write in the plan's scope may have affected.
+func (l *clientLog) record(v *state.Snapshot, events []state.Event, inScope func(object.Object) bool, at time.Duration) {
+	if l.before.Count(object.KindService) == 0 {
+		return
+	}
+	affected, namespaces := map[*object.Service]map[object.Ref]bool{}, map[string]bool{}
+	add := func(s *object.Service, workload object.Ref) {
+		if affected[s] == nil {
+			affected[s] = map[object.Ref]bool{}
+		}
+		affected[s][workload] = true
+	}
+	for i := range events {
+		e := &events[i]
+		was, _ := e.Before.(*object.Pod)
+		is, _ := e.After.(*object.Pod)
+		d, _ := e.After.(*object.Deployment)
+		switch o := cmp.Or(e.Before, e.After); {
+		case e.Ref.Kind == object.KindIngress, e.Ref.Kind == object.KindService:
+			namespaces[e.Ref.Namespace] = namespaces[e.Ref.Namespace] || inScope(o)
+			if s, ok := state.Find[*object.Service](v, e.Ref); ok && inScope(o) {
+				add(s, object.Ref{})
+				for p := range v.PodsWith(s.Namespace, o.(*object.Service).Spec.Selector) {
+					add(s, v.WorkloadOf(p))
+				}
+			}
+		case isServing(was) != isServing(is) || d != nil && d.Status.Canary != nil || isServing(is) && !maps.Equal(was.Labels, is.Labels):
+			for s := range v.ServicesFor(e.Ref.Namespace, query.Labels(o)) {
+				if inScope(o) {
+					add(s, v.WorkloadOf(o))
+				}
+			}
+		}
+	}
+	for s, workloads := range affected {
+		name, stays := l.nameAfter(s.Ref())
+		namespaces[s.Namespace] = true
+		if !stays || s.Spec.Preview || !l.note(entryKey{ref: name}, controller.Serves(v, s, ""), at) {
+			continue
+		}
+		for w := range workloads {
+			x := object.Availability{Service: name, Ready: controller.Receiving(v, w, s.Ref()), At: object.Duration(at)}
+			w, _ = l.nameAfter(w)
+			if was, ok := l.serving[w]; !ok || cmp.Or(x.Ready-was.Ready, name.Compare(was.Service)) < 0 {
+				l.serving[w] = x
+			}
+		}
+	}
+	for namespace, affected := range namespaces {
+		for in := range state.All[*object.Ingress](v, object.KindIngress, state.InNamespace(namespace)) {
+			if name, stays := l.nameAfter(in.Ref()); stays && affected {
+				for route, served := range routesOf(v, in) {
+					l.note(entryKey{name, route}, served, at)
+				}
+			}
+		}
+	}
+}
+
+// routesOf returns for each path and port of an ingress whether a pod receives its traffic.
+func routesOf(v *state.Snapshot, in *object.Ingress) map[string]bool {
+	routes := map[string]bool{}
+	for _, to := range in.Destinations() {
+		route, served := to.Route(), false
+		s, _ := state.Find[*object.Service](v, to.Service)
+		for o := range v.InTransition() {
+			if x, ok := o.(*object.Service); s != nil {
+				break
+			} else if ok && x.Namespace == in.Namespace && x.HasVersionNamed(to.Service.Name) {
+				s = x
+			}
+		}
+		if s != nil {
+			port, err := to.FindOpenPort(s)
+			served = err == nil && controller.Serves(v, s, port.Name)
+		}
+		routes[route] = routes[route] || served
+	}
+	return routes
+}
+
+// note records whether a service or route has a pod, and reports whether it had one before the plan.
+func (l *clientLog) note(key entryKey, served bool, at time.Duration) bool {
+	e := l.entries[key]
+	if e == nil {
+		e = &entry{}
+		switch o, _ := l.before.Get(cmp.Or(l.first[key.ref], key.ref)); o := o.(type) {
+		case *object.Service:
+			e.worked = controller.Serves(l.before, o, "")
+		case *object.Ingress:
+			e.worked = routesOf(l.before, o)[key.route]
+		}
+		l.entries[key] = e
+	}
+	if e.gap == nil && e.worked && !served {
+		e.gap = &object.Gap{Ref: key.ref, Route: key.route, At: object.Duration(at)}
+	}
+	if e.gap != nil {
+		if e.gap.Lasting {
+			e.gap.For += object.Duration(at - e.since)
+		}
+		e.gap.Lasting, e.since = !served, at
+	}
+	return e.worked
+}
+
+// addTo adds the gaps to a forecast, and the pods that receive no traffic to its availability.
+func (l *clientLog) addTo(after *state.Snapshot, f *object.Forecast) {
+	for key, e := range l.entries {
+		if e.gap != nil {
+			l.note(key, !e.gap.Lasting, max(e.since, f.Duration.D()))
+			f.Gaps = append(f.Gaps, *e.gap)
+		}
+	}
+	slices.SortFunc(f.Gaps, func(a, b object.Gap) int { return cmp.Or(a.Ref.Compare(b.Ref), cmp.Compare(a.Route, b.Route)) })
+	for i := range f.Lowest {
+		if a := &f.Lowest[i]; !l.serving[a.Workload].Service.IsZero() {
+			a.Service, a.Unserved = l.serving[a.Workload].Service, max(0, a.Ready-l.serving[a.Workload].Ready)
+			delete(l.serving, a.Workload)
+		}
+	}
+	for ref, x := range l.serving { // workloads that keep their pods, and lose their traffic
+		if w, ok := state.Find[object.Workload](l.before, ref); ok && x.Ready == 0 {
+			if want, have := w.Pods(); have.Ready > 0 && controller.Receiving(after, ref, object.Ref{}) > 0 {
+				f.Lowest = append(f.Lowest, object.Availability{Workload: ref, Ready: have.Ready, Want: want, At: x.At, Service: x.Service, Unserved: have.Ready})
+			}
+		}
+	}
+	slices.SortFunc(f.Lowest, func(x, y object.Availability) int { return x.Workload.Compare(y.Workload) })
+}

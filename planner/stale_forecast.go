@@ -1,0 +1,60 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// ExceedsForecast returns an error if a saved plan would now have a worse result than it shows: it would fail, leave
+// more pods without a node, stop more pods or those of other workloads, or serve its clients with fewer pods. now is its
+// forecast on the current state. reads reports whether the plan could name an object. An autoscaled workload may have
+// another number of pods than the plan assumed: it may then stop the added pods too, and must not lack more pods than
+// the plan shows.
+func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref) bool) *object.Error {
+	was, what := &p.Forecast, "plan"
+	if p.Operation != nil {
+		what = p.Operation.Name
+	}
+	stale := func(format string, args ...any) *object.Error {
+		return &object.Error{Code: object.CodeStale, Hint: "Plan again.", Message: "the " + what + " would now " + fmt.Sprintf(format, args...)}
+	}
+	assumed, added := map[object.Ref]int{}, 0
+	for _, x := range was.Autoscaled {
+		assumed[x.Workload] = x.Replicas
+	}
+	for _, x := range now.Autoscaled {
+		if n, ok := assumed[x.Workload]; ok {
+			added += max(0, x.Replicas-n)
+		}
+	}
+	unplaced := slices.DeleteFunc(slices.Clone(now.Unplaced), func(x object.Unplaced) bool { return !reads(x.Pod) })
+	switch {
+	case len(unplaced) > len(was.Unplaced):
+		return stale("leave %s without a node: %s", counted(len(unplaced), "pod"), unplaced[0].Reason)
+	case was.Outcome != OutcomeHealthy && p.Operation == nil:
+		return nil // its forecast ends before its rollout does
+	}
+	shown := object.RevisionSpec{Promise: was.Lowest}
+	for _, x := range now.Lowest {
+		planned, ok := shown.Promised(x.Workload)
+		if planned.Service.IsZero() { // such as in the plans of older releases
+			x.Unserved = 0
+		}
+		switch {
+		case !reads(x.Workload):
+		case !ok && p.Operation != nil:
+			return stale("move pods of %s, which the plan does not show", x.Workload)
+		case ok && !x.Keeps(planned):
+			return stale("leave %d of %d pods of %s ready, and the plan shows %d", x.Serving().Ready, x.Want, x.Workload, planned.Serving().Ready)
+		}
+	}
+	if was.Outcome == OutcomeHealthy && now.Outcome != OutcomeHealthy {
+		return stale("not succeed: %s", now.Reason)
+	}
+	if now.Stop > was.Stop+added {
+		return stale("stop %s, and the plan shows %d", counted(now.Stop, "pod"), was.Stop)
+	}
+	return nil
+}
