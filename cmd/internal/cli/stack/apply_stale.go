@@ -52,7 +52,7 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) err
 		if st := f.rev.Status; f.rev != seen {
 			seen, unwritten = f.rev, unwrittenOf(f.rev)
 			free = st.Phase.Final() || try == 1 && !toEnd && st.Phase != object.RevisionReverting && st.Wave >= f.rev.Spec.Waves && len(unwritten) == 0
-			blocked = st.Phase == object.RevisionPaused || controller.NamesPersonOrNode(st.Message)
+			blocked = st.Phase == object.RevisionPaused || st.Wait != "" || controller.NamesPersonOrNode(st.Message)
 		}
 		waitsFor = f.waitsFor()
 		return free || blocked || waitsFor != nil || f.rev.Status.Phase == object.RevisionRunning && f.isHeld(unwritten)

@@ -183,8 +183,10 @@ func (x *cardSet) row(r *object.Revision, st *progress.State) rolloutRow {
 		x.progress(&row, w)
 	}
 	if a, ok := r.Spec.Promised(ref); ok {
+		a = a.Serving()
 		row.Promise = fmt.Sprintf("planned lowest %d/%d", a.Ready, a.Want)
 		if seen, ok := r.Status.LowestOf(ref); ok {
+			seen = seen.Serving()
 			if row.Broken = seen.Ready < a.Least(seen.Want); row.Broken {
 				row.Promise = fmt.Sprintf("lowest %d/%d, planned %d/%d", seen.Ready, seen.Want, a.Ready, a.Want)
 			} else {

@@ -294,7 +294,7 @@ func (p *printer) verdict(f *object.Forecast, now time.Time) {
 	if len(f.Lowest) > 0 {
 		var parts []string
 		for _, a := range f.Lowest {
-			parts = append(parts, fmt.Sprintf("%s %d/%d", a.Workload.Name, a.Ready, a.Want))
+			parts = append(parts, a.Workload.Name+" "+phrase.Availability(a))
 		}
 		more := ""
 		if len(parts) > 5 {

@@ -52,6 +52,7 @@ type jsonPlan struct {
 	Victims    int                        `json:"pods_preempted,omitempty"`
 	Blocked    []object.Blocked           `json:"blocked,omitempty"`
 	Available  []object.Availability      `json:"availability"`
+	Gaps       []object.Gap               `json:"gaps,omitempty"`
 	Readiness  []object.ReadinessCurve    `json:"readiness,omitempty"`
 	Nodes      []object.NodePeak          `json:"nodes"`
 	Namespaces []object.NamespacePeak     `json:"namespaces"`
@@ -180,7 +181,7 @@ func JSON(w io.Writer, plan *object.Plan) error {
 		Applyable: !plan.Empty() && (plan.Operation == nil || plan.Operation.Applicable()), Operation: plan.Operation, Explained: plan.Explanation, Stays: f.Stays, Complete: f.Outcome != "unfinished", Errored: f.Outcome == "failed", Waves: plan.Waves,
 		Changes: []jsonChange{}, Summary: jsonSummary{n.Added, n.Changed, n.Destroyed},
 		Forecast:  jsonForecast{f.Outcome, f.Reason, f.Duration, f.Start, f.Stop, f.Unchanged, f.PeakCPU, f.PeakMemory, f.Starts, f.Runs},
-		Placement: orEmpty(f.Placements), Unplaced: orEmpty(f.Unplaced), Undecided: f.Undecided, Timeline: orEmpty(f.Steps), Available: orEmpty(f.Lowest), Readiness: f.Readiness, Nodes: orEmpty(f.Nodes), Namespaces: orEmpty(f.Namespaces), Use: f.Use, Arranged: f.Arrangements, Data: f.Data, Moves: f.Moves, AtRisk: f.AtRisk, Backups: f.Backups, DataRoom: f.Room,
+		Placement: orEmpty(f.Placements), Unplaced: orEmpty(f.Unplaced), Undecided: f.Undecided, Timeline: orEmpty(f.Steps), Available: orEmpty(f.Lowest), Gaps: f.Gaps, Readiness: f.Readiness, Nodes: orEmpty(f.Nodes), Namespaces: orEmpty(f.Namespaces), Use: f.Use, Arranged: f.Arrangements, Data: f.Data, Moves: f.Moves, AtRisk: f.AtRisk, Backups: f.Backups, DataRoom: f.Room,
 		Autoscaled: f.Autoscaled, Preempted: f.Preempted, Victims: f.Preemptions, Blocked: f.Blocked,
 		Reach: orEmpty(f.Reach), ReachMore: f.ReachMore, ReachCut: f.ReachCut,
 		Diagnostic: plan.Warnings, Planned: jsonValues{Root: jsonModule{Resources: []jsonResource{}}},

@@ -96,7 +96,7 @@ func (p *printer) outcome(plan *object.Plan) {
 func below(list []object.Availability) []string {
 	var out []string
 	for _, a := range list {
-		if a.Ready < a.Want {
+		if a = a.Serving(); a.Ready < a.Want {
 			out = append(out, fmt.Sprintf("%s falls to %d/%d at +%s", a.Workload.Address(), a.Ready, a.Want, phrase.Duration(a.At.D())))
 		}
 	}

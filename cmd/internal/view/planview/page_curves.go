@@ -62,7 +62,7 @@ func movings(plan *object.Plan) []*moving {
 	}
 	for i := range f.Lowest {
 		if m := byRef[f.Lowest[i].Workload]; m != nil {
-			m.lowest = &f.Lowest[i]
+			m.lowest = new(f.Lowest[i].Serving())
 		}
 	}
 	for i := range plan.Changes {

@@ -31,10 +31,10 @@ func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 		if len(rev.Spec.Promise) > 1 {
 			name = promised.Workload.Name + " "
 		}
-		if seen.Ready >= promised.Least(seen.Want) {
-			kept = append(kept, fmt.Sprintf("%s%d/%d", name, seen.Ready, seen.Want))
+		if seen.Keeps(promised) {
+			kept = append(kept, name+phrase.Availability(seen))
 		} else {
-			missed = append(missed, fmt.Sprintf("%s%d/%d where %d/%d was planned", name, seen.Ready, seen.Want, promised.Ready, promised.Want))
+			missed = append(missed, fmt.Sprintf("%s%s where %d/%d was planned", name, phrase.Availability(seen), promised.Serving().Ready, promised.Want))
 		}
 	}
 	if len(kept) > 0 {
@@ -120,7 +120,7 @@ func AccuracyInBrief(rev *object.Revision) string {
 		parts = append(parts, phrase.Plural(n, "unplanned preemption"))
 	}
 	for _, seen := range rev.Broken() {
-		parts = append(parts, fmt.Sprintf("%s %d/%d ready", seen.Workload.Name, seen.Ready, seen.Want))
+		parts = append(parts, fmt.Sprintf("%s %d/%d ready", seen.Workload.Name, seen.Serving().Ready, seen.Want))
 	}
 	return strings.Join(parts, ", ")
 }
