@@ -34,8 +34,9 @@ type action struct {
 }
 
 var (
-	applyAction     = action{"apply", 36, actor.applyConfig}
-	bystanderAction = action{"bystander release", 2, actor.releaseBystander}
+	applyAction       = action{"apply", 36, actor.applyConfig}
+	bystanderAction   = action{"bystander release", 2, actor.releaseBystander}
+	applicationAction = action{"application release", 0, actor.releaseApplication} // by the profile
 
 	actions = []action{
 		applyAction, bystanderAction,
@@ -72,6 +73,9 @@ func (a actor) take(x action) {
 	if x.do(a) {
 		a.counts[x.name]++
 		a.counts["step"]++
+		if a.release != nil && slices.Contains([]string{"delete a pod", "node loss", "replace a node", "restore a backup", "load change"}, x.name) {
+			a.release.disturbed = true
+		}
 		a.wait()
 	}
 }
@@ -238,6 +242,7 @@ func (a actor) commit(p *proposal) bool {
 	a.logf("%s: committed %v", p.title, revisions)
 	p.revisions, p.undisturbed = revisions, false
 	a.noteCommit(p, fresh)
+	a.beginRelease(before, p.plan)
 	a.giveUpMarkers(before, p)
 	a.require("no wave is dropped silently", noWaveIsDroppedSilently(before, p.plan))
 	if p.plan.Cause == "apply" || p.plan.Cause == "destroy" {
@@ -274,8 +279,11 @@ func (w *world) noteCommit(p *proposal, fresh bool) {
 func (w *world) noteManualChange() { clear(w.history.applied) }
 
 func (w *world) checkApply(fresh bool) {
+	if x := w.watch; x.waited && x.brokenPods == 0 && !x.disturbed {
+		w.counts["undisturbed wait for room"]++
+	}
 	switch x := w.watch; {
-	case x.brokenPods > 0, x.disturbed:
+	case x.brokenPods > 0, x.disturbed: // the invariants of the configuration and the clients have checked it
 	case fresh:
 		w.counts["undisturbed apply"]++
 		w.require("the forecast of a move is true", movesAreAsPlanned(x.plan, w.state()))
@@ -286,6 +294,9 @@ func (w *world) checkApply(fresh bool) {
 	case firstUnhealthy(w.state(), x.revisions) == nil:
 		w.counts["undisturbed saved plan"]++
 		w.require("a saved plan does only what it showed", planDoesOnlyWhatItShowed(x, w.state()))
+	case x.plan.Forecast.Outcome == "healthy":
+		rev := firstUnhealthy(w.state(), x.revisions)
+		w.require("a saved plan is refused or succeeds", fmt.Errorf("%s is: %s", rev.Ref(), describe(rev)))
 	}
 }
 
@@ -296,10 +307,20 @@ func (a actor) applyConfig() bool {
 	if a.percent(8) {
 		title, onFailure = title+" --on-failure pause", "pause"
 	}
+	if a.profile.full && a.percent(70) { // a new base image, so that the rollouts compete for room
+		for _, b := range c.blocks {
+			if b.runs() {
+				b.version = a.id
+			}
+		}
+	}
 	refused := a.counts["plan refused"]
 	p := a.planFiles(title, c.stack, a.project.render(c, a.state()), onFailure)
 	for _, b := range c.blocks {
 		b.broken = false
+	}
+	if p != nil && a.profile.reviewed && a.percent(50) {
+		a.review()
 	}
 	accepted := a.commit(p)
 	switch last := a.accepted[c.stack]; {

@@ -42,6 +42,8 @@ import (
 //	return NODE
 //	replace NODE             destroy a node with its disk, remove it, and join a new one with its name
 //	slow NODE                pods take 10 s longer to start there
+//	crawl                    pods take 45 s to start, and jobs take minutes
+//	serves SERVICE NUMBER    from now on, at least that many pods receive its traffic
 //	wait DURATION
 //	await TEXT               wait until the description of the cluster contains the text
 //	rest                     wait until the cluster is at rest
@@ -185,6 +187,12 @@ func (s *script) do(command string, args []string) error {
 		s.replace(s.nodes[slices.Index(nodeNames, text)])
 	case "slow":
 		s.nodes[slices.Index(nodeNames, text)].startTime += 10 * time.Second
+	case "crawl":
+		s.slowDown()
+	case "serves":
+		least, err := strconv.Atoi(args[1])
+		s.leastServers = map[string]int{args[0]: least}
+		return err
 	case "return":
 		s.nodes[slices.Index(nodeNames, text)].reconnect(s.now)
 		s.atRest = false

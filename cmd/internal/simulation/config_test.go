@@ -138,6 +138,7 @@ func (b *block) hasData() bool { return b.is(object.KindConfigMap, object.KindSe
 // project is the configurations of all stacks.
 type project struct {
 	configs  []*config
+	full     bool     // see profile
 	released []*block // blocks that stacks have given up without destroying their objects
 }
 

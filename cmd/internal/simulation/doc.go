@@ -16,6 +16,10 @@
 //	nodes_test.go       the simulated nodes
 //	watch_test.go       what happened during an apply
 //	invariants_test.go  what must hold
+//	configured_test.go  what the configuration demands of every apply and revert
+//	clients_test.go     requests to services and routes; release_test.go sends them after each write
+//	application_test.go an application whose pods depend on each other
+//	profile_test.go     full nodes, slow pods and outdated plans
 //	coverage_test.go    the kinds and fields that are exempt, with the reasons
 //
 // The loop, the nodes and the invariants share no code with the planner's forecast, so that they

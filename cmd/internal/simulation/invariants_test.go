@@ -22,6 +22,7 @@ import (
 // this sort here, such as those about the data in volumes; what a pod writes is in process.writes.
 func (w *world) checkAtRest() {
 	w.require("every revision ends", everyRevisionEnds(w.state()))
+	w.require("every transition ends", transitionsEnd(w.state()))
 	w.require("every move ends", w.everyMoveEnds())
 	w.require("the number of pods settles at the load", w.countsFitTheLoad())
 	w.require("no move loses data", w.noDataIsLost())
@@ -323,14 +324,12 @@ func usesChangedType(v *state.Snapshot, stack string, index uint64) bool {
 func (h *history) revertRestoresEarlierSpecs(after *state.Snapshot, stack string) error {
 	was, is := declaredObjects(h.good[stack]), declaredObjects(after)
 	for _, ref := range slices.Concat(sorted(was), sorted(is)) {
-		want, have := was[ref], is[ref]
+		want, have := withEditsOf(was[ref], is[ref]), is[ref]
 		ours := func(o object.Object) bool { return o != nil && o.Head().Stack == stack }
 		switch {
 		case !ours(want) && !ours(have):
 		case have != nil && have.Head().Stack != "" && !ours(have): // another stack has imported it
 		case want != nil && want.Head().Stack != "" && !ours(want): // another stack has released it
-		case have != nil && len(have.Head().Edits) > 0, want != nil && len(want.Head().Edits) > 0: // what people changed by hand stays
-		case ref.Kind == object.KindVolume && ours(want) && ours(have): // volumes do not shrink
 		case h.lost[ref]: // with its machine
 		case have == nil && h.evicted[ref]: // by a taint of another stack, or by the removal of its node
 		case ours(want) && !ours(have) && cmp.Or(h.givenUpBy[ref], stack) != stack: // another stack has taken it, and deleted or released it later
@@ -346,8 +345,39 @@ func (h *history) revertRestoresEarlierSpecs(after *state.Snapshot, stack string
 	return nil
 }
 
-// withoutSizes returns a workload without the sizes of its own volumes, which cannot shrink.
+// withEditsOf returns an object with the fields that people have changed by hand in another version, which a revert
+// leaves alone. Either may be nil.
+func withEditsOf(o, edited object.Object) object.Object {
+	if o == nil || edited == nil {
+		return o
+	}
+	for _, e := range slices.Concat(o.Head().Edits, edited.Head().Edits) {
+		o, _ = object.KeepPath(o.Clone(), edited, e.Path) // the comparison reports a path that could not be copied
+	}
+	return o
+}
+
+// withoutAssigned returns a service without the address and the node ports, which its controller may choose.
+func withoutAssigned(o object.Object) object.Object {
+	s, ok := o.(*object.Service)
+	if !ok {
+		return o
+	}
+	s = s.Clone().(*object.Service)
+	s.Spec.Address, s.Spec.Ports = "", slices.Clone(s.Spec.Ports)
+	for i := range s.Spec.Ports {
+		s.Spec.Ports[i].NodePort = 0
+	}
+	return s
+}
+
+// withoutSizes returns a volume without its size, or a workload without those of its own volumes. They cannot shrink.
 func withoutSizes(o object.Object) object.Object {
+	if x, ok := o.(*object.PersistentVolume); ok {
+		x = x.Clone().(*object.PersistentVolume)
+		x.Spec.Size = 0
+		return x
+	}
 	w, ok := o.(object.Workload)
 	if !ok || w.Template() == nil {
 		return o
@@ -383,7 +413,7 @@ func bystandersAreUntouched(v *state.Snapshot, x write) error {
 		if together[o.Head().Stack] && !c.Object.IsZero() && c.Object.Head().Stack == stack {
 			continue
 		}
-		if d := difference(o, c.Object.Object); d != "" && c.Ref.Kind != object.KindService && !isClassOfMove(v, o, c.Object.Object) {
+		if d := difference(withoutAssigned(o), withoutAssigned(c.Object.Object)); d != "" && !isClassOfMove(v, o, c.Object.Object) {
 			return fmt.Errorf("the controller of %s changes %s of the stack %s: %s", x.key, c.Ref, o.Head().Stack, d)
 		}
 	}
@@ -448,11 +478,11 @@ func waitsForPersonOrNode(v *state.Snapshot, rev *object.Revision, seen map[stri
 		return false
 	}
 	seen[rev.Name] = true
-	if s.Phase == object.RevisionPaused && s.Reason != "" || strings.HasPrefix(s.Message, "waits for you: berth ") {
+	if s.Phase == object.RevisionPaused && s.Reason != "" || s.Wait == object.WaitPerson && strings.HasPrefix(s.Message, "waits for you: berth ") {
 		return true
 	}
 	for n := range state.All[*object.Node](v, object.KindNode) {
-		if n.Status.Condition == object.NodeLost && strings.HasPrefix(s.Message, "waits for node") && strings.Contains(s.Message, n.Name) {
+		if n.Status.Condition == object.NodeLost && s.Wait == object.WaitNode && strings.Contains(s.Message, n.Name) {
 			return true
 		}
 	}

@@ -110,6 +110,7 @@ func (w *world) commitProposed() bool {
 	for i, x := range writes {
 		batch[i] = x.changes
 		w.require("bystander stacks are untouched", bystandersAreUntouched(l.seen, x))
+		w.require("a rollout keeps its unavailable", rolloutKeepsItsLimit(l.seen, x))
 	}
 	for i, err := range w.commit(batch) {
 		x := writes[i]
@@ -164,6 +165,7 @@ const (
 
 // work does everything that is due at the current time.
 func (w *world) work() {
+	index := w.state().Index()
 	for n := 0; w.failure == nil && (w.round() || w.measureChecks() || w.controlInstances() || w.doStoreSteps() || w.autoscale()); n++ {
 		if n > mostRounds {
 			var writers []string
@@ -173,6 +175,10 @@ func (w *world) work() {
 			w.require("the cluster comes to rest", fmt.Errorf("the controllers are still writing after %d rounds: %s", n, strings.Join(writers, "; ")))
 		}
 	}
+	if w.state().Index() != index {
+		w.require("endpoints list only ready pods", endpointsListReadyPods(w.state()))
+	}
+	w.endRelease()
 }
 
 // advance moves the clock to the next moment at which something is due, and does it. It returns

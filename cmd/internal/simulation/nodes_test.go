@@ -43,6 +43,8 @@ type process struct {
 	created  uint64
 	workload object.Ref
 	broken   bool
+	locked   bool          // it has yet to log in to its server
+	crashes  bool          // because of that
 	finite   bool          // it runs to its end
 	cutOff   time.Duration // it stops after this time without masters; 0: never
 	writes   []writtenVolume
@@ -92,6 +94,9 @@ func (m *machine) register(now time.Time) *object.Node {
 // observePods wakes the machines whose pods or volumes have changed.
 func (w *world) observePods(events []state.Event) {
 	for i := range events {
+		for _, m := range w.nodes {
+			m.changed = m.changed || changesNetwork(events[i]) && slices.ContainsFunc(m.processes, func(x *process) bool { return x.locked })
+		}
 		node := ""
 		switch x := changed(&events[i]).(type) {
 		case *object.Pod:
@@ -203,6 +208,7 @@ func (w *world) runAgent(m *machine, c *object.Changeset) {
 			x = w.startProcess(m, p)
 		}
 		if x != nil && !x.stopped {
+			w.logIn(p, x)
 			m.wakeAt(x.running, w.now)
 			m.wakeAt(x.ready, w.now)
 			m.wakeAt(x.ends, w.now)
@@ -229,10 +235,11 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 	}
 	x := &process{
 		pod: p.Ref(), workload: workloadOf(v, p), created: p.Created, running: w.now.Add(m.startTime), cutOff: t.StopWhenCutOff.D(),
+		locked: setting(v, p, "SERVER") != "",
 		broken: w.isBroken(p, t) || w.failsOnCopy(p), finite: p.IsRun() || p.Owner.IsZero() && t.RunsToEnd(),
 	}
 	if x.ready = x.running; x.finite {
-		x.ends = x.running.Add(runTime)
+		x.ends = x.running.Add(w.runTimeOf(p))
 	}
 	for i := range t.Containers {
 		if c := &t.Containers[i]; c.Readiness != nil || c.Startup != nil {
@@ -266,7 +273,7 @@ func (w *world) isBroken(p *object.Pod, t *object.PodTemplate) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(t.Containers, func(c object.Container) bool { return strings.HasSuffix(c.Image, ":"+brokenVersion) })
+	return hasBrokenImage(t)
 }
 
 // statusOf returns what a node reports of a pod; x is nil if the pod never started.
@@ -284,12 +291,12 @@ func statusOf(v *state.Snapshot, p *object.Pod, x *process, now time.Time) objec
 		s.Phase, container.State, container.ExitCode = object.PodFailed, "exited", 1
 	case !x.alive(now):
 		s.Phase, container.State = object.PodSucceeded, "exited"
-	case x.broken && !x.finite:
+	case x.broken && !x.finite, x.crashes:
 		s.Phase, s.Reason, s.Started = object.PodRunning, object.ReasonCrashLoop, x.running
 		container = object.ContainerStatus{State: "waiting", Reason: s.Reason, Restarts: 3, ExitCode: 1}
 	default:
 		s.Phase, s.Started = object.PodRunning, x.running
-		if s.Ready = !now.Before(x.ready); s.Ready {
+		if s.Ready = !now.Before(x.ready) && !x.locked; s.Ready {
 			s.ReadySince = x.ready
 		}
 	}

@@ -221,7 +221,7 @@ func (r *renderer) block(b *block) string {
 		}
 	}
 	if b.kind.HasPods() {
-		writePods(b, t)
+		writePods(b, t, r.project.full)
 	}
 	return head + " {\n" + t[inObject].String() + "}\n"
 }
@@ -235,7 +235,7 @@ func sizeOf(b *block) string {
 }
 
 // writePods adds the pod template of a workload, and what it says about its pods.
-func writePods(b *block, t *body) {
+func writePods(b *block, t *body, full bool) {
 	if b.size > 0 {
 		t.add(inPod, "volume %q {\n%s}", b.own.label(), sizeOf(b))
 		t.add(inContainer, `mount %q { path = "/own" }`, b.own.label())
@@ -252,6 +252,8 @@ func writePods(b *block, t *body) {
 		t.add(inContainer, "resources {\ncpu = 1\nmemory = \"4Gi\"\n}")
 	case strings.Contains(b.features["autoscale"], "%"):
 		t.add(inContainer, "resources {\ncpu = \"500m\"\nmemory = \"1Gi\"\n}")
+	case full:
+		t.add(inContainer, "resources { memory = \"%dMi\" }", 1024+512*(b.id&3))
 	}
 	labels := fmt.Sprintf("app = %q", app(b.id))
 	if tier := b.features["tier"]; tier != "" {

@@ -105,6 +105,7 @@ func (s *scenario) play(p *project, change func(editor, edit), act func(a actor,
 // run plays a scenario in a new cluster.
 func (s *scenario) run(m *masters) (w *world) {
 	w = newWorld(m, s.firstIndex(), newDice(s.salt, scenarioLength, 1))
+	w.drawProfile(newDice(s.salt, scenarioLength, 2))
 	defer func() {
 		if p := recover(); p != nil {
 			w.require("nothing panics", fmt.Errorf("%v\n%s", p, debug.Stack()))
@@ -118,9 +119,16 @@ func (s *scenario) run(m *masters) (w *world) {
 			}
 		}
 	}, func(a actor, x action) bool {
-		a.world = w
+		if a.world = w; w.application != nil && a.id == firstEdits+1 {
+			a.take(applicationAction)
+		} else if w.application != nil && a.id > firstEdits+firstApplies && a.id%3 == 0 {
+			x = applicationAction
+		}
 		if a.take(x); a.id <= firstEdits+firstApplies {
 			w.backup = w.state() // there always is one to restore
+		}
+		if w.profile.full && a.id >= firstEdits+firstApplies && a.waits && a.percent(50) {
+			a.fillNodes(1)
 		}
 		return w.failure == nil
 	})
@@ -227,6 +235,7 @@ func checkEverythingHappened(t *testing.T, total counts) {
 		"revision healthy", "revision reverted", "revision superseded", "encrypted value",
 		"move done", "move failed", "move cancelled", "class changed", "volume saved", "volume refilled",
 		"scaled up", "scaled down", "count fits the load", "pod preempted", "budget used",
+		applicationAction.name, "login failed", "request followed", "revert on a healthy cluster",
 	}
 	for _, x := range edits {
 		names = append(names, x.name)
@@ -247,6 +256,11 @@ func checkEverythingHappened(t *testing.T, total counts) {
 	}
 	if made, refused := total["plan made"], total["plan refused"]; made < 4*refused {
 		t.Errorf("%d plans were made and %d refused; at least four of five have to be valid", made, refused)
+	}
+	for _, name := range []string{"undisturbed saved plan", "undisturbed wait for room"} {
+		if compared := total["undisturbed apply"] + total["undisturbed saved plan"]; 20*total[name] < compared {
+			t.Errorf("%q happened in only %d of %d applies that were compared with their plans", name, total[name], compared)
+		}
 	}
 	if n := total["undisturbed apply"]; n < 3*total["case"] {
 		t.Errorf("only %d applies of %d scenarios were compared with their plans", n, total["case"])

@@ -32,6 +32,7 @@ type watch struct {
 	brokenPods int // how many pods have started that cannot work, which no forecast can know
 	// disturbed is set if a scheduled run has preempted a pod. Such a run is no part of any plan.
 	disturbed bool
+	waited    bool // a pod has waited for room
 }
 
 func newWatch(v *state.Snapshot, p *object.Plan) *watch {
@@ -119,6 +120,7 @@ func (x *watch) observe(v *state.Snapshot, events []state.Event) {
 		before, _ := events[i].Before.(*object.Pod)
 		after, _ := events[i].After.(*object.Pod)
 		workload := x.workloadOf(v, p)
+		x.waited = x.waited || slices.Contains([]object.Wait{object.WaitTurn, object.WaitRoom, object.WaitEnding}, p.Status.Wait)
 		x.ready[workload] += serves(after) - serves(before)
 		switch wasBound := before != nil && before.Spec.Node != ""; {
 		case !wasBound && p.Spec.Node != "":
@@ -230,6 +232,8 @@ func (w *world) observeHistory(before *state.Snapshot, events []state.Event) {
 		delete(h.unfinished, rev.Ref())
 		w.counts["revision "+string(rev.Status.Phase)]++
 		w.require("bystander stacks make progress", bystanderRevisionSucceeds(rev))
+		w.require("a healthy revision has no failed job or pod", healthyRevisionWorks(w.state(), rev))
+		w.require("a revert on a healthy cluster succeeds", w.revertSucceeds(rev))
 		if rev.Status.Phase == object.RevisionReverted && rev.Status.RevertedBy == 0 && newestRevision(w.state(), stack).Name == rev.Name {
 			delete(h.good, stack) // it had changed nothing
 		}

@@ -23,23 +23,28 @@ type world struct {
 	leader  *leader
 	nodes   []*machine
 	load    load
+	profile profile
 
-	project   *project
-	accepted  map[string]*config // the last configuration of each stack whose plan was accepted
-	saved     []*proposal
-	backup    *state.Snapshot
-	stores    stores
-	disks     disks
-	bystander int // the version of the bystander stack
+	project     *project
+	application *application       // or nil
+	accepted    map[string]*config // the last configuration of each stack whose plan was accepted
+	saved       []*proposal
+	backup      *state.Snapshot
+	stores      stores
+	disks       disks
+	bystander   int // the version of the bystander stack
 
 	atRest      bool      // nothing has happened since the cluster came to rest
 	lastActive  time.Time // when a pod, a workload or a revision last changed
 	watch       *watch    // of the apply that is being observed, or nil
+	release     *release  // that has not ended, or nil
 	history     history
 	markers     map[dataPlace]marker
 	lastWritten map[placeOf]string // IDs of volumes
 	givenUp     map[string]bool    // IDs of the volumes that plans said they destroy
 	startsEmpty map[string]bool    // names of the volumes for which an applied configuration has confirmed that
+
+	leastServers map[string]int // by the name of a service; only cases set it
 
 	counts  counts
 	steps   []string // for the report
@@ -111,6 +116,9 @@ func (w *world) commit(batch []object.Changeset) []error {
 	w.leader.observe(v, events)
 	w.observePods(events)
 	w.require("no node's devices are overcommitted", devicesSuffice(v, events))
+	w.require("no node is overcommitted", nodesAreNotOvercommitted(v, events))
+	w.followRelease(events)
+	w.require("enough pods receive traffic", haveServers(v, w.leastServers))
 	w.followMarkers(v, events)
 	w.followMoves(events)
 	w.followScaling(events)

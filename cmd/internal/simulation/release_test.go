@@ -1,0 +1,161 @@
+package simulation
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// release is the time from the commit of a plan until all revisions have ended, with its revert and with the plans
+// that are applied meanwhile.
+type release struct {
+	plans     []*object.Plan
+	healthy   bool                // it began on a healthy cluster
+	disturbed bool                // something other than a plan has stopped pods since
+	stopsAll  map[object.Ref]bool // see noteReverts
+	before    map[request]answer
+	failed    map[request]error // the first failure that no plan showed
+}
+
+// isUndisturbed reports whether there is a release of one plan that has had a healthy cluster to itself.
+func (r *release) isUndisturbed() bool {
+	return r != nil && r.healthy && !r.disturbed && len(r.plans) == 1
+}
+
+func (r *release) has(stacks ...string) bool {
+	return slices.ContainsFunc(r.plans[0].Stacks(), func(s string) bool { return slices.Contains(stacks, s) })
+}
+
+// beginRelease notes a plan that has been committed on a state.
+func (w *world) beginRelease(before *state.Snapshot, p *object.Plan) {
+	if w.release == nil && p.Operation == nil {
+		w.release = &release{healthy: isHealthy(before), before: askEverything(before), failed: map[request]error{}, stopsAll: map[object.Ref]bool{}}
+		for r, a := range w.release.before {
+			w.release.healthy = w.release.healthy && (r.from == "" || a.err == nil)
+		}
+	}
+	if r := w.release; r != nil {
+		r.plans, r.disturbed = append(r.plans, p), r.disturbed || p.Operation != nil
+	}
+}
+
+// isHealthy reports whether all nodes take pods, all stacks run their last revision, and all workloads are complete.
+func isHealthy(v *state.Snapshot) bool {
+	for n := range state.All[*object.Node](v, object.KindNode) {
+		if n.Status.Condition != object.NodeReady || n.Spec.Drain {
+			return false
+		}
+		untainted := *n
+		untainted.Spec.Taints = nil
+		for p := range v.PodsOn(n.Name) { // one whose constraints no longer hold could not even restart
+			if t := v.Template(p); t != nil && !t.NodeFilter(p.Owner.Kind)(&untainted) {
+				return false
+			}
+		}
+	}
+	for s := range v.List(object.KindStack) {
+		if rev, ok := v.NewestRevision(s.Head().Name); ok && rev.Status.Phase == object.RevisionFailed {
+			return false
+		}
+	}
+	return len(newWatch(v, &object.Plan{}).troubled) == 0
+}
+
+// followRelease lets the clients send their requests after a write.
+func (w *world) followRelease(events []state.Event) {
+	r, v := w.release, w.state()
+	if r == nil {
+		return
+	}
+	r.disturbed = r.disturbed || !allLost(v, w.nodes) || isMoving(v) || isBackingUp(v)
+	if r.disturbed || !slices.ContainsFunc(events, changesNetwork) {
+		return
+	}
+	r.noteReverts(v)
+	for req, a := range askEverything(v) {
+		if a.err != nil && r.failed[req] == nil && !(errors.Is(a.err, errNoEndpoint) && (r.showsGap(a.at) || r.stopsAll[a.at])) {
+			r.failed[req] = fmt.Errorf("at %s, a request from %s to %s failed: %w", w.now.Sub(epoch), cmp.Or(req.from, "a node"), req.to, a.err)
+		}
+	}
+}
+
+// noteReverts finds the services and ingresses of workloads that a revert restarts with a configuration that stops all
+// their pods first. No plan shows a revert.
+func (r *release) noteReverts(v *state.Snapshot) {
+	for p := range v.Ending() {
+		w, ok := state.Find[object.Workload](v, v.WorkloadOf(p))
+		if !ok || v.Reverting(w.Head().Stack, w.Ref()) == nil {
+			continue
+		}
+		for s := range v.ServicesFor(p.Namespace, p.Labels) {
+			want, _ := w.Pods()
+			r.stopsAll[s.Ref()] = r.stopsAll[s.Ref()] || mayLack(v, w) >= want
+		}
+	}
+	for in := range state.All[*object.Ingress](v, object.KindIngress) {
+		r.stopsAll[in.Ref()] = slices.ContainsFunc(in.Destinations(), func(d object.Destination) bool { return r.stopsAll[d.Service] })
+	}
+}
+
+// allLost reports whether the masters know of every machine that is silent.
+func allLost(v *state.Snapshot, machines []*machine) bool {
+	return !slices.ContainsFunc(machines, func(m *machine) bool {
+		n, ok := state.Find[*object.Node](v, m.ref())
+		return ok && m.isSilent() && n.Status.Condition != object.NodeLost
+	})
+}
+
+func changesNetwork(e state.Event) bool {
+	return slices.Contains(kinds(object.KindService, object.KindEndpoints, object.KindIngress, object.KindPolicyRules), e.Ref.Kind)
+}
+
+// showsGap reports whether a plan has said that a service or ingress would have no pod, or that it would be deleted.
+func (r *release) showsGap(at object.Ref) bool {
+	return slices.ContainsFunc(r.plans, func(p *object.Plan) bool {
+		name := at
+		for i := range p.Changes {
+			if c := &p.Changes[i]; c.From == at {
+				name = c.Ref
+			} else if c.Ref == at && c.After.IsZero() {
+				return true
+			}
+		}
+		return slices.ContainsFunc(p.Forecast.Gaps, func(g object.Gap) bool { return g.Ref == name })
+	})
+}
+
+// endRelease checks, when all revisions have ended, that what was reachable before and is reachable again has been
+// so in between.
+func (w *world) endRelease() {
+	r := w.release
+	if r == nil || len(w.history.unfinished) > 0 {
+		return
+	}
+	w.release = nil
+	var lost []string
+	for req, now := range askEverything(w.state()) {
+		if was, asked := r.before[req]; asked && was.err == nil && now.err == nil {
+			if w.counts["request followed"]++; r.failed[req] != nil {
+				lost = append(lost, r.failed[req].Error())
+			}
+		}
+	}
+	if len(lost) > 0 {
+		w.require("clients see no gap that the plan did not show", errors.New(slices.Min(lost)))
+	}
+}
+
+// revertSucceeds holds for a revert that ends after an undisturbed release.
+func (w *world) revertSucceeds(rev *object.Revision) error {
+	if rev.Spec.Cause != object.CauseRevert || !w.release.isUndisturbed() {
+		return nil
+	}
+	if w.counts["revert on a healthy cluster"]++; rev.Status.Phase == object.RevisionFailed {
+		return fmt.Errorf("%s is: %s", rev.Ref(), describe(rev))
+	}
+	return nil
+}
