@@ -151,6 +151,7 @@ func proxy(ctx context.Context, args []string) {
 	server := &http.Server{Addr: args[0], ReadHeaderTimeout: 5 * time.Second, Handler: &httputil.ReverseProxy{Rewrite: func(p *httputil.ProxyRequest) {
 		p.SetURL(target)
 		p.SetXForwarded()
+		p.Out.Close = p.In.Close // a client that wants new connections gets them all the way
 		log.Printf("%s %s", p.In.Method, p.In.URL.Path)
 	}}}
 	context.AfterFunc(ctx, func() { server.Close() })

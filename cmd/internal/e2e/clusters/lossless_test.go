@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -164,22 +165,7 @@ func (c *realCluster) reboot(node string) {
 
 // round puts the load on, does all that moves pods, and says what was lost.
 func (c *realCluster) round(dir, program string, urls map[string][]string) (lost []string) {
-	t := c.t
-	var loads []*loaded
-	for _, name := range []string{"service", "node port", "ingress"} {
-		for _, keep := range []string{"-keepalive=false", "-keepalive=true"} {
-			l := &loaded{name: name + " " + keep}
-			args := append([]string{"--net=/run/netns/bl-n3", program, "load", "-rate", "350", "-requests", "1000000", "-clients", "32", keep}, urls[name]...)
-			l.cmd = exec.Command("nsenter", args...)
-			l.cmd.Stdout, l.cmd.Stderr = &l.out, l
-			if err := l.cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { _ = l.cmd.Process.Kill() }) // when the test ends early
-			loads = append(loads, l)
-		}
-	}
-
+	loads := c.startLoads(program, 350, urls)
 	c.must(0, "-C", dir, "apply", "-auto-approve", "-var", "release=2")
 	c.must(cli.ExitFailed, "-C", dir, "apply", "-auto-approve", "-var", "release=3")
 	c.must(0, "-C", dir, "apply", "-auto-approve", "-var", "release=2", "-var", "replicas=2")
@@ -189,13 +175,39 @@ func (c *realCluster) round(dir, program string, urls map[string][]string) (lost
 	c.must(0, "-C", dir, "apply", "-auto-approve", "-var", "release=1")
 	c.reboot("n2")
 
+	return c.endLoads(loads, 50000)
+}
+
+// startLoads sends requests from the node n3 to some addresses, on new and on kept connections.
+func (c *realCluster) startLoads(program string, rate int, urls map[string][]string) []*loaded {
+	t := c.t
+	var loads []*loaded
+	for _, name := range slices.Sorted(maps.Keys(urls)) {
+		for _, keep := range []string{"-keepalive=false", "-keepalive=true"} {
+			l := &loaded{name: name + " " + keep}
+			args := append([]string{"--net=/run/netns/" + c.name + "-n3", program, "load", "-rate", strconv.Itoa(rate), "-requests", "1000000", "-clients", "32", keep}, urls[name]...)
+			l.cmd = exec.Command("nsenter", args...)
+			l.cmd.Stdout, l.cmd.Stderr = &l.out, l
+			if err := l.cmd.Start(); err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = l.cmd.Process.Kill() }) // when the test ends early
+			loads = append(loads, l)
+		}
+	}
+	return loads
+}
+
+// endLoads ends the loads when they have sent enough requests, and returns what they have lost.
+func (c *realCluster) endLoads(loads []*loaded, least int64) (lost []string) {
+	t := c.t
 	sent := func() (n int64) {
 		for _, l := range loads {
 			n += l.sent.Load()
 		}
 		return n
 	}
-	for n := sent(); n < 50000; n = sent() { // a busy machine takes its time
+	for n := sent(); n < least; n = sent() { // a busy machine takes its time
 		c.eventually("more requests have been sent", func() (string, bool) { return fmt.Sprint(n), sent() > n })
 	}
 	for _, l := range loads {
