@@ -84,58 +84,28 @@ func newStartOrders(v *state.Snapshot, running []*object.Revision, now time.Time
 
 // assign gives the waiting pods their slots.
 func (o *startOrder) assign(v *state.Snapshot, slots map[object.Ref]slot) {
-	byName, bySet := map[object.Ref]int{}, map[object.Ref][]int{}
+	open, waiting := map[object.Ref][]int{}, map[object.Ref][]*object.Pod{} // by set
 	for i, x := range o.starts {
-		if o.hasStarted(i) {
-			continue
+		if set := state.PlannedSet(x.Pod); !o.hasStarted(i) {
+			open[set] = append(open[set], i)
 		}
-		if _, earlier := byName[x.Pod]; !earlier {
-			byName[x.Pod] = i
-		}
-		bySet[state.PlannedSet(x.Pod)] = append(bySet[state.PlannedSet(x.Pod)], i)
 	}
-	replicas := map[object.Ref][]object.Ref{}
 	for p := range v.Pending() {
-		ref, set := p.Ref(), state.PlannedSet(p.Ref())
-		switch i, named := byName[ref]; {
-		case p.Spec.Nominated != "" || len(bySet[set]) == 0:
-		case p.Owner.Kind == object.KindReplicaSet:
-			replicas[set] = append(replicas[set], ref)
-		case p.Owner.Kind.PerNode():
-			if at := slices.IndexFunc(bySet[set], func(i int) bool { return o.starts[i].Node == p.Home() }); at >= 0 {
-				slots[ref] = slot{o, bySet[set][at]}
-			}
-		case named:
-			slots[ref] = slot{o, o.ofVersion(p, i)}
+		if set := state.PlannedSet(p.Ref()); p.Spec.Nominated == "" && len(open[set]) > 0 {
+			waiting[set] = append(waiting[set], p)
 		}
 	}
-	// The number of a replica depends on when earlier ones end. The replicas of a set therefore share its next slots.
-	for set, pods := range replicas {
-		next := bySet[set][:min(len(pods), len(bySet[set]))]
-		last, taken := next[len(next)-1], map[int]bool{}
-		pods = slices.DeleteFunc(pods, func(pod object.Ref) bool {
-			i, named := byName[pod]
-			if named && i <= last {
-				slots[pod], taken[i] = slot{o, i}, true
-			}
-			return named && i <= last
-		})
-		for _, i := range next {
-			if !taken[i] {
-				slots[pods[0]], pods = slot{o, i}, pods[1:]
+	for set, pods := range waiting {
+		var starts []object.PlannedStart
+		for n, i := range open[set] {
+			if n < len(pods) || pods[0].Owner.Kind != object.KindReplicaSet { // replicas share the next slots
+				starts = append(starts, o.starts[i])
 			}
 		}
-	}
-}
-
-// ofVersion returns the open slot for a pod's version, given the first one with its name.
-func (o *startOrder) ofVersion(p *object.Pod, first int) int {
-	for i := first; i < len(o.starts); i++ {
-		if x := &o.starts[i]; !o.hasStarted(i) && x.Pod == p.Ref() && x.Template == p.Spec.Template {
-			return i
+		for p, n := range state.MatchSlots(pods, starts) {
+			slots[p.Ref()] = slot{o, open[set][n]}
 		}
 	}
-	return first
 }
 
 // noteStart records that a pod has got room.

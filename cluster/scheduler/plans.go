@@ -16,67 +16,39 @@ type plans struct {
 	now     time.Time // zero: placements of operations are ignored
 	running *runningRevisions
 
-	byStack     map[string]*state.Planned // nil for a stack without a running revision
-	byNamespace map[string]*state.Planned // of operations
-	all         *state.Planned            // of all running revisions
+	matched map[object.Ref]*state.Planned // by revision or operation plan; under the zero ref, all running revisions
 }
 
 // plannedNode returns the node that the running revision of the pod's stack has planned for it, or
 // a recent operation if that is newer or there is no such revision. Otherwise, or if that operation is older, it returns that of
 // another stack's running revision, which restarts or evicts the pod; "" if there is none.
 func (p *plans) plannedNode(pod *object.Pod) string {
-	running, node, outdated := p.running.in(p.v), "", false
-	own := p.ofStack(pod.Stack)
-	if o, ok := p.v.Get(object.OperationPlanOf(pod.Namespace)); ok && (own == nil || o.Head().Version > runningRevision(p.v, pod.Stack).Created) {
-		node = p.ofOperations(pod.Namespace).Node(pod)
-		outdated = len(running) > 0 && o.Head().Version < running[len(running)-1].Created
+	running := p.running.in(p.v)
+	own, node, outdated := p.running.byStack[pod.Stack], "", false
+	in := func(plan object.Ref, nodes map[string]string, since uint64) string {
+		if p.matched[plan] == nil {
+			p.matched[plan] = p.v.Planned(nodes, since)
+		}
+		return p.matched[plan].Node(pod)
+	}
+	if o, ok := state.Find[*object.OperationPlan](p.v, object.OperationPlanOf(pod.Namespace)); ok && !p.now.IsZero() && (own == nil || o.Version > own.Created) {
+		node, outdated = in(o.Ref(), o.NodesAt(p.now), o.Created), len(running) > 0 && o.Version < running[len(running)-1].Created
 	}
 	if node == "" && own != nil {
-		node, outdated = own.Node(pod), false
+		node, outdated = in(own.Ref(), own.Spec.Placements, own.Created), false
 	}
 	if node != "" && !outdated || len(running) == 0 {
 		return node
 	}
-	if p.all == nil {
-		p.all = p.v.Planned(p.running.placements(p.v), running[0].Created)
-	}
-	return cmp.Or(p.all.Node(pod), node)
-}
-
-func (p *plans) ofStack(stack string) *state.Planned {
-	planned, ok := p.byStack[stack]
-	if !ok {
-		if r := runningRevision(p.v, stack); r != nil {
-			planned = p.v.Planned(r.Spec.Placements, r.Created)
-		}
-		if p.byStack == nil {
-			p.byStack = map[string]*state.Planned{}
-		}
-		p.byStack[stack] = planned
-	}
-	return planned
-}
-
-func (p *plans) ofOperations(namespace string) *state.Planned {
-	planned, ok := p.byNamespace[namespace]
-	if !ok {
-		planned = p.v.Planned(nil, 0)
-		if o, ok := state.Find[*object.OperationPlan](p.v, object.OperationPlanOf(namespace)); ok && !p.now.IsZero() {
-			planned = p.v.Planned(o.NodesAt(p.now), o.Created)
-		}
-		if p.byNamespace == nil {
-			p.byNamespace = map[string]*state.Planned{}
-		}
-		p.byNamespace[namespace] = planned
-	}
-	return planned
+	return cmp.Or(in(object.Ref{}, p.running.placements(p.v), running[0].Created), node)
 }
 
 // runningRevisions caches the running revisions of all stacks between rounds.
 type runningRevisions struct {
-	of     *state.Snapshot
-	list   []*object.Revision // the oldest first
-	merged map[string]string  // their placements; nil until they are needed
+	of      *state.Snapshot
+	list    []*object.Revision // the oldest first
+	byStack map[string]*object.Revision
+	merged  map[string]string // their placements; nil until they are needed
 	// ended are the complete revisions that have the start order of a plan.
 	ended []*object.Revision
 }
@@ -88,15 +60,15 @@ func (r *runningRevisions) in(v *state.Snapshot) []*object.Revision {
 	if r.of = v; last == v || last != nil && v.SameObjects(last, object.KindStack) && v.SameObjects(last, object.KindRevision) {
 		return r.list
 	}
-	var list, ended []*object.Revision
+	var list []*object.Revision
+	r.ended, r.byStack = nil, map[string]*object.Revision{}
 	for s := range state.All[*object.Stack](v, object.KindStack) {
 		if rev := runningRevision(v, s.Name); rev != nil {
-			list = append(list, rev)
-		} else if rev, ok := revisionOf(v, s.Name, s.Spec.Revision); ok && len(rev.Spec.Order) > 0 && rev.Status.Phase == object.RevisionHealthy {
-			ended = append(ended, rev)
+			list, r.byStack[s.Name] = append(list, rev), rev
+		} else if rev, ok := v.NewestRevision(s.Name); ok && len(rev.Spec.Order) > 0 && rev.Status.Phase == object.RevisionHealthy {
+			r.ended = append(r.ended, rev)
 		}
 	}
-	r.ended = ended
 	slices.SortStableFunc(list, func(a, b *object.Revision) int { return cmp.Compare(a.Created, b.Created) })
 	if !slices.EqualFunc(list, r.list, samePlacements) {
 		r.merged = nil
@@ -140,25 +112,10 @@ func (r *runningRevisions) placements(v *state.Snapshot) map[string]string {
 	return r.merged
 }
 
-// runningRevision returns the stack's newest running revision, or nil. There is none below a
-// finished one: a newer apply ends those before it.
+// runningRevision returns the newest revision of a stack if it is running, or nil.
 func runningRevision(v *state.Snapshot, stack string) *object.Revision {
-	s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: stack})
-	if !ok {
-		return nil
-	}
-	for n := s.Spec.Revision; n > 0; n-- {
-		r, ok := revisionOf(v, stack, n)
-		if !ok || r.Status.Phase.Final() {
-			return nil
-		}
-		if r.Status.Phase == object.RevisionRunning || r.Status.Phase == "" {
-			return r
-		}
+	if r, ok := v.NewestRevision(stack); ok && (r.Status.Phase == object.RevisionRunning || r.Status.Phase == "") {
+		return r
 	}
 	return nil
-}
-
-func revisionOf(v *state.Snapshot, stack string, number int) (*object.Revision, bool) {
-	return state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: object.RevisionName(stack, number)})
 }

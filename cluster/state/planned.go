@@ -19,14 +19,15 @@ type Planned struct {
 	nodes map[string]string
 	since uint64
 
-	ordinals map[string][]int                 // the planned numbers by "NAMESPACE/SET"; nil until needed
-	standIns map[object.Ref]map[string]string // planned names by owner and pod name
+	ordinals map[string][]int                  // the planned numbers by "NAMESPACE/SET"; nil until needed
+	standIns map[object.Ref]map[string]string  // planned names by owner and pod name
+	pods     map[string]map[string]*object.Pod // by namespace and planned name
 }
 
 // Planned returns the matching for the nodes of a plan, whose keys are "NAMESPACE/POD". Only pods
 // that were created after the index since can stand in for others.
 func (v *Snapshot) Planned(nodes map[string]string, since uint64) *Planned {
-	return &Planned{v: v, nodes: nodes, since: since}
+	return &Planned{v: v, nodes: nodes, since: since, pods: map[string]map[string]*object.Pod{}}
 }
 
 // Name returns the key under which the plan has a pod, or "" if it has none.
@@ -54,42 +55,77 @@ func (p *Planned) Name(pod *object.Pod) string {
 // Node returns the planned node of a pod, or "" if there is none.
 func (p *Planned) Node(pod *object.Pod) string { return p.nodes[p.Name(pod)] }
 
-// match pairs the unplanned pods of an owner with vacant names. A pod that has a node prefers a name
-// that was planned there. The others take the highest ones, because the set uses those last.
+// Pod returns the pod that the plan has under a key, or the one that stands in for it; nil if there is none.
+func (p *Planned) Pod(key string) *object.Pod {
+	namespace, name, _ := strings.Cut(key, "/")
+	pod, ok := Find[*object.Pod](p.v, object.Ref{Kind: object.KindPod, Namespace: namespace, Name: name})
+	if ok && !pod.Spec.Stop {
+		return pod
+	}
+	if p.pods[namespace] == nil {
+		p.pods[namespace] = map[string]*object.Pod{}
+		for x := range All[*object.Pod](p.v, object.KindPod, InNamespace(namespace)) {
+			if x.Created > p.since && !x.Spec.Stop {
+				p.pods[namespace][p.Name(x)] = x
+			}
+		}
+	}
+	return cmp.Or(p.pods[namespace][key], pod)
+}
+
+// match pairs the unplanned pods of an owner with vacant names. It offers the highest ones first, because the set
+// uses those last.
 func (p *Planned) match(owner object.Ref) map[string]string {
-	bySet := map[string][]*object.Pod{}
+	bySet := map[object.Ref][]*object.Pod{}
 	for pod := range p.v.PodsOf(owner) {
-		name := plannedKey(pod.Namespace, pod.Name)
-		if set, _, ok := cutOrdinal(name); ok && pod.Created > p.since && !pod.Spec.Stop && p.nodes[name] == "" {
-			bySet[set] = append(bySet[set], pod)
+		if pod.Created > p.since && !pod.Spec.Stop && p.nodes[plannedKey(pod.Namespace, pod.Name)] == "" {
+			bySet[PlannedSet(pod.Ref())] = append(bySet[PlannedSet(pod.Ref())], pod)
 		}
 	}
 	matched := map[string]string{}
 	for set, pods := range bySet {
-		vacant := p.vacant(owner.Namespace, set)
-		onNode := map[string][]string{}
-		for _, name := range vacant {
-			onNode[p.nodes[name]] = append(onNode[p.nodes[name]], name)
-		}
-		taken := map[string]bool{}
-		pods = slices.DeleteFunc(pods, func(pod *object.Pod) bool {
-			names := onNode[pod.Spec.Node]
-			if len(names) > 0 {
-				matched[pod.Name], taken[names[0]], onNode[pod.Spec.Node] = names[0], true, names[1:]
-			}
-			return len(names) > 0
-		})
-		vacant = slices.DeleteFunc(vacant, func(name string) bool { return taken[name] })
 		slices.SortStableFunc(pods, func(a, b *object.Pod) int { return cmp.Compare(a.Created, b.Created) })
-		for i := range min(len(pods), len(vacant)) {
-			matched[pods[i].Name] = vacant[i]
+		vacant := p.vacant(set)
+		for pod, i := range MatchSlots(pods, vacant) {
+			matched[pod.Name] = plannedKey(set.Namespace, vacant[i].Pod.Name)
 		}
 	}
 	return matched
 }
 
+// MatchSlots returns the index of each pod's slot among those that a plan has for their set. A pod of a daemon set is
+// known by its node, and a member or the pod of a job by its name. Replicas can take any slot.
+func MatchSlots(pods []*object.Pod, slots []object.PlannedStart) map[*object.Pod]int {
+	if len(slots) == 0 {
+		return nil
+	}
+	matched, taken := map[*object.Pod]int{}, make([]bool, len(slots))
+	by := func(key func(object.PlannedStart) string, applies func(owner object.Kind) bool) {
+		free := map[string][]int{}
+		for i, x := range slots {
+			if !taken[i] {
+				free[key(x)] = append(free[key(x)], i)
+			}
+		}
+		for _, p := range pods {
+			k := key(object.PlannedStart{Pod: p.Ref(), Template: p.Spec.Template, Node: cmp.Or(p.Spec.Node, p.Home(), "?")})
+			if _, done := matched[p]; !done && len(free[k]) > 0 && applies(p.Owner.Kind) {
+				matched[p], taken[free[k][0]], free[k] = free[k][0], true, free[k][1:]
+			}
+		}
+	}
+	hasName := func(k object.Kind) bool { return !k.PerNode() }
+	isReplica := func(k object.Kind) bool { return k == object.KindReplicaSet }
+	by(func(x object.PlannedStart) string { return x.Pod.Name + " " + x.Template }, hasName)
+	by(func(x object.PlannedStart) string { return x.Pod.Name }, hasName)
+	by(func(x object.PlannedStart) string { return x.Node }, func(k object.Kind) bool { return k.PerNode() || isReplica(k) })
+	by(func(object.PlannedStart) string { return "" }, isReplica)
+	return matched
+}
+
 // vacant returns the planned names of a set that no pod has, or only one that is stopping.
-func (p *Planned) vacant(namespace, set string) (names []string) {
+func (p *Planned) vacant(of object.Ref) (slots []object.PlannedStart) {
+	set := plannedKey(of.Namespace, of.Name)
 	if p.ordinals == nil {
 		p.ordinals = map[string][]int{}
 		for name := range p.nodes {
@@ -100,13 +136,12 @@ func (p *Planned) vacant(namespace, set string) (names []string) {
 	}
 	slices.Sort(p.ordinals[set])
 	for _, n := range slices.Backward(p.ordinals[set]) {
-		name := set + "-" + strconv.Itoa(n)
-		pod, ok := Find[*object.Pod](p.v, object.Ref{Kind: object.KindPod, Namespace: namespace, Name: name[len(namespace)+1:]})
-		if !ok || pod.Spec.Stop {
-			names = append(names, name)
+		ref := object.Ref{Kind: object.KindPod, Namespace: of.Namespace, Name: of.Name + "-" + strconv.Itoa(n)}
+		if pod, ok := Find[*object.Pod](p.v, ref); !ok || pod.Spec.Stop {
+			slots = append(slots, object.PlannedStart{Pod: ref, Node: p.nodes[plannedKey(ref.Namespace, ref.Name)]})
 		}
 	}
-	return names
+	return slots
 }
 
 func plannedKey(namespace, pod string) string { return namespace + "/" + pod }

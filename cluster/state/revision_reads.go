@@ -14,7 +14,7 @@ import (
 // The result is empty if no job is among the workloads, since the others roll by themselves.
 func (v *Snapshot) PendingReads(stack string) map[object.Ref][]*object.RevisionChange {
 	pending := map[object.Ref][]*object.RevisionChange{}
-	for _, rev := range v.revisionsSinceHealthy(stack) {
+	for _, rev := range v.RevisionsSinceHealthy(stack) {
 		opened := make(map[object.Ref]bool, len(rev.Status.Opened))
 		for _, r := range rev.Status.Opened {
 			opened[r] = true
@@ -44,8 +44,8 @@ func (v *Snapshot) PendingReads(stack string) map[object.Ref][]*object.RevisionC
 	return nil
 }
 
-// revisionsSinceHealthy returns the revisions of a stack that follow its last healthy one, oldest first.
-func (v *Snapshot) revisionsSinceHealthy(stack string) (out []*object.Revision) {
+// RevisionsSinceHealthy returns the revisions of a stack that follow its last healthy one, oldest first.
+func (v *Snapshot) RevisionsSinceHealthy(stack string) (out []*object.Revision) {
 	s, ok := Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: stack})
 	if !ok {
 		return nil

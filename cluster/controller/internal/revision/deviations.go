@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/berthdev/berth/cluster/controller/internal/traffic"
 	"github.com/berthdev/berth/cluster/object"
@@ -52,22 +51,13 @@ func (a *reconciler) deviations() (kept int, out []object.Deviation) {
 	for _, name := range a.rev.Spec.Unchecked {
 		delete(lasting, name)
 	}
-	standIns := sync.OnceValue(a.standIns)
+	matched := a.State.Planned(a.rev.Spec.Placements, a.rev.Created)
 	for _, name := range slices.Sorted(maps.Keys(lasting)) {
 		planned := lasting[name]
-		r, err := object.ParseRef(string(object.KindPod) + "/" + name)
-		if err != nil {
-			continue
-		}
-		p, ok := state.Find[*object.Pod](a.State, r)
-		if !ok || p.Spec.Stop {
-			if other := standIns()[name]; other != nil {
-				p, ok = other, true
-			}
-		}
-		switch {
-		case !ok && (a.mayBeAbsent(r) || a.isLeftToAnotherStack(r)):
-		case !ok:
+		r, _ := object.ParseRef(string(object.KindPod) + "/" + name)
+		switch p := matched.Pod(name); {
+		case p == nil && (a.mayBeAbsent(r) || a.isLeftToAnotherStack(r)):
+		case p == nil:
 			out = append(out, object.Deviation{Pod: name, Planned: planned, Why: "it is not there any more"})
 		case p.Spec.Node == planned:
 			kept++
@@ -106,38 +96,11 @@ func (a *reconciler) isLeftToAnotherStack(pod object.Ref) bool {
 	starts := func(c object.RevisionChange) bool {
 		return c.Ref.Kind.HasPods() && c.Ref.Namespace == pod.Namespace && strings.HasPrefix(pod.Name, c.Ref.Name+"-")
 	}
-	for s := range state.All[*object.Stack](a.State, object.KindStack) {
-		other, ok := state.Find[*object.Revision](a.State, refOf(s.Name, s.Spec.Revision))
-		if !ok || s.Name == a.rev.Spec.Stack || other.Status.Phase != object.RevisionRunning {
-			continue
-		}
-		sameRestore := other.Spec.Cause == object.CauseRestore && other.Spec.Plan == a.rev.Spec.Plan
-		if sameRestore && len(other.Status.Awaits) > 0 || slices.ContainsFunc(other.Spec.Changes, starts) {
-			return true
-		}
-	}
-	return false
-}
-
-// standIns returns the pods that have another name than in the plan, by their planned names.
-func (a *reconciler) standIns() map[string]*object.Pod {
-	planned, namespaces := a.State.Planned(a.rev.Spec.Placements, a.rev.Created), map[string]bool{}
-	for name := range a.rev.Spec.Placements {
-		namespace, _, _ := strings.Cut(name, "/")
-		namespaces[namespace] = true
-	}
-	out := map[string]*object.Pod{}
-	for namespace := range namespaces {
-		for p := range state.All[*object.Pod](a.State, object.KindPod, state.InNamespace(namespace)) {
-			if p.Created <= a.rev.Created {
-				continue
-			}
-			if name := planned.Name(p); name != "" && name != namespace+"/"+p.Name {
-				out[name] = p
-			}
-		}
-	}
-	return out
+	return slices.ContainsFunc(openRevisions(a.State), func(key object.Ref) bool {
+		other := revisionNamed(a.State, key.Name)
+		sameRestore := other.Spec.Cause == object.CauseRestore && other.Created == a.rev.Created
+		return other != a.rev && other.Status.Phase == object.RevisionRunning && (sameRestore || slices.ContainsFunc(other.Spec.Changes, starts))
+	})
 }
 
 // deviationReason returns why a pod may not run on its planned node.
