@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -13,20 +14,7 @@ import (
 // them; their statuses and versions have no meaning. An object that the stack has imported or taken from
 // another one since is as it was when it arrived, unless that change was reverted or never made.
 func AsOf(now map[object.Ref]object.Object, newer []*object.Revision) map[object.Ref]object.Object {
-	out := maps.Clone(now)
-	for _, rev := range newer { // the oldest comes last and wins
-		for i := range rev.Spec.Changes {
-			c := &rev.Spec.Changes[i]
-			isOwn := func(o object.Any) bool { return o.Head().Stack == rev.Spec.Stack }
-			givesBack := rev.Spec.Cause == object.CauseRevert && !c.After.IsZero() && !isOwn(c.After)
-			if c.Before.IsZero() || givesBack || !isOwn(c.Before) && out[c.Ref] == nil {
-				delete(out, c.Ref)
-			} else {
-				out[c.Ref] = c.Before.Object
-			}
-		}
-	}
-	return out
+	return controller.AsOf(now, newer)
 }
 
 // pinAsOf gives the objects of an earlier revision the images that were pinned at that time. A

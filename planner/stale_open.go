@@ -112,11 +112,7 @@ func findOpenChanges(v *state.Snapshot, except []string) openChanges {
 		if newest.Spec.Cause == object.CauseRevert && newest.Status.Wave > 0 {
 			continue // it has taken back what it can
 		}
-		for n := newest.Spec.Number; n > stack.Status.Healthy; n-- { // a revert takes back all of these
-			rev, ok := state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: object.RevisionName(stack.Name, n)})
-			if !ok {
-				break
-			}
+		for _, rev := range slices.Backward(v.RevisionsSinceHealthy(stack.Name)) { // a revert takes back all of these
 			o.addRevertible(v, newest, rev)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/berthdev/berth/cluster/controller/internal/health"
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
-	"github.com/berthdev/berth/cluster/controller/internal/revision"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/rollout"
 	"github.com/berthdev/berth/cluster/state"
@@ -38,7 +37,7 @@ func minimumAvailability(v *state.Snapshot, o object.Workload, want int) (least 
 			continue
 		}
 		if rev.Status.Phase == object.RevisionReverting || rev.Spec.Cause == object.CauseRevert {
-			if stack == o.Head().Stack && revision.Rolls(rev, o.Ref()) {
+			if stack == o.Head().Stack && v.Reverting(stack, o.Ref()) != nil {
 				return 0, nil
 			}
 			continue // the revert of one stack must not lift the minimum of another

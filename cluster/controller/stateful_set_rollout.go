@@ -471,8 +471,7 @@ func (m *statefulSetReconciler) pausesAtStep(reached int) bool {
 
 // isReverted reports whether a revert rolls the set. Its failed revision may have completed the rollout of the set.
 func (m *statefulSetReconciler) isReverted() bool {
-	rev, ok := m.State.NewestRevision(m.set.Stack)
-	return ok && rev.Spec.Cause == object.CauseRevert && !rev.Status.Phase.Final() && revision.Rolls(rev, m.set.Ref())
+	return m.State.Reverting(m.set.Stack, m.set.Ref()) != nil
 }
 
 // atStep reports whether the rollout has reached a step and pauses there.
@@ -514,15 +513,13 @@ func (m *statefulSetReconciler) waitsForAvailability() bool {
 // majorityHolder returns what berth rollout resume has to release if the next step would cost the set its
 // majority because members wait for their nodes, and the reason. A revert of the set does not wait.
 func (m *statefulSetReconciler) majorityHolder() (holder, why string) {
-	if len(m.status.Away) == 0 || m.status.Rollout.Ready != m.set.Replicas()/2+1 {
+	if len(m.status.Away) == 0 || m.status.Rollout.Ready != m.set.Replicas()/2+1 || m.isReverted() {
 		return "", ""
 	}
 	own := "majority-" + m.version
 	holder = own
 	if rev, ok := m.State.NewestRevision(m.set.Stack); ok && !rev.Status.Phase.Final() {
-		if holder = rev.Name; rev.Spec.Cause == object.CauseRevert && revision.Rolls(rev, m.set.Ref()) {
-			return "", ""
-		}
+		holder = rev.Name
 	}
 	if r, _ := m.set.Rollout(); r.Released != nil && (*r.Released == holder || *r.Released == own) {
 		return "", ""

@@ -23,12 +23,8 @@ const evictionPoll = time.Second
 // Inherited returns the objects that the next revision of a stack takes over from unfinished ones: what
 // these change, and the workloads that they wait for.
 func Inherited(v *state.Snapshot, stack string) []object.Ref {
-	s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: stack})
-	if !ok {
-		return nil
-	}
 	var out []object.Ref
-	for _, rev := range revisionsBetween(v, stack, s.Status.Healthy, s.Spec.Revision) {
+	for _, rev := range v.RevisionsSinceHealthy(stack) {
 		for i := range rev.Spec.Changes {
 			out = append(out, rev.Spec.Changes[i].Ref)
 		}
@@ -37,12 +33,6 @@ func Inherited(v *state.Snapshot, stack string) []object.Ref {
 		}
 	}
 	return out
-}
-
-// Rolls reports whether a revision changes a workload, or has restarted it.
-func Rolls(rev *object.Revision, workload object.Ref) bool {
-	return slices.ContainsFunc(rev.Spec.Changes, func(c object.RevisionChange) bool { return c.Ref == workload }) ||
-		slices.ContainsFunc(rev.Status.Awaits, func(x object.AwaitedRestart) bool { return x.Workload == workload })
 }
 
 // inheritRestarts makes the revision wait for the workloads that the one which it supersedes waited for,
@@ -65,17 +55,14 @@ func (a *reconciler) inheritRestarts() {
 // releasedReaders returns the workloads that waited for a wave of a superseded revision, and that this one does
 // not change. They now roll because of the config maps and secrets that earlier waves have written.
 func (a *reconciler) releasedReaders(before *object.Revision) (out []object.AwaitedRestart) {
-	written, own := map[object.Ref]bool{}, map[object.Ref]bool{}
+	written := map[object.Ref]bool{}
 	for i := range before.Spec.Changes {
 		c := &before.Spec.Changes[i]
 		written[c.Ref] = c.Wave <= before.Status.Wave && object.RollingDigest(c.Before.Object) != object.RollingDigest(c.After.Object)
 	}
-	for i := range a.rev.Spec.Changes {
-		own[a.rev.Spec.Changes[i].Ref] = !changesOnlyOwnership(&a.rev.Spec.Changes[i])
-	}
 	for i := range before.Spec.Changes {
 		c := &before.Spec.Changes[i]
-		if c.Wave <= before.Status.Wave || !c.Ref.Kind.Rolls() || own[c.Ref] {
+		if c.Wave <= before.Status.Wave || !c.Ref.Kind.Rolls() || a.changesSpec(c.Ref) {
 			continue
 		}
 		if w, ok := a.get(c.Ref).(object.Workload); ok {
@@ -104,12 +91,6 @@ func (a *reconciler) awaitRestarts(written []*object.RevisionChange) {
 	if len(found) == 0 {
 		return
 	}
-	known := make(map[object.Ref]bool, len(a.rev.Spec.Changes))
-	for i := range a.rev.Spec.Changes {
-		if c := &a.rev.Spec.Changes[i]; !changesOnlyOwnership(c) {
-			known[c.Ref] = true // its own wave waits for it, but not for its evicted pods unless it rolls
-		}
-	}
 	awaits := slices.Clip(a.status.Awaits)
 	// Each sort of cause has its own condition, so a workload that is evicted and also rolls is awaited for both.
 	sortOf := func(workload, cause object.Ref) [2]object.Ref {
@@ -123,12 +104,13 @@ func (a *reconciler) awaitRestarts(written []*object.RevisionChange) {
 		awaited[sortOf(x.Workload, x.Cause)] = true
 	}
 	for _, x := range found {
-		if known[x.Workload] && x.Cause.Kind != object.KindNode || awaited[sortOf(x.Workload, x.Cause)] {
+		known := a.changesSpec(x.Workload) // its own wave waits for it, but not for its evicted pods unless it rolls
+		if known && x.Cause.Kind != object.KindNode || awaited[sortOf(x.Workload, x.Cause)] {
 			continue
 		}
 		w, ok := a.get(x.Workload).(object.Workload)
 		changedLater := ok && x.Cause.Kind == object.KindNode && a.rev.RollsInSequence() && WaitsForWave(a.State, w)
-		if (known[x.Workload] || changedLater) && x.Workload.Kind == object.KindReplicaSet {
+		if (known || changedLater) && x.Workload.Kind == object.KindReplicaSet {
 			x.Exempt = "" // the revision or its sequence is responsible for it, although it has no rollout
 		} else if ok && x.Exempt == "" {
 			x.Exempt = exemption(a.workloads.Reconciled(a.State, w, a.Now), x.Cause) // an earlier wave may have broken it just now
@@ -234,8 +216,7 @@ func (a *reconciler) readerHealth(w object.Workload) gate {
 
 // evictionHealth returns the health of a workload whose pods have to leave a node, or get to run on it.
 func (a *reconciler) evictionHealth(w object.Workload, node *object.Node) gate {
-	changed := slices.ContainsFunc(a.rev.Spec.Changes, func(c object.RevisionChange) bool { return c.Ref == w.Ref() && !changesOnlyOwnership(&c) })
-	if changed && w.Ref().Kind.Rolls() && w.Health().State != object.HealthOK {
+	if a.changesSpec(w.Ref()) && w.Ref().Kind.Rolls() && w.Health().State != object.HealthOK {
 		return gate{} // the wave waits for its rollout
 	}
 	want, have := w.Pods()

@@ -74,19 +74,15 @@ func (a *reconciler) waveHealth(changes []*object.RevisionChange) gate {
 // this one does not change: it has superseded them and is responsible for those, too.
 func (a *reconciler) inheritedHealth() gate {
 	worst := gate{}
-	healthy := a.stack.Status.Healthy
-	if a.rev.Spec.Cause == object.CauseRevert || healthy >= a.rev.Spec.Number-1 {
+	if a.rev.Spec.Cause == object.CauseRevert || a.stack.Status.Healthy >= a.rev.Spec.Number-1 {
 		return worst
 	}
-	own := make(map[object.Ref]bool, len(a.rev.Spec.Changes))
-	for i := range a.rev.Spec.Changes {
-		own[a.rev.Spec.Changes[i].Ref] = !changesOnlyOwnership(&a.rev.Spec.Changes[i])
-	}
-	for _, r := range a.revisionsSince(healthy, a.rev.Spec.Number-1) {
+	own := map[object.Ref]bool{}
+	for _, r := range a.State.RevisionsSinceHealthy(a.stack.Name) {
 		for i := range r.Spec.Changes {
 			c := &r.Spec.Changes[i]
 			o, exists := a.State.Get(c.Ref)
-			if own[c.Ref] || changesOnlyOwnership(c) || c.Wave > r.Status.Wave || !exists || o.Head().Stack != a.rev.Spec.Stack || !o.Head().Owner.IsZero() {
+			if own[c.Ref] || a.changesSpec(c.Ref) || changesOnlyOwnership(c) || c.Wave > r.Status.Wave || !exists || o.Head().Stack != a.rev.Spec.Stack || !o.Head().Owner.IsZero() {
 				continue
 			}
 			own[c.Ref] = true
@@ -107,7 +103,7 @@ func failedGate(e *object.Error) gate {
 // health of what it waits for, and it is never open.
 func (a *reconciler) blockedHealth(c *object.RevisionChange) gate {
 	if c.Op == object.OpDelete && a.cleanedUp != nil {
-		return a.withRefusal(a.cleanedUp.Ref(), a.waitForController())
+		return a.withRefusal(a.cleanedUp.Ref(), a.waitForEvent())
 	}
 	if p, ok := a.get(c.Ref).(*object.Pod); ok && p.Spec.Stop {
 		return a.withRefusal(c.Ref, a.waitForEnd(p))
@@ -141,7 +137,7 @@ func (a *reconciler) reportedHealth(c *object.RevisionChange) gate {
 		case !c.Ref.Kind.HasPods():
 			return gate{}
 		case writesSpec(&a.Changes, c.Ref) || a.HasChange(c.Ref):
-			return a.waitForCommit()
+			return a.waitForEvent()
 		case a.rev.Spec.Cause == object.CauseRevert && !c.After.IsZero() && c.After.Head().Stack == "":
 			return gate{} // the revert has undone its import, so anyone may delete it
 		}
@@ -152,12 +148,12 @@ func (a *reconciler) reportedHealth(c *object.RevisionChange) gate {
 		return g
 	}
 	if writesSpec(&a.Changes, c.Ref) { // written just now, after a wait: its status is older
-		return a.waitForCommit()
+		return a.waitForEvent()
 	}
 	p, isPod := o.(*object.Pod)
 	if isPod && p.Spec.Pod != nil && p.Status.Reason == object.ReasonConfig && canRead(a.State, p) { // its status is outdated
 		a.WakeIn(recheckInterval)
-		return a.waitForController()
+		return a.waitForEvent()
 	}
 	if isPod && p.Spec.Pod == nil { // admitted: its template is stored apart
 		w = a.State.Expand(p)
@@ -204,19 +200,10 @@ func (a *reconciler) deletionHealth(r object.Ref, o object.Object) gate {
 				return a.waitForEnd(p)
 			}
 			a.WakeIn(recheckInterval)
-			return a.waitForController()
+			return a.waitForEvent()
 		}
 	}
 	return gate{}
-}
-
-// hasRollout reports whether an object is updated step by step.
-func hasRollout(o object.Object) bool {
-	w, ok := o.(object.Workload)
-	if ok {
-		_, ok = w.Rollout()
-	}
-	return ok
 }
 
 // podsHealth returns the health of a workload that depends on nothing but its pods.
@@ -250,20 +237,4 @@ func (a *reconciler) podHealth(p *object.Pod) gate {
 		return a.runHealth(p)
 	}
 	return a.waitForPods(p, reconcile.Latest(a.waveStart(), p.CreatedAt), "not ready", health.DescribePod(p))
-}
-
-// revisionsSince returns the stack's revisions after the last healthy one, up to and including n,
-// oldest first. Those beyond the history limit are missing.
-func (a *reconciler) revisionsSince(healthy, n int) []*object.Revision {
-	return revisionsBetween(a.State, a.rev.Spec.Stack, healthy, n)
-}
-
-func revisionsBetween(v *state.Snapshot, stack string, healthy, n int) []*object.Revision {
-	var out []*object.Revision
-	for i := max(healthy, n-2*Limit) + 1; i <= n; i++ {
-		if r, ok := state.Find[*object.Revision](v, refOf(stack, i)); ok {
-			out = append(out, r)
-		}
-	}
-	return out
 }

@@ -12,7 +12,7 @@ import (
 // HoldsVersion reports whether a workload has to keep its version although what it reads has
 // changed: its wave has not opened, or a job that it depends on has not succeeded.
 func HoldsVersion(v *state.Snapshot, o object.Object) bool {
-	return WaitsForWave(v, o) || dependsOnUnfinishedJob(v, o)
+	return WaitsForWave(v, o) || unfinishedJob(v, o) != nil
 }
 
 // WaitsForWave reports whether the current revision changes the workload in a wave that has not
@@ -92,18 +92,15 @@ func ReleaseInputs(kind object.Kind) []reconcile.Input {
 			if before == nil || after == nil || before.Status.Phase.Final() || !after.Status.Phase.Final() {
 				return nil
 			}
-			opened := make(map[object.Ref]bool, len(after.Status.Opened))
-			for _, r := range after.Status.Opened {
-				opened[r] = true
-			}
 			var keys []object.Ref // workloads that waited for a wave that will not open any more: see WaitsForWave
-			for i := range after.Spec.Changes {
-				if c := &after.Spec.Changes[i]; c.Ref.Kind == kind && c.Wave >= after.Status.Wave && !opened[c.Ref] {
+			for _, c := range after.Unwritten() {
+				if c.Ref.Kind == kind {
 					keys = append(keys, c.Ref)
 				}
 			}
+			opened := openedOf(after.Status.Opened, nil)
 			for _, p := range after.Spec.Promise { // or that its minimum availability has held
-				if p.Workload.Kind == kind && (!opened[p.Workload] || after.Status.Phase == object.RevisionSuperseded) {
+				if p.Workload.Kind == kind && (!opened(p.Workload) || after.Status.Phase == object.RevisionSuperseded) {
 					keys = append(keys, p.Workload)
 				}
 			}

@@ -75,7 +75,8 @@ func (a *reconciler) instanceHealth(r object.Ref) gate {
 func (a *reconciler) awaitsCleanup(o object.Object) bool {
 	x, ok := o.(*object.Instance)
 	if !ok {
-		if x, ok = state.Find[*object.Instance](a.State, o.Head().Instance); !ok || !a.deletes(x.Ref()) {
+		x, ok = state.Find[*object.Instance](a.State, o.Head().Instance)
+		if c := a.change(o.Head().Instance); !ok || c == nil || c.Op != object.OpDelete || !c.To.IsZero() {
 			return false
 		}
 	}
@@ -91,17 +92,4 @@ func (a *reconciler) awaitsCleanup(o object.Object) bool {
 		a.cleanedUp = x
 	}
 	return true
-}
-
-// deletes reports whether the revision deletes an object.
-func (a *reconciler) deletes(r object.Ref) bool {
-	if a.deleted == nil {
-		a.deleted = map[object.Ref]bool{}
-		for i := range a.rev.Spec.Changes {
-			if c := &a.rev.Spec.Changes[i]; c.Op == object.OpDelete && c.To.IsZero() {
-				a.deleted[c.Ref] = true
-			}
-		}
-	}
-	return a.deleted[r]
 }

@@ -28,16 +28,10 @@ func (a *reconciler) requestRun(c *object.RevisionChange, was, o object.Object) 
 // waitsForJob reports whether an object depends on a job that an earlier apply has started and this
 // one has superseded. The job has no change in this revision, so its waves do not wait for it.
 func (a *reconciler) waitsForJob(o object.Object) bool {
-	return a.rev.Spec.Cause == "apply" && dependsOnUnfinishedJob(a.State, o)
+	return a.rev.Spec.Cause == "apply" && unfinishedJob(a.State, o) != nil
 }
 
-// dependsOnUnfinishedJob reports whether an object depends on a job that an apply has requested and
-// that has not succeeded.
-func dependsOnUnfinishedJob(v *state.Snapshot, o object.Object) bool {
-	return unfinishedJob(v, o) != nil
-}
-
-// unfinishedJob returns the first of the jobs that dependsOnUnfinishedJob looks for, or nil.
+// unfinishedJob returns a job that an object depends on, that an apply has requested and that has not succeeded; or nil.
 func unfinishedJob(v *state.Snapshot, o object.Object) *object.Job {
 	for _, r := range o.Head().After {
 		if job, ok := state.Find[*object.Job](v, r); ok && job.Health().State != object.HealthOK {
@@ -45,11 +39,6 @@ func unfinishedJob(v *state.Snapshot, o object.Object) *object.Job {
 		}
 	}
 	return nil
-}
-
-// wasRequestedBy reports whether one of the revisions requested the run of a job.
-func wasRequestedBy(revisions []*object.Revision, job *object.Job) bool {
-	return slices.ContainsFunc(revisions, func(r *object.Revision) bool { return r.Name == job.Spec.Run })
 }
 
 // runOf returns the run that is requested of a job, "" for other objects.
@@ -66,21 +55,13 @@ func (a *reconciler) rerunFailedJobs() {
 	if a.rev.Spec.Cause != "apply" || a.stack.Status.Healthy >= a.rev.Spec.Number-1 {
 		return
 	}
-	own := map[object.Ref]bool{}
-	for i := range a.rev.Spec.Changes {
-		own[a.rev.Spec.Changes[i].Ref] = true
-	}
-	since := a.revisionsSince(a.stack.Status.Healthy, a.rev.Spec.Number-1)
-	for _, r := range since {
-		for i := range r.Spec.Changes {
-			job, ok := a.get(r.Spec.Changes[i].Ref).(*object.Job)
-			if !ok || own[job.Ref()] || job.Health().State != object.HealthFailed || !wasRequestedBy(since, job) {
-				continue
+	for _, r := range a.State.RevisionsSinceHealthy(a.stack.Name) {
+		for job := range state.All[*object.Job](a.State, object.KindJob, state.OfStack(a.stack.Name)) {
+			if r != a.rev && job.Spec.Run == r.Name && job.Health().State == object.HealthFailed && a.change(job.Ref()) == nil {
+				again := job.Clone().(*object.Job)
+				again.Spec.Run = a.rev.Name
+				a.Changes.Update(job, again)
 			}
-			own[job.Ref()] = true
-			again := job.Clone().(*object.Job)
-			again.Spec.Run = a.rev.Name
-			a.Changes.Update(job, again)
 		}
 	}
 }

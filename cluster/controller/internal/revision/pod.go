@@ -46,7 +46,7 @@ func (a *reconciler) runHealth(p *object.Pod) gate {
 	for i := range p.Status.Containers {
 		c := &p.Status.Containers[i]
 		if c.State == "running" && p.Status.Phase != object.PodLost {
-			return a.waitForPodToSucceed()
+			return a.waitForEvent()
 		}
 		since = reconcile.Latest(since, c.Finished)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
-	"slices"
 
 	"github.com/berthdev/berth/cluster/controller/internal/health"
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
@@ -89,7 +88,7 @@ func (a *reconciler) revert() *object.Revision {
 // revision. An object goes back to what the first unhealthy revision found: if this revision
 // superseded an unfinished one, its own "before" was never healthy.
 func (a *reconciler) revertChanges() []object.RevisionChange {
-	h := a.unhealthyHistory()
+	h := historyOf(a.State.RevisionsSinceHealthy(a.stack.Name))
 	from, to := map[object.Ref]object.Ref{}, map[object.Ref]object.Ref{} // the moves back
 	for now, first := range h.former.All() {
 		if o := a.get(first); o != nil && cmp.Or(o.Head().Stack, a.stack.Name) != a.stack.Name {
@@ -103,9 +102,7 @@ func (a *reconciler) revertChanges() []object.RevisionChange {
 	for _, ref := range h.order {
 		was := h.base[ref]
 		now, exists := a.State.Get(ref)
-		if p, ok := now.(*object.Pod); ok {
-			now = a.State.Expand(p)
-		}
+		now = a.State.WithTemplate(now)
 		if same := a.get(cmp.Or(from[ref], ref)); same != nil && h.former.Of(same.Ref()) == ref && !was.IsZero() && len(same.Head().Edits) > 0 {
 			was.Object = was.Clone()
 			keepEdits(was.Object, same, h.since[ref], h.changed[ref]...)
@@ -131,7 +128,7 @@ func (a *reconciler) revertChanges() []object.RevisionChange {
 			c.Op, c.To = object.OpDelete, to[ref]
 		case !exists || !c.From.IsZero() || !to[ref].IsZero(): // the name is free, or another object has to give it up
 			c.Op = object.OpCreate
-		case !hasRollout(now) && runOf(now) == "" && object.Equal(was.Object, now) && object.SamePins(was.Object, now) && now.Head().Stack == was.Head().Stack && now.Head().Address == was.Head().Address && !isStopping(now) && isSameVolume(now, was.Object):
+		case runOf(now) == "" && !isStopping(now) && !needsWrite(now, was.Object):
 			continue
 		default:
 			c.Op = object.OpUpdate
@@ -139,85 +136,6 @@ func (a *reconciler) revertChanges() []object.RevisionChange {
 		out = append(out, c)
 	}
 	return out
-}
-
-// changeHistory is what the revisions since the last healthy one have changed. Its maps are by the
-// names that objects had before these revisions.
-type changeHistory struct {
-	order   []object.Ref
-	base    map[object.Ref]object.Any // the object before its first change; zero if there was none
-	since   map[object.Ref]uint64     // the index of the revision with that change
-	changed map[object.Ref][]*object.RevisionChange
-	former  object.FormerNames
-}
-
-// unhealthyHistory collects the changes of all waves that were opened since the last healthy revision.
-func (a *reconciler) unhealthyHistory() *changeHistory {
-	h := &changeHistory{base: map[object.Ref]object.Any{}, since: map[object.Ref]uint64{}, changed: map[object.Ref][]*object.RevisionChange{}}
-	for _, r := range a.revisionsSince(a.stack.Status.Healthy, a.rev.Spec.Number) {
-		left := map[object.Ref]object.Any{} // objects that move, by their new names
-		for i := range r.Spec.Changes {
-			if c := &r.Spec.Changes[i]; !c.To.IsZero() {
-				left[c.To] = c.Before
-			}
-		}
-		for i := range r.Spec.Changes {
-			c := &r.Spec.Changes[i]
-			// The stored status has no wave that could not even be opened. A pod may be gone before its wave,
-			// if a taint of an earlier one has evicted it.
-			if c.Wave > r.Status.Wave && !(c.Ref.Kind == object.KindPod && !c.Before.IsZero() && r.Status.Wave > 0) {
-				continue
-			}
-			if _, known := h.base[c.Ref]; !known {
-				h.base[c.Ref], h.since[c.Ref] = h.withFormerInstance(c.Before), r.Created
-				h.order = append(h.order, c.Ref)
-			} else if c.Leaves != "" && r.Spec.Cause != object.CauseRevert { // it goes back to its stack, whatever had its name here before
-				h.base[c.Ref], h.since[c.Ref], h.changed[c.Ref] = c.Before, r.Created, nil
-			}
-			first := h.former.Of(cmp.Or(c.From, c.Ref))
-			switch {
-			case !c.From.IsZero():
-				h.changed[first] = append(h.changed[first], &object.RevisionChange{Wave: c.Wave, Before: left[c.Ref], After: c.After})
-			case c.To.IsZero():
-				h.changed[first] = append(h.changed[first], c)
-			}
-		}
-		h.former.Add(r)
-		h.forgetReturned(r)
-	}
-	return h
-}
-
-// forgetReturned forgets the objects that a revert has given back to other stacks, even if it then failed.
-// Those stacks may have changed or released them since.
-func (h *changeHistory) forgetReturned(r *object.Revision) {
-	if r.Spec.Cause != object.CauseRevert {
-		return
-	}
-	returns := map[object.Ref]bool{}
-	for i := range r.Spec.Changes {
-		returns[r.Spec.Changes[i].Ref] = r.Spec.Changes[i].Leaves != ""
-	}
-	for _, ref := range r.Status.Opened {
-		if returns[ref] {
-			delete(h.base, ref)
-			delete(h.changed, ref)
-		}
-	}
-	h.order = slices.DeleteFunc(h.order, func(ref object.Ref) bool { _, known := h.base[ref]; return !known })
-}
-
-// withFormerInstance returns an object as part of the instance that the revert restores. An earlier
-// revision may have moved the instance and ended before it changed the object.
-func (h *changeHistory) withFormerInstance(o object.Any) object.Any {
-	if o.IsZero() {
-		return o
-	}
-	if first := h.former.Of(o.Head().Instance); !first.IsZero() && first != o.Head().Instance {
-		o.Object = o.Clone()
-		o.Head().Instance = first
-	}
-	return o
 }
 
 // podToRestore returns a change of a revert that waits until the pod which it replaces has ended, or nil.

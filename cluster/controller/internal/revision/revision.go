@@ -111,12 +111,12 @@ type reconciler struct {
 	rev           *object.Revision
 	stack         *object.Stack
 	status        object.RevisionStatus
-	runningPods   []object.Ref                 // pods that run to their end and that the revision waits for
-	moves         *waveMoves                   // of the wave that is being written
-	cleanedUp     *object.Instance             // the first that waits for its controller before it is deleted
-	inheritedPods []object.Ref                 // those of them that earlier revisions have started
-	deleted       map[object.Ref]bool          // objects that the revision deletes; nil: not looked up
-	refusals      map[object.Ref]*object.Event // see refusalOf; nil: not looked up
+	runningPods   []object.Ref                          // pods that run to their end and that the revision waits for
+	moves         *waveMoves                            // of the wave that is being written
+	cleanedUp     *object.Instance                      // the first that waits for its controller before it is deleted
+	inheritedPods []object.Ref                          // those of them that earlier revisions have started
+	byRef         map[object.Ref]*object.RevisionChange // see change; nil: not looked up
+	refusals      map[object.Ref]*object.Event          // see refusalOf; nil: not looked up
 	siblings      siblings
 	waits         waits
 }
@@ -417,9 +417,7 @@ func (a *reconciler) writeChange(c *object.RevisionChange) (bool, *object.Error)
 	if d, ok := after.(*object.Deployment); ok && a.rev.Spec.Cause == object.CauseRevert {
 		d.Spec.Aborted = "" // the abort is over: applying the version again is a new decision
 	}
-	// Objects with a rollout are written even if they are equal: what they read has changed then,
-	// and their status has to describe this revision and not the state before it.
-	if hasRollout(after) || runOf(after) != runOf(now) || !object.Equal(now, after) || !object.SamePins(now, after) || now.Head().Stack != after.Head().Stack || !slices.Equal(now.Head().After, after.Head().After) || now.Head().Address != after.Head().Address || !isSameVolume(now, after) {
+	if runOf(after) != runOf(now) || !slices.Equal(now.Head().After, after.Head().After) || needsWrite(now, after) {
 		a.Changes.Update(now, after)
 	}
 	if stack := after.Head().Stack; stack != now.Head().Stack {
@@ -501,4 +499,31 @@ func (a *reconciler) complete() {
 	status.Placements, status.PlacedUntil = nil, time.Time{} // format 2 may have left thousands
 	reconcile.SetStatus(a.Work, a.stack, &a.stack.Status, &status)
 	a.RecordEvent(a.rev.Ref(), reconcile.LevelInfo, "healthy", "%s of %s is complete: %s", a.rev.Spec.Cause, a.rev.Spec.Stack, reconcile.Plural(len(a.rev.Spec.Changes), "change"))
+}
+
+// needsWrite reports whether an object differs from a version of it. One with a rollout always does: what it reads may
+// have changed, and its status has to describe this revision and not the state before it.
+func needsWrite(now, after object.Object) bool {
+	if a, ok := now.(*object.PersistentVolume); ok { // only the masters write these fields
+		if b := after.(*object.PersistentVolume); a.Spec.Stack != b.Spec.Stack || a.Spec.Back != b.Spec.Back || a.Destroyed() != b.Destroyed() {
+			return true
+		}
+	}
+	return now.Ref().Kind.Rolls() || !object.Equal(now, after) || !object.SamePins(now, after) || now.Head().Stack != after.Head().Stack || now.Head().Address != after.Head().Address
+}
+
+// change returns the revision's change of an object, or nil.
+func (a *reconciler) change(r object.Ref) *object.RevisionChange {
+	if a.byRef == nil {
+		a.byRef = make(map[object.Ref]*object.RevisionChange, len(a.rev.Spec.Changes))
+		for i := range a.rev.Spec.Changes {
+			a.byRef[a.rev.Spec.Changes[i].Ref] = &a.rev.Spec.Changes[i]
+		}
+	}
+	return a.byRef[r]
+}
+
+// changesSpec reports whether the revision changes more of an object than its ownership.
+func (a *reconciler) changesSpec(r object.Ref) bool {
+	return a.change(r) != nil && !changesOnlyOwnership(a.change(r))
 }

@@ -40,10 +40,8 @@ func (a *reconciler) beginTransitions() bool {
 
 // addUnhealthy adds the indexes of a revision and of those before it, back to the last healthy one.
 func addUnhealthy(v *state.Snapshot, newest *object.Revision, to map[uint64]bool) {
-	if s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: newest.Spec.Stack}); ok {
-		for _, r := range revisionsBetween(v, s.Name, s.Status.Healthy, newest.Spec.Number) {
-			to[r.Created] = true
-		}
+	for _, r := range v.RevisionsSinceHealthy(newest.Spec.Stack) {
+		to[r.Created] = true
 	}
 }
 

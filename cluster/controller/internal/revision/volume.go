@@ -216,17 +216,6 @@ func (a *reconciler) takeOverVolumes(now, after object.Object) {
 	}
 }
 
-// isSameVolume reports whether two versions of a volume agree in the fields that only the masters
-// write. It returns true for other objects.
-func isSameVolume(now, after object.Object) bool {
-	a, ok := now.(*object.PersistentVolume)
-	if !ok {
-		return true
-	}
-	b := after.(*object.PersistentVolume)
-	return a.Spec.Stack == b.Spec.Stack && a.Spec.Back == b.Spec.Back && a.Destroyed() == b.Destroyed()
-}
-
 // carryData gives a new volume the data of the one in its Spec.From, which has to be the stack's.
 func (a *reconciler) carryData(x *object.PersistentVolume) *object.Error {
 	old, ok := state.Find[*object.PersistentVolume](a.State, x.Spec.From)

@@ -68,19 +68,9 @@ func (a *reconciler) waitForTime(t time.Time) gate {
 	return gate{kind: gateWaits}
 }
 
-// waitForCommit waits for the changes of this call, whose events wake the revision. If they are
-// refused, failIfRefused ends the revision.
-func (a *reconciler) waitForCommit() gate {
-	a.waits.accounted = true
-	return gate{kind: gateWaits}
-}
-
-// waitForController waits for a controller that enforces deadlines of its own in the status of an
-// object. If the controller cannot write, withRefusal enforces the deadline in its place.
-func (a *reconciler) waitForController() gate {
-	a.waits.accounted = true
-	return gate{kind: gateWaits}
-}
+// waitForEvent waits for something that wakes the revision and has its own limit: the changes of this call (see
+// failIfRefused), a controller with deadlines (see withRefusal), or a pod that runs to its end (see waitMessage).
+func (a *reconciler) waitForEvent() gate { return a.waitForTime(time.Time{}) }
 
 // waitForPerson waits without a deadline until a person runs a command.
 func (a *reconciler) waitForPerson(command, why string) gate {
@@ -102,14 +92,7 @@ func (a *reconciler) waitOutside(wait object.Wait, message string) gate {
 	if a.waits.outside == "" {
 		a.waits.wait, a.waits.outside = wait, message
 	}
-	a.waits.accounted = true
-	return gate{kind: gateWaits}
-}
-
-// waitForPodToSucceed waits without a deadline for a pod that runs to its end. waitMessage names it.
-func (a *reconciler) waitForPodToSucceed() gate {
-	a.waits.accounted = true
-	return gate{kind: gateWaits}
+	return a.waitForEvent()
 }
 
 // waitForDeadline waits until the wave has been open for health.PodDeadline, and fails then.
@@ -172,7 +155,7 @@ func (a *reconciler) waitForWorkload(w object.Workload) gate {
 	case rolls && r.Status.Canary != nil && r.Status.Canary.Waits:
 		return a.waitForPerson("berth rollout promote "+object.Named(w), "the rollout is at a manual step")
 	}
-	return a.waitForController()
+	return a.waitForEvent()
 }
 
 // waitForJob waits for the run of a job. A run without a timeout has no deadline, so after a while the
@@ -182,7 +165,7 @@ func (a *reconciler) waitForJob(job *object.Job) gate {
 		if job.Status.Observed != job.Version {
 			return a.waitForObservation(job)
 		}
-		return a.waitForController()
+		return a.waitForEvent()
 	}
 	for _, try := range job.Status.Open {
 		if p, ok := a.get(object.Ref{Kind: object.KindPod, Namespace: job.Namespace, Name: try.Pod}).(*object.Pod); ok && p.Spec.Stop && !p.Terminal() {
@@ -191,7 +174,7 @@ func (a *reconciler) waitForJob(job *object.Job) gate {
 	}
 	if job.Spec.Timeout != 0 {
 		a.WakeIn(health.PodDeadline) // a pod may be asked to stop without a change of the job
-		return a.waitForController()
+		return a.waitForEvent()
 	}
 	if end := job.Status.Since.Add(health.PodDeadline); a.Now.Before(end) {
 		return a.waitForTime(end)
@@ -211,7 +194,7 @@ func (a *reconciler) waitForEnd(p *object.Pod) gate {
 	if p.Holds() || overdue {
 		return a.waitForNode(p)
 	}
-	return a.waitForController()
+	return a.waitForEvent()
 }
 
 // explainWait returns the gate of a wave that waits, and the message of the revision.
