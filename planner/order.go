@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -8,10 +9,19 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// inOrder returns the stacks of a plan in the order in which they roll. A stack comes after those whose
-// outputs and objects it uses, or has used so far. Deletions, and a destroy, have the reverse order. Where these rules
-// contradict each other, the earlier one wins. Otherwise the stacks keep the given order.
-func inOrder(v *state.Snapshot, stacks []*plan.Desired) []*plan.Desired {
+// inOrder returns the stacks of a plan in the order in which they roll. Independent ones keep the given order.
+func inOrder(v *state.Snapshot, stacks []*plan.Desired) (out []*plan.Desired) {
+	o, seen := dependenciesOf(v, stacks), make([]bool, len(stacks))
+	for i := range stacks {
+		o.visit(i, seen, func(j int) { out = append(out, stacks[j]) })
+	}
+	return out
+}
+
+// dependenciesOf returns the graph of the stacks of a plan. A stack comes after those whose outputs and objects it
+// uses, or has used so far. Deletions, and a destroy, have the reverse order. Where these rules contradict each other,
+// the earlier one wins.
+func dependenciesOf(v *state.Snapshot, stacks []*plan.Desired) stackOrder {
 	at, declarer := map[string]int{}, map[object.Ref]int{}
 	for i, d := range stacks {
 		at[d.Stack] = i
@@ -71,14 +81,76 @@ func inOrder(v *state.Snapshot, stacks []*plan.Desired) []*plan.Desired {
 			}
 		}
 	}
-	out, seen := make([]*plan.Desired, 0, len(stacks)), make([]bool, len(stacks))
-	for i := range stacks {
-		o.visit(i, seen, func(j int) { out = append(out, stacks[j]) })
-	}
-	return out
+	return o
 }
 
-// stackOrder is a graph without cycles. Stacks are known by their positions.
+// interleave gives stacks that roll side by side common waves, which follow their graph and the references between
+// their objects. Each wave of a stack has two vertices, the second for its workloads, so that stacks may read each
+// other's config maps.
+func interleave(parts []object.Plan, stacks stackOrder) {
+	const written, freed = 0, 1 // the vertices after all writes, and after the deletions that only make room
+	o := stackOrder{before: make([][]int, 2), asked: map[[2]int]bool{}}
+	at, writer, holder, used := map[*object.PlannedChange]int{}, map[object.Ref]int{}, map[string]int{}, map[int]bool{}
+	spans := make([]struct{ rolls, wrote, end int }, len(parts))
+	for i := range parts {
+		start, s := len(o.before), &spans[i]
+		for o.before = append(o.before, nil); len(o.before) < start+2*parts[i].Waves+4; {
+			o.before = append(o.before, []int{len(o.before) - 1})
+		}
+		s.rolls, s.wrote, s.end = len(o.before)-1, start+1, len(o.before)-1
+		for j := range parts[i].Changes {
+			c := &parts[i].Changes[j]
+			if at[c] = start + 2*c.Wave; c.Ref.Kind.HasPods() {
+				at[c]++
+				s.rolls = min(s.rolls, at[c])
+			}
+			if used[at[c]] = true; !takesAway(c) {
+				writer[c.Ref], s.wrote = at[c], max(s.wrote, start+2*c.Wave+1)
+			}
+			for _, claim := range claimsOf(c.Before.Object) {
+				holder[claim] = at[c]
+			}
+		}
+	}
+	for i := range parts {
+		for after, c := range writtenBy[object.Object](&parts[i]) {
+			for _, r := range after.Head().After {
+				o.add(cmp.Or(writer[r], at[c]), at[c])
+			}
+			for _, claim := range claimsOf(after) {
+				o.add(cmp.Or(holder[claim], at[c]), at[c])
+			}
+		}
+	}
+	for i, s := range spans {
+		o.add(s.wrote, written)
+		for _, j := range stacks.before[i] {
+			o.add(spans[j].wrote, s.rolls)
+			o.add(s.end, spans[j].wrote+1)
+		}
+	}
+	for i, s := range spans {
+		if slices.ContainsFunc(parts[i].Changes, func(c object.PlannedChange) bool { return takesAway(&c) && !c.Ref.Kind.HasPods() }) {
+			o.add(written, s.wrote+1) // any stack may use that, such as a service by its name
+		} else if s.wrote < s.end-2 {
+			o.add(s.end, freed)
+		}
+	}
+	for _, s := range spans {
+		o.add(freed, s.rolls)
+	}
+	level := levels(o.before, func(i int) bool { return used[i] }, func(i, first int) bool { return i%2 == 1 && first == i-1 && used[first] }, nil)
+	for i := range parts {
+		p := &parts[i]
+		for j := range p.Changes {
+			p.Changes[j].Wave = level(at[&p.Changes[j]])
+			p.Waves = max(p.Waves, p.Changes[j].Wave)
+		}
+		slices.SortStableFunc(p.Changes, func(a, b object.PlannedChange) int { return a.Wave - b.Wave })
+	}
+}
+
+// stackOrder is a graph without cycles. Stacks, or their waves, are known by their positions.
 type stackOrder struct {
 	before [][]int
 	asked  map[[2]int]bool

@@ -91,6 +91,7 @@ func Restore(v *state.Snapshot, r plan.Restore, version string) (object.Plan, ob
 		stacks[i] = &d
 	}
 	all, givers, found := diffTogether(v, stacks, false)
+	interleave(all, dependenciesOf(v, stacks))
 	var parts []object.Plan
 	for i, p := range all {
 		f := &r.Stacks[i]

@@ -115,9 +115,6 @@ func (a *reconciler) blockedHealth(c *object.RevisionChange) gate {
 		g.object = job
 		return g
 	}
-	if other := a.awaitedSibling(c); other != nil {
-		return a.waitForSibling(other)
-	}
 	return gate{kind: gateWaits} // for a pod of an earlier revision, which inheritedHealth accounts for
 }
 

@@ -117,7 +117,6 @@ type reconciler struct {
 	inheritedPods []object.Ref                          // those of them that earlier revisions have started
 	byRef         map[object.Ref]*object.RevisionChange // see change; nil: not looked up
 	refusals      map[object.Ref]*object.Event          // see refusalOf; nil: not looked up
-	siblings      siblings
 	waits         waits
 }
 
@@ -131,7 +130,7 @@ func (c Controller) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) 
 		}
 		return w.Finish()
 	}
-	a := &reconciler{Work: w, workloads: c.Workloads, rev: rev, status: rev.Status, siblings: siblings{v: v, of: rev}}
+	a := &reconciler{Work: w, workloads: c.Workloads, rev: rev, status: rev.Status}
 	a.stack, ok = state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: rev.Spec.Stack})
 	if a.status.Phase == object.RevisionRunning {
 		a.status.Message = "" // it said what the revision waited for; see proceed
@@ -373,7 +372,7 @@ func (a *reconciler) writeChange(c *object.RevisionChange) (bool, *object.Error)
 	if c.After.Ref() != c.Ref {
 		return false, object.Errorf(object.CodeInvalid, c.Ref, "revision %s says that it should be %s", a.rev.Name, c.After.Ref())
 	}
-	if a.waitsForJob(c.After.Object) || a.awaitedSibling(c) != nil {
+	if a.waitsForJob(c.After.Object) {
 		return false, nil
 	}
 	after := c.After.Clone()

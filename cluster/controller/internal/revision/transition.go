@@ -26,7 +26,10 @@ func (a *reconciler) beginTransitions() bool {
 	if !a.status.Since.IsZero() || a.rev.Spec.Sequence.Previous != "" {
 		return false
 	}
-	revisions, earlier := sequenceOf(a.State, a.rev), map[uint64]bool{}
+	revisions, earlier := releaseOf(a.State, a.rev), map[uint64]bool{}
+	if revisions[0] != a.rev {
+		return false
+	}
 	for _, r := range revisions {
 		addUnhealthy(a.State, r, earlier)
 	}

@@ -3,6 +3,7 @@ package revision
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -33,12 +34,17 @@ func nextWave(r *object.Revision) (next int) {
 	return next
 }
 
+// dueWave returns the wave that a revision is in, or that it waits for.
+func dueWave(r *object.Revision) int {
+	if r.Status.Rolled.IsZero() {
+		return r.Status.Wave
+	}
+	return nextWave(r)
+}
+
 // stageOf returns the stage that a revision is in, or that it waits for.
 func stageOf(r *object.Revision) stage {
-	wave, waits := r.Status.Wave, !r.Status.Rolled.IsZero()
-	if waits {
-		wave = nextWave(r)
-	}
+	wave, waits := dueWave(r), !r.Status.Rolled.IsZero()
 	writes := func(c object.RevisionChange) bool { return c.Wave >= wave && c.Op != object.OpDelete && !c.Last }
 	switch reverts := r.Spec.Cause == object.CauseRevert; {
 	case r.Status.Phase.Final(), waits && wave == 0:
@@ -69,9 +75,42 @@ func sequenceOf(v *state.Snapshot, of *object.Revision) (all []*object.Revision)
 	return all
 }
 
+// releaseOf is sequenceOf that also finds the other revisions of a restore, each of which ends on its own.
+func releaseOf(v *state.Snapshot, of *object.Revision) (all []*object.Revision) {
+	if of.Spec.Cause != object.CauseRestore {
+		return sequenceOf(v, of)
+	}
+	for s := range v.List(object.KindStack) {
+		if r, ok := v.NewestRevision(s.Head().Name); ok && r.Name == of.Name {
+			all = append(all, of)
+		} else if ok && r.Created == of.Created {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// whoseWave returns the revisions of a restore that may go on. They share the numbers of their waves. One that waits
+// for a person or a node holds back only the deletions of the others.
+func whoseWave(v *state.Snapshot, of *object.Revision) []*object.Revision {
+	running := slices.DeleteFunc(releaseOf(v, of), func(r *object.Revision) bool {
+		return r.Status.Phase != object.RevisionRunning || stageOf(r) == stageDone
+	})
+	lowest := map[stage]int{stageRoll: math.MaxInt, stageRemove: math.MaxInt}
+	for _, r := range running {
+		if lowest[stageRemove] = min(lowest[stageRemove], dueWave(r)); WaitOf(&r.Status) == "" {
+			lowest[stageRoll] = min(lowest[stageRoll], dueWave(r))
+		}
+	}
+	return slices.DeleteFunc(running, func(r *object.Revision) bool { return dueWave(r) > lowest[stageOf(r)] })
+}
+
 // whoseTurn returns the revisions of a sequence that may go on. While the stacks roll one by one, a neighbor of the
 // given revision stands for those beyond it.
 func whoseTurn(v *state.Snapshot, of *object.Revision) (due []*object.Revision) {
+	if of.Spec.Cause == object.CauseRestore {
+		return whoseWave(v, of)
+	}
 	reverts := of.Spec.Cause == object.CauseRevert
 	for _, r := range []*object.Revision{revisionNamed(v, of.Spec.Sequence.Previous), of, revisionNamed(v, of.Spec.Sequence.Next)} {
 		if r != nil && (!reverts && stageOf(r) == stageRoll || reverts && r.Status.Wave == 0 && stageOf(r) == stageRestore) {
@@ -91,10 +130,11 @@ func whoseTurn(v *state.Snapshot, of *object.Revision) (due []*object.Revision) 
 
 // awaitedBy returns another revision of its sequence for which a revision waits, or nil.
 func awaitedBy(v *state.Snapshot, r *object.Revision) *object.Revision {
-	if r.Spec.Sequence.IsZero() || r.Status.Rolled.IsZero() && r.Status.Wave > 0 {
+	restores := r.Spec.Cause == object.CauseRestore && dueWave(r) > 0
+	if r.Spec.Sequence.IsZero() && !restores || r.Status.Rolled.IsZero() && r.Status.Wave > 0 {
 		return nil
 	}
-	if due := whoseTurn(v, r); !slices.Contains(due, r) {
+	if due := whoseTurn(v, r); len(due) > 0 && !slices.Contains(due, r) {
 		return due[0]
 	}
 	return nil
@@ -105,15 +145,20 @@ func sequenceKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
 	was, _ := e.Before.(*object.Revision)
 	is, _ := e.After.(*object.Revision)
 	r := cmp.Or(is, was)
-	if was == nil || r.Spec.Sequence.IsZero() || is != nil && was.Status.Phase == is.Status.Phase && was.Status.Wave == is.Status.Wave && was.Status.Rolled.Equal(is.Status.Rolled) {
+	restores := r.Spec.Cause == object.CauseRestore
+	if was == nil || r.Spec.Sequence.IsZero() && !restores ||
+		is != nil && was.Status.Wait == is.Status.Wait && was.Status.Phase == is.Status.Phase && was.Status.Wave == is.Status.Wave && was.Status.Rolled.Equal(is.Status.Rolled) {
 		return nil
 	}
 	woken := []*object.Revision{revisionNamed(v, r.Spec.Sequence.Previous), revisionNamed(v, r.Spec.Sequence.Next)}
-	if r.RollsInSequence() || r.Spec.Cause == object.CauseRevert {
+	if r.RollsInSequence() || r.Spec.Cause == object.CauseRevert || restores {
 		woken = append(woken, whoseTurn(v, r)...)
 	}
+	if restores && is != nil && was.Status.Wait != is.Status.Wait {
+		woken = releaseOf(v, r)
+	}
 	for _, x := range woken {
-		if x != nil && !x.Status.Phase.Final() {
+		if x != nil && !x.Status.Phase.Final() && !(restores && x.Status.Rolled.IsZero()) {
 			keys = append(keys, x.Ref())
 		}
 	}
@@ -127,6 +172,8 @@ func (a *reconciler) waitsForTurn() bool {
 	switch other := awaitedBy(a.State, &now); {
 	case other == nil:
 		return false
+	case a.rev.Spec.Cause == object.CauseRestore && WaitOf(&other.Status) != "":
+		a.status.Message = fmt.Sprintf("waits for %s, which waits for a person or a node. See: berth rollout status --stack %s", other.Name, other.Spec.Stack)
 	case a.status.Rolled.IsZero():
 		a.status.Message = fmt.Sprintf("waits until %s is complete", other.Name)
 	case a.rev.Spec.Cause == object.CauseRevert || a.rev.Spec.Sequence.Next == "":
