@@ -30,6 +30,8 @@ type tier struct {
 	listens  int // the port of its pods
 	port     int // the port of its service
 	name     int // of its service, which is renamed
+	service  int // in the label of its service's block, so that another service takes its place
+	policy   int // the same for its policy
 	engine   int // in the labels of its blocks, so that the objects are replaced
 }
 
@@ -49,7 +51,7 @@ func (a actor) releaseApplication() bool {
 	next := *a.application
 	for range 1 + a.IntN(4) {
 		t := &next.tiers[a.IntN(len(next.tiers))]
-		*oneOf(a.dice, &t.image, &t.label, &t.label, &t.listens, &t.port, &t.name, &t.engine, &next.password, &next.password, &next.quota)++
+		*oneOf(a.dice, &t.image, &t.label, &t.label, &t.listens, &t.port, &t.name, &t.engine, &t.service, &t.policy, &next.password, &next.password, &next.quota)++
 	}
 	if _, exists := a.state().NewestRevision("web"); exists && a.percent(40) {
 		next.tiers[oneOf(a.dice, 0, 1, 2, 2, 2)].broken = true
@@ -83,7 +85,8 @@ func (x *application) renderTier(i int) string {
 	labels := func(i int) string {
 		return fmt.Sprintf(`{ app = "tier%d", engine = "%d", version = "%d" }`, i, x.tiers[i].engine, x.tiers[i].label)
 	}
-	address := func(i int) string { return fmt.Sprintf(`"${service.%s.host}:%d"`, block(i), x.tiers[i].port) }
+	service := func(i int) string { return fmt.Sprintf("%s-%d", block(i), x.tiers[i].service) }
+	address := func(i int) string { return fmt.Sprintf(`"${service.%s.host}:%d"`, service(i), x.tiers[i].port) }
 	env, more, image := fmt.Sprintf(`PORT = "%d", CRASHES = "%t"`, t.listens, x.crashes), "", fmt.Sprint(t.image)
 	switch {
 	case i == 0:
@@ -108,16 +111,16 @@ func (x *application) renderTier(i int) string {
 	}
 	fmt.Fprintf(out, "deployment %q {\nreplicas = 2\nupdate {\n%s\n}\npod {\nlabels = %s\ncontainer \"main\" {\nimage = \"shop:%s\"\nenv = { %s }\n%sreadiness {\ntcp { port = %d }\n}\n}\n}\n}\n",
 		block(i), t.update, labels(i), image, env, more, t.listens)
-	fmt.Fprintf(out, "service %[1]q {\nname = \"%[1]s-%d\"\nselector = deployment.%[1]s.pod.labels\nport \"http\" {\nport = %[3]d\ntarget = %d\n}\n}\n", block(i), t.name, t.port, t.listens)
+	fmt.Fprintf(out, "service %[1]q {\nname = \"%[1]s-%d\"\nselector = deployment.%s.pod.labels\nport \"http\" {\nport = %d\ntarget = %d\n}\n}\n", service(i), t.name, block(i), t.port, t.listens)
 	fmt.Fprintf(out, "output \"tier%d\" { value = %s }\n", i, address(i))
 	from := "nodes = true"
 	if i+1 < len(x.tiers) {
 		from = "selector = " + labels(i+1)
 	} else {
-		fmt.Fprintf(out, "ingress \"shop\" {\nhost = \"shop.example\"\npath \"/\" {\nservice = service.%s.name\nport = %d\n}\n}\n", block(i), t.port)
+		fmt.Fprintf(out, "ingress \"shop\" {\nhost = \"shop.example\"\npath \"/\" {\nservice = service.%s.name\nport = %d\n}\n}\n", service(i), t.port)
 	}
 	if x.policies {
-		fmt.Fprintf(out, "network_policy \"tier%d\" {\nselector = deployment.%s.pod.labels\ningress {\nfrom { %s }\nport { port = %d }\n}\n}\n", i, block(i), from, t.listens)
+		fmt.Fprintf(out, "network_policy \"tier%d-%d\" {\nselector = deployment.%s.pod.labels\ningress {\nfrom { %s }\nport { port = %d }\n}\n}\n", i, t.policy, block(i), from, t.listens)
 	}
 	return out.String()
 }

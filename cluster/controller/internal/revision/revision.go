@@ -8,6 +8,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/controller/internal/podtemplate"
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/controller/internal/traffic"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -320,6 +321,7 @@ func (a *reconciler) writeWave(changes []*object.RevisionChange) *object.Error {
 		}
 	}
 	moves.finish(mark)
+	traffic.AdmitOldPeers(a.Work, func() []*object.Revision { return releaseOf(a.State, a.rev) })
 	a.status.Opened = done
 	a.awaitRestarts(written)
 	if len(a.Changes.Changes) > mark {

@@ -15,40 +15,34 @@ import (
 type release struct {
 	index      uint64
 	after      map[object.Ref]object.Object // services and policies, by their present names
-	workloads  map[label][]replacement      // by the labels of their new pods, and by their namespace alone
+	deleted    []object.Ref                 // the others
+	workloads  map[label][]*replacement     // by the labels of their old and new pods, and by their namespace alone
 	namespaces map[string]bool              // of those workloads
 }
 
 type label struct{ namespace, key, value string }
 
 // replacement has the labels of a workload's pods before and after a change. before is nil for a new workload.
-type replacement struct{ before, after map[string]string }
+type replacement struct {
+	workload      object.Ref
+	before, after map[string]string
+	heirs         map[object.Kind]object.Object // a service and a policy that select its new pods
+}
 
 // BeginTransitions gives the services and network policies that some revisions are about to change their present
 // and their desired version. earlier has the indexes of the unhealthy revisions that these supersede or revert,
 // whose transitions go on.
 func BeginTransitions(w *reconcile.Work, revisions []*object.Revision, earlier map[uint64]bool) {
-	r := release{index: revisions[0].Created, after: map[object.Ref]object.Object{}, workloads: map[label][]replacement{}, namespaces: map[string]bool{}}
+	if w.State.Count(object.KindService)+w.State.Count(object.KindNetworkPolicy) == 0 {
+		return
+	}
+	r := newRelease(w.State, revisions)
 	for o := range w.State.InTransition() {
-		if earlier[lastRequest(o)] {
+		if earlier[lastRequest(o)] && r.after[o.Ref()] == nil {
 			r.after[o.Ref()] = o
 		}
 	}
-	var changed []*object.RevisionChange
-	for _, rev := range revisions {
-		for i := range rev.Spec.Changes {
-			switch c := &rev.Spec.Changes[i]; {
-			case c.After.IsZero():
-			case c.Ref.Kind.HasPods():
-				changed = append(changed, c)
-			case (c.Ref.Kind == object.KindService || c.Ref.Kind == object.KindNetworkPolicy) && w.Exists(cmp.Or(c.From, c.Ref)):
-				r.after[cmp.Or(c.From, c.Ref)] = c.After.Object
-			}
-		}
-	}
-	for i := 0; i < len(changed) && len(r.after) > 0; i++ {
-		r.addWorkload(w.State, changed[i])
-	}
+	r.addHeirs(w.State)
 	for _, ref := range slices.SortedFunc(maps.Keys(r.after), object.Ref.Compare) {
 		switch now, _ := w.State.Get(ref); now := now.(type) {
 		case *object.Service:
@@ -78,15 +72,65 @@ func lastRequest(o object.Object) uint64 {
 	return versions[len(versions)-1].Since
 }
 
+func newRelease(v *state.Snapshot, revisions []*object.Revision) release {
+	r := release{index: revisions[0].Created, after: map[object.Ref]object.Object{}, workloads: map[label][]*replacement{}, namespaces: map[string]bool{}}
+	for _, rev := range revisions {
+		for i := range rev.Spec.Changes {
+			switch c := &rev.Spec.Changes[i]; {
+			case c.Ref.Kind.HasPods() && !c.After.IsZero():
+				r.addWorkload(v, c)
+			case c.Ref.Kind != object.KindService && c.Ref.Kind != object.KindNetworkPolicy:
+			case !c.After.IsZero():
+				r.after[cmp.Or(c.From, c.Ref)] = c.After.Object
+			case c.To.IsZero():
+				r.deleted = append(r.deleted, c.Ref)
+			}
+		}
+	}
+	return r
+}
+
 func (r release) addWorkload(v *state.Snapshot, c *object.RevisionChange) {
-	x := replacement{after: PodLabels(c.After.Object)}
+	x := &replacement{workload: c.Ref, after: PodLabels(c.After.Object), heirs: map[object.Kind]object.Object{}}
 	if now, ok := v.Get(cmp.Or(c.From, c.Ref)); ok {
-		x.before = PodLabels(now)
+		x.before = PodLabels(cmp.Or(c.Before.Object, now))
 	}
 	r.namespaces[c.Ref.Namespace] = true
-	for key, value := range object.UnionLabels(x.after, map[string]string{"": ""}) {
-		r.workloads[label{c.Ref.Namespace, key, value}] = append(r.workloads[label{c.Ref.Namespace, key, value}], x)
+	for _, labels := range []map[string]string{x.before, x.after, {"": ""}} {
+		for key, value := range labels {
+			r.workloads[label{c.Ref.Namespace, key, value}] = append(r.workloads[label{c.Ref.Namespace, key, value}], x)
+		}
 	}
+}
+
+// addHeirs lets the services and policies that a release deletes follow their pods until then. Their desired version
+// is that of the object which takes their place.
+func (r release) addHeirs(v *state.Snapshot) {
+	for _, ref := range slices.SortedFunc(maps.Keys(r.after), object.Ref.Compare) {
+		for _, x := range r.selected(ref.Namespace, selectorOf(r.after[ref])) {
+			if _, exists := v.Get(ref); !exists || x.heirs[ref.Kind] == nil {
+				x.heirs[ref.Kind] = r.after[ref]
+			}
+		}
+	}
+	for _, ref := range r.deleted {
+		o, _ := v.Get(ref)
+		for _, x := range r.candidates(ref.Namespace, selectorOf(o)) {
+			if heir := x.heirs[ref.Kind]; heir != nil && len(selectorOf(o)) > 0 && object.HasLabels(x.before, selectorOf(o)) {
+				r.after[ref] = object.Renamed(heir, ref)
+			}
+		}
+	}
+}
+
+// selectorOf returns the selector of a service or policy.
+func selectorOf(o object.Object) map[string]string {
+	if s, ok := o.(*object.Service); ok {
+		return s.Spec.Selector
+	} else if p, ok := o.(*object.NetworkPolicy); ok {
+		return p.Spec.Selector
+	}
+	return nil
 }
 
 // PodLabels returns the labels of a workload's pods.
@@ -105,20 +149,25 @@ func PodLabels(o object.Object) map[string]string {
 }
 
 // selected returns the changed workloads whose new pods a selector selects.
-func (r release) selected(namespace string, selector map[string]string) []replacement {
+func (r release) selected(namespace string, selector map[string]string) []*replacement {
+	return slices.DeleteFunc(slices.Clone(r.candidates(namespace, selector)), func(x *replacement) bool { return !object.HasLabels(x.after, selector) })
+}
+
+// candidates returns the changed workloads that have the rarest label of a selector.
+func (r release) candidates(namespace string, selector map[string]string) []*replacement {
 	fewest := r.workloads[label{namespace: namespace}]
 	for key, value := range selector {
 		if list := r.workloads[label{namespace, key, value}]; len(list) < len(fewest) {
 			fewest = list
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(fewest), func(x replacement) bool { return !object.HasLabels(x.after, selector) })
+	return fewest
 }
 
 // follows reports whether a selector stays with a workload that changes. It does not if it switches to other pods,
 // which has to happen at once and in its own wave.
 func (r release) follows(namespace string, before, after map[string]string) bool {
-	return slices.ContainsFunc(r.selected(namespace, after), func(x replacement) bool {
+	return slices.ContainsFunc(r.selected(namespace, after), func(x *replacement) bool {
 		needed := !object.HasLabels(x.before, after) || !object.HasLabels(x.after, before)
 		return x.before != nil && object.HasLabels(x.before, before) && (needed || maps.Equal(before, after))
 	})
@@ -126,7 +175,7 @@ func (r release) follows(namespace string, before, after map[string]string) bool
 
 // followsPods is follows that also holds if the selector turns to a new workload.
 func (r release) followsPods(namespace string, before, after map[string]string) bool {
-	return r.follows(namespace, before, after) || len(after) > 0 && slices.ContainsFunc(r.selected(namespace, after), func(x replacement) bool { return x.before == nil })
+	return r.follows(namespace, before, after) || len(after) > 0 && slices.ContainsFunc(r.selected(namespace, after), func(x *replacement) bool { return x.before == nil })
 }
 
 func (r release) ofService(now, after *object.Service) []object.ServiceVersion {
