@@ -25,7 +25,7 @@ var revisionColumns = []column{
 		s := string(o.Status.Phase)
 		if o.Status.Phase == object.RevisionRunning && o.Spec.Waves > 0 {
 			switch s += fmt.Sprintf(" (wave %d of %d)", max(1, o.Status.Wave), o.Spec.Waves); {
-			case !o.Status.Rolled.IsZero():
+			case !o.Status.Rolled.IsZero() && o.Spec.Sequence.Next != "":
 				s = "complete (before " + o.Spec.Sequence.Next + ")"
 			case o.Status.Wave == 0 && o.Spec.Sequence.Previous != "":
 				s = "waiting (after " + o.Spec.Sequence.Previous + ")"

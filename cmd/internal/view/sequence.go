@@ -47,6 +47,11 @@ func SequenceApplied(w io.Writer, revisions []*object.Revision, o display.Option
 		return p.Err()
 	}
 	progress.PrintFailure(p, cause)
+	for _, rev := range revisions {
+		if rev != cause && rev.Status.Phase == object.RevisionFailed {
+			progress.PrintFailure(p, rev)
+		}
+	}
 	p.Line()
 	for _, x := range []struct {
 		phase object.RevisionPhase

@@ -1,6 +1,7 @@
 package revision
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -126,4 +127,21 @@ func (a *reconciler) openRevertWave() (changes []*object.RevisionChange) {
 		}
 	}
 	return changes
+}
+
+// placeAsBefore gives a revert the nodes that earlier plans had for the replicas that it may restore. Where room is
+// scarce, they may fit in no other way.
+func placeAsBefore(v *state.Snapshot, back *object.Revision) {
+	back.Spec.Placements = map[string]string{}
+	for n := max(1, back.Spec.Target-Limit); n <= back.Spec.Target; n++ {
+		if r := revisionNamed(v, object.RevisionName(back.Spec.Stack, n)); r != nil {
+			maps.Copy(back.Spec.Placements, r.Spec.Placements)
+		}
+	}
+	maps.DeleteFunc(back.Spec.Placements, func(pod, _ string) bool {
+		ref, _ := object.ParseRef(string(object.KindReplicaSet) + "/" + pod)
+		_, exists := v.Get(state.PlannedSet(ref))
+		return !exists
+	})
+	back.Spec.Unchecked = slices.Sorted(maps.Keys(back.Spec.Placements))
 }

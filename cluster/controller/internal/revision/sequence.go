@@ -89,6 +89,9 @@ func (a *reconciler) revertSequence() {
 		}
 		if rev := x.revert(); rev != nil {
 			rev.Spec.Sequence.First = x.rev.Spec.Sequence.First
+			if len(all[0].rev.Spec.Order) > 0 {
+				placeAsBefore(a.State, rev)
+			}
 			if n := len(reverts); n > 0 {
 				rev.Spec.Sequence.Previous, reverts[n-1].Spec.Sequence.Next = reverts[n-1].Name, rev.Name
 			}
