@@ -10,7 +10,7 @@ import (
 )
 
 // describeLosses says what is lost, and shows the blocks for both ways out.
-func (d *differ) describeLosses(list []dataLoss) string {
+func (d *dataRules) describeLosses(list []dataLoss) string {
 	l := &list[0]
 	has := "the directory " + l.dir + " of its node"
 	if l.volume != nil {
@@ -45,7 +45,7 @@ func (d *differ) describeLosses(list []dataLoss) string {
 }
 
 // carryingBlocks returns the blocks that take the data along; "" if that is not possible.
-func (d *differ) carryingBlocks(list []dataLoss) (blocks string) {
+func (d *dataRules) carryingBlocks(list []dataLoss) (blocks string) {
 	l := &list[0]
 	from, to := l.workload.Head(), l.heir.Object.Head()
 	if l.gone && l.volume != nil && l.empty != nil && from.Kind == to.Kind && from.Namespace == to.Namespace && from.Instance.IsZero() && to.Instance.IsZero() &&
@@ -71,7 +71,7 @@ func (d *differ) carryingBlocks(list []dataLoss) (blocks string) {
 }
 
 // freshStartBlocks returns the blocks that confirm empty volumes.
-func (d *differ) freshStartBlocks(list []dataLoss) string {
+func (d *dataRules) freshStartBlocks(list []dataLoss) string {
 	removed := func(address string, r object.Ref) string {
 		if r.Namespace == object.DefaultNamespace && list[0].heir.Object.Head().Namespace == r.Namespace {
 			return fmt.Sprintf("removed {\n  from = %s\n}\n", address)

@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -20,7 +19,7 @@ type carry struct {
 }
 
 // carryKeptData lets a move from a deleted set take the volumes along that the set has left.
-func (d *differ) carryKeptData(m *plan.Move, heir object.Object) {
+func (d *sides) carryKeptData(m *plan.Move, heir object.Object) {
 	t := object.TemplateOf(heir)
 	if _, exists := d.v.Get(m.To); exists || t == nil || d.desired[m.From] != nil || d.hasData(m.To) {
 		return
@@ -36,13 +35,11 @@ func (d *differ) carryKeptData(m *plan.Move, heir object.Object) {
 
 // planCarries plans the requests that have not been carried out yet. A rollback or a restore takes data back
 // to the volume that it came from.
-func (d *differ) planCarries() {
+func (d *dataRules) planCarries() {
 	for _, c := range d.re.carries {
 		old, ok := state.Find[*object.PersistentVolume](d.v, c.from)
 		to := d.plannedVolume(c.to, old)
-		say := func(summary, detail string, args ...any) {
-			d.diags = append(d.diags, object.Diagnostic{Severity: object.SeverityError, Summary: summary, Detail: fmt.Sprintf(detail, args...), Address: c.to.Address(), Range: c.at})
-		}
+		say := func(summary, detail string, args ...any) { d.failAt(c.at, c.to.Address(), summary, detail, args...) }
 		if to == nil {
 			if ok && !d.isReturn() {
 				say("No such volume", "This configuration makes no volume %q that could take the data of %s.", c.to.Name, c.from)
@@ -78,7 +75,7 @@ func (d *differ) planCarries() {
 }
 
 // otherNames returns the names that the data of a volume has had, as far as the stack's revisions show them.
-func (d *differ) otherNames(x *object.PersistentVolume) []object.Ref {
+func (d *dataRules) otherNames(x *object.PersistentVolume) []object.Ref {
 	if d.data.renames == nil {
 		d.data.renames = map[object.Ref][]object.Ref{}
 		for rev := range state.All[*object.Revision](d.v, object.KindRevision, state.OfStack(d.r.Stack)) {
@@ -105,14 +102,14 @@ func (d *differ) otherNames(x *object.PersistentVolume) []object.Ref {
 }
 
 // isLeftBehind reports whether a volume has data of a deleted set, and no desired object uses it.
-func (d *differ) isLeftBehind(x *object.PersistentVolume) bool {
+func (d *sides) isLeftBehind(x *object.PersistentVolume) bool {
 	_, owned := d.v.Get(x.Spec.Of)
 	return !owned && !x.Spec.Of.IsZero() && hasBeenUsed(x) &&
 		!slices.ContainsFunc(d.order, func(o *plan.Object) bool { return object.UsesVolume(o.Object, x) })
 }
 
 // keptWithOtherNames returns the volumes that are left behind and have had other names.
-func (d *differ) keptWithOtherNames() (out []*object.PersistentVolume) {
+func (d *dataRules) keptWithOtherNames() (out []*object.PersistentVolume) {
 	for x := range state.All[*object.PersistentVolume](d.v, object.KindVolume) {
 		if x.Kept(d.r.Stack) && len(d.otherNames(x)) > 0 && d.isLeftBehind(x) {
 			out = append(out, x)
@@ -123,7 +120,7 @@ func (d *differ) keptWithOtherNames() (out []*object.PersistentVolume) {
 
 // plannedVolume returns the volume of a name that the desired state declares, or that a pod of its sets
 // gets; nil if there is none. old is the volume whose data it takes, or nil.
-func (d *differ) plannedVolume(name object.Ref, old *object.PersistentVolume) *object.PersistentVolume {
+func (d *dataRules) plannedVolume(name object.Ref, old *object.PersistentVolume) *object.PersistentVolume {
 	for _, x := range d.order {
 		ref := x.Object.Ref()
 		if name.Namespace != "" && ref.Namespace != name.Namespace {
@@ -152,7 +149,7 @@ func (d *differ) plannedVolume(name object.Ref, old *object.PersistentVolume) *o
 
 // carryData plans a new volume with the data of an old one. The revision fills in where the data is, so
 // that a plan cannot name other data.
-func (d *differ) carryData(old, to *object.PersistentVolume, at *object.Range) {
+func (d *dataRules) carryData(old, to *object.PersistentVolume, at *object.Range) {
 	volume := to.Bare()
 	volume.Spec.From, volume.Spec.Stack = old.Ref(), d.r.Stack
 	if volume.Spec.Of.Kind.PerNode() {
@@ -170,7 +167,7 @@ func (d *differ) carryData(old, to *object.PersistentVolume, at *object.Range) {
 }
 
 // takeVolume adds a volume that gets existing data to the desired objects. Its set waits for it.
-func (d *differ) takeVolume(volume *object.PersistentVolume, at *object.Range) {
+func (d *dataRules) takeVolume(volume *object.PersistentVolume, at *object.Range) {
 	ref := volume.Ref()
 	x := d.desired[ref]
 	if x == nil {

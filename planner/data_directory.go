@@ -11,7 +11,7 @@ import (
 
 // warnOfOtherDirectories warns if a path that has data is to show another directory of the same
 // volume. It is no error, because the masters cannot know what that directory contains.
-func (d *differ) warnOfOtherDirectories() {
+func (d *dataRules) warnOfOtherDirectories() {
 	for _, x := range d.order {
 		after := object.TemplateOf(x.Object)
 		if after == nil || len(after.Volumes) == 0 || !d.covers(x.Object.Ref()) {

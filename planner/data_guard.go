@@ -15,7 +15,7 @@ import (
 // before and after the plan, so it does not matter which edit leads there.
 
 // refuseEmptyStart adds such an error, which is that of a guard.
-func (d *differ) refuseEmptyStart(x *plan.Object, detail string) {
+func (d *dataRules) refuseEmptyStart(x *plan.Object, detail string) {
 	d.fail(x, "", "Would begin without its data", detail)
 	d.diags[len(d.diags)-1].Code = object.CodeGuard
 }
@@ -30,12 +30,11 @@ type dataLoss struct {
 
 // findDataLosses returns the paths that have data and would get an empty volume: in the same workload, or
 // in a new one while the plan deletes the one that has it.
-func (d *differ) findDataLosses() (out []dataLoss) {
+func (d *dataRules) findDataLosses() (out []dataLoss) {
 	if d.r.Destroy {
 		return nil
 	}
-	var created map[string][]*plan.Object
-	index := volumeIndex{d: d}
+	created := sync.OnceValue(d.createdByPath)
 	for _, o := range slices.Concat(d.current, d.takenOver()) {
 		if !o.Ref().Kind.HasPods() || d.re.forgets[o.Ref()] {
 			continue
@@ -50,64 +49,33 @@ func (d *differ) findDataLosses() (out []dataLoss) {
 		for _, h := range d.dataOf(o) {
 			heirs := []*plan.Object{heir}
 			if heir == nil {
-				if created == nil {
-					created = d.createdByPath()
-				}
-				if heirs = created[h.path]; len(heirs) == 0 {
+				if heirs = created()[h.path]; len(heirs) == 0 {
 					heirs = d.heirsElsewhere(o, h.path)
 				}
 			}
-			if loss, ok := index.lossOf(h, heirs, heir == nil); ok {
+			if loss, ok := d.lossOf(h, heirs, heir == nil); ok {
 				out = append(out, loss)
 			}
 		}
 	}
-	return slices.Concat(out, index.lossesOfKeptData(), index.lossesOfUnmountedData())
-}
-
-// lossesOfUnmountedData returns the data that a set has kept under a label which it no longer mounts, if the set is
-// to get an empty volume with a former name of that data.
-func (n *volumeIndex) lossesOfUnmountedData() (out []dataLoss) {
-	for _, heir := range n.d.order {
-		now, exists := n.d.currentObject(heir.Object.Ref())
-		if !exists || heir.Current == now || object.TemplateOf(now) == nil {
-			continue
-		}
-		for x := range n.d.v.VolumesOf(now.Ref()) {
-			if object.UsesVolume(now, x) || x.Destroyed() || !hasBeenUsed(x) || n.d.data.ends[x.Ref()] {
-				continue
-			}
-			writtenMounts(object.TemplateOf(heir.Object), func(path string, v *object.Volume) {
-				if v.Size == 0 || !slices.Contains(n.d.otherNames(x), object.NewOwnVolume(heir.Object.Ref(), x.Spec.Member, x.Spec.Node, v).Ref()) {
-					return
-				}
-				if loss, ok := n.lossOf(heldData{workload: heir.Object, path: path, member: x.Spec.Member, node: x.Spec.Node, volume: x}, []*plan.Object{heir}, false); ok {
-					out = append(out, loss)
-				}
-			})
-		}
-	}
-	return out
+	return slices.Concat(out, d.lossesOfKeptData())
 }
 
 // heirsElsewhere returns the new workloads of the plan's other stacks that may take the place of a deleted one: they
 // write the same path, and have its namespace or its name.
-func (d *differ) heirsElsewhere(o object.Object, path string) []*plan.Object {
+func (d *dataRules) heirsElsewhere(o object.Object, path string) []*plan.Object {
 	return slices.DeleteFunc(slices.Clone(d.created[path]), func(x *plan.Object) bool {
 		return d.isOwn(x) || x.Object.Head().Namespace != o.Head().Namespace && x.Object.Head().Name != o.Head().Name
 	})
 }
 
 // isOwn reports whether an object is desired by this stack, and not by another one of the same plan.
-func (d *differ) isOwn(x *plan.Object) bool { return d.desired[x.Object.Ref()] != nil }
+func (d *dataRules) isOwn(x *plan.Object) bool { return d.desired[x.Object.Ref()] != nil }
 
 // takenOver returns the existing workloads that the stack gets by this plan.
-func (d *differ) takenOver() (out []object.Object) {
+func (d *dataRules) takenOver() (out []object.Object) {
 	for _, x := range d.order {
-		ref := x.Object.Ref()
-		if m := d.re.from[ref]; m != nil {
-			ref = m.From
-		}
+		ref := d.storedRef(x.Object.Ref())
 		if o, ok := d.v.Get(ref); ok && ref.Kind.HasPods() && o.Head().Stack == "" {
 			out = append(out, o)
 		}
@@ -115,34 +83,34 @@ func (d *differ) takenOver() (out []object.Object) {
 	return out
 }
 
-// lossesOfKeptData returns the data of deleted sets that a new set would not get: because the set had another
-// label for it, or because the data has got another name since.
-func (n *volumeIndex) lossesOfKeptData() (out []dataLoss) {
-	renamed := sync.OnceValue(n.d.keptWithOtherNames)
-	for _, heir := range n.d.order {
+// lossesOfKeptData returns the data that no pod mounts and that a set would not get back: because a deleted set had
+// another label for it, or because the data has got another name since.
+func (d *dataRules) lossesOfKeptData() (out []dataLoss) {
+	renamed := sync.OnceValue(d.keptWithOtherNames)
+	for _, heir := range d.order {
 		ref, t := heir.Object.Ref(), object.TemplateOf(heir.Object)
-		if _, exists := n.d.currentObject(ref); t == nil || exists {
+		now, exists := d.currentObject(ref)
+		if t == nil || exists && heir.Current == now {
 			continue
 		}
 		writtenMounts(t, func(path string, v *object.Volume) {
 			if v.Size == 0 {
 				return
 			}
-			var left []*object.PersistentVolume
-			for _, set := range []object.Ref{ref, n.d.re.deleted[ref]} {
-				for x := range n.d.v.VolumesOf(set) {
-					if n.d.isLeftBehind(x) {
-						left = append(left, x)
-					}
-				}
+			hadName := func(x *object.PersistentVolume) bool {
+				return slices.Contains(d.otherNames(x), object.NewOwnVolume(ref, x.Spec.Member, x.Spec.Node, v).Ref())
 			}
-			for _, x := range renamed() {
-				if x.Spec.Of != ref && slices.Contains(n.d.otherNames(x), object.NewOwnVolume(ref, x.Spec.Member, x.Spec.Node, v).Ref()) {
-					left = append(left, x)
+			kept := slices.DeleteFunc(slices.AppendSeq(slices.Collect(d.v.VolumesOf(ref)), d.v.VolumesOf(d.re.deleted[ref])), func(x *object.PersistentVolume) bool {
+				if exists {
+					return object.UsesVolume(now, x) || !hasBeenUsed(x) || d.data.ends[x.Ref()] || !hadName(x)
 				}
+				return !d.isLeftBehind(x)
+			})
+			if !exists {
+				kept = append(kept, slices.DeleteFunc(slices.Clone(renamed()), func(x *object.PersistentVolume) bool { return x.Spec.Of == ref || !hadName(x) })...)
 			}
-			for _, x := range left {
-				if loss, ok := n.lossOf(heldData{workload: heir.Object, path: path, member: x.Spec.Member, node: x.Spec.Node, volume: x}, []*plan.Object{heir}, false); ok {
+			for _, x := range kept {
+				if loss, ok := d.lossOf(heldData{workload: heir.Object, path: path, member: x.Spec.Member, node: x.Spec.Node, volume: x}, []*plan.Object{heir}, false); ok {
 					out = append(out, loss)
 				}
 			}
@@ -152,7 +120,7 @@ func (n *volumeIndex) lossesOfKeptData() (out []dataLoss) {
 }
 
 // createdByPath returns the new workloads by the paths that they write.
-func (d *differ) createdByPath() map[string][]*plan.Object {
+func (d *dataRules) createdByPath() map[string][]*plan.Object {
 	out := map[string][]*plan.Object{}
 	for _, x := range d.order {
 		t := object.TemplateOf(x.Object)
@@ -161,12 +129,6 @@ func (d *differ) createdByPath() map[string][]*plan.Object {
 		}
 	}
 	return out
-}
-
-// volumeIndex finds the volumes that pods have after a plan.
-type volumeIndex struct {
-	d   *differ
-	own map[object.Ref]map[ownVolume]*object.PersistentVolume // by workload; filled when needed
 }
 
 // ownVolume is one volume of one pod of a stateful set or a daemon set.
@@ -184,7 +146,7 @@ func ownVolumeOf(of object.Ref, as string, member int, node string) ownVolume {
 
 // lossOf returns the first of some workloads that has an empty volume in the place of data, unless one of
 // them gets the data itself.
-func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first dataLoss, found bool) {
+func (d *dataRules) lossOf(h heldData, heirs []*plan.Object, gone bool) (first dataLoss, found bool) {
 	for _, heir := range heirs {
 		if set, ok := heir.Object.(*object.StatefulSet); ok && (gone || h.isExpected()) && h.member >= max(mostPods(set), 1) {
 			continue
@@ -195,14 +157,14 @@ func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first
 			if !overlap(path, h.path) {
 				return
 			}
-			switch x := n.volumeAt(heir.Object, v, h); {
+			switch x := d.volumeAt(heir.Object, v, h); {
 			case x == nil:
-				empty = empty || n.d.startsElsewhere(heir.Object, v, h, gone)
+				empty = empty || d.startsElsewhere(heir.Object, v, h, gone)
 			case h.volume == nil && x.Spec.Source.Imported,
 				h.volume != nil && (x.Ref() == h.volume.Ref() && x.Created > 0 || x.Spec.From == h.volume.Ref()),
 				h.isExpected() && !gone && v.Size != 0 && v.Name == h.volume.Spec.As:
 				kept = true
-			case hasContent(x) && !n.d.isStranger(x, heir):
+			case hasContent(x) && !d.isStranger(x, heir):
 				filled = filled || path == h.path
 			default:
 				empty, loss.empty = true, x
@@ -220,7 +182,7 @@ func (n *volumeIndex) lossOf(h heldData, heirs []*plan.Object, gone bool) (first
 
 // isStranger reports whether a set that a plan renames would find a volume under its new name that a deleted set has
 // left. The configuration has not asked for that data.
-func (d *differ) isStranger(x *object.PersistentVolume, heir *plan.Object) bool {
+func (d *dataRules) isStranger(x *object.PersistentVolume, heir *plan.Object) bool {
 	ref := heir.Object.Ref()
 	return !d.isReturn() && x.Created > 0 && x.Spec.Of == ref && d.re.from[ref] != nil
 }
@@ -233,7 +195,7 @@ func hasContent(x *object.PersistentVolume) bool {
 
 // startsElsewhere reports whether a workload lacks the data of a persistent volume, in whose place it has a
 // volume of another sort.
-func (d *differ) startsElsewhere(o object.Object, v *object.Volume, h heldData, gone bool) bool {
+func (d *dataRules) startsElsewhere(o object.Object, v *object.Volume, h heldData, gone bool) bool {
 	switch {
 	case h.volume == nil:
 		return false
@@ -253,57 +215,50 @@ func (d *differ) startsElsewhere(o object.Object, v *object.Volume, h heldData, 
 
 // volumeAt returns the volume that a workload has after the plan, in the pod that takes the place of the one
 // with the data. It returns nil if the volume is not persistent.
-func (n *volumeIndex) volumeAt(o object.Object, v *object.Volume, h heldData) *object.PersistentVolume {
+func (d *dataRules) volumeAt(o object.Object, v *object.Volume, h heldData) *object.PersistentVolume {
 	if v.Volume != "" {
 		ref := object.Ref{Kind: object.KindVolume, Namespace: o.Head().Namespace, Name: v.Volume}
-		if _, exists := n.d.v.Get(ref); !exists && n.d.desired[ref] == nil && n.d.declared[ref] == nil {
+		if _, exists := d.v.Get(ref); !exists && d.desired[ref] == nil && d.declared[ref] == nil {
 			return nil // the check of references reports it
 		}
-		return n.d.volumeAfter(ref)
+		return d.volumeAfter(ref)
 	}
 	if v.Size == 0 {
 		return nil
 	}
-	if x := n.ownVolumes(o.Ref())[ownVolumeOf(o.Ref(), v.Name, h.member, h.node)]; x != nil {
+	if x := d.ownVolumesAfter(o.Ref())[ownVolumeOf(o.Ref(), v.Name, h.member, h.node)]; x != nil {
 		return x
 	}
 	fresh := object.NewOwnVolume(o.Ref(), h.member, h.node, v)
-	fresh.Spec.Stack = n.d.r.Stack
-	if x, ok := n.d.v.Adoptable(fresh.Ref(), &fresh.Spec); ok {
+	fresh.Spec.Stack = d.r.Stack
+	if x, ok := d.v.Adoptable(fresh.Ref(), &fresh.Spec); ok {
 		return x
 	}
 	return fresh
 }
 
-func (n *volumeIndex) ownVolumes(of object.Ref) map[ownVolume]*object.PersistentVolume {
-	if n.own[of] != nil {
-		return n.own[of]
+func (d *dataRules) ownVolumesAfter(of object.Ref) map[ownVolume]*object.PersistentVolume {
+	if d.own[of] != nil {
+		return d.own[of]
 	}
 	out := map[ownVolume]*object.PersistentVolume{}
 	add := func(x *object.PersistentVolume) {
-		if !x.Destroyed() && !n.d.data.ends[x.Ref()] {
+		if !x.Destroyed() && !d.data.ends[x.Ref()] {
 			out[ownVolumeOf(of, x.Spec.As, x.Spec.Member, x.Spec.Node)] = x
 		}
 	}
-	former := of
-	if m := n.d.re.from[of]; m != nil {
-		former = m.From
-	}
-	for x := range n.d.v.VolumesOf(former) {
+	for x := range d.v.VolumesOf(d.storedRef(of)) {
 		add(x)
 	}
-	for _, ref := range n.d.data.after[of] {
-		add(n.d.volumeAfter(ref))
+	for _, ref := range d.data.after[of] {
+		add(d.volumeAfter(ref))
 	}
-	if n.own == nil {
-		n.own = map[object.Ref]map[ownVolume]*object.PersistentVolume{}
-	}
-	n.own[of] = out
+	d.own[of] = out
 	return out
 }
 
 // volumeAfter returns a volume with the data that it has after the plan.
-func (d *differ) volumeAfter(ref object.Ref) *object.PersistentVolume {
+func (d *dataRules) volumeAfter(ref object.Ref) *object.PersistentVolume {
 	if x, ok := state.Find[*object.PersistentVolume](d.v, ref); ok && !x.Destroyed() {
 		return x
 	}
@@ -317,7 +272,7 @@ func (d *differ) volumeAfter(ref object.Ref) *object.PersistentVolume {
 }
 
 // isIntended reports whether the configuration confirms a fresh start, or copies the data itself.
-func (d *differ) isIntended(l *dataLoss) bool {
+func (d *dataRules) isIntended(l *dataLoss) bool {
 	said := func(r object.Ref) bool {
 		return !r.IsZero() && slices.ContainsFunc(d.r.Removals, func(x plan.Removal) bool { return x.Ref == r })
 	}
@@ -335,7 +290,7 @@ func (d *differ) isIntended(l *dataLoss) bool {
 }
 
 // refuseDataLosses refuses the losses that are not intended, with one error for each path of a workload.
-func (d *differ) refuseDataLosses() {
+func (d *dataRules) refuseDataLosses() {
 	type at struct {
 		heir *plan.Object
 		path string
@@ -363,15 +318,11 @@ func (d *differ) refuseDataLosses() {
 		d.refuseEmptyStart(key.heir, fmt.Sprintf("The stack %s deletes %s, which has data in %s, and %s of the stack %s would start with an empty volume there.\n\n%s",
 			d.r.Stack, former, key.path, key.heir.Address, key.heir.Object.Head().Stack, cure))
 	}
-	if d.isReturn() {
-		d.refuseDestroyedData()
-		d.refuseMovedData()
-	}
 }
 
 // refuseDestroyedData refuses a rollback or a restore that creates a volume again while its data can still
 // be recovered. After that, the name would be taken.
-func (d *differ) refuseDestroyedData() {
+func (d *dataRules) refuseDestroyedData() {
 	for x := range state.All[*object.PersistentVolume](d.v, object.KindVolume) {
 		if x.Spec.Was == "" || x.Spec.Stack != d.r.Stack || x.Status.InUse.IsZero() || d.v.Successor(x) != nil || x.Spec.Task != nil && x.Spec.Task.Do == object.VolumePurge {
 			continue
@@ -395,7 +346,7 @@ func (d *differ) refuseDestroyedData() {
 
 // refuseMovedData refuses a rollback or a restore that creates a set again whose data has gone to another stack,
 // where its set has another name now.
-func (d *differ) refuseMovedData() {
+func (d *dataRules) refuseMovedData() {
 	for _, x := range d.order {
 		set, ok := x.Object.(*object.StatefulSet)
 		if c := d.changes[x.Object.Ref()]; !ok || c == nil || !c.Before.IsZero() || slices.ContainsFunc(d.diags, func(e object.Diagnostic) bool { return e.Address == x.Address }) {

@@ -46,7 +46,7 @@ func hasBeenUsed(x *object.PersistentVolume) bool {
 
 // dataOf returns the data of a current workload, including that of members which are scaled away, and of
 // pods that it has yet to start.
-func (d *differ) dataOf(o object.Object) (out []heldData) {
+func (d *dataRules) dataOf(o object.Object) (out []heldData) {
 	t := object.TemplateOf(d.v.WithTemplate(o))
 	if t == nil || len(t.Volumes) == 0 {
 		return nil
@@ -81,7 +81,7 @@ func startsPods(o object.Object) bool {
 
 // ownVolumesAs returns the volumes of a set with a label: those with data, and those that its pods have yet to
 // get. The latter are not stored objects.
-func (d *differ) ownVolumesAs(o object.Object, v *object.Volume) (out []*object.PersistentVolume) {
+func (d *dataRules) ownVolumesAs(o object.Object, v *object.Volume) (out []*object.PersistentVolume) {
 	have := map[ownVolume]bool{}
 	for x := range d.v.VolumesOf(o.Ref()) {
 		if x.Spec.As == v.Name && hasBeenUsed(x) {
@@ -112,7 +112,7 @@ func (d *differ) ownVolumesAs(o object.Object, v *object.Volume) (out []*object.
 }
 
 // directoryData returns a directory once for each pod that writes it, with the pod's node.
-func (d *differ) directoryData(h heldData) (out []heldData) {
+func (d *dataRules) directoryData(h heldData) (out []heldData) {
 	for _, p := range podsIn(d.v, h.workload.Ref()) {
 		if query.Live(p) && p.Spec.Node != "" {
 			if h.member, h.node = len(out), p.Spec.Node; p.Owner.Kind == object.KindStatefulSet {

@@ -28,9 +28,7 @@ func (d *differ) resolveRefactorings() {
 	if d.r.Destroy {
 		return
 	}
-	say := func(at *object.Range, address, summary, detail string, args ...any) {
-		d.diags = append(d.diags, object.Diagnostic{Severity: object.SeverityError, Summary: summary, Detail: fmt.Sprintf(detail, args...), Address: address, Range: at})
-	}
+	say := d.failAt
 	known, named := d.addresses()
 	d.r.Moves, d.r.Removals = slices.Clone(d.r.Moves), slices.Clone(d.r.Removals)
 	for i := range d.r.Moves {
@@ -97,7 +95,7 @@ func (d *differ) resolveRefactorings() {
 		d.re.from[m.To], d.re.away[m.From], d.re.explicit[m.To] = m, m, true
 	}
 	if named {
-		d.findRenames(known, say)
+		d.findRenames(known)
 	}
 	d.r.Removals = slices.DeleteFunc(d.r.Removals, func(x plan.Removal) bool {
 		_, found := known.find(x.Ref, x.Address)
@@ -135,23 +133,18 @@ func (d *differ) resolveRefactorings() {
 }
 
 // currentObject returns the current object for a desired one, under its name or its former one.
-func (d *differ) currentObject(ref object.Ref) (object.Object, bool) {
-	if o, ok := d.v.Get(ref); ok {
-		return o, true
+func (d *sides) currentObject(ref object.Ref) (object.Object, bool) {
+	o, ok := d.v.Get(ref)
+	if m := d.re.from[ref]; !ok && m != nil {
+		if o, ok = d.v.Get(m.From); ok {
+			o = object.Renamed(o, ref)
+		}
 	}
-	m := d.re.from[ref]
-	if m == nil {
-		return nil, false
-	}
-	o, ok := d.v.Get(m.From)
-	if !ok {
-		return nil, false
-	}
-	return object.Renamed(o, ref), true
+	return o, ok
 }
 
 // storedRef returns the name that an object has in the state, which is its former name if the plan renames it.
-func (d *differ) storedRef(ref object.Ref) object.Ref {
+func (d *sides) storedRef(ref object.Ref) object.Ref {
 	if _, exists := d.v.Get(ref); !exists && d.re.from[ref] != nil {
 		return d.re.from[ref].From
 	}
@@ -159,7 +152,7 @@ func (d *differ) storedRef(ref object.Ref) object.Ref {
 }
 
 // imported reports whether an import block names the object.
-func (d *differ) imported(ref object.Ref) bool { return d.re.imports[ref] != nil || d.data.takes[ref] }
+func (d *sides) imported(ref object.Ref) bool { return d.re.imports[ref] != nil || d.data.takes[ref] }
 
 // release plans that an object stays, but belongs to no stack any more.
 func (d *differ) release(before object.Object, reason string) {
@@ -176,7 +169,7 @@ func (d *differ) release(before object.Object, reason string) {
 // PlanOwnership plans changes of what a stack owns, without changes of specifications: for state
 // mv, state rm and import. v must have the objects that the request names.
 func PlanOwnership(v *state.Snapshot, r plan.Desired) (object.Plan, object.Diagnostics) {
-	d := differ{v: v, r: r, changes: map[object.Ref]*object.PlannedChange{}, desired: map[object.Ref]*plan.Object{}}
+	d := newDiffer(v, r)
 	p := object.Plan{Format: object.PlanFormat, Version: r.Version, Stack: r.Stack, Cause: r.Cause, Index: v.Index(), OnFailure: "pause", Waves: 1}
 	if stack, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: r.Stack}); ok {
 		p.Base, p.Outputs = stack.Spec.Revision, stack.Spec.Outputs
@@ -215,6 +208,9 @@ func PlanOwnership(v *state.Snapshot, r plan.Desired) (object.Plan, object.Diagn
 	for _, x := range d.order {
 		d.planChange(x)
 	}
+	rules := newDataRules(&d.sides)
+	rules.refuseOwnedVolumes()
+	d.diags = append(d.diags, rules.diags...)
 	d.refuseTakenMemberNames()
 	for _, x := range r.Removals {
 		o, ok := v.Get(x.Ref)

@@ -74,7 +74,7 @@ func (d *differ) owns(o object.Object) bool {
 }
 
 // findRenames finds the objects to which their blocks give another name, and plans moves for them.
-func (d *differ) findRenames(a addresses, say func(at *object.Range, address, summary, detail string, args ...any)) {
+func (d *differ) findRenames(a addresses) {
 	heirs, passed := map[object.Ref][]*plan.Object{}, map[object.Ref]bool{}
 	// pass refuses a block that takes the name of another block's object.
 	pass := func(x *plan.Object, from string) {
@@ -87,7 +87,7 @@ func (d *differ) findRenames(a addresses, say func(at *object.Range, address, su
 		if a.desired[from] {
 			cure = fmt.Sprintf("Give %s its new name first, in an apply of its own; to swap two names, a third one.", from)
 		}
-		say(x.Range, x.Address, "Name passes to another object", "%s is called %s now, and %s would take that name: the one would become the other. %s", from, ref.Name, x.Address, cure)
+		d.failAt(x.Range, x.Address, "Name passes to another object", "%s is called %s now, and %s would take that name: the one would become the other. %s", from, ref.Name, x.Address, cure)
 	}
 	for _, x := range d.order {
 		ref := x.Object.Ref()
@@ -128,11 +128,11 @@ func (d *differ) findRenames(a addresses, say func(at *object.Range, address, su
 			for _, y := range heirs[was] {
 				all = append(all, y.Address)
 			}
-			say(x.Range, x.Address, "Which one is it?", "%s could each be what is called %s now. Say which one it is:\n\n%s", strings.Join(all, " and "), was.Name, movedBlock(m.Previous, x.Address))
+			d.failAt(x.Range, x.Address, "Which one is it?", "%s could each be what is called %s now. Say which one it is:\n\n%s", strings.Join(all, " and "), was.Name, movedBlock(m.Previous, x.Address))
 		case why != "":
-			say(x.Range, x.Address, "Cannot be renamed", "%s is called %s, and cannot become %s: %s. Keep name = %q. For another %s beside or after it, give the block another address, too.", x.Address, was.Name, m.To.Name, why, was.Name, was.Kind)
+			d.failAt(x.Range, x.Address, "Cannot be renamed", "%s is called %s, and cannot become %s: %s. Keep name = %q. For another %s beside or after it, give the block another address, too.", x.Address, was.Name, m.To.Name, why, was.Name, was.Kind)
 		case exists:
-			say(x.Range, x.Address, "Name is taken", "%s is called %s, and cannot become %s: %s exists already and %s. Choose another name.", x.Address, was.Name, m.To.Name, m.To, d.describeStack(taken))
+			d.failAt(x.Range, x.Address, "Name is taken", "%s is called %s, and cannot become %s: %s exists already and %s. Choose another name.", x.Address, was.Name, m.To.Name, m.To, d.describeStack(taken))
 		default:
 			m.Previous = x.Address
 			d.re.from[m.To], d.re.away[was] = m, m

@@ -16,10 +16,7 @@ const (
 
 // refuseUnorderedTurns refuses a workload that writes a volume of a job without depending on that job. Check
 // cannot see this, because a plan has no change for a depends_on alone.
-func (d *differ) refuseUnorderedTurns() {
-	if d.isReturn() {
-		return
-	}
+func (d *dataRules) refuseUnorderedTurns() {
 	jobs := map[object.Ref][]*plan.Object{} // by the volumes that they write
 	written := func(x *plan.Object, f func(volume object.Ref)) {
 		for _, m := range object.TemplateOf(x.Object).Persistent() {
@@ -54,7 +51,7 @@ func (d *differ) refuseUnorderedTurns() {
 }
 
 // dependsOn reports whether a desired object depends on another one, directly or through others.
-func (d *differ) dependsOn(x *plan.Object, on object.Ref, seen map[object.Ref]bool) bool {
+func (d *dataRules) dependsOn(x *plan.Object, on object.Ref, seen map[object.Ref]bool) bool {
 	for _, r := range dependencies(x) {
 		if r == on {
 			return true

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
@@ -20,20 +21,11 @@ type volumes struct {
 	carried  [][2]*object.PersistentVolume // old volumes, and the new ones that get their data
 }
 
-// collectVolumes finds the volumes that the request destroys or imports. Volumes of members are not
+// planVolumes finds the volumes that the request destroys or imports. Volumes of members are not
 // declared, so they are added to the plan's objects here.
-func (d *differ) collectVolumes() {
+func planVolumes(s *sides) object.Diagnostics {
+	d := newDataRules(s)
 	d.data = volumes{ends: map[object.Ref]bool{}, takes: map[object.Ref]bool{}, after: map[object.Ref][]object.Ref{}}
-	end := func(x *object.PersistentVolume) {
-		ref := x.Ref()
-		if !x.Kept(d.r.Stack) || d.desired[ref] != nil || d.data.ends[ref] {
-			return
-		}
-		d.data.ends[ref] = true
-		if x.Stack == "" {
-			d.current = append(d.current, x)
-		}
-	}
 	said := map[object.Ref]bool{}
 	for _, x := range d.r.Removals {
 		said[x.Ref] = x.Data && d.desired[x.Ref] == nil
@@ -44,11 +36,11 @@ func (d *differ) collectVolumes() {
 		}
 	}
 	for x := range state.All[*object.PersistentVolume](d.v, object.KindVolume) {
-		switch {
-		case d.r.Destroy && d.r.Data == object.DataDestroy:
-			end(x)
-		case !d.r.Destroy && (said[x.Ref()] || said[x.Spec.Of]):
-			end(x)
+		ends := d.r.Destroy && d.r.Data == object.DataDestroy || !d.r.Destroy && (said[x.Ref()] || said[x.Spec.Of])
+		if ends && x.Kept(d.r.Stack) && d.desired[x.Ref()] == nil {
+			if d.data.ends[x.Ref()] = true; x.Stack == "" {
+				d.current = append(d.current, x)
+			}
 		}
 	}
 	if !d.r.Destroy {
@@ -61,10 +53,11 @@ func (d *differ) collectVolumes() {
 	}
 	slices.SortFunc(d.current, func(a, b object.Object) int { return a.Ref().Compare(b.Ref()) })
 	slices.SortStableFunc(d.order, func(a, b *plan.Object) int { return a.Object.Ref().Compare(b.Object.Ref()) })
+	return d.diags
 }
 
 // extendScope adds the volumes that the plan destroys or imports for its targets.
-func (d *differ) extendScope() {
+func (d *sides) extendScope() {
 	for ref := range d.data.ends {
 		if x, ok := state.Find[*object.PersistentVolume](d.v, ref); ok && d.scope[x.Spec.Of] {
 			d.scope[ref] = true
@@ -79,18 +72,14 @@ func (d *differ) extendScope() {
 
 // importData plans that a volume gets the data of a directory, or of a volume that another stack
 // has left.
-func (d *differ) importData(m *plan.Import) {
-	x, have := d.desired[m.Ref], (*object.PersistentVolume)(nil)
-	if o, ok := d.v.Get(m.Ref); ok {
-		have, _ = o.(*object.PersistentVolume)
-	}
+func (d *dataRules) importData(m *plan.Import) {
+	x := d.desired[m.Ref]
+	have, _ := state.Find[*object.PersistentVolume](d.v, m.Ref)
 	address := m.Ref.Address()
 	if x != nil {
 		address = x.Address
 	}
-	say := func(summary, detail string, args ...any) {
-		d.diags = append(d.diags, object.Diagnostic{Severity: object.SeverityError, Summary: summary, Detail: fmt.Sprintf(detail, args...), Address: address, Range: m.Range})
-	}
+	say := func(summary, detail string, args ...any) { d.failAt(m.Range, address, summary, detail, args...) }
 	from := m.Volume.Spec.Source
 	switch {
 	case from.Path == "" && x != nil:
@@ -143,7 +132,7 @@ func (d *differ) importData(m *plan.Import) {
 }
 
 // nfsServerOf returns the NFS server that a volume class has after the plan; "" if it has none.
-func (d *differ) nfsServerOf(class string) string {
+func (d *dataRules) nfsServerOf(class string) string {
 	ref := object.Ref{Kind: object.KindVolumeClass, Name: object.ClassName(class)}
 	o, _ := d.v.Get(ref)
 	if x := d.desired[ref]; x != nil {
@@ -164,125 +153,12 @@ func nodeSuffix(node string) string {
 }
 
 // isReturn reports whether the plan is a rollback, an undo or a restore: these leave data as it is.
-func (d *differ) isReturn() bool { return d.r.Cause != "" && d.r.Cause != "apply" }
-
-// checkSizes refuses volumes that would shrink or change their class without a move. Rollbacks and restores keep
-// them as they are.
-func (d *differ) checkSizes(x *plan.Object, before, after object.Object) {
-	if is, ok := after.(*object.PersistentVolume); ok {
-		was := before.(*object.PersistentVolume)
-		if was.Unclaimed() { // its size and class were not known
-			is.Spec.Size = max(is.Spec.Size, was.Status.Data.Size)
-			return
-		}
-		switch size := is.Spec.Size; {
-		case size >= was.Spec.Size, d.v.CanLower(was, size):
-		case size == was.Spec.Back:
-			is.Spec.Size, is.Spec.Back = was.Spec.Size, size
-		case d.isReturn():
-			d.warn(x, "Volume stays as large as it is", fmt.Sprintf("%s had %s then and has %s now: volumes do not shrink.", x.Address, size.Human(), was.Spec.Size.Human()))
-			is.Spec.Size, is.Spec.Back = was.Spec.Size, size
-		default:
-			d.fail(x, "size", "Volume would shrink", fmt.Sprintf("Volumes do not shrink. %s. Declare a new one and copy.", describeVolume(x.Address, was)))
-		}
-		if object.ClassName(is.Spec.Class) != object.ClassName(was.Spec.Class) {
-			is.Spec.Class = d.checkClass(x, "class", is.Spec.Class, was.Spec.Class, []*object.PersistentVolume{was})
-		} else if was.Spec.LeftClass != "" {
-			is.Spec.Class = was.Spec.Class // the default class can be written in two ways
-		}
-		return
-	}
-	old, now := object.TemplateOf(before), object.TemplateOf(after)
-	if old == nil || now == nil {
-		return
-	}
-	now.Volumes = slices.Clone(now.Volumes) // classes are changed below
-	set := d.storedRef(before.Ref())
-	for i := range now.Volumes {
-		v := &now.Volumes[i]
-		at := slices.IndexFunc(old.Volumes, func(w object.Volume) bool { return w.Name == v.Name && w.Size != 0 })
-		if at < 0 || v.Size == 0 {
-			continue
-		}
-		was, path := &old.Volumes[at], fmt.Sprintf("pod.volume[%q]", v.Name)
-		fullest := d.fullest(set, v.Name)
-		have := fmt.Sprintf("%s has volumes of %s", x.Address, was.Size.Human())
-		if fullest != nil {
-			have = describeVolume(fullest.Ref().Address(), fullest)
-		}
-		switch {
-		case v.Size >= was.Size, d.canLowerAll(set, v):
-		case d.isReturn():
-			d.warn(x, "Volumes stay as large as they are", fmt.Sprintf("The volumes %q of %s had %s then and have %s now: volumes do not shrink.", v.Name, x.Address, v.Size.Human(), was.Size.Human()))
-		default:
-			d.fail(x, path+".size", "Volume would shrink", fmt.Sprintf("Volumes do not shrink. %s. Declare a new one under another name, and copy.", have))
-		}
-		if object.ClassName(v.Class) != object.ClassName(was.Class) {
-			v.Class = d.checkClass(x, path+".class", v.Class, was.Class, d.ownVolumes(set, v.Name))
-		} else if fullest != nil && fullest.Spec.LeftClass != "" {
-			v.Class = was.Class // the default class can be written in two ways
-		}
-	}
-}
-
-// canLowerAll reports whether the volumes of a set can get a smaller size, because none has reached its present one.
-func (d *differ) canLowerAll(set object.Ref, v *object.Volume) (can bool) {
-	for x := range d.v.VolumesOf(set) {
-		if x.Spec.As == v.Name && !x.Destroyed() && x.Spec.Size > v.Size {
-			if can = d.v.CanLower(x, v.Size); !can {
-				break
-			}
-		}
-	}
-	return can
-}
+func (d *sides) isReturn() bool { return d.r.Cause != "" && d.r.Cause != "apply" }
 
 // changesBack reports whether a rollback notes another former size at a volume that keeps its size.
 func changesBack(before, after object.Object) bool {
 	was, ok := before.(*object.PersistentVolume)
 	return ok && was.Spec.Back != after.(*object.PersistentVolume).Spec.Back
-}
-
-// describeVolume returns how large a volume is and how much of it is used.
-func describeVolume(address string, x *object.PersistentVolume) string {
-	text := address + " has " + x.Spec.Size.Human()
-	if used := x.Status.Data.Used; used > 0 {
-		text += ", of which " + used.Human() + " are used"
-	}
-	return text
-}
-
-// fullest returns the volume with the most data among those that a workload's pods have under a
-// name; nil if there is none.
-func (d *differ) fullest(of object.Ref, as string) *object.PersistentVolume {
-	var out *object.PersistentVolume
-	for x := range d.v.VolumesOf(of) {
-		if x.Spec.As == as && !x.Destroyed() && (out == nil || x.Status.Data.Used > out.Status.Data.Used) {
-			out = x
-		}
-	}
-	return out
-}
-
-// refuseOwned refuses a declared volume whose data belongs to a member or to another stack, and
-// reports whether it did.
-func (d *differ) refuseOwned(x *plan.Object, before object.Object) bool {
-	have, ok := before.(*object.PersistentVolume)
-	if !ok || d.data.takes[have.Ref()] {
-		return false
-	}
-	whose, of := have.Spec.Stack, have.Spec.Of
-	switch {
-	case have.Destroyed():
-		d.fail(x, "", "Volume is about to go", fmt.Sprintf("%s was destroyed, and something uses it still. Plan again when that has ended.", x.Address))
-	case !of.IsZero():
-		d.fail(x, "", "Name is taken", fmt.Sprintf("%s is the data of member %d of %s. Choose another name.", have.Ref().Address(), have.Spec.Member, of.Address()))
-	case have.Stack == "" && whose != "" && whose != d.r.Stack && !d.imported(have.Ref()):
-		d.fail(x, "", "Data of another stack", fmt.Sprintf("%s is there, with data that stack %q has left%s. To take it over: import { to = %s }. Else choose another name.", have.Ref().Address(), whose, nodeSuffix(have.Spec.Node), x.Address))
-	default:
-		return false
-	}
-	return true
 }
 
 // releaseStorage plans the release of a volume or class that is no longer declared; false if the
@@ -306,7 +182,7 @@ func (d *differ) releaseStorage(before object.Object) bool {
 }
 
 // hasData reports whether a set has any data.
-func (d *differ) hasData(set object.Ref) bool {
+func (d *sides) hasData(set object.Ref) bool {
 	for x := range d.v.VolumesOf(set) {
 		if !x.Destroyed() {
 			return true
@@ -318,7 +194,7 @@ func (d *differ) hasData(set object.Ref) bool {
 // separateWriters makes pods that write data end before other pods get it under its other name, as a
 // volume or as a host_path: they end in a wave of their own right before. It
 // returns the number of waves.
-func (d *differ) separateWriters(waves int) int {
+func (d *sides) separateWriters(waves int) int {
 	list := slices.Clone(d.data.imported)
 	for x := range state.All[*object.PersistentVolume](d.v, object.KindVolume) {
 		if x.Spec.Source.Imported && !x.Destroyed() {
@@ -378,7 +254,7 @@ func (d *differ) separateWriters(waves int) int {
 }
 
 // renumberWaves removes gaps between the waves and returns how many there are.
-func (d *differ) renumberWaves() int {
+func (d *sides) renumberWaves() int {
 	var used []int
 	for _, c := range d.made {
 		used = append(used, c.Wave)
@@ -390,4 +266,36 @@ func (d *differ) renumberWaves() int {
 		c.Wave++
 	}
 	return len(used)
+}
+
+// keepStorage gives a desired object the sizes and classes that a rollback, a restore or an outdated configuration
+// cannot take back.
+func (d *differ) keepStorage(x *plan.Object, before, after object.Object) {
+	was, _ := before.(*object.PersistentVolume)
+	is, _ := after.(*object.PersistentVolume)
+	if was != nil && was.Unclaimed() { // its size and class were not known
+		is.Spec.Size = max(is.Spec.Size, was.Status.Data.Size)
+	}
+	for _, s := range d.storageChanges(before, after) {
+		if noted := was != nil && s.is.Size == was.Spec.Back; s.shrinks(d.v) && (noted || d.isReturn()) {
+			if !noted {
+				d.warn(x, "Volume stays as large as it is", fmt.Sprintf("%s had %s then and has %s now: volumes do not shrink.", strings.TrimSuffix(x.Address+"."+s.path, "."), s.is.Size.Human(), s.was.Size.Human()))
+			}
+			if is != nil {
+				is.Spec.Size, is.Spec.Back = s.was.Size, s.is.Size
+			}
+		}
+		if commands, left, _ := s.moves(); left || len(commands) > 0 && d.isReturn() {
+			d.warn(x, "Volume has moved to another class", fmt.Sprintf("The configuration names the class %s for %s, but the data has moved to the class %s and stays there. Name that class, or move the data back: %s",
+				object.ClassName(s.is.Class), x.Address, object.ClassName(s.was.Class), commands[0]))
+		} else if object.ClassName(s.is.Class) != object.ClassName(s.was.Class) || !slices.ContainsFunc(s.volumes, func(y *object.PersistentVolume) bool { return y.Spec.LeftClass != "" }) {
+			continue // otherwise a move has written the default class in another way
+		}
+		if t := object.TemplateOf(after); t == nil {
+			is.Spec.Class = s.was.Class
+		} else {
+			t.Volumes = slices.Clone(t.Volumes)
+			t.Volumes[slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == s.is.Name })].Class = s.was.Class
+		}
+	}
 }
