@@ -9,16 +9,17 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner/internal/forecast"
+	"github.com/berthdev/berth/planner/internal/overlay"
 )
 
 // checkBackups finds backups that could not open their stores after a plan, or whose passphrase others can read.
 func (c *check) checkBackups(p *object.Plan) {
 	severity := object.SeverityError
-	if p.Target != 0 || p.Restore != nil { // a way back is not refused for the sake of a backup
+	if p.Back() { // a way back is not refused for the sake of a backup
 		severity = object.SeverityWarning
 	}
-	for o := range c.after.All(object.KindBackup) {
-		b := o.(*object.Backup)
+	all := overlay.List[*object.Backup](c.after, object.KindBackup)
+	for _, b := range all {
 		_, changed := c.addresses[b.Ref()]
 		_, rekeyed := c.addresses[b.SecretRef()]
 		secret := c.after.Get(b.SecretRef())
@@ -28,23 +29,13 @@ func (c *check) checkBackups(p *object.Plan) {
 		case secret != nil && (changed || rekeyed):
 			c.checkBackupSecret(b, secret.(*object.Secret), severity)
 		}
-		if changed && c.sharesStore(b) {
+		if changed && slices.ContainsFunc(all, func(x *object.Backup) bool { return x != b && x.Spec.Store() == b.Spec.Store() }) {
 			c.report(object.SeverityError, b.Ref(), "", "Store in use", "It has the same store as another backup: %s. Give each backup its own directory or prefix.", b.Spec.Store())
 		}
 		if changed && b.ClusterWide() {
 			c.warnOfPassphraseReaders(b)
 		}
 	}
-}
-
-// sharesStore reports whether another backup has the store of b after the plan.
-func (c *check) sharesStore(b *object.Backup) bool {
-	for o := range c.after.All(object.KindBackup) {
-		if o.Ref() != b.Ref() && o.(*object.Backup).Spec.Store() == b.Spec.Store() {
-			return true
-		}
-	}
-	return false
 }
 
 func (c *check) checkBackupSecret(b *object.Backup, secret *object.Secret, severity object.Severity) {
@@ -89,18 +80,14 @@ func (m *Planner) reviewBackups(p *object.Plan) {
 	if p.Target != 0 || p.Restore != nil || f.Outcome != forecast.OutcomeHealthy {
 		return
 	}
-	for i := range p.Changes {
-		b, ok := p.Changes[i].After.Object.(*object.Backup)
-		if !ok {
-			continue
-		}
+	for b, c := range writtenBy[*object.Backup](p) {
 		for _, entry := range b.Spec.Volumes {
 			if strings.Trim(entry, "*/") != "" && !slices.ContainsFunc(f.Backups, func(x object.BackupForecast) bool { return b.Names(entry, x.Volume) }) {
 				effect := "this entry backs up nothing yet"
 				if !strings.Contains(entry, "*") {
 					effect = "runs of the backup fail until it exists"
 				}
-				p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Address: p.Changes[i].Address, Path: "volumes", Summary: "No such volume",
+				p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Address: c.Address, Path: "volumes", Summary: "No such volume",
 					Detail: fmt.Sprintf("No volume matches %q, so %s. The volumes of a stateful set have names such as \"db-0-data\"; berth volume list shows them.", entry, effect)})
 			}
 		}

@@ -204,13 +204,7 @@ func (d *dataRules) startsElsewhere(o object.Object, v *object.Volume, h heldDat
 	case v.HostPath == "" || o.Ref().Kind.PerNode():
 		return false
 	}
-	runsOn := object.TemplateOf(o).NodeFilter(o.Ref().Kind)
-	for n := range state.All[*object.Node](d.v, object.KindNode) { // the directory is on one node only
-		if n.Name != h.node && runsOn(n) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(nodesFor(d.v, o), func(n *object.Node) bool { return n.Name != h.node }) // the directory is on one node only
 }
 
 // volumeAt returns the volume that a workload has after the plan, in the pod that takes the place of the one

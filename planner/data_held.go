@@ -71,12 +71,7 @@ func (d *dataRules) dataOf(o object.Object) (out []heldData) {
 
 // startsPods reports whether a workload has pods without being asked for a run.
 func startsPods(o object.Object) bool {
-	w, ok := o.(object.Workload)
-	if !ok {
-		return false
-	}
-	n, _ := w.Pods()
-	return n > 0 || w.PerNode()
+	return query.DesiredPods(o) > 0 || o.Ref().Kind.PerNode()
 }
 
 // ownVolumesAs returns the volumes of a set with a label: those with data, and those that its pods have yet to
@@ -101,11 +96,8 @@ func (d *dataRules) ownVolumesAs(o object.Object, v *object.Volume) (out []*obje
 			expect(member, "")
 		}
 	case *object.DaemonSet:
-		runsOn := set.NodeFilter()
-		for n := range state.All[*object.Node](d.v, object.KindNode) {
-			if runsOn(n) {
-				expect(0, n.Name)
-			}
+		for _, n := range nodesFor(d.v, set) {
+			expect(0, n.Name)
 		}
 	}
 	return out

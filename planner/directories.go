@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -17,11 +15,7 @@ import (
 // that write the same directory.
 func (c *check) checkDirectories(v *state.Snapshot, p *object.Plan) {
 	c.checkWriters(p)
-	for i := range p.Changes {
-		x := &p.Changes[i]
-		if x.After.IsZero() {
-			continue
-		}
+	for _, x := range writtenBy[object.Workload](p) {
 		c.warnOfCrowding(v, x)
 		after, ok := x.After.Object.(*object.Deployment)
 		now, exists := state.Find[*object.Deployment](v, cmp.Or(x.From, x.Ref))
@@ -69,49 +63,31 @@ func (c *check) warnOfCrowding(v *state.Snapshot, x *object.PlannedChange) {
 // there are fewer nodes for them than pods; "" if there is none.
 func crowdedDirectory(v *state.Snapshot, o object.Object) (pods, nodes int, dir string) {
 	w, ok := o.(object.Workload)
-	if !ok || w.PerNode() {
+	if !ok || w.PerNode() || w.Template() == nil {
 		return 0, 0, ""
 	}
-	pods, _ = w.Pods()
-	if pods < 2 {
-		return pods, 0, ""
-	}
-	t := w.Template()
-	dirs := t.WritesDirectories()
-	if len(dirs) == 0 {
-		return pods, 0, ""
-	}
-	for n := range state.All[*object.Node](v, object.KindNode) {
-		if !slices.ContainsFunc(t.Constraints, func(k object.Constraint) bool {
-			has, _ := n.Attribute(k.Attribute)
-			return isRequired(k) && has != k.Value
-		}) {
-			nodes++
+	dirs := w.Template().WritesDirectories()
+	if pods, _ = w.Pods(); pods > 1 && len(dirs) > 0 {
+		if nodes = len(nodesFor(v, w)); nodes > 0 && pods > nodes {
+			return pods, nodes, dirs[0]
 		}
 	}
-	if nodes == 0 || pods <= nodes {
-		return pods, nodes, ""
-	}
-	return pods, nodes, dirs[0]
+	return 0, 0, ""
 }
 
-// isRequired reports whether a constraint requires one value of an attribute.
-func isRequired(k object.Constraint) bool {
-	return k.Prefer == 0 && (k.Operator == "" || k.Operator == "=")
+// nodesFor returns the nodes that the constraints and tolerations of a workload allow.
+func nodesFor(v *state.Snapshot, o object.Object) []*object.Node {
+	allows := object.TemplateOf(o).NodeFilter(o.Ref().Kind)
+	return slices.DeleteFunc(slices.Collect(state.All[*object.Node](v, object.KindNode)), func(n *object.Node) bool { return !allows(n) })
 }
 
 // describePods names some pods and their nodes: "db-0 on n1, db-1 on n2 and 3 more".
 func describePods(pods []*object.Pod) string {
-	const most = 3
 	var out []string
-	for _, p := range pods[:min(len(pods), most)] {
+	for _, p := range pods {
 		out = append(out, p.Name+" on "+p.Spec.Node)
 	}
-	text := strings.Join(out, ", ")
-	if more := len(pods) - most; more > 0 {
-		text += " and " + strconv.Itoa(more) + " more"
-	}
-	return text
+	return firstThree(out)
 }
 
 // freeNodes returns how many nodes accept pods and run none of the given ones.
@@ -131,20 +107,11 @@ func replacesPods(x *object.PlannedChange) bool {
 	return slices.ContainsFunc(x.Fields, func(f object.FieldDiff) bool { return f.Effect == "rolls" || f.Effect == "replaces" })
 }
 
-// directoryWriter is a workload whose pods write directories of their nodes.
-type directoryWriter struct {
-	ref    object.Ref
-	pod    *object.PodTemplate
-	dirs   []string
-	starts bool // the plan has it start pods
-}
-
 // checkWriters warns of two workloads that write the same directory if the plan starts pods of one
 // of them. This includes workloads that the plan deletes, since deletions come last.
 func (c *check) checkWriters(p *object.Plan) {
 	starts := map[object.Ref]bool{}
-	for i := range p.Changes {
-		x := &p.Changes[i]
+	for _, x := range writtenBy[object.Workload](p) {
 		if t := object.TemplateOf(x.After.Object); t != nil && len(t.WritesDirectories()) > 0 && (x.Op() == object.OpCreate || replacesPods(x)) {
 			starts[x.Ref] = true
 		}
@@ -152,42 +119,22 @@ func (c *check) checkWriters(p *object.Plan) {
 	if len(starts) == 0 {
 		return
 	}
-	var all []directoryWriter
-	add := func(o object.Object) {
-		if o == nil || !o.Head().Owner.IsZero() {
-			return
-		}
-		t := object.TemplateOf(o)
-		if pod, ok := o.(*object.Pod); ok && t == nil {
-			t = c.after.Base.Template(pod)
-		}
-		if t == nil {
-			return
-		}
-		if dirs := t.WritesDirectories(); len(dirs) > 0 {
-			all = append(all, directoryWriter{ref: o.Ref(), pod: t, dirs: dirs, starts: starts[o.Ref()]})
-		}
-	}
-	for _, k := range object.Workloads() {
-		for o := range c.after.Unowned(k) {
-			add(o)
-		}
-	}
+	all := c.after.Workloads()
 	for i := range p.Changes {
-		if x := &p.Changes[i]; x.Op() == object.OpDelete {
-			add(x.Before.Object)
+		if x := &p.Changes[i]; x.Op() == object.OpDelete && object.TemplateOf(x.Before.Object) != nil {
+			all = append(all, x.Before.Object.(object.Workload))
 		}
 	}
+	dirs := map[object.Ref][]string{}
+	all = slices.DeleteFunc(all, func(w object.Workload) bool {
+		dirs[w.Ref()] = w.Template().WritesDirectories()
+		return len(dirs[w.Ref()]) == 0
+	})
 	for i, a := range all {
-		if !a.starts {
-			continue
-		}
-		for j, b := range all {
-			if j == i || j > i && b.starts { // if both start pods, only the later one gets the warning
-				continue
-			}
-			if dir := object.SameDirectory(a.dirs, b.dirs); dir != "" && !neverMeet(a.pod, b.pod) {
-				c.warn(a.ref, "", "Two workloads write one directory", "%s writes %s, too. On one node both do at once; shared = true at both volumes says that this is meant.", b.ref.Address(), dir)
+		for j := 0; j < len(all) && starts[a.Ref()]; j++ {
+			b := all[j] // if both start pods, only the later one gets the warning
+			if dir := object.SameDirectory(dirs[a.Ref()], dirs[b.Ref()]); dir != "" && (j < i || !starts[b.Ref()]) && !neverMeet(a.Template(), b.Template()) {
+				c.warn(a.Ref(), "", "Two workloads write one directory", "%s writes %s, too. On one node both do at once; shared = true at both volumes says that this is meant.", b.Ref().Address(), dir)
 			}
 		}
 	}
@@ -196,6 +143,7 @@ func (c *check) checkWriters(p *object.Plan) {
 // neverMeet reports whether two templates require different values of a node attribute, so that
 // their pods never share a node.
 func neverMeet(a, b *object.PodTemplate) bool {
+	isRequired := func(k object.Constraint) bool { return k.Prefer == 0 && cmp.Or(k.Operator, "=") == "=" }
 	return slices.ContainsFunc(a.Constraints, func(x object.Constraint) bool {
 		return isRequired(x) && slices.ContainsFunc(b.Constraints, func(y object.Constraint) bool {
 			return isRequired(y) && x.Attribute == y.Attribute && x.Value != y.Value

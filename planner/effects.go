@@ -228,3 +228,11 @@ func (m *Planner) warnOfGaps(p *object.Plan) {
 		p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Requests would fail", Detail: firstOf(list, "; ") + "."})
 	}
 }
+
+// firstThree names some and counts the rest: "a, b, c and 4 more".
+func firstThree(names []string) string {
+	if len(names) > 3 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:3], ", "), len(names)-3)
+	}
+	return strings.Join(names, ", ")
+}

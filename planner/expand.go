@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
@@ -205,15 +204,12 @@ func (d *differ) keepUsedType(o object.Object) {
 			left = append(left, fmt.Sprintf("%s/%s (stack %s)", in.Head().Namespace, in.Head().Name, in.Head().Stack))
 		}
 	}
-	if most := 3; len(left) > most {
-		left = append(left[:most:most], fmt.Sprintf("%d more", len(left)-most))
-	}
 	if len(left) > 0 {
 		cure := "Remove these first."
 		if d.r.Cause == object.CauseRestore { // each stack may be reverted on its own, and would then need the type
 			cure = "Restore their stacks first, with --stack, and then the others."
 		}
-		d.fail(&plan.Object{Address: t.DeclaredAt()}, "", "Type has instances", fmt.Sprintf("%s cannot be removed while it has instances: %s. %s", t.Name, strings.Join(left, ", "), cure))
+		d.fail(&plan.Object{Address: t.DeclaredAt()}, "", "Type has instances", fmt.Sprintf("%s cannot be removed while it has instances: %s. %s", t.Name, firstThree(left), cure))
 	}
 }
 

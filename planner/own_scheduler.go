@@ -4,8 +4,7 @@ import "github.com/berthdev/berth/cluster/object"
 
 // checkSchedulers finds workloads whose pods name a scheduler that cannot be asked.
 func (c *check) checkSchedulers(p *object.Plan) {
-	for i := range p.Changes {
-		o := p.Changes[i].After.Object
+	for o := range writtenBy[object.Workload](p) {
 		t := object.TemplateOf(o)
 		if t == nil || t.Scheduler == "" {
 			continue
@@ -24,11 +23,7 @@ func (c *check) checkSchedulers(p *object.Plan) {
 
 // templateOf returns the pod template of a workload as it will be; nil if it will not exist.
 func (c *check) templateOf(r object.Ref) *object.PodTemplate {
-	o := c.after.Get(r)
-	if p, ok := o.(*object.Pod); ok && p.Spec.Pod == nil {
-		return c.after.Base.Template(p)
-	}
-	return object.TemplateOf(o)
+	return object.TemplateOf(c.after.Base.WithTemplate(c.after.Get(r)))
 }
 
 // waitsForItself reports whether the scheduler of a workload's pods, or that of the scheduler's own

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/controller"
@@ -12,7 +13,6 @@ import (
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner/internal/overlay"
-	"github.com/berthdev/berth/planner/internal/query"
 )
 
 // references finds the references that a plan breaks.
@@ -23,7 +23,7 @@ type references struct {
 	hosts  map[string]object.Ref // addresses and DNS names of services that are gone after the plan
 	found  []object.BrokenReference
 
-	templates *templateIndex // after the plan; see selectsPods
+	selected func(namespace string, selector map[string]string) []object.Workload // after the plan
 }
 
 // brokenReferences returns the references that work before a plan and not after it, of objects in any
@@ -33,17 +33,15 @@ func brokenReferences(v *state.Snapshot, p *object.Plan) []object.BrokenReferenc
 		return nil
 	}
 	x := references{before: v, after: overlay.Of(v, p), gone: map[object.Ref]string{}, hosts: map[string]object.Ref{}}
+	x.selected = x.after.Selector()
 	for i := range p.Changes {
-		switch c := &p.Changes[i]; {
+		c := &p.Changes[i]
+		switch {
 		case c.Moved() && x.after.Get(c.From) == nil:
 			x.noteGone(c.From, "is renamed to "+c.Ref.Name, c.After.Object)
 		case c.After.IsZero():
 			x.noteGone(c.Ref, "is destroyed", nil)
 		}
-	}
-	x.findUsersOfGone()
-	for i := range p.Changes {
-		c := &p.Changes[i]
 		switch before, _ := v.Get(cmp.Or(c.From, c.Ref)); {
 		case before == nil:
 		case c.Ref.Kind.HasPods():
@@ -55,6 +53,7 @@ func brokenReferences(v *state.Snapshot, p *object.Plan) []object.BrokenReferenc
 			x.findLostKeys(before)
 		}
 	}
+	x.findUsersOfGone()
 	x.noteOpenRevisions(p.Stacks())
 	slices.SortStableFunc(x.found, func(a, b object.BrokenReference) int { return cmp.Or(a.From.Compare(b.From), a.To.Compare(b.To)) })
 	return slices.CompactFunc(x.found, func(a, b object.BrokenReference) bool { return a.From == b.From && a.To == b.To })
@@ -90,20 +89,24 @@ func (x *references) noteOpenRevisions(own []string) {
 // its new name, or nil.
 func (x *references) noteGone(r object.Ref, how string, successor object.Object) {
 	x.gone[r] = how
-	s, ok := state.Find[*object.Service](x.before, r)
-	if !ok {
-		return
+	if s, ok := state.Find[*object.Service](x.before, r); ok {
+		next, _ := successor.(*object.Service)
+		x.noteHosts(s, "", next == nil || next.Spec.Address != s.Spec.Address)
 	}
-	short := s.Name + "." + s.Namespace
-	x.hosts[short], x.hosts[short+".svc"], x.hosts[s.Host()] = r, r, r
-	if next, ok := successor.(*object.Service); s.Spec.Virtual() && (!ok || next.Spec.Address != s.Spec.Address) {
-		x.hosts[s.Spec.Address] = r
+}
+
+// noteHosts notes that the names of a service stop working, with a port or without, and possibly its address.
+func (x *references) noteHosts(s *object.Service, port string, address bool) {
+	short, r := s.Name+"."+s.Namespace, s.Ref()
+	x.hosts[short+port], x.hosts[short+".svc"+port], x.hosts[s.Host()+port] = r, r, r
+	if address && s.Spec.Virtual() {
+		x.hosts[s.Spec.Address+port] = r
 	}
 }
 
 // findUsersOfGone finds the objects that stay and refer to one that does not.
 func (x *references) findUsersOfGone() {
-	if len(x.gone) == 0 {
+	if len(x.gone)+len(x.hosts) == 0 {
 		return
 	}
 	for _, k := range object.Kinds() {
@@ -111,8 +114,10 @@ func (x *references) findUsersOfGone() {
 			continue
 		}
 		for o := range x.after.Unowned(k.Kind) {
-			o = x.before.WithTemplate(o)
-			for _, r := range append(referencesOf(o), x.servicesNamedBy(o)...) {
+			for _, r := range x.servicesNamedBy(o) {
+				x.add(o, r, cmp.Or(x.gone[r], lostPort))
+			}
+			for _, r := range referencesOf(o) {
 				if how, gone := x.gone[r]; gone {
 					x.add(o, r, how)
 				}
@@ -141,8 +146,8 @@ func referencesOf(o object.Object) []object.Ref {
 }
 
 // hostText matches what may be a host in a text: its first group is the end of a URL's scheme or user,
-// its second the host, and its third the beginning of a port.
-var hostText = regexp.MustCompile(`(//|@)?([a-z0-9][-a-z0-9.]*)(:[0-9])?`)
+// its second the host, and its third the port.
+var hostText = regexp.MustCompile(`(//|@)?([a-z0-9][-a-z0-9.]*)(:[0-9]+)?`)
 
 // servicesNamedBy returns the services, of those that are gone, whose address or DNS name is in the
 // settings of an object. That is how applications refer to services, and what a data block leaves of
@@ -158,7 +163,7 @@ func (x *references) servicesNamedBy(o object.Object) []object.Ref {
 			if !strings.Contains(host, ".") && m[1]+m[3] != "" {
 				host += "." + o.Head().Namespace
 			}
-			if r, ok := x.hosts[host]; ok {
+			if r := cmp.Or(x.hosts[host], x.hosts[host+m[3]]); !r.IsZero() {
 				out = append(out, r)
 			}
 		}
@@ -213,10 +218,17 @@ func (x *references) findLostKeys(read object.Object) {
 	}
 }
 
-// findLostPorts finds the ingresses that lead to a port which a service loses.
+const lostPort = "loses the port that is used"
+
+// findLostPorts finds the ingresses that lead to a port which a service loses, and notes the port for servicesNamedBy.
 func (x *references) findLostPorts(before, after *object.Service) {
 	if before.Spec.Type == after.Spec.Type && slices.Equal(before.Spec.Ports, after.Spec.Ports) {
 		return
+	}
+	for _, port := range before.Spec.Ports {
+		if after.Spec.Virtual() && !slices.ContainsFunc(after.Spec.Ports, func(p object.ServicePort) bool { return p.Port == port.Port }) {
+			x.noteHosts(before, ":"+strconv.Itoa(port.Port), true)
+		}
 	}
 	problems := func(in *object.Ingress, version *object.Service) int {
 		return len(object.CheckDestinations(in, func(r object.Ref) *object.Service {
@@ -228,7 +240,7 @@ func (x *references) findLostPorts(before, after *object.Service) {
 	}
 	for in := range state.All[*object.Ingress](x.before, object.KindIngress, state.InNamespace(before.Namespace)) {
 		if _, changed := x.after.Changed[in.Ref()]; !changed && problems(in, after) > problems(in, before) {
-			x.add(in, before.Ref(), "loses the port that is used")
+			x.add(in, before.Ref(), lostPort)
 		}
 	}
 }
@@ -236,24 +248,16 @@ func (x *references) findLostPorts(before, after *object.Service) {
 // findEmptiedServices finds the services that select no pods any more because a workload is
 // destroyed, or its pods get other labels. after is nil if it is destroyed.
 func (x *references) findEmptiedServices(before, after object.Object) {
-	labels, detail := query.Labels(x.before.WithTemplate(before)), "is destroyed, so the service has no pods left"
+	labels, detail := controller.PodLabels(x.before.WithTemplate(before)), "is destroyed, so the service has no pods left"
 	if after != nil {
-		if maps.Equal(labels, query.Labels(after)) {
+		if maps.Equal(labels, controller.PodLabels(after)) {
 			return
 		}
 		detail = "gets other labels, so the service has no pods left"
 	}
 	for s := range x.before.ServicesFor(before.Head().Namespace, labels) {
-		if _, changed := x.after.Changed[s.Ref()]; !changed && object.HasLabels(labels, s.Spec.Selector) && !x.selectsPods(s) {
+		if _, changed := x.after.Changed[s.Ref()]; !changed && object.HasLabels(labels, s.Spec.Selector) && len(x.selected(s.Namespace, s.Spec.Selector)) == 0 {
 			x.add(s, before.Ref(), detail)
 		}
 	}
-}
-
-// selectsPods reports whether a service selects the pods of any workload after the plan.
-func (x *references) selectsPods(s *object.Service) bool {
-	if x.templates == nil {
-		x.templates = indexTemplates((&check{after: x.after}).templates())
-	}
-	return len(x.templates.selected(s.Namespace, s.Spec.Selector)) > 0
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner/internal/overlay"
-	"github.com/berthdev/berth/planner/internal/query"
 )
 
 // checkStorage refuses two pods that would write one volume, references to missing volumes and
@@ -25,6 +24,9 @@ func (c *check) checkStorage(v *state.Snapshot, p *object.Plan) {
 			concerned[x.Ref] = true
 		}
 		if x.After.IsZero() {
+			if x.Ref.Kind == object.KindVolumeClass {
+				c.checkClass(x.Ref)
+			}
 			continue
 		}
 		c.checkImport(v, x)
@@ -43,17 +45,10 @@ func (c *check) checkStorage(v *state.Snapshot, p *object.Plan) {
 			c.refuseForeignData(v, x)
 		}
 	}
-	if len(concerned) > 0 {
-		c.findMounters()
-	}
+	c.mounters = c.after.Mounters()
 	c.checkRoom(v, p)
 	for _, r := range slices.SortedFunc(maps.Keys(concerned), object.Ref.Compare) {
 		c.checkVolume(v, r)
-	}
-	for i := range p.Changes {
-		if x := &p.Changes[i]; x.Ref.Kind == object.KindVolumeClass && x.Op() == object.OpDelete {
-			c.checkClass(x.Ref)
-		}
 	}
 }
 
@@ -109,22 +104,17 @@ func (c *check) warnOfTakenVolumeNames(v *state.Snapshot, x *object.PlannedChang
 // after the plan, if a workload of the plan names them. A job can then be declared together with
 // the sets that it backs up, so that their volumes are created on one node.
 func (c *check) expectMemberVolumes(p *object.Plan) {
-	missing := map[object.Ref]bool{}
-	for i := range p.Changes {
-		if x := &p.Changes[i]; !x.After.IsZero() {
-			for _, r := range object.StorageRefs(x.After.Object) {
-				if _, planned := c.after.Changed[r]; r.Kind == object.KindVolume && !planned && c.after.Get(r) == nil {
-					missing[r] = true
-				}
+	missing, former := map[object.Ref]bool{}, map[object.Ref]object.Ref{}
+	for w, x := range writtenBy[object.Workload](p) {
+		former[x.Ref] = x.From
+		for _, r := range object.StorageRefs(w) {
+			if _, planned := c.after.Changed[r]; r.Kind == object.KindVolume && !planned && c.after.Get(r) == nil {
+				missing[r] = true
 			}
 		}
 	}
 	if len(missing) == 0 {
 		return
-	}
-	former := map[object.Ref]object.Ref{}
-	for i := range p.Changes {
-		former[p.Changes[i].Ref] = p.Changes[i].From
 	}
 	for o := range c.after.All(object.KindStatefulSet) {
 		set := o.(*object.StatefulSet)
@@ -177,7 +167,7 @@ func (c *check) checkImport(v *state.Snapshot, x *object.PlannedChange) {
 // or that only change a name or an owner, are not refused.
 func (c *check) checkSurge(p *object.Plan, x *object.PlannedChange) {
 	set, ok := x.After.Object.(*object.DaemonSet)
-	if !ok || set.Spec.Update.Surge.N == 0 || p.Cause != "" && p.Cause != "apply" || query.KeepsSpec(x) {
+	if !ok || set.Spec.Update.Surge.N == 0 || p.Cause != "" && p.Cause != "apply" || x.OnlyOwns() {
 		return
 	}
 	for _, m := range set.Spec.Pod.Persistent() {
@@ -236,62 +226,17 @@ type user struct {
 	waits  bool
 }
 
-// mounter is a workload that mounts persistent volumes.
-type mounter struct {
-	object.Workload
-	place int // its index among all workloads, ordered by kind and name
-}
-
-// findMounters indexes the workloads that mount volumes, by the volumes that they name, or by
-// themselves if their pods have volumes of their own.
-func (c *check) findMounters() {
-	c.mounters = map[object.Ref][]mounter{}
-	place := 0
-	for _, k := range object.Workloads() {
-		for o := range c.after.Unowned(k) {
-			w, ok := o.(object.Workload)
-			if !ok {
-				continue
-			}
-			t := object.TemplateOf(o)
-			if pod, isPod := o.(*object.Pod); isPod && t == nil {
-				if t = c.after.Base.Template(pod); t == nil || pod.Terminal() {
-					continue
-				}
-				full := pod.Clone().(*object.Pod)
-				full.Spec.Pod = t
-				w = full
-			}
-			if t == nil {
-				continue
-			}
-			place++
-			for _, m := range t.Persistent() {
-				at := o.Ref()
-				if m.Volume != "" {
-					at = m.Ref(at.Namespace)
-				}
-				if list := c.mounters[at]; len(list) == 0 || list[len(list)-1].place != place {
-					c.mounters[at] = append(list, mounter{w, place})
-				}
-			}
-		}
-	}
-}
-
 // users returns the workloads that will mount a volume, ordered by kind and name.
 func (c *check) users(x *object.PersistentVolume) []user {
-	list := slices.Concat(c.mounters[x.Ref()], c.mounters[x.Spec.Of])
-	slices.SortFunc(list, func(a, b mounter) int { return a.place - b.place })
-	list = slices.CompactFunc(list, func(a, b mounter) bool { return a.place == b.place })
 	var out []user
-	for _, w := range list {
-		if !object.UsesVolume(w.Workload, x) {
+	for _, o := range c.mounters(x) {
+		w := o.(object.Workload)
+		if pod, ok := o.(*object.Pod); ok && pod.Terminal() {
 			continue
 		}
 		u := user{ref: w.Ref()}
-		_, u.pods = object.PodRange(w.Workload)
-		if job, ok := w.Workload.(*object.Job); ok {
+		_, u.pods = object.PodRange(w)
+		if job, ok := w.(*object.Job); ok {
 			u.waits = true // until other runs have ended
 			u.pods = max(1, job.Spec.Replicas)
 			if job.Spec.Parallel > 0 {
@@ -304,7 +249,7 @@ func (c *check) users(x *object.PersistentVolume) []user {
 		if x.Spec.Of == u.ref {
 			u.pods = 1 // the member that it was made for
 		}
-		u.writes = state.Writes(w.Workload, x)
+		u.writes = state.Writes(w, x)
 		out = append(out, u)
 	}
 	return out
@@ -363,18 +308,12 @@ func (c *check) checkClass(r object.Ref) {
 			used = append(used, x.Ref().Address())
 		}
 	}
-	for _, k := range object.Workloads() {
-		for o := range c.after.Unowned(k) {
-			if slices.Contains(object.StorageRefs(o), r) {
-				used = append(used, o.Ref().Address())
-			}
+	for _, w := range c.after.Workloads() {
+		if slices.Contains(object.StorageRefs(w), r) {
+			used = append(used, w.Ref().Address())
 		}
 	}
-	const most = 3
-	if more := len(used) - most; more > 0 {
-		used = append(used[:most], fmt.Sprintf("%d more", more))
-	}
 	if len(used) > 0 {
-		c.fail(r, "", "Class is in use", "Volumes of %s are there: %s. Keep it until they are gone.", r.Address(), strings.Join(used, ", "))
+		c.fail(r, "", "Class is in use", "Volumes of %s are there: %s. Keep it until they are gone.", r.Address(), firstThree(used))
 	}
 }

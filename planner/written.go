@@ -3,6 +3,7 @@ package planner
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -33,10 +34,7 @@ func warnOfLostData(v *state.Snapshot, pods []*object.Pod) object.Diagnostics {
 		if p.Status.Written == 0 && !unknown {
 			continue
 		}
-		top := p.Ref()
-		for o, ok := v.Get(p.Owner); ok; o, ok = v.Get(o.Head().Owner) {
-			top = o.Ref()
-		}
+		top := v.WorkloadOf(p)
 		l := losses[top]
 		if l == nil {
 			l = &loss{}
@@ -47,13 +45,8 @@ func warnOfLostData(v *state.Snapshot, pods []*object.Pod) object.Diagnostics {
 	if len(losses) == 0 {
 		return nil
 	}
-	workloads := make([]object.Ref, 0, len(losses))
-	for r := range losses {
-		workloads = append(workloads, r)
-	}
-	slices.SortFunc(workloads, object.Ref.Compare)
 	var lines []string
-	for _, r := range workloads {
+	for _, r := range slices.SortedFunc(maps.Keys(losses), object.Ref.Compare) {
 		l := losses[r]
 		who, its := l.pods[0]+" has", "its empty_dir; it"
 		if len(l.pods) > 1 {
@@ -71,9 +64,8 @@ func warnOfLostData(v *state.Snapshot, pods []*object.Pod) object.Diagnostics {
 // replacedPods returns the pods that a plan replaces.
 func replacedPods(v *state.Snapshot, p *object.Plan) []*object.Pod {
 	var out []*object.Pod
-	for i := range p.Changes {
-		x := &p.Changes[i]
-		if !x.After.IsZero() && replacesPods(x) {
+	for _, x := range writtenBy[object.Workload](p) {
+		if replacesPods(x) {
 			out = append(out, podsIn(v, cmp.Or(x.From, x.Ref))...)
 		}
 	}
@@ -87,7 +79,8 @@ func movedPods(v *state.Snapshot, o *object.Operation) []*object.Pod {
 		switch {
 		case r.Kind == object.KindNode:
 			for p := range v.PodsOn(r.Name) {
-				if t := v.Template(p); !p.Owner.IsZero() && !p.Owner.Kind.PerNode() && !p.ForCheck() && t != nil && !tiedTo(t, r.Name) {
+				isOther := func(n *object.Node) bool { return n.Name != r.Name }
+				if t := v.Template(p); !p.Owner.IsZero() && !p.Owner.Kind.PerNode() && !p.ForCheck() && t != nil && (len(t.Constraints) == 0 || slices.ContainsFunc(nodesFor(v, v.Expand(p)), isOther)) {
 					out = append(out, p)
 				}
 			}
@@ -98,26 +91,10 @@ func movedPods(v *state.Snapshot, o *object.Operation) []*object.Pod {
 	return out
 }
 
-// tiedTo reports whether pods of a template can run on one node only.
-func tiedTo(t *object.PodTemplate, node string) bool {
-	return slices.ContainsFunc(t.Constraints, func(c object.Constraint) bool {
-		return c.Attribute == "node" && isRequired(c) && c.Value == node
-	})
-}
-
 // podsIn returns a pod itself, or the pods of a workload without those of checks.
 func podsIn(v *state.Snapshot, r object.Ref) []*object.Pod {
 	if p, ok := state.Find[*object.Pod](v, r); ok {
 		return []*object.Pod{p}
 	}
-	if r.Kind.Owns() == object.KindPod {
-		return slices.Collect(v.PodsOf(r))
-	}
-	var out []*object.Pod
-	for o := range v.Owned(r) {
-		if o.Ref().Kind == r.Kind.Owns() { // else it is a run of a check
-			out = slices.AppendSeq(out, v.PodsOf(o.Ref()))
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Collect(v.PodsFor(r)), (*object.Pod).ForCheck)
 }

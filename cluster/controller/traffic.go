@@ -18,3 +18,8 @@ func Serves(v *state.Snapshot, s *object.Service, port string) bool {
 func Receiving(v *state.Snapshot, workload, service object.Ref) int {
 	return traffic.Receiving(v, workload, service)
 }
+
+// TargetPort returns the port of a pod to which a port of a service leads, or 0.
+func TargetPort(port object.ServicePort, t *object.PodTemplate) int {
+	return traffic.TargetPort(port, t)
+}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/overlay"
 )
 
 // endBackups ends the runs of backups in the fork. The simulation starts none, and its nodes save nothing, so a
@@ -30,47 +31,19 @@ func backupsOf(after *state.Snapshot, s scope, data []object.DataChange) (out []
 	if !slices.ContainsFunc(backups, func(b *object.Backup) bool { return s[b.Ref()] || len(data) > 0 }) {
 		return nil
 	}
-	var mounters map[object.Ref][]object.Object
+	mounters := overlay.State{Base: after}.Mounters()
 	for x := range state.All[*object.PersistentVolume](after, object.KindVolume) {
 		for _, b := range backups {
 			if !s[b.Ref()] && !created[x.Ref()] || !b.Covers(x) {
 				continue
 			}
-			if mounters == nil {
-				mounters = mountersOf(after)
-			}
 			f := object.BackupForecast{Backup: b.Ref(), Volume: x.Ref()}
-			if f.Method, f.Writers = object.BackupMethodOf(x, slices.Concat(mounters[x.Ref()], mounters[x.Spec.Of])); f.Method == object.BackupByStop {
+			if f.Method, f.Writers = object.BackupMethodOf(x, mounters(x)); f.Method == object.BackupByStop {
 				if f.MaxStop = b.Spec.MaxStop; x.Status.Backup != nil {
 					f.Stopped = x.Status.Backup.Stopped
 				}
 			}
 			out = append(out, f)
-		}
-	}
-	return out
-}
-
-// mountersOf returns the workloads by the volumes that they name, or by their own reference if their pods have
-// volumes of their own.
-func mountersOf(v *state.Snapshot) map[object.Ref][]object.Object {
-	out := map[object.Ref][]object.Object{}
-	for _, k := range object.Workloads() {
-		for o := range v.Unowned(k) {
-			o = v.WithTemplate(o)
-			t := object.TemplateOf(o)
-			if t == nil {
-				continue
-			}
-			for _, m := range t.Persistent() {
-				at := o.Ref()
-				if m.Volume != "" {
-					at = m.Ref(o.Head().Namespace)
-				}
-				if !slices.Contains(out[at], o) {
-					out[at] = append(out[at], o)
-				}
-			}
 		}
 	}
 	return out

@@ -9,7 +9,6 @@ import (
 	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
-	"github.com/berthdev/berth/planner/internal/query"
 )
 
 // clientLog records what the clients of services and ingresses see during a simulation.
@@ -80,7 +79,7 @@ func (l *clientLog) record(v *state.Snapshot, events []state.Event, inScope func
 				}
 			}
 		case isServing(was) != isServing(is) || d != nil && d.Status.Canary != nil || isServing(is) && !maps.Equal(was.Labels, is.Labels):
-			for s := range v.ServicesFor(e.Ref.Namespace, query.Labels(o)) {
+			for s := range v.ServicesFor(e.Ref.Namespace, controller.PodLabels(o)) {
 				if inScope(o) {
 					add(s, v.WorkloadOf(o))
 				}

@@ -61,7 +61,7 @@ func addUnrunnable(before, after *state.Snapshot, p *object.Plan, f *object.Fore
 		}
 	}
 	for i := range p.Changes {
-		examine(p.Changes[i].After.Object, !query.KeepsSpec(&p.Changes[i]))
+		examine(p.Changes[i].After.Object, !p.Changes[i].OnlyOwns())
 	}
 	if everywhere || len(volumes) > 0 {
 		for _, k := range []object.Kind{object.KindJob, object.KindDeployment} {

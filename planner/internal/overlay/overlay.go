@@ -5,7 +5,9 @@ package overlay
 import (
 	"iter"
 	"slices"
+	"sync"
 
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -45,9 +47,72 @@ func (o State) All(k object.Kind) iter.Seq[object.Object] {
 	return o.list(k, o.Base.List(k), func(object.Object) bool { return true })
 }
 
-// Unowned is All for the objects that have no owner. It does not visit the pods of workloads.
+// Unowned is All for the objects that have no owner, pods with their templates. It does not visit the pods of workloads.
 func (o State) Unowned(k object.Kind) iter.Seq[object.Object] {
 	return o.list(k, o.Base.Unowned(k), func(x object.Object) bool { return x.Head().Owner.IsZero() })
+}
+
+// List returns the objects of a kind, as All yields them.
+func List[T object.Object](o State, k object.Kind) (out []T) {
+	for x := range o.All(k) {
+		out = append(out, x.(T))
+	}
+	return out
+}
+
+// Workloads returns the workloads without an owner, ordered by kind.
+func (o State) Workloads() (out []object.Workload) {
+	for _, k := range object.Workloads() {
+		for x := range o.Unowned(k) {
+			if object.TemplateOf(x) != nil {
+				out = append(out, x.(object.Workload))
+			}
+		}
+	}
+	return out
+}
+
+// Selector returns a function that finds the workloads whose pods a selector selects. It builds an index when it is
+// first called, because a plan may have thousands of services.
+func (o State) Selector() func(namespace string, selector map[string]string) []object.Workload {
+	index := sync.OnceValue(func() map[[3]string][]object.Workload {
+		by := map[[3]string][]object.Workload{}
+		for _, w := range o.Workloads() {
+			for key, value := range object.UnionLabels(controller.PodLabels(w), map[string]string{"": ""}) {
+				by[[3]string{w.Head().Namespace, key, value}] = append(by[[3]string{w.Head().Namespace, key, value}], w)
+			}
+		}
+		return by
+	})
+	return func(namespace string, selector map[string]string) []object.Workload {
+		fewest := index()[[3]string{namespace}]
+		for key, value := range selector {
+			if list := index()[[3]string{namespace, key, value}]; len(list) < len(fewest) {
+				fewest = list
+			}
+		}
+		return slices.DeleteFunc(slices.Clone(fewest), func(w object.Workload) bool { return !object.HasLabels(controller.PodLabels(w), selector) })
+	}
+}
+
+// Mounters returns a function that finds the workloads which mount a volume, with an index like that of Selector.
+func (o State) Mounters() func(*object.PersistentVolume) []object.Object {
+	index := sync.OnceValue(func() map[object.Ref][]object.Object {
+		by := map[object.Ref][]object.Object{}
+		for _, w := range o.Workloads() {
+			for _, m := range w.Template().Persistent() {
+				by[m.Ref(w.Head().Namespace)] = append(by[m.Ref(w.Head().Namespace)], w)
+			}
+		}
+		return by
+	})
+	return func(x *object.PersistentVolume) []object.Object {
+		list := slices.Compact(slices.Clone(index()[x.Ref()]))
+		if set := o.Get(x.Spec.Of); set != nil && object.UsesVolume(set, x) && !slices.Contains(list, set) {
+			list = slices.Insert(list, 0, set)
+		}
+		return list
+	}
 }
 
 // list yields the objects of a kind that keep will accept. today has those that it accepts now.
@@ -59,7 +124,7 @@ func (o State) list(k object.Kind, today iter.Seq[object.Object], keep func(obje
 					continue
 				}
 			}
-			if !yield(x) {
+			if !yield(o.Base.WithTemplate(x)) {
 				return
 			}
 		}

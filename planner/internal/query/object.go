@@ -1,7 +1,6 @@
 package query
 
 import (
-	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -25,6 +24,3 @@ func DesiredPods(o object.Object) int {
 	}
 	return 0
 }
-
-// Labels returns the labels of a workload's pods.
-func Labels(o object.Object) map[string]string { return controller.PodLabels(o) }

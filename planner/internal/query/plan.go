@@ -46,11 +46,6 @@ func Restarts(v *state.Snapshot, p *object.Plan) []object.Restart {
 	return once
 }
 
-// KeepsSpec reports whether a change only gives an object another name or stack.
-func KeepsSpec(x *object.PlannedChange) bool {
-	return slices.Equal(x.Actions, []string{object.ActionNoOp}) || slices.Equal(x.Actions, []string{object.ActionForget})
-}
-
 // UnplacedBefore yields the pods of a plan's stacks that already fit on no node and that
 // the plan does not concern.
 func UnplacedBefore(v *state.Snapshot, p *object.Plan) iter.Seq[*object.Pod] {
@@ -62,11 +57,7 @@ func UnplacedBefore(v *state.Snapshot, p *object.Plan) iter.Seq[*object.Pod] {
 	stacks := p.Stacks()
 	return func(yield func(*object.Pod) bool) {
 		for pod := range v.Pending() {
-			top := pod.Ref()
-			for o, ok := v.Get(pod.Owner); ok; o, ok = v.Get(o.Head().Owner) {
-				top = o.Ref()
-			}
-			if pod.Status.Reason == object.ReasonUnplaceable && slices.Contains(stacks, pod.Stack) && !changed[top] && !yield(pod) {
+			if pod.Status.Reason == object.ReasonUnplaceable && slices.Contains(stacks, pod.Stack) && !changed[v.WorkloadOf(pod)] && !yield(pod) {
 				return
 			}
 		}

@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner/internal/overlay"
-	"github.com/berthdev/berth/planner/internal/query"
 )
 
 const (
@@ -80,18 +80,8 @@ func affectsReachability(after overlay.State, p *object.Plan) bool {
 			some = some || c.Ref.Kind.HasPods() && !sameParty(c.Before.Object, c.After.Object)
 		}
 	}
-	if !some {
-		return false
-	}
-	if after.Base.Count(object.KindNetworkPolicy) > 0 {
-		return true
-	}
-	for o := range after.All(object.KindNamespace) {
-		if len(o.(*object.Namespace).Spec.Isolate) > 0 {
-			return true
-		}
-	}
-	return false
+	isolates := func(ns *object.Namespace) bool { return len(ns.Spec.Isolate) > 0 }
+	return some && (after.Base.Count(object.KindNetworkPolicy) > 0 || slices.ContainsFunc(overlay.List[*object.Namespace](after, object.KindNamespace), isolates))
 }
 
 func asNamespace(o object.Object) *object.Namespace {
@@ -112,7 +102,7 @@ func sameParty(a, b object.Object) bool {
 	if a == nil || b == nil {
 		return false
 	}
-	return maps.Equal(query.Labels(a), query.Labels(b)) && slices.Equal(object.TemplateOf(a).PortsOf(), object.TemplateOf(b).PortsOf())
+	return maps.Equal(controller.PodLabels(a), controller.PodLabels(b)) && slices.Equal(object.TemplateOf(a).PortsOf(), object.TemplateOf(b).PortsOf())
 }
 
 // reachClass is a set of workloads that policies cannot distinguish.
@@ -197,18 +187,9 @@ func newReachWorld(o overlay.State) *reachWorld {
 // fill adds workloads and services; keys are the labels that policies select by.
 func (w *reachWorld) fill(keys map[string]bool) {
 	sorted := slices.Sorted(maps.Keys(keys))
-	byMark := map[string][]object.Object{}
-	for _, k := range object.Workloads() {
-		for o := range w.o.Unowned(k) {
-			if p, ok := o.(*object.Pod); ok {
-				o = w.o.Base.Expand(p)
-			}
-			ns := o.Head().Namespace
-			for _, m := range labelKeys(ns, query.Labels(o)) {
-				byMark[m] = append(byMark[m], o)
-			}
-			w.workloads[o.Ref()] = w.class(sorted, object.Party{Namespace: ns, Labels: query.Labels(o), Addresses: w.pods, Ports: object.TemplateOf(o).PortsOf()})
-		}
+	selected := w.o.Selector()
+	for _, o := range w.o.Workloads() {
+		w.workloads[o.Ref()] = w.class(sorted, object.Party{Namespace: o.Head().Namespace, Labels: controller.PodLabels(o), Addresses: w.pods, Ports: o.Template().PortsOf()})
 	}
 	outside := w.class(nil, object.Party{Addresses: outsideAddress})
 	w.workloads[object.ReachOutside] = outside
@@ -225,11 +206,8 @@ func (w *reachWorld) fill(keys map[string]bool) {
 		for _, sp := range s.Spec.Ports {
 			place := &reachPlace{outside: s.Spec.Type == "node_port"}
 			place.nodes = place.outside || entered[s.Ref()]
-			for _, o := range byMark[selectorKey(s.Namespace, s.Spec.Selector)] {
-				if len(s.Spec.Selector) == 0 || !object.HasLabels(query.Labels(o), s.Spec.Selector) {
-					continue
-				}
-				if n := targetPort(&sp, object.TemplateOf(o)); n != 0 {
+			for _, o := range selected(s.Namespace, s.Spec.Selector) {
+				if n := controller.TargetPort(sp, o.Template()); n != 0 && len(s.Spec.Selector) > 0 {
 					place.backends = append(place.backends, reachBackend{w.workloads[o.Ref()], n})
 				}
 			}
@@ -252,22 +230,6 @@ func (w *reachWorld) target(t reachTarget, place *reachPlace) {
 	}
 	place.key = b.String()
 	w.targets[t] = place
-}
-
-// targetPort returns the port of a pod to which a service's port leads; 0 if the pod has none.
-func targetPort(sp *object.ServicePort, t *object.PodTemplate) int {
-	if sp.Target == "" {
-		return sp.Port
-	}
-	if n, ok := sp.Target.Number(); ok {
-		return n
-	}
-	for _, c := range t.PortsOf() {
-		if c.Name == string(sp.Target) {
-			return c.Port
-		}
-	}
-	return 0
 }
 
 // nodes returns the smallest range that contains the addresses of all nodes.
@@ -442,9 +404,9 @@ func (p *reachPlace) same(o *reachPlace) bool {
 func (t *places) accepts(c *callers) bool {
 	switch c.refs[0] {
 	case object.ReachOutside:
-		return t.is != nil && t.is.outside
+		return t.is.outside
 	case object.ReachNodes:
-		return t.is != nil && t.is.nodes
+		return t.is.nodes
 	}
 	return true
 }
@@ -453,9 +415,6 @@ func (t *places) accepts(c *callers) bool {
 // workloads and services are compared with a namespace without policies, and only within their
 // namespace: there an unexpected refusal is worth a line.
 func (r *reach) compareVerdicts(c *callers, t *places) (reachDiff, bool) {
-	if c.is == nil || t.is == nil {
-		return reachDiff{}, false
-	}
 	protocol := t.targets[0].protocol
 	x := reachDiff{places: t, isNew: c.was == nil || t.was == nil}
 	before := object.Verdict{Allowed: true}
@@ -468,66 +427,34 @@ func (r *reach) compareVerdicts(c *callers, t *places) (reachDiff, bool) {
 	return x, before.Allowed != x.now.Allowed
 }
 
-// callers returns the workloads before and after the plan, grouped by class.
-func (r *reach) callers() []*callers {
-	return grouped(r.was.workloads, r.is.workloads, object.Ref.Compare,
-		func(ref object.Ref, was, is *reachClass) string {
-			key := ""
-			if ref == object.ReachOutside || ref == object.ReachNodes {
-				key = ref.Name
-			}
-			for _, c := range []*reachClass{was, is} {
-				key += "\x01"
-				if c != nil {
-					key += c.name
-				}
-			}
-			return key
-		},
-		func(refs []object.Ref, was, is *reachClass) *callers { return &callers{refs, was, is, was.same(is)} })
+// callers returns the workloads after the plan, grouped by their classes before and after it.
+func (r *reach) callers() (out []*callers) {
+	groups := map[[2]*reachClass]*callers{}
+	for _, ref := range slices.SortedFunc(maps.Keys(r.is.workloads), object.Ref.Compare) {
+		was, is := r.was.workloads[ref], r.is.workloads[ref]
+		key := [2]*reachClass{was, is}
+		if groups[key] == nil {
+			groups[key] = &callers{was: was, is: is, still: was.same(is)}
+			out = append(out, groups[key])
+		}
+		groups[key].refs = append(groups[key].refs, ref)
+	}
+	return out
 }
 
-// places returns the targets before and after the plan, grouped by their backends.
-func (r *reach) places() []*places {
-	return grouped(r.was.targets, r.is.targets, func(a, b reachTarget) int {
+// places returns the targets after the plan, grouped by their backends before and after it.
+func (r *reach) places() (out []*places) {
+	groups := map[[2]string]*places{}
+	for _, t := range slices.SortedFunc(maps.Keys(r.is.targets), func(a, b reachTarget) int {
 		return cmp.Or(a.to.Compare(b.to), cmp.Compare(a.port, b.port), cmp.Compare(a.protocol, b.protocol))
-	},
-		func(_ reachTarget, was, is *reachPlace) string {
-			key := ""
-			for _, p := range []*reachPlace{was, is} {
-				key += "\x01"
-				if p != nil {
-					key += p.key
-				}
-			}
-			return key
-		},
-		func(targets []reachTarget, was, is *reachPlace) *places {
-			return &places{targets, was, is, was.same(is)}
-		})
-}
-
-// grouped groups the members with the same key, in a fixed order.
-func grouped[K comparable, V any, G any](was, is map[K]*V, order func(a, b K) int, key func(k K, was, is *V) string, group func(members []K, was, is *V) G) []G {
-	all := maps.Clone(is)
-	for k := range was {
-		if _, ok := all[k]; !ok {
-			all[k] = nil
+	}) {
+		was, is := r.was.targets[t], r.is.targets[t]
+		key := [2]string{cmp.Or(was, &reachPlace{}).key, is.key}
+		if groups[key] == nil {
+			groups[key] = &places{was: was, is: is, still: was.same(is)}
+			out = append(out, groups[key])
 		}
-	}
-	members := map[string][]K{}
-	var keys []string
-	for _, k := range slices.SortedFunc(maps.Keys(all), order) {
-		s := key(k, was[k], is[k])
-		if members[s] == nil {
-			keys = append(keys, s)
-		}
-		members[s] = append(members[s], k)
-	}
-	var out []G
-	for _, s := range keys {
-		first := members[s][0]
-		out = append(out, group(members[s], was[first], is[first]))
+		groups[key].targets = append(groups[key].targets, t)
 	}
 	return out
 }

@@ -65,7 +65,7 @@ func Targets(v *state.Snapshot, s *object.Service) func(*object.Pod) map[string]
 		t, out := v.Template(p), make(map[string]int, len(ports))
 		own := portsFor(s, p, t, born[p.Spec.Template])
 		for _, port := range ports {
-			if n := targetOf(counterpart(s, own, port), t); n != 0 && out[port.Name] == 0 {
+			if n := TargetPort(counterpart(s, own, port), t); n != 0 && out[port.Name] == 0 {
 				out[port.Name] = n
 			}
 		}
@@ -83,7 +83,7 @@ func portsFor(s *object.Service, p *object.Pod, t *object.PodTemplate, born uint
 		}
 		declared := 0
 		for _, port := range x.Ports {
-			if slices.ContainsFunc(t.PortsOf(), func(c object.ContainerPort) bool { return c.Port == targetOf(port, t) }) {
+			if slices.ContainsFunc(t.PortsOf(), func(c object.ContainerPort) bool { return c.Port == TargetPort(port, t) }) {
 				declared++
 			}
 		}
@@ -111,8 +111,8 @@ func counterpart(s *object.Service, among []object.ServicePort, port object.Serv
 	return port
 }
 
-// targetOf returns the port of a pod to which a port of a service leads, or 0.
-func targetOf(port object.ServicePort, t *object.PodTemplate) int {
+// TargetPort returns the port of a pod to which a port of a service leads, or 0.
+func TargetPort(port object.ServicePort, t *object.PodTemplate) int {
 	if n, ok := port.Target.Number(); ok || port.Target == "" {
 		return cmp.Or(n, port.Port)
 	}
