@@ -83,8 +83,7 @@ func (r *deploymentReconciler) noteCheckFailure(check *object.Check, s *object.C
 // measure takes a measurement that can be read from the state, if one is due.
 func (r *deploymentReconciler) measure(check *object.Check, s *object.CheckStatus) {
 	due := Uptime(r.State).Due(s, check, r.Now)
-	if r.Now.Before(due) {
-		r.WakeAt(due)
+	if r.WaitsUntil(due) {
 		return
 	}
 	var m object.Measurement
@@ -170,17 +169,14 @@ func (r *deploymentReconciler) runCheckPod(check *object.Check, s *object.CheckS
 		}
 		return object.Measurement{Result: object.ResultFailed, Value: "exit code " + strconv.Itoa(health.FailedContainer(p).ExitCode), Message: failure.Message}, true
 	}
-	if f, failing, later := health.PodFailure(r.Work, p); failing {
+	if f, failing := health.PodFailure(r.Work, p); failing {
 		return object.Inconclusive("%s", f.Message), true
-	} else {
-		r.WakeAt(later)
 	}
 	since, started := p.CreatedAt, !p.Status.Started.IsZero()
 	if started {
 		since = p.Status.Started
 	}
-	if end := r.DeadlineAfter(since, limit); r.Now.Before(end) {
-		r.WakeAt(end)
+	if r.WaitsUntil(r.DeadlineAfter(since, limit)) {
 		return m, false
 	}
 	if started {

@@ -87,7 +87,7 @@ func MembersWithoutHold(v *state.Snapshot, w object.Workload, n int) int {
 	if !ok || !revision.HoldsNewVolume(v, set, func(string) bool { return false }) {
 		return n
 	}
-	m := &statefulSetReconciler{Work: reconcile.NewWork("", v, time.Time{}), set: set}
+	m := &statefulSetReconciler{setRollout: setRollout{Work: reconcile.NewWork("", v, time.Time{})}, set: set}
 	for i := range n {
 		if m.isHeld(i) {
 			return i

@@ -46,8 +46,7 @@ func (r *deploymentReconciler) advanceBlueGreen(in *rollout.Input) {
 	}
 	if next.Step == 0 && r.d.Spec.Promoted != next.Token() { // otherwise it has served before, or a person has promoted it
 		passed := r.runChecks(&next, "", sw.Checks, false)
-		if end := r.DeadlineAfter(next.Since, sw.After.D()); r.Now.Before(end) {
-			r.WakeAt(end)
+		if r.WaitsUntil(r.DeadlineAfter(next.Since, sw.After.D())) {
 			return
 		}
 		if !passed {
@@ -101,13 +100,9 @@ func (r *deploymentReconciler) checkAfterSwitch(in *rollout.Input, c *object.Can
 // connections go to the new version until no other pod is left.
 func (r *deploymentReconciler) keepPreviousVersion(in *rollout.Input, sw object.BlueGreen) {
 	st := &r.status
-	others := false
-	for _, x := range r.versions {
-		others = others || x != r.wanted && (x.counts.Size > 0 || x.counts.Pods > 0)
-	}
 	c := st.Canary
 	switch {
-	case !others:
+	case !r.hasOldPods():
 		st.Canary = nil
 		return
 	case c == nil:
@@ -133,8 +128,7 @@ func (r *deploymentReconciler) retirePreviousVersion() {
 	if u.Strategy != "blue_green" || r.d.Spec.Paused || c == nil || c.Set != r.status.Proven {
 		return
 	}
-	if end := r.DeadlineAfter(c.Since, u.Switch().Keep.D()); r.Now.Before(end) {
-		r.WakeAt(end)
+	if r.WaitsUntil(r.DeadlineAfter(c.Since, u.Switch().Keep.D())) {
 		return
 	}
 	for _, x := range r.versions {

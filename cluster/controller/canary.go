@@ -18,12 +18,13 @@ func (r *deploymentReconciler) applyStrategy(in *rollout.Input) {
 	switch u := &r.d.Spec.Update; {
 	case u.Strategy == "blue_green":
 		r.advanceBlueGreen(in)
+	case u.By == "" && u.Strategy != "canary" && len(u.Steps) == 0, r.status.Proven == "", r.status.Set != r.name, r.name == r.status.Proven:
+		r.status.Canary = r.abandonedCanary()
+	case r.d.Spec.Paused:
 	case u.By != "":
 		r.advanceZones(in)
-	case u.Strategy == "canary", len(u.Steps) > 0:
-		r.advanceCanary(in)
 	default:
-		r.status.Canary = r.abandonedCanary()
+		r.advanceCanary(in)
 	}
 }
 
@@ -43,13 +44,6 @@ func (r *deploymentReconciler) forgetRemovedChecks() {
 // does the first version. A failed rollout stays at its step.
 func (r *deploymentReconciler) advanceCanary(in *rollout.Input) {
 	st, u := &r.status, r.d.Spec.Update
-	if st.Proven == "" || st.Set != r.name || r.name == st.Proven {
-		st.Canary = r.abandonedCanary()
-		return
-	}
-	if r.d.Spec.Paused {
-		return
-	}
 	if r.provenVersion() == nil { // its last pods are gone: only the background checks are left
 		if st.Canary != nil && st.Canary.Set == r.name {
 			c := *st.Canary
@@ -83,8 +77,7 @@ func (r *deploymentReconciler) advanceCanary(in *rollout.Input) {
 		}
 		if !over {
 			passed := r.runChecks(&c, s.Name, s.Checks, false)
-			if end := r.DeadlineAfter(c.Since, s.Pause.D()); r.Now.Before(end) {
-				r.WakeAt(end)
+			if r.WaitsUntil(r.DeadlineAfter(c.Since, s.Pause.D())) {
 				break
 			}
 			if !passed || r.checks.failure != nil {

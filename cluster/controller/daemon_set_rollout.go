@@ -12,25 +12,6 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// startRollout starts a rollout, or resets its progress after a change of the specification.
-func (d *daemonSetReconciler) startRollout() {
-	st := &d.status.Rollout
-	if st.Set != d.version && !d.set.Spec.Paused {
-		if st.Set != "" {
-			d.RecordEvent(d.set.Ref(), reconcile.LevelInfo, "rolling", "rolling out another version, node by node")
-		}
-		st.Set, st.Since, st.Step = d.version, d.Now, 0
-		st.Retries, st.Retried = d.set.Spec.Retries, time.Time{}
-		st.Lowest, st.LowestAt = d.nodeCount, d.Now
-	}
-	if st.Retries != d.set.Spec.Retries {
-		st.Retries, st.Retried = d.set.Spec.Retries, d.Now
-		d.RecordEvent(d.set.Ref(), reconcile.LevelInfo, "retried", "retrying the version")
-	}
-	st.Observed, st.Phase, st.Progress, st.Best = d.set.Version, object.RolloutProgressing, d.Now, 0
-	st.Reason, st.Message, st.LastLog = "", "", nil
-}
-
 // advance creates pods on nodes without one, and replaces old ones as far as the update allows.
 func (d *daemonSetReconciler) advance() {
 	st := &d.status.Rollout
@@ -40,11 +21,7 @@ func (d *daemonSetReconciler) advance() {
 		return
 	}
 	complete, done := true, 0
-	var lacking []*nodePods
 	for _, x := range d.nodes {
-		if x.needsPod() {
-			lacking = append(lacking, x)
-		}
 		switch {
 		case !x.needsRollout():
 		case len(x.old) == 0 && len(x.current) > 0 && x.available:
@@ -61,7 +38,7 @@ func (d *daemonSetReconciler) advance() {
 	for _, step := range []struct {
 		places []*nodePods
 		added  bool
-	}{{lacking, !took}, {beside, false}, {instead, true}} {
+	}{{d.emptyNodes(), !took}, {beside, false}, {instead, true}} {
 		if len(step.places) == 0 {
 			continue
 		}
@@ -155,7 +132,7 @@ func (d *daemonSetReconciler) replaceOldPods() (beside, instead []*nodePods) {
 
 // hasStaleFailure reports whether a pod fails that was created before the last retry.
 func (d *daemonSetReconciler) hasStaleFailure(p *object.Pod) bool {
-	_, failing, _ := health.PodFailure(d.Work, p)
+	_, failing := health.PodFailure(d.Work, p)
 	return failing && d.isOlderThanRetry(p)
 }
 
@@ -186,8 +163,7 @@ func (d *daemonSetReconciler) versionFailure() *reconcile.Failure {
 			list = append(slices.Clip(list), x.ended)
 		}
 		for _, p := range list {
-			why, failing, later := health.PodFailure(d.Work, p)
-			d.WakeAt(later)
+			why, failing := health.PodFailure(d.Work, p)
 			if f == nil && failing && !d.isOlderThanRetry(p) {
 				f = &why
 			}
@@ -207,8 +183,7 @@ func (d *daemonSetReconciler) noRoomFailure(x *nodePods) *reconcile.Failure {
 			if p.Spec.Node != "" || p.Annotations[object.AnnotationAdded] == "" {
 				continue
 			}
-			why, failing, later := health.PodFailure(d.Work, p)
-			d.WakeAt(later)
+			why, failing := health.PodFailure(d.Work, p)
 			if failing && why.Reason == object.ReasonUnplaceable {
 				x.noRoom = true
 				return &why
@@ -221,15 +196,11 @@ func (d *daemonSetReconciler) noRoomFailure(x *nodePods) *reconcile.Failure {
 // checkDeadline fails a rollout that has made no progress for too long.
 func (d *daemonSetReconciler) checkDeadline() {
 	u := &d.set.Spec.Update
-	if u.ProgressDeadline == 0 {
-		return
-	}
 	limit := u.ProgressDeadline.D() + u.MinReadyTime.D()
-	if end := d.ProgressDeadline(d.set, d.status.Rollout.Progress, limit); d.Now.Before(end) {
-		d.WakeAt(end)
+	if u.ProgressDeadline == 0 || d.WaitsUntil(d.ProgressDeadline(d.set, d.status.Rollout.Progress, limit)) {
 		return
 	}
-	f := reconcile.Failure{Reason: health.ReasonDeadline}
+	var f reconcile.Failure
 	var without []string
 	nodes := 0
 	for _, x := range d.nodes {
@@ -245,12 +216,9 @@ func (d *daemonSetReconciler) checkDeadline() {
 		}
 		if len(x.current) > 0 && f.Message == "" {
 			f = health.DescribePod(x.current[0])
-			f.Reason = health.ReasonDeadline
 		}
 	}
-	text := fmt.Sprintf("no progress for %s: %d of %s have a ready pod of this version; missing on %s", object.Duration(limit), nodes-len(without), reconcile.Plural(nodes, "node"), abbreviate(without))
-	f.Message = strings.TrimSuffix(text+"; "+f.Message, "; ")
-	d.fail(&f)
+	d.fail(missedDeadline(limit, fmt.Sprintf("%d of %s have a ready pod of this version; missing on %s", nodes-len(without), reconcile.Plural(nodes, "node"), abbreviate(without)), f))
 }
 
 // abbreviate names some and counts the rest: "n1, n2, n3 and 4 more".
@@ -260,11 +228,4 @@ func abbreviate(names []string) string {
 		return strings.Join(names, ", ")
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-}
-
-// fail stops the rollout where it is. The revision controller, or a person, decides what follows.
-func (d *daemonSetReconciler) fail(f *reconcile.Failure) {
-	if st := &d.status.Rollout; st.Reason != f.Reason || st.Message != f.Message {
-		markRolloutFailed(d.Work, d.set, st, f)
-	}
 }

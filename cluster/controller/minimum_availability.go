@@ -153,8 +153,7 @@ func (r *deploymentReconciler) waitForAvailability(step rollout.Step) {
 	if st.HeldSince.IsZero() || st.HeldBy != by.Name {
 		st.HeldSince, st.HeldBy = r.Now, by.Name
 	}
-	if end := r.DeadlineAfter(st.HeldSince, availabilityPatience); r.Now.Before(end) {
-		r.WakeAt(end)
+	if r.WaitsUntil(r.DeadlineAfter(st.HeldSince, availabilityPatience)) {
 		return
 	}
 	st.Phase, st.Reason = object.RolloutPaused, object.ReasonPromise

@@ -46,7 +46,7 @@ func (r *deploymentReconciler) countStaleFailures() int {
 	}
 	n := 0
 	for p := range r.wanted.pods.With(state.PodFailing) {
-		if _, failing, _ := health.PodFailure(r.Work, p); failing && health.Live(p) && r.isOlderThanRetry(p) && !r.State.Leaving(p) {
+		if _, failing := health.PodFailure(r.Work, p); failing && health.Live(p) && r.isOlderThanRetry(p) && !r.State.Leaving(p) {
 			n++
 		}
 	}

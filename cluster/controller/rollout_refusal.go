@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/health"
@@ -32,12 +33,7 @@ func (c failsWhenRefused) Reconcile(v *state.Snapshot, key object.Ref, now time.
 	if !ok || e.Spec.Last.Sub(reconcile.Latest(e.Spec.First, o.Head().ChangedAt)) < health.ProgressDeadline(o) {
 		return r, err
 	}
-	next := o.Clone().(object.Workload)
-	for _, x := range r.Changes.Changes {
-		if x.Ref == key && x.Part == object.PartStatus {
-			object.CopyStatus(next, x.Object)
-		}
-	}
+	next := withStatusOf(&r.Changes, o)
 	rollout, _ := next.Rollout()
 	if rollout.Status.Phase != object.RolloutProgressing {
 		return r, err
@@ -57,4 +53,21 @@ func markRolloutFailed(w *reconcile.Work, o object.Workload, st *object.RolloutS
 	st.Reason, st.Message, st.LastLog = f.Reason, f.Message, f.Log
 	w.SetReason("%s failed: %s", o.Head().Name, f.Reason)
 	w.RecordEvent(o.Ref(), reconcile.LevelWarning, "rollout_failed", "%s: %s", f.Reason, f.Message)
+}
+
+// missedDeadline returns the failure of a rollout that has made no progress. pod describes one that is not ready.
+func missedDeadline(limit time.Duration, progress string, pod reconcile.Failure) *reconcile.Failure {
+	message := fmt.Sprintf("no progress for %s: %s; %s", object.Duration(limit), progress, pod.Message)
+	return &reconcile.Failure{Reason: health.ReasonDeadline, Message: strings.TrimSuffix(message, "; "), Log: pod.Log}
+}
+
+// withStatusOf returns a copy of a workload with the status that a changeset gives it.
+func withStatusOf(c *object.Changeset, w object.Workload) object.Workload {
+	next := w.Clone().(object.Workload)
+	for _, x := range c.Changes {
+		if x.Ref == w.Ref() && x.Part == object.PartStatus {
+			object.CopyStatus(next, x.Object.Object)
+		}
+	}
+	return next
 }

@@ -22,13 +22,7 @@ const unreadyPatience = 30 * time.Second
 // startRollout starts a rollout, or resets its progress after a change of the specification.
 func (m *statefulSetReconciler) startRollout() {
 	st := &m.status.Rollout
-	if st.Set != m.version && !m.set.Spec.Paused {
-		if st.Set != "" {
-			m.RecordEvent(m.set.Ref(), reconcile.LevelInfo, "rolling", "rolling out another version, member by member")
-		}
-		st.Set, st.Since, st.Step = m.version, m.Now, 0
-		st.Retries, st.Retried = m.set.Spec.Retries, time.Time{}
-		st.Lowest, st.LowestAt = m.set.Replicas(), m.Now
+	if m.restart(m.set.Replicas(), "member by member") {
 		m.status.From, m.status.Early = m.highest+1, nil
 		if st.Proven == m.version {
 			m.status.From = 0
@@ -42,12 +36,6 @@ func (m *statefulSetReconciler) startRollout() {
 	} else if c := st.Canary; c != nil && c.Step >= len(u.Steps) { // the step at which it waited is gone
 		st.Canary = &object.CanaryStatus{Set: c.Set, Step: c.Step}
 	}
-	if st.Retries != m.set.Spec.Retries {
-		st.Retries, st.Retried = m.set.Spec.Retries, m.Now
-		m.RecordEvent(m.set.Ref(), reconcile.LevelInfo, "retried", "retrying the version")
-	}
-	st.Observed, st.Phase, st.Progress, st.Best = m.set.Version, object.RolloutProgressing, m.Now, 0
-	st.Reason, st.Message, st.LastLog = "", "", nil
 }
 
 // memberSurvey is what one pass over all members finds.
@@ -288,14 +276,11 @@ func (m *statefulSetReconciler) repairMember(i int, p *object.Pod, current bool,
 		m.SetReason("%s has a member that does not work", m.set.Name)
 		m.StopPod(p, why)
 	}
-	f, failing, later := health.PodFailure(m.Work, p)
-	m.WakeAt(later)
+	f, failing := health.PodFailure(m.Work, p)
 	stays := m.isAtRest()
 	switch {
 	case p.Terminal():
-		until := m.DeadlineAfter(p.Status.Since, replaceDelay)
-		if p.Status.Phase != object.PodStopped && p.Status.Phase != object.PodLost && runTime(p) < longRun && m.Now.Before(until) && current {
-			m.WakeAt(until)
+		if current && backsOff(m.Work, p) {
 			break
 		}
 		m.SetReason("%s has a member that ended", m.set.Name)
@@ -315,12 +300,8 @@ func (m *statefulSetReconciler) repairMember(i int, p *object.Pod, current bool,
 	case p.Spec.Node == "" && (m.set.Replicas() == 1 || p.Created < m.set.Version):
 		// It has yet to start, and it is the next to be replaced or was already waiting before the change.
 		replace("replaced by another version")
-	default:
-		if until := m.DeadlineAfter(p.Status.Since, unreadyPatience); m.Now.Before(until) {
-			m.WakeAt(until)
-		} else {
-			replace("replaced by another version, since it is not ready")
-		}
+	case !m.WaitsUntil(m.DeadlineAfter(p.Status.Since, unreadyPatience)):
+		replace("replaced by another version, since it is not ready")
 	}
 	if current && failing && r.bad == nil && !p.CreatedAt.Before(st.Retried) {
 		r.bad = &f
@@ -456,8 +437,7 @@ func (m *statefulSetReconciler) pausesAtStep(reached int) bool {
 			m.RecordEvent(m.set.Ref(), reconcile.LevelInfo, "canary", "step %d of %d: %s of the new version", c.Step+1, len(u.Steps), reconcile.Plural(reached, "member"))
 		}
 		if m.set.Spec.Promoted != c.Token() {
-			if end := m.DeadlineAfter(c.Since, s.Pause.D()); m.Now.Before(end) {
-				m.WakeAt(end)
+			if m.WaitsUntil(m.DeadlineAfter(c.Since, s.Pause.D())) {
 				return true
 			}
 			if c.Waits = s.Manual; c.Waits {
@@ -501,8 +481,7 @@ func (m *statefulSetReconciler) waitsForAvailability() bool {
 		st.HeldSince = m.Now
 	}
 	st.HeldBy = holder
-	if end := m.DeadlineAfter(st.HeldSince, availabilityPatience); m.Now.Before(end) {
-		m.WakeAt(end)
+	if m.WaitsUntil(m.DeadlineAfter(st.HeldSince, availabilityPatience)) {
 		return true
 	}
 	st.Phase, st.Reason = object.RolloutPaused, object.ReasonPromise
@@ -542,32 +521,22 @@ func (m *statefulSetReconciler) checkDeadline() {
 			return // their pods wake the set
 		}
 	}
-	if end := m.ProgressDeadline(m.set, since, limit); m.Now.Before(end) {
-		m.WakeAt(end)
+	if m.WaitsUntil(m.ProgressDeadline(m.set, since, limit)) {
 		return
 	}
-	f := reconcile.Failure{Reason: health.ReasonDeadline}
+	var f reconcile.Failure
 	for p := range m.membersWith(state.PodUnready) {
 		if (!p.Status.Ready || p.Spec.Stop) && !m.waitsForNode(p) {
 			f = health.DescribePod(p)
 			if p.Spec.Stop {
 				f.Message = fmt.Sprintf("pod %s on %s was asked to stop and still runs: nothing may take its place until it has ended. If it does not, restart its machine", p.Name, p.Spec.Node)
 			}
-			f.Reason = health.ReasonDeadline
 			break
 		}
 	}
-	text := fmt.Sprintf("no progress for %s: %d of %s ready", object.Duration(limit), st.Ready, reconcile.Plural(m.set.Replicas(), "member"))
+	text := fmt.Sprintf("%d of %s ready", st.Ready, reconcile.Plural(m.set.Replicas(), "member"))
 	if m.set.Spec.Start == "in_order" && m.status.Born+1 < m.set.Replicas() && m.pods.Places() < m.set.Replicas() {
 		text += fmt.Sprintf("; %s waits for %s. If they need one another to become ready: start = \"together\"", podName(m.set.Name, m.status.Born+1), podName(m.set.Name, m.status.Born))
 	}
-	f.Message = strings.TrimSuffix(text+"; "+f.Message, "; ")
-	m.fail(&f)
-}
-
-// fail stops the rollout where it is. The revision controller, or a person, decides what follows.
-func (m *statefulSetReconciler) fail(f *reconcile.Failure) {
-	if st := &m.status.Rollout; st.Reason != f.Reason || st.Message != f.Message {
-		markRolloutFailed(m.Work, m.set, st, f)
-	}
+	m.fail(missedDeadline(limit, text, f))
 }

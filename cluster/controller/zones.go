@@ -26,13 +26,6 @@ type zoneTurn struct {
 // order but block nothing.
 func (r *deploymentReconciler) advanceZones(in *rollout.Input) {
 	st, u := &r.status, &r.d.Spec.Update
-	if st.Proven == "" || st.Set != r.name || r.name == st.Proven {
-		st.Canary = r.abandonedCanary()
-		return
-	}
-	if r.d.Spec.Paused {
-		return
-	}
 	c := object.CanaryStatus{Set: r.name}
 	if st.Canary != nil && st.Canary.Set == r.name {
 		c = *st.Canary
@@ -101,8 +94,7 @@ func (r *deploymentReconciler) advanceZone(c *object.CanaryStatus, m *zoneCounts
 			r.RecordEvent(r.d.Ref(), reconcile.LevelInfo, "zone", "%s %s is done, %d of %d: %s of %s available", r.d.Spec.Update.By, c.Zone, c.Step+1, c.Zones, reconcile.Plural(in.New.Available, "pod"), r.name)
 		}
 		if r.hasOldPods() {
-			if end := r.DeadlineAfter(c.Since, how.Pause.D()); r.Now.Before(end) {
-				r.WakeAt(end)
+			if r.WaitsUntil(r.DeadlineAfter(c.Since, how.Pause.D())) {
 				return
 			}
 			if c.Waits = how.Manual && r.d.Spec.Promoted != c.Token(); c.Waits {

@@ -24,8 +24,7 @@ func (r *deploymentReconciler) removeBlockingPods(in rollout.Input) bool {
 	if most == 0 {
 		return false
 	}
-	if end := r.DeadlineAfter(r.status.Progress, r.stallTime()); r.Now.Before(end) {
-		r.WakeAt(end)
+	if r.WaitsUntil(r.DeadlineAfter(r.status.Progress, r.stallTime())) {
 		return false
 	}
 	zone := &object.Within{By: r.zoneTurn.by, In: []string{r.zoneTurn.zone}}

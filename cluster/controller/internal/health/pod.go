@@ -21,12 +21,12 @@ const (
 	volumePatience = 30 * time.Second
 )
 
-// PodFailure reports whether a pod shows that its version cannot become ready, and why. later is
-// when to check again if the answer may change without a change of the pod.
-func PodFailure(w *reconcile.Work, p *object.Pod) (f reconcile.Failure, failing bool, later time.Time) {
+// PodFailure reports whether a pod shows that its version cannot become ready, and why. It requests a
+// reconciliation if the answer may change without a change of the pod.
+func PodFailure(w *reconcile.Work, p *object.Pod) (f reconcile.Failure, failing bool) {
 	reason, failing := p.Failing()
 	if !failing || p.Spec.Stop || p.Status.Phase == object.PodLost {
-		return reconcile.Failure{}, false, time.Time{}
+		return reconcile.Failure{}, false
 	}
 	switch reason {
 	case object.ReasonUnplaceable:
@@ -36,25 +36,25 @@ func PodFailure(w *reconcile.Work, p *object.Pod) (f reconcile.Failure, failing 
 		if top, ok := w.State.Get(w.State.WorkloadOf(p)); ok && !p.Owner.Kind.PerNode() {
 			since = reconcile.Latest(since, top.Head().ChangedAt)
 		}
-		if until := w.DeadlineAfter(since, PlacePatience); w.Now.Before(until) {
-			return reconcile.Failure{}, false, until
+		if w.WaitsUntil(w.DeadlineAfter(since, PlacePatience)) {
+			return reconcile.Failure{}, false
 		}
 	case object.ReasonVolume:
-		if until := w.DeadlineAfter(p.Status.Since, volumePatience); w.Now.Before(until) {
-			return reconcile.Failure{}, false, until
+		if w.WaitsUntil(w.DeadlineAfter(p.Status.Since, volumePatience)) {
+			return reconcile.Failure{}, false
 		}
 	case object.ReasonCrashLoop:
 		if p.Status.Phase != object.PodFailed && len(p.Status.Containers) > 0 && MaxRestarts(p) < CrashTolerance {
-			return reconcile.Failure{}, false, time.Time{}
+			return reconcile.Failure{}, false
 		}
 	case object.ReasonNodeResources:
-		return reconcile.Failure{}, false, time.Time{} // the node's fault; another one will do
+		return reconcile.Failure{}, false // the node's fault; another one will do
 	}
 	f = DescribePod(p)
 	if f.Reason == "" {
 		f.Reason = "failed"
 	}
-	return f, true, time.Time{}
+	return f, true
 }
 
 // MaxRestarts returns the restarts of the container that has restarted most.

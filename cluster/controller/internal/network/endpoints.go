@@ -199,12 +199,8 @@ func canaryWeights(v *state.Snapshot, svc *object.Service) map[object.Ref]int {
 // isNewestVersion reports whether a pod is of the newest version of its deployment. It returns true
 // for pods without one.
 func isNewestVersion(v *state.Snapshot, p *object.Pod) bool {
-	rs, ok := state.Find[*object.ReplicaSet](v, p.Owner)
-	if !ok {
-		return true
-	}
-	d, ok := state.Find[*object.Deployment](v, rs.Owner)
-	return !ok || d.Status.Set == "" || d.Status.Set == rs.Name
+	d, ok := state.Find[*object.Deployment](v, v.WorkloadOf(p))
+	return !ok || p.ForCheck() || d.Status.Set == "" || d.Status.Set == p.Owner.Name
 }
 
 // stableShare is the share of all pods that belong to no canary.

@@ -44,6 +44,14 @@ func (w *Work) WakeAt(t time.Time) {
 	}
 }
 
+// WaitsUntil reports whether a time is still to come, and requests a reconciliation at that time.
+func (w *Work) WaitsUntil(t time.Time) bool {
+	if w.Now.Before(t) {
+		w.WakeAt(t)
+	}
+	return w.Now.Before(t)
+}
+
 // RetryDelay is when to try again if no event announces the change.
 const RetryDelay = 5 * time.Second
 

@@ -210,11 +210,10 @@ func (a *reconciler) podsHealth(w object.Workload) gate {
 		return a.waitForObservation(w)
 	}
 	for _, p := range a.State.PodSet(w.Ref()).ByName(state.PodFailing) {
-		f, failing, later := health.PodFailure(a.Work, p)
+		f, failing := health.PodFailure(a.Work, p)
 		if failing {
 			return gate{kind: gateFailed, Failure: f}
 		}
-		a.WakeAt(later)
 	}
 	f := health.LastFailure(have)
 	if have.Failing > 0 && f.Reason == object.ReasonConfig && !canRead(a.State, w) { // otherwise its status is outdated
@@ -225,11 +224,10 @@ func (a *reconciler) podsHealth(w object.Workload) gate {
 
 // podHealth returns the health of a declared pod that is not healthy.
 func (a *reconciler) podHealth(p *object.Pod) gate {
-	f, failing, later := health.PodFailure(a.Work, p)
+	f, failing := health.PodFailure(a.Work, p)
 	if failing {
 		return gate{kind: gateFailed, Failure: f}
 	}
-	a.WakeAt(later)
 	if p.RunsToEnd() {
 		return a.runHealth(p)
 	}

@@ -263,7 +263,7 @@ func (a *reconciler) growthHealth(o object.Object) (worst gate) {
 		}
 		if n, ok := state.Find[*object.Node](a.State, object.Ref{Kind: object.KindNode, Name: x.Spec.Node}); ok && n.Status.Condition == object.NodeReady {
 			a.WakeIn(recheckInterval)
-			worst = a.waitForDeadline(x.Ref().Address()+" has not grown", reconcile.Failure{})
+			worst = a.waitForDeadlineFrom(a.waveStart(), x.Ref().Address()+" has not grown", reconcile.Failure{})
 		}
 	}
 	return worst

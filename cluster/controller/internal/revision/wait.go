@@ -95,11 +95,6 @@ func (a *reconciler) waitOutside(wait object.Wait, message string) gate {
 	return a.waitForEvent()
 }
 
-// waitForDeadline waits until the wave has been open for health.PodDeadline, and fails then.
-func (a *reconciler) waitForDeadline(how string, f reconcile.Failure) gate {
-	return a.waitForDeadlineFrom(a.waveStart(), how, f)
-}
-
 // waitForDeadlineFrom waits until health.PodDeadline has passed since a time, and fails then.
 func (a *reconciler) waitForDeadlineFrom(since time.Time, how string, f reconcile.Failure) gate {
 	if end := a.StartDeadlineAfter(since, health.PodDeadline); a.Now.Before(end) {
@@ -201,7 +196,7 @@ func (a *reconciler) waitForEnd(p *object.Pod) gate {
 func (a *reconciler) explainWait(g gate) (gate, string) {
 	if !a.waits.accounted {
 		about := g.object
-		g = a.waitForDeadline("not healthy", reconcile.Failure{})
+		g = a.waitForDeadlineFrom(a.waveStart(), "not healthy", reconcile.Failure{})
 		g.object = about
 	}
 	if a.waits.outside != "" {
@@ -235,7 +230,7 @@ func outageKeys(v *state.Snapshot, e state.Event) []object.Ref {
 func openRevisions(v *state.Snapshot) []object.Ref {
 	var keys []object.Ref
 	for s := range state.All[*object.Stack](v, object.KindStack) {
-		if rev, ok := state.Find[*object.Revision](v, refOf(s.Name, s.Spec.Revision)); ok && !rev.Status.Phase.Final() {
+		if rev, ok := v.NewestRevision(s.Name); ok && !rev.Status.Phase.Final() {
 			keys = append(keys, rev.Ref())
 		}
 	}

@@ -317,9 +317,7 @@ func (m *mover) awaitStart() {
 // failure does not count while a pod serves clients: a return would lose what they write.
 func (m *mover) surveyStart() (works bool, failure string) {
 	end, serves := m.startDeadline(), false
-	if m.Now.Before(end) {
-		m.WakeAt(end)
-	}
+	patient := m.WaitsUntil(end)
 	for _, p := range m.pods {
 		t := m.State.Template(p)
 		if t == nil || p.IsRun() {
@@ -330,13 +328,13 @@ func (m *mover) surveyStart() (works bool, failure string) {
 			works, m.move.Pause = true, object.Duration(max(0, cmp.Or(p.Status.ReadySince, m.Now).Sub(m.move.Stopped)))
 			continue
 		}
-		f, failing, later := health.PodFailure(m.Work, p)
-		switch m.WakeAt(later); {
+		f, failing := health.PodFailure(m.Work, p)
+		switch {
 		case failing:
 			failure = f.Message
 		case !from.IsZero():
 			serves = true
-		case !m.Now.Before(end):
+		case !patient:
 			failure = fmt.Sprintf("%s, after %s", health.DescribePod(p).Message, object.Duration(startPatience))
 		}
 	}
@@ -352,12 +350,7 @@ func (m *mover) targetWasAway() bool {
 	if n == nil || n.Status.Condition == object.NodeLost {
 		return n != nil
 	}
-	end := n.Status.Since.Add(returnGrace)
-	if n.Status.Since.After(m.move.Asked) && m.Now.Before(end) {
-		m.WakeAt(end)
-		return true
-	}
-	return false
+	return n.Status.Since.After(m.move.Asked) && m.WaitsUntil(n.Status.Since.Add(returnGrace))
 }
 
 // startDeadline returns until when the pods have to be ready. A target that was lost gets the whole time again.

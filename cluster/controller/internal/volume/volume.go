@@ -242,8 +242,7 @@ func (s *reconciler) removeDestroyed() bool {
 		s.Changes.Create(after)
 		return true
 	}
-	if s.Now.Before(s.spec.Until) {
-		s.WakeAt(s.spec.Until)
+	if s.WaitsUntil(s.spec.Until) {
 		return false
 	}
 	t := s.spec.Task
