@@ -35,11 +35,7 @@ func findConflictingWriters(v *state.Snapshot, p *object.Pod, t *object.PodTempl
 	if len(dirs) == 0 || p.Owner.Kind != object.KindReplicaSet {
 		return nil
 	}
-	rs, ok := state.Find[*object.ReplicaSet](v, p.Owner)
-	if !ok {
-		return nil
-	}
-	d, ok := state.Find[*object.Deployment](v, rs.Owner)
+	d, ok := state.Find[*object.Deployment](v, v.WorkloadOf(p))
 	if !ok || d.Status.Alone == 0 {
 		return nil
 	}

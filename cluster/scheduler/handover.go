@@ -11,12 +11,6 @@ import (
 // A directory of a node that was imported as a volume has two names: pods may still write it as a
 // host_path. Those pods and the pods with the volume are kept apart like two writers of one volume.
 
-// conflictingPod is a pod that another one must not share a node with.
-type conflictingPod struct {
-	node string
-	pod  *object.Pod
-}
-
 // hostPathWriter returns a pod that writes the directory of an imported volume as a host_path; nil
 // if there is none.
 func (s *volumeState) hostPathWriter(x *object.PersistentVolume, p *object.Pod) *object.Pod {
@@ -49,15 +43,15 @@ func (s *volumeState) importedVolumes() []*object.PersistentVolume {
 
 // nodesToAvoid returns the nodes on which pods write a directory as an imported volume that a
 // waiting pod writes as a host_path.
-func (s *volumeState) nodesToAvoid(p *object.Pod, dirs []string) []conflictingPod {
-	var out []conflictingPod
+func (s *volumeState) nodesToAvoid(p *object.Pod, dirs []string) []boundPod {
+	var out []boundPod
 	for _, x := range s.importedVolumes() {
 		if object.SameDirectory(dirs, []string{x.Spec.Source.Path}) == "" {
 			continue
 		}
 		for q := range s.v.PodsMounting(x.Ref()) {
 			if q.Spec.Node != "" && q.Ref() != p.Ref() && !q.Over() && q.Writes(x.Name) {
-				out = append(out, conflictingPod{x.Spec.Node, q})
+				out = append(out, boundPod{q, x.Spec.Node})
 				break
 			}
 		}
@@ -82,8 +76,8 @@ func (s *volumeState) fitByDirectories(p *object.Pod, t *object.PodTemplate) fit
 	}
 	slices.Sort(nodes)
 	elsewhere := notOn(nodes, "directory "+dirs[0]+" is written by another pod")
-	i := slices.IndexFunc(busy, func(b conflictingPod) bool { return b.pod.Spec.Stop })
-	admits := constraintFilter(t)
+	i := slices.IndexFunc(busy, func(b boundPod) bool { return b.pod.Spec.Stop })
+	admits := t.NodeFilter(p.Owner.Kind)
 	if i < 0 && slices.ContainsFunc(s.allNodes(), func(n *object.Node) bool {
 		return admits(n) && (p.Spec.Within == nil || p.Spec.Within.Admits(n)) && elsewhere.admits(n)
 	}) {
@@ -91,21 +85,6 @@ func (s *volumeState) fitByDirectories(p *object.Pod, t *object.PodTemplate) fit
 	}
 	b := busy[max(0, i)]
 	return fit{waits: fmt.Sprintf("waits until pod %s on %s has ended: both write %s", b.pod.Name, b.node, dirs[0])}
-}
-
-// constraintFilter returns a function that reports whether a node meets the constraints of a
-// template.
-func constraintFilter(t *object.PodTemplate) func(*object.Node) bool {
-	var matches []func(*object.Node) bool
-	for i := range t.Constraints {
-		if k := &t.Constraints[i]; k.Prefer == 0 {
-			match, _ := k.Matcher()
-			matches = append(matches, match)
-		}
-	}
-	return func(n *object.Node) bool {
-		return !slices.ContainsFunc(matches, func(match func(*object.Node) bool) bool { return !match(n) })
-	}
 }
 
 // claimedPaths has the directories of a node that pods of this round will write.

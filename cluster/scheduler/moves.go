@@ -90,7 +90,11 @@ func (m *Mover) evaluate(at int32, volumes []*object.PersistentVolume, users []o
 	case n.Spec.Unschedulable && !stays && !volumes[0].Spec.Source.Remote:
 		return 0, "node cordoned"
 	}
-	if lacks := m.missingRoom(n, volumes); lacks != "" || stays {
+	need := map[roomKey]object.Bytes{}
+	for _, x := range volumes {
+		need[roomOf(x, n.Name)] += max(x.Spec.Size, x.Status.Data.Total()) // a size is not always enforced
+	}
+	if lacks := m.disks.lackOfRoom(n, "it", need); lacks != "" || stays {
 		return 0, lacks
 	}
 	for _, c := range classes {
@@ -109,24 +113,6 @@ func (m *Mover) evaluate(at int32, volumes []*object.PersistentVolume, users []o
 		}
 	}
 	return score, ""
-}
-
-// missingRoom returns why a node has no room for volumes, or "".
-func (m *Mover) missingRoom(n *object.Node, volumes []*object.PersistentVolume) string {
-	need := map[roomKey]object.Bytes{}
-	for _, x := range volumes {
-		key := roomOf(x, n.Name)
-		need[key] += max(x.Spec.Size, x.Status.Data.Total()) // a size is not always enforced
-		switch {
-		case m.disks.hasRoom(n, key, need[key]):
-		case n.Status.Trouble[key.class] != "":
-			return fmt.Sprintf("it cannot use the class %s: %s", key.class, n.Status.Trouble[key.class])
-		default:
-			left := max(0, n.Status.Room[key.class]-m.disks.used(key))
-			return fmt.Sprintf("it has %s left for volumes of the class %s, and %s is needed", left.Human(), key.class, need[key].Human())
-		}
-	}
-	return ""
 }
 
 // reserveForMoves takes the room for the pods of moving volumes on the node that does not have the
