@@ -11,46 +11,31 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// logStartedChecks adds the checks of a deployment that start now to the forecast.
-func (r *simulation) logStartedChecks(v *state.Snapshot, d *object.Deployment, before *object.Deployment) {
-	r.noteOpenChecks(d)
-	if c := d.Status.Canary; c != nil && r.log.scope[d.Ref()] {
-		for i := range c.Checks {
-			s := &c.Checks[i]
-			if check := d.Spec.Update.Check(s.Step, s.Name); check != nil && !hadStarted(before, s) {
-				r.log.addCheck(v, d, check, s, r.now, "")
-				r.loggedChecks[checkStart{d.Ref(), s.Step, s.Name, s.Since.UnixNano()}] = true
-			}
-		}
+// noteRollout notes whether a rollout waits for a promotion, or has pending checks. Those that need the network are
+// not measured here: the simulation assumes that they pass.
+func (r *simulation) noteRollout(o object.Object) {
+	if _, c := promotableRollout(o); c != nil && c.Waits && r.log.scope[o.Ref()] {
+		r.waiting = append(r.waiting, o.Ref())
 	}
-}
-
-// noteOpenChecks notes whether a deployment has pending checks that need the network. They are not
-// measured here: the simulation assumes that they pass.
-func (r *simulation) noteOpenChecks(d *object.Deployment) {
-	delete(r.checks, d.Ref())
-	for _, p := range d.Pending() {
-		if p.Check.Networked() {
+	if d, ok := o.(*object.Deployment); ok && d.Status.Canary != nil {
+		if delete(r.checks, d.Ref()); len(d.Pending()) > 0 {
 			r.checks[d.Ref()] = true
 		}
 	}
 }
 
-// noteOpenRollouts notes the rollouts that wait for a promotion or a check when the simulation
-// starts.
-func (r *simulation) noteOpenRollouts(v *state.Snapshot) {
-	for d := range state.All[*object.Deployment](v, object.KindDeployment) {
-		if c := d.Status.Canary; c != nil {
-			r.noteOpenChecks(d)
-			r.openChecks = r.openChecks || len(d.Pending()) > 0
-			if c.Waits && r.log.scope[d.Ref()] {
-				r.waiting = append(r.waiting, d.Ref())
-			}
-		}
+// logChecks adds the checks of a deployment to the forecast, each once. Those that started before the simulation count
+// only after the controllers have seen the plan, since the checks of replaced versions are over by then.
+func (r *simulation) logChecks(v *state.Snapshot, of object.Ref, earlier bool) {
+	d, ok := state.Find[*object.Deployment](v, of)
+	if !ok || d.Status.Canary == nil || !r.log.scope[of] {
+		return
 	}
-	for set := range state.All[*object.StatefulSet](v, object.KindStatefulSet) {
-		if c := set.Status.Rollout.Canary; c != nil && c.Waits && r.log.scope[set.Ref()] {
-			r.waiting = append(r.waiting, set.Ref())
+	for _, s := range d.Status.Canary.Checks {
+		key, check := checkStart{of, s.Step, s.Name, s.Since.UnixNano()}, d.Spec.Update.Check(s.Step, s.Name)
+		if check != nil && !r.loggedChecks[key] && (earlier && s.Open() || !s.Since.Before(r.from)) {
+			r.loggedChecks[key] = true
+			r.log.addCheck(v, d, check, &s, r.now, earlier)
 		}
 	}
 }
@@ -60,26 +45,6 @@ type checkStart struct {
 	of         object.Ref
 	step, name string
 	since      int64
-}
-
-// logOpenChecks adds the checks that started before the simulation to the forecast. It runs after
-// the controllers have seen the plan, since the checks of replaced versions are over by then.
-func (r *simulation) logOpenChecks() {
-	if !r.openChecks {
-		return
-	}
-	r.openChecks = false
-	v := r.fork.Snapshot()
-	for d := range state.All[*object.Deployment](v, object.KindDeployment) {
-		if !r.log.scope[d.Ref()] {
-			continue
-		}
-		for _, p := range d.Pending() {
-			if !r.loggedChecks[checkStart{d.Ref(), p.Step, p.Name, p.Since.UnixNano()}] {
-				r.log.addCheck(v, d, p.Check, &p.CheckStatus, r.now, checkProgress(&p.CheckStatus))
-			}
-		}
-	}
 }
 
 // checkProgress returns how many measurements a check has taken already, for the forecast.
@@ -98,19 +63,6 @@ func checkProgress(s *object.CheckStatus) string {
 // assumes that it will pass.
 func isInconclusive(rev *object.Revision) bool {
 	return rev.Status.Phase == object.RevisionPaused && rev.Status.Reason == object.ReasonInconclusive
-}
-
-// hadStarted reports whether a deployment had started the check already.
-func hadStarted(d *object.Deployment, s *object.CheckStatus) bool {
-	if d == nil || d.Status.Canary == nil {
-		return false
-	}
-	for _, x := range d.Status.Canary.Checks {
-		if x.Name == s.Name && x.Step == s.Step && x.Since.Equal(s.Since) {
-			return true
-		}
-	}
-	return false
 }
 
 // passTime returns when the simulation lets a pending check pass; zero if it has all its
@@ -166,9 +118,7 @@ func (r *simulation) passChecks() {
 			}
 		}
 		if some {
-			c := object.Changeset{Author: "forecast", Time: r.now}
-			c.SetStatus(d, &st)
-			_ = r.apply(c) // there is no other writer
+			setStatus(r, d, &st)
 		}
 	}
 }
@@ -181,7 +131,7 @@ func withoutFailureLimit(c *object.Check) *object.Check {
 }
 
 // addCheck adds a step for a check that starts or continues, with the assumption that it passes.
-func (b *recorder) addCheck(v *state.Snapshot, d *object.Deployment, c *object.Check, s *object.CheckStatus, now time.Time, soFar string) {
+func (b *recorder) addCheck(v *state.Snapshot, d *object.Deployment, c *object.Check, s *object.CheckStatus, now time.Time, earlier bool) {
 	how := fmt.Sprintf("%d measurements, one each %s", s.Times, c.Interval)
 	switch {
 	case s.Times == 0:
@@ -191,10 +141,13 @@ func (b *recorder) addCheck(v *state.Snapshot, d *object.Deployment, c *object.C
 	case s.Times == 1:
 		how = fmt.Sprintf("one measurement after %s", c.Interval)
 	}
+	if earlier {
+		how += checkProgress(s)
+	}
 	w := b.workload(v, d.Ref())
 	b.steps = append(b.steps, object.ForecastStep{
-		At: object.Duration(now.Sub(b.from)), Wave: b.waveOf(d.Ref()), Op: object.StepCheck, Ref: d.Ref(), Workload: d.Ref(), Ready: w.ready, Want: w.want,
-		Note: fmt.Sprintf("goes on if check %s passes: %s%s (the forecast assumes: it does)", s.Name, how, soFar),
+		At: object.Duration(now.Sub(b.from)), Wave: b.wave[d.Ref()], Op: object.StepCheck, Ref: d.Ref(), Workload: d.Ref(), Ready: w.ready, Want: w.want,
+		Note: fmt.Sprintf("goes on if check %s passes: %s (the forecast assumes: it does)", s.Name, how),
 	})
 }
 

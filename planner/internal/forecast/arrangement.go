@@ -53,11 +53,7 @@ func compareChangedSchedulings(v *state.Snapshot, p *object.Plan) []object.Arran
 	if !slices.ContainsFunc(p.Changes, func(c object.PlannedChange) bool { return c.Ref.Kind == object.KindScheduling }) {
 		return nil
 	}
-	after := overlay.Of(v, p)
-	before, then := slices.Collect(state.All[*object.Scheduling](v, object.KindScheduling)), []*object.Scheduling{}
-	for o := range after.All(object.KindScheduling) {
-		then = append(then, o.(*object.Scheduling))
-	}
+	before, then := slices.Collect(state.All[*object.Scheduling](v, object.KindScheduling)), overlay.List[*object.Scheduling](overlay.Of(v, p), object.KindScheduling)
 	changes := map[string]bool{}
 	a := arranger{v: v, may: func(p *object.Pod) bool {
 		differs, known := changes[p.Namespace]
@@ -67,7 +63,7 @@ func compareChangedSchedulings(v *state.Snapshot, p *object.Plan) []object.Arran
 		}
 		return differs
 	}}
-	if a.count() == 0 {
+	if !slices.ContainsFunc(slices.Collect(state.All[*object.Pod](v, object.KindPod)), a.moves) {
 		return nil
 	}
 	return []object.Arrangement{a.now(), a.by(arrangedByPlan, then)}
@@ -106,17 +102,6 @@ func (a *arranger) moves(p *object.Pod) bool {
 	}
 	t := a.v.Template(p)
 	return t != nil && len(t.WritesDirectories()) == 0 && t.Scheduler == ""
-}
-
-// count returns how many pods would be placed again.
-func (a *arranger) count() int {
-	n := 0
-	for p := range state.All[*object.Pod](a.v, object.KindPod) {
-		if a.moves(p) {
-			n++
-		}
-	}
-	return n
 }
 
 func (a *arranger) now() object.Arrangement { return a.summary(object.ArrangedNow, nil) }
@@ -178,7 +163,7 @@ func (a *arranger) summary(name string, to map[object.Ref]string) object.Arrange
 		if p.IsRun() || p.Owner.IsZero() || !a.may(p) {
 			continue
 		}
-		of := workloadOf(a.v, p)
+		of := a.v.WorkloadOf(p)
 		w := workloads[of]
 		if w == nil {
 			w = &place{zone: zones[node]}
@@ -209,12 +194,4 @@ func (a *arranger) summary(name string, to map[object.Ref]string) object.Arrange
 		}
 	}
 	return out
-}
-
-// workloadOf returns the workload that users know a pod by: the deployment of its replica set.
-func workloadOf(v *state.Snapshot, p *object.Pod) object.Ref {
-	if set, ok := v.Get(p.Owner); ok && !set.Head().Owner.IsZero() {
-		return set.Head().Owner
-	}
-	return p.Owner
 }

@@ -13,9 +13,7 @@ import (
 func (r *simulation) endBackups() {
 	for b := range state.All[*object.Backup](r.fork.Snapshot(), object.KindBackup) {
 		if b.Status.Run.Active() {
-			var c object.Changeset
-			c.SetStatus(b, &object.BackupStatus{})
-			_ = r.apply(stamped(c, "forecast", r.now)) // there is no other writer
+			setStatus(r, b, &object.BackupStatus{})
 		}
 	}
 }

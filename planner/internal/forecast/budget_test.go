@@ -25,7 +25,7 @@ func TestSchedulesOfOthersDoNotGrowWithAPause(t *testing.T) {
 	steps := func(pause time.Duration) int {
 		p := c.plan("shop", deployment("web", "web:2", 4, canary(pause)))
 		r := newSimulation(nil, c.store.Snapshot().Fork(), p, c.now, model, object.InOrder)
-		if r.run(p); r.outcome != OutcomeHealthy || p.Forecast.Stop != 4 {
+		if r.carryOut(p); r.outcome != OutcomeHealthy || p.Forecast.Stop != 4 {
 			t.Fatalf("%s: %s", r.outcome, r.reason)
 		}
 		return r.budget.own + r.budget.others

@@ -9,6 +9,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/scheduler"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/query"
 	"github.com/berthdev/berth/planner/internal/reach"
 )
 
@@ -32,14 +33,7 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	r.queue.Omit(controller.ForNodesOnly) // the simulated nodes have no network
 	r.requestExplanations(p)
 	r.endBackups()
-	switch {
-	case p.Operation != nil:
-		r.simulateOperation(p.Operation)
-	case p.Cause == object.CauseWrite:
-		r.simulateWrite(p)
-	default:
-		r.run(p)
-	}
+	r.carryOut(p)
 	after, end := fork.Snapshot(), r.now
 	if len(r.revisions) == 0 || r.outcome == OutcomeUnfinished {
 		end = from.Add(r.log.last)
@@ -47,7 +41,7 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 		end = rev.Status.Ended
 	}
 	f := r.log.forecast(r.outcome, r.reason, end)
-	f.Complete, f.Waits = r.complete, r.waits
+	f.Complete, f.Waits, f.Use = r.complete, r.waits, rebalancedUse(before, after, p.Operation)
 	r.addUndecided(&f)
 	r.log.clients.addTo(after, &f)
 	if f.Partial() {
@@ -90,7 +84,11 @@ func newSimulation(queue *controller.Queue, fork *state.Store, p *object.Plan, f
 	r.chooseBy(m.Choose)
 	// When a scheduled run starts is no part of the plan, and neither is whom it preempts.
 	r.scheduler.Yields = func(v *state.Snapshot, p *object.Pod) bool { return !r.keepsState && isScheduledRun(v, p) }
-	r.noteOpenRollouts(fork.Snapshot())
+	for _, k := range []object.Kind{object.KindDeployment, object.KindStatefulSet} {
+		for o := range fork.Snapshot().List(k) {
+			r.noteRollout(o)
+		}
+	}
 	if u := controller.Uptime(fork.Snapshot()); u.Down() { // in a simulation all nodes report
 		c := object.Changeset{Author: "forecast", Time: from}
 		c.Update(u, u.Resume(from))
@@ -117,7 +115,6 @@ type simulation struct {
 	copies       []dueCopy           // the work of the targets of moves, by time
 	checks       map[object.Ref]bool // deployments with pending checks, which are not measured here
 	loggedChecks map[checkStart]bool // checks that the forecast has already
-	openChecks   bool                // pending checks of earlier rollouts are still to be added
 	from, now    time.Time
 	budget       budget
 	log          *recorder
@@ -136,18 +133,13 @@ type simulation struct {
 	batch []object.Changeset
 }
 
-// run commits a plan and runs the control plane until its revisions have ended.
-func (r *simulation) run(p *object.Plan) {
-	if r.commitPlan(p) && r.advance() && !r.hasEnded() {
-		r.outcome, r.reason = r.outcomeAtRest()
-	}
-}
-
 // advance lets virtual time pass until the plan has been carried out, or nothing more would happen. If it
 // has to give up before, it sets the outcome and returns false.
 func (r *simulation) advance() bool {
 	for r.reconcileAll() {
-		r.logOpenChecks()
+		for _, ref := range sortedRefs(r.checks) {
+			r.logChecks(r.fork.Snapshot(), ref, true)
+		}
 		r.scheduleCopies()
 		if r.reportGrowth() || r.reportInstances() {
 			continue
@@ -206,12 +198,8 @@ func (r *simulation) recordEvents(v *state.Snapshot, events []state.Event) {
 				r.failed = r.failed || !r.keepsState && !isInconclusive(rev)
 			}
 		}
-		if w, c := promotableRollout(e.After); c != nil && c.Waits && r.log.scope[w.Ref()] {
-			r.waiting = append(r.waiting, e.Ref)
-		}
-		if dep, ok := e.After.(*object.Deployment); ok && dep.Status.Canary != nil {
-			before, _ := e.Before.(*object.Deployment)
-			r.logStartedChecks(v, dep, before)
+		if r.noteRollout(e.After); r.checks[e.Ref] {
+			r.logChecks(v, e.Ref, false)
 		}
 		if in, ok := e.After.(*object.Instance); ok && e.Part == object.PartStatus {
 			r.deleting = append(r.deleting, in.Ref())
@@ -266,14 +254,10 @@ func (r *simulation) promoteWaiting() bool {
 // promotableRollout returns the object as a workload and the progress of its rollout, if that has
 // steps that a person can promote; else nil.
 func promotableRollout(o object.Object) (object.Workload, *object.CanaryStatus) {
-	w, ok := o.(object.Workload)
-	if !ok {
-		return nil, nil
-	}
-	if r, rolls := w.Rollout(); rolls && r.Promoted != nil {
+	if w, r, rolls := query.Rollout(o); rolls && r.Promoted != nil {
 		return w, r.Status.Canary
 	}
-	return w, nil
+	return nil, nil
 }
 
 // reportStatuses applies the statuses that the simulated nodes report by now, and lets checks pass.
@@ -289,25 +273,21 @@ func (r *simulation) reportStatuses() {
 }
 
 // nextTime returns when something happens next.
-func (r *simulation) nextTime() (time.Time, bool) {
-	a, okA := r.queue.NextWake()
-	b, okB := r.nodes.nextTime()
-	if c, ok := r.nextCheckTime(); ok && (!okB || c.Before(b)) {
-		b, okB = c, true
+func (r *simulation) nextTime() (next time.Time, ok bool) {
+	consider := func(at time.Time, due bool) {
+		if due && (!ok || at.Before(next)) {
+			next, ok = at, true
+		}
 	}
-	if len(r.copies) > 0 && (!okB || r.copies[0].at.Before(b)) {
-		b, okB = r.copies[0].at, true
+	consider(r.queue.NextWake())
+	consider(r.nodes.nextTime())
+	consider(r.nextCheckTime())
+	if len(r.copies) > 0 {
+		consider(r.copies[0].at, true)
 	}
-	if c, ok := r.binder.NextWake(); ok && (!okB || c.Before(b)) && r.awaitsBinding() {
-		b, okB = c, true
-	}
-	switch {
-	case okA && (!okB || a.Before(b)):
-		return latest(a, r.now), true
-	case okB:
-		return latest(b, r.now), true
-	}
-	return time.Time{}, false
+	at, due := r.binder.NextWake()
+	consider(at, due && r.awaitsBinding())
+	return latest(next, r.now), ok
 }
 
 // awaitsBinding reports whether a pod of the plan, or any pod of a timeline, has no node yet.
@@ -339,9 +319,13 @@ func Apply(store *state.Store, p *object.Plan, from time.Time, m NodeModel, each
 
 // carryOut simulates the operation or the revisions of a plan.
 func (r *simulation) carryOut(p *object.Plan) {
-	if p.Operation != nil {
-		r.simulateOperation(p.Operation)
-	} else {
-		r.run(p)
+	switch v := r.fork.Snapshot(); {
+	case p.Operation != nil:
+		c, err := p.Operation.Changeset(v.Get, r.from)
+		r.simulateChanges(c, err, p.Operation)
+	case p.Cause == object.CauseWrite:
+		r.simulateChanges(changesetOf(v, p.Changes), nil, &object.Operation{Name: object.CauseWrite})
+	case r.commitPlan(p) && r.advance() && !r.hasEnded():
+		r.outcome, r.reason = r.outcomeAtRest()
 	}
 }

@@ -30,9 +30,7 @@ func (r *simulation) reportGrowth() (some bool) {
 		if growing, failure := x.Growing(); growing && failure == "" {
 			status := x.Status
 			status.Data.Size = x.Spec.Size
-			c := object.Changeset{Author: "node/" + x.Spec.Node, Time: r.now}
-			c.SetStatus(x, &status)
-			some = r.apply(c) == nil || some
+			some = setStatus(r, x, &status) || some
 		}
 	}
 	return some

@@ -3,19 +3,16 @@ package forecast
 import (
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/overlay"
 )
 
 // awaitedInstances returns the instances of a plan for whose readiness a rollout waits.
 func awaitedInstances(v *state.Snapshot, p *object.Plan) []object.Ref {
-	types := map[string]*object.ResourceType{}
-	for i := range p.Changes {
-		if t, ok := p.Changes[i].After.Object.(*object.ResourceType); ok {
-			types[t.Name] = t
-		}
-	}
+	after := sync.OnceValue(func() overlay.State { return overlay.Of(v, p) })
 	var out []object.Ref
 	seen := map[object.Ref]bool{}
 	for i := range p.Changes {
@@ -30,11 +27,7 @@ func awaitedInstances(v *state.Snapshot, p *object.Plan) []object.Ref {
 			continue
 		}
 		seen[in] = true
-		t := types[in.Kind.Type()]
-		if t == nil {
-			t, _ = state.Find[*object.ResourceType](v, object.Ref{Kind: object.KindResourceType, Name: in.Kind.Type()})
-		}
-		if t != nil && t.Controlled(object.ReadyVariable) {
+		if t, ok := after().Get(object.Ref{Kind: object.KindResourceType, Name: in.Kind.Type()}).(*object.ResourceType); ok && t.Controlled(object.ReadyVariable) {
 			out = append(out, in)
 		}
 	}

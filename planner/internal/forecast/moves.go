@@ -79,9 +79,7 @@ func (r *simulation) reportCopies() {
 		}
 		status := x.Status
 		status.Copy = &object.VolumeData{Done: due.step}
-		c := object.Changeset{Author: "node/" + x.Spec.Move.To.Node, Time: r.now}
-		c.SetStatus(x, &status)
-		if r.apply(c) == nil && r.log.scope[x.Ref()] {
+		if setStatus(r, x, &status) && r.log.scope[x.Ref()] {
 			r.log.last = max(r.log.last, r.now.Sub(r.from))
 		}
 	}

@@ -10,21 +10,9 @@ import (
 	"github.com/berthdev/berth/planner/internal/query"
 )
 
-// simulateOperation writes the changes of an operation to the fork and runs the control plane until
-// nothing more would happen. A node that is lost is marked before pods are scheduled, since it
-// reports nothing any more.
-func (r *simulation) simulateOperation(o *object.Operation) {
-	c, err := o.Changeset(r.fork.Snapshot().Get, r.from)
-	r.simulateChanges(c, err, o)
-}
-
-// simulateWrite simulates a write of objects that belongs to no revision, as simulateOperation
-// does.
-func (r *simulation) simulateWrite(p *object.Plan) {
-	v := r.fork.Snapshot()
-	var c object.Changeset
-	for i := range p.Changes {
-		x := &p.Changes[i]
+// changesetOf returns the write that makes some changes at once, without a revision.
+func changesetOf(v *state.Snapshot, changes []object.PlannedChange) (c object.Changeset) {
+	for _, x := range changes {
 		was, there := v.Get(x.Ref)
 		switch {
 		case x.After.IsZero() && there:
@@ -36,9 +24,11 @@ func (r *simulation) simulateWrite(p *object.Plan) {
 			c.Create(x.After.Object)
 		}
 	}
-	r.simulateChanges(c, nil, &object.Operation{Name: object.CauseWrite})
+	return c
 }
 
+// simulateChanges writes the changes of an operation to the fork and runs the control plane until nothing more would
+// happen. A node that is lost is marked before pods are scheduled, since it reports nothing any more.
 func (r *simulation) simulateChanges(c object.Changeset, err error, o *object.Operation) {
 	if err == nil && !c.Empty() {
 		err = r.apply(stamped(c, "person", r.now)) // a revert keeps what people have changed
@@ -58,7 +48,6 @@ func (r *simulation) simulateChanges(c object.Changeset, err error, o *object.Op
 // drain leaves on its nodes.
 func (r *simulation) summarizeOperation(o *object.Operation) {
 	r.outcome = OutcomeHealthy
-	r.log.addUseAfter(o, r.fork.Snapshot())
 	var short []string
 	for ref, w := range r.log.workloads {
 		if w.watched && !w.gone && w.ready < w.want {
@@ -90,16 +79,4 @@ func (r *simulation) summarizeOperation(o *object.Operation) {
 		}
 	}
 	slices.SortFunc(r.log.stays, func(x, y object.Placement) int { return x.Pod.Compare(y.Pod) })
-}
-
-// unplacedPods returns the pods that have no node before an operation: the operation is not the
-// cause.
-func unplacedPods(v *state.Snapshot) map[object.Ref]bool {
-	out := map[object.Ref]bool{}
-	for p := range v.Unsteady() {
-		if p.Spec.Node == "" && !p.Spec.Stop {
-			out[p.Ref()] = true
-		}
-	}
-	return out
 }

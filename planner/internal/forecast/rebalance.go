@@ -44,25 +44,14 @@ func isComplete(v *state.Snapshot, set object.Ref) bool {
 	return ok && d.Status.Phase == object.RolloutStable
 }
 
-// useBefore returns the resources used on each node before a rebalance.
-func useBefore(v *state.Snapshot) []object.NodeUse {
-	var out []object.NodeUse
-	for n := range state.All[*object.Node](v, object.KindNode) {
-		out = append(out, object.NodeUse{Node: n.Name, Before: useOf(v, n)})
-	}
-	return out
-}
-
-// addUseAfter adds the resources used on each node after a rebalance.
-func (b *recorder) addUseAfter(o *object.Operation, v *state.Snapshot) {
-	if o.Name != object.OperationRebalance {
-		return
-	}
-	for i := range b.use {
-		if n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: b.use[i].Node}); ok {
-			b.use[i].After = useOf(v, n)
+// rebalancedUse returns the resources used on each node before and after an operation, if it is a rebalance.
+func rebalancedUse(before, after *state.Snapshot, o *object.Operation) (out []object.NodeUse) {
+	if o != nil && o.Name == object.OperationRebalance {
+		for n := range state.All[*object.Node](before, object.KindNode) {
+			out = append(out, object.NodeUse{Node: n.Name, Before: useOf(before, n), After: useOf(after, n)})
 		}
 	}
+	return out
 }
 
 // useOf returns how much of a node the pods bound to it request.

@@ -200,6 +200,13 @@ func stamped(c object.Changeset, author string, now time.Time) object.Changeset 
 	return c
 }
 
+// setStatus writes a status as a node or the leader would, and reports whether that has succeeded.
+func setStatus[T any](r *simulation, o object.Object, status *T) bool {
+	c := object.Changeset{Author: "forecast", Time: r.now}
+	c.SetStatus(o, status)
+	return r.apply(c) == nil
+}
+
 // apply writes to the fork and updates the queue, the nodes and the forecast.
 func (r *simulation) apply(c object.Changeset) error {
 	events, err := r.fork.Apply(r.fork.Snapshot().Index()+1, c)

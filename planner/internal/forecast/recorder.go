@@ -45,7 +45,6 @@ type recorder struct {
 	bystanders     int  // running pods that such a plan does not concern
 	unplacedBefore map[object.Ref]bool
 	stays          []object.Placement
-	use            []object.NodeUse      // of a rebalance
 	explained      []object.Explanation  // ordered by pod
 	last           time.Duration         // the last time when a pod started, stopped, or changed its readiness
 	ended          map[object.Ref]string // pods that ended without being stopped, and their nodes
@@ -90,24 +89,19 @@ func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 	b := &recorder{
 		from: from, index: v.Index(), stacks: p.Stacks(), scope: scopeOf(v, p), wave: map[object.Ref]int{}, workloads: map[object.Ref]*workload{}, top: map[object.Ref]object.Ref{},
 		unplaced: map[object.Ref]string{}, placed: map[object.Ref]object.Placement{}, running: map[object.Ref]bool{}, nodes: map[string]*nodeLoad{}, tenants: newNamespaceUses(v),
-		ended: map[object.Ref]string{}, clients: newClientLog(v, p),
+		ended: map[object.Ref]string{}, clients: newClientLog(v, p), unplacedBefore: map[object.Ref]bool{},
 	}
 	b.order, b.displaced = newStartLog(v, b.scope), map[object.Ref]bool{}
 	b.mayPreempt = len(b.order.outside) > 0 && mayPreempt(v, p, b.scope)
-	if p.Operation != nil || p.Cause == object.CauseWrite {
-		b.allStacks, b.unplacedBefore = true, unplacedPods(v)
-		if p.Operation != nil && p.Operation.Name == object.OperationRebalance {
-			b.use = useBefore(v)
-		}
+	unplaced := query.UnplacedBefore(v, p)
+	if b.allStacks = p.Operation != nil || p.Cause == object.CauseWrite; b.allStacks {
+		unplaced = v.Pending()
+	}
+	for pod := range unplaced {
+		b.unplacedBefore[pod.Ref()] = true
 	}
 	for i := range p.Changes {
 		b.wave[p.Changes[i].Ref] = p.Changes[i].Wave
-	}
-	if b.unplacedBefore == nil {
-		b.unplacedBefore = map[object.Ref]bool{}
-		for pod := range query.UnplacedBefore(v, p) {
-			b.unplacedBefore[pod.Ref()] = true
-		}
 	}
 	for n := range state.All[*object.Node](v, object.KindNode) {
 		u := v.UsageOf(n.Name)
@@ -355,7 +349,7 @@ func (b *recorder) addZone(e *state.Event, at time.Duration) {
 		return
 	}
 	b.steps = append(b.steps, object.ForecastStep{
-		At: object.Duration(at), Wave: b.waveOf(d.Ref()), Op: object.StepZone, Ref: d.Ref(), Workload: d.Ref(),
+		At: object.Duration(at), Wave: b.wave[d.Ref()], Op: object.StepZone, Ref: d.Ref(), Workload: d.Ref(),
 		Note: fmt.Sprintf("%s %s, %d of %d", d.Spec.Update.By, c.Zone, c.Step+1, c.Zones),
 	})
 }
@@ -365,7 +359,7 @@ func (b *recorder) addZone(e *state.Event, at time.Duration) {
 func (b *recorder) addPause(d object.Workload, now time.Time) {
 	w := b.workload(nil, d.Ref())
 	b.steps = append(b.steps, object.ForecastStep{
-		At: object.Duration(now.Sub(b.from)), Wave: b.waveOf(d.Ref()), Op: object.StepPause, Ref: d.Ref(), Workload: d.Ref(), Ready: w.ready, Want: w.want,
+		At: object.Duration(now.Sub(b.from)), Wave: b.wave[d.Ref()], Op: object.StepPause, Ref: d.Ref(), Workload: d.Ref(), Ready: w.ready, Want: w.want,
 		Note: "waits for you: berth rollout promote " + object.Named(d) + " (the forecast assumes: at once)",
 	})
 }
@@ -403,7 +397,7 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 		b.last = at
 		w.watched = w.watched || isServing(before) // lost pods have no step
 	}
-	step := object.ForecastStep{At: object.Duration(at), Wave: b.waveOf(top), Ref: e.Ref, Node: p.Spec.Node, Workload: top}
+	step := object.ForecastStep{At: object.Duration(at), Wave: b.wave[top], Ref: e.Ref, Node: p.Spec.Node, Workload: top}
 	if after != nil && after.Spec.Node != "" && (before == nil || before.Spec.Node == "") {
 		w.watched = true
 		step.Op, b.last = object.StepStart, at
@@ -452,8 +446,6 @@ func isNodeGone(v *state.Snapshot, name string) bool {
 	return !ok || n.Status.Condition == object.NodeLost
 }
 
-func (b *recorder) waveOf(workload object.Ref) int { return b.wave[workload] }
-
 // updateNode updates the resources that pods use on a node, and its peak. The forecast has the nodes
 // on which pods of its own come or go.
 func (b *recorder) updateNode(v *state.Snapshot, node string, own bool) {
@@ -481,7 +473,7 @@ func (b *recorder) addUnplaced(v *state.Snapshot, list []object.Unplaced) {
 
 func (b *recorder) forecast(outcome, reason string, now time.Time) object.Forecast {
 	f := object.Forecast{
-		Index: b.index, Outcome: outcome, Reason: reason, Duration: object.Duration(now.Sub(b.from)), Steps: b.steps, Stays: b.stays, Explained: b.explained, Use: b.use, Namespaces: b.tenants.peaks(b.scope),
+		Index: b.index, Outcome: outcome, Reason: reason, Duration: object.Duration(now.Sub(b.from)), Steps: b.steps, Stays: b.stays, Explained: b.explained, Namespaces: b.tenants.peaks(b.scope),
 		Unchanged: len(b.running) + b.bystanders, PeakCPU: percent(b.peak.cpu, b.capacity.cpu), PeakMemory: percent(b.peak.memory, b.capacity.memory),
 	}
 	for _, s := range b.steps {

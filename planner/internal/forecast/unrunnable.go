@@ -81,22 +81,10 @@ func addUnrunnable(before, after *state.Snapshot, p *object.Plan, f *object.Fore
 // withNodesAndQuotas returns a state with the plan's changes to nodes and namespaces, for a
 // simulation that has ended before their wave.
 func withNodesAndQuotas(v *state.Snapshot, p *object.Plan) *state.Snapshot {
-	var batch []object.Changeset
-	for i := range p.Changes {
-		x := &p.Changes[i]
-		if k := x.Ref.Kind; k != object.KindNode && k != object.KindNamespace || x.After.IsZero() {
-			continue
-		}
-		var c object.Changeset
-		if now, ok := v.Get(x.Ref); ok {
-			c.Update(now, x.After.Object)
-		} else {
-			c.Create(x.After.Object)
-		}
-		batch = append(batch, c)
-	}
 	fork := v.Fork()
-	fork.ApplyBatch(v.Index()+1, batch) // each change was made from this state, so none is refused
+	_, _ = fork.Apply(v.Index()+1, changesetOf(v, slices.DeleteFunc(slices.Clone(p.Changes), func(x object.PlannedChange) bool {
+		return x.Ref.Kind != object.KindNode && x.Ref.Kind != object.KindNamespace || x.After.IsZero()
+	}))) // each change was made from this state, so none is refused
 	return fork.Snapshot()
 }
 

@@ -1,7 +1,9 @@
 package reach
 
+import "github.com/berthdev/berth/cluster/controller"
+
 // The tests make their plans with package planner, which imports this one.
 
 const Lines = reachLines
 
-var TargetPort = targetPort
+var TargetPort = controller.TargetPort

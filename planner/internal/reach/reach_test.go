@@ -270,7 +270,7 @@ func pairs(objects []object.Object) map[pair]bool {
 				if to.Namespace != s.Namespace || !object.HasLabels(to.Spec.Pod.Labels, s.Spec.Selector) {
 					continue
 				}
-				port := reach.TargetPort(&s.Spec.Ports[0], &to.Spec.Pod)
+				port := reach.TargetPort(s.Spec.Ports[0], &to.Spec.Pod)
 				any = any || port != 0
 				all = all && (port == 0 || set.Allows(party(from), party(to), "tcp", port).Allowed)
 			}
