@@ -105,23 +105,14 @@ func addEffects(p *object.Plan, e object.Effects) {
 
 // expectDropped makes a plan stale if a revision that it supersedes writes one of the changes that it would drop.
 func expectDropped(v *state.Snapshot, p *object.Plan) {
-	var refs []object.Ref
 	for _, x := range p.Effects.Supersedes {
-		refs = append(refs, x.Dropped...)
-	}
-	if len(refs) == 0 {
-		return
-	}
-	p.Expect = slices.Clone(p.Expect)
-	for _, r := range refs {
-		x := object.Expectation{Ref: r}
-		if o, ok := v.Get(r); ok {
-			x.Version = o.Head().Version
+		for _, r := range x.Dropped {
+			p.Expect = append(p.Expect, expectationOf(v, r))
 		}
-		p.Expect = append(p.Expect, x)
 	}
-	slices.SortStableFunc(p.Expect, func(a, b object.Expectation) int { return a.Ref.Compare(b.Ref) })
-	p.Expect = slices.CompactFunc(p.Expect, func(a, b object.Expectation) bool { return a.Ref == b.Ref })
+	if len(p.Effects.Supersedes) > 0 {
+		p.Expect = distinct(p.Expect)
+	}
 }
 
 // explainRestarts adds the readers in other stacks to what the changed fields of config maps and

@@ -173,8 +173,7 @@ func (m *Planner) checkOperation(p *object.Plan) error {
 	}
 	p.Expect = make([]object.Expectation, len(c.Changes))
 	for i, x := range c.Changes {
-		o, _ := m.State.Get(x.Ref)
-		p.Expect[i] = object.Expectation{Ref: x.Ref, Version: o.Head().Version}
+		p.Expect[i] = expectationOf(m.State, x.Ref)
 	}
 	return nil
 }

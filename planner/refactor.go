@@ -155,7 +155,7 @@ func (d *sides) storedRef(ref object.Ref) object.Ref {
 func (d *sides) imported(ref object.Ref) bool { return d.re.imports[ref] != nil || d.data.takes[ref] }
 
 // release plans that an object stays, but belongs to no stack any more.
-func (d *differ) release(before object.Object, reason string) {
+func (d *differ) release(before object.Object, reason string) *object.PlannedChange {
 	ref, before := before.Ref(), d.v.WithTemplate(before)
 	after := before.Clone()
 	m := after.Head()
@@ -164,6 +164,7 @@ func (d *differ) release(before object.Object, reason string) {
 		Ref: ref, Address: before.Head().DeclaredAt(), Actions: []string{object.ActionForget}, Reason: reason,
 		Before: object.Any{Object: plain(before)}, After: object.Any{Object: plain(after)}, Hidden: object.Compare(before, after).Unchanged(),
 	})
+	return d.changes[ref]
 }
 
 // PlanOwnership plans changes of what a stack owns, without changes of specifications: for state

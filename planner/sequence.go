@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -28,21 +27,13 @@ func sequence(first object.Plan, then []object.Plan) object.Plan {
 
 // join adds to a plan the changes of others, their warnings and what they expect.
 func join(p *object.Plan, others []object.Plan) {
-	expect := map[object.Ref]object.Expectation{}
-	for _, e := range p.Expect {
-		expect[e.Ref] = e
-	}
-	p.Changes, p.Warnings, p.Expect = slices.Clip(p.Changes), slices.Clip(p.Warnings), nil
+	p.Changes, p.Warnings, p.Expect = slices.Clip(p.Changes), slices.Clip(p.Warnings), slices.Clone(p.Expect)
 	for i := range others {
 		x := &others[i]
 		p.Index = max(p.Index, x.Index)
 		p.Changes = append(p.Changes, x.Changes...)
 		p.Warnings = append(p.Warnings, x.Warnings...)
-		for _, e := range x.Expect {
-			expect[e.Ref] = e
-		}
+		p.Expect = append(p.Expect, x.Expect...)
 	}
-	for _, r := range slices.SortedFunc(maps.Keys(expect), object.Ref.Compare) {
-		p.Expect = append(p.Expect, expect[r])
-	}
+	p.Expect = distinct(p.Expect)
 }

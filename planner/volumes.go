@@ -161,24 +161,15 @@ func changesBack(before, after object.Object) bool {
 	return ok && was.Spec.Back != after.(*object.PersistentVolume).Spec.Back
 }
 
-// releaseStorage plans the release of a volume or class that is no longer declared; false if the
-// object is to be deleted. Volumes stay unless the request destroys them, and so do their classes.
-func (d *differ) releaseStorage(before object.Object) bool {
-	switch x := before.(type) {
-	case *object.PersistentVolume:
-		if !d.data.ends[x.Ref()] {
-			d.release(before, object.ReasonRelease)
-			return true
-		}
-	case *object.VolumeClass:
-		for v := range state.All[*object.PersistentVolume](d.v, object.KindVolume) {
-			if object.ClassName(v.Spec.Class) == x.Name && v.Kept(d.r.Stack) && !d.data.ends[v.Ref()] && d.desired[v.Ref()] == nil && (v.Spec.Of.IsZero() || d.desired[v.Spec.Of] == nil) {
-				d.release(before, object.ReasonRelease)
-				return true
-			}
-		}
+// outlivesItsBlock reports whether an object stays although it is no longer declared. Volumes do unless the request
+// destroys them, and so do their classes.
+func (d *sides) outlivesItsBlock(o object.Object) bool {
+	if o.Ref().Kind != object.KindVolumeClass {
+		return o.Ref().Kind == object.KindVolume && !d.data.ends[o.Ref()]
 	}
-	return false
+	return slices.ContainsFunc(slices.Collect(state.All[*object.PersistentVolume](d.v, object.KindVolume)), func(x *object.PersistentVolume) bool {
+		return object.ClassName(x.Spec.Class) == o.Head().Name && x.Kept(d.r.Stack) && !d.data.ends[x.Ref()] && d.desired[x.Ref()] == nil && d.desired[x.Spec.Of] == nil
+	})
 }
 
 // hasData reports whether a set has any data.
