@@ -244,7 +244,9 @@ func (m *Planner) rollback(to plan.Revision) (object.Plan, object.Diagnostics, e
 }
 
 func (m *Planner) restore(req *plan.Request) (object.Plan, object.Diagnostics, error) {
-	addMovesBack(m.State, req.Restore)
+	for i := range req.Restore.Stacks { // Expander needs them to find the instances that have moved since
+		req.Restore.Stacks[i].Desired.Moves, _ = movesSince(m.State, &req.Restore.Stacks[i])
+	}
 	types := TypesOf(req.Desires())
 	addStacksWithInstances(m.State, req.Restore)
 	if err := m.authorize(true, req.Desires()...); err != nil {

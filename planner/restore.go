@@ -110,14 +110,6 @@ func Restore(v *state.Snapshot, r plan.Restore, version string) (object.Plan, ob
 	return p, found
 }
 
-// addMovesBack adds to the stacks of a restore the moves that give objects their former names. Expander
-// needs them to find the instances that have moved since the snapshot.
-func addMovesBack(v *state.Snapshot, r *plan.Restore) {
-	for i := range r.Stacks {
-		r.Stacks[i].Desired.Moves, _ = movesSince(v, &r.Stacks[i])
-	}
-}
-
 // movesSince returns the moves that undo those since the snapshot; false if the stack is not the one of
 // the snapshot.
 func movesSince(v *state.Snapshot, f *plan.Former) ([]plan.Move, bool) {

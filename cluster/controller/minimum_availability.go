@@ -130,13 +130,8 @@ func (r *deploymentReconciler) readyAfterStep(step rollout.Step) (left int) {
 
 // readyBySet is readyAfterStep by the names of the replica sets.
 func (r *deploymentReconciler) readyBySet(step rollout.Step) map[string]int {
-	left, i := make(map[string]int, len(r.versions)), 0
-	for _, x := range r.versions {
-		size := step.New
-		if x != r.wanted {
-			size = step.Old[i]
-			i++
-		}
+	left := make(map[string]int, len(r.versions))
+	for x, size := range r.sizesOf(step) {
 		if size > 0 && r.d.Spec.Budget != nil { // it may keep pods that have to leave beside their replacements
 			size += x.pods.Count(state.PodLeaving)
 		}

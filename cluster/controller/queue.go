@@ -183,9 +183,7 @@ func (q *Queue) controllerIndex(c Controller) int {
 // key's own alarm: the following Reconcile sets a new one if needed. A key that is backing off is
 // left to its alarm. It returns false when nothing waits.
 func (q *Queue) Next(now time.Time) (Controller, object.Ref, bool) {
-	for len(q.alarms) > 0 && !q.alarms[0].at.After(now) {
-		q.push(heap.Pop(&q.alarms).(*slot))
-	}
+	q.AddDue(now)
 	for q.Len() > 0 {
 		s := q.pop()
 		c := q.controllers[s.controller]

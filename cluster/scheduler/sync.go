@@ -1,6 +1,8 @@
 package scheduler
 
 import (
+	"slices"
+
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -35,11 +37,7 @@ func (s *Scheduler) replaceNodes(v *state.Snapshot) bool {
 }
 
 func (s *Scheduler) reset(v *state.Snapshot) {
-	var nodes []*object.Node
-	for n := range state.All[*object.Node](v, object.KindNode) {
-		nodes = append(nodes, n)
-	}
-	s.kernel = newKernel(readWeights(v), nodes)
+	s.kernel = newKernel(readWeights(v), slices.Collect(state.All[*object.Node](v, object.KindNode)))
 	s.kernel.announced = announcedIn(s.running.in(v))
 	s.kernel.occupy(v)
 }

@@ -10,15 +10,12 @@ import (
 // addAutoscaled adds the number of pods that the forecast has assumed for each autoscaled workload of its scope, and
 // how many would fit in the end. The forecast knows no load, so it does not run the autoscaler.
 func (r *simulation) addAutoscaled(v *state.Snapshot, f *object.Forecast) {
-	var refs scope
+	refs := scope{}
 	for ref := range r.log.scope {
 		if !ref.Kind.Rolls() {
 			continue
 		}
 		if o, _ := v.Get(ref); object.AutoscaleOf(o) != nil {
-			if refs == nil {
-				refs = scope{}
-			}
 			refs[ref] = true
 		}
 	}

@@ -21,9 +21,6 @@ func (b *recorder) expectPreemptions(v *state.Snapshot, round *scheduler.Result)
 		if by, ok := v.Get(x.For); !ok || !b.scope.has(v, by) && !b.scope[x.Workload] && !b.order.outside[x.For] { // the plan may have freed the rest of its room
 			continue
 		}
-		if b.victims == nil {
-			b.victims, b.losesPods, b.delayed = map[object.Ref]object.Preemption{}, map[object.Ref]bool{}, map[object.Ref]bool{}
-		}
 		b.victims[x.Pod], b.losesPods[x.Workload], b.order.preemptors[x.For] = x, true, true
 		b.addDisplaced(v, x.Workload)
 	}

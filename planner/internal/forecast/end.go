@@ -56,34 +56,26 @@ func (r *simulation) isRolling() bool {
 func (r *simulation) hasEnded() bool {
 	all := true
 	for _, ref := range r.revisions {
-		if !r.hasRevisionEnded(ref) {
-			all = false
-		} else if r.outcome != OutcomeHealthy {
+		switch rev, ok := state.Find[*object.Revision](r.fork.Snapshot(), ref); {
+		case !ok:
+			r.outcome, r.reason = OutcomeFailed, "the revision is gone"
 			return true
+		case rev.Status.Phase == object.RevisionHealthy:
+			r.outcome = OutcomeHealthy
+		case hasFailed(rev):
+			r.outcome, r.reason = OutcomeFailed, describeFailure(rev)
+			r.waits = rev.Status.Phase == object.RevisionPaused && rev.Status.Reason == object.ReasonPromise
+			return true
+		default:
+			all = false
 		}
 	}
 	return all
 }
 
-func (r *simulation) hasRevisionEnded(ref object.Ref) bool {
-	rev, ok := state.Find[*object.Revision](r.fork.Snapshot(), ref)
-	if !ok {
-		r.outcome, r.reason = OutcomeFailed, "the revision is gone"
-		return true
-	}
-	switch rev.Status.Phase {
-	case object.RevisionHealthy:
-		r.outcome = OutcomeHealthy
-	case object.RevisionPaused, object.RevisionReverting, object.RevisionReverted, object.RevisionFailed, object.RevisionSuperseded:
-		if isInconclusive(rev) {
-			return false
-		}
-		r.outcome, r.reason = OutcomeFailed, describeFailure(rev)
-		r.waits = rev.Status.Phase == object.RevisionPaused && rev.Status.Reason == object.ReasonPromise
-	default:
-		return false
-	}
-	return true
+// hasFailed reports whether a revision can no longer become healthy without a person.
+func hasFailed(rev *object.Revision) bool {
+	return rev.Status.Phase != object.RevisionRunning && rev.Status.Phase != object.RevisionHealthy && !isInconclusive(rev)
 }
 
 func describeFailure(rev *object.Revision) string {
@@ -110,10 +102,7 @@ func (r *simulation) outcomeAtRest() (outcome, reason string) {
 func (r *simulation) describeWaiting() string {
 	var rev *object.Revision
 	for _, ref := range r.revisions {
-		x, ok := state.Find[*object.Revision](r.fork.Snapshot(), ref)
-		if !ok {
-			return "the revision is gone"
-		}
+		x, _ := state.Find[*object.Revision](r.fork.Snapshot(), ref) // hasEnded has found it
 		if rev == nil || rev.Status.Phase == object.RevisionHealthy || !rev.Status.Rolled.IsZero() {
 			rev = x
 		}

@@ -193,10 +193,7 @@ func (r *simulation) recordEvents(v *state.Snapshot, events []state.Event) {
 			for _, x := range rev.Status.Awaits {
 				r.log.extendScope(v, x.Workload)
 			}
-			switch rev.Status.Phase {
-			case object.RevisionPaused, object.RevisionReverting, object.RevisionReverted, object.RevisionFailed:
-				r.failed = r.failed || !r.keepsState && !isInconclusive(rev)
-			}
+			r.failed = r.failed || !r.keepsState && hasFailed(rev)
 		}
 		if r.noteRollout(e.After); r.checks[e.Ref] {
 			r.logChecks(v, e.Ref, false)

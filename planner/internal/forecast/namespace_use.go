@@ -138,16 +138,8 @@ func (t *namespaceUses) updateShortage(v *state.Snapshot, r object.Ref) bool {
 	if set == nil {
 		return false
 	}
-	names := map[string]bool{}
-	live := 0
-	for p := range v.PodsOf(r) {
-		names[p.Name] = true
-		if !p.Terminal() && !p.Spec.Stop {
-			live++
-		}
-	}
 	want, _ := set.Pods()
-	missing := want - live
+	missing := want - v.PodSet(r).Count(state.PodLive)
 	if missing <= 0 {
 		return false
 	}
@@ -156,8 +148,9 @@ func (t *namespaceUses) updateShortage(v *state.Snapshot, r object.Ref) bool {
 	one.CPU, one.Memory = set.Template().Asks()
 	s.request = addQuota(s.request, one, missing)
 	for n := 0; len(s.pods) < missing; n++ {
-		if name := fmt.Sprintf("%s-%d", r.Name, n); !names[name] {
-			s.pods = append(s.pods, object.Ref{Kind: object.KindPod, Namespace: r.Namespace, Name: name})
+		pod := object.Ref{Kind: object.KindPod, Namespace: r.Namespace, Name: object.MemberName(r.Name, n)}
+		if _, taken := v.Get(pod); !taken {
+			s.pods = append(s.pods, pod)
 		}
 	}
 	t.shortages[r] = s

@@ -89,7 +89,7 @@ func (f *fleet) addPods(v *state.Snapshot) {
 func (f *fleet) changingPods(v *state.Snapshot) []*object.Pod {
 	pods := slices.Collect(v.Unsteady())
 	for _, stack := range f.stacks {
-		if isUnfinished(v, stack) { // see isAwaited
+		if len(v.RevisionsSinceHealthy(stack)) > 0 { // see isAwaited
 			pods = slices.AppendSeq(pods, state.All[*object.Pod](v, object.KindPod, state.OfStack(stack)))
 		}
 	}

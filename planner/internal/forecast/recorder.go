@@ -89,6 +89,7 @@ func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 	b := &recorder{
 		from: from, index: v.Index(), stacks: p.Stacks(), scope: scopeOf(v, p), wave: map[object.Ref]int{}, workloads: map[object.Ref]*workload{}, top: map[object.Ref]object.Ref{},
 		unplaced: map[object.Ref]string{}, placed: map[object.Ref]object.Placement{}, running: map[object.Ref]bool{}, nodes: map[string]*nodeLoad{}, tenants: newNamespaceUses(v),
+		victims: map[object.Ref]object.Preemption{}, losesPods: map[object.Ref]bool{}, delayed: map[object.Ref]bool{},
 		ended: map[object.Ref]string{}, clients: newClientLog(v, p), unplacedBefore: map[object.Ref]bool{},
 	}
 	b.order, b.displaced = newStartLog(v, b.scope), map[object.Ref]bool{}

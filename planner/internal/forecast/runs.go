@@ -55,13 +55,7 @@ func (f *fleet) noteOngoingRun(v *state.Snapshot, p *object.Pod) {
 // isAwaited reports whether the plan's revision waits for the end of a pod that runs already,
 // because a revision that is not healthy yet has started it.
 func (f *fleet) isAwaited(v *state.Snapshot, p *object.Pod) bool {
-	return slices.Contains(f.stacks, p.Stack) && isUnfinished(v, p.Stack) && v.Expand(p).RunsToEnd()
-}
-
-// isUnfinished reports whether the newest revision of a stack is not healthy yet.
-func isUnfinished(v *state.Snapshot, stack string) bool {
-	s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: stack})
-	return ok && s.Status.Healthy < s.Spec.Revision
+	return slices.Contains(f.stacks, p.Stack) && len(v.RevisionsSinceHealthy(p.Stack)) > 0 && v.Expand(p).RunsToEnd()
 }
 
 // runTimes returns the durations of the plan's pods that run to their end, ordered by pod.
@@ -75,11 +69,7 @@ func lastRuns(v *state.Snapshot, p *object.Plan) []object.LastRun {
 	var out []object.LastRun
 	for i := range p.Changes {
 		c := &p.Changes[i]
-		ref := c.Ref
-		if c.Moved() {
-			ref = c.From
-		}
-		if job, ok := state.Find[*object.Job](v, ref); ok && job.Status.Phase != "" && !c.After.IsZero() {
+		if job, ok := state.Find[*object.Job](v, cmp.Or(c.From, c.Ref)); ok && job.Status.Phase != "" && !c.After.IsZero() {
 			out = append(out, object.LastRun{Job: c.Ref, Run: job.Status.Newest()})
 		}
 	}

@@ -104,11 +104,8 @@ func isolated(ns *object.Namespace) []string {
 func policiesWith(v *state.Snapshot, such func(*object.PolicyPeer) bool) []object.Ref {
 	var keys []object.Ref
 	for p := range state.All[*object.NetworkPolicy](v, object.KindNetworkPolicy) {
-		for _, q := range peersOf(p) {
-			if such(q) {
-				keys = append(keys, rulesOf(p.Namespace, p.Name))
-				break
-			}
+		if slices.ContainsFunc(peersOf(p), such) {
+			keys = append(keys, rulesOf(p.Namespace, p.Name))
 		}
 	}
 	return keys

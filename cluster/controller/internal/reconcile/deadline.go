@@ -35,10 +35,10 @@ func Latest(a, b time.Time) time.Time {
 }
 
 // ProgressDeadline returns when a workload has failed that has made no progress since a time. The time in which its
-// pods wait for other steps of the plan does not count.
+// pods wait for other steps of the plan does not count. The workload may be nil.
 func (w *Work) ProgressDeadline(of object.Workload, since time.Time, limit time.Duration) time.Time {
 	end := w.StartDeadlineAfter(since, limit)
-	if w.Now.Before(end) {
+	if w.Now.Before(end) || of == nil {
 		return end
 	}
 	pods := slices.Collect(w.State.PodsFor(of.Ref()))

@@ -43,11 +43,11 @@ func (a *reconciler) inheritRestarts() {
 		return
 	}
 	a.status.Awaits = nil
-	before, ok := a.revision(object.RevisionName(a.rev.Spec.Stack, a.rev.Spec.Parent))
-	if ok && (!before.Status.Phase.Final() || before.Status.Phase == object.RevisionSuperseded) {
+	before := revisionNamed(a.State, object.RevisionName(a.rev.Spec.Stack, a.rev.Spec.Parent))
+	if before != nil && (!before.Status.Phase.Final() || before.Status.Phase == object.RevisionSuperseded) {
 		a.status.Awaits = slices.Concat(before.Status.Awaits, a.releasedReaders(before))
 	}
-	if previous, ok := a.revision(a.rev.Spec.Sequence.Previous); ok {
+	if previous := revisionNamed(a.State, a.rev.Spec.Sequence.Previous); previous != nil {
 		a.status.Awaits = slices.Concat(a.status.Awaits, previous.Status.Awaits)
 	}
 }
@@ -230,7 +230,7 @@ func (a *reconciler) evictionHealth(w object.Workload, node *object.Node) gate {
 		return gate{}
 	}
 	a.WakeIn(evictionPoll)
-	return a.waitForPods(w, a.waveStart(), fmt.Sprintf("%d of %s ready", max(ready, 0), reconcile.Plural(want, "pod")), reconcile.Failure{})
+	return a.waitForDeadline(w, a.waveStart(), health.PodDeadline, fmt.Sprintf("%d of %s ready", max(ready, 0), reconcile.Plural(want, "pod")), reconcile.Failure{})
 }
 
 // turnHealth returns the health of a workload that was stopped for a job.
@@ -246,11 +246,6 @@ func (a *reconciler) turnHealth(w object.Workload, cause object.Ref) gate {
 	case runs && job.Health().State == object.HealthFailed, !runs && !reverts, have.Ready >= want:
 		return gate{}
 	default:
-		deadline := health.ProgressDeadline(w)
-		if end := a.ProgressDeadline(w, since, deadline); a.Now.Before(end) {
-			return a.waitForTime(end)
-		}
-		message := fmt.Sprintf("%d of %s ready after %s", have.Ready, reconcile.Plural(want, "pod"), object.Duration(deadline))
-		return gate{kind: gateFailed, Failure: reconcile.Failure{Reason: health.ReasonDeadline, Message: message}}
+		return a.waitForDeadline(w, since, health.ProgressDeadline(w), fmt.Sprintf("%d of %s ready", have.Ready, reconcile.Plural(want, "pod")), reconcile.Failure{})
 	}
 }

@@ -219,7 +219,7 @@ func (a *reconciler) podsHealth(w object.Workload) gate {
 	if have.Failing > 0 && f.Reason == object.ReasonConfig && !canRead(a.State, w) { // otherwise its status is outdated
 		return gate{kind: gateFailed, Failure: f}
 	}
-	return a.waitForPods(w, a.waveStart(), fmt.Sprintf("%d of %s ready", have.Ready, reconcile.Plural(want, "pod")), f)
+	return a.waitForDeadline(w, a.waveStart(), health.PodDeadline, fmt.Sprintf("%d of %s ready", have.Ready, reconcile.Plural(want, "pod")), f)
 }
 
 // podHealth returns the health of a declared pod that is not healthy.
@@ -231,5 +231,5 @@ func (a *reconciler) podHealth(p *object.Pod) gate {
 	if p.RunsToEnd() {
 		return a.runHealth(p)
 	}
-	return a.waitForPods(p, reconcile.Latest(a.waveStart(), p.CreatedAt), "not ready", health.DescribePod(p))
+	return a.waitForDeadline(p, reconcile.Latest(a.waveStart(), p.CreatedAt), health.PodDeadline, "not ready", health.DescribePod(p))
 }

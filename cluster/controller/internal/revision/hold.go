@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/controller/internal/volume"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -34,11 +35,7 @@ func HoldsNewVolume(v *state.Snapshot, set object.Workload, has func(label strin
 			return false
 		}
 		c := pendingChange(v, set)
-		if c == nil || !c.To.IsZero() {
-			return false
-		}
-		next := object.TemplateOf(c.After.Object)
-		return next == nil || ownVolume(next, x.Name) == nil
+		return c != nil && c.To.IsZero() && volume.Own(c.After.Object, x.Name) == nil
 	})
 }
 

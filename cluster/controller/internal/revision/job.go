@@ -7,9 +7,13 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// requestRun requests a run of a job if the change says so. Reverts and rollbacks request none, and
+// setRequests ends the abort of a deployment that is reverted.
+// It requests a run of a job if the change says so. Reverts and rollbacks request none, and
 // end a run that is under way. was is the current object, nil for a new one.
-func (a *reconciler) requestRun(c *object.RevisionChange, was, o object.Object) {
+func (a *reconciler) setRequests(c *object.RevisionChange, was, o object.Object) {
+	if d, ok := o.(*object.Deployment); ok && a.rev.Spec.Cause == object.CauseRevert {
+		d.Spec.Aborted = "" // the abort is over: applying the version again is a new decision
+	}
 	job, ok := o.(*object.Job)
 	if !ok {
 		return

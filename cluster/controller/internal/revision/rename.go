@@ -25,11 +25,8 @@ func (a *reconciler) rename(c *object.RevisionChange, after object.Object) bool 
 	if a.rev.Spec.Cause == object.CauseRevert {
 		a.destroyUnusedVolumes(was, c)
 		a.carryBack(was, c)
-		if d, ok := after.(*object.Deployment); ok {
-			d.Spec.Aborted = "" // as in writeChange
-		}
 	}
-	a.requestRun(c, was, after)
+	a.setRequests(c, was, after)
 	object.CopyStatus(after, was)
 	a.Changes.Create(after)
 	a.SetReason("revision %s renames %s to %s", a.rev.Name, c.From, c.Ref.Name)

@@ -395,7 +395,7 @@ func (a *reconciler) writeChange(c *object.RevisionChange) (bool, *object.Error)
 		if !c.From.IsZero() && a.rename(c, after) {
 			return true, nil
 		}
-		a.requestRun(c, nil, after)
+		a.setRequests(c, nil, after)
 		if x, ok := after.(*object.PersistentVolume); ok {
 			if x = a.completeVolume(nil, x); !x.Spec.From.IsZero() {
 				if err := a.carryData(x); err != nil {
@@ -409,14 +409,11 @@ func (a *reconciler) writeChange(c *object.RevisionChange) (bool, *object.Error)
 	}
 	object.KeepOperational(after, now)
 	keepEdits(after, now, a.rev.Created, c)
-	a.requestRun(c, now, after)
+	a.setRequests(c, now, after)
 	a.takeOverVolumes(now, after)
 	a.keepClasses(now, after)
 	if x, ok := after.(*object.PersistentVolume); ok {
 		after = a.completeVolume(now.(*object.PersistentVolume), x)
-	}
-	if d, ok := after.(*object.Deployment); ok && a.rev.Spec.Cause == object.CauseRevert {
-		d.Spec.Aborted = "" // the abort is over: applying the version again is a new decision
 	}
 	if runOf(after) != runOf(now) || !slices.Equal(now.Head().After, after.Head().After) || needsWrite(now, after) {
 		a.Changes.Update(now, after)

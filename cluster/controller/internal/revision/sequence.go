@@ -13,17 +13,12 @@ import (
 // whether it did. The revisions of a sequence otherwise end in one entry.
 func (a *reconciler) revertsIfIncomplete() bool {
 	for _, name := range []string{a.rev.Spec.Sequence.Previous, a.rev.Spec.Sequence.Next} {
-		if r, ok := a.revision(name); name != "" && a.rev.RollsInSequence() && (!ok || !r.RollsInSequence()) {
+		if r := revisionNamed(a.State, name); name != "" && a.rev.RollsInSequence() && (r == nil || !r.RollsInSequence()) {
 			a.revertWithout(name)
 			return true
 		}
 	}
 	return false
-}
-
-// revision returns a revision by its name; false for "".
-func (a *reconciler) revision(name string) (*object.Revision, bool) {
-	return state.Find[*object.Revision](a.State, object.Ref{Kind: object.KindRevision, Name: name})
 }
 
 // sequence returns the revisions of the sequence that exist, in their order, ready to be written

@@ -7,7 +7,6 @@ import (
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/controller/internal/traffic"
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cluster/state"
 )
 
 // announceTime is how long the first wave waits, so that endpoints and nodes have all versions by then.
@@ -31,7 +30,9 @@ func (a *reconciler) beginTransitions() bool {
 		return false
 	}
 	for _, r := range revisions {
-		addUnhealthy(a.State, r, earlier)
+		for _, x := range a.State.RevisionsSinceHealthy(r.Spec.Stack) {
+			earlier[x.Created] = true
+		}
 	}
 	if traffic.BeginTransitions(a.Work, revisions, earlier); a.Changes.Empty() {
 		return false
@@ -39,13 +40,6 @@ func (a *reconciler) beginTransitions() bool {
 	a.SetReason("revision %s announces its changes of services and network policies", a.rev.Name)
 	a.status.Since = a.Now
 	return true
-}
-
-// addUnhealthy adds the indexes of a revision and of those before it, back to the last healthy one.
-func addUnhealthy(v *state.Snapshot, newest *object.Revision, to map[uint64]bool) {
-	for _, r := range v.RevisionsSinceHealthy(newest.Spec.Stack) {
-		to[r.Created] = true
-	}
 }
 
 // endTransitions ends, after a revision, the transitions of all releases that have succeeded or have been reverted.
@@ -58,7 +52,9 @@ func endTransitions(w *reconcile.Work, ended *object.Revision) {
 		indexes := map[uint64]bool{}
 		for s := range w.State.List(object.KindStack) {
 			if r, ok := w.State.NewestRevision(s.Head().Name); ok && r.Status.Phase != object.RevisionReverted {
-				addUnhealthy(w.State, r, indexes)
+				for _, x := range w.State.RevisionsSinceHealthy(r.Spec.Stack) {
+					indexes[x.Created] = true
+				}
 			}
 		}
 		for p := range w.State.Ending() {

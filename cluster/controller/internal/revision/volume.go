@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/controller/internal/health"
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/controller/internal/volume"
 	"github.com/berthdev/berth/cluster/object"
@@ -49,14 +50,10 @@ func (a *reconciler) destroyUnusedVolumes(now object.Object, c *object.RevisionC
 // carryBack gives the data of members that a set has gained since its volumes were relabelled the label that
 // the revert restores. The other members still have their volumes with that label.
 func (a *reconciler) carryBack(set object.Object, c *object.RevisionChange) {
-	restored := object.TemplateOf(c.After.Object)
-	if restored == nil {
-		return
-	}
 	former := map[string]*object.Volume{} // by the labels that the revert removes
 	for x := range a.State.VolumesOf(set.Ref()) {
-		if old, ok := a.get(x.Spec.From).(*object.PersistentVolume); ok && old.Spec.Of == x.Spec.Of && ownVolume(restored, x.Spec.As) == nil {
-			former[x.Spec.As] = ownVolume(restored, old.Spec.As)
+		if old, ok := a.get(x.Spec.From).(*object.PersistentVolume); ok && old.Spec.Of == x.Spec.Of && volume.Own(c.After.Object, x.Spec.As) == nil {
+			former[x.Spec.As] = volume.Own(c.After.Object, old.Spec.As)
 		}
 	}
 	for x := range a.State.VolumesOf(set.Ref()) {
@@ -72,14 +69,6 @@ func (a *reconciler) carryBack(set object.Object, c *object.RevisionChange) {
 	}
 }
 
-// ownVolume returns the volume with a label that each pod of a template gets, or nil.
-func ownVolume(t *object.PodTemplate, label string) *object.Volume {
-	if i := slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == label && v.Size != 0 }); i >= 0 {
-		return &t.Volumes[i]
-	}
-	return nil
-}
-
 // giveBack returns an adopted volume to the set that it came from, unless that has got another one since.
 func (a *reconciler) giveBack(x *object.PersistentVolume) {
 	if a.isReplacedAtFormer(x) {
@@ -92,12 +81,9 @@ func (a *reconciler) giveBack(x *object.PersistentVolume) {
 
 // isReplacedAtFormer reports whether the set that an adopted volume came from has another one in its place.
 func (a *reconciler) isReplacedAtFormer(x *object.PersistentVolume) bool {
-	for y := range a.State.VolumesOf(x.Spec.Former) {
-		if !y.Destroyed() && y.Spec.As == x.Spec.As && y.Spec.Member == x.Spec.Member && (y.Spec.Node == x.Spec.Node || !x.Spec.Of.Kind.PerNode()) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Collect(a.State.VolumesOf(x.Spec.Former)), func(y *object.PersistentVolume) bool {
+		return !y.Destroyed() && placeOf(y) == placeOf(x)
+	})
 }
 
 // destroyUnused destroys a volume in a revert, and says so.
@@ -263,7 +249,7 @@ func (a *reconciler) growthHealth(o object.Object) (worst gate) {
 		}
 		if n, ok := state.Find[*object.Node](a.State, object.Ref{Kind: object.KindNode, Name: x.Spec.Node}); ok && n.Status.Condition == object.NodeReady {
 			a.WakeIn(recheckInterval)
-			worst = a.waitForDeadlineFrom(a.waveStart(), x.Ref().Address()+" has not grown", reconcile.Failure{})
+			worst = a.waitForDeadline(nil, a.waveStart(), health.PodDeadline, x.Ref().Address()+" has not grown", reconcile.Failure{})
 		}
 	}
 	return worst

@@ -95,24 +95,14 @@ func (a *reconciler) waitOutside(wait object.Wait, message string) gate {
 	return a.waitForEvent()
 }
 
-// waitForDeadlineFrom waits until health.PodDeadline has passed since a time, and fails then.
-func (a *reconciler) waitForDeadlineFrom(since time.Time, how string, f reconcile.Failure) gate {
-	if end := a.StartDeadlineAfter(since, health.PodDeadline); a.Now.Before(end) {
+// waitForDeadline waits until a limit has passed since a time, and fails then. If the wait is for the pods of a
+// workload, the time in which they wait for other steps of the plan does not count.
+func (a *reconciler) waitForDeadline(w object.Workload, since time.Time, limit time.Duration, how string, f reconcile.Failure) gate {
+	if end := a.ProgressDeadline(w, since, limit); a.Now.Before(end) {
 		return a.waitForTime(end)
 	}
-	message := fmt.Sprintf("%s after %s", how, object.Duration(health.PodDeadline))
-	if f.Message != "" {
-		message += "; " + f.Message
-	}
+	message := strings.TrimSuffix(fmt.Sprintf("%s after %s; %s", how, object.Duration(limit), f.Message), "; ")
 	return gate{kind: gateFailed, Failure: reconcile.Failure{Reason: health.ReasonDeadline, Message: message, Log: f.Log}}
-}
-
-// waitForPods is waitForDeadlineFrom for pods that may have to wait for other steps of the plan.
-func (a *reconciler) waitForPods(w object.Workload, since time.Time, how string, f reconcile.Failure) gate {
-	if end := a.ProgressDeadline(w, since, health.PodDeadline); a.Now.Before(end) {
-		return a.waitForTime(end)
-	}
-	return a.waitForDeadlineFrom(since, how, f)
 }
 
 // waveStart returns when the open wave was opened. A revision that has opened none is responsible for
@@ -127,10 +117,7 @@ func (a *reconciler) waveStart() time.Time {
 // waitForObservation waits until the controller of a workload has acted on its specification.
 func (a *reconciler) waitForObservation(w object.Workload) gate {
 	since := reconcile.Latest(a.waveStart(), w.Head().ChangedAt)
-	if end := a.StartDeadlineAfter(since, max(health.PodDeadline, health.ProgressDeadline(w))); a.Now.Before(end) {
-		return a.waitForTime(end)
-	}
-	return a.waitForDeadlineFrom(since, "its controller has not acted on the change", reconcile.Failure{})
+	return a.waitForDeadline(nil, since, max(health.PodDeadline, health.ProgressDeadline(w)), "its controller has not acted on the change", reconcile.Failure{})
 }
 
 // waitForWorkload waits for a workload whose own status says when it has failed.
@@ -196,7 +183,7 @@ func (a *reconciler) waitForEnd(p *object.Pod) gate {
 func (a *reconciler) explainWait(g gate) (gate, string) {
 	if !a.waits.accounted {
 		about := g.object
-		g = a.waitForDeadlineFrom(a.waveStart(), "not healthy", reconcile.Failure{})
+		g = a.waitForDeadline(nil, a.waveStart(), health.PodDeadline, "not healthy", reconcile.Failure{})
 		g.object = about
 	}
 	if a.waits.outside != "" {

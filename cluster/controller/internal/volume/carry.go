@@ -29,7 +29,7 @@ func (s *reconciler) finishCarry() {
 	}
 	old, ok := state.Find[*object.PersistentVolume](s.State, s.spec.From)
 	if ok && old.Spec.Source.ID == s.spec.Source.ID {
-		if owner, _ := s.State.Get(old.Spec.Of); old.Stack != "" || hasOwnVolume(owner, old.Spec.As) {
+		if owner, _ := s.State.Get(old.Spec.Of); old.Stack != "" || Own(owner, old.Spec.As) != nil {
 			return // a later revision has gone back to it
 		}
 		for p := range s.State.PodsMounting(old.Ref()) {
@@ -48,13 +48,7 @@ func (s *reconciler) finishCarry() {
 // NeedsOutdated reports whether a pod of an older template would get a new volume whose label the set
 // no longer has. Its successor would not find that data, so the pod has to start with the set's own template.
 func NeedsOutdated(set object.Object, old *object.PodTemplate, has func(as string) bool) bool {
-	return slices.ContainsFunc(old.Volumes, func(v object.Volume) bool { return v.Size != 0 && !hasOwnVolume(set, v.Name) && !has(v.Name) })
-}
-
-// hasOwnVolume reports whether a set has a volume with a label for each pod, however many pods it has.
-func hasOwnVolume(set object.Object, as string) bool {
-	t := object.TemplateOf(set)
-	return t != nil && slices.ContainsFunc(t.Volumes, func(v object.Volume) bool { return v.Name == as && v.Size != 0 })
+	return slices.ContainsFunc(old.Volumes, func(v object.Volume) bool { return v.Size != 0 && Own(set, v.Name) == nil && !has(v.Name) })
 }
 
 // hasTwin reports whether another volume, which is not destroyed, has the same data.
@@ -65,4 +59,15 @@ func hasTwin(v *state.Snapshot, x *object.PersistentVolume) bool {
 		}
 	}
 	return false
+}
+
+// Own returns the volume with a label that each pod of a set gets, or nil. The set may be nil.
+func Own(set object.Object, label string) *object.Volume {
+	t := object.TemplateOf(set)
+	for i := 0; t != nil && i < len(t.Volumes); i++ {
+		if v := &t.Volumes[i]; v.Name == label && v.Size != 0 {
+			return v
+		}
+	}
+	return nil
 }
