@@ -53,6 +53,11 @@ func (v *Snapshot) PlanProgress(of *object.Revision, now time.Time) time.Time {
 			times = append(times, r.Status.Progress)
 		} else if job != nil && job.Spec.ByApply() {
 			times = append(times, job.Status.Ended)
+			for p := range v.PodsOf(job.Ref()) {
+				if p.Terminal() { // the next pod of the job is about to get its room
+					times = append(times, p.Status.Since)
+				}
+			}
 		} else if !w.Head().Owner.IsZero() || w.Head().Version < of.Created {
 			continue // no deadline applies to it
 		}
