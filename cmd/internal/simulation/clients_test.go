@@ -94,7 +94,10 @@ func callServer(v *state.Snapshot, from *object.Pod) ([]*object.Pod, answer) {
 	return nil, answer{err: fmt.Errorf("%s refuses connections to port %s", s.Ref(), number)}
 }
 
-var errNoEndpoint = errors.New("no pod receives its traffic")
+var (
+	errNoEndpoint = errors.New("no pod receives its traffic")
+	errDropped    = errors.New("a network policy drops the packets")
+)
 
 // connect returns the pods that answer at a port of a service, and an error if any connection can fail. from is nil
 // for a node.
@@ -112,7 +115,7 @@ func connect(v *state.Snapshot, from *object.Pod, s *object.Service, port string
 		case !slices.Contains([]string{"", strconv.Itoa(target)}, setting(v, p, "PORT")):
 			err = fmt.Errorf("%s does not listen on port %d", p.Ref(), target)
 		case !admits(v, from, p, target):
-			err = fmt.Errorf("a network policy drops the packets to %s", p.Ref())
+			err = fmt.Errorf("%w to %s", errDropped, p.Ref())
 		default:
 			servers = append(servers, p)
 		}

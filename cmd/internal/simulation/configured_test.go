@@ -46,7 +46,16 @@ func rolloutKeepsItsLimit(v *state.Snapshot, x write) error {
 	if !ok || !x.key.Kind.Rolls() || x.controller.Name() != string(x.key.Kind) {
 		return nil
 	}
+	for _, c := range x.changes.Changes {
+		if c.Ref == x.key && c.Part == object.PartStatus { // it may note a lost node in the same write
+			w = w.Clone().(object.Workload)
+			object.CopyStatus(w, c.Object.Object)
+		}
+	}
 	want, _ := w.Pods()
+	if d, ok := w.(*object.Deployment); ok && d.Status.Canary != nil {
+		want -= max(0, d.Status.Canary.Later) // an update by zones adds these replicas in later zones
+	}
 	spare := mayLack(v, w)
 	if c := v.Reverting(w.Head().Stack, x.key); c != nil && !c.Before.IsZero() {
 		spare = max(spare, mayLack(v, c.Before.Object.(object.Workload)))

@@ -33,9 +33,12 @@ func (r *release) has(stacks ...string) bool {
 // beginRelease notes a plan that has been committed on a state.
 func (w *world) beginRelease(before *state.Snapshot, p *object.Plan) {
 	if w.release == nil && p.Operation == nil {
-		w.release = &release{healthy: isHealthy(before), before: askEverything(before), failed: map[request]error{}, stopsAll: map[object.Ref]bool{}}
+		w.release = &release{healthy: isHealthy(before, p), before: askEverything(before), failed: map[request]error{}, stopsAll: map[object.Ref]bool{}}
 		for r, a := range w.release.before {
 			w.release.healthy = w.release.healthy && (r.from == "" || a.err == nil)
+			if isLosingPods(before, a.at) {
+				delete(w.release.before, r)
+			}
 		}
 	}
 	if r := w.release; r != nil {
@@ -43,16 +46,42 @@ func (w *world) beginRelease(before *state.Snapshot, p *object.Plan) {
 	}
 }
 
+// isLosingPods reports whether an earlier command is about to take pods from a service or from those of an ingress.
+func isLosingPods(v *state.Snapshot, at object.Ref) bool {
+	if in, ok := state.Find[*object.Ingress](v, at); ok {
+		return slices.ContainsFunc(in.Destinations(), func(d object.Destination) bool { return isLosingPods(v, d.Service) })
+	}
+	e, ok := state.Find[*object.Endpoints](v, object.Ref{Kind: object.KindEndpoints, Namespace: at.Namespace, Name: at.Name})
+	return ok && slices.ContainsFunc(e.Spec.Ready, func(x object.Endpoint) bool {
+		p, ok := state.Find[*object.Pod](v, object.Ref{Kind: object.KindPod, Namespace: at.Namespace, Name: x.Pod})
+		return !ok || p.Spec.Stop || v.Leaving(p)
+	})
+}
+
+// couldRestart reports whether a pod could start again as it is: its constraints hold, its namespace is within its
+// quota, and what it reads is unchanged. A taint does not count, unless a plan has found no room elsewhere.
+func couldRestart(v *state.Snapshot, p *object.Pod, n object.Node, plan *object.Plan) bool {
+	t, used := v.Template(p), v.UsageIn(p.Namespace)
+	if len(plan.Forecast.Unplaced) == 0 || p.Tied() {
+		n.Spec.Taints = nil
+	}
+	if ns, ok := state.Find[*object.Namespace](v, object.Ref{Kind: object.KindNamespace, Name: p.Namespace}); ok && !ns.Spec.Quota.Covers(object.Quota{Pods: used.Pods, CPU: used.CPU, Memory: used.Memory}) {
+		return false
+	}
+	return t == nil || t.NodeFilter(p.Owner.Kind)(&n) && !slices.ContainsFunc(t.ReadRefs(p.Namespace), func(r object.Ref) bool {
+		o, ok := v.Get(r)
+		return !p.Terminal() && (!ok || object.ContentDigest(o) != p.Versions(t)[string(r.Kind)+"/"+r.Name])
+	})
+}
+
 // isHealthy reports whether all nodes take pods, all stacks run their last revision, and all workloads are complete.
-func isHealthy(v *state.Snapshot) bool {
+func isHealthy(v *state.Snapshot, plan *object.Plan) bool {
 	for n := range state.All[*object.Node](v, object.KindNode) {
 		if n.Status.Condition != object.NodeReady || n.Spec.Drain {
 			return false
 		}
-		untainted := *n
-		untainted.Spec.Taints = nil
-		for p := range v.PodsOn(n.Name) { // one whose constraints no longer hold could not even restart
-			if t := v.Template(p); t != nil && !t.NodeFilter(p.Owner.Kind)(&untainted) {
+		for p := range v.PodsOn(n.Name) {
+			if !couldRestart(v, p, *n, plan) {
 				return false
 			}
 		}
@@ -77,18 +106,20 @@ func (w *world) followRelease(events []state.Event) {
 	}
 	r.noteReverts(v)
 	for req, a := range askEverything(v) {
-		if a.err != nil && r.failed[req] == nil && !(errors.Is(a.err, errNoEndpoint) && (r.showsGap(a.at) || r.stopsAll[a.at])) {
+		shown := errors.Is(a.err, errNoEndpoint) && (r.showsGap(a.at) || r.stopsAll[a.at]) || errors.Is(a.err, errDropped) && r.showsDenial(v, a.at)
+		if a.err != nil && r.failed[req] == nil && !shown {
 			r.failed[req] = fmt.Errorf("at %s, a request from %s to %s failed: %w", w.now.Sub(epoch), cmp.Or(req.from, "a node"), req.to, a.err)
 		}
 	}
 }
 
 // noteReverts finds the services and ingresses of workloads that a revert restarts with a configuration that stops all
-// their pods first. No plan shows a revert.
+// their pods first. No plan shows a revert, or what follows the step at which its forecast fails.
 func (r *release) noteReverts(v *state.Snapshot) {
+	partial := slices.ContainsFunc(r.plans, func(p *object.Plan) bool { return p.Forecast.Outcome != "healthy" })
 	for p := range v.Ending() {
 		w, ok := state.Find[object.Workload](v, v.WorkloadOf(p))
-		if !ok || v.Reverting(w.Head().Stack, w.Ref()) == nil {
+		if !ok || !partial && v.Reverting(w.Head().Stack, w.Ref()) == nil {
 			continue
 		}
 		for s := range v.ServicesFor(p.Namespace, p.Labels) {
@@ -125,6 +156,21 @@ func (r *release) showsGap(at object.Ref) bool {
 			}
 		}
 		return slices.ContainsFunc(p.Forecast.Gaps, func(g object.Gap) bool { return g.Ref == name })
+	})
+}
+
+// showsDenial reports whether a plan has said that its policies would close a service, or one of an ingress.
+func (r *release) showsDenial(v *state.Snapshot, at object.Ref) bool {
+	if in, ok := state.Find[*object.Ingress](v, at); ok {
+		return slices.ContainsFunc(in.Destinations(), func(d object.Destination) bool { return r.showsDenial(v, d.Service) })
+	}
+	return at.Namespace != applicationNamespace && slices.ContainsFunc(r.plans, func(p *object.Plan) bool {
+		isolates := slices.ContainsFunc(p.Changes, func(c object.PlannedChange) bool {
+			before, _ := c.Before.Object.(*object.Namespace)
+			after, _ := c.After.Object.(*object.Namespace)
+			return before != nil && after != nil && after.Name == at.Namespace && len(after.Spec.Isolate) > len(before.Spec.Isolate)
+		})
+		return isolates || slices.ContainsFunc(p.Forecast.Reach, func(x object.ReachChange) bool { return x.To == at && !x.Allowed })
 	})
 }
 
