@@ -100,6 +100,28 @@ func setKeepsReadyPods(v *state.Snapshot, set *object.ReplicaSet, x write) error
 	if before, after := readyPods(v, x.key, nil), readyPods(v, x.key, &x.changes); after < before && set.Spec.OutOf == nil {
 		return fmt.Errorf("%s wants %d pods, but goes from %d to %d ready ones: %s", x.key, set.Spec.Replicas, before, after, x.changes.Reason)
 	}
+	return drainWaitsForReplacements(v, set, x)
+}
+
+// drainWaitsForReplacements holds for a deployment whose pods can run side by side.
+func drainWaitsForReplacements(v *state.Snapshot, set *object.ReplicaSet, x write) error {
+	d, ok := state.Find[*object.Deployment](v, set.Owner)
+	if !ok || mayLack(v, d) >= d.Replicas() || len(set.Spec.Pod.Persistent())+len(set.Spec.Pod.WritesDirectories()) > 0 {
+		return nil
+	}
+	ready, drained := 0, 0
+	for p := range v.PodsOf(x.key) {
+		ready += serves(p)
+		if slices.ContainsFunc(x.changes.Changes, func(c object.Change) bool {
+			next, ok := c.Object.Object.(*object.Pod)
+			return ok && c.Ref == p.Ref() && next.Spec.Stop && isVoluntary(next)
+		}) {
+			drained += serves(p)
+		}
+	}
+	if drained > 0 && ready-drained < set.Spec.Replicas {
+		return fmt.Errorf("%s wants %d pods, but moves %d of %d ready ones: %s", x.key, set.Spec.Replicas, drained, ready, x.changes.Reason)
+	}
 	return nil
 }
 

@@ -116,6 +116,7 @@ func (w *world) followMarkers(v *state.Snapshot, events []state.Event) {
 			w.forgetMarkers(x) // a pod may have written between the apply and its wave
 			delete(w.givenUp, x.Spec.Source.DataID())
 		}
+		w.require("a revert destroys no data", w.revertKeepsData(&events[i]))
 		w.followSecondSet(v, &events[i])
 		w.followRenamedData(&events[i])
 		w.followMovedData(v, &events[i])
@@ -237,4 +238,19 @@ func workloadWithApp(v *state.Snapshot, deleted *object.Meta, app string) object
 		}
 	}
 	return object.Ref{}
+}
+
+// revertKeepsData checks that a volume has no marker when a revert destroys it as unused.
+func (w *world) revertKeepsData(e *state.Event) error {
+	before, _ := e.Before.(*object.PersistentVolume)
+	after, _ := e.After.(*object.PersistentVolume)
+	if before == nil || after == nil || before.Spec.Unused || !after.Spec.Unused {
+		return nil
+	}
+	for _, m := range w.markers {
+		if m.volume == after.Spec.Source.DataID() {
+			return fmt.Errorf("a ready pod has written to %s", e.Ref)
+		}
+	}
+	return nil
 }
