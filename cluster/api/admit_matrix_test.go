@@ -205,6 +205,12 @@ func ruleRows(w *world) map[string]ruleRow {
 		"plan-format": {[]violation{
 			{want: "older release: n1", stored: objects{node}, put: external, only: only(planRoutes)},
 		}, map[string]string{directRoutes: noPlan, "operation": "its plan carries no objects"}},
+		"forecast": {[]violation{
+			{want: "would now stop 1 pod", stored: objects{web}, put: web, operation: scale, only: only(planRoutes + " operation"), request: func(r *object.ApplyRequest) {
+				r.Plan.Index--
+				r.Plan.Forecast.Outcome = "healthy"
+			}},
+		}, map[string]string{directRoutes: noPlan}},
 		"guards": {[]violation{
 			{want: "--max-moved allows 0", stored: objects{web}, put: web, operation: scale, only: only(planRoutes + " operation"), request: func(r *object.ApplyRequest) {
 				r.Guards.MaxMoved = new(uint)

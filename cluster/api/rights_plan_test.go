@@ -149,7 +149,7 @@ func TestSharedStacks(t *testing.T) {
 	rev.Spec.Stack, rev.Spec.Changes = "shared", changes
 	rev.Spec.Cause, rev.Spec.Author, rev.Spec.Attempt, rev.Spec.OnFailure, rev.Spec.Source = "apply", "ann", "", "revert", object.Source{} // of the whole
 	rev.Spec.Override, rev.Spec.Overridden, rev.Spec.Thaw, rev.Spec.Thawed, rev.Spec.Why, rev.Spec.Aborted = "", nil, "", nil, "", ""
-	rev.Status.Phase, rev.Status.Reason = object.RevisionFailed, "crash"
+	rev.Status.Phase, rev.Status.Reason, rev.Status.Wait = object.RevisionFailed, "crash", object.WaitRoom
 	stack := &object.Stack{Meta: object.Meta{Kind: object.KindStack, Name: "shared"}}
 	about(reflect.ValueOf(&stack.Spec).Elem(), "pay", "zebra", "okapi")
 	stack.Status.Placements = map[string]string{"pay/zebra": "n1", "shop/apple": "n1"}
