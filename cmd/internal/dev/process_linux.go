@@ -25,7 +25,7 @@ func startTime(pid int) (string, error) {
 	}
 	_, rest, ok := strings.Cut(string(b), ") ")
 	f := strings.Fields(rest)
-	if !ok || len(f) < 20 || f[0] == "Z" {
+	if !ok || len(f) < 20 || f[0] == "Z" && f[17] == "1" { // other threads may still hold its sockets
 		return "", os.ErrProcessDone
 	}
 	return f[19], nil
