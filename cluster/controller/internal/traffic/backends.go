@@ -95,7 +95,7 @@ func portsFor(s *object.Service, p *object.Pod, t *object.PodTemplate, born uint
 }
 
 // counterpart returns the port among those of one version that has the number of a port, or a name that this number
-// has in any version. Without one, it returns the port itself.
+// has in any version, or that replaces it as the only port. Without one, it returns the port itself.
 func counterpart(s *object.Service, among []object.ServicePort, port object.ServicePort) object.ServicePort {
 	same := func(x object.ServicePort) bool { return x.Port == port.Port && x.Protocol == port.Protocol }
 	if i := slices.IndexFunc(among, same); i >= 0 {
@@ -105,6 +105,8 @@ func counterpart(s *object.Service, among []object.ServicePort, port object.Serv
 		for _, x := range version.Ports {
 			if i := slices.IndexFunc(among, func(y object.ServicePort) bool { return y.Name == x.Name }); i >= 0 && same(x) {
 				return among[i]
+			} else if same(x) && len(version.Ports) == 1 && len(among) == 1 && among[0].Protocol == x.Protocol {
+				return among[0]
 			}
 		}
 	}

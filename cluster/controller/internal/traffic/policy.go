@@ -2,7 +2,6 @@ package traffic
 
 import (
 	"maps"
-	"reflect"
 	"slices"
 	"sync"
 
@@ -21,13 +20,6 @@ func PolicySpecs(p *object.NetworkPolicy) []object.NetworkPolicySpec {
 	all.Ingress, all.Egress = nil, nil
 	for _, x := range p.Status.Versions {
 		all.Ingress, all.Egress = append(all.Ingress, x.Spec.Ingress...), append(all.Egress, x.Spec.Egress...)
-		for _, y := range p.Status.Versions {
-			for i, rule := range x.Spec.Ingress {
-				if isRelabelled(x.Spec.Ingress, y.Spec.Ingress, i) {
-					all.Ingress = append(all.Ingress, object.IngressRule{From: rule.From, Ports: y.Spec.Ingress[i].Ports})
-				}
-			}
-		}
 	}
 	specs := []object.NetworkPolicySpec{all}
 	for _, x := range p.Status.Versions {
@@ -38,29 +30,13 @@ func PolicySpecs(p *object.NetworkPolicy) []object.NetworkPolicySpec {
 	return specs
 }
 
-// isRelabelled reports whether a rule of two versions is about the same peers with other labels: their selectors differ,
-// but keep a label in common. The peers of one rule must never get the ports of another.
-func isRelabelled(a, b []object.IngressRule, i int) bool {
-	has := func(rules []object.IngressRule, peers []object.PolicyPeer) bool {
-		return slices.ContainsFunc(rules, func(r object.IngressRule) bool { return reflect.DeepEqual(r.From, peers) })
-	}
-	return len(a) == len(b) && !has(a, b[i].From) && !has(b, a[i].From) && slices.EqualFunc(a[i].From, b[i].From, func(x, y object.PolicyPeer) bool {
-		for key, value := range x.Selector {
-			if y.Selector[key] == value {
-				y.Selector = x.Selector
-			}
-		}
-		return reflect.DeepEqual(x, y)
-	})
-}
-
 // hasVersion reports whether a specification is among the versions of a policy in transition.
 func hasVersion(p *object.NetworkPolicy, spec *object.NetworkPolicySpec) bool {
 	return slices.ContainsFunc(p.Status.Versions, func(x object.NetworkPolicyVersion) bool { return object.Digest(&x.Spec) == object.Digest(spec) })
 }
 
 // AdmitOldPeers puts the policies that a changeset creates into transition if their peers have yet to get the labels
-// that they select. It admits the old labels only if no other workload has them.
+// that they select.
 func AdmitOldPeers(w *reconcile.Work, revisions func() []*object.Revision) {
 	r := sync.OnceValue(func() release { return newRelease(w.State, revisions()) })
 	for _, c := range w.Changes.Changes {
@@ -68,32 +44,49 @@ func AdmitOldPeers(w *reconcile.Work, revisions func() []*object.Revision) {
 		if !ok || c.Op != object.OpCreate || len(p.Status.Versions) > 0 {
 			continue
 		}
-		old := p.Spec
-		old.Ingress, old.Egress = nil, nil
-		for _, rule := range p.Spec.Ingress {
-			if rule.From = r().oldPeers(w.State, p, rule.From); len(rule.From) > 0 {
-				old.Ingress = append(old.Ingress, rule)
-			}
-		}
-		for _, rule := range p.Spec.Egress {
-			if rule.To = r().oldPeers(w.State, p, rule.To); len(rule.To) > 0 {
-				old.Egress = append(old.Egress, rule)
-			}
-		}
-		if len(old.Ingress)+len(old.Egress) > 0 {
-			p.Status.Versions = []object.NetworkPolicyVersion{{Spec: old}, {Since: r().index, Spec: p.Spec}}
+		if old := r().relabelled(w.State, p.Namespace, p.Spec, oldLabels); old != nil {
+			p.Status.Versions = append(old, object.NetworkPolicyVersion{Since: r().index, Spec: p.Spec})
 		}
 	}
 }
 
-func (r release) oldPeers(v *state.Snapshot, p *object.NetworkPolicy, peers []object.PolicyPeer) (out []object.PolicyPeer) {
+// relabelling returns the labels that the other pods of a workload have, if a selector selects those of one version.
+type relabelling func(x *replacement) (selected, others map[string]string)
+
+func oldLabels(x *replacement) (selected, others map[string]string) { return x.after, x.outgoing }
+func newLabels(x *replacement) (selected, others map[string]string) { return x.before, x.after }
+
+// relabelled returns a version of a policy whose rules are about the other pods of its peers, if they have other labels.
+func (r release) relabelled(v *state.Snapshot, namespace string, of object.NetworkPolicySpec, by relabelling) []object.NetworkPolicyVersion {
+	spec := of
+	spec.Ingress, spec.Egress = nil, nil
+	for _, rule := range of.Ingress {
+		if rule.From = r.otherPeers(v, namespace, rule.From, by); len(rule.From) > 0 {
+			spec.Ingress = append(spec.Ingress, rule)
+		}
+	}
+	for _, rule := range of.Egress {
+		if rule.To = r.otherPeers(v, namespace, rule.To, by); len(rule.To) > 0 {
+			spec.Egress = append(spec.Egress, rule)
+		}
+	}
+	if len(spec.Ingress)+len(spec.Egress) == 0 {
+		return nil
+	}
+	return []object.NetworkPolicyVersion{{Spec: spec}}
+}
+
+// otherPeers leaves out the labels that an unrelated workload has, too.
+func (r release) otherPeers(v *state.Snapshot, namespace string, peers []object.PolicyPeer, by relabelling) (out []object.PolicyPeer) {
 	for _, name := range slices.Sorted(maps.Keys(r.namespaces)) {
 		ns, _ := state.Find[*object.Namespace](v, object.Ref{Kind: object.KindNamespace, Name: name})
 		for _, q := range peers {
-			for _, x := range slices.Compact(r.selected(name, q.Selector)) {
-				isOthers := func(pod *object.Pod) bool { return v.WorkloadOf(pod) != x.workload }
-				if len(x.before) > 0 && !object.HasLabels(x.before, q.Selector) && q.Covers(p.Namespace, name, ns) && !slices.ContainsFunc(slices.Collect(v.PodsWith(name, x.before)), isOthers) {
-					out = append(out, object.PolicyPeer{Namespaces: []string{name}, Selector: x.before})
+			for _, x := range slices.Compact(slices.Clone(r.candidates(name, q.Selector))) {
+				selected, others := by(x)
+				isUnrelated := func(pod *object.Pod) bool { return v.WorkloadOf(pod) != x.workload && v.WorkloadOf(pod) != x.former }
+				if len(others) > 0 && object.HasLabels(selected, q.Selector) && !object.HasLabels(others, q.Selector) &&
+					q.Covers(namespace, name, ns) && !slices.ContainsFunc(slices.Collect(v.PodsWith(name, others)), isUnrelated) {
+					out = append(out, object.PolicyPeer{Namespaces: []string{name}, Selector: others})
 				}
 			}
 		}

@@ -24,9 +24,10 @@ type label struct{ namespace, key, value string }
 
 // replacement has the labels of a workload's pods before and after a change. before is nil for a new workload.
 type replacement struct {
-	workload      object.Ref
-	before, after map[string]string
-	heirs         map[object.Kind]object.Object // a service and a policy that select its new pods
+	workload, former object.Ref // former is its old name, or the deleted workload that it replaces
+	before, after    map[string]string
+	outgoing         map[string]string             // the labels of former
+	heirs            map[object.Kind]object.Object // a service and a policy that select its new pods
 }
 
 // BeginTransitions gives the services and network policies that some revisions are about to change their present
@@ -48,7 +49,7 @@ func BeginTransitions(w *reconcile.Work, revisions []*object.Revision, earlier m
 		case *object.Service:
 			reconcile.SetStatus(w, now, &now.Status, &object.ServiceStatus{Versions: r.ofService(now, r.after[ref].(*object.Service))})
 		case *object.NetworkPolicy:
-			reconcile.SetStatus(w, now, &now.Status, &object.NetworkPolicyStatus{Versions: r.ofPolicy(now, r.after[ref].(*object.NetworkPolicy))})
+			reconcile.SetStatus(w, now, &now.Status, &object.NetworkPolicyStatus{Versions: r.ofPolicy(w.State, now, r.after[ref].(*object.NetworkPolicy))})
 		}
 	}
 }
@@ -75,10 +76,11 @@ func lastRequest(o object.Object) uint64 {
 func newRelease(v *state.Snapshot, revisions []*object.Revision) release {
 	r := release{index: revisions[0].Created, after: map[object.Ref]object.Object{}, workloads: map[label][]*replacement{}, namespaces: map[string]bool{}}
 	for _, rev := range revisions {
+		replaced := replacedIn(rev)
 		for i := range rev.Spec.Changes {
 			switch c := &rev.Spec.Changes[i]; {
 			case c.Ref.Kind.HasPods() && !c.After.IsZero():
-				r.addWorkload(v, c)
+				r.addWorkload(v, c, replaced)
 			case c.Ref.Kind != object.KindService && c.Ref.Kind != object.KindNetworkPolicy:
 			case !c.After.IsZero():
 				r.after[cmp.Or(c.From, c.Ref)] = c.After.Object
@@ -90,10 +92,12 @@ func newRelease(v *state.Snapshot, revisions []*object.Revision) release {
 	return r
 }
 
-func (r release) addWorkload(v *state.Snapshot, c *object.RevisionChange) {
-	x := &replacement{workload: c.Ref, after: PodLabels(c.After.Object), heirs: map[object.Kind]object.Object{}}
-	if now, ok := v.Get(cmp.Or(c.From, c.Ref)); ok {
-		x.before = PodLabels(cmp.Or(c.Before.Object, now))
+func (r release) addWorkload(v *state.Snapshot, c *object.RevisionChange, replaced map[object.Ref]object.Ref) {
+	x := &replacement{workload: c.Ref, former: cmp.Or(replaced[c.Ref], c.From, c.Ref), after: PodLabels(c.After.Object), heirs: map[object.Kind]object.Object{}}
+	if now, ok := v.Get(x.former); ok {
+		if x.outgoing = PodLabels(cmp.Or(c.Before.Object, now)); replaced[c.Ref].IsZero() {
+			x.before = x.outgoing
+		}
 	}
 	r.namespaces[c.Ref.Namespace] = true
 	for _, labels := range []map[string]string{x.before, x.after, {"": ""}} {
@@ -200,10 +204,10 @@ func (r release) ofService(now, after *object.Service) []object.ServiceVersion {
 
 // ofPolicy returns no versions unless pods are replaced that the policy selects or has as peers, so that any other
 // change applies at once. It never isolates further pods ahead of its wave.
-func (r release) ofPolicy(now, after *object.NetworkPolicy) []object.NetworkPolicyVersion {
-	versions, next := slices.Clip(now.Status.Versions), object.NetworkPolicyVersion{Since: r.index, Spec: after.Spec}
+func (r release) ofPolicy(v *state.Snapshot, now, after *object.NetworkPolicy) []object.NetworkPolicyVersion {
+	versions, next := slices.Clip(now.Status.Versions), append(r.relabelled(v, now.Namespace, after.Spec, oldLabels), object.NetworkPolicyVersion{Since: r.index, Spec: after.Spec})
 	if hasVersion(now, &after.Spec) {
-		return append(versions, next)
+		return append(versions, next...)
 	}
 	if !hasVersion(now, &now.Spec) {
 		versions = []object.NetworkPolicyVersion{{Spec: now.Spec}}
@@ -223,5 +227,26 @@ func (r release) ofPolicy(now, after *object.NetworkPolicy) []object.NetworkPoli
 	if !follows || object.Digest(was) == object.Digest(&after.Spec) || was.Isolates("ingress") != after.Spec.Isolates("ingress") || was.Isolates("egress") != after.Spec.Isolates("egress") {
 		return nil
 	}
-	return append(versions, next)
+	return slices.Concat(versions, r.relabelled(v, now.Namespace, *was, newLabels), next)
+}
+
+// replacedIn pairs each workload that a revision creates with one that it deletes: they are the only two that have
+// some label, or the only two in their namespace.
+func replacedIn(rev *object.Revision) map[object.Ref]object.Ref {
+	with, pairs := map[label][]*object.RevisionChange{}, map[object.Ref]object.Ref{}
+	for i := range rev.Spec.Changes {
+		if c := &rev.Spec.Changes[i]; c.Ref.Kind.Rolls() && c.Before.IsZero() != c.After.IsZero() && cmp.Or(c.From, c.To).IsZero() {
+			for key, value := range object.UnionLabels(PodLabels(cmp.Or(c.After.Object, c.Before.Object)), map[string]string{"": ""}) {
+				with[label{c.Ref.Namespace, key, value}] = append(with[label{c.Ref.Namespace, key, value}], c)
+			}
+		}
+	}
+	for _, l := range slices.SortedFunc(maps.Keys(with), func(a, b label) int { return cmp.Compare(a.key, b.key) }) {
+		for i, c := range with[l] {
+			if len(with[l]) == 2 && c.Before.IsZero() && with[l][1-i].After.IsZero() {
+				pairs[c.Ref] = cmp.Or(pairs[c.Ref], with[l][1-i].Ref)
+			}
+		}
+	}
+	return pairs
 }

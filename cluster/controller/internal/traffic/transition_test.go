@@ -73,7 +73,9 @@ func TestAPolicyInTransitionAllowsNoMoreThanItsPodsNeed(t *testing.T) {
 		port  int
 		want  bool
 	}{
-		"old clients call new servers":  {[]object.Object{policy(rule(web2, "81"), rule(admin, "22")), workload("db", db)}, 81, true},
+		"old clients call new servers":  {[]object.Object{policy(rule(web2, "81"), rule(admin, "22")), workload("db", db), workload("web", web2)}, 81, true},
+		"no label stays the same":       {[]object.Object{policy(rule(labels{"app": "shop"}, "81")), workload("web", labels{"app": "shop"})}, 81, true},
+		"another client takes the rule": {[]object.Object{policy(rule(admin, "22")), workload("db", db)}, 22, false},
 		"the rules change places":       {[]object.Object{policy(rule(admin, "22"), rule(web2, "81")), workload("db", db)}, 22, false},
 		"only the policy changes":       {[]object.Object{policy(rule(admin, "22"))}, 80, false},
 		"an unrelated workload changes": {[]object.Object{policy(rule(admin, "22")), workload("web", web1)}, 80, false},
