@@ -231,7 +231,7 @@ func (r *simulation) promoteWaiting() bool {
 	for _, ref := range waits {
 		o, _ := r.fork.Snapshot().Get(ref)
 		w, steps := promotableRollout(o)
-		if steps == nil || !steps.Waits {
+		if steps == nil || !steps.Waits || controller.WaitsForWave(r.fork.Snapshot(), o) {
 			continue
 		}
 		next := w.Clone().(object.Workload)
