@@ -184,16 +184,10 @@ func (s staleness) ofDestroy(part *object.Plan, newest *object.Revision) *object
 }
 
 func (s staleness) ofRestarts() *object.Error {
-	now := query.Restarts(s.v, s.p)
-	for _, x := range now {
+	for _, x := range query.Restarts(s.v, s.p) {
 		if e := s.ifNewer(x.Workload, "the plan would restart its pods"); e != nil {
 			return e
 		}
-	}
-	shown := s.p.Effects
-	if n := len(shown.Restarts) + shown.Unreadable.Workloads; n > 0 && n != len(now) { // plans of older releases show none
-		return &object.Error{Code: object.CodeStale, Hint: "Plan again.",
-			Message: fmt.Sprintf("the plan restarts %s that it does not change, but would now restart %d", counted(n, "workload"), len(now))}
 	}
 	return nil
 }
