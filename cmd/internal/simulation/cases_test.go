@@ -47,7 +47,7 @@ import (
 //	wait DURATION
 //	await TEXT               wait until the description of the cluster contains the text
 //	rest                     wait until the cluster is at rest
-//	shows TEXT               the outcome, warnings, or unplaced, preempted or blocked pods of the last plan contain the text
+//	shows TEXT               the outcome, warnings, broken references, or unplaced, preempted or blocked pods of the last plan contain the text
 //	omits TEXT               they do not contain it
 //	held STACK               the newest revision of the stack reports no deviation from its plan
 //	starts NUMBER            the last plan starts that many pods
@@ -250,7 +250,7 @@ func (s *script) apply(p *proposal) error {
 
 func (s *script) summary() string {
 	p := s.last.plan
-	return fmt.Sprint(p.Forecast.Outcome, " ", p.Forecast.Reason, " ", p.Warnings, p.Forecast.Unplaced, fmt.Sprintf("%+v", p.Forecast.Preempted), p.Forecast.Blocked)
+	return fmt.Sprint(p.Forecast.Outcome, " ", p.Forecast.Reason, " ", p.Warnings, p.Forecast.Unplaced, fmt.Sprintf("%+v", p.Forecast.Preempted), p.Forecast.Blocked, p.Effects.Breaks)
 }
 
 func (s *script) filesIn(dir string) files {
