@@ -93,6 +93,7 @@ func Restore(v *state.Snapshot, r plan.Restore, version string) (object.Plan, ob
 	all, givers, found := diffTogether(v, stacks, false)
 	interleave(all, dependenciesOf(v, stacks))
 	var parts []object.Plan
+	out := object.Plan{Format: object.PlanFormat, Cause: object.CauseRestore, Restore: &object.Restore{Snapshot: r.Snapshot, Stacks: []object.RestoredStack{}}}
 	for i, p := range all {
 		f := &r.Stacks[i]
 		if f.LeftOut > 0 {
@@ -102,12 +103,13 @@ func Restore(v *state.Snapshot, r plan.Restore, version string) (object.Plan, ob
 			found = append(found, w)
 		}
 		if !p.Empty() || givers[p.Stack] || dropsChanges(v, &p) {
-			parts = append(parts, p)
+			parts, out.Waves = append(parts, p), max(out.Waves, p.Waves)
+			out.Restore.Stacks = append(out.Restore.Stacks, p.Part())
 		}
 	}
-	p := joined(r.Snapshot, parts)
-	p.Version = version
-	return p, found
+	join(&out, parts)
+	out.Version = version
+	return out, found
 }
 
 // movesSince returns the moves that undo those since the snapshot; false if the stack is not the one of
@@ -119,15 +121,4 @@ func movesSince(v *state.Snapshot, f *plan.Former) ([]plan.Move, bool) {
 	}
 	newer := slices.DeleteFunc(Revisions(v, f.Desired.Stack), func(r *object.Revision) bool { return r.Spec.Number <= f.Desired.Target })
 	return movesBack(newer, nil), true
-}
-
-// joined combines the plans of single stacks into one.
-func joined(from object.RestoredFrom, parts []object.Plan) object.Plan {
-	p := object.Plan{Format: object.PlanFormat, Cause: object.CauseRestore, Restore: &object.Restore{Snapshot: from, Stacks: []object.RestoredStack{}}}
-	for i := range parts {
-		p.Waves = max(p.Waves, parts[i].Waves)
-		p.Restore.Stacks = append(p.Restore.Stacks, parts[i].Part())
-	}
-	join(&p, parts)
-	return p
 }

@@ -150,6 +150,8 @@ func Commit(p *Plan, get func(Ref) (Object, bool), author string, at time.Time) 
 	}
 	if len(p.Then) > 0 {
 		joinSequence(revisions)
+	} else if p.Restore != nil {
+		joinDependents(p.Parts(), revisions)
 	}
 	c.Expect = p.Expect
 	return c, made

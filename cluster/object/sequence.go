@@ -1,5 +1,7 @@
 package object
 
+import "slices"
+
 // CauseRevert is the cause of revisions that put back what a failed revision has changed.
 const CauseRevert = "revert"
 
@@ -33,4 +35,45 @@ func joinSequence(revisions []*Revision) {
 // then its stack cannot get another revision.
 func (o *Revision) RollsInSequence() bool {
 	return !o.Spec.Sequence.IsZero() && o.Spec.Cause != CauseRevert && !o.Status.Phase.Final() && o.Status.Phase != RevisionReverting
+}
+
+// joinDependents makes a sequence of each group of restored stacks that work only together: one has objects that run
+// now, and reads an output of another that the restore changes. A stack comes after those whose outputs it reads.
+func joinDependents(parts []*Plan, revisions []*Revision) {
+	at, reads, linked := map[string]int{}, map[int][]int{}, map[int][]int{}
+	for i, p := range parts {
+		at[p.Stack] = i
+	}
+	for i, p := range parts {
+		if !slices.ContainsFunc(p.Changes, func(c PlannedChange) bool { return !c.Before.IsZero() }) {
+			continue
+		}
+		for _, u := range slices.Concat(p.Uses, p.UsedBefore) {
+			if j, ok := at[u.Stack]; ok && len(parts[j].OutputChanges[u.Name].Actions) > 0 {
+				reads[i], linked[i], linked[j] = append(reads[i], j), append(linked[i], j), append(linked[j], i)
+			}
+		}
+	}
+	grouped, ordered := map[int]bool{}, map[int]bool{}
+	for i := range parts {
+		var group []*Revision
+		visitAfter(i, linked, grouped, func(j int) {
+			visitAfter(j, reads, ordered, func(k int) { group = append(group, revisions[k]) })
+		})
+		if len(group) > 1 {
+			joinSequence(group)
+		}
+	}
+}
+
+// visitAfter calls f for a vertex that has not been seen, after those that its edges lead to.
+func visitAfter(i int, edges map[int][]int, seen map[int]bool, f func(int)) {
+	if seen[i] {
+		return
+	}
+	seen[i] = true
+	for _, j := range edges[i] {
+		visitAfter(j, edges, seen, f)
+	}
+	f(i)
 }

@@ -22,7 +22,7 @@ func (a *reconciler) beginTransitions() bool {
 		a.WakeAt(end)
 		return true
 	}
-	if !a.status.Since.IsZero() || a.rev.Spec.Sequence.Previous != "" {
+	if !a.status.Since.IsZero() || a.rev.Spec.Sequence.Previous != "" && a.rev.Spec.Cause != object.CauseRestore {
 		return false
 	}
 	revisions, earlier := releaseOf(a.State, a.rev), map[uint64]bool{}

@@ -3,7 +3,6 @@ package revision
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -75,7 +74,7 @@ func sequenceOf(v *state.Snapshot, of *object.Revision) (all []*object.Revision)
 	return all
 }
 
-// releaseOf is sequenceOf that also finds the other revisions of a restore, each of which ends on its own.
+// releaseOf is sequenceOf that also finds the other revisions of a restore.
 func releaseOf(v *state.Snapshot, of *object.Revision) (all []*object.Revision) {
 	if of.Spec.Cause != object.CauseRestore {
 		return sequenceOf(v, of)
@@ -91,24 +90,27 @@ func releaseOf(v *state.Snapshot, of *object.Revision) (all []*object.Revision) 
 }
 
 // whoseWave returns the revisions of a restore that may go on. They share the numbers of their waves. One that waits
-// for a person or a node holds back only the deletions of the others.
+// for a person or a node holds back its own sequence, and only the deletions of the others.
 func whoseWave(v *state.Snapshot, of *object.Revision) []*object.Revision {
 	running := slices.DeleteFunc(releaseOf(v, of), func(r *object.Revision) bool {
-		return r.Status.Phase != object.RevisionRunning || stageOf(r) == stageDone
+		return r.Status.Phase != object.RevisionRunning && !r.RollsInSequence() || stageOf(r) == stageDone
 	})
-	lowest := map[stage]int{stageRoll: math.MaxInt, stageRemove: math.MaxInt}
-	for _, r := range running {
-		if lowest[stageRemove] = min(lowest[stageRemove], dueWave(r)); WaitOf(&r.Status) == "" {
-			lowest[stageRoll] = min(lowest[stageRoll], dueWave(r))
+	slices.SortStableFunc(running, func(a, b *object.Revision) int { return dueWave(a) - dueWave(b) })
+	lowest, within := map[stage]int{}, map[string]int{} // the lowest due wave plus one, for each stage and sequence
+	return slices.DeleteFunc(running, func(r *object.Revision) bool {
+		wave, sequence := dueWave(r)+1, cmp.Or(r.Spec.Sequence.First, r.Name)
+		lowest[stageRemove], within[sequence] = cmp.Or(lowest[stageRemove], wave), cmp.Or(within[sequence], wave)
+		if wave == within[sequence] && WaitOf(&r.Status) == "" && r.Status.Phase != object.RevisionPaused {
+			lowest[stageRoll] = cmp.Or(lowest[stageRoll], wave)
 		}
-	}
-	return slices.DeleteFunc(running, func(r *object.Revision) bool { return dueWave(r) > lowest[stageOf(r)] })
+		return wave > min(within[sequence], cmp.Or(lowest[stageOf(r)], wave))
+	})
 }
 
 // whoseTurn returns the revisions of a sequence that may go on. While the stacks roll one by one, a neighbor of the
 // given revision stands for those beyond it.
 func whoseTurn(v *state.Snapshot, of *object.Revision) (due []*object.Revision) {
-	if of.Spec.Cause == object.CauseRestore {
+	if of.Spec.Cause == object.CauseRestore && stageOf(of) != stageDone {
 		return whoseWave(v, of)
 	}
 	reverts := of.Spec.Cause == object.CauseRevert
@@ -151,11 +153,12 @@ func sequenceKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
 		return nil
 	}
 	woken := []*object.Revision{revisionNamed(v, r.Spec.Sequence.Previous), revisionNamed(v, r.Spec.Sequence.Next)}
-	if r.RollsInSequence() || r.Spec.Cause == object.CauseRevert || restores {
-		woken = append(woken, whoseTurn(v, r)...)
-	}
 	if restores && is != nil && was.Status.Wait != is.Status.Wait {
 		woken = releaseOf(v, r)
+	} else if restores {
+		woken = append(woken, whoseWave(v, r)...)
+	} else if r.RollsInSequence() || r.Spec.Cause == object.CauseRevert {
+		woken = append(woken, whoseTurn(v, r)...)
 	}
 	for _, x := range woken {
 		if x != nil && !x.Status.Phase.Final() && !(restores && x.Status.Rolled.IsZero()) {

@@ -135,7 +135,7 @@ func sealedValues(p *object.Plan) ([]object.SealedValue, error) {
 }
 
 // followRestore follows the revisions of a restore one after the other. Their rollouts run at the
-// same time, and each ends on its own.
+// same time, and each has its own result.
 func (t tracker) followRestore(all []object.Applied, kinds []object.Kind) (applyResult, error) {
 	stacks := make([]applyResult, len(all))
 	for i, a := range all {
