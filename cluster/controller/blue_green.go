@@ -18,7 +18,9 @@ func (r *deploymentReconciler) advanceBlueGreen(in *rollout.Input) {
 	if st.Proven == "" || r.wanted == nil && r.d.Spec.Paused {
 		return // the first version replaces none
 	}
-	c := st.Canary
+	if r.State.Reverting(r.d.Stack, r.d.Ref()) != nil {
+		sw.Keep = 0 // the rest of the revert may need the room of the failed version
+	}
 	if r.name == st.Proven {
 		r.keepPreviousVersion(in, sw)
 		return
@@ -29,7 +31,7 @@ func (r *deploymentReconciler) advanceBlueGreen(in *rollout.Input) {
 	in.Surge, in.Unavailable = in.Want, 0
 	in.Canary, in.Target = true, in.Want
 	next := object.CanaryStatus{Set: r.name}
-	if c != nil && c.Set == r.name {
+	if c := st.Canary; c != nil && c.Set == r.name {
 		next = *c
 	}
 	st.Canary = &next
@@ -113,12 +115,9 @@ func (r *deploymentReconciler) keepPreviousVersion(in *rollout.Input, sw object.
 		}
 		return
 	}
-	if end := r.DeadlineAfter(c.Since, sw.Keep.D()); r.Now.Before(end) {
-		in.Keep = true
-		r.WakeAt(end)
-		return
+	if in.Keep = r.WaitsUntil(r.DeadlineAfter(c.Since, sw.Keep.D())); !in.Keep {
+		in.Surge = in.Want // all of them may be stopped
 	}
-	in.Surge = in.Want // all of them may be stopped
 }
 
 // retirePreviousVersion stops the pods that were kept after the last switch when their time is over. It is for a
