@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -151,7 +152,7 @@ func (w *world) followMoves(events []state.Event) {
 		}
 		if x.Spec.Class != before.Spec.Class {
 			w.counts["class changed"]++
-			w.history.reclassed[x.Spec.Of] = true
+			w.history.reclassed[cmp.Or(x.Spec.Of, x.Ref())] = true
 		}
 	}
 }

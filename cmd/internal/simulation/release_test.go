@@ -33,7 +33,7 @@ func (r *release) has(stacks ...string) bool {
 // beginRelease notes a plan that has been committed on a state.
 func (w *world) beginRelease(before *state.Snapshot, p *object.Plan) {
 	if w.release == nil && p.Operation == nil {
-		w.release = &release{healthy: isHealthy(before, p), before: askEverything(before), failed: map[request]error{}, stopsAll: map[object.Ref]bool{}}
+		w.release = &release{healthy: w.isHealthy(before, p), before: askEverything(before), failed: map[request]error{}, stopsAll: map[object.Ref]bool{}}
 		for r, a := range w.release.before {
 			w.release.healthy = w.release.healthy && (r.from == "" || a.err == nil)
 			if isLosingPods(before, a.at) {
@@ -75,13 +75,13 @@ func couldRestart(v *state.Snapshot, p *object.Pod, n object.Node, plan *object.
 }
 
 // isHealthy reports whether all nodes take pods, all stacks run their last revision, and all workloads are complete.
-func isHealthy(v *state.Snapshot, plan *object.Plan) bool {
+func (w *world) isHealthy(v *state.Snapshot, plan *object.Plan) bool {
 	for n := range state.All[*object.Node](v, object.KindNode) {
 		if n.Status.Condition != object.NodeReady || n.Spec.Drain {
 			return false
 		}
 		for p := range v.PodsOn(n.Name) {
-			if !couldRestart(v, p, *n, plan) {
+			if t := v.Template(p); !couldRestart(v, p, *n, plan) || t != nil && !p.Terminal() && w.isBroken(p, t) {
 				return false
 			}
 		}

@@ -191,7 +191,7 @@ type history struct {
 	lost      map[object.Ref]bool
 	scaled    map[string]bool     // stacks in which autoscaling has changed a workload
 	resized   map[object.Ref]bool // those workloads, which a revert may return to another stack
-	reclassed map[object.Ref]bool // sets whose volumes have moved to another class
+	reclassed map[object.Ref]bool // volumes, or their sets, that have moved to another class
 }
 
 func newHistory() history {
