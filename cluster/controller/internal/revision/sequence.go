@@ -84,7 +84,7 @@ func (a *reconciler) revertSequence() {
 		}
 		if rev := x.revert(); rev != nil {
 			rev.Spec.Sequence.First = x.rev.Spec.Sequence.First
-			if len(all[0].rev.Spec.Order) > 0 {
+			if len(all[0].rev.Spec.Order) > 0 || a.status.Reason == object.ReasonUnplaceable {
 				placeAsBefore(a.State, rev)
 			}
 			if n := len(reverts); n > 0 {
