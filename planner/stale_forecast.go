@@ -37,8 +37,10 @@ func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref
 		return nil // its forecast ends before its rollout does
 	}
 	shown := object.RevisionSpec{Promise: was.Lowest}
+	wider := p.Operation != nil // otherwise, further stops may be those of a rollout that has gone on meanwhile
 	for _, x := range now.Lowest {
 		planned, ok := shown.Promised(x.Workload)
+		wider = wider || !ok || x.Want > planned.Want
 		if planned.Service.IsZero() { // such as in the plans of older releases
 			x.Unserved = 0
 		}
@@ -53,7 +55,7 @@ func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref
 	if was.Outcome == OutcomeHealthy && now.Outcome != OutcomeHealthy {
 		return stale("not succeed: %s", now.Reason)
 	}
-	if now.Stop > was.Stop+added {
+	if wider && now.Stop > was.Stop+added {
 		return stale("stop %s, and the plan shows %d", counted(now.Stop, "pod"), was.Stop)
 	}
 	return nil

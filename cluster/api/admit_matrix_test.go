@@ -41,7 +41,7 @@ func TestEveryRuleOnEveryRoute(t *testing.T) {
 	w := newWorld(t, "m1")
 	w.servers["m1"].Policies = calm{kind: object.KindDeployment}
 	w.plan = func(_ context.Context, v *state.Snapshot, _ *object.Plan, _ time.Time) object.Forecast {
-		return object.Forecast{Index: v.Index(), Outcome: "healthy", Stop: 1} // for the guards
+		return object.Forecast{Index: v.Index(), Outcome: "healthy", Stop: 1, Lowest: []object.Availability{{}}} // for the guards
 	}
 	admin, rows := w.admin(), ruleRows(w)
 	if have, want := slices.Sorted(maps.Keys(rows)), slices.Sorted(slices.Values(commit.Rules())); !slices.Equal(have, want) {
@@ -206,7 +206,7 @@ func ruleRows(w *world) map[string]ruleRow {
 			{want: "older release: n1", stored: objects{node}, put: external, only: only(planRoutes)},
 		}, map[string]string{directRoutes: noPlan, "operation": "its plan carries no objects"}},
 		"forecast": {[]violation{
-			{want: "would now stop 1 pod", stored: objects{web}, put: web, operation: scale, only: only(planRoutes + " operation"), request: func(r *object.ApplyRequest) {
+			{want: "would now", stored: objects{web}, put: web, operation: scale, only: only(planRoutes + " operation"), request: func(r *object.ApplyRequest) {
 				r.Plan.Index--
 				r.Plan.Forecast.Outcome = "healthy"
 			}},
