@@ -22,9 +22,9 @@ func (r *deploymentReconciler) makeRoomAsReleased(in *rollout.Input) {
 	if _, first := object.StopsFirst(released); !first && released.Spec.Update.Unavailable.Of(released.Replicas(), false) == 0 {
 		return
 	}
-	lacksRoom := func(p *object.Pod) bool { return p.Status.Reason == object.ReasonUnplaceable }
-	if slices.ContainsFunc(r.wanted.pods.ByName(state.PodFailing), lacksRoom) {
-		in.Surge, in.Unavailable = 0, max(in.Unavailable, in.New.Pods-in.New.Available)
+	hasRoom := func(p *object.Pod) bool { return p.Status.Reason != object.ReasonUnplaceable }
+	if lacking := len(slices.DeleteFunc(slices.Collect(r.wanted.pods.With(state.PodFailing)), hasRoom)); lacking > 0 {
+		in.Surge, in.Unavailable = 0, max(in.Unavailable, lacking)
 	} else if r.status.Available < in.Want {
 		in.Surge, in.Unavailable = 0, max(in.Unavailable, 1)
 	}

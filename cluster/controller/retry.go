@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/health"
@@ -39,9 +40,9 @@ func (r *deploymentReconciler) noteRetry() {
 
 // countStaleFailures returns the number of failing pods of the wanted version that were created
 // before the last retry. Their failures are out of date, and some are in a long restart backoff:
-// new pods replace them.
+// new pods replace them, unless a smaller set would also stop a ready pod that waits for its replacement.
 func (r *deploymentReconciler) countStaleFailures() int {
-	if r.wanted == nil || r.status.Retried.IsZero() {
+	if r.wanted == nil || r.status.Retried.IsZero() || slices.ContainsFunc(r.wanted.pods.ByName(state.PodLeaving), func(p *object.Pod) bool { return p.Status.Ready }) {
 		return 0
 	}
 	n := 0
