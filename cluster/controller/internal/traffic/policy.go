@@ -44,29 +44,22 @@ func AdmitOldPeers(w *reconcile.Work, revisions func() []*object.Revision) {
 		if !ok || c.Op != object.OpCreate || len(p.Status.Versions) > 0 {
 			continue
 		}
-		if old := r().relabelled(w.State, p.Namespace, p.Spec, oldLabels); old != nil {
+		if old := r().relabelled(w.State, p.Namespace, p.Spec, false); old != nil {
 			p.Status.Versions = append(old, object.NetworkPolicyVersion{Since: r().index, Spec: p.Spec})
 		}
 	}
 }
 
-// relabelling returns the labels that the other pods of a workload have, if a selector selects those of one version.
-type relabelling func(x *replacement) (selected, others map[string]string)
-
-func oldLabels(x *replacement) (selected, others map[string]string) { return x.after, x.outgoing }
-func newLabels(x *replacement) (selected, others map[string]string) { return x.before, x.after }
-
-// relabelled returns a version of a policy whose rules are about the other pods of its peers, if they have other labels.
-func (r release) relabelled(v *state.Snapshot, namespace string, of object.NetworkPolicySpec, by relabelling) []object.NetworkPolicyVersion {
-	spec := of
-	spec.Ingress, spec.Egress = nil, nil
+// relabelled returns a version of a policy for the new pods of its peers if the policy is the old one, and vice versa.
+func (r release) relabelled(v *state.Snapshot, namespace string, of object.NetworkPolicySpec, isOld bool) []object.NetworkPolicyVersion {
+	spec := object.NetworkPolicySpec{Selector: of.Selector, Isolate: of.Isolate}
 	for _, rule := range of.Ingress {
-		if rule.From = r.otherPeers(v, namespace, rule.From, by); len(rule.From) > 0 {
+		if rule.From = r.otherPeers(v, namespace, rule.From, isOld); len(rule.From) > 0 {
 			spec.Ingress = append(spec.Ingress, rule)
 		}
 	}
 	for _, rule := range of.Egress {
-		if rule.To = r.otherPeers(v, namespace, rule.To, by); len(rule.To) > 0 {
+		if rule.To = r.otherPeers(v, namespace, rule.To, isOld); len(rule.To) > 0 {
 			spec.Egress = append(spec.Egress, rule)
 		}
 	}
@@ -77,12 +70,15 @@ func (r release) relabelled(v *state.Snapshot, namespace string, of object.Netwo
 }
 
 // otherPeers leaves out the labels that an unrelated workload has, too.
-func (r release) otherPeers(v *state.Snapshot, namespace string, peers []object.PolicyPeer, by relabelling) (out []object.PolicyPeer) {
+func (r release) otherPeers(v *state.Snapshot, namespace string, peers []object.PolicyPeer, isOld bool) (out []object.PolicyPeer) {
 	for _, name := range slices.Sorted(maps.Keys(r.namespaces)) {
 		ns, _ := state.Find[*object.Namespace](v, object.Ref{Kind: object.KindNamespace, Name: name})
 		for _, q := range peers {
 			for _, x := range slices.Compact(slices.Clone(r.candidates(name, q.Selector))) {
-				selected, others := by(x)
+				selected, others := x.after, x.outgoing
+				if isOld {
+					selected, others = others, selected
+				}
 				isUnrelated := func(pod *object.Pod) bool { return v.WorkloadOf(pod) != x.workload && v.WorkloadOf(pod) != x.former }
 				if len(others) > 0 && object.HasLabels(selected, q.Selector) && !object.HasLabels(others, q.Selector) &&
 					q.Covers(namespace, name, ns) && !slices.ContainsFunc(slices.Collect(v.PodsWith(name, others)), isUnrelated) {

@@ -100,7 +100,7 @@ func (r release) addWorkload(v *state.Snapshot, c *object.RevisionChange, replac
 		}
 	}
 	r.namespaces[c.Ref.Namespace] = true
-	for _, labels := range []map[string]string{x.before, x.after, {"": ""}} {
+	for _, labels := range []map[string]string{x.outgoing, x.after, {"": ""}} {
 		for key, value := range labels {
 			r.workloads[label{c.Ref.Namespace, key, value}] = append(r.workloads[label{c.Ref.Namespace, key, value}], x)
 		}
@@ -205,7 +205,7 @@ func (r release) ofService(now, after *object.Service) []object.ServiceVersion {
 // ofPolicy returns no versions unless pods are replaced that the policy selects or has as peers, so that any other
 // change applies at once. It never isolates further pods ahead of its wave.
 func (r release) ofPolicy(v *state.Snapshot, now, after *object.NetworkPolicy) []object.NetworkPolicyVersion {
-	versions, next := slices.Clip(now.Status.Versions), append(r.relabelled(v, now.Namespace, after.Spec, oldLabels), object.NetworkPolicyVersion{Since: r.index, Spec: after.Spec})
+	versions, next := slices.Clip(now.Status.Versions), append(r.relabelled(v, now.Namespace, after.Spec, false), object.NetworkPolicyVersion{Since: r.index, Spec: after.Spec})
 	if hasVersion(now, &after.Spec) {
 		return append(versions, next...)
 	}
@@ -227,7 +227,7 @@ func (r release) ofPolicy(v *state.Snapshot, now, after *object.NetworkPolicy) [
 	if !follows || object.Digest(was) == object.Digest(&after.Spec) || was.Isolates("ingress") != after.Spec.Isolates("ingress") || was.Isolates("egress") != after.Spec.Isolates("egress") {
 		return nil
 	}
-	return slices.Concat(versions, r.relabelled(v, now.Namespace, *was, newLabels), next)
+	return slices.Concat(versions, r.relabelled(v, now.Namespace, *was, true), next)
 }
 
 // replacedIn pairs each workload that a revision creates with one that it deletes: they are the only two that have
