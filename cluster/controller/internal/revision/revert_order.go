@@ -15,12 +15,13 @@ import (
 
 // orderReverts assigns the waves of the reverts of a sequence. Their changes have the waves of the release.
 func orderReverts(v *state.Snapshot, reverts []*object.Revision) {
-	o := revertOrder{v: v, ops: map[object.Ref][]object.Op{}}
+	o := revertOrder{v: v, ops: map[object.Ref][]object.Op{}, recreated: map[object.Ref]bool{}}
 	for _, r := range reverts {
 		for i := range r.Spec.Changes {
 			c := &r.Spec.Changes[i]
 			o.ops[c.Ref] = append(o.ops[c.Ref], c.Op)
-			o.rolls = o.rolls || startsPods(c)
+			o.recreated[c.Ref] = c.Ref.Kind == object.KindService && c.Op == object.OpCreate && c.From.IsZero()
+			o.rolls = o.rolls || startsPods(c) || o.recreated[c.Ref] || len(reverts) > 1 && c.Ref.Kind.Rolls()
 			o.reroutes = o.reroutes || c.Ref.Kind == object.KindService || c.Ref.Kind == object.KindNetworkPolicy
 		}
 	}
@@ -58,7 +59,8 @@ func orderReverts(v *state.Snapshot, reverts []*object.Revision) {
 type revertOrder struct {
 	v               *state.Snapshot
 	ops             map[object.Ref][]object.Op
-	rolls, reroutes bool // they start pods; they change services or network policies
+	recreated       map[object.Ref]bool // services that the release has deleted
+	rolls, reroutes bool                // they take time;; they change services or network policies
 }
 
 func startsPods(c *object.RevisionChange) bool {
@@ -84,7 +86,9 @@ func (o revertOrder) mayWait(c *object.RevisionChange) bool {
 
 // isInUse reports whether a change takes away something that the pods of the release may need until they are replaced.
 func (o revertOrder) isInUse(c *object.RevisionChange) bool {
-	if c.Op != object.OpDelete {
+	if in, ok := c.After.Object.(*object.Ingress); ok && c.Op == object.OpUpdate { // its former service has no pods yet
+		return slices.ContainsFunc(in.Destinations(), func(d object.Destination) bool { return o.recreated[d.Service] })
+	} else if c.Op != object.OpDelete {
 		return object.LowersQuota(c.Before.Object, c.After.Object)
 	}
 	switch x := c.Before.Object.(type) {

@@ -121,7 +121,7 @@ func whoseTurn(v *state.Snapshot, of *object.Revision) (due []*object.Revision) 
 	}
 	first := stageDone
 	for _, r := range sequenceOf(v, of) {
-		if s := stageOf(r); s < first || s == first && s == stageRemove && !reverts {
+		if s := stageOf(r); s < first || s == first && first == stageRemove && !reverts {
 			first, due = s, append(due[:0], r)
 		} else if s == first && s != stageRoll {
 			due = append(due, r)
