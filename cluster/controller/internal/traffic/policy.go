@@ -45,7 +45,7 @@ func AdmitOldPeers(w *reconcile.Work, revisions func() []*object.Revision) {
 			continue
 		}
 		if old := r().relabelled(w.State, p.Namespace, p.Spec, false); old != nil {
-			p.Status.Versions = append(old, object.NetworkPolicyVersion{Since: r().index, Spec: p.Spec})
+			p.Status.Versions = []object.NetworkPolicyVersion{old[0], {Since: r().index, Spec: p.Spec}}
 		}
 	}
 }
