@@ -60,7 +60,7 @@ func Purge(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	defer lock.Close()
+	defer func() { _ = unlockRoot(lock) }()
 	if err := endStale(ctx, cfg); err != nil {
 		return err
 	}

@@ -193,7 +193,7 @@ func (r *Runtime) Close() error {
 	}
 	r.work.Wait()
 	r.events.close()
-	return errors.Join(err, r.lock.Close())
+	return errors.Join(err, unlockRoot(r.lock))
 }
 
 // Health returns nil if containerd answers, else an *container.UnavailableError.
@@ -276,6 +276,12 @@ func lockRoot(root string) (*os.File, error) {
 		return nil, fmt.Errorf("%s is in use by another node agent; stop it, or choose another data directory", root)
 	}
 	return f, nil
+}
+
+// unlockRoot releases the lock at once. Closing alone does not while a child process that is just starting has a copy
+// of the descriptor.
+func unlockRoot(f *os.File) error {
+	return errors.Join(unix.Flock(int(f.Fd()), unix.LOCK_UN), f.Close())
 }
 
 // runcRoot returns the directory with the OCI runtime's state.
