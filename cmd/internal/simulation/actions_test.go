@@ -73,7 +73,7 @@ func (a actor) take(x action) {
 	if x.do(a) {
 		a.counts[x.name]++
 		a.counts["step"]++
-		if a.release != nil && slices.Contains([]string{"delete a pod", "node loss", "replace a node", "restore a backup", "load change"}, x.name) {
+		if a.release != nil && slices.Contains([]string{"delete a pod", "node loss", "replace a node", "load change"}, x.name) {
 			a.release.disturbed = true
 		}
 		a.wait()

@@ -218,6 +218,9 @@ func (a actor) restoreBackup() bool {
 		return false
 	}
 	a.pass(2 * transferTime)
+	if a.release != nil {
+		a.release.disturbed = true // the restore stops the pod
+	}
 	if ask(object.VolumeTask{Do: object.VolumeRestore, Snapshot: "backup", Transient: true}) {
 		a.pass(time.Duration(a.IntN(3)) * transferTime)
 		a.giveUpTask(x.Ref())

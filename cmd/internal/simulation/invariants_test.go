@@ -487,6 +487,11 @@ func waitsForPersonOrNode(v *state.Snapshot, rev *object.Revision, seen map[stri
 		}
 	}
 	others := []string{rev.Spec.Sequence.Previous, rev.Spec.Sequence.Next, object.RevisionName(rev.Spec.Stack, s.RevertedBy)}
+	for other := range state.All[*object.Revision](v, object.KindRevision) { // the stacks of a restore share their waves
+		if rev.Spec.Cause == object.CauseRestore && other.Created == rev.Created && strings.Contains(s.Message, other.Name+",") {
+			others = append(others, other.Name)
+		}
+	}
 	return slices.ContainsFunc(others, func(name string) bool {
 		other, ok := state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: name})
 		return ok && waitsForPersonOrNode(v, other, seen)
