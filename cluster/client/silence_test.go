@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,6 +25,7 @@ func besideHangingMaster(t *testing.T, before, answer string) *Client {
 			_ = http.NewResponseController(w).Flush()
 		}
 		<-r.Context().Done()
+		panic(http.ErrAbortHandler) // a return would send an answer
 	})
 	working := c.serve(c.identity("m2", pki.RoleMaster).ServerTLS(), func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, answer)
@@ -39,9 +41,17 @@ func besideHangingMaster(t *testing.T, before, answer string) *Client {
 
 func TestReportsLeaveAHangingMaster(t *testing.T) {
 	k := besideHangingMaster(t, "", `{"format":3}`)
-	k.answerTime = 50 * time.Millisecond
-	if _, err := k.Report(t.Context(), object.Report{Node: "n1"}); !object.IsCode(err, object.CodeTimeout) {
-		t.Fatalf("the first report returned %v, want a timeout", err)
+	hanging := k.masters.order(false)[0]
+	// If the time runs out before the report is sent, the client asks the other master in the same call.
+	for k.answerTime = 50 * time.Millisecond; ; k.answerTime *= 2 {
+		begin(k, hanging)
+		_, err := k.Report(t.Context(), object.Report{Node: "n1"})
+		if object.IsCode(err, object.CodeTimeout) && strings.Contains(err.Error(), hanging) {
+			break
+		}
+		if k.answerTime > 30*time.Second {
+			t.Fatalf("the first report returned %v, want a timeout", err)
+		}
 	}
 	k.answerTime = time.Minute
 	if answer, err := k.Report(t.Context(), object.Report{Node: "n1"}); err != nil || answer.Format != 3 {
