@@ -24,14 +24,14 @@ func Fit(s *scheduler.Scheduler, quotas controller.Quotas, v *state.Snapshot, w 
 			}
 		}
 	}
-	total := peak(w, wanted) + kept
+	total := peak(v, w, wanted) + kept
 	if room, short := quotas.Room(w, total-live); short != "" {
 		total, why = live+room, short
 	}
 	if room, short := s.Room(v, nextPod(v, w), w.Template(), total-bound); short != "" {
 		total, why = bound+room, short
 	}
-	fit = sort.Search(wanted, func(n int) bool { return peak(w, n+1)+kept > total })
+	fit = sort.Search(wanted, func(n int) bool { return peak(v, w, n+1)+kept > total })
 	if storageShortage(v, w, fit) != "" {
 		fit = sort.Search(fit, func(n int) bool { return storageShortage(v, w, n+1) != "" })
 		why = "more volumes would exceed the storage quota of namespace " + w.Head().Namespace
@@ -45,13 +45,18 @@ func isKept(w object.Workload, p *object.Pod) bool {
 	return r.Update.Strategy == "blue_green" && r.Status.Proven == r.Status.Set && p.Owner.Name != r.Status.Set
 }
 
-// peak returns how many pods a workload that wants a number of them may have at once until its rollout has ended.
-func peak(w object.Workload, want int) int {
+// peak returns how many pods a workload that wants a number of them may have at once until its rollout has ended, and
+// until its release can no longer be reverted.
+func peak(v *state.Snapshot, w object.Workload, want int) int {
 	r, _ := w.Rollout()
-	switch _, stopsFirst := object.StopsFirst(w); {
-	case r.Status.Phase == object.RolloutStable, r.Status.Proven == "", r.Status.Proven == r.Status.Set, stopsFirst:
+	settled := r.Status.Phase == object.RolloutStable || r.Status.Proven == r.Status.Set
+	if _, stopsFirst := object.StopsFirst(w); stopsFirst || r.Status.Proven == "" {
 		return want
-	case r.Update.Strategy == "blue_green":
+	}
+	switch blueGreen := r.Update.Strategy == "blue_green"; {
+	case settled && (blueGreen || !isBeingReleased(v, w)):
+		return want
+	case blueGreen:
 		return 2 * want
 	}
 	return want + r.Update.Surge.Of(want, true)

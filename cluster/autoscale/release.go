@@ -1,0 +1,33 @@
+package autoscale
+
+import (
+	"github.com/berthdev/berth/cluster/controller"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// openRevision returns the revision of a workload's stack that has not ended, or nil.
+func openRevision(v *state.Snapshot, w object.Workload) *object.Revision {
+	if rev, ok := v.NewestRevision(w.Head().Stack); ok && !rev.Status.Phase.Final() {
+		return rev
+	}
+	return nil
+}
+
+// isBeingReleased reports whether an unfinished revision has replaced the pods of a workload, or has yet to change it.
+func isBeingReleased(v *state.Snapshot, w object.Workload) bool {
+	r, _ := w.Rollout()
+	rev := openRevision(v, w)
+	return rev != nil && (controller.WaitsForWave(v, w) || r.Status.Previous != "" && !r.Status.Since.Before(rev.Spec.Time))
+}
+
+// fewestDuringRelease returns how many pods a workload needs so that its update leaves one of them ready, if its plan
+// has shown that. Otherwise it returns 0.
+func fewestDuringRelease(v *state.Snapshot, w object.Workload) int {
+	if rev := openRevision(v, w); rev != nil {
+		if p, ok := rev.Spec.Promised(w.Ref()); ok && p.Ready > 0 && p.Ready < p.Want {
+			return p.Want - p.Ready + 1
+		}
+	}
+	return 0
+}
