@@ -3,6 +3,7 @@ package revision
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -119,12 +120,10 @@ func (a *reconciler) openRevertWave() (changes []*object.RevisionChange) {
 	opened := openedOf(a.status.Opened, nil)
 	for i := range a.rev.Spec.Changes {
 		c := &a.rev.Spec.Changes[i]
-		w, _ := a.get(c.Ref).(object.Workload)
-		troubled := w != nil && c.Op != object.OpDelete && c.Ref.Kind.Rolls() && w.Health().State != object.HealthOK
-		switch due := c.Wave == a.status.Wave || !a.hasLaterWaves(); {
-		case !opened(c.Ref) && (due || troubled):
+		switch w, due := a.troubled(c), c.Wave == a.status.Wave || !a.hasLaterWaves(); {
+		case !opened(c.Ref) && (due || w != nil):
 			changes = append(changes, c)
-		case due && troubled && a.awaits(c):
+		case due && w != nil && a.awaits(c):
 			if again := w.Clone().(object.Workload); object.Retry(again) == nil {
 				a.Changes.Update(w, again)
 			}
@@ -148,4 +147,29 @@ func placeAsBefore(v *state.Snapshot, back *object.Revision) {
 		return !exists
 	})
 	back.Spec.Unchecked = slices.Sorted(maps.Keys(back.Spec.Placements))
+}
+
+// isStillUsed reports whether a revert has to keep an object, because a workload that was released after it is still
+// being tried again.
+func (a *reconciler) isStillUsed(o object.Object) bool {
+	if a.usedUntil == nil && a.rev.Spec.Cause == object.CauseRevert && a.status.Wave > 1 {
+		a.usedUntil = new(uint64)
+		for _, r := range sequenceOf(a.State, a.rev) {
+			for _, c := range r.Spec.Changes {
+				if c.Op == object.OpUpdate && a.troubled(&c) != nil && !r.Status.Phase.Final() && r.Status.Wait == "" {
+					*a.usedUntil = max(*a.usedUntil, c.Before.Head().Version)
+					a.waitForTime(a.Now.Add(time.Second))
+				}
+			}
+		}
+	}
+	return a.usedUntil != nil && o.Head().Created < *a.usedUntil
+}
+
+// troubled returns the workload that a change rolls out, unless it is healthy.
+func (a *reconciler) troubled(c *object.RevisionChange) object.Workload {
+	if w, ok := a.get(c.Ref).(object.Workload); ok && c.Op != object.OpDelete && c.Ref.Kind.Rolls() && w.Health().State != object.HealthOK {
+		return w
+	}
+	return nil
 }

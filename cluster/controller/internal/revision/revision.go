@@ -119,6 +119,7 @@ type reconciler struct {
 	byRef         map[object.Ref]*object.RevisionChange // see change; nil: not looked up
 	refusals      map[object.Ref]*object.Event          // see refusalOf; nil: not looked up
 	waits         waits
+	usedUntil     *uint64 // see isStillUsed; nil: not looked up
 }
 
 // Reconcile implements reconcile.Controller.
@@ -360,7 +361,7 @@ func (a *reconciler) writeChange(c *object.RevisionChange) (bool, *object.Error)
 		a.carryBack(now, c)
 	}
 	if c.Op == object.OpDelete {
-		if exists && a.awaitsCleanup(now) {
+		if exists && (a.isStillUsed(now) || a.awaitsCleanup(now)) {
 			return false, nil
 		}
 		if exists {
