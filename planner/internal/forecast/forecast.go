@@ -58,8 +58,8 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	addDrainedRuns(before, p.Operation, from, &f)
 	addMoves(before, after, p.Operation, &f)
 	r.log.addPreemptions(after, &f)
-	if len(r.revisions) > 0 && f.Outcome == OutcomeHealthy {
-		f.Order = r.log.startOrder()
+	if len(r.revisions) > 0 && !f.Partial() {
+		f.Order = r.log.startOrder(f.Outcome == OutcomeFailed)
 	}
 	addBlocked(after, r.log.scope, &f)
 	r.addAutoscaled(after, &f)
