@@ -14,6 +14,7 @@ import (
 // release has what the revisions of one plan change.
 type release struct {
 	index      uint64
+	reverted   uint64                       // the index of the oldest revision that they revert, or 0
 	after      map[object.Ref]object.Object // services and policies, by their present names
 	deleted    []object.Ref                 // the others
 	workloads  map[label][]*replacement     // by the labels of their old and new pods, and by their namespace alone
@@ -38,6 +39,9 @@ func BeginTransitions(w *reconcile.Work, revisions []*object.Revision, earlier m
 		return
 	}
 	r := newRelease(w.State, revisions)
+	if revisions[0].Spec.Cause == object.CauseRevert {
+		r.reverted = slices.Min(append(slices.Collect(maps.Keys(earlier)), r.index))
+	}
 	for o := range w.State.InTransition() {
 		if earlier[lastRequest(o)] && r.after[o.Ref()] == nil {
 			r.after[o.Ref()] = o
@@ -190,6 +194,8 @@ func (r release) ofService(now, after *object.Service) []object.ServiceVersion {
 	if len(versions) == 0 {
 		if versions = append(versions, version(now, 0)); reflect.DeepEqual(versions[0], version(after, 0)) {
 			return nil
+		} else if r.reverted > 0 { // the release has created the service, and older pods may be left
+			versions = []object.ServiceVersion{version(after, 0), version(now, r.reverted)}
 		}
 	}
 	for i := range versions {
