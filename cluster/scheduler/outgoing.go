@@ -155,7 +155,8 @@ func outgoingPods(v *state.Snapshot, placed []object.Placement) []boundPod {
 	return out
 }
 
-// runningJobs returns the pods of the jobs that revisions run, or have taken over from those that they superseded.
+// runningJobs returns the pods of the jobs that revisions run, or have taken over from those that they superseded,
+// and their declared pods that run to their end.
 func runningJobs(v *state.Snapshot, placed []object.Placement, revisions []*object.Revision) []boundPod {
 	nodes := make(map[object.Ref]string, len(placed))
 	for _, x := range placed {
@@ -163,14 +164,11 @@ func runningJobs(v *state.Snapshot, placed []object.Placement, revisions []*obje
 	}
 	var out []boundPod
 	for _, rev := range revisions {
-		for job := range state.All[*object.Job](v, object.KindJob, state.OfStack(rev.Spec.Stack)) {
-			if !job.RunsForApply() {
-				continue
-			}
-			for p := range v.PodsOf(job.Ref()) {
-				if node := cmp.Or(p.Spec.Node, nodes[p.Ref()]); node != "" && !p.Terminal() {
-					out = append(out, boundPod{p, node})
-				}
+		for p := range state.All[*object.Pod](v, object.KindPod, state.OfStack(rev.Spec.Stack)) {
+			job, ok := state.Find[*object.Job](v, p.Owner)
+			ends := ok && job.RunsForApply() || p.Owner.IsZero() && p.Created > rev.Created && v.Expand(p).RunsToEnd()
+			if node := cmp.Or(p.Spec.Node, nodes[p.Ref()]); ends && node != "" && !p.Terminal() {
+				out = append(out, boundPod{p, node})
 			}
 		}
 	}

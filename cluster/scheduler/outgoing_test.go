@@ -12,7 +12,7 @@ func TestAPodWaitsForAJobThatARevisionHasInherited(t *testing.T) {
 	for served, waits := range map[string]bool{"": true, "shop-1": false} { // after its success, it runs only by hand
 		job := &object.Job{Meta: object.Meta{Kind: object.KindJob, Namespace: "default", Name: "migrate", Stack: "shop"}, Spec: object.JobSpec{Run: "shop-1"}}
 		run := runningPod("low-0", "n1", 1000)
-		run.Owner = job.Ref()
+		run.Owner, run.Stack = job.Ref(), job.Stack
 		w := ordered(t, nil, job, run, runningPod("middle-0", "n2", 1000), pendingPod("middle-1", 1000))
 		job, _ = state.Find[*object.Job](w.v(), job.Ref())
 		var c object.Changeset
