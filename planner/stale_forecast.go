@@ -11,7 +11,7 @@ import (
 // more pods without a node, stop more pods or those of other workloads, or serve its clients with fewer pods. now is its
 // forecast on the current state. reads reports whether the plan could name an object. An autoscaled workload may have
 // another number of pods than the plan assumed: it may then stop the added pods too, and must not lack more pods than
-// the plan shows.
+// the plan shows, or all of them.
 func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref) bool) *object.Error {
 	was, what := &p.Forecast, "plan"
 	if p.Operation != nil {
@@ -48,7 +48,7 @@ func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref
 		case !reads(x.Workload):
 		case !ok && p.Operation != nil:
 			return stale("move pods of %s, which the plan does not show", x.Workload)
-		case ok && !x.Keeps(planned):
+		case ok && (!x.Keeps(planned) || x.Ready == 0 && min(x.Want, planned.Ready) > 0):
 			return stale("leave %d of %d pods of %s ready, and the plan shows %d", x.Serving().Ready, x.Want, x.Workload, planned.Serving().Ready)
 		}
 	}
