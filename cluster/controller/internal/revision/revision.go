@@ -404,6 +404,8 @@ func (a *reconciler) writeChange(c *object.RevisionChange) (bool, *object.Error)
 				}
 			}
 			after = x
+		} else if s, ok := after.(*object.Service); ok {
+			traffic.InheritVersions(a.State, s)
 		}
 		a.Changes.Create(after)
 		return true, nil

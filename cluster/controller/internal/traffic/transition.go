@@ -14,7 +14,6 @@ import (
 // release has what the revisions of one plan change.
 type release struct {
 	index      uint64
-	reverted   uint64                       // the index of the oldest revision that they revert, or 0
 	after      map[object.Ref]object.Object // services and policies, by their present names
 	deleted    []object.Ref                 // the others
 	workloads  map[label][]*replacement     // by the labels of their old and new pods, and by their namespace alone
@@ -39,9 +38,6 @@ func BeginTransitions(w *reconcile.Work, revisions []*object.Revision, earlier m
 		return
 	}
 	r := newRelease(w.State, revisions)
-	if revisions[0].Spec.Cause == object.CauseRevert {
-		r.reverted = slices.Min(append(slices.Collect(maps.Keys(earlier)), r.index))
-	}
 	for o := range w.State.InTransition() {
 		if earlier[lastRequest(o)] && r.after[o.Ref()] == nil {
 			r.after[o.Ref()] = o
@@ -54,6 +50,19 @@ func BeginTransitions(w *reconcile.Work, revisions []*object.Revision, earlier m
 			reconcile.SetStatus(w, now, &now.Status, &object.ServiceStatus{Versions: r.ofService(now, r.after[ref].(*object.Service))})
 		case *object.NetworkPolicy:
 			reconcile.SetStatus(w, now, &now.Status, &object.NetworkPolicyStatus{Versions: r.ofPolicy(w.State, now, r.after[ref].(*object.NetworkPolicy))})
+		}
+	}
+}
+
+// InheritVersions gives a new service the versions of the one that it replaces, for the pods from before the release.
+func InheritVersions(v *state.Snapshot, s *object.Service) {
+	for o := range v.InTransition() {
+		if old, ok := o.(*object.Service); ok && old.Namespace == s.Namespace && leadsAlike(old.Status.Versions[len(old.Status.Versions)-1], s) {
+			for _, x := range old.Status.Versions {
+				x.Name, x.Aliases = s.Name, s.Spec.AliasNames()
+				s.Status.Versions = append(s.Status.Versions, x)
+			}
+			return
 		}
 	}
 }
@@ -194,8 +203,6 @@ func (r release) ofService(now, after *object.Service) []object.ServiceVersion {
 	if len(versions) == 0 {
 		if versions = append(versions, version(now, 0)); reflect.DeepEqual(versions[0], version(after, 0)) {
 			return nil
-		} else if r.reverted > 0 { // the release has created the service, and older pods may be left
-			versions = []object.ServiceVersion{version(after, 0), version(now, r.reverted)}
 		}
 	}
 	for i := range versions {
