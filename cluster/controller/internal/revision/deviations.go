@@ -63,7 +63,7 @@ func (a *reconciler) deviations() (kept int, out []object.Deviation) {
 			kept++
 		case p.Spec.Node == "", p.Created < a.rev.Created && p.Spec.Stop: // the revision does not wait for it, or for its successor
 		default:
-			out = append(out, object.Deviation{Pod: name, Planned: planned, Actual: p.Spec.Node, Why: cmp.Or(p.Spec.Elsewhere, deviationReason(a.State, planned))})
+			out = append(out, object.Deviation{Pod: name, Planned: planned, Actual: p.Spec.Node, Why: cmp.Or(p.Spec.Elsewhere, "it was placed while the plan was not being followed")})
 		}
 	}
 	return kept, out
@@ -101,22 +101,4 @@ func (a *reconciler) isLeftToAnotherStack(pod object.Ref) bool {
 		sameRestore := other.Spec.Cause == object.CauseRestore && other.Created == a.rev.Created
 		return other != a.rev && other.Status.Phase == object.RevisionRunning && (sameRestore || slices.ContainsFunc(other.Spec.Changes, starts))
 	})
-}
-
-// deviationReason returns why a pod may not run on its planned node.
-func deviationReason(v *state.Snapshot, node string) string {
-	n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: node})
-	switch {
-	case !ok:
-		return "the planned node is gone"
-	case n.Status.Condition == object.NodeLost:
-		return "the planned node is lost"
-	case n.Status.Condition == object.NodeNotReady:
-		return "the planned node is not ready"
-	case n.Spec.Drain:
-		return "the planned node is being drained"
-	case n.Spec.Unschedulable:
-		return "the planned node is cordoned"
-	}
-	return "it did not fit there when it was placed"
 }
