@@ -290,7 +290,7 @@ func statusOf(v *state.Snapshot, p *object.Pod, x *process, now time.Time) objec
 	case !x.alive(now) && x.broken:
 		s.Phase, container.State, container.ExitCode = object.PodFailed, "exited", 1
 	case !x.alive(now):
-		s.Phase, container.State = object.PodSucceeded, "exited"
+		s.Phase, container.State, container.Finished = object.PodSucceeded, "exited", now
 	case x.broken && !x.finite, x.crashes:
 		s.Phase, s.Reason, s.Started = object.PodRunning, object.ReasonCrashLoop, x.running
 		container = object.ContainerStatus{State: "waiting", Reason: s.Reason, Restarts: 3, ExitCode: 1}

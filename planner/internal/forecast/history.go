@@ -30,10 +30,15 @@ func newHistory(v *state.Snapshot) history {
 	return history{v: v, read: map[string]bool{}, measured: map[string]time.Duration{}, inits: map[string]time.Duration{}, used: map[string]time.Duration{}}
 }
 
-// lastRun returns how long a pod without an owner ran until it succeeded; 0 if that is unknown.
-func (h history) lastRun(pod object.Ref) time.Duration {
-	if p, ok := state.Find[*object.Pod](h.v, pod); ok && p.Owner.IsZero() {
+// lastRun returns how long a pod without an owner, or one of a job, ran until it succeeded; 0 if that is unknown.
+func (h history) lastRun(of object.Ref) time.Duration {
+	if p, ok := state.Find[*object.Pod](h.v, of); ok && p.Owner.IsZero() {
 		return runTime(&p.Status)
+	}
+	for p := range h.v.PodsOf(of) {
+		if took := runTime(&p.Status); took > 0 {
+			return took
+		}
 	}
 	return 0
 }

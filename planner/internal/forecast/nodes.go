@@ -231,6 +231,10 @@ func (f *fleet) runDuration(v *state.Snapshot, p *object.Pod) time.Duration {
 		return d
 	}
 	took := job.Status.Took
+	if job.Spec.Timeout != 0 && took >= job.Spec.Timeout { // that limits each pod, and they may have run one after another
+		took = cmp.Or(object.Duration(f.history.lastRun(p.Owner)), took)
+	}
+
 	if job.Spec.ByApply() && slices.Contains(f.stacks, p.Stack) {
 		f.runs = append(f.runs, object.RunTime{Pod: p.Ref(), Took: took})
 	}
