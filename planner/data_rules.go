@@ -40,6 +40,9 @@ func checkData(s *sides) object.Diagnostics {
 // refuseOwnedVolumes refuses declared volumes whose data belongs to a member or to another stack.
 func (d *dataRules) refuseOwnedVolumes() {
 	for _, c := range d.made {
+		if c.Ref.Kind != object.KindVolume {
+			continue
+		}
 		x := d.desired[c.Ref]
 		switch have, ok := state.Find[*object.PersistentVolume](d.v, c.Ref); {
 		case !ok || x == nil || d.data.takes[c.Ref]:
