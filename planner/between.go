@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -46,20 +47,12 @@ func Declared(v *state.Snapshot, stack string) map[object.Ref]object.Object {
 // Between returns the changes that lead from one set of declared objects to another. addresses has
 // those of a configuration, where they do not follow from the references.
 func Between(before, after map[object.Ref]object.Object, addresses map[object.Ref]string) []object.PlannedChange {
-	refs := slices.Collect(maps.Keys(before))
-	for r := range after {
-		if before[r] == nil {
-			refs = append(refs, r)
-		}
-	}
+	refs := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
 	slices.SortFunc(refs, object.Ref.Compare)
 	var out []object.PlannedChange
-	for _, r := range refs {
+	for _, r := range slices.Compact(refs) {
 		b, a := withAssumedReplicasOf(before[r], after[r]), after[r]
-		c := object.PlannedChange{Ref: r, Address: addresses[r]}
-		if c.Address == "" {
-			c.Address = r.Address()
-		}
+		c := object.PlannedChange{Ref: r, Address: cmp.Or(addresses[r], r.Address())}
 		if b != nil {
 			c.Before = object.Any{Object: plain(b)}
 		}

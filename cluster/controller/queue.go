@@ -16,8 +16,7 @@ import (
 type Queue struct {
 	controllers []Controller
 	inputs      map[object.Kind][]inputOf
-	line        []*slot // line[head:] wait
-	head        int
+	line        []*slot
 	last        []bool  // by controller: its keys wait in tail
 	tail        []*slot // keys of postponed controllers, served when line is empty
 	slots       map[task]*slot
@@ -72,7 +71,7 @@ func (q *Queue) Clone() *Queue {
 		}
 		return out
 	}
-	c.line, c.tail, c.alarms = same(q.line[q.head:]), same(q.tail), same(q.alarms)
+	c.line, c.tail, c.alarms = same(q.line), same(q.tail), same(q.alarms)
 	return c
 }
 
@@ -86,7 +85,7 @@ func (q *Queue) Postpone(name string) {
 }
 
 // Rested reports whether only postponed keys wait.
-func (q *Queue) Rested() bool { return q.head == len(q.line) }
+func (q *Queue) Rested() bool { return len(q.line) == 0 }
 
 // Seed adds every key that an object of the snapshot could wake. A new leader calls it once;
 // nothing else has to be handed over.
@@ -166,7 +165,7 @@ func (q *Queue) dropIdleSlots() {
 		return
 	}
 	kept := make(map[task]*slot, q.Len()+len(q.alarms))
-	for _, list := range [][]*slot{q.line[q.head:], q.tail, q.alarms} {
+	for _, list := range [][]*slot{q.line, q.tail, q.alarms} {
 		for _, s := range list {
 			kept[s.task] = s
 		}
@@ -200,26 +199,16 @@ func (q *Queue) Next(now time.Time) (Controller, object.Ref, bool) {
 
 // pop removes the first of the waiting keys, of which there must be one.
 func (q *Queue) pop() *slot {
-	if q.head == len(q.line) {
-		clear(q.line)
-		q.line, q.tail, q.head = q.tail, q.line[:0], 0
+	if len(q.line) == 0 {
+		q.line, q.tail = q.tail, nil
 	}
-	s := q.line[q.head]
-	q.line[q.head] = nil
-	q.head++
-	if q.head == len(q.line) {
-		q.line, q.head = q.line[:0], 0
-	} else if q.head > 1024 && q.head > len(q.line)/2 {
-		n := copy(q.line, q.line[q.head:])
-		clear(q.line[n:])
-		q.line, q.head = q.line[:n], 0
-	}
-	s.waiting = false
+	s := q.line[0]
+	q.line, s.waiting = q.line[1:], false
 	return s
 }
 
 // Len returns the number of waiting keys, not counting alarms.
-func (q *Queue) Len() int { return len(q.line) - q.head + len(q.tail) }
+func (q *Queue) Len() int { return len(q.line) + len(q.tail) }
 
 // WakeAt makes the key wait from t on. A key has one alarm for each controller: a new one replaces
 // the old one, and a zero t only drops it.

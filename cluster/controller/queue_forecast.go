@@ -26,7 +26,7 @@ func (q *Queue) Omit(omitted func(Controller) bool) {
 		inputs[kind] = slices.DeleteFunc(slices.Clone(list), func(in inputOf) bool { return omitted(q.controllers[in.controller]) })
 	}
 	drop := func(s *slot) bool { return omitted(q.controllers[s.controller]) }
-	q.inputs, q.line, q.head, q.tail = inputs, slices.DeleteFunc(q.line[q.head:], drop), 0, slices.DeleteFunc(q.tail, drop)
+	q.inputs, q.line, q.tail = inputs, slices.DeleteFunc(q.line, drop), slices.DeleteFunc(q.tail, drop)
 	for _, s := range slices.Clone(q.alarms) {
 		if drop(s) {
 			q.dropAlarm(s)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
@@ -115,13 +116,11 @@ func (r *simulation) describeWaiting() string {
 	for _, c := range rev.Spec.Changes {
 		o, _ := r.fork.Snapshot().Get(c.Ref)
 		if _, x, ok := query.Rollout(o); ok && c.Wave == rev.Status.Wave && x.Status.Phase != object.RolloutStable {
-			open = append(open, fmt.Sprintf("%s is %s", c.Ref.Address(), x.Status.Phase))
+			open = append(open, fmt.Sprintf(", %s is %s", c.Ref.Address(), x.Status.Phase))
 		}
 	}
 	slices.Sort(open)
-	for _, o := range open {
-		s += ", " + o
-	}
+	s += strings.Join(open, "")
 	if rev.Status.Message != "" {
 		s += ": " + rev.Status.Message
 	}

@@ -42,7 +42,7 @@ func TestPeaksOfNamespacesAreWhatIsCounted(t *testing.T) {
 				t.Fatal(x.reason)
 			}
 			for !x.hasEnded() {
-				for x.queue.Len() > 0 || x.hasDueKey() {
+				for x.queue.AddDue(x.now); x.queue.Len() > 0; x.queue.AddDue(x.now) {
 					x.reconcileBatch()
 					counted()
 				}

@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller"
@@ -22,7 +23,7 @@ type workItem struct {
 // the revision has failed; false if the simulation has to stop before.
 func (r *simulation) reconcileAll() bool {
 	for !r.budget.exhausted() && r.stopped() == nil {
-		if r.queue.Len() > 0 || r.hasDueKey() {
+		if r.queue.AddDue(r.now); r.queue.Len() > 0 {
 			if r.reconcileBatch(); r.failed {
 				return true
 			}
@@ -70,11 +71,6 @@ const maxBatch = 4096
 
 // minParallel is the number of keys from which on parallel reconciliation is faster.
 const minParallel = 64
-
-func (r *simulation) hasDueKey() bool {
-	t, ok := r.queue.NextWake()
-	return ok && !t.After(r.now)
-}
 
 // reconcileBatch reconciles the next keys and writes their changes as one entry. Keys whose changes
 // conflict with an earlier one of the same entry are reconciled again at once. As many of the next
@@ -193,10 +189,7 @@ func (r *simulation) recordRefusals() {
 }
 
 func stamped(c object.Changeset, author string, now time.Time) object.Changeset {
-	if c.Author == "" {
-		c.Author = author
-	}
-	c.Time = now
+	c.Author, c.Time = cmp.Or(c.Author, author), now
 	return c
 }
 

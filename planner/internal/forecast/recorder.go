@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -369,10 +370,7 @@ func (b *recorder) addPause(d object.Workload, now time.Time) {
 func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration) object.Ref {
 	before, _ := e.Before.(*object.Pod)
 	after, _ := e.After.(*object.Pod)
-	p := after
-	if p == nil {
-		p = before
-	}
+	p := cmp.Or(after, before)
 	top := b.workloadOf(v, p)
 	own := b.scope[top] && (!isScheduledRun(v, p) || p.Spec.Preempted)
 	if p.Spec.Node != "" {

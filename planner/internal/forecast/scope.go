@@ -107,10 +107,8 @@ func (s scope) images(v *state.Snapshot) map[string]bool {
 	for r := range s {
 		o, _ := v.Get(r)
 		if t := object.TemplateOf(v.WithTemplate(o)); t != nil {
-			for _, list := range [][]object.Container{t.Init, t.Containers} {
-				for i := range list {
-					out[list[i].Image] = true
-				}
+			for _, c := range slices.Concat(t.Init, t.Containers) {
+				out[c.Image] = true
 			}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/podtemplate"
@@ -176,10 +177,7 @@ func (a *reconciler) finishAs(p object.RevisionPhase, message string) {
 	a.SetReason("revision %s is %s", a.rev.Name, p)
 	a.status.Phase, a.status.Ended = p, a.Now
 	if message != "" {
-		if a.status.Message != "" {
-			message = a.status.Message + "; " + message
-		}
-		a.status.Message = message
+		a.status.Message = strings.TrimPrefix(a.status.Message+"; "+message, "; ")
 	}
 }
 
