@@ -225,22 +225,20 @@ func (r release) ofPolicy(v *state.Snapshot, now, after *object.NetworkPolicy) [
 	if !hasVersion(now, &now.Spec) {
 		versions = []object.NetworkPolicyVersion{{Spec: now.Spec}}
 	}
-	was := &versions[len(versions)-1].Spec
-	follows := r.followsPods(now.Namespace, was.Selector, after.Spec.Selector)
-	for namespace := range r.namespaces {
-		if follows || !maps.Equal(was.Selector, after.Spec.Selector) {
-			break
-		}
-		for peer := range after.Spec.Peers() {
-			for old := range was.Peers() {
-				follows = follows || !maps.Equal(old.Selector, peer.Selector) && r.followsPods(namespace, old.Selector, peer.Selector)
+	for _, was := range []*object.NetworkPolicySpec{&versions[len(versions)-1].Spec, &now.Spec} { // the last may have been superseded
+		follows, same := r.followsPods(now.Namespace, was.Selector, after.Spec.Selector), maps.Equal(was.Selector, after.Spec.Selector)
+		for namespace := range r.namespaces {
+			for peer := range after.Spec.Peers() {
+				for old := range was.Peers() {
+					follows = follows || same && !maps.Equal(old.Selector, peer.Selector) && r.followsPods(namespace, old.Selector, peer.Selector)
+				}
 			}
 		}
+		if follows && object.Digest(was) != object.Digest(&after.Spec) && was.Isolates("ingress") == after.Spec.Isolates("ingress") && was.Isolates("egress") == after.Spec.Isolates("egress") {
+			return slices.Concat(versions, r.relabelled(v, now.Namespace, *was, true), next)
+		}
 	}
-	if !follows || object.Digest(was) == object.Digest(&after.Spec) || was.Isolates("ingress") != after.Spec.Isolates("ingress") || was.Isolates("egress") != after.Spec.Isolates("egress") {
-		return nil
-	}
-	return slices.Concat(versions, r.relabelled(v, now.Namespace, *was, true), next)
+	return nil
 }
 
 // replacedIn pairs each workload that a revision creates with one that it deletes: they are the only two that have
