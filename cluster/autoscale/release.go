@@ -1,6 +1,8 @@
 package autoscale
 
 import (
+	"slices"
+
 	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -30,4 +32,31 @@ func fewestDuringRelease(v *state.Snapshot, w object.Workload) int {
 		}
 	}
 	return 0
+}
+
+// withoutContendedNodes returns a workload that cannot use the nodes on which the pods of running plans take turns.
+// Room that becomes free there is meant for the next of those pods, or for their revert.
+func withoutContendedNodes(v *state.Snapshot, w object.Workload) object.Workload {
+	var nodes []string
+	for s := range v.List(object.KindStack) {
+		for _, rev := range v.RevisionsSinceHealthy(s.Head().Name) {
+			if rev.Status.Phase.Final() || controller.WaitsForPersonOrNode(v, rev) {
+				continue
+			}
+			for _, x := range rev.Spec.Order {
+				if x.Queues {
+					nodes = append(nodes, x.Node)
+				}
+			}
+		}
+	}
+	if len(nodes) == 0 {
+		return w
+	}
+	slices.Sort(nodes)
+	t := *w.Template()
+	t.Constraints = append(slices.Clip(t.Constraints), object.Constraint{Attribute: "node", Operator: "not_in", Values: slices.Compact(nodes)})
+	w = w.Clone().(object.Workload)
+	w.SetTemplate(t)
+	return w
 }

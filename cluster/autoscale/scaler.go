@@ -209,7 +209,14 @@ func (s *Scaler) grow(v *state.Snapshot, w object.Workload, h *history, wanted i
 	if h.full != "" && now.Sub(h.fullAt) < roomRetry {
 		return current, h.full
 	}
-	fit, why := Fit(s.scheduler, s.quotas, v, w, wanted)
+	limited := w
+	if h.full != "" { // it has been waiting for room, and must not take what a rollout gives up for a moment
+		limited = withoutContendedNodes(v, w)
+	}
+	fit, why := Fit(s.scheduler, s.quotas, v, limited, wanted)
+	if limited != w && why != "" {
+		why = h.full
+	}
 	if h.full = ""; fit <= current {
 		h.full, h.fullAt = why, now
 	}
