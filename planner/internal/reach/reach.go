@@ -86,10 +86,7 @@ func affectsReachability(after overlay.State, p *object.Plan) bool {
 
 func asNamespace(o object.Object) *object.Namespace {
 	ns, _ := o.(*object.Namespace)
-	if ns == nil {
-		return &object.Namespace{}
-	}
-	return ns
+	return cmp.Or(ns, &object.Namespace{})
 }
 
 func sameNamespace(a, b *object.Namespace) bool {

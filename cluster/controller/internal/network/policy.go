@@ -1,6 +1,7 @@
 package network
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"reflect"
@@ -94,10 +95,7 @@ func (Policies) Inputs() []reconcile.Input {
 func (Policies) Outputs() []object.Kind { return []object.Kind{object.KindPolicyRules} }
 
 func isolated(ns *object.Namespace) []string {
-	if ns == nil {
-		return nil
-	}
-	return ns.Spec.Isolate
+	return cmp.Or(ns, &object.Namespace{}).Spec.Isolate
 }
 
 // policiesWith returns the refs of the rules of all policies that have such a peer.

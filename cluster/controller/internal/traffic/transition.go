@@ -124,7 +124,7 @@ func (r release) addWorkload(v *state.Snapshot, c *object.RevisionChange, replac
 // is that of the object which takes their place.
 func (r release) addHeirs(v *state.Snapshot) {
 	for _, ref := range slices.SortedFunc(maps.Keys(r.after), object.Ref.Compare) {
-		for _, x := range r.selected(ref.Namespace, selectorOf(r.after[ref])) {
+		for _, x := range r.selected(ref.Namespace, selectorsOf(r.after[ref])[0]) {
 			if _, exists := v.Get(ref); !exists || x.heirs[ref.Kind] == nil {
 				x.heirs[ref.Kind] = r.after[ref]
 			}
@@ -132,22 +132,29 @@ func (r release) addHeirs(v *state.Snapshot) {
 	}
 	for _, ref := range r.deleted {
 		o, _ := v.Get(ref)
-		for _, x := range r.candidates(ref.Namespace, selectorOf(o)) {
-			if heir := x.heirs[ref.Kind]; heir != nil && len(selectorOf(o)) > 0 && object.HasLabels(x.before, selectorOf(o)) {
-				r.after[ref] = object.Renamed(heir, ref)
+		for _, selector := range selectorsOf(o) { // a superseded release may have changed the labels already
+			for _, x := range r.candidates(ref.Namespace, selector) {
+				if heir := x.heirs[ref.Kind]; heir != nil && len(selector) > 0 && object.HasLabels(x.before, selector) {
+					r.after[ref] = object.Renamed(heir, ref)
+				}
 			}
 		}
 	}
 }
 
-// selectorOf returns the selector of a service or policy.
-func selectorOf(o object.Object) map[string]string {
+// selectorsOf returns the selector of a service or policy, and then those of its versions.
+func selectorsOf(o object.Object) (all []map[string]string) {
 	if s, ok := o.(*object.Service); ok {
-		return s.Spec.Selector
+		all = append(all, s.Spec.Selector)
+		for _, x := range s.Status.Versions {
+			all = append(all, x.Selector)
+		}
 	} else if p, ok := o.(*object.NetworkPolicy); ok {
-		return p.Spec.Selector
+		for _, x := range PolicySpecs(p) {
+			all = append(all, x.Selector)
+		}
 	}
-	return nil
+	return all
 }
 
 // PodLabels returns the labels of a workload's pods.
