@@ -318,6 +318,9 @@ func once(t *testing.T, tree string, args ...string) string {
 	run, _ := made.LoadOrStore(fmt.Sprintf("%s %q", tree, args), sync.OnceValues(func() (string, error) {
 		cmd := exec.Command(args[0], args[1:]...)
 		cmd.Dir, cmd.Env = tree, append(os.Environ(), "CGO_ENABLED=0")
+		if tree != e2e.Root { // optimizing the packages of a release would take longer than its tests
+			cmd.Env = append(cmd.Env, "GOGC=400", "GOFLAGS="+os.Getenv("GOFLAGS")+" '-gcflags=github.com/berthdev/berth/...=-N -l -dwarf=false'")
+		}
 		var stderr strings.Builder
 		cmd.Stderr = &stderr
 		out, err := cmd.Output()
