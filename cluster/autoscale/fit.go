@@ -13,13 +13,13 @@ import (
 // Fit returns the highest number of pods up to wanted for which the nodes and the quota of a workload have room, and
 // why there is none for more. It leaves room for the extra pods of a rollout in progress.
 func Fit(s *scheduler.Scheduler, quotas controller.Quotas, v *state.Snapshot, w object.Workload, wanted int) (fit int, why string) {
-	live, bound, kept := 0, 0, 0
+	live, bound, kept, released := 0, 0, 0, isBeingReleased(v, w)
 	for p := range v.PodsFor(w.Ref()) {
 		if !p.Spec.Stop && !p.Terminal() && !p.ForCheck() {
 			if live++; p.Spec.Node != "" {
 				bound++
 			}
-			if isKept(w, p) {
+			if isKept(w, p) && !released { // otherwise peak counts it
 				kept++
 			}
 		}
@@ -53,10 +53,10 @@ func peak(v *state.Snapshot, w object.Workload, want int) int {
 	if _, stopsFirst := object.StopsFirst(w); stopsFirst || r.Status.Proven == "" {
 		return want
 	}
-	switch blueGreen := r.Update.Strategy == "blue_green"; {
-	case settled && (blueGreen || !isBeingReleased(v, w)):
+	switch {
+	case settled && !isBeingReleased(v, w):
 		return want
-	case blueGreen:
+	case r.Update.Strategy == "blue_green":
 		return 2 * want
 	}
 	return want + r.Update.Surge.Of(want, true)
