@@ -66,3 +66,16 @@ func (d Destination) FindOpenPort(s *Service) (ServicePort, error) {
 	}
 	return port, err
 }
+
+// UntranslatedPorts returns the numbers of an earlier version's ports that a headless service replaces by others. Its
+// clients connect to the pods directly, so no transition can keep those open.
+func (o *Service) UntranslatedPorts(earlier *Service) (numbers []int) {
+	for _, p := range earlier.Spec.Ports {
+		kept := slices.ContainsFunc(o.Spec.Ports, func(q ServicePort) bool { return q.Port == p.Port })
+		replaced := len(o.Spec.Ports) >= len(earlier.Spec.Ports) || slices.ContainsFunc(o.Spec.Ports, func(q ServicePort) bool { return q.Name == p.Name })
+		if o.Spec.Type == "headless" && replaced && !kept {
+			numbers = append(numbers, p.Port)
+		}
+	}
+	return numbers
+}

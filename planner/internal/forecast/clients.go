@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller"
@@ -39,6 +40,13 @@ func newClientLog(v *state.Snapshot, p *object.Plan) *clientLog {
 			l.final[c.From], l.first[c.Ref] = c.Ref, c.From
 		} else if c.After.IsZero() {
 			l.final[c.Ref] = object.Ref{}
+		}
+		was, _ := p.Changes[i].Before.Object.(*object.Service)
+		if is, ok := p.Changes[i].After.Object.(*object.Service); ok && was != nil {
+			for _, port := range is.UntranslatedPorts(was) {
+				route := "port " + strconv.Itoa(port)
+				l.entries[entryKey{is.Ref(), route}] = &entry{gap: &object.Gap{Ref: is.Ref(), Route: route, Lasting: true}}
+			}
 		}
 	}
 	return l

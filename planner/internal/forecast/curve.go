@@ -15,10 +15,7 @@ const (
 
 // countUpdated counts the workload's ready pods that were started since the apply.
 func (b *recorder) countUpdated(w *workload, pod object.Ref, before, after *object.Pod) {
-	if isServing(before) == isServing(after) {
-		return
-	}
-	if _, started := b.placed[pod]; !started {
+	if isServing(before) == isServing(after) || b.placed[pod].Node == "" {
 		return
 	}
 	if isServing(after) {

@@ -103,11 +103,7 @@ func (f *fleet) changingPods(v *state.Snapshot) []*object.Pod {
 func (f *fleet) startPod(v *state.Snapshot, p *object.Pod, now time.Time) {
 	node := p.Spec.Node
 	f.findImages(v, node, p)
-	at := now
-	if b := f.busyUntil[node]; b.After(at) {
-		at = b
-	}
-	at = at.Add(f.model.Each)
+	at := latest(now, f.busyUntil[node]).Add(f.model.Each)
 	f.busyUntil[node] = at
 	at = at.Add(f.model.Start)
 	if t := v.Template(p); t != nil {
@@ -119,9 +115,7 @@ func (f *fleet) startPod(v *state.Snapshot, p *object.Pod, now time.Time) {
 					have = now.Add(f.model.Pull)
 					f.images[node][image] = have
 				}
-				if have.After(at) {
-					at = have
-				}
+				at = latest(at, have)
 			}
 		}
 		for i := range t.Init {
@@ -193,9 +187,7 @@ func (f *fleet) containersReadyAt(t *object.PodTemplate, running time.Time, side
 		at := running
 		if probed := t.Containers[i].Startup != nil || t.Containers[i].Readiness != nil; probed {
 			if took, ok := f.history.readyTime(t.Containers[i].Image); ok {
-				if at = running.Add(took); at.After(ready) {
-					ready = at
-				}
+				ready = latest(ready, running.Add(took))
 				continue
 			}
 		}
@@ -210,9 +202,7 @@ func (f *fleet) containersReadyAt(t *object.PodTemplate, running time.Time, side
 			}
 			at = first.Add(time.Duration(max(p.Success-1, 0)) * period)
 		}
-		if at.After(ready) {
-			ready = at
-		}
+		ready = latest(ready, at)
 	}
 	return ready
 }

@@ -96,10 +96,7 @@ func sameNamespace(a, b *object.Namespace) bool {
 // sameParty reports whether policies and services treat a workload the same before and after a
 // change.
 func sameParty(a, b object.Object) bool {
-	if a == nil || b == nil {
-		return false
-	}
-	return maps.Equal(controller.PodLabels(a), controller.PodLabels(b)) && slices.Equal(object.TemplateOf(a).PortsOf(), object.TemplateOf(b).PortsOf())
+	return a != nil && b != nil && maps.Equal(controller.PodLabels(a), controller.PodLabels(b)) && slices.Equal(object.TemplateOf(a).PortsOf(), object.TemplateOf(b).PortsOf())
 }
 
 // reachClass is a set of workloads that policies cannot distinguish.
