@@ -19,12 +19,15 @@ func (r *deploymentReconciler) makeRoomAsReleased(in *rollout.Input) {
 		return
 	}
 	released := c.Before.Object.(*object.Deployment)
-	if _, first := object.StopsFirst(released); !first && released.Spec.Update.Unavailable.Of(released.Replicas(), false) == 0 {
+	most := released.Spec.Update.Unavailable.Of(released.Replicas(), false)
+	if _, first := object.StopsFirst(released); first {
+		most = max(released.Replicas(), 1)
+	} else if most == 0 {
 		return
 	}
 	hasRoom := func(p *object.Pod) bool { return p.Status.Reason != object.ReasonUnplaceable }
 	if lacking := len(slices.DeleteFunc(slices.Collect(r.wanted.pods.With(state.PodFailing)), hasRoom)); lacking > 0 {
-		in.Surge, in.Unavailable = 0, max(in.Unavailable, lacking)
+		in.Surge, in.Unavailable = 0, max(in.Unavailable, min(lacking, most))
 	} else if r.status.Available < in.Want {
 		in.Surge, in.Unavailable = 0, max(in.Unavailable, 1)
 	}
