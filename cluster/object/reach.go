@@ -125,7 +125,7 @@ func (q *PolicyPeer) Covers(policy, namespace string, o *Namespace) bool {
 }
 
 func anyPort(ports []PolicyPort, names []ContainerPort, protocol string, port int) bool {
-	return len(ports) == 0 || slices.ContainsFunc(ports, func(p PolicyPort) bool {
+	return len(ports) == 0 || protocol == AnyProtocol || slices.ContainsFunc(ports, func(p PolicyPort) bool {
 		if p.Protocol != protocol {
 			return false
 		}
@@ -157,3 +157,6 @@ func (t *PodTemplate) PortsOf() []ContainerPort {
 	}
 	return out
 }
+
+// AnyProtocol, with the port 0, asks whether policies allow any connection at all.
+const AnyProtocol = "any"

@@ -197,11 +197,15 @@ func (w *reachWorld) fill(keys map[string]bool) {
 	}
 	for x := range w.o.All(object.KindService) {
 		s := x.(*object.Service)
-		for _, sp := range s.Spec.Ports {
+		ports := s.Spec.Ports
+		if len(ports) == 0 { // clients may use any
+			ports = []object.ServicePort{{Protocol: object.AnyProtocol}}
+		}
+		for _, sp := range ports {
 			place := &reachPlace{outside: s.Spec.Type == "node_port"}
 			place.nodes = place.outside || entered[s.Ref()]
 			for _, o := range selected(s.Namespace, s.Spec.Selector) {
-				if n := controller.TargetPort(sp, o.Template()); n != 0 && len(s.Spec.Selector) > 0 {
+				if n := controller.TargetPort(sp, o.Template()); (n != 0 || sp.Port == 0) && len(s.Spec.Selector) > 0 {
 					place.backends = append(place.backends, reachBackend{w.workloads[o.Ref()], n})
 				}
 			}

@@ -235,7 +235,9 @@ func (p *printer) reach(f *object.Forecast) {
 	ends, words := make([]string, len(lines)), make([]string, len(lines))
 	for i, x := range lines {
 		ends[i] = name(x.From) + " -> " + name(x.To) + ":" + strconv.Itoa(x.Port)
-		if x.Protocol != "tcp" {
+		if x.Protocol == object.AnyProtocol {
+			ends[i] = name(x.From) + " -> " + name(x.To)
+		} else if x.Protocol != "tcp" {
 			ends[i] += "/" + x.Protocol
 		}
 		words[i] = "denied"
