@@ -410,6 +410,9 @@ func (a *reconciler) writeChange(c *object.RevisionChange) (bool, *object.Error)
 	}
 	object.KeepOperational(after, now)
 	keepEdits(after, now, a.rev.Created, c)
+	if a.hasLaterWaves() && growsLast(a.rev, c) {
+		after = object.KeepReplicas(after, now)
+	}
 	a.setRequests(c, now, after)
 	a.takeOverVolumes(now, after)
 	a.keepClasses(now, after)
