@@ -423,7 +423,9 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 	if stops || vanishes {
 		w.watched = true
 		delete(b.running, e.Ref)
-		delete(b.unplaced, e.Ref)
+		if job, ok := state.Find[*object.Job](v, top); !ok || job.Status.Reason != object.ReasonUnplaceable { // it has failed for this pod
+			delete(b.unplaced, e.Ref)
+		}
 		if x, ok := b.placed[e.Ref]; ok {
 			x.Temporary = true
 			b.placed[e.Ref] = x
