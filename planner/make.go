@@ -212,11 +212,8 @@ func (m *Planner) changes(req *plan.Request) (*object.Plan, error) {
 }
 
 func (m *Planner) authorize(sent bool, stacks ...*plan.Desired) error {
-	for _, d := range stacks {
-		if m.Authorize == nil {
-			break
-		}
-		if err := m.Authorize(d, sent); err != nil {
+	for i := 0; i < len(stacks) && m.Authorize != nil; i++ {
+		if err := m.Authorize(stacks[i], sent); err != nil {
 			return err
 		}
 	}

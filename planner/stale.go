@@ -170,9 +170,7 @@ func (s staleness) ofDestroy(part *object.Plan, newest *object.Revision) *object
 		if e == nil {
 			return nil
 		}
-		if first == nil {
-			first = e
-		}
+		first = cmp.Or(first, e)
 	}
 	for _, name := range slices.Sorted(maps.Keys(newest.Spec.Outputs)) {
 		_, deleted := part.OutputChanges[name]

@@ -117,14 +117,10 @@ func (r *deploymentReconciler) abandonedCanary() *object.CanaryStatus {
 // availablePercent returns the version's share of the available pods in percent; 0 if there are
 // none.
 func (r *deploymentReconciler) availablePercent(of *version) int {
-	all := 0
-	for _, x := range r.versions {
-		all += x.counts.Available
-	}
-	if all == 0 || of == nil {
+	if of == nil {
 		return 0
 	}
-	return of.counts.Available * 100 / all
+	return of.counts.Available * 100 / max(r.status.Available, 1)
 }
 
 // stepTarget returns the number of pods of the last of the steps. Steps never reduce it.

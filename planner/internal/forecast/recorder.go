@@ -485,10 +485,7 @@ func (b *recorder) forecast(outcome, reason string, now time.Time) object.Foreca
 			f.Stop++
 		}
 	}
-	for _, p := range b.placed {
-		f.Placements = append(f.Placements, p)
-	}
-	slices.SortFunc(f.Placements, func(x, y object.Placement) int { return x.Pod.Compare(y.Pod) })
+	f.Placements = slices.SortedFunc(maps.Values(b.placed), func(x, y object.Placement) int { return x.Pod.Compare(y.Pod) })
 	for r, why := range b.unplaced {
 		f.Unplaced = append(f.Unplaced, object.Unplaced{Pod: r, Reason: why})
 	}

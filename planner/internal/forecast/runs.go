@@ -16,9 +16,7 @@ func runTime(st *object.PodStatus) time.Duration {
 	}
 	var end time.Time
 	for i := range st.Containers {
-		if at := st.Containers[i].Finished; at.After(end) {
-			end = at
-		}
+		end = latest(end, st.Containers[i].Finished)
 	}
 	return max(0, end.Sub(st.Started))
 }

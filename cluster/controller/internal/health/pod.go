@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -51,9 +52,7 @@ func PodFailure(w *reconcile.Work, p *object.Pod) (f reconcile.Failure, failing 
 		return reconcile.Failure{}, false // the node's fault; another one will do
 	}
 	f = DescribePod(p)
-	if f.Reason == "" {
-		f.Reason = "failed"
-	}
+	f.Reason = cmp.Or(f.Reason, "failed")
 	return f, true
 }
 
@@ -80,9 +79,7 @@ func DescribePod(p *object.Pod) reconcile.Failure {
 	if worst != nil {
 		fmt.Fprintf(&b, ", container %s", worst.Name)
 		f.Log = worst.LastLog
-		if f.Reason == "" {
-			f.Reason = worst.Reason
-		}
+		f.Reason = cmp.Or(f.Reason, worst.Reason)
 		if text = strings.TrimPrefix(strings.TrimPrefix(text, "container "+worst.Name+": "), "container "+worst.Name+" "); text == "" {
 			text = worst.Message
 		}
