@@ -156,21 +156,27 @@ func outgoingPods(v *state.Snapshot, placed []object.Placement) []boundPod {
 }
 
 // runningJobs returns the pods of the jobs that revisions run, or have taken over from those that they superseded,
-// and their declared pods that run to their end.
+// their declared pods that run to their end, and the scheduled and manual runs that have begun since.
 func runningJobs(v *state.Snapshot, placed []object.Placement, revisions []*object.Revision) []boundPod {
 	nodes := make(map[object.Ref]string, len(placed))
 	for _, x := range placed {
 		nodes[x.Pod] = x.Node
 	}
 	var out []boundPod
+	add := func(p *object.Pod, ends bool) {
+		if node := cmp.Or(p.Spec.Node, nodes[p.Ref()]); ends && node != "" && !p.Terminal() {
+			out = append(out, boundPod{p, node})
+		}
+	}
 	for _, rev := range revisions {
 		for p := range state.All[*object.Pod](v, object.KindPod, state.OfStack(rev.Spec.Stack)) {
 			job, ok := state.Find[*object.Job](v, p.Owner)
-			ends := ok && job.RunsForApply() || p.Owner.IsZero() && p.Created > rev.Created && v.Expand(p).RunsToEnd()
-			if node := cmp.Or(p.Spec.Node, nodes[p.Ref()]); ends && node != "" && !p.Terminal() {
-				out = append(out, boundPod{p, node})
-			}
+			add(p, ok && job.RunsForApply() || p.Owner.IsZero() && p.Created > rev.Created && v.Expand(p).RunsToEnd())
 		}
+	}
+	for p := range v.Unsteady() {
+		job, ok := state.Find[*object.Job](v, p.Owner)
+		add(p, ok && !job.RunsForApply() && len(revisions) > 0 && p.Created > revisions[0].Created)
 	}
 	return out
 }
