@@ -177,8 +177,8 @@ func (a *reconciler) restartHealth(x object.AwaitedRestart) gate {
 	if !ok {
 		return gate{}
 	}
-	if r, rolls := w.Rollout(); rolls && *r.Paused && x.Cause.Kind != object.KindJob {
-		return gate{} // its pods stay as they are until its own people resume it
+	if r, rolls := w.Rollout(); rolls && (*r.Paused || WaitsForWave(a.State, w)) && x.Cause.Kind != object.KindJob {
+		return gate{} // its pods stay as they are until its own people resume it, or until its own wave
 	}
 	w = a.workloads.Reconciled(a.State, w, a.Now)
 	var g gate
@@ -189,7 +189,7 @@ func (a *reconciler) restartHealth(x object.AwaitedRestart) gate {
 	} else if slices.Contains(w.Template().ReadRefs(x.Workload.Namespace), x.Cause) {
 		g = a.readerHealth(w)
 	}
-	if g.kind > gateWaits && (x.Failing || g.Reason == object.ReasonConfig && WaitsForWave(a.State, w)) { // its own change may read another name or key
+	if g.kind > gateWaits && x.Failing {
 		return gate{}
 	}
 	return g
