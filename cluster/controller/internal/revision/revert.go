@@ -108,7 +108,7 @@ func (a *reconciler) revertChanges() []object.RevisionChange {
 			keepEdits(was.Object, same, h.since[ref], h.changed[ref]...)
 		}
 		was.Object = object.KeepScaledUp(was.Object, a.get(cmp.Or(from[ref], ref)))
-		c := object.RevisionChange{Ref: ref, From: from[ref], After: was}
+		c := object.RevisionChange{Ref: ref, From: from[ref], Before: object.Any{Object: now}, After: was}
 		if changes := h.changed[ref]; len(changes) > 0 {
 			if last := changes[len(changes)-1]; last.Op != object.OpDelete { // what was deleted comes back first
 				c.Wave = last.Wave
@@ -117,9 +117,6 @@ func (a *reconciler) revertChanges() []object.RevisionChange {
 		}
 		if p, ok := was.Object.(*object.Pod); ok {
 			c.RunsToEnd = p.RunsToEnd()
-		}
-		if exists {
-			c.Before = object.Any{Object: now}
 		}
 		switch {
 		case was.IsZero() && !exists:

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/controller/internal/health"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -152,21 +153,27 @@ func placeAsBefore(v *state.Snapshot, back *object.Revision) {
 	back.Spec.Unchecked = slices.Sorted(maps.Keys(back.Spec.Placements))
 }
 
-// isStillUsed reports whether a revert has to keep an object, because a workload that was released after it is still
-// being tried again.
-func (a *reconciler) isStillUsed(o object.Object) bool {
-	if a.usedUntil == nil && a.rev.Spec.Cause == object.CauseRevert && a.status.Wave > 1 {
-		a.usedUntil = new(uint64)
-		for _, r := range sequenceOf(a.State, a.rev) {
-			for _, c := range r.Spec.Changes {
-				if c.Op == object.OpUpdate && a.troubled(&c) != nil && !r.Status.Phase.Final() && r.Status.Wait == "" {
-					*a.usedUntil = max(*a.usedUntil, c.Before.Head().Version)
-					a.waitForTime(a.Now.Add(time.Second))
+// lastStraggler returns, for the last wave of a revert, the index at which the release wrote the last of the workloads
+// that still run its pods. Those may use any older object. The error is for one whose revert has failed.
+func (a *reconciler) lastStraggler() (index uint64, failed *object.Error) {
+	for _, r := range sequenceOf(a.State, a.rev) {
+		for _, c := range r.Spec.Changes {
+			w, stuck := a.troubled(&c), r.Status.Phase == object.RevisionFailed
+			if w == nil || c.Op != object.OpUpdate || c.Owns || w.Head().Stack != r.Spec.Stack || r.Status.Wait != "" || stageOf(r) == stageDone && !stuck {
+				continue
+			}
+			for p := range a.State.PodsFor(c.Ref) {
+				if p.Created < r.Created && health.Live(p) {
+					index = max(index, min(p.Created, c.Before.Head().Version))
 				}
 			}
+			if stuck {
+				failed = object.Errorf(object.CodeConflict, r.Ref(), "has failed, so the new objects that its pods may use are kept")
+			}
+			a.waitForTime(a.Now.Add(time.Second))
 		}
 	}
-	return a.usedUntil != nil && o.Head().Created < *a.usedUntil
+	return index, failed
 }
 
 // troubled returns the workload that a change rolls out, unless it is healthy.

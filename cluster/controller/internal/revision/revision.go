@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/podtemplate"
@@ -120,7 +121,7 @@ type reconciler struct {
 	byRef         map[object.Ref]*object.RevisionChange // see change; nil: not looked up
 	refusals      map[object.Ref]*object.Event          // see refusalOf; nil: not looked up
 	waits         waits
-	usedUntil     *uint64 // see isStillUsed; nil: not looked up
+	straggler     func() (uint64, *object.Error) // lastStraggler, once for each write of a wave
 }
 
 // Reconcile implements reconcile.Controller.
@@ -301,7 +302,7 @@ func (a *reconciler) writeWave(changes []*object.RevisionChange) *object.Error {
 	if problem != nil {
 		return problem
 	}
-	a.moves = moves
+	a.moves, a.straggler = moves, sync.OnceValues(a.lastStraggler)
 	opened := openedOf(a.status.Opened, changes)
 	mark, undo := len(a.Changes.Changes), a.Checkpoint()
 	done := slices.Clip(a.status.Opened)
@@ -355,14 +356,18 @@ func (a *reconciler) writeChange(c *object.RevisionChange) (bool, *object.Error)
 		}
 	}
 	if a.rev.Spec.Cause == object.CauseRevert && exists {
+		if c.Op == object.OpDelete && c.Wave > 1 {
+			if index, failed := a.straggler(); now.Head().Created < index {
+				return false, failed
+			}
+		}
 		a.destroyUnusedVolumes(now, c)
 		a.carryBack(now, c)
 	}
 	if c.Op == object.OpDelete {
-		if exists && (a.isStillUsed(now) || a.awaitsCleanup(now)) {
+		if exists && a.awaitsCleanup(now) {
 			return false, nil
-		}
-		if exists {
+		} else if exists {
 			a.removeObject(now)
 		}
 		return true, nil
