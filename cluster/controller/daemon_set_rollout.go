@@ -133,13 +133,7 @@ func (d *daemonSetReconciler) replaceOldPods() (beside, instead []*nodePods) {
 // hasStaleFailure reports whether a pod fails that was created before the last retry.
 func (d *daemonSetReconciler) hasStaleFailure(p *object.Pod) bool {
 	_, failing := health.PodFailure(d.Work, p)
-	return failing && d.isOlderThanRetry(p)
-}
-
-// isOlderThanRetry reports whether a pod was created before the last retry: its failures no longer
-// count.
-func (d *daemonSetReconciler) isOlderThanRetry(p *object.Pod) bool {
-	return p.CreatedAt.Before(d.status.Rollout.Retried)
+	return failing && p.CreatedAt.Before(d.rollout.Retried)
 }
 
 // versionFailure returns why a pod of the wanted version will not become ready, nil if none has
@@ -164,7 +158,7 @@ func (d *daemonSetReconciler) versionFailure() *reconcile.Failure {
 		}
 		for _, p := range list {
 			why, failing := health.PodFailure(d.Work, p)
-			if f == nil && failing && !d.isOlderThanRetry(p) {
+			if f == nil && failing && !p.CreatedAt.Before(d.rollout.Retried) {
 				f = &why
 			}
 		}

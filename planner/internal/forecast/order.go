@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -67,10 +68,7 @@ func (l *startLog) record(workload object.Ref, before, after *object.Pod, at tim
 
 // roomOf returns the node that a pod is bound to or nominated for.
 func roomOf(p *object.Pod) string {
-	if p.Spec.Node != "" {
-		return p.Spec.Node
-	}
-	return p.Spec.Nominated
+	return cmp.Or(p.Spec.Node, p.Spec.Nominated)
 }
 
 // startOrder returns the order that the apply has to follow; nil if any order has the same result. The replacement
