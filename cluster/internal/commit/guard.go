@@ -1,7 +1,6 @@
 package commit
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -53,24 +52,9 @@ func (m *Committer) checkForecast(ctx context.Context, w *write) error {
 	}
 	shown := *f
 	shown.Reason = w.r.May.Reason(f.Reason)
-	if e := cmp.Or(planner.ExceedsForecast(w.plan(), &shown, w.r.May.ReadsObject), gainedClients(w, f)); e != nil {
+	if e := planner.ExceedsForecast(w.plan(), &shown, w.r.May.ReadsObject); e != nil {
 		e.Message = w.r.May.Text(e.Message)
 		return e
-	}
-	return nil
-}
-
-// gainedClients refuses a plan that stops all pods behind a service, and showed no gap because none was ready then.
-func gainedClients(w *write, now *object.Forecast) *object.Error {
-	shown := object.RevisionSpec{Promise: w.plan().Forecast.Lowest}
-	wasReady := func(p *object.Pod) bool { return p.Status.Ready && !p.Status.ReadySince.After(w.plan().Time) }
-	for _, x := range now.Lowest {
-		planned, _ := shown.Promised(x.Workload)
-		if x.Ready == 0 && planned.Service.IsZero() && !x.Service.IsZero() && w.r.May.ReadsObject(x.Workload) &&
-			!slices.ContainsFunc(slices.Collect(w.v.PodsFor(x.Workload)), wasReady) {
-			return &object.Error{Code: object.CodeStale, Hint: "Plan again.",
-				Message: "the plan would now stop all pods of " + x.Workload.String() + ", which served no clients when the plan was made"}
-		}
 	}
 	return nil
 }
