@@ -21,6 +21,7 @@ const (
 	CodeUnauthorized Code = "unauthorized" // who are you?
 	CodeForbidden    Code = "forbidden"    // not with this role
 	CodeUnplaceable  Code = "unplaceable"  // the plan asks for more than the nodes have
+	CodeWouldFail    Code = "would_fail"   // the forecast of the plan fails
 	CodeGuard        Code = "guard"        // the plan does more than its guards allow
 	CodePolicy       Code = "policy"       // a policy of the cluster refuses it
 	CodeFrozen       Code = "frozen"       // it falls into the window of a freeze

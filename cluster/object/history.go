@@ -2,15 +2,29 @@ package object
 
 import "slices"
 
-// HealthyBefore returns the number of the newest revision before a stack's newest one that
-// became healthy: where the whole stack goes back to. Without any it returns 0.
+// HealthyBefore returns the number of the newest healthy revision that differs from the release that a stack runs:
+// where the whole stack goes back to. A rollback that has not succeeded keeps its target. Without any it returns 0.
 func HealthyBefore(newestFirst []*Revision) int {
-	for i, r := range newestFirst {
-		if i > 0 && r.Status.Phase == RevisionHealthy {
+	differs, undone := false, false // undone: a healthy revision has made up for the unhealthy ones before it
+	for _, r := range newestFirst {
+		switch phase := r.Status.Phase; {
+		case phase == RevisionHealthy && differs:
 			return r.Spec.Number
+		case phase == RevisionHealthy:
+			undone = r.Spec.Cause == CauseRevert || r.OnlyRetries()
+			differs = !undone
+		case r.Spec.Cause == "rollback" && phase != RevisionReverted:
+			return r.Spec.Target
+		case phase != RevisionReverted && !undone:
+			differs = true
 		}
 	}
 	return 0
+}
+
+// OnlyRetries reports whether the revision does nothing but try rollouts again.
+func (o *Revision) OnlyRetries() bool {
+	return len(o.Spec.Changes) > 0 && !slices.ContainsFunc(o.Spec.Changes, func(c RevisionChange) bool { return !c.Retries })
 }
 
 // ChangedLast returns the newest revision that gave an object its present specification, or
@@ -24,7 +38,7 @@ func ChangedLast(newestFirst []*Revision, of Ref) *Revision {
 
 func changedLast(newestFirst []*Revision, of Ref) int {
 	return slices.IndexFunc(newestFirst, func(r *Revision) bool {
-		return r.Spec.Cause != CauseRevert && r.Status.Phase != RevisionReverted && r.change(of) != nil
+		return r.Spec.Cause != CauseRevert && r.Status.Phase != RevisionReverted && r.change(of) != nil && !r.change(of).Retries
 	})
 }
 

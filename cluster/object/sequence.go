@@ -32,9 +32,17 @@ func joinSequence(revisions []*Revision) {
 }
 
 // RollsInSequence reports whether the revision belongs to a sequence that has not ended: until
-// then its stack cannot get another revision.
+// then its stack gets another revision only if HasRolled.
 func (o *Revision) RollsInSequence() bool {
 	return !o.Spec.Sequence.IsZero() && o.Spec.Cause != CauseRevert && !o.Status.Phase.Final() && o.Status.Phase != RevisionReverting
+}
+
+// HasRolled reports whether the revision has finished its part of a sequence, except for what it removes after the
+// other stacks have rolled.
+func (o *Revision) HasRolled() bool {
+	failed := o.Spec.Aborted != "" || o.Status.Reason != "" || o.Status.Phase == RevisionFailed
+	return o.Spec.Cause == causeApply && !o.Status.Rolled.IsZero() && !failed &&
+		!slices.ContainsFunc(o.Unwritten(), func(c *RevisionChange) bool { return c.Op != OpDelete && !c.Last })
 }
 
 // joinDependents makes a sequence of each group of restored stacks that work only together: one has objects that run

@@ -107,7 +107,7 @@ type DeploymentStatus struct {
 	Available int           `json:"available,omitempty"` // pods of any version ready for min_ready_time
 	Lowest    int           `json:"lowest,omitempty"`    // lowest Ready seen in this rollout
 	LowestAt  time.Time     `json:"lowest_at,omitzero"`  // when that was
-	HeldSince time.Time     `json:"held_since,omitzero"` // since when its next step would break the promise of its plan
+	HeldSince time.Time     `json:"held_since,omitzero"` // since when its next step would break the promise of its plan or, without HeldBy, lacks nodes or room
 	HeldBy    string        `json:"held_by,omitempty"`   // the revision that made the promise
 	Retries   int           `json:"retries,omitempty"`   // the spec's that this speaks of
 	Retried   time.Time     `json:"retried,omitzero"`    // when Set was tried again, until it is stable
@@ -121,6 +121,9 @@ type DeploymentStatus struct {
 	Alone int `json:"alone,omitempty" older:"omit"`
 	// Scale has the number of pods of an autoscaled workload.
 	Scale *ScaleStatus `json:"scale,omitempty" older:"omit"`
+
+	// Baseline is what the last change found. The first rollout of a workload has none.
+	Baseline *Baseline `json:"baseline,omitempty" older:"omit"`
 }
 
 // Failed reports whether the rollout has failed, also if it waits for a decision because of

@@ -36,6 +36,8 @@ type Desired struct {
 
 	// Images are the request's Options.Images, set by the planner.
 	Images map[string]string `json:"-"`
+	// Concessions are the request's, too.
+	Concessions object.Concessions `json:"-"`
 }
 
 // Refs returns the objects that a plan refers to besides the current ones of the stack: those that

@@ -34,6 +34,8 @@ type Options struct {
 	// Images prescribes digests, by image as configurations write it. The declared workloads are pinned
 	// to them, also those that do not change otherwise, and the tags are not resolved. See Images.Promote.
 	Images map[string]string `json:"images,omitempty"`
+	// Concessions apply to configurations and rollbacks.
+	Concessions object.Concessions `json:"concessions,omitzero"`
 }
 
 // Question is the masters' answer if registries have to be asked before the plan can be made. The
@@ -56,6 +58,8 @@ type Revision struct {
 	Number int          `json:"number"`
 	Only   []object.Ref `json:"only,omitempty"`   // the objects to roll back; empty: the whole stack
 	Origin *Origin      `json:"origin,omitempty"` // set if Stack is only the name of a directory
+	// Reverts undoes the rollback if it fails. Otherwise it pauses, and keeps what it has repaired.
+	Reverts bool `json:"reverts,omitempty"`
 }
 
 // Restore is what a snapshot of the cluster has of some stacks.

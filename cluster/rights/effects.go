@@ -47,6 +47,7 @@ func (x *View) trimRestarted(o object.Object) object.Object {
 			!slices.ContainsFunc(o.Status.Awaits, func(a object.AwaitedRestart) bool { return unread(a.Workload) }) &&
 			!slices.ContainsFunc(o.Spec.Victims, func(a object.PlannedVictim) bool { return unread(a.Workload) }) &&
 			!slices.ContainsFunc(o.Status.Victims, func(a object.Victim) bool { return unread(a.Workload) }) &&
+			!slices.ContainsFunc(o.Status.Degraded, func(a object.Availability) bool { return unread(a.Workload) }) &&
 			!slices.ContainsFunc(o.Spec.Promise, func(a object.Availability) bool { return unread(a.Workload) }) {
 			return o
 		}
