@@ -15,7 +15,10 @@ import (
 // next step.
 func (r *deploymentReconciler) applyStrategy(in *rollout.Input) {
 	r.forgetRemovedChecks()
+	r.skipSteps()
 	switch u := &r.d.Spec.Update; {
+	case u.Strategy == "blue_green" && in.Tight && r.mayMixVersions():
+		r.status.Canary = nil // there is no room for both versions, so all ready pods get connections
 	case u.Strategy == "blue_green":
 		r.advanceBlueGreen(in)
 	case u.By == "" && u.Strategy != "canary" && len(u.Steps) == 0, r.status.Proven == "", r.status.Set != r.name, r.name == r.status.Proven:
@@ -26,6 +29,21 @@ func (r *deploymentReconciler) applyStrategy(in *rollout.Input) {
 	default:
 		r.advanceCanary(in)
 	}
+}
+
+// skipSteps counts all steps of a new version as done if its plan says so.
+func (r *deploymentReconciler) skipSteps() {
+	st := &r.status
+	if !concessionsOf(st).SkipSteps || st.Set != r.name || st.Proven == r.name {
+		return
+	}
+	done := object.CanaryStatus{Set: r.name, Step: max(1, len(r.d.Spec.Update.Steps))}
+	if c := st.Canary; c != nil && c.Set == r.name {
+		if done.Weight = c.Weight; c.Step >= done.Step && c.Zones == 0 {
+			return
+		}
+	}
+	st.Canary = &done
 }
 
 // forgetRemovedChecks drops the status of checks that the update block no longer has. The block can change,

@@ -69,6 +69,9 @@ func (d *daemonSetReconciler) advance() {
 func (d *daemonSetReconciler) replaceOldPods() (beside, instead []*nodePods) {
 	u, n := &d.set.Spec.Update, d.status.Wanted
 	surge, missing := u.Surge.Of(n, true), u.Unavailable.Of(n, false)
+	if concessionsOf(d.rollout).StopFirst {
+		surge = 0
+	}
 	if surge == 0 && missing == 0 {
 		missing = 1 // otherwise it could take no step
 	}
@@ -141,7 +144,8 @@ func (d *daemonSetReconciler) hasStaleFailure(p *object.Pod) bool {
 // has room.
 func (d *daemonSetReconciler) versionFailure() *reconcile.Failure {
 	full, nodes := 0, 0
-	var f, first *reconcile.Failure
+	var f, first, excused *reconcile.Failure
+	var lacking shortfall
 	for _, x := range d.nodes {
 		if !x.nodeReady {
 			continue
@@ -151,6 +155,12 @@ func (d *daemonSetReconciler) versionFailure() *reconcile.Failure {
 			full++
 			first = cmp.Or(first, why)
 			continue
+		}
+		if len(x.current) == 1 && len(x.old) == 0 {
+			if why := d.excuse(x.current[0], true, &lacking); why != nil {
+				x.excused, excused = true, cmp.Or(excused, why)
+				continue
+			}
 		}
 		list := x.current
 		if x.ended != nil && d.isCurrent(x.ended) {
@@ -162,6 +172,9 @@ func (d *daemonSetReconciler) versionFailure() *reconcile.Failure {
 				f = &why
 			}
 		}
+	}
+	if f == nil && excused != nil && !lacking.isAcceptable(d.rollout, nodes-full) {
+		f = excused
 	}
 	if f == nil && full > 0 && full == nodes {
 		f = first

@@ -189,31 +189,19 @@ func TestReadersWaitForTheirWave(t *testing.T) {
 	w.assertIdle()
 }
 
-// A scale-up that fails is taken back, and its pods with it.
-func TestFailedScaleIsTakenBack(t *testing.T) {
-	w := started(t, web("ok:1", 1))
-	w.room = map[string]int{"n1": 1, "n2": 1, "n3": 1}
-	w.waitForPhase(w.commit(one(web("ok:1", 5))), object.RevisionReverted)
-	w.waitForPhase(3, object.RevisionHealthy)
-	if d := w.deployment("web"); d.Spec.Replicas != 1 || d.Status.Phase != object.RolloutStable || len(w.livePods("web")["ok:1"]) != 1 {
-		t.Errorf("%+v %v", d.Status, w.livePods("web"))
-	}
-	w.assertIdle()
-}
-
-// So is one of a deployment that has rolled before, and keeps its old versions.
-func TestFailedScaleIsTakenBackAfterAnUpdate(t *testing.T) {
+// A scale-up keeps the pods that fit, and reports the others.
+func TestScaleWithoutRoomKeepsWhatFits(t *testing.T) {
 	w := started(t, web("ok:1", 1))
 	w.waitForPhase(w.commit(one(web("ok:2", 1))), object.RevisionHealthy)
 	w.room = map[string]int{"n1": 1, "n2": 1, "n3": 1}
-	w.waitForPhase(w.commit(one(web("ok:2", 5))), object.RevisionReverted)
-	if d := w.deployment("web"); d.Spec.Replicas != 1 || d.Status.Phase != object.RolloutStable || len(w.livePods("web")["ok:2"]) != 1 {
-		t.Errorf("%+v %v", d.Status, w.livePods("web"))
+	w.waitForPhase(w.commit(one(web("ok:2", 5))), object.RevisionHealthy)
+	if got := w.revision(3).Status.Degraded; len(got) != 1 || got[0].Ready != 3 || got[0].Want != 5 {
+		t.Errorf("degraded: %+v", got)
 	}
 	w.assertIdle()
 }
 
-// So is one whose new pods crash: their failure does not fail the revert, whether the
+// A scale-up whose new pods crash is reverted: their failure does not fail the revert, whether the
 // deployment or its set is reconciled first.
 func TestCrashingScaleIsTakenBack(t *testing.T) {
 	for _, before := range []int{0, 1, 2} {

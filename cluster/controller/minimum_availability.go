@@ -108,7 +108,7 @@ func (r *deploymentReconciler) limitStep(in rollout.Input, step rollout.Step) (r
 		return step, false
 	}
 	in.Unavailable = max(0, in.Want-least)
-	if in.Surge == 0 && in.Unavailable == 0 {
+	if r.makesRoom || in.Surge == 0 && in.Unavailable == 0 {
 		return step, true // every step would stop a pod first
 	}
 	step = rollout.Next(in)

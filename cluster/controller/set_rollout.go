@@ -25,6 +25,7 @@ type setRollout struct {
 func (s *setRollout) restart(pods int, how string) (isNew bool) {
 	st := s.rollout
 	spec, _ := s.of.Rollout()
+	takeBaseline(s.State, s.of, st, s.version)
 	if isNew = st.Set != s.version && !*spec.Paused; isNew {
 		if st.Set != "" {
 			s.RecordEvent(s.of.Ref(), reconcile.LevelInfo, "rolling", "rolling out another version, %s", how)
@@ -39,6 +40,16 @@ func (s *setRollout) restart(pods int, how string) (isNew bool) {
 	st.Observed, st.Phase, st.Progress, st.Best = s.of.Head().Version, object.RolloutProgressing, s.Now, 0
 	st.Reason, st.Message, st.LastLog = "", "", nil
 	return isNew
+}
+
+// excuse adds a pod of the wanted version that is not ready to a shortfall, and returns what is wrong with it. It
+// returns nil if the rollout has to wait for the pod.
+func (s *setRollout) excuse(p *object.Pod, current bool, to *shortfall) *reconcile.Failure {
+	f, failing := health.PodFailure(s.Work, p)
+	if !current || !failing || !to.add(s.Work, s.rollout, p) {
+		return nil
+	}
+	return &f
 }
 
 // setMinReady decides how long a pod has to be ready to count as available. This is the update's min_ready_time or,

@@ -31,7 +31,7 @@ func (m *statefulSetReconciler) startRollout() {
 	if m.set.Spec.Update.Strategy == "recreate" { // also if the rollout began with another strategy
 		m.status.From = 0
 	}
-	if u := &m.set.Spec.Update; len(u.Steps) == 0 || u.Strategy == "recreate" {
+	if u := &m.set.Spec.Update; len(u.Steps) == 0 || u.Strategy == "recreate" || concessionsOf(st).SkipSteps {
 		st.Canary = nil
 	} else if c := st.Canary; c != nil && c.Step >= len(u.Steps) { // the step at which it waited is gone
 		st.Canary = &object.CanaryStatus{Set: c.Set, Step: c.Step}
@@ -48,6 +48,9 @@ type memberSurvey struct {
 	blocked *object.Pod        // a member that the disruption budget keeps on a node that it has to leave
 	gap     bool               // a lower member is missing or does not work
 	reached int                // members of the wanted version, counted from the highest unless the set is autoscaled
+
+	lacking shortfall
+	excused *reconcile.Failure // of the first member of the shortfall
 }
 
 // reconcileMembers counts the members and takes the next step. Members that do not work are
@@ -57,7 +60,7 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 	r := m.surveyMembers()
 	mayPass := slices.Contains([]string{object.ReasonConfig, object.ReasonUnplaceable, object.ReasonVolume}, st.Reason) ||
 		st.Reason == object.ReasonQuota && len(r.missing) == 0
-	if mayPass && problem == nil && r.bad == nil && !revision.WaitsForWave(m.State, m.set) {
+	if mayPass && problem == nil && r.bad == nil && r.excused == nil && !revision.WaitsForWave(m.State, m.set) {
 		m.startRollout() // the config map or secret, room on a node or in the quota, or the data is there now
 	}
 	if m.set.Spec.Update.Strategy == "recreate" && (len(r.old) > 0 || m.hasOldSurplus()) {
@@ -138,6 +141,9 @@ func (m *statefulSetReconciler) surveyMembers() memberSurvey {
 		}
 	}
 	m.surveyMissing(next, want, &r)
+	if r.excused != nil && !r.busy && (!r.lacking.isAcceptable(st, st.Ready+r.lacking.total()) || r.next != nil && st.Ready <= st.Baseline.Floor) {
+		r.bad, r.busy = r.excused, true
+	}
 	if st.Scale != nil { // autoscaling adds members of the proven version above the updated ones
 		r.reached = st.Updated
 	}
@@ -162,12 +168,11 @@ func (m *statefulSetReconciler) pausingMembers() (numbers []int) {
 // surveyMissing records that the numbers from first to end, exclusive, have no pods.
 func (m *statefulSetReconciler) surveyMissing(first, end int, r *memberSurvey) {
 	for i := first; i < end; i++ {
-		r.busy = true
 		if r.gap && i >= m.status.Born && m.set.Spec.Start != "together" {
 			return // this member and the following ones wait for a lower one
 		}
 		version := m.memberVersion(i)
-		r.missing[version], r.gap = append(r.missing[version], i), true
+		r.missing[version], r.gap, r.busy = append(r.missing[version], i), true, true
 	}
 }
 
@@ -202,6 +207,10 @@ func (m *statefulSetReconciler) surveyMember(run state.PodRun, r *memberSurvey) 
 		r.old, r.reached = append(r.old, run), 0
 	}
 	if !ready {
+		if f := m.excuse(p, current && !m.lacksVolume(p), &r.lacking); f != nil {
+			r.excused, r.gap = cmp.Or(r.excused, f), r.gap || i >= m.status.Born
+			return
+		}
 		r.gap, r.busy = true, true
 		m.repairMember(i, p, current, r)
 		return
@@ -418,7 +427,7 @@ func (m *statefulSetReconciler) replace(p *object.Pod) {
 // members.
 func (m *statefulSetReconciler) pausesAtStep(reached int) bool {
 	st, u := &m.status.Rollout, &m.set.Spec.Update
-	if len(u.Steps) == 0 || st.Proven == "" || st.Proven == m.version || m.isReverted() {
+	if len(u.Steps) == 0 || st.Proven == "" || st.Proven == m.version || m.isReverted() || concessionsOf(st).SkipSteps {
 		st.Canary = nil
 		return false
 	}

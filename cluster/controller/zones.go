@@ -93,11 +93,11 @@ func (r *deploymentReconciler) advanceZone(c *object.CanaryStatus, m *zoneCounts
 			c.Since = r.Now
 			r.RecordEvent(r.d.Ref(), reconcile.LevelInfo, "zone", "%s %s is done, %d of %d: %s of %s available", r.d.Spec.Update.By, c.Zone, c.Step+1, c.Zones, reconcile.Plural(in.New.Available, "pod"), r.name)
 		}
-		if r.hasOldPods() {
+		if r.hasOldPods() && r.d.Spec.Promoted != c.Token() {
 			if r.WaitsUntil(r.DeadlineAfter(c.Since, how.Pause.D())) {
 				return
 			}
-			if c.Waits = how.Manual && r.d.Spec.Promoted != c.Token(); c.Waits {
+			if c.Waits = how.Manual; c.Waits {
 				return
 			}
 		}
@@ -105,7 +105,7 @@ func (r *deploymentReconciler) advanceZone(c *object.CanaryStatus, m *zoneCounts
 			c.Done = slices.Insert(slices.Clone(c.Done), i, c.Zone)
 		}
 		c.Step++
-		c.Zone, c.Since, st.Progress = "", time.Time{}, r.Now
+		c.Zone, c.Since, c.Waits, st.Progress = "", time.Time{}, false, r.Now
 	}
 	if c.Zone != "" {
 		c.Zones = max(c.Zones, c.Step+1)

@@ -27,6 +27,8 @@ type Input struct {
 	Zone        *Zone
 	New         Set
 	Old         []Set // newest first
+	Excused     int   // pods of New that the update does not wait for
+	Tight       bool  // old pods have given up their room, so a canary must not bring them back
 }
 
 // Step has the size that each set should have now.
@@ -84,7 +86,7 @@ func Next(in Input) Step {
 	if in.Zone != nil {
 		out.Zone = in.Zone.New + p.grown
 	}
-	out.Done = out.New == in.Want && in.New.Pods == in.Want && in.New.Available >= in.Want
+	out.Done = out.New == in.Want && in.New.Pods <= in.Want && in.New.Available+in.Excused >= in.Want
 	for i, s := range p.sets {
 		out.Changed = out.Changed || p.size[i] != s.Size
 		if i > 0 && (s.Size > 0 || s.Pods > 0) && !in.Keep {
@@ -184,7 +186,7 @@ func (p *stepBuilder) restoreOld(keep int) {
 			newest = i
 		}
 	}
-	if newest == 0 || old >= keep {
+	if newest == 0 || old >= keep || p.Tight {
 		return
 	}
 	grow := min(keep-old, p.Want+p.Surge-p.existingPods())

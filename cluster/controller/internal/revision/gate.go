@@ -60,7 +60,7 @@ func (a *reconciler) waveHealth(changes []*object.RevisionChange) gate {
 		} else if a.awaits(c) {
 			g = a.changeHealth(c)
 		}
-		if g.kind > worst.kind {
+		if g.kind > worst.kind && (g.kind == gateWaits || !a.mayStayFailed(c)) {
 			worst, worst.object = g, cmp.Or(g.object, c.Ref)
 		}
 	}
@@ -78,14 +78,20 @@ func (a *reconciler) inheritedHealth() gate {
 		return worst
 	}
 	own := map[object.Ref]bool{}
-	for _, r := range a.State.RevisionsSinceHealthy(a.stack.Name) {
+	open, _ := openHistory(a.State, a.stack)
+	for _, r := range open {
 		for i := range r.Spec.Changes {
 			c := &r.Spec.Changes[i]
 			o, exists := a.State.Get(c.Ref)
-			if own[c.Ref] || a.changesSpec(c.Ref) || changesOnlyOwnership(c) || c.Wave > r.Status.Wave || !exists || o.Head().Stack != a.rev.Spec.Stack || !o.Head().Owner.IsZero() {
+			if own[c.Ref] || c.Retries || a.changesSpec(c.Ref) || changesOnlyOwnership(c) || c.Wave > r.Status.Wave || !exists || o.Head().Stack != a.rev.Spec.Stack || !o.Head().Owner.IsZero() {
 				continue
 			}
 			own[c.Ref] = true
+			if w, ok := o.(object.Workload); ok && c.Ref.Kind.Rolls() && r.Status.Reason != "" {
+				if x, _ := w.Rollout(); x.Status.Failed() {
+					continue // it has paused that revision, and this plan targets other objects
+				}
+			}
 			if g := a.changeHealth(&object.RevisionChange{Op: object.OpUpdate, Ref: c.Ref}); g.kind > worst.kind {
 				worst, worst.object = g, c.Ref
 			}
@@ -209,11 +215,17 @@ func (a *reconciler) podsHealth(w object.Workload) gate {
 	if have.Observed != w.Head().Version {
 		return a.waitForObservation(w)
 	}
+	open, _ := openHistory(a.State, a.stack)
 	for _, p := range a.State.PodSet(w.Ref()).ByName(state.PodFailing) {
 		f, failing := health.PodFailure(a.Work, p)
-		if failing {
+		if failing && p.Created < open[0].Created && have.Ready > 0 { // it was broken before
+			want--
+		} else if failing {
 			return gate{kind: gateFailed, Failure: f}
 		}
+	}
+	if have.Ready >= want {
+		return gate{}
 	}
 	f := health.LastFailure(have)
 	if have.Failing > 0 && f.Reason == object.ReasonConfig && !canRead(a.State, w) { // otherwise its status is outdated

@@ -32,6 +32,9 @@ func historyOf(revisions []*object.Revision) *changeHistory {
 		}
 		for i := range r.Spec.Changes {
 			c := &r.Spec.Changes[i]
+			if c.Retries {
+				continue
+			}
 			// The stored status has no wave that could not even be opened. A pod may be gone before its wave,
 			// if a taint of an earlier one has evicted it.
 			if c.Wave > r.Status.Wave && !isHealthy(r) && !(c.Ref.Kind == object.KindPod && !c.Before.IsZero() && r.Status.Wave > 0) {

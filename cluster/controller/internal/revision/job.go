@@ -7,12 +7,19 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// setRequests ends the abort of a deployment that is reverted.
+// setRequests ends the abort of a deployment that is reverted and the pause of one that is rolled back, and retries a rollout.
 // It requests a run of a job if the change says so. Reverts and rollbacks request none, and
 // end a run that is under way. was is the current object, nil for a new one.
 func (a *reconciler) setRequests(c *object.RevisionChange, was, o object.Object) {
 	if d, ok := o.(*object.Deployment); ok && a.rev.Spec.Cause == object.CauseRevert {
 		d.Spec.Aborted = "" // the abort is over: applying the version again is a new decision
+	}
+	if w, ok := o.(object.Workload); ok && c.Ref.Kind.Rolls() && was != nil {
+		r, _ := w.Rollout()
+		if now, _ := was.(object.Workload).Rollout(); c.Retries && now.Status.Failed() {
+			*r.Retries++
+		}
+		*r.Paused = *r.Paused && !rollsBack(a.rev)
 	}
 	job, ok := o.(*object.Job)
 	if !ok {

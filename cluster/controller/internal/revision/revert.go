@@ -48,9 +48,11 @@ func (a *reconciler) abort() {
 // revert creates a revision that puts back what this one has changed, and returns it; nil if there
 // is nothing to put back.
 func (a *reconciler) revert() *object.Revision {
-	back := a.revertChanges()
-	target := a.stack.Status.Healthy
-	old, known := state.Find[*object.Revision](a.State, refOf(a.stack.Name, target))
+	open, old := openHistory(a.State, a.stack)
+	back, target, known := a.revertChanges(historyOf(open)), a.stack.Status.Healthy, old != nil
+	if known && old.Spec.Cause != object.CauseRevert {
+		target = old.Spec.Number
+	}
 	stack := a.stack.Clone().(*object.Stack)
 	stack.Spec.Outputs, stack.Spec.Uses = nil, nil
 	if known {
@@ -84,11 +86,10 @@ func (a *reconciler) revert() *object.Revision {
 	return rev
 }
 
-// revertChanges returns the changes that lead from the current state back to the last healthy
-// revision. An object goes back to what the first unhealthy revision found: if this revision
+// revertChanges returns the changes that lead from the current state back to the one before the open
+// history. An object goes back to what the first unhealthy revision found: if this revision
 // superseded an unfinished one, its own "before" was never healthy.
-func (a *reconciler) revertChanges() []object.RevisionChange {
-	h := historyOf(a.State.RevisionsSinceHealthy(a.stack.Name))
+func (a *reconciler) revertChanges(h *changeHistory) []object.RevisionChange {
 	from, to := map[object.Ref]object.Ref{}, map[object.Ref]object.Ref{} // the moves back
 	for now, first := range h.former.All() {
 		if o := a.get(first); o != nil && cmp.Or(o.Head().Stack, a.stack.Name) != a.stack.Name {

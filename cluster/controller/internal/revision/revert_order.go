@@ -46,7 +46,7 @@ func orderReverts(v *state.Snapshot, reverts []*object.Revision) {
 			default:
 				c.Wave = 1
 			}
-			ordered = ordered || r.Spec.Changes[i].Wave > 1 || growsLast(r, &r.Spec.Changes[i])
+			ordered = ordered || r.Spec.Changes[i].Wave > 1
 		}
 		if ordered = ordered || r.Spec.Waves > 2; len(levels) > 0 {
 			first = 2
@@ -124,9 +124,6 @@ func (a *reconciler) openRevertWave() (changes []*object.RevisionChange) {
 		switch w, due := a.troubled(c), c.Wave == a.status.Wave || !a.hasLaterWaves(); {
 		case !opened(c.Ref) && (due || w != nil):
 			changes = append(changes, c)
-		case !a.hasLaterWaves() && growsLast(a.rev, c):
-			a.status.Opened = slices.DeleteFunc(slices.Clone(a.status.Opened), func(r object.Ref) bool { return r == c.Ref })
-			changes = append(changes, c)
 		case due && w != nil && a.awaits(c):
 			if again := w.Clone().(object.Workload); object.Retry(again) == nil {
 				a.Changes.Update(w, again)
@@ -182,13 +179,4 @@ func (a *reconciler) troubled(c *object.RevisionChange) object.Workload {
 		return w
 	}
 	return nil
-}
-
-// growsLast reports whether a revert replaces the pods of a deployment before it adds those that the release has
-// removed. Where room is scarce, the surge may need theirs.
-func growsLast(back *object.Revision, c *object.RevisionChange) bool {
-	was, _ := c.After.Object.(*object.Deployment)
-	is, _ := c.Before.Object.(*object.Deployment)
-	return was != nil && is != nil && len(back.Spec.Placements) > 0 && c.Op == object.OpUpdate && was.Spec.Autoscale == nil &&
-		c.Leaves == "" && is.Replicas() > 0 && is.Replicas() < was.Spec.Replicas && object.Digest(&is.Spec.Pod) != object.Digest(&was.Spec.Pod)
 }

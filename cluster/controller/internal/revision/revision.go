@@ -144,6 +144,8 @@ func (c Controller) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) 
 		a.followRevert()
 	case !ok:
 		a.finishAs(object.RevisionFailed, "stack "+rev.Spec.Stack+" does not exist")
+	case a.hasLeft() && len(rev.Unwritten()) == 0:
+		a.complete()
 	case a.stack.Spec.Revision > rev.Spec.Number:
 		a.finishAs(object.RevisionSuperseded, fmt.Sprintf("superseded by revision %d", a.stack.Spec.Revision))
 		w.RecordEvent(key, reconcile.LevelInfo, "superseded", "superseded by revision %d", a.stack.Spec.Revision)
@@ -415,9 +417,6 @@ func (a *reconciler) writeChange(c *object.RevisionChange) (bool, *object.Error)
 	}
 	object.KeepOperational(after, now)
 	keepEdits(after, now, a.rev.Created, c)
-	if a.hasLaterWaves() && growsLast(a.rev, c) {
-		after = object.KeepReplicas(after, now)
-	}
 	a.setRequests(c, now, after)
 	a.takeOverVolumes(now, after)
 	a.keepClasses(now, after)
@@ -496,10 +495,10 @@ func (a *reconciler) declarePod(old, want *object.Pod, replace bool) bool {
 // complete ends the revision as healthy.
 func (a *reconciler) complete() {
 	a.status.Kept, a.status.Deviations = a.deviations() // only now: later stacks of a sequence may have restarted its workloads
-	a.status.Message = ""
+	a.status.Message, a.status.Degraded = "", a.degraded()
 	a.finishAs(object.RevisionHealthy, "")
 	status := a.stack.Status
-	status.Healthy = a.rev.Spec.Number
+	status.Healthy = max(status.Healthy, a.rev.Spec.Number)
 	if a.leavesDestroyed() {
 		status.Destroyed = a.rev.Spec.Number
 	}

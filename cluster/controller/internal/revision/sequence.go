@@ -13,7 +13,7 @@ import (
 // whether it did. The revisions of a sequence otherwise end in one entry.
 func (a *reconciler) revertsIfIncomplete() bool {
 	for _, name := range []string{a.rev.Spec.Sequence.Previous, a.rev.Spec.Sequence.Next} {
-		if r := revisionNamed(a.State, name); name != "" && a.rev.RollsInSequence() && (r == nil || !r.RollsInSequence()) {
+		if r := revisionNamed(a.State, name); name != "" && a.rev.RollsInSequence() && (r == nil || !r.RollsInSequence() && !r.HasRolled()) {
 			a.revertWithout(name)
 			return true
 		}
@@ -36,6 +36,11 @@ func (a *reconciler) sequence() []*reconciler {
 	return all
 }
 
+// hasLeft reports whether the stack has taken another change after its part of a sequence. The others go on without it.
+func (a *reconciler) hasLeft() bool {
+	return a.stack != nil && a.stack.Spec.Revision > a.rev.Spec.Number && a.rev.HasRolled()
+}
+
 // revertWithout reverts the sequence because one of its revisions was deleted, or the stack of that.
 func (a *reconciler) revertWithout(name string) {
 	st := &a.status
@@ -51,6 +56,7 @@ func (a *reconciler) completeSequence() {
 		a.revertWithout(lost)
 		return
 	}
+	all = slices.DeleteFunc(all, (*reconciler).hasLeft)
 	for _, x := range all {
 		if x.stack == nil || !x.rev.RollsInSequence() {
 			a.revertWithout(x.rev.Name)
@@ -71,7 +77,7 @@ func (a *reconciler) revertSequence() {
 	var reverts []*object.Revision
 	for i, x := range all {
 		if x != a {
-			if x.stack == nil || !x.rev.RollsInSequence() {
+			if x.stack == nil || !x.rev.RollsInSequence() || x.hasLeft() {
 				continue
 			}
 			x.status.Object, x.status.Reason = a.rev.Ref(), a.status.Reason

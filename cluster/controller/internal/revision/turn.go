@@ -157,7 +157,7 @@ func sequenceKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
 		woken = releaseOf(v, r)
 	} else if restores {
 		woken = append(woken, whoseWave(v, r)...)
-	} else if r.RollsInSequence() || r.Spec.Cause == object.CauseRevert {
+	} else if r.RollsInSequence() || r.Spec.Cause == object.CauseRevert || r.Status.Phase == object.RevisionSuperseded {
 		woken = append(woken, whoseTurn(v, r)...)
 	}
 	for _, x := range woken {
