@@ -124,6 +124,7 @@ type class struct {
 	live      int         // bound pods
 	informed  bool        // see readFor
 	queue     []*object.Pod
+	served    int           // pods at the front of the queue that the round has dealt with
 	nominated []*object.Pod // the waiting pods that hold room; they are not in queue
 	priority  int           // of the queue; see state.Snapshot.Priority
 }
