@@ -23,7 +23,7 @@ func supersededBy(v *state.Snapshot, p *object.Plan) []object.SupersededRevision
 	var after overlay.State
 	for _, stack := range p.Stacks() {
 		rev, ok := v.NewestRevision(stack)
-		if !ok || rev.Status.Phase.Final() || rev.RollsInSequence() { // a sequence takes no other change
+		if !ok || rev.Status.Phase.Final() || rev.RollsInSequence() && (!rev.HasRolled() || len(rev.Unwritten()) == 0) { // it takes no other change, or ends as healthy
 			continue
 		}
 		if after.Changed == nil {

@@ -67,6 +67,9 @@ func (m *Planner) Make(req *plan.Request) (*object.Plan, error) {
 	if err := m.forecast(p); err != nil {
 		return nil, err
 	}
+	if err := m.findRemedy(p); err != nil {
+		return nil, err
+	}
 	expectDropped(m.State, p)
 	explainRestarts(p)
 	return p, nil
@@ -85,7 +88,7 @@ func (m *Planner) Complete(p *object.Plan) error {
 func (m *Planner) addOptions(p *object.Plan, req *plan.Request) {
 	p.Warnings = slices.Concat(p.Warnings, m.warnings, req.Options.Warnings)
 	p.Guards, p.Lifetime, p.Encrypted = req.Options.Guards, req.Options.Lifetime, req.Encrypted()
-	p.MissingOutputs = missingOutputs(req, p)
+	p.MissingOutputs, p.Concessions = missingOutputs(req, p), req.Options.Concessions
 	if req.Options.Explain != "" {
 		p.Explanation = &object.Explanation{Asked: req.Options.Explain}
 	}
@@ -110,6 +113,7 @@ func (m *Planner) forecast(p *object.Plan) (err error) {
 	if p.Forecast, err = m.Forecast(p); err == nil {
 		m.reviewBackups(p)
 		m.warnOfGaps(p)
+		m.warnOfDegraded(p)
 	}
 	return err
 }
@@ -185,13 +189,13 @@ func (m *Planner) changes(req *plan.Request) (*object.Plan, error) {
 	var err error
 	m.senders, m.warnings = map[string]bool{}, nil
 	for _, d := range req.Configured() {
-		m.senders[d.Stack], d.Images = true, req.Options.Images
+		m.senders[d.Stack], d.Images, d.Concessions = true, req.Options.Images, req.Options.Concessions
 	}
 	switch {
 	case req.Operation != nil:
 		p = object.Plan{Format: object.PlanFormat, Cause: req.Operation.Name, Operation: req.Operation}
 	case req.Revision != nil:
-		p, found, err = m.rollback(*req.Revision)
+		p, found, err = m.rollback(*req.Revision, req.Options.Concessions)
 	case req.Restore != nil:
 		p, found, err = m.restore(req)
 	case len(req.Stacks) > 0:
@@ -227,7 +231,7 @@ func (m *Planner) visible(stacks ...*plan.Desired) (*state.Snapshot, error) {
 	return m.Visible(stacks...)
 }
 
-func (m *Planner) rollback(to plan.Revision) (object.Plan, object.Diagnostics, error) {
+func (m *Planner) rollback(to plan.Revision, c object.Concessions) (object.Plan, object.Diagnostics, error) {
 	v, err := m.visible(&plan.Desired{Stack: to.Stack})
 	if err != nil {
 		return object.Plan{}, nil, err
@@ -236,7 +240,10 @@ func (m *Planner) rollback(to plan.Revision) (object.Plan, object.Diagnostics, e
 	if err != nil {
 		return object.Plan{}, nil, err
 	}
-	back.Version, back.Origin = m.Version, to.Origin
+	back.Version, back.Origin, back.Concessions = m.Version, to.Origin, c
+	if !to.Reverts {
+		back.OnFailure = "pause"
+	}
 	return m.stack(&back, Diff)
 }
 

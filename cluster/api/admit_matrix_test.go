@@ -211,6 +211,11 @@ func ruleRows(w *world) map[string]ruleRow {
 				r.Plan.Forecast.Outcome = "healthy"
 			}},
 		}, map[string]string{directRoutes: noPlan}},
+		"outcome": {[]violation{
+			{want: "the rollout would fail", stored: objects{web}, put: web, operation: scale, only: only(planRoutes + " operation"), request: func(r *object.ApplyRequest) {
+				r.Plan.Forecast.Outcome = "failed"
+			}},
+		}, map[string]string{directRoutes: noPlan}},
 		"guards": {[]violation{
 			{want: "--max-moved allows 0", stored: objects{web}, put: web, operation: scale, only: only(planRoutes + " operation"), request: func(r *object.ApplyRequest) {
 				r.Guards.MaxMoved = new(uint)

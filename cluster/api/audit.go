@@ -62,6 +62,7 @@ func noteOf(ctx context.Context) *note {
 // plan notes the cause, stacks and objects of a plan.
 func (n *note) plan(p *object.Plan) {
 	n.action, n.stack, n.objects = p.Cause, strings.Join(p.Stacks(), ", "), nil
+	n.detail = strings.Join(p.Concessions.Flags(), " ")
 	if p.Operation != nil {
 		n.action, n.objects = p.Operation.Name, p.Operation.On
 		return

@@ -174,9 +174,12 @@ func (c *Client) Apply(ctx context.Context, r object.ApplyRequest) (object.Appli
 	}
 	var out object.Applied
 	named := r.Plan.Operation == nil
-	k := call{method: http.MethodPost, path: "/v1/apply", once: !named, repeatable: named}
+	k := call{method: http.MethodPost, path: "/v1/apply", once: !named, repeatable: named, query: url.Values{}}
 	if r.Alone {
-		k.query = url.Values{"alone": {"true"}}
+		k.query.Set("alone", "true")
+	}
+	if r.AllowFailure {
+		k.query.Set("allow_failure", "true")
 	}
 	err := c.request(ctx, k, r, &out)
 	return out, err

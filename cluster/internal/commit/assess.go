@@ -47,6 +47,10 @@ func (m *Committer) Assess(r caller.Reader, p *object.Plan) (err error) {
 func sequenceWarnings(v *state.Snapshot, p *object.Plan) object.Diagnostics {
 	e := new(object.Error)
 	if !errors.As(checkSequences(v, p), &e) {
+		if r, ok := v.NewestRevision(p.Stack); ok && r.RollsInSequence() && !p.Empty() {
+			return object.Diagnostics{{Severity: object.SeverityWarning, Summary: "Leaves a release of several stacks", Address: r.Name,
+				Detail: "The other stacks go on without " + p.Stack + ". If they fail or are aborted, this stack is not reverted with them."}}
+		}
 		return nil
 	}
 	return object.Diagnostics{{Severity: object.SeverityWarning, Summary: "The plan cannot be applied yet", Address: e.Ref.Name, Detail: e.Message + ". " + e.Hint}}

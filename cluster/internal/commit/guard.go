@@ -59,6 +59,17 @@ func (m *Committer) checkForecast(ctx context.Context, w *write) error {
 	return nil
 }
 
+// concessionsSince is the format that brought object.Concessions and ApplyRequest.AllowFailure.
+const concessionsSince = 4
+
+// checkOutcome refuses a plan whose forecast fails, unless its client is too old to allow that.
+func (*Committer) checkOutcome(_ context.Context, w *write) error {
+	if w.Apply == nil || w.r.Who.Format < concessionsSince {
+		return nil
+	}
+	return planner.CheckOutcome(w.Apply)
+}
+
 // canReuse reports whether guards and policies may be evaluated on the forecast of a sealed plan: nothing
 // was written since, no step was left out for its author, and every release understands its outcome.
 func canReuse(v *state.Snapshot, f *object.Forecast) bool {

@@ -2,8 +2,10 @@ package commit
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/internal/admission"
@@ -40,8 +42,8 @@ const (
 var rules = []rule{
 	{"access", onRequest, (*Committer).checkAccess},
 	{"placement", onPlan, func(_ *Committer, _ context.Context, w *write) error {
-		if !w.Apply.AllowUnplaced && len(w.plan().Forecast.Unplaced) > 0 {
-			return unplaceable(w.plan())
+		if e := new(object.Error); errors.As(planner.CheckPlacement(w.Apply), &e) {
+			return unplaceable(w.plan(), e.Hint)
 		}
 		return nil
 	}},
@@ -88,6 +90,7 @@ var rules = []rule{
 	{"policies", onChanges, (*Committer).enforcePolicies},
 	// A rule above gives a more specific reason, and scripts rely on its exit code.
 	{"forecast", onChanges, (*Committer).checkForecast},
+	{"outcome", onChanges, (*Committer).checkOutcome},
 }
 
 // pure returns the check for a rule of package admission.
@@ -175,6 +178,8 @@ func lackedAbility(p *object.Plan, format int) string {
 	switch o := p.Operation; {
 	case format < object.VolumeMovesSince && o != nil && (o.MoveVolumes || o.Name == object.OperationMove):
 		return "move volumes"
+	case format < concessionsSince && p.Concessions != object.Concessions{}:
+		return "roll out with " + strings.Join(p.Concessions.Flags(), " and ")
 	case format < outputUsesSince && slices.ContainsFunc(p.Parts(), func(part *object.Plan) bool { return len(part.Uses) > 0 }):
 		return `record what a data "stack" block reads`
 	}
@@ -182,12 +187,12 @@ func lackedAbility(p *object.Plan, format int) string {
 }
 
 // unplaceable returns the error for a plan whose forecast has pods that fit on no node.
-func unplaceable(p *object.Plan) error {
+func unplaceable(p *object.Plan, hint string) error {
 	u := p.Forecast.Unplaced
 	e := &object.Error{
 		Code: object.CodeUnplaceable, Ref: u[0].Pod,
 		Message: fmt.Sprintf("fits on no node: %s", u[0].Reason),
-		Hint:    u[0].Advice() + ", or apply with --allow-unplaced.",
+		Hint:    hint,
 	}
 	if len(u) > 1 {
 		e.Message = fmt.Sprintf("%d pods fit on no node; the first: %s", len(u), u[0].Reason)
@@ -216,6 +221,8 @@ func checkSequences(v *state.Snapshot, p *object.Plan) error {
 			e.Hint = "Apply that stack with its objects first, and then move them."
 			return e
 		case !ok || r.Status.Phase.Final():
+		case r.RollsInSequence() && mayLeave(v, r, p):
+			return checkPostponed(r, p)
 		case r.RollsInSequence():
 			e := object.Errorf(object.CodeConflict, r.Ref(), "is rolled out in a sequence with other stacks, which %s started at %s; until that has ended, %s takes no other change", r.Spec.Author, r.Spec.Time.UTC().Format(time.RFC3339), stack)
 			e.Revision, e.Hint = r.Ref(), fmt.Sprintf("Wait for it: berth rollout status --stack %s. Or revert all its stacks: berth rollout abort --stack %[1]s", stack)

@@ -43,6 +43,7 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	f := r.log.forecast(r.outcome, r.reason, end)
 	f.Complete, f.Waits, f.Use = r.complete, r.waits, rebalancedUse(before, after, p.Operation)
 	r.addUndecided(&f)
+	r.addDegraded(after, &f)
 	r.log.clients.addTo(after, &f)
 	if f.Partial() {
 		f.Unchanged -= r.log.unreached(after, p)

@@ -54,10 +54,9 @@ func UnplacedBefore(v *state.Snapshot, p *object.Plan) iter.Seq[*object.Pod] {
 		c := &p.Changes[i]
 		changed[c.Ref] = (!c.OnlyOwns() || c.Moved()) && !keepsItsPods(v, c)
 	}
-	stacks := p.Stacks()
 	return func(yield func(*object.Pod) bool) {
 		for pod := range v.Pending() {
-			if pod.Status.Reason == object.ReasonUnplaceable && slices.Contains(stacks, pod.Stack) && !changed[v.WorkloadOf(pod)] && !yield(pod) {
+			if pod.Status.Reason == object.ReasonUnplaceable && !changed[v.WorkloadOf(pod)] && !yield(pod) {
 				return
 			}
 		}

@@ -25,6 +25,7 @@ var statuses = map[object.Code]int{
 	object.CodeGone:         http.StatusGone,
 	object.CodeStale:        http.StatusPreconditionFailed,
 	object.CodeTooLarge:     http.StatusRequestEntityTooLarge,
+	object.CodeWouldFail:    http.StatusUnprocessableEntity,
 	object.CodeUnplaceable:  http.StatusUnprocessableEntity,
 	object.CodeGuard:        http.StatusExpectationFailed,
 	object.CodePolicy:       http.StatusNotAcceptable,

@@ -1,0 +1,46 @@
+package planner
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/planner/internal/query"
+)
+
+// addRetries adds the workloads whose rollout has failed, although they are declared as the plan wants them. A plan with
+// concessions also takes up the rollouts that are still in progress.
+func (d *differ) addRetries() {
+	if d.elsewhere || !slices.Contains([]string{"", "apply", "rollback", "undo"}, d.r.Cause) {
+		return
+	}
+	for _, x := range d.order {
+		ref := x.Object.Ref()
+		if !ref.Kind.Rolls() || d.changes[ref] != nil || !d.covers(ref) {
+			continue
+		}
+		before, _ := d.currentObject(ref)
+		_, r, ok := query.Rollout(before)
+		if !ok || *r.Paused || r.Status.Reason == object.ReasonAborted {
+			continue // a person has stopped it
+		}
+		if r.Status.Failed() || r.Status.Phase != object.RolloutStable && d.r.Concessions != (object.Concessions{}) {
+			d.addRewrite(x, withReplicas(before), object.ReasonRetry)
+		}
+	}
+}
+
+// addRewrite adds the change of a workload that is written as it is, so that its controller acts.
+func (d *differ) addRewrite(x *plan.Object, before object.Object, reason string) *object.PlannedChange {
+	ref := x.Object.Ref()
+	after := cmp.Or(d.unchanged[ref], x.Object).Clone()
+	if d.r.Target == 0 { // a plan that leads back keeps the pins of that time
+		after = object.WithPins(after, nil).Clone() // x may be the current object, which has pins
+	}
+	object.KeepOperational(after, before)
+	c := &object.PlannedChange{Ref: ref, Address: x.Address, Actions: []string{object.ActionUpdate}, Reason: reason,
+		Before: object.Any{Object: plain(before)}, After: object.Any{Object: plain(after)}, Hidden: countAttributes(after)}
+	d.addChange(c)
+	return c
+}
