@@ -130,6 +130,7 @@ func (w *world) propose(title string, request func() (*plan.Request, error)) (*p
 	if err != nil {
 		return nil, err
 	}
+	r.Options.Concessions = w.concessions
 	p, err := w.masters.plan(r)
 	if err != nil {
 		return nil, err
@@ -233,6 +234,7 @@ func (a actor) commit(p *proposal) bool {
 		defer func() { a.watch = nil }()
 	}
 	p.apply.AllowUnplaced = a.percent(40) || a.allowsUnplaced
+	p.apply.AllowFailure = p.apply.AllowUnplaced || len(p.plan.Forecast.Unplaced) == 0
 	revisions, err := a.masters.apply(&p.apply)
 	if err != nil {
 		a.counts["apply refused as "+string(object.CodeOf(err))]++

@@ -41,9 +41,13 @@ import (
 //	lose NODE                cut a node off from the masters
 //	return NODE
 //	replace NODE             destroy a node with its disk, remove it, and join a new one with its name
+//	crash WORKLOAD NUMBER    that many of its pods begin to crash
+//	down [IMAGE]             from now on, new pods of this image crash, as if they lacked a database
+//	with [FLAG...]           the following plans have --stop-first or --skip-steps
+//	runs WORKLOAD IMAGE NUMBER  the machines run that many working pods of it, and none with another image
 //	slow NODE                pods take 10 s longer to start there
 //	crawl                    pods take 45 s to start, and jobs take minutes
-//	serves SERVICE NUMBER    from now on, at least that many pods receive its traffic
+//	serves SERVICE NUMBER    from now on, at least that many pods receive its traffic; without arguments, any number
 //	wait DURATION
 //	await TEXT               wait until the description of the cluster contains the text
 //	rest                     wait until the cluster is at rest
@@ -185,11 +189,24 @@ func (s *script) do(command string, args []string) error {
 		s.requestRun(s.backupOfAll())
 	case "replace":
 		s.replace(s.nodes[slices.Index(nodeNames, text)])
+	case "crash":
+		n, err := strconv.Atoi(args[1])
+		s.crash(args[0], n)
+		return err
+	case "down":
+		s.down = map[string]bool{text: true}
+	case "with":
+		s.concessions = object.Concessions{StopFirst: slices.Contains(args, "--stop-first"), SkipSteps: slices.Contains(args, "--skip-steps")}
+	case "runs":
+		return contains(fmt.Sprint(s.imagesOf(func(r object.Ref) bool { return r.Name == args[0] })), "map["+args[1]+":"+args[2]+"]")
 	case "slow":
 		s.nodes[slices.Index(nodeNames, text)].startTime += 10 * time.Second
 	case "crawl":
 		s.slowDown()
 	case "serves":
+		if s.leastServers = nil; len(args) == 0 {
+			return nil
+		}
 		least, err := strconv.Atoi(args[1])
 		s.leastServers = map[string]int{args[0]: least}
 		return err
@@ -250,7 +267,7 @@ func (s *script) apply(p *proposal) error {
 
 func (s *script) summary() string {
 	p := s.last.plan
-	return fmt.Sprint(p.Forecast.Outcome, " ", p.Forecast.Reason, " ", p.Warnings, p.Forecast.Unplaced, fmt.Sprintf("%+v", p.Forecast.Preempted), p.Forecast.Blocked, p.Effects.Breaks)
+	return fmt.Sprint(p.Forecast.Outcome, " ", p.Forecast.Reason, " ", p.Warnings, p.Forecast.Unplaced, fmt.Sprintf("%+v", p.Forecast.Preempted), p.Forecast.Blocked, p.Effects.Breaks, p.Remedy)
 }
 
 func (s *script) filesIn(dir string) files {

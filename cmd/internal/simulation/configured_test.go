@@ -36,8 +36,8 @@ func nodesAreNotOvercommitted(v *state.Snapshot, events []state.Event) error {
 }
 
 // rolloutKeepsItsLimit checks a write of a workload's controller against the state from which it was computed: it
-// leaves as many ready pods as the update block demands, or stops none.
-func rolloutKeepsItsLimit(v *state.Snapshot, x write) error {
+// leaves as many ready pods as the update block demands, or stops none, or may make room.
+func rolloutKeepsItsLimit(v *state.Snapshot, x write, lowest lowestReady) error {
 	o, _ := v.Get(x.key)
 	if _, isSet := o.(*object.ReplicaSet); isSet && x.controller.Name() == string(x.key.Kind) {
 		return setKeepsReadyPods(v, o.(*object.ReplicaSet), x)
@@ -61,7 +61,7 @@ func rolloutKeepsItsLimit(v *state.Snapshot, x write) error {
 		spare = max(spare, mayLack(v, c.Before.Object.(object.Workload)))
 	}
 	before, after := readyPods(v, x.key, nil), readyPods(v, x.key, &x.changes)
-	if after < before && after < want-spare {
+	if mayMakeRoom := lowest.note(v, o.(object.Workload), w, before, after); after < before && after < want-spare && !mayMakeRoom {
 		return fmt.Errorf("%s wants %d pods and may lack %d, but goes from %d to %d ready ones: %s", x.key, want, spare, before, after, x.changes.Reason)
 	}
 	return nil

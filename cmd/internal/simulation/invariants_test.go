@@ -293,6 +293,9 @@ func (w *world) successLeavesNothingToPlan() error {
 			if c.Ref.Kind == object.KindPod && c.Before.IsZero() && !p.undisturbed {
 				continue // a taint has evicted it since
 			}
+			if c.Reason == object.ReasonRetry && (!p.undisturbed || reportsDegraded(w.state(), p.revisions, c.Ref)) {
+				continue
+			}
 			return fmt.Errorf("%s succeeded, and the next plan has: %s %s %s %v", rev.Ref(), c.Actions, c.Ref, c.Reason, c.Fields)
 		}
 		if len(again.plan.OutputChanges) > 0 {

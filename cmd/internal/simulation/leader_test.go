@@ -110,7 +110,7 @@ func (w *world) commitProposed() bool {
 	for i, x := range writes {
 		batch[i] = x.changes
 		w.require("bystander stacks are untouched", bystandersAreUntouched(l.seen, x))
-		w.require("a rollout keeps its unavailable", rolloutKeepsItsLimit(l.seen, x))
+		w.require("a rollout keeps its unavailable", rolloutKeepsItsLimit(l.seen, x, w.history.lowest))
 	}
 	for i, err := range w.commit(batch) {
 		x := writes[i]

@@ -188,7 +188,7 @@ func (m *masters) apply(r *object.ApplyRequest) ([]object.Ref, error) {
 	if err != nil {
 		return nil, m.defect(err)
 	}
-	answer, err := m.call(http.MethodPost, "/v1/apply", object.PlanMediaType, body)
+	answer, err := m.call(http.MethodPost, "/v1/apply?allow_failure="+strconv.FormatBool(r.AllowFailure), object.PlanMediaType, body)
 	if err != nil {
 		return nil, err
 	}

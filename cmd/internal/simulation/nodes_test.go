@@ -236,7 +236,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 	x := &process{
 		pod: p.Ref(), workload: workloadOf(v, p), created: p.Created, running: w.now.Add(m.startTime), cutOff: t.StopWhenCutOff.D(),
 		locked: setting(v, p, "SERVER") != "",
-		broken: w.isBroken(p, t) || w.failsOnCopy(p), finite: p.IsRun() || p.Owner.IsZero() && t.RunsToEnd(),
+		broken: w.isBroken(p, t) || w.down[mainImage(t)] || w.failsOnCopy(p), finite: p.IsRun() || p.Owner.IsZero() && t.RunsToEnd(),
 	}
 	if x.ready = x.running; x.finite {
 		x.ends = x.running.Add(w.runTimeOf(p))

@@ -91,7 +91,7 @@ func (w *world) isHealthy(v *state.Snapshot, plan *object.Plan) bool {
 			return false
 		}
 	}
-	return len(newWatch(v, &object.Plan{}).troubled) == 0
+	return len(w.down) == 0 && len(newWatch(v, &object.Plan{}).troubled) == 0
 }
 
 // followRelease lets the clients send their requests after a write.

@@ -192,10 +192,11 @@ type history struct {
 	scaled    map[string]bool     // stacks in which autoscaling has changed a workload
 	resized   map[object.Ref]bool // those workloads, which a revert may return to another stack
 	reclassed map[object.Ref]bool // volumes, or their sets, that have moved to another class
+	lowest    lowestReady
 }
 
 func newHistory() history {
-	return history{unfinished: map[object.Ref]bool{}, good: map[string]*state.Snapshot{}, applied: map[string]*proposal{}, evicted: map[object.Ref]bool{}, givenUpBy: map[object.Ref]string{}, givenUpAt: map[object.Ref]uint64{}, lost: map[object.Ref]bool{}, reclassed: map[object.Ref]bool{}, scaled: map[string]bool{}, resized: map[object.Ref]bool{}}
+	return history{lowest: lowestReady{}, unfinished: map[object.Ref]bool{}, good: map[string]*state.Snapshot{}, applied: map[string]*proposal{}, evicted: map[object.Ref]bool{}, givenUpBy: map[object.Ref]string{}, givenUpAt: map[object.Ref]uint64{}, lost: map[object.Ref]bool{}, reclassed: map[object.Ref]bool{}, scaled: map[string]bool{}, resized: map[object.Ref]bool{}}
 }
 
 // observeHistory follows the phases of revisions, and checks those that end.
@@ -222,7 +223,7 @@ func (w *world) observeHistory(before *state.Snapshot, events []state.Event) {
 		stack := rev.Spec.Stack
 		if events[i].Op == object.OpCreate {
 			h.unfinished[rev.Ref()] = true
-			if h.good[stack] == nil {
+			if h.good[stack] == nil || rev.Spec.Cause != object.CauseRevert && isKept(newestRevision(before, stack)) {
 				h.good[stack] = before
 			}
 		}
@@ -241,7 +242,9 @@ func (w *world) observeHistory(before *state.Snapshot, events []state.Event) {
 			if rev.Spec.Cause == object.CauseRevert {
 				w.require("a revert restores the earlier specs", h.revertRestoresEarlierSpecs(w.state(), stack))
 			}
-			delete(h.good, stack)
+			if newestRevision(w.state(), stack) == rev { // otherwise its stack has left a sequence
+				delete(h.good, stack)
+			}
 		}
 	}
 }

@@ -44,7 +44,9 @@ type world struct {
 	givenUp     map[string]bool    // IDs of the volumes that plans said they destroy
 	startsEmpty map[string]bool    // names of the volumes for which an applied configuration has confirmed that
 
-	leastServers map[string]int // by the name of a service; only cases set it
+	concessions  object.Concessions // of the plans that are made now
+	down         map[string]bool    // images that crash at their start for now; only cases set it
+	leastServers map[string]int     // by the name of a service; only cases set it
 
 	counts  counts
 	steps   []string // for the report
