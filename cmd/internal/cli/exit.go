@@ -43,6 +43,8 @@ func (s *Session) Exit(err error) int {
 	switch object.CodeOf(err) {
 	case object.CodeStale:
 		return ExitStale
+	case object.CodeWouldFail:
+		return ExitFailed
 	case object.CodeUnplaceable:
 		return ExitUnplaceable
 	case object.CodeGuard, object.CodePolicy, object.CodeFrozen:

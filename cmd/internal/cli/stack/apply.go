@@ -15,10 +15,10 @@ type ApplyCmd struct {
 	PlanFlags
 	ApplyFlags
 	DataFlags
-	Plan          string `arg:"" optional:"" type:"path" help:"Saved plan file to apply. Without one, Berth creates a plan and asks for approval."`
-	AutoApprove   bool   `help:"Skip the interactive approval."`
-	AllowUnplaced bool   `help:"Apply the plan even if some pods cannot be scheduled on any node yet."`
-	Destroy       bool   `help:"Destroy all objects in the stack, as berth destroy does."`
+	Plan        string `arg:"" optional:"" type:"path" help:"Saved plan file to apply. Without one, Berth creates a plan and asks for approval."`
+	AutoApprove bool   `help:"Skip the interactive approval."`
+	AllowFlags
+	Destroy bool `help:"Destroy all objects in the stack, as berth destroy does."`
 }
 
 // Run applies a plan and follows the rollout to its end, unless detached.
@@ -34,9 +34,9 @@ func (c *ApplyCmd) prepare(s *cli.Session) (*applyJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	job.request.AllowUnplaced, job.joinsUnfinished = c.AllowUnplaced, true
+	job.joinsUnfinished = true
 	job.unchanged = "\nApply complete! Resources: 0 added, 0 changed, 0 destroyed."
-	return job, nil
+	return c.allow(job), nil
 }
 
 func (c *ApplyCmd) planned(s *cli.Session, data string) (*applyJob, error) {
@@ -66,6 +66,9 @@ func (c *ApplyCmd) saved(s *cli.Session, data string) (*applyJob, error) {
 	}
 	if len(c.Target) > 0 || c.Images != "" || c.Destroy {
 		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan is applied as it is", Hint: "Give --target, --images and --destroy to berth plan."}
+	}
+	if c.ConcessionFlags != (ConcessionFlags{}) {
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan is applied as it is", Hint: "Give --stop-first and --skip-steps to berth plan."}
 	}
 	p, secrets, cl, err := savedPlan(s, c.Plan, c.AllFlag, c.VariableFlags)
 	if err != nil {
@@ -101,10 +104,11 @@ type DestroyCmd struct {
 	PlanFlags
 	ApplyFlags
 	DataFlags
+	AllowFlags
 	AutoApprove bool `help:"Skip the interactive approval."`
 }
 
 // Run runs apply --destroy.
 func (c *DestroyCmd) Run(s *cli.Session) error {
-	return (&ApplyCmd{PlanFlags: c.PlanFlags, ApplyFlags: c.ApplyFlags, DataFlags: c.DataFlags, AutoApprove: c.AutoApprove, Destroy: true}).Run(s)
+	return (&ApplyCmd{PlanFlags: c.PlanFlags, ApplyFlags: c.ApplyFlags, DataFlags: c.DataFlags, AllowFlags: c.AllowFlags, AutoApprove: c.AutoApprove, Destroy: true}).Run(s)
 }

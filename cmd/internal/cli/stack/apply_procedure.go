@@ -130,9 +130,8 @@ func (job *applyJob) refuse(s *cli.Session) error {
 			return err
 		}
 	}
-	if unplaced := p.Forecast.Unplaced; len(unplaced) > 0 && !job.request.AllowUnplaced {
-		return &object.Error{Code: object.CodeUnplaceable, Message: fmt.Sprintf("%s would fit on no node: %s", cli.Plural(len(unplaced), "pod"), unplaced[0].Reason),
-			Hint: unplaced[0].Advice() + ", or apply anyway with --allow-unplaced."}
+	if err := checkForecast(&job.request); err != nil {
+		return err
 	}
 	return blockedError(p)
 }

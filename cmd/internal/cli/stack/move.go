@@ -248,7 +248,7 @@ func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, option
 		return err
 	}
 	if len(p.Operation.Moves) > 0 {
-		job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, AllowUnplaced: true}, show: true}
+		job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, AllowUnplaced: true, AllowFailure: true}, show: true}
 		if !options.AutoApprove {
 			job.question = fmt.Sprintf("Do you want to drain %s and move %s?", node.Name, cli.Plural(len(p.Operation.Moves), "volume"))
 			job.detail = "The pods that mount a volume will be stopped for the pause that is shown above."

@@ -30,6 +30,7 @@ type PlanFlags struct {
 	GuardFlags
 	lookup.PinFlag
 	ImagesFlag
+	ConcessionFlags
 	Target    []string `complete:"address" placeholder:"ADDRESS" help:"Limit the plan to this object and its dependencies, such as deployment.web. Can be repeated."`
 	OnFailure string   `enum:"revert,pause" default:"revert" placeholder:"ACTION" help:"What to do if the rollout fails: revert or pause."`
 }
@@ -96,6 +97,9 @@ func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
 	if o.format() == "text" && o.Out != "" && !p.Empty() {
 		showSaved(s, p, o.Out)
 	}
+	if len(p.Remedy) > 0 {
+		fmt.Fprintln(s.Stderr, "\nThe rollout succeeds if ready pods may stop before their replacements start. To allow that, plan with --stop-first.")
+	}
 	switch {
 	case len(p.Broken) > 0:
 		s.PrintError(object.Broken(p.Broken))
@@ -119,7 +123,7 @@ func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
 // showSaved prints where a plan was saved, and how to apply it unless it is refused.
 func showSaved(s *cli.Session, p *object.Plan, file string) {
 	fmt.Fprintf(s.Stdout, "\nSaved the plan to: %s\n", file)
-	if len(p.Broken) == 0 && len(p.Undecided()) == 0 && !planview.IsBlocked(p) && object.Refused(p.Verdicts, s.Flags.OverridePolicy) == nil {
+	if checkForecast(&object.ApplyRequest{Plan: *p}) == nil && len(p.Broken) == 0 && len(p.Undecided()) == 0 && !planview.IsBlocked(p) && object.Refused(p.Verdicts, s.Flags.OverridePolicy) == nil {
 		fmt.Fprintf(s.Stdout, "\nTo perform exactly these actions, run:\n    berth apply %q\n", file)
 	}
 }
@@ -196,6 +200,7 @@ func planStack(s *cli.Session, f PlanFlags, o plan.Options, destroy bool, data s
 	if err := f.promote(&o); err != nil {
 		return nil, err
 	}
+	o.Concessions = f.concessions()
 	r := &plan.Request{Options: o}
 	var configs []*hcl.Configuration
 	var err error

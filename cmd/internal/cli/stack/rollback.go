@@ -9,13 +9,26 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
 )
 
+// RollbackFlags are the flags of rollback and rollout undo.
+type RollbackFlags struct {
+	ConcessionFlags
+	AllowFlags
+	OnFailure string `enum:"revert,pause" default:"pause" placeholder:"ACTION" help:"What to do if the rollback fails: pause keeps what it has repaired, and revert returns to the release that it replaces."`
+}
+
+// request returns the request for a plan that leads back to a revision.
+func (f RollbackFlags) request(to plan.Revision, o plan.Options) *plan.Request {
+	to.Reverts, o.Concessions = f.OnFailure == "revert", f.concessions()
+	return &plan.Request{Options: o, Revision: &to}
+}
+
 // RollbackCmd is `berth rollback`.
 type RollbackCmd struct {
 	ApplyFlags
-	Number        int    `arg:"" optional:"" help:"Number of the revision to roll back to. Default: the last healthy revision before the newest one."`
-	Stack         string `complete:"stack" placeholder:"NAME" help:"Name of the stack. Default: the stack of the configuration."`
-	AutoApprove   bool   `help:"Skip the interactive approval."`
-	AllowUnplaced bool   `help:"Apply the plan even if some pods cannot be scheduled on any node yet."`
+	Number      int    `arg:"" optional:"" help:"Number of the revision to roll back to. Default: the last healthy release that differs from the running one."`
+	Stack       string `complete:"stack" placeholder:"NAME" help:"Name of the stack. Default: the stack of the configuration."`
+	AutoApprove bool   `help:"Skip the interactive approval."`
+	RollbackFlags
 	GuardFlags
 	lookup.PinFlag
 }
@@ -35,23 +48,23 @@ func (c *RollbackCmd) prepare(s *cli.Session) (*applyJob, error) {
 		}
 	}
 	options := plan.Options{Guards: c.guards(), PinImages: c.PinImages}
-	p, err := makePlan(s, past.client, &plan.Request{Options: options, Revision: &plan.Revision{Stack: past.stack, Number: number, Origin: planOrigin(s, c.Stack)}})
+	p, err := makePlan(s, past.client, c.request(plan.Revision{Stack: past.stack, Number: number, Origin: planOrigin(s, c.Stack)}, options))
 	if err != nil {
 		return nil, err
 	}
-	job := &applyJob{client: past.client, request: object.ApplyRequest{Plan: *p, AllowUnplaced: c.AllowUnplaced}, show: true}
+	job := &applyJob{client: past.client, request: object.ApplyRequest{Plan: *p}, show: true}
 	if !c.AutoApprove {
 		job.question, job.detail = fmt.Sprintf("Roll the stack %s back to revision %d?", past.stack, number), "Configuration, secrets and services included."
 	}
-	return job, nil
+	return c.allow(job), nil
 }
 
 // RolloutUndoCmd is `berth rollout undo`.
 type RolloutUndoCmd struct {
 	lookup.WorkloadArg
 	ApplyFlags
-	To            int  `complete:"version" placeholder:"N" help:"Stack revision whose version of the workload to restore. Default: the previous version."`
-	AllowUnplaced bool `help:"Apply the plan even if some pods cannot be scheduled on any node yet."`
+	To int `complete:"version" placeholder:"N" help:"Stack revision whose version of the workload to restore. Default: the previous version."`
+	RollbackFlags
 }
 
 // Run commits a revision that returns one workload to an earlier version.
@@ -75,11 +88,11 @@ func (c *RolloutUndoCmd) prepare(s *cli.Session) (*applyJob, error) {
 	}
 	number := c.To
 	if number == 0 {
-		if number = object.VersionBefore(past.revisions, ref); number == 0 {
+		if number = undoTarget(past.revisions, ref); number == 0 {
 			return nil, object.Errorf(object.CodeNotFound, ref, "has no earlier healthy version")
 		}
 	}
-	p, err := makePlan(s, cl, &plan.Request{Options: plan.Options{PinImages: plan.PinAuto}, Revision: &plan.Revision{Stack: past.stack, Number: number, Only: []object.Ref{ref}}})
+	p, err := makePlan(s, cl, c.request(plan.Revision{Stack: past.stack, Number: number, Only: []object.Ref{ref}}, plan.Options{PinImages: plan.PinAuto}))
 	if err != nil {
 		return nil, err
 	}
@@ -91,8 +104,17 @@ func (c *RolloutUndoCmd) prepare(s *cli.Session) (*applyJob, error) {
 		return nil, &object.Error{Code: object.CodeInvalid, Ref: ref, Hint: hint,
 			Message: fmt.Sprintf("got its present version because revision %d changed a config map or secret that it reads, and undo changes only the workload itself", last.Spec.Number)}
 	}
-	return &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, AllowUnplaced: c.AllowUnplaced}, show: !p.Empty(),
-		unchanged: fmt.Sprintf("%s is already the same as in revision %d.", ref, number)}, nil
+	return c.allow(&applyJob{client: cl, request: object.ApplyRequest{Plan: *p}, show: !p.Empty(),
+		unchanged: fmt.Sprintf("%s is already the same as in revision %d.", ref, number)}), nil
+}
+
+// undoTarget returns the revision with the version of an object before its present one. If a revert or rollback of the
+// object has failed, that is still the revision to which it led.
+func undoTarget(newestFirst []*object.Revision, of object.Ref) int {
+	if r := newestFirst[0]; r.Spec.Target != 0 && r.Spec.Cause != object.CauseRestore && r.Status.Object == of {
+		return r.Spec.Target
+	}
+	return object.VersionBefore(newestFirst, of)
 }
 
 // restartsOnly reports whether a change leaves a workload as it is, so that it rolls only because

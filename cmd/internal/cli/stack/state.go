@@ -92,7 +92,7 @@ func commitOwnership(s *cli.Session, cl *client.Client, d plan.Desired) error {
 		return err
 	}
 	// The callers print their own sentence, so the procedure shows no progress, as for JSON.
-	r := applyPlan(s, &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, AllowUnplaced: true}}, ApplyFlags{JSONFlag: cli.JSONFlag{JSON: true}})
+	r := applyPlan(s, &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, AllowUnplaced: true, AllowFailure: true}}, ApplyFlags{JSONFlag: cli.JSONFlag{JSON: true}})
 	if r.exit() != nil {
 		return reportResult(s, r, ApplyFlags{})
 	}

@@ -77,12 +77,17 @@ func lacks(output, want string) string {
 }
 
 // TestTutorial runs the console blocks of the tutorial on a simulated cluster, and compares their output.
-func TestTutorial(t *testing.T) {
+func TestTutorial(t *testing.T) { runPage(t, "docs/tutorial.md") }
+
+// TestIncidentGuide does the same with the guide for incidents.
+func TestIncidentGuide(t *testing.T) { runPage(t, "docs/incidents.md") }
+
+func runPage(t *testing.T, page string) {
 	if testing.Short() {
 		t.Skip("waits for rollouts in real time")
 	}
 	t.Parallel()
-	blocks, err := pages.Read(filepath.Join(e2e.Root, "docs/tutorial.md"))
+	blocks, err := pages.Read(filepath.Join(e2e.Root, page))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +106,7 @@ func TestTutorial(t *testing.T) {
 				line, want = line+" || true", "Error: This cluster is simulated and runs no containers…"
 			}
 			if out := u.types(code, line); lacks(out, want) != "" {
-				t.Fatalf("docs/tutorial.md:%d: the output of %s lacks\n%s\nIt is:\n%s", b.Line, line, lacks(out, want), out)
+				t.Fatalf("%s:%d: the output of %s lacks\n%s\nIt is:\n%s", page, b.Line, line, lacks(out, want), out)
 			}
 		}
 	}

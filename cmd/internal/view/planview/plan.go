@@ -254,6 +254,8 @@ func (p *printer) change(c *object.PlannedChange) {
 		p.Line("  # (destroy = false is set in the configuration)")
 	case object.ReasonNoConfig:
 		p.Line("  # (because ", c.Address, " is not in ", cmp.Or(p.source, "configuration"), ")")
+	case object.ReasonRetry:
+		p.Line("  # (because it does not run its declared version; its rollout is retried)")
 	case object.ReasonReads:
 		p.Line("  # (because something that its pods read changes)")
 	}

@@ -99,6 +99,9 @@ func (p *printer) facts(rev *object.Revision) {
 	if s.Override != "" {
 		fact("Overrides", "%s: %s", strings.Join(s.Overridden, ", "), s.Override)
 	}
+	if flags := s.Concessions.Flags(); len(flags) > 0 {
+		fact("Flags", "%s", strings.Join(flags, " "))
+	}
 	if s.Thaw != "" {
 		fact("Overrides", "%s: %s", strings.Join(s.Thawed, ", "), s.Thaw)
 	}

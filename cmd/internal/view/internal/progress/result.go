@@ -13,6 +13,9 @@ import (
 // PrintAccuracy prints how the forecast compares with the rollout: "12 of 12 placements, lowest ready 4/4
 // as planned, 16s of 15s".
 func PrintAccuracy(p *display.Printer, rev *object.Revision) {
+	for _, x := range rev.Status.Degraded {
+		p.Line(fmt.Sprintf("Still degraded: %s has %d of %s of its declared version ready. See: berth why %s", x.Workload.Address(), x.Ready, phrase.Plural(x.Want, "pod"), x.Workload))
+	}
 	if !rev.Measured() {
 		return
 	}
