@@ -159,7 +159,8 @@ func measurePrometheus(ctx context.Context, by *authorizedClient, c *object.Chec
 }
 
 // Query returns the single value of a Prometheus query. It returns within the source's timeout, or when ctx ends.
-// The error is for people, and has nothing of the secrets that open returns.
+// The error is for people, and has nothing of the secrets that open returns. A partial result is an error too,
+// but its value is returned with it; with other errors the value is 0.
 func (s *Sources) Query(ctx context.Context, p *object.PrometheusSource, open Open) (float64, error) {
 	by, err := s.clientFor((&object.Check{Prometheus: p}).Access(), open)
 	if err != nil {
@@ -169,7 +170,7 @@ func (s *Sources) Query(ctx context.Context, p *object.PrometheusSource, open Op
 	ctx, cancel := context.WithTimeout(ctx, p.Timeout.D())
 	defer cancel()
 	number, err := by.query(ctx, p.Address, p.Query)
-	if err == nil && by.maskValue(object.Reading{Number: number}).Words == sensitiveValue {
+	if (err == nil || number != 0) && by.maskValue(object.Reading{Number: number}).Words == sensitiveValue {
 		return 0, errors.New("the result is the value of a secret")
 	}
 	return number, err
@@ -184,7 +185,8 @@ func (by *authorizedClient) query(ctx context.Context, address, query string) (f
 	if u, err := url.Parse(address); err == nil {
 		host = u.Host
 	}
-	value, _, _, err := prometheus.NewAPI(client).Query(ctx, query, time.Now())
+	partial := &partialDetector{Client: client}
+	value, _, _, err := prometheus.NewAPI(partial).Query(ctx, query, time.Now())
 	var said *prometheus.Error
 	switch {
 	case errors.As(err, &said) && said.Type != prometheus.ErrClient && said.Type != prometheus.ErrBadResponse:
@@ -194,12 +196,24 @@ func (by *authorizedClient) query(ctx context.Context, address, query string) (f
 	case err != nil:
 		return 0, fmt.Errorf("%s cannot be queried: %s", host, by.errorText(err))
 	}
+	number, err := singleNumber(value, host)
+	if partial.why != "" {
+		err = fmt.Errorf("%s answered with a partial result: %s", host, by.shorten(partial.why))
+	}
+	return number, err
+}
+
+// singleNumber returns the number in the result of a query, or an error unless there is exactly one.
+func singleNumber(value model.Value, host string) (float64, error) {
 	switch v := value.(type) {
 	case *model.Scalar:
 		return float64(v.Value), nil
 	case model.Vector:
 		if len(v) != 1 {
 			return 0, fmt.Errorf("the query has %d values at %s, one is needed", len(v), host)
+		}
+		if v[0].Histogram != nil {
+			return 0, errors.New("the query has a histogram as its result, but a number is needed; use histogram_count, histogram_sum or histogram_quantile")
 		}
 		return float64(v[0].Value), nil
 	}
