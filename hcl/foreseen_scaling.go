@@ -37,7 +37,7 @@ func ScalingValues(f *object.Forecast) map[string]cty.Value {
 func (r *run) assumedPods(w object.Workload, p *object.Plan, changed object.Object) int {
 	want, _ := w.Pods()
 	if after, ok := changed.(object.Workload); ok {
-		if x, _ := after.Rollout(); x.CountsInStatus() {
+		if x, _ := after.Rollout(); x.CountsInStatus() || object.HoldOf(after) != nil {
 			want, _ = after.Pods()
 		}
 		return want
@@ -53,7 +53,9 @@ func (r *run) assumedPods(w object.Workload, p *object.Plan, changed object.Obje
 	}
 	if r.opts.Read != nil {
 		if o, err := r.opts.Read(w.Ref()); err == nil { // otherwise the minimum is all that is known
-			want, _ = o.(object.Workload).Pods()
+			if want, _ = o.(object.Workload).Pods(); object.HoldOf(o) != nil {
+				return want
+			}
 		}
 	}
 	return a.Limit(want)

@@ -1,7 +1,12 @@
 package planner
 
 import (
+	"fmt"
+	"slices"
+	"strconv"
+
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 )
 
 // assumeReplicas gives the desired workloads whose number of pods is not declared the number that they have now. It
@@ -16,6 +21,7 @@ func (d *differ) assumeReplicas() {
 		if d.r.Target != 0 {
 			x.Object = object.KeepScaledUp(w, current)
 		}
+		d.keepHold(x, object.HoldOf(current))
 		want, _ := x.Object.(object.Workload).Rollout()
 		n, keeps := 0, want.Autoscale == nil && *want.KeepsReplicas
 		if have, exists := current.(object.Workload); exists {
@@ -25,15 +31,56 @@ func (d *differ) assumeReplicas() {
 		} else if keeps {
 			n = *want.Replicas
 		}
-		if want.Autoscale != nil {
-			n = want.Autoscale.Limit(n)
-		} else if !keeps {
+		if want.Autoscale == nil && !keeps {
 			continue
+		}
+		if want.Autoscale != nil && *want.Hold == nil {
+			n = want.Autoscale.Limit(n)
 		}
 		x.Object, x.Current = x.Object.Clone(), nil
 		want, _ = x.Object.(object.Workload).Rollout()
 		*want.Replicas, *want.KeepsReplicas = n, keeps
 	}
+}
+
+// keepHold gives a desired workload its current hold, which may be nil, and warns of it. A hold that an earlier revision
+// or a snapshot has recorded does not come back.
+func (d *differ) keepHold(x *plan.Object, hold *object.ScaleHold) {
+	if object.HoldOf(x.Object) != hold {
+		x.Object, x.Current = x.Object.Clone(), nil
+		r, _ := x.Object.(object.Workload).Rollout()
+		*r.Hold = hold
+	}
+	if hold != nil {
+		d.warn(x, "Number of pods is held", fmt.Sprintf("%s is held at %s, whatever its configuration says. To end the hold, run: berth scale %s --release",
+			x.Address, counted(hold.Replicas, "pod"), object.Named(x.Object.(object.Workload))))
+	}
+}
+
+// withConfiguredReplicas returns an earlier state of a workload without a number of pods that was set by hand.
+// newestFirst are the revisions up to that state.
+func withConfiguredReplicas(o object.Object, newestFirst []*object.Revision) object.Object {
+	edits, applied := o.Head().Edits, uint64(0)
+	for _, rev := range newestFirst {
+		if rev.Spec.Target == 0 && rev.Status.Phase == object.RevisionHealthy {
+			applied = rev.Created // its configuration has replaced or adopted all earlier numbers
+			break
+		}
+		for i := range rev.Spec.Changes { // a rollback keeps the number, but not the record of its edit
+			if c := &rev.Spec.Changes[i]; c.Ref == o.Ref() && !c.Before.IsZero() {
+				edits = slices.Concat(c.Before.Head().Edits, edits)
+			}
+		}
+	}
+	i := slices.IndexFunc(edits, func(e object.Edit) bool { return e.Path == "replicas" && e.Index > applied })
+	if i < 0 {
+		return o
+	}
+	next := o.Clone().(object.Workload)
+	if r, _ := next.Rollout(); r.Replicas != nil {
+		*r.Replicas, _ = strconv.Atoi(edits[i].Before) // an empty text stands for 0
+	}
+	return next
 }
 
 // warnOfNoReplicas warns of workloads that lose their autoscale block while they have no pods.

@@ -39,6 +39,8 @@ func RollbackTo(v *state.Snapshot, to plan.Revision) (plan.Desired, error) {
 	for ref, o := range want {
 		if is := current[ref]; is != nil && (len(to.Only) > 0 || object.ScaledByHand(is, revisions)) {
 			want[ref] = object.KeepReplicas(o, is)
+		} else if is != nil && ref.Kind.Rolls() {
+			want[ref] = withConfiguredReplicas(o, revisions[target:])
 		}
 	}
 	if len(to.Only) > 0 {

@@ -28,17 +28,20 @@ type ScaleReading struct {
 
 // Replicas returns the number of pods that the deployment should have now.
 func (o *Deployment) Replicas() int {
-	return o.Status.replicas(o.Spec.Replicas, o.Spec.Autoscale, o.Spec.KeepsReplicas)
+	return o.Status.replicas(o.Spec.Replicas, o.Spec.Autoscale, o.Spec.KeepsReplicas, o.Spec.Hold)
 }
 
 // Replicas returns the number of members that the set should have now.
 func (o *StatefulSet) Replicas() int {
-	return o.Status.Rollout.replicas(o.Spec.Replicas, o.Spec.Autoscale, o.Spec.KeepsReplicas)
+	return o.Status.Rollout.replicas(o.Spec.Replicas, o.Spec.Autoscale, o.Spec.KeepsReplicas, o.Spec.Hold)
 }
 
-// replicas returns the declared number, unless autoscaling has chosen one. With autoscaling, the declared number
-// is the one that the last plan assumed.
-func (st *RolloutStatus) replicas(declared int, a *Autoscale, keeps bool) int {
+// replicas returns the declared number, unless a hold or autoscaling has chosen one. With autoscaling, the declared
+// number is the one that the last plan assumed.
+func (st *RolloutStatus) replicas(declared int, a *Autoscale, keeps bool, hold *ScaleHold) int {
+	if hold != nil {
+		return hold.Replicas
+	}
 	n := declared
 	if st.Scale != nil && (a != nil || keeps) {
 		n = st.Scale.Replicas
@@ -63,6 +66,9 @@ func AutoscaleOf(o Object) *Autoscale {
 // PodRange returns the fewest and the most pods that a workload can want without a change of its specification.
 func PodRange(w Workload) (fewest, most int) {
 	if a := AutoscaleOf(w); a != nil {
+		if h := HoldOf(w); h != nil {
+			return min(a.Min, h.Replicas), max(a.Max, h.Replicas)
+		}
 		return a.Min, a.Max
 	}
 	want, _ := w.Pods()
@@ -87,6 +93,8 @@ func CurrentScale(w Workload, now time.Time) *ScaleStatus {
 		return &ScaleStatus{Replicas: want, From: want}
 	case r.Autoscale == nil:
 		return &ScaleStatus{Replicas: want, From: want}
+	case *r.Hold != nil && (was.Replicas != want || was.Problem != ""):
+		return &ScaleStatus{Replicas: want, From: was.Replicas, At: now, Reason: "the number was set by hand"}
 	case was.Replicas < want:
 		return &ScaleStatus{Replicas: want, From: was.Replicas, At: now, Reason: fmt.Sprintf("min is %d", want)}
 	case was.Replicas > want:

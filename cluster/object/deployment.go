@@ -13,6 +13,8 @@ type DeploymentSpec struct {
 	Budget    *DisruptionBudget `json:"disruption_budget,omitempty" hcl:"disruption_budget,block" effect:"in_place" doc:"Limits how many pods drains, rebalancing, volume moves and preemption may stop."`
 	// KeepsReplicas says that the autoscale block was removed without setting replicas. The last number stays until it is set.
 	KeepsReplicas bool `json:"keeps_replicas,omitempty" hcl:"-,derived" effect:"in_place"`
+	// Hold overrides Replicas and Autoscale until it is released.
+	Hold *ScaleHold `json:"hold,omitempty" hcl:"-" older:"omit"`
 
 	// What people do by hand to a running rollout is not configuration; a plan
 	// leaves it as it is.
@@ -48,7 +50,7 @@ func (o *Deployment) Rollout() (Rollout, bool) {
 	return Rollout{
 		Update: &s.Update, Status: &o.Status, Replicas: &s.Replicas, Paused: &s.Paused, Restarted: &s.Restarted,
 		Promoted: &s.Promoted, Aborted: &s.Aborted, Released: &s.Released, Retries: &s.Retries,
-		Autoscale: s.Autoscale, KeepsReplicas: &s.KeepsReplicas,
+		Autoscale: s.Autoscale, KeepsReplicas: &s.KeepsReplicas, Hold: &s.Hold,
 	}, true
 }
 

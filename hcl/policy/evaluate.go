@@ -176,7 +176,7 @@ func changeValue(c *object.PlannedChange) cty.Value {
 	return cty.ObjectVal(map[string]cty.Value{
 		"address": cty.StringVal(c.Address), "kind": cty.StringVal(string(c.Ref.Kind)), "name": cty.StringVal(c.Ref.Name), "namespace": cty.StringVal(c.Ref.Namespace),
 		"action": cty.StringVal(action(c)), "replaces": cty.BoolVal(c.Replaces()), "wave": cty.NumberIntVal(int64(c.Wave)),
-		"before": side(c.Before), "after": side(c.After),
+		"before": side(withHeldReplicas(c.Before)), "after": side(withHeldReplicas(c.After)),
 	})
 }
 

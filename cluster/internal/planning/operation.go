@@ -22,6 +22,9 @@ func (s *Service) applyOperation(ctx context.Context, by caller.Request, req *ob
 	if !p.Operation.Applicable() {
 		return object.Applied{}, &object.Error{Code: object.CodeInvalid, Message: "a plan of " + p.Operation.Name + " only shows what would happen: there is nothing to apply"}
 	}
+	if p.Operation.Hold && s.Format < object.Needs(p.Operation).Format { // a master of an earlier release would drop the hold
+		return object.Applied{}, &object.Error{Code: object.CodeInvalid, Message: "not all masters can hold a number of pods yet", Hint: "Upgrade all masters first; see berth master list."}
+	}
 	index, err := s.Committer.Submit(ctx, by, commit.Submission{Apply: req, Build: func(r caller.Reader, c *object.Changeset) error {
 		v := r.State
 		made, err := edit.Operation(v, p)
