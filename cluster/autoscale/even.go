@@ -39,7 +39,7 @@ func (e *even) Usage(p *object.Pod) (used object.Resource, problem string) {
 	if !ok {
 		return used, noMeasurement
 	}
-	if e.isStandby(w, p) {
+	if !p.Status.Ready || e.isStandby(w, p) {
 		return used, ""
 	}
 	n := max(e.ready[w], 1)

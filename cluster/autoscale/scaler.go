@@ -45,6 +45,7 @@ type history struct {
 	starts           []object.Schedule
 	last             time.Time // of the last decision
 	window           window
+	warmth           warmth
 	pods             []*object.Pod // nil unless they are known to be current
 	differsSince     time.Time     // since when the problem is another than that of the status
 	full             string        // why no more pods have fitted
@@ -124,7 +125,11 @@ func (s *Scaler) decide(v *state.Snapshot, w object.Workload, h *history, m Meas
 	if h.pods == nil {
 		h.pods = slices.Collect(v.PodsFor(w.Ref()))
 	}
-	seen := observe(v, w, h.pods, a, now)
+	seen := observe(v, w, h.pods, &h.warmth, now)
+	if object.HoldOf(w) != nil {
+		h.window = window{{current, now}} // a full window begins with the release
+		return nil
+	}
 	list := seen.estimates(w, h.starts, m)
 	var highest *estimate
 	var problems []string
@@ -140,6 +145,9 @@ func (s *Scaler) decide(v *state.Snapshot, w object.Workload, h *history, m Meas
 		if e.problem != "" {
 			problems = append(problems, e.Target+": "+e.problem)
 		}
+	}
+	if wanted <= current && a.MeasuresPods() && len(seen.serving) == 0 && len(seen.stalled) > 0 {
+		problems = append(problems, "no pod is ready, so the measurements may not show the load")
 	}
 	if wanted > a.Max {
 		problems = append(problems, fmt.Sprintf("the load needs more than the maximum of %d", a.Max))

@@ -67,14 +67,17 @@ type observation struct {
 	now     time.Time
 	current int
 	warmUp  time.Duration
+	warmth  *warmth
 	serving []*object.Pod
+	stalled []*object.Pod // warm pods that run, but fail their readiness probes
 	// unsteady says that a pod is starting, warming up, crashing or lost, so that the others may show less than the load.
 	unsteady bool
 	stranded string // the problem that a pod is on a lost node, or fits on none
 }
 
-func observe(v *state.Snapshot, w object.Workload, pods []*object.Pod, a *object.Autoscale, now time.Time) *observation {
-	o := &observation{now: now, warmUp: max(a.WarmUp.D(), settleTime)}
+func observe(v *state.Snapshot, w object.Workload, pods []*object.Pod, known *warmth, now time.Time) *observation {
+	o := &observation{now: now, warmUp: max(object.AutoscaleOf(w).WarmUp.D(), settleTime), warmth: known}
+	known.follow(w, pods, o.warmUp, now)
 	o.current, _ = w.Pods()
 	o.serving = make([]*object.Pod, 0, len(pods))
 	for _, p := range pods {
@@ -86,9 +89,12 @@ func observe(v *state.Snapshot, w object.Workload, pods []*object.Pod, a *object
 			}
 		case p.Status.Ready && !p.Terminal():
 			o.serving = append(o.serving, p)
-			o.unsteady = o.unsteady || !o.isReadyFor(p, o.warmUp)
+			o.unsteady = o.unsteady || now.Sub(p.Status.ReadySince) < o.warmUp
 		default:
 			o.unsteady = true
+			if x := known.of(p); x.warm && x.stalled && isRunning(p) {
+				o.stalled = append(o.stalled, p)
+			}
 			if n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node}); ok && n.Status.Condition == object.NodeLost && o.stranded == "" {
 				o.stranded = "pod " + p.Name + " is on the lost node " + n.Name
 			}
@@ -96,10 +102,6 @@ func observe(v *state.Snapshot, w object.Workload, pods []*object.Pod, a *object
 	}
 	o.unsteady = o.unsteady || len(o.serving) == 0
 	return o
-}
-
-func (o *observation) isReadyFor(p *object.Pod, d time.Duration) bool {
-	return o.now.Sub(p.Status.ReadySince) >= d
 }
 
 // membersFor returns how many members a stateful set has to keep so that a number of them are ready, or else all that
@@ -129,21 +131,23 @@ var (
 
 // byUsage returns the estimate for a resource. A pod that is warming up counts at most as much as the average of the
 // others. Of more pods than the workload wants, as during a rollout, only the busiest count towards scaling up,
-// because each uses something without any load.
+// because each uses something without any load. A warm pod also counts while overload keeps it from being ready.
 func (o *observation) byUsage(m Measurements, r resource, target object.Utilization) estimate {
 	e := estimate{ScaleReading: object.ScaleReading{Target: r.name, Goal: float64(target)}}
 	warm, young := make([]float64, 0, 16), make([]float64, 0, 16) // percentages of the request; few stay on the stack
 	unknown := o.unsteady
-	for _, p := range o.serving {
+	for _, p := range append(slices.Clip(o.serving), o.stalled...) {
+		x := o.warmth.of(p)
 		used, problem := m.Usage(p)
 		request := r.of(object.Resource{CPU: p.Spec.CPU, Memory: p.Spec.Memory})
 		switch percent := 100 * float64(r.of(used)) / float64(max(request, 1)); {
-		case !o.isReadyFor(p, settleTime):
+		case o.now.Sub(x.ready) < settleTime:
 		case request == 0:
 			unknown = true // it is of an older version
 		case problem != "":
 			unknown, e.problem = true, cmp.Or(e.problem, problem)
-		case o.isReadyFor(p, o.warmUp):
+		case !p.Status.Ready && percent < e.Goal: // it is not overloaded, and would only lower the average
+		case x.warm:
 			warm = append(warm, percent)
 		default:
 			young = append(young, percent)
