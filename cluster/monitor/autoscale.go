@@ -19,6 +19,7 @@ var (
 	autoscaleMin     = metric("berth_autoscale_min_pods", "Minimum number of pods of an autoscaled workload.", workloadLabels...)
 	autoscaleMax     = metric("berth_autoscale_max_pods", "Maximum number of pods of an autoscaled workload.", workloadLabels...)
 	autoscaleProblem = metric("berth_autoscale_problem", "1 if the number of pods of an autoscaled workload cannot follow its load.", workloadLabels...)
+	holdTime         = metric("berth_autoscale_hold_timestamp_seconds", "Time since which the number of pods has been held by hand.", workloadLabels...)
 	decisionTime     = metric("berth_autoscale_decision_timestamp_seconds", "Time of the last decision that changed the number of pods.", workloadLabels...)
 	decisionFrom     = metric("berth_autoscale_decision_previous_pods", "Number of pods before the last decision.", workloadLabels...)
 	readingPods      = metric("berth_autoscale_reading_pods", "Number of pods that a target or schedule asked for at the last decision.", readingLabels...)
@@ -28,8 +29,11 @@ var (
 	budgetSpare      = metric("berth_disruption_budget_spare_pods", "Number of ready pods that drains, moves and preemption may stop now.", workloadLabels...)
 )
 
-// autoscaling reports the bounds and the last decision of a workload, if it is autoscaled.
+// autoscaling reports the hold, the bounds and the last decision of a workload, if it is autoscaled.
 func autoscaling(out sink, w object.Workload, labels []string) {
+	if hold := object.HoldOf(w); hold != nil {
+		out.timestamp(holdTime, hold.Since, labels...)
+	}
 	r, _ := w.Rollout()
 	if r.Autoscale == nil {
 		return

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/scheduler"
 	"github.com/berthdev/berth/cluster/state"
 )
 
@@ -203,6 +204,8 @@ var (
 
 // workloads reports the workloads that have no owner and are meant to keep running.
 func (s Scrape) workloads(out sink) {
+	placer := scheduler.New()
+	explain := func(pod object.Ref) (object.Explanation, error) { return placer.Explain(s.State, pod) }
 	for _, kind := range object.Workloads() {
 		if kind == object.KindJob {
 			continue
@@ -226,6 +229,9 @@ func (s Scrape) workloads(out sink) {
 				out.flag(rolloutFailed, RolloutStopped(w), labels...)
 				autoscaling(out, w, labels)
 				s.budget(out, w, labels)
+			}
+			if kind == object.KindDeployment {
+				out.flag(singleNode, SingleNode(w, s.State.PodsFor(w.Ref()), explain) != "", labels...)
 			}
 		}
 	}

@@ -35,14 +35,17 @@ func autoscaleOf(w object.Workload) (*object.Autoscale, object.ScaleStatus) {
 }
 
 // Autoscaling prints why an autoscaled workload has its number of pods. It prints nothing for other workloads.
-func Autoscaling(out io.Writer, w object.Workload, now time.Time, o display.Options) error {
+func Autoscaling(out io.Writer, w object.Workload, pods []*object.Pod, now time.Time, o display.Options) error {
 	p := display.NewPrinter(out, o)
-	printFacts(p, autoscaleFacts(w, now))
+	printFacts(p, append(autoscaleFacts(w, now), warmUpFacts(w, pods, now)...))
 	return p.Err()
 }
 
-// autoscaleFacts returns the bounds of a workload, its last decision with the readings, and its problem.
+// autoscaleFacts returns the hold of a workload, or its bounds, its last decision with the readings, and its problem.
 func autoscaleFacts(w object.Workload, now time.Time) [][2]string {
+	if hold := object.HoldOf(w); hold != nil {
+		return [][2]string{{"Autoscaling", fmt.Sprintf("held at %s for %s. To end the hold, run: berth scale %s --release", phrase.Plural(hold.Replicas, "pod"), phrase.Age(hold.Since, now), object.Named(w))}}
+	}
 	a, scale := autoscaleOf(w)
 	if a == nil {
 		return nil
@@ -60,6 +63,24 @@ func autoscaleFacts(w object.Workload, now time.Time) [][2]string {
 		out = append(out, [2]string{"Problem", scale.Problem})
 	}
 	return out
+}
+
+// warmUpFacts returns how many pods became ready too recently for their usage to count in full.
+func warmUpFacts(w object.Workload, pods []*object.Pod, now time.Time) [][2]string {
+	a := object.AutoscaleOf(w)
+	if a == nil || a.CPU == 0 && a.Memory == 0 || object.HoldOf(w) != nil {
+		return nil
+	}
+	young := 0
+	for _, p := range pods {
+		if p.Status.Ready && !p.Spec.Stop && !p.ForCheck() && now.Sub(p.Status.ReadySince) < a.WarmUp.D() {
+			young++
+		}
+	}
+	if young == 0 {
+		return nil
+	}
+	return [][2]string{{"Warming up", fmt.Sprintf("%s became ready in the last %s (warm_up). For that long, the usage of new pods alone does not scale up.", phrase.Plural(young, "pod"), a.WarmUp)}}
 }
 
 // budgetFacts returns the state of a workload's disruption budget, if it has one. It counts the pods, because the

@@ -27,6 +27,6 @@ func TestAutoscaledWorkload(t *testing.T) {
 		return errors.Join(
 			Table(w, object.KindDeployment, []object.Object{d}, false, viewtest.Now, display.Options{Wide: true}),
 			Facts(w, Description{Object: d, Now: viewtest.Now}, display.Options{}),
-			Autoscaling(w, d, viewtest.Now, display.Options{}))
+			Autoscaling(w, d, nil, viewtest.Now, display.Options{}))
 	})
 }

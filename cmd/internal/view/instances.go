@@ -113,7 +113,10 @@ func outputCell(v object.Value) (text string, single bool) {
 // instanceFacts returns the state of an instance and of its controller, as status does for others.
 func instanceFacts(parts *object.InstanceParts, now time.Time) (out [][2]string) {
 	in := parts.Of()
-	_, how := parts.Healthy()
+	ok, how := parts.Healthy()
+	if o, state := UnhealthyPart(parts); ok && o != nil {
+		how = o.Ref().Address() + ": " + state
+	}
 	out = append(out, [2]string{"Health", how})
 	if parts.Controller != "" {
 		out = append(out, [2]string{"Controller", parts.Controller})
@@ -161,7 +164,7 @@ func printParts(p *display.Printer, parts *object.InstanceParts) {
 	p.Line(p.Paint(display.Bold, "Makes:"))
 	rows := [][]string{{"OBJECT", "HEALTH"}}
 	for _, o := range parts.Objects {
-		ok, how := object.Healthy(o.Object)
+		ok, how := healthOf(o.Object)
 		if ok && how != "exists" {
 			how = strings.TrimSuffix("healthy, "+how, ", ")
 		}

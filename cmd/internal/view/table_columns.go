@@ -39,13 +39,17 @@ func columnsOf(kind object.Kind) []column {
 var rolloutColumns = []column{
 	rolloutColumn("UPDATED", func(r object.Rollout) string { return strconv.Itoa(r.Status.Updated) }),
 	rolloutColumn("AVAILABLE", func(r object.Rollout) string { return strconv.Itoa(r.Status.Available) }),
-	rolloutColumn("ROLLOUT", func(r object.Rollout) string {
-		s := string(r.Status.Phase)
+	col("ROLLOUT", func(w object.Workload, _ time.Time) string {
+		r, _ := w.Rollout()
+		s := rolloutPhase(w)
 		if *r.Paused && r.Status.Phase != object.RolloutPaused {
 			s = strings.TrimSpace(s + " (paused)")
 		}
 		if r.Status.Reason != "" {
 			s += " (" + r.Status.Reason + ")"
+		}
+		if hold := object.HoldOf(w); hold != nil {
+			s += fmt.Sprintf(" (held at %d)", hold.Replicas)
 		}
 		return s
 	}),
@@ -63,7 +67,7 @@ var columns = map[object.Kind][]column{
 		col("READY", func(o *object.Pod, _ time.Time) string {
 			n := 0
 			for _, c := range o.Status.Containers {
-				if c.Ready {
+				if isContainerReady(o, c) {
 					n++
 				}
 			}

@@ -3,9 +3,11 @@ package inspect
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/monitor"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/scheduler"
 	"github.com/berthdev/berth/cluster/state"
@@ -130,11 +132,15 @@ func whyRollout(s *cli.Session, cl *client.Client, ref object.Ref, asJSON bool) 
 		return err
 	}
 	printDisruptions(s, cl, d.Pods)
-	if object.AutoscaleOf(w) == nil {
+	explain := func(pod object.Ref) (object.Explanation, error) { return cl.Why(s.Ctx, pod) }
+	if node := monitor.SingleNode(w, slices.Values(d.Pods), explain); node != "" {
+		fmt.Fprintf(s.Stdout, "\nAll of its pods are on %s and would fail with it, although another node could take some. To spread them, run: berth plan rebalance --out FILE, and then berth apply FILE\n", node)
+	}
+	if object.AutoscaleOf(w) == nil && object.HoldOf(w) == nil {
 		return nil
 	}
 	fmt.Fprintln(s.Stdout)
-	return view.Autoscaling(s.Stdout, w, now, style)
+	return view.Autoscaling(s.Stdout, w, d.Pods, now, style)
 }
 
 // Explain runs the scheduler locally on the current nodes and pods.

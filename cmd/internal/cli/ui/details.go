@@ -86,7 +86,7 @@ func (d *feed) sections(ctx context.Context, cl *client.Client, ref object.Ref) 
 			if !ok {
 				return nil
 			}
-			return view.Autoscaling(w, o, about.Now, display.Options{})
+			return view.Autoscaling(w, o, about.Pods, about.Now, display.Options{})
 		})})
 	}
 	out = append(out, section{"Events", described(func(w io.Writer, about view.Description) error {

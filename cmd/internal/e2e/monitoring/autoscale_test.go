@@ -1,10 +1,15 @@
 package monitoring
 
 import (
+	"encoding/json"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/view/dashboard"
 )
 
 func TestMetricsOfAutoscalingAndBudgets(t *testing.T) {
@@ -26,5 +31,18 @@ func TestMetricsOfAutoscalingAndBudgets(t *testing.T) {
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("the metrics are\n%v\nwant\n%v", got, want)
+	}
+}
+
+func TestAHoldIsVisible(t *testing.T) {
+	w := newWorld(time.Date(2026, 3, 20, 12, 0, 0, 0, time.UTC))
+	w.autoscale("")
+	w.web.Spec.Hold = &object.ScaleHold{Replicas: 2, Since: w.ago(time.Hour)}
+	if series := strings.Join(slices.Collect(maps.Keys(history(w))), " "); !strings.Contains(series, "berth_autoscale_hold_timestamp_seconds") {
+		t.Error("no metric has the hold")
+	}
+	page := dashboard.Dashboard{Now: w.now, Heard: w.now, Led: w.now, Status: w.status, Objects: w.objects()}
+	if cards := string(must(json.Marshal(page.Cards()))); !strings.Contains(cards, "is held at 2 pods") || !strings.Contains(cards, "berth scale -n shop web --release") {
+		t.Errorf("the web UI does not show the hold: %s", cards)
 	}
 }

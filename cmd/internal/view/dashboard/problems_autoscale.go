@@ -8,8 +8,16 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
 
-// autoscaling adds the problem of a workload whose number of pods cannot follow its load.
+// autoscaling adds the problem of a workload whose number of pods is held, or cannot follow its load.
 func (x *cardSet) autoscaling(w object.Workload) {
+	if hold := object.HoldOf(w); hold != nil {
+		t := problem{Health: healthPending, Rank: rankWaits, Title: called(w.Ref()) + " is held at " + phrase.Plural(hold.Replicas, "pod"),
+			Why: "Neither its load nor an apply changes its number of pods.", Look: x.command("why %s", w.Ref()),
+			Ways: []way{{"End the hold", x.command("scale %s --release", object.Named(w))}}, subject: called(w.Ref()), sort: "workloads have their number of pods held"}
+		x.since(&t, hold.Since)
+		x.problem(w.Ref().String()+aspect+"hold", t)
+		return
+	}
 	why := monitor.AutoscaleProblem(w)
 	if why == "" {
 		return

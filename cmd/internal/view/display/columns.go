@@ -49,7 +49,7 @@ func StateColor(s string) Style {
 	switch strings.TrimSuffix(word, ",") {
 	case "running", "ready", "stable", "healthy", "succeeded":
 		return Green
-	case "failed", "lost", "crash_loop", "image_not_found", "oom_killed", "unplaceable", "reverted", "not_ready":
+	case "failed", "lost", "crash_loop", "image_not_found", "oom_killed", "unplaceable", "reverted", "not_ready", "unavailable":
 		return Red
 	case "pending", "starting", "stopping", "progressing", "reverting", "paused", "warning", "cordoned":
 		return Yellow

@@ -62,6 +62,12 @@ func OperationTitle(o *object.Operation) string {
 		on = append(on, x)
 	}
 	title := map[string]string{object.OperationDrain: "Drain", object.OperationNodeLoss: "Loss", object.OperationRestart: "Restart", object.OperationScale: "Scale", object.OperationRebalance: "Move", object.OperationMove: "Move"}[o.Name]
+	switch {
+	case o.Hold:
+		title = "Scale and hold"
+	case o.Release:
+		title = "End of the hold"
+	}
 	return title + " of " + Names(on)
 }
 
