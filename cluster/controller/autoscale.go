@@ -48,13 +48,13 @@ func scaledKey(_ *state.Snapshot, e state.Event) []object.Ref {
 	return []object.Ref{e.Ref}
 }
 
-// isRescaled reports whether autoscaling has changed the number of pods since the sets were last sized. Unlike a
-// change of the specification, that does not start the rollout again.
+// isRescaled reports whether autoscaling or a user has changed the number of pods since the sets were last sized. Unlike
+// the number of a revision, it takes effect even if the rollout stands still.
 func (r *deploymentReconciler) isRescaled() bool {
-	return r.status.Scale != nil && r.status.Observed == r.d.Version && r.status.Sized != r.d.Replicas()
+	return (r.status.Scale != nil || object.Person(r.d.ChangedBy)) && r.status.Observed == r.d.Version && r.status.Sized != r.d.Replicas()
 }
 
-// followScale gives a deployment whose rollout stands still the number of pods that autoscaling has chosen. Each
+// followScale gives a deployment whose rollout stands still the number of pods to which it was rescaled. Each
 // version keeps its share.
 func (r *deploymentReconciler) followScale() {
 	if r.isRescaled() {

@@ -104,6 +104,11 @@ var commandExamples = map[string][]commandExample{
 		{"Compare two revisions", "berth diff 3 5"},
 		{"Show what has changed since revision 5", "berth diff 5"},
 	},
+	"scale": {
+		{"Run six replicas until the next apply", "berth scale web=6"},
+		{"Suspend autoscaling at twelve replicas", "berth scale web=12 --hold"},
+		{"Let autoscaling continue", "berth scale web --release"},
+	},
 	"rollback": {
 		{"Return to the last healthy revision", "berth rollback"},
 		{"Return to revision 3", "berth rollback 3"},

@@ -57,7 +57,6 @@ var foreignCommands = map[string]string{
 	"restart":        "That is: berth rollout restart NAME",
 	"rm":             "To replace a pod: berth delete POD; to delete it for good, remove it from the configuration, then: berth apply",
 	"run":            "Write a deployment or a pod into a configuration, then: berth apply",
-	"scale":          "That is: berth plan scale NAME=N --out FILE, then berth apply FILE. For a permanent change, set replicas in the configuration.",
 	"server":         "That is: berth master run; to set up a cluster: berth cluster create",
 	"set":            "Change the configuration, or its variables with --var NAME=VALUE, then: berth plan",
 	"stack":          "A stack is what a configuration declares: berth apply, berth destroy, berth history, berth state list",

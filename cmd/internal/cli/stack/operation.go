@@ -3,7 +3,6 @@ package stack
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/client"
@@ -140,47 +139,6 @@ func (c *PlanRestartCmd) Run(s *cli.Session) error {
 		return err
 	}
 	return planOperation(s, cl, object.Operation{Name: object.OperationRestart, On: []object.Ref{d.Ref()}}, c.PlanOutput, c.options(c.GuardFlags, c.PinFlag, ExplainFlag{}))
-}
-
-// PlanScaleCmd is `berth plan scale`.
-type PlanScaleCmd struct {
-	cli.NamespaceFlags
-	ExplainFlag
-	Scale []string `arg:"" name:"workload=n" help:"Deployments and their new replica counts, such as web=6 api=3."`
-	GuardFlags
-	PlanOutput
-}
-
-// Run plans other numbers of replicas.
-func (c *PlanScaleCmd) Run(s *cli.Session) error {
-	cl, err := s.Connect()
-	if err != nil {
-		return err
-	}
-	o := object.Operation{Name: object.OperationScale}
-	for _, x := range c.Scale {
-		name, number, _ := strings.Cut(x, "=")
-		n, err := strconv.Atoi(number)
-		if err != nil || n < 0 {
-			return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("%q has no number of pods", x), Hint: "Write NAME=NUMBER, such as web=6"}
-		}
-		ref, err := resolveWorkload(s, cl, lookup.WorkloadArg{NamespaceFlags: c.NamespaceFlags, Workload: name})
-		if err != nil {
-			return err
-		}
-		o.On, o.Replicas = append(o.On, ref), append(o.Replicas, n)
-	}
-	return planOperation(s, cl, o, c.PlanOutput, c.options(c.GuardFlags, lookup.PinFlag{}, c.ExplainFlag))
-}
-
-// resolveWorkload returns the ref of an existing deployment, or an error.
-func resolveWorkload(s *cli.Session, cl *client.Client, w lookup.WorkloadArg) (object.Ref, error) {
-	ref, err := lookup.RolloutRef(s, w)
-	if err != nil {
-		return ref, err
-	}
-	_, err = cl.Get(s.Ctx, ref)
-	return ref, lookup.WithNames(s, cl, ref, err)
 }
 
 // PlanRollbackCmd is `berth plan rollback`.

@@ -65,12 +65,14 @@ func (t tracker) awaitOperation(ctx context.Context, o *object.Operation, i int)
 		return nil, awaitDrained(ctx, s, cl, on.Name, t.out == io.Discard, o.MoveVolumes)
 	case on.Kind == object.KindVolume:
 		return nil, nil // see awaitMoves
+	case o.Name == object.OperationScale:
+		return t.awaitScale(ctx, o, i)
 	case on.Kind.Rolls():
 		w, err := t.rollout(on, false)
 		if err != nil {
 			return nil, err
 		}
-		return operationShortfall(o, i, w), nil
+		return operationShortfall(o, w), nil
 	default:
 		_, err := cl.WaitFor(ctx, on, func(o object.Object) (bool, error) {
 			p, there := o.(*object.Pod)
@@ -86,16 +88,13 @@ func (t tracker) awaitOperation(ctx context.Context, o *object.Operation, i int)
 
 // operationShortfall returns why a workload whose rollout has ended is not as an operation planned
 // it, or nil.
-func operationShortfall(o *object.Operation, i int, w object.Workload) *object.RolloutStatus {
+func operationShortfall(o *object.Operation, w object.Workload) *object.RolloutStatus {
 	r, _ := w.Rollout()
-	want, _ := w.Pods()
 	switch st := r.Status; {
 	case st.Phase == object.RolloutFailed, st.Phase == object.RolloutPaused && st.Reason != "":
 		return st
 	case st.Phase == object.RolloutPaused && o.Name == object.OperationRestart:
 		return &object.RolloutStatus{Reason: "paused", Message: "The rollout is paused by hand. Continue it with: berth rollout resume " + object.Named(w)}
-	case o.Name == object.OperationScale && r.Replicas != nil && want != o.Replicas[i]:
-		return &object.RolloutStatus{Reason: outcome.Replaced, Message: fmt.Sprintf("A later change by %s set the replicas to %d instead of %d.", w.Head().ChangedBy, want, o.Replicas[i])}
 	}
 	return nil
 }
@@ -112,15 +111,15 @@ func operationResult(s *cli.Session, cl *client.Client, p *object.Plan, end obje
 	if err != nil {
 		return nil, err
 	}
-	at := make(map[object.Ref]string, len(pods))
+	at, started := make(map[object.Ref]string, len(pods)), map[object.Ref]bool{}
 	for _, pod := range pods {
-		at[pod.Ref()] = pod.Spec.Node
+		at[pod.Ref()], started[pod.Ref()] = pod.Spec.Node, pod.Spec.Node != "" && pod.Created > p.Index
 	}
-	rescaled := rescaledSince(s, cl, p)
+	excused := mayLackPlannedPods(s, cl, p)
 	for _, x := range p.Forecast.Placements {
 		name := x.Pod.Namespace + "/" + x.Pod.Name
 		out.Spec.Placements[name] = x.Node
-		if _, exists := at[x.Pod]; x.Temporary || !exists && rescaled[x.Workload] {
+		if x.Temporary || !started[x.Pod] && excused[x.Workload] {
 			continue
 		}
 		if at[x.Pod] == x.Node {
@@ -137,13 +136,23 @@ func operationResult(s *cli.Session, cl *client.Client, p *object.Plan, end obje
 	return out, nil
 }
 
-// rescaledSince returns the workloads of a plan whose number of pods autoscaling has changed since it was made.
-func rescaledSince(s *cli.Session, cl *client.Client, p *object.Plan) map[object.Ref]bool {
+// mayLackPlannedPods returns the workloads of a plan that need not have all of its pods: autoscaling has changed their
+// number since, or they were scaled during a rollout whose later steps the forecast includes.
+func mayLackPlannedPods(s *cli.Session, cl *client.Client, p *object.Plan) map[object.Ref]bool {
 	out := map[object.Ref]bool{}
 	for _, x := range p.Forecast.Autoscaled {
 		if w, err := client.Get[object.Workload](s.Ctx, cl, x.Workload); err == nil {
 			r, _ := w.Rollout()
 			out[x.Workload] = r.Status.Scale != nil && r.Status.Scale.At.After(p.Time)
+		}
+	}
+	if p.Operation.Name != object.OperationScale {
+		return out
+	}
+	for _, ref := range p.Operation.On {
+		if w, err := client.Get[object.Workload](s.Ctx, cl, ref); err == nil {
+			r, _ := w.Rollout()
+			out[ref] = out[ref] || r.Status.Phase != object.RolloutStable
 		}
 	}
 	return out
@@ -164,6 +173,10 @@ func printCommittedOperation(s *cli.Session, o *object.Operation) {
 		case object.OperationRestart:
 			fmt.Fprintf(s.Stdout, "%s restarts step by step. Follow it with: berth rollout status -n %s %s\n", ref, ref.Namespace, ref.Name)
 		case object.OperationScale:
+			if o.Release {
+				fmt.Fprintf(s.Stdout, "%s is no longer held.\n", ref)
+				continue
+			}
 			fmt.Fprintf(s.Stdout, "%s gets %s. Follow it with: berth rollout status -n %s %s\n", ref, cli.Plural(o.Replicas[i], "pod"), ref.Namespace, ref.Name)
 		}
 	}

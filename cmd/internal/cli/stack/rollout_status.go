@@ -18,10 +18,11 @@ import (
 type RolloutStatusCmd struct {
 	cli.JSONFlag
 	cli.NamespaceFlags
-	Workload string `arg:"" optional:"" complete:"rollout" help:"Workload to follow, such as web or daemon_set/logs. Default: the stack's newest release."`
-	Name     string `arg:"" optional:"" help:"Name of the workload, if the first argument is only its kind, as in \"daemon_set logs\"."`
-	Stack    string `complete:"stack" placeholder:"NAME" help:"Name of the stack. Default: the stack of the configuration."`
-	NoWait   bool   `help:"Show the current progress and return immediately."`
+	Workload string          `arg:"" optional:"" complete:"rollout" help:"Workload to follow, such as web or daemon_set/logs. Default: the stack's newest release."`
+	Name     string          `arg:"" optional:"" help:"Name of the workload, if the first argument is only its kind, as in \"daemon_set logs\"."`
+	Stack    string          `complete:"stack" placeholder:"NAME" help:"Name of the stack. Default: the stack of the configuration."`
+	NoWait   bool            `help:"Show the current progress and return immediately."`
+	Timeout  object.Duration `placeholder:"DURATION" help:"Maximum time to wait. The rollout continues on the masters after a timeout. Default: no limit."`
 }
 
 // Run follows the newest release of a stack, or a single workload. A release is a revision that is
@@ -31,11 +32,17 @@ func (c *RolloutStatusCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	t := newTracker(s.Ctx, s, cl, c.JSON)
+	ctx, cancel := ApplyFlags{Timeout: c.Timeout}.limit(s.Ctx, 0)
+	defer cancel()
+	follow := c.ofWorkload
 	if c.Workload == "" {
-		return c.ofStack(t)
+		follow = c.ofStack
 	}
-	return c.ofWorkload(t)
+	err = follow(newTracker(ctx, s, cl, c.JSON))
+	if err != nil && ctx.Err() != nil && s.Ctx.Err() == nil {
+		return &object.Error{Code: object.CodeTimeout, Message: "the rollout has not ended within " + c.Timeout.String(), Hint: "It continues on the masters."}
+	}
+	return err
 }
 
 // fellShort reports whether it is certain that a revision does not complete by itself.
@@ -237,6 +244,11 @@ func workloadJSON(s *cli.Session, w object.Workload, release *applyResult) error
 
 // rollout prints the progress of a workload until its rollout has ended, or only once.
 func (t tracker) rollout(ref object.Ref, once bool) (object.Workload, error) {
+	return t.rolloutUntil(ref, func(object.Workload) bool { return once })
+}
+
+// rolloutUntil prints the progress of a workload until its rollout has ended, or until enough returns true.
+func (t tracker) rolloutUntil(ref object.Ref, enough func(object.Workload) bool) (object.Workload, error) {
 	seen := object.RolloutStatus{}
 	o, err := t.client.WaitFor(t.ctx, ref, func(o object.Object) (bool, error) {
 		w, ok := o.(object.Workload)
@@ -251,7 +263,7 @@ func (t tracker) rollout(ref object.Ref, once bool) (object.Workload, error) {
 			}
 		}
 		ended := r.Status.Observed == w.Head().Version && r.Status.Phase != object.RolloutProgressing
-		return ended || once, nil
+		return ended || enough(w), nil
 	})
 	if err != nil {
 		return nil, err
