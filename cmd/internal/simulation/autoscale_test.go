@@ -8,6 +8,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/autoscale"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 )
 
@@ -23,7 +24,43 @@ type load struct {
 func (a actor) changeLoad() bool {
 	a.load, a.atRest = load{pods: oneOf(a.dice, 0, 0.5, 1.5, 2.5, 3.5, 9), missing: a.percent(20)}, false
 	a.logf("the load becomes %+v", a.load)
+	if a.percent(50) {
+		a.holdOrRelease()
+	}
 	return true
+}
+
+// holdOrRelease reacts to the load by hand: it holds the number of pods of an autoscaled workload, or ends a hold.
+func (a actor) holdOrRelease() {
+	b := a.pick(a.project.blocks(), func(b *block) bool {
+		o, _ := a.state().Get(b.ref())
+		return object.AutoscaleOf(o) != nil || object.HoldOf(o) != nil
+	})
+	if b == nil {
+		return
+	}
+	o, title := &object.Operation{Name: object.OperationScale, On: []object.Ref{b.ref()}}, "berth scale "+b.ref().String()
+	if w, _ := a.state().Get(b.ref()); object.HoldOf(w) != nil {
+		o.Release, title = true, title+" --release"
+	} else {
+		o.Hold, o.Replicas = true, []int{a.IntN(5)}
+		title += fmt.Sprintf("=%d --hold", o.Replicas[0])
+	}
+	if a.commit(a.plan(title, fixed(plan.Request{Operation: o}))) {
+		a.counts["hold or release"]++
+	}
+}
+
+// holdIsKept checks a change of a workload that has a hold before or after it.
+func holdIsKept(e state.Event) error {
+	was, is := object.HoldOf(e.Before), object.HoldOf(e.After)
+	if by := e.After.Head().ChangedBy; !object.Person(by) && (was == nil || is == nil || was.Replicas != is.Replicas) {
+		return fmt.Errorf("%s has changed the hold of %s from %v to %v", by, e.Ref, was, is)
+	}
+	if want, _ := e.After.(object.Workload).Pods(); is != nil && want != is.Replicas {
+		return fmt.Errorf("%s is held at %d pods, but wants %d", e.Ref, is.Replicas, want)
+	}
+	return nil
 }
 
 // loadOf returns the measurements that a workload has under the current load.
@@ -64,6 +101,10 @@ func (w *world) autoscale() bool {
 // followScaling checks each change of the number of pods of an autoscaled workload.
 func (w *world) followScaling(events []state.Event) {
 	for _, e := range events {
+		if e.Before != nil && e.After != nil && (object.HoldOf(e.Before) != nil || object.HoldOf(e.After) != nil) {
+			w.require("a hold lasts until it is released", holdIsKept(e))
+			continue
+		}
 		was, is := object.AutoscaleOf(e.Before), object.AutoscaleOf(e.After)
 		if e.Before == nil || e.After == nil || was == nil && is == nil {
 			continue
@@ -94,7 +135,7 @@ func (w *world) countsFitTheLoad() error {
 	v := w.state()
 	for ref, o := range declaredObjects(v) {
 		a := object.AutoscaleOf(o)
-		if a == nil || !measures(a) || len(a.Schedules) > 0 || w.load.missing {
+		if a == nil || object.HoldOf(o) != nil || !measures(a) || len(a.Schedules) > 0 || w.load.missing {
 			continue
 		}
 		r, _ := o.(object.Workload).Rollout()

@@ -79,6 +79,9 @@ func main() {
 	mux.HandleFunc("GET /stock", stock)
 	mux.HandleFunc("/orders", orders)
 	server := &http.Server{Addr: ":8080", Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+	if d, err := time.ParseDuration(os.Getenv("SERIAL")); err == nil {
+		server.Handler = serial(mux, d)
+	}
 	go func() {
 		<-ctx.Done()
 		log.Print("stopping")

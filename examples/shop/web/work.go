@@ -2,7 +2,9 @@ package main
 
 import (
 	"fmt"
+	"net/http"
 	"runtime"
+	"sync"
 	"time"
 )
 
@@ -24,4 +26,16 @@ func work(amount string) error {
 		now, err = threadTime()
 	}
 	return err
+}
+
+// serial handles one request at a time, probes included, and takes at least a given time for each.
+func serial(next http.Handler, each time.Duration) http.Handler {
+	var busy sync.Mutex
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		busy.Lock()
+		defer busy.Unlock()
+		done := time.After(each)
+		next.ServeHTTP(w, r)
+		<-done
+	})
 }

@@ -123,6 +123,7 @@ func TestAutoscaling(t *testing.T) {
 	stopUsual()
 
 	c.awaitFronts(2, 2)
+	awaitRecovery := c.overload(nodes[0]) // during the releases, because it mostly waits
 	idle := time.Now()
 	c.must(cli.ExitFailed, "-C", dir, "apply", "-auto-approve", "-var", "release=3")
 	c.must(0, "-C", dir, "apply", "-auto-approve", "-var", "release=2")
@@ -132,6 +133,7 @@ func TestAutoscaling(t *testing.T) {
 			t.Errorf("%s was scaled by its releases: %+v", f.name, s)
 		}
 	}
+	awaitRecovery()
 	for _, e := range get[object.Event](c, "events") {
 		if strings.HasPrefix(e.Spec.Reason, "autoscale") {
 			t.Logf("%s %s", e.Spec.About.Name, e.Spec.Message)
