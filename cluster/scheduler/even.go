@@ -39,16 +39,16 @@ func (a amounts) plus(b amounts, sign int64) amounts {
 	return a
 }
 
-// Even returns which pods to move, and where, for nodes to be more evenly used. may selects the
-// pods that can be moved, and most limits their number. Each step takes the pod whose move helps
-// most. A replacement starts before the pod that it replaces ends, so each is placed with all of
-// those still there. Only nodes that take pods count, and pods leave only nodes that are more than
-// a twentieth above the mean in cpu, memory or number of pods. Nothing is written, and equal
-// snapshots give equal results.
+// Even returns which pods to move, and where, for the pods of each set to be spread and nodes to be
+// more evenly used. may selects the pods that can be moved, and most limits their number. Each step
+// takes the pod whose move helps most. A replacement starts before the pod that it replaces ends, so
+// each is placed with all of those still there. Only nodes that take pods count. Unless it improves
+// the spread, a pod leaves only a node that is more than a twentieth above the mean in cpu, memory or
+// number of pods. Nothing is written, and equal snapshots give equal results.
 func (s *Scheduler) Even(v *state.Snapshot, most int, may func(*object.Pod) bool) []object.Placement {
 	s.sync(v)
 	k := s.kernel
-	e := balancer{k: k, used: make([]amounts, len(k.nodes)), has: make([]amounts, len(k.nodes)), takesPods: make([]bool, len(k.nodes)), groups: make([][]*group, len(k.nodes))}
+	e := balancer{k: k, sets: map[*tally]*tally{}, used: make([]amounts, len(k.nodes)), has: make([]amounts, len(k.nodes)), takesPods: make([]bool, len(k.nodes)), groups: make([][]*group, len(k.nodes))}
 	for n := range k.nodes {
 		x := &k.nodes[n]
 		if e.takesPods[n] = x.obj.Status.Condition == object.NodeReady && !x.obj.Spec.Unschedulable && !x.obj.Spec.Drain; !e.takesPods[n] {
@@ -78,6 +78,8 @@ func (s *Scheduler) Even(v *state.Snapshot, most int, may func(*object.Pod) bool
 		out = append(out, object.Placement{Pod: g.pods[0], Node: k.nodes[to].obj.Name, Workload: g.class.key.set})
 		g.pods = g.pods[1:]
 		e.used[from], e.used[to] = e.used[from].plus(g.asks, -1), e.used[to].plus(g.asks, 1)
+		e.remaining(g.class).add(from, -1)
+		e.remaining(g.class).add(to, 1)
 		k.bind(g.class, to)
 	}
 	s.kernel = nil // it contains replacements that the snapshot does not have
@@ -97,19 +99,19 @@ type balancer struct {
 	used, has []amounts
 	takesPods []bool
 	groups    [][]*group
+	sets      map[*tally]*tally // see remaining
 }
 
-// nextMove returns the move that improves the balance most, with a nil group if none does.
+// nextMove returns the move that improves the spread of a set most, or else the balance of the nodes, with a nil
+// group if none does. No move makes the spread worse.
 func (e *balancer) nextMove() (from int32, best *group, to int32) {
 	mean := e.mean()
 	targets := map[*class]int32{}
-	var most int64
+	var mostSpread, most int64
 	for n := range e.groups {
-		if !e.isAboveMean(n, mean) {
-			continue
-		}
+		above := e.isAboveMean(n, mean)
 		for _, g := range e.groups[n] {
-			if len(g.pods) == 0 {
+			if len(g.pods) == 0 || !above && !e.isCrowded(g.class, int32(n)) {
 				continue
 			}
 			b, known := targets[g.class]
@@ -122,8 +124,9 @@ func (e *balancer) nextMove() (from int32, best *group, to int32) {
 			}
 			gain := imbalance(e.used[n], e.has[n]) + imbalance(e.used[b], e.has[b]) -
 				imbalance(e.used[n].plus(g.asks, -1), e.has[n]) - imbalance(e.used[b].plus(g.asks, 1), e.has[b])
-			if gain > most {
-				from, best, to, most = int32(n), g, b, gain
+			spread := e.spreadGain(g.class, int32(n), b)
+			if spread > mostSpread || spread == mostSpread && gain > most && (above || spread > 0) {
+				from, best, to, mostSpread, most = int32(n), g, b, spread, gain
 			}
 		}
 	}
