@@ -423,7 +423,7 @@ func TestForecastOfChecksAfterTheSwitch(t *testing.T) {
 	if notes := assumptions(f); !slices.Equal(notes, want) {
 		t.Errorf("notes:\n%s", strings.Join(notes, "\n"))
 	}
-	if f.Outcome != OutcomeHealthy || f.Duration.D() < 10*time.Minute || f.Duration.D() > 11*time.Minute || f.Start != 4 || f.Stop != 0 {
+	if f.Outcome != OutcomeHealthy || f.Duration.D() < 10*time.Minute || f.Duration.D() > 11*time.Minute || f.Start != 4 || f.Stop != 4 {
 		t.Errorf("%s %s: %s, %d started, %d stopped", f.Outcome, f.Reason, f.Duration, f.Start, f.Stop)
 	}
 }

@@ -51,7 +51,7 @@ func applyDoesWhatWasPlanned(x *watch, after *state.Snapshot) error {
 		}
 		return nil
 	}
-	if err := errors.Join(changesAreMade(x, after), planDoesOnlyWhatItShowed(x, after), podsAreAsPlanned(x, after)); err != nil {
+	if err := errors.Join(changesAreMade(x, after), planDoesOnlyWhatItShowed(x, after), podsAreAsPlanned(x)); err != nil {
 		return err
 	}
 	for _, ref := range x.revisions { // the report of the apply has to agree
@@ -119,7 +119,7 @@ func difference(want, have object.Object) string {
 
 // podsAreAsPlanned compares the pods that started and stopped, their nodes, and the lowest readiness
 // with the forecast.
-func podsAreAsPlanned(x *watch, after *state.Snapshot) error {
+func podsAreAsPlanned(x *watch) error {
 	f := &x.plan.Forecast
 	starts, stops := map[object.Ref]int{}, map[object.Ref]int{}
 	for _, s := range f.Steps {
@@ -137,7 +137,7 @@ func podsAreAsPlanned(x *watch, after *state.Snapshot) error {
 		if x.started[workload] != starts[workload] {
 			return fmt.Errorf("%s started %d pods, and the plan showed %d", workload, x.started[workload], starts[workload])
 		}
-		if n := x.stopped[workload]; n < stops[workload] || n > stops[workload] && !keepsOldPods(after, workload) {
+		if n := x.stopped[workload]; n != stops[workload] {
 			return fmt.Errorf("%s stopped %d pods, and the plan showed %d", workload, n, stops[workload])
 		}
 	}
@@ -175,13 +175,6 @@ func (x *watch) takeStandIn(unplanned map[object.Ref]object.Ref, planned object.
 func (x *watch) isExempt(workload object.Ref) bool {
 	return slices.ContainsFunc(x.plan.Effects.Restarts, func(r object.Restart) bool { return r.Workload == workload && r.Exempt != "" }) &&
 		!slices.ContainsFunc(x.plan.Changes, func(c object.PlannedChange) bool { return c.Ref == workload })
-}
-
-// keepsOldPods reports whether the old pods of a workload stay until after its rollout is complete,
-// which is where a forecast ends.
-func keepsOldPods(v *state.Snapshot, workload object.Ref) bool {
-	d, ok := state.Find[*object.Deployment](v, workload)
-	return ok && d.Spec.Update.Strategy == "blue_green"
 }
 
 // shown returns the objects that a plan mentions as changed or restarted.

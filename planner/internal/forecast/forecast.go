@@ -34,6 +34,7 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	r.requestExplanations(p)
 	r.endBackups()
 	r.carryOut(p)
+	r.stopKeptPods()
 	after, end := fork.Snapshot(), r.now
 	if len(r.revisions) == 0 || r.outcome == OutcomeUnfinished {
 		end = from.Add(r.log.last)
