@@ -103,15 +103,19 @@ func setKeepsReadyPods(v *state.Snapshot, set *object.ReplicaSet, x write) error
 	return drainWaitsForReplacements(v, set, x)
 }
 
-// drainWaitsForReplacements holds for a deployment whose pods can run side by side.
+// drainWaitsForReplacements holds for a deployment whose pods can run side by side. With a disruption budget, it does
+// not wait for replacements that fit on no node; followDisruptions checks that the budget holds.
 func drainWaitsForReplacements(v *state.Snapshot, set *object.ReplicaSet, x write) error {
 	d, ok := state.Find[*object.Deployment](v, set.Owner)
 	if !ok || mayLack(v, d) >= d.Replicas() || len(set.Spec.Pod.Persistent())+len(set.Spec.Pod.WritesDirectories()) > 0 {
 		return nil
 	}
-	ready, drained := 0, 0
+	ready, drained, unplaceable := 0, 0, 0
 	for p := range v.PodsOf(x.key) {
 		ready += serves(p)
+		if d.Spec.Budget != nil && !p.Spec.Stop && p.Status.Reason == object.ReasonUnplaceable {
+			unplaceable++
+		}
 		if slices.ContainsFunc(x.changes.Changes, func(c object.Change) bool {
 			next, ok := c.Object.Object.(*object.Pod)
 			return ok && c.Ref == p.Ref() && next.Spec.Stop && isVoluntary(next)
@@ -119,7 +123,7 @@ func drainWaitsForReplacements(v *state.Snapshot, set *object.ReplicaSet, x writ
 			drained += serves(p)
 		}
 	}
-	if drained > 0 && ready-drained < set.Spec.Replicas {
+	if drained > 0 && ready-drained < set.Spec.Replicas-unplaceable {
 		return fmt.Errorf("%s wants %d pods, but moves %d of %d ready ones: %s", x.key, set.Spec.Replicas, drained, ready, x.changes.Reason)
 	}
 	return nil
