@@ -111,6 +111,7 @@ func (m *Planner) check(p *object.Plan, whole bool) error {
 // forecast adds the forecast, and the warnings that follow from it.
 func (m *Planner) forecast(p *object.Plan) (err error) {
 	if p.Forecast, err = m.Forecast(p); err == nil {
+		m.warnOfCrowdedMembers(p)
 		m.reviewBackups(p)
 		m.warnOfGaps(p)
 		m.warnOfDegraded(p)

@@ -41,7 +41,7 @@ func TestEveryRuleOnEveryRoute(t *testing.T) {
 	w := newWorld(t, "m1")
 	w.servers["m1"].Policies = calm{kind: object.KindDeployment}
 	w.plan = func(_ context.Context, v *state.Snapshot, _ *object.Plan, _ time.Time) object.Forecast {
-		return object.Forecast{Index: v.Index(), Outcome: "healthy", Stop: 1, Lowest: []object.Availability{{}}} // for the guards
+		return object.Forecast{Index: v.Index(), Outcome: "healthy", Stop: 1, Lowest: []object.Availability{{}}, Outages: object.DrainOutages{{Least: 1}}} // for the guards and drains
 	}
 	admin, rows := w.admin(), ruleRows(w)
 	if have, want := slices.Sorted(maps.Keys(rows)), slices.Sorted(slices.Values(commit.Rules())); !slices.Equal(have, want) {
@@ -316,6 +316,13 @@ func ruleRows(w *world) map[string]ruleRow {
 		"node-formats": {[]violation{
 			{want: "older release: n1", stored: objects{node}, put: external, made: true},
 		}, map[string]string{"delete": onlyDeletes, "operation abort revoke": fixedWrite}},
+		"drains": {[]violation{
+			{want: "would cause an outage", stored: objects{node}, put: changed(node, (*object.Node).Drain), only: only("put changeset operation"),
+				operation: &object.Operation{Name: object.OperationDrain, On: []object.Ref{node.Ref()}},
+				request: func(r *object.ApplyRequest) {
+					r.Plan.Forecast.Stop, r.Plan.Forecast.Lowest = 1, []object.Availability{{}}
+				}},
+		}, map[string]string{"post": "a new node has no pods", "delete": onlyDeletes, planRoutes: "a configuration cannot drain a node", "abort revoke": fixedWrite, "result": notMade}},
 		"freezes": {[]violation{
 			{want: "freeze", stored: objects{freeze}, put: web},
 			{want: "freeze", stored: objects{freeze, web}, delete: web.Ref(), operation: scale},

@@ -174,7 +174,7 @@ func (c *Client) Apply(ctx context.Context, r object.ApplyRequest) (object.Appli
 	}
 	var out object.Applied
 	named := r.Plan.Operation == nil
-	k := call{method: http.MethodPost, path: "/v1/apply", once: !named, repeatable: named, query: url.Values{}}
+	k := call{method: http.MethodPost, path: "/v1/apply", once: !named, repeatable: named, query: outageQuery(r.AllowOutage)}
 	if r.Alone {
 		k.query.Set("alone", "true")
 	}

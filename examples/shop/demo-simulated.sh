@@ -43,7 +43,7 @@ ${b}The simulated cluster is yours now.${n} No container runs in it. Try, for ex
   alias berth=$berth; export BERTH_CLUSTER=simulated
   berth ui                                     the web UI
   berth -C $here plan --var release=2 --var replicas=30
-  berth node drain n1                          move its pods away
+  berth node drain n1 --allow-outage           move its pods away; the only database cannot move
   berth dev stop m1 --simulate                 stop a master: the others go on
   berth -C $here rollback 1
   berth dev down --simulate                    and nothing is left

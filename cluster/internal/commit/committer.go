@@ -42,6 +42,9 @@ type Committer struct {
 	Now      func() time.Time
 	Version  string // of the masters, for hints
 
+	// Outages returns those of some workloads that have too few ready pods without some nodes, and without the nodes
+	// that do not report during the call.
+	Outages func(ctx context.Context, without, workloads []object.Ref) (object.DrainOutages, error)
 	// Built is called with each changeset of a submission, before the rules may refuse it.
 	Built func(*object.Changeset)
 }
@@ -97,6 +100,8 @@ type Submission struct {
 	Apply  *object.ApplyRequest // if it applies a sealed plan
 	Aborts string               // the stack whose revision it aborts
 	Result bool                 // it is the result of a work item
+
+	AllowOutage bool // it accepts the outages of a drain, unless it has a plan
 }
 
 // Submit commits a client's write if all rules admit it, and returns its index. After a conflict it builds

@@ -91,6 +91,8 @@ var rules = []rule{
 	// A rule above gives a more specific reason, and scripts rely on its exit code.
 	{"forecast", onChanges, (*Committer).checkForecast},
 	{"outcome", onChanges, (*Committer).checkOutcome},
+	// It comes last, because it may wait for heartbeats.
+	{"drains", onChanges, (*Committer).checkDrains},
 }
 
 // pure returns the check for a rule of package admission.

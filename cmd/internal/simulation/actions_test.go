@@ -235,7 +235,7 @@ func (a actor) commit(p *proposal) bool {
 	}
 	p.apply.AllowUnplaced = a.percent(40) || a.allowsUnplaced
 	p.apply.AllowFailure = p.apply.AllowUnplaced || len(p.plan.Forecast.Unplaced) == 0
-	revisions, err := a.masters.apply(&p.apply)
+	revisions, err := a.applyAcceptingOutages(p)
 	if err != nil {
 		a.counts["apply refused as "+string(object.CodeOf(err))]++
 		a.logf("%s: refused: %s", p.title, reasonOf(err))
@@ -256,6 +256,7 @@ func (a actor) commit(p *proposal) bool {
 		p.undisturbed = !slices.ContainsFunc(revisions, func(r object.Ref) bool { return a.history.unfinished[r] })
 		a.require("every revision ends", everyRevisionEnds(a.state()))
 		a.checkApply(fresh)
+		a.checkDrain(p)
 		a.checkAtRest()
 	}
 	return true

@@ -76,7 +76,8 @@ func newMasters(t *testing.T) *masters {
 	m.server, err = api.New(api.Config{
 		Name: "m1", Version: "simulated", Cluster: m, Forecast: m.forecast, Policies: &policy.Engine{}, Types: &hcl.Types{},
 		CA: ca, Identity: issue("m1", pki.RoleMaster), Keys: m.keys, Now: m.LastContact,
-		Log: slog.New(slog.NewTextHandler(&m.log, &slog.HandlerOptions{Level: slog.LevelError})),
+		LastReport: func(string) (time.Time, uint64) { return m.world.now, 0 }, // no time passes during a request
+		Log:        slog.New(slog.NewTextHandler(&m.log, &slog.HandlerOptions{Level: slog.LevelError})),
 	})
 	check(err)
 	return m
@@ -188,7 +189,7 @@ func (m *masters) apply(r *object.ApplyRequest) ([]object.Ref, error) {
 	if err != nil {
 		return nil, m.defect(err)
 	}
-	answer, err := m.call(http.MethodPost, "/v1/apply?allow_failure="+strconv.FormatBool(r.AllowFailure), object.PlanMediaType, body)
+	answer, err := m.call(http.MethodPost, fmt.Sprintf("/v1/apply?allow_failure=%t&allow_outage=%t", r.AllowFailure, r.AllowOutage), object.PlanMediaType, body)
 	if err != nil {
 		return nil, err
 	}

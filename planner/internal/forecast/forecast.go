@@ -64,6 +64,7 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 		f.Order = r.log.startOrder(f.Outcome == OutcomeFailed)
 	}
 	addBlocked(after, r.log.scope, &f)
+	f.Outages = drainOutages(before, after, r.log.scope, p.Operation)
 	r.addAutoscaled(after, &f)
 	f.Data = withKeptData(before, p, dataChanges(before, after, r.log.scope))
 	f.Room = leastRoom(after, f.Data)

@@ -1,14 +1,12 @@
 package machine
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/inspect"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
@@ -221,26 +219,18 @@ type NodeDrainCmd struct {
 	NoWait      bool            `help:"Return immediately, without waiting for the result."`
 	MoveVolumes bool            `help:"Also move the volumes on the node's disk to other nodes. Their pods are stopped for a short pause, so the command shows the plan and asks for approval."`
 	AutoApprove bool            `help:"Skip the interactive approval of --move-volumes."`
+	AllowOutage bool            `help:"Drain the node even if, without it, a workload would have no ready pod, fall below its disruption budget or lose its majority."`
 }
 
-// Run cordons the node, moves its pods, and waits until none is left. It starts with the warnings
-// of berth plan drain.
+// Run shows the forecast, cordons the node, moves its pods, and waits until it can be shut down.
 func (c *NodeDrainCmd) Run(s *cli.Session) error {
 	cl, err := s.Connect()
 	if err != nil {
 		return err
 	}
+	options := stack.DrainOptions{AutoApprove: c.AutoApprove, NoWait: c.NoWait, AllowOutage: c.AllowOutage, Timeout: c.Timeout}
 	if c.MoveVolumes {
-		return stack.DrainWithVolumes(s, cl, c.Ref(), stack.DrainOptions{AutoApprove: c.AutoApprove, NoWait: c.NoWait, Timeout: c.Timeout})
+		return stack.DrainWithVolumes(s, cl, c.Ref(), options)
 	}
-	o := object.Operation{Name: object.OperationDrain, On: []object.Ref{c.Ref()}}
-	if p, err := cl.MakePlan(s.Ctx, &plan.Request{Operation: &o}, nil); err == nil { // after an error the drain itself reports what is wrong
-		stack.WarnOfDrain(s, p)
-	}
-	if err := changeNode(s, c.NodeArg, "is being drained", (*object.Node).Drain); err != nil || c.NoWait {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(s.Ctx, c.Timeout.D())
-	defer cancel()
-	return stack.AwaitDrained(ctx, s, cl, c.Node, false)
+	return stack.Drain(s, cl, c.Ref(), options)
 }

@@ -15,10 +15,11 @@ type ApplyCmd struct {
 	PlanFlags
 	ApplyFlags
 	DataFlags
+	AllowFlags
 	Plan        string `arg:"" optional:"" type:"path" help:"Saved plan file to apply. Without one, Berth creates a plan and asks for approval."`
 	AutoApprove bool   `help:"Skip the interactive approval."`
-	AllowFlags
-	Destroy bool `help:"Destroy all objects in the stack, as berth destroy does."`
+	AllowOutage bool   `help:"Apply the saved plan of a drain even if it causes an outage, or some pods cannot be scheduled on any node."`
+	Destroy     bool   `help:"Destroy all objects in the stack, as berth destroy does."`
 }
 
 // Run applies a plan and follows the rollout to its end, unless detached.
@@ -36,7 +37,11 @@ func (c *ApplyCmd) prepare(s *cli.Session) (*applyJob, error) {
 	}
 	job.joinsUnfinished = true
 	job.unchanged = "\nApply complete! Resources: 0 added, 0 changed, 0 destroyed."
-	return c.allow(job), nil
+	c.allow(job)
+	if o := job.request.Plan.Operation; c.AllowOutage && o != nil && o.Name == object.OperationDrain {
+		job.request.AllowOutage, job.request.AllowUnplaced = true, true
+	}
+	return job, nil
 }
 
 func (c *ApplyCmd) planned(s *cli.Session, data string) (*applyJob, error) {

@@ -133,7 +133,7 @@ func (job *applyJob) refuse(s *cli.Session) error {
 	if err := checkForecast(&job.request); err != nil {
 		return err
 	}
-	return blockedError(p)
+	return blockedError(&job.request)
 }
 
 // commit sends the plan to the masters. If a newer revision is in the way, commit waits for it and
@@ -163,7 +163,9 @@ func (job *applyJob) follow(t tracker, applied object.Applied, detach bool) appl
 	switch kinds := planKinds(p); {
 	case detach:
 	case p.Operation != nil:
-		r, err = t.followOperation(p)
+		if r, err = t.followOperation(p); err == nil && r.Status.Phase == object.RevisionHealthy {
+			err = t.confirmDrains(&job.request)
+		}
 	default:
 		job.request = object.ApplyRequest{} // it may be large, and is no longer needed
 		r, err = t.followRevisions(applied, kinds)

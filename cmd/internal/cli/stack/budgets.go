@@ -14,23 +14,23 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view/planview"
 )
 
-// blockedError returns an error for an operation that disruption budgets would keep from ending, or nil.
-func blockedError(p *object.Plan) error {
-	if !planview.IsBlocked(p) {
+// blockedError returns an error for an operation that would cause an outage or that disruption budgets would keep from
+// ending, unless the request accepts that.
+func blockedError(r *object.ApplyRequest) error {
+	p := &r.Plan
+	if !planview.IsBlocked(p) || r.AllowOutage {
 		return nil
+	}
+	if len(p.Forecast.Blocked) == 0 {
+		return p.Forecast.Outages.Refusal()
 	}
 	first := p.Forecast.Blocked[0]
 	e := &object.Error{Code: object.CodeGuard, Hint: planview.BudgetAdvice,
 		Message: fmt.Sprintf("%s could not be moved: in namespace %s, %s", cli.Plural(len(p.Forecast.Blocked), "pod"), first.Workload.Namespace, first.Reason)}
 	if o := p.Operation; o.Name == object.OperationDrain && len(o.On) == 1 {
-		e.Hint += " To start the drain anyway, without moving volumes: berth node drain " + o.On[0].Name
+		e.Hint += " To start the drain anyway, without moving volumes: berth node drain " + o.On[0].Name + " --allow-outage"
 	}
 	return e
-}
-
-// WarnOfDrain prints the warnings of a drain's plan, including the pods that disruption budgets will keep on the node.
-func WarnOfDrain(s *cli.Session, p *object.Plan) {
-	s.Diagnose(slices.Concat(p.Warnings, planview.BlockedFindings(p.Forecast.Blocked, object.SeverityWarning)))
 }
 
 // budgetPause is the time between two looks at the disruption budgets that a drain may wait for.

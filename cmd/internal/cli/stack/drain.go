@@ -1,25 +1,142 @@
 package stack
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/view/planview"
 )
 
-// AwaitDrained waits until no pod that can move is left on a node.
-func AwaitDrained(ctx context.Context, s *cli.Session, cl *client.Client, node string, quiet bool) error {
-	return awaitDrained(ctx, s, cl, node, quiet, false)
+// DrainOptions are the flags of a drain.
+type DrainOptions struct {
+	AutoApprove bool
+	NoWait      bool
+	AllowOutage bool
+	Timeout     object.Duration // the time for moving volumes does not count
 }
 
-// awaitDrained suggests moving the node's volumes, unless the drain was asked to do that.
+// Drain drains a node without its volumes, or follows the drain that has begun.
+func Drain(s *cli.Session, cl *client.Client, node object.Ref, options DrainOptions) error {
+	o := object.Operation{Name: object.OperationDrain, On: []object.Ref{node}}
+	if p, err := cl.MakePlan(s.Ctx, &plan.Request{Operation: &o}, nil); err == nil { // after an error the drain itself reports what is wrong
+		s.Diagnose(p.Warnings)
+		if err := showDrain(s, p); err != nil {
+			return err
+		}
+	}
+	if err := cl.StartDrain(s.Ctx, node.Name, options.AllowOutage); err != nil {
+		return err
+	}
+	if fmt.Fprintf(s.Stdout, "%s is being drained\n", node.Name); options.NoWait {
+		return nil
+	}
+	return followDrain(s, cl, node.Name, options, false)
+}
+
+// followDrain waits until the pods have left a node and it can be shut down.
+func followDrain(s *cli.Session, cl *client.Client, node string, options DrainOptions, withVolumes bool) error {
+	ctx, cancel := context.WithTimeout(s.Ctx, options.Timeout.D())
+	defer cancel()
+	if err := awaitDrained(ctx, s, cl, node, false, withVolumes); err != nil {
+		return err
+	}
+	return newTracker(ctx, s, cl, false).confirmDrained(node, options.AllowOutage)
+}
+
+// stopAdvice says how to end a drain that waits for a replacement in vain.
+const stopAdvice = "To stop a pod without a replacement: berth delete --now -n NAMESPACE POD"
+
+// showDrain prints the forecast of a drain, and warns of the pods that it would wait for in vain.
+func showDrain(s *cli.Session, p *object.Plan) error {
+	if err := planview.Print(s.Stdout, p, s.Style(s.Stdout)); err != nil {
+		return err
+	}
+	fmt.Fprintln(s.Stdout)
+	f := &p.Forecast
+	warnings := planview.BlockedFindings(f.Blocked, object.SeverityWarning)
+	if len(f.Unplaced) > 0 && slices.ContainsFunc(f.Stays, func(x object.Placement) bool { return x.Workload.IsZero() }) {
+		warnings = append(warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "The drain would wait for room",
+			Detail: "A pod whose replacement fits on no node keeps running, unless a disruption budget allows its stop. " + stopAdvice})
+	}
+	s.Diagnose(warnings)
+	return nil
+}
+
+// confirmDrains is confirmDrained for the nodes of an operation that has been applied.
+func (t tracker) confirmDrains(r *object.ApplyRequest) error {
+	if r.Plan.Operation.Name != object.OperationDrain {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(t.ctx, overtime)
+	defer cancel()
+	t.ctx = ctx
+	for _, node := range r.Plan.Operation.On {
+		if err := t.confirmDrained(node.Name, r.AllowOutage); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// confirmDrained reports a node as drained as soon as it is safe to shut it down.
+func (t tracker) confirmDrained(node string, allowOutage bool) error {
+	if !allowOutage {
+		switch outages, err := t.awaitSafe(node); {
+		case err == nil:
+		case t.s.Ctx.Err() != nil:
+			return drainInterrupted(t.s, node)
+		case t.ctx.Err() != nil:
+			return &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node},
+				Message: "is not safe to shut down: " + cmp.Or(outages.String(), "the other nodes have not confirmed their pods in time"),
+				Hint:    fmt.Sprintf("To wait again: berth node drain %s. To accept the outage: berth node drain %[1]s --allow-outage", node)}
+		default:
+			return err
+		}
+	}
+	fmt.Fprintf(t.out, "%s is drained. To schedule pods on it again: berth node uncordon %[1]s\n", node)
+	return nil
+}
+
+// awaitSafe waits until the workloads can spare the pods that stay on a node, unless the masters are too old to check
+// that. With an error, it returns the last outages.
+func (t tracker) awaitSafe(node string) (last object.DrainOutages, _ error) {
+	for {
+		outages, err := t.client.Outages(t.ctx, node)
+		switch {
+		case object.IsCode(err, object.CodeNotFound), err == nil && len(outages) == 0:
+			return nil, nil
+		case err != nil:
+			return last, err
+		case outages.String() != last.String():
+			fmt.Fprintf(t.out, "%s: not safe to shut down yet: %s\n", node, outages)
+		}
+		last = outages
+		select {
+		case <-t.ctx.Done():
+			return last, t.ctx.Err()
+		case <-time.After(budgetPause):
+		}
+	}
+}
+
+func drainInterrupted(s *cli.Session, node string) error {
+	fmt.Fprintf(s.Stderr, "\nInterrupted. The drain continues; end it with: berth node uncordon %s\n", node)
+	return cli.ExitCode(cli.ExitError)
+}
+
+// awaitDrained waits until no pod that can move is left on a node. It suggests moving the node's volumes, unless the
+// drain was asked to do that.
 func awaitDrained(ctx context.Context, s *cli.Session, cl *client.Client, node string, quiet, withVolumes bool) error {
 	out := s.Stdout
 	if quiet {
@@ -52,17 +169,15 @@ func awaitDrained(ctx context.Context, s *cli.Session, cl *client.Client, node s
 		if !withVolumes {
 			fmt.Fprint(out, suggestMoves(s, cl, node))
 		}
-		fmt.Fprintf(out, "%s is drained. To schedule pods on it again: berth node uncordon %s\n", node, node)
 		return nil
 	case s.Ctx.Err() != nil:
-		fmt.Fprintf(s.Stderr, "\nInterrupted. The drain continues; end it with: berth node uncordon %s\n", node)
-		return cli.ExitCode(cli.ExitError)
+		return drainInterrupted(s, node)
 	case ctx.Err() != nil && len(d.Runs) > 0:
 		return budgets.explain(s.Ctx, &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node}, Message: fmt.Sprintf("%s left after %s, of which these run to their end: %s", cli.Plural(d.Left, "pod"), object.Duration(time.Since(began).Round(time.Second)), strings.Join(d.Runs, ", ")),
 			Hint: "A drain waits for the runs of jobs. To stop one immediately: berth delete -n NAMESPACE POD"})
 	case ctx.Err() != nil:
 		return budgets.explain(s.Ctx, &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node}, Message: fmt.Sprintf("%s left after %s", cli.Plural(d.Left, "pod"), object.Duration(time.Since(began).Round(time.Second))),
-			Hint: "Their replacements may fit on no other node. See: berth get pods -A, and berth why POD."})
+			Hint: "Their replacements may fit on no other node. See: berth get pods -A, and berth why POD. " + stopAdvice})
 	}
 	return err
 }

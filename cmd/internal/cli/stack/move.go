@@ -2,7 +2,6 @@ package stack
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -232,13 +231,6 @@ func (t tracker) adviseOnClass(x *object.PersistentVolume) {
 	}
 }
 
-// DrainOptions are the flags of a drain that moves volumes.
-type DrainOptions struct {
-	AutoApprove bool
-	NoWait      bool
-	Timeout     object.Duration // for the pods that are left when the volumes have moved
-}
-
 // DrainWithVolumes drains a node and moves its volumes, or follows the drain that does so. It asks for approval
 // if it starts a move.
 func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, options DrainOptions) error {
@@ -248,7 +240,7 @@ func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, option
 		return err
 	}
 	if len(p.Operation.Moves) > 0 {
-		job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, AllowUnplaced: true, AllowFailure: true}, show: true}
+		job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, AllowUnplaced: true, AllowFailure: true, AllowOutage: options.AllowOutage}, show: true}
 		if !options.AutoApprove {
 			job.question = fmt.Sprintf("Do you want to drain %s and move %s?", node.Name, cli.Plural(len(p.Operation.Moves), "volume"))
 			job.detail = "The pods that mount a volume will be stopped for the pause that is shown above."
@@ -258,8 +250,10 @@ func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, option
 		}
 		fmt.Fprintln(s.Stdout)
 	} else {
-		WarnOfDrain(s, p)
-		if _, err := client.Update(s.Ctx, cl, node, func(n *object.Node) error { n.Drain(); return nil }); err != nil {
+		if err := showDrain(s, p); err != nil {
+			return err
+		}
+		if err := cl.StartDrain(s.Ctx, node.Name, options.AllowOutage); err != nil {
 			return err
 		}
 	}
@@ -283,9 +277,7 @@ func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, option
 	if end.Phase == object.RevisionFailed {
 		return reportResult(s, applyResult{Outcome: outcome.Failed, revision: &object.Revision{Status: end}, operation: &o}, ApplyFlags{})
 	}
-	ctx, cancel := context.WithTimeout(s.Ctx, options.Timeout.D())
-	defer cancel()
-	return awaitDrained(ctx, s, cl, node.Name, false, true)
+	return followDrain(s, cl, node.Name, options, true)
 }
 
 func movedVolumes(o *object.Operation) (volumes []object.Ref) {

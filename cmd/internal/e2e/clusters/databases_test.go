@@ -286,9 +286,9 @@ func TestStatefulSoftware(t *testing.T) {
 			t.Errorf("%d members of etcd were ready at the lowest", s.Status.Rollout.Lowest)
 		}
 	}
-	c.must(0, "node", "drain", "n1")
+	c.must(0, "node", "drain", "n1", "--allow-outage") // Redis has only one member
 	c.must(0, "node", "uncordon", "n1")
-	c.must(0, "node", "drain", "n2") // all that can move is on n1 now
+	c.must(0, "node", "drain", "n2", "--allow-outage") // all that can move is on n1 now
 	c.must(0, "node", "uncordon", "n2")
 	apply("3") // and on both again
 	database, servers := "", map[string]bool{}

@@ -178,7 +178,7 @@ func TestRealCluster(t *testing.T) {
 		c.must(0, "-C", c.shop, "apply", "-auto-approve", "-var", "release=2")
 	})
 	step("a drained node has no pods left, and readiness holds", func(t *testing.T) {
-		c.must(0, "node", "drain", "n1")
+		c.must(0, "node", "drain", "n1", "--allow-outage") // the only database may be there
 		for _, p := range append(c.pods("web"), c.pods("stock")...) {
 			if p.Spec.Node == "n1" {
 				t.Errorf("%s is on the drained node", p.Name)

@@ -132,7 +132,7 @@ func TestNodesResynchronizeWithAnOlderState(t *testing.T) {
 	before := s.running()
 	drained := s.nodeOf("db-0")
 	s.must("delete", "pod", "db-1")
-	s.must("node", "drain", drained)
+	s.must("node", "drain", drained, "--allow-outage")
 	s.until("db-1 runs again", func() (string, bool) {
 		now := s.running()
 		return fmt.Sprint(now), slices.ContainsFunc(now, func(p string) bool { return strings.HasPrefix(p, "db-1 ") && !slices.Contains(before, p) })

@@ -51,6 +51,7 @@ type jsonPlan struct {
 	Preempted  []object.Preemption        `json:"preempted,omitempty"`
 	Victims    int                        `json:"pods_preempted,omitempty"`
 	Blocked    []object.Blocked           `json:"blocked,omitempty"`
+	Outages    []object.DrainOutage       `json:"outages,omitempty"`
 	Available  []object.Availability      `json:"availability"`
 	Gaps       []object.Gap               `json:"gaps,omitempty"`
 	Readiness  []object.ReadinessCurve    `json:"readiness,omitempty"`
@@ -182,7 +183,7 @@ func JSON(w io.Writer, plan *object.Plan) error {
 		Changes: []jsonChange{}, Summary: jsonSummary{n.Added, n.Changed, n.Destroyed},
 		Forecast:  jsonForecast{f.Outcome, f.Reason, f.Duration, f.Start, f.Stop, f.Unchanged, f.PeakCPU, f.PeakMemory, f.Starts, f.Runs},
 		Placement: orEmpty(f.Placements), Unplaced: orEmpty(f.Unplaced), Undecided: f.Undecided, Timeline: orEmpty(f.Steps), Available: orEmpty(f.Lowest), Gaps: f.Gaps, Readiness: f.Readiness, Nodes: orEmpty(f.Nodes), Namespaces: orEmpty(f.Namespaces), Use: f.Use, Arranged: f.Arrangements, Data: f.Data, Moves: f.Moves, AtRisk: f.AtRisk, Backups: f.Backups, DataRoom: f.Room,
-		Autoscaled: f.Autoscaled, Preempted: f.Preempted, Victims: f.Preemptions, Blocked: f.Blocked,
+		Autoscaled: f.Autoscaled, Preempted: f.Preempted, Victims: f.Preemptions, Blocked: f.Blocked, Outages: f.Outages,
 		Reach: orEmpty(f.Reach), ReachMore: f.ReachMore, ReachCut: f.ReachCut,
 		Diagnostic: plan.Warnings, Planned: jsonValues{Root: jsonModule{Resources: []jsonResource{}}},
 	}

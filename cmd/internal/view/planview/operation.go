@@ -54,7 +54,7 @@ func (p *printer) outcome(plan *object.Plan) {
 	}
 	if o.Idle() {
 		p.Line()
-		p.Line(p.Paint(display.Bold, "Nothing to move."), " No node is more than 5 points above the mean of all, in cpu, memory or pods, or no pod may be moved that would make it better.")
+		p.Line(p.Paint(display.Bold, "Nothing to move."), " No pod can be moved that would spread its workload better, or relieve a node that is more than 5 points above the mean in cpu, memory or pods.")
 		p.use(f.Use)
 		return
 	}
@@ -86,6 +86,7 @@ func (p *printer) outcome(plan *object.Plan) {
 		p.Line()
 		p.Line(p.Paint(display.Yellow, phrase.Plural(len(alone), "pod")+" would not be moved"), ", since no workload would replace it or its replacement fits on no node: ", stayers(alone))
 	}
+	p.outages(f.Outages)
 	p.atRisk(plan)
 	if !o.Applicable() {
 		p.Line()

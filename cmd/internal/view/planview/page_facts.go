@@ -81,6 +81,7 @@ func facts(plan *object.Plan, found object.Diagnostics) []Fact {
 			blocked = append(blocked, podName(x.Pod))
 		}
 		add("Blocked by budgets", "alarm", "", blocked...)
+		add("Outages", "alarm", "", outageLines(f.Outages)...)
 		for _, x := range f.Preempted {
 			preempted = append(preempted, podName(x.Pod))
 		}

@@ -102,10 +102,11 @@ func podName(pod object.Ref) string { return pod.Namespace + "/" + pod.Name }
 // BudgetAdvice says what to do about pods that a disruption budget keeps from moving.
 const BudgetAdvice = "Lower the budget, or run more pods."
 
-// IsBlocked reports whether a plan is for moving pods, and disruption budgets would keep it from ending.
+// IsBlocked reports whether a plan is for moving pods, and disruption budgets would keep it from ending, or it
+// would cause an outage.
 func IsBlocked(plan *object.Plan) bool {
 	o := plan.Operation
-	return o != nil && len(plan.Forecast.Blocked) > 0 && (o.Name == object.OperationDrain || o.Name == object.OperationRebalance || o.Name == object.OperationMove)
+	return o != nil && len(plan.Forecast.Blocked)+len(plan.Forecast.Outages) > 0 && (o.Name == object.OperationDrain || o.Name == object.OperationRebalance || o.Name == object.OperationMove)
 }
 
 // blocked prints the pods that disruption budgets keep from moving.
@@ -144,7 +145,7 @@ func BlockedFindings(list []object.Blocked, severity object.Severity) (out objec
 	return out
 }
 
-// scalingFindings returns the maximums that do not fit, the preempted pods and the blocked pods as findings.
+// scalingFindings returns the maximums that do not fit, the preempted and blocked pods, and the outages as findings.
 func scalingFindings(plan *object.Plan) (out object.Diagnostics) {
 	f := &plan.Forecast
 	for _, x := range f.Autoscaled {
@@ -159,7 +160,7 @@ func scalingFindings(plan *object.Plan) (out object.Diagnostics) {
 	if IsBlocked(plan) {
 		severity = object.SeverityError
 	}
-	return append(out, BlockedFindings(f.Blocked, severity)...)
+	return slices.Concat(out, BlockedFindings(f.Blocked, severity), outageFindings(f.Outages))
 }
 
 // assumedPods returns autoscaledLines without colours.

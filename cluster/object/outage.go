@@ -1,0 +1,69 @@
+package object
+
+import (
+	"fmt"
+	"strings"
+)
+
+// DrainOutage is a workload that has too few ready pods once the drained nodes are shut down.
+type DrainOutage struct {
+	Workload Ref `json:"workload,omitzero"` // zero if the client may not read it
+	Ready    int `json:"ready"`             // the ready pods that remain
+	Least    int `json:"least"`             // the ready pods that it needs
+	// Majority says that Least is the majority of a stateful set without a disruption budget.
+	Majority bool `json:"majority,omitempty"`
+	// Silent are the nodes whose pods were not counted, because the nodes have not reported since the request.
+	Silent []string `json:"silent,omitempty"`
+}
+
+// String describes the outage.
+func (o DrainOutage) String() string {
+	text := "a workload that you may not read"
+	if !o.Workload.IsZero() {
+		text = o.Workload.Namespace + "/" + o.Workload.Address()
+	}
+	switch {
+	case o.Ready == 0:
+		text += " would have no ready pod"
+	case o.Majority:
+		text += fmt.Sprintf(" would have %s, and needs %d for a majority", count(o.Ready, "ready member"), o.Least)
+	default:
+		text += fmt.Sprintf(" would have %s, and its disruption budget requires %d", count(o.Ready, "ready pod"), o.Least)
+	}
+	if len(o.Silent) > 0 {
+		text += " (there is no heartbeat from " + strings.Join(o.Silent, ", ") + ")"
+	}
+	return text
+}
+
+// DrainOutages are ordered by workload.
+type DrainOutages []DrainOutage
+
+// String describes the first outages, and counts the others.
+func (list DrainOutages) String() string {
+	const most = 3
+	var parts []string
+	for _, o := range list[:min(len(list), most)] {
+		parts = append(parts, o.String())
+	}
+	if len(list) > most {
+		parts = append(parts, "and "+count(len(list)-most, "more workload"))
+	}
+	return strings.Join(parts, "; ")
+}
+
+// OutageAdvice says what to do about the outages of a drain.
+const OutageAdvice = "Bring back or uncordon other nodes, make room on them, or run more pods. To accept the outage, add --allow-outage to berth node drain or berth apply."
+
+// Refusal returns the error for a drain that would cause the outages, or nil if there are none.
+func (list DrainOutages) Refusal() error {
+	if len(list) == 0 {
+		return nil
+	}
+	return &Error{Code: CodeGuard, Message: "the drain would cause an outage: " + list.String(), Hint: OutageAdvice}
+}
+
+// NodeOutages answers GET /v1/nodes/NAME/outages.
+type NodeOutages struct {
+	Outages DrainOutages `json:"outages"`
+}
