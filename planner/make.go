@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -89,6 +90,9 @@ func (m *Planner) addOptions(p *object.Plan, req *plan.Request) {
 	p.Warnings = slices.Concat(p.Warnings, m.warnings, req.Options.Warnings)
 	p.Guards, p.Lifetime, p.Encrypted = req.Options.Guards, req.Options.Lifetime, req.Encrypted()
 	p.MissingOutputs, p.Concessions = missingOutputs(req, p), req.Options.Concessions
+	if flags := p.Concessions.Flags(); len(flags) > 0 {
+		p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Overrides update blocks", Detail: "This plan was made with " + strings.Join(flags, " and ") + "."})
+	}
 	if req.Options.Explain != "" {
 		p.Explanation = &object.Explanation{Asked: req.Options.Explain}
 	}

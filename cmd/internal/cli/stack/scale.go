@@ -84,8 +84,8 @@ func (c *PlanScaleCmd) Run(s *cli.Session) error {
 type ScaleCmd struct {
 	ScaleArgs
 	ApplyFlags
-	AutoApprove   bool `help:"Skip the interactive approval."`
-	AllowUnplaced bool `help:"Apply the plan even if some pods cannot be scheduled on any node yet."`
+	AutoApprove bool `help:"Skip the interactive approval."`
+	AllowFlags
 	GuardFlags
 }
 
@@ -114,9 +114,9 @@ func (c *ScaleCmd) prepare(s *cli.Session) (*applyJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, AllowUnplaced: c.AllowUnplaced}, show: true}
+	job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p}, show: true}
 	if !c.AutoApprove {
 		job.question, job.detail = "Do you want to scale these workloads?", "Berth will perform the actions described above."
 	}
-	return job, nil
+	return c.allow(job), nil
 }
