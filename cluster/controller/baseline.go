@@ -14,33 +14,29 @@ import (
 // takeBaseline records that state when a workload is changed, before its status describes the new rollout.
 func takeBaseline(v *state.Snapshot, w object.Workload, st *object.RolloutStatus, version string) {
 	spec, _ := w.Rollout()
-	last, sameVersion := st.Baseline, st.Set == version
+	want, _ := w.Pods()
+	last, sized, sameVersion := st.Baseline, spec.Status.Sized, st.Set == version
 	if st.Observed == w.Head().Version && sameVersion {
 		return // the same change goes on
 	}
-	b := object.Baseline{Index: v.Index(), Ready: min(st.Ready, spec.Status.Sized), Concessions: revision.ConcessionsFor(v, w)}
+	b := object.Baseline{Index: v.Index(), Ready: min(st.Ready, sized), Bound: min(v.BoundPods(w.Ref()), sized), Concessions: revision.ConcessionsFor(v, w)}
 	unfinished := st.Phase != object.RolloutStable && !st.Failed()
 	switch b.Floor, b.Revert = max(b.Ready, 1), v.Reverting(w.Head().Stack, w.Ref()) != nil; {
 	case last == nil && st.Proven == "" && !st.Failed() && !b.Revert:
 		return
 	case last == nil:
 	case b.Revert: // it may go as low as the change did
-		b.Index, b.Ready, b.Floor = last.Index, last.Ready, min(b.Floor, st.Lowest)
+		b.Index, b.Ready, b.Bound, b.Floor = last.Index, last.Ready, last.Bound, min(b.Floor, st.Lowest)
 	case unfinished && sameVersion: // such as a promotion
 		more := b.Concessions
 		b = *last
 		b.Concessions.StopFirst, b.Concessions.SkipSteps = more.StopFirst || b.Concessions.StopFirst, more.SkipSteps || b.Concessions.SkipSteps
-		b.Revert, b.MadeRoom = false, b.MadeRoom && spec.Status.Sized == wantedPods(w)
+		b.Revert, b.MadeRoom = false, b.MadeRoom && sized == want
 	}
 	if b.Concessions.StopFirst {
 		b.Floor = 0
 	}
 	st.Baseline = &b
-}
-
-func wantedPods(w object.Workload) int {
-	n, _ := w.Pods()
-	return n
 }
 
 // baselineOf returns the baseline of a rollout that has not succeeded yet, or nil.

@@ -22,6 +22,7 @@ func (c Concessions) Flags() (flags []string) {
 type Baseline struct {
 	Index       uint64      `json:"index"` // pods that were created later belong to the change
 	Ready       int         `json:"ready"`
+	Bound       int         `json:"bound"` // pods that had a node, ready or not
 	Floor       int         `json:"floor"` // ready pods that must stay when old ones make room for new ones
 	Concessions Concessions `json:"concessions,omitzero"`
 	Revert      bool        `json:"revert,omitempty"`    // the change is being reverted

@@ -116,9 +116,18 @@ func (m *Mover) evaluate(at int32, volumes []*object.PersistentVolume, users []o
 }
 
 // reserveForMoves takes the room for the pods of moving volumes on the node that does not have the
-// volume now: on the target before the switch, and on the source for a return.
-func (s *Scheduler) reserveForMoves(v *state.Snapshot) {
+// volume now: on the target before the switch, and on the source for a return. A shared volume has no writer for
+// which its present node keeps room, so each of its paused pods gets a reservation there.
+func (s *Scheduler) reserveForMoves(v *state.Snapshot, reserved map[object.Ref]*reservation) {
 	for x := range v.MovingVolumes() {
+		for p := range v.PodsMounting(x.Ref()) {
+			paused := x.Spec.Shared && p.Spec.Node == "" && p.Status.Reason != object.ReasonUnplaceable
+			if n := s.kernel.nodeIndex(x.OnDisk()); paused && n >= 0 && reserved[p.Ref()] == nil {
+				room := &object.Pod{Meta: object.Meta{Kind: p.Kind, Namespace: p.Namespace, Name: p.Name}, Spec: object.PodSpec{CPU: p.Spec.CPU, Memory: p.Spec.Memory}}
+				reserved[p.Ref()] = &reservation{class: s.kernel.class(room, reservedTemplate), node: n}
+				s.kernel.bind(reserved[p.Ref()].class, n)
+			}
+		}
 		m := x.Spec.Move
 		node := m.Spare().OnDisk()
 		n := s.kernel.nodeIndex(node)

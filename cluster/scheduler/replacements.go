@@ -19,21 +19,22 @@ func (s *Scheduler) placeReplacements(w *writer, c *class, plans *plans, disks *
 	if r.Status.Baseline == nil || r.Status.Phase != object.RolloutProgressing {
 		return
 	}
-	owed := r.Status.Baseline.Ready - boundPods(w.v, x.Ref())
+	owed := r.Status.Baseline.Bound - w.v.BoundPods(x.Ref())
 	if queue := c.queue; owed > 0 {
+		s.releaseOlder(w.v, disks.reserved, r.Status.Baseline.Index)
 		c.queue = queue[:min(owed, len(queue))]
 		s.placeClass(w, c, plans, disks, limit)
 		c.queue, c.served = queue, len(c.queue)
 	}
 }
 
-// boundPods counts the live pods of a workload that have a node.
-func boundPods(v *state.Snapshot, of object.Ref) (n int) {
-	if of.Kind.Owns() == object.KindPod {
-		return v.PodSet(of).Count(state.PodLive) - v.PodSet(of).Count(state.PodUnbound)
+// releaseOlder ends the reservations of the pods that lacked room at an index, and wait for that of others now.
+func (s *Scheduler) releaseOlder(v *state.Snapshot, reserved map[object.Ref]*reservation, index uint64) {
+	for volume := range reserved {
+		for p := range v.PodsMounting(volume) {
+			if p.Spec.Node == "" && p.Created <= index && p.Status.Wait != object.WaitVolume {
+				s.release(reserved, p)
+			}
+		}
 	}
-	for set := range v.Owned(of) {
-		n += boundPods(v, set.Ref())
-	}
-	return n
 }

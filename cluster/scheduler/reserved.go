@@ -30,11 +30,11 @@ func reservedFor(t *object.PodTemplate) *object.PodTemplate {
 }
 
 // reserve takes the room of the tied pods that are being replaced, until the end of the round. It returns
-// the reservations by volume.
+// the reservations by volume, or by pod if several share it.
 func (s *Scheduler) reserve(v *state.Snapshot) map[object.Ref]*reservation {
 	byVolume, byPod := map[object.Ref]*reservation{}, map[object.Ref]*reservation{}
 	writers := nextWriters{v: v}
-	s.reserveForMoves(v)
+	s.reserveForMoves(v, byVolume)
 	for x := range v.VacatedVolumes() {
 		if x.OnDisk() == "" || x.Destroyed() || isGivenUp(v, x) {
 			continue
@@ -59,6 +59,9 @@ func (s *Scheduler) reserve(v *state.Snapshot) map[object.Ref]*reservation {
 
 // release gives a pod the room that is reserved for the writer of its volumes.
 func (s *Scheduler) release(reserved map[object.Ref]*reservation, p *object.Pod) {
+	if r := reserved[p.Ref()]; r != nil && !r.ended {
+		r.ended = s.kernel.unbind(r.class, r.node)
+	}
 	for i := range p.Spec.Volumes {
 		if r := reserved[p.Spec.Volumes[i].Ref(p.Namespace)]; r != nil && !r.ended && !p.Spec.Volumes[i].ReadOnly {
 			r.ended = s.kernel.unbind(r.class, r.node)
