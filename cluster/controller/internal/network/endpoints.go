@@ -95,6 +95,9 @@ func (Endpoints) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (re
 	ref := object.Ref{Kind: object.KindEndpoints, Namespace: key.Namespace, Name: key.Name}
 	have, exists := state.Find[*object.Endpoints](v, ref)
 	svc, ok := state.Find[*object.Service](v, key)
+	if ok {
+		svc = traffic.Upcoming(svc)
+	}
 	if !ok || svc.Spec.Type == "external" {
 		if exists && have.Owner == key {
 			what := "is gone"

@@ -27,6 +27,18 @@ func Backends(v *state.Snapshot, s *object.Service) iter.Seq[*object.Pod] {
 	return slices.Values(slices.Compact(pods))
 }
 
+// Upcoming returns an external service with the selector and ports that a release is about to give it, so that its
+// endpoints exist by then. It returns other services as they are.
+func Upcoming(s *object.Service) *object.Service {
+	n := len(s.Status.Versions)
+	if s.Spec.Type != "external" || n == 0 || len(s.Status.Versions[n-1].Selector) == 0 {
+		return s
+	}
+	next := *s
+	next.Spec = object.ServiceSpec{Selector: s.Status.Versions[n-1].Selector, Ports: s.Status.Versions[n-1].Ports}
+	return &next
+}
+
 func isReady(p *object.Pod) bool { return p.Status.Ready && !p.Spec.Stop && !p.Terminal() }
 
 // versionsOf returns the versions of a service in transition. A change by hand overrides them.
