@@ -37,7 +37,7 @@ func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref
 		return nil // its forecast ends before its rollout does
 	}
 	shown := object.RevisionSpec{Promise: was.Lowest}
-	wider := p.Operation != nil // otherwise, further stops may be those of a rollout that has gone on meanwhile
+	wider := p.Operation != nil || len(now.Gaps) > len(was.Gaps) // otherwise, further stops may be those of a rollout that has gone on meanwhile
 	for _, x := range now.Lowest {
 		planned, ok := shown.Promised(x.Workload)
 		wider = wider || !ok || x.Want > planned.Want

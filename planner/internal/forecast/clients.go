@@ -14,11 +14,12 @@ import (
 
 // clientLog records what the clients of services and ingresses see during a simulation.
 type clientLog struct {
-	before  *state.Snapshot
-	final   map[object.Ref]object.Ref // the names of services and ingresses after the plan; zero for deleted ones
-	first   map[object.Ref]object.Ref // the names of the renamed ones before it
-	entries map[entryKey]*entry
-	serving map[object.Ref]object.Availability // by workload: the lowest number of pods that receive traffic
+	before   *state.Snapshot
+	final    map[object.Ref]object.Ref // the names of services and ingresses after the plan; zero for deleted ones
+	first    map[object.Ref]object.Ref // the names of the renamed ones before it
+	entries  map[entryKey]*entry
+	serving  map[object.Ref]object.Availability // by workload: the lowest number of pods that receive traffic
+	starting map[object.Ref]bool                // services that lose a pod which was about to serve
 }
 
 // entryKey is a service or a route of an ingress, by its name after the plan.
@@ -29,12 +30,13 @@ type entryKey struct {
 
 type entry struct {
 	worked bool        // before the plan
+	served bool        // at some time since
 	gap    *object.Gap // Lasting while it is down
 	since  time.Duration
 }
 
 func newClientLog(v *state.Snapshot, p *object.Plan) *clientLog {
-	l := &clientLog{before: v, final: map[object.Ref]object.Ref{}, first: map[object.Ref]object.Ref{}, entries: map[entryKey]*entry{}, serving: map[object.Ref]object.Availability{}}
+	l := &clientLog{before: v, starting: map[object.Ref]bool{}, final: map[object.Ref]object.Ref{}, first: map[object.Ref]object.Ref{}, entries: map[entryKey]*entry{}, serving: map[object.Ref]object.Availability{}}
 	for i := range p.Changes {
 		if c := &p.Changes[i]; c.Moved() {
 			l.final[c.From], l.first[c.Ref] = c.Ref, c.From
@@ -86,6 +88,11 @@ func (l *clientLog) record(v *state.Snapshot, events []state.Event, inScope func
 					add(s, v.WorkloadOf(p))
 				}
 			}
+		case l.isStarting(was) && (is == nil || is.Spec.Stop) && inScope(o): // it may serve by the time of the apply
+			for s := range v.ServicesFor(e.Ref.Namespace, was.Labels) {
+				l.starting[s.Ref()] = true
+				add(s, v.WorkloadOf(o))
+			}
 		case isServing(was) != isServing(is) || d != nil && d.Status.Canary != nil || isServing(is) && !maps.Equal(was.Labels, is.Labels):
 			for s := range v.ServicesFor(e.Ref.Namespace, controller.PodLabels(o)) {
 				if inScope(o) {
@@ -117,6 +124,15 @@ func (l *clientLog) record(v *state.Snapshot, events []state.Event, inScope func
 			}
 		}
 	}
+}
+
+// isStarting reports whether a pod from before the plan has yet to become ready, and has not failed.
+func (l *clientLog) isStarting(p *object.Pod) bool {
+	if p == nil || p.Created > l.before.Index() || p.Status.Ready || p.Spec.Stop || p.Terminal() {
+		return false
+	}
+	_, failing := p.Failing()
+	return !failing
 }
 
 // routesOf returns for each path and port of an ingress whether a pod receives its traffic.
@@ -154,7 +170,8 @@ func (l *clientLog) note(key entryKey, served bool, at time.Duration) bool {
 		}
 		l.entries[key] = e
 	}
-	if e.gap == nil && e.worked && !served {
+	e.served = e.served || served
+	if e.gap == nil && (e.worked || e.served || l.starting[key.ref]) && !served {
 		e.gap = &object.Gap{Ref: key.ref, Route: key.route, At: object.Duration(at)}
 	}
 	if e.gap != nil {
