@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -48,7 +47,7 @@ func CheckPlacement(r *object.ApplyRequest) error {
 	}
 	e := object.Errorf(object.CodeUnplaceable, object.Ref{}, "%s would fit on no node: %s", counted(len(u), "pod"), u[0].Reason)
 	if e.Hint = u[0].Advice() + ", or apply anyway with --allow-unplaced."; fails(p) {
-		e.Hint = cmp.Or(remedyOf(p), u[0].Advice()+", or leave the workload out of this change.")
+		e.Hint = adviceFor(p, u[0].Advice()+", or leave the workload out of this change.")
 	}
 	return e
 }
@@ -59,16 +58,20 @@ func CheckOutcome(r *object.ApplyRequest) error {
 		return nil
 	}
 	e := object.Errorf(object.CodeWouldFail, object.Ref{}, "the rollout would fail, and was not started: %s", r.Plan.Forecast.Reason)
-	e.Hint = cmp.Or(remedyOf(&r.Plan), "Remove the cause and plan again. If you expect the forecast to be wrong, start the rollout with --allow-failure.")
+	e.Hint = adviceFor(&r.Plan, "Remove the cause and plan again. If you expect the forecast to be wrong, start the rollout with --allow-failure.")
 	return e
 }
 
 // fails reports whether the forecast of a plan ends with a failure, and not with a pause that a person can end.
 func fails(p *object.Plan) bool { return p.Forecast.Outcome == OutcomeFailed && !p.Forecast.Waits }
 
-func remedyOf(p *object.Plan) string {
-	if len(p.Remedy) == 0 {
-		return ""
+// adviceFor returns the hint for a plan whose forecast fails.
+func adviceFor(p *object.Plan, general string) string {
+	if len(p.Remedy) > 0 {
+		return "The rollout succeeds if ready pods may stop before their replacements start. To allow that, plan and apply it with " + strings.Join(p.Remedy, " ") + "."
 	}
-	return "The rollout succeeds if ready pods may stop before their replacements start. To allow that, plan and apply it with " + strings.Join(p.Remedy, " ") + "."
+	if taken := p.Effects.Supersedes; len(taken) > 0 {
+		return fmt.Sprintf("%s If the cause belongs to the unfinished revision %d, revert that first: berth rollout abort --stack %s", general, taken[0].Number, taken[0].Stack)
+	}
+	return general
 }

@@ -312,7 +312,9 @@ func TestUnplaceablePlansAreNotApplied(t *testing.T) {
 	if e := wantCode(t, err, object.CodeUnplaceable); !strings.Contains(e.Message, "3 memory") || len(e.Diagnostics) != 1 {
 		t.Errorf("%+v", e)
 	}
-	if _, err := admin.Apply(ctx, object.ApplyRequest{Plan: *sealed, AllowUnplaced: true}); err != nil {
+	_, err = admin.Apply(ctx, object.ApplyRequest{Plan: *sealed, AllowUnplaced: true})
+	wantCode(t, err, object.CodeWouldFail)
+	if _, err := admin.Apply(ctx, object.ApplyRequest{Plan: *sealed, AllowUnplaced: true, AllowFailure: true}); err != nil {
 		t.Error(err)
 	}
 }

@@ -198,6 +198,9 @@ func healthyRevisionWorks(v *state.Snapshot, rev *object.Revision) error {
 		if !ok || c.Owns || w.Head().Stack != rev.Spec.Stack || !c.Runs && !c.Ref.Kind.Rolls() {
 			continue
 		}
+		if c.Retries && reportsDegraded(v, []object.Ref{rev.Ref()}, c.Ref) {
+			continue // it had failed before
+		}
 		if job, ok := w.(*object.Job); ok && job.Status.Phase != object.JobSucceeded {
 			return fmt.Errorf("%s is healthy, but %s is: %s", rev.Ref(), c.Ref, describe(job))
 		}

@@ -72,7 +72,7 @@ func (a actor) pickPatient() (of *config, patient *block) {
 func (w *world) canRunAgain(workload object.Ref) (some bool) {
 	v := w.state()
 	x, ok := state.Find[object.Workload](v, workload)
-	if !ok {
+	if !ok || x.Health().Reason == object.ReasonConfig {
 		return false
 	}
 	for p := range v.PodsFor(workload) {
@@ -103,19 +103,23 @@ func (a actor) pushThrough(title string, b *block, request func() (*plan.Request
 	}
 	before := a.state()
 	revisions, err := a.masters.apply(&p.apply)
-	if e := new(object.Error); errors.As(err, &e) {
+	for e, flags, aborted := new(object.Error), "", false; errors.As(err, &e); { // one further command, and one set of flags
 		a.counts["advice followed"]++
 		a.logf("%s: refused: %s. %s", title, e.Message, e.Hint)
-		if _, stack, ok := strings.Cut(e.Hint, "berth rollout abort --stack "); ok {
+		if _, stack, ok := strings.Cut(e.Hint, "berth rollout abort --stack "); ok && !aborted {
 			a.require(getsThrough, a.masters.abort(stack))
-			a.atRest = false
+			a.atRest, aborted = false, true
 			a.rest()
+		} else if flags == "" && e.Hint != "" {
+			flags = e.Hint
+		} else {
+			break
 		}
-		a.concessions.StopFirst = strings.Contains(e.Hint, "--stop-first")
+		a.concessions.StopFirst = strings.Contains(flags, "--stop-first")
 		if p, before = a.plan(title+" as advised", request), a.state(); p == nil || !changesOnlyImage(p.plan, b.ref()) {
 			return false
 		}
-		p.apply.AllowUnplaced = strings.Contains(e.Hint, "--allow-unplaced")
+		p.apply.AllowUnplaced = strings.Contains(flags, "--allow-unplaced")
 		revisions, err = a.masters.apply(&p.apply)
 	}
 	if a.require(getsThrough, err); err != nil {
@@ -145,10 +149,11 @@ func changesOnlyImage(p *object.Plan, of object.Ref) bool {
 // addPod scales a deployment up. The new pod has to run unless it has no room, and no other may stop.
 func (a actor) addPod(workload object.Ref) {
 	d, ok := state.Find[*object.Deployment](a.state(), workload)
-	if !ok || d.Spec.Autoscale != nil || len(d.Spec.Pod.Persistent()) > 0 { // a volume may allow only one pod
+	if !ok || len(d.Spec.Pod.Persistent()) > 0 { // a volume may allow only one pod
 		return
 	}
-	o := &object.Operation{Name: object.OperationScale, On: []object.Ref{workload}, Replicas: []int{d.Spec.Replicas + 1}}
+	o := &object.Operation{Name: object.OperationScale, On: []object.Ref{workload}, Replicas: []int{d.Replicas() + 1}}
+	o.Hold = d.Spec.Autoscale != nil || object.HoldOf(d) != nil
 	p := a.plan(fmt.Sprint("berth scale ", o.On, o.Replicas), fixed(plan.Request{Operation: o}))
 	if p == nil {
 		a.require(getsThrough, errors.New("there is no plan"))
@@ -160,7 +165,7 @@ func (a actor) addPod(workload object.Ref) {
 	a.require(getsThrough, err)
 	a.rest()
 	want := d.Status.Ready
-	if want == d.Spec.Replicas && len(p.plan.Forecast.Unplaced) == 0 {
+	if want == d.Replicas() && len(p.plan.Forecast.Unplaced) == 0 {
 		want++
 	}
 	if images := a.imagesOf(func(r object.Ref) bool { return r == workload }); images[mainImage(&d.Spec.Pod)] < want {
@@ -236,7 +241,7 @@ func (l lowestReady) note(v *state.Snapshot, was, is object.Workload, before, af
 		l[ref] = min(before, old.Status.Sized)
 	}
 	least := min(l[ref], before)
-	l[ref] = min(least, after)
+	l[ref] = min(least, after, now.Status.Sized)
 	lacks := false
 	for p := range v.PodsFor(ref) {
 		_, failing := p.Failing()

@@ -470,7 +470,7 @@ func everyRevisionEnds(v *state.Snapshot) error {
 
 func waitsForPersonOrNode(v *state.Snapshot, rev *object.Revision, seen map[string]bool) bool {
 	s := &rev.Status
-	if seen[rev.Name] || s.Phase.Final() {
+	if seen[rev.Name] || s.Phase.Final() && s.Rolled.IsZero() { // one that has left a sequence still links the others
 		return false
 	}
 	seen[rev.Name] = true

@@ -46,6 +46,11 @@ func (a *reconciler) inheritRestarts() {
 	before := revisionNamed(a.State, object.RevisionName(a.rev.Spec.Stack, a.rev.Spec.Parent))
 	if before != nil && (!before.Status.Phase.Final() || before.Status.Phase == object.RevisionSuperseded) {
 		a.status.Awaits = slices.Concat(before.Status.Awaits, a.releasedReaders(before))
+		for i, x := range a.status.Awaits {
+			if w, ok := a.get(x.Workload).(object.Workload); ok && exemption(w, x.Cause) != "" && a.bypasses(x.Workload, []*object.Revision{before}) {
+				a.status.Awaits[i].Failing = true
+			}
+		}
 	}
 	if previous := revisionNamed(a.State, a.rev.Spec.Sequence.Previous); previous != nil {
 		a.status.Awaits = slices.Concat(a.status.Awaits, previous.Status.Awaits)

@@ -30,12 +30,25 @@ func rollsBack(r *object.Revision) bool { return r.Spec.Cause == "rollback" || r
 // mayStayFailed reports whether a change retries a workload that was broken before, beside changes to other objects.
 // Its failure does not undo those.
 func (a *reconciler) mayStayFailed(c *object.RevisionChange) bool {
-	if !c.Retries || rollsBack(a.rev) {
+	if !c.Retries {
 		return false
 	}
 	open, _ := openHistory(a.State, a.stack)
 	_, responsible := historyOf(open).base[c.Ref]
 	return !responsible && slices.ContainsFunc(sequenceOf(a.State, a.rev), func(r *object.Revision) bool { return !r.OnlyRetries() })
+}
+
+// bypasses reports whether the revision may succeed beside a failed object that it has taken over from a paused
+// release: it changes other objects, and none of them depends on that one. A job is run again instead.
+func (a *reconciler) bypasses(failed object.Ref, open []*object.Revision) bool {
+	paused := func(r *object.Revision) bool {
+		return r != a.rev && r.Status.Reason != "" && r.Status.Reason != object.ReasonPromise
+	}
+	needsIt := func(c object.RevisionChange) bool { return c.After.IsZero() || a.dependsOn(c.After.Object, failed) }
+	if failed.Kind == object.KindJob || a.rev.Spec.Cause == object.CauseRestore {
+		return false
+	}
+	return len(a.rev.Spec.Changes) > 0 && slices.ContainsFunc(open, paused) && !slices.ContainsFunc(a.rev.Spec.Changes, needsIt)
 }
 
 // ConcessionsFor returns the concessions of the running revision that has written a workload. A deployment takes no
@@ -54,25 +67,31 @@ func ConcessionsFor(v *state.Snapshot, w object.Workload) (none object.Concessio
 
 // degraded returns the workloads of the stack that lack ready pods of their declared version, and are not rolling out.
 func (a *reconciler) degraded() (out []object.Availability) {
-	for _, kind := range object.Workloads() {
-		if !kind.Rolls() {
+	for o := range a.State.Declared(state.OfStack(a.stack.Name)) {
+		w, ok := a.State.WithTemplate(o).(object.Workload)
+		if !ok {
 			continue
 		}
-		for w := range state.All[object.Workload](a.State, kind, state.OfStack(a.stack.Name)) {
-			r, _ := w.Rollout()
-			want, have := w.Pods()
-			if r.Status.Failed() {
-				have.Ready = 0
-				for p := range a.State.PodsFor(w.Ref()) {
-					if health.Live(p) && p.Status.Ready && cmp.Or(p.Annotations[object.AnnotationVersion], p.Owner.Name) == r.Status.Set {
-						have.Ready++
-					}
-				}
-			}
-			if have.Ready < want && r.Status.Phase != object.RolloutProgressing {
-				out = append(out, object.Availability{Workload: w.Ref(), Ready: have.Ready, Want: want})
-			}
+		want, have := w.Pods()
+		switch r, rolls := w.Rollout(); {
+		case rolls && r.Status.Failed():
+			have.Ready = a.readyAsDeclared(w, r.Status)
+		case rolls && r.Status.Phase == object.RolloutProgressing, !rolls && w.Health().State == object.HealthOK:
+			continue
+		}
+		if have.Ready < want {
+			out = append(out, object.Availability{Workload: w.Ref(), Ready: have.Ready, Want: want})
 		}
 	}
 	return out
+}
+
+// readyAsDeclared counts the ready pods that have the declared version of a workload.
+func (a *reconciler) readyAsDeclared(w object.Workload, st *object.RolloutStatus) (n int) {
+	for p := range a.State.PodsFor(w.Ref()) {
+		if st.Reason != object.ReasonConfig && health.Live(p) && p.Status.Ready && cmp.Or(p.Annotations[object.AnnotationVersion], p.Owner.Name) == st.Set {
+			n++
+		}
+	}
+	return n
 }

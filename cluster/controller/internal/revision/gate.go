@@ -87,12 +87,7 @@ func (a *reconciler) inheritedHealth() gate {
 				continue
 			}
 			own[c.Ref] = true
-			if w, ok := o.(object.Workload); ok && c.Ref.Kind.Rolls() && r.Status.Reason != "" {
-				if x, _ := w.Rollout(); x.Status.Failed() {
-					continue // it has paused that revision, and this plan targets other objects
-				}
-			}
-			if g := a.changeHealth(&object.RevisionChange{Op: object.OpUpdate, Ref: c.Ref}); g.kind > worst.kind {
+			if g := a.changeHealth(&object.RevisionChange{Op: object.OpUpdate, Ref: c.Ref}); g.kind > worst.kind && (g.kind == gateWaits || !a.bypasses(c.Ref, open)) {
 				worst, worst.object = g, c.Ref
 			}
 		}

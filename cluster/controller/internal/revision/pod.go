@@ -79,9 +79,11 @@ func (a *reconciler) waitMessage() string {
 // dependsOnRunningPod reports whether an object depends, directly or through others, on a pod that
 // an earlier revision has started and that has not succeeded yet: its change has to wait, too.
 func (a *reconciler) dependsOnRunningPod(o object.Object) bool {
-	if len(a.inheritedPods) == 0 {
-		return false
-	}
+	return len(a.inheritedPods) > 0 && a.dependsOn(o, a.inheritedPods...)
+}
+
+// dependsOn reports whether an object depends on any of some others, directly or indirectly.
+func (a *reconciler) dependsOn(o object.Object, others ...object.Ref) bool {
 	seen := map[object.Ref]bool{}
 	var leads func(list []object.Ref) bool
 	leads = func(list []object.Ref) bool {
@@ -90,7 +92,7 @@ func (a *reconciler) dependsOnRunningPod(o object.Object) bool {
 				continue
 			}
 			seen[r] = true
-			if slices.Contains(a.inheritedPods, r) {
+			if slices.Contains(others, r) {
 				return true
 			}
 			if x := a.get(r); x != nil && leads(x.Head().After) {

@@ -204,6 +204,14 @@ func Failure(rev *object.Revision) object.Diagnostic {
 			detail += fmt.Sprintf("\nIt waits for a decision, because of on_failure = \"pause\", and so do the stacks after it. Try again with: berth rollout retry %s. Or revert all stacks with: berth rollout abort --stack %s", named, rev.Spec.Stack)
 			break
 		}
+		if c := rev.Spec.Cause; c == "rollback" || c == "undo" {
+			again := fmt.Sprintf("berth rollback %d --stack %s", rev.Spec.Target, rev.Spec.Stack)
+			if c == "undo" {
+				again = "berth rollout retry " + named
+			}
+			detail += "\nIt keeps what it has repaired. Apply a fix, or remove the cause and run: " + again
+			break
+		}
 		detail += "\nIt waits for a decision, because of on_failure = \"pause\". Apply a correction, or revert it with: berth rollback"
 	case object.RevisionSuperseded:
 		d.Summary = fmt.Sprintf("Revision %d of %s was superseded by a later apply", rev.Spec.Number, rev.Spec.Stack)
