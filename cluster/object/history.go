@@ -5,21 +5,57 @@ import "slices"
 // HealthyBefore returns the number of the newest healthy revision that differs from the release that a stack runs:
 // where the whole stack goes back to. A rollback that has not succeeded keeps its target. Without any it returns 0.
 func HealthyBefore(newestFirst []*Revision) int {
-	differs, undone := false, false // undone: a healthy revision has made up for the unhealthy ones before it
+	var since netChanges
+	running, undone := false, false // a healthy revision has been passed; it is a revert
 	for _, r := range newestFirst {
 		switch phase := r.Status.Phase; {
-		case phase == RevisionHealthy && differs:
+		case phase == RevisionHealthy && since.differs():
 			return r.Spec.Number
 		case phase == RevisionHealthy:
-			undone = r.Spec.Cause == CauseRevert || r.OnlyRetries()
-			differs = !undone
-		case r.Spec.Cause == "rollback" && phase != RevisionReverted:
+			running, undone = true, r.Spec.Cause == CauseRevert
+		case phase == RevisionReverted:
+			continue
+		case r.Spec.Cause == "rollback" && (!running || undone):
 			return r.Spec.Target
-		case phase != RevisionReverted && !undone:
-			differs = true
+		}
+		if !undone {
+			since.add(r, running)
 		}
 	}
 	return 0
+}
+
+// netChanges is the sum of consecutive revisions.
+type netChanges struct {
+	objects map[Ref][2]Object // before the oldest and after the newest
+	unknown bool              // the objects do not show all that has changed
+}
+
+// add adds an older revision. complete says that the pods run what it and the newer ones have declared.
+func (n *netChanges) add(r *Revision, complete bool) {
+	if n.objects == nil {
+		n.objects = map[Ref][2]Object{}
+	}
+	n.unknown = n.unknown || !complete || len(r.Spec.Changes) == 0
+	for _, c := range r.Spec.Changes {
+		if c.Retries || c.Wave > r.Status.Wave && r.Status.Phase != RevisionHealthy {
+			continue
+		}
+		n.unknown = n.unknown || c.Before.IsZero() && c.After.IsZero() || c.Owns
+		if newer, ok := n.objects[c.Ref]; ok {
+			c.After.Object = newer[1]
+		}
+		n.objects[c.Ref] = [2]Object{c.Before.Object, c.After.Object}
+	}
+}
+
+func (n *netChanges) differs() bool {
+	for _, x := range n.objects {
+		if x[0] != x[1] && (x[0] == nil || x[1] == nil || !Equal(x[0], x[1]) || !SamePins(x[0], x[1])) {
+			return true
+		}
+	}
+	return n.unknown
 }
 
 // OnlyRetries reports whether the revision does nothing but try rollouts again.

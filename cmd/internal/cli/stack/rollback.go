@@ -109,9 +109,9 @@ func (c *RolloutUndoCmd) prepare(s *cli.Session) (*applyJob, error) {
 }
 
 // undoTarget returns the revision with the version of an object before its present one. If a revert or rollback of the
-// object has failed, that is still the revision to which it led.
+// object has not succeeded, that is still the revision to which it led.
 func undoTarget(newestFirst []*object.Revision, of object.Ref) int {
-	if r := newestFirst[0]; r.Spec.Target != 0 && r.Spec.Cause != object.CauseRestore && r.Status.Object == of {
+	if r := newestFirst[0]; r.Spec.Target != 0 && r.Spec.Cause != object.CauseRestore && r.Status.Phase != object.RevisionHealthy && changeOf(r, of) != nil {
 		return r.Spec.Target
 	}
 	return object.VersionBefore(newestFirst, of)
