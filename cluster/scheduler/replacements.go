@@ -8,7 +8,7 @@ import (
 // placeReplacements places as many pods of a class as their rollout has stopped without a replacement so far. Pods that
 // were waiting for room anyway must not take what a rollout has freed for itself.
 func (s *Scheduler) placeReplacements(w *writer, c *class, plans *plans, disks *volumeState, limit int) {
-	if len(c.queue) == 0 {
+	if len(c.queue) == 0 || c.served > 0 {
 		return
 	}
 	x, ok := state.Find[object.Workload](w.v, w.v.WorkloadOf(c.queue[0]))

@@ -11,7 +11,7 @@ import (
 // one of its pods, and none is on its way to becoming available or to its end.
 func (v *Snapshot) IsHeldBack(w object.Workload) (held bool) {
 	waits := func(p *object.Pod) bool {
-		return slices.Contains([]object.Wait{object.WaitTurn, object.WaitRoom, object.WaitEnding}, p.Status.Wait)
+		return slices.Contains([]object.Wait{object.WaitTurn, object.WaitRoom, object.WaitEnding}, p.Status.Wait) || p.IsRun() && p.Status.Wait == object.WaitVolume
 	}
 	if p, ok := w.(*object.Pod); ok {
 		return waits(p)
