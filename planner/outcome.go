@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,20 +9,33 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// findRemedy forecasts a failing plan again with --stop-first, so that only advice that works is given.
+// findRemedy forecasts a failing plan again with further concessions, so that only flags that work are advised.
 func (m *Planner) findRemedy(p *object.Plan) error {
 	rolls := func(c object.PlannedChange) bool { return c.Ref.Kind.Rolls() && c.Op() == object.OpUpdate }
-	if !fails(p) || p.Concessions.StopFirst || p.Restore != nil || !slices.ContainsFunc(p.Changes, rolls) {
+	if !fails(p) || p.Restore != nil || !slices.ContainsFunc(p.Changes, rolls) {
 		return nil
 	}
 	other := *p
-	other.Forecast, other.Concessions.StopFirst = object.Forecast{}, true
-	f, err := m.Forecast(&other)
-	if err != nil || f.Outcome != OutcomeHealthy {
-		return err
+	for _, c := range []object.Concessions{{StopFirst: true, SkipSteps: p.Concessions.SkipSteps}, {StopFirst: true, SkipSteps: true}} {
+		if c == other.Concessions || c.SkipSteps != p.Concessions.SkipSteps && len(p.Forecast.Unplaced) == 0 {
+			continue
+		}
+		other.Forecast, other.Concessions = object.Forecast{}, c
+		f, err := m.Forecast(&other)
+		if err != nil {
+			return err
+		}
+		if f.Outcome != OutcomeFailed || f.Waits {
+			p.Remedy = "The new pods get room if ready pods may stop first. To allow that, plan again with " + strings.Join(c.Flags(), " ")
+			if len(f.Unplaced) > 0 {
+				p.Remedy += ", and apply with --allow-unplaced"
+			}
+			p.Remedy += "."
+			return nil
+		}
 	}
-	if p.Remedy = []string{"--stop-first"}; len(f.Unplaced) > 0 {
-		p.Remedy = append(p.Remedy, "--allow-unplaced")
+	if rev, ok := m.State.NewestRevision(p.Stack); ok && !rev.Status.Phase.Final() && rev.Spec.Cause == "apply" {
+		p.Remedy = fmt.Sprintf("Remove the cause and plan again. If it belongs to the unfinished revision %d, revert that first: berth rollout abort --stack %s", rev.Spec.Number, p.Stack)
 	}
 	return nil
 }
@@ -47,7 +61,7 @@ func CheckPlacement(r *object.ApplyRequest) error {
 	}
 	e := object.Errorf(object.CodeUnplaceable, object.Ref{}, "%s would fit on no node: %s", counted(len(u), "pod"), u[0].Reason)
 	if e.Hint = u[0].Advice() + ", or apply anyway with --allow-unplaced."; fails(p) {
-		e.Hint = adviceFor(p, u[0].Advice()+", or leave the workload out of this change.")
+		e.Hint = cmp.Or(p.Remedy, u[0].Advice()+", or leave the workload out of this change.")
 	}
 	return e
 }
@@ -58,20 +72,9 @@ func CheckOutcome(r *object.ApplyRequest) error {
 		return nil
 	}
 	e := object.Errorf(object.CodeWouldFail, object.Ref{}, "the rollout would fail, and was not started: %s", r.Plan.Forecast.Reason)
-	e.Hint = adviceFor(&r.Plan, "Remove the cause and plan again. If you expect the forecast to be wrong, start the rollout with --allow-failure.")
+	e.Hint = cmp.Or(r.Plan.Remedy, "Remove the cause and plan again. If you expect the forecast to be wrong, start the rollout with --allow-failure.")
 	return e
 }
 
 // fails reports whether the forecast of a plan ends with a failure, and not with a pause that a person can end.
 func fails(p *object.Plan) bool { return p.Forecast.Outcome == OutcomeFailed && !p.Forecast.Waits }
-
-// adviceFor returns the hint for a plan whose forecast fails.
-func adviceFor(p *object.Plan, general string) string {
-	if len(p.Remedy) > 0 {
-		return "The rollout succeeds if ready pods may stop before their replacements start. To allow that, plan and apply it with " + strings.Join(p.Remedy, " ") + "."
-	}
-	if taken := p.Effects.Supersedes; len(taken) > 0 {
-		return fmt.Sprintf("%s If the cause belongs to the unfinished revision %d, revert that first: berth rollout abort --stack %s", general, taken[0].Number, taken[0].Stack)
-	}
-	return general
-}

@@ -22,10 +22,10 @@ func (d *differ) addRetries() {
 		}
 		before, _ := d.currentObject(ref)
 		_, r, ok := query.Rollout(before)
-		if !ok || *r.Paused || r.Status.Reason == object.ReasonAborted {
+		if !ok || r.Status.Reason == object.ReasonAborted {
 			continue // a person has stopped it
 		}
-		if r.Status.Failed() || r.Status.Phase != object.RolloutStable && d.r.Concessions != (object.Concessions{}) {
+		if r.Status.Failed() && !*r.Paused || r.Status.Phase != object.RolloutStable && d.r.Concessions != (object.Concessions{}) {
 			d.addRewrite(x, withReplicas(before), object.ReasonRetry)
 		}
 	}

@@ -79,6 +79,9 @@ func (r *deploymentReconciler) advanceCanary(in *rollout.Input) {
 	for c.Step < len(u.Steps) {
 		s := u.Steps[c.Step]
 		in.Canary, in.Target, in.Hold = true, stepTarget(u.Steps[:c.Step+1], in.Want), !weighs
+		if in.Tight { // the step is a share of the pods that have room
+			in.Target = min(in.Target, stepTarget(u.Steps[:c.Step+1], max(st.Baseline.Bound, 1)))
+		}
 		if !judged {
 			break
 		}

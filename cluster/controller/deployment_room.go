@@ -59,6 +59,7 @@ func (r *deploymentReconciler) nextStep(in rollout.Input) rollout.Step {
 		if r.excuses = s.isAcceptable(st, in.Want); r.excuses {
 			return rollout.Next(in)
 		}
+	case in.Canary && in.New.Available >= in.Target: // it has the pods of its step
 	case !st.Failed():
 		starting := in.New.Available+in.Excused < in.New.Size
 		r.makesRoom = r.makeRoom(in, &step, !starting && (r.lacksRoom || in.New.Available > 0))
@@ -81,9 +82,11 @@ func (r *deploymentReconciler) makeRoom(in rollout.Input, step *rollout.Step, ma
 			last = i
 		}
 	}
+	// Steps end with the last pod of the proven version.
+	skipsSteps := !r.mayMixVersions() || in.Canary && r.d.Spec.Update.Strategy != "blue_green" && r.status.Ready-r.wanted.ready == 1
 	if step.Changed && r.zoneTurn != nil {
 		r.zoneTurn.scaling = true // these pods may be in any zone
-	} else if !step.Changed && mayStop && last >= 0 && r.status.Available > min(r.status.Baseline.Floor, in.Want) && r.mayMixVersions() {
+	} else if !step.Changed && mayStop && last >= 0 && r.status.Available > min(r.status.Baseline.Floor, in.Want) && !skipsSteps {
 		step.Old[last], step.Changed = step.Old[last]-1, true
 	}
 	return step.Changed
@@ -91,8 +94,9 @@ func (r *deploymentReconciler) makeRoom(in rollout.Input, step *rollout.Step, ma
 
 // mayMixVersions reports whether new pods may take the connections of old ones that make room for them.
 func (r *deploymentReconciler) mayMixVersions() bool {
-	b := r.status.Baseline
-	return r.d.Spec.Update.Strategy != "blue_green" || b.Concessions.StopFirst || b.Revert || r.provenVersion() == nil
+	b, sw := r.status.Baseline, r.d.Spec.Update.Switch()
+	gated := !b.Concessions.SkipSteps && (sw.Manual || len(sw.Checks)+len(sw.ChecksAfter) > 0)
+	return r.d.Spec.Update.Strategy != "blue_green" || b.Concessions.StopFirst && !gated || b.Revert || r.provenVersion() == nil
 }
 
 // noteRoomMade records that the step which is being taken makes room.

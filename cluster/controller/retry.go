@@ -17,6 +17,9 @@ func (r *deploymentReconciler) noteRetry() {
 	st, d := &r.status, r.d
 	if st.Set != r.name {
 		st.Retries, st.Retried = d.Spec.Retries, time.Time{}
+		if r.wanted != nil && r.name != st.Proven && r.wanted.pods.Count(state.PodFailing) > 0 { // they have failed while they were kept
+			st.Retried = r.Now
+		}
 		return
 	}
 	if st.Retries == d.Spec.Retries {

@@ -304,7 +304,7 @@ func (m *statefulSetReconciler) repairMember(i int, p *object.Pod, current bool,
 			return
 		}
 	case stays:
-	case !hasVersion(p, st.Proven), failing:
+	case !hasVersion(p, st.Proven), failing, baselineOf(st) != nil && st.Baseline.Ready == 0 && p.Created <= st.Baseline.Index:
 		replace("replaced by another version, since it does not work")
 	case p.Spec.Node == "" && (m.set.Replicas() == 1 || p.Created < m.set.Version):
 		// It has yet to start, and it is the next to be replaced or was already waiting before the change.

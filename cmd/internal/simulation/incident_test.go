@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
@@ -116,6 +117,7 @@ func (a actor) pushThrough(title string, b *block, request func() (*plan.Request
 			break
 		}
 		a.concessions.StopFirst = strings.Contains(flags, "--stop-first")
+		a.concessions.SkipSteps = a.concessions.SkipSteps || strings.Contains(flags, "--skip-steps")
 		if p, before = a.plan(title+" as advised", request), a.state(); p == nil || !changesOnlyImage(p.plan, b.ref()) {
 			return false
 		}
@@ -211,7 +213,7 @@ func (w *world) crash(name string, pods int) {
 		m.changed = true
 	}
 	w.atRest = false
-	w.rest()
+	w.pass(time.Second)
 }
 
 // reportsDegraded reports whether the result of an apply has named a workload as degraded.
@@ -224,8 +226,11 @@ func reportsDegraded(v *state.Snapshot, revisions []object.Ref, workload object.
 
 // isKept reports whether the next revision of a stack starts from what this one has left, although it is not healthy:
 // it is a way back that has failed, or the finished part of a sequence.
-func isKept(r *object.Revision) bool {
-	return r != nil && (r.RollsInSequence() || r.Status.Reason != "" && slices.Contains([]string{object.CauseRevert, "rollback"}, r.Spec.Cause))
+func isKept(r, next *object.Revision) bool {
+	if r == nil || next.Spec.Cause == object.CauseRevert || next.Spec.Cause == "rollback" && r.Spec.Cause == "rollback" && next.Spec.Target == r.Spec.Target {
+		return false
+	}
+	return r.RollsInSequence() || r.Status.Reason != "" && slices.Contains([]string{object.CauseRevert, "rollback"}, r.Spec.Cause)
 }
 
 // lowestReady has the fewest ready pods that each workload has had since its last change began.

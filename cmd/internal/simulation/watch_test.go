@@ -223,7 +223,7 @@ func (w *world) observeHistory(before *state.Snapshot, events []state.Event) {
 		stack := rev.Spec.Stack
 		if events[i].Op == object.OpCreate {
 			h.unfinished[rev.Ref()] = true
-			if h.good[stack] == nil || rev.Spec.Cause != object.CauseRevert && isKept(newestRevision(before, stack)) {
+			if h.good[stack] == nil || isKept(newestRevision(before, stack), rev) {
 				h.good[stack] = before
 			}
 		}

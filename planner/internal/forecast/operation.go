@@ -30,6 +30,7 @@ func changesetOf(v *state.Snapshot, changes []object.PlannedChange) (c object.Ch
 // simulateChanges writes the changes of an operation to the fork and runs the control plane until nothing more would
 // happen. A node that is lost is marked before pods are scheduled, since it reports nothing any more.
 func (r *simulation) simulateChanges(c object.Changeset, err error, o *object.Operation) {
+	before := r.fork.Snapshot()
 	if err == nil && !c.Empty() {
 		err = r.apply(stamped(c, "person", r.now)) // a revert keeps what people have changed
 	}
@@ -39,14 +40,14 @@ func (r *simulation) simulateChanges(c object.Changeset, err error, o *object.Op
 	}
 	r.nodes.addPods(r.fork.Snapshot())
 	if r.advance() {
-		r.summarizeOperation(o)
+		r.summarizeOperation(before, o)
 		r.complete = r.outcome == OutcomeUnfinished
 	}
 }
 
 // summarizeOperation sets the outcome by the readiness of the workloads, and lists the pods that a
 // drain leaves on its nodes.
-func (r *simulation) summarizeOperation(o *object.Operation) {
+func (r *simulation) summarizeOperation(before *state.Snapshot, o *object.Operation) {
 	r.outcome = OutcomeHealthy
 	var short []string
 	for ref, w := range r.log.workloads {
@@ -59,6 +60,10 @@ func (r *simulation) summarizeOperation(o *object.Operation) {
 		r.outcome, r.reason = OutcomeUnfinished, strings.Join(short, ", ")
 	}
 	for _, ref := range o.On {
+		was, _ := before.Get(ref)
+		if _, x, ok := query.Rollout(was); ok && x.Status.Failed() && o.Name == object.OperationScale {
+			continue // only its new pods count
+		}
 		w, _ := r.fork.Snapshot().Get(ref)
 		if _, x, ok := query.Rollout(w); ok && x.Status.Failed() && r.outcome == OutcomeHealthy {
 			r.outcome, r.reason = OutcomeFailed, ref.Address()+": "+x.Status.Message

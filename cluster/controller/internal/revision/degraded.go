@@ -18,7 +18,8 @@ func openHistory(v *state.Snapshot, stack *object.Stack) (open []*object.Revisio
 	for i := len(open) - 2; i >= 0; i-- {
 		r := open[i]
 		stuck := (rollsBack(r) || r.Spec.Cause == object.CauseRevert) && r.Status.Reason != ""
-		if (stuck || r.HasRolled()) && r.Status.RevertedBy == 0 {
+		repeated := rollsBack(r) && rollsBack(open[i+1]) && open[i+1].Spec.Target == r.Spec.Target
+		if (stuck && !repeated || r.HasRolled()) && r.Status.RevertedBy == 0 {
 			return open[i+1:], r
 		}
 	}
@@ -51,15 +52,14 @@ func (a *reconciler) bypasses(failed object.Ref, open []*object.Revision) bool {
 	return len(a.rev.Spec.Changes) > 0 && slices.ContainsFunc(open, paused) && !slices.ContainsFunc(a.rev.Spec.Changes, needsIt)
 }
 
-// ConcessionsFor returns the concessions of the running revision that has written a workload. A deployment takes no
-// steps on its way back.
+// ConcessionsFor returns the concessions of the running revision that has written a workload. A rollback takes no steps.
 func ConcessionsFor(v *state.Snapshot, w object.Workload) (none object.Concessions) {
 	rev, ok := v.NewestRevision(w.Head().Stack)
 	if !ok || rev.Status.Phase.Final() {
 		return none
 	}
 	c := rev.Spec.Concessions
-	if c.SkipSteps = c.SkipSteps || rollsBack(rev) && w.Ref().Kind == object.KindDeployment; c == none || !slices.Contains(rev.Status.Opened, w.Ref()) {
+	if c.SkipSteps = c.SkipSteps || rollsBack(rev); c == none || !slices.Contains(rev.Status.Opened, w.Ref()) {
 		return none
 	}
 	return c

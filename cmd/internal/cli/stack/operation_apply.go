@@ -80,7 +80,7 @@ func (t tracker) awaitOperation(ctx context.Context, o *object.Operation, i int)
 		})
 		if ctx.Err() != nil && s.Ctx.Err() == nil {
 			err = &object.Error{Code: object.CodeTimeout, Ref: on, Message: "is still on its node, and should have moved " + object.Duration(overtime).String() + " ago",
-				Hint: "Its replacement may fit on no other node. See: berth get pods -A, and berth why POD."}
+				Hint: "Its replacement may fit on no other node, or exceed a quota. See: berth get pods -A, and berth why POD."}
 		}
 		return nil, err
 	}

@@ -97,8 +97,8 @@ func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
 	if o.format() == "text" && o.Out != "" && !p.Empty() {
 		showSaved(s, p, o.Out)
 	}
-	if len(p.Remedy) > 0 {
-		fmt.Fprintln(s.Stderr, "\nThe rollout succeeds if ready pods may stop before their replacements start. To allow that, plan with --stop-first.")
+	if p.Remedy != "" {
+		fmt.Fprintf(s.Stderr, "\n%s\n", p.Remedy)
 	}
 	switch {
 	case len(p.Broken) > 0:

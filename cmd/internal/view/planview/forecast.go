@@ -337,7 +337,7 @@ func (p *printer) verdict(f *object.Forecast, now time.Time) {
 		if f.Waits {
 			p.Line(p.Paint(display.Red, "This rollout would pause"), " after ", phrase.Duration(f.Duration.D()), ": ", f.Reason)
 		} else {
-			p.Line(p.Paint(display.Red, "This rollout would fail"), " after ", phrase.Duration(f.Duration.D()), " and be reverted: ", f.Reason)
+			p.Line(p.Paint(display.Red, "This rollout would fail"), " after ", phrase.Duration(f.Duration.D()), ": ", f.Reason)
 		}
 	case "unfinished":
 		p.Line()

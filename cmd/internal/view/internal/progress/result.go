@@ -209,7 +209,7 @@ func Failure(rev *object.Revision) object.Diagnostic {
 			if c == "undo" {
 				again = "berth rollout retry " + named
 			}
-			detail += "\nIt keeps what it has repaired. Apply a fix, or remove the cause and run: " + again
+			detail += "\nIt keeps what it has repaired. Apply a fix, or remove the cause and run: " + again + "\nTo return to the release that it replaces: berth rollout abort --stack " + rev.Spec.Stack
 			break
 		}
 		detail += "\nIt waits for a decision, because of on_failure = \"pause\". Apply a correction, or revert it with: berth rollback"
