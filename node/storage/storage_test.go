@@ -325,11 +325,12 @@ func TestRoom(t *testing.T) {
 	// What volumes hold counts as room for volumes.
 	v := volume("db", at(dir))
 	write(t, filepath.Join(s.mustAttach(t, "pod1", v), "rows"), strings.Repeat("x", 64*mib))
+	unmeasured, _ := s.Room(classes) // after the slow write, because others fill this disk meanwhile
 	if _, err := s.Measure(t.Context(), &v.Source); err != nil {
 		t.Fatal(err)
 	}
 	later, _ := s.Room(classes)
-	if less := room["fast"] - later["fast"]; less > 32*mib { // others write to this disk, too
-		t.Errorf("a volume that holds 64Mi takes %s of the room for volumes", less.Human())
+	if more := later["fast"] - unmeasured["fast"]; more < 16*mib {
+		t.Errorf("a volume that holds 64Mi adds %s to the room for volumes", more.Human())
 	}
 }
