@@ -145,6 +145,7 @@ func (c *PlanRestartCmd) Run(s *cli.Session) error {
 type PlanRollbackCmd struct {
 	Number int    `arg:"" help:"Number of the revision to roll back to."`
 	Stack  string `complete:"stack" placeholder:"NAME" help:"Name of the stack. Default: the stack of the configuration."`
+	RollbackFlags
 	GuardFlags
 	lookup.PinFlag
 	PlanOutput
@@ -157,7 +158,8 @@ func (c *PlanRollbackCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	p, err := makePlan(s, past.client, &plan.Request{Options: c.options(c.GuardFlags, c.PinFlag, c.ExplainFlag), Revision: &plan.Revision{Stack: past.stack, Number: c.Number, Origin: planOrigin(s, c.Stack)}})
+	to := plan.Revision{Stack: past.stack, Number: c.Number, Origin: planOrigin(s, c.Stack)}
+	p, err := makePlan(s, past.client, c.request(to, c.options(c.GuardFlags, c.PinFlag, c.ExplainFlag)))
 	if err != nil {
 		return err
 	}

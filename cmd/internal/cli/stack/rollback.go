@@ -9,10 +9,9 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
 )
 
-// RollbackFlags are the flags of rollback and rollout undo.
+// RollbackFlags are the flags that shape the plan of a rollback or an undo.
 type RollbackFlags struct {
 	ConcessionFlags
-	AllowFlags
 	OnFailure string `enum:"revert,pause" default:"pause" placeholder:"ACTION" help:"What to do if the rollback fails: pause keeps what it has repaired, and revert returns to the release that it replaces."`
 }
 
@@ -29,6 +28,7 @@ type RollbackCmd struct {
 	Stack       string `complete:"stack" placeholder:"NAME" help:"Name of the stack. Default: the stack of the configuration."`
 	AutoApprove bool   `help:"Skip the interactive approval."`
 	RollbackFlags
+	AllowFlags
 	GuardFlags
 	lookup.PinFlag
 }
@@ -65,6 +65,7 @@ type RolloutUndoCmd struct {
 	ApplyFlags
 	To int `complete:"version" placeholder:"N" help:"Stack revision whose version of the workload to restore. Default: the previous version."`
 	RollbackFlags
+	AllowFlags
 }
 
 // Run commits a revision that returns one workload to an earlier version.
