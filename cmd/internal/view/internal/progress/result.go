@@ -10,8 +10,8 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
 
-// PrintAccuracy prints how the forecast compares with the rollout: "12 of 12 placements, lowest ready 4/4
-// as planned, 16s of 15s".
+// PrintAccuracy prints what is still degraded, and how the forecast compares with the rollout: "12 of 12 placements,
+// lowest ready 4/4 as planned, 16s of 15s".
 func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 	for _, x := range rev.Status.Degraded {
 		p.Line(fmt.Sprintf("Still degraded: %s has %d of %s of its declared version ready. See: berth why %s", x.Workload.Address(), x.Ready, phrase.Plural(x.Want, "pod"), x.Workload))
@@ -218,6 +218,7 @@ func Failure(rev *object.Revision) object.Diagnostic {
 		d.Severity = object.SeverityWarning
 	case object.RevisionFailed:
 		d.Summary = fmt.Sprintf("Revision %d of %s failed and could not be reverted", rev.Spec.Number, rev.Spec.Stack)
+		detail += "\nTo see what differs from the configuration, and what an apply would retry: berth plan"
 	}
 	if st.Preemptions > 0 {
 		detail += fmt.Sprintf("\nDuring the revision: %s.", preemptionsText(&st))
