@@ -46,7 +46,7 @@ func Restarts(v *state.Snapshot, p *object.Plan) []object.Restart {
 	return once
 }
 
-// UnplacedBefore yields the pods of a plan's stacks that already fit on no node and that
+// UnplacedBefore yields the pods of any stack that already fit on no node and that
 // the plan does not concern.
 func UnplacedBefore(v *state.Snapshot, p *object.Plan) iter.Seq[*object.Pod] {
 	changed := make(map[object.Ref]bool, len(p.Changes))
