@@ -38,6 +38,7 @@ func (PlanCmd) Help() string {
 type PlanDrainCmd struct {
 	lookup.NodeArg
 	MoveVolumes bool `help:"Also move the volumes on the node's disk to other nodes, with the pods that mount them."`
+	AllowOutage bool `help:"Do not exit with 5 if the drain causes an outage. To apply the saved plan, pass this flag again."`
 	GuardFlags
 	PlanOutput
 	ExplainFlag
@@ -53,6 +54,7 @@ func (c *PlanDrainCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
+	c.allowOutage = c.AllowOutage
 	return planOperation(s, cl, object.Operation{Name: object.OperationDrain, On: refs, MoveVolumes: c.MoveVolumes}, c.PlanOutput, c.options(c.GuardFlags, lookup.PinFlag{}, c.ExplainFlag))
 }
 

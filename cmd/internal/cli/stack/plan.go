@@ -71,6 +71,8 @@ type PlanOutput struct {
 	Policy []string `type:"path" placeholder:"FILE" help:"Also check the plan against this policy file, or against the *.policy.hcl files in a directory."`
 
 	Expire object.Duration `placeholder:"DURATION" help:"How long the saved plan remains valid, such as 24h. The maximum is 2160h. Default: 168h (one week)."`
+
+	allowOutage bool // only plan drain has the flag
 }
 
 // deliver saves and prints a sealed plan, and returns the exit code for its result.
@@ -110,7 +112,7 @@ func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
 		return checkDataChoice(s, p)
 	case len(p.Forecast.Unplaced) > 0:
 		return cli.ExitCode(cli.ExitUnplaceable)
-	case planview.IsBlocked(p):
+	case planview.IsBlocked(p) && (!o.allowOutage || len(p.Forecast.Blocked) > 0):
 		return cli.ExitCode(cli.ExitPolicy)
 	case p.Forecast.Outcome == planner.OutcomeFailed:
 		return cli.ExitCode(cli.ExitFailed)
