@@ -234,6 +234,7 @@ func (r release) ofPolicy(v *state.Snapshot, now, after *object.NetworkPolicy) [
 	}
 	for _, was := range []*object.NetworkPolicySpec{&versions[len(versions)-1].Spec, &now.Spec} { // the last may have been superseded
 		follows, same := r.followsPods(now.Namespace, was.Selector, after.Spec.Selector), maps.Equal(was.Selector, after.Spec.Selector)
+		follows = follows || same && hasVersion(now, &now.Spec) // the pods of a superseded release still need its versions
 		for namespace := range r.namespaces {
 			for peer := range after.Spec.Peers() {
 				for old := range was.Peers() {
