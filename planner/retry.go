@@ -25,7 +25,8 @@ func (d *differ) addRetries() {
 		if !ok || r.Status.Reason == object.ReasonAborted {
 			continue // a person has stopped it
 		}
-		if r.Status.Failed() && !*r.Paused || r.Status.Phase != object.RolloutStable && d.r.Concessions != (object.Concessions{}) {
+		canConcede := ref.Kind == object.KindDeployment || r.Status.Canary != nil // sets stop first anyway
+		if r.Status.Failed() && !*r.Paused || canConcede && r.Status.Phase != object.RolloutStable && d.r.Concessions != (object.Concessions{}) {
 			d.addRewrite(x, withReplicas(before), object.ReasonRetry)
 		}
 	}
