@@ -52,14 +52,15 @@ func (a *reconciler) bypasses(failed object.Ref, open []*object.Revision) bool {
 	return len(a.rev.Spec.Changes) > 0 && slices.ContainsFunc(open, paused) && !slices.ContainsFunc(a.rev.Spec.Changes, needsIt)
 }
 
-// ConcessionsFor returns the concessions of the running revision that has written a workload. A rollback takes no steps.
+// ConcessionsFor returns the concessions of the running revision that has written a workload. A deployment takes no
+// steps on its way back. A set does, because older software meets newer data there, and scripts promote it.
 func ConcessionsFor(v *state.Snapshot, w object.Workload) (none object.Concessions) {
 	rev, ok := v.NewestRevision(w.Head().Stack)
 	if !ok || rev.Status.Phase.Final() {
 		return none
 	}
 	c := rev.Spec.Concessions
-	if c.SkipSteps = c.SkipSteps || rollsBack(rev); c == none || !slices.Contains(rev.Status.Opened, w.Ref()) {
+	if c.SkipSteps = c.SkipSteps || rollsBack(rev) && w.Ref().Kind == object.KindDeployment; c == none || !slices.Contains(rev.Status.Opened, w.Ref()) {
 		return none
 	}
 	return c
