@@ -49,8 +49,9 @@ type memberSurvey struct {
 	gap     bool               // a lower member is missing or does not work
 	reached int                // members of the wanted version, counted from the highest unless the set is autoscaled
 
-	lacking shortfall
-	excused *reconcile.Failure // of the first member of the shortfall
+	overloaded shortfall // members that run and have not failed: they hold up replacements, but not scaling
+	lacking    shortfall
+	excused    *reconcile.Failure // of the first member of the shortfall
 }
 
 // reconcileMembers counts the members and takes the next step. Members that do not work are
@@ -141,6 +142,7 @@ func (m *statefulSetReconciler) surveyMembers() memberSurvey {
 		}
 	}
 	m.surveyMissing(next, want, &r)
+	r.busy = r.busy || r.overloaded.restored > 0 || r.overloaded.inherited > 0 && len(r.old) > 0
 	if r.excused != nil && !r.busy && (!r.lacking.isAcceptable(st, st.Ready+r.lacking.total()) || r.next != nil && st.Ready <= st.Baseline.Floor) {
 		r.bad, r.busy = r.excused, true
 	}
@@ -209,6 +211,9 @@ func (m *statefulSetReconciler) surveyMember(run state.PodRun, r *memberSurvey) 
 	if !ready {
 		if f := m.excuse(p, current && !m.lacksVolume(p), &r.lacking); f != nil {
 			r.excused, r.gap = cmp.Or(r.excused, f), r.gap || i >= m.status.Born
+			return
+		}
+		if current && i < m.status.Born && p.Status.Phase == object.PodRunning && r.overloaded.add(m.Work, st, p) {
 			return
 		}
 		r.gap, r.busy = true, true

@@ -152,6 +152,14 @@ func TestSetStartsTogether(t *testing.T) {
 	}
 }
 
+func TestOverloadedSetIsScaledUp(t *testing.T) {
+	w := startedSet(t)
+	w.busy = w.now
+	w.waitForMembers("0 ok:1 n1!, 1 ok:1 n2!, 2 ok:1 n3!")
+	w.waitForPhase(w.commit(one(db("ok:1", 5))), object.RevisionHealthy)
+	w.waitForMembers("0 ok:1 n1!, 1 ok:1 n2!, 2 ok:1 n3!, 3 ok:1 n1, 4 ok:1 n2")
+}
+
 func TestSetRollsTheHighestFirst(t *testing.T) {
 	w := startedSet(t)
 	var order []string
