@@ -1,6 +1,7 @@
 package revision
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -301,7 +302,7 @@ func (a *reconciler) resume() {
 // impossible, and nothing was written.
 func (a *reconciler) writeWave(changes []*object.RevisionChange) *object.Error {
 	moves, problem := a.beginMoves(changes)
-	if problem != nil {
+	if problem = cmp.Or(problem, a.checkRestoredDeletions(changes)); problem != nil {
 		return problem
 	}
 	a.moves, a.straggler = moves, sync.OnceValues(a.lastStraggler)

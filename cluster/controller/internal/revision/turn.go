@@ -89,6 +89,28 @@ func releaseOf(v *state.Snapshot, of *object.Revision) (all []*object.Revision) 
 	return all
 }
 
+// checkRestoredDeletions refuses to delete what a stack still reads because its part of the same restore was reverted.
+func (a *reconciler) checkRestoredDeletions(changes []*object.RevisionChange) *object.Error {
+	if a.rev.Spec.Cause != object.CauseRestore {
+		return nil
+	}
+	for r := range state.All[*object.Revision](a.State, object.KindRevision) {
+		if r.Created != a.rev.Created || r.Status.Phase != object.RevisionReverting && r.Status.Phase != object.RevisionReverted {
+			continue
+		}
+		for _, reader := range r.Spec.Changes {
+			if t := object.TemplateOf(reader.Before.Object); t != nil {
+				for _, read := range t.ReadRefs(reader.Ref.Namespace) {
+					if c := a.change(read); c != nil && c.Op == object.OpDelete && slices.Contains(changes, c) {
+						return object.Errorf(object.CodeConflict, read, "is still read by %s, because %s has failed", reader.Ref.Address(), r.Name)
+					}
+				}
+			}
+		}
+	}
+	return nil
+}
+
 // whoseWave returns the revisions of a restore that may go on. They share the numbers of their waves. One that waits
 // for a person or a node holds back its own sequence, and only the deletions of the others.
 func whoseWave(v *state.Snapshot, of *object.Revision) []*object.Revision {
