@@ -43,9 +43,10 @@ type view struct {
 	ingresses ordered[*object.Ingress]
 	policies  ordered[*object.PolicyRules]
 	masters   []netip.AddrPort
-	leaving   bool          // an endpoint was removed in an entry that has not arrived completely
-	left      bool          // an endpoint was removed since the last take
-	changed   chan struct{} // has an element if the view has changed
+	complete  object.NetworkView // the lists at the end of the last entry
+	leaving   bool               // an endpoint was removed in an entry that has not arrived completely
+	left      bool               // an endpoint was removed since the last take
+	changed   chan struct{}      // has an element if the view has changed
 
 	applied appliedView
 }
@@ -209,7 +210,16 @@ func (v *view) advance(index uint64) {
 	v.index = max(v.index, index)
 	// Only now: no pod waits for the index of a view with half an entry.
 	v.left, v.leaving = v.left || v.leaving, false
+	v.publish()
 	v.signal()
+}
+
+// publish offers the lists to take. Half an entry, such as a renamed service without its endpoints, is never applied.
+func (v *view) publish() {
+	v.complete = object.NetworkView{
+		Index: v.index, Network: v.network, Nodes: v.nodes.publish(), Services: v.services.publish(), Endpoints: v.endpoints.publish(),
+		Ingresses: v.ingresses.publish(), Policies: v.policies.publish(),
+	}
 }
 
 // signal wakes the reader of the view.
@@ -220,16 +230,13 @@ func (v *view) signal() {
 	}
 }
 
-// take returns the current view, and whether an endpoint was removed since the last take.
+// take returns the last complete view, and whether an endpoint was removed since the last take.
 func (v *view) take() (*object.NetworkView, bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	left := v.left
-	v.left = false
-	return &object.NetworkView{
-		Index: v.index, Network: v.network, Nodes: v.nodes.publish(), Services: v.services.publish(), Endpoints: v.endpoints.publish(),
-		Ingresses: v.ingresses.publish(), Policies: v.policies.publish(), Masters: v.masters,
-	}, left
+	out, left := v.complete, v.left
+	out.Masters, v.left = v.masters, false
+	return &out, left
 }
 
 // restore loads the view that an earlier process saved.
@@ -239,6 +246,7 @@ func (v *view) restore(s *object.NetworkView) {
 	v.network = s.Network
 	v.nodes.list, v.services.list, v.endpoints.list = s.Nodes, s.Services, s.Endpoints
 	v.ingresses.list, v.policies.list = s.Ingresses, s.Policies
+	v.publish()
 	if v.masters == nil { // otherwise they are newer than the saved ones
 		v.masters = s.Masters
 	}

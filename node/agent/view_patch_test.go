@@ -36,3 +36,32 @@ func TestViewAppliesPatches(t *testing.T) {
 		}
 	}
 }
+
+// A rename replaces a service and its endpoints in one entry. In between, the service would refuse connections.
+func TestViewHasOnlyWholeEntries(t *testing.T) {
+	v := newView()
+	send := func(op object.WatchOp, o object.Object) {
+		v.event(object.WatchEvent{Op: op, Ref: o.Ref(), Object: object.Any{Object: o}})
+	}
+	named := func(name string) []object.Object {
+		return []object.Object{&object.Service{Meta: object.Meta{Kind: object.KindService, Name: name}}, &object.Endpoints{Meta: object.Meta{Kind: object.KindEndpoints, Name: name}}}
+	}
+	expect := func(name string) {
+		t.Helper()
+		if got, _ := v.take(); len(got.Services) != 1 || len(got.Endpoints) != 1 || got.Services[0].Name != name || got.Endpoints[0].Name != name {
+			t.Fatalf("want the service and the endpoints of %s, got %v and %v", name, got.Services, got.Endpoints)
+		}
+	}
+	for _, o := range named("old") {
+		send(object.WatchCreate, o)
+	}
+	v.event(object.WatchEvent{Op: object.WatchBookmark, Index: 1})
+	for i, o := range named("new") {
+		send(object.WatchDelete, named("old")[i])
+		expect("old")
+		send(object.WatchCreate, o)
+		expect("old")
+	}
+	v.event(object.WatchEvent{Op: object.WatchBookmark, Index: 2})
+	expect("new")
+}

@@ -156,6 +156,9 @@ func proxy(ctx context.Context, args []string) {
 		p.SetXForwarded()
 		p.Out.Close = p.In.Close // a client that wants new connections gets them all the way
 		log.Printf("%s %s", p.In.Method, p.In.URL.Path)
+	}, ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
+		log.Print(err)
+		http.Error(w, fmt.Sprintf("%s: %v", target.Host, err), http.StatusBadGateway)
 	}}}
 	context.AfterFunc(ctx, func() { server.Close() })
 	if err := server.ListenAndServe(); err != http.ErrServerClosed {
