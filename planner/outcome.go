@@ -17,7 +17,7 @@ func (m *Planner) findRemedy(p *object.Plan) error {
 	}
 	other := *p
 	for _, c := range []object.Concessions{{StopFirst: true, SkipSteps: p.Concessions.SkipSteps}, {StopFirst: true, SkipSteps: true}} {
-		if c == other.Concessions || c.SkipSteps != p.Concessions.SkipSteps && len(p.Forecast.Unplaced) == 0 {
+		if c == other.Concessions {
 			continue
 		}
 		other.Forecast, other.Concessions = object.Forecast{}, c

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/rollout"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -25,6 +26,13 @@ func (r *deploymentReconciler) countShortfall() (s shortfall) {
 	}
 	for p := range x.pods.With(suspects) {
 		s.add(r.Work, &r.status, p)
+	}
+	if r.status.Alone > 0 && r.hasOldPods() { // an old pod has to give up its directory
+		for p := range x.pods.With(state.PodUnbound) {
+			if p.Status.Wait == object.WaitEnding {
+				s.roomless++
+			}
+		}
 	}
 	if missing := x.counts.Size - x.counts.Pods; missing > 0 {
 		cpu, memory := x.set.Spec.Pod.Asks()

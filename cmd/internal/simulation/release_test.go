@@ -100,7 +100,7 @@ func (w *world) followRelease(events []state.Event) {
 	if r == nil {
 		return
 	}
-	r.disturbed = r.disturbed || !allLost(v, w.nodes) || isMoving(v) || isBackingUp(v)
+	r.disturbed = r.disturbed || !allLost(v, w.nodes) || slices.ContainsFunc(events, losesNode) || isMoving(v) || isBackingUp(v)
 	if r.disturbed || !slices.ContainsFunc(events, changesNetwork) {
 		return
 	}
@@ -204,4 +204,11 @@ func (w *world) revertSucceeds(rev *object.Revision) error {
 		return fmt.Errorf("%s is: %s", rev.Ref(), describe(rev))
 	}
 	return nil
+}
+
+// losesNode reports whether the masters mark a node as lost. It can be the first write since the node failed.
+func losesNode(e state.Event) bool {
+	was, _ := e.Before.(*object.Node)
+	is, _ := e.After.(*object.Node)
+	return was != nil && is != nil && was.Status.Condition != object.NodeLost && is.Status.Condition == object.NodeLost
 }
