@@ -83,6 +83,7 @@ func KeepAssigned(desired, inForce Object) {
 		}
 	case *Network:
 		if now, ok := inForce.(*Network); ok {
+			x.Spec.Access = cmp.Or(x.Spec.Access, now.Spec.Access)
 			x.Spec.Pods = cmp.Or(x.Spec.Pods, now.Spec.Pods)
 			x.Spec.NodeBits = cmp.Or(x.Spec.NodeBits, now.Spec.NodeBits)
 			x.Spec.Services = cmp.Or(x.Spec.Services, now.Spec.Services)

@@ -68,6 +68,7 @@ const HTTPPortsAttribute = "http_ports"
 // ownPorts are the default ports of Berth's own listeners. A master can share its machine with an ingress node.
 var ownPorts = map[string]string{
 	"tcp/7400": "the API of the masters", "tcp/7401": "Raft between the masters", "tcp/7410": "the API of the nodes", "udp/8472": "VXLAN between the nodes",
+	"udp/51871": "WireGuard between the nodes",
 }
 
 // httpPorts returns the ports on which an ingress node serves HTTP and HTTPS.

@@ -20,7 +20,7 @@ const (
 
 // NetworkSpec is what all nodes have to agree upon.
 type NetworkSpec struct {
-	Mode      string   `json:"mode" hcl:"mode" default:"auto" enum:"auto,route,vxlan" effect:"in_place" doc:"How pod traffic travels between nodes. route uses direct routes, which requires all nodes to be on one network segment. vxlan encapsulates the packets. auto chooses for each pair of nodes."`
+	Mode      string   `json:"mode" hcl:"mode" default:"auto" enum:"auto,route,vxlan,wireguard" effect:"in_place" doc:"How pod traffic travels between nodes. vxlan encapsulates the packets, and wireguard also encrypts them. route uses direct routes, which requires one network segment that does not check addresses. auto uses routes within a segment and VXLAN otherwise. A block without it keeps the current mode."`
 	Pods      string   `json:"pods,omitempty" hcl:"pods" effect:"in_place" doc:"CIDR range of pod IP addresses. A new range must include the subnets of all nodes. Default: set when the cluster is created."`
 	NodeBits  int      `json:"node_bits,omitempty" hcl:"node_bits" effect:"in_place" doc:"Prefix length of each node's pod subnet. A /24 has addresses for 253 pods. Default: set when the cluster is created."`
 	Services  string   `json:"services,omitempty" hcl:"services" effect:"in_place" doc:"CIDR range of the services' virtual IP addresses. A new range must include all existing services. Default: set when the cluster is created."`
@@ -29,7 +29,37 @@ type NetworkSpec struct {
 	CNI       string   `json:"cni,omitempty" hcl:"cni" host:"*" effect:"in_place" doc:"Directory that holds a CNI configuration on every node. If set, its CNI plugins connect the pods to the network."`
 	Upstream  []string `json:"upstream,omitempty" hcl:"upstream" effect:"in_place" doc:"Upstream DNS servers for names outside the cluster, as ADDRESS or ADDRESS:PORT. Default: the node's DNS servers."`
 
+	Access        string   `json:"access,omitempty" hcl:"access" enum:",closed,open" older:"omit" effect:"in_place" doc:"Whether machines outside the cluster can connect to the addresses of pods and services. Ingresses, node ports and host ports are always reachable. Default: the current setting, which is closed in new clusters."`
+	AllowFrom     []string `json:"allow_from,omitempty" hcl:"allow_from" effect:"in_place" doc:"IPv4 addresses or CIDR ranges outside the cluster that can connect to pods and services although access is closed."`
+	KeyGeneration int      `json:"key_generation,omitempty" hcl:"key_generation" effect:"in_place" doc:"Whenever this number changes, every node replaces its WireGuard key."`
+
 	TrustedProxies []string `json:"trusted_proxies,omitempty" hcl:"trusted_proxies" effect:"in_place" doc:"IP addresses or CIDR ranges of proxies and load balancers in front of the ingress nodes. Their X-Forwarded-For, X-Forwarded-Proto and X-Forwarded-Host headers are kept; those of other clients are replaced."`
+}
+
+// NetworkAccessSince is the first format whose masters store NetworkSpec.Access, and whose nodes obey it.
+const NetworkAccessSince = 4
+
+// The UDP ports of the tunnels between nodes.
+const (
+	VXLANPort     = 8472
+	WireGuardPort = 51871 // not the customary 51820, which a VPN of the machine may use
+)
+
+// NodeNetwork is what a node reports of its paths to the pods of other nodes.
+type NodeNetwork struct {
+	Mode      string `json:"mode,omitempty"`       // in which it is ready to receive
+	Switching bool   `json:"switching,omitempty"`  // it still sends to some nodes in the previous mode
+	PublicKey string `json:"public_key,omitempty"` // of WireGuard
+	Userspace bool   `json:"userspace,omitempty"`  // it runs wireguard-go, because its kernel lacks WireGuard
+	Probed    bool   `json:"probed,omitempty"`     // its first test of the paths has ended
+	Problem   string `json:"problem,omitempty"`    // with the likely cause and the remedy
+}
+
+var carrierNAT = netip.MustParsePrefix("100.64.0.0/10")
+
+// IsPublic reports whether an address can be one of the internet.
+func IsPublic(a netip.Addr) bool {
+	return a.IsGlobalUnicast() && !a.IsPrivate() && !carrierNAT.Contains(a.Unmap())
 }
 
 // NetworkStatus is the account of the ranges that nodes have and had.
@@ -116,19 +146,22 @@ func (o *Node) Ranges() []netip.Prefix {
 	return out
 }
 
-// ForNetwork returns what other nodes need of a node: its labels, its address and its pod ranges.
+// ForNetwork returns what other nodes need of a node: its labels, condition, address, pod ranges, mode and key.
 func (o *Node) ForNetwork() *Node {
 	return &Node{
 		Meta:   Meta{Kind: o.Kind, Name: o.Name, Labels: o.Labels, Created: o.Created, Version: o.Version, StatusVersion: o.StatusVersion},
 		Spec:   NodeSpec{PodRange: o.Spec.PodRange},
-		Status: NodeStatus{Address: o.Status.Address, PodRange: o.Status.PodRange},
+		Status: NodeStatus{Condition: o.Status.Condition, Address: o.Status.Address, PodRange: o.Status.PodRange, Network: o.Status.Network.forPeers()},
 	}
 }
 
 // SameForNetwork reports whether the results of ForNetwork for two versions of a node differ only in their versions.
 func (o *Node) SameForNetwork(x *Node) bool {
-	return o.Spec.PodRange == x.Spec.PodRange && o.Status.PodRange == x.Status.PodRange && o.Status.Address == x.Status.Address && maps.Equal(o.Labels, x.Labels)
+	return o.Spec.PodRange == x.Spec.PodRange && o.Status.PodRange == x.Status.PodRange && o.Status.Address == x.Status.Address && maps.Equal(o.Labels, x.Labels) &&
+		o.Status.Condition == x.Status.Condition && o.Status.Network.forPeers() == x.Status.Network.forPeers()
 }
+
+func (n NodeNetwork) forPeers() NodeNetwork { return NodeNetwork{Mode: n.Mode, PublicKey: n.PublicKey} }
 
 // NetworkView is what a node has to know of the cluster's network at one index.
 // The lists are ordered by Ref; objects that did not change keep their pointers

@@ -161,6 +161,10 @@ func (n *NetworkSpec) check(c *checker, at *step) {
 	if n.MTU != 0 && (n.MTU < 576 || n.MTU > 65535) {
 		c.fail(at.to("mtu"), "Wrong size", "mtu is %d; it is 576 to 65535.", n.MTU)
 	}
+	c.prefixes(n.AllowFrom, at.to("allow_from"))
+	if i := slices.IndexFunc(n.AllowFrom, func(s string) bool { return strings.Contains(s, ":") }); i >= 0 {
+		c.fail(at.to("allow_from"), "Wrong address", "%q is not an IPv4 address or range. Pods and services have only IPv4 addresses.", n.AllowFrom[i])
+	}
 	if n.CNI != "" && !strings.HasPrefix(n.CNI, "/") {
 		c.fail(at.to("cni"), "Relative path", "%q is not an absolute path.", n.CNI)
 	}

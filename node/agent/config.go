@@ -53,6 +53,8 @@ type Config struct {
 	// Tools apply the cluster's network on this node, in this order. Without any, the node is not
 	// part of the cluster's network.
 	Tools []NamedTool
+	// NetworkStatus returns the state of the paths to other nodes. Optional.
+	NetworkStatus func() object.NodeNetwork
 	// Disturbed receives an element when another program may have removed packet rules; the agent
 	// then checks all of them at once. Optional.
 	Disturbed <-chan struct{}

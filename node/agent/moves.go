@@ -195,7 +195,7 @@ func (m *moves) connect(ctx context.Context, x *object.PersistentVolume) (io.Rea
 	r.Header.Set("Upgrade", moveProtocol)
 	config := m.a.cfg.NodeTLS(move.From.Node)
 	config.NextProtos = []string{"http/1.1"}
-	raw, err := (&net.Dialer{Timeout: dialTime}).DialContext(ctx, "tcp", move.Address)
+	raw, err := m.a.dialNode(ctx, move.From.Node, move.Address)
 	if err != nil {
 		return nil, fmt.Errorf("node %s does not answer: %w", move.From.Node, err)
 	}

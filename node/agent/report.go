@@ -134,7 +134,7 @@ func (r *reporter) setStatus(s object.NodeStatus) {
 	if r.status != nil {
 		have = r.status
 	}
-	if have != nil && have.Condition == s.Condition && have.Message == s.Message && have.Address == s.Address &&
+	if have != nil && have.Condition == s.Condition && have.Message == s.Message && have.Address == s.Address && have.Network == s.Network &&
 		have.CPU == s.CPU && have.Memory == s.Memory && have.Pods == s.Pods && maps.Equal(have.Attributes, s.Attributes) &&
 		maps.Equal(have.Room, s.Room) && maps.Equal(have.Trouble, s.Trouble) && slices.Equal(have.Images, s.Images) && reflect.DeepEqual(have.Devices, s.Devices) {
 		return

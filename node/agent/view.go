@@ -330,7 +330,7 @@ func (a *Agent) applyViews(ctx context.Context) {
 			a.log.Error("cannot apply the saved network state", "error", err)
 		}
 	}
-	for {
+	for published := (object.NodeNetwork{}); ; published = a.publishNetwork(published) {
 		select {
 		case <-ctx.Done():
 			return

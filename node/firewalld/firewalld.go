@@ -170,13 +170,13 @@ func (f *Firewall) reconcile(ctx context.Context) (mended []string, err error) {
 func (f *Firewall) rules(ctx context.Context) error {
 	var want []string
 	for _, a := range f.want.Nodes {
-		want = append(want, fmt.Sprintf(mark+`family="ipv4" source address="%s" port port="%d" protocol="udp" accept`, a, portTunnel))
+		want = append(want, fmt.Sprintf(mark+`family="%s" source address="%s" port port="%d" protocol="udp" accept`, family(a), a, portTunnel))
 	}
 	accept := func(protocol string, ports []netip.AddrPort) {
 		for _, p := range ports {
 			to := ""
 			if !p.Addr().IsUnspecified() {
-				to = fmt.Sprintf(`family="ipv4" destination address="%s" `, p.Addr())
+				to = fmt.Sprintf(`family="%s" destination address="%s" `, family(p.Addr()), p.Addr())
 			}
 			want = append(want, fmt.Sprintf(mark+`%sport port="%d" protocol="%s" accept`, to, p.Port(), protocol))
 		}
@@ -199,6 +199,14 @@ func (f *Firewall) rules(ctx context.Context) error {
 		}
 	}
 	return f.zone(ctx, all, want)
+}
+
+// family returns firewalld's name for the family of an address.
+func family(a netip.Addr) string {
+	if a.Is6() {
+		return "ipv6"
+	}
+	return "ipv4"
 }
 
 // zone updates our rules in one zone.

@@ -58,8 +58,11 @@ func acrossNodes(b *testing.B, mode string) (one, two *labPod, plain [2]*labPod)
 	b.Helper()
 	l := newLab(b)
 	tracked(l)
-	l.spec.Mode = mode
-	l.tell("n1", "n2")
+	if l.spec.Mode = mode; mode == "wireguard" {
+		l.encrypt()
+	} else {
+		l.tell("n1", "n2")
+	}
 	one, two = l.nodes["n1"].pod("p"), l.nodes["n2"].pod("p")
 	plain[0], plain[1] = plainPair(l)
 	return one, two, plain
@@ -118,7 +121,7 @@ func (p *labPod) send(b *testing.B, to *labPod, size int) time.Duration {
 // pair, in turn, because the machine has other things to do as well: the median
 // of the ratios of throughput, and the median added to a round trip.
 func BenchmarkAcrossNodes(b *testing.B) {
-	for _, mode := range []string{"route", "vxlan"} {
+	for _, mode := range []string{"route", "vxlan", "wireguard"} {
 		b.Run(mode, func(b *testing.B) {
 			one, to, plain := acrossNodes(b, mode)
 			to.sink()

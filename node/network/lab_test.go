@@ -133,7 +133,8 @@ func (n *labNode) start() {
 		if n.net, err = Open(Config{Dir: n.dir, Range: n.r, Cluster: []netip.Prefix{netip.MustParsePrefix("10.77.0.0/16"), netip.MustParsePrefix("10.78.0.0/16")}}); err != nil {
 			return err
 		}
-		n.routes, err = OpenRoutes(RoutesConfig{Node: n.name, Address: n.address, Range: n.r, Source: n.net.Gateway(), Tag: Tag(n.dir), PathMTU: n.net.SetPathMTU})
+		n.routes, err = OpenRoutes(RoutesConfig{Node: n.name, Address: n.address, Range: n.r, Source: n.net.Gateway(), Tag: Tag(n.dir), PathMTU: n.net.SetPathMTU,
+			KeyFile: filepath.Join(n.dir, "key"), Fallback: []string{"/proc/self/exe", "wireguard"}})
 		return err
 	})
 }
@@ -299,4 +300,19 @@ func (p *labPod) receive() <-chan int {
 		}
 	}()
 	return sizes
+}
+
+// encrypt switches n1 and n2 to WireGuard. The first view lets them create their keys, and the second has those.
+func (l *lab) encrypt() {
+	l.spec.Mode = "wireguard"
+	l.tell("n1", "n2")
+	v := l.view("n1", "n2")
+	for _, x := range v.Nodes {
+		x.Status.Network = l.nodes[x.Name].routes.Status()
+	}
+	for _, x := range v.Nodes {
+		n := l.nodes[x.Name]
+		l.t.Cleanup(func() { l.must(n.routes.Purge()) }) // it ends wireguard-go
+		within(l.t, n.path, func() error { return n.routes.Apply(context.Background(), v) })
+	}
 }

@@ -1,7 +1,9 @@
 package network
 
 import (
+	"context"
 	"fmt"
+	"log"
 	"net"
 	"net/netip"
 	"os"
@@ -22,6 +24,12 @@ import (
 // TestMain runs the tests in a network namespace of their own, so that they
 // neither see nor touch the machine's interfaces.
 func TestMain(m *testing.M) {
+	if len(os.Args) == 3 && os.Args[1] == "wireguard" { // as the fallback of a node
+		if err := ServeWireGuard(context.Background(), os.Args[2], os.Stdout); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	if !machine.Privileged() || os.Getenv("BERTH_TEST_NETNS") != "" {
 		os.Exit(m.Run())
 	}

@@ -48,7 +48,7 @@ func TestWays(t *testing.T) {
 	}
 	show := func(ws []way) (out []string) {
 		for _, w := range ws {
-			out = append(out, fmt.Sprintf("%s %s %s %d %v", w.node, w.to, w.via, w.link, w.wrapped))
+			out = append(out, fmt.Sprintf("%s %s %s %d %v", w.node, w.to, w.via, w.link, w.by == byVXLAN))
 		}
 		return out
 	}
@@ -116,7 +116,7 @@ func TestPodsReachEachOtherAcrossNodes(t *testing.T) {
 				if len(mended) > 0 || (err != nil) != (mode == "route") {
 					t.Errorf("%s: mended %v, %v", name, mended, err)
 				}
-				if err != nil && !strings.Contains(err.Error(), `Use mode = "auto"`) {
+				if err != nil && !strings.Contains(err.Error(), `Use mode = "vxlan"`) {
 					t.Errorf("%s: %v", name, err)
 				}
 				// Nothing is left, and nothing of others was touched.
@@ -165,7 +165,7 @@ func TestNodesJoinAndLeave(t *testing.T) {
 	r := l.nodes["n1"].routes
 	tun := tunnel{r: r}
 	within(t, l.nodes["n1"].path, func() (err error) {
-		_, err = tun.open()
+		_, err = tun.open(uplink{mtu: 1500, hasAddress: true})
 		return err
 	})
 	for _, family := range []int{unix.AF_INET, unix.AF_BRIDGE} {
@@ -392,12 +392,40 @@ func TestAnotherRangeInUseIsReported(t *testing.T) {
 	}
 }
 
+// Neither a restart nor the loss of the device leads to a route outside WireGuard.
+func TestWireGuardIsRepaired(t *testing.T) {
+	l := newLab(t)
+	l.encrypt()
+	n := l.nodes["n1"]
+	from, to := n.pod("p"), l.nodes["n2"].pod("p")
+	to.serve()
+	l.must(from.reach(to))
+	key, v := n.routes.Status().PublicKey, n.routes.view
+	n.stop()
+	n.start()
+	if got := n.routes.Status().PublicKey; got != key {
+		t.Fatalf("after a restart the node would publish the key %q instead of %q", got, key)
+	}
+	h := l.handle(n.path)
+	device, err := h.LinkByName(n.routes.deviceName(byWireGuard))
+	l.must(err)
+	l.must(h.LinkDel(device))
+	within(t, n.path, func() error { return n.routes.Apply(t.Context(), v) })
+	for deadline := time.Now().Add(time.Minute); n.routes.Status().Problem != "" && time.Now().Before(deadline); {
+		_, _ = n.ensure() // the previous wireguard-go may still have its port
+	}
+	l.must(from.reach(to))
+	if routes, err := h.RouteGet(to.addr.AsSlice()); err != nil || routes[0].Gw != nil {
+		t.Errorf("the route is %v, %v", routes, err)
+	}
+}
+
 func TestARangeInUse(t *testing.T) {
 	l := newLab(t)
 	for name, x := range map[string]struct{ r, others, says string }{
 		"address":  {"192.0.2.64/26", "10.9.0.0/16", "the range 192.0.2.64/26 is in use on this machine: eth0 has the address 192.0.2.11/24"},
 		"services": {"10.9.0.0/24", "192.0.0.0/16", "the range 192.0.0.0/16 is in use"},
-		"route":    {"203.0.113.0/24", "10.9.0.0/16", "there is a route to 203.0.112.0/20 by 192.0.2.1 at eth0"},
+		"route":    {"203.0.113.0/24", "203.0.0.0/16", "there is a route to 203.0.112.0/20 by 192.0.2.1 at eth0"},
 	} {
 		var err error
 		within(t, l.nodes["n1"].path, func() error {

@@ -11,11 +11,31 @@ import (
 
 // way says how packets reach the pods of another node.
 type way struct {
-	node    string
-	to      netip.Prefix // the pods' addresses
-	via     netip.Addr   // the node's address
-	link    int          // the link to it; 0 if wrapped
-	wrapped bool         // in VXLAN
+	node string
+	to   netip.Prefix // the pods' addresses
+	via  netip.Addr   // the node's address
+	link int          // the link to it; 0 in a tunnel
+	by   carrier
+	held bool // the carrier is that of the previous mode
+	peer *object.Node
+}
+
+// carrier is what takes packets to another node.
+type carrier int
+
+const (
+	byRoute carrier = iota
+	byVXLAN
+	byWireGuard
+	carriers // their number
+)
+
+// modeOf returns the mode of a view's network.
+func modeOf(v *object.NetworkView) string {
+	if v.Network == nil {
+		return "auto"
+	}
+	return cmp.Or(v.Network.Spec.Mode, "auto")
 }
 
 // surroundings has the networks that this machine is connected to, according to the kernel.
@@ -58,10 +78,7 @@ func ways(self string, v *object.NetworkView, s *surroundings, address func(*obj
 			claimed[p] = true
 		}
 	}
-	mode := "auto"
-	if v.Network != nil {
-		mode = cmp.Or(v.Network.Spec.Mode, mode)
-	}
+	mode := modeOf(v)
 	for _, n := range v.Nodes {
 		ranges := n.Ranges()
 		if n.Name == self || len(ranges) == 0 {
@@ -72,18 +89,21 @@ func ways(self string, v *object.NetworkView, s *surroundings, address func(*obj
 			problems = append(problems, fmt.Errorf("node %s: %w", n.Name, err))
 			continue
 		}
-		if slices.Contains(s.local, a) {
+		// Behind two routers, nodes can have the same private address.
+		if slices.Contains(s.local, a) && (mode != "wireguard" || slices.Contains(s.local, ranges[0].Addr().Next())) {
 			continue // it runs on this machine, and its bridge is here
 		}
-		w := way{node: n.Name, via: a}
+		w := way{node: n.Name, via: a, peer: n}
 		link, near := s.onLink(a)
 		switch {
+		case mode == "wireguard":
+			w.by = byWireGuard
 		case mode == "vxlan", mode == "auto" && !near:
-			w.wrapped = true
+			w.by = byVXLAN
 		case near:
 			w.link = link
 		default:
-			problems = append(problems, fmt.Errorf("node %s: %s is not on a network segment with this node, and the network's mode is \"route\"; its pods cannot be reached. Use mode = \"auto\"", n.Name, a))
+			problems = append(problems, fmt.Errorf("node %s: %s is not on a network segment with this node, and the network's mode is \"route\"; its pods cannot be reached. Use mode = \"vxlan\"", n.Name, a))
 			continue
 		}
 		for i, p := range ranges {

@@ -2,183 +2,155 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
-	"net/netip"
+	"os"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/coreos/go-iptables/iptables"
 )
 
-// The chains that accept packets to and from the node itself, all in the table filter.
-const (
-	chainInput  = "BERTH-INPUT"  // from INPUT
-	chainOutput = "BERTH-OUTPUT" // from OUTPUT
-	chainTunnel = "BERTH-TUNNEL" // from both: VXLAN packets between the nodes
-)
-
-const (
-	portNames  = 53
-	portTunnel = 8472
-)
-
-// Opening lists the packets that the node itself sends and receives for its pods.
-type Opening struct {
-	Own   netip.Prefix     // this node's pods, which use its DNS server
-	Pods  netip.Prefix     // the pods of all nodes, to which its probes and its ingress connect
-	Nodes []netip.Addr     // sorted addresses of the nodes with which it exchanges VXLAN packets
-	Ports []netip.AddrPort // TCP ports of its ingress; an unspecified address means all addresses
-	// UDPPorts are the UDP ports of its ingress.
-	UDPPorts []netip.AddrPort
-	// Masters has the addresses of the masters' APIs, one of which may be on this machine.
-	Masters []netip.AddrPort
+// Admission applies an Opening. It accepts packets to and from the node itself that the machine's own policy in
+// iptables, such as that of ufw, would drop, and it closes the pod network. It stores no state except the kernel's rules.
+type Admission struct {
+	mu         sync.Mutex
+	ipv4, ipv6 admissionRules
 }
 
-// Admission accepts packets to and from the node itself that the machine's own policy in iptables,
-// such as that of ufw, would drop. It stores no state except the kernel's rules.
-type Admission struct {
-	mu       sync.Mutex
+// admissionRules are the rules of one address family.
+type admissionRules struct {
 	k        *kernel
-	want     map[string][]string // nil before the first Open
-	jumped   bool                // whether the jumps have existed
-	verified uint32              // the kernel's generation when all rules were last correct
-	known    bool                // whether verified is valid
+	want     ruleSet // nil before the first Open
+	written  bool    // whether want has been written
+	verified uint32  // the kernel's generation when all rules were last correct
+	known    bool    // whether verified is valid
 }
 
 var admissionJumps = []rule{
-	{"filter", "INPUT", []string{"-m", "comment", "--comment", "berth: node", "-j", chainInput}},
-	{"filter", "OUTPUT", []string{"-m", "comment", "--comment", "berth: node", "-j", chainOutput}},
+	admissionJump("filter", "INPUT", chainInput),
+	admissionJump("filter", "OUTPUT", chainOutput),
+	admissionJump("filter", "FORWARD", chainRelay),
+	admissionJump("raw", "PREROUTING", chainOutside),
+	admissionJump("mangle", "POSTROUTING", chainClearText),
+}
+
+func admissionJump(table, from, to string) rule {
+	return rule{table, from, []string{"-m", "comment", "--comment", "berth: node", "-j", to}}
 }
 
 func isAdmissionChain(name string) bool {
-	return name == chainInput || name == chainOutput || name == chainTunnel
-}
-
-// chains returns the rules of an opening as iptables-save prints them.
-func (o *Opening) chains() map[string][]string {
-	var in, out, tunnel []string
-	if o.Own.IsValid() {
-		for _, protocol := range []string{"udp", "tcp"} {
-			in = append(in, fmt.Sprintf("-s %s -p %[2]s -m %[2]s --dport %d -j ACCEPT", o.Own.Masked(), protocol, portNames))
-		}
-	}
-	for _, m := range o.Masters {
-		if o.Own.IsValid() && m.Addr().Is4() {
-			in = append(in, fmt.Sprintf("-s %s -d %s/32 -p tcp -m tcp --dport %d -j ACCEPT", o.Own.Masked(), m.Addr(), m.Port()))
-		}
-	}
-	if o.Pods.IsValid() {
-		in = append(in, fmt.Sprintf("-s %s -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT", o.Pods.Masked()))
-		out = append(out, fmt.Sprintf("-d %s -j ACCEPT", o.Pods.Masked()))
-	}
-	accept := func(protocol string, ports []netip.AddrPort) {
-		for _, p := range ports {
-			to := ""
-			if !p.Addr().IsUnspecified() {
-				to = fmt.Sprintf("-d %s/32 ", p.Addr())
-			}
-			in = append(in, fmt.Sprintf("%s-p %s -m %[2]s --dport %d -j ACCEPT", to, protocol, p.Port()))
-		}
-	}
-	accept("tcp", o.Ports)
-	accept("udp", o.UDPPorts)
-	if len(o.Nodes) > 0 {
-		// Other packets skip the list of nodes.
-		jump := fmt.Sprintf("-p udp -m udp --dport %d -j %s", portTunnel, chainTunnel)
-		in, out = append(in, jump), append(out, jump)
-	}
-	for _, a := range o.Nodes {
-		tunnel = append(tunnel, fmt.Sprintf("-s %s/32 -j ACCEPT", a), fmt.Sprintf("-d %s/32 -j ACCEPT", a))
-	}
-	return map[string][]string{chainInput: in, chainOutput: out, chainTunnel: tunnel}
+	return slices.Contains([]string{chainInput, chainOutput, chainTunnel, chainRelay, chainOutside, chainMembers, chainClearText}, name)
 }
 
 // Open replaces the rules by those of an opening.
 func (a *Admission) Open(ctx context.Context, o Opening) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if want := o.chains(); !maps.EqualFunc(a.want, want, slices.Equal) {
-		a.want, a.known = want, false
+	a.ipv4.set(o.chains(false))
+	if hasIPv6() {
+		a.ipv6.set(o.chains(true))
 	}
-	_, err := a.reconcile(ctx)
+	_, err := a.ipv4.reconcile(ctx, iptables.ProtocolIPv4)
+	_, _ = a.ipv6.reconcile(ctx, iptables.ProtocolIPv6) // Ensure reports it; a machine without ip6tables still runs pods
 	return err
 }
 
-// Ensure restores rules that other programs have changed, and describes them. If no rule of the
-// machine has changed, it costs one request to the kernel.
-func (a *Admission) Ensure(ctx context.Context) ([]string, error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.want == nil {
-		return nil, nil
-	}
-	return a.reconcile(ctx)
+// hasIPv6 reports whether the kernel supports IPv6.
+func hasIPv6() bool {
+	_, err := os.Stat("/proc/sys/net/ipv6")
+	return err == nil
 }
 
-// reconcile writes the chains that differ from a.want; a.mu is held.
-func (a *Admission) reconcile(ctx context.Context) (mended []string, err error) {
-	if a.k == nil {
-		if a.k, err = openKernel(); err != nil {
-			return nil, err
-		}
-	}
-	at, counted := a.k.generation()
-	if counted && a.known && at == a.verified {
-		return nil, nil
-	}
-	have, jumps, err := a.k.readChains(ctx, isAdmissionChain, "filter")
-	if err != nil {
-		return nil, err
-	}
-	script, wrong := have.script(ruleSet{"filter": a.want})
-	if len(wrong) > 0 {
-		if err := a.k.write(ctx, script); err != nil {
-			return nil, fmt.Errorf("cannot write the rules for the node's own packets: %w", err)
-		}
-	}
-	missing := slices.DeleteFunc(slices.Clone(admissionJumps), func(j rule) bool {
-		return slices.Contains(jumps["filter"], "-A "+j.chain+" "+strings.Join(j.spec, " "))
-	})
-	if err := ensureJumps(a.k.t, missing); err != nil {
-		return nil, err
-	}
-	if a.jumped && len(missing) > 0 {
+// Ensure restores rules that other programs have changed, and describes them. If no rule of the
+// machine has changed, it costs one request to the kernel for each address family.
+func (a *Admission) Ensure(ctx context.Context) (mended []string, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	mended4, err4 := a.ipv4.reconcile(ctx, iptables.ProtocolIPv4)
+	mended6, err6 := a.ipv6.reconcile(ctx, iptables.ProtocolIPv6)
+	if mended4 || mended6 {
 		mended = append(mended, "another program had removed the iptables rules that let packets for pods and ingresses reach this node")
 	}
-	a.jumped = true
-	// If anything was wrong, check again the next time: another program may be changing rules now.
-	a.known, a.verified = counted && len(wrong)+len(missing) == 0, at
-	return mended, nil
+	return mended, errors.Join(err4, err6)
 }
 
 // Purge removes only our chains and the jumps to them.
 func (a *Admission) Purge() error {
+	err := a.Open(context.Background(), Opening{})
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	k, err := openKernel()
-	if err != nil {
-		return err
+	a.ipv4, a.ipv6 = admissionRules{}, admissionRules{}
+	return err
+}
+
+func (a *admissionRules) set(want ruleSet) {
+	if !reflect.DeepEqual(a.want, want) {
+		a.want, a.written, a.known = want, false, false
 	}
+}
+
+// reconcile writes the chains that differ from a.want, and reports whether jumps to them had been removed.
+func (a *admissionRules) reconcile(ctx context.Context, family iptables.Protocol) (mended bool, err error) {
+	if a.want == nil {
+		return false, nil
+	}
+	if a.k == nil {
+		if a.k, err = openFamily(family); err != nil {
+			return false, err
+		}
+	}
+	at, counted := a.k.generation()
+	if counted && a.known && at == a.verified {
+		return false, nil
+	}
+	correct := true
+	for _, table := range slices.Sorted(maps.Keys(a.want)) {
+		if a.written && len(a.want[table]) == 0 {
+			continue
+		}
+		wrong, missing, err := a.reconcileTable(ctx, table)
+		if err != nil {
+			return false, fmt.Errorf("cannot write the rules for the node's own packets: %w", err)
+		}
+		mended, correct = mended || missing && a.written, correct && !wrong && !missing
+	}
+	// If anything was wrong, check again the next time: another program may be changing rules now.
+	a.written, a.known, a.verified = true, counted && correct, at
+	return mended, nil
+}
+
+// reconcileTable reports whether chains of a table were wrong, and whether jumps to them were missing.
+func (a *admissionRules) reconcileTable(ctx context.Context, table string) (wrong, missing bool, err error) {
+	want := a.want[table]
+	have, jumps, err := a.k.readChains(ctx, isAdmissionChain, table)
+	if err != nil && len(want) == 0 {
+		return false, false, ctx.Err() // a kernel may lack a table that is not needed
+	} else if err != nil {
+		return false, false, err
+	}
+	var add []rule
 	for _, j := range admissionJumps {
-		for {
-			if ok, err := k.t.Exists(j.table, j.chain, j.spec...); err != nil || !ok {
-				break // the rule or its target does not exist, as intended
-			}
-			if err := k.t.Delete(j.table, j.chain, j.spec...); err != nil {
-				return fmt.Errorf("iptables: %s %s: %w", j.table, j.chain, err)
+		line := "-A " + j.chain + " " + strings.Join(j.spec, " ")
+		_, needed := want[j.spec[len(j.spec)-1]]
+		if needed && !slices.Contains(jumps[table], line) {
+			add = append(add, j)
+		}
+		for _, x := range jumps[table] {
+			if !needed && x == line {
+				err = errors.Join(err, a.k.t.Delete(j.table, j.chain, j.spec...))
 			}
 		}
 	}
-	ctx := context.Background()
-	have, _, err := k.readChains(ctx, isAdmissionChain, "filter")
-	if err != nil {
-		return err
+	script, written := have.script(ruleSet{table: want})
+	if err == nil && len(written) > 0 {
+		err = a.k.write(ctx, script)
 	}
-	if script, _ := have.script(ruleSet{}); len(script) > 0 {
-		if err := k.write(ctx, script); err != nil {
-			return fmt.Errorf("cannot remove the rules for the node's own packets: %w", err)
-		}
+	if err == nil {
+		err = ensureJumps(a.k.t, add)
 	}
-	a.want, a.jumped, a.known = nil, false, false
-	return nil
+	return len(written) > 0, len(add) > 0, err
 }

@@ -66,7 +66,7 @@ func TestAdmission(t *testing.T) {
 			t.Errorf("mended what was right: %q, %v", mended, err)
 		}
 	}
-	if a.k.nft && !a.known {
+	if a.ipv4.k.nft && !a.ipv4.known {
 		t.Error("each Ensure reads all rules though nobody changes any")
 	}
 

@@ -25,8 +25,17 @@ type kernel struct {
 	can     map[string]bool // results of supports
 }
 
-func openKernel() (*kernel, error) {
-	t, err := openTables()
+func openKernel() (*kernel, error) { return openFamily(iptables.ProtocolIPv4) }
+
+// openFamily returns the packet filter of IPv4 or IPv6.
+func openFamily(family iptables.Protocol) (*kernel, error) {
+	open, program := openTables, "iptables"
+	if family == iptables.ProtocolIPv6 {
+		open, program = func() (*iptables.IPTables, error) {
+			return iptables.New(iptables.IPFamily(family), iptables.Timeout(5))
+		}, "ip6tables"
+	}
+	t, err := open()
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +43,7 @@ func openKernel() (*kernel, error) {
 	for _, p := range []struct {
 		name string
 		path *string
-	}{{"iptables-restore", &k.restore}, {"iptables-save", &k.save}} {
+	}{{program + "-restore", &k.restore}, {program + "-save", &k.save}} {
 		if *p.path, err = exec.LookPath(p.name); err != nil {
 			return nil, fmt.Errorf("iptables is installed, but not %s (%w); install the complete package: apt-get install iptables", p.name, err)
 		}

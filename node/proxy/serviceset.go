@@ -15,7 +15,7 @@ type ruleSet map[string]map[string][]string
 var tables = []string{"nat", "filter"}
 
 // scripted are all tables that Berth writes with scripts, in order.
-var scripted = append(tables[:len(tables):len(tables)], tablePolicies)
+var scripted = append(tables[:len(tables):len(tables)], tablePolicies, "raw")
 
 func newRuleSet() ruleSet {
 	s := ruleSet{}

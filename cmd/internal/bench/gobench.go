@@ -72,6 +72,8 @@ var goals = []goal{
 	{pkg: "node/network", bench: "AcrossNodes/route", metric: "added-us", unit: "µs", scale: 1, name: "network: added to a round trip by routes", bound: 50, time: "5x"},
 	{pkg: "node/network", bench: "AcrossNodes/vxlan", metric: "of-veth", unit: "×", scale: 1, name: "network: pods of two nodes through VXLAN, throughput of a veth pair's", time: "15x"},
 	{pkg: "node/network", bench: "AcrossNodes/vxlan", metric: "added-us", unit: "µs", scale: 1, name: "network: added to a round trip through VXLAN", bound: 50, time: "5x"},
+	{pkg: "node/network", bench: "AcrossNodes/wireguard", metric: "of-veth", unit: "×", scale: 1, name: "network: pods of two nodes through WireGuard, throughput of a veth pair's", time: "5x"},
+	{pkg: "node/internal/pathprobe", bench: "Idle", metric: "%core", unit: "%", scale: 1, name: "network: share of a core for probing 5,000 peers", bound: 0.1, time: "20x"},
 	{pkg: "node/agent", bench: "Pods/one", metric: "ns/op", unit: "ms", scale: nsToMs, name: "agent: from bind to ready, one pod", bound: 250, time: "20x"},
 	{pkg: "node/agent", bench: "Pods/wave", metric: "pods/s", unit: "pods/s", scale: 1, name: "agent: pods started per second, thirty bound at once", bound: 15, higher: true, time: "60x"},
 	{pkg: "node/dns", bench: "Apply/first", metric: "ns/op", unit: "ms", scale: nsToMs, name: "names: first view, 5,000 services with ten pods each"},

@@ -1,0 +1,58 @@
+package agent
+
+import (
+	"context"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// publishNetwork reports the state of the paths at once if it differs from the last one, because other nodes wait for
+// it. It returns the current state.
+func (a *Agent) publishNetwork(last object.NodeNetwork) object.NodeNetwork {
+	if a.cfg.NetworkStatus == nil {
+		return last
+	}
+	now := a.cfg.NetworkStatus()
+	if last.Problem != "" && now.Problem == "" {
+		a.reports.addEvent(object.NodeEvent{Reason: "network_recovered", Message: "the node no longer finds a problem on its paths to other nodes"})
+	}
+	if now.Userspace && !last.Userspace {
+		a.reports.addEvent(object.NodeEvent{Reason: "wireguard_fallback", Warning: true, Message: "the kernel has no WireGuard module, so the node uses wireguard-go, which is slower"})
+	}
+	if now != last {
+		a.wg.Go(a.updateCondition) // its checks of containerd and the disk may be slow
+	} else if self, _ := a.nodeInView(a.cfg.Node); self != nil && self.Status.Network.PublicKey != now.PublicKey {
+		a.reports.repeat() // a restored state may have an earlier key
+	}
+	return now
+}
+
+// nodeInView returns a node of the applied view, or nil, and whether pod traffic uses WireGuard.
+func (a *Agent) nodeInView(name string) (n *object.Node, wireGuard bool) {
+	v, _ := a.view.applied.get()
+	if v == nil || v.Network == nil {
+		return nil, false
+	}
+	if i, ok := slices.BinarySearchFunc(v.Nodes, name, func(n *object.Node, name string) int { return strings.Compare(n.Name, name) }); ok {
+		n = v.Nodes[i]
+	}
+	return n, v.Network.Spec.Mode == "wireguard"
+}
+
+// dialNode connects to the API of another node. With WireGuard it first tries the node's address in the pod network,
+// which is reachable behind NAT too.
+func (a *Agent) dialNode(ctx context.Context, name, address string) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: dialTime}
+	if n, wireGuard := a.nodeInView(name); wireGuard && n != nil {
+		_, port, _ := net.SplitHostPort(address) // the last attempt reports an invalid one
+		if pods, ok := object.Prefix(n.Status.PodRange); ok {
+			if c, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(pods.Addr().Next().String(), port)); err == nil {
+				return c, nil
+			}
+		}
+	}
+	return dialer.DialContext(ctx, "tcp", address)
+}
