@@ -29,6 +29,7 @@ var actions = map[string]action{
 
 	"POST /v1/stacks/{name}" + comparePath: {name: "plan", reads: true},
 	"POST /v1/images/resolve":              {name: "plan", reads: true},
+	"GET " + tunnelPath:                    {name: "tunnel", reads: true},
 	"GET " + relayPath:                     {name: "relay", reads: true},
 	"GET /v1/watch":                        {name: "watch", reads: true},
 

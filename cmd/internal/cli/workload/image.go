@@ -45,7 +45,9 @@ func (c *ImageImportCmd) Run(s *cli.Session) error {
 		errs = append(errs, s.JSON(nodes))
 	}
 	for _, n := range nodes {
-		if n.Error != nil {
+		if n.Error != nil && n.Error.Ref.Kind == object.KindNode {
+			errs = append(errs, n.Error)
+		} else if n.Error != nil {
 			errs = append(errs, fmt.Errorf("node %s: %w", n.Node, n.Error))
 		} else if !c.JSON {
 			for _, i := range n.Images {
