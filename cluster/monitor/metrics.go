@@ -119,6 +119,7 @@ func (s Scrape) masters(out sink) {
 
 var (
 	nodeCondition     = metric("berth_node_condition", "1 for the condition that a node has: ready, not_ready or lost.", "node", "condition")
+	nodeNetwork       = metric("berth_node_network_problem", "1 if a node reports a problem on its paths to the pods of other nodes.", "node")
 	nodeUnschedulable = metric("berth_node_unschedulable", "1 if a node is cordoned or drained.", "node")
 )
 
@@ -127,6 +128,7 @@ func (s Scrape) nodes(out sink) {
 		for _, c := range []object.NodeCondition{object.NodeReady, object.NodeNotReady, object.NodeLost} {
 			out.flag(nodeCondition, n.Status.Condition == c, n.Name, string(c))
 		}
+		out.flag(nodeNetwork, NetworkProblem(n) != "", n.Name)
 		out.flag(nodeUnschedulable, n.Spec.Unschedulable || n.Spec.Drain, n.Name)
 	}
 }

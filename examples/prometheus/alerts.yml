@@ -91,6 +91,15 @@ groups:
           summary: "Node {{ $labels.node }} cannot run new pods."
           runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthnodenotready
 
+      - alert: BerthNodeNetworkProblem
+        expr: max without (instance, master) (berth_node_network_problem) == 1
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Node {{ $labels.node }} has a problem on its paths to the pods of other nodes."
+          runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthnodenetworkproblem
+
       - alert: BerthNodeDiskAlmostFull
         expr: (berth_node_disk_capacity_bytes - berth_node_disk_free_bytes) / berth_node_disk_capacity_bytes >= 0.9
         for: 5m

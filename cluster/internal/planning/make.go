@@ -39,6 +39,7 @@ func (s *Service) Make(ctx context.Context, r caller.Reader, req *plan.Request) 
 		return nil, nil, located(err, req)
 	}
 	locate(p.Warnings, req)
+	p.Warnings = append(p.Warnings, networkWarnings(r, p)...)
 	if p.Seal, err = s.Keys.Sign(s.sealed(p)); err != nil {
 		return nil, nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/berthdev/berth/cluster/monitor"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
@@ -245,6 +246,7 @@ var columns = map[object.Kind][]column{
 		}),
 		col("SERVICES", func(o *object.Network, _ time.Time) string { return o.Spec.Services }),
 		col("NODE PORTS", func(o *object.Network, _ time.Time) string { return o.Spec.NodePorts }),
+		wideCol("ACCESS", func(o *object.Network, _ time.Time) string { return networkAccess(o) }),
 		wideCol("HELD", func(o *object.Network, _ time.Time) string { return strconv.Itoa(len(o.Status.Held)) }),
 	},
 	object.KindConfigMap: {
@@ -300,6 +302,9 @@ var columns = map[object.Kind][]column{
 			} else if o.Spec.Unschedulable {
 				s += ", cordoned"
 			}
+			if monitor.NetworkProblem(o) != "" {
+				s += ", network problem"
+			}
 			return s
 		}),
 		col("ZONE", func(o *object.Node, _ time.Time) string { return o.Labels["zone"] }),
@@ -315,6 +320,7 @@ var columns = map[object.Kind][]column{
 			}
 			return strings.Join(parts, ",")
 		}),
+		wideCol("NETWORK", func(o *object.Node, _ time.Time) string { return nodeNetwork(o) }),
 		wideCol("MESSAGE", func(o *object.Node, _ time.Time) string { return o.Status.Message }),
 	},
 	object.KindStack: {

@@ -195,7 +195,7 @@ func (c *GetCmd) print(s *cli.Session, table *view.ObjectTable, items []object.A
 	if err := table.Print(s.Stdout, list, time.Now()); err != nil {
 		return err
 	}
-	for _, text := range view.Awaited(list) {
+	for _, text := range append(view.Awaited(list), view.NetworkProblems(list)...) {
 		fmt.Fprintf(s.Stderr, "\n%s.\n", text) // standard output is for programs, too
 	}
 	return nil

@@ -36,6 +36,7 @@ var scenarios = []scenario{
 
 	{"node lost", func(w *world) { w.node.Status.Condition = object.NodeLost }, []string{"BerthNodeLost"}, "Node n1 is lost"},
 	{"node not ready", func(w *world) { w.node.Status.Condition = object.NodeNotReady }, []string{"BerthNodeNotReady"}, "Node n1 is not ready"},
+	{"broken path", func(w *world) { w.node.Status.Network.Problem = "the pods of node n2 are unreachable" }, []string{"BerthNodeNetworkProblem"}, "Node n1 has a network problem"},
 	{"node's disk at 90%", func(w *world) { w.disk.Free = 10 }, []string{"BerthNodeDiskAlmostFull"}, "The disk of node n1 is 90 % full"},
 	{name: "node's disk at 89%", change: func(w *world) { w.disk.Free = 11 }},
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/berthdev/berth/cluster/monitor"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
@@ -19,8 +20,12 @@ func (x *cardSet) nodesLack() bool {
 	})
 }
 
-// nodeProblem adds the problem of a node that is unavailable, cordoned or drained.
+// nodeProblem adds the problem of a node that is unavailable, cordoned or drained, and that of its network.
 func (x *cardSet) nodeProblem(n *object.Node) {
+	if why := monitor.NetworkProblem(n); why != "" {
+		x.problem(n.Ref().String()+"/network", problem{Health: healthFailing, Rank: rankFailing, Title: "Node " + n.Name + " has a network problem", Why: why,
+			Look: x.command("describe %s", n.Ref()), sort: "nodes have a network problem", subject: n.Name})
+	}
 	how := strings.ReplaceAll(string(n.Status.Condition), "_", " ")
 	if how == "" || n.Status.Condition == object.NodeReady && !n.Spec.Drain && !n.Spec.Unschedulable {
 		return // it has just joined, or is healthy
