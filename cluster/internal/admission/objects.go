@@ -98,7 +98,8 @@ func templateDigest(o object.Object) string {
 	return object.Digest(*object.TemplateOf(o))
 }
 
-// Network refuses to delete the network, or to give it ranges that leave out those of nodes.
+// Network refuses to delete the network, to give it ranges that leave out those of nodes, or to open it
+// by an omission.
 func Network(w *Write) error {
 	for _, x := range w.Changes {
 		if x.Ref.Kind != object.KindNetwork {
@@ -110,6 +111,9 @@ func Network(w *Write) error {
 		n, ok := x.After.(*object.Network)
 		if !ok || !x.Written {
 			continue
+		}
+		if was, ok := x.Before.(*object.Network); ok && was.Spec.Access == "closed" && n.Spec.Access == "" {
+			return refuse(object.CodeInvalid, x.Ref, "has no value for access, which would open the pod network", "Set access to closed or open. Older clients leave it out, so upgrade the client if necessary.")
 		}
 		if found := n.Spec.KeepsNodes(as[*object.Node](w.after(object.KindNode, ""))); found.HasErrors() {
 			return &object.Error{Code: object.CodeInvalid, Ref: x.Ref, Message: found[0].Path + ": " + found[0].Summary, Hint: found[0].Detail, Diagnostics: found}

@@ -182,6 +182,8 @@ func lackedAbility(p *object.Plan, format int) string {
 		return "move volumes"
 	case format < concessionsSince && p.Concessions != object.Concessions{}:
 		return "roll out with " + strings.Join(p.Concessions.Flags(), " and ")
+	case format < object.NetworkAccessSince && slices.ContainsFunc(p.Changes, closesNetwork):
+		return "close the pod network"
 	case format < outputUsesSince && slices.ContainsFunc(p.Parts(), func(part *object.Plan) bool { return len(part.Uses) > 0 }):
 		return `record what a data "stack" block reads`
 	}
@@ -246,4 +248,9 @@ func changedTypes(p *object.Plan) (refs []object.Ref) {
 		}
 	}
 	return refs
+}
+
+func closesNetwork(c object.PlannedChange) bool {
+	n, ok := c.After.Object.(*object.Network)
+	return ok && n.Spec.Access == "closed"
 }

@@ -30,9 +30,11 @@ func Advertised(listen string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, a := range addrs {
-		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() && n.IP.To4() != nil {
-			return n.IP.String(), nil
+	for _, ipv4 := range []bool{true, false} {
+		for _, a := range addrs {
+			if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() && (n.IP.To4() != nil) == ipv4 {
+				return n.IP.String(), nil
+			}
 		}
 	}
 	return "", &object.Error{Code: object.CodeInvalid, Message: "this machine has no address that others can reach", Hint: "Set one with --advertise."}

@@ -124,13 +124,25 @@ func InUse(p netip.Prefix) error { return network.InUse(p) }
 
 func checkRange(x Range) Result {
 	err := InUse(x.Prefix)
-	switch {
+	switch wider, hidden := network.WiderRoute(x.Prefix); {
+	case err == nil && hidden:
+		return Result{"ranges", Warning, fmt.Sprintf("%s is part of the route to %s", x.Prefix, wider), "Make sure that no machine has an address in " + x.Prefix.String() + ", because nodes could not reach it."}
 	case err == nil:
 		return Result{Check: "ranges", Status: OK, Detail: x.Prefix.String() + " is not in use"}
 	case x.Flag == "":
 		return Result{"ranges", Problem, err.Error(), "Remove that address or route, or use another machine."}
 	}
-	return Result{"ranges", Problem, err.Error(), "Choose another range with " + x.Flag + "."}
+	return Result{"ranges", Problem, err.Error(), "Choose another range with " + x.Flag + "." + suggestRange(x.Flag)}
+}
+
+// suggestRange returns a sentence with a range that is free on this machine, or "". Pods and services get different ones.
+func suggestRange(flag string) string {
+	for _, text := range map[string][]string{"--pods": {"10.178.0.0/16", "172.28.0.0/16"}, "--services": {"10.179.0.0/16", "172.29.0.0/16"}}[flag] {
+		if InUse(netip.MustParsePrefix(text)) == nil {
+			return " " + text + " is free on this machine."
+		}
+	}
+	return ""
 }
 
 // Free disk space. A node is not ready with less than the first, and a few images fill the second.

@@ -29,6 +29,7 @@ func (c *ClusterCreateCmd) Run(s *cli.Session) error {
 	if err := c.complete(s, outside); err != nil {
 		return err
 	}
+	c.ChooseMode(s.Ctx, c.Advertise)
 	if _, err := object.FoundNetwork(c.Network()); err != nil {
 		return err
 	}
@@ -81,6 +82,9 @@ func (c *ClusterCreateCmd) Run(s *cli.Session) error {
 		return err
 	}
 	defer cl.Close()
+	if err := printNetwork(s, cl); err != nil {
+		return err
+	}
 	printExample(s)
 	return printTokens(s, cl, api, masters, "berth cluster create")
 }

@@ -46,6 +46,8 @@ func (c *ClusterJoinCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
+	listens, _, _ := net.SplitHostPort(c.Listen) // complete reports an invalid one
+	c.followsAddress = c.Advertise == "" && daemon.Everywhere(listens)
 	if err := c.complete(s, host); err != nil {
 		return err
 	}
@@ -95,6 +97,9 @@ func (c *ClusterJoinCmd) Run(s *cli.Session) error {
 	}
 	defer cl.Close()
 	if err := c.startNode(s, cl); err != nil {
+		return err
+	}
+	if err := testNetwork(s, cl, c.Name); err != nil {
 		return err
 	}
 	fmt.Fprint(s.Stdout, "\nOn a machine with a login: berth get nodes\nLogs: journalctl -u berth-node\n")

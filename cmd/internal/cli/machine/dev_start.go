@@ -286,7 +286,8 @@ func (u *devUp) arguments(h *dev.Host) (argv []string) {
 		if h != u.of(dev.RoleMaster)[0] || h != u.leadingMaster() {
 			return append(argv, "--join", u.addresses())
 		}
-		argv = append(argv, "--bootstrap", "--pods", f.Pods)
+		// The switch of the hosts is known to carry routes, and this machine connects to pods and services.
+		argv = append(argv, "--bootstrap", "--pods", f.Pods, "--network-mode", "auto", "--network-access", "open")
 		if f.Services != "" {
 			argv = append(argv, "--services", f.Services, "--node-bits", strconv.Itoa(f.NodeBits))
 		}

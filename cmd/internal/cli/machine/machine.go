@@ -12,7 +12,8 @@ type MachineFlags struct {
 	LogFormat string `default:"text" enum:"text,json" placeholder:"FORMAT" help:"Log format of the services: text, or json for one JSON object per line."`
 	Settings  string `hidden:"" default:"/etc/berth" help:"Directory for the files with the flags of the system services."`
 
-	staleLogins bool // existing logins may be revoked, or have the addresses of lost masters
+	followsAddress bool // Advertise was detected, and a node detects it again
+	staleLogins    bool // existing logins may be revoked, or have the addresses of lost masters
 }
 
 // ClusterCreateCmd is `berth cluster create`.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/netip"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -45,7 +44,7 @@ func (m *MachineFlags) complete(s *cli.Session, other string) error {
 		return nil
 	}
 	if host, _, err := net.SplitHostPort(m.Listen); err == nil && daemon.Everywhere(host) {
-		if from, err := sourceTo(s.Ctx, other); err == nil {
+		if from, err := network.SourceFor(s.Ctx, other); err == nil {
 			m.Advertise = from.String()
 			return nil
 		}
@@ -53,15 +52,6 @@ func (m *MachineFlags) complete(s *cli.Session, other string) error {
 	var err error
 	m.Advertise, err = daemon.Advertised(m.Listen)
 	return err
-}
-
-// sourceTo returns the address by which this machine reaches a host.
-func sourceTo(ctx context.Context, host string) (netip.Addr, error) {
-	addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-	if err != nil {
-		return netip.Addr{}, err
-	}
-	return network.Source(addrs[0].Unmap())
 }
 
 // files returns the directory of this machine's certificate for a role.
@@ -86,6 +76,9 @@ func (m *MachineFlags) node(masters ...string) *noded.Config {
 // flags returns the flags for the service of a role, with more at the end.
 func (m *MachineFlags) flags(role object.Role, more ...string) []string {
 	out := []string{"--name=" + m.Name, "--advertise=" + m.Advertise}
+	if m.followsAddress && role == object.RoleNode {
+		out[1] = "--advertise=" + noded.AdvertiseAuto
+	}
 	if m.Data != "/var/lib/berth" {
 		out = append(out, "--data="+filepath.Join(m.Data, string(role)))
 	}
@@ -201,4 +194,9 @@ func (c *NodeRunCmd) Run(s *cli.Session) error {
 		c.Version, c.Log = version.Current, log
 		return noded.Run(s.Ctx, c.Config)
 	})
+}
+
+// Run serves the device until it is deleted.
+func (c *NodeWireGuardCmd) Run(s *cli.Session) error {
+	return network.ServeWireGuard(s.Ctx, c.Device, s.Stdout)
 }

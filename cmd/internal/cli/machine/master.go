@@ -35,7 +35,8 @@ func (c *MasterRunCmd) Run(s *cli.Session) error {
 
 // foundingArguments returns the flags for berth master run.
 func foundingArguments(f masterd.FoundingFlags) []string {
-	return []string{"--pods=" + f.Pods, fmt.Sprintf("--node-bits=%d", f.NodeBits), "--services=" + f.Services, "--node-ports=" + f.NodePorts}
+	return []string{"--pods=" + f.Pods, fmt.Sprintf("--node-bits=%d", f.NodeBits), "--services=" + f.Services, "--node-ports=" + f.NodePorts,
+		"--network-mode=" + f.NetworkMode, "--network-access=" + f.NetworkAccess}
 }
 
 // MasterListCmd is `berth master list`.

@@ -23,10 +23,17 @@ type NodeCmd struct {
 	Drain    NodeDrainCmd    `cmd:"" help:"Move all pods off a node, starting their replacements first."`
 	Remove   NodeRemoveCmd   `cmd:"" help:"Remove a node from the cluster."`
 	Profile  NodeProfileCmd  `cmd:"" help:"Save a CPU or memory profile of a node's agent."`
+
+	Wireguard NodeWireGuardCmd `cmd:"" hidden:"" help:"Run wireguard-go for a node, as its child process."`
 }
 
 // NodeRunCmd is `berth node run`.
 type NodeRunCmd struct{ noded.Config }
+
+// NodeWireGuardCmd is `berth node wireguard`.
+type NodeWireGuardCmd struct {
+	Device string `arg:"" help:"Name of the network interface."`
+}
 
 // NodeListCmd is `berth node list`.
 type NodeListCmd struct{ cli.JSONFlag }

@@ -21,6 +21,9 @@ func errLinuxOnly(what string) error {
 func (c *NodeRunCmd) Run(*cli.Session) error { return errLinuxOnly("a node") }
 
 // Run returns an error.
+func (c *NodeWireGuardCmd) Run(*cli.Session) error { return errLinuxOnly("a node") }
+
+// Run returns an error.
 func (c *ClusterCreateCmd) Run(*cli.Session) error { return errLinuxOnly("a master") }
 
 // Run returns an error.

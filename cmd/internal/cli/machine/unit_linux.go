@@ -2,6 +2,7 @@ package machine
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"embed"
 	"fmt"
@@ -44,7 +45,7 @@ func (u unit) configure(by string, flags []string) error {
 		return err
 	}
 	text := fmt.Sprintf("# Written by %s.\n# The flags are those of: berth %s run --help. To change them: edit, then systemctl restart %s\nFLAGS=%s\n", by, u.role, u.name(), strings.Join(flags, " "))
-	return durable.Replace(u.file(), []byte(text))
+	return durable.Replace(u.file(), []byte(text+proxySettings(os.Getenv)))
 }
 
 // flags returns the flags of the service, each with its value after an equals sign.
@@ -137,4 +138,15 @@ func systemctl(ctx context.Context, args ...string) (string, error) {
 		err = fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(stderr.String()))
 	}
 	return strings.TrimSpace(string(out)), err
+}
+
+// proxySettings returns the lines of an environment file that give a service the HTTP proxy of this command.
+func proxySettings(getenv func(string) string) (lines string) {
+	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", "", "\r", "")
+	for _, name := range []string{"HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY"} {
+		if value := cmp.Or(getenv(name), getenv(strings.ToLower(name))); value != "" {
+			lines += name + `="` + quote.Replace(value) + "\"\n"
+		}
+	}
+	return lines
 }

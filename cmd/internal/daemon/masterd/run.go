@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -51,17 +53,33 @@ type Config struct {
 	Log     io.Writer `kong:"-"`
 }
 
-// FoundingFlags are the settings of a new cluster that cannot be changed later.
+// FoundingFlags are the settings of a new cluster's network.
 type FoundingFlags struct {
 	Pods      string `default:"10.78.0.0/16" placeholder:"RANGE" help:"IP address range for pods in a new cluster. Each node gets a subnet of it."`
 	NodeBits  int    `default:"24" placeholder:"BITS" help:"Prefix length of each node's pod subnet in a new cluster. A length of 24 allows 253 pods per node."`
 	Services  string `default:"10.79.0.0/16" placeholder:"RANGE" help:"IP address range for services in a new cluster."`
 	NodePorts string `default:"30000-32767" placeholder:"FIRST-LAST" help:"Port range for services of type node_port in a new cluster."`
+
+	NetworkMode   string `default:"" enum:",vxlan,wireguard,route,auto" placeholder:"MODE" help:"How pod traffic travels between the nodes of a new cluster: vxlan, wireguard, route or auto. Default: wireguard if the advertised address is public, and otherwise vxlan."`
+	NetworkAccess string `default:"closed" enum:"closed,open" placeholder:"ACCESS" help:"Whether the pods and services of a new cluster are closed or open to other machines."`
 }
 
 // Network returns the network of the cluster.
 func (f FoundingFlags) Network() object.NetworkSpec {
-	return object.NetworkSpec{Pods: f.Pods, NodeBits: f.NodeBits, Services: f.Services, NodePorts: f.NodePorts}
+	return object.NetworkSpec{Mode: f.NetworkMode, Access: f.NetworkAccess, Pods: f.Pods, NodeBits: f.NodeBits, Services: f.Services, NodePorts: f.NodePorts}
+}
+
+// ChooseMode sets the default mode for a cluster that is created at a host.
+func (f *FoundingFlags) ChooseMode(ctx context.Context, host string) {
+	if f.NetworkMode != "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	f.NetworkMode = "vxlan"
+	if found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host); err != nil || slices.ContainsFunc(found, object.IsPublic) {
+		f.NetworkMode = "wireguard" // an unknown address may be public
+	}
 }
 
 // masterGarbage is the value of GOGC for masters. The state is long-lived and large plans leave
@@ -75,6 +93,9 @@ func Run(ctx context.Context, c Config) error {
 	log := daemon.NewLogger(c.Log, c.LogFormat, c.LogLevel)
 	if err := daemon.Identify(&c.Name, &c.Advertise, c.Listen); err != nil {
 		return err
+	}
+	if c.Bootstrap {
+		c.ChooseMode(ctx, c.Advertise)
 	}
 	network, err := object.FoundNetwork(c.Network())
 	if err != nil {

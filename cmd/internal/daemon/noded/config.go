@@ -15,7 +15,7 @@ type Config struct {
 	Data             string            `default:"/var/lib/berth/node" placeholder:"DIR" help:"Data directory, which holds images, containers and the checkpoint of the pods."`
 	State            string            `placeholder:"DIR" help:"Directory for sockets and mounts, which is kept in memory. Its path must be shorter than 64 bytes. Default: run in the data directory."`
 	Listen           string            `default:"0.0.0.0:7410" placeholder:"HOST:PORT" help:"Address on which the agent's API listens for the masters."`
-	Advertise        string            `placeholder:"HOST" help:"Hostname or IP address at which the masters reach this node."`
+	Advertise        string            `placeholder:"HOST" help:"Hostname or IP address at which other machines reach this node. With auto, the node uses the address from which it reaches the masters, and exits to be restarted when it loses that address."`
 	Join             []string          `placeholder:"HOST:PORT" help:"Addresses of the masters."`
 	JoinToken        string            `env:"BERTH_JOIN_TOKEN" placeholder:"TOKEN" help:"Join token with the role node, from berth token create --role node. Not needed if this node has already joined."`
 	Label            map[string]string `mapsep:"none" placeholder:"KEY=VALUE" help:"Labels to set when the node first joins, such as zone=a."`
@@ -37,7 +37,12 @@ type Config struct {
 
 	Version string    `kong:"-"` // of this program
 	Log     io.Writer `kong:"-"`
+
+	followsAddress bool // Advertise was AdvertiseAuto
 }
+
+// AdvertiseAuto is the value of --advertise with which a node follows the address of its machine.
+const AdvertiseAuto = "auto"
 
 // files returns the directory of the node's certificate.
 func (c *Config) files() pki.Files { return pki.Files{Dir: filepath.Join(c.Data, "pki")} }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -36,6 +37,7 @@ type nodeFirewall struct {
 	ports    []netip.AddrPort // where the node serves ingresses
 	always   bool             // serve ingresses regardless of the node's label
 	resolver netip.Addr
+	apiPort  int
 	pods     *network.Network // nil: CNI plugins attach the pods, and nothing is tested
 	log      *slog.Logger
 
@@ -46,8 +48,8 @@ type nodeFirewall struct {
 
 	mu        sync.Mutex
 	view      *object.NetworkView // applied last; nil if none was
-	opened    bool                // the rules are those of view and nodes
-	nodes     []netip.Addr        // nodes whose packets arrive encapsulated
+	opened    bool                // the rules are those of view and paths
+	paths     *network.Paths      // nil until the routes have reported them
 	forwarded []ingress.Socket    // where the ingress listens for forwarded ports
 	repaired  []string            // what watch has repaired, not reported yet
 	failed    error               // of the last check
@@ -63,7 +65,7 @@ func newNodeFirewall(c *Config, own netip.Prefix, log *slog.Logger) *nodeFirewal
 		zones: firewalld.New(), changed: make(chan struct{}, 1), disturbed: make(chan struct{}, 1)}
 }
 
-// ingressPorts returns the IPv4 addresses among those that an ingress listens on. The ingress
+// ingressPorts returns the addresses that an ingress listens on. The ingress
 // itself reports invalid ones.
 func ingressPorts(lists ...[]string) (out []netip.AddrPort) {
 	for _, at := range slices.Concat(lists...) {
@@ -75,9 +77,7 @@ func ingressPorts(lists ...[]string) (out []netip.AddrPort) {
 		if !ip.IsValid() || ip.IsUnspecified() {
 			ip = netip.IPv4Unspecified()
 		}
-		if ip.Is4() {
-			out = append(out, netip.AddrPortFrom(ip, uint16(a.Port)))
-		}
+		out = append(out, netip.AddrPortFrom(ip, uint16(a.Port)))
 	}
 	return out
 }
@@ -93,14 +93,14 @@ func (f *nodeFirewall) Apply(ctx context.Context, v *object.NetworkView) error {
 	return f.open(ctx)
 }
 
-// setNodes sets the addresses of the other nodes whose packets arrive encapsulated.
-func (f *nodeFirewall) setNodes(nodes []netip.Addr) {
+// setPaths sets the ways in which packets of other nodes arrive.
+func (f *nodeFirewall) setPaths(paths network.Paths) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if slices.Equal(f.nodes, nodes) {
+	if reflect.DeepEqual(f.paths, &paths) {
 		return
 	}
-	f.nodes = nodes
+	f.paths = &paths
 	if f.view == nil {
 		return // Apply will open it
 	}
@@ -125,11 +125,34 @@ func (f *nodeFirewall) setForwarded(sockets []ingress.Socket) {
 
 // open applies the rules for the last view. f.mu is held.
 func (f *nodeFirewall) open(ctx context.Context) error {
+	if f.paths == nil {
+		return nil // rules without the other nodes would shut them out
+	}
 	nudge(f.changed)
-	pods, tcp, udp := f.needs()
-	err := f.rules.Open(ctx, proxy.Opening{Own: f.own, Pods: pods, Nodes: f.nodes, Ports: tcp, UDPPorts: udp, Masters: f.view.Masters})
+	err := f.rules.Open(ctx, f.opening())
 	f.opened = err == nil
 	return err
+}
+
+// opening returns what the last view and the paths need. f.mu is held.
+func (f *nodeFirewall) opening() proxy.Opening {
+	o := proxy.Opening{Own: f.own, Masters: f.view.Masters, WireGuard: f.paths.WireGuard, APIPort: f.apiPort}
+	if o.Pods, o.Ports, o.UDPPorts = f.needs(); f.paths.VXLAN {
+		o.Nodes = f.paths.Nodes
+	}
+	if f.paths.Direct {
+		o.Direct = f.paths.Nodes
+	}
+	if spec := &f.view.Network.Spec; spec.Access == "closed" {
+		o.Closed = &proxy.Boundary{CNI: f.pods == nil}
+		o.Closed.Services, _ = spec.ServicePool()
+		for _, text := range spec.AllowFrom {
+			if p, ok := object.Prefix(text); ok {
+				o.Closed.Allowed = append(o.Closed.Allowed, p)
+			}
+		}
+	}
+	return o
 }
 
 // needs returns the range of all pods, and the ports of the ingress if the node serves one. f.mu is
@@ -141,11 +164,9 @@ func (f *nodeFirewall) needs() (pods netip.Prefix, tcp, udp []netip.AddrPort) {
 		tcp = slices.Clone(f.ports)
 	}
 	for _, s := range f.forwarded {
-		switch {
-		case !s.Address.Addr().Is4():
-		case s.Protocol == "udp":
+		if s.Protocol == "udp" {
 			udp = append(udp, s.Address)
-		default:
+		} else {
 			tcp = append(tcp, s.Address)
 		}
 	}
@@ -203,13 +224,16 @@ func (f *nodeFirewall) check(ctx context.Context) {
 	defer f.watching.Unlock()
 	f.mu.Lock()
 	view := f.view
-	if view == nil { // nothing has been applied yet, or it has been purged
+	if view == nil || f.paths == nil { // nothing has been applied yet, or it has been purged
 		f.mu.Unlock()
 		return
 	}
-	pods, tcp, udp := f.needs()
-	o := firewalld.Opening{Pods: pods, Nodes: f.nodes, Ports: tcp, UDPPorts: udp}
+	rules := f.opening()
 	f.mu.Unlock()
+	o := firewalld.Opening{Pods: rules.Pods, Nodes: rules.Nodes, Ports: rules.Ports, UDPPorts: rules.UDPPorts}
+	if rules.WireGuard {
+		o.UDPPorts = append(o.UDPPorts, netip.AddrPortFrom(netip.IPv4Unspecified(), object.WireGuardPort))
+	}
 	repaired, err := f.zones.Open(ctx, o)
 	err = errors.Join(err, f.test(ctx, view))
 	f.mu.Lock()

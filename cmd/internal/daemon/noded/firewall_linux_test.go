@@ -12,7 +12,7 @@ import (
 
 func TestIngressPorts(t *testing.T) {
 	got := ingressPorts([]string{":80", "192.0.2.7:8080", "[::]:81", "[2001:db8::7]:82"}, []string{":https", "nonsense"})
-	if want := "[0.0.0.0:80 192.0.2.7:8080 0.0.0.0:81 0.0.0.0:443]"; fmt.Sprint(got) != want {
+	if want := "[0.0.0.0:80 192.0.2.7:8080 0.0.0.0:81 [2001:db8::7]:82 0.0.0.0:443]"; fmt.Sprint(got) != want {
 		t.Errorf("got %v, want %s", got, want)
 	}
 }

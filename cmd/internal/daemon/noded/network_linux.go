@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -161,10 +160,10 @@ type podNetwork interface {
 	Close()
 }
 
-// openNetwork creates the node's part of the network, which the agent then maintains. It calls
-// peers with the addresses of the other nodes.
-func (c *Config) openNetwork(given nodeNetwork, own netip.Addr, peers func([]netip.Addr)) (podNetwork, *network.Routes, error) {
-	to := network.RoutesConfig{Node: c.Name, Address: own, Range: given.Range, Tag: network.Tag(c.networkDir()), Peers: peers}
+// openNetwork creates the node's part of the network, which the agent then maintains.
+func (c *Config) openNetwork(given nodeNetwork, own netip.Addr, firewall *nodeFirewall) (podNetwork, *network.Routes, error) {
+	to := network.RoutesConfig{Node: c.Name, Address: own, Range: given.Range, Tag: network.Tag(c.networkDir()), Paths: firewall.setPaths,
+		Changed: func() { nudge(firewall.disturbed) }, KeyFile: filepath.Join(c.networkDir(), "wireguard.json"), Fallback: []string{"/proc/self/exe", "node", "wireguard"}}
 	var pods podNetwork
 	if given.Network.CNI != "" {
 		plugins, err := network.OpenCNI(network.CNIConfig{Dir: c.networkDir(), Config: given.Network.CNI, Range: given.Range})
@@ -208,11 +207,11 @@ func (c *Config) own(ctx context.Context) (netip.Addr, error) {
 	if a, err := netip.ParseAddr(c.Advertise); err == nil {
 		return a.Unmap(), nil
 	}
-	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip4", c.Advertise)
-	if err != nil || len(found) == 0 {
+	found, err := network.Resolve(ctx, c.Advertise)
+	if err != nil {
 		return netip.Addr{}, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("cannot resolve %s: %v", c.Advertise, err), Hint: "Set this machine's address with --advertise."}
 	}
-	return found[0].Unmap(), nil
+	return found, nil
 }
 
 func (c *Config) readNetwork() (nodeNetwork, error) {

@@ -41,6 +41,11 @@ func Run(ctx context.Context, c Config) error {
 	if len(c.Join) == 0 {
 		return &object.Error{Code: object.CodeInvalid, Message: "no masters to join", Hint: "Set them with --join HOST:PORT,HOST:PORT."}
 	}
+	if c.followsAddress = c.Advertise == AdvertiseAuto; c.followsAddress {
+		if c.Advertise = c.detectAddress(ctx); c.Advertise == "" {
+			return &object.Error{Code: object.CodeUnavailable, Message: "this machine has no route to the masters, so its address is unknown", Hint: "Connect it to the network, or set an address with --advertise."}
+		}
+	}
 	if err := daemon.Identify(&c.Name, &c.Advertise, c.Listen); err != nil {
 		return err
 	}
@@ -102,7 +107,8 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 	}
 	firewall := newNodeFirewall(c, given.Range, log)
 	defer firewall.zones.Close()
-	pods, routes, err := c.openNetwork(given, own, firewall.setNodes)
+	firewall.apiPort = listener.Addr().(*net.TCPAddr).Port
+	pods, routes, err := c.openNetwork(given, own, firewall)
 	if err != nil {
 		return c.refuse(ctx, masters, status, err)
 	}
@@ -135,7 +141,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 		return err
 	}
 	defer end()
-	listener, ownTLS := (&callers{masters: masters}).guard(listener, identity.MutualTLS(pki.RoleMaster, string(object.RoleAdmin), pki.RoleNode))
+	listener, ownTLS := (&callers{masters: masters}).guard(masters.WithTunnels(listener, c.Name, log), identity.MutualTLS(pki.RoleMaster, string(object.RoleAdmin), pki.RoleNode))
 	config := agent.Config{
 		Node: c.Name, Dir: filepath.Join(c.Data, "agent"), Labels: c.Label, Status: is,
 		Masters: masters, Runtime: containers, Limiter: containers, Devices: containers.Devices, Sandboxes: runtime.Sandboxes{Dir: filepath.Join(c.State, "ns")}, Network: pods, Volumes: volumes, Storage: data, Identities: podidentity.Issuer{Masters: masters},
@@ -143,6 +149,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 		Tools:     slices.Concat([]agent.NamedTool{{Name: "routes", NetworkTool: routes}, {Name: "masquerade", NetworkTool: proxy.Following{Masquerade: masquerade}}, {Name: "firewall", NetworkTool: firewall}}, tools.list),
 		Disturbed: firewall.disturbed, Listener: listener, TLS: ownTLS, Logger: log,
 	}
+	config.NetworkStatus = routes.Status
 	config.Backups = backups{masters: masters, data: data, cache: filepath.Join(c.Data, "restic")}
 	config.Moves, config.NodeTLS = data, func(node string) *tls.Config { return identity.ClientTLS(pki.RoleNode, node) }
 	if ok { // CNI plugins implement host ports themselves
@@ -176,6 +183,13 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 	})
 	g.Go(func() error {
 		collectGarbage(gctx, log, containers, a, masters)
+		return nil
+	})
+	g.Go(func() error { return c.watchAddress(gctx, own) })
+	g.Go(func() error {
+		if err := routes.Probe(gctx); err != nil {
+			log.Error("the paths to other nodes are not tested", "error", err)
+		}
 		return nil
 	})
 	g.Go(func() error { return c.keepRenewed(gctx, log, masters, identity) })
