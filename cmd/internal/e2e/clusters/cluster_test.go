@@ -279,8 +279,8 @@ func shareMachine(t *testing.T) {
 	t.Cleanup(func() { <-busy })
 }
 
-// startRealOf is startReal with the programs of another source tree.
-func startRealOf(t *testing.T, tree, name, subnet, pods string, up ...string) *realCluster {
+// needContainers skips a test unless it may run a cluster with real containers.
+func needContainers(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts a whole cluster")
@@ -293,6 +293,12 @@ func startRealOf(t *testing.T, tree, name, subnet, pods string, up ...string) *r
 			t.Skipf("%s is not installed; make setup does it", tool)
 		}
 	}
+}
+
+// startRealOf is startReal with the programs of another source tree.
+func startRealOf(t *testing.T, tree, name, subnet, pods string, up ...string) *realCluster {
+	t.Helper()
+	needContainers(t)
 	e2e.DependOn(t, e2e.Root+"/examples", "testdata/workloads")
 	tmp := t.TempDir()
 	c := &realCluster{t: t, name: name, bin: berthOf(t, tree), dir: filepath.Join(tmp, "dev"), tree: tree}
