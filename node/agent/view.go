@@ -247,9 +247,7 @@ func (v *view) restore(s *object.NetworkView) {
 	v.nodes.list, v.services.list, v.endpoints.list = s.Nodes, s.Services, s.Endpoints
 	v.ingresses.list, v.policies.list = s.Ingresses, s.Policies
 	v.publish()
-	if v.masters == nil { // otherwise they are newer than the saved ones
-		v.masters = s.Masters
-	}
+	v.masters = s.Masters
 }
 
 // setMasters sets the masters' addresses.
@@ -312,9 +310,21 @@ func (a *Agent) watchNetwork(ctx context.Context) {
 	}
 }
 
-// applyViews applies each new view with the tools, and lets them restore missing rules
+// restoreView loads and returns the saved view, or nil. It must run before the watch starts, because it
+// would overwrite newer objects.
+func (a *Agent) restoreView() *object.NetworkView {
+	kept, err := a.loadView()
+	if err != nil {
+		a.log.Warn("the saved network state cannot be loaded; waiting for the masters", "error", err)
+	} else if kept != nil {
+		a.view.restore(kept)
+	}
+	return kept
+}
+
+// applyViews applies the saved view, if any, and each new one with the tools, and lets them restore missing rules
 // periodically, until ctx ends.
-func (a *Agent) applyViews(ctx context.Context) {
+func (a *Agent) applyViews(ctx context.Context, kept *object.NetworkView) {
 	ensure := time.NewTicker(ensurePeriod)
 	defer ensure.Stop()
 	retry := doubling(500*time.Millisecond, 10*time.Second)
@@ -322,10 +332,7 @@ func (a *Agent) applyViews(ctx context.Context) {
 	var again <-chan time.Time
 	var applied *object.NetworkView
 	acknowledged := closed() // closed when all views so far are acknowledged
-	if kept, err := a.loadView(); err != nil {
-		a.log.Warn("the saved network state cannot be loaded; waiting for the masters", "error", err)
-	} else if kept != nil {
-		a.view.restore(kept)
+	if kept != nil {
 		if err := a.apply(ctx, kept); err != nil { // the last known state, until the masters send a newer one
 			a.log.Error("cannot apply the saved network state", "error", err)
 		}

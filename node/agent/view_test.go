@@ -159,6 +159,24 @@ func TestTheLastViewServesWhileMastersAreAway(t *testing.T) {
 	})
 }
 
+func TestTheSavedViewDoesNotReplaceANewerOne(t *testing.T) {
+	inNetwork(t, func(w *world, x *tool) {
+		for version := uint64(1); version <= 20; version++ { // the watch and the file race at each start
+			w.stop()
+			go func() {
+				s := service("a", version)
+				w.m.network <- object.WatchEvent{Op: object.WatchUpdate, Ref: s.Ref(), Object: object.Any{Object: s}}
+				w.m.network <- object.WatchEvent{Op: object.WatchSynced, Index: version}
+			}()
+			w.start()
+			synctest.Wait()
+			if got := x.last().Services[0].Version; got != version {
+				t.Fatalf("the node applies version %d instead of %d", got, version)
+			}
+		}
+	})
+}
+
 func TestAppliedViewsAreAcknowledgedAfterTheDrain(t *testing.T) {
 	inNetwork(t, func(w *world, x *tool) {
 		w.m.told(object.WatchSynced, 5, endpoints("a", 4, "p", "q"))
