@@ -123,7 +123,7 @@ func columnsOf(method, path string) (columns []string, reason string) {
 	case "POST /v1/masters", "DELETE /v1/masters/{name}", "PUT /v1/keyring", "POST /v1/keyring/rotate",
 		"POST /v1/rotations/ca", "PUT /v1/rotations/ca", "POST /v1/rotations/keyring", "PUT /v1/rotations/keyring":
 		return nil, membership
-	case "POST /v1/nodes/{name}/report":
+	case "POST /v1/nodes/{name}/report", "POST /v1/acme":
 		return nil, "a node reports facts, which no rule may refuse"
 	case "POST /v1/namespaces/{namespace}/pods/{name}/exec":
 		return nil, "it records an event"

@@ -71,6 +71,8 @@ var actions = map[string]action{
 	"PUT /v1/rotations/keyring":  {name: "keyring rotate"},
 	"GET /v1/rotations/keyring":  {name: "keyring rotate", reads: true},
 
+	"POST /v1/acme": {name: "acme"},
+
 	runRoute: {name: "backup run"}, // or backup verify
 
 	"POST /v1/work/{queue}": {name: "work", reads: true},

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/berthdev/berth/cluster/api"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
 )
@@ -160,7 +161,10 @@ func TestNoRouteTellsOfAnotherTeam(t *testing.T) {
 			role = "admin"
 		}
 		ask := w.asker(w.identity(who, role))
-		for _, r := range w.servers["m1"].Routes() {
+		// The audit trail comes first, because it repeats the names in the caller's own refused requests.
+		routes := w.servers["m1"].Routes()
+		trail := slices.IndexFunc(routes, func(r api.Route) bool { return r.Path == "/v1/audit" })
+		for _, r := range slices.Concat(routes[trail:], routes[:trail]) {
 			if r.Path == "/v1/watch" || r.Public { // watches have tests of their own
 				continue
 			}

@@ -60,21 +60,21 @@ func (m *Master) runBackups(ctx context.Context) {
 				delete(running, step)
 			}
 		}
-		if err := m.awaitBackupChange(ctx, v.Index()); err != nil {
+		if err := m.awaitChange(ctx, v.Index(), func(e state.Event) bool { return e.Ref.Kind == object.KindBackup }); err != nil {
 			pause(ctx, watchRetryDelay) // the watch has lagged, or the state was restored
 		}
 	}
 }
 
-// awaitBackupChange returns when a backup has changed after an index.
-func (m *Master) awaitBackupChange(ctx context.Context, index uint64) error {
+// awaitChange returns when a matching event has occurred after an index.
+func (m *Master) awaitChange(ctx context.Context, index uint64, matches func(state.Event) bool) error {
 	w, err := m.node.Watch(index)
 	if err != nil {
 		return err
 	}
 	for {
 		batch, err := w.Next(ctx)
-		if err != nil || slices.ContainsFunc(batch.Events, func(e state.Event) bool { return e.Ref.Kind == object.KindBackup }) {
+		if err != nil || slices.ContainsFunc(batch.Events, matches) {
 			return err
 		}
 	}

@@ -38,6 +38,7 @@ func (s Scrape) Collect(to chan<- prometheus.Metric) {
 	s.workloads(out)
 	s.jobs(out)
 	s.storage(out)
+	s.ingresses(out)
 }
 
 // visible returns the objects of a kind as the caller may see them.

@@ -1,5 +1,7 @@
 package object
 
+import "time"
+
 // IngressSpec leads requests from outside to services, by host and path, and forwards TCP and UDP ports.
 type IngressSpec struct {
 	Host      string        `json:"host,omitempty" hcl:"host" effect:"in_place" doc:"Host name to serve. A wildcard such as \"*.example\" matches one additional DNS label. If unset, the paths serve all hosts that no other ingress names."`
@@ -97,10 +99,28 @@ type BasicAuth struct {
 	Realm  string `json:"realm" hcl:"realm" default:"Berth" doc:"Authentication realm that browsers display."`
 }
 
-// IngressStatus has the versions of the secrets that ingress nodes use.
+// IngressStatus has the versions of the secrets that ingress nodes use, the certificate, and those nodes.
 type IngressStatus struct {
 	Secrets map[string]string `json:"secrets,omitempty"` // digests of the secrets that it reads, by name
 	Message string            `json:"message,omitempty"` // what it lacks, in words
+
+	Certificate IngressCertificate `json:"certificate,omitzero" older:"omit"`
+	Nodes       []IngressNode      `json:"nodes,omitempty" older:"omit"` // up to 16; those that are not ready come first
+}
+
+// IngressCertificate describes the certificate of an ingress, from a secret or from ACME.
+type IngressCertificate struct {
+	Serial   string    `json:"serial,omitempty"` // empty if there is no certificate
+	Expires  time.Time `json:"expires,omitzero"`
+	Expiring bool      `json:"expiring,omitempty"` // it should have been replaced by now
+	Failure  string    `json:"failure,omitempty"`  // why it cannot be obtained, renewed or used
+}
+
+// IngressNode is a node that has the label of ingress nodes.
+type IngressNode struct {
+	Name      string        `json:"name"`
+	Address   string        `json:"address,omitempty"` // the host that the node advertises
+	Condition NodeCondition `json:"condition,omitempty"`
 }
 
 // Ingress is the way in from outside for a host.

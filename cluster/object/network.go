@@ -33,7 +33,8 @@ type NetworkSpec struct {
 	AllowFrom     []string `json:"allow_from,omitempty" hcl:"allow_from" effect:"in_place" doc:"IPv4 addresses or CIDR ranges outside the cluster that can connect to pods and services although access is closed."`
 	KeyGeneration int      `json:"key_generation,omitempty" hcl:"key_generation" effect:"in_place" doc:"Whenever this number changes, every node replaces its WireGuard key."`
 
-	TrustedProxies []string `json:"trusted_proxies,omitempty" hcl:"trusted_proxies" effect:"in_place" doc:"IP addresses or CIDR ranges of proxies and load balancers in front of the ingress nodes. Their X-Forwarded-For, X-Forwarded-Proto and X-Forwarded-Host headers are kept; those of other clients are replaced."`
+	TrustedProxies []string `json:"trusted_proxies,omitempty" hcl:"trusted_proxies" effect:"in_place" doc:"IP addresses or CIDR ranges of HTTP proxies in front of the ingress nodes. For a load balancer that forwards TCP, use proxy_protocol instead. Their X-Forwarded-For, X-Forwarded-Proto and X-Forwarded-Host headers are kept; those of other clients are replaced."`
+	ProxyProtocol  []string `json:"proxy_protocol,omitempty" hcl:"proxy_protocol" effect:"in_place" doc:"IP addresses or CIDR ranges of TCP load balancers in front of the ingress nodes. Their connections to HTTP, HTTPS and forwarded TCP ports must begin with a PROXY protocol header, which names the client."`
 }
 
 // NetworkAccessSince is the first format whose masters store NetworkSpec.Access, and whose nodes obey it.

@@ -169,6 +169,7 @@ func (n *NetworkSpec) check(c *checker, at *step) {
 		c.fail(at.to("cni"), "Relative path", "%q is not an absolute path.", n.CNI)
 	}
 	c.prefixes(n.TrustedProxies, at.to("trusted_proxies"))
+	c.prefixes(n.ProxyProtocol, at.to("proxy_protocol"))
 	for i, u := range n.Upstream {
 		if _, err := netip.ParseAddrPort(u); err != nil {
 			if _, err := netip.ParseAddr(u); err != nil {

@@ -312,3 +312,23 @@ groups:
         annotations:
           summary: "The certificate of the cluster's CA expires within 90 days."
           runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthcaexpiring
+
+      - alert: BerthIngressCertificateFailed
+        expr: max without (instance, master) (berth_ingress_certificate_failed) == 1
+        for: 15m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The certificate for {{ $labels.host }} of ingress {{ $labels.namespace }}/{{ $labels.name }} cannot be obtained or renewed."
+          runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthingresscertificatefailed
+
+      - alert: BerthIngressCertificateExpiring
+        expr: max without (instance, master) (berth_ingress_certificate_expiring) == 1
+        for: 15m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The certificate for {{ $labels.host }} of ingress {{ $labels.namespace }}/{{ $labels.name }} expires soon or has expired."
+          runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthingresscertificateexpiring

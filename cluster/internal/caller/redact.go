@@ -22,6 +22,10 @@ func redact(may *rights.View, o object.Object) object.Object {
 		c, digests := *x, may.ReadsDigests(x.Ref())
 		c.Spec.Keys, c.Spec.BinaryKeys = hideAll(x.Spec.Keys, digests), hideAll(x.Spec.BinaryKeys, digests)
 		return &c
+	case *object.ACMECertificate:
+		c := *x
+		c.Spec.Key = object.Sensitive{}
+		return &c
 	case *object.Revision:
 		if !slices.ContainsFunc(x.Spec.Changes, func(c object.RevisionChange) bool {
 			return c.Ref.Kind == object.KindSecret || c.Ref.Kind == object.KindContent || c.Ref.Kind.Type() != ""

@@ -25,7 +25,7 @@ var exempt = map[string]string{
 		IngressPath.rewrite IngressPath.sticky IngressPath.strip_prefix IngressPath.timeout IngressSpec.allow IngressSpec.body_limit
 		IngressSpec.deny IngressSpec.gzip IngressSpec.headers IngressSpec.rate_limit Redirect.code
 		IngressSpec.connection_limit IngressSpec.cors
-		NetworkSpec.cni NetworkSpec.trusted_proxies NetworkSpec.upstream`,
+		NetworkSpec.cni NetworkSpec.proxy_protocol NetworkSpec.trusted_proxies NetworkSpec.upstream`,
 	"To a plan it is a reference to a service or a secret, like IngressPath.service and BasicAuth.secret.": `
 		IngressPath.backend IngressSpec.tls`,
 	"Only restic reads it, and it changes in place.": `BackupKeep.daily BackupKeep.monthly BackupKeep.weekly BackupS3.ca BackupS3.region`,

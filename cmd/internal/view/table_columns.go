@@ -159,7 +159,12 @@ var columns = map[object.Kind][]column{
 			}
 			return strings.Join(parts, ", ")
 		}),
-		col("LACKS", func(o *object.Ingress, _ time.Time) string { return o.Status.Message }),
+		col("ADDRESSES", servedAt),
+		col("LACKS", ingressLacks),
+	},
+	object.KindACMECertificate: {
+		col("HOST", func(o *object.ACMECertificate, _ time.Time) string { return o.Spec.Host }),
+		col("DIRECTORY", func(o *object.ACMECertificate, _ time.Time) string { return o.Spec.Directory }),
 	},
 	object.KindNetworkPolicy: {
 		col("PODS", func(o *object.NetworkPolicy, _ time.Time) string {

@@ -78,7 +78,7 @@ func clusterName(s *cli.Session) string {
 
 // onPage returns the kinds on the page, without those that are newer than a format.
 func onPage(format int) []object.Kind {
-	kinds := append(object.Workloads(), object.KindNode, object.KindService, object.KindEndpoints, object.KindRevision, object.KindVolume, object.KindStack, object.KindBackup, object.KindCertificate)
+	kinds := append(object.Workloads(), object.KindNode, object.KindService, object.KindEndpoints, object.KindRevision, object.KindVolume, object.KindStack, object.KindBackup, object.KindCertificate, object.KindIngress)
 	return slices.DeleteFunc(kinds, func(k object.Kind) bool { return k.Since() > format })
 }
 

@@ -133,6 +133,10 @@ var scenarios = []scenario{
 	{name: "certificate of a removed node", change: func(w *world) { w.cert.Spec.Holder, w.cert.Spec.Expires = "n9", w.now }},
 	{"CA expires", func(w *world) { w.status.CAExpires = w.now.Add(90*day - time.Hour) }, []string{"BerthCAExpiring"}, "The certificate of the cluster's CA expires"},
 	{name: "CA has over 90 days", change: func(w *world) { w.status.CAExpires = w.now.Add(90*day + time.Hour) }},
+	{"ingress gets no certificate", func(w *world) { w.ingress.Status.Certificate = object.IngressCertificate{Failure: "refused"} }, []string{"BerthIngressCertificateFailed"}, "ingress.site in shop has no certificate"},
+	{"ingress cannot renew", func(w *world) { w.ingress.Status.Certificate.Failure = "refused" }, []string{"BerthIngressCertificateFailed"}, "The certificate of ingress.site in shop expires"},
+	{"certificate of an ingress expires", func(w *world) { w.ingress.Status.Certificate.Expiring = true }, []string{"BerthIngressCertificateExpiring"}, "The certificate of ingress.site in shop expires"},
+	{name: "ingress waits for its first certificate", change: func(w *world) { w.ingress.Status.Certificate = object.IngressCertificate{} }},
 }
 
 // world returns the cluster of the scenario.

@@ -23,6 +23,7 @@ type world struct {
 	volume   *object.PersistentVolume
 	backup   *object.Backup
 	cert     *object.Certificate // of the node
+	ingress  *object.Ingress
 	more     []object.Object
 }
 
@@ -46,6 +47,8 @@ func newWorld(now time.Time) *world {
 		p.Owner = w.set.Ref()
 		w.pods = append(w.pods, p)
 	}
+	w.ingress = &object.Ingress{Meta: meta(object.KindIngress, "site"), Spec: object.IngressSpec{Host: "shop.example", TLS: &object.IngressTLS{ACME: &object.ACME{}}},
+		Status: object.IngressStatus{Certificate: object.IngressCertificate{Serial: "1f", Expires: now.Add(20 * day)}}}
 	w.revision = w.revise(1, object.RevisionHealthy)
 
 	// Both schedules are daily, and were last due two hours ago.
@@ -112,7 +115,7 @@ func (w *world) run(phase object.JobPhase, since time.Time) {
 }
 
 func (w *world) objects() []object.Object {
-	all := append([]object.Object{w.node, w.cert, w.web, w.set, w.revision, w.job, w.volume, w.backup}, w.more...)
+	all := append([]object.Object{w.node, w.cert, w.web, w.set, w.revision, w.job, w.volume, w.backup, w.ingress}, w.more...)
 	for _, p := range w.pods {
 		all = append(all, p)
 	}

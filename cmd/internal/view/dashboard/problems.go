@@ -129,6 +129,8 @@ func (x *cardSet) problems() {
 			x.backup(o)
 		case *object.Job:
 			x.missedRun(o)
+		case *object.Ingress:
+			x.ingress(o)
 		case *object.ReplicaSet:
 			if o.Owner.IsZero() {
 				x.replicaSet(o)

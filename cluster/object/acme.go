@@ -1,0 +1,67 @@
+package object
+
+import "time"
+
+// ACMECertificateSpec has the certificate of a host from one CA, and the state of the order for the next one.
+type ACMECertificateSpec struct {
+	Host      string    `json:"host"`
+	Directory string    `json:"directory"`
+	Chain     string    `json:"chain,omitempty"` // in PEM; empty until the first order has succeeded
+	Key       Sensitive `json:"key,omitzero"`
+	Order     ACMEOrder `json:"order,omitzero"`
+}
+
+// ACMEOrder records which node asks the CA for a certificate, and how its earlier attempts have ended.
+type ACMEOrder struct {
+	Node      string    `json:"node,omitempty"` // that makes the current attempt, or has made the last one
+	Email     string    `json:"email,omitempty"`
+	Active    bool      `json:"active,omitempty"`
+	Until     time.Time `json:"until,omitzero"`      // the earliest start of another attempt
+	Challenge string    `json:"challenge,omitempty"` // the key authorization, which is public
+	Failure   string    `json:"failure,omitempty"`
+	Failures  int       `json:"failures,omitempty"`
+}
+
+// ACMECertificate is a certificate that the ingress nodes share. The masters write it for them, and
+// delete it with the last ingress that uses it.
+type ACMECertificate struct {
+	Meta `json:"meta"`
+	Spec ACMECertificateSpec `json:"spec"`
+}
+
+// SpecPtr returns the specification.
+func (o *ACMECertificate) SpecPtr() any { return &o.Spec }
+
+// StatusPtr returns nil, because the ingresses have the status of a certificate.
+func (o *ACMECertificate) StatusPtr() any { return nil }
+
+// Clone returns a shallow copy.
+func (o *ACMECertificate) Clone() Object { c := *o; return &c }
+
+// KeyPair is a certificate chain with its private key, both in PEM.
+type KeyPair struct {
+	Chain string `json:"chain"`
+	Key   string `json:"key"`
+}
+
+// ACMERequest is what an ingress node reports about the certificate of a host.
+type ACMERequest struct {
+	Host      string  `json:"host"`
+	Account   ACME    `json:"account"`
+	Have      KeyPair `json:"have,omitzero"`       // the masters store it if it is newer than theirs
+	Claim     bool    `json:"claim,omitempty"`     // the node asks to order a replacement for Have
+	Challenge string  `json:"challenge,omitempty"` // of the node's order
+	Failure   string  `json:"failure,omitempty"`   // ends the node's order
+}
+
+// ACMEAnswer is the masters' answer to an ACMERequest.
+type ACMEAnswer struct {
+	Current KeyPair  `json:"current,omitzero"`  // set if it differs from the node's
+	Granted bool     `json:"granted,omitempty"` // the node may order now
+	Wait    Duration `json:"wait,omitempty"`    // until a refused claim should be repeated
+}
+
+// ACMEChallenges are the key authorizations of the active orders for a host.
+type ACMEChallenges struct {
+	Challenges []string `json:"challenges,omitempty"`
+}

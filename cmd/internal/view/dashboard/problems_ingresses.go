@@ -1,0 +1,27 @@
+package dashboard
+
+import "github.com/berthdev/berth/cluster/object"
+
+// ingress adds the problem of an ingress whose certificate is missing, was not renewed, or expires soon.
+func (x *cardSet) ingress(in *object.Ingress) {
+	c, name := in.Status.Certificate, called(in.Ref())
+	if in.Spec.TLS == nil || c.Failure == "" && !c.Expiring {
+		return
+	}
+	t := problem{Health: healthFailing, Rank: rankFailing, Title: "The certificate of " + name + " " + x.expires(c.Expires),
+		Look: x.command("describe %s", in.Ref()), subject: name, sort: "ingresses need a new certificate"}
+	switch {
+	case c.Serial == "":
+		t.Title, t.Why = name+" has no certificate", c.Failure
+	case c.Failure != "":
+		t.Why = "Its renewal failed: " + c.Failure
+	case in.Spec.TLS.Secret != "":
+		t.Why = "Put a new certificate into secret " + in.Spec.TLS.Secret + "."
+	default:
+		t.Why = "No ingress node has renewed it."
+	}
+	if c.Expires.Before(x.Now) {
+		t.Rank, t.Harm = rankOutage, "Clients cannot reach "+in.Spec.Host+" over HTTPS."
+	}
+	x.problem(in.Ref().String(), t)
+}
