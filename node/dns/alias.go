@@ -104,6 +104,17 @@ func (c *Clients) Add(id, namespace string, address netip.Addr) {
 	c.pods[address] = client{id, namespace}
 }
 
+// Namespaces returns the namespace of each pod by its address.
+func (c *Clients) Namespaces() map[netip.Addr]string {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	out := make(map[netip.Addr]string, len(c.pods))
+	for address, pod := range c.pods {
+		out[address] = pod.namespace
+	}
+	return out
+}
+
 // Remove forgets a pod.
 func (c *Clients) Remove(id string) { c.forget(func(x string) bool { return x == id }) }
 

@@ -19,7 +19,8 @@ const (
 	// each and doubles the given size. Its default holds 250.
 	receiveBuffer = 8 << 20
 	maxTCP        = 512 // concurrent connections for each address
-	closeTime     = 2 * time.Second
+	// closeTime is longer than other name servers get for an answer.
+	closeTime = 4 * time.Second
 )
 
 // socket answers queries at one address, over UDP and TCP.
@@ -30,17 +31,17 @@ type socket struct {
 }
 
 // listen answers queries at an address with h.
-func listen(at netip.AddrPort, h dns.Handler) (*socket, error) {
-	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
-		return c.Control(func(fd uintptr) { enlarge(int(fd)) })
-	}}
-	packets, err := config.ListenPacket(context.Background(), "udp", at.String())
+func (c Config) listen(at netip.AddrPort, h dns.Handler) (*socket, error) {
+	packets, err := c.listenUDP(at)
 	if err != nil {
 		return nil, cannotListen(at, "udp", err)
 	}
+	if raw, err := packets.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { enlarge(int(fd)) }) // the socket is open
+	}
 	bound := packets.LocalAddr().(*net.UDPAddr).AddrPort()
 	bound = netip.AddrPortFrom(bound.Addr().Unmap(), bound.Port())
-	stream, err := net.Listen("tcp", bound.String())
+	stream, err := c.listenTCP(bound)
 	if err != nil {
 		packets.Close()
 		return nil, cannotListen(at, "tcp", err)
@@ -69,6 +70,20 @@ func listen(at netip.AddrPort, h dns.Handler) (*socket, error) {
 	return x, nil
 }
 
+func (c Config) listenUDP(at netip.AddrPort) (*net.UDPConn, error) {
+	if c.ListenUDP != nil {
+		return c.ListenUDP(at.String())
+	}
+	return net.ListenUDP("udp", net.UDPAddrFromAddrPort(at))
+}
+
+func (c Config) listenTCP(at netip.AddrPort) (*net.TCPListener, error) {
+	if c.ListenTCP != nil {
+		return c.ListenTCP(at.String())
+	}
+	return net.ListenTCP("tcp", net.TCPAddrFromAddrPort(at))
+}
+
 // enlarge increases the receive buffer for bursts, beyond the system's limit if that is allowed.
 func enlarge(fd int) {
 	if unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBuffer) != nil {
@@ -77,6 +92,22 @@ func enlarge(fd int) {
 }
 
 func (x *socket) ended() bool { return len(x.over) > 0 }
+
+// drain closes the socket after it has answered the queries that it has received. Shutting the TCP server down
+// would drop the connections whose query it has not read yet, so they get time to end first.
+func (x *socket) drain() {
+	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
+	defer cancel()
+	udp, tcp := x.servers[0], x.servers[1]
+	_, _ = tcp.Listener.Close(), udp.ShutdownContext(ctx) // they fail if the servers have ended already
+	for range x.servers {
+		select {
+		case <-x.over:
+		case <-ctx.Done():
+		}
+	}
+	x.close()
+}
 
 func (x *socket) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTime)

@@ -25,6 +25,9 @@ type Config struct {
 	// Listen returns the addresses to listen on, over UDP and TCP. It is called with every view and
 	// every few seconds, since addresses may be added later.
 	Listen func() []netip.AddrPort
+	// ListenTCP and ListenUDP open the sockets, and may return those of an earlier process; optional.
+	ListenTCP func(address string) (*net.TCPListener, error)
+	ListenUDP func(address string) (*net.UDPConn, error)
 	// ResolvConf has the machine's own name servers, which are used for names outside the cluster
 	// if the network names none. Default: /etc/resolv.conf.
 	ResolvConf string
@@ -78,6 +81,18 @@ func open(c Config, t timing) (*Server, error) {
 	return s, nil
 }
 
+// Shutdown answers the queries in progress, and stops the server.
+func (s *Server) Shutdown() error {
+	s.mu.Lock()
+	s.closed = true
+	for at, x := range s.sockets {
+		x.drain()
+		delete(s.sockets, at)
+	}
+	s.mu.Unlock()
+	return s.Close()
+}
+
 // Close stops the server.
 func (s *Server) Close() error {
 	s.mu.Lock()
@@ -109,6 +124,9 @@ func (s *Server) Apply(_ context.Context, v *object.NetworkView) error {
 	s.named = nil
 	if v.Network != nil {
 		s.named = v.Network.Spec.Upstream
+	}
+	if len(s.sockets) == 0 {
+		s.refresh() // an inherited socket has queries at once
 	}
 	_, _ = s.listen() // clients that cannot connect get no wrong answers; Ensure reports errors
 	s.refresh()
@@ -174,7 +192,7 @@ func (s *Server) listen() (mended []string, err error) {
 		if s.sockets[at] != nil || !at.Addr().IsValid() {
 			continue
 		}
-		x, err := listen(at, s)
+		x, err := s.cfg.listen(at, s)
 		if err != nil {
 			errs = append(errs, err)
 			continue

@@ -246,7 +246,7 @@ func newOutside(t testing.TB, answer func(q, r *dns.Msg, network string) *dns.Ms
 	var x *socket
 	eventually(t, "a port that is free for both UDP and TCP", func() (ok bool) {
 		var err error
-		x, err = listen(netip.AddrPortFrom(loopback, 0), handler)
+		x, err = Config{}.listen(netip.AddrPortFrom(loopback, 0), handler)
 		return err == nil
 	})
 	t.Cleanup(x.close)

@@ -3,162 +3,97 @@ package ingress
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
-	"net"
-	"net/http"
-	"path/filepath"
+	"slices"
 	"sync"
-
-	"github.com/caddyserver/certmagic"
-	"go.uber.org/zap"
 
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// authorities gets certificates by ACME and renews them. Accounts and keys are created on this
-// machine and stay in its directory, like the node's own key; they are not secrets of the cluster.
-type authorities struct {
-	log     *slog.Logger
-	storage certmagic.Storage // nil if there is no directory
-	roots   *x509.CertPool
-	host    string // address on which the server listens for plain requests
-	port    int
-	cache   *certmagic.Cache
-	ctx     context.Context
-	cancel  context.CancelFunc
-
-	mu      sync.Mutex
-	hosts   map[string]object.ACME
-	configs map[object.ACME]*certmagic.Config
-	issuers map[object.ACME]*certmagic.ACMEIssuer
+// Certificates shares ACME certificates and challenges with the other ingress nodes, through the masters.
+// CodeForbidden and CodeNotFound mean that this node cannot take part; it then orders its own.
+type Certificates interface {
+	// ShareCertificate reports the node's certificate and order, and returns the cluster's.
+	ShareCertificate(ctx context.Context, r object.ACMERequest) (object.ACMEAnswer, error)
+	// ACMEChallenges returns the open challenges of all nodes for a host.
+	ACMEChallenges(ctx context.Context, host string) (object.ACMEChallenges, error)
 }
 
-func newAuthorities(dir, plain string, roots *x509.CertPool, log *slog.Logger) *authorities {
-	a := &authorities{log: log, roots: roots, hosts: map[string]object.ACME{}, configs: map[object.ACME]*certmagic.Config{}, issuers: map[object.ACME]*certmagic.ACMEIssuer{}}
-	a.ctx, a.cancel = context.WithCancel(context.Background())
-	if host, port, err := net.SplitHostPort(plain); err == nil {
-		a.host = host
-		a.port, _ = net.LookupPort("tcp", port) // 0: the default port
-	}
-	if dir != "" {
-		a.storage = &certmagic.FileStorage{Path: filepath.Join(dir, "acme")}
-	}
-	return a
+// acmeSite is what the view says about the certificate of a host.
+type acmeSite struct {
+	account object.ACME
+	serial  string // of the masters' certificate
 }
 
-// manage makes sure, in the background, that exactly these hosts have certificates.
-func (a *authorities) manage(hosts map[string]object.ACME) {
+// acmeHosts runs a renewal for each host that uses ACME.
+type acmeHosts struct {
+	cfg     *Config
+	issuer  *issuer
+	running sync.WaitGroup
+
+	mu    sync.Mutex
+	hosts map[string]*renewal
+}
+
+func newACMEHosts(cfg *Config) *acmeHosts {
+	return &acmeHosts{cfg: cfg, issuer: newIssuer(acmeDir(cfg.Dir), cfg.Authorities), hosts: map[string]*renewal{}}
+}
+
+// manage keeps certificates for exactly these hosts, until ctx ends. Those on disk are loaded when it returns.
+func (a *acmeHosts) manage(ctx context.Context, sites map[string]acmeSite) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if maps.Equal(a.hosts, hosts) || a.ctx.Err() != nil {
-		return
-	}
-	if a.storage == nil {
-		a.log.Error("certificates by ACME need a data directory, and the ingress has none")
-		return
-	}
-	if a.cache == nil {
-		a.cache = certmagic.NewCache(certmagic.CacheOptions{GetConfigForCert: a.configOf, Logger: zap.NewNop()})
-	}
-	for host, how := range a.hosts {
-		if now, ok := hosts[host]; !ok || now != how {
-			a.cache.RemoveManaged([]certmagic.SubjectIssuer{{Subject: host}})
+	for host, r := range a.hosts {
+		if site, ok := sites[host]; !ok || site.account != r.account {
+			r.cancel()
+			delete(a.hosts, host)
 		}
 	}
-	for host, how := range hosts {
-		if was, ok := a.hosts[host]; ok && was == how {
+	for host, site := range sites {
+		if r := a.hosts[host]; r != nil {
+			r.notice(site.serial)
 			continue
 		}
-		if err := a.config(how).ManageAsync(a.ctx, []string{host}); err != nil {
-			a.log.Error("cannot get a certificate", "host", host, "authority", how.Directory, "error", err)
+		life, cancel := context.WithCancel(ctx)
+		r := newRenewal(a.cfg, a.issuer, host, site, cancel)
+		if a.hosts[host] = r; !a.cfg.NoOrders {
+			a.running.Go(func() { r.run(life) })
 		}
 	}
-	a.hosts = maps.Clone(hosts)
 }
 
-// fallback returns where certmagic retries after a failure, so that failures do not count against
-// the rate limits of the authority: Let's Encrypt's staging, or none.
-func fallback(directory string) string {
-	if directory == certmagic.LetsEncryptProductionCA {
-		return certmagic.LetsEncryptStagingCA
-	}
-	return ""
-}
-
-// config returns the configuration for an account at an authority; a.mu is held.
-func (a *authorities) config(how object.ACME) *certmagic.Config {
-	if c := a.configs[how]; c != nil {
-		return c
-	}
-	c := certmagic.New(a.cache, certmagic.Config{Storage: a.storage, Logger: zap.NewNop(), OnEvent: a.event})
-	issuer := certmagic.NewACMEIssuer(c, certmagic.ACMEIssuer{
-		CA: how.Directory, TestCA: fallback(how.Directory), Email: how.Email, Agreed: true, TrustedRoots: a.roots, Logger: zap.NewNop(),
-		// The server answers challenges at its own address; certmagic notices that it is in use and
-		// does not listen itself.
-		DisableTLSALPNChallenge: true, ListenHost: a.host, AltHTTPPort: a.port,
-	})
-	c.Issuers = []certmagic.Issuer{issuer}
-	a.configs[how], a.issuers[how] = c, issuer
-	return c
-}
-
-// configOf returns the configuration for renewing a cached certificate.
-func (a *authorities) configOf(c certmagic.Certificate) (*certmagic.Config, error) {
+// renewalOf returns nil if a host does not use ACME.
+func (a *acmeHosts) renewalOf(host string) *renewal {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, n := range c.Names {
-		if how, ok := a.hosts[n]; ok {
-			return a.config(how), nil
-		}
-	}
-	return nil, fmt.Errorf("%v is not served any more", c.Names)
+	return a.hosts[host]
 }
 
-// event logs the progress of certificates.
-func (a *authorities) event(_ context.Context, what string, data map[string]any) error {
-	switch what {
-	case "cert_obtained":
-		a.log.Info("got a certificate", "host", data["identifier"], "renewal", data["renewal"])
-	case "cert_failed":
-		a.log.Error("cannot get a certificate: the CA must reach port 80 of this host, where the ingress answers it; retrying", "host", data["identifier"], "error", data["error"])
+// certificate returns the certificate of a host, or nil.
+func (a *acmeHosts) certificate(host string) *tls.Certificate {
+	if r := a.renewalOf(host); r != nil {
+		return r.served.Load()
 	}
 	return nil
 }
 
-// certificate returns the certificate of a host for a handshake.
-func (a *authorities) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+// failures returns the failed orders that the masters could not record in an ingress.
+func (a *acmeHosts) failures() error {
 	a.mu.Lock()
-	how, ok := a.hosts[cleanHost(hello.ServerName)]
-	c := a.configs[how]
-	a.mu.Unlock()
-	if !ok || c == nil {
-		return nil, errors.New("no CA issues certificates for this host")
+	defer a.mu.Unlock()
+	var errs []error
+	for _, host := range slices.Sorted(maps.Keys(a.hosts)) {
+		if text := a.hosts[host].unreported.Load(); text != nil {
+			errs = append(errs, fmt.Errorf("cannot get a certificate for %s: %s", host, *text))
+		}
 	}
-	return c.GetCertificate(hello)
+	return errors.Join(errs...)
 }
 
-// challenge answers the request if it is an ACME challenge, and reports whether it was.
-func (a *authorities) challenge(w http.ResponseWriter, r *http.Request) bool {
-	if r.TLS != nil || !certmagic.LooksLikeHTTPChallenge(r) {
-		return false
-	}
-	a.mu.Lock()
-	issuer := a.issuers[a.hosts[cleanHost(r.Host)]]
-	a.mu.Unlock()
-	return issuer != nil && issuer.HandleHTTPChallenge(w, r)
-}
-
-func (a *authorities) stop() {
-	a.cancel()
-	a.mu.Lock()
-	cache := a.cache
-	a.cache, a.hosts = nil, nil
-	a.mu.Unlock()
-	if cache != nil {
-		cache.Stop()
-	}
+// wait returns when all renewals have ended with their context.
+func (a *acmeHosts) wait() {
+	a.running.Wait()
+	a.issuer.http.CloseIdleConnections()
 }

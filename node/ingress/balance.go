@@ -58,11 +58,29 @@ type pool struct {
 
 // pick chooses a pod: first a share by weight, skipping shares without available pods, then the pod
 // with the fewest requests in progress, taking turns if several have as few. Equally fast pods get
-// equal parts; a slow one gets fewer. Pods in tried are skipped. It returns nil if there is none.
+// equal parts; a slow one gets fewer. Pods in tried are skipped. So are unreachable pods, unless no
+// other is left. It returns nil if there is none.
 func (p *pool) pick(tried []*upstream) *target {
+	if t := p.pickExcept(exclusion{tried: tried, unreachable: true}); t != nil {
+		return t
+	}
+	return p.pickExcept(exclusion{tried: tried})
+}
+
+// exclusion selects the pods that a choice skips.
+type exclusion struct {
+	tried       []*upstream
+	unreachable bool
+}
+
+func (e exclusion) has(u *upstream) bool {
+	return e.unreachable && u.unreachable.Load() || slices.Contains(e.tried, u)
+}
+
+func (p *pool) pickExcept(skip exclusion) *target {
 	sum, last := 0, -1
 	for i := range p.shares {
-		if s := &p.shares[i]; s.weight > 0 && s.available(tried) {
+		if s := &p.shares[i]; s.weight > 0 && s.available(skip) {
 			sum += s.weight
 			last = i
 		}
@@ -75,7 +93,7 @@ func (p *pool) pick(tried []*upstream) *target {
 		turn := p.turn.next(sum)
 		for i := range p.shares {
 			s := &p.shares[i]
-			if s.weight <= 0 || !s.available(tried) {
+			if s.weight <= 0 || !s.available(skip) {
 				continue
 			}
 			if turn -= s.weight; turn < 0 {
@@ -84,17 +102,14 @@ func (p *pool) pick(tried []*upstream) *target {
 			}
 		}
 	}
-	return p.shares[chosen].least(p.start, tried)
+	return p.shares[chosen].least(p.start, skip)
 }
 
-func (s *share) available(tried []*upstream) bool {
-	if len(tried) == 0 {
-		return len(s.targets) > 0
-	}
-	return slices.ContainsFunc(s.targets, func(t target) bool { return !slices.Contains(tried, t.up) })
+func (s *share) available(skip exclusion) bool {
+	return slices.ContainsFunc(s.targets, func(t target) bool { return !skip.has(t.up) })
 }
 
-func (s *share) least(start *rotor, tried []*upstream) *target {
+func (s *share) least(start *rotor, skip exclusion) *target {
 	n := len(s.targets)
 	at := 0
 	if n > 1 {
@@ -107,7 +122,7 @@ func (s *share) least(start *rotor, tried []*upstream) *target {
 		if at++; at == n {
 			at = 0
 		}
-		if len(tried) > 0 && slices.Contains(tried, t.up) {
+		if skip.has(t.up) {
 			continue
 		}
 		if busy := t.up.active.Load(); best == nil || busy < fewest {
@@ -127,7 +142,7 @@ func (p *pool) named(cookie string, tried []*upstream) *target {
 			continue
 		}
 		for j := range p.shares[i].targets {
-			if t := &p.shares[i].targets[j]; t.up.cookie == cookie && !slices.Contains(tried, t.up) {
+			if t := &p.shares[i].targets[j]; t.up.cookie == cookie && !t.up.unreachable.Load() && !slices.Contains(tried, t.up) {
 				return t
 			}
 		}

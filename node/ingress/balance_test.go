@@ -23,10 +23,17 @@ func TestRetriesAtAnotherPod(t *testing.T) {
 	w.service("web", map[string]string{"web-1-0": good, "web-1-1": refused(1), "web-1-2": refused(2)})
 	w.ingress("shop", simple("h", object.IngressPath{Path: "/", Service: "web", Retries: 2}, object.IngressPath{Path: "/once", Service: "web"}))
 	w.apply()
+	n := 2
+	replace := func() { // new pods are not avoided yet
+		n += 2
+		w.service("web", map[string]string{"web-1-0": good, "web-1-1": refused(n - 1), "web-1-2": refused(n)})
+		w.apply()
+	}
 	for range 12 {
 		if s := w.get("h", "/").saw(t); s.Pod != "web-1-0" {
 			t.Fatal(s.Pod)
 		}
+		replace()
 		// A body is sent whole, although the first attempts failed.
 		r, err := http.NewRequest("POST", "http://"+w.plain()+"/", io.MultiReader(strings.NewReader(strings.Repeat("x", 50000))))
 		if err != nil {
@@ -39,6 +46,7 @@ func TestRetriesAtAnotherPod(t *testing.T) {
 	}
 	codes := map[int]int{}
 	for range 12 {
+		replace()
 		codes[w.get("h", "/once").StatusCode]++
 	}
 	if codes[200] != 4 || codes[502] != 8 {

@@ -2,7 +2,7 @@
 // host, applies their rules, and forwards the request directly to a ready pod. The routing table is
 // built from a view of the cluster and the secrets of ingresses. It is immutable and replaced as a
 // whole, so that changes do not interrupt requests. The standard library implements the protocols
-// (net/http, httputil.ReverseProxy), and certmagic gets certificates by ACME. The package does not
+// (net/http, httputil.ReverseProxy), and acmez gets certificates by ACME. The package does not
 // know where views and secrets come from, and does not use iptables or the virtual addresses of
 // services.
 //

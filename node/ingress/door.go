@@ -24,6 +24,7 @@ type door struct {
 	secure   bool
 	server   *http.Server
 	listener net.Listener // nil if it is not open
+	port     int          // of the last listener; a closing server still redirects to it
 	failed   bool         // the last attempt has failed
 }
 
@@ -39,7 +40,7 @@ func (s *Server) openDoors() (mended []string, err error) {
 		if d.listener != nil {
 			continue
 		}
-		l, err := net.Listen("tcp", d.address)
+		l, err := s.listenTCP(d.address)
 		if err != nil {
 			d.failed = true
 			all = append(all, explain("tcp", d.address, err))
@@ -49,8 +50,8 @@ func (s *Server) openDoors() (mended []string, err error) {
 			d.failed = false
 			mended = append(mended, "the ingress listens on "+d.address+" now")
 		}
-		d.listener, d.server = l, s.newServer(d.secure)
-		s.ended.Go(func() { s.serveDoor(d, d.server, l) })
+		d.listener, d.server, d.port = l, s.newServer(d.secure), l.Addr().(*net.TCPAddr).Port
+		s.serving.Go(func() { s.serveDoor(d, d.server, l) })
 	}
 	return mended, errors.Join(all...)
 }
@@ -58,16 +59,16 @@ func (s *Server) openDoors() (mended []string, err error) {
 func (s *Server) serveDoor(d *door, server *http.Server, l net.Listener) {
 	var err error
 	if d.secure {
-		err = server.ServeTLS(l, "", "")
+		err = server.ServeTLS(balancedListener{l, s}, "", "")
 	} else {
-		err = server.Serve(l)
+		err = server.Serve(balancedListener{l, s})
 	}
 	s.doorsMu.Lock()
 	defer s.doorsMu.Unlock()
 	if d.listener == l {
 		d.listener = nil // Ensure opens it again, unless the server is closed
 	}
-	if !errors.Is(err, http.ErrServerClosed) {
+	if !s.closed {
 		d.failed = true
 		s.log.Warn("the ingress stopped listening", "address", d.address, "error", err)
 	}
@@ -77,7 +78,7 @@ func (s *Server) newServer(secure bool) *http.Server {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	h := &http.Server{
-		Handler: s, Protocols: protocols, ErrorLog: s.quiet,
+		Handler: s, Protocols: protocols, ErrorLog: s.quiet, ConnState: s.clients.track,
 		// Bodies and answers may take long, but clients have to send the header soon.
 		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 	}
@@ -98,8 +99,14 @@ func (s *Server) closeDoors(ctx context.Context) error {
 		if d.server != nil {
 			servers = append(servers, d.server)
 		}
+		if d.listener != nil {
+			_ = d.listener.Close() // serveDoor may have closed it
+		}
 	}
 	s.doorsMu.Unlock()
+	s.serving.Wait()
+	s.stopAccepting()
+	waitWhile(ctx, s.clients.expected)
 	var all []error
 	for _, h := range servers {
 		if err := h.Shutdown(ctx); err != nil {
@@ -127,8 +134,12 @@ func (s *Server) Addresses() (plain, secure []net.Addr) {
 
 // securePort returns the port to which plain requests are redirected.
 func (s *Server) securePort() int {
-	if _, secure := s.Addresses(); len(secure) > 0 {
-		return secure[0].(*net.TCPAddr).Port
+	s.doorsMu.Lock()
+	defer s.doorsMu.Unlock()
+	for _, d := range s.doors {
+		if d.secure && d.port != 0 {
+			return d.port
+		}
 	}
 	return 443
 }
@@ -139,8 +150,8 @@ func (s *Server) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 	if c := t.certificate(host); c != nil && host != "" {
 		return c, nil
 	}
-	if _, ok := t.acme[host]; ok {
-		return s.acme.certificate(hello)
+	if c := s.acme.certificate(host); c != nil {
+		return c, nil
 	}
 	if host == "" { // without a name there is only one choice if there is one certificate
 		var only *tls.Certificate

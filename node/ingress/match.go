@@ -5,15 +5,13 @@ import (
 	"encoding/hex"
 	"net/url"
 	"strings"
-
-	"github.com/berthdev/berth/cluster/object"
 )
 
 // site has everything that is served for one host, by one or more ingresses.
 type site struct {
 	exact, prefix map[string]*route
 	cert          *tls.Certificate
-	acme          *object.ACME
+	acme          *acmeSite
 	lacks         []string
 }
 

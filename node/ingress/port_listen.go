@@ -2,6 +2,7 @@ package ingress
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,8 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // Socket is an address at which the server forwards TCP or UDP traffic.
@@ -29,6 +32,7 @@ type sockets struct {
 	mu     sync.Mutex
 	open   map[Socket]io.Closer
 	closed bool
+	tcp    atomic.Int64 // listeners and connections that are being served
 }
 
 // portAddresses returns the addresses at which ports are forwarded: those of the HTTP and HTTPS listeners.
@@ -68,8 +72,11 @@ func (s *Server) portAddresses() ([]netip.Addr, error) {
 func (s *Server) listenOnPorts() error {
 	s.sockets.mu.Lock()
 	defer s.sockets.mu.Unlock()
+	if s.sockets.closed {
+		return nil
+	}
 	var want []Socket
-	if ports := s.table.Load().ports; len(ports) > 0 && !s.sockets.closed {
+	if ports := s.table.Load().ports; len(ports) > 0 {
 		addresses, err := s.portAddresses()
 		if err != nil {
 			return err
@@ -110,25 +117,60 @@ func (s *Server) listenOnPorts() error {
 // listen serves a socket until it is closed.
 func (s *Server) listen(at Socket) (io.Closer, error) {
 	if at.Protocol == "udp" {
-		c, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(at.Address))
+		c, err := s.listenUDP(at.Address)
 		if err != nil {
 			return nil, err
 		}
 		s.ended.Go(func() { s.serveUDP(c, at.key()) })
 		return c, nil
 	}
-	l, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(at.Address))
+	l, err := s.listenTCP(at.Address.String())
 	if err != nil {
 		return nil, err
 	}
-	s.ended.Go(func() { s.serveTCP(l, at.key()) })
+	s.goTCP(func() { s.serveTCP(l, at.key()) })
 	return l, nil
 }
 
-// closePorts closes all sockets for good.
-func (s *Server) closePorts() error {
+func (s *Server) listenTCP(address string) (*net.TCPListener, error) {
+	if s.cfg.ListenTCP != nil {
+		return s.cfg.ListenTCP(address)
+	}
+	at, err := net.ResolveTCPAddr("tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	return net.ListenTCP("tcp", at)
+}
+
+func (s *Server) listenUDP(at netip.AddrPort) (*net.UDPConn, error) {
+	if s.cfg.ListenUDP != nil {
+		return s.cfg.ListenUDP(at.String())
+	}
+	return net.ListenUDP("udp", net.UDPAddrFromAddrPort(at))
+}
+
+// closePorts closes all sockets for good. Until ctx ends, it waits for open TCP connections, and briefly for
+// the replies to UDP datagrams.
+func (s *Server) closePorts(ctx context.Context) {
 	s.sockets.mu.Lock()
-	s.sockets.closed = true
+	open := s.sockets.open
+	s.sockets.open, s.sockets.closed = nil, true
 	s.sockets.mu.Unlock()
-	return s.listenOnPorts()
+	var replying []*net.UDPConn
+	for _, c := range open {
+		if udp, ok := c.(*net.UDPConn); ok && udp.SetReadDeadline(time.Now()) == nil {
+			replying = append(replying, udp)
+		} else {
+			_ = c.Close() // nothing is buffered
+		}
+	}
+	waitWhile(ctx, func(after time.Duration) bool { return len(replying) > 0 && after < lingerTime })
+	for _, c := range replying {
+		_ = c.Close() // as above
+	}
+	if len(open) > 0 && s.cfg.Listening != nil {
+		s.cfg.Listening(nil)
+	}
+	waitWhile(ctx, func(time.Duration) bool { return s.sockets.tcp.Load() > 0 })
 }

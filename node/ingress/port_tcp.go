@@ -25,16 +25,33 @@ func (s *Server) serveTCP(l *net.TCPListener, key portKey) {
 			s.log.Debug("the ingress cannot accept a connection", "address", l.Addr(), "error", err)
 			time.Sleep(acceptPause)
 		default:
-			s.ended.Go(func() { s.forwardTCP(c, key) })
+			s.goTCP(func() { s.forwardTCP(c, key) })
 		}
 	}
+}
+
+// goTCP runs a listener or a connection, for which closePorts waits.
+func (s *Server) goTCP(f func()) {
+	s.sockets.tcp.Add(1)
+	s.ended.Go(func() {
+		defer s.sockets.tcp.Add(-1)
+		f()
+	})
 }
 
 // forwardTCP checks a client and connects it to a pod. It resets a connection that it does not forward.
 func (s *Server) forwardTCP(c *net.TCPConn, key portKey) {
 	defer reset(c) // no effect once relay has closed it
+	defer context.AfterFunc(s.life, func() { reset(c) })()
+	var in net.Conn = c
+	if proxied := s.behindBalancer(c); proxied != nil {
+		if proxied.ProxyHeader() == nil {
+			return
+		}
+		in = proxied
+	}
 	p := s.table.Load().ports[key]
-	from, ok := c.RemoteAddr().(*net.TCPAddr)
+	from, ok := in.RemoteAddr().(*net.TCPAddr)
 	if p == nil || !ok {
 		return
 	}
@@ -57,7 +74,7 @@ func (s *Server) forwardTCP(c *net.TCPConn, key portKey) {
 	}
 	defer up.active.Add(-1)
 	defer p.series.begin()()
-	s.relay(c, pod, p.series)
+	s.relay(c, pod, in, p.series)
 }
 
 // dialTCP connects to a pod of a port, and tries others if that fails. It returns nil if none answers.
@@ -79,6 +96,7 @@ func (s *Server) dialTCP(key portKey) (*net.TCPConn, *upstream) {
 		}
 		s.log.Debug("the ingress cannot connect to a pod", "pod", up.key.pod, "error", err)
 		up.active.Add(-1)
+		up.avoid(s.life)
 		tried = append(tried, up)
 	}
 	return nil, nil
@@ -87,20 +105,21 @@ func (s *Server) dialTCP(key portKey) (*net.TCPConn, *upstream) {
 // relay copies in both directions until both have ended, and closes the connections. The end of one
 // direction is passed on as a half-close. An error is passed on as a reset, so that the other side does
 // not take a truncated stream for a complete one. TCP keep-alive, which Go enables, finds dead peers.
-func (s *Server) relay(client, pod *net.TCPConn, series *portSeries) {
+// input is what the client sends, without a PROXY header.
+func (s *Server) relay(client, pod *net.TCPConn, input io.Reader, series *portSeries) {
 	abort := func() {
 		reset(client)
 		reset(pod)
 	}
 	defer context.AfterFunc(s.life, abort)()
-	pass := func(to, from *net.TCPConn, bytes prometheus.Counter) {
+	pass := func(to *net.TCPConn, from io.Reader, bytes prometheus.Counter) {
 		_, err := io.Copy(countingWriter{to, bytes}, from)
 		if err != nil || to.CloseWrite() != nil {
 			abort()
 		}
 	}
 	var wg sync.WaitGroup
-	wg.Go(func() { pass(pod, client, series.received) })
+	wg.Go(func() { pass(pod, input, series.received) })
 	pass(client, pod, series.sent)
 	wg.Wait()
 	_, _ = client.Close(), pod.Close() // they fail only after abort

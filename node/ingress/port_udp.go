@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"os"
 	"sync"
 	"syscall"
 	"time"
@@ -82,6 +83,10 @@ func (s *Server) serveUDP(socket *net.UDPConn, key portKey) {
 	for {
 		n, from, err := socket.ReadFromUDPAddrPort(buf)
 		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if errors.Is(err, os.ErrDeadlineExceeded) { // the server is closing, and still passes on replies
+			<-s.life.Done()
 			return
 		}
 		if p := s.table.Load().ports[key]; err == nil && p != nil {

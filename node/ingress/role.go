@@ -14,7 +14,7 @@ const closeTime = 10 * time.Second
 
 // Role runs a Server while its node is an ingress node according to the node's label. When the
 // label is removed, it finishes the requests in progress, closes the server and deletes its copies
-// of secrets.
+// of secrets and certificates.
 type Role struct {
 	node   string
 	always bool
@@ -27,15 +27,9 @@ type Role struct {
 	failed  error               // error from closing it
 }
 
-// OpenRole returns a Role. Unless always is set, it serves nothing before the first Apply.
+// OpenRole returns a Role, which serves nothing before the first Apply. With always, it needs no label.
 func OpenRole(node string, always bool, cfg Config) (*Role, error) {
-	r := &Role{node: node, always: always, cfg: cfg}
-	if !always {
-		return r, nil
-	}
-	s, err := Open(cfg)
-	r.server = s
-	return r, err
+	return &Role{node: node, always: always, cfg: cfg}, nil
 }
 
 // serves reports whether the node is an ingress node in a view.
@@ -80,11 +74,9 @@ func (r *Role) serve(ctx context.Context) error {
 		default:
 			return nil
 		}
-		s, err := Open(r.cfg)
-		if err != nil {
-			return err
-		}
+		s, err := open(r.cfg, r.view)
 		r.server = s
+		return err
 	}
 	return r.server.Apply(ctx, r.view)
 }
@@ -106,7 +98,7 @@ func (r *Role) retire() {
 		defer close(done)
 		ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 		defer cancel()
-		err := errors.Join(s.Close(ctx), s.vault.purge())
+		err := errors.Join(s.Close(ctx), s.vault.purge(), acmeDir(r.cfg.Dir).removeCertificates())
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.failed = err

@@ -157,7 +157,7 @@ func TestANodeLosesItsLabel(t *testing.T) {
 // TestIngressNodeByFlag: --ingress serves whatever the label says.
 func TestIngressNodeByFlag(t *testing.T) {
 	w := newRoleWorld(t, true)
-	if got := w.status(); got != http.StatusNotFound {
+	if got := w.status(); got != 0 { // it would take requests from its predecessor, and answer them with 404
 		t.Errorf("before the first view: %d", got)
 	}
 	w.service("web", map[string]string{"web-1-0": pod(t, "web-1-0")})

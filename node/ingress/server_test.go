@@ -413,8 +413,8 @@ func TestMetrics(t *testing.T) {
 	}{
 		{`ingress="",revision="",route="",service=""`, [5]int{0, 0, 0, 50, 0}},
 		{`ingress="shop/shop",revision="",route="/api",service=""`, [5]int{}},
-		{`ingress="shop/shop",revision="web-51aa",route="/api",service="web"`, [5]int{0, 0, 0, 0, 2}},
-		{`ingress="shop/shop",revision="web-7f9c",route="/api",service="web"`, [5]int{0, 2, 0, 0, 0}},
+		{`ingress="shop/shop",revision="web-51aa",route="/api",service="web"`, [5]int{0, 0, 0, 0, 1}},
+		{`ingress="shop/shop",revision="web-7f9c",route="/api",service="web"`, [5]int{0, 3, 0, 0, 0}},
 	} {
 		for i, n := range c.counts {
 			want += fmt.Sprintf("berth_ingress_requests_total{code=\"%dxx\",%s} %d\n", i+1, c.labels, n)

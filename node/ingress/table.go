@@ -19,13 +19,14 @@ import (
 
 // table routes all requests at one index. It is immutable.
 type table struct {
-	view    *object.NetworkView
-	list    []*compiled // in the order of view.Ingresses
-	sites   map[string]*site
-	ports   map[portKey]*port
-	acme    map[string]object.ACME // hosts with certificates by ACME
-	lacks   []string               // what cannot be served, for messages
-	trusted []netip.Prefix         // trusted proxies
+	view      *object.NetworkView
+	list      []*compiled // in the order of view.Ingresses
+	sites     map[string]*site
+	ports     map[portKey]*port
+	acme      map[string]acmeSite // hosts with certificates by ACME
+	lacks     []string            // what cannot be served, for messages
+	trusted   []netip.Prefix      // trusted proxies
+	balancers []netip.Prefix      // peers that use the PROXY protocol
 	// came and went are the ingresses that are only in this table or only in the previous one.
 	came, went []*compiled
 }
@@ -64,7 +65,7 @@ type compiled struct {
 func build(v *object.NetworkView, held secrets, before *table, l lasting) *table {
 	t := &table{view: v, list: make([]*compiled, len(v.Ingresses))}
 	if v.Network != nil {
-		t.trusted = prefixes(v.Network.Spec.TrustedProxies)
+		t.trusted, t.balancers = prefixes(v.Network.Spec.TrustedProxies), prefixes(v.Network.Spec.ProxyProtocol)
 	}
 	moved := map[object.Ref]bool{} // services that have changed
 	eachDifference(before.view.Services, v.Services, func(r object.Ref) { moved[r] = true })
@@ -148,7 +149,7 @@ func (t *table) arrange(before *table) {
 		}
 		t.sites[host].add(c)
 	}
-	t.acme = map[string]object.ACME{}
+	t.acme = map[string]acmeSite{}
 	for host, s := range t.sites {
 		if s.acme != nil {
 			t.acme[host] = *s.acme
@@ -174,7 +175,9 @@ func (s *site) add(c *compiled) {
 	}
 	s.lacks = append(s.lacks, c.lacks...)
 	if x := c.ingress.Spec.TLS; x != nil && s.cert == nil && s.acme == nil {
-		s.cert, s.acme = c.cert, x.ACME
+		if s.cert = c.cert; x.ACME != nil {
+			s.acme = &acmeSite{*x.ACME, c.ingress.Status.Certificate.Serial}
+		}
 	}
 }
 

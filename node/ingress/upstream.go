@@ -37,6 +37,8 @@ type upstream struct {
 	left    atomic.Bool
 	drained chan struct{} // closed when it was retired and no request is pending
 	once    sync.Once
+
+	unreachable atomic.Bool // see avoid
 }
 
 func newUpstream(k upstreamKey) *upstream {

@@ -42,6 +42,7 @@ type world struct {
 	index    uint64
 
 	trusted   []string // proxies, of the cluster's network
+	balancers []string // that use the PROXY protocol
 	services  map[string]*object.Service
 	endpoints map[string]*object.Endpoints
 	ingresses map[string]*object.Ingress
@@ -192,7 +193,7 @@ func values[T object.Object](m map[string]T) []T {
 
 func (w *world) view() *object.NetworkView {
 	w.index++
-	return &object.NetworkView{Index: w.index, Network: &object.Network{Spec: object.NetworkSpec{TrustedProxies: w.trusted}}, Services: values(w.services), Endpoints: values(w.endpoints), Ingresses: values(w.ingresses)}
+	return &object.NetworkView{Index: w.index, Network: &object.Network{Spec: object.NetworkSpec{TrustedProxies: w.trusted, ProxyProtocol: w.balancers}}, Services: values(w.services), Endpoints: values(w.endpoints), Ingresses: values(w.ingresses)}
 }
 
 func (w *world) apply() {

@@ -1,0 +1,115 @@
+package ingress
+
+import (
+	"cmp"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/durable"
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// acmeDir is the ingress's data directory, which has its accounts and certificates; if it is empty, nothing is
+// stored. The files have the layout of certmagic, which releases up to format 3 use, so that neither an upgrade
+// nor a downgrade needs new certificates.
+type acmeDir string
+
+var (
+	fileNameEscapes = strings.NewReplacer(" ", "_", "+", "_plus_", "*", "wildcard_", ":", "-")
+	notInFileName   = regexp.MustCompile(`[^\w@.-]`)
+)
+
+func fileName(s string) string {
+	s = fileNameEscapes.Replace(strings.ToLower(strings.TrimSpace(s)))
+	return strings.ReplaceAll(notInFileName.ReplaceAllString(s, ""), "..", "")
+}
+
+// caName returns the name of the directories of a CA.
+func caName(how object.ACME) string {
+	u, err := url.Parse(how.Directory)
+	if err != nil {
+		return fileName(how.Directory)
+	}
+	return fileName(strings.TrimSuffix(u.Host+"-"+strings.Trim(strings.ReplaceAll(u.Path, "/", "-"), "-"), "-"))
+}
+
+func (d acmeDir) certificates() string { return filepath.Join(string(d), "acme", "certificates") }
+
+// site returns the path of a host's files, without their extensions.
+func (d acmeDir) site(how object.ACME, host string) string {
+	return filepath.Join(d.certificates(), caName(how), fileName(host), fileName(host))
+}
+
+func (d acmeDir) load(how object.ACME, host string) (object.KeyPair, bool) {
+	if d == "" {
+		return object.KeyPair{}, false
+	}
+	chain, chainErr := os.ReadFile(d.site(how, host) + ".crt")
+	key, keyErr := os.ReadFile(d.site(how, host) + ".key")
+	return object.KeyPair{Chain: string(chain), Key: string(key)}, chainErr == nil && keyErr == nil
+}
+
+func (d acmeDir) store(how object.ACME, host string, pair object.KeyPair) error {
+	at := d.site(how, host)
+	if err := d.write(at+".key", []byte(pair.Key)); err != nil {
+		return err
+	}
+	return errors.Join(d.write(at+".crt", []byte(pair.Chain)), d.write(at+".json", fmt.Appendf(nil, `{"sans":[%q],"issuer_data":{}}`, host)))
+}
+
+// removeCertificates deletes all certificates with their keys, and keeps the accounts.
+func (d acmeDir) removeCertificates() error {
+	if d == "" {
+		return nil
+	}
+	return os.RemoveAll(d.certificates())
+}
+
+func (d acmeDir) write(file string, content []byte) error {
+	if d == "" {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		return err
+	}
+	return durable.Replace(file, content)
+}
+
+// accountKey returns the key of an account. It creates one if the file is missing or damaged.
+func (d acmeDir) accountKey(how object.ACME) (*ecdsa.PrivateKey, error) {
+	email := cmp.Or(how.Email, "default")
+	user, _, _ := strings.Cut(email, "@")
+	file := filepath.Join(string(d), "acme", "acme", caName(how), "users", fileName(email), fileName(user)+".key")
+	if text, err := os.ReadFile(file); err == nil && d != "" {
+		if block, _ := pem.Decode(text); block != nil {
+			if key, err := x509.ParseECPrivateKey(block.Bytes); err == nil {
+				return key, nil
+			}
+		}
+	}
+	key, text, err := newKey()
+	if err != nil {
+		return nil, err
+	}
+	return key, d.write(file, text)
+}
+
+// newKey returns a private key, and the same in PEM.
+func newKey() (*ecdsa.PrivateKey, []byte, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, err
+	}
+	der, err := x509.MarshalECPrivateKey(key)
+	return key, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}), err
+}
