@@ -57,12 +57,14 @@ func Run(ctx context.Context, c Config) error {
 		return err
 	}
 	defer masters.Close()
+	entry := c.newEntrance(log)
+	defer entry.sockets.Close()
 	listener, err := daemon.Listen(c.Listen, "--listen")
 	if err != nil {
 		return err
 	}
 	defer listener.Close()
-	return c.serve(ctx, log, masters, identity, listener)
+	return c.serve(ctx, log, masters, identity, listener, entry)
 }
 
 // state returns the directory of sockets and mounts.
@@ -82,7 +84,7 @@ func Sweep(data string) error {
 }
 
 // serve opens the runtime, the network and the storage, and runs the agent with them.
-func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Client, identity *pki.Identity, listener net.Listener) error {
+func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Client, identity *pki.Identity, listener net.Listener, entry *entrance) error {
 	cfg := c.containers()
 	cfg.Logger = log
 	containers, err := runtime.Open(ctx, cfg)
@@ -136,7 +138,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 		firewall.pods = built
 	}
 	firewall.resolver = resolver
-	tools, end, err := c.tools(log, masters, registry, given, bridge, resolver, firewall)
+	tools, end, err := c.tools(log, masters, registry, given, bridge, resolver, firewall, entry)
 	if err != nil {
 		return err
 	}
@@ -161,7 +163,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 	}
 	log.Info("node is up", "name", c.Name, "api", address, "pods", given.Range)
 	// The agent is ended by Purge or Halt, or by its context, which leaves the pods running.
-	purge := false
+	purge, kept := false, false
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	g, gctx := errgroup.WithContext(running)
@@ -176,7 +178,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 	g.Go(func() error {
 		select {
 		case <-ctx.Done():
-			purge = c.stop(ctx, log, a, cancel)
+			purge = c.stop(ctx, log, a, func() { kept = true; cancel() })
 		case <-gctx.Done():
 		}
 		return nil
@@ -194,6 +196,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 	})
 	g.Go(func() error { return c.keepRenewed(gctx, log, masters, identity) })
 	err = g.Wait()
+	entry.leave(kept || ctx.Err() == nil)
 	// Only a requested stop ends the pods: a node that fails leaves them to the next agent.
 	if purge {
 		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"net"
 	"net/netip"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +17,6 @@ import (
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/node/agent"
-	"github.com/berthdev/berth/node/dns"
 	"github.com/berthdev/berth/node/ingress"
 	"github.com/berthdev/berth/node/proxy"
 )
@@ -28,8 +25,7 @@ import (
 type nodeTools struct {
 	list     []agent.NamedTool
 	policies *proxy.Policies
-	clients  dns.Clients
-	ingress  *ingress.Role
+	*entrance
 }
 
 // Guard applies the network policies to a pod, and makes its namespace known to the DNS server.
@@ -70,32 +66,11 @@ func (c *Config) withHTTPPorts(attributes map[string]string) map[string]string {
 	return out
 }
 
-// Limits of the ingress's access log: the size of a file, and the number of old files.
-const (
-	accessLogMegabytes = 64
-	accessLogFiles     = 5
-)
-
 // tools opens the services, policies, DNS server and ingress of the node. bridge is the pods'
 // bridge, empty with CNI plugins; resolver is the address of the DNS server. The returned function
 // closes them; their rules in the kernel stay.
-func (c *Config) tools(log *slog.Logger, masters *client.Client, registry *prometheus.Registry, given nodeNetwork, bridge string, resolver netip.Addr, firewall *nodeFirewall) (*nodeTools, func(), error) {
-	t := &nodeTools{policies: &proxy.Policies{Logger: log}}
-	names, err := dns.Open(dns.Config{
-		Listen:     func() []netip.AddrPort { return []netip.AddrPort{netip.AddrPortFrom(resolver, 53)} },
-		ResolvConf: c.ResolvConf, Clients: &t.clients, Registerer: registry, Logger: log,
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	closers := []io.Closer{names}
-	end := func() {
-		for _, x := range closers {
-			if err := x.Close(); err != nil {
-				log.Warn("cannot close a part of the node", "error", err)
-			}
-		}
-	}
+func (c *Config) tools(log *slog.Logger, masters *client.Client, registry *prometheus.Registry, given nodeNetwork, bridge string, resolver netip.Addr, firewall *nodeFirewall, e *entrance) (*nodeTools, func(), error) {
+	t := &nodeTools{entrance: e, policies: &proxy.Policies{Logger: log}}
 	var gateway netip.Addr
 	if bridge != "" {
 		gateway = resolver
@@ -103,20 +78,13 @@ func (c *Config) tools(log *slog.Logger, masters *client.Client, registry *prome
 	t.list = []agent.NamedTool{
 		{Name: "policies", NetworkTool: t.policies}, // before the tools that lead traffic to pods
 		{Name: "services", NetworkTool: services{&proxy.Services{Node: c.Name, Bridge: bridge, Range: given.Range, Gateway: gateway, Logger: log}}},
-		{Name: "dns", NetworkTool: names},
 	}
-	access := ingress.LogFile(filepath.Join(c.Data, "ingress", "access.log"), accessLogMegabytes, accessLogFiles)
-	t.ingress, err = ingress.OpenRole(c.Name, c.Ingress, ingress.Config{
-		HTTP: c.IngressHTTP, HTTPS: c.IngressHTTPS, Dir: filepath.Join(c.Data, "ingress"), Memory: filepath.Join(c.State, "ingress"),
-		Gateway: gateway, Listening: firewall.setForwarded, Secrets: masters, Access: access, Registry: registry, Logger: log,
-	})
-	if err != nil {
-		end()
+	e.cfg.Resolver, e.cfg.Gateway = resolver, gateway
+	if err := e.open("access.log", ingress.Config{Listening: firewall.setForwarded, Secrets: masters, Certificates: masters, Registry: registry}); err != nil {
 		return nil, nil, err
 	}
-	closers = append(closers, t.ingress, access)
-	t.list = append(t.list, agent.NamedTool{Name: "ingress", NetworkTool: t.ingress})
-	return t, end, nil
+	t.list = append(t.list, e.tools()...)
+	return t, e.close, nil
 }
 
 // services makes Ensure of proxy.Services return lasting problems, too, such as a protocol that the

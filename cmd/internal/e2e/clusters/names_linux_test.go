@@ -87,14 +87,16 @@ func TestNamesAndPorts(t *testing.T) {
 }
 
 // echo sends a text to a URL such as udp://HOST:PORT, and returns the answer.
-func echo(url string) (string, error) {
+func echo(url string) (string, error) { return echoWithin(url, 2*time.Second) }
+
+func echoWithin(url string, limit time.Duration) (string, error) {
 	network, address, _ := strings.Cut(url, "://")
-	conn, err := net.DialTimeout(network, address, 2*time.Second)
+	conn, err := net.DialTimeout(network, address, limit)
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(2 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(limit))
 	if _, err := io.WriteString(conn, "hello"); err != nil {
 		return "", err
 	}

@@ -1,4 +1,4 @@
-// Command echo is the program of TestNamesAndPorts.
+// Command echo is the program of TestNamesAndPorts and TestAgentsRestartUnderLoad.
 //
 //	echo serve NAME...  fail unless each name resolves at the first attempt, then answer on port 7000
 //	echo dial ADDRESS   connect over TCP
@@ -22,6 +22,7 @@ func main() {
 	for _, name := range os.Args[2:] {
 		must(net.LookupHost(name))
 	}
+	go serveHTTP()
 	version := os.Getenv("VERSION")
 	udp, tcp := must(net.ListenPacket("udp", ":7000")), must(net.Listen("tcp", ":7000"))
 	go func() {
