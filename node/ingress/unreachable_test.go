@@ -46,3 +46,28 @@ func TestUnreachablePodIsAvoidedAtForwardedPorts(t *testing.T) {
 		t.Errorf("%v of 10 connections tried the unreachable pod, want 1", n)
 	}
 }
+
+// The pod takes a request on an open connection, and then neither answers nor accepts connections.
+func TestSilentPodIsAvoided(t *testing.T) {
+	w := newForwarding(t, "tcp")
+	l, err := net.Listen("tcp", w.at.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.service("web", map[string]string{"web-1-0": w.at.String()})
+	w.ingress("shop", simple("", to("/", "web")))
+	w.apply()
+	client, err := net.Dial("tcp", w.plain())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	_, _ = client.Write([]byte("GET / HTTP/1.1\r\nHost: h\r\n\r\n"))
+	silent, err := l.Accept()
+	if l.Close(); err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	// A further request would reveal the failure itself, so the test has to look inside.
+	waitFor(t, "the pod is avoided", w.s.table.Load().list[0].upstreams[0].unreachable.Load)
+}

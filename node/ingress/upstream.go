@@ -39,6 +39,7 @@ type upstream struct {
 	once    sync.Once
 
 	unreachable atomic.Bool // see avoid
+	checking    sync.Mutex  // held during a test connection and the pause after it
 }
 
 func newUpstream(k upstreamKey) *upstream {
