@@ -89,7 +89,7 @@ type CLI struct {
 	Version    VersionCmd          `cmd:"" group:"other" help:"Show the version of Berth."`
 	Completion CompletionCmd       `cmd:"" group:"other" help:"Print a shell completion script."`
 	Evaluate   machine.EvaluateCmd `cmd:"" hidden:"" group:"other" help:"Evaluate HCL for a master, as its child process."`
-	StandIn    machine.StandInCmd  `cmd:"" hidden:"" group:"other" help:"Serve the ingress and DNS of a node while its agent restarts."`
+	StandIn    machine.StandInCmd  `cmd:"" name:"stand-in" hidden:"" group:"other" help:"Serve the ingress and DNS of a node while its agent restarts."`
 	Man        ManCmd              `cmd:"" name:"manual" hidden:"" group:"other" help:"Print the man page."`
 }
 

@@ -218,6 +218,22 @@ func TestCertificateSurvivesTheMasters(t *testing.T) {
 	}
 }
 
+func TestCertificateIsRenewedWithoutMastersBeforeItExpires(t *testing.T) {
+	c := startACME(t, 90*24*time.Hour, time.Hour)
+	_, err := c.as("n2").ShareCertificate(t.Context(), object.ACMERequest{Host: "site.test", Account: *c.site.Spec.TLS.ACME, Have: selfSigned(t, "site.test", 80*24*time.Hour)})
+	noError(t, err)
+	dir, master := t.TempDir(), c.Leader()
+	c.serve("n1", dir)
+	old := c.awaitCertificate("")
+	c.servers["n1"].stop()
+	c.Stop(master)
+	c.serve("n1", dir)
+	c.permit()
+	c.Eventually("the node has renewed it", func() bool { return serialAt(c.servers["n1"].secure) != old })
+	c.Restart(master)
+	c.awaitCertificate(old)
+}
+
 func TestOnlyIngressNodesGetCertificateKeys(t *testing.T) {
 	c := startACME(t, time.Hour, time.Hour)
 	share := func(k *client.Client, host string, have object.KeyPair) (object.ACMEAnswer, error) {

@@ -16,6 +16,7 @@ const acmeStack = `
 ingress "site" {
   host = "site.test"
   tls {
+    redirect = false
     acme { directory = %q }
   }
   path "/" {
@@ -36,6 +37,11 @@ func TestEntranceDrill(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "site")
 	writeFile(t, filepath.Join(dir, "ca.pem"), ca.root)
 	t.Setenv("SSL_CERT_FILE", filepath.Join(dir, "ca.pem"))
+	labelN2 := func(ingress bool) {
+		writeFile(t, filepath.Join(dir, "node.hcl"), fmt.Sprintf(`node "n2" { labels = { "berth/ingress" = "%t" } }`, ingress))
+		c.must(0, "-C", dir, "apply", "-auto-approve")
+	}
+	labelN2(false)
 	nodes := c.keepingPods(c.bin)
 	n1, n2 := nodes[0], nodes[1]
 	ca.targets.Store(&[]string{n1.address})
@@ -70,8 +76,7 @@ func TestEntranceDrill(t *testing.T) {
 		out := today.run("describe", "ingress/site", "ingress/more").stdout
 		return out, strings.Count(out, "serial ") == 2
 	})
-	writeFile(t, filepath.Join(dir, "node.hcl"), `node "n2" { labels = { "berth/ingress" = "true" } }`)
-	c.must(0, "-C", dir, "apply", "-auto-approve")
+	labelN2(true)
 	serves(n2, "from the master")
 	t.Log(today.must(0, "get", "ingresses,acme_certificates").stdout)
 

@@ -18,8 +18,6 @@ import (
 
 // entranceStack is an application behind two ingress nodes. Its arguments are a certificate and its key.
 const entranceStack = `
-node "n2" { labels = { "berth/ingress" = "true" } }
-
 daemon_set "echo" {
   pod {
     labels = { app = "echo" }

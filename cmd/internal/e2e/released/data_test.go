@@ -74,6 +74,9 @@ func withoutProgress(o map[string]any) map[string]any {
 		delete(status, "message")
 		delete(meta, "status_version")
 	}
+	if meta["kind"] == string(object.KindIngress) { // the leader adds the certificate and the nodes to its status
+		delete(meta, "status_version")
+	}
 	if meta["kind"] == string(object.KindUptime) {
 		delete(meta, "version")
 		delete(o["spec"].(map[string]any), "history")
