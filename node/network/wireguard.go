@@ -58,7 +58,7 @@ func (r *Routes) connectWireGuard(t *table, v *object.NetworkView, want []way) (
 	if err := r.addAddress(l, cmp.Or(r.cfg.Source, r.cfg.Range.Masked().Addr())); err != nil {
 		return nil, err
 	}
-	self := wireguard.Node{Key: r.published(v).PublicKey, Address: r.cfg.Address}
+	self := wireguard.Node{Name: r.cfg.Node, Key: r.published(v).PublicKey, Address: r.cfg.Address}
 	return r.wireGuard.Configure(self, wireGuardPeers(want), v.Network.Spec.KeyGeneration)
 }
 

@@ -19,20 +19,23 @@ type Config struct {
 	Name     string // of the interface
 	KeyFile  string
 	Fallback []string // a command that calls Serve with its next argument
-	Ended    func()   // called when that command has ended
+	Wake     func()   // called when that command has ended, and when Configure should run again
 }
 
 // Device is the WireGuard device of a node. Its methods must not be called concurrently.
 type Device struct {
-	cfg  Config
-	keys keys
-	mesh mesh
+	cfg   Config
+	keys  keys
+	mesh  mesh
+	again *time.Timer
 }
 
 // Open reads the node's key, if it has one. It changes nothing.
 func Open(c Config) (*Device, error) {
 	k, err := readKeys(c.KeyFile)
-	return &Device{cfg: c, keys: k}, err
+	d := &Device{cfg: c, keys: k, again: time.AfterFunc(time.Hour, c.Wake)}
+	d.again.Stop()
+	return d, err
 }
 
 // PublicKey returns the key that the node has to publish, or "" before the first Configure.
@@ -65,6 +68,9 @@ func (d *Device) Configure(self Node, peers []Node, generation int) (connected m
 	change.Peers, connected = d.mesh.update(self, peers, have.Peers, change.ReplacePeers, time.Now())
 	if change.PrivateKey != nil || len(change.Peers) > 0 {
 		err = client.ConfigureDevice(d.cfg.Name, change)
+	}
+	if d.mesh.isRekeying() {
+		d.again.Reset(rekeyPause / 2)
 	}
 	return connected, errors.Join(unrotated, err)
 }

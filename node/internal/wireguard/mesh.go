@@ -1,6 +1,7 @@
 package wireguard
 
 import (
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -19,6 +20,9 @@ const (
 	sessionLife = 3 * time.Minute
 	// directPatience is how long two nodes try to reach each other before they use a relay. It covers two handshakes.
 	directPatience = 6 * time.Second
+	// After a change of keys, a handshake is repeated after rekeyPause, and then after twice as long each time.
+	rekeyPause = 300 * time.Millisecond
+	rekeyTime  = 3 * time.Second
 )
 
 // Node is a node as the masters describe it.
@@ -34,9 +38,29 @@ type Node struct {
 type mesh map[string]contact
 
 type contact struct {
-	key     wgtypes.Key
-	address netip.Addr // the advertised one
-	direct  time.Time  // when a direct session last existed or was first tried
+	key            wgtypes.Key
+	address        netip.Addr // the advertised one
+	direct         time.Time  // when a direct session last existed or was first tried
+	rekeyed, retry time.Time  // since when a handshake with new keys is awaited, and when it is repeated
+}
+
+// needsHandshake reports whether the handshake after a change of keys has to be repeated. Both nodes start one at the
+// same moment, so the two can cancel each other, and WireGuard itself would wait five seconds.
+func (c *contact) needsHandshake(newKeys, hasSession bool, now time.Time) bool {
+	switch waited := now.Sub(c.rekeyed); {
+	case newKeys && (hasSession || waited < rekeyTime):
+		c.rekeyed, c.retry = now, now.Add(rekeyPause)
+	case hasSession || waited >= rekeyTime:
+		c.rekeyed = time.Time{}
+	case !now.Before(c.retry):
+		c.retry = now.Add(waited + rekeyPause)
+		return true
+	}
+	return false
+}
+
+func (m *mesh) isRekeying() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(*m)), func(c contact) bool { return !c.rekeyed.IsZero() })
 }
 
 // update returns the changes that turn the peers of a device into those for some nodes, and the nodes that are
@@ -60,7 +84,7 @@ func (m *mesh) update(self Node, nodes []Node, peers []wgtypes.Peer, replace boo
 			c = contact{key: key, address: n.Address}
 		}
 		old, exists := have[c.key]
-		if wasRelayed := exists && len(old.AllowedIPs) == 0; hasSession(key) || !known && !wasRelayed {
+		if wasRelayed := exists && len(old.AllowedIPs) == 0; hasSession(c.key) || !known && !wasRelayed {
 			c.direct = now
 		}
 		p := &wgtypes.PeerConfig{PublicKey: key, ReplaceAllowedIPs: true, PersistentKeepaliveInterval: new(keepalive)}
@@ -68,7 +92,12 @@ func (m *mesh) update(self Node, nodes []Node, peers []wgtypes.Peer, replace boo
 		if p.Endpoint = old.Endpoint; !exists || c.address != n.Address || now.Sub(c.direct) >= directPatience {
 			p.Endpoint = net.UDPAddrFromAddrPort(netip.AddrPortFrom(n.Address, object.WireGuardPort))
 		}
-		next[n.Name], want[key] = contact{key, n.Address, c.direct}, p
+		if self.Name < n.Name && c.needsHandshake(replace || c.key != key, hasSession(c.key), now) { // a new peer starts one
+			changes = append(changes, wgtypes.PeerConfig{PublicKey: key, Remove: true})
+			delete(have, key)
+		}
+		c.key, c.address = key, n.Address
+		next[n.Name], want[key] = c, p
 		if relay == nil && !n.Lost && object.IsPublic(n.Address) && !object.IsPublic(self.Address) {
 			relay = p
 		}
@@ -91,7 +120,7 @@ func (m *mesh) update(self Node, nodes []Node, peers []wgtypes.Peer, replace boo
 	if replace {
 		have = nil
 	}
-	return differences(have, want), connected
+	return append(changes, differences(have, want)...), connected
 }
 
 // differences leaves out what is unchanged, because a peer drops packets while its ranges are replaced.

@@ -81,6 +81,23 @@ func TestLearnedEndpointLastsUntilTheAddressChanges(t *testing.T) {
 	m.expect(t, "")
 }
 
+func TestHandshakeIsRepeatedAfterARotation(t *testing.T) {
+	m, n := newModel(), node(91, "203.0.113.1")
+	m.expect(t, "203.0.113.1 [10.0.91.0/24]", n)
+	m.handshake(91, "203.0.113.1")
+	n.Key = wgtypes.Key{7}.String()
+	m.expect(t, "203.0.113.1 [10.0.91.0/24]", n)
+	var repeated []time.Duration
+	for d := time.Duration(0); d < time.Minute; d += 100 * time.Millisecond {
+		if changes, _ := m.mesh.update(node(9, "192.168.0.9"), []Node{n}, slices.Collect(maps.Values(m.peers)), false, m.now.Add(d)); len(changes) == 2 && changes[0].Remove {
+			repeated = append(repeated, d)
+		}
+	}
+	if fmt.Sprint(repeated) != "[300ms 900ms 2.1s]" || m.mesh.isRekeying() {
+		t.Errorf("the handshake was repeated after %v", repeated)
+	}
+}
+
 func TestCopiedAndInvalidKeysAreIgnored(t *testing.T) {
 	first, clone, invalid := node(1, "203.0.113.1"), node(2, "203.0.113.2"), node(3, "203.0.113.3")
 	clone.Key, invalid.Key = first.Key, "nonsense"

@@ -91,7 +91,7 @@ func (d *Device) StartUserspace() error {
 	go func() {
 		_, _ = io.Copy(io.Discard, lines) // until the process ends
 		_ = cmd.Wait()                    // whatever the cause is, the device is gone
-		d.cfg.Ended()
+		d.cfg.Wake()
 	}()
 	return nil
 }

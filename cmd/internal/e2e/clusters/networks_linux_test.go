@@ -138,6 +138,8 @@ func TestNetworkDrill(t *testing.T) {
 		{"neighbor", "flat; firewall n1; firewall n2", "10.204.0.11", "auto", "vxlan", (*modelCluster).keepOutNeighbor},
 		{"new address", "flat", "10.204.0.11", "auto", "vxlan", (*modelCluster).changeAddress},
 		{"routes in a cloud", "cloud", "10.204.0.11", "auto", "vxlan", (*modelCluster).tryRoutes},
+		{"VPN", "cloud 1280", "10.204.0.11", "auto", "vxlan", (*modelCluster).rotateOften},
+		{"narrow path", "narrow", "203.0.113.11", "auto", "wireguard", (*modelCluster).useVXLAN},
 		{"private interface", "private", "10.204.0.11", "auto", "vxlan", (*modelCluster).blockWireGuard},
 		{"no UDP", "public", "203.0.113.11", "auto", "wireguard", (*modelCluster).blockUDP},
 		{"small MTU", "public", "203.0.113.11", "auto", "wireguard", (*modelCluster).dropLargePackets},
@@ -300,4 +302,20 @@ func (c *modelCluster) rotateAndRemove() {
 	c.must(0, "node", "remove", "n3", "--force")
 	c.awaitAnswer("n3", pod, false)
 	c.awaitAnswer("n2", pod, true)
+}
+
+// rotateOften changes the keys under load. The clients give up before WireGuard would repeat a handshake by itself.
+func (c *modelCluster) rotateOften() {
+	stop, old := c.underLoad(), map[string]bool{"": true}
+	for generation := range 15 {
+		c.setNetwork(`mode = "wireguard"`, fmt.Sprint("key_generation = ", generation))
+		began := time.Now()
+		c.awaitNetwork("all keys are new", func(n object.NodeNetwork) bool { return !old[n.PublicKey] && !n.Switching })
+		c.awaitPaths()
+		c.t.Logf("all paths carried a request within %s", time.Since(began).Round(100*time.Millisecond))
+		for _, n := range get[object.Node](c.realCluster, "nodes") {
+			old[n.Status.Network.PublicKey] = true
+		}
+	}
+	stop()
 }

@@ -93,7 +93,7 @@ flat() {
 }
 
 cloud() {
-	flat 9001
+	flat "${1:-9001}"
 	at r1 sh -c 'echo 1 >/proc/sys/net/bridge/bridge-nf-call-iptables'
 	at r1 iptables -A FORWARD -i switch ! -s 10.204.0.0/24 -j DROP
 	at r1 iptables -A FORWARD -o switch ! -d 10.204.0.0/24 -j DROP
@@ -111,6 +111,12 @@ private() {
 		at "n$n" ip address add "10.204.0.1$n" peer 10.204.0.1 dev eth1
 		at "n$n" ip route add 10.0.0.0/8 via 10.204.0.1
 	done
+}
+
+# narrow has a router that fragments packets, or reports that they are too large.
+narrow() {
+	public
+	for n in 1 2 3; do at world ip route replace "203.0.113.1$n" dev "to-n$n" mtu lock 1380; done
 }
 
 ipv6() {
