@@ -50,6 +50,9 @@ func Exposures(n *object.NetworkSpec, nodes []*object.Node) (out object.Diagnost
 	}
 	if n.Mode != "wireguard" && len(nodes) > 1 && slices.ContainsFunc(nodes, isPublic) {
 		warn("Pod traffic is not encrypted", fmt.Sprintf(`Nodes exchange pod traffic over public addresses in clear text. Open UDP port %d between them, and set mode = "wireguard" in the network block.`, object.WireGuardPort))
+		if slices.ContainsFunc(nodes, func(x *object.Node) bool { return !isPublic(x) }) {
+			warn("Nodes may be behind NAT", `Only some nodes advertise a public IP address. If the others are behind NAT, their pods are unreachable without mode = "wireguard".`)
+		}
 	}
 	return out
 }

@@ -43,6 +43,7 @@ func (s *Service) Apply(ctx context.Context, by caller.Request, req *object.Appl
 			revisions, made := object.Commit(full, v.Get, c.Author, c.Time)
 			c.Reason, c.Changes, c.Expect = revisions.Reason, revisions.Changes, slices.Concat(revisions.Expect, c.Expect)
 			setAttempt(c, req.Attempt)
+			keepAccess(v, c)
 			applied = combineApplied(p, made)
 			return nil
 		},

@@ -24,6 +24,7 @@ func (s *Service) Make(ctx context.Context, r caller.Reader, req *plan.Request) 
 	if err := s.checkRequest(req); err != nil {
 		return nil, nil, located(err, req)
 	}
+	keepMode(r, req)
 	m := s.planner(ctx, r)
 	// The types of a rollback come from the state, and those of an administrator's snapshot were applied once.
 	m.Guarded = req.Revision == nil && (req.Restore == nil || !r.May.All())
@@ -33,13 +34,13 @@ func (s *Service) Make(ctx context.Context, r caller.Reader, req *plan.Request) 
 		return nil, &q.Question, nil
 	}
 	if err == nil {
+		p.Warnings = append(p.Warnings, networkWarnings(r, p)...)
 		p, err = s.finish(r, p)
 	}
 	if err != nil {
 		return nil, nil, located(err, req)
 	}
 	locate(p.Warnings, req)
-	p.Warnings = append(p.Warnings, networkWarnings(r, p)...)
 	if p.Seal, err = s.Keys.Sign(s.sealed(p)); err != nil {
 		return nil, nil, err
 	}

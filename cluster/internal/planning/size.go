@@ -147,6 +147,7 @@ func changesetOf(v *state.Snapshot, p *object.Plan, texts map[object.SecretAt]st
 		return object.Changeset{}, err
 	}
 	c, _ := object.Commit(full, v.Get, "", p.Time)
+	keepAccess(v, &c)
 	return c, nil
 }
 

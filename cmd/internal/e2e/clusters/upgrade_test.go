@@ -143,6 +143,7 @@ config_map "ledger" { data = { n = var.n } }
 	made := strings.TrimSpace(c.must(0, "token", "create", "--role", "planner").stdout)
 	c.must(0, "--token", made, "-C", web, "plan", "-detailed-exitcode")
 	c.must(0, "token", "revoke", made)
+	c.closeUpgradedNetwork(next, format)
 	stop()
 }
 
