@@ -93,6 +93,7 @@ groups:
 
       - alert: BerthNodeNetworkProblem
         expr: max without (instance, master) (berth_node_network_problem) == 1
+        for: 0m
         keep_firing_for: 2m
         labels:
           severity: critical

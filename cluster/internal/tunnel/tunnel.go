@@ -78,12 +78,11 @@ func (s *Set) Hold(ctx context.Context, node string, conn io.ReadWriteCloser) {
 	if s.byNode == nil {
 		s.byNode = map[string][]*yamux.Session{}
 	}
-	all := append(s.byNode[node], session)
-	if len(all) > mostOfNode {
+	if all := s.byNode[node]; len(all) == mostOfNode {
 		go all[0].Close()
-		all = all[1:]
+		s.byNode[node] = all[1:]
 	}
-	s.byNode[node] = all
+	s.byNode[node] = append(s.byNode[node], session)
 	s.mu.Unlock()
 	_, _ = session.AcceptStreamWithContext(ctx) // nodes open no streams, so any result is the end
 	s.mu.Lock()

@@ -232,7 +232,7 @@ var features = []feature{
 		`taint "reserved" { effect = "prefer_no_schedule" }`,
 		"taint \"reserved\" {\nvalue = \"yes\"\neffect = \"no_execute\"\n}",
 	}},
-	{"network", 10, kinds(object.KindNetwork), inObject, []string{"mode = \"wireguard\"\nkey_generation = 1\naccess = \"closed\"\nallow_from = [\"192.0.2.0/24\"]", "mode = \"route\"\nmtu = 1400", `node_ports = "30000-32000"`}},
+	{"network", 10, kinds(object.KindNetwork), inObject, []string{"mode = \"wireguard\"\nkey_generation = 1\naccess = \"closed\"\nallow_from = [\"192.0.2.0/24\"]", "mode = \"route\"\nmtu = 1400", "mode = \"vxlan\"\naccess = \"open\"\nnode_ports = \"30000-32000\""}},
 	{"scope", 10, kinds(object.KindFreeze), inObject, []string{"namespaces = [\"default\"]\ntime_zone = \"Europe/Berlin\"\nreason = \"Holidays\""}},
 	{"reach", 1, kinds(object.KindResourceType), inObject, []string{"host = true"}},
 	{"weights", 40, kinds(object.KindScheduling), inObject, []string{
