@@ -184,7 +184,9 @@ func transitionsEnd(v *state.Snapshot) error {
 		}
 	}
 	for o := range v.InTransition() {
-		return fmt.Errorf("%s has the status %+v", o.Ref(), o.StatusPtr())
+		if !slices.ContainsFunc(v.RevisionsSinceHealthy(o.Head().Stack), func(r *object.Revision) bool { return r.Status.Phase == object.RevisionFailed }) {
+			return fmt.Errorf("%s has the status %+v", o.Ref(), o.StatusPtr())
+		}
 	}
 	return nil
 }

@@ -212,7 +212,7 @@ func (a *reconciler) podsHealth(w object.Workload) gate {
 	}
 	open, _ := openHistory(a.State, a.stack)
 	for _, p := range a.State.PodSet(w.Ref()).ByName(state.PodFailing) {
-		f, failing := health.PodFailure(a.Work, p)
+		f, failing := a.podFailure(p)
 		if failing && p.Created < open[0].Created && have.Ready > 0 { // it was broken before
 			want--
 		} else if failing {
@@ -229,9 +229,16 @@ func (a *reconciler) podsHealth(w object.Workload) gate {
 	return a.waitForDeadline(w, a.waveStart(), health.PodDeadline, fmt.Sprintf("%d of %s ready", have.Ready, reconcile.Plural(want, "pod")), f)
 }
 
+// podFailure is health.PodFailure that lets a pod wait for the room which the deletions at the end of a revert make.
+func (a *reconciler) podFailure(p *object.Pod) (reconcile.Failure, bool) {
+	f, failing := health.PodFailure(a.Work, p)
+	mayFit := f.Reason == object.ReasonUnplaceable && a.rev.Spec.Cause == object.CauseRevert
+	return f, failing && !(mayFit && a.WaitsUntil(a.DeadlineAfter(a.status.Since, health.PlacePatience)))
+}
+
 // podHealth returns the health of a declared pod that is not healthy.
 func (a *reconciler) podHealth(p *object.Pod) gate {
-	f, failing := health.PodFailure(a.Work, p)
+	f, failing := a.podFailure(p)
 	if failing {
 		return gate{kind: gateFailed, Failure: f}
 	}

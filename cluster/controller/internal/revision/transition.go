@@ -1,6 +1,7 @@
 package revision
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -65,5 +66,7 @@ func endTransitions(w *reconcile.Work, ended *object.Revision) {
 		}
 		return indexes
 	})
-	traffic.EndTransitions(w, func(index uint64) bool { return open()[index] })
+	traffic.EndTransitions(w, func(stack string, index uint64) bool {
+		return open()[index] || slices.ContainsFunc(w.State.RevisionsSinceHealthy(stack), func(r *object.Revision) bool { return r.Status.Phase == object.RevisionFailed })
+	})
 }

@@ -67,10 +67,10 @@ func InheritVersions(v *state.Snapshot, s *object.Service) {
 	}
 }
 
-// EndTransitions ends all transitions except those of the revisions with some indexes.
-func EndTransitions(w *reconcile.Work, open func(index uint64) bool) {
+// EndTransitions ends all transitions except the open ones, by their stack and the index of their last revision.
+func EndTransitions(w *reconcile.Work, open func(stack string, index uint64) bool) {
 	for o := range w.State.InTransition() {
-		if !open(lastRequest(o)) {
+		if !open(o.Head().Stack, lastRequest(o)) {
 			w.SetReason("the release that changed %s has ended", o.Ref().Address())
 			w.Changes.SetStatus(o, nil)
 		}
