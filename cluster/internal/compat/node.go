@@ -44,6 +44,19 @@ func CheckNodes(v *state.Snapshot, o object.Object) error {
 	return e
 }
 
+// CheckJoin refuses a node whose format does not know the cluster's network. It could not start, and would block
+// every change of the network.
+func CheckJoin(v *state.Snapshot, format int) error {
+	for n := range v.List(object.KindNetwork) {
+		if need := needsOf(n); need.Format > format {
+			e := object.Errorf(object.CodeInvalid, n.Ref(), "has %s, which is new in format %d, and this machine runs an older release", need.What, need.Format)
+			e.Hint = "Install the masters' release here, and join again with the same token."
+			return e
+		}
+	}
+	return nil
+}
+
 // needsOf returns the format that is needed to apply an object, whatever its status and history
 // contain.
 func needsOf(o object.Object) object.Need {
