@@ -43,7 +43,7 @@ func (r *Routes) Status() object.NodeNetwork {
 func (r *Routes) assess(t *table, v *object.NetworkView, want []way, problems []error) error {
 	r.prober.SetPeers(r.peersToProbe(t, v, want))
 	failures, probed := r.prober.Failures()
-	problems = append(r.explainFailures(t, want, failures), problems...)
+	problems = append(r.explainFailures(t, modeOf(v), want, failures), problems...)
 	var held []string
 	for _, w := range want {
 		if w.held {
@@ -81,13 +81,13 @@ func (r *Routes) peersToProbe(t *table, v *object.NetworkView, want []way) (peer
 }
 
 // explainFailures returns one problem for each likely cause.
-func (r *Routes) explainFailures(t *table, want []way, failures []pathprobe.Failure) (problems []error) {
+func (r *Routes) explainFailures(t *table, mode string, want []way, failures []pathprobe.Failure) (problems []error) {
 	silent, limited, mtu := map[string][]string{}, []string(nil), internetMTU
 	for _, f := range failures {
 		if f.Passes >= leastMTU {
 			limited, mtu = append(limited, f.Name), min(mtu, f.Passes)
 		} else if i := slices.IndexFunc(want, func(w way) bool { return w.node == f.Name }); i >= 0 {
-			cause := r.likelyCause(t, want[i])
+			cause := r.likelyCause(t, mode, want[i])
 			silent[cause] = append(silent[cause], f.Name)
 		}
 	}
@@ -101,7 +101,7 @@ func (r *Routes) explainFailures(t *table, want []way, failures []pathprobe.Fail
 }
 
 // likelyCause returns why a way carries nothing, and what to do about it.
-func (r *Routes) likelyCause(t *table, w way) string {
+func (r *Routes) likelyCause(t *table, mode string, w way) string {
 	const firewall = "Open UDP port %d (%s) between the nodes, also in your provider's firewall"
 	const advertise = "give each node behind 1:1 NAT its public address with --advertise"
 	_, near := t.onLink(w.via)
@@ -109,11 +109,11 @@ func (r *Routes) likelyCause(t *table, w way) string {
 	switch {
 	case !t.uplink.hasAddress && !here:
 		return fmt.Sprintf("This machine does not have its advertised address %s. Correct --advertise, and restart the agent", r.cfg.Address)
-	case w.by == byRoute:
+	case w.by == byRoute && mode != "wireguard":
 		return `The network probably drops packets with the addresses of pods, as cloud subnets and VPNs do. Set mode = "vxlan" in the network block`
-	case w.by == byWireGuard && (near || here || there):
+	case mode == "wireguard" && (near || here || there):
 		return fmt.Sprintf(firewall, object.WireGuardPort, "WireGuard")
-	case w.by == byWireGuard:
+	case mode == "wireguard":
 		return fmt.Sprintf(firewall+". Nodes in different private networks need a relay: add a node with a public address, or "+advertise, object.WireGuardPort, "WireGuard")
 	case near || here && there:
 		return fmt.Sprintf(firewall, r.cfg.Port, "VXLAN")

@@ -26,6 +26,7 @@ const outside = "192.0.2.1"
 
 // Run creates the cluster, or continues an interrupted run.
 func (c *ClusterCreateCmd) Run(s *cli.Session) error {
+	chosen := c.Advertise
 	if err := c.complete(s, outside); err != nil {
 		return err
 	}
@@ -44,7 +45,7 @@ func (c *ClusterCreateCmd) Run(s *cli.Session) error {
 	api := daemon.OnHost(c.Advertise, c.Listen)
 	was, err := c.files(object.RoleMaster).Identity()
 	founded := err == nil
-	if founded { // flags of this run have no effect any more
+	if founded { // of the flags of this run, only --advertise has an effect
 		config, err := client.ReadFile(filepath.Join(master.Data, "admin", "config"))
 		if err != nil {
 			return err
@@ -53,7 +54,13 @@ func (c *ClusterCreateCmd) Run(s *cli.Session) error {
 		if len(known) == 0 {
 			return errMember("a master")
 		}
+		if err := c.readvertise(s, chosen, object.RoleMaster, object.RoleNode); err != nil {
+			return err
+		}
 		c.Name, api = was.Name(), known[0]
+		if host := c.service(object.RoleMaster).advertised(); host != "" {
+			api = daemon.OnHost(host, api)
+		}
 		if c.Advertise, _, err = net.SplitHostPort(api); err != nil {
 			return err
 		}

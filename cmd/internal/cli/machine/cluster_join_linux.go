@@ -47,7 +47,8 @@ func (c *ClusterJoinCmd) Run(s *cli.Session) error {
 		return err
 	}
 	listens, _, _ := net.SplitHostPort(c.Listen) // complete reports an invalid one
-	c.followsAddress = c.Advertise == "" && daemon.Everywhere(listens)
+	chosen := c.Advertise
+	c.followsAddress = chosen == "" && daemon.Everywhere(listens)
 	if err := c.complete(s, host); err != nil {
 		return err
 	}
@@ -69,8 +70,10 @@ func (c *ClusterJoinCmd) Run(s *cli.Session) error {
 			}
 		}
 		if err != nil {
-			return err
+			return withNATHint(err, host)
 		}
+	} else if err := c.readvertise(s, chosen, role); err != nil {
+		return err
 	}
 	if run := c.service(role); !run.madeBy(by) {
 		if err := run.configure(by, c.withServiceFlags(role, "--join="+strings.Join(masters, ","))); err != nil {

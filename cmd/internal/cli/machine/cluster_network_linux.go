@@ -2,7 +2,9 @@ package machine
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/netip"
 	"time"
 
 	"github.com/berthdev/berth/cluster/client"
@@ -13,6 +15,30 @@ import (
 
 // reportPatience is how long a node needs to notice a repair, or to send the first report of its network.
 const reportPatience = 10 * time.Second
+
+// readvertise restarts the existing services of some roles with another address, if a repeated command has one.
+func (m *MachineFlags) readvertise(s *cli.Session, host string, roles ...object.Role) error {
+	for _, role := range roles {
+		changed, err := m.service(role).setAdvertised(host)
+		if changed && err == nil {
+			fmt.Fprintf(s.Stdout, "Restarting the %s with the address %s.\n", role, host)
+			err = m.service(role).restart(s.Ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// withNATHint adds advice to the error for a master that does not answer at a private address.
+func withNATHint(err error, master string) error {
+	e, ok := errors.AsType[*object.Error](err)
+	if a, _ := netip.ParseAddr(master); ok && a.IsPrivate() && e.Code == object.CodeUnavailable {
+		e.Hint += " If the master is in another private network, run this there: berth cluster create --advertise PUBLIC_ADDRESS"
+	}
+	return err
+}
 
 // testNetwork waits until a node has tested its paths to other nodes, and returns what is wrong with them.
 func testNetwork(s *cli.Session, cl *client.Client, name string) error {
@@ -30,7 +56,7 @@ func testNetwork(s *cli.Session, cl *client.Client, name string) error {
 	switch {
 	case status.Problem != "":
 		return &object.Error{Code: object.CodeUnavailable, Message: "node " + name + " has joined, but " + status.Problem,
-			Hint: "Run the same command again to repeat the test. To keep pods off the node until then, run: berth node cordon " + name}
+			Hint: "Run this command again to repeat the test, or to change --advertise. To keep pods off the node until then, run: berth node cordon " + name}
 	case err != nil:
 		return fmt.Errorf("node %s has joined, but has not tested its network: %w", name, err)
 	case !status.Probed:

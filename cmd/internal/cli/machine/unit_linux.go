@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/durable"
@@ -149,4 +150,31 @@ func proxySettings(getenv func(string) string) (lines string) {
 		}
 	}
 	return lines
+}
+
+// advertised returns the service's --advertise, or "".
+func (u unit) advertised() string {
+	flags := u.flags()
+	if i := slices.IndexFunc(flags, hasFlag("--advertise")); i >= 0 {
+		return strings.TrimPrefix(flags[i], "--advertise=")
+	}
+	return ""
+}
+
+var advertiseFlag = regexp.MustCompile(`--advertise[= ]+[^\s"]+`)
+
+// setAdvertised replaces the service's --advertise, leaves the rest of its file alone, and reports whether that was a
+// change. An empty host is none.
+func (u unit) setAdvertised(host string) (changed bool, err error) {
+	if was := u.advertised(); host == "" || was == "" || was == host {
+		return false, nil
+	}
+	if !plainFlag.MatchString("--advertise=" + host) {
+		return false, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("--advertise is %q, which is not a hostname or an IP address", host)}
+	}
+	text, err := os.ReadFile(u.file())
+	if err != nil {
+		return false, err
+	}
+	return true, durable.Replace(u.file(), advertiseFlag.ReplaceAllLiteral(text, []byte("--advertise="+host)))
 }
