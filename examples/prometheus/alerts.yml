@@ -93,7 +93,7 @@ groups:
 
       - alert: BerthNodeNetworkProblem
         expr: max without (instance, master) (berth_node_network_problem) == 1
-        for: 0m
+        for: 5s
         keep_firing_for: 2m
         labels:
           severity: critical

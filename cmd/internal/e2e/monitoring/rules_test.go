@@ -46,7 +46,7 @@ func TestRulesAreDocumented(t *testing.T) {
 	manual := read(t, e2e.Root+"/docs/monitoring.md")
 	for _, r := range rules(t) {
 		names = append(names, r.Alert)
-		row := fmt.Sprintf(`(?m)^\| \[%s\].* \| %s \| %s min \|$`, r.Alert, r.Labels["severity"], strings.TrimSuffix(r.For, "m"))
+		row := fmt.Sprintf(`(?m)^\| \[%s\].* \| %s \| %s \|$`, r.Alert, r.Labels["severity"], strings.NewReplacer("m", " min", "s", " s").Replace(r.For))
 		if !regexp.MustCompile(row).MatchString(manual) {
 			t.Errorf("docs/monitoring.md has no row that matches %s", row)
 		}
