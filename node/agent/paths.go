@@ -24,8 +24,6 @@ func (a *Agent) publishNetwork(last object.NodeNetwork) object.NodeNetwork {
 	}
 	if now != last {
 		a.wg.Go(a.updateCondition) // its checks of containerd and the disk may be slow
-	} else if self, _ := a.nodeInView(a.cfg.Node); self != nil && self.Status.Network.PublicKey != now.PublicKey {
-		a.reports.repeat() // a restored state may have an earlier key
 	}
 	return now
 }

@@ -34,6 +34,7 @@ type reporter struct {
 	found   []object.FoundVolume // to send; the next scan finds it again if that fails
 	status  *object.NodeStatus   // to send
 	last    *object.NodeStatus   // last one sent
+	newest  *object.NodeStatus   // last one set, which may be on its way
 	applied uint64               // see object.Report
 	retired bool                 // the node sends no more requests to pods
 	events  []object.NodeEvent
@@ -130,16 +131,12 @@ func (r *reporter) pending(ref object.Ref) bool {
 func (r *reporter) setStatus(s object.NodeStatus) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	have := r.last
-	if r.status != nil {
-		have = r.status
-	}
-	if have != nil && have.Condition == s.Condition && have.Message == s.Message && have.Address == s.Address && have.Network == s.Network &&
+	if have := r.newest; have != nil && have.Condition == s.Condition && have.Message == s.Message && have.Address == s.Address && have.Network == s.Network &&
 		have.CPU == s.CPU && have.Memory == s.Memory && have.Pods == s.Pods && maps.Equal(have.Attributes, s.Attributes) &&
 		maps.Equal(have.Room, s.Room) && maps.Equal(have.Trouble, s.Trouble) && slices.Equal(have.Images, s.Images) && reflect.DeepEqual(have.Devices, s.Devices) {
 		return
 	}
-	r.status = &s
+	r.status, r.newest = &s, &s
 	r.kick()
 }
 
@@ -314,9 +311,7 @@ func (r *reporter) run(ctx context.Context) {
 // format only once all of them support it, and a restored snapshot has older statuses.
 func (r *reporter) repeat() {
 	r.mu.Lock()
-	if r.status == nil {
-		r.status = r.last
-	}
+	r.status = r.newest
 	r.kick()
 	r.mu.Unlock()
 	if r.repeatPods != nil {

@@ -60,3 +60,36 @@ func TestReportWaitsOnlyWhileOtherPodsAreStarting(t *testing.T) {
 		expect("before the next heartbeat")
 	})
 }
+
+// slowReports passes on the key in each status, and answers only when that has been received.
+type slowReports struct {
+	Masters
+	keys chan string
+}
+
+func (m slowReports) Report(ctx context.Context, r object.Report) (object.ReportAnswer, error) {
+	if r.Status != nil {
+		select {
+		case m.keys <- r.Status.Network.PublicKey:
+		case <-ctx.Done():
+		}
+	}
+	return object.ReportAnswer{}, nil
+}
+
+// Other nodes would go back to a key that this one has deleted.
+func TestRepeatedStatusIsTheNewest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		masters := slowReports{keys: make(chan string)}
+		r := newReporter("n1", nil, masters, slog.New(slog.DiscardHandler))
+		r.setStatus(object.NodeStatus{Network: object.NodeNetwork{PublicKey: "old"}})
+		go r.run(t.Context())
+		<-masters.keys
+		r.setStatus(object.NodeStatus{Network: object.NodeNetwork{PublicKey: "new"}})
+		time.Sleep(time.Second) // in virtual time, until the report is on its way
+		r.repeat()
+		if first, second := <-masters.keys, <-masters.keys; first != "new" || second != "new" {
+			t.Errorf("the masters got the %s key and then the %s one", first, second)
+		}
+	})
+}
