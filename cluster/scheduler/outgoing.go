@@ -111,9 +111,11 @@ func waitsInVain(w *writer, p *object.Pod, revisions []*object.Revision) bool {
 		return false
 	}
 	x, ok := state.Find[object.Workload](w.v, w.v.WorkloadOf(p))
-	if !ok || !x.Ref().Kind.Rolls() {
-		return false
-	}
+	return ok && x.Ref().Kind.Rolls() && isOutdated(p, x, revisions...)
+}
+
+// isOutdated reports whether a rolling update replaces the version of a pod, or its workload awaits a change.
+func isOutdated(p *object.Pod, x object.Workload, revisions ...*object.Revision) bool {
 	d, ok := x.(*object.Deployment)
 	return ok && rollsOn(d) && p.Owner.Name != d.Status.Set || awaitsChange(x, revisions...)
 }

@@ -16,22 +16,22 @@ func (s *volumeState) jobInTurn(x *object.PersistentVolume, p *object.Pod) *obje
 		if !s.v.YieldsTo(p, x, job) {
 			continue
 		}
-		if job.Status.Phase == object.JobRunning || job.Health().State == object.HealthWaits || s.isReplacedLater(s.v.WorkloadOf(p), job) {
+		if job.Status.Phase == object.JobRunning || job.Health().State == object.HealthWaits || s.isReplacedLater(p, job) {
 			return job
 		}
 	}
 	return nil
 }
 
-// isReplacedLater reports whether the revision that has run a job has yet to change a workload. The workload's
+// isReplacedLater reports whether the revision that has run a job has yet to replace a pod. The workload's
 // old version does not start again on data that has been migrated for the new one.
-func (s *volumeState) isReplacedLater(workload object.Ref, job *object.Job) bool {
+func (s *volumeState) isReplacedLater(p *object.Pod, job *object.Job) bool {
 	running := s.running.in(s.v)
 	at := slices.IndexFunc(running, func(r *object.Revision) bool {
 		return r.Name == job.Spec.Run && r.Status.Phase == object.RevisionRunning
 	})
-	w, ok := state.Find[object.Workload](s.v, workload)
-	return at >= 0 && ok && awaitsChange(w, running[at])
+	w, ok := state.Find[object.Workload](s.v, s.v.WorkloadOf(p))
+	return at >= 0 && ok && isOutdated(p, w, running[at])
 }
 
 // awaitsChange reports whether one of some revisions has yet to change or delete a workload, or its controller has
