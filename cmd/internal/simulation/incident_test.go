@@ -130,6 +130,10 @@ func (a actor) pushThrough(title string, b *block, request func() (*plan.Request
 	a.noteManualChange()
 	a.beginRelease(before, p.plan)
 	a.rest()
+	if rev := firstUnhealthy(a.state(), revisions); rev != nil && !a.concessions.StopFirst && strings.Contains(rev.Status.Message, "repeat the command with --stop-first") {
+		a.concessions.StopFirst = true
+		return a.pushThrough(title+" --stop-first", b, request)
+	}
 	if x, ok := state.Find[*object.StatefulSet](a.state(), b.ref()); ok && strings.Contains(x.Status.Rollout.Message, "berth rollout resume") {
 		x = x.Clone().(*object.StatefulSet)
 		x.Spec.Released = x.Status.Rollout.HeldBy

@@ -39,6 +39,20 @@ func (a *reconciler) mayStayFailed(c *object.RevisionChange) bool {
 	return !responsible && slices.ContainsFunc(sequenceOf(a.State, a.rev), func(r *object.Revision) bool { return !r.OnlyRetries() })
 }
 
+// roomAdvice returns the end of the message for a rollout that lacks room beside a retry that has failed in another way.
+// A forecast assumes that retries succeed, so the next plan would count on that room again and advise nothing.
+func (a *reconciler) roomAdvice(g gate) string {
+	if g.Reason != object.ReasonUnplaceable || a.rev.Spec.Concessions.StopFirst {
+		return ""
+	}
+	for _, c := range a.rev.Spec.Changes {
+		if w := a.troubled(&c); c.Retries && w != nil && cmp.Or(w.Health().Reason, g.Reason) != g.Reason {
+			return "; the plan assumed that " + c.Ref.Address() + " would recover and free room. To let ready pods stop first, repeat the command with --stop-first"
+		}
+	}
+	return ""
+}
+
 // bypasses reports whether the revision may succeed beside a failed object that it has taken over from a paused
 // release: it changes other objects, and none of them depends on that one. A job is run again instead.
 func (a *reconciler) bypasses(failed object.Ref, open []*object.Revision) bool {
