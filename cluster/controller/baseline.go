@@ -39,6 +39,15 @@ func takeBaseline(v *state.Snapshot, w object.Workload, st *object.RolloutStatus
 	st.Baseline = &b
 }
 
+// forgetFreedRoom is for a failed rollout that goes on by itself. The room that has become free is not its own, and may
+// be that of another rollout.
+func forgetFreedRoom(v *state.Snapshot, workload object.Ref, st *object.RolloutStatus) {
+	if st.Baseline != nil && st.Reason == object.ReasonUnplaceable {
+		b := *st.Baseline
+		b.Bound, st.Baseline = min(b.Bound, v.BoundPods(workload)), &b
+	}
+}
+
 // baselineOf returns the baseline of a rollout that has not succeeded yet, or nil.
 func baselineOf(st *object.RolloutStatus) *object.Baseline {
 	if st.Phase == object.RolloutStable {

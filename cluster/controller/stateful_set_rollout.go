@@ -62,6 +62,7 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 	mayPass := slices.Contains([]string{object.ReasonConfig, object.ReasonUnplaceable, object.ReasonVolume}, st.Reason) ||
 		st.Reason == object.ReasonQuota && len(r.missing) == 0
 	if mayPass && problem == nil && r.bad == nil && r.excused == nil && !revision.WaitsForWave(m.State, m.set) {
+		forgetFreedRoom(m.State, m.set.Ref(), st)
 		m.startRollout() // the config map or secret, room on a node or in the quota, or the data is there now
 	}
 	if m.set.Spec.Update.Strategy == "recreate" && (len(r.old) > 0 || m.hasOldSurplus()) {

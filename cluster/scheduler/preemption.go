@@ -117,12 +117,14 @@ func (k *kernel) fitsSomewhere(c *class) bool {
 	return n >= 0
 }
 
-// endingPods returns the pods that are stopping, by node.
+// endingPods returns the pods that are stopping and leave their room to others, by node.
 func (w *writer) endingPods() map[string][]boundPod {
 	if w.ending == nil {
 		w.preemptions = preemptions{ending: map[string][]boundPod{}, disrupted: state.Disruptions{}, mounted: map[object.Ref]bool{}, searches: map[*class]*search{}}
 		for p := range w.v.Ending() {
-			w.ending[p.Spec.Node] = append(w.ending[p.Spec.Node], boundPod{p, p.Spec.Node})
+			if leavesRoom(w.v, p) {
+				w.ending[p.Spec.Node] = append(w.ending[p.Spec.Node], boundPod{p, p.Spec.Node})
+			}
 		}
 	}
 	return w.ending

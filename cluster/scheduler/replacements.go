@@ -12,18 +12,17 @@ func (s *Scheduler) placeReplacements(w *writer, c *class, plans *plans, disks *
 		return
 	}
 	x, ok := state.Find[object.Workload](w.v, w.v.WorkloadOf(c.queue[0]))
-	if !ok || !x.Ref().Kind.Rolls() {
+	if !ok {
 		return
 	}
-	r, _ := x.Rollout()
-	if r.Status.Baseline == nil || r.Status.Phase != object.RolloutProgressing {
-		return
-	}
-	owed := r.Status.Baseline.Bound - w.v.BoundPods(x.Ref())
-	if queue := c.queue; owed > 0 {
+	if queue, owed := c.queue, w.v.OwedPods(x); owed > 0 {
+		r, _ := x.Rollout()
 		s.releaseOlder(w.v, disks.reserved, r.Status.Baseline.Index)
 		c.queue = queue[:min(owed, len(queue))]
 		s.placeClass(w, c, plans, disks, limit)
+		if set, ok := x.(*object.StatefulSet); ok && len(w.unfit) > 0 && w.unfit[len(w.unfit)-1].class == c {
+			s.reserveForRevert(w.v, set, w.unfit[len(w.unfit)-1].pods)
+		}
 		c.queue, c.served = queue, len(c.queue)
 	}
 }
@@ -37,4 +36,22 @@ func (s *Scheduler) releaseOlder(v *state.Snapshot, reserved map[object.Ref]*res
 			}
 		}
 	}
+}
+
+// reserveForRevert keeps the room of the proven version beside the data of members whose new version does not fit there.
+func (s *Scheduler) reserveForRevert(v *state.Snapshot, set *object.StatefulSet, unfit []*object.Pod) {
+	proven, ok := state.Find[*object.Template](v, object.Ref{Kind: object.KindTemplate, Namespace: set.Namespace, Name: set.Status.Kept})
+	for _, p := range unfit {
+		if n := s.kernel.nodeIndex(v.DataNode(p.Namespace, p.Spec.Volumes)); ok && n >= 0 && p.Spec.Template != proven.Name {
+			s.reserveOn(n, p.Ref(), &proven.Spec)
+		}
+	}
+}
+
+// leavesRoom reports whether other pods can count on the room of a pod that is stopping. A daemon set that is rolling
+// out needs it for the successor, which can run nowhere else.
+func leavesRoom(v *state.Snapshot, p *object.Pod) bool {
+	set, ok := state.Find[*object.DaemonSet](v, p.Owner)
+	n, exists := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
+	return !ok || !exists || v.OwedPods(set) == 0 || !set.NodeFilter()(n)
 }

@@ -48,13 +48,19 @@ func (s *Scheduler) reserve(v *state.Snapshot) map[object.Ref]*reservation {
 		if w == nil || n < 0 {
 			continue
 		}
-		p := &object.Pod{Meta: object.Meta{Kind: pod.Kind, Namespace: pod.Namespace, Name: pod.Name}}
-		p.Spec.CPU, p.Spec.Memory = w.Template().Asks()
-		r := &reservation{class: s.kernel.class(p, reservedFor(w.Template())), node: n}
-		s.kernel.bind(r.class, n)
+		r := s.reserveOn(n, pod, w.Template())
 		byVolume[x.Ref()], byPod[pod] = r, r
 	}
 	return byVolume
+}
+
+// reserveOn takes the room for a pod of a template on a node.
+func (s *Scheduler) reserveOn(node int32, pod object.Ref, t *object.PodTemplate) *reservation {
+	p := &object.Pod{Meta: object.Meta{Kind: pod.Kind, Namespace: pod.Namespace, Name: pod.Name}}
+	p.Spec.CPU, p.Spec.Memory = t.Asks()
+	r := &reservation{class: s.kernel.class(p, reservedFor(t)), node: node}
+	s.kernel.bind(r.class, node)
+	return r
 }
 
 // release gives a pod the room that is reserved for the writer of its volumes.

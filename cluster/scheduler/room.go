@@ -17,9 +17,16 @@ func (s *Scheduler) Room(v *state.Snapshot, p *object.Pod, t *object.PodTemplate
 		s.reserve(v)
 		var ending []boundPod
 		for p := range v.Ending() {
-			ending = append(ending, boundPod{p, p.Spec.Node})
+			if leavesRoom(v, p) {
+				ending = append(ending, boundPod{p, p.Spec.Node})
+			}
 		}
 		s.kernel.takeOff(v, ending)
+		for p := range v.Pending() { // a rollout that is about to fail needs the room that it has freed for its revert
+			if x, ok := state.Find[object.Workload](v, v.WorkloadOf(p)); ok && p.Status.Reason == object.ReasonUnplaceable && v.OwedPods(x) > 0 {
+				s.kernel.fill(s.kernel.class(p, reservedTemplate), 1)
+			}
+		}
 		s.roomIn, s.trial = v, &writer{v: v, preemptions: preemptions{ending: map[string][]boundPod{}, disrupted: state.Disruptions{}}}
 	}
 	defer s.dropUnusedClasses()

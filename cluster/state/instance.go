@@ -66,3 +66,12 @@ func (v *Snapshot) BoundPods(of object.Ref) (n int) {
 	}
 	return n
 }
+
+// OwedPods returns how many pods the running rollout of a workload has taken off their nodes without a replacement so far.
+func (v *Snapshot) OwedPods(w object.Workload) int {
+	r, rolls := w.Rollout()
+	if !rolls || r.Status.Baseline == nil || r.Status.Phase != object.RolloutProgressing {
+		return 0
+	}
+	return max(0, r.Status.Baseline.Bound-v.BoundPods(w.Ref()))
+}

@@ -230,3 +230,13 @@ func (v *Snapshot) Adoptable(name object.Ref, spec *object.PersistentVolumeSpec)
 	return x, x.Unclaimed() || !owned && x.Kept(spec.Stack) && x.Spec.Of.Kind == spec.Of.Kind && x.Spec.As == spec.As && x.Spec.Member == spec.Member &&
 		slices.Contains([]string{object.ClassName(x.Spec.Class), x.Spec.LeftClass}, object.ClassName(spec.Class))
 }
+
+// DataNode returns the node whose disk has one of some volumes, or "". A pod that mounts them can run only there.
+func (v *Snapshot) DataNode(namespace string, volumes []object.PodVolume) string {
+	for i := range volumes {
+		if x, ok := Find[*object.PersistentVolume](v, volumes[i].Ref(namespace)); ok && x.OnDisk() != "" {
+			return x.OnDisk()
+		}
+	}
+	return ""
+}

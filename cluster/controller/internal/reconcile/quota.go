@@ -83,6 +83,13 @@ func (w *Work) addReserved(u *state.Usage, namespace string, asks object.Kind) {
 			add(&job.Spec.Pod, 1)
 		}
 	}
+	if w.YieldsQuota {
+		for _, kind := range []object.Kind{object.KindDeployment, object.KindDaemonSet} {
+			for x := range state.All[object.Workload](w.State, kind, state.InNamespace(namespace)) {
+				add(x.Template(), w.State.OwedPods(x))
+			}
+		}
+	}
 	if asks == object.KindStatefulSet {
 		return
 	}

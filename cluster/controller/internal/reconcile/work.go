@@ -19,6 +19,8 @@ type Work struct {
 	admitted  map[string]state.Usage // by namespace: pods that this changeset admits under a quota
 	stopped   map[object.Ref]bool    // pods that this changeset stops: a second write of one would conflict
 	disrupted state.Disruptions
+	// YieldsQuota makes the pods of this call leave the quota that rollouts have freed for their replacements.
+	YieldsQuota bool
 	Result
 }
 

@@ -133,7 +133,7 @@ func (a *reconciler) openRevertWave() (changes []*object.RevisionChange) {
 	return changes
 }
 
-// placeAsBefore gives a revert the nodes that earlier plans had for the replicas that it may restore. Where room is
+// placeAsBefore gives a revert the nodes that earlier plans had for the pods that it may restore. Where room is
 // scarce, they may fit in no other way.
 func placeAsBefore(v *state.Snapshot, back *object.Revision) {
 	back.Spec.Placements = map[string]string{}
@@ -144,8 +144,10 @@ func placeAsBefore(v *state.Snapshot, back *object.Revision) {
 	}
 	maps.DeleteFunc(back.Spec.Placements, func(pod, _ string) bool {
 		ref, _ := object.ParseRef(string(object.KindReplicaSet) + "/" + pod)
-		_, exists := v.Get(state.PlannedSet(ref))
-		return !exists
+		_, hasSet := v.Get(state.PlannedSet(ref))
+		ref.Kind = object.KindPod
+		_, exists := v.Get(ref)
+		return !hasSet && !exists
 	})
 	back.Spec.Unchecked = slices.Sorted(maps.Keys(back.Spec.Placements))
 }
