@@ -32,6 +32,13 @@ func (c *Client) Content(ctx context.Context, namespace, name string) (map[strin
 	return out.Data, err
 }
 
+// RegistryLogin returns the current value of a registry secret, for a node that pulls images with it.
+func (c *Client) RegistryLogin(ctx context.Context, namespace, secret string) (object.RegistryLogin, error) {
+	var out object.RegistryLogin
+	err := c.exchange(ctx, http.MethodGet, "/v1/logins/"+namespace+"/"+secret+"/reveal", nil, nil, &out)
+	return out, err
+}
+
 // IngressSecrets returns the plain secrets of an ingress, for a node that serves ingresses.
 func (c *Client) IngressSecrets(ctx context.Context, namespace, name string) (object.IngressSecrets, error) {
 	var out object.IngressSecrets

@@ -121,6 +121,8 @@ type DeploymentStatus struct {
 	Alone int `json:"alone,omitempty" older:"omit"`
 	// Scale has the number of pods of an autoscaled workload.
 	Scale *ScaleStatus `json:"scale,omitempty" older:"omit"`
+	// LoginVersion stands for the content of the registry_secret in all versions of the workload. It is set once.
+	LoginVersion string `json:"login_version,omitempty" older:"omit"`
 
 	// Baseline is what the last change found. The first rollout of a workload has none.
 	Baseline *Baseline `json:"baseline,omitempty" older:"omit"`

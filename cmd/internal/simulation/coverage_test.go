@@ -27,7 +27,7 @@ var exempt = map[string]string{
 		IngressSpec.connection_limit IngressSpec.cors
 		NetworkSpec.cni NetworkSpec.proxy_protocol NetworkSpec.trusted_proxies NetworkSpec.upstream`,
 	"To a plan it is a reference to a service or a secret, like IngressPath.service and BasicAuth.secret.": `
-		IngressPath.backend IngressSpec.tls`,
+		IngressPath.backend IngressSpec.tls PodTemplate.registry_secrets`,
 	"Only restic reads it, and it changes in place.": `BackupKeep.daily BackupKeep.monthly BackupKeep.weekly BackupS3.ca BackupS3.region`,
 	"To a plan, udp is a claim like tcp.":            `IngressPort.protocol`,
 	"It is treated like udp.":                        `ContainerPort.protocol=sctp PolicyPort.protocol=sctp ServicePort.protocol=sctp`,

@@ -112,9 +112,9 @@ func CheckKeys(get func(object.Ref) (object.Object, bool), namespace string, t *
 		}
 		return &reconcile.Failure{Reason: object.ReasonConfig, Message: ReadKey(r) + " " + why}
 	}
-	if t.Credentials != "" {
+	for _, name := range t.Logins() {
 		for _, key := range []string{object.RegistryUsername, object.RegistryPassword} {
-			if f := lacks(object.KindSecret, t.Credentials, key, false); f != nil {
+			if f := lacks(object.KindSecret, name, key, false); f != nil {
 				f.Message = "registry_secret: " + f.Message
 				return f
 			}

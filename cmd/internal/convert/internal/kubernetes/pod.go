@@ -130,12 +130,16 @@ func (p *pod) registrySecret() {
 		account := id{"ServiceAccount", p.w.namespace, p.spec.Get("serviceAccountName").Peek()}
 		secrets = p.node(account).Get("imagePullSecrets").Items()
 	}
-	for i, n := range secrets {
-		if i > 0 {
-			p.Lost(p.Block, n, "A pod has only one registry_secret, so this one is left out.")
-		} else if x := p.content("Secret", p.w.namespace, n.Get("name"), false); x != nil {
+	var names draft.List
+	for _, n := range secrets {
+		if x := p.content("Secret", p.w.namespace, n.Get("name"), false); x != nil {
 			x.forRegistry = true
-			p.Set("registry_secret", x.Ref("name"))
+			names = append(names, x.Ref("name"))
 		}
+	}
+	if len(names) == 1 {
+		p.Set("registry_secret", names[0])
+	} else if len(names) > 1 {
+		p.Set("registry_secrets", names)
 	}
 }
