@@ -96,9 +96,9 @@ func (m mortalRuntime) List(ctx context.Context) ([]container.Status, error) {
 	return list, err
 }
 
-func (m mortalRuntime) PullImage(ctx context.Context, ref string, auth *container.Auth, policy string) (out container.Image, err error) {
+func (m mortalRuntime) Pull(ctx context.Context, p container.Pull) (out container.Image, err error) {
 	err = m.c.step("pull", func() (err error) {
-		out, err = m.Runtime.PullImage(ctx, ref, auth, policy)
+		out, err = m.Runtime.Pull(ctx, p)
 		return err
 	})
 	return out, err

@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -63,5 +64,50 @@ func TestPullBacksOff(t *testing.T) {
 		if s := w.m.wait(t, ref, 10*time.Minute, "ready", ready); s.Reason != "" {
 			t.Errorf("reason %q stays", s.Reason)
 		}
+	})
+}
+
+// RegistryLogin returns what the test has put under the secret's own name.
+func (m *masters) RegistryLogin(ctx context.Context, namespace, secret string) (object.RegistryLogin, error) {
+	content, err := m.Reveal(ctx, namespace, secret)
+	return object.LoginOf(content.Data), err
+}
+
+func TestEachPullUsesTheCurrentLogin(t *testing.T) {
+	const image = "registry.example/web:1"
+	inBubble(t, fake.Script{image: {Password: "two"}}, func(w *world) {
+		w.m.put("default/registry", map[string]string{"username": "ci", "password": "one"})
+		ref := w.m.create("p", private(image, "gone"))
+		w.m.wait(t, ref, time.Second, "refused", reason(object.ReasonImagePull))
+		time.Sleep(time.Hour)
+		w.m.put("default/registry", map[string]string{"username": "ci", "password": "two"})
+		w.m.wait(t, ref, 31*time.Second, "ready", ready)
+
+		// The restart of a container needs no login, and so no masters.
+		w.stop()
+		w.m.setAway(true)
+		w.start()
+		synctest.Wait()
+		w.r.Kill(w.running()[0].ID, 1, false)
+		time.Sleep(time.Minute)
+		if len(w.running()) != 1 {
+			t.Error("the container was not restarted")
+		}
+	})
+}
+
+func TestLoginsOfSeveralRegistries(t *testing.T) {
+	inBubble(t, fake.Script{"a.example/web:1": {Password: "a"}, "b.example/log:1": {Password: "b"}}, func(w *world) {
+		w.m.put("default/a", map[string]string{"username": "ci", "password": "a"})
+		w.m.put("default/b", map[string]string{"username": "ci", "password": "b", "registry": "b.example"})
+		pod := one("a.example/web:1")
+		pod.Containers = append(pod.Containers, object.Container{Name: "log", Image: "b.example/log:1"})
+		pod.RegistrySecrets = []string{"a", "b"}
+		ref := w.m.create("p", pod)
+		if s := w.m.wait(t, ref, time.Second, "refused", reason(object.ReasonImagePull)); !strings.Contains(s.Message, "The secret a was not used") {
+			t.Error(s.Message)
+		}
+		w.m.put("default/a", map[string]string{"username": "ci", "password": "a", "registry": "a.example"})
+		w.m.wait(t, ref, time.Minute, "ready", ready)
 	})
 }

@@ -41,7 +41,7 @@ func (w *worker) requestReload() {
 // versions returns the versions that the pod reads, given those that replace its template's.
 func (w *worker) versions(given map[string]string) map[string]string {
 	p := object.Pod{Spec: object.PodSpec{Reads: given}}
-	return p.Versions(w.pod.Spec.Pod)
+	return withoutLogins(w.pod.Spec.Pod, p.Versions(w.pod.Spec.Pod))
 }
 
 // signalledVersions returns the versions that all containers were started with or signalled for.

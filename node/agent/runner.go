@@ -49,6 +49,7 @@ type runner struct {
 
 	// Guarded by worker.mu.
 	status   object.ContainerStatus
+	download *object.Download
 	ready    bool
 	started  bool // it has started at least once
 	running  string
@@ -238,19 +239,20 @@ func (r *runner) image() string { return r.w.pod.Spec.Pod.Pinned(r.c.Image) }
 
 // fetch makes sure that the image is on the node, or returns why it is not.
 func (r *runner) fetch(ctx context.Context, policy string) error {
-	auth, err := r.w.registryAuth(ctx)
-	if err != nil {
-		return err
+	defer r.showDownload(nil)
+	return r.w.a.ensureImage(ctx, r.w.pod.Namespace, r.w.pod.Spec.Pod, r.c.Image, policy, func(d object.Download) { r.showDownload(&d) })
+}
+
+// showDownload puts the progress of the container's image into the pod's status; nil removes it.
+func (r *runner) showDownload(d *object.Download) {
+	if d == nil && r.w.current().Download == nil {
+		return
 	}
-	if err := r.w.a.pulls.acquire(ctx); err != nil {
-		return err
-	}
-	defer r.w.a.pulls.release()
-	got, err := r.w.a.cfg.Runtime.PullImage(ctx, r.image(), auth, policy)
-	if err == nil && got.Pulled && r.image() != r.c.Image {
-		r.w.a.reports.addEvent(object.NodeEvent{Reason: "image_pulled", Message: "pulled " + got.Name + " as " + r.c.Image})
-	}
-	return err
+	r.w.change(func(*object.PodStatus) {
+		if r.download = d; d != nil && d.Done > 0 {
+			delete(r.w.troubles, "image of "+r.c.Name) // the failure of the previous attempt is over
+		}
+	})
 }
 
 // start starts the next attempt, with retries; it returns false if ctx ends first.

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -39,7 +40,9 @@ func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 	edit(&s)
 	s.Containers = make([]object.ContainerStatus, 0, len(w.runners))
 	running, ready, served := true, true, true
+	s.Download = nil
 	for _, r := range w.runners {
+		s.Download = cmp.Or(s.Download, r.download)
 		c := r.status
 		c.Ready = r.ready && c.State == "running"
 		s.Containers = append(s.Containers, c)
@@ -72,6 +75,9 @@ func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 	}
 	if s.Phase != object.PodStopping && s.Phase != object.PodStopped {
 		s.Reason, s.Message = worst(w.troubles)
+		if s.Reason == "" && s.Download != nil {
+			s.Message = s.Download.String()
+		}
 	}
 	if s.Phase != before.Phase || s.Reason != before.Reason {
 		s.Since = now()
@@ -131,10 +137,11 @@ func (w *worker) current() object.PodStatus {
 }
 
 // differs reports whether the masters' status is not the current one. Masters of older releases do
-// not store what the pod has written.
+// not store what the pod has written, or its download.
 func (w *worker) differs(s object.PodStatus) bool {
 	mine := w.current()
 	mine.Written, s.Written = 0, 0
+	mine.Download, s.Download = nil, nil
 	return object.Digest(mine) != object.Digest(s)
 }
 

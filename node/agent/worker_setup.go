@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/runtime/container"
 )
 
 // prepare sets up the pod, with retries; it returns false if ctx ends first.
@@ -54,6 +55,9 @@ func (w *worker) persist(ctx context.Context, what string, try func() error) boo
 			b.Reset() // the masters or containerd are not reachable: retry soon
 		}
 		pause = b.NextBackOff()
+		if container.IsImageFault(err, container.ImageUnauthorized) {
+			pause = min(pause, loginRetry)
+		}
 		t := time.NewTimer(pause)
 		select {
 		case <-ctx.Done():

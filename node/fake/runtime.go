@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
@@ -188,6 +189,12 @@ func (r *Runtime) Events() <-chan container.Event {
 
 // PullImage takes as long as the script says. It fails for missing images and for wrong passwords.
 func (r *Runtime) PullImage(ctx context.Context, ref string, auth *container.Auth, policy string) (container.Image, error) {
+	return r.Pull(ctx, container.NodePull(ref, auth, policy))
+}
+
+// Pull is PullImage with several logins, admission and progress. All namespaces share the images.
+func (r *Runtime) Pull(ctx context.Context, p container.Pull) (container.Image, error) {
+	ref, policy := p.Ref, p.Policy
 	r.mu.Lock()
 	b, broken := r.behavior(ref), r.broken
 	have, there := r.have(ref)
@@ -207,8 +214,10 @@ func (r *Runtime) PullImage(ctx context.Context, ref string, auth *container.Aut
 		}
 		return container.Image{}, e
 	}
-	if !sleep(ctx, b.Pull) {
-		return container.Image{}, ctx.Err()
+	if !there {
+		if err := download(ctx, p, b.Pull); err != nil {
+			return container.Image{}, err
+		}
 	}
 	if b.Full {
 		return container.Image{}, &container.ImageError{Ref: ref, Fault: container.ImageNoSpace, Hint: "Free disk space."}
@@ -216,8 +225,8 @@ func (r *Runtime) PullImage(ctx context.Context, ref string, auth *container.Aut
 	if b.Missing {
 		return container.Image{}, &container.ImageError{Ref: ref, Fault: container.ImageNotFound, Hint: "Check the name and the tag."}
 	}
-	if host, _, _ := strings.Cut(ref, "/"); b.Password != "" {
-		if _, password := auth.For(host); password != b.Password {
+	if host := object.RegistryOf(ref); b.Password != "" {
+		if _, password := p.LoginFor(host, host).For(host); password != b.Password {
 			return container.Image{}, &container.ImageError{Ref: ref, Fault: container.ImageUnauthorized, Hint: "Check the secret named by registry_secret."}
 		}
 	}
@@ -233,6 +242,25 @@ func (r *Runtime) PullImage(ctx context.Context, ref string, auth *container.Aut
 		r.images[tag] = container.Image{Name: tag, Digest: digest}
 	}
 	return img, nil
+}
+
+// download simulates the arrival of 100 MiB within the given time.
+func download(ctx context.Context, p container.Pull, takes time.Duration) error {
+	if p.Admit != nil {
+		if err := p.Admit(ctx); err != nil {
+			return err
+		}
+	}
+	const steps = 100
+	for i := range int64(steps) {
+		if p.Progress != nil {
+			p.Progress(i<<20, steps<<20)
+		}
+		if !sleep(ctx, takes/steps) {
+			return ctx.Err()
+		}
+	}
+	return nil
 }
 
 // Content returns the digest of the image that a registry has under a name, unless its Behavior has

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"regexp"
 	goruntime "runtime"
 	"slices"
@@ -60,47 +59,7 @@ func NormalizeImage(ref string) (string, error) {
 // the node has that name, the content gets it. Failures are *container.ImageError, or
 // *container.UnavailableError if containerd does not answer.
 func (r *Runtime) PullImage(ctx context.Context, ref string, auth *container.Auth, policy string) (container.Image, error) {
-	name, err := NormalizeImage(ref)
-	if err != nil {
-		return container.Image{}, err
-	}
-	ctx = r.ns(ctx)
-	unlock, err := r.lockPull(ctx, name)
-	if err != nil {
-		return container.Image{}, err
-	}
-	defer unlock()
-	if policy != container.PullAlways {
-		img, err := r.client.GetImage(ctx, name)
-		if errdefs.IsNotFound(err) {
-			img, err = r.byContent(ctx, name)
-		}
-		if err == nil {
-			return r.present(ctx, img)
-		}
-		if !errdefs.IsNotFound(err) {
-			return container.Image{}, r.unavailable(err)
-		}
-		if policy == container.PullNever {
-			return container.Image{}, r.explainTag(ctx, ref, &container.ImageError{Ref: ref, Fault: container.ImageAbsent,
-				Hint: `import it with "berth image import ARCHIVE", or allow pulling with pull = "missing"`})
-		}
-	}
-	img, err := r.client.Pull(ctx, name,
-		containerd.WithResolver(r.resolver(ctx, auth)),
-		containerd.WithPullUnpack,
-		containerd.WithPullSnapshotter(r.snapshotter),
-		containerd.WithPullLabels(map[string]string{labelUsed: now(), labelPulled: "true"}),
-	)
-	if err != nil {
-		return container.Image{}, r.imageFault(ctx, ref, err)
-	}
-	if tag := taggedAs(ref); tag != "" && tag != name {
-		if err := r.name(ctx, tag, img.Target()); err != nil {
-			return container.Image{}, r.unavailable(err)
-		}
-	}
-	return container.Image{Name: name, Digest: img.Target().Digest.String(), Used: time.Now(), Pulled: true}, nil
+	return r.Pull(ctx, container.NodePull(ref, auth, policy))
 }
 
 // present returns the description of an image on the node, and unpacks it if necessary.
@@ -112,35 +71,11 @@ func (r *Runtime) present(ctx context.Context, img containerd.Image) (container.
 	return container.Image{Name: img.Name(), Digest: img.Target().Digest.String(), Used: time.Now()}, nil
 }
 
-// lockPull serializes pulls of one image, so that later ones find it on the node.
-func (r *Runtime) lockPull(ctx context.Context, name string) (unlock func(), err error) {
-	for {
-		r.mu.Lock()
-		busy := r.pulls[name]
-		if busy == nil {
-			done := make(chan struct{})
-			r.pulls[name] = done
-			r.mu.Unlock()
-			return func() {
-				r.mu.Lock()
-				delete(r.pulls, name)
-				r.mu.Unlock()
-				close(done)
-			}, nil
-		}
-		r.mu.Unlock()
-		select {
-		case <-busy:
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
-}
-
 // imageFault converts an error of a pull to an *container.ImageError.
 func (r *Runtime) imageFault(ctx context.Context, ref string, err error) error {
 	e := &container.ImageError{Ref: ref, Err: err}
 	var status remoteerrors.ErrUnexpectedStatus
+	var limited *rateLimitError
 	text := err.Error()
 	switch {
 	case noSpace(err):
@@ -152,8 +87,12 @@ func (r *Runtime) imageFault(ctx context.Context, ref string, err error) error {
 		strings.Contains(text, "401 Unauthorized"), strings.Contains(text, "403 Forbidden"):
 		e.Fault = container.ImageUnauthorized
 		e.Hint = "check the name, and put the registry's username and password in a secret named by registry_secret"
-	case errors.As(err, &status) && status.StatusCode == http.StatusTooManyRequests:
-		e.Fault = container.ImageUnreachable
+	case errors.Is(err, errWrongContent):
+		e.Fault, e.Hint = container.ImageInvalid, "build and push the image again"
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		e.Fault, e.Hint = container.ImageUnreachable, "the download has stalled or was cut several times; retrying"
+	case errors.As(err, &limited):
+		e.Fault, e.Err = container.ImageUnreachable, limited
 		e.Hint = "the registry limits requests, and allows more with a login: name a secret with credentials in registry_secret; retrying"
 	case errors.As(err, &status):
 		e.Fault, e.Hint = container.ImageUnreachable, "the registry answers with errors; retrying"
@@ -220,6 +159,9 @@ func (r *Runtime) ImportImage(ctx context.Context, archive io.Reader) ([]string,
 		}
 		if _, err := r.imageConfig(ctx, containerd.NewImage(r.client, img)); err != nil {
 			return names, err
+		}
+		if err := r.shareImage(ctx, img.Target.Digest); err != nil {
+			return names, r.unavailable(err)
 		}
 		names = append(names, name)
 	}

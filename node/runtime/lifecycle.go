@@ -75,6 +75,9 @@ func (r *Runtime) StartContainer(ctx context.Context, s container.Spec) (contain
 	if err != nil {
 		return container.Started{}, err
 	}
+	if err := r.checkAccess(ctx, s.Image, img.Target().Digest, s.Pod.Namespace); err != nil { // its tag may have moved since the pull
+		return container.Started{}, err
+	}
 	signal = cmp.Or(signal, conf.config.StopSignal, "SIGTERM")
 	m := &monitor{
 		id: id, signal: signal, ended: make(chan struct{}), digest: img.Target().Digest.String(),

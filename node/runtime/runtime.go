@@ -43,12 +43,16 @@ type Config struct {
 	Insecure      []string // registries (host:port) to use over plain HTTP; those on loopback always are
 	// Registries is a directory with containerd's hosts.toml files, which name mirrors and CAs. Optional.
 	Registries string
+	// Login returns the node's own login for a repository such as registry.example/shop/web, or empty strings. It is used
+	// for every namespace that has no login for that host. Optional.
+	Login func(ctx context.Context, repository string) (username, password string, err error)
 	// CDIDirs are the directories with specifications of the Container Device Interface; default /etc/cdi and /var/run/cdi.
 	CDIDirs []string
 
 	LogSize  int64 // bytes of one log file; default 10 MiB
 	LogFiles int   // log files for each attempt of a container; default 3
 
+	stallAfter  time.Duration     // for tests; see registry_transport.go
 	rescueEvery time.Duration     // for tests; see logrescue.go
 	dial        []grpc.DialOption // options for the connection to containerd; for tests
 
@@ -74,6 +78,8 @@ type Runtime struct {
 	logs              *logStore
 	events            *eventQueue
 	words             exitListener
+	rateLimits        rateLimits
+	restricting       sync.Mutex // see markPrivate
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -82,9 +88,8 @@ type Runtime struct {
 	mu       sync.Mutex
 	monitors map[string]*monitor
 	pods     map[container.Pod]*podLock
-	configs  map[string]imageConfig   // by manifest digest
-	used     map[string]imageUse      // by image name
-	pulls    map[string]chan struct{} // images being pulled
+	configs  map[string]imageConfig // by manifest digest
+	used     map[string]imageUse    // by image name
 }
 
 var _ container.Runtime = (*Runtime)(nil)
@@ -119,7 +124,6 @@ func Open(ctx context.Context, cfg Config) (*Runtime, error) {
 		pods:     map[container.Pod]*podLock{},
 		configs:  map[string]imageConfig{},
 		used:     map[string]imageUse{},
-		pulls:    map[string]chan struct{}{},
 	}
 	if err := r.cgroups.weigh(goruntime.NumCPU()); err != nil {
 		r.log.Debug("cannot set the CPU weight of the containers; all together get as much as one process", "error", err)

@@ -67,6 +67,16 @@ func newLogins() *logins {
 		paths = append(paths, filepath.Join(dir, "containers", "auth.json"))
 	}
 	paths = append(paths, filepath.Join(cmp.Or(os.Getenv("XDG_CONFIG_HOME"), filepath.Join(home, ".config")), "containers", "auth.json"))
+	return readLogins(paths...)
+}
+
+// LoginFrom returns the login for a repository from one file in the format of Docker's config.json, or from a helper
+// that it names. It caches nothing. The login is empty if the file has none, or does not exist.
+func LoginFrom(ctx context.Context, path, repository string) (Login, error) {
+	return readLogins(path).find(ctx, repository)
+}
+
+func readLogins(paths ...string) *logins {
 	l := &logins{asked: map[[2]string]func() (Login, error){}}
 	for _, path := range paths {
 		if path == "" {

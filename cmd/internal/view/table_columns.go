@@ -422,6 +422,10 @@ func PodStatus(o *object.Pod) string {
 	}
 	if o.Status.Reason != "" {
 		s += " (" + o.Status.Reason + ")"
+	} else if d := o.Status.Download; d != nil && d.Total > 0 {
+		s += fmt.Sprintf(" (image %d%%)", 100*d.Done/d.Total)
+	} else if d != nil {
+		s += " (waits for image)"
 	}
 	return s
 }

@@ -29,6 +29,7 @@ type Config struct {
 	IngressHTTPS     []string          `name:"ingress-https" default:":443" placeholder:"HOST:PORT" help:"Addresses on which to serve ingresses over HTTPS."`
 	Insecure         []string          `placeholder:"HOST:PORT" help:"Registries to access without TLS. Registries on loopback addresses are always treated this way."`
 	RegistryConfig   string            `default:"/etc/containerd/certs.d" placeholder:"DIR" help:"Directory that configures registry mirrors and CAs, in containerd's format (REGISTRY/hosts.toml)."`
+	RegistryAuth     string            `env:"BERTH_REGISTRY_AUTH" default:"/etc/berth/registry-auth.json" placeholder:"FILE" help:"File with registry logins and credential helpers for the pods of all namespaces, in the format of Docker's config.json."`
 	CDIDir           []string          `name:"cdi-dir" env:"BERTH_CDI_DIR" default:"/etc/cdi,/var/run/cdi" placeholder:"DIR" help:"Directories with specifications of the Container Device Interface (CDI), such as for GPUs."`
 	LeaveTimeout     object.Duration   `default:"1s" placeholder:"DURATION" help:"Maximum time to delay a pod's stop signal until all nodes have removed the pod from its services."`
 	KeepPods         bool              `help:"Keep pods running when the agent stops, such as for an upgrade, instead of stopping and removing them. Shutting down the machine always stops the pods, and they start again when it boots."`

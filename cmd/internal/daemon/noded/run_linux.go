@@ -21,6 +21,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/daemon"
+	"github.com/berthdev/berth/cmd/internal/registries"
 	"github.com/berthdev/berth/node/agent"
 	"github.com/berthdev/berth/node/network"
 	"github.com/berthdev/berth/node/podidentity"
@@ -75,6 +76,10 @@ func (c *Config) containers() runtime.Config {
 	return runtime.Config{
 		Root: filepath.Join(c.Data, "containers"), State: c.state(),
 		Socket: c.ContainerdSocket, RuntimeBinary: c.Runtime, Insecure: c.Insecure, Registries: c.RegistryConfig, CDIDirs: c.CDIDir,
+		Login: func(ctx context.Context, repository string) (string, string, error) {
+			l, err := registries.LoginFrom(ctx, c.RegistryAuth, repository)
+			return l.Username, l.Password, err
+		},
 	}
 }
 

@@ -81,7 +81,7 @@ func States(rev *object.Revision, list []object.Object, uptime *object.Uptime, n
 				}
 			case job != nil && c.Op != object.OpDelete:
 				s.Phase, s.Text = jobState(job, s.Phase, now)
-				s.Pods = slices.DeleteFunc(trouble[c.Ref], func(p *object.Pod) bool { return p.Spec.Node != "" }) // the text has the failed tries
+				s.Pods = slices.DeleteFunc(trouble[c.Ref], func(p *object.Pod) bool { return p.Spec.Node != "" && p.Status.Download == nil }) // the text has the failed tries
 			case up(c, o, now):
 				s.Phase = Done
 			case c.Op != object.OpDelete:
@@ -174,10 +174,10 @@ func FirstPods(list []*object.Pod, n int) []*object.Pod {
 // noticeableWait is how long a pod waits for a node before that is shown. Most rollouts have shorter waits.
 const noticeableWait = 3 * time.Second
 
-// IsStuck reports whether a pod has an error, or has been waiting for a node for some time.
+// IsStuck reports whether a pod has an error, or has been waiting for a node or an image for some time.
 func IsStuck(p *object.Pod, now time.Time) bool {
 	waits := p.Spec.Node == "" && p.Status.Message != "" && !p.Terminal() && now.Sub(p.Status.Since) >= noticeableWait
-	return !p.Spec.Stop && (p.Status.Reason != "" || waits)
+	return !p.Spec.Stop && (p.Status.Reason != "" || waits || p.Status.Download != nil)
 }
 
 // PodTrouble returns the reason in the status of a pod, with its message.

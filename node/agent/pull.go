@@ -1,0 +1,61 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/runtime/container"
+)
+
+// namespacedRuntime is a Runtime that keeps the private images of namespaces apart, and reports progress.
+type namespacedRuntime interface {
+	Pull(ctx context.Context, p container.Pull) (container.Image, error)
+}
+
+// ensureImage makes one attempt to get an image of a template onto the node, for the pods of a namespace. image is the
+// reference as a container has it, and policy is a pull policy. An image that is present needs neither the masters nor
+// the download queue. See downloads.run for progress.
+func (a *Agent) ensureImage(ctx context.Context, namespace string, t *object.PodTemplate, image, policy string, progress func(object.Download)) error {
+	ref := t.Pinned(image)
+	if policy != container.PullAlways {
+		_, err := a.pull(ctx, container.Pull{Ref: ref, Namespace: namespace, Policy: container.PullNever})
+		if policy == container.PullNever || !container.IsImageFault(err, container.ImageAbsent) {
+			return err
+		}
+	}
+	return a.downloads.run(ctx, ref, image, progress, func(d *download) error {
+		logins, ambiguous, err := a.logins(ctx, namespace, t)
+		if err != nil {
+			return err
+		}
+		got, err := a.pull(ctx, container.Pull{Ref: ref, Namespace: namespace, Policy: policy, Logins: logins, Admit: d.admit, Progress: d.advance})
+		var refused *container.ImageError
+		if ambiguous != "" && errors.As(err, &refused) && refused.Fault == container.ImageUnauthorized {
+			refused.Hint = fmt.Sprintf("The secret %s was not used, because the pod has images of several registries. Name its registry in the key %q", ambiguous, object.RegistryHost)
+		}
+		if err == nil && got.Pulled && ref != image {
+			a.reports.addEvent(object.NodeEvent{Reason: "image_pulled", Message: "pulled " + got.Name + " as " + image})
+		}
+		return err
+	})
+}
+
+// pull passes a request to the runtime, or as much of it as the runtime supports.
+func (a *Agent) pull(ctx context.Context, p container.Pull) (container.Image, error) {
+	if r, ok := a.cfg.Runtime.(namespacedRuntime); ok {
+		return r.Pull(ctx, p)
+	}
+	if p.Admit != nil {
+		if err := p.Admit(ctx); err != nil {
+			return container.Image{}, err
+		}
+	}
+	registry := object.RegistryOf(p.Ref)
+	login := p.LoginFor(registry, registry)
+	if len(p.Logins) == 1 {
+		login = &p.Logins[0] // it names its host, which may be a mirror
+	}
+	return a.cfg.Runtime.PullImage(ctx, p.Ref, login, p.Policy)
+}
