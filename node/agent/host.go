@@ -39,7 +39,11 @@ func (w *worker) attach(ctx context.Context, ns container.Namespaces) (netip.Add
 	if w.onHost() {
 		return w.a.address(ctx)
 	}
-	return w.a.cfg.Network.Attach(w.id, ns.Net)
+	addr, err := w.a.cfg.Network.Attach(w.id, ns.Net)
+	if err != nil {
+		return addr, w.a.networkFault(ctx, err)
+	}
+	return addr, nil
 }
 
 // attached returns the address that attach returned, also if an earlier agent called it.

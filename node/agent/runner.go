@@ -299,6 +299,10 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 			if lost = errors.As(err, &image); lost {
 				return err
 			}
+			if fault := r.w.a.nodeFault(ctx); fault != nil {
+				r.attempt-- // it does not count as a restart
+				return fault
+			}
 			failures++
 			problem := &startError{r.c.Name, failures, r.withoutSecrets(ctx, err)}
 			// An attempt that did not start counts like one that ended, so that a rollout whose

@@ -111,7 +111,7 @@ func (w *worker) setup(ctx context.Context) error {
 	}
 	ns, err := w.sandbox()
 	if err != nil {
-		return fmt.Errorf("namespaces: %w", err)
+		return w.a.networkFault(ctx, fmt.Errorf("namespaces: %w", err))
 	}
 	addr, err := w.attach(ctx, ns)
 	if err != nil {

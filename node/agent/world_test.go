@@ -3,6 +3,7 @@ package agent_test
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"net/netip"
 	"path/filepath"
@@ -29,6 +30,8 @@ type addresses struct {
 	mu   sync.Mutex
 	next byte
 	pods map[string]netip.Addr
+
+	broken atomic.Bool
 }
 
 func (n *addresses) Attach(pod, _ string) (netip.Addr, error) {
@@ -36,6 +39,9 @@ func (n *addresses) Attach(pod, _ string) (netip.Addr, error) {
 	defer n.mu.Unlock()
 	if a, ok := n.pods[pod]; ok {
 		return a, nil
+	}
+	if n.broken.Load() {
+		return netip.Addr{}, fmt.Errorf("the bridge is gone at %d", time.Now().Unix())
 	}
 	n.next++
 	n.pods[pod] = netip.AddrFrom4([4]byte{10, 88, 0, n.next})

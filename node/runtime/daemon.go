@@ -40,6 +40,8 @@ type daemon struct {
 	log  *slog.Logger
 	// before is called before each start, while no containerd is running.
 	before func()
+	// launched are the programs as they were at the last start.
+	launched programs
 	stopping,
 	ended chan struct{}
 	once sync.Once
@@ -60,7 +62,7 @@ func startDaemon(ctx context.Context, cfg Config, before func()) (*daemon, error
 	if err != nil {
 		return nil, &container.UnavailableError{Message: "containerd is not installed", Err: err, Hint: installHint}
 	}
-	if _, err := exec.LookPath("containerd-shim-runc-v2"); err != nil {
+	if _, err := exec.LookPath(shimProgram); err != nil {
 		return nil, &container.UnavailableError{Message: "containerd's shim is not installed", Err: err, Hint: installHint}
 	}
 	d := &daemon{cfg: cfg, path: path, log: cfg.Logger, before: before, stopping: make(chan struct{}), ended: make(chan struct{})}
@@ -158,6 +160,7 @@ func ourDaemon(pid int, cfg Config) bool {
 
 func (d *daemon) launch() error {
 	d.before()
+	d.launched = d.installed()
 	flags := os.O_CREATE | os.O_WRONLY | os.O_APPEND
 	if s, err := os.Stat(d.cfg.daemonLog()); err == nil && s.Size() > daemonLogSize {
 		flags |= os.O_TRUNC
@@ -225,22 +228,25 @@ func (d *daemon) await(ctx context.Context) error {
 	}
 }
 
-// supervise restarts containerd whenever it ends.
+// supervise restarts containerd whenever it ends, or its programs are replaced.
 func (d *daemon) supervise() {
 	defer close(d.ended)
 	delays := backoff.ExponentialBackOff{InitialInterval: restartMin, Multiplier: 2, MaxInterval: restartMax}
 	for {
 		born := time.Now()
+		replaced := d.awaitEnd()
 		select {
 		case <-d.stopping:
 			return
-		case <-d.exit:
+		default:
 		}
-		if time.Since(born) > restartForget {
+		if replaced || time.Since(born) > restartForget {
 			delays.Reset()
 		}
 		delay := delays.NextBackOff()
-		d.log.Error("containerd ended; restarting it", "after", delay, "error", d.health())
+		if !replaced {
+			d.log.Error("containerd ended; restarting it", "after", delay, "error", d.health())
+		}
 		select {
 		case <-d.stopping:
 			return

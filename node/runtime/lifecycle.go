@@ -171,7 +171,7 @@ func (r *Runtime) prepare(ctx context.Context, m *monitor, s container.Spec, img
 			c.Snapshotter, c.SnapshotKey, c.Image = r.snapshotter, m.id, img.Name()
 			return nil
 		},
-		containerd.WithRuntime(shimRuntime, &options.Options{BinaryName: r.binary, Root: r.cfg.runcRoot(), NoNewKeyring: true}),
+		r.withRuntime(),
 		containerd.WithSpec(spec),
 		containerd.WithContainerLabels(r.labels(s, m.status.Image, m.signal)))
 	if err != nil {
@@ -200,6 +200,11 @@ func (r *Runtime) prepare(ctx context.Context, m *monitor, s container.Spec, img
 		return nil, nil, "", err
 	}
 	return notes, exits, fifo, nil
+}
+
+// withRuntime selects the shim and the OCI runtime of a new container.
+func (r *Runtime) withRuntime() containerd.NewContainerOpts {
+	return containerd.WithRuntime(shimRuntime, &options.Options{BinaryName: r.binary, Root: r.cfg.runcRoot(), NoNewKeyring: true})
 }
 
 // startHint shortens an error of runc to the part that helps users, and adds a hint.

@@ -1,0 +1,197 @@
+package clusters
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/internal/registrytest"
+)
+
+// probed gives a container a readiness probe, without which an apply watches it for ten seconds.
+const probed = `
+      readiness {
+        period  = "1s"
+        timeout = "20s"
+        failure = 100
+        exec { command = ["/program", "say"] }
+      }
+`
+
+const registryStack = `
+berth { stack = "web" }
+variable "private" {}
+variable "public" {}
+variable "password" { default = "one" }
+
+namespace "team" {}
+
+secret "registry" {
+  data = { registry = var.private, username = "ci", password = var.password }
+}
+
+deployment "web" {
+  pod {
+    registry_secrets = [secret.registry.name]
+    container "web" {
+      image = "${var.private}/web:1"` + probed + `    }
+    container "log" {
+      image = "${var.public}/log:1"` + probed + `    }
+  }
+}
+`
+
+// declarePod writes a stack with one pod, and returns the arguments that apply it.
+func (c *realCluster) declarePod(name, settings, container string, more ...string) []string {
+	dir := c.t.TempDir()
+	writeFile(c.t, filepath.Join(dir, "main.hcl"), fmt.Sprintf("berth { stack = %q }\npod %[1]q {\n%s\ncontainer \"main\" {\n%s\n}\n}\n", name, settings, container))
+	return append([]string{"-C", dir, "apply", "--auto-approve", "--on-failure", "pause"}, more...)
+}
+
+// prints waits until the output of a command matches a pattern.
+func (c *realCluster) prints(pattern string, args ...string) {
+	c.t.Helper()
+	c.eventually(fmt.Sprintf("berth %v prints %s", args, pattern), func() (string, bool) {
+		out := c.run(args...)
+		return out.stdout + out.stderr, regexp.MustCompile(pattern).MatchString(out.stdout)
+	})
+}
+
+// installScript replaces a program as a package manager does.
+func installScript(t *testing.T, path, script string) {
+	t.Helper()
+	writeFile(t, path+".new", "#!/bin/sh\n"+script+"\n")
+	if err := errors.Join(os.Chmod(path+".new", 0o755), os.Rename(path+".new", path)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestRegistriesAndContainerd runs a node whose registries fail in several ways, and whose containerd is replaced.
+func TestRegistriesAndContainerd(t *testing.T) {
+	needContainers(t)
+	private, public := registrytest.Start(t), registrytest.Start(t)
+	tools := t.TempDir()
+	machinePath := os.Getenv("PATH")
+	// As with some real releases, a shim does not work with the daemon of another one.
+	installRelease := func(daemon, shim string) {
+		for name, prefix := range map[string]string{
+			"containerd":              "export RELEASE=" + daemon,
+			"containerd-shim-runc-v2": `[ "$RELEASE" = ` + shim + ` ] || { echo "unknown protocol" >&2; exit 1; }`,
+		} {
+			installScript(t, filepath.Join(tools, name), fmt.Sprintf("%s\nexec \"$(PATH=%q command -v %s)\" \"$@\"", prefix, machinePath, name))
+		}
+	}
+	installRelease("1", "1")
+	t.Setenv("PATH", tools+":"+machinePath)
+	t.Setenv("BERTH_REGISTRY_AUTH", filepath.Join(tools, "auth.json"))
+	c := startReal(t, "brg", "10.230.11.0/24", "10.142.0.0/16", "--services", "10.143.0.0/16", "--masters", "1", "--nodes", "1", "--insecure", private.Host+","+public.Host)
+	program := registrytest.Program(t, c.build("", "./node/runtime/runtimetest/program"))
+	push := func(to *registrytest.Registry, tag string) string {
+		return fmt.Sprintf("image = %q", to.Push(t, tag, registrytest.Image(t, 200_000, program)))
+	}
+	web, log := push(private, "web:1"), push(public, "log:1")
+	stack := t.TempDir()
+	writeFile(t, filepath.Join(stack, "main.hcl"), registryStack)
+	apply := []string{"-C", stack, "apply", "--auto-approve", "--var", "private=" + private.Host, "--var", "public=" + public.Host}
+	step := func(name string, f func(t *testing.T)) {
+		passed := t.Run(name, func(t *testing.T) { c.t = t; f(t) })
+		if c.t = t; !passed {
+			t.FailNow()
+		}
+	}
+
+	step("a password goes to one registry", func(t *testing.T) {
+		private.Set(registrytest.Faults{Password: "one"})
+		public.Set(registrytest.Faults{Tokens: true})
+		c.must(0, apply...)
+		if asked := public.Requests("/token"); len(asked) == 0 || slices.ContainsFunc(asked, func(r registrytest.Request) bool { return r.Password != "" }) {
+			t.Errorf("the public registry got %v", asked)
+		}
+	})
+
+	step("a waiting pod gets a new password", func(*testing.T) {
+		private.Set(registrytest.Faults{Password: "two"})
+		c.must(0, c.declarePod("late", `registry_secret = "registry"`, push(private, "late:1"), "--detach")...)
+		c.prints("refuses access", "why", "late")
+		c.must(0, append(apply, "--var", "password=two")...)
+		c.prints(`1/1`, "get", "pod", "late")
+	})
+
+	step("another namespace needs a login, such as that of the node", func(t *testing.T) {
+		c.must(0, c.declarePod("other", `namespace = "team"`, web, "--detach")...)
+		c.prints("refuses access", "why", "-n", "team", "other")
+		writeFile(t, filepath.Join(tools, "auth.json"), fmt.Sprintf(`{"credHelpers": {%q: "test"}}`, private.Host))
+		c.prints("docker-credential-test is not installed", "why", "-n", "team", "other")
+		installScript(t, filepath.Join(tools, "docker-credential-test"), `echo '{"Username": "node", "Secret": "two"}'`)
+		c.prints(`1/1`, "get", "pod", "-n", "team", "other")
+	})
+
+	step("downloads show progress and block no restart", func(t *testing.T) {
+		private.Set(registrytest.Faults{Down: true})
+		public.Set(registrytest.Faults{StallAfter: 100_000})
+		for i := range 3 {
+			name := fmt.Sprint("slow-", i)
+			c.must(0, c.declarePod(name, "", push(public, name+":1"), "--detach")...)
+		}
+		printed, err := os.Create(filepath.Join(t.TempDir(), "apply"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer printed.Close()
+		following := exec.CommandContext(t.Context(), c.bin, c.declarePod("slow", "", push(public, "slow:1")+probed)...)
+		following.Env, following.Stdout, following.Stderr = c.env, printed, printed
+		if err := following.Start(); err != nil {
+			t.Fatal(err)
+		}
+		c.eventually("the apply shows the download", func() (string, bool) {
+			text, _ := os.ReadFile(printed.Name())
+			return string(text), regexp.MustCompile(`downloading \S+/slow:1: [1-9]\d% of`).Match(text)
+		})
+		c.prints(`starting \(image \d+%\): downloading `, "why", "slow")
+
+		c.must(0, c.declarePod("crashing", `registry_secret = "registry"`, fmt.Sprintf("image = \"%s/late:1\"\nargs = [\"exit\", \"1\"]", private.Host), "--detach")...)
+		c.prints(`"restarts": [1-9]`, "get", "pod", "crashing", "--json")
+		c.prints(`downloading `, "why", "slow-0")
+		public.Set(registrytest.Faults{})
+		if err := following.Wait(); err != nil {
+			t.Fatal(err)
+		}
+	})
+
+	step("a broken pod leaves the node ready", func(t *testing.T) {
+		c.must(0, c.declarePod("broken", "", log+"\ncommand = [\"/missing\"]", "--detach")...)
+		c.prints("container main cannot be started", "why", "broken")
+		if events := c.must(0, "describe", "node/n1").stdout; strings.Contains(events, "test container") {
+			t.Error(events)
+		}
+	})
+
+	step("the node follows an upgrade of containerd", func(t *testing.T) {
+		running := func() map[string]string {
+			return containers(slices.DeleteFunc(get[object.Pod](c, "pods"), func(p object.Pod) bool { return p.Owner.IsZero() || !p.Status.Ready }))
+		}
+		before := running()
+		installRelease("1", "2")
+		c.prints(`(?s)not_ready.*unknown protocol`, "get", "node", "n1", "--json")
+		c.prints(`node n1 cannot start containers`, "why", "broken")
+		fresh := c.declarePod("fresh", "", log, "--detach")
+		c.prints("1 node not ready", "-C", fresh[1], "plan")
+
+		installRelease("2", "2")
+		c.prints(`"condition": "ready"`, "get", "node", "n1", "--json")
+		c.must(0, fresh...)
+		c.prints(`1/1`, "get", "pod", "fresh")
+		if after := running(); len(before) != 2 || !maps.Equal(before, after) {
+			t.Errorf("the containers were %v, and are %v", before, after)
+		}
+		c.must(0, "exec", "late", "--", "/program", "say", "alive")
+	})
+}
