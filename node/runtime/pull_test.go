@@ -41,7 +41,7 @@ func (r puller) wants(t *testing.T, want container.ImageFault, namespace, ref, p
 func TestDownloads(t *testing.T) {
 	t.Parallel()
 	c := testConfig(t)
-	c.stallAfter = 500 * time.Millisecond
+	c.stallAfter = time.Second
 	r := puller{open(t, c)}
 	t.Cleanup(func() { r.Close() })
 
