@@ -111,10 +111,10 @@ func TestCommitPinsWhatIsInForce(t *testing.T) {
 	get := func(r Ref) (Object, bool) { o, ok := state[r]; return o, ok }
 	after := &Pod{Meta: Meta{Kind: KindPod, Namespace: "default", Name: "is"}, Spec: PodSpec{Pod: &template}}
 	p := &Plan{Stack: "shop", Images: fresh("web:1", newBytes), Changes: []PlannedChange{{Ref: after.Ref(), From: row.Ref(), Before: Any{Object: Renamed(row, after.Ref())}, After: Any{Object: after}}}}
-	if got := PinsOf(p.withPins(get).Changes[0].After.Object); got["web:1"] != oldBytes {
+	if got := PinsOf(p.Pinned(get).Changes[0].After.Object); got["web:1"] != oldBytes {
 		t.Errorf("pinned to %v", got)
 	}
-	if template.Images != nil || p.withPins(get).Changes[0].From != row.Ref() {
+	if template.Images != nil || p.Pinned(get).Changes[0].From != row.Ref() {
 		t.Error("the plan itself has changed")
 	}
 }

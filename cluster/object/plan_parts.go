@@ -113,10 +113,12 @@ func Commit(p *Plan, get func(Ref) (Object, bool), author string, at time.Time) 
 	for _, part := range p.Parts() {
 		if p.Several() { // a revision has the images of its own stack
 			part.Images = slices.DeleteFunc(slices.Clone(part.Images), func(x PinnedImage) bool {
-				return !slices.ContainsFunc(part.Changes, func(c PlannedChange) bool { return Runs(c.After.Object, x.Image) })
+				return !slices.ContainsFunc(part.Changes, func(c PlannedChange) bool {
+					return Runs(c.After.Object, x.Image) && (x.ImportedFor == "" || x.ImportedFor == ImportScope(c.After.Object))
+				})
 			})
 		}
-		part = part.withPins(get)
+		part = part.Pinned(get)
 		o, _ := get(Ref{Kind: KindStack, Name: part.Stack})
 		stack, _ := o.(*Stack)
 		a := Applied{Stack: part.Stack, Number: 1}
@@ -153,6 +155,7 @@ func Commit(p *Plan, get func(Ref) (Object, bool), author string, at time.Time) 
 	} else if p.Restore != nil {
 		joinDependents(p.Parts(), revisions)
 	}
+	c.AddImageRecords(p.ImageRecords, get)
 	c.Expect = p.Expect
 	return c, made
 }

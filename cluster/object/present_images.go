@@ -83,8 +83,10 @@ func ImagesOf(o Object) (out []string) {
 		templates = templatesOf(o)
 	}
 	for _, t := range templates {
-		for _, image := range t.images() {
-			out = append(out, t.Pinned(image))
+		for _, c := range slices.Concat(t.Init, t.Containers) {
+			if image := t.Pinned(c.Image); !slices.Contains(out, image) {
+				out = append(out, image)
+			}
 		}
 	}
 	return out

@@ -156,7 +156,7 @@ func (x *View) ReadsRef(r object.Ref) bool {
 // not on its address. To an identity that cannot read such an object it does not exist.
 func readByContent(k object.Kind) bool {
 	switch k {
-	case object.KindStack, object.KindRevision, object.KindGrant, object.KindToken, object.KindCertificate, object.KindEvent:
+	case object.KindStack, object.KindRevision, object.KindGrant, object.KindToken, object.KindCertificate, object.KindEvent, object.KindImageRecord:
 		return true
 	}
 	return false
@@ -205,6 +205,8 @@ func (x *View) Reads(o object.Object) bool {
 		return slices.Contains(x.held.all, o) || slices.ContainsFunc(o.Spec.Namespaces, func(n string) bool {
 			return x.has(object.Right{May: object.MayRead, Kind: object.KindGrant, Namespace: strings.TrimSuffix(n, "*")})
 		})
+	case *object.ImageRecord:
+		return o.Spec.Namespace == "" && len(x.Held()) > 0 || x.readsKind(object.KindNamespace, o.Spec.Namespace)
 	case *object.ResourceType: // all can use it
 		return x.readsWhole(o) || len(x.Held()) > 0
 	case *object.Token: // only those who may grant in a namespace may know its tokens

@@ -43,9 +43,15 @@ func (v *Snapshot) StorageShortages(c StorageChanges) (out []StorageShortage) {
 	for _, namespace := range slices.Sorted(maps.Keys(first)) {
 		before, after := v.storageDemand(namespace, StorageChanges{}), v.storageDemand(namespace, c)
 		ns, _ := c.get(v, object.Ref{Kind: object.KindNamespace, Name: namespace}).(*object.Namespace)
-		if ns != nil && ns.Spec.Quota != nil && ns.Spec.Quota.Storage > 0 && after.total > max(before.total, ns.Spec.Quota.Storage) {
-			out = append(out, StorageShortage{Ref: first[namespace], Quota: true, Message: fmt.Sprintf(
-				"the volumes of namespace %s would have %s, and its quota is %s of storage. Destroyed volumes count until they are purged", namespace, after.total.Human(), ns.Spec.Quota.Storage.Human())})
+		if ns != nil && ns.Spec.Quota != nil && ns.Spec.Quota.Storage > 0 && after.total > before.total {
+			what, images := "volumes", v.ImportedSize(namespace)
+			if images > 0 {
+				what += " and imported images"
+			}
+			if total := after.total + images; total > ns.Spec.Quota.Storage {
+				out = append(out, StorageShortage{Ref: first[namespace], Quota: true, Message: fmt.Sprintf(
+					"the %s of namespace %s would have %s, and its quota is %s of storage. Destroyed volumes count until they are purged", what, namespace, total.Human(), ns.Spec.Quota.Storage.Human())})
+			}
 		}
 		for _, ref := range slices.SortedFunc(maps.Keys(after.sizes), object.Ref.Compare) {
 			if x, _ := Find[*object.PersistentVolume](v, ref); x.Spec.Node != "" && after.sizes[ref] > before.sizes[ref] {

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -161,6 +162,12 @@ var columns = map[object.Kind][]column{
 		}),
 		col("ADDRESSES", servedAt),
 		col("LACKS", ingressLacks),
+	},
+	object.KindImageRecord: {
+		col("IMPORTED AS", imported(func(i *object.ImageImport) string { return cmp.Or(strings.Join(i.Tags, ","), i.Repository+" (no tag)") })),
+		col("PLATFORMS", func(o *object.ImageRecord, _ time.Time) string { return strings.Join(o.Spec.Config.Platforms, ",") }),
+		col("SIZE", imported(func(i *object.ImageImport) string { return i.Size().Human() })),
+		col("COPIES", imported(func(i *object.ImageImport) string { return strings.Join(i.Nodes, ",") })),
 	},
 	object.KindACMECertificate: {
 		col("HOST", func(o *object.ACMECertificate, _ time.Time) string { return o.Spec.Host }),
@@ -464,4 +471,14 @@ func labels(m map[string]string) string {
 		parts = append(parts, k+"="+m[k])
 	}
 	return strings.Join(parts, ",")
+}
+
+// imported returns a cell that is empty for an image from a registry.
+func imported(cell func(*object.ImageImport) string) func(*object.ImageRecord, time.Time) string {
+	return func(o *object.ImageRecord, _ time.Time) string {
+		if o.Spec.Import == nil {
+			return ""
+		}
+		return cell(o.Spec.Import)
+	}
 }

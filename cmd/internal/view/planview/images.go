@@ -69,7 +69,7 @@ func Repinned(w io.Writer, images []object.PinnedImage, o display.Options) error
 
 func firstOf(list []string) string {
 	const most = 5
-	if len(list) > most {
+	if list = slices.Compact(list); len(list) > most { // an imported image is listed for each namespace
 		return strings.Join(list[:most], ", ") + fmt.Sprintf(" and %d more", len(list)-most)
 	}
 	return strings.Join(list, ", ")
