@@ -38,6 +38,8 @@ type kernel struct {
 	announced announcedTaints
 	nodes     []node // ordered by name
 	occupants occupants
+	// unoccupied has the records of images if the kernel has no occupants.
+	unoccupied *state.Snapshot
 
 	classes   map[classVariant]*class
 	classesBy map[pair][]*class
@@ -274,7 +276,7 @@ func (k *kernel) set(owner object.Ref) *tally {
 // shape returns the shared shape of a class.
 func (k *kernel) shape(c *class, t *object.PodTemplate, limit *object.Within, storage limits) *shape {
 	weights := k.weights.in(c.namespace)
-	s := &shape{demand: k.demand(t, limit, storage, c.need, c.key.set.Kind, weights), cpu: c.key.cpu, memory: c.key.memory, devices: t.DeviceCounts()}
+	s := &shape{demand: k.demand(c.namespace, t, limit, storage, c.need, c.key.set.Kind, weights), cpu: c.key.cpu, memory: c.key.memory, devices: t.DeviceCounts()}
 	for _, containers := range [][]object.Container{t.Init, t.Containers} {
 		for i := range containers {
 			for j := range containers[i].Ports {

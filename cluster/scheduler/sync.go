@@ -18,7 +18,8 @@ func (s *Scheduler) sync(v *state.Snapshot) {
 	k.round++
 	last := k.occupants.from
 	if !v.SameObjects(last, object.KindRevision) && !k.announced.equal(announcedIn(s.running.in(v))) ||
-		!v.SameObjects(last, object.KindScheduling) || !v.SameObjects(last, object.KindNode) && !s.replaceNodes(v) || !k.follow(v) {
+		!v.SameObjects(last, object.KindScheduling) || !v.SameObjects(last, object.KindImageRecord) ||
+		!v.SameObjects(last, object.KindNode) && !s.replaceNodes(v) || !k.follow(v) {
 		s.reset(v)
 	}
 }

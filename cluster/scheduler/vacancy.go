@@ -20,7 +20,9 @@ func NewVacancy(v *state.Snapshot) *Vacancy {
 		open.Status.Condition, open.Spec.Unschedulable, open.Spec.Drain = object.NodeReady, false, false
 		nodes = append(nodes, &open)
 	}
-	return &Vacancy{kernel: newKernel(readWeights(v), nodes), disks: newVolumeState(v, &runningRevisions{})}
+	k := newKernel(readWeights(v), nodes)
+	k.unoccupied = v
+	return &Vacancy{kernel: k, disks: newVolumeState(v, &runningRevisions{})}
 }
 
 // Unfit returns why a pod with a template fits on no node; "" if it fits on one. The pod need not

@@ -1,0 +1,38 @@
+package scheduler
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+func TestRecordsOfImagesDecideTheNode(t *testing.T) {
+	digest := "sha256:" + strings.Repeat("a", 64)
+	arm := object.ImageConfig{Platforms: []string{"linux/arm64"}}
+	for name, c := range map[string]struct {
+		record     object.ImageRecordSpec
+		pull, want string
+	}{
+		"platform":          {object.ImageRecordSpec{Namespace: "default", Config: arm}, "missing", "p>n2"},
+		"another namespace": {object.ImageRecordSpec{Namespace: "other", Config: arm}, "missing", "p>n1"},
+		"import":            {object.ImageRecordSpec{Import: &object.ImageImport{}}, "never", "p>n3"},
+		"no node":           {object.ImageRecordSpec{Import: &object.ImageImport{}, Config: arm}, "missing", ""},
+	} {
+		objects := []object.Object{writerOf("p"), template("t", object.PodTemplate{Containers: []object.Container{{Name: "c", Image: "app@" + digest, Pull: c.pull}}})}
+		for _, node := range [][3]string{{"n1", "amd64", "3"}, {"n2", "arm64", "3"}, {"n3", "amd64", "4"}} {
+			n := disk(node[0], nil, nil)
+			n.Status.Attributes = map[string]string{"containerd": "1.7", "arch": node[1], object.FormatAttribute: node[2]}
+			objects = append(objects, n)
+		}
+		w, s := newWorld(t, objects...), New()
+		s.Place(w.v(), t0, 0) // what it has cached must not outlive the record's creation
+		c.record.Digest = digest
+		record := object.Changeset{Author: "test", Time: t0}
+		record.Create(object.NewImageRecord(c.record, t0))
+		w.apply(record)
+		if got := places(s.Place(w.v(), t0, 0)); got != c.want {
+			t.Errorf("%s: the round placed %q, want %q", name, got, c.want)
+		}
+	}
+}
