@@ -193,8 +193,12 @@ func (m *Planner) changes(req *plan.Request) (*object.Plan, error) {
 	var found object.Diagnostics
 	var err error
 	m.senders, m.warnings = map[string]bool{}, nil
+	var imports plan.ImportedImages
+	if req.Options.PinImages != plan.PinOff {
+		imports = plan.NewImportedImages(m.State.ImportedImages())
+	}
 	for _, d := range req.Configured() {
-		m.senders[d.Stack], d.Images, d.Concessions = true, req.Options.Images, req.Options.Concessions
+		m.senders[d.Stack], d.Images, d.Imported, d.Concessions = true, req.Options.Images, imports, req.Options.Concessions
 	}
 	switch {
 	case req.Operation != nil:

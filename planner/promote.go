@@ -1,17 +1,18 @@
 package planner
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 )
 
-// addPromotions pins existing workloads to the digests that the request prescribes, by image, for the tags
-// that they keep. Another digest has the effect of another tag: it rolls pods, replaces them or runs a
+// addPromotions pins existing workloads to the digests that the request prescribes, or else to the newest imports, for the
+// tags that they keep. Another digest has the effect of another tag: it rolls pods, replaces them or runs a
 // job. The masters pin new tags as usual, from the plan's list of images.
 func (d *differ) addPromotions(digests map[string]string) {
-	if len(digests) == 0 {
+	if len(digests) == 0 && d.r.Imported.Empty() {
 		return
 	}
 	for _, x := range d.order {
@@ -36,7 +37,11 @@ func (d *differ) promote(x *plan.Object, digests map[string]string) {
 	if c.Op() != object.OpUpdate {
 		return
 	}
-	after := object.WithPins(c.After.Object, digests)
+	pins := d.r.Imported.Pins(c.After.Object)
+	for _, image := range object.TagsOf(c.After.Object) {
+		pins[image] = cmp.Or(digests[image], pins[image])
+	}
+	after := object.WithPins(c.After.Object, pins)
 	fields := object.PinFields(c.Before.Object, after)
 	if len(fields) == 0 {
 		return

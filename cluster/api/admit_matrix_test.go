@@ -290,6 +290,9 @@ func ruleRows(w *world) map[string]ruleRow {
 		"node-off": {[]violation{
 			{want: "may still run default/db-0", stored: objects{node, writerOn("n1")}, delete: node.Ref(), only: only("delete changeset")},
 		}, map[string]string{"post put": noDeletion, planRoutes: "a revision releases a node instead of deleting it", "operation abort revoke": fixedWrite, "result": notMade}},
+		"image-copies": {[]violation{
+			{want: "last copy of an imported image", stored: lastCopyOn("n1"), delete: node.Ref(), only: only("delete changeset")},
+		}, map[string]string{"post put": noDeletion, planRoutes: "a revision releases a node instead of deleting it", "operation abort revoke": fixedWrite, "result": notMade}},
 		"volumes-in-use": {[]violation{
 			{want: "is in use by deployment.web", stored: objects{dataOn("n1"), mounts}, delete: data, only: only("delete " + planRoutes)},
 			{want: "is in use by pod.db-0", stored: objects{dataOn("n1"), writerOn("n1")}, delete: data, only: only("delete " + planRoutes)},
@@ -331,5 +334,17 @@ func ruleRows(w *world) map[string]ruleRow {
 			{want: "hard policy rule", stored: objects{policy}, put: web, made: true},
 			{want: "hard policy rule", stored: objects{policy, web}, delete: web.Ref(), operation: scale, made: true},
 		}, map[string]string{"abort revoke": "the route writes no kind that policies see"}},
+	}
+}
+
+// lastCopyOn returns a node with the only copy of an image that is in use, and another node.
+func lastCopyOn(name string) []object.Object {
+	digest := "sha256:" + strings.Repeat("a", 64)
+	holder, other := readyNode(name, ""), readyNode("spare", "")
+	holder.Status.Images = []string{object.PresentImage(digest)}
+	other.Status.Attributes = map[string]string{"containerd": "2", object.FormatAttribute: "4"}
+	return []object.Object{
+		holder, other, object.NewImageRecord(object.ImageRecordSpec{Digest: digest, Import: &object.ImageImport{Nodes: []string{name}}}, time.Time{}),
+		&object.Template{Meta: inDefault(object.KindTemplate, "t"), Spec: object.PodTemplate{Containers: []object.Container{{Name: "c", Image: "web@" + digest}}}},
 	}
 }

@@ -116,7 +116,7 @@ func columnsOf(method, path string) (columns []string, reason string) {
 		return []string{"result"}, ""
 	case "DELETE /v1/certificates/{name}":
 		return []string{"revoke"}, ""
-	case "POST /v1/plan", "POST /v1/plans", "POST /v1/stacks/{name}/compare", "POST /v1/digests", "POST /v1/images/resolve", "POST /v1/work/{queue}":
+	case "POST /v1/plan", "POST /v1/plans", "POST /v1/stacks/{name}/compare", "POST /v1/digests", "POST /v1/images/resolve", "POST /v1/images/missing", "POST /v1/work/{queue}":
 		return nil, "it writes nothing that its caller chooses"
 	case "POST /v1/join", "POST /v1/login", "POST /v1/renew", "POST /v1/tokens", "POST /v1/certificates", "POST /v1/namespaces/{namespace}/pods/{name}/certificate":
 		return nil, credentials
@@ -127,7 +127,9 @@ func columnsOf(method, path string) (columns []string, reason string) {
 		return nil, "a node reports facts, which no rule may refuse"
 	case "POST /v1/namespaces/{namespace}/pods/{name}/exec":
 		return nil, "it records an event"
-	case "POST /v1/images", "PUT /v1/namespaces/{namespace}/volumes/{name}/snapshots/{snapshot}":
+	case "POST /v1/images", "POST /v1/images/remove", "POST /v1/images/configs":
+		return nil, "it writes only the records of images, which no configuration declares"
+	case "PUT /v1/namespaces/{namespace}/volumes/{name}/snapshots/{snapshot}":
 		return nil, "it sends an archive to nodes"
 	case "POST /v1/namespaces/{namespace}/backups/{name}/runs":
 		return nil, "it records a request in a status, and changes no configuration"

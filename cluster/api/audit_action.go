@@ -50,6 +50,10 @@ var actions = map[string]action{
 	"PUT /v1/snapshot": {name: "snapshot restore"},
 	"POST /v1/images":  {name: "image import"},
 
+	"POST /v1/images/missing": {name: "image import", reads: true},
+	"POST /v1/images/remove":  {name: "image remove"},
+	"POST /v1/images/configs": {name: "image record"},
+
 	"POST /v1/join":                {name: "join", machines: true},
 	"POST /v1/login":               {name: "login"},
 	"POST /v1/renew":               {name: "cert renew"},

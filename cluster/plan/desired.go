@@ -36,6 +36,8 @@ type Desired struct {
 
 	// Images are the request's Options.Images, set by the planner.
 	Images map[string]string `json:"-"`
+	// Imported are the imported images whose tags the workloads follow, set by the planner.
+	Imported ImportedImages `json:"-"`
 	// Concessions are the request's, too.
 	Concessions object.Concessions `json:"-"`
 }

@@ -16,6 +16,7 @@ const whyOff = "no registry or node was asked, because of --pin-images off or a 
 // the cluster (Question and Answer), then registries (Unknown and Registries). The result says what
 // neither knows; that is no error.
 type Images struct {
+	plan  *object.Plan
 	list  []lookup
 	never map[string]bool // images that are never pulled
 
@@ -24,8 +25,9 @@ type Images struct {
 	stacks   []string          // its keys, in the plan's order
 	promoted map[string]string // see Promote
 
-	found []object.PinnedImage
-	known []object.KeptImage
+	imported []object.PinnedImage
+	found    []object.PinnedImage
+	known    []object.KeptImage
 }
 
 // lookup is an image to resolve.
@@ -59,7 +61,7 @@ func (a lookup) reference() string {
 
 // ImagesOf returns the images that a plan starts.
 func ImagesOf(p *object.Plan) *Images {
-	x := &Images{never: p.PulledNever()}
+	x := &Images{plan: p, never: p.PulledNever()}
 	if p.Cause == "apply" { // rollbacks and deletions do not depend on current tags
 		x.kept = map[string]func(object.KeptImage) bool{}
 		for _, part := range p.Parts() {
@@ -79,8 +81,8 @@ func ImagesOf(p *object.Plan) *Images {
 // ImagesOfPods returns the images of a workload whose pods are to run the current content of their
 // tags.
 func ImagesOfPods(w object.Workload) *Images {
-	p := &object.Plan{Changes: []object.PlannedChange{{Ref: w.Ref(), After: object.Any{Object: object.WithPins(w, nil)}}}}
-	x := &Images{never: p.PulledNever()}
+	p := planOf(object.WithPins(w, nil))
+	x := &Images{plan: p, never: p.PulledNever()}
 	for _, image := range p.ImagesToPin() {
 		x.list = append(x.list, lookup{image: image, latest: true})
 	}
@@ -95,7 +97,7 @@ func (x *Images) Off() []object.PinnedImage {
 			out[i].Why = whyOff
 		}
 	}
-	return out
+	return append(out, x.imported...)
 }
 
 // Question returns the request for the cluster; false if there is nothing to ask.
@@ -158,7 +160,7 @@ func (x *Images) Unknown() Question {
 }
 
 // Empty reports whether there is nothing to ask.
-func (q Question) Empty() bool { return len(q.New)+len(q.Known) == 0 }
+func (q Question) Empty() bool { return len(q.New)+len(q.Known)+len(q.Configs) == 0 }
 
 // Registries adds the answers of registries.
 func (x *Images) Registries(answers map[string]RegistryAnswer) {
@@ -184,7 +186,7 @@ func (x *Images) Registries(answers map[string]RegistryAnswer) {
 
 // Result returns what is known of each image, and the pinned images whose tags have moved.
 func (x *Images) Result() []object.PinnedImage {
-	var out []object.PinnedImage
+	out := slices.Clone(x.imported)
 	for i, a := range x.list {
 		found := object.PinnedImage{Why: "there are too many images to ask for all"}
 		if i < len(x.found) {

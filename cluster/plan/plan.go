@@ -43,6 +43,8 @@ type Options struct {
 type Question struct {
 	New   []string `json:"new,omitempty"`   // references of images that the plan starts
 	Known []string `json:"known,omitempty"` // of pinned images that stay: to see whether their tags have moved
+	// Configs are the references whose answers should include the configuration.
+	Configs []string `json:"configs,omitempty"`
 }
 
 // RegistryAnswer is the answer of an image's registry.
@@ -50,6 +52,8 @@ type RegistryAnswer struct {
 	Digest string `json:"digest,omitempty"`
 	Gone   bool   `json:"gone,omitempty"` // it has no such image
 	Why    string `json:"why,omitempty"`  // there is no digest
+
+	Config *object.ImageConfig `json:"config,omitempty"` // see Question.Configs
 }
 
 // Revision is an earlier state of a stack.

@@ -65,3 +65,13 @@ func some(names []string) string {
 	}
 	return strings.Join(names, ", ")
 }
+
+// RemovedNodes returns the nodes that a write removes, except those of which it confirms that they are off.
+func (w *Write) RemovedNodes() (names []string) {
+	for _, x := range w.Changes {
+		if x.removesNode() && !slices.Contains(w.Off, x.Ref.Name) {
+			names = append(names, x.Ref.Name)
+		}
+	}
+	return names
+}

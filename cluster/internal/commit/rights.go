@@ -39,7 +39,7 @@ func (m *Committer) authorizeWrite(_ context.Context, w *write) error {
 }
 
 // ownKinds are the kinds that the masters themselves write in the course of a client's write.
-var ownKinds = []object.Kind{object.KindTemplate, object.KindStack, object.KindRevision, object.KindEvent, object.KindToken, object.KindCertificate, object.KindOperationPlan}
+var ownKinds = []object.Kind{object.KindTemplate, object.KindStack, object.KindRevision, object.KindEvent, object.KindToken, object.KindCertificate, object.KindOperationPlan, object.KindImageRecord}
 
 // requestedChanges returns the changes that a client requests, and the stacks that get a revision
 // from them: all changes of a plan, or those of a changeset that the masters have not added.

@@ -11,6 +11,7 @@ import (
 	"github.com/berthdev/berth/cluster/internal/admission"
 	"github.com/berthdev/berth/cluster/internal/caller"
 	"github.com/berthdev/berth/cluster/internal/compat"
+	"github.com/berthdev/berth/cluster/internal/imports"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner"
@@ -78,6 +79,9 @@ var rules = []rule{
 	{"writer-pods", onChanges, pure(admission.WriterPods)},
 	{"node-data", onChanges, pure(admission.NodeData)},
 	{"node-off", onChanges, pure(admission.NodeOff)},
+	{"image-copies", onChanges, func(_ *Committer, _ context.Context, w *write) error {
+		return imports.CheckRemoval(w.v, w.effect.RemovedNodes())
+	}},
 	{"volumes-in-use", onChanges, pure(admission.VolumesInUse)},
 	{"classes-in-use", onChanges, pure(admission.ClassesInUse)},
 	{"mounted-servers", onChanges, pure(admission.MountedServers)},

@@ -71,7 +71,7 @@ func compareStackPins(v *state.Snapshot, p *object.Plan) object.Diagnostics {
 				warned[x.Image] = true
 				warn("Tag has moved", "%s is %s by now. Pods of %s were pinned to %s and keep it, also those that start later. To run the new content: %s.", x.Image, x.Now, strings.Join(x.By, ", "), x.Digest, restartHints(v, p.Stack, x.By))
 			}
-		case x.From == object.PinnedByRevision: // the plan changes it on purpose
+		case x.From == object.PinnedByRevision, x.ImportedFor != "": // the plan changes it on purpose
 		case ok && x.Digest != "" && x.Digest != was.digest:
 			x.Was, x.Since = was.digest, was.number
 			warned[x.Image] = true

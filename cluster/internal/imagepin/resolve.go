@@ -12,6 +12,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/internal/caller"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 )
 
@@ -29,26 +30,27 @@ func Resolve(r caller.Reader, req object.ImageQuestion, ask Stores) object.Image
 	for _, image := range req.Images {
 		want[image] = !slices.Contains(req.Anew, image)
 	}
+	imports, private := plan.NewImportedImages(v.ImportedImages()), privateImports(v)
 	running := newestContents(v, runningImages(v, want, podsWithImages(v, req.Images, runs)))
 	out := object.ImageAnswer{Images: make([]object.PinnedImage, len(req.Images))}
 	var unknown []*object.PinnedImage
 	for i, image := range req.Images {
 		x := &out.Images[i]
 		x.Image = image
-		if digest, ok := running[image]; ok {
+		if digest, ok := running[image]; ok && !private[digest] {
 			x.Digest, x.From = digest, object.PinnedByPods
 		} else {
 			unknown = append(unknown, x)
 		}
 	}
 	if req.Stack != "" && r.May.ReadsStack(req.Stack) {
-		out.Kept = pinnedImages(r, req.Stack)
+		out.Kept = pinnedImages(r, imports, req.Stack)
 	}
 	for _, stack := range req.Stacks {
 		if len(out.Kept) >= maxPinned || !r.May.ReadsStack(stack) {
 			continue
 		}
-		for _, k := range pinnedImages(r, stack) {
+		for _, k := range pinnedImages(r, imports, stack) {
 			if k.Stack = stack; len(out.Kept) < maxPinned {
 				out.Kept = append(out.Kept, k)
 			}
@@ -70,7 +72,7 @@ const maxPinned = 50
 
 // pinnedImages returns the digests to which a stack's objects are pinned, by image, with the first
 // few objects that the reader may know.
-func pinnedImages(r caller.Reader, stack string) []object.KeptImage {
+func pinnedImages(r caller.Reader, imports plan.ImportedImages, stack string) []object.KeptImage {
 	found := map[string]*object.KeptImage{}
 	note := func(o object.Object) {
 		if !o.Head().Owner.IsZero() {
@@ -80,8 +82,11 @@ func pinnedImages(r caller.Reader, stack string) []object.KeptImage {
 		if len(pins) == 0 {
 			return
 		}
-		never := object.PullsNever(o)
+		never, imported := object.PullsNever(o), imports.Pins(o)
 		for image, digest := range pins {
+			if imported[image] != "" { // plans follow its tag
+				continue
+			}
 			x := found[image+"@"+digest]
 			if x == nil {
 				x = &object.KeptImage{PinnedImage: object.PinnedImage{Image: image, Digest: digest, From: object.PinnedByPlan}, Never: true}

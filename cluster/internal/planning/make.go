@@ -59,6 +59,7 @@ func (s *Service) Complete(ctx context.Context, r caller.Reader, p *object.Plan)
 		return nil, err
 	}
 	v := r.State
+	p.ImageRecords = nil // only Make checks them
 	if err := withoutTypes(v, p); err != nil {
 		return nil, err
 	}
@@ -156,14 +157,22 @@ func (s *Service) pinImages(r caller.Reader, p *object.Plan, req *plan.Request) 
 		}
 		restarts, x = w, plan.ImagesOfPods(w)
 	}
+	x.Imported(plan.NewImportedImages(r.State.ImportedImages()))
+	readsConfigs := min(s.Format, r.Who.Format) >= object.KindImageRecord.Since()
 	if req.Options.PinImages == plan.PinOff {
 		p.Images = x.Off()
 	} else {
 		if q, any := x.Question(); any {
 			x.Answer(imagepin.Resolve(r, q, s.Stores), nil)
 		}
-		if q := x.Unknown(); req.Options.PinImages == plan.PinAuto && req.Options.Registries == nil && !q.Empty() {
-			return q, nil
+		if req.Options.PinImages == plan.PinAuto && req.Options.Registries == nil {
+			q := x.Unknown()
+			if p.Images = x.Result(); readsConfigs {
+				q.Configs = imagepin.Unread(r.State, p, q.New)
+			}
+			if !q.Empty() {
+				return q, nil
+			}
 		}
 		x.Registries(req.Options.Registries)
 		p.Images = x.Result()
@@ -173,7 +182,11 @@ func (s *Service) pinImages(r caller.Reader, p *object.Plan, req *plan.Request) 
 		o.Pins = plan.Repinned(restarts, p.Images)
 		p.Operation = &o
 	}
-	return plan.Question{}, nil
+	var err error
+	if readsConfigs {
+		p.ImageRecords, err = imagepin.Records(r.State, p, req.Options.Registries)
+	}
+	return plan.Question{}, err
 }
 
 // locate adds to diagnostics where a configuration declares their objects.
@@ -218,8 +231,9 @@ func (s *Service) finish(r caller.Reader, p *object.Plan) (*object.Plan, error) 
 	}
 	if p.Operation == nil {
 		p.Drift = slices.DeleteFunc(driftOfPlan(v, p), func(d object.Drift) bool { return !may.ReadsPlanned(d.Ref) })
-		p.Warnings = may.Diagnostics(slices.Concat(p.Warnings, imagepin.Compare(v, p), may.Grantees(p), may.Withheld(p)))
+		p.Warnings = may.Diagnostics(slices.Concat(p.Warnings, imagepin.Compare(v, p), imagepin.UnmountedVolumes(v, p), may.Grantees(p), may.Withheld(p)))
 	}
+	p.Warnings = append(p.Warnings, imagepin.MissingImports(r, p)...)
 	if err := s.Committer.Assess(r, p); err != nil {
 		return nil, err
 	}

@@ -32,6 +32,7 @@ func (s *Service) applyOperation(ctx context.Context, by caller.Request, req *ob
 			return err
 		}
 		c.Reason, c.Changes = made.Reason, made.Changes
+		c.AddImageRecords(p.ImageRecords, v.Get)
 		if s.Format >= object.KindOperationPlan.Since() {
 			keepPlacements(v, p, c)
 		}

@@ -322,6 +322,7 @@ func (r *simulation) carryOut(p *object.Plan) {
 	switch v := r.fork.Snapshot(); {
 	case p.Operation != nil:
 		c, err := p.Operation.Changeset(v.Get, r.from)
+		c.AddImageRecords(p.ImageRecords, v.Get)
 		r.simulateChanges(c, err, p.Operation)
 	case p.Cause == object.CauseWrite:
 		r.simulateChanges(changesetOf(v, p.Changes), nil, &object.Operation{Name: object.CauseWrite})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/consensus"
+	"github.com/berthdev/berth/cluster/internal/diskusage"
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -33,7 +34,7 @@ type Dir struct {
 }
 
 // New returns a directory in which keep scheduled snapshots are kept. The first save creates it.
-func New(path string, keep int) *Dir { return &Dir{path: path, keep: max(keep, 1), disk: diskAt} }
+func New(path string, keep int) *Dir { return &Dir{path: path, keep: max(keep, 1), disk: diskusage.At} }
 
 // Disk returns the size and the free space of the directory's file system; zero if they are unknown.
 func (d *Dir) Disk() object.DiskUsage {

@@ -1,6 +1,6 @@
 //go:build unix
 
-package snapshotdir
+package diskusage
 
 import (
 	"golang.org/x/sys/unix"
@@ -8,8 +8,8 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// diskAt returns the size and the free space of the file system with a directory.
-func diskAt(dir string) (object.DiskUsage, error) {
+// At returns the size and the free space of the file system with a directory.
+func At(dir string) (object.DiskUsage, error) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {
 		return object.DiskUsage{}, err
