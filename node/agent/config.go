@@ -31,6 +31,9 @@ type Config struct {
 	Moves     Moves   // nil: volumes cannot move to or from this node
 	// NodeTLS returns the configuration for a connection to another node. Moves needs it.
 	NodeTLS func(node string) *tls.Config
+	// Imports and ImageSources let the node keep and fetch imported images. They need each other and NodeTLS. Optional.
+	Imports      Imports
+	ImageSources ImageSources
 	// Identities issues the certificates of pods; nil: pods with an identity cannot run here.
 	Identities Identities
 	Prober     Prober

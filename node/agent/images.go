@@ -48,6 +48,14 @@ func (a *Agent) updateImages(ctx context.Context) {
 	}
 }
 
+// announceImages wakes the pods that wait for an image, and reports the node's images.
+func (a *Agent) announceImages(ctx context.Context) {
+	a.notifyImported()
+	if list, err := a.cfg.Runtime.ListImages(ctx); err == nil {
+		a.reportImages(ctx, list)
+	}
+}
+
 // reportImages reports a new list of images at once, and waits briefly until the masters have it: the plan that
 // follows an import has to find the image.
 func (a *Agent) reportImages(ctx context.Context, found []container.Image) {

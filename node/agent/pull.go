@@ -21,11 +21,14 @@ func (a *Agent) ensureImage(ctx context.Context, namespace string, t *object.Pod
 	ref := t.Pinned(image)
 	if policy != container.PullAlways {
 		_, err := a.pull(ctx, container.Pull{Ref: ref, Namespace: namespace, Policy: container.PullNever})
-		if policy == container.PullNever || !container.IsImageFault(err, container.ImageAbsent) {
+		if policy == container.PullNever && a.cfg.Imports == nil || !container.IsImageFault(err, container.ImageAbsent) {
 			return err
 		}
 	}
 	return a.downloads.run(ctx, ref, image, progress, func(d *download) error {
+		if done, err := a.fetchImport(ctx, container.Pull{Ref: ref, Namespace: namespace, Policy: policy}, d); done {
+			return err
+		}
 		logins, ambiguous, err := a.logins(ctx, namespace, t)
 		if err != nil {
 			return err

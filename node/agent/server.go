@@ -19,12 +19,15 @@ import (
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
-// Handler returns the node's own API. Everything but /healthz and /v1/moves requires a client certificate with
+// Handler returns the node's own API. Everything but /healthz, /v1/moves and /v1/blobs requires a client certificate with
 // the role master or admin:
 //
 //	GET  /v1/logs/{namespace}/{pod}/{container}?follow&tail=N&previous&since=TIME&notes   text, one line per line
 //	POST /v1/images       an OCI or docker archive; returns an object.NodeImages with the imported images
 //	GET  /v1/images       an object.NodeImages
+//	POST /v1/imports      an object.ImageCopy and its blobs
+//	DELETE /v1/imports/{digest}?namespace=NAME
+//	GET  /v1/blobs/{digest}?image=DIGEST&namespace=NAME   a blob of an imported image, also for other nodes
 //	GET  /v1/forward/{namespace}/{pod}?port=N   an upgrade to object.ForwardProtocol: a stream to the port
 //	GET  /v1/usage        an object.MeasuredUsage: what pods and the machine use
 //	GET  /v1/exec/{namespace}/{pod}/{container}?command=ARG…&stdin&tty   a websocket to a command: see object.CommandMessage
@@ -40,6 +43,11 @@ func (a *Agent) Handler() http.Handler {
 	m.HandleFunc("GET /v1/logs/{namespace}/{pod}/{container}", allowed(a.serveLogs))
 	m.HandleFunc("POST /v1/images", allowed(a.importImages))
 	m.HandleFunc("GET /v1/images", allowed(a.listImages))
+	if a.cfg.Imports != nil {
+		m.HandleFunc("POST /v1/imports", allowed(a.receiveImport))
+		m.HandleFunc("DELETE /v1/imports/{digest}", allowed(a.dropImport))
+		m.HandleFunc("GET /v1/blobs/{digest}", a.serveBlob)
+	}
 	m.HandleFunc("GET /v1/forward/{namespace}/{pod}", allowed(a.serveForward))
 	m.HandleFunc("GET /v1/usage", allowed(a.serveUsage))
 	m.HandleFunc("GET /v1/exec/{namespace}/{pod}/{container}", allowed(a.serveExec))
@@ -256,10 +264,7 @@ func (a *Agent) importImages(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.log.Info("images imported", "names", names)
-	a.notifyImported()
-	if list, err := a.cfg.Runtime.ListImages(r.Context()); err == nil {
-		a.reportImages(r.Context(), list)
-	}
+	a.announceImages(r.Context())
 	out := object.NodeImages{Node: a.cfg.Node}
 	for _, name := range names {
 		out.Images = append(out.Images, object.Image{Name: name})

@@ -158,7 +158,7 @@ func keepIrreplaceable(needed map[string]bool, list []images.Image, refs []strin
 		}
 	}
 	for _, img := range list {
-		if digest := img.Target.Digest.String(); !pulled[digest] && (unknown || named[digest] || named[img.Name]) {
+		if digest := img.Target.Digest.String(); (!pulled[digest] || img.Labels[labelImported] != "") && (unknown || named[digest] || named[img.Name]) {
 			needed[digest] = true
 		}
 	}

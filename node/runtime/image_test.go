@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"net/http"
@@ -430,6 +432,13 @@ func TestFullDisk(t *testing.T) {
 	}
 	for what, bring := range map[string]func() error{
 		"import": func() error { _, err := r.ImportImage(t.Context(), bytes.NewReader(archive.Bytes())); return err },
+		"copy": func() error {
+			blob := container.Blob{Digest: fmt.Sprintf("sha256:%x", sha256.Sum256(archive.Bytes())), Size: int64(archive.Len())}
+			return r.StoreImage(t.Context(), container.Import{Repository: "test/large", Blobs: []container.Blob{blob},
+				Fetch: func(_ container.Blob, write func(io.Reader) error) error {
+					return write(bytes.NewReader(archive.Bytes()))
+				}})
+		},
 		"pull": func() error {
 			_, err := r.PullImage(t.Context(), host+"/shop/large:1", nil, container.PullMissing)
 			return err

@@ -158,6 +158,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 	}
 	config.NetworkStatus = routes.Status
 	config.Backups = backups{masters: masters, data: data, cache: filepath.Join(c.Data, "restic")}
+	config.Imports, config.ImageSources = containers, masters
 	config.Moves, config.NodeTLS = data, func(node string) *tls.Config { return identity.ClientTLS(pki.RoleNode, node) }
 	if ok { // CNI plugins implement host ports themselves
 		config.HostPorts = &proxy.HostPorts{Range: given.Range, Bridge: bridge}
