@@ -137,7 +137,7 @@ func TestDigestsWithHelpers(t *testing.T) {
 			patience = 5 * time.Second
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		got := Digests(ctx, []string{c.host + "/web:1"})[c.host+"/web:1"]
+		got := Ask(ctx, time.Hour, []string{c.host + "/web:1"}, nil)[c.host+"/web:1"]
 		cancel()
 		if got.Digest != c.digest || !strings.Contains(got.Why, c.why) || (got.Why == "") != (c.why == "") {
 			t.Errorf("%s: %+v, want %s%s", c.helper, got, c.digest, c.why)

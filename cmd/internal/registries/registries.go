@@ -9,10 +9,12 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/containerd/containerd/v2/core/remotes"
 	"github.com/containerd/containerd/v2/core/remotes/docker"
 	remoteerrors "github.com/containerd/containerd/v2/core/remotes/errors"
@@ -25,6 +27,8 @@ type Answer struct {
 	Digest string
 	Gone   bool   // the registry has no such image
 	Why    string // reason why there is no digest
+
+	Config *object.ImageConfig // nil if it was not requested or cannot be read
 }
 
 // Limits for requests, so that a plan does not wait for an unreachable registry.
@@ -33,9 +37,13 @@ const (
 	most     = 200
 )
 
-// Digests requests the digest of each image until ctx ends. Further requests to an unreachable
-// registry are skipped.
-func Digests(ctx context.Context, images []string) map[string]Answer {
+// Ask requests the digest of each image within a time limit, and the configurations of some, which get more time
+// once their registry has answered. Further requests to an unreachable registry are skipped.
+func Ask(ctx context.Context, limit time.Duration, images, configs []string) map[string]Answer {
+	soon, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	configs = configs[:min(len(configs), most)]
+	images = slices.Concat(images, slices.DeleteFunc(slices.Clone(configs), func(x string) bool { return slices.Contains(images, x) }))
 	out := make(map[string]Answer, len(images))
 	if len(images) > most {
 		for _, image := range images[most:] {
@@ -46,12 +54,19 @@ func Digests(ctx context.Context, images []string) map[string]Answer {
 	a := asker{logins: newLogins(), client: httpClient(), away: map[string]bool{}}
 	answers := make([]Answer, len(images))
 	var wg sync.WaitGroup
-	slots := make(chan struct{}, together)
+	slots, readers := make(chan struct{}, together), make(chan struct{}, together)
+	later, stop := context.WithTimeout(ctx, limit+configTakes)
+	defer stop()
 	for i, image := range images {
 		wg.Go(func() {
 			slots <- struct{}{}
-			defer func() { <-slots }()
-			answers[i] = a.digest(ctx, image)
+			var found source
+			answers[i] = a.digest(soon, image, &found)
+			if <-slots; answers[i].Digest != "" && slices.Contains(configs, image) {
+				readers <- struct{}{}
+				answers[i].Config = found.config(later)
+				<-readers
+			}
 		})
 	}
 	wg.Wait()
@@ -69,7 +84,8 @@ type asker struct {
 	away map[string]bool // hosts
 }
 
-func (a *asker) digest(ctx context.Context, image string) Answer {
+// digest resolves an image, and sets found to where its content can be read.
+func (a *asker) digest(ctx context.Context, image string, found *source) Answer {
 	named, err := reference.ParseDockerRef(image)
 	if err != nil {
 		return Answer{Why: "it is not a valid image reference"}
@@ -83,16 +99,17 @@ func (a *asker) digest(ctx context.Context, image string) Answer {
 		return unreachable
 	}
 	var noLogin error // why there are no credentials, if they were needed
-	_, found, err := resolver(a.client, func() (l Login) {
+	found.resolver = resolver(a.client, sync.OnceValue(func() (l Login) {
 		l, noLogin = a.logins.find(ctx, named.Name())
 		return l
-	}).Resolve(ctx, named.String())
+	}))
+	found.name, found.root, err = found.resolver.Resolve(ctx, named.String())
 	var status remoteerrors.ErrUnexpectedStatus
 	switch {
 	case err != nil && noLogin != nil && (ctx.Err() != nil || wantsLogin(err)):
 		return Answer{Why: "the registry " + host + " requires credentials: " + noLogin.Error()}
 	case err == nil:
-		return Answer{Digest: found.Digest.String()}
+		return Answer{Digest: found.root.Digest.String()}
 	case ctx.Err() == nil && errdefs.IsNotFound(err):
 		return Answer{Gone: true, Why: "the registry " + host + " has no such image"}
 	case wantsLogin(err):

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 const digest = "sha256:d4735e3a265e16eee03f59718b9b5d03019c07d8b6c51f90da3a666eec13ab35"
@@ -54,7 +55,7 @@ func TestDigests(t *testing.T) {
 		{"127.0.0.1:1/shop/web:1", Answer{Why: "cannot be reached"}},
 		{"Not An Image", Answer{Why: "not a valid image reference"}},
 	} {
-		got := Digests(context.Background(), []string{x.image})[x.image]
+		got := Ask(context.Background(), time.Hour, []string{x.image}, nil)[x.image]
 		if got.Digest != x.want.Digest || got.Gone != x.want.Gone || (got.Why == "") != (x.want.Why == "") || !strings.Contains(got.Why, x.want.Why) {
 			t.Errorf("%s: %+v, want %+v", x.image, got, x.want)
 		}
@@ -69,7 +70,7 @@ func TestNoRequestsAfterTheContextHasEnded(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	image := strings.TrimPrefix(s.URL, "http://") + "/web:1"
-	if got := Digests(ctx, []string{image})[image]; got.Digest != "" || got.Gone || asked != 0 {
+	if got := Ask(ctx, time.Hour, []string{image}, nil)[image]; got.Digest != "" || got.Gone || asked != 0 {
 		t.Errorf("%+v after %d requests", got, asked)
 	}
 }

@@ -28,14 +28,12 @@ const (
 func AskRegistries(ctx context.Context) func(plan.Question) map[string]plan.RegistryAnswer {
 	return func(q plan.Question) map[string]plan.RegistryAnswer {
 		takes := registryTakes
-		if len(q.New) == 0 {
+		if len(q.New)+len(q.Configs) == 0 {
 			takes = movedTakes
 		}
-		ctx, cancel := context.WithTimeout(ctx, takes)
-		defer cancel()
 		out := map[string]plan.RegistryAnswer{}
-		for reference, a := range registries.Digests(ctx, slices.Concat(q.New, q.Known)) {
-			out[reference] = plan.RegistryAnswer{Digest: a.Digest, Gone: a.Gone, Why: a.Why}
+		for reference, a := range registries.Ask(ctx, takes, slices.Concat(q.New, q.Known), q.Configs) {
+			out[reference] = plan.RegistryAnswer{Digest: a.Digest, Gone: a.Gone, Why: a.Why, Config: a.Config}
 		}
 		return out
 	}
@@ -46,13 +44,24 @@ func AskRegistries(ctx context.Context) func(plan.Question) map[string]plan.Regi
 // PinFlag.
 func Repin(s *cli.Session, cl *client.Client, w object.Workload, how string) (map[string]string, []object.PinnedImage) {
 	x := plan.ImagesOfPods(w)
+	if how != plan.PinOff {
+		records, _ := client.List[*object.ImageRecord](s.Ctx, cl, object.KindImageRecord, client.ListOptions{}) // older masters have none
+		x.Imported(plan.NewImportedImages(slices.Values(records)))
+	}
 	images := x.Off()
 	if how != plan.PinOff && !s.Simulated() {
 		if q, any := x.Question(); any {
 			x.Answer(cl.ResolveImages(s.Ctx, q))
 		}
 		if q := x.Unknown(); how == plan.PinAuto && !q.Empty() {
-			x.Registries(AskRegistries(s.Ctx)(q))
+			q.Configs = q.New
+			answers := AskRegistries(s.Ctx)(q)
+			x.Registries(answers)
+			for _, a := range answers {
+				if a.Config != nil { // without the record, pods may go to nodes of any platform
+					_ = cl.RecordImage(s.Ctx, object.ImageRecordSpec{Namespace: w.Ref().Namespace, Digest: a.Digest, Config: *a.Config})
+				}
+			}
 		}
 		images = x.Result()
 	}

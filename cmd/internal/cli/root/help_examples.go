@@ -217,6 +217,10 @@ var commandExamples = map[string][]commandExample{
 	},
 	"image import": {
 		{"Load an archive from docker save on every node", "berth image import app.tar"},
+		{"Import an archive from standard input into one namespace", "berth image import -n shop -"},
+	},
+	"image remove": {
+		{"Free the storage quota that old images use", "berth image remove -n shop --unused"},
 	},
 	"image digests": {
 		{"Save the digests that run in staging, to promote them", "berth image digests '*-staging' --out production.images.json"},

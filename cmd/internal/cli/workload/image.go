@@ -2,15 +2,12 @@ package workload
 
 import (
 	"debug/elf"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 
-	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/node/ociarchive"
@@ -19,57 +16,10 @@ import (
 // ImageCmd groups the commands for images.
 type ImageCmd struct {
 	Digests ImageDigestsCmd `cmd:"" help:"Print the digests of the images that healthy stacks run, to promote them with plan --images."`
-	Import  ImageImportCmd  `cmd:"" help:"Import an OCI or Docker image archive on every node."`
+	Import  ImageImportCmd  `cmd:"" help:"Import an OCI or Docker image archive for the whole cluster, or into a namespace."`
 	List    ImageListCmd    `cmd:"" default:"1" help:"List the images on the nodes."`
 	Pack    ImagePackCmd    `cmd:"" help:"Build an image archive from a statically linked program."`
-}
-
-// ImageImportCmd is `berth image import`.
-type ImageImportCmd struct {
-	cli.JSONFlag
-	Archive string `arg:"" type:"existingfile" help:"Image archive written by docker save, podman save, skopeo or berth image pack."`
-}
-
-// Run sends the archive to the masters, which import it on every ready node.
-func (c *ImageImportCmd) Run(s *cli.Session) error {
-	cl, err := s.Connect()
-	if err != nil {
-		return err
-	}
-	nodes, err := cl.ImportImage(s.Ctx, func() (io.ReadCloser, error) { return os.Open(c.Archive) })
-	if err != nil {
-		return err
-	}
-	var errs []error
-	if c.JSON {
-		errs = append(errs, s.JSON(nodes))
-	}
-	for _, n := range nodes {
-		if n.Error != nil && n.Error.Ref.Kind == object.KindNode {
-			errs = append(errs, n.Error)
-		} else if n.Error != nil {
-			errs = append(errs, fmt.Errorf("node %s: %w", n.Node, n.Error))
-		} else if !c.JSON {
-			for _, i := range n.Images {
-				fmt.Fprintf(s.Stdout, "%s: %s\n", n.Node, i.Name)
-			}
-		}
-	}
-	if len(nodes) == 0 {
-		return &object.Error{Code: object.CodeUnavailable, Message: "no node is ready to take the image", Hint: "See: berth node list"}
-	}
-	warnOfSkippedNodes(s, cl, nodes)
-	return errors.Join(errs...)
-}
-
-// warnOfSkippedNodes names the nodes that were not ready for an import.
-func warnOfSkippedNodes(s *cli.Session, cl *client.Client, reached []object.NodeImages) {
-	all, _ := client.List[*object.Node](s.Ctx, cl, object.KindNode, client.ListOptions{}) // the import has succeeded without this
-	for _, n := range all {
-		if !slices.ContainsFunc(reached, func(x object.NodeImages) bool { return x.Node == n.Name }) {
-			fmt.Fprintf(s.Stderr, "Warning: node %s is %s and did not get the image. Import it again when the node is ready.\n", n.Name, n.Status.Condition)
-		}
-	}
+	Remove  ImageRemoveCmd  `cmd:"" help:"Remove imported images that no workload runs."`
 }
 
 // ImageListCmd is `berth image list`.

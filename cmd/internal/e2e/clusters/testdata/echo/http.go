@@ -7,8 +7,8 @@ import (
 	"net/http"
 )
 
-// serveHTTP answers on port 7080: /events is a stream that never ends, /resolve/NAME looks up a name, and any
-// other path repeats the body.
+// serveHTTP answers on port 7080: /events is a stream that never ends, /resolve/NAME looks up a name, /files/PATH
+// reads a file, and any other path repeats the body.
 func serveHTTP() {
 	http.HandleFunc("/events", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/event-stream")
@@ -20,6 +20,7 @@ func serveHTTP() {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
 	})
+	http.Handle("/files/", http.FileServer(http.Dir("/")))
 	http.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		_, _ = w.Write(body)

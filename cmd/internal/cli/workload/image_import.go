@@ -1,0 +1,113 @@
+package workload
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/view/display"
+)
+
+// ImageImportCmd is `berth image import`.
+type ImageImportCmd struct {
+	cli.JSONFlag
+	Archive   string `arg:"" type:"existingfile" help:"Image archive written by docker save, podman save, buildah, skopeo or berth image pack. Use - for standard input."`
+	Namespace string `short:"n" complete:"namespace" placeholder:"NAME" help:"Import the images only for this namespace. Default: the whole cluster, which requires the host right."`
+}
+
+// Run uploads the parts of the archive that the cluster lacks.
+func (c *ImageImportCmd) Run(s *cli.Session) error {
+	cl, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	archive := s.Stdin
+	if c.Archive != "-" {
+		f, err := os.Open(c.Archive)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		archive = f
+	}
+	result, err := cl.ImportArchive(s.Ctx, c.Namespace, archive)
+	if err != nil {
+		return err
+	}
+	if len(result.Nodes) == 0 {
+		return &object.Error{Code: object.CodeUnavailable, Message: "no node is ready to take the image", Hint: "See: berth node list"}
+	}
+	if c.JSON {
+		if err := s.JSON(result.Nodes); err != nil {
+			return err
+		}
+	}
+	var errs []error
+	stored := map[string]bool{} // the digests that the cluster has recorded
+	for _, n := range result.Nodes {
+		if n.Error != nil && n.Error.Ref.Kind == object.KindNode {
+			errs = append(errs, n.Error)
+		} else if n.Error != nil {
+			errs = append(errs, fmt.Errorf("node %s: %w", n.Node, n.Error))
+		}
+		for _, i := range n.Images {
+			if stored[i.Digest] = true; !c.JSON {
+				fmt.Fprintf(s.Stdout, "%s: %s\n", n.Node, i.Name)
+			}
+		}
+	}
+	recorded := !slices.ContainsFunc(result.Images, func(i object.ImageRecordSpec) bool { return !stored[i.Digest] })
+	if recorded && !c.JSON {
+		fmt.Fprintf(s.Stderr, "Uploaded %s of %s.\n", result.Uploaded.Human(), result.Size.Human())
+	}
+	if c.Namespace == "" {
+		warnOfSkippedNodes(s, cl, result.Nodes, recorded)
+	} else if recorded {
+		for _, err := range errs {
+			fmt.Fprintf(s.Stderr, "Warning: %s\n", display.OneLine(err.Error()))
+		}
+		return nil
+	}
+	return errors.Join(errs...)
+}
+
+// warnOfSkippedNodes names the nodes that were not ready for an import, and that will not fetch the image themselves.
+func warnOfSkippedNodes(s *cli.Session, cl *client.Client, reached []object.NodeImages, recorded bool) {
+	all, _ := client.List[*object.Node](s.Ctx, cl, object.KindNode, client.ListOptions{}) // the import has succeeded without this
+	for _, n := range all {
+		fetches := recorded && n.Format() >= object.KindImageRecord.Since()
+		if !fetches && !slices.ContainsFunc(reached, func(x object.NodeImages) bool { return x.Node == n.Name }) {
+			fmt.Fprintf(s.Stderr, "Warning: node %s is %s and did not get the image. Import it again when the node is ready.\n", n.Name, n.Status.Condition)
+		}
+	}
+}
+
+// ImageRemoveCmd is `berth image remove`.
+type ImageRemoveCmd struct {
+	Images    []string `arg:"" optional:"" help:"Images to remove with all their tags, as NAME:TAG, NAME@DIGEST or the name of an image_record."`
+	Namespace string   `short:"n" complete:"namespace" placeholder:"NAME" help:"Namespace into which the images were imported. Default: the imports for the whole cluster."`
+	Unused    bool     `help:"Remove all imported images that no workload or retained revision refers to."`
+}
+
+// Run removes the records of images and their copies.
+func (c *ImageRemoveCmd) Run(s *cli.Session) error {
+	if len(c.Images) == 0 && !c.Unused {
+		return &object.Error{Code: object.CodeInvalid, Message: "no image was named", Hint: "Name the images to remove, or pass --unused."}
+	}
+	cl, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	removed, err := cl.RemoveImages(s.Ctx, object.ImageRemoval{Namespace: c.Namespace, Images: c.Images, Unused: c.Unused})
+	for _, name := range removed {
+		fmt.Fprintln(s.Stdout, "Removed", name)
+	}
+	if err == nil && len(removed) == 0 {
+		fmt.Fprintln(s.Stdout, "There are no unused imported images.")
+	}
+	return err
+}
