@@ -56,8 +56,8 @@ func (c *realCluster) declarePod(name, settings, container string, more ...strin
 	return append([]string{"-C", dir, "apply", "--auto-approve", "--on-failure", "pause"}, more...)
 }
 
-// prints waits until the output of a command matches a pattern.
-func (c *realCluster) prints(pattern string, args ...string) {
+// awaitOutput waits until the output of a command matches a pattern.
+func (c *realCluster) awaitOutput(pattern string, args ...string) {
 	c.t.Helper()
 	c.eventually(fmt.Sprintf("berth %v prints %s", args, pattern), func() (string, bool) {
 		out := c.run(args...)
@@ -120,18 +120,18 @@ func TestRegistriesAndContainerd(t *testing.T) {
 	step("a waiting pod gets a new password", func(*testing.T) {
 		private.Set(registrytest.Faults{Password: "two"})
 		c.must(0, c.declarePod("late", `registry_secret = "registry"`, push(private, "late:1"), "--detach")...)
-		c.prints("refuses access", "why", "late")
+		c.awaitOutput("refuses access", "why", "late")
 		c.must(0, append(apply, "--var", "password=two")...)
-		c.prints(`1/1`, "get", "pod", "late")
+		c.awaitOutput(`1/1`, "get", "pod", "late")
 	})
 
 	step("another namespace needs a login, such as that of the node", func(t *testing.T) {
 		c.must(0, c.declarePod("other", `namespace = "team"`, web, "--detach")...)
-		c.prints("refuses access", "why", "-n", "team", "other")
+		c.awaitOutput("refuses access", "why", "-n", "team", "other")
 		writeFile(t, filepath.Join(tools, "auth.json"), fmt.Sprintf(`{"credHelpers": {%q: "test"}}`, private.Host))
-		c.prints("docker-credential-test is not installed", "why", "-n", "team", "other")
+		c.awaitOutput("docker-credential-test is not installed", "why", "-n", "team", "other")
 		installScript(t, filepath.Join(tools, "docker-credential-test"), `echo '{"Username": "node", "Secret": "two"}'`)
-		c.prints(`1/1`, "get", "pod", "-n", "team", "other")
+		c.awaitOutput(`1/1`, "get", "pod", "-n", "team", "other")
 	})
 
 	step("downloads show progress and block no restart", func(t *testing.T) {
@@ -155,11 +155,11 @@ func TestRegistriesAndContainerd(t *testing.T) {
 			text, _ := os.ReadFile(printed.Name())
 			return string(text), regexp.MustCompile(`downloading \S+/slow:1: [1-9]\d% of`).Match(text)
 		})
-		c.prints(`starting \(image \d+%\): downloading `, "why", "slow")
+		c.awaitOutput(`starting \(image \d+%\): downloading `, "why", "slow")
 
 		c.must(0, c.declarePod("crashing", `registry_secret = "registry"`, fmt.Sprintf("image = \"%s/late:1\"\nargs = [\"exit\", \"1\"]", private.Host), "--detach")...)
-		c.prints(`"restarts": [1-9]`, "get", "pod", "crashing", "--json")
-		c.prints(`downloading `, "why", "slow-0")
+		c.awaitOutput(`"restarts": [1-9]`, "get", "pod", "crashing", "--json")
+		c.awaitOutput(`downloading `, "why", "slow-0")
 		public.Set(registrytest.Faults{})
 		if err := following.Wait(); err != nil {
 			t.Fatal(err)
@@ -168,7 +168,7 @@ func TestRegistriesAndContainerd(t *testing.T) {
 
 	step("a broken pod leaves the node ready", func(t *testing.T) {
 		c.must(0, c.declarePod("broken", "", log+"\ncommand = [\"/missing\"]", "--detach")...)
-		c.prints("container main cannot be started", "why", "broken")
+		c.awaitOutput("container main cannot be started", "why", "broken")
 		if events := c.must(0, "describe", "node/n1").stdout; strings.Contains(events, "test container") {
 			t.Error(events)
 		}
@@ -180,15 +180,15 @@ func TestRegistriesAndContainerd(t *testing.T) {
 		}
 		before := running()
 		installRelease("1", "2")
-		c.prints(`(?s)not_ready.*unknown protocol`, "get", "node", "n1", "--json")
-		c.prints(`node n1 cannot start containers`, "why", "broken")
+		c.awaitOutput(`(?s)not_ready.*unknown protocol`, "get", "node", "n1", "--json")
+		c.awaitOutput(`node n1 cannot start containers`, "why", "broken")
 		fresh := c.declarePod("fresh", "", log, "--detach")
-		c.prints("1 node not ready", "-C", fresh[1], "plan")
+		c.awaitOutput("1 node not ready", "-C", fresh[1], "plan")
 
 		installRelease("2", "2")
-		c.prints(`"condition": "ready"`, "get", "node", "n1", "--json")
+		c.awaitOutput(`"condition": "ready"`, "get", "node", "n1", "--json")
 		c.must(0, fresh...)
-		c.prints(`1/1`, "get", "pod", "fresh")
+		c.awaitOutput(`1/1`, "get", "pod", "fresh")
 		if after := running(); len(before) != 2 || !maps.Equal(before, after) {
 			t.Errorf("the containers were %v, and are %v", before, after)
 		}
