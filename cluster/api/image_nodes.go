@@ -6,8 +6,10 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
 )
 
 // imageNodes implements imports.Nodes.
@@ -29,10 +31,18 @@ func (n imageNodes) Drop(ctx context.Context, node string, image object.ImageRec
 	return n.send(ctx, node, http.MethodDelete, "/v1/imports/"+image.Digest+"?namespace="+image.Namespace, nil)
 }
 
-// send sends a request to an agent, and waits for its answer as long as the node is not lost.
+// send sends a request to an agent, and waits for its answer as long as the node is not lost. A node that is not ready gets
+// only a minute, because its containerd may hang.
 func (n imageNodes) send(ctx context.Context, node, method, path string, body io.Reader) error {
+	ref, ready := object.Ref{Kind: object.KindNode, Name: node}, n.s.Now()
 	ctx, stop := n.s.untilError(ctx, nodeEvery, func() error {
-		_, err := agentOf(n.s.Cluster.Snapshot(), node)
+		v := n.s.Cluster.Snapshot()
+		if x, ok := state.Find[*object.Node](v, ref); ok && x.Status.Condition == object.NodeReady {
+			ready = n.s.Now()
+		} else if n.s.Now().Sub(ready) > time.Minute {
+			return object.Errorf(object.CodeUnavailable, ref, "is not ready")
+		}
+		_, err := agentOf(v, node)
 		return err
 	})
 	defer stop()

@@ -36,9 +36,10 @@ func (c ImageConfig) RunsOn(n *Node) bool {
 
 // ImageBlob is an index, a manifest, a configuration or a layer of an image.
 type ImageBlob struct {
-	Digest string `json:"digest"`
-	Size   Bytes  `json:"size"`
-	DiffID string `json:"diff_id,omitempty"` // of a layer: the digest of its uncompressed content
+	Digest   string `json:"digest"`
+	Size     Bytes  `json:"size"`
+	DiffID   string `json:"diff_id,omitempty"` // of a layer: the digest of its uncompressed content
+	Unpacked Bytes  `json:"unpacked,omitzero"` // the size of that content
 }
 
 // ImageImport describes an image that the nodes keep, because no registry has it.

@@ -73,13 +73,19 @@ func (a *Agent) storeImport(ctx context.Context, c object.ImageCopy, sent io.Rea
 	if image.Namespace == "" { // a tag on the node applies to all namespaces
 		image.Tags = record.Tags
 	}
+	unpacked := map[string]int64{}
 	for _, b := range record.Blobs {
+		if c.Unpack {
+			unpacked[b.Digest] = int64(b.Unpacked)
+		}
 		image.Blobs = append(image.Blobs, container.Blob{Digest: b.Digest, Size: int64(b.Size)})
 	}
+	reserve := a.cfg.MinDisk // with less, pods would be evicted
 	image.Fetch = func(b container.Blob, write func(io.Reader) error) error {
-		if disk, err := diskAt(a.cfg.Dir); err == nil && int64(disk.Free) < b.Size+a.cfg.MinDisk { // pods would be evicted
+		reserve += unpacked[b.Digest]
+		if disk, err := diskAt(a.cfg.Dir); err == nil && int64(disk.Free) < b.Size+reserve {
 			return &container.ImageError{Ref: c.Image.Names()[0], Fault: container.ImageNoSpace, Hint: "Free space in the node's data directory, or extend its disk.",
-				Err: fmt.Errorf("%s are free, and %s are needed", disk.Free.Human(), object.Bytes(b.Size+a.cfg.MinDisk).Human())}
+				Err: fmt.Errorf("%s are free, and %s are needed", disk.Free.Human(), object.Bytes(b.Size+reserve).Human())}
 		}
 		at := slices.IndexFunc(c.Sent, func(x object.ImageBlob) bool { return x.Digest == b.Digest })
 		if at < 0 {

@@ -180,7 +180,7 @@ func (f *finder) layer(name string) (object.ImageBlob, error) {
 	if content == nil {
 		return object.ImageBlob{}, errMissing
 	}
-	b := object.ImageBlob{Digest: name, Size: object.Bytes(content.Size()), DiffID: name}
+	b := object.ImageBlob{Digest: name, Size: object.Bytes(content.Size()), DiffID: name, Unpacked: object.Bytes(content.Size())}
 	plain, compression, err := decompress(content)
 	if err != nil {
 		return b, fmt.Errorf("is damaged: %w", err)
@@ -195,7 +195,7 @@ func (f *finder) layer(name string) (object.ImageBlob, error) {
 		if err != nil {
 			return b, fmt.Errorf("cannot be unpacked: %w", err)
 		}
-		b.DiffID = sum.Digest().String()
+		b.DiffID, b.Unpacked = sum.Digest().String(), object.Bytes(n)
 	}
 	f.verified[name] = b
 	return b, nil
