@@ -40,3 +40,13 @@ func (c *check) checkLogins(w object.Workload) {
 		}
 	}
 }
+
+// describePulls says what the change of a secret does if pods pull their images with it.
+func (d *differ) describePulls(secret object.Ref) string {
+	for r := range d.v.Readers(secret, object.KindTemplate) {
+		if t, ok := state.Find[*object.Template](d.v, r); ok && t.Spec.OnlyPullsWith(secret) {
+			return "; nodes use it from their next pull"
+		}
+	}
+	return ""
+}

@@ -36,6 +36,9 @@ func Resolve(v *state.Snapshot, namespace string, t *object.PodTemplate) (Reads,
 			return Reads{}, &reconcile.Failure{Reason: object.ReasonConfig, Message: fmt.Sprintf("%s does not exist in namespace %s; create it, or remove the reference", ReadKey(r), namespace)}
 		}
 		out.add(v, o)
+		if t.OnlyPullsWith(r) {
+			delete(out.Rolling, ReadKey(r))
+		}
 	}
 	if f := CheckKeys(v.Get, namespace, t); f != nil {
 		return Reads{}, f

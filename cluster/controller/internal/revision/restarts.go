@@ -53,7 +53,7 @@ func Restarts(v *state.Snapshot, workloads Workloads, after object.Object, runs 
 				// pods have this very content.
 				x, _ := w.Rollout()
 				lacked := x.Status.Reason == object.ReasonConfig
-				if want, _ := w.Pods(); (rolls || lacked) && !(before == nil && lacked && isComplete(then(), workloads, w)) {
+				if want, _ := w.Pods(); (rolls && !w.Template().OnlyPullsWith(after.Ref()) || lacked) && !(before == nil && lacked && isComplete(then(), workloads, w)) {
 					add(r, want)
 				}
 			}

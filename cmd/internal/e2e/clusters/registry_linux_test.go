@@ -40,6 +40,7 @@ secret "registry" {
 
 deployment "web" {
   pod {
+    labels           = { app = "web" }
     registry_secrets = [secret.registry.name]
     container "web" {
       image = "${var.private}/web:1"` + probed + `    }
@@ -117,11 +118,15 @@ func TestRegistriesAndContainerd(t *testing.T) {
 		}
 	})
 
-	step("a waiting pod gets a new password", func(*testing.T) {
+	step("a waiting pod gets a new password, and no pod restarts", func(t *testing.T) {
 		private.Set(registrytest.Faults{Password: "two"})
 		c.must(0, c.declarePod("late", `registry_secret = "registry"`, push(private, "late:1"), "--detach")...)
 		c.awaitOutput("refuses access", "why", "late")
+		before := containers(get[object.Pod](c, "pods", "-l", "app=web"))
 		c.must(0, append(apply, "--var", "password=two")...)
+		if after := containers(get[object.Pod](c, "pods", "-l", "app=web")); len(before) != 2 || !maps.Equal(before, after) {
+			t.Errorf("the containers were %v, and are %v", before, after)
+		}
 		c.awaitOutput(`1/1`, "get", "pod", "late")
 	})
 
