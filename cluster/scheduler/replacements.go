@@ -48,10 +48,14 @@ func (s *Scheduler) reserveForRevert(v *state.Snapshot, set *object.StatefulSet,
 	}
 }
 
-// leavesRoom reports whether other pods can count on the room of a pod that is stopping. A daemon set that is rolling
-// out needs it for the successor, which can run nowhere else.
+// leavesRoom reports whether other pods can count on the room of a pod that is stopping. A set that is rolling out
+// needs it for the successor, which it creates only afterwards.
 func leavesRoom(v *state.Snapshot, p *object.Pod) bool {
-	set, ok := state.Find[*object.DaemonSet](v, p.Owner)
+	set, ok := state.Find[object.Workload](v, p.Owner)
 	n, exists := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
-	return !ok || !exists || v.OwedPods(set) == 0 || !set.NodeFilter()(n)
+	if !ok || !exists || p.IsRun() || p.Spec.Preempted || v.OwedPods(set) == 0 {
+		return true
+	}
+	want, _ := set.Pods()
+	return !set.PerNode() && p.Spec.Ordinal >= want || !set.Template().NodeFilter(p.Owner.Kind)(n)
 }
