@@ -17,5 +17,10 @@ func mayHaveLogin(v *state.Snapshot, node string, secret object.Ref) bool {
 			return true
 		}
 	}
+	for x := range v.ImagePulls(object.Ref{Kind: object.KindNode, Name: node}) {
+		if x.Namespace == secret.Namespace && !x.Status.Done && slices.Contains(x.Spec.Pod.Logins, secret.Name) {
+			return true
+		}
+	}
 	return false
 }

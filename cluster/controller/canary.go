@@ -189,6 +189,9 @@ func (r *deploymentReconciler) returnToProven(in rollout.Input) {
 	again := r.rolloutInput()
 	again.Paused, again.Scaled = false, false
 	step := rollout.Next(again)
+	if r.stepAwaitsImages(step) {
+		return
+	}
 	if r.shareShortfall(step); step.Changed || r.needsNewPlacement(step) {
 		r.resizeSets(again, step)
 	}

@@ -58,7 +58,7 @@ func (d *daemonSetReconciler) advance() {
 			d.RecordEvent(d.set.Ref(), reconcile.LevelInfo, "rolled", "is complete: %s", reconcile.Plural(done, "pod"))
 		}
 		st.Phase, st.Proven, st.Retried = object.RolloutStable, d.version, time.Time{}
-	case st.Phase != object.RolloutStable: // no apply waits for a node that joins later
+	case st.Phase == object.RolloutProgressing && st.Wait == "": // no apply waits for a node that joins later
 		d.checkDeadline()
 	}
 }
@@ -114,8 +114,9 @@ func (d *daemonSetReconciler) replaceOldPods() (beside, instead []*nodePods) {
 			surge--
 			beside = append(beside, x)
 		case missing > 0:
-			missing--
-			give(x.old, renewed)
+			if missing--; !d.podsAwaitImages(d.template(d.version), x.old...) {
+				give(x.old, renewed)
+			}
 		}
 	}
 	for _, x := range d.nodes {

@@ -50,7 +50,7 @@ func markRolloutFailed(w *reconcile.Work, o object.Workload, st *object.RolloutS
 	if r, _ := o.Rollout(); r.Update.OnFailure == health.OnPause {
 		st.Phase = object.RolloutPaused
 	}
-	st.Reason, st.Message, st.LastLog = f.Reason, f.Message, f.Log
+	st.Reason, st.Message, st.LastLog, st.Wait = f.Reason, f.Message, f.Log, ""
 	w.SetReason("%s failed: %s", o.Head().Name, f.Reason)
 	w.RecordEvent(o.Ref(), reconcile.LevelWarning, "rollout_failed", "%s: %s", f.Reason, f.Message)
 }

@@ -398,11 +398,16 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 	}
 	switch {
 	case m.set.Spec.Update.Strategy == "recreate" && len(r.old) > 0:
-		m.SetReason("%s rolls", m.set.Name)
+		var old []*object.Pod
 		for _, run := range r.old {
-			for p := range m.members(run.Pods()) {
-				m.replace(p)
-			}
+			old = slices.AppendSeq(old, m.members(run.Pods()))
+		}
+		if m.podsAwaitImages(m.template(m.version), old...) {
+			return
+		}
+		m.SetReason("%s rolls", m.set.Name)
+		for _, p := range old {
+			m.replace(p)
 		}
 		m.checkDeadline()
 	case r.busy || extra || r.next == nil:
@@ -411,6 +416,7 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 		}
 	case m.pausesAtStep(r.reached):
 	case m.waitsForAvailability():
+	case m.podsAwaitImages(m.template(m.version), r.next):
 	default:
 		st.Step++
 		m.SetReason("%s rolls", m.set.Name)

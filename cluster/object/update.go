@@ -126,6 +126,8 @@ type DeploymentStatus struct {
 
 	// Baseline is what the last change found. The first rollout of a workload has none.
 	Baseline *Baseline `json:"baseline,omitempty" older:"omit"`
+	// Wait is WaitImage while ready pods stay until the images of their successors have arrived.
+	Wait Wait `json:"wait,omitempty" older:"omit"`
 }
 
 // Failed reports whether the rollout has failed, also if it waits for a decision because of

@@ -62,7 +62,7 @@ type VolumeMove struct {
 	Message string `json:"message,omitempty"`
 	// Address is that of the API of the node that has the old data.
 	Address string `json:"address,omitempty"`
-	// Images are those of the pods. The target pulls them while it copies.
+	// Images are the public images of the pods, for a target without NodeStatus.PullsAhead.
 	Images []string `json:"images,omitempty"`
 	// CPU and Memory are the requests of the pods, which the scheduler reserves on both nodes.
 	CPU    CPU   `json:"cpu,omitempty"`
@@ -74,7 +74,7 @@ type VolumeMove struct {
 	Writer VolumeWriter `json:"writer,omitzero"`
 	// Pause is the time from Stopped until the pods were ready again.
 	Pause Duration `json:"pause,omitempty"`
-	// Wait is what keeps a queued move from starting.
+	// Wait is what keeps a queued move from starting, or WaitImage after the copy.
 	Wait Wait `json:"wait,omitempty" older:"omit"`
 }
 

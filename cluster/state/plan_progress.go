@@ -23,7 +23,7 @@ func (v *Snapshot) IsHeldBack(w object.Workload) (held bool) {
 		held = held || waits(p)
 	}
 	r, rolls := w.Rollout()
-	return held && (!rolls || r.Status.Available >= r.Status.Ready)
+	return held && (!rolls || r.Status.Available >= r.Status.Ready && r.Status.Wait == "")
 }
 
 // PlanProgress returns when the plan of a revision last made progress, in any of its stacks. That is now while a
@@ -38,6 +38,11 @@ func (v *Snapshot) PlanProgress(of *object.Revision, now time.Time) time.Time {
 			continue
 		}
 		times, stacks[rev.Spec.Stack] = append(times, rev.Status.Since), true
+		for pull := range v.ImagePulls(rev.Ref()) {
+			if times = append(times, pull.Status.Since); !pull.Status.Done {
+				return now
+			}
+		}
 		for _, kind := range object.Workloads() {
 			steps = slices.AppendSeq(steps, All[object.Workload](v, kind, OfStack(rev.Spec.Stack)))
 		}

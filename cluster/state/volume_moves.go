@@ -140,3 +140,14 @@ func (v *Snapshot) Immovable(x *object.PersistentVolume) string {
 	}
 	return ""
 }
+
+// HasStartedOnCopy reports whether a container is known to have started since the move of a volume has switched.
+func (v *Snapshot) HasStartedOnCopy(x *object.PersistentVolume) bool {
+	started := func(c object.ContainerStatus) bool { return !c.Started.IsZero() || c.Restarts > 0 }
+	for p := range v.PodsMounting(x.Ref()) {
+		if x.Spec.Move.Switched() && !p.Over() && (p.Status.Phase == object.PodRunning || slices.ContainsFunc(p.Status.Containers, started)) {
+			return true
+		}
+	}
+	return false
+}

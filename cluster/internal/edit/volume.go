@@ -44,7 +44,7 @@ func (ed Editor) completeVolume(v *state.Snapshot, was, o object.Object, now tim
 		return after, restoreBackup(v, before, after, t, now)
 	}
 	var err error
-	if after.Spec.Move, err = updateMove(before, x.Spec.Move); err != nil {
+	if after.Spec.Move, err = updateMove(v, before, x.Spec.Move); err != nil {
 		return nil, err
 	}
 	after.Spec.Task, err = ed.updateTask(before, x.Spec.Task, now)
@@ -119,12 +119,12 @@ func (ed Editor) updateTask(before *object.PersistentVolume, asked *object.Volum
 }
 
 // updateMove returns the move of a volume after a client's write, which can only cancel it.
-func updateMove(before *object.PersistentVolume, asked *object.VolumeMove) (*object.VolumeMove, error) {
+func updateMove(v *state.Snapshot, before *object.PersistentVolume, asked *object.VolumeMove) (*object.VolumeMove, error) {
 	now := before.Spec.Move
 	if !now.Active() || asked == nil || asked.ID != now.ID || !asked.Cancel || now.Cancel {
 		return now, nil
 	}
-	if now.Switched() {
+	if now.Phase == object.MoveReturning || v.HasStartedOnCopy(before) {
 		e := object.Errorf(object.CodeInvalid, before.Ref(), "has been switched to its copy, which pods may have written, so its move cannot be cancelled any more")
 		e.Hint = "The move returns to the old data by itself if the pods fail. Otherwise, move the volume back afterwards."
 		return nil, e

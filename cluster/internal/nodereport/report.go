@@ -20,10 +20,11 @@ type Sender struct {
 	Forgotten bool
 }
 
-// Known reports whether a snapshot has all pods and volumes of a report on the node. If not, they were
+// Known reports whether a snapshot has all pods, volumes and image pulls of a report on the node. If not, they were
 // deleted, or the snapshot is older than the node's.
 func Known(v *state.Snapshot, node string, r *object.Report) bool {
-	return allKnown(v, node, r.Pods) && volumesKnown(v, node, r.Volumes)
+	return allKnown(v, node, r.Pods) && volumesKnown(v, node, r.Volumes) &&
+		!slices.ContainsFunc(r.Pulls, func(x object.ImagePullReport) bool { return reportedPull(v, node, x) == nil })
 }
 
 // Write adds what a report changes to a changeset. format is the one that every master knows. It returns
@@ -47,6 +48,9 @@ func Write(v *state.Snapshot, c *object.Changeset, from Sender, r object.Report,
 	}
 	for i := range r.Volumes {
 		reportVolume(t, from.Node, &r.Volumes[i])
+	}
+	for _, x := range r.Pulls {
+		reportPull(t, from.Node, x)
 	}
 	reportFound(t, from.Node, r.Found)
 	t.report(from.Node, &r, from.ClockOff)

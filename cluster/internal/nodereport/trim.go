@@ -20,6 +20,9 @@ func Trim(r *object.Report) {
 	trim(reflect.ValueOf(&r.Labels).Elem())
 	trim(reflect.ValueOf(&r.Events).Elem())
 	trim(reflect.ValueOf(&r.Status).Elem())
+	for i := range r.Pulls {
+		trim(reflect.ValueOf(&r.Pulls[i].Status).Elem())
+	}
 	for i := range r.Pods {
 		trim(reflect.ValueOf(&r.Pods[i].Status).Elem())
 	}

@@ -251,6 +251,7 @@ func (w *world) replace(m *machine) bool {
 		m.disconnect(w.now, false)
 	}
 	m.processes, w.atRest = nil, false
+	clear(m.images)
 	w.logf("node %s is destroyed", m.name)
 	w.pass(nodeTimeout + time.Second)
 	w.giveUpCopies(m)

@@ -46,6 +46,10 @@ import (
 //	with [FLAG...]           the following plans have --stop-first or --skip-steps
 //	runs WORKLOAD IMAGE NUMBER  the machines run that many working pods of it, and none with another image
 //	slow NODE                pods take 10 s longer to start there
+//	pulls DURATION           nodes take that long to get images ahead of their pods
+//	registry [IMAGE REASON]  from now on, it refuses those pulls of the image
+//	released NODE            the node cannot pull ahead
+//	cancel VOLUME            cancel its move
 //	crawl                    pods take 45 s to start, and jobs take minutes
 //	serves SERVICE NUMBER    from now on, at least that many pods receive its traffic; without arguments, any number
 //	wait DURATION
@@ -201,6 +205,30 @@ func (s *script) do(command string, args []string) error {
 		return contains(fmt.Sprint(s.imagesOf(func(r object.Ref) bool { return r.Name == args[0] })), "map["+args[1]+":"+args[2]+"]")
 	case "slow":
 		s.nodes[slices.Index(nodeNames, text)].startTime += 10 * time.Second
+	case "pulls":
+		d, err := time.ParseDuration(text)
+		for _, m := range s.nodes {
+			m.pullTime = d
+		}
+		return err
+	case "registry":
+		image, reason, _ := strings.Cut(text, " ")
+		s.registry, s.atRest = registry{image: reason}, false
+		for _, m := range s.nodes {
+			m.changed = true
+		}
+	case "released":
+		m, c := s.nodes[slices.Index(nodeNames, text)], object.Changeset{Author: "node/" + text}
+		n, _ := s.state().Get(m.ref())
+		m.released = true
+		c.UpdateStatus(n, m.register(s.now))
+		return s.write(c)
+	case "cancel":
+		o, _ := s.state().Get(object.Ref{Kind: object.KindVolume, Namespace: object.DefaultNamespace, Name: text})
+		x := o.Clone().(*object.PersistentVolume)
+		x.Spec.Move = new(*x.Spec.Move)
+		x.Spec.Move.Cancel, s.atRest = true, false
+		return s.masters.put(x)
 	case "crawl":
 		s.slowDown()
 	case "serves":

@@ -31,7 +31,10 @@ var startTimes = []time.Duration{100 * time.Millisecond, time.Second, time.Secon
 type machine struct {
 	name      string
 	startTime time.Duration
-	silent    time.Time // since when it is cut off from the masters; zero: it is connected
+	pullTime  time.Duration
+	images    map[string]time.Time // when each has arrived, or will
+	released  bool                 // it cannot pull ahead
+	silent    time.Time            // since when it is cut off from the masters; zero: it is connected
 	processes []*process
 	changed   bool      // its pods have changed since it last looked
 	next      time.Time // when something happens on it next; zero: nothing will
@@ -85,7 +88,7 @@ func (m *machine) register(now time.Time) *object.Node {
 	return &object.Node{
 		Meta: object.Meta{Kind: object.KindNode, Name: m.name, Labels: map[string]string{"zone": zone}},
 		Status: object.NodeStatus{
-			Condition: object.NodeReady, Since: now, CPU: 4000, Memory: 8 << 30, Pods: 110, Devices: devicesOfNodes[m.name],
+			Condition: object.NodeReady, Since: now, CPU: 4000, Memory: 8 << 30, Pods: 110, Devices: devicesOfNodes[m.name], PullsAhead: !m.released,
 			Attributes: map[string]string{object.FormatAttribute: strconv.Itoa(object.Format), "kernel": "6.12.0"},
 		},
 	}
@@ -100,6 +103,8 @@ func (w *world) observePods(events []state.Event) {
 		node := ""
 		switch x := changed(&events[i]).(type) {
 		case *object.Pod:
+			node = x.Spec.Node
+		case *object.ImagePull:
 			node = x.Spec.Node
 		case *object.PersistentVolume:
 			node = x.Spec.Node
@@ -224,6 +229,7 @@ func (w *world) runAgent(m *machine, c *object.Changeset) {
 		w.runTask(m, x, c)
 	}
 	w.runCopies(m, c)
+	w.runPulls(m, c)
 }
 
 func (w *world) startProcess(m *machine, p *object.Pod) *process {
@@ -238,6 +244,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 		locked: setting(v, p, "SERVER") != "",
 		broken: w.isBroken(p, t) || w.down[mainImage(t)] || w.failsOnCopy(p), finite: p.IsRun() || p.Owner.IsZero() && t.RunsToEnd(),
 	}
+	m.download(t, x.running)
 	if x.ready = x.running; x.finite {
 		x.ends = x.running.Add(w.runTimeOf(p))
 	}

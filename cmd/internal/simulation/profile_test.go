@@ -32,6 +32,9 @@ func (w *world) drawProfile(d dice) {
 		w.application = newApplication(d)
 		w.application.full = w.profile.full
 	}
+	for _, m := range w.nodes {
+		m.pullTime = oneOf(d, pullTimes...)
+	}
 }
 
 func (w *world) slowDown() {

@@ -237,7 +237,7 @@ func checkEverythingHappened(t *testing.T, total counts) {
 		"move done", "move failed", "move cancelled", "class changed", "volume saved", "volume refilled",
 		"scaled up", "scaled down", "count fits the load", "pod preempted", "budget used",
 		applicationAction.name, "login failed", "request followed", "revert on a healthy cluster",
-		"fix on a degraded cluster", "rollback of a fix", "scale-up on call", "advice followed",
+		"fix on a degraded cluster", "rollback of a fix", "scale-up on call", "advice followed", "image pulled ahead", "successor followed",
 	}
 	for _, x := range edits {
 		names = append(names, x.name)

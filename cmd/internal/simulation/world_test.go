@@ -34,10 +34,11 @@ type world struct {
 	disks       disks
 	bystander   int // the version of the bystander stack
 
-	atRest      bool      // nothing has happened since the cluster came to rest
-	lastActive  time.Time // when a pod, a workload or a revision last changed
-	watch       *watch    // of the apply that is being observed, or nil
-	release     *release  // that has not ended, or nil
+	atRest      bool                     // nothing has happened since the cluster came to rest
+	lastActive  time.Time                // when a pod, a workload or a revision last changed
+	watch       *watch                   // of the apply that is being observed, or nil
+	release     *release                 // that has not ended, or nil
+	vacancies   map[object.Ref][]vacancy // by workload
 	history     history
 	markers     map[dataPlace]marker
 	lastWritten map[placeOf]string // IDs of volumes
@@ -46,7 +47,8 @@ type world struct {
 
 	concessions  object.Concessions // of the plans that are made now
 	down         map[string]bool    // images that crash at their start for now; only cases set it
-	leastServers map[string]int     // by the name of a service; only cases set it
+	registry     registry
+	leastServers map[string]int // by the name of a service; only cases set it
 
 	counts  counts
 	steps   []string // for the report
@@ -65,7 +67,7 @@ type failure struct {
 
 func newWorld(m *masters, firstIndex uint64, d dice) *world {
 	w := &world{
-		masters: m, store: state.Load(firstIndex, nil), now: epoch, lastActive: epoch, project: newProject(),
+		masters: m, store: state.Load(firstIndex, nil), now: epoch, lastActive: epoch, project: newProject(), vacancies: map[object.Ref][]vacancy{},
 		accepted: map[string]*config{}, history: newHistory(), stores: newStores(), disks: newDisks(), markers: map[dataPlace]marker{}, lastWritten: map[placeOf]string{}, givenUp: map[string]bool{}, startsEmpty: map[string]bool{}, counts: counts{}, shown: map[string]string{},
 	}
 	m.world, w.load = w, load{pods: 1.5}
@@ -75,7 +77,7 @@ func newWorld(m *masters, firstIndex uint64, d dice) *world {
 	c := object.Changeset{Author: "master"}
 	c.Create(network)
 	for _, name := range nodeNames {
-		n := &machine{name: name, startTime: oneOf(d, startTimes...)}
+		n := &machine{name: name, startTime: oneOf(d, startTimes...), images: map[string]time.Time{}}
 		w.nodes = append(w.nodes, n)
 		c.Create(n.register(w.now))
 	}
@@ -119,6 +121,7 @@ func (w *world) commit(batch []object.Changeset) []error {
 	w.observePods(events)
 	w.require("no node's devices are overcommitted", devicesSuffice(v, events))
 	w.require("no node is overcommitted", nodesAreNotOvercommitted(v, events))
+	w.require("no pod stops before its successor has its images", w.successorsHaveImages(events))
 	w.followRelease(events)
 	w.require("enough pods receive traffic", haveServers(v, w.leastServers))
 	w.followMarkers(v, events)
@@ -196,6 +199,8 @@ func describe(o object.Object) string {
 			text += fmt.Sprintf(" move to %s: %s %s", m.Destination(), m.Phase, m.Message)
 		}
 		return text
+	case *object.ImagePull:
+		return fmt.Sprintf("node=%s for=%s %v candidate=%t done=%t", x.Spec.Node, x.Spec.For, imagesIn(x.Spec.Pod.Template()), x.Spec.Candidate, x.Status.Done)
 	case *object.Backup:
 		return fmt.Sprintf("%+v", x.Status.Run)
 	case object.Workload:

@@ -77,6 +77,7 @@ func newSimulation(queue *controller.Queue, fork *state.Store, p *object.Plan, f
 		queue = controller.NewQueue(controller.All())
 		queue.Seed(fork.Snapshot())
 	}
+	fork.AssumeImages()
 	queue.Postpone("revision") // its reconciler reads all that was changed
 	r := &simulation{
 		stopped: func() error { return nil }, fork: fork, queue: queue, scheduler: scheduler.New(), nodes: newFleet(m, from, p), each: each,

@@ -37,6 +37,8 @@ func topicsOf(list []Topic, e *state.Event) []Topic {
 			continue
 		case *object.Pod:
 			list = append(list, Topic{kind, Node, x.Spec.Node})
+		case *object.ImagePull:
+			list = append(list, Topic{kind, Node, x.Spec.Node})
 		case *object.PersistentVolume:
 			if list = append(list, Topic{kind, Node, x.Spec.Node}); x.Moving() {
 				list = append(list, Topic{kind, Node, x.Spec.Move.Spare().Node})

@@ -40,6 +40,8 @@ type Result struct {
 	// Done means that the key needs no further reconciliation once the changes are committed,
 	// unless another writer comes in between: the changes need not wake it. False promises nothing.
 	Done bool
+
+	pulls []*object.ImagePull // that the key waits for; see PullsAhead
 }
 
 // OwnKey returns the key of the changed object itself, for controllers that are woken by their own

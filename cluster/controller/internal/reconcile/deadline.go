@@ -35,7 +35,7 @@ func Latest(a, b time.Time) time.Time {
 }
 
 // ProgressDeadline returns when a workload has failed that has made no progress since a time. The time in which its
-// pods wait for other steps of the plan does not count. The workload may be nil.
+// pods wait for other steps of the plan, or for downloads that progress, does not count. The workload may be nil.
 func (w *Work) ProgressDeadline(of object.Workload, since time.Time, limit time.Duration) time.Time {
 	end := w.StartDeadlineAfter(since, limit)
 	if w.Now.Before(end) || of == nil {
@@ -47,7 +47,10 @@ func (w *Work) ProgressDeadline(of object.Workload, since time.Time, limit time.
 	}
 	for _, p := range pods { // pods that are created again and again must not extend it
 		if p.Spec.Node != "" && !p.Spec.Stop && p.CreatedAt.Before(end) {
-			since = Latest(since, p.Spec.Waited)
+			since = Latest(since, Latest(p.Spec.Waited, p.Status.Downloaded))
+			if p.Status.Download != nil && p.Status.Reason == "" { // its node aborts a download that stalls
+				return w.Now.Add(RetryDelay)
+			}
 		}
 	}
 	if w.State.IsHeldBack(of) {

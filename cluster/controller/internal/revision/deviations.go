@@ -61,7 +61,7 @@ func (a *reconciler) deviations() (kept int, out []object.Deviation) {
 			out = append(out, object.Deviation{Pod: name, Planned: planned, Why: "it is not there any more"})
 		case p.Spec.Node == planned:
 			kept++
-		case p.Spec.Node == "", p.Created < a.rev.Created && p.Spec.Stop: // the revision does not wait for it, or for its successor
+		case p.Spec.Node == "", p.Created < a.rev.Created && (p.Spec.Stop || a.State.Leaving(p)): // the revision does not wait for it, or for its successor
 		default:
 			out = append(out, object.Deviation{Pod: name, Planned: planned, Actual: p.Spec.Node, Why: cmp.Or(p.Spec.Elsewhere, "it was placed while the plan was not being followed")})
 		}

@@ -103,6 +103,9 @@ func failedGate(e *object.Error) gate {
 // blockedHealth returns the health of a change of the open wave that cannot be written yet. That is the
 // health of what it waits for, and it is never open.
 func (a *reconciler) blockedHealth(c *object.RevisionChange) gate {
+	if a.images[c.Ref].Holds() {
+		return a.waitForImages(c.Ref)
+	}
 	if c.Op == object.OpDelete && a.cleanedUp != nil {
 		return a.withRefusal(a.cleanedUp.Ref(), a.waitForEvent())
 	}

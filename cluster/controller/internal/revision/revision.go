@@ -121,6 +121,7 @@ type reconciler struct {
 	inheritedPods []object.Ref                          // those of them that earlier revisions have started
 	byRef         map[object.Ref]*object.RevisionChange // see change; nil: not looked up
 	refusals      map[object.Ref]*object.Event          // see refusalOf; nil: not looked up
+	images        map[object.Ref]reconcile.ImageWait    // by change; see awaitsImages
 	waits         waits
 	straggler     func() (uint64, *object.Error) // lastStraggler, once for each write of a wave
 }
@@ -384,6 +385,9 @@ func (a *reconciler) writeChange(c *object.RevisionChange) (bool, *object.Error)
 	if a.waitsForJob(c.After.Object) {
 		return false, nil
 	}
+	if job, ok := c.After.Object.(*object.Job); ok && c.Runs && a.awaitsImages(c.Ref, a.successorsOfTurn(job)...) {
+		return false, nil
+	}
 	after := c.After.Clone()
 	if s := after.StatusPtr(); s != nil {
 		reflect.ValueOf(s).Elem().SetZero()
@@ -471,7 +475,9 @@ func (a *reconciler) declarePod(old, want *object.Pod, replace bool) bool {
 		case old.Spec.Stop:
 			return false
 		case replace || have.Spec.Pod == nil || row.Spec.Pod == nil || !object.Equal(have, same) || !object.SamePins(have, row):
-			a.StopPod(old, "replaced by revision "+a.rev.Name)
+			if !old.Status.Ready || row.Spec.Pod == nil || !a.awaitsImages(old.Ref(), reconcile.SuccessorOf(a.State, old, row.Spec.Pod)) {
+				a.StopPod(old, "replaced by revision "+a.rev.Name)
+			}
 			return false
 		}
 		after := old.Clone().(*object.Pod)

@@ -81,9 +81,13 @@ func (m *mover) node(name string) *object.Node {
 	return n
 }
 
-// cancellation returns how a user has cancelled a move that has not switched, or "".
+func (m *mover) isCancelled() bool {
+	return slices.ContainsFunc(m.volumes, func(x *object.PersistentVolume) bool { return x.Spec.Move.Cancel })
+}
+
+// cancellation returns how a user has cancelled a move, or "".
 func (m *mover) cancellation() string {
-	if slices.ContainsFunc(m.volumes, func(x *object.PersistentVolume) bool { return x.Spec.Move.Cancel }) {
+	if m.isCancelled() {
 		return "it was cancelled"
 	}
 	if n := m.node(m.move.From.Node); m.move.Drain && n != nil && !n.Spec.Drain {
@@ -173,7 +177,16 @@ func (m *mover) isCopied() bool {
 func (m *mover) awaitCopy() {
 	m.describePods()
 	m.move.Address, m.move.Message = m.node(m.move.From.Node).Status.Address, ""
+	var images reconcile.ImageWait
+	if m.move.Phase == object.MoveCopying {
+		images, m.move.Wait = m.awaitImages(), ""
+	}
 	switch {
+	case images.Failure != nil:
+		m.fail(images.Failure.Message)
+		return
+	case images.Holds() && m.isCopied():
+		m.move.Wait, m.move.Message = object.WaitImage, images.Message
 	case m.move.Phase == object.MoveQueued:
 		wait, message := m.awaitedTurn()
 		if message != m.volumes[0].Spec.Move.Message { // older masters would drop a write of the wait alone
@@ -205,7 +218,7 @@ func (m *mover) describePods() {
 		}
 		cpu, memory = cpu+p.Spec.CPU, memory+p.Spec.Memory
 		for _, c := range slices.Concat(t.Init, t.Containers) {
-			if c.Pull != "never" && t.Credentials == "" { // a node gets credentials only for its own pods
+			if c.Pull != "never" && t.Credentials == "" && !m.node(m.move.To.Node).Status.PullsAhead { // an older node gets credentials only for its own pods
 				images = append(images, t.Pinned(c.Image))
 			}
 		}
@@ -300,11 +313,14 @@ func (m *mover) awaitStart() {
 	if failure != "" && !works && m.targetWasAway() {
 		failure = "" // it may be of the time without the node
 	}
+	m.move.Cancel = !works && m.isCancelled() && !slices.ContainsFunc(m.volumes, m.State.HasStartedOnCopy)
 	switch {
 	case works:
 		m.complete(failure != "")
 	case m.move.Ready == 0 || m.isUnobserved():
 		m.complete(len(m.pods) > 0 || m.hasNewWriter())
+	case m.move.Cancel:
+		m.beginReturn(m.cancellation())
 	case failure != "":
 		m.beginReturn(failure)
 	default:
@@ -458,7 +474,7 @@ func (m *mover) fail(why string) {
 
 // complete ends the move with the new location. If keep is set, the old data is kept as destroyed data is.
 func (m *mover) complete(keep bool) {
-	m.move.Message = ""
+	m.move.Message, m.move.Cancel = "", false
 	m.enter(object.MoveDone)
 	m.write(func(x *object.PersistentVolume) {
 		from := x.Spec.Move.From
@@ -516,7 +532,7 @@ func (m *mover) leave(x *object.PersistentVolume, at object.VolumeLocation, keep
 
 func (m *mover) enter(phase object.MovePhase) {
 	m.SetReason("the move of %s is %s", m.volumes[0].Name, phase)
-	m.move.Phase, m.move.Since = phase, m.Now
+	m.move.Phase, m.move.Since, m.move.Wait = phase, m.Now, ""
 }
 
 // write stores the progress in all volumes. change, which may be nil, can make further changes to each.

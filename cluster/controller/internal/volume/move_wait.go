@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/health"
+	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -42,6 +44,20 @@ func (m *mover) awaitedTurn() (wait object.Wait, message string) {
 // awaitsTurn does not name the other volume, which may belong to another team.
 const awaitsTurn = "waits for another move from the same node"
 
+// awaitImages requests the images of the ready pods where they will run after the move.
+func (m *mover) awaitImages() reconcile.ImageWait {
+	var successors []reconcile.Successor
+	patience := time.Duration(0)
+	for _, p := range m.pods {
+		if t := m.State.Template(p); t != nil && !p.IsRun() && health.Live(p) && p.Status.Ready {
+			s := reconcile.SuccessorOf(m.State, p, t)
+			s.Node = m.move.To.OnDisk()
+			successors, patience = append(successors, s), max(patience, health.ProgressDeadline(s.Workload))
+		}
+	}
+	return m.AwaitImages(m.volumes[0].Ref(), patience, successors...)
+}
+
 // awaitedPause returns why the pods must not be stopped yet, or "".
 func (m *mover) awaitedPause() string {
 	if n := m.node(m.move.To.Node); n.Status.Condition != object.NodeReady {
@@ -50,6 +66,9 @@ func (m *mover) awaitedPause() string {
 	var stacks []string
 	for _, x := range m.volumes {
 		stacks = append(stacks, x.Spec.Stack)
+		for _, user := range m.State.VolumeUsers(x) { // in the middle of an update, it may have no pods
+			stacks = append(stacks, user.Head().Stack)
+		}
 	}
 	for _, p := range m.pods {
 		if p.Spec.Node != "" && (p.IsRun() || p.Owner.IsZero()) {

@@ -51,7 +51,22 @@ func (d *drainBudgets) exhausted(ctx context.Context) (out []string) {
 	return out
 }
 
-// report prints each budget that the drain begins to wait for, and each change of its numbers, until ctx ends.
+// awaitedImages describes the image pulls that keep pods on the node now.
+func (d *drainBudgets) awaitedImages(ctx context.Context) (out []string) {
+	pulls, _ := client.List[*object.ImagePull](ctx, d.Client, object.KindImagePull, client.ListOptions{}) // older masters lack the kind
+	if len(pulls) == 0 {
+		return nil
+	}
+	pods, _ := client.List[*object.Pod](ctx, d.Client, object.KindPod, client.ListOptions{Node: d.node, Rows: true})
+	for _, x := range pulls {
+		if !x.Status.Done && slices.ContainsFunc(pods, func(p *object.Pod) bool { return p.Owner == x.Spec.For }) {
+			out = append(out, x.Spec.For.String()+" "+x.Waiting())
+		}
+	}
+	return out
+}
+
+// report prints each budget and image that the drain begins to wait for, and each change of its numbers, until ctx ends.
 func (d *drainBudgets) report(ctx context.Context, say func(string)) {
 	var shown []string
 	for {
@@ -60,18 +75,25 @@ func (d *drainBudgets) report(ctx context.Context, say func(string)) {
 			return
 		case <-time.After(budgetPause):
 		}
-		now := d.exhausted(ctx)
+		now := d.awaitedImages(ctx)
+		for _, text := range d.exhausted(ctx) {
+			now = append(now, "waiting for more ready pods: "+text)
+		}
 		for _, text := range now {
 			if !slices.Contains(shown, text) {
-				say("waiting for more ready pods: " + text)
+				say(text)
 			}
 		}
 		shown = now
 	}
 }
 
-// explain adds the budgets that keep pods on the node to the error of a drain that has timed out.
+// explain adds the images and budgets that keep pods on the node to the error of a drain that has timed out.
 func (d *drainBudgets) explain(ctx context.Context, e *object.Error) *object.Error {
+	if list := d.awaitedImages(ctx); len(list) > 0 {
+		e.Message += ": " + list[0]
+		e.Hint = "The drain continues on the masters when the images have arrived. See: berth get image_pulls -A"
+	}
 	if list := d.exhausted(ctx); len(list) > 0 {
 		e.Message += ": " + strings.Join(list[:min(len(list), 3)], "; ")
 		if len(list) > 3 {

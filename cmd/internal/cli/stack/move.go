@@ -142,6 +142,11 @@ func (t tracker) cancelMove(x *object.PersistentVolume, detach bool) applyResult
 	if err == nil && !detach {
 		_, err = t.client.WaitFor(t.ctx, x.Ref(), func(o object.Object) (bool, error) {
 			y, ok := o.(*object.PersistentVolume)
+			if ok && y.Spec.Move != nil && y.Spec.Move.Phase == object.MoveDone {
+				e := object.Errorf(object.CodeInvalid, x.Ref(), "has moved to %s, because a pod started on the copy before the move could be cancelled", y.Spec.Move.Destination())
+				e.Hint = "To move it back: " + object.MoveCommand(x.Ref()) + " --to " + y.Spec.Move.From.Node
+				return false, e
+			}
 			return !ok || !y.Moving(), nil
 		})
 	}
