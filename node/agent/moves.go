@@ -138,7 +138,7 @@ func (m *moves) catchUp(s *moveStep) (took time.Duration, err error) {
 	if move.Phase == object.MoveFinishing {
 		return m.round(s, m.progress(s))
 	}
-	for _, image := range move.Images {
+	for _, image := range move.Images { // only masters that create no image pulls set them
 		if _, err := m.a.cfg.Runtime.PullImage(s.ctx, image, nil, container.PullMissing); err != nil {
 			return 0, fmt.Errorf("the pods could not start there: %w", err)
 		}

@@ -31,6 +31,7 @@ type reporter struct {
 	mu      sync.Mutex
 	pods    map[object.Ref]*reportEntry
 	volumes map[object.Ref]object.VolumeReport
+	pulls   map[object.Ref]object.ImagePullReport
 	found   []object.FoundVolume // to send; the next scan finds it again if that fails
 	status  *object.NodeStatus   // to send
 	last    *object.NodeStatus   // last one sent
@@ -72,7 +73,7 @@ type reportEntry struct {
 func newReporter(node string, labels map[string]string, m Masters, log *slog.Logger) *reporter {
 	return &reporter{node: node, labels: labels, masters: m, log: log,
 		pods: map[object.Ref]*reportEntry{}, volumes: map[object.Ref]object.VolumeReport{}, answer: time.Now(), wake: make(chan struct{}, 1), first: true,
-		unready: map[object.Ref]bool{}, gathered: make(chan struct{}, 1), asked: make(chan struct{}, 1)}
+		pulls: map[object.Ref]object.ImagePullReport{}, unready: map[object.Ref]bool{}, gathered: make(chan struct{}, 1), asked: make(chan struct{}, 1)}
 }
 
 // put queues a pod's status. The channel is closed when the masters have stored it, or a later one.
@@ -359,6 +360,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 	sent := r.pods
 	r.pods = map[object.Ref]*reportEntry{}
 	volumes := maps.Clone(r.volumes)
+	report.Pulls = slices.Collect(maps.Values(r.pulls))
 	status := r.status
 	r.status = nil
 	r.mu.Unlock()
@@ -386,6 +388,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 				delete(r.volumes, ref)
 			}
 		}
+		maps.DeleteFunc(r.pulls, func(_ object.Ref, x object.ImagePullReport) bool { return slices.Contains(report.Pulls, x) })
 		r.traffic.delivered()
 		r.setMeasures(answer.Measure)
 		for _, e := range sent {

@@ -52,6 +52,12 @@ func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 			served = served && (c.Ready || !r.c.Sidecar)
 		}
 	}
+	if s.Download != before.Download {
+		advanced := w.advances // the end of such a download counts, too
+		if w.advances = w.furthest.advances(s.Download); w.advances || advanced {
+			s.Downloaded = now()
+		}
+	}
 	if served && !w.sidecarsServed {
 		w.sidecarsServed = true
 		close(w.sidecarsReady)
@@ -142,6 +148,7 @@ func (w *worker) differs(s object.PodStatus) bool {
 	mine := w.current()
 	mine.Written, s.Written = 0, 0
 	mine.Download, s.Download = nil, nil
+	s.Downloaded = mine.Downloaded
 	return object.Digest(mine) != object.Digest(s)
 }
 
