@@ -388,6 +388,16 @@ var columns = map[object.Kind][]column{
 		wideCol("BY", func(o *object.Certificate, _ time.Time) string { return o.Spec.By }),
 		wideCol("COMMENT", func(o *object.Certificate, _ time.Time) string { return o.Spec.Comment }),
 	},
+	object.KindImagePull: {
+		col("FOR", func(o *object.ImagePull, _ time.Time) string { return o.Spec.For.Address() }),
+		col("NODE", func(o *object.ImagePull, _ time.Time) string { return o.Spec.Node }),
+		col("STATUS", func(o *object.ImagePull, _ time.Time) string {
+			if o.Status.Done {
+				return "done"
+			}
+			return cmp.Or(o.Status.Message, "requested")
+		}),
+	},
 	object.KindOperationPlan: {
 		col("PODS", func(o *object.OperationPlan, _ time.Time) string { return strconv.Itoa(len(o.Spec.Nodes)) }),
 		col("EXPIRES", func(o *object.OperationPlan, now time.Time) string { return expiry(o.Spec.Until, now) }),

@@ -44,6 +44,8 @@ func OfWorkload(w object.Workload, phase int) (int, string) {
 		return Open, text + ", paused: " + st.Message
 	case st.Phase == object.RolloutPaused:
 		return Open, text + ", paused"
+	case st.Wait != "":
+		return min(phase, Open), text + ", " + st.Message
 	case st.Phase == object.RolloutStable && st.Message != "":
 		return Done, text + "; " + st.Message
 	case st.Phase == object.RolloutStable:
