@@ -251,7 +251,6 @@ func (w *world) replace(m *machine) bool {
 		m.disconnect(w.now, false)
 	}
 	m.processes, w.atRest = nil, false
-	clear(m.images)
 	w.logf("node %s is destroyed", m.name)
 	w.pass(nodeTimeout + time.Second)
 	w.giveUpCopies(m)
@@ -301,6 +300,7 @@ func (w *world) replace(m *machine) bool {
 	} else {
 		join.Create(m.register(w.now))
 	}
+	clear(m.images)
 	m.reconnect(w.now)
 	w.require("a new node can join", w.write(join))
 	return true
