@@ -45,6 +45,8 @@ import (
 //	down [IMAGE]             from now on, new pods of this image crash, as if they lacked a database
 //	with [FLAG...]           the following plans have --stop-first or --skip-steps
 //	runs WORKLOAD IMAGE NUMBER  the machines run that many working pods of it, and none with another image
+//	import IMAGE BUILD [NAMESPACE]
+//	built WORKLOAD [BUILD]   its pods run that import of their image, or else the image from the registry
 //	slow NODE                pods take 10 s longer to start there
 //	pulls DURATION           nodes take that long to get images ahead of their pods
 //	registry [IMAGE REASON]  from now on, it refuses those pulls of the image
@@ -127,6 +129,10 @@ func (s *script) do(command string, args []string) error {
 			return s.apply(p)
 		}
 		s.saved = append(s.saved, p)
+	case "import":
+		return s.importImage(strings.Join(args[2:], ""), args[0], args[1])
+	case "built":
+		return s.runsBuild(func(r object.Ref) bool { return r.Name == args[0] }, strings.Join(args[1:], ""))
 	case "rollback":
 		number, err := strconv.Atoi(args[1])
 		if err != nil {
