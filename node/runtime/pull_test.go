@@ -17,8 +17,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 
-	"github.com/berthdev/berth/internal/registrytest"
 	"github.com/berthdev/berth/node/runtime/container"
+	"github.com/berthdev/berth/node/runtime/registrytest"
 )
 
 // puller is a runtime for which tests pull images.

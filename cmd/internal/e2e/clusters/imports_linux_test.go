@@ -19,7 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/berthdev/berth/internal/registrytest"
+	"github.com/berthdev/berth/cmd/internal/e2e"
+	"github.com/berthdev/berth/node/runtime/registrytest"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
@@ -153,11 +154,12 @@ func TestImportedImages(t *testing.T) {
 		t.Skip("needs buildah")
 	}
 	shareMachine(t)
+	e2e.DependOn(t, "testdata/imports")
 	c := startReal(t, "bim", "10.233.101.0/24", "10.150.0.0/16", "--services", "10.151.0.0/16", "--masters", "1", "--nodes", "3")
-	c.must(0, "-C", "testdata/workloads/import-team", "apply", "--auto-approve")
+	c.must(0, "-C", "testdata/imports/admin", "apply", "--auto-approve")
 	kim := "--token=" + strings.TrimSpace(c.must(0, "token", "create", "--name", "kim", "--jq", ".token").stdout)
 	team := func(args ...string) []string {
-		return append([]string{kim, "-C", "testdata/workloads/import-app"}, args...)
+		return append([]string{kim, "-C", "testdata/imports/app"}, args...)
 	}
 	other := func(args ...string) []string {
 		return append(team(args...)[1:], "--stack=other", "--var=namespace=other")

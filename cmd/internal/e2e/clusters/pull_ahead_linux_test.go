@@ -12,7 +12,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/e2e"
-	"github.com/berthdev/berth/internal/registrytest"
+	"github.com/berthdev/berth/node/runtime/registrytest"
 )
 
 // privateMember has one pod, which must stop before its successor starts.

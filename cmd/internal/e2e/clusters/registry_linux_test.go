@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/internal/registrytest"
+	"github.com/berthdev/berth/node/runtime/registrytest"
 )
 
 // probed gives a container a readiness probe, without which an apply watches it for ten seconds.
