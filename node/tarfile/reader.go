@@ -87,7 +87,7 @@ func (r *Reader) Next() (*tar.Header, error) {
 			return h, nil
 		}
 		text := h.PAXRecords[commentKey]
-		r.marked = r.marked || text == formatComment
+		r.marked = r.marked || text == formatComment || text == formerComment
 		if sum, ok := strings.CutPrefix(text, checksumPrefix); ok {
 			if r.checked = sum == hex.EncodeToString(r.in.marked); !r.checked {
 				return nil, ErrChecksum
@@ -101,7 +101,19 @@ func (r *Reader) end(hasMarker bool) error {
 	switch {
 	case r.entries == 0 && !r.marked && (hasMarker || r.in.n == 0):
 		return ErrEmpty
-	case !hasMarker, r.marked && !r.checked:
+	case !hasMarker:
+		return ErrCut
+	}
+	last, err := io.ReadAll(io.LimitReader(r.in, blockSize))
+	if err != nil {
+		return explained(err)
+	}
+	if sum, ok := strings.CutPrefix(string(last), checksumPrefix); ok && len(last) == blockSize {
+		if r.checked = strings.TrimRight(sum, "\x00") == hex.EncodeToString(r.in.marked); !r.checked {
+			return ErrChecksum
+		}
+	}
+	if r.marked && !r.checked {
 		return ErrCut
 	}
 	// This lets the sender finish, and gzip compare its own checksum.

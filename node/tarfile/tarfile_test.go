@@ -4,7 +4,9 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -113,5 +115,42 @@ func TestManyExtentsAreJoined(t *testing.T) {
 	joined := coarser(extents)
 	if last, end := joined[len(joined)-1], extents[len(extents)-1]; len(joined) != len(extents)/4 || last.Offset+last.Length != end.Offset+end.Length {
 		t.Errorf("%d extents, the last %v", len(joined), last)
+	}
+}
+
+// Python's tarfile fails at a global header that no entry follows.
+func TestArchiveEndsWithAnEntry(t *testing.T) {
+	archive, _ := sample(t)
+	var last byte
+	for r := tar.NewReader(bytes.NewReader(archive)); ; {
+		h, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		must(t, err)
+		last = h.Typeflag
+	}
+	if last == tar.TypeXGlobalHeader {
+		t.Error("the archive ends with a global header")
+	}
+	if python, err := exec.LookPath("python3"); err == nil {
+		list := exec.Command(python, "-c", "import sys, tarfile; print(len(list(tarfile.open(fileobj=sys.stdin.buffer, mode='r|'))))")
+		list.Stdin = bytes.NewReader(archive)
+		if out, err := list.CombinedOutput(); err != nil || string(out) != "3\n" {
+			t.Errorf("Python: %v: %s", err, out)
+		}
+	}
+}
+
+func TestArchivesOfEarlierReleasesAreChecked(t *testing.T) {
+	var b bytes.Buffer
+	w := tar.NewWriter(&b)
+	must(t, w.WriteHeader(comment(formerComment)), w.WriteHeader(&tar.Header{Name: "empty"}), w.Flush())
+	if _, err := Verify(bytes.NewReader(slices.Concat(b.Bytes(), make([]byte, 2*blockSize)))); !errors.Is(err, ErrCut) {
+		t.Errorf("without its checksum: %v", err)
+	}
+	must(t, w.WriteHeader(comment(fmt.Sprintf("%s%x", checksumPrefix, sha256.Sum256(b.Bytes())))), w.Close())
+	if s, err := Verify(&b); err != nil || !s.Checked {
+		t.Errorf("%+v, %v", s, err)
 	}
 }

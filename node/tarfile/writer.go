@@ -63,15 +63,14 @@ func (w *Writer) AddFile(h *tar.Header, content io.ReaderAt, extents []Extent) e
 	return err
 }
 
-// Close writes the checksum and the end marker.
+// Close writes the end marker and the checksum.
 func (w *Writer) Close() error {
 	if err := w.start(); err != nil {
 		return err
 	}
-	if err := w.Add(comment(checksumPrefix + hex.EncodeToString(w.sum.Sum(nil)))); err != nil {
-		return err
-	}
-	_, err := w.out.Write(make([]byte, 2*blockSize))
+	end := make([]byte, 3*blockSize)
+	copy(end[2*blockSize:], checksumPrefix+hex.EncodeToString(w.sum.Sum(nil)))
+	_, err := w.out.Write(end)
 	return err
 }
 
