@@ -13,7 +13,10 @@ import (
 // BackupSpec says what is backed up, where to, and when. Exactly one of Directory and S3 is set.
 type BackupSpec struct {
 	Schedule string `json:"schedule,omitempty" hcl:"schedule" effect:"in_place" doc:"When to back up, in the same forms as the schedule of a job, such as \"03:00\". Without a schedule, only berth backup run starts a backup."`
-	TimeZone string `json:"time_zone,omitempty" hcl:"time_zone" effect:"in_place" doc:"Time zone of the schedule, such as \"Europe/Berlin\". Default: UTC."`
+	TimeZone string `json:"time_zone,omitempty" hcl:"time_zone" effect:"in_place" doc:"Time zone of both schedules, such as \"Europe/Berlin\". Default: UTC."`
+
+	VerifySchedule string `json:"verify_schedule,omitempty" hcl:"verify_schedule" effect:"in_place" doc:"When to read all stored data and make a trial restore of each volume, in the same forms as schedule. Without it, only berth backup verify starts a verification."`
+	ReadOnly       bool   `json:"read_only,omitempty" hcl:"read_only" effect:"in_place" doc:"Only restores volumes from the store, which may belong to another cluster. Nothing is written to it. In such a block, volumes names the other namespaces that can use the store, as in \"shop/*\"."`
 
 	Cluster bool     `json:"cluster,omitempty" hcl:"cluster" effect:"in_place" doc:"Backs up the state of the cluster with its CA and encryption keys. Only administrators can set it."`
 	Volumes []string `json:"volumes,omitempty" hcl:"volumes" effect:"in_place" doc:"Names of the volumes to back up, in which * matches any text. Administrators can name other namespaces, as in \"shop/db-*\" or \"*/*\"."`
@@ -90,11 +93,16 @@ func (s *BackupSpec) SecretKeys() []string {
 }
 
 // Clock returns the schedule; ok is false if there is none.
-func (s *BackupSpec) Clock() (when Schedule, ok bool) {
-	if s.Schedule == "" {
+func (s *BackupSpec) Clock() (when Schedule, ok bool) { return s.clock(s.Schedule) }
+
+// VerifyClock returns the schedule of verifications; ok is false if there is none.
+func (s *BackupSpec) VerifyClock() (when Schedule, ok bool) { return s.clock(s.VerifySchedule) }
+
+func (s *BackupSpec) clock(schedule string) (when Schedule, ok bool) {
+	if schedule == "" {
 		return Schedule{}, false
 	}
-	when, err := ParseSchedule([]string{s.Schedule}, cmp.Or(s.TimeZone, "UTC"))
+	when, err := ParseSchedule([]string{schedule}, cmp.Or(s.TimeZone, "UTC"))
 	return when, err == nil
 }
 
@@ -116,7 +124,7 @@ func (o *Backup) Names(entry string, volume Ref) bool {
 
 // Covers reports whether the backup saves a volume.
 func (o *Backup) Covers(x *PersistentVolume) bool {
-	return !x.Destroyed() && slices.ContainsFunc(o.Spec.Volumes, func(entry string) bool { return o.Names(entry, x.Ref()) })
+	return !o.Spec.ReadOnly && !x.Destroyed() && slices.ContainsFunc(o.Spec.Volumes, func(entry string) bool { return o.Names(entry, x.Ref()) })
 }
 
 // ClusterWide reports whether the backup reads anything outside its own namespace.
@@ -147,7 +155,9 @@ func (s *BackupSpec) check(c *checker, at *step) {
 	if (s.Directory == nil) == (s.S3 == nil) {
 		c.fail(at, "Not one store", "A backup needs exactly one of the blocks directory and s3.")
 	}
-	if !s.Cluster && len(s.Volumes) == 0 {
+	if s.ReadOnly {
+		s.checkReadOnly(c, at)
+	} else if !s.Cluster && len(s.Volumes) == 0 {
 		c.fail(at, "Nothing to back up", "Set cluster = true, list volumes, or do both. For all volumes of this namespace: volumes = [\"*\"].")
 	}
 	for _, entry := range s.Volumes {
@@ -158,10 +168,22 @@ func (s *BackupSpec) check(c *checker, at *step) {
 	if s.MaxStop <= 0 {
 		c.fail(at.to("max_stop"), "Invalid duration", "max_stop must be longer than 0s.")
 	}
-	if s.Schedule == "" && s.TimeZone != "" {
+	if s.Schedule == "" && s.VerifySchedule == "" && s.TimeZone != "" {
 		c.warn(at.to("time_zone"), "Missing schedule", "time_zone applies to the schedule, and the backup has none. If it should have one: schedule = \"03:00\".")
 	}
 	c.schedule(s.Schedule, s.TimeZone, at)
+	c.scheduleIn("verify_schedule", s.VerifySchedule, "", at) // a wrong time zone has been reported
+}
+
+func (s *BackupSpec) checkReadOnly(c *checker, at *step) {
+	if s.Cluster || s.Schedule != "" || s.VerifySchedule != "" {
+		c.fail(at.to("read_only"), "Read-only store", "A read-only backup never runs. Remove cluster, schedule and verify_schedule.")
+	}
+	for _, entry := range s.Volumes {
+		if path.Base(entry) != "*" {
+			c.fail(at.to("volumes"), "Read-only store", "A read-only store serves whole namespaces, so it cannot be limited to %q. Write NAMESPACE/*, or leave out volumes for the block's own namespace.", entry)
+		}
+	}
 }
 
 func (s *BackupDirectory) check(c *checker, at *step) { c.absolute(s.Path, at.to("path")) }

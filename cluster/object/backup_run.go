@@ -20,6 +20,19 @@ type BackupStatus struct {
 	Verified time.Time `json:"verified,omitzero"`
 	// Damage says why the newest verification failed.
 	Damage string `json:"damage,omitempty"`
+	// VerifyClock is like Clock, for BackupSpec.VerifySchedule.
+	VerifyClock JobClock `json:"verify_clock,omitzero"`
+	// Retention says why the newest attempt to remove expired backups has left some.
+	Retention string `json:"retention,omitempty"`
+	// Store is the store that was opened last, and Filled is the start of the first run whose backups it got.
+	Store  string    `json:"store,omitempty"`
+	Filled time.Time `json:"filled,omitzero"`
+	// Emptied is when a run last found that the earlier backups were gone from the store.
+	Emptied time.Time `json:"emptied,omitzero"`
+	// OldKeys says that the keyring or the CA was rotated after the cluster's state was last saved, and StateDue
+	// that no run has started since.
+	OldKeys  bool `json:"old_keys,omitempty"`
+	StateDue bool `json:"state_due,omitempty"`
 }
 
 // BackupRequest asks for a run.
@@ -31,13 +44,14 @@ type BackupRequest struct {
 // BackupStep is what a run does at present.
 type BackupStep string
 
-// The steps of a run. The controller of backups starts a run and does BackupVolumes, through tasks for the
-// nodes. The leader does the other steps, because they need the store.
+// The steps of a run. The controller of backups starts a run and does BackupVolumes and BackupTrial, through
+// tasks for the nodes. The leader does the other steps, because they need the store.
 const (
 	BackupOpen    BackupStep = "open"    // check the store, and create its repositories
 	BackupVolumes BackupStep = "volumes" // save the volumes, one at a time
 	BackupFinish  BackupStep = "finish"  // save the cluster's state, which then names these backups, and apply the retention
-	BackupVerify  BackupStep = "verify"  // the only step of a verification
+	BackupVerify  BackupStep = "verify"  // the first step of a verification: read all stored data
+	BackupTrial   BackupStep = "trial"   // its second step: restore each volume beside its data
 	BackupDone    BackupStep = "done"
 )
 
@@ -63,6 +77,12 @@ type BackupRun struct {
 	// Failed counts what went wrong, and Errors describes the first of these.
 	Failed int      `json:"failed,omitempty"`
 	Errors []string `json:"errors,omitempty"`
+	// Warnings describes the first problems that did not make the run fail.
+	Warnings []string `json:"warnings,omitempty"`
+	// Restored is the number of volumes whose trial restores have succeeded.
+	Restored int `json:"restored,omitempty"`
+	// StateOnly says that the run follows a rotation of keys. It saves no volume, and removes no backup.
+	StateOnly bool `json:"state_only,omitempty"`
 }
 
 // Request returns the request that the run carries out.
@@ -72,12 +92,23 @@ func (r *BackupRun) Request() BackupRequest { return BackupRequest{ID: r.ID, Ver
 func (r *BackupRun) Active() bool { return r != nil && r.Step != BackupDone }
 
 // NeedsStore reports whether the run waits for the leader to do its step.
-func (r *BackupRun) NeedsStore() bool { return r.Active() && r.Step != BackupVolumes }
+func (r *BackupRun) NeedsStore() bool {
+	return r.Active() && r.Step != BackupVolumes && r.Step != BackupTrial
+}
+
+// mostRunMessages limits the errors and the warnings that a run keeps.
+const mostRunMessages = 10
+
+// Warn records a problem that does not make the run fail.
+func (r *BackupRun) Warn(message string) {
+	if len(r.Warnings) < mostRunMessages {
+		r.Warnings = append(slices.Clip(r.Warnings), message)
+	}
+}
 
 // Fail records an error of the run.
 func (r *BackupRun) Fail(message string) {
-	const most = 10
-	if r.Failed++; len(r.Errors) < most {
+	if r.Failed++; len(r.Errors) < mostRunMessages {
 		r.Errors = append(slices.Clip(r.Errors), message)
 	}
 }
@@ -88,10 +119,15 @@ func (st BackupStatus) AfterStep(state BackupCopy, failure string, now time.Time
 	run := *st.Run
 	st.Run = &run
 	run.Size, run.Added = run.Size+state.Size, run.Added+state.Added
+	if run.Step == BackupFinish && failure == "" {
+		st.OldKeys = st.StateDue
+	}
 	if failure != "" {
 		run.Fail(failure)
 	} else if run.Step == BackupOpen {
-		run.Step = BackupVolumes
+		if run.Step = BackupVolumes; run.StateOnly {
+			run.Step = BackupFinish
+		}
 		return st
 	}
 	run.Step, run.Ended = BackupDone, now.UTC()
@@ -102,7 +138,7 @@ func (st BackupStatus) AfterStep(state BackupCopy, failure string, now time.Time
 		st.Verified, st.Damage = run.Began, ""
 	case run.Failed > 0:
 		st.Failure = run.Errors[0]
-	default:
+	case !run.StateOnly:
 		st.Good, st.Failure = run.Began, ""
 	}
 	return st
@@ -118,6 +154,10 @@ type BackupCopy struct {
 	Added  Bytes     `json:"added,omitempty"` // to the store
 	// Stopped is how long saving the last changes took while the volume's writer was stopped.
 	Stopped Duration `json:"stopped,omitempty"`
+	// Of identifies the data, whatever its volume is called. It is zero in the backups of earlier releases.
+	Of DataVersion `json:"of,omitzero" older:"omit"`
+	// Unready has the numbers of the members of a replicated set that were not ready, separated by spaces.
+	Unready string `json:"unready,omitempty" older:"omit"`
 }
 
 // BackupAccess is what opens one of the two restic repositories of a store.
@@ -130,6 +170,8 @@ type BackupAccess struct {
 	CA              string `json:"ca,omitempty"` // PEM
 	// Cluster identifies the cluster. It is the host name of the snapshots.
 	Cluster string `json:"cluster,omitempty"`
+	// ReadOnly forbids all writes to the repository, including locks.
+	ReadOnly bool `json:"read_only,omitempty"`
 }
 
 // VolumeBackup is the part of a volume's task that concerns a store.
@@ -143,12 +185,15 @@ type VolumeBackup struct {
 	Refill bool `json:"refill,omitempty"`
 	// Limit is how long the task may take; zero if there is no limit.
 	Limit Duration `json:"limit,omitempty"`
+	// Unready is stored with the backup. See BackupCopy.
+	Unready string `json:"unready,omitempty" older:"omit"`
 }
 
 // What a node does between a volume and a store.
 const (
 	VolumeBackUp = "backup" // save the data
 	VolumeFetch  = "fetch"  // make a snapshot of a backup
+	VolumeTrial  = "trial"  // restore the newest backup beside the data, and delete the result
 )
 
 // Transfer is the progress of a long copy.

@@ -14,10 +14,18 @@ const BackupSnapshot = "from-backup"
 // node of its next pod restores that before the pod starts. ok is false if the volume has no backup.
 func (o *PersistentVolume) FromBackup(now time.Time) (after *PersistentVolume, ok bool) {
 	saved := o.NewestBackup()
-	if saved == nil || o.Destroyed() {
+	// Teams can write the status of their volumes, so it is no permission to read the data of others.
+	if saved == nil || o.Destroyed() || !o.Refilling() && saved.Volume.Namespace != o.Namespace {
 		return nil, false
 	}
-	after = o.Clone().(*PersistentVolume)
+	after = o.Detached(now)
+	after.Spec.Task = after.RefillTask(*saved, now)
+	return after, true
+}
+
+// Detached returns the volume with a new source that has no data and no node.
+func (o *PersistentVolume) Detached(now time.Time) *PersistentVolume {
+	after := o.Clone().(*PersistentVolume)
 	source := o.Spec.Source
 	if source.Imported {
 		source = VolumeSource{}
@@ -27,30 +35,41 @@ func (o *PersistentVolume) FromBackup(now time.Time) (after *PersistentVolume, o
 	source.ID = strings.TrimSuffix(o.Spec.Source.ID, path.Ext(o.Spec.Source.ID)) + "." + Digest([]string{o.Spec.Source.ID, now.UTC().String()})
 	source.Origin = o.Spec.Source.DataID()
 	after.Spec.Source, after.Spec.Node, after.Spec.Writer, after.Spec.Move = source, "", VolumeWriter{}, nil
-	after.Spec.Task = after.RefillTask(*saved, now)
-	return after, true
+	return after
 }
 
 // NewestBackup returns the backup that would replace the volume's data if its node were lost, or nil.
 func (o *PersistentVolume) NewestBackup() *BackupCopy {
-	if o.Refilling() {
+	if o.Refilling() && o.Spec.Task.Backup.Copy.ID != "" {
 		return &o.Spec.Task.Backup.Copy
 	}
-	// Teams can write the status of their volumes, so it is no permission to read the data of others.
-	if saved := o.Status.Backup; saved != nil && saved.Volume.Namespace == o.Namespace {
+	first, _ := o.Spec.Source.FirstRef()
+	if saved := o.Status.Backup; saved != nil && (saved.Volume.Namespace == o.Namespace || saved.Volume == first || saved.HasDataOf(o)) {
 		return saved
 	}
 	return nil
 }
 
-// IsOf reports whether a backup is of the volume with a name. If that volume exists, x is it. The backups of a
-// volume that was renamed after its newest one include those that were made under its former name.
+// HasDataOf reports whether a backup is marked as one of a volume's data, under any name.
+func (c BackupCopy) HasDataOf(x *PersistentVolume) bool {
+	return c.Of.Origin != "" && c.Of.Origin == x.Spec.Source.DataID()
+}
+
+// IsOf reports whether a backup is of the volume with a name. If that volume exists, x is it, and its backups
+// include those that were made under its former names.
 func (c BackupCopy) IsOf(name Ref, x *PersistentVolume) bool {
-	if c.Volume == name || x == nil {
+	switch {
+	case c.Volume == name || x == nil:
 		return c.Volume == name
+	case c.Of.Origin != "":
+		return c.HasDataOf(x)
+	}
+	// Earlier releases recorded only the name. Teams can write the status, so it proves nothing about other namespaces.
+	if first, _ := x.Spec.Source.FirstRef(); c.Volume == first && c.Time.Before(x.CreatedAt) {
+		return true
 	}
 	last := x.NewestBackup()
-	return last != nil && c.Volume == last.Volume && (c.ID == last.ID || !c.Time.After(last.Time))
+	return last != nil && c.Volume == last.Volume && c.Volume.Namespace == x.Namespace && (c.ID == last.ID || !c.Time.After(last.Time))
 }
 
 // RefillTask returns the task that gives a volume without data that of a backup.

@@ -10,7 +10,7 @@ type DeploymentSpec struct {
 	Pod      PodTemplate `json:"pod" hcl:"pod,block,required" doc:"Template of the pods. A change replaces them in a rollout."`
 
 	Autoscale *Autoscale        `json:"autoscale,omitempty" hcl:"autoscale,block" effect:"in_place" doc:"Autoscaling: chooses the number of pods by their load, in place of replicas."`
-	Budget    *DisruptionBudget `json:"disruption_budget,omitempty" hcl:"disruption_budget,block" effect:"in_place" doc:"Limits how many pods drains, rebalancing, volume moves and preemption may stop."`
+	Budget    *DisruptionBudget `json:"disruption_budget,omitempty" hcl:"disruption_budget,block" effect:"in_place" doc:"Limits how many pods drains, rebalancing, volume moves, backups and preemption may stop."`
 	// KeepsReplicas says that the autoscale block was removed without setting replicas. The last number stays until it is set.
 	KeepsReplicas bool `json:"keeps_replicas,omitempty" hcl:"-,derived" effect:"in_place"`
 	// Hold overrides Replicas and Autoscale until it is released.

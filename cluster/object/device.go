@@ -60,6 +60,17 @@ func DeviceMatches(name, key string) bool {
 	return kind == key || deviceClass(kind) == key
 }
 
+// Against returns how many of the devices count against the limit for a kind or class. A request for a class counts
+// against each of its kinds, because it can receive any of them.
+func (counts DeviceCounts) Against(limit string) (n int) {
+	for key, count := range counts {
+		if key == limit || deviceClass(key) == limit || key == deviceClass(limit) {
+			n += count
+		}
+	}
+	return n
+}
+
 // DeviceCounts returns the exclusive devices that the container requests. The result must not be changed.
 func (r Resources) DeviceCounts() DeviceCounts {
 	if r.Devices == nil {
@@ -241,8 +252,9 @@ func (x *Container) checkDevices(c *checker, at *step) {
 	}
 }
 
-func (r *Resources) checkDevices(c *checker, at *step) {
-	counts := r.DeviceCounts()
+func (r *Resources) checkDevices(c *checker, at *step) { r.DeviceCounts().validate(c, at) }
+
+func (counts DeviceCounts) validate(c *checker, at *step) {
 	for _, key := range slices.Sorted(maps.Keys(counts)) {
 		here := &step{up: at, name: "devices", label: key, key: true}
 		if !deviceKey.MatchString(key) {

@@ -2,7 +2,7 @@ package object
 
 import "fmt"
 
-// DisruptionBudget limits how many pods of a workload drains, rebalancing, volume moves and preemption may stop.
+// DisruptionBudget limits how many pods of a workload drains, rebalancing, volume moves, backups and preemption may stop.
 type DisruptionBudget struct {
 	MinAvailable   *Amount `json:"min_available,omitempty" hcl:"min_available" doc:"Number or percentage of the pods that must stay ready. A percentage is rounded up."`
 	MaxUnavailable *Amount `json:"max_unavailable,omitempty" hcl:"max_unavailable" doc:"Number or percentage of the pods that may be unready. A percentage is rounded up."`

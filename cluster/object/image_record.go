@@ -115,7 +115,7 @@ func (c *Changeset) AddImageRecords(list []ImageRecordSpec, get func(Ref) (Objec
 // ImportScope returns the namespace whose imports define the tags of a workload, besides those for the whole cluster.
 // For a workload with access to its node, it returns "*", which has none, because such an import needs no host right.
 func ImportScope(o Object) string {
-	if len(Reaches(o)) > 0 {
+	if slices.ContainsFunc(HostUses(o), func(use HostUse) bool { return !use.Request }) {
 		return "*"
 	}
 	return o.Ref().Namespace

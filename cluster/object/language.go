@@ -57,6 +57,7 @@ type berthBlock struct {
 	Stack           word `hcl:"stack" doc:"Name of the stack. It can use variables and functions, as in \"shop-${var.env}\", and --stack overrides it. Default: the directory's name."`
 	Namespace       word `hcl:"namespace" doc:"Namespace of objects that do not set one. It can use variables and functions, and --namespace overrides it. Default: \"default\"."`
 	Cluster         word `hcl:"cluster" doc:"ID of the only cluster with which the configuration may be used, as berth auth whoami prints it. It can use variables and functions. Default, also for null and \"\": any cluster."`
+	Enabled         word `hcl:"enabled" type:"bool" doc:"Whether --all includes the stack. It can use variables and functions. Default: true."`
 }
 
 type variableBlock struct {

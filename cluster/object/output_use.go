@@ -6,6 +6,9 @@ import (
 	"slices"
 )
 
+// OutputTypesSince is the format that brought Output.Type.
+const OutputTypesSince = 4
+
 // OutputUse is an output of another stack that a configuration reads with a data block.
 type OutputUse struct {
 	Stack string `json:"stack"`

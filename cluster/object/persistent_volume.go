@@ -70,6 +70,8 @@ type PersistentVolumeSpec struct {
 	LeftDirectory string `json:"left_directory,omitempty" hcl:"-" older:"omit"`
 	// Leftover says that it is a copy which a move has left behind. See NewLeftover.
 	Leftover bool `json:"leftover,omitempty" hcl:"-" older:"omit"`
+	// Restoration is its current or last recovery from the loss of its data.
+	Restoration *Restoration `json:"restoration,omitempty" hcl:"-" older:"omit"`
 }
 
 // VolumeSource says where a node finds a volume's data. The data is a directory of the name
@@ -87,6 +89,10 @@ type VolumeSource struct {
 	// Epoch increases with each move, also with one that fails. A node that has handed data over lets only
 	// pods of a later epoch use it, so that masters with an older state start no pod on an outdated copy.
 	Epoch int `json:"epoch,omitempty" older:"omit"`
+	// Restored is when other data, such as a backup, last took the place of data that was lost or given up.
+	Restored time.Time `json:"restored,omitzero" older:"omit"`
+	// Rejoin says that the data began empty, while other members of its replicated set had data.
+	Rejoin bool `json:"rejoin,omitempty" older:"omit"`
 }
 
 // VolumeWriter is one incarnation of a pod.
@@ -110,6 +116,9 @@ type VolumeTask struct {
 	Backup *VolumeBackup `json:"backup,omitempty" older:"omit"`
 	// Granted says that nothing disturbs the task any more: the node may begin.
 	Granted bool `json:"granted,omitempty"`
+	// Pause means that the task was granted while its writers still run. Their node stops their containers and starts
+	// them again by itself, so that they do not stay stopped if the masters fail.
+	Pause bool `json:"pause,omitempty" older:"omit"`
 }
 
 // What a node does with the data of a volume.
@@ -186,6 +195,9 @@ type FoundVolume struct {
 	Size   Bytes        `json:"size,omitempty"` // if it is enforced
 	// Partial says that it is the unfinished copy of a move.
 	Partial bool `json:"partial,omitempty" older:"omit"`
+	// Moved says that a move has taken the data elsewhere, and Gone that the node has deleted its copy since.
+	Moved bool `json:"moved,omitempty" older:"omit"`
+	Gone  bool `json:"gone,omitempty" older:"omit"`
 }
 
 // FoundVolumesSince is the format from which masters take reports of such data.
@@ -206,6 +218,9 @@ func (o *PersistentVolume) Clone() Object  { c := *o; return &c }
 func (o *PersistentVolume) Unclaimed() bool {
 	return o.Spec.Found && o.Spec.Stack == "" && o.Spec.Of.IsZero() && !o.Destroyed()
 }
+
+// RestoreUnfinished is part of the trouble of a volume whose restore has failed after it had changed the data.
+const RestoreUnfinished = "a restore has not finished"
 
 // growFailure begins the trouble of a volume that cannot grow.
 const growFailure = "it cannot grow to "
@@ -243,6 +258,11 @@ func (o *PersistentVolume) NewTask(do, snapshot string) VolumeTask {
 func (o *PersistentVolume) Resting() bool {
 	t := o.Spec.Task
 	return t != nil && t.ID != o.Status.Data.Done && t.NeedsRest()
+}
+
+// StopsForBackup reports whether a backup needs the writers of the volume to be stopped.
+func (o *PersistentVolume) StopsForBackup() bool {
+	return o.Resting() && o.Spec.Task.Do == VolumeBackUp
 }
 
 // ClassName returns the name of a volume's class.

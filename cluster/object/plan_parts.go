@@ -12,7 +12,7 @@ type StackPart = RestoredStack
 // Part returns what the plan says of its stack.
 func (p *Plan) Part() StackPart {
 	return StackPart{
-		Stack: p.Stack, Base: p.Base, Target: p.Target, Waves: p.Waves, Source: p.Source,
+		Stack: p.Stack, Base: p.Base, Target: p.Target, Waves: p.Waves, Source: p.Source, Membership: p.Membership,
 		OnFailure: p.OnFailure, Outputs: p.Outputs, OutputChanges: p.OutputChanges, Uses: p.Uses, UsedBefore: p.UsedBefore,
 	}
 }
@@ -23,6 +23,9 @@ func (p *Plan) Several() bool { return p.Restore != nil || len(p.Then) > 0 }
 
 // Stack is the stack that a change is one of.
 func (c *PlannedChange) Stack() string {
+	if c.DeletedBy != "" {
+		return c.DeletedBy
+	}
 	if !c.After.IsZero() && c.After.Head().Stack != "" {
 		return c.After.Head().Stack
 	}
@@ -98,7 +101,7 @@ func (p *Plan) Parts() []*Plan {
 		part.Restore, part.Then, part.Expect, part.Unchanged = nil, nil, nil, nil
 		part.Stack, part.Base, part.Target, part.Waves, part.Source, part.OnFailure = x.Stack, x.Base, x.Target, x.Waves, x.Source, x.OnFailure
 		part.Outputs, part.OutputChanges, part.Uses, part.UsedBefore = x.Outputs, x.OutputChanges, x.Uses, x.UsedBefore
-		part.Changes = changes[x.Stack]
+		part.Changes, part.Membership = changes[x.Stack], x.Membership
 		part.Forecast.Lowest, part.Forecast.Placements, part.Forecast.Readiness = lowest[x.Stack], placements[x.Stack], readiness[x.Stack]
 		out[i] = &part
 	}
@@ -136,7 +139,7 @@ func Commit(p *Plan, get func(Ref) (Object, bool), author string, at time.Time) 
 		for i := range one.Changes {
 			if rev, ok := one.Changes[i].Object.Object.(*Revision); ok {
 				revisions = append(revisions, rev)
-				rev.noteTransfers(p)
+				rev.noteTransfers(p, part)
 				rev.Spec.Victims, rev.Spec.UnnamedVictims = p.Forecast.plannedVictims(), p.Forecast.UnnamedVictims()
 			}
 		}
@@ -162,7 +165,7 @@ func Commit(p *Plan, get func(Ref) (Object, bool), author string, at time.Time) 
 
 // Leaves returns the stack that the object of a change moves from, or "" if it does not change its stack.
 func (c *PlannedChange) Leaves() string {
-	if c.Before.IsZero() || c.After.IsZero() || c.After.Head().Stack == "" || c.After.Head().Stack == c.Before.Head().Stack {
+	if c.Before.IsZero() || c.Stack() == c.Before.Head().Stack {
 		return ""
 	}
 	return c.Before.Head().Stack
@@ -170,11 +173,14 @@ func (c *PlannedChange) Leaves() string {
 
 // noteTransfers lets a new revision take objects from the other stacks of its plan. Those stacks get revisions
 // in the same entry, so the plan's author has had to be allowed to write them.
-func (o *Revision) noteTransfers(p *Plan) {
-	for i := 0; i < len(o.Spec.Changes) && p.Several(); i++ {
-		c := &o.Spec.Changes[i]
-		if from := (&PlannedChange{Before: c.Before, After: c.After}).Leaves(); from != "" && slices.Contains(p.Stacks(), from) {
-			c.Leaves = from
+func (o *Revision) noteTransfers(p, part *Plan) {
+	leaves := map[Ref]string{}
+	for i := 0; i < len(part.Changes) && p.Several(); i++ {
+		if c := &part.Changes[i]; c.Leaves() != "" && slices.Contains(p.Stacks(), c.Leaves()) {
+			leaves[c.Ref], leaves[c.From] = c.Leaves(), c.Leaves()
 		}
+	}
+	for i := 0; i < len(o.Spec.Changes) && len(leaves) > 0; i++ {
+		o.Spec.Changes[i].Leaves = leaves[o.Spec.Changes[i].Ref]
 	}
 }

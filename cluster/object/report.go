@@ -16,6 +16,8 @@ type Report struct {
 	Volumes []VolumeReport `json:"volumes,omitempty"`
 	// Found is data on the node for which it knows no volume.
 	Found []FoundVolume `json:"found,omitempty" older:"omit"`
+	// Scanned repeats ReportAnswer.Scan. Found then has all data on the node.
+	Scanned History `json:"scanned,omitempty" older:"omit"`
 	// Applied is the newest index whose services, endpoints and ingresses the
 	// node's proxies have applied: nothing new goes to a pod that had left by then. 0: it does
 	// not proxy, and the masters need not wait for it.
@@ -70,6 +72,8 @@ type ReportAnswer struct {
 	Trust int `json:"trust,omitempty" older:"omit"`
 	// Resync asks for the node's inventory, because the cluster was recovered from an older state.
 	Resync bool `json:"resync,omitempty" older:"omit"`
+	// Scan asks for all data on the node, because the state has been turned back. It is the new history.
+	Scan History `json:"scan,omitempty" older:"omit"`
 	// Measure asks for the node's Load in each LoadPeriod, because autoscaling needs it.
 	Measure bool `json:"measure,omitempty" older:"omit"`
 }

@@ -35,6 +35,7 @@ type RestoredStack struct {
 	OutputChanges map[string]OutputChange `json:"output_changes,omitempty"`
 	Uses          []OutputUse             `json:"uses,omitempty" older:"omit"`
 	UsedBefore    []OutputUse             `json:"used_before,omitempty" older:"omit"`
+	Membership    Membership              `json:"membership,omitempty"`
 }
 
 // SealedValue is a ciphertext out of a snapshot. The masters take it only for the

@@ -1,6 +1,9 @@
 package object
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // ClusterDomain ends the DNS names of services.
 const ClusterDomain = "cluster.local"
@@ -142,3 +145,10 @@ type Endpoints struct {
 func (o *Endpoints) SpecPtr() any   { return &o.Spec }
 func (o *Endpoints) StatusPtr() any { return nil }
 func (o *Endpoints) Clone() Object  { c := *o; return &c }
+
+// ServiceOfHost returns the service that a full host name such as "web.shop.svc.cluster.local" stands for.
+func ServiceOfHost(host string) (Ref, bool) {
+	rest, full := strings.CutSuffix(strings.ToLower(strings.TrimSuffix(host, ".")), ".svc."+ClusterDomain)
+	name, namespace, _ := strings.Cut(rest, ".")
+	return Ref{Kind: KindService, Namespace: namespace, Name: name}, full && IsName(name) && IsName(namespace)
+}

@@ -10,6 +10,7 @@ const (
 	UnplacedQuota    = "the quota of namespace"
 	UnplacedNoDevice = "without the device "
 	UnplacedDevices  = "devices "
+	UnplacedPlatform = "of another platform than the image"
 )
 
 // Advice returns what would give the pod a node, as the beginning of a sentence that callers can
@@ -27,6 +28,8 @@ func (u Unplaced) Advice() string {
 		return "Request fewer devices, let old pods stop first with surge = 0 and unavailable = 1, add nodes that have the devices"
 	case has(UnplacedNoDevice):
 		return "Correct the device's name, attach it to a node"
+	case has(UnplacedPlatform):
+		return "Build the image for the platform of the nodes, add nodes of its platform"
 	case has(UnplacedQuota):
 		return "Lower the requests, raise the quota"
 	}

@@ -24,6 +24,8 @@ type WorkItem struct {
 	Pods      []*Pod          `json:"pods,omitempty"`     // all that run for the instance, or the one to place
 	Deleting  bool            `json:"deleting,omitempty"` // the instance is deleted when the controller reports no error
 	Fits      []*Node         `json:"fits,omitempty"`     // the nodes on which the pod fits
+	// History changes when the cluster's state or a volume of the instance is restored. It is empty until then.
+	History string `json:"history,omitempty" older:"omit"`
 }
 
 // WorkResult is the result of a work item.
