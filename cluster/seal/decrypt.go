@@ -2,15 +2,18 @@ package seal
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"unicode/utf8"
 
 	"filippo.io/age"
 
+	"github.com/berthdev/berth/cluster/composed"
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -20,7 +23,7 @@ import (
 func (k *Keyring) Decrypt(o object.Confidential, key string) (string, error) {
 	value, _ := o.SensitiveValue(key)
 	binary := slices.Contains(object.BinaryKeys(o), key)
-	text, err := object.ReplaceCiphertexts(o.Ref(), value.Encrypted, func(c object.Ciphertext) (string, error) {
+	text, err := fill(o, key, value.Encrypted, func(c object.Ciphertext) (string, error) {
 		plain, err := k.open(c, o.Ref())
 		switch {
 		case err != nil:
@@ -33,38 +36,77 @@ func (k *Keyring) Decrypt(o object.Confidential, key string) (string, error) {
 		return string(plain), nil
 	})
 	if err != nil {
-		return "", object.Errorf(object.CodeInvalid, o.Ref(), "the value of %.253q %w", key, err)
+		return "", valueError(o, key, err)
 	}
 	return text, nil
 }
 
+// fill replaces the ciphertexts in a sensitive value. Only secrets may have text around them. A resource type
+// takes its variables apart, so text that the author of a plan has chosen could make it show pieces of a value.
+func fill(o object.Confidential, key, text string, open func(object.Ciphertext) (string, error)) (string, error) {
+	s, ok := o.(*object.Secret)
+	if !ok {
+		return object.ReplaceCiphertexts(o.Ref(), text, open)
+	}
+	v, err := composed.Parse(s, key, text)
+	if err != nil {
+		return "", err
+	}
+	return v.Fill(open)
+}
+
+func valueError(o object.Confidential, key string, err error) error {
+	return object.Errorf(object.CodeInvalid, o.Ref(), "the value of %.253q %w", key, err)
+}
+
+// SealEncrypted is Decrypt and then Seal. Unlike Seal it accepts every text: a refusal of one that was composed to
+// look like a ciphertext would confirm a guess of the value's first characters.
+func (k *Keyring) SealEncrypted(o object.Confidential, key string) (object.Sensitive, error) {
+	text, err := k.Decrypt(o, key)
+	if err != nil {
+		return object.Sensitive{}, err
+	}
+	record, err := k.encrypt(o.Ref(), key, text)
+	return object.Sensitive{Sealed: record, Digest: k.Digest(text)}, err
+}
+
 // open decrypts a ciphertext for an object.
 func (k *Keyring) open(c object.Ciphertext, of object.Ref) ([]byte, error) {
-	if own := k.Cluster(); c.Scope.Cluster != own {
-		return nil, fmt.Errorf("was encrypted for the cluster %s, but this is the cluster %s. Check the selected cluster and the variable file, or encrypt the value again with the key that berth secret public-key prints", c.Scope.Cluster, own)
-	}
-	if err := c.Scope.Allows(of); err != nil {
+	if err := cmp.Or(k.checkCluster(c), c.Scope.Allows(of)); err != nil {
 		return nil, err
 	}
-	var identities []age.Identity
+	plain, _, err := k.decryptPayload(c)
+	return plain, err
+}
+
+func (k *Keyring) checkCluster(c object.Ciphertext) error {
+	if own := k.Cluster(); c.Scope.Cluster != own {
+		return fmt.Errorf("was encrypted for the cluster %s, but this is the cluster %s. Check the selected cluster and the variable file, or encrypt the value again with the key that berth secret public-key prints", c.Scope.Cluster, own)
+	}
+	return nil
+}
+
+// decryptPayload returns the value of a ciphertext whose scope is authentic, and the key that it was made with.
+func (k *Keyring) decryptPayload(c object.Ciphertext) ([]byte, *age.X25519Recipient, error) {
 	k.mu.RLock()
-	for _, pair := range k.pairs {
-		identities = append(identities, oneRecipient{pair})
-	}
+	pairs := slices.Collect(maps.Values(k.pairs))
 	k.mu.RUnlock()
-	var payload []byte
-	r, err := age.Decrypt(bytes.NewReader(c.Payload), identities...)
-	if err == nil {
-		payload, err = io.ReadAll(r)
+	edited := errors.New("cannot be decrypted: the ciphertext was edited, or made with another key. Encrypt the value again with the key that berth secret public-key prints")
+	for _, pair := range pairs {
+		r, err := age.Decrypt(bytes.NewReader(c.Payload), oneRecipient{pair})
+		if err != nil {
+			continue
+		}
+		payload, err := io.ReadAll(r)
+		if plain, bound := bytes.CutPrefix(payload, []byte(c.Scope.String()+"\n")); err == nil && bound {
+			return plain, pair.Recipient(), nil
+		}
+		return nil, nil, edited
 	}
-	plain, bound := bytes.CutPrefix(payload, []byte(c.Scope.String()+"\n"))
-	if err != nil && k.isRetired(rootPair) {
-		return nil, errors.New("cannot be decrypted: the ciphertext was made with a public key that has been retired, or was edited. Encrypt the value again with the key that berth secret public-key prints")
+	if k.isRetired(rootPair) {
+		return nil, nil, errors.New("cannot be decrypted: the ciphertext was made with a public key that has been retired, or was edited. If a later commit has the value for the new key, take the ciphertext from there: git checkout COMMIT -- FILE. Otherwise, encrypt the plain value again with berth secret encrypt")
 	}
-	if err != nil || !bound {
-		return nil, errors.New("cannot be decrypted: the ciphertext was edited, or made with another key. Encrypt the value again with the key that berth secret public-key prints")
-	}
-	return plain, nil
+	return nil, nil, edited
 }
 
 // oneRecipient refuses payloads for several recipients, each of which would cost the masters a key exchange.

@@ -71,6 +71,10 @@ func (p PublicKey) Encrypt(value []byte, namespaces, objects []string) (string, 
 	case object.HasCiphertext(string(value)):
 		return "", errors.New("the value is encrypted already; to use it elsewhere, encrypt the plain value again")
 	}
+	return p.encrypt(value, scope)
+}
+
+func (p PublicKey) encrypt(value []byte, scope object.CiphertextScope) (string, error) {
 	var payload bytes.Buffer
 	w, err := age.Encrypt(&payload, p.recipient)
 	if err != nil {

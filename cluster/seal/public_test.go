@@ -130,3 +130,28 @@ func TestCiphertextInBase64IsRecognized(t *testing.T) {
 		}
 	}
 }
+
+// Neither composing nor encrypting again frees a value from its scope.
+func TestScopeHoldsForEveryUse(t *testing.T) {
+	k := fixedRing(t)
+	own, _ := k.PublicKey().Encrypt([]byte("very secret"), []string{"dev"}, []string{"secret.db", "resource.vault.main"})
+	foreign, _ := k.PublicKey().Encrypt([]byte("hunter2"), []string{"prod"}, []string{"secret.db"})
+	widened, _ := object.ParseCiphertext(foreign)
+	widened.Scope.Namespaces = []string{"*"}
+	for _, text := range []string{own + ":" + foreign, own + widened.String(), "p=berth-encrypted:via:substr:" + own, "no ciphertext"} {
+		if got, err := k.Decrypt(secretWith("dev", "db", text), "k"); !object.IsCode(err, object.CodeInvalid) {
+			t.Errorf("%s: got %q, %v", text, got, err)
+		}
+	}
+	instance := &object.Instance{Meta: object.Meta{Kind: object.InstanceKind("vault"), Namespace: "dev", Name: "main"}}
+	instance.Spec.Secrets = map[string]object.Sensitive{"k": {Encrypted: `"a:` + own + `"`}}
+	if got, err := k.Decrypt(instance, "k"); err == nil {
+		t.Errorf("a resource type gets %q", got)
+	}
+	if got, err := k.Reencrypt(widened.String()); err == nil {
+		t.Errorf("an edited scope became valid: %s", got)
+	}
+	if _, err := k.SealEncrypted(secretWith("dev", "db", "berth-encrypted:"+own), "k"); err != nil {
+		t.Errorf("the first letter of the value causes an error: %v", err)
+	}
+}
