@@ -19,19 +19,24 @@ const (
 func (r *Request) Check() error {
 	c := checker{}
 	parts := 0
-	for _, set := range []bool{r.Desired != nil, len(r.Stacks) > 0, r.Ownership != nil, r.Revision != nil, r.Restore != nil, r.Operation != nil} {
+	for _, set := range []bool{r.Desired != nil, len(r.Stacks) > 0 || r.Environment != nil, r.Ownership != nil, r.Revision != nil, r.Rollback != nil, r.Restore != nil, r.Operation != nil} {
 		if set {
 			parts++
 		}
 	}
 	if parts != 1 {
-		return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the request has %d of desired, stacks, ownership, revision, restore and operation", parts), Hint: "Give exactly one."}
+		return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the request has %d of desired, stacks, ownership, revision, rollback, restore and operation", parts), Hint: "Give exactly one."}
 	}
 	c.oneOf("options.pin_images", r.Options.PinImages, "", PinAuto, PinCluster, PinOff)
 	c.images(r)
 	switch {
 	case r.Desired != nil:
 		c.desired("desired", r.Desired, "", "apply", "destroy")
+	case r.Environment != nil:
+		c.environment(r.Environment, r.Stacks)
+		c.stacks(r.Stacks)
+	case r.Rollback != nil:
+		c.rollback(r.Rollback)
 	case len(r.Stacks) > 0:
 		c.stacks(r.Stacks)
 	case r.Ownership != nil:
@@ -93,7 +98,7 @@ func (c *checker) desired(field string, d *Desired, causes ...string) {
 
 // images checks the digests that a request prescribes.
 func (c *checker) images(r *Request) {
-	if len(r.Options.Images) > 0 && (r.Ownership != nil || r.Revision != nil || r.Restore != nil || r.Operation != nil) {
+	if len(r.Options.Images) > 0 && (r.Ownership != nil || r.Revision != nil || r.Rollback != nil || r.Restore != nil || r.Operation != nil) {
 		c.add("options.images", "is only for the desired states of configurations")
 	}
 	if err := CheckDigests(r.Options.Images); err != nil {

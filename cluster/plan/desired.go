@@ -40,6 +40,9 @@ type Desired struct {
 	Imported ImportedImages `json:"-"`
 	// Concessions are the request's, too.
 	Concessions object.Concessions `json:"-"`
+	// Environment and Membership are set by the masters for the stacks of an environment.
+	Environment string            `json:"-"`
+	Membership  object.Membership `json:"-"`
 }
 
 // Refs returns the objects that a plan refers to besides the current ones of the stack: those that

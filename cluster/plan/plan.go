@@ -9,7 +9,7 @@ import (
 )
 
 // Request asks the masters for a sealed plan with its forecast. Exactly one of the fields after
-// Options is set.
+// Options is set, except that Environment goes together with Stacks.
 type Request struct {
 	Options   Options           `json:"options,omitzero"`
 	Desired   *Desired          `json:"desired,omitempty"`   // a stack becomes what its configuration declares
@@ -18,6 +18,9 @@ type Request struct {
 	Revision  *Revision         `json:"revision,omitempty"`  // a stack, or some of its objects, go back to a revision
 	Restore   *Restore          `json:"restore,omitempty"`   // stacks go back to a snapshot of the cluster
 	Operation *object.Operation `json:"operation,omitempty"` // drain, restart, scale, rebalance, or the loss of nodes
+
+	Environment *Environment `json:"environment,omitempty"`
+	Rollback    *Rollback    `json:"rollback,omitempty"` // several stacks go back together
 }
 
 // Options are common to all requests.

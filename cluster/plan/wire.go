@@ -49,6 +49,14 @@ func Encode(r *Request) ([]byte, error) { return EncodeFor(r, object.Format) }
 // Features that they lack stay in the request, so that they refuse it.
 func EncodeFor(r *Request, format int) ([]byte, error) {
 	head := r.Copy()
+	for _, d := range head.Configured() {
+		if format < 4 { // such a move would keep those masters from finding a rename
+			d.Moves = slices.DeleteFunc(slices.Clone(d.Moves), func(m Move) bool { return m.From == m.To && !m.Named })
+		}
+	}
+	for _, d := range head.Desires() {
+		d.Outputs = object.As(d.Outputs, format)
+	}
 	if format < 3 {
 		head.DropOrigin()
 		return encode(head, toWire)

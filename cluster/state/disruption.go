@@ -20,8 +20,8 @@ func (b Budget) String() string {
 	return fmt.Sprintf("the disruption budget of %s requires %d ready, and it has %d", b.Workload.Address(), b.Least, b.Ready)
 }
 
-// BudgetFor returns the budget that stopping a pod uses up. It returns false if the pod is not ready, or if its
-// workload has no budget.
+// BudgetFor returns the budget that stopping a pod uses up. It returns false if the pod is not ready or is about to be
+// paused, or if its workload has no budget.
 func (v *Snapshot) BudgetFor(p *object.Pod) (Budget, bool) {
 	if !p.Status.Ready || p.Spec.Stop || p.Terminal() || p.IsRun() {
 		return Budget{}, false
@@ -32,8 +32,18 @@ func (v *Snapshot) BudgetFor(p *object.Pod) (Budget, bool) {
 	}
 	want, _ := w.Pods()
 	b := Budget{Workload: w.Ref(), Least: object.BudgetOf(w).Least(want)}
+	for _, x := range v.VolumesStoppingForBackups() {
+		for _, paused := range v.pausedBy(x) {
+			if paused.Ref() == p.Ref() {
+				return Budget{}, false
+			}
+			if v.WorkloadOf(paused) == b.Workload {
+				b.Ready--
+			}
+		}
+	}
 	if w.Owns() == object.KindPod {
-		b.Ready = v.PodSet(w.Ref()).Count(PodReady)
+		b.Ready += v.PodSet(w.Ref()).Count(PodReady)
 		return b, true
 	}
 	for set := range v.Owned(w.Ref()) {
@@ -73,6 +83,11 @@ func (v *Snapshot) checkDisruptions(events []Event) error {
 		if after, ok := events[i].After.(*object.Pod); ok && after.Spec.Disrupted && after.Spec.Stop && events[i].Part != object.PartStatus && events[i].Before != nil {
 			pods = append(pods, events[i].Before.(*object.Pod))
 		}
+		if x, ok := events[i].After.(*object.PersistentVolume); ok && events[i].Part != object.PartStatus {
+			if before, ok := events[i].Before.(*object.PersistentVolume); ok && v.pausedBy(before) == nil {
+				pods = append(pods, v.pausedBy(x)...)
+			}
+		}
 	}
 	if pods == nil {
 		return nil
@@ -99,4 +114,14 @@ func (v *Snapshot) Priority(namespace string, t *object.PodTemplate) int {
 		return min(t.Priority, limit)
 	}
 	return t.Priority
+}
+
+// ApprovedPriority returns the priority that a template's pods have against those of other namespaces. It is 0
+// unless an administrator has set a limit for their namespace.
+func (v *Snapshot) ApprovedPriority(namespace string, t *object.PodTemplate) int {
+	if t == nil || t.Priority == 0 {
+		return 0
+	}
+	limit, _ := v.PriorityLimit(namespace)
+	return min(t.Priority, limit)
 }

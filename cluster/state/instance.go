@@ -56,10 +56,10 @@ func (v *Snapshot) ControllerOf(in *object.Instance) string {
 	return t.Spec.Controller
 }
 
-// BoundPods counts the live pods of a workload that have a node.
+// BoundPods counts the live pods of a workload that have a node and may stay there, so that successors can use their room.
 func (v *Snapshot) BoundPods(of object.Ref) (n int) {
 	if of.Kind.Owns() == object.KindPod {
-		return v.PodSet(of).Count(PodLive) - v.PodSet(of).Count(PodUnbound)
+		return v.PodSet(of).Count(PodStaying) - v.PodSet(of).Count(PodUnbound)
 	}
 	for set := range v.Owned(of) {
 		n += v.BoundPods(set.Ref())

@@ -7,6 +7,9 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
+// replacementTime is how long a plan waits for the replacement of a pod that leaves its node, which has no deadline.
+const replacementTime = 2 * time.Minute
+
 // IsHeldBack reports whether a workload can do nothing but wait for other steps of its plan: the scheduler holds back
 // one of its pods, and none is on its way to becoming available or to its end.
 func (v *Snapshot) IsHeldBack(w object.Workload) (held bool) {
@@ -45,6 +48,11 @@ func (v *Snapshot) PlanProgress(of *object.Revision, now time.Time) time.Time {
 		}
 		for _, kind := range object.Workloads() {
 			steps = slices.AppendSeq(steps, All[object.Workload](v, kind, OfStack(rev.Spec.Stack)))
+		}
+		for _, x := range rev.Spec.Order { // the replacement of a drained pod frees room when it is ready
+			if p, ok := Find[*object.Pod](v, x.Pod); ok && p.Spec.Node != "" && v.PodSet(p.Owner).Count(PodLeaving) > 0 {
+				times = append(times, p.ChangedAt.Add(replacementTime))
+			}
 		}
 		for _, x := range rev.Status.Awaits {
 			if w, ok := Find[object.Workload](v, x.Workload); ok {

@@ -33,6 +33,19 @@ func (v *Snapshot) Unsteady() iter.Seq[*object.Pod] {
 // SteadyCount returns the number of pods that have not ended and that Unsteady does not yield. O(1).
 func (v *Snapshot) SteadyCount() int { return v.plan.steady }
 
+// DevicesIn returns the exclusive devices of the pods that UsageIn counts. It reads all pods of the namespace.
+func (v *Snapshot) DevicesIn(namespace string) object.DeviceCounts {
+	used := object.DeviceCounts{}
+	for p := range All[*object.Pod](v, object.KindPod, InNamespace(namespace)) {
+		if t := v.Template(p); t != nil && admittedUsage(p).Pods > 0 {
+			for key, n := range t.DeviceCounts() {
+				used[key] += n
+			}
+		}
+	}
+	return used
+}
+
 // UsageIn returns the sum of the requests of a namespace's pods, as quotas count them: without the pods
 // that have ended or have not been admitted yet.
 func (v *Snapshot) UsageIn(namespace string) Usage {

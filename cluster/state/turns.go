@@ -25,5 +25,10 @@ func Writes(workload object.Object, x *object.PersistentVolume) bool {
 // YieldsTo reports whether a pod writes a volume on which its workload takes turns with a job.
 func (v *Snapshot) YieldsTo(p *object.Pod, x *object.PersistentVolume, job *object.Job) bool {
 	workload, ok := v.Get(v.WorkloadOf(p))
+	if rev, applies := v.NewestRevision(job.Stack); ok && applies && workload.Head().Stack != job.Stack && !rev.Status.Phase.Final() &&
+		slices.ContainsFunc(rev.Spec.Changes, func(c object.RevisionChange) bool { return c.Ref == workload.Ref() && c.Leaves != "" }) {
+		workload = workload.Clone() // it follows the job to that stack in a later wave
+		workload.Head().Stack = job.Stack
+	}
 	return ok && !p.Over() && p.Writes(x.Name) && TakesTurns(x, workload, job) && Writes(job, x)
 }

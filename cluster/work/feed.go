@@ -28,7 +28,7 @@ func (q *Queue) addAll(v *state.Snapshot, t *object.ResourceType, now time.Time)
 }
 
 // Observe adds the instances whose controllers should see an event: something has changed in the
-// instance, in one of its pods, or in its type. v is the state after the event.
+// instance, in one of its pods, in its history, or in its type. v is the state after the event.
 func (q *Queue) Observe(v *state.Snapshot, e state.Event, now time.Time) {
 	switch typ := e.Ref.Kind.Type(); {
 	case e.Ref.Kind == object.KindResourceType:
@@ -53,10 +53,21 @@ func (q *Queue) Observe(v *state.Snapshot, e state.Event, now time.Time) {
 		if o == nil {
 			o = e.Before
 		}
-		in, ok := state.Find[*object.Instance](v, v.InstanceOf(o))
-		if ok && !in.Status.Cleaned && controlledType(v, in.Kind.Type()) != nil {
-			q.Add(in.Kind.Type(), in.Ref(), now)
+		q.addInstanceOf(v, o, now)
+	case e.Ref.Kind == object.KindVolume && e.After != nil && lastRestore(e.Before) != lastRestore(e.After):
+		o := e.After
+		if set, ok := v.Get(o.(*object.PersistentVolume).Spec.Of); ok {
+			o = set
 		}
+		q.addInstanceOf(v, o, now)
+	}
+}
+
+// addInstanceOf adds the instance that an object belongs to, if it has a controller.
+func (q *Queue) addInstanceOf(v *state.Snapshot, o object.Object, now time.Time) {
+	in, ok := state.Find[*object.Instance](v, v.InstanceOf(o))
+	if ok && !in.Status.Cleaned && controlledType(v, in.Kind.Type()) != nil {
+		q.Add(in.Kind.Type(), in.Ref(), now)
 	}
 }
 

@@ -1,0 +1,28 @@
+package state
+
+import "github.com/berthdev/berth/cluster/object"
+
+// VolumesStoppingForBackups returns the volumes whose writers a backup has stopped, or is about to stop.
+func (v *Snapshot) VolumesStoppingForBackups() (volumes []*object.PersistentVolume) {
+	for b := range All[*object.Backup](v, object.KindBackup) {
+		if run := b.Status.Run; run.Active() {
+			if x, ok := Find[*object.PersistentVolume](v, run.Volume); ok && x.StopsForBackup() && x.Spec.Task.ID == run.Task {
+				volumes = append(volumes, x)
+			}
+		}
+	}
+	return volumes
+}
+
+// pausedBy returns the pods that the task of a volume lets their node pause, and that are still reported as ready.
+func (v *Snapshot) pausedBy(x *object.PersistentVolume) (pods []*object.Pod) {
+	if !x.HasTask() || !x.Spec.Task.Pause {
+		return nil
+	}
+	for p := range v.PodsMounting(x.Ref()) {
+		if p.Writes(x.Name) && p.Status.Ready && !p.Spec.Stop && !p.Terminal() {
+			pods = append(pods, p)
+		}
+	}
+	return pods
+}
