@@ -14,7 +14,10 @@ func Concerns(e state.Event) bool {
 			return true
 		}
 		p, ok := e.After.(*object.Pod)
-		return ok && p.Terminal()
+		was, _ := e.Before.(*object.Pod)
+		// A member that has lost its data waits for another one to run.
+		return ok && (p.Terminal() || was != nil && p.Owner.Kind == object.KindStatefulSet && len(p.Spec.Volumes) > 0 &&
+			p.Status.Phase == object.PodRunning && (was.Status.Phase != p.Status.Phase || p.Status.Ready && !was.Status.Ready))
 	case object.KindNode, object.KindTemplate:
 		return true
 	case object.KindVolume: // a pod may wait for its source, or for the end of a task

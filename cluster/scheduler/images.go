@@ -20,7 +20,7 @@ func imageMatchers(v *state.Snapshot, namespace string, t *object.PodTemplate) (
 		if r == nil {
 			continue
 		}
-		text := "of another platform than the image (" + strings.Join(r.Spec.Config.Platforms, ", ") + ")"
+		text := object.UnplacedPlatform + " (" + strings.Join(r.Spec.Config.Platforms, ", ") + ")"
 		key, out = key+text, append(out, matcher{text: text, match: r.Spec.Config.RunsOn})
 		if image := object.PresentImage(r.Spec.Digest); r.Spec.Import != nil {
 			unpullable = slices.DeleteFunc(unpullable, func(x string) bool { return x == image })

@@ -36,3 +36,29 @@ func TestRecordsOfImagesDecideTheNode(t *testing.T) {
 		}
 	}
 }
+
+func TestTheWayBackPrefersNodesWithTheImage(t *testing.T) {
+	app := object.PodTemplate{Containers: []object.Container{{Name: "c", Image: "app@sha256:" + strings.Repeat("a", 64)}}}
+	for _, c := range []struct {
+		cause  string
+		target int
+		phase  object.RevisionPhase
+		want   string
+	}{
+		{"apply", 0, object.RevisionRunning, "p>n1"},
+		{object.CauseRevert, 0, object.RevisionRunning, "p>n2"},
+		{object.CauseRevert, 0, object.RevisionFailed, "p>n2"},
+		{"rollback", 1, object.RevisionRunning, "p>n2"},
+		{"rollback", 1, object.RevisionHealthy, "p>n1"},
+	} {
+		p, without, with := writerOf("p"), disk("n1", nil, nil), disk("n2", nil, nil)
+		p.Stack, without.Status.Images, with.Status.Images = "a", []string{"other"}, app.PinnedImages()
+		w := newWorld(t, p, template("t", app), without, with,
+			&object.Stack{Meta: object.Meta{Kind: object.KindStack, Name: "a"}, Spec: object.StackSpec{Revision: 3}},
+			&object.Revision{Meta: object.Meta{Kind: object.KindRevision, Name: object.RevisionName("a", 3), Stack: "a"},
+				Spec: object.RevisionSpec{Stack: "a", Number: 3, Cause: c.cause, Target: c.target}, Status: object.RevisionStatus{Phase: c.phase}})
+		if got := places(New().Place(w.v(), t0, 0)); got != c.want {
+			t.Errorf("%s, %s: the round placed %q, want %q", c.cause, c.phase, got, c.want)
+		}
+	}
+}

@@ -24,12 +24,12 @@ type unfit struct {
 }
 
 // markUnfit writes into the status of pods that fit nowhere whether they wait for rollouts or are
-// unplaceable. Pods that were unplaceable before stay so, and cost no search in later rounds.
+// unplaceable. Pods that were unplaceable before stay so, which spares the search, unless a revert needs them.
 func (k *kernel) markUnfit(w *writer, list []unfit, running *runningRevisions) {
 	var restore func()
 	for _, x := range list {
 		waits := false
-		if x.pods[0].Status.Reason != object.ReasonUnplaceable {
+		if p := x.pods[0]; p.Status.Reason != object.ReasonUnplaceable || isReverted(w.v, p) {
 			if restore == nil {
 				restore, _ = k.takeOff(w.v, w.borrowers(running.in(w.v)))
 				defer restore()

@@ -43,6 +43,23 @@ func (p *plans) plannedNode(pod *object.Pod) string {
 	return cmp.Or(in(object.Ref{}, p.running.placements(p.v), running[0].Created), node)
 }
 
+// isReverted reports whether a revert restores the workload of a pod.
+func isReverted(v *state.Snapshot, p *object.Pod) bool {
+	return v.Reverting(p.Stack, v.WorkloadOf(p)) != nil
+}
+
+// nodeInRelease returns the node that the release which is being reverted has planned for a pod of the same name, or "".
+func nodeInRelease(v *state.Snapshot, p *object.Pod) string {
+	back, ok := v.NewestRevision(p.Stack)
+	if !ok || back.Spec.Cause != object.CauseRevert {
+		return ""
+	}
+	if r, ok := state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: object.RevisionName(p.Stack, back.Spec.Parent)}); ok {
+		return r.Spec.Placements[p.Namespace+"/"+p.Name]
+	}
+	return ""
+}
+
 // runningRevisions caches the running revisions of all stacks between rounds.
 type runningRevisions struct {
 	of      *state.Snapshot

@@ -39,7 +39,7 @@ func Rearrange(v *state.Snapshot, by []*object.Scheduling, may func(*object.Pod)
 	for _, c := range classes {
 		slices.SortFunc(c.queue, func(a, b *object.Pod) int { return a.Ref().Compare(b.Ref()) })
 	}
-	slices.SortFunc(classes, compareClasses)
+	sortClasses(v, classes)
 	var out []object.Placement
 	for _, c := range classes {
 		for _, p := range c.queue {

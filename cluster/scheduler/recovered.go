@@ -1,20 +1,97 @@
 package scheduler
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
 )
 
-// unknownWriter returns a node that may write a volume without the state knowing it, or "". After a recovery, that is
-// any node that has not finished comparing its pods, unless the state knows on whose disk the data is or will be.
+// unknownWriter returns a node that may write a volume, or have newer data of it, without the state knowing it. After
+// a recovery, that is any node that has not finished reporting, unless the state knows on whose disk the data is or will be.
 func (s *volumeState) unknownWriter(x *object.PersistentVolume) string {
-	if !s.v.Recovery().Follows(&x.Meta) || !x.Spec.Source.Remote && (x.Spec.Node != "" || x.Status.Backup != nil) {
+	if !s.v.Recovery().Follows(&x.Meta) {
 		return ""
 	}
-	nodes := s.allNodes()
-	if i := slices.IndexFunc(nodes, func(n *object.Node) bool { return n.Status.Resync != "" }); i >= 0 {
-		return nodes[i].Name
+	anywhere := x.Spec.Source.Remote || x.Spec.Node == "" && x.Spec.Restoration == nil && !x.Refilling()
+	for _, n := range s.allNodes() {
+		if (anywhere || n.Name == x.Spec.Node) && (n.Status.Resync != "" || n.Format() >= object.RestorationSince && n.Status.Scanned != s.v.History()) {
+			return n.Name
+		}
 	}
 	return ""
+}
+
+// awaitsData returns why a pod cannot start on a volume that has lost its data, or "".
+func (s *volumeState) awaitsData(x *object.PersistentVolume) string {
+	if x.Spec.Restoration == nil {
+		return ""
+	}
+	if x.AwaitsSource() {
+		return "waits until the newest data of " + x.Ref().Address() + " is found; see berth why -n " + x.Namespace + " volume/" + x.Name
+	}
+	set, ok := state.Find[*object.StatefulSet](s.v, x.Spec.Of)
+	if !ok {
+		return ""
+	}
+	donor := !x.Rejoining() || !set.Spec.Replicated
+	for y := range s.v.VolumesOf(set.Ref()) {
+		for q := range s.v.PodsMounting(y.Ref()) {
+			if y.Replaces(q) && y.Spec.Source.Restored.Equal(x.Spec.Source.Restored) {
+				return "waits until pod " + q.Name + " has ended: the set is restored as a whole"
+			}
+			works := q.Status.Ready || set.Spec.Start == "together" && q.Status.Phase == object.PodRunning && !y.Rejoining()
+			donor = donor || works && q.Owner == set.Ref() && !q.Terminal() && !q.Spec.Stop && !y.Replaces(q)
+		}
+	}
+	if !donor {
+		return "waits until a member with data is ready: " + x.Ref().Address() + " is empty, and gets its data from the other members"
+	}
+	return ""
+}
+
+// restoreLimits returns where a volume may go that has lost its node: not to the nodes of the members that it was
+// apart from, unless a user has chosen its node.
+func (s *volumeState) restoreLimits(x *object.PersistentVolume) (out limits) {
+	r := x.Spec.Restoration
+	if r == nil {
+		return nil
+	}
+	var older []string
+	for _, n := range s.allNodes() {
+		if x.Rejoining() && n.Format() < object.RestorationSince {
+			older = append(older, n.Name)
+		}
+	}
+	if len(older) > 0 {
+		out = limits{notOn(older, "of an older release, which does not set BERTH_REJOIN")}
+	}
+	if _, ok := s.v.Get(object.Ref{Kind: object.KindNode, Name: r.Target}); ok {
+		return append(out, onlyOn([]string{r.Target}, "not the node that was chosen for "+x.Ref().Address()))
+	}
+	if taken := s.nodesApartFrom(x); len(taken) > 0 {
+		out = append(out, notOn(taken, "with the data of another member (add a node, or run "+object.RestoreCommand(x.Ref())+" --to NODE)"))
+	}
+	return out
+}
+
+// nodesApartFrom returns the nodes of the members that were on other nodes than a volume when it was lost.
+func (s *volumeState) nodesApartFrom(x *object.PersistentVolume) (nodes []string) {
+	r := x.Spec.Restoration
+	if r == nil || r.Node == "" || r.Target != "" || x.Spec.Source.Remote {
+		return nil
+	}
+	set, ok := state.Find[*object.StatefulSet](s.v, x.Spec.Of)
+	if !ok {
+		return nil
+	}
+	for y := range s.v.VolumesOf(set.Ref()) {
+		apart := y.Spec.Member != x.Spec.Member && y.Spec.Member < set.Replicas() && !slices.Contains(r.Beside, y.Spec.Member)
+		if node := cmp.Or(y.Spec.Node, s.claimed[y.Ref()]); apart && node != "" && !y.Destroyed() && !y.Spec.Source.Remote {
+			nodes = append(nodes, node)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
 }

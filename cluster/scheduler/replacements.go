@@ -27,6 +27,23 @@ func (s *Scheduler) placeReplacements(w *writer, c *class, plans *plans, disks *
 	}
 }
 
+// placeReturning places the first pod of a class ahead of all others if a revert can return it to its former node. Pods
+// that cannot return to theirs take the room that remains.
+func (s *Scheduler) placeReturning(w *writer, c *class, plans *plans, disks *volumeState, limit int) {
+	queue := c.queue
+	if len(queue) == 0 || !isReverted(w.v, queue[0]) {
+		return
+	}
+	if former := plans.plannedNode(queue[0]); former == "" || !s.kernel.fitsSoon(w.v, c, former) {
+		return
+	}
+	if s.placeReplacements(w, c, plans, disks, limit); c.served == 0 {
+		c.queue = queue[:1]
+		s.placeClass(w, c, plans, disks, limit)
+		c.queue, c.served = queue, 1
+	}
+}
+
 // releaseOlder ends the reservations of the pods that lacked room at an index, and wait for that of others now.
 func (s *Scheduler) releaseOlder(v *state.Snapshot, reserved map[object.Ref]*reservation, index uint64) {
 	for volume := range reserved {
@@ -48,14 +65,20 @@ func (s *Scheduler) reserveForRevert(v *state.Snapshot, set *object.StatefulSet,
 	}
 }
 
-// leavesRoom reports whether other pods can count on the room of a pod that is stopping. A set that is rolling out
-// needs it for the successor, which it creates only afterwards.
+// leavesRoom reports whether other pods can count on the room of a pod that is stopping. A workload that is rolling out
+// needs it for the successor.
 func leavesRoom(v *state.Snapshot, p *object.Pod) bool {
-	set, ok := state.Find[object.Workload](v, p.Owner)
+	set, ok := state.Find[object.Workload](v, v.WorkloadOf(p))
 	n, exists := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
 	if !ok || !exists || p.IsRun() || p.Spec.Preempted || v.OwedPods(set) == 0 {
 		return true
 	}
+	for next := range v.PodsFor(set.Ref()) {
+		if p.Owner.Kind == object.KindReplicaSet && next.Spec.Node == "" && !next.Spec.Stop && v.Template(next) != nil && v.Template(next).Preempt {
+			return true // the successor must wait for this room, instead of preempting other pods
+		}
+	}
 	want, _ := set.Pods()
-	return !set.PerNode() && p.Spec.Ordinal >= want || !set.Template().NodeFilter(p.Owner.Kind)(n)
+	surplus := p.Owner.Kind == object.KindStatefulSet && p.Spec.Ordinal >= want || p.Owner.Kind == object.KindReplicaSet && v.BoundPods(set.Ref()) >= want
+	return surplus || !set.Template().NodeFilter(p.Owner.Kind)(n)
 }

@@ -93,8 +93,8 @@ type nextWriters struct {
 }
 
 func (d *nextWriters) of(x *object.PersistentVolume) object.Workload {
-	if set, ok := state.Find[*object.StatefulSet](d.v, x.Spec.Of); ok && object.UsesVolume(set, x) {
-		return set
+	if set, ok := state.Find[*object.StatefulSet](d.v, x.Spec.Of); ok && object.UsesVolume(set, x) && (x.Spec.Member <= set.Status.Born || set.Spec.Start == "together") {
+		return set // higher members wait for this one, which may never start
 	}
 	if !x.Spec.Of.IsZero() {
 		return nil

@@ -42,7 +42,11 @@ func (k *kernel) lowerPods(w *writer, c *class, n int32) (allowed, foreign []vic
 		if t == nil {
 			continue
 		}
-		switch priority := v.Priority(p.Namespace, t); {
+		priority := v.ApprovedPriority(p.Namespace, t)
+		if p.Namespace == c.namespace {
+			priority = v.Priority(p.Namespace, t)
+		}
+		switch {
 		case priority >= own || !isPreemptible(v, p) || v.WorkloadOf(p) == workload:
 		case limited || p.Namespace == c.namespace:
 			allowed = append(allowed, victim{p, k.classOn(n, p, t), priority})
@@ -85,7 +89,7 @@ func (k *kernel) optionAmong(w *writer, c *class, n int32, x *search, gone []bou
 	disrupted := maps.Clone(w.disrupted)
 	spare := slices.DeleteFunc(slices.Clone(all), func(y victim) bool {
 		_, ok := disrupted.Add(w.v, y.pod)
-		return !ok
+		return !ok || restoresBudget(w.v, y.pod)
 	})
 	t := attempt{k: k, class: c, node: n}
 	switch {
@@ -99,6 +103,16 @@ func (k *kernel) optionAmong(w *writer, c *class, n int32, x *search, gone []bou
 		x.obstacle = "it can preempt pods of other namespaces only if an administrator sets max_priority for the namespace " + c.namespace
 	}
 	return option{}
+}
+
+// restoresBudget reports whether a pod is starting for a workload that has fewer ready pods than its budget requires,
+// apart from those that leave. Otherwise each replacement of a protected pod could be preempted before it is ready.
+func restoresBudget(v *state.Snapshot, p *object.Pod) bool {
+	ready := *p
+	ready.Status.Ready = true
+	b, limited := v.BudgetFor(&ready)
+	_, failing := p.Failing()
+	return limited && !failing && !p.Status.Ready && b.Ready-v.PodSet(p.Owner).Count(state.PodLeaving) < b.Least
 }
 
 // attempt tries which pods of a node have to end for a class to fit there.
