@@ -23,10 +23,18 @@ func isBeingReleased(v *state.Snapshot, w object.Workload) bool {
 	return rev != nil && (controller.WaitsForWave(v, w) || r.Status.Previous != "" && !r.Status.Since.Before(rev.Spec.Time))
 }
 
-// fewestDuringRelease returns how many pods a workload needs so that its update leaves one of them ready, if its plan
-// has shown that. Otherwise it returns 0.
+// fewestDuringRelease returns how many pods a workload needs so that its update leaves one of them ready, if the plan
+// that changes or restarts it has shown that. Otherwise it returns 0.
 func fewestDuringRelease(v *state.Snapshot, w object.Workload) int {
-	if rev := openRevision(v, w); rev != nil {
+	revisions := []*object.Revision{openRevision(v, w)}
+	for ref := range v.Awaiting(w.Ref()) {
+		rev, _ := state.Find[*object.Revision](v, ref)
+		revisions = append(revisions, rev)
+	}
+	for _, rev := range revisions {
+		if rev == nil || rev.Status.Phase.Final() {
+			continue
+		}
 		if p, ok := rev.Spec.Promised(w.Ref()); ok && p.Ready > 0 && p.Ready < p.Want {
 			return p.Want - p.Ready + 1
 		}

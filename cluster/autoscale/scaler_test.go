@@ -260,6 +260,12 @@ func TestGrowthEndsAtTheLimits(t *testing.T) {
 	}
 }
 
+func TestStatefulSetKeepsItsMembersWhileNoneIsReady(t *testing.T) {
+	c := newCluster(t, 2, object.Autoscale{Min: 1, Max: 3, Queries: []object.QueryTarget{{Name: "queue", PerPod: 10}}})
+	c.addPods(unready, 0, 0) // the first is lost, and the second is being updated
+	c.expect(6*time.Minute, 2)
+}
+
 func TestStatefulSetKeepsEnoughReadyMembers(t *testing.T) {
 	c := newCluster(t, 5, object.Autoscale{Min: 1, Max: 6, Queries: []object.QueryTarget{{Name: "queue", PerPod: 10}}})
 	for _, readyFor := range []time.Duration{unready, time.Hour, unready, time.Hour, time.Hour} {

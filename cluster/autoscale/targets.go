@@ -115,7 +115,10 @@ func (o *observation) membersFor(ready int) int {
 	if n := min(ready, len(numbers)); n > 0 {
 		return max(ready, numbers[n-1]+1)
 	}
-	return ready
+	if ready > 0 { // it is not known which member will be the first to serve again
+		return o.current
+	}
+	return 0
 }
 
 // resource is a part of a pod's usage.

@@ -22,8 +22,7 @@ func (q Quotas) Room(w object.Workload, n int) (room int, why string) {
 	if n <= 0 {
 		return 0, ""
 	}
-	cpu, memory := w.Template().Asks()
-	room, short := q.work.QuotaLimit(w.Head().Namespace, w.Ref().Kind, cpu, memory, n)
+	room, short := q.work.QuotaLimit(w.Head().Namespace, w.Ref().Kind, w.Template(), n)
 	if short == "" {
 		return room, ""
 	}
@@ -32,8 +31,7 @@ func (q Quotas) Room(w object.Workload, n int) (room int, why string) {
 
 // Take counts n more pods of a workload in later calls of Room.
 func (q Quotas) Take(w object.Workload, n int) {
-	cpu, memory := w.Template().Asks()
-	q.work.AdmitPods(w.Head().Namespace, cpu, memory, n)
+	q.work.AdmitPods(w.Head().Namespace, w.Template(), n)
 }
 
 // scaledKey returns the key of a workload whose number of pods has changed with its status.

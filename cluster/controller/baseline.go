@@ -22,7 +22,7 @@ func takeBaseline(v *state.Snapshot, w object.Workload, st *object.RolloutStatus
 	b := object.Baseline{Index: v.Index(), Ready: min(st.Ready, sized), Bound: min(v.BoundPods(w.Ref()), sized), Concessions: revision.ConcessionsFor(v, w)}
 	unfinished := st.Phase != object.RolloutStable && !st.Failed()
 	switch b.Floor, b.Revert = max(b.Ready, 1), v.Reverting(w.Head().Stack, w.Ref()) != nil; {
-	case last == nil && st.Proven == "" && !st.Failed() && !b.Revert:
+	case last == nil && st.Proven == "" && !st.Failed() && (!b.Revert || isBeingCreated(v, w)):
 		return
 	case last == nil:
 	case b.Revert: // it may go as low as the change did
@@ -37,6 +37,13 @@ func takeBaseline(v *state.Snapshot, w object.Workload, st *object.RolloutStatus
 		b.Floor = 0
 	}
 	st.Baseline = &b
+}
+
+// isBeingCreated reports whether an unfinished apply has created a workload. The revert of another stack may restart
+// it, but does not excuse its first version.
+func isBeingCreated(v *state.Snapshot, w object.Workload) bool {
+	rev, ok := v.NewestRevision(w.Head().Stack)
+	return ok && rev.Spec.Cause != object.CauseRevert && !rev.Status.Phase.Final() && w.Head().Created >= rev.Created
 }
 
 // forgetFreedRoom is for a failed rollout that goes on by itself. The room that has become free is not its own, and may
@@ -80,7 +87,7 @@ func (s *shortfall) add(w *reconcile.Work, st *object.RolloutStatus, p *object.P
 		return false
 	}
 	_, failing := health.PodFailure(w, p)
-	switch older := p.Created <= b.Index && p.Spec.Node != ""; {
+	switch older := p.Created <= b.Index && p.Spec.Node != "" && (failing || p.Version <= b.Index); { // not one that has just got its node
 	case p.Status.Reason == object.ReasonUnplaceable:
 		s.roomless++
 	case p.CreatedAt.Before(st.Retried) && (failing || !b.Revert):

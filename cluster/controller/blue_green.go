@@ -39,7 +39,7 @@ func (r *deploymentReconciler) advanceBlueGreen(in *rollout.Input) {
 		r.checkAfterSwitch(in, &next, sw)
 		return
 	}
-	if in.New.Available < in.Want || st.Reason != "" && !stoppedByCheck(st.Reason) {
+	if min(in.New.Available, in.New.Size) < in.Want || st.Reason != "" && !stoppedByCheck(st.Reason) {
 		next.Since, next.Waits, next.Checks = time.Time{}, false, nil
 		return
 	}

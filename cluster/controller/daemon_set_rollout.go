@@ -174,7 +174,10 @@ func (d *daemonSetReconciler) versionFailure() *reconcile.Failure {
 			}
 		}
 	}
-	if f == nil && excused != nil && !lacking.isAcceptable(d.rollout, nodes-full) {
+	// A revert to a version that does not work keeps the last pods that do.
+	exhausted := lacking.restored > 0 && nodes-full-lacking.total() <= d.rollout.Baseline.Floor &&
+		slices.ContainsFunc(d.nodes, func(x *nodePods) bool { return x.available && len(x.old) > 0 })
+	if f == nil && excused != nil && (exhausted || !lacking.isAcceptable(d.rollout, nodes-full)) {
 		f = excused
 	}
 	if f == nil && full > 0 && full == nodes {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/controller/internal/health"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/rollout"
 	"github.com/berthdev/berth/cluster/state"
@@ -13,6 +14,15 @@ import (
 // roomPatience is how long pods lack room, with no old pod stopping, until their rollout acts on that. The scheduler
 // needs a moment to use the room of a pod that has ended.
 const roomPatience = 3 * time.Second
+
+// RoomPatience returns how long a pod of a workload can have been unplaceable without an effect on its rollout so far.
+func RoomPatience(v *state.Snapshot, workload object.Ref) time.Duration {
+	d, ok := state.Find[*object.Deployment](v, workload)
+	if ok && d.Status.Baseline != nil && (d.Status.Baseline.MadeRoom || d.Status.Phase == object.RolloutStable || d.Status.Canary != nil) {
+		return roomPatience
+	}
+	return health.PlacePatience
+}
 
 // countShortfall finds the pods of the wanted version that the rollout may go on without.
 func (r *deploymentReconciler) countShortfall() (s shortfall) {
@@ -35,8 +45,7 @@ func (r *deploymentReconciler) countShortfall() (s shortfall) {
 		}
 	}
 	if missing := x.counts.Size - x.counts.Pods; missing > 0 {
-		cpu, memory := x.set.Spec.Pod.Asks()
-		if room, f := r.QuotaRoom(r.d.Namespace, x.set.Kind, cpu, memory, missing); f != nil && !f.Temporary {
+		if room, f := r.QuotaRoom(r.d.Namespace, x.set.Kind, &x.set.Spec.Pod, missing); f != nil && !f.Temporary {
 			s.roomless += missing - room
 		}
 	}

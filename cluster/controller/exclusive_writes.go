@@ -3,26 +3,16 @@ package controller
 import (
 	"slices"
 
-	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/rollout"
-	"github.com/berthdev/berth/cluster/state"
 )
-
-// writesExclusively reports whether pods of a template write a volume that allows only one writer.
-func writesExclusively(w *reconcile.Work, namespace string, t *object.PodTemplate) bool {
-	return slices.ContainsFunc(t.Persistent(), func(v object.PodVolume) bool {
-		x, ok := state.Find[*object.PersistentVolume](w.State, v.Ref(namespace))
-		return !v.ReadOnly && ok && !x.Spec.Shared
-	})
-}
 
 // exclusiveNodes returns the number of the deployment's pods if each of them has the directories
 // that it writes to itself on its node. It returns 0 if two pods share a node, or none writes a
 // directory. Pods that are stopping write until they have ended. A pod that is missing because its
 // node is lost or full counts as before: otherwise the next one could be placed beside another.
 func (r *deploymentReconciler) exclusiveNodes() int {
-	if writesExclusively(r.Work, r.d.Namespace, &r.d.Spec.Pod) {
+	if r.State.WritesExclusively(r.d.Namespace, &r.d.Spec.Pod) {
 		return r.d.Replicas()
 	}
 	writes := func(x *version) bool { return x.rows > 0 && len(x.set.Spec.Pod.WritesDirectories()) > 0 }

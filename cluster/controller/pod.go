@@ -52,7 +52,9 @@ func (pods) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (Result,
 		return w.Finish()
 	}
 	after, problem := podtemplate.AdmitPod(w, p)
-	if problem != nil {
+	if problem != nil && p.Terminal() { // a revert has restored it, and it must not run again
+		return w.Finish()
+	} else if problem != nil {
 		w.WakeIn(reconcile.RetryDelay)
 		if p.Status.Reason != problem.Reason || p.Status.Message != problem.Message {
 			after.Status = object.PodStatus{Phase: object.PodPending, Reason: problem.Reason, Message: problem.Message, Since: now}

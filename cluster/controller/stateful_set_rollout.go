@@ -65,7 +65,8 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 		forgetFreedRoom(m.State, m.set.Ref(), st)
 		m.startRollout() // the config map or secret, room on a node or in the quota, or the data is there now
 	}
-	if m.set.Spec.Update.Strategy == "recreate" && (len(r.old) > 0 || m.hasOldSurplus()) {
+	recreates := m.set.Spec.Update.Strategy == "recreate"
+	if recreates && (len(r.old) > 0 || m.hasOldSurplus()) {
 		r.missing = nil // all stop before one starts
 	}
 	if st.Phase != object.RolloutStable && st.Ready < st.Lowest {
@@ -80,7 +81,7 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 		b, _ := m.State.BudgetFor(r.blocked)
 		m.ReportBlocked(r.blocked, b)
 	}
-	extra := m.scaleDown(want)
+	extra := m.scaleDown(want, r.busy && problem == nil && !recreates && m.pods.Count(state.PodFailing) == 0)
 	switch {
 	case problem != nil:
 		m.fail(problem)
@@ -153,9 +154,9 @@ func (m *statefulSetReconciler) surveyMembers() memberSurvey {
 	return r
 }
 
-// pausingMembers returns the numbers of the members that a move of a volume may pause.
+// pausingMembers returns the numbers of the members that a move or a backup of a volume may pause.
 func (m *statefulSetReconciler) pausingMembers() (numbers []int) {
-	for x := range m.State.MovingVolumes() {
+	for _, x := range slices.AppendSeq(m.State.VolumesStoppingForBackups(), m.State.MovingVolumes()) {
 		if x.Namespace != m.set.Namespace {
 			continue
 		}

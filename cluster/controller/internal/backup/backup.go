@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
@@ -53,12 +54,17 @@ func (Controller) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (r
 		run := *b.Status.Run
 		r.status.Run = &run
 	}
-	r.checkSchedule()
+	r.checkSchedule(&r.status.Clock, b.Spec.Schedule, b.Spec.Clock)
+	r.checkSchedule(&r.status.VerifyClock, b.Spec.VerifySchedule, b.Spec.VerifyClock)
 	switch run := r.status.Run; {
+	case b.Spec.ReadOnly: // this ends its run, and keeps what the retention needs if it is made writable again
+		r.status = object.BackupStatus{Good: b.Status.Good, Verified: b.Status.Verified, Store: b.Status.Store, Filled: b.Status.Filled}
 	case !run.Active():
 		r.startRun()
 	case run.Step == object.BackupVolumes:
 		r.saveVolumes()
+	case run.Step == object.BackupTrial:
+		r.tryVolumes()
 	}
 	reconcile.SetStatus(w, b, &b.Status, &r.status)
 	return w.Finish()
@@ -68,14 +74,13 @@ func (Controller) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (r
 const anyDelay = 400 * 24 * time.Hour
 
 // checkSchedule notes a run that has come due. If several come due during a long run, one follows it.
-func (r *reconciler) checkSchedule() {
-	spec, c := &r.backup.Spec, &r.status.Clock
-	s, ok := spec.Clock()
+func (r *reconciler) checkSchedule(c *object.JobClock, schedule string, parse func() (object.Schedule, bool)) {
+	s, ok := parse()
 	if !ok {
 		*c = object.JobClock{}
 		return
 	}
-	if text := spec.Schedule + " " + spec.TimeZone; c.Schedule != text || c.Seen.After(r.Now.Add(time.Hour)) { // or the clock was set back
+	if text := schedule + " " + r.backup.Spec.TimeZone; c.Schedule != text || c.Seen.After(r.Now.Add(time.Hour)) { // or the clock was set back
 		*c = object.JobClock{Schedule: text, Seen: r.Now.UTC(), Waits: c.Waits}
 	}
 	due := s.Due(c.Seen, r.Now, anyDelay)
@@ -86,22 +91,29 @@ func (r *reconciler) checkSchedule() {
 	r.WakeAt(c.Next)
 }
 
-// startRun starts the run that a user has requested, or else the one that is due.
+// startRun starts the run that a user has requested, or else the one that is due. Backups and verifications
+// that are both due take turns.
 func (r *reconciler) startRun() {
 	st := &r.status
 	run := &object.BackupRun{Step: object.BackupOpen, Began: r.Now.UTC()}
+	// A verification waits for the first backup, because that of an empty store fails.
+	verify := !st.VerifyClock.Waits.IsZero() && !cmp.Or(st.Filled, st.Good).IsZero()
 	switch {
 	case st.Asked != nil:
 		run.ID, run.Verify, st.Asked = st.Asked.ID, st.Asked.Verify, nil
+	case st.StateDue && st.Clock.Waits.IsZero():
+		run.ID, run.StateOnly = "keys-"+object.ClockRun(run.Began), true
+	case verify && (st.Clock.Waits.IsZero() || st.Run != nil && !st.Run.Verify && st.Run.Ended.After(st.VerifyClock.Waits)):
+		run.ID, run.Verify = "verify-"+object.ClockRun(st.VerifyClock.Waits), true
 	case !st.Clock.Waits.IsZero():
 		run.ID = object.ClockRun(st.Clock.Waits)
 	default:
 		return
 	}
 	if run.Verify {
-		run.Step = object.BackupVerify
+		run.Step, st.VerifyClock.Waits = object.BackupVerify, time.Time{}
 	} else {
-		st.Clock.Waits = time.Time{}
+		st.Clock.Waits, st.StateDue = time.Time{}, false
 	}
 	st.Run = run
 	r.SetReason("a run of %s starts", r.backup.Ref().Address())

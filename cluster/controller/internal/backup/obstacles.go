@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -15,7 +14,7 @@ const (
 	// longestWait is how long a volume's turn waits for a job that writes it, or for other work on its data.
 	longestWait = time.Hour
 	// healthWait is how long it waits for a better moment to stop the writer. A workload that stays
-	// unhealthy needs its backup most.
+	// unhealthy needs its backup most, so only a majority or a budget prevents the stop after that time.
 	healthWait = 5 * time.Minute
 )
 
@@ -59,15 +58,24 @@ func (r *reconciler) obstacleOf(x *object.PersistentVolume) obstacle {
 	if x.Status.Data.Live {
 		return obstacle{}
 	}
-	var least obstacle
-	for _, p := range r.writers(x) {
-		o := r.obstacleToStop(x, p)
-		if o.why != "" && !o.passable {
+	writers := r.writers(x)
+	for _, p := range writers {
+		if o := r.obstacleToStop(x, p); o.why != "" {
 			return o
 		}
-		least = cmp.Or(least, o)
 	}
-	return least
+	if why := volume.Outage(r.State, writers); why != "" {
+		return obstacle{why: "the stop of its writer " + why, patience: healthWait}
+	}
+	if why := volume.AwaitedStop(r.State, []*object.PersistentVolume{x}, writers); why != "" {
+		return obstacle{why: "the stop of its writer " + why, patience: healthWait, passable: true}
+	}
+	for _, p := range writers {
+		if w, ok := state.Find[object.Workload](r.State, r.State.WorkloadOf(p)); ok && (!p.Status.Ready || w.PerNode() && lacksPods(w)) {
+			return obstacle{why: w.Ref().Address() + " is not healthy", patience: healthWait, passable: true}
+		}
+	}
+	return obstacle{}
 }
 
 // writers returns the pods that may be writing a volume.
@@ -99,7 +107,7 @@ func (r *reconciler) obstacleOfRuns(x *object.PersistentVolume) obstacle {
 	return obstacle{}
 }
 
-// obstacleToStop returns why a writer of a volume should not be stopped now.
+// obstacleToStop returns why a writer of a volume cannot be stopped and started again.
 func (r *reconciler) obstacleToStop(x *object.PersistentVolume, p *object.Pod) obstacle {
 	switch {
 	case p.Owner.Kind == object.KindJob:
@@ -116,31 +124,12 @@ func (r *reconciler) obstacleToStop(x *object.PersistentVolume, p *object.Pod) o
 	if ok && p.Spec.Node != "" && n.Status.Condition != object.NodeReady {
 		return obstacle{why: fmt.Sprintf("pod %s could not start again after a stop, because %s is not ready", p.Name, n.Name), patience: healthWait}
 	}
-	workload, ok := r.State.Get(r.State.WorkloadOf(p))
-	if !ok {
-		return obstacle{}
-	}
-	if rev, ok := r.State.NewestRevision(workload.Head().Stack); ok && !rev.Status.Phase.Final() {
-		return obstacle{why: "the stack " + rev.Spec.Stack + " is being applied", patience: healthWait, passable: true}
-	}
-	for other := range r.State.PodsOf(p.Owner) {
-		if volume.IsAboutToStop(r.State, other) {
-			return obstacle{why: "pod " + other.Name + " is being stopped for other work on a volume", patience: healthWait, passable: true}
-		}
-	}
-	if healthy, _ := object.Healthy(workload); !healthy || lacksPods(workload) {
-		return obstacle{why: workload.Ref().Address() + " is not healthy", patience: healthWait, passable: true}
-	}
 	return obstacle{}
 }
 
 // lacksPods reports whether a workload has fewer ready pods than it wants, as it does while the pod of the
 // previous volume starts again. Its rollout is healthy then.
-func lacksPods(o object.Object) bool {
-	w, ok := o.(object.Workload)
-	if !ok {
-		return false
-	}
+func lacksPods(w object.Workload) bool {
 	want, have := w.Pods()
 	return have.Ready < want
 }

@@ -13,11 +13,19 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// saveVolumes takes the next step with the run's current volume, and goes on to the next one when that is done.
 func (r *reconciler) saveVolumes() {
+	if r.takeTurns(r.save) {
+		r.failMissingVolumes()
+		r.status.Run.Step = object.BackupFinish
+	}
+}
+
+// takeTurns takes the next step with the run's current volume, and goes on to the next one when that is done. It
+// reports whether all volumes have had their turn.
+func (r *reconciler) takeTurns(step func(*object.PersistentVolume) (over bool)) bool {
 	run := r.status.Run
-	if x, ok := state.Find[*object.PersistentVolume](r.State, run.Volume); ok && r.saves(x) && !r.save(x) {
-		return
+	if x, ok := state.Find[*object.PersistentVolume](r.State, run.Volume); ok && r.saves(x) && !step(x) {
+		return false
 	}
 	last := run.Volume
 	run.Volume, run.Task, run.Since, run.Waits = object.Ref{}, "", time.Time{}, ""
@@ -25,12 +33,11 @@ func (r *reconciler) saveVolumes() {
 		if (last.IsZero() || x.Ref().Compare(last) > 0) && r.saves(x) {
 			r.SetReason("%s is next", x.Ref())
 			run.Volume, run.Since = x.Ref(), r.Now.UTC()
-			return
+			return false
 		}
 	}
 	r.SetReason("all volumes have had their turn")
-	r.failMissingVolumes()
-	run.Step = object.BackupFinish
+	return true
 }
 
 // failMissingVolumes fails the run for each entry that names one volume, if that does not exist. Otherwise, a
@@ -80,7 +87,9 @@ func (r *reconciler) save(x *object.PersistentVolume) (over bool) {
 		r.record(x)
 		return true
 	default:
-		early = x.Status.Data.Saved
+		if early = x.Status.Data.Saved; run.Waits == "" {
+			run.Since = r.Now.UTC() // a long first pass must not use up the wait for the stop
+		}
 	}
 	switch o := r.obstacleOf(x); {
 	case o.why == "":
@@ -110,7 +119,7 @@ func (r *reconciler) hasWaited(since time.Time, patience time.Duration) bool {
 // giveTask asks the node of a volume to save it. early is the result of the first pass, if that is done.
 func (r *reconciler) giveTask(x *object.PersistentVolume, early *object.BackupCopy) {
 	run := r.status.Run
-	b := &object.VolumeBackup{Backup: r.backup.Ref()}
+	b := &object.VolumeBackup{Backup: r.backup.Ref(), Unready: r.unreadyMembers(x)}
 	t := &object.VolumeTask{ID: object.Digest([]string{x.Ref().String(), run.ID, strconv.FormatUint(x.Version, 10)}), Do: object.VolumeBackUp, Asked: r.Now.UTC(), Backup: b}
 	if early != nil {
 		b.Copy, b.Limit = *early, r.backup.Spec.MaxStop
@@ -126,6 +135,9 @@ func (r *reconciler) giveTask(x *object.PersistentVolume, early *object.BackupCo
 	b.Copy.Store = r.backup.Spec.Store()
 	after := x.Clone().(*object.PersistentVolume)
 	after.Spec.Task = t
+	if x.Spec.Source.Remote && b.Early { // the node that saves a volume can pause only its own pods
+		after.Spec.Node = cmp.Or(volume.PausingNode(r.State, r.writers(x)), x.Spec.Node)
+	}
 	r.SetReason("%s is saved", x.Ref())
 	r.Changes.Update(x, after)
 	run.Task, run.Waits = t.ID, ""
@@ -138,7 +150,7 @@ func (r *reconciler) record(x *object.PersistentVolume) {
 		saved.Stopped = x.Status.Data.Took
 	}
 	run.Saved, run.Size, run.Added = run.Saved+1, run.Size+saved.Size, run.Added+saved.Added
-	saved.Volume, saved.Store = x.Ref(), r.backup.Spec.Store()
+	saved.Volume, saved.Store, saved.Of, saved.Unready = x.Ref(), r.backup.Spec.Store(), x.BackupVersion(), x.Spec.Task.Backup.Unready
 	after := x.Clone().(*object.PersistentVolume)
 	after.Status.Backup = &saved
 	r.SetReason("%s has been saved", x.Ref())

@@ -91,7 +91,7 @@ func withoutTaken(w *reconcile.Work, s *object.Service) *object.Service {
 		older := false
 		for o := range w.State.ServicesClaiming(claim) {
 			isOlder := o.Created < s.Created || o.Created == s.Created && o.Ref().Compare(s.Ref()) < 0
-			older = older || isOlder && !(o.Stack == s.Stack && revision.WaitsForWave(w.State, o)) // a later wave takes it from the older one
+			older = older || isOlder && !revision.Succeeds(w.State, s, o) // a later wave takes it from the older one
 		}
 		if !older {
 			continue

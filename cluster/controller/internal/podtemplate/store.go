@@ -54,10 +54,10 @@ func AdmitPod(w *reconcile.Work, p *object.Pod) (*object.Pod, *reconcile.Failure
 	}
 	t.Reads = r.Pinned
 	cpu, memory := t.Asks()
-	if _, problem := w.QuotaRoom(p.Namespace, p.Owner.Kind, cpu, memory, 1); problem != nil {
+	if _, problem := w.QuotaRoom(p.Namespace, p.Owner.Kind, &t, 1); problem != nil {
 		return after, problem
 	}
-	w.AdmitPods(p.Namespace, cpu, memory, 1)
+	w.AdmitPods(p.Namespace, &t, 1)
 	StoreContents(w, r)
 	after.Spec.Template, after.Spec.Pod = Store(w, p.Namespace, &t), nil
 	after.Spec.Binary, after.Spec.KeyPaths = ContentForms(w.State, p, &t, r)

@@ -31,6 +31,9 @@ func SuccessorOf(v *state.Snapshot, p *object.Pod, t *object.PodTemplate) Succes
 	if o, ok := v.Get(v.WorkloadOf(p)); ok {
 		s.Workload = o
 	}
+	if set, ok := s.Workload.(*object.ReplicaSet); ok { // it has no rollout, so its pods may be older than its template
+		s.Template = &set.Spec.Pod
+	}
 	if p.Owner.Kind == object.KindReplicaSet {
 		s.Pod = p.Owner
 	}

@@ -16,8 +16,8 @@ import (
 type Work struct {
 	State     *state.Snapshot
 	Now       time.Time
-	admitted  map[string]state.Usage // by namespace: pods that this changeset admits under a quota
-	stopped   map[object.Ref]bool    // pods that this changeset stops: a second write of one would conflict
+	admitted  map[string]usage    // by namespace: pods that this changeset admits under a quota
+	stopped   map[object.Ref]bool // pods that this changeset stops: a second write of one would conflict
 	disrupted state.Disruptions
 	// YieldsQuota makes the pods of this call leave the quota that rollouts have freed for their replacements.
 	YieldsQuota bool

@@ -129,6 +129,16 @@ func (a *reconciler) awaitRestarts(written []*object.RevisionChange) {
 	a.status.Awaits = awaits
 }
 
+// hasNeverWorked reports whether no rollout of a workload, which may be nil, has ever succeeded.
+func hasNeverWorked(o object.Object) bool {
+	w, ok := o.(object.Workload)
+	if !ok {
+		return false
+	}
+	r, rolls := w.Rollout()
+	return rolls && r.Status.Proven == ""
+}
+
 // restartsHealth returns the worst health of the workloads that the revision has restarted, and
 // forgets those that it no longer has to wait for.
 func (a *reconciler) restartsHealth() gate {
@@ -144,7 +154,7 @@ func (a *reconciler) restartsHealth() gate {
 		}
 		named := a.waits.outside != ""
 		g := a.restartHealth(x)
-		if g.kind == gateOpen {
+		if g.kind == gateOpen || g.kind == gateFailed && a.rev.Spec.Cause == object.CauseRevert && hasNeverWorked(a.get(x.Workload)) {
 			continue
 		}
 		left = append(left, x)

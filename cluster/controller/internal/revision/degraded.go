@@ -31,7 +31,7 @@ func rollsBack(r *object.Revision) bool { return r.Spec.Cause == "rollback" || r
 // mayStayFailed reports whether a change retries a workload that was broken before, beside changes to other objects.
 // Its failure does not undo those.
 func (a *reconciler) mayStayFailed(c *object.RevisionChange) bool {
-	if !c.Retries {
+	if !c.Retries || c.Runs {
 		return false
 	}
 	open, _ := openHistory(a.State, a.stack)
@@ -54,13 +54,13 @@ func (a *reconciler) roomAdvice(g gate) string {
 }
 
 // bypasses reports whether the revision may succeed beside a failed object that it has taken over from a paused
-// release: it changes other objects, and none of them depends on that one. A job is run again instead.
+// release: it changes other objects, and none of them depends on that one.
 func (a *reconciler) bypasses(failed object.Ref, open []*object.Revision) bool {
 	paused := func(r *object.Revision) bool {
 		return r != a.rev && r.Status.Reason != "" && r.Status.Reason != object.ReasonPromise
 	}
 	needsIt := func(c object.RevisionChange) bool { return c.After.IsZero() || a.dependsOn(c.After.Object, failed) }
-	if failed.Kind == object.KindJob || a.rev.Spec.Cause == object.CauseRestore {
+	if a.rev.Spec.Cause == object.CauseRestore {
 		return false
 	}
 	return len(a.rev.Spec.Changes) > 0 && slices.ContainsFunc(open, paused) && !slices.ContainsFunc(a.rev.Spec.Changes, needsIt)

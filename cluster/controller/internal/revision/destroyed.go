@@ -10,7 +10,7 @@ import (
 func (a *reconciler) leavesDestroyed() bool {
 	spec := &a.rev.Spec
 	returns := spec.Target != 0 && spec.Target == a.stack.Status.Destroyed
-	if spec.Cause != "destroy" && spec.Cause != object.CauseRestore && !returns || len(spec.Outputs) > 0 {
+	if spec.Cause != "destroy" && spec.Cause != object.CauseRestore && spec.Membership != object.MembershipEnds && !returns || len(spec.Outputs) > 0 {
 		return false
 	}
 	ends := make(map[object.Ref]bool, len(spec.Changes)) // this changeset may be the one that deletes them

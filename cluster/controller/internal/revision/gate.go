@@ -83,7 +83,8 @@ func (a *reconciler) inheritedHealth() gate {
 		for i := range r.Spec.Changes {
 			c := &r.Spec.Changes[i]
 			o, exists := a.State.Get(c.Ref)
-			if own[c.Ref] || c.Retries || a.changesSpec(c.Ref) || changesOnlyOwnership(c) || c.Wave > r.Status.Wave || !exists || o.Head().Stack != a.rev.Spec.Stack || !o.Head().Owner.IsZero() {
+			proven := c.Wave < r.Status.Wave && r.Spec.Cause != object.CauseRevert // its wave has been healthy
+			if own[c.Ref] || proven || c.Retries || a.changesSpec(c.Ref) || changesOnlyOwnership(c) || c.Wave > r.Status.Wave || !exists || o.Head().Stack != a.rev.Spec.Stack || !o.Head().Owner.IsZero() {
 				continue
 			}
 			own[c.Ref] = true
@@ -167,7 +168,7 @@ func (a *reconciler) reportedHealth(c *object.RevisionChange) gate {
 	}
 	f := reconcile.Failure{Reason: h.Reason, Message: h.Message, Log: h.Log}
 	switch {
-	case isPod && (h.State != object.HealthOK || p.Spec.Pod != nil):
+	case isPod && (h.State != object.HealthOK || p.Spec.Pod != nil && !p.Terminal()):
 		return a.podHealth(w.(*object.Pod))
 	case h.State == object.HealthOK:
 		return a.minRunTimeHealth(w)
@@ -232,11 +233,22 @@ func (a *reconciler) podsHealth(w object.Workload) gate {
 	return a.waitForDeadline(w, a.waveStart(), health.PodDeadline, fmt.Sprintf("%d of %s ready", have.Ready, reconcile.Plural(want, "pod")), f)
 }
 
-// podFailure is health.PodFailure that lets a pod wait for the room which the deletions at the end of a revert make.
+// podFailure is health.PodFailure that lets a pod wait for the room which the rollouts and deletions of a revert make.
 func (a *reconciler) podFailure(p *object.Pod) (reconcile.Failure, bool) {
 	f, failing := health.PodFailure(a.Work, p)
-	mayFit := f.Reason == object.ReasonUnplaceable && a.rev.Spec.Cause == object.CauseRevert
-	return f, failing && !(mayFit && a.WaitsUntil(a.DeadlineAfter(a.status.Since, health.PlacePatience)))
+	if f.Reason != object.ReasonUnplaceable || a.rev.Spec.Cause != object.CauseRevert {
+		return f, failing
+	}
+	since := a.status.Since
+	for _, ref := range a.status.Opened {
+		if w, ok := a.get(ref).(object.Workload); ok && ref.Kind.Rolls() {
+			r, _ := w.Rollout()
+			if since = reconcile.Latest(since, r.Status.Progress); w.Health().State == object.HealthWaits {
+				since = a.Now
+			}
+		}
+	}
+	return f, !a.WaitsUntil(a.DeadlineAfter(since, health.PlacePatience))
 }
 
 // podHealth returns the health of a declared pod that is not healthy.

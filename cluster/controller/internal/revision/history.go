@@ -16,6 +16,7 @@ type changeHistory struct {
 	since   map[object.Ref]uint64     // the index of the revision with that change
 	changed map[object.Ref][]*object.RevisionChange
 	former  object.FormerNames
+	stacks  map[string]bool // of the revisions; there are several in the rollback of an environment
 }
 
 // historyOf collects the changes of all waves that some revisions have opened, the oldest first. Reverts, rollbacks
@@ -23,6 +24,10 @@ type changeHistory struct {
 func historyOf(revisions []*object.Revision) *changeHistory {
 	isHealthy := func(r *object.Revision) bool { return r.Status.Phase == object.RevisionHealthy }
 	h := &changeHistory{base: map[object.Ref]object.Any{}, since: map[object.Ref]uint64{}, changed: map[object.Ref][]*object.RevisionChange{}}
+	h.stacks = map[string]bool{}
+	for _, r := range revisions {
+		h.stacks[r.Spec.Stack] = true
+	}
 	for n, r := range revisions {
 		left := map[object.Ref]object.Any{} // objects that move, by their new names
 		for i := range r.Spec.Changes {
@@ -43,13 +48,13 @@ func historyOf(revisions []*object.Revision) *changeHistory {
 			if _, known := h.base[c.Ref]; !known {
 				h.base[c.Ref], h.since[c.Ref] = h.withFormerInstance(c.Before), r.Created
 				h.order = append(h.order, c.Ref)
-			} else if c.Leaves != "" && r.Spec.Cause != object.CauseRevert && !slices.ContainsFunc(revisions[n:], isHealthy) { // it goes back to its stack, whatever had its name here before
+			} else if c.Leaves != "" && !h.stacks[c.Leaves] && r.Spec.Cause != object.CauseRevert && !slices.ContainsFunc(revisions[n:], isHealthy) { // it goes back to its stack, whatever had its name here before
 				h.base[c.Ref], h.since[c.Ref], h.changed[c.Ref] = c.Before, r.Created, nil
 			}
 			first := h.former.Of(cmp.Or(c.From, c.Ref))
 			switch {
 			case !c.From.IsZero():
-				h.changed[first] = append(h.changed[first], &object.RevisionChange{Wave: c.Wave, Before: left[c.Ref], After: c.After})
+				h.changed[first] = append(h.changed[first], &object.RevisionChange{Wave: c.Wave, Leaves: c.Leaves, Before: left[c.Ref], After: c.After})
 			case c.To.IsZero():
 				h.changed[first] = append(h.changed[first], c)
 			}
@@ -68,10 +73,10 @@ func (h *changeHistory) forgetReturned(r *object.Revision) {
 	}
 	returns := map[object.Ref]bool{}
 	for i := range r.Spec.Changes {
-		returns[r.Spec.Changes[i].Ref] = r.Spec.Changes[i].Leaves != ""
+		returns[r.Spec.Changes[i].Ref] = r.Spec.Changes[i].Leaves != "" && !h.stacks[r.Spec.Changes[i].Leaves]
 	}
 	for _, ref := range r.Status.Opened {
-		if was := h.base[ref]; returns[ref] && (was.IsZero() || was.Head().Stack != r.Spec.Stack) {
+		if was := h.base[ref]; returns[ref] && (was.IsZero() || !h.stacks[was.Head().Stack]) {
 			delete(h.base, ref)
 			delete(h.changed, ref)
 		}
@@ -103,7 +108,7 @@ func AsOf(now map[object.Ref]object.Object, newer []*object.Revision) map[object
 	}
 	for ref, was := range h.base {
 		kept[ref] = kept[ref] || slices.ContainsFunc(h.changed[ref], func(c *object.RevisionChange) bool { return c.Op == object.OpDelete })
-		if out[ref] = was.Object; was.IsZero() || was.Head().Stack != newer[0].Spec.Stack && !kept[ref] {
+		if out[ref] = was.Object; was.IsZero() || !h.stacks[was.Head().Stack] && !kept[ref] {
 			delete(out, ref)
 		}
 	}

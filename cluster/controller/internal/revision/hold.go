@@ -26,6 +26,19 @@ func WaitsForDeletion(v *state.Snapshot, o object.Object) bool {
 	return c != nil && c.After.IsZero() && c.To.IsZero()
 }
 
+// Succeeds reports whether the release that has written an object changes another one in a later wave. The two may
+// belong to different stacks.
+func Succeeds(v *state.Snapshot, o, other object.Object) bool {
+	if o.Head().Stack == other.Head().Stack && WaitsForWave(v, other) {
+		return true
+	}
+	return slices.ContainsFunc(openRevisions(v), func(key object.Ref) bool {
+		rev, _ := state.Find[*object.Revision](v, key)
+		return isUnopened(rev, changeOf(rev, other.Ref())) &&
+			slices.ContainsFunc(sequenceOf(v, rev), func(r *object.Revision) bool { return changeOf(r, o.Ref()) != nil })
+	})
+}
+
 // HoldsNewVolume reports whether a set has to wait with a pod that needs a new volume, because a wave that has yet to
 // open takes that volume away. Its plan did not know the volume, so it neither carries its data over nor destroys it.
 // has reports whether the pod has the volume with a label.

@@ -60,23 +60,6 @@ func runOf(o object.Object) string {
 	return ""
 }
 
-// rerunFailedJobs runs jobs again that failed in a superseded revision which was not reverted:
-// applying again includes the job, even if it has not changed.
-func (a *reconciler) rerunFailedJobs() {
-	if a.rev.Spec.Cause != "apply" || a.stack.Status.Healthy >= a.rev.Spec.Number-1 {
-		return
-	}
-	for _, r := range a.State.RevisionsSinceHealthy(a.stack.Name) {
-		for job := range state.All[*object.Job](a.State, object.KindJob, state.OfStack(a.stack.Name)) {
-			if r != a.rev && job.Spec.Run == r.Name && job.Health().State == object.HealthFailed && a.change(job.Ref()) == nil {
-				again := job.Clone().(*object.Job)
-				again.Spec.Run = a.rev.Name
-				a.Changes.Update(job, again)
-			}
-		}
-	}
-}
-
 // jobDone returns Keys that wake the objects of a kind that waited for a job.
 func jobDone(kind object.Kind) func(*state.Snapshot, state.Event) []object.Ref {
 	return func(v *state.Snapshot, e state.Event) []object.Ref {

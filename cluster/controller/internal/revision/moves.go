@@ -1,6 +1,7 @@
 package revision
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -60,8 +61,8 @@ func (a *reconciler) beginMoves(changes []*object.RevisionChange) (*waveMoves, *
 // mayMove reports whether the revision may take the name of an object. A revert may also take it from
 // an object that the failed revision has released.
 func (a *reconciler) mayMove(o object.Object) bool {
-	m := o.Head()
-	return m.Owner.IsZero() && (m.Stack == a.rev.Spec.Stack || m.Stack == "" && a.rev.Spec.Cause == object.CauseRevert)
+	m, c := o.Head(), a.change(o.Ref())
+	return m.Owner.IsZero() && (m.Stack == a.rev.Spec.Stack || c != nil && c.Leaves != "" && m.Stack == c.Leaves || m.Stack == "" && a.rev.Spec.Cause == object.CauseRevert)
 }
 
 // objectOf returns the current object that a change applies to. There is none if the object with that
@@ -121,9 +122,13 @@ func (a *reconciler) handOver(e amender, m move) {
 			amend(e, o, func(next object.Object) { next.Head().Owner = m.to })
 		}
 	}
-	if was := a.get(m.from); was != nil && was.Head().Stack == "" { // a revert takes back a release, too
-		for _, o := range a.ownedOutside(m.from, a.rev.Spec.Stack) {
-			amend(e, o, func(next object.Object) { next.Head().Stack = a.rev.Spec.Stack })
+	stack := cmp.Or(a.moves.changeOf(m.to).After.Head().Stack, a.rev.Spec.Stack)
+	if was := a.get(m.from); was != nil && was.Head().Stack != stack { // it also changes its stack, or was released
+		for _, o := range a.ownedOutside(m.from, stack) {
+			amend(e, o, func(next object.Object) { next.Head().Stack = stack })
+		}
+		for x := range a.State.VolumesOf(m.from) {
+			amend(e, x, func(next *object.PersistentVolume) { next.Spec.Stack = stack })
 		}
 	}
 	for x := range a.State.VolumesOf(m.from) {

@@ -50,7 +50,7 @@ func (a *reconciler) runHealth(p *object.Pod) gate {
 		}
 		since = reconcile.Latest(since, c.Finished)
 	}
-	return a.waitForDeadline(nil, since, health.PodDeadline, "not running", health.DescribePod(p))
+	return a.waitForDeadline(p, since, health.PodDeadline, "not running", health.DescribePod(p))
 }
 
 // waitMessage says which pods the revision waits for until they have succeeded, or which controller of a

@@ -35,12 +35,18 @@ func Restarts(v *state.Snapshot, workloads Workloads, after object.Object, runs 
 		for r, pods := range podsAffectedBy(v, was, after.(*object.Node)) {
 			add(r, pods)
 		}
-	} else if rolls := object.RollingDigest(before) != object.RollingDigest(after); rolls || before == nil {
-		then := sync.OnceValue(func() *state.Snapshot { return withCreated(v, after) })
+	} else if rolls := object.RollingDigest(before) != object.RollingDigest(after); rolls || before == nil || object.ContentDigest(before) != object.ContentDigest(after) {
+		then := sync.OnceValue(func() *state.Snapshot { return withWritten(v, after) })
 		for _, k := range object.Workloads() {
 			for r := range v.Readers(after.Ref(), k) {
 				w, ok := state.Find[object.Workload](v, r)
 				if !ok {
+					continue
+				}
+				if !rolls && before != nil { // only a reader that can no longer use the content is affected
+					if want, _ := w.Pods(); k.Rolls() && !canRead(then(), w) && canRead(v, w) {
+						add(r, want)
+					}
 					continue
 				}
 				if !k.Rolls() {
@@ -73,10 +79,14 @@ func canRead(v *state.Snapshot, w object.Workload) bool {
 	return lacks == nil
 }
 
-// withCreated returns a snapshot in which an object exists.
-func withCreated(v *state.Snapshot, o object.Object) *state.Snapshot {
+// withWritten returns a snapshot in which an object is created or updated.
+func withWritten(v *state.Snapshot, o object.Object) *state.Snapshot {
 	var c object.Changeset
-	c.Create(o.Clone())
+	if was, ok := v.Get(o.Ref()); ok {
+		c.Update(was, o.Clone())
+	} else {
+		c.Create(o.Clone())
+	}
 	fork := v.Fork()
 	_, _ = fork.Apply(v.Index()+1, c) // if it is refused, the readers still lack it
 	return fork.Snapshot()

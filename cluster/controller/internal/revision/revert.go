@@ -108,7 +108,9 @@ func (a *reconciler) revertChanges(h *changeHistory) []object.RevisionChange {
 			was.Object = was.Clone()
 			keepEdits(was.Object, same, h.since[ref], h.changed[ref]...)
 		}
-		was.Object = object.KeepScaledUp(was.Object, a.get(cmp.Or(from[ref], ref)))
+		if !a.State.WritesExclusively(ref.Namespace, object.TemplateOf(was.Object)) {
+			was.Object = object.KeepScaledUp(was.Object, a.get(cmp.Or(from[ref], ref)))
+		}
 		c := object.RevisionChange{Ref: ref, From: from[ref], Before: object.Any{Object: now}, After: was}
 		if changes := h.changed[ref]; len(changes) > 0 {
 			if last := changes[len(changes)-1]; last.Op != object.OpDelete { // what was deleted comes back first

@@ -22,7 +22,7 @@ func orderReverts(v *state.Snapshot, reverts []*object.Revision) {
 		for i := range r.Spec.Changes {
 			c := &r.Spec.Changes[i]
 			o.ops[c.Ref] = append(o.ops[c.Ref], c.Op)
-			o.recreated[c.Ref] = c.Ref.Kind == object.KindService && c.Op == object.OpCreate && c.From.IsZero()
+			o.recreated[c.Ref] = c.Ref.Kind == object.KindService && c.From.IsZero() && (c.Op == object.OpCreate || regainsPods(v, c))
 			o.rolls = o.rolls || startsPods(c) || o.recreated[c.Ref] || len(reverts) > 1 && c.Ref.Kind.Rolls()
 			o.reroutes = o.reroutes || c.Ref.Kind == object.KindService || c.Ref.Kind == object.KindNetworkPolicy
 		}
@@ -61,8 +61,15 @@ func orderReverts(v *state.Snapshot, reverts []*object.Revision) {
 type revertOrder struct {
 	v               *state.Snapshot
 	ops             map[object.Ref][]object.Op
-	recreated       map[object.Ref]bool // services that the release has deleted
+	recreated       map[object.Ref]bool // services that the release has deleted or left without pods
 	rolls, reroutes bool                // they take time;; they change services or network policies
+}
+
+// regainsPods reports whether a change restores the selector of a service that has no endpoints.
+func regainsPods(v *state.Snapshot, c *object.RevisionChange) bool {
+	e, ok := state.Find[*object.Endpoints](v, object.Ref{Kind: object.KindEndpoints, Namespace: c.Ref.Namespace, Name: c.Ref.Name})
+	return ok && len(e.Spec.Ready) == 0 && c.Op == object.OpUpdate &&
+		!maps.Equal(c.Before.Object.(*object.Service).Spec.Selector, c.After.Object.(*object.Service).Spec.Selector)
 }
 
 func startsPods(c *object.RevisionChange) bool {
@@ -101,7 +108,7 @@ func (o revertOrder) isInUse(c *object.RevisionChange) bool {
 			}
 		}
 	case object.Workload:
-		return o.reroutes && c.Ref.Kind.Rolls() && x.Health().State == object.HealthOK && len(object.NodePorts(x)) == 0 && object.AloneIn(x) == ""
+		return o.reroutes && c.Ref.Kind.Rolls() && !hasNeverWorked(x) && len(object.NodePorts(x)) == 0 && object.AloneIn(x) == ""
 	case *object.PersistentVolume:
 		return o.reroutes && x.Spec.Of.IsZero() && x.Spec.From.IsZero()
 	case *object.Service, *object.ConfigMap, *object.Secret, *object.VolumeClass, *object.Instance, *object.ResourceType:

@@ -33,9 +33,9 @@ func (Controller) Name() string { return "revision" }
 // Inputs implements reconcile.Controller.
 func (Controller) Inputs() []reconcile.Input {
 	// Declared objects wake the revision that is being applied. So does the end of objects that
-	// they owned, since deletes wait for it.
+	// they owned, since deletes wait for it, and the loss of a pod that may still run.
 	declared := func(v *state.Snapshot, e state.Event) []object.Ref {
-		if e.After != nil && !e.After.Head().Owner.IsZero() {
+		if p, ok := e.After.(*object.Pod); e.After != nil && !e.After.Head().Owner.IsZero() && !(ok && p.Holds()) {
 			return nil
 		}
 		var keys []object.Ref
@@ -63,6 +63,9 @@ func (Controller) Inputs() []reconcile.Input {
 			keys := []object.Ref{e.Ref}
 			if r.Spec.Cause == object.CauseRevert {
 				keys = append(keys, refOf(r.Spec.Stack, r.Spec.Parent))
+			}
+			if was, ok := e.Before.(*object.Revision); ok && was.Status.Wave == 0 { // its later waves may take over a workload that another revision awaits
+				keys = slices.AppendSeq(keys, v.AwaitingAny())
 			}
 			return append(keys, sequenceKeys(v, e)...)
 		}},
@@ -248,7 +251,6 @@ func (a *reconciler) isWaveHealthy() bool {
 		if a.inheritRestarts(); a.beginTransitions() {
 			return false
 		}
-		a.rerunFailedJobs()
 	}
 	a.noteLowestReadiness()
 	g := a.inheritedHealth()

@@ -82,11 +82,12 @@ func (a *reconciler) revertSequence() {
 			}
 			x.status.Object, x.status.Reason = a.rev.Ref(), a.status.Reason
 			x.status.Message = a.rev.Name + ", which rolls in a sequence with it, has failed"
+			// All readers of the stack see its events, so they do not name the cause.
+			x.RecordEvent(x.rev.Ref(), reconcile.LevelWarning, "failed", "%s", x.status.Message)
 			if i == 0 { // the owners of the other stacks may be no readers of this one
 				x.status.Object = a.status.Object
 				x.status.Message += ": " + a.status.Message
 			}
-			x.RecordEvent(x.rev.Ref(), reconcile.LevelWarning, "failed", "%s", x.status.Message)
 		}
 		if rev := x.revert(); rev != nil {
 			rev.Spec.Sequence.First = x.rev.Spec.Sequence.First

@@ -205,11 +205,12 @@ func (a *reconciler) takeOverVolumes(now, after object.Object) {
 // carryData gives a new volume the data of the one in its Spec.From, which has to be the stack's.
 func (a *reconciler) carryData(x *object.PersistentVolume) *object.Error {
 	old, ok := state.Find[*object.PersistentVolume](a.State, x.Spec.From)
-	if !ok || !old.Kept(a.rev.Spec.Stack) && !old.Unclaimed() && !a.takesSetOf(old) {
+	if !ok || !old.Kept(a.rev.Spec.Stack) && !old.Unclaimed() && !a.takesSetOf(old) &&
+		!(old.Namespace == x.Namespace && IsLeftIn(a.State, old, a.rev.Spec.Release.Environment)) {
 		return object.Errorf(object.CodeConflict, x.Ref(), "is to get the data of %s, which the stack does not have any more; plan again", x.Spec.From)
 	}
 	x.Spec.Source, x.Spec.Node, x.Spec.Size = old.Spec.Source, old.Spec.Node, max(x.Spec.Size, old.Spec.Size)
-	x.Spec.LeftClass, x.Spec.LeftDirectory = old.Spec.LeftClass, old.Spec.LeftDirectory
+	x.Spec.LeftClass, x.Spec.LeftDirectory, x.Spec.Restoration = old.Spec.LeftClass, old.Spec.LeftDirectory, old.Spec.Restoration
 	if object.ClassName(x.Spec.Class) != object.ClassName(old.Spec.Class) {
 		x.Spec.Class = old.Spec.Class
 	}
@@ -224,9 +225,19 @@ func (a *reconciler) carryData(x *object.PersistentVolume) *object.Error {
 	return nil
 }
 
+// IsLeftIn reports whether a stack of an environment has left a volume, and no set has it.
+func IsLeftIn(v *state.Snapshot, x *object.PersistentVolume, environment string) bool {
+	if environment == "" || x.Stack != "" || x.Destroyed() {
+		return false
+	}
+	_, owned := v.Get(x.Spec.Of)
+	s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: x.Spec.Stack})
+	return ok && !owned && s.Spec.Environment == environment
+}
+
 // takesSetOf reports whether the set of a volume is about to move to this stack, with its data.
 func (a *reconciler) takesSetOf(x *object.PersistentVolume) bool {
-	c := changeOf(a.rev, x.Spec.Of)
+	c := changeOf(a.rev, cmp.Or(x.Spec.Of, x.Ref()))
 	return c != nil && c.Leaves != "" && x.Kept(c.Leaves)
 }
 

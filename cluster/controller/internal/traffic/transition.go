@@ -125,7 +125,7 @@ func (r release) addWorkload(v *state.Snapshot, c *object.RevisionChange, replac
 func (r release) addHeirs(v *state.Snapshot) {
 	for _, ref := range slices.SortedFunc(maps.Keys(r.after), object.Ref.Compare) {
 		for _, x := range r.selected(ref.Namespace, selectorsOf(r.after[ref])[0]) {
-			if _, exists := v.Get(ref); !exists || x.heirs[ref.Kind] == nil {
+			if _, exists := v.Get(ref); !exists || x.heirs[ref.Kind] == nil && !slices.Contains(r.deleted, ref) {
 				x.heirs[ref.Kind] = r.after[ref]
 			}
 		}

@@ -28,8 +28,8 @@ func backupKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
 func (s *reconciler) followBackup() {
 	t := s.x.BackupTask()
 	switch {
-	case t == nil || s.spec.Task != t:
-	case t.Do == object.VolumeBackUp:
+	case t == nil || s.spec.Task != t || s.x.AwaitsSource():
+	case t.Do == object.VolumeBackUp, t.Do == object.VolumeTrial:
 		if b, ok := state.Find[*object.Backup](s.State, t.Backup.Backup); !ok || !b.Status.Run.Active() || b.Status.Run.Task != t.ID || b.Status.Run.Volume != s.x.Ref() {
 			s.SetReason("no backup waits for %s", s.x.Name)
 			s.spec.Task = nil
@@ -65,7 +65,7 @@ func otherNameKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
 	if x != nil && before == nil && !x.Spec.From.IsZero() {
 		return movingKeys(v, e) // a move of the data under its former name has to end before a pod writes it
 	}
-	if x != nil && before != nil && before.Spec.Node != x.Spec.Node && x.Refilling() {
+	if x != nil && before != nil && before.Spec.Node != x.Spec.Node && (x.Refilling() || x.Spec.Restoration != nil) {
 		for _, y := range v.NamesOfData(x)[1:] {
 			keys = append(keys, y.Ref())
 		}
@@ -84,4 +84,29 @@ func (s *reconciler) inheritBackup() (written bool) {
 	s.SetReason("%s has the data of %s", s.x.Name, s.spec.From)
 	s.Changes.UpdateStatus(s.x, after)
 	return true
+}
+
+// followRestoration stops the pods that have data which a restore has replaced.
+func (s *reconciler) followRestoration() {
+	if s.spec.Restoration == nil {
+		return
+	}
+	for p := range s.State.PodsMounting(s.x.Ref()) {
+		if s.x.Replaces(p) {
+			s.SetReason("%s is restored", s.x.Name)
+			s.StopPod(p, s.x.Ref().Address()+" gets other data")
+		}
+	}
+	s.followOtherName()
+}
+
+// joinReplicas lets the new volume of a replicated set continue the history of the members that have data.
+func (s *reconciler) joinReplicas() {
+	if set, ok := state.Find[*object.StatefulSet](s.State, s.spec.Of); ok && set.Spec.Replicated {
+		for y := range s.State.VolumesOf(set.Ref()) {
+			if y.Spec.As == s.spec.As && y.Spec.Member != s.spec.Member && y.Spec.Member < set.Replicas() && !y.Destroyed() && HasData(s.State, y) {
+				s.spec.Source.Rejoin, s.spec.Source.Restored = true, y.Spec.Source.Restored
+			}
+		}
+	}
 }

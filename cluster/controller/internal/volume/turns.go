@@ -35,7 +35,9 @@ func YieldingWorkloads(v *state.Snapshot, job *object.Job) (out []object.Ref) {
 			continue
 		}
 		for p := range v.PodsMounting(x.Ref()) {
-			if v.YieldsTo(p, x, job) && !slices.Contains(out, v.WorkloadOf(p)) {
+			beside := *job
+			beside.Stack = p.Stack // a plan is refused unless it brings both into one stack
+			if v.YieldsTo(p, x, &beside) && !slices.Contains(out, v.WorkloadOf(p)) {
 				out = append(out, v.WorkloadOf(p))
 			}
 		}

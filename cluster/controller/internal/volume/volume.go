@@ -104,6 +104,7 @@ func (Controller) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (r
 	}
 	s.setSource()
 	s.followBackup()
+	s.followRestoration()
 	s.finishCarry()
 	s.keepIfUsed()
 	if s.wasNeverNeeded() {
@@ -146,6 +147,7 @@ func (s *reconciler) setSource() {
 	if s.spec.Source.ID == "" {
 		s.SetReason("%s gets a place", s.x.Name)
 		s.spec.Source = sourceOf(s.x, &class)
+		s.joinReplicas()
 	} else if n := class.NFS; n != nil && s.spec.Source.NFS != nil && object.Digest(n) != object.Digest(s.spec.Source.NFS) {
 		s.SetReason("the server of %s has moved", s.x.Name)
 		s.spec.Source.NFS = n
@@ -298,27 +300,25 @@ func (s *reconciler) grantTask() {
 	if t == nil || t.Granted || t.ID == s.x.Status.Data.Done || s.x.Refilling() {
 		return
 	}
-	if t.NeedsRest() {
-		writes := false
-		for _, p := range s.State.PodsUsing(s.State.NamesOfData(s.x)) {
-			if !slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool { return v.Source.ID == s.x.Spec.Source.ID && t.Disturbs(&v) }) {
-				continue
-			}
-			if p.Spec.Node == "" {
-				continue
-			}
-			if writes = true; s.State.HasSecondName(s.x) {
-				s.WakeIn(reconcile.RetryDelay) // the end of a pod wakes only the names that it mounts
-			}
+	writers := slices.DeleteFunc(s.State.PodsUsing(s.State.NamesOfData(s.x)), func(p *object.Pod) bool {
+		return p.Spec.Node == "" || !slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool { return v.Source.ID == s.x.Spec.Source.ID && t.Disturbs(&v) })
+	})
+	if len(writers) > 0 { // their ends wake the volume
+		if s.State.HasSecondName(s.x) {
+			s.WakeIn(reconcile.RetryDelay) // the end of a pod wakes only the names that it mounts
+		}
+		if t.Do == object.VolumeBackUp {
+			s.stopForBackup(writers)
+			return
+		}
+		for _, p := range writers {
 			if p.Owner.IsZero() || p.Owner.Kind == object.KindJob {
 				continue // nothing would start it again, or its work would be lost: it runs to its end
 			}
 			s.SetReason("%s: %s", s.x.Name, t.Do)
 			s.StopPod(p, fmt.Sprintf("a task of %s needs it stopped: %s", s.x.Ref().Address(), t.Do))
 		}
-		if writes {
-			return // their ends wake the volume
-		}
+		return
 	}
 	s.SetReason("nothing writes %s", s.x.Name)
 	granted := *t
@@ -327,18 +327,18 @@ func (s *reconciler) grantTask() {
 }
 
 // noteInUse records since when the volume has data that would be missed: a pod that writes it has
-// succeeded, was ready, or without a readiness probe has run for a while or until it was stopped.
+// succeeded, was ready, or without a readiness probe has run for a while or until it was stopped or paused.
 func (s *reconciler) noteInUse() {
 	if !s.x.Status.InUse.IsZero() || s.spec.Node == "" && !s.spec.Source.Remote { // without a node, its pods had an earlier volume of this name
 		return
 	}
 	for p := range s.State.PodsMounting(s.x.Ref()) {
 		t := s.State.Template(p)
-		if t == nil || !p.Writes(s.x.Name) {
+		if t == nil || !p.Writes(s.x.Name) || s.x.Replaces(p) {
 			continue
 		}
 		ok, from := health.Available(s.Work, p, t.MinReadyTime())
-		if s.WakeAt(from); !ok && p.Status.Phase != object.PodSucceeded && !wasInterrupted(p, t) {
+		if s.WakeAt(from); !ok && p.Status.Phase != object.PodSucceeded && !wasInterrupted(p, t) && !s.x.StopsForBackup() {
 			continue
 		}
 		after := s.x.Clone().(*object.PersistentVolume)
@@ -370,7 +370,7 @@ func Create(w *reconcile.Work, pod string, v *object.Volume, spec object.Persist
 		after := x.Clone().(*object.PersistentVolume)
 		if x.Unclaimed() {
 			after.Spec = spec
-			after.Spec.Source, after.Spec.Node = x.Spec.Source, x.Spec.Node
+			after.Spec.Source, after.Spec.Node, after.Spec.Task, after.Spec.Restoration = x.Spec.Source, x.Spec.Node, x.Spec.Task, x.Spec.Restoration
 		}
 		after.Spec.Former, after.Spec.Of, after.Spec.Size = x.Spec.Of, spec.Of, max(v.Size, x.Spec.Size)
 		w.Changes.Update(x, after)
@@ -395,7 +395,7 @@ func HasData(v *state.Snapshot, x *object.PersistentVolume) bool {
 		if p.IsRun() { // it may succeed before it is stopped
 			works = p.Spec.Node != "" && !p.Terminal() && p.Status.Reason == ""
 		}
-		if p.Writes(x.Name) && (p.Status.Phase == object.PodSucceeded || works && health.MaxRestarts(p) == 0) {
+		if p.Writes(x.Name) && !x.Replaces(p) && (p.Status.Phase == object.PodSucceeded || works && health.MaxRestarts(p) == 0) {
 			return true
 		}
 	}
