@@ -18,7 +18,7 @@ func (d *differ) assumeReplicas() {
 			continue
 		}
 		current, _ := d.currentObject(w.Ref())
-		if d.r.Target != 0 {
+		if d.r.Target != 0 && !d.v.WritesExclusively(w.Ref().Namespace, w.Template()) {
 			x.Object = object.KeepScaledUp(w, current)
 		}
 		d.keepHold(x, object.HoldOf(current))

@@ -69,20 +69,23 @@ func (c *check) warnOfPassphraseReaders(b *object.Backup) {
 }
 
 // reviewBackups leaves out of a forecast the volumes that the plan's author may not read, and warns of the
-// entries of a backup that name no volume.
+// entries of a backup that name no volume, and of data that is no longer backed up.
 func (m *Planner) reviewBackups(p *object.Plan) {
+	m.warnOfEndedBackups(p)
+	m.warnOfBlockedBackups(p)
+	m.warnOfFoundCopies(p)
 	f := &p.Forecast
 	if m.Reads != nil {
 		hidden := func(r object.Ref) bool { _, there := m.State.Get(r); return there && !m.Reads(r) }
 		f.Backups = slices.DeleteFunc(f.Backups, func(b object.BackupForecast) bool { return hidden(b.Volume) })
 		f.AtRisk = slices.DeleteFunc(f.AtRisk, func(c object.DataChange) bool { return hidden(c.Volume) })
 	}
-	if p.Target != 0 || p.Restore != nil || f.Outcome != forecast.OutcomeHealthy {
+	if p.Back() || f.Outcome != forecast.OutcomeHealthy {
 		return
 	}
 	for b, c := range writtenBy[*object.Backup](p) {
 		for _, entry := range b.Spec.Volumes {
-			if strings.Trim(entry, "*/") != "" && !slices.ContainsFunc(f.Backups, func(x object.BackupForecast) bool { return b.Names(entry, x.Volume) }) {
+			if !b.Spec.ReadOnly && strings.Trim(entry, "*/") != "" && !slices.ContainsFunc(f.Backups, func(x object.BackupForecast) bool { return b.Names(entry, x.Volume) }) {
 				effect := "this entry backs up nothing yet"
 				if !strings.Contains(entry, "*") {
 					effect = "runs of the backup fail until it exists"

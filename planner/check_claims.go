@@ -1,7 +1,10 @@
 package planner
 
 import (
+	"iter"
+
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
 )
 
 // checkAliases refuses DNS names that two services of a namespace claim.
@@ -21,6 +24,22 @@ func (c *check) checkIngressPorts(p *object.Plan) {
 		return
 	}
 	c.addConflicts(object.IngressPortConflicts(c.after.Unowned, func(r object.Ref) bool { return changed[r] }))
+}
+
+// checkNodePortQuotas refuses node ports beyond the quota of their namespace.
+func (c *check) checkNodePortQuotas(v *state.Snapshot, p *object.Plan) {
+	before, checked := func(k object.Kind) iter.Seq[object.Object] { return v.List(k) }, map[string]bool{}
+	for o, x := range writtenBy[object.Object](p) {
+		if object.CountNodePorts(o) == 0 || checked[x.Ref.Namespace] {
+			continue
+		}
+		checked[x.Ref.Namespace] = true
+		ns, _ := c.after.Get(object.Ref{Kind: object.KindNamespace, Name: x.Ref.Namespace}).(*object.Namespace)
+		if why := object.NodePortExcess(ns, before, c.after.All); why != "" {
+			c.fail(x.Ref, "", "Too many node ports", "The plan %s. %s", why, object.NodePortAdvice)
+			c.diags[len(c.diags)-1].Code = object.CodeUnplaceable
+		}
+	}
 }
 
 func (c *check) addConflicts(found []object.Conflict) {

@@ -11,7 +11,7 @@ import (
 // warns of them in rollbacks and restores: these run no checks and must not be refused for one.
 func (c *check) checkCredentials(p *object.Plan) {
 	severity := object.SeverityError
-	if p.Target != 0 || p.Restore != nil {
+	if p.Back() {
 		severity = object.SeverityWarning
 	}
 	for i := range p.Changes {

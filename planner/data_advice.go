@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,12 +37,24 @@ func (d *dataRules) describeLosses(list []dataLoss) string {
 	case d.elsewhere:
 		return text + " The stack " + d.r.Stack + " has to decide about that. Keep the labels of sets and volumes in this type, or make a type of another name."
 	}
+	carry, confirm := "", "" // the stacks that need the blocks, if there are two
+	if !d.isOwn(l.heir) {
+		carry, confirm = " to the stack "+l.heir.Object.Head().Stack, " to the stack "+d.r.Stack
+	}
+	if d.r.Membership == object.MembershipEnds {
+		confirm = carry
+	}
 	if blocks := d.carryingBlocks(list); blocks != "" {
-		text += " To take the data along, add:\n\n" + blocks + "\n"
+		text += " To take the data along, "
+		heir := cmp.Or(l.heir.Object.Head().Instance, l.heir.Object.Ref())
+		if strings.HasPrefix(blocks, "moved") && slices.ContainsFunc(slices.Concat(d.r.Moves, d.moves), func(m plan.Move) bool { return m.To == heir }) {
+			text += "delete the moved blocks that lead to it, and " // an object can come from only one address
+		}
+		text += "add" + carry + ":\n\n" + blocks + "\n"
 	} else {
 		text += " To keep the data there, mount the same volume again.\n"
 	}
-	return text + anyway + " and keep the old data where it is, add:\n\n" + strings.TrimSuffix(d.freshStartBlocks(list), "\n")
+	return text + anyway + " and keep the old data where it is, add" + confirm + ":\n\n" + strings.TrimSuffix(d.freshStartBlocks(list), "\n")
 }
 
 // carryingBlocks returns the blocks that take the data along; "" if that is not possible.
@@ -52,9 +65,15 @@ func (d *dataRules) carryingBlocks(list []dataLoss) (blocks string) {
 		!l.volume.Spec.Of.IsZero() && l.volume.Spec.As == l.empty.Spec.As && from.DeclaredAt() != l.heir.Address {
 		return movedBlock(from.DeclaredAt(), l.heir.Address) + "\n"
 	}
+	if part := withinInstance(l.heir.Address); l.gone && !from.Instance.IsZero() && !to.Instance.IsZero() && from.Namespace == to.Namespace &&
+		part == withinInstance(from.DeclaredAt()) && d.desired[from.Instance] == nil && d.declared[from.Instance] == nil {
+		if _, exists := d.v.Get(to.Instance); !exists {
+			return movedBlock(strings.TrimSuffix(from.DeclaredAt(), "."+part), strings.TrimSuffix(l.heir.Address, "."+part)) + "\n"
+		}
+	}
 	taken := map[object.Ref]bool{}
 	for _, l := range list {
-		if foreign := l.volume != nil && l.volume.Spec.Stack != "" && l.volume.Spec.Stack != d.r.Stack; foreign || l.empty == nil || l.empty.Created > 0 || taken[l.empty.Ref()] {
+		if foreign := l.volume != nil && l.volume.Spec.Stack != "" && !d.keeps(l.volume, to.Namespace); foreign || l.empty == nil || l.empty.Created > 0 || taken[l.empty.Ref()] {
 			continue
 		}
 		id := l.node + ":" + l.dir

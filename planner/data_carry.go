@@ -27,7 +27,7 @@ func (d *sides) carryKeptData(m *plan.Move, heir object.Object) {
 	d.re.deleted[m.To] = m.From
 	for x := range d.v.VolumesOf(m.From) {
 		i := slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == x.Spec.As && v.Size != 0 })
-		if i >= 0 && x.Kept(d.r.Stack) && d.isLeftBehind(x) {
+		if i >= 0 && d.keeps(x, m.To.Namespace) && d.isLeftBehind(x) {
 			d.re.carries = append(d.re.carries, carry{x.Ref(), object.NewOwnVolume(m.To, x.Spec.Member, x.Spec.Node, &t.Volumes[i]).Ref(), m.Range})
 		}
 	}
@@ -52,7 +52,7 @@ func (d *dataRules) planCarries() {
 		case !ok && c.at != nil && !slices.ContainsFunc(d.r.Moves, func(m plan.Move) bool { return m.From == c.from }):
 			say("Nothing to import", "There is no %s. To see the volumes: berth volume list -A", c.from)
 		case !ok:
-		case !old.Kept(d.r.Stack) && !old.Unclaimed():
+		case !d.keeps(old, to.Namespace) && !old.Unclaimed():
 			say("Data of another stack", "%s does not belong to the stack %q, or was destroyed.", c.from, d.r.Stack)
 		case exists:
 			say("Volume has data already", "%s exists, so it cannot take the data of %s. Choose another name, or destroy it first.", to.Ref(), c.from)
@@ -68,17 +68,21 @@ func (d *dataRules) planCarries() {
 		return
 	}
 	for _, l := range d.findDataLosses() {
-		if l.volume != nil && l.volume.Kept(d.r.Stack) && l.empty != nil && l.empty.Created == 0 && !d.data.takes[l.empty.Ref()] && slices.Contains(d.otherNames(l.volume), l.empty.Ref()) {
+		if l.volume != nil && l.empty != nil && d.keeps(l.volume, l.empty.Namespace) && l.empty.Created == 0 && !d.data.takes[l.empty.Ref()] && slices.Contains(d.otherNames(l.volume), l.empty.Ref()) {
 			d.carryData(l.volume, l.empty, nil)
 		}
 	}
 }
 
-// otherNames returns the names that the data of a volume has had, as far as the stack's revisions show them.
+// otherNames returns the names that the data of a volume has had, as far as the revisions of the stack and of its
+// environment show them.
 func (d *dataRules) otherNames(x *object.PersistentVolume) []object.Ref {
 	if d.data.renames == nil {
 		d.data.renames = map[object.Ref][]object.Ref{}
-		for rev := range state.All[*object.Revision](d.v, object.KindRevision, state.OfStack(d.r.Stack)) {
+		for rev := range state.All[*object.Revision](d.v, object.KindRevision) {
+			if rev.Spec.Stack != d.r.Stack && (d.r.Environment == "" || rev.Spec.Release.Environment != d.r.Environment) {
+				continue
+			}
 			for i := range rev.Spec.Changes {
 				if y, ok := rev.Spec.Changes[i].After.Object.(*object.PersistentVolume); ok && !y.Spec.From.IsZero() {
 					d.data.renames[y.Ref()] = append(d.data.renames[y.Ref()], y.Spec.From)
@@ -111,7 +115,7 @@ func (d *sides) isLeftBehind(x *object.PersistentVolume) bool {
 // keptWithOtherNames returns the volumes that are left behind and have had other names.
 func (d *dataRules) keptWithOtherNames() (out []*object.PersistentVolume) {
 	for x := range state.All[*object.PersistentVolume](d.v, object.KindVolume) {
-		if x.Kept(d.r.Stack) && len(d.otherNames(x)) > 0 && d.isLeftBehind(x) {
+		if d.keeps(x, x.Namespace) && len(d.otherNames(x)) > 0 && d.isLeftBehind(x) {
 			out = append(out, x)
 		}
 	}

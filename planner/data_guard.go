@@ -300,17 +300,7 @@ func (d *dataRules) refuseDataLosses() {
 		}
 	}
 	for _, key := range order {
-		if d.isOwn(key.heir) {
-			d.refuseEmptyStart(key.heir, d.describeLosses(groups[key]))
-			continue
-		}
-		former := groups[key][0].workload.Head().DeclaredAt()
-		cure := fmt.Sprintf("To keep the data, move the object and its volumes with their names and namespace, and change those in a second apply. To start empty, add this to the stack %s:\n\n  removed { from = %s }", d.r.Stack, former)
-		if d.isReturn() {
-			cure = fmt.Sprintf("To keep the data, first give it its former name in the stack %s, with a moved block.", d.r.Stack)
-		}
-		d.refuseEmptyStart(key.heir, fmt.Sprintf("The stack %s deletes %s, which has data in %s, and %s of the stack %s would start with an empty volume there.\n\n%s",
-			d.r.Stack, former, key.path, key.heir.Address, key.heir.Object.Head().Stack, cure))
+		d.refuseEmptyStart(key.heir, d.describeLosses(groups[key]))
 	}
 }
 

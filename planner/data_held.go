@@ -41,7 +41,7 @@ func overlap(a, b string) bool {
 
 // hasBeenUsed reports whether a volume may have data.
 func hasBeenUsed(x *object.PersistentVolume) bool {
-	return x.Created > 0 && (x.Spec.Node != "" || x.Refilling()) && !x.Destroyed()
+	return x.Created > 0 && (x.Spec.Node != "" || x.Refilling() || x.Rejoining()) && !x.Destroyed()
 }
 
 // dataOf returns the data of a current workload, including that of members which are scaled away, and of

@@ -109,7 +109,7 @@ func (d *dataRules) refuseOtherStorage() {
 	for _, c := range d.made {
 		for _, s := range d.storageChanges(c.Before.Object, c.After.Object) {
 			x := d.desired[c.Ref]
-			if s.shrinks(d.v) && !d.isReturn() {
+			if s.shrinks(d.v) && !d.keepsSizes() {
 				d.fail(x, s.path+"size", "Volume would shrink", "Volumes do not shrink. "+s.describe(x.Address)+". Declare a new one and copy.")
 			}
 			if commands, _, fixed := s.moves(); fixed != nil {

@@ -5,7 +5,7 @@ import "github.com/berthdev/berth/cluster/object"
 // withEncryptedDigest returns an encrypted value with a digest. The masters have set that of the plain text.
 // A simulated cluster has no key, and compares the ciphertexts.
 func (m *Planner) withEncryptedDigest(v object.Sensitive) object.Sensitive {
-	if _, decrypted := v.Reveal(); decrypted {
+	if v.Digest != "" {
 		return v
 	}
 	return v.WithDigest(m.Digest(v.Encrypted))

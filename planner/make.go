@@ -101,7 +101,7 @@ func (m *Planner) addOptions(p *object.Plan, req *plan.Request) {
 // coversWholeStacks reports whether a request takes the place of an unfinished revision even if it equals the
 // current state. Requests for a part of a stack do not.
 func coversWholeStacks(req *plan.Request) bool {
-	return len(req.Stacks) > 0 || req.Desired != nil && len(req.Desired.Targets) == 0 || req.Revision != nil && len(req.Revision.Only) == 0
+	return len(req.Stacks) > 0 || req.Rollback != nil || req.Desired != nil && len(req.Desired.Targets) == 0 || req.Revision != nil && len(req.Revision.Only) == 0
 }
 
 func (m *Planner) check(p *object.Plan, whole bool) error {
@@ -205,6 +205,8 @@ func (m *Planner) changes(req *plan.Request) (*object.Plan, error) {
 		p = object.Plan{Format: object.PlanFormat, Cause: req.Operation.Name, Operation: req.Operation}
 	case req.Revision != nil:
 		p, found, err = m.rollback(*req.Revision, req.Options.Concessions)
+	case req.Rollback != nil:
+		p, found, err = m.rollbackAll(req.Rollback, req.Options.Concessions)
 	case req.Restore != nil:
 		p, found, err = m.restore(req)
 	case len(req.Stacks) > 0:

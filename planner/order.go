@@ -2,6 +2,7 @@ package planner
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -35,6 +36,15 @@ func dependenciesOf(v *state.Snapshot, stacks []*plan.Desired) stackOrder {
 			o.add(j, i)
 		}
 	}
+	written := func(x object.Object) []object.Ref {
+		if _, ends := x.(*object.Job); ends {
+			return nil
+		}
+		return writtenAlone(v, x)
+	}
+	for giver, taker := range handovers(v, stacks, written) { // the next writer of a volume cannot start earlier
+		o.add(giver, taker)
+	}
 	for i, d := range stacks {
 		for _, u := range d.Uses {
 			if j, ok := at[u.Stack]; ok && !d.Destroy {
@@ -49,6 +59,11 @@ func dependenciesOf(v *state.Snapshot, stacks []*plan.Desired) stackOrder {
 		for j := range d.Objects {
 			for _, r := range d.Objects[j].Object.Head().After {
 				needs(i, r)
+			}
+			if in, ok := d.Objects[j].Object.(*object.Ingress); ok {
+				for _, to := range in.Destinations() {
+					needs(i, to.Service)
+				}
 			}
 		}
 	}
@@ -74,6 +89,11 @@ func dependenciesOf(v *state.Snapshot, stacks []*plan.Desired) stackOrder {
 			}
 		}
 	}
+	for giver, taker := range handovers(v, stacks, claimsOf) { // so that a route or port is never missing
+		if stacks[taker].Environment != "" {
+			o.add(taker, giver)
+		}
+	}
 	for i, d := range stacks { // as within a stack, nodes change first, so that no new pod is evicted
 		if slices.ContainsFunc(d.Objects, func(x plan.Object) bool { return x.Object.Ref().Kind == object.KindNode }) && !d.Destroy {
 			for j := range stacks {
@@ -82,6 +102,33 @@ func dependenciesOf(v *state.Snapshot, stacks []*plan.Desired) stackOrder {
 		}
 	}
 	return o
+}
+
+// handovers yields the positions of two stacks whenever an object of the first gives up something that one of the
+// second has after the plan.
+func handovers[T comparable](v *state.Snapshot, stacks []*plan.Desired, held func(object.Object) []T) iter.Seq2[int, int] {
+	givers, taken := map[T]int{}, make([][]T, len(stacks))
+	for i, d := range stacks {
+		for j := 0; j < len(d.Objects) && !d.Destroy; j++ {
+			was, _ := v.Get(d.Objects[j].Object.Ref())
+			has := held(d.Objects[j].Object)
+			for _, x := range held(v.WithTemplate(was)) {
+				if !slices.Contains(has, x) {
+					givers[x] = i
+				}
+			}
+			taken[i] = append(taken[i], has...)
+		}
+	}
+	return func(yield func(int, int) bool) {
+		for taker, list := range taken {
+			for _, x := range list {
+				if giver, ok := givers[x]; ok && !yield(giver, taker) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // interleave gives stacks that roll side by side common waves, which follow their graph and the references between

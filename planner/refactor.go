@@ -44,7 +44,9 @@ func (d *differ) resolveRefactorings() {
 			}
 		}
 		if m.From == m.To {
-			d.re.explicit[m.To] = true
+			if _, exists := d.v.Get(m.To); exists { // otherwise the object has had another name since this move
+				d.re.explicit[m.To] = true
+			}
 			continue
 		}
 		if m.From.Kind == object.KindVolume {
@@ -72,8 +74,12 @@ func (d *differ) resolveRefactorings() {
 			say(m.Range, x.Address, "Cannot be renamed", "%s is called %s, and cannot become %s: %s. Keep name = %q.", m.Previous, m.From.Name, m.To.Name, why, m.From.Name)
 			continue
 		}
+		spare := d.r.Environment != "" && !d.holdsData(was) // if a partial apply has left two copies, this one can end
 		if taken, exists := d.v.Get(m.To); exists {
 			d.re.explicit[m.To] = true // so renames do not refuse the same again
+			if spare {
+				continue
+			}
 			cure := fmt.Sprintf("Choose another name, or take the moved block out: the plan then ends %s and changes what is there.", m.Previous)
 			if m.Range == nil { // it comes from a rollback or a command, not from a block
 				cure = fmt.Sprintf("End %s first, or give it another name.", taken.Head().DeclaredAt())
@@ -82,7 +88,7 @@ func (d *differ) resolveRefactorings() {
 			continue
 		}
 		if first := d.re.from[m.To]; first != nil {
-			if first.From == m.From {
+			if first.From == m.From || spare {
 				continue // a rollback lists the moves of an instance's parts, and so does Expander
 			}
 			say(m.Range, x.Address, "Moved to an existing object", "%s cannot become %s, for %s becomes that, and both exist. Let one of them end first, or give it another name.", m.Previous, x.Address, first.Previous)

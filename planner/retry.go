@@ -10,20 +10,29 @@ import (
 )
 
 // addRetries adds the workloads whose rollout has failed, although they are declared as the plan wants them. A plan with
-// concessions also takes up the rollouts that are still in progress.
+// concessions also takes up the rollouts that are still in progress. An apply runs the jobs again that have failed.
 func (d *differ) addRetries() {
 	if d.elsewhere || !slices.Contains([]string{"", "apply", "rollback", "undo"}, d.r.Cause) {
 		return
 	}
 	for _, x := range d.order {
 		ref := x.Object.Ref()
-		if !ref.Kind.Rolls() || d.changes[ref] != nil || !d.covers(ref) {
+		if !ref.Kind.HasPods() || !d.covers(ref) {
 			continue
 		}
 		before, _ := d.currentObject(ref)
+		c := d.changes[ref]
+		if job, ok := before.(*object.Job); ok && job.Health().State == object.HealthFailed && cmp.Or(d.r.Cause, "apply") == "apply" {
+			if c == nil {
+				c = d.addRewrite(x, before, object.ReasonRetry)
+			}
+			if !c.OnlyOwns() && !new(object.Plan).Runs(c) {
+				c.Fields = append(c.Fields, object.FieldDiff{Path: "run", Op: object.OpUpdate, Before: job.Status.Number, After: job.Status.Number + 1, Effect: object.EffectRuns})
+			}
+		}
 		_, r, ok := query.Rollout(before)
-		if !ok || r.Status.Reason == object.ReasonAborted {
-			continue // a person has stopped it
+		if !ok || c != nil || r.Status.Reason == object.ReasonAborted { // a person has stopped it
+			continue
 		}
 		canConcede := ref.Kind == object.KindDeployment || r.Status.Canary != nil // sets stop first anyway
 		if r.Status.Failed() && !*r.Paused || canConcede && r.Status.Phase != object.RolloutStable && d.r.Concessions != (object.Concessions{}) {

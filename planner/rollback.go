@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,50 +16,138 @@ import (
 // change. For a whole stack, numbers of replicas go back if the configuration changed them; those
 // that were changed by hand stay. For single objects all numbers stay.
 func RollbackTo(v *state.Snapshot, to plan.Revision) (plan.Desired, error) {
-	revisions := Revisions(v, to.Stack)
-	target, err := RevisionAt(to.Stack, revisions, to.Number)
+	if _, err := RevisionAt(to.Stack, Revisions(v, to.Stack), to.Number); err != nil {
+		return plan.Desired{}, err
+	}
+	stacks, err := earlierStacks(v, map[string]int{to.Stack: to.Number}, to.Only)
 	if err != nil {
 		return plan.Desired{}, err
 	}
-	at := revisions[target]
-	if phase := at.Status.Phase; phase != object.RevisionHealthy {
-		return plan.Desired{}, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("revision %d of %s is %s", to.Number, to.Stack, phase),
-			Hint: "Choose one that became healthy; see: berth history"}
+	return *stacks[0], nil
+}
+
+// rollbackAll plans that several stacks go back together. Those that did not exist then are destroyed.
+func (m *Planner) rollbackAll(to *plan.Rollback, c object.Concessions) (object.Plan, object.Diagnostics, error) {
+	var stacks []*plan.Desired
+	for name := range to.Stacks {
+		stacks = append(stacks, &plan.Desired{Stack: name})
 	}
-	r := plan.Desired{Stack: to.Stack, Cause: "rollback", Target: to.Number, Outputs: at.Spec.Outputs, Uses: at.Spec.Uses, Source: at.Spec.Source, Moves: movesBack(revisions[:target], to.Only)}
-	now := Declared(v, to.Stack)
-	want := AsOf(now, revisions[:target])
-	for _, r := range givenAway(v, to.Stack, revisions[:target]) {
-		delete(want, r)
+	v, err := m.visible(stacks...)
+	if err == nil {
+		stacks, err = earlierStacks(v, to.Stacks, nil)
 	}
-	pinAsOf(want, revisions[target:])
-	current := maps.Clone(now)
-	for _, m := range r.Moves {
-		current[m.To] = now[m.From]
+	if err != nil {
+		return object.Plan{}, nil, err
 	}
-	for ref, o := range want {
-		if is := current[ref]; is != nil && (len(to.Only) > 0 || object.ScaledByHand(is, revisions)) {
-			want[ref] = object.KeepReplicas(o, is)
-		} else if is != nil && ref.Kind.Rolls() {
-			want[ref] = withConfiguredReplicas(o, revisions[target:])
+	absent := map[string]bool{} // both then and now
+	for _, d := range stacks {
+		if d.Version, d.Environment, d.Concessions, d.OnFailure = m.Version, to.Environment, c, "pause"; to.Reverts {
+			d.OnFailure = "revert"
+		}
+		at, ok := state.Find[*object.Revision](v, object.Ref{Kind: object.KindRevision, Name: object.RevisionName(d.Stack, d.Target)})
+		existed := ok && (len(d.Objects) > 0 || at.Spec.Membership != object.MembershipEnds && at.Spec.Cause != "destroy" && (at.Spec.Cause != object.CauseRevert || at.Spec.Source.Directory != ""))
+		switch s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: d.Stack}); {
+		case !ok || s.Exists(Revisions(v, d.Stack)) == existed:
+			absent[d.Stack] = !existed
+		case existed:
+			d.Membership = object.MembershipJoins
+		default:
+			d.Membership = object.MembershipEnds
 		}
 	}
-	if len(to.Only) > 0 {
-		r.Cause = "undo"
-		want, r.Targets = revertObjects(to.Only, r.Moves, now, want)
+	p, found, err := m.stacks(stacks)
+	p.Unchanged = slices.DeleteFunc(p.Unchanged, func(stack string) bool { return absent[stack] })
+	return p, found, err
+}
+
+// earlierStacks returns what some stacks declared after the given revisions; 0 stands for the time before the first.
+// Objects that have moved between these stacks go back.
+func earlierStacks(v *state.Snapshot, numbers map[string]int, only []object.Ref) (out []*plan.Desired, err error) {
+	var newer, all []*object.Revision
+	now, older := map[object.Ref]object.Object{}, map[string][]*object.Revision{}
+	for _, stack := range slices.Sorted(maps.Keys(numbers)) {
+		d, revisions := &plan.Desired{Stack: stack, Cause: object.CauseRollback, Target: numbers[stack]}, Revisions(v, stack)
+		target := len(revisions)
+		if d.Target != 0 {
+			if target, err = RevisionAt(stack, revisions, d.Target); err != nil {
+				return nil, err
+			}
+			at := revisions[target]
+			if phase := at.Status.Phase; phase != object.RevisionHealthy {
+				return nil, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("revision %d of %s is %s", d.Target, stack, phase),
+					Hint: "Choose one that became healthy; see: berth history"}
+			}
+			d.Outputs, d.Uses, d.Source = at.Spec.Outputs, at.Spec.Uses, at.Spec.Source
+		}
+		out, all, newer, older[stack] = append(out, d), append(all, revisions...), append(newer, revisions[:target]...), revisions[target:]
+		maps.Copy(now, Declared(v, stack))
 	}
-	r.Objects = asDesired(to.Stack, want)
-	return r, requireDigests(want)
+	for _, list := range [][]*object.Revision{newer, all} {
+		slices.SortStableFunc(list, func(a, b *object.Revision) int { return cmp.Compare(b.Created, a.Created) })
+	}
+	then, moves, current := AsOf(now, newer), movesBack(newer, only), maps.Clone(now)
+	for _, r := range givenAway(v, numbers, newer) {
+		delete(then, r)
+	}
+	for _, m := range moves {
+		current[m.To] = now[m.From]
+	}
+	wanted, released := byFormerStack(then, numbers, newer)
+	for _, d := range out {
+		want := wanted[d.Stack]
+		pinAsOf(want, older[d.Stack])
+		for ref, o := range want {
+			if is := current[ref]; is != nil && (len(only) > 0 || object.ScaledByHand(is, all)) {
+				want[ref] = object.KeepReplicas(o, is)
+			} else if ref.Kind.Rolls() {
+				want[ref] = withConfiguredReplicas(o, older[d.Stack])
+			}
+		}
+		if len(only) > 0 {
+			d.Cause = "undo"
+			want, d.Targets = revertObjects(only, moves, now, want)
+		}
+		d.Moves = slices.DeleteFunc(slices.Clone(moves), func(m plan.Move) bool { return len(out) > 1 && want[m.To] == nil })
+		d.Objects, d.Removals, err = asDesired(d.Stack, want), released, cmp.Or(err, requireDigests(want))
+	}
+	return out, err
+}
+
+// byFormerStack sorts earlier objects by the stack that had them, or else by the one that took them over first. If
+// that stack did not exist, the object is released again, and so is data that was only kept then.
+func byFormerStack(then map[object.Ref]object.Object, numbers map[string]int, newer []*object.Revision) (out map[string]map[object.Ref]object.Object, released []plan.Removal) {
+	out, taker := map[string]map[object.Ref]object.Object{}, map[object.Ref]string{}
+	for _, rev := range newer {
+		for i := range rev.Spec.Changes {
+			taker[rev.Spec.Changes[i].Ref] = rev.Spec.Stack
+		}
+	}
+	for ref, o := range then {
+		stack := o.Head().Stack
+		if _, planned := numbers[stack]; !planned {
+			stack = taker[ref]
+		}
+		switch {
+		case numbers[stack] == 0, len(numbers) > 1 && o.Head().Stack == "" && (ref.Kind == object.KindVolume || ref.Kind == object.KindVolumeClass):
+			released = append(released, plan.Removal{Ref: ref})
+		case out[stack] == nil:
+			out[stack] = map[object.Ref]object.Object{ref: o}
+		default:
+			out[stack][ref] = o
+		}
+	}
+	return out, released
 }
 
 // givenAway returns the objects that some revisions of a stack, the newest first, have left in it, and that
 // have moved to another stack since. They are no longer this stack's to roll back, even if that stack has
 // released or deleted them.
-func givenAway(v *state.Snapshot, stack string, revisions []*object.Revision) (out []object.Ref) {
+func givenAway(v *state.Snapshot, stacks map[string]int, revisions []*object.Revision) (out []object.Ref) {
+	ours := func(stack string) bool { _, ok := stacks[stack]; return ok }
 	taken := map[object.Ref]uint64{} // the index of the last revision that took each object
 	for rev := range state.All[*object.Revision](v, object.KindRevision) {
 		for i := range rev.Spec.Changes {
-			if c := &rev.Spec.Changes[i]; c.Leaves == stack && rev.Status.Phase == object.RevisionHealthy && rev.Spec.Cause != object.CauseRevert {
+			if c := &rev.Spec.Changes[i]; ours(c.Leaves) && !ours(rev.Spec.Stack) && rev.Status.Phase == object.RevisionHealthy && rev.Spec.Cause != object.CauseRevert {
 				taken[c.Ref] = max(taken[c.Ref], rev.Created)
 			}
 		}
@@ -69,8 +158,8 @@ func givenAway(v *state.Snapshot, stack string, revisions []*object.Revision) (o
 			c := &rev.Spec.Changes[i]
 			o, exists := v.Get(c.Ref)
 			switch opened := c.Wave <= rev.Status.Wave; {
-			case seen[c.Ref], c.After.IsZero() || c.After.Head().Stack != stack:
-			case !exists && taken[c.Ref] >= rev.Created, exists && o.Head().Stack != stack && (opened || o.Head().Stack != ""):
+			case seen[c.Ref], c.After.IsZero() || !ours(c.After.Head().Stack):
+			case !exists && taken[c.Ref] >= rev.Created, exists && !ours(o.Head().Stack) && (opened || o.Head().Stack != ""):
 				out = append(out, c.Ref)
 			}
 			seen[c.Ref] = true
@@ -169,6 +258,9 @@ func asDesired(stack string, objects map[object.Ref]object.Object) []plan.Object
 		o := objects[r]
 		if !o.Head().Instance.IsZero() {
 			continue
+		}
+		if p, ok := o.(*object.Pod); ok { // without the node and the volumes that it had then
+			o = &object.Pod{Meta: p.Meta, Spec: object.PodSpec{Pod: p.Spec.Pod}}
 		}
 		after := o.Head().After
 		out = append(out, plan.Object{Address: o.Head().DeclaredAt(), Object: object.WithoutSealed(plan.Declare(o, stack, "", after)), DependsOn: after})

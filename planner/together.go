@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -12,8 +13,9 @@ import (
 // together is what the stacks of one plan know of each other. The zero value is that of a single stack.
 type together struct {
 	declared     map[object.Ref]object.Object // by any stack of the plan
-	arrivals     map[object.Ref]string        // objects that change their stack, with the one that they leave
+	arrivals     map[object.Ref]string        // objects that change their stack, with the one that takes them
 	deletesFirst map[string]bool              // for each stack, whether its deletions come before those of the present one
+	moves        []plan.Move                  // of all stacks
 	created      map[string][]*plan.Object    // the new workloads of all stacks, by the paths that they write
 }
 
@@ -21,9 +23,8 @@ type together struct {
 // that one of the stacks has and another one declares moves to that one.
 func diffTogether(v *state.Snapshot, stacks []*plan.Desired, inSequence bool) (parts []object.Plan, givers map[string]bool, found object.Diagnostics) {
 	t := together{declared: map[object.Ref]object.Object{}, arrivals: map[object.Ref]string{}, deletesFirst: map[string]bool{}, created: map[string][]*plan.Object{}}
-	planned, givers := map[string]bool{}, map[string]bool{}
 	for _, d := range stacks {
-		planned[d.Stack], t.deletesFirst[d.Stack] = true, inSequence && !d.Destroy
+		t.deletesFirst[d.Stack], t.moves = inSequence && !d.Destroy, append(t.moves, d.Moves...)
 	}
 	for _, d := range stacks {
 		for i := 0; i < len(d.Objects) && !d.Destroy; i++ {
@@ -33,11 +34,9 @@ func diffTogether(v *state.Snapshot, stacks []*plan.Desired, inSequence bool) (p
 				found = append(found, ClaimedTwice(x, other.Head().Stack))
 			}
 			t.declared[ref] = x.Object
-			o, exists := v.Get(ref)
-			if exists && o.Head().Owner.IsZero() && o.Head().Stack != d.Stack && planned[o.Head().Stack] {
-				t.arrivals[ref], givers[o.Head().Stack] = o.Head().Stack, true
-			}
-			if template := object.TemplateOf(x.Object); template != nil && !exists {
+			_, exists := v.Get(ref)
+			renames := func(m plan.Move) bool { _, found := v.Get(m.From); return m.To == ref && found }
+			if template := object.TemplateOf(x.Object); template != nil && !exists && !slices.ContainsFunc(d.Moves, renames) {
 				writtenMounts(template, func(path string, _ *object.Volume) { t.created[path] = append(t.created[path], x) })
 			}
 		}
@@ -45,21 +44,85 @@ func diffTogether(v *state.Snapshot, stacks []*plan.Desired, inSequence bool) (p
 	if found.HasErrors() {
 		return nil, nil, found
 	}
+	givers = t.findArrivals(v, stacks)
 	moved := t.afterMoves(v)
 	for _, d := range stacks {
 		x := newDiffer(moved, *d)
 		x.together = t
 		p, diags := x.plan()
 		for i := range p.Changes {
-			if c := &p.Changes[i]; t.arrivals[c.Ref] != "" && !c.Before.IsZero() {
-				was, _ := v.Get(c.Ref)
-				c.Before.Object = plain(v.WithTemplate(was))
+			if c := &p.Changes[i]; t.arrivals[cmp.Or(c.From, c.Ref)] != "" && !c.Before.IsZero() {
+				was, _ := v.Get(cmp.Or(c.From, c.Ref))
+				if c.Before.Object = plain(v.WithTemplate(was)); c.Moved() {
+					c.Before.Object = object.Renamed(c.Before.Object, c.Ref)
+				} else if c.Stack() != d.Stack {
+					c.DeletedBy = d.Stack
+				}
 			}
 		}
 		parts, found = append(parts, p), append(found, diags...)
 		t.deletesFirst[d.Stack] = inSequence && d.Destroy
 	}
 	return parts, givers, found
+}
+
+// findArrivals finds the objects that change their stack, and returns the stacks that they leave. An object goes to
+// the stack that declares it. If none does, it goes to one that renames it or takes its data, ports or routes, so
+// that one revision has both sides of that.
+func (t together) findArrivals(v *state.Snapshot, stacks []*plan.Desired) (givers map[string]bool) {
+	heirs, blocks, claims := map[object.Ref]string{}, map[place]string{}, map[string]string{}
+	isNew := func(r object.Ref) bool { _, exists := v.Get(r); return !exists }
+	for _, d := range stacks {
+		for _, m := range d.Moves {
+			if t.declared[m.To] != nil && isNew(m.To) {
+				heirs[m.From], blocks[place{m.From.Namespace, m.Previous}] = d.Stack, d.Stack
+			}
+		}
+		for o := range v.Declared(state.OfStack(d.Stack)) { // a moved block means the stack's own object first
+			if at := (place{o.Head().Namespace, o.Head().DeclaredAt()}); blocks[at] == d.Stack {
+				delete(blocks, at)
+			}
+		}
+		for _, m := range d.Imports {
+			if x, ok := state.Find[*object.PersistentVolume](v, cmp.Or(m.From, m.Ref)); ok && !m.Empty {
+				heirs[cmp.Or(x.Spec.Of, x.Ref())] = d.Stack
+			}
+		}
+		// Released clients also ask for the other plans, and cannot carry PlannedChange.DeletedBy.
+		for i := 0; i < len(d.Objects) && !d.Destroy && (d.Environment != "" || d.Cause == object.CauseRollback); i++ {
+			for _, claim := range heldBy(v, d.Objects[i].Object) {
+				claims[claim] = d.Stack
+			}
+		}
+	}
+	givers = map[string]bool{}
+	for _, d := range stacks {
+		for o := range v.Declared(state.OfStack(d.Stack)) {
+			heir := cmp.Or(heirs[o.Ref()], blocks[place{o.Head().Namespace, o.Head().DeclaredAt()}])
+			for _, claim := range heldBy(v, v.WithTemplate(o)) {
+				heir = cmp.Or(heir, claims[claim])
+			}
+			if x := t.declared[o.Ref()]; x != nil {
+				heir = x.Head().Stack
+			} else if slices.ContainsFunc(d.Moves, func(m plan.Move) bool { return m.From == o.Ref() }) ||
+				slices.ContainsFunc(d.Removals, func(r plan.Removal) bool { return r.Ref == o.Ref() && !r.Destroy }) {
+				continue // its own stack keeps it running
+			}
+			if heir != "" && heir != d.Stack {
+				t.arrivals[o.Ref()], givers[d.Stack] = heir, true
+			}
+		}
+	}
+	return givers
+}
+
+// heldBy returns what only one object can have at a time: addresses, ports, routes and the right to write a volume.
+func heldBy(v *state.Snapshot, o object.Object) []string {
+	claims := claimsOf(o)
+	for _, volume := range writtenAlone(v, o) {
+		claims = append(claims, volume.String())
+	}
+	return claims
 }
 
 // ClaimedTwice returns the error for an object that another stack of the same plan declares, too.
@@ -84,8 +147,7 @@ func (t together) afterMoves(v *state.Snapshot) *state.Snapshot {
 		if volume != nil && !volume.Spec.Of.IsZero() {
 			top = volume.Spec.Of
 		}
-		if t.arrivals[top] != "" {
-			stack := t.declared[top].Head().Stack
+		if stack := t.arrivals[top]; stack != "" {
 			if o = o.Clone(); o.Head().Stack != "" {
 				o.Head().Stack = stack
 			}
@@ -106,7 +168,7 @@ func (m *Planner) stacks(stacks []*plan.Desired) (object.Plan, object.Diagnostic
 	if err := m.prepare(stacks, elsewhere, types); err != nil {
 		return object.Plan{}, nil, err
 	}
-	v, err := m.visible(stacks...)
+	v, err := m.visible(withOtherMembers(m.State, stacks)...)
 	if err != nil {
 		return object.Plan{}, nil, err
 	}
@@ -114,6 +176,7 @@ func (m *Planner) stacks(stacks []*plan.Desired) (object.Plan, object.Diagnostic
 	parts, givers, found := diffTogether(v, stacks, true)
 	// A stack whose revision has not ended is not as desired yet, so a plan that changes anything waits for it too.
 	changes := len(elsewhere) > 0 || slices.ContainsFunc(parts, func(p object.Plan) bool { return !p.Empty() || dropsChanges(m.State, &p) })
+	rolling := leftRolling(m.State, stacks, parts, givers)
 	var changed []object.Plan
 	var unchanged []string
 	var warnings object.Diagnostics
@@ -125,13 +188,18 @@ func (m *Planner) stacks(stacks []*plan.Desired) (object.Plan, object.Diagnostic
 		}
 		p.Warnings = append(p.Warnings, origin...)
 		rev, exists := m.State.NewestRevision(p.Stack)
-		if p.Empty() && !givers[p.Stack] && !(changes && exists && !rev.Status.Phase.Final()) {
+		if rolling[p.Stack] {
+			unchanged, warnings = append(unchanged, p.Stack), append(warnings, stillRolling(p.Stack))
+		} else if p.Empty() && !givers[p.Stack] && !(changes && exists && !rev.Status.Phase.Final()) {
 			unchanged, warnings = append(unchanged, p.Stack), append(warnings, p.Warnings...)
 		} else {
 			changed = append(changed, *p)
 		}
 	}
-	if found = append(found, claimsPassed(parts)...); found.HasErrors() {
+	if stacks[0].Environment == "" { // an environment has to accept every earlier commit
+		found = append(found, claimsPassed(parts)...)
+	}
+	if found.HasErrors() {
 		return object.Plan{}, found, nil
 	}
 	others, more, err := m.diffElsewhere(elsewhere, types, stacks[0].OnFailure)
@@ -146,12 +214,12 @@ func (m *Planner) stacks(stacks []*plan.Desired) (object.Plan, object.Diagnostic
 // claimsPassed refuses addresses, node ports and ingress paths that an object of one stack gives up, and another object
 // of another stack takes. Both would have them at the same time, during the rollout or during its revert.
 func claimsPassed(parts []object.Plan) (found object.Diagnostics) {
-	holders := map[string]object.Object{}
+	holders := map[string]*object.PlannedChange{}
 	for i := range parts {
 		for j := range parts[i].Changes {
-			was := parts[i].Changes[j].Before.Object
-			for _, claim := range claimsOf(was) {
-				holders[claim] = was
+			c := &parts[i].Changes[j]
+			for _, claim := range claimsOf(c.Before.Object) {
+				holders[claim] = c
 			}
 		}
 	}
@@ -159,10 +227,10 @@ func claimsPassed(parts []object.Plan) (found object.Diagnostics) {
 		for j := range parts[i].Changes {
 			c := &parts[i].Changes[j]
 			for _, claim := range claimsOf(c.After.Object) {
-				if was := holders[claim]; was != nil && was.Ref() != c.Ref && was.Head().Stack != parts[i].Stack && was.Head().Stack != "" {
+				if was := holders[claim]; was != nil && was.Stack() != parts[i].Stack && was.Before.Head().Stack != "" {
 					found = append(found, object.Diagnostic{Severity: object.SeverityError, Summary: "Held by another stack", Address: c.Address,
-						Detail: fmt.Sprintf("%s of the stack %s would take %s from %s of the stack %s. Move the object under its present name and rename it in a second apply, or remove it first.",
-							c.Ref, parts[i].Stack, claim, was.Ref(), was.Head().Stack)})
+						Detail: fmt.Sprintf("%s of the stack %s would take %s from %s of the stack %s. Plan with --environment, or remove it from the old object first.",
+							c.Ref, parts[i].Stack, claim, was.Ref, was.Stack())})
 				}
 			}
 		}

@@ -49,6 +49,10 @@ func (c *check) checkUses(v *state.Snapshot, p *object.Plan) {
 	for _, stack := range p.Stacks() {
 		changes := parts[stack].OutputChanges
 		for _, name := range slices.Sorted(maps.Keys(changes)) {
+			if x := changes[name]; !x.Sensitive && slices.Contains(x.Actions, object.ActionUpdate) && sameJSON(x.Before, x.After) {
+				c.diags = append(c.diags, object.Diagnostic{Severity: object.SeverityWarning, Address: "output." + name, Summary: "Only the type of an output changes",
+					Detail: fmt.Sprintf("The output %q of %s keeps its elements, but a list in it becomes a set for the stacks that read it, or the reverse.", name, stack)})
+			}
 			if by := readers[object.OutputUse{Stack: stack, Name: name}]; len(by) > 0 {
 				c.diags = append(c.diags, changeOfUsedOutput(parts[stack], name, by))
 			}
@@ -130,7 +134,7 @@ func changeOfUsedOutput(part *object.Plan, name string, readers []string) object
 	}
 	d.Summary = "Output is in use"
 	cure := "Running objects are not affected, but plans that read it will fail until it is back."
-	if part.Target == 0 && part.Cause != object.CauseRestore {
+	if !part.Back() && part.Cause != object.CauseRestore {
 		d.Severity, cure = object.SeverityError, "Remove that reference first, or in the same plan with --all."
 	}
 	d.Detail = fmt.Sprintf("The plan removes the output %q of %s, or makes it sensitive, but %s it. %s", name, part.Stack, who, cure)

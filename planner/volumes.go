@@ -50,6 +50,7 @@ func planVolumes(s *sides) object.Diagnostics {
 			}
 		}
 		d.planCarries()
+		d.inheritData()
 	}
 	slices.SortFunc(d.current, func(a, b object.Object) int { return a.Ref().Compare(b.Ref()) })
 	slices.SortStableFunc(d.order, func(a, b *plan.Object) int { return a.Object.Ref().Compare(b.Object.Ref()) })
@@ -155,6 +156,9 @@ func nodeSuffix(node string) string {
 // isReturn reports whether the plan is a rollback, an undo or a restore: these leave data as it is.
 func (d *sides) isReturn() bool { return d.r.Cause != "" && d.r.Cause != "apply" }
 
+// keepsSizes reports whether a smaller size is accepted and has no effect. An environment has to accept every earlier commit.
+func (d *sides) keepsSizes() bool { return d.isReturn() || d.r.Environment != "" }
+
 // changesBack reports whether a rollback notes another former size at a volume that keeps its size.
 func changesBack(before, after object.Object) bool {
 	was, ok := before.(*object.PersistentVolume)
@@ -168,7 +172,9 @@ func (d *sides) outlivesItsBlock(o object.Object) bool {
 		return o.Ref().Kind == object.KindVolume && !d.data.ends[o.Ref()]
 	}
 	return slices.ContainsFunc(slices.Collect(state.All[*object.PersistentVolume](d.v, object.KindVolume)), func(x *object.PersistentVolume) bool {
-		return object.ClassName(x.Spec.Class) == o.Head().Name && x.Kept(d.r.Stack) && !d.data.ends[x.Ref()] && d.desired[x.Ref()] == nil && d.desired[x.Spec.Of] == nil
+		_, planned := d.deletesFirst[x.Spec.Stack]
+		kept := x.Kept(d.r.Stack) || (planned && !x.Destroyed() || d.isLeftByMember(x)) && d.r.Data != object.DataDestroy
+		return object.ClassName(x.Spec.Class) == o.Head().Name && kept && !d.data.ends[x.Ref()] && d.desired[x.Ref()] == nil && d.desired[x.Spec.Of] == nil
 	})
 }
 
@@ -182,9 +188,8 @@ func (d *sides) hasData(set object.Ref) bool {
 	return false
 }
 
-// separateWriters makes pods that write data end before other pods get it under its other name, as a
-// volume or as a host_path: they end in a wave of their own right before. It
-// returns the number of waves.
+// separateWriters makes pods that write data end before other pods get it: as its only writer, or under its other
+// name as a volume or a host_path. They end in a wave of their own right before. It returns the number of waves.
 func (d *sides) separateWriters(waves int) int {
 	list := slices.Clone(d.data.imported)
 	for x := range state.All[*object.PersistentVolume](d.v, object.KindVolume) {
@@ -206,6 +211,15 @@ func (d *sides) separateWriters(waves int) int {
 	}
 	for _, x := range d.data.carried {
 		handovers = append(handovers, [2]writes{uses(x[0]), uses(x[1])})
+	}
+	for _, c := range d.made {
+		if c.Op() != object.OpDelete {
+			continue
+		}
+		for _, ref := range writtenAlone(d.v, c.Before.Object) {
+			writer := func(o object.Object) bool { return slices.Contains(writtenAlone(d.v, o), ref) }
+			handovers = append(handovers, [2]writes{func(o object.Object) bool { return o.Ref() == c.Ref && c.Ref.Kind != object.KindJob }, writer})
+		}
 	}
 	first := 0
 	var ends []*object.PlannedChange
@@ -244,6 +258,18 @@ func (d *sides) separateWriters(waves int) int {
 	return d.renumberWaves()
 }
 
+// writtenAlone returns the existing declared volumes that an object writes, and that allow only one writer.
+func writtenAlone(v *state.Snapshot, o object.Object) (out []object.Ref) {
+	if t := object.TemplateOf(o); t != nil {
+		for _, m := range t.Persistent() {
+			if x, ok := state.Find[*object.PersistentVolume](v, m.Ref(o.Head().Namespace)); ok && !m.ReadOnly && !x.Spec.Shared {
+				out = append(out, x.Ref())
+			}
+		}
+	}
+	return out
+}
+
 // renumberWaves removes gaps between the waves and returns how many there are.
 func (d *sides) renumberWaves() int {
 	var used []int
@@ -268,7 +294,7 @@ func (d *differ) keepStorage(x *plan.Object, before, after object.Object) {
 		is.Spec.Size = max(is.Spec.Size, was.Status.Data.Size)
 	}
 	for _, s := range d.storageChanges(before, after) {
-		if noted := was != nil && s.is.Size == was.Spec.Back; s.shrinks(d.v) && (noted || d.isReturn()) {
+		if noted := was != nil && s.is.Size == was.Spec.Back; s.shrinks(d.v) && (noted || d.keepsSizes()) {
 			if !noted {
 				d.warn(x, "Volume stays as large as it is", fmt.Sprintf("%s had %s then and has %s now: volumes do not shrink.", strings.TrimSuffix(x.Address+"."+s.path, "."), s.is.Size.Human(), s.was.Size.Human()))
 			}

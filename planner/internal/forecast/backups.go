@@ -36,15 +36,26 @@ func backupsOf(after *state.Snapshot, s scope, data []object.DataChange) (out []
 				continue
 			}
 			f := object.BackupForecast{Backup: b.Ref(), Volume: x.Ref()}
-			if f.Method, f.Writers = object.BackupMethodOf(x, mounters(x)); f.Method == object.BackupByStop {
-				if f.MaxStop = b.Spec.MaxStop; x.Status.Backup != nil {
-					f.Stopped = x.Status.Backup.Stopped
+			if f.Method, f.Writers = object.BackupMethodOf(asCreated(after, x), mounters(x)); f.Method == object.BackupByStop {
+				if f.MaxStop = b.Spec.MaxStop; x.NewestBackup() != nil {
+					f.Stopped = x.NewestBackup().Stopped
 				}
 			}
 			out = append(out, f)
 		}
 	}
 	return out
+}
+
+// asCreated returns a volume whose data its node has not measured yet with the file system that its class has there.
+func asCreated(v *state.Snapshot, x *object.PersistentVolume) *object.PersistentVolume {
+	n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: x.Spec.Node})
+	if !ok || !x.Status.Data.Written.IsZero() || x.Spec.Source.Imported || !slices.Contains(n.Status.SnapshotClasses, object.ClassName(x.Spec.Class)) {
+		return x
+	}
+	x = x.Clone().(*object.PersistentVolume)
+	x.Status.Data.Live = true
+	return x
 }
 
 // dataOnLostNodes returns the data that would be missed if the nodes of an operation were lost for good.

@@ -76,7 +76,7 @@ func withKeptData(v *state.Snapshot, p *object.Plan, list []object.DataChange) [
 
 func changeOf(x *object.PersistentVolume) object.DataChange {
 	c := object.DataChange{Volume: x.Ref(), Size: x.Spec.Size, Node: x.Spec.Node, Of: x.Spec.Of, Used: x.Status.Data.Used, Written: x.Status.Data.Written}
-	if saved := x.Status.Backup; saved != nil {
+	if saved := x.NewestBackup(); saved != nil {
 		c.Backup = saved.Time
 	}
 	return c

@@ -18,7 +18,7 @@ func (b *recorder) expectPreemptions(v *state.Snapshot, round *scheduler.Result)
 		}
 	}
 	for _, x := range round.Preempted {
-		if by, ok := v.Get(x.For); !ok || !b.scope.has(v, by) && !b.scope[x.Workload] && !b.order.outside[x.For] { // the plan may have freed the rest of its room
+		if by, ok := v.Get(x.For); !ok || !b.scope.has(v, by) && !b.scope[x.Workload] && !b.order.outside[x.For] && !b.resumed[by.Head().Stack] { // the plan may have freed the rest of its room
 			continue
 		}
 		b.victims[x.Pod], b.losesPods[x.Workload], b.order.preemptors[x.For] = x, true, true

@@ -47,7 +47,10 @@ func (r *simulation) isRolling() bool {
 			continue
 		}
 		if _, x, ok := query.Rollout(o); ok && x.Status.Phase == object.RolloutProgressing {
-			return true
+			// An operation promotes nothing outside its scope, for which this rollout may wait.
+			if rev, ok := v.NewestRevision(o.Head().Stack); !ok || len(r.revisions) > 0 || rev.Status.Phase.Final() || !controller.WaitsForPersonOrNode(v, rev) {
+				return true
+			}
 		}
 	}
 	return false

@@ -149,7 +149,7 @@ func (r *simulation) advance() bool {
 			continue
 		}
 		// A released workload goes on with a rollout that the superseded revision had held back.
-		if len(r.revisions) > 0 && !r.keepsState && r.hasEnded() && (r.outcome != OutcomeHealthy || !r.isRolling() && !r.awaitsKeptRoom()) {
+		if len(r.revisions) > 0 && !r.keepsState && r.hasEnded() && (r.outcome != OutcomeHealthy || !r.isRolling() && !r.awaitsKeptRoom() && len(r.log.resumed) == 0) {
 			return true
 		}
 		if r.promoteWaiting() {
@@ -198,6 +198,10 @@ func (r *simulation) recordEvents(v *state.Snapshot, events []state.Event) {
 				r.log.extendScope(v, x.Workload)
 			}
 			r.failed = r.failed || !r.keepsState && hasFailed(rev)
+		} else if ok && rev.Status.Phase != object.RevisionRunning {
+			delete(r.log.resumed, rev.Spec.Stack)
+		} else if was, existed := e.Before.(*object.Revision); ok && existed && was.Status.Reason == object.ReasonUnplaceable {
+			r.log.resumed[rev.Spec.Stack] = true
 		}
 		if r.noteRollout(e.After); r.checks[e.Ref] {
 			r.logChecks(v, e.Ref, false)

@@ -27,6 +27,13 @@ func (r *simulation) reportGrowth() (some bool) {
 		if !ok {
 			continue
 		}
+		if x.AwaitsSource() && x.Spec.Restoration.Waits == "" { // a forecast cannot ask the stores, and expects that they have the data
+			after, c := x.Clone().(*object.PersistentVolume), object.Changeset{Author: "forecast", Time: r.now}
+			after.Spec.Restoration = new(*x.Spec.Restoration)
+			after.Spec.Restoration.Pending = false
+			c.Update(x, after)
+			some = r.apply(c) == nil || some
+		}
 		if growing, failure := x.Growing(); growing && failure == "" {
 			status := x.Status
 			status.Data.Size = x.Spec.Size

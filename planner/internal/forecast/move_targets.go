@@ -180,6 +180,7 @@ func (t targets) location(x *object.PersistentVolume, newClass string) (to objec
 	}
 	to.Source = spec.NewSource(x.Namespace + "." + x.Name + "." + object.Digest([]any{x.Spec.Source.ID, x.Version, x.ChangedAt.UTC(), t.v.Index()}))
 	to.Source.Origin, to.Source.Epoch = x.Spec.Source.DataID(), x.Spec.Source.Epoch+1
+	to.Source.Restored, to.Source.Rejoin = x.Spec.Source.Restored, x.Spec.Source.Rejoin
 	return to, ""
 }
 

@@ -51,7 +51,9 @@ func (r *simulation) scheduleCopies() {
 		took := finishTime(x)
 		if m.Phase != object.MoveFinishing {
 			took = copyTime(x)
-			r.nodes.prepull(v, m.To.Node, m.Images, r.now)
+			for p := range v.PodsMounting(x.Ref()) {
+				r.nodes.prepull(v, m.To.Node, object.ImagesOf(v.WithTemplate(p)), r.now)
+			}
 		}
 		r.copies = append(r.copies, dueCopy{x.Ref(), m.Step(), r.now.Add(took)})
 	}

@@ -2,6 +2,7 @@ package forecast
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -65,7 +66,7 @@ func (t *namespaceUses) namespace(namespace string) *namespaceUse {
 	x := t.spaces[namespace]
 	if x == nil {
 		u := t.initial.UsageIn(namespace)
-		x = &namespaceUse{now: object.Quota{CPU: u.CPU, Memory: u.Memory, Pods: u.Pods}}
+		x = &namespaceUse{now: object.Quota{CPU: u.CPU, Memory: u.Memory, Pods: u.Pods, Storage: t.initial.ImportedSize(namespace)}}
 		for o := range t.initial.List(object.KindVolume, state.InNamespace(namespace)) {
 			x.now.Storage += storageUse(o)
 		}
@@ -240,6 +241,11 @@ func exceeded(need object.Quota, quota *object.Quota) string {
 	}
 	if quota.Memory > 0 && need.Memory > quota.Memory {
 		out = append(out, need.Memory.Human()+" memory")
+	}
+	for _, key := range slices.Sorted(maps.Keys(quota.DeviceLimits())) {
+		if n := need.DeviceLimits().Against(key); n > quota.DeviceLimits()[key] {
+			out = append(out, fmt.Sprintf("%d %s", n, key))
+		}
 	}
 	return strings.Join(out, ", ")
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -18,10 +19,15 @@ type startLog struct {
 	preemptors map[object.Ref]bool                // pods for which the current round of the scheduler stops others
 	outside    map[object.Ref]bool                // pods outside the scope that lacked room before the plan, and may take what it frees
 	added      map[string]load                    // the requests of all starts, by node
+
+	// unfitSince has when pods became unplaceable. One that gets room before its controller acts on that only waits
+	// for its turn in the apply, where the same steps may take longer.
+	unfitSince map[object.Ref]time.Duration
 }
 
 func newStartLog(v *state.Snapshot, s scope) *startLog {
 	l := &startLog{waiting: map[object.Ref]object.PlannedStart{}, preemptors: map[object.Ref]bool{}, outside: map[object.Ref]bool{}, added: map[string]load{}}
+	l.unfitSince = map[object.Ref]time.Duration{}
 	for p := range v.Pending() {
 		if p.Status.Reason == object.ReasonUnplaceable && !isScheduledRun(v, p) {
 			l.waiting[p.Ref()] = object.PlannedStart{Pod: p.Ref(), Workload: v.WorkloadOf(p), Template: p.Spec.Template, Unplaceable: true}
@@ -44,20 +50,25 @@ func (l *startLog) sortRound(from int, round *object.Changeset) {
 }
 
 // record adds a change of a pod of a workload. One of before and after may be nil.
-func (l *startLog) record(workload object.Ref, before, after *object.Pod, at time.Duration) {
+func (l *startLog) record(v *state.Snapshot, workload object.Ref, before, after *object.Pod, at time.Duration) {
 	if after == nil {
 		if x, ok := l.waiting[before.Ref()]; ok {
 			l.dropped = append(l.dropped, x)
 			delete(l.waiting, before.Ref())
 		}
 	} else if roomOf(after) == "" {
-		unplaceable := after.Status.Reason == object.ReasonUnplaceable || before != nil && l.waiting[after.Ref()].Unplaceable
+		unplaceable := before != nil && l.waiting[after.Ref()].Unplaceable
+		if !unplaceable && after.Status.Reason == object.ReasonUnplaceable {
+			unplaceable, l.unfitSince[after.Ref()] = true, at
+		}
 		l.waiting[after.Ref()] = object.PlannedStart{Pod: after.Ref(), Workload: workload, Template: after.Spec.Template, Unplaceable: unplaceable}
 	} else if before == nil || roomOf(before) == "" {
 		ref := after.Ref()
+		since, ok := l.unfitSince[ref]
+		brief := ok && at-since < controller.RoomPatience(v, workload)
 		l.starts = append(l.starts, object.PlannedStart{
 			Pod: ref, Workload: workload, At: object.Duration(at), Node: roomOf(after), Template: after.Spec.Template,
-			Unplaceable: l.waiting[ref].Unplaceable, Preempts: l.preemptors[ref],
+			Unplaceable: l.waiting[ref].Unplaceable && !brief, Preempts: l.preemptors[ref],
 		})
 		sum := l.added[roomOf(after)]
 		l.added[roomOf(after)] = load{sum.cpu + after.Spec.CPU, sum.memory + after.Spec.Memory}

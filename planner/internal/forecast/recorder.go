@@ -40,6 +40,7 @@ type recorder struct {
 	losesPods  map[object.Ref]bool // the workloads of the victims
 	delayed    map[object.Ref]bool // those of them whose pods have lacked room for some time
 	displaced  map[object.Ref]bool // workloads that are in the scope only because they compete for room
+	resumed    map[string]bool     // other stacks whose paused revisions go on, because the plan frees room
 	mayPreempt bool                // pods wait for room, and the plan may preempt them after they have got it
 
 	allStacks      bool // the plan belongs to no stack, as those of operations
@@ -93,7 +94,7 @@ func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 		victims: map[object.Ref]object.Preemption{}, losesPods: map[object.Ref]bool{}, delayed: map[object.Ref]bool{},
 		ended: map[object.Ref]string{}, clients: newClientLog(v, p), unplacedBefore: map[object.Ref]bool{},
 	}
-	b.order, b.displaced = newStartLog(v, b.scope), map[object.Ref]bool{}
+	b.order, b.displaced, b.resumed = newStartLog(v, b.scope), map[object.Ref]bool{}, map[string]bool{}
 	b.mayPreempt = len(b.order.outside) > 0 && mayPreempt(v, p, b.scope)
 	unplaced := query.UnplacedBefore(v, p)
 	if b.allStacks = p.Operation != nil || p.Cause == object.CauseWrite; b.allStacks {
@@ -377,7 +378,7 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 		b.updateNode(v, p.Spec.Node, own)
 	}
 	if own || b.order.outside[e.Ref] {
-		b.order.record(top, before, after, at)
+		b.order.record(v, top, before, after, at)
 	}
 	if !own {
 		return object.Ref{}

@@ -131,7 +131,7 @@ type prospects struct {
 func (e *prospects) unfit(r laterRun) string {
 	pod := *r.pod
 	if ns, ok := state.Find[*object.Namespace](e.v, object.Ref{Kind: object.KindNamespace, Name: pod.Namespace}); ok {
-		if over := exceeded(object.Quota{CPU: pod.Spec.CPU, Memory: pod.Spec.Memory, Pods: 1}, ns.Spec.Quota); over != "" {
+		if over := exceeded(object.Quota{CPU: pod.Spec.CPU, Memory: pod.Spec.Memory, Pods: 1, Devices: new(r.template.DeviceCounts())}, ns.Spec.Quota); over != "" {
 			return fmt.Sprintf("a pod requests %s, which is more than %s %s", over, object.UnplacedQuota, pod.Namespace)
 		}
 	}

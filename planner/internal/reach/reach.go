@@ -55,9 +55,14 @@ func Add(v *state.Snapshot, p *object.Plan, f *object.Forecast) {
 			}
 		}
 	}
-	for _, w := range []*reachWorld{r.was, r.is} {
-		w.fill(r.keys)
+	var deleted []object.Object // their clients may use them until the last wave
+	for i := range p.Changes {
+		if c := &p.Changes[i]; c.Ref.Kind == object.KindService && c.After.IsZero() {
+			deleted = append(deleted, c.Before.Object)
+		}
 	}
+	r.was.fill(r.keys, nil)
+	r.is.fill(r.keys, deleted)
 	r.compare(f)
 }
 
@@ -152,6 +157,7 @@ type reachPlace struct {
 	backends []reachBackend
 	outside  bool // callers from outside keep their addresses
 	nodes    bool // callers come from nodes
+	deleted  bool // the plan deletes the service, so only the callers that lose it are listed
 	key      string
 }
 
@@ -178,8 +184,8 @@ func newReachWorld(o overlay.State) *reachWorld {
 	return w
 }
 
-// fill adds workloads and services; keys are the labels that policies select by.
-func (w *reachWorld) fill(keys map[string]bool) {
+// fill adds workloads and services, including some deleted services; keys are the labels that policies select by.
+func (w *reachWorld) fill(keys map[string]bool, deleted []object.Object) {
 	sorted := slices.Sorted(maps.Keys(keys))
 	selected := w.o.Selector()
 	for _, o := range w.o.Workloads() {
@@ -195,14 +201,14 @@ func (w *reachWorld) fill(keys map[string]bool) {
 			entered[d.Service] = true
 		}
 	}
-	for x := range w.o.All(object.KindService) {
+	for i, x := range slices.AppendSeq(deleted, w.o.All(object.KindService)) {
 		s := x.(*object.Service)
 		ports := s.Spec.Ports
 		if len(ports) == 0 { // clients may use any
 			ports = []object.ServicePort{{Protocol: object.AnyProtocol}}
 		}
 		for _, sp := range ports {
-			place := &reachPlace{outside: s.Spec.Type == "node_port"}
+			place := &reachPlace{outside: s.Spec.Type == "node_port", deleted: i < len(deleted)}
 			place.nodes = place.outside || entered[s.Ref()]
 			for _, o := range selected(s.Namespace, s.Spec.Selector) {
 				if n := controller.TargetPort(sp, o.Template()); (n != 0 || sp.Port == 0) && len(s.Spec.Selector) > 0 {
@@ -222,7 +228,7 @@ func (w *reachWorld) target(t reachTarget, place *reachPlace) {
 	})
 	place.backends = slices.Compact(place.backends)
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s %v %v", t.protocol, place.outside, place.nodes)
+	fmt.Fprintf(&b, "%s %v %v %v", t.protocol, place.outside, place.nodes, place.deleted)
 	for _, x := range place.backends {
 		fmt.Fprintf(&b, "\x00%s\x00%d", x.class.name, x.port)
 	}
@@ -422,7 +428,7 @@ func (r *reach) compareVerdicts(c *callers, t *places) (reachDiff, bool) {
 		return reachDiff{}, false
 	}
 	x.now = r.is.evaluate(c.is, t.is, protocol)
-	return x, before.Allowed != x.now.Allowed
+	return x, before.Allowed != x.now.Allowed && (!t.is.deleted || before.Allowed && !x.isNew)
 }
 
 // callers returns the workloads after the plan, grouped by their classes before and after it.

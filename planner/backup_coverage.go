@@ -1,0 +1,100 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/overlay"
+)
+
+// warnOfEndedBackups warns of data that a backup covers before a plan, and none after it. Unlike the rules of
+// checkData, it needs the whole cluster: the backup may belong to another stack of the plan, or to administrators whose
+// objects the plan's author cannot see.
+func (m *Planner) warnOfEndedBackups(p *object.Plan) {
+	concerns := func(c object.PlannedChange) bool {
+		return c.Ref.Kind == object.KindBackup || c.Ref.Kind == object.KindVolume
+	}
+	if m.State.Count(object.KindBackup) == 0 || !slices.ContainsFunc(p.Changes, concerns) {
+		return
+	}
+	after := overlay.Of(m.State, p)
+	was, will := slices.Collect(state.All[*object.Backup](m.State, object.KindBackup)), overlay.List[*object.Backup](after, object.KindBackup)
+	heirs := map[object.Ref]*object.PersistentVolume{}
+	for x := range writtenBy[*object.PersistentVolume](p) {
+		heirs[x.Spec.From] = x
+	}
+	ended := map[*object.Backup][]string{}
+	for x := range state.All[*object.PersistentVolume](m.State, object.KindVolume) {
+		same, _ := after.Get(x.Ref()).(*object.PersistentVolume)
+		next, b := cmp.Or(heirs[x.Ref()], same), backupOf(was, x)
+		if b == nil || next == nil || backupOf(will, next) != nil || x.Spec.Node == "" && !x.Refilling() || m.Reads != nil && !m.Reads(x.Ref()) {
+			continue
+		}
+		name := next.Namespace + "/" + next.Name
+		if next.Ref() != x.Ref() {
+			name += " (until now " + x.Namespace + "/" + x.Name + ")"
+		}
+		ended[b] = append(ended[b], name)
+	}
+	for _, b := range was {
+		if len(ended[b]) == 0 {
+			continue
+		}
+		advice := "Add each name to the volumes of a backup block."
+		if m.Reads != nil && !m.Reads(b.Ref()) {
+			advice = "Ask an administrator to add each name to the volumes of their backup, or declare a backup of your own."
+		} else if after.Get(b.Ref()) != nil {
+			advice = fmt.Sprintf("Add each name to the volumes of %s.", b.Ref())
+		}
+		p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Data loses its backup",
+			Detail: fmt.Sprintf("After this plan, no backup covers %s. The stored backups remain, but no new ones are made. %s", firstThree(ended[b]), advice)})
+	}
+}
+
+// backupOf returns the first of some backups that covers a volume, or nil.
+func backupOf(backups []*object.Backup, x *object.PersistentVolume) *object.Backup {
+	if i := slices.IndexFunc(backups, func(b *object.Backup) bool { return b.Covers(x) }); i >= 0 {
+		return backups[i]
+	}
+	return nil
+}
+
+// warnOfBlockedBackups warns of workloads that a backup has to stop, and whose disruption budgets never allow that.
+func (m *Planner) warnOfBlockedBackups(p *object.Plan) {
+	if m.State.Count(object.KindBackup) == 0 && len(p.Forecast.Backups) == 0 {
+		return
+	}
+	after := overlay.Of(m.State, p)
+	stopped := map[object.Ref]bool{}
+	for _, f := range p.Forecast.Backups {
+		for _, writer := range f.Writers {
+			stopped[writer] = true
+		}
+	}
+	backups := overlay.List[*object.Backup](after, object.KindBackup)
+	for w := range writtenBy[object.Workload](p) {
+		if !sparesNoPod(w) {
+			continue
+		}
+		for x := range state.All[*object.PersistentVolume](m.State, object.KindVolume, state.InNamespace(w.Head().Namespace)) {
+			if object.WritesVolume(w, x) && !x.Status.Data.Live && backupOf(backups, x) != nil {
+				stopped[w.Ref()] = true
+			}
+		}
+	}
+	for _, ref := range slices.SortedFunc(maps.Keys(stopped), object.Ref.Compare) {
+		if w, ok := after.Get(ref).(object.Workload); ok && sparesNoPod(w) && (after.Changed[ref] != nil || m.Reads == nil || m.Reads(ref)) {
+			p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Budget blocks every backup",
+				Detail: fmt.Sprintf("A backup has to stop a pod of %s, but its disruption budget requires all of them to stay ready. Lower the budget, keep the data on btrfs, or back up a dump instead.", ref)})
+		}
+	}
+}
+
+func sparesNoPod(w object.Workload) bool {
+	want, _ := w.Pods()
+	return object.BudgetOf(w) != nil && want > 0 && object.BudgetOf(w).Least(want) >= want
+}
