@@ -1,6 +1,8 @@
 package rights
 
 import (
+	"slices"
+
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -26,24 +28,35 @@ func (x *View) forBackups(c *object.PlannedChange, verb string) *Missing {
 		return x.Need(c.Ref, verb, object.Right{May: object.MayWrite, Kind: object.KindVolume, Namespace: o.Namespace}, "it copies the data of volumes and stops their writers")
 	case *object.PersistentVolume:
 		before, _ := c.Before.Object.(*object.PersistentVolume)
-		switch saved := copyOfTask(o); {
-		case saved == object.BackupCopy{} || saved == copyOfTask(before):
-		case saved.Volume.IsZero():
-			return x.Need(c.Ref, verb, administer, "its task names a backup of the cluster's state")
-		default:
-			return x.Need(saved.Volume, "restore the backup of", on(object.MayWrite, saved.Volume), "")
+		for _, saved := range copiesOf(o) {
+			if slices.Contains(copiesOf(before), saved) {
+				continue
+			}
+			if saved.Volume.IsZero() {
+				return x.Need(c.Ref, verb, administer, "its task names a backup of the cluster's state")
+			}
+			if m := x.Need(saved.Volume, "restore the backup of", on(object.MayWrite, saved.Volume), ""); m != nil {
+				return m
+			}
 		}
 	}
 	return nil
 }
 
-// copyOfTask identifies the stored backup that the task of a volume names, if there is one. x may be nil.
-func copyOfTask(x *object.PersistentVolume) object.BackupCopy {
-	if x == nil || x.Spec.Task == nil || x.Spec.Task.Backup == nil {
-		return object.BackupCopy{}
+// copiesOf identifies the stored backups that the specification of a volume names. x may be nil.
+func copiesOf(x *object.PersistentVolume) (list []object.BackupCopy) {
+	add := func(saved *object.BackupCopy) {
+		if saved != nil && (saved.ID != "" || !saved.Volume.IsZero()) {
+			list = append(list, object.BackupCopy{ID: saved.ID, Volume: saved.Volume})
+		}
 	}
-	saved := x.Spec.Task.Backup.Copy
-	return object.BackupCopy{ID: saved.ID, Volume: saved.Volume}
+	if x != nil && x.Spec.Task != nil && x.Spec.Task.Backup != nil {
+		add(&x.Spec.Task.Backup.Copy)
+	}
+	if x != nil && x.Spec.Restoration != nil {
+		add(x.Spec.Restoration.Backup)
+	}
+	return list
 }
 
 // secretsUsedBy returns references that include all secrets whose values an object uses. o may be nil.

@@ -10,7 +10,7 @@ import (
 
 // exceeds returns a right that a grant gives and that the holder of others must not give; false if
 // there is none. To give a grant, one needs a grant of level grant that covers all of it:
-// namespaces, kinds, host, time and the need for a reason.
+// namespaces, kinds, host, outputs, Prometheus servers, time and the need for a reason.
 func exceeds(held []*object.Grant, g *object.Grant, now time.Time) (object.Right, bool) {
 	for _, ns := range g.Spec.Namespaces {
 		for _, k := range kindsOf(&g.Spec) {
@@ -29,7 +29,7 @@ func gives(holds *object.Grant, namespaces, kind string, g *object.Grant, now ti
 	if s.May != object.MayGrant || g.Spec.Host && !s.Host || s.NeedsReason && !g.Spec.NeedsReason && g.Spec.May != object.MayRead {
 		return false
 	}
-	if !includes(s, object.Kind(kind)) {
+	if !includes(s, object.Kind(kind)) || !passesOn(s, &g.Spec) {
 		return false
 	}
 	if end := s.End(); !end.IsZero() && (!now.Before(end) || g.Spec.Until == "" || g.Spec.End().After(end)) {
@@ -40,4 +40,14 @@ func gives(holds *object.Grant, namespaces, kind string, g *object.Grant, now ti
 		prefix, open := strings.CutSuffix(n, "*")
 		return n == namespaces || open && strings.HasPrefix(strings.TrimSuffix(namespaces, "*"), prefix)
 	})
+}
+
+// passesOn reports whether a grant includes the outputs and the Prometheus servers of another one.
+func passesOn(holds, g *object.GrantSpec) bool {
+	for _, stacks := range g.Outputs {
+		if !covers(holds, "", "") && !slices.ContainsFunc(holds.Outputs, func(pattern string) bool { return fits(pattern, stacks) }) {
+			return false
+		}
+	}
+	return holds.Host || !slices.ContainsFunc(g.Prometheus, func(address string) bool { return !approves(holds, address) })
 }

@@ -77,7 +77,7 @@ func (x *View) writeNamespace(grants []*object.Grant, c *object.PlannedChange, s
 	switch {
 	case there && !x.isSelfService(before):
 		why = "it was not created by a grant for a pattern"
-	case there && (!slices.Contains(stacks, before.Stack) || after != nil && after.Stack != before.Stack):
+	case there && (!slices.Contains(stacks, before.Stack) || after != nil && !slices.Contains(stacks, after.Stack)):
 		why = "it can be changed only as a part of the stack " + before.Stack
 	case there && after == nil:
 		why = x.leftUnconfined(before, changes)
@@ -86,12 +86,12 @@ func (x *View) writeNamespace(grants []*object.Grant, c *object.PlannedChange, s
 		why = "the labels of a namespace can give access to others, because policies select by them"
 	case there && !reflect.DeepEqual(before.Spec.MaxPriority, after.Spec.MaxPriority), !there && after.Spec.MaxPriority != nil:
 		why = "max_priority lets its pods preempt those of other namespaces"
-	case there:
+	case there && after.Stack == before.Stack:
 	case !slices.Contains(stacks, after.Stack):
 		why = "it can be created only by applying a stack"
 	case !namedAfter(after.Stack, after.Name):
 		why = fmt.Sprintf("the name of its stack must contain its own, as in %q", "app-"+after.Name)
-	default:
+	case !there:
 		grants, why = x.withoutQuotas(grants)
 	}
 	if why != "" {

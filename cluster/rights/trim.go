@@ -17,7 +17,7 @@ func (x *View) Trim(o object.Object) object.Object {
 	if x.sees {
 		return o
 	}
-	o = x.trimRestarted(o)
+	o = x.trimOutputs(x.trimRestarted(o))
 	switch o := o.(type) {
 	case *object.Pod:
 		if !x.readsWhole(o) {
@@ -29,9 +29,16 @@ func (x *View) Trim(o object.Object) object.Object {
 			}
 		}
 	case *object.Stack:
-		if x.sight(o.Name).hidden { // outputs may come from objects that the identity cannot read
+		if !x.ReadsStack(o.Name) { // only its outputs are shared
+			return &object.Stack{
+				Meta:   object.Meta{Kind: o.Kind, Name: o.Name, Version: o.Version, StatusVersion: o.StatusVersion, Created: o.Created, CreatedAt: o.CreatedAt},
+				Spec:   object.StackSpec{Revision: o.Spec.Revision, Outputs: o.Spec.Outputs},
+				Status: object.StackStatus{Healthy: o.Status.Healthy, Destroyed: o.Status.Destroyed},
+			}
+		}
+		if x.sight(o.Name).hidden {
 			n := *o
-			n.Spec.Outputs, n.Spec.Uses, n.Spec.SelfService = nil, nil, nil
+			n.Spec.SelfService, n.Spec.Scope = nil, nil
 			n.Spec.Deleted = slices.DeleteFunc(slices.Clone(o.Spec.Deleted), func(d object.Drift) bool { return !x.ReadsPlanned(d.Ref) })
 			n.Status.Placements = x.placements(o.Status.Placements)
 			return &n
@@ -57,18 +64,13 @@ func (x *View) Trim(o object.Object) object.Object {
 		n.Status.Opened = openedAmong(o.Status.Opened, n.Spec.Changes)
 		n.Spec.Placements, n.Spec.Unchecked = x.placements(o.Spec.Placements), nil
 		n.Status.Deviations = slices.DeleteFunc(slices.Clone(o.Status.Deviations), func(d object.Deviation) bool { return !x.readsPod(d.Pod) })
-		n.Spec.Outputs, n.Spec.Uses, n.Spec.Images, n.Spec.Plan = nil, nil, nil, "" // of all objects
+		n.Spec.Images, n.Spec.Plan = nil, "" // of all objects
 		if !x.ReadsRef(n.Status.Object) {
 			n.Status.Object, n.Status.Message, n.Status.Wait, n.Status.LastLog = object.Ref{}, "", "", nil
 		}
 		return &n
 	}
 	return o
-}
-
-// ReadsOutputs reports whether the identity may see which outputs a stack has, and their values.
-func (x *View) ReadsOutputs(stack object.Object) bool {
-	return x.sees || x.Reads(stack) && !x.sight(stack.Head().Name).hidden
 }
 
 // openedAmong returns those of the opened objects that are among the changes. An identity that may
@@ -245,12 +247,28 @@ func (x *View) Plans(p *object.Plan) {
 // addressText also matches the whole location of an S3 store, so that no part of its path is taken for an address.
 var addressText = regexp.MustCompile(`\bs3:https?://\S+|\b([a-z_]+|resource\.[-a-z0-9]+)/([a-z0-9][-a-z0-9]*)/([a-z0-9][-a-z0-9.]*)\b`)
 
+// stackText matches "stack NAME" and "stacks NAME, NAME". Its groups are the first word and the names.
+var stackText = regexp.MustCompile(`\b([Ss]tack "?)([-a-z0-9]+)|\b([Ss]tacks )([-a-z0-9]+(?:, [-a-z0-9]+)*)`)
+
+// hideStacks replaces the names of the stacks that the identity may not know of in a match of stackText.
+func (x *View) hideStacks(found string) string {
+	group := stackText.FindStringSubmatch(found)
+	names := strings.Split(group[2]+group[4], ", ")
+	for i, name := range names {
+		if s, ok := x.v.Get(stackRef(name)); ok && !x.Reads(s) {
+			names[i] = "[hidden]"
+		}
+	}
+	return group[1] + group[3] + strings.Join(names, ", ")
+}
+
 // Text replaces the addresses of objects that the identity may not know of in a message. Messages
-// about objects of several namespaces write them as KIND/NAMESPACE/NAME.
+// about objects of several namespaces write them as KIND/NAMESPACE/NAME. It also replaces the names of such stacks.
 func (x *View) Text(s string) string {
 	if x.sees {
 		return s
 	}
+	s = stackText.ReplaceAllStringFunc(s, x.hideStacks)
 	return addressText.ReplaceAllStringFunc(s, func(found string) string {
 		if r, err := object.ParseRef(found); err == nil && !x.ReadsPlanned(r) && !slices.Contains(x.who.Names, found) {
 			return "an object of another namespace"

@@ -41,6 +41,7 @@ type View struct {
 	types  map[string]bool           // resource types that the identity controls; nil: not looked up
 	used   map[object.Ref]uint64
 	stacks map[string]sight // nil: not looked up
+	whole  map[string]int   // wholeSince, by stack
 	ends   *time.Time       // Ends; nil: not looked up
 }
 
@@ -200,7 +201,7 @@ func (x *View) Reads(o object.Object) bool {
 		return len(o.Spec.Changes) == 0 && x.ReadsStack(o.Spec.Stack) ||
 			slices.ContainsFunc(o.Spec.Changes, x.readsChange)
 	case *object.Stack:
-		return x.ReadsStack(o.Name)
+		return x.isShared(o.Name) || x.ReadsStack(o.Name)
 	case *object.Grant:
 		return slices.Contains(x.held.all, o) || slices.ContainsFunc(o.Spec.Namespaces, func(n string) bool {
 			return x.has(object.Right{May: object.MayRead, Kind: object.KindGrant, Namespace: strings.TrimSuffix(n, "*")})
@@ -290,7 +291,7 @@ func typeOf(in object.Ref) object.Ref {
 }
 
 // ReadsStack reports whether the identity can read one of the objects of a stack, or one that its
-// revisions changed.
+// revisions changed, or all of its scope.
 func (x *View) ReadsStack(name string) bool { return x.sees || x.sight(name).some }
 
 // sight returns what the identity can read of a stack. The first call finds that for all stacks.
@@ -299,6 +300,11 @@ func (x *View) sight(stack string) sight {
 		return x.stacks[stack]
 	}
 	x.stacks = map[string]sight{}
+	for s := range state.All[*object.Stack](x.v, object.KindStack) {
+		if len(s.Spec.Scope) > 0 && x.readsScope(s.Spec.Scope) {
+			x.stacks[s.Name] = sight{some: true}
+		}
+	}
 	for rev := range state.All[*object.Revision](x.v, object.KindRevision) {
 		if !x.stacks[rev.Spec.Stack].some && slices.ContainsFunc(rev.Spec.Changes, x.readsChange) {
 			x.stacks[rev.Spec.Stack] = sight{some: true}

@@ -210,10 +210,7 @@ func (x *View) Write(stacks []string, changes []object.PlannedChange) []*Missing
 		}
 		add(x.beyond(c, changes)...)
 		add(x.runsOnNodes(c.After.Object)) // what a type makes is exempt, since its author decides what it runs
-		if fields := reaches(c); len(fields) > 0 && !x.hasApprovedStore(c) {
-			write.Host = true
-			need(c.Ref, verb, write, fields[0]+" gives access to the node")
-		}
+		add(x.useHost(c, write))
 	}
 	if len(out) > 0 {
 		return out // these are enough for the error
@@ -283,7 +280,7 @@ func (x *View) change(r object.Ref) object.Right {
 
 // reaches returns the fields by which a change reaches the machines. A volume keeps its place
 // whatever else changes, and all who may write may pause or promote a rollout.
-func reaches(c *object.PlannedChange) []string {
+func reaches(c *object.PlannedChange) []object.HostUse {
 	o := c.After.Object
 	switch after := o.(type) {
 	case *object.PersistentVolume:
@@ -300,7 +297,7 @@ func reaches(c *object.PlannedChange) []string {
 	if !c.Before.IsZero() && object.Steers(c.Before.Object, o) {
 		return nil
 	}
-	return object.Reaches(o)
+	return object.HostUses(o)
 }
 
 func tokenRight(o object.Object) object.Right {
@@ -333,6 +330,9 @@ func (x *View) give(c *object.PlannedChange, verb string) *Missing {
 		}
 		if right, more := exceeds(held, g, x.now); more {
 			because := fmt.Sprintf("it is for %s in %s, and an identity can give no more than it has", g.Spec.May, place(right.Namespace))
+			if !slices.ContainsFunc(held, func(h *object.Grant) bool { return h.Spec.May == object.MayGrant && passesOn(&h.Spec, &g.Spec) }) && len(g.Spec.Outputs)+len(g.Spec.Prometheus) > 0 {
+				because, right = "an identity can pass on only the outputs and Prometheus servers of its own grant", object.Right{May: object.MayGrant, Host: len(g.Spec.Prometheus) > 0}
+			}
 			return x.missing(c.Ref, verb, right, because, x.held.decide(right, x.now, x.reason))
 		}
 	}
@@ -400,7 +400,7 @@ func (x *View) runsOnNodes(o object.Object) *Missing {
 func (x *View) privileged(content object.Ref) object.Ref {
 	for _, k := range append(slices.Clone(object.Workloads()), object.KindTemplate) {
 		for reader := range x.v.Readers(content, k) {
-			if o, ok := x.v.Get(reader); ok && len(object.Reaches(o)) > 0 {
+			if o, ok := x.v.Get(reader); ok && exposesNode(o) {
 				return reader
 			}
 		}
