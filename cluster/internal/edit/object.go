@@ -177,10 +177,8 @@ func (ed Editor) encryptValues(x, was object.Confidential) (object.Object, error
 		}
 		plain, ok := given.Reveal()
 		if !ok && given.Encrypted != "" {
-			if plain, failed = ed.Keys.Decrypt(x, k); failed != nil {
-				return object.Sensitive{}
-			}
-			ok = true
+			given, failed = ed.Keys.SealEncrypted(x, k)
+			return given
 		}
 		if ok {
 			given, failed = ed.Keys.Seal(x.Ref(), k, plain)

@@ -41,7 +41,7 @@ func (ed Editor) completeVolume(v *state.Snapshot, was, o object.Object, now tim
 		}
 	}
 	if t, has := x.Spec.Task, before.Spec.Task; t != nil && t.Backup != nil && (has == nil || has.ID != t.ID) {
-		return after, restoreBackup(v, before, after, t, now)
+		return after, ed.restoreBackup(v, before, after, t, now)
 	}
 	var err error
 	if after.Spec.Move, err = updateMove(v, before, x.Spec.Move); err != nil {

@@ -1,6 +1,8 @@
 package nodereport
 
 import (
+	"cmp"
+
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -11,12 +13,16 @@ type finder struct {
 	v     *state.Snapshot
 	known map[string]bool // IDs of data
 	taken map[object.Ref]bool
+	names map[string]object.Ref // of the volumes, by the origin of their data
 }
 
 func newFinder(v *state.Snapshot) *finder {
-	f := &finder{v: v, known: map[string]bool{}, taken: map[object.Ref]bool{}}
+	f := &finder{v: v, known: map[string]bool{}, taken: map[object.Ref]bool{}, names: map[string]object.Ref{}}
 	for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
 		f.known[x.Spec.Source.ID], f.taken[x.Ref()] = true, true
+		if _, seen := f.names[x.Spec.Source.DataID()]; !x.Spec.Leftover && (!x.Unclaimed() || x.AwaitsSource()) && (!seen || !x.Spec.From.IsZero()) {
+			f.names[x.Spec.Source.DataID()] = x.Ref()
+		}
 		if x.Moving() {
 			f.known[x.Spec.Move.Spare().Source.ID] = true
 		}
@@ -39,10 +45,11 @@ func reportFound(t *eventRecorder, node string, found []object.FoundVolume) {
 func (f *finder) add(t *eventRecorder, node string, data *object.FoundVolume) {
 	source, size := data.Source, max(data.Size, 1<<20)
 	ref, ok := source.FirstRef()
-	if !ok || f.known[source.ID] || source.Imported {
+	if !ok || f.known[source.ID] || source.Imported || data.Gone {
 		return
 	}
-	if data.Partial { // it is of no use, and must never be taken for the volume's data
+	ref = cmp.Or(f.names[source.DataID()], ref) // after a rename, the former namespace must not get the data
+	if data.Partial {                           // it is of no use, and must never be taken for the volume's data
 		left := object.NewLeftover(ref, object.VolumeLocation{Node: node, Class: classOf(f.v, &source), Source: source}, size, t.c.Time, t.c.Time)
 		if !f.taken[left.Ref()] {
 			f.taken[left.Ref()] = true
@@ -73,6 +80,7 @@ func compareData(v *state.Snapshot, ref object.Ref, found *object.VolumeSource) 
 	switch x, ok := state.Find[*object.PersistentVolume](v, ref); {
 	case !ok || found.DataID() != x.Spec.Source.DataID(): // it is of another volume that had the name
 		return "different"
+	case found.Restored.Before(x.Spec.Source.Restored):
 	case found.Epoch < x.Spec.Source.Epoch:
 		return "older"
 	case found.Epoch > x.Spec.Source.Epoch: // it has moved, and the masters do not know that

@@ -1,6 +1,7 @@
 package nodereport
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -40,6 +41,12 @@ func Write(v *state.Snapshot, c *object.Changeset, from Sender, r object.Report,
 	for _, x := range c.Changes[before:] {
 		resynced[x.Ref] = true
 	}
+	if r.Inventory != nil { // its pods may just have been given that data; the node reports it again
+		r.Found, r.Scanned = nil, ""
+	}
+	if r.Scanned != "" && (r.Scanned != Scan(v, from.Node, format) || !compareScan(v, c, from.Node, r.Found)) {
+		r.Scanned = ""
+	}
 	refused = reportNode(t, from.Node, &r, step)
 	for _, p := range podReports(&r) {
 		if !resynced[p.Ref] {
@@ -72,7 +79,7 @@ func reportNode(t *eventRecorder, name string, r *object.Report, step object.Res
 			n.Status.Condition = object.NodeReady
 		}
 		setResync(n, step)
-		n.Status.Since = now
+		n.Status.Since, n.Status.Scanned = now, ""
 		c.Create(n)
 		return refused
 	}
@@ -80,6 +87,7 @@ func reportNode(t *eventRecorder, name string, r *object.Report, step object.Res
 	switch {
 	case r.Status != nil:
 		n.Status = *r.Status
+	case r.Scanned != "":
 	case step == was.Status.Resync:
 		return nil // the masters' loop marks a lost node as ready by its heartbeat
 	default: // the heartbeat of an older node after a recovery
@@ -89,7 +97,7 @@ func reportNode(t *eventRecorder, name string, r *object.Report, step object.Res
 		n.Status.Condition = object.NodeReady // only masters mark nodes as lost
 	}
 	setResync(n, step)
-	n.Status.Since = was.Status.Since
+	n.Status.Since, n.Status.Scanned = was.Status.Since, cmp.Or(r.Scanned, was.Status.Scanned)
 	if n.Status.Condition != was.Status.Condition || step != was.Status.Resync {
 		n.Status.Since = now
 	}

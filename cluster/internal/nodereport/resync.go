@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/internal/datasource"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -41,6 +42,12 @@ func resyncStep(v *state.Snapshot, c *object.Changeset, from Sender, r *object.R
 	}
 	if !known || r.Inventory == nil || r.Status == nil {
 		return step
+	}
+	if used := r.Status.PodRange; step == object.ResyncAwaited && used != "" && n.Spec.PodRange != "" && used != n.Spec.PodRange {
+		// The state has the range of an earlier machine with this name. A node without one keeps its own if that is free.
+		after := n.Clone().(*object.Node)
+		after.Spec.PodRange = ""
+		c.Update(n, after)
 	}
 	s := &resync{v: v, c: c, node: from.Node, running: map[object.Ref]bool{}, dropped: map[object.Ref]bool{}, claimed: map[object.Ref]bool{}}
 	strays := false
@@ -154,17 +161,23 @@ func (s *resync) adopt(p *object.Pod) bool {
 		s.drop(other)
 	}
 	s.c.Changes = append(s.c.Changes, object.Change{Op: object.OpCreate, Ref: row.Ref(), Object: object.Any{Object: row}, Adopted: p.Created})
-	for _, x := range volumes {
-		next := x.Clone().(*object.PersistentVolume)
+	for _, mounted := range volumes {
+		x, _ := state.Find[*object.PersistentVolume](s.v, mounted.Ref())
+		next := mounted.Clone().(*object.PersistentVolume)
 		if next.Spec.Node == "" {
 			next.Spec.Node = s.node
 		}
 		if slices.Contains(row.Writers(), x.Ref()) {
 			next.Spec.Writer = object.VolumeWriter{Pod: p.Name, Created: p.Created}
 		}
-		if (next.Spec.Node != x.Spec.Node || next.Spec.Writer != x.Spec.Writer) && !s.claimed[x.Ref()] {
+		if (mounted != x || next.Spec.Node != x.Spec.Node || next.Spec.Writer != x.Spec.Writer) && !s.claimed[x.Ref()] {
 			s.claimed[x.Ref()] = true
 			s.c.Update(x, next)
+			for y := range s.v.VolumesWithData(next.Spec.Source.ID) {
+				if mounted != x && y.Unclaimed() {
+					s.c.Update(y, datasource.Absorbed(y, s.c.Time))
+				}
+			}
 		}
 	}
 	return true
@@ -200,7 +213,10 @@ func (s *resync) mount(row, model, p *object.Pod) (volumes []*object.PersistentV
 	}
 	for i, m := range model.Spec.Volumes {
 		x, ok := state.Find[*object.PersistentVolume](s.v, m.Ref(p.Namespace))
-		if !ok || x.Destroyed() || x.Spec.Task != nil && !x.Refilling() || x.Spec.Source.ID != p.Spec.Volumes[i].Source.ID || x.OnDisk() != "" && x.OnDisk() != s.node {
+		if ok {
+			x = s.follow(x, p, &p.Spec.Volumes[i])
+		}
+		if !ok || x.Destroyed() || x.HasTask() && !x.Refilling() || x.Spec.Source.ID != p.Spec.Volumes[i].Source.ID || x.OnDisk() != "" && x.OnDisk() != s.node {
 			return nil, false
 		}
 		m.Source, m.Shared, m.InUse = x.Spec.Source, x.Spec.Shared, !x.Status.InUse.IsZero()
@@ -210,6 +226,21 @@ func (s *resync) mount(row, model, p *object.Pod) (volumes []*object.PersistentV
 		row.Spec.Volumes, volumes = append(row.Spec.Volumes, m), append(volumes, x)
 	}
 	return volumes, true
+}
+
+// follow returns a volume with the data that a running pod has, if that is a later version of its own.
+func (s *resync) follow(x *object.PersistentVolume, p *object.Pod, m *object.PodVolume) *object.PersistentVolume {
+	has, known := m.Source.Version(), x.Spec.Source.Version()
+	if x.AwaitsSource() {
+		known = x.Spec.Restoration.Lost
+	}
+	if !p.Status.Ready || has.Origin != known.Origin || has.Compare(known) <= 0 || m.Source.Remote || m.Source.Imported || x.Moving() || s.v.HasSecondName(x) {
+		return x
+	}
+	after := datasource.Lose(s.v, x, s.c.Time)
+	datasource.Adopt(after, object.VolumeLocation{Node: s.node, Class: classOf(s.v, &m.Source), Source: m.Source})
+	after.Spec.Size, after.Spec.Restoration.Backup = max(x.Spec.Size, m.Size), nil
+	return after
 }
 
 // rivals returns the rows that cannot exist beside a row: that of its name, and the other writers of its volumes.

@@ -82,3 +82,28 @@ func TestOlderNodeIsReadyAfterARecovery(t *testing.T) {
 		t.Errorf("%+v", n.Status)
 	}
 }
+
+// A machine that has replaced another one since the state was saved has another pod range, and would never be ready.
+func TestReplacedNodeGivesUpTheSavedRange(t *testing.T) {
+	const saved, other = "10.1.2.0/24", "10.1.3.0/24"
+	for _, c := range []struct {
+		step       object.Resync
+		used, want string
+	}{{object.ResyncAwaited, other, ""}, {object.ResyncAwaited, saved, saved}, {"", other, saved}} {
+		store, first := state.New(), object.Changeset{}
+		node := &object.Node{Meta: object.Meta{Kind: object.KindNode, Name: "n1"}, Spec: object.NodeSpec{PodRange: saved}, Status: object.NodeStatus{Resync: c.step}}
+		first.Create(node)
+		if _, err := store.Apply(1, first); err != nil {
+			t.Fatal(err)
+		}
+		var changes object.Changeset
+		Write(store.Snapshot(), &changes, Sender{Node: "n1", Format: object.Format},
+			object.Report{Node: "n1", Status: &object.NodeStatus{PodRange: c.used}, Inventory: &object.Inventory{}}, object.Format)
+		if _, err := store.Apply(2, changes); err != nil {
+			t.Fatal(err)
+		}
+		if n, _ := state.Find[*object.Node](store.Snapshot(), node.Ref()); n.Spec.PodRange != c.want || n.Status.PodRange != c.used {
+			t.Errorf("%+v: the node is allotted %q, and uses %q", c, n.Spec.PodRange, n.Status.PodRange)
+		}
+	}
+}

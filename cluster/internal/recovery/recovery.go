@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/internal/caller"
+	"github.com/berthdev/berth/cluster/internal/datasource"
 	"github.com/berthdev/berth/cluster/internal/revocation"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -19,6 +20,8 @@ type Request struct {
 	LostNodes []string
 	// Revoke has holders and serial numbers of certificates, IDs of tokens, Unknown or All.
 	Revoke []string
+	// Stores is what the stores of the saved state have answered.
+	Stores datasource.Survey
 }
 
 // Words that stand for several names in a Request.
@@ -50,7 +53,7 @@ func Prepare(saved *state.Snapshot, r Request, index uint64, now time.Time) (*st
 		steps = append(steps, revoke(name))
 	}
 	store := saved.Fork()
-	for _, add := range append(steps, awaitNodes, endJobs, endBackups) {
+	for _, add := range append(steps, r.loseVolumes(saved, len(lost) > 0), awaitNodes, endJobs, endBackups) {
 		c := object.Changeset{Author: author, Reason: "the cluster was recovered", Time: now.UTC()}
 		if err := add(store.Snapshot(), &c); err != nil {
 			return nil, err
@@ -123,32 +126,54 @@ func (r *Request) lostNodes(v *state.Snapshot) ([]string, error) {
 	return slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(r.LostNodes, name) }), nil
 }
 
-// removeNode removes a node that is gone. Its volumes are to be restored from their backups. Those without one stay
-// on the node, so that their pods wait until an administrator gives the data up. Destroyed volumes and those of
-// daemon sets are deleted, as in any removal of a node.
+// removeNode removes a node that is gone. Destroyed volumes and those of daemon sets are deleted, as in any
+// removal of a node.
 func removeNode(name string) step {
 	return func(v *state.Snapshot, c *object.Changeset) error {
 		ref := object.Ref{Kind: object.KindNode, Name: name}
 		node, _ := v.Get(ref)
 		c.Delete(node)
+		for p := range v.PodsOn(name) {
+			if len(p.Spec.Volumes) > 0 && !p.Owner.IsZero() && !p.IsRun() { // a new node of this name would start it without its data
+				c.Delete(p)
+			}
+		}
 		for x := range v.VolumesOf(ref) {
-			if x.OnDisk() != name {
-				continue
-			}
-			if x.GoesWithNode() {
+			if x.OnDisk() == name && x.GoesWithNode() {
 				c.Delete(x)
-				continue
 			}
-			next, ok := x.FromBackup(c.Time)
-			if !ok {
-				next = x.Clone().(*object.PersistentVolume)
-				if next.Status.InUse.IsZero() { // it may have been written since
-					next.Status.InUse = c.Time
-				}
-			}
-			replace(c, x, next)
 		}
 		return revocation.Dependents(v, c, ref, object.Format)
+	}
+}
+
+// loseVolumes lets the volumes without a node wait for a source. Those for which there is none stay on their lost
+// nodes, so that their pods wait until an administrator gives the data up.
+func (r *Request) loseVolumes(saved *state.Snapshot, nodesLost bool) step {
+	return func(v *state.Snapshot, c *object.Changeset) error {
+		sources := datasource.New(v, r.Stores, c.Time)
+		for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
+			_, survives := v.Get(object.Ref{Kind: object.KindNode, Name: x.Spec.Node})
+			switch {
+			case survives || x.Spec.Source.Remote || x.Spec.Source.ID == "" || x.GoesWithNode():
+			case x.Spec.Node != "" && sources.MayHave(x), x.Refilling(), x.Rejoining(), sources.NewestBackup(x) != nil:
+				after := datasource.Lose(v, x, c.Time)
+				if shown := sources.NewestBackup(x); shown != nil && shown.HasDataOf(x) { // so that nothing older is used if its store disappears
+					after.Status.Backup = shown
+				}
+				replace(c, x, after)
+			case x.Spec.Node != "" && x.Status.InUse.IsZero(): // it may have been written since
+				status := x.Status
+				status.InUse = c.Time
+				c.SetStatus(x, &status)
+			}
+		}
+		if nodesLost {
+			for _, x := range datasource.Unknown(saved, r.Stores, r.Recovery.Saved, c.Time) {
+				c.Create(x)
+			}
+		}
+		return nil
 	}
 }
 
@@ -180,6 +205,7 @@ func endBackups(v *state.Snapshot, c *object.Changeset) error {
 		}
 		status.Asked = nil
 		skipDue(&status.Clock, c.Time)
+		skipDue(&status.VerifyClock, c.Time)
 		c.SetStatus(b, &status)
 	}
 	return nil

@@ -1,0 +1,195 @@
+package datasource
+
+import (
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// Write adds the changes that carry a decision out. If it needs an approval and has none, they only record why.
+func (d *Decision) Write(c *object.Changeset) {
+	if d.request != nil || d.waits(d.choices[0]) == "" {
+		d.write(c)
+		return
+	}
+	d.createMembers(c, d.members)
+	for _, chosen := range d.choices {
+		why := d.waits(chosen)
+		for x := range d.s.v.VolumesWithData(chosen.volume.Spec.Source.ID) {
+			if x.AwaitsSource() && x.Spec.Restoration.Waits != why {
+				after := Lose(d.s.v, x, d.s.now)
+				after.Spec.Restoration.Waits = why
+				c.Update(x, after)
+			}
+		}
+	}
+}
+
+func (d *Decision) write(c *object.Changeset) {
+	v, born := d.s.v, 0
+	for _, chosen := range d.choices {
+		if !chosen.decided() {
+			continue
+		}
+		x := chosen.volume
+		next := d.restored(chosen)
+		for y := range v.VolumesWithData(x.Spec.Source.ID) {
+			c.Update(y, withDataOf(y, next))
+			c.SetStatus(y, &next.Status)
+		}
+		if disk := chosen.from.disk; disk != nil {
+			c.Update(disk, Absorbed(disk, d.s.now))
+		}
+		if left := d.leftover(x); left != nil {
+			c.Create(left)
+		}
+		if !chosen.rejoin {
+			born = max(born, x.Spec.Member+1)
+		}
+		state.Tell(v, c, x.Ref(), object.EventSpec{Level: "info", Reason: "source_chosen", Message: chosen.String(), Source: c.Author, Last: d.s.now})
+	}
+	// A node may be reporting newer data, or a survivor may just have been lost.
+	c.Expect = append(c.Expect, object.Expectation{Ref: object.Ref{Kind: object.KindVolume}, Version: v.Index()})
+	d.createMembers(c, born)
+}
+
+// createMembers lets a replicated set create that many members at once. One with data must not wait for those that
+// copy from it.
+func (d *Decision) createMembers(c *object.Changeset, born int) {
+	if set, ok := state.Find[*object.StatefulSet](d.s.v, d.choices[0].volume.Spec.Of); ok && set.Spec.Replicated && set.Status.Born < min(born, set.Replicas()) {
+		status := set.Status
+		status.Born = min(born, set.Replicas())
+		c.SetStatus(set, &status)
+	}
+}
+
+func (c *choice) String() string {
+	switch {
+	case c.rejoin:
+		return "starts empty, and gets its data from the other members"
+	case c.empty:
+		return "starts empty"
+	}
+	return "gets " + c.from.String()
+}
+
+// withDataOf returns one of the names of a volume with the data that another one has.
+func withDataOf(x, other *object.PersistentVolume) *object.PersistentVolume {
+	after := x.Clone().(*object.PersistentVolume)
+	to, from := &after.Spec, &other.Spec
+	to.Source, to.Node, to.Class, to.Size, to.Task, to.Restoration = from.Source, from.Node, from.Class, max(to.Size, from.Size), from.Task, from.Restoration
+	to.LeftClass, to.LeftDirectory, to.Move = from.LeftClass, from.LeftDirectory, nil
+	return after
+}
+
+// restored returns a volume with its new source.
+func (d *Decision) restored(c *choice) *object.PersistentVolume {
+	s, x := d.s, c.volume
+	after := Lose(s.v, x, s.now)
+	r, source := after.Spec.Restoration, &after.Spec.Source
+	r.Pending, r.Waits = false, ""
+	if was := x.Spec.Restoration; was != nil && !s.hasData(x) && (x.Refilling() || x.Rejoining()) {
+		r.Lost = was.Lost // it has had no data since
+	}
+	if d.request != nil {
+		if asked, _ := state.Find[*object.PersistentVolume](s.v, d.request.Volume); asked.Spec.Member == x.Spec.Member {
+			r.Target = d.request.To
+		} else if was := x.Spec.Restoration; was != nil && x.Spec.Node == "" {
+			r.Target = was.Target
+		}
+	}
+	after.Spec.Task, after.Status.Data, after.Status.Copy = nil, object.VolumeData{}, nil
+	if after.Status.InUse.IsZero() {
+		after.Status.InUse = s.now
+	}
+	if disk := c.from.disk; disk != nil {
+		Adopt(after, disk.Location())
+		after.Status.Data = disk.Status.Data
+		if source.Enforced {
+			after.Spec.Size = max(after.Spec.Size, disk.Spec.Size)
+		}
+	} else if s.hasData(x) {
+		after.Spec.Node = x.Spec.Node
+	} else if class, ok := s.class(x); ok && r.Node == "" { // it has never had a place in this state
+		*source = class.NewSource(source.ID)
+	}
+	latest := s.latestVersion(x, c.from)
+	source.Origin, source.Epoch, source.Restored = x.Spec.Source.DataID(), latest.Epoch+1, latest.Restored
+	if !c.from.isCurrent() || d.request != nil {
+		if source.Restored = s.now; !s.now.After(latest.Restored) {
+			source.Restored = latest.Restored.Add(time.Second)
+		}
+		r.Backup = c.from.backup
+	}
+	switch {
+	case c.from.backup != nil:
+		source.Rejoin, after.Spec.Task = false, after.RefillTask(*c.from.backup, s.now)
+		if c.from.backup.IsOf(x.Ref(), x) && !s.isForeign(c.from.backup, x) {
+			after.Status.Backup = c.from.backup
+		}
+	case c.from.disk == nil:
+		source.Rejoin, after.Status.InUse = c.rejoin, time.Time{}
+	}
+	return after
+}
+
+func (s *Sources) isForeign(c *object.BackupCopy, x *object.PersistentVolume) bool {
+	b := s.v.BackupWith(c.Store, x.Namespace)
+	return b != nil && b.Spec.ReadOnly
+}
+
+// latestVersion returns the highest epoch and the latest history of all that is known of a volume's data.
+func (s *Sources) latestVersion(x *object.PersistentVolume, chosen source) object.DataVersion {
+	latest := knownVersion(x)
+	all, _ := s.backupsOf(x)
+	for _, disk := range s.disks[x.Spec.Source.DataID()] {
+		all = append(all, source{version: disk.Spec.Source.Version()})
+	}
+	for _, other := range append(all, chosen, source{version: x.Spec.Source.Version()}) {
+		if latest.Epoch = max(latest.Epoch, other.version.Epoch); other.version.Restored.After(latest.Restored) {
+			latest.Restored = other.version.Restored
+		}
+	}
+	return latest
+}
+
+func (s *Sources) class(x *object.PersistentVolume) (object.VolumeClassSpec, bool) {
+	if c, ok := state.Find[*object.VolumeClass](s.v, object.Ref{Kind: object.KindVolumeClass, Name: object.ClassName(x.Spec.Class)}); ok {
+		return c.Spec, true
+	}
+	return object.VolumeClassSpec{Retain: object.DefaultRetain}, false
+}
+
+// leftover returns the volume that keeps the data which a restore replaces, or nil if there is no such data.
+func (d *Decision) leftover(x *object.PersistentVolume) *object.PersistentVolume {
+	class, _ := d.s.class(x)
+	until := d.s.now.Add(max(class.Retain, object.DefaultRetain).D())
+	if !d.s.hasData(x) { // an unfinished download
+		until = d.s.now
+	}
+	left := object.NewLeftover(x.Ref(), x.Location(), x.Spec.Size, d.s.now, until)
+	if _, taken := d.s.v.Get(left.Ref()); taken || x.AwaitsSource() || d.s.node(x.Spec.Node) == nil {
+		return nil
+	}
+	return left
+}
+
+// Adopt gives a volume, which the caller may change, the data at a location.
+func Adopt(x *object.PersistentVolume, at object.VolumeLocation) {
+	if class := object.ClassName(x.Spec.Class); class != object.ClassName(at.Class) {
+		x.Spec.Class, x.Spec.LeftClass = at.Class, class
+	}
+	x.Spec.Source, x.Spec.Node, x.Spec.Task = at.Source, at.Node, nil
+	if r := x.Spec.Restoration; r != nil {
+		r.Pending, r.Waits = false, ""
+	}
+}
+
+// Absorbed returns found or leftover data as a volume of which only the object is deleted, because another volume
+// has the data now.
+func Absorbed(disk *object.PersistentVolume, now time.Time) *object.PersistentVolume {
+	after := disk.Clone().(*object.PersistentVolume)
+	after.Spec.Destroyed, after.Spec.Until, after.Spec.Task = now, time.Time{}, nil
+	return after
+}
