@@ -46,6 +46,28 @@ func IngressPorts(w *Write) error {
 	return refuseConflicts(object.IngressPortConflicts(w.upcoming, func(r object.Ref) bool { return changed[r] }))
 }
 
+// NodePortQuota refuses node ports beyond the quota of their namespace.
+func NodePortQuota(w *Write) error {
+	before, checked := func(k object.Kind) iter.Seq[object.Object] { return w.v.List(k) }, map[string]bool{}
+	for _, x := range w.Changes {
+		if !x.Written || object.CountNodePorts(x.After) == 0 || checked[x.Ref.Namespace] {
+			continue
+		}
+		checked[x.Ref.Namespace] = true
+		ref := object.Ref{Kind: object.KindNamespace, Name: x.Ref.Namespace}
+		limit, _ := w.v.Get(ref)
+		if written := w.byRef[ref]; written != nil {
+			limit = written.After
+		}
+		ns, _ := limit.(*object.Namespace)
+		after := func(k object.Kind) iter.Seq[object.Object] { return slices.Values(w.eventually(k)) }
+		if why := object.NodePortExcess(ns, before, after); why != "" {
+			return refuse(object.CodeUnplaceable, x.Ref, why, object.NodePortAdvice)
+		}
+	}
+	return nil
+}
+
 // upcoming yields the same objects as eventually, and pods with their templates. It adds no expectations,
 // so that the many writes which claim nothing unusual do not conflict with each other.
 func (w *Write) upcoming(k object.Kind) iter.Seq[object.Object] {

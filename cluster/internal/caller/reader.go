@@ -188,9 +188,16 @@ func (r Reader) MayReadPlan(p *object.Plan) error {
 	if err := x.Refuse(missing...); err != nil {
 		return err
 	}
-	for _, stack := range p.Stacks() {
-		if o, ok := r.State.Get(object.Ref{Kind: object.KindStack, Name: stack}); ok && !x.Reads(o) {
+	for _, part := range p.Parts() {
+		stack := part.Stack
+		o, ok := r.State.Get(object.Ref{Kind: object.KindStack, Name: stack})
+		switch {
+		case !ok:
+		case !x.ReadsStack(stack):
 			return &object.Error{Code: object.CodeForbidden, Message: fmt.Sprintf("the stack name %q is taken by a stack that you cannot read", stack), Hint: `Choose another one: berth { stack = "…" }.`}
+		case len(part.OutputChanges) > 0 && !x.ReadsOutputs(o):
+			return &object.Error{Code: object.CodeForbidden, Message: fmt.Sprintf("not allowed: %s may not change the outputs of the stack %s, because that needs the right to write the whole stack", x.Name(), stack),
+				Hint: "Remove the output blocks, or move them to a stack of your own."}
 		}
 	}
 	return nil

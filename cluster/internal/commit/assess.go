@@ -5,6 +5,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/internal/caller"
 	"github.com/berthdev/berth/cluster/internal/edit"
+	"github.com/berthdev/berth/cluster/internal/environment"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -32,7 +33,12 @@ func (m *Committer) Assess(r caller.Reader, p *object.Plan) (err error) {
 		return nil
 	}
 	if !may.All() && !p.Empty() {
-		for _, x := range may.Write(requestedChanges(v, &c, p)) {
+		for _, x := range missingRights(may, v, &c, p) {
+			p.Missing = append(p.Missing, x.Planned(may.Name()))
+		}
+	}
+	if !may.All() && !p.Empty() && len(p.Missing) == 0 {
+		for _, x := range environment.Authorize(v, may, p) {
 			p.Missing = append(p.Missing, x.Planned(may.Name()))
 		}
 	}
@@ -53,5 +59,5 @@ func sequenceWarnings(v *state.Snapshot, p *object.Plan) object.Diagnostics {
 		}
 		return nil
 	}
-	return object.Diagnostics{{Severity: object.SeverityWarning, Summary: "The plan cannot be applied yet", Address: e.Ref.Name, Detail: e.Message + ". " + e.Hint}}
+	return object.Diagnostics{{Severity: object.SeverityWarning, Summary: "The plan cannot be applied yet", Address: e.Ref.Name, Detail: "Revision " + e.Ref.Name + " " + e.Message + ". " + e.Hint}}
 }

@@ -101,6 +101,7 @@ type Submission struct {
 	Aborts string               // the stack whose revision it aborts
 	Result bool                 // it is the result of a work item
 
+	Authorized  bool // the masters choose the changes, and Build checks the rights for them
 	AllowOutage bool // it accepts the outages of a drain, unless it has a plan
 }
 
@@ -119,6 +120,7 @@ func (m *Committer) Submit(ctx context.Context, by caller.Request, sub Submissio
 			return err
 		}
 		recordSelfService(w)
+		recordScopes(w)
 		m.Built(c)
 		w.r = m.Grants.Reader(by, v, m.Now()) // a view notes the grants that it uses, and only those for the changes are expected
 		w.effect = admission.NewWrite(v, c)

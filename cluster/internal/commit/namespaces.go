@@ -15,3 +15,20 @@ func recordSelfService(w *write) {
 		}
 	}
 }
+
+// recordScopes notes in the stacks that a plan leaves without objects whom they belong to.
+func recordScopes(w *write) {
+	p := w.plan()
+	if p == nil {
+		return
+	}
+	namespaces := map[string]string{}
+	for i := range w.c.Changes {
+		switch o := w.c.Changes[i].Object.Object.(type) {
+		case *object.Revision: // it precedes its stack
+			namespaces[o.Spec.Stack] = o.Spec.Source.Namespace
+		case *object.Stack:
+			o.Spec.Scope = w.r.May.Scope(o, namespaces[o.Name], p.Changes)
+		}
+	}
+}

@@ -4,21 +4,24 @@ import (
 	"context"
 	"slices"
 
+	"github.com/berthdev/berth/cluster/internal/environment"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/rights"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner"
 )
 
 // authorizeWrite refuses a write as a whole if its author lacks a right. The changeset expects the
 // grants that allow it, so that it conflicts if a right is withdrawn before the commit.
 func (m *Committer) authorizeWrite(_ context.Context, w *write) error {
 	v, c, p, x := w.v, w.c, w.plan(), w.r.May
-	if x.All() || w.Result { // the lease of a work item is the right to write its result
+	if x.All() || w.Authorized || w.Result { // the lease of a work item is the right to write its result
 		return nil
 	}
 	if w.Aborts != "" {
 		return authorizeAbort(w)
 	}
-	missing := x.Write(requestedChanges(v, c, p))
+	missing := missingRights(x, v, c, p)
 	switch {
 	case p == nil:
 		missing = append(missing, x.Own(c.Changes, nil)...)
@@ -26,16 +29,26 @@ func (m *Committer) authorizeWrite(_ context.Context, w *write) error {
 		var made []object.Change
 		for i := range p.Changes {
 			if y := &p.Changes[i]; !y.After.IsZero() {
-				made = append(made, object.Change{Op: y.Op(), Ref: y.Ref, Object: y.After})
+				made = append(made, object.Change{Op: y.Op(), Ref: y.Ref, Object: asWritten(v, y)})
 			}
 		}
 		missing = append(missing, x.Own(made, p.Stacks())...)
 	}
+	missing = append(missing, environment.Authorize(v, x, p)...)
 	if err := x.Refuse(missing...); err != nil {
 		return err
 	}
 	c.Expect = append(slices.Clip(c.Expect), x.Used()...)
 	return nil
+}
+
+// missingRights returns the rights that a write lacks for its objects or, if there are none, for outputs. p may be nil.
+func missingRights(may *rights.View, v *state.Snapshot, c *object.Changeset, p *object.Plan) []*rights.Missing {
+	missing := may.Write(requestedChanges(v, c, p))
+	if len(missing) > 0 || p == nil {
+		return missing
+	}
+	return may.WriteOutputs(p)
 }
 
 // ownKinds are the kinds that the masters themselves write in the course of a client's write.
@@ -94,7 +107,15 @@ func authorizeAbort(w *write) error {
 	if err := w.r.MayWrite(refs...); err != nil {
 		return err
 	}
-	if err := w.r.May.Refuse(w.r.May.Write([]string{w.Aborts}, nil)...); err != nil {
+	missing := w.r.May.Write([]string{w.Aborts}, nil)
+	var before map[string]object.Output
+	if parent, ok := state.Find[*object.Revision](w.v, object.Ref{Kind: object.KindRevision, Name: object.RevisionName(w.Aborts, r.Spec.Parent)}); ok {
+		before = parent.Spec.Outputs
+	}
+	if len(planner.OutputChanges(before, r.Spec.Outputs)) > 0 {
+		missing = append(missing, w.r.May.WriteStack(w.Aborts))
+	}
+	if err := w.r.May.Refuse(missing...); err != nil {
 		return err
 	}
 	w.c.Expect = append(w.c.Expect, w.r.May.Used()...)
@@ -118,4 +139,17 @@ func (m *Committer) checkProviders(_ context.Context, w *write) error {
 		}
 	}
 	return nil
+}
+
+// asWritten returns the object of a change for the comparison with the current one. The successor of a replaced pod
+// has no node yet, which is no change that the author makes: a revision takes only the template from it.
+func asWritten(v *state.Snapshot, c *object.PlannedChange) object.Any {
+	old, ok := state.Find[*object.Pod](v, c.Ref)
+	next, isPod := c.After.Object.(*object.Pod)
+	if !ok || !isPod || !c.Replaces() || next.Spec.Node != "" {
+		return c.After
+	}
+	same := *next
+	same.Spec = old.Spec
+	return object.Any{Object: &same}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/internal/caller"
+	"github.com/berthdev/berth/cluster/internal/environment"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/rights"
 	"github.com/berthdev/berth/cluster/state"
@@ -34,6 +35,9 @@ func checkCurrent(v *state.Snapshot, may *rights.View, req *object.ApplyRequest,
 	}
 	if changed != nil {
 		return changed
+	}
+	if err := environment.Stale(v, p); err != nil {
+		return err
 	}
 	if err := checkOrigin(v, p); err != nil {
 		return err
@@ -111,13 +115,20 @@ func checkOrigin(v *state.Snapshot, p *object.Plan) error {
 	return e
 }
 
-// checkHiddenOutputs refuses a plan that has not found an output of a stack, if that stack has changed and the
-// caller may not see its outputs. The answer is the same whether the output exists now or not.
+// checkHiddenOutputs refuses a plan that destroys a stack or has not found one of its outputs, if that stack has changed
+// and the caller may not see its outputs. The answer is the same whether the output exists now or not.
 func checkHiddenOutputs(v *state.Snapshot, may *rights.View, p *object.Plan) error {
-	for _, m := range p.MissingOutputs {
-		if s, ok := v.Get(object.Ref{Kind: object.KindStack, Name: m.Stack}); ok && s.Head().Version > p.Index && !may.ReadsOutputs(s) {
+	stacks := make([]string, len(p.MissingOutputs))
+	for i, m := range p.MissingOutputs {
+		stacks[i] = m.Stack
+	}
+	if p.Cause == "destroy" { // the error about newer outputs would name them
+		stacks = append(stacks, p.Stacks()...)
+	}
+	for _, stack := range stacks {
+		if s, ok := v.Get(object.Ref{Kind: object.KindStack, Name: stack}); ok && s.Head().Version > p.Index && !may.ReadsOutputs(s) {
 			return &object.Error{Code: object.CodeStale, Hint: "Plan again.",
-				Message: fmt.Sprintf("the plan depends on outputs of the stack %s that you may not read, and that stack has changed since the plan was made", m.Stack)}
+				Message: fmt.Sprintf("the plan depends on outputs of the stack %s that you may not read, and that stack has changed since the plan was made", stack)}
 		}
 	}
 	return nil

@@ -70,6 +70,9 @@ func (who Client) checkPlanFormat(v *state.Snapshot, p *object.Plan) error {
 		}
 	}
 	for i := range p.Changes {
+		if c := &p.Changes[i]; c.DeletedBy != "" {
+			return &object.Error{Code: object.CodeInvalid, Ref: c.Ref, Message: "passes its data to another stack, which this client cannot plan", Hint: "Use a berth of the masters' version."}
+		}
 		for _, r := range []object.Ref{p.Changes[i].Ref, p.Changes[i].From} {
 			if o, ok := v.Get(r); ok {
 				if err := who.checkFormat(o, o); err != nil {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/berthdev/berth/cluster/composed"
 	"github.com/berthdev/berth/cluster/internal/brief"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
@@ -35,7 +36,7 @@ func (s *Service) decryptRequest(req *plan.Request) error {
 						return err
 					}
 					if v.Encrypted != "" {
-						count += max(1, strings.Count(v.Encrypted, `"`)/2) // the variable of an instance is JSON, with any number of strings
+						count += partsOf(secret, key, v.Encrypted)
 					}
 				}
 			}
@@ -57,6 +58,15 @@ func (s *Service) decryptRequest(req *plan.Request) error {
 	return nil
 }
 
+// partsOf returns the number of key exchanges that an encrypted value costs.
+func partsOf(o object.Confidential, key, text string) int {
+	if secret, ok := o.(*object.Secret); ok {
+		parts, _ := composed.Parse(secret, key, text) // decryptObject reports the error
+		return max(1, len(parts))
+	}
+	return max(1, strings.Count(text, `"`)/2) // the variable of an instance is JSON, with any number of strings
+}
+
 // decryptObject replaces a declared object by one with the plain texts and digests of its encrypted values.
 func (s *Service) decryptObject(o *plan.Object) (found object.Diagnostics) {
 	secret := o.Object.(object.Confidential)
@@ -65,10 +75,17 @@ func (s *Service) decryptObject(o *plan.Object) (found object.Diagnostics) {
 			return v
 		}
 		text, err := s.Keys.Decrypt(secret, key)
+		whole := true
+		if x, ok := secret.(*object.Secret); ok && err == nil {
+			v.Encrypted, whole, err = s.Keys.Conceal(x, key)
+		}
 		if e := new(object.Error); errors.As(err, &e) {
 			found = append(found, object.Diagnostic{Severity: object.SeverityError, Summary: "Cannot decrypt a value", Address: o.Address, Range: o.Range,
 				Detail: "In " + brief.Quote(secret.Ref().Address()) + ", " + e.Message + "."})
 			return v
+		}
+		if !whole { // the planner's findings about a text that the author has arranged could show the values in it
+			return object.Sensitive{Digest: s.Keys.Digest(text), Encrypted: v.Encrypted}
 		}
 		plain := object.NewSensitive(text).WithDigest(s.Keys.Digest(text))
 		plain.Encrypted = v.Encrypted

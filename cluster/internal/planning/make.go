@@ -10,6 +10,7 @@ import (
 	"github.com/berthdev/berth/cluster/internal/caller"
 	"github.com/berthdev/berth/cluster/internal/commit"
 	"github.com/berthdev/berth/cluster/internal/edit"
+	"github.com/berthdev/berth/cluster/internal/environment"
 	"github.com/berthdev/berth/cluster/internal/imagepin"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
@@ -25,10 +26,23 @@ func (s *Service) Make(ctx context.Context, r caller.Reader, req *plan.Request) 
 		return nil, nil, located(err, req)
 	}
 	keepMode(r, req)
+	s.keepOutputTypes(r, req)
+	notes, err := environment.Prepare(r.State, r.May, req)
+	if err != nil {
+		return nil, nil, err
+	}
+	if req.Environment != nil && len(req.Stacks) == 0 { // there is nothing to apply, so the plan needs no seal
+		p := &object.Plan{Version: s.Version, Cluster: s.Keys.Cluster(), Index: r.State.Index(), Time: s.Now().UTC()}
+		notes.AddTo(p)
+		return planFor(r.Who, p), nil, nil
+	}
 	m := s.planner(ctx, r)
 	// The types of a rollback come from the state, and those of an administrator's snapshot were applied once.
-	m.Guarded = req.Revision == nil && (req.Restore == nil || !r.May.All())
-	m.Review = func(p *object.Plan) error { return s.review(r, p, req) }
+	m.Guarded = req.Revision == nil && req.Rollback == nil && (req.Restore == nil || !r.May.All())
+	m.Review = func(p *object.Plan) error {
+		notes.AddTo(p)
+		return s.review(r, p, req)
+	}
 	p, err := m.Make(req)
 	if q := new(openQuestion); errors.As(err, &q) {
 		return nil, &q.Question, nil
@@ -60,6 +74,9 @@ func (s *Service) Complete(ctx context.Context, r caller.Reader, p *object.Plan)
 	}
 	v := r.State
 	p.ImageRecords = nil // only Make checks them
+	if err := environment.RefuseUnplanned(p); err != nil {
+		return nil, err
+	}
 	if err := withoutTypes(v, p); err != nil {
 		return nil, err
 	}
@@ -74,7 +91,9 @@ func (s *Service) Complete(ctx context.Context, r caller.Reader, p *object.Plan)
 			return nil, err
 		}
 	}
-	dropHiddenOutputs(r, p)
+	if err := mayUseInPlan(r, p); err != nil {
+		return nil, err
+	}
 	if err := s.planner(ctx, r).Complete(p); err != nil {
 		return nil, err
 	}
@@ -110,13 +129,13 @@ func (*openQuestion) Error() string { return "registries have to be asked for im
 
 // review checks the changes of a plan for its author, and pins their images.
 func (s *Service) review(r caller.Reader, p *object.Plan, req *plan.Request) error {
+	leaveOutputs(r, p)
 	if err := r.MayReadPlan(p); err != nil { // before images or errors reveal anything about the planned objects
 		return err
 	}
-	if err := mayUse(r, req); err != nil {
+	if err := cmp.Or(mayUse(r, req), mayUseInPlan(r, p)); err != nil {
 		return err
 	}
-	dropHiddenOutputs(r, p)
 	for _, d := range req.Desires() {
 		for _, x := range d.Reads {
 			if err := commit.CheckExpected(r.State, r.May, p, x, "the configuration was read"); err != nil {

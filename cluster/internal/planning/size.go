@@ -67,7 +67,7 @@ func smallerPlan(p *object.Plan) string {
 		return "Run the operation on fewer objects at a time."
 	case p.Restore != nil:
 		return "Restore fewer stacks at a time."
-	case p.Target != 0:
+	case p.Back():
 		return "Roll back one revision at a time, or apply the earlier configuration in parts with --target."
 	case len(p.Changes) == 1 && p.Changes[0].Op() != object.OpDelete:
 		return "Make " + p.Changes[0].Ref.String() + " smaller."
@@ -89,7 +89,8 @@ func plainValues(req *plan.Request) map[object.SecretAt]string {
 		for i := range d.Objects {
 			if secret, ok := d.Objects[i].Object.(object.Confidential); ok {
 				for key, value := range secret.SensitiveValues() {
-					texts[object.SecretAt{Ref: secret.Ref(), Key: key}], _ = value.Reveal()
+					text, _ := value.Reveal()
+					texts[object.SecretAt{Ref: secret.Ref(), Key: key}] = cmp.Or(text, value.Encrypted) // an estimate for composed values
 				}
 			}
 		}

@@ -54,18 +54,26 @@ func (s *Service) fillValues(v *state.Snapshot, req *object.ApplyRequest, filled
 		if text, late := made.late[at]; late && made.byDigest[want.Digest] == "" {
 			return s.Keys.Seal(r, key, text)
 		}
+		keep := func(sealed object.Sensitive, err error) (object.Sensitive, error) {
+			if err != nil {
+				return object.Sensitive{}, err
+			}
+			if sealed.Digest != want.Digest {
+				e := object.Errorf(object.CodeStale, r, "the value of key %q is not the one that was planned", key)
+				e.Hint = "Plan again with the present variables."
+				return object.Sensitive{}, e
+			}
+			filled[at] = sealed
+			return sealed, nil
+		}
 		text, ok := made.byDigest[want.Digest]
 		if !ok {
 			text, ok = req.Secrets[want.Digest]
 		}
 		if want.Encrypted != "" {
-			var err error
-			if text, err = s.Keys.Decrypt(written[r], key); err != nil {
-				return object.Sensitive{}, err
-			}
-			ok = true
+			return keep(s.Keys.SealEncrypted(written[r], key))
 		}
-		if !ok && (p.Target != 0 || p.Restore != nil) {
+		if !ok && p.Back() {
 			// The configuration of an earlier revision may be gone, but revisions keep the
 			// encrypted values.
 			for _, stack := range p.Stacks() {
@@ -89,16 +97,7 @@ func (s *Service) fillValues(v *state.Snapshot, req *object.ApplyRequest, filled
 			}
 			return object.Sensitive{}, e
 		}
-		if s.Keys.Digest(text) != want.Digest {
-			e := object.Errorf(object.CodeStale, r, "the value of key %q is not the one that was planned", key)
-			e.Hint = "Plan again with the present variables."
-			return object.Sensitive{}, e
-		}
-		sealed, err := s.Keys.Seal(r, key, text)
-		if err == nil {
-			filled[at] = sealed
-		}
-		return sealed, err
+		return keep(s.Keys.Seal(r, key, text))
 	})
 }
 
@@ -152,7 +151,7 @@ func (s *Service) madeValues(v *state.Snapshot, req *object.ApplyRequest) (madeS
 	given := maps.Clone(out.byDigest)
 	maps.Copy(given, req.Secrets)
 	e := &planner.Expander{Types: s.Types, Each: s.Each, Declared: types, Reveal: edit.Revealer(s.Keys, v, given), Encrypted: p.Encrypted}
-	if e.Guarded = p.Target == 0; p.Restore == nil {
+	if e.Guarded = p.Target == 0 && p.Release.ReturnsTo == 0; p.Restore == nil {
 		e.Sender = p.Stack
 	}
 	for _, x := range instances {

@@ -1,10 +1,6 @@
 package planning
 
 import (
-	"fmt"
-	"slices"
-
-	"github.com/berthdev/berth/cluster/internal/brief"
 	"github.com/berthdev/berth/cluster/internal/caller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
@@ -90,39 +86,4 @@ func visible(r caller.Reader, stacks ...*plan.Desired) (*state.Snapshot, error) 
 		}
 	}
 	return state.Load(r.State.Index(), objects).Snapshot(), nil
-}
-
-// mayUse refuses a request whose configurations claim to read outputs that its author may not see. The plan
-// would confirm guesses of their values, and keep their stack from removing them.
-func mayUse(r caller.Reader, req *plan.Request) error {
-	sent := map[string]bool{}
-	for _, d := range req.Configured() {
-		sent[d.Stack] = true
-	}
-	for _, d := range req.Configured() {
-		for _, u := range d.Uses {
-			s, ok := r.State.Get(object.Ref{Kind: object.KindStack, Name: u.Stack})
-			if ok = ok && r.May.Reads(s); ok {
-				_, ok = r.May.Trim(s).(*object.Stack).Spec.Outputs[u.Name]
-			}
-			if !ok && !sent[u.Stack] && !r.May.All() {
-				return &object.Error{Code: object.CodeForbidden, Message: fmt.Sprintf("the stack %s has no output %q that you may read", brief.Quote(u.Stack), brief.Quote(u.Name)),
-					Hint: "Reading the outputs of a stack needs the right to read all its objects."}
-			}
-		}
-	}
-	return nil
-}
-
-// dropHiddenOutputs removes the missing outputs of stacks whose outputs the author of a plan may not see. They
-// are missing for that author whether they exist or not, and a check would reveal which is the case. A stack
-// that does not exist is treated alike, unless the plan creates it.
-func dropHiddenOutputs(r caller.Reader, p *object.Plan) {
-	stacks := p.Stacks()
-	p.MissingOutputs = slices.DeleteFunc(p.MissingOutputs, func(m object.MissingOutput) bool {
-		if s, ok := r.State.Get(object.Ref{Kind: object.KindStack, Name: m.Stack}); ok {
-			return !r.May.ReadsOutputs(s)
-		}
-		return !slices.Contains(stacks, m.Stack)
-	})
 }
