@@ -65,7 +65,7 @@ func (s *Sources) clientFor(a object.Access, open Open) (*authorizedClient, erro
 		for _, c := range certificates {
 			roots.AddCert(c)
 		}
-		transport = newTransport(roots) // shared connections may be to a server that these authorities do not vouch for
+		transport = s.newTransport(roots) // shared connections may be to a server that these authorities do not vouch for
 		by.close = transport.CloseIdleConnections
 	}
 	by.client = &http.Client{

@@ -27,18 +27,28 @@ import (
 const maxBody = 1 << 20
 
 // Sources queries sources outside the cluster's state. Its methods may be called concurrently.
-type Sources struct{ transport *http.Transport }
+type Sources struct {
+	transport *http.Transport
+	services  Services // nil if their names are resolved like any other
+}
 
 // NewSources returns sources with shared connections.
-func NewSources() *Sources { return &Sources{newTransport(nil)} }
+func NewSources() *Sources { return NewClusterSources(nil) }
+
+// NewClusterSources returns sources that also reach the services of the cluster by their full names.
+func NewClusterSources(services Services) *Sources {
+	s := &Sources{services: services}
+	s.transport = s.newTransport(nil)
+	return s
+}
 
 var dialer = &net.Dialer{Timeout: 10 * time.Second, Control: refuseLinkLocal}
 
 // newTransport returns a transport that trusts the given authorities; nil: those that the machine
 // trusts.
-func newTransport(roots *x509.CertPool) *http.Transport {
+func (s *Sources) newTransport(roots *x509.CertPool) *http.Transport {
 	return &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, MaxIdleConnsPerHost: 2, IdleConnTimeout: 30 * time.Second,
+		Proxy: s.proxy, DialContext: s.dial, MaxIdleConnsPerHost: 2, IdleConnTimeout: 30 * time.Second,
 		TLSHandshakeTimeout: 10 * time.Second, ForceAttemptHTTP2: true, MaxResponseHeaderBytes: 64 << 10, TLSClientConfig: &tls.Config{RootCAs: roots},
 	}
 }
@@ -206,6 +216,8 @@ func (by *authorizedClient) query(ctx context.Context, address, query string) (f
 // singleNumber returns the number in the result of a query, or an error unless there is exactly one.
 func singleNumber(value model.Value, host string) (float64, error) {
 	switch v := value.(type) {
+	case nil:
+		return 0, fmt.Errorf("%s did not answer as a Prometheus does: the answer has no result", host)
 	case *model.Scalar:
 		return float64(v.Value), nil
 	case model.Vector:

@@ -267,6 +267,10 @@ func ruleRows(w *world) map[string]ruleRow {
 			{want: "port is taken", stored: objects{forwarding("a", 5432)}, put: forwarding("b", 5432), made: true},
 			{want: "port is taken", put: forwarding("a", 443)},
 		}, map[string]string{"delete": onlyDeletes, "operation abort revoke": fixedWrite}},
+		"node-port-quota": {[]violation{
+			{want: "its quota allows 0", put: forwarding("a", 5432), made: true,
+				stored: objects{changed(limited, func(n *object.Namespace) { n.Spec.Quota = &object.Quota{NodePorts: new(0)} })}},
+		}, map[string]string{"delete": onlyDeletes, "operation abort revoke": fixedWrite}},
 		"one-scheduling": {[]violation{
 			{want: "has scheduling.a already", stored: objects{scheduling("a")}, put: scheduling("b")},
 		}, map[string]string{"delete": onlyDeletes, "operation abort revoke": fixedWrite, "result": notMade}},

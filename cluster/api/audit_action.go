@@ -61,6 +61,7 @@ var actions = map[string]action{
 	"POST /v1/tokens":              {name: "token create"},
 	"DELETE /v1/tokens/{name}":     {name: "token revoke"},
 	"POST /v1/keyring/rotate":      {name: "keyring rotate"},
+	"POST /v1/keyring/reencrypt":   {name: "secret reencrypt"},
 	"PUT /v1/keyring":              {name: "keyring rotate"},
 	"POST /v1/masters":             {name: "master add", machines: true},
 	"DELETE /v1/masters/{name}":    {name: "master remove", machines: true},
@@ -77,7 +78,8 @@ var actions = map[string]action{
 
 	"POST /v1/acme": {name: "acme"},
 
-	runRoute: {name: "backup run"}, // or backup verify
+	restoreRoute: {name: "backup restore"},
+	runRoute:     {name: "backup run"}, // or backup verify
 
 	"POST /v1/work/{queue}": {name: "work", reads: true},
 	"PUT /v1/work/{id}":     {name: "work"},

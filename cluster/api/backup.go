@@ -26,6 +26,13 @@ type Backups interface {
 	NodeAccess(store BackupStore) (object.BackupAccess, error)
 }
 
+// The values of object.Error.Reason by which Backups.Step reports a problem that has not kept it from saving.
+const (
+	BackupStoreEmptied       = "backup_store_emptied"       // earlier backups are gone; the run continues
+	BackupRetentionPostponed = "backup_retention_postponed" // another process uses the store; the run succeeds
+	BackupRetentionFailed    = "backup_retention_failed"    // the run fails
+)
+
 // BackupSource is the part of Cluster that a backup reads.
 type BackupSource interface {
 	Snapshot() *state.Snapshot
@@ -66,7 +73,7 @@ func (s *Server) backupRoutes() {
 	const backup, volume = "/v1/namespaces/{namespace}/backups/{name}", "/v1/namespaces/{namespace}/volumes/{name}"
 	typed(s, op("POST", backup+"/runs", "Request a run of a backup, or a verification of its store", "backups"), access{roles: onlyAdmin, users: true, leader: needLeader, whole: true}, s.postBackupRun)
 	typed(s, op("GET", backup+"/copies", "What the store of a backup contains", "backups"), access{roles: planners, users: true, leader: needReads, whole: true}, s.getBackupCopies)
-	typed(s, op("GET", volume+"/copies", "The backups of a volume, in all stores that serve its namespace", "backups"), access{roles: planners, users: true, leader: needReads, whole: true}, s.getVolumeCopies)
+	typed(s, op("GET", volume+"/copies", "The backups of a volume, or of all volumes for the name *, in all stores that serve its namespace", "backups"), access{roles: planners, users: true, leader: needReads, whole: true}, s.getVolumeCopies)
 	typed(s, op("GET", volume+"/store", "What opens the store that a volume's task names, for the volume's node", "backups"), access{roles: onlyNode, leader: needLeader, whole: true}, s.getVolumeStore)
 }
 
@@ -101,6 +108,9 @@ func (s *Server) postBackupRun(ctx context.Context, in *backupRunInput) (*answer
 		if b.ClusterWide() && !r.May.All() {
 			return object.Errorf(object.CodeForbidden, ref, "reads more than its own namespace, so only administrators can run it")
 		}
+		if b.Spec.ReadOnly {
+			return &object.Error{Code: object.CodeInvalid, Ref: ref, Message: "is read-only", Hint: "Make and verify its backups in the cluster that writes the store."}
+		}
 		status := b.Status
 		switch out = request; {
 		case status.Run != nil && status.Run.Request() == request:
@@ -117,6 +127,16 @@ func (s *Server) postBackupRun(ctx context.Context, in *backupRunInput) (*answer
 		return who.Expect(v, c)
 	})
 	return &answer[object.BackupRequest]{Body: out}, err
+}
+
+// backUpNewKeys makes the backups of the cluster's state save it again, because a rotation has replaced its keys.
+func backUpNewKeys(v *state.Snapshot, c *object.Changeset) {
+	for b := range state.All[*object.Backup](v, object.KindBackup) {
+		if status := b.Status; b.Spec.Cluster && (status.Run != nil || !status.Good.IsZero()) {
+			status.OldKeys, status.StateDue = true, true
+			c.SetStatus(b, &status)
+		}
+	}
 }
 
 // backupCopies is a list of stored backups, oldest first.
@@ -169,6 +189,9 @@ func (s *Server) getVolumeCopies(ctx context.Context, in *revealInput) (*answer[
 		return nil, err
 	}
 	x, _ := state.Find[*object.PersistentVolume](r.State, ref)
+	wanted := func(c object.BackupCopy) bool {
+		return c.IsOf(ref, x) || ref.Name == "*" && c.Volume.Namespace == ref.Namespace
+	}
 	var (
 		listing  sync.WaitGroup
 		mu       sync.Mutex
@@ -189,7 +212,7 @@ func (s *Server) getVolumeCopies(ctx context.Context, in *revealInput) (*answer[
 			if err != nil {
 				failures = append(failures, err)
 			}
-			found = append(found, slices.DeleteFunc(copies, func(c object.BackupCopy) bool { return !c.IsOf(ref, x) || !mayList(r, b, c) })...)
+			found = append(found, slices.DeleteFunc(copies, func(c object.BackupCopy) bool { return !wanted(c) })...)
 		})
 	}
 	listing.Wait()
@@ -219,6 +242,9 @@ func (s *Server) storeOf(v *state.Snapshot, b *object.Backup) (BackupStore, erro
 	return StoreOf(v, s.Keys, b)
 }
 
+// readOnlySince is the format from which nodes obey BackupAccess.ReadOnly.
+const readOnlySince = 4
+
 // getVolumeStore gives a node the access to a store for as long as it has a task there.
 func (s *Server) getVolumeStore(ctx context.Context, in *struct {
 	Namespace string `path:"namespace"`
@@ -233,6 +259,9 @@ func (s *Server) getVolumeStore(ctx context.Context, in *struct {
 	b, ok := state.Find[*object.Backup](v, x.Spec.Task.Backup.Backup)
 	if !ok || !b.Serves(ref.Namespace) {
 		return nil, object.Errorf(object.CodeForbidden, ref, "its task names %s, which does not exist or does not serve this namespace", x.Spec.Task.Backup.Backup)
+	}
+	if n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: node}); ok && b.Spec.ReadOnly && n.Format() < readOnlySince {
+		return nil, object.Errorf(object.CodeInvalid, ref, "cannot be restored from a read-only store, because node %s runs an older release that would lock it; upgrade the node", node)
 	}
 	store, err := s.storeOf(v, b)
 	if err != nil {

@@ -71,7 +71,7 @@ func (s *Server) mayImport(ctx context.Context, namespace string) error {
 	case !slices.ContainsFunc(object.Workloads(), func(k object.Kind) bool { return may.Decide(writes(k)).By != nil }):
 		return may.Refuse(may.Need(ref, "change the images of", writes(object.KindDeployment), ""))
 	case !imports.NamespaceExists(s.Cluster.Snapshot(), namespace): // no quota would apply
-		return &object.Error{Code: object.CodeInvalid, Ref: ref, Message: "does not exist", Hint: "Create it first, for example with: berth apply --target namespace." + namespace}
+		return &object.Error{Code: object.CodeInvalid, Ref: ref, Message: "does not exist", Hint: "Check the name with berth get namespaces. To create the namespace first, run: berth apply --target namespace." + namespace}
 	case !s.recordsImages():
 		return &object.Error{Code: object.CodeInvalid, Message: "this cluster cannot keep images for a namespace", Hint: "Upgrade the masters and the nodes first. Simulated nodes store no images."}
 	}

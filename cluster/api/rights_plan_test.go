@@ -152,6 +152,7 @@ func TestSharedStacks(t *testing.T) {
 	rev.Status.Phase, rev.Status.Reason, rev.Status.Wait = object.RevisionFailed, "crash", object.WaitRoom
 	stack := &object.Stack{Meta: object.Meta{Kind: object.KindStack, Name: "shared"}}
 	about(reflect.ValueOf(&stack.Spec).Elem(), "pay", "zebra", "okapi")
+	rev.Spec.Release, rev.Spec.Membership, stack.Spec.Environment = object.Release{}, "", "" // of the whole, too
 	stack.Status.Placements = map[string]string{"pay/zebra": "n1", "shop/apple": "n1"}
 	w.write(mine, theirs, rev, stack)
 	for _, r := range []object.Ref{rev.Ref(), stack.Ref()} {

@@ -136,6 +136,9 @@ func (s *Server) recordStep(ctx context.Context, x rotating) {
 		return
 	}
 	_, err := s.committer(ctx).Propose(ctx, who.Author(), e.Message, func(v *state.Snapshot, c *object.Changeset) error {
+		if at.Phase == object.RotationNone {
+			backUpNewKeys(v, c)
+		}
 		e.Last = c.Time
 		state.Tell(v, c, object.Ref{Kind: "cluster", Name: x.name()}, e)
 		return nil

@@ -147,7 +147,7 @@ func usersOfOldCA(v *state.Snapshot, generation int, except string, now time.Tim
 	for r := range state.All[*object.Certificate](v, object.KindCertificate) {
 		x := &r.Spec
 		if x.Role == object.RoleNode || x.Role == object.RoleMaster || strings.HasPrefix(r.Name, object.CertificatesOf) ||
-			x.Generation >= generation || replaced[r.Name] || !x.Revoked.IsZero() || !now.Before(x.Expires) {
+			x.Generation >= generation || replaced[r.Name] || !x.Revoked.IsZero() || !now.Before(x.Expires) || caller.LoginEnded(v, x) {
 			continue
 		}
 		why := "has to run any command of a current berth to renew the certificate " + r.Name[:min(12, len(r.Name))]

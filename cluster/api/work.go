@@ -197,6 +197,7 @@ func (s *Server) workItem(lease work.Lease) (*object.WorkItem, error) {
 		item.Pods = append(item.Pods, v.Expand(p))
 	}
 	slices.SortFunc(item.Pods, func(a, b *object.Pod) int { return strings.Compare(a.Name, b.Name) })
+	item.History = work.History(v, lease.Ref)
 	item.Deleting = !o.Status.Deleting.IsZero()
 	return item, nil
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 )
 
 // RunBackup asks for a run of a backup, which starts when the current run has ended. It returns the request
@@ -65,4 +66,15 @@ func (c *Client) VolumeStore(ctx context.Context, volume object.Ref) (object.Bac
 func backupCall(method string, of object.Ref, suffix string) (call, error) {
 	p, err := path(of)
 	return call{method: method, path: p + suffix, needs: needsFor("backups", object.VolumeTask{Backup: &object.VolumeBackup{}})}, err
+}
+
+const restoresPath = "/v1/restores"
+
+// RestoreData returns the plan of a restore, and carries it out if the request approves it.
+func (c *Client) RestoreData(ctx context.Context, r plan.DataRequest) (plan.Data, error) {
+	var out plan.Data
+	k := call{method: http.MethodPost, path: restoresPath, repeatable: r.Approve == "",
+		needs: func() object.Need { return object.Need{Format: object.RestorationSince, What: "plans of restores"} }}
+	err := c.request(ctx, k, r, &out)
+	return out, err
 }

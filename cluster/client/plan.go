@@ -30,6 +30,9 @@ func (c *Client) MakePlan(ctx context.Context, r *plan.Request, ask func(plan.Qu
 		if cannotMove(req.Operation, err) {
 			return nil, &object.Error{Code: object.CodeInvalid, Message: "these masters run an earlier release, which cannot move volumes", Hint: "Upgrade the masters and the nodes first."}
 		}
+		if isUnknownField(err) && (req.Environment != nil || req.Rollback != nil) {
+			return nil, &object.Error{Code: object.CodeInvalid, Message: "these masters run an earlier release, which does not record environments", Hint: "Upgrade the masters to use --environment and rollback --all."}
+		}
 		if isUnknownField(err) && len(req.Options.Images) > 0 && strings.Contains(err.Error(), `"images"`) {
 			return nil, &object.Error{Code: object.CodeInvalid, Message: "these masters run an earlier release, which cannot pin images to promoted digests", Hint: "Upgrade the masters first."}
 		}

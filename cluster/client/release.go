@@ -30,6 +30,12 @@ func (c *Client) tooNew(ctx context.Context, addr string, r *http.Response, k ca
 	hint := fmt.Sprintf("The master %s runs %s, which does not know %s (new in format %d; it has %d): upgrade the masters first.",
 		addr, c.release(ctx, addr), need.What, need.Format, have)
 	e.Hint = strings.TrimSpace(hint + " " + e.Hint)
+	if len(e.Diagnostics) > 0 { // commands print these in place of the hint
+		e.Diagnostics = append(e.Diagnostics, object.Diagnostic{Severity: object.SeverityError, Summary: "Older masters", Detail: hint})
+	}
+	if k.path == restoresPath {
+		e.Reason = plan.ReasonOlderMasters
+	}
 }
 
 // need returns the format that a request needs, by its body or by the kind in its path.
@@ -73,6 +79,9 @@ func needsOfPlan(r *plan.Request, route string) object.Need {
 		for _, o := range d.Objects {
 			n := object.Needs(o.Object)
 			raise(n.Format, n.What, o.Object.Ref())
+			if hasComposedValues(o.Object) {
+				raise(4, "a ciphertext inside a longer value", o.Object.Ref())
+			}
 		}
 		for _, x := range d.Imports {
 			if x.Empty || !x.From.IsZero() {

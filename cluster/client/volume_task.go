@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -35,8 +36,10 @@ func (c *Client) AwaitVolumeTask(ctx context.Context, volume object.Ref, id stri
 		switch {
 		case !ok:
 			return false, object.Errorf(object.CodeNotFound, volume, "is gone")
+		case x.Status.Data.Done == id && strings.Contains(x.Status.Data.Trouble, object.RestoreUnfinished):
+			return false, &object.Error{Code: object.CodeUnavailable, Ref: volume, Message: x.Status.Data.Trouble, Hint: "No pod starts on incomplete data. Remove the cause, and restore the volume again."}
 		case x.Status.Data.Done == id && x.Status.Data.Trouble != "":
-			return false, &object.Error{Code: object.CodeUnavailable, Ref: volume, Message: x.Status.Data.Trouble, Hint: "The data is unchanged, and the pods that write it start again."}
+			return false, &object.Error{Code: object.CodeUnavailable, Ref: volume, Message: x.Status.Data.Trouble, Hint: "The data is unchanged, and the task no longer keeps any pod stopped."}
 		case x.Status.Data.Done == id:
 			return true, nil
 		case x.Spec.Task == nil || x.Spec.Task.ID != id:

@@ -3,6 +3,7 @@ package consensus
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/clustertest/history"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
 )
 
 // checkCaughtUp checks that a master that was just started knows what had been
@@ -93,8 +95,21 @@ func (r *chaosRun) checkMasters(last uint64) {
 		}
 		if first == nil {
 			first = m
-		} else if a, b := stateBytes(r.t, first.node()), stateBytes(r.t, n); !bytes.Equal(a, b) {
-			r.Violation("%s and %s hold different objects: %s", first.Name, m.Name, history.Few(differences(first.node(), n)))
+		} else if a, b := r.atSameIndex(first.node(), n); !bytes.Equal(encoded(r.t, a), encoded(r.t, b)) {
+			r.Violation("%s and %s hold different objects at the indexes %d and %d: %s", first.Name, m.Name, a.Index(), b.Index(), history.Few(differences(first.node(), n)))
+		}
+	}
+}
+
+// atSameIndex returns the states of two masters once both have applied the same entries. The leader goes on
+// writing entries of its own, and the index is part of a state.
+func (r *chaosRun) atSameIndex(a, b *Node) (x, y *state.Snapshot) {
+	ctx, cancel := context.WithTimeout(context.Background(), 50*r.election)
+	defer cancel()
+	for {
+		x, y = a.Snapshot(), b.Snapshot()
+		if x.Index() == y.Index() || errors.Join(ctx.Err(), a.WaitApplied(ctx, y.Index()), b.WaitApplied(ctx, x.Index())) != nil {
+			return x, y
 		}
 	}
 }

@@ -49,9 +49,13 @@ type measurementID struct {
 	runs       int
 }
 
-func newChecks(t *analysis.Traffic) *sourceChecks {
-	t.Reset()
-	return &sourceChecks{sources: analysis.NewSources(), traffic: t, open: map[object.Ref]bool{}, running: map[measurementID]bool{}, started: map[measurementID]trafficStart{}, results: map[measurementID]object.Measurement{}}
+func newChecks(m *Master) *sourceChecks {
+	var services analysis.Services
+	if m.api != nil {
+		services = m.api
+	}
+	m.traffic.Reset()
+	return &sourceChecks{sources: analysis.NewClusterSources(services), traffic: &m.traffic, open: map[object.Ref]bool{}, running: map[measurementID]bool{}, started: map[measurementID]trafficStart{}, results: map[measurementID]object.Measurement{}}
 }
 
 // close waits for running measurements, whose context has ended.

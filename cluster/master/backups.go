@@ -102,25 +102,75 @@ func (m *Master) doBackupStep(ctx context.Context, step backupStep) {
 	if ctx.Err() != nil {
 		return
 	}
-	failure := ""
 	if err != nil {
-		failure = err.Error()
-		if e, ok := errors.AsType[*object.Error](err); ok && e.Hint != "" {
-			failure = strings.TrimRight(failure, ".") + ". " + e.Hint
-		}
 		m.log.Warn("a step of a backup failed", "backup", step.backup.String(), "step", step.step, "error", err)
 	}
 	for {
-		b, ok := state.Find[*object.Backup](m.node.Snapshot(), step.backup)
+		v := m.node.Snapshot()
+		b, ok := state.Find[*object.Backup](v, step.backup)
 		if !ok || stepOf(b) != step {
 			return
 		}
-		now := m.config.Now().UTC()
-		status, c := b.Status.AfterStep(saved, failure, now), object.Changeset{Author: "master", Time: now}
-		c.SetStatus(b, &status)
+		c := object.Changeset{Author: "master", Time: m.config.Now().UTC()}
+		m.recordBackupStep(v, &c, b, saved, err)
 		if _, err := m.node.Propose(ctx, c); err == nil || !object.IsCode(err, object.CodeConflict) && !pause(ctx, backupRetryDelay) {
 			return
 		}
+	}
+}
+
+// trialsSince is the format from which every leader can continue the step object.BackupTrial.
+const trialsSince = 4
+
+// recordBackupStep adds the result of a step to a changeset.
+func (m *Master) recordBackupStep(v *state.Snapshot, c *object.Changeset, b *object.Backup, saved object.BackupCopy, err error) {
+	st, run := b.Status, *b.Status.Run
+	st.Run = &run
+	reason, failure := describeFailure(err)
+	if store := b.Spec.Store(); st.Store != store && (err == nil || reason == api.BackupStoreEmptied) {
+		if st.Store != "" {
+			st.Filled, st.Verified = time.Time{}, time.Time{}
+		}
+		st.Store = store
+	}
+	if run.Step == object.BackupFinish && st.Filled.IsZero() && (run.Saved > 0 || saved.ID != "") {
+		st.Filled = run.Began
+	}
+	retention := reason == api.BackupRetentionFailed || reason == api.BackupRetentionPostponed
+	switch {
+	case reason == api.BackupStoreEmptied:
+		st.Emptied, st.Filled, st.Verified = c.Time, time.Time{}, time.Time{}
+	case retention:
+		st.Retention, st.OldKeys = failure, st.StateDue // the state has been saved
+	case err == nil && run.Step == object.BackupFinish && !run.StateOnly:
+		st.Retention = ""
+	}
+	if retention || reason == api.BackupStoreEmptied {
+		state.Tell(v, c, b.Ref(), object.EventSpec{Level: "warning", Source: "master", Reason: reason, Message: failure, Last: c.Time})
+		if reason != api.BackupRetentionFailed {
+			run.Warn(failure)
+			failure = ""
+		}
+	}
+	if err == nil && run.Step == object.BackupVerify && len(b.Spec.Volumes) > 0 && m.node.Format() >= trialsSince {
+		run.Step = object.BackupTrial
+	} else {
+		st = st.AfterStep(saved, failure, c.Time)
+	}
+	c.SetStatus(b, &st)
+}
+
+// describeFailure returns the reason of an error, and its text with the hint. err may be nil.
+func describeFailure(err error) (reason, text string) {
+	switch e, ok := errors.AsType[*object.Error](err); {
+	case err == nil:
+		return "", ""
+	case !ok:
+		return "", err.Error()
+	case e.Hint == "":
+		return e.Reason, err.Error()
+	default:
+		return e.Reason, strings.TrimRight(err.Error(), ".") + ". " + e.Hint
 	}
 }
 

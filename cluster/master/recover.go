@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/berthdev/berth/cluster/api"
 	"github.com/berthdev/berth/cluster/consensus"
 	"github.com/berthdev/berth/cluster/internal/nodereport"
 	"github.com/berthdev/berth/cluster/internal/recovery"
@@ -16,9 +17,10 @@ import (
 
 // Recovery has the decisions of an administrator about a saved state.
 type Recovery struct {
-	Saved     time.Time // when the state was saved
-	LostNodes []string  // names, or "all"
-	Revoke    []string  // holders, serial numbers, IDs of tokens, "unknown" or "all"
+	Saved     time.Time  // when the state was saved
+	LostNodes []string   // names, or "all"
+	Revoke    []string   // holders, serial numbers, IDs of tokens, "unknown" or "all"
+	Stores    api.Survey // of the saved state
 }
 
 // Recover returns the state from which a new master continues after a saved one, for consensus.Seed.
@@ -28,7 +30,7 @@ func Recover(saved *state.Snapshot, keys *seal.Keyring, r Recovery, now time.Tim
 	}
 	index := consensus.FirstIndex(saved.Index(), now)
 	return recovery.Prepare(saved, recovery.Request{
-		History: consensus.NextHistory(saved.History(), now), LostNodes: r.LostNodes, Revoke: r.Revoke,
+		History: consensus.NextHistory(saved.History(), now), LostNodes: r.LostNodes, Revoke: r.Revoke, Stores: r.Stores,
 		Recovery: object.Recovery{Time: now.UTC(), Index: index, Saved: r.Saved},
 	}, index, now)
 }

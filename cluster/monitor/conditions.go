@@ -30,6 +30,10 @@ const (
 	runningBackupGrace = 12 * time.Hour
 	// firstBackupGrace is how long a new backup may go without success, whatever its schedule is.
 	firstBackupGrace = 24 * time.Hour
+	// firstVerificationGrace is how long a store may hold backups without a verification. It suits a weekly schedule.
+	firstVerificationGrace = 8 * 24 * time.Hour
+	// emptiedStoreAlert is how long the loss of a store's backups counts as a problem.
+	emptiedStoreAlert = 24 * time.Hour
 )
 
 // AlmostFull reports whether the use of a volume or a disk has reached FullPercent.
@@ -123,12 +127,29 @@ func nextBackupDeadline(b *object.Backup, after time.Time) time.Time {
 }
 
 // BackupDeadline returns when a backup is overdue unless a run succeeds before then. It is zero for a
-// backup without a schedule that has succeeded once.
+// backup without a schedule that has succeeded once, and for a read-only one.
 func BackupDeadline(b *object.Backup) time.Time {
+	if b.Spec.ReadOnly {
+		return time.Time{}
+	}
 	if good := b.Status.Good; !good.IsZero() {
 		return nextBackupDeadline(b, good)
 	}
 	return earliest(nextBackupDeadline(b, b.CreatedAt), b.CreatedAt.Add(firstBackupGrace+backupGrace))
+}
+
+// FirstVerificationDeadline returns when the store of a backup should have been verified. It is zero if it has been,
+// with whatever result, or if the backup has saved nothing there.
+func FirstVerificationDeadline(b *object.Backup) time.Time {
+	if st := &b.Status; !b.Spec.ReadOnly && st.Verified.IsZero() && st.Damage == "" && !st.Filled.IsZero() {
+		return st.Filled.Add(firstVerificationGrace)
+	}
+	return time.Time{}
+}
+
+// StoreEmptied reports whether a run has recently found that the store of a backup has lost its contents.
+func StoreEmptied(b *object.Backup, now time.Time) bool {
+	return now.Sub(b.Status.Emptied) <= emptiedStoreAlert
 }
 
 // VolumeBackupDeadline returns when the backup of a volume is overdue. It is zero if the volume has no

@@ -274,6 +274,9 @@ var (
 	backupVerifyTime     = metric("berth_backup_last_verified_timestamp_seconds", "Start of the last verification of a backup that found no damage.", objectLabels...)
 	backupDeadline       = metric("berth_backup_deadline_timestamp_seconds", "Time after which a backup is overdue, unless a run succeeds.", objectLabels...)
 	backupFailed         = metric("berth_backup_failed", "1 if the last finished run of a backup did not save everything.", objectLabels...)
+	backupRetention      = metric("berth_backup_retention_failed", "1 if the last attempt to remove expired backups has left some.", objectLabels...)
+	backupEmptiedTime    = metric("berth_backup_emptied_timestamp_seconds", "Time at which a run last found that the store had lost its backups.", objectLabels...)
+	backupVerifyDeadline = metric("berth_backup_verification_deadline_timestamp_seconds", "Time after which the first verification of a store is overdue.", objectLabels...)
 	backupDamaged        = metric("berth_backup_damaged", "1 if the last verification of a backup has failed.", objectLabels...)
 	volumeCapacity       = metric("berth_volume_capacity_bytes", "Size of a volume.", objectLabels...)
 	volumeUsed           = metric("berth_volume_used_bytes", "Size of the data in a volume, as its node last measured it.", objectLabels...)
@@ -292,6 +295,9 @@ func (s Scrape) storage(out sink) {
 		out.timestamp(backupVerifyTime, b.Status.Verified, labels...)
 		out.timestamp(backupDeadline, BackupDeadline(b), labels...)
 		out.flag(backupFailed, b.Status.Failure != "", labels...)
+		out.flag(backupRetention, b.Status.Retention != "", labels...)
+		out.timestamp(backupEmptiedTime, b.Status.Emptied, labels...)
+		out.timestamp(backupVerifyDeadline, FirstVerificationDeadline(b), labels...)
 		out.flag(backupDamaged, b.Status.Damage != "", labels...)
 	}
 	for _, v := range visible[*object.PersistentVolume](s, object.KindVolume) {

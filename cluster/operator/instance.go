@@ -20,6 +20,10 @@ type Instance[T any] struct {
 	Vars T
 	// Pods are all pods that run for it, ordered by name.
 	Pods []*object.Pod
+	// History changes when the cluster's state is restored or recovered, and when a volume of the
+	// instance gets other data. Vars may then no longer describe the data. Keep it in a variable, and
+	// examine the data when the two differ. It is opaque, and empty if nothing has been restored.
+	History string
 	// Deleting is set when it is being deleted, which waits until reconcile has returned nil, for
 	// ten minutes at most. Its pods still run.
 	Deleting bool

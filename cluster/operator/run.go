@@ -79,7 +79,7 @@ func Run[T any](ctx context.Context, c *client.Client, typ string, reconcile fun
 		return err
 	}
 	work(ctx, c, typ, func(ctx context.Context, item *object.WorkItem) object.WorkResult {
-		in := Instance[T]{Ref: item.Ref, Pods: item.Pods, Deleting: item.Deleting, Exec: execIn(c), Stop: stopBy(c, "stopped by the controller of "+typ)}
+		in := Instance[T]{Ref: item.Ref, Pods: item.Pods, History: item.History, Deleting: item.Deleting, Exec: execIn(c), Stop: stopBy(c, "stopped by the controller of "+typ)}
 		var r object.WorkResult
 		vars := reflect.ValueOf(&in.Vars).Elem()
 		err := decode(item.Variables, typ, known, vars)
