@@ -189,7 +189,9 @@ func (r *run) evaluateData(d *datum) {
 			work.Report(hcl.Diagnostics{x}, nil)
 			continue
 		}
-		if s, ok := o.(*object.Stack); ok {
+		if s, ok := o.(*object.Stack); ok && s.Status.OutputsHidden {
+			work.Report(hcl.Diagnostics{diag.At(at, "Outputs are not shared", "You may not read the outputs of the stack %s. An administrator can share them by adding outputs = [%[1]q] to one of your grants.", s.Name)}, nil)
+		} else if ok {
 			d.values[i], d.stacks = r.lib.reader.stackValue(s), append(d.stacks, s)
 		} else {
 			d.values[i] = readValue(o)
@@ -229,7 +231,7 @@ func missing(at hcl.Range, ref object.Ref, err error) *hcl.Diagnostic {
 	}
 	cure := own.Hint
 	if ref.Kind == object.KindStack {
-		cure = strings.TrimSpace(cure + " Apply it first, plan both stacks with --all, or ask for the right to read it. In a test, name its directory in a given block.")
+		cure = strings.TrimSpace(cure + " Apply it first, plan both stacks with --all, or ask for a grant that names it in outputs. In a test, name its directory in a given block.")
 	} else if cure == "" {
 		cure = "Apply it first; see: berth get " + string(ref.Kind) + " --all-namespaces"
 		if ref.Namespace == "" {

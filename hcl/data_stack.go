@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/convert"
 	ctyjson "github.com/zclconf/go-cty/cty/json"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -50,11 +51,32 @@ func (x *reader) stackValue(s *object.Stack) cty.Value {
 		} else if text, err := json.Marshal(o.Value); err == nil && !o.Sensitive {
 			var v ctyjson.SimpleJSONValue
 			if v.UnmarshalJSON(text) == nil {
-				outputs[name] = v.Value
+				outputs[name] = withSets(v.Value, o.Type)
 			}
 		}
 	}
 	return cty.ObjectVal(map[string]cty.Value{"name": cty.StringVal(s.Name), "outputs": cty.ObjectVal(outputs)})
+}
+
+// typeWithSets returns the object.Output.Type for a value.
+func typeWithSets(v cty.Value) string {
+	for _, part := range cty.DeepValues(v) {
+		if part.Type().IsSetType() {
+			text, _ := ctyjson.MarshalType(v.Type()) // the value has been encoded already
+			return string(text)
+		}
+	}
+	return ""
+}
+
+// withSets restores the sets in a value that was read from JSON.
+func withSets(v cty.Value, outputType string) cty.Value {
+	if t, err := ctyjson.UnmarshalType([]byte(outputType)); err == nil {
+		if typed, err := convert.Convert(v, t); err == nil {
+			return typed
+		}
+	}
+	return v
 }
 
 // stackData returns the data blocks that have read stacks, here and in modules.
@@ -121,7 +143,7 @@ func missingOutput(ref outputReference, s *object.Stack) *hcl.Diagnostic {
 	case s.Spec.Outputs[ref.name].Sensitive:
 		return diag.At(ref.at, "Sensitive output", "The output %q of the stack %s is sensitive, and the cluster does not store its value. Let that stack declare a secret with the value, and read it with a data \"secret\" block.", ref.name, s.Name)
 	case len(names) == 0:
-		return diag.At(ref.at, "No such output", "The stack %s has no output %q, and no other one that you may see. Apply it first, or plan both stacks with --all. Reading the outputs of a stack needs the right to read all its objects.", s.Name, ref.name)
+		return diag.At(ref.at, "No such output", "The stack %s has no output %q, and no other one that you may see. Apply it first, or plan both stacks with --all.", s.Name, ref.name)
 	}
 	return diag.At(ref.at, "No such output", "The stack %s has no output %q.%s", s.Name, ref.name, diag.Hint(ref.name, names, "It has: "+strings.Join(names, ", ")+"."))
 }

@@ -7,13 +7,16 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/berthdev/berth/cluster/composed"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/hcl/internal/decode"
 	"github.com/berthdev/berth/hcl/internal/diag"
 	"github.com/berthdev/berth/hcl/internal/mark"
+	"github.com/berthdev/berth/hcl/internal/values"
 )
 
 // A ciphertext of berth secret encrypt is a string like any other until it reaches a sensitive value of a
@@ -23,32 +26,81 @@ import (
 // that the masters would refuse.
 func (r *run) takeCiphertexts(d *declaration, in *instance, work *decode.Decoder) {
 	secret, ok := in.object.(object.Confidential)
-	if !ok || !hasEncryptedValues(secret) {
+	if !ok {
 		return
 	}
-	ref, named := secret.Ref(), !in.unnamed && !slices.Contains(work.Bad, "namespace")
+	refuse := func(key, text string, err error) {
+		path := sensitivePath(secret, key)
+		mistake := diag.At(d.src.Range(d.blk.Locate(path)), "Wrong encrypted value", "The value of %q%s %v.", key, r.originOf(text), err)
+		mistake.Extra = diag.About{Address: in.address, Path: path}
+		work.Diags = append(work.Diags, mistake)
+	}
+	for key, v := range secret.SensitiveValues() {
+		if text, _ := v.Reveal(); r.resource == nil && isFromSOPS(text) {
+			refuse(key, "", errors.New("is still encrypted by SOPS. Pass the decrypted file as variables: --var-file <(sops --decrypt FILE)"))
+		}
+	}
+	if !hasEncryptedValues(secret) {
+		return
+	}
+	named := !in.unnamed && !slices.Contains(work.Bad, "namespace")
 	in.object = secret.ReplaceSensitive(func(key string, v object.Sensitive) object.Sensitive {
 		text, _ := v.Reveal()
 		if !object.HasCiphertext(text) {
 			return v
 		}
-		canonical, err := object.ReplaceCiphertexts(ref, text, func(c object.Ciphertext) (string, error) {
+		canonical, err := canonicalText(secret, key, text, func(c object.Ciphertext) (string, error) {
 			if r.resource != nil {
 				return "", errors.New("is a ciphertext in the files of a resource type. Pass it to a sensitive variable of the instance")
 			}
 			if !named {
 				return c.String(), nil
 			}
-			return c.String(), c.Scope.Allows(ref)
+			return c.String(), c.Scope.Allows(secret.Ref())
 		})
 		if err != nil {
-			path := sensitivePath(secret, key)
-			mistake := diag.At(d.src.Range(d.blk.Locate(path)), "Wrong encrypted value", "The value of %q%s %v.", key, r.originOf(text), err)
-			mistake.Extra = diag.About{Address: in.address, Path: path}
-			work.Diags = append(work.Diags, mistake)
+			if len(composed.Find(text)) > 1 {
+				text = "" // the place of the first ciphertext may not be that of the mistake
+			}
+			refuse(key, text, err)
 		}
 		return object.Sensitive{Encrypted: canonical}
 	})
+}
+
+// canonicalText returns a sensitive value with ciphertexts as the masters get it, after check has accepted each.
+func canonicalText(o object.Confidential, key, text string, check func(object.Ciphertext) (string, error)) (string, error) {
+	if secret, ok := o.(*object.Secret); ok {
+		v, err := composed.Parse(secret, key, text)
+		if err == nil {
+			_, err = v.Fill(check)
+		}
+		return v.String(), err
+	}
+	v, err := values.FromJSON(object.Value(text))
+	if err != nil {
+		return "", err
+	}
+	v = mark.EditCiphertexts(v, func(text string) string {
+		parts := composed.Split(text)
+		if parts.Whole() {
+			return parts[0].Text
+		}
+		if len(parts) > 1 || parts[0].Encrypted {
+			err = errors.New("has a ciphertext inside a longer string, which only a secret can have. Pass the ciphertext alone, and build the string in the resource type")
+		}
+		return text
+	})
+	if err != nil {
+		return "", err
+	}
+	return object.ReplaceCiphertexts(o.Ref(), string(values.ToJSON(v, cty.DynamicPseudoType)), check)
+}
+
+// isFromSOPS reports whether a text has a value of a file that SOPS has encrypted. A whole file, which has the
+// metadata of SOPS, may be meant for a pod that decrypts it.
+func isFromSOPS(text string) bool {
+	return sopsValue.MatchString(text) && !strings.Contains(text, "lastmodified")
 }
 
 // sensitivePath returns the path of the attribute that has a sensitive value.

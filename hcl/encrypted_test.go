@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/berthdev/berth/cluster/composed"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/hcl"
 )
@@ -45,6 +46,8 @@ func TestCiphertextReachesSecrets(t *testing.T) {
 		inSecret(`var.hidden`),
 		inSecret(`file("db.enc")`),
 		inSecret(`trimspace(indent(4, file("db.enc")))`),
+		inSecret(`jsondecode(jsonencode([var.hidden]))[0]`),
+		inSecret(`replace(file("db.enc"), "\n", "")`),
 		inSecret(`lookup({}, "none", var.hidden)`),
 		inSecret(`yamldecode("k: ${var.hidden}").k`),
 		inSecret(`module.pass.value`) + "\nmodule \"pass\" {\n  source = \"./pass\"\n  value = var.hidden\n}",
@@ -72,8 +75,23 @@ func TestCiphertextIsNeverAPlainValue(t *testing.T) {
 		{dbCiphertext[3:], inSecret(`var.hidden`), "damaged ciphertext"},
 		{strings.Replace(dbCiphertext, "pr-*", "qa-*", 1), inSecret(`var.hidden`), "damaged ciphertext"},
 		{strings.Replace(dbCiphertext, ":v1:", ":v2:", 1), inSecret(`var.hidden`), "newer release"},
-		{dbCiphertext, inSecret(`"db://${var.hidden}@db"`), "inside a longer string"},
-		{dbCiphertext, inSecret(`jsonencode({ p = var.hidden })`), "inside a longer string"},
+		{dbCiphertext[:len(dbCiphertext)-9], inSecret(`"db://${var.hidden}@db"`), "damaged ciphertext"},
+		{dbCiphertext[:len(dbCiphertext)-9], inSecret(`urlencode(var.hidden)`), "an argument is encrypted"},
+		{dbCiphertext, inSecret(`"'${replace(var.hidden, "'", "''")}'"`), "passed to replace"},
+		{dbCiphertext, inSecret(`"key: ${indent(2, var.hidden)}"`), "passed to indent"},
+		{dbCiphertext, inSecret(`format("p=%q", var.hidden)`), "passed to format"},
+		{dbCiphertext, inSecret(`format("%v", [var.hidden])`), "passed to format"},
+		{dbCiphertext, inSecret(`yamlencode({ p = "a\n${var.hidden}" })`), "jsonencode accepts it"},
+		{dbCiphertext, inSecret(`urlencode(urlencode(urlencode(var.hidden)))`), "more than 2 times"},
+		{dbCiphertext, inSecret(`join(",", [for i in range(502) : var.hidden])`), "more than 500"},
+		{dbCiphertext + strings.Repeat("#", 1<<20), inSecret(`var.hidden`), "may be larger"},
+		{dbCiphertext, `secret "db" { data = { certificate = "-----BEGIN ${var.hidden}", key = "" } }`, "TLS certificate"},
+		{dbCiphertext, `secret "db" { binary_data = { k = "AAAA${var.hidden}" } }`, "Put it into data"},
+		{dbCiphertext, `secret "other" { data = { k = "p=${var.hidden}" } }`, "is used in secret.other"},
+		{dbCiphertext, `config_map "c" { data = { k = urlencode(file("db.enc")) } }`, "is not decrypted"},
+		{dbCiphertext, vault + `resource "vault" "main" { users = { a = "a:${var.hidden}" } }`, "only a secret can have"},
+		{dbCiphertext, vault + `resource "vault" "main" { users = urlencode(var.hidden) }`, "only a secret can have"},
+		{"", inSecret(`yamldecode("p: ENC[AES256_GCM,data:AA==,type:str]").p`), "still encrypted by SOPS"},
 		{dbCiphertext, inSecret(`base64encode(var.hidden)`), "an argument is encrypted"},
 		{dbCiphertext, inSecret(`sha256(var.hidden)`), "an argument is encrypted"},
 		{dbCiphertext, inSecret(`upper(file("db.enc"))`), "an argument is encrypted"},
@@ -93,6 +111,53 @@ func TestCiphertextIsNeverAPlainValue(t *testing.T) {
 		_, diags := loadWithCiphertext(t, c.value, c.main)
 		if len(diags) != 1 || !diags.HasErrors() || !strings.Contains(diags[0].Detail, c.want) || diags[0].Range == nil {
 			t.Errorf("%s\nwant one error with a place and %q, got %+v", c.main, c.want, diags)
+		}
+	}
+}
+
+// Once it is filled in, a composed value is what the expression gives for the plain value.
+func TestComposedValueEqualsPlainValue(t *testing.T) {
+	wrapped := "  " + dbCiphertext[:70] + "\r\n  " + dbCiphertext[70:] + "\r\n"
+	valueOf := func(given, expression, plain string) string {
+		t.Helper()
+		cfg, diags := loadWithCiphertext(t, given, inSecret(expression))
+		if diags.HasErrors() {
+			t.Fatalf("%s: %v", expression, diags)
+		}
+		secret := cfg.Objects[0].Object.(*object.Secret)
+		if text, ok := secret.Spec.Data["k"].Reveal(); ok {
+			return text
+		}
+		parts, err := composed.Parse(secret, "k", secret.Spec.Data["k"].Encrypted)
+		if err != nil {
+			t.Fatalf("%s: %v", expression, err)
+		}
+		text, _ := parts.Fill(func(object.Ciphertext) (string, error) { return plain, nil })
+		return text
+	}
+	for _, plain := range []string{"hunter2", " p@ss/\"w\\ö<&'\n\t: #\u2028 "} {
+		for _, expression := range []string{
+			`"ä = ${var.hidden}\nb = ${var.hidden}${var.hidden}abc\n"`,
+			`"db://a:${urlencode(var.hidden)}@db"`,
+			`urlencode(var.hidden)`,
+			`urlencode("a b:${var.hidden}")`,
+			`jsonencode({ p = var.hidden, url = ["db://${urlencode(var.hidden)}", "a\n${var.hidden}"] })`,
+			`urlencode(jsonencode(var.hidden))`,
+			`format("%s:%s:%03d", "a", var.hidden, 1)`,
+			`join(",", ["a", var.hidden])`,
+			`replace("p=PASSWORD", "PASSWORD", var.hidden)`,
+			`templatestring("p=$${jsonencode(p)}", { p = var.hidden })`,
+		} {
+			if got, want := valueOf(wrapped, expression, plain), valueOf(plain, expression, ""); got != want {
+				t.Errorf("%s: got %q, want %q", expression, got, want)
+			}
+		}
+		if got := valueOf(wrapped, `"(${file("db.enc")})"`, plain); got != "("+plain+")" {
+			t.Errorf("a file gives %q", got)
+		}
+		document := valueOf(wrapped, `yamlencode({ p = "${var.hidden} and ${var.hidden} ${var.hidden}" })`, plain)
+		if got := valueOf(document, `yamldecode(var.hidden).p`, ""); got != plain+" and "+plain+" "+plain {
+			t.Errorf("%s is read as %q", document, got)
 		}
 	}
 }

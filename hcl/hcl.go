@@ -19,6 +19,8 @@ type Options struct {
 	// CheckCluster gets the ID of the cluster to which the configuration is bound, if any, before the
 	// masters are asked for anything. An error ends the evaluation. Nil: every cluster is accepted.
 	CheckCluster func(id string) error
+	// RequireEnabled makes enabled = false in the berth block an error.
+	RequireEnabled bool
 	// Version of berth, for required_version. Empty: not checked.
 	Version string
 	// Now is what timestamp() returns; zero makes timestamp() an error.

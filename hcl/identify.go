@@ -28,6 +28,10 @@ type Identity struct {
 	Blocks  []string      // see Addresses
 	// These errors say why Stack, Source.Namespace or Cluster is unknown, and therefore empty.
 	StackErr, NamespaceErr, ClusterErr error
+
+	Variables  []string // the names of all its variables
+	Disabled   bool     // its berth block has enabled = false
+	EnabledErr error    // why that is unknown
 }
 
 // IdentityOf is IdentityWith without options.
@@ -43,9 +47,7 @@ func IdentityWith(dir string, o Options) (id Identity, ok bool) {
 		return Identity{}, false
 	}
 	r, ok := declared(dir)
-	o.Input, o.Unset = nil, false
-	r.opts, r.diags, r.unset, r.unconcealed = o, nil, map[string]bool{}, map[string][]byte{}
-	r.root = &hcl.EvalContext{Functions: funcs.InDirectory(abs, o.Now, nil)}
+	r.prepareSettings(abs, o)
 	if r.settings != nil && len(mentionsOf(&r.settings.Body, nil, nil)) > 0 {
 		r.assign()
 	}
@@ -58,7 +60,15 @@ func IdentityWith(dir string, o Options) (id Identity, ok bool) {
 		id.Source.Namespace = r.namespace
 	}
 	id.ClusterErr = r.whyUnresolved(settingCluster)
+	id.Variables, id.Disabled, id.EnabledErr = keys(r.variables), r.disabled, r.whyUnresolved(settingEnabled)
 	return id, ok
+}
+
+// prepareSettings prepares a run for evaluateEarly, without prompts and with variables that may lack values.
+func (r *run) prepareSettings(abs string, o Options) {
+	o.Input, o.Unset = nil, false
+	r.opts, r.diags, r.unset, r.unconcealed, r.unresolved = o, nil, map[string]bool{}, map[string][]byte{}, map[string]unresolved{}
+	r.root = &hcl.EvalContext{Functions: funcs.InDirectory(abs, o.Now, nil)}
 }
 
 // whyUnresolved returns why an attribute of the berth block has no value, or nil if it has one.

@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"github.com/hashicorp/hcl/v2"
-	"github.com/zclconf/go-cty/cty"
 
 	"github.com/berthdev/berth/hcl/internal/diag"
 	"github.com/berthdev/berth/hcl/internal/funcs"
@@ -29,6 +28,7 @@ type library struct {
 	declared  addresses         // the objects of the stack, for the same
 	originals funcs.Originals   // texts that file() has read
 	fetched   func(string) (Fetched, error)
+	choose    sourceChooser // nil: all choices are read
 	overlay   overlay
 	types     map[string]*resourceType // by name
 	texts     typeFiles                // of a resource type, in place of directories; nil for configurations
@@ -55,14 +55,17 @@ func (l *library) read(top *directory) hcl.Diagnostics {
 	for level := []*directory{top}; len(level) > 0; {
 		var next []*directory
 		for _, d := range level {
-			for _, k := range d.modules() {
-				found, fresh, problem := l.source(d, k)
+			for _, k := range d.blocks("module") {
+				sources, problem := l.sourcesToRead(d, k)
 				if problem != nil {
 					diags = append(diags, problem)
-					continue
 				}
-				if d.sources[k] = found; fresh {
-					next = append(next, found)
+				for _, text := range sources {
+					if found, fresh, problem := l.source(d, k, text); problem != nil {
+						diags = append(diags, problem)
+					} else if d.sources[k] = found; fresh {
+						next = append(next, found)
+					}
 				}
 			}
 		}
@@ -84,11 +87,12 @@ func (l *library) read(top *directory) hcl.Diagnostics {
 	return diags
 }
 
-func (d *directory) modules() []*syntax.Block {
+// blocks returns the top-level blocks of some kinds.
+func (d *directory) blocks(kinds ...string) []*syntax.Block {
 	var out []*syntax.Block
 	for i := range d.bodies {
 		for j := range d.bodies[i].Blocks {
-			if k := &d.bodies[i].Blocks[j]; k.Kind == "module" {
+			if k := &d.bodies[i].Blocks[j]; slices.Contains(kinds, k.Kind) {
 				out = append(out, k)
 			}
 		}
@@ -96,18 +100,9 @@ func (d *directory) modules() []*syntax.Block {
 	return out
 }
 
-// source returns the directory of a module block.
-func (l *library) source(from *directory, k *syntax.Block) (*directory, bool, *hcl.Diagnostic) {
-	src := k.Body.Src
-	a := k.Body.Attr("source")
-	if a == nil {
-		return nil, false, diag.At(src.Range(k.Head), "Missing attribute", "A module block names its directory: source = \"./DIR\".")
-	}
-	v, diags := a.Value(nil)
-	if diags.HasErrors() || v.Type() != cty.String || v.IsNull() || !v.IsKnown() || v.IsMarked() {
-		return nil, false, diag.At(src.Range(a.ExprAt), "Wrong source", "The source of a module is a string without references, such as \"./web\": modules are read before anything is evaluated.")
-	}
-	text := v.AsString()
+// source returns the directory of a source of a module block.
+func (l *library) source(from *directory, k *syntax.Block, text string) (*directory, bool, *hcl.Diagnostic) {
+	src, a := k.Body.Src, k.Body.Attr("source")
 	path, root, problem := l.place(from, src, a, text)
 	if problem != nil {
 		return nil, false, problem
@@ -164,7 +159,7 @@ func (d *directory) list() {
 func (l *library) circle(d *directory, trail []*syntax.Block, done map[*directory]bool) hcl.Diagnostics {
 	var diags hcl.Diagnostics
 	done[d] = false // being visited
-	for _, k := range d.modules() {
+	for _, k := range d.blocks("module") {
 		to := d.sources[k]
 		way := append(slices.Clip(trail), k)
 		finished, seen := done[to]

@@ -117,5 +117,8 @@ func (r *run) show(c *Configuration, name string, o *output) {
 		r.wrong(o.src, o.at, "Wrong output", "The value cannot be written as JSON: %v.", err)
 		return
 	}
+	if !o.sensitive {
+		out.Type = typeWithSets(o.value)
+	}
 	c.Outputs[name] = out
 }

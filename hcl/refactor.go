@@ -382,9 +382,9 @@ func (r *run) move(x *refactoring, froms map[string]*refactoring) {
 			m.From.Name += in.suffix
 			m.Previous += in.index
 		}
-		if m.Named = m.To.Name != d.byAddress(in); m.Named || m.From != m.To {
-			r.moves = append(r.moves, m)
-		}
+		// Even if both addresses give the same name, the former block may have had a name attribute.
+		m.Named = m.To.Name != d.byAddress(in)
+		r.moves = append(r.moves, m)
 	}
 }
 

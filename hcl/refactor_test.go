@@ -47,7 +47,7 @@ func TestMoves(t *testing.T) {
 			[]string{"a c deployment.a", "b c deployment.b"}},
 		{"into a module, by a new name", "module \"site\" { source = \"./site\" }\nmoved {\n  from = deployment.web\n  to   = module.site.deployment.in\n}\n", []string{"web in deployment.web"}},
 		{"inside a module", "module \"site\" { source = \"./moved\" }\n", []string{"old in module.site.deployment.old"}},
-		{"between modules, by the same name", "module \"site\" { source = \"./site\" }\nmoved {\n  from = module.old\n  to   = module.site\n}\nmoved {\n  from = module.other.deployment.in\n  to   = module.site.deployment.in\n}\n", nil},
+		{"between modules, by the same name", "module \"site\" { source = \"./site\" }\nmoved {\n  from = module.old\n  to   = module.site\n}\nmoved {\n  from = module.other.deployment.in\n  to   = module.site.deployment.in\n}\n", []string{"in in module.other.deployment.in"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			dir := written(t, map[string]string{

@@ -97,7 +97,7 @@ func unfetched(at hcl.Range, err error) *hcl.Diagnostic {
 func Modules(dir string, o Options) object.Diagnostics {
 	r := newRun(dir, o)
 	if bodies := r.read(); bodies != nil {
-		if _, ok := r.library(bodies); ok {
+		if _, ok := r.library(bodies, nil); ok {
 			r.add(r.lib.readTypes(o))
 		}
 	}

@@ -21,6 +21,7 @@ const (
 	settingStack     = "stack"
 	settingNamespace = "namespace"
 	settingCluster   = "cluster"
+	settingEnabled   = "enabled"
 )
 
 var (
@@ -41,7 +42,7 @@ func (r *run) berth() {
 		return
 	}
 	src := k.Body.Src
-	known := []string{"required_version", settingStack, settingNamespace, settingCluster}
+	known := []string{"required_version", settingStack, settingNamespace, settingCluster, settingEnabled}
 	for i := range k.Body.Attrs {
 		switch a := &k.Body.Attrs[i]; {
 		case !slices.Contains(known, a.Name):
@@ -82,6 +83,7 @@ func (r *run) setting(name string) *syntax.Attribute {
 // defaults so that the evaluation can find further mistakes.
 func (r *run) resolveSettings(abs string) {
 	r.stack, r.namespace, r.unresolved = filepath.Base(abs), object.DefaultNamespace, map[string]unresolved{}
+	r.resolveEnabled()
 	r.resolveName(settingStack, r.opts.Stack, &r.stack)
 	r.resolveName(settingNamespace, r.opts.Namespace, &r.namespace)
 	if r.defaultName() && !labelForm.MatchString(r.stack) {
@@ -119,14 +121,49 @@ func (r *run) resolveName(setting, override string, to *string) {
 	}
 }
 
-// evaluateSetting returns the value of an attribute of the berth block; null is the empty string.
-func (r *run) evaluateSetting(a *syntax.Attribute) (text string, ok bool) {
-	src := r.settings.Body.Src
+// resolveEnabled evaluates the attribute enabled.
+func (r *run) resolveEnabled() {
+	a := r.setting(settingEnabled)
+	if a == nil {
+		return
+	}
+	v, ok := r.evaluateEarly(r.settings.Body.Src, a, "the berth block")
+	if !ok {
+		return
+	}
+	if enabled, err := convert.Convert(v, cty.Bool); err != nil || enabled.IsNull() {
+		r.refuseSetting(a, "Wrong value", "enabled is true or false, not %s.", diag.Describe(v))
+	} else {
+		r.disabled = enabled.False()
+	}
+}
+
+// checkEnabled reports whether the evaluation may go on; see Options.RequireEnabled.
+func (r *run) checkEnabled() bool {
+	if !r.disabled || !r.opts.RequireEnabled {
+		return true
+	}
+	r.diags = nil // a disabled stack needs no values for its other variables
+	r.refuseSetting(r.setting(settingEnabled), "Stack is disabled", "The stack %s has enabled = false, so it cannot be planned or applied. Check the variables. To remove its objects, run berth destroy with the same variables.", r.stack)
+	return false
+}
+
+// evaluateEarly evaluates an attribute that is needed before everything but the variables. If it has no value,
+// that is recorded in r.unresolved. where names its place in messages.
+func (r *run) evaluateEarly(src *syntax.Source, a *syntax.Attribute, where string) (_ cty.Value, ok bool) {
+	refuse := func(summary, detail string, args ...any) (cty.Value, bool) {
+		r.wrong(src, a.ExprAt, summary+" in "+where, detail, args...)
+		r.unresolved[a.Name] = unresolved{failed: true}
+		return cty.NilVal, false
+	}
+	what := a.Name
+	if what == settingEnabled {
+		what = "value of enabled"
+	}
 	mentions := mentionsOf(&syntax.Body{Src: src, Attrs: []syntax.Attribute{*a}}, nil, nil)
 	for _, m := range mentions {
 		if root := m.traversal.RootName(); root != "var" {
-			r.refuseSetting(a, "Wrong reference in the berth block", "The %s is needed before everything else, so it can refer only to variables, not to %q. Write text in quotes, and a variable as var.NAME.", a.Name, root)
-			return "", false
+			return refuse("Wrong reference", "The %s is needed before everything else, so it can refer only to variables, not to %q. Write text in quotes, and a variable as var.NAME.", what, root)
 		}
 	}
 	n := &node{address: "berth." + a.Name, src: src}
@@ -138,10 +175,18 @@ func (r *run) evaluateSetting(a *syntax.Attribute) (text string, ok bool) {
 	r.add(diags)
 	if failed := n.failed || diags.HasErrors(); failed || !v.IsKnown() {
 		r.unresolved[a.Name] = unresolved{failed: failed, variables: n.scope.vars}
-		return "", false
+		return cty.NilVal, false
 	}
 	if v.ContainsMarked() {
-		r.refuseSetting(a, "Sensitive value in the berth block", "The %s appears in plans and lists, so it cannot depend on a sensitive variable.", a.Name)
+		return refuse("Sensitive value", "The %s appears in plans and lists, so it cannot depend on a sensitive variable.", what)
+	}
+	return v, true
+}
+
+// evaluateSetting returns the value of an attribute of the berth block; null is the empty string.
+func (r *run) evaluateSetting(a *syntax.Attribute) (text string, ok bool) {
+	v, ok := r.evaluateEarly(r.settings.Body.Src, a, "the berth block")
+	if !ok {
 		return "", false
 	}
 	s, err := convert.Convert(v, cty.String)

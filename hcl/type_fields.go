@@ -14,7 +14,7 @@ import (
 func TypeOf(dir, name string, o Options) (*object.ResourceType, error) {
 	r := newRun(dir, o)
 	if bodies := r.read(); bodies != nil {
-		if _, ok := r.library(bodies); ok {
+		if _, ok := r.library(bodies, nil); ok {
 			_ = r.lib.readTypes(Options{}) // a type with mistakes may be another one
 			if t := r.lib.types[name]; t != nil {
 				return t.object, nil

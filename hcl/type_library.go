@@ -23,13 +23,8 @@ func (l *library) readTypes(o Options) hcl.Diagnostics {
 	l.types = map[string]*resourceType{}
 	blocks := func(kind string, f func(*directory, *syntax.Block)) {
 		for _, path := range keys(l.dirs) {
-			d := l.dirs[path]
-			for i := range d.bodies {
-				for j := range d.bodies[i].Blocks {
-					if k := &d.bodies[i].Blocks[j]; k.Kind == kind {
-						f(d, k)
-					}
-				}
+			for _, k := range l.dirs[path].blocks(kind) {
+				f(l.dirs[path], k)
 			}
 		}
 	}

@@ -132,8 +132,11 @@ func (r *run) giveBody(values map[string]given, body *syntax.Body, diags hcl.Dia
 		val, diags := a.Value(nil)
 		if report(diags); diags.HasErrors() {
 			val = cty.NilVal
-		} else if v.sensitive && v.typ == cty.String && val.Type() == cty.Number && !syntax.IsPlainNumber(string(at.SliceBytes(s.Data))) {
-			d := diag.At(at, "Secret written as a number", "The value of variable %q is a number, and its text changes when it becomes a string: 0123 becomes 123. Write it in quotation marks.", v.name)
+		} else if v.typ == cty.String && val.Type() == cty.Number && !syntax.IsPlainNumber(string(at.SliceBytes(s.Data))) {
+			d := diag.At(at, "String written as a number", "The value of variable %q is a number, and its text changes when it becomes a string: 0123 becomes 123, and 2024-01-02 becomes 2021. Write it in quotation marks.", v.name)
+			if v.sensitive {
+				d.Summary = "Secret written as a number"
+			}
 			d.Severity = hcl.DiagWarning
 			r.diags = append(r.diags, d)
 		}

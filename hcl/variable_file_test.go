@@ -102,6 +102,8 @@ func TestVariableFileMistakes(t *testing.T) {
 		{"type = number", "v: 0644", "1", "octal"},
 		{"type = number", "v: 1e99999999", "1", "too large"},
 		{passwordVariable, "{\n\"v\": hunter2}", "2", "Invalid JSON"},
+		{"type = string", "v=0123", "1", "String written as a number"},
+		{"type = string", "v=2024-01-02", "1", "String written as a number"},
 		{passwordVariable, "v = 0123", "1", "Secret written as a number"},
 		{passwordVariable, "service: a\nv: " + encrypted, "2", "<(sops --decrypt FILE)"},
 		{passwordVariable, "{\n\"data\": \"" + encrypted + "\"}", "2", "<(sops --decrypt FILE)"},

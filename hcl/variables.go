@@ -114,7 +114,7 @@ func (r *run) readVariable(k *syntax.Block) {
 			r.wrong(src, at, "Wrong default", "The default of variable %q does not fit: %s.", name, v.discreet(problem))
 			v.failed = true
 		} else {
-			v.def = val
+			v.def = mark.EditCiphertexts(val, mark.TrimCiphertext)
 		}
 	}
 	for i := range k.Body.Blocks {
@@ -198,24 +198,8 @@ func (r *run) assign() {
 			r.giveText(values, v, text, "the environment variable BERTH_VAR_"+name)
 		}
 	}
-	for _, name := range variableFileNames {
-		if file := filepath.Join(r.dir, name); exists(file) {
-			r.readVariableFile(values, file, variableFile{name: name, automatic: true})
-		}
-	}
-	var auto []string
-	for _, pattern := range []string{"*.auto.hclvars", "*.auto.hclvars.json"} {
-		files, err := filepath.Glob(filepath.Join(escapeGlob(r.dir), pattern))
-		if err != nil {
-			r.diags = append(r.diags, &hcl.Diagnostic{Severity: hcl.DiagError, Summary: "Cannot list the variable files", Detail: err.Error()})
-		}
-		auto = append(auto, files...)
-	}
-	slices.Sort(auto)
-	for _, file := range auto {
-		if !ignored(filepath.Base(file)) {
-			r.readVariableFile(values, file, variableFile{name: filepath.Base(file), automatic: true})
-		}
+	for _, file := range VariableFiles(r.dir) {
+		r.readVariableFile(values, file, variableFile{name: filepath.Base(file), automatic: true})
 	}
 	arguments := map[string]given{}
 	for _, a := range r.opts.Vars {
@@ -267,7 +251,7 @@ func (r *run) setValue(v *variable, values map[string]given) {
 			r.diags = append(r.diags, d)
 			v.failed = true
 		}
-		v.value = val
+		v.value = mark.EditCiphertexts(val, mark.TrimCiphertext)
 	case v.def != cty.NilVal:
 		v.value = v.def
 	case r.misread:
@@ -419,7 +403,18 @@ func exists(file string) bool {
 	return err == nil && !info.IsDir()
 }
 
-// escapeGlob escapes the special characters of patterns in a directory's name.
-func escapeGlob(dir string) string {
-	return strings.NewReplacer(`*`, `\*`, `?`, `\?`, `[`, `\[`, `\`, `\\`).Replace(dir)
+// VariableFiles returns the variable files that a configuration in a directory reads automatically, in order.
+func VariableFiles(dir string) (files []string) {
+	for _, name := range variableFileNames {
+		if file := filepath.Join(dir, name); exists(file) {
+			files = append(files, file)
+		}
+	}
+	entries, _ := os.ReadDir(dir) // reading the configuration reports the error
+	for _, e := range entries {
+		if strings.HasSuffix(strings.TrimSuffix(e.Name(), ".json"), ".auto.hclvars") && !ignored(e.Name()) {
+			files = append(files, filepath.Join(dir, e.Name()))
+		}
+	}
+	return files
 }

@@ -2,6 +2,7 @@ package funcs
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/zclconf/go-cty/cty"
@@ -10,6 +11,8 @@ import (
 )
 
 var errCiphertext = errors.New("an argument is encrypted, and only the masters can decrypt it; compute the final value first, and encrypt that")
+
+var errEncryptedLines = fmt.Errorf("a string with several lines cannot have a ciphertext here, but jsonencode accepts it and also writes valid YAML: %w", errCiphertext)
 
 // choosing are the functions that can leave an argument out of their result without computing anything from it.
 var choosing = []string{"coalesce", "issensitive", "lookup", "type"}

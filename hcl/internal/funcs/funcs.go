@@ -148,7 +148,7 @@ func withoutPanics(name string, fn function.Function) function.Function {
 			return t, say(args, err)
 		},
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			v, err := fn.Call(args)
+			v, err := callComposing(name, fn, args)
 			if consumesCiphertext(name, args, v) {
 				return cty.DynamicVal, errCiphertext
 			}

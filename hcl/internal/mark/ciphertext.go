@@ -1,8 +1,11 @@
 package mark
 
 import (
+	"strings"
+
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/berthdev/berth/cluster/composed"
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -21,4 +24,27 @@ func ContainsCiphertext(v cty.Value) bool {
 		}
 	}
 	return false
+}
+
+// EditCiphertexts returns a value with the results of edit in place of the strings that have ciphertexts.
+func EditCiphertexts(v cty.Value, edit func(string) string) cty.Value {
+	if !ContainsCiphertext(v) {
+		return v
+	}
+	out, _ := cty.Transform(v, func(_ cty.Path, e cty.Value) (cty.Value, error) { // the function returns no error
+		if text, marks := e.Unmark(); text.Type() == cty.String && ContainsCiphertext(text) {
+			return cty.StringVal(edit(text.AsString())).WithMarks(marks), nil
+		}
+		return e, nil
+	})
+	return out
+}
+
+// TrimCiphertext removes the white space around a text that is one ciphertext. The final newline of its file or
+// heredoc would otherwise become a part of a longer string.
+func TrimCiphertext(text string) string {
+	if composed.Split(text).Whole() {
+		return strings.TrimFunc(text, composed.IsSpace)
+	}
+	return text
 }
