@@ -19,6 +19,10 @@ type Backups interface {
 // progressPeriod is how often the progress of a transfer is reported; each report is an entry of the masters' log.
 const progressPeriod = 2 * time.Second
 
+// abortTime is how long paused pods wait for the end of a transfer that was cancelled. One that hangs in the kernel,
+// for example on a network share, must not keep them stopped.
+const abortTime = 3 * time.Second
+
 // errWithdrawn ends a transfer whose task the volume no longer has.
 var errWithdrawn = errors.New("the task was withdrawn")
 
@@ -29,16 +33,24 @@ func (k *volumes) transfer(ctx context.Context, v *volumeState, x *object.Persis
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	k.mu.Lock()
+	v.transfer, v.cancel = t.ID, cancel
+	v.endWithdrawn()
+	k.mu.Unlock()
+	if t.Pause {
+		resume, err := k.pauseWriters(ctx, x)
+		if err != nil {
+			return nil, err
+		}
+		defer resume()
+		defer context.AfterFunc(ctx, func() { time.AfterFunc(abortTime, resume) })()
+	}
 	if limit := t.Backup.Limit; limit > 0 {
 		late := time.AfterFunc(limit.D(), func() {
 			cancel(fmt.Errorf("its last changes were not saved within %s, so its writer starts again; raise max_stop, or back up a dump", limit))
 		})
 		defer late.Stop()
 	}
-	k.mu.Lock()
-	v.transfer, v.cancel = t.ID, cancel
-	v.endWithdrawn()
-	k.mu.Unlock()
 	reported := time.Now()
 	saved, err := k.a.cfg.Backups.Do(ctx, x, t, func(p object.Transfer) {
 		k.mu.Lock()
@@ -49,8 +61,8 @@ func (k *volumes) transfer(ctx context.Context, v *volumeState, x *object.Persis
 			k.report(v, data)
 		}
 	})
-	if err != nil && ctx.Err() != nil {
-		err = context.Cause(ctx)
+	if ctx.Err() != nil && (err != nil || t.Pause) { // the writers may have started before the end of the backup
+		return nil, context.Cause(ctx)
 	}
 	return saved, err
 }

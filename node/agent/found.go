@@ -9,22 +9,26 @@ import (
 // finder is a Storage that can list the data that it has.
 type finder interface {
 	Found(classes []*object.VolumeClass) []object.FoundVolume
+	Moved() []object.VolumeSource
 	Exists(ctx context.Context, v *object.VolumeSource) (bool, error)
 	CheckCurrent(v *object.VolumeSource) error
 }
 
 // reportFound reports data for which the masters have given this node no volume, such as that of volumes
-// which are newer than a restored snapshot of the cluster. They ignore what they know by now.
+// which are newer than a restored snapshot of the cluster. They ignore what they know by now. If they ask for a
+// scan, it reports all data, and what moves have taken away.
 func (k *volumes) reportFound(ctx context.Context, classes []*object.VolumeClass) {
 	storage, ok := k.a.cfg.Storage.(finder)
+	scan := k.a.reports.askedScan()
 	if !ok || !k.a.reports.knows(object.FoundVolumesSince) {
+		k.a.reports.putFound(nil, scan)
 		return
 	}
 	known := map[string]bool{}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, v := range k.all {
-		known[v.object.Spec.Source.ID] = true
+		known[v.object.Spec.Source.ID] = scan == ""
 	}
 	if k.scanning {
 		k.scanDue = true
@@ -43,13 +47,38 @@ func (k *volumes) reportFound(ctx context.Context, classes []*object.VolumeClass
 				unknown = append(unknown, x)
 			}
 		}
-		k.a.reports.putFound(unknown)
+		if scan != "" {
+			unknown = withMoved(unknown, storage.Moved())
+		}
+		k.a.reports.putFound(unknown, scan)
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		if k.scanning = false; k.scanDue {
 			k.kick()
 		}
 	})
+}
+
+// withMoved marks the data that moves have taken elsewhere, and adds that of which no copy is left.
+func withMoved(found []object.FoundVolume, moved []object.VolumeSource) []object.FoundVolume {
+	at := map[string]int{}
+	for i := range found {
+		at[found[i].Source.ID] = i
+	}
+	for _, source := range moved {
+		if i, ok := at[source.ID]; !ok {
+			found = append(found, object.FoundVolume{Source: source, Moved: true, Gone: true})
+		} else if found[i].Source.Epoch <= source.Epoch {
+			found[i].Source, found[i].Moved = source, true
+		}
+	}
+	return found
+}
+
+func (r *reporter) askedScan() object.History {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.scan
 }
 
 // checkCurrent returns an error if the node refuses to give a volume to pods because of a move that the

@@ -10,8 +10,7 @@ import (
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
-// imagesPeriod is how often the node looks which images it has. The masters' scheduler may prefer
-// nodes that have a pod's images, and a write for each pull would cost them more than that is worth.
+// imagesPeriod is how often the node looks which images it has, unless it has pulled one.
 const imagesPeriod = 2 * time.Minute
 
 // presentImages are the images of the node as its status has them.
@@ -28,11 +27,21 @@ func (p *presentImages) now() []string {
 	return p.list
 }
 
+// outdate makes the next check of the node list the images, so that a revert finds those that were just pulled.
+func (p *presentImages) outdate() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.listed = time.Time{}
+}
+
 // updateImages lists the images again if the last list is old. If the runtime does not answer, that
 // list stays.
 func (a *Agent) updateImages(ctx context.Context) {
 	a.images.mu.Lock()
 	due := a.images.listed.IsZero() || time.Since(a.images.listed) >= imagesPeriod
+	if due {
+		a.images.listed = time.Now()
+	}
 	a.images.mu.Unlock()
 	if !due {
 		return
@@ -42,7 +51,6 @@ func (a *Agent) updateImages(ctx context.Context) {
 	found, err := a.cfg.Runtime.ListImages(ctx)
 	a.images.mu.Lock()
 	defer a.images.mu.Unlock()
-	a.images.listed = time.Now()
 	if err == nil {
 		a.images.list = digestsOf(found)
 	}

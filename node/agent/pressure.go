@@ -45,7 +45,9 @@ type shortage struct {
 // claim is what a pod uses of a resource, and how much it has declared.
 type claim struct {
 	w             *worker
+	namespace     string
 	priority      int
+	unapproved    int // further priority that counts only within the namespace
 	used, allowed int64
 }
 
@@ -59,6 +61,19 @@ func compareClaims(x, y claim) int {
 		return 1
 	}
 	return cmp.Or(cmp.Compare(within(x), within(y)), cmp.Compare(x.priority, y.priority), cmp.Compare(y.used-y.allowed, x.used-x.allowed))
+}
+
+// firstToEvict chooses a namespace by the approved priorities, and then one of its pods by their full priorities.
+func firstToEvict(claims []claim) claim {
+	namespace := slices.MinFunc(claims, compareClaims).namespace
+	var own []claim
+	for _, c := range claims {
+		if c.namespace == namespace {
+			c.priority += c.unapproved
+			own = append(own, c)
+		}
+	}
+	return slices.MinFunc(own, compareClaims)
 }
 
 // watchPressure evicts pods, one at a time, while the node is short of something.
@@ -86,14 +101,15 @@ func (a *Agent) relieve(ctx context.Context, s shortage) bool {
 			continue
 		}
 		if c, helps := s.claim(ctx, w); helps {
-			c.w, c.priority = w, w.pod.Spec.Pod.Priority
+			c.w, c.namespace = w, w.pod.Namespace
+			c.priority, c.unapproved = w.pod.Spec.Pod.Priority-w.pod.Spec.UnapprovedPriority, w.pod.Spec.UnapprovedPriority
 			claims = append(claims, c)
 		}
 	}
 	if len(claims) == 0 {
 		return false
 	}
-	first := slices.MinFunc(claims, compareClaims)
+	first := firstToEvict(claims)
 	a.mu.Lock()
 	a.recovery, a.recovered = fmt.Sprintf("it ran short of %s and evicted pod %s; it takes pods again when it has recovered", s.of, first.w.key), time.Now().Add(recoveryTime)
 	a.mu.Unlock()

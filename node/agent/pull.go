@@ -38,6 +38,9 @@ func (a *Agent) ensureImage(ctx context.Context, namespace string, t *object.Pod
 		if ambiguous != "" && errors.As(err, &refused) && refused.Fault == container.ImageUnauthorized {
 			refused.Hint = fmt.Sprintf("The secret %s was not used, because the pod has images of several registries. Name its registry in the key %q", ambiguous, object.RegistryHost)
 		}
+		if got.Pulled {
+			a.images.outdate()
+		}
 		if err == nil && got.Pulled && ref != image {
 			a.reports.addEvent(object.NodeEvent{Reason: "image_pulled", Message: "pulled " + got.Name + " as " + image})
 		}

@@ -60,8 +60,10 @@ type reporter struct {
 
 	inventory func() *object.Inventory // optional
 
-	repeatPods func()         // queues the statuses of all pods again
-	masterList func([]string) // receives the addresses of all masters; optional
+	scan, scanned object.History // what the masters ask for, and what found answers; guarded by mu
+	rescan        func()         // optional
+	repeatPods    func()         // queues the statuses of all pods again
+	masterList    func([]string) // receives the addresses of all masters; optional
 }
 
 // reportEntry is a queued status with the channels of those who wait until it is sent.
@@ -134,6 +136,7 @@ func (r *reporter) setStatus(s object.NodeStatus) {
 	defer r.mu.Unlock()
 	if have := r.newest; have != nil && have.Condition == s.Condition && have.Message == s.Message && have.Address == s.Address && have.Network == s.Network &&
 		have.CPU == s.CPU && have.Memory == s.Memory && have.Pods == s.Pods && maps.Equal(have.Attributes, s.Attributes) &&
+		slices.Equal(have.SnapshotClasses, s.SnapshotClasses) &&
 		maps.Equal(have.Room, s.Room) && maps.Equal(have.Trouble, s.Trouble) && slices.Equal(have.Images, s.Images) && reflect.DeepEqual(have.Devices, s.Devices) {
 		return
 	}
@@ -185,10 +188,10 @@ func (r *reporter) putVolume(v object.VolumeReport) {
 }
 
 // putFound queues data for which the node knows no volume.
-func (r *reporter) putFound(found []object.FoundVolume) {
+func (r *reporter) putFound(found []object.FoundVolume, scanned object.History) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.found = found; len(found) > 0 {
+	if r.found, r.scanned = found, scanned; len(found) > 0 || scanned != "" {
 		r.kick()
 	}
 }
@@ -280,6 +283,9 @@ func (r *reporter) run(ctx context.Context) {
 			}
 			format = answer.Format
 			r.trust.announce(answer.Trust)
+			if answer.Scan != "" && !answer.Resync && r.rescan != nil {
+				r.rescan()
+			}
 			if r.masterList != nil {
 				r.masterList(answer.Masters)
 			}
@@ -349,7 +355,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 	if report.Status == nil && (r.first || r.resync) {
 		report.Status = r.last
 	}
-	report.Found, r.found = r.found, nil
+	report.Found, report.Scanned, r.found, r.scanned = r.found, r.scanned, nil, ""
 	report.Load, r.load = r.load, nil
 	for _, signal := range []chan struct{}{r.wake, r.gathered} { // this report has all that they announce
 		select {
@@ -390,6 +396,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 		}
 		maps.DeleteFunc(r.pulls, func(_ object.Ref, x object.ImagePullReport) bool { return slices.Contains(report.Pulls, x) })
 		r.traffic.delivered()
+		r.scan = answer.Scan
 		r.setMeasures(answer.Measure)
 		for _, e := range sent {
 			e.release()

@@ -56,7 +56,7 @@ func cutShort(p *object.Pod, s *container.Status) bool {
 
 // countAttempt makes the next attempt follow the adopted one; worker.mu is held.
 func (r *runner) countAttempt() {
-	r.attempt, r.last, r.status.Restarts = r.adopted.Attempt, r.adopted.ID, r.adopted.Attempt
+	r.attempt, r.last, r.status.Restarts = r.adopted.Attempt, r.adopted.ID, r.restartsAt(r.adopted.Attempt)
 	r.adopted = nil
 }
 

@@ -148,7 +148,7 @@ func (r *runner) attemptOnce(ctx context.Context) (outcome, bool) {
 			r.w.change(func(*object.PodStatus) {
 				r.started = true
 				r.status.ID, r.status.Started = s.ID, s.Started.UTC().Round(0)
-				r.status.Restarts = max(r.status.Restarts, s.Attempt)
+				r.status.Restarts = max(r.status.Restarts, r.restartsAt(s.Attempt))
 			})
 			o := outcome{code: s.ExitCode, oom: s.OOM, nodeOOM: s.NodeOOM, at: s.Finished, ran: s.Finished.Sub(s.Started), cut: r.cut}
 			if r.cut {
@@ -175,7 +175,7 @@ func (r *runner) takeOver(s *container.Status) {
 		r.status.Devices = devices
 		r.started, r.running = true, s.ID // adopt has set its versions
 		r.status.State, r.status.ID, r.status.Started = "running", s.ID, s.Started.UTC().Round(0)
-		r.status.Restarts = max(r.status.Restarts, s.Attempt)
+		r.status.Restarts = max(r.status.Restarts, r.restartsAt(s.Attempt))
 		if s.Image != "" {
 			r.status.Image = s.Image
 		}
@@ -292,6 +292,7 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 		r.attempt++
 		r.expectExit(r.attempt)
 		r.w.mu.Lock()
+		r.status.Pauses = min(r.status.Pauses, r.attempt) // the attempts begin again if the containers were removed
 		r.setVersions(r.w.applied)
 		r.w.mu.Unlock()
 		if started, err = r.w.a.cfg.Runtime.StartContainer(ctx, spec); err != nil {
@@ -308,7 +309,7 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 			// An attempt that did not start counts like one that ended, so that a rollout whose
 			// containers cannot be started fails as soon.
 			r.w.change(func(*object.PodStatus) {
-				r.status.Restarts, r.status.Reason, r.status.Message = r.attempt, "cannot_start", problem.Error()
+				r.status.Restarts, r.status.Reason, r.status.Message = r.restartsAt(r.attempt), "cannot_start", problem.Error()
 			})
 			return problem
 		}
@@ -325,7 +326,7 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 	r.w.change(func(*object.PodStatus) {
 		r.started, r.running, r.status.Devices = true, started.ID, devices
 		r.status.State, r.status.ID, r.status.Started, r.status.Finished = "running", started.ID, began, time.Time{}
-		r.status.Restarts = r.attempt
+		r.status.Restarts = r.restartsAt(r.attempt)
 		r.status.ExitCode, r.status.Reason, r.status.Message = 0, "", ""
 		if started.Image != "" {
 			r.status.Image = started.Image

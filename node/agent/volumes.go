@@ -44,6 +44,8 @@ type volumes struct {
 	work    sync.WaitGroup
 
 	scanning bool // reportFound is looking for data; guarded by mu
+
+	snapshotClasses []string // as in object.NodeStatus; guarded by mu
 }
 
 // volumeState is what the node knows about a volume; guarded by volumes.mu.
@@ -79,6 +81,12 @@ func (k *volumes) roomNow() (room map[string]object.Bytes, trouble map[string]st
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.room, k.trouble
+}
+
+func (k *volumes) snapshotClassesNow() []string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.snapshotClasses
 }
 
 // watch follows the volumes and classes until ctx ends. It connects only once there are any, which
@@ -252,10 +260,9 @@ func (k *volumes) classesNow() []*object.VolumeClass {
 // isDisturbed reports whether a pod of this node has to end before the task of a volume can begin. The masters do
 // not wait for a pod with a shared volume whose row was deleted, for example while this node was unreachable.
 func (k *volumes) isDisturbed(x *object.PersistentVolume) bool {
-	disturbs := func(m object.PodVolume) bool { return m.Source.ID == x.Spec.Source.ID && x.Spec.Task.Disturbs(&m) }
 	return !x.Refilling() && slices.ContainsFunc(k.a.currentWorkers(), func(w *worker) bool {
 		p := object.Pod{Status: w.current()}
-		return !p.Terminal() && slices.ContainsFunc(w.pod.Spec.Volumes, disturbs)
+		return !p.Terminal() && w.disturbs(x) && !(x.Spec.Task.Pause && w.resting.Load())
 	})
 }
 
@@ -274,7 +281,7 @@ func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 	case t != nil && t.Granted && t.ID != v.data.Done && (t.ID != v.retries || !time.Now().Before(v.retry)):
 		again := t.ID == v.last.Done // the masters do not have the report yet
 		k.mu.Unlock()
-		if !again && k.isDisturbed(x) {
+		if !again && !t.Pause && k.isDisturbed(x) {
 			return time.Now().Add(time.Second)
 		}
 		k.mu.Lock()
@@ -313,6 +320,9 @@ func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 	return v.next
 }
 
+// erased is the trouble of a volume that has had data, of which the node finds neither files nor records.
+const erased = "its data is missing on its node. If the disk with the node's volumes is not mounted, mount it; if the data is lost, restore a backup with berth backup restore"
+
 // measure measures a volume's data, and reports it if it has changed enough for an entry of the
 // masters' log. It returns false after an error.
 func (k *volumes) measure(ctx context.Context, v *volumeState, x *object.PersistentVolume) bool {
@@ -334,6 +344,8 @@ func (k *volumes) measure(ctx context.Context, v *volumeState, x *object.Persist
 		data.Trouble = outdated.Error()
 	} else if err != nil {
 		data.Trouble = err.Error()
+	} else if data.Written.IsZero() && !x.Status.InUse.IsZero() && !x.Busy() && !x.Destroyed() {
+		data.Trouble = erased
 	} else if v.stuck != "" {
 		data.Trouble = v.stuck
 	}
@@ -422,13 +434,22 @@ func (k *volumes) carryOut(ctx context.Context, v *volumeState, x *object.Persis
 	k.report(v, data)
 }
 
+// snapshotter is a Storage that can copy the volumes of some classes while pods write them.
+type snapshotter interface {
+	SnapshotClasses(classes []*object.VolumeClass) []string
+}
+
 // measureRoom measures the space for volumes, and reports it if it has changed considerably.
 func (k *volumes) measureRoom(classes []*object.VolumeClass) {
 	room, trouble := k.a.cfg.Storage.Room(classes)
+	var instant []string
+	if storage, ok := k.a.cfg.Storage.(snapshotter); ok {
+		instant = storage.SnapshotClasses(classes)
+	}
 	k.mu.Lock()
-	same := maps.Equal(trouble, k.trouble) && maps.EqualFunc(room, k.room, func(a, b object.Bytes) bool { return max(a-b, b-a) <= max(a, b)/20 })
+	same := slices.Equal(instant, k.snapshotClasses) && maps.Equal(trouble, k.trouble) && maps.EqualFunc(room, k.room, func(a, b object.Bytes) bool { return max(a-b, b-a) <= max(a, b)/20 })
 	if !same {
-		k.room, k.trouble = room, trouble
+		k.room, k.trouble, k.snapshotClasses = room, trouble, instant
 	}
 	k.mu.Unlock()
 	if !same {

@@ -212,3 +212,18 @@ func TestEnforcedVolumesGrow(t *testing.T) {
 		}
 	})
 }
+
+func TestErasedVolumeIsReported(t *testing.T) {
+	inBubble(t, fake.Script{}, func(w *world) {
+		w.m.keepVolume(100 << 20)
+		w.m.mu.Lock()
+		used := w.m.storage[dataRef].Clone().(*object.PersistentVolume)
+		used.Status.InUse = time.Now()
+		w.m.store(used)
+		w.m.mu.Unlock()
+		time.Sleep(time.Minute)
+		if is, _ := w.m.volumeData(); !strings.Contains(is.Trouble, "its data is missing") {
+			t.Errorf("%+v", is)
+		}
+	})
+}

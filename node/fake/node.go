@@ -344,9 +344,11 @@ func now() time.Time { return time.Now().UTC().Round(0) }
 func (n *Node) report(ctx context.Context) {
 	heartbeat := 5 * time.Second
 	first, resync, measure, trust := true, false, false, 0
+	var scan object.History
 	for ctx.Err() == nil {
 		r, frozen := n.batch(first || resync)
-		r.Trust = trust // its pods have no credentials to renew
+		r.Trust = trust  // its pods have no credentials to renew
+		r.Scanned = scan // it has only the data that the masters know
 		if resync {
 			r.Inventory = n.inventory()
 		}
@@ -363,6 +365,7 @@ func (n *Node) report(ctx context.Context) {
 				continue
 			}
 			first, resync, measure, trust = false, answer.Resync, answer.Measure, answer.Trust
+			scan = answer.Scan
 			n.data.found(answer.Storage)
 			if answer.Heartbeat > 0 {
 				heartbeat = answer.Heartbeat.D()
@@ -372,7 +375,7 @@ func (n *Node) report(ctx context.Context) {
 		if measure {
 			t.Reset(min(heartbeat, object.LoadPeriod))
 		}
-		if resync {
+		if resync || scan != "" {
 			t.Reset(min(heartbeat, 200*time.Millisecond))
 		}
 		select {

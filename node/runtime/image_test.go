@@ -433,10 +433,12 @@ func TestFullDisk(t *testing.T) {
 	for what, bring := range map[string]func() error{
 		"import": func() error { _, err := r.ImportImage(t.Context(), bytes.NewReader(archive.Bytes())); return err },
 		"copy": func() error {
-			blob := container.Blob{Digest: fmt.Sprintf("sha256:%x", sha256.Sum256(archive.Bytes())), Size: int64(archive.Len())}
+			// A copy is not unpacked, so its blob alone must exceed the disk.
+			data := bytes.Repeat(archive.Bytes(), 2)
+			blob := container.Blob{Digest: fmt.Sprintf("sha256:%x", sha256.Sum256(data)), Size: int64(len(data))}
 			return r.StoreImage(t.Context(), container.Import{Repository: "test/large", Blobs: []container.Blob{blob},
 				Fetch: func(_ container.Blob, write func(io.Reader) error) error {
-					return write(bytes.NewReader(archive.Bytes()))
+					return write(bytes.NewReader(data))
 				}})
 		},
 		"pull": func() error {

@@ -3,7 +3,6 @@ package storage
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,8 +13,8 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// backupSuffix ends the name of the mount point at which a backup program sees a volume.
-const backupSuffix = ".backup"
+// fetchedDirectory, in the node's own directory, receives the backups of volumes on which root cannot set owners.
+const fetchedDirectory = ".fetched"
 
 // BackUp calls save with a directory that has the data of a volume, as a task describes it: the data itself, or
 // a snapshot of it if the task is consistent although pods go on writing.
@@ -25,14 +24,18 @@ func (s *Storage) BackUp(ctx context.Context, v *object.VolumeSource, t *object.
 		if there, err := exists(dir); err != nil || !there {
 			return errors.Join(err, &missingError{dir})
 		}
+		if err := s.checkRestored(v); err != nil {
+			return err
+		}
 		switch {
 		case t.Backup.Early:
 			err = flush(dir)
 		case !t.Live:
 			err = markChanged(dir, t.Backup.Copy.Time, step)
-		case !copiesAtOnce(dir):
-			err = errors.New("its file system cannot copy it while it is being written to")
 		default:
+			if err := requireInstantCopy(dir, step); err != nil {
+				return err
+			}
 			dir = filepath.Join(p.snapshots, partial+"backup")
 			defer func() { err = errors.Join(err, removeTree(dir, func() error { return nil })) }()
 			if err = os.MkdirAll(p.snapshots, 0o700); err == nil {
@@ -60,11 +63,25 @@ func (s *Storage) Fetch(ctx context.Context, v *object.VolumeSource, t *object.V
 		if err := os.MkdirAll(scratch, 0o700); err != nil {
 			return err
 		}
+		install := adopt
+		if isSquashed(scratch) {
+			local := s.markPath(fetchedDirectory, v)
+			if err := errors.Join(os.Remove(scratch), removeTree(local, step), os.MkdirAll(local, 0o700)); err != nil {
+				return err
+			}
+			scratch, install = local, copyTree
+		}
 		if err = requireRoom(scratch, t.Backup.Copy.Size); err == nil {
 			err = s.expose(ctx, v, scratch, 0, step, func(ctx context.Context, dir string) error { return fetch(ctx, filepath.Join(dir, "data")) })
 		}
 		if err == nil {
-			err = p.createAtomically(to, func(made string) error { return adopt(filepath.Join(scratch, "data"), made, step) })
+			err = p.createAtomically(to, func(made string) error {
+				fetched := filepath.Join(scratch, "data")
+				if is, err := os.Lstat(fetched); err != nil || !is.IsDir() {
+					return errors.Join(err, errors.New("the backup does not contain a directory"))
+				}
+				return install(fetched, made, step)
+			})
 		}
 		return errors.Join(err, removeTree(scratch, func() error { return nil }))
 	})
@@ -122,30 +139,9 @@ func (s *Storage) withTask(ctx context.Context, v *object.VolumeSource, f func(c
 	return err
 }
 
-// expose calls f with a mount of dir on which the kernel follows no symbolic links. A backup program runs as
-// root and opens files by their paths, so a pod that replaced a directory by a link at the right moment could
-// otherwise lead it to the files of the node.
-func (s *Storage) expose(ctx context.Context, v *object.VolumeSource, dir string, flags uintptr, step stepFunc, f func(ctx context.Context, dir string) error) (err error) {
-	point := filepath.Join(s.mounts, v.ID+backupSuffix)
-	if err := errors.Join(unmount(point), os.MkdirAll(point, 0o700)); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, unmount(point)) }()
-	if err := unix.Mount(dir, point, "", unix.MS_BIND, ""); err != nil {
-		return fmt.Errorf("cannot mount %s: %w", dir, err)
-	}
-	if err := unix.Mount("", point, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_NOSYMFOLLOW|unix.MS_NODEV|flags, ""); err != nil {
-		return fmt.Errorf("cannot protect the mount of %s: %w", dir, err)
-	}
-	return whileAnswering(dir, step, func() error { return f(ctx, point) })
-}
-
 // adopt makes a fetched directory the data at another path, and writes it to the disk. On btrfs, data has to be
 // a subvolume, into which files cannot be renamed; their copies share the content.
 func adopt(from, to string, step stepFunc) error {
-	if is, err := os.Lstat(from); err != nil || !is.IsDir() {
-		return errors.Join(err, errors.New("the backup does not contain a directory"))
-	}
 	if err := makeData(to); err != nil {
 		return err
 	}
@@ -166,7 +162,7 @@ func adopt(from, to string, step stepFunc) error {
 // flush writes everything on the file system of a path to its disk. Afterwards, the next write to a
 // memory-mapped file changes its times again.
 func flush(path string) error {
-	f, err := os.Open(path)
+	f, err := openTop(path)
 	if err != nil {
 		return err
 	}
@@ -179,31 +175,24 @@ func flush(path string) error {
 // mapped page that is dirty already, leaves the times as they are.
 func markChanged(dir string, since time.Time, step stepFunc) error {
 	since = since.Add(-time.Second)
-	var walk func(dir *os.File) error
-	walk = func(dir *os.File) error {
-		return eachEntry(dir, step, func(name string, s *unix.Stat_t) error {
-			kind := s.Mode & unix.S_IFMT
-			if kind != unix.S_IFDIR && (kind != unix.S_IFREG || time.Unix(s.Ctim.Unix()).Before(since)) {
-				return nil
-			}
-			f, err := openIn(dir, name, 0)
-			if err != nil {
-				return err
-			}
-			defer f.Close()
-			if kind == unix.S_IFDIR {
-				return walk(f)
-			}
-			if err := unix.Fchmod(int(f.Fd()), s.Mode&0o7777); err != nil {
-				return &fs.PathError{Op: "chmod", Path: f.Name(), Err: err}
-			}
-			return nil
-		})
-	}
-	top, err := os.Open(dir)
+	top, err := openTop(dir)
 	if err != nil {
 		return err
 	}
 	defer top.Close()
-	return walk(top)
+	return walkTree(top, step, func(dir *os.File, name string, s *unix.Stat_t) error {
+		if s.Mode&unix.S_IFMT != unix.S_IFREG || time.Unix(s.Ctim.Unix()).Before(since) {
+			return nil
+		}
+		f, err := openIn(dir, name, 0)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		err = retryAsOwner(f, "", func() error { return unix.Fchmod(int(f.Fd()), s.Mode&0o7777) })
+		if err != nil && !errors.Is(err, unix.EROFS) { // no pod has written to a read-only mount
+			return &fs.PathError{Op: "chmod", Path: f.Name(), Err: err}
+		}
+		return nil
+	})
 }

@@ -24,7 +24,7 @@ func (s *Storage) Found(classes []*object.VolumeClass) []object.FoundVolume {
 			addDirectory(found, d.Path, d.Path)
 		}
 	}
-	marked := slices.Concat(s.marked(knownDirectory), s.marked(partialDirectory))
+	marked := slices.Concat(s.marked(partialDirectory), s.marked(knownDirectory))
 	for _, v := range marked {
 		if _, seen := found[v.ID]; v.Remote {
 			found[v.ID] = object.FoundVolume{}
@@ -40,6 +40,9 @@ func (s *Storage) Found(classes []*object.VolumeClass) []object.FoundVolume {
 	}
 	return slices.SortedFunc(maps.Values(found), func(a, b object.FoundVolume) int { return strings.Compare(a.Source.ID, b.Source.ID) })
 }
+
+// Moved returns the data that this node has handed over to another place, as it was at that time.
+func (s *Storage) Moved() []object.VolumeSource { return s.marked(handedDirectory) }
 
 // Exists reports whether data that Found has returned is still there. A mark says only that this node has
 // used data on network storage, which another node may have moved or purged since.

@@ -21,6 +21,8 @@ type usage struct {
 	onDisk  object.Bytes // if it differs from used, for files whose space is allocated completely
 	// changing is the size of the files that were written within changingTime.
 	changing object.Bytes
+	// nested means that some directories are on other file systems, or are btrfs subvolumes of their own.
+	nested bool
 }
 
 // changingTime is how long a file counts as being written. A move has to compare such files during its pause.
@@ -37,7 +39,6 @@ const listed = 1024
 func measureTree(dir string, step stepFunc) (usage, error) {
 	var u usage
 	seen, recent := map[inode]bool{}, time.Now().Add(-changingTime)
-	var walk func(dir *os.File) error
 	count := func(s *unix.Stat_t) {
 		if s.Nlink > 1 && s.Mode&unix.S_IFMT != unix.S_IFDIR {
 			i := inode{s.Dev, s.Ino}
@@ -55,24 +56,7 @@ func measureTree(dir string, step stepFunc) (usage, error) {
 			u.changing += object.Bytes(s.Blocks) * 512
 		}
 	}
-	walk = func(dir *os.File) error {
-		return eachEntry(dir, step, func(name string, s *unix.Stat_t) error {
-			count(s)
-			if s.Mode&unix.S_IFMT != unix.S_IFDIR {
-				return nil
-			}
-			sub, err := openIn(dir, name, unix.O_DIRECTORY)
-			if errors.Is(err, fs.ErrNotExist) {
-				return nil
-			}
-			if err != nil {
-				return err
-			}
-			defer sub.Close()
-			return walk(sub)
-		})
-	}
-	top, err := os.Open(dir)
+	top, err := openTop(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return u, nil
 	}
@@ -85,7 +69,31 @@ func measureTree(dir string, step stepFunc) (usage, error) {
 		return u, err
 	}
 	u.written = is.ModTime()
-	return u, walk(top)
+	device := is.Sys().(*syscall.Stat_t).Dev
+	err = walkTree(top, step, func(_ *os.File, _ string, s *unix.Stat_t) error {
+		count(s)
+		u.nested = u.nested || s.Dev != device
+		return nil
+	})
+	return u, err
+}
+
+// walkTree calls f for everything below a directory, parents first. Files may be deleted meanwhile.
+func walkTree(dir *os.File, step stepFunc, f func(dir *os.File, name string, s *unix.Stat_t) error) error {
+	return eachEntry(dir, step, func(name string, s *unix.Stat_t) error {
+		if err := f(dir, name, s); err != nil || s.Mode&unix.S_IFMT != unix.S_IFDIR {
+			return err
+		}
+		sub, err := openIn(dir, name, unix.O_DIRECTORY)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		defer sub.Close()
+		return walkTree(sub, step, f)
+	})
 }
 
 // eachEntry calls f for each entry of a directory, except those that are deleted meanwhile.

@@ -79,6 +79,10 @@ func (s *Storage) writeMark(directory string, v *object.VolumeSource) error {
 	if err != nil {
 		return err
 	}
+	return s.writeMarkText(directory, v, text)
+}
+
+func (s *Storage) writeMarkText(directory string, v *object.VolumeSource, text string) error {
 	if err := os.MkdirAll(filepath.Join(s.own, directory), 0o700); err != nil {
 		return err
 	}
@@ -103,7 +107,11 @@ func (s *Storage) isPartial(v *object.VolumeSource) bool {
 
 // checkCurrent returns an error if pods must not use the data, because a move has not completed it or has
 // taken it elsewhere. Only masters with an outdated state, or an outdated checkpoint, ask for such data.
+// It also returns the error of checkRestored.
 func (s *Storage) checkCurrent(v *object.VolumeSource) error {
+	if err := s.checkRestored(v); err != nil {
+		return err
+	}
 	if s.isPartial(v) {
 		return errors.New("this node has only an unfinished copy of its data")
 	}

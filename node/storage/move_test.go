@@ -174,12 +174,15 @@ func TestMoveKeepsEverything(t *testing.T) {
 			}
 			m.must(os.Truncate(m.path("holes"), 8*mib), os.Link(m.path("dir/file"), m.path("link")), os.Symlink("/etc", m.path("outside")),
 				unix.Mkfifo(m.path("pipe"), 0o640), os.Chown(m.data, 999, 998), os.Chown(m.path("program"), 70000, 5), os.Chmod(m.path("program"), 0o755|fs.ModeSetuid),
-				unix.Setxattr(m.path("holes"), "user.colour", []byte("red"), 0))
+				unix.Setxattr(m.path("holes"), "user.colour", []byte("red"), 0), unix.Setxattr(m.path("holes"), "user.rsync.%stat", []byte("100644 0,0 7:7"), 0))
 			m.must(m.round(object.MoveCopying))
 			write(t, m.path("late"), "after the first copy")
 			before, err := m.from.Measure(t.Context(), &m.old.Source)
 			m.must(err)
 			dir := m.finish()
+			if _, err := unix.Getxattr(filepath.Join(dir, "holes"), "user.rsync.%stat", nil); err != nil {
+				t.Errorf("the attribute of rsync --fake-super: %v", err)
+			}
 
 			after, err := m.to.Measure(t.Context(), &m.next.Source)
 			m.must(err)

@@ -60,7 +60,7 @@ func (s *Storage) measure(ctx context.Context, v *object.VolumeSource, step step
 	if u.size > 0 && time.Since(u.written) < changingTime { // the files in a file system of its own were not examined
 		u.changing = u.used
 	}
-	data.Live, data.Size, data.Changing = copiesAtOnce(p.data), u.size, u.changing
+	data.Live, data.Size, data.Changing = copiesAllAtOnce(p.data, u), u.size, u.changing
 	data.Used, data.Written, data.Measured = u.used, u.written.UTC(), time.Now().UTC().Round(0)
 	s.mu.Lock()
 	s.used[v.ID] = volumeUse{v.Path, max(u.used, u.onDisk)}
@@ -73,10 +73,7 @@ func (s *Storage) measure(ctx context.Context, v *object.VolumeSource, step step
 // why other classes cannot be used here.
 func (s *Storage) Room(classes []*object.VolumeClass) (room map[string]object.Bytes, trouble map[string]string) {
 	room, trouble = map[string]object.Bytes{}, map[string]string{}
-	specs := map[string]object.VolumeClassSpec{object.DefaultClass: {}}
-	for _, c := range classes {
-		specs[c.Name] = c.Spec
-	}
+	specs := specsOf(classes)
 	s.forgetProbes(specs)
 	for _, name := range slices.Sorted(maps.Keys(specs)) {
 		spec := specs[name]
@@ -88,6 +85,15 @@ func (s *Storage) Room(classes []*object.VolumeClass) (room map[string]object.By
 		room[name] = free
 	}
 	return room, trouble
+}
+
+// specsOf returns the classes by name, including the default class.
+func specsOf(classes []*object.VolumeClass) map[string]object.VolumeClassSpec {
+	specs := map[string]object.VolumeClassSpec{object.DefaultClass: {}}
+	for _, c := range classes {
+		specs[c.Name] = c.Spec
+	}
+	return specs
 }
 
 // freeSpace returns the free space for a class.

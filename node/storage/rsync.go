@@ -37,8 +37,9 @@ const relayShell = `sh -c 'exec 2>/dev/null 4<&0; cat <&4 >&3 & exec cat <&3' sh
 
 // pullOptions make an exact copy. Files are updated in place, so that a small change of a large file needs neither
 // the time nor the room for a second copy of it. The excluded attributes belong to the node or its file system.
+// Without the second --xattrs, rsync omits the attributes in which rsync --fake-super keeps owners.
 var pullOptions = []string{
-	"--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--inplace", "--delete-before", "--timeout=300",
+	"--archive", "--hard-links", "--acls", "--xattrs", "--xattrs", "--numeric-ids", "--inplace", "--delete-before", "--timeout=300",
 	"--filter=-x system.*", "--filter=-x security.selinux", "--filter=-x btrfs.*", "--blocking-io", "--rsh=" + relayShell,
 }
 

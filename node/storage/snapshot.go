@@ -76,15 +76,20 @@ func (s *Storage) Do(ctx context.Context, v *object.VolumeSource, t *object.Volu
 	if t.Do == object.VolumePurge {
 		return s.purge(ctx, v)
 	}
-	_, err = with(ctx, s, v, t.Do == object.VolumeRestore, func(ctx context.Context, p place, step stepFunc) (struct{}, error) {
+	_, err = with(ctx, s, v, false, func(ctx context.Context, p place, step stepFunc) (struct{}, error) {
 		var none struct{}
 		if err := p.tidy(step); err != nil {
 			return none, err
 		}
 		switch t.Do {
 		case object.VolumeSnapshot:
-			if t.Live && !copiesAtOnce(p.data) {
-				return none, object.Errorf(object.CodeInvalid, object.Ref{}, "its file system cannot copy it while it is being written to; request a snapshot again")
+			if err := s.checkRestored(v); err != nil {
+				return none, err
+			}
+			if t.Live {
+				if err := requireInstantCopy(p.data, step); err != nil {
+					return none, object.Errorf(object.CodeInvalid, object.Ref{}, "%w; request a snapshot again", err)
+				}
 			}
 			err := p.createSnapshot(t.Snapshot, step)
 			if full := new(noRoomError); t.Transient && errors.As(err, &full) {
@@ -92,16 +97,27 @@ func (s *Storage) Do(ctx context.Context, v *object.VolumeSource, t *object.Volu
 			}
 			return none, err
 		case object.VolumeRestore:
-			if err := p.restore(t, step); err != nil {
+			if err := s.restore(v, p, t, step); err != nil {
 				return none, err
 			}
 			// It may take the place of a refill, or of data that a move has made outdated.
-			return none, errors.Join(s.markSeen(v), s.removeMark(handedDirectory, v))
+			if err := errors.Join(s.markSeen(v), s.removeMark(handedDirectory, v)); err != nil {
+				return none, fmt.Errorf("%s: the data has been replaced, but the node cannot record that: %w", object.RestoreUnfinished, err)
+			}
+			return none, nil
 		case object.VolumeForget:
+			if previous, err := s.previousData(v); err != nil || previous != "" && previous == t.Snapshot {
+				return none, s.checkRestored(v)
+			}
 			return none, p.removeSnapshot(t.Snapshot, step)
 		}
 		return none, object.Errorf(object.CodeInvalid, object.Ref{}, "this node does not know the task %q; upgrade it to the release of the masters", t.Do)
 	})
+	if err != nil && t.Do == object.VolumeRestore {
+		if unfinished := s.checkRestored(v); unfinished != nil {
+			return fmt.Errorf("%w; %w", err, unfinished)
+		}
+	}
 	return err
 }
 
@@ -164,72 +180,6 @@ func (p place) createAtomically(to string, create func(made string) error) error
 	return os.Rename(made, to)
 }
 
-// restore replaces the volume's data by that of a snapshot, and keeps the old data as another
-// snapshot, which the task names.
-func (p place) restore(t *object.VolumeTask, step stepFunc) error {
-	from, err := p.snapshotPath(t.Snapshot)
-	if err != nil {
-		return err
-	}
-	before := filepath.Join(p.snapshots, former+t.Asked.UTC().Format("20060102-150405.000"))
-	kept, err := exists(before)
-	if err != nil {
-		return err
-	}
-	if kept && !p.fixed {
-		return nil // finishRestore has done the rest
-	}
-	if there, err := exists(from); err != nil || !there {
-		return errors.Join(err, object.Errorf(object.CodeNotFound, object.Ref{}, "there is no snapshot %s", t.Snapshot))
-	}
-	if p.fixed {
-		if !kept {
-			if err := p.createAtomically(before, func(made string) error { return copyData(p.data, made, step) }); err != nil {
-				return err
-			}
-		}
-		err := replaceContent(p.data, from, step)
-		if err == nil || step() != nil { // an interrupted task is repeated
-			return err
-		}
-		if back := replaceContent(p.data, before, step); back != nil {
-			return fmt.Errorf("%w; the previous data is in the snapshot %s, and could not be moved back: %w", err, filepath.Base(before), back)
-		}
-		return err
-	}
-	copied := filepath.Join(p.snapshots, ready)
-	if t.Transient { // it needs no room for a second copy
-		err = os.Rename(from, copied)
-	} else {
-		err = p.createAtomically(copied, func(made string) error { return copyData(from, made, step) })
-	}
-	if err != nil {
-		return err
-	}
-	if err := os.Rename(p.data, before); err != nil {
-		return err
-	}
-	return p.finishRestore()
-}
-
-// replaceContent replaces the content of a directory that cannot be renamed by that of another one.
-func replaceContent(dir, from string, step stepFunc) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	if err := emptyDirectory(d, step); err != nil {
-		return err
-	}
-	src, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer src.Close()
-	return copyInto(src, dir, step)
-}
-
 // removeSnapshot removes a snapshot.
 func (p place) removeSnapshot(name string, step stepFunc) error {
 	path, err := p.snapshotPath(name)
@@ -263,6 +213,9 @@ func (s *Storage) purge(ctx context.Context, v *object.VolumeSource) error {
 		return err
 	}
 	if err := os.Remove(s.knownPath(v)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := errors.Join(s.removeMark(restoringDirectory, v), removeTree(s.markPath(fetchedDirectory, v), ctx.Err)); err != nil {
 		return err
 	}
 	return s.forgetMove(v) // the mark of a handover stays, so that no pod starts with an empty volume in its place

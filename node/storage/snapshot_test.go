@@ -325,7 +325,8 @@ func TestFailedRestoreOfAnImportedDirectory(t *testing.T) {
 		}
 		return nil
 	}
-	if err := p.restore(task(object.VolumeRestore, "old"), step); !errors.Is(err, full) {
+	s, _ := open(t)
+	if err := s.restore(&volume("db").Source, p, task(object.VolumeRestore, "old"), step); !errors.Is(err, full) {
 		t.Fatalf("%v", err)
 	}
 	if got := names(t, p.data); got != "base" {

@@ -51,6 +51,27 @@ func retryAsOwner(f *os.File, name string, op func() error) error {
 	})
 }
 
+// openTop opens the top directory of a volume or snapshot. An imported one may be private to its owner.
+func openTop(path string) (*os.File, error) {
+	top, err := os.Open(path)
+	if !errors.Is(err, os.ErrPermission) {
+		return top, err
+	}
+	handle, err := os.OpenFile(path, unix.O_PATH, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer handle.Close()
+	return openIn(handle, ".", unix.O_DIRECTORY)
+}
+
+// isSquashed reports whether an NFS server has given a directory that root has made to another user.
+func isSquashed(dir string) bool {
+	var fs unix.Statfs_t
+	var is unix.Stat_t
+	return unix.Statfs(dir, &fs) == nil && fs.Type == unix.NFS_SUPER_MAGIC && unix.Stat(dir, &is) == nil && is.Uid != 0
+}
+
 // creator fills a new directory tree.
 type creator struct{ squashed bool }
 

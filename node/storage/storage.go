@@ -352,17 +352,14 @@ func (s *Storage) seenBefore(v *object.VolumeSource) bool {
 }
 
 func (s *Storage) markSeen(v *object.VolumeSource) error {
-	if s.seenBefore(v) {
+	text, _ := os.ReadFile(s.knownPath(v)) // a mark that is missing or unreadable is written again
+	if was, err := object.ParseVolumeSource(string(text)); err == nil && was.Version().Compare(v.Version()) >= 0 {
 		return nil
 	}
-	if err := os.MkdirAll(filepath.Dir(s.knownPath(v)), 0o700); err != nil {
+	if err := s.writeMark(knownDirectory, v); err != nil && !s.seenBefore(v) { // a full disk must not keep pods from their data
 		return err
 	}
-	text, err := v.Text() // for Found
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(s.knownPath(v), []byte(text), 0o600)
+	return nil
 }
 
 // Grow extends a volume whose size is enforced, also while it is being written to.

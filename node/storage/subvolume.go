@@ -1,11 +1,15 @@
 package storage
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"unsafe"
 
+	"github.com/berthdev/berth/cluster/object"
 	"golang.org/x/sys/unix"
 )
 
@@ -45,14 +49,48 @@ func copiesAtOnce(dir string) bool {
 	return unix.Statfs(dir, &fs) == nil && fs.Type == unix.BTRFS_SUPER_MAGIC && unix.Stat(dir, &is) == nil && is.Ino == subvolumeInode
 }
 
+// copiesAllAtOnce is copiesAtOnce for measured data. A snapshot of btrfs omits mounts and nested subvolumes.
+func copiesAllAtOnce(dir string, u usage) bool {
+	if u.nested || !copiesAtOnce(dir) {
+		return false
+	}
+	below, err := mountsBelow(dir)
+	return err == nil && len(below) == 0
+}
+
+// requireInstantCopy returns an error unless copyData is consistent while pods write to a directory.
+func requireInstantCopy(dir string, step stepFunc) error {
+	u, err := measureTree(dir, step)
+	if err == nil && !copiesAllAtOnce(dir, u) {
+		return errors.New("its file system cannot copy it while it is being written to")
+	}
+	return err
+}
+
+// SnapshotClasses returns the sorted names of the classes whose new volumes are subvolumes on this node.
+func (s *Storage) SnapshotClasses(classes []*object.VolumeClass) (names []string) {
+	for name, c := range specsOf(classes) {
+		dir := s.own
+		if c.Directory != nil {
+			dir = cmp.Or(c.Directory.Path, dir)
+		}
+		var fs unix.Statfs_t
+		if !c.Everywhere() && !c.Enforce && unix.Statfs(dir, &fs) == nil && fs.Type == unix.BTRFS_SUPER_MAGIC {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // copyData copies data to a new directory; a subvolume is copied as one.
 func copyData(from, to string, step stepFunc) error {
-	if !copiesAtOnce(from) {
-		u, err := measureTree(from, step)
-		if err == nil {
-			err = requireRoom(filepath.Dir(to), u.used)
-		}
-		if err != nil {
+	u, err := measureTree(from, step)
+	if err != nil {
+		return err
+	}
+	if !copiesAllAtOnce(from, u) {
+		if err := requireRoom(filepath.Dir(to), u.used); err != nil {
 			return err
 		}
 		return copyTree(from, to, step)

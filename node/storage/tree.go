@@ -1,11 +1,13 @@
 package storage
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -20,7 +22,7 @@ const piece = 16 << 20
 // symbolic links, and holes in files. If the file system supports it, both share the content until
 // one is changed. Sockets are omitted, since no process listens on a copy.
 func copyTree(from, to string, step stepFunc) error {
-	src, err := os.Open(from)
+	src, err := openTop(from)
 	if err != nil {
 		return err
 	}
@@ -31,7 +33,7 @@ func copyTree(from, to string, step stepFunc) error {
 	return copyInto(src, to, step)
 }
 
-// copyInto copies the content and attributes of a directory to an existing empty one.
+// copyInto copies the content and attributes of a directory to an existing one that has no files.
 func copyInto(src *os.File, to string, step stepFunc) error {
 	dst, err := os.Open(to)
 	if err != nil {
@@ -86,13 +88,13 @@ func (c *copier) entry(src, dst *os.File, name string, s *unix.Stat_t) error {
 	}
 	switch kind {
 	case unix.S_IFDIR:
-		if err := unix.Mkdirat(int(dst.Fd()), name, 0o700); err != nil {
+		if err := unix.Mkdirat(int(dst.Fd()), name, 0o700); err != nil && !errors.Is(err, fs.ErrExist) { // a mount point exists
 			return err
 		}
 		return c.both(src, dst, name, unix.O_DIRECTORY, unix.O_DIRECTORY, c.directory)
 	case unix.S_IFREG:
 		return c.both(src, dst, name, 0, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL, func(from, to *os.File) error {
-			if err := c.content(from, to, s.Size); err != nil {
+			if err := c.content(from, to, s.Size, s.Blocks*512); err != nil {
 				return err
 			}
 			return copyAttributes(from, to, s)
@@ -101,8 +103,8 @@ func (c *copier) entry(src, dst *os.File, name string, s *unix.Stat_t) error {
 		delete(c.links, inode{s.Dev, s.Ino})
 		return nil
 	case unix.S_IFLNK:
-		target, err := readLink(src, name, s.Size)
-		if err != nil {
+		var target string
+		if err := c.as(0, 0, func() (err error) { target, err = readLink(src, name, s.Size); return err }); err != nil {
 			return err
 		}
 		if err := unix.Symlinkat(target, int(dst.Fd()), name); err != nil {
@@ -126,8 +128,8 @@ func (c *copier) entry(src, dst *os.File, name string, s *unix.Stat_t) error {
 
 // both opens an entry in two directories.
 func (c *copier) both(src, dst *os.File, name string, read, write int, f func(from, to *os.File) error) error {
-	from, err := openIn(src, name, read)
-	if err != nil {
+	var from *os.File // its owner may have no access to src
+	if err := c.as(0, 0, func() (err error) { from, err = openIn(src, name, read); return err }); err != nil {
 		return err
 	}
 	defer from.Close()
@@ -143,14 +145,18 @@ func (c *copier) both(src, dst *os.File, name string, read, write int, f func(fr
 }
 
 // content copies a file and keeps its holes.
-func (c *copier) content(from, to *os.File, size int64) error {
+func (c *copier) content(from, to *os.File, size, allocated int64) error {
 	if size == 0 || unix.IoctlFileClone(int(to.Fd()), int(from.Fd())) == nil {
 		return nil
 	}
 	if err := to.Truncate(size); err != nil {
 		return err
 	}
-	for _, x := range extentsOf(from, size) {
+	extents, out := extentsOf(from, size), io.Writer(to)
+	if allocated < size && len(extents) == 1 && extents[0].Length == size { // NFS before 4.2 does not show where holes are
+		out = holeWriter{to}
+	}
+	for _, x := range extents {
 		for at, end := x.Offset, x.Offset+x.Length; at < end; {
 			if err := c.step(); err != nil {
 				return err
@@ -161,7 +167,7 @@ func (c *copier) content(from, to *os.File, size int64) error {
 			if _, err := to.Seek(at, io.SeekStart); err != nil {
 				return err
 			}
-			n, err := io.CopyN(to, from, min(piece, end-at))
+			n, err := io.CopyN(out, from, min(piece, end-at))
 			if at += n; errors.Is(err, io.EOF) {
 				return to.Truncate(at) // it was truncated meanwhile
 			}
@@ -171,6 +177,24 @@ func (c *copier) content(from, to *os.File, size int64) error {
 		}
 	}
 	return nil
+}
+
+// holeWriter skips blocks of zeros. Its file already has its final size.
+type holeWriter struct{ file *os.File }
+
+func (w holeWriter) Write(b []byte) (n int, err error) {
+	for block := range slices.Chunk(b, holeSize) {
+		if bytes.Equal(block, hole[:len(block)]) {
+			_, err = w.file.Seek(int64(len(block)), io.SeekCurrent)
+		} else {
+			_, err = w.file.Write(block)
+		}
+		if err != nil {
+			return n, err
+		}
+		n += len(block)
+	}
+	return n, nil
 }
 
 // extentsOf returns the parts of a file that are no holes.
@@ -248,15 +272,14 @@ func removeTree(dir string, step stepFunc) error {
 	return nil
 }
 
-// emptyDirectory removes the content of a directory.
-func emptyDirectory(dir *os.File, step stepFunc) error {
+// emptyDirectory removes the content of a directory. The directories at the relative paths in keep are only emptied.
+func emptyDirectory(dir *os.File, step stepFunc, keep ...string) error {
 	for {
 		removed := 0 // file systems may omit entries of a directory that is being changed
 		if _, err := dir.Seek(0, io.SeekStart); err != nil {
 			return err
 		}
 		err := eachEntry(dir, step, func(name string, s *unix.Stat_t) error {
-			removed++
 			flags := 0
 			if s.Mode&unix.S_IFMT == unix.S_IFDIR {
 				flags = unix.AT_REMOVEDIR
@@ -264,12 +287,19 @@ func emptyDirectory(dir *os.File, step stepFunc) error {
 				if err != nil {
 					return err
 				}
-				err = emptyDirectory(sub, step)
+				var inner []string
+				for _, path := range keep {
+					if first, rest, _ := strings.Cut(path, "/"); first == name {
+						inner = append(inner, rest)
+					}
+				}
+				err = emptyDirectory(sub, step, inner...)
 				sub.Close()
-				if err != nil {
+				if err != nil || len(inner) > 0 {
 					return err
 				}
 			}
+			removed++
 			unlink := func() error { return unix.Unlinkat(int(dir.Fd()), name, flags) }
 			if err := retryAsOwner(dir, name, unlink); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return &fs.PathError{Op: "remove", Path: dir.Name() + "/" + name, Err: err}
