@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/api"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cmd/internal/restic"
@@ -15,27 +16,55 @@ import (
 // retain removes the snapshots that nothing keeps. It first checks each repository, so that a damaged backup
 // never replaces a good one; after a failed verification, that check reads all data.
 func (s store) retain(ctx context.Context, found contents, r retention) error {
-	remove := func(from restic.Repository, expired []restic.Snapshot) error {
-		if len(expired) == 0 {
+	remove := func(from restic.Repository, all, expired []restic.Snapshot) error {
+		if len(expired) == 0 && (len(all) == 0 || s.backup.Status.Retention == "") { // otherwise, a prune may be left to do
 			return nil
+		}
+		// If the remaining snapshots have the same files, there is nothing to lose and nothing to prune.
+		if s.hasNoFailure() && areDuplicates(expired, all) {
+			return from.Forget(ctx, expired)
 		}
 		if err := from.Check(ctx, s.backup.Status.Damage != ""); err != nil {
 			return err
 		}
-		err := from.Forget(ctx, expired)
-		if err == nil {
-			err = from.Prune(ctx)
+		if err := from.Forget(ctx, expired); err != nil {
+			return err
 		}
-		if restic.Is(err, restic.Locked) && r.restoring {
-			return nil // the next run removes them
-		}
-		return err
+		return from.Prune(ctx)
 	}
 	states, volumes := r.expired(found)
-	if err := remove(s.state, states); err != nil {
-		return err
+	err := remove(s.state, found.state, states)
+	if err == nil {
+		err = remove(s.volumes, found.volumes, volumes)
 	}
-	return remove(s.volumes, volumes)
+	switch locked := restic.Is(err, restic.Locked); {
+	case err == nil || locked && r.restoring: // the next run removes them
+		return nil
+	case locked:
+		return &object.Error{Code: object.CodeConflict, Reason: api.BackupRetentionPostponed, Message: "old backups were not removed: " + err.Error(),
+			Hint: "The next run tries again. To read the store with restic without locking it, add --no-lock."}
+	}
+	return &object.Error{Code: object.CodeInvalid, Reason: api.BackupRetentionFailed, Message: "old backups were not removed: " + restic.Describe(err)}
+}
+
+// hasNoFailure reports whether the store is free of known damage, and of what a failed run may leave behind.
+func (s store) hasNoFailure() bool {
+	st := &s.backup.Status
+	return st.Run.Failed == 0 && st.Failure == "" && st.Damage == "" && st.Retention == ""
+}
+
+// areDuplicates reports whether each expired snapshot has the same files as one that stays.
+func areDuplicates(expired, all []restic.Snapshot) bool {
+	copies := map[string]int{}
+	for _, s := range all {
+		copies[s.Tree]++
+	}
+	for _, s := range expired {
+		if copies[s.Tree]--; copies[s.Tree] == 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // retention decides what the store of a backup keeps.
@@ -78,16 +107,10 @@ func (r retention) keepNamedBy(v *state.Snapshot) {
 // longer saves.
 func (r retention) expired(found contents) (states, volumes []restic.Snapshot) {
 	b := r.backup
-	series := map[object.Ref][]restic.Snapshot{} // the zero reference stands for the state
-	for _, s := range slices.Concat(found.state, found.volumes) {
-		if !s.Early {
-			series[s.Volume] = append(series[s.Volume], s)
-		}
-	}
 	kept := maps.Clone(r.named)
 	keep := func(all []restic.Snapshot, saved bool, moments []time.Time) {
 		if saved {
-			all = append(selectKept(all, &b.Spec, moments), ofLastGoodRun(all, r.good)...)
+			all = slices.Concat(selectKept(all, &b.Spec, moments), ofLastGoodRun(all, r.good), lastOfHistories(all))
 		}
 		for _, s := range all {
 			kept[s.ID] = true
@@ -96,19 +119,64 @@ func (r retention) expired(found contents) (states, volumes []restic.Snapshot) {
 	// Besides the rules, it keeps what was newest at the last verification. It also keeps what was newest when
 	// each remaining state was saved, because that state refers to those copies.
 	moments := []time.Time{b.Status.Verified}
-	keep(series[object.Ref{}], b.Spec.Cluster, moments)
+	keep(found.state, b.Spec.Cluster, moments)
 	for _, s := range found.state {
 		if kept[s.ID] {
 			moments = append(moments, s.Time)
 		}
 	}
-	for volume, all := range series {
-		if !volume.IsZero() {
-			keep(all, slices.ContainsFunc(b.Spec.Volumes, func(entry string) bool { return b.Names(entry, volume) }), moments)
-		}
+	for _, all := range seriesOf(found.volumes) {
+		name := all[len(all)-1].Volume
+		keep(all, slices.ContainsFunc(b.Spec.Volumes, func(entry string) bool { return b.Names(entry, name) }), moments)
 	}
 	stays := func(s restic.Snapshot) bool { return kept[s.ID] }
 	return slices.DeleteFunc(slices.Clone(found.state), stays), slices.DeleteFunc(slices.Clone(found.volumes), stays)
+}
+
+// seriesKey identifies the data of a volume. It has a name only if the origin is unknown.
+type seriesKey struct {
+	origin string
+	name   object.Ref
+}
+
+// seriesOf groups the complete snapshots of volumes by their data, so that a series continues after a rename, and a
+// new volume does not continue that of an earlier one with its name. The snapshots of earlier releases have only
+// a name. They belong to the data that had this name next, so that they expire in time.
+func seriesOf(volumes []restic.Snapshot) map[seriesKey][]restic.Snapshot {
+	series, next := map[seriesKey][]restic.Snapshot{}, map[object.Ref]string{}
+	for _, s := range slices.Backward(volumes) {
+		if s.Early {
+			continue
+		}
+		key := seriesKey{origin: cmp.Or(s.Of.Origin, next[s.Volume])}
+		if next[s.Volume] = key.origin; key.origin == "" {
+			key.name = s.Volume
+		}
+		series[key] = append(series[key], s)
+	}
+	for _, all := range series {
+		slices.Reverse(all)
+	}
+	return series
+}
+
+// lastOfHistories returns the newest snapshot of each history in a series. It may have writes that a restore has
+// turned back, and that no later snapshot contains. Snapshots without an origin count as a history, because they
+// may be of other data.
+func lastOfHistories(series []restic.Snapshot) []restic.Snapshot {
+	type history struct {
+		seriesKey
+		restored time.Time
+	}
+	last := map[history]restic.Snapshot{}
+	for _, s := range series {
+		h := history{seriesKey{origin: s.Of.Origin}, s.Of.Restored.UTC()}
+		if h.origin == "" {
+			h.name = s.Volume
+		}
+		last[h] = s
+	}
+	return slices.Collect(maps.Values(last))
 }
 
 // ofLastGoodRun returns the snapshot of a series that the last complete run has made, if any. good is its start.

@@ -24,6 +24,7 @@ func at(t *testing.T, text string) time.Time {
 
 func TestRetention(t *testing.T) {
 	// A snapshot is written as WHAT@MONTH-DAYThh, which is also its ID. A leading minus says that it expires.
+	// WHAT may be followed by =ORIGIN, and that by an apostrophe for each restore.
 	for _, c := range []struct {
 		name, snapshots string
 		keep            object.BackupKeep
@@ -45,6 +46,10 @@ func TestRetention(t *testing.T) {
 		{name: "a state that is no longer saved", onlyVolumes: true, snapshots: "db@03-01T03 state@03-01T04 state@03-01T05 -db@03-02T03 db@03-03T03"},
 		{name: "a volume that is no longer saved", snapshots: "other@03-01T03 other@03-02T03"},
 		{name: "a node's clock was ahead", named: "db@03-01T03", snapshots: "db@03-01T03 db@12-24T03"},
+		{name: "a renamed volume", snapshots: "-other=a@03-01T03 -files=a@03-02T03 db=a@03-03T03"},
+		{name: "an earlier volume of the name", snapshots: "-db=a@03-01T03 db=a@03-02T03 -db=b@03-03T03 db=b@03-04T03"},
+		{name: "what a restore has turned back", snapshots: "-db=a@03-01T03 db=a@03-01T20 -db=a'@03-01T21 db=a'@03-01T22 db=a''@03-01T23"},
+		{name: "backups of an earlier release", keep: object.BackupKeep{Last: 2}, snapshots: "-db@03-01T03 db@03-02T03 -db=a@03-03T03 files=a@03-04T03 files=a@03-05T03"},
 		{name: "an early pass replaces nothing", snapshots: "db@03-01T03 -early@03-02T03"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -65,6 +70,8 @@ func TestRetention(t *testing.T) {
 				}
 				what, when, _ := strings.Cut(id, "@")
 				s := restic.Snapshot{BackupCopy: object.BackupCopy{ID: id, Time: at(t, when)}}
+				what, data, _ := strings.Cut(what, "=")
+				s.Of = object.DataVersion{Origin: strings.Trim(data, "'"), Restored: time.Time{}.AddDate(strings.Count(data, "'"), 0, 0)}
 				switch s.Early = what == "early"; what {
 				case "state":
 					found.state = append(found.state, s)

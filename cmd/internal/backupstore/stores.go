@@ -1,6 +1,7 @@
 package backupstore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -46,6 +47,9 @@ func (s *Stores) of(b api.BackupStore) store {
 			a.AccessKeyID, a.SecretAccessKey = strings.TrimSpace(b.Secret[object.BackupAccessKeyID]), strings.TrimSpace(b.Secret[object.BackupSecretAccessKey])
 			a.Region, a.CA = spec.S3.Region, spec.S3.CA
 		}
+		if spec.ReadOnly {
+			a.ReadOnly, a.Cluster = true, "" // the backups may be of any cluster
+		}
 		return restic.Repository{Access: a, Cache: filepath.Join(s.data, "backup", "cache")}
 	}
 	passphrase := b.Secret[object.BackupPassphrase]
@@ -61,7 +65,7 @@ func (s *Stores) Step(ctx context.Context, b api.BackupStore, cluster api.Backup
 	defer done()
 	switch step := b.Backup.Status.Run.Step; step {
 	case object.BackupOpen:
-		return object.BackupCopy{}, s.of(b).open(ctx)
+		return object.BackupCopy{}, s.of(b).open(ctx, cluster.Snapshot())
 	case object.BackupFinish:
 		return s.finish(ctx, s.of(b), cluster)
 	case object.BackupVerify:
@@ -79,7 +83,7 @@ func (s *Stores) Copies(ctx context.Context, b api.BackupStore, withState bool) 
 		return nil, err
 	}
 	defer done()
-	found, err := s.of(b).read(ctx, withState)
+	found, err := s.of(b).read(ctx, withState && !b.Backup.Spec.ReadOnly)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +98,20 @@ func (s *Stores) Copies(ctx context.Context, b api.BackupStore, withState bool) 
 
 // NodeAccess implements api.Backups.
 func (s *Stores) NodeAccess(b api.BackupStore) (object.BackupAccess, error) {
-	return restic.ForNodes(s.of(b).volumes.Access)
+	volumes := s.of(b).volumes
+	nodes, err := restic.ForNodes(volumes.Access)
+	if err != nil || !nodes.ReadOnly {
+		return nodes, err
+	}
+	// No key can be added to a read-only store, so nodes get the reader's own. If the secret has the store's main
+	// passphrase instead, the nodes' key exists, and the passphrase must stay on the masters.
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	err = restic.Repository{Access: nodes, Cache: volumes.Cache}.Opens(ctx)
+	if restic.Is(err, restic.WrongPassphrase) {
+		return volumes.Access, nil
+	}
+	return nodes, err
 }
 
 // contents is what a store contains.
@@ -121,19 +138,19 @@ func (s store) read(ctx context.Context, withState bool) (c contents, err error)
 			Message: fmt.Sprintf("the directory %s no longer contains the backup of %s", spec.Store(), good.UTC().Format(time.RFC3339)),
 			Hint:    "Check that it is mounted on all masters. If its contents are lost, set another path."}
 	}
-	return c, nil
+	return c, s.volumes.CheckMounted()
 }
 
 func (s store) list(ctx context.Context, r restic.Repository, ofVolumes bool) (own []restic.Snapshot, exists bool, err error) {
 	all, err := r.Snapshots(ctx)
-	if restic.Is(err, restic.NoRepository) {
+	if restic.Is(err, restic.NoRepository) && !r.Access.ReadOnly {
 		return nil, false, nil
 	}
 	for _, snapshot := range all {
-		if snapshot.Cluster != s.cluster {
+		if snapshot.Cluster != s.cluster && !r.Access.ReadOnly {
 			return nil, true, &object.Error{Code: object.CodeInvalid,
 				Message: fmt.Sprintf("the store %s has backups of cluster %.64q, but this is cluster %q", s.backup.Spec.Store(), snapshot.Cluster, s.cluster),
-				Hint:    "Nothing in the store was changed. Give each cluster its own prefix or directory. To bring the other cluster back, use berth cluster recover."}
+				Hint:    "Nothing in the store was changed. Give each cluster its own prefix or directory. To restore volumes from this store, set read_only = true. To bring the other cluster back, use berth cluster recover."}
 		}
 		if snapshot.Volume.IsZero() != ofVolumes { // a node cannot pass something off as the state
 			own = append(own, snapshot)
@@ -143,7 +160,7 @@ func (s store) list(ctx context.Context, r restic.Repository, ofVolumes bool) (o
 }
 
 // open creates what the backup needs in the store, after it has checked all that is there.
-func (s store) open(ctx context.Context) error {
+func (s store) open(ctx context.Context, v *state.Snapshot) error {
 	found, err := s.read(ctx, true)
 	if err != nil {
 		return err
@@ -157,10 +174,39 @@ func (s store) open(ctx context.Context) error {
 		if err := s.volumes.Init(ctx); err != nil {
 			return err
 		}
-	} else if !found.hasVolumes {
-		return nil
+		found.hasVolumes = true
 	}
-	return s.volumes.AdmitNodes(ctx)
+	if found.hasVolumes {
+		if err := s.volumes.AdmitNodes(ctx); err != nil {
+			return err
+		}
+	}
+	if s.wasEmptied(found, v) {
+		return &object.Error{Code: object.CodeNotFound, Reason: api.BackupStoreEmptied, Message: "the store " + s.backup.Spec.Store() + " has lost its earlier backups",
+			Hint: "This run makes new ones. Find out what has deleted them, such as a lifecycle rule of the bucket."}
+	}
+	return nil
+}
+
+// wasEmptied reports whether a repository has no backups, although it has got some since that was last reported.
+// The retention always leaves one.
+func (s store) wasEmptied(found contents, v *state.Snapshot) bool {
+	b, st := s.backup, &s.backup.Status
+	if len(found.state)+len(found.volumes) == 0 && st.Store == b.Spec.Store() && !st.Filled.IsZero() {
+		return true
+	}
+	// A run that reports the loss has begun before st.Emptied, and sets st.Filled when it has saved something.
+	if !st.Emptied.IsZero() && st.Filled.IsZero() {
+		return false
+	}
+	if len(found.volumes) == 0 {
+		for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
+			if last := x.Status.Backup; last != nil && last.Store == b.Spec.Store() && b.Covers(x) && last.Time.After(st.Emptied) {
+				return true
+			}
+		}
+	}
+	return len(found.state) == 0 && b.Spec.Cluster && st.Good.After(b.ChangedAt) && !st.Good.Before(st.Filled)
 }
 
 // finish saves the state, and applies the retention. It also does that in a full store, to make room.
@@ -183,15 +229,15 @@ func (s *Stores) finish(ctx context.Context, st store, cluster api.BackupSource)
 			}
 		}
 	}
+	if st.backup.Status.Run.StateOnly {
+		return saved, err
+	}
 	r := retentionOf(st.backup, cluster.Snapshot(), err == nil && st.backup.Status.Run.Failed == 0)
 	if newest != nil {
 		r.keepNamedBy(newest)
 		r.named[found.state[len(found.state)-1].ID] = true // even if a wrong clock has given others later times
 	}
-	if failed := st.retain(ctx, found, r); failed != nil && err == nil {
-		err = fmt.Errorf("old backups were not removed: %w", failed)
-	}
-	return saved, err
+	return saved, cmp.Or(err, st.retain(ctx, found, r))
 }
 
 // verify reads all data in the store, looks for the copies that the volumes name, and opens the newest state

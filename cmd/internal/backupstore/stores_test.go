@@ -222,3 +222,46 @@ exec '` + program + `' "$@"`
 	wantError(t, l.step(object.BackupFinish), "is full")
 	l.wantCopies(1, named, newest)
 }
+
+func TestReaderNeedsNoPassphraseOfTheState(t *testing.T) {
+	t.Parallel()
+	l := newLeader(t)
+	forNodes, err := l.stores.NodeAccess(l.BackupStore)
+	must(t, err)
+	restictest.Init(t, forNodes.Repository, "only volumes") // this adds a key
+	saved := l.saveVolume(0)
+	must(t, l.step(object.BackupFinish))
+	before := restictest.Files(t, l.dir)
+
+	l.Cluster, l.Backup.Spec.Cluster, l.Backup.Spec.ReadOnly = "staging", false, true
+	for secret, want := range map[string]string{"only volumes": "only volumes", passphrase: forNodes.Password} {
+		l.Secret[object.BackupPassphrase] = secret
+		l.wantCopies(0, saved)
+		access, err := l.stores.NodeAccess(l.BackupStore)
+		if must(t, err); access.Password != want || !access.ReadOnly {
+			t.Errorf("with the secret %q, nodes get %+v", secret, access)
+		}
+		must(t, restic.Repository{Access: access}.Fetch(t.Context(), saved.ID, saved.Volume, filepath.Join(t.TempDir(), "restored"), nil))
+	}
+	if !maps.Equal(before, restictest.Files(t, l.dir)) {
+		t.Error("the store has changed")
+	}
+	l.Backup.Spec.Directory.Path = t.TempDir()
+	_, err = l.stores.Copies(t.Context(), l.BackupStore, false)
+	wantError(t, err, "there is no repository")
+}
+
+func TestLockPostponesTheRetention(t *testing.T) {
+	t.Parallel()
+	l := newLeader(t)
+	l.Backup.Spec.Cluster = false
+	first, second := l.saveVolume(0), l.saveVolume(0)
+	lock := restictest.Lock(t, filepath.Join(l.dir, "volumes"), "a reader's machine", 1, time.Now())
+	if err := l.step(object.BackupFinish); !restic.Is(err, api.BackupRetentionPostponed) {
+		t.Errorf("with a lock, the step returned %v", err)
+	}
+	l.wantCopies(0, first, second)
+	must(t, os.Remove(lock))
+	must(t, l.step(object.BackupFinish))
+	l.wantCopies(0, second)
+}

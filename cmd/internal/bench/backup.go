@@ -39,7 +39,7 @@ deployment "writer" {
 }
 
 secret "backup" {
-  data = { passphrase = "for the benchmark" }
+  data = { passphrase = "for the benchmark", access_key_id = %q, secret_access_key = %q }
 }
 
 backup "bench" {
@@ -47,7 +47,7 @@ backup "bench" {
   secret   = secret.backup.name
   max_stop = "10m"
 
-  directory { path = %q }
+  %s
 }
 `
 
@@ -68,10 +68,15 @@ type backupBench struct {
 // backups measures the memory for the backup and the restore of a small and of a big volume, and what a backup
 // uploads after small changes.
 func backups(b *bed) error {
-	x, err := newBackupBench(b)
+	store := filepath.Join(b.tmp, "store")
+	if err := os.Mkdir(store, 0o700); err != nil {
+		return err
+	}
+	x, err := newBackupBench(b, fmt.Appendf(nil, backedUp, "unused", "unused", fmt.Sprintf("directory { path = %q }", store)))
 	if err != nil {
 		return err
 	}
+	x.store = store
 	if _, err := b.run("backup", "run"); err != nil { // it creates the store
 		return err
 	}
@@ -99,10 +104,10 @@ func backups(b *bed) error {
 	return x.measureUpload("backup after a 1 % change in scattered pages of 8 KiB, uploaded", 8<<10, 0)
 }
 
-func newBackupBench(b *bed) (*backupBench, error) {
-	x := &backupBench{bed: b, store: filepath.Join(b.tmp, "store")}
+func newBackupBench(b *bed, config []byte) (*backupBench, error) {
+	x := &backupBench{bed: b}
 	dir, program := filepath.Join(b.tmp, "backup"), filepath.Join(b.tmp, "web")
-	if err := errors.Join(os.Mkdir(dir, 0o755), os.Mkdir(x.store, 0o700), os.WriteFile(filepath.Join(dir, "main.hcl"), fmt.Appendf(nil, backedUp, x.store), 0o644)); err != nil {
+	if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, "main.hcl"), config, 0o644)); err != nil {
 		return nil, err
 	}
 	build := exec.Command("go", "build", "-trimpath", "-o", program, "./examples/shop/web")

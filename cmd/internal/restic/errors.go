@@ -3,6 +3,7 @@ package restic
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -16,6 +17,10 @@ const (
 	NoCopy          = "no_copy"
 	Unreachable     = "store_unreachable"
 	Full            = "store_full"
+	TempFull        = "temporary_directory_full"
+	CacheFull       = "cache_full"
+	WrongClock      = "wrong_clock"
+	Refused         = "store_refused"
 	Damaged         = "store_damaged"
 	Denied          = "store_denied"
 	Locked          = "store_locked"
@@ -49,6 +54,10 @@ var failures = map[string]struct {
 	NoCopy:          {object.CodeNotFound, "the backup is not in %s", "List the backups with: berth backup list"},
 	Unreachable:     {object.CodeTimeout, "the store %s cannot be reached", "Check its location, that its service runs and has free space, and that all masters and nodes can connect to it."},
 	Full:            {object.CodeTooLarge, "the store %s is full", "Give it more space. The earlier backups are intact."},
+	TempFull:        {object.CodeTooLarge, "the temporary directory of the machine that writes to %s is full", "Free some space there, or set TMPDIR for Berth's service on that machine."},
+	CacheFull:       {object.CodeTooLarge, "the disk that holds the local cache of %s is full", "Free some space in Berth's data directory on that machine."},
+	WrongClock:      {object.CodeInvalid, "the store %s refuses requests because the clocks differ", "Synchronize the clocks of the masters, the nodes and the S3 service."},
+	Refused:         {object.CodeTimeout, "the store %s answers with an error", "Check that its service is healthy and has free space."},
 	Damaged:         {object.CodeInvalid, "the store %s is damaged", "Back up to a new store, and keep this one until you have repaired it with restic or no longer need it."},
 	Denied:          {object.CodeInvalid, "the store %s denies access", "Check access_key_id and secret_access_key, and the permissions of the bucket or directory."},
 	Locked:          {object.CodeConflict, "another process has locked the store %s", "Try again when it has ended. The lock of a process that was killed on another machine expires after 30 minutes."},
@@ -57,6 +66,9 @@ var failures = map[string]struct {
 }
 
 func (r Repository) fail(reason, detail string) *object.Error {
+	if reason == Full && r.Cache != "" && strings.Contains(detail, r.Cache+string(filepath.Separator)) {
+		reason = CacheFull
+	}
 	f := failures[reason]
 	message := fmt.Sprintf(f.format, r.Access.Repository)
 	if detail != "" {
@@ -89,6 +101,7 @@ var symptoms = []struct {
 	{WrongPassphrase, []string{"wrong password or no key found"}},
 	{NewerFormat, []string{"unsupported repository version"}},
 	{Full, []string{"no space left on device", "quota exceeded", "quota has been exceeded", "minimum free d", "storage full", "insufficient storage", "cap exceeded"}},
+	{WrongClock, []string{"requesttimetooskewed", "difference between the request time"}},
 	{Denied, []string{"access denied", "accessdenied", "access key", "signature", "forbidden", "permission denied", "read-only file system", "operation not permitted"}},
 	{Locked, []string{"repository is already locked", "invalid lock file"}},
 	{Unreachable, []string{"connection refused", "connection reset", "no route to host", "no such host", "i/o timeout", "network is unreachable", "x509:", "tls:"}},
@@ -100,7 +113,11 @@ var symptoms = []struct {
 func diagnose(messages ...string) (reason, message string) {
 	for _, s := range symptoms {
 		for _, m := range messages {
-			if containsAny(strings.ToLower(m), s.texts...) {
+			switch {
+			case !containsAny(strings.ToLower(m), s.texts...):
+			case s.reason == Full && strings.Contains(m, "restic-temp-pack-"):
+				return TempFull, m
+			default:
 				return s.reason, m
 			}
 		}

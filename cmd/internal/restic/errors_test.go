@@ -14,7 +14,9 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -70,6 +72,42 @@ func through(t *testing.T, r restic.Repository, s3 *restictest.S3, intercept fun
 	t.Cleanup(proxy.Close)
 	r.Access.Repository = strings.Replace(r.Access.Repository, s3.Endpoint, proxy.URL, 1)
 	return r
+}
+
+// refusing returns the repository behind a service that answers some requests with an error of S3.
+func refusing(t *testing.T, r restic.Repository, s3 *restictest.S3, code, message string, matches func(*http.Request) bool) restic.Repository {
+	return through(t, r, s3, func(w http.ResponseWriter, request *http.Request) bool {
+		if !matches(request) {
+			return false
+		}
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message></Error>", code, message)
+		return true
+	})
+}
+
+func TestCheckMakesNoRequestForEachDirectory(t *testing.T) {
+	t.Parallel()
+	s3 := restictest.StartS3(t, "127.0.0.1:0")
+	r, dir := inBucket(t, s3), t.TempDir()
+	const directories = 100
+	for i := range directories {
+		must(t, os.MkdirAll(filepath.Join(dir, strconv.Itoa(i), strconv.Itoa(i)), 0o700))
+	}
+	_, err := r.Save(t.Context(), dir, restic.SaveOptions{Volume: db})
+	must(t, err)
+	var reads atomic.Int64
+	r = through(t, r, s3, func(_ http.ResponseWriter, request *http.Request) bool {
+		if strings.Contains(request.URL.Path, "/data/") {
+			reads.Add(1)
+		}
+		return false
+	})
+	r.Cache = filepath.Join(t.TempDir(), "cache")
+	must(t, errors.Join(r.Check(t.Context(), true), r.Check(t.Context(), false)))
+	if n := reads.Load(); n > directories/5 {
+		t.Errorf("the checks have made %d requests for data", n)
+	}
 }
 
 func TestStoreThatDoesNotOpenIsLeftAlone(t *testing.T) {
@@ -134,6 +172,31 @@ func TestFailuresOfAService(t *testing.T) {
 		})
 		wantReason(t, trySave(t, full, []byte("two")), restic.Full)
 		wantOnly(t, full, "one") // although no lock can be written
+	})
+	t.Run("wrong clock", func(t *testing.T) {
+		_, err := refusing(t, r, s3, "RequestTimeTooSkewed", "The difference between the request time and the current time is too large.", func(*http.Request) bool { return true }).List(t.Context())
+		wantReason(t, err, restic.WrongClock)
+	})
+	t.Run("deletions denied", func(t *testing.T) {
+		all, err := r.Snapshots(t.Context())
+		must(t, err)
+		appendOnly := refusing(t, r, s3, "AccessDenied", "Access Denied.", func(request *http.Request) bool {
+			return request.Method == http.MethodDelete && !strings.Contains(request.URL.Path, "/locks/")
+		})
+		wantReason(t, appendOnly.Forget(t.Context(), all), restic.Denied)
+	})
+	t.Run("read-only", func(t *testing.T) {
+		reader := through(t, r, s3, func(_ http.ResponseWriter, request *http.Request) bool {
+			if request.Method != http.MethodGet && request.Method != http.MethodHead {
+				t.Errorf("a reader has sent %s %s", request.Method, request.URL)
+			}
+			return false
+		})
+		reader.Access.ReadOnly = true
+		wantOnly(t, reader, "one")
+		if _, err := reader.Save(t.Context(), data(t, nil), restic.SaveOptions{Volume: db, Early: true}); err == nil {
+			t.Error("a reader has made a backup")
+		}
 	})
 	t.Run("hanging", func(t *testing.T) {
 		asked := make(chan struct{}, 100)

@@ -3,6 +3,7 @@ package restic
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -35,29 +36,57 @@ func (r Repository) Fetch(ctx context.Context, id string, volume object.Ref, to 
 	}
 	temp := to + ".restic"
 	defer os.RemoveAll(temp)
-	// The lock keeps the retention from moving the data. A store that cannot be locked must still be readable.
-	err = r.restore(ctx, s, temp, progress)
-	if Is(err, Locked) || Is(err, Full) || Is(err, Denied) {
-		err = r.restore(ctx, s, temp, progress, "--no-lock")
-	}
+	top, err := r.extract(ctx, s, temp, progress)
 	if err != nil {
 		return err
-	}
-	entries, err := os.ReadDir(temp)
-	if err != nil {
-		return err
-	}
-	if len(entries) != 1 || !entries[0].IsDir() {
-		return r.fail(Damaged, "the snapshot "+id+" does not contain exactly one directory")
 	}
 	if err := syncFileSystem(temp); err != nil {
 		return err
 	}
-	return os.Rename(filepath.Join(temp, entries[0].Name()), to)
+	return os.Rename(filepath.Join(temp, top), to)
 }
 
-// restore extracts a snapshot into a directory, which it empties first.
-func (r Repository) restore(ctx context.Context, s Snapshot, dir string, progress func(object.Transfer), flags ...string) error {
+// Try is like Fetch for a caller that only wants to know whether a backup can be restored. If the disk has no room
+// to spare, it reassembles all files without writing them.
+func (r Repository) Try(ctx context.Context, c object.BackupCopy, to string, progress func(object.Transfer)) error {
+	if c.Size <= spareRoom(filepath.Dir(to)) {
+		return r.Fetch(ctx, c.ID, c.Volume, to, progress)
+	}
+	return r.run(ctx, command{args: []string{"dump", "--no-lock", c.ID, "/"}, data: io.Discard})
+}
+
+// reading calls read with the flags for a command that reads data. Its lock keeps the retention from moving that
+// data, but a store that cannot be locked must still be readable.
+func (r Repository) reading(read func(flags ...string) error) error {
+	if !r.Access.ReadOnly {
+		if err := read(); !Is(err, Locked) && !Is(err, Full) && !Is(err, Denied) {
+			return err
+		}
+	}
+	return read("--no-lock")
+}
+
+// restore lets restic write a snapshot into a directory, and returns the name of the only entry.
+func (r Repository) restore(ctx context.Context, s Snapshot, dir string, progress func(object.Transfer), flags ...string) (top string, err error) {
+	if err := r.reading(func(lock ...string) error { return r.restoreOnce(ctx, s, dir, progress, append(lock, flags...)) }); err != nil {
+		return "", err
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return "", err
+	}
+	if len(entries) != 1 || !entries[0].IsDir() {
+		return "", r.fail(Damaged, "the snapshot "+s.ID+" does not contain exactly one directory")
+	}
+	return entries[0].Name(), nil
+}
+
+func errNoRoom(s Snapshot, dir string) error {
+	return &object.Error{Code: object.CodeTooLarge, Message: "the disk of " + filepath.Dir(dir) + " has no room for the backup of " + s.Size.Human(), Hint: "Free some space there."}
+}
+
+// restoreOnce empties the directory first.
+func (r Repository) restoreOnce(ctx context.Context, s Snapshot, dir string, progress func(object.Transfer), flags []string) error {
 	if err := os.RemoveAll(dir); err != nil {
 		return err
 	}
@@ -83,7 +112,7 @@ func (r Repository) restore(ctx context.Context, s Snapshot, dir string, progres
 			cause := message[strings.LastIndex(message, ": ")+1:] // the rest has names that users have chosen
 			switch reason, _ := diagnose(cause); {
 			case reason == Full:
-				return &object.Error{Code: object.CodeTooLarge, Message: "the disk of " + filepath.Dir(dir) + " has no room for the backup of " + s.Size.Human(), Hint: "Free some space there."}
+				return errNoRoom(s, dir)
 			case reason == Unreachable:
 				return r.fail(reason, message)
 			case reason == Damaged || missing(cause) || containsAny(message, "StreamPack", "<data/"):

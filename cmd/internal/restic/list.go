@@ -12,47 +12,27 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// The tags of a snapshot.
-const (
-	tagState  = "state"
-	tagVolume = "volume=" // followed by NAMESPACE/NAME
-	tagSize   = "size="   // followed by the bytes of all files, which restic 0.14 does not record
-	tagEarly  = "early"
-	tagSave   = "save=" // followed by a random ID, by which a failed Save finds what it has left behind
-)
-
 // Snapshot is a snapshot that Berth has made.
 type Snapshot struct {
 	object.BackupCopy
 	Cluster string // the ID of the cluster that made it
 	Early   bool   // made while the data could change
+	Tree    string // the same in snapshots with the same files
+
+	dense bool   // it is known that no file had holes
+	links []link // the symbolic links that restic may not have saved correctly
 }
 
 // storedSnapshot is a snapshot as restic lists it.
 type storedSnapshot struct {
 	ID       string
 	Time     time.Time
+	Tree     string
 	Hostname string
 	Tags     []string
 	Summary  struct {
 		Added int64 `json:"data_added_packed"`
 	}
-}
-
-// parse returns false for a snapshot that Berth has not made.
-func (s storedSnapshot) parse() (out Snapshot, ok bool) {
-	out.ID, out.Time, out.Added, out.Cluster = s.ID, s.Time.UTC(), object.Bytes(s.Summary.Added), s.Hostname
-	for _, tag := range s.Tags {
-		if volume, found := strings.CutPrefix(tag, tagVolume); found {
-			out.Volume.Kind = object.KindVolume
-			out.Volume.Namespace, out.Volume.Name, ok = strings.Cut(volume, "/")
-		} else if size, found := strings.CutPrefix(tag, tagSize); found {
-			n, _ := strconv.ParseInt(size, 10, 64)
-			out.Size = object.Bytes(n)
-		}
-	}
-	out.Early = slices.Contains(s.Tags, tagEarly)
-	return out, ok || slices.Contains(s.Tags, tagState)
 }
 
 // Snapshots returns all snapshots that Berth has made, oldest first.

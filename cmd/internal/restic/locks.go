@@ -22,10 +22,15 @@ func (l storedLock) stale() bool {
 	return time.Since(l.Time) > lockLifetime || err == nil && l.Hostname == host && !mayBeRestic(l.PID)
 }
 
-// runLocking runs a command that locks the repository. If it is locked, stale locks are removed, and the command
-// is repeated for as long as short operations of other processes take.
+// runLocking runs a command that locks the repository.
 func (r Repository) runLocking(ctx context.Context, c command) error {
-	err := r.run(ctx, c)
+	return r.whenUnlocked(ctx, func() error { return r.run(ctx, c) })
+}
+
+// whenUnlocked calls do. If that finds the repository locked, stale locks are removed, and it is repeated for as
+// long as short operations of other processes take.
+func (r Repository) whenUnlocked(ctx context.Context, do func() error) error {
+	err := do()
 	for began, pause := time.Now(), time.Duration(0); Is(err, Locked); pause = patience / 10 {
 		if pause > 0 && time.Since(began) > patience {
 			break
@@ -38,7 +43,7 @@ func (r Repository) runLocking(ctx context.Context, c command) error {
 		if err := r.removeStaleLocks(ctx); err != nil {
 			return err
 		}
-		err = r.run(ctx, c)
+		err = do()
 	}
 	return err
 }

@@ -62,15 +62,43 @@ func TestLockOfARunningProcessStays(t *testing.T) {
 	wantReason(t, r.Prune(t.Context()), restic.Locked)
 }
 
-func TestFullDirectory(t *testing.T) {
+func TestLockOfAnEndedPruneIsRemoved(t *testing.T) {
 	t.Parallel()
+	store := t.TempDir()
+	restictest.InitStore(t, store, passphrase)
+	r := restic.Repository{Access: restic.Volumes(store, passphrase)}
+	host, err := os.Hostname()
+	must(t, err)
+	lock := restictest.Lock(t, r.Access.Repository, host, 1, time.Now())
+	must(t, r.AdmitNodes(t.Context()))
+	if _, err := os.Stat(lock); err == nil {
+		t.Error("the master has left its lock to the nodes")
+	}
+	restictest.Lock(t, r.Access.Repository, "another-"+host, 1, time.Now().Add(-time.Hour))
+	_, err = r.Save(t.Context(), data(t, nil), restic.SaveOptions{Volume: db, Early: true})
+	must(t, err)
+}
+
+// smallDisk returns a directory with a file system of its own.
+func smallDisk(t *testing.T, size string) string {
 	if !machine.Privileged() {
 		t.Skip("mounting needs root")
 	}
-	store := t.TempDir()
-	must(t, syscall.Mount("tmpfs", store, "tmpfs", 0, "size=1m"))
-	t.Cleanup(func() { must(t, syscall.Unmount(store, 0)) })
-	r := inDirectory(t, store)
+	dir := t.TempDir()
+	must(t, syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size))
+	t.Cleanup(func() { must(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
+	return dir
+}
+
+func TestFullLocalDiskIsNotAFullStore(t *testing.T) {
+	r, disk := inDirectory(t, t.TempDir()), smallDisk(t, "64k")
+	t.Setenv("TMPDIR", disk)
+	wantReason(t, trySave(t, r, noise(2<<20)), restic.TempFull)
+}
+
+func TestFullDirectory(t *testing.T) {
+	t.Parallel()
+	r := inDirectory(t, smallDisk(t, "1m"))
 	save(t, r, []byte("one"))
 	wantReason(t, trySave(t, r, noise(2<<20)), restic.Full)
 	wantOnly(t, r, "one")

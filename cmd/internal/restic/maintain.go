@@ -10,9 +10,16 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// Init creates the repository. The directory of its store must exist, because a missing one may be a network
-// share that is not mounted. restic refuses to overwrite a repository.
+// Init creates the repository. restic refuses to overwrite one.
 func (r Repository) Init(ctx context.Context) error {
+	if err := r.CheckMounted(); err != nil {
+		return err
+	}
+	return r.run(ctx, command{args: []string{"init"}})
+}
+
+// CheckMounted returns an error if the directory of the store does not exist. It may be a network share that is not mounted.
+func (r Repository) CheckMounted() error {
 	if _, s3 := r.endpoint(); !s3 {
 		store := filepath.Dir(r.Access.Repository)
 		if info, err := os.Stat(store); err != nil || !info.IsDir() {
@@ -20,19 +27,38 @@ func (r Repository) Init(ctx context.Context) error {
 				Hint: "Mount it at this path on all masters, and on the nodes whose volumes are backed up."}
 		}
 	}
-	return r.run(ctx, command{args: []string{"init"}})
+	return nil
 }
 
-// AdmitNodes adds the key of ForNodes to the repository, unless it is there.
+// AdmitNodes adds the key of ForNodes to the repository, unless it is there. It also removes stale locks, because
+// a node cannot know that a process of this machine has ended.
 func (r Repository) AdmitNodes(ctx context.Context) error {
 	nodes, err := ForNodes(r.Access)
 	if err != nil {
 		return err
 	}
-	if err := (Repository{Access: nodes, Cache: r.Cache}).findKey(ctx); !Is(err, WrongPassphrase) {
+	if err := (Repository{Access: nodes, Cache: r.Cache}).removeStaleLocks(ctx); !Is(err, WrongPassphrase) {
 		return err
 	}
 	return r.runLocking(ctx, command{args: []string{"key", "add", "--user", "nodes", "--host", "berth"}, stdin: nodes.Password + "\n"})
+}
+
+// Opens returns an error unless the password opens the repository.
+func (r Repository) Opens(ctx context.Context) error {
+	_, err := r.files(ctx, "locks")
+	return err
+}
+
+// Forget removes snapshots. Their data stays in the repository until it is pruned.
+func (r Repository) Forget(ctx context.Context, snapshots []Snapshot) error {
+	if len(snapshots) == 0 {
+		return nil
+	}
+	args := []string{"forget"}
+	for _, s := range snapshots {
+		args = append(args, s.ID)
+	}
+	return r.runLocking(ctx, command{args: args})
 }
 
 // Prune deletes the data that no snapshot needs.
@@ -43,11 +69,17 @@ func (r Repository) Prune(ctx context.Context) error {
 // Check looks for missing data, and with readData also reads and authenticates all data. It takes no lock, which
 // would keep restores waiting, so the caller must not prune meanwhile.
 func (r Repository) Check(ctx context.Context, readData bool) error {
-	args := []string{"check", "--no-lock"}
+	// Without any cache, restic makes a request for each directory. Without --with-cache, it makes an empty cache
+	// inside the usual one, so that no cached file hides damage to the stored one.
+	args := []string{"check", "--no-lock", "--with-cache"}
 	if readData {
-		args = append(args, "--read-data")
+		args[2] = "--read-data"
 	}
-	r.Cache = "" // a cached file would hide damage to the stored one
+	if r.Cache != "" {
+		if err := os.MkdirAll(r.Cache, 0o700); err != nil {
+			return err
+		}
+	}
 	err := r.run(ctx, command{args: args})
 	if e, ok := errors.AsType[*object.Error](err); ok && e.Reason == "" && strings.HasPrefix(e.Message, "restic check") {
 		return r.fail(Damaged, e.Message)

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -24,6 +25,7 @@ type command struct {
 	dir     string
 	stdin   string
 	stdout  io.Writer
+	data    io.Writer // takes the place of stdout for the content of files, which counts as progress
 	env     []string
 	started func(pid int)
 	// fileError gets the errors that concern single files, and so say nothing about the store. If it returns an
@@ -73,6 +75,9 @@ func (r Repository) run(ctx context.Context, c command) error {
 	if err := r.validate(); err != nil {
 		return err
 	}
+	if r.Access.ReadOnly && (!slices.Contains(c.args, "--no-lock") || c.args[0] == "key") { // these write at least a lock
+		return object.Errorf(object.CodeInvalid, object.Ref{}, "the store %s is read-only", r.Access.Repository)
+	}
 	program, err := exec.LookPath("restic")
 	if err != nil {
 		host, _ := os.Hostname()
@@ -96,6 +101,9 @@ func (r Repository) run(ctx context.Context, c command) error {
 	cmd.Dir, cmd.Env = c.dir, append(r.environment(), c.env...)
 	stall := &stallWatch{limit: longestStall}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(c.stdin), stall.count(c.stdout), stall.count(&lineWriter{line: log.add})
+	if c.data != nil {
+		cmd.Stdout = c.data
+	}
 	// An interrupted restic removes its lock. One that has missed a file must not get to save its snapshot.
 	cmd.Cancel = func() error {
 		if Is(context.Cause(ctx), Incomplete) || cmd.Process.Signal(os.Interrupt) != nil {
@@ -122,6 +130,9 @@ func (r Repository) run(ctx context.Context, c command) error {
 	}
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 3 && c.args[0] == "backup" {
 		return r.fail(Incomplete, "")
+	}
+	if err == nil && log.undeleted {
+		err = errors.New("it could not delete a file")
 	}
 	if err != nil && !errors.Is(err, exec.ErrWaitDelay) {
 		return r.explain(c.args[0], log.messages, err)
@@ -178,6 +189,8 @@ type errorLog struct {
 
 	messages []string           // the first ones and the last ones
 	retries  map[string]retries // by request
+	// undeleted says that a file could not be deleted. restic 0.18 exits with 0 all the same.
+	undeleted bool
 }
 
 type retries struct {
@@ -211,6 +224,7 @@ func (l *errorLog) add(line []byte) {
 	if text == "" {
 		return
 	}
+	l.undeleted = l.undeleted || strings.HasPrefix(text, "unable to remove ") && strings.Contains(text, " from the repository")
 	const most = 40
 	if l.messages = append(l.messages, text); len(l.messages) > most {
 		l.messages = append(l.messages[:most/2], l.messages[most/2+1:]...)
@@ -232,12 +246,15 @@ func (l *errorLog) retried(request, cause string) {
 	}
 	l.retries[request] = r
 	switch reason, _ := diagnose(cause); {
-	case reason == Full || reason == Denied:
+	case reason == Full || reason == Denied || reason == WrongClock:
 		l.abort(l.repository.fail(reason, cause))
 	case r.count < 3:
 	case reason == Damaged || missing(cause) && containsAny(request, "<data/", "<index/"):
 		l.abort(l.repository.fail(Damaged, cause))
 	case time.Since(r.since) > patience/2:
+		if reason == "" && !containsAny(cause, `"http`, " tcp ", "EOF", "timeout") { // these come from the connection
+			reason = Refused
+		}
 		l.abort(l.repository.fail(cmp.Or(reason, Unreachable), cause))
 	}
 }
@@ -275,12 +292,17 @@ func (r Repository) keyHint() string {
 	return id
 }
 
-// findKey checks that the repository opens, and remembers with which key.
+// findKey checks that the repository opens, and remembers with which key. restic 0.14 ignores --no-lock for this.
 func (r Repository) findKey(ctx context.Context) error {
-	keys, err := query[[]struct {
+	type storedKey struct {
 		ID      string
 		Current bool
-	}](ctx, r, "key", "list")
+	}
+	var keys []storedKey
+	err := r.whenUnlocked(ctx, func() (err error) {
+		keys, err = query[[]storedKey](ctx, r, "key", "list")
+		return err
+	})
 	for _, key := range keys {
 		if key.Current {
 			keyHints.Store(r.Access, key.ID)

@@ -61,7 +61,8 @@ func TestSaveAndFetch(t *testing.T) {
 	early, err := r.Save(ctx, dir, restic.SaveOptions{Volume: db, Early: true, Parent: gone})
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "rows"), []byte("one, two"), 0))
-	saved, err := r.Save(ctx, dir, restic.SaveOptions{Volume: db, Time: at, Parent: early.ID})
+	of := object.DataVersion{Origin: "shop.db, 1", ID: "shop.db.2", Epoch: 3, Restored: at.Add(-time.Hour)}
+	saved, err := r.Save(ctx, dir, restic.SaveOptions{Volume: db, Time: at, Parent: early.ID, Of: of, Unready: "0 2"})
 	must(t, err)
 	if len(saved.ID) != 64 || saved.Size != 8 || saved.Added == 0 || saved.Time != at || saved.Volume != db {
 		t.Errorf("saved %+v", saved)
@@ -70,6 +71,11 @@ func TestSaveAndFetch(t *testing.T) {
 	must(t, err)
 	if len(listed) != 1 || listed[0].ID != saved.ID || listed[0].Size != 8 || listed[0].Time != at || listed[0].Volume != db {
 		t.Errorf("listed %+v, saved %+v", listed, saved)
+	}
+	for _, c := range append(listed, saved) {
+		if c.Of != of || c.Unready != "0 2" {
+			t.Errorf("the identity of the data is lost in %+v", c)
+		}
 	}
 
 	to := filepath.Join(t.TempDir(), "restored")

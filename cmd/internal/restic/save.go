@@ -16,8 +16,10 @@ import (
 
 // SaveOptions describes a backup.
 type SaveOptions struct {
-	Volume object.Ref // zero for the cluster's state
-	Time   time.Time  // default: now
+	Volume  object.Ref // zero for the cluster's state
+	Time    time.Time  // default: now
+	Of      object.DataVersion
+	Unready string // as in object.BackupCopy
 	// Parent is the ID of an earlier snapshot whose unchanged files need not be read. It need not exist any more.
 	Parent string
 	// Early says that the files may change meanwhile. The snapshot only serves as the Parent of the next one, so
@@ -29,7 +31,6 @@ type SaveOptions struct {
 // summary is restic's last message about a backup.
 type summary struct {
 	ID     string `json:"snapshot_id"`
-	Size   int64  `json:"total_bytes_processed"`
 	Added  int64  `json:"data_added"`
 	Packed *int64 `json:"data_added_packed"` // after compression; missing before restic 0.17
 }
@@ -44,7 +45,7 @@ func (r Repository) Save(ctx context.Context, dir string, o SaveOptions) (object
 	if err != nil {
 		return object.BackupCopy{}, err
 	}
-	size, err := sizeOf(ctx, dir)
+	files, err := takeInventory(ctx, dir)
 	if err != nil {
 		return object.BackupCopy{}, err
 	}
@@ -54,11 +55,13 @@ func (r Repository) Save(ctx context.Context, dir string, o SaveOptions) (object
 		}
 	}
 
-	attempt := tagSave + rand.Text()[:12]
-	s, err := r.backup(ctx, dir, o, size, attempt)
+	attempt := tagSave + "=" + rand.Text()[:12]
+	saved := object.BackupCopy{Volume: o.Volume, Time: o.Time.UTC(), Size: files.size, Of: o.Of, Unready: o.Unready}
+	tags := append(Snapshot{BackupCopy: saved, Early: o.Early, dense: !files.sparse, links: files.links}.tags(), attempt)
+	s, err := r.backup(ctx, dir, o, files.length, tags)
 	if err != nil && o.Parent != "" && unusableParent(err) {
 		o.Parent = ""
-		s, err = r.backup(ctx, dir, o, size, attempt)
+		s, err = r.backup(ctx, dir, o, files.length, tags)
 	}
 	if Is(err, Incomplete) && o.Early {
 		err = nil
@@ -74,22 +77,18 @@ func (r Repository) Save(ctx context.Context, dir string, o SaveOptions) (object
 	if err != nil {
 		return object.BackupCopy{}, err
 	}
-	return object.BackupCopy{ID: id, Volume: o.Volume, Time: o.Time.UTC(), Size: object.Bytes(s.Size), Added: object.Bytes(*cmp.Or(s.Packed, &s.Added))}, nil
+	saved.ID, saved.Added = id, object.Bytes(*cmp.Or(s.Packed, &s.Added))
+	return saved, nil
 }
 
 func unusableParent(err error) bool {
 	return containsAny(err.Error(), "no matching ID found", "failed to load snapshot", "<snapshot/")
 }
 
-func (r Repository) backup(ctx context.Context, dir string, o SaveOptions, size object.Bytes, attempt string) (summary, error) {
-	what := tagState
-	if !o.Volume.IsZero() {
-		what = tagVolume + o.Volume.Namespace + "/" + o.Volume.Name
-	}
-	args := []string{"backup", "--json", "--host", cmp.Or(r.Access.Cluster, "berth"), "--time", o.Time.UTC().Format("2006-01-02 15:04:05.999999999"),
-		"--tag", what, "--tag", fmt.Sprintf("%s%d", tagSize, int64(size)), "--tag", attempt}
-	if o.Early {
-		args = append(args, "--tag", tagEarly)
+func (r Repository) backup(ctx context.Context, dir string, o SaveOptions, size object.Bytes, tags []string) (summary, error) {
+	args := []string{"backup", "--json", "--host", cmp.Or(r.Access.Cluster, "berth"), "--time", o.Time.UTC().Format("2006-01-02 15:04:05.999999999")}
+	for _, tag := range tags {
+		args = append(args, "--tag", tag)
 	}
 	if snapshotID.MatchString(o.Parent) {
 		args = append(args, "--parent", o.Parent)
@@ -114,6 +113,9 @@ func (r Repository) backup(ctx context.Context, dir string, o SaveOptions, size 
 	err := r.runLocking(ctx, command{
 		args: append(args, "--", filepath.Base(dir)), dir: filepath.Dir(dir), stdout: &lineWriter{line: output},
 		fileError: func(message string) error {
+			if reason, _ := diagnose(message); reason == TempFull {
+				return r.fail(reason, message)
+			}
 			if o.Early {
 				return nil
 			}
@@ -132,18 +134,6 @@ func (r Repository) discard(ctx context.Context, attempt string) error {
 	return r.Forget(ctx, left)
 }
 
-// Forget removes snapshots. Their data stays in the repository until it is pruned.
-func (r Repository) Forget(ctx context.Context, snapshots []Snapshot) error {
-	if len(snapshots) == 0 {
-		return nil
-	}
-	args := []string{"forget"}
-	for _, s := range snapshots {
-		args = append(args, s.ID)
-	}
-	return r.runLocking(ctx, command{args: args})
-}
-
 // fullID completes the ID that restic 0.14 abbreviates. Looking in the cache saves starting restic again.
 func (r Repository) fullID(ctx context.Context, id string) (string, error) {
 	if len(id) == 64 {
@@ -156,17 +146,4 @@ func (r Repository) fullID(ctx context.Context, id string) (string, error) {
 	}
 	s, err := r.find(ctx, id)
 	return s.ID, err
-}
-
-// sizeOf adds up the sizes of the files below a directory. It leaves it to restic to report unreadable ones.
-func sizeOf(ctx context.Context, dir string) (size object.Bytes, err error) {
-	err = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.Type().IsRegular() {
-			if info, err := entry.Info(); err == nil {
-				size += object.Bytes(info.Size())
-			}
-		}
-		return context.Cause(ctx)
-	})
-	return size, err
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"syscall"
 
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
@@ -54,4 +55,23 @@ func syncFileSystem(dir string) error {
 	}
 	defer f.Close()
 	return os.NewSyscallError("syncfs", unix.Syncfs(int(f.Fd())))
+}
+
+// allocationOf returns the bytes that a file occupies on its disk.
+func allocationOf(info fs.FileInfo) (allocated int64, id fileID) {
+	s := info.Sys().(*syscall.Stat_t)
+	if s.Nlink > 1 {
+		id = fileID{s.Dev, s.Ino}
+	}
+	return s.Blocks * 512, id
+}
+
+// spareRoom returns how much can be written to a directory for a while without putting its disk under pressure:
+// half of what is free beyond a fifth of the disk.
+func spareRoom(dir string) object.Bytes {
+	var s unix.Statfs_t
+	if unix.Statfs(dir, &s) != nil {
+		return 0
+	}
+	return max(0, object.Bytes(s.Bavail)-object.Bytes(s.Blocks/5)) / 2 * object.Bytes(s.Bsize)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/api"
 	"github.com/berthdev/berth/cluster/consensus"
 	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/master"
@@ -23,9 +24,10 @@ type Saved struct {
 	consensus.Backup
 	State *state.Snapshot
 
-	keys  *seal.Keyring
-	ca    *pki.CA
-	files map[string][]byte // of both, by their paths in a data directory
+	keys   *seal.Keyring
+	stores api.Survey // see SurveyStores
+	ca     *pki.CA
+	files  map[string][]byte // of both, by their paths in a data directory
 }
 
 // ReadSnapshot reads a snapshot file, and the keys/ and pki/ of a master from a directory.
@@ -87,7 +89,7 @@ func (s *Saved) readKeys(dir string) (err error) {
 
 // Recovered returns the state from which the cluster would continue.
 func (s *Saved) Recovered(lostNodes, revoke []string) (*state.Snapshot, error) {
-	return master.Recover(s.State, s.keys, master.Recovery{Saved: s.Time, LostNodes: lostNodes, Revoke: revoke}, time.Now())
+	return master.Recover(s.State, s.keys, master.Recovery{Saved: s.Time, LostNodes: lostNodes, Revoke: revoke, Stores: s.stores}, time.Now())
 }
 
 // Issued reports whether a machine's certificate is of the saved state's cluster.

@@ -1,8 +1,10 @@
 package noded
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/client"
@@ -41,12 +43,17 @@ func (b backups) do(ctx context.Context, x *object.PersistentVolume, t *object.V
 		return nil, b.data.Refill(ctx, source, x.Spec.Size, t, fetch)
 	case t.Do == object.VolumeFetch:
 		return nil, b.data.Fetch(ctx, source, t, fetch)
+	case t.Do == object.VolumeTrial:
+		return b.try(ctx, repository, x, t, progress)
 	case t.Do != object.VolumeBackUp:
 		return nil, errors.New("this node does not know the task; upgrade it to the release of the masters")
 	}
 	began, saved := time.Now().UTC(), make(chan object.BackupCopy, 1)
 	err = b.data.BackUp(ctx, source, t, func(ctx context.Context, dir string) error {
-		c, err := repository.Save(ctx, dir, restic.SaveOptions{Volume: x.Ref(), Time: began, Parent: t.Backup.Copy.ID, Early: t.Backup.Early, Progress: progress})
+		c, err := repository.Save(ctx, dir, restic.SaveOptions{
+			Volume: x.Ref(), Time: began, Of: x.BackupVersion(), Unready: t.Backup.Unready,
+			Parent: t.Backup.Copy.ID, Early: t.Backup.Early, Progress: progress,
+		})
 		saved <- c
 		return err
 	})
@@ -56,4 +63,25 @@ func (b backups) do(ctx context.Context, x *object.PersistentVolume, t *object.V
 	c := <-saved
 	c.Time = began // the second pass reads again what has changed since
 	return &c, nil
+}
+
+// errTried makes the storage discard what a trial has restored.
+var errTried = errors.New("the trial has ended")
+
+// try restores the newest backup of a volume beside its data, and deletes the result. It returns that backup, or nil
+// if the store has none.
+func (b backups) try(ctx context.Context, r restic.Repository, x *object.PersistentVolume, t *object.VolumeTask, progress func(object.Transfer)) (*object.BackupCopy, error) {
+	copies, err := r.List(ctx)
+	if copies = slices.DeleteFunc(copies, func(c object.BackupCopy) bool { return !c.IsOf(x.Ref(), x) }); err != nil || len(copies) == 0 {
+		return nil, err
+	}
+	newest, fetch := copies[len(copies)-1], *t
+	fetch.Snapshot = "trial-" + t.ID
+	err = b.data.Fetch(ctx, &x.Spec.Source, &fetch, func(ctx context.Context, to string) error {
+		return cmp.Or(r.Try(ctx, newest, to, progress), errTried)
+	})
+	if !errors.Is(err, errTried) {
+		return nil, err
+	}
+	return &newest, nil
 }

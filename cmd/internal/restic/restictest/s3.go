@@ -2,6 +2,8 @@ package restictest
 
 import (
 	"bufio"
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -38,7 +40,9 @@ var listening = regexp.MustCompile(`Starting s3 server on \[?(http://\S+?)/?\]?$
 // RequireS3 skips the test if no S3 server can be started.
 func RequireS3(t testing.TB) {
 	t.Helper()
-	rclone(t)
+	if _, err := rclone(); err != nil {
+		t.Skip(err)
+	}
 }
 
 // StartS3 starts a server on an address such as "127.0.0.1:0". It skips the test if rclone is not installed.
@@ -50,21 +54,35 @@ func StartS3(t testing.TB, address string) *S3 {
 // ServeS3 is like StartS3, but keeps the data in dir.
 func ServeS3(t testing.TB, address, dir string) *S3 {
 	t.Helper()
-	s := &S3{Bucket: "backups", AccessKeyID: "test-access-key", SecretAccessKey: "test-secret-key", Dir: dir}
-	cmd := exec.Command(rclone(t), "serve", "s3", "--addr", address, "--config", "", "--cache-dir", t.TempDir(), "--dir-cache-time", "1s", "--etag-hash", "", dir)
-	cmd.Env = []string{`RCLONE_AUTH_KEY="` + s.AccessKeyID + "," + s.SecretAccessKey + `"`, "HOME=" + t.TempDir()}
-	if err := os.MkdirAll(filepath.Join(dir, s.Bucket), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	stderr, err := cmd.StderrPipe()
+	RequireS3(t)
+	s, err := LaunchS3(address, dir, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(s.Stop)
+	return s
+}
+
+// LaunchS3 is ServeS3 for programs other than tests. home is a directory for the server's own files.
+func LaunchS3(address, dir, home string) (*S3, error) {
+	program, err := rclone()
+	if err != nil {
+		return nil, err
+	}
+	s := &S3{Bucket: "backups", AccessKeyID: "test-access-key", SecretAccessKey: "test-secret-key", Dir: dir}
+	cmd := exec.Command(program, "serve", "s3", "--addr", address, "--config", "", "--cache-dir", home, "--dir-cache-time", "1s", "--etag-hash", "", dir)
+	cmd.Env = []string{`RCLONE_AUTH_KEY="` + s.AccessKeyID + "," + s.SecretAccessKey + `"`, "HOME=" + home}
+	if err := os.MkdirAll(filepath.Join(dir, s.Bucket), 0o700); err != nil {
+		return nil, err
+	}
+	stderr, err := cmd.StderrPipe()
+	if err != nil {
+		return nil, err
+	}
 	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
 	s.Stop = sync.OnceFunc(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
-	t.Cleanup(s.Stop)
 	var log []string
 	for lines := bufio.NewScanner(stderr); lines.Scan(); log = append(log, lines.Text()) {
 		if m := listening.FindStringSubmatch(lines.Text()); m != nil {
@@ -73,16 +91,15 @@ func ServeS3(t testing.TB, address, dir string) *S3 {
 				for lines.Scan() { // the server would block on a full pipe
 				}
 			}()
-			return s
+			return s, nil
 		}
 	}
-	t.Fatalf("rclone serve s3 did not start:\n%s", strings.Join(log, "\n"))
-	return nil
+	s.Stop()
+	return nil, fmt.Errorf("rclone serve s3 did not start:\n%s", strings.Join(log, "\n"))
 }
 
 // rclone returns a program that can serve S3, from PATH or from bin/tools/bin of the repository.
-func rclone(t testing.TB) string {
-	t.Helper()
+func rclone() (string, error) {
 	candidates := []string{"rclone"}
 	for dir, _ := os.Getwd(); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
@@ -92,9 +109,8 @@ func rclone(t testing.TB) string {
 	}
 	for _, program := range candidates {
 		if help, _ := exec.Command(program, "serve", "s3", "--help").Output(); strings.Contains(string(help), "--auth-key") {
-			return program
+			return program, nil
 		}
 	}
-	t.Skip("rclone 1.65 or later is not installed: run make setup")
-	return ""
+	return "", errors.New("rclone 1.65 or later is not installed: run make servers")
 }

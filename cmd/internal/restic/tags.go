@@ -1,0 +1,98 @@
+package restic
+
+import (
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// The tags of a snapshot. All but the first three have the form NAME=VALUE.
+const (
+	tagState  = "state"
+	tagEarly  = "early"
+	tagDense  = "dense"  // no file had holes
+	tagVolume = "volume" // NAMESPACE/NAME
+	tagSize   = "size"   // the bytes of all files without their holes; earlier releases counted the holes
+	tagLink   = "link"   // PATH, a zero byte and TARGET, for each of Snapshot.links
+	tagSave   = "save"   // a random ID, by which a failed Save finds what it has left behind
+
+	// These hold BackupCopy.Of and BackupCopy.Unready.
+	tagOrigin   = "origin"
+	tagSource   = "source"
+	tagEpoch    = "epoch"
+	tagRestored = "restored"
+	tagUnready  = "unready"
+)
+
+// tags returns the tags that describe a snapshot.
+func (s Snapshot) tags() []string {
+	tags := []string{tagState}
+	if !s.Volume.IsZero() {
+		tags[0] = tagVolume + "=" + s.Volume.Namespace + "/" + s.Volume.Name
+	}
+	if s.Early {
+		tags = append(tags, tagEarly)
+	}
+	if s.dense {
+		tags = append(tags, tagDense)
+	}
+	add := func(name, value string) {
+		if value != "" {
+			tags = append(tags, name+"="+url.QueryEscape(value)) // restic splits tags at commas, and needs UTF-8
+		}
+	}
+	add(tagSize, strconv.FormatInt(int64(s.Size), 10))
+	add(tagOrigin, s.Of.Origin)
+	add(tagSource, s.Of.ID)
+	add(tagUnready, s.Unready)
+	if s.Of.Epoch != 0 {
+		add(tagEpoch, strconv.Itoa(s.Of.Epoch))
+	}
+	if !s.Of.Restored.IsZero() {
+		add(tagRestored, s.Of.Restored.UTC().Format(time.RFC3339Nano))
+	}
+	for _, l := range s.links {
+		add(tagLink, l.path+"\x00"+l.target)
+	}
+	return tags
+}
+
+// parse returns false for a snapshot that Berth has not made. A malformed value counts as a missing one.
+func (s storedSnapshot) parse() (out Snapshot, ok bool) {
+	out.ID, out.Time, out.Added, out.Cluster = s.ID, s.Time.UTC(), object.Bytes(s.Summary.Added), s.Hostname
+	out.Tree = s.Tree
+	for _, tag := range s.Tags {
+		name, value, _ := strings.Cut(tag, "=")
+		value, _ = url.QueryUnescape(value)
+		switch name {
+		case tagVolume:
+			out.Volume.Kind = object.KindVolume
+			out.Volume.Namespace, out.Volume.Name, ok = strings.Cut(value, "/")
+		case tagSize:
+			n, _ := strconv.ParseInt(value, 10, 64)
+			out.Size = object.Bytes(n)
+		case tagDense:
+			out.dense = true
+		case tagLink:
+			if path, target, found := strings.Cut(value, "\x00"); found {
+				out.links = append(out.links, link{path, target})
+			}
+		case tagOrigin:
+			out.Of.Origin = value
+		case tagSource:
+			out.Of.ID = value
+		case tagEpoch:
+			out.Of.Epoch, _ = strconv.Atoi(value)
+		case tagRestored:
+			out.Of.Restored, _ = time.Parse(time.RFC3339Nano, value)
+		case tagUnready:
+			out.Unready = value
+		}
+	}
+	out.Early = slices.Contains(s.Tags, tagEarly)
+	return out, ok || slices.Contains(s.Tags, tagState)
+}
