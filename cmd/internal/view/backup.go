@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -14,6 +15,9 @@ import (
 
 var backupColumns = []column{
 	col("SAVES", func(o *object.Backup, _ time.Time) string {
+		if o.Spec.ReadOnly {
+			return "nothing"
+		}
 		what := o.Spec.Volumes
 		if o.Spec.Cluster {
 			what = slices.Concat([]string{"cluster state"}, what)
@@ -23,30 +27,35 @@ var backupColumns = []column{
 	col("SCHEDULE", func(o *object.Backup, _ time.Time) string {
 		return strings.TrimSpace(o.Spec.Schedule + " " + o.Spec.TimeZone)
 	}),
-	col("STATUS", func(o *object.Backup, _ time.Time) string { return backupState(&o.Status) }),
+	col("STATUS", func(o *object.Backup, _ time.Time) string { return backupState(o) }),
 	col("LAST SUCCESS", func(o *object.Backup, now time.Time) string { return agoOrNever(o.Status.Good, now) }),
 	col("VERIFIED", func(o *object.Backup, now time.Time) string { return agoOrNever(o.Status.Verified, now) }),
 	wideCol("STORE", func(o *object.Backup, _ time.Time) string { return o.Spec.Store() }),
 	wideCol("MESSAGE", func(o *object.Backup, _ time.Time) string {
-		if o.Status.Failure != "" {
-			return o.Status.Failure
-		}
-		return o.Status.Damage
+		return cmp.Or(o.Status.Failure, o.Status.Damage, o.Status.Retention)
 	}),
 }
 
-func backupState(st *object.BackupStatus) string {
-	switch {
+func backupState(b *object.Backup) string {
+	switch st := &b.Status; {
+	case b.Spec.ReadOnly:
+		return "read-only"
 	case st.Run.Active() && st.Run.Verify:
 		return "verifying"
 	case st.Run.Active():
 		return "running"
 	case st.Asked != nil:
 		return "pending"
+	case st.OldKeys && st.Failure != "":
+		return "failed, has old keys"
+	case st.OldKeys:
+		return "has old keys"
 	case st.Failure != "":
 		return "failed"
 	case st.Damage != "":
 		return "failed verification"
+	case st.Retention != "":
+		return "retention postponed"
 	case st.Good.IsZero():
 		return "not run yet"
 	}
@@ -56,15 +65,19 @@ func backupState(st *object.BackupStatus) string {
 // backupFacts returns the lines that describe prints about the state of a backup.
 func backupFacts(b *object.Backup, now time.Time) [][2]string {
 	st := &b.Status
-	facts := [][2]string{{"Status", backupState(st)}, {"Store", b.Spec.Store()}, {"Last success", agoOrNever(st.Good, now)}, {"Verified", agoOrNever(st.Verified, now)}}
+	facts := [][2]string{{"Status", backupState(b)}, {"Store", b.Spec.Store()}, {"Last success", agoOrNever(st.Good, now)}, {"Verified", agoOrNever(st.Verified, now)}}
 	add := func(title, text string) {
 		if text != "" {
 			facts = append(facts, [2]string{title, text})
 		}
 	}
-	if zone, err := time.LoadLocation(b.Spec.TimeZone); err == nil && !st.Clock.Next.IsZero() {
-		add("Next run", st.Clock.Next.In(zone).Format("Mon 2006-01-02 15:04 MST"))
+	addNext := func(title string, clock object.JobClock) {
+		if zone, err := time.LoadLocation(b.Spec.TimeZone); err == nil && !clock.Next.IsZero() {
+			add(title, clock.Next.In(zone).Format("Mon 2006-01-02 15:04 MST"))
+		}
 	}
+	addNext("Next run", st.Clock)
+	addNext("Next verification", st.VerifyClock)
 	failure := st.Failure
 	switch run := st.Run; {
 	case run.Active():
@@ -80,6 +93,15 @@ func backupFacts(b *object.Backup, now time.Time) [][2]string {
 	}
 	add("Failure", failure)
 	add("Verification", st.Damage)
+	if st.Run != nil {
+		add("Warning", strings.Join(st.Run.Warnings, "\n"))
+	}
+	if run := st.Run; run == nil || !slices.Contains(slices.Concat(run.Errors, run.Warnings), st.Retention) {
+		add("Retention", st.Retention)
+	}
+	if !st.Emptied.IsZero() {
+		add("Found empty", agoOrNever(st.Emptied, now))
+	}
 	return facts
 }
 
@@ -91,6 +113,8 @@ func backupActivity(run *object.BackupRun) string {
 		return "reading and checking the store"
 	case run.Step == object.BackupFinish:
 		return "finishing, and removing expired backups"
+	case run.Step == object.BackupTrial && run.Waits == "":
+		return "making trial restores"
 	case run.Volume.IsZero():
 		return "saving volumes"
 	case run.Waits != "":

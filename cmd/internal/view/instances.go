@@ -114,7 +114,7 @@ func outputCell(v object.Value) (text string, single bool) {
 func instanceFacts(parts *object.InstanceParts, now time.Time) (out [][2]string) {
 	in := parts.Of()
 	ok, how := parts.Healthy()
-	if o, state := UnhealthyPart(parts); ok && o != nil {
+	if o, state := parts.Wrong(); ok && o != nil {
 		how = o.Ref().Address() + ": " + state
 	}
 	out = append(out, [2]string{"Health", how})
@@ -164,7 +164,7 @@ func printParts(p *display.Printer, parts *object.InstanceParts) {
 	p.Line(p.Paint(display.Bold, "Makes:"))
 	rows := [][]string{{"OBJECT", "HEALTH"}}
 	for _, o := range parts.Objects {
-		ok, how := healthOf(o.Object)
+		ok, how := object.Healthy(o.Object)
 		if ok && how != "exists" {
 			how = strings.TrimSuffix("healthy, "+how, ", ")
 		}

@@ -23,7 +23,7 @@ func TestAWorkloadThatServesNothingIsNotStable(t *testing.T) {
 		if err != nil || strings.Count(out.String(), want) < 3 {
 			t.Errorf("want %q in each view: %v\n%s", want, err, &out)
 		}
-		if _, how := UnhealthyPart(&object.InstanceParts{Objects: []object.Any{{Object: d}}}); (how == "") != (replicas == 0) {
+		if _, how := (&object.InstanceParts{Objects: []object.Any{{Object: d}}}).Wrong(); (how == "") != (replicas == 0) {
 			t.Errorf("with %d replicas, its instance is %q", replicas, how)
 		}
 	}

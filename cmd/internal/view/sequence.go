@@ -17,19 +17,23 @@ import (
 func SequenceApplied(w io.Writer, revisions []*object.Revision, o display.Options) error {
 	p := display.NewPrinter(w, o)
 	sum, became := planview.Counts{}, map[object.RevisionPhase][]string{}
-	var cause *object.Revision
+	cause := progress.Cause(revisions)
 	for _, rev := range revisions {
 		n := countRevision(rev)
 		sum.Added, sum.Changed, sum.Destroyed = sum.Added+n.Added, sum.Changed+n.Changed, sum.Destroyed+n.Destroyed
 		phase := rev.Status.Phase
 		became[phase] = append(became[phase], rev.Spec.Stack)
-		if phase != object.RevisionHealthy && phase != object.RevisionRunning && (cause == nil || !progress.FailedItself(cause) && progress.FailedItself(rev)) {
-			cause = rev
-		}
 	}
 	if cause == nil {
 		p.Line()
-		p.Line(p.Paint(display.Green.Bold(), fmt.Sprintf("Apply complete! %s, resources: %d added, %d changed, %d destroyed.", phrase.Plural(len(revisions), "stack"), sum.Added, sum.Changed, sum.Destroyed)))
+		first := &revisions[0].Spec
+		if first.Cause != "destroy" || first.Release.Number == 0 { // scripts that name no environment may search for this line
+			p.Line(p.Paint(display.Green.Bold(), fmt.Sprintf("Apply complete! %s, resources: %d added, %d changed, %d destroyed.", phrase.Plural(len(revisions), "stack"), sum.Added, sum.Changed, sum.Destroyed)))
+		}
+		if first.Cause == "destroy" {
+			p.Line(p.Paint(display.Green.Bold(), fmt.Sprintf("Destroy complete! Resources: %d destroyed.", sum.Destroyed)))
+		}
+		printRelease(p, first.Release, "is complete")
 		for _, rev := range revisions {
 			progress.PrintAccuracy(p, rev)
 		}
@@ -53,6 +57,7 @@ func SequenceApplied(w io.Writer, revisions []*object.Revision, o display.Option
 		}
 	}
 	p.Line()
+	printRelease(p, cause.Spec.Release, "did not complete")
 	for _, x := range []struct {
 		phase object.RevisionPhase
 		text  string

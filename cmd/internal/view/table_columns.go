@@ -294,6 +294,12 @@ var columns = map[object.Kind][]column{
 			if q.Pods > 0 {
 				parts = append(parts, phrase.Plural(q.Pods, "pod"))
 			}
+			for _, key := range slices.Sorted(maps.Keys(q.DeviceLimits())) {
+				parts = append(parts, key+" "+strconv.Itoa(q.DeviceLimits()[key]))
+			}
+			if q.NodePorts != nil {
+				parts = append(parts, phrase.Plural(*q.NodePorts, "node port"))
+			}
 			return strings.Join(parts, ", ")
 		}),
 	},

@@ -18,7 +18,7 @@ import (
 // they come from all namespaces.
 func Volumes(w io.Writer, list []*object.PersistentVolume, pods map[object.Ref][]*object.Pod, all bool, now time.Time, o display.Options) error {
 	p := display.NewPrinter(w, o)
-	head := []string{"NAME", "SIZE", "USED", "NODE", "OF", "STATE", "AGE"}
+	head := []string{"NAME", "SIZE", "USED", "NODE", "OF", "STATE", "AGE", "BACKUP"}
 	copies := []string{"VOLUME", "SNAPSHOT", "SIZE", "AGE"}
 	if all {
 		head, copies = slices.Insert(head, 0, "NAMESPACE"), slices.Insert(copies, 0, "NAMESPACE")
@@ -31,7 +31,7 @@ func Volumes(w io.Writer, list []*object.PersistentVolume, pods map[object.Ref][
 		return append(rows, cells)
 	}
 	for _, x := range list {
-		rows = add(rows, x, x.Name, volumeSize(x), volumeUsed(x), cmp.Or(x.Spec.Node, "-"), volumeOf(x), volumeUse(x, pods[x.Ref()]), phrase.Age(x.CreatedAt, now))
+		rows = add(rows, x, x.Name, volumeSize(x), volumeUsed(x), cmp.Or(x.Spec.Node, "-"), volumeOf(x), volumeUse(x, pods[x.Ref()]), phrase.Age(x.CreatedAt, now), volumeBackup(x, now))
 		for _, y := range x.Status.Data.Snapshots {
 			snapshots = add(snapshots, x, x.Name, y.Name, y.Size.Human(), phrase.Age(y.Time, now))
 		}
@@ -90,11 +90,13 @@ func volumeState(x *object.PersistentVolume) string {
 	case t != nil && t.ID != d.Done && t.Do == object.VolumePurge:
 		return "its data is being deleted"
 	case x.Spec.Leftover:
-		return "left behind by a move; can be restored until " + x.Spec.Until.UTC().Format("2006-01-02 15:04 MST")
+		return "left behind by a move or a restore; can be restored until " + x.Spec.Until.UTC().Format("2006-01-02 15:04 MST")
 	case !x.Spec.Destroyed.IsZero():
 		return "destroyed; can be restored until " + x.Spec.Until.UTC().Format("2006-01-02 15:04 MST")
 	case x.Moving():
 		return MoveState(x)
+	case restoreState(x) != "":
+		return restoreState(x)
 	case x.Refilling():
 		return refillState(x)
 	case t != nil && t.ID != d.Done && d.Progress != nil:
@@ -114,7 +116,7 @@ func refillState(x *object.PersistentVolume) string {
 	case !t.Granted:
 		return "waits for a backup block with the store " + t.Backup.Copy.Store
 	case x.Spec.Node == "":
-		return "will be restored from its backup when a pod needs it"
+		return "will be restored from its backup when a pod that uses it gets a node"
 	case d.Progress != nil:
 		return "being restored from its backup: " + d.Progress.String()
 	case strings.HasPrefix(d.Trouble, t.Do+" failed"):
@@ -144,6 +146,14 @@ func volumeUsed(x *object.PersistentVolume) string {
 		return "-"
 	}
 	return x.Status.Data.Used.Human()
+}
+
+// volumeBackup returns the age of a volume's newest backup.
+func volumeBackup(x *object.PersistentVolume, now time.Time) string {
+	if saved := x.NewestBackup(); saved != nil {
+		return phrase.Age(saved.Time, now)
+	}
+	return "-"
 }
 
 func volumeOf(x *object.PersistentVolume) string {
@@ -196,7 +206,7 @@ func volumeFacts(x *object.PersistentVolume, now time.Time) (out [][2]string) {
 		}
 	}
 	add("State", volumeState(x))
-	if saved := x.Status.Backup; saved != nil {
+	if saved := x.NewestBackup(); saved != nil {
 		add("Last backup", phrase.Duration(now.Sub(saved.Time).Round(time.Second))+" ago")
 	}
 	if m := x.Spec.Move; m != nil && !m.Active() {

@@ -10,7 +10,7 @@ import (
 func TestOnlyFoundDataWithItsOwnNameAwaitsADeclaration(t *testing.T) {
 	for name, want := range map[string]string{
 		"db":              "declare a volume with this name",
-		"db-found-24ac28": "berth volume snapshot -n shop db-found-24ac28 --to db.tar && berth volume restore -n shop db --from db.tar",
+		"db-found-24ac28": "berth backup restore -n shop db --from db-found-24ac28",
 	} {
 		x := &object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: "shop", Name: name},
 			Spec: object.PersistentVolumeSpec{Found: true, Source: object.VolumeSource{ID: "shop.db.0123456789"}}}

@@ -48,7 +48,7 @@ func (c *WhyCmd) whyInstance(s *cli.Session, cl *client.Client, ref object.Ref) 
 	if r, err := object.ParseRef(parts.Controller); err == nil && !parts.Unattended.IsZero() {
 		fmt.Fprintf(s.Stdout, "What it makes goes on as it is. See: berth why -n %s %s/%s\n", r.Namespace, r.Kind, r.Name)
 	}
-	if o, how := view.UnhealthyPart(parts); o != nil {
+	if o, how := parts.Wrong(); o != nil {
 		fmt.Fprintf(s.Stdout, "%s is not healthy: %s\n\n", o.Head().DeclaredAt(), how)
 		return c.why(s, cl, o.Ref())
 	}

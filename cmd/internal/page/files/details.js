@@ -70,7 +70,7 @@ export function drawRelated() {
     if (pod.node) to.push(["node/" + pod.node, "node/" + pod.node]);
   } else {
     const led = new Set(kind === "service" ? cards.get(ref)?.pods : []);
-    for (const [key, p] of pods) if (p.workload === ref || (kind === "node" && p.node === name) || led.has(key)) to.push(["pod/" + key, p.name]);
+    for (const [key, p] of pods) if (p.workload === ref || (kind === "node" && p.node === name) || led.has(key)) to.push(["pod/" + key, p.label ?? p.name]);
     to.sort((a, b) => byName(a[1], b[1]));
   }
   keep($("related"), to.slice(0, most), ([ref]) => ref, ([ref, text]) => make("button", { type: "button", class: "text", "data-ref": ref }, text), () => {});

@@ -15,7 +15,8 @@ export function squares(e, pods, named) {
     const look = "pod " + p.health + (p.old ? " old" : "") + (matches(key) ? " selected" : "");
     if (x.className !== look) x.className = look;
     if (x.dataset.pod !== key) x.dataset.pod = key;
-    if (x.textContent !== (named ? p.name : "")) x.textContent = named ? p.name : "";
+    const name = named ? p.label ?? p.name : "";
+    if (x.textContent !== name) x.textContent = name;
     x = x.nextElementSibling;
   }
   label(e, pods);
@@ -24,7 +25,7 @@ export function squares(e, pods, named) {
 // A pod's title is made when the pointer comes: thousands of them would cost the first picture.
 document.addEventListener("pointerover", (e) => {
   const p = pods.get(e.target.dataset?.pod);
-  if (p) e.target.title = `${p.name}: ${p.status}`;
+  if (p) e.target.title = `${p.label ?? p.name}: ${p.status}`;
 });
 
 function label(e, pods) {

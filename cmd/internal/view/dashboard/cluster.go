@@ -43,6 +43,7 @@ func (x *cardSet) workload(p *object.Pod) object.Ref {
 type podCard struct {
 	Name     string `json:"name"`
 	Space    string `json:"namespace"`
+	Label    string `json:"label,omitempty"` // replaces the name if pods are in several namespaces
 	Node     string `json:"node,omitempty"`
 	Workload string `json:"workload"`
 	Status   string `json:"status"`
@@ -60,16 +61,19 @@ func (x *cardSet) pod(p *object.Pod) {
 		r, _ := w.Rollout()
 		c.Old = r.Status.Set != "" && versionOf(p) != r.Status.Set
 	}
+	if len(x.podSpaces) > 1 {
+		c.Label = p.Namespace + "/" + p.Name
+	}
 	x.cards["pod/"+p.Namespace+"/"+p.Name] = c
 }
 
 // versionOf returns the version of a pod in the form of a rollout's status: the name of its replica
 // set, or else its own version.
 func versionOf(p *object.Pod) string {
-	if p.Owner.Kind.PerNode() {
-		return p.Annotations[object.AnnotationVersion]
+	if p.Owner.Kind == object.KindReplicaSet {
+		return p.Owner.Name
 	}
-	return p.Owner.Name
+	return p.Annotations[object.AnnotationVersion]
 }
 
 // requests are the total requests of the pods bound to a node.
@@ -211,6 +215,8 @@ func (x *cardSet) addUsage() {
 			percent(requested.Memory, capacity.Memory), percent(used.Memory, capacity.Memory), x.Usage.Time.Local().Format("15:04:05"))
 	}
 	switch {
+	case x.Status.Simulated:
+		c.Text = "The nodes are simulated, so there is no usage to measure."
 	case x.Usage.Error != nil:
 		c.Problem = "Cannot measure the usage: " + display.OneLine(x.Usage.Error.Error())
 	case silent > 0:

@@ -3,6 +3,7 @@ package dashboard
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +22,9 @@ type Dashboard struct {
 	// Select adds those that are missing to Lacks.
 	Whole map[object.Ref]*object.Revision
 	Lacks []object.Ref
+	// Images are those that workloads declare, which their rows omit, too.
+	Images map[object.Ref][]string
+
 	Usage Measured
 	Heard time.Time // time of the last answer from a master
 	Led   time.Time // time of the last answer with a leader; zero: none yet
@@ -58,7 +62,8 @@ func (s *Dashboard) Cards() map[string]any { return s.Select(Selection{}) }
 func (s *Dashboard) Select(selected Selection) map[string]any {
 	s.Lacks = nil
 	x := &cardSet{Dashboard: s, cards: make(map[string]any, len(s.Objects)), objects: make(map[object.Ref]object.Object, len(s.Objects)),
-		pods: map[object.Ref][]*object.Pod{}, newest: map[string]*object.Revision{}, requests: map[string]requests{}}
+		pods: map[object.Ref][]*object.Pod{}, newest: map[string]*object.Revision{}, requests: map[string]requests{},
+		podSpaces: map[string]bool{}, sequences: sequencesOf(s.Objects)}
 	for _, o := range s.Objects {
 		x.objects[o.Ref()] = o
 		if r, ok := o.(*object.Revision); ok {
@@ -72,6 +77,7 @@ func (s *Dashboard) Select(selected Selection) map[string]any {
 			top := x.workload(p)
 			x.pods[top] = append(x.pods[top], p)
 			x.addRequests(p)
+			x.podSpaces[p.Namespace] = true
 		}
 	}
 	x.addUsage()
@@ -97,7 +103,10 @@ func (s *Dashboard) Select(selected Selection) map[string]any {
 	x.problems()
 	x.connection()
 	x.choice()
+	environments := x.environments(selected)
 	elsewhere := x.removeUnselected(selected)
+	maps.Copy(x.cards, environments)
+	x.groupRollouts()
 	x.groupProblems()
 	x.head(selected, elsewhere)
 	x.next(selected)
@@ -113,6 +122,9 @@ type cardSet struct {
 	newest   map[string]*object.Revision  // by stack
 	requests map[string]requests          // by node
 	used     map[string]*object.NodeUsage // by node
+
+	podSpaces map[string]bool               // the namespaces that have pods
+	sequences map[string][]*object.Revision // see sequencesOf
 
 	revisions map[string][]*object.Revision    // by stack, see history
 	dark      map[object.Ref][]*object.Service // by workload, see unserved
@@ -141,12 +153,21 @@ type headCard struct {
 func (x *cardSet) head(selected Selection, elsewhere int) {
 	h := headCard{Cluster: x.Name, Title: "All is well", Health: healthReady}
 	failing, rolling, n, ready, nodes, up := 0, 0, 0, 0, 0, 0
+	reverted, unhealthy := 0, 0
 	for name, c := range x.cards {
-		if stack, ok := strings.CutPrefix(name, "rollout/"); ok && x.newest[stack] != nil && !x.newest[stack].Status.Phase.Final() && x.newest[stack].Status.Phase != object.RevisionPaused {
-			rolling++
-		}
 		switch c := c.(type) {
+		case rolloutCard:
+			if c.underWay {
+				rolling++
+			}
+		case stackCard:
+			if slices.ContainsFunc(c.Rows, func(r stackRow) bool { return r.Health == healthFailing }) {
+				unhealthy++
+			}
 		case problem:
+			if c.reverted {
+				reverted++
+			}
 			if c.Health == healthFailing {
 				failing++
 			}
@@ -165,14 +186,18 @@ func (x *cardSet) head(selected Selection, elsewhere int) {
 		}
 	}
 	in := selected.words()
-	if in != "" {
-		h.Title = "Nothing is wrong in " + in
-	}
-	if failing > 0 {
+	switch {
+	case failing > 0:
 		h.Health, h.Title = healthFailing, phrase.Plural(failing, "thing")+" wrong"
-		if in != "" {
-			h.Title += " in " + in
-		}
+	case unhealthy > 0:
+		h.Health, h.Title = healthFailing, phrase.Verb(unhealthy, "stack", "is", "are")+" failing"
+	case reverted > 0:
+		h.Health, h.Title = healthStopping, phrase.Verb(reverted, "release", "has", "have")+" failed"
+	case in != "":
+		h.Title = "Nothing is wrong"
+	}
+	if in != "" {
+		h.Title += " in " + in
 	}
 	if elsewhere > 0 {
 		h.Elsewhere = phrase.Plural(elsewhere, "problem") + " elsewhere"
@@ -186,6 +211,9 @@ func (x *cardSet) head(selected Selection, elsewhere int) {
 	}
 	if rolling > 0 {
 		h.Text += fmt.Sprintf(", %s under way", phrase.Plural(rolling, "rollout"))
+	}
+	if x.Status.Simulated && !x.Waiting {
+		h.Text += ". This cluster is simulated: no container runs."
 	}
 	switch {
 	case x.Fault != nil:
@@ -286,7 +314,7 @@ func (x *cardSet) next(selected Selection) {
 			{"and apply it:", "berth apply"},
 		}}
 	case selected.words() != "" && !slices.ContainsFunc(x.Objects, func(o object.Object) bool { _, shown := x.cards[o.Ref().String()]; return shown }):
-		x.cards["next"] = nextCard{Title: "Nothing here is in " + selected.words(), Steps: []nextStep{{Text: "A filter matches parts of the names of stacks, namespaces, workloads, services, pods and nodes."}}}
+		x.cards["next"] = nextCard{Title: "Nothing here is in " + selected.words(), Steps: []nextStep{{Text: "A filter matches parts of the names of environments, stacks, namespaces, workloads, services, pods and nodes."}}}
 	}
 }
 

@@ -29,6 +29,8 @@ type problem struct {
 	Look    string   `json:"look,omitempty"` // the command that shows more
 	Folded  bool     `json:"folded,omitempty"`
 
+	reverted bool // it is a failed change that needs no action
+
 	// Many problems of one sort are merged into one, see groupProblems.
 	sort    string           // "deployments lack ready pods: crash_loop"
 	subject string           // "deployment.web"
@@ -87,7 +89,7 @@ func (x *cardSet) clock(at time.Time) string {
 // problem adds the card of a problem, with control characters escaped and its log cut.
 func (x *cardSet) problem(name string, t problem) {
 	t.Title, t.Why, t.Changed = display.OneLine(t.Title), display.Escape(t.Why), display.OneLine(t.Changed)
-	t.Folded = t.Rank == rankKnown
+	t.Folded = t.Rank == rankKnown && !t.reverted
 	const lines, width = 8, 300 // the end of a log has the cause
 	t.Log = slices.Clone(t.Log[max(0, len(t.Log)-lines):])
 	for i, l := range t.Log {

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -8,8 +9,8 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// backup adds the problem of a backup that is damaged, has failed or is overdue. The title names the
-// worst of these, and the text all of them.
+// backup adds the problem of a backup that is damaged, has failed, is overdue or is unverified. The title names
+// the worst of these, and the text all of them.
 func (x *cardSet) backup(b *object.Backup) {
 	st, name := &b.Status, called(b.Ref())
 	t := problem{Health: healthFailing, Rank: rankFailing, Look: x.command("describe %s", b.Ref()), subject: name}
@@ -18,12 +19,19 @@ func (x *cardSet) backup(b *object.Backup) {
 	switch {
 	case st.Damage != "":
 		t.Title, t.sort = name+" is damaged", "backups are damaged"
+	case monitor.StoreEmptied(b, x.Now):
+		t.Title, t.sort = "The store of "+name+" has lost its backups", "stores have lost their backups"
 	case st.Failure != "":
 		t.Title, t.sort = "The last run of "+name+" failed", "backups failed"
 	case overdue && st.Good.IsZero():
 		t.Title, t.sort = name+" has never succeeded", "backups have never succeeded"
 	case overdue:
 		t.Title, t.sort = name+" is overdue", "backups are overdue"
+	case st.Retention != "":
+		t.Title, t.sort = name+" has not removed its expired backups", "backups have not applied their retention"
+	case monitor.Overdue(monitor.FirstVerificationDeadline(b), x.Now):
+		t.Title, t.sort = name+" has never been verified", "backups have never been verified"
+		t.Ways = []way{{"Verify it now", x.command("backup verify -n %s %s", b.Namespace, b.Name)}}
 	default:
 		return
 	}
@@ -31,7 +39,7 @@ func (x *cardSet) backup(b *object.Backup) {
 	if !st.Good.IsZero() {
 		last = "The last complete backup began " + x.ago(st.Good) + " ago."
 	}
-	t.Why = strings.Join(slices.DeleteFunc([]string{st.Damage, st.Failure, last}, func(s string) bool { return s == "" }), "\n")
+	t.Why = strings.Join(slices.DeleteFunc([]string{st.Damage, cmp.Or(st.Failure, st.Retention), last}, func(s string) bool { return s == "" }), "\n")
 	if st.Damage != "" {
 		t.Ways = append(t.Ways, way{"Check it again after a repair", x.command("backup verify -n %s %s", b.Namespace, b.Name)})
 	}

@@ -36,10 +36,10 @@ func (x *cardSet) failure(r *object.Revision) {
 		if x.Now.Sub(st.Ended) > monitor.RevertNotice {
 			return
 		}
-		t.Health, t.Rank, t.Why = healthReady, rankKnown, d.Detail
+		t.Health, t.Rank, t.Why, t.reverted = healthStopping, rankKnown, d.Detail, true
 		t.Since = x.ago(st.Ended) + " ago, at " + x.clock(st.Ended)
 	case object.RevisionReverting:
-		t.Health, t.Rank = healthStarting, rankKnown
+		t.Health, t.Rank, t.reverted = healthStarting, rankKnown, true
 	case object.RevisionPaused, object.RevisionFailed:
 		if st.Reason == object.ReasonInconclusive && of != nil {
 			t.Health, t.Rank = healthPending, rankWaits
@@ -47,11 +47,15 @@ func (x *cardSet) failure(r *object.Revision) {
 			break
 		}
 		t.Ways = x.rollback(r.Spec.Stack)
+		if r.RollsInSequence() {
+			t.Ways = []way{{"Revert all its stacks", x.command("rollout abort --stack %s", r.Spec.Stack)}}
+		}
 		if of != nil {
 			x.harm(&t, of.Ref())
 			t.Ways = append(t.Ways, x.onward(of)...)
 		}
 	}
+	x.describeRelease(&t, r)
 	x.problem(r.Ref().String(), t)
 }
 

@@ -197,7 +197,7 @@ pending: The rollout of deployment.web in shop waits for you
 			s.revision.Status = object.RevisionStatus{Phase: object.RevisionReverted, Object: s.web.Ref(), Message: "pod web-2-0 ended", RevertedBy: 3, Ended: s.Now.Add(-time.Minute)}
 			s.Objects = append(s.Objects, s.revise(3, "revert", object.OpUpdate, time.Minute))
 		}, `
-ready: Revision 2 of shop failed and was reverted (deployment.web in shop)
+stopping: Revision 2 of shop failed and was reverted (deployment.web in shop)
   pod web-2-0 ended.
   Revision 3 has reverted all its changes after 4m.`},
 		"cordoned": {func(s *shop) { s.nodes[1].Spec.Unschedulable, s.nodes[1].ChangedBy = true, "bob" }, `

@@ -28,6 +28,8 @@ type rolloutCard struct {
 	Past    bool          `json:"past,omitempty"` // ended some time ago
 	Waves   []rolloutWave `json:"waves,omitempty"`
 	At      int64         `json:"at"`
+
+	underWay bool // it is a revision that has neither ended nor paused
 }
 
 // rolloutWave has the workloads of a wave; other objects are only counted.
@@ -63,8 +65,13 @@ const (
 // revision adds the card of a stack's newest revision, and the problem of a failed one.
 func (x *cardSet) revision(r *object.Revision) {
 	newest, phase := x.newest[r.Spec.Stack], r.Status.Phase
-	if phase == object.RevisionReverting || monitor.RevertIsCurrent(r, newest) || newest == r && monitor.RevisionStopped(r) {
+	switch {
+	case newest == r && monitor.RevisionStopped(r):
 		x.failure(r)
+	case phase == object.RevisionReverting || monitor.RevertIsCurrent(r, newest):
+		if cause := x.releaseOf(r).cause; cause.Status.Phase == object.RevisionReverting || cause.Status.Phase == object.RevisionReverted {
+			x.failure(cause)
+		}
 	}
 	if newest != r {
 		return
@@ -75,7 +82,7 @@ func (x *cardSet) revision(r *object.Revision) {
 		end = r.Status.Ended
 	}
 	c := rolloutCard{Title: fmt.Sprintf("%s, revision %d", r.Spec.Stack, r.Spec.Number), Phase: cmp.Or(string(phase), string(object.RevisionRunning)), Health: healthStarting,
-		Changed: x.describeRevision(r), At: r.Spec.Time.UnixMilli(), Took: phrase.Duration(end.Sub(r.Spec.Time).Truncate(time.Second)), Ended: phase.Final()}
+		Changed: x.describeRevision(r), At: r.Spec.Time.UnixMilli(), Took: phrase.Duration(end.Sub(r.Spec.Time).Truncate(time.Second)), Ended: phase.Final(), underWay: running}
 	c.Past = c.Ended && x.Now.Sub(end) > pastAfter
 	if running && r.Spec.Waves > 1 {
 		c.Phase += fmt.Sprintf(", wave %d of %d", max(1, r.Status.Wave), r.Spec.Waves)

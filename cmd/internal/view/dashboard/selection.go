@@ -15,7 +15,7 @@ import (
 type Selection struct {
 	Namespaces []string // any of them
 	// Filter has parts of names, separated by blanks or commas; one match is enough. It applies to
-	// the names of stacks, namespaces, workloads, services, pods and nodes.
+	// the names of environments, stacks, namespaces, workloads, services, pods and nodes.
 	Filter string
 }
 
@@ -50,21 +50,26 @@ func enumerate(list []string) string {
 	return strings.Join(list[:len(list)-1], ", ") + " and " + list[len(list)-1]
 }
 
+// matcher returns a function that reports whether an object of a stack is selected. more are other names for it.
+func (x *cardSet) matcher(s Selection) func(r object.Ref, stack string, more ...string) bool {
+	terms := s.terms()
+	return func(r object.Ref, stack string, more ...string) bool {
+		if len(s.Namespaces) > 0 && !slices.Contains(s.Namespaces, r.Namespace) {
+			return false
+		}
+		return len(terms) == 0 || slices.ContainsFunc(append(more, r.Name, r.Namespace, stack, x.environmentOf(stack)), func(name string) bool {
+			return slices.ContainsFunc(terms, func(t string) bool { return strings.Contains(strings.ToLower(name), t) })
+		})
+	}
+}
+
 // removeUnselected removes the cards outside of a selection, and returns how many failures were
 // among them. Masters, and cards that belong to no object, stay.
 func (x *cardSet) removeUnselected(s Selection) (failing int) {
-	terms := s.terms()
-	if len(s.Namespaces) == 0 && len(terms) == 0 {
+	if len(s.Namespaces) == 0 && len(s.terms()) == 0 {
 		return 0
 	}
-	named := func(names ...string) bool {
-		return len(terms) == 0 || slices.ContainsFunc(terms, func(t string) bool {
-			return slices.ContainsFunc(names, func(n string) bool { return strings.Contains(strings.ToLower(n), t) })
-		})
-	}
-	within := func(r object.Ref, stack string, more ...string) bool {
-		return (len(s.Namespaces) == 0 || slices.Contains(s.Namespaces, r.Namespace)) && named(append(more, r.Name, r.Namespace, stack)...)
-	}
+	within := x.matcher(s)
 	busy := map[string]int{} // number of selected pods by node
 	for top, pods := range x.pods {
 		for _, p := range pods {
@@ -79,9 +84,11 @@ func (x *cardSet) removeUnselected(s Selection) (failing int) {
 	shown := func(o object.Object) bool {
 		switch o := o.(type) {
 		case *object.Node:
-			return busy[o.Name] > 0 || len(s.Namespaces) == 0 && named(o.Name)
+			return busy[o.Name] > 0 || within(o.Ref(), "")
 		case *object.Revision:
-			return slices.ContainsFunc(o.Spec.Changes, func(c object.RevisionChange) bool { return within(c.Ref, o.Spec.Stack) })
+			return slices.ContainsFunc(x.sequenceOf(o), func(r *object.Revision) bool {
+				return slices.ContainsFunc(r.Spec.Changes, func(c object.RevisionChange) bool { return within(c.Ref, r.Spec.Stack) })
+			})
 		}
 		return within(o.Ref(), o.Head().Stack)
 	}

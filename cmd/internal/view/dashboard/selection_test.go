@@ -51,7 +51,7 @@ func TestSelection(t *testing.T) {
 			}
 			var got []string
 			for name := range cards {
-				if strings.Contains(name, "/") {
+				if strings.Contains(name, "/") && !strings.HasPrefix(name, "stack/") && name != "environment/" {
 					got = append(got, name)
 				}
 			}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -114,20 +115,19 @@ func Error(w io.Writer, err error, o Options) error {
 	if err == nil {
 		return nil
 	}
-	p := NewPrinter(w, o)
+	return Diagnostics(w, ErrorDiagnostics(err), o)
+}
+
+// ErrorDiagnostics returns the diagnostics that Error prints.
+func ErrorDiagnostics(err error) object.Diagnostics {
 	var e *object.Error
-	if !errors.As(err, &e) {
-		p.Diagnostic(object.Diagnostic{Severity: object.SeverityError, Summary: phrase.Capital(err.Error())})
-		return p.Err()
-	}
-	if len(e.Diagnostics) > 0 {
-		for _, d := range e.Diagnostics {
-			p.Diagnostic(d)
-		}
-		if !e.Diagnostics.HasErrors() {
-			p.Diagnostic(object.Diagnostic{Severity: object.SeverityError, Summary: phrase.Capital(e.Error()), Detail: e.Hint})
-		}
-		return p.Err()
+	switch {
+	case !errors.As(err, &e):
+		return object.Diagnostics{{Severity: object.SeverityError, Summary: phrase.Capital(err.Error())}}
+	case e.Diagnostics.HasErrors():
+		return e.Diagnostics
+	case len(e.Diagnostics) > 0:
+		return append(slices.Clone(e.Diagnostics), object.Diagnostic{Severity: object.SeverityError, Summary: phrase.Capital(e.Error()), Detail: e.Hint})
 	}
 	detail := e.Hint
 	if e.By != "" && !strings.Contains(e.Message, e.By) {
@@ -141,8 +141,7 @@ func Error(w io.Writer, err error, o Options) error {
 	if e.Code == object.CodeStale {
 		summary, detail = "The plan is stale", strings.TrimSpace(summary+".\n"+detail)
 	}
-	p.Diagnostic(object.Diagnostic{Severity: object.SeverityError, Summary: summary, Detail: detail})
-	return p.Err()
+	return object.Diagnostics{{Severity: object.SeverityError, Summary: summary, Detail: detail}}
 }
 
 // DiagnosticsJSON prints the result of a validation like `terraform validate -json`.

@@ -10,6 +10,15 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
 
+// summaryIn returns a change of a plan in a few words, and for a job whether it runs.
+func summaryIn(plan *object.Plan, c *object.PlannedChange, last []object.LastRun, steps []object.ForecastStep) string {
+	what := summary(c, steps...)
+	if job, ok := c.After.Object.(*object.Job); ok {
+		return jobStep(what, job, plan.Runs(c), last, plan.Time)
+	}
+	return what
+}
+
 // summary returns a change in a few words. steps are the steps of its pods.
 func summary(c *object.PlannedChange, steps ...object.ForecastStep) string {
 	op := c.Op()

@@ -134,17 +134,19 @@ func (p *printer) holdings(list []object.DataChange, now time.Time, relative boo
 
 // Undecided prints the error for a plan that destroys a stack without a decision about its data.
 func Undecided(w io.Writer, plan *object.Plan, now time.Time, o display.Options) error {
-	p := newPrinter(w, o)
+	return display.Diagnostics(w, undecidedData(plan, now), o)
+}
+
+// undecidedData returns the error that Undecided prints, if the plan has one.
+func undecidedData(plan *object.Plan, now time.Time) object.Diagnostics {
 	list := plan.Undecided()
-	p.Line()
-	p.Line(p.Paint(display.Red, "Error:"), " ", p.Paint(display.Bold, "This would destroy data"))
-	p.Line()
-	p.holdings(list, now, true)
+	if len(list) == 0 {
+		return nil
+	}
 	next := "next stack " + plan.Stack
 	if of := list[0].Of; of.Kind == object.KindStatefulSet {
 		next = "next " + of.Address()
 	}
-	p.Line()
-	p.Line(display.Wrap("To destroy it, use --destroy-data: it can be restored for the time in its class, by default 72h. To keep it for the "+next+", use --keep-data.", o.Width))
-	return p.Err()
+	return object.Diagnostics{{Severity: object.SeverityError, Summary: "This would destroy data", Detail: rendered(func(p *printer) { p.holdings(list, now, true) }) +
+		"\nTo destroy it, use --destroy-data: it can be restored for the time in its class, by default 72h. To keep it for the " + next + ", use --keep-data."}}
 }

@@ -13,19 +13,23 @@ import (
 
 // destination is where a plan applies. Every format of a plan shows it.
 type destination struct {
-	id      string // of the cluster; empty in berth test
-	context object.ClusterContext
-	stacks  []string
-	changed []string // the namespaces of what the plan changes
-	home    string   // the namespace of the configuration, if there is one
-	qualify bool     // some object is not in the one obvious namespace
+	id          string // of the cluster; empty in berth test
+	context     object.ClusterContext
+	stacks      []string
+	environment string
+	changed     []string // the namespaces of what the plan changes
+	home        string   // the namespace of the configuration, if there is one
+	qualify     bool     // some object is not in the one obvious namespace
 }
 
 // mostPlaces is how many stacks, and how many namespaces, the head of a plan names.
 const mostPlaces = 8
 
 func destinationOf(plan *object.Plan) destination {
-	d := destination{id: plan.Cluster, context: plan.Context, stacks: plan.Stacks(), home: plan.Source.Namespace}
+	d := destination{id: plan.Cluster, context: plan.Context, stacks: plan.Stacks(), home: plan.Source.Namespace, environment: plan.Release.Environment}
+	if d.environment != "" && plan.Empty() {
+		d.stacks = plan.Unchanged
+	}
 	namespaces := namespacesOf(plan.Changes)
 	if plan.Operation != nil {
 		d.stacks = plan.OperationStacks
@@ -76,6 +80,7 @@ func (d destination) rows(quote func(string) string) []destinationRow {
 			out = append(out, destinationRow{name, phrase.FirstNames(quoted, mostPlaces)})
 		}
 	}
+	add("Environment", strings.Fields(d.environment))
 	add("Stack", d.stacks)
 	if len(d.changed) == 0 && d.home != "" {
 		add("Namespace", []string{d.home})

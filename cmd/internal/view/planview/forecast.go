@@ -82,10 +82,7 @@ func (p *printer) rollout(plan *object.Plan, steps map[object.Ref][]object.Forec
 		if c.Wave != wave {
 			text, wave = fmt.Sprintf("wave %d", c.Wave), c.Wave
 		}
-		what := summary(c, steps[c.Ref]...)
-		if job, ok := c.After.Object.(*object.Job); ok {
-			what = jobStep(what, job, plan.Runs(c), last, plan.Time)
-		}
+		what := summaryIn(plan, c, last, steps[c.Ref])
 		p.Line(strings.TrimRight("  "+display.Pad(text, label)+"  "+display.Pad(c.Address+p.namespace(c.Ref), name)+"  "+what, " "))
 		p.timeline(steps[c.Ref], label+6)
 		delete(steps, c.Ref)

@@ -3,6 +3,7 @@ package planview
 import (
 	_ "embed"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -28,6 +29,8 @@ type jsonPlan struct {
 	Index      uint64                     `json:"index"`
 	Timestamp  string                     `json:"timestamp,omitempty"`
 	Source     object.Source              `json:"source,omitzero"`
+	Release    object.Release             `json:"release,omitzero"`
+	Membership object.Membership          `json:"membership,omitempty"`
 	Applyable  bool                       `json:"applyable"`
 	Complete   bool                       `json:"complete"`
 	Errored    bool                       `json:"errored"`
@@ -68,6 +71,7 @@ type jsonPlan struct {
 	ReachMore  int                        `json:"reachability_more,omitempty"`
 	ReachCut   bool                       `json:"reachability_cut,omitempty"`
 	Diagnostic object.Diagnostics         `json:"diagnostics,omitempty"`
+	Findings   object.Diagnostics         `json:"findings,omitempty"`
 	Images     []object.PinnedImage       `json:"images,omitempty"`
 	Effects    object.Effects             `json:"effects,omitzero"`
 	Drift      []object.Drift             `json:"drift,omitempty"`
@@ -185,7 +189,8 @@ func JSON(w io.Writer, plan *object.Plan) error {
 		Placement: orEmpty(f.Placements), Unplaced: orEmpty(f.Unplaced), Undecided: f.Undecided, Timeline: orEmpty(f.Steps), Available: orEmpty(f.Lowest), Gaps: f.Gaps, Readiness: f.Readiness, Nodes: orEmpty(f.Nodes), Namespaces: orEmpty(f.Namespaces), Use: f.Use, Arranged: f.Arrangements, Data: f.Data, Moves: f.Moves, AtRisk: f.AtRisk, Backups: f.Backups, DataRoom: f.Room,
 		Autoscaled: f.Autoscaled, Preempted: f.Preempted, Victims: f.Preemptions, Blocked: f.Blocked, Outages: f.Outages,
 		Reach: orEmpty(f.Reach), ReachMore: f.ReachMore, ReachCut: f.ReachCut,
-		Diagnostic: plan.Warnings, Planned: jsonValues{Root: jsonModule{Resources: []jsonResource{}}},
+		Release: plan.Release, Membership: plan.Membership,
+		Diagnostic: slices.Concat(plan.Warnings, Published(plan.Local.Diagnostics)), Findings: findings(plan), Planned: jsonValues{Root: jsonModule{Resources: []jsonResource{}}},
 	}
 	if plan.Operation != nil || plan.Restore != nil {
 		out.Revision = 0 // it creates none, or several
@@ -199,7 +204,7 @@ func JSON(w io.Writer, plan *object.Plan) error {
 	if !plan.Time.IsZero() {
 		out.Timestamp = plan.Time.UTC().Format("2006-01-02T15:04:05Z")
 	}
-	out.Effects, out.Verdicts, out.Freezes = plan.Effects, plan.Verdicts, plan.Freezes
+	out.Effects, out.Verdicts, out.Freezes = plan.Effects, slices.Concat(plan.Verdicts, plan.Local.Verdicts), plan.Freezes
 	out.Guards, out.Broken, out.Drift, out.Images = plan.Guards, plan.Broken, plan.Drift, plan.Images
 	out.Missing, out.Lack = plan.Missing, plan.Lack().Text
 	if !plan.Expires.IsZero() {

@@ -66,7 +66,7 @@ func NewPage(plan *object.Plan, saved string) *Page {
 	p.findings(found)
 	if !refused(plan, found) && saved != "" {
 		p.Apply = "berth apply " + display.ShellWord(saved)
-		if plan.Target == 0 && plan.Restore == nil && len(plan.Sensitives()) > 0 {
+		if !plan.Back() && len(plan.Sensitives()) > 0 {
 			p.ApplyIn = "Run it in the directory of the configuration, with the same variables: the plan does not contain the values of secrets."
 		}
 	}

@@ -27,8 +27,12 @@ func (p *Page) changes(plan *object.Plan, all string) {
 	}
 	slices.SortStableFunc(order, func(a, b *object.PlannedChange) int { return gravity(a) - gravity(b) })
 	names := printer{qualify: destinationOf(plan).qualify}
+	steps := stepsByWorkload(&plan.Forecast)
 	title := func(c *object.PlannedChange) string {
-		t := c.Address + names.namespace(c.Ref) + ", " + summary(c)
+		t := c.Address + names.namespace(c.Ref) + ", " + summaryIn(plan, c, plan.Forecast.LastRuns, steps[c.Ref])
+		if c.Moved() && c.From.Name != c.Ref.Name && len(c.Fields) > 0 { // the summary describes the fields
+			t += ", renamed from " + c.From.Name + " to " + c.Ref.Name
+		}
 		if plan.Several() {
 			t += " (stack " + c.Stack() + ")"
 		}

@@ -50,6 +50,9 @@ func facts(plan *object.Plan, found object.Diagnostics) []Fact {
 		add(x.name, "", brief(x.text, mostLine))
 	}
 
+	for _, x := range memberships(plan) {
+		add(x.title, x.level, "", x.stacks...)
+	}
 	groups, q := map[string][]string{}, printer{qualify: to.qualify}
 	for i := range plan.Changes {
 		g := changeGroup(&plan.Changes[i])
@@ -108,7 +111,7 @@ func refused(plan *object.Plan, found object.Diagnostics) bool {
 }
 
 // The groups of changes, the most dangerous first.
-var changeGroups = []string{"destroyed", "replaced", "changed", "released", "imported", "renamed", "added"}
+var changeGroups = []string{"destroyed", "replaced", "changed", "released", "imported", "moved", "renamed", "added"}
 
 // changeGroup returns the group of a change.
 func changeGroup(c *object.PlannedChange) string {
@@ -185,19 +188,6 @@ func made(plan *object.Plan) string {
 	return brief(out, 2*mostName)
 }
 
-// findings returns the warnings of a plan and the reasons not to apply it, errors first. Pods that
-// fit on no node for the same reason are one finding.
-func findings(plan *object.Plan) object.Diagnostics {
-	rest := *plan
-	rest.Forecast.Unplaced = nil
-	found := slices.Concat(plan.Warnings, plan.LackWarning(object.PlanAuthor), misfits(&rest))
-	for _, g := range unplacedByReason(plan.Forecast.Unplaced) {
-		found = append(found, object.Diagnostic{Severity: object.SeverityError, Summary: phrase.Verb(len(g.pods), "pod", "fits", "fit") + " on no node", Detail: phrase.Names(g.pods) + "\n" + g.reason})
-	}
-	slices.SortStableFunc(found, func(a, b object.Diagnostic) int { return severity(a) - severity(b) })
-	return found
-}
-
 // findings adds the first findings in full, and one line for each of the others.
 func (p *Page) findings(found object.Diagnostics) {
 	const whole = 20
@@ -205,10 +195,6 @@ func (p *Page) findings(found object.Diagnostics) {
 		p.Findings = append(p.Findings, styled(maxPageFindings/whole, func(q *printer) { q.Diagnostic(d) }))
 	}
 	if len(found) > whole {
-		p.More = styled(maxPagePart, func(q *printer) {
-			for _, d := range found[whole:] {
-				q.Line(brief(strings.TrimPrefix(d.Address+": ", ": ")+d.Summary, mostName))
-			}
-		})
+		p.More = styled(maxPagePart, func(q *printer) { q.inBrief(found[whole:]) })
 	}
 }

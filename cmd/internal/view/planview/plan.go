@@ -80,6 +80,10 @@ func Print(w io.Writer, plan *object.Plan, o display.Options) error {
 
 // differences prints the changes of objects, then of outputs.
 func (p *printer) differences(plan *object.Plan) {
+	if text := membership(plan); text != "" {
+		p.Line()
+		p.Line("The stack ", p.Paint(display.Bold, plan.Stack), " ", text, ".")
+	}
 	if len(plan.Changes) > 0 {
 		p.legend(plan)
 		p.Line()
@@ -255,6 +259,10 @@ func (p *printer) change(c *object.PlannedChange) {
 	case object.ReasonNoConfig:
 		p.Line("  # (because ", c.Address, " is not in ", cmp.Or(p.source, "configuration"), ")")
 	case object.ReasonRetry:
+		if c.Ref.Kind == object.KindJob {
+			p.Line("  # (because its last run has failed)")
+			break
+		}
 		p.Line("  # (because it does not run its declared version; its rollout is retried)")
 	case object.ReasonReads:
 		p.Line("  # (because something that its pods read changes)")

@@ -12,11 +12,13 @@ import (
 // quotas prints the peaks of namespaces that have a quota.
 func (p *printer) quotas(list []object.NamespacePeak) {
 	for _, n := range list {
-		if n.Quota == nil {
+		if n.Quota == nil || len(against(n.Peak, *n.Quota)) == 0 {
 			continue
 		}
 		line := "Quota of " + n.Namespace + ": peak " + strings.Join(against(n.Peak, *n.Quota), ", ") + "."
-		if n.Need != nil {
+		if n.Need != nil && n.Quota.Devices != nil && n.Quota.Covers(*n.Need) {
+			line += " " + p.Paint(display.Yellow, "Its limit for devices blocks pods") + "."
+		} else if n.Need != nil {
 			line += " " + p.Paint(display.Yellow, "It blocks pods") + ": the rollout needs " + strings.Join(against(*n.Need, *n.Quota), ", ") + "."
 		}
 		p.Line(line)

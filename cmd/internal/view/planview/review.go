@@ -30,7 +30,7 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 	var out bytes.Buffer
 	if plan.Operation != nil {
 		fmt.Fprintf(&out, "### %s\n\n", prose(phrase.OperationTitle(plan.Operation)))
-	} else if plan.Several() || len(plan.Unchanged) > 1 && plan.Empty() {
+	} else if plan.Several() || plan.Release.Environment != "" || len(plan.Unchanged) > 1 && plan.Empty() {
 		fmt.Fprintf(&out, "### %s\n\n", prose(stacksTitle(plan)))
 	} else {
 		fmt.Fprintf(&out, "### Plan of %s, revision %d\n\n", code(plan.Stack), plan.Base+1)
@@ -38,6 +38,9 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 	fmt.Fprintf(&out, "**%s**\n", sentence(plan))
 	to := destinationOf(plan)
 	fmt.Fprintf(&out, "\n%s\n", to.sentence(code))
+	for _, x := range memberships(plan) {
+		fmt.Fprintf(&out, "\n%s\n", x.sentence(code))
+	}
 	source := ""
 	if plan.Restore != nil {
 		source = "the snapshot"
@@ -51,16 +54,7 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 	if l := plan.Lack(); l.Expected {
 		fmt.Fprintf(&out, "\n%s\n", prose(l.Text))
 	}
-	found := slices.Concat(plan.Warnings, plan.LackWarning(object.PlanAuthor))
-	found = append(found, misfits(plan)...)
-	slices.SortStableFunc(found, func(a, b object.Diagnostic) int { return severity(a) - severity(b) })
-	if len(found) > 0 {
-		section(&out, phrase.Plural(len(found), "finding"), firstLines(rendered(func(p *printer) {
-			for _, d := range found {
-				p.Diagnostic(d)
-			}
-		}), maxWarningText), true)
-	}
+	findingsSection(&out, findings(plan), maxWarningText)
 	if len(plan.Drift) > 0 {
 		section(&out, "Changed outside of the stack", firstLines(rendered(func(p *printer) { p.drift(plan) }), maxWarningText), true)
 	}
@@ -225,47 +219,27 @@ func gravity(c *object.PlannedChange) int {
 	return 3
 }
 
-func severity(d object.Diagnostic) int {
-	if d.Severity == object.SeverityError {
-		return 0
-	}
-	return 1
-}
-
-// misfits returns the pods that fit on no node, guard violations and a failing rollout as findings.
-func misfits(plan *object.Plan) object.Diagnostics {
-	var out object.Diagnostics
-	for _, b := range plan.Broken {
-		out = append(out, object.Diagnostic{Severity: object.SeverityError, Summary: "Refused by --" + b.Guard, Detail: b.Message})
-	}
-	out = append(out, object.Judged(plan.Verdicts)...)
-	for _, u := range plan.Forecast.Unplaced {
-		out = append(out, object.Diagnostic{Severity: object.SeverityError, Summary: "A pod fits on no node", Detail: u.Reason, Address: u.Pod.String()})
-	}
-	if plan.Forecast.Outcome == "failed" {
-		out = append(out, object.Diagnostic{Severity: object.SeverityError, Summary: "The rollout would fail", Detail: plan.Forecast.Reason})
-	}
-	return append(out, scalingFindings(plan)...)
-}
-
 // Annotations prints the findings of a plan and its summary as workflow commands of GitHub
-// Actions. display.Annotations prints the warnings.
+// Actions.
 func Annotations(w io.Writer, plan *object.Plan) error {
-	findings := misfits(plan)
+	found := findings(plan)
 	for _, d := range plan.Drift {
-		findings = append(findings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Changed outside of the stack", Detail: phrase.Drift(d, plan.Time)})
+		found = append(found, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Changed outside of the stack", Detail: phrase.Drift(d, plan.Time)})
 	}
-	if err := display.Annotations(w, findings); err != nil {
+	if err := display.Annotations(w, found); err != nil {
 		return err
 	}
 	title := "Plan of " + plan.Stack
 	if plan.Operation != nil {
 		title = phrase.OperationTitle(plan.Operation)
 	}
-	if plan.Several() {
+	if plan.Several() || plan.Release.Environment != "" {
 		title = stacksTitle(plan)
 	}
 	notices := []string{DestinationSentence(plan), sentence(plan)}
+	for _, x := range memberships(plan) {
+		notices = append(notices, x.sentence(display.OneLine))
+	}
 	if lines := assumedPods(plan); len(lines) > 0 {
 		notices = append(notices, "Autoscaling: "+strings.Join(lines, "\nAutoscaling: "))
 	}

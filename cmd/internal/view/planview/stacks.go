@@ -17,6 +17,11 @@ func stacksTitle(plan *object.Plan) string {
 	if n := len(plan.Unchanged); n > 1 && plan.Empty() {
 		return "Plan of " + phrase.Plural(n, "stack")
 	}
+	if r := plan.Release; r.Environment != "" && plan.Empty() {
+		return "Plan of the environment " + r.Environment
+	} else if r.Environment != "" {
+		return fmt.Sprintf("Plan of the environment %s, release %d", r.Environment, r.Number)
+	}
 	title := fmt.Sprintf("Plan of %s, revision %d", plan.Stack, plan.Base+1)
 	if n := len(plan.Then); n > 0 {
 		title += ", and then of " + phrase.Plural(n, "other stack")
@@ -28,7 +33,11 @@ func stacksTitle(plan *object.Plan) string {
 func (p *printer) sequence(plan *object.Plan) {
 	p.legend(plan)
 	p.Line()
-	p.Line("Berth will change these stacks, one after another. If one fails, all are reverted:")
+	failure := "all are reverted"
+	if plan.OnFailure == "pause" {
+		failure = "the rollout pauses"
+	}
+	p.Line("Berth will change these stacks, one after another. If one fails, ", failure, ":")
 	p.Line()
 	p.stacks(plan)
 	p.byStack(plan)
@@ -43,6 +52,8 @@ func (p *printer) stacks(plan *object.Plan) {
 	for _, part := range parts {
 		to := fmt.Sprintf("back to revision %d", part.Target)
 		switch {
+		case part.Membership != "":
+			to = membership(part)
 		case plan.Restore == nil && part.Target == 0:
 			to = fmt.Sprintf("revision %d", part.Base+1)
 		case part.Target == 0:
@@ -53,6 +64,19 @@ func (p *printer) stacks(plan *object.Plan) {
 		n := Count(part)
 		p.Line("  ", display.Pad(part.Stack, name), "  ", to, fmt.Sprintf(": %d to add, %d to change, %d to destroy", n.Added, n.Changed, n.Destroyed))
 	}
+}
+
+// membership says what happens to a stack that is added to its environment or removed from it.
+func membership(part *object.Plan) string {
+	switch {
+	case part.Membership == object.MembershipEnds:
+		return "will be destroyed"
+	case part.Membership == "":
+		return ""
+	case part.Target > 0:
+		return fmt.Sprintf("will be created again from revision %d", part.Target)
+	}
+	return "will join the environment"
 }
 
 // byStack prints the changes of objects and outputs of each stack.
@@ -102,11 +126,13 @@ type jsonPart struct {
 	Waves    int                   `json:"waves"`
 	Summary  jsonSummary           `json:"summary"`
 	Outputs  map[string]jsonOutput `json:"output_changes,omitempty"`
+
+	Membership object.Membership `json:"membership,omitempty"`
 }
 
 func partJSON(part *object.Plan) jsonPart {
 	n := Count(part)
-	return jsonPart{part.Stack, part.Base + 1, part.Target, part.Waves, jsonSummary{n.Added, n.Changed, n.Destroyed}, outputsJSON(part.OutputChanges)}
+	return jsonPart{part.Stack, part.Base + 1, part.Target, part.Waves, jsonSummary{n.Added, n.Changed, n.Destroyed}, outputsJSON(part.OutputChanges), part.Membership}
 }
 
 // thenJSON returns the stacks that roll after the first one of a plan.

@@ -145,6 +145,19 @@ func FailedItself(rev *object.Revision) bool {
 	return rev.Spec.Sequence.IsZero() || failed.IsZero() || slices.ContainsFunc(rev.Spec.Changes, func(c object.RevisionChange) bool { return c.Ref == failed })
 }
 
+// Cause returns the revision that has stopped a sequence, or nil if none has.
+func Cause(sequence []*object.Revision) (cause *object.Revision) {
+	for _, rev := range sequence {
+		switch {
+		case rev.Status.Phase == object.RevisionHealthy, rev.Status.Phase == object.RevisionRunning:
+		case cause == nil, !FailedItself(cause) && FailedItself(rev),
+			strings.HasPrefix(cause.Status.Message, rev.Name+","): // after an abort, no object has failed
+			cause = rev
+		}
+	}
+	return cause
+}
+
 // Failure returns why a revision did not become healthy, and what the user can do.
 func Failure(rev *object.Revision) object.Diagnostic {
 	st := rev.Status
