@@ -3,6 +3,7 @@ package cli
 import (
 	"encoding/json"
 	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -39,8 +40,33 @@ func (s *Session) devKindOf(name string) devKind {
 	return devNone
 }
 
-// Simulated reports whether the last client was made for a cluster with simulated nodes.
-func (s *Session) Simulated() bool { return s.dev == devSimulated }
+// Simulated works like AskSimulated for commands that have reached the masters already.
+func (s *Session) Simulated() bool {
+	simulated, _ := s.AskSimulated() // the command's next request reports the error
+	return simulated
+}
+
+// AskSimulated reports whether the last client was made for a cluster with simulated nodes. After a login, only the
+// masters know that. They are asked once, and only on loopback, where those of a simulated cluster listen.
+func (s *Session) AskSimulated() (bool, error) {
+	cl := s.unasked.Swap(nil)
+	if cl == nil || s.dev != devNone || !isLoopback(cl.Context().Address) {
+		return s.dev == devSimulated, nil
+	}
+	status, err := cl.Status(s.Ctx)
+	if object.IsCode(err, object.CodeNotFound) || object.IsCode(err, object.CodeForbidden) { // a plan does not need the status
+		return false, nil
+	}
+	if status.Simulated {
+		s.dev = devSimulated
+	}
+	return status.Simulated, err
+}
+
+func isLoopback(address string) bool {
+	host, _, _ := net.SplitHostPort(address) // any other form is no address of a simulated master
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
 
 // withDevHint says how to start a development cluster whose masters are unreachable, as after a reboot.
 func (s *Session) withDevHint(err error) error {

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/view/display"
 )
 
 // Exit codes, as documented in docs/cli.md.
@@ -56,19 +58,38 @@ func (s *Session) Exit(err error) int {
 // ErrorObject returns the error of a command in the form of the API. It returns nil if the exit
 // code is all that the command has to say.
 func (s *Session) ErrorObject(err error) *object.Error {
+	found := s.Diagnosed()
 	var e *object.Error
 	var code ExitCode
 	switch {
 	case err == nil:
 		return nil
 	case errors.As(err, &e):
-		return e
+		all := *e
+		all.Diagnostics = slices.Concat(e.Diagnostics, found)
+		return &all
 	case s.Ctx.Err() != nil:
 		return &object.Error{Code: object.CodeUnavailable, Message: "the command was interrupted"}
 	case !errors.As(err, &code):
-		return &object.Error{Code: object.CodeInternal, Message: err.Error()}
-	case len(s.mistakes) > 0:
-		return &object.Error{Code: object.CodeInvalid, Message: "the configuration has errors", Diagnostics: s.mistakes}
+		return &object.Error{Code: object.CodeInternal, Message: err.Error(), Diagnostics: found}
+	case found.HasErrors():
+		return &object.Error{Code: object.CodeInvalid, Message: "the configuration has errors", Diagnostics: found}
 	}
 	return nil
+}
+
+// reported passes the error of a command to ReportFailure, and returns it.
+func (s *Session) reported(err error) error {
+	e := s.ErrorObject(err)
+	if e == nil || s.ReportFailure == nil {
+		return err
+	}
+	found := s.Diagnosed()
+	if !errors.As(err, new(ExitCode)) {
+		found = append(found, display.ErrorDiagnostics(err)...)
+	}
+	if failed := s.ReportFailure(e, found); failed != nil {
+		s.PrintError(failed)
+	}
+	return err
 }

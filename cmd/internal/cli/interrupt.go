@@ -21,7 +21,7 @@ func (s *Session) failure() ExitCode {
 // Run runs a command, prints its error and returns its exit code.
 func (s *Session) Run(command func() error) int {
 	ctx := s.Ctx
-	code := s.Exit(s.untilEnded(command))
+	code := s.Exit(s.untilEnded(func() error { return s.reported(command()) }))
 	if ctx.Err() == nil {
 		s.awaitRenewal()
 	}

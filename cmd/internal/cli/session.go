@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/berthdev/berth/cluster/client"
@@ -67,7 +68,9 @@ func (s *Session) Connect() (*client.Client, error) {
 	s.startRenewal(config)
 	config.Override, config.OverrideFreeze = s.Flags.OverridePolicy, s.Flags.OverrideFreeze
 	config.Reason = s.Flags.Reason
-	return client.New(config)
+	cl, err := client.New(config)
+	s.unasked.Store(cl)
+	return cl, err
 }
 
 // ReadLine reads a line from standard input. The last one may lack its newline.
@@ -119,14 +122,22 @@ func (s *Session) TableStyle(wide bool) display.Options {
 // Diagnose prints diagnostics on standard error, and reports whether they include errors.
 func (s *Session) Diagnose(d object.Diagnostics) bool {
 	AddSnippets(d)
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if d.HasErrors() {
 		s.mistakes = append(s.mistakes, d...)
+	} else {
+		s.warnings = append(s.warnings, d...)
 	}
 	display.Diagnostics(s.Stderr, d, s.Style(s.Stderr))
-	if s.Annotate {
-		display.Annotations(s.Stdout, d)
-	}
 	return d.HasErrors()
+}
+
+// Diagnosed returns what Diagnose has printed, beginning with the calls that had errors.
+func (s *Session) Diagnosed() object.Diagnostics {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Concat(s.mistakes, s.warnings)
 }
 
 // AddSnippets adds the source lines to diagnostics that have only a range: those of the planner,
@@ -184,14 +195,19 @@ type Session struct {
 	Stdout io.Writer
 	Stderr io.Writer
 	Env    func(string) string
-	// mistakes are the errors that Diagnose has printed, for the JSON document of a failed command.
-	mistakes object.Diagnostics
-	Flags    *Globals
+	Flags  *Globals
+
+	// mistakes and warnings are what Diagnose has printed in calls with and without errors. mu guards them.
+	mistakes, warnings object.Diagnostics
+	mu                 sync.Mutex
+
 	// dev is what kind of development cluster the last client was made for.
 	dev devKind
-	// Annotate makes Diagnose print diagnostics on standard output, too, in the form that GitHub
-	// Actions reads.
-	Annotate bool
+	// unasked is that client, until AskSimulated has used it.
+	unasked atomic.Pointer[client.Client]
+	// ReportFailure, unless it is nil when the command fails, gets its error and all that standard error shows.
+	ReportFailure func(*object.Error, object.Diagnostics) error
+
 	// renewal is the running renewal of the certificate in use; nil if none is due.
 	renewal *renewal
 	// types has the names of the cluster's resource types; nil until a command needs them.

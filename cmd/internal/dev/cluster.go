@@ -140,6 +140,17 @@ func New(dir, name string, r Ranges, split []string, latency time.Duration) (*Cl
 	return &Cluster{Dir: dir, File: File{Name: name, Bridge: name, Ranges: r, Split: split, Latency: latency}}, nil
 }
 
+// simulatedNameSyntax allows longer names, because no network interface is named after a simulated cluster.
+var simulatedNameSyntax = regexp.MustCompile(`^[a-z][a-z0-9-]{0,62}$`)
+
+// NewSimulated works like New for a cluster whose hosts have no network of their own.
+func NewSimulated(dir, name string, r Ranges) (*Cluster, error) {
+	if !simulatedNameSyntax.MatchString(name) {
+		return nil, fmt.Errorf("%q cannot be the name of a simulated cluster: 1 to 63 lower-case letters, digits and hyphens, beginning with a letter", name)
+	}
+	return &Cluster{Dir: dir, File: File{Name: name, Simulated: true, Ranges: r}}, nil
+}
+
 // ownFile matches the names that a cluster uses in its directory, apart from dev.json.
 var ownFile = regexp.MustCompile(`^(logs|config|[mn]\d+|masters-.*\.json)$`)
 

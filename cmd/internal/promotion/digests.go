@@ -19,9 +19,23 @@ type Stack struct {
 // one that containers report. The diagnostics have errors unless the stacks are healthy and each tag has
 // exactly one digest.
 func Digests(stacks []Stack) (map[string]string, object.Diagnostics) {
+	return collect(stacks, object.SeverityError)
+}
+
+// ReleaseImages works like Digests, except that a tag without a digest gets an empty one and a warning. Otherwise
+// a scheduled job would block all promotions until its first run.
+func ReleaseImages(stacks []Stack) (map[string]string, object.Diagnostics) {
+	return collect(stacks, object.SeverityWarning)
+}
+
+// collect returns the digests of stacks. unknown is the severity of a tag that has none.
+func collect(stacks []Stack, unknown object.Severity) (map[string]string, object.Diagnostics) {
 	var found object.Diagnostics
 	for _, s := range stacks {
-		found = append(found, s.checkHealth()...)
+		// A release follows a successful apply, so an earlier revert needs no warning there.
+		if health := s.checkHealth(); health.HasErrors() || unknown == object.SeverityError {
+			found = append(found, health...)
+		}
 	}
 	if found.HasErrors() {
 		return nil, found
@@ -41,7 +55,9 @@ func Digests(stacks []Stack) (map[string]string, object.Diagnostics) {
 		}
 		switch {
 		case len(each) == 0:
-			found = append(found, failure("Image has no digest", "%s of %s is not pinned, and no container reports its digest. Run it once, or apply a change to its pods while the registry can be reached.", image, unpinned))
+			d := failure("Image has no digest", "%s of %s is not pinned, and no container reports its digest. Run it once, or apply a change to its pods while the registry can be reached. A private registry needs a docker login.", image, unpinned)
+			d.Severity = unknown
+			out[image], found = "", append(found, d)
 		case len(each) > 1:
 			found = append(found, failure("Tag has several digests", "%s is %s. Restart the outdated workloads, or promote these stacks with separate files.", image, strings.Join(each, ", and ")))
 		}
@@ -56,8 +72,8 @@ func (s Stack) checkHealth() object.Diagnostics {
 		return object.Diagnostics{failure("Stack is not healthy", "Revision %d of the stack %s is %s. See: berth history --stack %[2]s", rev.Number, rev.Stack, phase)}
 	}
 	for _, w := range s.Workloads {
-		if h := w.Health(); w.Head().Owner.IsZero() && h.State != object.HealthOK {
-			return object.Diagnostics{failure("Stack is not healthy", "%s of the stack %s is not healthy: %s.", w.Ref(), rev.Stack, h.How)}
+		if ok, how := object.Healthy(w); w.Head().Owner.IsZero() && !ok {
+			return object.Diagnostics{failure("Stack is not healthy", "%s of the stack %s is not healthy: %s.", w.Ref(), rev.Stack, how)}
 		}
 	}
 	// This is no error: a configuration that is put back, too, makes no further revision.

@@ -1,4 +1,5 @@
-// Package promotion finds the digests of the images that stacks run, and reads and writes the file that
-// carries them to another environment. It asks no cluster and no registry: berth image digests passes it
-// the objects of the stacks. The digests of a file go to the masters as plan.Options.Images.
+// Package promotion carries what one environment runs to another: the digests of its images, or a release, which
+// also has a commit. It reads and writes their files, checks out the commit, and decides whether a release changes
+// anything. It asks no cluster and no registry, so its callers pass it the objects of the stacks. The digests of a
+// file go to the masters as plan.Options.Images.
 package promotion

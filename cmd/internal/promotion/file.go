@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
@@ -16,8 +18,9 @@ import (
 // maxFileSize leaves room for plan.MaxDigests images with long names.
 const maxFileSize = 4 << 20
 
-// file is the JSON document. It has no time, revision or cluster, so that it changes only with the images.
+// file is the JSON document. It has no time, revision or cluster, so that it changes only with what is promoted.
 type file struct {
+	Commit string  `json:"commit,omitempty"` // of a release
 	Images digests `json:"images"`
 }
 
@@ -47,59 +50,69 @@ func (d *digests) UnmarshalJSON(b []byte) error {
 }
 
 // Write writes digests as a file, sorted and with one image on each line.
-func Write(w io.Writer, images map[string]string) error {
+func Write(w io.Writer, images map[string]string) error { return file{Images: images}.write(w) }
+
+func (f file) write(w io.Writer) error {
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
-	return enc.Encode(file{images})
+	return enc.Encode(f)
 }
 
 // ReadFile returns the digests in a file that Write has written, or a person has edited.
 func ReadFile(name string) (map[string]string, error) {
-	images, err := readFile(name)
+	f, err := readFile(name, `{"images": {"IMAGE:TAG": "sha256:…"}}`)
+	switch {
+	case err != nil:
+	case f.Commit != "":
+		return nil, &object.Error{Code: object.CodeInvalid, Message: name + " is a release, which also has a commit", Hint: "Pass it with --release."}
+	case len(f.Images) == 0: // every image would pass with a warning
+		err = errors.New("it lists no images")
+	case slices.Contains(slices.Collect(maps.Values(f.Images)), ""):
+		err = errors.New("one of its digests is empty")
+	}
 	if err != nil {
 		return nil, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("cannot read image digests from %s: %v", name, err),
 			Hint: "Write the file with: berth image digests STACK --out FILE"}
 	}
-	return images, nil
+	return f.Images, nil
 }
 
-func readFile(name string) (map[string]string, error) {
+// readFile reads either sort of file. form describes the expected one in errors.
+func readFile(name, form string) (file, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		return nil, errors.Unwrap(err) // without the name
+		return file{}, errors.Unwrap(err) // without the name
 	}
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
 	if err != nil {
-		return nil, errors.Unwrap(err)
+		return file{}, errors.Unwrap(err)
 	}
 	if len(b) > maxFileSize {
-		return nil, fmt.Errorf("it is larger than %s", object.Bytes(maxFileSize).Human())
+		return file{}, fmt.Errorf("it is larger than %s", object.Bytes(maxFileSize).Human())
 	}
-	return parse(b)
+	return parse(b, form)
 }
 
-func parse(b []byte) (map[string]string, error) {
+func parse(b []byte, form string) (file, error) {
 	b, err := textfile.Plain(b)
 	if err != nil {
-		return nil, err
+		return file{}, err
 	}
 	if len(bytes.TrimSpace(b)) == 0 {
-		return nil, errors.New("it is empty")
+		return file{}, errors.New("it is empty")
 	}
 	if at, detail := textfile.JSONMistake(string(b)); detail != "" {
-		return nil, fmt.Errorf("line %d: %s", 1+bytes.Count(b[:min(at, len(b))], []byte("\n")), detail)
+		return file{}, fmt.Errorf("line %d: %s", 1+bytes.Count(b[:min(at, len(b))], []byte("\n")), detail)
 	}
 	var f file
 	dec := json.NewDecoder(bytes.NewReader(b))
 	dec.DisallowUnknownFields()
 	switch err := dec.Decode(&f); {
 	case err != nil && f.Images == nil:
-		return nil, errors.New(`it does not have the form {"images": {"IMAGE:TAG": "sha256:…"}}`)
+		return file{}, errors.New("it does not have the form " + form)
 	case err != nil:
-		return nil, err
-	case len(f.Images) == 0: // every image would pass with a warning
-		return nil, errors.New("it lists no images")
+		return file{}, err
 	}
-	return f.Images, plan.CheckDigests(f.Images)
+	return f, plan.CheckDigests(f.Images)
 }

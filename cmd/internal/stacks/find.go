@@ -14,10 +14,10 @@ import (
 	"github.com/berthdev/berth/hcl"
 )
 
-// Find returns the directories at or below root that have a configuration with a berth block, in lexical
-// order, and those with other configuration files, such as modules. It leaves out hidden directories and
-// node_modules, and follows no symbolic links below root.
-func Find(root string) (stacks, others []string, err error) {
+// Find returns the directories at or below root that have a configuration with a berth block and are not the
+// source of a module or resource type, in lexical order. It leaves out hidden directories and node_modules, and
+// follows no symbolic links below root. The warnings are about directories whose role is doubtful.
+func Find(root string) (stacks []string, warnings object.Diagnostics, err error) {
 	if info, err := os.Stat(root); err != nil || !info.IsDir() {
 		return nil, nil, &object.Error{Code: object.CodeNotFound, Message: "there is no directory " + root, Hint: "--all takes the directory that has the stacks below it."}
 	}
@@ -37,46 +37,86 @@ func Find(root string) (stacks, others []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	is, hasFiles := make([]bool, len(dirs)), make([]bool, len(dirs))
-	_ = parallel.Each(len(dirs), func(i int) error { // the function returns no error
-		is[i], hasFiles[i] = hcl.IsStack(dirs[i])
-		return nil
-	})
-	for i, dir := range dirs {
-		if is[i] {
-			stacks = append(stacks, dir)
-		} else if hasFiles[i] {
-			others = append(others, dir)
-		}
-	}
+	stacks, warnings = classify(dirs)
 	switch {
 	case len(stacks) == 0:
 		return nil, nil, &object.Error{Code: object.CodeNotFound, Message: "there is no stack in or below " + root, Hint: `--all finds the directories whose configuration has a berth block: berth { stack = "NAME" }`}
 	case len(stacks) > plan.MaxStacks:
 		return nil, nil, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("there are %d stacks below %s, and a plan can have %d", len(stacks), root, plan.MaxStacks), Hint: "Plan its subdirectories one by one."}
 	}
-	return stacks, others, nil
+	return stacks, warnings, nil
 }
 
-// Forgotten warns of directories that declare objects, and that are neither a stack nor a module or resource
-// type of one. They may be stacks that lack their berth block.
-func Forgotten(others []string, loaded []*hcl.Configuration) (found object.Diagnostics) {
-	used := map[string]bool{}
-	for _, c := range loaded {
-		for _, dir := range c.Modules {
-			used[dir] = true
+// classify returns the stacks among directories, the first of which contains the others.
+func classify(dirs []string) (stacks []string, warnings object.Diagnostics) {
+	paths, parsed := make([]string, len(dirs)), make([]hcl.Outline, len(dirs))
+	_ = parallel.Each(len(dirs), func(i int) error { // the function returns no error
+		paths[i] = realPath(dirs[i])
+		parsed[i] = hcl.OutlineOf(paths[i])
+		return nil
+	})
+	known := outlines{}
+	for i, path := range paths {
+		known[path] = parsed[i]
+	}
+	// Directories that only name each other stay stacks, so that their cycle is reported.
+	named := known.sourcesOf(paths)
+	modules := known.sourcesOf(slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return named[path] }))
+	isStack := func(path string) bool {
+		return known[path].Role == hcl.RoleStack || known[path].Role == hcl.RoleEither && !modules[path]
+	}
+	used := known.sourcesOf(slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !isStack(path) }))
+	for i, dir := range dirs {
+		switch o := parsed[i]; {
+		case isStack(paths[i]):
+			stacks = append(stacks, dir)
+			if i > 0 && o.Role == hcl.RoleEither && o.RequiresVersion {
+				warnings = append(warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Directory may be a module",
+					Detail: dir + ` is treated as a stack, because it has a berth block and is not the source of a module. If it is a stack, set stack = "NAME" in that block. If it is an unused module, remove the block.`})
+			}
+		case o.Role == hcl.RoleModule && !within(paths[i], used) && len(hcl.Addresses(dir)) > 0:
+			warnings = append(warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Directory is not a stack",
+				Detail: dir + ` declares objects, but it has no berth block, and no stack uses it as a module. To include it, add: berth { stack = "NAME" }`})
 		}
 	}
-	others = slices.DeleteFunc(slices.Clone(others), func(dir string) bool {
-		abs, _ := filepath.Abs(dir)
-		abs, _ = filepath.EvalSymlinks(abs) // after an error it matches nothing
-		for ; !used[abs] && abs != filepath.Dir(abs); abs = filepath.Dir(abs) {
+	return stacks, warnings
+}
+
+// outlines caches the outlines of directories by their real paths.
+type outlines map[string]hcl.Outline
+
+// sourcesOf returns the directories that some directories use as sources, directly or through others.
+func (known outlines) sourcesOf(paths []string) map[string]bool {
+	found := map[string]bool{}
+	for queue := slices.Clone(paths); len(queue) > 0; queue = queue[1:] {
+		if _, ok := known[queue[0]]; !ok {
+			known[queue[0]] = hcl.OutlineOf(queue[0])
 		}
-		return used[abs] || len(hcl.Addresses(dir)) == 0
-	})
-	for _, dir := range others {
-		found = append(found, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Directory is not a stack",
-			Detail: dir + ` declares objects, but it has no berth block, and no stack uses it as a module. To include it, add: berth { stack = "NAME" }`})
+		for _, source := range known[queue[0]].Sources {
+			if !found[source] {
+				found[source], queue = true, append(queue, source)
+			}
+		}
 	}
 	return found
+}
+
+// realPath returns the absolute path of a directory without symbolic links, or dir if it cannot be found.
+func realPath(dir string) string {
+	path, err := filepath.Abs(dir)
+	if err == nil {
+		path, err = filepath.EvalSymlinks(path)
+	}
+	if err != nil {
+		return dir
+	}
+	return path
+}
+
+// within reports whether a path is at or below one of some directories.
+func within(path string, dirs map[string]bool) bool {
+	for !dirs[path] && path != filepath.Dir(path) {
+		path = filepath.Dir(path)
+	}
+	return dirs[path]
 }

@@ -21,6 +21,8 @@ type Stack struct {
 	Identity hcl.Identity
 	// Options answer what none of the stacks declares. If Read is nil, there is no cluster.
 	Options hcl.Options
+	// New makes other stacks see its objects as on an empty cluster, so that Options.Read is not asked for them.
+	New bool
 }
 
 // Identify sets the name and the cluster of a stack from its berth block, or reports why it cannot.
@@ -31,7 +33,7 @@ func (s *Stack) Identify() object.Diagnostics {
 		_, found := hcl.Load(s.Dir, s.Options) // it ends with the syntax errors
 		return found
 	}
-	if err := cmp.Or(id.StackErr, id.ClusterErr); err != nil {
+	if err := cmp.Or(id.EnabledErr, id.StackErr, id.ClusterErr); err != nil && !id.Disabled {
 		return object.Diagnostics{failure("Cannot identify a stack", "The berth block in %s cannot be evaluated: %v. With --all, its variables come from --var, --var-file, BERTH_VAR_NAME or their defaults.", s.Dir, err)}
 	}
 	return nil
@@ -65,7 +67,12 @@ func failure(summary, detail string, args ...any) object.Diagnostic {
 // Load evaluates stacks that have passed Check. It returns their configurations, each after those that it
 // reads, or nil if one has errors.
 func Load(all []Stack) ([]*hcl.Configuration, object.Diagnostics) {
-	l := &loader{named: make(map[string]*entry, len(all))}
+	return LoadWithout(all, Absent{})
+}
+
+// LoadWithout is Load for stacks that must not see some others.
+func LoadWithout(all []Stack, absent Absent) ([]*hcl.Configuration, object.Diagnostics) {
+	l := &loader{absent: absent, named: make(map[string]*entry, len(all))}
 	for _, s := range all {
 		e := &entry{Stack: s}
 		l.entries, l.named[s.Name] = append(l.entries, e), e
@@ -100,6 +107,7 @@ var errReported = errors.New("the other stack has errors")
 // loader evaluates a stack when another one first reads it. One stack is evaluated at a time: those that wait
 // for it are blocked in their Options.Read or Options.Types, which hcl never calls concurrently.
 type loader struct {
+	absent    Absent
 	entries   []*entry
 	named     map[string]*entry
 	declarers map[object.Ref]*entry // nil until a data block or an instance needs them
@@ -135,6 +143,8 @@ func (l *loader) load(e *entry) error {
 		l.open, e.done, e.config = l.open[:len(l.open)-1], true, config
 		l.report(found)
 		if config != nil {
+			// The cluster may still have the outputs of a disabled stack, which must not make the plan stale.
+			config.MissingOutputs = slices.DeleteFunc(config.MissingOutputs, func(m object.MissingOutput) bool { return l.isDisabled(m.Stack) })
 			l.loaded = append(l.loaded, config)
 		}
 	}
@@ -167,7 +177,10 @@ func (l *loader) read(by *entry, ref object.Ref) (object.Object, error) {
 	if ref.Kind != object.KindStack {
 		from = l.declarerOf(ref)
 	}
-	if from == nil || from == by {
+	if from == nil {
+		return l.remaining(by, ref)
+	}
+	if from == by {
 		return by.current(ref)
 	}
 	if err := l.load(from); err != nil {
@@ -176,7 +189,10 @@ func (l *loader) read(by *entry, ref object.Ref) (object.Object, error) {
 	if ref.Kind == object.KindStack {
 		return from.plannedStack(), nil
 	}
-	return from.plannedObject(ref)
+	if i, declares := from.position(ref); declares {
+		return from.plannedObject(i)
+	}
+	return l.remaining(by, ref)
 }
 
 // resourceType returns a type that a stack has instances of and does not declare.
@@ -190,7 +206,7 @@ func (l *loader) resourceType(by *entry, name string) (hcl.FetchedType, error) {
 			return hcl.FetchedType{ResourceType: from.config.Objects[i].Object.(*object.ResourceType)}, nil
 		}
 	}
-	return by.currentType(name)
+	return l.remainingType(by, name)
 }
 
 // declarerOf returns the stack that declares an object, or nil. The first call evaluates all stacks without a

@@ -65,13 +65,16 @@ func (e *entry) position(ref object.Ref) (int, bool) {
 
 // plannedObject returns an object as the stack is about to write it, with the version and the status that it has
 // now, and without the values of secrets. A service gets its address at this point if it has none.
-func (e *entry) plannedObject(ref object.Ref) (object.Object, error) {
-	i, declares := e.position(ref)
-	now, err := e.current(ref)
-	if !declares || err != nil && !object.IsCode(err, object.CodeNotFound) {
-		return now, err
-	}
+func (e *entry) plannedObject(i int) (object.Object, error) {
 	declared := &e.config.Objects[i].Object
+	var now object.Object
+	err := error(&object.Error{Code: object.CodeNotFound})
+	if !e.New {
+		now, err = e.current((*declared).Ref())
+	}
+	if err != nil && !object.IsCode(err, object.CodeNotFound) {
+		return nil, err
+	}
 	o := object.WithoutSealed(*declared).Clone()
 	if err == nil {
 		object.KeepAssigned(o, now)

@@ -115,6 +115,12 @@ func allows(g *object.GrantSpec) string {
 	if g.Host {
 		text += ", also to the machines"
 	}
+	if len(g.Outputs) > 0 {
+		text += ", with the outputs of " + object.Listed(g.Outputs, "", "")
+	}
+	if len(g.Prometheus) > 0 {
+		text += ", with queries to " + object.Listed(g.Prometheus, "", "")
+	}
 	if g.Until != "" {
 		text += " until " + g.Until
 	}

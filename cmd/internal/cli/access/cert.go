@@ -210,6 +210,9 @@ func unlisted(name string, list []*object.Certificate) string {
 		if strings.HasPrefix(x.Name, object.CertificatesOf) {
 			continue
 		}
+		if x.Spec.Holder == name {
+			return fmt.Sprintf("The certificates of %s were already revoked or have expired.", name)
+		}
 		serial := shortSerial(x.Name)
 		if len(name) >= 4 && strings.HasPrefix(serial, name) {
 			meant = fmt.Sprintf(" Did you mean %q?", serial)

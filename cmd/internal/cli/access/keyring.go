@@ -108,9 +108,11 @@ func previewKeyring(s *cli.Session, w io.Writer, r object.Rotation, req object.R
 	case replaces && req.KeepOldKeys:
 		fmt.Fprintln(w, "\nThe public key will be replaced. Ciphertexts of the old one stay valid until a later rotation retires it.")
 	case replaces:
-		fmt.Fprintln(w, "\nThe public key will be replaced and retired. Plans, also saved ones, fail until their ciphertexts are encrypted again.")
+		fmt.Fprintln(w, "\nThe public key will be replaced and retired. Plans, also saved ones, fail until their ciphertexts are encrypted again.\n"+
+			"That then needs the plain values. With --keep-old-keys, berth secret reencrypt can do it without them.")
 	case len(r.Keyring.OldPublicKeys) > 0 && !req.KeepOldKeys:
 		fmt.Fprintf(w, "\nThese replaced public keys will be retired. Plans, also saved ones, fail if they still have their ciphertexts:\n\n  %s\n", strings.Join(r.Keyring.OldPublicKeys, "\n  "))
+		fmt.Fprintln(w, "\nThat includes plans of earlier commits. Run berth secret reencrypt first, in every branch that you still need.")
 	default:
 		fmt.Fprintln(w, "\nThe public key does not change, so saved plans and the ciphertexts in your repositories stay valid.")
 		return
@@ -137,6 +139,9 @@ func reportKeyring(w io.Writer, r object.Rotation, req object.RotationRequest) {
 	}
 	if req.PublicKey {
 		fmt.Fprintf(w, "Encrypt your committed values again with the new public key:\n\n  %s\n\n", r.Keyring.PublicKey)
+		if req.KeepOldKeys {
+			fmt.Fprintln(w, "To do so, run this in each repository before you retire the old keys: berth secret reencrypt")
+		}
 	}
 	fmt.Fprintln(w, "Back up keys/keyring.json of a master again: later snapshots need the new key.")
 }

@@ -17,6 +17,7 @@ import (
 // SecretCmd groups the commands for encrypted values that can be committed.
 type SecretCmd struct {
 	Encrypt   SecretEncryptCmd   `cmd:"" help:"Encrypt a value so that it can be committed to git."`
+	Reencrypt SecretReencryptCmd `cmd:"" help:"Encrypt committed values again for the cluster's new public key."`
 	PublicKey SecretPublicKeyCmd `cmd:"" help:"Print the cluster's public key, for encrypting without a login."`
 }
 
@@ -25,7 +26,7 @@ type SecretPublicKeyCmd struct{ cli.JSONFlag }
 
 // Help returns the details for --help.
 func (SecretPublicKeyCmd) Help() string {
-	return "The key is not secret and never changes. Commit it, and pass the file to berth secret encrypt --key."
+	return "The key is not secret, and changes only with berth keyring rotate --public-key. Commit it, and pass the file to berth secret encrypt --key."
 }
 
 // publicKey is the JSON output of public-key.
@@ -82,6 +83,9 @@ func (c *SecretEncryptCmd) Run(s *cli.Session) error {
 	if !c.Raw {
 		if value, note, err = withoutFinalNewline(value); err != nil {
 			return err
+		}
+		if utf8.Valid(value) && !bytes.ContainsRune(value, '\n') && len(bytes.TrimSpace(value)) < len(value) {
+			note += "The value begins or ends with white space, which was kept.\n"
 		}
 	}
 	if len(value) == 0 {

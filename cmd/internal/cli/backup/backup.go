@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/client"
@@ -14,7 +15,7 @@ import (
 type BackupCmd struct {
 	List    BackupListCmd           `cmd:"" default:"withargs" help:"List the stored backups of volumes and of the cluster state."`
 	Run     BackupRunCmd            `cmd:"" help:"Run a backup now."`
-	Verify  BackupVerifyCmd         `cmd:"" help:"Read all data in the store of a backup, and check it for damage."`
+	Verify  BackupVerifyCmd         `cmd:"" help:"Check all data in the store of a backup, and make a trial restore of each volume."`
 	Restore volume.BackupRestoreCmd `cmd:"" help:"Replace the data of a volume by that of a backup."`
 }
 
@@ -38,9 +39,12 @@ func findBackups(s *cli.Session, cl *client.Client, name string, f cli.Namespace
 	return []*object.Backup{b}, nil
 }
 
-// findBackup returns the backup with a name, or the only one of the namespace if the name is empty.
+// findBackup returns the backup with a name, or the only writable one of the namespace if the name is empty.
 func findBackup(s *cli.Session, cl *client.Client, name string, f cli.NamespaceFlags) (*object.Backup, error) {
 	backups, err := findBackups(s, cl, name, f)
+	if writable := slices.DeleteFunc(slices.Clone(backups), func(b *object.Backup) bool { return b.Spec.ReadOnly }); len(writable) > 0 {
+		backups = writable
+	}
 	switch {
 	case err != nil:
 		return nil, err

@@ -64,7 +64,7 @@ type volumeWatch struct {
 
 func (w *volumeWatch) follow(run *object.BackupRun) {
 	volume := run.Volume
-	if run.Step != object.BackupVolumes {
+	if run.Step != object.BackupVolumes && run.Step != object.BackupTrial || run.Waits != "" {
 		volume = object.Ref{}
 	}
 	if volume == w.volume {
@@ -75,6 +75,9 @@ func (w *volumeWatch) follow(run *object.BackupRun) {
 		return
 	}
 	text := "Saving volume " + volume.Namespace + "/" + volume.Name
+	if run.Verify {
+		text = "Making a trial restore of volume " + volume.Namespace + "/" + volume.Name
+	}
 	w.progress.step(text)
 	ctx, cancel := context.WithCancel(w.s.Ctx)
 	w.cancel = cancel

@@ -3,6 +3,7 @@ package backup
 import (
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/client"
@@ -25,7 +26,7 @@ type BackupRunCmd struct{ runFlags }
 // Help returns the details for --help.
 func (BackupRunCmd) Help() string {
 	return "The run starts after any current run has finished, also during a freeze. It may stop the pods that write volumes, for at most the backup's max_stop. " +
-		"The exit code is 4 if anything was not saved. Ctrl-C does not stop the run."
+		"The exit code is 4 if anything was not saved, or if the store refused to delete expired backups. Ctrl-C does not stop the run."
 }
 
 // Run requests a run and follows it.
@@ -36,8 +37,9 @@ type BackupVerifyCmd struct{ runFlags }
 
 // Help returns the details for --help.
 func (BackupVerifyCmd) Help() string {
-	return "The leader downloads and checks everything in the store, and opens the newest cluster state with the keys that were saved with it. No pod is stopped. " +
-		"The exit code is 4 if the store is damaged or cannot be read. Ctrl-C does not stop the verification."
+	return "The leader downloads and checks everything in the store, and opens the newest cluster state with the keys that were saved with it. " +
+		"Each volume's node then restores its newest backup beside the data, and deletes the result. No pod is stopped. " +
+		"The exit code is 4 if the store is damaged or cannot be read, or if a trial restore fails. Ctrl-C does not stop the verification."
 }
 
 // Run requests a verification and follows it.
@@ -64,13 +66,17 @@ func (c *runFlags) start(s *cli.Session, verify bool) error {
 		fmt.Fprintf(s.Stdout, "Requested a run of %s. %s\n", b.Ref(), where)
 		return nil
 	}
-	run, err := follow(s, cl, b.Ref(), request.ID)
+	status, err := follow(s, cl, b.Ref(), request.ID)
 	if s.Ctx.Err() != nil {
 		fmt.Fprintf(s.Stderr, "\nInterrupted. The run continues. %s\n", where)
 		return cli.ExitCode(cli.ExitError)
 	}
 	if err != nil {
 		return err
+	}
+	run := status.Run
+	for _, warning := range run.Warnings {
+		fmt.Fprintln(s.Stderr, "Warning:", warning)
 	}
 	if c.JSON {
 		if err := s.JSON(run); err != nil {
@@ -88,7 +94,9 @@ func (c *runFlags) start(s *cli.Session, verify bool) error {
 	if more := run.Failed - len(run.Errors); more > 0 {
 		fmt.Fprintf(s.Stderr, "There were %d more errors.\n", more)
 	}
-	if run.Saved > 0 {
+	if slices.Equal(run.Errors, []string{status.Retention}) {
+		fmt.Fprintln(s.Stderr, "Everything was saved. Only the removal of expired backups has failed.")
+	} else if run.Saved > 0 {
 		fmt.Fprintf(s.Stderr, "The backup is incomplete. It saved %s.\n", phrase.Plural(run.Saved, "volume"))
 	}
 	return cli.ExitCode(cli.ExitFailed)
@@ -96,6 +104,9 @@ func (c *runFlags) start(s *cli.Session, verify bool) error {
 
 func success(b *object.Backup, run *object.BackupRun) string {
 	took := phrase.Duration(run.Ended.Sub(run.Began))
+	if run.Restored > 0 {
+		return fmt.Sprintf("Verified %s in %s, with a trial restore of %s. No damage was found.", b.Spec.Store(), took, phrase.Plural(run.Restored, "volume"))
+	}
 	if run.Verify {
 		return fmt.Sprintf("Verified %s in %s. No damage was found.", b.Spec.Store(), took)
 	}
@@ -109,8 +120,8 @@ func success(b *object.Backup, run *object.BackupRun) string {
 	return fmt.Sprintf("Backed up %s (%s) in %s. Added %s to %s.", strings.Join(what, " and "), run.Size.Human(), took, run.Added.Human(), b.Spec.Store())
 }
 
-// follow prints the progress of a run to standard error, and returns the run when it has ended.
-func follow(s *cli.Session, cl *client.Client, ref object.Ref, id string) (ended *object.BackupRun, err error) {
+// follow prints the progress of a run to standard error, and returns the status with which it has ended.
+func follow(s *cli.Session, cl *client.Client, ref object.Ref, id string) (ended object.BackupStatus, err error) {
 	p := &progress{s: s}
 	volumes := &volumeWatch{s: s, cl: cl, progress: p}
 	defer volumes.stop()
@@ -119,7 +130,7 @@ func follow(s *cli.Session, cl *client.Client, ref object.Ref, id string) (ended
 	err = cl.WatchUntil(s.Ctx, watch, &m, func(changes []object.WatchEvent) (bool, error) {
 		for _, e := range changes { // the next run may already have replaced it
 			if b, ok := e.Object.Object.(*object.Backup); ok && b.Status.Run != nil && b.Status.Run.ID == id && !b.Status.Run.Active() {
-				ended = b.Status.Run
+				ended = b.Status
 				return true, nil
 			}
 		}
@@ -144,6 +155,8 @@ func follow(s *cli.Session, cl *client.Client, ref object.Ref, id string) (ended
 
 func stepText(b *object.Backup) string {
 	switch run := b.Status.Run; {
+	case run.Waits != "":
+		return "Volume " + run.Volume.Namespace + "/" + run.Volume.Name + " waits because " + run.Waits
 	case run.Step == object.BackupOpen:
 		return "Opening " + b.Spec.Store()
 	case run.Step == object.BackupVerify:

@@ -1,14 +1,20 @@
 package config
 
 import (
+	"cmp"
+	"errors"
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/parallel"
+	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/desired"
 	"github.com/berthdev/berth/cmd/internal/stacks"
@@ -47,26 +53,32 @@ func (d *allDirectory) Decode(ctx *kong.DecodeContext) error {
 
 // Repository is the stacks below a directory.
 type Repository struct {
+	// Stacks are those that are enabled. There may be none.
 	Stacks []stacks.Stack
+	// Gone reports whether the plan destroys a stack that is not among Stacks. For data blocks, its outputs and the
+	// objects that no other stack declares then do not exist. It is optional, and has to be set before Load.
+	Gone func(stack string) bool
 
-	session *cli.Session
-	root    string
-	others  []string // directories with configuration files and no berth block
-	vars    []hcl.VarArgument
+	session  *cli.Session
+	root     string
+	disabled []stacks.Stack
+	warnings object.Diagnostics // of the search
+	vars     []hcl.VarArgument
 }
 
 // FindAll finds the stacks that --all selects, and evaluates their berth blocks. The variables serve all of them.
 // It prints the mistakes; the error then has only the exit code.
 func FindAll(s *cli.Session, f AllFlag, vars VariableFlags) (*Repository, error) {
 	r := &Repository{session: s, root: f.Root(s)}
-	dirs, others, err := stacks.Find(r.root)
+	dirs, warnings, err := stacks.Find(r.root)
 	if err != nil {
 		return nil, err
 	}
-	r.others, r.Stacks, r.vars = others, make([]stacks.Stack, len(dirs)), sharedArguments(s, vars)
+	r.Stacks, r.vars = make([]stacks.Stack, len(dirs)), sharedArguments(s, vars)
+	r.warnings = slices.Concat(warnings, r.ignoredVariableFiles(dirs))
 	answers := map[string]string{} // each variable is asked for once
 	for i, dir := range dirs {
-		o := optionsIn(s, dir)
+		o := withInitAdvice(optionsIn(s, dir), "berth init --all "+r.root)
 		if o.Vars = r.vars; o.Input != nil {
 			ask := o.Input
 			o.Input = func(q hcl.Question) (answer string, err error) {
@@ -85,10 +97,49 @@ func FindAll(s *cli.Session, f AllFlag, vars VariableFlags) (*Repository, error)
 		unnamed[i] = r.Stacks[i].Identify()
 		return nil
 	})
+	r.disabled = slices.DeleteFunc(slices.Clone(r.Stacks), func(x stacks.Stack) bool { return !x.Identity.Disabled })
+	r.Stacks = slices.DeleteFunc(r.Stacks, func(x stacks.Stack) bool { return x.Identity.Disabled })
 	if s.Diagnose(slices.Concat(unnamed...)) || s.Diagnose(stacks.Check(r.Stacks)) {
+		s.Diagnose(r.warnings) // they may name the cause
 		return nil, cli.ExitCode(cli.ExitError)
 	}
 	return r, nil
+}
+
+// withInitAdvice returns options whose errors advise another command in place of berth init.
+func withInitAdvice(o hcl.Options, command string) hcl.Options {
+	advise := func(err error) error {
+		if e := new(object.Error); errors.As(err, &e) {
+			e.Hint = strings.ReplaceAll(e.Hint, "berth init", command)
+		}
+		return err
+	}
+	modules, types := o.Modules, o.Types
+	o.Modules = func(source string) (hcl.Fetched, error) {
+		m, err := modules(source)
+		return m, advise(err)
+	}
+	o.Types = func(name string) (hcl.FetchedType, error) {
+		t, err := types(name)
+		return t, advise(err)
+	}
+	return o
+}
+
+// ignoredVariableFiles warns of files such as berth.hclvars in the directory of --all that no stack reads.
+func (r *Repository) ignoredVariableFiles(dirs []string) (found object.Diagnostics) {
+	for _, file := range hcl.VariableFiles(r.root) {
+		info, _ := os.Stat(file) // nil is the same as no other file
+		given := slices.ContainsFunc(r.vars, func(a hcl.VarArgument) bool {
+			other, _ := os.Stat(a.File)
+			return os.SameFile(info, other)
+		})
+		if !given && !slices.Contains(dirs, filepath.Clean(r.root)) {
+			found = append(found, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Variable file is not read",
+				Detail: "Each stack reads only the variable files in its own directory. To use this file for all stacks, add: --var-file " + file})
+		}
+	}
+	return found
 }
 
 // sharedArguments returns the variables of the flags for several configurations.
@@ -99,7 +150,11 @@ func sharedArguments(s *cli.Session, vars VariableFlags) []hcl.VarArgument {
 
 // CheckCluster refuses stacks that are bound to another cluster than the chosen one.
 func (r *Repository) CheckCluster() error {
-	for _, x := range r.Stacks {
+	bound := r.Stacks
+	if len(bound) == 0 { // the plan may still destroy stacks
+		bound = r.disabled
+	}
+	for _, x := range bound {
 		if err := r.session.CheckCluster(x.Cluster); err != nil {
 			return err
 		}
@@ -122,12 +177,9 @@ func (r *Repository) Load() ([]*hcl.Configuration, error) {
 		o.Read, o.Declared, o.Service, o.Choose = m.read, m.declared, a.Service, a.Choose
 		o.Types = func(name string) (hcl.FetchedType, error) { return m.resourceTypeFor(dir, name) }
 	}
-	configs, diags := r.evaluate()
-	others := m.others(diags)
-	if failed := s.Diagnose(others); len(others) < len(diags) {
-		return nil, m.lost
-	} else if failed {
-		return nil, cli.ExitCode(cli.ExitError)
+	configs, err := r.evaluateWith(m)
+	if err != nil {
+		return nil, err
 	}
 	checkout := <-git
 	for _, c := range configs {
@@ -136,11 +188,43 @@ func (r *Repository) Load() ([]*hcl.Configuration, error) {
 	return configs, nil
 }
 
+// loadAsNew evaluates the stacks as for an empty cluster. It asks the masters only for what none of them declares.
+func (r *Repository) loadAsNew() ([]*hcl.Configuration, error) {
+	empty, err := newTestCluster(nil, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	m := &masters{Session: r.session}
+	a := &desired.Addresses{Read: func() (*state.Snapshot, error) { return empty.store.Snapshot(), nil }}
+	for i := range r.Stacks {
+		x := &r.Stacks[i]
+		x.New, m.bound = true, cmp.Or(m.bound, x.Cluster)
+		x.Options.Read, x.Options.Declared, x.Options.Service, x.Options.Choose = m.read, empty.declared, a.Service, a.Choose
+	}
+	return r.evaluateWith(m)
+}
+
+// evaluateWith evaluates stacks whose options read from m, and prints their mistakes.
+func (r *Repository) evaluateWith(m *masters) ([]*hcl.Configuration, error) {
+	configs, diags := r.evaluate()
+	others := m.others(diags)
+	if failed := r.session.Diagnose(others); len(others) < len(diags) {
+		return nil, m.lost
+	} else if failed {
+		return nil, cli.ExitCode(cli.ExitError)
+	}
+	return configs, nil
+}
+
 // evaluate evaluates the stacks with their options. It also reports variables and directories that none uses.
 func (r *Repository) evaluate() ([]*hcl.Configuration, object.Diagnostics) {
-	configs, diags := stacks.Load(r.Stacks)
-	if configs != nil {
-		diags = slices.Concat(diags, hcl.Undeclared(r.vars, configs), stacks.Forgotten(r.others, configs))
+	absent, disabled := stacks.Absent{Gone: r.Gone}, &hcl.Configuration{}
+	for _, x := range r.disabled {
+		absent.Disabled, disabled.Arguments = append(absent.Disabled, x.Name), append(disabled.Arguments, x.Identity.Variables...)
 	}
-	return configs, diags
+	configs, diags := stacks.LoadWithout(r.Stacks, absent)
+	if !diags.HasErrors() {
+		diags = append(diags, hcl.Undeclared(r.vars, append(slices.Clip(configs), disabled))...)
+	}
+	return configs, append(diags, r.warnings...)
 }

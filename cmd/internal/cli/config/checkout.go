@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"context"
+	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
@@ -55,4 +56,40 @@ func (c Checkout) below(root, dir string) Checkout {
 func (c Checkout) AddTo(s object.Source) object.Source {
 	s.Commit, s.Path, s.Repository = c.commit, c.path, c.repository
 	return s
+}
+
+// Relocate returns a directory that a saved plan has recorded. If it does not exist here, Relocate returns the same
+// directory of the current checkout, or else the working directory. from is a source of the same plan.
+func Relocate(ctx context.Context, dir string, from object.Source) string {
+	if _, err := os.Stat(dir); err == nil {
+		return dir
+	}
+	rel, err := filepath.Rel(filepath.FromSlash(from.Directory), dir)
+	if err != nil || from.Path == "" {
+		return "."
+	}
+	found, err := filepath.Rel(filepath.FromSlash(cmp.Or(CheckoutOf(ctx, ".").path, ".")), filepath.Join(filepath.FromSlash(from.Path), rel))
+	if _, absent := os.Stat(found); err != nil || absent != nil {
+		return "."
+	}
+	return found
+}
+
+// NotCheckedOut returns a submodule below a directory that is not initialized, or a file that a sparse checkout
+// omits. It returns "" if there is neither.
+func NotCheckedOut(ctx context.Context, dir string) string {
+	out, _ := exec.CommandContext(ctx, "git", "-C", dir, "ls-files", "-z", "-t", "--stage").Output() // it fails outside a checkout
+	for entry := range strings.SplitSeq(string(out), "\x00") {
+		info, name, _ := strings.Cut(entry, "\t")
+		needed := filepath.Join(dir, name)
+		if strings.Contains(info, " 160000 ") {
+			needed = filepath.Join(needed, ".git")
+		} else if !strings.HasPrefix(info, "S ") {
+			continue
+		}
+		if _, err := os.Lstat(needed); err != nil {
+			return name
+		}
+	}
+	return ""
 }

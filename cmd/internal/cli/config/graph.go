@@ -7,6 +7,7 @@ import (
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/stacks"
 	"github.com/berthdev/berth/cmd/internal/version"
 	"github.com/berthdev/berth/cmd/internal/view/planview"
 	"github.com/berthdev/berth/hcl"
@@ -16,12 +17,16 @@ import (
 // GraphCmd is `berth graph`.
 type GraphCmd struct {
 	VariableFlags
+	AllFlag
 	Format string `enum:"text,dot,mermaid,svg" default:"text" placeholder:"FORMAT" help:"Output format: text, dot, mermaid or svg."`
 	File   string `arg:"" optional:"" type:"path" help:"Saved plan whose changes to draw. Without one, the whole configuration is drawn, which does not require a cluster."`
 }
 
 // Run draws the waves of a rollout.
 func (c *GraphCmd) Run(s *cli.Session) error {
+	if c.All != "" {
+		return c.drawStacks(s)
+	}
 	if c.File != "" {
 		p, err := cli.ReadPlan(c.File)
 		if err != nil {
@@ -50,6 +55,22 @@ func (c *GraphCmd) Run(s *cli.Session) error {
 		return cli.ExitCode(cli.ExitError)
 	}
 	return planview.Graph(s.Stdout, &p, c.Format)
+}
+
+// drawStacks draws the dependencies between the stacks that --all selects.
+func (c *GraphCmd) drawStacks(s *cli.Session) error {
+	if c.File != "" {
+		return &object.Error{Code: object.CodeInvalid, Message: "--all cannot be combined with a saved plan", Hint: "Omit --all to draw the changes of the plan."}
+	}
+	r, err := FindAll(s, c.AllFlag, c.VariableFlags)
+	if err != nil {
+		return err
+	}
+	configs, err := r.loadAsNew()
+	if err != nil {
+		return err
+	}
+	return planview.Graph(s.Stdout, stacks.Graph(configs), c.Format)
 }
 
 // withoutDigests returns objects with a constant digest for secret values: only a cluster has the real

@@ -1,17 +1,23 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
+	"slices"
 	"strings"
 
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/stacks"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/hcl/modules"
 )
 
 // InitCmd is `berth init`.
 type InitCmd struct {
+	AllFlag
 	cli.JSONFlag
 	Upgrade bool `help:"Download all modules and resource types again and pin their current versions, instead of keeping the versions in the lock file."`
 }
@@ -24,46 +30,94 @@ type initResult struct {
 }
 
 type initChange struct {
-	Source string `json:"source"`
-	Was    string `json:"was,omitempty"`
-	Now    string `json:"now,omitempty"`
+	Directory string `json:"directory,omitempty"` // only with --all
+	Source    string `json:"source"`
+	Was       string `json:"was,omitempty"`
+	Now       string `json:"now,omitempty"`
 }
 
-// Run fetches modules and the resource types of the cluster, and pins them. After any error the lock file is unchanged.
-func (c *InitCmd) Run(s *cli.Session) error {
+// Run fetches modules and the resource types of the cluster, and pins them. If any cannot be fetched, no lock file changes.
+func (c *InitCmd) Run(s *cli.Session) (err error) {
+	dirs := []string{s.Flags.Chdir}
+	if c.All != "" {
+		if dirs, _, err = stacks.Find(c.Root(s)); err != nil {
+			return err
+		}
+	}
+	stores, out, diags := c.fetch(s, dirs)
+	if s.Diagnose(diags) {
+		return cli.ExitCode(cli.ExitError)
+	}
+	for i, store := range stores {
+		changes, err := store.Save()
+		if err != nil {
+			return err
+		}
+		for _, x := range changes {
+			change := initChange{Source: x.Source, Was: x.Was, Now: x.Now}
+			if c.All != "" {
+				change.Directory = filepath.ToSlash(dirs[i])
+			}
+			out.Changes = append(out.Changes, change)
+		}
+	}
+	if c.JSON {
+		return s.JSON(out)
+	}
+	out.print(s)
+	return nil
+}
+
+// errDeclaredHere is the answer for a resource type that needs no pin, because another of the stacks declares it.
+var errDeclaredHere = errors.New("another stack declares the type")
+
+// fetch fetches what the configurations use, and returns their stores and a result without changes.
+func (c *InitCmd) fetch(s *cli.Session, dirs []string) (stores []*modules.Store, _ initResult, diags object.Diagnostics) {
 	mode := modules.Init
 	if c.Upgrade {
 		mode = modules.Upgrade
 	}
-	store := modules.New(s.Ctx, s.Flags.Chdir, mode)
-	found, types := map[string]bool{}, 0
-	store.Cluster = (&masters{Session: s}).currentType
-	o := hcl.Options{Modules: func(source string) (hcl.Fetched, error) {
-		f, err := store.Find(source)
-		if p, wrong := modules.Parse(source); wrong == nil {
-			found[p.Package()] = true
+	cluster := &masters{Session: s}
+	var declared []string
+	for _, dir := range dirs {
+		store := modules.New(s.Ctx, dir, mode)
+		store.Told, store.Cluster = printFetching(s.Stderr), cluster.currentType
+		if stores = append(stores, store); len(dirs) > 1 {
+			names, found := hcl.DeclaredTypes(dir, hcl.Options{Modules: store.Find})
+			declared, diags = append(declared, names...), append(diags, found...)
 		}
-		return f, err
-	}, Types: func(name string) (hcl.FetchedType, error) {
-		types++
-		return store.Type(name)
-	}}
-	store.Told = printFetching(s.Stderr)
-	if s.Diagnose(hcl.Modules(s.Flags.Chdir, o)) {
-		return cli.ExitCode(cli.ExitError)
 	}
-	changes, err := store.Save()
-	if err != nil {
-		return err
+	if diags.HasErrors() {
+		return nil, initResult{}, diags
 	}
-	if c.JSON {
-		out := initResult{Modules: len(found), Types: types, Changes: []initChange{}}
-		for _, x := range changes {
-			out.Changes = append(out.Changes, initChange(x))
+	diags = nil // the warnings are found again
+	packages, types := map[string]bool{}, map[string]bool{}
+	for i, dir := range dirs {
+		lock, _ := hcl.ReadLock(dir) // the store reports its mistakes
+		diags = append(diags, hcl.Modules(dir, hcl.Options{Modules: func(source string) (hcl.Fetched, error) {
+			if p, wrong := modules.Parse(source); wrong == nil {
+				packages[p.Package()] = true
+			}
+			return stores[i].Find(source)
+		}, Types: func(name string) (hcl.FetchedType, error) {
+			if slices.Contains(declared, name) && !slices.ContainsFunc(lock.Types, func(t hcl.LockedType) bool { return t.Name == name }) {
+				return hcl.FetchedType{}, errDeclaredHere
+			}
+			types[name] = true
+			return stores[i].Type(name)
+		}})...)
+	}
+	diags = slices.DeleteFunc(diags, func(d object.Diagnostic) bool { return errors.Is(d.Cause, errDeclaredHere) })
+	return stores, initResult{Modules: len(packages), Types: len(types), Changes: []initChange{}}, diags
+}
+
+func (r initResult) print(s *cli.Session) {
+	dir := ""
+	for _, x := range r.Changes {
+		if x.Directory != dir {
+			dir = x.Directory
+			fmt.Fprintf(s.Stdout, "%s:\n", dir)
 		}
-		return s.JSON(out)
-	}
-	for _, x := range changes {
 		switch {
 		case x.Was == "":
 			fmt.Fprintf(s.Stdout, "  + %s at %s\n", x.Source, short(x.Now))
@@ -76,21 +130,20 @@ func (c *InitCmd) Run(s *cli.Session) error {
 		}
 	}
 	var pinned []string
-	if len(found) > 0 {
-		pinned = append(pinned, cli.Plural(len(found), "module"))
+	if r.Modules > 0 {
+		pinned = append(pinned, cli.Plural(r.Modules, "module"))
 	}
-	if types > 0 {
-		pinned = append(pinned, cli.Plural(types, "resource type"))
+	if r.Types > 0 {
+		pinned = append(pinned, cli.Plural(r.Types, "resource type"))
 	}
 	switch {
 	case len(pinned) == 0:
 		fmt.Fprintln(s.Stdout, "Success! The configuration uses no remote modules.")
-	case len(changes) > 0:
+	case len(r.Changes) > 0:
 		fmt.Fprintf(s.Stdout, "Success! %s pinned. Commit %s with the configuration.\n", strings.Join(pinned, " and "), hcl.LockFile)
 	default:
 		fmt.Fprintf(s.Stdout, "Success! %s up to date with %s.\n", strings.Join(pinned, " and "), hcl.LockFile)
 	}
-	return nil
 }
 
 // short returns a shortened commit hash.

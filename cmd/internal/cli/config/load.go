@@ -29,6 +29,7 @@ func LoadAs(s *cli.Session, vars VariableFlags, as Overrides) (*hcl.Configuratio
 	m := &masters{Session: s}
 	o := Options(s, vars)
 	o.Stack, o.Namespace, o.Types = as.Stack, as.Namespace, m.resourceType
+	o.RequireEnabled = true
 	o.CheckCluster = func(id string) error {
 		m.lost = s.CheckCluster(id)
 		return m.lost

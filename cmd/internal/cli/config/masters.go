@@ -130,7 +130,8 @@ func (m *masters) resourceTypeFor(dir, name string) (hcl.FetchedType, error) {
 	lock, _ := hcl.ReadLock(dir) // other commands report its mistakes
 	for _, l := range lock.Types {
 		if l.Name == name && l.Hash != hcl.HashOfType(t) {
-			fmt.Fprintf(m.Stderr, "The cluster has another version of resource_type.%s than %s. This uses the cluster's; pin it with: berth init --upgrade\n", name, hcl.LockFile)
+			m.Diagnose(object.Diagnostics{{Severity: object.SeverityWarning, Summary: "Lock file is outdated",
+				Detail: fmt.Sprintf("The cluster has another version of resource_type.%s than %s. This uses the cluster's; pin it with: berth init --upgrade", name, hcl.LockFile)}})
 		}
 	}
 	return hcl.FetchedType{ResourceType: t}, nil

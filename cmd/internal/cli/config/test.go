@@ -54,6 +54,9 @@ func (c *TestCmd) readSuites(s *cli.Session) (suites []suite, diags object.Diagn
 	}
 	for _, dir := range dirs {
 		o := optionsIn(s, dir)
+		if c.All != "" { // a test also needs the pins of the resource types of other stacks
+			o = withInitAdvice(o, "berth -C "+dir+" init")
+		}
 		o.Vars, o.Input = vars, nil
 		files, found := hcl.ReadTests(dir, o)
 		if !found.HasErrors() {

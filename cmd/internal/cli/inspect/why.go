@@ -110,7 +110,10 @@ func whyVolume(s *cli.Session, cl *client.Client, a lookup.VolumeArg, asJSON boo
 	}
 	var node *object.Node
 	if x.Spec.Node != "" {
-		if node, err = client.Get[*object.Node](s.Ctx, cl, object.Ref{Kind: object.KindNode, Name: x.Spec.Node}); err != nil && !object.IsCode(err, object.CodeNotFound) {
+		node, err = lookup.ReadableNode(s, cl, x.Spec.Node)
+		if object.IsCode(err, object.CodeForbidden) {
+			node = &object.Node{} // a team may not read nodes, so its condition is unknown
+		} else if err != nil && !object.IsCode(err, object.CodeNotFound) {
 			return err
 		}
 	}

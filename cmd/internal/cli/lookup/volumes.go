@@ -104,8 +104,7 @@ func AwaitedNode(s *cli.Session, cl *client.Client, p *object.Pod) string {
 			continue
 		}
 		if node == "" {
-			n, err := client.Get[*object.Node](s.Ctx, cl, object.Ref{Kind: object.KindNode, Name: x.OnDisk()})
-			if err != nil || n.Status.Condition != object.NodeLost {
+			if n, err := ReadableNode(s, cl, x.OnDisk()); err != nil || n.Status.Condition != object.NodeLost {
 				continue
 			}
 		}

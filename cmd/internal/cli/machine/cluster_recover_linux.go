@@ -107,11 +107,19 @@ func (c *ClusterRecoverCmd) recoverData(s *cli.Session, own *masterd.Config) err
 	if err != nil {
 		return err
 	}
+	unread, err := from.SurveyStores(s.Ctx)
+	if err != nil {
+		return err
+	}
 	after, err := from.Recovered(c.LostNodes, c.Revoke)
 	if err != nil {
 		return err
 	}
-	fmt.Fprint(s.Stdout, &preview{from: from, after: after, now: time.Now()})
+	data, err := from.PlanSources(s.Ctx, after)
+	if err != nil {
+		return err
+	}
+	fmt.Fprint(s.Stdout, &preview{from: from, after: after, data: data, unread: unread, now: time.Now()})
 	if err := c.check(s, own, from, after); err != nil {
 		if !c.DryRun {
 			return err

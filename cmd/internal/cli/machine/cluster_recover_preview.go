@@ -2,23 +2,28 @@ package machine
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/master"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/view"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 )
 
 // preview shows what a recovery brings back, and what may be missing.
 type preview struct {
-	from  source
-	after *state.Snapshot
-	now   time.Time
-	text  strings.Builder
+	from   source
+	after  *state.Snapshot
+	data   plan.Data
+	unread map[string]error // the stores that cannot be read
+	now    time.Time
+	text   strings.Builder
 }
 
 // line adds a line. Its arguments may come from the saved state, so control characters are escaped.
@@ -37,6 +42,7 @@ func (p *preview) String() string {
 		p.line("  Other backups, for --backup: %s", describeBackups(p.from.other))
 	}
 	p.nodes()
+	p.stores()
 	p.volumes()
 	p.jobs()
 	p.credentials()
@@ -72,21 +78,57 @@ func (p *preview) nodes() {
 	}
 }
 
-func (p *preview) volumes() {
-	first := true
-	for x := range state.All[*object.PersistentVolume](p.from.State, object.KindVolume) {
-		if x.Destroyed() || x.Spec.Node == "" && !x.Refilling() {
-			continue
-		}
-		if first {
-			p.section("Volumes")
-			first = false
-		}
-		p.line("  %s/%s: %s", x.Namespace, x.Name, p.fate(x))
+// stores names those that cannot be read, and says if the state was read from a copy of one.
+func (p *preview) stores() {
+	declared := p.from.store == ""
+	for b := range state.All[*object.Backup](p.after, object.KindBackup) {
+		declared = declared || b.Spec.Store() == p.from.store
+	}
+	if len(p.unread) > 0 || !declared {
+		p.section("Stores")
+	}
+	for _, store := range slices.Sorted(maps.Keys(p.unread)) {
+		p.line("  %s cannot be read: %v", store, p.unread[store])
+	}
+	if !declared {
+		p.line("  No backup block names %s, so no volume is restored from there. To use it, put that location into the block, and apply it after the recovery.", p.from.store)
 	}
 }
 
-// fate says where the data of a volume comes from.
+func (p *preview) volumes() {
+	var lines []string
+	restored := map[object.Ref]*plan.VolumeData{}
+	for i := range p.data.Volumes {
+		restored[p.data.Volumes[i].Volume] = &p.data.Volumes[i]
+	}
+	for x := range state.All[*object.PersistentVolume](p.from.State, object.KindVolume) {
+		name := x.Namespace + "/" + x.Name + ": "
+		if data := restored[x.Ref()]; data != nil {
+			lines = append(lines, name+"is restored before its pods start")
+			for _, line := range view.RestoreLines(data, false, p.now) {
+				lines = append(lines, "  "+line)
+			}
+		} else if after, ok := state.Find[*object.PersistentVolume](p.after, x.Ref()); !x.Destroyed() && x.Spec.Node != "" && (!ok || !after.AwaitsSource()) {
+			lines = append(lines, name+p.fate(x))
+		}
+	}
+	for x := range state.All[*object.PersistentVolume](p.after, object.KindVolume) {
+		if x.Unclaimed() && x.AwaitsSource() {
+			lines = append(lines, x.Namespace+"/"+x.Name+": is newer than the state and has a backup; the apply that declares it restores it")
+		}
+	}
+	if len(restored) > 0 && p.after.Count(object.KindNode) > 0 {
+		lines = append(lines, "Nothing is restored before all expected nodes have reported. If one has newer data, that is used instead.")
+	}
+	if len(lines) > 0 {
+		p.section("Volumes")
+	}
+	for _, line := range lines {
+		p.line("  %s", line)
+	}
+}
+
+// fate says what becomes of a volume that is not restored.
 func (p *preview) fate(x *object.PersistentVolume) string {
 	backup := "it has no backup"
 	b := x.NewestBackup()
@@ -102,10 +144,6 @@ func (p *preview) fate(x *object.PersistentVolume) string {
 		return "stays on " + node + "; " + backup
 	case node != "" && x.GoesWithNode():
 		return "is deleted with " + node + ", because it belongs to a daemon set; " + backup
-	case b != nil && b.Store != p.from.store:
-		return "is restored from " + b.Store + " before its pods start; " + backup
-	case b != nil:
-		return "is restored before its pods start; " + backup
 	}
 	return "was on " + node + ", and " + backup + "; its pods wait until you give up the data: " + object.GiveUpNode(node, true)
 }

@@ -185,11 +185,10 @@ func (c *DevUpCmd) describe(d *DevCmd) (*dev.Cluster, error) {
 	if _, err := object.FoundNetwork(object.NetworkSpec{Pods: r.Pods, NodeBits: r.NodeBits, Services: r.Services}); err != nil {
 		return nil, err
 	}
-	cluster, err := dev.New(d.Dir, cmp.Or(d.Name, "berth"), r, c.Split, c.Latency.D())
-	if err == nil && d.Simulate {
-		cluster.File.Simulated, cluster.File.Name, cluster.File.Bridge = true, cmp.Or(d.Name, "simulated"), ""
+	if d.Simulate {
+		return dev.NewSimulated(d.Dir, cmp.Or(d.Name, "simulated"), r)
 	}
-	return cluster, err
+	return dev.New(d.Dir, cmp.Or(d.Name, "berth"), r, c.Split, c.Latency.D())
 }
 
 // checkUnchanged returns an error if flags differ from the existing cluster. It names all of them.

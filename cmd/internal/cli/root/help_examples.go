@@ -32,7 +32,7 @@ var commandExamples = map[string][]commandExample{
 		{"Show what an apply would change", "berth plan"},
 		{"Save a plan, and refuse it if it destroys anything", "berth plan --out shop.plan --max-destroy 0"},
 		{"Write a comment for a pull request", "berth plan --format markdown"},
-		{"Plan all stacks below a directory together", "berth plan --all stacks --var env=staging"},
+		{"Plan all stacks below a directory together", "berth plan --all stacks --environment staging --var env=staging"},
 		{"Use the image digests that ran in another environment", "berth plan --images production.images.json"},
 	},
 	"plan drain": {
@@ -48,11 +48,14 @@ var commandExamples = map[string][]commandExample{
 		{"Create a plan, approve it and follow the rollout", "berth apply"},
 		{"Apply a saved plan", "berth apply shop.plan"},
 		{"Deploy from a script, without a prompt", "berth apply --auto-approve --var version=2.1 --timeout 10m"},
+		{"Deploy an environment, and write down its release", "berth apply --all stacks --environment staging --release-into release.json"},
+		{"Deploy that release to another environment", "berth apply --all stacks --environment production --release release.json"},
 	},
 	"destroy": {
 		{"Destroy the stack after confirmation", "berth destroy"},
 		{"Destroy the stack but keep the data in its volumes", "berth destroy --keep-data"},
 		{"Destroy a stack without its configuration", "berth destroy --stack shop-pr-42"},
+		{"Destroy all stacks of an environment, with their data", "berth destroy --environment pr-42 --destroy-data"},
 	},
 	"fmt": {
 		{"Format this directory and its subdirectories", "berth fmt --recursive"},
@@ -99,6 +102,7 @@ var commandExamples = map[string][]commandExample{
 	},
 	"history": {
 		{"List the revisions of the stack shop", "berth history --stack shop"},
+		{"List the releases of an environment", "berth history --all --environment production"},
 	},
 	"diff": {
 		{"Compare two revisions", "berth diff 3 5"},
@@ -112,6 +116,10 @@ var commandExamples = map[string][]commandExample{
 	"rollback": {
 		{"Return to the last healthy revision", "berth rollback"},
 		{"Return to revision 3", "berth rollback 3"},
+		{"Return all stacks of an environment to its previous release", "berth rollback --all --environment production"},
+	},
+	"promote": {
+		{"Promote a release, unless it changes nothing in production", "berth promote release.json production.json --all stacks --var env=production"},
 	},
 	"rollout status": {
 		{"Wait for the stack's newest release", "berth rollout status"},
@@ -317,6 +325,9 @@ var commandExamples = map[string][]commandExample{
 	},
 	"secret encrypt": {
 		{"Encrypt a value for the secret db in the namespace production", "berth secret encrypt --key production.pub -n production --secret db"},
+	},
+	"secret reencrypt": {
+		{"Encrypt the committed values for the cluster's new public key", "berth secret reencrypt environments"},
 	},
 	"keyring rotate": {
 		{"Encrypt all secrets with a new key, and retire the old keys", "berth keyring rotate"},

@@ -48,6 +48,7 @@ type CLI struct {
 	History  stack.HistoryCmd  `cmd:"" group:"stacks" help:"List the revisions of the stack."`
 	Diff     stack.DiffCmd     `cmd:"" group:"stacks" help:"Compare a revision with another or with the current state."`
 	Rollback stack.RollbackCmd `cmd:"" group:"stacks" help:"Roll the whole stack back to an earlier revision."`
+	Promote  stack.PromoteCmd  `cmd:"" group:"stacks" help:"Update the release file of an environment from another one."`
 	Scale    stack.ScaleCmd    `cmd:"" group:"stacks" help:"Change the number of replicas, or hold that of an autoscaled workload."`
 	Rollout  stack.RolloutCmd  `cmd:"" group:"stacks" help:"Follow and control the rollout of a workload."`
 	State    stack.StateCmd    `cmd:"" group:"stacks" help:"List, show, rename and release the objects of the stack."`

@@ -27,23 +27,43 @@ func awaitSequences(s *cli.Session, f ApplyFlags, waited *time.Duration) beforeP
 		if err != nil {
 			return err
 		}
-		for {
-			rows, err := listHistory(s, cl, client.ListOptions{Stack: stack, Rows: true})
-			if err != nil || rows.revisions[0].Status.Phase.Final() || rows.revisions[0].Spec.Sequence.First == "" {
-				return ignoreUnreadable(err)
-			}
-			refused := object.Errorf(object.CodeConflict, rows.revisions[0].Ref(), "is being rolled out together with other stacks")
-			refused.Revision, refused.Hint = refused.Ref, "To revert all of them: berth rollout abort --stack "+stack
-			if err := newTracker(ctx, s, cl, true).awaitUnfinished(refused, 1, true); err != nil {
-				return err
-			}
-		}
+		_, err = newTracker(ctx, s, cl, true).awaitStacks([]string{stack}, inSequence)
+		return err
 	}
 }
 
+// inSequence reports whether a revision rolls out or reverts together with those of other stacks.
+func inSequence(r *object.Revision) bool { return r.Spec.Sequence.First != "" }
+
+// awaitStacks waits until the newest revision of each stack has ended or is not needed, and reports whether it had
+// to wait. It does not wait for a person.
+func (t tracker) awaitStacks(stacks []string, needed func(*object.Revision) bool) (waited bool, err error) {
+	for len(stacks) > 0 {
+		rows, err := listHistory(t.s, t.client, client.ListOptions{Stack: stacks[0], Rows: true})
+		if ignoreUnreadable(err) != nil {
+			return waited, err
+		}
+		if err != nil || rows.revisions[0].Status.Phase.Final() || !needed(rows.revisions[0]) {
+			stacks = stacks[1:]
+			continue
+		}
+		refused := object.Errorf(object.CodeConflict, rows.revisions[0].Ref(), "is being rolled out")
+		refused.Revision, refused.Hint = refused.Ref, "To revert it: berth rollout abort --stack "+stacks[0]
+		if inSequence(rows.revisions[0]) {
+			refused.Message += " together with other stacks"
+			refused.Hint = "To revert all of them: berth rollout abort --stack " + stacks[0]
+		}
+		waited = true
+		if err := t.awaitUnfinished(refused, 1, true); err != nil {
+			return waited, err
+		}
+	}
+	return waited, nil
+}
+
 // desiredOfAll returns the desired states of the stacks that --all selects, and their configurations. For a
-// destroy it evaluates only their berth blocks.
-func desiredOfAll(s *cli.Session, f PlanFlags, destroy bool, before beforePlan) (all []plan.Desired, configs []*hcl.Configuration, err error) {
+// destroy it evaluates only their berth blocks. e may be nil.
+func desiredOfAll(s *cli.Session, f PlanFlags, e *plan.Environment, destroy bool, before beforePlan) (all []plan.Desired, configs []*hcl.Configuration, err error) {
 	if len(f.Target) > 0 || f.Overrides != (config.Overrides{}) {
 		return nil, nil, &object.Error{Code: object.CodeInvalid, Message: "--all cannot be combined with --target, --stack or --namespace",
 			Hint: "Use variables in the berth blocks to choose stacks and namespaces, or plan one directory with -C."}
@@ -67,6 +87,11 @@ func desiredOfAll(s *cli.Session, f PlanFlags, destroy bool, before beforePlan) 
 			all = append(all, plan.Desired{Stack: x.Name, Cluster: x.Cluster, Source: x.Identity.Source, Origin: originOf(x.Identity)})
 		}
 		return all, nil, r.CheckCluster()
+	}
+	if e != nil {
+		if r.Gone, err = goneStacks(s, e, r); err != nil {
+			return nil, nil, err
+		}
 	}
 	configs, err = r.Load()
 	for _, c := range configs {

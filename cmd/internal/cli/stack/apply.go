@@ -16,6 +16,7 @@ type ApplyCmd struct {
 	ApplyFlags
 	DataFlags
 	AllowFlags
+	PipelineFlags
 	Plan        string `arg:"" optional:"" type:"path" help:"Saved plan file to apply. Without one, Berth creates a plan and asks for approval."`
 	AutoApprove bool   `help:"Skip the interactive approval."`
 	AllowOutage bool   `help:"Apply the saved plan of a drain even if it causes an outage, or some pods cannot be scheduled on any node."`
@@ -23,7 +24,16 @@ type ApplyCmd struct {
 }
 
 // Run applies a plan and follows the rollout to its end, unless detached.
-func (c *ApplyCmd) Run(s *cli.Session) error { return runApply(s, c.ApplyFlags, c.prepare) }
+func (c *ApplyCmd) Run(s *cli.Session) error {
+	switch {
+	case c.Environment != "" && c.Plan == "":
+		return c.applyEnvironment(s)
+	case c.PipelineFlags != PipelineFlags{}:
+		err := &object.Error{Code: object.CodeInvalid, Message: "--if-latest and --release-into need --environment, and take no saved plan"}
+		return reportResult(s, refusal(err), c.ApplyFlags)
+	}
+	return runApply(s, c.ApplyFlags, c.prepare)
+}
 
 // prepare makes the plan, or reads the saved one.
 func (c *ApplyCmd) prepare(s *cli.Session) (*applyJob, error) {
@@ -49,7 +59,11 @@ func (c *ApplyCmd) planned(s *cli.Session, data string) (*applyJob, error) {
 		return c.saved(s, data)
 	}
 	var waited time.Duration
-	made, err := planStack(s, c.PlanFlags, plan.Options{Guards: c.guards(), PinImages: c.PinImages}, c.Destroy, data, !c.JSON, awaitSequences(s, c.ApplyFlags, &waited))
+	var before beforePlan
+	if c.Environment == "" { // the plan of an environment shows which sequences it needs
+		before = awaitSequences(s, c.ApplyFlags, &waited)
+	}
+	made, err := planStack(s, c.PlanFlags, plan.Options{Guards: c.guards(), PinImages: c.PinImages}, c.Destroy, data, !c.JSON, before)
 	if err != nil {
 		return nil, err
 	}
@@ -72,10 +86,13 @@ func (c *ApplyCmd) saved(s *cli.Session, data string) (*applyJob, error) {
 	if len(c.Target) > 0 || c.Images != "" || c.Destroy {
 		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan is applied as it is", Hint: "Give --target, --images and --destroy to berth plan."}
 	}
+	if c.EnvironmentFlags != (EnvironmentFlags{}) {
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan is applied as it is", Hint: "Give --environment to berth plan."}
+	}
 	if c.ConcessionFlags != (ConcessionFlags{}) {
 		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan is applied as it is", Hint: "Give --stop-first and --skip-steps to berth plan."}
 	}
-	p, secrets, cl, err := savedPlan(s, c.Plan, c.AllFlag, c.VariableFlags)
+	p, secrets, cl, err := savedPlan(s, c.Plan, c.PlanFlags)
 	if err != nil {
 		return nil, err
 	}

@@ -42,6 +42,8 @@ type applyJob struct {
 	// joinsUnfinished makes an empty plan follow the newest revision of its stack if that has not
 	// ended: users who apply again after their job was killed want to see its result.
 	joinsUnfinished bool
+	// precondition, if set, is checked each time just before the plan is sent.
+	precondition func() error
 }
 
 // runApply is the whole of a command that applies a plan: it prepares the job, applies it, prints
@@ -141,6 +143,11 @@ func (job *applyJob) refuse(s *cli.Session) error {
 func (job *applyJob) commit(t tracker) (object.Applied, error) {
 	waits := map[object.Ref]int{}
 	for {
+		if job.precondition != nil {
+			if err := job.precondition(); err != nil {
+				return object.Applied{}, err
+			}
+		}
 		applied, err := job.client.Apply(t.s.Ctx, job.request)
 		e, toEnd := staleBecause(err, object.StaleUnfinished), job.request.Alone
 		if e == nil && job.request.Plan.Root != "" { // without --all, released versions have reported this at once
@@ -159,7 +166,7 @@ func (job *applyJob) commit(t tracker) (object.Applied, error) {
 // follow follows the rollout of a committed plan to its end, unless detached.
 func (job *applyJob) follow(t tracker, applied object.Applied, detach bool) applyResult {
 	p := &job.request.Plan
-	r, err := applyResult{Outcome: outcomeAccepted, operation: p.Operation}, error(nil)
+	r, err := applyResult{Outcome: outcomeAccepted, Release: p.Release, operation: p.Operation}, error(nil)
 	switch kinds := planKinds(p); {
 	case detach:
 	case p.Operation != nil:

@@ -27,6 +27,7 @@ type applyResult struct {
 	Earlier   outcome.State          `json:"earlier_outcome,omitempty"` // of a plan that was already applied
 	Changed   bool                   `json:"changed"`
 	Applied   *object.Applied        `json:"applied,omitempty"`
+	Release   object.Release         `json:"release,omitzero"`
 	Status    *object.RevisionStatus `json:"status,omitempty"`
 	Duration  object.Duration        `json:"duration,omitempty"`
 	Successor *outcome.Successor     `json:"successor,omitempty"`
@@ -45,7 +46,7 @@ type applyResult struct {
 // resultOf returns the result of one revision.
 func resultOf(rev *object.Revision, end outcome.Outcome) applyResult {
 	at := appliedAs(rev)
-	r := applyResult{Outcome: end.State, Changed: true, Applied: &at, Status: &rev.Status, Successor: end.Successor, Lost: end.Lost, revision: rev}
+	r := applyResult{Outcome: end.State, Changed: true, Applied: &at, Release: rev.Spec.Release, Status: &rev.Status, Successor: end.Successor, Lost: end.Lost, revision: rev}
 	if end.WaitsFor != nil {
 		paused := appliedAs(end.WaitsFor)
 		r.WaitsFor, r.waitsFor = &paused, end.WaitsFor
@@ -56,7 +57,7 @@ func resultOf(rev *object.Revision, end outcome.Outcome) applyResult {
 // resultOfStacks returns the result of a plan for several stacks. If their outcomes differ, a pause
 // counts first, since it needs a decision; otherwise the plan was carried out only in part.
 func resultOfStacks(stacks []applyResult) applyResult {
-	r := applyResult{Outcome: stacks[0].Outcome, Stacks: stacks}
+	r := applyResult{Outcome: stacks[0].Outcome, Release: stacks[0].Release, Stacks: stacks}
 	for _, x := range stacks {
 		switch {
 		case x.Outcome == outcome.Paused:
@@ -137,6 +138,9 @@ func printResult(s *cli.Session, r applyResult) error {
 	case r.Outcome == outcomeAccepted && r.operation != nil:
 		printCommittedOperation(s, r.operation)
 	case r.Outcome == outcomeAccepted:
+		if r.Release.Number > 0 {
+			fmt.Fprintf(s.Stdout, "Release %d of %s has started.\n", r.Release.Number, r.Release.Environment)
+		}
 		for _, a := range revisionsOf(*r.Applied) {
 			fmt.Fprintf(s.Stdout, "Committed as revision %d of %s. Follow it with: berth rollout status --stack %[2]s\n", a.Number, a.Stack)
 		}

@@ -1,10 +1,12 @@
 package stack
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/controller"
@@ -48,7 +50,8 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) err
 	var seen, waitsFor *object.Revision
 	var unwritten map[object.Ref]bool
 	var free, blocked bool
-	_, err = t.quiet().followUntil(appliedAs(rev), revisionKinds(rev), func(f *follower) bool {
+	limited, stop := t.quiet().untilHeld(rev)
+	_, err = limited.followUntil(appliedAs(rev), revisionKinds(rev), func(f *follower) bool {
 		if st := f.rev.Status; f.rev != seen {
 			seen, unwritten = f.rev, unwrittenOf(f.rev)
 			free = st.Phase.Final() || try == 1 && !toEnd && st.Phase != object.RevisionReverting && st.Wave >= f.rev.Spec.Waves && len(unwritten) == 0
@@ -57,6 +60,7 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) err
 		waitsFor = f.waitsFor()
 		return free || blocked || waitsFor != nil || f.rev.Status.Phase == object.RevisionRunning && f.isHeld(unwritten)
 	})
+	held := stop()
 	gaveUp := *refused
 	switch {
 	case s.Ctx.Err() != nil:
@@ -68,10 +72,52 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) err
 		return nil
 	case err == nil && waitsFor != nil:
 		gaveUp.Hint = fmt.Sprintf("It continues only after a decision about revision %d of %s, which is paused. %s", waitsFor.Spec.Number, waitsFor.Spec.Stack, refused.Hint)
+	case held != nil:
+		gaveUp.Hint = fmt.Sprintf("It continues only after revision %d of %s, which waits for a person or a node: %s. %s", held.Spec.Number, held.Spec.Stack, held.Status.Message, refused.Hint)
 	case err == nil:
 		gaveUp.Hint = strings.TrimSpace("It continues only after a decision or a promotion. " + refused.Hint)
 	}
 	return &gaveUp
+}
+
+// untilHeld returns a tracker whose context ends when another revision of the sequence of rev waits for a person
+// or a node. stop ends the watch, and returns that revision or nil.
+func (t tracker) untilHeld(rev *object.Revision) (limited tracker, stop func() *object.Revision) {
+	if !rev.RollsInSequence() {
+		return t, func() *object.Revision { return nil }
+	}
+	var cancel context.CancelFunc
+	t.ctx, cancel = context.WithCancel(t.ctx)
+	together := client.Mirror{Keep: func(o object.Object) bool {
+		return o.Head().Kind == object.KindRevision && o.Head().Created == rev.Created
+	}}
+	var held *object.Revision
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		defer cancel() // also after an error, since the wait could otherwise be endless
+		_ = t.client.WatchUntil(t.ctx, client.WatchOptions{Kinds: []object.Kind{object.KindRevision}, Rows: true}, &together, func([]object.WatchEvent) (bool, error) {
+			held = heldAmong(together.Objects, rev)
+			return held != nil, nil
+		})
+	})
+	return t, func() *object.Revision {
+		cancel()
+		watching.Wait()
+		return held
+	}
+}
+
+// heldAmong returns a revision other than rev that waits for a person or a node, unless the sequence was aborted.
+func heldAmong(sequence map[object.Ref]object.Object, rev *object.Revision) (held *object.Revision) {
+	for _, o := range sequence {
+		switch r := o.(*object.Revision); {
+		case r.Spec.Aborted != "":
+			return nil
+		case r.Name != rev.Name && r.Status.Phase == object.RevisionRunning && (r.Status.Wait != "" || controller.NamesPersonOrNode(r.Status.Message)):
+			held = r
+		}
+	}
+	return held
 }
 
 // unwrittenOf returns the objects whose changes a revision has not written yet.

@@ -2,25 +2,15 @@ package stack
 
 import (
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/cli/lookup"
 	"github.com/berthdev/berth/hcl"
 )
 
 // planConditions evaluates the conditions of configurations that depend on the plan's forecast. Failed
-// checks become warnings of the plan, which is made again with them; a failed precondition or
-// postcondition is an error. With show, the plan is printed before that error.
-func planConditions(s *cli.Session, configs []*hcl.Configuration, r *plan.Request, made *planned, show bool) error {
+// checks are warnings, and a failed precondition or postcondition is an error. With show, the plan is
+// printed before that error.
+func planConditions(s *cli.Session, configs []*hcl.Configuration, made *planned, show bool) error {
 	found := evaluateConditions(configs, made.plan)
-	if len(found) > 0 && !found.HasErrors() {
-		r.Options.Warnings = found
-		again, err := made.client.MakePlan(s.Ctx, r, lookup.AskRegistries(s.Ctx))
-		if err != nil {
-			return err
-		}
-		made.plan, found = again, evaluateConditions(configs, again)
-	}
 	if !found.HasErrors() {
 		s.Diagnose(found)
 		return nil
@@ -31,7 +21,6 @@ func planConditions(s *cli.Session, configs []*hcl.Configuration, r *plan.Reques
 		}
 	}
 	s.Diagnose(found)
-	made.plan.Warnings = append(made.plan.Warnings, found...)
 	return cli.ExitCode(cli.ExitError)
 }
 

@@ -14,6 +14,7 @@ import (
 type HistoryCmd struct {
 	cli.JSONFlag
 	Stack string `complete:"stack" placeholder:"NAME" help:"Name of the stack. Default: the stack of the configuration."`
+	ReleaseFlags
 }
 
 // stackHistory is a stack with its revisions, newest first.
@@ -59,6 +60,14 @@ func listHistory(s *cli.Session, cl *client.Client, o client.ListOptions) (stack
 
 // Run lists the revisions, and how accurate their plans were.
 func (c *HistoryCmd) Run(s *cli.Session) error {
+	switch all, err := c.selected(s, c.Stack, !c.JSON); {
+	case err != nil:
+		return err
+	case all != nil && c.JSON:
+		return s.JSON(all.Entries)
+	case all != nil:
+		return view.Releases(s.Stdout, all.Entries, s.Style(s.Stdout))
+	}
 	past, err := historyOf(s, c.Stack)
 	if err != nil {
 		return err

@@ -1,19 +1,34 @@
 package stack
 
 import (
-	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/cli/config"
 	"github.com/berthdev/berth/cmd/internal/promotion"
 )
 
-// ImagesFlag names a file with the digests to promote.
-type ImagesFlag struct {
-	Images string `type:"path" placeholder:"FILE" help:"Pin images to the digests in this file, which berth image digests writes, instead of resolving their tags."`
+// PromotionFlags name a file with what another environment has run.
+type PromotionFlags struct {
+	Images  string `xor:"promoted" type:"path" placeholder:"FILE" help:"Pin images to the digests in this file, which berth image digests writes, instead of resolving their tags."`
+	Release string `xor:"promoted" type:"path" placeholder:"FILE" help:"Use the stacks of --all as the commit in this release file has them, with its image digests. Files of --var-file still come from the current checkout."`
 }
 
-// promote adds the digests in the file, if there is one, to the options of a request.
-func (f ImagesFlag) promote(o *plan.Options) (err error) {
-	if f.Images != "" {
-		o.Images, err = promotion.ReadFile(f.Images)
+// promoted returns the content of the file, if there is one. For a release, it points all to a temporary checkout,
+// which remove deletes.
+func (f PromotionFlags) promoted(s *cli.Session, all *config.AllFlag) (r promotion.Release, remove func(), err error) {
+	switch {
+	case f.Images != "":
+		r.Images, err = promotion.ReadFile(f.Images)
+		return r, func() {}, err
+	case f.Release == "":
+		return r, func() {}, nil
+	case all.All == "":
+		return r, nil, &object.Error{Code: object.CodeInvalid, Message: "--release needs --all", Hint: "Add --all with the directory of the stacks."}
 	}
-	return err
+	if r, err = promotion.ReadRelease(f.Release); err != nil {
+		return r, nil, err
+	}
+	dir, remove, err := r.CheckOut(s.Ctx, all.Root(s))
+	*all = config.AllIn(dir)
+	return r, remove, err
 }

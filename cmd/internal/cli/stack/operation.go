@@ -145,8 +145,7 @@ func (c *PlanRestartCmd) Run(s *cli.Session) error {
 
 // PlanRollbackCmd is `berth plan rollback`.
 type PlanRollbackCmd struct {
-	Number int    `arg:"" help:"Number of the revision to roll back to."`
-	Stack  string `complete:"stack" placeholder:"NAME" help:"Name of the stack. Default: the stack of the configuration."`
+	RollbackTarget
 	RollbackFlags
 	GuardFlags
 	lookup.PinFlag
@@ -156,12 +155,7 @@ type PlanRollbackCmd struct {
 
 // Run plans what berth rollback does.
 func (c *PlanRollbackCmd) Run(s *cli.Session) error {
-	past, err := historyOf(s, c.Stack)
-	if err != nil {
-		return err
-	}
-	to := plan.Revision{Stack: past.stack, Number: c.Number, Origin: planOrigin(s, c.Stack)}
-	p, err := makePlan(s, past.client, c.request(to, c.options(c.GuardFlags, c.PinFlag, c.ExplainFlag)))
+	p, _, err := c.planRollback(s, c.RollbackFlags, c.options(c.GuardFlags, c.PinFlag, c.ExplainFlag))
 	if err != nil {
 		return err
 	}

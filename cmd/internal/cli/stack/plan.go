@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -13,27 +11,10 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/cli/config"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
-	"github.com/berthdev/berth/cmd/internal/desired"
-	"github.com/berthdev/berth/cmd/internal/page"
 	"github.com/berthdev/berth/cmd/internal/view/planview"
-	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/planner"
 )
-
-// PlanFlags are the flags of plan, apply and destroy.
-type PlanFlags struct {
-	config.VariableFlags
-	config.AllFlag
-	config.Overrides
-	GuardFlags
-	lookup.PinFlag
-	ImagesFlag
-	ConcessionFlags
-	Target    []string `complete:"address" placeholder:"ADDRESS" help:"Limit the plan to this object and its dependencies, such as deployment.web. Can be repeated."`
-	OnFailure string   `enum:"revert,pause" default:"revert" placeholder:"ACTION" help:"What to do if the rollout fails: revert or pause."`
-}
 
 // PlanStackCmd is `berth plan` without an operation.
 type PlanStackCmd struct {
@@ -47,14 +28,13 @@ type PlanStackCmd struct {
 // Run makes and prints a plan. If some pods fit on no node the exit code is 6.
 func (c *PlanStackCmd) Run(s *cli.Session) error {
 	format := c.format()
-	s.Annotate = format == "github"
 	data, err := c.choice(c.Destroy)
 	if err != nil {
 		return err
 	}
 	made, err := planStack(s, c.PlanFlags, c.options(c.GuardFlags, c.PinFlag, c.ExplainFlag), c.Destroy, data, format == "text", nil)
 	if err != nil && made != nil { // a condition refuses the plan
-		return errors.Join(c.into(made.plan, ""), err)
+		return errors.Join(c.refused(s, made.plan), err)
 	}
 	if err != nil {
 		return err
@@ -77,15 +57,17 @@ type PlanOutput struct {
 
 // deliver saves and prints a sealed plan, and returns the exit code for its result.
 func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
+	policies, err := loadPolicies(s, o.Policy)
+	if err != nil {
+		return err
+	}
+	addLocalFindings(s, p, localVerdicts(s, p, policies))
 	if o.Out != "" {
 		if err := writePlan(o.Out, p); err != nil {
 			return err
 		}
 	}
-	p, err := checkLocally(s, p, o.Policy)
-	if err != nil {
-		return err
-	}
+	s.ReportFailure = nil // the plan has the reasons for its exit code
 	if err := o.into(p, o.Out); err != nil {
 		return err
 	}
@@ -99,17 +81,10 @@ func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
 	if o.format() == "text" && o.Out != "" && !p.Empty() {
 		showSaved(s, p, o.Out)
 	}
-	if p.Remedy != "" {
-		fmt.Fprintf(s.Stderr, "\n%s\n", p.Remedy)
-	}
+	s.PrintError(object.Broken(p.Broken))
 	switch {
-	case len(p.Broken) > 0:
-		s.PrintError(object.Broken(p.Broken))
+	case showRefusals(s, p), len(p.Broken) > 0:
 		return cli.ExitCode(cli.ExitPolicy)
-	case showRefusal(s, p):
-		return cli.ExitCode(cli.ExitPolicy)
-	case len(p.Undecided()) > 0:
-		return checkDataChoice(s, p)
 	case len(p.Forecast.Unplaced) > 0:
 		return cli.ExitCode(cli.ExitUnplaceable)
 	case planview.IsBlocked(p) && (!o.allowOutage || len(p.Forecast.Blocked) > 0):
@@ -122,58 +97,31 @@ func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
 	return nil
 }
 
+// addLocalFindings gives a plan the verdicts of policy files, and all diagnostics of this command that it lacks.
+func addLocalFindings(s *cli.Session, p *object.Plan, verdicts []object.PolicyVerdict) {
+	key := func(d object.Diagnostic) [3]string { return [3]string{d.Summary, d.Detail, d.Address} }
+	sealed := map[[3]string]bool{}
+	for _, d := range p.Warnings {
+		sealed[key(d)] = true
+	}
+	p.Local = object.LocalFindings{Verdicts: verdicts, Override: s.Flags.OverridePolicy,
+		Diagnostics: slices.DeleteFunc(s.Diagnosed(), func(d object.Diagnostic) bool { return sealed[key(d)] })}
+}
+
+// showRefusals prints the remedy and the refusals of a plan on standard error, and reports whether it is refused.
+func showRefusals(s *cli.Session, p *object.Plan) bool {
+	if p.Remedy != "" {
+		fmt.Fprintf(s.Stderr, "\n%s\n", p.Remedy)
+	}
+	return s.Diagnose(planview.Refusals(p))
+}
+
 // showSaved prints where a plan was saved, and how to apply it unless it is refused.
 func showSaved(s *cli.Session, p *object.Plan, file string) {
 	fmt.Fprintf(s.Stdout, "\nSaved the plan to: %s\n", file)
-	if checkForecast(&object.ApplyRequest{Plan: *p}) == nil && len(p.Broken) == 0 && len(p.Undecided()) == 0 && !planview.IsBlocked(p) && object.Refused(p.Verdicts, s.Flags.OverridePolicy) == nil {
+	if checkForecast(&object.ApplyRequest{Plan: *p}) == nil && len(p.Broken) == 0 && !planview.IsBlocked(p) && !planview.Refusals(p).HasErrors() {
 		fmt.Fprintf(s.Stdout, "\nTo perform exactly these actions, run:\n    berth apply %q\n", file)
 	}
-}
-
-// PlanFormat chooses how a plan is printed.
-type PlanFormat struct {
-	cli.JSONFlag
-	Format   string `enum:"text,json,markdown,github" default:"text" placeholder:"FORMAT" help:"Output format: text, json, markdown (for a pull request comment) or github (annotations for GitHub Actions)."`
-	JSONInto string `name:"json-into" placeholder:"FILE" type:"path" help:"Also write the plan as JSON to this file."`
-	HTMLInto string `name:"html-into" placeholder:"FILE" type:"path" help:"Also write the plan to this file as an HTML page, for reviewers who do not have berth."`
-}
-
-// format returns the output format; --json is short for --format json.
-func (f PlanFormat) format() string {
-	if f.JSON {
-		return "json"
-	}
-	return f.Format
-}
-
-// into writes the JSON file and the page, if requested. saved is the file to which the plan was
-// saved, or empty.
-func (f PlanFormat) into(p *object.Plan, saved string) error {
-	if f.HTMLInto != "" {
-		if saved != "" {
-			saved = filepath.Base(saved) // its directory is different for other readers
-		}
-		if err := cli.WriteWithMode(f.HTMLInto, cli.PublicFile, func(w io.Writer) error { return page.Plan(w, planview.NewPage(p, saved)) }); err != nil {
-			return err
-		}
-	}
-	if f.JSONInto == "" {
-		return nil
-	}
-	return cli.WriteNamed(f.JSONInto, func(w io.Writer) error { return planview.JSON(w, p) })
-}
-
-// showPlan prints a complete plan. Its warnings were printed when it was made.
-func showPlan(s *cli.Session, format string, p *object.Plan) error {
-	switch format {
-	case "json":
-		return planview.JSON(s.Stdout, p)
-	case "markdown":
-		return planview.Markdown(s.Stdout, p)
-	case "github":
-		return planview.Annotations(s.Stdout, p)
-	}
-	return planview.Print(s.Stdout, p, s.Style(s.Stdout))
 }
 
 // showLack prints what its author lacks to apply the plan. The other formats contain that.
@@ -188,84 +136,13 @@ func writePlan(file string, p *object.Plan) error {
 	return cli.WriteNamed(file, func(w io.Writer) error { return planner.WritePlan(w, p) })
 }
 
-// planned is a sealed plan with what is needed to apply it.
-type planned struct {
-	plan    *object.Plan
-	secrets map[string]string // the plain values of its secrets, by digest
-	client  *client.Client
-}
-
-// planStack loads the configuration and requests a sealed plan with its forecast. data is
-// plan.Desired.Data. If a condition of the configuration fails it returns both the plan and an
-// error; such a plan must not be applied. With show it is printed.
-func planStack(s *cli.Session, f PlanFlags, o plan.Options, destroy bool, data string, show bool, before beforePlan) (*planned, error) {
-	if err := f.promote(&o); err != nil {
-		return nil, err
-	}
-	o.Concessions = f.concessions()
-	r := &plan.Request{Options: o}
-	var configs []*hcl.Configuration
-	var err error
-	if f.All != "" {
-		r.Stacks, configs, err = desiredOfAll(s, f, destroy, before)
-	} else {
-		r.Desired, configs, err = desiredOfOne(s, f, destroy)
-	}
-	if err != nil {
-		return nil, err
-	}
-	var secrets []plan.SecretValue
-	for _, d := range r.Configured() {
-		d.Destroy, d.Data, d.Targets, d.OnFailure = destroy, data, f.Target, f.OnFailure
-		secrets = append(secrets, d.Secrets...)
-	}
-	cl, err := s.Connect()
-	if err != nil {
-		return nil, err
-	}
-	p, err := makePlan(s, cl, r)
-	if err != nil {
-		return nil, err
-	}
-	out := &planned{client: cl, plan: p}
-	if len(configs) > 0 {
-		err = planConditions(s, configs, r, out, show)
-		out.plan.Variables, out.secrets = variablesOf(configs), desired.Secrets(out.plan, secrets)
-	}
-	if f.All != "" {
-		out.plan.Root, _ = filepath.Abs(f.Root(s)) // without it, apply needs --all, too
-	}
-	return out, err
-}
-
-// desiredOfOne returns the desired state of the stack in the directory of -C, with its configuration if that
-// had to be evaluated.
-func desiredOfOne(s *cli.Session, f PlanFlags, destroy bool) (*plan.Desired, []*hcl.Configuration, error) {
-	if destroy {
-		if d, err := stackToDestroy(s, f); d != nil || err != nil {
-			return d, nil, err
-		}
-	}
-	cfg, err := config.LoadAs(s, f.VariableFlags, f.Overrides)
-	if err != nil {
-		return nil, nil, err
-	}
-	d := desired.Of(cfg)
-	return &d, []*hcl.Configuration{cfg}, nil
-}
-
-// variablesOf returns the digests of the variables of configurations. Of those with one name the first counts.
-func variablesOf(configs []*hcl.Configuration) map[string]string {
-	out := map[string]string{}
-	for _, c := range slices.Backward(configs) {
-		maps.Copy(out, c.Variables)
-	}
-	return out
-}
-
 // makePlan requests a plan from the masters, and prints its warnings.
 func makePlan(s *cli.Session, cl *client.Client, r *plan.Request) (*object.Plan, error) {
-	if s.Simulated() {
+	simulated, err := s.AskSimulated()
+	if err != nil {
+		return nil, err
+	}
+	if simulated {
 		fmt.Fprintln(s.Stderr, "Note: this cluster is simulated. No container runs, and no image is pulled.")
 		r.Options.PinImages = plan.PinOff
 	}

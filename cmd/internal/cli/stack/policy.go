@@ -11,7 +11,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/view/display"
+	"github.com/berthdev/berth/cmd/internal/view/planview"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/hcl/policy"
 )
@@ -45,9 +45,7 @@ func (c *PolicyCheckCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	checked := *plan
-	checked.Verdicts = localVerdicts(s, plan, list)
-	if showRefusal(s, &checked) {
+	if s.Diagnose(planview.Verdicts(localVerdicts(s, plan, list), s.Flags.OverridePolicy)) {
 		return cli.ExitCode(cli.ExitPolicy)
 	}
 	_, err = fmt.Fprintf(s.Stdout, "%s in %s: the plan passes.\n", cli.Plural(rules, "rule"), cli.Plural(len(list), "file"))
@@ -96,18 +94,6 @@ func loadPolicies(s *cli.Session, paths []string) ([]*policy.Policy, error) {
 	return out, nil
 }
 
-// checkLocally returns the plan with the verdicts of policy files added to those of the masters.
-// The saved plan is sealed, and has only the latter.
-func checkLocally(s *cli.Session, p *object.Plan, paths []string) (*object.Plan, error) {
-	list, err := loadPolicies(s, paths)
-	if err != nil || len(list) == 0 {
-		return p, err
-	}
-	checked := *p
-	checked.Verdicts = slices.Concat(p.Verdicts, localVerdicts(s, p, list))
-	return &checked, nil
-}
-
 // localVerdicts evaluates policies for a plan. It warns of those that need more of the forecast than the plan has.
 func localVerdicts(s *cli.Session, p *object.Plan, list []*policy.Policy) (verdicts []object.PolicyVerdict) {
 	var warnings object.Diagnostics
@@ -124,29 +110,10 @@ func localVerdicts(s *cli.Session, p *object.Plan, list []*policy.Policy) (verdi
 	return verdicts
 }
 
-// showRefusal prints the verdicts of policies, and reports whether they refuse the plan.
-func showRefusal(s *cli.Session, p *object.Plan) bool {
-	err := checkVerdicts(s, p)
-	if err != nil {
-		s.PrintError(err)
-	}
-	return err != nil
-}
-
 // checkVerdicts prints advisory verdicts and overridden ones as warnings. It returns an error if
 // other verdicts refuse the plan.
 func checkVerdicts(s *cli.Session, p *object.Plan) error {
-	err := object.Refused(p.Verdicts, s.Flags.OverridePolicy)
-	var warnings object.Diagnostics
-	for i := range p.Verdicts {
-		switch v, d := &p.Verdicts[i], p.Verdicts[i].Diagnostic(); {
-		case v.Enforcement == object.PolicyAdvisory:
-			warnings = append(warnings, d)
-		case err == nil:
-			d.Severity, d.Summary = object.SeverityWarning, fmt.Sprintf("Overriding the soft policy %s.%s", v.Policy, v.Rule)
-			warnings = append(warnings, d)
-		}
-	}
-	display.Diagnostics(s.Stderr, warnings, s.Style(s.Stderr)) // view annotates the lines of policies itself
-	return err
+	found := planview.Verdicts(p.Verdicts, s.Flags.OverridePolicy)
+	s.Diagnose(slices.DeleteFunc(found, func(d object.Diagnostic) bool { return d.Severity == object.SeverityError }))
+	return object.Refused(p.Verdicts, s.Flags.OverridePolicy)
 }

@@ -1,12 +1,17 @@
 package stack
 
 import (
+	"cmp"
 	"fmt"
+	"strconv"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/cli/config"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/release"
 )
 
 // RollbackFlags are the flags that shape the plan of a rollback or an undo.
@@ -21,12 +26,69 @@ func (f RollbackFlags) request(to plan.Revision, o plan.Options) *plan.Request {
 	return &plan.Request{Options: o, Revision: &to}
 }
 
+// RollbackTarget selects what goes back, and how far.
+type RollbackTarget struct {
+	Number int    `arg:"" optional:"" help:"Number of the revision to roll back to, or with --all of the release. Default: the last healthy release that differs from the running one."`
+	Stack  string `complete:"stack" placeholder:"NAME" help:"Name of the stack. Default: the stack of the configuration."`
+	ReleaseFlags
+}
+
+// planRollback returns the plan of a rollback, and the question that asks for its approval.
+func (t RollbackTarget) planRollback(s *cli.Session, f RollbackFlags, o plan.Options) (*object.Plan, string, error) {
+	if n, err := strconv.Atoi(string(t.All)); err == nil && t.Number == 0 { // in "--all 3", the flag has taken the number
+		t.Number, t.AllFlag = n, config.AllIn(".")
+	}
+	all, err := t.selected(s, t.Stack, false)
+	if err != nil {
+		return nil, "", err
+	}
+	if all != nil {
+		return t.planAll(s, all, f, o)
+	}
+	past, err := historyOf(s, t.Stack)
+	if err != nil {
+		return nil, "", err
+	}
+	number := cmp.Or(t.Number, object.HealthyBefore(past.revisions))
+	if number == 0 {
+		return nil, "", &object.Error{Code: object.CodeNotFound, Message: "no earlier revision of " + past.stack + " was healthy", Hint: "See: berth history"}
+	}
+	p, err := makePlan(s, past.client, f.request(plan.Revision{Stack: past.stack, Number: number, Origin: planOrigin(s, t.Stack)}, o))
+	return p, fmt.Sprintf("Roll the stack %s back to revision %d?", past.stack, number), err
+}
+
+func (t RollbackTarget) planAll(s *cli.Session, past *release.History, f RollbackFlags, o plan.Options) (*object.Plan, string, error) {
+	if t.Environment == "" && t.isPartOf(s, past) { // the directory may be only a part of what would go back
+		return nil, "", &object.Error{Code: object.CodeInvalid, Message: "these stacks belong to the environment " + past.Environment + ", which is rolled back as a whole",
+			Hint: "To confirm that, add --environment " + past.Environment}
+	}
+	target, err := past.Target(t.Number)
+	if err != nil {
+		return nil, "", err
+	}
+	to, err := past.Rollback(target)
+	if err != nil {
+		return nil, "", err
+	}
+	cl, err := s.Connect()
+	if err != nil {
+		return nil, "", err
+	}
+	when := "their state at " + target.Time.UTC().Format(time.RFC3339)
+	if target.Number > 0 {
+		when = fmt.Sprintf("release %d of %s", target.Number, target.Environment)
+	}
+	fmt.Fprintf(s.Stderr, "The stacks return to %s.\n", when)
+	to.Reverts, o.Concessions = f.OnFailure == "revert", f.concessions()
+	p, err := makePlan(s, cl, &plan.Request{Options: o, Rollback: to})
+	return p, "Roll the stacks back to " + when + "?", err
+}
+
 // RollbackCmd is `berth rollback`.
 type RollbackCmd struct {
 	ApplyFlags
-	Number      int    `arg:"" optional:"" help:"Number of the revision to roll back to. Default: the last healthy release that differs from the running one."`
-	Stack       string `complete:"stack" placeholder:"NAME" help:"Name of the stack. Default: the stack of the configuration."`
-	AutoApprove bool   `help:"Skip the interactive approval."`
+	RollbackTarget
+	AutoApprove bool `help:"Skip the interactive approval."`
 	RollbackFlags
 	AllowFlags
 	GuardFlags
@@ -37,24 +99,17 @@ type RollbackCmd struct {
 func (c *RollbackCmd) Run(s *cli.Session) error { return runApply(s, c.ApplyFlags, c.prepare) }
 
 func (c *RollbackCmd) prepare(s *cli.Session) (*applyJob, error) {
-	past, err := historyOf(s, c.Stack)
+	p, question, err := c.planRollback(s, c.RollbackFlags, plan.Options{Guards: c.guards(), PinImages: c.PinImages})
 	if err != nil {
 		return nil, err
 	}
-	number := c.Number
-	if number == 0 {
-		if number = object.HealthyBefore(past.revisions); number == 0 {
-			return nil, &object.Error{Code: object.CodeNotFound, Message: "no earlier revision of " + past.stack + " was healthy", Hint: "See: berth history"}
-		}
-	}
-	options := plan.Options{Guards: c.guards(), PinImages: c.PinImages}
-	p, err := makePlan(s, past.client, c.request(plan.Revision{Stack: past.stack, Number: number, Origin: planOrigin(s, c.Stack)}, options))
+	cl, err := s.Connect()
 	if err != nil {
 		return nil, err
 	}
-	job := &applyJob{client: past.client, request: object.ApplyRequest{Plan: *p}, show: true}
+	job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p}, show: true}
 	if !c.AutoApprove {
-		job.question, job.detail = fmt.Sprintf("Roll the stack %s back to revision %d?", past.stack, number), "Configuration, secrets and services included."
+		job.question, job.detail = question, "Configuration, secrets and services included."
 	}
 	return c.allow(job), nil
 }

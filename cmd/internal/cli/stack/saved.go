@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -28,10 +29,18 @@ func neededSecrets(p *object.Plan, secrets map[string]string) map[string]string 
 
 // savedPlan reads a plan file. It has the ciphertexts of encrypted values, but no plain values of secrets:
 // these are read from the configurations again, and must be the same as when the plan was made.
-func savedPlan(s *cli.Session, file string, all config.AllFlag, vars config.VariableFlags) (*object.Plan, map[string]string, *client.Client, error) {
+func savedPlan(s *cli.Session, file string, f PlanFlags) (*object.Plan, map[string]string, *client.Client, error) {
 	p, err := cli.ReadPlan(file)
 	if err != nil {
 		return nil, nil, nil, err
+	}
+	release, remove, err := f.promoted(s, &f.AllFlag)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	defer remove()
+	if release.Commit != "" && release.Commit != cmp.Or(p.Release.Source.Commit, p.Source.Commit) {
+		return nil, nil, nil, &object.Error{Code: object.CodeInvalid, Message: "the plan was made from another commit than the release", Hint: "Plan again with --release."}
 	}
 	p.Missing = nil // only its author gets this warning
 	cl, err := s.Connect()
@@ -39,14 +48,14 @@ func savedPlan(s *cli.Session, file string, all config.AllFlag, vars config.Vari
 		return nil, nil, nil, err
 	}
 	var want []string
-	if p.Target == 0 && p.Restore == nil { // for a rollback or restore the masters already have the values
+	if !p.Back() { // for a rollback or restore the masters already have the values
 		want = p.Sensitives()
 	}
-	compare := p.Variables != nil && len(vars.Var)+len(vars.VarFile) > 0
+	compare := p.Variables != nil && len(f.Var)+len(f.VarFile) > 0
 	if len(want) == 0 && !compare {
 		return p, nil, cl, nil
 	}
-	configs, dir, err := loadAgain(s, p, all, vars)
+	configs, dir, err := loadAgain(s, p, f.AllFlag, f.VariableFlags)
 	if err != nil && len(want) == 0 {
 		return nil, nil, nil, fmt.Errorf("cannot compare --var and --var-file with the plan, since %s has errors; they can be omitted: %w", dir, err)
 	}
@@ -69,20 +78,23 @@ func savedPlan(s *cli.Session, file string, all config.AllFlag, vars config.Vari
 }
 
 // loadAgain evaluates the configurations from which a plan was made, and returns their directory. That is the
-// one in the plan, unless -C or --all names another.
+// one in the plan or its counterpart in this checkout, unless -C or --all names another.
 func loadAgain(s *cli.Session, p *object.Plan, all config.AllFlag, vars config.VariableFlags) (configs []*hcl.Configuration, dir string, err error) {
 	if p.Root == "" && all.All == "" {
 		if s.Flags.Chdir == "." && p.Source.Directory != "" {
-			s.Flags.Chdir = p.Source.Directory
+			s.Flags.Chdir = config.Relocate(s.Ctx, p.Source.Directory, p.Source)
 		}
 		cfg, err := config.LoadAs(s, vars, config.Overrides{Stack: p.Stack, Namespace: p.Source.Namespace})
 		return []*hcl.Configuration{cfg}, s.Flags.Chdir, err
 	}
 	if all.All == "" && s.Flags.Chdir == "." {
-		all = config.AllIn(p.Root)
+		all = config.AllIn(config.Relocate(s.Ctx, p.Root, cmp.Or(p.Release.Source, p.Source)))
 	}
 	r, err := config.FindAll(s, all, vars)
 	if err == nil {
+		r.Gone = func(stack string) bool {
+			return slices.ContainsFunc(p.Parts(), func(part *object.Plan) bool { return part.Stack == stack && part.Membership == object.MembershipEnds })
+		}
 		configs, err = r.Load()
 	}
 	return configs, all.Root(s), err

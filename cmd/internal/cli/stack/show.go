@@ -2,11 +2,6 @@ package stack
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
-	"maps"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/client"
@@ -14,7 +9,6 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/view"
-	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/planview"
 )
 
@@ -48,21 +42,19 @@ func (c *ShowFileCmd) Run(s *cli.Session) error {
 		if err != nil {
 			return err
 		}
+		s.ReportFailure = nil
 		if err := c.into(p, c.File); err != nil {
 			return err
-		}
-		if c.format() == "github" {
-			if err := display.Annotations(s.Stdout, p.Warnings); err != nil {
-				return err
-			}
 		}
 		if err := showPlan(s, c.format(), p); err != nil || c.format() != "text" {
 			return err
 		}
-		s.Diagnose(slices.Clone(p.Warnings))
+		s.Diagnose(slices.Concat(p.Local.Diagnostics, p.Warnings))
 		showLack(s, c.format(), p, object.PlanAuthor)
+		showRefusals(s, p)
 		return planview.Terms(s.Stdout, p, s.Style(s.Stdout))
 	}
+	s.ReportFailure = nil // it is for plans
 	if f := c.format(); f != "text" && f != "json" || c.JSONInto != "" || c.HTMLInto != "" {
 		return &object.Error{Code: object.CodeInvalid, Message: "--format markdown, --format github, --json-into and --html-into are for plans", Hint: "Use them with a saved plan: berth show FILE. A stack is shown as text or with --json."}
 	}
@@ -87,65 +79,4 @@ func (c *ShowFileCmd) Run(s *cli.Session) error {
 		return s.JSON(page)
 	}
 	return view.Show(s.Stdout, list, s.Style(s.Stdout))
-}
-
-// OutputCmd is `berth output`.
-type OutputCmd struct {
-	cli.JSONFlag
-	Raw   bool   `help:"Print a string, number or bool without quotes."`
-	Stack string `complete:"stack" placeholder:"NAME" help:"Name of the stack. Default: the stack of the configuration."`
-	Name  string `arg:"" optional:"" help:"Name of the output to show. Default: all outputs."`
-}
-
-// Run prints the outputs of the last apply.
-func (c *OutputCmd) Run(s *cli.Session) error {
-	name, err := stackName(s, c.Stack)
-	if err != nil {
-		return err
-	}
-	cl, err := s.Connect()
-	if err != nil {
-		return err
-	}
-	stack, err := client.Get[*object.Stack](s.Ctx, cl, object.Ref{Kind: object.KindStack, Name: name})
-	if err != nil && !object.IsCode(err, object.CodeNotFound) {
-		return err
-	}
-	outputs := map[string]object.Output{}
-	if err == nil && stack.Spec.Outputs != nil {
-		outputs = stack.Spec.Outputs
-	}
-	if c.Name == "" {
-		if err != nil { // the exit code stays 0, as in earlier releases
-			s.Diagnose(object.Diagnostics{{Severity: object.SeverityWarning, Summary: "No such stack", Detail: fmt.Sprintf("There is no stack %q that you may read.", name)}})
-		}
-		if c.JSON {
-			return view.OutputsJSON(s.Stdout, outputs)
-		}
-		return view.Outputs(s.Stdout, outputs, s.Style(s.Stdout))
-	}
-	out, ok := outputs[c.Name]
-	switch {
-	case !ok:
-		return &object.Error{Code: object.CodeNotFound, Message: fmt.Sprintf("the stack %s has no output %q", name, c.Name),
-			Hint: object.DidYouMean(c.Name, slices.Sorted(maps.Keys(outputs)))}
-	case out.Sensitive:
-		return errors.New("the output is sensitive: its value is not stored")
-	case c.JSON:
-		return s.JSON(out.Value)
-	case c.Raw:
-		switch v := out.Value.(type) {
-		case string:
-			_, err := io.WriteString(display.Raw(s.Stdout), v)
-			return err
-		case bool, float64:
-			b, err := json.Marshal(v) // 1000000 and not 1e+06
-			if err == nil {
-				_, err = s.Stdout.Write(b)
-			}
-			return err
-		}
-		return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the output %q is not a string, number or bool, and --raw prints only those", c.Name), Hint: "Use --json."}
-	}
-	return view.Output(s.Stdout, out, s.Style(s.Stdout))
 }

@@ -59,12 +59,13 @@ type feed struct {
 	uptime  *object.Uptime                  // nil if no outage is known
 	pages   int                             // open pages
 	whole   map[object.Ref]*object.Revision // with the objects before and after, which never change
+	images  map[object.Ref][]string         // of the workloads, see watchImages
 	missed  map[object.Ref]time.Time        // revisions that could not be read, with the time
 }
 
 func newFeed(s *cli.Session, cl *client.Client) *feed {
 	return &feed{session: s, client: cl, name: clusterName(s), opened: func() {}, patience: 2 * time.Second, heard: time.Now(), led: time.Now(), again: func() {},
-		changed: make(chan struct{}), whole: map[object.Ref]*object.Revision{}, missed: map[object.Ref]time.Time{}}
+		changed: make(chan struct{}), whole: map[object.Ref]*object.Revision{}, missed: map[object.Ref]time.Time{}, images: map[object.Ref][]string{}}
 }
 
 // clusterName returns the name of the cluster in the client configuration, or its address.
@@ -141,6 +142,7 @@ func (d *feed) watch(ctx context.Context) error {
 			d.update(func() { d.limited = !me.Allowed })
 		}
 	})
+	outages.Go(func() { d.watchImages(own, cl) })
 	var err error
 	for format := object.Format; format > 0; format-- { // older masters know fewer kinds
 		if err = cl.Watch(own, client.WatchOptions{Kinds: onPage(format), Rows: true}, d.event); !object.IsCode(err, object.CodeInvalid) {
@@ -352,7 +354,7 @@ func (d *feed) now() (*dashboard.Dashboard, <-chan struct{}) {
 	if !d.synced && d.fault == nil && time.Since(d.heard) < 10*time.Second {
 		return nil, d.changed
 	}
-	out := &dashboard.Dashboard{Name: d.name, Command: commandFor(d.session.Flags), Led: d.led, Status: d.status, Heard: d.heard, Now: time.Now(), Whole: d.whole, Usage: d.usage,
+	out := &dashboard.Dashboard{Name: d.name, Command: commandFor(d.session.Flags), Led: d.led, Status: d.status, Heard: d.heard, Now: time.Now(), Whole: d.whole, Images: maps.Clone(d.images), Usage: d.usage,
 		Fault: d.fault, FaultSince: d.since, Waiting: !d.synced, Limited: d.limited, Objects: make([]object.Object, 0, len(d.mirror.Objects)+1)}
 	unread := map[string]bool{}
 	for _, o := range d.mirror.Objects {

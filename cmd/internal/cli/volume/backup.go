@@ -4,27 +4,34 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
+	"time"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/view"
 )
 
 // BackupRestoreCmd is `berth backup restore`.
 type BackupRestoreCmd struct {
 	lookup.VolumeArg
 	ID          string          `name:"id" placeholder:"ID" help:"ID of the backup to restore, or its first characters, as berth backup list shows it. Default: the newest backup."`
-	From        string          `placeholder:"[NAMESPACE/]VOLUME" help:"Restore a backup of this other volume, which does not have to exist any more."`
+	From        string          `placeholder:"[NAMESPACE/]VOLUME" help:"Restore a backup of this other volume, which does not have to exist any more. It can also name data that was found or left behind on a node."`
+	Store       string          `placeholder:"NAME" help:"Use only the store of this backup block. Default: all stores, and a read-only one only if no other has a backup."`
+	Set         bool            `help:"Restore all volumes of the volume's stateful set together. A replicated set is always restored as a whole."`
+	Empty       bool            `help:"Start a lost volume without its data, or let a member of a replicated set copy from the others again."`
+	To          string          `placeholder:"NODE" help:"Restore a lost volume on this node, even if another member of its set is there."`
 	AutoApprove bool            `help:"Skip the interactive approval."`
 	Timeout     object.Duration `default:"24h" placeholder:"DURATION" help:"Maximum time to wait."`
 }
 
 // Help returns the details for --help.
 func (BackupRestoreCmd) Help() string {
-	return "The volume's node first downloads the backup while the pods keep running. They are then stopped, the data is replaced, and they start again. The former data is kept as a snapshot. " +
+	return "The command shows a plan first. For a volume that has lost its data, it chooses the newest source on any node or in any store. " +
+		"If the volume has data, its node first downloads the backup while the pods keep running. They are then stopped, the data is replaced, and they start again. The former data is kept as a snapshot. " +
 		"To restore the state of the cluster, use berth cluster recover."
 }
 
@@ -38,68 +45,87 @@ func (c *BackupRestoreCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	saved, err := c.choose(s, cl, x)
+	request, err := c.request(x.Ref())
 	if err != nil {
 		return err
 	}
-	t := volumeTask{s: s, cl: cl, out: s.Stdout, timeout: c.Timeout.D(), file: fmt.Sprintf("The backup %s of %s %s.", saved.ID[:8], saved.Volume.Address(), age(saved.Time))}
-	name := "backup-" + saved.ID[:8]
-	fetch := object.VolumeTask{Do: object.VolumeFetch, Snapshot: name, Backup: &object.VolumeBackup{Copy: saved}}
-	if x.Spec.Node == "" || x.Refilling() {
-		return t.refill(x, fetch, c.AutoApprove)
-	}
-	if err := t.approve(x, object.VolumeRestore, name, c.AutoApprove); err != nil {
+	t := &volumeTask{s: s, cl: cl, out: s.Stdout, timeout: c.Timeout.D()}
+	p, planned, err := lookup.PlanRestore(s, cl, request)
+	if err != nil {
 		return err
 	}
-	if x, err = t.executeTask(x.Ref(), fetch); err != nil {
+	if !planned {
+		return c.runWithoutPlan(t, x, cmp.Or(request.From, x.Ref()))
+	}
+	view.RestorePlan(s.Stdout, p, true, time.Now())
+	if request.Approve = p.Digest; p.Volumes[0].InPlace {
+		return c.restoreInPlace(t, x, request, p.Volumes[0].Backup)
+	}
+	if !c.AutoApprove {
+		if err := s.Confirm("Restore "+cli.Plural(len(p.Volumes), "volume")+"?", ""); err != nil {
+			return err
+		}
+	}
+	if _, err := cl.RestoreData(s.Ctx, request); err != nil {
 		return err
 	}
-	return t.restoreTransient(x, name)
+	for _, y := range p.Volumes {
+		if y.Backup != nil {
+			if err := t.awaitRefill(y.Volume); err != nil {
+				return err
+			}
+		}
+	}
+	fmt.Fprintf(s.Stdout, "To follow the volumes and their pods: berth volume list -n %s\n", x.Namespace)
+	return nil
 }
 
-// choose returns the backup that the flags select.
-func (c *BackupRestoreCmd) choose(s *cli.Session, cl *client.Client, x *object.PersistentVolume) (object.BackupCopy, error) {
-	of := x.Ref()
+func (c *BackupRestoreCmd) request(volume object.Ref) (plan.DataRequest, error) {
+	r := plan.DataRequest{Volume: volume, Set: c.Set, ID: c.ID, Store: c.Store, Empty: c.Empty, To: c.To}
+	if c.From == "" {
+		return r, nil
+	}
+	r.From = object.Ref{Kind: object.KindVolume, Namespace: volume.Namespace, Name: c.From}
 	if namespace, name, ok := strings.Cut(c.From, "/"); ok {
-		of.Namespace, of.Name = namespace, name
-	} else if c.From != "" {
-		of.Name = c.From
+		r.From.Namespace, r.From.Name = namespace, name
 	}
-	if !object.IsName(of.Namespace) || !object.IsSnapshotName(of.Name) {
-		return object.BackupCopy{}, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("--from %q is not the name of a volume", c.From), Hint: "Write VOLUME or NAMESPACE/VOLUME. To choose one of the volume's own backups, use --id."}
+	if !object.IsName(r.From.Namespace) || !object.IsSnapshotName(r.From.Name) {
+		return r, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("--from %q is not the name of a volume", c.From), Hint: "Write VOLUME or NAMESPACE/VOLUME. To choose one of the volume's own backups, use --id."}
 	}
-	copies, err := cl.VolumeCopies(s.Ctx, of)
-	copies = slices.DeleteFunc(copies, func(y object.BackupCopy) bool { return !strings.HasPrefix(y.ID, strings.ToLower(c.ID)) })
-	list := fmt.Sprintf("See: berth backup list -n %s --volume %s", of.Namespace, of.Name)
-	switch {
-	case err != nil && len(copies) == 0:
-		return object.BackupCopy{}, err
-	case err != nil && c.ID == "":
-		return object.BackupCopy{}, &object.Error{Code: object.CodeInvalid, Ref: of, Message: "may have a newer backup: " + err.Error(),
-			Hint: "To restore a backup from another store, name it with --id. " + list}
-	case len(copies) == 0:
-		return object.BackupCopy{}, &object.Error{Code: object.CodeNotFound, Ref: of, Message: strings.TrimSpace("has no backup " + c.ID), Hint: list}
-	case len(copies) > 1 && c.ID != "":
-		return object.BackupCopy{}, &object.Error{Code: object.CodeInvalid, Ref: of, Message: fmt.Sprintf("has %d backups whose IDs begin with %s", len(copies), c.ID), Hint: list}
-	}
-	return slices.MaxFunc(copies, func(a, b object.BackupCopy) int { return cmp.Or(a.Time.Compare(b.Time), strings.Compare(a.ID, b.ID)) }), nil
+	return r, nil
 }
 
-// refill gives a volume that has no data that of a backup. It waits for that if the volume has a node.
-func (t *volumeTask) refill(x *object.PersistentVolume, task object.VolumeTask, approved bool) error {
-	if approved {
-		fmt.Fprintln(t.out, t.file)
-	} else if err := t.s.Confirm(fmt.Sprintf("Restore %s, which has no data?", x.Ref()), t.file); err != nil {
+func describeBackup(saved *object.BackupCopy) string {
+	return fmt.Sprintf("The backup %.8s of %s %s.", saved.ID, saved.Volume.Address(), age(saved.Time))
+}
+
+// restoreInPlace downloads a backup while the pods run, and then replaces their data.
+func (c *BackupRestoreCmd) restoreInPlace(t *volumeTask, x *object.PersistentVolume, request plan.DataRequest, saved *object.BackupCopy) error {
+	t.file = describeBackup(saved)
+	if err := t.approve(x, object.VolumeRestore, plan.SnapshotOf(saved), c.AutoApprove); err != nil {
 		return err
 	}
-	id, err := t.cl.StartVolumeTask(t.s.Ctx, x.Ref(), task)
+	started, err := t.cl.RestoreData(t.s.Ctx, request)
 	if err != nil {
+		return err
+	}
+	if x, err = t.awaitTask(x.Ref(), object.VolumeTask{Do: object.VolumeFetch}, started.Volumes[0].Task); err != nil {
+		return err
+	}
+	return t.restoreTransient(x, plan.SnapshotOf(saved))
+}
+
+// awaitRefill waits until a volume without data has that of its backup, if the volume has a node.
+func (t *volumeTask) awaitRefill(volume object.Ref) error {
+	x, err := client.Get[*object.PersistentVolume](t.s.Ctx, t.cl, volume)
+	if err != nil || x.Spec.Task == nil {
 		return err
 	}
 	if x.Spec.Node == "" {
 		fmt.Fprintf(t.out, "%s has no node yet. The node of its first pod restores the backup before that pod starts.\n", x.Ref())
 		return nil
 	}
+	id := x.Spec.Task.ID
 	ctx, cancel := context.WithTimeout(t.s.Ctx, t.timeout)
 	defer cancel()
 	defer t.showProgress(x.Ref())()

@@ -91,7 +91,7 @@ func (t *volumeTask) approve(x *object.PersistentVolume, do, snapshot string, ap
 			return &object.Error{Code: object.CodeUnavailable, Ref: x.Ref(), Message: fmt.Sprintf("may still be written by %s on %s, which does not answer", p.Name, p.Spec.Node), Hint: "If that node is off for good: " + object.GiveUpNode(p.Spec.Node, x.OnDisk() != "")}
 		}
 	}
-	if n, err := client.Get[*object.Node](t.s.Ctx, t.cl, object.Ref{Kind: object.KindNode, Name: x.Spec.Node}); err == nil {
+	if n, err := lookup.ReadableNode(t.s, t.cl, x.Spec.Node); err == nil {
 		if err := t.checkNode(x, n, stop); err != nil {
 			return err
 		}
@@ -197,6 +197,11 @@ func (t *volumeTask) executeTask(ref object.Ref, task object.VolumeTask) (*objec
 	if err != nil {
 		return nil, err
 	}
+	return t.awaitTask(ref, task, id)
+}
+
+// awaitTask is the part of executeTask after the masters have accepted the task.
+func (t *volumeTask) awaitTask(ref object.Ref, task object.VolumeTask, id string) (*object.PersistentVolume, error) {
 	if task.Do == object.VolumeFetch {
 		fmt.Fprintln(t.out, "The volume's node downloads the backup. Pods keep running meanwhile.")
 		defer t.showProgress(ref)()

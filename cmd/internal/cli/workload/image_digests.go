@@ -60,7 +60,7 @@ func (c *ImageDigestsCmd) read(s *cli.Session, cl *client.Client) ([]promotion.S
 	}
 	out := make([]promotion.Stack, len(before))
 	for i, stack := range before {
-		if out[i], err = readStack(s, cl, stack); err != nil {
+		if out[i].Revision, out[i].Workloads, err = lookup.StackWorkloads(s, cl, stack); err != nil {
 			return nil, err
 		}
 	}
@@ -97,20 +97,4 @@ func (c *ImageDigestsCmd) matching(s *cli.Session, cl *client.Client) ([]*object
 		}
 	}
 	return slices.DeleteFunc(all, func(x *object.Stack) bool { return !chosen[x] }), nil
-}
-
-// readStack returns the newest revision and the workloads of a stack.
-func readStack(s *cli.Session, cl *client.Client, stack *object.Stack) (out promotion.Stack, err error) {
-	newest := object.Ref{Kind: object.KindRevision, Name: object.RevisionName(stack.Name, stack.Spec.Revision)}
-	if out.Revision, err = client.Get[*object.Revision](s.Ctx, cl, newest); err != nil {
-		return out, err
-	}
-	for _, kind := range object.Workloads() {
-		list, err := client.List[object.Workload](s.Ctx, cl, kind, client.ListOptions{Stack: stack.Name})
-		if err != nil {
-			return out, err
-		}
-		out.Workloads = append(out.Workloads, list...)
-	}
-	return out, nil
 }

@@ -1,0 +1,16 @@
+package lookup
+
+import (
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/cli"
+)
+
+// ReadableNode returns a node for a check or hint that a command can do without. It asks for the permission
+// first, because a refused read would appear in the audit log.
+func ReadableNode(s *cli.Session, cl *client.Client, name string) (*object.Node, error) {
+	if me, err := cl.Rights(s.Ctx, object.Right{May: object.MayRead, Kind: object.KindNode}); err == nil && !me.Allowed {
+		return nil, &object.Error{Code: object.CodeForbidden, Message: me.Message}
+	}
+	return client.Get[*object.Node](s.Ctx, cl, object.Ref{Kind: object.KindNode, Name: name})
+}

@@ -1,0 +1,203 @@
+package machine
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/view"
+)
+
+// NodeRemoveCmd is `berth node remove`.
+type NodeRemoveCmd struct {
+	lookup.NodeArg
+	Force       bool `help:"Remove the node even if it is ready or has pods."`
+	Off         bool `help:"Confirm that the machine is powered off and will stay off, so that pods waiting for it can run elsewhere. Without this flag, Berth asks if there are such pods."`
+	DestroyData bool `help:"Also give up the volumes that are stored on the node's disk. With --restore-data, this applies only to those without a backup."`
+	RestoreData bool `help:"Restore the volumes on the node's disk on other nodes, before their pods start. Each gets its newest data, from a backup, a surviving copy or the other members of a replicated set."`
+	AutoApprove bool `help:"Skip the interactive approval of --restore-data. Without a terminal, it is only needed if other members of a set keep newer data."`
+}
+
+// Help returns the details for --help.
+func (NodeRemoveCmd) Help() string {
+	return "Members of a stateful set, and pods that write a volume exclusively, are not replaced while their node does not answer: they may still run there, and two writers would destroy the data. " +
+		"After the node is removed they start on other nodes. Those with data on its disk start with their newest backup, or with an empty volume."
+}
+
+// Run deletes the node's object, which also revokes its certificate. The volumes on its disk are
+// deleted in the same changeset, so that no new pod waits for one of them. The command lists what
+// depends on the node in order to ask the user; the masters refuse a request that lacks the confirmation.
+func (c *NodeRemoveCmd) Run(s *cli.Session) error {
+	cl, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	n, missing := client.Get[*object.Node](s.Ctx, cl, c.Ref())
+	if missing != nil && !object.IsCode(missing, object.CodeNotFound) {
+		return missing
+	}
+	if missing == nil && n.Status.Condition == object.NodeReady && !c.Force {
+		return &object.Error{Code: object.CodeInvalid, Ref: c.Ref(), Message: "is ready", Hint: "Drain it, then stop its agent on the machine: systemctl stop berth-node. Or use --force."}
+	}
+	d, err := dependentsOf(s, cl, c.Node)
+	if err != nil {
+		return err
+	}
+	if missing != nil && len(d.data)+len(d.other) == 0 {
+		return missing // otherwise a pod was bound to the node just when it was removed
+	}
+	if c.RestoreData {
+		if err := d.planRestore(s, cl, c.Node); err != nil {
+			return err
+		}
+	}
+	asks := len(d.waits) > 0 && !c.Off
+	if loses := len(d.data) > 0 && !c.DestroyData; loses || asks && !s.Interactive() {
+		var why []string
+		if asks {
+			why = append(why, "may still run "+strings.Join(d.waits, ", "))
+		}
+		if loses {
+			why = append(why, "has data on its disk that would be lost: "+strings.Join(d.described(), ", "))
+		}
+		e := &object.Error{Code: object.CodeInvalid, Ref: c.Ref(), Message: strings.Join(why, "; it "), Hint: "If the machine is off and stays off: " + d.command(c.Node)}
+		if len(d.waits) > 0 {
+			e.Hint += ". They then start on other nodes; two at a time would destroy their data."
+		}
+		return e
+	}
+	if err := c.approveRestore(s, d.plan); err != nil {
+		return err
+	}
+	if asks {
+		if err := s.Confirm("Is "+c.Node+" off, and does it stay off?", "It may still run "+strings.Join(d.waits, ", ")+". They will start on other nodes, and two at a time would destroy their data."); err != nil {
+			return err
+		}
+	}
+	if err := cl.RemoveNode(s.Ctx, client.NodeRemoval{Name: c.Node, Node: n, Volumes: slices.Concat(d.data, d.other), Refilled: d.refilled, Off: c.Off || asks}); err != nil {
+		return err
+	}
+	fmt.Fprintf(s.Stdout, "%s is no longer a node.\n", c.Node)
+	if len(d.data) > 0 {
+		fmt.Fprintf(s.Stdout, "Lost data: %s.\n", strings.Join(d.described(), ", "))
+	}
+	for _, x := range d.plan.Volumes {
+		if name := x.Volume.Namespace + "/" + x.Volume.Address(); x.Waits != "" {
+			fmt.Fprintf(s.Stdout, "%s waits for its source. To decide now: %s\n", name, object.RestoreCommand(x.Volume))
+		} else if x.Backup != nil {
+			fmt.Fprintf(s.Stdout, "%s is restored from its backup of %s before its pod starts.\n", name, stamp(x.Time))
+		}
+	}
+	if len(d.waits) > 0 {
+		fmt.Fprintf(s.Stdout, "Starting on other nodes: %s.\n", strings.Join(d.waits, ", "))
+	}
+	if slices.ContainsFunc(d.plan.Volumes, func(x plan.VolumeData) bool { return x.Unplaced != "" }) {
+		fmt.Fprintln(s.Stdout, "Some pods have no node yet, and wait. The plan above says why.")
+	}
+	return nil
+}
+
+// approveRestore shows the plan, and asks for approval on a terminal. Without one, it refuses only to put old data
+// beside newer data.
+func (c *NodeRemoveCmd) approveRestore(s *cli.Session, p plan.Data) error {
+	view.RestorePlan(s.Stdout, p, false, time.Now())
+	if c.AutoApprove || len(p.Volumes) == 0 || !s.Interactive() && !slices.ContainsFunc(p.Volumes, func(x plan.VolumeData) bool { return view.IsBehindMembers(&x) }) {
+		return nil
+	}
+	return s.Confirm("Remove "+c.Node+", and restore "+cli.Plural(len(p.Volumes), "volume")+"?", "")
+}
+
+// dependents has the pods and volumes that depend on a node.
+type dependents struct {
+	waits []string                   // pods that cannot be replaced while it may still run them
+	data  []*object.PersistentVolume // on its disk
+	other []*object.PersistentVolume // also on its disk, but not missed
+
+	refilled []*object.PersistentVolume // no longer in data, because their backups take its place
+	plan     plan.Data                  // of those
+}
+
+// planRestore moves the volumes that have another source from data to refilled.
+func (d *dependents) planRestore(s *cli.Session, cl *client.Client, node string) error {
+	if len(d.data) == 0 {
+		return nil
+	}
+	p, planned, err := lookup.PlanRestore(s, cl, plan.DataRequest{Node: node})
+	if err != nil {
+		return err
+	}
+	restored := map[string]bool{} // by the ID of the data, which has two names during a rename
+	for _, x := range d.data {
+		if saved := x.NewestBackup(); saved != nil && !planned {
+			p.Volumes = append(p.Volumes, plan.VolumeData{Volume: x.Ref(), From: plan.FromBackup, Backup: saved, Time: saved.Time})
+		}
+		if slices.ContainsFunc(p.Volumes, func(y plan.VolumeData) bool { return y.Volume == x.Ref() }) {
+			restored[x.Spec.Source.ID] = true
+		}
+	}
+	all := d.data
+	d.data, d.plan = nil, p
+	for _, x := range all {
+		if restored[x.Spec.Source.ID] {
+			d.refilled = append(d.refilled, x)
+		} else {
+			d.data = append(d.data, x)
+		}
+	}
+	return nil
+}
+
+// command returns the command that removes the node and loses the least data.
+func (d dependents) command(node string) string {
+	if len(d.refilled)+len(d.data) > 0 && !slices.ContainsFunc(d.data, func(x *object.PersistentVolume) bool { return x.NewestBackup() == nil }) {
+		return object.GiveUpNode(node, false) + " --restore-data"
+	}
+	return object.GiveUpNode(node, len(d.data) > 0)
+}
+
+// described returns the volumes whose data would be lost, with its size.
+func (d *dependents) described() []string {
+	var out []string
+	for _, x := range d.data {
+		amount := lookup.AmountIn(x)
+		if saved := x.NewestBackup(); saved != nil {
+			amount += ", with a backup of " + saved.Time.UTC().Format("2006-01-02 15:04 MST")
+		}
+		out = append(out, fmt.Sprintf("%s/%s (%s)", x.Namespace, x.Ref().Address(), amount))
+	}
+	return out
+}
+
+// dependentsOf returns what depends on a node. Older masters have no volumes.
+func dependentsOf(s *cli.Session, cl *client.Client, node string) (dependents, error) {
+	var d dependents
+	volumes, err := lookup.ListVolumes(s, cl, "")
+	if err != nil {
+		return d, err
+	}
+	pods, err := client.List[*object.Pod](s.Ctx, cl, object.KindPod, client.ListOptions{Node: node, Rows: true})
+	if err != nil {
+		return d, err
+	}
+	for _, p := range pods {
+		if p.Occupies() {
+			d.waits = append(d.waits, p.Namespace+"/"+p.Name)
+		}
+	}
+	for _, x := range volumes {
+		switch {
+		case x.OnDisk() != node, x.SurvivesNode():
+		case x.GoesWithNode():
+			d.other = append(d.other, x)
+		default:
+			d.data = append(d.data, x)
+		}
+	}
+	return d, nil
+}

@@ -1,0 +1,95 @@
+package stack
+
+import (
+	"errors"
+	"io"
+	"path/filepath"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/page"
+	"github.com/berthdev/berth/cmd/internal/view/display"
+	"github.com/berthdev/berth/cmd/internal/view/planview"
+)
+
+// PlanFormat chooses how a plan is printed.
+type PlanFormat struct {
+	cli.JSONFlag
+	Format   string `enum:"text,json,markdown,github" default:"text" placeholder:"FORMAT" help:"Output format: text, json, markdown (for a pull request comment) or github (annotations for GitHub Actions)."`
+	JSONInto string `name:"json-into" placeholder:"FILE" type:"path" help:"Also write the plan as JSON to this file."`
+	HTMLInto string `name:"html-into" placeholder:"FILE" type:"path" help:"Also write the plan to this file as an HTML page, for reviewers who do not have berth."`
+}
+
+// AfterApply makes a command that fails without a plan report that in the chosen formats.
+func (f *PlanFormat) AfterApply(s *cli.Session) error {
+	s.ReportFailure = func(e *object.Error, found object.Diagnostics) error { return f.failed(s.Stdout, e, found) }
+	return f.JSONFlag.AfterApply(s)
+}
+
+// format returns the output format; --json is short for --format json.
+func (f PlanFormat) format() string {
+	if f.JSON {
+		return "json"
+	}
+	return f.Format
+}
+
+// into writes the JSON file and the page, if requested. saved is the file to which the plan was
+// saved, or empty.
+func (f PlanFormat) into(p *object.Plan, saved string) error {
+	if saved != "" {
+		saved = filepath.Base(saved) // its directory is different for other readers
+	}
+	return f.writeFiles(func() *planview.Page { return planview.NewPage(p, saved) }, func(w io.Writer) error { return planview.JSON(w, p) })
+}
+
+func (f PlanFormat) writeFiles(newPage func() *planview.Page, writeJSON func(io.Writer) error) error {
+	if f.HTMLInto != "" {
+		if err := cli.WriteWithMode(f.HTMLInto, cli.PublicFile, func(w io.Writer) error { return page.Plan(w, newPage()) }); err != nil {
+			return err
+		}
+	}
+	if f.JSONInto == "" {
+		return nil
+	}
+	return cli.WriteNamed(f.JSONInto, writeJSON)
+}
+
+// failed writes why there is no plan. Errors are printed as text and as JSON in the same way for all commands.
+func (f PlanFormat) failed(w io.Writer, e *object.Error, found object.Diagnostics) error {
+	e.Diagnostics, found = planview.Published(e.Diagnostics), planview.Published(found)
+	err := f.writeFiles(func() *planview.Page { return planview.FailurePage(found) }, func(w io.Writer) error { return display.ErrorJSON(w, e) })
+	switch f.format() {
+	case "markdown":
+		return errors.Join(err, planview.FailureMarkdown(w, found))
+	case "github":
+		return errors.Join(err, display.Annotations(w, found))
+	}
+	return err
+}
+
+// refused writes a plan whose condition has failed. Its text is already printed, and --json prints the error.
+func (f PlanFormat) refused(s *cli.Session, p *object.Plan) error {
+	s.ReportFailure = nil
+	addLocalFindings(s, p, nil)
+	showLack(s, f.format(), p, "You")
+	s.PrintError(object.Broken(p.Broken))
+	showRefusals(s, p)
+	if err := f.into(p, ""); err != nil || f.format() == "text" || f.format() == "json" {
+		return err
+	}
+	return showPlan(s, f.format(), p)
+}
+
+// showPlan prints a complete plan. The text lacks the findings that go to standard error.
+func showPlan(s *cli.Session, format string, p *object.Plan) error {
+	switch format {
+	case "json":
+		return planview.JSON(s.Stdout, p)
+	case "markdown":
+		return planview.Markdown(s.Stdout, p)
+	case "github":
+		return planview.Annotations(s.Stdout, p)
+	}
+	return planview.Print(s.Stdout, p, s.Style(s.Stdout))
+}

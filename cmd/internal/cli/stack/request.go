@@ -1,0 +1,120 @@
+package stack
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/cli/config"
+	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/desired"
+	"github.com/berthdev/berth/hcl"
+)
+
+// PlanFlags are the flags of plan, apply and destroy.
+type PlanFlags struct {
+	config.VariableFlags
+	config.AllFlag
+	EnvironmentFlags
+	config.Overrides
+	GuardFlags
+	lookup.PinFlag
+	PromotionFlags
+	ConcessionFlags
+	Target    []string `complete:"address" placeholder:"ADDRESS" help:"Limit the plan to this object and its dependencies, such as deployment.web. Can be repeated."`
+	OnFailure string   `enum:"revert,pause" default:"revert" placeholder:"ACTION" help:"What to do if the rollout fails: revert or pause."`
+}
+
+// planned is a sealed plan with what is needed to apply it.
+type planned struct {
+	plan    *object.Plan
+	secrets map[string]string // the plain values of its secrets, by digest
+	client  *client.Client
+}
+
+// planStack loads the configuration and requests a sealed plan with its forecast. data is
+// plan.Desired.Data. If a condition of the configuration fails it returns both the plan and an
+// error; such a plan must not be applied. With show it is printed.
+func planStack(s *cli.Session, f PlanFlags, o plan.Options, destroy bool, data string, show bool, before beforePlan) (*planned, error) {
+	promoted, remove, err := f.promoted(s, &f.AllFlag)
+	if err != nil {
+		return nil, err
+	}
+	defer remove()
+	o.Images, o.Concessions = promoted.Images, f.concessions()
+	r := &plan.Request{Options: o}
+	var configs []*hcl.Configuration
+	if r.Environment, err = f.environment(s, destroy, data); err != nil {
+		return nil, err
+	}
+	if f.All != "" {
+		r.Stacks, configs, err = desiredOfAll(s, f, r.Environment, destroy, before)
+	} else if r.Environment == nil {
+		r.Desired, configs, err = desiredOfOne(s, f, destroy)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if f.All != "" && len(r.Stacks) == 0 && r.Environment == nil {
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "all stacks below " + f.Root(s) + " are disabled", Hint: "Check the variables. To destroy disabled stacks, add --environment NAME."}
+	}
+	var secrets []plan.SecretValue
+	for _, d := range r.Configured() {
+		d.Destroy, d.Data, d.Targets, d.OnFailure = destroy, data, f.Target, f.OnFailure
+		secrets = append(secrets, d.Secrets...)
+	}
+	cl, err := s.Connect()
+	if err != nil {
+		return nil, err
+	}
+	p, err := makePlan(s, cl, r)
+	if promoted.Commit != "" && (errors.Is(err, cli.ExitCode(cli.ExitError)) || object.IsCode(err, object.CodeGuard)) {
+		s.Diagnose(object.Diagnostics{{Severity: object.SeverityWarning, Summary: "Stacks come from the release",
+			Detail: fmt.Sprintf("They were read from commit %.12s, so a change to their files takes effect only after its promotion. To return to a release that ran before, run: berth rollback --environment %s",
+				promoted.Commit, cmp.Or(f.Environment, "NAME"))}})
+	}
+	if err != nil {
+		return nil, err
+	}
+	out := &planned{client: cl, plan: p}
+	if len(configs) > 0 {
+		err = planConditions(s, configs, out, show)
+		out.plan.Variables, out.secrets = variablesOf(configs), desired.Secrets(out.plan, secrets)
+	}
+	if f.All != "" {
+		out.plan.Root, _ = filepath.Abs(f.Root(s)) // without it, apply needs --all, too
+	}
+	return out, err
+}
+
+// desiredOfOne returns the desired state of the stack in the directory of -C, with its configuration if that
+// had to be evaluated.
+func desiredOfOne(s *cli.Session, f PlanFlags, destroy bool) (*plan.Desired, []*hcl.Configuration, error) {
+	if destroy {
+		if d, err := stackToDestroy(s, f); d != nil || err != nil {
+			return d, nil, err
+		}
+	}
+	cfg, err := config.LoadAs(s, f.VariableFlags, f.Overrides)
+	if err != nil {
+		return nil, nil, err
+	}
+	d := desired.Of(cfg)
+	return &d, []*hcl.Configuration{cfg}, nil
+}
+
+// variablesOf returns the digests of the variables of configurations. Of those with one name the first counts.
+func variablesOf(configs []*hcl.Configuration) map[string]string {
+	out := map[string]string{}
+	for _, c := range slices.Backward(configs) {
+		maps.Copy(out, c.Variables)
+	}
+	return out
+}
