@@ -32,10 +32,11 @@ secret "backup" {
 }
 
 backup "nightly" {
-  schedule = "03:00"
-  cluster  = true
-  volumes  = ["*/*"]
-  secret   = secret.backup.name
+  schedule        = "03:00"
+  verify_schedule = "0 5 * * 0" # on Sundays
+  cluster         = true
+  volumes         = ["*/*"]
+  secret          = secret.backup.name
 
   s3 {
     endpoint = var.endpoint

@@ -1,5 +1,7 @@
 # Copy this file to .github/workflows/berth.yml. docs/ci.md describes the setup.
 #
+# Write the tag or commit of Berth that the jobs install to the file .berth-version.
+#
 # Set these repository variables, which are not secret:
 #   BERTH_ADDR  the addresses of the masters, separated by commas
 #   BERTH_PIN   the output of "berth token pin"
@@ -47,14 +49,15 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
+        with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
       - name: Install berth
-        run: go install github.com/berthdev/berth/cmd/berth@main
+        run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
       - name: Check
         run: |
           berth fmt --check --recursive "$BERTH_DIR"
           berth -C "$BERTH_DIR" validate
       - name: Log in
-        run: test -n "$BERTH_TOKEN" || berth login --oidc --as plan
+        run: test -n "$BERTH_TOKEN" || berth login --oidc
       - name: Plan
         id: plan
         run: |
@@ -118,8 +121,9 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
+        with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
       - name: Install berth
-        run: go install github.com/berthdev/berth/cmd/berth@main
+        run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
       - name: Fetch the reviewed plan
         id: reviewed
         env:
@@ -143,16 +147,19 @@ jobs:
           fi
           gh run download "$run" --name berth-plan
       - name: Log in
-        run: test -n "$BERTH_TOKEN" || berth login --oidc --as deploy
+        run: test -n "$BERTH_TOKEN" || berth login --oidc
       - name: Apply
         id: apply
         run: |
           status=0
           : > result.json
           berth -C "$BERTH_DIR" apply --json-into result.json plan.berth || status=$?
+          # The plan lacks the effects of pull requests that were merged after it was made.
+          [ "$status" != 0 ] || berth -C "$BERTH_DIR" plan --detailed-exitcode || status=2
           result() { sed -n "s/^  \"$1\": \"\(.*\)\",\{0,1\}\$/\1/p" result.json; }
           case $status/$(result outcome) in
             0/*) said="Applied exactly as planned here." ;;
+            2/complete | 2/unchanged) said="Applied as planned here, but a new plan of the merge is not empty or has failed. Run the workflow manually to plan again, read that plan, and run the workflow again with the ID of that run." ;;
             3/refused) said="Not applied: the plan is stale. Nothing was written. Run the workflow manually to plan again, read that plan, and run the workflow again with the ID of that run." ;;
             5/refused) said="Not applied: refused by a policy, a guard or a freeze." ;;
             6/refused) said="Not applied: some pods would fit nowhere." ;;
@@ -188,10 +195,11 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
+        with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
       - name: Install berth
-        run: go install github.com/berthdev/berth/cmd/berth@main
+        run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
       - name: Log in
-        run: test -n "$BERTH_TOKEN" || berth login --oidc --as plan
+        run: test -n "$BERTH_TOKEN" || berth login --oidc
       - name: Compare
         id: drift
         run: |

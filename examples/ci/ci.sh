@@ -3,7 +3,7 @@
 #
 #   ci.sh plan     check, plan, and write plan.berth, plan.md and plan.html to $CI_OUT
 #   ci.sh apply    apply $CI_OUT/plan.berth, the reviewed plan, and write the
-#                  result to $CI_OUT/result.json
+#                  result to $CI_OUT/result.json; exit with 2 if changes remain
 #   ci.sh drift    exit with 2 if the cluster differs from the configuration;
 #                  $CI_OUT/drift.md lists the differences
 #
@@ -57,8 +57,11 @@ apply() {
 	status=0
 	: >"$out/result.json"
 	berth -C "$dir" apply --json-into "$out/result.json" "$out/plan.berth" || status=$?
+	# The plan lacks the effects of changes that were merged after it was made.
+	[ "$status" != 0 ] || berth -C "$dir" plan --detailed-exitcode || status=2
 	case $status/$(result outcome) in
 	0/*) exit 0 ;;
+	2/complete | 2/unchanged) said="the plan was applied, but a new plan is not empty or has failed. Plan again, and have that plan reviewed." ;;
 	3/refused) said="the reviewed plan is stale; nothing was written. Plan again, and have that plan reviewed." ;;
 	*/refused) said="the plan was refused; nothing was written." ;;
 	*/already_applied) said="an earlier run has applied this plan, with the outcome \"$(result earlier_outcome)\"." ;;

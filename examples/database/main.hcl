@@ -6,6 +6,11 @@
 # wal_keep_size needs a new copy: rm -rf /data/db in it, then `berth delete pod/db-1`.
 # Berth makes no replica the primary: if db-0's node is lost, writers wait for it.
 #
+# If that node is gone for good, run `berth node remove NODE --off --restore-data`. The set is
+# replicated, so db-0 starts empty on another node, copies db-1, and is the primary again. Rows
+# that had not reached db-1 are lost. If both are lost, the member with the newest backup is
+# restored (see examples/backup), and the other one copies it.
+#
 #   berth -C examples/database apply
 #   berth exec -it db-0 -- psql -h localhost -U postgres
 
@@ -16,7 +21,7 @@ variable "image" {
   default = "postgres:17" # or what examples/database/image makes of Debian's packages
 }
 
-variable "password" {
+variable "password" { # to change it later, run ALTER ROLE first
   type      = string
   default   = "twelve knots"
   sensitive = true
@@ -32,7 +37,8 @@ secret "db" {
 }
 
 stateful_set "db" {
-  replicas = 2
+  replicas   = 2
+  replicated = true
 
   pod {
     grace = "30s"
@@ -41,7 +47,7 @@ stateful_set "db" {
       image   = var.image
       user    = "999:999" # the image's postgres; a new volume belongs to it
       command = ["/bin/sh", "-c", file("${path.module}/postgres.sh")]
-      env     = { INDEX = self.index, PGPASSWORD = secret.db.data.password }
+      env     = { NAME = self.name, PGPASSWORD = secret.db.data.password }
 
       port "sql" { port = 5432 }
 

@@ -29,6 +29,10 @@ type member struct {
 	waits   string // the standby that confirms its rows
 	rows    []int
 	source  *member // that it follows
+
+	timeline int
+	former   bool // it is a standby that has written, and follows no other
+	outdated bool // it tries to copy the primary at its next start
 }
 
 // cluster is a simulated database with its masters and clients.
@@ -36,6 +40,7 @@ type cluster struct {
 	t         *testing.T
 	rand      *rand.Rand
 	vars      postgres // as the masters have them
+	history   string
 	members   []*member
 	created   uint64
 	row       int
@@ -71,20 +76,30 @@ func (c *cluster) run(n int) {
 	switch primary := c.members[c.vars.Primary]; {
 	case m.hangs || m.up || !m.cut.IsZero():
 		return
-	case n != c.vars.Primary && !m.standby:
-		if !primary.up || primary.hangs || primary.standby || !reaches(m, primary) {
-			return
-		}
-		m.rows, m.standby, m.waits = slices.Clip(primary.rows), true, ""
-	case m.rows == nil && c.vars.Created:
+	case (m.rows == nil || m.outdated) && primary.up && !primary.hangs && !primary.standby && reaches(m, primary):
+		m.rows, m.timeline, m.standby, m.former, m.waits = slices.Clip(primary.rows), primary.timeline, true, false, ""
+	case m.rows == nil && n == c.vars.Primary && !c.vars.Created:
 		c.fail("a new database takes the place of another one")
+	case m.rows == nil:
+		return
+	case n != c.vars.Primary && !m.standby:
+		m.standby, m.former = true, true
 	}
-	m.up, m.pod.Status.Ready = true, true
+	m.up, m.outdated, m.pod.Status.Ready = true, false, true
+}
+
+// recoverMasters turns the variables back. All members have stopped while there was no master.
+func (c *cluster) recoverMasters(saved postgres) {
+	c.vars, c.history = saved, c.history+"r"
+	c.note("the masters are recovered with %+v", saved)
+	for n := range c.members {
+		c.start(n, false)
+	}
 }
 
 // replicate sends the rows of a standby's source, if its own are the beginning of them.
 func (c *cluster) replicate(m *member) {
-	if !m.up || m.hangs || !m.standby {
+	if !m.up || m.hangs || !m.standby || m.former {
 		m.source = nil
 		return
 	}
@@ -93,7 +108,7 @@ func (c *cluster) replicate(m *member) {
 	}
 	s := m.source
 	last := len(m.rows) - 1
-	if s == m || !s.up || s.hangs || !reaches(m, s) || last >= 0 && (last >= len(s.rows) || m.rows[last] != s.rows[last]) {
+	if s == m || !s.up || s.hangs || !reaches(m, s) || s.timeline < m.timeline || last >= 0 && (last >= len(s.rows) || m.rows[last] != s.rows[last]) {
 		m.source = nil
 		return
 	}
@@ -101,7 +116,9 @@ func (c *cluster) replicate(m *member) {
 	if c.rand.IntN(3) == 0 { // it is behind
 		most = len(m.rows) + c.rand.IntN(most-len(m.rows)+1)
 	}
-	m.rows = s.rows[:most:most]
+	if m.rows = s.rows[:most:most]; most == len(s.rows) {
+		m.timeline = s.timeline
+	}
 }
 
 // confirms reports whether the standby that a primary waits for has its last row.
@@ -218,11 +235,21 @@ func (c *cluster) exec(_ context.Context, pod *object.Pod, command ...string) (s
 		c.second()
 	}
 	i := slices.IndexFunc(c.members, func(m *member) bool { return pod != nil && m.pod.Created == pod.Created })
+	if strings.HasPrefix(command[len(command)-1], "test ") {
+		if i < 0 || c.members[i].rows != nil || !c.members[i].cut.IsZero() {
+			return "", errors.New("it has data, or does not answer")
+		}
+		return "", nil
+	}
 	if i < 0 || !c.members[i].up || c.members[i].hangs || !c.members[i].cut.IsZero() {
 		return "", errors.New("no answer")
 	}
 	m, query := c.members[i], command[len(command)-1]
 	switch {
+	case query == position:
+		return fmt.Sprintf("%08d%016d|%.1s", m.timeline, len(m.rows), fmt.Sprint(m.standby)), nil
+	case strings.Contains(query, "primary_conninfo"):
+		return fmt.Sprint(m.former || !m.standby)[:1], nil
 	case strings.Contains(query, "pg_is_in_recovery"):
 		var following []string
 		for _, s := range c.members {
@@ -238,8 +265,9 @@ func (c *cluster) exec(_ context.Context, pod *object.Pod, command ...string) (s
 	case strings.Contains(query, "pg_promote"):
 		if m.standby {
 			c.takeovers++
+			m.timeline++
 		}
-		m.standby = false
+		m.standby, m.former = false, false
 		c.note("member%d takes over", i)
 	case strings.Contains(query, "synchronous_standby_names"):
 		m.waits = strings.Split(query, "'")[1]
@@ -248,9 +276,8 @@ func (c *cluster) exec(_ context.Context, pod *object.Pod, command ...string) (s
 		if !c.confirms(m) {
 			return "", errors.New("not confirmed")
 		}
-	case strings.Contains(query, "standby.signal"):
-		m.standby = false
-		c.start(i, true)
+	case strings.Contains(query, "outdated"):
+		m.outdated = true
 		c.note("member%d gets a new copy", i)
 	}
 	return "", nil
@@ -259,7 +286,7 @@ func (c *cluster) exec(_ context.Context, pod *object.Pod, command ...string) (s
 // step calls reconcile as package operator does.
 func (c *cluster) step() {
 	vars := c.vars
-	db := &operator.Instance[postgres]{Ref: object.Ref{Name: "db"}, Vars: vars, Exec: c.exec, Stop: func(_ context.Context, p *object.Pod) error {
+	db := &operator.Instance[postgres]{Ref: object.Ref{Name: "db"}, Vars: vars, History: c.history, Exec: c.exec, Stop: func(_ context.Context, p *object.Pod) error {
 		for _, m := range c.members {
 			if m.pod.Created == p.Created {
 				c.stop(m)
@@ -283,7 +310,8 @@ func (c *cluster) step() {
 }
 
 // TestNoRowIsLost lets members hang, end, be stopped and be cut off at any time, also in the middle of
-// a step. There are never two primaries, and in the end the primary has every row that was confirmed.
+// a step. Later, recoveries turn the variables back. There are never two primaries, and
+// in the end the primary has every row that was confirmed.
 func TestNoRowIsLost(t *testing.T) {
 	slog.SetDefault(slog.New(slog.DiscardHandler))
 	takeovers, rows := 0, 0
@@ -295,7 +323,15 @@ func TestNoRowIsLost(t *testing.T) {
 				c.start(n, false)
 			}
 			c.members[0].rows = []int{}
+			var saved []postgres
 			for range 200 {
+				c.step()
+				saved = append(saved, c.vars)
+			}
+			for range 200 {
+				if c.rand.IntN(50) == 0 {
+					c.recoverMasters(saved[c.rand.IntN(len(saved))])
+				}
 				c.step()
 			}
 			c.quiet = true

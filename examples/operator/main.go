@@ -21,6 +21,7 @@ type postgres struct {
 	Fenced   uint64            // the newest pod that may have written before Primary was chosen
 	Silent   map[int]time.Time // since when members do not answer, or do not follow, by index
 	Created  bool              // there is a database, so no member makes one
+	History  string            // in which the other variables describe the data
 	Ready    bool
 }
 
@@ -31,6 +32,10 @@ func reconcile(ctx context.Context, db *operator.Instance[postgres]) error {
 	db.RequeueAfter = 2 * time.Second
 	v, primary := &db.Vars, db.Member("members", db.Vars.Primary)
 	if db.Deleting {
+		return nil
+	}
+	if v.History != db.History {
+		chooseNewest(ctx, db)
 		return nil
 	}
 	asked := time.Now()
@@ -48,6 +53,10 @@ func reconcile(ctx context.Context, db *operator.Instance[postgres]) error {
 	v.Ready, v.Silent = false, map[int]time.Time{v.Primary: since}
 	late = late || primary != nil && primary.Status.Phase == object.PodLost
 	if v.Synced < 0 && v.Created && late {
+		if isEmpty(ctx, db, v.Primary) { // its data was given up
+			chooseNewest(ctx, db)
+			return nil
+		}
 		return fmt.Errorf("no replica can take over: the last confirmed rows are only in %s, which does not answer: %w", name(v.Primary), err)
 	}
 	if _, err := sql(ctx, db, db.Member("members", v.Synced), "SELECT 1"); err == nil && late {
@@ -71,10 +80,10 @@ func follow(ctx context.Context, db *operator.Instance[postgres], primary *objec
 			}
 		case !strings.Contains(following, name(n)+" "):
 			since, late := overdue(v.Silent[n], time.Now(), time.Minute)
-			if !late {
+			if !late && !wasPrimary(ctx, db, p) {
 				silent[n] = since
-			} else if _, err := db.Exec(ctx, p, "/bin/sh", "-c", "rm -f /data/db/standby.signal; kill -INT 1"); err != nil {
-				return err // else it restarts with a new copy: its own data cannot follow any more
+			} else if err := copyAgain(ctx, db, p); err != nil {
+				return err
 			}
 		}
 	}
@@ -98,6 +107,20 @@ func follow(ctx context.Context, db *operator.Instance[postgres], primary *objec
 		}
 	}
 	return nil
+}
+
+// wasPrimary reports whether a member has written its data itself, and so cannot follow another one.
+func wasPrimary(ctx context.Context, db *operator.Instance[postgres], pod *object.Pod) bool {
+	answer, err := sql(ctx, db, pod, "SELECT current_setting('primary_conninfo') = '' OR NOT pg_is_in_recovery()")
+	return err == nil && answer[0] == "t"
+}
+
+// copyAgain restarts a member with a new copy of the primary's data.
+func copyAgain(ctx context.Context, db *operator.Instance[postgres], pod *object.Pod) error {
+	if _, err := shell(ctx, db, pod, "touch /data/db/outdated"); err != nil {
+		return err
+	}
+	return db.Stop(ctx, pod)
 }
 
 // replace has the synced replica take over.
@@ -148,10 +171,15 @@ func overdue(since, now time.Time, limit time.Duration) (time.Time, bool) {
 	return since, time.Since(since) > limit
 }
 
-// sql returns the columns of the one row of a query. A server has three seconds to answer.
+// sql returns the columns of the one row of a query.
 func sql(ctx context.Context, db *operator.Instance[postgres], pod *object.Pod, query string) ([]string, error) {
+	out, err := shell(ctx, db, pod, `exec /usr/lib/postgresql/*/bin/psql -XAtqh /tmp -U postgres -c "$0"`, query)
+	return strings.Split(out, "|"), err
+}
+
+// shell runs a script with its arguments in a pod, which has three seconds to answer.
+func shell(ctx context.Context, db *operator.Instance[postgres], pod *object.Pod, script ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	out, err := db.Exec(ctx, pod, "/bin/sh", "-c", `exec /usr/lib/postgresql/*/bin/psql -XAtqh /tmp -U postgres -c "$0"`, query)
-	return strings.Split(out, "|"), err
+	return db.Exec(ctx, pod, append([]string{"/bin/sh", "-c"}, script...)...)
 }

@@ -16,7 +16,7 @@ namespace "databases" {}
 resource_type "postgres" {
   source     = "./postgres"
   controller = "deployment/databases/operator"
-  controls   = ["primary", "synced", "fenced", "silent", "created", "ready"]
+  controls   = ["primary", "synced", "fenced", "silent", "created", "history", "ready"]
 }
 
 deployment "operator" {

@@ -56,8 +56,16 @@ func TestReconcile(t *testing.T) {
 		{"its successor knows the new primary", postgres{Replicas: 2, Primary: 1, Synced: -1, Fenced: 9}, []*object.Pod{pod(0, 12, notReady), pod(1, 6)}, map[int]string{1: "t||"}, "1 -1 9 false; 1: SELECT pg_promote()"},
 		{"a third one is a replica", postgres{Replicas: 3, Primary: 1, Synced: -1, Fenced: 9}, []*object.Pod{pod(1, 6), pod(2, 7)}, map[int]string{1: "t||", 2: "t||"}, "1 -1 9 false; 1: SELECT pg_promote()"},
 		{"fewer members: the primary is to be one that stays", postgres{Replicas: 1, Primary: 1, Synced: 0}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{1: "f|member0|member0 streaming sync"}, "0 -1 0 true"},
-		{"a replica does not follow for too long", postgres{Replicas: 2, Primary: 1, Synced: -1, Silent: ago(time.Hour)}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{0: "t||", 1: "f||"},
-			"1 -1 0 true; 0: rm -f /data/db/standby.signal; kill -INT 1"},
+		{"a replica does not follow for too long", postgres{Replicas: 2, Primary: 1, Synced: -1, Silent: ago(time.Hour)}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{0: "f", 1: "f||"},
+			"1 -1 0 true; 0: touch /data/db/outdated; stop 0"},
+		{"it gets a minute", postgres{Replicas: 2, Primary: 1, Synced: -1}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{0: "f", 1: "f||"}, "1 -1 0 true"},
+		{"a former primary does not", postgres{Replicas: 2, Primary: 1, Synced: -1}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{0: "t", 1: "f||"}, "1 -1 0 true; 0: touch /data/db/outdated; stop 0"},
+		{"the primary's data was given up", postgres{Replicas: 2, Synced: -1, Created: true, Silent: ago(time.Hour)}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{0: "empty", 1: "15|t"}, "1 -1 0 false"},
+		{"restored: a later timeline wins", postgres{Replicas: 2, Synced: 1, Fenced: 3, History: "old"}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{0: "19|f", 1: "25|t"}, "1 -1 0 false"},
+		{"restored: the replica is ahead", postgres{Replicas: 2, Synced: -1, History: "old"}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{0: "13|f", 1: "15|t"}, "1 -1 0 false"},
+		{"restored: a current primary stays", postgres{Replicas: 2, Synced: 1, History: "old"}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{0: "15|f", 1: "15|t"}, "0 -1 0 false"},
+		{"restored: the primary is empty", postgres{Replicas: 2, Synced: -1, History: "old"}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{0: "empty", 1: "15|t"}, "1 -1 0 false"},
+		{"restored: a silent member may have more", postgres{Replicas: 2, Synced: 1, Silent: ago(time.Hour), History: "old"}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{1: "15|t"}, "0 1 0 false"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var done []string
@@ -67,6 +75,11 @@ func TestReconcile(t *testing.T) {
 						return "", errors.New("no answer")
 					}
 					what := command[len(command)-1]
+					if asked, empty := strings.HasPrefix(what, "test "), c.answers[p.Spec.Ordinal] == "empty"; asked != empty {
+						return "", errors.New("exit code 1")
+					} else if empty {
+						return "", nil
+					}
 					if !strings.Contains(what, "pg_is_in_recovery") {
 						done = append(done, fmt.Sprintf("; %d: %s", p.Spec.Ordinal, what))
 					}

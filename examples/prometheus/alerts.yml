@@ -256,6 +256,36 @@ groups:
           summary: "The verification of backup {{ $labels.namespace }}/{{ $labels.name }} has failed."
           runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthbackupdamaged
 
+      - alert: BerthBackupRetentionFailed
+        expr: max without (instance, master) (berth_backup_retention_failed) == 1
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Backup {{ $labels.namespace }}/{{ $labels.name }} has not removed its expired backups."
+          runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthbackupretentionfailed
+
+      - alert: BerthBackupStoreEmptied
+        expr: time() - max without (instance, master) (berth_backup_emptied_timestamp_seconds) <= 24 * 3600
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The store of backup {{ $labels.namespace }}/{{ $labels.name }} has lost its earlier backups."
+          runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthbackupstoreemptied
+
+      - alert: BerthBackupNeverVerified
+        expr: time() > max without (instance, master) (berth_backup_verification_deadline_timestamp_seconds)
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Backup {{ $labels.namespace }}/{{ $labels.name }} has never been verified."
+          runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthbackupneververified
+
       - alert: BerthBackupOverdue
         expr: |
           time() > max without (instance, master) (berth_backup_deadline_timestamp_seconds)

@@ -1,11 +1,10 @@
 default:
-  image: golang:1
+  image: golang:1.26.6
   id_tokens:
     STAGING_ID_TOKEN: { aud: berth-staging }
     PRODUCTION_ID_TOKEN: { aud: berth-production }
   before_script:
-    - go install github.com/berthdev/berth/cmd/berth@main
-    - git fetch origin +main:refs/remotes/origin/main
+    - GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
 
 variables:
   GIT_DEPTH: "0"
@@ -30,7 +29,11 @@ preview:
   resource_group: pr-$CI_MERGE_REQUEST_IID
   environment: { name: preview/$CI_MERGE_REQUEST_IID, on_stop: close }
   script:
-    - ci/preview.sh apply
+    - ci/login.sh staging preview
+    - >-
+      berth apply --all stacks --environment "pr-$NUMBER" --var-file environments/preview.hclvars
+      --var "env=pr-$NUMBER" --auto-approve --timeout 30m
+    - berth output --all --environment "pr-$NUMBER"
 
 # GitLab starts this job when the merge request is merged or closed. Its branch may be gone by
 # then, so the job clones main.
@@ -45,37 +48,53 @@ close:
   environment: { name: preview/$CI_MERGE_REQUEST_IID, action: stop }
   variables: { GIT_STRATEGY: empty }
   before_script:
-    - go install github.com/berthdev/berth/cmd/berth@main
     - git clone --depth 1 --branch main "$CI_REPOSITORY_URL" .
+    - GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
   script:
-    - ci/preview.sh destroy
+    - ci/login.sh staging preview
+    - berth destroy --environment "pr-$NUMBER" --destroy-data --auto-approve
 
 staging:
   stage: deploy
   rules:
     - if: $CI_PIPELINE_SOURCE == "push" && $CI_COMMIT_BRANCH == "main"
-      changes: ["stacks/**/*", environments/staging.hclvars, environments/production.hclvars]
   resource_group: staging
   environment: staging
   script:
-    - ci/deploy.sh staging
-    - ci/promote.sh ci/gitlab.sh propose
+    - ci/login.sh staging deploy
+    - >-
+      berth apply --all stacks --environment staging --var-file environments/staging.hclvars
+      --release-into release.json --auto-approve --if-latest origin/main --timeout 30m
+    - ci/promote.sh ci/gitlab.sh
 
 production:
   stage: deploy
   rules:
     - if: $CI_PIPELINE_SOURCE == "push" && $CI_COMMIT_BRANCH == "main"
-      changes: [environments/production.commit, environments/production.images.json]
   resource_group: production
   environment: production
   script:
-    - ci/deploy.sh production
+    - ci/login.sh production deploy
+    - >-
+      test ! -e environments/production.json ||
+      berth apply --all stacks --environment production --var-file environments/production.hclvars
+      --release environments/production.json --auto-approve --if-latest origin/main --timeout 30m
 
-drift:
+drift-production:
   stage: test
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule"
   script:
-    - ci/drift.sh production || status=$?
-    - ci/drift.sh staging
-    - exit "${status:-0}"
+    - ci/login.sh production drift
+    - >-
+      test ! -e environments/production.json ||
+      berth plan --all stacks --environment production --var-file environments/production.hclvars
+      --release environments/production.json --detailed-exitcode
+
+drift-staging:
+  stage: test
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule"
+  script:
+    - ci/login.sh staging drift
+    - berth plan --all stacks --environment staging --var-file environments/staging.hclvars --detailed-exitcode

@@ -18,6 +18,14 @@ berth -C access apply --var "env=$env" --var "cluster=$cluster" --auto-approve
 berth secret public-key >"environments/$env.pub"
 printf 'BERTH_ADDR=%s\nBERTH_PIN=%s\n' "$2" "$pin" >"environments/$env.env"
 
+# The jobs install the version that runs here: a tag, or the commit in 0.1.0-dev.TIME+COMMIT.
+version=$(berth version --json | sed -n 's/.*"berth": *"\([^"]*\)".*/\1/p')
+case $version in
+*-dev | *dirty) echo "Berth $version cannot be installed. Write a tag or a commit of Berth to .berth-version." >&2 ;;
+*+*) echo "${version#*+}" >.berth-version ;;
+*) echo "v$version" >.berth-version ;;
+esac
+
 # bind FILE NAMESPACE writes the cluster's ID and an encrypted random password to a variable file.
 bind() {
 	password=$(od -An -N24 -tx1 /dev/urandom | tr -d ' \n' |

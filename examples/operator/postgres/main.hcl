@@ -25,6 +25,7 @@ variable "created" { default = false } # there is a database, so no member may m
 variable "synced" { default = -1 }     # index of the replica that has every confirmed row; -1: none
 variable "fenced" { default = 0 }      # the newest pod that may have written before that
 variable "silent" { default = {} }     # since when members have not answered, by index
+variable "history" { default = "" }    # the restores that the operator has dealt with
 variable "ready" { default = false }
 
 secret "admin" { data = { password = var.password } }
@@ -40,7 +41,8 @@ config_map "files" {
 }
 
 stateful_set "members" {
-  replicas = max(var.replicas, var.primary + 1) # the primary stays until another one writes
+  replicated = true
+  replicas   = max(var.replicas, var.primary + 1) # the primary stays until another one writes
 
   pod {
     labels = { app = "postgres" }

@@ -1,7 +1,8 @@
 #!/bin/sh
-# Usage: ci/github.sh comment|propose
+# Usage: ci/github.sh comment|propose|withdraw|sweep
 #
-# Posts plan.md as the one comment of the pull request $NUMBER, or proposes the promotion.
+# Posts plan.md as the one comment of the pull request $NUMBER, proposes or withdraws the
+# promotion, or destroys the previews of closed pull requests.
 set -eu
 
 case $1 in
@@ -20,5 +21,21 @@ propose)
 		gh pr create --base main --head promotion --title "Promote staging to production" \
 			--body "This release runs in staging. Merge it to deploy it to production."
 	fi
+	;;
+withdraw)
+	proposed=$(git ls-remote origin refs/heads/promotion)
+	[ -z "$proposed" ] || git push --delete origin promotion
+	;;
+sweep)
+	previews=$(berth get stacks --jq '[.items[].spec.environment // empty | select(test("^pr-[0-9]+$"))] | unique[]')
+	status=0
+	for env in $previews; do
+		case $(gh pr view "${env#pr-}" --json state --jq .state) in
+		OPEN) ;;
+		CLOSED | MERGED) berth destroy --environment "$env" --destroy-data --auto-approve || status=$? ;;
+		*) status=1 ;;
+		esac
+	done
+	exit "$status"
 	;;
 esac

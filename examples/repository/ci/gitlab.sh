@@ -1,7 +1,8 @@
 #!/bin/sh
-# Usage: ci/gitlab.sh comment|propose
+# Usage: ci/gitlab.sh comment|propose|withdraw
 #
-# Posts plan.md as the one comment of the merge request $NUMBER, or proposes the promotion.
+# Posts plan.md as the one comment of the merge request $NUMBER, or proposes or withdraws the
+# promotion.
 set -eu
 
 api() {
@@ -25,5 +26,9 @@ comment)
 propose)
 	git push --force -o merge_request.create -o merge_request.target=main \
 		-o merge_request.title="Promote staging to production" "$CI_REPOSITORY_URL" promotion
+	;;
+withdraw)
+	proposed=$(git ls-remote "$CI_REPOSITORY_URL" refs/heads/promotion)
+	[ -z "$proposed" ] || git push --delete "$CI_REPOSITORY_URL" promotion
 	;;
 esac

@@ -1,26 +1,29 @@
 #!/bin/sh
 # Plans a pull request, and writes the text of its comment to plan.md, also if a plan fails.
 set -eu
-. ci/lib.sh
+
+# GitLab checks out the source branch, whose plan would undo what main has gained since.
+git fetch --quiet origin main
+git -c user.name=pipeline -c user.email=pipeline@shop.example merge --quiet --no-edit FETCH_HEAD
 
 status=0
 : >plan.md
 
-# section TITLE plan_checkout|plan_release ENV
+# section TITLE ENV [FLAG...]
 section() {
-	login "$3" plan
 	printf '## %s\n\n' "$1" >>plan.md
-	"$2" "$3" --format markdown >>plan.md || status=$?
+	env=$2
+	shift 2
+	berth plan --all stacks --environment "$env" --var-file "environments/$env.hclvars" --format markdown "$@" >>plan.md || status=$?
 	echo >>plan.md
 }
 
-promoted=$(git diff --name-only origin/main...HEAD -- $production_paths)
-if [ -n "$promoted" ]; then
-	section "Production, after this merge" plan_release production
-else
-	section "Staging, after this merge" plan_checkout staging
-	# A new tag has not run in staging yet, so this plan cannot use the promoted digests.
-	section "Production, after the next promotion" plan_checkout production
+ci/login.sh staging plan
+section "Staging, after this merge" staging
+ci/login.sh production plan
+if [ -e environments/production.json ]; then
+	section "Production, after this merge" production --release environments/production.json
 fi
+section "Production, after the next promotion" production
 cat plan.md
 exit "$status"

@@ -1,24 +1,17 @@
 #!/bin/sh
-# Usage: ci/promote.sh COMMAND...
+# Usage: ci/promote.sh ci/github.sh|ci/gitlab.sh
 #
-# Commits the release that runs in staging to the branch "promotion": its commit and its image
-# digests. If production has another release, COMMAND proposes that branch for review.
+# Proposes release.json for production, on the branch "promotion". If it would change nothing, as
+# after a revert, an earlier proposal is withdrawn.
 set -eu
-. ci/lib.sh
+[ -e release.json ] || exit 0 # the deployment was left to a later job
 
-login staging plan
-stop_if_superseded "$staging_paths"
-berth image digests '*-staging' --out "$tmp/images.json"
-plan_checkout staging --detailed-exitcode || die "staging does not run this commit"
-commit=$(git rev-list -1 --first-parent HEAD -- $staging_paths)
-
-git checkout --quiet -B promotion origin/main
-echo "$commit" >environments/production.commit
-cp "$tmp/images.json" environments/production.images.json
-git add $production_paths
+ci/login.sh production promote
+berth promote release.json environments/production.json --all stacks --var-file environments/production.hclvars
+git add environments/production.json
 if git diff --cached --quiet; then
-	echo "This release has already been promoted."
-	exit 0
+	exec "$1" withdraw
 fi
-git -c user.name=pipeline -c user.email=pipeline@shop.example commit --quiet --message "Promote $commit to production"
-"$@"
+git checkout --quiet -B promotion
+git -c user.name=pipeline -c user.email=pipeline@shop.example commit --quiet --message "Promote $(git rev-parse --short HEAD) to production"
+exec "$1" propose

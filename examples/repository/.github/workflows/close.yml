@@ -1,9 +1,7 @@
 name: close
 
-# Unlike pull_request, this event also occurs for a pull request with merge conflicts. The job
-# checks out main, and must never run code of the pull request.
 on:
-  pull_request_target:
+  pull_request:
     types: [closed]
 
 concurrency: pr-${{ github.event.pull_request.number }}
@@ -17,6 +15,9 @@ jobs:
     permissions: { contents: read, id-token: write }
     steps:
       - uses: actions/checkout@v5
+        with: { ref: main } # the branch may be gone
       - uses: actions/setup-go@v6
-      - run: go install github.com/berthdev/berth/cmd/berth@main
-      - run: ci/preview.sh destroy
+        with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
+      - run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
+      - run: ci/login.sh staging preview
+      - run: berth destroy --environment "pr-$NUMBER" --destroy-data --auto-approve

@@ -3,7 +3,6 @@ name: production
 on:
   push:
     branches: [main]
-    paths: [environments/production.commit, environments/production.images.json]
 
 concurrency: { group: production, queue: max }
 
@@ -16,5 +15,11 @@ jobs:
       - uses: actions/checkout@v5
         with: { fetch-depth: 0 }
       - uses: actions/setup-go@v6
-      - run: go install github.com/berthdev/berth/cmd/berth@main
-      - run: ci/deploy.sh production
+        with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
+      - run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
+      - run: ci/login.sh production deploy
+      # The first promotion creates production.json.
+      - run: >-
+          test ! -e environments/production.json ||
+          berth apply --all stacks --environment production --var-file environments/production.hclvars
+          --release environments/production.json --auto-approve --if-latest origin/main --timeout 30m

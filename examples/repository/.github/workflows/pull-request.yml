@@ -16,7 +16,8 @@ jobs:
       - uses: actions/checkout@v5
         with: { fetch-depth: 0 }
       - uses: actions/setup-go@v6
-      - run: go install github.com/berthdev/berth/cmd/berth@main
+        with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
+      - run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
       - run: ci/check.sh
       - run: ci/plan.sh
       - run: ci/github.sh comment
@@ -31,5 +32,10 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
-      - run: go install github.com/berthdev/berth/cmd/berth@main
-      - run: ci/preview.sh apply
+        with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
+      - run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
+      - run: ci/login.sh staging preview
+      - run: >-
+          berth apply --all stacks --environment "pr-$NUMBER" --var-file environments/preview.hclvars
+          --var "env=pr-$NUMBER" --auto-approve --timeout 30m
+      - run: berth output --all --environment "pr-$NUMBER"

@@ -3,7 +3,6 @@ name: staging
 on:
   push:
     branches: [main]
-    paths: ["stacks/**", environments/staging.hclvars, environments/production.hclvars]
 
 # Without the queue, running an old job again would cancel a newer one that is waiting.
 concurrency: { group: staging, queue: max }
@@ -17,8 +16,12 @@ jobs:
       - uses: actions/checkout@v5
         with: { fetch-depth: 0 }
       - uses: actions/setup-go@v6
-      - run: go install github.com/berthdev/berth/cmd/berth@main
-      - run: ci/deploy.sh staging
-      - run: ci/promote.sh ci/github.sh propose
+        with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
+      - run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
+      - run: ci/login.sh staging deploy
+      - run: >-
+          berth apply --all stacks --environment staging --var-file environments/staging.hclvars
+          --release-into release.json --auto-approve --if-latest origin/main --timeout 30m
+      - run: ci/promote.sh ci/github.sh
         env:
           GH_TOKEN: ${{ github.token }}
