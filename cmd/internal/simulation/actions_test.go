@@ -208,7 +208,7 @@ func (w *world) showFiles(stack string, texts files) {
 }
 
 // planFiles plans a configuration.
-func (w *world) planFiles(title, stack string, texts files, onFailure string) *proposal {
+func (w *world) planFiles(title, stack string, texts files, onFailure string, targets ...string) *proposal {
 	w.showFiles(stack, texts)
 	return w.plan(title, func() (*plan.Request, error) {
 		cfg, err := w.masters.load(stack, texts)
@@ -216,7 +216,7 @@ func (w *world) planFiles(title, stack string, texts files, onFailure string) *p
 			return nil, err
 		}
 		d := desired.Of(cfg)
-		d.OnFailure = onFailure
+		d.OnFailure, d.Targets = onFailure, targets
 		return &plan.Request{Desired: &d}, nil
 	})
 }

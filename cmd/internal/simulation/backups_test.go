@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 )
 
@@ -25,10 +26,16 @@ type stores struct {
 	begun    map[string]time.Time // when a node has begun a task, by its ID
 	restored map[string]bool      // sources whose refill is complete
 	lost     map[string]bool      // sources that were made for a refill
+	saved    []storedCopy
+	down     string            // the store that cannot be reached
+	conceded bool              // the plan that is being carried out has said that newer data may exist
+	waiting  bool              // a volume may wait for a source
+	givenUp  map[string]int    // by the ID of the data, the last write before a plan said that it is lost
+	homes    map[string]string // by the ID of the data, the nodes of the records in the recovered state
 }
 
 func newStores() stores {
-	return stores{copies: map[string]string{}, begun: map[string]time.Time{}, restored: map[string]bool{}, lost: map[string]bool{}}
+	return stores{givenUp: map[string]int{}, homes: map[string]string{}, copies: map[string]string{}, begun: map[string]time.Time{}, restored: map[string]bool{}, lost: map[string]bool{}}
 }
 
 func (w *world) createBackupKeys() error {
@@ -61,7 +68,11 @@ func (w *world) runTask(m *machine, x *object.PersistentVolume, c *object.Change
 		c.SetStatus(x, &status)
 		return
 	}
-	if x.Spec.Shared && t.NeedsRest() && m.writerOf(x, w.now) != nil { // see isDisturbed in package agent
+	if t.Pause && !w.pauseWriters(m, x) {
+		m.wakeAt(w.now.Add(time.Second), w.now)
+		return
+	}
+	if x.Spec.Shared && !t.Pause && t.NeedsRest() && m.writerOf(x, w.now) != nil { // see isDisturbed in package agent
 		m.wakeAt(w.now.Add(time.Second), w.now)
 		return
 	}
@@ -86,6 +97,7 @@ func (w *world) runTask(m *machine, x *object.PersistentVolume, c *object.Change
 			w.counts["volume saved"]++
 			w.require("no backup is made of data that has yet to be restored", s.isComplete(x.Spec.Source.ID))
 			s.copies[status.Data.Saved.ID] = x.Spec.Source.DataID()
+			w.storeCopy(x, status.Data.Saved.ID)
 		}
 	case t.Backup.Refill:
 		w.counts["volume refilled"]++
@@ -93,7 +105,7 @@ func (w *world) runTask(m *machine, x *object.PersistentVolume, c *object.Change
 			w.require("a lost volume gets a consistent backup of its own data", fmt.Errorf("%s has the data %s, and gets %q", x.Ref(), x.Spec.Source.DataID(), have))
 		}
 		s.restored[x.Spec.Source.ID], m.changed = true, true
-		w.disks.write(x.Spec.Source.DataID(), x.Spec.Source.ID)
+		m.keep(x.Spec.Source)
 	}
 	c.SetStatus(x, &status)
 }
@@ -105,7 +117,7 @@ func (w *world) nothingWrites(x *object.PersistentVolume) error {
 		if x.Spec.Shared && m.isSilent() {
 			continue
 		}
-		if p := m.writerOf(x, w.now); p != nil {
+		if p := m.writerOf(x, w.now); p != nil && !(x.Spec.Task.Pause && m.name == x.Spec.Node && w.now.Before(p.running)) {
 			return fmt.Errorf("%s on %s writes %s", p.pod, m.name, x.Ref())
 		}
 	}
@@ -148,7 +160,7 @@ func (w *world) backupsEnd() error {
 	for x := range state.All[*object.PersistentVolume](w.state(), object.KindVolume) {
 		t, n := x.BackupTask(), slices.Index(nodeNames, x.Spec.Node)
 		switch {
-		case t == nil:
+		case t == nil, x.AwaitsSource() && (x.Spec.Restoration.Waits != "" || x.Destroyed()):
 		case t.Backup.Refill && (n < 0 || w.nodes[n].isSilent() || w.state().BackupWith(t.Backup.Copy.Store, x.Namespace) == nil):
 		case t.Do == object.VolumeFetch && w.nodes[n].isSilent():
 		default:
@@ -250,17 +262,19 @@ func (w *world) replace(m *machine) bool {
 	if !m.isSilent() {
 		m.disconnect(w.now, false)
 	}
-	m.processes, w.atRest = nil, false
+	m.processes, m.data, w.atRest = nil, nil, false
 	w.logf("node %s is destroyed", m.name)
 	w.pass(nodeTimeout + time.Second)
 	w.giveUpCopies(m)
 	v := w.state()
 	var c object.Changeset
 	var emptied []*object.PersistentVolume
+	restored, err := w.masters.restoreData(plan.DataRequest{Node: m.name})
+	w.require("a lost node can be removed", err)
 	for x := range v.VolumesOf(m.ref()) {
-		switch saved := x.NewestBackup(); {
+		switch {
 		case x.OnDisk() == "", x.SurvivesNode():
-		case saved != nil && !x.GoesWithNode() && v.BackupWith(saved.Store, x.Namespace) != nil:
+		case !x.GoesWithNode() && restores(v, restored, x):
 			after := x.Clone().(*object.PersistentVolume)
 			after.Spec.Task = &object.VolumeTask{Do: object.VolumeRestore, Backup: &object.VolumeBackup{Refill: true}}
 			c.Update(x, after)
@@ -283,17 +297,18 @@ func (w *world) replace(m *machine) bool {
 		w.history.lost[x.Ref()] = true
 	}
 	w.history.lost[m.ref()] = true
-	for x := range state.All[*object.PersistentVolume](w.state(), object.KindVolume) {
-		if was, ok := state.Find[*object.PersistentVolume](v, x.Ref()); ok && was.OnDisk() == m.name && !was.SurvivesNode() {
-			w.stores.lost[x.Spec.Source.ID] = true
-		}
-	}
 	w.pass(time.Second)
 	for p := range state.All[*object.Pod](v, object.KindPod) {
 		if p.Spec.Node == m.name && p.Owner.IsZero() {
 			w.history.evicted[p.Ref()] = true
 		}
 	}
+	w.join(m)
+	return true
+}
+
+// join adds a new machine with the name of a removed one.
+func (w *world) join(m *machine) {
 	join := object.Changeset{Author: "node/" + m.name}
 	if declared, ok := w.state().Get(m.ref()); ok { // a running revision has created it again
 		join.UpdateStatus(declared, m.register(w.now))
@@ -303,5 +318,4 @@ func (w *world) replace(m *machine) bool {
 	clear(m.images)
 	m.reconnect(w.now)
 	w.require("a new node can join", w.write(join))
-	return true
 }

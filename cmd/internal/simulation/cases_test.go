@@ -21,9 +21,11 @@ import (
 //
 //	apply STACK DIR [pause]  plan and apply the files below DIR, and wait until the cluster is at rest
 //	begin STACK DIR [pause]  the same without waiting
+//	target STACK DIR OBJECT  apply with --target, and wait
 //	all STACK=DIR... [&]     plan and apply several stacks together, and wait
 //	plan-all STACK=DIR...    only make that plan
 //	rollback STACK NUMBER [&] with &, without waiting
+//	forget STACK OBJECT      release an object, as berth state rm does
 //	scale WORKLOAD REPLICAS  a deployment by its name, or stateful_set/default/db
 //	save OPERATION OBJECT    make a plan of an operation: drain node/n1
 //	move VOLUME NODE [CLASS] [&]
@@ -118,6 +120,8 @@ func (s *script) do(command string, args []string) error {
 	switch command {
 	case "apply", "begin":
 		return s.apply(s.planFiles(command+" "+text, args[0], s.filesIn(args[1]), strings.Join(args[2:], "")))
+	case "target":
+		return s.apply(s.planFiles("target "+text, args[0], s.filesIn(args[1]), "", args[2]))
 	case "all", "plan-all":
 		texts := map[string]files{}
 		for _, arg := range args {
@@ -139,6 +143,12 @@ func (s *script) do(command string, args []string) error {
 			return err
 		}
 		return s.apply(s.plan("rollback "+text, fixed(plan.Request{Revision: &plan.Revision{Stack: args[0], Number: number}})))
+	case "forget":
+		ref, err := object.ParseRef(args[1])
+		if err != nil {
+			return err
+		}
+		return s.apply(s.plan("state rm "+text, fixed(plan.Request{Ownership: &plan.Desired{Stack: args[0], Cause: "rm", Removals: []plan.Removal{{Ref: ref}}}})))
 	case "scale":
 		replicas, err := strconv.Atoi(args[1])
 		if err != nil {

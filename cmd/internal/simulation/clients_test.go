@@ -29,7 +29,7 @@ type answer struct {
 func askEverything(v *state.Snapshot) map[request]answer {
 	out := map[request]answer{}
 	for s := range state.All[*object.Service](v, object.KindService) {
-		if s.Spec.Type != "external" && !s.Spec.Preview {
+		if s.Spec.Type != "external" {
 			port := append(slices.Clip(s.Spec.Ports), object.ServicePort{})[0]
 			_, err := connect(v, nil, s, port.Name)
 			out[request{to: s.Ref().String()}] = answer{s.Ref(), err}
@@ -38,7 +38,7 @@ func askEverything(v *state.Snapshot) map[request]answer {
 	for in := range state.All[*object.Ingress](v, object.KindIngress) {
 		for _, d := range in.Destinations() {
 			s, err := resolve(v, d.Service)
-			if err == nil && !s.Spec.Preview {
+			if err == nil {
 				var port object.ServicePort
 				if port, err = d.FindOpenPort(s); err == nil {
 					_, err = connect(v, nil, s, port.Name)
@@ -58,8 +58,9 @@ func askEverything(v *state.Snapshot) map[request]answer {
 // hasWork reports whether a pod is ready, and is not kept idle by a blue-green update.
 func hasWork(v *state.Snapshot, p *object.Pod) bool {
 	d, ok := state.Find[*object.Deployment](v, v.WorkloadOf(p))
-	if ok && d.Spec.Update.Strategy == "blue_green" && d.Status.Canary != nil && (d.Status.Canary.Set == p.Owner.Name) != (d.Status.Canary.Weight > 0) {
-		return false
+	if ok && d.Spec.Update.Strategy == "blue_green" && d.Status.Canary != nil {
+		st, set := &d.Status, p.Owner.Name // a set that was kept from the release before stays idle
+		ok = (st.Canary.Set == set) == (st.Canary.Weight > 0) && slices.Contains([]string{st.Canary.Set, st.Proven, st.Previous}, set)
 	}
 	return ok && serves(p) == 1
 }
@@ -96,12 +97,16 @@ func callServer(v *state.Snapshot, from *object.Pod) ([]*object.Pod, answer) {
 
 var (
 	errNoEndpoint = errors.New("no pod receives its traffic")
+	errPreview    = errors.New("a preview service answers only while the newest version is ready")
 	errDropped    = errors.New("a network policy drops the packets")
 )
 
 // connect returns the pods that answer at a port of a service, and an error if any connection can fail. from is nil
 // for a node.
 func connect(v *state.Snapshot, from *object.Pod, s *object.Service, port string) (servers []*object.Pod, err error) {
+	if s.Spec.Preview {
+		return nil, errPreview
+	}
 	all, ok := state.Find[*object.Endpoints](v, object.Ref{Kind: object.KindEndpoints, Namespace: s.Namespace, Name: s.Name})
 	if !ok {
 		return nil, errNoEndpoint
@@ -128,10 +133,12 @@ func connect(v *state.Snapshot, from *object.Pod, s *object.Service, port string
 
 // admits reports whether the rules for incoming packets let a pod or a node connect to a port of a pod.
 func admits(v *state.Snapshot, from, to *object.Pod, port int) bool {
-	n, _ := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: nodeNames[0]})
-	source, _, _ := strings.Cut(n.Spec.PodRange, "/")
+	var source string
 	if from != nil {
 		source = from.Status.Address
+	} else {
+		n, _ := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: nodeNames[0]})
+		source, _, _ = strings.Cut(n.Spec.PodRange, "/")
 	}
 	isolated := false
 	for r := range state.All[*object.PolicyRules](v, object.KindPolicyRules, state.InNamespace(to.Namespace)) {

@@ -10,11 +10,12 @@ import (
 
 // config is the configuration of one stack.
 type config struct {
-	stack   string
-	blocks  []*block
-	removed []removal
-	output  int    // the value of its output; 0: it has none
-	input   string // the stack whose output it reads, if any
+	stack     string
+	namespace string // of the objects that name none; "": the default one
+	blocks    []*block
+	removed   []removal
+	output    int    // the value of its output; 0: it has none
+	input     string // the stack whose output it reads, if any
 }
 
 // removal is a removed block of the language.
@@ -144,6 +145,14 @@ type project struct {
 
 func newProject() *project {
 	return &project{configs: []*config{{stack: "a"}, {stack: "b"}, {stack: "c"}}}
+}
+
+func (p *project) clone() *project {
+	out := &project{full: p.full, released: slices.Clone(p.released)}
+	for _, c := range p.configs {
+		out.configs = append(out.configs, c.clone())
+	}
+	return out
 }
 
 // blocks returns the blocks of all stacks.

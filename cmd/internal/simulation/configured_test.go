@@ -20,6 +20,9 @@ func nodesAreNotOvercommitted(v *state.Snapshot, events []state.Event) error {
 			continue
 		}
 		n, _ := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: is.Spec.Node})
+		if n.Status.Resync.Undecided() {
+			continue // after a recovery, the rows of the pods that it runs are added before the others are dropped
+		}
 		cpu, memory := n.Status.CPU, n.Status.Memory
 		for p := range v.PodsOn(n.Name) {
 			if t := v.Template(p); t != nil && !p.Terminal() {

@@ -28,9 +28,10 @@ var exempt = map[string]string{
 		NetworkSpec.cni NetworkSpec.proxy_protocol NetworkSpec.trusted_proxies NetworkSpec.upstream`,
 	"To a plan it is a reference to a service or a secret, like IngressPath.service and BasicAuth.secret.": `
 		IngressPath.backend IngressSpec.tls PodTemplate.registry_secrets`,
-	"Only restic reads it, and it changes in place.": `BackupKeep.daily BackupKeep.monthly BackupKeep.weekly BackupS3.ca BackupS3.region`,
-	"To a plan, udp is a claim like tcp.":            `IngressPort.protocol`,
-	"It is treated like udp.":                        `ContainerPort.protocol=sctp PolicyPort.protocol=sctp ServicePort.protocol=sctp`,
+	"It only decides when a store is read or written, and changes in place.": `BackupSpec.read_only BackupSpec.verify_schedule`,
+	"Only restic reads it, and it changes in place.":                         `BackupKeep.daily BackupKeep.monthly BackupKeep.weekly BackupS3.ca BackupS3.region`,
+	"To a plan, udp is a claim like tcp.":                                    `IngressPort.protocol`,
+	"It is treated like udp.":                                                `ContainerPort.protocol=sctp PolicyPort.protocol=sctp ServicePort.protocol=sctp`,
 	"It says how a check is measured, and the simulated leader lets all measurements over the network pass.": `
 		HTTPSource.body HTTPSource.ca HTTPSource.headers HTTPSource.json HTTPSource.method HTTPSource.password HTTPSource.status
 		HTTPSource.timeout HTTPSource.username PrometheusSource.ca PrometheusSource.headers PrometheusSource.password
@@ -38,7 +39,10 @@ var exempt = map[string]string{
 		SignalSource.metric=latency_p50 SignalSource.metric=latency_p90 SignalSource.metric=latency_p99`,
 	"It is about who may do what, and all requests come from an administrator. Package api has random tests of rights.": `
 		GrantSpec.host GrantSpec.kinds GrantSpec.may=exec GrantSpec.may=grant GrantSpec.may=write GrantSpec.needs_reason GrantSpec.until
+		GrantSpec.outputs GrantSpec.prometheus
 		IdentityProviderSpec.browser IdentityProviderSpec.ca ProviderLogin.groups_claim ProviderLogin.name_claim ProviderLogin.role ProviderLogin.ttl`,
+	"It only refuses a write, and has no effect on a rollout.":            `Quota.node_ports`,
+	"It holds pods back by the same code as the other limits of a quota.": `Quota.devices`,
 	"The simulated nodes have no network. Package controller tests the allotment of ranges.": `
 		NetworkSpec.node_bits NetworkSpec.pods NetworkSpec.services`,
 	"It needs a program outside of the masters, which package master asks with timeouts in real time.": `PodTemplate.scheduler`,

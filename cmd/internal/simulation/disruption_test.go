@@ -63,14 +63,17 @@ func isOutranked(v *state.Snapshot, victim *object.Pod) error {
 		}
 		return nil
 	}
-	priority := func(p *object.Pod) int {
+	priority := func(p, rival *object.Pod) int {
 		if limit := limitOf(p); limit != nil {
 			return min(*limit, v.Template(p).Priority)
+		}
+		if p.Namespace != rival.Namespace {
+			return 0
 		}
 		return v.Template(p).Priority
 	}
 	for p := range v.Pending() {
-		if t := v.Template(p); t != nil && t.Preempt && priority(p) > priority(victim) && (p.Namespace == victim.Namespace || limitOf(p) != nil) {
+		if t := v.Template(p); t != nil && t.Preempt && priority(p, victim) > priority(victim, p) {
 			return nil
 		}
 	}

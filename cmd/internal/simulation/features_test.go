@@ -136,7 +136,7 @@ var features = []feature{
 	{"ready time", 2, withRollout, inUpdate, []string{`min_ready_time = "4s"`}},
 	{"deadline", 2, withRollout, inUpdate, []string{`progress_deadline = "90s"`}},
 	{"history", 1, kinds(object.KindDeployment, object.KindJob), inObject, []string{"history = 1"}},
-	{"start", 6, kinds(object.KindStatefulSet), inObject, []string{`start = "together"`}},
+	{"start", 6, kinds(object.KindStatefulSet), inObject, []string{`start = "together"`, `replicated = true`, "start = \"together\"\nreplicated = true"}},
 	{"trigger", 16, kinds(object.KindJob), inObject, []string{
 		"manual = true",
 		"schedule = \"0 * * * *\"\ntime_zone = \"Europe/Berlin\"\nmissed = \"10m\"\noverlap = \"skip\"",

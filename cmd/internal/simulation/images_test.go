@@ -88,6 +88,8 @@ func (w *world) successorsHaveImages(events []state.Event) error {
 		workload := v.WorkloadOf(is)
 		if serves(was) == 1 && is.Spec.Stop && isReplacement(v, is) {
 			w.vacancies[workload] = append(w.vacancies[workload], vacancy{is, w.now})
+		} else if serves(is) > serves(was) && !lacksPods(v, workload) { // the others were surplus, and get no successors
+			delete(w.vacancies, workload)
 		}
 		at := slices.IndexFunc(w.vacancies[workload], func(x vacancy) bool {
 			return is.Created > x.pod.Version && (is.Owner.Kind == object.KindReplicaSet || x.pod.Name == is.Name || is.Home() == x.pod.Spec.Node)
@@ -109,6 +111,18 @@ func (w *world) successorsHaveImages(events []state.Event) error {
 func isReplacement(v *state.Snapshot, p *object.Pod) bool {
 	x, ok := state.Find[object.Workload](v, v.WorkloadOf(p))
 	if !ok || !strings.HasPrefix(p.ChangedBy, "controller/") || p.ChangedBy == "controller/node" || strings.HasPrefix(p.Spec.StopWhy, "a task of") {
+		return false
+	}
+	if set, ok := v.Get(p.Owner); ok && p.Spec.StopWhy == "scaled down" && set.Head().Version <= x.Head().Version {
+		return false // its replica set was scaled down before a person changed the workload again
+	}
+	return lacksPods(v, x.Ref())
+}
+
+// lacksPods reports whether a workload has fewer ready pods than it wants.
+func lacksPods(v *state.Snapshot, workload object.Ref) bool {
+	x, ok := state.Find[object.Workload](v, workload)
+	if !ok {
 		return false
 	}
 	want, _ := x.Pods()

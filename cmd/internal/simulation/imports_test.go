@@ -8,6 +8,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/cluster/state"
 )
 
 const followsImports = "pods run the newest import after an apply, and the former image after a rollback"
@@ -60,6 +61,9 @@ func (a actor) rebuild() {
 		return a.commit(p) && firstUnhealthy(a.state(), p.revisions) == nil && !reportsDegraded(a.state(), p.revisions, b.ref())
 	}
 	workload, _ := a.state().Get(b.ref())
+	if workload.Head().Stack != c.stack {
+		return // its move to this stack was reverted, so no plan of this stack concerns it
+	}
 	namespace, image := oneOf(a.dice, "", b.ref().Namespace), mainImage(object.TemplateOf(workload))
 	if len(object.Reaches(workload)) > 0 {
 		namespace = ""
@@ -75,7 +79,18 @@ func (a actor) rebuild() {
 		return
 	}
 	a.counts["import applied"]++
-	a.require(followsImports, a.runsBuild(is, "rebuilt"))
+	applied, ok := state.Find[object.Workload](a.state(), b.ref())
+	if !ok {
+		return // the apply has destroyed it
+	}
+	build := "rebuilt"
+	if namespace != "" && len(object.Reaches(applied)) > 0 || slices.ContainsFunc(applied.Template().Containers, func(c object.Container) bool { return c.Image == image && c.Pull == "always" }) {
+		build = "" // the registry defines the tag
+	}
+	if want, _ := applied.Pods(); want == 0 {
+		return
+	}
+	a.require(followsImports, a.runsBuild(is, build))
 	if succeeds(a.plan("berth -C "+c.stack+" rollback", fixed(plan.Request{Revision: &plan.Revision{Stack: c.stack, Number: before.Spec.Number}}))) {
 		a.require(followsImports, a.runsBuild(is, ""))
 	}

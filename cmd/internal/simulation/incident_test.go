@@ -118,7 +118,7 @@ func (a actor) pushThrough(title string, b *block, request func() (*plan.Request
 		}
 		a.concessions.StopFirst = strings.Contains(flags, "--stop-first")
 		a.concessions.SkipSteps = a.concessions.SkipSteps || strings.Contains(flags, "--skip-steps")
-		if p, before = a.plan(title+" as advised", request), a.state(); p == nil || !changesOnlyImage(p.plan, b.ref()) {
+		if p, before = a.plan(title+" as advised", request), a.state(); p == nil || !changesOnlyImage(p.plan, b.ref()) || aborted && !a.canRunAgain(b.ref()) {
 			return false
 		}
 		p.apply.AllowUnplaced = strings.Contains(flags, "--allow-unplaced")

@@ -391,9 +391,14 @@ func withoutSizes(o object.Object) object.Object {
 // bystandersAreUntouched holds for every write of a controller: a revision changes no object of
 // another stack unless one plan moves it between the two, and other controllers change nothing that a configuration declares.
 func bystandersAreUntouched(v *state.Snapshot, x write) error {
-	stack, together := "", map[string]bool{}
+	stack, together, takenFrom := "", map[string]bool{}, map[object.Ref]string{}
 	if rev, ok := state.Find[*object.Revision](v, x.key); ok {
 		stack = rev.Spec.Stack
+		for _, c := range rev.Spec.Changes {
+			if c.Op == object.OpDelete { // it renames or replaces an object of the other stack
+				takenFrom[c.Ref] = c.Leaves
+			}
+		}
 		for other := range state.All[*object.Revision](v, object.KindRevision) {
 			together[other.Spec.Stack] = together[other.Spec.Stack] || other.Spec.Plan != "" && other.Spec.Plan == rev.Spec.Plan
 		}
@@ -406,7 +411,7 @@ func bystandersAreUntouched(v *state.Snapshot, x write) error {
 		if !ok || !o.Head().Owner.IsZero() || o.Head().Stack == "" || o.Head().Stack == stack {
 			continue
 		}
-		if together[o.Head().Stack] && !c.Object.IsZero() && c.Object.Head().Stack == stack {
+		if from := o.Head().Stack; together[from] && (c.Object.IsZero() && takenFrom[c.Ref] == from || !c.Object.IsZero() && c.Object.Head().Stack == stack) {
 			continue
 		}
 		if d := difference(withoutAssigned(o), withoutAssigned(c.Object.Object)); d != "" && !isClassOfMove(v, o, c.Object.Object) {

@@ -110,6 +110,7 @@ func (w *world) commitProposed() bool {
 	for i, x := range writes {
 		batch[i] = x.changes
 		w.require("bystander stacks are untouched", bystandersAreUntouched(l.seen, x))
+		w.require("a backup keeps majorities and budgets", backupKeepsAvailability(l.seen, x.changes))
 		w.require("a rollout keeps its unavailable", rolloutKeepsItsLimit(l.seen, x, w.history.lowest))
 	}
 	for i, err := range w.commit(batch) {
@@ -166,7 +167,7 @@ const (
 // work does everything that is due at the current time.
 func (w *world) work() {
 	index := w.state().Index()
-	for n := 0; w.failure == nil && (w.round() || w.measureChecks() || w.controlInstances() || w.doStoreSteps() || w.autoscale()); n++ {
+	for n := 0; w.failure == nil && (w.round() || w.measureChecks() || w.controlInstances() || w.doStoreSteps() || w.resyncNodes() || w.chooseSources() || w.autoscale()); n++ {
 		if n > mostRounds {
 			var writers []string
 			for _, x := range w.leader.proposed {

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -39,6 +40,9 @@ type masters struct {
 	server      *api.Server
 	keys        *seal.Keyring
 	admin       *tls.ConnectionState
+	team        *tls.ConnectionState // a user who has only what grants allow
+	caller      *tls.ConnectionState // one of those two
+	nodes       map[string]*tls.ConnectionState
 	log         bytes.Buffer
 	directory   string            // has a directory for each stack
 	onDisk      map[string]string // the texts of the files in it
@@ -71,12 +75,22 @@ func newMasters(t *testing.T) *masters {
 	admin, err := issue("admin", string(object.RoleAdmin)).ClientTLS(pki.RoleMaster, "").GetClientCertificate(&tls.CertificateRequestInfo{})
 	check(err)
 	m := &masters{admin: &tls.ConnectionState{PeerCertificates: []*x509.Certificate{admin.Leaf}}, directory: t.TempDir(), onDisk: map[string]string{}}
+	team, err := issue(teamName, string(object.RoleUser)).ClientTLS(pki.RoleMaster, "").GetClientCertificate(&tls.CertificateRequestInfo{})
+	check(err)
+	m.caller, m.team = m.admin, &tls.ConnectionState{PeerCertificates: []*x509.Certificate{team.Leaf}}
+	m.nodes = map[string]*tls.ConnectionState{}
+	for _, name := range nodeNames {
+		node, err := issue(name, string(object.RoleNode)).ClientTLS(pki.RoleMaster, "").GetClientCertificate(&tls.CertificateRequestInfo{})
+		check(err)
+		m.nodes[name] = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{node.Leaf}}
+	}
 	m.keys, err = seal.Import("", []byte(keyring))
 	check(err)
 	m.server, err = api.New(api.Config{
-		Name: "m1", Version: "simulated", Cluster: m, Forecast: m.forecast, Policies: &policy.Engine{}, Types: &hcl.Types{},
+		Name: "m1", Version: "simulated", Cluster: m, Backups: storeLister{masters: m}, Forecast: m.forecast, Policies: &policy.Engine{}, Types: &hcl.Types{},
 		CA: ca, Identity: issue("m1", pki.RoleMaster), Keys: m.keys, Now: m.LastContact,
 		LastReport: func(string) (time.Time, uint64) { return m.world.now, 0 }, // no time passes during a request
+		Dial:       func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("there is no network") },
 		Log:        slog.New(slog.NewTextHandler(&m.log, &slog.HandlerOptions{Level: slog.LevelError})),
 	})
 	check(err)
@@ -113,6 +127,7 @@ func (m *masters) Propose(_ context.Context, c object.Changeset) (uint64, error)
 
 func (m *masters) Snapshot() *state.Snapshot                 { return m.world.state() }
 func (m *masters) LastContact() time.Time                    { return m.world.now }
+func (*masters) Heartbeat(string, uint64)                    {}
 func (*masters) Format() int                                 { return object.Format }
 func (*masters) Knows(object.Ref, any) error                 { return nil }
 func (*masters) Barrier(context.Context) error               { return nil }
@@ -124,17 +139,34 @@ func (*masters) Masters() []object.Master {
 	return []object.Master{{Name: "m1", Alive: true, Voter: true}}
 }
 
-// call sends a request to the server as an administrator, and returns the answer or the refusal.
+// Watch returns a log without events, so a watch ends when it has sent the existing objects.
+func (*masters) Watch(uint64) (api.Watch, error) { return endedLog{}, nil }
+
+type endedLog struct{}
+
+func (endedLog) Close() {}
+func (endedLog) Next(context.Context) ([]state.Event, error) {
+	return nil, &object.Error{Code: object.CodeGone, Message: "the log has ended"}
+}
+
+// call sends a request to the server, by default as an administrator, and returns the answer or the refusal.
 func (m *masters) call(method, path, media string, body []byte) (*httptest.ResponseRecorder, error) {
+	return m.callAs(m.caller, method, path, media, body)
+}
+
+func (m *masters) callAs(who *tls.ConnectionState, method, path, media string, body []byte) (*httptest.ResponseRecorder, error) {
 	r, err := http.NewRequest(method, path, bytes.NewReader(body))
 	if err != nil {
 		return nil, m.defect(err)
 	}
-	r.TLS, r.Header = m.admin, http.Header{"Content-Type": {media}, "Accept": {media}}
+	r.TLS, r.Header = who, http.Header{"Content-Type": {media}, "Accept": {media}}
 	r.Header.Set(object.FormatHeader, strconv.Itoa(object.Format))
 	answer := httptest.NewRecorder()
 	m.log.Reset()
 	m.server.ServeHTTP(answer, r)
+	if who == m.team {
+		m.world.require(readsOnlyGranted, revealsNothing(method+" "+path, body, answer.Body.Bytes()))
+	}
 	if answer.Code < http.StatusBadRequest {
 		return answer, nil
 	}

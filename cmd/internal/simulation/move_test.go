@@ -96,6 +96,7 @@ func (w *world) runCopies(m *machine, c *object.Changeset) {
 			w.noteSurprise()
 		case last:
 			d.content[to], d.unusable[to] = d.content[x.Spec.Source.ID], ""
+			m.keep(move.To.Source)
 		}
 		if !slices.ContainsFunc(c.Changes, func(y object.Change) bool { return y.Ref == x.Ref() }) {
 			c.SetStatus(x, &status)
@@ -205,7 +206,7 @@ func (w *world) giveUpCopies(m *machine) {
 // noDataIsLost holds at rest.
 func (w *world) noDataIsLost() error {
 	for x := range state.All[*object.PersistentVolume](w.state(), object.KindVolume) {
-		if x.Destroyed() || x.Refilling() || x.Spec.Move.Halts() {
+		if x.Destroyed() || x.Refilling() || x.Unclaimed() || x.Spec.Move.Halts() {
 			continue
 		}
 		if err := w.disks.isNewest(&x.Spec.Source); err != nil {

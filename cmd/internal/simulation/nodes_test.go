@@ -36,12 +36,14 @@ type machine struct {
 	released  bool                 // it cannot pull ahead
 	silent    time.Time            // since when it is cut off from the masters; zero: it is connected
 	processes []*process
-	changed   bool      // its pods have changed since it last looked
-	next      time.Time // when something happens on it next; zero: nothing will
+	data      map[string]object.VolumeSource // the complete copies that it has or has had, by their IDs
+	changed   bool                           // its pods have changed since it last looked
+	next      time.Time                      // when something happens on it next; zero: nothing will
 }
 
 // process is a pod on a machine.
 type process struct {
+	row      *object.Pod
 	pod      object.Ref
 	created  uint64
 	workload object.Ref
@@ -88,7 +90,7 @@ func (m *machine) register(now time.Time) *object.Node {
 	return &object.Node{
 		Meta: object.Meta{Kind: object.KindNode, Name: m.name, Labels: map[string]string{"zone": zone}},
 		Status: object.NodeStatus{
-			Condition: object.NodeReady, Since: now, CPU: 4000, Memory: 8 << 30, Pods: 110, Devices: devicesOfNodes[m.name], PullsAhead: !m.released,
+			Condition: object.NodeReady, Since: now, CPU: 4000, Memory: 8 << 30, Pods: 110, Devices: devicesOfNodes[m.name], PullsAhead: !m.released, PausesPods: !m.released,
 			Attributes: map[string]string{object.FormatAttribute: strconv.Itoa(object.Format), "kernel": "6.12.0"},
 		},
 	}
@@ -125,7 +127,7 @@ func (w *world) runNodes() bool {
 		m.changed, m.next = false, time.Time{}
 		c := object.Changeset{Author: "node/" + m.name}
 		w.updateCondition(m, &c)
-		if !m.isSilent() {
+		if !m.isSilent() && !w.state().Resync(m.name).Undecided() {
 			w.runAgent(m, &c)
 		}
 		if !c.Empty() {
@@ -147,7 +149,7 @@ func (m *machine) wakeAt(t, now time.Time) {
 // updateCondition does what the leader does with the heartbeats of a node.
 func (w *world) updateCondition(m *machine, c *object.Changeset) {
 	n, ok := state.Find[*object.Node](w.state(), m.ref())
-	if !ok {
+	if !ok || n.Status.Resync != "" {
 		return
 	}
 	condition := object.NodeReady
@@ -204,7 +206,7 @@ func (w *world) runAgent(m *machine, c *object.Changeset) {
 			if x = m.processes[i]; x.created != p.Created {
 				continue // the earlier pod of this name has to end first
 			}
-		} else if !p.Spec.Stop && w.stores.waitsForRefill(p) {
+		} else if !p.Spec.Stop && (w.stores.waitsForRefill(p) || w.refusesData(m, p)) {
 			if p.Status.Phase != object.PodStarting {
 				c.SetStatus(p, &object.PodStatus{Phase: object.PodStarting, Since: w.now})
 			}
@@ -221,6 +223,7 @@ func (w *world) runAgent(m *machine, c *object.Changeset) {
 		if status := statusOf(v, p, x, w.now); status.Phase != p.Status.Phase || status.Ready != p.Status.Ready || status.Reason != p.Status.Reason {
 			c.SetStatus(p, &status)
 			if status.Phase == object.PodSucceeded || status.Ready && !x.finite && !x.broken {
+				x.workload = workloadOf(v, p) // it may have been renamed since the start
 				w.writeMarkers(x)
 			}
 		}
@@ -240,7 +243,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 		return nil
 	}
 	x := &process{
-		pod: p.Ref(), workload: workloadOf(v, p), created: p.Created, running: w.now.Add(m.startTime), cutOff: t.StopWhenCutOff.D(),
+		row: p, pod: p.Ref(), workload: workloadOf(v, p), created: p.Created, running: w.now.Add(m.startTime), cutOff: t.StopWhenCutOff.D(),
 		locked: setting(v, p, "SERVER") != "",
 		broken: w.isBroken(p, t) || w.down[mainImage(t)] || w.failsOnCopy(p), finite: p.IsRun() || p.Owner.IsZero() && t.RunsToEnd(),
 	}
@@ -266,6 +269,10 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 	w.require("a marker in a volume is there at every later start", w.markersAreFound(x))
 	w.require("no pod starts before its backup is restored", w.stores.hasItsData(p))
 	w.require("a pod starts on the only current copy of its data", w.startsOnNewestData(p))
+	w.require("an empty member starts beside one with data", w.hasDonor(p))
+	for _, mount := range p.Spec.Volumes {
+		m.keep(mount.Source)
+	}
 	m.processes = append(m.processes, x)
 	return x
 }

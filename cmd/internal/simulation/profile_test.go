@@ -48,6 +48,8 @@ func (w *world) slowDown() {
 func (w *world) runTimeOf(p *object.Pod) time.Duration {
 	if job, ok := state.Find[*object.Job](w.state(), p.Owner); ok && w.profile.slow && job.Spec.ByApply() && (job.Spec.Timeout == 0 || job.Spec.Timeout.D() > slowRun) {
 		return slowRun
+	} else if ok && w.profile.slow && job.Spec.ByApply() && job.Status.Took.D() >= slowRun && w.watch != nil && w.watch.plan.Forecast.Outcome == "failed" {
+		w.watch.disturbed = true // no forecast can know that the job has become faster along with its new timeout
 	}
 	return runTime
 }

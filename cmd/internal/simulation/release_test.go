@@ -54,8 +54,18 @@ func isLosingPods(v *state.Snapshot, at object.Ref) bool {
 	e, ok := state.Find[*object.Endpoints](v, object.Ref{Kind: object.KindEndpoints, Namespace: at.Namespace, Name: at.Name})
 	return ok && slices.ContainsFunc(e.Spec.Ready, func(x object.Endpoint) bool {
 		p, ok := state.Find[*object.Pod](v, object.Ref{Kind: object.KindPod, Namespace: at.Namespace, Name: x.Pod})
-		return !ok || p.Spec.Stop || v.Leaving(p)
+		return !ok || p.Spec.Stop || v.Leaving(p) || isRestarting(v, v.WorkloadOf(p))
 	})
+}
+
+// isRestarting reports whether a workload is in a rollout that may stop all its pods.
+func isRestarting(v *state.Snapshot, workload object.Ref) bool {
+	w, ok := state.Find[object.Workload](v, workload)
+	if !ok || !workload.Kind.Rolls() {
+		return false
+	}
+	want, _ := w.Pods()
+	return w.Health().State == object.HealthWaits && mayLack(v, w) >= want
 }
 
 // couldRestart reports whether a pod could start again as it is: its constraints hold, its namespace is within its
@@ -86,6 +96,11 @@ func (w *world) isHealthy(v *state.Snapshot, plan *object.Plan) bool {
 			}
 		}
 	}
+	for set := range state.All[*object.ReplicaSet](v, object.KindReplicaSet) {
+		if set.Owner.IsZero() && set.Spec.Replicas > 0 && hasBrokenImage(&set.Spec.Pod) { // it has no rollout, so its older pods hide that
+			return false
+		}
+	}
 	for s := range v.List(object.KindStack) {
 		if rev, ok := v.NewestRevision(s.Head().Name); ok && rev.Status.Phase == object.RevisionFailed {
 			return false
@@ -106,6 +121,9 @@ func (w *world) followRelease(events []state.Event) {
 	}
 	r.noteReverts(v)
 	for req, a := range askEverything(v) {
+		if errors.Is(a.err, errPreview) {
+			delete(r.before, req)
+		}
 		shown := errors.Is(a.err, errNoEndpoint) && (r.showsGap(a.at) || r.stopsAll[a.at]) || errors.Is(a.err, errDropped) && r.showsDenial(v, a.at)
 		if a.err != nil && r.failed[req] == nil && !shown {
 			r.failed[req] = fmt.Errorf("at %s, a request from %s to %s failed: %w", w.now.Sub(epoch), cmp.Or(req.from, "a node"), req.to, a.err)

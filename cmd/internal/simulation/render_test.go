@@ -39,7 +39,11 @@ func (p *project) renderTogether(c *config, cluster *state.Snapshot) files {
 func (r *renderer) render() files {
 	c := r.config
 	r.files, r.written = files{}, map[int]bool{}
-	main := fmt.Sprintf("berth { stack = %q }\n", c.stack) + r.file(false)
+	main := fmt.Sprintf("berth { stack = %q }\n", c.stack)
+	if c.namespace != "" {
+		main = fmt.Sprintf("berth {\nstack = %q\nnamespace = %q\n}\n", c.stack, c.namespace)
+	}
+	main += r.file(false)
 	if module := r.file(true); module != "" {
 		r.files["parts/main.hcl"] = module
 		main += "module \"parts\" { source = \"./parts\" }\n"

@@ -136,6 +136,9 @@ func (s *scenario) run(m *masters) (w *world) {
 		actor{world: w, dice: newDice(s.salt, scenarioLength, 3), id: scenarioLength + 1, waits: true}.handleIncident()
 		actor{world: w}.finish()
 		actor{world: w, dice: newDice(s.salt, scenarioLength, 4), id: scenarioLength + 3, waits: true}.rebuild()
+		if d := newDice(s.salt, scenarioLength, 5); d.percent(*disasterPercent) {
+			actor{world: w, dice: d, id: scenarioLength + 4, waits: true}.surviveDisaster()
+		}
 	}
 	return w
 }
@@ -238,7 +241,7 @@ func checkEverythingHappened(t *testing.T, total counts) {
 		"move done", "move failed", "move cancelled", "class changed", "volume saved", "volume refilled",
 		"scaled up", "scaled down", "count fits the load", "pod preempted", "budget used",
 		applicationAction.name, "login failed", "request followed", "revert on a healthy cluster",
-		"fix on a degraded cluster", "rollback of a fix", "scale-up on call", "advice followed", "image pulled ahead", "successor followed", "import applied",
+		"fix on a degraded cluster", "rollback of a fix", "scale-up on call", "advice followed", "image pulled ahead", "successor followed", "import applied", "recovery",
 	}
 	for _, x := range edits {
 		names = append(names, x.name)

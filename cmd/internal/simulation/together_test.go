@@ -131,6 +131,7 @@ func movesKeepPods(x *watch) error {
 		c := &x.plan.Changes[i]
 		restarted := slices.ContainsFunc(x.plan.Effects.Restarts, func(r object.Restart) bool { return r.Workload == c.Ref }) ||
 			slices.ContainsFunc(x.plan.Forecast.Preempted, func(p object.Preemption) bool { return p.Workload == c.Ref })
+		restarted = restarted || c.Moved() && c.Ref.Kind == object.KindStatefulSet // its members get new names
 		if c.Leaves() != "" && c.OnlyOwns() && !restarted && !x.troubled[c.Ref] && x.stopped[c.Ref]+x.started[c.Ref] > 0 {
 			return fmt.Errorf("%s only moved from the stack %s, and %d of its pods stopped and %d started", c.Ref, c.Leaves(), x.stopped[c.Ref], x.started[c.Ref])
 		}

@@ -126,6 +126,7 @@ func (w *world) commit(batch []object.Changeset) []error {
 	w.require("enough pods receive traffic", haveServers(v, w.leastServers))
 	w.followMarkers(v, events)
 	w.followMoves(events)
+	w.followSources(events)
 	w.followScaling(events)
 	w.followDisruptions(before, events)
 	w.observeHistory(before, events)
@@ -194,6 +195,9 @@ func describe(o object.Object) string {
 		text := fmt.Sprintf("node=%s writer=%s destroyed=%t", x.Spec.Node, x.Spec.Writer.Pod, x.Destroyed())
 		if x.HasTask() {
 			text += fmt.Sprintf(" task=%s live=%t granted=%t", x.Spec.Task.Do, x.Spec.Task.Live, x.Spec.Task.Granted)
+		}
+		if r := x.Spec.Restoration; r != nil {
+			text += fmt.Sprintf(" source=%s epoch=%d rejoining=%t pending=%t %s", x.Spec.Source.ID, x.Spec.Source.Epoch, x.Rejoining(), r.Pending, r.Waits)
 		}
 		if m := x.Spec.Move; m != nil {
 			text += fmt.Sprintf(" move to %s: %s %s", m.Destination(), m.Phase, m.Message)
