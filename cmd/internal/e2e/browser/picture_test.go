@@ -59,8 +59,11 @@ func TestPicture(t *testing.T) {
 	p.sees(`market, revision 2\s+running`)
 	p.sees(`deployment\.mail`)
 	p.look(1200, "light")
+	// Nodes below the viewport have only an estimated height.
+	p.do(chromedp.Evaluate[chromedp.Void](`document.querySelectorAll("#nodes article").forEach((e) => (e.style.contentVisibility = "visible"))`))
+	p.sees(`n9\s+\d pods`)
 	height := ask(p, chromedp.Evaluate[int64]("document.documentElement.scrollHeight"))
-	p.do(chromedp.EmulateViewport(1200, height, chromedp.EmulateScale(1.5)))
+	p.do(chromedp.EmulateViewport(1200, height, chromedp.EmulateScale(1.25)))
 	shot := ask(p, func(ctx context.Context, tab *chromedp.Target) ([]byte, error) {
 		r, err := cdp.Call(ctx, tab, cdpage.CaptureScreenshot, cdpage.CaptureScreenshotParams{})
 		return r.Data, err
@@ -154,7 +157,7 @@ func pictured(t *testing.T) *dashboard.Dashboard {
 	out.Status.Leader = "m1"
 	v := store.Snapshot()
 	requested := map[string]object.Resource{}
-	for _, kind := range append(object.Workloads(), object.KindNode, object.KindService, object.KindEndpoints, object.KindRevision, object.KindVolume) {
+	for _, kind := range append(object.Workloads(), object.KindNode, object.KindService, object.KindEndpoints, object.KindRevision, object.KindVolume, object.KindStack) {
 		for o := range v.List(kind) {
 			o = o.Clone()
 			switch o := o.(type) {

@@ -45,6 +45,7 @@ func TestDistributionKernel(t *testing.T) {
 	}{
 		{"AppArmor", machineCluster.checkAppArmor},
 		{"NFS", machineCluster.checkNFS},
+		{"backup", machineCluster.checkSquashedBackup},
 		{"WireGuard", machineCluster.checkWireGuard},
 		{"growth", machineCluster.checkGrowth},
 		{"memory", machineCluster.checkMemory},

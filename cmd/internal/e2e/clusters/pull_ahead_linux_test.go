@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -133,5 +134,19 @@ func TestPodsServeWhileImagesArrive(t *testing.T) {
 	dir = filepath.Join(filepath.Dir(c.dir), "site")
 	writeFile(t, filepath.Join(dir, "main.hcl"), privateSingle)
 	c.must(0, apply("web:1")...)
-	servesUntilRepaired(registrytest.Faults{Password: "two"}, "refuses access", "deployment/web", "node", "drain", newest().Spec.Node, "--allow-outage")
+	drained := newest().Spec.Node
+	servesUntilRepaired(registrytest.Faults{Password: "two"}, "refuses access", "deployment/web", "node", "drain", drained, "--allow-outage")
+
+	// The emptier node lacks the image of the last good release, and the registry is down when the next one fails.
+	registry.Set(registrytest.Faults{})
+	c.must(0, append(apply("web:2"), "--pin-images", "auto")...)
+	c.must(0, "node", "uncordon", drained)
+	registry.Set(registrytest.Faults{Down: true})
+	writeFile(t, filepath.Join(dir, "main.hcl"), strings.Replace(privateSingle, `args  = ["web"]`, `command = ["/missing"]`, 1))
+	out := c.must(4, "-C", dir, "apply", "--auto-approve", "--var", "image="+registry.Host+"/web:1")
+	answer, err := (&http.Client{Timeout: e2e.Patience}).Get("http://" + newest().Status.Address + ":8080/healthz")
+	if err != nil || !strings.Contains(out.stdout, "-> "+drained) {
+		t.Fatalf("the release should go to %s, and the pod should answer after its revert: %v\n%s%s", drained, err, out.stdout, out.stderr)
+	}
+	answer.Body.Close()
 }

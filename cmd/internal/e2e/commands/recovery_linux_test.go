@@ -320,7 +320,7 @@ backup "all" {
 		t.Fatal("a failed recovery has created the data directory")
 	}
 
-	s.has(s.must(from(store, "--lost-nodes", saved+","+unsaved)...), "db-0-data: is restored before its pods start; its backup is of",
+	s.has(s.must(from(store, "--lost-nodes", saved+","+unsaved)...), "db-0-data: is restored before its pods start\\s+Source: +backup",
 		"db-1-data: was on "+unsaved+", and it has no backup; .*berth node remove "+unsaved+" --off --destroy-data")
 	lost := map[string]*siteNode{saved: s.nodes[saved], unsaved: s.nodes[unsaved]}
 	delete(s.nodes, saved)

@@ -141,9 +141,13 @@ deployment "web" {
 		{1, "berth dev up --simulate --split a,b", "Error: A simulated cluster has no network"},
 		{1, "mkdir -p mine/logs && berth dev up --simulate --dir mine", "Error: …"},
 		{0, "test -d mine/logs && ! test -e mine/dev.json && rm -r mine", ""},
-		{0, "berth dev up --simulate --masters 1 --node-timeout 15s", "Its masters are real, and its nodes are simulated: no container runs."},
+		{1, "berth dev up --simulate --name ../up", `Error: "../up" cannot be the name of a simulated cluster…`},
+		{0, "berth dev up --simulate --name production-eu --masters 1 --node-timeout 15s", "Its masters are real, and its nodes are simulated: no container runs."},
 		{1, "berth dev down --name other", "Nothing was changed.…"},
 		{0, "berth apply --auto-approve", "Note: this cluster is simulated. No container runs…\nApply complete!…"},
+		// As after a login, the certificates are not in the directory of the cluster.
+		{0, `cp -r "$BERTH_DEV_DIR/m1/admin" "$HOME/login" && sed "s|$BERTH_DEV_DIR/m1/admin|$HOME/login|g" "$HOME/.berth/config" >"$HOME/other" &&
+			grep -q /login/ "$HOME/other" && berth --config "$HOME/other" plan`, "Note: this cluster is simulated.…"},
 		{cli.ExitCommand, "berth exec deployment/web -- sh", "Error: Node n1 is simulated and runs no containers, so there is no container to run a program in"},
 		{0, "berth node drain n1", ""},
 		{0, "berth dev stop n2 --kill", "n2 has lost power."},

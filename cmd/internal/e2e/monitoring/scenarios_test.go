@@ -97,6 +97,13 @@ var scenarios = []scenario{
 
 	{"backup fails", func(w *world) { w.backup.Status.Failure = "unreachable" }, []string{"BerthBackupFailed"}, "The last run of backup.nightly in shop failed"},
 	{"backup is damaged", func(w *world) { w.backup.Status.Damage = "bad pack" }, []string{"BerthBackupDamaged"}, "backup.nightly in shop is damaged"},
+	{"retention fails", func(w *world) { w.backup.Status.Retention = "locked" }, []string{"BerthBackupRetentionFailed"}, "backup.nightly in shop has not removed its expired backups"},
+	{"store was emptied", func(w *world) { w.backup.Status.Emptied = w.ago(time.Hour) }, []string{"BerthBackupStoreEmptied"}, "The store of backup.nightly in shop has lost its backups"},
+	{"store was never verified", func(w *world) { w.backup.Status.Filled = w.ago(9 * day) }, []string{"BerthBackupNeverVerified"}, "backup.nightly in shop has never been verified"},
+	{name: "store was filled again last week", change: func(w *world) { w.backup.Status.Emptied, w.backup.Status.Filled = w.ago(7*day), w.ago(7*day) }},
+	{name: "store is read-only", change: func(w *world) {
+		w.backup.Spec, w.backup.Status = object.BackupSpec{ReadOnly: true}, object.BackupStatus{Filled: w.ago(9 * day)}
+	}},
 	{"backup is two hours late", func(w *world) { w.backup.Status.Good = w.ago(day) }, []string{"BerthBackupOverdue"}, "backup.nightly in shop is overdue"},
 	{name: "backup has run for two hours", change: func(w *world) {
 		w.backup.Status.Good, w.backup.Status.Run = w.ago(day), &object.BackupRun{Step: object.BackupVolumes}

@@ -98,13 +98,16 @@ func (w *scriptWorld) runJob(ts *testscript.TestScript, neg bool, args []string)
 	w.ci.mu.Unlock()
 }
 
-// setEnvironment gives the job the claim that GitHub takes from its key "environment".
-func (c *ci) setEnvironment(name string) {
+// setClaims gives the job the claims that GitHub takes from its key "environment", and from the event if it is known.
+func (c *ci) setClaims(environment, event string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.job, "environment")
-	if name != "" {
-		c.job["environment"] = name
+	if environment != "" {
+		c.job["environment"] = environment
+	}
+	if event != "" {
+		c.job["event_name"] = event
 	}
 }
 

@@ -72,7 +72,7 @@ func (w *scriptWorld) runWorkflow(ts *testscript.TestScript, neg bool, args []st
 			continue
 		}
 		ran++
-		w.ci.setEnvironment(job.Environment)
+		w.ci.setClaims(job.Environment, known["github.event_name"])
 		r.start(w, name, job.Permissions)
 		for _, env := range []map[string]string{flow.Env, job.Env} {
 			r.set(env)

@@ -25,7 +25,7 @@ END
 # The single quotes are intended: mmdebstrap passes the root directory to each hook as $1.
 mmdebstrap --quiet --variant=apt --format=directory --dpkgopt=force-unsafe-io \
 	--include=linux-image-amd64,systemd-sysv,udev,kmod,dbus,procps,apparmor,busybox-static,curl \
-	--include=containerd,runc,iptables,iproute2,e2fsprogs,nfs-kernel-server \
+	--include=containerd,runc,iptables,iproute2,e2fsprogs,nfs-kernel-server,restic \
 	--essential-hook='mkdir -p "$1/etc/initramfs-tools/conf.d" && printf "MODULES=list\nRESUME=none\nFSTYPE=ext4\n" >"$1/etc/initramfs-tools/conf.d/small"' \
 	--essential-hook='mkdir -p "$1/usr/share/initramfs-tools/modules.d" && printf "virtio_pci\nvirtio_blk\next4\n" >"$1/usr/share/initramfs-tools/modules.d/small"' \
 	--customize-hook="upload $unit /etc/systemd/system/test.service" \
