@@ -107,7 +107,7 @@ func setKeepsReadyPods(v *state.Snapshot, set *object.ReplicaSet, x write) error
 }
 
 // drainWaitsForReplacements holds for a deployment whose pods can run side by side. With a disruption budget, it does
-// not wait for replacements that fit on no node; followDisruptions checks that the budget holds.
+// not wait for replacements that have no room; followDisruptions checks that the budget holds.
 func drainWaitsForReplacements(v *state.Snapshot, set *object.ReplicaSet, x write) error {
 	d, ok := state.Find[*object.Deployment](v, set.Owner)
 	if !ok || mayLack(v, d) >= d.Replicas() || len(set.Spec.Pod.Persistent())+len(set.Spec.Pod.WritesDirectories()) > 0 {
@@ -124,6 +124,12 @@ func drainWaitsForReplacements(v *state.Snapshot, set *object.ReplicaSet, x writ
 			return ok && c.Ref == p.Ref() && next.Spec.Stop && isVoluntary(next)
 		}) {
 			drained += serves(p)
+		}
+	}
+	if ns, ok := state.Find[*object.Namespace](v, object.Ref{Kind: object.KindNamespace, Name: set.Namespace}); ok && d.Spec.Budget != nil {
+		used := v.UsageIn(set.Namespace)
+		if cpu, memory := set.Spec.Pod.Asks(); !ns.Spec.Quota.Covers(object.Quota{Pods: used.Pods + 1, CPU: used.CPU + cpu, Memory: used.Memory + memory}) {
+			unplaceable++
 		}
 	}
 	if drained > 0 && ready-drained < set.Spec.Replicas-unplaceable {

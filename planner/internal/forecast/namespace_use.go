@@ -141,6 +141,9 @@ func (t *namespaceUses) updateShortage(v *state.Snapshot, r object.Ref) bool {
 	}
 	want, _ := set.Pods()
 	missing := want - v.PodSet(r).Count(state.PodLive)
+	if r.Kind == object.KindReplicaSet { // it replaces pods before they leave
+		missing += v.PodSet(r).Count(state.PodLeaving)
+	}
 	if missing <= 0 {
 		return false
 	}

@@ -67,7 +67,7 @@ func showDrain(s *cli.Session, p *object.Plan) error {
 	warnings := planview.BlockedFindings(f.Blocked, object.SeverityWarning)
 	if len(f.Unplaced) > 0 && slices.ContainsFunc(f.Stays, func(x object.Placement) bool { return x.Workload.IsZero() }) {
 		warnings = append(warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "The drain would wait for room",
-			Detail: "A pod whose replacement fits on no node keeps running, unless a disruption budget allows its stop. " + stopAdvice})
+			Detail: "A pod whose replacement fits on no node or exceeds a quota keeps running, unless a disruption budget allows its stop. " + stopAdvice})
 	}
 	s.Diagnose(warnings)
 	return nil
