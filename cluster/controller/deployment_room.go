@@ -91,10 +91,14 @@ func (r *deploymentReconciler) makeRoom(in rollout.Input, step *rollout.Step, ma
 	old := slices.DeleteFunc(slices.Clone(r.versions), func(x *version) bool { return x == r.wanted })
 	last := -1
 	for i, x := range old {
+		needed := x.ready
+		if x == r.provenVersion() && r.isSwitchGated() { // without its last pod, the new version would get the connections
+			needed = max(needed, 1)
+		}
 		if in.Keep && step.Old[i] > 0 { // a blue-green update has taken their connections
 			step.Old[i], step.Changed = step.Old[i]-1, true
-		} else if x.ready < step.Old[i] {
-			step.Old[i], step.Changed = x.ready, true
+		} else if needed < step.Old[i] {
+			step.Old[i], step.Changed = needed, true
 		} else if step.Old[i] > 0 && (in.Zone == nil || in.Zone.Old[i].Size > 0) {
 			last = i
 		}
@@ -111,9 +115,14 @@ func (r *deploymentReconciler) makeRoom(in rollout.Input, step *rollout.Step, ma
 
 // mayMixVersions reports whether new pods may take the connections of old ones that make room for them.
 func (r *deploymentReconciler) mayMixVersions() bool {
+	b := r.status.Baseline
+	return r.d.Spec.Update.Strategy != "blue_green" || b.Concessions.StopFirst && !r.isSwitchGated() || b.Revert || r.provenVersion() == nil
+}
+
+// isSwitchGated reports whether a blue-green update depends on a promotion or on checks.
+func (r *deploymentReconciler) isSwitchGated() bool {
 	b, sw := r.status.Baseline, r.d.Spec.Update.Switch()
-	gated := !b.Concessions.SkipSteps && (sw.Manual || len(sw.Checks)+len(sw.ChecksAfter) > 0)
-	return r.d.Spec.Update.Strategy != "blue_green" || b.Concessions.StopFirst && !gated || b.Revert || r.provenVersion() == nil
+	return r.d.Spec.Update.Strategy == "blue_green" && !b.Concessions.SkipSteps && !b.Revert && (sw.Manual || len(sw.Checks)+len(sw.ChecksAfter) > 0)
 }
 
 // noteRoomMade records that the step which is being taken makes room.
