@@ -7,10 +7,10 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// mayLeave reports whether a plan may take a stack out of a running sequence. The stack must have finished its part.
-// A sequence that moves objects between its stacks, or changes a resource type, can be reverted only as a whole.
-func mayLeave(v *state.Snapshot, r *object.Revision, p *object.Plan) bool {
-	if p.Several() || !r.HasRolled() {
+// mayLeave reports whether a plan of one stack may take it out of a running sequence. The stack must have finished
+// its part. A sequence that moves objects between its stacks, or changes a resource type, can be reverted only as a whole.
+func mayLeave(v *state.Snapshot, r *object.Revision) bool {
+	if !r.HasRolled() {
 		return false
 	}
 	for other := range state.All[*object.Revision](v, object.KindRevision) {
@@ -34,6 +34,6 @@ func checkPostponed(r *object.Revision, p *object.Plan) error {
 		return nil
 	}
 	e := object.Errorf(object.CodeConflict, r.Ref(), "is rolled out in a sequence with other stacks, which may use %s until they have rolled", p.Changes[i].Address)
-	e.Revision, e.Hint = r.Ref(), "Apply only the fix, with --target. Or wait: berth rollout status --stack "+r.Spec.Stack
+	e.Revision, e.Hint = r.Ref(), "Apply only the fix, with --target and without --all. Or wait: berth rollout status --stack "+r.Spec.Stack
 	return e
 }

@@ -235,11 +235,14 @@ func checkSequences(v *state.Snapshot, p *object.Plan) error {
 			e.Hint = "Apply that stack with its objects first, and then move them."
 			return e
 		case !ok || r.Status.Phase.Final():
-		case r.RollsInSequence() && mayLeave(v, r, p):
+		case r.RollsInSequence() && !p.Several() && mayLeave(v, r):
 			return checkPostponed(r, p)
 		case r.RollsInSequence():
 			e := object.Errorf(object.CodeConflict, r.Ref(), "is rolled out in a sequence with other stacks, which %s started at %s; until that has ended, %s takes no other change", r.Spec.Author, r.Spec.Time.UTC().Format(time.RFC3339), stack)
 			e.Revision, e.Hint = r.Ref(), fmt.Sprintf("Wait for it: berth rollout status --stack %s. Or revert all its stacks: berth rollout abort --stack %[1]s", stack)
+			if mayLeave(v, r) {
+				e.Hint = fmt.Sprintf("The stack %s has finished its part, so it can take a fix alone, without --all.\n%s", stack, e.Hint)
+			}
 			return e
 		case i > 0 && len(p.Then) > 0, gives[stack]:
 			e := object.Errorf(object.CodeConflict, r.Ref(), "is still being applied, and this plan changes the stack %s together with others", stack)

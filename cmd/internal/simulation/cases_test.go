@@ -177,6 +177,9 @@ func (s *script) do(command string, args []string) error {
 		return s.apply(s.saved[len(s.saved)-1])
 	case "refused":
 		_, err := s.masters.apply(&s.saved[len(s.saved)-1].apply)
+		if e := new(object.Error); errors.As(err, &e) {
+			return contains(e.Error()+" "+e.Hint, text)
+		}
 		return contains(fmt.Sprint(err), text)
 	case "fails":
 		if s.planFiles("plan "+text, args[0], s.filesIn(args[1]), "") != nil {
