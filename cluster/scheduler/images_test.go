@@ -31,8 +31,11 @@ func TestRecordsOfImagesDecideTheNode(t *testing.T) {
 		record := object.Changeset{Author: "test", Time: t0}
 		record.Create(object.NewImageRecord(c.record, t0))
 		w.apply(record)
-		if got := places(s.Place(w.v(), t0, 0)); got != c.want {
+		round := s.Place(w.v(), t0, 0)
+		if got := places(round); got != c.want {
 			t.Errorf("%s: the round placed %q, want %q", name, got, c.want)
+		} else if got == "" && !strings.HasPrefix(round.Unplaced[0].Advice(), "Build the image for the platform") {
+			t.Errorf("%s: the advice is %q", name, round.Unplaced[0].Advice())
 		}
 	}
 }

@@ -3,6 +3,7 @@ package forecast
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/berthdev/berth/cluster/clustertest/seeds"
@@ -65,5 +66,15 @@ func TestPeaksOfNamespacesAreWhatIsCounted(t *testing.T) {
 				t.Errorf("%+v, counted %+v", got, peak)
 			}
 		})
+	}
+}
+
+func TestImportedImagesCountTowardsThePeak(t *testing.T) {
+	c := newCluster(t, 1)
+	c.create(object.NewImageRecord(object.ImageRecordSpec{Namespace: "default", Digest: "sha256:" + strings.Repeat("a", 64),
+		Import: &object.ImageImport{Blobs: []object.ImageBlob{{Digest: "sha256:" + strings.Repeat("b", 64), Size: 3 << 20}}}}, c.now))
+	c.deploy("tenants", &object.Namespace{Meta: object.Meta{Kind: object.KindNamespace, Name: "default"}, Spec: object.NamespaceSpec{Quota: &object.Quota{Storage: 1 << 30}}})
+	if got := c.plan("shop", deployment("web", "i:1", 1)).Forecast.Namespaces; len(got) != 1 || got[0].Peak.Storage != 3<<20 {
+		t.Errorf("the peaks are %+v, want 3Mi of storage", got)
 	}
 }
