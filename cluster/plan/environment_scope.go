@@ -13,64 +13,71 @@ import (
 type Members map[string][]*object.Revision
 
 // Missing returns the members that are not among the stacks of a request, which are given with their directories.
-// gone reports whether the request would have had all of them if they were still declared. Otherwise, it is for a
-// part of the environment and destroys none.
-func (e *Environment) Missing(members Members, directories map[string]string) (names []string, gone bool) {
+// former has the revisions of the members that were destroyed.
+//
+// whole reports whether the request is for the whole environment, so that the missing members are gone. That needs
+// evidence: the request must cover the directory of the last whole release, and each missing member must have been in
+// that release or come from a directory that the request covers. Deleted revisions can only take evidence away.
+func (e *Environment) Missing(members Members, former []*object.Revision, directories map[string]string) (names []string, whole bool) {
+	var home object.Source // of the last whole release
+	var since uint64
+	for _, r := range slices.Concat(append(slices.Collect(maps.Values(members)), former)...) {
+		if e.releasedWhole(r) && r.Created > since {
+			home, since = r.Spec.Release.Source, r.Created
+		}
+	}
+	rel, inside := within(home, e.Source)
+	atHome := e.covers(home) || !inside && home.Commit == "" && e.isCopy(members, directories)
+	whole = !inside || rel == "." // a request with all members may move the environment, but not into a subdirectory
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		if _, sent := directories[name]; !sent {
+			last := e.LastRelease(members[name])
+			names = append(names, name)
+			whole = whole && atHome && (last.Created <= since || e.released(last) && e.covers(last.Spec.Release.Source))
+		}
+	}
+	return names, whole || e.From == e.Name || e.Destroy && e.Source.Directory == ""
+}
+
+// LastRelease returns the revision that shows where the configuration of a member is.
+func (e *Environment) LastRelease(newestFirst []*object.Revision) *object.Revision {
+	return newestFirst[max(0, slices.IndexFunc(newestFirst, func(r *object.Revision) bool {
+		return e.released(r) && r.Spec.Membership != object.MembershipEnds
+	}))]
+}
+
+// Shallow reports whether the request comes from a shallow clone, which does not show what repository it belongs to.
+func (e *Environment) Shallow() bool { return shallow(e.Source) }
+
+func shallow(s object.Source) bool { return s.Commit != "" && s.Repository == "" }
+
+func (e *Environment) released(r *object.Revision) bool {
+	return r.Spec.Release.Environment == e.Name && r.Spec.Cause == "apply"
+}
+
+func (e *Environment) releasedWhole(r *object.Revision) bool {
+	return e.released(r) && !r.Spec.Release.Partial && r.Status.Phase != object.RevisionReverted
+}
+
+// covers reports whether a directory is known to be that of the request, or below it.
+func (e *Environment) covers(dir object.Source) bool {
+	_, inside := within(e.Source, dir)
+	return inside && !shallow(e.Source) && !shallow(dir)
+}
+
+// isCopy reports whether the whole environment was released from a copy of the request's directory. Without git, only
+// the places of their stacks show that.
+func (e *Environment) isCopy(members Members, directories map[string]string) bool {
 	places := map[string]bool{}
 	for _, dir := range directories {
 		if rel, ok := relative(e.Source.Directory, dir); ok && (rel != "." || len(members) == 1) {
 			places[rel] = true
 		}
 	}
-	var complete uint64 // the last release of the whole environment
-	sameRoot, below := false, false
-	for _, revisions := range members {
-		for _, r := range revisions {
-			if e.released(r) && !r.Spec.Release.Partial && r.Created > complete {
-				rel, inside := within(r.Spec.Release.Source, e.Source)
-				complete, sameRoot, below = r.Created, inside && rel == ".", inside
-			}
-		}
-	}
-	for _, revisions := range members {
-		sameRoot = sameRoot || !below && slices.ContainsFunc(revisions, func(r *object.Revision) bool { return e.isCopy(r, places) })
-	}
-	gone = true
-	for _, name := range slices.Sorted(maps.Keys(members)) {
-		if _, sent := directories[name]; !sent {
-			last := e.LastRelease(members[name])
-			_, inside := within(e.Source, last.Spec.Source)
-			names, gone = append(names, name), gone && (inside || sameRoot && e.joined(members[name]) <= complete)
-		}
-	}
-	return names, gone || e.From == e.Name || e.Destroy && e.Source.Directory == ""
-}
-
-// LastRelease returns the revision that shows where the configuration of a member is.
-func (e *Environment) LastRelease(newestFirst []*object.Revision) *object.Revision {
-	return newestFirst[max(0, slices.IndexFunc(newestFirst, e.released))]
-}
-
-func (e *Environment) released(r *object.Revision) bool {
-	return r.Spec.Release.Environment == e.Name && r.Spec.Cause == "apply" && r.Spec.Membership != object.MembershipEnds
-}
-
-// joined returns the state index at which a stack became a member, or 0 if that revision was deleted.
-func (e *Environment) joined(newestFirst []*object.Revision) uint64 {
-	for _, r := range newestFirst {
-		if e.released(r) && r.Spec.Membership == object.MembershipJoins {
-			return r.Created
-		}
-	}
-	return 0
-}
-
-// isCopy reports whether a revision was released from a copy of the request's directory. Without git, only the
-// places of their stacks show that.
-func (e *Environment) isCopy(r *object.Revision, places map[string]bool) bool {
-	root := r.Spec.Release.Source
-	rel, ok := relative(root.Directory, r.Spec.Source.Directory)
-	return e.released(r) && !r.Spec.Release.Partial && (root.Path == "" || e.Source.Path == "") && ok && places[rel]
+	return e.Source.Commit == "" && slices.ContainsFunc(slices.Concat(slices.Collect(maps.Values(members))...), func(r *object.Revision) bool {
+		rel, ok := relative(r.Spec.Release.Source.Directory, r.Spec.Source.Directory)
+		return e.releasedWhole(r) && ok && places[rel]
+	})
 }
 
 // within returns the path from one directory to another in or below it, which may be in another checkout.
@@ -78,7 +85,7 @@ func within(root, dir object.Source) (string, bool) {
 	switch {
 	case root.Repository != "" && dir.Repository != "" && root.Repository != dir.Repository:
 		return "", false
-	case root.Path != "" && dir.Path != "":
+	case root.Commit != "" && dir.Commit != "":
 		return relative(path.Join("/", root.Path), path.Join("/", dir.Path))
 	}
 	return relative(root.Directory, dir.Directory)

@@ -9,7 +9,7 @@ import (
 
 func TestMissingMembers(t *testing.T) {
 	git := func(repository, dir string) object.Source {
-		return object.Source{Directory: path.Join("/checkout", dir), Path: dir, Repository: repository}
+		return object.Source{Directory: path.Join("/checkout", dir), Path: dir, Repository: repository, Commit: "c"}
 	}
 	plain := func(dir string) object.Source { return object.Source{Directory: dir} }
 	joins := func(index uint64, root object.Source, dir string, partial bool) []*object.Revision {
@@ -23,6 +23,11 @@ func TestMissingMembers(t *testing.T) {
 	both := func(root object.Source) Members {
 		return Members{"web": joins(1, root, "apps/web", false), "db": joins(1, root, "db", false)}
 	}
+	// Garbage collection has deleted the revision with which the stack joined.
+	old := func(revisions []*object.Revision) []*object.Revision {
+		revisions[0].Spec.Membership = ""
+		return revisions
+	}
 	stacks := git("one", "stacks")
 	for name, c := range map[string]struct {
 		members Members
@@ -31,7 +36,7 @@ func TestMissingMembers(t *testing.T) {
 		gone    bool
 	}{
 		"the same directory":                  {both(stacks), stacks, "apps/web", true},
-		"a shallow clone":                     {both(stacks), git("", "stacks"), "apps/web", true},
+		"a shallow clone":                     {both(stacks), git("", "stacks"), "apps/web", false},
 		"the directory above":                 {both(stacks), git("one", "."), "stacks/apps/web", true},
 		"a subdirectory":                      {both(stacks), git("one", "stacks/apps"), "web", false},
 		"a name with the same prefix":         {both(stacks), git("one", "stacks/d"), "apps/web", false},
@@ -41,9 +46,14 @@ func TestMissingMembers(t *testing.T) {
 		"a subdirectory with the same layout": {both(plain("/1")), plain("/1/new"), "apps/web", false},
 		"a directory that has moved":          {Members{"db": joins(1, stacks, "db", false), "web": joins(2, git("one", "infra"), "web", false)}, git("one", "infra"), "web", true},
 		"a member from elsewhere":             {Members{"web": joins(1, stacks, "web", false), "db": joins(2, git("two", "stacks"), "db", true)}, stacks, "web", false},
+		"an old member from elsewhere":        {Members{"web": joins(1, stacks, "web", false), "db": old(joins(60, git("two", "stacks"), "db", true))}, stacks, "web", false},
+		"an old member from here":             {Members{"web": joins(1, stacks, "web", false), "db": old(joins(60, stacks, "db", true))}, stacks, "web", true},
+		"a member from a shallow clone":       {Members{"web": joins(1, stacks, "web", false), "db": joins(2, git("", "stacks"), "db", true)}, stacks, "web", false},
+		"two shallow clones":                  {both(git("", "stacks")), git("", "stacks"), "apps/web", false},
+		"a subdirectory that had all members": {Members{"web": joins(1, stacks, "apps/web", false), "db": joins(2, git("one", "stacks/apps"), "db", true)}, git("one", "stacks/apps"), "web", false},
 	} {
 		e := Environment{Name: "prod", Source: c.root}
-		missing, gone := e.Missing(c.members, map[string]string{"web": path.Join(c.root.Directory, c.web)})
+		missing, gone := e.Missing(c.members, nil, map[string]string{"web": path.Join(c.root.Directory, c.web)})
 		if len(missing) != 1 || missing[0] != "db" || gone != c.gone {
 			t.Errorf("%s: missing %v, gone %t", name, missing, gone)
 		}

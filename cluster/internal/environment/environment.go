@@ -21,8 +21,9 @@ type environment struct {
 	v       *state.Snapshot
 	name    string
 	members plan.Members
-	former  []string // members that were destroyed
-	last    int      // the number of the newest release
+	former  []string           // members that were destroyed
+	past    []*object.Revision // of the former members
+	last    int                // the number of the newest release
 }
 
 func find(v *state.Snapshot, name string) environment {
@@ -35,7 +36,7 @@ func find(v *state.Snapshot, name string) environment {
 		if len(revisions) > 0 && s.Exists(revisions) {
 			e.members[s.Name] = revisions
 		} else {
-			e.former = append(e.former, s.Name)
+			e.former, e.past = append(e.former, s.Name), append(e.past, revisions...)
 		}
 		for _, r := range revisions {
 			if r.Spec.Release.Environment == name {

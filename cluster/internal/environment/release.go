@@ -70,14 +70,16 @@ func (e environment) release(may *rights.View, req *plan.Request) (Notes, error)
 		}
 		directories[d.Stack], removals = d.Source.Directory, append(removals, d.Removals...)
 	}
-	missing, gone := asked.Missing(e.members, directories)
+	missing, whole := asked.Missing(e.members, e.past, directories)
 	readable := slices.DeleteFunc(slices.Clone(missing), func(stack string) bool { return !readsAll(e.v, may, stack) })
 	if asked.Destroy && len(req.Stacks) == 0 && len(readable) < len(missing) {
 		return n, &object.Error{Code: object.CodeForbidden, Message: "the environment " + e.name + " has stacks that you may not read", Hint: "Destroy your own stacks with --stack."}
 	}
-	if n.release.Source = asked.Source; !gone || len(readable) < len(missing) {
-		n.release.Partial, n.warnings = true, e.partial(missing, len(readable) == len(missing))
-		return n, nil
+	if n.release.Source = asked.Source; !whole || len(readable) < len(missing) {
+		var err error
+		n.release.Partial = true
+		n.warnings, err = e.partial(asked, missing, len(readable) == len(missing))
+		return n, err
 	}
 	if err := cmp.Or(e.checkIdentity(req, missing), e.checkVariables(req, missing), checkReaders(req, missing)); err != nil {
 		return n, err
@@ -118,13 +120,22 @@ func readsAll(v *state.Snapshot, may *rights.View, stack string) bool {
 	return may.ReadsStack(stack)
 }
 
-func (e environment) partial(missing []string, readable bool) object.Diagnostics {
+// partial explains why a request destroys none of the members that it lacks. It refuses a shallow clone, in which
+// the drift check would otherwise pass after every removal of a stack.
+func (e environment) partial(asked *plan.Environment, missing []string, readable bool) (object.Diagnostics, error) {
 	const summary = "Plan covers part of the environment"
-	if !readable {
-		return warning(summary, "The environment "+e.name+" also has stacks that you may not read, so this plan destroys no stack.")
+	switch {
+	case len(missing) == 0:
+		return nil, nil
+	case !readable:
+		return warning(summary, "The environment "+e.name+" also has stacks that you may not read, so this plan destroys no stack."), nil
+	case asked.Shallow():
+		return nil, &object.Error{Code: object.CodeInvalid,
+			Message: fmt.Sprintf("this plan lacks stacks of the environment %s, and a shallow clone does not show whether they came from this repository: %s", e.name, listed(missing)),
+			Hint:    "Use a full clone, or run: git fetch --unshallow\nTo destroy those stacks, add --from-environment " + e.name}
 	}
-	return warning(summary, fmt.Sprintf("The environment %s also has stacks outside this directory, so this plan destroys no stack. It leaves these unchanged: %s. "+
-		"If the whole environment has moved here and those stacks are to be destroyed, add --from-environment %[1]s.", e.name, listed(missing)))
+	return warning(summary, fmt.Sprintf("The environment %s also has stacks that may be declared outside this directory, so this plan destroys no stack. It leaves these unchanged: %s. "+
+		"If this directory has the whole environment and those stacks are to be destroyed, add --from-environment %[1]s.", e.name, listed(missing))), nil
 }
 
 // checkIdentity refuses a request that would replace the environment with an unrelated one, as the variables of
@@ -144,8 +155,7 @@ func (e environment) checkIdentity(req *plan.Request, missing []string) error {
 		}
 	}
 	for _, revisions := range e.members {
-		was := asked.LastRelease(revisions).Spec.Source
-		if shallow := was.Path != "" && was.Repository == ""; namespaces[was.Namespace] && was.Repository == asked.Source.Repository && !shallow {
+		if was := asked.LastRelease(revisions).Spec.Source; namespaces[was.Namespace] && was.Repository == asked.Source.Repository {
 			return nil
 		}
 	}

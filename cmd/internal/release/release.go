@@ -99,15 +99,18 @@ func (h *History) Members() []*object.Stack {
 	return slices.DeleteFunc(slices.Clone(h.stacks), func(s *object.Stack) bool { return !s.Exists(h.revisions[s.Name]) })
 }
 
-// Revisions returns the revisions of each member.
-func (h *History) Revisions() plan.Members {
-	out := plan.Members{}
-	for _, s := range h.Members() {
-		if list := h.revisions[s.Name]; len(list) > 0 {
-			out[s.Name] = list
+// Missing returns what the masters will find for a request with stacks in these directories; see plan.Environment.
+func (h *History) Missing(e *plan.Environment, directories map[string]string) (names []string, whole bool) {
+	members := plan.Members{}
+	var former []*object.Revision
+	for _, s := range h.stacks {
+		if list := h.revisions[s.Name]; len(list) > 0 && s.Exists(list) {
+			members[s.Name] = list
+		} else {
+			former = append(former, list...)
 		}
 	}
-	return out
+	return e.Missing(members, former, directories)
 }
 
 // Current returns the newest release that became healthy, or nil.

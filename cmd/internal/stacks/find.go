@@ -14,12 +14,16 @@ import (
 	"github.com/berthdev/berth/hcl"
 )
 
+// lastStackHint is for a repository whose last stack was removed. An empty directory destroys nothing, because it is
+// more often a mistake.
+const lastStackHint = "\nTo remove the last stacks of an environment, run: berth destroy --environment NAME"
+
 // Find returns the directories at or below root that have a configuration with a berth block and are not the
 // source of a module or resource type, in lexical order. It leaves out hidden directories and node_modules, and
 // follows no symbolic links below root. The warnings are about directories whose role is doubtful.
 func Find(root string) (stacks []string, warnings object.Diagnostics, err error) {
 	if info, err := os.Stat(root); err != nil || !info.IsDir() {
-		return nil, nil, &object.Error{Code: object.CodeNotFound, Message: "there is no directory " + root, Hint: "--all takes the directory that has the stacks below it."}
+		return nil, nil, &object.Error{Code: object.CodeNotFound, Message: "there is no directory " + root, Hint: "--all takes the directory that has the stacks below it." + lastStackHint}
 	}
 	var dirs []string
 	err = fs.WalkDir(os.DirFS(root), ".", func(path string, d fs.DirEntry, err error) error {
@@ -40,7 +44,7 @@ func Find(root string) (stacks []string, warnings object.Diagnostics, err error)
 	stacks, warnings = classify(dirs)
 	switch {
 	case len(stacks) == 0:
-		return nil, nil, &object.Error{Code: object.CodeNotFound, Message: "there is no stack in or below " + root, Hint: `--all finds the directories whose configuration has a berth block: berth { stack = "NAME" }`}
+		return nil, nil, &object.Error{Code: object.CodeNotFound, Message: "there is no stack in or below " + root, Hint: `--all finds the directories whose configuration has a berth block: berth { stack = "NAME" }` + lastStackHint}
 	case len(stacks) > plan.MaxStacks:
 		return nil, nil, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("there are %d stacks below %s, and a plan can have %d", len(stacks), root, plan.MaxStacks), Hint: "Plan its subdirectories one by one."}
 	}

@@ -58,7 +58,7 @@ func goneStacks(s *cli.Session, e *plan.Environment, r *config.Repository) (func
 	for _, x := range r.Stacks {
 		directories[x.Name] = x.Identity.Source.Directory
 	}
-	missing, gone := e.Missing(past.Revisions(), directories)
+	missing, gone := past.Missing(e, directories)
 	if gone && len(missing) > 0 {
 		if path := config.NotCheckedOut(s.Ctx, e.Source.Directory); path != "" {
 			return nil, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the plan would destroy the stack %s, but the checkout is incomplete: it lacks %q", missing[0], path),
@@ -107,14 +107,14 @@ func (f ReleaseFlags) selected(s *cli.Session, stack string, rows bool) (*releas
 	return past, err
 }
 
-// isPartOf reports whether the environment has stacks outside the directory.
+// isPartOf reports whether the environment may have stacks outside the directory.
 func (f ReleaseFlags) isPartOf(s *cli.Session, past *release.History) bool {
 	e, err := PlanFlags{AllFlag: f.AllFlag, EnvironmentFlags: EnvironmentFlags{Environment: past.Environment}}.environment(s, false, "")
 	if e == nil {
 		return err != nil
 	}
-	_, inside := e.Missing(past.Revisions(), nil)
-	return !inside
+	_, whole := past.Missing(e, nil)
+	return !whole
 }
 
 // configured returns the environment of the stacks below the directory. If they have none, it returns only them.
