@@ -84,27 +84,20 @@ func Authorize(v *state.Snapshot, may *rights.View, p *object.Plan) []*rights.Mi
 		return nil
 	}
 	for _, part := range p.Parts() {
-		if part.Membership == "" || !may.ReadsStack(part.Stack) { // an unreadable stack is new, or refused anyway
+		if _, ok := existing(v, part.Stack); !ok || part.Membership == "" || !may.ReadsStack(part.Stack) { // an unreadable stack is refused anyway
 			continue
 		}
-		if !writesAll(v, may, part.Stack) {
-			return needsAllStacks(may, part.Stack, "only a writer of all its objects can change its environment")
+		if may.WriteStack(part.Stack) != nil {
+			return needsAllStacks(may, part.Stack, "only a writer of the whole stack can change its environment")
 		}
 	}
 	members := find(v, p.Release.Environment).names()
-	if len(members) == 0 || slices.ContainsFunc(members, func(stack string) bool { return len(may.Write([]string{stack}, nil)) == 0 && writesAll(v, may, stack) }) {
+	if len(members) == 0 || slices.ContainsFunc(members, func(stack string) bool {
+		return len(may.Write([]string{stack}, nil)) == 0 && may.WriteStack(stack) == nil
+	}) {
 		return nil
 	}
 	return needsAllStacks(may, p.Stack, "you may write no stack of the environment "+p.Release.Environment)
-}
-
-func writesAll(v *state.Snapshot, may *rights.View, stack string) bool {
-	for o := range v.Declared(state.OfStack(stack)) {
-		if !may.Reads(o) || may.Change(o.Ref()) != nil {
-			return false
-		}
-	}
-	return true
 }
 
 func needsAllStacks(may *rights.View, stack, because string) []*rights.Missing {

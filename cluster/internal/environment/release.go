@@ -71,7 +71,7 @@ func (e environment) release(may *rights.View, req *plan.Request) (Notes, error)
 		directories[d.Stack], removals = d.Source.Directory, append(removals, d.Removals...)
 	}
 	missing, whole := asked.Missing(e.members, e.past, directories)
-	readable := slices.DeleteFunc(slices.Clone(missing), func(stack string) bool { return !readsAll(e.v, may, stack) })
+	readable := slices.DeleteFunc(slices.Clone(missing), func(stack string) bool { return !may.ReadsStack(stack) || !may.ReadsWholeStack(stack) })
 	if asked.Destroy && len(req.Stacks) == 0 && len(readable) < len(missing) {
 		return n, &object.Error{Code: object.CodeForbidden, Message: "the environment " + e.name + " has stacks that you may not read", Hint: "Destroy your own stacks with --stack."}
 	}
@@ -109,15 +109,6 @@ func (e environment) admit(may *rights.View, d *plan.Desired, asked *plan.Enviro
 		d.Membership = object.MembershipJoins
 	}
 	return nil
-}
-
-func readsAll(v *state.Snapshot, may *rights.View, stack string) bool {
-	for o := range v.Declared(state.OfStack(stack)) {
-		if !may.Reads(o) {
-			return false
-		}
-	}
-	return may.ReadsStack(stack)
 }
 
 // partial explains why a request destroys none of the members that it lacks. It refuses a shallow clone, in which
