@@ -53,8 +53,10 @@ func (h *History) asOneStack() []*object.Revision {
 }
 
 // Rollback returns the request that returns all stacks to their state after an entry. A stack that existed
-// before it became a member goes back no further than that.
+// before it became a member goes back no further than that. A stack whose creation had not become healthy has no
+// state to return to, so it stays as it is.
 func (h *History) Rollback(to *Entry) (*plan.Rollback, error) {
+	const applyHint = "Check out the commit of that release, and apply it."
 	out := &plan.Rollback{Environment: h.Environment, Index: to.Index, Stacks: map[string]int{}}
 	for _, s := range h.stacks {
 		list := h.revisions[s.Name]
@@ -63,15 +65,25 @@ func (h *History) Rollback(to *Entry) (*plan.Rollback, error) {
 		}
 		latest := max(to.Index, list[h.sinceJoining(list)-1].Created-1)
 		newer := slices.IndexFunc(list, func(r *object.Revision) bool { return r.Created <= latest && r.Status.Phase == object.RevisionHealthy })
-		switch {
+		creating := func(r *object.Revision) bool { return r.Created <= latest && creates(r, list) }
+		switch first := slices.IndexFunc(list, creating); {
+		case first >= 0 && (newer < 0 || first < newer):
+			if !s.Exists(list) {
+				return nil, &object.Error{Code: object.CodeNotFound, Message: "the stack " + s.Name + " was not yet healthy in that release, and has been destroyed since", Hint: applyHint}
+			}
 		case newer >= 0:
 			out.Stacks[s.Name] = list[newer].Spec.Number
 		case list[len(list)-1].Spec.Parent == 0:
 			out.Stacks[s.Name] = 0
 		default:
-			return nil, &object.Error{Code: object.CodeNotFound, Message: "the history of the stack " + s.Name + " does not reach back to that release",
-				Hint: "Check out the commit of that release, and apply it."}
+			return nil, &object.Error{Code: object.CodeNotFound, Message: "the history of the stack " + s.Name + " does not reach back to that release", Hint: applyHint}
 		}
 	}
 	return out, nil
+}
+
+// creates reports whether a revision has added its stack, for the first time or again, and was not reverted.
+func creates(r *object.Revision, all []*object.Revision) bool {
+	again := slices.ContainsFunc(all, func(x *object.Revision) bool { return x.Spec.Number == r.Spec.Parent && x.Spec.Cause == "destroy" })
+	return r.Status.Phase != object.RevisionReverted && r.Spec.Cause != object.CauseRevert && (r.Spec.Parent == 0 || again || r.Spec.Membership == object.MembershipJoins)
 }
