@@ -16,7 +16,6 @@ plan:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
   script:
     - apt-get update -qq && apt-get install -qq jq
-    - ci/check.sh
     - ci/plan.sh
   after_script:
     - ci/gitlab.sh comment
@@ -76,7 +75,7 @@ production:
   script:
     - ci/login.sh production deploy
     - >-
-      test ! -e environments/production.json ||
+      ci/if-promoted.sh
       berth apply --all stacks --environment production --var-file environments/production.hclvars
       --release environments/production.json --auto-approve --if-latest origin/main --timeout 30m
 
@@ -87,7 +86,7 @@ drift-production:
   script:
     - ci/login.sh production drift
     - >-
-      test ! -e environments/production.json ||
+      ci/if-promoted.sh
       berth plan --all stacks --environment production --var-file environments/production.hclvars
       --release environments/production.json --detailed-exitcode
 

@@ -16,7 +16,7 @@ jobs:
       - run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
       - run: ci/login.sh production drift
       - run: >-
-          test ! -e environments/production.json ||
+          ci/if-promoted.sh
           berth plan --all stacks --environment production --var-file environments/production.hclvars
           --release environments/production.json --detailed-exitcode
 

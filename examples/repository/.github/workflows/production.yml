@@ -18,8 +18,7 @@ jobs:
         with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
       - run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
       - run: ci/login.sh production deploy
-      # The first promotion creates production.json.
       - run: >-
-          test ! -e environments/production.json ||
+          ci/if-promoted.sh
           berth apply --all stacks --environment production --var-file environments/production.hclvars
           --release environments/production.json --auto-approve --if-latest origin/main --timeout 30m

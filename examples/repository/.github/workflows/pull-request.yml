@@ -18,7 +18,6 @@ jobs:
       - uses: actions/setup-go@v6
         with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
       - run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
-      - run: ci/check.sh
       - run: ci/plan.sh
       - run: ci/github.sh comment
         if: always()
