@@ -57,7 +57,7 @@ func (r Release) CheckOut(ctx context.Context, dir string) (copied string, remov
 func (r Release) CheckIncludes(ctx context.Context, dir string, current Release) error {
 	if _, err := git(ctx, dir, "merge-base", "--is-ancestor", current.Commit, r.Commit); err != nil {
 		return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the commit %.12s does not include the current release, commit %.12s, and would undo its changes", r.Commit, current.Commit),
-			Hint: "Write a new release from a commit that has both.\nTo go back on purpose, revert the promotion or copy the file."}
+			Hint: "Write a new release from a commit that has both. In a shallow clone, run: git fetch --unshallow\nTo go back on purpose, revert the promotion or copy the file."}
 	}
 	return nil
 }

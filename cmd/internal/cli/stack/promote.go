@@ -39,9 +39,12 @@ func (c *PromoteCmd) Run(s *cli.Session) error {
 		return err
 	}
 	next, changed := promotion.Next(current, candidate)
-	if changed && current.Stacks != nil {
+	if changed && current.Commit != "" {
 		if err := next.CheckIncludes(s.Ctx, c.Root(s), current.Release); err != nil {
 			return err
+		}
+		if current.Stacks == nil {
+			fmt.Fprintf(s.Stderr, "The current release, commit %.12s, can no longer be evaluated, so it is replaced.\n", current.Commit)
 		}
 	}
 	if !changed {
@@ -61,7 +64,7 @@ func (c *PromoteCmd) Run(s *cli.Session) error {
 }
 
 // current evaluates the release to replace. It has no stacks if there is none yet, or if it no longer fits the
-// variables or the history: a promotion is what repairs that.
+// variables: a promotion is what repairs that.
 func (c *PromoteCmd) current(s *cli.Session) (promotion.Evaluated, error) {
 	if _, err := os.Stat(c.To); errors.Is(err, fs.ErrNotExist) {
 		return promotion.Evaluated{}, nil
@@ -71,7 +74,6 @@ func (c *PromoteCmd) current(s *cli.Session) (promotion.Evaluated, error) {
 	if current.Commit == "" || !broken || s.Ctx.Err() != nil {
 		return current, err
 	}
-	fmt.Fprintf(s.Stderr, "The current release, commit %.12s, can no longer be evaluated, so it is replaced.\n", current.Commit)
 	return current, nil
 }
 
