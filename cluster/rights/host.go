@@ -46,7 +46,7 @@ func approves(g *object.GrantSpec, address string) bool {
 	return slices.ContainsFunc(g.Prometheus, func(a string) bool { return strings.TrimSuffix(a, "/") == strings.TrimSuffix(address, "/") })
 }
 
-// exposesNode reports whether the programs of a workload have access to their node.
-func exposesNode(o object.Object) bool {
+// ExposesNode reports whether the programs of a workload have access to their node.
+func ExposesNode(o object.Object) bool {
 	return slices.ContainsFunc(object.HostUses(o), func(use object.HostUse) bool { return use.Setting == "" })
 }

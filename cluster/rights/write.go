@@ -400,7 +400,7 @@ func (x *View) runsOnNodes(o object.Object) *Missing {
 func (x *View) privileged(content object.Ref) object.Ref {
 	for _, k := range append(slices.Clone(object.Workloads()), object.KindTemplate) {
 		for reader := range x.v.Readers(content, k) {
-			if o, ok := x.v.Get(reader); ok && exposesNode(o) {
+			if o, ok := x.v.Get(reader); ok && ExposesNode(o) {
 				return reader
 			}
 		}
