@@ -107,3 +107,27 @@ func TestReplacedNodeGivesUpTheSavedRange(t *testing.T) {
 		}
 	}
 }
+
+// The pod was bound before its volume had data, and its node has been replaced since the state was saved.
+func TestStandalonePodRequiresItsDataAfterARecovery(t *testing.T) {
+	store, first, x := state.New(), object.Changeset{}, volumeOn("n1", "db")
+	x.Status.InUse = time.Date(2026, time.March, 1, 0, 0, 0, 0, time.UTC)
+	pod := &object.Pod{Meta: object.Meta{Kind: object.KindPod, Namespace: x.Namespace, Name: "db"},
+		Spec:   object.PodSpec{Node: "n1", Volumes: []object.PodVolume{{Name: "data", Volume: x.Name, Source: x.Spec.Source}}},
+		Status: object.PodStatus{Phase: object.PodRunning}}
+	first.Create(&object.Node{Meta: object.Meta{Kind: object.KindNode, Name: "n1"}, Status: object.NodeStatus{Resync: object.ResyncAwaited}})
+	first.Create(x)
+	first.Create(pod)
+	if _, err := store.Apply(1, first); err != nil {
+		t.Fatal(err)
+	}
+	var changes object.Changeset
+	Write(store.Snapshot(), &changes, Sender{Node: "n1", Format: object.Format},
+		object.Report{Node: "n1", Status: &object.NodeStatus{}, Inventory: &object.Inventory{}}, object.Format)
+	if _, err := store.Apply(2, changes); err != nil {
+		t.Fatal(err)
+	}
+	if p, ok := state.Find[*object.Pod](store.Snapshot(), pod.Ref()); !ok || !p.Spec.Volumes[0].InUse {
+		t.Errorf("the node may create an empty directory for %+v", p)
+	}
+}
