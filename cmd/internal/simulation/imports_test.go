@@ -65,7 +65,7 @@ func (a actor) rebuild() {
 		return // its move to this stack was reverted, so no plan of this stack concerns it
 	}
 	namespace, image := oneOf(a.dice, "", b.ref().Namespace), mainImage(object.TemplateOf(workload))
-	if len(object.Reaches(workload)) > 0 {
+	if hasAccessToItsNode(workload) {
 		namespace = ""
 	}
 	before := newestRevision(a.state(), c.stack)
@@ -84,7 +84,7 @@ func (a actor) rebuild() {
 		return // the apply has destroyed it
 	}
 	build := "rebuilt"
-	if namespace != "" && len(object.Reaches(applied)) > 0 || slices.ContainsFunc(applied.Template().Containers, func(c object.Container) bool { return c.Image == image && c.Pull == "always" }) {
+	if namespace != "" && hasAccessToItsNode(applied) || slices.ContainsFunc(applied.Template().Containers, func(c object.Container) bool { return c.Image == image && c.Pull == "always" }) {
 		build = "" // the registry defines the tag
 	}
 	if want, _ := applied.Pods(); want == 0 {
@@ -94,4 +94,10 @@ func (a actor) rebuild() {
 	if succeeds(a.plan("berth -C "+c.stack+" rollback", fixed(plan.Request{Revision: &plan.Revision{Stack: c.stack, Number: before.Spec.Number}}))) {
 		a.require(followsImports, a.runsBuild(is, ""))
 	}
+}
+
+// hasAccessToItsNode reports whether the pods of a workload have a setting that needs the host right. Its checks and
+// queries do not count, because the masters send those requests.
+func hasAccessToItsNode(workload object.Object) bool {
+	return len(object.Reaches(&object.Template{Spec: *object.TemplateOf(workload)})) > 0
 }
