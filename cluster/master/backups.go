@@ -119,9 +119,6 @@ func (m *Master) doBackupStep(ctx context.Context, step backupStep) {
 	}
 }
 
-// trialsSince is the format from which every leader can continue the step object.BackupTrial.
-const trialsSince = 4
-
 // recordBackupStep adds the result of a step to a changeset.
 func (m *Master) recordBackupStep(v *state.Snapshot, c *object.Changeset, b *object.Backup, saved object.BackupCopy, err error) {
 	st, run := b.Status, *b.Status.Run
@@ -152,7 +149,7 @@ func (m *Master) recordBackupStep(v *state.Snapshot, c *object.Changeset, b *obj
 			failure = ""
 		}
 	}
-	if err == nil && run.Step == object.BackupVerify && len(b.Spec.Volumes) > 0 && m.node.Format() >= trialsSince {
+	if err == nil && run.Step == object.BackupVerify && len(b.Spec.Volumes) > 0 && m.node.Format() >= object.TrialsSince {
 		run.Step = object.BackupTrial
 	} else {
 		st = st.AfterStep(saved, failure, c.Time)

@@ -8,6 +8,9 @@ import (
 // RestorationSince is the format from which the masters search nodes and stores for the data of a lost volume.
 const RestorationSince = 4
 
+// TrialsSince is the format from which masters know the step BackupTrial, and nodes the task VolumeTrial.
+const TrialsSince = 4
+
 // DataVersion says how far the data of a volume had come in one place. A move gives the data a new ID and a
 // later epoch. A restore also begins a new history, which lacks the writes after its backup.
 type DataVersion struct {

@@ -11,9 +11,6 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// trialsSince is the format from which nodes know the task object.VolumeTrial.
-const trialsSince = 4
-
 // tryVolumes lets the nodes restore the backups of their volumes for a trial, one at a time, and then ends the
 // verification. This tests the key, the restic and the connection that a real restore would use.
 func (r *reconciler) tryVolumes() {
@@ -43,7 +40,7 @@ func (r *reconciler) try(x *object.PersistentVolume) (over bool) {
 			after.Spec.Task = nil
 			r.Changes.Update(x, after)
 		}
-	case n.Format() < trialsSince:
+	case n.Format() < object.TrialsSince:
 		skip("its node " + n.Name + " runs an older release of Berth")
 	case x.HasTask() && x.Spec.Task.ID == run.Task:
 		r.WakeIn(reconcile.RetryDelay) // to notice a lost node
