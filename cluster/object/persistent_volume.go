@@ -72,6 +72,8 @@ type PersistentVolumeSpec struct {
 	Leftover bool `json:"leftover,omitempty" hcl:"-" older:"omit"`
 	// Restoration is its current or last recovery from the loss of its data.
 	Restoration *Restoration `json:"restoration,omitempty" hcl:"-" older:"omit"`
+	// Fetched is the backup that its node was last asked to download for a restore in place.
+	Fetched *BackupCopy `json:"fetched,omitempty" hcl:"-" older:"omit"`
 }
 
 // VolumeSource says where a node finds a volume's data. The data is a directory of the name

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 )
 
@@ -117,21 +118,51 @@ func (d *Decision) restored(c *choice) *object.PersistentVolume {
 	latest := s.latestVersion(x, c.from)
 	source.Origin, source.Epoch, source.Restored = x.Spec.Source.DataID(), latest.Epoch+1, latest.Restored
 	if !c.from.isCurrent() || d.request != nil {
-		if source.Restored = s.now; !s.now.After(latest.Restored) {
-			source.Restored = latest.Restored.Add(time.Second)
-		}
-		r.Backup = c.from.backup
+		source.Restored, r.Backup = nextHistory(latest, s.now), c.from.backup
 	}
 	switch {
 	case c.from.backup != nil:
 		source.Rejoin, after.Spec.Task = false, after.RefillTask(*c.from.backup, s.now)
-		if c.from.backup.IsOf(x.Ref(), x) && !s.isForeign(c.from.backup, x) {
+		if s.isOwn(c.from.backup, x) {
 			after.Status.Backup = c.from.backup
 		}
 	case c.from.disk == nil:
 		source.Rejoin, after.Status.InUse = c.rejoin, time.Time{}
 	}
 	return after
+}
+
+// nextHistory returns the time that marks a history after that of a version, also if the clock is behind.
+func nextHistory(latest object.DataVersion, now time.Time) time.Time {
+	if now.After(latest.Restored) {
+		return now
+	}
+	return latest.Restored.Add(time.Second)
+}
+
+// RestoredInPlace returns a volume whose node has replaced its data by a snapshot. The data keeps its place, and
+// begins a new history. If the snapshot was downloaded from a backup, that is the first backup of this history.
+func RestoredInPlace(v *state.Snapshot, x *object.PersistentVolume, snapshot string, now time.Time) *object.PersistentVolume {
+	after, lost := x.Clone().(*object.PersistentVolume), x.Spec.Source.Version()
+	spec := &after.Spec
+	spec.Source.Epoch, spec.Source.Restored, spec.Restoration = lost.Epoch+1, nextHistory(lost, now.UTC()), nil
+	if saved := spec.Fetched; saved != nil && plan.SnapshotOf(saved) == snapshot {
+		spec.Restoration, spec.Fetched = &object.Restoration{Lost: lost, Backup: saved}, nil
+		if (&Sources{v: v}).isOwn(saved, x) {
+			after.Status.Backup = saved
+		}
+	}
+	if x.Moving() { // it has waited for the restore, and has the former version in both locations
+		move := *spec.Move
+		move.From.Source, move.To.Source.Epoch, move.To.Source.Restored = spec.Source, spec.Source.Epoch+1, spec.Source.Restored
+		spec.Move = &move
+	}
+	return after
+}
+
+// isOwn reports whether this cluster has made a backup of a volume.
+func (s *Sources) isOwn(c *object.BackupCopy, x *object.PersistentVolume) bool {
+	return c.IsOf(x.Ref(), x) && !s.isForeign(c, x)
 }
 
 func (s *Sources) isForeign(c *object.BackupCopy, x *object.PersistentVolume) bool {

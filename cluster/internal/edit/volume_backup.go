@@ -77,6 +77,7 @@ func setFetch(b *object.Backup, before, after *object.PersistentVolume, asked *o
 	case asked.Do != object.VolumeFetch || !object.IsSnapshotName(asked.Snapshot):
 		return object.Errorf(object.CodeInvalid, before.Ref(), "gets a backup by the task %s, which needs the name of a snapshot", object.VolumeFetch)
 	}
+	after.Spec.Fetched = &saved
 	after.Spec.Task = &object.VolumeTask{
 		ID: object.Digest([]string{saved.ID, asked.Snapshot, now.String()}), Do: object.VolumeFetch, Snapshot: asked.Snapshot, Asked: now, Live: true,
 		Backup: &object.VolumeBackup{Backup: b.Ref(), Copy: saved},

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/berthdev/berth/cluster/internal/datasource"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -45,9 +46,32 @@ func reportVolume(t *eventRecorder, node string, r *object.VolumeReport) {
 	} else {
 		n.Status.Data = r.Data
 		t.volume(x, n)
+		reportRestore(t, x, n)
 	}
 	if !reflect.DeepEqual(n.Status, x.Status) {
 		t.c.UpdateStatus(x, n)
+	}
+}
+
+// reportRestore begins a new history if a node has replaced the data of a volume by a snapshot. This is written
+// together with the end of the task, so that no pod or backup gets the new data with the former version.
+func reportRestore(t *eventRecorder, before, after *object.PersistentVolume) {
+	task, data := before.Spec.Task, &after.Status.Data
+	if !before.HasTask() || task.Do != object.VolumeRestore || before.Refilling() || data.Done != task.ID || data.Trouble != "" {
+		return
+	}
+	restored := datasource.RestoredInPlace(t.v, after, task.Snapshot, t.c.Time)
+	after.Status.Backup = restored.Status.Backup
+	for x := range t.v.VolumesWithData(before.Spec.Source.ID) {
+		if slices.ContainsFunc(t.c.Changes, func(y object.Change) bool { return y.Ref == x.Ref() && y.Part != object.PartStatus }) {
+			continue // the same report has shown that its data is outdated
+		}
+		next := restored
+		if x.Ref() != before.Ref() { // the other name of a rename
+			next = x.Clone().(*object.PersistentVolume)
+			next.Spec.Source, next.Spec.Restoration = restored.Spec.Source, restored.Spec.Restoration
+		}
+		t.c.Update(x, next)
 	}
 }
 
