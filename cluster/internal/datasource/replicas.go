@@ -103,13 +103,22 @@ func (d *Decision) holders() []int {
 	}
 	for _, y := range d.survivors {
 		unused := y.Spec.Source.Rejoin && y.Status.InUse.IsZero()
-		note(y, y.Refilling() || !unused && d.s.hasData(y))
+		note(y, y.Refilling() && !y.AwaitsSource() || !unused && d.s.hasData(y))
 	}
 	for _, c := range d.choices {
 		note(c.volume, c.from.isCurrent())
 	}
 	maps.DeleteFunc(whole, func(_ int, has bool) bool { return !has })
 	return slices.Sorted(maps.Keys(whole))
+}
+
+// canDonate reports whether a holder has all of its data on ready nodes now, so that another member can copy it.
+func (d *Decision) canDonate(member int) bool {
+	absent := func(x *object.PersistentVolume) bool {
+		return !d.s.hasData(x) || d.s.node(x.Spec.Node).Status.Condition != object.NodeReady
+	}
+	return !slices.ContainsFunc(d.survivors, func(y *object.PersistentVolume) bool { return y.Spec.Member == member && absent(y) }) &&
+		!slices.ContainsFunc(d.choices, func(c *choice) bool { return c.volume.Spec.Member == member && absent(c.from.disk) })
 }
 
 // newestMember returns the member whose volumes all have a source and that has the newest data, or -1. A member is

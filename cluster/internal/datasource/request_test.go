@@ -1,0 +1,57 @@
+package datasource_test
+
+import (
+	"testing"
+
+	"github.com/berthdev/berth/cluster/internal/datasource"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+func (c *cluster) lose(member int) {
+	c.write(func(v *state.Snapshot, changes *object.Changeset) {
+		changes.Update(c.volume(member), datasource.Lose(v, c.volume(member), at(12)))
+	})
+}
+
+// request carries out a request for the first member.
+func (c *cluster) request(r plan.DataRequest) error {
+	r.Volume = c.volume(0).Ref()
+	d, err := datasource.New(c.store.Snapshot(), c.survey, at(13)).Choose(c.volume(0), &r)
+	if err == nil {
+		c.write(func(_ *state.Snapshot, changes *object.Changeset) { d.Write(changes) })
+	}
+	return err
+}
+
+func TestEmptyKeepsTheOnlyCurrentCopy(t *testing.T) {
+	for name, tc := range map[string]struct {
+		other func(*cluster)
+		want  string
+	}{
+		"has data":        {func(*cluster) {}, "empty n1"},
+		"awaits a source": {func(c *cluster) { c.lose(1) }, "n0 waits"},
+		"downloads a backup": {func(c *cluster) {
+			c.write(func(_ *state.Snapshot, changes *object.Changeset) {
+				x := c.volume(1).Clone().(*object.PersistentVolume)
+				x.Spec.Task = x.RefillTask(*c.saved("/nightly", 4, data(1, 0, 0)), at(12))
+				changes.Update(c.volume(1), x)
+			})
+		}, "n0 at4"},
+		"is on a lost node": {func(c *cluster) {
+			c.write(func(v *state.Snapshot, changes *object.Changeset) {
+				n, _ := v.Get(object.Ref{Kind: object.KindNode, Name: "n1"})
+				changes.SetStatus(n, &object.NodeStatus{Condition: object.NodeLost})
+			})
+		}, "n0 n1"},
+	} {
+		t.Run("the other member "+name, func(t *testing.T) {
+			c := newCluster(t, true)
+			tc.other(c)
+			if err := c.request(plan.DataRequest{Empty: true}); c.outcome() != tc.want {
+				t.Errorf("got %q and the error %v, want %q", c.outcome(), err, tc.want)
+			}
+		})
+	}
+}
