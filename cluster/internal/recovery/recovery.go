@@ -53,7 +53,7 @@ func Prepare(saved *state.Snapshot, r Request, index uint64, now time.Time) (*st
 		steps = append(steps, revoke(name))
 	}
 	store := saved.Fork()
-	for _, add := range append(steps, r.loseVolumes(saved, len(lost) > 0), awaitNodes, endJobs, endBackups) {
+	for _, add := range append(steps, r.loseVolumes(saved), awaitNodes, endJobs, endBackups) {
 		c := object.Changeset{Author: author, Reason: "the cluster was recovered", Time: now.UTC()}
 		if err := add(store.Snapshot(), &c); err != nil {
 			return nil, err
@@ -149,7 +149,7 @@ func removeNode(name string) step {
 
 // loseVolumes lets the volumes without a node wait for a source. Those for which there is none stay on their lost
 // nodes, so that their pods wait until an administrator gives the data up.
-func (r *Request) loseVolumes(saved *state.Snapshot, nodesLost bool) step {
+func (r *Request) loseVolumes(saved *state.Snapshot) step {
 	return func(v *state.Snapshot, c *object.Changeset) error {
 		sources := datasource.New(v, r.Stores, c.Time)
 		for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
@@ -168,10 +168,9 @@ func (r *Request) loseVolumes(saved *state.Snapshot, nodesLost bool) step {
 				c.SetStatus(x, &status)
 			}
 		}
-		if nodesLost {
-			for _, x := range datasource.Unknown(saved, r.Stores, r.Recovery.Saved, c.Time) {
-				c.Create(x)
-			}
+		// Their nodes may have joined after the state was saved, so they can be gone although none is named as lost.
+		for _, x := range datasource.Unknown(saved, r.Stores, r.Recovery.Saved, c.Time) {
+			c.Create(x)
 		}
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/berthdev/berth/cluster/internal/datasource"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -50,5 +51,22 @@ func TestVolumesThatGoWithALostNode(t *testing.T) {
 		if _, kept := v.Get(x.Ref()); kept != want {
 			t.Errorf("%s is kept: %t, want %t", x.Name, kept, want)
 		}
+	}
+}
+
+// The node of such a volume may have joined after the state was saved, so --lost-nodes cannot name it.
+func TestVolumeThatIsNewerThanTheState(t *testing.T) {
+	b := &object.Backup{Meta: object.Meta{Kind: object.KindBackup, Namespace: "shop", Name: "hourly"},
+		Spec: object.BackupSpec{Volumes: []string{"*"}, Directory: &object.BackupDirectory{Path: "/hourly"}}}
+	source := object.VolumeSource{ID: "shop.db.0123456789"}
+	ref, _ := source.FirstRef()
+	stores := datasource.Survey{"/hourly": {Copies: []object.BackupCopy{{Store: "/hourly", ID: "saved", Volume: ref, Time: noon.Add(-time.Hour), Of: source.Version()}}}}
+	r := Request{Recovery: object.Recovery{Time: noon, Saved: noon.Add(-9 * time.Hour), Index: 100}, Stores: stores}
+	v, err := Prepare(state.Load(1, []object.Object{b}).Snapshot(), r, 100, noon)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if x, ok := state.Find[*object.PersistentVolume](v, ref); !ok || !x.AwaitsSource() || !x.Unclaimed() {
+		t.Errorf("its next declaration would start empty: %+v", x)
 	}
 }
