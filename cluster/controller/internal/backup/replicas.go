@@ -8,10 +8,11 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// unreadyMembers returns the members of a volume's replicated set that may lack writes now, for object.BackupCopy.
+// unreadyMembers returns the members of a volume's set that may lack writes now, for object.BackupCopy. Any set can be
+// declared as replicated after a loss.
 func (r *reconciler) unreadyMembers(x *object.PersistentVolume) string {
 	set, ok := state.Find[*object.StatefulSet](r.State, x.Spec.Of)
-	if !ok || !set.Spec.Replicated {
+	if !ok {
 		return ""
 	}
 	ready := map[int]bool{}
