@@ -46,7 +46,7 @@ func (s *Sources) ChooseAll() (all []*Decision) {
 func (s *Sources) choose(x *object.PersistentVolume, r *plan.DataRequest, named source) *Decision {
 	d := &Decision{s: s, request: r}
 	replicated := HasReplicas(s.v, x)
-	whole := r != nil && (r.Set || replicated && named.exists())
+	whole := named.exists() && (r.Set || replicated)
 	for _, y := range membersOf(s.v, x) {
 		c := &choice{volume: y}
 		switch {

@@ -82,7 +82,7 @@ func (s *Sources) named(x *object.PersistentVolume, r *plan.DataRequest) (*objec
 	of, _ := state.Find[*object.PersistentVolume](s.v, name)
 	lost := x.Spec.Restoration != nil && !s.hasData(x)
 	switch {
-	case r.Empty, lost && name == x.Ref() && r.ID+r.Store == "" && !r.Set:
+	case r.Empty, lost && name == x.Ref() && r.ID+r.Store == "" && (!r.Set || s.needsNoCommonRun(x)):
 		return x, source{}, nil
 	case of != nil && of != x && r.ID+r.Store == "" && s.isSpare(of):
 		return x, source{disk: of, version: of.Spec.Source.Version()}, nil
@@ -123,7 +123,26 @@ func (s *Sources) named(x *object.PersistentVolume, r *plan.DataRequest) (*objec
 		return nil, source{}, &object.Error{Code: object.CodeInvalid, Ref: name, Message: fmt.Sprintf("has %d backups whose IDs begin with %s", len(copies), r.ID), Hint: ListHint(name)}
 	}
 	newest := copies[len(copies)-1]
-	return cmp.Or(owners[newest.ID], x), ofBackup(newest), nil
+	x = cmp.Or(owners[newest.ID], x)
+	// Times only tell whose data is meant. The backups of that data are ordered as after a loss.
+	if ordered, _ := s.backupsOf(x); r.From.IsZero() && newest.HasDataOf(x) {
+		slices.SortStableFunc(ordered, byAge)
+		for _, b := range ordered {
+			if i := slices.IndexFunc(copies, func(c object.BackupCopy) bool { return c.ID == b.backup.ID }); i >= 0 {
+				newest = copies[i]
+			}
+		}
+	}
+	return x, ofBackup(newest), nil
+}
+
+// needsNoCommonRun reports whether the set of a lost volume would lose data by returning to one run of a backup: its
+// members copy from each other, or the current disk of a lost one has been found.
+func (s *Sources) needsNoCommonRun(x *object.PersistentVolume) bool {
+	return HasReplicas(s.v, x) || slices.ContainsFunc(membersOf(s.v, x), func(y *object.PersistentVolume) bool {
+		best, _, _ := s.newest(y)
+		return !s.hasData(y) && best.isCurrent()
+	})
 }
 
 // ListHint returns the advice to list the backups of a volume.
