@@ -57,6 +57,9 @@ func updateDestroyed(v *state.Snapshot, before, x, after *object.PersistentVolum
 	if !x.Spec.Destroyed.IsZero() {
 		if x.Spec.Until.Before(before.Spec.Until) && now.Before(before.Spec.Until) {
 			after.Spec.Until = now.UTC()
+			if before.Spec.Leftover { // data without a retain time is no source, and no restore keeps it
+				after.Spec.Destroyed = after.Spec.Until
+			}
 		}
 		return nil
 	}

@@ -1,6 +1,8 @@
 package volume
 
 import (
+	"slices"
+
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -109,4 +111,15 @@ func (s *reconciler) joinReplicas() {
 			}
 		}
 	}
+}
+
+// isBeingReplaced reports whether the volume that has left this data behind, or another one of its set, still lacks data.
+func (s *reconciler) isBeingReplaced() bool {
+	lacks := func(y *object.PersistentVolume) bool { return !y.Destroyed() && (y.Refilling() || y.Rejoining()) }
+	for x := range state.All[*object.PersistentVolume](s.State, object.KindVolume) {
+		if x.Spec.Source.DataID() == s.spec.Source.DataID() && (lacks(x) || x.Spec.Of.Kind == object.KindStatefulSet && slices.ContainsFunc(slices.Collect(s.State.VolumesOf(x.Spec.Of)), lacks)) {
+			return true
+		}
+	}
+	return false
 }

@@ -253,7 +253,11 @@ func (s *reconciler) removeDestroyed() bool {
 		s.SetReason("%s was destroyed", s.spec.Was)
 		s.Changes.Delete(s.x)
 		return true
-	case t == nil || t.Do != object.VolumePurge:
+	case t != nil && t.Do == object.VolumePurge:
+	case s.spec.Leftover && s.spec.Until.After(s.spec.Destroyed) && s.isBeingReplaced():
+		s.SetReason("%s is kept until the restore has finished", s.x.Name)
+		s.spec.Until = s.Now.Add(object.DefaultRetain.D())
+	default:
 		s.SetReason("%s can no longer be restored", s.spec.Was)
 		s.spec.Task = &object.VolumeTask{ID: object.Digest([]any{s.x.Ref(), s.Now.UTC()}), Do: object.VolumePurge, Asked: s.Now, Granted: true}
 	}
