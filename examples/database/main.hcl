@@ -3,7 +3,7 @@
 # follows. `db-0.db` is the name of the one that can write; `db` is every ready member, to
 # read from. A new version replaces db-1 first, then db-0, each on the node where its volume
 # is: while db-0 starts again, nothing can be written. A replica that was away for more than
-# wal_keep_size needs a new copy: rm -rf /data/db in it, then `berth delete pod/db-1`.
+# wal_keep_size is not ready, and needs a new copy: `berth backup restore db-1-data --empty`.
 # Berth makes no replica the primary: if db-0's node is lost, writers wait for it.
 #
 # If that node is gone for good, run `berth node remove NODE --off --restore-data`. The set is
@@ -54,7 +54,7 @@ stateful_set "db" {
       readiness {
         period  = "1s"
         timeout = "5s"
-        exec { command = ["/bin/sh", "-c", "exec /usr/lib/postgresql/*/bin/pg_isready -h 127.0.0.1"] }
+        exec { command = ["/bin/sh", "-c", file("${path.module}/ready.sh")] }
       }
 
       mount "data" { path = "/data" }

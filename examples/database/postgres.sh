@@ -34,4 +34,4 @@ elif [ ! -d $db ]; then
   mv /data/new $db
 fi
 exec postgres -D $db -c 'listen_addresses=*' -c unix_socket_directories=/tmp -c jit=off -c "primary_conninfo=host=$primary" \
-  -c wal_keep_size=512MB -c wal_receiver_timeout=10s -c wal_retrieve_retry_interval=1s
+  -c "cluster_name=$NAME" -c wal_keep_size=512MB -c wal_receiver_timeout=10s -c wal_retrieve_retry_interval=1s
