@@ -203,6 +203,27 @@ func TestDamagedStoreLosesNoBackup(t *testing.T) {
 	l.wantCopies(0, first, second)
 }
 
+// The leader has cached the directories of a backup before their file in the store was damaged.
+func TestCacheHidesNoDamageFromTheRetention(t *testing.T) {
+	t.Parallel()
+	l := newLeader(t)
+	l.Backup.Spec.Cluster = false
+	packs := filepath.Join(l.dir, "volumes", "data")
+	first := l.saveVolume(0)
+	intact := restictest.Files(t, packs)
+	second := l.saveVolume(0)
+	must(t, l.stores.of(l.BackupStore).volumes.Check(t.Context(), false))
+	for file, content := range restictest.Files(t, packs) {
+		if intact[file] == "" {
+			must(t, os.Remove(file)) // it is read-only
+			must(t, os.WriteFile(file, make([]byte, len(content)), 0o600))
+		}
+	}
+	err := l.step(object.BackupFinish)
+	l.wantCopies(0, first, second)
+	wantError(t, err, "is damaged")
+}
+
 // If the state cannot be saved, the retention makes room, but keeps what the previous state needs.
 func TestFullStoreKeepsWhatTheNewestStateNames(t *testing.T) {
 	l := newLeader(t)

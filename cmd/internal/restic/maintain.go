@@ -71,9 +71,9 @@ func (r Repository) Prune(ctx context.Context) error {
 func (r Repository) Check(ctx context.Context, readData bool) error {
 	// Without any cache, restic makes a request for each directory. Without --with-cache, it makes an empty cache
 	// inside the usual one, so that no cached file hides damage to the stored one.
-	args := []string{"check", "--no-lock", "--with-cache"}
+	args := []string{"check", "--no-lock"}
 	if readData {
-		args[2] = "--read-data"
+		args = append(args, "--read-data")
 	}
 	if r.Cache != "" {
 		if err := os.MkdirAll(r.Cache, 0o700); err != nil {
