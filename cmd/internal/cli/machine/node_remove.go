@@ -80,6 +80,9 @@ func (c *NodeRemoveCmd) Run(s *cli.Session) error {
 			return err
 		}
 	}
+	if err := d.checkPlan(s, cl, c.Ref()); err != nil {
+		return err
+	}
 	if err := cl.RemoveNode(s.Ctx, client.NodeRemoval{Name: c.Node, Node: n, Volumes: slices.Concat(d.data, d.other), Refilled: d.refilled, Off: c.Off || asks}); err != nil {
 		return err
 	}
@@ -151,6 +154,18 @@ func (d *dependents) planRestore(s *cli.Session, cl *client.Client, node string)
 		}
 	}
 	return nil
+}
+
+// checkPlan returns an error if the sources have changed while the user was asked.
+func (d *dependents) checkPlan(s *cli.Session, cl *client.Client, node object.Ref) error {
+	if d.plan.Digest == "" || !s.Interactive() {
+		return nil
+	}
+	now, err := cl.RestoreData(s.Ctx, plan.DataRequest{Node: node.Name})
+	if err == nil && now.Digest != d.plan.Digest {
+		return &object.Error{Code: object.CodeConflict, Ref: node, Message: "has volumes with other sources than the plan has shown", Hint: "Nothing was changed. Run the command again."}
+	}
+	return err
 }
 
 // command returns the command that removes the node and loses the least data.
