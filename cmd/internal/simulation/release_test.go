@@ -46,15 +46,15 @@ func (w *world) beginRelease(before *state.Snapshot, p *object.Plan) {
 	}
 }
 
-// isLosingPods reports whether an earlier command is about to take pods from a service or from those of an ingress.
+// isLosingPods reports whether an earlier command is about to take all pods from a service, or from one of an ingress.
 func isLosingPods(v *state.Snapshot, at object.Ref) bool {
 	if in, ok := state.Find[*object.Ingress](v, at); ok {
 		return slices.ContainsFunc(in.Destinations(), func(d object.Destination) bool { return isLosingPods(v, d.Service) })
 	}
 	e, ok := state.Find[*object.Endpoints](v, object.Ref{Kind: object.KindEndpoints, Namespace: at.Namespace, Name: at.Name})
-	return ok && slices.ContainsFunc(e.Spec.Ready, func(x object.Endpoint) bool {
+	return ok && len(e.Spec.Ready) > 0 && !slices.ContainsFunc(e.Spec.Ready, func(x object.Endpoint) bool {
 		p, ok := state.Find[*object.Pod](v, object.Ref{Kind: object.KindPod, Namespace: at.Namespace, Name: x.Pod})
-		return !ok || p.Spec.Stop || v.Leaving(p) || isRestarting(v, v.WorkloadOf(p))
+		return ok && !p.Spec.Stop && !v.Leaving(p) && !isRestarting(v, v.WorkloadOf(p))
 	})
 }
 
@@ -97,7 +97,7 @@ func (w *world) isHealthy(v *state.Snapshot, plan *object.Plan) bool {
 		}
 	}
 	for set := range state.All[*object.ReplicaSet](v, object.KindReplicaSet) {
-		if set.Owner.IsZero() && set.Spec.Replicas > 0 && hasBrokenImage(&set.Spec.Pod) { // it has no rollout, so its older pods hide that
+		if set.Owner.IsZero() && set.Spec.Replicas > 0 && hasBrokenImage(&set.Spec.Pod) && restartsPodsOf(plan, set) { // it has no rollout, so its older pods hide that
 			return false
 		}
 	}
@@ -107,6 +107,12 @@ func (w *world) isHealthy(v *state.Snapshot, plan *object.Plan) bool {
 		}
 	}
 	return len(w.down) == 0 && len(newWatch(v, &object.Plan{}).troubled) == 0
+}
+
+// restartsPodsOf reports whether a plan or its revert may start pods of a set.
+func restartsPodsOf(p *object.Plan, set *object.ReplicaSet) bool {
+	return len(p.Changes) == 0 || slices.Contains(p.Stacks(), set.Stack) ||
+		slices.ContainsFunc(p.Forecast.Steps, func(s object.ForecastStep) bool { return s.Workload == set.Ref() })
 }
 
 // followRelease lets the clients send their requests after a write.
