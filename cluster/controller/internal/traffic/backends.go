@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -57,7 +58,7 @@ func leadsAlike(x object.ServiceVersion, s *object.Service) bool {
 // Targets returns a function for the ports of a backend, by the names of the service's ports in all its versions.
 // A port that the pod does not have is left out.
 func Targets(v *state.Snapshot, s *object.Service) func(*object.Pod) map[string]int {
-	ports, born := slices.Clip(s.OpenPorts()), map[string]uint64{} // the oldest pod of each template
+	ports, born := slices.Clip(s.OpenPorts()), map[string]*object.Pod{} // the oldest pod of each template
 	for _, x := range s.Status.Versions {
 		for _, p := range x.Ports { // nodes get the service and its endpoints one after the other
 			numbered := p
@@ -67,15 +68,21 @@ func Targets(v *state.Snapshot, s *object.Service) func(*object.Pod) map[string]
 	}
 	if len(s.Status.Versions) > 0 {
 		for p := range Backends(v, s) {
-			born[p.Spec.Template] = min(p.Created, cmp.Or(born[p.Spec.Template], p.Created))
+			if first := born[p.Spec.Template]; first == nil || p.Created < first.Created {
+				born[p.Spec.Template] = p
+			}
 		}
+	}
+	since := make(map[string]uint64, len(born))
+	for template, p := range born {
+		since[template] = desiredAt(v, s, p)
 	}
 	return func(p *object.Pod) map[string]int {
 		if len(ports) == 0 {
 			return nil
 		}
 		t, out := v.Template(p), make(map[string]int, len(ports))
-		own := portsFor(s, p, t, born[p.Spec.Template])
+		own := portsFor(s, p, t, since[p.Spec.Template])
 		for _, port := range ports {
 			if n := TargetPort(counterpart(s, own, port), t); n != 0 && out[port.Name] == 0 {
 				out[port.Name] = n
@@ -83,6 +90,27 @@ func Targets(v *state.Snapshot, s *object.Service) func(*object.Pod) map[string]
 		}
 		return out
 	}
+}
+
+// desiredAt returns an index at which the version of a pod was desired. Its creation does not always show that, because
+// a pod that is lost during a release is replaced by one of the same version.
+func desiredAt(v *state.Snapshot, s *object.Service, p *object.Pod) uint64 {
+	w, ok := state.Find[object.Workload](v, v.WorkloadOf(p))
+	t := v.Template(p)
+	if !ok || t == nil || !w.Ref().Kind.Rolls() {
+		return p.Created
+	}
+	changed, declared := w.Head().Version, w.Template()
+	if !reflect.DeepEqual(t.Containers, declared.Containers) {
+		for _, x := range slices.Backward(s.Status.Versions) {
+			if 0 < x.Since && x.Since <= changed { // that release has replaced the version
+				return min(p.Created, x.Since)
+			}
+		}
+	} else if len(t.Reads) == 0 && maps.Equal(t.Images, declared.Images) {
+		return changed
+	}
+	return min(p.Created, changed)
 }
 
 // portsFor returns the ports of the version of a service that was written for a pod. Among those that select it,
