@@ -177,7 +177,7 @@ func awaitDrained(ctx context.Context, s *cli.Session, cl *client.Client, node s
 			Hint: "A drain waits for the runs of jobs. To stop one immediately: berth delete -n NAMESPACE POD"})
 	case ctx.Err() != nil:
 		return budgets.explain(s.Ctx, &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node}, Message: fmt.Sprintf("%s left after %s", cli.Plural(d.Left, "pod"), object.Duration(time.Since(began).Round(time.Second))),
-			Hint: "Their replacements may fit on no other node, or exceed a quota. See: berth get pods -A, and berth why POD. " + stopAdvice})
+			Hint: "Their replacements may fit on no other node, exceed a quota, or wait for an image. See: berth get pods -A, berth get image_pulls -A, and berth why POD. " + stopAdvice})
 	}
 	return err
 }
