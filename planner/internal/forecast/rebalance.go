@@ -1,13 +1,14 @@
 package forecast
 
 import (
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/scheduler"
 	"github.com/berthdev/berth/cluster/state"
 )
 
 // PodsToRebalance returns the pods that a rebalance moves, up to a number. It takes them only from replica sets that are
-// complete and have no rollout in progress. Pods with a volume or directory on their node stay, since
+// complete, have no rollout in progress and have room in their quota. Pods with a volume or directory on their node stay, since
 // their data would, and so do those whose nodes a scheduler of one's own chooses.
 func PodsToRebalance(v *state.Snapshot, most int) []object.Ref {
 	calm := map[object.Ref]bool{}
@@ -18,7 +19,7 @@ func PodsToRebalance(v *state.Snapshot, most int) []object.Ref {
 		ok, known := calm[p.Owner]
 		if !known {
 			t := v.Template(p)
-			ok = t != nil && len(t.WritesDirectories()) == 0 && t.Scheduler == "" && isComplete(v, p.Owner)
+			ok = t != nil && len(t.WritesDirectories()) == 0 && t.Scheduler == "" && canMovePods(v, p.Owner)
 			calm[p.Owner] = ok
 		}
 		return ok
@@ -30,11 +31,14 @@ func PodsToRebalance(v *state.Snapshot, most int) []object.Ref {
 	return out
 }
 
-// isComplete reports whether a replica set has exactly its desired pods, all ready, and its
-// deployment, if it has one, has no rollout in progress.
-func isComplete(v *state.Snapshot, set object.Ref) bool {
+// canMovePods reports whether a replica set has exactly its desired pods, all ready, and room in its quota for
+// another one. Its deployment, if it has one, must have no rollout in progress.
+func canMovePods(v *state.Snapshot, set object.Ref) bool {
 	rs, ok := state.Find[*object.ReplicaSet](v, set)
 	if !ok || rs.Status.Ready != rs.Spec.Replicas || rs.Status.Total != rs.Spec.Replicas {
+		return false
+	}
+	if room, _ := controller.NewQuotas(v).Room(rs, 1); room == 0 {
 		return false
 	}
 	if rs.Owner.IsZero() {
