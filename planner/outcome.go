@@ -66,8 +66,14 @@ func CheckPlacement(r *object.ApplyRequest) error {
 	return e
 }
 
-// CheckOutcome returns an error if the forecast of a plan fails, unless the request allows that.
+// CheckOutcome returns an error if the forecast of a plan fails, unless the request allows that. An undo, which has no
+// approval, also fails if it leaves a service without pods.
 func CheckOutcome(r *object.ApplyRequest) error {
+	if p := &r.Plan; p.Cause == "undo" && !r.AllowFailure && slices.ContainsFunc(p.Forecast.Gaps, func(g object.Gap) bool { return g.Lasting }) {
+		e := object.Errorf(object.CodeWouldFail, object.Ref{}, "the undo was not started, because a service or route would no longer reach the workload")
+		e.Hint = fmt.Sprintf("To return the services together with the workload: berth rollback %d --stack %s\nTo undo only the workload, add --allow-failure.", p.Target, p.Stack)
+		return e
+	}
 	if !fails(&r.Plan) || r.AllowFailure {
 		return nil
 	}

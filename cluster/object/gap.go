@@ -9,7 +9,7 @@ import (
 // Gap is a time in which no pod receives the traffic of a service or of an ingress route.
 type Gap struct {
 	Ref   Ref      `json:"ref"`
-	Route string   `json:"route,omitempty"` // the block of an ingress, path["/"], or a former port of a headless service
+	Route string   `json:"route,omitempty"` // the block of an ingress, path["/"], or a port of a service whose pods stay ready
 	At    Duration `json:"at"`              // when the first interruption begins
 	For   Duration `json:"for"`             // the sum of the interruptions until the forecast ends
 	// Lasting is set if there is still no pod when the forecast ends.

@@ -43,12 +43,11 @@ func newClientLog(v *state.Snapshot, p *object.Plan) *clientLog {
 		} else if c.After.IsZero() {
 			l.final[c.Ref] = object.Ref{}
 		}
-		was, _ := p.Changes[i].Before.Object.(*object.Service)
-		if is, ok := p.Changes[i].After.Object.(*object.Service); ok && was != nil {
-			for _, port := range is.UntranslatedPorts(was) {
-				route := "port " + strconv.Itoa(port)
-				l.entries[entryKey{is.Ref(), route}] = &entry{gap: &object.Gap{Ref: is.Ref(), Route: route, Lasting: true}}
-			}
+	}
+	for service, ports := range closedPorts(v, p) {
+		for _, port := range ports {
+			route := "port " + strconv.Itoa(port)
+			l.entries[entryKey{service, route}] = &entry{gap: &object.Gap{Ref: service, Route: route, Lasting: true}}
 		}
 	}
 	return l
@@ -183,8 +182,27 @@ func (l *clientLog) note(key entryKey, served bool, at time.Duration) bool {
 	return e.worked
 }
 
+// endTransitions records the services that have pods at the end of a forecast only through their former versions.
+func (l *clientLog) endTransitions(after *state.Snapshot, at time.Duration) {
+	for o := range after.InTransition() {
+		s, ok := o.(*object.Service)
+		if !ok || l.entries[entryKey{ref: s.Ref()}] == nil || controller.Serves(after, &object.Service{Meta: s.Meta, Spec: s.Spec}, "") {
+			continue
+		}
+		l.note(entryKey{ref: s.Ref()}, false, at)
+		for w, x := range l.serving {
+			if x.Service == s.Ref() {
+				l.serving[w] = object.Availability{Service: s.Ref(), At: object.Duration(at)}
+			}
+		}
+	}
+}
+
 // addTo adds the gaps to a forecast, and the pods that receive no traffic to its availability.
 func (l *clientLog) addTo(after *state.Snapshot, f *object.Forecast) {
+	if f.Outcome == OutcomeHealthy {
+		l.endTransitions(after, f.Duration.D())
+	}
 	for key, e := range l.entries {
 		if e.gap != nil {
 			l.note(key, !e.gap.Lasting, max(e.since, f.Duration.D()))
