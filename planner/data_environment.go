@@ -1,6 +1,8 @@
 package planner
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/controller"
@@ -58,4 +60,38 @@ func (d *sides) holdsData(o object.Object) bool {
 	return slices.ContainsFunc(slices.AppendSeq([]object.Object{o}, d.v.Owned(o.Ref())), func(part object.Object) bool {
 		return part.Ref().Kind == object.KindVolume || d.hasData(part.Ref())
 	})
+}
+
+// checkMovesFromOutside reports the moved blocks that cannot take data along, because a stack outside the plan has
+// their source. That is an error within an environment. Any other stack may just use the same address.
+func (d *dataRules) checkMovesFromOutside() {
+	environment := cmp.Or(d.r.Environment, environmentOf(d.v, d.r.Stack))
+	for _, m := range d.r.Moves {
+		x := d.desired[m.To]
+		if _, exists := d.currentObject(m.To); x == nil || exists || !d.covers(m.To) || d.hasData(cmp.Or(d.re.deleted[m.To], m.To)) {
+			continue
+		}
+		for o := range d.v.List(m.From.Kind, state.InNamespace(m.From.Namespace)) {
+			at, stack := o.Head().DeclaredAt(), o.Head().Stack
+			if _, planned := d.deletesFirst[stack]; planned || stack == "" || stack == d.r.Stack || at != cmp.Or(m.Previous, m.From.Address()) || !d.holdsData(o) {
+				continue
+			}
+			detail := fmt.Sprintf("%s would start empty, because the source of its moved block, %s, belongs to the stack %s, which is not in this plan.\n\n", x.Address, at, stack)
+			const unrelated = "\nIf the two are unrelated, remove the moved block."
+			if environment == "" || environmentOf(d.v, stack) != environment {
+				d.warn(x, "Moved block has no effect", detail+"To move it with its data, plan both stacks with --all."+unrelated)
+				continue
+			}
+			d.refuseEmptyStart(x, detail+fmt.Sprintf("To move it with its data, plan the whole environment with --all and --environment %s. "+
+				"If the directory of --all has the whole environment, add --from-environment %[1]s.", environment)+unrelated)
+		}
+	}
+}
+
+// environmentOf returns the environment that a stack is a member of, or "".
+func environmentOf(v *state.Snapshot, stack string) string {
+	if s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: stack}); ok {
+		return s.Spec.Environment
+	}
+	return ""
 }

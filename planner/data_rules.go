@@ -32,6 +32,7 @@ func checkData(s *sides) object.Diagnostics {
 		d.refuseDestroyedData()
 		d.refuseMovedData()
 	} else {
+		d.checkMovesFromOutside()
 		d.refuseUnorderedTurns()
 	}
 	return d.diags
