@@ -21,7 +21,8 @@ type Membership string
 // The changes of a membership.
 const (
 	MembershipJoins Membership = "joins"
-	MembershipEnds  Membership = "ends" // the stack is destroyed, and its data is kept
+	MembershipEnds  Membership = "ends"  // the stack is destroyed, and its data is kept
+	MembershipMoves Membership = "moves" // the stack stays a member, and is released from another directory or repository
 )
 
 // environmentFor returns the environment of a stack after the plan. A destroyed stack keeps its environment, so

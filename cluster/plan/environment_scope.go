@@ -39,6 +39,26 @@ func (e *Environment) Missing(members Members, former []*object.Revision, direct
 	return names, whole || e.From == e.Name || e.Destroy && e.Source.Directory == ""
 }
 
+// Moved returns the members whose origin a request changes. Their revisions are the only record of it, so they need
+// one even if their objects stay as they are. A confirmation moves all members, unless the records already agree with it.
+func (e *Environment) Moved(members Members, former []*object.Revision) (names []string) {
+	if e.Destroy || e.Shallow() {
+		return nil
+	}
+	unconfirmed := Environment{Name: e.Name, Source: e.Source}
+	all, known := unconfirmed.Missing(members, former, nil)
+	if e.From == e.Name && !known {
+		return all
+	}
+	return slices.DeleteFunc(all, func(name string) bool {
+		last := e.LastRelease(members[name])
+		was := last.Spec.Release.Source
+		rel, ok := relative(was.Directory, last.Spec.Source.Directory)
+		was.Path = path.Join(was.Path, rel)
+		return !ok || !e.released(last) || was.Repository == "" || e.Source.Repository == "" || e.covers(was) // only git proves a move
+	})
+}
+
 // LastRelease returns the revision that shows where the configuration of a member is.
 func (e *Environment) LastRelease(newestFirst []*object.Revision) *object.Revision {
 	return newestFirst[max(0, slices.IndexFunc(newestFirst, func(r *object.Revision) bool {

@@ -63,10 +63,14 @@ func (e environment) release(may *rights.View, req *plan.Request) (Notes, error)
 	}
 	directories := map[string]string{}
 	var removals []plan.Removal
+	moved := asked.Moved(e.members, e.past)
 	for i := range req.Stacks {
 		d := &req.Stacks[i]
 		if err := e.admit(may, d, asked); err != nil {
 			return n, err
+		}
+		if slices.Contains(moved, d.Stack) && may.ReadsStack(d.Stack) {
+			d.Membership = object.MembershipMoves
 		}
 		directories[d.Stack], removals = d.Source.Directory, append(removals, d.Removals...)
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
 
-// membershipChange is the stacks that a plan adds to its environment, or those that it removes.
+// membershipChange is the stacks that a plan adds to its environment, removes from it, or releases from a new directory.
 type membershipChange struct {
 	title  string
 	level  string // that of a Fact
@@ -23,6 +23,7 @@ func memberships(plan *object.Plan) []membershipChange {
 	return slices.DeleteFunc([]membershipChange{
 		{"Stacks to destroy", "alarm", stacks[object.MembershipEnds]},
 		{"New in the environment", "", stacks[object.MembershipJoins]},
+		{"Released from a new directory", "", stacks[object.MembershipMoves]},
 	}, func(x membershipChange) bool { return len(x.stacks) == 0 })
 }
 

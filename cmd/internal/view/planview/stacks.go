@@ -71,6 +71,8 @@ func membership(part *object.Plan) string {
 	switch {
 	case part.Membership == object.MembershipEnds:
 		return "will be destroyed"
+	case part.Membership == object.MembershipMoves:
+		return "will be released from this directory"
 	case part.Membership == "":
 		return ""
 	case part.Target > 0:
