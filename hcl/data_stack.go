@@ -129,7 +129,7 @@ func (r *run) explainMissingOutputs() {
 			}
 			for j, x := range r.diags {
 				if x.Subject != nil && x.Subject.Overlaps(ref.at) && (x.Summary == "Unsupported attribute" || x.Summary == "Invalid index") {
-					r.diags[j] = missingOutput(ref, d.stacks[i])
+					r.diags[j] = r.missingOutput(ref, d.stacks[i])
 					r.diags[j].Extra = x.Extra
 				}
 			}
@@ -137,11 +137,13 @@ func (r *run) explainMissingOutputs() {
 	}
 }
 
-func missingOutput(ref outputReference, s *object.Stack) *hcl.Diagnostic {
+func (r *run) missingOutput(ref outputReference, s *object.Stack) *hcl.Diagnostic {
 	names := keys(s.Spec.Outputs)
 	switch {
 	case s.Spec.Outputs[ref.name].Sensitive:
 		return diag.At(ref.at, "Sensitive output", "The output %q of the stack %s is sensitive, and the cluster does not store its value. Let that stack declare a secret with the value, and read it with a data \"secret\" block.", ref.name, s.Name)
+	case r.opts.Disabled != nil && r.opts.Disabled(s.Name):
+		return diag.At(ref.at, "No such output", "The stack %s is disabled, so it has no output %q. Set enabled = true in its berth block, remove this reference, or give it a fallback with try.", s.Name, ref.name)
 	case len(names) == 0:
 		return diag.At(ref.at, "No such output", "The stack %s has no output %q, and no other one that you may see. Apply it first, or plan both stacks with --all.", s.Name, ref.name)
 	}

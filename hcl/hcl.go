@@ -28,6 +28,8 @@ type Options struct {
 	// Read answers data blocks with an object as the masters have it. Nil: there are
 	// no masters to ask, and what data blocks read is unknown.
 	Read func(object.Ref) (object.Object, error)
+	// Disabled reports whether Read returns a stack without outputs because it has enabled = false. It may be nil.
+	Disabled func(stack string) bool
 	// Declared lists the objects of a kind that a stack declares, as the masters have them.
 	// Nil: there are no masters to ask.
 	Declared func(stack string, k object.Kind) ([]object.Object, error)

@@ -133,6 +133,7 @@ func (l *loader) load(e *entry) error {
 	}
 	if !e.done {
 		o := e.Options
+		o.Disabled = l.isDisabled
 		o.Read = func(ref object.Ref) (object.Object, error) { return l.read(e, ref) }
 		o.Types = func(name string) (hcl.FetchedType, error) { return l.resourceType(e, name) }
 		if o.Service == nil {
