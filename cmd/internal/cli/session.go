@@ -121,9 +121,9 @@ func (s *Session) TableStyle(wide bool) display.Options {
 
 // Diagnose prints diagnostics on standard error, and reports whether they include errors.
 func (s *Session) Diagnose(d object.Diagnostics) bool {
-	AddSnippets(d)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.Copy.quote(d)
 	if d.HasErrors() {
 		s.mistakes = append(s.mistakes, d...)
 	} else {
@@ -196,6 +196,8 @@ type Session struct {
 	Stderr io.Writer
 	Env    func(string) string
 	Flags  *Globals
+	// Copy is set if the configuration is read from a temporary checkout.
+	Copy *Copy
 
 	// mistakes and warnings are what Diagnose has printed in calls with and without errors. mu guards them.
 	mistakes, warnings object.Diagnostics

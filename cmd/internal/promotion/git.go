@@ -24,33 +24,33 @@ func git(ctx context.Context, dir string, args ...string) (string, error) {
 	return strings.TrimRight(string(out), "\r\n"), nil
 }
 
-// CheckOut returns a temporary copy of a directory as the release's commit has it, and a function that removes the
-// copy. It is a work tree of the same repository, so its plans record the same repository and paths. The commit must
+// CheckOut returns a temporary copy of a directory as the release's commit has it, the root of that copy, and a function
+// that removes it. It is a work tree of the same repository, so its plans record the same repository and paths. The commit must
 // be an ancestor of the current one, because the review of a release file does not show what a hash stands for.
-func (r Release) CheckOut(ctx context.Context, dir string) (copied string, remove func(), err error) {
+func (r Release) CheckOut(ctx context.Context, dir string) (copied, tree string, remove func(), err error) {
 	place, err := git(ctx, dir, "rev-parse", "--show-toplevel", "--show-prefix")
 	if err != nil {
-		return "", nil, err
+		return "", "", nil, err
 	}
 	top, prefix, _ := strings.Cut(place, "\n")
 	if _, err := git(ctx, top, "merge-base", "--is-ancestor", r.Commit, "HEAD"); err != nil {
-		return "", nil, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the commit %.12s of the release is not in the history of this checkout", r.Commit),
+		return "", "", nil, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the commit %.12s of the release is not in the history of this checkout", r.Commit),
 			Hint: "Merge that commit without squashing or rebasing it. In a shallow clone, run: git fetch --unshallow"}
 	}
 	temp, err := os.MkdirTemp("", "berth-release-")
 	if err != nil {
-		return "", nil, err
+		return "", "", nil, err
 	}
-	tree := filepath.Join(temp, filepath.Base(top)) // a stack can be named after its directory
+	tree = filepath.Join(temp, filepath.Base(top)) // a stack can be named after its directory
 	remove = func() {
 		_, _ = git(context.WithoutCancel(ctx), top, "worktree", "remove", "--force", tree) // otherwise git prunes its record later
 		_ = os.RemoveAll(temp)
 	}
 	if err := addWorkTree(ctx, top, tree, r.Commit); err != nil {
 		remove()
-		return "", nil, err
+		return "", "", nil, err
 	}
-	return filepath.Join(tree, prefix), remove, nil
+	return filepath.Join(tree, prefix), tree, remove, nil
 }
 
 // CheckIncludes returns an error unless the commit of the release has that of another one in its history.

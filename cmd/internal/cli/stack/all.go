@@ -68,6 +68,7 @@ func desiredOfAll(s *cli.Session, f PlanFlags, e *plan.Environment, destroy bool
 		return nil, nil, &object.Error{Code: object.CodeInvalid, Message: "--all cannot be combined with --target, --stack or --namespace",
 			Hint: "Use variables in the berth blocks to choose stacks and namespaces, or plan one directory with -C."}
 	}
+	defer func() { s.Copy.RenameIn(err) }()
 	r, err := config.FindAll(s, f.AllFlag, f.VariableFlags)
 	if err != nil {
 		return nil, nil, err
@@ -95,7 +96,24 @@ func desiredOfAll(s *cli.Session, f PlanFlags, e *plan.Environment, destroy bool
 	}
 	configs, err = r.Load()
 	for _, c := range configs {
-		all = append(all, desired.Of(c))
+		all = append(all, withOriginalPaths(desired.Of(c), s.Copy))
 	}
 	return all, configs, err
+}
+
+// withOriginalPaths renames the files of a desired state, because the masters repeat them in errors and sealed warnings.
+func withOriginalPaths(d plan.Desired, c *cli.Copy) plan.Desired {
+	for i := range d.Objects {
+		d.Objects[i].Range = c.Rename(d.Objects[i].Range)
+	}
+	for i := range d.Moves {
+		d.Moves[i].Range = c.Rename(d.Moves[i].Range)
+	}
+	for i := range d.Removals {
+		d.Removals[i].Range = c.Rename(d.Removals[i].Range)
+	}
+	for i := range d.Imports {
+		d.Imports[i].Range = c.Rename(d.Imports[i].Range)
+	}
+	return d
 }

@@ -28,7 +28,16 @@ func (f PromotionFlags) promoted(s *cli.Session, all *config.AllFlag) (r promoti
 	if r, err = promotion.ReadRelease(f.Release); err != nil {
 		return r, nil, err
 	}
-	dir, remove, err := r.CheckOut(s.Ctx, all.Root(s))
+	dir, remove, err := checkOut(s, r, all.Root(s))
 	*all = config.AllIn(dir)
 	return r, remove, err
+}
+
+// checkOut returns a temporary copy of a directory as a release has it. Messages name its files by their paths in the repository.
+func checkOut(s *cli.Session, r promotion.Release, dir string) (copied string, remove func(), err error) {
+	copied, tree, remove, err := r.CheckOut(s.Ctx, dir)
+	if err == nil {
+		s.Copy = cli.NewCopy(tree, copied, dir)
+	}
+	return copied, remove, err
 }

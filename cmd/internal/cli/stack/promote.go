@@ -84,7 +84,7 @@ func (c *PromoteCmd) evaluate(s *cli.Session, file string) (promotion.Evaluated,
 	if err != nil {
 		return out, err
 	}
-	dir, remove, err := r.CheckOut(s.Ctx, c.Root(s))
+	dir, remove, err := checkOut(s, r, c.Root(s))
 	if err != nil {
 		return out, err
 	}
