@@ -86,7 +86,7 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 	case problem != nil:
 		m.fail(problem)
 		m.WakeIn(reconcile.RetryDelay)
-	case len(r.old) == 0 && !r.busy && !extra && st.Ready == 0 && len(m.status.Away) > 0 && st.Phase != object.RolloutStable && st.Proven != m.version:
+	case len(r.old) == 0 && !r.busy && !extra && st.Ready == 0 && len(m.status.Away) > 0 && st.Phase != object.RolloutStable && st.Proven != m.version && !m.isReverted():
 		if st.Reason == "" { // no member can show that the version works until a node returns; see advance for the deadline
 			st.Message, st.HeldSince = m.waitMessage(), cmp.Or(st.HeldSince, m.Now)
 		}
