@@ -11,6 +11,9 @@ import (
 	"github.com/berthdev/berth/planner/internal/query"
 )
 
+// ReplacesRollout is the summary of the warning about a revision that a plan supersedes.
+const ReplacesRollout = "Replaces a rollout in progress"
+
 // effectsOf returns what a plan does to objects that it does not change.
 func effectsOf(v *state.Snapshot, p *object.Plan) object.Effects {
 	return object.Effects{Restarts: query.Restarts(v, p), Breaks: brokenReferences(v, p), Supersedes: supersededBy(v, p)}
@@ -99,7 +102,7 @@ func addEffects(p *object.Plan, e object.Effects) {
 		if len(names) > 0 {
 			detail += " It drops the changes that the revision has not made yet to " + firstOf(names, ", ") + "."
 		}
-		warn("Replaces a rollout in progress", detail+" To let the revision finish, wait for it and plan again: berth rollout status --stack "+x.Stack)
+		warn(ReplacesRollout, detail+" To let the revision finish, wait for it and plan again: berth rollout status --stack "+x.Stack)
 	}
 }
 

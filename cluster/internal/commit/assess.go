@@ -2,12 +2,14 @@ package commit
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/berthdev/berth/cluster/internal/caller"
 	"github.com/berthdev/berth/cluster/internal/edit"
 	"github.com/berthdev/berth/cluster/internal/environment"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner"
 )
 
 // Assess adds to a plan with its forecast what the rules would say of it: the guards that it breaks, the
@@ -16,6 +18,9 @@ func (m *Committer) Assess(r caller.Reader, p *object.Plan) (err error) {
 	v, may := r.State, r.May
 	var c object.Changeset // of an operation
 	if p.Operation == nil {
+		if checkSequences(v, p) != nil { // it takes the place of no rollout
+			p.Warnings = slices.DeleteFunc(p.Warnings, func(d object.Diagnostic) bool { return d.Summary == planner.ReplacesRollout })
+		}
 		p.Warnings = append(p.Warnings, may.Diagnostics(sequenceWarnings(v, p))...)
 	} else if c, err = edit.Operation(v, p); err != nil {
 		return err

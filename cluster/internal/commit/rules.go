@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/internal/admission"
 	"github.com/berthdev/berth/cluster/internal/caller"
 	"github.com/berthdev/berth/cluster/internal/compat"
@@ -244,13 +245,19 @@ func checkSequences(v *state.Snapshot, p *object.Plan) error {
 				e.Hint = fmt.Sprintf("The stack %s has finished its part, so it can take a fix alone, without --all.\n%s", stack, e.Hint)
 			}
 			return e
-		case i > 0 && len(p.Then) > 0, gives[stack]:
+		case i > 0 && len(p.Then) > 0 && !isHeldRevert(v, r), gives[stack]:
 			e := object.Errorf(object.CodeConflict, r.Ref(), "is still being applied, and this plan changes the stack %s together with others", stack)
 			e.Revision, e.Hint = r.Ref(), fmt.Sprintf("Wait for it: berth rollout status --stack %s. Then plan again.", stack)
 			return e
 		}
 	}
 	return nil
+}
+
+// isHeldRevert reports whether a revision is a revert that waits for a person or a node. It cannot be aborted, so a
+// sequence may take its place. If that fails, its revert has the same target.
+func isHeldRevert(v *state.Snapshot, r *object.Revision) bool {
+	return r.Spec.Cause == object.CauseRevert && controller.WaitsForPersonOrNode(v, r)
 }
 
 // changedTypes returns the resource types that a plan writes.

@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/berthdev/berth/cluster/client"
@@ -36,7 +37,7 @@ func awaitSequences(s *cli.Session, f ApplyFlags, waited *time.Duration) beforeP
 func inSequence(r *object.Revision) bool { return r.Spec.Sequence.First != "" }
 
 // awaitStacks waits until the newest revision of each stack has ended or is not needed, and reports whether it had
-// to wait. It does not wait for a person.
+// to wait. It does not wait for a person or a node. A revert that does is no error, because a plan may take its place.
 func (t tracker) awaitStacks(stacks []string, needed func(*object.Revision) bool) (waited bool, err error) {
 	for len(stacks) > 0 {
 		rows, err := listHistory(t.s, t.client, client.ListOptions{Stack: stacks[0], Rows: true})
@@ -53,9 +54,18 @@ func (t tracker) awaitStacks(stacks []string, needed func(*object.Revision) bool
 			refused.Message += " together with other stacks"
 			refused.Hint = "To revert all of them: berth rollout abort --stack " + stacks[0]
 		}
-		waited = true
-		if err := t.awaitUnfinished(refused, 1, true); err != nil {
-			return waited, err
+		reverts := rows.revisions[0].Spec.Cause == object.CauseRevert
+		if reverts { // it cannot be aborted
+			refused.Hint = "Follow it with: berth rollout status --stack " + stacks[0]
+		}
+		switch held, err := t.awaitUnfinished(refused, 1, true); {
+		case held && reverts:
+			fmt.Fprintln(t.s.Stderr, "It is a revert that waits for a person or a node. Continuing without it.")
+			stacks = stacks[1:]
+		case err != nil:
+			return true, err
+		default:
+			waited = true
 		}
 	}
 	return waited, nil

@@ -157,7 +157,7 @@ func (job *applyJob) commit(t tracker) (object.Applied, error) {
 			return applied, err
 		}
 		waits[e.Revision]++
-		if err := t.awaitUnfinished(e, waits[e.Revision], toEnd); err != nil {
+		if _, err := t.awaitUnfinished(e, waits[e.Revision], toEnd); err != nil {
 			return applied, err
 		}
 	}

@@ -34,15 +34,16 @@ func blockedBySequence(err error) *object.Error {
 }
 
 // awaitUnfinished waits until the revision that stands in the way of a plan has ended or, unless
-// toEnd is set, has written its last wave. It returns the masters' refusal if that will not happen without a person.
+// toEnd is set, has written its last wave. It returns the masters' refusal if that will not happen in time.
+// isHeld reports whether the reason is a wait for a person or a node.
 //
 // try counts the refusals because of this revision. A caller who reads only a part of it cannot see
 // whether all of the last wave is written, so the second wait lasts until the revision ends.
-func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) error {
+func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) (isHeld bool, err error) {
 	s := t.s
 	rev, err := client.Get[*object.Revision](s.Ctx, t.client, refused.Revision)
 	if err != nil || try > 2 {
-		return refused
+		return false, refused
 	}
 	if try == 1 && rev.Status.Phase != object.RevisionPaused {
 		fmt.Fprintf(s.Stderr, "Revision %d of %s, by %s, is being rolled out. Waiting for it.\n", rev.Spec.Number, rev.Spec.Stack, rev.Spec.Author)
@@ -65,11 +66,11 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) err
 	switch {
 	case s.Ctx.Err() != nil:
 		fmt.Fprintln(s.Stderr, "\nInterrupted. Nothing was written.")
-		return errors.Join(cli.ExitCode(cli.ExitError), refused)
+		return false, errors.Join(cli.ExitCode(cli.ExitError), refused)
 	case t.ctx.Err() != nil:
 		gaveUp.Hint = strings.TrimSpace("It has not come far enough within the time of --timeout. " + refused.Hint)
 	case err == nil && free:
-		return nil
+		return false, nil
 	case err == nil && waitsFor != nil:
 		gaveUp.Hint = fmt.Sprintf("It continues only after a decision about revision %d of %s, which is paused. %s", waitsFor.Spec.Number, waitsFor.Spec.Stack, refused.Hint)
 	case held != nil:
@@ -77,13 +78,13 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) err
 	case err == nil:
 		gaveUp.Hint = strings.TrimSpace("It continues only after a decision or a promotion. " + refused.Hint)
 	}
-	return &gaveUp
+	return err == nil || held != nil, &gaveUp
 }
 
 // untilHeld returns a tracker whose context ends when another revision of the sequence of rev waits for a person
 // or a node. stop ends the watch, and returns that revision or nil.
 func (t tracker) untilHeld(rev *object.Revision) (limited tracker, stop func() *object.Revision) {
-	if !rev.RollsInSequence() {
+	if rev.Spec.Sequence.IsZero() {
 		return t, func() *object.Revision { return nil }
 	}
 	var cancel context.CancelFunc
