@@ -17,7 +17,7 @@ import (
 // withOtherMembers returns the stacks of a plan, and empty desired states for the other stacks that are or were
 // members of their environment.
 func withOtherMembers(v *state.Snapshot, stacks []*plan.Desired) []*plan.Desired {
-	all, name := slices.Clone(stacks), stacks[0].Environment
+	all, name := slices.Clone(stacks), cmp.Or(stacks[0].Environment, environmentOf(v, stacks[0].Stack))
 	for s := range state.All[*object.Stack](v, object.KindStack) {
 		if name != "" && s.Spec.Environment == name && !slices.ContainsFunc(stacks, func(d *plan.Desired) bool { return d.Stack == s.Name }) {
 			all = append(all, &plan.Desired{Stack: s.Name})

@@ -316,7 +316,7 @@ func (m *Planner) stack(d *plan.Desired, diff func(*state.Snapshot, plan.Desired
 	if err := m.prepare([]*plan.Desired{d}, elsewhere, types); err != nil {
 		return object.Plan{}, nil, err
 	}
-	v, err := m.visible(d)
+	v, err := m.visible(withOtherMembers(m.State, []*plan.Desired{d})...)
 	if err != nil {
 		return object.Plan{}, nil, err
 	}
