@@ -41,13 +41,13 @@ func (e *Environment) Missing(members Members, former []*object.Revision, direct
 
 // Moved returns the members whose origin a request changes. Their revisions are the only record of it, so they need
 // one even if their objects stay as they are. A confirmation moves all members, unless the records already agree with it.
-func (e *Environment) Moved(members Members, former []*object.Revision) (names []string) {
+func (e *Environment) Moved(members Members, former []*object.Revision, confirmed bool) (names []string) {
 	if e.Destroy || e.Shallow() {
 		return nil
 	}
 	unconfirmed := Environment{Name: e.Name, Source: e.Source}
 	all, known := unconfirmed.Missing(members, former, nil)
-	if e.From == e.Name && !known {
+	if confirmed && !known {
 		return all
 	}
 	return slices.DeleteFunc(all, func(name string) bool {

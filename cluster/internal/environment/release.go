@@ -63,14 +63,10 @@ func (e environment) release(may *rights.View, req *plan.Request) (Notes, error)
 	}
 	directories := map[string]string{}
 	var removals []plan.Removal
-	moved := asked.Moved(e.members, e.past)
 	for i := range req.Stacks {
 		d := &req.Stacks[i]
 		if err := e.admit(may, d, asked); err != nil {
 			return n, err
-		}
-		if slices.Contains(moved, d.Stack) && may.ReadsStack(d.Stack) {
-			d.Membership = object.MembershipMoves
 		}
 		directories[d.Stack], removals = d.Source.Directory, append(removals, d.Removals...)
 	}
@@ -79,9 +75,15 @@ func (e environment) release(may *rights.View, req *plan.Request) (Notes, error)
 	if asked.Destroy && len(req.Stacks) == 0 && len(readable) < len(missing) {
 		return n, &object.Error{Code: object.CodeForbidden, Message: "the environment " + e.name + " has stacks that you may not read", Hint: "Destroy your own stacks with --stack."}
 	}
-	if n.release.Source = asked.Source; !whole || len(readable) < len(missing) {
+	n.release.Source, n.release.Partial = asked.Source, !whole || len(readable) < len(missing)
+	moved := asked.Moved(e.members, e.past, asked.From == e.name && !n.release.Partial)
+	for _, d := range req.Configured() {
+		if slices.Contains(moved, d.Stack) && may.ReadsStack(d.Stack) {
+			d.Membership = object.MembershipMoves
+		}
+	}
+	if n.release.Partial {
 		var err error
-		n.release.Partial = true
 		n.warnings, err = e.partial(asked, missing, len(readable) == len(missing))
 		return n, err
 	}
