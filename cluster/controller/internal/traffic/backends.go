@@ -75,7 +75,7 @@ func Targets(v *state.Snapshot, s *object.Service) func(*object.Pod) map[string]
 	}
 	since := make(map[string]uint64, len(born))
 	for template, p := range born {
-		since[template] = desiredAt(v, s, p)
+		since[template] = desiredAt(v, p)
 	}
 	return func(p *object.Pod) map[string]int {
 		if len(ports) == 0 {
@@ -94,23 +94,32 @@ func Targets(v *state.Snapshot, s *object.Service) func(*object.Pod) map[string]
 
 // desiredAt returns an index at which the version of a pod was desired. Its creation does not always show that, because
 // a pod that is lost during a release is replaced by one of the same version.
-func desiredAt(v *state.Snapshot, s *object.Service, p *object.Pod) uint64 {
+func desiredAt(v *state.Snapshot, p *object.Pod) uint64 {
 	w, ok := state.Find[object.Workload](v, v.WorkloadOf(p))
 	t := v.Template(p)
 	if !ok || t == nil || !w.Ref().Kind.Rolls() {
 		return p.Created
 	}
-	changed, declared := w.Head().Version, w.Template()
-	if !reflect.DeepEqual(t.Containers, declared.Containers) {
-		for _, x := range slices.Backward(s.Status.Versions) {
-			if 0 < x.Since && x.Since <= changed { // that release has replaced the version
-				return min(p.Created, x.Since)
-			}
-		}
-	} else if len(t.Reads) == 0 && maps.Equal(t.Images, declared.Images) {
-		return changed
+	recent := v.RevisionsSinceHealthy(w.Head().Stack)
+	if newest, ok := v.NewestRevision(w.Head().Stack); ok && len(recent) == 0 { // a transition outlasts its release
+		recent = append(recent, newest)
 	}
-	return min(p.Created, changed)
+	var written uint64 // the last of these that has changed the workload
+	first := p.Created
+	for _, r := range recent {
+		if first = min(first, r.Created); slices.Contains(r.Status.Opened, w.Ref()) {
+			written = max(written, r.Created)
+		}
+	}
+	switch declared := w.Template(); {
+	case written == 0:
+		return first
+	case !reflect.DeepEqual(t.Containers, declared.Containers):
+		return min(p.Created, written)
+	case len(t.Reads) == 0 && maps.Equal(t.Images, declared.Images):
+		return written + 1
+	}
+	return p.Created
 }
 
 // portsFor returns the ports of the version of a service that was written for a pod. Among those that select it,
