@@ -58,7 +58,7 @@ func (r *reconciler) obstacleOf(x *object.PersistentVolume) obstacle {
 	if x.Status.Data.Live {
 		return obstacle{}
 	}
-	writers := r.writers(x)
+	writers := volume.Writers(r.State, x)
 	for _, p := range writers {
 		if o := r.obstacleToStop(x, p); o.why != "" {
 			return o
@@ -78,19 +78,9 @@ func (r *reconciler) obstacleOf(x *object.PersistentVolume) obstacle {
 	return obstacle{}
 }
 
-// writers returns the pods that may be writing a volume.
-func (r *reconciler) writers(x *object.PersistentVolume) (pods []*object.Pod) {
-	for p := range r.State.PodsMounting(x.Ref()) {
-		if p.Writes(x.Name) && !p.Over() {
-			pods = append(pods, p)
-		}
-	}
-	return pods
-}
-
 // hasOnlyRuns reports whether no pod writes a volume, apart from those of jobs.
 func (r *reconciler) hasOnlyRuns(x *object.PersistentVolume) bool {
-	return !slices.ContainsFunc(r.writers(x), func(p *object.Pod) bool { return p.Owner.Kind != object.KindJob })
+	return !slices.ContainsFunc(volume.Writers(r.State, x), func(p *object.Pod) bool { return p.Owner.Kind != object.KindJob })
 }
 
 // obstacleOfRuns returns why what jobs have written to a volume may be incomplete.

@@ -136,7 +136,7 @@ func (r *reconciler) giveTask(x *object.PersistentVolume, early *object.BackupCo
 	after := x.Clone().(*object.PersistentVolume)
 	after.Spec.Task = t
 	if x.Spec.Source.Remote && b.Early { // the node that saves a volume can pause only its own pods
-		after.Spec.Node = cmp.Or(volume.PausingNode(r.State, r.writers(x)), x.Spec.Node)
+		after.Spec.Node = cmp.Or(volume.PausingNode(r.State, volume.Writers(r.State, x)), x.Spec.Node)
 	}
 	r.SetReason("%s is saved", x.Ref())
 	r.Changes.Update(x, after)

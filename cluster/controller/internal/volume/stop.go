@@ -13,6 +13,16 @@ import (
 // Moves and backups stop the pods of volumes by the same rules, in two steps. They first record their intention in the
 // volumes, which holds up rollouts and each other. They then check again, and stop the pods.
 
+// Writers returns the pods that may be writing a volume, or are about to.
+func Writers(v *state.Snapshot, x *object.PersistentVolume) (pods []*object.Pod) {
+	for p := range v.PodsMounting(x.Ref()) {
+		if p.Writes(x.Name) && !p.Over() {
+			pods = append(pods, p)
+		}
+	}
+	return pods
+}
+
 // AwaitedStop returns why the pods of some volumes should not be stopped now, or "". As in a rollout, all other
 // members of their sets have to be ready, except those on lost nodes while there is no Outage.
 func AwaitedStop(v *state.Snapshot, volumes []*object.PersistentVolume, pods []*object.Pod) string {
@@ -127,7 +137,9 @@ func PausingNode(v *state.Snapshot, pods []*object.Pod) (node string) {
 func (s *reconciler) stopForBackup(writers []*object.Pod) {
 	t := *s.spec.Task
 	live := slices.DeleteFunc(slices.Clone(writers), func(p *object.Pod) bool { return p.Spec.Stop || p.IsRun() || p.Owner.IsZero() })
-	if why := Outage(s.State, live); why != "" {
+	// The backup has asked about the same pods. With another answer, it would repeat its request without end.
+	asked := slices.DeleteFunc(Writers(s.State, s.x), func(p *object.Pod) bool { return slices.Contains(live, p) })
+	if why := Outage(s.State, append(asked, live...)); why != "" {
 		s.SetReason("the backup of %s %s", s.x.Name, why)
 		s.spec.Task = nil
 		return
