@@ -220,6 +220,7 @@ func (m *zoneCounts) removablePart(x *version, zone string) rollout.Part {
 		out.Size += p.Size
 		out.Available = p.Available
 	}
+	out.Size = max(out.Available, out.Size-x.pods.Count(state.PodLeaving)) // a replacement would take its predecessor along
 	out.Size = max(0, min(out.Size-max(0, x.counts.Pods-x.counts.Size), x.counts.Size))
 	return out
 }
