@@ -9,10 +9,14 @@ import "time"
 func Resumed(o Object, now time.Time) Object {
 	switch x := o.(type) {
 	case *PersistentVolume:
-		if t := x.Spec.Task; t == nil && x.Spec.Until.IsZero() && !x.Moving() || t != nil && t.Do == VolumePurge {
-			return o // of the latter nothing could be restored any more
+		if x.Spec.Task == nil && x.Spec.Until.IsZero() && !x.Moving() {
+			return o
 		}
 		after := x.Clone().(*PersistentVolume)
+		if t := x.Spec.Task; t != nil && t.Do == VolumePurge { // it may have begun, and continues when the node has reported
+			after.Spec.Task = &VolumeTask{ID: t.ID, Do: t.Do, Asked: t.Asked}
+			return after
+		}
 		// A refill is kept, because a node skips it if it has the data. Network storage may have been filled by another node.
 		if !x.Refilling() || x.Spec.Source.Remote {
 			after.Spec.Task = nil

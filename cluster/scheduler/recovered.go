@@ -16,7 +16,7 @@ func (s *volumeState) unknownWriter(x *object.PersistentVolume) string {
 	}
 	anywhere := x.Spec.Source.Remote || x.Spec.Node == "" && x.Spec.Restoration == nil && !x.Refilling()
 	for _, n := range s.allNodes() {
-		if (anywhere || n.Name == x.Spec.Node) && (n.Status.Resync != "" || n.Format() >= object.RestorationSince && n.Status.Scanned != s.v.History()) {
+		if (anywhere || n.Name == x.Spec.Node) && !s.v.HasReported(n) {
 			return n.Name
 		}
 	}

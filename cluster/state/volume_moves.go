@@ -44,6 +44,11 @@ func (v *Snapshot) NamesOfData(x *object.PersistentVolume) []*object.PersistentV
 // HasSecondName reports whether another volume has the same data.
 func (v *Snapshot) HasSecondName(x *object.PersistentVolume) bool { return len(v.NamesOfData(x)) > 1 }
 
+// HasReported reports whether a node has compared its pods and its data with the state since that was last turned back.
+func (v *Snapshot) HasReported(n *object.Node) bool {
+	return n.Status.Resync == "" && (n.Status.Scanned == v.History() || n.Format() < object.RestorationSince)
+}
+
 // VolumeUsers returns the workloads without an owner whose pods mount a volume, now or when they next run.
 func (v *Snapshot) VolumeUsers(x *object.PersistentVolume) (users []object.Object) {
 	for _, k := range object.Workloads() {

@@ -51,10 +51,11 @@ func NeedsOutdated(set object.Object, old *object.PodTemplate, has func(as strin
 	return slices.ContainsFunc(old.Volumes, func(v object.Volume) bool { return v.Size != 0 && Own(set, v.Name) == nil && !has(v.Name) })
 }
 
-// hasTwin reports whether another volume, which is not destroyed, has the same data.
+// hasTwin reports whether another volume has the data of a destroyed one, so that only its object may be deleted. Of
+// two destroyed volumes, the first to be renamed keeps the data.
 func hasTwin(v *state.Snapshot, x *object.PersistentVolume) bool {
-	for y := range state.All[*object.PersistentVolume](v, object.KindVolume) {
-		if y != x && y.Spec.Source.ID == x.Spec.Source.ID && (!y.Destroyed() || y.Spec.Was != "") {
+	for y := range v.VolumesWithData(x.Spec.Source.ID) {
+		if y.Ref() != x.Ref() && (!y.Destroyed() || x.Spec.Was == "" && y.Spec.Was != "") {
 			return true
 		}
 	}

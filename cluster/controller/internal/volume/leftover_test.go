@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -38,5 +39,70 @@ func TestReplacedDataIsKeptWhileItsSetIsRestored(t *testing.T) {
 				t.Errorf("it is kept until %s, and has the task %+v", after.Spec.Until, after.Spec.Task)
 			}
 		})
+	}
+}
+
+func TestPurgeSparesDataThatMayBeInUse(t *testing.T) {
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	history := object.History("").Next(now, "a")
+	type cluster struct {
+		left, live *object.PersistentVolume
+		own, other *object.Node
+	}
+	asked := func(c cluster) {
+		c.left.Spec.Task = &object.VolumeTask{ID: "t", Do: object.VolumePurge, Granted: true}
+		*c.left = *object.Resumed(c.left, now).(*object.PersistentVolume)
+	}
+	for name, tc := range map[string]struct {
+		change func(cluster)
+		want   string
+	}{
+		"nothing has the data":      {func(cluster) {}, "purged"},
+		"a volume has the data":     {func(c cluster) { c.live.Spec.Source = c.left.Spec.Source }, "dropped"},
+		"that of a destroyed one":   {func(c cluster) { c.live.Spec.Source, c.left.Spec.Leftover = c.left.Spec.Source, false }, "dropped"},
+		"the node has not returned": {func(c cluster) { c.own.Status.Resync = object.ResyncAwaited }, "kept"},
+		"the node has not scanned":  {func(c cluster) { c.own.Status.Scanned = "" }, "kept"},
+		"another node is silent":    {func(c cluster) { c.other.Status.Scanned = "" }, "purged"},
+		"that reaches the data":     {func(c cluster) { c.other.Status.Scanned, c.left.Spec.Source.Remote = "", true }, "kept"},
+		"a saved purge waits":       {func(c cluster) { asked(c); c.own.Status.Scanned = "" }, "kept"},
+		"a saved purge continues":   {asked, "purged"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			node := func(name string) *object.Node {
+				return &object.Node{Meta: object.Meta{Kind: object.KindNode, Name: name}, Status: object.NodeStatus{Condition: object.NodeReady, Scanned: history,
+					Attributes: map[string]string{object.FormatAttribute: strconv.Itoa(object.Format)}}}
+			}
+			c := cluster{own: node("n1"), other: node("n2"), live: &object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: "shop", Name: "db"}}}
+			c.live.Spec.Node, c.live.Spec.Source.ID = "n1", "restored"
+			c.left = object.NewLeftover(c.live.Ref(), object.VolumeLocation{Node: "n1", Source: object.VolumeSource{ID: "replaced"}}, 1, now, now)
+			tc.change(c)
+			uptime := &object.Uptime{Meta: object.Meta{Kind: object.KindUptime, Name: object.UptimeName}, Spec: object.UptimeSpec{History: history}}
+			r, err := Controller{}.Reconcile(state.Load(1, []object.Object{c.live, c.left, c.own, c.other, uptime}).Snapshot(), c.left.Ref(), now)
+			after, got := c.left, "kept"
+			for _, change := range r.Changes.Changes {
+				after, _ = change.Object.Object.(*object.PersistentVolume)
+			}
+			if after == nil {
+				got = "dropped"
+			} else if after.Spec.Task != nil && after.Spec.Task.Granted {
+				got = "purged"
+			}
+			if err != nil || got != tc.want {
+				t.Errorf("it is %s with the error %v, want %s", got, err, tc.want)
+			}
+		})
+	}
+}
+
+// The version tells recovered masters, whose state has the volume as destroyed, that its data has been used again.
+func TestVolumeReturnsWithALaterVersion(t *testing.T) {
+	x := &object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: "shop", Name: "db-destroyed-1"},
+		Spec: object.PersistentVolumeSpec{Was: "db", Node: "n1", Source: object.VolumeSource{ID: "data"}}}
+	r, err := Controller{}.Reconcile(state.Load(1, []object.Object{x}).Snapshot(), x.Ref(), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+	if err != nil || len(r.Changes.Changes) != 2 {
+		t.Fatalf("got %+v and the error %v", r.Changes, err)
+	}
+	if after := r.Changes.Changes[1].Object.Object.(*object.PersistentVolume); after.Spec.Source.Version().Compare(x.Spec.Source.Version()) <= 0 {
+		t.Errorf("it returns with %+v", after.Spec.Source)
 	}
 }

@@ -63,7 +63,7 @@ func (Controller) Inputs() []reconcile.Input {
 			before, _ := e.Before.(*object.Node)
 			after, _ := e.After.(*object.Node)
 			keys := movingKeys(v, e)
-			if before != nil && after != nil && before.Status.Condition == after.Status.Condition {
+			if before != nil && after != nil && before.Status.Condition == after.Status.Condition && v.HasReported(before) == v.HasReported(after) {
 				return keys
 			}
 			for x := range v.VolumesOf(e.Ref) {
@@ -229,7 +229,7 @@ func (s *reconciler) removeDestroyed() bool {
 			return false // its end wakes the volume
 		}
 	}
-	if s.spec.Until.IsZero() || s.spec.Was == "" && s.spec.Source.ID != "" && hasTwin(s.State, s.x) {
+	if s.spec.Until.IsZero() || s.spec.Source.ID != "" && hasTwin(s.State, s.x) {
 		s.SetReason("%s is deleted, and its data stays", s.x.Name)
 		s.Changes.Delete(s.x)
 		return true
@@ -253,13 +253,27 @@ func (s *reconciler) removeDestroyed() bool {
 		s.SetReason("%s was destroyed", s.spec.Was)
 		s.Changes.Delete(s.x)
 		return true
-	case t != nil && t.Do == object.VolumePurge:
+	case t != nil && t.Do == object.VolumePurge && t.Granted, s.awaitsReport():
 	case s.spec.Leftover && s.spec.Until.After(s.spec.Destroyed) && s.isBeingReplaced():
 		s.SetReason("%s is kept until the restore has finished", s.x.Name)
 		s.spec.Until = s.Now.Add(object.DefaultRetain.D())
 	default:
 		s.SetReason("%s can no longer be restored", s.spec.Was)
 		s.spec.Task = &object.VolumeTask{ID: object.Digest([]any{s.x.Ref(), s.Now.UTC()}), Do: object.VolumePurge, Asked: s.Now, Granted: true}
+	}
+	return false
+}
+
+// awaitsReport reports whether a node may have used the data since a restored or recovered state was saved, and has
+// yet to report that.
+func (s *reconciler) awaitsReport() bool {
+	for n := range state.All[*object.Node](s.State, object.KindNode) {
+		if (n.Name == s.spec.Node || s.spec.Source.Remote) && !s.State.HasReported(n) {
+			if n.Name != s.spec.Node { // only its own node wakes the volume
+				s.WakeIn(reconcile.RetryDelay)
+			}
+			return true
+		}
 	}
 	return false
 }
@@ -280,9 +294,10 @@ func (s *reconciler) restore() bool {
 	after := s.x.Clone().(*object.PersistentVolume)
 	after.Spec = s.spec
 	after.Spec.Was, after.Spec.Until = "", time.Time{}
-	if after.Spec.Leftover { // it becomes a volume of its own, which its node lets pods use again
+	// With a later epoch, its node lets pods use a leftover again, and masters with an older state do not purge the data.
+	after.Spec.Source.Epoch++
+	if after.Spec.Leftover { // it becomes a volume of its own
 		after.Spec.Leftover, after.Spec.Found, after.Status.InUse = false, true, s.Now
-		after.Spec.Source.Epoch++
 	}
 	after.Meta = object.Meta{Kind: object.KindVolume, Namespace: name.Namespace, Name: name.Name, Labels: s.x.Labels}
 	s.SetReason("%s is restored", name.Name)
@@ -301,7 +316,7 @@ func formerVolume(x *object.PersistentVolume) string {
 // grantTask lets the node begin a requested task once no pod writes the volume.
 func (s *reconciler) grantTask() {
 	t := s.spec.Task
-	if t == nil || t.Granted || t.ID == s.x.Status.Data.Done || s.x.Refilling() {
+	if t == nil || t.Granted || t.ID == s.x.Status.Data.Done || s.x.Refilling() || t.Do == object.VolumePurge {
 		return
 	}
 	writers := slices.DeleteFunc(s.State.PodsUsing(s.State.NamesOfData(s.x)), func(p *object.Pod) bool {
