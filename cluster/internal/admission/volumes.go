@@ -16,7 +16,8 @@ func NodeData(w *Write) error {
 			return refuse(object.CodeForbidden, x.Ref, "has data, and a changeset deletes that only with its node",
 				"DELETE /v1/namespaces/{namespace}/volumes/{name} destroys it, and that can be taken back for a while.")
 		}
-		if x.refills() && !w.losesNode(x.Before.(*object.PersistentVolume)) {
+		// A volume that is still waiting for a backup has no data to lose.
+		if volume, _ := x.Before.(*object.PersistentVolume); x.refills() && !volume.Refilling() && !w.losesNode(volume) {
 			return refuse(object.CodeForbidden, x.Ref, "has data, and a backup takes its place only when its node is removed",
 				fmt.Sprintf("To replace the data on its node: berth backup restore -n %s %s", x.Ref.Namespace, x.Ref.Name))
 		}
