@@ -71,11 +71,12 @@ func (s *Sources) choose(x *object.PersistentVolume, r *plan.DataRequest, named 
 			c.prefer(s.closestTo(y, y, c.from))
 		}
 	}
+	survived := replicated && len(d.holders()) > 0
 	if replicated {
 		d.replicate(x, named)
 	}
 	for _, c := range d.choices {
-		if c.waits = cmp.Or(s.unasked(c.volume), c.waits); c.waits == "" && !c.decided() {
+		if c.waits = cmp.Or(s.unasked(c.volume, c.rejoin && survived && !whole), c.waits); c.waits == "" && !c.decided() {
 			c.waits = "no node and no store has its data"
 		}
 	}
@@ -124,6 +125,9 @@ func (s *Sources) closestTo(y, x *object.PersistentVolume, to source) source {
 // waits returns why a volume cannot get its source without an approval, or "".
 func (d *Decision) waits(c *choice) string {
 	if i := slices.IndexFunc(d.choices, func(other *choice) bool { return other.waits != "" }); i >= 0 && c.waits == "" {
+		if d.request != nil { // nothing waits once the user has approved
+			return "its set is restored as a whole, and for " + d.choices[i].volume.Name + ", " + d.choices[i].waits
+		}
 		return "its set is restored as a whole, and " + d.choices[i].volume.Name + " waits: " + d.choices[i].waits
 	}
 	return c.waits

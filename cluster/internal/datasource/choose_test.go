@@ -124,6 +124,11 @@ func TestChoices(t *testing.T) {
 		{"an unreachable store", false, 2, func(c *cluster) { c.survey["/hourly"] = down }, "waits waits", "at3 at4"},
 		{"a set waits as a whole", false, 2, func(c *cluster) { c.found("n1", data(1, 1, 0)); c.found("n2", data(1, 1, 8)) }, "waits waits", "at3 n2"},
 		{"a surviving replica", true, 1, func(c *cluster) { c.saved("/hourly", 9, data(0, 0, 0)) }, "empty n1", ""},
+		{"a surviving replica needs no store", true, 1, func(c *cluster) { c.survey["/hourly"] = down }, "empty n1", ""},
+		{"unless the state may lack backups", true, 1, func(c *cluster) {
+			c.survey["/hourly"] = down
+			c.create(&object.Uptime{Meta: object.Meta{Kind: object.KindUptime, Name: object.UptimeName}, Spec: object.UptimeSpec{History: object.History("").Next(at(11), "a")}})
+		}, "waits n1", "empty n1"},
 		{"a survivor that was not ready", true, 1, func(c *cluster) { c.saved("/hourly", 9, data(0, 0, 0)).Unready = "1" }, "waits n1", "empty n1"},
 		{"no surviving replica", true, 2, func(*cluster) {}, "empty at4", ""},
 		{"the last backup is of a broken replica", true, 2, func(c *cluster) { c.saved("/hourly", 9, data(1, 0, 0)).Unready = "1" }, "at3 empty", ""},

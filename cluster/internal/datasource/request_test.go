@@ -1,6 +1,8 @@
 package datasource_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/berthdev/berth/cluster/internal/datasource"
@@ -53,5 +55,40 @@ func TestEmptyKeepsTheOnlyCurrentCopy(t *testing.T) {
 				t.Errorf("got %q and the error %v, want %q", c.outcome(), err, tc.want)
 			}
 		})
+	}
+}
+
+// A node that is out of touch may have finished the download, and its pod may have written since.
+func TestReplacedDownloadIsKeptUnlessItsNodeReports(t *testing.T) {
+	for condition, kept := range map[object.NodeCondition]bool{object.NodeReady: false, object.NodeLost: true} {
+		c := newCluster(t, false)
+		c.saved("/nightly", 3, data(0, 0, 0))
+		c.write(func(v *state.Snapshot, changes *object.Changeset) {
+			x := c.volume(0).Clone().(*object.PersistentVolume)
+			x.Spec.Task = x.RefillTask(*c.saved("/hourly", 4, data(0, 0, 0)), at(12))
+			changes.Update(c.volume(0), x)
+			n, _ := v.Get(object.Ref{Kind: object.KindNode, Name: "n0"})
+			changes.SetStatus(n, &object.NodeStatus{Condition: condition})
+		})
+		if err := c.request(plan.DataRequest{ID: "at3"}); err != nil {
+			t.Fatal(err)
+		}
+		left := slices.Collect(c.store.Snapshot().VolumesWithData(data(0, 0, 0).ID))
+		if len(left) != 1 || left[0].Spec.Until.After(at(13)) != kept {
+			t.Errorf("on a node that is %s, the download is left as %+v", condition, left)
+		}
+	}
+}
+
+func TestRequestedPlanSaysNothingOfWaiting(t *testing.T) {
+	c := newCluster(t, false)
+	c.saved("/nightly", 3, data(0, 0, 0)).Of.Origin = "other"
+	c.saved("/nightly", 4, data(1, 0, 0))
+	d, err := datasource.New(c.store.Snapshot(), c.survey, at(13)).Choose(c.volume(0), &plan.DataRequest{Volume: c.volume(0).Ref(), Set: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if warning := datasource.Describe(d).Volumes[1].Waits; !strings.Contains(warning, "db-0-data") || strings.Contains(warning, "waits") {
+		t.Errorf("the other member has the warning %q", warning)
 	}
 }

@@ -98,12 +98,12 @@ func New(v *state.Snapshot, survey Survey, now time.Time) *Sources {
 // isSpare reports whether a volume stands for a complete copy of data that no other volume has.
 func (s *Sources) isSpare(x *object.PersistentVolume) bool {
 	kept := x.Spec.Leftover && x.Spec.Until.After(x.Spec.Destroyed) && (x.Spec.Task == nil || x.Spec.Task.Do != object.VolumePurge)
-	return (kept || x.Unclaimed()) && !x.AwaitsSource() && !x.Moving() && (x.Spec.Source.Remote || s.node(x.Spec.Node) != nil) && !s.isOwned(x.Spec.Source.ID, x)
+	return (kept || x.Unclaimed()) && !x.AwaitsSource() && !x.Moving() && (x.Spec.Source.Remote || s.node(x.Spec.Node) != nil) && !IsOwned(s.v, x.Spec.Source.ID, x)
 }
 
-// isOwned reports whether the data with an ID belongs to a volume in use other than x.
-func (s *Sources) isOwned(id string, x *object.PersistentVolume) bool {
-	for y := range s.v.VolumesWithData(id) {
+// IsOwned reports whether the data with an ID belongs to a volume in use other than x.
+func IsOwned(v *state.Snapshot, id string, x *object.PersistentVolume) bool {
+	for y := range v.VolumesWithData(id) {
 		if y.Ref() != x.Ref() && !y.Unclaimed() && !y.Destroyed() {
 			return true
 		}
@@ -129,7 +129,7 @@ func (s *Sources) listed(name object.Ref, x *object.PersistentVolume) []object.B
 	}
 	all = slices.DeleteFunc(all, func(c object.BackupCopy) bool {
 		// A copy that has become a volume of its own still has the origin of this data.
-		ofCopy := x != nil && c.Volume != name && c.Of.ID != "" && c.Of.ID != x.Spec.Source.ID && s.isOwned(c.Of.ID, x)
+		ofCopy := x != nil && c.Volume != name && c.Of.ID != "" && c.Of.ID != x.Spec.Source.ID && IsOwned(s.v, c.Of.ID, x)
 		return ofCopy || !c.IsOf(name, x) || s.v.BackupWith(c.Store, name.Namespace) == nil
 	})
 	slices.SortFunc(all, func(a, b object.BackupCopy) int { return cmp.Or(byTime(a, b), cmp.Compare(a.Store, b.Store)) })
@@ -285,11 +285,14 @@ func (s *Sources) unreadStore(x *object.PersistentVolume) *object.Backup {
 }
 
 // unasked says which node or store may have newer data of a volume and has not answered, or returns "".
-func (s *Sources) unasked(x *object.PersistentVolume) string {
+// copies says that the volume gets its data from surviving members. A store can then only show that they were not ready at
+// its newest backup, which the status of the volume has too, unless that is from a saved state.
+func (s *Sources) unasked(x *object.PersistentVolume, copies bool) string {
 	if s.silent != "" {
 		return "node " + s.silent + " may have newer data, and has not reported since the cluster's state was turned back"
 	}
-	if b := s.unreadStore(x); b != nil {
+	current := s.v.History() == "" || x.Status.Backup != nil && x.Status.Backup.Time.After(s.v.History().Began())
+	if b := s.unreadStore(x); b != nil && !(copies && current) {
 		return "the store of " + b.Ref().String() + " may have newer data, and cannot be read (berth backup list -n " + x.Namespace + " --volume " + x.Name + " shows the cause; if the store has moved, apply its new location)"
 	}
 	return ""

@@ -40,7 +40,7 @@ func (d *Decision) write(c *object.Changeset) {
 			c.SetStatus(y, &next.Status)
 		}
 		if disk := chosen.from.disk; disk != nil {
-			c.Update(disk, Absorbed(disk, d.s.now))
+			Absorb(v, c, disk.Spec.Source.ID, d.s.now)
 		}
 		if left := d.leftover(x); left != nil {
 			c.Create(left)
@@ -196,11 +196,13 @@ func (s *Sources) class(x *object.PersistentVolume) (object.VolumeClassSpec, boo
 func (d *Decision) leftover(x *object.PersistentVolume) *object.PersistentVolume {
 	class, _ := d.s.class(x)
 	until := d.s.now.Add(max(class.Retain, object.DefaultRetain).D())
-	if !d.s.hasData(x) { // an unfinished download
+	// An unfinished download is of no use. A node that is out of touch may have finished it and started the pods.
+	n := d.s.node(x.Spec.Node)
+	if !d.s.hasData(x) && n != nil && n.Status.Condition == object.NodeReady && d.s.v.HasReported(n) {
 		until = d.s.now
 	}
 	left := object.NewLeftover(x.Ref(), x.Location(), x.Spec.Size, d.s.now, until)
-	if _, taken := d.s.v.Get(left.Ref()); taken || x.AwaitsSource() || d.s.node(x.Spec.Node) == nil {
+	if _, taken := d.s.v.Get(left.Ref()); taken || x.AwaitsSource() || n == nil {
 		return nil
 	}
 	return left
@@ -217,10 +219,13 @@ func Adopt(x *object.PersistentVolume, at object.VolumeLocation) {
 	}
 }
 
-// Absorbed returns found or leftover data as a volume of which only the object is deleted, because another volume
-// has the data now.
-func Absorbed(disk *object.PersistentVolume, now time.Time) *object.PersistentVolume {
-	after := disk.Clone().(*object.PersistentVolume)
-	after.Spec.Destroyed, after.Spec.Until, after.Spec.Task = now, time.Time{}, nil
-	return after
+// Absorb lets the found, leftover and destroyed volumes that have some data give it up. Only their objects are deleted.
+func Absorb(v *state.Snapshot, c *object.Changeset, id string, now time.Time) {
+	for x := range v.VolumesWithData(id) {
+		if x.Unclaimed() || x.Destroyed() && !x.Spec.Until.IsZero() {
+			after := x.Clone().(*object.PersistentVolume)
+			after.Spec.Destroyed, after.Spec.Until, after.Spec.Task = now, time.Time{}, nil
+			c.Update(x, after)
+		}
+	}
 }

@@ -195,10 +195,8 @@ func (s *resync) adopt(p *object.Pod) bool {
 		if (mounted != x || next.Spec.Node != x.Spec.Node || next.Spec.Writer != x.Spec.Writer) && !s.claimed[x.Ref()] {
 			s.claimed[x.Ref()] = true
 			s.c.Update(x, next)
-			for y := range s.v.VolumesWithData(next.Spec.Source.ID) {
-				if mounted != x && y.Unclaimed() {
-					s.c.Update(y, datasource.Absorbed(y, s.c.Time))
-				}
+			if mounted != x {
+				datasource.Absorb(s.v, s.c, next.Spec.Source.ID, s.c.Time)
 			}
 		}
 	}
@@ -256,7 +254,8 @@ func (s *resync) follow(x *object.PersistentVolume, p *object.Pod, m *object.Pod
 	if x.AwaitsSource() {
 		known = x.Spec.Restoration.Lost
 	}
-	if !p.Status.Ready || has.Origin != known.Origin || has.Compare(known) <= 0 || m.Source.Remote || m.Source.Imported || x.Moving() || s.v.HasSecondName(x) {
+	if !p.Status.Ready || has.Origin != known.Origin || has.Compare(known) <= 0 || m.Source.Remote || m.Source.Imported || x.Moving() || s.v.HasSecondName(x) ||
+		datasource.IsOwned(s.v, has.ID, x) {
 		return x
 	}
 	after := datasource.Lose(s.v, x, s.c.Time)

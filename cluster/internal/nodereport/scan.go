@@ -20,11 +20,16 @@ func Scan(v *state.Snapshot, node string, format int) object.History {
 
 // compareScan compares all data of a node with a state that was turned back. A volume whose data proves to be
 // outdated waits for a source again, and its node has to report once more, so that this data is among the sources.
-// It returns false if that is the reporting node.
+// So is data that was used again after the state had it as found, left behind or destroyed: that object is deleted,
+// and the data is found with its present version. It returns false if the reporting node has to report again.
 func compareScan(v *state.Snapshot, c *object.Changeset, node string, found []object.FoundVolume) (complete bool) {
 	byData, again := map[string][]*object.FoundVolume{}, map[string]bool{}
 	for i := range found {
 		byData[found[i].Source.DataID()] = append(byData[found[i].Source.DataID()], &found[i])
+		if wasUsedAgain(v, &found[i]) {
+			datasource.Absorb(v, c, found[i].Source.ID, c.Time)
+			again[node] = true
+		}
 	}
 	for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
 		if x.Spec.Leftover || x.Unclaimed() || x.Moving() || x.GoesWithNode() {
@@ -62,6 +67,13 @@ func compareScan(v *state.Snapshot, c *object.Changeset, node string, found []ob
 	return !again[node]
 }
 
+// wasUsedAgain reports whether a node has a later version of data than an unused volume that stands for it.
+func wasUsedAgain(v *state.Snapshot, data *object.FoundVolume) bool {
+	return !data.Partial && !data.Gone && slices.ContainsFunc(slices.Collect(v.VolumesWithData(data.Source.ID)), func(x *object.PersistentVolume) bool {
+		return (x.Unclaimed() || x.Destroyed()) && data.Source.Version().Compare(x.Spec.Source.Version()) > 0
+	})
+}
+
 // isLate reports whether a volume has gone back to a backup since the state was turned back, without anything knowing
 // of this newer data. The state did not know its node, so nothing has waited for it.
 func isLate(v *state.Snapshot, data *object.FoundVolume, x *object.PersistentVolume) bool {
@@ -85,13 +97,8 @@ func isLate(v *state.Snapshot, data *object.FoundVolume, x *object.PersistentVol
 // outdates reports whether data on a node shows that a volume has had a later version than the state knows.
 func outdates(v *state.Snapshot, node string, data *object.FoundVolume, x *object.PersistentVolume) bool {
 	has, known := data.Source.Version(), x.Spec.Source.Version()
-	for y := range v.VolumesWithData(has.ID) {
-		if has.ID != known.ID && !y.Unclaimed() && !y.Destroyed() {
-			return false // a copy that has become a volume of its own
-		}
-	}
 	switch r := x.Spec.Restoration; {
-	case data.Partial:
+	case data.Partial, has.ID != known.ID && datasource.IsOwned(v, has.ID, x): // the latter has become a volume of its own
 		return false
 	case x.AwaitsSource():
 		return data.Moved && has.Compare(r.Lost) >= 0
