@@ -28,6 +28,7 @@ type stores struct {
 	lost     map[string]bool      // sources that were made for a refill
 	saved    []storedCopy
 	down     string            // the store that cannot be reached
+	damaged  string            // the store from which no refill succeeds
 	conceded bool              // the plan that is being carried out has said that newer data may exist
 	waiting  bool              // a volume may wait for a source
 	givenUp  map[string]int    // by the ID of the data, the last write before a plan said that it is lost
@@ -68,6 +69,9 @@ func (w *world) runTask(m *machine, x *object.PersistentVolume, c *object.Change
 		c.SetStatus(x, &status)
 		return
 	}
+	if x.Refilling() && t.Backup.Copy.Store == s.damaged {
+		return
+	}
 	if t.Pause && !w.pauseWriters(m, x) {
 		m.wakeAt(w.now.Add(time.Second), w.now)
 		return
@@ -89,6 +93,7 @@ func (w *world) runTask(m *machine, x *object.PersistentVolume, c *object.Change
 	status.Data.Done, status.Data.Saved = t.ID, nil
 	switch {
 	case t.Do == object.VolumePurge:
+		w.require("no purge deletes data that is in use", w.isDisposable(m, x))
 		w.disks.unusable[x.Spec.Source.ID] = "deleted"
 	case t.Backup == nil:
 	case t.Do == object.VolumeBackUp:

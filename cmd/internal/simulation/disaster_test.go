@@ -76,14 +76,24 @@ func (a actor) surviveDisaster() {
 		}
 	default:
 		a.live(a.IntN(3))
+		undoes := a.percent(25)
+		if undoes {
+			a.requestRun(a.backupOfAll())
+			a.comeToRest()
+			a.restoreSet(oneOf(a.dice, a.volumesWith(isRecord)...))
+		}
 		if a.percent(85) {
 			a.requestRun(a.backupOfAll())
 			a.comeToRest()
 		}
 		saved, at := a.state(), a.now
 		a.logf("the state is saved")
+		if undoes {
+			a.returnToLeftover(oneOf(a.dice, a.volumesWith(isRecord)...))
+		}
 		a.live(a.IntN(5))
 		a.recoverFrom(saved, at)
+		a.purgeLeftovers()
 	}
 }
 
@@ -104,7 +114,7 @@ func TestRecoveries(t *testing.T) {
 			total[name] += n
 		}
 	}
-	for _, name := range []string{"recovery", "volume refilled", "volume found on a survivor", "member rejoined", "set restored", "source decided", "records declared again"} {
+	for _, name := range []string{"recovery", "volume refilled", "volume found on a survivor", "member rejoined", "set restored", "source decided", "records declared again", "leftover used again", "leftover purged"} {
 		if t.Logf("%5d %s", total[name], name); total[name] == 0 && seeds.Standard() {
 			t.Errorf("%q never happened", name)
 		}
@@ -125,7 +135,7 @@ func (a actor) applyRecords(label string) bool {
 func (a actor) live(steps int) {
 	for ; steps > 0 && a.failure == nil; steps-- {
 		a.writeEverywhere()
-		switch x := oneOf(a.dice, a.volumesWith(isRecord)...); a.IntN(9) {
+		switch x := oneOf(a.dice, a.volumesWith(isRecord)...); a.IntN(10) {
 		case 0, 1, 2:
 			if b, ok := state.Find[*object.Backup](a.state(), object.Ref{Kind: object.KindBackup, Namespace: x.Namespace, Name: "hourly"}); ok {
 				a.requestRun(b)
@@ -138,14 +148,117 @@ func (a actor) live(steps int) {
 			a.replace(a.machine())
 		case 7:
 			a.applyRecords("files")
+		case 8:
+			a.returnToLeftover(x)
 		default:
-			if a.decide(plan.DataRequest{Volume: x.Ref(), Set: true}) == nil {
-				a.counts["set restored"]++
-			}
+			a.restoreSet(x)
 		}
 		a.comeToRest()
 	}
 	a.writeEverywhere()
+}
+
+func (a actor) restoreSet(x *object.PersistentVolume) {
+	if a.decide(plan.DataRequest{Volume: x.Ref(), Set: true}) == nil {
+		a.counts["set restored"]++
+	}
+	a.comeToRest()
+}
+
+// returnToLeftover undoes a restore or a move of a volume, if one has left data behind.
+func (a actor) returnToLeftover(x *object.PersistentVolume) {
+	left := a.volumesWith(func(y *object.PersistentVolume) bool {
+		return y.Spec.Leftover && y.Spec.Source.DataID() == x.Spec.Source.DataID()
+	})
+	if len(left) > 0 && a.decide(plan.DataRequest{Volume: x.Ref(), From: oneOf(a.dice, left...).Ref()}) == nil {
+		a.counts["leftover used again"]++
+	}
+	a.comeToRest()
+}
+
+// purgeLeftovers ends the retain time of all leftovers, as berth volume purge does.
+func (a actor) purgeLeftovers() {
+	for _, x := range a.volumesWith(func(x *object.PersistentVolume) bool { return x.Spec.Leftover }) {
+		after := x.Clone().(*object.PersistentVolume)
+		after.Spec.Until = time.Time{}
+		if a.failure == nil && a.command("berth volume purge "+x.Name, a.masters.put(after)) {
+			a.counts["leftover purged"]++
+		}
+	}
+	a.comeToRest()
+}
+
+// isDisposable holds whenever a machine purges the data of a volume.
+func (w *world) isDisposable(m *machine, x *object.PersistentVolume) error {
+	id := x.Spec.Source.ID
+	for _, y := range w.volumesWith(func(y *object.PersistentVolume) bool { return y.Spec.Source.ID == id && !y.Destroyed() }) {
+		return fmt.Errorf("%s is purged, and %s has its data", x.Ref(), y.Ref())
+	}
+	if has := m.data[id]; has.Version().Compare(x.Spec.Source.Version()) > 0 {
+		return fmt.Errorf("%s is purged, and a pod on %s has used a later version of its data", x.Ref(), m.name)
+	}
+	return nil
+}
+
+// withShards returns a cluster whose records have a backup, and the volume of a member that is not replicated.
+func withShards(t *testing.T, seed uint64) (actor, *object.PersistentVolume) {
+	d := newDice(seed, 0, 1)
+	a := actor{world: newWorld(newMasters(t), 1<<16, d), dice: d, waits: true}
+	a.applyRecords("data")
+	a.writeEverywhere()
+	a.requestRun(a.backupOfAll())
+	a.comeToRest()
+	return a, a.volumesWith(func(x *object.PersistentVolume) bool { return x.Name == "shards-0-data" })[0]
+}
+
+// A restore is undone after the state was saved, so the recovered state has the current data as a leftover.
+func TestRecoveryAfterAnUndoneRestore(t *testing.T) {
+	for seed := range seeds.Each(t, 8) {
+		a, x := withShards(t, seed)
+		a.restoreSet(x)
+		saved, at := a.state(), a.now
+		a.returnToLeftover(x)
+		a.writeEverywhere()
+		a.recoverFrom(saved, at)
+		if a.purgeLeftovers(); a.failure != nil {
+			t.Errorf("Seed %d fails: %s: %s", seed, a.failure.invariant, a.failure.detail)
+		}
+	}
+}
+
+// A volume whose node has yet to download a backup, for example because that is damaged, can get another one.
+func TestUnfinishedRestoreGetsAnotherBackup(t *testing.T) {
+	for name, r := range map[string]plan.DataRequest{"--id": {}, "--set --id": {Set: true}, "--store": {Store: "all"}} {
+		for _, cause := range []string{"--set", "a lost node"} {
+			t.Run(name+" after "+cause, func(t *testing.T) {
+				a, x := withShards(t, 0)
+				good, r := x.Status.Backup.ID, r
+				hourly, _ := state.Find[*object.Backup](a.state(), object.Ref{Kind: object.KindBackup, Namespace: x.Namespace, Name: "hourly"})
+				a.requestRun(hourly)
+				a.comeToRest()
+				if a.stores.damaged = "/backups/hourly"; cause == "--set" {
+					a.require("a set can be restored", a.decide(plan.DataRequest{Volume: x.Ref(), Set: true}))
+				} else {
+					a.replace(a.nodes[slices.Index(nodeNames, x.Spec.Node)])
+				}
+				a.pass(time.Minute)
+				if x, _ = state.Find[*object.PersistentVolume](a.state(), x.Ref()); !x.Refilling() || x.Spec.Node == "" {
+					t.Fatalf("the restore is not stuck:\n%s", describeCluster(a.state()))
+				}
+				if r.Volume = x.Ref(); r.Store == "" {
+					r.ID = good
+				}
+				if err := a.decide(r); err != nil {
+					t.Fatal(err)
+				}
+				a.pass(time.Minute)
+				x, _ = state.Find[*object.PersistentVolume](a.state(), x.Ref())
+				if a.failure != nil || x.Refilling() || x.Spec.Restoration.Backup.ID != good || x.Spec.Writer.Pod == "" {
+					t.Errorf("%v\n%s", a.failure, describeCluster(a.state()))
+				}
+			})
+		}
+	}
 }
 
 func (a actor) moveRecord(x *object.PersistentVolume) {
