@@ -121,9 +121,9 @@ func (p *printer) holdings(list []object.DataChange, now time.Time, relative boo
 		switch {
 		case x.Written.IsZero():
 		case !relative:
-			how += ", last written " + x.Written.UTC().Format("2006-01-02 15:04:05 MST")
+			how += ", last reported write " + x.Written.UTC().Format("2006-01-02 15:04:05 MST")
 		default:
-			how += ", last written " + phrase.Duration(now.Sub(x.Written).Round(time.Second)) + " ago"
+			how += ", last reported write " + phrase.Duration(now.Sub(x.Written).Round(time.Second)) + " ago"
 		}
 		if x.Node != "" || !x.Backup.IsZero() {
 			how += ", " + backupAge(x, now)
