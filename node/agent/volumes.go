@@ -290,7 +290,8 @@ func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 		k.work.Go(func() { k.carryOut(ctx, v, x, t, again) })
 		return time.Now().Add(volumePeriod)
 	}
-	due := !time.Now().Before(v.next)
+	// A volume that starts empty gets its new status just after its new source, and may have been measured in between.
+	due := !time.Now().Before(v.next) || v.data.Trouble == erased && x.Status.InUse.IsZero()
 	if x.Spec.Size < v.tried {
 		v.stuck, due = "", true // a size that it could not reach was taken back
 	}
@@ -344,7 +345,7 @@ func (k *volumes) measure(ctx context.Context, v *volumeState, x *object.Persist
 		data.Trouble = outdated.Error()
 	} else if err != nil {
 		data.Trouble = err.Error()
-	} else if data.Written.IsZero() && !x.Status.InUse.IsZero() && !x.Busy() && !x.Destroyed() {
+	} else if data.Written.IsZero() && !x.Status.InUse.IsZero() && !v.object.Status.InUse.IsZero() && !x.Busy() && !x.Destroyed() {
 		data.Trouble = erased
 	} else if v.stuck != "" {
 		data.Trouble = v.stuck

@@ -227,3 +227,32 @@ func TestErasedVolumeIsReported(t *testing.T) {
 		}
 	})
 }
+
+// A volume that starts empty gets its new source and its new status in two events, and may be measured between them.
+func TestVolumeThatStartsEmptyIsNotErased(t *testing.T) {
+	inBubble(t, fake.Script{}, func(w *world) {
+		w.m.keepVolume(100 << 20)
+		setInUse := func(since time.Time) {
+			w.m.mu.Lock()
+			defer w.m.mu.Unlock()
+			x := w.m.storage[dataRef].Clone().(*object.PersistentVolume)
+			x.Status.InUse = since
+			w.m.store(x)
+		}
+		await := func(erased bool) time.Duration {
+			began := time.Now()
+			for range time.Tick(100 * time.Millisecond) {
+				if is, _ := w.m.volumeData(); (is.Trouble != "") == erased || time.Since(began) > time.Minute {
+					break
+				}
+			}
+			return time.Since(began)
+		}
+		setInUse(time.Now())
+		await(true)
+		setInUse(time.Time{})
+		if took := await(false); took > 5*time.Second {
+			t.Errorf("its data is reported as missing for %s", took)
+		}
+	})
+}
