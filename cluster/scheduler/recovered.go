@@ -10,17 +10,28 @@ import (
 
 // unknownWriter returns a node that may write a volume, or have newer data of it, without the state knowing it. After
 // a recovery, that is any node that has not finished reporting, unless the state knows on whose disk the data is or will be.
+// A node with a leftover or a found copy counts too, because a restore may have given that copy to the volume.
 func (s *volumeState) unknownWriter(x *object.PersistentVolume) string {
 	if !s.v.Recovery().Follows(&x.Meta) {
 		return ""
 	}
 	anywhere := x.Spec.Source.Remote || x.Spec.Node == "" && x.Spec.Restoration == nil && !x.Refilling()
 	for _, n := range s.allNodes() {
-		if (anywhere || n.Name == x.Spec.Node) && !s.v.HasReported(n) {
+		if !s.v.HasReported(n) && (anywhere || n.Name == x.Spec.Node || s.hasSpare(n, x)) {
 			return n.Name
 		}
 	}
 	return ""
+}
+
+// hasSpare reports whether a node has a leftover or a found copy of a volume's data.
+func (s *volumeState) hasSpare(n *object.Node, x *object.PersistentVolume) bool {
+	for y := range s.v.VolumesOf(n.Ref()) {
+		if (y.Spec.Leftover || y.Unclaimed()) && y.Spec.Source.DataID() == x.Spec.Source.DataID() {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitsData returns why a pod cannot start on a volume that has lost its data, or "".

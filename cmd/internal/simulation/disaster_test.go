@@ -226,6 +226,16 @@ func TestRecoveryAfterAnUndoneRestore(t *testing.T) {
 	}
 }
 
+// A volume returns to the copy of a failed move after the state was saved, and the node of that copy reports last.
+func TestRecoveryWaitsForTheNodeOfALeftover(t *testing.T) {
+	const seed = 262
+	d := newDice(seed, 0, 1)
+	w := newWorld(newMasters(t), (seed+1)<<16, d)
+	if (actor{world: w, dice: d, waits: true}).surviveDisaster(); w.failure != nil {
+		t.Fatal(w.report())
+	}
+}
+
 // A volume whose node has yet to download a backup, for example because that is damaged, can get another one.
 func TestUnfinishedRestoreGetsAnotherBackup(t *testing.T) {
 	for name, r := range map[string]plan.DataRequest{"--id": {}, "--set --id": {Set: true}, "--store": {Store: "all"}} {
