@@ -94,7 +94,7 @@ func TestPurgeSparesDataThatMayBeInUse(t *testing.T) {
 	}
 }
 
-// The version tells recovered masters, whose state has the volume as destroyed, that its data has been used again.
+// The version shows recovered masters, whose state has the volume as destroyed, that its data has been used again.
 func TestVolumeReturnsWithALaterVersion(t *testing.T) {
 	x := &object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: "shop", Name: "db-destroyed-1"},
 		Spec: object.PersistentVolumeSpec{Was: "db", Node: "n1", Source: object.VolumeSource{ID: "data"}}}
