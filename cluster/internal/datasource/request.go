@@ -124,7 +124,7 @@ func (s *Sources) named(x *object.PersistentVolume, r *plan.DataRequest) (*objec
 	}
 	newest := copies[len(copies)-1]
 	x = cmp.Or(owners[newest.ID], x)
-	// Times only tell whose data is meant. The backups of that data are ordered as after a loss.
+	// Times only show whose data is meant. The backups of that data are ordered as after a loss.
 	if ordered, _ := s.backupsOf(x); r.From.IsZero() && newest.HasDataOf(x) {
 		slices.SortStableFunc(ordered, byAge)
 		for _, b := range ordered {
