@@ -283,16 +283,22 @@ func (d *dataRules) isIntended(l *dataLoss) bool {
 	})
 }
 
-// refuseDataLosses refuses the losses that are not intended, with one error for each path of a workload.
+// refuseDataLosses refuses the losses that are not intended, with one error for each path of a workload and each
+// deleted workload whose place it may take.
 func (d *dataRules) refuseDataLosses() {
 	type at struct {
 		heir *plan.Object
 		path string
+		gone object.Ref
 	}
 	var order []at
 	groups := map[at][]dataLoss{}
 	for _, l := range d.findDataLosses() {
-		if key := (at{l.heir, l.path}); d.covers(l.heir.Object.Ref()) && !d.isIntended(&l) {
+		key := at{heir: l.heir, path: l.path}
+		if l.gone {
+			key.gone = l.workload.Ref()
+		}
+		if d.covers(l.heir.Object.Ref()) && !d.isIntended(&l) {
 			if groups[key] == nil {
 				order = append(order, key)
 			}
