@@ -68,7 +68,7 @@ func (d *dataRules) carryingBlocks(list []dataLoss) (blocks string) {
 	if part := withinInstance(l.heir.Address); l.gone && !from.Instance.IsZero() && !to.Instance.IsZero() && from.Namespace == to.Namespace &&
 		part == withinInstance(from.DeclaredAt()) && d.desired[from.Instance] == nil && d.declared[from.Instance] == nil {
 		if _, exists := d.v.Get(to.Instance); !exists {
-			return movedBlock(strings.TrimSuffix(from.DeclaredAt(), "."+part), strings.TrimSuffix(l.heir.Address, "."+part)) + "\n"
+			return movedBlock(strings.TrimSuffix(from.DeclaredAt(), "."+part), cmp.Or(l.heir.MadeBy, to.Instance.Address())) + "\n"
 		}
 	}
 	taken := map[object.Ref]bool{}

@@ -123,7 +123,7 @@ func (e *Expander) Instance(v *state.Snapshot, in *object.Instance, at *plan.Obj
 		o := &x.Objects[i]
 		o.Object = plan.Own(o.Object, in.Stack, o.Address, slices.Concat(o.Object.Head().After, after))
 		o.Object.Head().Instance = in.Ref()
-		o.Range = at.Range
+		o.Range, o.MadeBy = at.Range, at.Address
 	}
 	return x.Objects, found, nil
 }

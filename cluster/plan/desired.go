@@ -83,6 +83,9 @@ type Object struct {
 	// Current is the object in the state, set by the masters if it equals Object: then the two are
 	// not compared.
 	Current object.Object `json:"-"`
+	// MadeBy is the address of the instance's block, set by the masters if an instance makes the object. Unlike
+	// the object's own address, it always has the module and the key.
+	MadeBy string `json:"-"`
 }
 
 // Move gives an object of the stack another name or address.
