@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/health"
+	"github.com/berthdev/berth/cluster/controller/internal/traffic"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -17,13 +18,15 @@ import (
 
 // orderReverts assigns the waves of the reverts of a sequence. Their changes have the waves of the release.
 func orderReverts(v *state.Snapshot, reverts []*object.Revision) {
-	o := revertOrder{v: v, ops: map[object.Ref][]object.Op{}, recreated: map[object.Ref]bool{}}
+	o := revertOrder{v: v, ops: map[object.Ref][]object.Op{}, revived: map[object.Ref]bool{}}
 	for _, r := range reverts {
 		for i := range r.Spec.Changes {
 			c := &r.Spec.Changes[i]
 			o.ops[c.Ref] = append(o.ops[c.Ref], c.Op)
-			o.recreated[c.Ref] = c.Ref.Kind == object.KindService && c.From.IsZero() && (c.Op == object.OpCreate || regainsPods(v, c))
-			o.rolls = o.rolls || startsPods(c) || o.recreated[c.Ref] || len(reverts) > 1 && c.Ref.Kind.Rolls()
+			for _, service := range revivedBy(v, c) {
+				o.revived[service] = true
+			}
+			o.rolls = o.rolls || startsPods(c) || o.revived[c.Ref] || len(reverts) > 1 && c.Ref.Kind.Rolls()
 			o.reroutes = o.reroutes || c.Ref.Kind == object.KindService || c.Ref.Kind == object.KindNetworkPolicy
 		}
 	}
@@ -61,15 +64,26 @@ func orderReverts(v *state.Snapshot, reverts []*object.Revision) {
 type revertOrder struct {
 	v               *state.Snapshot
 	ops             map[object.Ref][]object.Op
-	recreated       map[object.Ref]bool // services that the release has deleted or left without pods
+	revived         map[object.Ref]bool // services that the release has deleted or left without pods
 	rolls, reroutes bool                // they take time;; they change services or network policies
 }
 
-// regainsPods reports whether a change restores the selector of a service that has no endpoints.
-func regainsPods(v *state.Snapshot, c *object.RevisionChange) bool {
-	e, ok := state.Find[*object.Endpoints](v, object.Ref{Kind: object.KindEndpoints, Namespace: c.Ref.Namespace, Name: c.Ref.Name})
-	return ok && len(e.Spec.Ready) == 0 && c.Op == object.OpUpdate &&
-		!maps.Equal(c.Before.Object.(*object.Service).Spec.Selector, c.After.Object.(*object.Service).Spec.Selector)
+// revivedBy returns the services without pods that get some from a change: it restores them, their selector, or a
+// workload that they select.
+func revivedBy(v *state.Snapshot, c *object.RevisionChange) (out []object.Ref) {
+	if after, ok := c.After.Object.(*object.Service); ok && c.From.IsZero() {
+		now, _ := c.Before.Object.(*object.Service)
+		if c.Op == object.OpCreate || !maps.Equal(now.Spec.Selector, after.Spec.Selector) && !traffic.Serves(v, now, "") {
+			out = append(out, c.Ref)
+		}
+	} else if startsPods(c) {
+		for s := range v.ServicesFor(c.Ref.Namespace, traffic.PodLabels(c.After.Object)) {
+			if !traffic.Serves(v, s, "") {
+				out = append(out, s.Ref())
+			}
+		}
+	}
+	return out
 }
 
 func startsPods(c *object.RevisionChange) bool {
@@ -96,7 +110,8 @@ func (o revertOrder) mayWait(c *object.RevisionChange) bool {
 // isInUse reports whether a change takes away something that the pods of the release may need until they are replaced.
 func (o revertOrder) isInUse(c *object.RevisionChange) bool {
 	if in, ok := c.After.Object.(*object.Ingress); ok && c.Op == object.OpUpdate { // its former service has no pods yet
-		return slices.ContainsFunc(in.Destinations(), func(d object.Destination) bool { return o.recreated[d.Service] })
+		present := c.Before.Object.(*object.Ingress).Destinations()
+		return slices.ContainsFunc(in.Destinations(), func(d object.Destination) bool { return o.revived[d.Service] && !slices.Contains(present, d) })
 	} else if c.Op != object.OpDelete {
 		return object.LowersQuota(c.Before.Object, c.After.Object)
 	}
