@@ -118,7 +118,11 @@ func (l *clientLog) record(v *state.Snapshot, events []state.Event, inScope func
 		for in := range state.All[*object.Ingress](v, object.KindIngress, state.InNamespace(namespace)) {
 			if name, stays := l.nameAfter(in.Ref()); stays && affected {
 				for route, served := range routesOf(v, in) {
-					l.note(entryKey{name, route}, served, at)
+					key := entryKey{name, route}
+					if l.entries[key] == nil {
+						l.entries[key] = &entry{worked: l.routeWorked(in, route)}
+					}
+					l.note(key, served, at)
 				}
 			}
 		}
@@ -156,17 +160,27 @@ func routesOf(v *state.Snapshot, in *object.Ingress) map[string]bool {
 	return routes
 }
 
+// routeWorked reports whether a route had a pod before the plan, in the same ingress or in another one for its host.
+func (l *clientLog) routeWorked(in *object.Ingress, route string) bool {
+	if was, ok := state.Find[*object.Ingress](l.before, cmp.Or(l.first[in.Ref()], in.Ref())); ok {
+		if served, had := routesOf(l.before, was)[route]; had {
+			return served
+		}
+	}
+	for was := range state.All[*object.Ingress](l.before, object.KindIngress) {
+		if was.Spec.Host == in.Spec.Host && routesOf(l.before, was)[route] {
+			return true
+		}
+	}
+	return false
+}
+
 // note records whether a service or route has a pod, and reports whether it had one before the plan.
 func (l *clientLog) note(key entryKey, served bool, at time.Duration) bool {
 	e := l.entries[key]
 	if e == nil {
-		e = &entry{}
-		switch o, _ := l.before.Get(cmp.Or(l.first[key.ref], key.ref)); o := o.(type) {
-		case *object.Service:
-			e.worked = controller.Serves(l.before, o, "")
-		case *object.Ingress:
-			e.worked = routesOf(l.before, o)[key.route]
-		}
+		s, ok := state.Find[*object.Service](l.before, cmp.Or(l.first[key.ref], key.ref))
+		e = &entry{worked: ok && controller.Serves(l.before, s, "")}
 		l.entries[key] = e
 	}
 	e.served = e.served || served
