@@ -20,16 +20,20 @@ func inOrder(v *state.Snapshot, stacks []*plan.Desired) (out []*plan.Desired) {
 }
 
 // dependenciesOf returns the graph of the stacks of a plan. A stack comes after those whose outputs and objects it
-// uses, or has used so far. Deletions, and a destroy, have the reverse order. Where these rules contradict each other,
-// the earlier one wins.
+// uses, or has used so far. An object that moves counts for the stack that takes it. Deletions, and a destroy, have the
+// reverse order. Where these rules contradict each other, the earlier one wins.
 func dependenciesOf(v *state.Snapshot, stacks []*plan.Desired) stackOrder {
 	at, declarer := map[string]int{}, map[object.Ref]int{}
+	t := together{declared: map[object.Ref]object.Object{}, arrivals: map[object.Ref]string{}}
 	for i, d := range stacks {
 		at[d.Stack] = i
 		for j := 0; j < len(d.Objects) && !d.Destroy; j++ {
-			declarer[d.Objects[j].Object.Ref()] = i
+			x := d.Objects[j].Object
+			declarer[x.Ref()], t.declared[x.Ref()] = i, x
 		}
 	}
+	t.findArrivals(v, stacks)
+	changer := func(x object.Object) string { return cmp.Or(t.arrivals[x.Ref()], x.Head().Stack) }
 	o := stackOrder{before: make([][]int, len(stacks)), asked: map[[2]int]bool{}}
 	needs := func(i int, r object.Ref) {
 		if j, ok := declarer[r]; ok {
@@ -57,34 +61,29 @@ func dependenciesOf(v *state.Snapshot, stacks []*plan.Desired) stackOrder {
 	}
 	for i, d := range stacks {
 		for j := range d.Objects {
-			for _, r := range d.Objects[j].Object.Head().After {
+			for _, r := range usedBy(d.Objects[j].Object) {
 				needs(i, r)
-			}
-			if in, ok := d.Objects[j].Object.(*object.Ingress); ok {
-				for _, to := range in.Destinations() {
-					needs(i, to.Service)
-				}
 			}
 		}
 	}
 	for i, d := range stacks {
-		hasUsed := func(stack string) {
+		hasUsed := func(user int, stack string) {
 			if j, ok := at[stack]; ok && d.Destroy {
-				o.add(i, j)
+				o.add(user, j)
 			} else if ok {
-				o.add(j, i)
+				o.add(j, user)
 			}
 		}
 		if s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: d.Stack}); ok {
 			for _, u := range s.Spec.Uses {
-				hasUsed(u.Stack)
+				hasUsed(i, u.Stack)
 			}
 		}
 		for x := range v.Declared(state.OfStack(d.Stack)) {
-			for _, r := range x.Head().After {
+			for _, r := range usedBy(x) {
 				_, stays := declarer[r]
 				if used, ok := v.Get(r); ok && !stays {
-					hasUsed(used.Head().Stack)
+					hasUsed(at[changer(x)], changer(used))
 				}
 			}
 		}
@@ -102,6 +101,17 @@ func dependenciesOf(v *state.Snapshot, stacks []*plan.Desired) stackOrder {
 		}
 	}
 	return o
+}
+
+// usedBy returns what an object refers to, and the services to which its routes lead.
+func usedBy(x object.Object) []object.Ref {
+	out := slices.Clip(x.Head().After)
+	if in, ok := x.(*object.Ingress); ok {
+		for _, to := range in.Destinations() {
+			out = append(out, to.Service)
+		}
+	}
+	return out
 }
 
 // handovers yields the positions of two stacks whenever an object of the first gives up something that one of the
