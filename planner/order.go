@@ -164,7 +164,7 @@ func interleave(parts []object.Plan, stacks stackOrder) {
 			if used[at[c]] = true; !takesAway(c) {
 				writer[c.Ref], s.wrote = at[c], max(s.wrote, start+2*c.Wave+1)
 			}
-			for _, claim := range claimsOf(c.Before.Object) {
+			for _, claim := range exclusiveClaimsOf(c.Before.Object) { // an alias may lead to both services meanwhile
 				holder[claim] = at[c]
 			}
 		}
@@ -174,7 +174,7 @@ func interleave(parts []object.Plan, stacks stackOrder) {
 			for _, r := range after.Head().After {
 				o.add(cmp.Or(writer[r], at[c]), at[c])
 			}
-			for _, claim := range claimsOf(after) {
+			for _, claim := range exclusiveClaimsOf(after) {
 				o.add(cmp.Or(holder[claim], at[c]), at[c])
 			}
 		}

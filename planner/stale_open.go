@@ -170,7 +170,18 @@ func (o openChanges) addRevertible(v *state.Snapshot, newest, rev *object.Revisi
 }
 
 // claimsOf describes what an object has that no other one may have.
-func claimsOf(o object.Object) (out []string) {
+func claimsOf(o object.Object) []string {
+	out := exclusiveClaimsOf(o)
+	if s, ok := o.(*object.Service); ok {
+		for _, name := range s.Spec.AliasNames() {
+			out = append(out, describeAlias(s.Namespace, name))
+		}
+	}
+	return out
+}
+
+// exclusiveClaimsOf is claimsOf without aliases, which two services can share during a rollout.
+func exclusiveClaimsOf(o object.Object) (out []string) {
 	switch o := o.(type) {
 	case *object.Ingress:
 		for _, c := range o.Claims() {
@@ -182,9 +193,6 @@ func claimsOf(o object.Object) (out []string) {
 	case *object.Service:
 		for _, c := range o.Spec.Claims() {
 			out = append(out, describeClaim(c))
-		}
-		for _, name := range o.Spec.AliasNames() {
-			out = append(out, describeAlias(o.Namespace, name))
 		}
 	}
 	return out
