@@ -21,12 +21,13 @@ func Scan(v *state.Snapshot, node string, format int) object.History {
 // compareScan compares all data of a node with a state that was turned back. A volume whose data proves to be
 // outdated waits for a source again, and its node has to report once more, so that this data is among the sources.
 // So is data that was used again after the state had it as found, left behind or destroyed: that object is deleted,
-// and the data is found with its present version. It returns false if the reporting node has to report again.
+// and the data is found with its present version. The object of a copy that no longer exists is deleted too, so that it
+// is not taken for a source. It returns false if the reporting node has to report again.
 func compareScan(v *state.Snapshot, c *object.Changeset, node string, found []object.FoundVolume) (complete bool) {
 	byData, again := map[string][]*object.FoundVolume{}, map[string]bool{}
 	for i := range found {
 		byData[found[i].Source.DataID()] = append(byData[found[i].Source.DataID()], &found[i])
-		if wasUsedAgain(v, &found[i]) {
+		if hasStaleObject(v, &found[i]) {
 			datasource.Absorb(v, c, found[i].Source.ID, c.Time)
 			again[node] = true
 		}
@@ -67,10 +68,15 @@ func compareScan(v *state.Snapshot, c *object.Changeset, node string, found []ob
 	return !again[node]
 }
 
-// wasUsedAgain reports whether a node has a later version of data than an unused volume that stands for it.
-func wasUsedAgain(v *state.Snapshot, data *object.FoundVolume) bool {
-	return !data.Partial && !data.Gone && slices.ContainsFunc(slices.Collect(v.VolumesWithData(data.Source.ID)), func(x *object.PersistentVolume) bool {
-		return (x.Unclaimed() || x.Destroyed()) && data.Source.Version().Compare(x.Spec.Source.Version()) > 0
+// hasStaleObject reports whether an unused volume stands for data that its node has in a later version, or has deleted
+// after a move. Found data that has its own name stays in the latter case, so that its declaration does not start empty.
+func hasStaleObject(v *state.Snapshot, data *object.FoundVolume) bool {
+	return !data.Partial && slices.ContainsFunc(slices.Collect(v.VolumesWithData(data.Source.ID)), func(x *object.PersistentVolume) bool {
+		order := data.Source.Version().Compare(x.Spec.Source.Version())
+		if _, isCopy := x.CopyOf(); data.Gone {
+			return (isCopy || x.Destroyed()) && order >= 0
+		}
+		return (x.Unclaimed() || x.Destroyed()) && order > 0
 	})
 }
 

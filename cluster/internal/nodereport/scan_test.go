@@ -112,3 +112,33 @@ func TestAdoptedPodTakesItsDataFromOtherObjects(t *testing.T) {
 		})
 	}
 }
+
+// The state has data as unused that a move has taken elsewhere, and that its node has deleted since the state was saved.
+func TestScanDropsTheObjectOfDeletedData(t *testing.T) {
+	now := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+	history := object.History("").Next(now, "a")
+	leftover := object.PersistentVolumeSpec{Leftover: true, Was: "files-copy", Destroyed: now, Until: now.Add(time.Hour)}
+	for name, tc := range map[string]struct {
+		volume  string
+		spec    object.PersistentVolumeSpec
+		epoch   int // in which the data was handed over
+		dropped bool
+	}{
+		"a leftover that was used again": {"files-left", leftover, 2, true},
+		"the leftover of that move":      {"files-left", leftover, 1, true},
+		"a leftover of a later version":  {"files-left", leftover, 0, false},
+		"a found copy":                   {"files-found", object.PersistentVolumeSpec{Found: true}, 1, true},
+		"data that awaits a declaration": {"files", object.PersistentVolumeSpec{Found: true}, 2, false},
+	} {
+		x := volumeOn("n1", tc.volume)
+		x.Spec = tc.spec
+		x.Spec.Node, x.Spec.Source = "n1", object.VolumeSource{ID: "default.files.0000000000", Epoch: 1}
+		w := newCluster(t, x, &object.Uptime{Meta: object.Meta{Kind: object.KindUptime, Name: object.UptimeName}, Spec: object.UptimeSpec{History: history}})
+		w.report(object.Report{Node: "n1"})
+		w.report(object.Report{Node: "n1", Scanned: history, Found: []object.FoundVolume{{Source: object.VolumeSource{ID: x.Spec.Source.ID, Epoch: tc.epoch}, Moved: true, Gone: true}}})
+		after, _ := state.Find[*object.PersistentVolume](w.store.Snapshot(), x.Ref())
+		if dropped := after.Destroyed() && after.Spec.Until.IsZero(); dropped != tc.dropped {
+			t.Errorf("%s: dropping the object is %t", name, dropped)
+		}
+	}
+}
