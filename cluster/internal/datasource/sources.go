@@ -304,6 +304,20 @@ func (s *Sources) NewestBackup(x *object.PersistentVolume) *object.BackupCopy {
 	return best.backup
 }
 
+// WasReplaced reports whether a backup from after a time shows that a restore has given a volume another copy of its
+// data. Unlike a move, such a restore leaves no mark on the node of the former copy.
+func (s *Sources) WasReplaced(x *object.PersistentVolume, since time.Time) bool {
+	c := s.NewestBackup(x)
+	if c == nil || x.Unclaimed() || !c.HasDataOf(x) || !c.Time.After(since) {
+		return false
+	}
+	// A copy that has become a volume of its own still has the origin of this data.
+	if y, ok := state.Find[*object.PersistentVolume](s.v, c.Volume); ok && y.Spec.Source.ID != x.Spec.Source.ID {
+		return false
+	}
+	return c.Of.ID != x.Spec.Source.ID && c.Of.Restored.After(x.Spec.Source.Restored)
+}
+
 // MayHave reports whether anything could take the place of a volume's data.
 func (s *Sources) MayHave(x *object.PersistentVolume) bool {
 	return slices.ContainsFunc(slices.Collect(s.v.VolumesWithData(x.Spec.Source.ID)), func(y *object.PersistentVolume) bool {

@@ -148,14 +148,15 @@ func removeNode(name string) step {
 }
 
 // loseVolumes lets the volumes without a node wait for a source. Those for which there is none stay on their lost
-// nodes, so that their pods wait until an administrator gives the data up.
+// nodes, so that their pods wait until an administrator gives the data up. A volume on a surviving node waits too if a
+// restore has replaced its data since the state was saved.
 func (r *Request) loseVolumes(saved *state.Snapshot) step {
 	return func(v *state.Snapshot, c *object.Changeset) error {
 		sources := datasource.New(v, r.Stores, c.Time)
 		for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
 			_, survives := v.Get(object.Ref{Kind: object.KindNode, Name: x.Spec.Node})
 			switch {
-			case survives || x.Spec.Source.Remote || x.Spec.Source.ID == "" || x.GoesWithNode():
+			case survives && !sources.WasReplaced(x, r.Recovery.Saved) || x.Spec.Source.Remote || x.Spec.Source.ID == "" || x.GoesWithNode():
 			case x.Spec.Node != "" && sources.MayHave(x), x.Refilling(), x.Rejoining(), sources.NewestBackup(x) != nil:
 				after := datasource.Lose(v, x, c.Time)
 				if shown := sources.NewestBackup(x); shown != nil && shown.HasDataOf(x) { // so that nothing older is used if its store disappears

@@ -70,3 +70,42 @@ func TestVolumeThatIsNewerThanTheState(t *testing.T) {
 		t.Errorf("its next declaration would start empty: %+v", x)
 	}
 }
+
+// The node of a volume does not learn that a restore has given the volume data on another node, so only backups show it.
+func TestSurvivingVolumeThatWasRestoredElsewhere(t *testing.T) {
+	const own, other = "shop.db.0000000000", "shop.db.1111111111"
+	saved := noon.Add(-9 * time.Hour)
+	for name, tc := range map[string]struct {
+		change func(*object.BackupCopy)
+		waits  bool
+	}{
+		"a backup after that restore":           {func(*object.BackupCopy) {}, true},
+		"under a later name":                    {func(c *object.BackupCopy) { c.Volume.Name = "renamed" }, true},
+		"a restore in place":                    {func(c *object.BackupCopy) { c.Of.ID = own }, false},
+		"a move, which its node reports":        {func(c *object.BackupCopy) { c.Of.Restored = time.Time{} }, false},
+		"a backup that is older than the state": {func(c *object.BackupCopy) { c.Time = saved.Add(-time.Hour) }, false},
+		"another volume with the same origin":   {func(c *object.BackupCopy) { c.Volume.Name = "fork" }, false},
+	} {
+		x, fork, found := backedUpVolume("db", "n2"), backedUpVolume("fork", "n2"), backedUpVolume("db-found", "n2")
+		x.Spec.Source.ID, x.Status.Backup = own, nil
+		fork.Spec.Source = object.VolumeSource{ID: "shop.db.2222222222", Origin: own}
+		found.Spec.Source, found.Spec.Found = object.VolumeSource{ID: "shop.db.3333333333", Origin: own}, true
+		c := object.BackupCopy{Store: "/hourly", ID: "later", Volume: x.Ref(), Time: noon.Add(-time.Hour),
+			Of: object.DataVersion{Origin: own, ID: other, Epoch: 1, Restored: saved.Add(-2 * time.Hour)}}
+		tc.change(&c)
+		objects := []object.Object{x, fork, found, &object.Node{Meta: object.Meta{Kind: object.KindNode, Name: "n2"}},
+			&object.Backup{Meta: object.Meta{Kind: object.KindBackup, Namespace: "shop", Name: "hourly"},
+				Spec: object.BackupSpec{Volumes: []string{"*"}, Directory: &object.BackupDirectory{Path: "/hourly"}}}}
+		r := Request{Recovery: object.Recovery{Time: noon, Saved: saved, Index: 100}, Stores: datasource.Survey{"/hourly": {Copies: []object.BackupCopy{c}}}}
+		v, err := Prepare(state.Load(1, objects).Snapshot(), r, 100, noon)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if x, _ = state.Find[*object.PersistentVolume](v, x.Ref()); x.AwaitsSource() != tc.waits {
+			t.Errorf("%s: waiting for a source is %t", name, x.AwaitsSource())
+		}
+		if found, _ = state.Find[*object.PersistentVolume](v, found.Ref()); found.AwaitsSource() {
+			t.Errorf("%s: a found copy has lost its data", name)
+		}
+	}
+}
