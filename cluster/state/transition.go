@@ -24,8 +24,9 @@ func (v *Snapshot) InTransition() iter.Seq[object.Object] {
 // selectorsOf returns the selectors by which a service may lead to pods.
 func selectorsOf(s *object.Service) []map[string]string {
 	out := []map[string]string{s.Spec.Selector}
-	for _, x := range s.Status.Versions {
-		if x.Active || x.Standby {
+	for i, x := range s.Status.Versions {
+		upcoming := s.Spec.Type == "external" && i == len(s.Status.Versions)-1 // its endpoints are prepared
+		if x.Active || x.Standby || upcoming {
 			out = append(out, x.Selector)
 		}
 	}

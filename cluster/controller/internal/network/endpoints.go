@@ -32,7 +32,11 @@ func (Endpoints) Inputs() []reconcile.Input {
 			if canaryStateOf(before) == canaryStateOf(after) {
 				return nil
 			}
-			return appendServices(nil, v, e.Ref.Namespace, reconcile.EventObject(e).(*object.Deployment).Spec.Pod.Labels)
+			var keys []object.Ref
+			for s := range v.ServicesFor(e.Ref.Namespace, reconcile.EventObject(e).(*object.Deployment).Spec.Pod.Labels) {
+				keys = append(keys, s.Ref())
+			}
+			return keys
 		}},
 		{Kind: object.KindPod, Keys: func(v *state.Snapshot, e state.Event) []object.Ref {
 			before, _ := e.Before.(*object.Pod)
@@ -42,32 +46,18 @@ func (Endpoints) Inputs() []reconcile.Input {
 			}
 			var keys []object.Ref
 			for _, p := range []*object.Pod{before, after} {
-				if p != nil {
-					keys = appendServices(keys, v, p.Namespace, p.Labels)
+				if p == nil {
+					continue
+				}
+				for s := range v.ServicesFor(p.Namespace, p.Labels) {
+					if !slices.Contains(keys, s.Ref()) {
+						keys = append(keys, s.Ref())
+					}
 				}
 			}
 			return keys
 		}},
 	}
-}
-
-// appendServices adds the services whose endpoints list pods with some labels. They include the external services
-// that a release is about to give a selector, which the index of selectors does not have yet.
-func appendServices(keys []object.Ref, v *state.Snapshot, namespace string, labels map[string]string) []object.Ref {
-	services := slices.Collect(v.ServicesFor(namespace, labels))
-	for o := range v.InTransition() {
-		if s, ok := o.(*object.Service); ok && s.Namespace == namespace {
-			if next := traffic.Upcoming(s); next != s && object.HasLabels(labels, next.Spec.Selector) {
-				services = append(services, s)
-			}
-		}
-	}
-	for _, s := range services {
-		if !slices.Contains(keys, s.Ref()) {
-			keys = append(keys, s.Ref())
-		}
-	}
-	return keys
 }
 
 // ifOrphaned returns a key if the owner of a derived object is gone. A new leader has not seen that deletion.
