@@ -29,7 +29,7 @@ func RollbackTo(v *state.Snapshot, to plan.Revision) (plan.Desired, error) {
 // rollbackAll plans that several stacks go back together. Those that did not exist then are destroyed.
 func (m *Planner) rollbackAll(to *plan.Rollback, c object.Concessions) (object.Plan, object.Diagnostics, error) {
 	var stacks []*plan.Desired
-	for name := range to.Stacks {
+	for _, name := range slices.Sorted(maps.Keys(to.Stacks)) {
 		stacks = append(stacks, &plan.Desired{Stack: name})
 	}
 	v, err := m.visible(stacks...)
@@ -122,7 +122,8 @@ func byFormerStack(then map[object.Ref]object.Object, numbers map[string]int, ne
 			taker[rev.Spec.Changes[i].Ref] = rev.Spec.Stack
 		}
 	}
-	for ref, o := range then {
+	for _, ref := range slices.SortedFunc(maps.Keys(then), object.Ref.Compare) {
+		o := then[ref]
 		stack := o.Head().Stack
 		if _, planned := numbers[stack]; !planned {
 			stack = taker[ref]
