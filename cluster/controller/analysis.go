@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -191,11 +192,8 @@ func (r *deploymentReconciler) createCheckPod(check *object.Check, ref object.Re
 	t.Restart = "never"
 	t.Containers = slices.Clone(t.Containers)
 	for i := range t.Containers {
-		env := make(map[string]object.Text, len(t.Containers[i].Env)+2)
-		env["BERTH_SET"], env["BERTH_STABLE"] = object.Text(r.name), object.Text(r.status.Proven)
-		for k, v := range t.Containers[i].Env {
-			env[k] = v
-		}
+		env := map[string]object.Text{"BERTH_SET": object.Text(r.name), "BERTH_STABLE": object.Text(r.status.Proven)}
+		maps.Copy(env, t.Containers[i].Env)
 		t.Containers[i].Env = env
 	}
 	r.SetReason("%s runs check %s", r.d.Name, check.Name)

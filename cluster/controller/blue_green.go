@@ -30,10 +30,7 @@ func (r *deploymentReconciler) advanceBlueGreen(in *rollout.Input) {
 	}
 	in.Surge, in.Unavailable = in.Want, 0
 	in.Canary, in.Target = true, in.Want
-	next := object.CanaryStatus{Set: r.name}
-	if c := st.Canary; c != nil && c.Set == r.name {
-		next = *c
-	}
+	next := stepsOf(st, r.name)
 	st.Canary = &next
 	if next.Step == 1 && (next.Weight > 0 || len(next.Checks) > 0) {
 		r.checkAfterSwitch(in, &next, sw)
@@ -48,13 +45,7 @@ func (r *deploymentReconciler) advanceBlueGreen(in *rollout.Input) {
 	}
 	if next.Step == 0 && r.d.Spec.Promoted != next.Token() { // otherwise it has served before, or a person has promoted it
 		passed := r.runChecks(&next, "", sw.Checks, false)
-		if r.WaitsUntil(r.DeadlineAfter(next.Since, sw.After.D())) {
-			return
-		}
-		if !passed {
-			return
-		}
-		if next.Waits = sw.Manual; next.Waits {
+		if staysAtStep(r.Work, &next, sw.After, passed, sw.Manual) {
 			return
 		}
 	}

@@ -37,13 +37,9 @@ func (r *deploymentReconciler) skipSteps() {
 	if !concessionsOf(st).SkipSteps || st.Set != r.name || st.Proven == r.name {
 		return
 	}
-	done := object.CanaryStatus{Set: r.name, Step: max(1, len(r.d.Spec.Update.Steps))}
-	if c := st.Canary; c != nil && c.Set == r.name {
-		if done.Weight = c.Weight; c.Step >= done.Step && c.Zones == 0 {
-			return
-		}
+	if c, last := stepsOf(st, r.name), max(1, len(r.d.Spec.Update.Steps)); c.Step < last || c.Zones != 0 {
+		st.Canary = &object.CanaryStatus{Set: r.name, Step: last, Weight: c.Weight}
 	}
-	st.Canary = &done
 }
 
 // forgetRemovedChecks drops the status of checks that the update block no longer has. The block can change,
@@ -70,11 +66,8 @@ func (r *deploymentReconciler) advanceCanary(in *rollout.Input) {
 		}
 		return
 	}
-	if st.Canary == nil || st.Canary.Set != r.name {
-		st.Canary = &object.CanaryStatus{Set: r.name}
-	}
 	weighs := u.Strategy == "canary"
-	c := *st.Canary
+	c := stepsOf(st, r.name)
 	judged, over := r.runBackgroundChecks(&c)
 	for c.Step < len(u.Steps) {
 		s := u.Steps[c.Step]
@@ -98,13 +91,7 @@ func (r *deploymentReconciler) advanceCanary(in *rollout.Input) {
 		}
 		if !over {
 			passed := r.runChecks(&c, s.Name, s.Checks, false)
-			if r.WaitsUntil(r.DeadlineAfter(c.Since, s.Pause.D())) {
-				break
-			}
-			if !passed || r.checks.failure != nil {
-				break
-			}
-			if c.Waits = s.Manual; c.Waits {
+			if staysAtStep(r.Work, &c, s.Pause, passed && r.checks.failure == nil, s.Manual) {
 				break
 			}
 		}
@@ -118,6 +105,24 @@ func (r *deploymentReconciler) advanceCanary(in *rollout.Input) {
 		c.Weight = max(c.Weight, r.availablePercent(r.wanted))
 	}
 	st.Canary = &c
+}
+
+// stepsOf returns a copy of the progress that a version has made through its steps, zones or switch.
+func stepsOf(st *object.RolloutStatus, version string) object.CanaryStatus {
+	if st.Canary != nil && st.Canary.Set == version {
+		return *st.Canary
+	}
+	return object.CanaryStatus{Set: version}
+}
+
+// staysAtStep reports whether a rollout has to stay at the step that it has reached. It waits for the pause and the
+// checks first, and then for a person if the step is manual.
+func staysAtStep(w *reconcile.Work, c *object.CanaryStatus, pause object.Duration, passed, manual bool) bool {
+	if w.WaitsUntil(w.DeadlineAfter(c.Since, pause.D())) || !passed {
+		return true
+	}
+	c.Waits = manual
+	return manual
 }
 
 // abandonedCanary returns the status of a canary whose version is being replaced: its weight falls

@@ -164,7 +164,7 @@ func (d *daemonSetReconciler) versionFailure() *reconcile.Failure {
 			}
 		}
 		list := x.current
-		if x.ended != nil && d.isCurrent(x.ended) {
+		if x.ended != nil && hasVersion(x.ended, d.version) {
 			list = append(slices.Clip(list), x.ended)
 		}
 		for _, p := range list {

@@ -10,8 +10,7 @@ func (r *deploymentReconciler) delayAvailability() {
 	if r.wanted == nil || r.wanted.ready == 0 || r.wanted.set.Name == r.status.Proven || r.d.Spec.Update.MinReadyTime > 0 {
 		return
 	}
-	if r.availableFrom = health.FirstAvailableAt(r.Work, r.wanted.set); r.Now.Before(r.availableFrom) {
+	if r.availableFrom = health.FirstAvailableAt(r.Work, r.wanted.set); r.WaitsUntil(r.availableFrom) {
 		r.wanted.counts.Available = 0
-		r.WakeAt(r.availableFrom)
 	}
 }

@@ -67,7 +67,7 @@ func (s *setRollout) podsAwaitImages(t *object.PodTemplate, pods ...*object.Pod)
 	for _, p := range pods {
 		if t != nil && health.Live(p) && p.Status.Ready {
 			next := reconcile.SuccessorOf(s.State, p, t)
-			next.Pod.Name = podName(s.of.Head().Name, p.Spec.Ordinal) // the set may have been renamed
+			next.Pod.Name = object.MemberName(s.of.Head().Name, p.Spec.Ordinal) // the set may have been renamed
 			successors = append(successors, next)
 		}
 	}

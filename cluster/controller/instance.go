@@ -81,8 +81,7 @@ func (instances) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (Re
 	}
 	if !status.Cleaned {
 		by, end := v.ControllerOf(x), status.Deleting.Add(object.CleanupTime)
-		if by != "" && now.Before(end) {
-			w.WakeAt(end)
+		if by != "" && w.WaitsUntil(end) {
 			return w.Finish()
 		}
 		if by != "" {

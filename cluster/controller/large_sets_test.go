@@ -176,7 +176,7 @@ func TestControllersDoNotReadPodsThatTheyOnlyCount(t *testing.T) {
 		}
 	}
 	want := decisions()
-	p := w.pod(podName(set.Name, 25))
+	p := w.pod(object.MemberName(set.Name, 25))
 	p.Spec.Stop, p.Status.Phase, p.Spec.Reads = true, object.PodStopped, map[string]string{"config_map/conf": "abc"}
 	for i, got := range decisions() {
 		if got != want[i] {

@@ -77,7 +77,7 @@ func reloadPods(w *reconcile.Work, owner object.Ref, t *object.PodTemplate, pods
 			continue
 		}
 		reads := readOverrides(p.Spec.Reads, own.Reads, now.Pinned)
-		if maps.Equal(reads, p.Spec.Reads) || slices.ContainsFunc(w.Changes.Changes, func(c object.Change) bool { return c.Ref == p.Ref() }) {
+		if maps.Equal(reads, p.Spec.Reads) || w.HasChange(p.Ref()) {
 			continue
 		}
 		after := p.Clone().(*object.Pod)

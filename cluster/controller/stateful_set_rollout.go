@@ -254,7 +254,7 @@ func (m *statefulSetReconciler) surveyMember(run state.PodRun, r *memberSurvey) 
 
 // isCurrent reports whether a member has the wanted version, and the name that belongs to the set's present one.
 func (m *statefulSetReconciler) isCurrent(p *object.Pod) bool {
-	return hasVersion(p, m.version) && p.Name == podName(m.set.Name, p.Spec.Ordinal)
+	return hasVersion(p, m.version) && p.Name == object.MemberName(m.set.Name, p.Spec.Ordinal)
 }
 
 // isNodeLost reports whether a node is lost.
@@ -444,10 +444,7 @@ func (m *statefulSetReconciler) pausesAtStep(reached int) bool {
 		st.Canary = nil
 		return false
 	}
-	c := object.CanaryStatus{Set: m.version}
-	if st.Canary != nil && st.Canary.Set == m.version {
-		c = *st.Canary
-	}
+	c := stepsOf(st, m.version)
 	defer func() { st.Canary = &c }()
 	for c.Step < len(u.Steps) {
 		s := u.Steps[c.Step]
@@ -458,13 +455,8 @@ func (m *statefulSetReconciler) pausesAtStep(reached int) bool {
 			c.Since = m.Now
 			m.RecordEvent(m.set.Ref(), reconcile.LevelInfo, "canary", "step %d of %d: %s of the new version", c.Step+1, len(u.Steps), reconcile.Plural(reached, "member"))
 		}
-		if m.set.Spec.Promoted != c.Token() {
-			if m.WaitsUntil(m.DeadlineAfter(c.Since, s.Pause.D())) {
-				return true
-			}
-			if c.Waits = s.Manual; c.Waits {
-				return true
-			}
+		if m.set.Spec.Promoted != c.Token() && staysAtStep(m.Work, &c, s.Pause, true, s.Manual) {
+			return true
 		}
 		c.Step, c.Since, c.Waits, st.Progress = c.Step+1, time.Time{}, false, m.Now
 	}
@@ -478,8 +470,7 @@ func (m *statefulSetReconciler) isReverted() bool {
 
 // atStep reports whether the rollout has reached a step and pauses there.
 func (m *statefulSetReconciler) atStep() bool {
-	c := m.status.Rollout.Canary
-	return c != nil && c.Set == m.version && !c.Since.IsZero()
+	return !stepsOf(m.rollout, m.version).Since.IsZero()
 }
 
 // waitsForAvailability reports whether the next step has to wait because it would go below the
@@ -558,7 +549,7 @@ func (m *statefulSetReconciler) checkDeadline() {
 	}
 	text := fmt.Sprintf("%d of %s ready", st.Ready, reconcile.Plural(m.set.Replicas(), "member"))
 	if m.set.Spec.Start == "in_order" && m.status.Born+1 < m.set.Replicas() && m.pods.Places() < m.set.Replicas() {
-		text += fmt.Sprintf("; %s waits for %s. If they need one another to become ready: start = \"together\"", podName(m.set.Name, m.status.Born+1), podName(m.set.Name, m.status.Born))
+		text += fmt.Sprintf("; %s waits for %s. If they need one another to become ready: start = \"together\"", object.MemberName(m.set.Name, m.status.Born+1), object.MemberName(m.set.Name, m.status.Born))
 	}
 	m.fail(missedDeadline(limit, text, f))
 }

@@ -26,10 +26,7 @@ type zoneTurn struct {
 // order but block nothing.
 func (r *deploymentReconciler) advanceZones(in *rollout.Input) {
 	st, u := &r.status, &r.d.Spec.Update
-	c := object.CanaryStatus{Set: r.name}
-	if st.Canary != nil && st.Canary.Set == r.name {
-		c = *st.Canary
-	}
+	c := stepsOf(st, r.name)
 	if c.Step > 0 && c.Zones == 0 {
 		return // it returns to the previous version
 	}
@@ -93,13 +90,8 @@ func (r *deploymentReconciler) advanceZone(c *object.CanaryStatus, m *zoneCounts
 			c.Since = r.Now
 			r.RecordEvent(r.d.Ref(), reconcile.LevelInfo, "zone", "%s %s is done, %d of %d: %s of %s available", r.d.Spec.Update.By, c.Zone, c.Step+1, c.Zones, reconcile.Plural(in.New.Available, "pod"), r.name)
 		}
-		if r.hasOldPods() && r.d.Spec.Promoted != c.Token() {
-			if r.WaitsUntil(r.DeadlineAfter(c.Since, how.Pause.D())) {
-				return
-			}
-			if c.Waits = how.Manual; c.Waits {
-				return
-			}
+		if r.hasOldPods() && r.d.Spec.Promoted != c.Token() && staysAtStep(r.Work, c, how.Pause, true, how.Manual) {
+			return
 		}
 		if i, had := slices.BinarySearch(c.Done, c.Zone); !had {
 			c.Done = slices.Insert(slices.Clone(c.Done), i, c.Zone)
@@ -122,7 +114,7 @@ func (r *deploymentReconciler) advanceZone(c *object.CanaryStatus, m *zoneCounts
 	// If the deployment is scaled together with the update, the difference is shared out among the
 	// zones; what remains is done after them.
 	c.Later = lacks - firstShare(lacks, max(1, len(m.open)-len(c.Done)))
-	r.RecordEvent(r.d.Ref(), reconcile.LevelInfo, "zone", "%s %s, %d of %d: %s to replace", r.d.Spec.Update.By, next, c.Step+1, c.Zones, reconcile.Plural(m.old[next].pods, "pod"))
+	r.RecordEvent(r.d.Ref(), reconcile.LevelInfo, "zone", "%s %s, %d of %d: %s to replace", r.d.Spec.Update.By, next, c.Step+1, c.Zones, reconcile.Plural(m.old[next].Size, "pod"))
 }
 
 // firstShare returns the first of n nearly equal parts of a number, which may be negative.
@@ -152,21 +144,18 @@ func (r *deploymentReconciler) hasOldPods() bool {
 
 // zoneCounts has the numbers of a deployment's pods in each zone.
 type zoneCounts struct {
-	open     map[string]bool // zones with a node that takes pods
-	old      map[string]*podCount
-	stopping map[string]int // pods of other versions that have not ended yet
+	open     map[string]bool          // zones with a node that takes pods
+	old      map[string]*rollout.Part // pods of other versions
+	stopping map[string]int           // pods of other versions that have not ended yet
 	new      map[string]int
 	parts    map[*version]map[string]*rollout.Part
 	unplaced map[*version]int // pods that fit on no node
 }
 
-// podCount counts the pods of other versions in a zone.
-type podCount struct{ pods, available int }
-
 // countByZone counts the deployment's pods in each zone, by a node attribute.
 func (r *deploymentReconciler) countByZone(by string) *zoneCounts {
 	m := &zoneCounts{
-		open: map[string]bool{}, old: map[string]*podCount{}, stopping: map[string]int{}, new: map[string]int{},
+		open: map[string]bool{}, old: map[string]*rollout.Part{}, stopping: map[string]int{}, new: map[string]int{},
 		parts: map[*version]map[string]*rollout.Part{}, unplaced: map[*version]int{},
 	}
 	zone := map[string]string{}
@@ -195,15 +184,15 @@ func (r *deploymentReconciler) countByZone(by string) *zoneCounts {
 				}
 			case z != "":
 				if m.old[z] == nil {
-					m.old[z] = &podCount{}
+					m.old[z] = &rollout.Part{}
 				}
 				if m.parts[x][z] == nil {
 					m.parts[x][z] = &rollout.Part{}
 				}
-				m.old[z].pods++
+				m.old[z].Size++
 				m.parts[x][z].Size++
 				if ok, _ := health.Available(r.Work, p, minReady); ok {
-					m.old[z].available++
+					m.old[z].Available++
 					m.parts[x][z].Available++
 				}
 			}
@@ -248,7 +237,7 @@ func (m *zoneCounts) nextZone(order []string, but string) string {
 		a, b := m.old[z], m.old[first]
 		if first == "" || cmp.Or(
 			cmp.Compare(flag(m.open[z]), flag(m.open[first])), cmp.Compare(place(z), place(first)),
-			cmp.Compare(flag(a.available < a.pods), flag(b.available < b.pods)),
+			cmp.Compare(flag(a.Available < a.Size), flag(b.Available < b.Size)),
 		) < 0 {
 			first = z
 		}

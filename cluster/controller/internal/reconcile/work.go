@@ -117,9 +117,7 @@ func (w *Work) StopPod(p *object.Pod, why string) {
 		w.Changes.Delete(p)
 		return
 	}
-	c := p.Clone().(*object.Pod)
-	c.Spec.Stop, c.Spec.StopWhy = true, why
-	w.Changes.Update(p, c)
+	w.Changes.Update(p, p.Stopped(why))
 }
 
 // Plural returns a count with its noun: "1 pod", "2 pods".

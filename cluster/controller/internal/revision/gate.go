@@ -138,7 +138,7 @@ func (a *reconciler) reportedHealth(c *object.RevisionChange) gate {
 		switch {
 		case !c.Ref.Kind.HasPods():
 			return gate{}
-		case writesSpec(&a.Changes, c.Ref) || a.HasChange(c.Ref):
+		case a.HasChange(c.Ref):
 			return a.waitForEvent()
 		case a.rev.Spec.Cause == object.CauseRevert && !c.After.IsZero() && c.After.Head().Stack == "":
 			return gate{} // the revert has undone its import, so anyone may delete it

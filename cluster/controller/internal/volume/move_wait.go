@@ -49,7 +49,7 @@ func (m *mover) awaitImages() reconcile.ImageWait {
 	var successors []reconcile.Successor
 	patience := time.Duration(0)
 	for _, p := range m.pods {
-		if t := m.State.Template(p); t != nil && !p.IsRun() && health.Live(p) && p.Status.Ready {
+		if t := m.State.Template(p); t != nil && !p.IsRun() && isReady(p) {
 			s := reconcile.SuccessorOf(m.State, p, t)
 			s.Node = m.move.To.OnDisk()
 			successors, patience = append(successors, s), max(patience, health.ProgressDeadline(s.Workload))
