@@ -304,7 +304,9 @@ func (c *check) checkVolume(v *state.Snapshot, r object.Ref) {
 func (c *check) checkClass(r object.Ref) {
 	var used []string
 	for o := range c.after.All(object.KindVolume) {
-		if x := o.(*object.PersistentVolume); !x.Destroyed() && object.ClassName(x.Spec.Class) == r.Name {
+		x := o.(*object.PersistentVolume)
+		moves := x.Moving() && object.ClassName(x.Spec.Move.Spare().Class) == r.Name
+		if moves || !x.Destroyed() && object.ClassName(x.Spec.Class) == r.Name {
 			used = append(used, x.Ref().Address())
 		}
 	}

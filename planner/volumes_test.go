@@ -397,3 +397,21 @@ func TestAClassStaysAsLongAsItsVolumes(t *testing.T) {
 		t.Error("the class of kept data is gone")
 	}
 }
+
+func TestAClassStaysWhileAVolumeMovesToIt(t *testing.T) {
+	c := newCluster(t, 1)
+	class := &object.VolumeClass{Meta: object.Meta{Kind: object.KindVolumeClass, Name: "fast"}}
+	c.deploy(request(class, files(1<<30)))
+	x := volumeOf(t, c, "files")
+	moving := x.Clone().(*object.PersistentVolume)
+	moving.Spec.Move = &object.VolumeMove{Phase: object.MoveCopying, With: []string{x.Name}, From: x.Location(), To: object.VolumeLocation{Class: class.Name}}
+	move := object.Changeset{Author: "test", Time: c.now}
+	move.Update(x, moving)
+	if _, err := c.store.Apply(c.store.Snapshot().Index()+1, move); err != nil {
+		t.Fatal(err)
+	}
+	p, diags := diffOf(c.store.Snapshot(), request(files(1<<30)))
+	if _, found := Check(c.store.Snapshot(), &p); diags.HasErrors() || !found.HasErrors() || found[0].Summary != "Class is in use" {
+		t.Errorf("got %v and %v, want a refusal to delete the class", diags, found)
+	}
+}
