@@ -25,7 +25,7 @@ func (r *simulation) stopKeptPods() {
 		}
 		c := object.Changeset{Author: "forecast", Time: latest(r.now, d.Status.Canary.Since.Add(d.Spec.Update.Switch().Keep.D()))}
 		for p := range v.PodsFor(ref) {
-			if query.Live(p) && p.Spec.Node != "" && !p.IsRun() && p.Owner.Name != d.Status.Proven {
+			if query.Live(p) && !p.IsRun() && p.Owner.Name != d.Status.Proven {
 				c.Update(p, p.Stopped("scaled down"))
 			}
 		}

@@ -217,8 +217,7 @@ func (t *namespaceUses) wasShort(r object.Ref) bool {
 // limitedByQuota returns the object as a workload and the reason why a quota does not admit all its
 // pods; nil if it does.
 func limitedByQuota(v *state.Snapshot, r object.Ref) (object.Workload, string) {
-	o, _ := v.Get(r)
-	set, ok := o.(object.Workload)
+	set, ok := state.Find[object.Workload](v, r)
 	if !ok {
 		return nil, ""
 	}

@@ -150,12 +150,8 @@ func (f *fleet) findImages(v *state.Snapshot, node string, but *object.Pod) {
 			continue
 		}
 		known[k] = true
-		if t := v.Template(p); t != nil {
-			for _, list := range [][]object.Container{t.Init, t.Containers} {
-				for i := range list {
-					images[t.Pinned(list[i].Image)] = f.from
-				}
-			}
+		for _, image := range object.ImagesOf(v.WithTemplate(p)) {
+			images[image] = f.from
 		}
 	}
 }

@@ -18,7 +18,7 @@ type startLog struct {
 	dropped    []object.PlannedStart              // pods that were deleted before they got room
 	preemptors map[object.Ref]bool                // pods for which the current round of the scheduler stops others
 	outside    map[object.Ref]bool                // pods outside the scope that lacked room before the plan, and may take what it frees
-	added      map[string]load                    // the requests of all starts, by node
+	added      map[string]object.Resource         // the requests of all starts, by node
 
 	// unfitSince has when pods became unplaceable. One that gets room before its controller acts on that only waits
 	// for its turn in the apply, where the same steps may take longer.
@@ -26,7 +26,7 @@ type startLog struct {
 }
 
 func newStartLog(v *state.Snapshot, s scope) *startLog {
-	l := &startLog{waiting: map[object.Ref]object.PlannedStart{}, preemptors: map[object.Ref]bool{}, outside: map[object.Ref]bool{}, added: map[string]load{}}
+	l := &startLog{waiting: map[object.Ref]object.PlannedStart{}, preemptors: map[object.Ref]bool{}, outside: map[object.Ref]bool{}, added: map[string]object.Resource{}}
 	l.unfitSince = map[object.Ref]time.Duration{}
 	for p := range v.Pending() {
 		if p.Status.Reason == object.ReasonUnplaceable && !isScheduledRun(v, p) {
@@ -70,8 +70,7 @@ func (l *startLog) record(v *state.Snapshot, workload object.Ref, before, after 
 			Pod: ref, Workload: workload, At: object.Duration(at), Node: roomOf(after), Template: after.Spec.Template,
 			Unplaceable: l.waiting[ref].Unplaceable && !brief, Preempts: l.preemptors[ref],
 		})
-		sum := l.added[roomOf(after)]
-		l.added[roomOf(after)] = load{sum.cpu + after.Spec.CPU, sum.memory + after.Spec.Memory}
+		l.added[roomOf(after)] = l.added[roomOf(after)].Add(object.Resource{CPU: after.Spec.CPU, Memory: after.Spec.Memory})
 		delete(l.waiting, ref)
 		delete(l.preemptors, ref)
 	}
@@ -93,7 +92,7 @@ func (b *recorder) startOrder(fails bool) []object.PlannedStart {
 	contended, matters := map[string]bool{}, false
 	for name, n := range b.nodes {
 		sum := l.added[name] // if they do not fit all at once, some need the room of pods that end
-		contended[name] = len(b.preempted) > 0 || fails && len(l.waiting)+len(l.dropped) > 0 || n.before.cpu+sum.cpu > n.capacity.cpu || n.before.memory+sum.memory > n.capacity.memory
+		contended[name] = len(b.preempted) > 0 || fails && len(l.waiting)+len(l.dropped) > 0 || n.before.CPU+sum.CPU > n.capacity.CPU || n.before.Memory+sum.Memory > n.capacity.Memory
 	}
 	for i := range l.starts {
 		l.starts[i].Queues = contended[l.starts[i].Node]

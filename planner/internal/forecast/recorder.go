@@ -27,9 +27,9 @@ type recorder struct {
 	placed    map[object.Ref]object.Placement
 	running   map[object.Ref]bool // pods of the stack that ran before and are unchanged
 	nodes     map[string]*nodeLoad
-	total     load // of the ready nodes
-	capacity  load
-	peak      load
+	total     object.Resource // of the ready nodes
+	capacity  object.Resource
+	peak      object.Resource
 
 	tenants *namespaceUses
 	order   *startLog
@@ -52,12 +52,10 @@ type recorder struct {
 	ended          map[object.Ref]string // pods that ended without being stopped, and their nodes
 }
 
-type load struct {
-	cpu    object.CPU
-	memory object.Bytes
+// peakOf returns the larger amount of each resource.
+func peakOf(a, b object.Resource) object.Resource {
+	return object.Resource{CPU: max(a.CPU, b.CPU), Memory: max(a.Memory, b.Memory)}
 }
-
-func (l *load) raise(x load) { l.cpu, l.memory = max(l.cpu, x.cpu), max(l.memory, x.memory) }
 
 func percent[T ~int64](part, whole T) int {
 	if whole <= 0 {
@@ -67,7 +65,7 @@ func percent[T ~int64](part, whole T) int {
 }
 
 type nodeLoad struct {
-	before, now, peak, capacity load
+	before, now, peak, capacity object.Resource
 	pods                        int
 	touched                     bool
 }
@@ -108,15 +106,13 @@ func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 	}
 	for n := range state.All[*object.Node](v, object.KindNode) {
 		u := v.UsageOf(n.Name)
-		x := &nodeLoad{now: load{u.CPU, u.Memory}, capacity: load{n.Status.CPU, n.Status.Memory}, pods: u.Pods}
+		x := &nodeLoad{now: object.Resource{CPU: u.CPU, Memory: u.Memory}, capacity: object.Resource{CPU: n.Status.CPU, Memory: n.Status.Memory}, pods: u.Pods}
 		x.before, x.peak = x.now, x.now
 		b.nodes[n.Name] = x
 		if n.Status.Condition == object.NodeReady {
-			b.capacity.cpu += x.capacity.cpu
-			b.capacity.memory += x.capacity.memory
+			b.capacity = b.capacity.Add(x.capacity)
 		}
-		b.total.cpu += x.now.cpu
-		b.total.memory += x.now.memory
+		b.total = b.total.Add(x.now)
 	}
 	b.peak = b.total
 	b.addExistingPods(v)
@@ -456,12 +452,12 @@ func (b *recorder) updateNode(v *state.Snapshot, node string, own bool) {
 		return
 	}
 	u := v.UsageOf(node)
-	b.total.cpu += u.CPU - n.now.cpu
-	b.total.memory += u.Memory - n.now.memory
-	n.now, n.touched = load{u.CPU, u.Memory}, n.touched || own
-	n.peak.raise(n.now)
+	b.total.CPU += u.CPU - n.now.CPU
+	b.total.Memory += u.Memory - n.now.Memory
+	n.now, n.touched = object.Resource{CPU: u.CPU, Memory: u.Memory}, n.touched || own
+	n.peak = peakOf(n.peak, n.now)
 	n.pods = max(n.pods, u.Pods)
-	b.peak.raise(b.total)
+	b.peak = peakOf(b.peak, b.total)
 }
 
 // addUnplaced records why pods fit on no node.
@@ -476,7 +472,7 @@ func (b *recorder) addUnplaced(v *state.Snapshot, list []object.Unplaced) {
 func (b *recorder) forecast(outcome, reason string, now time.Time) object.Forecast {
 	f := object.Forecast{
 		Index: b.index, Outcome: outcome, Reason: reason, Duration: object.Duration(now.Sub(b.from)), Steps: b.steps, Stays: b.stays, Explained: b.explained, Namespaces: b.tenants.peaks(b.scope),
-		Unchanged: len(b.running) + b.bystanders, PeakCPU: percent(b.peak.cpu, b.capacity.cpu), PeakMemory: percent(b.peak.memory, b.capacity.memory),
+		Unchanged: len(b.running) + b.bystanders, PeakCPU: percent(b.peak.CPU, b.capacity.CPU), PeakMemory: percent(b.peak.Memory, b.capacity.Memory),
 	}
 	for _, s := range b.steps {
 		switch s.Op {
@@ -503,7 +499,7 @@ func (b *recorder) forecast(outcome, reason string, now time.Time) object.Foreca
 	b.markLowest()
 	for name, n := range b.nodes {
 		if n.touched {
-			f.Nodes = append(f.Nodes, object.NodePeak{Node: name, CPU: percent(n.peak.cpu, n.capacity.cpu), Memory: percent(n.peak.memory, n.capacity.memory), Pods: n.pods})
+			f.Nodes = append(f.Nodes, object.NodePeak{Node: name, CPU: percent(n.peak.CPU, n.capacity.CPU), Memory: percent(n.peak.Memory, n.capacity.Memory), Pods: n.pods})
 		}
 	}
 	slices.SortFunc(f.Nodes, func(x, y object.NodePeak) int { return strings.Compare(x.Node, y.Node) })
