@@ -31,7 +31,7 @@ func (m *Planner) warnOfEndedBackups(p *object.Plan) {
 	for x := range state.All[*object.PersistentVolume](m.State, object.KindVolume) {
 		same, _ := after.Get(x.Ref()).(*object.PersistentVolume)
 		next, b := cmp.Or(heirs[x.Ref()], same), backupOf(was, x)
-		if b == nil || next == nil || backupOf(will, next) != nil || x.Spec.Node == "" && !x.Refilling() || m.Reads != nil && !m.Reads(x.Ref()) {
+		if b == nil || next == nil || backupOf(will, next) != nil || x.Spec.Node == "" && !x.Refilling() || !m.reads(x.Ref()) {
 			continue
 		}
 		name := next.Namespace + "/" + next.Name
@@ -45,7 +45,7 @@ func (m *Planner) warnOfEndedBackups(p *object.Plan) {
 			continue
 		}
 		advice := "Add each name to the volumes of a backup block."
-		if m.Reads != nil && !m.Reads(b.Ref()) {
+		if !m.reads(b.Ref()) {
 			advice = "Ask an administrator to add each name to the volumes of their backup, or declare a backup of your own."
 		} else if after.Get(b.Ref()) != nil {
 			advice = fmt.Sprintf("Add each name to the volumes of %s.", b.Ref())
@@ -87,7 +87,7 @@ func (m *Planner) warnOfBlockedBackups(p *object.Plan) {
 		}
 	}
 	for _, ref := range slices.SortedFunc(maps.Keys(stopped), object.Ref.Compare) {
-		if w, ok := after.Get(ref).(object.Workload); ok && sparesNoPod(w) && (after.Changed[ref] != nil || m.Reads == nil || m.Reads(ref)) {
+		if w, ok := after.Get(ref).(object.Workload); ok && sparesNoPod(w) && (after.Changed[ref] != nil || m.reads(ref)) {
 			p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Budget blocks every backup",
 				Detail: fmt.Sprintf("A backup has to stop a pod of %s, but its disruption budget requires all of them to stay ready. Lower the budget, keep the data on btrfs, or back up a dump instead.", ref)})
 		}

@@ -75,11 +75,9 @@ func (m *Planner) reviewBackups(p *object.Plan) {
 	m.warnOfBlockedBackups(p)
 	m.warnOfFoundCopies(p)
 	f := &p.Forecast
-	if m.Reads != nil {
-		hidden := func(r object.Ref) bool { _, there := m.State.Get(r); return there && !m.Reads(r) }
-		f.Backups = slices.DeleteFunc(f.Backups, func(b object.BackupForecast) bool { return hidden(b.Volume) })
-		f.AtRisk = slices.DeleteFunc(f.AtRisk, func(c object.DataChange) bool { return hidden(c.Volume) })
-	}
+	hidden := func(r object.Ref) bool { _, there := m.State.Get(r); return there && !m.reads(r) }
+	f.Backups = slices.DeleteFunc(f.Backups, func(b object.BackupForecast) bool { return hidden(b.Volume) })
+	f.AtRisk = slices.DeleteFunc(f.AtRisk, func(c object.DataChange) bool { return hidden(c.Volume) })
 	if p.Back() || f.Outcome != forecast.OutcomeHealthy {
 		return
 	}

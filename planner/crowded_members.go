@@ -23,7 +23,7 @@ func (m *Planner) warnOfCrowdedMembers(p *object.Plan) {
 	}
 	for _, ref := range slices.SortedFunc(maps.Keys(targets), object.Ref.Compare) {
 		set, ok := state.Find[*object.StatefulSet](m.State, ref)
-		if !ok || m.Reads != nil && !m.Reads(ref) {
+		if !ok || !m.reads(ref) {
 			continue
 		}
 		members := map[string]int{} // on the nodes that get one

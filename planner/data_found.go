@@ -30,7 +30,7 @@ func (m *Planner) warnOfFoundCopies(p *object.Plan) {
 	for x := range state.All[*object.PersistentVolume](m.State, object.KindVolume) {
 		name, isCopy := x.CopyOf()
 		ref := object.Ref{Kind: object.KindVolume, Namespace: x.Namespace, Name: name}
-		if _, exists := m.State.Get(ref); isCopy && declared[ref] && !exists && (m.Reads == nil || m.Reads(x.Ref())) {
+		if _, exists := m.State.Get(ref); isCopy && declared[ref] && !exists && m.reads(x.Ref()) {
 			p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Volume starts empty beside found data",
 				Detail: fmt.Sprintf("%s starts empty, but data of a volume with this name was found on %s. To start with that data, add an import block with to = %s and id = %q.", ref, x.Spec.Node, ref.Address(), x.Ref())})
 		}

@@ -211,7 +211,7 @@ func counted(n int, noun string) string {
 func (m *Planner) warnOfGaps(p *object.Plan) {
 	var list []string
 	for _, gap := range p.Forecast.Gaps {
-		if m.Reads == nil || m.Reads(gap.Ref) {
+		if m.reads(gap.Ref) {
 			list = append(list, gap.String())
 		}
 	}

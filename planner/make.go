@@ -135,11 +135,8 @@ func (m *Planner) checkChanges(p *object.Plan, whole bool) error {
 	if p.Empty() && !(whole && e.Drops()) {
 		return nil // it is not applied
 	}
-	if m.Reads != nil {
-		e = readableEffects(e, m.Reads)
-	}
-	addEffects(p, e)
-	warnOfWaiting(m.State, p, m.Reads)
+	addEffects(p, readableEffects(e, m.reads))
+	warnOfWaiting(m.State, p, m.reads)
 	return nil
 }
 
@@ -234,6 +231,9 @@ func (m *Planner) authorize(sent bool, stacks ...*plan.Desired) error {
 	}
 	return nil
 }
+
+// reads reports whether the plan may name an object that it does not change.
+func (m *Planner) reads(r object.Ref) bool { return m.Reads == nil || m.Reads(r) }
 
 func (m *Planner) visible(stacks ...*plan.Desired) (*state.Snapshot, error) {
 	if m.Visible == nil {
@@ -361,7 +361,9 @@ func (m *Planner) diffElsewhere(stacks []plan.Desired, types map[string]*object.
 			return nil, nil, unfit(err, other.Stack)
 		}
 		other.Version, other.OnFailure = m.Version, onFailure
-		changed, more := diffElsewhere(m.State, other)
+		d := newDiffer(m.State, other)
+		d.elsewhere = true
+		changed, more := d.plan()
 		changed.Warnings = append(changed.Warnings, StaleOutputs(m.State, &changed)...)
 		plans, found = append(plans, changed), append(found, more...)
 	}

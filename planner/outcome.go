@@ -44,7 +44,7 @@ func (m *Planner) findRemedy(p *object.Plan) error {
 func (m *Planner) warnOfDegraded(p *object.Plan) {
 	var list []string
 	for _, x := range p.Forecast.Degraded {
-		if m.Reads == nil || m.Reads(x.Workload) {
+		if m.reads(x.Workload) {
 			list = append(list, fmt.Sprintf("%s will have %d of %s of its declared version ready", x.Workload.Address(), x.Ready, counted(x.Want, "pod")))
 		}
 	}

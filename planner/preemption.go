@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -28,14 +27,11 @@ func MayPreempt(p *object.Plan) bool {
 // ExceedsPreemptions returns an error if a plan would now preempt more pods than it shows, or pods of other workloads,
 // or could no longer make the room that it needs.
 func ExceedsPreemptions(p *object.Plan, now *object.Forecast, reads func(object.Ref) bool) *object.Error {
-	stale := func(format string, args ...any) *object.Error {
-		return &object.Error{Code: object.CodeStale, Hint: "Plan again.", Message: "the plan would now preempt " + fmt.Sprintf(format, args...)}
-	}
 	if now.Preemptions > p.Forecast.Preemptions {
-		return stale("%s, and it shows %d", counted(now.Preemptions, "pod"), p.Forecast.Preemptions)
+		return staleError("the plan would now preempt %s, and it shows %d", counted(now.Preemptions, "pod"), p.Forecast.Preemptions)
 	}
 	if p.Forecast.Preemptions > now.Preemptions && len(p.Forecast.Unplaced) == 0 && len(now.Unplaced) > 0 {
-		return stale("%s instead of %d, and not all of its pods would fit", counted(now.Preemptions, "pod"), p.Forecast.Preemptions)
+		return staleError("the plan would now preempt %s instead of %d, and not all of its pods would fit", counted(now.Preemptions, "pod"), p.Forecast.Preemptions)
 	}
 	shown := map[object.Ref]int{}
 	for _, x := range p.Forecast.Preempted {
@@ -43,7 +39,7 @@ func ExceedsPreemptions(p *object.Plan, now *object.Forecast, reads func(object.
 	}
 	for _, x := range now.Preempted {
 		if shown[x.Workload]--; shown[x.Workload] < 0 && reads(x.Workload) {
-			return stale("more pods of %s than it shows", x.Workload)
+			return staleError("the plan would now preempt more pods of %s than it shows", x.Workload)
 		}
 	}
 	return nil

@@ -191,8 +191,8 @@ func PlanOwnership(v *state.Snapshot, r plan.Desired) (object.Plan, object.Diagn
 	}
 	for _, m := range r.Moves {
 		o, ok := v.Get(m.From)
-		if !ok || o.Head().Stack != r.Stack || !o.Head().Owner.IsZero() {
-			d.diags = append(d.diags, object.Diagnostic{Severity: object.SeverityError, Summary: "Nothing to move", Detail: fmt.Sprintf("The stack %s declares no %s. What it has: berth state list --stack %s", r.Stack, m.From.Address(), r.Stack), Address: m.From.Address(), Range: m.Range})
+		if !ok || !d.owns(o) {
+			d.failAt(m.Range, m.From.Address(), "Nothing to move", "The stack %s declares no %s. What it has: berth state list --stack %s", r.Stack, m.From.Address(), r.Stack)
 			continue
 		}
 		if d.refuseTyped(o, m.Range, "Write a moved block into its configuration: that renames what it makes, too.") {
@@ -221,7 +221,7 @@ func PlanOwnership(v *state.Snapshot, r plan.Desired) (object.Plan, object.Diagn
 	d.refuseTakenMemberNames()
 	for _, x := range r.Removals {
 		o, ok := v.Get(x.Ref)
-		if !ok || o.Head().Stack != r.Stack || !o.Head().Owner.IsZero() || d.refuseTyped(o, x.Range, "Keep its block, or let a plan destroy it.") {
+		if !ok || !d.owns(o) || d.refuseTyped(o, x.Range, "Keep its block, or let a plan destroy it.") {
 			continue
 		}
 		d.release(o, object.ReasonForget)
@@ -248,6 +248,6 @@ func (d *differ) refuseTyped(o object.Object, at *object.Range, hint string) boo
 	if !m.Instance.IsZero() {
 		detail = m.DeclaredAt() + " belongs to " + m.Instance.Address() + ", whose resource type decides what it is. " + hint
 	}
-	d.diags = append(d.diags, object.Diagnostic{Severity: object.SeverityError, Summary: "Made by a resource type", Detail: detail, Address: m.DeclaredAt(), Range: at})
+	d.failAt(at, m.DeclaredAt(), "Made by a resource type", "%s", detail)
 	return true
 }

@@ -22,7 +22,7 @@ func (d *differ) addRetries() {
 		}
 		before, _ := d.currentObject(ref)
 		c := d.changes[ref]
-		if job, ok := before.(*object.Job); ok && job.Health().State == object.HealthFailed && cmp.Or(d.r.Cause, "apply") == "apply" {
+		if job, ok := before.(*object.Job); ok && job.Health().State == object.HealthFailed && !d.isReturn() {
 			if c == nil {
 				c = d.addRewrite(x, before, object.ReasonRetry)
 			}

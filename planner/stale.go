@@ -77,11 +77,16 @@ type staleness struct {
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
+// staleError returns the error that a plan has to be made again.
+func staleError(format string, args ...any) *object.Error {
+	return &object.Error{Code: object.CodeStale, Message: fmt.Sprintf(format, args...), Hint: "Plan again."}
+}
+
 // staleBy returns the error that a newer revision makes a plan stale.
 func staleBy(rev *object.Revision, format string, args ...any) *object.Error {
-	e := object.Errorf(object.CodeStale, rev.Ref(), format, args...)
-	e.Revision = rev.Ref()
-	e.By, e.At, e.Hint = rev.Spec.Author, rev.Spec.Time, "Plan again."
+	e := staleError(format, args...)
+	e.Ref, e.Revision = rev.Ref(), rev.Ref()
+	e.By, e.At = rev.Spec.Author, rev.Spec.Time
 	return e
 }
 
@@ -103,7 +108,7 @@ func (s staleness) ifNewer(r object.Ref, consequence string) *object.Error {
 	if o.Head().Created > s.p.Index {
 		how = "created"
 	}
-	e := &object.Error{Code: object.CodeStale, Hint: "Plan again.", Message: fmt.Sprintf("was %s since the plan was made at %s, and %s", how, stamp(s.p.Time), consequence)}
+	e := staleError("was %s since the plan was made at %s, and %s", how, stamp(s.p.Time), consequence)
 	if s.reads(r) {
 		e.Ref, e.At = r, o.Head().ChangedAt
 	} else {

@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -17,9 +16,6 @@ func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref
 	if p.Operation != nil {
 		what = p.Operation.Name
 	}
-	stale := func(format string, args ...any) *object.Error {
-		return &object.Error{Code: object.CodeStale, Hint: "Plan again.", Message: "the " + what + " would now " + fmt.Sprintf(format, args...)}
-	}
 	assumed, added := map[object.Ref]int{}, 0
 	for _, x := range was.Autoscaled {
 		assumed[x.Workload] = x.Replicas
@@ -32,7 +28,7 @@ func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref
 	unplaced := slices.DeleteFunc(slices.Clone(now.Unplaced), func(x object.Unplaced) bool { return !reads(x.Pod) })
 	switch {
 	case len(unplaced) > len(was.Unplaced):
-		return stale("leave %s without a node: %s", counted(len(unplaced), "pod"), unplaced[0].Reason)
+		return staleError("the %s would now leave %s without a node: %s", what, counted(len(unplaced), "pod"), unplaced[0].Reason)
 	case was.Outcome != OutcomeHealthy && p.Operation == nil:
 		return nil // its forecast ends before its rollout does
 	}
@@ -47,16 +43,16 @@ func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref
 		switch {
 		case !reads(x.Workload):
 		case !ok && p.Operation != nil:
-			return stale("move pods of %s, which the plan does not show", x.Workload)
+			return staleError("the %s would now move pods of %s, which the plan does not show", what, x.Workload)
 		case ok && (!x.Keeps(planned) || x.Ready == 0 && min(x.Want, planned.Ready) > 0):
-			return stale("leave %d of %d pods of %s ready, and the plan shows %d", x.Serving().Ready, x.Want, x.Workload, planned.Serving().Ready)
+			return staleError("the %s would now leave %d of %d pods of %s ready, and the plan shows %d", what, x.Serving().Ready, x.Want, x.Workload, planned.Serving().Ready)
 		}
 	}
 	if was.Outcome == OutcomeHealthy && now.Outcome != OutcomeHealthy {
-		return stale("not succeed: %s", now.Reason)
+		return staleError("the %s would now not succeed: %s", what, now.Reason)
 	}
 	if wider && now.Stop > was.Stop+added {
-		return stale("stop %s, and the plan shows %d", counted(now.Stop, "pod"), was.Stop)
+		return staleError("the %s would now stop %s, and the plan shows %d", what, counted(now.Stop, "pod"), was.Stop)
 	}
 	return nil
 }

@@ -215,14 +215,13 @@ func (o openChanges) blockingName(s *object.Service) (openChange, bool) {
 }
 
 // warnOfWaiting adds a warning to a plan whose apply would have to wait for a revision of another stack.
-// reads is optional.
 func warnOfWaiting(v *state.Snapshot, p *object.Plan, reads func(object.Ref) bool) {
 	e := awaitedRevision(v, p)
 	if e == nil {
 		return
 	}
 	detail := "It depends on an unfinished revision that you may not read."
-	if reads == nil || reads(e.Ref) {
+	if reads(e.Ref) {
 		detail = fmt.Sprintf("Revision %s %s.", e.Ref.Name, e.Message)
 	}
 	p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Waits for another stack", Detail: detail})

@@ -75,6 +75,26 @@ func TestWhatMakesASavedPlanStale(t *testing.T) {
 	}
 }
 
+// A paused workload restarts only when it is resumed, so no forecast shows that.
+func TestAPausedReaderMakesASavedPlanStale(t *testing.T) {
+	c := newCluster(t, 2)
+	c.deploy(request(configMap("conf", "a")))
+	saved := c.make(request(configMap("conf", "b")))
+	reader := deployment("late", "late:1", 1, reading("conf"))
+	c.deploy(inStack("other", reader))
+	running, _ := c.store.Snapshot().Get(reader.Ref())
+	paused := running.Clone().(*object.Deployment)
+	paused.Spec.Paused = true
+	pause := object.Changeset{Author: "test", Time: c.now}
+	pause.Update(running, paused)
+	if _, err := c.store.Apply(c.store.Snapshot().Index()+1, pause); err != nil {
+		t.Fatal(err)
+	}
+	if e := c.stale(saved); e == nil || e.Ref != reader.Ref() {
+		t.Errorf("got %v, want a refusal that names %s", e, reader.Ref())
+	}
+}
+
 func TestASavedPlanChangesOnlyTheOutputsThatItShows(t *testing.T) {
 	c := newCluster(t, 1)
 	c.deploy(withOutputs(request(), "a", "1", "b", "1", "c", "1"))

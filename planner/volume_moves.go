@@ -44,7 +44,7 @@ func chooseMoves(v *state.Snapshot, p *object.Plan) error {
 func (s staleness) ofMoves() *object.Error {
 	if moves := s.p.Operation.Moves; len(moves) > 0 {
 		if why := forecast.UnfitMove(s.v, moves); why != "" {
-			return &object.Error{Code: object.CodeStale, Message: why, Hint: "Plan again."}
+			return staleError("%s", why)
 		}
 	}
 	return nil
