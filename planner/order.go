@@ -2,7 +2,6 @@ package planner
 
 import (
 	"cmp"
-	"iter"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -12,28 +11,23 @@ import (
 
 // inOrder returns the stacks of a plan in the order in which they roll. Independent ones keep the given order.
 func inOrder(v *state.Snapshot, stacks []*plan.Desired) (out []*plan.Desired) {
-	o, seen := dependenciesOf(v, stacks), make([]bool, len(stacks))
-	for i := range stacks {
-		o.visit(i, seen, func(j int) { out = append(out, stacks[j]) })
+	for _, i := range dependenciesOf(v, stacks).sorted() {
+		out = append(out, stacks[i])
 	}
 	return out
 }
 
 // dependenciesOf returns the graph of the stacks of a plan. A stack comes after those whose outputs and objects it
-// uses, or has used so far. An object that moves counts for the stack that takes it. Deletions, and a destroy, have the
-// reverse order. Where these rules contradict each other, the earlier one wins.
+// uses, or has used so far. Deletions, and a destroy, have the reverse order. Where these rules contradict each other,
+// the earlier one wins.
 func dependenciesOf(v *state.Snapshot, stacks []*plan.Desired) stackOrder {
 	at, declarer := map[string]int{}, map[object.Ref]int{}
-	t := together{declared: map[object.Ref]object.Object{}, arrivals: map[object.Ref]string{}}
 	for i, d := range stacks {
 		at[d.Stack] = i
 		for j := 0; j < len(d.Objects) && !d.Destroy; j++ {
-			x := d.Objects[j].Object
-			declarer[x.Ref()], t.declared[x.Ref()] = i, x
+			declarer[d.Objects[j].Object.Ref()] = i
 		}
 	}
-	t.findArrivals(v, stacks)
-	changer := func(x object.Object) string { return cmp.Or(t.arrivals[x.Ref()], x.Head().Stack) }
 	o := stackOrder{before: make([][]int, len(stacks)), asked: map[[2]int]bool{}}
 	needs := func(i int, r object.Ref) {
 		if j, ok := declarer[r]; ok {
@@ -46,9 +40,7 @@ func dependenciesOf(v *state.Snapshot, stacks []*plan.Desired) stackOrder {
 		}
 		return writtenAlone(v, x)
 	}
-	for giver, taker := range handovers(v, stacks, written) { // the next writer of a volume cannot start earlier
-		o.add(giver, taker)
-	}
+	handovers(v, stacks, written, o.add) // the next writer of a volume cannot start earlier
 	for i, d := range stacks {
 		for _, u := range d.Uses {
 			if j, ok := at[u.Stack]; ok && !d.Destroy {
@@ -67,32 +59,32 @@ func dependenciesOf(v *state.Snapshot, stacks []*plan.Desired) stackOrder {
 		}
 	}
 	for i, d := range stacks {
-		hasUsed := func(user int, stack string) {
+		hasUsed := func(stack string) {
 			if j, ok := at[stack]; ok && d.Destroy {
-				o.add(user, j)
+				o.add(i, j)
 			} else if ok {
-				o.add(j, user)
+				o.add(j, i)
 			}
 		}
 		if s, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: d.Stack}); ok {
 			for _, u := range s.Spec.Uses {
-				hasUsed(i, u.Stack)
+				hasUsed(u.Stack)
 			}
 		}
 		for x := range v.Declared(state.OfStack(d.Stack)) {
 			for _, r := range usedBy(x) {
 				_, stays := declarer[r]
 				if used, ok := v.Get(r); ok && !stays {
-					hasUsed(at[changer(x)], changer(used))
+					hasUsed(used.Head().Stack)
 				}
 			}
 		}
 	}
-	for giver, taker := range handovers(v, stacks, claimsOf) { // so that a route or port is never missing
+	handovers(v, stacks, claimsOf, func(giver, taker int) { // so that a route or port is never missing
 		if stacks[taker].Environment != "" {
 			o.add(taker, giver)
 		}
-	}
+	})
 	for i, d := range stacks { // as within a stack, nodes change first, so that no new pod is evicted
 		if slices.ContainsFunc(d.Objects, func(x plan.Object) bool { return x.Object.Ref().Kind == object.KindNode }) && !d.Destroy {
 			for j := range stacks {
@@ -114,9 +106,9 @@ func usedBy(x object.Object) []object.Ref {
 	return out
 }
 
-// handovers yields the positions of two stacks whenever an object of the first gives up something that one of the
+// handovers calls f with the positions of two stacks whenever an object of the first gives up something that one of the
 // second has after the plan.
-func handovers[T comparable](v *state.Snapshot, stacks []*plan.Desired, held func(object.Object) []T) iter.Seq2[int, int] {
+func handovers[T comparable](v *state.Snapshot, stacks []*plan.Desired, held func(object.Object) []T, f func(giver, taker int)) {
 	givers, taken := map[T]int{}, make([][]T, len(stacks))
 	for i, d := range stacks {
 		for j := 0; j < len(d.Objects) && !d.Destroy; j++ {
@@ -130,12 +122,10 @@ func handovers[T comparable](v *state.Snapshot, stacks []*plan.Desired, held fun
 			taken[i] = append(taken[i], has...)
 		}
 	}
-	return func(yield func(int, int) bool) {
-		for taker, list := range taken {
-			for _, x := range list {
-				if giver, ok := givers[x]; ok && !yield(giver, taker) {
-					return
-				}
+	for taker, list := range taken {
+		for _, x := range list {
+			if giver, ok := givers[x]; ok {
+				f(giver, taker)
 			}
 		}
 	}
@@ -224,6 +214,15 @@ func (o stackOrder) add(first, then int) {
 		at, _ := slices.BinarySearch(o.before[then], first)
 		o.before[then] = slices.Insert(o.before[then], at, first)
 	}
+}
+
+// sorted returns all positions, each after those that have to come before it.
+func (o stackOrder) sorted() (out []int) {
+	seen := make([]bool, len(o.before))
+	for i := range o.before {
+		o.visit(i, seen, func(j int) { out = append(out, j) })
+	}
+	return out
 }
 
 // visit calls f for the stacks that come before one and then for that one, unless they have been seen.

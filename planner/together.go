@@ -14,6 +14,7 @@ import (
 type together struct {
 	declared     map[object.Ref]object.Object // by any stack of the plan
 	arrivals     map[object.Ref]string        // objects that change their stack, with the one that takes them
+	claims       map[string]string            // the stack that has each address, port or route after a plan that may pass them on
 	deletesFirst map[string]bool              // for each stack, whether its deletions come before those of the present one
 	moves        []plan.Move                  // of all stacks
 	created      map[string][]*plan.Object    // the new workloads of all stacks, by the paths that they write
@@ -22,7 +23,7 @@ type together struct {
 // diffTogether returns the plan of each desired state, and the stacks that give objects to others. An object
 // that one of the stacks has and another one declares moves to that one.
 func diffTogether(v *state.Snapshot, stacks []*plan.Desired, inSequence bool) (parts []object.Plan, givers map[string]bool, found object.Diagnostics) {
-	t := together{declared: map[object.Ref]object.Object{}, arrivals: map[object.Ref]string{}, deletesFirst: map[string]bool{}, created: map[string][]*plan.Object{}}
+	t := together{declared: map[object.Ref]object.Object{}, arrivals: map[object.Ref]string{}, claims: map[string]string{}, deletesFirst: map[string]bool{}, created: map[string][]*plan.Object{}}
 	for _, d := range stacks {
 		t.deletesFirst[d.Stack], t.moves = inSequence && !d.Destroy, append(t.moves, d.Moves...)
 	}
@@ -70,7 +71,7 @@ func diffTogether(v *state.Snapshot, stacks []*plan.Desired, inSequence bool) (p
 // the stack that declares it. If none does, it goes to one that renames it or takes its data, ports or routes, so
 // that one revision has both sides of that.
 func (t together) findArrivals(v *state.Snapshot, stacks []*plan.Desired) (givers map[string]bool) {
-	heirs, blocks, claims := map[object.Ref]string{}, map[place]string{}, map[string]string{}
+	heirs, blocks := map[object.Ref]string{}, map[place]string{}
 	isNew := func(r object.Ref) bool { _, exists := v.Get(r); return !exists }
 	for _, d := range stacks {
 		for _, m := range d.Moves {
@@ -91,7 +92,7 @@ func (t together) findArrivals(v *state.Snapshot, stacks []*plan.Desired) (giver
 		// Released clients also ask for the other plans, and cannot carry PlannedChange.DeletedBy.
 		for i := 0; i < len(d.Objects) && !d.Destroy && (d.Environment != "" || d.Cause == object.CauseRollback); i++ {
 			for _, claim := range heldBy(v, d.Objects[i].Object) {
-				claims[claim] = d.Stack
+				t.claims[claim] = d.Stack
 			}
 		}
 	}
@@ -100,7 +101,7 @@ func (t together) findArrivals(v *state.Snapshot, stacks []*plan.Desired) (giver
 		for o := range v.Declared(state.OfStack(d.Stack)) {
 			heir := cmp.Or(heirs[o.Ref()], blocks[place{o.Head().Namespace, o.Head().DeclaredAt()}])
 			for _, claim := range heldBy(v, v.WithTemplate(o)) {
-				heir = cmp.Or(heir, claims[claim])
+				heir = cmp.Or(heir, t.claims[claim])
 			}
 			if x := t.declared[o.Ref()]; x != nil {
 				heir = x.Head().Stack

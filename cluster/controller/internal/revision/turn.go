@@ -15,7 +15,8 @@ type stage int
 const (
 	stageRestore stage = iota // the first wave of reverts, which each opens right after the one before it
 	stageRoll                 // creations and updates, stack by stack
-	stageRemove               // deletions, in the reverse order of the stacks; in reverts, in all stacks at once
+	stageReroute              // waves that only delete ingresses, whose services and pods may be in any stack
+	stageRemove               // other deletions, in the reverse order of the stacks; in reverts, in all stacks at once
 	stageDone
 )
 
@@ -45,6 +46,7 @@ func dueWave(r *object.Revision) int {
 func stageOf(r *object.Revision) stage {
 	wave, waits := dueWave(r), !r.Status.Rolled.IsZero()
 	writes := func(c object.RevisionChange) bool { return c.Wave >= wave && c.Op != object.OpDelete && !c.Last }
+	removes := func(c object.RevisionChange) bool { return c.Wave == wave && c.Ref.Kind != object.KindIngress }
 	switch reverts := r.Spec.Cause == object.CauseRevert; {
 	case r.Status.Phase.Final(), waits && wave == 0:
 		return stageDone
@@ -52,6 +54,8 @@ func stageOf(r *object.Revision) stage {
 		return stageRestore
 	case reverts && wave < r.Spec.Waves, !reverts && (wave == 0 || r.Spec.Cause == "destroy" || slices.ContainsFunc(r.Spec.Changes, writes)):
 		return stageRoll
+	case !reverts && r.Spec.Cause != object.CauseRestore && !slices.ContainsFunc(r.Spec.Changes, removes):
+		return stageReroute
 	}
 	return stageRemove
 }
