@@ -259,9 +259,7 @@ func (m *Planner) rollback(to plan.Revision, c object.Concessions) (object.Plan,
 }
 
 func (m *Planner) restore(req *plan.Request) (object.Plan, object.Diagnostics, error) {
-	for i := range req.Restore.Stacks { // Expander needs them to find the instances that have moved since
-		req.Restore.Stacks[i].Desired.Moves, _ = movesSince(m.State, &req.Restore.Stacks[i])
-	}
+	undoMoves(m.State, req.Restore.Stacks) // Expander needs them to find the instances that have moved since
 	types := TypesOf(req.Desires())
 	addStacksWithInstances(m.State, req.Restore)
 	if err := m.authorize(true, req.Desires()...); err != nil {

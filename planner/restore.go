@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -81,21 +82,16 @@ func addStacksWithInstances(v *state.Snapshot, r *plan.Restore) {
 
 // Restore plans that stacks return to their state in a snapshot of the cluster, all in one plan.
 func Restore(v *state.Snapshot, r plan.Restore, version string) (object.Plan, object.Diagnostics) {
-	stacks := make([]*plan.Desired, len(r.Stacks))
-	for i := range r.Stacks {
-		d := r.Stacks[i].Desired
-		d.Version = version
-		if moves, ok := movesSince(v, &r.Stacks[i]); ok {
-			d.Moves = moves
-		}
-		stacks[i] = &d
-	}
+	r.Stacks = slices.Clone(r.Stacks)
+	undoMoves(v, r.Stacks)
+	stacks := (&plan.Request{Restore: &r}).Desires()
 	all, givers, found := diffTogether(v, stacks, false)
-	interleave(all, dependenciesOf(v, stacks))
+	order := dependenciesOf(v, stacks)
+	interleave(all, order)
 	var parts []object.Plan
 	out := object.Plan{Format: object.PlanFormat, Cause: object.CauseRestore, Restore: &object.Restore{Snapshot: r.Snapshot, Stacks: []object.RestoredStack{}}}
-	for i, p := range all {
-		f := &r.Stacks[i]
+	for _, i := range order.sorted() {
+		p, f := all[i], &r.Stacks[i]
 		if f.LeftOut > 0 {
 			w := object.Diagnostic{Severity: object.SeverityWarning, Summary: "A failed revision is left out", Address: f.Desired.Stack,
 				Detail: fmt.Sprintf("Revision %d of %s had failed when the snapshot was taken, and waited for a person. The stack goes back to what it was before it.", f.LeftOut, f.Desired.Stack)}
@@ -112,13 +108,27 @@ func Restore(v *state.Snapshot, r plan.Restore, version string) (object.Plan, ob
 	return out, found
 }
 
-// movesSince returns the moves that undo those since the snapshot; false if the stack is not the one of
-// the snapshot.
-func movesSince(v *state.Snapshot, f *plan.Former) ([]plan.Move, bool) {
-	now, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: f.Desired.Stack})
-	if !ok || now.Created != f.Created {
-		return nil, false
+// undoMoves gives the stacks of a restore the moves that undo those since the snapshot. Each goes to the stack that had
+// the object then, whichever has renamed it. A stack that only shares its name with one of the snapshot does not count.
+func undoMoves(v *state.Snapshot, stacks []plan.Former) {
+	var newer []*object.Revision
+	declarer := map[object.Ref]*plan.Desired{}
+	for i := range stacks {
+		d := &stacks[i].Desired
+		now, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: d.Stack})
+		if !ok || now.Created != stacks[i].Created && d.Target > 0 {
+			continue
+		}
+		d.Moves = nil
+		newer = append(newer, slices.DeleteFunc(Revisions(v, d.Stack), func(r *object.Revision) bool { return r.Spec.Number <= d.Target })...)
+		for _, x := range d.Objects {
+			declarer[x.Object.Ref()] = d
+		}
 	}
-	newer := slices.DeleteFunc(Revisions(v, f.Desired.Stack), func(r *object.Revision) bool { return r.Spec.Number <= f.Desired.Target })
-	return movesBack(newer, nil), true
+	slices.SortStableFunc(newer, func(a, b *object.Revision) int { return cmp.Compare(b.Created, a.Created) })
+	for _, m := range movesBack(newer, nil) {
+		if d := declarer[m.To]; d != nil {
+			d.Moves = append(d.Moves, m)
+		}
+	}
 }
