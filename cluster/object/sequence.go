@@ -46,42 +46,32 @@ func (o *Revision) HasRolled() bool {
 }
 
 // joinDependents makes a sequence of each group of restored stacks that work only together: one has objects that run
-// now, and reads an output of another that the restore changes. A stack comes after those whose outputs it reads.
+// now, and reads an output of another that the restore changes. The stacks keep the order of the plan.
 func joinDependents(parts []*Plan, revisions []*Revision) {
-	at, reads, linked := map[string]int{}, map[int][]int{}, map[int][]int{}
+	at, groups := map[string]int{}, make([][]int, len(parts))
 	for i, p := range parts {
-		at[p.Stack] = i
+		at[p.Stack], groups[i] = i, []int{i}
 	}
 	for i, p := range parts {
 		if !slices.ContainsFunc(p.Changes, func(c PlannedChange) bool { return !c.Before.IsZero() }) {
 			continue
 		}
 		for _, u := range slices.Concat(p.Uses, p.UsedBefore) {
-			if j, ok := at[u.Stack]; ok && len(parts[j].OutputChanges[u.Name].Actions) > 0 {
-				reads[i], linked[i], linked[j] = append(reads[i], j), append(linked[i], j), append(linked[j], i)
+			if j, ok := at[u.Stack]; ok && groups[i][0] != groups[j][0] && len(parts[j].OutputChanges[u.Name].Actions) > 0 {
+				both := slices.Concat(groups[i], groups[j])
+				for _, k := range both {
+					groups[k] = both
+				}
 			}
 		}
 	}
-	grouped, ordered := map[int]bool{}, map[int]bool{}
-	for i := range parts {
-		var group []*Revision
-		visitAfter(i, linked, grouped, func(j int) {
-			visitAfter(j, reads, ordered, func(k int) { group = append(group, revisions[k]) })
-		})
+	sequences := make([][]*Revision, len(parts))
+	for i, group := range groups {
 		if len(group) > 1 {
-			joinSequence(group)
+			sequences[group[0]] = append(sequences[group[0]], revisions[i])
 		}
 	}
-}
-
-// visitAfter calls f for a vertex that has not been seen, after those that its edges lead to.
-func visitAfter(i int, edges map[int][]int, seen map[int]bool, f func(int)) {
-	if seen[i] {
-		return
+	for _, s := range sequences {
+		joinSequence(s)
 	}
-	seen[i] = true
-	for _, j := range edges[i] {
-		visitAfter(j, edges, seen, f)
-	}
-	f(i)
 }
