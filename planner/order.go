@@ -165,7 +165,11 @@ func interleave(parts []object.Plan, stacks stackOrder) {
 				o.add(cmp.Or(writer[r], at[c]), at[c])
 			}
 			for _, claim := range exclusiveClaimsOf(after) {
-				o.add(cmp.Or(holder[claim], at[c]), at[c])
+				if giver := cmp.Or(holder[claim], at[c]); c.Ref.Kind == object.KindIngress {
+					o.add(at[c], giver) // two ingresses may have a route meanwhile, so it is never missing
+				} else {
+					o.add(giver, at[c])
+				}
 			}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -126,7 +127,9 @@ func (w *world) followRelease(events []state.Event) {
 		return
 	}
 	r.noteReverts(v)
-	for req, a := range askEverything(v) {
+	answers := r.declaredRoutes()
+	maps.Copy(answers, askEverything(v))
+	for req, a := range answers {
 		if errors.Is(a.err, errPreview) {
 			delete(r.before, req)
 		}
@@ -135,6 +138,19 @@ func (w *world) followRelease(events []state.Event) {
 			r.failed[req] = fmt.Errorf("at %s, a request from %s to %s failed: %w", w.now.Sub(epoch), cmp.Or(req.from, "a node"), req.to, a.err)
 		}
 	}
+}
+
+// declaredRoutes returns the routes that the only plan of a release writes, with their answer while no ingress has them.
+func (r *release) declaredRoutes() map[request]answer {
+	out := map[request]answer{}
+	for i := range r.plans[0].Changes {
+		if in, ok := r.plans[0].Changes[i].After.Object.(*object.Ingress); ok && len(r.plans) == 1 {
+			for _, d := range in.Destinations() {
+				out[request{to: in.Spec.Host + " " + d.Path}] = answer{in.Ref(), errors.New("no ingress has the route")}
+			}
+		}
+	}
+	return out
 }
 
 // noteReverts finds the services and ingresses of workloads that a revert restarts with a configuration that stops all
