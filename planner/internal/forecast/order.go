@@ -82,17 +82,18 @@ func roomOf(p *object.Pod) string {
 }
 
 // startOrder returns the order that the apply has to follow; nil if any order has the same result. The replacement
-// of a preempted pod takes the first room that it finds, and so does a pod for which the plan fails, so then the
-// order matters on every node.
+// of a preempted pod takes the first room that it finds, and so does a pod that fits nowhere, whatever it lacks, so then
+// the order matters on every node.
 func (b *recorder) startOrder(fails bool) []object.PlannedStart {
 	l := b.order
 	if len(l.starts)+len(l.dropped)+len(l.waiting) > object.MaxStartOrder {
 		return nil
 	}
 	contended, matters := map[string]bool{}, false
+	scarce := len(b.preempted)+len(l.unfitSince) > 0 || fails && len(l.waiting)+len(l.dropped) > 0
 	for name, n := range b.nodes {
 		sum := l.added[name] // if they do not fit all at once, some need the room of pods that end
-		contended[name] = len(b.preempted) > 0 || fails && len(l.waiting)+len(l.dropped) > 0 || n.before.CPU+sum.CPU > n.capacity.CPU || n.before.Memory+sum.Memory > n.capacity.Memory
+		contended[name] = scarce || n.before.CPU+sum.CPU > n.capacity.CPU || n.before.Memory+sum.Memory > n.capacity.Memory
 	}
 	for i := range l.starts {
 		l.starts[i].Queues = contended[l.starts[i].Node]
