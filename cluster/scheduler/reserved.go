@@ -41,6 +41,9 @@ func (s *Scheduler) reserve(v *state.Snapshot) map[object.Ref]*reservation {
 			continue
 		}
 		pod := object.Ref{Kind: object.KindPod, Namespace: x.Namespace, Name: x.Spec.Writer.Pod}
+		if p, ok := state.Find[*object.Pod](v, pod); ok && p.Spec.Node == x.OnDisk() && !p.Terminal() {
+			continue // it runs there with other volumes, so it has its room
+		}
 		if r := byPod[pod]; r != nil {
 			byVolume[x.Ref()] = r
 			continue
