@@ -55,6 +55,15 @@ func forgetFreedRoom(v *state.Snapshot, workload object.Ref, st *object.RolloutS
 	}
 }
 
+// raiseBaseline is for a rollout that is about to replace a ready member. It may not give up the members that have become
+// ready since its change, such as those of a node that has returned.
+func raiseBaseline(st *object.RolloutStatus) {
+	if b := baselineOf(st); b != nil && !b.Revert && b.Ready < st.Ready {
+		raised := *b
+		raised.Ready, st.Baseline = st.Ready, &raised
+	}
+}
+
 // baselineOf returns the baseline of a rollout that has not succeeded yet, or nil.
 func baselineOf(st *object.RolloutStatus) *object.Baseline {
 	if st.Phase == object.RolloutStable {

@@ -420,6 +420,7 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 	case m.podsAwaitImages(m.template(m.version), r.next):
 	default:
 		st.Step++
+		raiseBaseline(st)
 		m.SetReason("%s rolls", m.set.Name)
 		m.status.From = min(m.status.From, r.next.Spec.Ordinal)
 		m.replace(r.next)
