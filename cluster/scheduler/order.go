@@ -203,7 +203,21 @@ func (k *kernel) mayGoOn(w *writer, c *class, x slot) bool {
 		return true
 	}
 	fits := func(c *class) bool { return c != nil && k.fitsSoon(w.v, c, start.Node) }
-	return x.isDue() && (start.Preempts && x.maySpareVictims(w) || fits(c) || fits(c.fallback))
+	return x.isDue() && (start.Preempts && x.maySpareVictims(w) && k.preemptsAsPlanned(w, c, x) || fits(c) || fits(c.fallback))
+}
+
+// preemptsAsPlanned reports whether a pod gets room on its planned node from the workloads that its plan showed. The
+// plan may also have counted on pods that have yet to stop.
+func (k *kernel) preemptsAsPlanned(w *writer, c *class, turn slot) bool {
+	start := turn.start()
+	if turn.order.revision.Spec.UnnamedVictims > 0 || k.fitsWithout(w.v, c, w.endingPods()[start.Node]) {
+		return true
+	}
+	planned := slices.DeleteFunc(slices.Clone(w.orders.victims), func(x object.PlannedVictim) bool { return x.For != start.Pod })
+	needed := k.optionOn(w, c, k.nodeIndex(start.Node), &search{}).victims
+	return len(needed) > 0 && len(needed) <= len(planned) && !slices.ContainsFunc(needed, func(x victim) bool {
+		return !slices.ContainsFunc(planned, func(y object.PlannedVictim) bool { return y.Workload == w.v.WorkloadOf(x.pod) })
+	})
 }
 
 // maySpareVictims reports whether the workloads that lose pods to the slot's pod are as far as in the forecast, so that
