@@ -23,7 +23,7 @@ const (
 // minimumAvailability returns how many pods of a workload with want replicas must stay ready
 // according to the plan that is being applied, and the revision of that plan. The revision is nil
 // if there is no minimum. The plan is that of the workload's stack, or else of a stack that has changed
-// what the workload reads. Reverts have no minimum.
+// what the workload reads, unless a newer plan has changed the workload. Reverts have no minimum.
 func minimumAvailability(v *state.Snapshot, o object.Workload, want int) (least int, by *object.Revision) {
 	stacks := []string{o.Head().Stack}
 	for _, r := range o.Template().ReadRefs(o.Head().Namespace) {
@@ -31,9 +31,10 @@ func minimumAvailability(v *state.Snapshot, o object.Workload, want int) (least 
 			stacks = append(stacks, read.Head().Stack)
 		}
 	}
+	var changed uint64 // the index of the unfinished plan that has written the workload
 	for _, stack := range stacks {
 		rev, ok := v.NewestRevision(stack)
-		if !ok || rev.Status.Phase.Final() {
+		if !ok || rev.Status.Phase.Final() || rev.Created < changed {
 			continue
 		}
 		if rev.Status.Phase == object.RevisionReverting || rev.Spec.Cause == object.CauseRevert {
@@ -47,6 +48,9 @@ func minimumAvailability(v *state.Snapshot, o object.Workload, want int) (least 
 		}
 		if p, ok := rev.Spec.Promised(o.Ref()); ok {
 			return p.Least(want), rev
+		}
+		if stack == o.Head().Stack && o.Head().Version > rev.Created {
+			changed = rev.Created
 		}
 	}
 	return 0, nil
