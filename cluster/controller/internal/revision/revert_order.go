@@ -1,6 +1,7 @@
 package revision
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -44,7 +45,7 @@ func orderReverts(v *state.Snapshot, reverts []*object.Revision) {
 			switch c := &r.Spec.Changes[i]; {
 			case c.Op == object.OpUpdate && c.Ref.Kind.Rolls() && o.mayWait(c):
 				c.Wave = first + slices.Index(levels, c.Wave)
-			case o.rolls && o.isInUse(c) && o.mayWait(c):
+			case o.rolls && (o.isInUse(c) && o.mayWait(c) || o.staysExternal(r, c)):
 				c.Wave = r.Spec.Waves
 			default:
 				c.Wave = 1
@@ -130,6 +131,17 @@ func (o revertOrder) isInUse(c *object.RevisionChange) bool {
 		return o.reroutes
 	}
 	return false
+}
+
+// staysExternal reports whether a change, or the rename that it is part of, would turn an external service back to pods
+// that are not ready yet.
+func (o revertOrder) staysExternal(r *object.Revision, c *object.RevisionChange) bool {
+	now, ok := state.Find[*object.Service](o.v, cmp.Or(c.From, c.Ref))
+	return ok && now.Spec.Type == "external" && slices.ContainsFunc(r.Spec.Changes, func(x object.RevisionChange) bool {
+		s, ok := x.After.Object.(*object.Service)
+		independent := x.Op == object.OpUpdate || x.Before.IsZero() && slices.Equal(o.ops[x.From], []object.Op{object.OpDelete})
+		return ok && x.Ref == cmp.Or(c.To, c.Ref) && independent && s.Stack == now.Stack && !traffic.Serves(o.v, s, "")
+	})
 }
 
 // hasLaterWaves reports whether the revision is a revert whose open wave cannot fail.
