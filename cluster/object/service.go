@@ -21,6 +21,7 @@ type ServiceSpec struct {
 	Shares          []ServiceShare    `json:"shares,omitempty" hcl:"share,block" effect:"in_place" doc:"Splits connections between groups of pods by weight. Pods that are in no share then get no connections."`
 	IncludeUnready  bool              `json:"include_unready,omitempty" hcl:"include_unready" effect:"in_place" doc:"Gives pods traffic and DNS records as soon as they have an address, even if they are not ready. Pods that are stopping still leave the service."`
 	Aliases         []string          `json:"aliases,omitempty" hcl:"aliases" effect:"in_place" doc:"Additional DNS names of the service, which resolve only for pods of the same namespace. They can contain dots, underscores and capitals."`
+	AllPorts        bool              `json:"all_ports,omitempty" hcl:"all_ports" effect:"in_place" doc:"Forwards every port of the virtual address that has no port block to the same port of a pod. Pods with host_network receive only the declared ports."`
 }
 
 // ServiceShare is the part of a service's connections that a set of its pods gets.
@@ -134,6 +135,8 @@ type Endpoint struct {
 	Ports   map[string]int `json:"ports,omitempty"` // by the service port's name
 	// Unready marks a pod that is listed as ready only because the service has include_unready.
 	Unready bool `json:"unready,omitempty" older:"omit"`
+	// AllPorts marks a pod that also receives the ports that the service does not declare.
+	AllPorts bool `json:"all_ports,omitempty"`
 }
 
 // Endpoints carries the name of its service.

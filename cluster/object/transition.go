@@ -19,6 +19,7 @@ type ServiceVersion struct {
 	Aliases  []string          `json:"aliases,omitempty"`
 	Ports    []ServicePort     `json:"ports,omitempty"`
 	Selector map[string]string `json:"selector,omitempty"`
+	AllPorts bool              `json:"all_ports,omitempty"`
 	// Active is set if the pods of Selector receive traffic, because they are versions of the same workload.
 	Active bool `json:"active,omitempty"`
 	// Standby is set if they receive traffic only while the service selects no ready pod.
@@ -49,6 +50,11 @@ func (o *Service) OpenPorts() []ServicePort {
 		}
 	}
 	return ports
+}
+
+// ForwardsAllPorts reports whether the service, or one of its versions during a transition, has all_ports.
+func (o *Service) ForwardsAllPorts() bool {
+	return o.Spec.AllPorts || slices.ContainsFunc(o.Status.Versions, func(x ServiceVersion) bool { return x.AllPorts })
 }
 
 // HasVersionNamed reports whether the service also answers to a name during its transition.

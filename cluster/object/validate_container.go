@@ -61,6 +61,7 @@ var capabilities = []string{
 }
 
 func (x *Container) checkNames(c *checker, at *step) {
+	x.checkHostAddresses(c, at)
 	if x.Image != "" && !ordinaryImage(x.Image) && !imageReference().MatchString(x.Image) {
 		c.fail(at.to("image"), "Wrong image", "%q is not an image reference such as \"registry.example/shop/web:1.2\"; names are in lower case, with one tag.", x.Image)
 	}

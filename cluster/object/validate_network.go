@@ -35,12 +35,15 @@ func (s *ServiceSpec) check(c *checker, at *step) {
 	}
 	c.labels(s.Selector, at.to("selector"))
 	s.checkAliases(c, at)
+	if s.AllPorts && !s.Virtual() {
+		c.fail(at.to("all_ports"), "Superfluous attribute", "A service of type %q has no virtual address, so its name already works on all ports. Remove all_ports or type.", s.Type)
+	}
 	if s.Type == "external" {
 		s.checkExternal(c, at)
 		return
 	}
-	if s.Virtual() && len(s.Ports) == 0 {
-		c.warn(at, "Service without ports", "A service of type %q forwards only the ports that it declares, so this one refuses every connection. Add a port block, or set type = \"headless\" to make its name resolve to the pods on all ports.", s.Type)
+	if s.Virtual() && len(s.Ports) == 0 && !s.AllPorts {
+		c.warn(at, "Service without ports", "A service of type %q forwards only the ports that it declares, so this one refuses every connection. Add a port block, or set all_ports = true.", s.Type)
 	}
 	if len(s.Selector) == 0 {
 		c.fail(at.to("selector"), "Missing attribute", "\"selector\" is needed here: a service of type %q leads to the pods that it picks.", s.Type)
