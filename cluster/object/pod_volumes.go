@@ -18,7 +18,7 @@ func (t *PodTemplate) Persistent() []PodVolume {
 func (t *PodTemplate) writes(volume string) bool {
 	for _, list := range [][]Container{t.Init, t.Containers} {
 		if slices.ContainsFunc(list, func(c Container) bool {
-			return slices.ContainsFunc(c.Mounts, func(m Mount) bool { return m.Volume == volume && !m.ReadOnly })
+			return c.ImageVolumes == volume || slices.ContainsFunc(c.Mounts, func(m Mount) bool { return m.Volume == volume && !m.ReadOnly })
 		}) {
 			return true
 		}

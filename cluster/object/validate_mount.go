@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -10,19 +11,36 @@ func (x *Container) checkMounts(c *checker, at *step, declared []Volume, used ma
 	for _, v := range declared {
 		volumes = append(volumes, v.Name)
 	}
+	use := func(at *step, name string) *Volume {
+		used[name] = true
+		if i := slices.Index(volumes, name); i >= 0 {
+			return &declared[i]
+		}
+		if name != "" {
+			c.fail(at, "No such volume", "The pod has no volume %q. %s", name, cmp.Or(DidYouMean(name, volumes), "Declare it in the pod: volume \""+name+"\" { … }."))
+		}
+		return nil
+	}
+	fills := func(at *step, attribute string, v *Volume) {
+		if v != nil && !v.persistent() && v.EmptyDir == nil {
+			c.fail(at.to(attribute), "Volume that cannot be filled", "%s fills a persistent volume or an empty_dir, and %q is neither. Remove %[1]s.", attribute, v.Name)
+		}
+	}
+	if x.ImageVolumes != "" {
+		fills(at, "image_volumes", use(at.to("image_volumes"), x.ImageVolumes))
+	}
 	paths := map[string]bool{}
 	for _, m := range x.Mounts {
 		here := &step{up: at, name: "mount", label: m.Volume, key: true}
-		used[m.Volume] = true
-		if m.Volume != "" && !slices.Contains(volumes, m.Volume) {
-			hint := DidYouMean(m.Volume, volumes)
-			if hint == "" {
-				hint = "Declare it in the pod: volume \"" + m.Volume + "\" { … }."
-			}
-			c.fail(here, "No such volume", "The pod has no volume %q. %s", m.Volume, hint)
+		v := use(here, m.Volume)
+		if m.FromImage {
+			fills(here, "from_image", v)
 		}
-		if i := slices.Index(volumes, m.Volume); i >= 0 && m.FromImage && !declared[i].persistent() && declared[i].EmptyDir == nil {
-			c.fail(here.to("from_image"), "Volume that cannot be filled", "from_image fills a persistent volume or an empty_dir, and %q is neither. Remove from_image.", m.Volume)
+		if m.FromVolume != "" {
+			fills(here, "from_volume", v)
+			if from := use(here.to("from_volume"), m.FromVolume); from != nil && from.ConfigMap == "" && from.Secret == "" {
+				c.fail(here.to("from_volume"), "Volume that cannot be copied", "from_volume names a volume with a config_map or a secret, and %q has neither.", from.Name)
+			}
 		}
 		if paths[m.Path] {
 			c.fail(here.to("path"), "Path used twice", "Something is mounted at %s already.", m.Path)
@@ -43,6 +61,12 @@ func (m *Mount) check(c *checker, at *step) {
 	}
 	if m.File != "" && m.Directory != "" {
 		c.fail(at.to("directory"), "Both a file and a directory", "A mount has either file or directory. For a file in that directory, write file = %q.", m.Directory+"/"+m.File)
+	}
+	if m.FromVolume != "" && m.FromImage {
+		c.fail(at.to("from_volume"), "Two sources of files", "A mount has either from_image or from_volume. Remove one of them.")
+	}
+	if m.FromVolume != "" && m.File == "" && m.Directory == "" {
+		c.fail(at.to("from_volume"), "Not for a whole volume", "from_volume fills a directory or a file of the volume. Add file, or directory = %q.", m.FromVolume)
 	}
 	if m.File != "" && m.FromImage {
 		c.fail(at.to("from_image"), "Not for a file", "from_image fills a directory, and this mount has a single file. Remove from_image, or mount the file's directory.")
@@ -71,6 +95,9 @@ func (v *Volume) check(c *checker, at *step) {
 	}
 	if v.HostPath != "" && !strings.HasPrefix(v.HostPath, "/") {
 		c.fail(at.to("host_path"), "Relative path", "%q is not an absolute path.", v.HostPath)
+	}
+	if v.Create && v.HostPath == "" {
+		c.fail(at.to("create"), "Only for a host_path", "Other volumes are always created. Remove create.")
 	}
 	v.checkAccess(c, at)
 }

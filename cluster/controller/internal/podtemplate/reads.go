@@ -143,6 +143,7 @@ func CheckKeys(get func(object.Ref) (object.Object, bool), namespace string, t *
 				}
 			}
 			for _, m := range list[i].Mounts {
+				m = m.Origin()
 				x := volumes[m.Volume]
 				var f *reconcile.Failure
 				switch {
