@@ -24,7 +24,7 @@ func (s *Server) DialService(ctx context.Context, ref object.Ref, port int) (net
 		return nil, errors.New("the service does not exist")
 	}
 	i := slices.IndexFunc(service.Spec.Ports, func(p object.ServicePort) bool { return p.Port == port && p.Protocol == "tcp" })
-	if i < 0 {
+	if i < 0 && !service.ForwardsAllPorts() {
 		return nil, fmt.Errorf("the service has no TCP port %d", port)
 	}
 	ref.Kind = object.KindEndpoints
@@ -35,7 +35,13 @@ func (s *Server) DialService(ctx context.Context, ref object.Ref, port int) (net
 	const tries = 3
 	ready := endpoints.Spec.Ready
 	for _, j := range rand.Perm(len(ready))[:min(tries, len(ready))] { // a silent node must not take up every attempt
-		conn, err := s.dialPod(ctx, v, ref.Namespace, ready[j], ready[j].Ports[service.Spec.Ports[i].Name])
+		target := port
+		if i >= 0 {
+			target = ready[j].Ports[service.Spec.Ports[i].Name]
+		} else if !ready[j].AllPorts {
+			continue
+		}
+		conn, err := s.dialPod(ctx, v, ref.Namespace, ready[j], target)
 		if err == nil {
 			return conn, nil
 		}

@@ -130,12 +130,19 @@ func (c *Clients) forget(match func(id string) bool) {
 }
 
 // namespaceOf returns the namespace of the pod with an address, or "". c may be nil.
-func (c *Clients) namespaceOf(from net.Addr) string {
-	a, ok := from.(interface{ AddrPort() netip.AddrPort })
-	if c == nil || !ok {
+func (c *Clients) namespaceOf(from netip.Addr) string {
+	if c == nil {
 		return ""
 	}
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.pods[a.AddrPort().Addr().Unmap()].namespace
+	return c.pods[from].namespace
+}
+
+// addressOf returns the IP address of a client, or the zero value.
+func addressOf(from net.Addr) netip.Addr {
+	if a, ok := from.(interface{ AddrPort() netip.AddrPort }); ok {
+		return a.AddrPort().Addr().Unmap()
+	}
+	return netip.Addr{}
 }

@@ -38,6 +38,7 @@ type reply struct {
 	authenticated bool
 	why           string // reason for a missing answer, for logs and users
 	source        source
+	own           map[netip.Addr]bool // clients that get their own address instead
 }
 
 func failure(s source, why string) reply {
@@ -150,7 +151,9 @@ func (z *zone) serviceName(s *service, owner string, qtype uint16) reply {
 		return z.externalName(s, owner, qtype)
 	}
 	if s.address.IsValid() {
-		return z.addresses(owner, qtype, stableTTL, s.address)
+		r := z.addresses(owner, qtype, stableTTL, s.address)
+		r.own = s.own
+		return r
 	}
 	all := make([]netip.Addr, len(s.serving))
 	for i, p := range s.serving {

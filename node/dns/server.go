@@ -255,7 +255,7 @@ func (s *Server) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 	if _, tcp := w.RemoteAddr().(*net.TCPAddr); tcp {
 		size = dns.MaxMsgSize
 	}
-	r := s.answer(q, opt, s.cfg.Clients.namespaceOf(w.RemoteAddr()))
+	r := s.answer(q, opt, addressOf(w.RemoteAddr()))
 	r.into(m)
 	s.metrics.answered(r.source, r.rcode)
 	m.Truncate(size)
@@ -281,8 +281,8 @@ func (r *reply) into(m *dns.Msg) {
 	m.Extra = append(m.Extra, opt)
 }
 
-// answer answers a query of a pod in a namespace, which is empty for other clients.
-func (s *Server) answer(q *dns.Msg, opt *dns.OPT, namespace string) reply {
+// answer answers the query of the client at an address.
+func (s *Server) answer(q *dns.Msg, opt *dns.OPT, from netip.Addr) reply {
 	ask := q.Question[0]
 	switch {
 	case opt != nil && opt.Version() != 0:
@@ -293,20 +293,26 @@ func (s *Server) answer(q *dns.Msg, opt *dns.OPT, namespace string) reply {
 		return reply{rcode: dns.RcodeRefused, source: fromNowhere}
 	}
 	do := opt != nil && opt.Do()
-	r := s.resolve(ask, namespace, q.RecursionDesired, do, q.CheckingDisabled)
+	r := s.resolve(ask, from, q.RecursionDesired, do, q.CheckingDisabled)
 	r.authenticated = r.authenticated && (do || q.AuthenticatedData) // RFC 6840, 5.8
 	return r
 }
 
 // resolve answers a question from one zone, and from other name servers if an alias leads outside.
-func (s *Server) resolve(ask dns.Question, namespace string, recurse, do, cd bool) reply {
+func (s *Server) resolve(ask dns.Question, from netip.Addr, recurse, do, cd bool) reply {
 	z, f, self := s.zone.Load(), s.forward.Load(), *s.self.Load()
 	var aliases []dns.RR
-	owner := ask.Name
+	owner, namespace := ask.Name, s.cfg.Clients.namespaceOf(from)
 	for range maxAliases {
 		r, ok := z.lookupAlias(owner, ask.Qtype, namespace)
 		if !ok {
 			r, ok = z.lookup(owner, ask.Qtype, self)
+		}
+		if !ok {
+			r, ok = z.lookupBare(owner, ask.Qtype, namespace)
+		}
+		if r.own[from] {
+			r.answer = z.addresses(owner, ask.Qtype, movingTTL, from).answer
 		}
 		if !ok {
 			name := strings.ToLower(owner)

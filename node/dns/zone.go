@@ -27,22 +27,24 @@ type zone struct {
 // service has the answers for one service.
 type service struct {
 	object    *object.Service
-	endpoints *object.Endpoints // nil if there are none yet
-	host      string            // its full name with the final dot
-	aliases   []string          // in lower case
-	address   netip.Addr        // virtual address, or that of an external service with an address; may be the zero Addr
-	outside   string            // name that an external service stands for, with the final dot
-	pods      []pod             // all, sorted by name
-	serving   []*pod            // the ready ones with a weight above 0
+	endpoints *object.Endpoints   // nil if there are none yet
+	host      string              // its full name with the final dot
+	aliases   []string            // in lower case
+	address   netip.Addr          // virtual address, or that of an external service with an address; may be the zero Addr
+	outside   string              // name that an external service stands for, with the final dot
+	pods      []pod               // all, sorted by name
+	serving   []*pod              // the ready ones with a weight above 0
+	own       map[netip.Addr]bool // see ownPods
 }
 
 type pod struct {
-	name    string
-	address netip.Addr
-	ready   bool
-	share   string
-	weight  uint16         // for SRV records
-	ports   map[string]int // by the service port's name
+	name     string
+	address  netip.Addr
+	ready    bool
+	allPorts bool
+	share    string
+	weight   uint16         // for SRV records
+	ports    map[string]int // by the service port's name
 }
 
 func (s *service) podHost(p *pod) string { return p.name + "." + s.host }
@@ -170,7 +172,7 @@ func newService(svc *object.Service, eps *object.Endpoints) (s *service, notes [
 	add := func(list []object.Endpoint, ready bool) {
 		for _, e := range list {
 			if a := read(e.Pod, e.Address); a.IsValid() {
-				s.pods = append(s.pods, pod{name: e.Pod, address: a, ready: ready, share: e.Share, ports: e.Ports})
+				s.pods = append(s.pods, pod{name: e.Pod, address: a, ready: ready, allPorts: e.AllPorts, share: e.Share, ports: e.Ports})
 			}
 		}
 	}
@@ -178,6 +180,7 @@ func newService(svc *object.Service, eps *object.Endpoints) (s *service, notes [
 	add(eps.Spec.NotReady, false)
 	slices.SortFunc(s.pods, func(a, b pod) int { return cmp.Compare(a.name, b.name) })
 	s.weigh()
+	s.own = ownPods(svc, s.pods)
 	return s, notes
 }
 

@@ -88,14 +88,17 @@ func (s *stale) MatchConntrackFlow(f *netlink.ConntrackFlow) bool {
 	if !ok {
 		return false
 	}
+	from, ok := addrPort(f.Reverse.SrcIP, f.Reverse.SrcPort)
 	pods, ours := s.virtual[to]
+	if others, all := s.virtual[anyPort(to)]; all && !ours {
+		return ok && (from.Port() != to.Port() || !others[anyPort(from)])
+	}
 	if !ours && s.node[to.Addr()] {
 		pods, ours = s.nodePorts[to.Port()]
 	}
 	if !ours {
 		return s.services.IsValid() && s.services.Contains(to.Addr())
 	}
-	from, ok := addrPort(f.Reverse.SrcIP, f.Reverse.SrcPort)
 	return ok && !pods[from]
 }
 

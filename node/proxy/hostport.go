@@ -64,11 +64,16 @@ func (h *HostPorts) rules(pod string, addr netip.Addr, ports []object.ContainerP
 			continue
 		}
 		proto, from, to := cmp.Or(p.Protocol, "tcp"), strconv.Itoa(p.HostPort), strconv.Itoa(p.Port)
-		var not []string
-		if p.HostPort == 53 { // the node's pods use its DNS server on this port
-			not = []string{"!", "-d", h.Range.Masked().Addr().Next().String() + "/32"}
+		var at []string
+		if p.HostAddress != "" {
+			at = []string{"-d", p.HostAddress + "/32"}
+			if strings.HasPrefix(p.HostAddress, "127.") { // neighbours can send packets to this address, too
+				at = append(at, "-m", "addrtype", "--src-type", "LOCAL")
+			}
+		} else if p.HostPort == 53 { // the node's pods use its DNS server on this port
+			at = []string{"!", "-d", h.Range.Masked().Addr().Next().String() + "/32"}
 		}
-		out = append(out, rule{"nat", chainHostPort, slices.Concat(not, []string{"-p", proto, "-m", proto, "--dport", from}, comment,
+		out = append(out, rule{"nat", chainHostPort, slices.Concat(at, []string{"-p", proto, "-m", proto, "--dport", from}, comment,
 			[]string{"-j", "DNAT", "--to-destination", addr.String() + ":" + to})})
 		// Otherwise a pod would answer a neighbour directly, and a client on the loopback not at
 		// all.
@@ -93,6 +98,9 @@ func (h *HostPorts) Forward(pod string, addr netip.Addr, ports []object.Containe
 	if len(rules) == 0 {
 		return h.release(t, mark(pod))
 	}
+	if err := checkHostAddresses(ports); err != nil {
+		return err
+	}
 	h.want[mark(pod)] = rules
 	if err := h.prepare(t); err != nil {
 		return err
@@ -103,13 +111,37 @@ func (h *HostPorts) Forward(pod string, addr netip.Addr, ports []object.Containe
 	return forgetOthers(addr, ports)
 }
 
+// checkHostAddresses returns an error if a port is bound to an address that the node does not have.
+func checkHostAddresses(ports []object.ContainerPort) error {
+	for _, p := range ports {
+		if p.HostAddress == "" {
+			continue
+		}
+		own, err := ownAddresses()
+		if err != nil {
+			return err
+		}
+		if a, err := netip.ParseAddr(p.HostAddress); err != nil || !a.IsLoopback() && !own[a] {
+			return fmt.Errorf("the host_address %q of port %q is not an address of this node; change it, or add a constraint that selects the node with that address", p.HostAddress, p.Name)
+		}
+	}
+	return nil
+}
+
 // forgetOthers deletes UDP flows of the host ports that lead to other pods. Otherwise a client that
 // keeps sending would never reach the new pod.
 func forgetOthers(addr netip.Addr, ports []object.ContainerPort) error {
-	s := &stale{nodePorts: map[uint16]map[netip.AddrPort]bool{}}
+	s := &stale{virtual: map[netip.AddrPort]map[netip.AddrPort]bool{}, nodePorts: map[uint16]map[netip.AddrPort]bool{}}
 	for _, p := range ports {
-		if p.HostPort != 0 && p.Protocol == "udp" {
-			s.nodePorts[uint16(p.HostPort)] = map[netip.AddrPort]bool{netip.AddrPortFrom(addr, uint16(p.Port)): true}
+		if p.HostPort == 0 || p.Protocol != "udp" {
+			continue
+		}
+		pod := map[netip.AddrPort]bool{netip.AddrPortFrom(addr, uint16(p.Port)): true}
+		if only, err := netip.ParseAddr(p.HostAddress); err == nil {
+			s.virtual[netip.AddrPortFrom(only, uint16(p.HostPort))] = pod
+			s.nodePorts[uint16(p.HostPort)] = nil // an earlier pod may have had the port on all addresses
+		} else {
+			s.nodePorts[uint16(p.HostPort)] = pod
 		}
 	}
 	return s.forget()

@@ -118,6 +118,9 @@ func (b *builder) assemble() ruleSet {
 // dropDuplicates sorts entries and drops those whose address or port an earlier service has.
 func (b *builder) dropDuplicates(entries []entry) []entry {
 	place := func(x, y entry) int {
+		if x.addr == y.addr && (x.port == 0 || y.port == 0) {
+			return cmp.Compare(y.port, x.port) // the rule for all other ports comes last
+		}
 		return cmp.Or(x.addr.Compare(y.addr), cmp.Compare(x.protocol, y.protocol), cmp.Compare(x.port, y.port))
 	}
 	slices.SortStableFunc(entries, place) // services are sorted, so the first one keeps its place

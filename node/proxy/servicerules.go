@@ -123,6 +123,9 @@ func (l layout) part(svc *object.Service, eps *object.Endpoints) *part {
 	for _, port := range svc.OpenPorts() {
 		l.port(p, svc, &port, addr, eps)
 	}
+	if svc.ForwardsAllPorts() {
+		l.allPorts(p, svc, eps)
+	}
 	slices.SortFunc(p.local, netip.Addr.Compare)
 	p.local = slices.Compact(p.local)
 	return p
@@ -168,6 +171,10 @@ func (l layout) port(p *part, svc *object.Service, sp *object.ServicePort, addr 
 		p.flows = append(p.flows, flow{protocol: number, addr: addr, port: uint16(sp.Port), nodePort: uint16(nodePort), name: sp.Name, service: svc, eps: eps})
 	}
 	if all == 0 {
+		if svc.ForwardsAllPorts() { // a declared port never leads to another target than its own
+			p.virtual = append(p.virtual, entry{addr: addr, protocol: protocol, port: sp.Port, service: svc.Ref(),
+				rule: fmt.Sprintf("-d %s/32 -p %s %s %s%d -j RETURN", addr, protocol, comment, match, sp.Port)})
+		}
 		if nodePort != 0 {
 			p.closed = append(p.closed, entry{protocol: protocol, port: nodePort, service: svc.Ref(),
 				rule: fmt.Sprintf("! -d 127.0.0.0/8 -p %s %s -m addrtype --dst-type LOCAL %s%d -j REJECT --reject-with %s", protocol, comment, match, nodePort, refusal(protocol))})
@@ -206,7 +213,7 @@ func (f *flow) pods() map[netip.AddrPort]bool {
 	for _, list := range [][]object.Endpoint{f.eps.Spec.Ready, f.eps.Spec.NotReady, f.eps.Spec.Leaving} { // including ready pods that belong to no share
 		for _, e := range list {
 			a, err := netip.ParseAddr(e.Address)
-			if at := netip.AddrPortFrom(a, uint16(e.Ports[f.name])); err == nil && at.Port() != 0 && !pods[at] {
+			if at := netip.AddrPortFrom(a, uint16(e.Ports[f.name])); err == nil && (at.Port() != 0 || f.name == otherPorts) && !pods[at] {
 				pods[at] = false
 			}
 		}
@@ -233,7 +240,7 @@ func (p *part) groups(svc *object.Service, port string, eps *object.Endpoints) [
 		g := group{weight: int64(s.Weight)}
 		for _, e := range eps.Spec.Ready {
 			n := e.Ports[port]
-			if n == 0 || split && e.Share != s.Name {
+			if has := n != 0 || port == otherPorts && e.AllPorts; !has || split && e.Share != s.Name {
 				continue
 			}
 			a, err := netip.ParseAddr(e.Address)
@@ -251,8 +258,12 @@ func (p *part) groups(svc *object.Service, port string, eps *object.Endpoints) [
 }
 
 // choose returns the rules that send a connection to one of the targets: each is tried in turn,
-// with the probability that makes it fair among the remaining ones.
+// with the probability that makes it fair among the remaining ones. An empty protocol matches all.
 func (l layout) choose(svc *object.Service, protocol string, groups []group) []string {
+	match := ""
+	if protocol != "" {
+		match = "-p " + protocol + " "
+	}
 	var stay, pick []string
 	var later int64 // weight of the groups after this one
 	for _, g := range groups {
@@ -271,10 +282,10 @@ func (l layout) choose(svc *object.Service, protocol string, groups []group) []s
 			set := ""
 			if sticky {
 				list := fmt.Sprintf("--name %s --mask 255.255.255.255 --rsource", affinityList(svc, t))
-				stay = append(stay, fmt.Sprintf("-p %s -m recent --update --seconds %d --reap %s -j DNAT --to-destination %s", protocol, max(seconds, 1), list, t.at))
+				stay = append(stay, fmt.Sprintf("%s-m recent --update --seconds %d --reap %s -j DNAT --to-destination %s", match, max(seconds, 1), list, t.destination()))
 				set = "-m recent --set " + list + " "
 			}
-			pick = append(pick, fmt.Sprintf("-p %s %s%s-j DNAT --to-destination %s", protocol, chance, set, t.at))
+			pick = append(pick, fmt.Sprintf("%s%s%s-j DNAT --to-destination %s", match, chance, set, t.destination()))
 		}
 	}
 	return append(stay, pick...)

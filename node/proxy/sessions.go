@@ -193,12 +193,16 @@ func (k *pass) ends(c *connection) bool {
 	if k.own[by.Addr()] {
 		by = netip.AddrPortFrom(netip.Addr{}, by.Port())
 	}
-	w := way{by, c.pod}
+	return k.endsOn(way{by, c.pod}, c) || by.Port() == c.pod.Port() && k.endsOn(way{anyPort(by), anyPort(c.pod)}, c)
+}
+
+// endsOn reports whether to delete a connection that has taken a way.
+func (k *pass) endsOn(w way, c *connection) bool {
 	if k.gone[w] {
 		return true
 	}
-	if pods, ours := k.all[by]; ours && k.pods.Contains(c.pod.Addr()) {
-		if _, known := pods[c.pod]; !known {
+	if pods, ours := k.all[w.by]; ours && k.pods.Contains(c.pod.Addr()) {
+		if _, known := pods[w.pod]; !known {
 			return true
 		}
 	}

@@ -114,6 +114,9 @@ var columns = map[object.Kind][]column{
 			for _, x := range o.Spec.Ports {
 				parts = append(parts, fmt.Sprintf("%s:%d/%s", x.Name, x.Port, x.Protocol))
 			}
+			if o.Spec.AllPorts {
+				parts = append(parts, "all")
+			}
 			return strings.Join(parts, ",")
 		}),
 		wideCol("SELECTOR", func(o *object.Service, _ time.Time) string { return labels(o.Spec.Selector) }),

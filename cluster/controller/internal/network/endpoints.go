@@ -126,7 +126,7 @@ func (Endpoints) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (re
 		if at == (servingState{}) || svc.Spec.Preview && !isNewestVersion(v, p) {
 			continue
 		}
-		e := object.Endpoint{Pod: p.Name, Node: at.node, Address: at.address, Share: shareOf(svc, split, p), Ports: targets(p)}
+		e := object.Endpoint{Pod: p.Name, Node: at.node, Address: at.address, Share: shareOf(svc, split, p), Ports: targets(p), AllPorts: traffic.ReceivesAllPorts(v, svc, p)}
 		switch {
 		case at.leaving:
 			want.Spec.Leaving = append(want.Spec.Leaving, e)

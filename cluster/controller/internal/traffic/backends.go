@@ -92,6 +92,12 @@ func Targets(v *state.Snapshot, s *object.Service) func(*object.Pod) map[string]
 	}
 }
 
+// ReceivesAllPorts reports whether a backend receives the ports that a service does not declare. A pod on the node's
+// network does not, because those ports belong to other programs of the node.
+func ReceivesAllPorts(v *state.Snapshot, s *object.Service, p *object.Pod) bool {
+	return s.ForwardsAllPorts() && v.Template(p) != nil && !v.Template(p).HostNetwork
+}
+
 // desiredAt returns an index at which the version of a pod was desired. Its creation does not always show that, because
 // a pod that is lost during a release is replaced by one of the same version.
 func desiredAt(v *state.Snapshot, p *object.Pod) uint64 {

@@ -251,7 +251,8 @@ func serviceTarget(ctx context.Context, cl *client.Client, ref object.Ref, remot
 		}
 		known = append(known, p.Name, strconv.Itoa(p.Port))
 	}
-	if name == "" {
+	number, numeric := object.PortRef(remote).Number()
+	if name == "" && (!numeric || !svc.ForwardsAllPorts()) {
 		e := object.Errorf(object.CodeNotFound, ref, "has no port %s", remote)
 		if e.Hint = object.DidYouMean(remote, known); e.Hint == "" {
 			e.Hint = fmt.Sprintf("It has %q.", known)
@@ -267,6 +268,9 @@ func serviceTarget(ctx context.Context, cl *client.Client, ref object.Ref, remot
 	}
 	e := ends.Spec.Ready[rand.IntN(len(ends.Spec.Ready))]
 	port, ok := e.Ports[name]
+	if name == "" {
+		name, port, ok = remote, number, e.AllPorts
+	}
 	if !ok {
 		return object.Ref{}, 0, object.Errorf(object.CodeInvalid, ref, "pod %s has no port for %q", e.Pod, name)
 	}
