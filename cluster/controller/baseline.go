@@ -36,6 +36,7 @@ func takeBaseline(v *state.Snapshot, w object.Workload, st *object.RolloutStatus
 	if b.Concessions.StopFirst {
 		b.Floor = 0
 	}
+	b.HostPortNodes = hostPortNodes(v, w, st)
 	st.Baseline = &b
 }
 

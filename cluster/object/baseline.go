@@ -27,4 +27,6 @@ type Baseline struct {
 	Concessions Concessions `json:"concessions,omitzero"`
 	Revert      bool        `json:"revert,omitempty"`    // the change is being reverted
 	MadeRoom    bool        `json:"made_room,omitempty"` // old pods have given up their room
+	// HostPortNodes are the nodes on which the workload had host ports, each with the ordinal of its pod.
+	HostPortNodes map[string]int `json:"host_port_nodes,omitempty"`
 }

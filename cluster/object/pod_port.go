@@ -1,5 +1,7 @@
 package object
 
+import "slices"
+
 // ContainerPort is a port a container listens on.
 type ContainerPort struct {
 	Name        string `json:"name" hcl:"name,label" doc:"Name by which services and probes refer to the port."`
@@ -16,4 +18,9 @@ func (t *PodTemplate) HostPort(p *ContainerPort) int {
 		return p.Port
 	}
 	return p.HostPort
+}
+
+// HasHostPorts reports whether a container claims a port of the node. t may be nil.
+func (t *PodTemplate) HasHostPorts() bool {
+	return slices.ContainsFunc(t.PortsOf(), func(p ContainerPort) bool { return t.HostPort(&p) != 0 })
 }

@@ -1,0 +1,46 @@
+package controller
+
+import (
+	"maps"
+	"time"
+
+	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// Clients know a host port by the address of its node, so its pod stays there where possible.
+
+// hostPortNodes returns the nodes of a workload's pods with host ports. An unfinished rollout may have stopped
+// some of those pods, and passes their nodes on.
+func hostPortNodes(v *state.Snapshot, w object.Workload, st *object.RolloutStatus) map[string]int {
+	if w.Ref().Kind.PerNode() || !w.Template().HasHostPorts() {
+		return nil
+	}
+	nodes := map[string]int{}
+	if last := baselineOf(st); last != nil {
+		maps.Copy(nodes, last.HostPortNodes)
+	}
+	for p := range v.PodsFor(w.Ref()) {
+		if p.Spec.Node != "" && !p.Spec.Stop && !p.IsRun() && !p.Terminal() && v.Template(p).HasHostPorts() {
+			nodes[p.Spec.Node] = p.Spec.Ordinal
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return nodes
+}
+
+// rebootPatience is how long a pod with a host port waits for a lost node that was shut down in order.
+const rebootPatience = 5 * time.Minute
+
+// awaitsReboot reports whether a pod on a lost node is not to be replaced yet.
+func awaitsReboot(w *reconcile.Work, node object.Ref, p *object.Pod) bool {
+	n, ok := state.Find[*object.Node](w.State, node)
+	replaceable := p.Owner.Kind == object.KindReplicaSet || p.Owner.Kind == object.KindStatefulSet
+	if !ok || n.Spec.Drain || !replaceable || p.Tied() || p.Spec.Stop || p.Status.Reason != object.ReasonNodeStopped {
+		return false
+	}
+	return w.State.Template(p).HasHostPorts() && w.WaitsUntil(n.Status.Since.Add(rebootPatience))
+}
