@@ -21,7 +21,7 @@ func (d *dataRules) warnOfOtherDirectories() {
 		if !exists || x.Current == now {
 			continue
 		}
-		before := object.TemplateOf(d.v.WithTemplate(now))
+		before := d.currentTemplate(now)
 		if before == nil {
 			continue
 		}

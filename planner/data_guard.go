@@ -39,10 +39,7 @@ func (d *dataRules) findDataLosses() (out []dataLoss) {
 		if !o.Ref().Kind.HasPods() || d.re.forgets[o.Ref()] {
 			continue
 		}
-		heir := d.desired[o.Ref()]
-		if m := d.re.away[o.Ref()]; m != nil {
-			heir = d.desired[m.To]
-		}
+		heir := d.heirOf(o)
 		if heir != nil && heir.Current == o {
 			continue
 		}
@@ -59,6 +56,14 @@ func (d *dataRules) findDataLosses() (out []dataLoss) {
 		}
 	}
 	return slices.Concat(out, d.lossesOfKeptData())
+}
+
+// heirOf returns what a current workload becomes, or nil if the plan deletes it.
+func (d *dataRules) heirOf(o object.Object) *plan.Object {
+	if m := d.re.away[o.Ref()]; m != nil {
+		return d.desired[m.To]
+	}
+	return d.desired[o.Ref()]
 }
 
 // heirsElsewhere returns the new workloads of the plan's other stacks that may take the place of a deleted one: they

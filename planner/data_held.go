@@ -26,6 +26,9 @@ func (h *heldData) isExpected() bool { return h.volume != nil && !hasBeenUsed(h.
 // writtenMounts calls f for each path at which a template writes a volume.
 func writtenMounts(t *object.PodTemplate, f func(path string, v *object.Volume)) {
 	for _, c := range slices.Concat(t.Init, t.Containers) {
+		if i := slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == c.ImageVolumes }); i >= 0 {
+			f(imagePaths(&c), &t.Volumes[i])
+		}
 		for _, m := range c.Mounts {
 			if i := slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == m.Volume }); i >= 0 && !m.ReadOnly {
 				f(pathpkg.Clean(m.Path), &t.Volumes[i])
@@ -34,9 +37,10 @@ func writtenMounts(t *object.PodTemplate, f func(path string, v *object.Volume))
 	}
 }
 
-// overlap reports whether two clean paths are equal, or one is below the other.
+// overlap reports whether two clean paths are equal, or one is below the other. The VOLUME paths of any
+// two images may overlap.
 func overlap(a, b string) bool {
-	return strings.HasPrefix(a+"/", b+"/") || strings.HasPrefix(b+"/", a+"/")
+	return strings.HasPrefix(a+"/", b+"/") || strings.HasPrefix(b+"/", a+"/") || isImagePaths(a) && isImagePaths(b)
 }
 
 // hasBeenUsed reports whether a volume may have data.
@@ -47,7 +51,7 @@ func hasBeenUsed(x *object.PersistentVolume) bool {
 // dataOf returns the data of a current workload, including that of members which are scaled away, and of
 // pods that it has yet to start.
 func (d *dataRules) dataOf(o object.Object) (out []heldData) {
-	t := object.TemplateOf(d.v.WithTemplate(o))
+	t := d.currentTemplate(o)
 	if t == nil || len(t.Volumes) == 0 {
 		return nil
 	}

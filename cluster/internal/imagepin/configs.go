@@ -88,7 +88,8 @@ func Records(v *state.Snapshot, p *object.Plan, answers map[string]plan.Registry
 	return out, err
 }
 
-// UnmountedVolumes warns about the VOLUME paths without a mount, in containers that get another image or other mounts.
+// UnmountedVolumes warns about the VOLUME paths without a mount, in containers that get another image or other mounts,
+// and about the paths that image_volumes stops mounting.
 func UnmountedVolumes(v *state.Snapshot, p *object.Plan) (out object.Diagnostics) {
 	if len(p.ImageRecords)+v.Count(object.KindImageRecord) == 0 {
 		return nil
@@ -98,31 +99,55 @@ func UnmountedVolumes(v *state.Snapshot, p *object.Plan) (out object.Diagnostics
 		read[s.Digest] = s.Config.Volumes
 	}
 	for _, w := range starters(v, p) {
-		t, before := object.TemplateOf(w.Object), object.TemplateOf(w.before)
-		for _, c := range t.Containers {
-			image := t.Pinned(c.Image)
-			_, digest, _ := strings.Cut(image, "@")
-			paths := read[digest]
+		declared := func(image string) (paths []string, known bool) {
 			if r := v.ImageRecord(w.Ref().Namespace, image); r != nil {
-				paths = r.Spec.Config.Volumes
+				return r.Spec.Config.Volumes, true
 			}
-			paths = slices.DeleteFunc(slices.Clone(paths), func(dir string) bool { return isMounted(dir, c.Mounts) })
-			if len(paths) == 0 || before != nil && slices.ContainsFunc(before.Containers, func(was object.Container) bool {
-				return was.Name == c.Name && before.Pinned(was.Image) == image && slices.Equal(was.Mounts, c.Mounts)
-			}) {
+			_, digest, _ := strings.Cut(image, "@")
+			paths, known = read[digest]
+			return paths, known
+		}
+		warn := func(summary, detail string) {
+			out = append(out, object.Diagnostic{Severity: object.SeverityWarning, Address: w.address, Summary: summary, Detail: detail})
+		}
+		t := object.TemplateOf(w.Object)
+		for _, c := range t.Containers {
+			image, was := t.Pinned(c.Image), pinnedContainer(object.TemplateOf(w.before), c.Name)
+			paths, known := declared(image)
+			if !known || was.Image == image && was.ImageVolumes == c.ImageVolumes && slices.Equal(was.Mounts, c.Mounts) {
 				continue
 			}
-			out = append(out, object.Diagnostic{Severity: object.SeverityWarning, Address: w.address, Summary: "Image volume has no mount", Detail: fmt.Sprintf(
-				"The image %s declares VOLUME %s, and container %q of %s mounts nothing there. Files in that path are deleted whenever the container restarts. Mount a persistent volume to keep them, or an empty_dir volume if they are temporary.",
-				c.Image, strings.Join(paths, ", "), c.Name, w.address)})
+			if paths = c.Unmounted(paths); len(paths) > 0 && c.ImageVolumes == "" {
+				warn("Image volume has no mount", fmt.Sprintf(
+					"The image %s declares VOLUME %s, and container %q of %s mounts nothing there. Files in that path are deleted whenever the container restarts. Mount a persistent volume or set image_volumes to keep them, or mount an empty_dir volume if they are temporary.",
+					c.Image, strings.Join(paths, ", "), c.Name, w.address))
+			}
+			if was.ImageVolumes == "" || c.ImageVolumes != was.ImageVolumes {
+				continue
+			}
+			stored, _ := declared(was.Image)
+			for _, dir := range was.Unmounted(stored) {
+				// The planner's data rules cover a mount at exactly that path.
+				if !slices.Contains(paths, dir) && !slices.ContainsFunc(c.Mounts, func(m object.Mount) bool { return path.Clean(m.Path) == dir }) {
+					warn("Image volume is no longer mounted", fmt.Sprintf(
+						"Container %q of %s will not see its files in %s, because the image %s does not declare that VOLUME or another mount covers it. To keep using them, mount the volume %q there with directory = %q.",
+						c.Name, w.address, dir, c.Image, was.ImageVolumes, object.ImageVolumeDirectory(dir)))
+				}
+			}
 		}
 	}
 	return out
 }
 
-// isMounted reports whether a directory is at or below the path of a mount.
-func isMounted(dir string, mounts []object.Mount) bool {
-	return slices.ContainsFunc(mounts, func(m object.Mount) bool {
-		return strings.HasPrefix(path.Join("/", dir)+"/", path.Clean(m.Path)+"/")
-	})
+// pinnedContainer returns a container of a template with its pinned image, or an empty one.
+func pinnedContainer(t *object.PodTemplate, name string) object.Container {
+	if t != nil {
+		for _, c := range t.Containers {
+			if c.Name == name {
+				c.Image = t.Pinned(c.Image)
+				return c
+			}
+		}
+	}
+	return object.Container{}
 }
