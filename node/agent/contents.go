@@ -62,6 +62,7 @@ func notPinned(key, who string) error {
 func (w *worker) checkMounts(files map[string]map[string]string) error {
 	for _, r := range w.runners {
 		for _, m := range r.c.Mounts {
+			m = m.Origin()
 			i := slices.IndexFunc(w.pod.Spec.Pod.Volumes, func(v object.Volume) bool { return v.Name == m.Volume })
 			if i < 0 {
 				return object.Errorf(object.CodeInvalid, object.Ref{}, "container %s mounts volume %q, but the pod has no such volume", r.c.Name, m.Volume)

@@ -16,11 +16,33 @@ import (
 	"github.com/containerd/containerd/v2/pkg/oci"
 	"github.com/containerd/continuity/fs"
 	specs "github.com/opencontainers/runtime-spec/specs-go"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/runtime/container"
 )
 
 // rootDir is the container's root file system in the OCI bundle; relative sources of mounts refer
 // to the bundle.
 const rootDir = "rootfs"
+
+// expandImageVolumes replaces the mount with ImageVolumes by the mounts that it stands for.
+func expandImageVolumes(list []container.Mount, volumes map[string]struct{}) []container.Mount {
+	i := slices.IndexFunc(list, func(m container.Mount) bool { return m.ImageVolumes })
+	if i < 0 {
+		return list
+	}
+	m, out := list[i], slices.Concat(list[:i], list[i+1:])
+	var mounted []string
+	for _, other := range out {
+		mounted = append(mounted, other.Target)
+	}
+	m.ImageVolumes, m.Directory, m.FromImage = false, true, true
+	for _, dir := range object.UnmountedPaths(slices.Collect(maps.Keys(volumes)), mounted) {
+		m.Target, m.Subpath = dir, object.ImageVolumeDirectory(dir)
+		out = append(out, m)
+	}
+	return out
+}
 
 // withImageVolumes makes the directories that an image declares with VOLUME writable in a container
 // with a read-only root, as Docker and Kubernetes do. Each is bind-mounted onto itself: it keeps

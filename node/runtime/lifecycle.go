@@ -154,6 +154,7 @@ func (r *Runtime) prepare(ctx context.Context, m *monitor, s container.Spec, img
 		return nil, nil, "", err
 	}
 	rec := &containers.Container{ID: m.id, Snapshotter: r.snapshotter, SnapshotKey: m.id}
+	s.Mounts = expandImageVolumes(s.Mounts, conf.config.Volumes)
 	spec, notes, err := r.ociSpec(ctx, m.id, s, conf.config, rec)
 	if err != nil {
 		return nil, nil, "", err

@@ -20,12 +20,15 @@ func ociMounts(list []container.Mount) ([]specs.Mount, error) {
 		if !path.IsAbs(m.Target) {
 			return nil, fmt.Errorf("mount path %q must begin with /", m.Target)
 		}
-		mode := "rw"
+		options := []string{"rw"}
 		if m.ReadOnly {
-			mode = "ro"
+			options[0] = "ro"
+		}
+		if m.NoExec {
+			options = append(options, "noexec")
 		}
 		if m.Tmpfs {
-			options := []string{mode, "nosuid", "nodev", "mode=" + strconv.FormatUint(uint64(cmp.Or(m.Mode, 0o1777)), 8)}
+			options = append(options, "nosuid", "nodev", "mode="+strconv.FormatUint(uint64(cmp.Or(m.Mode, 0o1777)), 8))
 			if m.Size > 0 {
 				options = append(options, "size="+strconv.FormatInt(m.Size, 10))
 			}
@@ -38,7 +41,7 @@ func ociMounts(list []container.Mount) ([]specs.Mount, error) {
 		if _, err := os.Stat(m.Source); err != nil {
 			return nil, fmt.Errorf("cannot mount at %s: %w", m.Target, err)
 		}
-		out = append(out, specs.Mount{Destination: path.Clean(m.Target), Type: "bind", Source: m.Source, Options: []string{"rbind", "rprivate", mode}})
+		out = append(out, specs.Mount{Destination: path.Clean(m.Target), Type: "bind", Source: m.Source, Options: append([]string{"rbind", "rprivate"}, options...)})
 	}
 	shallowFirst(out)
 	return out, nil

@@ -39,6 +39,11 @@ func (a Access) Apply(dir *os.File) error {
 		return err
 	}
 	defer d.Close()
+	return a.applyTo(d)
+}
+
+// applyTo is Apply for a directory or file that was opened without O_PATH.
+func (a Access) applyTo(d *os.File) error {
 	was, err := AccessOf(d)
 	if err != nil {
 		return err
@@ -46,7 +51,7 @@ func (a Access) Apply(dir *os.File) error {
 	if was.UID != a.UID || was.GID != a.GID {
 		err = d.Chown(a.UID, a.GID)
 	}
-	chmod := func() error { return os.NewSyscallError("chmod "+dir.Name(), unix.Fchmod(int(d.Fd()), a.Mode)) }
+	chmod := func() error { return os.NewSyscallError("chmod "+d.Name(), unix.Fchmod(int(d.Fd()), a.Mode)) }
 	if !errors.Is(err, unix.EPERM) {
 		return errors.Join(err, retryAsOwner(d, "", chmod))
 	}

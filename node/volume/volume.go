@@ -65,7 +65,7 @@ func (v *Volumes) prepare(pod string, vol *object.Volume, files map[string]strin
 		return "", err
 	}
 	if vol.HostPath != "" {
-		return hostPath(vol.HostPath)
+		return hostPath(vol.HostPath, vol.Create)
 	}
 	of, err := accessOf(vol)
 	if err != nil {
@@ -124,12 +124,18 @@ func (v *Volumes) dir(pod, volume string) (string, error) {
 	return filepath.Join(v.root, pod, volume), nil
 }
 
-func hostPath(path string) (string, error) {
+func hostPath(path string, create bool) (string, error) {
 	if !filepath.IsAbs(path) {
 		return "", object.Errorf(object.CodeInvalid, object.Ref{}, "host_path %q is not absolute", path)
 	}
-	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		return "", object.Errorf(object.CodeInvalid, object.Ref{}, "host_path %s does not exist on this node; create it, or use an empty_dir", path)
+	_, err := os.Stat(path)
+	if create && errors.Is(err, fs.ErrNotExist) {
+		if err = os.MkdirAll(path, 0o755); err == nil {
+			err = access{mode: 0o755}.apply(path)
+		}
+	}
+	if !create && errors.Is(err, fs.ErrNotExist) {
+		return "", object.Errorf(object.CodeInvalid, object.Ref{}, "host_path %s does not exist on this node; create it, set create = true, or use an empty_dir", path)
 	} else if err != nil {
 		return "", object.Errorf(object.CodeInvalid, object.Ref{}, "host_path: %w", err)
 	}

@@ -17,6 +17,19 @@ type Mount struct {
 	FromImage bool // an empty directory is filled with the files that the image has at Target
 	Owner     IDs  // with Own or FromImage, they override the image's
 	Foreign   bool // nothing is created in Source, neither Subpath nor the mount points of other mounts
+	NoExec    bool
+	Seed      *Seed // files that are copied to Subpath
+
+	// ImageVolumes means that the mount has no Target. It stands for one directory of Source at each
+	// VOLUME path of the image that no other mount covers.
+	ImageVolumes bool
+}
+
+// Seed has files that a container may change. Each is copied again only if its content here changes.
+type Seed struct {
+	Files map[string]string // contents by their paths in the mount's Source
+	Owner IDs               // overrides the mount's
+	Mode  uint32
 }
 
 // IDs are a user and a group, each of which may be left out.
