@@ -19,6 +19,8 @@ type Update struct {
 	Zones            *Zones       `json:"zones,omitempty" hcl:"zones,block" doc:"Order of the zones and pauses between them. Requires by."`
 	BlueGreen        *BlueGreen   `json:"blue_green,omitempty" hcl:"blue_green,block" doc:"When a blue-green update switches traffic, and how long an instant rollback stays possible."`
 	OnFailure        string       `json:"on_failure" hcl:"on_failure" default:"revert" enum:"revert,pause" doc:"What happens when the rollout fails. revert rolls back the whole revision, and pause waits for you to intervene."`
+
+	TolerateRestarts bool `json:"tolerate_restarts,omitempty" hcl:"tolerate_restarts" doc:"Lets the containers of a new pod restart until progress_deadline, for example while their database starts. By default, the third crash fails the rollout."`
 }
 
 // BlueGreen is how the connections go over from all old pods to all new ones.
@@ -126,6 +128,8 @@ type DeploymentStatus struct {
 
 	// Baseline is what the last change found. The first rollout of a workload has none.
 	Baseline *Baseline `json:"baseline,omitempty" older:"omit"`
+	// Completed is the version, as in Set, whose pods have all completed; see PodTemplate.MayComplete.
+	Completed string `json:"completed,omitempty" older:"omit"`
 	// Wait is WaitImage while ready pods stay until the images of their successors have arrived.
 	Wait Wait `json:"wait,omitempty" older:"omit"`
 }

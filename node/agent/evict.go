@@ -52,5 +52,5 @@ func (w *worker) endEvicted(ctx context.Context, e *eviction) {
 func (w *worker) canBeEvicted() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.pod.Spec.Pod != nil && !w.stopping && !w.evicted && (w.status.Phase == object.PodStarting || w.status.Phase == object.PodRunning)
+	return w.pod.Spec.Pod != nil && !w.stopping && !w.evicted && !hasFinished(w.status) && (w.status.Phase == object.PodStarting || w.status.Phase == object.PodRunning)
 }

@@ -77,7 +77,7 @@ func (w *worker) disturbs(x *object.PersistentVolume) bool {
 // pauseWriters returns when no container writes a volume any more. The containers start again when resume is called.
 func (k *volumes) pauseWriters(ctx context.Context, x *object.PersistentVolume) (resume func(), err error) {
 	for _, w := range k.a.currentWorkers() {
-		if w.disturbs(x) && w.current().Phase == object.PodRunning {
+		if w.disturbs(x) && !w.ended() && w.current().Phase == object.PodRunning {
 			if _, err := w.readContents(ctx); err != nil { // an agent that has adopted the pod does not have its secrets yet
 				return nil, fmt.Errorf("pod %s could not start again after a stop: %w", w.pod.Name, err)
 			}

@@ -98,7 +98,7 @@ func (r *reporter) put(p object.PodReport) <-chan struct{} {
 // trackReadiness ends the delay of the next report when the last unready pod becomes ready, because no further
 // statuses are to be expected; r.mu is held.
 func (r *reporter) trackReadiness(p object.PodReport) {
-	if s := p.Status; !s.Ready && (s.Phase == object.PodStarting || s.Phase == object.PodRunning) {
+	if s := p.Status; !s.Ready && !hasFinished(s) && (s.Phase == object.PodStarting || s.Phase == object.PodRunning) {
 		r.unready[p.Ref] = true
 		return
 	}

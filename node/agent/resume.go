@@ -34,7 +34,7 @@ func (w *worker) resume() {
 			if r.cut = cutShort(w.pod, s); r.cut {
 				code = -1 // its exit code comes from the shutdown
 			}
-			if r.restarts(code) {
+			if r.restarts(outcome{code: code}) {
 				r.countAttempt()
 			}
 		}
@@ -47,9 +47,10 @@ func (w *worker) resume() {
 	}
 }
 
-// cutShort reports whether a container ended because its machine went down.
+// cutShort reports whether a container ended because its machine went down. In a pod that may complete,
+// that holds for every exit that no agent has seen: a server that the shutdown stops may exit with 0, too.
 func cutShort(p *object.Pod, s *container.Status) bool {
-	return s.ExitCode < 0 || p.Status.Reason == reasonNodeStopped && slices.ContainsFunc(p.Status.Containers, func(c object.ContainerStatus) bool {
+	return s.ExitCode < 0 || (p.Status.Reason == reasonNodeStopped || p.Spec.Pod.MayComplete) && slices.ContainsFunc(p.Status.Containers, func(c object.ContainerStatus) bool {
 		return c.Name == s.Name && c.State != "exited"
 	})
 }
@@ -80,7 +81,7 @@ func (a *Agent) reportCrash(kept []*object.Pod) {
 	n := 0
 	for _, p := range kept {
 		running := func(s container.Status) bool { return s.State == container.Running }
-		if p.Status.Phase == object.PodRunning && !a.cfg.Sandboxes.Alive(podID(keyOf(p))) && !slices.ContainsFunc(a.found[keyOf(p)], running) {
+		if p.Status.Phase == object.PodRunning && !hasFinished(p.Status) && !a.cfg.Sandboxes.Alive(podID(keyOf(p))) && !slices.ContainsFunc(a.found[keyOf(p)], running) {
 			n++
 		}
 	}

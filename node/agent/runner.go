@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,7 +65,7 @@ type runner struct {
 func newRunner(w *worker, c *object.Container, init bool) *runner {
 	return &runner{
 		w: w, c: c, init: init, attempt: -1, waitFor: -1,
-		restart: doubling(restartFirst, restartMost),
+		restart: doubling(restartFirst, cmp.Or(w.pod.Spec.Pod.MaxRestartDelay.D(), restartMost)),
 		status:  object.ContainerStatus{Name: c.Name, State: "waiting", Image: c.Image},
 	}
 }
@@ -98,7 +99,7 @@ func (r *runner) run(ctx context.Context) bool {
 			return false
 		}
 		r.recordExit(ctx, o)
-		if !r.restarts(o.code) {
+		if !r.restarts(o) {
 			r.failed = o.code != 0
 			if !r.failed {
 				r.w.clearTrouble(r.c.Name)
@@ -117,16 +118,19 @@ func (r *runner) run(ctx context.Context) bool {
 	return false
 }
 
-// restarts reports whether the container is restarted after this exit code.
-func (r *runner) restarts(code int) bool {
+// restarts reports whether the container is restarted after this exit.
+func (r *runner) restarts(o outcome) bool {
+	if r.wasInterrupted(o) {
+		return true
+	}
 	if r.c.Sidecar {
 		return true // sidecars run as long as the other containers
 	}
 	switch r.w.pod.Spec.Pod.Restart {
 	case "always", "":
-		return !r.init || code != 0
+		return !r.init || o.code != 0
 	case "on_failure":
-		return code != 0
+		return o.code != 0
 	}
 	return false
 }
@@ -541,7 +545,7 @@ func (r *runner) recordExit(ctx context.Context, o outcome) {
 	} else {
 		r.quick = 0
 	}
-	loops := r.quick >= crashLoop && (r.c.Sidecar || r.w.pod.Spec.Pod.Restart != "never")
+	loops := r.quick >= crashLoop && r.restarts(o)
 	bad := o.code != 0 || o.oom || o.liveness != ""
 	var lines []string
 	if bad || loops {

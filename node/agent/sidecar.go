@@ -65,7 +65,7 @@ func (r *runner) finished() bool {
 	if r.cut {
 		code = -1
 	}
-	return !r.restarts(code)
+	return !r.restarts(outcome{code: code})
 }
 
 func (w *worker) hasSidecars() bool { return hasSidecars(w.pod.Spec.Pod) }

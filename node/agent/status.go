@@ -68,7 +68,7 @@ func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 			s.Started = now()
 		}
 	}
-	ready = ready && s.Phase == object.PodRunning && !w.stopping
+	ready = (ready || s.Outcome == object.PodOutcomeCompleted) && s.Phase == object.PodRunning && !w.stopping
 	if ready != s.Ready {
 		s.Ready = ready
 		w.wasReady = w.wasReady || ready

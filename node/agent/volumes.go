@@ -262,7 +262,7 @@ func (k *volumes) classesNow() []*object.VolumeClass {
 func (k *volumes) isDisturbed(x *object.PersistentVolume) bool {
 	return !x.Refilling() && slices.ContainsFunc(k.a.currentWorkers(), func(w *worker) bool {
 		p := object.Pod{Status: w.current()}
-		return !p.Terminal() && w.disturbs(x) && !(x.Spec.Task.Pause && w.resting.Load())
+		return !p.Terminal() && !w.ended() && w.disturbs(x) && !(x.Spec.Task.Pause && w.resting.Load())
 	})
 }
 

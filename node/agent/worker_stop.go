@@ -144,6 +144,14 @@ func (w *worker) clean(ctx context.Context) error { return w.a.clean(ctx, w.key)
 
 // finish reports that the pod has ended.
 func (w *worker) finish(phase object.PodPhase) {
+	w.markExited()
+	w.change(func(s *object.PodStatus) {
+		s.Phase, s.Ready, s.ReadySince = phase, false, time.Time{}
+	})
+}
+
+// markExited records that no container runs or waits any more.
+func (w *worker) markExited() {
 	at := now()
 	w.mu.Lock()
 	for _, r := range w.runners {
@@ -156,7 +164,4 @@ func (w *worker) finish(phase object.PodPhase) {
 		r.ready = false
 	}
 	w.mu.Unlock()
-	w.change(func(s *object.PodStatus) {
-		s.Phase, s.Ready, s.ReadySince = phase, false, time.Time{}
-	})
 }

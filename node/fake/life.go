@@ -20,9 +20,13 @@ var errStopped = errors.New("stopped")
 // live simulates one pod.
 func (n *Node) live(ctx context.Context, ref object.Ref, p *pod) {
 	var err error
-	if p.adopted() {
+	switch {
+	case p.row.Spec.Completed || p.row.Status.Outcome != "":
+		n.update(ref, p, func(s *object.PodStatus) { s.Conclude(cmp.Or(p.row.Status.Outcome, object.PodOutcomeCompleted)) })
+		err = p.forever(ctx)
+	case p.adopted():
 		err = n.run(ctx, ref, p)
-	} else {
+	default:
 		err = n.start(ctx, ref, p)
 	}
 	if ctx.Err() != nil {
@@ -182,7 +186,7 @@ func (n *Node) run(ctx context.Context, ref object.Ref, p *pod) error {
 		if done := n.exited(ref, p, b, idx, code, crashes); done {
 			return p.forever(ctx)
 		}
-		if err := p.wait(ctx, backoff(crashes)); err != nil {
+		if err := p.wait(ctx, backoff(crashes, p.spec)); err != nil {
 			return err
 		}
 		n.update(ref, p, func(s *object.PodStatus) {
@@ -195,9 +199,9 @@ func (n *Node) run(ctx context.Context, ref object.Ref, p *pod) error {
 	}
 }
 
-// backoff returns the delay before a restart: 1 s, doubling to 5 min.
-func backoff(crashes int) time.Duration {
-	return min(time.Second<<min(crashes-1, 20), 5*time.Minute)
+// backoff returns the delay before a restart: 1 s, doubling up to the template's limit.
+func backoff(crashes int, t *object.PodTemplate) time.Duration {
+	return min(time.Second<<min(crashes-1, 20), cmp.Or(t.MaxRestartDelay.D(), 5*time.Minute))
 }
 
 // worst returns the behavior of the container that ends first or is ready last. A sidecar counts
@@ -235,8 +239,15 @@ func (n *Node) exited(ref object.Ref, p *pod, b Behavior, idx, code, times int) 
 		switch {
 		case !again && code == 0:
 			s.Phase = object.PodSucceeded
+			if p.spec.MayComplete {
+				s.Conclude(object.PodOutcomeCompleted)
+				s.Reason, s.Message = "", ""
+			}
 		case !again:
 			s.Phase, s.Reason, s.Message = object.PodFailed, c.Reason, fmt.Sprintf("container %s: %s", c.Name, c.Message)
+			if p.spec.MayComplete {
+				s.Conclude(object.PodOutcomeFailed)
+			}
 		case times >= 3:
 			s.Reason, s.Message = object.ReasonCrashLoop, fmt.Sprintf("container %s ended %d times: %s", c.Name, times, c.Message)
 		default:

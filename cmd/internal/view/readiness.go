@@ -11,6 +11,9 @@ func rolloutPhase(w object.Workload) string {
 		return unavailable
 	}
 	r, _ := w.Rollout()
+	if r.Status.Phase == object.RolloutStable && r.Status.Completed != "" {
+		return string(object.PodOutcomeCompleted)
+	}
 	return string(r.Status.Phase)
 }
 

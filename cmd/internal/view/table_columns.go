@@ -445,6 +445,8 @@ func PodStatus(o *object.Pod) string {
 		s = string(object.PodPending)
 	case o.Spec.Stop && !o.Terminal():
 		return string(object.PodStopping)
+	case o.Status.Outcome != "" && !o.Terminal():
+		s = string(o.Status.Outcome)
 	}
 	if o.Status.Reason != "" {
 		s += " (" + o.Status.Reason + ")"

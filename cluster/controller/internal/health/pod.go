@@ -8,6 +8,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
 )
 
 const (
@@ -45,7 +46,7 @@ func PodFailure(w *reconcile.Work, p *object.Pod) (f reconcile.Failure, failing 
 			return reconcile.Failure{}, false
 		}
 	case object.ReasonCrashLoop:
-		if p.Status.Phase != object.PodFailed && len(p.Status.Containers) > 0 && MaxRestarts(p) < CrashTolerance {
+		if p.Status.Phase != object.PodFailed && len(p.Status.Containers) > 0 && toleratesRestarts(w, p) {
 			return reconcile.Failure{}, false
 		}
 	case object.ReasonNodeResources:
@@ -54,6 +55,17 @@ func PodFailure(w *reconcile.Work, p *object.Pod) (f reconcile.Failure, failing 
 	f = DescribePod(p)
 	f.Reason = cmp.Or(f.Reason, "failed")
 	return f, true
+}
+
+// toleratesRestarts reports whether a pod in a crash loop may still recover.
+func toleratesRestarts(w *reconcile.Work, p *object.Pod) bool {
+	if top, ok := state.Find[object.Workload](w.State, w.State.WorkloadOf(p)); ok && !p.IsRun() {
+		if r, rolls := top.Rollout(); rolls && r.Update.TolerateRestarts {
+			since := cmp.Or(p.Status.Started, p.Status.Downloaded, p.CreatedAt)
+			return p.Status.Ready || w.WaitsUntil(w.DeadlineAfter(since, ProgressDeadline(top)))
+		}
+	}
+	return MaxRestarts(p) < CrashTolerance
 }
 
 // MaxRestarts returns the restarts of the container that has restarted most.
