@@ -49,6 +49,7 @@ import (
 //	runs WORKLOAD IMAGE NUMBER  the machines run that many working pods of it, and none with another image
 //	import IMAGE BUILD [NAMESPACE]
 //	built WORKLOAD [BUILD]   its pods run that import of their image, or else the image from the registry
+//	tasks NUMBER             the machines have started the image task:1, which exits with 0, that often
 //	slow NODE                pods take 10 s longer to start there
 //	pulls DURATION           nodes take that long to get images ahead of their pods
 //	registry [IMAGE REASON]  from now on, it refuses those pulls of the image
@@ -222,6 +223,8 @@ func (s *script) do(command string, args []string) error {
 		s.concessions = object.Concessions{StopFirst: slices.Contains(args, "--stop-first"), SkipSteps: slices.Contains(args, "--skip-steps")}
 	case "runs":
 		return contains(fmt.Sprint(s.imagesOf(func(r object.Ref) bool { return r.Name == args[0] })), "map["+args[1]+":"+args[2]+"]")
+	case "tasks":
+		return s.hasRunTasks(text)
 	case "slow":
 		s.nodes[slices.Index(nodeNames, text)].startTime += 10 * time.Second
 	case "pulls":

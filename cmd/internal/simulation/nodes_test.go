@@ -37,6 +37,7 @@ type machine struct {
 	silent    time.Time            // since when it is cut off from the masters; zero: it is connected
 	processes []*process
 	data      map[string]object.VolumeSource // the complete copies that it has or has had, by their IDs
+	tasks     int                            // how often it has started the image taskImage
 	changed   bool                           // its pods have changed since it last looked
 	next      time.Time                      // when something happens on it next; zero: nothing will
 }
@@ -247,6 +248,9 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 		locked: setting(v, p, "SERVER") != "",
 		broken: w.isBroken(p, t) || w.down[mainImage(t)] || w.failsOnCopy(p), finite: p.IsRun() || p.Owner.IsZero() && t.RunsToEnd(),
 	}
+	if mainImage(t) == taskImage && !p.Spec.Completed {
+		m.tasks++
+	}
 	m.download(t, x.running)
 	if x.ready = x.running; x.finite {
 		x.ends = x.running.Add(w.runTimeOf(p))
@@ -305,6 +309,9 @@ func statusOf(v *state.Snapshot, p *object.Pod, x *process, now time.Time) objec
 		s.Phase, container.State, container.ExitCode = object.PodFailed, "exited", 1
 	case !x.alive(now):
 		s.Phase, container.State, container.Finished = object.PodSucceeded, "exited", now
+	case outcomeOf(v, p, x) != "":
+		s.Conclude(outcomeOf(v, p, x))
+		container.State = "exited"
 	case x.broken && !x.finite, x.crashes:
 		s.Phase, s.Reason, s.Started = object.PodRunning, object.ReasonCrashLoop, x.running
 		container = object.ContainerStatus{State: "waiting", Reason: s.Reason, Restarts: 3, ExitCode: 1}
