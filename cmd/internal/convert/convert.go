@@ -71,13 +71,15 @@ func Convert(ctx context.Context, o Options) (*Result, object.Diagnostics) {
 	if err != nil {
 		return nil, diagnose(err)
 	}
+	privacy := input.NewPrivacy(ctx)
+	privacy.Classify(in.dir, in.names)
 	var c *draft.Config
 	format := "compose"
 	if len(in.compose) > 0 {
-		c, err = compose.Convert(ctx, compose.Source{Dir: in.dir, Files: in.compose, EnvFiles: o.EnvFiles, Profiles: o.Profiles}, o.Stack, o.Namespace)
+		c, err = compose.Convert(ctx, compose.Source{Dir: in.dir, Files: in.compose, EnvFiles: o.EnvFiles, Profiles: o.Profiles, Privacy: privacy}, o.Stack, o.Namespace)
 	} else {
 		format = "kubernetes"
-		c, err = kubernetes.Convert(in.manifests, cmp.Or(o.Stack, draft.Name(cmp.Or(in.name, nameOf(o.Out)))), o.Namespace)
+		c, err = kubernetes.Convert(in.manifests, privacy, cmp.Or(o.Stack, draft.Name(cmp.Or(in.name, nameOf(o.Out)))), o.Namespace)
 	}
 	if err != nil {
 		return nil, diagnose(err)

@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -19,8 +20,9 @@ import (
 type sources struct {
 	shown string // its name in the result
 	name  string // for the stack; empty if the input has none
-	dir   string // that of the first Compose file
+	dir   string // that of the first Compose file, or the first directory of manifests
 
+	names     map[string]string // of the files, by their paths
 	compose   []compose.File
 	manifests []*input.Node
 	skipped   []*input.Node // files of a directory that are in neither format
@@ -30,7 +32,7 @@ type sources struct {
 var composeNames = []string{"compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"}
 
 func read(o Options) (*sources, error) {
-	s := &sources{}
+	s := &sources{names: map[string]string{}}
 	var shown []string
 	for _, name := range o.Paths {
 		path := name
@@ -102,6 +104,7 @@ func (s *sources) addFile(path, name string, named bool) error {
 	if err != nil {
 		return err
 	}
+	s.names[path] = name
 	return s.add(f, path, named)
 }
 
@@ -151,6 +154,7 @@ func (s *sources) addDirectory(dir string) error {
 		}
 		return nil
 	}
+	s.dir = cmp.Or(s.dir, dir)
 	before := len(s.compose) + len(s.manifests)
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		name := filepath.ToSlash(strings.TrimPrefix(path, dir+string(filepath.Separator)))
@@ -212,7 +216,7 @@ func Suggestion(dir string) string {
 	entries, _ := os.ReadDir(dir)
 	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !isYAMLName(e.Name()) || exists(dir, e.Name()) == "" })
 	for _, e := range entries[:min(len(entries), maxSniffed)] {
-		var s sources
+		s := sources{names: map[string]string{}}
 		if err := s.addFile(filepath.Join(dir, e.Name()), e.Name(), false); err == nil && len(s.compose)+len(s.manifests) > 0 {
 			return "To translate " + e.Name() + ", run: berth convert ." + out
 		}

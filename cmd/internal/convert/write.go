@@ -42,8 +42,8 @@ func (r *Result) Write(dir string, overwrite bool) ([]string, error) {
 			Hint: "Choose another directory with --out, or replace the files with --force."}
 	}
 	written := r.Paths()
-	if slices.Contains(written, draft.SecretsFile) { // first, so that git never sees the secrets
-		if err := ignoreSecrets(root); err != nil {
+	if patterns := r.privatePatterns(); len(patterns) > 0 { // first, so that git never sees the secrets
+		if err := ignore(root, patterns); err != nil {
 			return nil, err
 		}
 		written = append(written, ignoreFile)
@@ -116,17 +116,38 @@ func write(root *os.Root, f File) error {
 	return err
 }
 
-// ignoreSecrets adds the file of secrets to .gitignore, and keeps the other lines of that.
-func ignoreSecrets(root *os.Root) error {
+// privatePatterns returns the lines of .gitignore for the private files.
+func (r *Result) privatePatterns() []string {
+	var out []string
+	for _, f := range r.Files {
+		switch top, _, _ := strings.Cut(f.Path, "/"); {
+		case f.Path == draft.SecretsFile:
+			out = append(out, f.Path)
+		case f.Private:
+			out = append(out, "/"+top)
+		}
+	}
+	return slices.Compact(out)
+}
+
+// ignore adds patterns to .gitignore, and keeps its other lines.
+func ignore(root *os.Root, patterns []string) error {
 	old, err := root.ReadFile(ignoreFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if text, err := textfile.Plain(old); err == nil && slices.Contains(strings.Split(string(text), "\n"), draft.SecretsFile) {
+	text, _ := textfile.Plain(old)
+	effective := map[string]bool{}
+	for line := range strings.SplitSeq(string(text), "\n") {
+		if effective[line] = true; strings.HasPrefix(line, "!") { // It may cancel the earlier lines.
+			clear(effective)
+		}
+	}
+	if patterns = slices.DeleteFunc(patterns, func(p string) bool { return effective[p] }); len(patterns) == 0 {
 		return nil
 	}
 	if len(old) > 0 && !bytes.HasSuffix(old, []byte("\n")) {
 		old = append(old, '\n')
 	}
-	return write(root, File{Path: ignoreFile, Data: append(old, draft.SecretsFile+"\n"...)})
+	return write(root, File{Path: ignoreFile, Data: append(old, strings.Join(patterns, "\n")+"\n"...)})
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/convert"
 	"github.com/berthdev/berth/cmd/internal/view/display"
-	"github.com/berthdev/berth/hcl"
 )
 
 // ConvertCmd is `berth convert`.
@@ -51,16 +50,19 @@ func (c *ConvertCmd) Run(s *cli.Session) error {
 	}
 	report := conversion{Written: []string{}}
 	report.Result, report.Diagnostics = convert.Convert(s.Ctx, o)
-	switch r := report.Result; {
-	case r == nil:
-	case c.Strict && r.Count(convert.Lost) > 0:
-		report.Diagnostics.Errorf("", "Behavior would be lost", "The conversion loses behavior in %s, so nothing was written. To accept that, omit --strict.", cli.Plural(r.Count(convert.Lost), "place"))
-	default:
-		var err error
+	var err error
+	if c.Strict && report.Result != nil {
+		if report.Diagnostics, err = checkStrictly(report.Result); err != nil {
+			return err
+		}
+	}
+	if r := report.Result; !report.Diagnostics.HasErrors() {
 		if report.Written, err = r.Write(out, c.Force); err != nil {
 			return err
 		}
-		_, report.Diagnostics = hcl.Load(out, hcl.Options{Unset: true})
+		if report.Diagnostics, err = checkResult(r, out); err != nil {
+			return err
+		}
 		if left := r.Leftovers(out); len(left) > 0 && c.Force {
 			report.Diagnostics = append(report.Diagnostics, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Files of an earlier conversion",
 				Detail: "These files are not part of this result, but may still affect the configuration. Delete those that you do not need: " + strings.Join(left, ", ")})
@@ -114,7 +116,10 @@ func (c *conversion) print(w io.Writer, out string) {
 		if i == 0 || n.Kind != c.Notes[i-1].Kind {
 			fmt.Fprintln(w, noteHeadings[n.Kind])
 		}
-		fmt.Fprintf(w, "  %s:%d: %s\n", display.OneLine(n.File), n.Line, n.Message)
+		fmt.Fprintf(w, "  %s:%d: %s\n", display.OneLine(n.File), n.Line, display.OneLine(n.Message))
+		for _, command := range n.Commands {
+			fmt.Fprintln(w, "    "+command)
+		}
 		if i == len(c.Notes)-1 || n.Kind != c.Notes[i+1].Kind {
 			fmt.Fprintln(w)
 		}
@@ -126,7 +131,7 @@ func (c *conversion) print(w io.Writer, out string) {
 	others := 0
 	for _, f := range c.Files {
 		switch {
-		case f.Private:
+		case f.Private && f.IsHCL():
 			names = append(names, f.Path+" (do not commit it)")
 		case f.IsHCL():
 			names = append(names, f.Path)

@@ -57,6 +57,8 @@ func (c *converter) findAliases(s *service) {
 		// A public host name as an alias would hide the real host from the other containers.
 		if n := c.known(s.Get(key)); key != "hostname" || !strings.Contains(n.Peek(), ".") {
 			add(s, n.Peek(), n, nil)
+		} else if len(c.services) > 1 {
+			c.Differs(nil, n, "Other pods look this host name up in the public DNS. To lead them to %s, add it to the aliases of its service.", s.Key)
 		}
 	}
 	if n := s.Get("container_name"); n != nil {
@@ -92,6 +94,9 @@ func (c *converter) findDependencies(s *service) error {
 		switch target := c.byName[d.Key]; {
 		case target != nil:
 			s.pod.dependOn(target.pod)
+			if d.Get("restart").True() {
+				c.Lost(nil, d, "%s is not restarted when %s is updated. Run berth rollout restart if it does not reconnect.", s.Key, d.Key)
+			}
 		case c.root.Get("services").Entry(d.Key) == nil && !d.Get("required").False():
 			return d.Errorf("Unknown service", "The service %s depends on %s, which the project does not have.", s.Key, d.Key)
 		}

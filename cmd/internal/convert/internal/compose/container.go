@@ -35,8 +35,10 @@ func (p *pod) container(s *service) {
 	p.containerMounts(s)
 	p.healthCheck(s)
 
-	if terminal, open := s.Get("tty").True(), s.Get("stdin_open").True(); (terminal || open) && len(entrypoint)+len(command) == 0 {
-		p.Check(b, cmp.Or(s.Get("tty"), s.Get("stdin_open")), "Containers have no terminal. If the image only starts a shell, give it a command that keeps running.")
+	for _, key := range []string{"tty", "stdin_open"} {
+		if s.Get(key).True() {
+			p.Lost(b, s.Get(key), "Containers have no terminal and no open input. A program that waits for input exits, and output may be buffered.")
+		}
 	}
 	if driver := s.Get("logging", "driver"); driver == nil || driver.OneOf("json-file", "local", "journald", "none") {
 		s.Ignore("logging") // nodes store and rotate the logs
@@ -52,20 +54,28 @@ func (p *pod) container(s *service) {
 
 func (p *pod) image(s *service) {
 	b := s.block
-	switch build, policy := s.Get("build"), s.Get("pull_policy"); {
-	case s.Get("image") == nil:
-		v := p.Ask(s.Key+"_image", draft.String, false, build, "the image of %s. Berth does not build Dockerfiles: build it, and push it or run berth image import", s.Key)
-		b.Set("image", v.Ref())
-	case policy.OneOf("always", "never"):
-		b.Set("image", p.text(s.Get("image"))).Set("pull", draft.Text(policy.Peek()))
-	default:
-		b.Set("image", p.text(s.Get("image")))
+	if s.Get("image") == nil {
+		b.Set("image", p.Variable(s.Key+"_image", draft.String, draft.Literal(p.builtImage(s))).Ref())
 	}
-	if s.Get("image") != nil && s.Get("build") != nil {
-		p.Check(b, s.Get("build"), "Berth does not build Dockerfiles. If no registry has this image, build it, and push it or run berth image import.")
+	b.Set("image", p.text(s.Get("image")))
+	policy := s.Get("pull_policy")
+	if policy.OneOf("always", "never") && s.Get("build") == nil {
+		b.Set("pull", draft.Text(policy.Peek()))
 	}
-	s.Get("pull_policy").OneOf("missing", "if_not_present", "build")
-	s.Ignore("build")
+	if policy.OneOf("missing", "if_not_present", "build"); s.Get("build") != nil {
+		p.reportBuild(s)
+	}
+}
+
+// concealWords returns a command without its passwords, and without its values from a private file.
+func (p *pod) concealWords(n *input.Node, words []draft.Text) draft.List {
+	list := p.ConcealWords(p.object, words)
+	for i, word := range list {
+		if t, ok := word.(draft.Text); ok {
+			list[i] = p.hide(n, p.object.Name+"_"+n.Key, t)
+		}
+	}
+	return list
 }
 
 // words reads a command. Compose splits a string into words after it has inserted the variables, and runs
@@ -76,7 +86,7 @@ func (p *pod) words(s *service, n *input.Node) draft.List {
 		for _, item := range n.Items() {
 			words = append(words, p.secretText(item, p.object))
 		}
-		return p.ConcealWords(p.object, words)
+		return p.concealWords(n, words)
 	}
 	parser := shellwords.NewParser()
 	current, err := parser.Parse(n.Peek())
@@ -95,7 +105,7 @@ func (p *pod) words(s *service, n *input.Node) draft.List {
 	for _, word := range split {
 		words = append(words, draft.Text(word))
 	}
-	return p.ConcealWords(p.object, words)
+	return p.concealWords(n, words)
 }
 
 // splittable returns the template of a command in which the variables that change the number of words are
@@ -173,7 +183,7 @@ func (p *pod) healthCheck(s *service) {
 	interval, retries := setting("interval", defaultInterval), cmp.Or(check.Get("retries").IntOr(0), defaultRetries)
 	b := s.block.Add("readiness", "")
 	b.Set("period", draft.Duration(max(interval, object.ShortestPeriod.D()))).Set("timeout", draft.Duration(setting("timeout", defaultInterval))).SetInt("failure", retries, 3)
-	b.Add("exec", "").Set("command", p.ConcealWords(p.object, command))
+	b.Add("exec", "").Set("command", p.concealWords(check.Get("test"), command))
 	// A pod is not ready until the first success, so the start period only extends the deadline.
 	p.startTime = max(p.startTime, setting("start_period", 0)+interval*time.Duration(min(retries, 10_000)))
 	check.Ignore("start_interval")

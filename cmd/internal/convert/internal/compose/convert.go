@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -17,10 +18,13 @@ type converter struct {
 	*draft.Config
 	*project
 
-	variables map[string]*variable
-	kept      map[*input.Node]bool // the nodes whose variables are variables of the result
-	profiles  *draft.Variable
-	used      map[*input.Node]bool // the top-level declarations that a service uses
+	variables  map[string]*variable
+	kept       map[*input.Node]bool       // the nodes whose variables are variables of the result
+	hidden     map[*input.Node]bool       // the nodes whose private values are variables of the result
+	references map[*input.Node]*reference // by the line of an environment file; nil if it has none
+	imageNames draft.Names
+	profiles   *draft.Variable
+	used       map[*input.Node]bool // the top-level declarations that a service uses
 
 	services  []*service
 	byName    map[string]*service
@@ -42,11 +46,20 @@ func Convert(ctx context.Context, source Source, stack, namespace string) (*draf
 	if err != nil {
 		return nil, err
 	}
-	stack = cmp.Or(stack, draft.Name(p.name()))
+	withheld := p.Privacy.Has(p.root)
+	if withheld { // Nothing of the result is meant for git, so the values of this file can stay in their places.
+		p.Privacy.Forget(p.root)
+		p.privateWords = nil
+	}
+	stack = cmp.Or(stack, draft.Name(p.publicName(p.name(), filepath.Base(p.Dir))))
 	c := &converter{
 		Config: draft.New(stack, cmp.Or(namespace, stack)), project: p, variables: map[string]*variable{}, kept: map[*input.Node]bool{}, used: map[*input.Node]bool{},
 		byName: map[string]*service{}, hosts: map[string]*service{}, addresses: map[string]*pod{}, volumes: map[string]*volume{},
 		shares: map[string]draft.Text{}, contents: map[string]*files{}, envFiles: map[string]*envFile{},
+		hidden: map[*input.Node]bool{}, references: map[*input.Node]*reference{},
+	}
+	if withheld {
+		c.Withhold(p.root)
 	}
 	if len(c.Profiles) == 0 {
 		c.Profiles = strings.FieldsFunc(p.env["COMPOSE_PROFILES"], func(r rune) bool { return r == ',' })
@@ -55,6 +68,7 @@ func Convert(ctx context.Context, source Source, stack, namespace string) (*draf
 		c.Place(c.Declare(object.KindNamespace, "", c.Namespace))
 	}
 	c.findVariables()
+	c.findReferences(p.envLines)
 	if err := c.findServices(); err != nil {
 		return nil, err
 	}
@@ -69,6 +83,7 @@ func Convert(ctx context.Context, source Source, stack, namespace string) (*draf
 	c.ingresses()
 	c.networkPolicies()
 	c.report()
+	c.hideRest()
 	return c.Config, nil
 }
 

@@ -26,12 +26,15 @@ func (p *project) readEnvFile(path string, raw bool) (*input.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	values, lines := map[string]string{}, map[string]int{}
+	p.Privacy.Classify(p.Dir, map[string]string{path: name})
+	values, lines, written := map[string]string{}, map[string]int{}, map[string]string{}
 	for i, line := range strings.Split(string(text), "\n") {
 		if m := assignment.FindStringSubmatch(line); m != nil {
 			lines[m[1]] = i + 1
 			if _, value, ok := strings.Cut(line, "="); ok && raw {
 				values[m[1]] = value
+			} else if !raw {
+				written[m[1]] = writtenValue(m[1], line[len(m[0]):])
 			}
 		}
 	}
@@ -44,9 +47,38 @@ func (p *project) readEnvFile(path string, raw bool) (*input.Node, error) {
 			return nil, e
 		}
 	}
+	// A value depends on private variables if it changes with them.
+	altered := values
+	if !raw && p.Privacy.Any() {
+		altered, _ = dotenv.UnmarshalBytesWithLookup(text, func(name string) (string, bool) {
+			value, set := p.lookup(name)
+			if p.isPrivateVariable(name) {
+				value += standIn
+			}
+			return value, set
+		})
+	}
 	out := &input.Node{Kind: input.Mapping, File: name, Line: 1}
 	for _, key := range slices.SortedFunc(maps.Keys(values), func(a, b string) int { return cmp.Or(lines[a]-lines[b], cmp.Compare(a, b)) }) {
-		out.Add(key, input.Scalar, values[key]).Line = lines[key]
+		e := out.Add(key, input.Scalar, values[key])
+		e.Line, p.written[e], p.tainted[e] = lines[key], written[key], altered[key] != values[key]
 	}
 	return out, nil
+}
+
+var doubleQuoted = regexp.MustCompile(`^"((?:[^"\\]|\\.)*)`)
+
+// writtenValue returns the template in what follows the name in a line. compose-go only returns its value.
+func writtenValue(name, rest string) string {
+	if rest = strings.TrimSpace(rest); rest == "" {
+		return "${" + name + "}"
+	}
+	rest = strings.TrimSpace(rest[1:])
+	if m := doubleQuoted.FindStringSubmatch(rest); m != nil {
+		return strings.NewReplacer(`\$`, "$$", `\"`, `"`, `\\`, `\`, `\n`, "\n", `\t`, "\t").Replace(m[1])
+	} else if strings.HasPrefix(rest, "'") {
+		return ""
+	}
+	rest, _, _ = strings.Cut(rest, " #")
+	return strings.TrimSpace(rest)
 }

@@ -33,6 +33,7 @@ func (c *converter) readEnvFiles(s *service) error {
 				if f.values, err = c.readEnvFile(under(c.Dir, name), raw); err != nil {
 					return err
 				}
+				c.addScope(f.values)
 			}
 			c.envFiles[path.Clean(name)] = f
 		}
@@ -45,13 +46,32 @@ func (c *converter) readEnvFiles(s *service) error {
 	return nil
 }
 
+// variableOf returns the name of the variable that a line of an env_file sets.
+func (c *converter) variableOf(e *input.Node) string {
+	if set := c.envNodes[e.Key]; set != nil && set.File == e.File && set.Peek() == e.Peek() { // .env is also the env_file
+		return e.Key
+	}
+	return scoped(e)
+}
+
+// addScope makes the lines of an env_file variables, to which its later lines can refer.
+func (c *converter) addScope(file *input.Node) {
+	var own []*input.Node
+	for _, e := range file.Entries() {
+		if name := c.variableOf(e); name != e.Key {
+			c.env[name], c.envNodes[name], own = e.Peek(), e, append(own, e)
+		}
+	}
+	c.findReferences(own)
+}
+
 func (c *converter) translateEnvFile(f *envFile) {
 	if f.translated {
 		return
 	}
 	f.translated = true
 	c.CheckStrings(nil, f.values)
-	name := strings.TrimSuffix(draft.Name(path.Base(f.path)), "-env")
+	name := strings.TrimSuffix(draft.Name(c.publicName(path.Base(f.path), "env")), "-env")
 	if name != "env" {
 		name += "-env"
 	}
@@ -67,17 +87,15 @@ func (c *converter) translateEnvFile(f *envFile) {
 	}
 	for _, e := range f.values.Entries() {
 		value := e.Peek()
-		switch set := c.envNodes[e.Key]; {
+		switch use := (part{name: c.variableOf(e)}); {
 		case !object.IsDataKey(e.Key):
 			c.Lost(nil, e, "The name of this variable cannot be a key of a config map. Add it to env.")
-		case set != nil && set.File == e.File && c.variables[e.Key] != nil: // .env is also the env_file
-			if v := c.declare(e.Key, e, draft.String); v.secret {
-				content(&f.secret, object.KindSecret).Put(e.Key, v.declared.Ref())
+		case c.variables[use.name] != nil || c.derived(use) != nil || value != "" && (c.isPrivateVariable(use.name) || isSecret(e.Key, value, true)):
+			if code, secret := c.code(use, e, draft.String); secret {
+				content(&f.secret, object.KindSecret).Put(e.Key, code)
 			} else {
-				content(&f.plain, object.KindConfigMap).Put(e.Key, v.declared.Ref())
+				content(&f.plain, object.KindConfigMap).Put(e.Key, code)
 			}
-		case value != "" && isSecret(e.Key, value, true):
-			content(&f.secret, object.KindSecret).Put(e.Key, c.SecretValue(e.Key, value).Ref())
 		default:
 			content(&f.plain, object.KindConfigMap).Put(e.Key, draft.Literal(value))
 		}
@@ -104,10 +122,10 @@ func (p *pod) environment(s *service) {
 			p.templates[e] = template{{name: e.Key}}
 		}
 		if gateway == "" && strings.Contains(e.Peek(), "host.docker.internal") {
-			p.Check(s.block, e, "host.docker.internal does not resolve in Berth. self.node_address is the address of the pod's node.")
+			p.Differs(s.block, e, "host.docker.internal does not resolve in Berth. self.node_address is the address of the pod's node.")
 		}
 		value := p.ConcealEnv(p.object, e.Key, p.secretText(e, p.object))
-		env = append(env, draft.Pair{Key: e.Key, Value: p.replaceAddresses(value, gateway)})
+		env = append(env, draft.Pair{Key: e.Key, Value: p.hide(e, s.Key+"_"+e.Key, p.replaceAddresses(value, gateway))})
 	}
 	s.block.Set("env", env)
 	if len(unset) > 0 {
@@ -133,7 +151,7 @@ func (p *pod) hostGateway(s *service) (name string) {
 			continue
 		}
 		name = host
-		p.Check(s.block, n, "%s does not resolve in Berth. In env, it is replaced by the address of the pod's node.", host)
+		p.Differs(s.block, n, "%s does not resolve in Berth. In env, it is replaced by the address of the pod's node.", host)
 		n.Done()
 	}
 	return name

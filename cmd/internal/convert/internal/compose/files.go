@@ -23,6 +23,7 @@ type files struct {
 	live       bool // it has files that a running program writes
 	executable bool
 	mentions   []draft.Mention
+	paths      []string // on the disk
 
 	// For a single file that is not on the disk, at says where it is named, and one of the others is set.
 	at       *input.Node
@@ -69,6 +70,7 @@ func readFiles(name string) (*files, error) {
 			return nil
 		}
 		key := filepath.Base(name)
+		f.paths = append(f.paths, name+strings.TrimPrefix(file, root))
 		if f.directory {
 			key = filepath.ToSlash(strings.TrimPrefix(file, root+string(filepath.Separator)))
 			// A container would not see what a link leads to outside the mount.
@@ -86,7 +88,7 @@ func readFiles(name string) (*files, error) {
 		data, err := os.ReadFile(file)
 		f.entries = append(f.entries, entry{key, data})
 		f.executable = f.executable || info.Mode()&0o100 != 0
-		f.secret = f.secret || holdsSecrets(key, data) || info.Mode().Perm()&0o044 == 0
+		f.secret = f.secret || holdsSecrets(key, data)
 		f.live = f.live || liveFile.MatchString(key)
 		return err
 	})
@@ -146,6 +148,7 @@ func (c *converter) contentOf(f *files) *draft.Content {
 	if f.content != nil {
 		return f.content
 	}
+	f.secret = f.secret || len(c.Privacy.Filter(c.Dir, f.paths)) > 0
 	var value draft.Expr
 	switch {
 	case f.missing != "":
@@ -153,12 +156,13 @@ func (c *converter) contentOf(f *files) *draft.Content {
 	case f.variable != "":
 		v := c.variable(f.variable, f.at)
 		v.required, v.fallbacks, v.secret = true, []string{""}, v.secret || f.secret && v.declared == nil
-		value, f.secret = c.declare(f.variable, f.at, draft.String).declared.Ref(), f.secret || v.secret
+		code, secret := c.code(part{name: f.variable}, f.at, draft.String)
+		value, f.secret = code, f.secret || secret
 	case c.templates[f.value] != nil:
-		value = c.read(f.value, func(_ string, code draft.Code) draft.Text {
+		value = c.hide(f.value, f.name, c.read(f.value, func(_ string, code draft.Code) draft.Text {
 			f.secret = true
 			return draft.Insert(code)
-		})
+		}))
 	}
 	f.value.Done()
 	kind := object.KindConfigMap
@@ -166,6 +170,7 @@ func (c *converter) contentOf(f *files) *draft.Content {
 		kind = object.KindSecret
 	}
 	f.content = c.Content(kind, c.Namespace, f.name)
+	f.content.Private, c.hidden[f.value] = c.Privacy.Has(f.value), true
 	for _, e := range f.entries {
 		if value != nil {
 			f.content.Put(e.key, value)

@@ -21,7 +21,7 @@ type origin struct {
 func originOf(n *input.Node) origin { return origin{n, n.Peek()} }
 
 // keyValueLists are the keys whose mappings may also be written as lists of NAME=VALUE.
-var keyValueLists = []string{"environment", "labels", "annotations", "sysctls"}
+var keyValueLists = []string{"environment", "labels", "annotations", "sysctls", "args"}
 
 // locate sets the project's root to the merged model. Each node gets the line that it comes from.
 // The model is compose-go's, which has no type for it.
@@ -52,6 +52,9 @@ type locator struct {
 func (l locator) add(parent *input.Node, key string, value any, from []origin) {
 	if list, ok := value.([]any); ok && slices.Contains(keyValueLists, key) {
 		value = asMapping(list)
+	}
+	if digits, ok := value.(string); ok && key == "mode" && digits != "" && onlyDigits(digits) != "" && slices.Contains([]string{"configs", "secrets"}, cmp.Or(parent.Parent, parent).Key) {
+		value = "0" + digits // Compose reads a string as an octal number.
 	}
 	kind, text := input.Scalar, ""
 	mapping, isMapping := value.(map[string]any)

@@ -34,7 +34,7 @@ func (p *pod) declareService() {
 
 func (p *pod) translateService() {
 	if p.address != nil {
-		p.Check(p.block, p.address, "Pods have no fixed addresses. In env, this one is replaced by the address of the service; replace it in files yourself.")
+		p.Differs(p.block, p.address, "Pods have no fixed addresses. In env, this one is replaced by the address of the service; replace it in files yourself.")
 		p.address.Done()
 	}
 	s := p.service
@@ -80,7 +80,7 @@ func (p *pod) servicePort(number int, protocol string) draft.Text {
 		if p.servicePorts == nil {
 			p.servicePorts = map[port]string{}
 		}
-		p.servicePorts[at] = p.servicePortNames.TakePort("", number, protocol)
+		p.servicePorts[at] = p.servicePortNames.TakePort(p.portName(number), number, protocol)
 		draft.SetPort(p.service.Add("port", p.servicePorts[at]), draft.Int(number), protocol)
 	}
 	return draft.Literal(p.servicePorts[at])
@@ -188,12 +188,15 @@ func (p *pod) publicRules() []*draft.Block {
 
 func (c *converter) networkSettings(n *input.Node) {
 	if n.Get("external").True() {
-		c.Check(nil, n, "The network %s is shared with other projects. Pods of other namespaces reach these services as NAME.%s.", n.Key, c.Namespace)
+		c.Differs(nil, n, "The network %s is shared with other projects. Pods of other namespaces reach these services as NAME.%s.", n.Key, c.Namespace)
 	}
 	n.Get("driver").OneOf("bridge", "overlay")
 	n.Get("enable_ipv6").OneOf("false")
-	n.Ignore("ipam", "attachable", "enable_ipv4") // the cluster has one range for all pods
-	if !strings.HasSuffix(n.Get("driver").Peek(), "vlan") {
-		n.Ignore("driver_opts")
+	n.Get("enable_ipv4").OneOf("true")
+	n.Get("ipam", "driver").OneOf("default")
+	if ranges := n.Get("ipam", "config"); ranges != nil {
+		c.Lost(nil, ranges, "Pods get their addresses from the cluster's range. Change the settings that name this one, such as trusted proxies.")
 	}
+	n.Ignore("attachable")
+	n.Get("driver_opts").Ignore("com.docker.network.bridge.name", "com.docker.network.driver.mtu")
 }

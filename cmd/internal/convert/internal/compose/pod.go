@@ -193,7 +193,7 @@ func (p *pod) placement() {
 // duration reads a duration. It is empty for none.
 func (c *converter) duration(n *input.Node) draft.Text {
 	if d, ok := c.readDuration(n); ok {
-		return draft.Duration(d)
+		return c.hideComputed(n, draft.Duration(d))
 	}
 	return ""
 }

@@ -24,8 +24,16 @@ func (p *pod) hasPort(number int, protocol string) bool {
 	return slices.ContainsFunc(p.ports, func(x port) bool { return x.number == number && x.protocol == protocol })
 }
 
+// portName returns a name for a port whose number is private, and "" for other ports.
+func (p *pod) portName(number int) string {
+	if p.privateWords.Find(strconv.Itoa(number)) != nil {
+		return "port"
+	}
+	return ""
+}
+
 func (p *pod) addPort(s *service, number int, protocol string, published bool) *draft.Block {
-	x := port{p.portNames.TakePort("", number, protocol), protocol, number, published}
+	x := port{p.portNames.TakePort(p.portName(number), number, protocol), protocol, number, published}
 	p.ports = append(p.ports, x)
 	return draft.SetPort(s.block.Add("port", x.label), draft.Int(number), protocol)
 }
@@ -51,7 +59,7 @@ func (p *pod) containerPorts(s *service) {
 			hostPort = nil
 			p.Check(s.block, n, "Port %d was bound to one address, so it is not published. Reach it with berth port-forward, or add host_port.", number)
 		case hostPort == nil:
-			p.Check(s.block, n, "Port %d had no fixed port of the host, so it is not published. Reach it with berth port-forward, or add host_port.", number)
+			p.Differs(s.block, n, "Port %d had no fixed port of the host, so it is not published. Reach it with berth port-forward, or add host_port.", number)
 		}
 		if hostPort == nil {
 			if !p.hasPort(number, protocol) {

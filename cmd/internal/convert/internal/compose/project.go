@@ -17,6 +17,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/sirupsen/logrus"
 
+	"github.com/berthdev/berth/cmd/internal/convert/internal/draft"
 	"github.com/berthdev/berth/cmd/internal/convert/internal/input"
 )
 
@@ -26,6 +27,7 @@ type Source struct {
 	Files    []File   // a later one overrides the earlier ones
 	EnvFiles []string // in place of .env
 	Profiles []string // those that are active by default
+	Privacy  *input.Privacy
 }
 
 // File is a parsed Compose file.
@@ -47,6 +49,11 @@ type project struct {
 	parsed   map[string]*File       // by path, with those of extends and include
 	included []*File
 	size     int
+
+	envLines     []*input.Node          // those that set variables of the project, in their order
+	written      map[*input.Node]string // the values of environment files before interpolation
+	tainted      map[*input.Node]bool   // the lines of environment files that use private variables
+	privateWords draft.Words
 
 	root      *input.Node
 	templates map[*input.Node]template // for the nodes below root whose source has variables
@@ -86,6 +93,7 @@ func under(dir, path string) string {
 // load reads and merges the project. The environment of the process has no influence on the result.
 func load(ctx context.Context, s Source) (*project, error) {
 	p := &project{Source: s, env: map[string]string{"PWD": "."}, envNodes: map[string]*input.Node{}, parsed: map[string]*File{}, templates: map[*input.Node]template{}}
+	p.written, p.tainted = map[*input.Node]string{}, map[*input.Node]bool{}
 	if err := p.readEnv(s.Dir, s.EnvFiles); err != nil {
 		return nil, err
 	}
@@ -106,6 +114,7 @@ func load(ctx context.Context, s Source) (*project, error) {
 		return nil, p.explain(err)
 	}
 	p.locate(model)
+	p.findPrivateWords()
 	return p, nil
 }
 
@@ -157,6 +166,7 @@ func (p *project) readEnv(dir string, files []string) error {
 		for _, v := range vars.Entries() {
 			if _, set := p.env[v.Key]; !set || own[v.Key] {
 				p.env[v.Key], p.envNodes[v.Key], own[v.Key] = v.Peek(), v, true
+				p.envLines = append(p.envLines, v)
 			}
 		}
 	}
@@ -224,6 +234,7 @@ func (p *project) open(from *File, name *input.Node, depth int) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.Privacy.Classify(p.Dir, map[string]string{path: parsed.Name})
 	f := &File{parsed, path}
 	return f, p.add(f, depth+1)
 }

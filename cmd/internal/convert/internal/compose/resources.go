@@ -23,7 +23,7 @@ func (c *converter) size(n *input.Node) draft.Text {
 	if n.Done(); bytes <= 0 {
 		return ""
 	}
-	return draft.Bytes(bytes)
+	return c.hideComputed(n, draft.Bytes(bytes))
 }
 
 // cpu reads a number of CPUs. It is empty for none.
@@ -35,7 +35,7 @@ func (c *converter) cpu(n *input.Node) draft.Text {
 	if n.Done(); cores == 0 {
 		return ""
 	}
-	return draft.Text(object.CPU(math.Round(cores * 1000)).String())
+	return c.hideComputed(n, draft.Text(object.CPU(math.Round(cores*1000)).String()))
 }
 
 func (p *pod) resources(s *service) {
@@ -47,7 +47,7 @@ func (p *pod) resources(s *service) {
 	limits.SetInt("pids", max(0, limited.Get("pids").IntOr(s.Get("pids_limit").IntOr(0))), 0)
 	for _, key := range []string{"memswap_limit", "mem_swappiness", "cpu_shares", "oom_score_adj"} {
 		if n := s.Get(key); n != nil {
-			p.Info(s.block, n, "%s is left out: Berth derives it from the requests and limits.", key)
+			p.Lost(s.block, n, "%s is left out: Berth derives it from the requests and limits.", key)
 		}
 	}
 	for _, n := range s.Get("ulimits").Entries() {
@@ -55,6 +55,9 @@ func (p *pod) resources(s *service) {
 		case !ok:
 		case n.Key == "nofile" && hard > 0:
 			limits.Set("open_files", draft.Int(hard))
+			if n.Get("soft").IntOr(hard) != hard {
+				p.Lost(s.block, n, "The soft limit of open files is raised to the hard limit.")
+			}
 			n.Done()
 		case n.Key == "memlock" && hard < 0:
 			limits.Set("locked_memory", draft.Text("unlimited"))
@@ -63,7 +66,7 @@ func (p *pod) resources(s *service) {
 			limits.Set("locked_memory", draft.Bytes(int64(hard)))
 			n.Done()
 		case n.Key == "nproc":
-			p.Info(s.block, n, "The limit nproc is left out. To limit the processes of the container, set pids.")
+			p.Lost(s.block, n, "The limit nproc is left out. To limit the processes of the container, set pids.")
 		default:
 			p.Lost(s.block, n, "The limit %s is not translated: Berth sets only nofile and memlock.", n.Key)
 		}

@@ -14,11 +14,12 @@ import (
 // service is a service of the project, which becomes a container.
 type service struct {
 	*input.Node
-	pod      *pod
-	block    *draft.Block
-	mounts   []*mount
-	envFiles []*envFile
-	awaited  bool // another service waits until it has completed
+	pod       *pod
+	block     *draft.Block
+	mounts    []*mount
+	envFiles  []*envFile
+	imageName string // see builtName
+	awaited   bool   // another service waits until it has completed
 }
 
 func (s *service) profiles() []string { return s.Get("profiles").Texts() }
@@ -143,11 +144,13 @@ func (c *converter) podsWhere(validName bool) []*pod {
 // enabled returns the condition under which a service with profiles runs, or nil.
 func (c *converter) enabled(s *service) draft.Expr {
 	var conditions []string
-	for _, profile := range s.profiles() {
-		if c.profiles == nil {
+	for _, n := range s.Get("profiles").Items() {
+		if c.profiles == nil && c.isPrivateVariable("COMPOSE_PROFILES") {
+			c.profiles = c.PrivateVariable("profiles", draft.StringSet, draft.Strings(c.Profiles))
+		} else if c.profiles == nil {
 			c.profiles = c.Variable("profiles", draft.StringSet, draft.Strings(c.Profiles))
 		}
-		conditions = append(conditions, string(draft.Call("contains", c.profiles.Ref(), draft.Literal(profile))))
+		conditions = append(conditions, string(draft.Call("contains", c.profiles.Ref(), c.hideComputed(n, draft.Literal(n.Text())))))
 	}
 	return draft.Code(strings.Join(conditions, " || "))
 }

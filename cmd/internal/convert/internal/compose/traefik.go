@@ -23,6 +23,10 @@ type traefik struct {
 	values  map[string]string
 	// guard is a setting that may restrict the access to all routes.
 	guard *input.Node
+
+	public   map[string]string // the host's port for each entry point that is published on all addresses
+	defaults []string          // the entry points of routers that name none
+	secure   []string          // the entry points with TLS
 }
 
 var traefikImage = regexp.MustCompile(`(^|/)traefik([:@]|$)`)
@@ -39,16 +43,20 @@ func (c *converter) replacedByIngress(n *input.Node) bool {
 			t.guard = at
 		}
 	}
-	for _, arg := range n.Get("command").Items() {
-		for word := range strings.FieldsSeq(arg.Peek()) {
-			name, value, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
-			set(strings.ToLower(name), value, arg)
+	flag := ""
+	for _, arg := range slices.Concat(n.Get("entrypoint").Items(), n.Get("command").Items()) {
+		for word := range strings.FieldsSeq(strings.NewReplacer(`"`, "", "'", "").Replace(arg.Peek())) {
+			if strings.HasPrefix(word, "-") { // Any other word is the value of the flag before it.
+				flag, word, _ = strings.Cut(strings.TrimLeft(word, "-"), "=")
+			}
+			set(strings.ToLower(flag), word, arg)
 		}
 	}
 	for _, e := range n.Get("environment").Entries() {
 		set(strings.ReplaceAll(strings.TrimPrefix(strings.ToLower(e.Key), "traefik_"), "_", "."), e.Peek(), e)
 	}
 	for _, v := range volumes {
+		c.readStaticFile(t, v)
 		source := v.Get("source").Peek()
 		if _, err := os.Stat(under(c.Dir, source)); err != nil || !strings.HasPrefix(source, ".") || strings.Contains(source, "acme") || strings.Contains(source, "letsencrypt") {
 			continue
@@ -59,9 +67,14 @@ func (c *converter) replacedByIngress(n *input.Node) bool {
 		}
 		c.Lost(nil, v, "The files of Traefik in %s are not translated. Declare their routes and certificates as ingresses.", source)
 	}
-	for _, p := range n.Get("ports").Items() {
-		if ip := p.Get("host_ip").Peek(); ip != "" && ip != "0.0.0.0" && ip != "::" && slices.Contains([]string{"80", "443"}, p.Get("target").Peek()) {
-			t.guard = p
+	c.findEntryPoints(t, n)
+	t.guard = cmp.Or(t.guard, n.Get("configs"), n.Get("env_file"), t.options["providers.docker.constraints"])
+	if c.proxy != nil || !c.active(&service{Node: n}) { // It is not known which proxy serves a router, if any.
+		t.guard = n
+	}
+	for _, label := range n.Get("labels").Entries() {
+		if routerRule.MatchString(label.Key) {
+			c.Lost(nil, label, "The routers of Traefik itself, such as that of its dashboard, are not translated.")
 		}
 	}
 	c.proxy = t
@@ -88,7 +101,7 @@ var routerRule = regexp.MustCompile(`(?i)^traefik\.http\.routers\.([^.]+)\.rule$
 
 // routed reports whether Traefik sends requests to the pod.
 func (p *pod) routed() bool {
-	enabled := p.proxy == nil || p.proxy.values["providers.docker.exposedbydefault"] != "false"
+	enabled := p.proxy == nil || !strings.EqualFold(p.proxy.values["providers.docker.exposedbydefault"], "false")
 	rules := false
 	for _, n := range p.traefikLabels() {
 		if rules = rules || routerRule.MatchString(n.Key); n.Key == "traefik.enable" {
@@ -146,7 +159,14 @@ type route struct {
 
 func (r route) secure() bool {
 	tls := r.router.at("tls")
-	return tls.label.Peek() == "true" || len(tls.children) > 0
+	proxy := r.pod.proxy
+	return tls.label.Peek() == "true" || len(tls.children) > 0 ||
+		slices.ContainsFunc(proxy.entryPoints(r.router), func(name string) bool { return slices.Contains(proxy.secure, name) })
+}
+
+// entry returns the label that decides on the route's entry points.
+func (r route) entry() *input.Node {
+	return cmp.Or(r.router.at("entrypoints").label, r.router.at("rule").label)
 }
 
 // ingresses translates the routers of all services.
@@ -190,7 +210,10 @@ func (c *converter) ingresses() {
 	}
 	for i, r := range routes {
 		// Without the protected route, another one of its host could serve its paths.
-		if guard := cmp.Or(open[r.host], r.pod.lostRule); guard != nil {
+		if len(c.proxy.entryPoints(r.router)) == 0 {
+			made[i].Set("enabled", draft.False)
+			c.Lost(made[i].Block, r.entry(), "The project does not show that an entry point of this router is published on all addresses, so the ingress is disabled. Enable it if everyone may reach it.")
+		} else if guard := cmp.Or(open[r.host], r.pod.lostRule); guard != nil {
 			made[i].Set("enabled", draft.False)
 			c.Lost(made[i].Block, guard, "This may restrict access to the host and is not translated, so the ingress is disabled. Protect the application in another way before you enable it.")
 		}
@@ -213,12 +236,30 @@ func (p *pod) routes() []route {
 			continue
 		}
 		found, ok := parseRule(string(p.text(rule)))
+		if slices.ContainsFunc(found, func(r route) bool { _, constant := r.path.Constant(); return !constant }) {
+			// A path is a label, so it gets the current values of its variables.
+			p.kept[rule], p.hidden[rule] = false, false
+			current, _ := parseRule(string(draft.Literal(p.known(rule).Peek())))
+			if ok = len(current) == len(found); !ok {
+				found = nil
+			}
+			for i := range found {
+				found[i].path = current[i].path
+			}
+		} else if !ok && p.known(rule) != nil { // A variable may have whole matchers.
+			p.kept[rule], p.hidden[rule] = false, false
+			found, ok = parseRule(string(draft.Literal(rule.Peek())))
+		}
 		if !ok {
 			if routers.at(name, "middlewares").label != nil {
 				p.lostRule = rule
 			}
 			routers.at(name).done()
-			p.Lost(p.object.Block, rule, "The router %s is not translated: an ingress matches only hosts and paths.", name)
+			reason := "an ingress matches only hosts and paths"
+			if p.known(rule) == nil {
+				reason = "a variable of its rule has no value"
+			}
+			p.Lost(p.object.Block, rule, "The router %s is not translated: %s.", name, reason)
 		}
 		for _, r := range found {
 			r.pod, r.name, r.router = p, name, routers.at(name)
@@ -250,9 +291,6 @@ func parseRule(rule string) ([]route, bool) {
 		}
 		for _, host := range hosts {
 			for i, path := range paths {
-				if _, constant := path.Constant(); !constant {
-					return nil, false
-				}
 				out = append(out, route{host: host, path: path, exact: i < len(found["Path"])})
 			}
 		}
@@ -263,7 +301,7 @@ func parseRule(rule string) ([]route, bool) {
 // ingress translates a route. guard is a setting that may restrict access and has no translation.
 func (c *converter) ingress(r route, middlewares *labelTree) (o *draft.Object, guard *input.Node) {
 	p := r.pod
-	o = c.Declare(object.KindIngress, c.Namespace, strings.TrimSuffix(strings.TrimSuffix(r.name, "-https"), "-http"))
+	o = c.Declare(object.KindIngress, c.Namespace, strings.TrimSuffix(strings.TrimSuffix(c.publicName(r.name, p.object.Name), "-https"), "-http"))
 	o.Set("enabled", c.enabled(p.main)).Set("host", r.host)
 	if r.secure() && r.host != "" {
 		resolver := r.router.at("tls", "certresolver").label
@@ -293,8 +331,14 @@ func (c *converter) ingress(r route, middlewares *labelTree) (o *draft.Object, g
 		}
 	}
 	guard = cmp.Or(guard, r.router.at("tls", "options").label)
-	if entry := r.router.at("entrypoints").label; draft.IsPrivate(entry.Peek()) {
-		guard = cmp.Or(guard, entry)
+	entries := c.proxy.entryPoints(r.router)
+	if len(entries) == 0 {
+		guard = cmp.Or(guard, r.entry())
+	}
+	for _, name := range entries {
+		if port := c.proxy.public[name]; port != "80" && port != "443" {
+			c.Differs(o.Block, r.entry(), "The route was served on port %s, and an ingress uses the ports 80 and 443.", port)
+		}
 	}
 	if c.proxy != nil {
 		guard = cmp.Or(guard, c.proxy.guard)
@@ -317,7 +361,7 @@ func (c *converter) backend(b *draft.Block, r route) {
 		number = p.ports[0].number
 	} else if err != nil {
 		number = 80
-		c.Check(b, r.router.at("rule").label, "Traefik took the port from the image. Correct it in the service if it is not 80.")
+		c.Differs(b, r.router.at("rule").label, "Traefik took the port from the image. Correct it in the service if it is not 80.")
 	}
 	b.Set("service", p.service.Ref("name")).Set("port", p.servicePort(number, "tcp"))
 	if scheme := server.at("scheme").label; scheme.OneOf("https", "h2c") {

@@ -18,6 +18,7 @@ type variable struct {
 	required  bool     // a use has no fallback
 	mandatory bool     // a use fails without a value
 	secret    bool
+	private   bool // a private file has a fallback for it
 }
 
 // findVariables collects the uses of all variables, which together decide on their defaults.
@@ -27,7 +28,7 @@ func (c *converter) findVariables() {
 			doc.Walk(func(n *input.Node) {
 				if strings.Contains(n.Peek(), "$") {
 					t, _ := parseTemplate(n.Peek())
-					c.noteUses(t, n)
+					c.noteUses(t, n, true)
 				}
 			})
 		}
@@ -41,7 +42,8 @@ func (c *converter) variable(name string, at *input.Node) *variable {
 	return c.variables[name]
 }
 
-func (c *converter) noteUses(t template, at *input.Node) {
+// noteUses records the variables of a template. evaluated is false for an operand that does not apply now.
+func (c *converter) noteUses(t template, at *input.Node, evaluated bool) {
 	for i, p := range t {
 		if p.name == "" {
 			continue
@@ -54,7 +56,8 @@ func (c *converter) noteUses(t template, at *input.Node) {
 		if !slices.Contains(v.fallbacks, fallback) && len(v.fallbacks) < 2 {
 			v.fallbacks = append(v.fallbacks, fallback)
 		}
-		v.required, v.mandatory = v.required || p.operator == "", v.mandatory || p.is('?')
+		v.required, v.mandatory = v.required || evaluated && p.operator == "", v.mandatory || evaluated && p.is('?')
+		v.private = v.private || fallback != "" && c.Privacy.Has(at)
 		// It is a secret if it is all of a secret's value, or stands where a text has its password.
 		before, after := "", ""
 		if i > 0 {
@@ -70,7 +73,7 @@ func (c *converter) noteUses(t template, at *input.Node) {
 		value, known := p.evaluate(c.lookup)
 		v.secret = v.secret || len(t) <= 2 && isSecret(key, value, known) ||
 			strings.HasSuffix(before, ":") && strings.HasPrefix(after, "@") && !strings.HasPrefix(after, "@sha256:")
-		c.noteUses(p.operand, at)
+		c.noteUses(p.operand, at, evaluated && p.is('+') == (c.env[p.name] != ""))
 	}
 }
 
@@ -103,6 +106,11 @@ func (c *converter) declare(name string, at *input.Node, valueType draft.Code) *
 		return v
 	}
 	value, known := c.value(name)
+	withValue := c.Variable
+	if v.private || c.isPrivateVariable(name) {
+		withValue = c.PrivateVariable
+	}
+	name = unscoped(name)
 	v.secret = v.secret || isSecret(name, value, known)
 	switch number, err := strconv.Atoi(value); {
 	case !known:
@@ -110,9 +118,9 @@ func (c *converter) declare(name string, at *input.Node, valueType draft.Code) *
 	case v.secret:
 		v.declared = c.SecretVariable(name, value)
 	case valueType == draft.Number && err == nil && strconv.Itoa(number) == value:
-		v.declared = c.Variable(name, draft.Number, draft.Int(number))
+		v.declared = withValue(name, draft.Number, draft.Int(number))
 	default:
-		v.declared = c.Variable(name, draft.String, draft.Literal(value))
+		v.declared = withValue(name, draft.String, draft.Literal(value))
 	}
 	return v
 }
@@ -120,7 +128,18 @@ func (c *converter) declare(name string, at *input.Node, valueType draft.Code) *
 // code returns the expression for one use of a variable, and whether its value is secret.
 func (c *converter) code(p part, at *input.Node, valueType draft.Code) (code draft.Code, secret bool) {
 	if p.name == "PWD" || p.name == "COMPOSE_PROJECT_NAME" {
-		return draft.Literal(c.env[p.name]).Code(), false
+		if c.privateWords.Find(c.env[p.name]) == nil {
+			return draft.Literal(c.env[p.name]).Code(), false
+		}
+		c.variable(p.name, at).private = true
+	}
+	conceal := func(_ string, code draft.Code) draft.Text {
+		secret = true
+		return draft.Insert(code)
+	}
+	if line := c.derived(p); line != nil {
+		code = c.expand(line, conceal).Code()
+		return code, secret
 	}
 	v := c.declare(p.name, at, valueType)
 	ref := v.declared.Ref()
@@ -130,10 +149,11 @@ func (c *converter) code(p part, at *input.Node, valueType draft.Code) (code dra
 		return ref, v.secret
 	}
 	secret = v.secret
-	operand := c.textOf(p.operand, at, func(_ string, code draft.Code) draft.Text {
-		secret = true
-		return draft.Insert(code)
-	}).Code()
+	text := c.textOf(p.operand, at, conceal)
+	if c.Privacy.Has(at) {
+		text = c.Hide(unscoped(p.name)+"_operand", text)
+	}
+	operand := text.Code()
 	if p.is('+') {
 		return "(" + ref + ` != "" ? ` + operand + ` : "")`, secret
 	}
@@ -146,8 +166,10 @@ func (c *converter) textOf(t template, at *input.Node, conceal func(name string,
 	for _, p := range t {
 		if p.name == "" {
 			out.WriteString(string(draft.Literal(p.literal)))
+		} else if line := c.derived(p); line != nil {
+			out.WriteString(string(c.expand(line, conceal)))
 		} else if code, secret := c.code(p, at, draft.String); secret {
-			out.WriteString(string(conceal(p.name, code)))
+			out.WriteString(string(conceal(unscoped(p.name), code)))
 		} else {
 			out.WriteString(string(draft.Insert(code)))
 		}
@@ -160,7 +182,7 @@ func (c *converter) read(n *input.Node, conceal func(name string, value draft.Co
 	if t, value := c.templates[n], n.Text(); t == nil {
 		return draft.Literal(value)
 	}
-	c.kept[n] = true
+	c.kept[n], c.hidden[n] = true, !c.Privacy.Has(n)
 	return c.textOf(c.templates[n], n, conceal)
 }
 

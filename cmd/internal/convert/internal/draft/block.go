@@ -11,8 +11,34 @@ type Block struct {
 
 	attributes Map
 	blocks     []*Block
-	comments   []string
+	comments   []comment
 	optional   bool // it is left out while it is empty
+}
+
+// comment is a text above a block.
+type comment struct {
+	place, text string
+	commands    []string // They follow the text, and are not wrapped.
+	quoted      string   // the parts that come from the input
+}
+
+func (c comment) write(out *strings.Builder, indent string) {
+	writeComment(out, indent, c.place+" "+c.text)
+	for _, command := range c.commands {
+		out.WriteString(indent + "#   " + command + "\n")
+	}
+}
+
+// SetLabel gives a complete nested block a label with expressions, by making it a dynamic block.
+func (b *Block) SetLabel(label Text) {
+	content := &Block{Type: "content", attributes: b.attributes, blocks: b.blocks}
+	*b = Block{Type: "dynamic", Label: b.Type, comments: b.comments, blocks: []*Block{content}}
+	b.Set("for_each", List{label}).Set("labels", List{Code(b.Label + ".value")})
+}
+
+// Remove removes a nested block.
+func (b *Block) Remove(nested *Block) {
+	b.blocks = slices.DeleteFunc(b.blocks, func(c *Block) bool { return c == nested })
 }
 
 // Set gives an attribute a value. An empty string, list or map sets nothing.
@@ -80,7 +106,7 @@ func (b *Block) omitted() bool {
 // write appends the block with its comments, and reports whether that is a single line.
 func (b *Block) write(out *strings.Builder, indent string) (short bool) {
 	for _, c := range b.comments {
-		writeComment(out, indent, c)
+		c.write(out, indent)
 	}
 	out.WriteString(indent + b.Type)
 	if b.Label != "" {

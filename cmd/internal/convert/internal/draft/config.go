@@ -28,6 +28,7 @@ type Config struct {
 	paths     map[string]bool // of the files and their directories, in lower case
 	notes     []Note
 	needs     needs
+	withheld  bool // see Withhold
 }
 
 type scope struct {
@@ -94,7 +95,7 @@ func (c *Config) Place(o *Object) *Object {
 type File struct {
 	Path    string // relative, with slashes
 	Data    []byte
-	Private bool // only its owner may read it
+	Private bool // only its owner may read it, and git must ignore it
 }
 
 // FilesDir has the files that config maps read.
@@ -125,7 +126,7 @@ func (c *Config) Rest(b *Block, n *input.Node) {
 func (c *Config) CheckStrings(b *Block, n *input.Node) {
 	n.Walk(func(s *input.Node) {
 		if !norm.NFC.IsNormalString(s.Peek()) && s.Parent.Key != "data" && s.Parent.Key != "stringData" {
-			c.Check(b, s, "%s has combining characters, which HCL composes (NFC). If its exact bytes matter, read it with file().", s.Path())
+			c.Differs(b, s, "%s has combining characters, which HCL composes (NFC). If its exact bytes matter, read it with file().", s.Path())
 		}
 	})
 }

@@ -15,6 +15,9 @@ import (
 // Content is a config map or secret with the values that it has so far.
 type Content struct {
 	*Object
+	// Private says that the values come from a private file.
+	Private bool
+
 	c            *Config
 	data, binary Map
 	values       map[string]Expr
@@ -72,13 +75,18 @@ func (x *Content) PutBytes(key string, value []byte, isFile bool) {
 		switch {
 		case text == "":
 			x.Put(key, Code(`""`))
-		case inline && IsSecret(key, text):
-			x.Put(key, x.c.SecretValue(name, text).Ref())
 		case inline:
 			x.Put(key, x.c.SecretVariable(name, text).Ref())
 		default:
 			x.putBinary(key, x.c.SecretVariable(name+"_base64", encoded).Ref())
 		}
+		return
+	}
+	if x.Private && inline {
+		x.Put(key, x.c.Hide(x.Name+"_"+key, Literal(text)))
+		return
+	} else if x.Private {
+		x.putBinary(key, x.c.Hide(x.Name+"_"+key+"_base64", Literal(encoded)))
 		return
 	}
 	if isFile || !inline || strings.Contains(strings.TrimSuffix(text, "\n"), "\n") {

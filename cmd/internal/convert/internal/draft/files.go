@@ -17,7 +17,7 @@ func (c *Config) Files(source string) []File {
 	var main, variables, secrets strings.Builder
 	writeComment(&main, "", "Converted from "+printable(source)+" by berth convert.")
 	for _, note := range c.header.comments {
-		writeComment(&main, "", note)
+		note.write(&main, "")
 	}
 	main.WriteByte('\n')
 	settings := (&Block{Type: "berth"}).Set("stack", Literal(c.Stack)).Set("namespace", Literal(c.Namespace))
@@ -39,10 +39,14 @@ func (c *Config) Files(source string) []File {
 		out = append(out, File{Path: VariablesFile, Data: []byte(variables.String())})
 	}
 	if secrets.Len() > 0 {
-		const warning = "# Do not commit this file. To keep a value in git, replace it with the output of berth secret encrypt.\n"
+		const warning = "# Do not commit this file. To keep a sensitive value in git, replace it with the output of berth secret encrypt.\n"
 		out = append(out, File{Path: SecretsFile, Data: []byte(warning + secrets.String()), Private: true})
 	}
-	return append(append(out, File{Path: TestFile, Data: []byte(c.testFile())}), c.files...)
+	out = append(append(out, File{Path: TestFile, Data: []byte(c.testFile()), Private: c.needs.private}), c.files...)
+	for i := range out {
+		out[i].Private = out[i].Private || c.withheld
+	}
+	return out
 }
 
 // IsHCL reports whether the file is one of those that Files generates in HCL.

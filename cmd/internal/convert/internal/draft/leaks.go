@@ -2,6 +2,8 @@ package draft
 
 import (
 	"bytes"
+	"fmt"
+	"path"
 	"regexp"
 	"strings"
 )
@@ -17,7 +19,8 @@ var (
 	hints = []string{"pass", "secret", "token", "key", "auth", "redis-cli", "curl", "mysql", "slack"}
 )
 
-// CheckLeaks reports the lines of the files that are meant for git and seem to have a password. These notes
+// CheckLeaks reports the lines that are meant for git and seem to have a password, with one note for each
+// file of HCL or config map. These notes
 // are about the result, so they are not comments in it.
 func (c *Config) CheckLeaks(files []File) {
 	known := map[string]bool{}
@@ -27,14 +30,27 @@ func (c *Config) CheckLeaks(files []File) {
 			known[string(t)] = true
 		}
 	}
+	var groups []string
+	found := map[string][]Note{}
 	for _, f := range files {
-		number := 0
+		elements := strings.Split(f.Path, "/")
+		group, number := path.Join(elements[:min(len(elements), 2)]...), 0
 		for line := range bytes.Lines(f.Data) {
 			if number++; !f.Private && leaks(strings.TrimSpace(string(line)), known) {
-				c.notes = append(c.notes, Note{Kind: Check, File: f.Path, Line: number,
-					Message: "This line of the result seems to have a password. If it does, move it to a secret before you commit the file."})
+				if found[group] == nil {
+					groups = append(groups, group)
+				}
+				found[group] = append(found[group], Note{Kind: Check, File: f.Path, Line: number})
 			}
 		}
+	}
+	for _, group := range groups {
+		n := found[group][0]
+		n.Message = "This line of the result seems to have a password. If it does, move it to a secret before you commit the file."
+		if count := len(found[group]); count > 1 {
+			n.Message += fmt.Sprintf(" There are %d such lines in %s.", count, group)
+		}
+		c.notes = append(c.notes, n)
 	}
 }
 

@@ -34,33 +34,49 @@ type Note struct {
 	// Variable and Type describe the variable in a note of the kind Value.
 	Variable string `json:"variable,omitempty"`
 	Type     string `json:"type,omitempty"`
+	// Commands are lines for a POSIX shell that do what the message asks for.
+	Commands []string `json:"commands,omitempty"`
 }
 
 // Lost reports behavior that the configuration lacks. Like the other notes, it becomes a comment above
 // the block, or at the top of the file if that is nil, and it marks the node as read.
 func (c *Config) Lost(b *Block, at *input.Node, message string, args ...any) {
-	c.note(Lost, b, at, fmt.Sprintf(message, args...))
+	c.note(Lost, b, at, message, args...)
 	at.Done()
+}
+
+// Differs reports a translation whose difference an application could notice. That is a loss, but the node
+// is not marked as read.
+func (c *Config) Differs(b *Block, at *input.Node, message string, args ...any) {
+	c.note(Lost, b, at, message, args...)
+}
+
+// Instruct reports commands that the user has to run. They must be printable.
+func (c *Config) Instruct(b *Block, at *input.Node, message string, commands ...string) {
+	c.Check(b, at, "%s", message)
+	last := &b.comments[len(b.comments)-1]
+	c.notes[len(c.notes)-1].Commands, last.commands, last.quoted = commands, commands, strings.Join(commands, " ")
 }
 
 // Check reports a translation that the user should look at. It does not mark the node as read.
 func (c *Config) Check(b *Block, at *input.Node, message string, args ...any) {
-	c.note(Check, b, at, fmt.Sprintf(message, args...))
+	c.note(Check, b, at, message, args...)
 }
 
 // Info reports something that is left out without a loss, and marks the node as read.
 func (c *Config) Info(b *Block, at *input.Node, message string, args ...any) {
-	c.note(Info, b, at, fmt.Sprintf(message, args...))
+	c.note(Info, b, at, message, args...)
 	at.Done()
 }
 
-func (c *Config) note(kind NoteKind, b *Block, at *input.Node, message string) {
-	n := Note{Kind: kind, File: at.File, Line: at.Line, Path: at.Path(), Message: printable(message)}
+func (c *Config) note(kind NoteKind, b *Block, at *input.Node, message string, args ...any) {
+	n := Note{Kind: kind, File: at.File, Line: at.Line, Path: at.Path(), Message: printable(fmt.Sprintf(message, args...))}
 	c.notes = append(c.notes, n)
 	if b == nil {
 		b = &c.header
 	}
-	b.comments = append(b.comments, fmt.Sprintf("%s %s:%d: %s", strings.ToUpper(string(kind)), printable(n.File), n.Line, n.Message))
+	place := fmt.Sprintf("%s %s:%d:", strings.ToUpper(string(kind)), printable(n.File), n.Line)
+	b.comments = append(b.comments, comment{place: place, text: n.Message, quoted: fmt.Sprintln(args...)})
 }
 
 // printable keeps a text of the input from ending a comment or controlling a terminal.
@@ -76,9 +92,10 @@ func printable(s string) string {
 // Notes returns the notes by importance and place, each once.
 func (c *Config) Notes() []Note {
 	out := slices.Clone(c.notes)
-	slices.SortFunc(out, func(a, b Note) int {
+	compare := func(a, b Note) int {
 		return cmp.Or(slices.Index(NoteKinds, a.Kind)-slices.Index(NoteKinds, b.Kind), cmp.Compare(a.File, b.File), a.Line-b.Line,
 			cmp.Compare(a.Message, b.Message), cmp.Compare(a.Path, b.Path))
-	})
-	return slices.Compact(out)
+	}
+	slices.SortFunc(out, compare)
+	return slices.CompactFunc(out, func(a, b Note) bool { return compare(a, b) == 0 })
 }

@@ -7,11 +7,10 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// secrets remembers what has been moved into secrets, so that each value is stored once.
+// secrets remembers what has been moved into secrets, so that each variable is stored once.
 type secrets struct {
-	byValue map[string]*Variable
-	stored  map[storedKey]Code
-	byName  map[storedKey]*ownSecret
+	stored map[storedKey]Code
+	byName map[storedKey]*ownSecret
 }
 
 type storedKey struct {
@@ -27,7 +26,7 @@ type ownSecret struct {
 }
 
 var (
-	secretName = regexp.MustCompile(`(?i)passw(or)?d|passphrase|secret|token|credential|apikey|authkey|(^|[_.-])(pass|pwd|pw|key|salt|cookie|dsn)$|(api|private|access|encryption)[_.-]key`)
+	secretName = regexp.MustCompile(`(?i)passw(or)?d|passphrase|secret|token|credential|apikey|authkey|(^|[_.-])((db|admin|root|smtp|user)?pass|pwd|pw|keys?|pat|salt|cookie|dsn)$|(api|private|access|encryption)[_.-]key`)
 	// plainName matches names that only describe a secret, such as DB_PASSWORD_FILE.
 	plainName = regexp.MustCompile(`(?i)^(old)?pwd$|public|[_.-](file|path|dir|name|length|size|ttl|timeout|lifetime|minutes|hours|days|seconds|type|url|uri|header|enabled?|interval|expiry|expiration)$`)
 	// plainValue matches the values of switches, and absolute paths with an extension.
@@ -36,7 +35,7 @@ var (
 	secretFlag = `--?(?:(?:[a-mo-z]|n[a-np-z])[\w.-]*)?(?:password|passwd|requirepass|masterauth|secret|token)`
 	// embedded matches passwords inside a text: in a URL, a connection string or a command line. Its last
 	// group that matches is the password.
-	embedded  = regexp.MustCompile(`(?i)://[^/\s:@]*:([^/\s@$]+)@|(?:^|\s)` + secretFlag + `(?:=|\s+)["']?([^\s"'$;&|<>(` + "`" + `-][^\s"';&|]*)|\b(?:password|pwd)=([^\s"'$;&]+)`)
+	embedded  = regexp.MustCompile(`(?i)://[^/\s:@]*:([^/\s@$][^/\s@]*)@|\w:([^/\s@$][^\s@]*)@tcp\(|(?:^|\s)` + secretFlag + `(?:=|\s+)["']?([^\s"'$;&|<>(` + "`" + `-][^\s"';&|]*)|\b(?:password|pwd)=([^\s"'$;&]+)`)
 	flagAlone = regexp.MustCompile(`(?i)^` + secretFlag + `$`)
 )
 
@@ -59,19 +58,6 @@ func HasPrivateKey(text string) bool {
 // HasPassword reports whether a text contains a password, as a URL or a command line may.
 func HasPassword(text string) bool {
 	return strings.ContainsAny(text, "@=-") && embedded.MatchString(text)
-}
-
-// SecretValue returns the sensitive variable that has a value. Equal values share one variable.
-func (c *Config) SecretValue(name, value string) *Variable {
-	if c.secrets.byValue == nil {
-		c.secrets.byValue = map[string]*Variable{}
-	}
-	v := c.secrets.byValue[value]
-	if v == nil {
-		v = c.SecretVariable(name, value)
-		c.secrets.byValue[value] = v
-	}
-	return v
 }
 
 // Store puts a sensitive expression into a secret, because containers can refer to secrets but not to
@@ -108,7 +94,7 @@ func (c *Config) conceal(owner *Object, name, value string) Text {
 	if c.varNames.Has(variableName(name)) || !strings.ContainsAny(name, "_.-") {
 		variable = owner.Name + "_" + name
 	}
-	return c.Store(owner, variable, c.SecretValue(variable, value).Ref())
+	return c.Store(owner, variable, c.SecretVariable(variable, value).Ref())
 }
 
 // ConcealEnv returns the value of an environment variable with references in place of its passwords.
@@ -148,7 +134,7 @@ func (c *Config) concealEmbedded(owner *Object, t Text) Text {
 	var out strings.Builder
 	done := 0
 	for _, m := range embedded.FindAllStringSubmatchIndex(string(t), -1) {
-		start, end := max(m[2], m[4], m[6]), max(m[3], m[5], m[7])
+		start, end := max(m[2], m[4], m[6], m[8]), max(m[3], m[5], m[7], m[9])
 		if password := string(t[start:end]); !strings.Contains(password, "\x00") && !plainValue.MatchString(password) {
 			out.WriteString(string(t[done:start] + c.conceal(owner, "password", password)))
 			done = end

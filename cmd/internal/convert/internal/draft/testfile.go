@@ -15,6 +15,7 @@ type needs struct {
 	devices []string
 	most    int // replicas of the largest workload
 	pods    int
+	private bool // they have values of a private file
 }
 
 // NeedPods records a workload's replicas, and the attributes that its nodes must have.
@@ -65,7 +66,7 @@ func (c *Config) testFile() string {
 		return (&Block{Type: "node", Label: name}).Set("cpu", Int(64)).Set("memory", Text("256Gi")).Set("devices", devices)
 	}
 	blocks := []*Block{node("node").Set("count", Int(count))}
-	blocks[0].comments = []string{"These nodes are large enough for all pods. Describe your own nodes to see whether the pods fit on them."}
+	blocks[0].comments = []comment{{text: "These nodes are large enough for all pods. Describe your own nodes to see whether the pods fit on them."}}
 	var names Names
 	for i, g := range n.groups {
 		b, name := node("special"+strconv.Itoa(i+1)), ""

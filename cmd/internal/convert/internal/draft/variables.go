@@ -44,7 +44,7 @@ func (c *Config) SecretVariable(name, value string) *Variable {
 func (c *Config) Ask(name string, valueType Code, sensitive bool, at *input.Node, what string, args ...any) *Variable {
 	v := c.declareVariable(name, valueType)
 	v.block.SetIf("sensitive", sensitive)
-	c.note(Value, v.block, at, fmt.Sprintf("The variable %s needs a value: %s.", v.Name, fmt.Sprintf(what, args...)))
+	c.note(Value, v.block, at, "The variable %s needs a value: %s.", v.Name, fmt.Sprintf(what, args...))
 	last := &c.notes[len(c.notes)-1]
 	last.Variable, last.Type = v.Name, string(valueType)
 	return v

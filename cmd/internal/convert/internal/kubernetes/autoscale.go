@@ -176,7 +176,7 @@ func (s *scaler) target(at *input.Node, resource string, utilization int, value 
 	case value != nil:
 		s.Info(b, value, "The %s target of %s is now a percentage of the pod's request, so it changes with the request.", resource, value.Peek())
 	case incomplete:
-		s.Check(b, at, "A container has no %s request. Kubernetes ignores the target then, but Berth applies it, and counts the usage of that container too.", resource)
+		s.Differs(b, at, "A container has no %s request. Kubernetes ignores the target then, but Berth applies it, and counts the usage of that container too.", resource)
 	case ofPod > ofRunning:
 		s.Info(b, at, "The %s target is a lower percentage for the same usage, because an init container raises the pod's request.", resource)
 	}

@@ -48,9 +48,10 @@ func (p *pod) container(blockType string, n *input.Node) (*draft.Block, error) {
 	if blockType == "container" {
 		p.probes(b, n, names, env)
 	}
-	n.Ignore("terminationMessagePath", "terminationMessagePolicy", "resizePolicy", "stdin", "stdinOnce")
+	n.Ignore("terminationMessagePath", "terminationMessagePolicy", "resizePolicy", "stdinOnce")
+	n.Get("stdin").OneOf("false")
 	if n.Get("tty").True() {
-		p.Check(b, n.Get("tty"), "Containers have no terminal. A shell without a command exits immediately.")
+		p.Differs(b, n.Get("tty"), "Containers have no terminal. A shell without a command exits immediately.")
 	}
 	p.Rest(b, n)
 	return b, nil
@@ -93,7 +94,7 @@ func (p *pod) security(b *draft.Block, own *input.Node) {
 		b.Set("user", draft.Text(strconv.Itoa(user)))
 	case hasGroup:
 		p.groups = append(p.groups, group)
-		p.Check(b, setting("runAsGroup"), "Berth sets a primary group only together with a user, so group %d is a supplementary one.", group)
+		p.Differs(b, setting("runAsGroup"), "Berth sets a primary group only together with a user, so group %d is a supplementary one.", group)
 	}
 	setting("runAsNonRoot").Done() // it only refuses images whose user is root
 	b.SetIf("read_only_root", own.Get("readOnlyRootFilesystem").True())

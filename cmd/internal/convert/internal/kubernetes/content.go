@@ -51,6 +51,7 @@ func (c *converter) newContent(of id, at *input.Node) *content {
 func (c *converter) declareContent(m *manifest) {
 	x := c.newContent(m.id, m.Node)
 	c.adopt(x.Object, m)
+	x.Private = c.privacy.Has(m.Node)
 	m.Ignore("type", "immutable")
 	if m.Get("sops") != nil {
 		x.absent = true
@@ -83,22 +84,22 @@ func (c *converter) content(kind, namespace string, name *input.Node, optional b
 	if x := c.contents[of]; x != nil || name == nil {
 		return x
 	}
-	supplied := suppliedKeys(c.named[of])
+	supplied, more := suppliedKeys(c.named[of])
 	if optional && len(c.named[of]) == 0 {
 		c.Info(nil, name, "The optional %s %s is not in the input, so it is left out.", kind, of.name)
 		return nil
 	}
 	x := c.newContent(of, name)
-	x.absent = len(supplied) == 0
+	x.absent = len(supplied) == 0 || more
 	for _, key := range supplied {
 		x.add(key, nil)
 	}
 	return x
 }
 
-// suppliedKeys returns the keys of the secret that an operator would create.
-func suppliedKeys(suppliers []*manifest) []string {
-	var keys []string
+// suppliedKeys returns the keys of the secret that an operator would create. more says that it has other
+// keys, which the input does not name.
+func suppliedKeys(suppliers []*manifest) (keys []string, more bool) {
 	for _, m := range suppliers {
 		spec := m.Get("spec")
 		if m.kind == "Certificate" {
@@ -108,13 +109,16 @@ func suppliedKeys(suppliers []*manifest) []string {
 		for _, e := range entries {
 			keys = append(keys, e.Key)
 		}
-		if len(entries) == 0 && spec.Get("dataFrom") == nil {
+		template := spec.Get("target", "template")
+		more = more || template.Get("templateFrom") != nil
+		if len(entries) == 0 && template.Get("templateFrom") == nil || template.Get("mergePolicy").Peek() == "Merge" {
+			more = more || spec.Get("dataFrom") != nil
 			for _, d := range spec.Get("data").Items() {
 				keys = append(keys, d.Get("secretKey").Peek())
 			}
 		}
 	}
-	return keys
+	return keys, more
 }
 
 // whole returns the reference to the content for a pod that reads all of its keys.

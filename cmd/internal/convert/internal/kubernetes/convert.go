@@ -10,6 +10,7 @@ import (
 type converter struct {
 	*draft.Config
 	*manifests
+	privacy *input.Privacy
 
 	contents  map[id]*content
 	inOrder   []*content
@@ -32,13 +33,13 @@ type converter struct {
 
 // Convert translates the documents into one stack. Objects that name no namespace are in the given one;
 // if that is empty, in the namespace that the other objects have.
-func Convert(documents []*input.Node, stack, namespace string) (*draft.Config, error) {
+func Convert(documents []*input.Node, privacy *input.Privacy, stack, namespace string) (*draft.Config, error) {
 	m, err := collect(documents, namespace)
 	if err != nil {
 		return nil, err
 	}
 	c := &converter{
-		Config: draft.New(stack, m.namespace), manifests: m, contents: map[id]*content{}, claims: map[id]*claim{},
+		Config: draft.New(stack, m.namespace), manifests: m, privacy: privacy, contents: map[id]*content{}, claims: map[id]*claim{},
 		byName: map[id]*workload{}, byLabel: map[podLabel][]*workload{}, services: map[id]*service{}, published: map[publicPort]bool{}, grown: map[id]int64{}, exports: map[string]draft.Text{},
 	}
 	c.Unit, c.Total = "object", len(m.all)
@@ -70,6 +71,7 @@ func Convert(documents []*input.Node, stack, namespace string) (*draft.Config, e
 		x.shareGroup()
 	}
 	c.report()
+	c.hidePrivate()
 	return c.Config, nil
 }
 
@@ -91,7 +93,7 @@ func (c *converter) declare(kind object.Kind, m *manifest) *draft.Object {
 func (c *converter) adopt(o *draft.Object, m *manifest) {
 	m.block = o.Block
 	if o.Name != m.name && (o.Kind == object.KindService || o.Kind == object.KindStatefulSet) {
-		c.Check(o.Block, m.Get("metadata", "name"), "%s is named %s now, which changes its DNS names.", m, o.Name)
+		c.Differs(o.Block, m.Get("metadata", "name"), "%s is named %s now, which changes its DNS names.", m, o.Name)
 	}
 }
 
@@ -114,7 +116,7 @@ var unneeded = map[string]string{
 	"PriorityClass":    "pods state their priority themselves",
 	"PersistentVolume": "a volume block stands for both the claim and its volume",
 	"ServiceMonitor":   monitored, "PodMonitor": monitored, "PrometheusRule": monitored,
-	"Role": granted, "ClusterRole": granted, "RoleBinding": granted, "ClusterRoleBinding": granted,
+	"Role": granted, "ClusterRole": granted,
 	"Issuer": issued, "ClusterIssuer": issued, "Certificate": issued,
 	"SealedSecret": external, "ExternalSecret": external, "SecretStore": external, "ClusterSecretStore": external,
 }
@@ -138,6 +140,8 @@ func (c *converter) report() {
 			c.Rest(m.block, m.Node)
 		case m.merged:
 			c.Converted++
+		case m.kind == "RoleBinding" || m.kind == "ClusterRoleBinding":
+			c.Lost(nil, m.Node, "%s is not translated: %s.", m, granted)
 		case unneeded[m.kind] != "":
 			c.Info(nil, m.Node, "%s is left out: %s.", m, unneeded[m.kind])
 		case len(m.Unread()) > 0:

@@ -72,7 +72,7 @@ func (e *environment) readAll(x *content, attribute string, n *input.Node) {
 			x.use(key, false)
 			e.set(prefix+key, draft.Insert(x.Ref("data").Index(key)))
 		} else {
-			e.Check(e.container, n, "The key %s is binary, so it is not an environment variable. Mount it as a file.", key)
+			e.Differs(e.container, n, "The key %s is binary, so it is not an environment variable. Mount it as a file.", key)
 		}
 	}
 }

@@ -35,6 +35,10 @@ func (c *converter) ingress(m *manifest) {
 			c.restrictToPrivate(s, class)
 		case draft.IsPrivate(entry.Peek()):
 			c.restrictToPrivate(s, entry)
+		case !publicClass.MatchString(class.Peek()):
+			c.disable(s, class, "The ingress class, which is not known to be public,")
+		case !publicEntryPoint.MatchString(entry.Peek()):
+			c.disable(s, entry, "The entry point, which is not known to be public,")
 		}
 		c.siteAnnotations(s, a)
 		c.ingressTLS(s, spec.Get("tls"), a)
@@ -54,6 +58,12 @@ func (c *converter) ingress(m *manifest) {
 	}
 	m.Get("metadata", "annotations").Ignore("kubernetes.io/ingress.class")
 }
+
+// These match the names that controllers have in their default, public installations.
+var (
+	publicClass      = regexp.MustCompile(`^(|(ingress-)?nginx|traefik|haproxy|contour|kong|istio|cilium|gce|alb|openshift-default)$|(^|-)(public|external)($|-)`)
+	publicEntryPoint = regexp.MustCompile(`^$|(^|,)\s*(web|websecure|https?)\s*($|,)`)
+)
 
 func (c *converter) ingressTLS(s *site, list *input.Node, a *annotations) {
 	for _, n := range list.Items() {

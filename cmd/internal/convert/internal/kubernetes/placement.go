@@ -38,7 +38,7 @@ func (p *pod) placement() {
 	p.nodeAffinity(s.Get("affinity", "nodeAffinity"), &needs)
 	p.antiAffinity(s.Get("affinity", "podAntiAffinity"))
 	if affinity := s.Get("affinity", "podAffinity"); affinity.Get(required) != nil {
-		p.Check(p.Block, affinity, "Berth has no pod affinity. Pods that share a volume run on its node; for others, add the same constraint to both.")
+		p.Differs(p.Block, affinity, "Berth has no pod affinity. Pods that share a volume run on its node; for others, add the same constraint to both.")
 		affinity.Done()
 	} else if affinity.Get(preferred) != nil {
 		p.Info(p.Block, affinity, "The preferred pod affinity is left out.")
@@ -46,7 +46,7 @@ func (p *pod) placement() {
 	for _, n := range s.Get("topologySpreadConstraints").Items() {
 		b := p.Add("spread", "").Set("over", draft.Literal(attributeOf(n.Get("topologyKey").Text())))
 		if n.Get("whenUnsatisfiable").Peek() == "DoNotSchedule" {
-			p.Check(b, n, "Berth prefers an even spread, but also places a pod if it cannot keep one.")
+			p.Differs(b, n, "Berth prefers an even spread, but also places a pod if it cannot keep one.")
 		}
 		n.Done()
 	}

@@ -51,7 +51,7 @@ func (p *pod) translate() error {
 			return err
 		}
 		if sidecars = sidecars || b.Type == "container"; sidecars && b.Type == "init" {
-			p.Check(b, n, "Berth starts sidecars after all init containers, so this one cannot use them.")
+			p.Differs(b, n, "Berth starts sidecars after all init containers, so this one cannot use them.")
 		}
 	}
 	for _, n := range s.Get("containers").Items() {
@@ -97,7 +97,7 @@ func (p *pod) namespaces() {
 	s.Get("hostUsers").OneOf("true")
 	s.Get("dnsPolicy").OneOf("ClusterFirst", "ClusterFirstWithHostNet", "Default")
 	if options := s.Get("dnsConfig", "options"); options != nil {
-		p.Info(p.Block, options, "The resolver options are left out: Berth sets its own, with ndots:3.")
+		p.Lost(p.Block, options, "The resolver options are left out: Berth sets its own, with ndots:3.")
 	}
 	if aliases := s.Get("hostAliases"); len(aliases.Items()) > 0 {
 		p.Lost(p.Block, aliases, "hostAliases is not translated. Add the names to the DNS servers of the nodes.")

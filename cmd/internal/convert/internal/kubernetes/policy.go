@@ -95,7 +95,7 @@ func (c *converter) peers(policy *draft.Object, peerType string, n *input.Node) 
 				b.Set("cidr", c.allPods().Ref())
 			case len(namespace) == 0:
 				b.Set("namespaces", draft.Strings(c.allNamespaces()))
-				c.Check(b, n, "Berth cannot select pods in all namespaces. Add the other namespaces in which they run.")
+				c.Differs(b, n, "Berth cannot select pods in all namespaces. Add the other namespaces in which they run.")
 			case named >= 0:
 				b.Set("namespaces", draft.List{namespace[named].Value}).Set("namespace_selector", slices.Delete(slices.Clone(namespace), named, named+1))
 			default:

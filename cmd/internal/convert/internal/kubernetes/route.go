@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"cmp"
+	"net"
 	"slices"
 	"strings"
 
@@ -44,16 +45,31 @@ func redirectsToHTTPS(rule *input.Node) bool {
 		filters[0].Get("requestRedirect", "hostname") == nil && filters[0].Get("requestRedirect", "path") == nil
 }
 
+// isInternalGateway reports whether the class, the annotations or the addresses of a Gateway keep it private.
+func isInternalGateway(n *input.Node) bool {
+	spec := n.Get("spec")
+	annotations := slices.Concat(n.Get("metadata", "annotations").Entries(), spec.Get("infrastructure", "annotations").Entries())
+	class := spec.Get("gatewayClassName").Peek()
+	return draft.IsPrivate(class) || strings.Contains(class, "rilb") ||
+		slices.ContainsFunc(annotations, func(a *input.Node) bool {
+			return internalBalancer.MatchString(a.Key+"="+a.Peek()) || a.Peek() == "ClusterIP"
+		}) ||
+		slices.ContainsFunc(spec.Get("addresses").Items(), func(a *input.Node) bool {
+			ip := net.ParseIP(a.Get("value").Peek())
+			return ip.IsPrivate() || ip.IsLoopback()
+		})
+}
+
 // gateways translates what the parents of a route decide: TLS, and who can reach it.
 func (c *converter) gateways(s *site, parents *input.Node) {
 	defer parents.Done()
 	policies := slices.Clone(c.named[s.from.id])
 	private, known, secured := len(parents.Items()) > 0, false, false
 	for _, ref := range parents.Items() {
-		private = private && draft.IsPrivate(ref.Get("name").Peek())
 		of := id{"Gateway", cmp.Or(ref.Get("namespace").Peek(), s.from.namespace), ref.Get("name").Peek()}
 		policies = append(policies, c.named[of]...)
 		gateway := c.byID[of]
+		private = private && (draft.IsPrivate(of.name) || isInternalGateway(c.node(of)))
 		if gateway == nil {
 			continue
 		}
@@ -73,8 +89,10 @@ func (c *converter) gateways(s *site, parents *input.Node) {
 	if private {
 		c.restrictToPrivate(s, parents.Items()[0].Get("name"))
 	}
-	if !known {
-		c.Check(s.Block, cmp.Or(parents, s.from.Node), "The Gateway is not in the input, so the ingress serves plain HTTP to everyone. Add a tls block, and any restriction that the Gateway had.")
+	if !known && private {
+		c.Differs(s.Block, parents, "The Gateway is not in the input, so the ingress serves plain HTTP. Add a tls block, and any restriction that the Gateway had.")
+	} else if !known {
+		c.disable(s, cmp.Or(parents, s.from.Node), "The Gateway, which is not in the input,")
 	}
 	for _, policy := range policies {
 		if restricting.MatchString(policy.kind) {

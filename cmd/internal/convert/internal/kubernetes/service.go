@@ -64,7 +64,10 @@ func (c *converter) service(m *manifest) {
 	if len(s.selects) == 0 {
 		c.Place(s.Object)
 	}
-	spec.Ignore("clusterIPs", "ipFamilies", "healthCheckNodePort", "allocateLoadBalancerNodePorts", "trafficDistribution", "externalTrafficPolicy")
+	spec.Ignore("clusterIPs", "ipFamilies", "healthCheckNodePort", "allocateLoadBalancerNodePorts", "trafficDistribution")
+	if policy := spec.Get("externalTrafficPolicy"); policy != nil && !policy.OneOf("Cluster") {
+		c.Lost(s.Block, policy, "Connections may pass another node, so the pods cannot rely on seeing the addresses of their clients.")
+	}
 	spec.Get("ipFamilyPolicy").OneOf("SingleStack", "PreferDualStack")
 	spec.Get("internalTrafficPolicy").OneOf("Cluster")
 	kind := spec.Get("type")
@@ -139,7 +142,7 @@ func (c *converter) loadBalancer(m *manifest, s *service) {
 			c.Lost(s.Block, p.node.Get("port"), "Port %d of the ingress nodes is taken. It is not published, because a node port cannot restrict its clients.", p.number)
 		default:
 			s.Set("type", draft.Text("node_port"))
-			c.Check(s.Block, p.node, "Port %d of the ingress nodes is taken, so it is published as a node port. Point your load balancer to that.", p.number)
+			c.Differs(s.Block, p.node, "Port %d of the ingress nodes is taken, so it is published as a node port. Point your load balancer to that.", p.number)
 		}
 	}
 	if forwarded {

@@ -16,6 +16,7 @@ type site struct {
 	from     *manifest
 	host     string
 	paths    map[string]*draft.Block
+	claims   []pathClaim
 	backends []id
 	// guard is the place that restricts access. If open is set, the restriction is not translated.
 	guard *input.Node
@@ -46,6 +47,7 @@ func (s *site) path(path string, exact bool) *draft.Block {
 		return nil
 	}
 	s.paths[path] = s.Add("path", path)
+	s.claims = append(s.claims, pathClaim{s.host, path, exact})
 	if exact {
 		s.paths[path].Set("match", draft.Text("exact"))
 	}
@@ -123,11 +125,42 @@ func (c *converter) placeSites() {
 				c.disable(s, other.guard, other.from.String()+", which has the same host and service,")
 			}
 		}
+	}
+	c.dropRivalPaths()
+	for _, s := range c.sites {
 		if len(s.paths) > 0 {
 			c.Place(s.Object)
 		} else {
 			s.from.block, s.from.leftOut = nil, true
 			c.Lost(nil, s.from.Node, "%s has no path for %s that can be translated.", s.from, cmp.Or(s.host, "its host"))
+		}
+	}
+}
+
+// pathClaim is what only one ingress can serve.
+type pathClaim struct {
+	host, path string
+	exact      bool
+}
+
+// dropRivalPaths leaves each path to one site. Kubernetes allows several, for different controllers. Sites
+// that restrict access come first.
+func (c *converter) dropRivalPaths() {
+	owners := map[pathClaim]*site{}
+	for _, guarded := range []bool{true, false} {
+		for _, s := range c.sites {
+			if s.open || guarded != (s.guard != nil) {
+				continue
+			}
+			for _, claim := range s.claims {
+				if owners[claim] == nil {
+					owners[claim] = s
+					continue
+				}
+				c.Differs(nil, s.from.Node, "The path %s of %s is left out, because %s serves it for the same host.", claim.path, s.from, owners[claim].from)
+				s.Remove(s.paths[claim.path])
+				delete(s.paths, claim.path)
+			}
 		}
 	}
 }

@@ -164,7 +164,7 @@ func (c *converter) rollingUpdate(w *workload, strategy *input.Node) {
 
 func (c *converter) updateType(w *workload, n *input.Node) {
 	if n.OneOf("OnDelete") {
-		c.Check(w.object.In("update"), n, "Berth has no OnDelete strategy: an apply replaces the pods one at a time.")
+		c.Differs(w.object.In("update"), n, "Berth has no OnDelete strategy: an apply replaces the pods one at a time.")
 	}
 	n.OneOf("RollingUpdate")
 }
@@ -181,11 +181,11 @@ func (c *converter) statefulSet(w *workload) {
 	s.Get("updateStrategy", "rollingUpdate", "maxUnavailable").OneOf("1")
 	for _, when := range s.Get("persistentVolumeClaimRetentionPolicy").Entries() {
 		if !when.OneOf("Retain") {
-			c.Info(w.object.Block, when, "Berth keeps the volumes of removed members until a removed block destroys them.")
+			c.Lost(w.object.Block, when, "Berth keeps the volumes of removed members until a removed block destroys them.")
 		}
 	}
 	if name := s.Get("serviceName"); name.Peek() != "" && name.Peek() != w.object.Name {
-		c.Check(w.object.Block, name, "Members resolve under %s as before, but hostname -f prints MEMBER.%s. Check programs that store that name.", name.Peek(), w.object.Name)
+		c.Differs(w.object.Block, name, "Members resolve under %s as before, but hostname -f prints MEMBER.%s. Check programs that store that name.", name.Peek(), w.object.Name)
 	}
 	s.Ignore("serviceName") // members resolve under every service that selects them
 }
@@ -208,7 +208,7 @@ func (c *converter) job(w *workload) {
 	s.Ignore("ttlSecondsAfterFinished", "manualSelector", "podReplacementPolicy", "completionMode", "backoffLimit")
 	if hooks := w.hooks(); len(hooks) > 0 && !slices.ContainsFunc(hooks, isReleaseHook) {
 		o.Set("manual", draft.True)
-		c.Check(o.Block, w.Get("metadata", "annotations", "helm.sh/hook"), "Berth runs no jobs during a destroy or rollback. Run this one with berth job run %s.", o.Name)
+		c.Differs(o.Block, w.Get("metadata", "annotations", "helm.sh/hook"), "Berth runs no jobs during a destroy or rollback. Run this one with berth job run %s.", o.Name)
 	}
 }
 
@@ -232,7 +232,7 @@ func (c *converter) schedule(w *workload) {
 		o.Set("overlap", draft.Text("replace"))
 	case policy == nil || policy.OneOf("Allow"):
 		o.Set("overlap", draft.Text("queue"))
-		c.Check(o.Block, cmp.Or(policy, s), "Runs of a job never overlap in Berth: a run that is due waits for the active one.")
+		c.Differs(o.Block, cmp.Or(policy, s), "Runs of a job never overlap in Berth: a run that is due waits for the active one.")
 	}
 	o.Set("missed", seconds(s.Get("startingDeadlineSeconds").IntOr(0), 0))
 	if succeeded, failed := s.Get("successfulJobsHistoryLimit"), s.Get("failedJobsHistoryLimit"); succeeded != nil || failed != nil {
