@@ -5,15 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/berthdev/berth/cmd/internal/convert/internal/draft"
+	"github.com/compose-spec/compose-go/v2/loader"
+
 	"github.com/berthdev/berth/cmd/internal/convert/internal/input"
 )
-
-// mention is a place where a container names another as a host.
-type mention struct {
-	port   int
-	inFile bool
-}
 
 // findConnections finds the names of each pod, and which pods need which.
 func (c *converter) findConnections() error {
@@ -30,10 +25,12 @@ func (c *converter) findConnections() error {
 		if err := c.readEnvFiles(s); err != nil {
 			return err
 		}
-		c.findMentions(s)
 	}
 	return c.checkCycles()
 }
+
+// maxDNSLabel is the length of the longest name that a resolver looks up.
+const maxDNSLabel = 63
 
 // alias is a further DNS name of a pod.
 type alias struct {
@@ -64,6 +61,8 @@ func (c *converter) findAliases(s *service) {
 	if n := s.Get("container_name"); n != nil {
 		n.Done()
 		c.kept[n] = true
+	} else if name := loader.NormalizeProjectName(c.name()) + "-" + s.Key + "-1"; s.pod.single() && len(name) <= maxDNSLabel {
+		add(s, name, s.Node, nil)
 	}
 	for _, network := range s.Get("networks").Entries() {
 		for _, n := range network.Get("aliases").Items() {
@@ -85,7 +84,7 @@ func (c *converter) findAliases(s *service) {
 
 func (p *pod) dependOn(target *pod) {
 	if target != p && !slices.Contains(p.dependsOn, target) {
-		p.dependsOn, target.needed = append(p.dependsOn, target), true
+		p.dependsOn = append(p.dependsOn, target)
 	}
 }
 
@@ -94,6 +93,9 @@ func (c *converter) findDependencies(s *service) error {
 		switch target := c.byName[d.Key]; {
 		case target != nil:
 			s.pod.dependOn(target.pod)
+			if d.Get("condition").Peek() == "service_healthy" {
+				target.healthNeeded = d
+			}
 			if d.Get("restart").True() {
 				c.Lost(nil, d, "%s is not restarted when %s is updated. Run berth rollout restart if it does not reconnect.", s.Key, d.Key)
 			}
@@ -131,43 +133,4 @@ func (c *converter) checkCycles() error {
 		}
 	}
 	return nil
-}
-
-// findMentions searches the settings of a service for the names of services.
-func (c *converter) findMentions(s *service) {
-	known := func(host string) bool { return c.hosts[host] != nil }
-	note := func(found []draft.Mention, inFile bool) {
-		for _, m := range found {
-			target := c.hosts[m.Host].pod
-			s.pod.connects, target.mentions = append(s.pod.connects, target), append(target.mentions, mention{m.Port, inFile})
-		}
-	}
-	for _, e := range s.Get("environment").Entries() {
-		note(draft.Mentions(e.Key, cmp.Or(e.Peek(), c.env[e.Key]), known), false)
-	}
-	for _, f := range s.envFiles {
-		if f.mentions == nil {
-			f.mentions = []draft.Mention{}
-			for _, e := range f.values.Entries() {
-				f.mentions = append(f.mentions, draft.Mentions(e.Key, e.Peek(), known)...)
-			}
-		}
-		note(f.mentions, false)
-	}
-	for _, command := range []*input.Node{s.Get("entrypoint"), s.Get("command"), s.Get("healthcheck", "test")} {
-		var line strings.Builder
-		command.Walk(func(n *input.Node) { line.WriteString(" " + n.Peek()) })
-		note(draft.Mentions("", line.String(), known), false)
-	}
-	for _, m := range s.mounts {
-		if f := m.files; f != nil {
-			if f.mentions == nil {
-				f.mentions = []draft.Mention{}
-				for _, x := range f.entries {
-					f.mentions = append(f.mentions, draft.Mentions("", string(x.data), known)...)
-				}
-			}
-			note(f.mentions, true)
-		}
-	}
 }

@@ -147,23 +147,29 @@ func (p *pod) security(s *service) {
 
 // Docker's defaults for a health check.
 const (
-	defaultInterval = 30 * time.Second
-	defaultRetries  = 3
+	defaultInterval      = 30 * time.Second
+	defaultRetries       = 3
+	defaultStartInterval = 5 * time.Second
 )
 
-// healthCheck adds a readiness probe. It is never a liveness probe, because Docker does not restart an
-// unhealthy container.
+// endlessFailures keeps a startup probe from restarting its container.
+const endlessFailures = 1_000_000
+
+// healthCheck adds probes if another service waits for the check. Otherwise, Docker does nothing when it fails.
 func (p *pod) healthCheck(s *service) {
 	check := s.Get("healthcheck")
 	test := check.Get("test").Items()
 	switch {
-	case check == nil:
+	case check == nil && s.healthNeeded == nil:
 		return
 	case check.Get("disable").True() || len(test) > 0 && test[0].Peek() == "NONE" || p.object.Kind == object.KindJob:
 		check.Done()
 		return
+	case s.healthNeeded == nil:
+		p.Info(s.block, check, "The health check is left out: no service waits for it, so Docker only displayed its result. A readiness probe would decide on releases.")
+		return
 	case len(test) == 0:
-		p.Lost(s.block, check, "Berth does not read the HEALTHCHECK of an image. Add its command as a readiness probe.")
+		p.Lost(s.block, cmp.Or(check, s.healthNeeded), "Berth does not read the HEALTHCHECK of an image. Add its command as a readiness probe.")
 		return
 	}
 	var command []draft.Text
@@ -181,10 +187,15 @@ func (p *pod) healthCheck(s *service) {
 		return cmp.Or(d, defaultValue)
 	}
 	interval, retries := setting("interval", defaultInterval), cmp.Or(check.Get("retries").IntOr(0), defaultRetries)
-	b := s.block.Add("readiness", "")
-	b.Set("period", draft.Duration(max(interval, object.ShortestPeriod.D()))).Set("timeout", draft.Duration(setting("timeout", defaultInterval))).SetInt("failure", retries, 3)
-	b.Add("exec", "").Set("command", p.concealWords(check.Get("test"), command))
+	timeout, startPeriod, words := setting("timeout", defaultInterval), setting("start_period", 0), p.concealWords(check.Get("test"), command)
+	probe := func(name string, period time.Duration, failures int) {
+		b := s.block.Add(name, "").Set("period", draft.Duration(max(period, object.ShortestPeriod.D())))
+		b.Set("timeout", draft.Duration(timeout)).SetInt("failure", failures, 3).Add("exec", "").Set("command", words)
+	}
+	if early := setting("start_interval", defaultStartInterval); early < interval && (startPeriod > 0 || check.Get("start_interval") != nil) {
+		probe("startup", early, endlessFailures)
+	}
+	probe("readiness", interval, retries)
 	// A pod is not ready until the first success, so the start period only extends the deadline.
-	p.startTime = max(p.startTime, setting("start_period", 0)+interval*time.Duration(min(retries, 10_000)))
-	check.Ignore("start_interval")
+	p.startTime = max(p.startTime, startPeriod+(interval+timeout)*time.Duration(min(retries, 10_000)))
 }

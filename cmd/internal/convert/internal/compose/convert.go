@@ -26,18 +26,19 @@ type converter struct {
 	profiles   *draft.Variable
 	used       map[*input.Node]bool // the top-level declarations that a service uses
 
-	services  []*service
-	byName    map[string]*service
-	hosts     map[string]*service // by every name that other containers can use, in lower case
-	pods      []*pod
-	addresses map[string]*pod // by their fixed addresses in Docker's networks
-	volumes   map[string]*volume
-	shares    map[string]draft.Text // the variables for directories of the nodes, by volume
-	contents  map[string]*files     // by what they are made of
-	envFiles  map[string]*envFile
-	proxy     *traefik
-	segments  *bool // see segmented
-	order     draft.Order
+	services          []*service
+	byName            map[string]*service
+	hosts             map[string]*service // by every name that other containers can use, in lower case
+	pods              []*pod
+	addresses         map[string]*pod // by their fixed addresses in Docker's networks
+	volumes           map[string]*volume
+	shares            map[string]draft.Text // the variables for directories of the nodes, by volume
+	contents          map[string]*files     // by what they are made of
+	envFiles          map[string]*envFile
+	searched, mounted map[string]bool // the paths of build contexts, and those of mounted files
+	proxy             *traefik
+	segments          *bool // see segmented
+	order             draft.Order
 }
 
 // Convert translates a project into one stack. stack and namespace default to the project's name.
@@ -56,7 +57,7 @@ func Convert(ctx context.Context, source Source, stack, namespace string) (*draf
 		Config: draft.New(stack, cmp.Or(namespace, stack)), project: p, variables: map[string]*variable{}, kept: map[*input.Node]bool{}, used: map[*input.Node]bool{},
 		byName: map[string]*service{}, hosts: map[string]*service{}, addresses: map[string]*pod{}, volumes: map[string]*volume{},
 		shares: map[string]draft.Text{}, contents: map[string]*files{}, envFiles: map[string]*envFile{},
-		hidden: map[*input.Node]bool{}, references: map[*input.Node]*reference{},
+		hidden: map[*input.Node]bool{}, references: map[*input.Node]*reference{}, searched: map[string]bool{}, mounted: map[string]bool{},
 	}
 	if withheld {
 		c.Withhold(p.root)
@@ -92,6 +93,7 @@ func (c *converter) report() {
 	c.Unit, c.Total = "service", len(c.root.Get("services").Entries())
 	for _, s := range c.services {
 		c.Converted++
+		c.findDockerNames(s)
 		ignoreExtensions(s.Node)
 		c.reportFixed(s.block, s.Node)
 		c.CheckStrings(s.block, s.Node)

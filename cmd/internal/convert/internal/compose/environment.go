@@ -14,10 +14,9 @@ import (
 
 // envFile is a file that env_file names. Its passwords become a secret, and the rest a config map.
 type envFile struct {
-	at       *input.Node
-	path     string
-	values   *input.Node // nil if the file is missing
-	mentions []draft.Mention
+	at     *input.Node
+	path   string
+	values *input.Node // nil if the file is missing
 
 	translated    bool
 	plain, secret *draft.Content
@@ -87,6 +86,7 @@ func (c *converter) translateEnvFile(f *envFile) {
 	}
 	for _, e := range f.values.Entries() {
 		value := e.Peek()
+		c.checkDockerNames(e, e.Key, value)
 		switch use := (part{name: c.variableOf(e)}); {
 		case !object.IsDataKey(e.Key):
 			c.Lost(nil, e, "The name of this variable cannot be a key of a config map. Add it to env.")
@@ -120,9 +120,6 @@ func (p *pod) environment(s *service) {
 			continue
 		} else if e.Is(input.Null) { // it passes a variable of the project on
 			p.templates[e] = template{{name: e.Key}}
-		}
-		if gateway == "" && strings.Contains(e.Peek(), "host.docker.internal") {
-			p.Differs(s.block, e, "host.docker.internal does not resolve in Berth. self.node_address is the address of the pod's node.")
 		}
 		value := p.ConcealEnv(p.object, e.Key, p.secretText(e, p.object))
 		env = append(env, draft.Pair{Key: e.Key, Value: p.hide(e, s.Key+"_"+e.Key, p.replaceAddresses(value, gateway))})
@@ -171,7 +168,7 @@ func (p *pod) replaceAddresses(value draft.Text, gateway string) draft.Text {
 				return string(draft.Insert("self.node_address"))
 			case target == p:
 				return string(draft.Insert("self.address"))
-			case target != nil && target.stable:
+			case target != nil && target.service != nil:
 				return string(draft.Insert(target.service.Ref("address")))
 			}
 			return word

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -16,14 +16,12 @@ import (
 
 // files is what a bind mount, a secret or a config gives to a container. It becomes a config map or a secret.
 type files struct {
-	name       string
-	entries    []entry
-	directory  bool
-	secret     bool
-	live       bool // it has files that a running program writes
-	executable bool
-	mentions   []draft.Mention
-	paths      []string // on the disk
+	name      string
+	entries   []entry
+	directory bool
+	secret    bool
+	mode      int      // 0 unless a file is executable, or writable for everyone
+	paths     []string // on the disk
 
 	// For a single file that is not on the disk, at says where it is named, and one of the others is set.
 	at       *input.Node
@@ -65,8 +63,8 @@ func readFiles(name string) (*files, error) {
 			return errData
 		case d.IsDir():
 			f.directory = true
-			return nil
-		case d.Name() == ".gitkeep" || d.Name() == ".gitignore" || d.Name() == ".DS_Store":
+			return f.addDirectory(root, file)
+		case !isContent(d):
 			return nil
 		}
 		key := filepath.Base(name)
@@ -82,14 +80,18 @@ func readFiles(name string) (*files, error) {
 		if err != nil || !info.Mode().IsRegular() || !object.IsFileKey(key) {
 			return errData
 		}
-		if size += info.Size(); size > maxFilesSize || len(f.entries) == maxFilesCount {
+		if size += info.Size(); size > maxFilesSize || len(f.entries) >= maxFilesCount {
 			return errData
 		}
 		data, err := os.ReadFile(file)
 		f.entries = append(f.entries, entry{key, data})
-		f.executable = f.executable || info.Mode()&0o100 != 0
+		if info.Mode()&0o100 != 0 {
+			f.mode |= 0o755
+		}
+		if info.Mode()&0o002 != 0 {
+			f.mode |= 0o666
+		}
 		f.secret = f.secret || holdsSecrets(key, data)
-		f.live = f.live || liveFile.MatchString(key)
 		return err
 	})
 	if err == nil && len(f.entries) == 0 {
@@ -98,7 +100,22 @@ func readFiles(name string) (*files, error) {
 	return f, err
 }
 
-var liveFile = regexp.MustCompile(`\.(db|sqlite3?|rdb|aof|wal|pid|log)$|(^|/)(PG_VERSION|ibdata1|acme\.json)$`)
+func isContent(d fs.DirEntry) bool {
+	return !slices.Contains([]string{".gitkeep", ".gitignore", ".DS_Store"}, d.Name())
+}
+
+// addDirectory gives an empty directory below the root an empty file, because a config map has only files.
+func (f *files) addDirectory(root, dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil || dir == root || slices.ContainsFunc(entries, isContent) {
+		return err
+	}
+	key := filepath.ToSlash(dir[len(root)+1:]) + "/.keep"
+	if f.entries = append(f.entries, entry{key: key}); len(f.entries) > maxFilesCount || !object.IsFileKey(key) {
+		return errData
+	}
+	return nil
+}
 
 // holdsSecrets reports whether a file must not be committed.
 func holdsSecrets(name string, data []byte) bool {
@@ -144,11 +161,15 @@ func (c *converter) namedFiles(section string, source *input.Node) *files {
 }
 
 // contentOf returns the config map or secret of the files.
-func (c *converter) contentOf(f *files) *draft.Content {
+func (c *converter) contentOf(f *files, at *input.Node) *draft.Content {
 	if f.content != nil {
 		return f.content
 	}
 	f.secret = f.secret || len(c.Privacy.Filter(c.Dir, f.paths)) > 0
+	for _, name := range f.paths {
+		c.mounted[name] = true
+	}
+	c.replaceResolver(f, at)
 	var value draft.Expr
 	switch {
 	case f.missing != "":

@@ -2,12 +2,10 @@ package compose
 
 import (
 	"cmp"
-	"errors"
-	"io/fs"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/loader"
@@ -16,7 +14,8 @@ import (
 	"github.com/berthdev/berth/cmd/internal/convert/internal/input"
 )
 
-// mount is something that a container mounts. One of volume, files, hostPath and memory is set.
+// mount is something that a container mounts. One of volume, files, hostPath and memory is set, except that
+// a volume may start with files.
 type mount struct {
 	node     *input.Node
 	target   string
@@ -27,7 +26,9 @@ type mount struct {
 	fromImage bool
 	files     *files
 	hostPath  draft.Text
-	hostData  bool // the host path has data that the container writes
+	source    string // the path of a bind mount, unless it belongs to the system
+	shared    bool   // other pods mount the host path too
+	noExec    bool
 	memory    bool
 	unfit     bool // the volume stands for files of the project that a config map cannot hold
 
@@ -35,13 +36,12 @@ type mount struct {
 	mode        int
 }
 
-// volume is persistent data: a named or anonymous volume, or a directory of the project.
+// volume is persistent data: a named or anonymous volume, or paths of the project.
 type volume struct {
 	name      string
 	at        *input.Node
 	existing  string // where Docker has its data, if that is known
-	filled    bool   // it is a directory that has files
-	written   bool
+	small     bool   // it has no known directory of data
 	anonymous bool
 	users     map[*pod]bool
 	object    *draft.Object
@@ -49,22 +49,11 @@ type volume struct {
 
 // findMounts decides what each mount becomes.
 func (c *converter) findMounts() {
-	// Whether a directory is data depends on how it and the directories above it are written, so those come first.
-	var nodes []*input.Node
 	for _, s := range c.services {
-		nodes = append(nodes, s.Get("volumes").Items()...)
-	}
-	slices.SortStableFunc(nodes, func(a, b *input.Node) int {
-		return cmp.Or(cmp.Compare(a.Get("read_only").Peek(), b.Get("read_only").Peek()), len(a.Get("source").Peek())-len(b.Get("source").Peek()))
-	})
-	mounts := map[*input.Node]*mount{}
-	for _, n := range nodes {
-		mounts[n] = c.volumeMount(n)
-	}
-	for _, s := range c.services {
+		s.state = &volume{name: s.Key + "-state", small: true, anonymous: true, users: map[*pod]bool{s.pod: true}}
 		for _, n := range s.Get("volumes").Items() {
-			if mounts[n] != nil {
-				s.mounts = append(s.mounts, mounts[n])
+			if m := c.volumeMount(n); m != nil {
+				s.mounts = append(s.mounts, m)
 			}
 		}
 	}
@@ -77,13 +66,14 @@ func (c *converter) findMounts() {
 		}
 		c.memoryMounts(s)
 	}
+	c.placeBinds()
 	for _, s := range c.services {
 		for _, m := range s.mounts {
 			if m.volume != nil {
 				if m.volume.users == nil {
 					m.volume.users = map[*pod]bool{}
 				}
-				m.volume.users[s.pod], m.volume.written = true, m.volume.written || !m.readOnly
+				m.volume.users[s.pod] = true
 			}
 		}
 	}
@@ -96,18 +86,6 @@ func (c *converter) volume(id string, v volume) *volume {
 	return c.volumes[id]
 }
 
-const bindPrefix = "bind:"
-
-// enclosing returns the volume of a directory of the project, or of one above it, with the path below that.
-func (c *converter) enclosing(source string) (*volume, string) {
-	for dir := source; dir != "." && path.Base(dir) != ".."; dir = path.Dir(dir) {
-		if v := c.volumes[bindPrefix+dir]; v != nil {
-			return v, strings.TrimPrefix(source[len(dir):], "/")
-		}
-	}
-	return nil, ""
-}
-
 func (c *converter) volumeMount(n *input.Node) *mount {
 	m := &mount{node: n, target: path.Join("/", n.Get("target").Text()), readOnly: n.Get("read_only").True()}
 	source := n.Get("source")
@@ -117,19 +95,21 @@ func (c *converter) volumeMount(n *input.Node) *mount {
 	switch kind := n.Get("type"); {
 	case c.known(n) == nil && source != nil:
 		text, _, _ := strings.Cut(string(c.text(n)), ":")
-		m.hostPath, m.hostData = draft.Text(text), !m.readOnly
+		m.hostPath, m.source = draft.Text(text), text
 		n.Ignore("type", "source")
 	case source != nil && c.known(source) == nil:
-		m.hostPath, m.hostData = c.text(source), !m.readOnly
+		m.hostPath = c.text(source)
+		m.source = string(m.hostPath)
 		n.Ignore("type")
 	case kind.OneOf("tmpfs"):
-		m.memory, m.size, m.mode = true, c.size(n.Get("tmpfs", "size")), n.Get("tmpfs", "mode").IntOr(0)
+		m.memory, m.size, m.mode = true, c.size(n.Get("tmpfs", "size")), c.fileMode(n.Get("tmpfs", "mode"), 0o1777)
+		m.noExec = true
 	case kind.OneOf("bind"):
 		c.bindMount(m, filepath.ToSlash(source.Text()))
 	case !kind.OneOf("volume"):
 		return nil
 	case source.Text() == "":
-		m.volume, m.fromImage = c.volume("anonymous:"+n.Path()+m.target, volume{name: path.Base(m.target), at: n, anonymous: true}), true
+		m.volume, m.fromImage = c.volume("anonymous:"+n.Path()+m.target, volume{name: c.publicName(path.Base(m.target)), at: n, anonymous: true}), true
 	default:
 		c.namedVolume(m, source.Peek())
 	}
@@ -146,7 +126,8 @@ func (c *converter) namedVolume(m *mount, name string) {
 	n.Get("driver").OneOf("local")
 	switch kind := options.Get("type").Peek(); {
 	case kind == "tmpfs":
-		m.memory, m.fromImage = true, true
+		m.memory, m.fromImage, m.volume = true, true, c.volume("named:"+name, volume{name: name, small: true})
+		c.memoryOptions(m, options.Get("o").Peek())
 	case strings.Contains(options.Get("o").Peek(), "bind"):
 		c.bindMount(m, options.Get("device").Peek())
 	case kind == "nfs" || kind == "nfs4" || kind == "cifs":
@@ -165,73 +146,6 @@ func (c *converter) namedVolume(m *mount, name string) {
 	options.Done()
 }
 
-var (
-	// systemPath matches the paths that belong to the host's system rather than to an application.
-	systemPath = regexp.MustCompile(`^/(|(dev|proc|sys|run|lib|lib64|boot|tmp|usr/(src|lib|bin|share/zoneinfo)|var/(run|log)|etc/(localtime|timezone|machine-id|os-release|passwd|group|hosts|ssl|pki))(/.*)?)$`)
-	// dataPath matches the directories of a project, and the paths in a container, that usually have data.
-	dataPath = regexp.MustCompile(`(?i)(^|/)(data|db|database|pgdata|storage|uploads|media|logs?|backups?|volumes?)$|^/(var/lib|bitnami)/[^/]+(/data)?$`)
-)
-
-// bindMount translates a path of the host. Small files of the project are configuration, its other
-// directories are data, and paths outside of it stay paths of the host.
-func (c *converter) bindMount(m *mount, source string) {
-	source = path.Clean(source)
-	home := source == "~" || strings.HasPrefix(source, "~/")
-	if !path.IsAbs(source) && !draft.IsFileName(source) {
-		if m.volume, m.directory = c.enclosing(source); m.volume != nil {
-			return
-		}
-	}
-	switch {
-	case path.IsAbs(source):
-		m.hostPath, m.hostData = draft.Literal(source), !m.readOnly && !systemPath.MatchString(source)
-		if t := c.templates[m.node]; len(t) > 1 && t[0].name != "" && len(t.names()) == 1 && t[0].name != "PWD" && m.node.Get("type").Peek() == "bind" {
-			text, _, _ := strings.Cut(string(c.text(m.node)), ":")
-			m.hostPath = draft.Text(text)
-		}
-		return
-	case home && m.readOnly:
-		if c.shares["~"] == "" {
-			c.shares["~"] = draft.Insert(c.Ask("home", draft.String, false, m.node, "the directory on the nodes that stands for ~").Ref())
-		}
-		m.hostPath = c.shares["~"] + draft.Literal(source[1:])
-		return
-	}
-	if m.files = c.contents[bindPrefix+source]; m.files != nil {
-		return
-	}
-	filled := source == "."
-	if !home && !filled && c.volumes[bindPrefix+source] == nil {
-		f, err := readFiles(under(c.Dir, source))
-		filled = !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errEmpty)
-		switch {
-		case errors.Is(err, fs.ErrNotExist) && draft.IsFileName(source):
-			f = &files{entries: []entry{{key: path.Base(source)}}, at: m.node, missing: "the content of " + source + ", which does not exist", secret: holdsSecrets(source, nil)}
-		case err != nil || f.live && !m.readOnly && path.Ext(source) != ".log" || f.directory && !m.readOnly && !strings.Contains(m.target, "initdb") && (dataPath.MatchString(source) || dataPath.MatchString(m.target)):
-			f = nil
-		}
-		if f != nil {
-			f.name = contentName(source)
-			m.files, c.contents[bindPrefix+source] = f, f
-			return
-		}
-	}
-	m.volume = c.volume(bindPrefix+source, volume{name: contentName(source), at: m.node, existing: source, filled: filled})
-	m.unfit = source == "." || !home && draft.IsFileName(source) && draft.IsFileName(m.target)
-}
-
-// contentName returns a name for a path of the project: its last two elements.
-func contentName(source string) string {
-	name := path.Base(source)
-	if parent := path.Base(path.Dir(source)); !strings.HasPrefix(parent, ".") && parent != "~" && !strings.HasPrefix(name, parent) {
-		name = parent + "-" + name
-	}
-	if source == "." {
-		return "project"
-	}
-	return name
-}
-
 // inheritMounts translates volumes_from.
 func (c *converter) inheritMounts(s *service) {
 	for _, n := range s.Get("volumes_from").Items() {
@@ -240,7 +154,7 @@ func (c *converter) inheritMounts(s *service) {
 		if from == nil || from == s {
 			continue
 		}
-		n.Done()
+		c.Lost(nil, n, "%s gets the mounts of %s, but not the VOLUME paths of its image. If it needs those, declare them as volumes.", s.Key, name)
 		for _, m := range from.mounts {
 			if m.node.Parent.Key == "volumes" && !slices.ContainsFunc(s.mounts, func(own *mount) bool { return own.target == m.target }) {
 				inherited := *m
@@ -260,7 +174,7 @@ func (c *converter) fileMount(section, dir string, n *input.Node) *mount {
 	if !path.IsAbs(m.target) {
 		m.target = path.Join(dir, m.target)
 	}
-	m.owner, m.mode = draft.Literal(strings.TrimSuffix(n.Get("uid").Text()+":"+n.Get("gid").Text(), ":")), n.Get("mode").IntOr(0)
+	m.owner, m.mode = ownerOf(n), c.fileMode(n.Get("mode"), 0o777)
 	return m
 }
 
@@ -268,18 +182,55 @@ func (c *converter) fileMount(section, dir string, n *input.Node) *mount {
 func (c *converter) memoryMounts(s *service) {
 	for _, n := range s.Get("tmpfs").Items() {
 		target, list, _ := strings.Cut(n.Text(), ":")
-		options := &input.Node{Kind: input.Mapping}
-		for option := range strings.SplitSeq(list, ",") {
-			name, value, _ := strings.Cut(option, "=")
-			if name == "mode" {
-				value = "0" + value
-			}
-			options.Add(name, input.Scalar, value)
-		}
-		s.mounts = append(s.mounts, &mount{node: n, target: path.Join("/", target), memory: true, size: c.size(options.Get("size")), mode: options.Get("mode").IntOr(0),
-			owner: draft.Literal(strings.TrimSuffix(options.Get("uid").Text()+":"+options.Get("gid").Text(), ":"))})
+		m := &mount{node: n, target: path.Join("/", target), memory: true, noExec: true} // Docker's default is noexec.
+		c.memoryOptions(m, list)
+		s.mounts = append(s.mounts, m)
 	}
 	if size := c.size(s.Get("shm_size")); size != "" {
 		s.mounts = append(s.mounts, &mount{node: s.Get("shm_size"), target: "/dev/shm", memory: true, size: size})
 	}
+}
+
+// memoryOptions translates the mount options of a tmpfs.
+func (c *converter) memoryOptions(m *mount, list string) {
+	options := &input.Node{Kind: input.Mapping, File: m.node.File}
+	for option := range strings.SplitSeq(list, ",") {
+		switch name, value, _ := strings.Cut(option, "="); name {
+		case "", "rw", "nosuid", "nodev", "noatime", "relatime":
+		case "exec", "noexec":
+			m.noExec = name == "noexec"
+		case "ro":
+			m.readOnly = true
+		case "mode":
+			options.Add(name, input.Scalar, "0"+value)
+		default:
+			options.Add(name, input.Scalar, value)
+		}
+	}
+	m.size, m.mode, m.owner = c.size(options.Get("size")), options.Get("mode").IntOr(0), ownerOf(options)
+	for _, n := range options.Unread() {
+		c.Differs(nil, m.node, "The option %s of the tmpfs is not translated.", n.Key)
+	}
+}
+
+// ownerOf reads the keys uid and gid.
+func ownerOf(n *input.Node) draft.Text {
+	if group := n.Get("gid").Text(); group != "" {
+		return draft.Literal(cmp.Or(n.Get("uid").Text(), "0") + ":" + group)
+	}
+	return draft.Literal(n.Get("uid").Text())
+}
+
+// fileMode reads a mode. A number above the highest mode, such as 644, lacks the zero that makes it octal.
+func (c *converter) fileMode(n *input.Node, highest int) int {
+	mode := n.IntOr(0)
+	if mode <= highest {
+		return mode
+	}
+	if octal, err := strconv.ParseInt(n.Peek(), 8, 0); err == nil && int(octal) <= highest {
+		c.Check(nil, n, "The mode %d is a decimal number in YAML. It is taken for 0%[1]d.", mode)
+		return int(octal)
+	}
+	c.Lost(nil, n, "The special bits of the mode are left out.")
+	return mode & highest
 }

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -13,11 +14,11 @@ import (
 // owns reports whether each pod of the workload can have the volume for itself.
 func (p *pod) owns(v *volume) bool { return len(v.users) == 1 && (v.anonymous || p.single()) }
 
-// keepsData reports whether the workload needs a stateful set: its pod has a volume of its own, or has to
-// return to the node on which it has written a directory.
+// keepsData reports whether the workload needs a stateful set: its pod has a Docker volume of its own, or it
+// can have several pods, each of which keeps the VOLUME paths of its image.
 func (p *pod) keepsData() bool {
-	return slices.ContainsFunc(p.members, func(s *service) bool {
-		return slices.ContainsFunc(s.mounts, func(m *mount) bool { return m.volume != nil && p.owns(m.volume) || m.hostData && p.single() })
+	return !p.single() || p.templates[p.replicas()] != nil || slices.ContainsFunc(p.members, func(s *service) bool {
+		return slices.ContainsFunc(s.mounts, func(m *mount) bool { return m.volume != nil && m.source == "" && !m.memory && p.owns(m.volume) })
 	})
 }
 
@@ -27,7 +28,7 @@ func (p *pod) podVolume(id, name string, fill func(*draft.Block)) *draft.Block {
 		if p.volumeOf == nil {
 			p.volumeOf = map[string]*draft.Block{}
 		}
-		name = draft.Name(name)
+		name = draft.Name(p.publicName(name))
 		b := &draft.Block{Type: "volume", Label: p.volumeNames.Take(strings.TrimPrefix(name, p.object.Name+"-"))}
 		p.volumeOf[id], p.volumeBlocks = b, append(p.volumeBlocks, b)
 		fill(b)
@@ -36,26 +37,50 @@ func (p *pod) podVolume(id, name string, fill func(*draft.Block)) *draft.Block {
 }
 
 func (p *pod) containerMounts(s *service) {
+	s.block.Set("image_volumes", draft.Literal(p.persistentVolume(s.state).Label))
 	for _, m := range s.mounts {
 		b := s.block.Add("mount", "").Set("path", draft.Literal(m.target))
 		switch {
-		case m.files != nil:
-			p.mountFiles(b, m)
-		case m.memory:
-			b.Label = p.podVolume(s.Key+m.target, path.Base(m.target), func(v *draft.Block) {
+		case m.memory && (m.volume == nil || p.owns(m.volume)):
+			id := s.Key + m.target
+			if m.volume != nil {
+				id = m.volume.name
+			}
+			b.Label = p.podVolume(id, path.Base(m.target), func(v *draft.Block) {
 				m.access(v).Add("empty_dir", "").Set("memory", draft.True).Set("size", m.size)
 			}).Label
-		case m.volume != nil:
-			b.Label = p.podVolume(fmt.Sprintf("%p", m.volume), m.volume.name, func(v *draft.Block) { p.persistent(v, m) }).Label
 			b.Set("directory", draft.Literal(m.directory))
-			p.exclusive = p.exclusive || !m.readOnly
-			if m.unfit || m.volume.filled && !m.volume.written {
-				p.Lost(b, m.node, "A config map holds up to %d plain files of %s in all, and never the project itself. The container gets an empty directory; add the files to the image.", maxFilesCount, draft.Bytes(maxFilesSize))
+		case m.volume != nil:
+			p.mountVolume(b, m)
+		case m.files != nil:
+			if b.Label = p.filesVolume(m).Label; !m.files.directory {
+				b.Set("file", draft.Literal(m.files.entries[0].key))
 			}
+			continue // It is read-only.
 		default:
 			b.Label = p.podVolume(string(m.hostPath), path.Base(m.target), func(v *draft.Block) { p.hostPath(v, m) }).Label
 		}
-		b.SetIf("from_image", m.fromImage).SetIf("read_only", m.readOnly && m.files == nil)
+		b.SetIf("from_image", m.fromImage).SetIf("read_only", m.readOnly).SetIf("no_exec", m.noExec)
+	}
+}
+
+func (p *pod) mountVolume(b *draft.Block, m *mount) {
+	b.Label = p.persistentVolume(m.volume).Label
+	if m.files != nil && !m.files.directory {
+		b.Set("file", draft.Literal(path.Join(path.Dir(m.directory), m.files.entries[0].key)))
+	} else {
+		b.Set("directory", draft.Literal(m.directory))
+	}
+	switch {
+	case m.files != nil:
+		b.Set("from_volume", draft.Literal(p.filesVolume(m).Label))
+	case m.unfit:
+		p.Lost(b, m.node, "The container gets an empty directory. Only up to %d readable, plain files of %s in all are copied, and never the project itself or a path below ~. Add the files to the image, or restore them into the volume.", maxFilesCount, draft.Bytes(maxFilesSize))
+	case m.memory:
+		if m.volume.object != nil {
+			m.access(m.volume.object.Set("size", m.size))
+		}
+		p.Lost(b, m.node, "Pods cannot share memory, so the volume %s is on a disk. It is not emptied when they stop.", m.volume.name)
 	}
 }
 
@@ -66,63 +91,67 @@ func (m *mount) access(volume *draft.Block) *draft.Block {
 	return volume.Set("owner", m.owner)
 }
 
-func (p *pod) mountFiles(b *draft.Block, m *mount) {
-	x := p.contentOf(m.files)
-	if m.mode == 0 && m.files.executable {
-		m.mode = 0o755
-	}
-	b.Label = p.podVolume(fmt.Sprint(x.Address(), m.mode, m.owner), x.Name, func(v *draft.Block) { m.access(v.Set(string(x.Kind), x.Ref("name"))) }).Label
-	if !m.files.directory {
-		b.Set("file", draft.Literal(m.files.entries[0].key))
-	}
-	if !m.readOnly {
-		p.Check(b, m.node, "%s is read-only now. If the program writes there, use a volume instead.", m.target)
-	}
+// filesVolume returns the volume block for the config map or secret of a mount.
+func (p *pod) filesVolume(m *mount) *draft.Block {
+	x := p.contentOf(m.files, m.node)
+	m.mode = cmp.Or(m.mode, m.files.mode)
+	return p.podVolume(fmt.Sprint(x.Address(), m.mode, m.owner), x.Name, func(v *draft.Block) { m.access(v.Set(string(x.Kind), x.Ref("name"))) })
 }
 
 func (p *pod) hostPath(v *draft.Block, m *mount) {
-	v.Set("host_path", m.hostPath).SetIf("shared", !p.single() && !m.readOnly)
+	v.Set("host_path", m.hostPath).SetIf("shared", (m.shared || !p.single()) && !m.readOnly)
 	switch source := m.node.Get("source").Peek(); {
 	case draft.IsRuntimePath(source):
 		p.Lost(v, m.node, "%s belongs to Docker, which Berth's nodes do not run. Remove the mount, or the service if it cannot work without it.", source)
+	case m.source != "":
+		v.SetIf("create", !m.node.Get("bind", "create_host_path").False())
+		p.Check(v, m.node, "This is a path on the pod's node. If one node has its files already, add a constraint for that node.")
 	case !systemPath.MatchString(source):
 		p.Check(v, m.node, "This path must exist on the pod's node. Add a constraint for that node, or use a volume instead.")
 	}
+	if m.shared && p.object.Kind != object.KindDaemonSet {
+		anchor := p.volume("anchor", volume{name: "same-node", small: true})
+		first := anchor.object == nil
+		if p.persistentVolume(anchor); first {
+			p.Check(anchor.object.Block, m.node, "This volume stays empty. It keeps the pods that share a host_path on one node.")
+		}
+	}
 }
 
-func (p *pod) persistent(b *draft.Block, m *mount) {
-	v := m.volume
+// persistentVolume returns the volume block of the pod for a volume.
+func (p *pod) persistentVolume(v *volume) *draft.Block {
+	return p.podVolume(fmt.Sprintf("%p", v), v.name, func(b *draft.Block) { p.persistent(b, v) })
+}
+
+func (p *pod) persistent(b *draft.Block, v *volume) {
 	switch kind := p.object.Kind; {
-	case p.owns(v) && v.anonymous && kind == object.KindJob:
+	case p.owns(v) && kind == object.KindJob && !p.single():
 		b.Add("empty_dir", "")
 	case p.owns(v) && kind == object.KindStatefulSet:
 		p.guessSize(b, v, p.object.Name+"-0-"+b.Label)
 	case len(v.users) == 1 && kind == object.KindDaemonSet:
-		p.guessSize(b, &volume{at: v.at}, "")
+		p.guessSize(b, &volume{at: v.at, small: v.small}, "")
 	default:
 		if v.object == nil {
 			v.object = p.Place(p.Declare(object.KindVolume, p.Namespace, v.name))
 			p.guessSize(v.object.Block, v, v.object.Label)
-			v.object.SetIf("shared", len(v.users) > 1 || !p.single())
+			v.object.SetIf("shared", len(v.users) != 1 || !p.single())
 		}
 		b.Set("volume", v.object.Ref("name"))
 	}
 }
 
+// smallSize is reserved for a volume that may well stay empty. It is not a limit.
+const smallSize draft.Text = "512Mi"
+
 // guessSize sets the size of a volume, and says how to bring its data along.
 func (c *converter) guessSize(b *draft.Block, v *volume, address string) {
-	b.Set("size", draft.GuessedSize)
-	if v.existing == "" {
+	switch b.Set("size", draft.GuessedSize); {
+	case v.small:
+		b.Set("size", smallSize)
+	case v.existing == "":
 		c.Check(b, v.at, "The size is a guess.")
-		return
+	default:
+		c.Check(b, v.at, "The size is a guess, and the volume starts empty. To adopt existing data, add an import block with to = volume.%s and id = %q.", address, "NODE:"+v.existing)
 	}
-	from := v.existing
-	if !path.IsAbs(from) {
-		from = "/PATH/TO/" + strings.TrimLeft(from, "~./")
-	}
-	empty := "the volume starts empty"
-	if v.filled {
-		empty = "the files in " + v.existing + " are taken for data and not copied"
-	}
-	c.Check(b, v.at, "The size is a guess, and %s. To adopt existing data, add an import block with to = volume.%s and id = %q.", empty, address, "NODE:"+from)
 }

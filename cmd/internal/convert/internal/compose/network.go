@@ -9,27 +9,18 @@ import (
 	"github.com/berthdev/berth/cmd/internal/convert/internal/input"
 )
 
-// declareService decides how other pods reach this one. Docker resolves a name to the container, on every
-// port, which a headless service does too. But a proxy that reads the name from a file may resolve it only
-// once, so it gets a virtual address if all ports that are used are known.
+// declareService gives the pod its names. As under Docker, they work on every port, whatever its health.
 func (p *pod) declareService() {
 	o := p.object
 	if o.Kind == object.KindJob || p.main.Get("network_mode").Peek() == "none" {
 		return
 	}
-	inFile := slices.ContainsFunc(p.mentions, func(m mention) bool { return m.inFile })
-	allKnown := !slices.ContainsFunc(p.mentions, func(m mention) bool { return m.port == 0 })
-	p.stable = inFile && allKnown || p.address != nil && (p.main.Get("ports") != nil || p.main.Get("expose") != nil)
 	for _, m := range p.members {
 		if m.Key != o.Name {
 			p.aliases = append(p.aliases, alias{name: m.Key})
 		}
 	}
-	// A stateful set has a name already, which resolves once a member is ready.
-	implicit := o.Kind == object.KindStatefulSet && len(p.aliases) == 0 && !p.order.InCycle(o) && !p.stable
-	if reachable := len(p.pods) > 1 || len(p.mentions) > 0; reachable && !implicit || p.routed() {
-		p.service = p.Declare(object.KindService, p.Namespace, o.Name)
-	}
+	p.service = p.Declare(object.KindService, p.Namespace, o.Name)
 }
 
 func (p *pod) translateService() {
@@ -42,13 +33,12 @@ func (p *pod) translateService() {
 		return
 	}
 	s.Set("enabled", p.enabled(p.main))
-	if !p.stable {
+	onHost := p.main.Get("network_mode").Peek() == "host"
+	if onHost {
 		s.Set("type", draft.Text("headless"))
 	}
 	s.Set("selector", draft.Map{{Key: "app", Value: draft.Literal(p.object.Name)}})
-	if !p.segmented() {
-		s.Set("selector", p.object.Ref("pod.labels"))
-	}
+	s.SetIf("all_ports", !onHost).Set("include_unready", draft.True)
 	var aliases draft.List
 	for _, a := range p.aliases {
 		switch name := draft.Literal(a.name); {
@@ -59,16 +49,9 @@ func (p *pod) translateService() {
 			aliases = append(aliases, name)
 		}
 	}
-	s.Set("aliases", aliases).SetIf("include_unready", p.order.InCycle(p.object))
-	if p.stable {
-		for _, m := range p.mentions {
-			if m.port > 0 && m.port < 1<<16 {
-				p.servicePort(m.port, "tcp")
-			}
-		}
-		for _, x := range p.ports {
-			p.servicePort(x.number, x.protocol)
-		}
+	s.Set("aliases", aliases)
+	if !p.single() && p.replicas() != nil {
+		p.Differs(s.Block, p.replicas(), "The name has one address for all replicas. To reach a single one, use %[1]s-0.%[1]s in place of the name of its container.", s.Name)
 	}
 	p.Place(s)
 }

@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"cmp"
 	"regexp"
 	"strings"
 	"time"
@@ -19,37 +18,28 @@ type pod struct {
 	object  *draft.Object
 	block   *draft.Block
 
-	dependsOn, connects []*pod
-	needed              bool // another one depends on it
-	mentions            []mention
-	aliases             []alias
-	address             *input.Node // its fixed address in Docker's network
-	service             *draft.Object
-	stable              bool // its service has a virtual address
-	servicePorts        map[port]string
-	servicePortNames    draft.Names
-	labelTree           *labelTree  // its labels for Traefik
-	lostRule            *input.Node // a rule with middlewares that is not translated
+	dependsOn        []*pod
+	aliases          []alias
+	address          *input.Node // its fixed address in Docker's network
+	service          *draft.Object
+	servicePorts     map[port]string
+	servicePortNames draft.Names
+	labelTree        *labelTree  // its labels for Traefik
+	lostRule         *input.Node // a rule with middlewares that is not translated
 
 	portNames, volumeNames draft.Names
 	ports                  []port
 	volumeBlocks           []*draft.Block
 	volumeOf               map[string]*draft.Block
-	exclusive              bool          // two of its pods cannot run side by side
-	startTime              time.Duration // how long its health checks allow for a start
+	startTime              time.Duration // how long a start may take
 }
-
-// berthDeadlines has the default progress deadline of each kind.
-var berthDeadlines = map[object.Kind]time.Duration{object.KindDeployment: 2 * time.Minute, object.KindDaemonSet: 2 * time.Minute, object.KindStatefulSet: 10 * time.Minute}
 
 func (p *pod) translate() {
 	o, s := p.object, p.main
 	if replicas := p.number(p.replicas()); replicas != draft.Int(1) && o.Kind != object.KindDaemonSet {
 		o.Set("replicas", replicas)
 	}
-	if o.Kind == object.KindJob {
-		p.retries()
-	} else {
+	if o.Kind != object.KindJob {
 		o.In("update")
 	}
 	p.block = o.Add("pod", "")
@@ -61,28 +51,10 @@ func (p *pod) translate() {
 		p.container(m)
 	}
 	p.block.Append(p.volumeBlocks...)
-	if p.exclusive && o.Kind == object.KindDeployment && p.single() {
-		o.In("update").Set("strategy", draft.Text("recreate"))
-	}
-	if deadline, ok := berthDeadlines[o.Kind]; ok && p.startTime >= deadline {
-		o.In("update").Set("progress_deadline", draft.Duration(p.startTime.Truncate(time.Minute)+2*time.Minute))
-	}
-	for _, key := range []string{"update_config", "rollback_config"} {
-		if n := s.Get("deploy", key); n != nil {
-			p.Info(o.Block, n, "%s is left out: Berth replaces pods as the update block says, and reverts a failed update.", key)
-		}
-	}
+	p.restarts()
+	p.updates()
 	p.Place(o)
 	p.translateService()
-}
-
-// retries translates the restart policy of a job. Other workloads always restart.
-func (p *pod) retries() {
-	s := p.main
-	policy, limit, _ := strings.Cut(cmp.Or(s.Get("deploy", "restart_policy", "condition").Peek(), s.Get("restart").Peek()), ":")
-	if policy == "on-failure" {
-		p.object.Set("retries", draft.Code(cmp.Or(onlyDigits(limit), onlyDigits(s.Get("deploy", "restart_policy", "max_attempts").Peek()), "10")))
-	}
 }
 
 func onlyDigits(s string) string {
@@ -111,7 +83,6 @@ func (p *pod) settings() {
 	b, s := p.block, p.main
 	mode := s.Get("network_mode")
 	b.SetIf("host_network", mode.OneOf("host")).SetIf("host_pid", s.Get("pid").OneOf("host"))
-	p.exclusive = mode.Peek() == "host"
 	if mode.OneOf("bridge", "default", "none"); strings.HasPrefix(mode.Peek(), "service:") {
 		p.Lost(b, mode, "The service has a network of its own: only services that always run together can share a pod. Replace localhost with the other's name.")
 	}
@@ -134,9 +105,8 @@ func (p *pod) settings() {
 			}
 		}
 		annotations = append(annotations, p.annotations(m)...)
-		m.Ignore("restart", "attach", "profiles")
-		m.Get("deploy").Ignore("restart_policy", "endpoint_mode")
-		p.kept[m.Get("restart")] = true
+		m.Ignore("attach", "profiles")
+		m.Get("deploy").Ignore("endpoint_mode")
 	}
 	b.Set("sysctls", sysctls).Set("groups", groups).Set("annotations", annotations)
 	p.placement()

@@ -44,20 +44,26 @@ func (p *pod) containerPorts(s *service) {
 		p.Lost(s.block, ports, "The service has more than %d ports, so none is published. Use host_network = true for large ranges.", maxPorts)
 		ports = nil
 	}
-	taken := map[string]bool{}
-	for _, n := range ports.Items() {
+	taken := map[string]string{} // the address of each port of the host
+	isIPv6 := func(n *input.Node) bool { return strings.Contains(n.Get("host_ip").Peek(), ":") }
+	ipv4 := slices.DeleteFunc(slices.Clone(ports.Items()), isIPv6)
+	ipv6 := slices.DeleteFunc(slices.Clone(ports.Items()), func(n *input.Node) bool { return !isIPv6(n) })
+	for _, n := range slices.Concat(ipv4, ipv6) {
 		number, ok := n.Get("target").Int()
-		protocol, published, ip := cmp.Or(n.Get("protocol").Text(), "tcp"), n.Get("published"), n.Get("host_ip").Text()
+		protocol, published, ip := cmp.Or(n.Get("protocol").Text(), "tcp"), n.Get("published"), p.hostAddress(s.Node, n)
 		n.Ignore("mode", "name", "app_protocol", "published")
 		hostPort := p.hostPort(n)
-		switch {
-		case !ok || taken[published.Peek()+protocol]: // it is listed for IPv4 and for IPv6
+		if isEveryAddress(ip) {
+			ip = ""
+		}
+		switch bound, again := taken[published.Peek()+protocol]; {
+		case !ok || again && bound == ip: // it is listed for IPv4 and for IPv6
 			continue
 		case p.main.Get("network_mode").Peek() == "host": // Docker ignores the mapping too
 			hostPort = nil
-		case ip != "" && ip != "0.0.0.0" && ip != "::":
+		case again || strings.Contains(ip, ":"):
 			hostPort = nil
-			p.Check(s.block, n, "Port %d was bound to one address, so it is not published. Reach it with berth port-forward, or add host_port.", number)
+			p.Differs(s.block, n, "Port %d is not published on this address: a port of a node is bound to one IPv4 address, or to all.", number)
 		case hostPort == nil:
 			p.Differs(s.block, n, "Port %d had no fixed port of the host, so it is not published. Reach it with berth port-forward, or add host_port.", number)
 		}
@@ -67,8 +73,11 @@ func (p *pod) containerPorts(s *service) {
 			}
 			continue
 		}
-		taken[published.Peek()+protocol], p.exclusive = true, true
-		b := p.addPort(s, number, protocol, true).Set("host_port", hostPort)
+		taken[published.Peek()+protocol] = ip
+		b := p.addPort(s, number, protocol, true).Set("host_port", hostPort).Set("host_address", draft.Literal(ip))
+		if ip != "" {
+			p.Check(b, n, "The port is bound to this address on the pod's node. With several nodes, add a constraint for the right one.")
+		}
 		if protocol == "tcp" && (published.Peek() == "80" || published.Peek() == "443") {
 			p.Check(b, n, "Ingress nodes use port %s themselves. If yours do, replace host_port with an ingress.", published.Peek())
 		} else if !p.single() {
@@ -98,8 +107,7 @@ func (p *pod) hostPort(n *input.Node) draft.Expr {
 	t := p.templates[n]
 	for i, x := range t {
 		value, _ := x.evaluate(p.lookup)
-		if x.name != "" && value == published.Peek() && i+1 < len(t) && strings.HasPrefix(t[i+1].literal, ":") && (i == 0 || strings.HasSuffix(t[i-1].literal, ":")) &&
-			n.Get("host_ip").Peek() != "127.0.0.1" {
+		if x.name != "" && value == published.Peek() && i+1 < len(t) && strings.HasPrefix(t[i+1].literal, ":") && (i == 0 || strings.HasSuffix(t[i-1].literal, ":")) {
 			p.kept[n] = len(t.names()) == 1
 			code, _ := p.code(x, n, draft.Number)
 			return code

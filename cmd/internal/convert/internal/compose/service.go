@@ -2,7 +2,6 @@ package compose
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -20,6 +19,9 @@ type service struct {
 	envFiles  []*envFile
 	imageName string // see builtName
 	awaited   bool   // another service waits until it has completed
+
+	healthNeeded *input.Node // where another service waits until it is healthy
+	state        *volume     // for the VOLUME paths of its image, and the paths of the project that only it mounts
 }
 
 func (s *service) profiles() []string { return s.Get("profiles").Texts() }
@@ -74,20 +76,6 @@ func (c *converter) networkOwner(s *service) *service {
 	return owner
 }
 
-var oneOffName = regexp.MustCompile(`(?i)(^|[_.-])(migrat\w*|init|setup|seed\w*|bootstrap|import|install|create\w*|provision\w*|genkeys|pull)($|[_.-])`)
-
-// runsOnce reports whether a service is probably meant to exit, although no other one waits for that.
-func (p *pod) runsOnce() bool {
-	s := p.main
-	restart := cmp.Or(s.Get("deploy", "restart_policy", "condition").Peek(), s.Get("restart").Peek())
-	if s.Get("ports") != nil || s.Get("expose") != nil || s.Get("healthcheck") != nil || len(p.mentions) > 0 || len(p.members) > 1 {
-		return false
-	}
-	named := oneOffName.MatchString(s.Key) || oneOffName.MatchString(s.Get("container_name").Peek())
-	return named && !slices.Contains([]string{"always", "unless-stopped", "any"}, restart) ||
-		!p.needed && slices.Contains([]string{"no", "none", "false"}, restart) && (s.Get("command") != nil || s.Get("entrypoint") != nil)
-}
-
 func (p *pod) replicas() *input.Node {
 	return cmp.Or(p.main.Get("deploy", "replicas"), p.main.Get("scale"))
 }
@@ -102,31 +90,21 @@ func (c *converter) declareWorkloads() {
 	// A service whose name is valid keeps it, even if another one's would be changed to the same.
 	validFirst := slices.Concat(c.podsWhere(true), c.podsWhere(false))
 	for _, p := range validFirst {
-		s, kind, guessed := p.main, object.KindDeployment, false
+		s, kind := p.main, object.KindDeployment
 		switch mode := s.Get("deploy", "mode"); {
 		case mode.OneOf("replicated-job") || s.awaited:
 			kind = object.KindJob
 		case mode.OneOf("global"):
 			kind = object.KindDaemonSet
-		case p.runsOnce():
-			kind, guessed = object.KindJob, true
 		case p.keepsData():
 			kind = object.KindStatefulSet
 		}
 		s.Get("deploy", "mode").OneOf("replicated")
 		p.object = c.Declare(kind, c.Namespace, s.Key)
-		if guessed {
-			c.Check(p.object.Block, s.Node, "The service %s seems to run once, so it is a job. If it keeps running, make it a deployment.", s.Key)
-		}
 	}
 	for _, p := range c.pods {
 		for _, target := range p.dependsOn {
 			c.order.Require(p.object, target.object)
-		}
-		for _, target := range p.connects {
-			if target.object.Kind != object.KindJob {
-				c.order.Prefer(p.object, target.object)
-			}
 		}
 		p.object.Set("enabled", c.enabled(p.main))
 	}

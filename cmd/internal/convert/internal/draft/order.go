@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Docker and Kubernetes restart a program until its database answers. Berth takes repeated crashes for a
+// Kubernetes restarts a program until its database answers. Berth takes repeated crashes for a
 // failed release, so the workloads that a workload connects to have to start before it.
 
 // Mention is a host name in a text.

@@ -132,9 +132,13 @@ func (p *pod) containerPorts(b *draft.Block, container *input.Node) map[string]d
 		}
 		name, port := n.Get("name").Text(), containerPort{protocolOf(n), number, n.Get("hostPort").IntOr(0)}
 		byName[name] = draft.Int(number)
-		if ip := n.Get("hostIP"); port.hostPort != 0 && ip.Text() != "" && ip.Peek() != "0.0.0.0" {
+		address := n.Get("hostIP").Text()
+		if port.hostPort != 0 && strings.Contains(address, ":") {
 			port.hostPort = 0
-			p.Check(b, ip, "The host port is not published, because Berth would open it on every address of the node.")
+			p.Lost(b, n.Get("hostIP"), "The host port is not published, because it cannot be bound to an IPv6 address.")
+		}
+		if port.hostPort == 0 || address == "0.0.0.0" || p.spec.Get("hostNetwork").True() {
+			address = ""
 		}
 		if b.Type == "init" || p.ports[port] {
 			continue
@@ -145,7 +149,7 @@ func (p *pod) containerPorts(b *draft.Block, container *input.Node) map[string]d
 		p.ports[port] = true
 		label := p.portNames.TakePort(name, number, port.protocol)
 		byName[name] = draft.Literal(label)
-		draft.SetPort(b.Add("port", label), draft.Int(number), port.protocol).SetInt("host_port", port.hostPort, 0)
+		draft.SetPort(b.Add("port", label), draft.Int(number), port.protocol).SetInt("host_port", port.hostPort, 0).Set("host_address", draft.Literal(address))
 	}
 	return byName
 }

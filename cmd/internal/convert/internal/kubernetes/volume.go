@@ -92,8 +92,10 @@ func (p *pod) translateVolume(name string, v *volume) {
 		p.projected(name, v)
 	case n.Get("hostPath") != nil:
 		v.block = p.newVolume(name).Set("host_path", draft.Literal(n.Get("hostPath", "path").Text())).SetIf("shared", p.w.mostReplicas > 1)
-		if kind := n.Get("hostPath", "type"); strings.HasSuffix(kind.Text(), "OrCreate") {
-			p.Check(v.block, kind, "Berth does not create a host_path. Create it on the nodes first.")
+		if kind := n.Get("hostPath", "type"); kind.Text() == "DirectoryOrCreate" {
+			v.block.Set("create", draft.True)
+		} else if kind.Peek() == "FileOrCreate" {
+			p.Differs(v.block, kind, "Berth does not create a file as a host_path. Create it on the nodes first.")
 		}
 		if draft.IsRuntimePath(n.Get("hostPath", "path").Peek()) {
 			p.Lost(v.block, n.Get("hostPath", "path"), "Berth's nodes do not have the sockets and directories of Docker or the kubelet.")
