@@ -63,7 +63,7 @@ func TestAutoscalers(t *testing.T) {
 		{name: "only container", scaler: container, want: "1-5 50% 0% 5m"},
 		{name: "one of two containers", scaler: container, pod: "containers: [" + main + ", " + other + "]", want: "1", notes: []string{fixed, "lost: whole pods"}},
 		{name: "large init container", pod: "containers: [" + main + "], initContainers: [" + other + "]", want: "1-5 20% 0% 5m", notes: []string{"info: init container"}},
-		{name: "sidecar without request", pod: "containers: [" + main + "], initContainers: [{name: s, image: s, restartPolicy: Always}]", want: "1-5 80% 0% 5m", notes: []string{"check: no cpu request"}},
+		{name: "sidecar without request", pod: "containers: [" + main + "], initContainers: [{name: s, image: s, restartPolicy: Always}]", want: "1-5 80% 0% 5m", notes: []string{"lost: no cpu request"}},
 		{name: "no request", spec: "replicas: 9", pod: "containers: [{name: main, image: main}]", want: "5", notes: []string{fixed, "lost: no cpu request"}},
 		{name: "scale to zero", scaler: "minReplicas: 0, metrics: [" + cpu + ", {type: Pods, pods: {metric: {name: jobs}}}]", want: "1-5 60% 0% 5m", notes: []string{"lost: prometheus block", "lost: min is 1"}},
 		{name: "suspended", spec: "replicas: 0", want: "0", notes: []string{"check: suspends"}},

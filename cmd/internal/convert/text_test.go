@@ -2,6 +2,7 @@ package convert
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -34,7 +35,7 @@ func TestTextStaysText(t *testing.T) {
 				if strings.Contains(got, "${secret.x") {
 					rt.Errorf("%s is %q, which the node would take for a reference", what, got)
 				}
-			} else if got != want && (norm.NFC.IsNormalString(want) || r.Count(Check) == 0) {
+			} else if got != want && (norm.NFC.IsNormalString(want) || !slices.ContainsFunc(r.Notes, func(n Note) bool { return strings.Contains(n.Message, "NFC") })) {
 				rt.Errorf("%s is %q, want %q\n%s", what, got, want, r.Files[0].Data)
 			}
 		}

@@ -35,7 +35,7 @@ type pod struct {
 }
 
 func (p *pod) translate() {
-	o, s := p.object, p.main
+	o := p.object
 	if replicas := p.number(p.replicas()); replicas != draft.Int(1) && o.Kind != object.KindDaemonSet {
 		o.Set("replicas", replicas)
 	}

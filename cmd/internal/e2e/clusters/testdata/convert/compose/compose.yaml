@@ -15,6 +15,9 @@ services:
     volumes:
       - ./nginx.conf:/etc/nginx.conf:ro
     healthcheck: {test: nc 127.0.0.1 80 </dev/null, interval: 1s}
+    depends_on:
+      app:
+        condition: service_healthy
     networks: [front]
 
   app:
@@ -31,6 +34,8 @@ services:
     depends_on:
       migrate:
         condition: service_completed_successfully
+      cache:
+        condition: service_healthy
     healthcheck: {test: nc 127.0.0.1 8000 </dev/null, interval: 1s}
     networks: [front, back]
 
