@@ -20,10 +20,10 @@ func TestBuildCommands(t *testing.T) {
       target: runtime
       args: {TITLE: "it's $$(echo a)  *", LINES: "a\n\tb\\n", NPM_TOKEN: hunter2}
 `)))
-	if len(r.Notes) != 1 || r.Notes[0].Kind != Check {
+	if len(r.Notes) != 2 || r.Notes[1].Kind != Check {
 		t.Fatal(r.Notes)
 	}
-	script := `NPM_TOKEN=own; docker() { printf '<%s>' "$@"; }; berth() { cat; docker "$@"; }; ` + strings.Join(r.Notes[0].Commands, "\n")
+	script := `NPM_TOKEN=own; docker() { printf '<%s>' "$@"; }; berth() { cat; docker "$@"; }; ` + strings.Join(r.Notes[1].Commands, "\n")
 	got, err := exec.Command("sh", "-c", script).CombinedOutput()
 	want := "<build><--tag><localhost/shop-api:latest><--file><my api/ci/Dockerfile><--target><runtime><--build-arg><TITLE=it's $(echo a)  *>" +
 		"<--build-arg><LINES=a\n\tb\\n><--build-arg><NPM_TOKEN=own><my api><save><localhost/shop-api:latest><image><import><->"
@@ -57,7 +57,7 @@ func TestDifferencesAreLosses(t *testing.T) {
 
 func TestOnePasswordNoteForAMount(t *testing.T) {
 	r := convert(t, project(t, file("src/a.py", "password = one\ntoken = two\n"), file("src/b.py", "secret = three\n"), file("compose.yaml", service+"    volumes: [./src:/src:ro]")))
-	if len(r.Notes) != 1 || !strings.Contains(r.Notes[0].Message, "3 such lines") {
+	if len(r.Notes) != 2 || !strings.Contains(r.Notes[1].Message, "3 such lines") {
 		t.Error(r.Notes)
 	}
 }

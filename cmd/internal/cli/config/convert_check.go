@@ -1,8 +1,10 @@
 package config
 
 import (
+	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -43,7 +45,7 @@ func checkResult(r *convert.Result, dir string) (object.Diagnostics, error) {
 	if err != nil {
 		return diags, err
 	}
-	d, m := desired.Of(cfg), cluster.planner()
+	d, m := desired.Of(withStandIns(r, dir, cfg)), cluster.planner()
 	m.Forecast = func(*object.Plan) (object.Forecast, error) { return object.Forecast{}, nil } // The nodes are not known.
 	_, found := withDiagnostics(m, &plan.Request{Desired: &d})
 	var notes []convert.Note
@@ -58,4 +60,39 @@ func checkResult(r *convert.Result, dir string) (object.Diagnostics, error) {
 	}
 	r.Notes = slices.Insert(r.Notes, 0, notes...)
 	return diags, nil
+}
+
+// withStandIns returns the configuration with made-up values for those that the user has yet to supply. A plan
+// would take them for empty, and so would find two hosts equal, for example.
+func withStandIns(r *convert.Result, dir string, cfg *hcl.Configuration) *hcl.Configuration {
+	o := hcl.Options{Unset: true}
+	for i, n := range r.Notes {
+		if n.Type == "string" {
+			o.Vars = append(o.Vars, hcl.VarArgument{Assignment: fmt.Sprintf("%s=value-%d", n.Variable, i)})
+		}
+	}
+	if len(o.Vars) > 0 {
+		if complete, diags := hcl.Load(dir, o); !diags.HasErrors() { // A path, for example, needs a real value.
+			cfg = complete
+		}
+	}
+	certificates := map[[2]string]bool{} // the secrets that have a real one
+	for _, declared := range cfg.Objects {
+		if secret, ok := declared.Object.(*object.Secret); ok {
+			certificate, _ := secret.Spec.Data[object.TLSCertificate].Reveal()
+			privateKey, _ := secret.Spec.Data[object.TLSKey].Reveal()
+			certificates[[2]string{secret.Namespace, secret.Name}] = strings.Contains(certificate, "-----BEGIN") && strings.Contains(privateKey, "-----BEGIN")
+			for key, value := range secret.Spec.Data {
+				if _, known := value.Reveal(); !known {
+					secret.Spec.Data[key] = object.NewSensitive(plan.UnknownValue)
+				}
+			}
+		}
+	}
+	for _, declared := range cfg.Objects {
+		if in, ok := declared.Object.(*object.Ingress); ok && in.Spec.TLS != nil && !certificates[[2]string{in.Namespace, in.Spec.TLS.Secret}] {
+			in.Spec.TLS = nil
+		}
+	}
+	return cfg
 }

@@ -78,8 +78,10 @@ func (p *pod) mountVolume(b *draft.Block, m *mount) {
 		p.Lost(b, m.node, "The container gets an empty directory. Only up to %d readable, plain files of %s in all are copied, and never the project itself or a path below ~. Add the files to the image, or restore them into the volume.", maxFilesCount, draft.Bytes(maxFilesSize))
 	case m.memory:
 		if m.volume.object != nil {
-			m.access(m.volume.object.Set("size", m.size))
+			m.volume.object.Set("size", m.size)
 		}
+		m.mode = cmp.Or(m.mode, 0o1777) // the default of a tmpfs
+		m.access(p.persistentVolume(m.volume))
 		p.Lost(b, m.node, "Pods cannot share memory, so the volume %s is on a disk. It is not emptied when they stop.", m.volume.name)
 	}
 }
