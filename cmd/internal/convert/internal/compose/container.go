@@ -188,14 +188,14 @@ func (p *pod) healthCheck(s *service) {
 	}
 	interval, retries := setting("interval", defaultInterval), cmp.Or(check.Get("retries").IntOr(0), defaultRetries)
 	timeout, startPeriod, words := setting("timeout", defaultInterval), setting("start_period", 0), p.concealWords(check.Get("test"), command)
-	probe := func(name string, period time.Duration, failures int) {
-		b := s.block.Add(name, "").Set("period", draft.Duration(max(period, object.ShortestPeriod.D())))
-		b.Set("timeout", draft.Duration(timeout)).SetInt("failure", failures, 3).Add("exec", "").Set("command", words)
+	probe := func(name, key string, period time.Duration, failures int) {
+		b := s.block.Add(name, "").Set("period", p.hideComputed(check.Get(key), draft.Duration(max(period, object.ShortestPeriod.D()))))
+		b.Set("timeout", p.hideComputed(check.Get("timeout"), draft.Duration(timeout))).SetInt("failure", failures, 3).Add("exec", "").Set("command", words)
 	}
 	if early := setting("start_interval", defaultStartInterval); early < interval && (startPeriod > 0 || check.Get("start_interval") != nil) {
-		probe("startup", early, endlessFailures)
+		probe("startup", "start_interval", early, endlessFailures)
 	}
-	probe("readiness", interval, retries)
+	probe("readiness", "interval", interval, retries)
 	// A pod is not ready until the first success, so the start period only extends the deadline.
 	p.startTime = max(p.startTime, startPeriod+(interval+timeout)*time.Duration(min(retries, 10_000)))
 }

@@ -62,12 +62,17 @@ func (p *pod) containerMounts(s *service) {
 		}
 		b.SetIf("from_image", m.fromImage).SetIf("read_only", m.readOnly).SetIf("no_exec", m.noExec)
 	}
+	p.stayTogether(s)
 }
 
 func (p *pod) mountVolume(b *draft.Block, m *mount) {
 	b.Label = p.persistentVolume(m.volume).Label
 	if m.files != nil && !m.files.directory {
-		b.Set("file", draft.Literal(path.Join(path.Dir(m.directory), m.files.entries[0].key)))
+		name := m.directory
+		if key := m.files.entries[0].key; key != path.Base(name) { // The file's own name is private.
+			name = path.Join(name, key)
+		}
+		b.Set("file", draft.Literal(name))
 	} else {
 		b.Set("directory", draft.Literal(m.directory))
 	}
@@ -111,12 +116,19 @@ func (p *pod) hostPath(v *draft.Block, m *mount) {
 	case !systemPath.MatchString(source):
 		p.Check(v, m.node, "This path must exist on the pod's node. Add a constraint for that node, or use a volume instead.")
 	}
-	if m.shared && p.object.Kind != object.KindDaemonSet {
-		anchor := p.volume("anchor", volume{name: "same-node", small: true})
-		first := anchor.object == nil
-		if p.persistentVolume(anchor); first {
-			p.Check(anchor.object.Block, m.node, "This volume stays empty. It keeps the pods that share a host_path on one node.")
-		}
+}
+
+// stayTogether keeps the pods that share a path of the host on one node, by a volume that they all mount.
+func (p *pod) stayTogether(s *service) {
+	i := slices.IndexFunc(s.mounts, func(m *mount) bool { return m.shared })
+	if i < 0 || p.object.Kind == object.KindDaemonSet {
+		return
+	}
+	anchor := p.volume("anchor", volume{name: "same-node", small: true})
+	first := anchor.object == nil
+	s.block.Add("mount", p.persistentVolume(anchor).Label).Set("path", draft.Text("/.same-node"))
+	if first {
+		p.Check(anchor.object.Block, s.mounts[i].node, "This volume stays empty. It keeps the pods that share a host_path on one node.")
 	}
 }
 

@@ -3,7 +3,6 @@ package draft
 import (
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -13,7 +12,6 @@ import (
 // Mention is a host name in a text.
 type Mention struct {
 	Host string
-	Port int // 0 if the text has none
 }
 
 var (
@@ -41,16 +39,8 @@ func Mentions(key, text string, known func(host string) bool) []Mention {
 		if !known(host) || strings.HasPrefix(after, "://") {
 			continue
 		}
-		port := 0
-		if p := portAfter.FindStringSubmatch(after[:min(len(after), 8)]); p != nil {
-			port, _ = strconv.Atoi(p[1])
-		} else if strings.HasSuffix(before, "http://") {
-			port = 80
-		} else if strings.HasSuffix(before, "https://") {
-			port = 443
-		}
-		if port != 0 || hostLead.MatchString(before) || hostKey.MatchString(key) && !strings.HasSuffix(before, "/") {
-			out = append(out, Mention{host, port})
+		if portAfter.MatchString(after[:min(len(after), 8)]) || hostLead.MatchString(before) || hostKey.MatchString(key) && !strings.HasSuffix(before, "/") {
+			out = append(out, Mention{host})
 		}
 	}
 	return out
@@ -70,7 +60,6 @@ type vertex struct {
 	// The state of Tarjan's algorithm. cycle is the same for workloads that need each other.
 	index, low int
 	cycle      *vertex
-	inCycle    bool
 }
 
 type edge struct {
@@ -127,7 +116,6 @@ func (o *Order) Resolve() {
 			if e.to != v && (e.required || e.to.cycle != v.cycle) {
 				waits = append(waits, e.to.Address())
 			}
-			v.inCycle = v.inCycle || e.to.cycle == v.cycle
 		}
 		slices.Sort(waits)
 		var list List
@@ -137,10 +125,6 @@ func (o *Order) Resolve() {
 		v.Set("depends_on", list)
 	}
 }
-
-// InCycle reports, after Resolve, whether a workload may need its own name before it is ready: it
-// connects to itself, or to a workload that connects to it.
-func (o *Order) InCycle(x *Object) bool { return o.vertices[x] != nil && o.vertices[x].inCycle }
 
 func (o *Order) visit(v *vertex) {
 	o.visited++
