@@ -116,6 +116,7 @@ func (m *Planner) check(p *object.Plan, whole bool) error {
 func (m *Planner) forecast(p *object.Plan) (err error) {
 	if p.Forecast, err = m.Forecast(p); err == nil {
 		m.warnOfCrowdedMembers(p)
+		m.warnOfMovedHostPorts(p)
 		m.reviewBackups(p)
 		m.warnOfGaps(p)
 		m.warnOfDegraded(p)

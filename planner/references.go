@@ -226,7 +226,8 @@ func (x *references) findLostPorts(before, after *object.Service) {
 		return
 	}
 	for _, port := range before.Spec.Ports {
-		if after.Spec.Virtual() && !slices.ContainsFunc(after.Spec.Ports, func(p object.ServicePort) bool { return p.Port == port.Port }) {
+		forwarded := after.Spec.AllPorts && (port.Target == "" || string(port.Target) == strconv.Itoa(port.Port))
+		if after.Spec.Virtual() && !forwarded && !slices.ContainsFunc(after.Spec.Ports, func(p object.ServicePort) bool { return p.Port == port.Port }) {
 			x.noteHosts(before, ":"+strconv.Itoa(port.Port), true)
 		}
 	}

@@ -214,7 +214,7 @@ var features = []feature{
 	{"binary", 3, withData, inObject, []string{`binary_data = { "logo.png" = "iVBORw==" }`}},
 	{"retain", 10, kinds(object.KindVolumeClass), inObject, []string{`retain = "10m"`}},
 	{"service type", 20, kinds(object.KindService), inObject, []string{
-		`type = "node_port"`, `type = "headless"`, "include_unready = true", "preview = true", "affinity = \"client_ip\"\naffinity_timeout = \"1h\"",
+		`type = "node_port"`, `type = "headless"`, "include_unready = true", "all_ports = true", "preview = true", "affinity = \"client_ip\"\naffinity_timeout = \"1h\"",
 		"share \"all\" {\nselector = { tier = \"1\" }\nweight = 10\n}",
 		"type = \"external\"\nexternal_name = \"shop.example\"",
 		"type = \"node_port\"\naddress = \"10.79.200.NUMBER\"\nport \"fixed\" {\nport = 81\nnode_port = 30NUMBER\n}",

@@ -69,6 +69,13 @@ func missedPorts(was, is *object.Service, old, next *object.PodTemplate) (number
 	reaches := func(port object.ServicePort, t *object.PodTemplate) bool {
 		return slices.ContainsFunc(t.PortsOf(), func(c object.ContainerPort) bool { return c.Port == controller.TargetPort(port, t) })
 	}
+	if was.Spec.AllPorts && !is.Spec.AllPorts && is.Spec.Virtual() {
+		for _, c := range next.PortsOf() {
+			if !slices.ContainsFunc(is.Spec.Ports, func(x object.ServicePort) bool { return x.Port == c.Port }) && reaches(object.ServicePort{Port: c.Port}, old) {
+				numbers = append(numbers, c.Port)
+			}
+		}
+	}
 	for _, port := range is.Spec.Ports {
 		reached := func(x object.ServicePort) bool { return x.Name == port.Name && reaches(x, old) }
 		if !reaches(port, next) && slices.ContainsFunc(was.Spec.Ports, reached) {

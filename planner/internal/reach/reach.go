@@ -204,12 +204,12 @@ func (w *reachWorld) fill(keys map[string]bool, deleted []object.Object) {
 	for i, x := range slices.AppendSeq(deleted, w.o.All(object.KindService)) {
 		s := x.(*object.Service)
 		ports := s.Spec.Ports
-		if len(ports) == 0 { // clients may use any
-			ports = []object.ServicePort{{Protocol: object.AnyProtocol}}
+		if len(ports) == 0 || s.Spec.AllPorts { // clients may use any
+			ports = append(slices.Clip(ports), object.ServicePort{Protocol: object.AnyProtocol})
 		}
 		for _, sp := range ports {
-			place := &reachPlace{outside: s.Spec.Type == "node_port", deleted: i < len(deleted)}
-			place.nodes = place.outside || entered[s.Ref()]
+			place := &reachPlace{outside: s.Spec.Type == "node_port" && sp.Port != 0, deleted: i < len(deleted)}
+			place.nodes = place.outside || entered[s.Ref()] && sp.Port != 0
 			for _, o := range selected(s.Namespace, s.Spec.Selector) {
 				if n := controller.TargetPort(sp, o.Template()); (n != 0 || sp.Port == 0) && len(s.Spec.Selector) > 0 {
 					place.backends = append(place.backends, reachBackend{w.workloads[o.Ref()], n})
