@@ -243,6 +243,9 @@ func writePods(b *block, t *body, full bool) {
 	if b.size > 0 {
 		t.add(inPod, "volume %q {\n%s}", b.own.label(), sizeOf(b))
 		t.add(inContainer, `mount %q { path = "/own" }`, b.own.label())
+		if b.id%2 == 0 {
+			t.add(inContainer, "image_volumes = %q", b.own.label())
+		}
 	}
 	if b.features["scratch"] != "" {
 		t.add(inContainer, `mount "scratch" { path = "/scratch" }`)
@@ -333,6 +336,9 @@ func (r *renderer) uses(b *block, t *body) (first func(useForm, string) string) 
 		case asEnvironment:
 			t.add(inContainer, "env_from { %s = %s }", to.kind, name)
 		case asFiles:
+			if to.kind != object.KindVolume && strings.Contains(b.features["scratch"], "empty_dir") {
+				t.add(inContainer, "mount \"scratch\" {\npath = \"/copy/%s\"\ndirectory = %[1]q\nfrom_volume = %[1]q\n}", volume)
+			}
 			mount(volume, "")
 		case asOneKey:
 			if expression == to.localAddress() {
