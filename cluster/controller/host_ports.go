@@ -2,9 +2,7 @@ package controller
 
 import (
 	"maps"
-	"time"
 
-	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -30,17 +28,4 @@ func hostPortNodes(v *state.Snapshot, w object.Workload, st *object.RolloutStatu
 		return nil
 	}
 	return nodes
-}
-
-// rebootPatience is how long a pod with a host port waits for a lost node that was shut down in order.
-const rebootPatience = 5 * time.Minute
-
-// awaitsReboot reports whether a pod on a lost node is not to be replaced yet.
-func awaitsReboot(w *reconcile.Work, node object.Ref, p *object.Pod) bool {
-	n, ok := state.Find[*object.Node](w.State, node)
-	replaceable := p.Owner.Kind == object.KindReplicaSet || p.Owner.Kind == object.KindStatefulSet
-	if !ok || n.Spec.Drain || !replaceable || p.Tied() || p.Spec.Stop || p.Status.Reason != object.ReasonNodeStopped {
-		return false
-	}
-	return w.State.Template(p).HasHostPorts() && w.WaitsUntil(n.Status.Since.Add(rebootPatience))
 }

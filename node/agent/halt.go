@@ -13,7 +13,7 @@ import (
 
 // reasonNodeStopped is the reason of a pod that was stopped because its machine was shut down. From
 // it the next agent knows that the containers did not end by themselves.
-const reasonNodeStopped = object.ReasonNodeStopped
+const reasonNodeStopped = "node_stopped"
 
 // Halt makes Run stop all pods because the machine is shutting down: each leaves its services
 // first, then its containers are stopped. The pods stay bound to the node and keep their volumes,
