@@ -179,6 +179,8 @@ var features = []feature{
 	}},
 	{"grace", 1, withPods, inPod, []string{`grace = "1s"`}},
 	{"cut off", 3, kinds(object.KindDeployment, object.KindStatefulSet), inPod, []string{`stop_when_cut_off = "30s"`}},
+	{"completion", 2, kinds(object.KindDeployment, object.KindStatefulSet), inPod, []string{"restart = \"never\"\nmay_complete = true", "restart = \"on_failure\"\nmay_complete = true\nmax_restart_delay = \"10s\""}},
+	{"tolerated restarts", 2, kinds(object.KindDeployment, object.KindStatefulSet), inUpdate, []string{`tolerate_restarts = true`}},
 	{"restart", 8, kinds(object.KindPod), inPod, []string{`restart = "never"`, `restart = "on_failure"`}},
 	{"host", 1, longRunning, inPod, []string{"host_network = true", "host_pid = true", "identity = true", `annotations = { scrape = "yes" }`}},
 	{"processes", 2, withPods, inPod, []string{"groups = [1000]\nshare_pid = true", "hostname = \"mail.example\"\nsysctls = { \"net.core.somaxconn\" = \"1024\" }"}},
