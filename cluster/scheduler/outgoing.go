@@ -25,15 +25,17 @@ type unfit struct {
 
 // markUnfit writes into the status of pods that fit nowhere whether they wait for rollouts or are
 // unplaceable. Pods that were unplaceable before stay so, which spares the search, unless a revert needs them.
-func (k *kernel) markUnfit(w *writer, list []unfit, running *runningRevisions) {
+func (s *Scheduler) markUnfit(w *writer) {
+	k := s.kernel
 	var restore func()
-	for _, x := range list {
+	for _, x := range w.unfit {
 		waits := false
 		if p := x.pods[0]; p.Status.Reason != object.ReasonUnplaceable || isReverted(w.v, p) {
 			if restore == nil {
-				restore, _ = k.takeOff(w.v, w.borrowers(running.in(w.v)))
+				restore, _ = k.takeOff(w.v, w.borrowers(s.running.in(w.v)))
 				defer restore()
 			}
+			s.lendHeldRoom(p)
 			n, _ := k.best(x.class)
 			waits = n >= 0
 		}

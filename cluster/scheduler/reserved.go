@@ -35,7 +35,7 @@ func (s *Scheduler) reserve(v *state.Snapshot) map[object.Ref]*reservation {
 	byVolume, byPod := map[object.Ref]*reservation{}, map[object.Ref]*reservation{}
 	writers := nextWriters{v: v}
 	s.reserveForMoves(v, byVolume)
-	s.reserveForReverts(v)
+	s.holdForReverts(v)
 	for x := range v.VacatedVolumes() {
 		if x.OnDisk() == "" || x.Destroyed() || isGivenUp(v, x) {
 			continue
@@ -56,31 +56,6 @@ func (s *Scheduler) reserve(v *state.Snapshot) map[object.Ref]*reservation {
 		byVolume[x.Ref()], byPod[pod] = r, r
 	}
 	return byVolume
-}
-
-// reserveForReverts keeps the room that tied pods have given up in a release, until its revert has restarted them.
-func (s *Scheduler) reserveForReverts(v *state.Snapshot) {
-	for _, rev := range s.running.in(v) {
-		for i := 0; i < len(rev.Spec.Changes) && rev.Spec.Cause == object.CauseRevert; i++ {
-			c := &rev.Spec.Changes[i]
-			if c.After.IsZero() || !c.Ref.Kind.Rolls() {
-				continue
-			}
-			earlier := object.TemplateOf(c.After.Object)
-			cpu, memory := earlier.Asks()
-			for p := range v.PodsFor(c.Ref) {
-				lacks := object.Resources{CPU: max(0, cpu-p.Spec.CPU), Memory: max(0, memory-p.Spec.Memory)}
-				if n := s.kernel.nodeIndex(p.Spec.Node); n >= 0 && lacks != (object.Resources{}) && staysWithData(v, p, earlier) {
-					s.reserveOn(n, p.Ref(), &object.PodTemplate{Containers: []object.Container{{Resources: lacks}}})
-				}
-			}
-		}
-	}
-}
-
-// staysWithData reports whether a running pod is the only writer of a volume on its node that a template uses too.
-func staysWithData(v *state.Snapshot, p *object.Pod, next *object.PodTemplate) bool {
-	return !p.Terminal() && len(p.Writers()) > 0 && v.DataNode(p.Namespace, p.Spec.Volumes) != "" && len(next.Persistent()) > 0
 }
 
 // reserveOn takes the room for a pod of a template on a node.
