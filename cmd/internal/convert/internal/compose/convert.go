@@ -104,7 +104,7 @@ func (c *converter) report() {
 			c.CheckStrings(nil, c.envNodes[name])
 		}
 	}
-	c.Check(nil, c.root, "A container that restarts begins with the files of its image. Docker kept the files outside its volumes until the next update.")
+	c.reportRestarts()
 	c.root.Ignore("name", "version")
 	for _, section := range []string{"volumes", "networks", "secrets", "configs"} {
 		for _, n := range c.root.Get(section).Entries() {

@@ -2,6 +2,7 @@ package compose
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,4 +87,14 @@ func (p *pod) updates() {
 			p.Info(o.Block, n, "%s is left out: only Swarm reads it. Berth replaces pods as the update block says.", key)
 		}
 	}
+}
+
+// reportRestarts names the differences that no key of the project causes.
+func (c *converter) reportRestarts() {
+	message := "A container that restarts begins with the files of its image. Docker kept the files outside its volumes until the next update."
+	if slices.ContainsFunc(c.services, func(s *service) bool { policy, _ := s.restartPolicy(); return policy != restartAlways }) {
+		message += " Unlike docker compose up, an apply does not start an unchanged container again that has exited." +
+			" A running one comes back after a reboot, whatever its restart policy."
+	}
+	c.Check(nil, c.root, "%s", message)
 }
