@@ -4,12 +4,13 @@ import "slices"
 
 // HealthyBefore returns the number of the newest healthy revision that differs from the release that a stack runs:
 // where the whole stack goes back to. A rollback that has not succeeded keeps its target. Without any it returns 0.
+// Revisions after which the stack did not exist are skipped, because going back to them would destroy it.
 func HealthyBefore(newestFirst []*Revision) int {
 	var since netChanges
 	running, undone := false, false // a healthy revision has been passed; it is a revert
 	for _, r := range newestFirst {
 		switch phase := r.Status.Phase; {
-		case phase == RevisionHealthy && since.differs():
+		case phase == RevisionHealthy && since.differs() && !since.recreatesStack(r):
 			return r.Spec.Number
 		case phase == RevisionHealthy:
 			running, undone = true, r.Spec.Cause == CauseRevert
@@ -56,6 +57,21 @@ func (n *netChanges) differs() bool {
 		}
 	}
 	return n.unknown
+}
+
+// recreatesStack reports whether the changes follow a destroy, or the revert of a creation, that has left nothing of the
+// stack as far as they show.
+func (n *netChanges) recreatesStack(after *Revision) bool {
+	if s := &after.Spec; s.Cause != "destroy" && s.Cause != CauseRevert && s.Membership != MembershipEnds {
+		return false
+	}
+	owned := func(o Object) bool { return o != nil && o.Head().Stack != "" }
+	for _, x := range n.objects {
+		if owned(x[0]) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(after.Spec.Changes, func(c RevisionChange) bool { return c.Op != OpDelete && (c.After.IsZero() || owned(c.After.Object)) })
 }
 
 // OnlyRetries reports whether the revision does nothing but try rollouts again.

@@ -18,7 +18,7 @@ func (h *History) Target(number int) (*Entry, error) {
 		if n := object.HealthyBefore(h.asOneStack()); n > 0 {
 			return &h.Entries[len(h.Entries)-n], nil
 		}
-		return nil, &object.Error{Code: object.CodeNotFound, Message: "no earlier release was healthy", Hint: hint}
+		return nil, &object.Error{Code: object.CodeNotFound, Message: "no earlier release was healthy and differs from the running one", Hint: hint}
 	}
 	switch e := h.find(func(e *Entry) bool { return e.Number == number }); {
 	case e == nil:

@@ -51,9 +51,12 @@ func (t RollbackTarget) planRollback(s *cli.Session, f RollbackFlags, o plan.Opt
 	}
 	number := cmp.Or(t.Number, object.HealthyBefore(past.revisions))
 	if number == 0 {
-		return nil, "", &object.Error{Code: object.CodeNotFound, Message: "no earlier revision of " + past.stack + " was healthy", Hint: "See: berth history"}
+		return nil, "", &object.Error{Code: object.CodeNotFound, Message: "no earlier revision of " + past.stack + " was healthy and differs from the running one", Hint: "See: berth history"}
 	}
 	p, err := makePlan(s, past.client, f.request(plan.Revision{Stack: past.stack, Number: number, Origin: planOrigin(s, t.Stack)}, o))
+	if err == nil {
+		fmt.Fprintf(s.Stderr, "The stack %s returns to revision %d.\n", past.stack, number)
+	}
 	return p, fmt.Sprintf("Roll the stack %s back to revision %d?", past.stack, number), err
 }
 
