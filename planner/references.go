@@ -23,6 +23,7 @@ type references struct {
 	hosts  map[string]object.Ref // addresses and DNS names of services that are gone after the plan
 	found  []object.BrokenReference
 
+	aliases  map[[2]string]bool                                                   // the namespaces and aliases of the services that the plan writes
 	selected func(namespace string, selector map[string]string) []object.Workload // after the plan
 }
 
@@ -33,7 +34,12 @@ func brokenReferences(v *state.Snapshot, p *object.Plan) []object.BrokenReferenc
 		return nil
 	}
 	x := references{before: v, after: overlay.Of(v, p), gone: map[object.Ref]string{}, hosts: map[string]object.Ref{}}
-	x.selected = x.after.Selector()
+	x.selected, x.aliases = x.after.Selector(), map[[2]string]bool{}
+	for s := range writtenBy[*object.Service](p) {
+		for _, name := range s.Spec.AliasNames() {
+			x.aliases[[2]string{s.Namespace, name}] = true
+		}
+	}
 	for i := range p.Changes {
 		c := &p.Changes[i]
 		switch {
@@ -57,6 +63,13 @@ func brokenReferences(v *state.Snapshot, p *object.Plan) []object.BrokenReferenc
 	x.noteOpenRevisions(p.Stacks())
 	slices.SortStableFunc(x.found, func(a, b object.BrokenReference) int { return cmp.Or(a.From.Compare(b.From), a.To.Compare(b.To)) })
 	return slices.CompactFunc(x.found, func(a, b object.BrokenReference) bool { return a.From == b.From && a.To == b.To })
+}
+
+// LostServices returns the references to services that a plan breaks, except those of jobs, which may have ended.
+func LostServices(v *state.Snapshot, p *object.Plan) []object.BrokenReference {
+	return slices.DeleteFunc(brokenReferences(v, p), func(x object.BrokenReference) bool {
+		return x.To.Kind != object.KindService || x.From.Kind == object.KindJob
+	})
 }
 
 func (x *references) add(from object.Object, to object.Ref, detail string) {
@@ -160,6 +173,9 @@ func (x *references) servicesNamedBy(o object.Object) []object.Ref {
 	for _, text := range settingsOf(o) {
 		for _, m := range hostText.FindAllStringSubmatch(text, -1) {
 			host := strings.TrimSuffix(m[2], ".")
+			if x.aliases[[2]string{o.Head().Namespace, host}] {
+				continue
+			}
 			if !strings.Contains(host, ".") && m[1]+m[3] != "" {
 				host += "." + o.Head().Namespace
 			}

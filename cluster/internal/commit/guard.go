@@ -2,6 +2,7 @@ package commit
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -95,7 +96,19 @@ func breaches(v *state.Snapshot, may *rights.View, p *object.Plan, f *object.For
 			gap.Ref.Name, gap.Route = "(unreadable)", ""
 		}
 	}
-	return g.Check(p, &shown, countDeclared(v, p))
+	found := g.Check(p, &shown, countDeclared(v, p))
+	if g.MinReady == nil || g.MinReady.Of(1, true) == 0 {
+		return found
+	}
+	for _, x := range planner.LostServices(v, p) {
+		user := "An object that you may not read"
+		if may.ReadsObject(x.From) {
+			user = x.From.String()
+		}
+		found = append(found, object.Breach{Guard: object.GuardMinReady,
+			Message: fmt.Sprintf("%s uses %s, which %s, so its requests would reach no pod; --min-ready asks for %s.", user, x.To.Address(), x.Detail, g.MinReady)})
+	}
+	return found
 }
 
 // countDeclared returns how many objects a plan's stacks declare.
