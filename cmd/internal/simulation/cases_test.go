@@ -63,6 +63,7 @@ import (
 //	shows TEXT               the outcome, warnings, broken references, or unplaced, preempted or blocked pods of the last plan contain the text
 //	omits TEXT               they do not contain it
 //	held STACK               the newest revision of the stack reports no deviation from its plan
+//	missed STACK             it reports fewer ready pods than planned
 //	starts NUMBER            the last plan starts that many pods
 //	is TEXT                  the description of the cluster contains the text
 //	lacks TEXT               it does not contain it
@@ -279,6 +280,10 @@ func (s *script) do(command string, args []string) error {
 	case "held":
 		if rev, ok := s.state().NewestRevision(text); !ok || len(rev.Status.Deviations) > 0 {
 			return fmt.Errorf("the revision is %+v", rev)
+		}
+	case "missed":
+		if rev, ok := s.state().NewestRevision(text); !ok || len(rev.Broken()) == 0 {
+			return errors.New("the lowest readiness is as planned")
 		}
 	case "starts":
 		if n := s.last.plan.Forecast.Start; strconv.Itoa(n) != text {

@@ -12,7 +12,8 @@ import (
 )
 
 // noteLowestReadiness records the lowest readiness of workloads for which the plan has a minimum
-// availability, from when the revision has changed them. The scheduler records what preemptions take.
+// availability. Before and after their own rollouts, only a readiness below that minimum counts.
+// The scheduler records what preemptions take.
 func (a *reconciler) noteLowestReadiness() {
 	for _, p := range a.rev.Spec.Promise {
 		seen := object.Availability{Workload: p.Workload}
@@ -25,8 +26,11 @@ func (a *reconciler) noteLowestReadiness() {
 			continue
 		}
 		at := a.Now
-		if r, ok := x.Rollout(); ok { // its own status has it
-			if have.Ready, at = r.Status.Lowest, r.Status.LowestAt; at.Before(a.rev.Spec.Time) {
+		if r, ok := x.Rollout(); ok {
+			rolled, short := !r.Status.LowestAt.Before(a.rev.Spec.Time), have.Ready < p.Least(want)
+			if rolled && (!short || r.Status.Lowest <= have.Ready) {
+				have.Ready, at = r.Status.Lowest, r.Status.LowestAt
+			} else if !short {
 				continue
 			}
 		}

@@ -213,6 +213,7 @@ func (a *reconciler) proceed() {
 		a.abort()
 		return
 	}
+	a.noteLowestReadiness()
 	if a.revertsIfIncomplete() || a.waitsForTurn() {
 		return
 	}
@@ -252,7 +253,6 @@ func (a *reconciler) isWaveHealthy() bool {
 			return false
 		}
 	}
-	a.noteLowestReadiness()
 	g := a.inheritedHealth()
 	a.inheritedPods = slices.Clone(a.runningPods)
 	if st.Wave == 0 && len(a.rev.Spec.Changes) > 0 {
