@@ -180,6 +180,16 @@ func interleave(parts []object.Plan, stacks stackOrder) {
 			o.add(s.end, spans[j].wrote+1)
 		}
 	}
+	for i := range parts { // routes switch when their services exist and have their new pods
+		for in, c := range writtenBy[*object.Ingress](&parts[i]) {
+			for _, to := range in.Destinations() {
+				o.add(cmp.Or(writer[to.Service], at[c]), at[c])
+			}
+			for _, j := range stacks.before[i] {
+				o.add(spans[j].wrote, at[c])
+			}
+		}
+	}
 	for i, s := range spans {
 		if slices.ContainsFunc(parts[i].Changes, func(c object.PlannedChange) bool { return takesAway(&c) && !c.Ref.Kind.HasPods() }) {
 			o.add(written, s.wrote+1) // any stack may use that, such as a service by its name
