@@ -53,6 +53,7 @@ func (w *Work) ProgressDeadline(of object.Workload, since time.Time, limit time.
 			}
 		}
 	}
+	since = Latest(since, w.quotaHeldUntil(of, pods))
 	if w.State.IsHeldBack(of) {
 		rev, ok := w.State.NewestRevision(of.Head().Stack)
 		for other := range w.State.Awaiting(of.Ref()) {
@@ -63,4 +64,31 @@ func (w *Work) ProgressDeadline(of object.Workload, since time.Time, limit time.
 		}
 	}
 	return w.StartDeadlineAfter(since, limit)
+}
+
+// quotaHeldUntil returns the last time at which a job of its stack held quota while a workload had no pod to wait for.
+func (w *Work) quotaHeldUntil(of object.Workload, pods []*object.Pod) (last time.Time) {
+	h := of.Head()
+	if !of.Ref().Kind.Rolls() || w.namespaceWithQuota(h.Namespace) == nil {
+		return last
+	}
+	idle := w.Now
+	for _, p := range pods {
+		if !p.Status.Ready && !p.Spec.Stop && p.CreatedAt.Before(idle) {
+			idle = p.CreatedAt
+		}
+	}
+	for job := range state.All[*object.Job](w.State, object.KindJob, state.InNamespace(h.Namespace)) {
+		if job.Stack != h.Stack || !job.Spec.ByApply() {
+			continue
+		}
+		for p := range w.State.PodsOf(job.Ref()) {
+			if p.Terminal() && p.Status.Since.Before(idle) {
+				last = Latest(last, p.Status.Since)
+			} else if p.Spec.Node != "" {
+				return idle
+			}
+		}
+	}
+	return last
 }
