@@ -32,7 +32,8 @@ var pageBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, se
 func newPage(write func(*items) error) *pageAnswer {
 	return &pageAnswer{ContentType: "application/json", Body: func(c huma.Context) {
 		out := pageBuffers.Get().(*bufio.Writer)
-		out.Reset(c.BodyWriter())
+		body := &pageBody{c: c}
+		out.Reset(body)
 		defer func() {
 			out.Reset(io.Discard)
 			pageBuffers.Put(out)
@@ -40,6 +41,9 @@ func newPage(write func(*items) error) *pageAnswer {
 		err := write(&items{Writer: out, encoder: json.NewEncoder(out)})
 		if err == nil {
 			err = out.Flush()
+		}
+		if err == nil {
+			err = body.Close()
 		}
 		if err != nil {
 			panic(http.ErrAbortHandler) // the client must not take half a page for a whole one
