@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/berthdev/berth/cluster/api/internal/peerpatch"
 	"github.com/berthdev/berth/cluster/api/internal/serve"
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -73,6 +74,8 @@ type lineCache struct {
 	size int // bytes of all lines
 	ring [1024]lineKey
 	at   int
+
+	peers peerpatch.Cache
 }
 
 // maxLines limits the bytes of cached lines.

@@ -84,6 +84,8 @@ func (c *Client) WatchNetwork(ctx context.Context, since uint64, each func(objec
 
 // WatchNetworkChanges is WatchNetwork with less data. A change of endpoints may arrive as a WatchPatch, and
 // nodes may have only the fields of object.Node.ForNetwork. Masters before format 3 send whole objects.
+// For a node, the addresses in policy rules may arrive separately as WatchPeers, so rules are complete only at
+// a WatchSynced or WatchBookmark.
 func (c *Client) WatchNetworkChanges(ctx context.Context, since uint64, each func(object.WatchEvent) error) error {
 	return c.watchOnce(ctx, WatchOptions{Kinds: networkKinds, Since: since, network: true}, each)
 }

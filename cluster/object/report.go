@@ -101,4 +101,5 @@ type WatchEvent struct {
 	Error  *Error  `json:"error,omitempty"` // of WatchError
 
 	Patch *EndpointsPatch `json:"patch,omitempty"` // of WatchPatch
+	Peers *PeersPatch     `json:"peers,omitempty"` // of WatchPeers
 }

@@ -41,6 +41,6 @@ type Masters interface {
 
 // patchingMasters are Masters that can send changes of the network as patches.
 type patchingMasters interface {
-	// WatchNetworkChanges works like WatchNetwork, but may deliver a change of endpoints as a WatchPatch.
+	// WatchNetworkChanges works like WatchNetwork, but may deliver changes as WatchPatch and WatchPeers.
 	WatchNetworkChanges(ctx context.Context, since uint64, each func(object.WatchEvent) error) error
 }

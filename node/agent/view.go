@@ -90,9 +90,10 @@ func (o *ordered[T]) set(x T) (before T) {
 	return before
 }
 
+// sameVersion reports whether two objects are known to be equal. Policy rules with patched peers have no version.
 func sameVersion(a, b object.Object) bool {
 	x, y := a.Head(), b.Head()
-	return x.Created == y.Created && x.Version == y.Version && x.StatusVersion == y.StatusVersion
+	return x.Version != 0 && x.Created == y.Created && x.Version == y.Version && x.StatusVersion == y.StatusVersion
 }
 
 func (o *ordered[T]) remove(r object.Ref) (before T) {
@@ -144,6 +145,22 @@ func (v *view) resolve(e object.WatchEvent) (object.WatchEvent, error) {
 		}
 	}
 	return e, object.Errorf(object.CodeGone, e.Ref, "has changed from a version that this node does not have")
+}
+
+// patchPeers applies a patch to policy rules. It returns CodeGone if the view lacks the addresses that it applies to.
+func (v *view) patchPeers(p *object.PeersPatch) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	patched, err := p.Apply(func(r object.Ref) *object.PolicyRules {
+		if i, ok := v.policies.find(r); ok {
+			return v.policies.list[i]
+		}
+		return nil
+	})
+	for _, rules := range patched {
+		v.policies.set(rules)
+	}
+	return err
 }
 
 // event handles an event of the watch.
@@ -272,7 +289,7 @@ func sameParts(a, b *object.NetworkView) bool {
 // watchNetwork follows the masters' network objects until ctx ends.
 func (a *Agent) watchNetwork(ctx context.Context) {
 	var since uint64
-	listing := false
+	resumable := false // A list or a patch of peers cannot be repeated, so its end must have arrived.
 	retry := doubling(250*time.Millisecond, 5*time.Second)
 	watch := a.cfg.Masters.WatchNetwork
 	if m, ok := a.cfg.Masters.(patchingMasters); ok {
@@ -280,19 +297,23 @@ func (a *Agent) watchNetwork(ctx context.Context) {
 	}
 	for ctx.Err() == nil {
 		if since == 0 {
-			listing = true
+			resumable = false
 			a.view.beginList()
 		}
 		err := watch(ctx, since, func(e object.WatchEvent) (err error) {
-			if e.Op == object.WatchPatch {
-				if e, err = a.view.resolve(e); err != nil {
-					return err
-				}
+			switch {
+			case e.Op == object.WatchPatch:
+				e, err = a.view.resolve(e)
+			case e.Peers != nil:
+				resumable, err = false, a.view.patchPeers(e.Peers)
+			}
+			if err != nil {
+				return err
 			}
 			retry.Reset()
 			a.view.event(e)
-			if e.Op == object.WatchSynced {
-				listing = false
+			if e.Op == object.WatchSynced || e.Op == object.WatchBookmark {
+				resumable = true
 			}
 			since = max(since, e.Index)
 			return nil
@@ -301,7 +322,7 @@ func (a *Agent) watchNetwork(ctx context.Context) {
 			return
 		}
 		a.log.Debug("the watch of the network ended", "error", err)
-		if listing || object.IsCode(err, object.CodeGone) {
+		if !resumable || object.IsCode(err, object.CodeGone) {
 			since = 0
 		}
 		if !sleep(ctx, retry.NextBackOff()) {

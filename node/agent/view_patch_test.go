@@ -65,3 +65,32 @@ func TestViewHasOnlyWholeEntries(t *testing.T) {
 	v.event(object.WatchEvent{Op: object.WatchBookmark, Index: 2})
 	expect("new")
 }
+
+// Rules without their addresses must never be applied: a port without addresses is open for all peers.
+func TestViewAppliesPeers(t *testing.T) {
+	v := newView()
+	for _, app := range []string{"web", "api"} { // The second list replaces the rules, although neither has a version.
+		before, _ := v.take()
+		v.beginList()
+		v.put(&object.PolicyRules{
+			Meta: object.Meta{Kind: object.KindPolicyRules, Namespace: "default", Name: "p"},
+			Spec: object.PolicyRulesSpec{Selector: map[string]string{"app": app}, Ingress: &object.PolicyRuleSet{Rules: make([]object.PolicyRule, 1)}},
+		})
+		peers := []string{"10.78.0.2"}
+		patch := &object.PeersPatch{Policies: map[string][]string{"default": {"p"}}, Base: object.PeersDigest(nil), Edits: []object.PeersEdit{{Add: peers}}}
+		if err := v.patchPeers(patch); err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := v.take(); !sameParts(before, got) {
+			t.Error("an incomplete list was published")
+		}
+		if err := v.patchPeers(patch); !object.IsCode(err, object.CodeGone) {
+			t.Errorf("a patch for other addresses returns %v", err)
+		}
+		v.event(object.WatchEvent{Op: object.WatchSynced, Index: 1})
+		got, _ := v.take()
+		if s := got.Policies[0].Spec; s.Selector["app"] != app || !reflect.DeepEqual(s.Ingress.Rules[0].Peers, peers) {
+			t.Errorf("the rules of %s select %v and have %+v", app, s.Selector, s.Ingress)
+		}
+	}
+}

@@ -348,7 +348,8 @@ func rulesFor(peers resolvedPeers, ports []object.ResolvedPort) []object.PolicyR
 		list = append(list, p.Status.Address)
 	}
 	var out []object.PolicyRule
-	if list = sortedRanges(list); len(list) > 0 {
+	// A rule without peers allows nothing. It is kept so that the replacement of an only peer changes just an address.
+	if list = sortedRanges(list); len(list) > 0 || len(peers.withExcept) == 0 {
 		out = append(out, object.PolicyRule{Peers: list, Ports: ports})
 	}
 	for _, q := range peers.withExcept {
@@ -371,9 +372,9 @@ func sortedRanges(list []string) []string {
 	}
 	slices.SortFunc(items, func(a, b item) int { return a.p.Compare(b.p) })
 	items = slices.CompactFunc(items, func(a, b item) bool { return a.p == b.p })
-	out := make([]string, len(items))
-	for i, x := range items {
-		out[i] = x.s
+	out := slices.Grow([]string(nil), len(items)) // An empty list is nil, as it is after decoding.
+	for _, x := range items {
+		out = append(out, x.s)
 	}
 	return out
 }
