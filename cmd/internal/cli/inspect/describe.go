@@ -52,9 +52,16 @@ func (c *DescribeCmd) describe(s *cli.Session, cl *client.Client, ref object.Ref
 	return view.Describe(s.Stdout, d, s.Style(s.Stdout))
 }
 
-// Describe returns an object with its pods, and the events of all of them.
+// Describe returns an object with its pods, and the events of all of them. If only those cannot be read, it
+// returns the object along with the error.
 func Describe(ctx context.Context, s *cli.Session, cl *client.Client, ref object.Ref) (view.Description, error) {
 	d := view.Description{Now: time.Now()}
+	owned := startOwned(ctx, cl, ref)
+	related := listRead[*object.Event](ctx, cl, object.KindEvent, client.ListOptions{Of: ref}).start()
+	templates := listRead[*object.Template](ctx, cl, object.KindTemplate, client.ListOptions{Namespace: ref.Namespace, Of: ref})
+	if len(owned) > 0 || ref.Kind.Type() != "" {
+		templates.start()
+	}
 	o, err := cl.Get(ctx, ref)
 	if err != nil {
 		return d, lookup.WithNames(s, cl, ref, err)
@@ -66,19 +73,13 @@ func Describe(ctx context.Context, s *cli.Session, cl *client.Client, ref object
 			return d, err
 		}
 	}
-	kind := ref.Kind.Owns()
-	// The objects are filtered here, too, because older masters ignore Of.
-	below := client.ListOptions{Namespace: ref.Namespace, Of: ref, Rows: true}
-	if ref.Kind == object.KindNode {
-		kind, below.Node = object.KindPod, ref.Name
-	}
-	for ; kind != ""; kind = kind.Owns() { // no other kinds, since older masters may not know them
-		page, err := cl.List(ctx, kind, below)
+	for _, list := range owned {
+		objects, err := list()
 		if err != nil {
 			return d, err
 		}
-		for _, x := range page.Items {
-			pod, isPod := x.Object.(*object.Pod)
+		for _, x := range objects { // They are filtered here too, because older masters ignore Of.
+			pod, isPod := x.(*object.Pod)
 			if about[x.Head().Owner] || isPod && ref.Kind == object.KindNode && pod.Spec.Node == ref.Name {
 				about[x.Ref()] = true
 				if isPod {
@@ -87,10 +88,10 @@ func Describe(ctx context.Context, s *cli.Session, cl *client.Client, ref object
 			}
 		}
 	}
-	if err := expand(ctx, cl, d.Pods, ref); err != nil {
+	if err := expand(d.Pods, templates); err != nil {
 		return d, err
 	}
-	events, err := client.List[*object.Event](ctx, cl, object.KindEvent, client.ListOptions{Of: ref})
+	events, err := related()
 	if err != nil {
 		return d, err
 	}
@@ -102,12 +103,24 @@ func Describe(ctx context.Context, s *cli.Session, cl *client.Client, ref object
 	return d, nil
 }
 
+// startOwned starts a list of each kind that an object owns directly or indirectly, and returns those of owners first.
+func startOwned(ctx context.Context, cl *client.Client, ref object.Ref) (lists []read[[]object.Object]) {
+	kind, below := ref.Kind.Owns(), client.ListOptions{Namespace: ref.Namespace, Of: ref, Rows: true}
+	if ref.Kind == object.KindNode {
+		kind, below.Node = object.KindPod, ref.Name
+	}
+	for ; kind != ""; kind = kind.Owns() { // no other kinds, since older masters may not know them
+		lists = append(lists, listRead[object.Object](ctx, cl, kind, below).start())
+	}
+	return lists
+}
+
 // expand sets the templates of an object's pods that were listed as rows.
-func expand(ctx context.Context, cl *client.Client, pods []*object.Pod, of object.Ref) error {
+func expand(pods []*object.Pod, list read[[]*object.Template]) error {
 	if len(pods) == 0 {
 		return nil
 	}
-	templates, err := client.List[*object.Template](ctx, cl, object.KindTemplate, client.ListOptions{Namespace: of.Namespace, Of: of})
+	templates, err := list()
 	if err != nil {
 		return err
 	}

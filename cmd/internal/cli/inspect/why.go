@@ -42,35 +42,59 @@ func (c *WhyCmd) why(s *cli.Session, cl *client.Client, ref object.Ref) error {
 	if ref.Kind == object.KindRevision {
 		return whyRevision(s, cl, ref, c.JSON)
 	}
-	refused, err := showRefusals(s, cl, object.EventNamespace(ref), c.JSON, ref)
-	if err != nil {
+	around := surroundingsOf(s.Ctx, cl, object.EventNamespace(ref))
+	explain := c.prepare(s, cl, around, ref)
+	refused, err := showRefusals(s, cl, around, c.JSON, ref)
+	switch {
+	case err != nil:
 		return err
+	case explain != nil:
+		return explain()
+	case refused && !c.JSON:
+		return nil
 	}
-	if ref.Kind.Type() != "" {
-		return c.whyInstance(s, cl, ref)
-	}
-	if ref.Kind == object.KindJob {
-		return whyJob(s, cl, ref, c.JSON)
-	}
-	if ref.Kind == object.KindVolume {
-		return whyVolume(s, cl, lookup.VolumeArg{NamespaceFlags: cli.NamespaceFlags{Namespace: ref.Namespace}, Volume: ref.Name}, c.JSON)
-	}
-	if ref.Kind.Rolls() {
-		return whyRollout(s, cl, ref, c.JSON)
-	}
-	if ref.Kind != object.KindPod {
-		if refused && !c.JSON {
-			return nil
+	e := object.Errorf(object.CodeInvalid, ref, "berth why explains only pods, workloads that roll, jobs, volumes, revisions and instances of resource types")
+	e.Hint = "For its state and events: berth describe " + ref.String()
+	return e
+}
+
+// prepare starts the reads that the explanation of an object needs, and returns the function that prints it. It
+// returns nil if the kind has no explanation.
+func (c *WhyCmd) prepare(s *cli.Session, cl *client.Client, around surroundings, ref object.Ref) func() error {
+	described := newRead(func() (view.Description, error) { return Describe(s.Ctx, s, cl, ref) })
+	switch {
+	case ref.Kind.Type() != "":
+		return func() error { return c.whyInstance(s, cl, ref) }
+	case ref.Kind == object.KindJob:
+		described.start()
+		return func() error { return whyJob(s, cl, around, described, c.JSON) }
+	case ref.Kind == object.KindVolume:
+		arg := lookup.VolumeArg{NamespaceFlags: cli.NamespaceFlags{Namespace: ref.Namespace}, Volume: ref.Name}
+		volume := newRead(func() (*object.PersistentVolume, error) { return lookup.FindVolume(s, cl, arg) }).start()
+		return func() error { return whyVolume(s, cl, volume, c.JSON) }
+	case ref.Kind.Rolls() && c.JSON:
+		return func() error { return printStatus(s, cl, ref) }
+	case ref.Kind.Rolls():
+		described.start()
+		if ref.Kind == object.KindDeployment { // The pods of other kinds are often tied to their nodes, so drains do not matter.
+			around.nodes.start()
 		}
-		e := object.Errorf(object.CodeInvalid, ref, "berth why explains only pods, workloads that roll, jobs, volumes, revisions and instances of resource types")
-		e.Hint = "For its state and events: berth describe " + ref.String()
-		return e
+		return func() error { return whyRollout(s, cl, around, described) }
+	case ref.Kind == object.KindPod:
+		pod := newRead(func() (*object.Pod, error) { return client.Get[*object.Pod](s.Ctx, cl, ref) }).start()
+		rating := newRead(func() (object.Explanation, error) { return cl.Why(s.Ctx, ref) }).start()
+		return func() error { return c.whyPod(s, cl, around, ref, pod, rating) }
 	}
-	pod, err := client.Get[*object.Pod](s.Ctx, cl, ref)
+	return nil
+}
+
+// whyPod prints what a pod waits for, and how the scheduler rates each node for it.
+func (c *WhyCmd) whyPod(s *cli.Session, cl *client.Client, around surroundings, ref object.Ref, get read[*object.Pod], rating read[object.Explanation]) error {
+	pod, err := get()
 	if err != nil {
-		return withPreemption(s.Ctx, cl, ref, err)
+		return withPreemption(around, ref, err)
 	}
-	why, err := cl.Why(s.Ctx, ref)
+	why, err := rating()
 	if object.IsCode(err, object.CodeNotFound) { // older masters
 		why, err = Explain(s.Ctx, cl, ref)
 	}
@@ -89,25 +113,22 @@ func (c *WhyCmd) why(s *cli.Session, cl *client.Client, ref object.Ref) error {
 	if text := pod.Unended(time.Now()); text != "" {
 		fmt.Fprintf(s.Stdout, "%s\n\n", text)
 	}
-	for _, text := range Disruptions(s.Ctx, cl, pod) {
+	for _, text := range disruptionsOf(s.Ctx, cl, around, pod) {
 		fmt.Fprintf(s.Stdout, "%s\n\n", text)
 	}
 	return planview.Explanation(s.Stdout, &why, s.Style(s.Stdout))
 }
 
 // whyVolume prints where a volume's data is, which pods use it, and what keeps others from it.
-func whyVolume(s *cli.Session, cl *client.Client, a lookup.VolumeArg, asJSON bool) error {
-	x, err := lookup.FindVolume(s, cl, a)
+func whyVolume(s *cli.Session, cl *client.Client, volume read[*object.PersistentVolume], asJSON bool) error {
+	x, err := volume()
 	if err != nil {
 		return err
 	}
 	if asJSON {
 		return s.JSON(x)
 	}
-	pods, err := lookup.PodsByVolume(s, cl, x.Namespace)
-	if err != nil {
-		return err
-	}
+	users := newRead(func() (map[object.Ref][]*object.Pod, error) { return lookup.PodsByVolume(s, cl, x.Namespace) }).start()
 	var node *object.Node
 	if x.Spec.Node != "" {
 		node, err = lookup.ReadableNode(s, cl, x.Spec.Node)
@@ -117,24 +138,34 @@ func whyVolume(s *cli.Session, cl *client.Client, a lookup.VolumeArg, asJSON boo
 			return err
 		}
 	}
-	return view.VolumeWhy(s.Stdout, x, pods[x.Ref()], node, time.Now(), s.Style(s.Stdout))
-}
-
-// whyRollout prints what a rollout waits for, with the results of its checks, and the last decision of autoscaling.
-func whyRollout(s *cli.Session, cl *client.Client, ref object.Ref, asJSON bool) error {
-	w, err := client.Get[object.Workload](s.Ctx, cl, ref)
+	pods, err := users()
 	if err != nil {
 		return err
 	}
-	if asJSON {
-		return s.JSON(w.StatusPtr())
+	return view.VolumeWhy(s.Stdout, x, pods[x.Ref()], node, time.Now(), s.Style(s.Stdout))
+}
+
+// printStatus prints the status of an object as JSON.
+func printStatus(s *cli.Session, cl *client.Client, ref object.Ref) error {
+	o, err := cl.Get(s.Ctx, ref)
+	if err != nil {
+		return err
 	}
-	d, _ := Describe(s.Ctx, s, cl, ref) // the pods only add detail, and need more rights
+	return s.JSON(o.StatusPtr())
+}
+
+// whyRollout prints what a rollout waits for, with the results of its checks, and the last decision of autoscaling.
+func whyRollout(s *cli.Session, cl *client.Client, around surroundings, described read[view.Description]) error {
+	d, err := described()
+	w, ok := d.Object.(object.Workload)
+	if !ok { // Other errors concern the pods, which only add detail and need more rights.
+		return err
+	}
 	now, style := time.Now(), s.Style(s.Stdout)
 	if err := view.RolloutWhy(s.Stdout, w, d.Pods, now, style); err != nil {
 		return err
 	}
-	printDisruptions(s, cl, d.Pods)
+	printDisruptions(s, cl, around, d.Pods)
 	explain := func(pod object.Ref) (object.Explanation, error) { return cl.Why(s.Ctx, pod) }
 	if node := monitor.SingleNode(w, slices.Values(d.Pods), explain); node != "" {
 		fmt.Fprintf(s.Stdout, "\nAll of its pods are on %s and would fail with it, although another node could take some. To spread them, run: berth plan rebalance --out FILE, and then berth apply FILE\n", node)
@@ -177,14 +208,14 @@ func Explain(ctx context.Context, cl *client.Client, ref object.Ref) (object.Exp
 }
 
 // whyJob prints the state of a job, and what its run waits for.
-func whyJob(s *cli.Session, cl *client.Client, ref object.Ref, asJSON bool) error {
-	d, err := Describe(s.Ctx, s, cl, ref)
+func whyJob(s *cli.Session, cl *client.Client, around surroundings, described read[view.Description], asJSON bool) error {
+	d, err := described()
 	if err != nil {
 		return err
 	}
 	job, ok := d.Object.(*object.Job)
 	if !ok {
-		return object.Errorf(object.CodeInvalid, ref, "is not a job")
+		return object.Errorf(object.CodeInvalid, d.Object.Ref(), "is not a job")
 	}
 	if asJSON {
 		return s.JSON(&job.Status)
@@ -192,6 +223,6 @@ func whyJob(s *cli.Session, cl *client.Client, ref object.Ref, asJSON bool) erro
 	if err := view.Job(s.Stdout, job, d.Pods, d.Now, s.Style(s.Stdout)); err != nil {
 		return err
 	}
-	printDisruptions(s, cl, d.Pods)
+	printDisruptions(s, cl, around, d.Pods)
 	return nil
 }

@@ -18,7 +18,11 @@ import (
 
 // Disruptions returns sentences about the part of a pod in a preemption, and about a disruption budget that keeps it
 // from moving. It leaves out what the client may not read.
-func Disruptions(ctx context.Context, cl *client.Client, p *object.Pod) (out []string) {
+func Disruptions(ctx context.Context, cl *client.Client, p *object.Pod) []string {
+	return disruptionsOf(ctx, cl, surroundingsOf(ctx, cl, p.Namespace), p)
+}
+
+func disruptionsOf(ctx context.Context, cl *client.Client, around surroundings, p *object.Pod) (out []string) {
 	if p.Spec.Preempted {
 		out = append(out, fmt.Sprintf("%s was %s, which needed its room on %s.", p.Name, p.Spec.StopWhy, p.Spec.Node))
 	}
@@ -26,27 +30,27 @@ func Disruptions(ctx context.Context, cl *client.Client, p *object.Pod) (out []s
 		if p.Spec.Node == "" && !p.Spec.Stop {
 			out = append(out, fmt.Sprintf("%s has the priority %d, and may preempt pods of lower priority if it fits on no node.", p.Name, t.Priority))
 		}
-		for _, e := range preemptions(ctx, cl, p.Namespace) {
+		for _, e := range around.preemptions() {
 			if strings.HasSuffix(e.Spec.Message, " by pod "+p.Name) && !e.Spec.Last.Before(p.CreatedAt) {
 				out = append(out, preemptionText(e))
 			}
 		}
 	}
-	return append(out, disruptionsAmong(ctx, cl, []*object.Pod{p})...)
+	return append(out, disruptionsAmong(ctx, cl, around, []*object.Pod{p})...)
 }
 
 // printDisruptions prints a paragraph for each sentence of disruptionsAmong.
-func printDisruptions(s *cli.Session, cl *client.Client, pods []*object.Pod) {
-	for _, text := range disruptionsAmong(s.Ctx, cl, pods) {
+func printDisruptions(s *cli.Session, cl *client.Client, around surroundings, pods []*object.Pod) {
+	for _, text := range disruptionsAmong(s.Ctx, cl, around, pods) {
 		fmt.Fprintf(s.Stdout, "\n%s\n", text)
 	}
 }
 
 // disruptionsAmong returns sentences about some pods of one workload: the last preemption if one of them waits for room,
 // and the first one that a disruption budget keeps from moving.
-func disruptionsAmong(ctx context.Context, cl *client.Client, pods []*object.Pod) (out []string) {
+func disruptionsAmong(ctx context.Context, cl *client.Client, around surroundings, pods []*object.Pod) (out []string) {
 	if i := slices.IndexFunc(pods, func(p *object.Pod) bool { return p.Spec.Node == "" && !p.Spec.Stop && !p.Owner.IsZero() }); i >= 0 {
-		for _, e := range slices.Backward(preemptions(ctx, cl, pods[i].Namespace)) {
+		for _, e := range slices.Backward(around.preemptions()) {
 			if owner := pods[i].Owner; owner == e.Spec.About || owner.Kind == object.KindReplicaSet && strings.HasPrefix(e.Spec.Message, "pod "+owner.Name+"-") {
 				out = append(out, preemptionText(e))
 				break
@@ -54,7 +58,7 @@ func disruptionsAmong(ctx context.Context, cl *client.Client, pods []*object.Pod
 		}
 	}
 	drained := sync.OnceValue(func() map[string]bool {
-		nodes, _ := client.List[*object.Node](ctx, cl, object.KindNode, client.ListOptions{}) // they only add detail
+		nodes, _ := around.nodes() // they only add detail
 		names := map[string]bool{}
 		for _, n := range nodes {
 			names[n.Name] = n.Spec.Drain
@@ -77,12 +81,12 @@ func disruptionsAmong(ctx context.Context, cl *client.Client, pods []*object.Pod
 }
 
 // withPreemption adds to the error about a missing pod that it was preempted, if an event says so.
-func withPreemption(ctx context.Context, cl *client.Client, pod object.Ref, err error) error {
+func withPreemption(around surroundings, pod object.Ref, err error) error {
 	var missing *object.Error
 	if !errors.As(err, &missing) || missing.Code != object.CodeNotFound {
 		return err
 	}
-	for _, e := range slices.Backward(preemptions(ctx, cl, pod.Namespace)) {
+	for _, e := range slices.Backward(around.preemptions()) {
 		if strings.HasPrefix(e.Spec.Message, "pod "+pod.Name+" on ") {
 			explained := *missing
 			explained.Hint = preemptionText(e)
@@ -90,14 +94,6 @@ func withPreemption(ctx context.Context, cl *client.Client, pod object.Ref, err 
 		}
 	}
 	return err
-}
-
-// preemptions returns the events about preempted pods of a namespace, oldest first.
-func preemptions(ctx context.Context, cl *client.Client, namespace string) []*object.Event {
-	events, _ := client.List[*object.Event](ctx, cl, object.KindEvent, client.ListOptions{Namespace: namespace}) // they only add detail
-	events = slices.DeleteFunc(events, func(e *object.Event) bool { return e.Spec.Reason != object.EventPreempted })
-	slices.SortStableFunc(events, func(a, b *object.Event) int { return a.Spec.Last.Compare(b.Spec.Last) })
-	return events
 }
 
 func preemptionText(e *object.Event) string {

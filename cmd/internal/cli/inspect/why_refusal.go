@@ -23,7 +23,7 @@ func whyRevision(s *cli.Session, cl *client.Client, ref object.Ref, asJSON bool)
 			about = append(about, rev.Spec.Changes[i].Ref)
 		}
 	}
-	if _, err := showRefusals(s, cl, "", asJSON, about...); err != nil {
+	if _, err := showRefusals(s, cl, surroundingsOf(s.Ctx, cl, ""), asJSON, about...); err != nil {
 		return err
 	}
 	if asJSON {
@@ -33,10 +33,9 @@ func whyRevision(s *cli.Session, cl *client.Client, ref object.Ref, asJSON bool)
 }
 
 // showRefusals prints the current refusals for some objects and for what they own, and reports whether
-// there are any. It reads the events of a namespace, or of all if that is "". With asJSON it prints to
-// standard error.
-func showRefusals(s *cli.Session, cl *client.Client, namespace string, asJSON bool, about ...object.Ref) (bool, error) {
-	events, err := client.List[*object.Event](s.Ctx, cl, object.KindEvent, client.ListOptions{Namespace: namespace})
+// there are any. With asJSON it prints to standard error.
+func showRefusals(s *cli.Session, cl *client.Client, around surroundings, asJSON bool, about ...object.Ref) (bool, error) {
+	events, err := around.events()
 	if err != nil && !object.IsCode(err, object.CodeForbidden) {
 		return false, err
 	}
@@ -45,7 +44,7 @@ func showRefusals(s *cli.Session, cl *client.Client, namespace string, asJSON bo
 		concerns[r] = true
 	}
 	now := time.Now()
-	events = slices.DeleteFunc(events, func(e *object.Event) bool {
+	events = slices.DeleteFunc(slices.Clone(events), func(e *object.Event) bool {
 		return !e.StillRefused(now) || !belongsTo(s, cl, e.Spec.About, concerns)
 	})
 	out := s.Stdout
