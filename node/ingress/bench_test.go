@@ -65,7 +65,7 @@ func benchIngress(pod string) {
 	}
 	defer os.RemoveAll(dir)
 	access := LogFile(filepath.Join(dir, "access.log"), 100, 1)
-	s, err := Open(Config{HTTP: []string{"127.0.0.1:0"}, Access: access})
+	s, err := Open(Config{HTTP: []string{"127.0.0.1:0"}, Access: access, PaceGC: true})
 	if err != nil {
 		panic(err)
 	}
