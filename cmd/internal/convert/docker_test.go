@@ -45,6 +45,7 @@ func TestDifferencesAreLosses(t *testing.T) {
 		"build: proxy",
 		"volumes: [.:/app]",
 		"tmpfs: /a:nr_inodes=5",
+		"tmpfs: /run\n    restart: always",
 		"depends_on: {db: {condition: service_healthy}}\n  db: {image: db}",
 		"volumes: [mem:/a]\n  b: {image: b, volumes: [mem:/a]}\nvolumes: {mem: {driver_opts: {type: tmpfs, device: tmpfs, o: 'size=8m,uid=5'}}}",
 	} {

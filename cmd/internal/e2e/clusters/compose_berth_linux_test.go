@@ -20,8 +20,8 @@ type convertedProject struct {
 	dir     string
 	report  struct {
 		Notes []struct {
-			Path, Message string
-			Commands      []string
+			Message  string
+			Commands []string
 		}
 	}
 	firstNode map[string]object.Node // by service
@@ -124,11 +124,11 @@ func (p *convertedProject) ask(t *testing.T, r composeRequest, script string) (s
 	return p.here().shell(script, "env", "HOST="+address)
 }
 
-// note returns the first note of the report that matches a pattern as "PATH: MESSAGE". An empty pattern matches none.
+// note returns the first note of the report that matches a pattern. An empty pattern matches none.
 func (p *convertedProject) note(pattern string) string {
 	for _, n := range p.report.Notes {
-		if text := n.Path + ": " + n.Message; pattern != "" && regexp.MustCompile(pattern).MatchString(text) {
-			return text
+		if pattern != "" && regexp.MustCompile(pattern).MatchString(n.Message) {
+			return n.Message
 		}
 	}
 	return ""
@@ -137,7 +137,7 @@ func (p *convertedProject) note(pattern string) string {
 func (p *convertedProject) describe(t *testing.T) string {
 	text := p.here().must(t, "berth", "get", "pods", "-n", p.project.name)
 	for _, n := range p.report.Notes {
-		text += "\n" + n.Path + ": " + n.Message
+		text += "\n" + n.Message
 	}
 	return text
 }
