@@ -73,8 +73,7 @@ var composeProjects = []composeProject{
 		{in: "store", script: `grep ' /scratch ' /proc/mounts | grep -oE 'noexec|size=[0-9]+k'`, docker: atEachStage("noexec size=1024k")},
 		{in: "store", script: `touch /scratch/$STAGE; ls /scratch`, docker: composeStages,
 			named: `tmpfs keeps its files`, berth: byStage{"start", "crash start", "update", "reboot"}},
-		{in: "store", script: `touch /dev/shm/$STAGE; ls /dev/shm`, docker: composeStages,
-			named: `emptied /dev/shm`, berth: byStage{"start", "crash start", "update", "reboot"}},
+		{in: "store", script: `touch /dev/shm/$STAGE; ls /dev/shm`, docker: composeStages},
 		// Files outside of volumes last until the container is replaced.
 		{in: "store", script: `touch /tmp/$STAGE; ls /tmp`, docker: byStage{"start", "crash start", "update", "reboot update"},
 			named: `restarts begins with the files of its image`, berth: composeStages},

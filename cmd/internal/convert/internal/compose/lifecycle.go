@@ -91,7 +91,7 @@ func (p *pod) updates() {
 
 // reportRestarts names the differences that no key of the project causes.
 func (c *converter) reportRestarts() {
-	message := "A container that restarts begins with the files of its image. Docker kept the files outside its volumes until the next update, but emptied /dev/shm."
+	message := "A container that restarts begins with the files of its image. Docker kept the files outside its volumes until the next update."
 	if slices.ContainsFunc(c.services, func(s *service) bool { policy, _ := s.restartPolicy(); return policy != restartAlways }) {
 		message += " Unlike docker compose up, an apply does not start an unchanged container again that has exited." +
 			" A running one comes back after a reboot, whatever its restart policy."

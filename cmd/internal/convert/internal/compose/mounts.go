@@ -50,7 +50,7 @@ func (p *pod) containerMounts(s *service) {
 				m.access(v).Add("empty_dir", "").Set("memory", draft.True).Set("size", m.size)
 			}).Label
 			b.Set("directory", draft.Literal(m.directory))
-			if policy, _ := s.restartPolicy(); policy != restartNever && m.target != "/dev/shm" { // See reportRestarts.
+			if policy, _ := s.restartPolicy(); policy != restartNever {
 				p.Differs(b, m.node, "The tmpfs keeps its files when the container restarts, whereas Docker emptied it. Make sure that the program tolerates its old PID files, locks and sockets.")
 			}
 		case m.volume != nil:
