@@ -44,8 +44,11 @@ func (b *Binder) Place(s *Scheduler, v *state.Snapshot, now time.Time) (Result, 
 	if b.ControllersBusy && now.Before(b.postponedUntil) {
 		return Result{}, nil
 	}
-	r := s.Place(without(v, b.holdBack(v, now)), now, 0)
-	if b.due = s.due; b.postpones(v, &r, now) {
+	mayWait := b.ControllersBusy && !b.Postponed()
+	r := s.place(without(v, b.holdBack(v, now)), now, 0, mayWait)
+	b.due, b.postponedUntil = s.due, time.Time{}
+	if mayWait && dependsOnControllers(v, &r, now) {
+		b.postponedUntil = now.Add(controllerPatience)
 		return Result{}, nil
 	}
 	return r, split(r.Changes, func(pod object.Ref) bool { return b.suspects[pod] != nil })
@@ -55,22 +58,14 @@ func (b *Binder) Place(s *Scheduler, v *state.Snapshot, now time.Time) (Result, 
 // in a large cluster.
 const controllerPatience = 500 * time.Millisecond
 
-// postpones reports whether a round has to wait for the controllers.
-func (b *Binder) postpones(v *state.Snapshot, r *Result, now time.Time) bool {
-	waited := !b.postponedUntil.IsZero()
-	b.postponedUntil = time.Time{}
-	if waited || !b.ControllersBusy {
-		return false
-	}
+// dependsOnControllers reports whether the work of busy controllers may change the result of a round.
+func dependsOnControllers(v *state.Snapshot, r *Result, now time.Time) bool {
 	mayChange := func(x object.Placement) bool {
 		p, _ := state.Find[*object.Pod](v, x.Pod)
 		rev := runningRevision(v, p.Stack)
 		return p.Status.Wait != "" || p.Status.Reason != "" || rev != nil && now.Sub(rev.Status.Since) < controllerPatience
 	}
-	if len(r.Preempted) > 0 || r.nominates || slices.ContainsFunc(r.Placed, mayChange) {
-		b.postponedUntil = now.Add(controllerPatience)
-	}
-	return b.Postponed()
+	return len(r.Preempted) > 0 || r.nominates || slices.ContainsFunc(r.Placed, mayChange)
 }
 
 // holdBack returns the pods that have to stay out of this round, and forgets those that are no longer

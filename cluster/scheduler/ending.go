@@ -14,36 +14,63 @@ type boundPod struct {
 }
 
 // takeOff takes pods off their nodes, to find out what would fit after their end. It returns a function
-// that puts them back, and whether any of them took room.
+// that the caller must use to put them back, and whether any of them took room.
 func (k *kernel) takeOff(v *state.Snapshot, pods []boundPod) (restore func(), some bool) {
-	type binding struct {
-		class *class
-		node  int32
-	}
-	var removed []binding
+	removed := make([]occupant, 0, len(pods))
 	for _, p := range pods {
-		if n, t := k.nodeIndex(p.node), v.Template(p.pod); n >= 0 && t != nil {
-			if c := k.classOn(n, p.pod, t); k.unbind(c, n) {
-				removed = append(removed, binding{c, n})
-			}
+		n := k.nodeIndex(p.node)
+		if c := k.lift(v, p.pod, n); c != nil {
+			removed = append(removed, occupant{c, n})
 		}
 	}
 	return func() {
-		for _, b := range removed {
-			k.bind(b.class, b.node)
+		for _, x := range removed {
+			k.putBack(x.node, x.class)
 		}
 	}, len(removed) > 0
 }
 
-// classOn returns the class as which the kernel counts a pod on a node. That may be a variant of the pod's class: this
-// round has bound it with the limits of its volumes, or it has changed in a way that does not concern the others.
-func (k *kernel) classOn(n int32, p *object.Pod, t *object.PodTemplate) *class {
-	c := k.class(p, t)
-	on := k.nodes[n].pods
-	if i := slices.IndexFunc(on, func(x *class) bool { return x.key == c.key }); i >= 0 && !slices.Contains(on, c) {
-		return on[i]
+// lift takes a pod off a node, and returns the result of classOn. It records no trial, so the caller must call putBack.
+func (k *kernel) lift(v *state.Snapshot, p *object.Pod, n int32) *class {
+	c := k.classOn(v, p, n)
+	if c != nil {
+		k.add(c, n, -1)
 	}
 	return c
+}
+
+func (k *kernel) putBack(n int32, lifted ...*class) {
+	for _, c := range lifted {
+		if c != nil {
+			k.add(c, n, 1)
+		}
+	}
+}
+
+// classOn returns the class as which the kernel counts a pod on a node, or nil if it is not there. That may be a variant
+// of the pod's class: this round has bound it with the limits of its volumes, or it has changed in a way that does not
+// concern the others.
+func (k *kernel) classOn(v *state.Snapshot, p *object.Pod, n int32) *class {
+	if n < 0 {
+		return nil
+	}
+	c := k.occupants.classes[p]
+	if c == nil {
+		t := v.Template(p)
+		if t == nil {
+			return nil
+		}
+		c = k.class(p, t)
+		k.occupants.classes[p] = c
+	}
+	on := k.nodes[n].pods
+	if slices.Contains(on, c) {
+		return c
+	}
+	if i := slices.IndexFunc(on, func(x *class) bool { return x.key == c.key }); i >= 0 {
+		return on[i]
+	}
+	return nil
 }
 
 // fitsWithout reports whether the end of some pods of one node lets a class fit there.

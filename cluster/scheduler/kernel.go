@@ -338,11 +338,16 @@ func (k *kernel) unbind(c *class, n int32) bool {
 }
 
 func (k *kernel) try(c *class, n, delta int32) {
-	k.nodes[n].addRequests(c, delta)
-	k.tally(c, n, delta)
+	k.add(c, n, delta)
 	if o := &k.occupants; o.from != nil {
 		o.trials = append(o.trials, trial{occupant{c, n}, delta})
 	}
+}
+
+// add counts one pod more or less on a node.
+func (k *kernel) add(c *class, n, delta int32) {
+	k.nodes[n].addRequests(c, delta)
+	k.tally(c, n, delta)
 }
 
 // addRequests adds the requests of one pod to those of the node, or subtracts them.

@@ -15,8 +15,9 @@ import (
 // class's set, one of the two avoids the other, or they compete for a host port or for devices. It also reads
 // every pod that changes afterwards, so what it has read for a class stays complete.
 type occupants struct {
-	from *state.Snapshot // nil if the kernel has only the pods that are bound in it
-	pods map[podName]occupant
+	from    *state.Snapshot // nil if the kernel has only the pods that are bound in it
+	pods    map[podName]occupant
+	classes map[*object.Pod]*class // the cache of classOn, for one snapshot
 
 	// What has been read completely, besides the tallies that say so.
 	avoiding map[pair]bool
@@ -45,7 +46,7 @@ var emptyTemplate = &object.PodTemplate{}
 
 // occupy fills a new kernel with the pods of a snapshot.
 func (k *kernel) occupy(v *state.Snapshot) {
-	k.occupants = occupants{from: v, pods: map[podName]occupant{}, avoiding: map[pair]bool{}, ports: map[int]bool{}}
+	k.occupants = occupants{from: v, pods: map[podName]occupant{}, classes: map[*object.Pod]*class{}, avoiding: map[pair]bool{}, ports: map[int]bool{}}
 	for name, tenancy := range v.Tenancies() {
 		if n := k.nodeIndex(name); n >= 0 {
 			k.nodes[n].setTenancy(*tenancy)
@@ -67,10 +68,8 @@ func (k *kernel) follow(v *state.Snapshot) bool {
 	if !ok {
 		return false
 	}
-	for _, t := range slices.Backward(o.trials) {
-		k.nodes[t.node].addRequests(t.class, -t.delta)
-		k.tally(t.class, t.node, -t.delta)
-	}
+	k.takeBack(0)
+	clear(o.classes)
 	o.from, o.trials = v, nil
 	for _, x := range changes {
 		name := podName{x.Pod.Namespace, x.Pod.Name}
@@ -89,6 +88,15 @@ func (k *kernel) follow(v *state.Snapshot) bool {
 		}
 	}
 	return true
+}
+
+// takeBack undoes all but the first keep trials.
+func (k *kernel) takeBack(keep int) {
+	o := &k.occupants
+	for _, t := range slices.Backward(o.trials[keep:]) {
+		k.add(t.class, t.node, -t.delta)
+	}
+	o.trials = o.trials[:keep]
 }
 
 // readFor reads the pods that matter to a class by more than their requests.

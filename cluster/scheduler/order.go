@@ -214,9 +214,9 @@ func (k *kernel) preemptsAsPlanned(w *writer, c *class, turn slot) bool {
 		return true
 	}
 	planned := slices.DeleteFunc(slices.Clone(w.orders.victims), func(x object.PlannedVictim) bool { return x.For != start.Pod })
-	needed := k.optionOn(w, c, k.nodeIndex(start.Node), &search{}).victims
+	needed := k.optionOn(w, c, k.nodeIndex(start.Node), newSearch(w.v, c)).victims
 	return len(needed) > 0 && len(needed) <= len(planned) && !slices.ContainsFunc(needed, func(x victim) bool {
-		return !slices.ContainsFunc(planned, func(y object.PlannedVictim) bool { return y.Workload == w.v.WorkloadOf(x.pod) })
+		return !slices.ContainsFunc(planned, func(y object.PlannedVictim) bool { return y.Workload == x.workload })
 	})
 }
 

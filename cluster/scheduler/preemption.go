@@ -14,25 +14,46 @@ import (
 
 // preemptions is what a round knows about the room that it has made.
 type preemptions struct {
-	ending    map[string][]boundPod // by node: pods that are stopping, the victims of this round included
-	disrupted state.Disruptions
-	nominated []object.Placement  // pods that hold the room which others are leaving
-	mounted   map[object.Ref]bool // the volumes of the pods that are nominated
-	searches  map[*class]*search
+	ending     map[string][]boundPod // by node: pods that are stopping, the victims of this round included
+	disrupted  state.Disruptions
+	nominated  []object.Placement  // pods that hold the room which others are leaving
+	mounted    map[object.Ref]bool // the volumes of the pods that are nominated
+	searches   map[*class]*search
+	candidates map[string][]candidate // by node; see candidatesOn
+}
+
+func newPreemptions() preemptions {
+	return preemptions{
+		ending: map[string][]boundPod{}, disrupted: state.Disruptions{}, mounted: map[object.Ref]bool{},
+		searches: map[*class]*search{}, candidates: map[string][]candidate{},
+	}
 }
 
 // search is the state of one class in a round. A round only takes room away, so a node that has failed stays so.
 type search struct {
+	workload object.Ref
+	priority int
+	approved bool // whether the priority counts against other namespaces
+
 	vacating []int32  // nodes with stopping pods that may have room
 	options  []option // for each node that has victims; nil until they are needed
 	obstacle string   // why there are no options, if there would be some otherwise
+}
+
+func newSearch(v *state.Snapshot, c *class) *search {
+	x := &search{workload: c.key.set, priority: v.Priority(c.namespace, c.key.tmpl)}
+	_, x.approved = v.PriorityLimit(c.namespace)
+	if set, ok := v.Get(c.key.set); ok {
+		x.workload = v.WorkloadOf(set)
+	}
+	return x
 }
 
 // option is the room that can be made on a node.
 type option struct {
 	node    int32
 	victims []victim
-	score   int64 // of the node without them
+	score   int64 // of the node without them, apart from spreadScore, which changes with the pods of other nodes
 }
 
 // followNomination binds a pod to the node on which room was made for it, or lets it wait there. It returns false if
@@ -120,7 +141,7 @@ func (k *kernel) fitsSomewhere(c *class) bool {
 // endingPods returns the pods that are stopping and leave their room to others, by node.
 func (w *writer) endingPods() map[string][]boundPod {
 	if w.ending == nil {
-		w.preemptions = preemptions{ending: map[string][]boundPod{}, disrupted: state.Disruptions{}, mounted: map[object.Ref]bool{}, searches: map[*class]*search{}}
+		w.preemptions = newPreemptions()
 		for p := range w.v.Ending() {
 			if leavesRoom(w.v, p) {
 				w.ending[p.Spec.Node] = append(w.ending[p.Spec.Node], boundPod{p, p.Spec.Node})
@@ -133,7 +154,7 @@ func (w *writer) endingPods() map[string][]boundPod {
 // searchFor returns the search of a class. Pods with a home share their class, so each gets a search of its own.
 func (w *writer) searchFor(k *kernel, c *class, home string) *search {
 	if ending := w.endingPods(); w.searches[c] == nil || home != "" {
-		x := &search{}
+		x := newSearch(w.v, c)
 		for name := range ending {
 			if n := k.nodeIndex(name); n >= 0 && (home == "" || name == home) {
 				x.vacating = append(x.vacating, n)
@@ -145,7 +166,7 @@ func (w *writer) searchFor(k *kernel, c *class, home string) *search {
 	return w.searches[c]
 }
 
-// preempt stops the fewest pods that make room for a pod, and returns their node; -1 if there are none.
+// preempt stops the victims of the best option for a pod, and returns their node; -1 if there are none.
 func (s *Scheduler) preempt(w *writer, c *class, p *object.Pod, x *search, preferred int32) int32 {
 	k := s.kernel
 	if s.Yields != nil && s.Yields(w.v, p) {
@@ -154,7 +175,7 @@ func (s *Scheduler) preempt(w *writer, c *class, p *object.Pod, x *search, prefe
 	if x.options == nil {
 		s.findOptions(w, c, p.Home(), x)
 	}
-	o := x.best(preferred, func(n int32) option { return k.optionOn(w, c, n, x) })
+	o := x.best(c, preferred, func(n int32) option { return k.optionOn(w, c, n, x) })
 	if len(o.victims) == 0 {
 		return -1
 	}
@@ -167,11 +188,11 @@ func (s *Scheduler) preempt(w *writer, c *class, p *object.Pod, x *search, prefe
 
 // best returns the option on the preferred node, or else the best one. It has no victims if there is none. current
 // returns the option of a node now, because earlier pods may have used the node or a budget since it was found.
-func (x *search) best(preferred int32, current func(node int32) option) option {
+func (x *search) best(c *class, preferred int32, current func(node int32) option) option {
 	for len(x.options) > 0 {
 		i := slices.IndexFunc(x.options, func(o option) bool { return o.node == preferred })
 		if i < 0 {
-			best := slices.MinFunc(x.options, compareOptions)
+			best := slices.MinFunc(x.options, c.compareOptions)
 			i = slices.IndexFunc(x.options, func(o option) bool { return o.node == best.node })
 		}
 		o := current(x.options[i].node)
@@ -179,7 +200,7 @@ func (x *search) best(preferred int32, current func(node int32) option) option {
 			x.options = slices.Delete(x.options, i, i+1)
 			continue
 		}
-		worse := compareOptions(o, x.options[i]) > 0
+		worse := c.compareOptions(o, x.options[i]) > 0
 		if x.options[i] = o; !worse || o.node == preferred {
 			return o
 		}
@@ -215,12 +236,19 @@ func (k *kernel) options(c *class, home string, on func(node int32) option) []op
 	return out
 }
 
-// compareOptions orders options by the number of victims, then by their highest priority, then as for any pod.
-func compareOptions(a, b option) int {
-	highest := func(o option) int {
-		return slices.MaxFunc(o.victims, func(x, y victim) int { return cmp.Compare(x.priority, y.priority) }).priority
+// compareOptions orders options by their cost, and then as for any pod.
+func (c *class) compareOptions(a, b option) int {
+	x, y := a.cost(), b.cost()
+	return cmp.Or(slices.Compare(x[:], y[:]), cmp.Compare(b.score+c.spreadScore(b.node), a.score+c.spreadScore(a.node)), cmp.Compare(a.node, b.node))
+}
+
+// cost returns what counts against an option, the most important first.
+func (o option) cost() [4]int {
+	highest, priorities, reluctance := o.victims[0].priority, 0, 0
+	for _, x := range o.victims {
+		highest, priorities, reluctance = max(highest, x.priority), priorities+x.priority, reluctance+x.reluctance
 	}
-	return cmp.Or(cmp.Compare(len(a.victims), len(b.victims)), cmp.Compare(highest(a), highest(b)), cmp.Compare(b.score, a.score), cmp.Compare(a.node, b.node))
+	return [...]int{highest, len(o.victims), priorities, reluctance}
 }
 
 // obstacleOf returns a suffix for the reason why a class is unplaceable, which says what has kept it from preempting.
@@ -243,10 +271,9 @@ func (w *writer) preempt(x victim, by *object.Pod) {
 	stopped := p.Stopped(why)
 	stopped.Spec.Disrupted, stopped.Spec.Preempted = true, true
 	w.Changes.Update(p, stopped)
-	workload := w.v.WorkloadOf(p)
-	w.recordEvent(workload, "warning", object.EventPreempted, "pod "+p.Name+" on "+p.Spec.Node+" was "+why+which)
+	w.recordEvent(x.workload, "warning", object.EventPreempted, "pod "+p.Name+" on "+p.Spec.Node+" was "+why+which)
 	w.Preempted = append(w.Preempted, object.Preemption{
-		Pod: p.Ref(), Workload: workload, Stack: p.Stack, Node: p.Spec.Node, Priority: x.priority, For: by.Ref(),
-		ForWorkload: w.v.WorkloadOf(by), Stable: isStable(w.v, workload),
+		Pod: p.Ref(), Workload: x.workload, Stack: p.Stack, Node: p.Spec.Node, Priority: x.priority, For: by.Ref(),
+		ForWorkload: w.v.WorkloadOf(by), Stable: isStable(w.v, x.workload),
 	})
 }

@@ -53,6 +53,7 @@ func withBudget(name string, replicas, least int) *object.StatefulSet {
 func TestWhichPodsArePreempted(t *testing.T) {
 	changed := func(p *object.Pod, change func(*object.Pod)) *object.Pod { change(p); return p }
 	member := func(p *object.Pod) { p.Owner.Kind = object.KindStatefulSet }
+	crashing := func(p *object.Pod) { p.Status.Ready, p.Status.Reason = false, object.ReasonCrashLoop }
 	foreign := func(p *object.Pod) { p.Namespace, p.Owner.Namespace = "other", "other" }
 	foreignTemplate := template("low", object.PodTemplate{Priority: 1})
 	foreignTemplate.Namespace = "other"
@@ -64,10 +65,15 @@ func TestWhichPodsArePreempted(t *testing.T) {
 		pending         int             // pods that request 1,000
 		victims, reason string
 	}{
-		"the fewest":      {[]object.Object{runningPod("low-0", "n1", 500), runningPod("low-1", "n1", 500), runningPod("middle-0", "n2", 900)}, 1, "middle-0", ""},
-		"then the lowest": {[]object.Object{runningPod("middle-0", "n1", 900), runningPod("low-0", "n2", 900)}, 1, "low-0", ""},
-		"for each pod":    {[]object.Object{runningPod("middle-0", "n1", 900), runningPod("low-0", "n2", 900)}, 3, "low-0 middle-0", "cpu"},
-		"none if it fits": {[]object.Object{runningPod("low-0", "n1", 900)}, 1, "", ""},
+		"the lowest":      {[]object.Object{runningPod("low-0", "n1", 500), runningPod("low-1", "n1", 500), runningPod("middle-0", "n2", 900)}, 1, "low-0 low-1", ""},
+		"then the fewest": {[]object.Object{runningPod("low-0", "n1", 500), runningPod("low-1", "n1", 500), runningPod("low-2", "n2", 900)}, 1, "low-2", ""},
+		"then the lowest of the others": {[]object.Object{
+			runningPod("middle-0", "n1", 500), runningPod("middle-1", "n1", 500), runningPod("middle-2", "n2", 500), runningPod("low-0", "n2", 500)}, 1, "low-0 middle-2", ""},
+		"then those that are not ready": {[]object.Object{
+			currentNode("n3", 1000, gib(4)), runningPod("low-0", "n1", 900), runningPod("low-1", "n2", 900), changed(runningPod("low-2", "n3", 900), crashing)}, 2, "low-0 low-2", ""},
+		"a ready one of lower priority": {[]object.Object{changed(runningPod("middle-0", "n1", 900), crashing), runningPod("low-0", "n2", 900)}, 1, "low-0", ""},
+		"for each pod":                  {[]object.Object{runningPod("middle-0", "n1", 900), runningPod("low-0", "n2", 900)}, 3, "low-0 middle-0", "cpu"},
+		"none if it fits":               {[]object.Object{runningPod("low-0", "n1", 900)}, 1, "", ""},
 		"none while others make room": {[]object.Object{
 			runningPod("low-0", "n1", 900), changed(runningPod("middle-0", "n2", 900), func(p *object.Pod) { p.Spec.Stop = true })}, 1, "", ""},
 		"none in vain": {[]object.Object{runningPod("low-0", "n1", 500), runningPod("high-8", "n1", 500), runningPod("high-9", "n2", 500)}, 1, "", "cpu"},
@@ -189,7 +195,7 @@ func TestTwoWritersCannotUseTheSameSparePod(t *testing.T) {
 	}
 }
 
-func TestNoSmallerSetOfVictimsIsEnough(t *testing.T) {
+func TestNoLowerOrSmallerSetOfVictimsIsEnough(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		size := func(most int, name string) (object.CPU, object.Bytes) {
 			return object.CPU(rapid.IntRange(1, most).Draw(t, name+" cpu")), object.Bytes(rapid.IntRange(1, most).Draw(t, name+" memory"))
@@ -204,21 +210,23 @@ func TestNoSmallerSetOfVictimsIsEnough(t *testing.T) {
 			objects, pods = append(objects, p), append(pods, p)
 		}
 		cpu, memory := size(25, "need")
-		fewest := 0
+		priorities := map[string]int{"low": 1, "middle": 5}
+		lowest, fewest := 0, 0
 		for subset := range uint(1) << len(pods) {
-			var free object.Resource
+			free, highest := object.Resource{}, 0
 			for i, p := range pods {
 				if subset>>i&1 == 1 {
 					free = free.Add(object.Resource{CPU: p.Spec.CPU, Memory: p.Spec.Memory})
+					highest = max(highest, priorities[p.Owner.Name])
 				}
 			}
-			if n := bits.OnesCount(subset); free.CPU >= cpu && free.Memory >= memory && (fewest == 0 || n < fewest) {
-				fewest = n
+			if n := bits.OnesCount(subset); free.CPU >= cpu && free.Memory >= memory && (fewest == 0 || highest < lowest || highest == lowest && n < fewest) {
+				lowest, fewest = highest, n
 			}
 		}
 		w := newWorld(t, append(objects, testPod("high", "high-0", nil, cpu, memory))...)
-		if r := New().Place(w.v(), t0, 0); len(r.Preempted) != fewest {
-			t.Fatalf("the victims are %q, and %d are enough", victimsOf(r), fewest)
+		if r := New().Place(w.v(), t0, 0); len(r.Preempted) != fewest || slices.ContainsFunc(r.Preempted, func(x object.Preemption) bool { return x.Priority > lowest }) {
+			t.Fatalf("the victims are %q, and %d with a priority of up to %d are enough", victimsOf(r), fewest, lowest)
 		}
 	})
 }
@@ -279,6 +287,55 @@ func TestPodsThatShareANewVolumePreemptOnlyOnItsNode(t *testing.T) {
 		r := New().Place(w.v(), t0, 0)
 		if w.apply(r.Changes); victimsOf(r) != want {
 			t.Fatalf("the victims are %q, want %q; unplaced are %v", victimsOf(r), want, r.Unplaced)
+		}
+	}
+}
+
+// fullWorld has nodes with ten pods each and no room, and a waiting pod for each node that needs the room of five.
+func fullWorld(t *testing.T, nodes int) *world {
+	objects := priorityTemplates()
+	for i := range nodes {
+		n := currentNode(fmt.Sprint("n", i), 1000, gib(4))
+		objects = append(objects, n, testPod("high", fmt.Sprint("high-", i), nil, 500, 0))
+		for j := range 10 {
+			p := runningPod(fmt.Sprint("low-", 10*i+j), n.Name, 100)
+			p.Owner.Name += fmt.Sprint(j)
+			objects = append(objects, p)
+		}
+	}
+	return newWorld(t, objects...)
+}
+
+func TestTheWorkOfAPreemptingRoundIsLinear(t *testing.T) {
+	const nodes = 100
+	s := New()
+	if r := s.Place(fullWorld(t, nodes).v(), t0, 0); len(r.Preempted) != 5*nodes {
+		t.Fatalf("%d pods are preempted, want %d", len(r.Preempted), 5*nodes)
+	}
+	if steps := s.kernel.base + len(s.kernel.log); steps > 200*nodes {
+		t.Errorf("the round has added or removed a pod %d times", steps)
+	}
+	if n := len(s.kernel.occupants.trials); n != nodes {
+		t.Errorf("the kernel keeps %d trials for %d pods", n, nodes)
+	}
+}
+
+func TestAPostponedRoundEndsAtItsFirstPreemption(t *testing.T) {
+	s, b := New(), Binder{ControllersBusy: true}
+	if b.Place(s, fullWorld(t, 5).v(), t0); !b.Postponed() || len(s.kernel.occupants.trials) != 1 {
+		t.Errorf("the round has made room for %d pods; postponed: %t", len(s.kernel.occupants.trials), b.Postponed())
+	}
+}
+
+func TestRoomDoesNotDependOnEarlierCalls(t *testing.T) {
+	w, s := fullWorld(t, 3), New()
+	v, p := w.v(), w.pod("high-0")
+	for i := range 3 {
+		if n, why := s.Room(v, p, v.Template(p), 10); n != 6 {
+			t.Errorf("call %d finds room for %d pods (%s), want 6", i, n, why)
+		}
+		if i == 1 {
+			s.Place(v, t0, 0)
 		}
 	}
 }

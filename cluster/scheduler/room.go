@@ -12,22 +12,25 @@ func (s *Scheduler) Room(v *state.Snapshot, p *object.Pod, t *object.PodTemplate
 	if most <= 0 {
 		return 0, ""
 	}
-	if !s.sharesRoom || s.roomIn != v || s.kernel == nil {
+	if s.roomIn != v || s.kernel == nil {
 		s.sync(v) // it takes back all trials
 		s.reserve(v)
-		var ending []boundPod
 		for p := range v.Ending() {
 			if leavesRoom(v, p) {
-				ending = append(ending, boundPod{p, p.Spec.Node})
+				s.kernel.unbindPod(v, p)
 			}
 		}
-		s.kernel.takeOff(v, ending)
 		for p := range v.Pending() { // a rollout that is about to fail needs the room that it has freed for its revert
 			if x, ok := state.Find[object.Workload](v, v.WorkloadOf(p)); ok && p.Status.Reason == object.ReasonUnplaceable && v.OwedPods(x) > 0 {
 				s.kernel.fill(s.kernel.class(p, reservedTemplate), 1)
 			}
 		}
-		s.roomIn, s.trial = v, &writer{v: v, preemptions: preemptions{ending: map[string][]boundPod{}, disrupted: state.Disruptions{}}}
+		s.roomIn, s.trial = v, &writer{v: v, preemptions: newPreemptions()}
+	}
+	if !s.sharesRoom {
+		defer s.kernel.takeBack(len(s.kernel.occupants.trials))
+		clear(s.trial.ending)
+		clear(s.trial.disrupted)
 	}
 	defer s.dropUnusedClasses()
 	k := s.kernel
@@ -36,7 +39,7 @@ func (s *Scheduler) Room(v *state.Snapshot, p *object.Pod, t *object.PodTemplate
 		return 0, f.why
 	}
 	c := k.classLimited(p, t, findConflictingWriters(v, p, t), f.limits)
-	x := &search{}
+	x := newSearch(v, c)
 	if n = k.fill(c, most); t.Preempt && n < most {
 		n += k.fillByPreemption(s.trial, c, x, most-n)
 	}
@@ -56,23 +59,30 @@ func (s *Scheduler) ShareRoom() { s.sharesRoom, s.roomIn = true, nil }
 // fillByPreemption binds up to a number of pods of a class in place of victims, and returns how many. It chooses the
 // victims for one pod after another, as Place does: another choice could make more of a disruption budget.
 func (k *kernel) fillByPreemption(w *writer, c *class, x *search, most int) (n int) {
-	current := func(node int32) option { return k.optionAmong(w, c, node, x, w.ending[k.nodes[node].obj.Name]) }
+	current := func(node int32) option { return k.optionAmong(w, c, node, x) }
 	x.options = k.options(c, "", current)
 	for n < most {
-		o := x.best(-1, current)
+		o := x.best(c, -1, current)
 		if len(o.victims) == 0 {
 			break
 		}
 		name := k.nodes[o.node].obj.Name
 		for _, y := range o.victims {
 			w.disrupted.Add(w.v, y.pod)
-			k.unbind(y.class, o.node)
+			k.unbindPod(w.v, y.pod)
 			w.ending[name] = append(w.ending[name], boundPod{y.pod, name})
 		}
 		k.bind(c, o.node)
 		n += 1 + k.fill(c, most-n-1)
 	}
 	return n
+}
+
+func (k *kernel) unbindPod(v *state.Snapshot, p *object.Pod) {
+	n := k.nodeIndex(p.Spec.Node)
+	if c := k.classOn(v, p, n); c != nil {
+		k.unbind(c, n)
+	}
 }
 
 // fill binds up to a number of pods of a class, and returns how many have fitted.

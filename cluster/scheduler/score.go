@@ -79,13 +79,18 @@ func (k *kernel) score(c *class, n int32) int64 {
 	return score
 }
 
-// partScore returns the term that all nodes of a part have in common, or none.
-func (k *kernel) partScore(c *class, p *part) int64 {
-	n := p.nodes[0]
-	var score int64
+// spreadScore returns what a node loses for the pods of the class's set in its domains.
+func (c *class) spreadScore(n int32) (score int64) {
 	for _, x := range c.shape.spread {
 		score -= x.weight * int64(c.set.in(x.d)[x.d.of[n]])
 	}
+	return score
+}
+
+// partScore returns the term that all nodes of a part have in common, or none.
+func (k *kernel) partScore(c *class, p *part) int64 {
+	n := p.nodes[0]
+	score := c.spreadScore(n)
 	if len(c.avoids)+len(c.avoidedBy) == 0 {
 		return score
 	}

@@ -10,6 +10,7 @@ import (
 // sync updates the kernel to a snapshot of any store. It reads the nodes and pods that have changed, and
 // starts from nothing when nodes were added, removed or moved to another zone.
 func (s *Scheduler) sync(v *state.Snapshot) {
+	s.roomIn = nil
 	k := s.kernel
 	if k == nil {
 		s.reset(v)

@@ -2,17 +2,25 @@ package scheduler
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// victim is a pod that could be preempted.
+// candidate is a preemptible pod, with the facts that are the same for every pod that wants its room.
+type candidate struct {
+	pod           *object.Pod
+	workload      object.Ref
+	own, approved int // its priority within its namespace, and against other namespaces
+	reluctance    int // 0 if a plan names it as a victim, 1 if it is not ready, and otherwise 2
+	budgeted      bool
+	spare         int // how many pods its budget can spare, if it is budgeted
+}
+
+// victim is a candidate for one class.
 type victim struct {
-	pod      *object.Pod
-	class    *class
+	*candidate
 	priority int
 }
 
@@ -26,98 +34,108 @@ func isPreemptible(v *state.Snapshot, p *object.Pod) bool {
 	return !ok || !job.Spec.ByApply()
 }
 
-// lowerPods returns the preemptible pods on a node whose priority is below that of a class, those to stop first at
-// the front. foreign are those that the class may not preempt, because its namespace has no limit for priorities. Pods
-// of its own workload are in neither list, because its update strategy decides when those stop.
-func (k *kernel) lowerPods(w *writer, c *class, n int32) (allowed, foreign []victim) {
+// candidatesOn returns the preemptible pods of a node. It reads them once for all classes.
+func (w *writer) candidatesOn(node string) []candidate {
 	v := w.v
-	own := v.Priority(c.namespace, c.key.tmpl)
-	_, limited := v.PriorityLimit(c.namespace)
-	workload := c.key.set
-	if set, ok := v.Get(workload); ok {
-		workload = v.WorkloadOf(set)
+	all, known := w.candidates[node]
+	if known {
+		return all
 	}
-	for p := range v.PodsOn(k.nodes[n].obj.Name) {
+	for p := range v.PodsOn(node) {
 		t := v.Template(p)
-		if t == nil {
+		if t == nil || !isPreemptible(v, p) {
 			continue
 		}
-		priority := v.ApprovedPriority(p.Namespace, t)
-		if p.Namespace == c.namespace {
-			priority = v.Priority(p.Namespace, t)
+		b, limited := v.BudgetFor(p)
+		x := candidate{
+			pod: p, workload: v.WorkloadOf(p), own: v.Priority(p.Namespace, t), approved: v.ApprovedPriority(p.Namespace, t),
+			reluctance: 2, budgeted: limited || !p.Status.Ready && restoresBudget(v, p), spare: b.Spare(),
+		}
+		if w.orders.isVictim(p) {
+			x.reluctance = 0
+		} else if !p.Status.Ready {
+			x.reluctance = 1
+		}
+		all = append(all, x)
+	}
+	slices.SortStableFunc(all, func(a, b candidate) int {
+		return cmp.Or(cmp.Compare(a.reluctance, b.reluctance), cmp.Compare(b.pod.Spec.Ordinal, a.pod.Spec.Ordinal))
+	})
+	w.candidates[node] = all
+	return all
+}
+
+// lowerPods returns the candidates on a node whose priority is below that of a search, in three lists: those that it
+// may preempt, with the first to stop at the front; those that a budget protects; and those that it may not preempt
+// because its namespace has no limit for priorities. Pods of its own workload are in no list, because its update
+// strategy decides when those stop.
+func (w *writer) lowerPods(x *search, node string) (allowed, protected, foreign []victim) {
+	all, gone := w.candidatesOn(node), w.ending[node]
+	allowed = make([]victim, 0, len(all))
+	for i := range all {
+		y, near := victim{&all[i], all[i].approved}, all[i].pod.Namespace == x.workload.Namespace
+		if near {
+			y.priority = y.own
 		}
 		switch {
-		case priority >= own || !isPreemptible(v, p) || v.WorkloadOf(p) == workload:
-		case limited || p.Namespace == c.namespace:
-			allowed = append(allowed, victim{p, k.classOn(n, p, t), priority})
+		case y.priority >= x.priority || y.workload == x.workload || slices.ContainsFunc(gone, func(e boundPod) bool { return e.pod == y.pod }):
+		case near || x.approved:
+			allowed = append(allowed, y)
 		default:
-			foreign = append(foreign, victim{p, k.classOn(n, p, t), priority})
+			foreign = append(foreign, y)
 		}
 	}
-	reluctance := func(x victim) int {
-		switch {
-		case w.orders.isVictim(x.pod):
-			return 0
-		case !x.pod.Status.Ready:
-			return 1
+	slices.SortStableFunc(allowed, func(a, b victim) int { return cmp.Compare(a.priority, b.priority) })
+	taken := state.Disruptions{}
+	allowed = slices.DeleteFunc(allowed, func(y victim) bool {
+		if y.budgeted && (y.spare == 0 || w.disrupted[y.workload]+taken[y.workload] >= y.spare) {
+			protected = append(protected, y)
+			return true
 		}
-		return 2
-	}
-	slices.SortFunc(allowed, func(a, b victim) int {
-		return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(reluctance(a), reluctance(b)), cmp.Compare(b.pod.Spec.Ordinal, a.pod.Spec.Ordinal), a.pod.Ref().Compare(b.pod.Ref()))
+		if y.budgeted {
+			taken[y.workload]++
+		}
+		return false
 	})
-	return allowed, foreign
+	return allowed, protected, foreign
 }
 
-// optionOn returns the fewest pods whose end lets a class fit on a node. The option has no victims if there are none.
+// optionOn returns the pods whose end lets a class fit on a node. The option has no victims if there are none.
 func (k *kernel) optionOn(w *writer, c *class, n int32, x *search) option {
-	ending := w.ending[k.nodes[n].obj.Name]
-	restore, _ := k.takeOff(w.v, ending)
+	restore, _ := k.takeOff(w.v, w.ending[k.nodes[n].obj.Name])
 	defer restore()
-	return k.optionAmong(w, c, n, x, ending)
+	return k.optionAmong(w, c, n, x)
 }
 
-// optionAmong is optionOn for a node from which some pods have been taken off.
-func (k *kernel) optionAmong(w *writer, c *class, n int32, x *search, gone []boundPod) option {
-	all, foreign := k.lowerPods(w, c, n)
-	if len(all)+len(foreign) == 0 {
-		return option{}
-	}
-	all = slices.DeleteFunc(all, func(y victim) bool {
-		return slices.ContainsFunc(gone, func(e boundPod) bool { return e.pod == y.pod })
-	})
-	disrupted := maps.Clone(w.disrupted)
-	spare := slices.DeleteFunc(slices.Clone(all), func(y victim) bool {
-		_, ok := disrupted.Add(w.v, y.pod)
-		return !ok || restoresBudget(w.v, y.pod)
-	})
-	t := attempt{k: k, class: c, node: n}
-	switch {
-	case t.fitsWithout(spare):
-		victims := t.fewest(spare)
-		defer t.putBack(t.remove(victims)...)
-		return option{n, victims, k.total(c, n)}
-	case len(spare) < len(all) && t.fitsWithout(all):
+// optionAmong is optionOn for a node from which the stopping pods have been taken off.
+func (k *kernel) optionAmong(w *writer, c *class, n int32, x *search) option {
+	allowed, protected, foreign := w.lowerPods(x, k.nodes[n].obj.Name)
+	t := attempt{k: k, v: w.v, class: c, node: n}
+	switch o := t.cheapest(allowed); {
+	case o.victims != nil:
+		return o
+	case len(protected) > 0 && t.first(slices.Concat(allowed, protected)).victims != nil:
 		x.obstacle = "a disruption budget keeps it from preempting pods of lower priority"
-	case x.obstacle == "" && len(foreign) > 0 && t.fitsWithout(append(all, foreign...)):
+	case x.obstacle == "" && len(foreign) > 0 && t.first(slices.Concat(allowed, protected, foreign)).victims != nil:
 		x.obstacle = "it can preempt pods of other namespaces only if an administrator sets max_priority for the namespace " + c.namespace
 	}
 	return option{}
 }
 
-// restoresBudget reports whether a pod is starting for a workload that has fewer ready pods than its budget requires,
+// restoresBudget reports whether an unready pod is starting for a workload with fewer ready pods than its budget requires,
 // apart from those that leave. Otherwise each replacement of a protected pod could be preempted before it is ready.
 func restoresBudget(v *state.Snapshot, p *object.Pod) bool {
 	ready := *p
 	ready.Status.Ready = true
 	b, limited := v.BudgetFor(&ready)
 	_, failing := p.Failing()
-	return limited && !failing && !p.Status.Ready && b.Ready-v.PodSet(p.Owner).Count(state.PodLeaving) < b.Least
+	return limited && !failing && b.Ready-v.PodSet(p.Owner).Count(state.PodLeaving) < b.Least
 }
 
 // attempt tries which pods of a node have to end for a class to fit there.
 type attempt struct {
 	k     *kernel
+	v     *state.Snapshot
 	class *class
 	node  int32
 	steps int
@@ -129,74 +147,90 @@ const maxSearchSteps = 2000
 
 func (t *attempt) fits() bool { return t.k.total(t.class, t.node) != none }
 
-// remove takes pods off the node, and returns those that were on it.
-func (t *attempt) remove(pods []victim) []victim {
-	return slices.DeleteFunc(slices.Clone(pods), func(x victim) bool { return !t.k.unbind(x.class, t.node) })
-}
+func (t *attempt) score() int64 { return t.k.total(t.class, t.node) - t.class.spreadScore(t.node) }
 
-func (t *attempt) putBack(pods ...victim) {
+// mayFit reports whether the requests of up to count of the pods could cover what the node lacks.
+func (t *attempt) mayFit(pods []victim, count int) bool {
+	var sum, most object.Resource
 	for _, x := range pods {
-		t.k.bind(x.class, t.node)
+		sum.CPU, most.CPU = sum.CPU+x.pod.Spec.CPU, max(most.CPU, x.pod.Spec.CPU)
+		sum.Memory, most.Memory = sum.Memory+x.pod.Spec.Memory, max(most.Memory, x.pod.Spec.Memory)
 	}
+	s, n := t.class.shape, &t.k.nodes[t.node]
+	return (s.cpu == 0 || n.used.CPU+s.cpu-n.has.CPU <= min(sum.CPU, most.CPU*object.CPU(count))) &&
+		(s.memory == 0 || n.used.Memory+s.memory-n.has.Memory <= min(sum.Memory, most.Memory*object.Bytes(count)))
 }
 
-func (t *attempt) fitsWithout(pods []victim) bool {
-	defer t.putBack(t.remove(pods)...)
-	return t.fits()
-}
-
-// fewest returns the smallest subset of pods that is enough. All of them are.
-func (t *attempt) fewest(pods []victim) []victim {
-	best := t.spare(pods)
-	if len(best) <= 1 {
+// cheapest returns the option with the fewest victims among those whose highest priority is as low as possible.
+// The pods are sorted by priority.
+func (t *attempt) cheapest(pods []victim) option {
+	best := t.first(pods)
+	if len(best.victims) <= 1 {
+		return best
+	}
+	if i := slices.IndexFunc(pods, func(x victim) bool { return x.priority > best.victims[len(best.victims)-1].priority }); i >= 0 {
+		pods = pods[:i]
+	}
+	for size := 1; size < len(best.victims); size++ {
+		if o := t.subset(pods, size); o.victims != nil {
+			return o
+		}
+	}
+	if t.steps < maxSearchSteps {
 		return best
 	}
 	share := func(x victim) float64 {
 		s := t.class.shape
 		return float64(x.pod.Spec.CPU)/float64(max(s.cpu, 1)) + float64(x.pod.Spec.Memory)/float64(max(s.memory, 1))
 	}
-	largest := slices.SortedStableFunc(slices.Values(pods), func(a, b victim) int { return cmp.Compare(share(b), share(a)) })
-	if other := t.spare(largest); len(other) < len(best) {
-		best = other
-	}
-	for size := 1; size < len(best); size++ {
-		if found := t.subset(pods, size); found != nil {
-			return found
-		}
-	}
-	return best
+	slices.SortStableFunc(pods, func(a, b victim) int { return cmp.Compare(share(b), share(a)) })
+	return slices.MinFunc([]option{best, t.first(pods)}, t.class.compareOptions)
 }
 
-// spare returns the pods that have to end if as many as possible stay, beginning with the last.
-func (t *attempt) spare(pods []victim) (needed []victim) {
-	for _, x := range slices.Backward(t.remove(pods)) {
-		if t.putBack(x); !t.fits() {
-			t.k.unbind(x.class, t.node)
-			needed = append(needed, x)
-		}
+// first takes pods in their order until the class fits, and then lets as many as possible stay, beginning with the last.
+func (t *attempt) first(pods []victim) option {
+	o := option{node: t.node}
+	if !t.mayFit(pods, len(pods)) {
+		return o
 	}
-	t.putBack(needed...)
-	slices.Reverse(needed)
-	return needed
+	lifted := make([]*class, 0, 32)
+	for len(lifted) < len(pods) && !t.fits() {
+		lifted = append(lifted, t.k.lift(t.v, pods[len(lifted)].pod, t.node))
+	}
+	if t.fits() {
+		for i, c := range slices.Backward(lifted) {
+			if t.k.putBack(t.node, c); t.fits() {
+				lifted[i] = nil
+			} else {
+				t.k.add(c, t.node, -1)
+				o.victims = slices.Insert(o.victims, 0, pods[i])
+			}
+		}
+		o.score = t.score()
+	}
+	t.k.putBack(t.node, lifted...)
+	return o
 }
 
-// subset returns the first subset of a size that is enough, or nil.
-func (t *attempt) subset(pods []victim, size int) []victim {
-	var tried []*class // pods of one class are interchangeable
-	for i, x := range pods {
-		if t.steps >= maxSearchSteps || slices.Contains(tried, x.class) || !t.k.unbind(x.class, t.node) {
+// subset returns the first option with a number of victims, if there is one.
+func (t *attempt) subset(pods []victim, size int) option {
+	if t.fits() {
+		return option{t.node, []victim{}, t.score()}
+	}
+	tried := make([]*class, 0, 32) // pods of one class are interchangeable
+	for i := 0; size > 0 && i < len(pods) && t.steps < maxSearchSteps && t.mayFit(pods[i:], size); i++ {
+		c := t.k.classOn(t.v, pods[i].pod, t.node)
+		if c == nil || slices.Contains(tried, c) {
 			continue
 		}
-		tried = append(tried, x.class)
+		tried = append(tried, c)
 		t.steps++
-		var rest []victim
-		if size > 1 {
-			rest = t.subset(pods[i+1:], size-1)
-		}
-		enough := rest != nil || t.fits()
-		if t.putBack(x); enough {
-			return append([]victim{x}, rest...)
+		t.k.add(c, t.node, -1)
+		o := t.subset(pods[i+1:], size-1)
+		if t.k.putBack(t.node, c); o.victims != nil {
+			o.victims = slices.Insert(o.victims, 0, pods[i])
+			return o
 		}
 	}
-	return nil
+	return option{}
 }
