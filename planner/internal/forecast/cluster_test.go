@@ -19,12 +19,12 @@ var model = NodeModel{
 
 // cluster is a state in virtual time.
 type cluster struct {
-	t     *testing.T
+	t     testing.TB
 	store *state.Store
 	now   time.Time
 }
 
-func newCluster(t *testing.T, nodes int) *cluster {
+func newCluster(t testing.TB, nodes int) *cluster {
 	c := &cluster{t: t, store: state.New(), now: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
 	for i := range nodes {
 		c.create(&object.Node{Meta: object.Meta{Kind: object.KindNode, Name: fmt.Sprintf("node-%d", i+1)}, Status: object.NodeStatus{
