@@ -19,7 +19,7 @@ const (
 // pods that write it. A volume in a pod is another type, Volume.
 type PersistentVolumeSpec struct {
 	Size   Bytes  `json:"size" hcl:"size,required" effect:"grows" doc:"Size of the volume. It can be increased in place, but not decreased."`
-	Class  string `json:"class,omitempty" hcl:"class" effect:"fixed" doc:"Name of the volume_class (storage class). If unset, the class \"default\" is used, or else a directory on a node's disk. To change it, run berth volume move."`
+	Class  string `json:"class,omitempty" hcl:"class" effect:"fixed" doc:"Name of the volume_class (storage class). If unset, the class \"default\" is used, or else a directory on a node's disk. To change the class of an existing volume, run berth volume move first."`
 	Shared bool   `json:"shared,omitempty" hcl:"shared" effect:"in_place" doc:"Allows several pods to write to the volume at the same time. Otherwise only one can; any number can read it."`
 
 	// The masters fill in the rest.

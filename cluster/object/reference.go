@@ -104,12 +104,11 @@ func referenceTables(root *schema.Body, taken ...string) string {
 
 // effectSentences say what a change of an argument does. For other effects, the doc tag says it.
 var effectSentences = map[string]string{
-	"rolls":     "replaces the pods",
-	"scales":    "starts or stops pods",
-	"in_place":  "is applied in place",
-	"reloads":   "reaches the pods as `reload` specifies",
-	"replaces":  "replaces the object",
-	EffectFixed: "is not possible after creation",
+	"rolls":    "replaces the pods",
+	"scales":   "starts or stops pods",
+	"in_place": "is applied in place",
+	"reloads":  "reaches the pods as `reload` specifies",
+	"replaces": "replaces the object",
 }
 
 // argumentTable lists the labels and arguments of a body. An effect that all arguments share stands above it.
@@ -177,7 +176,7 @@ func typeCell(e schema.Element, blocks []*nestedBlock) string {
 
 // codeWords matches what is code in a doc tag: commands, assignments, calls, quoted strings, flags,
 // references, and names with an underscore.
-const codeWords = `berth (rollout \w+|job run NAME|auth whoami)|\w+ = (true|"\w+")|[\w.]+\("[^"]*"\)|[\w.]+\["[^"]*"\]|"[^"]*"|` +
+const codeWords = `berth (rollout \w+|job run NAME|auth whoami|volume move)|\w+ = (true|"\w+")|[\w.]+\("[^"]*"\)|[\w.]+\["[^"]*"\]|"[^"]*"|` +
 	`--\w+|\b(self|var|local|each|count|secret|module|resource|data)(\.\w+)+|\w+_[\w*]+`
 
 // docMarkdown formats a doc tag, which is plain text, for a paragraph or a table cell.

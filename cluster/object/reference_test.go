@@ -38,8 +38,8 @@ func TestReferenceIsCurrent(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, f := range files {
-			// The tests of cli/root and hcl generate these two.
-			if name := f.Name(); pages[name] == "" && name != "commands.md" && name != "functions.md" {
+			// The tests of cli/root and hcl generate these two files. The directories have the pages of commands, and hand-written ones.
+			if name := f.Name(); !f.IsDir() && pages[name] == "" && name != "commands.md" && name != "functions.md" {
 				t.Errorf("%s/%s belongs to no kind; remove it", dir, name)
 			}
 		}
