@@ -1,7 +1,7 @@
 package root
 
 import (
-	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"io"
@@ -16,38 +16,44 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 )
 
-var update = flag.Bool("update", false, "write docs/reference/commands.md")
+var update = flag.Bool("update", false, "write the command reference in docs/reference")
 
 const (
-	cliPage      = "../../../../docs/cli.md"
-	commandsPage = "../../../../docs/reference/commands.md"
-	commandsHead = `# Command reference
-
-<!-- Generated from the commands' structs and cmd/internal/cli/root/help_examples.go by make docs. Do not edit. -->
-
-This page lists every command with its arguments, flags and examples. The [command line guide](../cli.md) explains what the commands have
+	cliPage         = "../../../../docs/cli.md"
+	referenceDir    = "../../../../docs/reference"
+	generatedNotice = "<!-- Generated from the commands' structs and cmd/internal/cli/root/help_examples.go by make docs. Do not edit. -->\n\n"
+	commandsHead    = "# Command reference\n\n" + generatedNotice +
+		`Each command has a page with its arguments, flags and examples. The [command line guide](../cli.md) explains what the commands have
 in common, such as exit codes, environment variables and output formats.
 `
 )
 
 // TestDocs checks that the command reference matches the model that parses the command line.
 func TestDocs(t *testing.T) {
-	var b bytes.Buffer
-	reference(&b, testParser(t).Model)
+	pages, dir := referencePages(testParser(t).Model), filepath.Join(referenceDir, "commands")
 	if *update {
-		if err := os.MkdirAll(filepath.Dir(commandsPage), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(commandsPage, b.Bytes(), 0o644); err != nil {
+		if err := cmp.Or(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	page, err := os.ReadFile(commandsPage)
+	for name, want := range pages {
+		path := filepath.Join(referenceDir, name)
+		if *update {
+			if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		} else if have, _ := os.ReadFile(path); string(have) != want {
+			t.Errorf("%s is out of date; run: make docs", path)
+		}
+	}
+	files, err := os.ReadDir(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !bytes.Equal(page, b.Bytes()) {
-		t.Errorf("%s is out of date; run: make docs", commandsPage)
+	for _, f := range files {
+		if pages["commands/"+f.Name()] == "" {
+			t.Errorf("%s belongs to no command; run: make docs", filepath.Join(dir, f.Name()))
+		}
 	}
 }
 
@@ -65,15 +71,25 @@ func TestDocsListExitCodes(t *testing.T) {
 	}
 }
 
-// reference writes the whole page.
-func reference(w io.Writer, app *kong.Application) {
-	fmt.Fprint(w, commandsHead)
-	referenceIndex(w, app)
-	fmt.Fprint(w, "\n## Global flags\n\nEvery command accepts these flags.\n\n")
-	referenceFlags(w, app.Flags)
+// referencePages returns the index and the page of each command, by their paths below referenceDir.
+func referencePages(app *kong.Application) map[string]string {
+	var index strings.Builder
+	index.WriteString(commandsHead)
+	referenceIndex(&index, app)
+	index.WriteString("\n## Global flags\n\nEvery command accepts these flags.\n\n")
+	referenceFlags(&index, app.Flags)
+	pages := map[string]string{"commands.md": index.String()}
 	for _, c := range visibleCommands(app.Node) {
-		referenceCommand(w, c)
+		var page strings.Builder
+		referenceCommand(&page, c)
+		pages["commands/"+referenceFile(c)] = page.String()
 	}
+	return pages
+}
+
+// referenceFile returns the file name of a command's page, such as volume_move.md.
+func referenceFile(c *kong.Node) string {
+	return strings.ReplaceAll(commandPath(c), " ", "_") + ".md"
 }
 
 // referenceIndex links to the top-level commands, grouped as in berth --help.
@@ -87,13 +103,12 @@ func referenceIndex(w io.Writer, app *kong.Application) {
 			group = c.Group.Title
 			fmt.Fprintf(w, "\n**%s**\n\n", strings.TrimSuffix(group, ":"))
 		}
-		fmt.Fprintf(w, "- [`%s`](#berth-%[1]s): %s\n", c.Name, c.Help)
+		fmt.Fprintf(w, "- [`%s`](commands/%s): %s\n", c.Name, referenceFile(c), prose(c.Help))
 	}
 }
 
 func referenceCommand(w io.Writer, c *kong.Node) {
-	heading := strings.Repeat("#", c.Depth()+2)
-	fmt.Fprintf(w, "\n%s berth %s\n\n", heading, commandPath(c))
+	fmt.Fprintf(w, "# berth %s\n\n%s", commandPath(c), generatedNotice)
 	about, usage := c.Help+" "+c.Detail, synopsis(c)
 	if len(c.Aliases) > 0 {
 		about += " Aliases: `" + strings.Join(c.Aliases, "`, `") + "`."
@@ -107,15 +122,22 @@ func referenceCommand(w io.Writer, c *kong.Node) {
 	}
 	writeWrapped(w, "", "", prose(about))
 	fmt.Fprintf(w, "\n```text\nberth %s [flags]\n```\n", usage)
+	for i, sub := range visibleCommands(c) {
+		if i == 0 {
+			fmt.Fprint(w, "\n## Subcommands\n\n")
+		}
+		fmt.Fprintf(w, "- [`%s`](%s): %s\n", commandPath(sub), referenceFile(sub), prose(sub.Help))
+	}
 	flags := ownFlags(c)
 	if len(c.Positional)+len(flags) > 0 {
-		fmt.Fprintln(w)
+		fmt.Fprint(w, "\n## Arguments and flags\n\n")
 	}
 	for _, a := range c.Positional {
 		writeWrapped(w, "- ", "  ", "`"+a.Summary()+"`: "+prose(valueHelp(a)))
 	}
 	referenceFlags(w, flags)
 	referenceExamples(w, commandExamples[commandPath(c)])
+	fmt.Fprint(w, "\nSee also the [global flags](../commands.md#global-flags) and the [other commands](../commands.md).\n")
 }
 
 // ownFlags returns the flags that a command accepts, apart from the global ones. Those of a default
@@ -141,7 +163,7 @@ func referenceExamples(w io.Writer, examples []commandExample) {
 	if len(examples) == 0 {
 		return
 	}
-	fmt.Fprint(w, "\nExamples:\n\n```sh")
+	fmt.Fprint(w, "\n## Examples\n\n```sh")
 	for _, e := range examples {
 		fmt.Fprintf(w, "\n# %s\n%s\n", e.purpose, e.line)
 	}
