@@ -12,7 +12,7 @@ import (
 // PodSet answers questions about the pods of one owner. The cost of an answer depends on the number of
 // pods that it contains, and only logarithmically on the number of the others.
 //
-// The order of a set is that of the members' numbers for a stateful set, and that of the nodes' names for
+// The order of a set is that of the pods' numbers for a stateful set or a job, and that of the nodes' names for
 // all other owners.
 type PodSet struct{ *ownedPods }
 

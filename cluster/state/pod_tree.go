@@ -25,8 +25,8 @@ type podEntry struct {
 }
 
 // podOrder is the order of a tree, which depends on the kind of the owner. Entries are grouped by their
-// place: the number of a stateful set's member, and otherwise the node. A pod without either has a place
-// to itself. The entries of one place are always in one leaf.
+// place: the number of a stateful set's member or a job's pod, and otherwise the node. A pod without either
+// has a place to itself. The entries of one place are always in one leaf.
 type podOrder uint8
 
 const (
@@ -37,7 +37,7 @@ const (
 
 func podOrderOf(owner object.Kind) podOrder {
 	switch {
-	case owner == object.KindStatefulSet:
+	case owner == object.KindStatefulSet, owner == object.KindJob: // any number of a job's ended pods can share a node
 		return byOrdinal
 	case owner.PerNode():
 		return byNodeAndName

@@ -95,7 +95,7 @@ func TestTheMemoryForAJobGrowsWithItsPods(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		return after.TotalAlloc - before.TotalAlloc
 	}
-	for _, parallel := range []int{0, 50} {
+	for _, parallel := range []int{0, 1, 50} {
 		if small, large := allocated(400, parallel), allocated(2000, parallel); large > 8*small {
 			t.Errorf("with parallel = %d, 400 pods allocate %d bytes, and five times as many allocate %d", parallel, small, large)
 		}
