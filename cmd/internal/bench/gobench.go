@@ -62,7 +62,7 @@ var goals = []goal{
 	{pkg: "node/proxy", bench: "Policies/change", metric: "ns/op", unit: "ms", scale: nsToMs, name: "policies: one more peer among 5,000", bound: 50},
 	{pkg: "node/proxy", bench: "Policies/pod", metric: "ns/op", unit: "ms", scale: nsToMs, name: "policies: a pod held, and released again", bound: 100},
 	{pkg: "node/ingress", bench: "KeepAlive", metric: "req/s", unit: "/s", scale: 1, name: "ingress: requests over keep-alive connections", time: "120000x"},
-	{pkg: "node/ingress", bench: "KeepAlive", metric: "x-nginx", unit: "x", scale: 1, name: "ingress: requests against nginx", bound: 0.55, higher: true, time: "120000x", peer: "nginx"},
+	{pkg: "node/ingress", bench: "KeepAlive", metric: "x-nginx", unit: "x", scale: 1, name: "ingress: requests against nginx", bound: 0.6, higher: true, time: "120000x", peer: "nginx"},
 	{pkg: "node/ingress", bench: "KeepAlive", metric: "p99-x-nginx", unit: "x", scale: 1, name: "ingress: 99th percentile against nginx", bound: 2, time: "120000x", peer: "nginx"},
 	{pkg: "node/ingress", bench: "Apply", metric: "ns/op", unit: "ms", scale: nsToMs, name: "ingress: one service of 5,000 changes", bound: 50},
 	{pkg: "node/runtime", bench: "Pods/workers=1", metric: "ns/op", unit: "ms", scale: nsToMs, name: "runtime: one container started", bound: 250},
@@ -89,9 +89,9 @@ var goals = []goal{
 	{pkg: "node/proxy", bench: "ServicesEnsure/quiet", metric: "ns/op", unit: "ms", scale: nsToMs, name: "proxy: looking after 5,000 services, without traffic", time: "20x"},
 }
 
-// goBenchmarks runs each package's benchmarks once and returns the figures; with a name, only those
-// of that benchmark.
-func goBenchmarks(only string) ([]Figure, error) {
+// goBenchmarks runs each package's benchmarks once and returns the figures of those whose names
+// have the prefix.
+func goBenchmarks(prefix string) ([]Figure, error) {
 	var out []Figure
 	var pkgs []string
 	byPkg := map[string][]goal{}
@@ -101,7 +101,7 @@ func goBenchmarks(only string) ([]Figure, error) {
 	}
 	defer os.RemoveAll(dir)
 	for _, g := range goals {
-		if only != "" && only != g.bench {
+		if !strings.HasPrefix(g.bench, prefix) {
 			continue
 		}
 		if err := fetchPeer(dir, g.peer); err != nil {

@@ -70,7 +70,7 @@ func run() error {
 	flag.Float64Var(&o.Patience, "patience", 1, "scale: multiply all time limits by this number")
 	flag.StringVar(&o.Profiles, "profile", "", "scale: save the profiles of the masters in this directory")
 	out := flag.String("o", "bench.json", "where to save the figures")
-	only := flag.String("only", "", "go or cli: only that half; page: only the web page; literals, modules, stacks, revert, backup, backup-requests or convert: only that part of cli; scale or scale/ROW,ROW: only that table")
+	only := flag.String("only", "", "go or cli: only that half; page: only the web page; ingress: only the ingress beside nginx; literals, modules, stacks, revert, backup, backup-requests or convert: only that part of cli; scale or scale/ROW,ROW: only that table")
 	var at place
 	flag.StringVar(&at.name, "name", "bench", "name of the development clusters")
 	flag.StringVar(&at.subnet, "subnet", "10.79.0.0/24", "their hosts' addresses")
@@ -97,14 +97,15 @@ func run() error {
 
 // measure adds the figures of the Go benchmarks and of the command line, and prints them.
 func (r *report) measure(berth, only string, at place) error {
-	if only == "" || only == "go" || only == "page" {
-		f, err := goBenchmarks(map[string]string{"page": "Page"}[only])
+	prefix, onlyGo := map[string]string{"go": "", "page": "Page", "ingress": "KeepAlive"}[only]
+	if only == "" || onlyGo {
+		f, err := goBenchmarks(prefix)
 		if err != nil {
 			return err
 		}
 		r.Figures = append(r.Figures, f...)
 	}
-	if only != "go" && only != "page" {
+	if !onlyGo {
 		f, err := commandLine(berth, strings.TrimPrefix(only, "cli"), at)
 		if err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -35,6 +36,17 @@ func (g Group) Measure(work func() error) (Cost, error) {
 		return Cost{}, errors.Join(workErr, err)
 	}
 	return Cost{Wall: wall, CPU: after.CPU - before.CPU, Peak: after.Peak}, workErr
+}
+
+// ResetPeak lowers the peaks of the processes to their current resident sizes, and returns the highest in MiB.
+func (g Group) ResetPeak() (float64, error) {
+	for _, pid := range g {
+		if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0); err != nil {
+			return 0, err
+		}
+	}
+	now, err := g.used()
+	return now.Peak, err
 }
 
 // used returns the cost of the processes since their start.

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/bench/lab"
 )
 
@@ -32,6 +34,10 @@ type Nodes struct {
 	Token        string
 	Mode         Mode
 	First, Count int // the nodes are numbered from First on
+
+	CPU   object.CPU    // of each node; the default is 64 cores
+	Zone  string        // of all nodes; by default they are spread over three zones
+	Delay time.Duration // how long a pod takes to become ready; it takes half as long to stop
 }
 
 // Counts is what simulated nodes have done so far.
@@ -69,7 +75,7 @@ func StartFleet(ctx context.Context, bed *lab.Bed, all Nodes) (Fleet, error) {
 		if err != nil {
 			return f, err
 		}
-		p, err := bed.Start(fmt.Sprint("nodes-", first), cmd)
+		p, err := bed.Start(fmt.Sprint("nodes-", all.First+first), cmd)
 		if err != nil {
 			return f, err
 		}
@@ -81,6 +87,16 @@ func StartFleet(ctx context.Context, bed *lab.Bed, all Nodes) (Fleet, error) {
 		f.children = append(f.children, c)
 	}
 	return f, nil
+}
+
+// With returns a fleet that has the nodes of both.
+func (f Fleet) With(other Fleet) Fleet { return Fleet{slices.Concat(f.children, other.children)} }
+
+// Kill ends the nodes without notice to the masters.
+func (f Fleet) Kill() {
+	for _, c := range f.children {
+		c.Kill()
+	}
 }
 
 // Counts returns the sums of all nodes.

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -63,9 +64,10 @@ func join(ctx context.Context, guest *client.Client, all Nodes, number int) (*no
 	}
 	n.network = network{n.Client, &http.Client{Transport: &http.Transport{TLSClientConfig: identity.ClientTLS(pki.RoleMaster, "")}}, all.Masters}
 	n.config = fake.Config{
-		Name: name, Masters: n, Script: fake.Script{"": {Uses: object.Resource{CPU: CPUUsage}}}, Labels: map[string]string{"zone": fmt.Sprint("z", number%3)},
+		Name: name, Masters: n, Labels: map[string]string{"zone": cmp.Or(all.Zone, fmt.Sprint("z", number%3))},
+		Script: fake.Script{"": {Ready: all.Delay, Stop: all.Delay / 2, Uses: object.Resource{CPU: CPUUsage}}},
 		Status: object.NodeStatus{
-			CPU: 64000, Memory: 256 << 30, Pods: 250, Condition: object.NodeReady, Room: map[string]object.Bytes{"default": 1 << 40},
+			CPU: cmp.Or(all.CPU, 64000), Memory: 256 << 30, Pods: 250, Condition: object.NodeReady, Room: map[string]object.Bytes{"default": 1 << 40},
 			Attributes: map[string]string{"os": "linux", "arch": "amd64", object.FormatAttribute: strconv.Itoa(object.Format)},
 		},
 	}

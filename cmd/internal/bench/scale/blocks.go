@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/berthdev/berth/cmd/internal/bench/lab"
 	"github.com/berthdev/berth/cmd/internal/bench/table"
 )
 
@@ -23,8 +24,8 @@ locals {
 }
 `
 
-// blockBody is a deployment without pods, since only the configuration is measured. Its name replaces the @.
-const blockBody = `replicas = 0
+// blockBody is a deployment. Its name replaces the @, and its number of pods replaces REPLICAS.
+const blockBody = `replicas = REPLICAS
 update {
   surge = 1
   unavailable = 0
@@ -73,11 +74,12 @@ var tofuLanguage = language{
 	block: "resource \"terraform_data\" \"@\" {\ninput = {\n" + regexp.MustCompile(`(?m)^( *\w+)( "\w+")? \{`).ReplaceAllString(blockBody, "$1 = {") + "}\n}\n",
 }
 
-// writeBlocks writes a formatted configuration with n blocks in twenty files.
-func (c *cluster) writeBlocks(ctx context.Context, l language, n int) error {
+// writeBlocks writes a formatted configuration with n deployments in twenty files.
+func (c *cluster) writeBlocks(ctx context.Context, l language, n, replicas int) error {
 	const files = 20
 	file := func(number int) string { return fmt.Sprint(l.directory, "/part", number, l.extension) }
-	if err := errors.Join(c.Write(l.directory+"/main"+l.extension, l.head), c.Write(file(0), l.block)); err != nil {
+	block := strings.Replace(l.block, "REPLICAS", fmt.Sprint(replicas), 1)
+	if err := errors.Join(c.Write(l.directory+"/main"+l.extension, l.head), c.Write(file(0), block)); err != nil {
 		return err
 	}
 	if _, err := c.Run(ctx, l.program, slices.Concat(l.chdir, []string{"fmt"})...); err != nil {
@@ -116,13 +118,13 @@ func (c *cluster) commandTime(ctx context.Context, l language, args ...string) (
 }
 
 func format(ctx context.Context, t *trial) error {
-	f := figure{"processor time", "ms", &table.Goal{Limit: 1.0 / 3, Of: table.OfPeer}}
+	f := figure{"processor time", "ms", ofPeer(1.0 / 3)}
 	measure := func(l language, put func(figure, table.Value)) error {
 		return t.inBed(func(c *cluster) error {
-			if err := c.writeBlocks(ctx, l, t.size(10_000)); err != nil {
+			if err := c.writeBlocks(ctx, l, t.size(10_000), 0); err != nil {
 				return err
 			}
-			v, err := repeat(func() (table.Value, error) { return c.commandTime(ctx, l, l.check...) })
+			v, err := c.medianTime(ctx, l, l.check...)
 			if err == nil {
 				put(f, v)
 			}
@@ -135,80 +137,125 @@ func format(ctx context.Context, t *trial) error {
 	return measure(tofuLanguage, func(f figure, v table.Value) { t.putPeer("tofu", f, v) })
 }
 
-// blockTimes has the processor times for a new configuration. The apply includes its plan.
-type blockTimes struct{ validate, plan, apply, planOneChange table.Value }
+// blockStep is a command on a large configuration.
+type blockStep struct {
+	name string
+	run  func() (table.Value, error)
+}
 
-// blockTimes measures a configuration in a cluster without masters, as OpenTofu needs it, or with them.
-func (c *cluster) blockTimes(ctx context.Context, l language, n int, approve string, withChange bool) (times blockTimes, err error) {
-	step := func(v *table.Value, label string, repeated bool, args ...string) {
-		if err != nil {
-			return
-		}
-		once := func() (table.Value, error) { return c.commandTime(ctx, l, args...) }
-		err = c.profile(ctx, fmt.Sprint(label, "-", n), func() (err error) {
-			if repeated {
-				*v, err = repeat(once)
-			} else {
-				*v, err = once()
+// blockSteps returns the commands for a new configuration. The apply includes its plan.
+func (c *cluster) blockSteps(ctx context.Context, l language, apply func() (table.Value, error)) []blockStep {
+	return []blockStep{
+		{"validate", func() (table.Value, error) { return c.medianTime(ctx, l, "validate") }},
+		{"plan", func() (table.Value, error) { return c.medianTime(ctx, l, "plan") }},
+		{"apply", apply},
+	}
+}
+
+// medianTime is commandTime for a command that can be repeated.
+func (c *cluster) medianTime(ctx context.Context, l language, args ...string) (table.Value, error) {
+	return repeat(func() (table.Value, error) { return c.commandTime(ctx, l, args...) })
+}
+
+// runSteps profiles the steps for n deployments, and passes their times to record.
+func (c *cluster) runSteps(ctx context.Context, n int, steps []blockStep, record func(step string, v table.Value)) error {
+	for _, s := range steps {
+		err := c.profile(ctx, fmt.Sprint(s.name, "-", n), func() error {
+			v, err := s.run()
+			if err != nil {
+				return err
 			}
-			return err
+			if record(s.name, v); v.State != table.Measured {
+				return fmt.Errorf("the step %s has reached its time limit; raise it with PATIENCE", s.name)
+			}
+			return nil
 		})
+		if err != nil {
+			return err
+		}
 	}
-	err = c.writeBlocks(ctx, l, n)
-	step(&times.validate, "validate", true, "validate")
-	step(&times.plan, "plan", true, "plan")
-	step(&times.apply, "apply", false, "apply", approve)
-	if withChange && err == nil {
-		err = c.changeOneBlock(l)
-		step(&times.planOneChange, "change", true, "plan")
-	}
-	return times, err
-}
-
-func (t *trial) berthBlockTimes(ctx context.Context, n int, withChange bool) (times blockTimes, err error) {
-	err = t.inCluster(ctx, shape{masters: 3, flags: []string{"--plan-limit=256Mi"}}, func(c *cluster) (err error) {
-		c.Setenv("BERTH_PIN_IMAGES", "cluster")
-		times, err = c.blockTimes(ctx, t.berthLanguage(), n, "--auto-approve", withChange)
-		return err
-	})
-	return times, err
-}
-
-func manyBlocks(ctx context.Context, t *trial) error {
-	sizes := [2]int{t.size(10_000), t.size(50_000)}
-	few, err := t.berthBlockTimes(ctx, sizes[0], false)
-	if err != nil {
-		return err
-	}
-	many, err := t.berthBlockTimes(ctx, sizes[1], false)
-	if err != nil {
-		return err
-	}
-	t.putGrowth("validate", "blocks", sizes, [2]table.Value{few.validate, many.validate}, 5.5)
-	t.putGrowth("plan", "blocks", sizes, [2]table.Value{few.plan, many.plan}, 5.5)
-	t.putGrowth("apply", "blocks", sizes, [2]table.Value{few.apply, many.apply}, 5.5)
 	return nil
 }
 
+// withBlocks calls do with three masters, a configuration of n deployments, and a node for every 100 pods.
+func (t *trial) withBlocks(ctx context.Context, n, replicas int, do func(*cluster, language) error) error {
+	return t.inCluster(ctx, shape{masters: 3, nodes: (n*replicas + 99) / 100, flags: []string{"--plan-limit=256Mi"}}, func(c *cluster) error {
+		c.Setenv("BERTH_PIN_IMAGES", "cluster")
+		l := t.berthLanguage()
+		if err := c.writeBlocks(ctx, l, n, replicas); err != nil {
+			return err
+		}
+		return do(c, l)
+	})
+}
+
+// manyBlocks measures only the cost of the configuration, so its deployments have no pods.
+func manyBlocks(ctx context.Context, t *trial) error {
+	sizes := [2]int{t.size(10_000), t.size(50_000)}
+	few := map[string]table.Value{}
+	for i, n := range sizes {
+		err := t.withBlocks(ctx, n, 0, func(c *cluster, l language) error {
+			steps := c.blockSteps(ctx, l, func() (table.Value, error) { return c.commandTime(ctx, l, "apply", "--auto-approve") })
+			return c.runSteps(ctx, n, steps, func(step string, v table.Value) {
+				if i == 0 {
+					few[step] = v
+				} else {
+					t.putGrowth(step, "blocks", sizes, [2]table.Value{few[step], v}, 5.5)
+				}
+			})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// applyUntilReady returns the processor time of an apply, and that of the masters until its pods are ready.
+func (c *cluster) applyUntilReady(ctx context.Context, l language, pods int) (table.Value, error) {
+	v, err := c.commandTime(ctx, l, "apply", "--auto-approve", "--detach")
+	if err != nil || v.State != table.Measured {
+		return v, err
+	}
+	rollout, err := c.masters.Measure(func() error {
+		if err := c.makeReady(ctx, pods); err != nil {
+			return err
+		}
+		return lab.Sleep(ctx, comparisonDelay) // otherwise the next step would pay for the comparison
+	})
+	return measured(v.Number + milliseconds(rollout.CPU)), err
+}
+
+// blocksBesideTofu gives the deployments pods, so that Berth's plans include their forecasts.
 func blocksBesideTofu(ctx context.Context, t *trial) error {
-	record := func(times blockTimes, put func(figure, table.Value)) {
-		put(figure{work: "validate", unit: "ms"}, times.validate)
-		put(figure{work: "first plan", unit: "ms"}, times.plan)
-		put(figure{work: "apply", unit: "ms"}, times.apply)
-		put(figure{work: "plan of one change", unit: "ms"}, times.planOneChange)
+	const replicas = 2
+	n := t.size(10_000)
+	figures := map[string]figure{
+		"validate": {"validate", "ms", nil},
+		"plan":     {"first plan", "ms", ofPeer(1.0 / 10)},
+		"apply":    {"apply", "ms", nil},
+		"change":   {"plan of one change", "ms", ofPeer(1.0 / 30)},
 	}
-	times, err := t.berthBlockTimes(ctx, t.size(10_000), true)
-	if err != nil {
+	measure := func(c *cluster, l language, put func(figure, table.Value), apply func() (table.Value, error)) error {
+		steps := append(c.blockSteps(ctx, l, apply), blockStep{"change", func() (table.Value, error) {
+			if err := c.changeOneBlock(l); err != nil {
+				return table.Value{}, err
+			}
+			return c.medianTime(ctx, l, "plan")
+		}})
+		return c.runSteps(ctx, n, steps, func(step string, v table.Value) { put(figures[step], v) })
+	}
+	err := t.withBlocks(ctx, n, replicas, func(c *cluster, l language) error {
+		return measure(c, l, t.put, func() (table.Value, error) { return c.applyUntilReady(ctx, l, n*replicas) })
+	})
+	if err != nil || !t.measuresPeer("tofu", figures["plan"], figures["change"]) {
 		return err
-	}
-	if record(times, t.put); !t.measuresPeer("tofu", figure{work: "validate"}) {
-		return nil
 	}
 	return t.inBed(func(c *cluster) error {
-		times, err := c.blockTimes(ctx, tofuLanguage, t.size(10_000), "-auto-approve", true)
-		if err == nil {
-			record(times, func(f figure, v table.Value) { t.putPeer("tofu", f, v) })
+		if err := c.writeBlocks(ctx, tofuLanguage, n, replicas); err != nil {
+			return err
 		}
-		return err
+		put := func(f figure, v table.Value) { t.putPeer("tofu", f, v) }
+		return measure(c, tofuLanguage, put, func() (table.Value, error) { return c.commandTime(ctx, tofuLanguage, "apply", "-auto-approve") })
 	})
 }

@@ -20,7 +20,8 @@ import (
 type shape struct {
 	masters, nodes int
 	mode           load.Mode
-	flags          []string // additional flags of the masters
+	delay          time.Duration // until a pod is ready
+	flags          []string      // additional flags of the masters
 }
 
 // cluster is a running cluster of the trial's binary.
@@ -157,17 +158,22 @@ func (c *cluster) token(ctx context.Context, role object.Role) (string, error) {
 
 // startNodes starts the simulated nodes, and returns when all have joined.
 func (c *cluster) startNodes(ctx context.Context, s shape) error {
-	token, err := c.token(ctx, object.RoleNode)
-	if err != nil {
-		return err
-	}
-	c.size = s.nodes
-	c.nodes, err = load.StartFleet(context.WithoutCancel(ctx), c.Bed, load.Nodes{Masters: c.config.Addrs, Token: token, Mode: s.mode, Count: s.nodes})
-	if err != nil {
-		return err
-	}
-	_, err = c.nodes.Await(ctx, func(n load.Counts) bool { return n.Joined == s.nodes })
+	_, err := c.addNodes(ctx, load.Nodes{Mode: s.mode, Count: s.nodes, Delay: s.delay})
 	return err
+}
+
+// addNodes starts further simulated nodes, and returns them when all have joined.
+func (c *cluster) addNodes(ctx context.Context, nodes load.Nodes) (added load.Fleet, err error) {
+	nodes.Masters, nodes.First = c.config.Addrs, c.size
+	if nodes.Token, err = c.token(ctx, object.RoleNode); err != nil {
+		return added, err
+	}
+	if added, err = load.StartFleet(context.WithoutCancel(ctx), c.Bed, nodes); err != nil {
+		return added, err
+	}
+	c.nodes, c.size = c.nodes.With(added), c.size+nodes.Count
+	_, err = added.Await(ctx, func(n load.Counts) bool { return n.Joined == nodes.Count })
+	return added, err
 }
 
 // awaitQuiet returns when the masters have written nothing for half a second, and have sent the nodes little

@@ -95,8 +95,7 @@ func (c *cluster) adoptHosts(status string) (agent int, err error) {
 
 // idle measures one long period, so that it includes the work that is done only now and then.
 func idle(ctx context.Context, t *trial) error {
-	third := &table.Goal{Limit: 1.0 / 3, Of: table.OfRelease}
-	figures := []figure{{"leader", "% of a core", third}, {"follower", "% of a core", nil}, {"agent", "% of a core", third}}
+	figures := []figure{{"leader", "% of a core", nil}, {"follower", "% of a core", nil}, {"agent", "% of a core", nil}}
 	return t.inDevCluster(ctx, figures, func(c *cluster, agent int) error {
 		if err := lab.Sleep(ctx, t.window(5*time.Second)); err != nil { // the processes have just started
 			return err

@@ -116,7 +116,7 @@ func (t *trial) basePlacement(ctx context.Context) (p placement, err error) {
 func placeOnLiveNodes(ctx context.Context, t *trial) error {
 	p, err := t.basePlacement(ctx)
 	if err == nil {
-		t.putPlacement(p, placementGoals{rate: &table.Goal{Limit: 2.5, Higher: true, Of: table.OfRelease}, memory: atMost(300)})
+		t.putPlacement(p, placementGoals{memory: atMost(300)})
 	}
 	return err
 }

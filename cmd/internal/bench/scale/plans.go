@@ -62,6 +62,24 @@ func (w oneByOne) forecast(ctx context.Context, t *trial) error {
 	return nil
 }
 
+// serialJob measures the plan of a new job at two sizes.
+func serialJob(ctx context.Context, t *trial) error {
+	sizes := [2]int{t.size(400), 5 * t.size(400)}
+	return t.inCluster(ctx, shape{masters: 1, nodes: t.size(50)}, func(c *cluster) (err error) {
+		var cpu [2]table.Value
+		for i, pods := range sizes {
+			if err := c.writeStack("a", hclBlock("job", "a", fmt.Sprint("replicas = ", pods), "parallel = 1", pod("a", 1, "", ""))); err != nil {
+				return err
+			}
+			if cpu[i], err = c.mastersTime(ctx, fmt.Sprint(pods), planLimit, "-C", "a", "plan"); err != nil {
+				return err
+			}
+		}
+		t.putGrowth("master's time", "pods", sizes, cpu, 7)
+		return nil
+	})
+}
+
 // smallRequests measures the plan of a new stack with two pods, and the description of such a deployment.
 func smallRequests(ctx context.Context, t *trial) error {
 	sizes := [2]int{t.size(1000), t.size(100_000)}

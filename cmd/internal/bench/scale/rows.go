@@ -16,6 +16,7 @@ type row struct {
 	extra     bool          // it is measured only on request
 	buildOnly bool          // the release is left out
 	together  bool          // the release and this build run at the same time, because the figure is not a time
+	slow      bool          // it takes minutes, so each figure is also printed as soon as it is known
 	limit     time.Duration // for a whole trial with its preparations; the default is trialLimit
 }
 
@@ -31,17 +32,22 @@ var rows = []row{
 	{name: "forecast", title: "forecast of a deployment's one-by-one roll, 1,000 pods against 100", run: deploymentRoll.forecast},
 	{name: "daemon", title: "forecast of a daemon set's one-by-one roll, 5,000 pods against 500", run: daemonSetRoll.forecast},
 	{name: "stateful", title: "forecast of a stateful set's one-by-one roll, 1,000 pods against 100", run: statefulSetRoll.forecast},
+	{name: "job", title: "forecast of a job that runs one pod at a time, 2,000 pods against 400", run: serialJob},
+	{name: "mixed", title: "preemption and the loss of a zone: 300 nodes and stacks, 7,200 pods, 90% full", run: mixedCluster, slow: true, limit: 20 * time.Minute},
+	{name: "policies", title: "a node joins 300 others, with 300 network policies", run: joinBesidePolicies},
+	{name: "stacks", title: "release of 20 unrelated stacks, against the same pods in one", run: unrelatedStacks},
+	{name: "trips", title: "round trips of describe and why", run: roundTrips},
 	{name: "small", title: "a small plan and describe beside 100,000 pods, against 1,000", run: smallRequests},
-	{name: "spread", title: "writes spread over three masters, 100 and 1,000 clients", run: spreadWrites},
+	{name: "spread", title: "writes spread over three masters, 1, 100 and 1,000 clients", run: spreadWrites},
 	{name: "fmt", title: "fmt of 10,000 blocks", run: format},
-	{name: "blocks", title: "validate, plan and apply of 50,000 blocks, against 10,000", run: manyBlocks},
+	{name: "blocks", title: "validate, plan and apply of 50,000 deployments without pods, against 10,000", run: manyBlocks},
 	{name: "ready", title: "apply to ready pod, with real containers", run: applyToReady},
 	{name: "idle", title: "an idle cluster of three masters and one real node", run: idle},
 	{name: "autoscale", title: "1,000 autoscaled deployments under steady load on 100 nodes, three masters", run: steadyAutoscaling, buildOnly: true},
 	{name: "applies", title: "a small master after 2,000 applies", run: manyApplies, together: true},
 
 	{name: "register5000", title: "10,000 pods on 5,000 register-only nodes", run: placeOnRegistered(5000), extra: true},
-	{name: "tofu", title: "validate, plan and apply of 10,000 blocks, beside OpenTofu", run: blocksBesideTofu, extra: true, limit: 30 * time.Minute},
+	{name: "tofu", title: "validate, plan and apply of 10,000 deployments with two pods each, beside OpenTofu", run: blocksBesideTofu, slow: true, extra: true, limit: 30 * time.Minute},
 	{name: "million", title: "1,000,000 pods on 5,000 register-only nodes", run: million, extra: true, buildOnly: true, limit: millionLimit + trialLimit},
 }
 

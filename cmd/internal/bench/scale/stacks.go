@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -15,6 +16,14 @@ import (
 
 // pod returns the template of an application. The two texts are added to the container and to the pod.
 func pod(app string, version int, inContainer, inPod string) string {
+	return sizedPod(app, version, "100m", inContainer, inPod)
+}
+
+// readinessProbe makes rollouts wait until a simulated node reports the pod as ready.
+const readinessProbe = "readiness {\nhttp { port = \"http\" }\n}\n"
+
+// sizedPod is pod with a CPU request.
+func sizedPod(app string, version int, cpu, inContainer, inPod string) string {
 	return fmt.Sprintf(`pod {
     labels = { app = %q }
 
@@ -23,13 +32,13 @@ func pod(app string, version int, inContainer, inPod string) string {
       pull  = "never"
       port "http" { port = 8080 }
       resources {
-        cpu    = "100m"
+        cpu    = %q
         memory = "64Mi"
       }
       %s
     }
     %s
-  }`, app, version, inContainer, inPod)
+  }`, app, version, cpu, inContainer, inPod)
 }
 
 func hclBlock(kind, name string, body ...string) string {
@@ -57,9 +66,9 @@ func crowd(prefix string, pods, perDeployment int) string {
 	return text.String()
 }
 
-// writeStack writes a configuration into the directory with the stack's name.
-func (c *cluster) writeStack(name, text string) error {
-	return c.Write(name+"/main.hcl", fmt.Sprintf("berth {\n  stack = %q\n}\n\n%s", name, text))
+// writeStack writes a configuration into a directory, whose last element is the stack's name.
+func (c *cluster) writeStack(dir, text string) error {
+	return c.Write(dir+"/main.hcl", fmt.Sprintf("berth {\n  stack = %q\n}\n\n%s", path.Base(dir), text))
 }
 
 // apply writes a stack and applies it.

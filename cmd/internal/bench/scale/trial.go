@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"sync"
@@ -73,6 +74,10 @@ type figure struct {
 func atMost(limit float64) *table.Goal  { return &table.Goal{Limit: limit} }
 func atLeast(limit float64) *table.Goal { return &table.Goal{Limit: limit, Higher: true} }
 
+// ofRelease and ofPeer return upper limits that are multiples of another figure of the same line.
+func ofRelease(limit float64) *table.Goal { return &table.Goal{Limit: limit, Of: table.OfRelease} }
+func ofPeer(limit float64) *table.Goal    { return &table.Goal{Limit: limit, Of: table.OfPeer} }
+
 func measured(n float64) table.Value { return table.Value{State: table.Measured, Number: n} }
 
 // sheet collects the lines of a row from its trials.
@@ -130,11 +135,20 @@ func (t *trial) run(ctx context.Context) error {
 // put records a figure of the trial's binary.
 func (t *trial) put(f figure, v table.Value) {
 	t.sheet.edit(f, func(l *table.Line) { *t.cell(l) = v })
+	t.progress(t.name(), f, v)
+}
+
+// progress prints a figure of a slow row before the row is complete.
+func (t *trial) progress(program string, f figure, v table.Value) {
+	if t.row.slow {
+		fmt.Fprintf(os.Stderr, "%s, %s: %s: %s\n", t.row.name, program, f.work, v.Text(f.unit))
+	}
 }
 
 // putPeer records a figure of a peer.
 func (t *trial) putPeer(program string, f figure, v table.Value) {
 	t.sheet.edit(f, func(l *table.Line) { l.PeerName, l.Peer = program, v })
+	t.progress(program, f, v)
 }
 
 // measuresPeer reports whether this trial has to measure a peer as well, which is the task of this build's
@@ -152,7 +166,7 @@ func (t *trial) measuresPeer(program string, figures ...figure) bool {
 	return false
 }
 
-// putGrowth records the processor time of some work at a small and at a large size, and their ratio.
+// putGrowth records the time of some work at a small and at a large size, and their ratio.
 func (t *trial) putGrowth(work, of string, sizes [2]int, cpu [2]table.Value, goal float64) {
 	for i, n := range sizes {
 		t.put(figure{work: fmt.Sprintf("%s, %s %s", work, table.Count(n), of), unit: "ms"}, cpu[i])

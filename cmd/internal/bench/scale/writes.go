@@ -3,6 +3,7 @@ package scale
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cmd/internal/bench/lab"
@@ -66,7 +67,7 @@ func writeBesideNodes(ctx context.Context, t *trial) error {
 }
 
 func spreadWrites(ctx context.Context, t *trial) error {
-	for _, clients := range []int{t.size(100), t.size(1000)} {
+	for _, clients := range slices.Compact([]int{1, t.size(100), t.size(1000)}) {
 		err := t.inCluster(ctx, shape{masters: 3}, func(c *cluster) error { return c.writeBesideEtcd(ctx, clients) })
 		if err != nil {
 			return err
@@ -81,8 +82,12 @@ func (c *cluster) writeBesideEtcd(ctx context.Context, clients int) error {
 	ctx, cancel := context.WithCancel(ctx) // it closes the clients of etcd
 	defer cancel()
 	t, round := c.trial, c.trial.window(2*time.Second)
-	rate := figure{"rate, " + table.Count(clients) + " clients", "writes/s", &table.Goal{Limit: 1, Higher: true, Of: table.OfPeer}}
-	cpu := figure{work: "masters' time per write, " + table.Count(clients) + " clients", unit: "ms"}
+	who, goal := table.Count(clients)+" clients", &table.Goal{Limit: 1, Higher: true, Of: table.OfPeer}
+	if clients == 1 {
+		who, goal = "one client", nil
+	}
+	rate := figure{"rate, " + who, "writes/s", goal}
+	cpu := figure{work: "masters' time per write, " + who, unit: "ms"}
 	ours, err := c.writers(ctx, clients)
 	if err != nil {
 		return err

@@ -81,6 +81,23 @@ func (l Line) Verdict() Verdict {
 	return Met
 }
 
+// tolerance is the fraction by which this build may be worse than the release.
+const tolerance = 0.1
+
+// Worse reports whether a rate has fallen, or a cost has risen, by more than the tolerance since the release.
+// Counts and ratios are left to their goals: a ratio of two sizes also rises if the small one becomes faster.
+func (l Line) Worse() bool {
+	switch l.Unit {
+	case "pods/s", "writes/s":
+		l.Goal = &Goal{Limit: 1 - tolerance, Higher: true, Of: OfRelease}
+	case "s", "ms", "MB", "% of a core":
+		l.Goal = &Goal{Limit: 1 + tolerance, Of: OfRelease}
+	default:
+		return false
+	}
+	return l.Release.State == Measured && l.Verdict() == Missed
+}
+
 // compared returns the number that the goal limits.
 func (l Line) compared() (n float64, known bool) {
 	base := Value{State: Measured, Number: 1}

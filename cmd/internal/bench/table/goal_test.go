@@ -39,3 +39,21 @@ func TestVerdict(t *testing.T) {
 		}
 	}
 }
+
+func TestChangeSinceTheRelease(t *testing.T) {
+	is := func(n float64) Value { return Value{State: Measured, Number: n} }
+	for want, line := range map[string]Line{
+		"+9%":        {Unit: "ms", Release: is(100), Build: is(109)},
+		"+11% WORSE": {Unit: "ms", Release: is(100), Build: is(111), Goal: &Goal{Limit: 200}},
+		"-50%":       {Unit: "MB", Release: is(100), Build: is(50)},
+		"+50%":       {Unit: "pods/s", Release: is(100), Build: is(150)},
+		"-11% WORSE": {Unit: "pods/s", Release: is(100), Build: is(89)},
+		"+20%":       {Unit: "×", Release: is(5), Build: is(6)},
+		"WORSE":      {Unit: "s", Release: is(100), Build: Value{State: Unfinished, Number: 1}},
+		"":           {Unit: "s", Build: Value{State: Failed}},
+	} {
+		if got := line.changeText(); got != want {
+			t.Errorf("%+v: the change is %q, want %q", line, got, want)
+		}
+	}
+}

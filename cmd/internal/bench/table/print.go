@@ -18,29 +18,30 @@ type Row struct {
 	Errors  []string `json:"errors,omitempty"`
 }
 
-// MarshalJSON adds the verdict to the fields of the line.
+// MarshalJSON adds the verdicts to the fields of the line.
 func (l Line) MarshalJSON() ([]byte, error) {
 	type fields Line
 	return json.Marshal(struct {
 		fields
 		Verdict Verdict `json:"verdict,omitempty"`
-	}{fields(l), l.Verdict()})
+		Worse   bool    `json:"worse_than_release,omitempty"`
+	}{fields(l), l.Verdict(), l.Worse()})
 }
 
 // PrintHeader prints the names of the columns.
 func PrintHeader(w io.Writer) {
-	printCells(w, "WORK", "RELEASE", "THIS BUILD", "PEER", "GOAL", "RESULT")
+	printCells(w, "WORK", "RELEASE", "THIS BUILD", "CHANGE", "PEER", "GOAL", "RESULT")
 }
 
 // Print prints the row.
 func (r Row) Print(w io.Writer) {
 	fmt.Fprintf(w, "\n%s: %s (measured in %.0f s)\n", r.Name, r.Title, r.Seconds)
 	for _, l := range r.Lines {
-		peer := l.Peer.text(l.Unit)
+		peer := l.Peer.Text(l.Unit)
 		if l.PeerName != "" {
 			peer = l.PeerName + ": " + peer
 		}
-		printCells(w, "  "+l.Work, l.Release.text(l.Unit), l.Build.text(l.Unit), peer, l.goalText(), l.result())
+		printCells(w, "  "+l.Work, l.Release.Text(l.Unit), l.Build.Text(l.Unit), l.changeText(), peer, l.goalText(), l.result())
 	}
 	for _, e := range r.Errors {
 		fmt.Fprintf(w, "  error: %s\n", strings.ReplaceAll(strings.TrimSpace(e), "\n", "\n    "))
@@ -48,11 +49,12 @@ func (r Row) Print(w io.Writer) {
 }
 
 // printCells uses fixed widths, because a row is printed before the later ones are known.
-func printCells(w io.Writer, work, release, build, peer, goal, result string) {
-	fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("%-44s  %-22s  %-22s  %-23s  %-16s  %s", work, release, build, peer, goal, result), " "))
+func printCells(w io.Writer, work, release, build, change, peer, goal, result string) {
+	fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("%-44s  %-22s  %-22s  %-11s  %-23s  %-19s  %s", work, release, build, change, peer, goal, result), " "))
 }
 
-func (v Value) text(unit string) string {
+// Text formats the value with its unit.
+func (v Value) Text(unit string) string {
 	switch v.State {
 	case Measured:
 		return quantity(v.Number, unit)
@@ -66,6 +68,18 @@ func (v Value) text(unit string) string {
 		return v.Reason
 	}
 	return "–"
+}
+
+// changeText returns the difference between this build and the release.
+func (l Line) changeText() string {
+	var text string
+	if v := Ratio(l.Build, l.Release); v.State == Measured {
+		text = fmt.Sprintf("%+.0f%%", 100*(v.Number-1))
+	}
+	if l.Worse() {
+		text += " WORSE"
+	}
+	return strings.TrimSpace(text)
 }
 
 func (l Line) goalText() string {
