@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
@@ -13,7 +14,7 @@ import (
 
 // quick parses the part of the native syntax that makes up most of a large configuration, blocks of
 // attributes with literal values, about twenty times faster than hclsyntax. Other expressions are
-// passed to hclsyntax. If it meets anything else (block comments, carriage returns,
+// passed to quickExpression or hclsyntax. If it meets anything else (block comments, carriage returns,
 // possible errors), it gives up, and hclsyntax parses the whole file. So every syntax error comes
 // from hclsyntax, and TestQuickAgrees compares the results of both.
 type quick struct {
@@ -209,9 +210,13 @@ func (q *quick) attr(mark int, name string, nameAt Span) bool {
 	if q.peek() == '\n' {
 		text = q.src.Data[start : q.i+1] // a heredoc ends with its newline
 	}
-	e, diags := hclsyntax.ParseExpression(text, q.src.Name, q.src.Pos(int32(start)))
-	if len(diags) > 0 {
-		return false
+	var diags hcl.Diagnostics
+	at := q.src.Pos(int32(start))
+	e := quickExpression(q.s[start:end], q.src.Name, at)
+	if e == nil {
+		if e, diags = hclsyntax.ParseExpression(text, q.src.Name, at); len(diags) > 0 {
+			return false
+		}
 	}
 	if a.loops, diags = limit.Prepare(e); len(diags) > 0 {
 		return false
