@@ -103,11 +103,18 @@ func (l *clientLog) record(v *state.Snapshot, events []state.Event, inScope func
 	for s, workloads := range affected {
 		name, stays := l.nameAfter(s.Ref())
 		namespaces[s.Namespace] = true
-		if !stays || s.Spec.Preview || !l.note(entryKey{ref: name}, controller.Serves(v, s, ""), at) {
+		if !stays || s.Spec.Preview {
+			continue
+		}
+		served := controller.Serves(v, s, "")
+		if !l.note(entryKey{ref: name}, served, at) {
 			continue
 		}
 		for w := range workloads {
-			x := object.Availability{Service: name, Ready: controller.Receiving(v, w, s.Ref()), At: object.Duration(at)}
+			x := object.Availability{Service: name, At: object.Duration(at)}
+			if served {
+				x.Ready = controller.Receiving(v, w, object.Ref{})
+			}
 			w, _ = l.nameAfter(w)
 			if was, ok := l.serving[w]; !ok || cmp.Or(x.Ready-was.Ready, name.Compare(was.Service)) < 0 {
 				l.serving[w] = x
