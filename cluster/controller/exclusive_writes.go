@@ -39,6 +39,9 @@ func (r *deploymentReconciler) exclusiveNodes() int {
 // once as the configuration allows, but at least one. Scaling up beyond the nodes that they have
 // had to themselves needs all of them.
 func (r *deploymentReconciler) limitToStopFirst(in *rollout.Input) {
+	if s := &r.d.Spec; s.Update.Strategy != "recreate" && r.status.Alone == 0 && len(s.Pod.WritesDirectories()) == 0 {
+		return // The usual case does not need the copy, which is allocated.
+	}
 	d := *r.d
 	d.Status = r.status
 	_, first := object.StopsFirst(&d)
