@@ -3,6 +3,7 @@ package scale
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cmd/internal/bench/load"
@@ -25,14 +26,14 @@ func roundTrips(ctx context.Context, t *trial) error {
 			return err
 		}
 		for _, command := range []string{"describe", "why"} {
-			took := map[string]time.Duration{}
-			for _, address := range []string{near, far} {
+			took := map[string]time.Duration{near: math.MaxInt64, far: math.MaxInt64}
+			for _, address := range slices.Repeat([]string{near, far}, 3) {
 				c.Setenv("BERTH_ADDR", address)
 				r, err := c.berth(ctx, command, "deployment/front", "-n", "team")
 				if err != nil {
 					return err
 				}
-				took[address] = r.Wall
+				took[address] = min(took[address], r.Wall)
 			}
 			t.put(figure{command, "round trips", atMost(4)}, measured(math.Round(float64(took[far]-took[near])/float64(roundTrip))))
 		}
