@@ -101,9 +101,9 @@ func restorable(list []object.DataChange) string {
 // write is printed relative to now, or else as a time.
 func (p *printer) holdings(list []object.DataChange, now time.Time, relative bool) {
 	const most = 20
-	width := 0
+	width, in := 0, phrase.Qualifier(list, func(x object.DataChange) object.Ref { return x.Volume })
 	for _, x := range list {
-		width = max(width, display.Cells(x.Volume.Address()))
+		width = max(width, display.Cells(in(x.Volume)+x.Volume.Address()))
 	}
 	for i, x := range list {
 		if i == most && len(list) > most+1 {
@@ -128,7 +128,7 @@ func (p *printer) holdings(list []object.DataChange, now time.Time, relative boo
 		if x.Node != "" || !x.Backup.IsZero() {
 			how += ", " + backupAge(x, now)
 		}
-		p.Line("  ", display.Pad(x.Volume.Address(), width), "  ", how)
+		p.Line("  ", display.Pad(in(x.Volume)+x.Volume.Address(), width), "  ", how)
 	}
 }
 

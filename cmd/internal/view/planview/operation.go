@@ -96,9 +96,10 @@ func (p *printer) outcome(plan *object.Plan) {
 
 func below(list []object.Availability) []string {
 	var out []string
+	in := phrase.WorkloadQualifier(list)
 	for _, a := range list {
 		if a = a.Serving(); a.Ready < a.Want {
-			out = append(out, fmt.Sprintf("%s falls to %d/%d at +%s", a.Workload.Address(), a.Ready, a.Want, phrase.Duration(a.At.D())))
+			out = append(out, fmt.Sprintf("%s falls to %d/%d at +%s", in(a.Workload)+a.Workload.Address(), a.Ready, a.Want, phrase.Duration(a.At.D())))
 		}
 	}
 	return out

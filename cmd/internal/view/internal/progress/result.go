@@ -25,6 +25,7 @@ func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 		parts = append(parts, fmt.Sprintf("%d of %d placements", rev.Status.Kept, total))
 	}
 	var kept, missed []string
+	in := phrase.WorkloadQualifier(rev.Spec.Promise)
 	for _, promised := range rev.Spec.Promise {
 		seen, ok := rev.Status.LowestOf(promised.Workload)
 		if !ok {
@@ -32,7 +33,7 @@ func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 		}
 		name := ""
 		if len(rev.Spec.Promise) > 1 {
-			name = promised.Workload.Name + " "
+			name = in(promised.Workload) + promised.Workload.Name + " "
 		}
 		if seen.Keeps(promised) {
 			kept = append(kept, name+phrase.Availability(seen))
@@ -41,10 +42,10 @@ func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 		}
 	}
 	if len(kept) > 0 {
-		parts = append(parts, "lowest ready "+strings.Join(kept, ", ")+" as planned")
+		parts = append(parts, "lowest ready "+phrase.Names(kept)+" as planned")
 	}
 	if len(missed) > 0 {
-		parts = append(parts, "lowest ready "+strings.Join(missed, ", "))
+		parts = append(parts, "lowest ready "+phrase.FirstNames(missed, mostDeviations))
 	}
 	if rev.Status.Preemptions > 0 {
 		parts = append(parts, preemptionsText(&rev.Status))
@@ -71,6 +72,22 @@ func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 	}
 	if more := len(moved) + rev.Status.UnplannedPreemptions - len(shown); more > 0 && len(shown) > 0 {
 		p.Line("  … and ", phrase.Plural(more, "more pod"))
+	}
+}
+
+// PrintAccuracies is PrintAccuracy for the revisions of a sequence. If the plans of many have held, they share one line.
+func PrintAccuracies(p *display.Printer, revisions []*object.Revision) {
+	const most = 5
+	notable := slices.DeleteFunc(slices.Clone(revisions), func(r *object.Revision) bool {
+		return r.Measured() && r.Held() && len(r.Status.Degraded) == 0 && r.Status.Preemptions == 0
+	})
+	if held := len(revisions) - len(notable); held > most {
+		p.Line()
+		p.Line(fmt.Sprintf("The plans of %d stacks held.", held))
+		revisions = notable
+	}
+	for _, r := range revisions {
+		PrintAccuracy(p, r)
 	}
 }
 
