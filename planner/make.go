@@ -44,8 +44,9 @@ type Planner struct {
 	// may add to the plan, or refuse it; optional.
 	Review func(*object.Plan) error
 
-	senders  map[string]bool    // the stacks whose configurations have come with the request
-	warnings object.Diagnostics // of Preview
+	senders     map[string]bool    // the stacks whose configurations have come with the request
+	warnings    object.Diagnostics // of Preview
+	parallelism int                // of the request
 }
 
 // Make returns the plan for a valid request, which it consumes: the changes, what the cluster assigns to
@@ -190,7 +191,7 @@ func (m *Planner) changes(req *plan.Request) (*object.Plan, error) {
 	var p object.Plan
 	var found object.Diagnostics
 	var err error
-	m.senders, m.warnings = map[string]bool{}, nil
+	m.senders, m.warnings, m.parallelism = map[string]bool{}, nil, req.Options.Parallelism
 	var imports plan.ImportedImages
 	if req.Options.PinImages != plan.PinOff {
 		imports = plan.NewImportedImages(m.State.ImportedImages())
@@ -326,7 +327,7 @@ func (m *Planner) stack(d *plan.Desired, diff func(*state.Snapshot, plan.Desired
 	}
 	p.Warnings = append(p.Warnings, origin...)
 	others, more, err := m.diffElsewhere(elsewhere, types, d.OnFailure)
-	return Join(p, others), append(found, more...), err
+	return m.parallelize(Join(p, others), nil), append(found, more...), err
 }
 
 // prepare authorizes a request, checks its resource types, and expands the instances of its stacks.

@@ -9,12 +9,17 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// inOrder returns the stacks of a plan in the order in which they roll. Independent ones keep the given order.
-func inOrder(v *state.Snapshot, stacks []*plan.Desired) (out []*plan.Desired) {
-	for _, i := range dependenciesOf(v, stacks).sorted() {
+// inOrder returns the stacks of a plan in the order in which they roll, and for each the names of those that it depends
+// on. Independent ones keep the given order.
+func inOrder(v *state.Snapshot, stacks []*plan.Desired) (out []*plan.Desired, graph map[string][]string) {
+	o, graph := dependenciesOf(v, stacks), map[string][]string{}
+	for _, i := range o.sorted() {
 		out = append(out, stacks[i])
+		for _, j := range o.before[i] {
+			graph[stacks[i].Stack] = append(graph[stacks[i].Stack], stacks[j].Stack)
+		}
 	}
-	return out
+	return out, graph
 }
 
 // dependenciesOf returns the graph of the stacks of a plan. A stack comes after those whose outputs and objects it

@@ -173,7 +173,7 @@ func (m *Planner) stacks(stacks []*plan.Desired) (object.Plan, object.Diagnostic
 	if err != nil {
 		return object.Plan{}, nil, err
 	}
-	stacks = inOrder(v, stacks)
+	stacks, graph := inOrder(v, stacks)
 	parts, givers, found := diffTogether(v, stacks, true)
 	// A stack whose revision has not ended is not as desired yet, so a plan that changes anything waits for it too.
 	changes := len(elsewhere) > 0 || slices.ContainsFunc(parts, func(p object.Plan) bool { return !p.Empty() || dropsChanges(m.State, &p) })
@@ -207,7 +207,7 @@ func (m *Planner) stacks(stacks []*plan.Desired) (object.Plan, object.Diagnostic
 	if changed = append(changed, slices.DeleteFunc(others, func(x object.Plan) bool { return x.Empty() })...); len(changed) == 0 {
 		changed, warnings = parts[:1], warnings[len(parts[0].Warnings):]
 	}
-	p := sequence(changed[0], changed[1:])
+	p := m.parallelize(sequence(changed[0], changed[1:]), graph)
 	p.Unchanged, p.Warnings = unchanged, append(p.Warnings, warnings...)
 	return p, append(found, more...), err
 }

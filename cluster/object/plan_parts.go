@@ -155,6 +155,7 @@ func Commit(p *Plan, get func(Ref) (Object, bool), author string, at time.Time) 
 	}
 	if len(p.Then) > 0 {
 		joinSequence(revisions)
+		noteNeeds(p, revisions)
 	} else if p.Restore != nil {
 		joinDependents(p.Parts(), revisions)
 	}

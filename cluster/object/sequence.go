@@ -6,8 +6,8 @@ import "slices"
 const CauseRevert = "revert"
 
 // Sequence joins revisions of several stacks that were committed together. The stacks roll one
-// after another. All of them become healthy together, when the last one has rolled, or all are
-// reverted. The fields are names of revisions.
+// after another, unless their plan has a Parallelism. All of them become healthy together, when the last
+// one has rolled, or all are reverted. The fields are names of revisions.
 //
 // Objects are deleted after all stacks have rolled, in the reverse order. The revisions that revert a
 // sequence are one themselves, in the same order.
@@ -28,6 +28,22 @@ func joinSequence(revisions []*Revision) {
 			r.Spec.Sequence.Previous = revisions[i-1].Name
 			revisions[i-1].Spec.Sequence.Next = r.Name
 		}
+	}
+}
+
+// noteNeeds gives the revisions of a plan whose stacks roll side by side the earlier ones that they wait for.
+func noteNeeds(p *Plan, revisions []*Revision) {
+	if p.Parallelism < 2 {
+		return
+	}
+	earlier := map[string]string{}
+	for _, r := range revisions {
+		for _, stack := range p.Needs[r.Spec.Stack] {
+			if name, ok := earlier[stack]; ok {
+				r.Spec.Needs = append(r.Spec.Needs, name)
+			}
+		}
+		r.Spec.Parallelism, earlier[r.Spec.Stack] = p.Parallelism, r.Name
 	}
 }
 

@@ -29,6 +29,9 @@ func (r *Request) Check() error {
 	}
 	c.oneOf("options.pin_images", r.Options.PinImages, "", PinAuto, PinCluster, PinOff)
 	c.images(r)
+	if n := r.Options.Parallelism; n < 0 {
+		c.add("options.parallelism", "cannot be %d: it is 1 or more", n)
+	}
 	switch {
 	case r.Desired != nil:
 		c.desired("desired", r.Desired, "", "apply", "destroy")

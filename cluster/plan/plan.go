@@ -39,6 +39,8 @@ type Options struct {
 	Images map[string]string `json:"images,omitempty"`
 	// Concessions apply to configurations and rollbacks.
 	Concessions object.Concessions `json:"concessions,omitzero"`
+	// Parallelism is how many independent stacks of a sequence may roll at a time. The default is one.
+	Parallelism int `json:"parallelism,omitempty"`
 }
 
 // Question is the masters' answer if registries have to be asked before the plan can be made. The

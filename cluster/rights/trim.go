@@ -46,9 +46,10 @@ func (x *View) Trim(o object.Object) object.Object {
 	case *object.Revision:
 		n := *o
 		n.Spec.Sequence = x.sequence(o.Spec.Sequence)
+		n.Spec.Needs = slices.DeleteFunc(slices.Clone(o.Spec.Needs), func(name string) bool { return !x.ReadsRef(object.Ref{Kind: object.KindRevision, Name: name}) })
 		n.Spec.Order, n.Status.Started = nil, nil // it has the pods of other stacks
 		if !slices.ContainsFunc(o.Spec.Changes, func(c object.RevisionChange) bool { return !x.readsChange(c) }) {
-			if n.Spec.Sequence == o.Spec.Sequence && len(o.Spec.Order) == 0 {
+			if n.Spec.Sequence == o.Spec.Sequence && len(n.Spec.Needs) == len(o.Spec.Needs) && len(o.Spec.Order) == 0 {
 				return o
 			}
 			return &n

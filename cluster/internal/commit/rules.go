@@ -183,7 +183,7 @@ func (m *Committer) CheckFormats(r caller.Reader, p *object.Plan) error {
 // lackedAbility returns what a plan needs, apart from the fields of its objects, that masters of a format cannot do.
 func lackedAbility(p *object.Plan, format int) string {
 	const outputUsesSince = 3 // before, the log would drop them, and nothing would protect the outputs
-	const releasesSince = 4
+	const releasesSince, parallelismSince = 4, 4
 	switch o := p.Operation; {
 	case format < object.VolumeMovesSince && o != nil && (o.MoveVolumes || o.Name == object.OperationMove):
 		return "move volumes"
@@ -191,6 +191,8 @@ func lackedAbility(p *object.Plan, format int) string {
 		return "record environments"
 	case format < releasesSince && slices.ContainsFunc(p.Changes, func(c object.PlannedChange) bool { return c.Leaves() != "" && (c.Moved() || c.DeletedBy != "") }):
 		return "rename or replace an object while it moves to another stack"
+	case format < parallelismSince && p.Parallelism > 1:
+		return "roll out with --parallelism"
 	case format < concessionsSince && p.Concessions != object.Concessions{}:
 		return "roll out with " + strings.Join(p.Concessions.Flags(), " and ")
 	case format < object.NetworkAccessSince && slices.ContainsFunc(p.Changes, closesNetwork):

@@ -130,7 +130,7 @@ func (w *world) propose(title string, request func() (*plan.Request, error)) (*p
 	if err != nil {
 		return nil, err
 	}
-	r.Options.Concessions = w.concessions
+	r.Options.Concessions, r.Options.Parallelism = w.concessions, w.parallelism
 	p, err := w.masters.plan(r)
 	if err != nil {
 		return nil, err

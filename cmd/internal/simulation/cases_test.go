@@ -46,6 +46,7 @@ import (
 //	crash WORKLOAD NUMBER    that many of its pods begin to crash
 //	down [IMAGE]             from now on, new pods of this image crash, as if they lacked a database
 //	with [FLAG...]           the following plans have --stop-first or --skip-steps
+//	parallelism NUMBER       the following plans have that --parallelism
 //	runs WORKLOAD IMAGE NUMBER  the machines run that many working pods of it, and none with another image
 //	import IMAGE BUILD [NAMESPACE]
 //	built WORKLOAD [BUILD]   its pods run that import of their image, or else the image from the registry
@@ -222,6 +223,10 @@ func (s *script) do(command string, args []string) error {
 		s.down = map[string]bool{text: true}
 	case "with":
 		s.concessions = object.Concessions{StopFirst: slices.Contains(args, "--stop-first"), SkipSteps: slices.Contains(args, "--skip-steps")}
+	case "parallelism":
+		n, err := strconv.Atoi(text)
+		s.parallelism = n
+		return err
 	case "runs":
 		return contains(fmt.Sprint(s.imagesOf(func(r object.Ref) bool { return r.Name == args[0] })), "map["+args[1]+":"+args[2]+"]")
 	case "tasks":

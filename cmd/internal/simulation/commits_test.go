@@ -51,6 +51,7 @@ func TestCommits(t *testing.T) {
 	names := []string{
 		"compared with an empty cluster", "refactoring without a restart", "data followed", "data taken along", "release reverted",
 		"node lost in a release", "leader changed in a release", "release of the team", "request outside the grant",
+		"moment with stacks side by side",
 	}
 	for _, x := range gitSteps {
 		names = append(names, x.name)
@@ -72,6 +73,7 @@ func TestCommits(t *testing.T) {
 func (c *clusters) runHistory(seed uint64, without []int) (w *world) {
 	d := newDice(seed, 0, 1)
 	w = c.newWorld(c.live, d)
+	w.drawParallelism(seed)
 	defer func() {
 		if p := recover(); p != nil {
 			w.require("nothing panics", fmt.Errorf("%v\n%s", p, debug.Stack()))

@@ -205,6 +205,7 @@ func (w *world) advance(limit time.Time) bool {
 	if w.leader.scaler.Len() > 0 {
 		consider(w.leader.decides)
 	}
+	w.require("stacks take turns", w.stacksTakeTurns())
 	if next.Sub(w.now) > 5*time.Second {
 		w.require("every revision ends", w.noRevisionMissesItsTurn())
 	}

@@ -106,6 +106,7 @@ func (s *scenario) play(p *project, change func(editor, edit), act func(a actor,
 func (s *scenario) run(m *masters) (w *world) {
 	w = newWorld(m, s.firstIndex(), newDice(s.salt, scenarioLength, 1))
 	w.drawProfile(newDice(s.salt, scenarioLength, 2))
+	w.drawParallelism(s.salt)
 	defer func() {
 		if p := recover(); p != nil {
 			w.require("nothing panics", fmt.Errorf("%v\n%s", p, debug.Stack()))

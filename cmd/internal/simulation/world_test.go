@@ -46,6 +46,7 @@ type world struct {
 	startsEmpty map[string]bool    // names of the volumes for which an applied configuration has confirmed that
 
 	concessions  object.Concessions // of the plans that are made now
+	parallelism  int                // likewise
 	down         map[string]bool    // images that crash at their start for now; only cases set it
 	registry     registry
 	leastServers map[string]int // by the name of a service; only cases set it

@@ -25,6 +25,10 @@ var revisionColumns = []column{
 		s := string(o.Status.Phase)
 		if o.Status.Phase == object.RevisionRunning && o.Spec.Waves > 0 {
 			switch s += fmt.Sprintf(" (wave %d of %d)", max(1, o.Status.Wave), o.Spec.Waves); {
+			case !o.Status.Rolled.IsZero() && o.Spec.Parallelism > 0:
+				s = "complete (waits for other stacks)"
+			case o.Status.Wave == 0 && o.Spec.Parallelism > 0:
+				s = "waiting (for its turn)"
 			case !o.Status.Rolled.IsZero() && o.Spec.Sequence.Next != "":
 				s = "complete (before " + o.Spec.Sequence.Next + ")"
 			case o.Status.Wave == 0 && o.Spec.Sequence.Previous != "":

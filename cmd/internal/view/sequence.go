@@ -12,7 +12,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view/planview"
 )
 
-// SequenceApplied prints the result of an apply whose stacks rolled one after another: what changed
+// SequenceApplied prints the result of an apply whose stacks rolled in a sequence: what changed
 // in all of them, with their outputs; or what failed, and what became of the others.
 func SequenceApplied(w io.Writer, revisions []*object.Revision, o display.Options) error {
 	p := display.NewPrinter(w, o)
@@ -34,9 +34,7 @@ func SequenceApplied(w io.Writer, revisions []*object.Revision, o display.Option
 			p.Line(p.Paint(display.Green.Bold(), fmt.Sprintf("Destroy complete! Resources: %d destroyed.", sum.Destroyed)))
 		}
 		printRelease(p, first.Release, "is complete")
-		for _, rev := range revisions {
-			progress.PrintAccuracy(p, rev)
-		}
+		progress.PrintAccuracies(p, revisions)
 		for _, rev := range revisions {
 			if len(rev.Spec.Outputs) == 0 || p.Err() != nil {
 				continue
@@ -52,7 +50,7 @@ func SequenceApplied(w io.Writer, revisions []*object.Revision, o display.Option
 	}
 	progress.PrintFailure(p, cause)
 	for _, rev := range revisions {
-		if rev != cause && rev.Status.Phase == object.RevisionFailed {
+		if rev != cause && (rev.Status.Phase == object.RevisionFailed || rev.Status.Phase == object.RevisionPaused) {
 			progress.PrintFailure(p, rev)
 		}
 	}

@@ -52,8 +52,14 @@ func (a *reconciler) inheritRestarts() {
 			}
 		}
 	}
-	if previous := revisionNamed(a.State, a.rev.Spec.Sequence.Previous); previous != nil {
+	if previous := revisionNamed(a.State, a.rev.Spec.Sequence.Previous); previous != nil && a.rev.Spec.Parallelism == 0 {
 		a.status.Awaits = slices.Concat(a.status.Awaits, previous.Status.Awaits)
+	}
+	for _, name := range a.rev.Spec.Needs { // side by side, each stack takes over only its own workloads
+		if r := revisionNamed(a.State, name); r != nil {
+			own := slices.DeleteFunc(slices.Clone(r.Status.Awaits), func(x object.AwaitedRestart) bool { return a.change(x.Workload) == nil })
+			a.status.Awaits = append(a.status.Awaits, own...)
+		}
 	}
 }
 

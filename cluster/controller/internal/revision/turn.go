@@ -14,7 +14,7 @@ type stage int
 
 const (
 	stageRestore stage = iota // the first wave of reverts, which each opens right after the one before it
-	stageRoll                 // creations and updates, stack by stack
+	stageRoll                 // creations and updates, in the order of the stacks
 	stageReroute              // waves that only delete ingresses, whose services and pods may be in any stack
 	stageRemove               // other deletions, in the reverse order of the stacks; in reverts, in all stacks at once
 	stageDone
@@ -139,28 +139,96 @@ func whoseTurn(v *state.Snapshot, of *object.Revision) (due []*object.Revision) 
 	if of.Spec.Cause == object.CauseRestore && stageOf(of) != stageDone {
 		return whoseWave(v, of)
 	}
-	reverts := of.Spec.Cause == object.CauseRevert
+	reverts, parallel := of.Spec.Cause == object.CauseRevert, of.Spec.Parallelism > 0
 	for _, r := range []*object.Revision{revisionNamed(v, of.Spec.Sequence.Previous), of, revisionNamed(v, of.Spec.Sequence.Next)} {
-		if r != nil && (!reverts && stageOf(r) == stageRoll || reverts && r.Status.Wave == 0 && stageOf(r) == stageRestore) {
+		if r != nil && !parallel && (!reverts && stageOf(r) == stageRoll || reverts && r.Status.Wave == 0 && stageOf(r) == stageRestore) {
 			return append(due, r)
 		}
 	}
-	first := stageDone
-	for _, r := range sequenceOf(v, of) {
-		if s := stageOf(r); s < first || s == first && first == stageRemove && !reverts {
+	all, first := sequenceOf(v, of), stageDone
+	for _, r := range all {
+		if s := stageOf(r); s < first {
 			first, due = s, append(due[:0], r)
-		} else if s == first && s != stageRoll {
+		} else if s == first && !r.Status.Phase.Final() {
+			due = append(due, r)
+		}
+	}
+	switch {
+	case first == stageRoll && due[0] == all[0] && due[0].Status.Wave == 0: // it begins the transitions of all stacks
+		return due[:1]
+	case first == stageRoll, first == stageRemove && !reverts:
+		return admit(all, due, first)
+	case first == stageDone && parallel: // many may finish at once, and one ends them all
+		return due[:min(1, len(due))]
+	}
+	return due
+}
+
+// admit returns those of the revisions in a stage that are under way, and as many more as the parallelism of their
+// sequence allows. A stack rolls after those that it needs, and deletes before them. None begins while one is paused.
+func admit(all, inStage []*object.Revision, s stage) (due []*object.Revision) {
+	limit, unfinished, needed := max(1, all[0].Spec.Parallelism), map[string]bool{}, map[string]bool{}
+	var waiting []*object.Revision
+	for _, r := range inStage {
+		if unfinished[r.Name] = true; r.Status.Phase == object.RevisionPaused {
+			due, limit = append(due, r), 0
+		} else if isUnderWay(r) {
+			due = append(due, r)
+		} else {
+			waiting = append(waiting, r)
+		}
+	}
+	if s == stageRemove {
+		slices.Reverse(waiting)
+		for _, r := range slices.Backward(all) {
+			for _, name := range r.Spec.Needs {
+				needed[name] = needed[name] || needed[r.Name] || unfinished[r.Name]
+			}
+		}
+		clear(unfinished)
+	}
+	for _, r := range waiting {
+		if len(due) < limit && !needed[r.Name] && !slices.ContainsFunc(r.Spec.Needs, func(name string) bool { return unfinished[name] }) {
 			due = append(due, r)
 		}
 	}
 	return due
 }
 
+// isUnderWay reports whether a revision has its turn already. Side by side, it keeps that until it has rolled.
+func isUnderWay(r *object.Revision) bool {
+	if r.Status.Rolled.IsZero() {
+		return r.Status.Wave > 0
+	}
+	return r.Spec.Parallelism > 0 && stageOf(r) == stageRoll
+}
+
+// awaitedNearby is a shortcut for revisions that roll side by side. It returns the first of their sequence or a
+// neighbor, if that alone shows that a revision has to wait.
+func awaitedNearby(v *state.Snapshot, r *object.Revision) *object.Revision {
+	q, own := r.Spec.Sequence, stageOf(r)
+	for _, name := range []string{q.First, q.Previous, q.Next} {
+		x := revisionNamed(v, name)
+		if x == nil || name == r.Name || x.Status.Phase.Final() {
+			continue
+		}
+		if s := stageOf(x); s < own || own == stageDone && name == q.Previous || name == q.First && s == stageRoll && x.Status.Wave == 0 {
+			return x
+		}
+	}
+	return nil
+}
+
 // awaitedBy returns another revision of its sequence for which a revision waits, or nil.
 func awaitedBy(v *state.Snapshot, r *object.Revision) *object.Revision {
 	restores := r.Spec.Cause == object.CauseRestore && dueWave(r) > 0
-	if r.Spec.Sequence.IsZero() && !restores || r.Status.Rolled.IsZero() && r.Status.Wave > 0 {
+	if r.Spec.Sequence.IsZero() && !restores || isUnderWay(r) {
 		return nil
+	}
+	if r.Spec.Parallelism > 0 {
+		if other := awaitedNearby(v, r); other != nil {
+			return other
+		}
 	}
 	if due := whoseTurn(v, r); len(due) > 0 && !slices.Contains(due, r) {
 		return due[0]
@@ -183,6 +251,13 @@ func sequenceKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
 		woken = releaseOf(v, r)
 	} else if restores {
 		woken = append(woken, whoseWave(v, r)...)
+	} else if r.Spec.Parallelism > 0 {
+		if is != nil && is.RollsInSequence() { // the neighbors only have to notice its loss
+			woken = nil
+		}
+		if passesTurn(v, was, r) {
+			woken = append(woken, slices.DeleteFunc(whoseTurn(v, r), isUnderWay)...)
+		}
 	} else if r.RollsInSequence() || r.Spec.Cause == object.CauseRevert || r.Status.Phase == object.RevisionSuperseded {
 		woken = append(woken, whoseTurn(v, r)...)
 	}
@@ -194,6 +269,15 @@ func sequenceKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
 	return keys
 }
 
+// passesTurn reports whether a change of a revision may let others begin that roll side by side with it.
+func passesTurn(v *state.Snapshot, was, is *object.Revision) bool {
+	if !is.RollsInSequence() { // either all have ended, or its stack has left the sequence
+		newest, ok := v.NewestRevision(is.Spec.Stack)
+		return ok && newest.Name != is.Name && is.HasRolled()
+	}
+	return !isUnderWay(is) || was.Status.Phase != is.Status.Phase || stageOf(was) != stageOf(is) || is.Spec.Sequence.Previous == ""
+}
+
 // waitsForTurn reports whether the revision has to wait for another one of its sequence, and says so.
 func (a *reconciler) waitsForTurn() bool {
 	now := *a.rev
@@ -203,9 +287,11 @@ func (a *reconciler) waitsForTurn() bool {
 		return false
 	case a.rev.Spec.Cause == object.CauseRestore && WaitOf(&other.Status) != "":
 		a.status.Message = fmt.Sprintf("waits for %s, which waits for a person or a node. See: berth rollout status --stack %s", other.Name, other.Spec.Stack)
+	case a.status.Rolled.IsZero() && a.rev.Spec.Parallelism > 0:
+		a.status.Message = "waits for its turn among the other stacks"
 	case a.status.Rolled.IsZero():
 		a.status.Message = fmt.Sprintf("waits until %s is complete", other.Name)
-	case a.rev.Spec.Cause == object.CauseRevert || a.rev.Spec.Sequence.Next == "":
+	case a.rev.Spec.Cause == object.CauseRevert || a.rev.Spec.Sequence.Next == "" || a.rev.Spec.Parallelism > 0:
 		a.status.Message = "waits for the other stacks"
 	default:
 		a.status.Message = "waits for the stacks after it"

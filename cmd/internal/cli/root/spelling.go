@@ -110,7 +110,6 @@ var foreignFlags = map[string]string{
 	"lock-timeout":   "Omit it: there are no locks, and stale plans are refused.",
 	"o":              "For JSON use -o json or --json, if the command supports it.",
 	"output":         "For JSON use -o json or --json, if the command supports it.",
-	"parallelism":    "Omit it: the masters apply a plan in waves.",
 	"prune":          "Omit it: berth apply always deletes objects that the configuration no longer declares.",
 	"refresh":        "Omit it: every plan reads the current state.",
 	"refresh-only":   "Omit it: berth plan shows drift.",

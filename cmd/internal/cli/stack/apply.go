@@ -92,6 +92,9 @@ func (c *ApplyCmd) saved(s *cli.Session, data string) (*applyJob, error) {
 	if c.ConcessionFlags != (ConcessionFlags{}) {
 		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan is applied as it is", Hint: "Give --stop-first and --skip-steps to berth plan."}
 	}
+	if c.Parallelism != nil {
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan is applied as it is", Hint: "Give --parallelism to berth plan, because the forecast depends on it."}
+	}
 	p, secrets, cl, err := savedPlan(s, c.Plan, c.PlanFlags)
 	if err != nil {
 		return nil, err

@@ -167,7 +167,7 @@ func (job *applyJob) commit(t tracker) (object.Applied, error) {
 func (job *applyJob) follow(t tracker, applied object.Applied, detach bool) applyResult {
 	p := &job.request.Plan
 	r, err := applyResult{Outcome: outcomeAccepted, Release: p.Release, operation: p.Operation}, error(nil)
-	switch kinds := planKinds(p); {
+	switch kinds, parallel := planKinds(p), p.Parallelism > 1; {
 	case detach:
 	case p.Operation != nil:
 		if r, err = t.followOperation(p); err == nil && r.Status.Phase == object.RevisionHealthy {
@@ -175,7 +175,7 @@ func (job *applyJob) follow(t tracker, applied object.Applied, detach bool) appl
 		}
 	default:
 		job.request = object.ApplyRequest{} // it may be large, and is no longer needed
-		r, err = t.followRevisions(applied, kinds)
+		r, err = t.followRevisions(applied, kinds, parallel)
 	}
 	if err != nil {
 		r = applyResult{Outcome: outcomeUnknown, err: err}
@@ -185,12 +185,12 @@ func (job *applyJob) follow(t tracker, applied object.Applied, detach bool) appl
 }
 
 // followRevisions follows all revisions that a plan has become.
-func (t tracker) followRevisions(applied object.Applied, kinds []object.Kind) (applyResult, error) {
+func (t tracker) followRevisions(applied object.Applied, kinds []object.Kind, parallel bool) (applyResult, error) {
 	switch {
 	case len(applied.Restored) > 0:
 		return t.followRestore(applied.Restored, kinds)
 	case len(applied.Then) > 0:
-		return t.followSequence(revisionsOf(applied), kinds)
+		return t.followSequence(revisionsOf(applied), kinds, parallel)
 	}
 	return t.toEnd(applied, kinds)
 }

@@ -28,6 +28,7 @@ type PlanFlags struct {
 	lookup.PinFlag
 	PromotionFlags
 	ConcessionFlags
+	ParallelismFlag
 	Target    []string `complete:"address" placeholder:"ADDRESS" help:"Limit the plan to this object and its dependencies, such as deployment.web. Can be repeated."`
 	OnFailure string   `enum:"revert,pause" default:"revert" placeholder:"ACTION" help:"What to do if the rollout fails: revert or pause."`
 }
@@ -49,6 +50,9 @@ func planStack(s *cli.Session, f PlanFlags, o plan.Options, destroy bool, data s
 	}
 	defer remove()
 	o.Images, o.Concessions = promoted.Images, f.concessions()
+	if o.Parallelism, err = f.parallelism(); err != nil {
+		return nil, err
+	}
 	r := &plan.Request{Options: o}
 	var configs []*hcl.Configuration
 	if r.Environment, err = f.environment(s, destroy, data); err != nil {

@@ -31,6 +31,7 @@ type RollbackTarget struct {
 	Number int    `arg:"" optional:"" help:"Number of the revision to roll back to, or with --all of the release. Default: the last healthy release that differs from the running one."`
 	Stack  string `complete:"stack" placeholder:"NAME" help:"Name of the stack. Default: the stack of the configuration."`
 	ReleaseFlags
+	ParallelismFlag
 }
 
 // planRollback returns the plan of a rollback, and the question that asks for its approval.
@@ -40,6 +41,9 @@ func (t RollbackTarget) planRollback(s *cli.Session, f RollbackFlags, o plan.Opt
 	}
 	all, err := t.selected(s, t.Stack, false)
 	if err != nil {
+		return nil, "", err
+	}
+	if o.Parallelism, err = t.parallelism(); err != nil {
 		return nil, "", err
 	}
 	if all != nil {

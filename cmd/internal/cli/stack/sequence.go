@@ -10,33 +10,51 @@ import (
 	"github.com/berthdev/berth/cmd/internal/outcome"
 )
 
-// followSequence follows revisions that roll one after another, in their order. If one fails it
-// waits until all are reverted. The masters let no other revision supersede them.
-func (t tracker) followSequence(all []object.Applied, kinds []object.Kind) (applyResult, error) {
+const awaitsReverts = "\nWaiting until all stacks are reverted.\n"
+
+// showInOrder shows the progress of revisions that roll one after another, until all have rolled or one has failed. It
+// returns a revision that is paused, or nil.
+func (t tracker) showInOrder(all []object.Applied, kinds []object.Kind) (paused *object.Revision, _ error) {
 	rolled := func(f *follower) bool {
 		st := &f.rev.Status
 		return hasEnded(st.Phase) || st.Phase == object.RevisionRunning && !st.Rolled.IsZero()
 	}
-	var paused *object.Revision
 	for i, a := range all {
 		fmt.Fprintf(t.out, "\nStack %s, revision %d (%d of %d):\n", a.Stack, a.Number, i+1, len(all))
 		rev, err := t.followUntil(a, kinds, rolled)
 		if err != nil {
-			return applyResult{}, t.stopped(a, err)
+			return nil, t.stopped(a, err)
 		}
 		if rev.Status.Phase == object.RevisionPaused {
 			paused = rev
 			break
 		}
 		if p := rev.Status.Phase; p != object.RevisionRunning && p != object.RevisionHealthy {
-			fmt.Fprint(t.out, "\nWaiting until all stacks are reverted.\n")
+			fmt.Fprint(t.out, awaitsReverts)
 			break
 		}
+	}
+	return paused, nil
+}
+
+// followSequence follows the revisions of a sequence. If one fails it waits until all are reverted.
+func (t tracker) followSequence(all []object.Applied, kinds []object.Kind, parallel bool) (_ applyResult, err error) {
+	var paused *object.Revision
+	ended := map[object.Ref]*object.Revision{}
+	if parallel {
+		paused, err = t.showSideBySide(all, ended)
+	} else {
+		paused, err = t.showInOrder(all, kinds)
+	}
+	if err != nil {
+		return applyResult{}, err
 	}
 	stacks := make([]applyResult, len(all))
 	for i, a := range all {
 		rev, err := paused, error(nil)
 		switch {
+		case ended[a.Revision] != nil:
+			rev = ended[a.Revision]
 		case paused == nil:
 			rev, _, err = t.quiet().follow(a, nil)
 		case paused.Ref() != a.Revision: // the others wait for it

@@ -68,7 +68,7 @@ func (p *printer) rollout(plan *object.Plan, steps map[object.Ref][]object.Forec
 	if plan.Base > 0 {
 		head += fmt.Sprintf(" (from %d)", plan.Base)
 	}
-	p.Line(p.Paint(display.Bold, head), ", in ", phrase.Plural(plan.Waves, "wave"), ":")
+	p.Line(p.Paint(display.Bold, head), after(plan), ", in ", phrase.Plural(plan.Waves, "wave"), ":")
 	p.Line()
 	name = 18
 	for i := range plan.Changes {
@@ -292,8 +292,9 @@ func (p *printer) verdict(f *object.Forecast, now time.Time) {
 	line := pods(f)
 	if len(f.Lowest) > 0 {
 		var parts []string
+		in := phrase.WorkloadQualifier(f.Lowest)
 		for _, a := range f.Lowest {
-			parts = append(parts, a.Workload.Name+" "+phrase.Availability(a))
+			parts = append(parts, in(a.Workload)+a.Workload.Name+" "+phrase.Availability(a))
 		}
 		more := ""
 		if len(parts) > 5 {

@@ -83,6 +83,9 @@ type jsonPlan struct {
 	Lack       string                     `json:"lack,omitempty"`
 	Expires    string                     `json:"expires,omitempty"`
 	Explained  *object.Explanation        `json:"explanation,omitempty"`
+
+	Parallelism int                 `json:"parallelism,omitempty"`
+	Needs       map[string][]string `json:"needs,omitempty"`
 }
 
 // jsonCluster is the cluster that a plan is for.
@@ -200,6 +203,7 @@ func JSON(w io.Writer, plan *object.Plan) error {
 	if plan.Cluster != "" {
 		out.Cluster = &jsonCluster{plan.Cluster, plan.Context}
 	}
+	out.Parallelism, out.Needs = plan.Parallelism, plan.Needs
 	out.Restore, out.Then, out.Unchanged, out.Uses = restoreJSON(plan), thenJSON(plan), plan.Unchanged, plan.Uses
 	if !plan.Time.IsZero() {
 		out.Timestamp = plan.Time.UTC().Format("2006-01-02T15:04:05Z")

@@ -53,6 +53,7 @@ func facts(plan *object.Plan, found object.Diagnostics) []Fact {
 	for _, x := range memberships(plan) {
 		add(x.title, x.level, "", x.stacks...)
 	}
+	add("Parallelism", "", parallelism(plan))
 	groups, q := map[string][]string{}, printer{qualify: to.qualify}
 	for i := range plan.Changes {
 		g := changeGroup(&plan.Changes[i])
@@ -75,7 +76,7 @@ func facts(plan *object.Plan, found object.Diagnostics) []Fact {
 		var waits []string
 		for _, s := range f.Steps {
 			if s.Op == object.StepPause {
-				waits = append(waits, s.Workload.Address()+" at +"+phrase.Duration(s.At.D()))
+				waits = append(waits, s.Workload.Address()+q.namespace(s.Workload)+" at +"+phrase.Duration(s.At.D()))
 			}
 		}
 		add("Waits for you", "warning", "", waits...)

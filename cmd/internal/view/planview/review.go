@@ -41,6 +41,9 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 	for _, x := range memberships(plan) {
 		fmt.Fprintf(&out, "\n%s\n", x.sentence(code))
 	}
+	if text := parallelism(plan); text != "" {
+		fmt.Fprintf(&out, "\n%s\n", text)
+	}
 	source := ""
 	if plan.Restore != nil {
 		source = "the snapshot"
@@ -239,6 +242,9 @@ func Annotations(w io.Writer, plan *object.Plan) error {
 	notices := []string{DestinationSentence(plan), sentence(plan)}
 	for _, x := range memberships(plan) {
 		notices = append(notices, x.sentence(display.OneLine))
+	}
+	if text := parallelism(plan); text != "" {
+		notices = append(notices, text)
 	}
 	if lines := assumedPods(plan); len(lines) > 0 {
 		notices = append(notices, "Autoscaling: "+strings.Join(lines, "\nAutoscaling: "))

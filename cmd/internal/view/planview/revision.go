@@ -90,8 +90,9 @@ func (p *printer) facts(rev *object.Revision) {
 		fact("Took", "%s", took)
 	}
 	var promised []string
+	in := phrase.WorkloadQualifier(s.Promise)
 	for _, a := range s.Promise {
-		promised = append(promised, fmt.Sprintf("%s %d/%d", a.Workload.Name, a.Ready, a.Want))
+		promised = append(promised, fmt.Sprintf("%s %d/%d", in(a.Workload)+a.Workload.Name, a.Ready, a.Want))
 	}
 	if len(promised) > 0 {
 		fact("Planned", "lowest ready %s", strings.Join(promised, ", "))
@@ -107,6 +108,10 @@ func (p *printer) facts(rev *object.Revision) {
 	}
 	if q := s.Sequence; !q.IsZero() {
 		text := "of " + q.First
+		if s.Parallelism > 0 {
+			text += ", " + atATime(s.Parallelism)
+			q.Previous, q.Next = phrase.Names(s.Needs), ""
+		}
 		if q.Previous != "" {
 			text += ", after " + q.Previous
 		}

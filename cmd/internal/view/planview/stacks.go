@@ -23,13 +23,33 @@ func stacksTitle(plan *object.Plan) string {
 		return fmt.Sprintf("Plan of the environment %s, release %d", r.Environment, r.Number)
 	}
 	title := fmt.Sprintf("Plan of %s, revision %d", plan.Stack, plan.Base+1)
-	if n := len(plan.Then); n > 0 {
+	if n := len(plan.Then); plan.Parallelism > 1 {
+		title += ", and of " + phrase.Plural(n, "other stack")
+	} else if n > 0 {
 		title += ", and then of " + phrase.Plural(n, "other stack")
 	}
 	return title
 }
 
-// sequence prints the changes of a plan whose stacks roll one after another, by stack.
+func atATime(n int) string { return fmt.Sprintf("up to %d at a time", n) }
+
+// parallelism returns the sentence for a plan whose stacks roll side by side, or "".
+func parallelism(plan *object.Plan) string {
+	if plan.Parallelism < 2 {
+		return ""
+	}
+	return "Independent stacks roll out side by side, " + atATime(plan.Parallelism) + "."
+}
+
+// after names the stacks that one stack of such a plan waits for: ", after db".
+func after(part *object.Plan) string {
+	if needs := part.Needs[part.Stack]; len(needs) > 0 {
+		return ", after " + phrase.Names(needs)
+	}
+	return ""
+}
+
+// sequence prints the changes of a plan whose stacks roll in a sequence, by stack.
 func (p *printer) sequence(plan *object.Plan) {
 	p.legend(plan)
 	p.Line()
@@ -37,7 +57,11 @@ func (p *printer) sequence(plan *object.Plan) {
 	if plan.OnFailure == "pause" {
 		failure = "the rollout pauses"
 	}
-	p.Line("Berth will change these stacks, one after another. If one fails, ", failure, ":")
+	order := "one after another"
+	if plan.Parallelism > 1 {
+		order = atATime(plan.Parallelism)
+	}
+	p.Line("Berth will change these stacks, ", order, ". If one fails, ", failure, ":")
 	p.Line()
 	p.stacks(plan)
 	p.byStack(plan)
@@ -62,7 +86,7 @@ func (p *printer) stacks(plan *object.Plan) {
 			to = fmt.Sprintf("created again from revision %d", part.Target)
 		}
 		n := Count(part)
-		p.Line("  ", display.Pad(part.Stack, name), "  ", to, fmt.Sprintf(": %d to add, %d to change, %d to destroy", n.Added, n.Changed, n.Destroyed))
+		p.Line("  ", display.Pad(part.Stack, name), "  ", to, after(part), fmt.Sprintf(": %d to add, %d to change, %d to destroy", n.Added, n.Changed, n.Destroyed))
 	}
 }
 
