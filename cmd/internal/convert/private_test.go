@@ -64,6 +64,10 @@ func TestPrivateValuesStayOutOfGit(t *testing.T) {
     labels: ["traefik.http.routers.${A}.rule=PathPrefix(` + "`/${A}`" + `)"]
 volumes: {data: {}}
 `)}, want: []string{`x\nhush1`, `"hush2","hush3"`, `"C":"hush1"`, `"P":"hush4"`, "4711"}},
+		"repeated values": {files: []txtar.File{file(".env", "A=hush1\nB=hush2\nC=hush3\nD=hush4\n"), compose(`    hostname: ${A}
+    container_name: ${B}
+  api: {build: ., image: "api:${C}", volumes: ["/srv/${D}:/a"], networks: {default: {aliases: ["${A}"]}}}
+`)}, want: []string{`"aliases":["hush2","hush1"]`, "api:hush3"}},
 		"override": {files: []txtar.File{file("compose.override.yaml", `services:
   web:
     image: hush1
@@ -157,7 +161,7 @@ func TestOnlyPublicRoutesAreEnabled(t *testing.T) {
 		{`ports: ["80:80"]`, "unknown", 0},
 		{`ports: ["[::1]:80:80"]`, "", 0},
 	} {
-		r := convert(t, project(t, file(".env", "BASE=wiki"), file("compose.yaml", service+"    expose: [80]\n    labels:\n      traefik.http.routers.a.rule: PathPrefix(`/${BASE}`)\n"+
+		r := convert(t, project(t, file(".env", "BASE=wiki"), file("compose.yaml", service+"    expose: [80]\n    labels:\n      traefik.http.routers.a.rule: PathPrefix(`/${BASE}/`)\n"+
 			"      traefik.http.routers.a.entrypoints: '"+c.entry+"'\n  proxy: {image: traefik, volumes: [/run/docker.sock:/run/docker.sock], "+c.proxy+"}")))
 		if cfg := load(t, r); len(objects[*object.Ingress](cfg)) != c.want || r.Count(Lost) != 1-c.want || strings.Count(evaluated(cfg), `"/wiki"`) != c.want {
 			t.Errorf("%s: want %d ingresses:\n%s", c.proxy, c.want, r.Files[0].Data)

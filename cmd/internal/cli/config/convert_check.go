@@ -26,6 +26,11 @@ func checkStrictly(r *convert.Result) (object.Diagnostics, error) {
 		return nil, err
 	}
 	diags, err := checkResult(r, dir)
+	for _, d := range diags {
+		if d.Range != nil { // The user never sees the temporary directory.
+			d.Range.File = strings.TrimPrefix(d.Range.File, dir+string(os.PathSeparator))
+		}
+	}
 	if diags.HasErrors() {
 		diags.Errorf("", "The result is not valid", "Nothing was written. To write the result and correct it there, omit --strict.")
 	} else if lost := r.Count(convert.Lost); lost > 0 {

@@ -15,6 +15,9 @@ import (
 // systemPath matches the paths that belong to the host's system rather than to an application.
 var systemPath = regexp.MustCompile(`^/(|run|var/(run|log)|(dev|proc|sys|lib|lib64|boot|(var/)?run/(dbus|udev|systemd)|usr/(src|lib|bin|share/zoneinfo)|etc/(localtime|timezone|machine-id|os-release|passwd|group|hosts|ssl|pki))(/.*)?)$`)
 
+// windowsRoot matches the beginning of a path on a drive or a network share of Windows.
+var windowsRoot = regexp.MustCompile(`^([A-Za-z]:(/|$)|\\)`)
+
 // bindMount translates a path of the host. Absolute paths stay paths of the host, and placeBinds decides on
 // those of the project.
 func (c *converter) bindMount(m *mount, source string) {
@@ -34,8 +37,13 @@ func (c *converter) bindMount(m *mount, source string) {
 			c.shares["~"] = draft.Insert(c.Ask("home", draft.String, false, m.node, "the directory on the nodes that stands for ~").Ref())
 		}
 		m.hostPath = c.shares["~"] + draft.Literal(source[1:])
-	case home || source == ".":
-		m.source, m.unfit = source, true
+	case home:
+		m.source, m.unfit = source, errors.New("it is in a home directory")
+	case source == ".":
+		m.source, m.unfit = source, errors.New("it is the whole project")
+	case windowsRoot.MatchString(source):
+		m.source = path.Join("_windows", strings.NewReplacer(":", "", `\`, "/").Replace(source))
+		m.unfit = errors.New("it is an absolute Windows path")
 	default:
 		m.source = source
 		c.readBind(m)
@@ -52,8 +60,10 @@ func (c *converter) readBind(m *mount) {
 	switch missing := errors.Is(err, fs.ErrNotExist); {
 	case missing && draft.IsFileName(m.source):
 		f = &files{entries: []entry{{key: path.Base(m.source)}}, at: m.node, missing: "the content of " + m.source + ", which does not exist", secret: holdsSecrets(m.source, nil)}
+	case missing || errors.Is(err, errEmpty):
+		return
 	case err != nil:
-		m.unfit = !missing && !errors.Is(err, errEmpty)
+		m.unfit = err
 		return
 	}
 	if f.name = c.publicName(contentName(m.source), path.Base(m.target)); !f.directory {

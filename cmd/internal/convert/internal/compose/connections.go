@@ -53,7 +53,7 @@ func (c *converter) findAliases(s *service) {
 	for _, key := range []string{"container_name", "hostname"} {
 		// A public host name as an alias would hide the real host from the other containers.
 		if n := c.known(s.Get(key)); key != "hostname" || !strings.Contains(n.Peek(), ".") {
-			add(s, n.Peek(), n, nil)
+			add(s, n.Peek(), n, n)
 		} else if len(c.services) > 1 {
 			c.Differs(nil, n, "Other pods look this host name up in the public DNS. To lead them to %s, add it to the aliases of its service.", s.Key)
 		}

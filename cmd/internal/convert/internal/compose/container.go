@@ -166,7 +166,7 @@ func (p *pod) healthCheck(s *service) {
 		check.Done()
 		return
 	case s.healthNeeded == nil:
-		p.Info(s.block, check, "The health check is left out: no service waits for it, so Docker only displayed its result. A readiness probe would decide on releases.")
+		p.Info(s.block, check, "The health check is left out: no service waits for it, so Docker only displayed its result. To revert releases that fail the check, add it as a readiness probe.")
 		return
 	case len(test) == 0:
 		p.Lost(s.block, cmp.Or(check, s.healthNeeded), "Berth does not read the HEALTHCHECK of an image. Add its command as a readiness probe.")

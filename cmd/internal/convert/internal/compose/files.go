@@ -1,12 +1,7 @@
 package compose
 
 import (
-	"errors"
-	"io/fs"
-	"os"
 	"path"
-	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -22,6 +17,7 @@ type files struct {
 	secret    bool
 	mode      int      // 0 unless a file is executable, or writable for everyone
 	paths     []string // on the disk
+	skipped   []string // the links that cannot be copied
 
 	// For a single file that is not on the disk, at says where it is named, and one of the others is set.
 	at       *input.Node
@@ -35,86 +31,6 @@ type files struct {
 type entry struct {
 	key  string
 	data []byte
-}
-
-// Limits of a file or directory that is taken for configuration. Anything larger is data.
-const (
-	maxFilesSize  = 4 << 20
-	maxFilesCount = 500
-)
-
-var (
-	errData  = errors.New("it is data, not configuration")
-	errEmpty = errors.New("it has no files")
-)
-
-// readFiles reads a file or a directory tree. It fails for anything that a config map cannot stand for.
-func readFiles(name string) (*files, error) {
-	root, err := filepath.EvalSymlinks(name)
-	if err != nil {
-		return nil, err
-	}
-	f, size := &files{}, int64(0)
-	err = filepath.WalkDir(root, func(file string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case d.Name() == ".git":
-			return errData
-		case d.IsDir():
-			f.directory = true
-			return f.addDirectory(root, file)
-		case !isContent(d):
-			return nil
-		}
-		key := filepath.Base(name)
-		f.paths = append(f.paths, name+strings.TrimPrefix(file, root))
-		if f.directory {
-			key = filepath.ToSlash(strings.TrimPrefix(file, root+string(filepath.Separator)))
-			// A container would not see what a link leads to outside the mount.
-			if file, err = filepath.EvalSymlinks(file); err != nil || !strings.HasPrefix(file, root+string(filepath.Separator)) {
-				return errData
-			}
-		}
-		info, err := os.Stat(file)
-		if err != nil || !info.Mode().IsRegular() || !object.IsFileKey(key) {
-			return errData
-		}
-		if size += info.Size(); size > maxFilesSize || len(f.entries) >= maxFilesCount {
-			return errData
-		}
-		data, err := os.ReadFile(file)
-		f.entries = append(f.entries, entry{key, data})
-		if info.Mode()&0o100 != 0 {
-			f.mode |= 0o755
-		}
-		if info.Mode()&0o002 != 0 {
-			f.mode |= 0o666
-		}
-		f.secret = f.secret || holdsSecrets(key, data)
-		return err
-	})
-	if err == nil && len(f.entries) == 0 {
-		err = errEmpty
-	}
-	return f, err
-}
-
-func isContent(d fs.DirEntry) bool {
-	return !slices.Contains([]string{".gitkeep", ".gitignore", ".DS_Store"}, d.Name())
-}
-
-// addDirectory gives an empty directory below the root an empty file, because a config map has only files.
-func (f *files) addDirectory(root, dir string) error {
-	entries, err := os.ReadDir(dir)
-	if err != nil || dir == root || slices.ContainsFunc(entries, isContent) {
-		return err
-	}
-	key := filepath.ToSlash(dir[len(root)+1:]) + "/.keep"
-	if f.entries = append(f.entries, entry{key: key}); len(f.entries) > maxFilesCount || !object.IsFileKey(key) {
-		return errData
-	}
-	return nil
 }
 
 // holdsSecrets reports whether a file must not be committed.
@@ -204,6 +120,9 @@ func (c *converter) contentOf(f *files, at *input.Node) *draft.Content {
 	}
 	if f.secret && c.templates[f.value] != nil {
 		c.Check(f.content.Block, f.value, "A secret is part of this text. An encrypted value must be the whole text, so encrypt the file instead of its variable.")
+	}
+	for _, link := range f.skipped {
+		c.Differs(f.content.Block, at, "The link %s is left out, because it is broken, forms a cycle or leads out of the mount. Create it when the container starts, or replace it with a copy.", link)
 	}
 	c.Place(f.content.Object)
 	return f.content

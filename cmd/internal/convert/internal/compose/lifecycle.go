@@ -63,7 +63,7 @@ func (p *pod) restarts() {
 	case policy != restartAlways:
 		p.block.Set("restart", draft.Text(policy)).Set("may_complete", draft.True)
 		if limit != "" {
-			p.Differs(p.block, cmp.Or(p.main.Get("deploy", "restart_policy"), p.main.Get("restart")), "The number of restarts is not limited. They fail a release at its progress deadline.")
+			p.Differs(p.block, cmp.Or(p.main.Get("deploy", "restart_policy"), p.main.Get("restart")), "Berth does not limit the number of restarts, so the container restarts until it exits with 0. To limit the attempts of a task, make it a job with retries.")
 		}
 	}
 	if policy != restartNever && o.Kind != object.KindDaemonSet {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -70,7 +71,7 @@ func (l locator) add(parent *input.Node, key string, value any, from []origin) {
 	default:
 		text = fmt.Sprint(value)
 	}
-	n := parent.Add(key, kind, text)
+	n := parent.Add(key, kind, withSlashes(parent, key, text))
 	if len(from) > 0 {
 		n.File, n.Line = from[0].File, from[0].Line
 		if raw := from[0].raw; strings.Contains(raw, "$") && (kind != input.Scalar || l.resolve(raw) == text) {
@@ -85,6 +86,17 @@ func (l locator) add(parent *input.Node, key string, value any, from []origin) {
 	case input.List:
 		l.fillList(n, reflect.ValueOf(value), from)
 	}
+}
+
+// pathKey matches the keys whose values are paths on Docker's machine.
+var pathKey = regexp.MustCompile(`^(services\..+\.(volumes\.source|env_file\.(path)?|build\.(context|dockerfile))|(secrets|configs)\..+\.file|volumes\..+\.driver_opts\.device)$`)
+
+// withSlashes replaces the separators of a path that was written for Windows, except for that of a network share.
+func withSlashes(parent *input.Node, key, text string) string {
+	if strings.Index(text, `\`) <= 0 || path.IsAbs(text) || !pathKey.MatchString(parent.Path()+"."+key) {
+		return text
+	}
+	return strings.ReplaceAll(text, `\`, "/")
 }
 
 func asMapping(list []any) map[string]any {

@@ -3,7 +3,6 @@ package compose
 import (
 	"cmp"
 	"path"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,7 +29,7 @@ type mount struct {
 	shared    bool   // other pods mount the host path too
 	noExec    bool
 	memory    bool
-	unfit     bool // the volume stands for files of the project that a config map cannot hold
+	unfit     error // why the volume does not start with the files of its source
 
 	size, owner draft.Text
 	mode        int
@@ -105,7 +104,7 @@ func (c *converter) volumeMount(n *input.Node) *mount {
 		m.memory, m.size, m.mode = true, c.size(n.Get("tmpfs", "size")), c.fileMode(n.Get("tmpfs", "mode"), 0o1777)
 		m.noExec = true
 	case kind.OneOf("bind"):
-		c.bindMount(m, filepath.ToSlash(source.Text()))
+		c.bindMount(m, source.Text())
 	case !kind.OneOf("volume"):
 		return nil
 	case source.Text() == "":

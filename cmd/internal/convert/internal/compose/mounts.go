@@ -82,8 +82,8 @@ func (p *pod) mountVolume(b *draft.Block, m *mount) {
 	switch {
 	case m.files != nil:
 		b.Set("from_volume", draft.Literal(p.filesVolume(m).Label))
-	case m.unfit:
-		p.Lost(b, m.node, "The container gets an empty directory. Only up to %d readable, plain files of %s in all are copied, and never the project itself or a path below ~. Add the files to the image, or restore them into the volume.", maxFilesCount, draft.Bytes(maxFilesSize))
+	case m.unfit != nil:
+		p.Lost(b, m.node, "The mount at %s starts as an empty directory. Its source is not copied, because %s. Add the files to the image, or restore them into the volume.", m.target, m.unfit.Error())
 	case m.memory:
 		if m.volume.object != nil {
 			m.volume.object.Set("size", m.size)
@@ -167,8 +167,8 @@ func (c *converter) guessSize(b *draft.Block, v *volume, address string) {
 	case v.small:
 		b.Set("size", smallSize)
 	case v.existing == "":
-		c.Check(b, v.at, "The size is a guess.")
+		c.Check(b, v.at, "The volume for this mount reserves %s, because Compose gives no size. Adjust that before the first apply.", draft.GuessedSize)
 	default:
-		c.Check(b, v.at, "The size is a guess, and the volume starts empty. To adopt existing data, add an import block with to = volume.%s and id = %q.", address, "NODE:"+v.existing)
+		c.Check(b, v.at, "The volume starts empty and reserves %s, because Compose gives no size. To adopt existing data, add an import block with to = volume.%s and id = %q.", draft.GuessedSize, address, "NODE:"+v.existing)
 	}
 }

@@ -51,7 +51,7 @@ func (p *pod) translateService() {
 	}
 	s.Set("aliases", aliases)
 	if !p.single() && p.replicas() != nil {
-		p.Differs(s.Block, p.replicas(), "The name has one address for all replicas. To reach a single one, use %[1]s-0.%[1]s in place of the name of its container.", s.Name)
+		p.Differs(s.Block, p.replicas(), "The host name %[1]s resolves to one address that balances over the replicas, whereas Docker returned the address of each. To reach a single replica, use %[1]s-0.%[1]s in place of the name of its container.", s.Name)
 	}
 	p.Place(s)
 }

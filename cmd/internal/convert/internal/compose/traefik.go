@@ -238,7 +238,7 @@ func (p *pod) routes() []route {
 		found, ok := parseRule(string(p.text(rule)))
 		if slices.ContainsFunc(found, func(r route) bool { _, constant := r.path.Constant(); return !constant }) {
 			// A path is a label, so it gets the current values of its variables.
-			p.kept[rule], p.hidden[rule] = false, false
+			p.kept[rule] = false
 			current, _ := parseRule(string(draft.Literal(p.known(rule).Peek())))
 			if ok = len(current) == len(found); !ok {
 				found = nil
@@ -247,7 +247,7 @@ func (p *pod) routes() []route {
 				found[i].path = current[i].path
 			}
 		} else if !ok && p.known(rule) != nil { // A variable may have whole matchers.
-			p.kept[rule], p.hidden[rule] = false, false
+			p.kept[rule] = false
 			found, ok = parseRule(string(draft.Literal(rule.Peek())))
 		}
 		if !ok {
@@ -322,6 +322,8 @@ func (c *converter) ingress(r route, middlewares *labelTree) (o *draft.Object, g
 	if r.exact {
 		b.Label = path
 		b.Set("match", draft.Text("exact"))
+	} else if !strings.HasSuffix(path, "/") {
+		c.Differs(b, r.router.at("rule").label, "The ingress matches %[1]s and the paths below %[1]s/. Traefik also matched paths such as %[1]s-docs. Add a path block for each of those that the application serves.", path)
 	}
 	c.backend(b, r)
 	list := r.router.at("middlewares").label

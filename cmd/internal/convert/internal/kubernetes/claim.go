@@ -90,7 +90,7 @@ func (c *converter) claimSpec(b *draft.Block, claim *input.Node) {
 	size := bytesOf(spec.Get("resources", "requests", "storage"))
 	if size == "" {
 		size = draft.GuessedSize
-		c.Check(b, claim, "The size is a guess.")
+		c.Check(b, claim, "The claim has no usable size, so its volume reserves %s. Adjust that before the first apply.", draft.GuessedSize)
 	}
 	b.Set("size", size)
 	spec.Get("volumeMode").OneOf("Filesystem")
@@ -103,7 +103,7 @@ func (c *converter) claim(namespace string, name *input.Node) *claim {
 	of := id{"PersistentVolumeClaim", namespace, name.Text()}
 	if c.claims[of] == nil {
 		o := c.Place(c.Declare(object.KindVolume, namespace, of.name))
-		c.Check(o.Set("size", draft.GuessedSize), name, "The claim %s is not in the input. The size is a guess.", of.name)
+		c.Check(o.Set("size", draft.GuessedSize), name, "The claim %s is not in the input, so its volume reserves %s. Adjust the size before the first apply.", of.name, draft.GuessedSize)
 		c.claims[of] = &claim{object: o}
 	}
 	return c.claims[of]
