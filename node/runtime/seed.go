@@ -19,6 +19,8 @@ func seed(ctx context.Context, m container.Mount, user storage.Access, image str
 	}
 	access = overridden(overridden(access, m), container.Mount{Owner: m.Seed.Owner, Mode: m.Seed.Mode})
 	s := storage.Seed{Volume: m.Source, Subpath: m.Subpath, Directory: m.Directory, Files: m.Seed.Files, Access: access}
+	// A container that does not need to own the files must not take them from one that does.
+	s.KeepOwner = !hasOwner(m.Owner) && !hasOwner(m.Seed.Owner) && (access.UID == 0 || m.ReadOnly && access.Mode&0o004 != 0)
 	return s.Apply(ctx)
 }
 

@@ -36,6 +36,7 @@ type Seed struct {
 	Directory bool              // Subpath is a directory
 	Files     map[string]string // contents by their paths in the volume
 	Access    Access            // of the files; those who may read them may also enter the directories
+	KeepOwner bool              // the owner in Access applies only if Subpath does not exist yet
 }
 
 // seeded records what a Seed has copied.
@@ -69,6 +70,9 @@ func (s *Seed) update(ctx context.Context, work *os.File) error {
 	}
 	if !s.exists(s.Subpath) {
 		clear(was.Sources)
+	} else if s.KeepOwner {
+		s.Access.UID, s.Access.GID = was.Access.UID, was.Access.GID
+		want.Access = s.Access
 	}
 	if s.Directory {
 		dir, err := s.directory(s.Subpath, was.Access != s.Access)
@@ -118,6 +122,10 @@ func (s *Seed) load(work *os.File, want seeded) (seeded, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		maps.Copy(was.Sources, want.Sources)
 		maps.DeleteFunc(was.Sources, func(name, _ string) bool { return !s.exists(name) })
+		// Another mount, above or below this one, may have created the directory.
+		if a, err := s.currentAccess(); err == nil && (s.KeepOwner || a.UID == 0) {
+			was.Access.UID, was.Access.GID = a.UID, a.GID
+		}
 		return was, nil
 	}
 	if err != nil {
@@ -139,6 +147,15 @@ func (s *Seed) save(work *os.File, record seeded) error {
 		return err
 	}
 	return renameDurably(work, seedNext, work, seedRecord)
+}
+
+func (s *Seed) currentAccess() (Access, error) {
+	f, err := OpenSubpath(s.Volume, s.Subpath, nil)
+	if err != nil {
+		return Access{}, err
+	}
+	defer f.Close()
+	return AccessOf(f)
 }
 
 func (s *Seed) exists(name string) bool {
