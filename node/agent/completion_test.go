@@ -68,3 +68,19 @@ func TestMaxRestartDelayLimitsTheBackoff(t *testing.T) {
 		}
 	})
 }
+
+func TestPodStaysReadyBetweenSuccessfulRuns(t *testing.T) {
+	inBubble(t, fake.Script{"short": {Exit: 2 * time.Second}, "long": {Exit: 6 * time.Second}, "bad": {Crash: 2 * time.Second}}, func(w *world) {
+		for image, want := range map[string]bool{"short": true, "long": true, "bad": false} {
+			poll := withRestart(image, "always")
+			poll.MaxRestartDelay = object.Duration(10 * time.Second)
+			s := w.m.wait(t, w.m.create(image, poll), 2*time.Minute, "restarted", func(s object.PodStatus) bool {
+				return len(s.Containers) > 0 && s.Containers[0].Restarts >= 5
+			})
+			if got := s.Ready && s.Reason == "" && time.Since(s.ReadySince) >= object.MinRunTime.D(); got != want {
+				t.Errorf("%s: available is %v: %+v", image, got, s)
+			}
+		}
+		w.halt() // ends the containers, whose timers would outlive the test
+	})
+}

@@ -52,6 +52,7 @@ type runner struct {
 	status   object.ContainerStatus
 	download *object.Download
 	ready    bool
+	resting  bool // it repeats, and its last run has succeeded
 	started  bool // it has started at least once
 	running  string
 	versions map[string]string    // versions of the files it mounts, as of its start or last signal; nil if it is not running
@@ -79,15 +80,26 @@ type outcome struct {
 	ran      time.Duration
 	liveness string // last failure of the liveness or startup probe, if that was the cause
 	cut      bool   // the machine went down
+	repeats  bool   // see runner.repeats
 }
 
 // workTime is how long a program has to run for exit code 0 to count as finished work.
 const workTime = 5 * time.Second
 
+// repeatTime takes the place of workTime for a container that repeats. A server that forks and exits is faster.
+const repeatTime = time.Second
+
 // worked reports whether the program has finished a piece of work, as workers do that exit between
 // two jobs. That is no crash, and the container restarts without backoff.
 func (o outcome) worked() bool {
-	return o.code == 0 && !o.oom && o.liveness == "" && o.ran >= workTime
+	return o.code == 0 && !o.oom && o.liveness == "" && (o.ran >= workTime || o.repeats && o.ran >= repeatTime)
+}
+
+// repeats reports whether restarts are part of the container's normal work. Its pod then stays ready between two
+// successful runs, because it would otherwise never be ready for long enough to become available.
+func (r *runner) repeats() bool {
+	t := r.w.pod.Spec.Pod
+	return t.MaxRestartDelay != 0 && cmp.Or(t.Restart, "always") == "always" && !r.init && !r.c.Sidecar && r.c.Readiness == nil && r.c.Startup == nil
 }
 
 // run keeps the container running until it has finished or ctx ends. For an init container it
@@ -98,6 +110,7 @@ func (r *runner) run(ctx context.Context) bool {
 		if !ok {
 			return false
 		}
+		o.repeats = r.repeats()
 		r.recordExit(ctx, o)
 		if !r.restarts(o) {
 			r.failed = o.code != 0
@@ -561,8 +574,9 @@ func (r *runner) recordExit(ctx context.Context, o outcome) {
 		if lines != nil {
 			r.status.LastLog = lines
 		}
+		r.resting = o.repeats && o.worked()
 		switch {
-		case r.init && !bad:
+		case r.init && !bad, r.resting:
 			delete(r.w.troubles, r.c.Name)
 		case loops:
 			r.w.troubles[r.c.Name] = trouble{object.ReasonCrashLoop, looping(r.c, r.quick, bad, message)}

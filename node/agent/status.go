@@ -48,7 +48,7 @@ func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 		s.Containers = append(s.Containers, c)
 		if !r.init {
 			running = running && r.started
-			ready = ready && c.Ready
+			ready = ready && (c.Ready || r.resting && len(w.troubles) == 0)
 			served = served && (c.Ready || !r.c.Sidecar)
 		}
 	}

@@ -110,6 +110,8 @@ func DescribePod(p *object.Pod) reconcile.Failure {
 		text = "waits for a node"
 	case p.Status.Phase == "":
 		text = "its node has not reported it yet"
+	case p.Status.Ready && MaxRestarts(p) > 0:
+		text = fmt.Sprintf("does not stay ready for long enough (restarted %d times)", MaxRestarts(p))
 	default:
 		text = string(p.Status.Phase) + ", not ready"
 	}
