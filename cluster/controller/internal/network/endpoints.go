@@ -77,6 +77,7 @@ type servingState struct {
 	node, address, template string
 	ready, leaving          bool
 	ending                  bool // its node stops it without a request of the masters
+	down                    bool // see isDown
 }
 
 // servingStateOf returns where a pod can be reached; the zero value if nowhere. Pods that are
@@ -86,7 +87,17 @@ func servingStateOf(p *object.Pod) servingState {
 		return servingState{}
 	}
 	ending := p.Status.Phase == object.PodStopping || p.Status.Reason == object.ReasonEvicted
-	return servingState{p.Created, p.Spec.Node, p.Status.Address, p.Spec.Template, p.Status.Ready && !p.Spec.Stop, p.Spec.Stop, ending}
+	return servingState{p.Created, p.Spec.Node, p.Status.Address, p.Spec.Template, p.Status.Ready && !p.Spec.Stop, p.Spec.Stop, ending, isDown(p)}
+}
+
+// isDown reports whether all containers of a pod have exited or cannot start. A pod that is starting normally is not
+// down, because its first process waits until the services with include_unready list it.
+func isDown(p *object.Pod) bool {
+	s := &p.Status
+	has := func(state string) bool {
+		return slices.ContainsFunc(s.Containers, func(c object.ContainerStatus) bool { return c.State == state })
+	}
+	return !has("running") && (s.Phase == object.PodRunning && has("exited") || s.Reason != "" && !s.Ready)
 }
 
 // Reconcile implements reconcile.Controller.
@@ -130,6 +141,8 @@ func (Endpoints) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (re
 		switch {
 		case at.leaving:
 			want.Spec.Leaving = append(want.Spec.Leaving, e)
+		case at.down && (at.ready || svc.ForwardsAllPorts()): // include_unready alone keeps such a pod
+			want.Spec.NotReady = append(want.Spec.NotReady, e)
 		case at.ready, svc.Spec.IncludeUnready && !at.ending:
 			e.Unready = !at.ready
 			want.Spec.Ready = append(want.Spec.Ready, e)

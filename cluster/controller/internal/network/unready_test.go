@@ -39,6 +39,34 @@ func TestIncludeUnreadyListsPodsUntilTheyStop(t *testing.T) {
 	}
 }
 
+func TestPodsWithoutARunningContainer(t *testing.T) {
+	for _, c := range []struct {
+		status   object.PodStatus
+		state    string
+		allPorts bool
+		listed   int
+	}{
+		{object.PodStatus{Phase: object.PodRunning}, "exited", true, 0},
+		{object.PodStatus{Phase: object.PodRunning}, "exited", false, 1},
+		{object.PodStatus{Phase: object.PodRunning, Ready: true}, "exited", false, 0},
+		{object.PodStatus{Phase: object.PodRunning, Reason: object.ReasonCrashLoop}, "running", true, 1},
+		{object.PodStatus{Phase: object.PodStarting}, "waiting", true, 1},
+		{object.PodStatus{Phase: object.PodStarting, Reason: object.ReasonImagePull}, "waiting", true, 0},
+	} {
+		svc := virtual("api", "cluster")
+		svc.Spec.IncludeUnready, svc.Spec.AllPorts = true, c.allPorts
+		p := &object.Pod{Meta: object.Meta{Kind: object.KindPod, Namespace: "default", Name: "api", Labels: svc.Spec.Selector}, Status: c.status}
+		p.Spec.Node, p.Status.Address, p.Status.Containers = "n1", "10.78.0.2", []object.ContainerStatus{{State: c.state}}
+		r, err := Endpoints{}.Reconcile(state.Load(1, []object.Object{svc, p}).Snapshot(), svc.Ref(), time.Unix(0, 0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := r.Changes.Changes[0].Object.Object.(*object.Endpoints).Spec; len(got.Ready) != c.listed || len(got.NotReady) != 1-c.listed {
+			t.Errorf("%+v: %+v", c, got)
+		}
+	}
+}
+
 func TestChosenNodePortsAvoidThePortsOfIngresses(t *testing.T) {
 	forwarding := func(port int) *object.Ingress {
 		return &object.Ingress{Meta: object.Meta{Kind: object.KindIngress, Namespace: "default", Name: "in"}, Spec: object.IngressSpec{Ports: []object.IngressPort{{Port: port, Protocol: "tcp"}}}}
