@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -97,9 +98,7 @@ func (c *NodeRemoveCmd) Run(s *cli.Session) error {
 			fmt.Fprintf(s.Stdout, "%s is restored from its backup of %s before its pod starts.\n", name, stamp(x.Time))
 		}
 	}
-	if len(d.waits) > 0 {
-		fmt.Fprintf(s.Stdout, "Starting on other nodes: %s.\n", strings.Join(d.waits, ", "))
-	}
+	d.printNextSteps(s.Stdout)
 	if slices.ContainsFunc(d.plan.Volumes, func(x plan.VolumeData) bool { return x.Unplaced != "" }) {
 		fmt.Fprintln(s.Stdout, "Some pods have no node yet, and wait. The plan above says why.")
 	}
@@ -122,8 +121,30 @@ type dependents struct {
 	data  []*object.PersistentVolume // on its disk
 	other []*object.PersistentVolume // also on its disk, but not missed
 
+	users map[object.Ref][]string // the pods in waits, by the volumes that they mount
+
 	refilled []*object.PersistentVolume // no longer in data, because their backups take its place
 	plan     plan.Data                  // of those
+}
+
+// printNextSteps says which pods start after the removal. A set creates the lost volumes of its members again, but
+// only an apply creates a volume that has its own block.
+func (d *dependents) printNextSteps(w io.Writer) {
+	blocked := map[string]bool{}
+	for _, x := range d.data {
+		if !x.Spec.Of.IsZero() {
+			continue
+		}
+		for _, pod := range d.users[x.Ref()] {
+			blocked[pod] = true
+		}
+		if x.Stack != "" {
+			fmt.Fprintf(w, "Pods that mount %s/%s cannot start without it. To create it again, empty, run berth apply for the stack %s.\n", x.Namespace, x.Ref().Address(), x.Stack)
+		}
+	}
+	if starting := slices.DeleteFunc(slices.Clone(d.waits), func(pod string) bool { return blocked[pod] }); len(starting) > 0 {
+		fmt.Fprintf(w, "Starting on other nodes: %s.\n", strings.Join(starting, ", "))
+	}
 }
 
 // planRestore moves the volumes that have another source from data to refilled.
@@ -191,7 +212,7 @@ func (d *dependents) described() []string {
 
 // dependentsOf returns what depends on a node. Older masters have no volumes.
 func dependentsOf(s *cli.Session, cl *client.Client, node string) (dependents, error) {
-	var d dependents
+	d := dependents{users: map[object.Ref][]string{}}
 	volumes, err := lookup.ListVolumes(s, cl, "")
 	if err != nil {
 		return d, err
@@ -203,6 +224,10 @@ func dependentsOf(s *cli.Session, cl *client.Client, node string) (dependents, e
 	for _, p := range pods {
 		if p.Occupies() {
 			d.waits = append(d.waits, p.Namespace+"/"+p.Name)
+			for _, v := range p.Spec.Volumes {
+				ref := v.Ref(p.Namespace)
+				d.users[ref] = append(d.users[ref], p.Namespace+"/"+p.Name)
+			}
 		}
 	}
 	for _, x := range volumes {
