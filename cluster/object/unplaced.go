@@ -21,7 +21,7 @@ func (u Unplaced) Advice() string {
 	case has(UnplacedApart):
 		return "Mount these volumes in separate workloads, copy the data to new volumes that are declared together or are on network storage"
 	case has(UnplacedNoRoom):
-		return "Make the new volumes smaller, destroy volumes that are no longer needed, add disk space or nodes"
+		return "Make the new volumes smaller, free the space of destroyed volumes with berth volume purge, add disk space or nodes"
 	case has(UnplacedTogether):
 		return "Make room on a node that suits all users of these volumes, mount them in separate workloads"
 	case has(UnplacedDevices):
