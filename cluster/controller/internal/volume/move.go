@@ -324,7 +324,7 @@ func (m *mover) awaitStart() {
 	case failure != "":
 		m.beginReturn(failure)
 	default:
-		m.move.Message = ""
+		m.move.Message = m.awaitedStart()
 		m.write(nil)
 	}
 }

@@ -71,6 +71,16 @@ func (m *mover) awaitedPause() string {
 	return AwaitedStop(m.State, m.volumes, m.pods)
 }
 
+// awaitedStart names a pod whose restarts keep the move from ending, or returns "".
+func (m *mover) awaitedStart() string {
+	for _, p := range m.pods {
+		if !p.IsRun() && health.MaxRestarts(p) > 0 {
+			return fmt.Sprintf("waits up to %s until pod %s stops restarting. See: berth logs -n %s %[2]s", object.Duration(startPatience), p.Name, p.Namespace)
+		}
+	}
+	return ""
+}
+
 // IsMoving reports whether a volume of a pod has a move that has not ended.
 func IsMoving(v *state.Snapshot, p *object.Pod) bool {
 	return slices.ContainsFunc(p.Spec.Volumes, func(mount object.PodVolume) bool {
