@@ -13,6 +13,7 @@ type planIndexes struct {
 	byStack     sharedTree[stackEntry]
 	unsteady    sharedTree[key] // see Unsteady
 	steady      int             // see SteadyCount
+	phases      phaseCounts
 	byNamespace sharedTree[namespaceUsage]
 	byTrait     sharedTree[link] // see traits.go
 	bindings    bindingLog
@@ -129,6 +130,7 @@ func (x *planIndexes) updatePod(r object.Ref, old, now *object.Pod) {
 	if is := isUnsteady(now); is != isUnsteady(old) {
 		x.unsteady.put(keyAt(r), is)
 	}
+	x.phases = x.phases.after(old, now)
 	if isSteady(old) {
 		x.steady--
 	}

@@ -113,6 +113,16 @@ func checkPlanIndexes(t *rapid.T, v *Snapshot) {
 	})
 	same("with data", sortedRefs(v.VolumesWithData("x")), object.KindVolume, func(o object.Object) bool { return o.(*object.PersistentVolume).Spec.Source.ID == "x" })
 	same("events", sortedRefs(v.EventsAbout(nodeRef("n1"))), object.KindEvent, func(o object.Object) bool { return o.(*object.Event).Spec.About.Name == "n1" })
+	phases := v.PodsByPhase()
+	for p := range All[*object.Pod](v, object.KindPod) {
+		phase := string(phaseOf(p))
+		if phases[phase]--; phases[phase] == 0 {
+			delete(phases, phase)
+		}
+	}
+	if len(phases) > 0 {
+		t.Fatalf("at %d: the counts of phases differ from the table by %v", v.Index(), phases)
+	}
 	var admitted Usage
 	var tenancy Tenancy
 	live := 0
