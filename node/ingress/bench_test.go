@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
@@ -27,6 +28,9 @@ import (
 const (
 	roleVariable = "BERTH_INGRESS_BENCH"
 	podVariable  = "BERTH_INGRESS_POD"
+	// With these, both proxies serve TLS.
+	certificateVariable = "BERTH_INGRESS_CERTIFICATE"
+	keyVariable         = "BERTH_INGRESS_KEY"
 )
 
 func TestMain(m *testing.M) {
@@ -65,13 +69,19 @@ func benchIngress(pod string) {
 	}
 	defer os.RemoveAll(dir)
 	access := LogFile(filepath.Join(dir, "access.log"), 100, 1)
-	s, err := Open(Config{HTTP: []string{"127.0.0.1:0"}, Access: access, PaceGC: true})
+	secrets := &fakeSecrets{all: map[string]object.IngressSecrets{}}
+	s, err := Open(Config{HTTP: []string{"127.0.0.1:0"}, HTTPS: []string{"127.0.0.1:0"}, Secrets: secrets, Access: access, PaceGC: true})
 	if err != nil {
 		panic(err)
 	}
-	w := &world{s: s, services: map[string]*object.Service{}, endpoints: map[string]*object.Endpoints{}, ingresses: map[string]*object.Ingress{}}
+	w := &world{s: s, secrets: secrets, services: map[string]*object.Service{}, endpoints: map[string]*object.Endpoints{}, ingresses: map[string]*object.Ingress{}}
 	w.service("web", map[string]string{"web-1-0": pod})
 	w.ingress("shop", simple("shop.example", to("/", "web"), to("/api", "web")))
+	address := w.plain()
+	if key := os.Getenv(keyVariable); key != "" {
+		w.ingresses["shop"].Spec.TLS, address = &object.IngressTLS{Secret: "tls"}, w.secure()
+		w.reads("shop", "tls", map[string]string{object.TLSCertificate: os.Getenv(certificateVariable), object.TLSKey: key})
+	}
 	if err := s.Apply(context.Background(), w.view()); err != nil {
 		panic(err)
 	}
@@ -80,7 +90,7 @@ func benchIngress(pod string) {
 		os.RemoveAll(dir)
 		os.Exit(0)
 	}()
-	fmt.Println(w.plain())
+	fmt.Println(address)
 	select {}
 }
 
@@ -157,8 +167,16 @@ func nginx(b *testing.B, pod string) string {
 	}
 	address := l.Addr().String()
 	l.Close()
+	listen := address
+	if key := os.Getenv(keyVariable); key != "" {
+		pair := filepath.Join(dir, "tls.pem")
+		if err := os.WriteFile(pair, []byte(os.Getenv(certificateVariable)+key), 0o600); err != nil {
+			b.Fatal(err)
+		}
+		listen += fmt.Sprintf(" ssl; ssl_protocols TLSv1.3; ssl_certificate %s; ssl_certificate_key %[1]s", pair)
+	}
 	conf := filepath.Join(dir, "nginx.conf")
-	if err := os.WriteFile(conf, fmt.Appendf(nil, nginxConf, dir, address, pod), 0o600); err != nil {
+	if err := os.WriteFile(conf, fmt.Appendf(nil, nginxConf, dir, listen, pod), 0o600); err != nil {
 		b.Fatal(err)
 	}
 	cmd := exec.Command(path, "-p", dir, "-c", conf)
@@ -183,7 +201,7 @@ const benchConnections = 64
 
 // load sends n requests over keep-alive connections, each connection the next as
 // soon as it has its answer, and gathers how long each took.
-func load(b *testing.B, address string, n int) (all time.Duration, took []time.Duration) {
+func load(b *testing.B, secure *tls.Config, address string, n int) (all time.Duration, took []time.Duration) {
 	b.Helper()
 	request := []byte("GET /api/items?page=3 HTTP/1.1\r\nHost: shop.example\r\nUser-Agent: bench\r\nAccept: */*\r\nAccept-Language: en\r\nCookie: session=0123456789abcdef\r\n\r\n")
 	var left atomic.Int64
@@ -198,6 +216,9 @@ func load(b *testing.B, address string, n int) (all time.Duration, took []time.D
 			if err != nil {
 				failed.Store(err)
 				return
+			}
+			if secure != nil {
+				c = tls.Client(c, secure)
 			}
 			defer c.Close()
 			r := bufio.NewReader(c)
@@ -258,15 +279,26 @@ func p99(took []time.Duration) time.Duration {
 // BenchmarkKeepAlive measures requests over keep-alive connections through the
 // ingress and, where it is installed, through Debian's nginx, in turns, so that
 // what else the machine does hits both. Proxy, pod and load share its processors.
-func BenchmarkKeepAlive(b *testing.B) {
+func BenchmarkKeepAlive(b *testing.B) { benchmarkKeepAlive(b, nil) }
+
+// BenchmarkKeepAliveTLS is the same with TLS 1.3 between the clients and the proxies.
+func BenchmarkKeepAliveTLS(b *testing.B) {
+	a := newAuthority(b)
+	pair := a.issue(b, "shop.example")
+	b.Setenv(certificateVariable, pair[object.TLSCertificate])
+	b.Setenv(keyVariable, pair[object.TLSKey])
+	benchmarkKeepAlive(b, &tls.Config{RootCAs: a.pool, ServerName: "shop.example"})
+}
+
+func benchmarkKeepAlive(b *testing.B, secure *tls.Config) {
 	pod := child(b, "pod", "")
 	ours := child(b, "ingress", pod)
 	theirs := nginx(b, pod)
 	const turns = 6
 	n := max(b.N/turns, benchConnections)
-	load(b, ours, n/2) // warm
+	load(b, secure, ours, n/2) // warm
 	if theirs != "" {
-		load(b, theirs, n/2)
+		load(b, secure, theirs, n/2)
 	}
 	b.ResetTimer()
 	type sum struct {
@@ -275,10 +307,10 @@ func BenchmarkKeepAlive(b *testing.B) {
 	}
 	var berth, other sum
 	for range turns {
-		all, took := load(b, ours, n)
+		all, took := load(b, secure, ours, n)
 		berth.all, berth.took = berth.all+all, append(berth.took, took...)
 		if theirs != "" {
-			all, took := load(b, theirs, n)
+			all, took := load(b, secure, theirs, n)
 			other.all, other.took = other.all+all, append(other.took, took...)
 		}
 	}

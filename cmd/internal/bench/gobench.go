@@ -64,6 +64,8 @@ var goals = []goal{
 	{pkg: "node/ingress", bench: "KeepAlive", metric: "req/s", unit: "/s", scale: 1, name: "ingress: requests over keep-alive connections", time: "120000x"},
 	{pkg: "node/ingress", bench: "KeepAlive", metric: "x-nginx", unit: "x", scale: 1, name: "ingress: requests against nginx", bound: 0.6, higher: true, time: "120000x", peer: "nginx"},
 	{pkg: "node/ingress", bench: "KeepAlive", metric: "p99-x-nginx", unit: "x", scale: 1, name: "ingress: 99th percentile against nginx", bound: 2, time: "120000x", peer: "nginx"},
+	{pkg: "node/ingress", bench: "KeepAliveTLS", metric: "req/s", unit: "/s", scale: 1, name: "ingress: requests with TLS", time: "120000x"},
+	{pkg: "node/ingress", bench: "KeepAliveTLS", metric: "x-nginx", unit: "x", scale: 1, name: "ingress: requests with TLS against nginx", bound: 0.8, higher: true, time: "120000x", peer: "nginx"},
 	{pkg: "node/ingress", bench: "Apply", metric: "ns/op", unit: "ms", scale: nsToMs, name: "ingress: one service of 5,000 changes", bound: 50},
 	{pkg: "node/runtime", bench: "Pods/workers=1", metric: "ns/op", unit: "ms", scale: nsToMs, name: "runtime: one container started", bound: 250},
 	{pkg: "node/runtime", bench: "Pods/workers=4", metric: "pods/s", unit: "pods/s", scale: 1, name: "runtime: pods started, four at a time", bound: 15, higher: true},
