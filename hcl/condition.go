@@ -49,7 +49,7 @@ func (r *run) readCondition(k *syntax.Block, c *condition, address string) {
 	c.blk = k
 	c.node.address, c.node.src, c.node.at, c.node.body = address, src, k.Head, &k.Body
 	if len(k.Labels) > 0 {
-		r.wrong(src, k.Head, "Superfluous name", "A %s block has no name: write %s { … }.", k.Kind, k.Kind)
+		r.wrong(src, k.Head, "Superfluous name", "A %s block takes no name: write %s { … }.", k.Kind, k.Kind)
 	}
 	known := []string{"condition", "error_message"}
 	for i := range k.Body.Attrs {
@@ -59,15 +59,15 @@ func (r *run) readCondition(k *syntax.Block, c *condition, address string) {
 		case "error_message":
 			c.message = a
 		default:
-			r.wrong(src, a.NameAt, "Unknown attribute", "No attribute %q belongs into a block %s.%s", a.Name, k.Kind, diag.Hint(a.Name, known, "There are condition and error_message."))
+			r.wrong(src, a.NameAt, "Unknown attribute", "The attribute %q is not allowed in a %s block.%s", a.Name, k.Kind, diag.Hint(a.Name, known, "There are condition and error_message."))
 		}
 	}
 	for i := range k.Body.Blocks {
-		r.wrong(src, k.Body.Blocks[i].Head, "Unknown block", "A %s block has lines condition = … and error_message = … only.", k.Kind)
+		r.wrong(src, k.Body.Blocks[i].Head, "Unknown block", "A %s block accepts only condition and error_message.", k.Kind)
 	}
 	for _, name := range known {
 		if k.Body.Lacks(name, known) {
-			r.wrong(src, k.Head, "Missing attribute", "The attribute %q is needed here.", name)
+			r.wrong(src, k.Head, "Missing attribute", "The attribute %q is required here.", name)
 		}
 	}
 	r.conditions = append(r.conditions, c)
@@ -206,18 +206,18 @@ func (c *condition) evaluate(ctx *hcl.EvalContext, address string) hcl.Diagnosti
 	}
 	v, marks := v.Unmark()
 	if s := mark.Selves(marks); len(s) > 0 {
-		d := say("Condition on self", fmt.Sprintf("%s is known to the pod only, so no condition can look at it.", s[0].Reference()))
+		d := say("Condition on self", fmt.Sprintf("%s is known only inside the pod, so a condition cannot use it.", s[0].Reference()))
 		d[0].Severity = hcl.DiagError
 		return d
 	}
 	if s := mark.Secrets(marks); len(s) > 0 {
-		d := say("Condition on a secret", fmt.Sprintf("The value of %s is known to nodes only, so no condition can look at it. Check the variable that the value comes from.", s[0]))
+		d := say("Condition on a secret", fmt.Sprintf("The value of %s is known only on nodes, so a condition cannot use it. Check the variable that the value comes from.", s[0]))
 		d[0].Severity = hcl.DiagError
 		return d
 	}
 	ok, err := convert.Convert(v, cty.Bool)
 	if err != nil || ok.IsNull() {
-		d := say("Wrong condition", fmt.Sprintf("A condition is true or false, not %s.", diag.Describe(v)))
+		d := say("Invalid condition", fmt.Sprintf("A condition must be true or false, not %s.", diag.Describe(v)))
 		d[0].Severity = hcl.DiagError
 		return d
 	}
@@ -232,7 +232,7 @@ func (c *condition) evaluate(ctx *hcl.EvalContext, address string) hcl.Diagnosti
 	if !msg.ContainsMarked() {
 		text, err := convert.Convert(msg, cty.String)
 		if err != nil || text.IsNull() {
-			d := diag.At(c.src.Range(c.message.ExprAt), "Wrong error_message", "An error_message is a string, not %s.", diag.Describe(msg))
+			d := diag.At(c.src.Range(c.message.ExprAt), "Invalid error_message", "An error_message must be a string, not %s.", diag.Describe(msg))
 			return hcl.Diagnostics{d}
 		}
 		if text.IsKnown() {

@@ -71,7 +71,7 @@ func (r *run) readData(k *syntax.Block) {
 	}
 	name := k.Labels[1]
 	if !hclsyntax.ValidIdentifier(name) {
-		r.wrong(src, k.LabelsAt[1], "Wrong name", "The name of a data block begins with a letter and has letters, digits, underscores and hyphens. The object's own name can be another: name = \"…\".")
+		r.wrong(src, k.LabelsAt[1], "Invalid name", "The name of a data block must begin with a letter and contain only letters, digits, underscores and hyphens. The object's own name can be another: name = \"…\".")
 		return
 	}
 	if before := r.data[info.Kind][name]; before != nil {
@@ -84,7 +84,7 @@ func (r *run) readData(k *syntax.Block) {
 		if a := &k.Body.Attrs[i]; !slices.Contains(datumAttributes, a.Name) {
 			r.wrong(src, a.NameAt, "Unknown attribute", "A data block has no attribute %q.%s", a.Name, diag.Hint(a.Name, datumAttributes, "There are: "+strings.Join(datumAttributes, ", ")+"."))
 		} else if a.Name == "namespace" && !info.Namespaced {
-			r.wrong(src, a.NameAt, "No namespace here", "A %s belongs to no namespace; take the attribute out.", info.Kind)
+			r.wrong(src, a.NameAt, "No namespace here", "A %s belongs to no namespace; remove the attribute.", info.Kind)
 		}
 	}
 	for i := range k.Body.Blocks {
@@ -94,7 +94,7 @@ func (r *run) readData(k *syntax.Block) {
 			continue
 		}
 		for j := range b.Body.Attrs {
-			r.wrong(src, b.Body.Attrs[j].NameAt, "Unknown attribute", "What is read has no lifecycle of its own: the block may have precondition and postcondition only.")
+			r.wrong(src, b.Body.Attrs[j].NameAt, "Unknown attribute", "The lifecycle of a data block accepts only precondition and postcondition.")
 		}
 		for j := range b.Body.Blocks {
 			if x := &b.Body.Blocks[j]; !isCondition(x.Kind) {
@@ -156,7 +156,7 @@ func (r *run) evaluateData(d *datum) {
 				work.Report(diags, nil)
 				sure = false
 			case err != nil || text.IsNull():
-				work.Fail(d.src, a.ExprAt, nil, "Wrong "+part.name, "%s is a string, not %s.", part.name, diag.Describe(v))
+				work.Fail(d.src, a.ExprAt, nil, "Invalid "+part.name, "%s must be a string, not %s.", part.name, diag.Describe(v))
 				sure = false
 			case !text.IsKnown():
 				sure = false
@@ -170,7 +170,7 @@ func (r *run) evaluateData(d *datum) {
 			continue
 		}
 		if d.values[i] = cty.DynamicVal; ref.Name == "" {
-			work.Fail(d.src, d.at, nil, "Wrong name", "The name of an object is not empty.")
+			work.Fail(d.src, d.at, nil, "Invalid name", "The name of an object must not be empty.")
 			continue
 		}
 		if ref == (object.Ref{Kind: object.KindStack, Name: r.stack}) {
@@ -278,7 +278,7 @@ func (r *run) resolveData(n *node, t hcl.Traversal) *hcl.Diagnostic {
 	at := t.SourceRange()
 	kind, kindAt, named := syntax.Step(t, 1)
 	if !named {
-		return diag.At(at, "Incomplete reference", "Name what is read: data.KIND.NAME.")
+		return diag.At(at, "Incomplete reference", "Name the data source: data.KIND.NAME.")
 	}
 	byName := r.data[object.Kind(kind)]
 	if byName == nil {
@@ -291,7 +291,7 @@ func (r *run) resolveData(n *node, t hcl.Traversal) *hcl.Diagnostic {
 	}
 	name, nameAt, named := syntax.Step(t, 2)
 	if !named {
-		return diag.At(at, "Incomplete reference", "Name what is read: data.%s.NAME.", kind)
+		return diag.At(at, "Incomplete reference", "Name the data source: data.%s.NAME.", kind)
 	}
 	d := byName[name]
 	if d == nil {
@@ -316,7 +316,7 @@ func (r *run) resolveData(n *node, t hcl.Traversal) *hcl.Diagnostic {
 					if d.each != nil {
 						key = `"key"`
 					}
-					return diag.At(attrAt, "Which one?", "%s is several: say which one, %s[%s].%s.", d.local(), d.local(), key, a)
+					return diag.At(attrAt, "Which one?", "%s has several instances. Choose one: %s[%s].%s.", d.local(), d.local(), key, a)
 				}
 				return nil
 			}

@@ -136,7 +136,7 @@ func TestHeredocs(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte("output \"o\" {\n  value = <<EOT \nWelcome!\nIt's 5 o'clock.\nEOT\n}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, diags := Load(dir, Options{}); len(diags) != 1 || diags[0].Summary != "Blank behind a heredoc's marker" || diags[0].Range.Start.Line != 2 {
+	if _, diags := Load(dir, Options{}); len(diags) != 1 || diags[0].Summary != "Space after a heredoc marker" || diags[0].Range.Start.Line != 2 {
 		t.Errorf("%+v", diags)
 	}
 }

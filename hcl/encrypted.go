@@ -31,7 +31,7 @@ func (r *run) takeCiphertexts(d *declaration, in *instance, work *decode.Decoder
 	}
 	refuse := func(key, text string, err error) {
 		path := sensitivePath(secret, key)
-		mistake := diag.At(d.src.Range(d.blk.Locate(path)), "Wrong encrypted value", "The value of %q%s %v.", key, r.originOf(text), err)
+		mistake := diag.At(d.src.Range(d.blk.Locate(path)), "Invalid encrypted value", "The value of %q%s %v.", key, r.originOf(text), err)
 		mistake.Extra = diag.About{Address: in.address, Path: path}
 		work.Diags = append(work.Diags, mistake)
 	}

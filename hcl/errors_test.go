@@ -34,7 +34,7 @@ sevice "web" {
 `, `3:3 Unknown attribute; "replicsa"; Did you mean "replicas"?
 6:7 Unknown attribute; "imagee"; Did you mean "image"?
 8:18 Missing unit; 512 has no unit; "512Mi"
-9:18 Wrong value; "lots" is not an amount of cpu; "250m"
+9:18 Invalid value; "lots" is not an amount of cpu; "250m"
 14:1 Unknown block; Did you mean "service"?`},
 		{"names that are nearly right", `
 deployment "ferry" {
@@ -81,15 +81,15 @@ check "depth" {
         tcp {
           port = 0
         }
-      }`), `6:17 Wrong type; map of strings; not a list
-7:17 Wrong type; A list; not a string
-8:20 Wrong type; True or false; not a string
-10:19 Wrong number; whole number; 1.5
+      }`), `6:17 Invalid type; map of strings; not a list
+7:17 Invalid type; A list; not a string
+8:20 Invalid type; True or false; not a string
+10:19 Invalid number; whole number; 1.5
 11:19 Missing unit; 5 has no unit; "5s"
-13:18 Wrong value; not a port`},
+13:18 Invalid value; not a port`},
 		{"a mode as a number", containerWith("mount \"v\" { path = \"/v\" }\n}\nvolume \"v\" {\n  secret = \"s\"\n  mode = 0640"), `9:10 Number instead of a string; four octal digits in quotes`},
-		{"binary data", "config_map \"c\" {\n  data = { a = \"\" }\n  binary_data = { a = \"AAAA\", b = \"a string\" }\n}\n", `3:17 Key given twice; "a" is in data as well
-3:17 Wrong value; filebase64`},
+		{"binary data", "config_map \"c\" {\n  data = { a = \"\" }\n  binary_data = { a = \"AAAA\", b = \"a string\" }\n}\n", `3:17 Invalid value; filebase64
+3:17 Key given twice; "a" is in data as well`},
 		{"binary values where texts are needed", "secret \"s\" { binary_data = { k = \"AAAA\" } }\n" + containerWith("env = { A = secret.s.binary_data.k }"),
 			`6:7 Binary value where a string is needed; ${secret.s.binary_data.k} is bytes; Mount the secret`},
 		{"enum", "deployment \"web\" {\n  update {\n    strategy = \"roling\"\n  }\n  pod {\n    container \"web\" {\n      image = \"a\"\n    }\n  }\n}\n",
@@ -103,7 +103,7 @@ check "depth" {
 12:7 Superfluous name; resources`},
 		{"names", "config_map \"a\" {\n}\nconfig_map \"a\" {\n}\nconfig_map \"Bad_Name\" {\n}\nlocals {\n  x = 1\n}\nlocals {\n  x = 2\n}\nvariable \"v\" {\n  default = 1\n}\nvariable \"v\" {\n  default = 1\n}\noutput \"o\" {\n  value = 1\n}\noutput \"o\" {\n  value = 1\n}\n",
 			`3:1 Duplicate name; config_map "a"; main.hcl:1
-5:1 Wrong name; "Bad_Name"; lower-case
+5:1 Invalid name; "Bad_Name"; lower-case
 11:3 Duplicate name; local.x; main.hcl:8
 16:1 Duplicate name; variable "v"; main.hcl:13
 22:1 Duplicate name; output "o"; main.hcl:19`},
@@ -153,7 +153,7 @@ config_map "b" {
 locals {
   c = config_map.a.name
 }
-`, `9:7 Cycle; circle`},
+`, `9:7 Cycle; in a cycle`},
 		{"reference to itself", "config_map \"a\" {\n  data = { x = config_map.a.name }\n}\n", `2:16 Cycle; config_map.a refers to config_map.a at`},
 		{"function", "locals {\n  x = uper(\"a\")\n}\n", `2:7 Call to unknown function; "uper"; "upper"`},
 		{"function beside a bad reference", "locals {\n  a = uper(var.nope)\n}\nconfig_map \"c\" {\n  data = { x = var.nope, y = uper(\"a\"), z = lower(\"b\") }\n}\n", `2:7 Call to unknown function; Did you mean "upper"?
@@ -163,11 +163,11 @@ locals {
 		{"function in an object", "variable \"v\" {\n  default = \"x\"\n}\nconfig_map \"a\" {\n  count = 1\n  data  = { x = uper(var.v), y = count.index }\n}\n", `6:17 Call to unknown function; "uper"; Did you mean "upper"?`},
 		{"which of many", "config_map \"a\" {\n  for_each = toset([\"x\"])\n}\noutput \"o\" {\n  value = config_map.a.name\n}\n", `5:24 Which one?; config_map.a["key"].name`},
 		{"for_each", "config_map \"a\" {\n  for_each = [\"x\"]\n}\nconfig_map \"b\" {\n  for_each = 3\n}\nconfig_map \"c\" {\n  count = -1\n}\nconfig_map \"d\" {\n  count = 1\n  for_each = {}\n}\nconfig_map \"e\" {\n  enabled = \"perhaps\"\n}\n",
-			`2:14 Wrong for_each; toset
-5:14 Wrong for_each; not a number
-8:11 Wrong count
+			`2:14 Invalid for_each; toset
+5:14 Invalid for_each; not a number
+8:11 Invalid count
 11:3 Both count and for_each
-15:13 Wrong enabled; true or false`},
+15:13 Invalid enabled; true or false`},
 		{"sensitive in the open", `
 variable "p" {
   sensitive = true
@@ -182,7 +182,7 @@ config_map "b" {
 output "p" {
   value = "pass ${var.p}"
 }
-`, `7:10 Sensitive value in the open; secret
+`, `7:10 Sensitive value would be exposed; secret
 10:11 Sensitive count
 13:11 Sensitive value in an output; sensitive = true`},
 		{"computing with a secret", `
@@ -211,9 +211,9 @@ output "o" {
   value = secret.db.data.password
 }
 `, `6:10 Copy of a secret
-9:10 Secret where none can be
+9:10 Secret is not allowed here
 17:19 upper(); is not known here
-20:18 Secret where none can be
+20:18 Secret is not allowed here
 28:13 Computation with a secret
 32:11 Secret in an output`},
 		{"secret of another namespace", "secret \"db\" {\n  namespace = \"a\"\n  data = { p = \"x\" }\n}\n" + containerWith("      env = { P = secret.db.data.p }"), `9:13 Secret of another namespace`},
@@ -236,18 +236,18 @@ output "o" {
         }
       }`), `6:15 Unknown block; "prot"; Did you mean "port"?
 11:7 Missing attribute; for_each
-16:20 Wrong for_each; not a number`},
+16:20 Invalid for_each; not a number`},
 		{"lifecycle", "config_map \"a\" {\n  lifecycle {\n    prevent_destory = true\n    ignore_changes  = [dta, \"x\"]\n    precondition {\n      condition = true\n    }\n  }\n}\n",
 			`3:5 Unknown attribute; Did you mean "prevent_destroy"?
 4:24 Unknown attribute; "dta"; Did you mean "data"?
-4:29 Wrong ignore_changes; without quotes
+4:29 Invalid ignore_changes; without quotes
 5:5 Missing attribute; error_message`},
 		{"a volume's only source", "deployment \"web\" {\n  pod {\n    container \"web\" {\n      image = \"i\"\n      mount \"data\" { path = \"/d\" }\n    }\n    volume \"data\" { volume = volume.dumps.name }\n  }\n}\n",
 			`7:37 No such object; "dumps"`},
 		{"depends_on", "config_map \"a\" {\n  depends_on = [config_map.b, \"config_map.a\", var.x]\n}\nvariable \"x\" {\n  default = 1\n}\n",
 			`2:28 No such object; "b"
-2:31 Wrong depends_on
-2:47 Wrong depends_on; not an object`},
+2:31 Invalid depends_on
+2:47 Invalid depends_on; not an object`},
 		{"later and foreign blocks", "module \"a\" {\n}\ndata \"a\" \"b\" {\n}\ncheck \"a\" {\n}\nimport {\n}\nmoved {\n}\nremoved {\n}\nresource \"deployment\" \"web\" {\n}\nterraform {\n}\nendpoints \"x\" {\n}\nx = 1\n",
 			`1:1 Missing attribute; source
 3:6 No such kind; "a"
@@ -258,17 +258,17 @@ output "o" {
 11:1 Missing attribute; "from"
 13:10 No such type; deployment "NAME"
 15:1 Unknown block; berth block
-17:1 Kind that is not declared; made by berth
+17:1 Kind cannot be declared; created by Berth
 19:1 Attribute outside a block`},
 		{"variables", "variable \"a\" {\n  type = sting\n}\nvariable \"b\" {\n  type = number\n  default = \"x\"\n  defualt = 1\n}\nvariable \"c\" {\n  type = number\n}\nvariable \"d\" {\n  default = 1\n  validation {\n    condition = var.d > 3\n    error_message = \"d is ${var.d}, too small.\"\n  }\n}\n",
 			`2:10 Unknown type; "string"
-6:13 Wrong default; "b"; number
+6:13 Invalid default; "b"; number
 7:3 Unknown attribute; Did you mean "default"?
 9:1 No value for a variable
 12:1 Invalid value; d is 1, too small.; main.hcl:14`},
 		{"berth block", "berth {\n  required_version = \">= 9\"\n  stack = \"A B\"\n  bckend = 1\n}\nberth {\n}\n",
-			`2:22 Wrong version; 0.1.0
-3:11 Wrong name
+			`2:22 Unsupported Berth version; 0.1.0
+3:11 Invalid name
 4:3 Unknown attribute
 6:1 Duplicate name`},
 		{"meaning", `
@@ -307,12 +307,12 @@ deployment "web" {
     }
   }
 }
-`, `4:19 Update that cannot move
-10:7 Not one way to probe
+`, `4:19 Update cannot make progress
+10:7 Probe needs exactly one method
 12:18 No such port; Did you mean "http"?
-15:18 Wrong value; not a port
-19:16 Wrong port; 80000
-22:18 More than the limit; 2Gi; 1Gi
+15:18 Invalid value; not a port
+19:16 Invalid port; 80000
+22:18 Request exceeds the limit; 2Gi; 1Gi
 27:7 No such volume; Did you mean "config"?
 28:16 Relative path
 31:5 Not one source; this has 2

@@ -54,7 +54,7 @@ func (r *run) carryData(x *refactoring) bool {
 	src := x.blk.Body.Src
 	m := plan.Import{Ref: object.Ref{Kind: object.KindVolume, Name: x.to.byAddress()}, Empty: x.empty, Range: rangeAt(src.Range(x.blk.Head))}
 	if x.empty && (x.id != nil || x.to.info.Kind != object.KindVolume) {
-		r.wrong(src, x.blk.Head, "Wrong import", "empty = true is for a volume that starts without data, and needs no id.")
+		r.wrong(src, x.blk.Head, "Invalid import", "empty = true is for a volume that starts without data, and needs no id.")
 		return true
 	}
 	if x.to.info.Kind != object.KindVolume {
@@ -116,7 +116,7 @@ func (r *run) adoptData(x *refactoring) bool {
 	node, dir, place := strings.Cut(id, ":")
 	switch src := x.blk.Body.Src; {
 	case place && (node == "" || !unixpath.IsAbs(dir) || unixpath.Clean(dir) == "/"):
-		r.wrong(src, x.id.ExprAt, "Wrong directory", "%q names no directory of a node. Write the node and the whole path, which is not the root directory: id = \"n1:/srv/db\".", id)
+		r.wrong(src, x.id.ExprAt, "Invalid directory", "%q names no directory of a node. Write the node and the whole path, which is not the root directory: id = \"n1:/srv/db\".", id)
 		return true
 	case place:
 		volume.Spec.Node, volume.Spec.Source.Path = node, unixpath.Clean(dir)
@@ -127,7 +127,7 @@ func (r *run) adoptData(x *refactoring) bool {
 		return true
 	}
 	if i := slices.IndexFunc(r.imports, func(m plan.Import) bool { return m.Ref == volume.Ref() }); i >= 0 {
-		r.diags = append(r.diags, diag.At(x.to.at, "Imported twice", "%s has an import block already, at %s:%d. Take one of them out.", x.to.text, r.imports[i].Range.File, r.imports[i].Range.Start.Line))
+		r.diags = append(r.diags, diag.At(x.to.at, "Imported twice", "%s has an import block already, at %s:%d. Remove one of them.", x.to.text, r.imports[i].Range.File, r.imports[i].Range.Start.Line))
 		return true
 	}
 	r.imports = append(r.imports, plan.Import{Ref: volume.Ref(), Volume: volume, Range: rangeAt(x.blk.Body.Src.Range(x.blk.Head))})

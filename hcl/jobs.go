@@ -44,7 +44,7 @@ func (r *run) warnOfJobs(all []*declaration) {
 			for _, c := range t.Containers {
 				for _, j := range byImage[c.Image] {
 					if c.Image != "" && !follows(after, in.object.Ref(), j.ref) && !follows(after, j.ref, in.object.Ref()) {
-						r.warn(d, "Workload does not wait for a job", "%s runs the image of %s and starts beside it. If it has to wait: depends_on = [%s].", d.address, j.of.address, j.of.local())
+						r.warn(d, "Workload does not wait for a job", "%s runs the image of %s and starts at the same time. To start it after the job, add depends_on = [%s].", d.address, j.of.address, j.of.local())
 					}
 				}
 			}

@@ -40,12 +40,12 @@ func TestMistakesInJobs(t *testing.T) {
   }` + pod, `2 daemon_set
 3 schedule = "0 3 * * *"; time_zone
 6 A group is a pod here`},
-		{"not in the pod", "job \"a\" {\n  image = \"x\"\n  restart = \"never\"\n  container \"c\" {\n  }" + pod, `2 It belongs into pod { container "NAME" { … } }
+		{"not in the pod", "job \"a\" {\n  image = \"x\"\n  restart = \"never\"\n  container \"c\" {\n  }" + pod, `2 It belongs in pod { container "NAME" { … } }
 3 retries
-4 It belongs into pod { … }`},
+4 It belongs in pod { … }`},
 		{"a schedule and its time zone", "job \"a\" {\n  schedule  = \"0 15 4 * * 1\"\n  time_zone = \"Europe/Bärlin\"\n  missed    = \"10s\"" + pod, `2 has six fields; Did you mean "15 4 * * 1"?
 3 There is no time zone "Europe/Bärlin"; Did you mean "Europe/Berlin"?
-4 missed is 10s; it is 1m at least`},
+4 missed is 10s; it must be at least 1m`},
 		{"a time zone alone", "job \"a\" {\n  time_zone = \"UTC\"\n  overlap   = \"queue\"" + pod, `2 Warning; the job has no schedule
 3 Warning; the job has no schedule`},
 		{"restart in a job", "job \"a\" {\n  pod {\n    restart = \"on_failure\"\n    container \"c\" { image = \"a\" }\n  }\n}\n", `3 Warning; retries = 3`},
@@ -53,10 +53,10 @@ func TestMistakesInJobs(t *testing.T) {
 		{"count makes several jobs", "job \"a\" {\n  count = 3" + pod, ``},
 		{"a daemon set", "daemon_set \"a\" {\n  replicas = 3\n  update {\n    maxUnavailable = 1\n    unavailable = 0\n    min_ready_time = \"5m\"\n  }" + pod, `2 on every node
 4 unavailable
-5 Update that cannot move
-6 min_ready_time (5m) is shorter than progress_deadline (2m)`},
+5 Update cannot make progress
+6 min_ready_time (5m) must be shorter than progress_deadline (2m)`},
 		{"nothing waits", "job \"migrate\" {" + pod + "deployment \"web\" {" + pod + "daemon_set \"log\" {\n  count = 2" + pod,
-			`6 Warning; deployment.web runs the image of job.migrate and starts beside it; depends_on = [job.migrate]
+			`6 Warning; deployment.web runs the image of job.migrate and starts at the same time; depends_on = [job.migrate]
 11 Warning; daemon_set.log runs the image of job.migrate`},
 		{"it waits, directly, through another, or for the other", `job "migrate" {` + pod + "deployment \"web\" {\n  depends_on = [job.migrate]" + pod +
 			"deployment \"worker\" {\n  depends_on = [deployment.web]" + pod + "job \"smoke\" {\n  depends_on = [deployment.worker]" + pod, ``},

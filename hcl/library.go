@@ -174,7 +174,7 @@ func (l *library) circle(d *directory, trail []*syntax.Block, done map[*director
 		for _, b := range way {
 			lines = append(lines, "  "+calledAt(b))
 		}
-		diags = append(diags, diag.At(k.Body.Src.Range(k.Head), "Cycle of modules", "The directory %s is made of itself, so it would never end:\n%s\nTake one of these module blocks out.",
+		diags = append(diags, diag.At(k.Body.Src.Range(k.Head), "Cycle of modules", "The directory %s includes itself as a module:\n%s\nRemove one of these module blocks.",
 			filepath.ToSlash(to.shown), strings.Join(lines, "\n")))
 	}
 	done[d] = true

@@ -79,10 +79,10 @@ func ReadLock(dir string) (Lock, object.Diagnostics) {
 	b, diags := parse(src, false)
 	var out Lock
 	bad := func(at syntax.Span, detail string, args ...any) {
-		diags = append(diags, diag.At(src.Range(at), "Wrong lock file", "%s Restore the file from version control, or create it again: berth init --upgrade", fmt.Sprintf(detail, args...)))
+		diags = append(diags, diag.At(src.Range(at), "Invalid lock file", "%s Restore the file from version control, or create it again: berth init --upgrade", fmt.Sprintf(detail, args...)))
 	}
 	for i := range b.Attrs {
-		bad(b.Attrs[i].NameAt, "%q stands alone; there are blocks only.", b.Attrs[i].Name)
+		bad(b.Attrs[i].NameAt, "%q is outside a block; there are blocks only.", b.Attrs[i].Name)
 	}
 	seen := map[string]bool{}
 	for i := range b.Blocks {

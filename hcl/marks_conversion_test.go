@@ -61,7 +61,7 @@ func TestConversionsKeepMarksInPlace(t *testing.T) {
 			}
 			for key, refused := range map[string]bool{"A": true, "B": c.whole} {
 				_, diags := Load(converting(t, c.typ, strings.ReplaceAll(c.value, "X", `sensitive("a")`), "{ K = ("+c.env+")."+key+" }"), Options{})
-				if refused && (len(diags) != 1 || diags[0].Summary != "Sensitive value in the open") || !refused && len(diags) > 0 {
+				if refused && (len(diags) != 1 || diags[0].Summary != "Sensitive value would be exposed") || !refused && len(diags) > 0 {
 					t.Errorf("%s beside a sensitive A: %v", key, diags)
 				}
 			}

@@ -57,7 +57,7 @@ func (r *run) chooseSource(src *syntax.Source, a *syntax.Attribute) (string, *hc
 	case r.opts.Unset || r.unset != nil:
 		return "", nil
 	}
-	return "", diag.At(src.Range(a.ExprAt), "Wrong source", "The source cannot be chosen: %v.", early.whyUnresolved(a.Name))
+	return "", diag.At(src.Range(a.ExprAt), "Invalid source", "The source cannot be chosen: %v.", early.whyUnresolved(a.Name))
 }
 
 // sourcesToRead returns the sources of a module block that have to be read. The block uses the last one.
@@ -68,9 +68,9 @@ func (l *library) sourcesToRead(from *directory, k *syntax.Block) ([]string, *hc
 	case a == nil:
 		return nil, diag.At(src.Range(k.Head), "Missing attribute", "A module block names its directory: source = \"./DIR\".")
 	case choices == nil:
-		return nil, diag.At(src.Range(a.ExprAt), "Wrong source", "The source of a module is a string without references, such as \"./web\", or a choice between such strings: var.next ? \"./web2\" : \"./web\".")
+		return nil, diag.At(src.Range(a.ExprAt), "Invalid source", "The source of a module is a string without references, such as \"./web\", or a choice between such strings: var.next ? \"./web2\" : \"./web\".")
 	case len(choices) > 1 && (from.path != l.root || l.texts != nil):
-		return nil, diag.At(src.Range(a.ExprAt), "Wrong source", "Only a root configuration can choose between sources, because modules are read before their inputs are known.")
+		return nil, diag.At(src.Range(a.ExprAt), "Invalid source", "Only a root configuration can choose between sources, because modules are read before their inputs are known.")
 	case len(choices) > 1 && l.choose != nil:
 		if chosen, problem := l.choose(src, a); problem != nil {
 			return nil, problem

@@ -198,7 +198,7 @@ func TestModuleMistakes(t *testing.T) {
 			"a/main.hcl":     "variable \"port\" {\n}\nmodule \"b\" {\n  source = \"./b\"\n  port = var.port\n}\n",
 			"a/b/main.hcl":   "variable \"port\" {\n}\nmodule \"c\" {\n  source = \"./c\"\n  port = var.port\n}\n",
 			"a/b/c/main.hcl": leaf,
-		}, `main.hcl:5:10: Wrong value for an input: The value for variable "port" of module.a.module.b.module.c does not fit: a number is required.
+		}, `main.hcl:5:10: Invalid value for an input: The value for variable "port" of module.a.module.b.module.c does not fit: a number is required.
 The whole way:
   module.a at main.hcl:1
   module.b at a/main.hcl:3
@@ -208,18 +208,18 @@ The whole way:
 			"main.hcl":   "module \"a\" {\n  source = \"./a\"\n}\n",
 			"a/main.hcl": "module \"b\" {\n  source = \"../b\"\n}\n",
 			"b/main.hcl": "module \"again\" {\n  source = \"../a\"\n}\n",
-		}, `main.hcl:1:1: Cycle of modules: The directory a is made of itself, so it would never end:
+		}, `main.hcl:1:1: Cycle of modules: The directory a includes itself as a module:
   module.a at main.hcl:1
   module.b at a/main.hcl:1
   module.again at b/main.hcl:1
-Take one of these module blocks out.`},
+Remove one of these module blocks.`},
 		{"modules in a circle", map[string]string{
 			"main.hcl":   "module \"a\" {\n  source = \"./a\"\n  port = module.b.x\n}\nmodule \"b\" {\n  source = \"./a\"\n  port = module.a.x\n}\n",
 			"a/main.hcl": leaf,
-		}, `main.hcl:3:10: Cycle of references: These refer to one another in a circle, so none can come first:
+		}, `main.hcl:3:10: Cycle of references: These blocks refer to each other in a cycle:
   module.a refers to module.b at main.hcl:3
   module.b refers to module.a at main.hcl:7
-Break the circle: put a value that two of them need into locals or a variable.`},
+Break the cycle: put a value that two of them need into locals or a variable.`},
 		{"a missing input", map[string]string{"main.hcl": "module \"a\" {\n  source = \"./a\"\n}\n", "a/main.hcl": leaf},
 			`main.hcl:1:1: Missing input: module.a needs "port", which has no default (a/main.hcl:1). Write port = … into this block.`},
 		{"an unknown input", map[string]string{"main.hcl": "module \"a\" {\n  source = \"./a\"\n  port = 1\n  prot = 2\n}\n", "a/main.hcl": leaf},
@@ -227,13 +227,13 @@ Break the circle: put a value that two of them need into locals or a variable.`}
 		{"an unknown output", map[string]string{"main.hcl": "module \"a\" {\n  source = \"./a\"\n  port = 1\n}\noutput \"o\" {\n  value = module.a.y\n}\n", "a/main.hcl": leaf},
 			`main.hcl:6:20: No such output: The module in a has no output "y". Did you mean "x"?`},
 		{"which instance", map[string]string{"main.hcl": "module \"a\" {\n  source = \"./a\"\n  count = 2\n  port = 1\n}\noutput \"o\" {\n  value = module.a.x\n}\n", "a/main.hcl": leaf},
-			`main.hcl:7:20: Which one?: module.a has count: say which one, module.a[0].x, or all of them, module.a[*].x.`},
+			`main.hcl:7:20: Which one?: module.a has count: refer to one as module.a[0].x, or to all as module.a[*].x.`},
 		{"no directory", map[string]string{"main.hcl": "module \"a\" {\n  source = \"./b\"\n}\n"},
 			`main.hcl:2:12: No such module: There is no directory b. A source is relative to the directory of the file that names it.`},
 		{"a source from elsewhere", map[string]string{"main.hcl": "module \"a\" {\n  source = \"git::https://x/y\"\n}\n"},
-			`main.hcl:2:12: Wrong source: "git::https://x/y" is not a directory beside this one: such a source begins with ./ or ../.`},
+			`main.hcl:2:12: Invalid source: "git::https://x/y" is not a directory beside this one: such a source begins with ./ or ../.`},
 		{"a stack's setting", map[string]string{"main.hcl": "module \"a\" {\n  source = \"./a\"\n}\n", "a/main.hcl": "berth {\n  stack = \"x\"\n}\n"},
-			`main.hcl:2:3: Setting of the stack in a module: The objects of a module belong to the stack that uses it, so a module cannot set stack. Take the line out; a namespace can be an input: variable "namespace" { … }.`},
+			`main.hcl:2:3: Setting of the stack in a module: The objects of a module belong to the stack that uses it, so a module cannot set stack. Remove the line; a namespace can be an input: variable "namespace" { … }.`},
 		{"a mistake in a module is told once", map[string]string{"main.hcl": "module \"a\" {\n  source = \"./a\"\n  count = 3\n}\n", "a/main.hcl": "locals {\n  x = var.no\n}\n"},
 			`main.hcl:2:11: No such variable: There is no variable "no". Declare it: variable "no" { … }.`},
 		{"a failed validation", map[string]string{"main.hcl": "module \"a\" {\n  source = \"./a\"\n  n = 0\n}\n",

@@ -56,7 +56,7 @@ func (r *run) readOutput(k *syntax.Block) {
 		}
 	}
 	if k.Body.Lacks("value", known) {
-		r.wrong(src, k.Head, "Missing attribute", "The attribute \"value\" is needed here.")
+		r.wrong(src, k.Head, "Missing attribute", "The attribute \"value\" is required here.")
 	}
 	o.eval = func(n *node) { r.evaluateOutput(o) }
 }
@@ -83,10 +83,10 @@ func (r *run) evaluateOutput(o *output) {
 	v, marks := v.UnmarkDeep()
 	switch {
 	case len(mark.Selves(marks)) > 0:
-		o.diags = append(o.diags, diag.At(o.src.Range(a.ExprAt), "self in an output", "%s is known to the pod only and cannot be an output.", mark.Selves(marks)[0].Reference()))
+		o.diags = append(o.diags, diag.At(o.src.Range(a.ExprAt), "self in an output", "%s is known only inside the pod and cannot be an output.", mark.Selves(marks)[0].Reference()))
 		o.failed = true
 	case len(mark.Secrets(marks)) > 0:
-		o.diags = append(o.diags, diag.At(o.src.Range(a.ExprAt), "Secret in an output", "The value of %s is known to nodes only and cannot be an output.", mark.Secrets(marks)[0]))
+		o.diags = append(o.diags, diag.At(o.src.Range(a.ExprAt), "Secret in an output", "The value of %s is known only on nodes and cannot be an output.", mark.Secrets(marks)[0]))
 		o.failed = true
 	case mark.ContainsCiphertext(v):
 		o.diags = append(o.diags, diag.At(o.src.Range(a.ExprAt), "Encrypted value in an output", "Outputs are not decrypted. Put the ciphertext into a secret, and output the name of that."))
@@ -107,14 +107,14 @@ func (r *run) evaluateOutput(o *output) {
 func (r *run) show(c *Configuration, name string, o *output) {
 	text, err := ctyjson.Marshal(o.value, o.value.Type())
 	if err != nil {
-		r.wrong(o.src, o.at, "Wrong output", "The value cannot be written as JSON: %v.", err)
+		r.wrong(o.src, o.at, "Invalid output", "The value cannot be written as JSON: %v.", err)
 		return
 	}
 	out := object.Output{Sensitive: o.sensitive, Description: o.description}
 	if o.sensitive {
 		c.SensitiveOutputs[name] = object.NewSensitive(string(text))
 	} else if err := json.Unmarshal(text, &out.Value); err != nil {
-		r.wrong(o.src, o.at, "Wrong output", "The value cannot be written as JSON: %v.", err)
+		r.wrong(o.src, o.at, "Invalid output", "The value cannot be written as JSON: %v.", err)
 		return
 	}
 	if !o.sensitive {

@@ -46,7 +46,7 @@ type targetStep struct {
 func (r *run) readRefactoring(k *syntax.Block) {
 	src := k.Body.Src
 	if len(k.Labels) > 0 {
-		r.wrong(src, k.Head, "Superfluous name", "A %s block has no name: write %s { … }.", k.Kind, k.Kind)
+		r.wrong(src, k.Head, "Superfluous name", "A %s block takes no name: write %s { … }.", k.Kind, k.Kind)
 	}
 	x := &refactoring{kind: k.Kind, blk: k, destroy: true}
 	needed := map[string][]string{"moved": {"from", "to"}, "removed": {"from"}, "import": {"to"}}[k.Kind]
@@ -77,7 +77,7 @@ func (r *run) readRefactoring(k *syntax.Block) {
 	}
 	for _, name := range needed {
 		if k.Body.Lacks(name, known) {
-			r.wrong(src, k.Head, "Missing attribute", "The attribute %q is needed here: %s = deployment.web.", name, name)
+			r.wrong(src, k.Head, "Missing attribute", "The attribute %q is required here: %s = deployment.web.", name, name)
 		}
 	}
 	for i := range k.Body.Blocks {
@@ -90,11 +90,11 @@ func (r *run) readRefactoring(k *syntax.Block) {
 			if a := &b.Body.Attrs[j]; a.Name == "destroy" {
 				x.destroy, x.said = constant(r, src, a, cty.Bool, cty.Value.True), true
 			} else {
-				r.wrong(src, a.NameAt, "Unknown attribute", "The lifecycle of what is removed has no attribute %q.%s", a.Name, diag.Hint(a.Name, []string{"destroy"}, "There is destroy."))
+				r.wrong(src, a.NameAt, "Unknown attribute", "The lifecycle of a removed block has no attribute %q.%s", a.Name, diag.Hint(a.Name, []string{"destroy"}, "There is destroy."))
 			}
 		}
 		for j := range b.Body.Blocks {
-			r.wrong(src, b.Body.Blocks[j].Head, "Unknown block", "The lifecycle of what is removed has the line destroy = … only.")
+			r.wrong(src, b.Body.Blocks[j].Head, "Unknown block", "The lifecycle of a removed block accepts only destroy.")
 		}
 	}
 	if !r.diags[before:].HasErrors() {
@@ -112,7 +112,7 @@ func (r *run) target(src *syntax.Source, a *syntax.Attribute) *target {
 	}
 	tr, diags := hcl.AbsTraversalForExpr(e)
 	if diags.HasErrors() {
-		r.wrong(src, a.ExprAt, "Wrong address", "Name an object without quotes and calculation: %s = deployment.web, deployment.web[\"eu\"] or module.site.deployment.web.", a.Name)
+		r.wrong(src, a.ExprAt, "Invalid address", "Name an object without quotes or expressions: %s = deployment.web, deployment.web[\"eu\"] or module.site.deployment.web.", a.Name)
 		return nil
 	}
 	t := &target{at: src.Range(a.ExprAt), text: writtenTraversal(tr)}
@@ -139,7 +139,7 @@ func (r *run) target(src *syntax.Source, a *syntax.Attribute) *target {
 		return s
 	}
 	incomplete := func() *target {
-		r.wrong(src, a.ExprAt, "Wrong address", "%s is not the address of an object or module: name it whole, as deployment.web, deployment.web[\"eu\"] or module.site.deployment.web.", t.text)
+		r.wrong(src, a.ExprAt, "Invalid address", "%s is not the address of an object or module: name it whole, as deployment.web, deployment.web[\"eu\"] or module.site.deployment.web.", t.text)
 		return nil
 	}
 	for i < len(tr) {
@@ -175,7 +175,7 @@ func (r *run) target(src *syntax.Source, a *syntax.Attribute) *target {
 			if kind == "data" {
 				what = " What data blocks read belongs to somebody else."
 			}
-			r.diags = append(r.diags, diag.At(at, "Wrong address", "%q is not a kind of object.%s", kind, what))
+			r.diags = append(r.diags, diag.At(at, "Invalid address", "%q is not a kind of object.%s", kind, what))
 			return nil
 		}
 		t.info = info
@@ -257,7 +257,7 @@ func (r *run) refactor() {
 			continue
 		}
 		if first := froms[x.from.text]; first != nil {
-			r.diags = append(r.diags, diag.At(x.from.at, "Said twice", "What becomes of %s is said already, at %s:%d. Take one of the blocks out.", x.from.text, first.blk.Body.Src.Name, first.blk.Body.Src.Line(first.blk.Head.Start)))
+			r.diags = append(r.diags, diag.At(x.from.at, "Said twice", "Another block already moves or removes %s, at %s:%d. Remove one of the blocks.", x.from.text, first.blk.Body.Src.Name, first.blk.Body.Src.Line(first.blk.Head.Start)))
 			continue
 		}
 		froms[x.from.text] = x
@@ -265,7 +265,7 @@ func (r *run) refactor() {
 			continue
 		}
 		if first := tos[x.to.text]; first != nil {
-			r.diags = append(r.diags, diag.At(x.to.at, "Said twice", "%s has %s moved to it already, at %s:%d. One object can come from one only.", x.to.text, first.from.text, first.blk.Body.Src.Name, first.blk.Body.Src.Line(first.blk.Head.Start)))
+			r.diags = append(r.diags, diag.At(x.to.at, "Said twice", "%s has %s moved to it already, at %s:%d. An object can have only one source.", x.to.text, first.from.text, first.blk.Body.Src.Name, first.blk.Body.Src.Line(first.blk.Head.Start)))
 			continue
 		}
 		tos[x.to.text] = x
@@ -292,7 +292,7 @@ func (r *run) declaredStill(x *refactoring, cure string) bool {
 		if len(x.from.calls) == 0 {
 			return false
 		}
-		r.diags = append(r.diags, diag.At(x.from.at, "Declared still", "%s is declared still, at %s:%d. %s", x.from.text, at.from.src.Name, at.from.src.Line(at.from.at.Start), cure))
+		r.diags = append(r.diags, diag.At(x.from.at, "Declared still", "%s is still declared, at %s:%d. %s", x.from.text, at.from.src.Name, at.from.src.Line(at.from.at.Start), cure))
 		return true
 	}
 	if d.failed {
@@ -305,7 +305,7 @@ func (r *run) declaredStill(x *refactoring, cure string) bool {
 		if d.repeated() && !x.from.object.keyed && x.to != nil && x.to.object != nil && x.to.object.keyed {
 			continue // deployment.web has become deployment.web["eu"]
 		}
-		r.diags = append(r.diags, diag.At(x.from.at, "Declared still", "%s is declared still, at %s:%d. %s", in.address, d.src.Name, d.src.Line(d.at.Start), cure))
+		r.diags = append(r.diags, diag.At(x.from.at, "Declared still", "%s is still declared, at %s:%d. %s", in.address, d.src.Name, d.src.Line(d.at.Start), cure))
 		return true
 	}
 	return false
@@ -313,20 +313,20 @@ func (r *run) declaredStill(x *refactoring, cure string) bool {
 
 func (r *run) move(x *refactoring, froms map[string]*refactoring) {
 	if (x.from.object == nil) != (x.to.object == nil) {
-		r.diags = append(r.diags, diag.At(x.to.at, "Wrong move", "%s is a %s and %s is not: both are objects, or both are modules.", x.from.text, x.from.what(), x.to.text))
+		r.diags = append(r.diags, diag.At(x.to.at, "Invalid move", "%s is a %s and %s is not: both are objects, or both are modules.", x.from.text, x.from.what(), x.to.text))
 		return
 	}
 	if x.from.object != nil {
 		if x.from.info.Kind.Base() != x.to.info.Kind.Base() { // an instance can get another resource type
-			r.diags = append(r.diags, diag.At(x.to.at, "Wrong move", "%s cannot become %s: the kind of an object stays.", x.from.text, x.to.text))
+			r.diags = append(r.diags, diag.At(x.to.at, "Invalid move", "%s cannot become %s: the kind of an object cannot change.", x.from.text, x.to.text))
 			return
 		}
 		if why := object.FixedName(x.to.info.Kind); why != "" && x.to.info.Kind != object.KindVolume && x.from.byAddress() != x.to.byAddress() && !r.namesItself(x.to) {
-			r.diags = append(r.diags, diag.At(x.from.at, "Wrong move", "A %s cannot be renamed: %s. Keep the name, or take the moved block out: the plan then ends the old one and makes the new.", x.to.info.Kind, why))
+			r.diags = append(r.diags, diag.At(x.from.at, "Invalid move", "A %s cannot be renamed: %s. Keep the name, or remove the moved block: the plan then destroys the old object and creates a new one.", x.to.info.Kind, why))
 			return
 		}
 	}
-	if r.declaredStill(x, "Rename that block to what it has moved to, or take the moved block out.") {
+	if r.declaredStill(x, "Rename that block to what it has moved to, or remove the moved block.") {
 		return
 	}
 	// What has moved on since is found where it is now.
@@ -345,7 +345,7 @@ func (r *run) move(x *refactoring, froms map[string]*refactoring) {
 			return
 		}
 		if steps++; steps > len(froms) {
-			r.diags = append(r.diags, diag.At(x.from.at, "Moved in a circle", "%s has moved to %s, which by other moved blocks leads back. Take one of them out.", x.from.text, x.to.text))
+			r.diags = append(r.diags, diag.At(x.from.at, "Cycle in moved blocks", "%s has moved to %s, which by other moved blocks leads back. Remove one of them.", x.from.text, x.to.text))
 			return
 		}
 		to = next.to
@@ -421,14 +421,14 @@ func (t *target) what() string {
 
 func (r *run) forget(x *refactoring) {
 	if x.from.object == nil {
-		r.diags = append(r.diags, diag.At(x.from.at, "Wrong address", "%s is a module; name the objects of it one by one: %s.deployment.web.", x.from.text, x.from.text))
+		r.diags = append(r.diags, diag.At(x.from.at, "Invalid address", "%s is a module; name the objects of it one by one: %s.deployment.web.", x.from.text, x.from.text))
 		return
 	}
-	if r.declaredStill(x, "Take that block out, or this one.") {
+	if r.declaredStill(x, "Remove that block or this one.") {
 		return
 	}
 	if x.from.info.Kind.Type() != "" && !x.destroy {
-		r.diags = append(r.diags, diag.At(x.from.at, "Cannot leave its stack", "%s cannot go on without a stack, since plans change what a resource type makes. Keep its block, or let the plan destroy it.", x.from.text))
+		r.diags = append(r.diags, diag.At(x.from.at, "Cannot leave its stack", "%s cannot exist without a stack, since plans change what a resource type makes. Keep its block, or let the plan destroy it.", x.from.text))
 		return
 	}
 	ref := object.Ref{Kind: x.from.info.Kind, Name: x.from.byAddress()}
@@ -441,7 +441,7 @@ func (r *run) forget(x *refactoring) {
 		case !ok:
 			return
 		case !x.from.info.Namespaced:
-			r.wrong(x.blk.Body.Src, x.ns.NameAt, "No namespace here", "A %s belongs to no namespace; take the attribute out.", ref.Kind)
+			r.wrong(x.blk.Body.Src, x.ns.NameAt, "No namespace here", "A %s belongs to no namespace; remove the attribute.", ref.Kind)
 			return
 		}
 		ref.Namespace = text
@@ -451,7 +451,7 @@ func (r *run) forget(x *refactoring) {
 
 func (r *run) adopt(x *refactoring) {
 	if x.to.object == nil {
-		r.diags = append(r.diags, diag.At(x.to.at, "Wrong address", "%s is a module; import objects one by one: %s.deployment.web.", x.to.text, x.to.text))
+		r.diags = append(r.diags, diag.At(x.to.at, "Invalid address", "%s is a module; import objects one by one: %s.deployment.web.", x.to.text, x.to.text))
 		return
 	}
 	if r.carryData(x) || r.adoptData(x) {
@@ -519,7 +519,7 @@ func (r *run) textOf(x *refactoring, a *syntax.Attribute) (string, bool) {
 	}
 	text, err := convert.Convert(v, cty.String)
 	if err != nil || text.IsNull() {
-		r.wrong(src, a.ExprAt, "Wrong "+a.Name, "%s is a string, not %s.", a.Name, diag.Describe(v))
+		r.wrong(src, a.ExprAt, "Invalid "+a.Name, "%s must be a string, not %s.", a.Name, diag.Describe(v))
 		return "", false
 	}
 	return text.AsString(), text.IsKnown()
@@ -548,7 +548,7 @@ func (r *run) refactored(c *Configuration) {
 		if again && first.To != m.To {
 			at := hcl.Range{Filename: m.Range.File, Start: hcl.Pos{Line: m.Range.Start.Line, Column: m.Range.Start.Column, Byte: m.Range.Start.Byte},
 				End: hcl.Pos{Line: m.Range.End.Line, Column: m.Range.End.Column, Byte: m.Range.End.Byte}}
-			r.diags = append(r.diags, diag.At(at, "Moved twice", "%s has moved to %s already, by %s:%d. One object can become one only.", m.Previous, first.To.Address(), first.Range.File, first.Range.Start.Line))
+			r.diags = append(r.diags, diag.At(at, "Moved twice", "%s has moved to %s already, by %s:%d. An object can have only one destination.", m.Previous, first.To.Address(), first.Range.File, first.Range.Start.Line))
 		}
 		known[m.From] = m
 		return again

@@ -179,18 +179,18 @@ data "service" "a" { name = 1 == 2 ? null : "" }
 	want := []string{
 		`11:10 No such object: deployment.web has no instance ["us"]`,
 		`15:17 No such module: There is no module "sit" in this configuration. Did you mean "site"?`,
-		`18:10 Declared still: module.site.deployment.in is declared still, at `,
-		`22:10 Wrong address: Name an object without quotes`,
-		`23:10 Wrong address: deployment.web["eu"].replicas is not`,
+		`18:10 Declared still: module.site.deployment.in is still declared, at `,
+		`22:10 Invalid address: Name an object without quotes`,
+		`23:10 Invalid address: deployment.web["eu"].replicas is not`,
 		`25:1 Missing attribute: The attribute "to"`,
 		`26:3 Unknown attribute: A moved block has no attribute "form". Did you mean "from"?`,
-		`29:10 Moved in a circle`,
-		`33:10 Moved in a circle`,
-		`37:10 Wrong address: module.site is a module`,
+		`29:10 Cycle in moved blocks`,
+		`33:10 Cycle in moved blocks`,
+		`37:10 Invalid address: module.site is a module`,
 		`40:10 Said twice`,
 		`44:8 Another object: deployment.web is the object deployment/default/web-eu, and id names "other"`,
 		`48:8 Another object: deployment.web["eu"] is the object`,
-		`50:1 Wrong name`,
+		`50:1 Invalid name`,
 	}
 	if len(diags) != len(want) {
 		t.Errorf("%d mistakes, want %d", len(diags), len(want))

@@ -37,7 +37,7 @@ func (l *library) place(from *directory, src *syntax.Source, a *syntax.Attribute
 	root = from.root
 	if !beside(text) {
 		if l.fetched == nil {
-			return "", "", diag.At(at, "Wrong source", "%q is not a directory beside this one: such a source begins with ./ or ../.", text)
+			return "", "", diag.At(at, "Invalid source", "%q is not a directory beside this one: such a source begins with ./ or ../.", text)
 		}
 		f, err := l.fetched(text)
 		if err != nil {
@@ -58,7 +58,7 @@ func (l *library) place(from *directory, src *syntax.Source, a *syntax.Attribute
 	if err == nil {
 		var info os.FileInfo
 		if info, err = os.Stat(path); err == nil && !info.IsDir() {
-			return "", "", diag.At(at, "Wrong source", "%s is a file. The source of a module is a directory.", text)
+			return "", "", diag.At(at, "Invalid source", "%s is a file. The source of a module is a directory.", text)
 		}
 	}
 	switch {

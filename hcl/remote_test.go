@@ -74,7 +74,7 @@ func TestWrongSourcesFromElsewhere(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{`module "m" { source = "x::net//a" }`, "Source outside the module: ../../other leads out of what was fetched with this module"},
 		{`module "m" { source = "x::net//b" }`, "No such module: What x::net//b names has been fetched, but the directory behind // is not in it"},
-		{`module "m" { source = "x::net//a/main.hcl" }`, "Wrong source: x::net//a/main.hcl is a file"},
+		{`module "m" { source = "x::net//a/main.hcl" }`, "Invalid source: x::net//a/main.hcl is a file"},
 		{`module "m" { source = "x::none" }`, "Module not available: The module x::none is not known. Fetch it."},
 	} {
 		dir := write(t, map[string]string{"main.hcl": c.text + "\nmodule \"second\" { source = \"x::second\" }\n"})
@@ -93,7 +93,7 @@ func TestWrongSourcesFromElsewhere(t *testing.T) {
 	if len(diags) != 1 {
 		t.Fatal(diags)
 	}
-	for _, part := range []string{"is made of itself", "module.m at ", "module.b at ", "module.a at ", "/loop/b/main.hcl:1"} {
+	for _, part := range []string{"includes itself", "module.m at ", "module.b at ", "module.a at ", "/loop/b/main.hcl:1"} {
 		if !strings.Contains(diags[0].Detail, part) {
 			t.Errorf("%s\nlacks %q", diags[0].Detail, part)
 		}

@@ -53,7 +53,7 @@ func (r *run) checkResource(d *declaration) {
 		switch {
 		case slices.Contains(resourceAttributes, a.Name):
 		case a.Name == "name":
-			say(a.NameAt, "The name is that of the block", "An instance is named by its block: resource %q \"NAME\" { … }. Its type reads that as var.name.", name)
+			say(a.NameAt, "Name is set by the block label", "An instance is named by its block: resource %q \"NAME\" { … }. Its type reads that as var.name.", name)
 		case t.object.Controlled(a.Name):
 			say(a.NameAt, "Variable of the controller", "%s is written by the controller of %s%s, and cannot be set here.", a.Name, name, comma(t.object.Spec.Controller))
 		case t.variables[a.Name] == nil:
@@ -126,13 +126,13 @@ func setVariable(w *decode.Decoder, o *object.Instance, v *variable, val cty.Val
 	typ := o.Kind.Type()
 	switch x := mark.Placeholder(marks); {
 	case x != "":
-		w.Fail(src, at, p, "Value of the node", "The value of %s is known to nodes only, and a %s cannot be made of it. A type takes secrets by sensitive variables: give it the value itself.", x, typ)
+		w.Fail(src, at, p, "Value of the node", "The value of %s is known only on nodes, and a %s cannot be made of it. A type takes secrets by sensitive variables: give it the value itself.", x, typ)
 		return
 	case mark.IsSensitive(marks) && !v.sensitive:
-		w.Fail(src, at, p, "Sensitive value in the open", "This value is sensitive, and the variable %q of %s is shown in plans. Only variables with sensitive = true take such values.", v.name, typ)
+		w.Fail(src, at, p, "Sensitive value would be exposed", "This value is sensitive, and the variable %q of %s is shown in plans. Only variables with sensitive = true take such values.", v.name, typ)
 		return
 	case !v.sensitive && mark.ContainsCiphertext(plain):
-		w.Fail(src, at, p, "Encrypted value in the open", "The variable %q of %s is not decrypted. Only variables with sensitive = true take ciphertexts.", v.name, typ)
+		w.Fail(src, at, p, "Encrypted value is not allowed here", "The variable %q of %s is not decrypted. Only variables with sensitive = true take ciphertexts.", v.name, typ)
 		return
 	case !plain.IsWhollyKnown():
 		w.NotKnown(src, at, p)
@@ -141,7 +141,7 @@ func setVariable(w *decode.Decoder, o *object.Instance, v *variable, val cty.Val
 		return // the default
 	}
 	if _, problem := v.convert(plain); problem != "" {
-		w.Fail(src, at, p, "Wrong value", "The value for %q of %s does not fit: %s.", v.name, typ, v.discreet(problem))
+		w.Fail(src, at, p, "Invalid value", "The value for %q of %s does not fit: %s.", v.name, typ, v.discreet(problem))
 		return
 	}
 	if v.typ.IsCollectionType() {
@@ -267,7 +267,7 @@ func (r *run) resolveResource(n *node, t hcl.Traversal) *hcl.Diagnostic {
 		if len(t) > 3 {
 			if _, index := t[3].(hcl.TraverseIndex); !index {
 				if a, attrAt, ok := syntax.Step(t, 3); ok && slices.Contains(outputs, a) {
-					return diag.At(attrAt, "Which one?", "%s has %s: say which one, %s[%s].%s, or all of them, %s.", d.local(), d.mode(), d.local(), d.exampleKey(), a, d.allOf(a))
+					return diag.At(attrAt, "Which one?", "%s has %s: refer to one as %s[%s].%s, or to all as %s.", d.local(), d.mode(), d.local(), d.exampleKey(), a, d.allOf(a))
 				}
 				return nil
 			}

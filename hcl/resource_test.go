@@ -275,7 +275,7 @@ func TestResourceMistakes(t *testing.T) {
   replicas = 2
   colour   = "red"
 }`, `main.hcl:4:3 Unknown attribute; A webapp has no variable "imgae". Did you mean "image"?
-main.hcl:5:14 Wrong value; "host" of webapp does not fit: string required
+main.hcl:5:14 Invalid value; "host" of webapp does not fit: string required
 main.hcl:7:3 Unknown attribute; There are: host, image, replicas.`},
 		{"missing", "", `resource "webapp" "shop" { host = "a" }`, `main.hcl:3:1 Missing attribute; A webapp needs "image": What runs; it listens on port 80.`},
 		{"name", "", `resource "webapp" "shop" {
@@ -287,7 +287,7 @@ resource "webapp" {}
 resource "webapp" "` + long + `" {
   image = "a"
   host  = "a"
-}`, `main.hcl:4:3 The name is that of the block; resource "webapp" "NAME"
+}`, `main.hcl:4:3 Name is set by the block label; resource "webapp" "NAME"
 main.hcl:8:1 Wrong number of names
 main.hcl:9:1 Name too long; 67 characters`},
 		{"marks", "", `variable "v" {
@@ -298,7 +298,7 @@ secret "s" { data = { k = "v" } }
 resource "webapp" "shop" {
   image = var.v
   host  = secret.s.data.k
-}`, `main.hcl:9:11 Sensitive value in the open; "image" of webapp
+}`, `main.hcl:9:11 Sensitive value would be exposed; "image" of webapp
 main.hcl:10:11 Value of the node; ${secret.s.data.k}`},
 		{"references", "", `resource "webapp" "shop" {
   count = 1
@@ -333,7 +333,7 @@ main.hcl:9:5 Unknown block`},
 		{"what a type makes is wrong", "", `resource "webapp" "shop" {
   image = "Not An Image"
   host  = "a"
-}`, `webapp/main.hcl:10:31 Wrong image`},
+}`, `webapp/main.hcl:10:31 Invalid image`},
 		{"type does not compile", "deployment \"web\" {\n", "", `webapp/main.hcl:1:18 Unclosed configuration block`},
 		{"mistakes in a type", `variable "a" { type = sting }
 variable "count" {}
@@ -416,9 +416,9 @@ func TestControls(t *testing.T) {
   source   = "./db"
   controls = ["name", "a", "b"]
 }`}), Options{})
-	matches(t, diags, `main.hcl:3:14 Wrong controls; the instance's own name
-main.hcl:3:14 Wrong controls; null until the controller has written it
-main.hcl:3:14 Wrong controls; The module has no variable "b"`)
+	matches(t, diags, `main.hcl:3:14 Invalid controls; the instance's own name
+main.hcl:3:14 Invalid controls; null until the controller has written it
+main.hcl:3:14 Invalid controls; The module has no variable "b"`)
 }
 
 // matches compares diagnostics with lines of "FILE:LINE:COLUMN SUMMARY; FRAGMENT".

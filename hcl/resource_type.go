@@ -155,7 +155,7 @@ func (r *run) assignInstance(t *resourceType, at inputs) {
 		}
 		v, err := values.FromJSON(text)
 		if err != nil {
-			r.general("Wrong value", "The value of %q of %s is not JSON.", name, in.DeclaredAt())
+			r.general("Invalid value", "The value of %q of %s is not JSON.", name, in.DeclaredAt())
 			return
 		}
 		r.given[name] = given{value: v, at: at[name]}
@@ -244,7 +244,7 @@ func (r *run) refuseInType(k *syntax.Block, info object.KindInfo) bool {
 		why = "All that a resource type makes is in the namespace of the instance, and a " + k.Kind + " is in none."
 	default:
 		if a := k.Body.Attr("namespace"); a != nil && info.Declared {
-			r.wrong(k.Body.Src, a.NameAt, "Not in a resource type", "All that a resource type makes is in the namespace of the instance. Take the attribute out.")
+			r.wrong(k.Body.Src, a.NameAt, "Not in a resource type", "All that a resource type makes is in the namespace of the instance. Remove the attribute.")
 		}
 		return false
 	}
@@ -260,7 +260,7 @@ func (r *run) expansion(t *resourceType) (plan.Expansion, hcl.Diagnostics) {
 	for _, x := range out.Objects {
 		if paths := object.Reaches(x.Object); len(paths) > 0 && !t.object.Spec.Host {
 			d := owners[x.Object.Ref()] // services of sets have none, and reach nothing
-			r.wrong(d.src, d.blk.Locate(paths[0]), "Access to the node", "%s gives access to the node. Write host = true into resource_type %q if all who may write a %s may have that.", paths[0], t.object.Name, t.object.Name)
+			r.wrong(d.src, d.blk.Locate(paths[0]), "Access to the node", "%s gives access to the node. Write host = true into resource_type %q if everyone who can write a %s should have that access.", paths[0], t.object.Name, t.object.Name)
 		}
 	}
 	for _, name := range keys(r.outputs) {

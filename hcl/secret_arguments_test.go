@@ -51,7 +51,7 @@ func TestTextThatLooksLikeASecret(t *testing.T) {
 		`env = { A = "$${secret.db.data.p}" }`:                "16:7 Text that looks like a secret",
 		`args = ["${secret.db.data.p} $${secret.x.data.y}"]`:  "16:8 Text that looks like a secret; secret.x.data.y",
 		`args = ["${secret.db.data.p} $${secret.db.data.p}"]`: "16:8 Text that looks like a secret",
-		`work_dir = secret.db.data.p`:                         "16:12 Secret where none can be",
+		`work_dir = secret.db.data.p`:                         "16:12 Secret is not allowed here",
 	} {
 		_, diags := Load(write(t, map[string]string{"main.hcl": secretAndReader + containerWith(lines)}), Options{})
 		matches(t, diags, "main.hcl:"+want)

@@ -74,16 +74,16 @@ func TestSelfInTextsOfAContainer(t *testing.T) {
 }
 
 func TestMistakesWithSelf(t *testing.T) {
-	const only = "known to the pod only"
+	const only = "known only inside the pod"
 	for _, test := range []struct{ name, src, want string }{
-		{"condition", containerWith(`env = { R = self.index == 0 ? "primary" : "replica" }`), "5:13 Computation with self: self.index is known to the pod only, and nothing can be computed from it. Hand it over, env = { INDEX = self.index }, and let the program decide."},
+		{"condition", containerWith(`env = { R = self.index == 0 ? "primary" : "replica" }`), "5:13 Computation with self: self.index is known only inside the pod, and nothing can be computed from it. Hand it over, env = { INDEX = self.index }, and let the program decide."},
 		{"sum", containerWith(`args = ["${self.index + 1}"]`), "5:12 Computation with self: self.index is"},
 		{"function", containerWith(`args = [upper(self.name)]`), "the value of self.name is not known here"},
 		{"function that may fail", containerWith(`args = [try(upper(self.name), "x")]`), "the value of self.name is not known here"},
-		{"unknown", containerWith(`args = [self.nmae]`), `5:14 No such value: A pod knows no self.nmae. Did you mean "name"?`},
-		{"nothing", containerWith(`args = [self]`), "5:9 Incomplete reference: Say what of the pod: self.address, "},
-		{"label", containerWith(`args = [self.node_labels["a b"]]`), `Wrong label: "a b" is not`},
-		{"all labels", containerWith(`args = [self.node_labels]`), "Wrong type"},
+		{"unknown", containerWith(`args = [self.nmae]`), `5:14 No such value: There is no attribute self.nmae. Did you mean "name"?`},
+		{"nothing", containerWith(`args = [self]`), "5:9 Incomplete reference: Name an attribute of the pod: self.address, "},
+		{"label", containerWith(`args = [self.node_labels["a b"]]`), `Invalid label: "a b" is not`},
+		{"all labels", containerWith(`args = [self.node_labels]`), "Invalid type"},
 		{"locals", "locals {\n  env = { N = self.node }\n}\n" + containerWith(`env = local.env`), "2:15 No self here: self.node is " + only},
 		{"another field", containerWith(`work_dir = "/${self.name}"`), "5:16 No self here: self.name is " + only},
 		{"a probe's command", containerWith("readiness {\n exec { command = [self.name] }\n}"), "6:20 No self here: self.name is " + only},

@@ -50,7 +50,7 @@ func (r *run) berth() {
 		case a.Name == "required_version":
 			r.requireVersion(src, a, constant(r, src, a, cty.String, cty.Value.AsString))
 		case r.parent != nil:
-			r.wrong(src, a.NameAt, "Setting of the stack in a module", "The objects of a module belong to the stack that uses it, so a module cannot set %s. Take the line out; a namespace can be an input: variable \"namespace\" { … }.", a.Name)
+			r.wrong(src, a.NameAt, "Setting of the stack in a module", "The objects of a module belong to the stack that uses it, so a module cannot set %s. Remove the line; a namespace can be an input: variable \"namespace\" { … }.", a.Name)
 		}
 	}
 	for i := range k.Body.Blocks {
@@ -61,12 +61,12 @@ func (r *run) berth() {
 func (r *run) requireVersion(src *syntax.Source, a *syntax.Attribute, text string) {
 	want, err := version.NewConstraint(text)
 	if err != nil {
-		r.wrong(src, a.ExprAt, "Wrong version constraint", "%q is not a constraint such as \">= 0.1, < 2\".", text)
+		r.wrong(src, a.ExprAt, "Invalid version constraint", "%q is not a constraint such as \">= 0.1, < 2\".", text)
 		return
 	}
 	have, err := version.NewVersion(r.opts.Version)
 	if err == nil && !want.Check(have.Core()) {
-		r.wrong(src, a.ExprAt, "Wrong version of berth", "This configuration asks for berth %s, and this is berth %s.", text, r.opts.Version)
+		r.wrong(src, a.ExprAt, "Unsupported Berth version", "This configuration requires berth %s, and this is berth %s.", text, r.opts.Version)
 	}
 }
 
@@ -98,25 +98,25 @@ func (r *run) resolveSettings(abs string) {
 	case clusterForm.MatchString(id):
 		r.cluster = id
 	default:
-		r.refuseSetting(a, "Wrong cluster ID", "%.80q is not the ID of a cluster, which consists of hexadecimal digits. berth auth whoami prints it.", id)
+		r.refuseSetting(a, "Invalid cluster ID", "%.80q is not the ID of a cluster, which consists of hexadecimal digits. berth auth whoami prints it.", id)
 	}
 }
 
 // resolveName sets the stack or the namespace to the override, or else to the value of its attribute.
 func (r *run) resolveName(setting, override string, to *string) {
-	const notAName = "The %s %.80q is not a name: use lower-case letters, digits and hyphens, 63 at most."
+	const notAName = "The %s %.80q is not a name: use lower-case letters, digits and hyphens, and at most 63 characters."
 	a := r.setting(setting)
 	switch {
 	case labelForm.MatchString(override):
 		*to = override
 	case override != "":
-		r.general("Wrong name", notAName, setting, override)
+		r.general("Invalid name", notAName, setting, override)
 		r.unresolved[setting] = unresolved{failed: true}
 	case a != nil:
 		if name, ok := r.evaluateSetting(a); ok && labelForm.MatchString(name) {
 			*to = name
 		} else if ok {
-			r.refuseSetting(a, "Wrong name", notAName, setting, name)
+			r.refuseSetting(a, "Invalid name", notAName, setting, name)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func (r *run) resolveEnabled() {
 		return
 	}
 	if enabled, err := convert.Convert(v, cty.Bool); err != nil || enabled.IsNull() {
-		r.refuseSetting(a, "Wrong value", "enabled is true or false, not %s.", diag.Describe(v))
+		r.refuseSetting(a, "Invalid value", "enabled must be true or false, not %s.", diag.Describe(v))
 	} else {
 		r.disabled = enabled.False()
 	}
@@ -163,7 +163,7 @@ func (r *run) evaluateEarly(src *syntax.Source, a *syntax.Attribute, where strin
 	mentions := mentionsOf(&syntax.Body{Src: src, Attrs: []syntax.Attribute{*a}}, nil, nil)
 	for _, m := range mentions {
 		if root := m.traversal.RootName(); root != "var" {
-			return refuse("Wrong reference", "The %s is needed before everything else, so it can refer only to variables, not to %q. Write text in quotes, and a variable as var.NAME.", what, root)
+			return refuse("Invalid reference", "The %s is needed before everything else, so it can refer only to variables, not to %q. Write text in quotes, and a variable as var.NAME.", what, root)
 		}
 	}
 	n := &node{address: "berth." + a.Name, src: src}
@@ -192,7 +192,7 @@ func (r *run) evaluateSetting(a *syntax.Attribute) (text string, ok bool) {
 	s, err := convert.Convert(v, cty.String)
 	switch {
 	case err != nil || s.IsNull() && a.Name != settingCluster:
-		r.refuseSetting(a, "Wrong value", "The %s is a string, not %s.", a.Name, diag.Describe(v))
+		r.refuseSetting(a, "Invalid value", "The %s must be a string, not %s.", a.Name, diag.Describe(v))
 		return "", false
 	case s.IsNull():
 		return "", true
@@ -222,7 +222,7 @@ func (r *run) checkCluster() bool {
 	}
 	err := r.opts.CheckCluster(r.cluster)
 	if err != nil {
-		d := diag.At(r.settings.Body.Src.Range(r.setting(settingCluster).ExprAt), "Wrong cluster", "%v.", err)
+		d := diag.At(r.settings.Body.Src.Range(r.setting(settingCluster).ExprAt), "Invalid cluster", "%v.", err)
 		d.Extra = diag.About{Cause: err}
 		r.add(hcl.Diagnostics{d})
 	}

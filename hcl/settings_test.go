@@ -36,8 +36,8 @@ func TestMistakesInTheBerthBlock(t *testing.T) {
 		`stack = var.missing`:      `no variable "missing"`,
 		`stack = upper(var.env)`:   `"DEV" is not a name`,
 		`stack = "a-${var.key}"`:   "sensitive variable",
-		`stack = null`:             "is a string",
-		`namespace = [var.env]`:    "is a string",
+		`stack = null`:             "must be a string",
+		`namespace = [var.env]`:    "must be a string",
 		`cluster = "c-${var.env}"`: "not the ID of a cluster",
 	} {
 		dir, o := directoryWithSettings(t, settings), Options{Environ: []string{"BERTH_VAR_env=dev"}}

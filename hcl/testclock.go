@@ -46,9 +46,9 @@ func (r *run) readClock(f *TestFile, k *syntax.Block, vars map[string]cty.Value)
 		}
 		switch start, err := time.Parse(time.RFC3339, text); {
 		case err != nil:
-			r.wrong(src, a.ExprAt, "Wrong value", "%q is not a time in the form of RFC 3339. Write, for example, \"2027-03-01T08:00:00Z\" or \"2027-03-01T08:00:00+01:00\".", text)
+			r.wrong(src, a.ExprAt, "Invalid value", "%q is not a time in the form of RFC 3339. Write, for example, \"2027-03-01T08:00:00Z\" or \"2027-03-01T08:00:00+01:00\".", text)
 		case start.Year() < 2000 || start.Year() > 2200:
-			r.wrong(src, a.ExprAt, "Wrong value", "The clock can start in the years from 2000 to 2200, but not in %d.", start.Year())
+			r.wrong(src, a.ExprAt, "Invalid value", "The clock can start in the years from 2000 to 2200, but not in %d.", start.Year())
 		default:
 			f.Start = start.UTC()
 		}
@@ -64,7 +64,7 @@ func (r *run) testDuration(src *syntax.Source, a *syntax.Attribute, vars map[str
 	v, _ = v.UnmarkDeep()
 	d, err := durationOf(v, least)
 	if err != nil {
-		r.wrong(src, a.ExprAt, "Wrong value", "%q: %v.", a.Name, err)
+		r.wrong(src, a.ExprAt, "Invalid value", "%q: %v.", a.Name, err)
 		return least
 	}
 	return d
@@ -102,7 +102,7 @@ func (r *run) checkAdvance(f *TestFile, t *TestRun, k *syntax.Block) {
 		r.wrong(src, advance.ExprAt, "Too much time", "The runs of a file can advance its clock by %d days in total. Move this run into another file, whose clock block can start later.", maxTestDays)
 	}
 	if a := k.Body.Attr("expect_refusals"); a != nil {
-		r.wrong(src, a.NameAt, "Time that cannot pass", "A run ends when a policy refuses it. Move advance into a run of its own.")
+		r.wrong(src, a.NameAt, "Run cannot advance the clock", "A run ends when a policy refuses it. Move advance into a run of its own.")
 		return
 	}
 	if t.Plans() {

@@ -139,7 +139,7 @@ func (r *run) readTest(b *syntax.Body) *TestFile {
 	f := &TestFile{Name: b.Src.Name, dir: r.dir, src: b.Src, values: map[string]given{}}
 	for i := range b.Attrs {
 		a := &b.Attrs[i]
-		r.wrong(b.Src, a.NameAt, "Attribute outside a block", "%q stands alone. Values of variables belong into a block variables { … }.", a.Name)
+		r.wrong(b.Src, a.NameAt, "Attribute outside a block", "%q is outside a block. Values of variables belong in a block variables { … }.", a.Name)
 	}
 	var variables, clock *syntax.Block
 	var givens []*syntax.Block
@@ -151,7 +151,7 @@ func (r *run) readTest(b *syntax.Body) *TestFile {
 		case "variables", "given", "clock":
 			switch {
 			case len(k.Labels) > 0:
-				r.wrong(b.Src, k.Head, "Superfluous name", "A %s block has no name.", k.Kind)
+				r.wrong(b.Src, k.Head, "Superfluous name", "A %s block takes no name.", k.Kind)
 			case k.Kind == "given":
 				givens = append(givens, k)
 			case k.Kind == "clock" && clock != nil:
@@ -254,7 +254,7 @@ func (r *run) testValues(k *syntax.Block, vars map[string]cty.Value) map[string]
 	out := map[string]given{}
 	src := k.Body.Src
 	for i := range k.Body.Blocks {
-		r.wrong(src, k.Body.Blocks[i].Head, "Unknown block", "A variables block has lines NAME = VALUE only.")
+		r.wrong(src, k.Body.Blocks[i].Head, "Unknown block", "A variables block accepts only NAME = VALUE attributes.")
 	}
 	for i := range k.Body.Attrs {
 		a := &k.Body.Attrs[i]
@@ -313,7 +313,7 @@ func (r *run) givenValues(g *TestGiven, src *syntax.Source, a *syntax.Attribute,
 		return
 	}
 	if t := v.Type(); v.IsNull() || !v.IsKnown() || !t.IsObjectType() && !t.IsMapType() {
-		r.wrong(src, a.ExprAt, "Wrong value", "variables is a map of values by the variables' names, not %s.", diag.Describe(v))
+		r.wrong(src, a.ExprAt, "Invalid value", "variables is a map of values by the variables' names, not %s.", diag.Describe(v))
 		return
 	}
 	for it := v.ElementIterator(); it.Next(); {
@@ -331,7 +331,7 @@ func (r *run) testText(src *syntax.Source, a *syntax.Attribute, vars, more map[s
 	}
 	text, err := convert.Convert(v, cty.String)
 	if err != nil || text.IsNull() || !text.IsKnown() {
-		r.wrong(src, a.ExprAt, "Wrong value", "%q is a string, not %s.", a.Name, diag.Describe(v))
+		r.wrong(src, a.ExprAt, "Invalid value", "%q must be a string, not %s.", a.Name, diag.Describe(v))
 		return "", false
 	}
 	return text.AsString(), true
@@ -357,7 +357,7 @@ func (r *run) testTexts(src *syntax.Source, a *syntax.Attribute, t cty.Type, var
 	if t.IsMapType() {
 		what = "a map of strings"
 	}
-	r.wrong(src, a.ExprAt, "Wrong value", "%q is %s, not %s.", a.Name, what, diag.Describe(v))
+	r.wrong(src, a.ExprAt, "Invalid value", "%q is %s, not %s.", a.Name, what, diag.Describe(v))
 	return v, false
 }
 
@@ -378,7 +378,7 @@ func (r *run) testNumber(src *syntax.Source, a *syntax.Attribute, vars map[strin
 			return int(i)
 		}
 	}
-	r.wrong(src, a.ExprAt, "Wrong value", "%q is a whole number from %d to %d, not %s.", a.Name, low, high, diag.Describe(v))
+	r.wrong(src, a.ExprAt, "Invalid value", "%q must be a whole number from %d to %d, not %s.", a.Name, low, high, diag.Describe(v))
 	return low
 }
 
@@ -414,7 +414,7 @@ func (r *run) readTestRun(f *TestFile, k *syntax.Block, vars map[string]cty.Valu
 			text, ok := r.testText(src, a, vars, nil)
 			if t.Apply = text == "apply"; ok && !t.Apply && text != "plan" {
 				commands := []string{"plan", "apply"}
-				r.wrong(src, a.ExprAt, "Wrong command", "A run does not %q.%s", text, diag.Hint(text, commands, "There are plan, which is the default, and apply."))
+				r.wrong(src, a.ExprAt, "Invalid command", "A run does not %q.%s", text, diag.Hint(text, commands, "There are plan, which is the default, and apply."))
 			}
 		case "advance":
 			t.Advance = r.testDuration(src, a, vars, time.Second)
@@ -425,7 +425,7 @@ func (r *run) readTestRun(f *TestFile, k *syntax.Block, vars map[string]cty.Valu
 		case "expect_error":
 			text, ok := r.testText(src, a, vars, nil)
 			if t.ExpectError = text; ok && text == "" {
-				r.wrong(src, a.ExprAt, "Wrong value", "expect_error is a part of the error's text, and every text has an empty part.")
+				r.wrong(src, a.ExprAt, "Invalid value", "expect_error must not be empty. Set it to a part of the expected message.")
 			}
 		case "expect_refusals":
 			t.ExpectRefusals = r.testRefusals(src, a, vars)
@@ -439,7 +439,7 @@ func (r *run) readTestRun(f *TestFile, k *syntax.Block, vars map[string]cty.Valu
 	}
 	lose, drain, expect := k.Body.Attr("lose"), k.Body.Attr("drain"), k.Body.Attr("expect_error")
 	if refusals := k.Body.Attr("expect_refusals"); refusals != nil && (lose != nil || expect != nil) {
-		r.wrong(src, refusals.NameAt, "A refusal that cannot come", "Policies are evaluated for what can be applied: neither a loss of nodes nor a plan that ends with an error.")
+		r.wrong(src, refusals.NameAt, "Expected refusal cannot occur", "Policies are evaluated for what can be applied: neither a loss of nodes nor a plan that ends with an error.")
 	}
 	if fail := k.Body.Attr("fail"); fail != nil && t.Advance == 0 && (!t.Apply || lose != nil || drain != nil) {
 		r.wrong(src, fail.NameAt, "Nothing that could fail", "Jobs run when a configuration is applied, or when time passes. Add command = \"apply\" and neither lose nor drain, or add advance.")
@@ -452,7 +452,7 @@ func (r *run) readTestRun(f *TestFile, k *syntax.Block, vars map[string]cty.Valu
 	}
 	r.checkAdvance(f, t, k)
 	if expect != nil && len(t.asserts) > 0 {
-		r.wrong(src, t.asserts[0].at, "An assertion that is never reached", "The run expects an error, and then there is no plan to look at. Take it out, or make a run of its own for it.")
+		r.wrong(src, t.asserts[0].at, "An assertion that is never reached", "The run expects an error, and then there is no plan to look at. Remove it, or make a run of its own for it.")
 	}
 	return t
 }
@@ -470,15 +470,15 @@ func (r *run) testRefusals(src *syntax.Source, a *syntax.Attribute, vars map[str
 		policy, rule, parted := strings.Cut(name, ".")
 		switch {
 		case policy == "" || parted && rule == "" || strings.Contains(rule, "."):
-			r.wrong(src, a.ExprAt, "Wrong value", "%q names no policy. Write its name, or POLICY.RULE: \"images\" is the file images%s, and \"images.no_latest\" a rule in it.", name, PolicySuffix)
+			r.wrong(src, a.ExprAt, "Invalid value", "%q names no policy. Write its name, or POLICY.RULE: \"images\" is the file images%s, and \"images.no_latest\" a rule in it.", name, PolicySuffix)
 		case slices.Contains(out, name):
-			r.wrong(src, a.ExprAt, "Named twice", "%q stands here twice.", name)
+			r.wrong(src, a.ExprAt, "Named twice", "%q is listed twice.", name)
 		default:
 			out = append(out, name)
 		}
 	}
 	if len(out) == 0 && v.LengthInt() == 0 {
-		r.wrong(src, a.ExprAt, "Wrong value", "expect_refusals names nothing. Take it out: a run that a policy refuses without being expected fails anyway.")
+		r.wrong(src, a.ExprAt, "Invalid value", "expect_refusals names nothing. Remove it: a run that a policy refuses without being expected fails anyway.")
 	}
 	return out
 }
@@ -500,7 +500,7 @@ func (r *run) readFailing(src *syntax.Source, a *syntax.Attribute) (out []string
 		out = append(out, writtenTraversal(path))
 	}
 	if diags.HasErrors() || len(list) == 0 {
-		r.wrong(src, a.ExprAt, "Wrong value", "fail is a list of jobs: [job.migrate].")
+		r.wrong(src, a.ExprAt, "Invalid value", "fail is a list of jobs: [job.migrate].")
 	}
 	return out
 }
@@ -513,13 +513,13 @@ func (r *run) readExpected(t *TestRun, src *syntax.Source, a *syntax.Attribute) 
 		list, diags = hcl.ExprList(e)
 	}
 	if diags.HasErrors() {
-		r.wrong(src, a.ExprAt, "Wrong value", "expect_failures is a list of what is expected to fail: [var.replicas, check.quick].")
+		r.wrong(src, a.ExprAt, "Invalid value", "expect_failures is a list of what is expected to fail: [var.replicas, check.quick].")
 		return
 	}
 	for _, x := range list {
 		path, diags := hcl.AbsTraversalForExpr(x)
 		if diags.HasErrors() {
-			r.diags = append(r.diags, diag.At(x.Range(), "Wrong reference", "Write what is expected to fail without quotation marks: var.replicas, check.quick, output.url or deployment.web."))
+			r.diags = append(r.diags, diag.At(x.Range(), "Invalid reference", "Write what is expected to fail without quotation marks: var.replicas, check.quick, output.url or deployment.web."))
 			continue
 		}
 		t.failures = append(t.failures, expectedFailure{writtenTraversal(path), path})

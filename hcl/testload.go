@@ -83,9 +83,9 @@ func (r *run) readLoad(t *TestRun, k *syntax.Block, vars map[string]cty.Value) {
 	switch {
 	case len(r.diags) > before:
 	case k.Body.Attr(known[0]) == nil:
-		r.wrong(src, k.Head, "Missing attribute", "The attribute %q is needed here.", known[0])
+		r.wrong(src, k.Head, "Missing attribute", "The attribute %q is required here.", known[0])
 	case l.Repeat > 0 && l.Repeat < l.Points[len(l.Points)-1].At:
-		r.wrong(src, k.Body.Attr("repeat").ExprAt, "Wrong value", "The curve would repeat before its last point, which is at %s. Raise repeat.", object.Duration(l.Points[len(l.Points)-1].At))
+		r.wrong(src, k.Body.Attr("repeat").ExprAt, "Invalid value", "The curve would repeat before its last point, which is at %s. Raise repeat.", object.Duration(l.Points[len(l.Points)-1].At))
 	default:
 		t.loads = append(t.loads, l)
 	}
@@ -99,7 +99,7 @@ func (r *run) readPoints(l *TestLoadBlock, src *syntax.Source, a *syntax.Attribu
 	}
 	v, _ = v.UnmarkDeep()
 	if t := v.Type(); v.IsNull() || !v.IsWhollyKnown() || !t.IsTupleType() && !t.IsListType() || v.LengthInt() == 0 {
-		r.wrong(src, a.ExprAt, "Wrong value", "points is a list of at least one point, such as [%s].", examplePoint)
+		r.wrong(src, a.ExprAt, "Invalid value", "points is a list of at least one point, such as [%s].", examplePoint)
 		return
 	}
 	var written []hcl.Expression // empty if the list is computed
@@ -112,7 +112,7 @@ func (r *run) readPoints(l *TestLoadBlock, src *syntax.Source, a *syntax.Attribu
 			at = written[i].Range()
 		}
 		if err := l.addPoint(point, at); err != nil {
-			r.diags = append(r.diags, diag.At(at, "Wrong point", "Point %d: %s.", i+1, strings.TrimSuffix(err.Error(), ".")))
+			r.diags = append(r.diags, diag.At(at, "Invalid point", "Point %d: %s.", i+1, strings.TrimSuffix(err.Error(), ".")))
 			return
 		}
 	}
@@ -157,7 +157,7 @@ func (l *TestLoadBlock) setField(p *TestPoint, name string, v cty.Value, at hcl.
 	case "ramp":
 		b, err := convert.Convert(v, cty.Bool)
 		if err != nil || b.IsNull() {
-			return fmt.Errorf("ramp is true or false, not %s", diag.Describe(v))
+			return fmt.Errorf("ramp must be true or false, not %s", diag.Describe(v))
 		}
 		p.Ramp = b.True()
 	case "cpu", "memory", "requests_per_second":

@@ -39,7 +39,7 @@ func knowsFormat(n *object.Node) {
 func (r *run) readTestNode(f *TestFile, k *syntax.Block, vars map[string]cty.Value) {
 	src, name := k.Body.Src, k.Labels[0]
 	if !labelForm.MatchString(name) {
-		r.wrong(src, k.LabelsAt[0], "Wrong name", "The node %q is not a name: use lower-case letters, digits and hyphens, 63 at most.", name)
+		r.wrong(src, k.LabelsAt[0], "Invalid name", "The node %q is not a name: use lower-case letters, digits and hyphens, and at most 63 characters.", name)
 		return
 	}
 	count, repeated := 1, false
@@ -110,7 +110,7 @@ func (r *run) fillTestNode(n *object.Node, k *syntax.Block, vars, index map[stri
 		}
 		if text, ok := r.testText(src, a, vars, index); ok {
 			if err := to.UnmarshalText([]byte(text)); err != nil {
-				r.wrong(src, a.ExprAt, "Wrong value", "%q: %v.", a.Name, err)
+				r.wrong(src, a.ExprAt, "Invalid value", "%q: %v.", a.Name, err)
 			}
 		}
 	}
@@ -138,7 +138,7 @@ func (r *run) fillTestNode(n *object.Node, k *syntax.Block, vars, index map[stri
 			case slices.Contains(effects, text):
 				t.Effect = text
 			default:
-				r.wrong(src, a.ExprAt, "Wrong value", "A taint has no effect %q.%s", text, diag.Hint(text, effects, "There are: "+strings.Join(effects, ", ")+"."))
+				r.wrong(src, a.ExprAt, "Invalid value", "A taint has no effect %q.%s", text, diag.Hint(text, effects, "There are: "+strings.Join(effects, ", ")+"."))
 			}
 		}
 		n.Spec.Taints = append(n.Spec.Taints, t)
@@ -161,7 +161,7 @@ func (r *run) testDevices(src *syntax.Source, a *syntax.Attribute, vars, index m
 		case strings.HasPrefix(name, "/"):
 			out.Paths = append(out.Paths, path.Clean(name))
 		case !object.IsCDIName(name):
-			r.wrong(src, a.ExprAt, "Wrong device", "%q is neither a path such as \"/dev/dri/card0\" nor a CDI name such as \"nvidia.com/gpu=0\".", name)
+			r.wrong(src, a.ExprAt, "Invalid device", "%q is neither a path such as \"/dev/dri/card0\" nor a CDI name such as \"nvidia.com/gpu=0\".", name)
 		case strings.HasSuffix(name, "="+object.AllDevices):
 			out.Aliases = append(out.Aliases, name)
 		default:
@@ -188,13 +188,13 @@ func (r *run) testNodes(f *TestFile, src *syntax.Source, a *syntax.Attribute, va
 		case !slices.Contains(known, name):
 			r.wrong(src, a.ExprAt, "No such node", "This test has no node %q.%s", name, diag.Hint(name, known, among(known)))
 		case slices.Contains(out, name):
-			r.wrong(src, a.ExprAt, "Named twice", "The node %q stands here twice.", name)
+			r.wrong(src, a.ExprAt, "Named twice", "The node %q is listed twice.", name)
 		default:
 			out = append(out, name)
 		}
 	}
 	if v.LengthInt() == 0 {
-		r.wrong(src, a.ExprAt, "No nodes", "%s names no node. Take the line out, or name one of: %s.", a.Name, strings.Join(known, ", "))
+		r.wrong(src, a.ExprAt, "No nodes", "%s names no node. Remove the line, or name one of: %s.", a.Name, strings.Join(known, ", "))
 	}
 	return out
 }

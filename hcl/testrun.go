@@ -89,7 +89,7 @@ func (f *TestFile) Check(o Options) object.Diagnostics {
 
 // undeclared returns the error for a value of an undeclared variable.
 func (r *run) undeclared(name string, g given) *hcl.Diagnostic {
-	return diag.At(*g.at, "No such variable", "This configuration does not declare a variable %q.%s", name, diag.Hint(name, keys(r.variables), "Declare it, or take the line out."))
+	return diag.At(*g.at, "No such variable", "This configuration does not declare a variable %q.%s", name, diag.Hint(name, keys(r.variables), "Declare it, or remove the line."))
 }
 
 // Load evaluates the configuration for a run.

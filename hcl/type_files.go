@@ -90,7 +90,7 @@ func readType(dir string, unsaved overlay) (typeFiles, error) {
 		}
 	}
 	if size > mostOfType {
-		return nil, fmt.Errorf("the files below %s have %d KiB, and %d KiB is the most that the masters keep of a type. Take out what it does not need; the largest are %s", dir, size>>10, mostOfType>>10, largest(dir, sizes))
+		return nil, fmt.Errorf("the files below %s have %d KiB, and %d KiB is the most that the masters keep of a type. Remove what it does not need; the largest are %s", dir, size>>10, mostOfType>>10, largest(dir, sizes))
 	}
 	out := make(typeFiles, len(sizes))
 	for file := range sizes {

@@ -106,7 +106,7 @@ func (l *library) declaredType(from *directory, k *syntax.Block) (*resourceType,
 	}
 	v, diags := a.Value(nil)
 	if diags.HasErrors() || v.Type() != cty.String || v.IsNull() || !v.IsKnown() || v.IsMarked() {
-		return nil, hcl.Diagnostics{diag.At(src.Range(a.ExprAt), "Wrong source", "The source of a resource type is a string without references, such as \"./webapp\": types are read before anything is evaluated.")}
+		return nil, hcl.Diagnostics{diag.At(src.Range(a.ExprAt), "Invalid source", "The source of a resource type is a string without references, such as \"./webapp\": types are read before anything is evaluated.")}
 	}
 	path, _, problem := l.place(from, src, a, v.AsString())
 	if problem != nil {
@@ -115,13 +115,13 @@ func (l *library) declaredType(from *directory, k *syntax.Block) (*resourceType,
 	l.typeDirs = append(l.typeDirs, path)
 	files, err := readType(path, l.overlay)
 	if err != nil {
-		return nil, hcl.Diagnostics{diag.At(src.Range(a.ExprAt), "Wrong source", "%s.", diag.Capital(err.Error()))}
+		return nil, hcl.Diagnostics{diag.At(src.Range(a.ExprAt), "Invalid source", "%s.", diag.Capital(err.Error()))}
 	}
 	t := &object.ResourceType{Meta: object.Meta{Kind: object.KindResourceType, Name: k.Labels[0]}, Spec: object.ResourceTypeSpec{Source: v.AsString(), Files: files.stored()}}
 	if c := k.Body.Attr("controls"); c != nil {
 		list, diags := c.Value(nil)
 		if diags.HasErrors() || !listOfTexts(list, &t.Spec.Controls) {
-			return nil, hcl.Diagnostics{diag.At(src.Range(c.ExprAt), "Wrong controls", "controls is a list of variables without references, such as [\"ready\"]: instances are checked by it.")}
+			return nil, hcl.Diagnostics{diag.At(src.Range(c.ExprAt), "Invalid controls", "controls is a list of variables without references, such as [\"ready\"]: instances are checked by it.")}
 		}
 	}
 	if c := k.Body.Attr("controller"); c != nil { // for messages
@@ -156,7 +156,7 @@ func listOfTexts(v cty.Value, to *[]string) bool {
 func (r *run) completeType(d *declaration, t *object.ResourceType, work *decode.Decoder) {
 	for _, a := range []*syntax.Attribute{d.each, d.count, d.blk.Body.Attr("name")} {
 		if a != nil {
-			work.Fail(d.src, a.NameAt, decode.PathTo(a.Name), "The name is that of the block", "A resource type is named by its block, since configurations name it: resource %q \"NAME\" { … }.", d.name)
+			work.Fail(d.src, a.NameAt, decode.PathTo(a.Name), "Name is set by the block label", "A resource type is named by its block, since configurations name it: resource %q \"NAME\" { … }.", d.name)
 		}
 	}
 	c := r.lib.types[d.name]
@@ -173,7 +173,7 @@ func (r *run) completeType(d *declaration, t *object.ResourceType, work *decode.
 	at, source := d.blk.Body.Attr("controls"), d.src
 	for _, name := range t.Spec.Controls {
 		if problem := c.uncontrollable(name); problem != "" {
-			work.Fail(source, at.ExprAt, decode.PathTo("controls"), "Wrong controls", "%s", problem)
+			work.Fail(source, at.ExprAt, decode.PathTo("controls"), "Invalid controls", "%s", problem)
 		}
 	}
 }
@@ -187,7 +187,7 @@ func (t *resourceType) uncontrollable(name string) string {
 	case name == "name" || name == "namespace":
 		return "The variable \"" + name + "\" is the instance's own " + name + ", which no controller sets."
 	case v.def == cty.NilVal && !v.nullable:
-		return "The variable \"" + name + "\" is null until the controller has written it. Give it a default, or take out nullable = false."
+		return "The variable \"" + name + "\" is null until the controller has written it. Give it a default, or remove nullable = false."
 	}
 	return ""
 }

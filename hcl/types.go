@@ -49,7 +49,7 @@ func (x *Types) Check(t *object.ResourceType) object.Diagnostics {
 	diags := c.check()
 	for _, name := range t.Spec.Controls {
 		if problem := c.uncontrollable(name); problem != "" && !c.broken.HasErrors() {
-			diags = append(diags, &hcl.Diagnostic{Severity: hcl.DiagError, Summary: "Wrong controls", Detail: problem})
+			diags = append(diags, &hcl.Diagnostic{Severity: hcl.DiagError, Summary: "Invalid controls", Detail: problem})
 		}
 	}
 	return c.diagnostics(diags)

@@ -62,7 +62,7 @@ func (r *run) giveArgument(values map[string]given, a VarArgument) {
 	name = strings.TrimSpace(name)
 	switch v := r.variables[name]; {
 	case !ok:
-		r.general("Wrong --var", "--var takes NAME=VALUE, and %s has no equals sign.", r.describeArgument(a.Assignment))
+		r.general("Invalid --var", "--var takes NAME=VALUE, and %s has no equals sign.", r.describeArgument(a.Assignment))
 	case v != nil:
 		r.giveText(values, v, text, argumentFrom+name)
 	case !a.Shared:

@@ -120,7 +120,7 @@ func (r *run) giveBody(values map[string]given, body *syntax.Body, diags hcl.Dia
 		return
 	}
 	for i := range body.Blocks {
-		r.wrong(s, body.Blocks[i].Head, "A block in a variable file", "A variable file has lines NAME = VALUE only; blocks belong into *.hcl files.")
+		r.wrong(s, body.Blocks[i].Head, "A block in a variable file", "A variable file accepts only NAME = VALUE attributes; blocks belong in *.hcl files.")
 	}
 	for i := range body.Attrs {
 		a := &body.Attrs[i]
@@ -168,7 +168,7 @@ func (r *run) giveYAML(values map[string]given, s *syntax.Source, f variableFile
 func (r *run) variableIn(f variableFile, name string, at hcl.Range) *variable {
 	v := r.variables[name]
 	if v == nil && !f.shared {
-		d := diag.At(at, "Value for an unknown variable", "This configuration does not declare a variable %q.%s", name, diag.Hint(name, keys(r.variables), "Declare it or take the line out."))
+		d := diag.At(at, "Value for an unknown variable", "This configuration does not declare a variable %q.%s", name, diag.Hint(name, keys(r.variables), "Declare it or remove the line."))
 		d.Severity, d.Extra = hcl.DiagWarning, undeclaredName(name)
 		r.diags = append(r.diags, d)
 	}

@@ -69,10 +69,10 @@ func (r *run) readVariable(k *syntax.Block) {
 	}()
 	src := k.Body.Src
 	if !hclsyntax.ValidIdentifier(name) {
-		r.wrong(src, k.LabelsAt[0], "Wrong name", "A variable's name begins with a letter and has letters, digits, underscores and hyphens.")
+		r.wrong(src, k.LabelsAt[0], "Invalid name", "A variable's name must begin with a letter and contain only letters, digits, underscores and hyphens.")
 	}
 	if slices.Contains([]string{"count", "for_each", "depends_on", "lifecycle"}, name) || r.parent != nil && slices.Contains(callAttributes, name) {
-		r.wrong(src, k.LabelsAt[0], "Reserved name", "%q has a meaning of its own and cannot be a variable's name.", name)
+		r.wrong(src, k.LabelsAt[0], "Reserved name", "%q is reserved and cannot be a variable's name.", name)
 	}
 	known := []string{"type", "default", "description", "sensitive", "nullable"}
 	var def *syntax.Attribute
@@ -111,7 +111,7 @@ func (r *run) readVariable(k *syntax.Block) {
 			if v.sensitive { // the message would show the line with the value
 				at = k.Head
 			}
-			r.wrong(src, at, "Wrong default", "The default of variable %q does not fit: %s.", name, v.discreet(problem))
+			r.wrong(src, at, "Invalid default", "The default of variable %q does not fit: %s.", name, v.discreet(problem))
 			v.failed = true
 		} else {
 			v.def = mark.EditCiphertexts(val, mark.TrimCiphertext)
@@ -133,7 +133,7 @@ func constant[T any](r *run, src *syntax.Source, a *syntax.Attribute, t cty.Type
 	}
 	c, err := convert.Convert(v, t)
 	if err != nil || c.IsNull() || !c.IsKnown() {
-		r.wrong(src, a.ExprAt, "Wrong value", "%q is %s here, without references.", a.Name, map[bool]string{true: "a string", false: "true or false"}[t == cty.String])
+		r.wrong(src, a.ExprAt, "Invalid value", "%q is %s here, without references.", a.Name, map[bool]string{true: "a string", false: "true or false"}[t == cty.String])
 		return zero
 	}
 	return get(c)
@@ -244,7 +244,7 @@ func (r *run) setValue(v *variable, values map[string]given) {
 			if v.sensitive && g.at != nil {
 				from += fmt.Sprintf(", line %d,", g.at.Start.Line)
 			}
-			d := diag.At(src.Range(v.blk.Head), "Wrong value for a variable", "The value of variable %q from %s does not fit: %s.", v.name, from, v.discreet(problem))
+			d := diag.At(src.Range(v.blk.Head), "Invalid value for a variable", "The value of variable %q from %s does not fit: %s.", v.name, from, v.discreet(problem))
 			if g.at != nil && !v.sensitive { // the message would show the line
 				d.Subject = g.at
 			}
@@ -290,12 +290,12 @@ func (r *run) setValue(v *variable, values map[string]given) {
 // as an expression for others.
 func (r *run) giveText(values map[string]given, v *variable, text, from string) {
 	if !utf8.ValidString(text) {
-		r.general("Wrong value for a variable", "The value of variable %q from %s is not valid UTF-8 text. The terminal or script may use Latin-1 or Windows-1252.", v.name, from)
+		r.general("Invalid value for a variable", "The value of variable %q from %s is not valid UTF-8 text. The terminal or script may use Latin-1 or Windows-1252.", v.name, from)
 		values[v.name] = given{value: cty.NilVal, from: from}
 		return
 	}
 	if sopsValue.MatchString(text) {
-		r.general("Wrong value for a variable", "The value of variable %q from %s is still encrypted by SOPS. Decrypt its file with sops --decrypt.", v.name, from)
+		r.general("Invalid value for a variable", "The value of variable %q from %s is still encrypted by SOPS. Decrypt its file with sops --decrypt.", v.name, from)
 		values[v.name] = given{value: cty.NilVal, from: from}
 		return
 	}
@@ -313,7 +313,7 @@ func (r *run) giveText(values map[string]given, v *variable, text, from string) 
 		if v.sensitive {
 			why = diags[0].Summary + "."
 		}
-		r.general("Wrong value for a variable", "The value of variable %q from %s is not an expression of type %s: %s", v.name, from, typeexpr.TypeString(v.typ), why)
+		r.general("Invalid value for a variable", "The value of variable %q from %s is not an expression of type %s: %s", v.name, from, typeexpr.TypeString(v.typ), why)
 		val = cty.NilVal
 	}
 	values[v.name] = given{value: val, from: from}
@@ -345,7 +345,7 @@ func (r *run) validate(v *variable) {
 		n := &node{address: "variable." + v.name, src: src}
 		r.link(n, mentionsOf(&b.Body, nil, nil), rules{})
 		if len(n.edges) > 0 {
-			r.wrong(src, b.Head, "Wrong reference in a validation", "A validation may refer to variables only.")
+			r.wrong(src, b.Head, "Invalid reference in a validation", "A validation may refer to variables only.")
 			continue
 		}
 		r.add(n.diags)
@@ -378,7 +378,7 @@ func (r *run) validation(v *variable, b *syntax.Block, ctx *hcl.EvalContext) {
 	val, _ = val.Unmark()
 	ok, err := convert.Convert(val, cty.Bool)
 	if err != nil || ok.IsNull() {
-		r.wrong(src, cond.ExprAt, "Wrong condition", "A condition is true or false, not %s.", diag.Describe(val))
+		r.wrong(src, cond.ExprAt, "Invalid condition", "A condition must be true or false, not %s.", diag.Describe(val))
 		return
 	}
 	if !ok.IsKnown() || ok.True() {

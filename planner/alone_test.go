@@ -191,7 +191,7 @@ func TestPlanSaysWhatStopsFirst(t *testing.T) {
 		change func(*object.Update)
 		want   string
 	}{
-		{func(*object.Update) {}, "warning Stops DB first: it writes /srv/pg on NODE; shared = true at that volume lets them overlap."},
+		{func(*object.Update) {}, "warning Stops DB first: it writes /srv/pg on NODE; shared = true on that volume lets them overlap."},
 		{func(u *object.Update) { u.Strategy = "recreate" }, ""},
 		{func(u *object.Update) { u.Strategy = "blue_green" }, "error A blue-green update runs the new pods beside the old ones, and each has /srv/pg alone on its node (DB on NODE)."},
 	} {

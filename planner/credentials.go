@@ -19,11 +19,11 @@ func (c *check) checkCredentials(p *object.Plan) {
 		for _, k := range object.Credentials(p.Changes[i].After.Object) {
 			s, ok := c.after.Get(k.Secret).(*object.Secret)
 			if !ok {
-				c.report(severity, x, k.Path, "No such secret", "There is no secret %s in the namespace %s, and the check cannot be measured. Create it, or take out %s.", k.Secret.Name, x.Namespace, k.SecretKey)
+				c.report(severity, x, k.Path, "No such secret", "There is no secret %s in the namespace %s, and the check cannot be measured. Create it, or remove %s.", k.Secret.Name, x.Namespace, k.SecretKey)
 				continue
 			}
 			if lacks := object.LacksText(s, k.Key); lacks != "" {
-				c.report(severity, x, k.Path, "No such key", "The secret %s %s, and the check cannot be measured. Add it, or take out %s.", k.Secret.Name, lacks, k.SecretKey)
+				c.report(severity, x, k.Path, "No such key", "The secret %s %s, and the check cannot be measured. Add it, or remove %s.", k.Secret.Name, lacks, k.SecretKey)
 			}
 		}
 	}

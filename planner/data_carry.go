@@ -53,13 +53,13 @@ func (d *dataRules) planCarries() {
 			say("Nothing to import", "There is no %s. To see the volumes: berth volume list -A", c.from)
 		case !ok:
 		case !d.keeps(old, to.Namespace) && !old.Unclaimed():
-			say("Data of another stack", "%s does not belong to the stack %q, or was destroyed.", c.from, d.r.Stack)
+			say("Data belongs to another stack", "%s does not belong to the stack %q, or was destroyed.", c.from, d.r.Stack)
 		case exists:
-			say("Volume has data already", "%s exists, so it cannot take the data of %s. Choose another name, or destroy it first.", to.Ref(), c.from)
+			say("Volume already has data", "%s exists, so it cannot take the data of %s. Choose another name, or destroy it first.", to.Ref(), c.from)
 		case d.desired[c.from] != nil || slices.ContainsFunc(d.order, func(x *plan.Object) bool { return object.UsesVolume(x.Object, old) }):
 			say("Volume is in use", "%s cannot pass its data on while this configuration declares or mounts it.", c.from)
 		case object.ClassName(old.Spec.Class) != object.ClassName(to.Spec.Class) && !d.isReturn() && old.Spec.LeftClass != object.ClassName(to.Spec.Class):
-			say("Volume of another class", "%s has the class %s, and its data does not change its class by getting another name. Move it first: %s --class %s", c.from, object.ClassName(old.Spec.Class), object.MoveCommand(c.from), object.ClassName(to.Spec.Class))
+			say("Volume has a different class", "%s has the class %s, and a rename cannot change the class. Move it first: %s --class %s", c.from, object.ClassName(old.Spec.Class), object.MoveCommand(c.from), object.ClassName(to.Spec.Class))
 		default:
 			d.carryData(old, to, c.at)
 		}

@@ -16,7 +16,7 @@ import (
 
 // refuseEmptyStart adds such an error, which is that of a guard.
 func (d *dataRules) refuseEmptyStart(x *plan.Object, detail string) {
-	d.fail(x, "", "Would begin without its data", detail)
+	d.fail(x, "", "Volume would start empty", detail)
 	d.diags[len(d.diags)-1].Code = object.CodeGuard
 }
 

@@ -48,11 +48,11 @@ func (d *dataRules) refuseOwnedVolumes() {
 		switch have, ok := state.Find[*object.PersistentVolume](d.v, c.Ref); {
 		case !ok || x == nil || d.data.takes[c.Ref]:
 		case have.Destroyed():
-			d.fail(x, "", "Volume is about to go", fmt.Sprintf("%s was destroyed, and something uses it still. Plan again when that has ended.", x.Address))
+			d.fail(x, "", "Volume is being deleted", fmt.Sprintf("%s was destroyed, but is still in use. Plan again when it is no longer used.", x.Address))
 		case !have.Spec.Of.IsZero():
 			d.fail(x, "", "Name is taken", fmt.Sprintf("%s is the data of member %d of %s. Choose another name.", c.Ref.Address(), have.Spec.Member, have.Spec.Of.Address()))
 		case have.Stack == "" && cmp.Or(have.Spec.Stack, d.r.Stack) != d.r.Stack && !d.imported(c.Ref):
-			d.fail(x, "", "Data of another stack", fmt.Sprintf("%s is there, with data that stack %q has left%s. To take it over: import { to = %s }. Else choose another name.", c.Ref.Address(), have.Spec.Stack, nodeSuffix(have.Spec.Node), x.Address))
+			d.fail(x, "", "Data belongs to another stack", fmt.Sprintf("%s already exists, with data that the stack %q left%s. To take it over: import { to = %s }\nOtherwise, choose another name.", c.Ref.Address(), have.Spec.Stack, nodeSuffix(have.Spec.Node), x.Address))
 		}
 	}
 }
@@ -111,12 +111,12 @@ func (d *dataRules) refuseOtherStorage() {
 		for _, s := range d.storageChanges(c.Before.Object, c.After.Object) {
 			x := d.desired[c.Ref]
 			if s.shrinks(d.v) && !d.keepsSizes() {
-				d.fail(x, s.path+"size", "Volume would shrink", "Volumes do not shrink. "+s.describe(x.Address)+". Declare a new one and copy.")
+				d.fail(x, s.path+"size", "Volume would shrink", "Volumes do not shrink. "+s.describe(x.Address)+". Declare a new volume and copy the data.")
 			}
 			if commands, _, fixed := s.moves(); fixed != nil {
-				d.fail(x, s.path+"class", "Volume of another class", fmt.Sprintf("%s has the class %s, and cannot move to another: %s. Declare a new volume under another name.", fixed.Ref().Address(), object.ClassName(fixed.Spec.Class), d.v.Immovable(fixed)))
+				d.fail(x, s.path+"class", "Volume has a different class", fmt.Sprintf("%s has the class %s, and cannot move to another: %s. Declare a new volume under another name.", fixed.Ref().Address(), object.ClassName(fixed.Spec.Class), d.v.Immovable(fixed)))
 			} else if len(commands) > 0 {
-				d.fail(x, s.path+"class", "Volume of another class", fmt.Sprintf("An apply does not change the class of volumes, and %s has the class %s. Move the data first, and then plan again:\n\n%s",
+				d.fail(x, s.path+"class", "Volume has a different class", fmt.Sprintf("An apply does not change the class of volumes, and %s has the class %s. Move the data first, and then plan again:\n\n%s",
 					x.Address, object.ClassName(s.was.Class), strings.Join(commands, "\n")))
 			}
 		}

@@ -470,13 +470,13 @@ func TestPlanFile(t *testing.T) {
 		"PowerShell": {[]byte("\xff\xfeP\x00K\x00\x03\x00"), "as text, as > does"},
 		"UTF-8":      {bytes.ToValidUTF8(bytes.ReplaceAll(a.Bytes(), []byte{0}, []byte("\ufffd")), []byte("\ufffd")), "as text, as > does"},
 		"line ends":  {bytes.ReplaceAll(a.Bytes(), []byte("\n"), []byte("\r\n")), "changed its line ends"},
-		"artifact":   {artifact.Bytes(), "around the plan reviewed.plan"},
+		"artifact":   {artifact.Bytes(), "contains the plan reviewed.plan"},
 
 		"empty":   {nil, "is empty"},
 		"text":    {[]byte("deployment \"web\" {}"), "is not a saved plan"},
 		"cut":     {a.Bytes()[:a.Len()/2], "is damaged"},
 		"damaged": {damaged, "is damaged"},
-		"foreign": {foreign, "not a plan of berth"},
+		"foreign": {foreign, "not a Berth plan"},
 		"packed":  {packed.Bytes(), "packed again"},
 		"newer":   {n.Bytes(), `format "2.0"; this version reads formats up to 1.`},
 	} {

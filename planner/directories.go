@@ -33,16 +33,16 @@ func (c *check) checkDirectories(v *state.Snapshot, p *object.Plan) {
 		case len(pods) == 0, strategy == "recreate":
 		case strategy == "blue_green":
 			if free := freeNodes(v, pods); d.Replicas() == 1 || free < d.Replicas() {
-				c.fail(x.Ref, "update", "Two pods would write one directory", "A blue-green update runs the new pods beside the old ones, and each has %s alone on its node (%s). Write strategy = \"recreate\" or \"rolling\", which stop the old pod first, or shared = true at that volume.", dir, describePods(pods))
+				c.fail(x.Ref, "update", "Two pods would write one directory", "A blue-green update runs the new pods beside the old ones, and each has %s alone on its node (%s). Write strategy = \"recreate\" or \"rolling\", which stop the old pod first, or shared = true on that volume.", dir, describePods(pods))
 			}
 		default:
 			detail := fmt.Sprintf("Stops %s first: it writes %s on %s", pods[0].Name, dir, pods[0].Spec.Node)
 			if len(pods) > 1 {
 				detail = fmt.Sprintf("Stops each pod first, before the next one starts in its place: it writes %s on its node (%s)", dir, describePods(pods))
 			}
-			detail += "; shared = true at that volume lets them overlap."
+			detail += "; shared = true on that volume lets them overlap."
 			if len(pods) == 1 && len(d.Spec.Update.Steps) > 0 {
-				detail += " The steps of its update are left out, for they need both versions at once."
+				detail += " The steps of its update are skipped, because they need both versions at once."
 			}
 			c.warn(x.Ref, "", "Stops first", "%s", detail)
 		}
@@ -56,7 +56,7 @@ func (c *check) warnOfCrowding(v *state.Snapshot, x *object.PlannedChange) {
 	if _, _, before := crowdedDirectory(v, x.Before.Object); dir == "" || before != "" {
 		return
 	}
-	c.warn(x.Ref, "", "Pods write one directory", "%d pods can go to %d of the nodes, so some of them write %s at the same time. Have no more pods than nodes, or write shared = true at that volume if this is meant.", pods, nodes, dir)
+	c.warn(x.Ref, "", "Pods write one directory", "%d pods can go to %d of the nodes, so some of them write %s at the same time. Run at most one pod for each node, or set shared = true on the volume to allow this.", pods, nodes, dir)
 }
 
 // crowdedDirectory returns a directory that several pods of a workload write on one node, since
@@ -134,7 +134,7 @@ func (c *check) checkWriters(p *object.Plan) {
 		for j := 0; j < len(all) && starts[a.Ref()]; j++ {
 			b := all[j] // if both start pods, only the later one gets the warning
 			if dir := object.SameDirectory(dirs[a.Ref()], dirs[b.Ref()]); dir != "" && (j < i || !starts[b.Ref()]) && !neverMeet(a.Template(), b.Template()) {
-				c.warn(a.Ref(), "", "Two workloads write one directory", "%s writes %s, too. On one node both do at once; shared = true at both volumes says that this is meant.", b.Ref().Address(), dir)
+				c.warn(a.Ref(), "", "Two workloads write one directory", "%s writes %s, too. On the same node, both would write it at the same time. To allow this, set shared = true on both volumes.", b.Ref().Address(), dir)
 			}
 		}
 	}

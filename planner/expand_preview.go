@@ -106,7 +106,7 @@ func (p Preview) Confirm(in *object.Instance, made plan.Expansion, found object.
 	if same {
 		return nil
 	}
-	e := object.Errorf(object.CodeInvalid, in.Ref(), "with its stored secrets, the new version of its resource type fails, or makes something else than the plan shows")
+	e := object.Errorf(object.CodeInvalid, in.Ref(), "with its stored secrets, the new version of its resource type fails, or creates objects that differ from the plan")
 	e.Hint = "Nothing was changed. A plan cannot check conditions on stored secrets. Make sure that the sensitive variables of this instance pass the new validations, and that only secret blocks depend on them."
 	return e
 }

@@ -298,10 +298,10 @@ func TestForecastChecks(t *testing.T) {
 		}
 	}
 	want := []string{
-		"goes on if check slo passes: 30 measurements, one each 1m (the forecast assumes: it does)",
-		"goes on if check smoke passes: one run (the forecast assumes: it does)",
-		"goes on if check errors passes: one measurement each 2m until web is complete (the forecast assumes: it does)",
-		"goes on if check ready passes: one measurement each 1m until web is complete (the forecast assumes: it does)",
+		"continues if check slo passes: 30 measurements, one each 1m (the forecast assumes that it passes)",
+		"continues if check smoke passes: one run (the forecast assumes that it passes)",
+		"continues if check errors passes: one measurement each 2m until web is complete (the forecast assumes that it passes)",
+		"continues if check ready passes: one measurement each 1m until web is complete (the forecast assumes that it passes)",
 	}
 	if !slices.Equal(notes, want) {
 		t.Errorf("notes:\n%s", strings.Join(notes, "\n"))
@@ -379,9 +379,9 @@ func TestForecastOfAChangeWhileARolloutWaits(t *testing.T) {
 		}
 		// What is assumed of it is said, as it is of one that begins later.
 		want := map[int]string{
-			0:      "goes on if check slo passes: 5 measurements, one each 1m, 0 taken by now (the forecast assumes: it does)",
-			5:      "goes on if check slo passes: 5 measurements, one each 1m, 0 taken by now, the last 5 inconclusive (the forecast assumes: it does)",
-			manual: "waits for you: berth rollout promote web (the forecast assumes: at once)",
+			0:      "continues if check slo passes: 5 measurements, one each 1m, 0 taken by now (the forecast assumes that it passes)",
+			5:      "continues if check slo passes: 5 measurements, one each 1m, 0 taken by now, the last 5 inconclusive (the forecast assumes that it passes)",
+			manual: "waits for you: berth rollout promote web (the forecast assumes no delay)",
 		}
 		if notes := assumptions(f); !slices.Equal(notes, []string{want[silent]}) {
 			t.Errorf("after %d silent measurements the forecast says it assumes %q", silent, notes)
@@ -416,9 +416,9 @@ func TestForecastOfChecksAfterTheSwitch(t *testing.T) {
 	c.apply(c.plan(request(deployment("web", "web:1", 4, switched))), time.Second)
 	f := c.plan(request(deployment("web", "web:2", 4, switched))).Forecast
 	want := []string{
-		"goes on if check slo passes: 5 measurements, one each 1m (the forecast assumes: it does)",
-		"goes on if check slo passes: 5 measurements, one each 1m (the forecast assumes: it does)",
-		"goes on if check up passes: 5 measurements, one each 1m (the forecast assumes: it does)",
+		"continues if check slo passes: 5 measurements, one each 1m (the forecast assumes that it passes)",
+		"continues if check slo passes: 5 measurements, one each 1m (the forecast assumes that it passes)",
+		"continues if check up passes: 5 measurements, one each 1m (the forecast assumes that it passes)",
 	}
 	if notes := assumptions(f); !slices.Equal(notes, want) {
 		t.Errorf("notes:\n%s", strings.Join(notes, "\n"))

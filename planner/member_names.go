@@ -22,7 +22,7 @@ func (d *differ) refuseTakenMemberNames() {
 		for i := first; i < set.Replicas(); i++ {
 			name := object.MemberName(set.Name, i)
 			if holder := d.holderOfPodName(object.Ref{Kind: object.KindPod, Namespace: set.Namespace, Name: name}); holder != "" {
-				d.fail(d.desired[c.Ref], "", "Name is taken", fmt.Sprintf("Member %d of %s would be called %s, but %s has that name. Choose another name for the set, or remove that pod first, in an apply of its own.", i, c.Address, name, holder))
+				d.fail(d.desired[c.Ref], "", "Name is taken", fmt.Sprintf("Member %d of %s would be called %s, but %s has that name. Choose another name for the set, or remove that pod first, in a separate apply.", i, c.Address, name, holder))
 				break
 			}
 		}

@@ -26,7 +26,7 @@ func (m *Planner) findRemedy(p *object.Plan) error {
 			return err
 		}
 		if f.Outcome != OutcomeFailed || f.Waits {
-			p.Remedy = "The new pods get room if ready pods may stop first. To allow that, plan again with " + strings.Join(c.Flags(), " ")
+			p.Remedy = "The new pods fit if ready pods may stop first. To allow that, plan again with " + strings.Join(c.Flags(), " ")
 			if len(f.Unplaced) > 0 {
 				p.Remedy += ", and apply with --allow-unplaced"
 			}
@@ -45,7 +45,7 @@ func (m *Planner) warnOfDegraded(p *object.Plan) {
 	var list []string
 	for _, x := range p.Forecast.Degraded {
 		if m.reads(x.Workload) {
-			list = append(list, fmt.Sprintf("%s will have %d of %s of its declared version ready", x.Workload.Address(), x.Ready, counted(x.Want, "pod")))
+			list = append(list, fmt.Sprintf("%s will have %d of %s ready and up to date", x.Workload.Address(), x.Ready, counted(x.Want, "pod")))
 		}
 	}
 	if p.Forecast.Degraded = nil; len(list) > 0 {

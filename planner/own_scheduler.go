@@ -12,7 +12,7 @@ func (c *check) checkSchedulers(p *object.Plan) {
 		by := t.SchedulerRef()
 		switch of := c.templateOf(by); {
 		case c.waitsForItself(o.Ref()):
-			c.fail(o.Ref(), "pod.scheduler", "Waits for itself", "Its pods wait until %s has chosen their nodes, and that waits for them. Leave scheduler out at one of them.", by)
+			c.fail(o.Ref(), "pod.scheduler", "Waits for itself", "Its pods wait until %s has chosen their nodes, and that waits for them. Remove scheduler from one of them.", by)
 		case of == nil:
 			c.warn(o.Ref(), "pod.scheduler", "No scheduler", "%s does not exist. The pods wait until it does, and has chosen their nodes.", by)
 		case !of.Identity:

@@ -66,7 +66,7 @@ func (d *differ) resolveRefactorings() {
 		}
 		if holder := d.desired[m.From]; holder != nil {
 			if _, done := d.v.Get(m.To); d.hasData(m.From) && (!done || d.isReturn()) {
-				say(m.Range, x.Address, "Name passes to another object", "%s cannot become %s while %s takes its name %s: that one would get its data. Give it its new name first, in an apply of its own.", m.Previous, m.To.Name, holder.Address, m.From.Name)
+				say(m.Range, x.Address, "Name passes to another object", "%s cannot become %s while %s takes its name %s: that one would get its data. Give it its new name first, in a separate apply.", m.Previous, m.To.Name, holder.Address, m.From.Name)
 			}
 			continue
 		}
@@ -80,9 +80,9 @@ func (d *differ) resolveRefactorings() {
 			if spare {
 				continue
 			}
-			cure := fmt.Sprintf("Choose another name, or take the moved block out: the plan then ends %s and changes what is there.", m.Previous)
+			cure := fmt.Sprintf("Choose another name, or remove the moved block: the plan then destroys %s and updates the existing object.", m.Previous)
 			if m.Range == nil { // it comes from a rollback or a command, not from a block
-				cure = fmt.Sprintf("End %s first, or give it another name.", taken.Head().DeclaredAt())
+				cure = fmt.Sprintf("Destroy %s first, or give it another name.", taken.Head().DeclaredAt())
 			}
 			say(m.Range, x.Address, "Moved to an existing object", "%s cannot become %s: %s exists already and %s. %s", m.From, m.To.Name, m.To, d.describeStack(taken), cure)
 			continue
@@ -91,11 +91,11 @@ func (d *differ) resolveRefactorings() {
 			if first.From == m.From || spare {
 				continue // a rollback lists the moves of an instance's parts, and so does Expander
 			}
-			say(m.Range, x.Address, "Moved to an existing object", "%s cannot become %s, for %s becomes that, and both exist. Let one of them end first, or give it another name.", m.Previous, x.Address, first.Previous)
+			say(m.Range, x.Address, "Moved to an existing object", "%s cannot become %s, because %s moves there too, and both exist. Destroy one of them first, or give it another name.", m.Previous, x.Address, first.Previous)
 			continue
 		}
 		if first := d.re.away[m.From]; first != nil {
-			say(m.Range, x.Address, "Moved twice", "%s becomes %s already. One object can become one only.", m.Previous, first.To.Address())
+			say(m.Range, x.Address, "Moved twice", "%s becomes %s already. An object can have only one destination.", m.Previous, first.To.Address())
 			continue
 		}
 		d.re.from[m.To], d.re.away[m.From], d.re.explicit[m.To] = m, m, true
@@ -126,12 +126,12 @@ func (d *differ) resolveRefactorings() {
 		o, exists := d.v.Get(m.Ref)
 		switch {
 		case !exists:
-			say(m.Range, x.Address, "Nothing to import", "There is no object %s that could be imported as %s. Take the import block out and the plan creates it; what there is shows: berth get %s --all-namespaces", m.Ref, x.Address, m.Ref.Kind)
+			say(m.Range, x.Address, "Nothing to import", "There is no object %s that could be imported as %s.\nTo create it instead, remove the import block.\nTo list the existing objects: berth get %s --all-namespaces", m.Ref, x.Address, m.Ref.Kind)
 		case !o.Head().Owner.IsZero():
 			say(m.Range, x.Address, "Cannot import", "%s belongs to %s, whose controller made it. Import that instead.", m.Ref, o.Head().Owner)
 		case o.Head().Stack == d.r.Stack: // done already
 		case o.Head().Stack != "":
-			say(m.Range, x.Address, "Import of an owned object", "%s belongs to stack %q and cannot be imported into %q. Let go of it there first, with removed { from = %s  lifecycle { destroy = false } } or: berth state rm --stack %s %s", m.Ref, o.Head().Stack, d.r.Stack, m.Ref.Address(), o.Head().Stack, m.Ref)
+			say(m.Range, x.Address, "Import of an owned object", "%s belongs to stack %q and cannot be imported into %q. Release it from that stack first, with removed { from = %s  lifecycle { destroy = false } } or: berth state rm --stack %s %s", m.Ref, o.Head().Stack, d.r.Stack, m.Ref.Address(), o.Head().Stack, m.Ref)
 		default:
 			d.re.imports[m.Ref] = m
 		}
@@ -192,7 +192,7 @@ func PlanOwnership(v *state.Snapshot, r plan.Desired) (object.Plan, object.Diagn
 	for _, m := range r.Moves {
 		o, ok := v.Get(m.From)
 		if !ok || !d.owns(o) {
-			d.failAt(m.Range, m.From.Address(), "Nothing to move", "The stack %s declares no %s. What it has: berth state list --stack %s", r.Stack, m.From.Address(), r.Stack)
+			d.failAt(m.Range, m.From.Address(), "Nothing to move", "The stack %s declares no %s. To list its objects: berth state list --stack %s", r.Stack, m.From.Address(), r.Stack)
 			continue
 		}
 		if d.refuseTyped(o, m.Range, "Write a moved block into its configuration: that renames what it makes, too.") {
@@ -215,6 +215,7 @@ func PlanOwnership(v *state.Snapshot, r plan.Desired) (object.Plan, object.Diagn
 	for _, x := range d.order {
 		d.planChange(x)
 	}
+	d.refuseClaimed()
 	rules := newDataRules(&d.sides)
 	rules.refuseOwnedVolumes()
 	d.diags = append(d.diags, rules.diags...)

@@ -83,11 +83,11 @@ func (d *differ) findRenames(a addresses) {
 			return
 		}
 		passed[ref] = true
-		cure := fmt.Sprintf("Take %s out first, in an apply of its own. If it is the same object under another address, say so:\n\n%s", from, movedBlock(from, x.Address))
+		cure := fmt.Sprintf("Remove %s first, in a separate apply. If it is the same object at a new address, add:\n\n%s", from, movedBlock(from, x.Address))
 		if a.desired[from] {
-			cure = fmt.Sprintf("Give %s its new name first, in an apply of its own; to swap two names, a third one.", from)
+			cure = fmt.Sprintf("Give %s its new name first, in a separate apply. To swap two names, use a temporary third name.", from)
 		}
-		d.failAt(x.Range, x.Address, "Name passes to another object", "%s is called %s now, and %s would take that name: the one would become the other. %s", from, ref.Name, x.Address, cure)
+		d.failAt(x.Range, x.Address, "Name passes to another object", "%s is called %s now, and %s would take that name and with it the existing object. %s", from, ref.Name, x.Address, cure)
 	}
 	for _, x := range d.order {
 		ref := x.Object.Ref()
@@ -128,7 +128,7 @@ func (d *differ) findRenames(a addresses) {
 			for _, y := range heirs[was] {
 				all = append(all, y.Address)
 			}
-			d.failAt(x.Range, x.Address, "Which one is it?", "%s could each be what is called %s now. Say which one it is:\n\n%s", strings.Join(all, " and "), was.Name, movedBlock(m.Previous, x.Address))
+			d.failAt(x.Range, x.Address, "Ambiguous rename", "%s could each be the existing object %s. Choose one with a moved block:\n\n%s", strings.Join(all, " and "), was.Name, movedBlock(m.Previous, x.Address))
 		case why != "":
 			d.failAt(x.Range, x.Address, "Cannot be renamed", "%s is called %s, and cannot become %s: %s. Keep name = %q. For another %s beside or after it, give the block another address, too.", x.Address, was.Name, m.To.Name, why, was.Name, was.Kind)
 		case exists:

@@ -73,13 +73,13 @@ func TestDiffRenames(t *testing.T) {
 			plan: []string{"a delete  ", "a create  "}},
 
 		{name: "a chain", now: []object.Object{stored("deployment.x", web("a")), stored("deployment.y", web("b", other))}, want: []plan.Object{at("deployment.x", web("b")), at("deployment.y", web("c", other))},
-			refuse: "Give deployment.y its new name first, in an apply of its own"},
+			refuse: "Give deployment.y its new name first, in a separate apply"},
 		{name: "a chain of data", now: []object.Object{stored("stateful_set.x", db("a")), stored("stateful_set.y", db("b"))}, want: []plan.Object{at("stateful_set.x", db("b")), at("stateful_set.y", db("c"))},
 			refuse: "Give stateful_set.y its new name first"},
 		{name: "a swap", now: []object.Object{stored("deployment.x", web("a")), stored("deployment.y", web("b", other))}, want: []plan.Object{at("deployment.x", web("b")), at("deployment.y", web("a", other))},
-			refuse: "the one would become the other"},
+			refuse: "and with it the existing object"},
 		{name: "the name of what ends", now: []object.Object{stored("deployment.x", web("a")), stored("deployment.y", web("b", other))}, want: []plan.Object{at("deployment.x", web("b"))},
-			refuse: "Take deployment.y out first"},
+			refuse: "Remove deployment.y first"},
 		{name: "a new block takes the name", now: []object.Object{web("web")}, want: []plan.Object{at("deployment.web", web("shop-web")), at("deployment.new", web("web", other))},
 			refuse: "Give deployment.web its new name first"},
 		{name: "two could be it", now: []object.Object{web("web")}, want: []plan.Object{at("module.a.deployment.web", web("a-web")), at("module.b.deployment.web", web("b-web"))},
@@ -135,7 +135,7 @@ func TestDiffGoesBackToATakenName(t *testing.T) {
 	r := request()
 	r.Objects = []plan.Object{{Object: deployment("web", "app:1", 2)}}
 	r.Moves = []plan.Move{{From: deployment("front", "", 0).Ref(), To: deployment("web", "", 0).Ref()}}
-	if p, diags := diffOf(s.Snapshot(), r); len(diags) != 1 || !strings.Contains(diags[0].Detail, "End deployment.next first") {
+	if p, diags := diffOf(s.Snapshot(), r); len(diags) != 1 || !strings.Contains(diags[0].Detail, "Destroy deployment.next first") {
 		t.Error(diags, brief(p))
 	}
 }

@@ -210,7 +210,7 @@ func RevisionAt(stack string, newestFirst []*object.Revision, number int) (int, 
 	}
 	e := &object.Error{Code: object.CodeNotFound, Message: fmt.Sprintf("the stack %s has no revision %d, or it was deleted", stack, number)}
 	if n := len(newestFirst); n > 0 {
-		e.Hint = fmt.Sprintf("Those kept are %d to %d.", newestFirst[n-1].Spec.Number, newestFirst[0].Spec.Number)
+		e.Hint = fmt.Sprintf("The available revisions are %d to %d.", newestFirst[n-1].Spec.Number, newestFirst[0].Spec.Number)
 	}
 	return 0, e
 }

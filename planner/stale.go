@@ -18,8 +18,8 @@ func Committed(v *state.Snapshot, p *object.Plan) *object.Error {
 	for _, stack := range p.Stacks() {
 		for rev := range state.All[*object.Revision](v, object.KindRevision, state.OfStack(stack)) {
 			if rev.Spec.Plan != "" && rev.Spec.Plan == p.ID() {
-				e := staleBy(rev, "is this very plan, which %s applied at %s; it is %s", rev.Spec.Author, stamp(rev.Spec.Time), rev.Status.Phase)
-				e.Reason, e.Hint = object.StaleApplied, "A plan is applied once. Plan again, or see how it went: berth history --stack "+stack
+				e := staleBy(rev, "was created from this plan, which %s applied at %s; it is %s", rev.Spec.Author, stamp(rev.Spec.Time), rev.Status.Phase)
+				e.Reason, e.Hint = object.StaleApplied, "A plan can be applied only once. Plan again, or see its result: berth history --stack "+stack
 				return e
 			}
 		}

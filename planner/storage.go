@@ -64,7 +64,7 @@ func (c *check) checkRoom(v *state.Snapshot, p *object.Plan) {
 		if s.Quota {
 			c.fail(s.Ref, "", "Storage quota exceeded", "With this plan %s. Choose smaller sizes, or raise the quota.", s.Message)
 		} else {
-			c.fail(s.Ref, "", "No room for volumes", "With this plan %s. Choose a smaller size, purge destroyed volumes, or extend the disk.", s.Message)
+			c.fail(s.Ref, "", "Not enough space for volumes", "With this plan %s. Choose a smaller size, purge destroyed volumes, or extend the disk.", s.Message)
 		}
 		c.diags[len(c.diags)-1].Code = object.CodeUnplaceable
 	}
@@ -74,7 +74,7 @@ func (c *check) checkRoom(v *state.Snapshot, p *object.Plan) {
 func (c *check) checkMovedServer(v *state.Snapshot, x *object.PlannedChange) {
 	if class, ok := x.After.Object.(*object.VolumeClass); ok {
 		if pods := v.PodsOnMovedServer(class); len(pods) > 0 {
-			c.fail(x.Ref, "nfs", "Volumes are mounted", "Pods would go on writing to the old place, and their successors would miss that: %s. Stop them first, for example with replicas = 0, then copy the data, and then change the class.", describePods(pods))
+			c.fail(x.Ref, "nfs", "Volumes are mounted", "Pods would keep writing to the old location, and their replacements would not see that data: %s. Stop them first, for example with replicas = 0, then copy the data, and then change the class.", describePods(pods))
 		}
 	}
 }
@@ -214,7 +214,7 @@ func (c *check) refuseForeignData(v *state.Snapshot, x *object.PlannedChange) {
 		}
 	}
 	if len(blocks) > 0 {
-		c.fail(x.Ref, "", "Data of another stack", "Stack %q has left data of a %s here. To take it over: %s. Else choose another name.", whose, x.Ref.Address(), strings.Join(blocks, ", "))
+		c.fail(x.Ref, "", "Data belongs to another stack", "Stack %q has left data of a %s here. To take it over: %s\nOtherwise, choose another name.", whose, x.Ref.Address(), strings.Join(blocks, ", "))
 	}
 }
 
@@ -264,7 +264,7 @@ func (c *check) checkVolume(v *state.Snapshot, r object.Ref) {
 			return // the missing volume is reported already
 		}
 		if users := c.users(before); len(users) > 0 {
-			c.fail(r, "", "Volume is in use", "%s would be destroyed, and %s uses it. Take it out there first, or keep it.", r.Address(), users[0].ref.Address())
+			c.fail(r, "", "Volume is in use", "%s would be destroyed, and %s uses it. Remove that reference first, or keep the volume.", r.Address(), users[0].ref.Address())
 		}
 		return
 	}
@@ -278,7 +278,7 @@ func (c *check) checkVolume(v *state.Snapshot, r object.Ref) {
 			return
 		}
 		if u.pods > 1 {
-			c.fail(u.ref, "", severalWriters, "%s is written by the %d pods of %s, and one pod may at a time. %s", r.Address(), u.pods, u.ref.Address(), writersAdvice)
+			c.fail(u.ref, "", severalWriters, "%s is written by the %d pods of %s, but only one pod may write it at a time. %s", r.Address(), u.pods, u.ref.Address(), writersAdvice)
 			return
 		}
 	}
@@ -296,7 +296,7 @@ func (c *check) checkVolume(v *state.Snapshot, r object.Ref) {
 			names[n] = u.ref.Address()
 		}
 		last := len(names) - 1
-		c.fail(r, "", severalWriters, "%s is written by %s and %s, and one pod may at a time. %s", r.Address(), strings.Join(names[:last], ", "), names[last], writersAdvice)
+		c.fail(r, "", severalWriters, "%s is written by %s and %s, but only one pod may write it at a time. %s", r.Address(), strings.Join(names[:last], ", "), names[last], writersAdvice)
 	}
 }
 
@@ -316,6 +316,6 @@ func (c *check) checkClass(r object.Ref) {
 		}
 	}
 	if len(used) > 0 {
-		c.fail(r, "", "Class is in use", "Volumes of %s are there: %s. Keep it until they are gone.", r.Address(), firstThree(used))
+		c.fail(r, "", "Class is in use", "Volumes of %s still exist: %s. Keep the class until they are deleted.", r.Address(), firstThree(used))
 	}
 }

@@ -11,7 +11,7 @@ import (
 // The summary and the advice of errors about volumes that allow one writer.
 const (
 	severalWriters = "Several pods would write one volume"
-	writersAdvice  = "`shared = true` there if they have to at the same time, `read_only = true` at the mount of what only reads."
+	writersAdvice  = "Set `shared = true` on the volume to allow several writers, or `read_only = true` on the mounts that only read."
 )
 
 // refuseUnorderedTurns refuses a workload that writes a volume of a job without depending on that job. Check
@@ -42,7 +42,7 @@ func (d *dataRules) refuseUnorderedTurns() {
 			for _, job := range jobs[ref] {
 				changed := d.changes[ref] != nil || d.changes[job.Object.Ref()] != nil || d.changes[x.Object.Ref()] != nil
 				if changed && state.TakesTurns(volume, x.Object, job.Object.(*object.Job)) && !d.dependsOn(x, job.Object.Ref(), map[object.Ref]bool{}) {
-					d.fail(x, "", severalWriters, fmt.Sprintf("%s is written by %s and %s, and one pod may at a time. To stop %[2]s while the job runs, add depends_on = [%[3]s] to it. Otherwise: %[4]s",
+					d.fail(x, "", severalWriters, fmt.Sprintf("%s is written by %s and %s, but only one pod may write it at a time. To stop %[2]s while the job runs, add depends_on = [%[3]s] to it. Otherwise: %[4]s",
 						ref.Address(), x.Address, job.Address, writersAdvice))
 				}
 			}

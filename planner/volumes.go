@@ -89,7 +89,7 @@ func (d *dataRules) importData(m *plan.Import) {
 		say("Nothing to import", "There is no volume %s. To import a directory of a node, name it: id = \"NODE:/DIRECTORY\".", m.Ref.Name)
 		return
 	case have != nil && have.Destroyed():
-		say("Volume is about to go", "%s was destroyed, and something uses it still. Plan again when that has ended.", address)
+		say("Volume is being deleted", "%s was destroyed, but is still in use. Plan again when it is no longer used.", address)
 		return
 	case have != nil && from.Path == "" && have.Kept(d.r.Stack):
 		return // done already
@@ -98,13 +98,13 @@ func (d *dataRules) importData(m *plan.Import) {
 		return
 	case have != nil && from.Path != "" && have.Spec.Source.Imported && have.Spec.Source.Path == from.Path && have.Spec.Node == m.Volume.Spec.Node:
 		if !have.Kept(d.r.Stack) {
-			say("Directory of another stack", "%s:%s is the data of stack %q already. Without the id, the import block takes that volume over.", have.Spec.Node, from.Path, cmp.Or(have.Stack, have.Spec.Stack))
+			say("Directory belongs to another stack", "%s:%s is the data of stack %q already. Without the id, the import block takes that volume over.", have.Spec.Node, from.Path, cmp.Or(have.Stack, have.Spec.Stack))
 		}
 		return // done already
 	case have != nil && from.Path != "" && have.Kept(d.r.Stack) && have.Spec.LeftDirectory == m.Volume.Spec.Node+":"+from.Path:
 		return // done already, and the data has moved since
 	case have != nil && from.Path != "":
-		say("Volume has data already", "%s is there, with other data%s. To have that of %s:%s instead, end it first: removed { from = %s  lifecycle { destroy = true } }", address, nodeSuffix(have.Spec.Node), m.Volume.Spec.Node, from.Path, m.Ref.Address())
+		say("Volume already has data", "%s already exists, with other data%s. To import %s:%s instead, destroy the volume first: removed { from = %s  lifecycle { destroy = true } }", address, nodeSuffix(have.Spec.Node), m.Volume.Spec.Node, from.Path, m.Ref.Address())
 		return
 	}
 	volume := m.Volume.Clone().(*object.PersistentVolume)
@@ -296,7 +296,7 @@ func (d *differ) keepStorage(x *plan.Object, before, after object.Object) {
 	for _, s := range d.storageChanges(before, after) {
 		if noted := was != nil && s.is.Size == was.Spec.Back; s.shrinks(d.v) && (noted || d.keepsSizes()) {
 			if !noted {
-				d.warn(x, "Volume stays as large as it is", fmt.Sprintf("%s had %s then and has %s now: volumes do not shrink.", strings.TrimSuffix(x.Address+"."+s.path, "."), s.is.Size.Human(), s.was.Size.Human()))
+				d.warn(x, "Volume keeps its current size", fmt.Sprintf("%s had %s then and has %s now: volumes do not shrink.", strings.TrimSuffix(x.Address+"."+s.path, "."), s.is.Size.Human(), s.was.Size.Human()))
 			}
 			if is != nil {
 				is.Spec.Size, is.Spec.Back = s.was.Size, s.is.Size

@@ -54,11 +54,11 @@ func warnOfLostData(v *state.Snapshot, pods []*object.Pod) object.Diagnostics {
 		}
 		what := l.written.Human()
 		if l.unknown {
-			what = "perhaps something"
+			what = "an unknown amount"
 		}
 		lines = append(lines, fmt.Sprintf("%s written %s to %s will be lost.", who, what, its))
 	}
-	return object.Diagnostics{{Severity: object.SeverityWarning, Summary: "Written data stays behind", Detail: strings.Join(lines, "\n")}}
+	return object.Diagnostics{{Severity: object.SeverityWarning, Summary: "Data in empty_dir volumes will be lost", Detail: strings.Join(lines, "\n")}}
 }
 
 // replacedPods returns the pods that a plan replaces.

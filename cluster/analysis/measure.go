@@ -110,7 +110,7 @@ func measureHTTP(ctx context.Context, by *authorizedClient, c *object.Check, abo
 	defer a.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(a.Body, maxBody+1))
 	if err != nil {
-		return object.Inconclusive("the answer of %s broke off: %s", q.URL.Host, by.errorText(err))
+		return object.Inconclusive("the answer of %s was interrupted: %s", q.URL.Host, by.errorText(err))
 	}
 	status := fmt.Sprintf("status %d", a.StatusCode)
 	fits := a.StatusCode/100 == 2

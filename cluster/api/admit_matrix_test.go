@@ -195,7 +195,7 @@ func ruleRows(w *world) map[string]ruleRow {
 			}},
 		}, map[string]string{directRoutes: noPlan}},
 		"sequences": {[]violation{
-			{want: "is rolled out in a sequence", stored: objects{stack, inSequence}, put: settings, only: only(planRoutes)},
+			{want: "rolled out together with other stacks", stored: objects{stack, inSequence}, put: settings, only: only(planRoutes)},
 		}, map[string]string{directRoutes: noPlan, "operation": "an operation creates no revision"}},
 		"current": {[]violation{
 			{want: "was created by test", stored: objects{web, settings}, put: web, operation: scale, only: only(planRoutes + " operation"), request: func(r *object.ApplyRequest) {
@@ -242,7 +242,7 @@ func ruleRows(w *world) map[string]ruleRow {
 			{want: "is protected by prevent_destroy", stored: objects{changed(writerOn(""), func(p *object.Pod) { p.PreventDestroy = true })}, put: writerOn("").Stopped("by hand"), only: only("put changeset")},
 		}, map[string]string{"post": noDeletion, "operation abort revoke": fixedWrite}},
 		"types-by-plan": {[]violation{
-			{want: "by a plan only", put: note, only: only("post put changeset")},
+			{want: "only by a plan", put: note, only: only("post put changeset")},
 		}, map[string]string{"delete": onlyDeletes, planRoutes: "a plan is what the rule asks for", "operation abort revoke": fixedWrite, "result": notMade}},
 		"types-in-use": {[]violation{
 			{want: "has instances", stored: objects{note, &object.Instance{Meta: inDefault("resource.note", "one")}}, delete: note.Ref()},
@@ -253,10 +253,10 @@ func ruleRows(w *world) map[string]ruleRow {
 				})}},
 		}, map[string]string{"operation abort revoke": fixedWrite, "result": "resource types make neither types nor instances"}},
 		"owned-templates": {[]violation{
-			{want: "alone says what it runs", stored: objects{set}, put: changed(set, func(s *object.ReplicaSet) { s.Spec.Pod.HostNetwork = true })},
+			{want: "manages its specification", stored: objects{set}, put: changed(set, func(s *object.ReplicaSet) { s.Spec.Pod.HostNetwork = true })},
 		}, map[string]string{"post": "the route sets no owner", "delete": onlyDeletes, "operation abort revoke": fixedWrite, "result": "what an instance makes has no owner"}},
 		"network": {[]violation{
-			{want: "a cluster has a network", stored: objects{network}, delete: network.Ref()},
+			{want: "network of a cluster cannot be deleted", stored: objects{network}, delete: network.Ref()},
 			{want: "Node left out", stored: objects{changed(node, func(n *object.Node) { n.Spec.PodRange = "10.2.7.0/24" })}, put: network},
 		}, map[string]string{"operation abort revoke": fixedWrite, "result": notMade}},
 		"service-aliases": {[]violation{

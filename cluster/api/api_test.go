@@ -121,11 +121,11 @@ func TestWrittenObjectsGetDefaultsAndClearErrors(t *testing.T) {
 	}
 	for _, c := range []struct{ body, says, hint string }{
 		{`{"spec":{"replica":3}}`, "spec.replica: Unknown field", `Did you mean "replicas"?`},
-		{`{"spec":{"replicas":"3"}}`, "spec.replicas: Wrong type", "whole number"},
+		{`{"spec":{"replicas":"3"}}`, "spec.replicas: Invalid type", "whole number"},
 		{`{"spec":{"pod":{"containers":[{"name":"web","image":"x","resources":{"memory":512}}]}}}`, `spec.pod.containers[0].resources.memory`, "unit"},
 		{`{"meta":{"name":"other"}}`, "meta.name", `"web"`},
 		{`{"spec":`, "", ""},
-		{`[]`, "Wrong type", "an object"},
+		{`[]`, "Invalid type", "an object"},
 	} {
 		status, e := put(c.body)
 		if status != 400 || e.Code != object.CodeInvalid || !strings.Contains(e.Message, c.says) || !strings.Contains(e.Hint, c.hint) {

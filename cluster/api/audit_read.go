@@ -210,7 +210,7 @@ func (s *Server) readTrail(ctx context.Context, m object.Master, who caller.Iden
 			object.AuditEnd
 		}
 		if err := lines.Decode(&line); err != nil {
-			return nil, fmt.Errorf("its answer broke off: %w", err)
+			return nil, fmt.Errorf("its answer was interrupted: %w", err)
 		}
 		if line.Time.IsZero() {
 			return line.Gaps, nil

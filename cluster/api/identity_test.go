@@ -104,7 +104,7 @@ func TestTokenMisuse(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _, err := w.join(once.Token, "n2", object.RoleNode)
-	if e := wantCode(t, err, object.CodeForbidden); !strings.Contains(e.Message, "used") {
+	if e := wantCode(t, err, object.CodeForbidden); !strings.Contains(e.Message, "no uses left") {
 		t.Errorf("%q", e.Message)
 	}
 
@@ -121,7 +121,7 @@ func TestTokenMisuse(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _, err = w.join(pki.NewToken(foreign.Hash()).String(), "n1", object.RoleNode)
-	if e := wantCode(t, err, object.CodeUnauthorized); !strings.Contains(e.Message, "not of the cluster") {
+	if e := wantCode(t, err, object.CodeUnauthorized); !strings.Contains(e.Message, "does not belong to the cluster") {
 		t.Errorf("%q", e.Message)
 	}
 

@@ -183,7 +183,7 @@ func TestLoginRefused(t *testing.T) {
 		"with an unknown key":    {i.signed(stranger.key, "k2", nil), "", object.CodeUnauthorized, "is not valid"},
 		"with another's claims":  {good[0] + "." + body + "." + good[2], "", object.CodeUnauthorized, "is not valid"},
 		"without a signature":    {none + "." + body + ".", "", object.CodeUnauthorized, "is not valid"},
-		"no token":               {"x.y", "", object.CodeUnauthorized, "no JSON web token"},
+		"no token":               {"x.y", "", object.CodeUnauthorized, "not a JSON Web Token"},
 		"a client's token":       {w.token(object.TokenRequest{Role: object.RolePlanner}).Token, "", object.CodeUnauthorized, "names no issuer"},
 	} {
 		_, _, err := w.login(c.token, c.as)

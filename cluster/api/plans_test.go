@@ -72,7 +72,7 @@ func TestPlansThatCannotBeAskedFor(t *testing.T) {
 	for body, want := range map[string]string{
 		`{}`: "has 0 of desired",
 		`{"desired": {"stack": "a"}, "operation": {"name": "drain", "on": []}}`: "has 2 of desired",
-		`nonsense`:                                "Wrong type",
+		`nonsense`:                                "Invalid type",
 		`{"desired": {"stack": "Not a name"}}`:    "is not a name",
 		`{"desired": {"stack": "a", "novel": 1}}`: "Unknown field",
 		`{"options": {"pin_images": "yes"}, "desired": {"stack": "a"}}`:                                                                                                                                         "pin_images cannot be",

@@ -76,7 +76,7 @@ func (c *Client) Audit(ctx context.Context, o AuditOptions, each func(*object.Au
 			if errors.Is(err, io.EOF) {
 				err = io.ErrUnexpectedEOF
 			}
-			return object.AuditEnd{}, object.Errorf(object.CodeUnavailable, object.Ref{}, "the audit trail broke off: %w", err)
+			return object.AuditEnd{}, object.Errorf(object.CodeUnavailable, object.Ref{}, "the audit trail was interrupted: %w", err)
 		}
 		if line.Time.IsZero() {
 			return line.AuditEnd, nil

@@ -123,7 +123,7 @@ func TestMastersThatWillNotDo(t *testing.T) {
 		{"one of another cluster and one that is away", []string{foreign, away, good}, patient, "", nil},
 		{"none but one of another cluster", []string{foreign}, patient, object.CodeUnauthorized, []string{foreign, `master "x1"`, "another cluster"}},
 		{"none but such as will not do", []string{foreign, node, foreign2}, patient, object.CodeUnauthorized,
-			[]string{"none of 3 masters will do", foreign + ": ", `"x1" was issued by another cluster`, `"x2" was issued by another cluster`, node + ": "}},
+			[]string{"none of 3 masters can be used", foreign + ": ", `"x1" was issued by another cluster`, `"x2" was issued by another cluster`, node + ": "}},
 		{"one of another cluster and one that stays away", []string{foreign, away}, -1, object.CodeUnavailable,
 			[]string{"none of 2 masters could answer", away + " cannot be reached", foreign + ": ", "another cluster"}},
 		{"one that stays away", []string{away}, -1, object.CodeUnavailable, []string{away + " cannot be reached"}},

@@ -158,7 +158,7 @@ func (r refusals) exhausted(last error) error {
 	if last == nil {
 		e := *unfit[0].err
 		if len(r) > 1 {
-			e = *object.Errorf(e.Code, object.Ref{}, "none of %d masters will do; %s", len(r), join(unfit))
+			e = *object.Errorf(e.Code, object.Ref{}, "none of %d masters can be used; %s", len(r), join(unfit))
 			e.Hint = unfit[0].err.Hint
 		}
 		if whose := whoseClock(r); whose != "" {

@@ -74,7 +74,7 @@ func path(r object.Ref) (string, error) {
 	p += info.Plural
 	if r.Name != "" {
 		if info.Namespaced && r.Namespace == "" {
-			return "", object.Errorf(object.CodeInvalid, r, "a %s lives in a namespace; none is given", r.Kind)
+			return "", object.Errorf(object.CodeInvalid, r, "a %s belongs to a namespace, but none was given", r.Kind)
 		}
 		p += "/" + r.Name
 	}

@@ -124,7 +124,7 @@ func (c *Client) postPlan(ctx context.Context, req *plan.Request, body []byte, f
 		if ctx.Err() != nil {
 			return nil, "", contextError(ctx, nil)
 		}
-		return nil, "", object.Errorf(object.CodeUnavailable, object.Ref{}, "the plan broke off: %w", err)
+		return nil, "", object.Errorf(object.CodeUnavailable, object.Ref{}, "the plan was interrupted: %w", err)
 	}
 	media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")) // "" is an unknown type
 	return answer.Bytes(), media, nil

@@ -22,7 +22,7 @@ func (c *Client) ReadSnapshot(ctx context.Context, volume object.Ref, snapshot s
 	defer r.Body.Close()
 	n, err := io.Copy(w, r.Body)
 	if err != nil {
-		return n, object.Errorf(object.CodeUnavailable, volume, "the archive broke off after %s: %w", object.Bytes(n).Human(), err)
+		return n, object.Errorf(object.CodeUnavailable, volume, "the archive was interrupted after %s: %w", object.Bytes(n).Human(), err)
 	}
 	return n, nil
 }

@@ -172,7 +172,7 @@ func (c *Client) watch(ctx context.Context, o WatchOptions, each func(object.Wat
 			if errors.Is(err, io.EOF) {
 				err = io.ErrUnexpectedEOF
 			}
-			return object.Errorf(object.CodeUnavailable, object.Ref{}, "the watch broke off: %w", err)
+			return object.Errorf(object.CodeUnavailable, object.Ref{}, "the watch was interrupted: %w", err)
 		}
 		silent.Reset(c.maxSilence)
 		if seen := c.masters.history(); history < seen { // another request has reached newer masters

@@ -33,7 +33,7 @@ func (c *Client) Dequeue(ctx context.Context, queue string) (*object.WorkItem, e
 		if ctx.Err() != nil {
 			return nil, contextError(ctx, nil)
 		}
-		return nil, object.Errorf(object.CodeUnavailable, object.Ref{}, "the work item broke off or cannot be read: %w", err)
+		return nil, object.Errorf(object.CodeUnavailable, object.Ref{}, "the work item was interrupted or cannot be read: %w", err)
 	}
 	return item, nil
 }

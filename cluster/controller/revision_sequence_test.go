@@ -118,7 +118,7 @@ func TestSequenceRollsStackAfterStack(t *testing.T) {
 	if got := w.phases(2, teams...); got != "running running running" {
 		t.Errorf("phases: %s", got)
 	}
-	if got := w.revisionOf("shop", 2).Status.Message; got != "waits until pay-2 is complete" {
+	if got := w.revisionOf("shop", 2).Status.Message; got != "waits for revision 2 of the stack pay" {
 		t.Errorf("shop: %q", got)
 	}
 	w.until("the end", func(*state.Snapshot) bool { return w.phases(2, teams...) == "healthy healthy healthy" })
@@ -220,7 +220,7 @@ func TestSequenceGoesBackInItsOrder(t *testing.T) {
 	if got := w.phases(2, stacks...); got != "reverting reverting reverting reverting reverted" {
 		t.Errorf("phases: %s", got)
 	}
-	const why = "fourth-2, which rolls in a sequence with it, has failed"
+	const why = "fourth-2, a revision of another stack in the same release, has failed"
 	for _, s := range []string{"second", "waits"} { // their readers may not read the fourth
 		if got := w.revisionOf(s, 2).Status; got.Message != why || got.Object != revisionRef("fourth", 2) || got.Reason != object.ReasonCrashLoop {
 			t.Errorf("%s does not say why: %+v", s, got)

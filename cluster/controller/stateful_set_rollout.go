@@ -368,7 +368,7 @@ func (m *statefulSetReconciler) waitMessage() string {
 			by[node] = append(by[node], p.Name)
 			data[node] = data[node] || m.hasVolumeOn(p, node)
 		} else if node := p.Spec.Node; p.Spec.Ordinal >= m.set.Replicas() && p.Holds() {
-			out = append(out, fmt.Sprintf("%s was scaled away, but %s does not answer and may still run it. If %s is off for good: %s", p.Name, node, node, object.GiveUpNode(node, m.hasVolumeOn(p, node))))
+			out = append(out, fmt.Sprintf("%s was scaled away, but %s does not answer and may still run it. If %s is permanently off: %s", p.Name, node, node, object.GiveUpNode(node, m.hasVolumeOn(p, node))))
 		}
 	}
 	for _, node := range sortedKeys(by) {
@@ -517,7 +517,7 @@ func (m *statefulSetReconciler) majorityHolder() (holder, why string) {
 	if r, _ := m.set.Rollout(); r.Released != nil && (*r.Released == holder || *r.Released == own) {
 		return "", ""
 	}
-	return holder, "that is no majority. " + m.waitMessage() + ". To go on without a majority: berth rollout resume -n " + m.set.Namespace + " stateful_set/" + m.set.Name
+	return holder, "that is less than a majority. " + m.waitMessage() + ". To continue without a majority: berth rollout resume -n " + m.set.Namespace + " stateful_set/" + m.set.Name
 }
 
 // checkDeadline fails a rollout that has made no progress for too long.

@@ -367,7 +367,7 @@ func TestSetWaitsForALostNode(t *testing.T) {
 	}
 	update := w.commit(one(db("ok:2", 3)), one(web("ok:1", 1)))
 	w.waitForPhase(update, object.RevisionPaused)
-	if m := w.set().Status.Rollout.Message; !strings.Contains(m, "no majority") || !strings.Contains(m, "db-1") {
+	if m := w.set().Status.Rollout.Message; !strings.Contains(m, "less than a majority") || !strings.Contains(m, "db-1") {
 		t.Errorf("the set says %q", m)
 	}
 	w.assertMembersStay("0 ok:1 n1, 1 ok:1 n2!, 2 ok:1 n3", time.Hour)

@@ -80,9 +80,9 @@ func (m *Meta) Declare(address string) {
 func FixedName(k Kind) string {
 	switch k {
 	case KindPod:
-		return "a pod's name is what its node and the processes in it know it by"
+		return "its node and its processes identify a pod by its name"
 	case KindNamespace:
-		return "all that is in a namespace is known by it"
+		return "the name of a namespace identifies all objects in it"
 	case KindNode:
 		return "a node's name is its machine's"
 	case KindNetwork:

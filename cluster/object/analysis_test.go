@@ -155,20 +155,20 @@ func TestValidateChecks(t *testing.T) {
 		"two":           {func(c *Check) { c.HTTP = &HTTPSource{URL: "http://a"}; c.Run = &RunSource{Pod: pod(nil)} }, "Not one source"},
 		"metric":        {func(c *Check) { c.Signal = &SignalSource{Metric: "error_rat"}; c.SuccessCondition = "< 1" }, "signal.metric: Unknown value"},
 		"no condition":  {func(c *Check) { c.Signal = &SignalSource{Metric: SignalErrorRate} }, "success_condition: Missing attribute"},
-		"condition":     {func(c *Check) { c.Signal = &SignalSource{Metric: SignalErrorRate}; c.FailureCondition = "5%" }, "failure_condition: Wrong condition"},
+		"condition":     {func(c *Check) { c.Signal = &SignalSource{Metric: SignalErrorRate}; c.FailureCondition = "5%" }, "failure_condition: Invalid condition"},
 		"nothing to it": {func(c *Check) { c.HTTP = &HTTPSource{URL: "http://a"}; c.SuccessCondition = "< 1" }, "success_condition: Superfluous attribute"},
 		"of a run":      {func(c *Check) { c.Run = &RunSource{Pod: pod(nil)}; c.SuccessCondition = "== 0" }, "success_condition: Superfluous attribute"},
-		"url":           {func(c *Check) { c.HTTP = &HTTPSource{URL: "prometheus:9090"} }, "http.url: Wrong URL"},
+		"url":           {func(c *Check) { c.HTTP = &HTTPSource{URL: "prometheus:9090"} }, "http.url: Invalid URL"},
 		"password":      {func(c *Check) { c.HTTP = &HTTPSource{URL: "http://a:b@c"} }, "http.url: Password in a URL"},
 		"body":          {func(c *Check) { c.HTTP = &HTTPSource{URL: "http://a", Body: "x"} }, "http.body: Superfluous attribute"},
-		"status":        {func(c *Check) { c.HTTP = &HTTPSource{URL: "http://a", Status: 999} }, "http.status: Wrong status"},
-		"interval":      {func(c *Check) { c.HTTP = &HTTPSource{URL: "http://a"}; c.Interval = Duration(time.Millisecond) }, "interval: Wrong duration"},
+		"status":        {func(c *Check) { c.HTTP = &HTTPSource{URL: "http://a", Status: 999} }, "http.status: Invalid status"},
+		"interval":      {func(c *Check) { c.HTTP = &HTTPSource{URL: "http://a"}; c.Interval = Duration(time.Millisecond) }, "interval: Invalid duration"},
 		"cannot fail":   {func(c *Check) { c.HTTP = &HTTPSource{URL: "http://a"}; c.FailureLimit = 5 }, "failure_limit: Check that cannot fail"},
 		"labels":        {func(c *Check) { c.Run = &RunSource{Pod: pod(map[string]string{"app": "web"})} }, "run.pod.labels[\"app\"]: Label of the deployment's pods"},
 		"address": {func(c *Check) {
 			c.Prometheus = &PrometheusSource{Address: "x", Query: "up"}
 			c.SuccessCondition = "> 0"
-		}, "prometheus.address: Wrong URL"},
+		}, "prometheus.address: Invalid URL"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := &Deployment{Meta: Meta{Kind: KindDeployment, Namespace: "default", Name: "web"}}

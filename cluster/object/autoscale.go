@@ -123,7 +123,7 @@ func (s *ScheduledScale) check(c *checker, at *step) {
 	c.scaleTime(s.Duration, time.Minute, at.to("duration"))
 	c.scheduleIn("start", s.Start, s.TimeZone, at)
 	if s.Start == "" {
-		c.fail(at.to("start"), "Wrong schedule", "start is empty. Write, for example, \"08:00\".")
+		c.fail(at.to("start"), "Invalid schedule", "start is empty. Write, for example, \"08:00\".")
 	}
 }
 

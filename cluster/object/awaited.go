@@ -14,13 +14,13 @@ func GiveUpNode(node string, data bool) string {
 // AwaitedNode returns why pods wait for a node that does not answer, and what a person can do;
 // data says that volumes of theirs lie on its disk.
 func AwaitedNode(pods []string, node string, data bool) string {
-	verb, begin := " waits for ", " then begins elsewhere"
+	verb, begin := " waits for ", " then starts on another node"
 	if len(pods) > 1 {
-		verb, begin = " wait for ", " then begin elsewhere"
+		verb, begin = " wait for ", " then start on other nodes"
 	}
 	who := strings.Join(pods, ", ")
 	text := who + verb + node + ", which does not answer at the moment. If " + node + " was shut down, start it again, and its pods return with their data. " +
-		"If it is running, see berth describe node/" + node + ". Only if " + node + " is off for good: " + GiveUpNode(node, data) + "; " + who + begin
+		"If it is running, see berth describe node/" + node + ". Only if " + node + " is permanently off: " + GiveUpNode(node, data) + "; " + who + begin
 	if data {
 		text += " from a backup, or with an empty volume if there is none"
 	}

@@ -16,7 +16,7 @@ func TestDaemonSetUpdates(t *testing.T) {
 	}{
 		"in place":                   {0, 1, func(t *PodTemplate) { t.HostNetwork = true }, ""},
 		"beside":                     {1, 0, func(*PodTemplate) {}, ""},
-		"no way":                     {0, 0, func(*PodTemplate) {}, "Update that cannot move"},
+		"no way":                     {0, 0, func(*PodTemplate) {}, "Update cannot make progress"},
 		"beside, a port of the node": {1, 0, func(t *PodTemplate) { t.Containers[0].Ports[0] = hostPort }, "Two pods cannot share a port"},
 		"beside, the node's network": {1, 0, func(t *PodTemplate) { t.HostNetwork = true }, "Two pods cannot share a port"},
 		"beside, a directory": {1, 0, func(t *PodTemplate) {

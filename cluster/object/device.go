@@ -239,12 +239,12 @@ func (x *Container) checkDevices(c *checker, at *step) {
 		access := d[strings.LastIndexByte(d, ':')+1:]
 		switch {
 		case !isPath && !IsCDIName(d):
-			c.fail(at, "Wrong device", "%q is neither an absolute path such as \"/dev/dri\" or \"/dev/ttyUSB0:/dev/zigbee\" nor a CDI name such as \"nvidia.com/gpu=0\".", d)
+			c.fail(at, "Invalid device", "%q is neither an absolute path such as \"/dev/dri\" or \"/dev/ttyUSB0:/dev/zigbee\" nor a CDI name such as \"nvidia.com/gpu=0\".", d)
 		case !isPath:
 		case access != "" && strings.Trim(access, "rwm") == "":
-			c.fail(at, "Wrong device", "%q ends with permissions. Containers can always read and write their devices; remove \":%s\".", d, access)
+			c.fail(at, "Invalid device", "%q ends with permissions. Containers can always read and write their devices; remove \":%s\".", d, access)
 		case strings.ContainsRune(d, 0) || access == "" || target == "/" || strings.Count(d, ":/") > 1:
-			c.fail(at, "Wrong device", "%q is not PATH or PATH:PATH_IN_CONTAINER.", d)
+			c.fail(at, "Invalid device", "%q is not PATH or PATH:PATH_IN_CONTAINER.", d)
 		case targets[target]:
 			c.fail(at, "Path used twice", "Two devices have the path %s in the container.", target)
 		}
@@ -258,10 +258,10 @@ func (counts DeviceCounts) validate(c *checker, at *step) {
 	for _, key := range slices.Sorted(maps.Keys(counts)) {
 		here := &step{up: at, name: "devices", label: key, key: true}
 		if !deviceKey.MatchString(key) {
-			c.fail(here, "Wrong kind of device", "%q is neither a CDI kind such as \"nvidia.com/gpu\" nor a class such as \"gpu\". To name a particular device, use the container's devices attribute.", key)
+			c.fail(here, "Invalid kind of device", "%q is neither a CDI kind such as \"nvidia.com/gpu\" nor a class such as \"gpu\". To name a particular device, use the container's devices attribute.", key)
 		}
 		if n := counts[key]; n < 0 || n > mostDevices {
-			c.fail(here, "Wrong number of devices", "%d is not a number of devices from 0 to %d.", n, mostDevices)
+			c.fail(here, "Invalid number of devices", "%d is not a number of devices from 0 to %d.", n, mostDevices)
 		}
 	}
 }

@@ -99,17 +99,17 @@ func TestFreezeCheck(t *testing.T) {
 		{FreezeSpec{From: "fri 17:00", To: "mon 07:00", TimeZone: "Europe/Berlin"}, ""},
 		{FreezeSpec{From: "22:00", To: "06:00", TimeZone: "UTC"}, ""},
 		{FreezeSpec{From: "2026-12-23 18:00", To: "2027-01-04 07:00", TimeZone: "UTC"}, ""},
-		{FreezeSpec{From: "friday 17:00", To: "mon 07:00", TimeZone: "UTC"}, `from: Wrong time: "friday 17:00"`},
-		{FreezeSpec{From: "fri 17:00", To: "mon 7:00", TimeZone: "UTC"}, `to: Wrong time: "mon 7:00"`},
-		{FreezeSpec{From: "fri 17:00", To: "mon 24:00", TimeZone: "UTC"}, "to: Wrong time"},
-		{FreezeSpec{From: "2026-13-23 18:00", To: "2027-01-04 07:00", TimeZone: "UTC"}, "from: Wrong time"},
+		{FreezeSpec{From: "friday 17:00", To: "mon 07:00", TimeZone: "UTC"}, `from: Invalid time: "friday 17:00"`},
+		{FreezeSpec{From: "fri 17:00", To: "mon 7:00", TimeZone: "UTC"}, `to: Invalid time: "mon 7:00"`},
+		{FreezeSpec{From: "fri 17:00", To: "mon 24:00", TimeZone: "UTC"}, "to: Invalid time"},
+		{FreezeSpec{From: "2026-13-23 18:00", To: "2027-01-04 07:00", TimeZone: "UTC"}, "from: Invalid time"},
 		{FreezeSpec{From: "fri 17:00", To: "07:00", TimeZone: "UTC"}, "to: Two forms of time"},
 		{FreezeSpec{From: "fri 17:00", To: "fri 17:00", TimeZone: "UTC"}, "to: Endless window"},
 		{FreezeSpec{From: "2027-01-04 07:00", To: "2026-12-23 18:00", TimeZone: "UTC"}, "to: Empty window"},
 		{FreezeSpec{From: "22:00", To: "06:00", TimeZone: "Europe/Berln"}, `time_zone: Unknown time zone: There is no time zone "Europe/Berln"`},
 		{FreezeSpec{From: "22:00", To: "06:00", TimeZone: "Local"}, "time_zone: Unknown time zone"},
 		{FreezeSpec{From: "22:00", To: "06:00", TimeZone: "UTC", Namespaces: []string{}}, "namespaces: Empty list"},
-		{FreezeSpec{To: "06:00", TimeZone: "UTC"}, `"from" is needed`},
+		{FreezeSpec{To: "06:00", TimeZone: "UTC"}, `"from" is required`},
 	} {
 		var lines []string
 		for _, d := range Validate(&Freeze{Meta: Meta{Kind: KindFreeze, Name: "f"}, Spec: x.spec}) {

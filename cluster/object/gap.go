@@ -19,6 +19,9 @@ type Gap struct {
 // String returns the gap as a sentence without its period.
 func (g Gap) String() string {
 	what, at := g.Ref.Address(), Duration(g.At.D().Round(time.Second/10))
+	if ns := g.Ref.Namespace; ns != "" && ns != DefaultNamespace {
+		what = ns + "/" + what
+	}
 	if g.Route != "" {
 		what = g.Route + " of " + what
 	}

@@ -108,7 +108,7 @@ func Broken(found []Breach) error {
 	}
 	e := &Error{Code: CodeGuard, Message: found[0].Message, Hint: "Nothing was written. Change less at a time, or plan again with another guard."}
 	for _, b := range found {
-		e.Diagnostics = append(e.Diagnostics, Diagnostic{Severity: SeverityError, Summary: "Refused by --" + b.Guard, Detail: b.Message + " Nothing was written."})
+		e.Diagnostics = append(e.Diagnostics, Diagnostic{Severity: SeverityError, Summary: "Refused by --" + b.Guard, Detail: b.Message + " The cluster was not changed."})
 	}
 	return e
 }

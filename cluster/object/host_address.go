@@ -13,7 +13,7 @@ func (x *Container) checkHostAddresses(c *checker, at *step) {
 		case p.HostPort == 0:
 			c.fail(here, "Superfluous attribute", "host_address restricts a host port to one address. Add host_port, or remove host_address.")
 		case err != nil || !a.Is4() || a.IsUnspecified() || a.IsMulticast():
-			c.fail(here, "Wrong address", "%q is not an IPv4 address of a node, such as \"127.0.0.1\". To use all addresses, remove host_address.", p.HostAddress)
+			c.fail(here, "Invalid address", "%q is not an IPv4 address of a node, such as \"127.0.0.1\". To use all addresses, remove host_address.", p.HostAddress)
 		}
 	}
 }

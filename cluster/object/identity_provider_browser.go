@@ -45,11 +45,11 @@ var scopeForm = regexp.MustCompile(`^[!#-\[\]-~]+$`)
 
 func (b *ProviderBrowser) validate(c *checker, at *step) {
 	if _, err := b.Redirect(); err != nil {
-		c.fail(at.to("redirect_url"), "Wrong redirect URL", "%v. Write \"http://127.0.0.1/callback\" for any free port, or \"http://localhost:8250/callback\" for a fixed one.", err)
+		c.fail(at.to("redirect_url"), "Invalid redirect URL", "%v. Write \"http://127.0.0.1/callback\" for any free port, or \"http://localhost:8250/callback\" for a fixed one.", err)
 	}
 	for _, scope := range b.Scopes {
 		if !scopeForm.MatchString(scope) {
-			c.fail(at.to("scopes"), "Wrong scope", "%q is not a single scope. Write each one as its own element: [\"email\", \"groups\"].", scope)
+			c.fail(at.to("scopes"), "Invalid scope", "%q is not a single scope. Write each one as its own element: [\"email\", \"groups\"].", scope)
 		}
 	}
 }

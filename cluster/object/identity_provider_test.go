@@ -33,14 +33,14 @@ func TestIdentityProviderCheck(t *testing.T) {
 		{"everybody who calls a workflow", IdentityProviderSpec{Issuer: github, Audience: "a", Logins: login(map[string]string{"job_workflow_ref": "acme/ci/.github/workflows/deploy.yml@refs/heads/main"})}, "Everybody could log in"},
 		{"an owner's, by one workflow", IdentityProviderSpec{Issuer: github, Audience: "a", Logins: login(map[string]string{"job_workflow_ref": "acme/ci/.github/workflows/deploy.yml@refs/heads/main", "repository_owner": "acme"})}, ""},
 		{"any subject", IdentityProviderSpec{Issuer: github, Audience: "a", Logins: login(map[string]string{"sub": "repo:*"})}, "Everybody could log in"},
-		{"no claims", IdentityProviderSpec{Issuer: github, Audience: "a", Logins: login(nil)}, `"claims" is needed`},
+		{"no claims", IdentityProviderSpec{Issuer: github, Audience: "a", Logins: login(nil)}, `"claims" is required`},
 		{"an empty list of claims", IdentityProviderSpec{Issuer: github, Audience: "a", Logins: login(map[string]string{})}, `login["x"].claims: Everybody could log in`},
 		{"an empty list of claims, at one's own", IdentityProviderSpec{Issuer: "https://git.acme.example", Audience: "a", Logins: login(map[string]string{})}, `login["x"].claims: Everybody could log in`},
-		{"any value", IdentityProviderSpec{Issuer: "https://x", Audience: "a", Logins: login(map[string]string{"ref": "*"})}, `login["x"].claims["ref"]: Wrong claim`},
+		{"any value", IdentityProviderSpec{Issuer: "https://x", Audience: "a", Logins: login(map[string]string{"ref": "*"})}, `login["x"].claims["ref"]: Invalid claim`},
 		{"a * inside", IdentityProviderSpec{Issuer: "https://x", Audience: "a", Logins: login(map[string]string{"ref": "a*b"})}, "a * before its end"},
-		{"without TLS", IdentityProviderSpec{Issuer: "http://git.acme.example", Audience: "a", Logins: login(map[string]string{"ref": "main"})}, "issuer: Wrong issuer"},
+		{"without TLS", IdentityProviderSpec{Issuer: "http://git.acme.example", Audience: "a", Logins: login(map[string]string{"ref": "main"})}, "issuer: Invalid issuer"},
 		{"no login", IdentityProviderSpec{Issuer: "https://x", Audience: "a"}, "Missing block"},
-		{"too long", IdentityProviderSpec{Issuer: "https://x", Audience: "a", Logins: []ProviderLogin{{Name: "x", Role: "admin", Claims: map[string]string{"a": "b"}, TTL: Duration(13 * time.Hour)}}}, `login["x"].ttl: Wrong duration`},
+		{"too long", IdentityProviderSpec{Issuer: "https://x", Audience: "a", Logins: []ProviderLogin{{Name: "x", Role: "admin", Claims: map[string]string{"a": "b"}, TTL: Duration(13 * time.Hour)}}}, `login["x"].ttl: Invalid duration`},
 		{"of a machine's role", IdentityProviderSpec{Issuer: "https://x", Audience: "a", Logins: []ProviderLogin{{Name: "x", Role: "master", Claims: map[string]string{"a": "b"}, TTL: Duration(time.Hour)}}}, `login["x"].role: Unknown value`},
 	} {
 		var lines []string

@@ -43,7 +43,7 @@ func (p *Plan) Lack() Lack {
 	needs := p.needs()
 	if p.onlyReads() {
 		if len(needs) == 1 {
-			return Lack{Text: fmt.Sprintf("To apply this, %s is needed %s: %s.", needs[0].may, needs[0].where(), Listed(needs[0].having(), "has it", "have it")), Expected: true}
+			return Lack{Text: fmt.Sprintf("Applying requires %s permission %s, which %s.", needs[0].may, needs[0].where(), Listed(needs[0].having(), "has", "have")), Expected: true}
 		}
 		var parts []string
 		for _, n := range needs[:min(len(needs), mostLacking)] {
@@ -52,7 +52,7 @@ func (p *Plan) Lack() Lack {
 		if more := len(needs) - len(parts); more > 0 {
 			parts = append(parts, fmt.Sprintf("rights in %d more places", more))
 		}
-		return Lack{Text: "To apply this, these are needed: " + strings.Join(parts, "; ") + ".", Expected: true}
+		return Lack{Text: "Applying requires these permissions: " + strings.Join(parts, "; ") + ".", Expected: true}
 	}
 	var lines []string
 	for _, n := range needs {

@@ -98,7 +98,7 @@ func FoundNetwork(n NetworkSpec) (*Network, error) {
 	n.Services, n.NodePorts = cmp.Or(n.Services, ServicesDefault), cmp.Or(n.NodePorts, NodePortsDefault)
 	o := &Network{Meta: Meta{Kind: KindNetwork, Name: NetworkName}, Spec: n}
 	if diags := Validate(o); diags.HasErrors() {
-		return nil, &Error{Code: CodeInvalid, Message: "the network cannot be so: " + diags[0].Detail, Hint: "Choose others with --pods, --node-bits, --services and --node-ports.", Diagnostics: diags}
+		return nil, &Error{Code: CodeInvalid, Message: "invalid network settings: " + diags[0].Detail, Hint: "Choose others with --pods, --node-bits, --services and --node-ports.", Diagnostics: diags}
 	}
 	return o, nil
 }

@@ -21,7 +21,7 @@ func (t *PodTemplate) SchedulerRef() Ref {
 
 func (t *PodTemplate) checkScheduler(c *checker, at *step) {
 	if t.Scheduler != "" && t.SchedulerRef().IsZero() {
-		c.fail(at.to("scheduler"), "Wrong name", "%q is not KIND/NAMESPACE/NAME of a workload, such as deployment/tools/cheapest.", t.Scheduler)
+		c.fail(at.to("scheduler"), "Invalid name", "%q is not KIND/NAMESPACE/NAME of a workload, such as deployment/tools/cheapest.", t.Scheduler)
 	}
 }
 

@@ -20,7 +20,7 @@ func (s *PodStatus) Conclude(outcome PodOutcome) {
 
 func (t *PodTemplate) checkRestarts(c *checker, at *step) {
 	if d := t.MaxRestartDelay.D(); d != 0 && d < time.Second {
-		c.fail(at.to("max_restart_delay"), "Wrong duration", "max_restart_delay must be at least 1s. The default is 5m.")
+		c.fail(at.to("max_restart_delay"), "Invalid duration", "max_restart_delay must be at least 1s. The default is 5m.")
 	}
 	if !t.MayComplete {
 		return

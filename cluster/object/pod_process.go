@@ -48,7 +48,7 @@ const (
 
 func (l *Limits) check(c *checker, at *step) {
 	if n := l.OpenFiles; n != 0 && (n < leastOpenFiles || n > mostOpenFiles) {
-		c.fail(at.to("open_files"), "Wrong limit", "open_files is %d; it must be from %d to %d.", n, leastOpenFiles, mostOpenFiles)
+		c.fail(at.to("open_files"), "Invalid limit", "open_files is %d; it must be from %d to %d.", n, leastOpenFiles, mostOpenFiles)
 	}
 	if m := l.LockedMemory; m != UnlimitedMemory && Bytes(m) > maxBytes {
 		c.fail(at.to("locked_memory"), "Too large", "locked_memory is %s; write at most %s, or \"unlimited\".", m, maxBytes)
@@ -74,14 +74,14 @@ func (t *PodTemplate) checkProcesses(c *checker, at *step) {
 		c.fail(at.to("groups"), "Too many", "There are %d groups; a pod can have at most %d.", len(t.Groups), mostGroups)
 	}
 	if i := slices.IndexFunc(t.Groups, func(id int) bool { return id < 0 || id > math.MaxInt32 }); i >= 0 {
-		c.fail(at.to("groups"), "Wrong group", "%d is not a group ID from 0 to %d.", t.Groups[i], math.MaxInt32)
+		c.fail(at.to("groups"), "Invalid group", "%d is not a group ID from 0 to %d.", t.Groups[i], math.MaxInt32)
 	}
 	switch {
 	case t.Hostname == "":
 	case t.HostNetwork:
 		c.fail(at.to("hostname"), "Host name of the node", "With host_network, the pod has the host name of its node. Remove hostname.")
 	case !IsHostname(t.Hostname):
-		c.fail(at.to("hostname"), "Wrong name", "%q is not a host name such as \"mail.example\": use at most %d letters, digits, hyphens and dots.", t.Hostname, longestHostname)
+		c.fail(at.to("hostname"), "Invalid name", "%q is not a host name such as \"mail.example\": use at most %d letters, digits, hyphens and dots.", t.Hostname, longestHostname)
 	}
 	if t.SharePID && t.HostPID {
 		c.fail(at.to("share_pid"), "Two PID namespaces", "With host_pid, the containers already share the PID namespace of the node. Remove share_pid.")

@@ -52,7 +52,7 @@ func StorageRefs(o Object) []Ref {
 func (t *PodTemplate) checkKeeps(c *checker, at *step, kind string) {
 	for i := range t.Volumes {
 		if v := &t.Volumes[i]; v.Size != 0 {
-			c.fail(&step{up: at, name: "volume", label: v.Name, key: true}, "Volume that no pod could keep",
+			c.fail(&step{up: at, name: "volume", label: v.Name, key: true}, "Workload cannot have a volume for each pod",
 				"The pods of a %s come and go, so none can keep a volume of its own. Write stateful_set instead of %s, or declare volume %q { size = … } outside and name it here: volume = volume.%s.name.", kind, kind, v.Name, v.Name)
 		}
 	}

@@ -21,9 +21,9 @@ func TestValidateNetworkPolicy(t *testing.T) {
 		{"no peer", NetworkPolicySpec{Ingress: []IngressRule{{From: []PolicyPeer{{}}}}}, []string{"ingress[0].from[0]: Not one peer"}},
 		{"two peers", NetworkPolicySpec{Ingress: []IngressRule{{From: []PolicyPeer{{Nodes: true, CIDR: "10.0.0.0/8"}, {Selector: web, Nodes: true}}}}}, []string{"ingress[0].from[0]: Not one peer", "ingress[0].from[1]: Not one peer"}},
 		{"ranges", NetworkPolicySpec{Egress: []EgressRule{{To: []PolicyPeer{{CIDR: "10.0.0.1/8"}, {CIDR: "10.0.0.0/8", Except: []string{"11.0.0.0/16"}}, {Selector: web, Except: []string{"10.0.0.0/8"}}}}}},
-			[]string{"egress[0].to[0].cidr: Wrong range", "egress[0].to[1].except[0]: Range outside", "egress[0].to[2].except: Superfluous attribute"}},
+			[]string{"egress[0].to[0].cidr: Invalid range", "egress[0].to[1].except[0]: Range outside", "egress[0].to[2].except: Superfluous attribute"}},
 		{"ports", NetworkPolicySpec{Ingress: []IngressRule{{Ports: []PolicyPort{tcp("http", 80), tcp("80", 70), tcp("0", 0)}}}},
-			[]string{"ingress[0].port[0].to: Run without a number", "ingress[0].port[1].to: Wrong run of ports", "ingress[0].port[2].port: Wrong port"}},
+			[]string{"ingress[0].port[0].to: Port range starts with a name", "ingress[0].port[1].to: Invalid port range", "ingress[0].port[2].port: Invalid port"}},
 		{"a name that no pod has", NetworkPolicySpec{Egress: []EgressRule{{Ports: []PolicyPort{tcp("http", 0)}}, {To: []PolicyPeer{{CIDR: "10.0.0.0/8"}}, Ports: []PolicyPort{tcp("80", 0), tcp("http", 0)}}}},
 			[]string{"egress[0].port[0].port: Unknown port", "egress[1].port[1].port: Unknown port"}},
 	} {

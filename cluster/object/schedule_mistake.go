@@ -17,16 +17,16 @@ func noSchedule(text string) error {
 			return fmt.Errorf("%q: the time zone has an attribute of its own. Write time_zone = %q and schedule = %q", text, zone, strings.Join(fields[1:], " "))
 		}
 		if word := strings.ToLower(fields[0]); word == "@every" || word == "every" {
-			return fmt.Errorf("%q is no schedule: intervals are written as cron has them, \"*/15 * * * *\" for every 15 minutes, \"0 */6 * * *\" for every 6 hours", text)
+			return fmt.Errorf("%q is not a valid schedule: intervals are written as cron has them, \"*/15 * * * *\" for every 15 minutes, \"0 */6 * * *\" for every 6 hours", text)
 		}
 	}
 	switch len(fields) {
 	case 6, 7: // with seconds first, and perhaps a year
 		return fmt.Errorf("%q has %s fields; cron's are minute, hour, day, month and weekday%s", text, map[int]string{6: "six", 7: "seven"}[len(fields)], meant(strings.Join(fields[1:6], " ")))
 	case 1, 2:
-		return fmt.Errorf("%q is no schedule: write \"03:00\", \"sun 03:00\", cron's five fields, or @daily%s", text, meant(spelledOut(fields)))
+		return fmt.Errorf("%q is not a valid schedule: write \"03:00\", \"sun 03:00\", cron's five fields, or @daily%s", text, meant(spelledOut(fields)))
 	}
-	return fmt.Errorf("%q is no schedule: write \"03:00\", \"sun 03:00\", or cron's minute, hour, day, month and weekday", text)
+	return fmt.Errorf("%q is not a valid schedule: write \"03:00\", \"sun 03:00\", or cron's minute, hour, day, month and weekday", text)
 }
 
 // meant returns ". Did you mean …" for a text that is a schedule, "" for others.
@@ -94,5 +94,5 @@ func likeZone(name string) string {
 			return fmt.Sprintf("Did you mean %q?", z)
 		}
 	}
-	return cmp.Or(DidYouMean(name, zones), "Take a name such as Europe/Berlin, America/New_York or UTC.")
+	return cmp.Or(DidYouMean(name, zones), "Use a name such as Europe/Berlin, America/New_York or UTC.")
 }

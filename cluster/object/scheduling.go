@@ -53,7 +53,7 @@ func (s *SchedulingSpec) check(c *checker, at *step) {
 		points int
 	}{{"utilization", s.Utilization}, {"spread_zones", s.SpreadZones}, {"spread_nodes", s.SpreadNodes}, {"images", s.Images}, {"taints", s.Taints}} {
 		if x.points < 0 || x.points > mostPoints {
-			c.fail(at.to(x.name), "Wrong weight", "%s is %d; it is 0 to %d points.", x.name, x.points, mostPoints)
+			c.fail(at.to(x.name), "Invalid weight", "%s is %d; it must be from 0 to %d points.", x.name, x.points, mostPoints)
 		}
 	}
 	if len(s.Namespaces) > mostScheduled {
@@ -64,7 +64,7 @@ func (s *SchedulingSpec) check(c *checker, at *step) {
 	for _, ns := range s.Namespaces {
 		switch {
 		case !IsName(ns):
-			c.fail(at.to("namespaces"), "Wrong name", "%q is not the name of a namespace.", ns)
+			c.fail(at.to("namespaces"), "Invalid name", "%q is not the name of a namespace.", ns)
 		case seen[ns]:
 			c.fail(at.to("namespaces"), "Named twice", "%q is in the list twice.", ns)
 		}

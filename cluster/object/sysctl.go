@@ -34,13 +34,13 @@ func (t *PodTemplate) checkSysctls(c *checker, at *step) {
 		here := &step{up: at, name: "sysctls", label: name, key: true}
 		switch value := t.Sysctls[name]; {
 		case !sysctlName.MatchString(name):
-			c.fail(here, "Wrong name", "%q is not the name of a kernel parameter, such as \"net.core.somaxconn\".", name)
+			c.fail(here, "Invalid name", "%q is not the name of a kernel parameter, such as \"net.core.somaxconn\".", name)
 		case !IsPodSysctl(name):
 			c.fail(here, "Parameter of the whole node", "%s applies to the whole machine. Set it on the nodes, in /etc/sysctl.d. A pod can set net.*, fs.mqueue.*, kernel.msg*, kernel.sem and kernel.shm*.", name)
 		case t.HostNetwork && strings.HasPrefix(name, "net."):
 			c.fail(here, "Parameter of the whole node", "With host_network, %s would change the node's own network. Set it on the nodes, in /etc/sysctl.d.", name)
 		case value == "" || strings.ContainsAny(value, "\x00\n"):
-			c.fail(here, "Wrong value", "The value of %s must be one line that is not empty.", name)
+			c.fail(here, "Invalid value", "The value of %s must be one line that is not empty.", name)
 		}
 	}
 }

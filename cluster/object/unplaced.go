@@ -23,7 +23,7 @@ func (u Unplaced) Advice() string {
 	case has(UnplacedNoRoom):
 		return "Make the new volumes smaller, free the space of destroyed volumes with berth volume purge, add disk space or nodes"
 	case has(UnplacedTogether):
-		return "Make room on a node that suits all users of these volumes, mount them in separate workloads"
+		return "Free capacity on a node that suits all users of these volumes, mount them in separate workloads"
 	case has(UnplacedDevices):
 		return "Request fewer devices, let old pods stop first with surge = 0 and unavailable = 1, add nodes that have the devices"
 	case has(UnplacedNoDevice):

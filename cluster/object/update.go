@@ -142,7 +142,7 @@ func (st *RolloutStatus) Failed() bool {
 
 // health returns the health of the workload by its rollout, not by its pods.
 func (st *RolloutStatus) health(version uint64, want int) Health {
-	how := fmt.Sprintf("%s, %d/%d ready, %d of the wanted version", st.Phase, st.Ready, want, st.Updated)
+	how := fmt.Sprintf("%s, %d/%d ready, %d up to date", st.Phase, st.Ready, want, st.Updated)
 	h := Health{State: HealthWaits, How: with(how, st.Message)}
 	switch {
 	case st.Observed != version:

@@ -47,10 +47,10 @@ func (x *Check) check(c *checker, at *step) {
 		}
 	}
 	if sources != 1 {
-		c.fail(at, "Not one source", "A check has exactly one of the blocks signal, http, run and prometheus; this has %d.", sources)
+		c.fail(at, "Not one source", "A check must have exactly one of the blocks signal, http, run and prometheus; this has %d.", sources)
 	}
 	if x.Interval.D() < time.Second {
-		c.fail(at.to("interval"), "Wrong duration", "interval is 1s at least; \"10s\" is the default.")
+		c.fail(at.to("interval"), "Invalid duration", "interval must be at least 1s; \"10s\" is the default.")
 	}
 	judged := x.Signal != nil || x.Prometheus != nil || x.HTTP != nil && x.HTTP.JSON != ""
 	for _, f := range []struct {
@@ -61,7 +61,7 @@ func (x *Check) check(c *checker, at *step) {
 			continue
 		}
 		if _, err := f.c.parse(); err != nil {
-			c.fail(at.to(f.name), "Wrong condition", "%s.", strings.ToUpper(err.Error()[:1])+err.Error()[1:])
+			c.fail(at.to(f.name), "Invalid condition", "%s.", strings.ToUpper(err.Error()[:1])+err.Error()[1:])
 		}
 		switch {
 		case x.Run != nil:
@@ -78,7 +78,7 @@ func (x *Check) check(c *checker, at *step) {
 func (s *HTTPSource) check(c *checker, at *step) {
 	c.url(s.URL, at.to("url"))
 	if s.Status != 0 && (s.Status < 100 || s.Status > 599) {
-		c.fail(at.to("status"), "Wrong status", "%d is not a status of HTTP; they are 100 to 599.", s.Status)
+		c.fail(at.to("status"), "Invalid status", "%d is not an HTTP status; use 100 to 599.", s.Status)
 	}
 	if s.Body != "" && s.Method != "POST" {
 		c.fail(at.to("body"), "Superfluous attribute", "A %s has no body; write method = \"POST\".", s.Method)
@@ -114,7 +114,7 @@ func (c *checker) url(text string, at *step) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		c.fail(at, "Wrong URL", "%q is not a URL of HTTP; write for example \"http://prometheus.example:9090\".", text)
+		c.fail(at, "Invalid URL", "%q is not an HTTP URL; write for example \"http://prometheus.example:9090\".", text)
 		return
 	}
 	if u.User != nil {
@@ -124,6 +124,6 @@ func (c *checker) url(text string, at *step) {
 
 func (c *checker) timeout(d Duration, most time.Duration, at *step) {
 	if d <= 0 || d.D() > most {
-		c.fail(at.to("timeout"), "Wrong duration", "timeout is more than 0s and %s at most.", Duration(most))
+		c.fail(at.to("timeout"), "Invalid duration", "timeout must be greater than 0s and at most %s.", Duration(most))
 	}
 }

@@ -9,7 +9,7 @@ import (
 // a program would take it for its password.
 func (c *checker) noCiphertext(f *Field, v reflect.Value, at *step) {
 	fail := func(here *step) {
-		c.fault(here, "Encrypted value in the open", "%s is not decrypted. Put the ciphertext into the data of a secret and refer to that: secret.NAME.data.KEY in env, or a volume { secret = … }.", here)
+		c.fault(here, "Encrypted value is not allowed here", "%s is not decrypted. Put the ciphertext into the data of a secret and refer to that: secret.NAME.data.KEY in env, or a volume { secret = … }.", here)
 	}
 	var keys []string
 	switch v.Kind() {

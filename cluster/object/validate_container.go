@@ -63,10 +63,10 @@ var capabilities = []string{
 func (x *Container) checkNames(c *checker, at *step) {
 	x.checkHostAddresses(c, at)
 	if x.Image != "" && !ordinaryImage(x.Image) && !imageReference().MatchString(x.Image) {
-		c.fail(at.to("image"), "Wrong image", "%q is not an image reference such as \"registry.example/shop/web:1.2\"; names are in lower case, with one tag.", x.Image)
+		c.fail(at.to("image"), "Invalid image", "%q is not an image reference such as \"registry.example/shop/web:1.2\"; names are in lower case, with one tag.", x.Image)
 	}
 	if x.User != "" && !containerUser.MatchString(x.User) {
-		c.fail(at.to("user"), "Wrong user", "%q is not a user; write a uid, uid:gid, or a name that the image knows.", x.User)
+		c.fail(at.to("user"), "Invalid user", "%q is not a user; write a uid, uid:gid, or a name that the image knows.", x.User)
 	}
 	for _, f := range []struct{ name, signal, such string }{{"stop_signal", x.StopSignal, "SIGTERM"}, {"reload_signal", x.ReloadSignal, "SIGHUP"}} {
 		if s := f.signal; s != "" && !slices.Contains(signals, s) && (f.name != "stop_signal" || s != explicitTerm) && !realTimeSignal.MatchString(s) {
@@ -74,7 +74,7 @@ func (x *Container) checkNames(c *checker, at *step) {
 			if long := "SIG" + strings.ToUpper(s); slices.Contains(signals, long) {
 				hint = "Write \"" + long + "\"."
 			}
-			c.fail(at.to(f.name), "Wrong signal", "%q is not a signal such as %q.%s", s, f.such, spaced(hint))
+			c.fail(at.to(f.name), "Invalid signal", "%q is not a signal such as %q.%s", s, f.such, spaced(hint))
 		}
 	}
 	for _, list := range []struct {
@@ -89,7 +89,7 @@ func (x *Container) checkNames(c *checker, at *step) {
 			if plain := strings.TrimPrefix(strings.ToUpper(k), "CAP_"); slices.Contains(capabilities, plain) {
 				hint = "Write \"" + plain + "\"."
 			}
-			c.fail(at.to("capabilities").to(list.name), "Wrong capability", "%q is not a capability; they are written in capitals without CAP_, such as \"NET_ADMIN\".%s", k, spaced(hint))
+			c.fail(at.to("capabilities").to(list.name), "Invalid capability", "%q is not a capability; they are written in capitals without CAP_, such as \"NET_ADMIN\".%s", k, spaced(hint))
 		}
 	}
 }

@@ -36,7 +36,7 @@ func (c *checker) dataKeys(texts, binary []string, at *step) {
 			}
 			here := &step{up: at, name: field, label: k, key: true}
 			if why := wrongFilePath(k); why != "" {
-				c.fail(here, "Wrong key", "Each key is the relative path of a file, and %q is not: %s.", k, why)
+				c.fail(here, "Invalid key", "Each key is the relative path of a file, and %q is not: %s.", k, why)
 				continue
 			}
 			for dir := path.Dir(k); dir != "."; dir = path.Dir(dir) {
@@ -57,6 +57,6 @@ func (c *checker) binary(key string, value Binary, twice bool, at *step) {
 		c.fail(here, "Key given twice", "%q is in data as well, and both would be the same file. Keep one of them.", key)
 	}
 	if _, err := value.Bytes(); err != nil {
-		c.fail(here, "Wrong value", "%s.", sentence(err.Error()))
+		c.fail(here, "Invalid value", "%s.", sentence(err.Error()))
 	}
 }

@@ -54,10 +54,10 @@ func (m *Mount) check(c *checker, at *step) {
 		c.fail(at.to("path"), "Relative path", "%q is not an absolute path.", m.Path)
 	}
 	if strings.HasPrefix(m.File, "/") || slices.Contains(strings.Split(m.File, "/"), "..") {
-		c.fail(at.to("file"), "Wrong file", "%q is not the name of a file in the volume.", m.File)
+		c.fail(at.to("file"), "Invalid file", "%q is not the name of a file in the volume.", m.File)
 	}
 	if why := wrongFilePath(m.Directory); m.Directory != "" && why != "" {
-		c.fail(at.to("directory"), "Wrong directory", "%q is not the relative path of a directory in the volume: %s.", m.Directory, why)
+		c.fail(at.to("directory"), "Invalid directory", "%q is not the relative path of a directory in the volume: %s.", m.Directory, why)
 	}
 	if m.File != "" && m.Directory != "" {
 		c.fail(at.to("directory"), "Both a file and a directory", "A mount has either file or directory. For a file in that directory, write file = %q.", m.Directory+"/"+m.File)
@@ -81,7 +81,7 @@ func (v *Volume) check(c *checker, at *step) {
 		}
 	}
 	if n != 1 {
-		c.fail(at, "Not one source", "A volume has exactly one of size, volume, config_map, secret, empty_dir and host_path; this has %d.", n)
+		c.fail(at, "Not one source", "A volume must have exactly one of size, volume, config_map, secret, empty_dir and host_path; this has %d.", n)
 	}
 	if v.Class != "" && v.Size == 0 {
 		c.fail(at.to("class"), "Only with a size", "class says where the data of a volume with a size is stored.")
@@ -111,11 +111,11 @@ func (v *Volume) checkAccess(c *checker, at *step) {
 		c.fail(at.to("owner"), "Not for a host_path", ofNode)
 	}
 	if most := FileMode(0o7777); v.Mode < 0 || v.Mode > most {
-		c.fail(at.to("mode"), "Wrong mode", "%d is not a mode; \"%s\" is the highest.", int(v.Mode), most)
+		c.fail(at.to("mode"), "Invalid mode", "%d is not a mode; \"%s\" is the highest.", int(v.Mode), most)
 	} else if v.Mode > 0o777 && v.EmptyDir == nil && !v.persistent() {
-		c.fail(at.to("mode"), "Wrong mode", "%s is for directories: files have \"0777\" at most.", v.Mode)
+		c.fail(at.to("mode"), "Invalid mode", "%s is for directories: files have \"0777\" at most.", v.Mode)
 	}
 	if _, _, err := ParseOwner(v.Owner); err != nil {
-		c.fail(at.to("owner"), "Wrong owner", "%s. Names are not known here: the containers of a pod may have different images. The command id shows a user's numbers.", sentence(err.Error()))
+		c.fail(at.to("owner"), "Invalid owner", "%s. Names are not known here: the containers of a pod may have different images. The command id shows a user's numbers.", sentence(err.Error()))
 	}
 }

@@ -46,7 +46,7 @@ func (s *ServiceSpec) check(c *checker, at *step) {
 		c.warn(at, "Service without ports", "A service of type %q forwards only the ports that it declares, so this one refuses every connection. Add a port block, or set all_ports = true.", s.Type)
 	}
 	if len(s.Selector) == 0 {
-		c.fail(at.to("selector"), "Missing attribute", "\"selector\" is needed here: a service of type %q leads to the pods that it picks.", s.Type)
+		c.fail(at.to("selector"), "Missing attribute", "\"selector\" is required here: a service of type %q leads to the pods that it picks.", s.Type)
 	}
 	if s.ExternalName != "" {
 		c.fail(at.to("external_name"), "Superfluous attribute", "external_name belongs to type = \"external\"; this service is of type %q.", s.Type)
@@ -62,14 +62,14 @@ func (s *ServiceSpec) check(c *checker, at *step) {
 		c.fail(at.to("affinity_timeout"), "Superfluous attribute", "affinity_timeout belongs to affinity = \"client_ip\".")
 	}
 	if s.AffinityTimeout.D().Hours() > 24 {
-		c.fail(at.to("affinity_timeout"), "Wrong duration", "A client stays with its pod for 24h at most.")
+		c.fail(at.to("affinity_timeout"), "Invalid duration", "A client stays with its pod for 24h at most.")
 	}
 	s.checkShares(c, at)
 }
 
 func (s *ServiceSpec) checkExternal(c *checker, at *step) {
 	if !dnsName().MatchString(strings.TrimSuffix(s.ExternalName, ".")) {
-		c.fail(at.to("external_name"), "Wrong host", "%q is not the name of a host, such as \"db.example\".", s.ExternalName)
+		c.fail(at.to("external_name"), "Invalid host", "%q is not the name of a host, such as \"db.example\".", s.ExternalName)
 	}
 	if len(s.Selector) > 0 || s.Address != "" || len(s.Shares) > 0 {
 		c.fail(at, "Superfluous attribute", "A service of type \"external\" is another name and nothing more: it has no selector, address or shares.")
@@ -95,7 +95,7 @@ func (s *ServiceSpec) checkShares(c *checker, at *step) {
 // share checks a weight among others.
 func (c *checker) share(n int, at *step) {
 	if n > 10000 {
-		c.fail(at, "Wrong weight", "%d is not a weight; it is 0 to 10000.", n)
+		c.fail(at, "Invalid weight", "%d is not a weight; it must be from 0 to 10000.", n)
 	}
 }
 
@@ -112,7 +112,7 @@ func (p *ServicePort) check(c *checker, at *step) {
 // ip checks an IPv4 address.
 func (c *checker) ip(s string, at *step) {
 	if a, err := netip.ParseAddr(s); err != nil || !a.Is4() {
-		c.fail(at, "Wrong address", "%q is not an IPv4 address.", s)
+		c.fail(at, "Invalid address", "%q is not an IPv4 address.", s)
 	}
 }
 
@@ -133,9 +133,9 @@ func (c *checker) prefix(s string, at *step) (netip.Prefix, bool) {
 	p, ok := Prefix(s)
 	if !ok {
 		if q, err := netip.ParsePrefix(s); err == nil {
-			c.fail(at, "Wrong range", "%q has bits outside its prefix; did you mean %q?", s, q.Masked())
+			c.fail(at, "Invalid range", "%q has bits outside its prefix; did you mean %q?", s, q.Masked())
 		} else {
-			c.fail(at, "Wrong range", "%q is neither an address nor a range such as \"10.0.0.0/8\".", s)
+			c.fail(at, "Invalid range", "%q is neither an address nor a range such as \"10.0.0.0/8\".", s)
 		}
 	}
 	return p, ok
@@ -151,22 +151,22 @@ func (n *NetworkSpec) check(c *checker, at *step) {
 	pods, okPods := n.space(c, n.Pods, at.to("pods"))
 	services, okServices := n.space(c, n.Services, at.to("services"))
 	if okPods && okServices && pods.Overlaps(services) {
-		c.fail(at.to("services"), "Ranges overlap", "The services' range %s and the pods' range %s share addresses; choose ranges apart.", services, pods)
+		c.fail(at.to("services"), "Ranges overlap", "The services' range %s and the pods' range %s overlap; choose separate ranges.", services, pods)
 	}
 	if n.NodeBits != 0 && (n.NodeBits < 16 || n.NodeBits > 28 || okPods && n.NodeBits < pods.Bits()) {
-		c.fail(at.to("node_bits"), "Wrong prefix length", "node_bits is %d; it is 16 to 28, and not shorter than the prefix of the pods' range.", n.NodeBits)
+		c.fail(at.to("node_bits"), "Invalid prefix length", "node_bits is %d; it must be from 16 to 28, and not shorter than the prefix of the pods' range.", n.NodeBits)
 	}
 	if n.NodePorts != "" {
 		if _, _, ok := n.PortRange(); !ok {
-			c.fail(at.to("node_ports"), "Wrong range of ports", "%q is not a range such as %q.", n.NodePorts, NodePortsDefault)
+			c.fail(at.to("node_ports"), "Invalid range of ports", "%q is not a range such as %q.", n.NodePorts, NodePortsDefault)
 		}
 	}
 	if n.MTU != 0 && (n.MTU < 576 || n.MTU > 65535) {
-		c.fail(at.to("mtu"), "Wrong size", "mtu is %d; it is 576 to 65535.", n.MTU)
+		c.fail(at.to("mtu"), "Invalid size", "mtu is %d; it must be from 576 to 65535.", n.MTU)
 	}
 	c.prefixes(n.AllowFrom, at.to("allow_from"))
 	if i := slices.IndexFunc(n.AllowFrom, func(s string) bool { return strings.Contains(s, ":") }); i >= 0 {
-		c.fail(at.to("allow_from"), "Wrong address", "%q is not an IPv4 address or range. Pods and services have only IPv4 addresses.", n.AllowFrom[i])
+		c.fail(at.to("allow_from"), "Invalid address", "%q is not an IPv4 address or range. Pods and services have only IPv4 addresses.", n.AllowFrom[i])
 	}
 	if n.CNI != "" && !strings.HasPrefix(n.CNI, "/") {
 		c.fail(at.to("cni"), "Relative path", "%q is not an absolute path.", n.CNI)
@@ -176,7 +176,7 @@ func (n *NetworkSpec) check(c *checker, at *step) {
 	for i, u := range n.Upstream {
 		if _, err := netip.ParseAddrPort(u); err != nil {
 			if _, err := netip.ParseAddr(u); err != nil {
-				c.fail(&step{up: at, name: "upstream", index: i + 1}, "Wrong address", "%q is not the address of a name server, ADDRESS or ADDRESS:PORT.", u)
+				c.fail(&step{up: at, name: "upstream", index: i + 1}, "Invalid address", "%q is not the address of a name server, ADDRESS or ADDRESS:PORT.", u)
 			}
 		}
 	}
@@ -189,7 +189,7 @@ func (n *NetworkSpec) space(c *checker, s string, at *step) (netip.Prefix, bool)
 	}
 	p, ok := c.prefix(s, at)
 	if ok && (!p.Addr().Is4() || p.Bits() > 28 || p.Bits() < 8) {
-		c.fail(at, "Wrong range", "%q is not an IPv4 range of /8 to /28.", s)
+		c.fail(at, "Invalid range", "%q is not an IPv4 range of /8 to /28.", s)
 		ok = false
 	}
 	return p, ok
@@ -214,7 +214,7 @@ var (
 
 func (i *IngressSpec) check(c *checker, at *step) {
 	if i.Host != "" && !ingressHost().MatchString(i.Host) {
-		c.fail(at.to("host"), "Wrong host", "%q is not a host name in lower case, such as \"shop.example\" or \"*.shop.example\".", i.Host)
+		c.fail(at.to("host"), "Invalid host", "%q is not a host name in lower case, such as \"shop.example\" or \"*.shop.example\".", i.Host)
 	}
 	if len(i.Paths)+len(i.Ports) == 0 {
 		c.fail(at.to("path"), "Missing block", "An ingress without a path leads nowhere; add path \"/\" { service = … }, or a port block.")
@@ -226,7 +226,7 @@ func (i *IngressSpec) check(c *checker, at *step) {
 		here := at.to("tls")
 		switch {
 		case (t.Secret == "") == (t.ACME == nil):
-			c.fail(here, "Not one certificate", "tls has exactly one of secret = … and acme { … }.")
+			c.fail(here, "Not one certificate", "tls must have exactly one of secret = … and acme { … }.")
 		case i.Host == "":
 			c.fail(at.to("host"), "Missing attribute", "A certificate is for a host: \"host\" is needed with tls.")
 		case t.ACME != nil && strings.HasPrefix(i.Host, "*."):
@@ -234,13 +234,13 @@ func (i *IngressSpec) check(c *checker, at *step) {
 		}
 	}
 	if r := i.RateLimit; r != nil && (r.Requests < 1 || r.Per <= 0) {
-		c.fail(at.to("rate_limit"), "Wrong rate", "requests is 1 at least, and per more than 0s.")
+		c.fail(at.to("rate_limit"), "Invalid rate", "requests must be at least 1, and per must be greater than 0s.")
 	}
 }
 
 func (p *IngressPath) check(c *checker, at *step) {
 	if !strings.HasPrefix(p.Path, "/") {
-		c.fail(at, "Wrong path", "%q does not begin with a slash.", p.Path)
+		c.fail(at, "Invalid path", "%q does not begin with a slash.", p.Path)
 	}
 	n := 0
 	for _, set := range []bool{p.Service != "", len(p.Backends) > 0, p.Redirect != nil} {
@@ -249,7 +249,7 @@ func (p *IngressPath) check(c *checker, at *step) {
 		}
 	}
 	if n != 1 {
-		c.fail(at, "Not one destination", "A path has exactly one of service, backend blocks and redirect; this has %d.", n)
+		c.fail(at, "Not one destination", "A path must have exactly one of service, backend blocks and redirect; this has %d.", n)
 	}
 	c.portRef(p.Port, at.to("port"))
 	sum := 0
@@ -260,16 +260,16 @@ func (p *IngressPath) check(c *checker, at *step) {
 		sum += b.Weight
 	}
 	if len(p.Backends) > 0 && sum == 0 {
-		c.fail(at.to("backend"), "No weight", "All backends weigh nothing, so most requests would have nowhere to go.")
+		c.fail(at.to("backend"), "No weight", "All backends have the weight 0, so most requests would have nowhere to go.")
 	}
 	if p.StripPrefix && p.Rewrite != "" {
-		c.fail(at.to("rewrite"), "Two rewrites", "strip_prefix and rewrite exclude one another.")
+		c.fail(at.to("rewrite"), "Two rewrites", "strip_prefix and rewrite cannot be combined.")
 	}
 	if p.Rewrite != "" && !strings.HasPrefix(p.Rewrite, "/") {
-		c.fail(at.to("rewrite"), "Wrong path", "%q does not begin with a slash.", p.Rewrite)
+		c.fail(at.to("rewrite"), "Invalid path", "%q does not begin with a slash.", p.Rewrite)
 	}
 	if p.Timeout <= 0 || p.ConnectTimeout <= 0 {
-		c.fail(at, "Wrong duration", "timeout and connect_timeout are more than 0s.")
+		c.fail(at, "Invalid duration", "timeout and connect_timeout must be greater than 0s.")
 	}
 }
 
@@ -281,7 +281,7 @@ func (c *checker) portRef(p PortRef, at *step) {
 
 func (r *Redirect) check(c *checker, at *step) {
 	if !slices.Contains([]int{301, 302, 303, 307, 308}, r.Code) {
-		c.fail(at.to("code"), "Wrong status", "%d is not the status of a redirect: 301, 302, 303, 307 or 308.", r.Code)
+		c.fail(at.to("code"), "Invalid status", "%d is not the status of a redirect: 301, 302, 303, 307 or 308.", r.Code)
 	}
 }
 
@@ -292,7 +292,7 @@ func (h *HeaderRules) check(c *checker, at *step) {
 	}{{"request", sortedKeys(h.Request)}, {"response", sortedKeys(h.Response)}, {"remove_request", h.RemoveRequest}, {"remove_response", h.RemoveResponse}} {
 		for _, n := range list.names {
 			if !headerName.MatchString(n) {
-				c.fail(at.to(list.field), "Wrong header", "%q is not the name of a header.", n)
+				c.fail(at.to(list.field), "Invalid header", "%q is not the name of a header.", n)
 			}
 		}
 	}
@@ -367,16 +367,16 @@ func (p *PolicyPort) check(c *checker, at *step) {
 	n, number := p.Port.Number()
 	switch {
 	case number && n < 1:
-		c.fail(at.to("port"), "Wrong port", "%s is not a port; ports are 1 to 65535.", p.Port)
+		c.fail(at.to("port"), "Invalid port", "%s is not a port; ports are 1 to 65535.", p.Port)
 	case number:
 		c.port(n, at.to("port"))
 	}
 	switch {
 	case p.To == 0:
 	case !number:
-		c.fail(at.to("to"), "Run without a number", "A run of ports begins with a number, not with the name %q.", p.Port)
+		c.fail(at.to("to"), "Port range starts with a name", "A port range must begin with a number, not with the name %q.", p.Port)
 	case p.To < n:
-		c.fail(at.to("to"), "Wrong run of ports", "The run ends at %d, before it begins at %d.", p.To, n)
+		c.fail(at.to("to"), "Invalid port range", "The range ends at %d, before it begins at %d.", p.To, n)
 	default:
 		c.port(p.To, at.to("to"))
 	}

@@ -28,10 +28,10 @@ func TestValidate(t *testing.T) {
 		want   []string // path: summary
 	}{
 		{"good", func(*Deployment) {}, nil},
-		{"name", func(d *Deployment) { d.Name = "Web" }, []string{"name: Wrong name"}},
+		{"name", func(d *Deployment) { d.Name = "Web" }, []string{"name: Invalid name"}},
 		{"long name", func(d *Deployment) { d.Name = strings.Repeat("a", 60) }, []string{"name: Long name"}},
-		{"namespace", func(d *Deployment) { d.Namespace = "" }, []string{"namespace: Wrong name"}},
-		{"labels", func(d *Deployment) { d.Spec.Pod.Labels = map[string]string{"a b": "x", "c": "-"} }, []string{`pod.labels["a b"]: Wrong label`, `pod.labels["c"]: Wrong label`}},
+		{"namespace", func(d *Deployment) { d.Namespace = "" }, []string{"namespace: Invalid name"}},
+		{"labels", func(d *Deployment) { d.Spec.Pod.Labels = map[string]string{"a b": "x", "c": "-"} }, []string{`pod.labels["a b"]: Invalid label`, `pod.labels["c"]: Invalid label`}},
 		{"no container", func(d *Deployment) { d.Spec.Pod.Containers = nil }, []string{"pod.container: No container"}},
 		{"negative", func(d *Deployment) { d.Spec.Replicas = -1 }, []string{"replicas: Negative number"}},
 		{"enum", func(d *Deployment) { d.Spec.Pod.Restart = "allways" }, []string{"pod.restart: Unknown value"}},
@@ -80,7 +80,7 @@ func TestValidate(t *testing.T) {
 			SetDefaults(p)
 			p.TCP, p.Period = &TCPProbe{Port: "http"}, 1
 			d.Spec.Pod.Containers[0].Liveness = p
-		}, []string{`pod.container["web"].liveness.period: Wrong duration`}},
+		}, []string{`pod.container["web"].liveness.period: Invalid duration`}},
 		{"asks beyond all bounds", func(d *Deployment) {
 			r := &d.Spec.Pod.Containers[0].Resources
 			r.CPU, r.Memory, r.Limits.PIDs = math.MaxInt64, math.MaxInt64, 1
@@ -95,16 +95,16 @@ func TestValidate(t *testing.T) {
 		{"names of Linux", func(d *Deployment) {
 			x := &d.Spec.Pod.Containers[0]
 			x.Image, x.User, x.StopSignal, x.Caps = "Shop:1:2", "a:b:c", "SIGTREM", Capabilities{Add: []string{"NET_ADMN"}, Drop: []string{"ALL", "cap_kill"}}
-		}, []string{`pod.container["web"].image: Wrong image`, `pod.container["web"].user: Wrong user`, `pod.container["web"].stop_signal: Wrong signal`,
-			`pod.container["web"].capabilities.add: Wrong capability`, `pod.container["web"].capabilities.drop: Wrong capability`}},
+		}, []string{`pod.container["web"].image: Invalid image`, `pod.container["web"].user: Invalid user`, `pod.container["web"].stop_signal: Invalid signal`,
+			`pod.container["web"].capabilities.add: Invalid capability`, `pod.container["web"].capabilities.drop: Invalid capability`}},
 		{"names of Linux, good", func(d *Deployment) {
 			x := &d.Spec.Pod.Containers[0]
 			x.Image, x.User, x.StopSignal, x.Caps = "[::1]:5000/shop/web_a--b:1.2-rc_1@sha256:"+strings.Repeat("0a", 32), "1000:web.admin", "SIGRTMIN+3", Capabilities{Add: []string{"NET_ADMIN"}, Drop: []string{"ALL"}}
 		}, nil},
 		{"constraints nothing meets", func(d *Deployment) {
 			d.Spec.Pod.Constraints = []Constraint{{Attribute: "zone", Operator: "regexp", Value: "("}, {Attribute: "kernel", Operator: "version", Value: "six"}, {Attribute: "kernel", Operator: "version", Value: ">= 6"}}
-		}, []string{"pod.constraint[0].value: Wrong value", "pod.constraint[1].value: Wrong value"}},
-		{"update", func(d *Deployment) { d.Spec.Update.Surge = Amount{} }, []string{"update.surge: Update that cannot move"}},
+		}, []string{"pod.constraint[0].value: Invalid value", "pod.constraint[1].value: Invalid value"}},
+		{"update", func(d *Deployment) { d.Spec.Update.Surge = Amount{} }, []string{"update.surge: Update cannot make progress"}},
 	} {
 		d := goodDeployment()
 		test.change(d)
@@ -151,8 +151,8 @@ func TestCanarySteps(t *testing.T) {
 		{"Missing attribute", Update{Strategy: "rolling", Steps: []CanaryStep{{Name: "a", Manual: true}}}},
 		{"Superfluous block", Update{Strategy: "recreate", Steps: []CanaryStep{{Name: "a", Weight: 5}}}},
 		{"Superfluous block", Update{Strategy: "rolling", BlueGreen: &BlueGreen{}}},
-		{"Two ways to go on", Update{Strategy: "blue_green", BlueGreen: &BlueGreen{After: 1, Manual: true}}},
-		{"Wrong weight", Update{Strategy: "canary", Steps: []CanaryStep{{Name: "a", Weight: 101}}}},
+		{"Conflicting ways to continue", Update{Strategy: "blue_green", BlueGreen: &BlueGreen{After: 1, Manual: true}}},
+		{"Invalid weight", Update{Strategy: "canary", Steps: []CanaryStep{{Name: "a", Weight: 101}}}},
 		{"Weight that falls", Update{Strategy: "canary", Steps: []CanaryStep{{Name: "a", Weight: 50}, {Name: "b", Weight: 5}}}},
 		{"Superfluous block", Update{Strategy: "rolling", Zones: &Zones{Manual: true}}},
 		{"Superfluous attribute", Update{Strategy: "canary", By: "zone", Steps: []CanaryStep{{Name: "a", Weight: 5}}}},

@@ -86,7 +86,7 @@ func Refused(found []PolicyVerdict, override string) error {
 		if len(e.Diagnostics) < hard {
 			d.Detail += " Nobody can override it."
 		} else if override == "" {
-			d.Detail += " To go on all the same: --override-policy \"REASON\", which is recorded."
+			d.Detail += "\nTo continue anyway: --override-policy \"REASON\", which is recorded."
 		}
 		e.Diagnostics = append(e.Diagnostics, d)
 	}
@@ -96,7 +96,7 @@ func Refused(found []PolicyVerdict, override string) error {
 		e.Message = "refused by " + count(hard, "hard policy rule") + ", which cannot be overridden"
 	case soft > 0 && override == "":
 		e.Message = "refused by " + count(soft, "soft policy rule")
-		e.Hint = "Nothing was written. Change what the policy asks for, or go on with --override-policy \"REASON\", which is recorded."
+		e.Hint = "Nothing was written. Change what the policy asks for, or continue with --override-policy \"REASON\", which is recorded."
 	default:
 		return nil
 	}

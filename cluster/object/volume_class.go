@@ -36,7 +36,7 @@ type NFSStorage struct {
 
 func (s *VolumeClassSpec) check(c *checker, at *step) {
 	if (s.Directory == nil) == (s.NFS == nil) {
-		c.fail(at, "Not one place", "A volume_class has exactly one of the blocks directory and nfs.")
+		c.fail(at, "Not one place", "A volume_class must have exactly one of the blocks directory and nfs.")
 	}
 	if s.Enforce && (s.NFS != nil || s.Directory != nil && s.Directory.SharedByNodes) {
 		c.fail(at.to("enforce"), "Not for network storage", "enforce makes a file system in a file, which two nodes would destroy. Network storage has quotas of its own.")
@@ -48,11 +48,11 @@ func (s *DirectoryStorage) check(c *checker, at *step) { c.absolute(s.Path, at.t
 func (s *NFSStorage) check(c *checker, at *step) {
 	c.absolute(s.Path, at.to("path"))
 	if strings.ContainsAny(s.Server, "/ \t\n,") || strings.HasPrefix(s.Server, "-") {
-		c.fail(at.to("server"), "Wrong host", "%q is not a host name or an address.", s.Server)
+		c.fail(at.to("server"), "Invalid host", "%q is not a host name or an address.", s.Server)
 	}
 	for _, o := range s.Options {
 		if o == "" || strings.ContainsAny(o, ", \t\n") {
-			c.fail(at.to("options"), "Wrong option", "%q is not one mount option. Write each as a string of its own: options = [\"nfsvers=4.1\", \"soft\"].", o)
+			c.fail(at.to("options"), "Invalid option", "%q is not one mount option. Write each as a string of its own: options = [\"nfsvers=4.1\", \"soft\"].", o)
 		}
 	}
 }
@@ -64,9 +64,9 @@ func (c *checker) absolute(dir string, at *step) {
 	case !strings.HasPrefix(dir, "/"):
 		c.fail(at, "Relative path", "%q is not an absolute path.", dir)
 	case path.Clean(dir) == "/":
-		c.fail(at, "Wrong directory", "The root directory belongs to the machine. Choose one below it.")
+		c.fail(at, "Invalid directory", "The root directory belongs to the machine. Choose one below it.")
 	case strings.ContainsAny(dir, "\x00\n"):
-		c.fail(at, "Wrong directory", "%q cannot be a path.", dir)
+		c.fail(at, "Invalid directory", "%q cannot be a path.", dir)
 	}
 }
 

@@ -67,14 +67,14 @@ func New(now func() time.Time) *Verifier {
 func IssuerOf(token string) (string, error) {
 	parts := strings.Split(token, ".")
 	if len(token) > maxTokenSize || len(parts) != 3 {
-		return "", unauthorized("the identity token is no JSON web token", "It has three parts with dots between; take it as the CI system gives it.")
+		return "", unauthorized("the identity token is not a JSON Web Token", "A token has three parts separated by dots. Pass it exactly as the CI system provides it.")
 	}
 	b, err := base64.RawURLEncoding.DecodeString(parts[1])
 	var claims struct {
 		Issuer string `json:"iss"`
 	}
 	if err != nil || json.Unmarshal(b, &claims) != nil || claims.Issuer == "" {
-		return "", unauthorized("the identity token names no issuer", "Take it as the CI system gives it.")
+		return "", unauthorized("the identity token names no issuer", "Pass it exactly as the CI system provides it.")
 	}
 	return claims.Issuer, nil
 }

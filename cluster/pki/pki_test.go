@@ -108,7 +108,7 @@ func TestMutualTLS(t *testing.T) {
 		{"a person's certificate does not serve", admin.ServerTLS(), m1.ClientTLS("admin", ""), "not valid for this side"},
 		{"no certificate where one is needed", m1.PeerTLS(), PinnedTLS(Token{CAHash: ca.Hash()}), "certificate"},
 		{"pinned", m1.ServerTLS(), pinnedTLS(Token{CAHash: ca.Hash()}, at(start)), ""},
-		{"pinned to another", m1.ServerTLS(), pinnedTLS(Token{CAHash: other.CAHash()}, at(start)), "not of the cluster"},
+		{"pinned to another", m1.ServerTLS(), pinnedTLS(Token{CAHash: other.CAHash()}, at(start)), "does not belong to the cluster"},
 		{"pinned, expired", m1.ServerTLS(), pinnedTLS(Token{CAHash: ca.Hash()}, at(start.Add(9000*time.Hour))), "expired at"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

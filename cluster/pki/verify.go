@@ -173,7 +173,7 @@ func pinnedTLS(t Token, now func() time.Time) *tls.Config {
 				}
 			}
 			return &Problem{
-				Message: "the master is not of the cluster that the token was made for",
+				Message: "the master does not belong to the cluster that issued the token",
 				Hint:    "check the address and the token; a token or pin also stops working after two rotations of the CA",
 			}
 		},

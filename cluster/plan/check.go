@@ -71,7 +71,7 @@ func (c *checker) add(field, format string, args ...any) {
 
 func (c *checker) name(field, name string) {
 	if !object.IsName(name) {
-		c.add(field, "%.80q is not a name: use lower-case letters, digits and hyphens, a letter or digit first and last, 63 at most", name)
+		c.add(field, "%.80q is not a name: use lower-case letters, digits and hyphens, begin and end with a letter or digit, and use at most 63 characters", name)
 	}
 }
 

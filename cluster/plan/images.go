@@ -10,7 +10,7 @@ import (
 // maxImages is the largest number of images that one plan resolves.
 const maxImages = 1000
 
-const whyOff = "no registry or node was asked, because of --pin-images off or a simulated cluster"
+const whyOff = "tags are not resolved with --pin-images off or in a simulated cluster"
 
 // Images resolves the tags of images to digests, so that they can be pinned. The caller first asks
 // the cluster (Question and Answer), then registries (Unknown and Registries). The result says what

@@ -57,7 +57,7 @@ func (x *View) Grantees(p *object.Plan) object.Diagnostics {
 		}
 		if before != nil && givenTo(before, x.who.Names) && !x.all {
 			if text := x.loses(before, grants); text != "" {
-				warn(c, "", "You take away your own right", text)
+				warn(c, "", "Plan removes your own permission", text)
 			}
 		}
 	}

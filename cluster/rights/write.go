@@ -170,7 +170,7 @@ func (x *View) Write(stacks []string, changes []object.PlannedChange) []*Missing
 			add(x.give(c, verb))
 			continue
 		case object.KindIdentityProvider:
-			add(x.Need(c.Ref, verb, object.Right{May: object.MayGrant, Kind: c.Ref.Kind, Host: true}, "an identity provider decides who is who"))
+			add(x.Need(c.Ref, verb, object.Right{May: object.MayGrant, Kind: c.Ref.Kind, Host: true}, "an identity provider controls authentication for the whole cluster"))
 			continue
 		case object.KindToken:
 			add(x.Need(c.Ref, verb, tokenRight(c.Before.Object), ""))

@@ -97,7 +97,7 @@ func (k *kernel) nodeAfterWriters(c *class) string {
 // rejectionText returns why a pod does not go where the pods of a term are.
 func (t *term) rejectionText() string {
 	if t.dirs != nil {
-		return "directory " + strings.Join(t.dirs, ", ") + " taken by another pod of the deployment; shared = true at its volume lets them share it"
+		return "directory " + strings.Join(t.dirs, ", ") + " taken by another pod of the deployment; shared = true on its volume lets them share it"
 	}
 	return "avoids " + t.text()
 }

@@ -13,7 +13,7 @@ import (
 // is faster. The revision therefore has the order of its forecast, and a pod that is early waits for its turn.
 
 // waitsForItsTurn is the message of such a pod.
-const waitsForItsTurn = "waits for earlier steps of the plan, which share its room"
+const waitsForItsTurn = "waits for earlier steps of the plan, which use the same capacity"
 
 // plannedPatience is how long the order is kept while no step of its plan is under way.
 const plannedPatience = 30 * time.Second

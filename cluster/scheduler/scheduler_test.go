@@ -357,12 +357,12 @@ func TestExplain(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := object.Explanation{Pod: podRef("web-0"), Best: "n2", Summary: "2 of 3 nodes fit; it goes to n2", Candidates: []object.Candidate{
-			{Node: "n2", Fits: true, Score: 48_800, Parts: []object.ScorePart{{What: "free", Points: 48_800, Detail: "with it about cpu 100m of 4, memory 200Mi of 8Gi"}}},
+			{Node: "n2", Fits: true, Score: 48_800, Parts: []object.ScorePart{{What: "free", Points: 48_800, Detail: "with this pod, about cpu 100m of 4, memory 200Mi of 8Gi"}}},
 			{Node: "n1", Fits: true, Score: -252_451, Parts: []object.ScorePart{
-				{What: "free", Points: 47_550, Detail: "with it about cpu 200m of 4, memory 400Mi of 8Gi"},
+				{What: "free", Points: 47_550, Detail: "with this pod, about cpu 200m of 4, memory 400Mi of 8Gi"},
 				{What: "pods", Points: -1, Detail: "1 pod on it"},
 				{What: "spread over zone", Points: -200_000, Detail: "1 pod of its set in a"},
-				{What: "spread over node", Points: -100_000, Detail: "1 pod of its set on it"},
+				{What: "spread over node", Points: -100_000, Detail: "1 pod of its set on this node"},
 			}},
 			{Node: "n3", Fails: []string{"node cordoned", "taint gpu", "cpu (asks 100m, 50m free)"}},
 		}}
@@ -370,7 +370,7 @@ func TestExplain(t *testing.T) {
 			t.Errorf("got\n%+v\nwant\n%+v", e, want)
 		}
 		e, err = s.Explain(w.v(), podRef("web-1"))
-		if want := "2 of 3 nodes fit; it is bound to n1; placed again it would go to n1"; err != nil || e.Summary != want {
+		if want := "2 of 3 nodes fit; it is bound to n1; if rescheduled, it would go to n1"; err != nil || e.Summary != want {
 			t.Errorf("%q, %v", e.Summary, err)
 		}
 	}

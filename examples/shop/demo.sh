@@ -49,7 +49,7 @@ echo
 pod=$("$berth" get pods --namespace shop --json | sed -n 's/.*"name": *"\(web-[^"]*\)".*/\1/p' | head -1)
 run logs --namespace shop --tail 5 "$pod"
 
-step "The entrance: any node, from this machine's own shell and browser"
+step "The ingress answers on every node, also to this machine's own shell and browser"
 run dev open --print ingress/shop --namespace shop
 url=$("$berth" dev open --print ingress/shop --namespace shop)
 for path in "" stock; do
@@ -77,7 +77,7 @@ printf 'Requests: '
 cat "$work/load.json"
 run -C "$here" history
 
-step "Version 3 does not start: it is put back by itself, and apply says why (exit code 4)"
+step "Version 3 does not start: the apply reverts it and reports why (exit code 4)"
 breaks 3
 
 step "Version 4 has a migration that fails: no front end is touched"

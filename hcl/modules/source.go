@@ -69,7 +69,7 @@ func Parse(text string) (Source, error) {
 			}
 		case scp.MatchString(address):
 		default:
-			return refused("is of no known form", known)
+			return refused("has an unsupported format", known)
 		}
 	}
 	if m := scp.FindStringSubmatch(address); m != nil && !strings.Contains(address, "://") {
@@ -80,11 +80,11 @@ func Parse(text string) (Source, error) {
 		text = anyUser.ReplaceAllString(text, "$1…@")
 	}
 	if err != nil || u.Path == "" || u.Path == "/" {
-		return refused("is no address of a repository", known)
+		return refused("is not a repository address", known)
 	}
 	switch {
 	case u.Scheme != "https" && u.Scheme != "http" && u.Scheme != "ssh" && u.Scheme != "file" && u.Scheme != "git":
-		return refused("is of no known form", known)
+		return refused("has an unsupported format", known)
 	case u.Scheme != "file" && (u.Host == "" || strings.HasPrefix(u.Hostname(), "-")):
 		return refused("names no host", known)
 	}
@@ -93,13 +93,13 @@ func Parse(text string) (Source, error) {
 		return Source{}, err
 	}
 	if strings.HasPrefix(s.Ref, "-") || strings.ContainsAny(s.Ref, " ~^:?*[\\\x00\n") || strings.Contains(s.Ref, "..") {
-		return refused("has a ref that is none: "+s.Ref, "A ref is a tag, a branch or a commit: ?ref=v1.2")
+		return refused("has an invalid ref: "+s.Ref, "A ref is a tag, a branch or a commit: ?ref=v1.2")
 	}
 	if before, after, ok := strings.Cut(u.Path, "//"); ok {
 		u.Path, u.RawPath = before, ""
 		clean := path.Clean("/" + after)
 		if after != "" && clean != "/"+strings.TrimSuffix(after, "/") {
-			return refused("has a directory that is none: "+after, "After // there must be a directory of the repository, without . and ..")
+			return refused("has an invalid directory: "+after, "After // there must be a directory of the repository, without . and ..")
 		}
 		s.Dir = strings.TrimPrefix(clean, "/")
 	}

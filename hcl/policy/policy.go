@@ -69,7 +69,7 @@ func Compile(name, file string, source []byte) (*Policy, object.Diagnostics) {
 			diags = append(diags, wrong(b.TypeRange, "Unknown block", "A policy file has only rule blocks, not %s.%s", b.Type, hcl.Hint(b.Type, []string{"rule"}, "")))
 			continue
 		case len(b.Labels) != 1 || !hclsyntax.ValidIdentifier(b.Labels[0]):
-			diags = append(diags, wrong(b.DefRange(), "Wrong name", "A rule has one name of letters, digits and underscores: rule \"no_latest\" { … }."))
+			diags = append(diags, wrong(b.DefRange(), "Invalid name", "A rule has one name of letters, digits and underscores: rule \"no_latest\" { … }."))
 			continue
 		case seen[b.Labels[0]]:
 			diags = append(diags, wrong(b.DefRange(), "Duplicate rule", "There is a rule %q already.", b.Labels[0]))
@@ -108,7 +108,7 @@ func compileRule(b *hclsyntax.Block) (Rule, hcl2.Diagnostics) {
 			if len(words) == 1 {
 				r.Enforcement = words[0]
 			} else if len(words) > 1 {
-				diags = append(diags, wrong(a.Expr.Range(), "Wrong enforcement", "A rule is either advisory, soft or hard."))
+				diags = append(diags, wrong(a.Expr.Range(), "Invalid enforcement", "A rule is either advisory, soft or hard."))
 			}
 		case "actions":
 			r.Actions, diags = texts(a, actions, diags)
@@ -235,7 +235,7 @@ func texts(a *hcl2.Attribute, known []string, diags hcl2.Diagnostics) ([]string,
 	for _, e := range exprs {
 		v, bad := e.Value(nil)
 		if bad.HasErrors() || v.IsNull() || v.Type() != cty.String {
-			diags = append(diags, wrong(e.Range(), "Wrong "+a.Name, "%s is written out: %s.", a.Name, strconv.Quote(known[0])))
+			diags = append(diags, wrong(e.Range(), "Invalid "+a.Name, "%s is written out: %s.", a.Name, strconv.Quote(known[0])))
 			continue
 		}
 		if w := v.AsString(); slices.Contains(known, w) {

@@ -26,8 +26,8 @@ func TestWorkersDoNotCrash(t *testing.T) {
 
 func TestLoopOfGoodEndsNamesTheWayOut(t *testing.T) {
 	for bad, want := range map[bool]string{
-		true:  "container job ended 3 times within a minute of its start: ended with exit code 2",
-		false: `container job ended 3 times within a minute of its start: ended with exit code 0 in less than 5s; use restart = "on_failure" or "never" for what runs once`,
+		true:  "container job ended 3 times, each within a minute of starting: exit code 2",
+		false: `container job ended 3 times, each within a minute of starting: exit code 0 in less than 5s; use restart = "on_failure" or "never" for what runs once`,
 	} {
 		_, message := describe(nil, outcome{code: map[bool]int{true: 2}[bad]})
 		if got := looping(&object.Container{Name: "job"}, 3, bad, message); got != want {

@@ -589,7 +589,7 @@ func (r *runner) recordExit(ctx context.Context, o outcome) {
 // looping returns the message of a container in a crash loop, with a hint if it exits without an
 // error.
 func looping(c *object.Container, times int, bad bool, message string) string {
-	text := fmt.Sprintf("container %s ended %d times within a minute of its start: %s", c.Name, times, message)
+	text := fmt.Sprintf("container %s ended %d times, each within a minute of starting: %s", c.Name, times, strings.TrimPrefix(message, "ended with "))
 	switch {
 	case bad:
 	case c.Sidecar:

@@ -44,7 +44,7 @@ func PreventDestroy(w *Write) error {
 }
 
 func protected(r object.Ref) error {
-	return refuse(object.CodeForbidden, r, "is protected by prevent_destroy", "Take prevent_destroy out of its configuration and apply, then delete it.")
+	return refuse(object.CodeForbidden, r, "is protected by prevent_destroy", "Remove prevent_destroy from its configuration and apply, then delete it.")
 }
 
 // destroys reports whether the change deletes the stored object, or makes a controller delete it.
@@ -85,7 +85,7 @@ func OwnedTemplates(w *Write) error {
 		if owner.Kind.Owns() != x.Ref.Kind || x.Before != nil && templateDigest(x.Before) == templateDigest(x.After) {
 			continue
 		}
-		return refuse(object.CodeForbidden, x.Ref, fmt.Sprintf("belongs to %s, which alone says what it runs", owner), fmt.Sprintf("Change %s instead.", owner))
+		return refuse(object.CodeForbidden, x.Ref, fmt.Sprintf("belongs to %s, which manages its specification", owner), fmt.Sprintf("Change %s instead.", owner))
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func Network(w *Write) error {
 			continue
 		}
 		if x.Deleted {
-			return refuse(object.CodeForbidden, x.Ref, "a cluster has a network", "Change it instead; attributes that a configuration leaves out stay as they are.")
+			return refuse(object.CodeForbidden, x.Ref, "the network of a cluster cannot be deleted", "Change it instead; attributes that a configuration leaves out stay as they are.")
 		}
 		n, ok := x.After.(*object.Network)
 		if !ok || !x.Written {
@@ -139,7 +139,7 @@ func OneScheduling(w *Write) error {
 			own, other = other, own
 		}
 		if written[own] {
-			return refuse(object.CodeInvalid, own, fmt.Sprintf("the namespace %s has %s already", x.Namespace, other.Address()), "Take the namespace out of one of them.")
+			return refuse(object.CodeInvalid, own, fmt.Sprintf("the namespace %s has %s already", x.Namespace, other.Address()), "Remove the namespace from one of them.")
 		}
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 func TypesByPlan(w *Write) error {
 	for _, x := range w.Changes {
 		if x.Ref.Kind == object.KindResourceType && x.After != nil && !x.Planned {
-			return refuse(object.CodeInvalid, x.Ref, "can be changed by a plan only, which has all its instances", "Declare it in a configuration: berth apply.")
+			return refuse(object.CodeInvalid, x.Ref, "can be changed only by a plan, which also updates its instances", "Declare it in a configuration: berth apply.")
 		}
 	}
 	return nil

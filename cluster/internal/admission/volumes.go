@@ -32,7 +32,7 @@ func NodeData(w *Write) error {
 			}
 		}
 		if len(left) > 0 {
-			return refuse(object.CodeForbidden, x.Ref, "has the data of "+some(left)+" on its disk", "If that may go: "+object.GiveUpNode(x.Ref.Name, true))
+			return refuse(object.CodeForbidden, x.Ref, "has the data of "+some(left)+" on its disk", "To discard that data: "+object.GiveUpNode(x.Ref.Name, true))
 		}
 	}
 	return nil
@@ -79,7 +79,7 @@ func VolumesInUse(w *Write) error {
 			}
 		}
 		if len(users) > 0 {
-			return refuse(object.CodeForbidden, x.Ref, "is in use by "+some(users), "Take what uses it out of its configuration first.")
+			return refuse(object.CodeForbidden, x.Ref, "is in use by "+some(users), "First remove the objects that use it from their configuration.")
 		}
 	}
 	return nil
@@ -196,7 +196,7 @@ func StorageRoom(w *Write) error {
 		}
 	}
 	if short := w.v.StorageShortages(changes); len(short) > 0 {
-		return refuse(object.CodeUnplaceable, short[0].Ref, short[0].Message, "Choose smaller sizes, purge destroyed volumes, or ask for more room.")
+		return refuse(object.CodeUnplaceable, short[0].Ref, short[0].Message, "Choose smaller sizes, purge destroyed volumes, or ask an administrator for more storage.")
 	}
 	return nil
 }
@@ -213,7 +213,7 @@ func MountedServers(w *Write) error {
 			names = append(names, p.Ref().String())
 		}
 		if len(names) > 0 {
-			return refuse(object.CodeForbidden, x.Ref, "is mounted by "+some(names)+", which would go on writing to the old place", "Stop them first, then copy the data, and then change the class.")
+			return refuse(object.CodeForbidden, x.Ref, "is mounted by "+some(names)+", which would keep writing to the old location", "Stop them first, then copy the data, and then change the class.")
 		}
 	}
 	return nil

@@ -45,7 +45,7 @@ func NodeOff(w *Write) error {
 			}
 		}
 		if len(pods) > 0 {
-			return refuse(object.CodeForbidden, x.Ref, "may still run "+some(pods)+"; they would start on other nodes, and two at a time would destroy their data",
+			return refuse(object.CodeForbidden, x.Ref, "may still run "+some(pods)+"; these pods would also start on other nodes, and two writers can corrupt the data",
 				fmt.Sprintf("If the machine is off and stays off, confirm that with a berth of the masters' version: %s. In the API, add ?off=%s to the request.", object.GiveUpNode(node, false), node))
 		}
 	}

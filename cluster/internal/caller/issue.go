@@ -37,7 +37,7 @@ func (i Identity) RequirePermanent(what string) error {
 	if !i.Temporary() {
 		return nil
 	}
-	return &object.Error{Code: object.CodeForbidden, Message: fmt.Sprintf("%s has temporary credentials and cannot %s, for that could lead to permanent ones", i.Author(), what),
+	return &object.Error{Code: object.CodeForbidden, Message: fmt.Sprintf("%s has temporary credentials and cannot %s, because that could lead to permanent ones", i.Author(), what),
 		Hint: "This needs a certificate of your own; see: berth cert list"}
 }
 
@@ -104,7 +104,7 @@ func checkMaker(v *state.Snapshot, t *object.Token, now time.Time, deps *[]objec
 		return nil
 	}
 	return &object.Error{Code: object.CodeUnauthorized, Message: fmt.Sprintf("the token %s was made by %s, whose credentials are not valid any more: %s", t.Name, maker.Name, err.Error()),
-		Hint: "Make a new one with: berth token create"}
+		Hint: "Create a new one with: berth token create"}
 }
 
 // MayMakeToken returns an error if too many tokens led to the identity, each created with the one before.
@@ -121,5 +121,5 @@ func (i Identity) MayMakeToken(v *state.Snapshot) error {
 	if n < maxMakers {
 		return nil
 	}
-	return &object.Error{Code: object.CodeForbidden, Message: fmt.Sprintf("%d tokens were made each with the one before; the last makes no more", maxMakers), Hint: "Create it with a certificate instead (berth cert list)."}
+	return &object.Error{Code: object.CodeForbidden, Message: fmt.Sprintf("%d tokens were each created with the previous one, and the last cannot create another", maxMakers), Hint: "Create it with a certificate instead (berth cert list)."}
 }

@@ -131,7 +131,7 @@ func (r Reader) CheckType(k object.Kind) error {
 
 // NameTaken returns the error for a name that belongs to an object which the client cannot read.
 func NameTaken(r object.Ref) error {
-	return &object.Error{Code: object.CodeExists, Ref: r, Message: "has a name that is taken, by one that you cannot read", Hint: "Choose another name."}
+	return &object.Error{Code: object.CodeExists, Ref: r, Message: "has a name that is taken by an object that you cannot read", Hint: "Choose another name."}
 }
 
 // MayWrite refuses a write before an error reveals anything about the objects, even whether they

@@ -141,5 +141,5 @@ func checkLogin(v *state.Snapshot, id string, role object.Role, deps *[]object.R
 			}
 		}
 	}
-	return &object.Error{Code: object.CodeUnauthorized, Message: fmt.Sprintf("the login %s, by which this certificate was made, is gone or of another role now", id), Hint: "Log in again: berth login --oidc"}
+	return &object.Error{Code: object.CodeUnauthorized, Message: fmt.Sprintf("the login %s, which issued this certificate, was deleted or has a different role", id), Hint: "Log in again: berth login --oidc"}
 }

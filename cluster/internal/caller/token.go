@@ -17,7 +17,7 @@ const Spent = -1
 
 // SpentError returns the error for a token that has no use left.
 func SpentError() error {
-	return &object.Error{Code: object.CodeForbidden, Message: "the token has been used as often as it may", Hint: "Make a new one with: berth token create"}
+	return &object.Error{Code: object.CodeForbidden, Message: "the token has no uses left", Hint: "Create a new one with: berth token create"}
 }
 
 // ErrUnknownToken is in the error for a token that is not in the snapshot, which may be older than it.
@@ -64,7 +64,7 @@ func FindToken(v *state.Snapshot, text, caHash string, now time.Time) (*object.T
 	if !ok {
 		e := object.Errorf(object.CodeUnauthorized, object.Ref{}, "the token is not known: %w", ErrUnknownToken)
 		e.Message = "the token is not known: it has been revoked, or expired long ago"
-		e.Hint = "Make a new one with: berth token create"
+		e.Hint = "Create a new one with: berth token create"
 		return nil, e
 	}
 	if subtle.ConstantTimeCompare([]byte(t.Spec.Digest), []byte(given.Digest())) != 1 {
@@ -81,7 +81,7 @@ func FindToken(v *state.Snapshot, text, caHash string, now time.Time) (*object.T
 const TokenLoginPrefix = "token:"
 
 func errRevoked(token string) error {
-	return &object.Error{Code: object.CodeUnauthorized, Message: fmt.Sprintf("the token %s has been revoked, or expired long ago", token), Hint: "Make a new one with: berth token create"}
+	return &object.Error{Code: object.CodeUnauthorized, Message: fmt.Sprintf("the token %s has been revoked, or expired long ago", token), Hint: "Create a new one with: berth token create"}
 }
 
 // checkTokenExpiry returns an error if a token has expired.
@@ -89,5 +89,5 @@ func checkTokenExpiry(t *object.Token, now time.Time) error {
 	if now.Before(t.Spec.Expires) {
 		return nil
 	}
-	return &object.Error{Code: object.CodeUnauthorized, Message: "the token expired at " + brief.Time(t.Spec.Expires), Hint: "Make a new one with: berth token create"}
+	return &object.Error{Code: object.CodeUnauthorized, Message: "the token expired at " + brief.Time(t.Spec.Expires), Hint: "Create a new one with: berth token create"}
 }

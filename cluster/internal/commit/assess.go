@@ -60,7 +60,7 @@ func sequenceWarnings(v *state.Snapshot, p *object.Plan) object.Diagnostics {
 	if !errors.As(checkSequences(v, p), &e) {
 		if r, ok := v.NewestRevision(p.Stack); ok && r.RollsInSequence() && !p.Empty() {
 			return object.Diagnostics{{Severity: object.SeverityWarning, Summary: "Leaves a release of several stacks", Address: r.Name,
-				Detail: "The other stacks go on without " + p.Stack + ". If they fail or are aborted, this stack is not reverted with them."}}
+				Detail: "The other stacks continue without " + p.Stack + ". If they fail or are aborted, this stack is not reverted with them."}}
 		}
 		return nil
 	}

@@ -33,7 +33,7 @@ func checkPostponed(r *object.Revision, p *object.Plan) error {
 	if i < 0 {
 		return nil
 	}
-	e := object.Errorf(object.CodeConflict, r.Ref(), "is rolled out in a sequence with other stacks, which may use %s until they have rolled", p.Changes[i].Address)
+	e := object.Errorf(object.CodeConflict, r.Ref(), "is being rolled out together with other stacks, which may use %s until they have rolled", p.Changes[i].Address)
 	e.Revision, e.Hint = r.Ref(), "Apply only the fix, with --target and without --all. Or wait: berth rollout status --stack "+r.Spec.Stack
 	return e
 }

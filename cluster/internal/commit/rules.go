@@ -241,8 +241,8 @@ func checkSequences(v *state.Snapshot, p *object.Plan) error {
 		case r.RollsInSequence() && !p.Several() && mayLeave(v, r):
 			return checkPostponed(r, p)
 		case r.RollsInSequence():
-			e := object.Errorf(object.CodeConflict, r.Ref(), "is rolled out in a sequence with other stacks, which %s started at %s; until that has ended, %s takes no other change", r.Spec.Author, r.Spec.Time.UTC().Format(time.RFC3339), stack)
-			e.Revision, e.Hint = r.Ref(), fmt.Sprintf("Wait for it: berth rollout status --stack %s. Or revert all its stacks: berth rollout abort --stack %[1]s", stack)
+			e := object.Errorf(object.CodeConflict, r.Ref(), "is being rolled out together with other stacks, which %s started at %s; until that has ended, %s accepts no other change", r.Spec.Author, r.Spec.Time.UTC().Format(time.RFC3339), stack)
+			e.Revision, e.Hint = r.Ref(), fmt.Sprintf("Wait for it: berth rollout status --stack %s\nOr revert all its stacks: berth rollout abort --stack %[1]s", stack)
 			if mayLeave(v, r) {
 				e.Hint = fmt.Sprintf("The stack %s has finished its part, so it can take a fix alone, without --all.\n%s", stack, e.Hint)
 			}

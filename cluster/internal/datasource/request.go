@@ -43,7 +43,7 @@ func (s *Sources) Choose(x *object.PersistentVolume, r *plan.DataRequest) (*Deci
 			return nil, noBackup(y.Ref(), "", y.AwaitsSource())
 		case d.InPlace() != nil || !s.hasData(y):
 		case s.node(y.Spec.Node).Status.Condition != object.NodeReady:
-			return nil, refusal(y, "is on "+y.Spec.Node+", which is not ready", "If that node is off for good: "+object.GiveUpNode(y.Spec.Node, true))
+			return nil, refusal(y, "is on "+y.Spec.Node+", which is not ready", "If that node is permanently off: "+object.GiveUpNode(y.Spec.Node, true))
 		case y.Moving() || y.HasTask() && y.BackupTask() == nil:
 			return nil, refusal(y, "cannot be restored now: its node is doing other work on its data", "berth volume list shows that work.")
 		}

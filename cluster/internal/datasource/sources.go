@@ -289,7 +289,7 @@ func (s *Sources) unreadStore(x *object.PersistentVolume) *object.Backup {
 // its newest backup, which the status of the volume has too, unless that is from a saved state.
 func (s *Sources) unasked(x *object.PersistentVolume, copies bool) string {
 	if s.silent != "" {
-		return "node " + s.silent + " may have newer data, and has not reported since the cluster's state was turned back"
+		return "node " + s.silent + " may have newer data, and has not reported since the cluster's state was restored"
 	}
 	current := s.v.History() == "" || x.Status.Backup != nil && x.Status.Backup.Time.After(s.v.History().Began())
 	if b := s.unreadStore(x); b != nil && !(copies && current) {

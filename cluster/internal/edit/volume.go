@@ -25,7 +25,7 @@ func (ed Editor) completeVolume(v *state.Snapshot, was, o object.Object, now tim
 	}
 	if x.Spec.Size < before.Spec.Size && !v.CanLower(before, x.Spec.Size) {
 		e := object.Errorf(object.CodeInvalid, x.Ref(), "has %s in the class %s, and volumes do not shrink", before.Spec.Size.Human(), object.ClassName(before.Spec.Class))
-		e.Hint = "Declare a new one and copy."
+		e.Hint = "Declare a new volume and copy the data."
 		return nil, e
 	}
 	if class := object.ClassName(x.Spec.Class); class != object.ClassName(before.Spec.Class) {
@@ -64,12 +64,12 @@ func updateDestroyed(v *state.Snapshot, before, x, after *object.PersistentVolum
 		return nil
 	}
 	if t := before.Spec.Task; t != nil && t.Do == object.VolumePurge {
-		return object.Errorf(object.CodeInvalid, x.Ref(), "can be restored no longer: its data is being removed")
+		return object.Errorf(object.CodeInvalid, x.Ref(), "can no longer be restored: its data is being removed")
 	}
 	if y := v.Successor(before); y != nil {
 		name := y.Ref()
 		e := object.Errorf(object.CodeExists, x.Ref(), "cannot have its name back, since there is another %s", name.Address())
-		e.Hint = fmt.Sprintf("To have the data of this one in that one: berth volume snapshot -n %s %s --to FILE, and berth volume restore -n %s %s --from FILE.", x.Namespace, x.Name, x.Namespace, name.Name)
+		e.Hint = fmt.Sprintf("To copy its data into that volume: berth volume snapshot -n %s %s --to FILE, and berth volume restore -n %s %s --from FILE.", x.Namespace, x.Name, x.Namespace, name.Name)
 		return e
 	}
 	after.Spec.Destroyed, after.Spec.Until = time.Time{}, time.Time{}
@@ -102,7 +102,7 @@ func (ed Editor) updateTask(before *object.PersistentVolume, asked *object.Volum
 	switch asked.Do {
 	case object.VolumeSnapshot, object.VolumeRestore, object.VolumeForget:
 	case object.VolumePurge:
-		return refuse("is purged once it is destroyed; to have its room at once, bring spec.until forward")
+		return refuse("is purged once it is destroyed; to free its space now, bring spec.until forward")
 	default:
 		return refuse("task %s: a volume can be asked for %s, %s or %s", brief.Quote(asked.Do), object.VolumeSnapshot, object.VolumeRestore, object.VolumeForget)
 	}
@@ -141,7 +141,7 @@ func updateMove(v *state.Snapshot, before *object.PersistentVolume, asked *objec
 func destroyVolume(v *state.Snapshot, c *object.Changeset, x *object.PersistentVolume) error {
 	if !x.Spec.Destroyed.IsZero() {
 		e := object.Errorf(object.CodeInvalid, x.Ref(), "was destroyed already, and can be restored until %s", x.Spec.Until.UTC().Format(time.RFC3339))
-		e.Hint = fmt.Sprintf("To have its room at once: berth volume purge -n %s %s", x.Namespace, x.Name)
+		e.Hint = fmt.Sprintf("To free its space now: berth volume purge -n %s %s", x.Namespace, x.Name)
 		return e
 	}
 	retain := object.DefaultRetain

@@ -55,7 +55,7 @@ func undoneInPart(v *state.Snapshot, may *rights.View, to *plan.Revision) object
 		}
 		what, who, command := "a release", "other stacks", "berth rollback --all"
 		if x := r.Spec.Release; x.Environment != "" {
-			what, command = fmt.Sprintf("release %d of %s", x.Number, x.Environment), command+" --environment "+x.Environment
+			what, command = fmt.Sprintf("release %d of %s", x.Number, x.Environment), "berth rollback --environment "+x.Environment
 		}
 		if !slices.ContainsFunc(others, func(stack string) bool { return !may.ReadsStack(stack) }) {
 			who = listed(others)

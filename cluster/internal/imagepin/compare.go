@@ -65,11 +65,11 @@ func compareStackPins(v *state.Snapshot, p *object.Plan) object.Diagnostics {
 				warn("Promoted image was not found", "It is not known whether %s@%s can be pulled: %s. Pods of %s start only if their nodes can pull it.", x.Image, x.Digest, x.Why, users)
 			}
 		case x.Gone:
-			warn("Image is gone", "%s is not to be had: %s. Pods of %s that need it cannot start.", x.Image, x.Why, strings.Join(usersOf(p, x.Image), ", "))
+			warn("Image is gone", "%s is not available: %s. Pods of %s that need it cannot start.", x.Image, x.Why, strings.Join(usersOf(p, x.Image), ", "))
 		case x.From == object.PinnedByPlan:
 			if x.Now != "" && x.Now != x.Digest {
 				warned[x.Image] = true
-				warn("Tag has moved", "%s is %s by now. Pods of %s were pinned to %s and keep it, also those that start later. To run the new content: %s.", x.Image, x.Now, strings.Join(x.By, ", "), x.Digest, restartHints(v, p.Stack, x.By))
+				warn("Tag has moved", "%s is %s now. Pods of %s were pinned to %s and keep it, also those that start later. To run the new content: %s.", x.Image, x.Now, strings.Join(x.By, ", "), x.Digest, restartHints(v, p.Stack, x.By))
 			}
 		case x.From == object.PinnedByRevision, x.ImportedFor != "": // the plan changes it on purpose
 		case ok && x.Digest != "" && x.Digest != was.digest:
@@ -92,7 +92,7 @@ func compareStackPins(v *state.Snapshot, p *object.Plan) object.Diagnostics {
 	}
 	slices.Sort(images)
 	for _, image := range images {
-		warn("Tag has moved", "%d containers run another content of %s than the %s that revision %d was planned with: the tag has been given to something else since. Give each release a tag of its own, or name the digest.", others[image], image, past[image].digest, past[image].number)
+		warn("Tag has moved", "%d containers run a different digest of %s than the %s that revision %d was planned with: the tag now points to another image. Give each release a tag of its own, or name the digest.", others[image], image, past[image].digest, past[image].number)
 	}
 	return out
 }

@@ -24,7 +24,7 @@ func (t *eventRecorder) node(before, after *object.Node) {
 	switch {
 	case was == is:
 	case is == object.NodeReady:
-		t.record(after.Ref(), "info", "node_ready", "it is ready again")
+		t.record(after.Ref(), "info", "node_ready", "the node is ready")
 	default:
 		t.record(after.Ref(), "warning", "node_not_ready", after.Status.Message)
 	}

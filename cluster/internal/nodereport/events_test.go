@@ -66,7 +66,7 @@ func TestEventsOfReports(t *testing.T) {
 		"warning pod/default/web-0 not_ready 1: container web: readiness probe: refused",
 		"warning pod/default/web-0 image_pull 1: the registry cannot be used",
 		"warning node/n1 node_not_ready 1: containerd does not answer",
-		"info node/n1 node_ready 1: it is ready again")
+		"info node/n1 node_ready 1: the node is ready")
 
 	stopping := p.Clone().(*object.Pod)
 	stopping.Spec.Stop = true

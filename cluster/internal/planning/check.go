@@ -94,7 +94,7 @@ func (s *Service) checkPlan(p *object.Plan, valid map[object.Ref]object.Object) 
 	}
 	if p.Operation != nil {
 		if p.Stack != "" || p.Restore != nil || len(p.Changes) > 0 || len(p.Outputs) > 0 || len(p.OutputChanges) > 0 {
-			return &object.Error{Code: object.CodeInvalid, Message: "a plan of an operation has no stack, changes or outputs", Hint: "Plan the two apart."}
+			return &object.Error{Code: object.CodeInvalid, Message: "a plan of an operation has no stack, changes or outputs", Hint: "Plan them separately."}
 		}
 		return checkWeights(p.Operation)
 	}
@@ -105,7 +105,7 @@ func (s *Service) checkPlan(p *object.Plan, valid map[object.Ref]object.Object) 
 		return &object.Error{Code: object.CodeInvalid, Message: "the plan names no stack"}
 	}
 	if p.Stack != "" && !object.IsName(p.Stack) {
-		return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("stack: %q is not a name", brief.Quote(p.Stack)), Hint: "Use lower-case letters, digits and hyphens, a letter or digit first and last, 63 at most."}
+		return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("stack: %q is not a name", brief.Quote(p.Stack)), Hint: "Use lower-case letters, digits and hyphens, begin and end with a letter or digit, and use at most 63 characters."}
 	}
 	seen := make(map[object.Ref]bool, len(p.Changes))
 	for i := range p.Changes {

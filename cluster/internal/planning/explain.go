@@ -40,7 +40,7 @@ func unexplained(v *state.Snapshot, may *rights.View, p *object.Plan) error {
 	for pod := range state.All[*object.Pod](v, object.KindPod) {
 		if p.Explanation.Names(pod.Ref()) && may.Reads(pod) {
 			e.Message += ": it is there already"
-			e.Hint = fmt.Sprintf("See why it is where it is: berth why %s -n %s", pod.Name, pod.Namespace)
+			e.Hint = fmt.Sprintf("To explain its placement: berth why %s -n %s", pod.Name, pod.Namespace)
 			return e
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // checkSeal refuses a plan that these masters have not made exactly so, or that has expired.
 func (s *Service) checkSeal(p *object.Plan) error {
 	if p.Seal == "" {
-		return &object.Error{Code: object.CodeInvalid, Message: "the plan has not been sealed by the masters", Hint: "Plan first (POST /v1/plans), then apply what that answers."}
+		return &object.Error{Code: object.CodeInvalid, Message: "the plan has not been sealed by the masters", Hint: "Plan first (POST /v1/plans), then apply the returned plan."}
 	}
 	if own := s.Keys.Cluster(); p.Cluster != own {
 		e := object.Errorf(object.CodeInvalid, object.Ref{}, "the plan was made for cluster %s, but this is cluster %s", brief.Quote(p.Cluster), own)
@@ -24,7 +24,7 @@ func (s *Service) checkSeal(p *object.Plan) error {
 		return err
 	}
 	if !holds {
-		return &object.Error{Code: object.CodeInvalid, Message: "the plan is not as the masters sealed it: it has been edited or damaged", Hint: "Plan again; to change what a plan does, change the configuration."}
+		return &object.Error{Code: object.CodeInvalid, Message: "the plan does not match the masters' seal: it has been edited or damaged", Hint: "Plan again; to change what a plan does, change the configuration."}
 	}
 	return checkExpiry(p, s.Now())
 }

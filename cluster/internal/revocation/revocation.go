@@ -84,7 +84,7 @@ func refuseMasters(found []*object.Certificate) error {
 	for _, r := range found {
 		if r.Spec.Role == object.RoleMaster {
 			return &object.Error{Code: object.CodeInvalid, Ref: r.Ref(), Message: fmt.Sprintf("belongs to master %s, which has the keys of the cluster", r.Spec.Holder),
-				Hint: "Take it out of the cluster: berth master remove " + r.Spec.Holder}
+				Hint: "Remove it from the cluster: berth master remove " + r.Spec.Holder}
 		}
 	}
 	return nil

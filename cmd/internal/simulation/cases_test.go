@@ -193,7 +193,7 @@ func (s *script) do(command string, args []string) error {
 		if s.do(args[0], args[1:]) == nil {
 			return errors.New("it is applied")
 		}
-		return contains(s.steps[len(s.steps)-1], "Would begin without its data")
+		return contains(s.steps[len(s.steps)-1], "Volume would start empty")
 	case "logged":
 		return contains(s.steps[len(s.steps)-1], text)
 	case "abort":

@@ -46,7 +46,7 @@ func (p *pipeline) followRefusal(c *gitCommit, err error) bool {
 		return false
 	}
 	d := e.Diagnostics[slices.IndexFunc(e.Diagnostics, func(d object.Diagnostic) bool { return d.Severity == object.SeverityError })]
-	if d.Summary != "Would begin without its data" || d.Range == nil {
+	if d.Summary != "Volume would start empty" || d.Range == nil {
 		return false
 	}
 	stack, _, _ := strings.Cut(filepath.ToSlash(strings.TrimPrefix(d.Range.File, p.masters.directory))[1:], "/")

@@ -46,7 +46,7 @@ func Check(all []Stack) (found object.Diagnostics) {
 	for i := range all {
 		s := &all[i]
 		if other := named[s.Name]; other != nil {
-			found = append(found, failure("Two directories are one stack", "%s and %s are both the stack %s. Give each a name of its own in its berth block.", other.Dir, s.Dir, s.Name))
+			found = append(found, failure("Duplicate stack name", "%s and %s are both the stack %s. Give each a name of its own in its berth block.", other.Dir, s.Dir, s.Name))
 		}
 		named[s.Name] = s
 		switch {

@@ -24,7 +24,7 @@ func Shortfall(w io.Writer, rev *object.Revision, end outcome.Outcome, o display
 
 func printShortfall(p *display.Printer, rev *object.Revision, end outcome.Outcome) {
 	if paused := end.WaitsFor; paused != nil {
-		p.Line(fmt.Sprintf("Revision %d of %s waits for revision %d of %s, which rolls in a sequence with it and is paused.", rev.Spec.Number, rev.Spec.Stack, paused.Spec.Number, paused.Spec.Stack))
+		p.Line(fmt.Sprintf("Revision %d of %s waits for revision %d of %s, which is part of the same release and is paused.", rev.Spec.Number, rev.Spec.Stack, paused.Spec.Number, paused.Spec.Stack))
 		progress.PrintFailure(p, paused)
 		return
 	}

@@ -193,7 +193,7 @@ func VolumeWhy(w io.Writer, x *object.PersistentVolume, pods []*object.Pod, node
 		if node != nil {
 			since = "which has been silent for " + phrase.Duration(now.Sub(node.Status.Since))
 		}
-		p.Line("  It waits for ", x.Spec.Node, ", ", since, ". If that is off for good: ", object.GiveUpNode(x.Spec.Node, x.OnDisk() != ""))
+		p.Line("  It waits for ", x.Spec.Node, ", ", since, ". If that is permanently off: ", object.GiveUpNode(x.Spec.Node, x.OnDisk() != ""))
 	}
 	return p.Err()
 }

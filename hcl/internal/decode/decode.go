@@ -293,9 +293,9 @@ func (d *Decoder) structure(b *syntax.Body, v reflect.Value, ctx *hcl.EvalContex
 			continue
 		}
 		if f.block && !b.HasBlock(f.name) {
-			d.Fail(b.Src, place, &Path{at, f.name}, "Missing block", "A block %q is needed here.", f.name)
+			d.Fail(b.Src, place, &Path{at, f.name}, "Missing block", "A block %q is required here.", f.name)
 		} else if !f.block && b.Attr(f.name) == nil {
-			d.Fail(b.Src, place, &Path{at, f.name}, "Missing attribute", "The attribute %q is needed here.", f.name)
+			d.Fail(b.Src, place, &Path{at, f.name}, "Missing attribute", "The attribute %q is required here.", f.name)
 		}
 	}
 }
@@ -326,7 +326,7 @@ func (d *Decoder) body(b *syntax.Body, p *structInfo, v reflect.Value, ctx *hcl.
 			}
 			if val.IsNull() && !val.IsMarked() {
 				if f.required {
-					d.Fail(b.Src, a.ExprAt, fp, "Missing value", "The attribute %q is needed here, and this is null.", a.Name)
+					d.Fail(b.Src, a.ExprAt, fp, "Missing value", "The attribute %q is required, but its value is null.", a.Name)
 				}
 				continue
 			}
@@ -369,7 +369,7 @@ func (d *Decoder) imply(v reflect.Value, f *fieldInfo, src *syntax.Source, a *sy
 		return
 	}
 	if err := f.implied.Imply(v.FieldByIndex(f.index)); err != nil {
-		d.Fail(src, a.ExprAt, &Path{at, a.Name}, "Wrong value", "%s.", err)
+		d.Fail(src, a.ExprAt, &Path{at, a.Name}, "Invalid value", "%s.", err)
 	}
 }
 
@@ -421,7 +421,7 @@ func (p *structInfo) suggest(word string, block bool) string {
 	if s := Respelled(word, all); s != "" {
 		word = s
 	} else if s := p.inner(word); s != "" {
-		return " It belongs into " + s + "."
+		return " It belongs in " + s + "."
 	}
 	if s := object.DidYouMean(word, all); s != "" {
 		return " " + s
@@ -448,10 +448,10 @@ func (d *Decoder) block(src *syntax.Source, k *syntax.Block, f *fieldInfo, label
 	var step string
 	switch {
 	case len(labels) != want && want == 1:
-		d.Fail(src, k.Head, &Path{at, f.name}, "Missing name", "A %s block has exactly one name: %s \"NAME\" { … }.", f.name, f.name)
+		d.Fail(src, k.Head, &Path{at, f.name}, "Missing name", "A %s block requires exactly one name: %s \"NAME\" { … }.", f.name, f.name)
 		return
 	case len(labels) != want:
-		d.Fail(src, k.Head, &Path{at, f.name}, "Superfluous name", "A %s block has no name: write %s { … }.", f.name, f.name)
+		d.Fail(src, k.Head, &Path{at, f.name}, "Superfluous name", "A %s block takes no name: write %s { … }.", f.name, f.name)
 		return
 	case want == 1:
 		step = f.name + "[" + strconv.Quote(labels[0]) + "]"
@@ -494,13 +494,13 @@ func (d *Decoder) dynamic(b *syntax.Body, k *syntax.Block, p *structInfo, v refl
 	coll, marks := coll.Unmark()
 	switch {
 	case len(marks) > 0:
-		d.Fail(b.Src, dyn.forEach.ExprAt, here, "Sensitive for_each", "A sensitive value cannot decide which blocks there are, for they are shown.")
+		d.Fail(b.Src, dyn.forEach.ExprAt, here, "Sensitive for_each", "A sensitive value cannot decide which blocks exist, because plans show them.")
 		return
 	case !coll.IsKnown():
 		d.NotKnown(b.Src, dyn.forEach.ExprAt, here)
 		return
 	case coll.IsNull() || !coll.CanIterateElements():
-		d.Fail(b.Src, dyn.forEach.ExprAt, here, "Wrong for_each", "A dynamic block needs a list, a set or a map, not %s.", diag.Describe(coll))
+		d.Fail(b.Src, dyn.forEach.ExprAt, here, "Invalid for_each", "A dynamic block needs a list, a set or a map, not %s.", diag.Describe(coll))
 		return
 	}
 	for it := coll.ElementIterator(); it.Next(); {
@@ -585,14 +585,14 @@ func (d *Decoder) dynamicLabels(src *syntax.Source, a *syntax.Attribute, ctx *hc
 	}
 	var labels []string
 	if v.ContainsMarked() || v.IsNull() || !v.CanIterateElements() {
-		d.Fail(src, a.ExprAt, at, "Wrong labels", "labels is a list of strings that are not sensitive, such as [port.key].")
+		d.Fail(src, a.ExprAt, at, "Invalid labels", "labels must be a list of strings that are not sensitive, such as [port.key].")
 		return nil, false
 	}
 	for it := v.ElementIterator(); it.Next(); {
 		_, e := it.Element()
 		s, err := convert.Convert(e, cty.String)
 		if err != nil || s.IsNull() {
-			d.Fail(src, a.ExprAt, at, "Wrong labels", "labels is a list of strings, such as [port.key].")
+			d.Fail(src, a.ExprAt, at, "Invalid labels", "labels must be a list of strings, such as [port.key].")
 			return nil, false
 		}
 		labels = append(labels, s.AsString())

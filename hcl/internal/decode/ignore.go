@@ -25,14 +25,14 @@ func (d *Decoder) IgnoreChanges(src *syntax.Source, a *syntax.Attribute, o objec
 	}
 	list, diags := hcl.ExprList(e)
 	if diags.HasErrors() {
-		d.Fail(src, a.ExprAt, at, "Wrong ignore_changes", "ignore_changes is a list of attributes, [replicas, pod.container[\"web\"].image], or the word all.")
+		d.Fail(src, a.ExprAt, at, "Invalid ignore_changes", "ignore_changes must be a list of attributes, [replicas, pod.container[\"web\"].image], or the word all.")
 		return nil
 	}
 	var out []string
 	for _, item := range list {
 		t, diags := hcl.AbsTraversalForExpr(item)
 		if diags.HasErrors() {
-			d.Fail(src, syntax.SpanOf(item.Range()), at, "Wrong ignore_changes", "Write the attribute as it is nested in the block, without quotes: pod.container[\"web\"].image.")
+			d.Fail(src, syntax.SpanOf(item.Range()), at, "Invalid ignore_changes", "Write the attribute as it is nested in the block, without quotes: pod.container[\"web\"].image.")
 			continue
 		}
 		if text, ok := d.fieldPath(src, t, o, at); ok {
@@ -63,7 +63,7 @@ func (d *Decoder) fieldPath(src *syntax.Source, t hcl.Traversal, o object.Object
 			}
 			continue
 		default:
-			d.Fail(src, syntax.SpanOf(t.SourceRange()), at, "Wrong ignore_changes", "Name single attributes.")
+			d.Fail(src, syntax.SpanOf(t.SourceRange()), at, "Invalid ignore_changes", "Name single attributes.")
 			return "", false
 		}
 		if i == 0 && (name == "labels" || name == "annotations") {
@@ -72,7 +72,7 @@ func (d *Decoder) fieldPath(src *syntax.Source, t hcl.Traversal, o object.Object
 			p := structInfoOf(typ)
 			f := p.byName[name]
 			if f == nil && name == "name" {
-				d.Fail(src, syntax.SpanOf(t.SourceRange()), at, "Wrong ignore_changes", "The name cannot be ignored: it says which object the block is. To keep it, write it down: name = …")
+				d.Fail(src, syntax.SpanOf(t.SourceRange()), at, "Invalid ignore_changes", "The name cannot be ignored: it says which object the block is. To keep it, write it down: name = …")
 				return "", false
 			}
 			if f == nil {

@@ -19,7 +19,7 @@ import (
 // allowed reports whether a marked value can be assigned to a field, and reports the reason if not.
 func (d *Decoder) allowed(dst reflect.Value, f form, v cty.Value, marks cty.ValueMarks, src *syntax.Source, at syntax.Span, p *Path) bool {
 	if mark.IsSensitive(marks) && f != formSensitive {
-		d.Fail(src, at, p, "Sensitive value in the open",
+		d.Fail(src, at, p, "Sensitive value would be exposed",
 			"This value is sensitive, and %s is shown in plans and stored in the clear. Put it into the data of a secret and refer to that: secret.NAME.data.KEY in env or the headers of a check, or a volume { secret = … }.", p)
 		return false
 	}
@@ -32,7 +32,7 @@ func (d *Decoder) allowed(dst reflect.Value, f form, v cty.Value, marks cty.Valu
 	}
 	if f == formSensitive {
 		d.Fail(src, at, p, "Copy of a secret",
-			"The value of %s is known to nodes only and cannot be copied into another secret. Refer to that secret where the value is needed, or give both the same variable.", secrets[0])
+			"The value of %s is known only on nodes and cannot be copied into another secret. Refer to that secret where the value is needed, or give both the same variable.", secrets[0])
 		return false
 	}
 	if secrets[0].Binary {
@@ -42,8 +42,8 @@ func (d *Decoder) allowed(dst reflect.Value, f form, v cty.Value, marks cty.Valu
 	}
 	argument, inCommand := d.argumentAt(p)
 	if f != formText && !inCommand {
-		d.Fail(src, at, p, "Secret where none can be",
-			"The value of %s is put in where it is used and nowhere else: in the env, command, args, before_stop and exec probes of a container, and in headers, username and password of a check. Use it there, or mount the secret as a volume.", secrets[0])
+		d.Fail(src, at, p, "Secret is not allowed here",
+			"The value of %s can be used only in the env, command, args, before_stop and exec probes of a container, and in headers, username and password of a check. Use it there, or mount the secret as a volume.", secrets[0])
 		return false
 	}
 	for _, s := range secrets {
@@ -131,7 +131,7 @@ func (d *Decoder) openKeys(f form, elems map[string]cty.Value, marks cty.ValueMa
 		d.Fail(src, at, hidden, "Sensitive key",
 			"A key of %s comes from a sensitive value, and the keys of a secret are shown. Put sensitive values behind keys. If the keys are names, say so: { for k in nonsensitive(keys(var.NAME)) : k => var.NAME[k] }.", p)
 	} else if !allDataKeys(elems) {
-		d.Fail(src, at, hidden, "Wrong key", "A key of %s is none; it is not shown, for it comes from a sensitive value. Use letters, digits and -_. in such keys, or declare that they are not secret with nonsensitive(keys(…)).", p)
+		d.Fail(src, at, hidden, "Invalid key", "A key of %s is invalid. It is not shown, because it comes from a sensitive value. Use letters, digits and -_. in such keys, or declare that they are not secret with nonsensitive(keys(…)).", p)
 	} else {
 		return true
 	}

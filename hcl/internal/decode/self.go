@@ -19,9 +19,9 @@ func CheckSelf(t hcl.Traversal) *hcl.Diagnostic {
 	name, nameAt, named := syntax.Step(t, 1)
 	switch {
 	case !named:
-		return diag.At(t.SourceRange(), "Incomplete reference", "Say what of the pod: %s.", selfNames())
+		return diag.At(t.SourceRange(), "Incomplete reference", "Name an attribute of the pod: %s.", selfNames())
 	case !slices.Contains(object.PlaceholderNames(), name):
-		return diag.At(nameAt, "No such value", "A pod knows no self.%s.%s", name, diag.Hint(name, object.PlaceholderNames(), "There are: "+selfNames()+"."))
+		return diag.At(nameAt, "No such value", "There is no attribute self.%s.%s", name, diag.Hint(name, object.PlaceholderNames(), "There are: "+selfNames()+"."))
 	case name != object.SelfNodeLabels:
 		if len(t) > 2 {
 			return diag.At(t.SourceRange(), "No such value", "self.%s is a string and has no parts.", name)
@@ -29,7 +29,7 @@ func CheckSelf(t hcl.Traversal) *hcl.Diagnostic {
 		return nil
 	}
 	if key, at, ok := syntax.Step(t, 2); ok && !object.IsNodeLabel(key) {
-		return diag.At(at, "Wrong label", "%q is not the name of a label.", key)
+		return diag.At(at, "Invalid label", "%q is not the name of a label.", key)
 	}
 	return nil
 }
@@ -44,7 +44,7 @@ func selfNames() string {
 
 // NoSelf returns the error for self outside of a container's texts.
 func NoSelf(at hcl.Range, name string) *hcl.Diagnostic {
-	return diag.At(at, "No self here", "self.%s is known to the pod only: it can stand in the env, command and args of a container, and nowhere else.", name)
+	return diag.At(at, "No self here", "self.%s is known only inside the pod: it can be used in the env, command and args of a container, and nowhere else.", name)
 }
 
 // contextOfSelf adds self to the context of a container's attribute if that refers to it.
@@ -119,7 +119,7 @@ func misusedSelf(e hcl.Expression, ctx *hcl.EvalContext, labels map[string]cty.V
 			key, diags := x.Key.Value(ctx)
 			key, _ = key.Unmark()
 			if diags.HasErrors() || key.Type() != cty.String || !key.IsKnown() || key.IsNull() || !object.IsNodeLabel(key.AsString()) {
-				found = diag.At(x.Key.Range(), "Wrong label", "The name of a label is needed here, such as self.node_labels[\"zone\"].")
+				found = diag.At(x.Key.Range(), "Invalid label", "The name of a label is required here, such as self.node_labels[\"zone\"].")
 				return nil
 			}
 			labels[key.AsString()] = placeholderValue(object.Placeholder{Name: object.SelfNodeLabels, Key: key.AsString()})
@@ -145,7 +145,7 @@ func computesSelf(operands ...hclsyntax.Expression) *hcl.Diagnostic {
 func computedSelf(at hcl.Range, ref string) *hcl.Diagnostic {
 	name, _, _ := strings.Cut(strings.TrimPrefix(ref, "self."), "[")
 	return diag.At(at, "Computation with self",
-		"%s is known to the pod only, and nothing can be computed from it. Hand it over, env = { %s = %s }, and let the program decide.", ref, strings.ToUpper(name), ref)
+		"%s is known only inside the pod, and nothing can be computed from it. Hand it over, env = { %s = %s }, and let the program decide.", ref, strings.ToUpper(name), ref)
 }
 
 // takesSelf reports whether a text with values of self can be assigned to a field, and adds them to

@@ -68,7 +68,7 @@ func (d *Decoder) scalar(dst reflect.Value, f form, v cty.Value, src *syntax.Sou
 		return
 	}
 	mismatch := func() {
-		d.Fail(src, at, p, "Wrong type", "%s is needed here, not %s.", diag.Capital(wanted(dst.Type(), f)), diag.Describe(v))
+		d.Fail(src, at, p, "Invalid type", "%s is required here, not %s.", diag.Capital(wanted(dst.Type(), f)), diag.Describe(v))
 	}
 	switch f {
 	case formString, formText, formSensitive:
@@ -100,7 +100,7 @@ func (d *Decoder) scalar(dst reflect.Value, f form, v cty.Value, src *syntax.Sou
 		}
 		n, acc := c.AsBigFloat().Int64()
 		if acc != big.Exact {
-			d.Fail(src, at, p, "Wrong number", "A whole number is needed here, not %s.", c.AsBigFloat().Text('g', 12))
+			d.Fail(src, at, p, "Invalid number", "A whole number is required here, not %s.", c.AsBigFloat().Text('g', 12))
 			return
 		}
 		dst.SetInt(n)
@@ -119,7 +119,7 @@ func (d *Decoder) unit(dst reflect.Value, v cty.Value, src *syntax.Source, at sy
 		if s, ok := ptr.(schema.NumberSetter); ok {
 			f, _ := n.Float64()
 			if err := s.SetNumber(f); err != nil {
-				d.Fail(src, at, p, "Wrong value", "%s.", diag.Capital(err.Error()))
+				d.Fail(src, at, p, "Invalid value", "%s.", diag.Capital(err.Error()))
 			}
 			return
 		}
@@ -144,13 +144,13 @@ func (d *Decoder) unit(dst reflect.Value, v cty.Value, src *syntax.Source, at sy
 		return
 	}
 	if err := u.UnmarshalText([]byte(v.AsString())); err != nil {
-		d.Fail(src, at, p, "Wrong value", "%s.", diag.Capital(err.Error()))
+		d.Fail(src, at, p, "Invalid value", "%s.", diag.Capital(err.Error()))
 	}
 }
 
 func (d *Decoder) mapValue(dst reflect.Value, v cty.Value, marks cty.ValueMarks, src *syntax.Source, at syntax.Span, p *Path) {
 	if t := v.Type(); !t.IsObjectType() && !t.IsMapType() {
-		d.Fail(src, at, p, "Wrong type", "%s is needed here, not %s.", diag.Capital(wanted(dst.Type(), formMap)), diag.Describe(v))
+		d.Fail(src, at, p, "Invalid type", "%s is required here, not %s.", diag.Capital(wanted(dst.Type(), formMap)), diag.Describe(v))
 		return
 	}
 	if dst.Kind() == reflect.Pointer { // it stays nil for an empty map
@@ -215,7 +215,7 @@ func plainTexts[T ~string](to *map[string]T, elems map[string]cty.Value, origina
 
 func (d *Decoder) sliceValue(dst reflect.Value, v cty.Value, marks cty.ValueMarks, src *syntax.Source, at syntax.Span, p *Path) {
 	if t := v.Type(); !t.IsTupleType() && !t.IsListType() && !t.IsSetType() {
-		d.Fail(src, at, p, "Wrong type", "%s is needed here, not %s.", diag.Capital(wanted(dst.Type(), formSlice)), diag.Describe(v))
+		d.Fail(src, at, p, "Invalid type", "%s is required here, not %s.", diag.Capital(wanted(dst.Type(), formSlice)), diag.Describe(v))
 		return
 	}
 	et := dst.Type().Elem()

@@ -20,7 +20,7 @@ import (
 // the parser would report nearly every byte.
 func Text(src []byte, name string) ([]byte, hcl.Diagnostics) {
 	if len(src) > 1<<30 {
-		return nil, hcl.Diagnostics{{Severity: hcl.DiagError, Summary: "File too large", Detail: fmt.Sprintf("%s has %d bytes; 1 GiB is the most.", name, len(src))}}
+		return nil, hcl.Diagnostics{{Severity: hcl.DiagError, Summary: "File too large", Detail: fmt.Sprintf("%s has %d bytes; the limit is 1 GiB.", name, len(src))}}
 	}
 	text, err := textfile.Decode(src)
 	if err == nil {
@@ -97,9 +97,9 @@ func asciiBlanks(src []byte, name string) []byte {
 // typography has characters from word processors and web pages that are not valid in code, with
 // messages about their replacement.
 var typography = []struct{ characters, summary, detail string }{
-	{"“”„‟″«»‘’‚'", "Wrong quotation mark", "Strings are written in straight double quotation marks, \"…\", and not in %c."},
+	{"“”„‟″«»‘’‚'", "Invalid quotation mark", "Strings are written in straight double quotation marks, \"…\", and not in %c."},
 	{"–—−‑", "Dash instead of a minus sign", "Write - for %c."},
-	{"…", "Wrong character", "Write ... for %c."},
+	{"…", "Invalid character", "Write ... for %c."},
 	{"\u200b\u200c\u200d\u200e\u200f\u2060\u00ad\u2028\u2029\u0085", "Invisible character", "There is a character here that cannot be seen, %U. Remove it, or type the line again."},
 }
 

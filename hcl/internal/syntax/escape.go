@@ -35,7 +35,7 @@ func unescaped(src []byte, name string, diags hcl.Diagnostics, parse func(src []
 		}
 		for _, at := range causes {
 			sequence := string(source.Data[at.Start:at.End])
-			found = append(found, diag.At(source.Range(at), "Not an expression", "%q is none of this language. %s", sequence, diag.EscapeHint(sequence)))
+			found = append(found, diag.At(source.Range(at), "Not an expression", "%q is not a valid HCL expression. %s", sequence, diag.EscapeHint(sequence)))
 		}
 		src, diags = without(src, causes), left
 	}

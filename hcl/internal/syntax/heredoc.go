@@ -26,7 +26,7 @@ func blankBehindMarker(src []byte, name string, diags hcl.Diagnostics) *hcl.Diag
 		line, offset := diag.Snippet(src, d.Subject.Start.Byte)
 		if at := markerWithBlank.FindStringIndex(line); at != nil {
 			start := d.Subject.Start.Byte - offset
-			return diag.At(s.Range(Span{int32(start + at[0]), int32(start + at[1])}), "Blank behind a heredoc's marker", "There is a space at the end of this line. Remove it: the text begins in the next line.")
+			return diag.At(s.Range(Span{int32(start + at[0]), int32(start + at[1])}), "Space after a heredoc marker", "There is a space at the end of this line. Remove it: the text begins in the next line.")
 		}
 	}
 	return nil

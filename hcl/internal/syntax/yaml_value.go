@@ -97,7 +97,7 @@ func IsPlainNumber(text string) bool { return plainNumber.MatchString(text) }
 
 func (y *yamlReader) refuse(n *yaml.Node, problem string) cty.Value {
 	if y.mistake == nil {
-		y.mistake = diag.At(y.file.at(n), "Wrong value for a variable", "A value of variable %q %s.", y.Name, problem)
+		y.mistake = diag.At(y.file.at(n), "Invalid value for a variable", "A value of variable %q %s.", y.Name, problem)
 	}
 	return cty.DynamicVal
 }

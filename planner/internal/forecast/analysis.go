@@ -147,7 +147,7 @@ func (b *recorder) addCheck(v *state.Snapshot, d *object.Deployment, c *object.C
 	w := b.workload(v, d.Ref())
 	b.steps = append(b.steps, object.ForecastStep{
 		At: object.Duration(now.Sub(b.from)), Wave: b.wave[d.Ref()], Op: object.StepCheck, Ref: d.Ref(), Workload: d.Ref(), Ready: w.ready, Want: w.want,
-		Note: fmt.Sprintf("goes on if check %s passes: %s (the forecast assumes: it does)", s.Name, how),
+		Note: fmt.Sprintf("continues if check %s passes: %s (the forecast assumes that it passes)", s.Name, how),
 	})
 }
 

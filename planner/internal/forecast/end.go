@@ -99,7 +99,7 @@ func (r *simulation) outcomeAtRest() (outcome, reason string) {
 			return OutcomeFailed, describeFailure(rev)
 		}
 	}
-	return OutcomeUnfinished, "nothing more would happen; " + r.describeWaiting()
+	return OutcomeUnfinished, "the rollout would stall; " + r.describeWaiting()
 }
 
 // describeWaiting returns what the revision still waits for.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/scheduler"
@@ -147,6 +148,9 @@ func (t targets) choose(group []*object.PersistentVolume, classes map[string]str
 	}
 	node, why := t.mover.Choose(moved, allowed)
 	if why != "" {
+		if len(names) > 1 {
+			why += "; these volumes move together: " + strings.Join(names, ", ")
+		}
 		return nil, &object.Error{Code: object.CodeUnplaceable, Message: "no target fits (" + why + ")"}
 	}
 	for i := range moves {

@@ -359,7 +359,7 @@ func (b *recorder) addPause(d object.Workload, now time.Time) {
 	w := b.workload(nil, d.Ref())
 	b.steps = append(b.steps, object.ForecastStep{
 		At: object.Duration(now.Sub(b.from)), Wave: b.wave[d.Ref()], Op: object.StepPause, Ref: d.Ref(), Workload: d.Ref(), Ready: w.ready, Want: w.want,
-		Note: "waits for you: berth rollout promote " + object.Named(d) + " (the forecast assumes: at once)",
+		Note: "waits for you: berth rollout promote " + object.Named(d) + " (the forecast assumes no delay)",
 	})
 }
 

@@ -3,6 +3,7 @@ package backup
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/volume"
@@ -65,10 +66,10 @@ func (r *reconciler) obstacleOf(x *object.PersistentVolume) obstacle {
 		}
 	}
 	if why := volume.Outage(r.State, writers); why != "" {
-		return obstacle{why: "the stop of its writer " + why, patience: healthWait}
+		return obstacle{why: "its writer must keep running " + strings.TrimPrefix(why, "waits "), patience: healthWait}
 	}
 	if why := volume.AwaitedStop(r.State, []*object.PersistentVolume{x}, writers); why != "" {
-		return obstacle{why: "the stop of its writer " + why, patience: healthWait, passable: true}
+		return obstacle{why: "its writer must keep running " + strings.TrimPrefix(why, "waits "), patience: healthWait, passable: true}
 	}
 	for _, p := range writers {
 		if w, ok := state.Find[object.Workload](r.State, r.State.WorkloadOf(p)); ok && (!p.Status.Ready || w.PerNode() && lacksPods(w)) {

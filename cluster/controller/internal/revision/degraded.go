@@ -47,7 +47,7 @@ func (a *reconciler) roomAdvice(g gate) string {
 	}
 	for _, c := range a.rev.Spec.Changes {
 		if w := a.troubled(&c); c.Retries && w != nil && cmp.Or(w.Health().Reason, g.Reason) != g.Reason {
-			return "; the plan assumed that " + c.Ref.Address() + " would recover and free room. To let ready pods stop first, repeat the command with --stop-first"
+			return "; the plan assumed that " + c.Ref.Address() + " would recover and free capacity. To let ready pods stop first, repeat the command with --stop-first"
 		}
 	}
 	return ""

@@ -290,11 +290,11 @@ func (a *reconciler) waitsForTurn() bool {
 	case a.status.Rolled.IsZero() && a.rev.Spec.Parallelism > 0:
 		a.status.Message = "waits for its turn among the other stacks"
 	case a.status.Rolled.IsZero():
-		a.status.Message = fmt.Sprintf("waits until %s is complete", other.Name)
-	case a.rev.Spec.Cause == object.CauseRevert || a.rev.Spec.Sequence.Next == "" || a.rev.Spec.Parallelism > 0:
+		a.status.Message = fmt.Sprintf("waits for revision %d of the stack %s", other.Spec.Number, other.Spec.Stack)
+	case a.rev.Spec.Cause == object.CauseRevert || a.rev.Spec.Cause == object.CauseRestore || a.rev.Spec.Sequence.Next == "" || a.rev.Spec.Parallelism > 0:
 		a.status.Message = "waits for the other stacks"
 	default:
-		a.status.Message = "waits for the stacks after it"
+		a.status.Message = "waits for the later stacks of the release"
 	}
 	return true
 }

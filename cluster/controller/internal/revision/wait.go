@@ -82,7 +82,7 @@ func (a *reconciler) waitForNode(p *object.Pod) gate {
 	node := p.Spec.Node
 	why := fmt.Sprintf("on which pod %s was asked to stop and still runs. If the pod does not end, restart the machine", p.Name)
 	if p.Holds() {
-		why = fmt.Sprintf("which does not answer and may still run pod %s. If %s is off for good: %s", p.Name, node, object.GiveUpNode(node, p.Tied()))
+		why = fmt.Sprintf("which does not answer and may still run pod %s. If %s is permanently off: %s", p.Name, node, object.GiveUpNode(node, p.Tied()))
 	}
 	return a.waitOutside(object.WaitNode, forNode+node+", "+why)
 }
@@ -161,7 +161,7 @@ func (a *reconciler) waitForJob(job *object.Job) gate {
 	if end := job.Status.Since.Add(health.PodDeadline); a.Now.Before(end) {
 		return a.waitForTime(end)
 	}
-	return a.waitForPerson("berth rollout abort --stack "+a.rev.Spec.Stack, fmt.Sprintf("only if %s should not go on: it is still running and has no timeout", job.Ref().Address()))
+	return a.waitForPerson("berth rollout abort --stack "+a.rev.Spec.Stack, fmt.Sprintf("only if %s should be stopped: it is still running and has no timeout", job.Ref().Address()))
 }
 
 // waitForEnd waits until a pod that is no longer wanted is gone. Nothing may take the place of a pod

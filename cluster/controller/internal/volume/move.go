@@ -304,7 +304,7 @@ func (m *mover) awaitStart() {
 			m.beginReturn("node " + target + " does not answer")
 			return
 		case bound: // they may be writing the copy
-			m.move.Message = fmt.Sprintf("waits for node %s, which may be running the pods. If it is off for good, this returns to the old data: %s", target, object.GiveUpNode(target, false))
+			m.move.Message = fmt.Sprintf("waits for node %s, which may be running the pods. If it is permanently off, this returns to the old data: %s", target, object.GiveUpNode(target, false))
 			m.write(nil)
 			return
 		}

@@ -65,7 +65,7 @@ func (m *mover) awaitedPause() string {
 	}
 	for _, p := range m.pods {
 		if p.Spec.Node != "" && (p.IsRun() || p.Owner.IsZero()) {
-			return "waits until pod " + p.Name + " has run to its end"
+			return "waits until pod " + p.Name + " has run to completion"
 		}
 	}
 	return AwaitedStop(m.State, m.volumes, m.pods)

@@ -60,7 +60,7 @@ func Outage(v *state.Snapshot, pods []*object.Pod) string {
 		}
 	}
 	if b, ok := (state.Disruptions{}).Add(v, pods...); !ok {
-		return "waits for more ready pods: " + b.String()
+		return "waits until more pods are ready: " + b.String()
 	}
 	return ""
 }

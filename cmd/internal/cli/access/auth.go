@@ -82,7 +82,7 @@ func (c *WhoamiCmd) Run(s *cli.Session) error {
 			fmt.Fprintln(s.Stdout, "  "+n)
 		}
 		if more := len(others) - most; more > 0 {
-			fmt.Fprintf(s.Stdout, "  and %d more; --json has all\n", more)
+			fmt.Fprintf(s.Stdout, "  and %d more; --json shows all\n", more)
 		}
 	}
 	return nil

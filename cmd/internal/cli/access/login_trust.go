@@ -121,7 +121,7 @@ func confirmPin(s *cli.Session, addresses []string, pin string) error {
 	case s.Ctx.Err() != nil:
 		return s.Ctx.Err()
 	case pinForm.MatchString(answer):
-		return &object.Error{Code: object.CodeUnauthorized, Message: "the cluster presents another pin than the one you entered", Hint: "Check the address, and inform your administrator."}
+		return &object.Error{Code: object.CodeUnauthorized, Message: "the cluster presents a different pin from the one you entered", Hint: "Check the address, and inform your administrator."}
 	}
 	return &object.Error{Code: object.CodeUnauthorized, Message: "the pin was not confirmed, so nothing was sent to the cluster"}
 }
@@ -132,7 +132,7 @@ func pinnedTLS(pin string) *tls.Config {
 	verify := config.VerifyConnection
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		if !slices.Contains(pinsOf(state), pin) {
-			return &pki.Problem{Message: "the master is not of the cluster with the pin " + pin,
+			return &pki.Problem{Message: "the master does not belong to the cluster with the pin " + pin,
 				Hint: "check the address. If the cluster was replaced, get its new pin from an administrator and pass it with --pin"}
 		}
 		return verify(state)

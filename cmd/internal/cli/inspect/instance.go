@@ -46,7 +46,7 @@ func (c *WhyCmd) whyInstance(s *cli.Session, cl *client.Client, ref object.Ref) 
 		fmt.Fprintf(s.Stdout, "%s.\n", trouble)
 	}
 	if r, err := object.ParseRef(parts.Controller); err == nil && !parts.Unattended.IsZero() {
-		fmt.Fprintf(s.Stdout, "What it makes goes on as it is. See: berth why -n %s %s/%s\n", r.Namespace, r.Kind, r.Name)
+		fmt.Fprintf(s.Stdout, "Its objects keep running unchanged. See: berth why -n %s %s/%s\n", r.Namespace, r.Kind, r.Name)
 	}
 	if o, how := parts.Wrong(); o != nil {
 		fmt.Fprintf(s.Stdout, "%s is not healthy: %s\n\n", o.Head().DeclaredAt(), how)

@@ -24,7 +24,7 @@ func Disruptions(ctx context.Context, cl *client.Client, p *object.Pod) []string
 
 func disruptionsOf(ctx context.Context, cl *client.Client, around surroundings, p *object.Pod) (out []string) {
 	if p.Spec.Preempted {
-		out = append(out, fmt.Sprintf("%s was %s, which needed its room on %s.", p.Name, p.Spec.StopWhy, p.Spec.Node))
+		out = append(out, fmt.Sprintf("%s was %s, which needed its capacity on %s.", p.Name, p.Spec.StopWhy, p.Spec.Node))
 	}
 	if t := p.Spec.Pod; t != nil && t.Preempt {
 		if p.Spec.Node == "" && !p.Spec.Stop {

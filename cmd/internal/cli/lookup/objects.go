@@ -23,7 +23,7 @@ func ParseRef(s *cli.Session, text string, f cli.NamespaceFlags, assumed object.
 		return r, object.Errorf(object.CodeInvalid, object.Ref{}, "%q has no kind; write kind/name, such as deployment/%s", text, text)
 	}
 	if r.Kind == object.KindResource {
-		e := object.Errorf(object.CodeInvalid, object.Ref{}, "%q does not say of which type the instance is", text)
+		e := object.Errorf(object.CodeInvalid, object.Ref{}, "%q does not name the resource type of the instance", text)
 		e.Hint = "Write resource.TYPE/" + r.Name + "; berth get resources lists all."
 		return r, e
 	}
@@ -255,7 +255,7 @@ func WorkloadOf(s *cli.Session, cl *client.Client, ref object.Ref, command strin
 	}
 	switch len(found) {
 	case 0:
-		return ref, &object.Error{Code: object.CodeInvalid, Ref: ref, Message: "makes nothing that this command is for", Hint: "See what it makes: berth describe -n " + ref.Namespace + " " + string(ref.Kind) + "/" + ref.Name}
+		return ref, &object.Error{Code: object.CodeInvalid, Ref: ref, Message: "has no object that this command applies to", Hint: "To list its objects: berth describe -n " + ref.Namespace + " " + string(ref.Kind) + "/" + ref.Name}
 	case 1:
 		return found[0], nil
 	}

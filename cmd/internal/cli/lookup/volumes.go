@@ -97,7 +97,7 @@ func AwaitedNode(s *cli.Session, cl *client.Client, p *object.Pod) string {
 		if err == nil && p.Spec.Node == "" && x.Spec.Writer.Pod != "" {
 			h, err := client.Get[*object.Pod](s.Ctx, cl, object.Ref{Kind: object.KindPod, Namespace: x.Namespace, Name: x.Spec.Writer.Pod})
 			if err == nil && h.Created == x.Spec.Writer.Created && h.Holds() {
-				return fmt.Sprintf("%s waits for %s, which %s may still write on %s, and that does not answer. If it is off for good: %s.", p.Name, x.Ref().Address(), h.Name, h.Spec.Node, object.GiveUpNode(h.Spec.Node, x.OnDisk() != ""))
+				return fmt.Sprintf("%s waits for %s, which %s may still write on %s, and that does not answer. If it is permanently off: %s.", p.Name, x.Ref().Address(), h.Name, h.Spec.Node, object.GiveUpNode(h.Spec.Node, x.OnDisk() != ""))
 			}
 		}
 		if err != nil || x.OnDisk() == "" || node != "" && x.OnDisk() != node {

@@ -31,7 +31,7 @@ func (c *ClusterAddCmd) Run(s *cli.Session) error {
 		return err
 	}
 	if len(added.Clusters) == 0 {
-		return &object.Error{Code: object.CodeNotFound, Message: from + " has no cluster", Hint: "That of a master is in its data directory: admin/config"}
+		return &object.Error{Code: object.CodeNotFound, Message: from + " has no cluster", Hint: "A master's client configuration is in its data directory: admin/config"}
 	}
 	path := client.ConfigPath(s.Environ)
 	f, err := client.ReadFile(path)

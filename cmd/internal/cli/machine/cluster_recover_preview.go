@@ -37,7 +37,7 @@ func (p *preview) String() string {
 	p.text.Reset()
 	v := p.from.State
 	p.line("Cluster %s, from %s", p.from.Cluster, p.from.name)
-	p.line("  The state is of %s (%s), at index %d, and has %s. Later changes are missing.", stamp(p.from.Time), p.age(p.from.Time), v.Index(), cli.Plural(v.Count(object.KindStack), "stack"))
+	p.line("  The state dates from %s (%s), at index %d, and has %s. Later changes are missing.", stamp(p.from.Time), p.age(p.from.Time), v.Index(), cli.Plural(v.Count(object.KindStack), "stack"))
 	if len(p.from.other) > 0 {
 		p.line("  Other backups, for --backup: %s", describeBackups(p.from.other))
 	}
@@ -71,7 +71,7 @@ func (p *preview) nodes() {
 	}
 	if len(awaited) > 0 {
 		p.line("  Expected to return, with their pods: %s", abridge(awaited))
-		p.line("  Name those that are gone for good with --lost-nodes.")
+		p.line("  Name those that are permanently lost with --lost-nodes.")
 	}
 	if len(lost) > 0 {
 		p.line("  Removed, so they must be off and stay off: %s", abridge(lost))
@@ -133,7 +133,7 @@ func (p *preview) fate(x *object.PersistentVolume) string {
 	backup := "it has no backup"
 	b := x.NewestBackup()
 	if b != nil {
-		backup = fmt.Sprintf("its backup is of %s (%s)", stamp(b.Time), p.age(b.Time))
+		backup = fmt.Sprintf("its backup dates from %s (%s)", stamp(b.Time), p.age(b.Time))
 	}
 	node := x.OnDisk()
 	_, survives := p.after.Get(object.Ref{Kind: object.KindNode, Name: node})
@@ -152,7 +152,7 @@ func (p *preview) jobs() {
 	v := p.from.State
 	if v.Count(object.KindJob) > 0 {
 		p.section("Jobs")
-		p.line("  No run is repeated or made up for. If one is still needed, start it with berth job run.")
+		p.line("  Interrupted and missed runs are not started again. If one is still needed, start it with berth job run.")
 	}
 	for job := range state.All[*object.Job](v, object.KindJob) {
 		if runs := master.SkippedRuns(job, p.now); len(runs) > 0 {
@@ -190,7 +190,7 @@ func (p *preview) credentials() {
 		p.line("  Revoked: %s", strings.Join(revoked, ", "))
 	}
 	if p.after.Recovery().RevokeUnknown {
-		p.line("  Certificates that people have got since then are revoked.")
+		p.line("  Certificates issued to users since then are revoked.")
 	} else {
 		p.line("  Certificates issued since then are valid, but berth cert list does not show them. To revoke those of people, use --revoke unknown.")
 	}

@@ -69,7 +69,7 @@ func (c *NodeRemoveCmd) Run(s *cli.Session) error {
 		}
 		e := &object.Error{Code: object.CodeInvalid, Ref: c.Ref(), Message: strings.Join(why, "; it "), Hint: "If the machine is off and stays off: " + d.command(c.Node)}
 		if len(d.waits) > 0 {
-			e.Hint += ". They then start on other nodes; two at a time would destroy their data."
+			e.Hint += ". These pods then start on other nodes. If the old pods are still running, two writers can corrupt the data."
 		}
 		return e
 	}
@@ -77,7 +77,7 @@ func (c *NodeRemoveCmd) Run(s *cli.Session) error {
 		return err
 	}
 	if asks {
-		if err := s.Confirm("Is "+c.Node+" off, and does it stay off?", "It may still run "+strings.Join(d.waits, ", ")+". They will start on other nodes, and two at a time would destroy their data."); err != nil {
+		if err := s.Confirm("Is "+c.Node+" off, and does it stay off?", "It may still run "+strings.Join(d.waits, ", ")+". These pods will start on other nodes. If the old pods are still running, two writers can corrupt the data."); err != nil {
 			return err
 		}
 	}

@@ -81,19 +81,19 @@ func (c *ApplyCmd) planned(s *cli.Session, data string) (*applyJob, error) {
 
 func (c *ApplyCmd) saved(s *cli.Session, data string) (*applyJob, error) {
 	if c.Overrides != (config.Overrides{}) {
-		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan is applied as it is", Hint: "Give --stack and --namespace to berth plan."}
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan cannot be changed", Hint: "Give --stack and --namespace to berth plan."}
 	}
 	if len(c.Target) > 0 || c.Images != "" || c.Destroy {
-		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan is applied as it is", Hint: "Give --target, --images and --destroy to berth plan."}
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan cannot be changed", Hint: "Give --target, --images and --destroy to berth plan."}
 	}
 	if c.EnvironmentFlags != (EnvironmentFlags{}) {
-		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan is applied as it is", Hint: "Give --environment to berth plan."}
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan cannot be changed", Hint: "Give --environment to berth plan."}
 	}
 	if c.ConcessionFlags != (ConcessionFlags{}) {
-		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan is applied as it is", Hint: "Give --stop-first and --skip-steps to berth plan."}
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan cannot be changed", Hint: "Give --stop-first and --skip-steps to berth plan."}
 	}
 	if c.Parallelism != nil {
-		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan is applied as it is", Hint: "Give --parallelism to berth plan, because the forecast depends on it."}
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan cannot be changed", Hint: "Give --parallelism to berth plan, because the forecast depends on it."}
 	}
 	p, secrets, cl, err := savedPlan(s, c.Plan, c.PlanFlags)
 	if err != nil {
@@ -103,7 +103,7 @@ func (c *ApplyCmd) saved(s *cli.Session, data string) (*applyJob, error) {
 	job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, Secrets: neededSecrets(p, secrets), Guards: c.guards()}, show: p.Empty(), saved: true}
 	if !p.Empty() && data != "" && data != p.Data {
 		if data == object.DataDestroy || p.Data != "" || p.Cause != "destroy" {
-			return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan is applied as it is, and this one " + describeData(p), Hint: "Give --destroy-data or --keep-data to berth plan --destroy."}
+			return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan cannot be changed, and this one " + describeData(p), Hint: "Give --destroy-data or --keep-data to berth plan --destroy."}
 		}
 		job.keepsData = true
 	}

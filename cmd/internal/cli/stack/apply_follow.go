@@ -228,7 +228,7 @@ func (t tracker) stopped(at object.Applied, err error) error {
 		fmt.Fprintln(s.Stderr)
 		return errors.Join(view.Detached(s.Stderr, at.Stack, at.Number, s.Style(s.Stderr)), cli.ExitCode(cli.ExitError))
 	case t.ctx.Err() != nil:
-		return &object.Error{Code: object.CodeTimeout, Ref: at.Revision, Message: "is committed, but has not ended within the time of --timeout",
+		return &object.Error{Code: object.CodeTimeout, Ref: at.Revision, Message: "is committed, but did not finish before --timeout expired",
 			Hint: "Its rollout continues on the masters. Follow it with: berth rollout status --stack " + at.Stack}
 	}
 	return err

@@ -68,7 +68,7 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) (is
 		fmt.Fprintln(s.Stderr, "\nInterrupted. Nothing was written.")
 		return false, errors.Join(cli.ExitCode(cli.ExitError), refused)
 	case t.ctx.Err() != nil:
-		gaveUp.Hint = strings.TrimSpace("It has not come far enough within the time of --timeout. " + refused.Hint)
+		gaveUp.Hint = strings.TrimSpace("Timed out waiting for that revision. To wait longer, raise --timeout. " + refused.Hint)
 	case err == nil && free:
 		return false, nil
 	case err == nil && waitsFor != nil:

@@ -66,7 +66,7 @@ func showDrain(s *cli.Session, p *object.Plan) error {
 	f := &p.Forecast
 	warnings := planview.BlockedFindings(f.Blocked, object.SeverityWarning)
 	if len(f.Unplaced) > 0 && slices.ContainsFunc(f.Stays, func(x object.Placement) bool { return x.Workload.IsZero() }) {
-		warnings = append(warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "The drain would wait for room",
+		warnings = append(warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "The drain would wait for capacity",
 			Detail: "A pod whose replacement fits on no node or exceeds a quota keeps running, unless a disruption budget allows its stop. " + stopAdvice})
 	}
 	s.Diagnose(warnings)
@@ -99,7 +99,7 @@ func (t tracker) confirmDrained(node string, allowOutage bool) error {
 		case t.ctx.Err() != nil:
 			return &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node},
 				Message: "is not safe to shut down: " + cmp.Or(outages.String(), "the other nodes have not confirmed their pods in time"),
-				Hint:    fmt.Sprintf("To wait again: berth node drain %s. To accept the outage: berth node drain %[1]s --allow-outage", node)}
+				Hint:    fmt.Sprintf("To wait again: berth node drain %s\nTo accept the outage: berth node drain %[1]s --allow-outage", node)}
 		default:
 			return err
 		}
@@ -161,7 +161,7 @@ func awaitDrained(ctx context.Context, s *cli.Session, cl *client.Client, node s
 	switch {
 	case err == nil:
 		if len(d.Tied) > 0 {
-			fmt.Fprintf(out, "%s: not moved, since their data is there: %s\n", node, strings.Join(d.Tied, ", "))
+			fmt.Fprintf(out, "%s: not moved because of local volumes: %s\n", node, strings.Join(d.Tied, ", "))
 		}
 		if len(d.Unowned) > 0 {
 			fmt.Fprintf(out, "%s: not moved, since no workload would replace them: %s\n", node, strings.Join(d.Unowned, ", "))
@@ -173,7 +173,7 @@ func awaitDrained(ctx context.Context, s *cli.Session, cl *client.Client, node s
 	case s.Ctx.Err() != nil:
 		return drainInterrupted(s, node)
 	case ctx.Err() != nil && len(d.Runs) > 0:
-		return budgets.explain(s.Ctx, &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node}, Message: fmt.Sprintf("%s left after %s, of which these run to their end: %s", cli.Plural(d.Left, "pod"), object.Duration(time.Since(began).Round(time.Second)), strings.Join(d.Runs, ", ")),
+		return budgets.explain(s.Ctx, &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node}, Message: fmt.Sprintf("%s left after %s, of which these run to completion: %s", cli.Plural(d.Left, "pod"), object.Duration(time.Since(began).Round(time.Second)), strings.Join(d.Runs, ", ")),
 			Hint: "A drain waits for the runs of jobs. To stop one immediately: berth delete -n NAMESPACE POD"})
 	case ctx.Err() != nil:
 		return budgets.explain(s.Ctx, &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node}, Message: fmt.Sprintf("%s left after %s", cli.Plural(d.Left, "pod"), object.Duration(time.Since(began).Round(time.Second))),

@@ -25,7 +25,7 @@ type DataFlags struct {
 func (f DataFlags) choice(destroy bool) (string, error) {
 	switch {
 	case f.DestroyData && f.KeepData:
-		return "", &object.Error{Code: object.CodeInvalid, Message: "--destroy-data and --keep-data exclude each other", Hint: "Use one of them."}
+		return "", &object.Error{Code: object.CodeInvalid, Message: "--destroy-data and --keep-data cannot be combined", Hint: "Use one of them."}
 	case !destroy && (f.DestroyData || f.KeepData):
 		return "", &object.Error{Code: object.CodeInvalid, Message: "--destroy-data and --keep-data belong to a plan that destroys the stack",
 			Hint: "Add --destroy. To destroy single volumes, write removed { from = volume.NAME  lifecycle { destroy = true } }."}

@@ -195,7 +195,7 @@ func (t tracker) awaitMoves(o *object.Operation, volumes []object.Ref) (object.R
 		fmt.Fprintf(t.s.Stderr, "\nInterrupted. %s\n", howToFollow(o))
 		return end, cli.ExitCode(cli.ExitError)
 	case t.ctx.Err() != nil && len(open) > 0:
-		return end, &object.Error{Code: object.CodeTimeout, Ref: open[0], Message: "has not been moved within the time of --timeout", Hint: howToFollow(o)}
+		return end, &object.Error{Code: object.CodeTimeout, Ref: open[0], Message: "was not moved before --timeout expired", Hint: howToFollow(o)}
 	}
 	return end, err
 }

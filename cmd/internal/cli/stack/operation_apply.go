@@ -35,7 +35,7 @@ func (t tracker) followOperation(p *object.Plan) (applyResult, error) {
 			}
 			return applyResult{}, cli.ExitCode(cli.ExitError)
 		case err != nil && t.ctx.Err() != nil:
-			return applyResult{}, &object.Error{Code: object.CodeTimeout, Ref: on, Message: "the operation is committed, but has not ended within the time of --timeout", Hint: "It continues on the masters."}
+			return applyResult{}, &object.Error{Code: object.CodeTimeout, Ref: on, Message: "the operation is committed, but did not finish before --timeout expired", Hint: "It continues on the masters."}
 		case err != nil:
 			return applyResult{}, err
 		case failed != nil:

@@ -53,9 +53,9 @@ func announce(s *cli.Session, id hcl.Identity) error {
 	}
 	if other != "" {
 		s.Diagnose(object.Diagnostics{{Severity: object.SeverityWarning, Summary: "Stack was applied from another configuration",
-			Detail: fmt.Sprintf("This command uses the stack %q, after the name of the directory. That stack %s. Choose the stack with --stack, or in the configuration: berth { stack = \"NAME\" }.", id.Stack, other)}})
+			Detail: fmt.Sprintf("This command uses the stack %q, which is named after the directory. That stack %s. Choose the stack with --stack, or in the configuration: berth { stack = \"NAME\" }.", id.Stack, other)}})
 	} else if cli.IsTerminal(s.Stderr) {
-		fmt.Fprintf(s.Stderr, "Using the stack %s, after the name of the directory.\n", id.Stack)
+		fmt.Fprintf(s.Stderr, "Using the stack %s, which is named after the directory.\n", id.Stack)
 	}
 	return nil
 }

@@ -116,7 +116,7 @@ func (c *RollbackCmd) prepare(s *cli.Session) (*applyJob, error) {
 	}
 	job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p}, show: true}
 	if !c.AutoApprove {
-		job.question, job.detail = question, "Configuration, secrets and services included."
+		job.question, job.detail = question, "This includes config maps, secrets and services."
 	}
 	return c.allow(job), nil
 }

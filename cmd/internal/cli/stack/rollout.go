@@ -115,7 +115,7 @@ type RolloutAbortCmd struct {
 // Run stops the rollout of the new version, or the whole revision.
 func (c *RolloutAbortCmd) Run(s *cli.Session) error {
 	if (c.Workload == "") == (c.Stack == "") {
-		return &object.Error{Code: object.CodeInvalid, Message: "what is to be aborted is either a workload or a stack", Hint: "berth rollout abort web, or: berth rollout abort --stack shop"}
+		return &object.Error{Code: object.CodeInvalid, Message: "name either a workload or a stack to abort", Hint: "berth rollout abort web, or: berth rollout abort --stack shop"}
 	}
 	if c.Stack != "" {
 		cl, err := s.Connect()

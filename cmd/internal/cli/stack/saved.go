@@ -71,8 +71,8 @@ func savedPlan(s *cli.Session, file string, f PlanFlags) (*object.Plan, map[stri
 	}
 	secrets, err := digestsOf(s.Ctx, cl, values)
 	if err == nil && slices.ContainsFunc(want, func(digest string) bool { _, ok := secrets[digest]; return !ok }) {
-		err = &object.Error{Code: object.CodeStale, Message: "the configuration in " + dir + " has other secret values than the plan",
-			Hint: "Give the same variables as to berth plan, or plan again."}
+		err = &object.Error{Code: object.CodeStale, Message: "the configuration in " + dir + " has secret values that differ from the plan's",
+			Hint: "Pass the same variables that you passed to berth plan, or plan again."}
 	}
 	return p, secrets, cl, err
 }

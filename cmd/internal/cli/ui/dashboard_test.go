@@ -177,7 +177,7 @@ func TestDetails(t *testing.T) {
 	if s := got["Description"]; s.Error || !strings.Contains(s.Text, "Node:") {
 		t.Errorf("%+v", s)
 	}
-	if s := got["Why it is there"]; s.Error || !strings.Contains(s.Text, "n1") {
+	if s := got["Why it is on this node"]; s.Error || !strings.Contains(s.Text, "n1") {
 		t.Errorf("%+v", s)
 	}
 	if s := got["Used and requested"]; s.Error || !strings.Contains(s.Text, pods[0].Name) || !strings.Contains(s.Text, "REQUESTED") {

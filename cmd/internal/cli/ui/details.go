@@ -104,7 +104,7 @@ func (d *feed) sections(ctx context.Context, cl *client.Client, ref object.Ref) 
 				return err
 			}
 			return lastLines(ctx, cl, pod, w)
-		}}, section{"Why it is there", func(w io.Writer) error {
+		}}, section{"Why it is on this node", func(w io.Writer) error {
 			why, err := inspect.Explain(ctx, cl, ref)
 			if err != nil {
 				return err

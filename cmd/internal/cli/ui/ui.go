@@ -62,7 +62,7 @@ func servePage(s *cli.Session, cl *client.Client, l net.Listener, command []stri
 	shown := newFeed(s, cl)
 	server := page.New(l.Addr(), shown)
 
-	fmt.Fprint(s.Stderr, "The cluster's page, until Ctrl-C:\n\n")
+	fmt.Fprint(s.Stderr, "The web UI runs at this address until you press Ctrl-C:\n\n")
 	fmt.Fprintln(s.Stdout, server.URL())
 	fmt.Fprintln(s.Stderr)
 	if line := browser.TunnelHint(s, l.Addr()); line != "" {

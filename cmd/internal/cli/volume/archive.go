@@ -130,7 +130,7 @@ func describeArchive(file string) (string, error) {
 	s, err := tarfile.Verify(f)
 	checksum := "It is complete, and has no checksum."
 	if s.Checked {
-		checksum = "Its checksum is right."
+		checksum = "Its checksum is valid."
 	}
 	return fmt.Sprintf("The archive has %s in %s, and %s. %s", object.Bytes(is.Size()).Human(), cli.Plural(s.Files, "file"), age(is.ModTime()), checksum), err
 }

@@ -88,7 +88,7 @@ func (t *volumeTask) approve(x *object.PersistentVolume, do, snapshot string, ap
 	}
 	for _, p := range slices.Concat(stop, await) {
 		if p.Holds() {
-			return &object.Error{Code: object.CodeUnavailable, Ref: x.Ref(), Message: fmt.Sprintf("may still be written by %s on %s, which does not answer", p.Name, p.Spec.Node), Hint: "If that node is off for good: " + object.GiveUpNode(p.Spec.Node, x.OnDisk() != "")}
+			return &object.Error{Code: object.CodeUnavailable, Ref: x.Ref(), Message: fmt.Sprintf("may still be written by %s on %s, which does not answer", p.Name, p.Spec.Node), Hint: "If that node is permanently off: " + object.GiveUpNode(p.Spec.Node, x.OnDisk() != "")}
 		}
 	}
 	if n, err := lookup.ReadableNode(t.s, t.cl, x.Spec.Node); err == nil {
@@ -131,7 +131,7 @@ func (t *volumeTask) approve(x *object.PersistentVolume, do, snapshot string, ap
 // checkNode returns an error if a volume's node cannot do a task, or would not take back the pods that it stops.
 func (t *volumeTask) checkNode(x *object.PersistentVolume, n *object.Node, stop []*object.Pod) error {
 	if n.Status.Condition == object.NodeLost {
-		return &object.Error{Code: object.CodeUnavailable, Ref: x.Ref(), Message: "cannot be reached: " + n.Name + " does not answer", Hint: "If that node is off for good: " + object.GiveUpNode(n.Name, x.OnDisk() != "")}
+		return &object.Error{Code: object.CodeUnavailable, Ref: x.Ref(), Message: "cannot be reached: " + n.Name + " does not answer", Hint: "If that node is permanently off: " + object.GiveUpNode(n.Name, x.OnDisk() != "")}
 	}
 	for _, p := range stop {
 		whole, err := client.Get[*object.Pod](t.s.Ctx, t.cl, p.Ref()) // with its template; it may have ended since
@@ -171,7 +171,7 @@ func (t *volumeTask) perform(x *object.PersistentVolume, do, snapshot string) er
 		fmt.Fprintln(t.out, what+".")
 		return nil
 	}
-	fmt.Fprintf(t.out, "%s; %s starts again.\n", what, podNames(stop))
+	fmt.Fprintf(t.out, "%s. Waiting for the pods that were stopped: %s.\n", what, podNames(stop))
 	unready, err := t.awaitPods(x, do, stop)
 	if err != nil {
 		return err
@@ -281,9 +281,9 @@ func (t *volumeTask) awaitPods(x *object.PersistentVolume, do string, stopped []
 	case err == nil:
 		return unready, nil
 	case ctx.Err() != nil && t.s.Ctx.Err() == nil:
-		return nil, &object.Error{Code: object.CodeTimeout, Ref: x.Ref(), Message: podNames(stopped) + " is not ready yet", Hint: fmt.Sprintf("See: berth why -n %s %s", x.Namespace, stopped[0].Name)}
+		return nil, &object.Error{Code: object.CodeTimeout, Ref: x.Ref(), Message: "timed out waiting for " + podNames(stopped) + " to become ready", Hint: fmt.Sprintf("See: berth why -n %s %s", x.Namespace, stopped[0].Name)}
 	case ctx.Err() != nil:
-		fmt.Fprintf(t.s.Stderr, "\nInterrupted. The data is safe, and %s starts again.\n", podNames(stopped))
+		fmt.Fprintf(t.s.Stderr, "\nInterrupted. The data is safe, and the masters restart %s.\n", podNames(stopped))
 		return nil, cli.ExitCode(cli.ExitError)
 	}
 	return nil, err

@@ -255,7 +255,7 @@ func (c *VolumePurgeCmd) Run(s *cli.Session) error {
 		return &object.Error{Code: object.CodeInvalid, Ref: x.Ref(), Message: "was not destroyed", Hint: "Only destroyed volumes can be purged. To destroy it, use a removed block with lifecycle { destroy = true }, or berth delete volume/" + x.Name + " if no pod uses it."}
 	}
 	if !c.AutoApprove {
-		if err := s.Confirm(fmt.Sprintf("Delete the data of %s for good, %s?", x.Ref(), lookup.AmountIn(x)), "There is no undo."); err != nil {
+		if err := s.Confirm(fmt.Sprintf("Permanently delete the data of %s, %s?", x.Ref(), lookup.AmountIn(x)), "There is no undo."); err != nil {
 			return err
 		}
 	}
@@ -284,6 +284,6 @@ func (c *VolumePurgeCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(s.Stdout, "%s is deleted for good.\n", x.Ref())
+	fmt.Fprintf(s.Stdout, "%s is permanently deleted.\n", x.Ref())
 	return nil
 }

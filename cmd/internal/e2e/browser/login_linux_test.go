@@ -52,7 +52,7 @@ func TestLoginWithOnlyTheAddress(t *testing.T) {
 		return p
 	}
 	login(w.pin, "").fails(1, `not confirmed`)
-	login(w.pin, other.pin).fails(1, `presents another pin`)
+	login(w.pin, other.pin).fails(1, `presents a different pin`)
 
 	// A job with a terminal does not wait for a person.
 	kim.env["CI"] = "true"
@@ -76,7 +76,7 @@ func TestLoginWithOnlyTheAddress(t *testing.T) {
 	if err := file.Write(path); err != nil {
 		t.Fatal(err)
 	}
-	kim.start("login", "--oidc", "--address", other.Addresses()[0]).ends(1, `not of the cluster with the pin `+w.pin)
+	kim.start("login", "--oidc", "--address", other.Addresses()[0]).ends(1, `does not belong to the cluster with the pin `+w.pin)
 
 	// A known cluster is trusted at a new address.
 	kim.start("login", "--oidc", "--browser").answer("allow").ends(0, loggedIn)

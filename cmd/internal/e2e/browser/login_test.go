@@ -305,7 +305,7 @@ func TestLoginFlows(t *testing.T) {
 		"refused tokens": func(t *testing.T) {
 			login(t, "--browser", "unverified").answer("allow").fails(1, `email address is not verified`)
 			login(t, "--browser", "replayed").answer("allow").fails(1, `nonce differs`)
-			login(t, "--browser", "stranger").answer("allow").fails(1, `fits no login: stranger/staff: hd is <img`)
+			login(t, "--browser", "stranger").answer("allow").fails(1, `matches no login block: stranger/staff: hd is <img`)
 		},
 		"other requests": func(t *testing.T) {
 			p := login(t, "--browser", "corp")
@@ -338,7 +338,7 @@ func TestLoginFlows(t *testing.T) {
 			l.start("login", "--oidc").fails(1, `(?i)no identity token found`)
 			l.pin = ""
 			l.start("login", "--device").fails(1, `pin of the cluster is missing`)
-			l.start("login", "--device", "--pin", strings.Repeat("0", 64)).fails(1, `not of the cluster with the pin 0000`)
+			l.start("login", "--device", "--pin", strings.Repeat("0", 64)).fails(1, `does not belong to the cluster with the pin 0000`)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -176,7 +176,7 @@ func testPageRollout(t *testing.T, browser context.Context) {
 	p.works("after a rollout")
 
 	// All by keyboard: a service, a node, its details, and back.
-	p.press(kb.Tab, "button", `^web leads to 6 ready pods`)
+	p.press(kb.Tab, "button", `^web 6 ready endpoints`)
 	p.do(chromedp.KeyEvent(kb.Enter))
 	p.sees(`web\.default`)
 	p.press(kb.Tab, "button", `^n\d$`)

@@ -105,7 +105,7 @@ func TestImageVolumesAndCopies(t *testing.T) {
 
 	for _, edit := range []struct{ old, new, want string }{
 		{`image_volumes = "state"`, `image_volumes = "tmp"`, "at the VOLUME paths of"},
-		{`"/scratch"`, `"/made/by/node"`, "Would begin without its data"},
+		{`"/scratch"`, `"/made/by/node"`, "Volume would start empty"},
 		{`"/conf"`, `"/made/by/node"`, `in the directory "image-volumes/made-by-node"`},
 		{`"/conf"`, `"/made"`, `directory = "image-volumes/made-by-node"`},
 		{`image_volumes = "state"`, ``, "Image volume has no mount"},

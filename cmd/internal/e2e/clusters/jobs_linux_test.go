@@ -51,7 +51,7 @@ func TestJobsOfPrograms(t *testing.T) {
 		t.Fatal("nothing waited for the migration")
 	}
 	out := database(cli.ExitFailed, "release=2", "migration=ALTER TABLE barrels ADD COLUMN port text")
-	if text := out.stdout + out.stderr; !strings.Contains(text, `relation "barrels" does not exist`) || !strings.Contains(text, "has reverted all its changes") {
+	if text := out.stdout + out.stderr; !strings.Contains(text, `relation "barrels" does not exist`) || !strings.Contains(text, "All changes were reverted by revision") {
 		t.Errorf("apply does not say what the migration said:\n%s", text)
 	}
 	if after := desks(); after != before {

@@ -211,7 +211,7 @@ func (x *cardSet) addUsage() {
 	}
 	c := usageCard{At: x.Usage.Time.UnixMilli()}
 	if capacity.CPU > 0 {
-		c.Text = fmt.Sprintf("Of all cpu %d%% is requested and %d%% used, of all memory %d%% and %d%%; measured at %s", percent(requested.CPU, capacity.CPU), percent(used.CPU, capacity.CPU),
+		c.Text = fmt.Sprintf("CPU: %d%% requested, %d%% used. Memory: %d%% requested, %d%% used. Measured at %s", percent(requested.CPU, capacity.CPU), percent(used.CPU, capacity.CPU),
 			percent(requested.Memory, capacity.Memory), percent(used.Memory, capacity.Memory), x.Usage.Time.Local().Format("15:04:05"))
 	}
 	switch {
@@ -246,9 +246,9 @@ func (x *cardSet) service(s *object.Service) {
 			}
 		}
 	}
-	c.Text = "leads to " + phrase.Plural(len(c.Pods), "ready pod")
+	c.Text = phrase.Plural(len(c.Pods), "ready endpoint")
 	if len(c.Pods) == 0 {
-		c.Health, c.Text = healthPending, "leads to no ready pod"
+		c.Health, c.Text = healthPending, "no ready endpoints"
 	}
 	x.cards["service/"+s.Namespace+"/"+s.Name] = c
 }

@@ -37,7 +37,7 @@ func TestUseBesideRequests(t *testing.T) {
 	if n2.CPU.Text != "? / 90%" || !strings.HasSuffix(n2.Words, `The usage is unknown: did not answer\x1b[2J`) {
 		t.Errorf("%+v", n2)
 	}
-	if u := cards["usage"].(usageCard); !strings.HasPrefix(u.Text, "Of all cpu 90% is requested and 5% used") || u.Problem != "1 of 2 nodes did not report their usage" {
+	if u := cards["usage"].(usageCard); !strings.HasPrefix(u.Text, "CPU: 90% requested, 5% used") || u.Problem != "1 of 2 nodes did not report their usage" {
 		t.Errorf("%+v", u)
 	}
 	s.Usage.Error = errors.New("no leader")

@@ -243,7 +243,7 @@ func (x *cardSet) connection() {
 	case object.CodeUnauthorized:
 		t.Title = "The login of this page has expired"
 	case object.CodeForbidden:
-		t.Title = "The login of this page may not see the cluster"
+		t.Title = "Your login has no permission to read the cluster"
 	}
 	if hint := hintOf(x.Fault); hint != "" {
 		t.Why += "\n" + hint
@@ -300,7 +300,7 @@ func (x *cardSet) next(selected Selection) {
 	}
 	switch {
 	case pods == 0 && x.Limited:
-		x.cards["next"] = nextCard{Title: "Nothing runs that you may see", Steps: []nextStep{
+		x.cards["next"] = nextCard{Title: "No workloads are visible to you", Steps: []nextStep{
 			{"To see your rights and grants:", "berth auth whoami"},
 		}}
 	case nodes == 0:
@@ -310,7 +310,7 @@ func (x *cardSet) next(selected Selection) {
 		}}
 	case pods == 0:
 		x.cards["next"] = nextCard{Title: "No pod runs yet", Steps: []nextStep{
-			{"Write a configuration, such as main.hcl; the examples of Berth help to start. Then plan it:", "berth plan"},
+			{"Write a configuration, such as main.hcl, or start from one of Berth's examples. Then plan it:", "berth plan"},
 			{"and apply it:", "berth apply"},
 		}}
 	case selected.words() != "" && !slices.ContainsFunc(x.Objects, func(o object.Object) bool { _, shown := x.cards[o.Ref().String()]; return shown }):

@@ -100,7 +100,7 @@ func (x *cardSet) ingressHealth(in *object.Ingress) (health, text string) {
 	case len(served) == 0:
 		return healthReady, "redirects"
 	default:
-		return healthReady, "leads to " + phrase.Names(served)
+		return healthReady, "routes to " + phrase.Names(served)
 	}
 	if x.isChanging(in) {
 		health = healthStarting

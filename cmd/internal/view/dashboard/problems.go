@@ -206,7 +206,7 @@ func (x *cardSet) mergeProblems(sort string, cards []string) problem {
 	t.Title = fmt.Sprintf("%d %s", len(all), sort)
 	t.Why = phrase.FirstNames(subjects, 12) + ".\nThe first of them: " + t.Why
 	if harmed > 1 {
-		t.Harm = fmt.Sprintf("%s and the like: %d in all.", strings.TrimSuffix(t.Harm, "."), harmed)
+		t.Harm = fmt.Sprintf("%s and similar problems: %d in total.", strings.TrimSuffix(t.Harm, "."), harmed)
 	}
 	t.Ways, t.last = nil, last
 	if last == nil {

@@ -54,15 +54,15 @@ func (x *cardSet) nodeProblem(n *object.Node) {
 		if n.Status.Condition == object.NodeLost {
 			t.Why = cmp.Or(t.Why, "the masters get no heartbeat from it") + "\nIts other pods start on other nodes. It returns by itself when the machine and berth node run again."
 			if command := x.giveUpCommand(n.Name); command != "" {
-				t.Ways = []way{{"If it is off for good: start these pods on other nodes", x.command("%s", command)}}
+				t.Ways = []way{{"If it is permanently off: start these pods on other nodes", x.command("%s", command)}}
 			}
 		}
 	default:
-		t.Health, t.Rank, t.sort = healthStopping, rankKnown, "nodes take no pods"
+		t.Health, t.Rank, t.sort = healthStopping, rankKnown, "nodes accept no pods"
 		t.Title = "Node " + n.Name + " is cordoned"
-		t.Why = "It takes no new pods."
+		t.Why = "It accepts no new pods."
 		if n.Spec.Drain {
-			t.Title, t.Why = "Node "+n.Name+" is drained", "It takes no pods."
+			t.Title, t.Why = "Node "+n.Name+" is drained", "It accepts no pods."
 			if moving > 0 {
 				t.Title, t.Why = "Node "+n.Name+" is being drained", phrase.Plural(moving, "pod")+" left." // of those that can move
 			}

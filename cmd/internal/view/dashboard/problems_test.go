@@ -199,10 +199,10 @@ pending: The rollout of deployment.web in shop waits for you
 		}, `
 stopping: Revision 2 of shop failed and was reverted (deployment.web in shop)
   pod web-2-0 ended.
-  Revision 3 has reverted all its changes after 4m.`},
+  All changes were reverted by revision 3, 4m after the apply started.`},
 		"cordoned": {func(s *shop) { s.nodes[1].Spec.Unschedulable, s.nodes[1].ChangedBy = true, "bob" }, `
 stopping: Node n2 is cordoned
-  It takes no new pods.
+  It accepts no new pods.
   Make it schedulable: berth node uncordon n2`},
 		"a pod without a workload on a lost node": {func(s *shop) {
 			s.nodes[0].Status.Condition = object.NodeLost
@@ -236,10 +236,10 @@ failing: Node n1 is lost
   1 pod waits for it: shop/db-0.
   the masters get no heartbeat from it
   Its other pods start on other nodes. It returns by itself when the machine and berth node run again.
-  If it is off for good: start these pods on other nodes: berth node remove n1 --off --destroy-data --restore-data
+  If it is permanently off: start these pods on other nodes: berth node remove n1 --off --destroy-data --restore-data
 failing: stateful_set.db in shop has 0 of 1 pod ready
   db-0 on n1: node_lost: node n1 does not answer
-  If n1 is off for good: start db-0 on another node: berth node remove n1 --off --destroy-data --restore-data`},
+  If n1 is permanently off: start db-0 on another node: berth node remove n1 --off --destroy-data --restore-data`},
 		"a volume is nearly full": {func(s *shop) { s.set("n1").Status.Data.Used = 95 << 20 }, `
 failing: volume.db-0-data in shop is 95 % full
   95Mi of 100Mi are used. Increase its size in the configuration; no pod restarts.`},

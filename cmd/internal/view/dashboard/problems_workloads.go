@@ -117,7 +117,7 @@ func (x *cardSet) lacking(o object.Object, pods []*object.Pod, ready, want int) 
 	x.harm(&t, o.Ref())
 	x.addLastChange(&t, o, worst.Status.Since, worst.Status.Reason)
 	if worst.Holds() {
-		t.Ways = []way{{"If " + worst.Spec.Node + " is off for good: start " + worst.Name + " on another node", x.command("%s", x.giveUpCommand(worst.Spec.Node))}}
+		t.Ways = []way{{"If " + worst.Spec.Node + " is permanently off: start " + worst.Name + " on another node", x.command("%s", x.giveUpCommand(worst.Spec.Node))}}
 	}
 	t.Look = x.command("describe %s", worst.Ref())
 	if worst.Spec.Node == "" {

@@ -15,7 +15,7 @@ func TestDiagnostics(t *testing.T) {
 		{Severity: object.SeverityError, Summary: "Unsupported argument", Detail: "A deployment has no attribute \"replcas\". Did you mean \"replicas\"?", Address: "deployment.web",
 			Range: &object.Range{File: "main.hcl", Start: object.Position{Line: 12, Column: 3}, End: object.Position{Line: 12, Column: 10}}, Snippet: "  replcas = 4"},
 		{Severity: object.SeverityError, Summary: "Missing unit", Detail: "512 has no unit; write for example \"512Mi\" (1 Mi = 1024 × 1024 bytes)", Address: "deployment.web", Path: `pod.container["web"].resources.memory`},
-		{Severity: object.SeverityWarning, Summary: "Resource targeting is in effect", Detail: "The plan does not cover all that the configuration asks for. Plan again without --target when this is done."},
+		{Severity: object.SeverityWarning, Summary: "Resource targeting is in effect", Detail: "The plan may not include all changes of the configuration. Plan again without --target when this is done."},
 	}
 	viewtest.Golden(t, "diagnostics.txt", func(w io.Writer) error { return Diagnostics(w, diags, Options{}) })
 	viewtest.Golden(t, "diagnostics-tty.txt", func(w io.Writer) error { return Diagnostics(w, diags, Options{TTY: true, Color: true, Width: 60}) })

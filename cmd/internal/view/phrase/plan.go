@@ -33,7 +33,11 @@ func Drift(d object.Drift, now time.Time) string {
 	case "changed through the API", "deleted through the API":
 		s += " through the API"
 	default:
-		s += " via " + d.Why
+		if strings.Contains(d.Why, " was ") { // a sentence, not the name of a command
+			s += " (" + d.Why + ")"
+		} else {
+			s += " via " + d.Why
+		}
 	}
 	s += fmt.Sprintf(", %s ago", Duration(now.Sub(d.At)))
 	if d.Index > 0 {

@@ -38,7 +38,7 @@ func (p *printer) arrangements(list []object.Arrangement) {
 			p.Line("Without pods ", arrangementWhen(a), ": ", phrase.Names(a.Empty))
 		}
 		if a.Unplaced > 0 {
-			p.Line(p.Paint(display.Yellow, phrase.Plural(a.Unplaced, "pod")+" would fit on no node "+arrangementWhen(a)), ": the others leave no room for them.")
+			p.Line(p.Paint(display.Yellow, phrase.Plural(a.Unplaced, "pod")+" would fit on no node "+arrangementWhen(a)), ": the other pods use all capacity.")
 		}
 	}
 	for i := range list {
@@ -71,7 +71,7 @@ func arrangementWhen(a *object.Arrangement) string {
 // schedulings prints what other weights of the scheduler would do.
 func (p *printer) schedulings(f *object.Forecast) {
 	p.Line()
-	p.Line(p.Paint(display.Bold, "If the present pods were placed again"), ", by other weights of the scheduler:")
+	p.Line(p.Paint(display.Bold, "If the existing pods were rescheduled"), " with different scheduler weights:")
 	p.arrangements(f.Arrangements)
 	p.Line()
 	p.Line(display.Wrap("This is only a comparison: no pod moves. A scheduling block sets the weights for new pods.", p.Width))

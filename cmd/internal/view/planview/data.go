@@ -29,7 +29,7 @@ func (p *printer) data(f *object.Forecast, now time.Time) {
 			} else if r.Class != object.DefaultClass {
 				where += ", class " + r.Class
 			}
-			line += fmt.Sprintf(" Least room after that: %s, %s.", where, r.Left.Human())
+			line += fmt.Sprintf(" Least free space afterward: %s, %s.", where, r.Left.Human())
 		}
 		p.Line(line)
 	}

@@ -75,7 +75,7 @@ func (p *printer) explanation(e *object.Explanation) {
 			for _, g := range failing[i:] {
 				rest += len(g.nodes)
 			}
-			p.Line("  ", p.Paint(display.Dim, "… "+phrase.Verb(rest, "more node", "does not fit", "do not fit")+"; --json has all …"))
+			p.Line("  ", p.Paint(display.Dim, "… "+phrase.Verb(rest, "more node", "does not fit", "do not fit")+"; --json shows all …"))
 			break
 		}
 		p.Line("  ", display.Pad(phrase.Names(g.nodes), name), "  ", p.Paint(display.Red, "does not fit"), ": ", g.why)

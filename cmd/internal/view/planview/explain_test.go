@@ -14,7 +14,7 @@ func TestExplanation(t *testing.T) {
 	e := &object.Explanation{Asked: "web-7f9c-0", Pod: object.Ref{Kind: object.KindPod, Namespace: "shop", Name: "web-7f9c-0"}, At: object.Duration(3_250_000_000), Best: "n2",
 		Summary: "5 of 32 nodes fit; it goes to n2", Candidates: []object.Candidate{
 			{Node: "n2", Fits: true, Score: 149_400, Parts: []object.ScorePart{{What: "free", Points: 49_400, Detail: "with it cpu 100m of 4, memory 64Mi of 8Gi"}, {What: "constraint disk = ssd", Points: 100_000}}},
-			{Node: "n10", Fits: true, Score: -251_250, Parts: []object.ScorePart{{What: "free", Points: 48_750, Detail: "with it cpu 200m of 4, memory 128Mi of 8Gi"}, {What: "spread over zone", Points: -200_000, Detail: "1 pod of its set in a"}, {What: "spread over node", Points: -100_000, Detail: "1 pod of its set on it"}}},
+			{Node: "n10", Fits: true, Score: -251_250, Parts: []object.ScorePart{{What: "free", Points: 48_750, Detail: "with it cpu 200m of 4, memory 128Mi of 8Gi"}, {What: "spread over zone", Points: -200_000, Detail: "1 pod of its set in a"}, {What: "spread over node", Points: -100_000, Detail: "1 pod of its set on this node"}}},
 			{Node: "n3", Fits: true},
 			{Node: "n4", Fits: true, Score: -260_000},
 			{Node: "n5", Fits: true, Score: -300_500},

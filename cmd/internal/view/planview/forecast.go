@@ -33,7 +33,7 @@ func (p *printer) forecast(plan *object.Plan) {
 	p.reach(f)
 	if len(f.Arrangements) > 0 {
 		p.Line()
-		p.Line(p.Paint(display.Bold, "New pods are placed by the new weights."), " The present ones stay. If they were placed again:")
+		p.Line(p.Paint(display.Bold, "New pods are placed by the new weights."), " Existing pods do not move. If they were rescheduled:")
 		p.arrangements(f.Arrangements)
 	}
 }
@@ -316,10 +316,10 @@ func (p *printer) verdict(f *object.Forecast, now time.Time) {
 		for _, x := range f.Starts {
 			parts = append(parts, fmt.Sprintf("%s %s", x.Image, phrase.Duration(x.Ready.D())))
 		}
-		p.Line("Start times as measured: ", phrase.Names(parts), ".")
+		p.Line("Estimated start times, from earlier pods: ", phrase.Names(parts), ".")
 	}
 	if parts := lastRuns(f); len(parts) > 0 {
-		p.Line("Run times as measured: ", phrase.Names(parts), ".")
+		p.Line("Estimated run times, from earlier runs: ", phrase.Names(parts), ".")
 	}
 	for _, g := range unplacedByReason(f.Unplaced) {
 		p.Line()
@@ -417,7 +417,7 @@ func unplacedByReason(list []object.Unplaced) []unplacedGroup {
 // jobStep returns what a plan does with a job, and the result of its last run.
 func jobStep(what string, job *object.Job, runs bool, last []object.LastRun, now time.Time) string {
 	if runs {
-		what = "runs to its end"
+		what = "runs to completion"
 	} else {
 		what += ", " + phrase.JobClock(job, now)
 	}

@@ -27,7 +27,7 @@ func (p *printer) operation(plan *object.Plan) {
 func (p *printer) moves(plan *object.Plan) {
 	o, f := plan.Operation, &plan.Forecast
 	p.Line()
-	p.Line(p.Paint(display.Bold, phrase.OperationTitle(o)), ", as simulated now:")
+	p.Line(p.Paint(display.Bold, phrase.OperationTitle(o)), ", forecast from the current state:")
 	steps, name := stepsByWorkload(f), 0
 	refs := slices.SortedFunc(maps.Keys(steps), object.Ref.Compare)
 	for _, r := range refs {
@@ -77,14 +77,14 @@ func (p *printer) outcome(plan *object.Plan) {
 	alone := slices.DeleteFunc(slices.Clone(f.Stays), func(x object.Placement) bool { return !x.Workload.IsZero() })
 	if len(tied) > 0 {
 		p.Line()
-		p.Line(p.Paint(display.Yellow, phrase.Plural(len(tied), "pod")+" would not be moved"), ", since its data is there: ", stayers(tied))
+		p.Line(p.Paint(display.Yellow, phrase.Plural(len(tied), "pod")+" would not be moved"), " because of local volumes: ", stayers(tied))
 		if !o.MoveVolumes {
 			p.Line("To move pods together with their volumes, add --move-volumes.")
 		}
 	}
 	if len(alone) > 0 {
 		p.Line()
-		p.Line(p.Paint(display.Yellow, phrase.Plural(len(alone), "pod")+" would not be moved"), ", since no workload would replace it or its replacement fits on no node: ", stayers(alone))
+		p.Line(p.Paint(display.Yellow, phrase.Plural(len(alone), "pod")+" would not be moved"), ", because no workload would create a replacement, or no node fits one: ", stayers(alone))
 	}
 	p.outages(f.Outages)
 	p.atRisk(plan)

@@ -111,7 +111,7 @@ func (p *Page) curves(plan *object.Plan) {
 		case m.gone:
 			c.Level, c.Lowest = "alarm", "destroyed at +"+phrase.Duration(m.from.D())
 		case m.ref.Kind == object.KindJob:
-			c.Lowest, m.points = "runs to its end", nil
+			c.Lowest, m.points = "runs to completion", nil
 		case m.falls():
 			c.Level, c.Lowest = "warning", fmt.Sprintf("%d/%d at +%s", m.lowest.Ready, m.lowest.Want, phrase.Duration(m.lowest.At.D()))
 		case m.lowest != nil:

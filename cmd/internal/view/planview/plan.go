@@ -17,7 +17,23 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
 
-const nothingToDo = "No changes. Your infrastructure matches the configuration."
+// sourceOf names the origin of a plan's desired state. It returns "" for the configuration.
+func sourceOf(plan *object.Plan) string {
+	switch {
+	case plan.Restore != nil:
+		return "the snapshot"
+	case plan.Cause != object.CauseRollback:
+		return ""
+	case plan.Target == 0 || len(plan.Then)+len(plan.Unchanged) > 0:
+		return "the target release"
+	}
+	return fmt.Sprintf("revision %d", plan.Target)
+}
+
+// nothingToDo returns the summary of an empty plan.
+func nothingToDo(plan *object.Plan) string {
+	return "No changes. Your infrastructure matches " + cmp.Or(sourceOf(plan), "the configuration") + "."
+}
 
 // printer prints the parts of a plan.
 type printer struct {
@@ -44,7 +60,7 @@ func newPrinter(w io.Writer, o display.Options) *printer {
 func Print(w io.Writer, plan *object.Plan, o display.Options) error {
 	out := bufio.NewWriterSize(display.Raw(w), 64<<10)
 	p := newPrinter(out, o)
-	p.lowest = plan.Forecast.Lowest
+	p.source, p.lowest = sourceOf(plan), plan.Forecast.Lowest
 	to := destinationOf(plan)
 	p.qualify = to.qualify
 	p.destination(to)
@@ -61,9 +77,9 @@ func Print(w io.Writer, plan *object.Plan, o display.Options) error {
 		p.Line(display.Wrap("The objects match the configuration now, but a revision in progress is about to change them. Applying this plan cancels those changes.", o.Width))
 	case plan.Empty():
 		p.Line()
-		p.Line(p.Paint(display.Green.Bold(), "No changes."), p.Paint(display.Bold, strings.TrimPrefix(nothingToDo, "No changes.")))
+		p.Line(p.Paint(display.Green.Bold(), "No changes."), p.Paint(display.Bold, strings.TrimPrefix(nothingToDo(plan), "No changes.")))
 		p.Line()
-		p.Line(display.Wrap("Berth has compared your real infrastructure against your configuration and found no differences, so no changes are needed.", o.Width))
+		p.Line(display.Wrap("Berth has compared your real infrastructure against "+cmp.Or(p.source, "your configuration")+" and found no differences, so no changes are needed.", o.Width))
 	default:
 		p.differences(plan)
 	}
@@ -265,7 +281,7 @@ func (p *printer) change(c *object.PlannedChange) {
 		}
 		p.Line("  # (because it does not run its declared version; its rollout is retried)")
 	case object.ReasonReads:
-		p.Line("  # (because something that its pods read changes)")
+		p.Line("  # (because a config map or secret that its pods read changes)")
 	}
 	tree := object.Compare(c.Before.Object, c.After.Object)
 	if tree == nil {

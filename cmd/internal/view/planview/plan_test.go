@@ -168,3 +168,24 @@ func TestOneReplicaStarts(t *testing.T) {
 		}
 	}
 }
+
+func TestRollbackNamesItsTarget(t *testing.T) {
+	plan := &object.Plan{Stack: "shop", Cause: object.CauseRollback, Target: 2}
+	var out bytes.Buffer
+	if err := Print(&out, plan, display.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	if got := out.String(); !strings.Contains(got, "No changes. Your infrastructure matches revision 2.") || strings.Contains(got, "configuration") {
+		t.Errorf("got:\n%s", got)
+	}
+}
+
+func TestQuotaIsBlamedOnlyIfExceeded(t *testing.T) {
+	for need, want := range map[int]bool{4: false, 5: true} {
+		peak := object.NamespacePeak{Namespace: "shop", Peak: object.Quota{Pods: 3}, Quota: &object.Quota{Pods: 4}, Need: &object.Quota{Pods: need}}
+		got := rendered(func(p *printer) { p.quotas([]object.NamespacePeak{peak}) })
+		if strings.Contains(got, "holds back pods") != want {
+			t.Errorf("with a need of %d pods, got %q", need, got)
+		}
+	}
+}

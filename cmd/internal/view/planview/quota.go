@@ -18,8 +18,8 @@ func (p *printer) quotas(list []object.NamespacePeak) {
 		line := "Quota of " + n.Namespace + ": peak " + strings.Join(against(n.Peak, *n.Quota), ", ") + "."
 		if n.Need != nil && n.Quota.Devices != nil && n.Quota.Covers(*n.Need) {
 			line += " " + p.Paint(display.Yellow, "Its limit for devices blocks pods") + "."
-		} else if n.Need != nil {
-			line += " " + p.Paint(display.Yellow, "It blocks pods") + ": the rollout needs " + strings.Join(against(*n.Need, *n.Quota), ", ") + "."
+		} else if n.Need != nil && !n.Quota.Covers(*n.Need) {
+			line += " " + p.Paint(display.Yellow, "The quota holds back pods") + ": the rollout needs " + strings.Join(against(*n.Need, *n.Quota), ", ") + "."
 		}
 		p.Line(line)
 	}

@@ -34,7 +34,6 @@ func (p *printer) restore(plan *object.Plan) {
 	p.Line(p.Paint(display.Bold, restoreTitle(plan.Restore)), ", from ", plan.Restore.Snapshot.File, ":")
 	p.Line()
 	p.stacks(plan)
-	p.source = "the snapshot"
 	p.byStack(plan)
 }
 

@@ -44,10 +44,6 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 	if text := parallelism(plan); text != "" {
 		fmt.Fprintf(&out, "\n%s\n", text)
 	}
-	source := ""
-	if plan.Restore != nil {
-		source = "the snapshot"
-	}
 	if plan.Several() {
 		section(&out, "Stacks", firstLines(rendered(func(p *printer) { p.stacks(plan) }), maxWarningText), true)
 	}
@@ -92,7 +88,7 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 		section(&out, "Outputs read from other stacks", firstLines(strings.TrimPrefix(uses, "\n"), maxWarningText), false)
 	}
 	worstFirst(&out, plan.Changes, "`berth show FILE` has the whole plan.", func(p *printer) {
-		p.source, p.lowest, p.qualify = source, f.Lowest, to.qualify
+		p.source, p.lowest, p.qualify = sourceOf(plan), f.Lowest, to.qualify
 	})
 	_, err := out.WriteTo(w)
 	return err
@@ -133,7 +129,7 @@ func sentence(plan *object.Plan) string {
 	case plan.Empty() && plan.Restore != nil:
 		return nothingToRestore
 	case plan.Empty():
-		return nothingToDo
+		return nothingToDo(plan)
 	}
 	return Summary(plan, display.Options{})
 }

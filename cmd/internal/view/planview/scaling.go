@@ -76,10 +76,10 @@ func preemptedLines(f *object.Forecast) (out []string) {
 		if x.Stack != "" {
 			text += ", stack " + x.Stack
 		}
-		if text += ") makes room for " + x.For.Name; x.Waits {
-			text += "; its workload then waits for room"
+		if text += ") is preempted for " + x.For.Name; x.Waits {
+			text += "; its workload then waits for capacity"
 		} else if x.Delayed {
-			text += "; its workload then waits until the apply has made room"
+			text += "; its workload then waits until the apply has freed capacity"
 		}
 		out = append(out, text)
 	}

@@ -22,13 +22,10 @@ func stacksTitle(plan *object.Plan) string {
 	} else if r.Environment != "" {
 		return fmt.Sprintf("Plan of the environment %s, release %d", r.Environment, r.Number)
 	}
-	title := fmt.Sprintf("Plan of %s, revision %d", plan.Stack, plan.Base+1)
-	if n := len(plan.Then); plan.Parallelism > 1 {
-		title += ", and of " + phrase.Plural(n, "other stack")
-	} else if n > 0 {
-		title += ", and then of " + phrase.Plural(n, "other stack")
+	if n := len(plan.Then); n > 0 {
+		return "Plan of " + phrase.Plural(n+1, "stack")
 	}
-	return title
+	return fmt.Sprintf("Plan of %s, revision %d", plan.Stack, plan.Base+1)
 }
 
 func atATime(n int) string { return fmt.Sprintf("up to %d at a time", n) }
@@ -126,7 +123,7 @@ func (p *printer) uses(plan *object.Plan) {
 	added, removed := plan.UseChanges()
 	if len(added)+len(removed) > 0 {
 		p.Line()
-		p.Line("Changes to the outputs that ", plan.Stack, " reads from other stacks:")
+		p.Line("Outputs of other stacks that ", plan.Stack, " starts (+) or stops (-) reading:")
 	}
 	for _, u := range added {
 		p.Line(p.lead(2, "+"), " ", u.String())

@@ -32,7 +32,7 @@ func jobState(job *object.Job, phase int, now time.Time) (int, string) {
 	case job.Health().State == object.HealthOK:
 		return Done, ""
 	case st.Phase == "" || st.Asked != job.Spec.Run:
-		return Open, "waits for the end of the previous run"
+		return Open, "waits for the previous run to finish"
 	}
 	text := fmt.Sprintf("run %d, %d/%d succeeded", st.Number, st.Succeeded(), job.Spec.Replicas)
 	if took := now.Sub(st.Since); st.Phase == object.JobRunning && took >= longRun {

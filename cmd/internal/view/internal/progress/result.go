@@ -11,10 +11,10 @@ import (
 )
 
 // PrintAccuracy prints what is still degraded, and how the forecast compares with the rollout: "12 of 12 placements,
-// lowest ready 4/4 as planned, 16s of 15s".
+// lowest ready 4/4 as planned, took 16s (estimated 15s)".
 func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 	for _, x := range rev.Status.Degraded {
-		p.Line(fmt.Sprintf("Still degraded: %s has %d of %s of its declared version ready. See: berth why %s", x.Workload.Address(), x.Ready, phrase.Plural(x.Want, "pod"), x.Workload))
+		p.Line(fmt.Sprintf("Still degraded: %s has %d of %s ready and up to date. See: berth why %s", x.Workload.Address(), x.Ready, phrase.Plural(x.Want, "pod"), x.Workload))
 	}
 	if !rev.Measured() {
 		return
@@ -32,7 +32,7 @@ func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 			continue
 		}
 		name := ""
-		if len(rev.Spec.Promise) > 1 {
+		if len(rev.Spec.Promise) > 1 || rev.Status.Preemptions > 0 {
 			name = in(promised.Workload) + promised.Workload.Name + " "
 		}
 		if seen.Keeps(promised) {
@@ -51,7 +51,7 @@ func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 		parts = append(parts, preemptionsText(&rev.Status))
 	}
 	if !rev.Status.Ended.IsZero() && rev.Spec.Duration > 0 {
-		parts = append(parts, fmt.Sprintf("%s of %s", phrase.Duration(rev.Status.Ended.Sub(rev.Spec.Time)), phrase.RoundUp(rev.Spec.Duration.D())))
+		parts = append(parts, fmt.Sprintf("took %s (estimated %s)", phrase.Duration(rev.Status.Ended.Sub(rev.Spec.Time)), phrase.RoundUp(rev.Spec.Duration.D())))
 	}
 	if len(parts) == 0 {
 		return
@@ -150,7 +150,7 @@ func PrintFailure(p *display.Printer, rev *object.Revision) {
 	p.Diagnostic(Failure(rev))
 	if len(rev.Status.LastLog) > 0 {
 		p.Line()
-		p.Line("Its last lines:")
+		p.Line("Last log lines of the failed pod:")
 		p.Log(rev.Status.LastLog)
 	}
 }
@@ -195,19 +195,19 @@ func Failure(rev *object.Revision) object.Diagnostic {
 	}
 	took := ""
 	if !st.Ended.IsZero() {
-		took = " after " + phrase.Duration(st.Ended.Sub(rev.Spec.Time))
+		took = ", " + phrase.Duration(st.Ended.Sub(rev.Spec.Time)) + " after the apply started"
 	}
 	switch st.Phase {
 	case object.RevisionReverted:
 		d.Summary = fmt.Sprintf("Revision %d of %s failed and was reverted", rev.Spec.Number, rev.Spec.Stack)
 		if !FailedItself(rev) {
-			d.Summary = fmt.Sprintf("Revision %d of %s was reverted with the others of its sequence", rev.Spec.Number, rev.Spec.Stack)
+			d.Summary = fmt.Sprintf("Revision %d of %s was reverted with the other stacks of its release", rev.Spec.Number, rev.Spec.Stack)
 		}
 		if st.RevertedBy == 0 {
 			detail += "\nIt had changed nothing yet."
 			break
 		}
-		detail += fmt.Sprintf("\nRevision %d has reverted all its changes%s.", st.RevertedBy, took)
+		detail += fmt.Sprintf("\nAll changes were reverted by revision %d%s.", st.RevertedBy, took)
 		for i := range rev.Spec.Changes {
 			if c := &rev.Spec.Changes[i]; c.Runs && c.Wave <= st.Wave {
 				detail += " Data that " + c.Title() + " wrote to a database or a volume is not reverted."
@@ -216,7 +216,7 @@ func Failure(rev *object.Revision) object.Diagnostic {
 	case object.RevisionReverting:
 		d.Summary = fmt.Sprintf("Revision %d of %s failed and is being reverted", rev.Spec.Number, rev.Spec.Stack)
 		if !FailedItself(rev) {
-			d.Summary = fmt.Sprintf("Revision %d of %s is being reverted with the others of its sequence", rev.Spec.Number, rev.Spec.Stack)
+			d.Summary = fmt.Sprintf("Revision %d of %s is being reverted with the other stacks of its release", rev.Spec.Number, rev.Spec.Stack)
 		}
 	case object.RevisionPaused:
 		d.Summary = fmt.Sprintf("Revision %d of %s failed and is paused", rev.Spec.Number, rev.Spec.Stack)
@@ -227,11 +227,11 @@ func Failure(rev *object.Revision) object.Diagnostic {
 		}
 		if st.Reason == object.ReasonInconclusive {
 			d.Summary = fmt.Sprintf("Revision %d of %s is paused: a check is inconclusive", rev.Spec.Number, rev.Spec.Stack)
-			detail += fmt.Sprintf("\nFollow it with: berth rollout status --stack %s\nTo skip the check: berth rollout promote %s. To abort the new version: berth rollout abort %[2]s", rev.Spec.Stack, named)
+			detail += fmt.Sprintf("\nFollow it with: berth rollout status --stack %s\nTo skip the check: berth rollout promote %s\nTo abort the new version: berth rollout abort %[2]s", rev.Spec.Stack, named)
 			break
 		}
 		if rev.RollsInSequence() {
-			detail += fmt.Sprintf("\nIt waits for a decision, because of on_failure = \"pause\", and so do the stacks after it. Try again with: berth rollout retry %s. Or revert all stacks with: berth rollout abort --stack %s", named, rev.Spec.Stack)
+			detail += fmt.Sprintf("\nIt waits for a decision, because of on_failure = \"pause\", and so do the stacks after it.\nTo try again: berth rollout retry %s\nTo revert all stacks: berth rollout abort --stack %s", named, rev.Spec.Stack)
 			break
 		}
 		if c := rev.Spec.Cause; c == "rollback" || c == "undo" {
@@ -239,7 +239,7 @@ func Failure(rev *object.Revision) object.Diagnostic {
 			if c == "undo" {
 				again = "berth rollout retry " + named
 			}
-			detail += "\nIt keeps what it has repaired. Apply a fix, or remove the cause and run: " + again + "\nTo return to the release that it replaces: berth rollout abort --stack " + rev.Spec.Stack
+			detail += "\nThe changes that succeeded are kept.\nApply a fix, or remove the cause and run: " + again + "\nTo return to the release that it replaces: berth rollout abort --stack " + rev.Spec.Stack
 			break
 		}
 		detail += "\nIt waits for a decision, because of on_failure = \"pause\". Apply a correction, or revert it with: berth rollback"
@@ -248,7 +248,7 @@ func Failure(rev *object.Revision) object.Diagnostic {
 		d.Severity = object.SeverityWarning
 	case object.RevisionFailed:
 		d.Summary = fmt.Sprintf("Revision %d of %s failed and could not be reverted", rev.Spec.Number, rev.Spec.Stack)
-		detail += "\nTo see what differs from the configuration, and what an apply would retry: berth plan"
+		detail += "\nFix the cause above, and then apply again or roll back.\nTo see what differs from the configuration: berth plan"
 	}
 	if st.Preemptions > 0 {
 		detail += fmt.Sprintf("\nDuring the revision: %s.", preemptionsText(&st))

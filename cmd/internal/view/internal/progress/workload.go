@@ -61,7 +61,7 @@ func CountsText(w object.Workload) string {
 	st := r.Status
 	text := fmt.Sprintf("%d/%d updated, %d ready", st.Updated, want, st.Ready)
 	if st.Phase == object.RolloutProgressing && st.Available < st.Ready {
-		text += fmt.Sprintf(", %d of them not for long enough", st.Ready-st.Available)
+		text += fmt.Sprintf(", %d of them not yet available", st.Ready-st.Available)
 	}
 	return text
 }
