@@ -184,7 +184,7 @@ type Globals struct {
 	OverridePolicy string `name:"override-policy" placeholder:"REASON" help:"Override soft policies in a command that writes, and record this reason."`
 	Reason         string `name:"reason" env:"BERTH_REASON" placeholder:"REASON" help:"Reason to record for a write or for access such as exec. Some grants require one."`
 	OverrideFreeze string `name:"override-freeze" placeholder:"REASON" help:"Override a change freeze in a command that writes, and record this reason."`
-	NoColor        bool   `name:"no-color" help:"Disable coloured output. Setting NO_COLOR has the same effect."`
+	NoColor        bool   `name:"no-color" help:"Disable colored output. Setting NO_COLOR has the same effect."`
 	Input          bool   `name:"input" default:"true" negatable:"" help:"Prompt for missing values. Use --input=false or BERTH_INPUT=0 to disable prompts."`
 }
 

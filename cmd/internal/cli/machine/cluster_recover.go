@@ -28,7 +28,7 @@ type ClusterRecoverCmd struct {
 	Snapshot       string `xor:"source" type:"existingfile" placeholder:"FILE" help:"Recover from a snapshot file."`
 	Keys           string `type:"existingdir" placeholder:"DIR" help:"Directory that holds a master's keys and pki directories, for --snapshot. Default: the data directory of this machine's master."`
 
-	LostNodes []string `placeholder:"NAME" help:"Nodes that are gone for good, or all. They are removed, and their volumes get their newest data from the surviving nodes or from any store."`
+	LostNodes []string `placeholder:"NAME" help:"Nodes that are permanently lost, or all. They are removed, and their volumes get their newest data from the surviving nodes or from any store."`
 	Revoke    []string `placeholder:"NAME" help:"Revoke a person's certificates, a serial number or a token. The word unknown stands for the certificates that people got after the state was saved, and all for every certificate of a person and every token."`
 
 	DryRun      bool `help:"Show what would be recovered, and change nothing."`

@@ -9,7 +9,7 @@ import (
 
 // ConcessionFlags let the rollouts of one plan depart from their update blocks. A saved plan contains them.
 type ConcessionFlags struct {
-	StopFirst bool `help:"If new pods have no room, stop ready pods one at a time to make room. The plan shows how many stay ready."`
+	StopFirst bool `help:"If new pods do not fit, stop ready pods one at a time to free capacity. The plan shows how many stay ready."`
 	SkipSteps bool `help:"Roll out without canary steps, zone pauses and the checks of those. The revision and the audit log record this."`
 }
 
