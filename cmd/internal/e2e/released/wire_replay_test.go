@@ -63,6 +63,7 @@ func (c *storedCluster) replay(x *exchange) (status int, body []byte) {
 	request, err := http.NewRequestWithContext(c.t.Context(), x.Method, "https://"+c.address+x.URI, bytes.NewReader(x.request))
 	c.check(err)
 	request.Header = x.RequestHeader.Clone()
+	request.Header.Del("Accept-Encoding") // net/http adds it again and decompresses the answer, as it does in each release
 	sender := x.Sender
 	if x.Role == pki.RoleMaster {
 		sender = "m1" // the others are no longer members
