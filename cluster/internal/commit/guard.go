@@ -93,7 +93,7 @@ func breaches(v *state.Snapshot, may *rights.View, p *object.Plan, f *object.For
 	shown.Gaps = slices.Clone(f.Gaps)
 	for i := range shown.Gaps {
 		if gap := &shown.Gaps[i]; !may.ReadsObject(gap.Ref) {
-			gap.Ref.Name, gap.Route = "(unreadable)", ""
+			gap.Ref.Namespace, gap.Ref.Name, gap.Route = "", "(unreadable)", ""
 		}
 	}
 	found := g.Check(p, &shown, countDeclared(v, p))
