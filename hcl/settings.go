@@ -222,7 +222,7 @@ func (r *run) checkCluster() bool {
 	}
 	err := r.opts.CheckCluster(r.cluster)
 	if err != nil {
-		d := diag.At(r.settings.Body.Src.Range(r.setting(settingCluster).ExprAt), "Invalid cluster", "%v.", err)
+		d := diag.At(r.settings.Body.Src.Range(r.setting(settingCluster).ExprAt), "Wrong cluster", "%v.", err)
 		d.Extra = diag.About{Cause: err}
 		r.add(hcl.Diagnostics{d})
 	}

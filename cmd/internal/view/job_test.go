@@ -51,7 +51,7 @@ func TestHowAJobStands(t *testing.T) {
 		Status: object.JobStatus{Run: "hand/now", Hand: "now", Number: 9, Phase: object.JobRunning, Begun: 1, Since: now.Add(-time.Minute), Open: []object.JobTry{{Pod: "backup-9-0", Try: 1}},
 			Runs: []object.JobRun{
 				{Number: 8, Run: "clock/2026-12-22T02:00:00Z", Phase: object.JobFailed, Since: now.Add(-34 * time.Hour), Ended: now.Add(-33 * time.Hour), Message: "disk full"},
-				{Run: "clock/2026-12-23T02:00:00Z", Phase: object.JobMissed, Message: "1 run was due while there was no leader"},
+				{Run: "clock/2026-12-23T02:00:00Z", Phase: object.JobMissed, Message: "1 run came due while there was no leader"},
 			}}}
 	pod := &object.Pod{Meta: object.Meta{Kind: object.KindPod, Namespace: "shop", Name: "backup-9-0", Owner: job.Ref()}, Status: object.PodStatus{Phase: object.PodPending, Reason: object.ReasonUnplaceable, Message: "0 of 3 nodes fit"}}
 	var out bytes.Buffer

@@ -25,7 +25,8 @@ type DeleteCmd struct {
 // Help returns the details for --help.
 func (DeleteCmd) Help() string {
 	return "The pod's workload starts a replacement. When the replacement is ready, the old pod is removed from its services and stopped, with its grace period. " +
-		"To delete an object that a configuration declares, remove its block and apply the configuration."
+		"To delete an object that a configuration declares, remove its block and apply the configuration. " +
+		"With volume/NAME, the command destroys a volume that no stack declares and no pod uses."
 }
 
 // Run replaces the pods one after the other.

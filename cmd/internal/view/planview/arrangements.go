@@ -38,7 +38,7 @@ func (p *printer) arrangements(list []object.Arrangement) {
 			p.Line("Without pods ", arrangementWhen(a), ": ", phrase.Names(a.Empty))
 		}
 		if a.Unplaced > 0 {
-			p.Line(p.Paint(display.Yellow, phrase.Plural(a.Unplaced, "pod")+" would fit on no node "+arrangementWhen(a)), ": the other pods use all capacity.")
+			p.Line(p.Paint(display.Yellow, phrase.Plural(a.Unplaced, "pod")+" would fit on no node "+arrangementWhen(a)), ": the other pods leave too little capacity.")
 		}
 	}
 	for i := range list {
