@@ -349,12 +349,7 @@ var columns = map[object.Kind][]column{
 		col("HEALTHY", func(o *object.Stack, _ time.Time) string { return strconv.Itoa(o.Status.Healthy) }),
 		col("CHANGED", func(o *object.Stack, now time.Time) string { return phrase.Age(o.ChangedAt, now) }),
 		col("BY", func(o *object.Stack, _ time.Time) string { return o.ChangedBy }),
-		col("STATE", func(o *object.Stack, _ time.Time) string {
-			if o.IsDestroyed() {
-				return "destroyed"
-			}
-			return "-" // older masters do not record a destroy
-		}),
+		col("STATE", func(o *object.Stack, _ time.Time) string { return stackState(o, nil) }),
 	},
 	object.KindRevision: revisionColumns,
 	object.KindEvent: {

@@ -58,3 +58,21 @@ func TestProgressCompletesNoRevertedChange(t *testing.T) {
 		}
 	}
 }
+
+// A rollout that stops to keep its minimum availability has not failed.
+func TestProgressDistinguishesPausesFromFailures(t *testing.T) {
+	web := object.Ref{Kind: object.KindDeployment, Namespace: "default", Name: "web"}
+	for reason, want := range map[string]string{object.ReasonPromise: "deployment.web: Paused after ", "crash_loop": "deployment.web: Failed after "} {
+		rev := &object.Revision{
+			Spec:   object.RevisionSpec{Number: 2, Waves: 1, Changes: []object.RevisionChange{{Op: object.OpUpdate, Ref: web, Wave: 1}}},
+			Status: object.RevisionStatus{Phase: object.RevisionPaused, Wave: 1, Opened: []object.Ref{web}, Object: web, Reason: reason},
+		}
+		var out strings.Builder
+		if err := NewProgress(&out, display.Options{}).Update(Rollout{Revision: rev, Now: time.Unix(0, 0)}); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("reason %s: want %q, got:\n%s", reason, want, &out)
+		}
+	}
+}

@@ -95,6 +95,11 @@ func (c *GetCmd) Run(s *cli.Session) error {
 			if r.Kind.Base() == object.KindResource && !c.names {
 				tables[r.Kind].AddInstanceColumns(objectsOf(page.Items), readinessOf(s, cl, r.Namespace))
 			}
+			if r.Kind == object.KindStack && !c.names {
+				if err := addRevisions(s, cl, tables[r.Kind], objectsOf(page.Items)); err != nil {
+					return err
+				}
+			}
 			if err := c.print(s, tables[r.Kind], page.Items); err != nil {
 				return err
 			}
@@ -119,6 +124,20 @@ func (c *GetCmd) Run(s *cli.Session) error {
 		lookup.HintLimited(s, s.Stderr, cl)
 	}
 	return errors.Join(missing...)
+}
+
+// addRevisions gives a table the revisions of its stacks, as far as the client may read them.
+func addRevisions(s *cli.Session, cl *client.Client, table *view.ObjectTable, stacks []object.Object) error {
+	o := client.ListOptions{Rows: true}
+	if len(stacks) == 1 {
+		o.Stack = stacks[0].Head().Name
+	}
+	revisions, err := client.List[*object.Revision](s.Ctx, cl, object.KindRevision, o)
+	if err != nil && !object.IsCode(err, object.CodeForbidden) {
+		return err
+	}
+	table.SetRevisions(revisions)
+	return nil
 }
 
 // hides reports whether an object is a destroyed stack that was not asked for.

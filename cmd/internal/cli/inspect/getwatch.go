@@ -15,6 +15,7 @@ import (
 // getWatch is the state of `berth get -w`.
 type getWatch struct {
 	*GetCmd
+	client *client.Client
 	s      *cli.Session
 	tables map[object.Kind]*view.ObjectTable
 	shown  map[object.Ref]object.Object
@@ -40,7 +41,7 @@ func (c *GetCmd) watch(s *cli.Session, cl *client.Client, asked []lookup.Request
 			}
 		}
 	}
-	w := getWatch{GetCmd: c, s: s, tables: c.tables(s, asked), shown: map[object.Ref]object.Object{}}
+	w := getWatch{GetCmd: c, s: s, client: cl, tables: c.tables(s, asked), shown: map[object.Ref]object.Object{}}
 	w.seen.Keep = func(o object.Object) bool {
 		return slices.ContainsFunc(asked, func(r lookup.Request) bool { return r.Includes(o) && !c.hides(r, o) })
 	}
@@ -103,6 +104,11 @@ func (w *getWatch) print(changed []object.WatchEvent) error {
 		printed = true
 		if e.Ref.Kind.Base() == object.KindResource {
 			w.table(e.Ref.Kind).AddInstanceColumns(rows, &w.ready)
+		}
+		if e.Ref.Kind == object.KindStack {
+			if err := addRevisions(w.s, w.client, w.table(e.Ref.Kind), rows); err != nil {
+				return err
+			}
 		}
 		if err := w.table(e.Ref.Kind).Print(w.s.Stdout, rows, time.Now()); err != nil {
 			return err

@@ -68,8 +68,8 @@ func (t tracker) followUntil(at object.Applied, kinds []object.Kind, end func(*f
 	ctx, cancel := context.WithCancel(t.ctx)
 	defer cancel()
 	events := make(chan object.WatchEvent, 256)
-	ended := make(chan error, 2)     // for both watches
-	var pauses chan *object.Revision // nil until the revision is known to roll in a sequence
+	ended := make(chan error, 2) // for both watches
+	var blocked chan blockers    // nil until the revision is known to roll in a sequence
 	kinds = append([]object.Kind{object.KindRevision}, kinds...)
 	pass := func(e object.WatchEvent) error {
 		select {
@@ -94,14 +94,15 @@ func (t tracker) followUntil(at object.Applied, kinds []object.Kind, end func(*f
 		case e := <-events:
 			f.update(e)
 			fresh = true
-		case f.paused = <-pauses:
+		case f.blockers = <-blocked:
+			fresh = true
 		case <-tick.C:
 		case err := <-ended:
 			return nil, err
 		}
-		if rev := f.rev; pauses == nil && rev != nil && rev.RollsInSequence() {
-			pauses = make(chan *object.Revision)
-			go func() { ended <- watchPauses(ctx, cl, rev, pauses) }()
+		if rev := f.rev; blocked == nil && rev != nil && rev.RollsInSequence() {
+			blocked = make(chan blockers)
+			go func() { ended <- watchBlockers(ctx, cl, rev, blocked) }()
 		}
 		if w, h := cli.TerminalSize(f.out); w != columns || h != lines {
 			columns, lines, fresh = w, h, true
@@ -155,7 +156,7 @@ type follower struct {
 	progress *view.Progress
 	ref      object.Ref
 	rev      *object.Revision // nil until its first event
-	paused   *object.Revision // the other revision of its sequence that is paused, if there is one
+	blockers blockers
 	stack    client.Mirror
 	uptime   *object.Uptime
 	deleted  bool                // the revision no longer exists
@@ -183,7 +184,7 @@ func (f *follower) waitsFor() *object.Revision {
 	if f.rev.Status.Phase != object.RevisionRunning {
 		return nil
 	}
-	return f.paused
+	return f.blockers.paused
 }
 
 // hasStopped reports whether the revision has ended, or continues only after a decision.
@@ -214,7 +215,7 @@ func waitsForPerson(o object.Object) bool {
 }
 
 func (f *follower) draw(now time.Time) error {
-	r := view.Rollout{Revision: f.rev, Uptime: f.uptime, Now: now}
+	r := view.Rollout{Revision: namingBlocker(f.rev, f.blockers.held), Uptime: f.uptime, Now: now}
 	r.Objects = slices.Collect(maps.Values(f.stack.Objects))
 	return f.progress.Update(r)
 }
@@ -229,7 +230,7 @@ func (t tracker) stopped(at object.Applied, err error) error {
 		return errors.Join(view.Detached(s.Stderr, at.Stack, at.Number, s.Style(s.Stderr)), cli.ExitCode(cli.ExitError))
 	case t.ctx.Err() != nil:
 		return &object.Error{Code: object.CodeTimeout, Ref: at.Revision, Message: "is committed, but did not finish before --timeout expired",
-			Hint: "Its rollout continues on the masters. Follow it with: berth rollout status --stack " + at.Stack}
+			Hint: t.describeHold(at.Revision) + "Its rollout continues on the masters. Follow it with: berth rollout status --stack " + at.Stack}
 	}
 	return err
 }

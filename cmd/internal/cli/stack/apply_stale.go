@@ -68,7 +68,7 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) (is
 		fmt.Fprintln(s.Stderr, "\nInterrupted. Nothing was written.")
 		return false, errors.Join(cli.ExitCode(cli.ExitError), refused)
 	case t.ctx.Err() != nil:
-		gaveUp.Hint = strings.TrimSpace("Timed out waiting for that revision. To wait longer, raise --timeout. " + refused.Hint)
+		gaveUp.Hint = strings.TrimSpace(fmt.Sprintf("Timed out waiting for revision %d of %s. To wait longer, raise --timeout.\n%s%s", rev.Spec.Number, rev.Spec.Stack, t.describeHold(rev.Ref()), refused.Hint))
 	case err == nil && free:
 		return false, nil
 	case err == nil && waitsFor != nil:
@@ -76,7 +76,7 @@ func (t tracker) awaitUnfinished(refused *object.Error, try int, toEnd bool) (is
 	case held != nil:
 		gaveUp.Hint = fmt.Sprintf("It continues only after revision %d of %s, which waits for a person or a node: %s. %s", held.Spec.Number, held.Spec.Stack, held.Status.Message, refused.Hint)
 	case err == nil:
-		gaveUp.Hint = strings.TrimSpace("It continues only after a decision or a promotion. " + refused.Hint)
+		gaveUp.Hint = strings.TrimSpace("It continues only after a decision or a promotion. " + t.describeHold(rev.Ref()) + refused.Hint)
 	}
 	return err == nil || held != nil, &gaveUp
 }
@@ -114,7 +114,7 @@ func heldAmong(sequence map[object.Ref]object.Object, rev *object.Revision) (hel
 		switch r := o.(*object.Revision); {
 		case r.Spec.Aborted != "":
 			return nil
-		case r.Name != rev.Name && r.Status.Phase == object.RevisionRunning && (r.Status.Wait != "" || controller.NamesPersonOrNode(r.Status.Message)):
+		case r.Name != rev.Name && waitsForPersonOrNode(r) && (held == nil || r.Name < held.Name):
 			held = r
 		}
 	}

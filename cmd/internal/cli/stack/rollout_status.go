@@ -1,7 +1,9 @@
 package stack
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"time"
@@ -40,7 +42,11 @@ func (c *RolloutStatusCmd) Run(s *cli.Session) error {
 	}
 	err = follow(newTracker(ctx, s, cl, c.JSON))
 	if err != nil && ctx.Err() != nil && s.Ctx.Err() == nil {
-		return &object.Error{Code: object.CodeTimeout, Message: "the rollout has not ended within " + c.Timeout.String(), Hint: "It continues on the masters."}
+		hint := "It continues on the masters."
+		if e, ok := errors.AsType[*object.Error](err); ok && e.Code == object.CodeTimeout && e.Ref.Kind == object.KindRevision {
+			hint = cmp.Or(e.Hint, hint) // it names what the revision waits for
+		}
+		return &object.Error{Code: object.CodeTimeout, Message: "the rollout has not ended within " + c.Timeout.String(), Hint: hint}
 	}
 	return err
 }
@@ -122,7 +128,7 @@ func (t tracker) printRelease(r applyResult) error {
 	if r.waitsFor != nil {
 		return nil // the shortfall has named it
 	}
-	return view.Waiting(s.Stdout, list[len(list)-1], s.Style(s.Stdout))
+	return t.printWait(list[len(list)-1])
 }
 
 func (c *RolloutStatusCmd) ofWorkload(t tracker) error {
@@ -179,7 +185,7 @@ func (t tracker) awaitTurn(stack string, ref object.Ref, wait bool) (*applyResul
 	if err != nil || rev == nil {
 		return nil, err
 	}
-	if err := view.Waiting(t.out, rev, t.s.Style(t.out)); err != nil || rev.Status.Phase != object.RevisionRunning || !unwrittenOf(rev)[ref] {
+	if err := t.printWait(rev); err != nil || rev.Status.Phase != object.RevisionRunning || !unwrittenOf(rev)[ref] {
 		return nil, err
 	}
 	fmt.Fprintf(t.out, "%s: waits for wave %d of revision %d\n", ref.Address(), changeOf(rev, ref).Wave, rev.Spec.Number)

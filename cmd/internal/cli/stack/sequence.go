@@ -98,9 +98,15 @@ func (t tracker) pausedInSequence(rev *object.Revision) (*object.Revision, error
 	return pausedAmong(all, rev), err
 }
 
-// watchPauses sends another revision of the sequence of rev when it is paused, and nil when none is. It
-// returns only with an error, such as that of ctx.
-func watchPauses(ctx context.Context, cl *client.Client, rev *object.Revision, pauses chan<- *object.Revision) error {
+// blockers are the other revisions of a sequence that keep a revision from ending. Each may be nil.
+type blockers struct {
+	paused *object.Revision // it has failed and needs a decision
+	held   *object.Revision // it waits for a person or a node
+}
+
+// watchBlockers sends the blockers of rev whenever its sequence changes. It returns only with an error, such as
+// that of ctx.
+func watchBlockers(ctx context.Context, cl *client.Client, rev *object.Revision, changes chan<- blockers) error {
 	together := client.Mirror{Keep: func(o object.Object) bool {
 		return o.Head().Kind == object.KindRevision && o.Head().Created == rev.Created
 	}}
@@ -111,7 +117,7 @@ func watchPauses(ctx context.Context, cl *client.Client, rev *object.Revision, p
 			all = append(all, o.(*object.Revision))
 		}
 		select {
-		case pauses <- pausedAmong(all, rev):
+		case changes <- blockers{pausedAmong(all, rev), heldAmong(together.Objects, rev)}:
 			return false, nil
 		case <-ctx.Done():
 			return false, ctx.Err()

@@ -316,7 +316,7 @@ func (p *printer) verdict(f *object.Forecast, now time.Time) {
 		for _, x := range f.Starts {
 			parts = append(parts, fmt.Sprintf("%s %s", x.Image, phrase.Duration(x.Ready.D())))
 		}
-		p.Line("Estimated start times, from earlier pods: ", phrase.Names(parts), ".")
+		p.Line("Estimated start times, from earlier pods of this or another tag: ", phrase.Names(parts), ".")
 	}
 	if parts := lastRuns(f); len(parts) > 0 {
 		p.Line("Estimated run times, from earlier runs: ", phrase.Names(parts), ".")

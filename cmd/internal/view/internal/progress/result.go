@@ -2,6 +2,7 @@ package progress
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -150,9 +151,20 @@ func PrintFailure(p *display.Printer, rev *object.Revision) {
 	p.Diagnostic(Failure(rev))
 	if len(rev.Status.LastLog) > 0 {
 		p.Line()
-		p.Line("Last log lines of the failed pod:")
+		p.Line("Last log lines of ", failedPod(rev.Status.Message), ":")
 		p.Log(rev.Status.LastLog)
 	}
+}
+
+// podInFailure matches the pod to which the log lines of a failure belong.
+var podInFailure = regexp.MustCompile(`\b(pod [\w.-]+)(?: on [\w.-]+)?(?:, container |: )`)
+
+// failedPod returns "pod NAME" from the message of a failure, since a revision has no field for the pod.
+func failedPod(message string) string {
+	if m := podInFailure.FindStringSubmatch(message); m != nil {
+		return m[1]
+	}
+	return "the failed pod"
 }
 
 // FailedItself reports whether the object that failed is one of the revision's, and not of another
