@@ -19,6 +19,9 @@ type Needs struct {
 	Ports      []Port
 	Ranges     []Range
 	Dir        string // where the data will be; it need not exist
+
+	// Running are the roles whose services are active. The other fields leave out what they need.
+	Running []object.Role
 }
 
 // Port is an address at which a program will listen.

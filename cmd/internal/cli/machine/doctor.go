@@ -39,7 +39,7 @@ func (c *DoctorCmd) Run(s *cli.Session) error {
 			return err
 		}
 		create.Data = cmp.Or(c.Dir, create.Data)
-		for _, x := range preflight.Run(s.Ctx, create.needsWithRanges(s.Ctx, roles...)) {
+		for _, x := range checkServer(s.Ctx, create.needsWithRanges(s.Ctx, roles...)) {
 			if !slices.Contains(report, x) {
 				report = append(report, x)
 			}
@@ -49,6 +49,22 @@ func (c *DoctorCmd) Run(s *cli.Session) error {
 		return err
 	}
 	return cli.ExitCode(cli.ExitError)
+}
+
+// checkServer also checks the requirements of a running node, whose programs may have been removed since it started.
+// It reports the checks that a running service makes impossible.
+func checkServer(ctx context.Context, needs preflight.Needs) preflight.Report {
+	needs.Containers = needs.Containers || slices.Contains(needs.Running, object.RoleNode)
+	report := preflight.Run(ctx, needs)
+	for _, role := range needs.Running {
+		skipped := "ports"
+		if role == object.RoleNode {
+			skipped = "ports and address ranges"
+		}
+		report = append(report, preflight.Result{Check: "services", Status: preflight.OK,
+			Detail: fmt.Sprintf("the %s is running, so the checks for free %s were skipped", role, skipped)})
+	}
+	return report
 }
 
 func (c *DoctorCmd) print(s *cli.Session, report preflight.Report) error {

@@ -102,6 +102,7 @@ func (m *MachineFlags) needs(ctx context.Context, roles ...object.Role) prefligh
 	for _, role := range roles {
 		switch {
 		case m.service(role).active(ctx):
+			needs.Running = append(needs.Running, role)
 		case role == object.RoleNode:
 			needs.Containers, needs.Ports = true, append(needs.Ports, preflight.Port{Address: "0.0.0.0:7410"})
 		default:
