@@ -284,6 +284,9 @@ func operationStacks(v *state.Snapshot, may *rights.View, p *object.Plan) []stri
 	for i := range p.Forecast.Steps {
 		refs[p.Forecast.Steps[i].Workload] = true
 	}
+	for _, x := range p.Forecast.Lowest { // a lost pod that is not replaced has no step
+		refs[x.Workload] = true
+	}
 	stacks := map[string]bool{}
 	for r := range refs {
 		if o, ok := v.Get(r); ok && r.Namespace != "" && o.Head().Stack != "" && may.Reads(o) {

@@ -42,6 +42,9 @@ func destinationOf(plan *object.Plan) destination {
 		for i := range plan.Forecast.Steps {
 			namespaces[plan.Forecast.Steps[i].Workload.Namespace] = true
 		}
+		for _, x := range plan.Forecast.Lowest {
+			namespaces[x.Workload.Namespace] = true
+		}
 		delete(namespaces, "")
 	}
 	d.changed = slices.Sorted(maps.Keys(namespaces))
