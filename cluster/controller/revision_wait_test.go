@@ -214,7 +214,7 @@ func TestRevisionNamesTheNode(t *testing.T) {
 		w.passTime(30 * time.Second)
 		w.setNodeLost("n2", true)
 		w.passTime(11 * time.Second) // a revision looks again after ten
-		w.assertSays(n, "berth node remove n2 --off --destroy-data")
+		w.assertSays(n, "berth node remove n2 --off --restore-data")
 		w.setNodeLost("n2", false)
 		w.waitForPhase(n, object.RevisionHealthy)
 	})

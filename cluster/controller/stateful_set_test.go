@@ -362,7 +362,7 @@ func TestSetWaitsForALostNode(t *testing.T) {
 	w := startedSet(t)
 	w.setNodeLost("n2", true)
 	w.assertMembersStay("0 ok:1 n1, 1 ok:1 n2!, 2 ok:1 n3", time.Hour)
-	if m := w.set().Status.Rollout.Message; !strings.Contains(m, "db-1 waits for n2") || !strings.Contains(m, "berth node remove n2 --off --destroy-data") {
+	if m := w.set().Status.Rollout.Message; !strings.Contains(m, "db-1 waits for n2") || !strings.Contains(m, "berth node remove n2 --off --restore-data") {
 		t.Errorf("the set says %q", m)
 	}
 	update := w.commit(one(db("ok:2", 3)), one(web("ok:1", 1)))

@@ -32,7 +32,7 @@ func NodeData(w *Write) error {
 			}
 		}
 		if len(left) > 0 {
-			return refuse(object.CodeForbidden, x.Ref, "has the data of "+some(left)+" on its disk", "To discard that data: "+object.GiveUpNode(x.Ref.Name, true))
+			return refuse(object.CodeForbidden, x.Ref, "has the data of "+some(left)+" on its disk", "To discard that data: "+object.GiveUpData(x.Ref.Name))
 		}
 	}
 	return nil

@@ -145,7 +145,7 @@ func (p *preview) fate(x *object.PersistentVolume) string {
 	case node != "" && x.GoesWithNode():
 		return "is deleted with " + node + ", because it belongs to a daemon set; " + backup
 	}
-	return "was on " + node + ", and " + backup + "; its pods wait until you give up the data: " + object.GiveUpNode(node, true)
+	return "was on " + node + ", and " + backup + "; its pods wait until you give up the data: " + object.GiveUpData(node)
 }
 
 func (p *preview) jobs() {

@@ -191,10 +191,10 @@ func (d *dependents) checkPlan(s *cli.Session, cl *client.Client, node object.Re
 
 // command returns the command that removes the node and loses the least data.
 func (d dependents) command(node string) string {
-	if len(d.refilled)+len(d.data) > 0 && !slices.ContainsFunc(d.data, func(x *object.PersistentVolume) bool { return x.NewestBackup() == nil }) {
-		return object.GiveUpNode(node, false) + " --restore-data"
+	if slices.ContainsFunc(d.data, func(x *object.PersistentVolume) bool { return x.NewestBackup() == nil }) {
+		return object.GiveUpData(node)
 	}
-	return object.GiveUpNode(node, len(d.data) > 0)
+	return object.GiveUpNode(node, len(d.refilled)+len(d.data) > 0)
 }
 
 // described returns the volumes whose data would be lost, with its size.

@@ -236,10 +236,10 @@ failing: Node n1 is lost
   1 pod waits for it: shop/db-0.
   the masters get no heartbeat from it
   Its other pods start on other nodes. It returns by itself when the machine and berth node run again.
-  If it is permanently off: start these pods on other nodes: berth node remove n1 --off --destroy-data --restore-data
+  If it is permanently off: start these pods on other nodes: berth node remove n1 --off --restore-data
 failing: stateful_set.db in shop has 0 of 1 pod ready
   db-0 on n1: node_lost: node n1 does not answer
-  If n1 is permanently off: start db-0 on another node: berth node remove n1 --off --destroy-data --restore-data`},
+  If n1 is permanently off: start db-0 on another node: berth node remove n1 --off --restore-data`},
 		"a volume is nearly full": {func(s *shop) { s.set("n1").Status.Data.Used = 95 << 20 }, `
 failing: volume.db-0-data in shop is 95 % full
   95Mi of 100Mi are used. Increase its size in the configuration; no pod restarts.`},
