@@ -35,6 +35,7 @@ func SequenceApplied(w io.Writer, revisions []*object.Revision, o display.Option
 		}
 		printRelease(p, first.Release, "is complete")
 		progress.PrintAccuracies(p, revisions)
+		printUncounted(p, revisions)
 		for _, rev := range revisions {
 			if len(rev.Spec.Outputs) == 0 || p.Err() != nil {
 				continue
@@ -50,8 +51,13 @@ func SequenceApplied(w io.Writer, revisions []*object.Revision, o display.Option
 	}
 	progress.PrintFailure(p, cause)
 	for _, rev := range revisions {
-		if rev != cause && (rev.Status.Phase == object.RevisionFailed || rev.Status.Phase == object.RevisionPaused) {
+		switch st := &rev.Status; {
+		case rev == cause:
+		case st.Phase == object.RevisionFailed, st.Phase == object.RevisionPaused:
 			progress.PrintFailure(p, rev)
+		case st.Preemptions > 0:
+			p.Line()
+			p.Line(fmt.Sprintf("During revision %d of %s: %s preempted.", rev.Spec.Number, rev.Spec.Stack, phrase.Plural(st.Preemptions, "pod")))
 		}
 	}
 	p.Line()
@@ -70,4 +76,27 @@ func SequenceApplied(w io.Writer, revisions []*object.Revision, o display.Option
 		}
 	}
 	return p.Err()
+}
+
+// printUncounted explains why a workload that the release both changes and preempts may have fewer placements
+// than new pods.
+func printUncounted(p *display.Printer, revisions []*object.Revision) {
+	preempted := map[object.Ref]bool{}
+	for _, rev := range revisions {
+		for _, x := range rev.Spec.Victims {
+			preempted[x.Workload] = true
+		}
+	}
+	var names []string
+	for _, rev := range revisions {
+		for i := range rev.Spec.Changes {
+			if ref := rev.Spec.Changes[i].Ref; preempted[ref] {
+				names = append(names, ref.Address())
+			}
+		}
+	}
+	if len(names) > 0 {
+		p.Line()
+		p.Line("The placements do not count pods of ", phrase.Names(names), " that had to wait for capacity after a preemption.")
+	}
 }
