@@ -83,7 +83,7 @@ func TestForecastOfASequenceThatFails(t *testing.T) {
 		c.apply(c.plan(inStack(s, deployment(s, "web:1", 2))), time.Second)
 	}
 	p := c.sequence(inStack("platform", deployment("platform", "web:2", 2)), inStack("pay", sized(deployment("pay", "web:2", 2), 100_000, 0)), inStack("shop", deployment("shop", "web:2", 2)))
-	if p.Forecast.Outcome != OutcomeFailed || len(p.Forecast.Unplaced) == 0 || !strings.Contains(p.Forecast.Reason, "deployment.pay") {
+	if p.Forecast.Outcome != OutcomeFailed || len(p.Forecast.Unplaced) == 0 || !strings.HasPrefix(p.Forecast.Reason, "deployment.pay: pod ") {
 		t.Errorf("%s: %s, %v", p.Forecast.Outcome, p.Forecast.Reason, p.Forecast.Unplaced)
 	}
 	if slices.ContainsFunc(p.Forecast.Steps, func(s object.ForecastStep) bool { return s.Workload.Name == "shop" }) {

@@ -67,7 +67,7 @@ func (r *simulation) hasEnded() bool {
 		case rev.Status.Phase == object.RevisionHealthy:
 			r.outcome = OutcomeHealthy
 		case hasFailed(rev):
-			r.outcome, r.reason = OutcomeFailed, describeFailure(rev)
+			r.outcome, r.reason = OutcomeFailed, describeFailure(r.causeOf(rev))
 			r.waits = rev.Status.Phase == object.RevisionPaused && rev.Status.Reason == object.ReasonPromise
 			return true
 		default:
@@ -75,6 +75,17 @@ func (r *simulation) hasEnded() bool {
 		}
 	}
 	return all
+}
+
+// causeOf returns the revision whose failure has reverted rev, which may be rev itself. The first revision of a
+// sequence repeats the failed object of a later one.
+func (r *simulation) causeOf(rev *object.Revision) *object.Revision {
+	for _, ref := range slices.Backward(r.revisions) {
+		if x, ok := state.Find[*object.Revision](r.fork.Snapshot(), ref); ok && hasFailed(x) && x.Status.Object == rev.Status.Object {
+			return x
+		}
+	}
+	return rev
 }
 
 // hasFailed reports whether a revision can no longer become healthy without a person.
