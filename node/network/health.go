@@ -92,7 +92,7 @@ func (r *Routes) explainFailures(t *table, mode string, want []way, failures []p
 		}
 	}
 	for _, cause := range slices.Sorted(maps.Keys(silent)) {
-		problems = append(problems, fmt.Errorf("the pods of %s are unreachable. %s", nodeList(silent[cause]), cause))
+		problems = append(problems, fmt.Errorf("the pods of %s are unreachable. Either a node is down, or the network needs a change. %s", nodeList(silent[cause]), cause))
 	}
 	if len(limited) > 0 {
 		problems = append(problems, fmt.Errorf("large packets to the pods of %s are dropped, while small ones pass. Set mtu = %d in the network block", nodeList(limited), mtu))
