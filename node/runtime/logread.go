@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"iter"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +26,10 @@ func (r *Runtime) Logs(ctx context.Context, q container.LogQuery) iter.Seq2[cont
 func (s *logStore) read(ctx context.Context, q container.LogQuery) iter.Seq2[container.LogLine, error] {
 	return func(yield func(container.LogLine, error) bool) {
 		attempts := s.attempts(q.Pod, q.Container)
+		if q.Previous && slices.Equal(attempts, []int{0}) {
+			yield(container.LogLine{}, fmt.Errorf("container %s of pod %s has not restarted, so %w", q.Container, q.Pod, &container.NotFoundError{What: "an earlier log"}))
+			return
+		}
 		if q.Previous && len(attempts) > 0 {
 			attempts = attempts[:len(attempts)-1]
 		}

@@ -340,3 +340,18 @@ func TestLogLinesThatFollowAtOnce(t *testing.T) {
 		t.Errorf("%d lines, %d of them before a pause, the last one with more: %t", len(all), alone, all[lines-1].More)
 	}
 }
+
+func TestPreviousLogWithoutARestart(t *testing.T) {
+	s := testLogs(t, t.TempDir(), 1<<20, 2)
+	defer s.close()
+	if _, _, err := s.prepare(logPod, "c", 0); err != nil {
+		t.Fatal(err)
+	}
+	var got error
+	for _, err := range s.read(t.Context(), container.LogQuery{Pod: logPod, Container: "c", Previous: true}) {
+		got = err
+	}
+	if !errors.As(got, new(*container.NotFoundError)) || !strings.Contains(got.Error(), "has not restarted") {
+		t.Errorf("got the error %v", got)
+	}
+}
