@@ -30,6 +30,18 @@ func (h *History) Target(number int) (*Entry, error) {
 	}
 }
 
+// ReleaseAt returns the number of the release that ran after an entry, or 0 if that state was no release.
+// After a revert, it is the release before the failed change.
+func (h *History) ReleaseAt(at *Entry) int {
+	e := h.find(func(e *Entry) bool {
+		return e.Index <= at.Index && e.Phase != object.RevisionReverted && e.Cause != object.CauseRevert
+	})
+	if e == nil || e.Phase != object.RevisionHealthy {
+		return 0
+	}
+	return e.Number
+}
+
 // asOneStack returns a revision for each entry, with the changes of all its stacks. The oldest has the number 1.
 func (h *History) asOneStack() []*object.Revision {
 	out, numbers := make([]*object.Revision, len(h.Entries)), map[uint64]int{}

@@ -41,3 +41,24 @@ func TestRollbackOfStackThatWasStillNew(t *testing.T) {
 		}
 	}
 }
+
+func TestReleaseAfterARevert(t *testing.T) {
+	for name, c := range map[string]struct {
+		before Entry
+		want   int
+	}{
+		"a healthy release":     {Entry{Release: object.Release{Number: 2}, Phase: object.RevisionHealthy}, 2},
+		"an incomplete release": {Entry{Release: object.Release{Number: 2}, Phase: object.RevisionFailed}, 0},
+		"a change to one stack": {Entry{Phase: object.RevisionHealthy}, 0},
+	} {
+		h := History{Entries: []Entry{
+			{Index: 40, Release: object.Release{Number: 4}, Phase: object.RevisionHealthy},
+			{Index: 31, Cause: object.CauseRevert, Phase: object.RevisionHealthy},
+			{Index: 30, Release: object.Release{Number: 3}, Phase: object.RevisionReverted},
+			c.before,
+		}}
+		if got := h.ReleaseAt(&h.Entries[1]); got != c.want {
+			t.Errorf("a revert to %s: got release %d, want %d", name, got, c.want)
+		}
+	}
+}

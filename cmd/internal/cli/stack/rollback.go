@@ -82,8 +82,8 @@ func (t RollbackTarget) planAll(s *cli.Session, past *release.History, f Rollbac
 		return nil, "", err
 	}
 	when := "their state at " + target.Time.UTC().Format(time.RFC3339)
-	if target.Number > 0 {
-		when = fmt.Sprintf("release %d of %s", target.Number, target.Environment)
+	if n := past.ReleaseAt(target); n > 0 {
+		when = fmt.Sprintf("release %d of %s", n, cmp.Or(target.Environment, past.Environment))
 	}
 	fmt.Fprintf(s.Stderr, "The stacks return to %s.\n", when)
 	to.Reverts, o.Concessions = f.OnFailure == "revert", f.concessions()
