@@ -24,7 +24,7 @@ func TestSummaryOfAReleaseSaysWhatItMeasures(t *testing.T) {
 	if err := SequenceApplied(&out, revisions, display.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"took 41s (estimated 34s)", "do not count pods of deployment.batch"} {
+	for _, want := range []string{"all stacks together took 41s (estimated 34s)", "do not count pods of deployment.batch"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the summary lacks %q:\n%s", want, &out)
 		}

@@ -52,7 +52,11 @@ func PrintAccuracy(p *display.Printer, rev *object.Revision) {
 		parts = append(parts, preemptionsText(&rev.Status))
 	}
 	if !rev.Status.Ended.IsZero() && rev.Spec.Duration > 0 {
-		parts = append(parts, fmt.Sprintf("took %s (estimated %s)", phrase.Duration(rev.Status.Ended.Sub(rev.Spec.Time)), phrase.RoundUp(rev.Spec.Duration.D())))
+		took := "took"
+		if !rev.Spec.Sequence.IsZero() { // its revisions start and end together
+			took = "all stacks together took"
+		}
+		parts = append(parts, fmt.Sprintf("%s %s (estimated %s)", took, phrase.Duration(rev.Status.Ended.Sub(rev.Spec.Time)), phrase.RoundUp(rev.Spec.Duration.D())))
 	}
 	if len(parts) == 0 {
 		return
