@@ -69,7 +69,7 @@ type sharedTree[T any] struct {
 }
 
 func newSharedTree[T any](less func(a, b T) bool) sharedTree[T] {
-	return sharedTree[T]{tree: newTree(16, less)}
+	return sharedTree[T]{tree: newTree(6, less)}
 }
 
 // put adds or replaces an item, or removes it.
