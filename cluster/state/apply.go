@@ -112,7 +112,14 @@ func (s *Store) apply(events []Event, index uint64, c *object.Changeset, owned b
 		if overlay != nil {
 			overlay[x.Ref] = after
 		}
-		events = append(events, Event{Index: index, Op: x.Op, Part: x.Part, Ref: x.Ref, Before: before, After: after})
+		like := before
+		if like == nil && len(events) > 0 {
+			like = events[len(events)-1].After // the pods of a set are created together
+		}
+		if after != nil && like != nil && x.Part != object.PartStatus {
+			shareMeta(after.Head(), like.Head())
+		}
+		events = append(events, Event{Index: index, Op: x.Op, Part: x.Part, Ref: cmp.Or(after, before).Ref(), Before: before, After: after})
 	}
 	if err := s.live.checkDisruptions(events[mark:]); err != nil {
 		clear(events[mark:])
