@@ -99,18 +99,17 @@ func endingOn(v *state.Snapshot, node string) (ending []boundPod) {
 // nodeAfterEnding returns the first node that a class fits on once the pods that are stopping there
 // have ended, or "".
 func (k *kernel) nodeAfterEnding(v *state.Snapshot, c *class) string {
-	var ending []boundPod // of one node; Ending is ordered by node
-	for p := range v.Ending() {
-		if len(ending) > 0 && ending[0].node != p.Spec.Node {
-			if k.fitsWithout(v, c, ending) {
-				return ending[0].node
+	o := &k.occupants
+	if o.ending == nil {
+		for p := range v.Ending() { // ordered by node
+			if len(o.ending) == 0 || o.ending[len(o.ending)-1][0].node != p.Spec.Node {
+				o.ending = append(o.ending, nil)
 			}
-			ending = ending[:0]
+			o.ending[len(o.ending)-1] = append(o.ending[len(o.ending)-1], boundPod{p, p.Spec.Node})
 		}
-		ending = append(ending, boundPod{p, p.Spec.Node})
 	}
-	if k.fitsWithout(v, c, ending) {
-		return ending[0].node
+	if i := slices.IndexFunc(o.ending, func(pods []boundPod) bool { return k.fitsWithout(v, c, pods) }); i >= 0 {
+		return o.ending[i][0].node
 	}
 	return ""
 }

@@ -18,6 +18,7 @@ type occupants struct {
 	from    *state.Snapshot // nil if the kernel has only the pods that are bound in it
 	pods    map[podName]occupant
 	classes map[*object.Pod]*class // the cache of classOn, for one snapshot
+	ending  [][]boundPod           // the same for nodeAfterEnding
 
 	// What has been read completely, besides the tallies that say so.
 	avoiding map[pair]bool
@@ -70,7 +71,7 @@ func (k *kernel) follow(v *state.Snapshot) bool {
 	}
 	k.takeBack(0)
 	clear(o.classes)
-	o.from, o.trials = v, nil
+	o.from, o.trials, o.ending = v, nil, nil
 	for _, x := range changes {
 		name := podName{x.Pod.Namespace, x.Pod.Name}
 		if was, ok := o.pods[name]; ok {

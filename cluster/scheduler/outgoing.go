@@ -162,6 +162,9 @@ func outgoingPods(v *state.Snapshot, placed []object.Placement) []boundPod {
 // runningJobs returns the pods of the jobs that revisions run, or have taken over from those that they superseded,
 // their declared pods that run to their end, and the scheduled and manual runs that have begun since.
 func runningJobs(v *state.Snapshot, placed []object.Placement, revisions []*object.Revision) []boundPod {
+	if len(revisions) == 0 {
+		return nil
+	}
 	nodes := make(map[object.Ref]string, len(placed))
 	for _, x := range placed {
 		nodes[x.Pod] = x.Node
@@ -180,7 +183,7 @@ func runningJobs(v *state.Snapshot, placed []object.Placement, revisions []*obje
 	}
 	for p := range v.Unsteady() {
 		job, ok := state.Find[*object.Job](v, p.Owner)
-		add(p, ok && !job.RunsForApply() && len(revisions) > 0 && p.Created > revisions[0].Created)
+		add(p, ok && !job.RunsForApply() && p.Created > revisions[0].Created)
 	}
 	return out
 }
