@@ -16,15 +16,17 @@ import (
 type lineWriter struct {
 	w   http.ResponseWriter
 	c   *http.ResponseController
-	buf bytes.Buffer
+	buf *bytes.Buffer // nil while it is empty, because most of thousands of watches are idle
 	err error
 }
 
 // A buffer is flushed at lineBuffer bytes; one of up to keptBuffer is reused.
 const (
 	lineBuffer = 256 << 10
-	keptBuffer = 16 << 10
+	keptBuffer = 64 << 10
 )
+
+var lineBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 func (l *lineWriter) line(b []byte) {
 	if len(b) >= lineBuffer { // shared by all watches: not copied for each of them
@@ -32,6 +34,9 @@ func (l *lineWriter) line(b []byte) {
 			_, l.err = l.w.Write(b)
 		}
 		b = nil
+	}
+	if l.buf == nil {
+		l.buf = lineBuffers.Get().(*bytes.Buffer)
 	}
 	l.buf.Write(b)
 	l.buf.WriteByte('\n')
@@ -53,12 +58,13 @@ func (l *lineWriter) flush() error {
 	if l.err != nil {
 		return l.err
 	}
-	if l.buf.Len() > 0 {
+	if l.buf != nil {
 		_ = l.c.SetWriteDeadline(time.Now().Add(serve.WriteTime)) // test recorders have none
 		_, l.err = l.w.Write(l.buf.Bytes())
-		if l.buf.Reset(); l.buf.Cap() > keptBuffer {
-			l.buf = bytes.Buffer{} // most of thousands of watches are idle
+		if l.buf.Reset(); l.buf.Cap() <= keptBuffer {
+			lineBuffers.Put(l.buf)
 		}
+		l.buf = nil
 	}
 	if l.err == nil {
 		l.err = l.c.Flush()

@@ -26,8 +26,8 @@ func (w *watching) patchesPeers() bool {
 func (s *Server) listLine(w *watching, index uint64, o object.Object) []byte {
 	e := object.WatchEvent{Index: index, Op: object.WatchCreate, Ref: o.Ref(), Object: object.Any{Object: o}}
 	if rules, ok := o.(*object.PolicyRules); ok && w.patchesPeers() {
-		if rest, changes := peerpatch.Split(rules); len(changes) > 0 {
-			w.peers.Add(index, e.Ref, changes)
+		if rest, changes := peerpatch.Split(index, rules); len(changes) > 0 {
+			w.peers.Add(changes)
 			e.Object.Object = rest
 			return encodeLine(w, e, nil)
 		}
@@ -42,18 +42,18 @@ func (s *Server) collectPeers(w *watching, e *state.Event) bool {
 	if before == nil || after == nil || !w.patchesPeers() || !w.wants(e.Ref, before) || !w.wants(e.Ref, after) {
 		return false
 	}
-	changes := s.lines.peers.Diff(before, after)
+	changes := s.lines.peers.Diff(e.Index, before, after)
 	if len(changes) == 0 {
 		return false
 	}
-	w.peers.Add(e.Index, e.Ref, changes)
+	w.peers.Add(changes)
 	return true
 }
 
 // writePeers writes the collected changes. It must precede every line with a later index.
 func (w *watching) writePeers(out *lineWriter) {
-	for _, e := range w.peers.Take() {
-		out.value(e)
+	for _, line := range w.peers.Take() {
+		out.line(line)
 		w.peersDue = time.Now().Add(peersPause)
 	}
 }

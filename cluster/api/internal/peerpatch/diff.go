@@ -11,8 +11,17 @@ import (
 
 // Change is the change of one list of addresses.
 type Change struct {
+	index uint64 // of the entry of the log
+	rules object.Ref
 	id    changeID
 	edits []object.PeersEdit
+	line  func() []byte // encodes a patch with only this change, once for all watches
+}
+
+func newChange(index uint64, rules object.Ref, id changeID, edits []object.PeersEdit) *Change {
+	c := &Change{index: index, rules: rules, id: id, edits: edits}
+	c.line = sync.OnceValue(func() []byte { return encode(c) })
+	return c
 }
 
 // changeID is equal for changes that can share a patch.
@@ -25,12 +34,12 @@ type changeID struct {
 const minShared = 16
 
 // Split returns the rules without their long lists, and the changes that add those again.
-func Split(rules *object.PolicyRules) (*object.PolicyRules, []Change) {
-	var changes []Change
+func Split(index uint64, rules *object.PolicyRules) (*object.PolicyRules, []*Change) {
+	var changes []*Change
 	rest, lists := rules.Editable()
 	for i, list := range lists {
 		if len(*list) >= minShared {
-			changes = append(changes, Change{changeID{i, object.PeersDigest(nil), object.PeersDigest(*list)}, []object.PeersEdit{{Add: *list}}})
+			changes = append(changes, newChange(index, rules.Ref(), changeID{i, object.PeersDigest(nil), object.PeersDigest(*list)}, []object.PeersEdit{{Add: *list}}))
 			*list = nil
 		}
 	}
@@ -38,7 +47,7 @@ func Split(rules *object.PolicyRules) (*object.PolicyRules, []Change) {
 }
 
 // diff returns the changes between two versions, or nil if they differ in more than addresses.
-func diff(before, after *object.PolicyRules) (changes []Change) {
+func diff(index uint64, before, after *object.PolicyRules) (changes []*Change) {
 	before, from := before.Editable()
 	after, to := after.Editable()
 	if len(from) != len(to) {
@@ -46,7 +55,7 @@ func diff(before, after *object.PolicyRules) (changes []Change) {
 	}
 	for i := range from {
 		if a, b := *from[i], *to[i]; !slices.Equal(a, b) {
-			changes = append(changes, Change{changeID{i, object.PeersDigest(a), object.PeersDigest(b)}, edits(a, b)})
+			changes = append(changes, newChange(index, after.Ref(), changeID{i, object.PeersDigest(a), object.PeersDigest(b)}, edits(a, b)))
 		}
 		*from[i], *to[i] = nil, nil
 	}
@@ -85,14 +94,14 @@ func edits(from, to []string) (all []object.PeersEdit) {
 // Cache compares two versions once for all watches. The zero value is ready for concurrent use.
 type Cache struct {
 	mu    sync.Mutex
-	diffs map[[2]weak.Pointer[object.PolicyRules]][]Change
+	diffs map[[2]weak.Pointer[object.PolicyRules]][]*Change
 	size  int // the number of diffs, edits and addresses
 }
 
-const maxCached = 1 << 16
+const maxCached = 1 << 14
 
-// Diff returns the changes between two versions, or nil if the new one has to be sent whole.
-func (c *Cache) Diff(before, after *object.PolicyRules) []Change {
+// Diff returns the changes that an entry of the log has made, or nil if the new version has to be sent whole.
+func (c *Cache) Diff(index uint64, before, after *object.PolicyRules) []*Change {
 	key := [...]weak.Pointer[object.PolicyRules]{weak.Make(before), weak.Make(after)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -100,9 +109,9 @@ func (c *Cache) Diff(before, after *object.PolicyRules) []Change {
 		return changes
 	}
 	if c.diffs == nil || c.size > maxCached {
-		c.diffs, c.size = map[[2]weak.Pointer[object.PolicyRules]][]Change{}, 0
+		c.diffs, c.size = map[[2]weak.Pointer[object.PolicyRules]][]*Change{}, 0
 	}
-	changes := diff(before, after)
+	changes := diff(index, before, after)
 	c.diffs[key] = changes
 	c.size++
 	for _, change := range changes {
