@@ -2,10 +2,13 @@ package api
 
 import (
 	"cmp"
+	"context"
+	"fmt"
 	"iter"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/internal/caller"
+	"github.com/berthdev/berth/cluster/internal/compat"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -13,6 +16,56 @@ import (
 // Relation has the query parameter that limits a list to what belongs to one object.
 type Relation struct {
 	Of string `query:"of" doc:"Objects that belong to this one, given as KIND/NAME or KIND/NAMESPACE/NAME: what it owns directly or indirectly, the pods of a node, the templates of those pods, and the events about any of them."`
+}
+
+type relatedInput struct {
+	Of    string   `query:"of" required:"true" doc:"The object, as KIND/NAME or KIND/NAMESPACE/NAME."`
+	Kinds []string `query:"kinds" enum:"replica_set,pod,template,event" uniqueItems:"true" doc:"The kinds to list after the object, separated by commas."`
+	Stale bool     `query:"stale" doc:"Answer with what this master knows, which may be behind."`
+}
+
+// getRelated returns an object and then the rows that belong to it, from one snapshot. It needs the same rights as
+// a read of the object and a list of each kind.
+func (s *Server) getRelated(ctx context.Context, in *relatedInput) (*pageAnswer, error) {
+	of, err := object.ParseRef(in.Of)
+	if err != nil {
+		return nil, object.Errorf(object.CodeInvalid, object.Ref{}, "the parameter of: %w", err)
+	}
+	r := s.reader(ctx)
+	if of.Kind == object.KindToken && r.Who.Role != object.RoleAdmin {
+		return nil, &object.Error{Code: object.CodeForbidden, Message: "role " + string(r.Who.Role) + " may not read tokens through this route"}
+	}
+	if err := compat.CheckKind(of.Kind, r.Who.Format); err != nil {
+		return nil, err
+	}
+	top, err := readObject(r, of)
+	if err != nil {
+		return nil, err
+	}
+	var below []object.Object
+	for _, k := range in.Kinds {
+		namespace := of.Namespace
+		if object.Kind(k) == object.KindEvent {
+			namespace = "" // the right to read an object includes its events
+		}
+		if err := r.May.Refuse(r.May.List(object.Kind(k), namespace)); err != nil {
+			return nil, err
+		}
+		below = append(below, related(r, object.Kind(k), of)...)
+	}
+	return newPage(func(out *items) error {
+		fmt.Fprintf(out, `{"index":%d,"items":[`, r.State.Index())
+		err := out.add(r.Present(top))
+		for _, o := range below {
+			if err == nil && r.May.Reads(o) {
+				err = out.add(r.PresentRow(o))
+			}
+		}
+		if err == nil {
+			_, err = out.WriteString("]}\n")
+		}
+		return err
+	}), nil
 }
 
 // candidates returns the objects of a kind that a list has to consider, ordered by namespace and name. It uses

@@ -130,19 +130,33 @@ func (c *Client) List(ctx context.Context, k object.Kind, o ListOptions) (object
 	if err != nil {
 		return object.Page{}, err
 	}
-	var raw struct {
-		Index uint64            `json:"index"`
-		Items []json.RawMessage `json:"items"`
-	}
-	if err := c.exchange(ctx, http.MethodGet, p, o.query(), nil, &raw); err != nil {
-		return object.Page{}, err
-	}
-	page := object.Page{Index: raw.Index, Items: make([]object.Any, len(raw.Items))}
-	err = decodeItems(raw.Items, page.Items)
+	page, err := c.page(ctx, p, o.query())
 	if err == nil && len(o.Selector) > 0 {
 		page.Items = slices.DeleteFunc(page.Items, func(x object.Any) bool { return !o.Selector.Matches(x.Head().Labels) })
 	}
 	return page, err
+}
+
+// Related reads an object, followed by the rows of some kinds that belong to it; see ListOptions.Of. The kinds may be
+// replica sets, pods, templates and events. Masters before format 4 answer with CodeNotFound.
+func (c *Client) Related(ctx context.Context, r object.Ref, kinds ...object.Kind) (object.Page, error) {
+	names := make([]string, len(kinds))
+	for i, k := range kinds {
+		names[i] = string(k)
+	}
+	return c.page(ctx, "/v1/related", url.Values{"of": {r.String()}, "kinds": {strings.Join(names, ",")}})
+}
+
+func (c *Client) page(ctx context.Context, path string, query url.Values) (object.Page, error) {
+	var raw struct {
+		Index uint64            `json:"index"`
+		Items []json.RawMessage `json:"items"`
+	}
+	if err := c.exchange(ctx, http.MethodGet, path, query, nil, &raw); err != nil {
+		return object.Page{}, err
+	}
+	page := object.Page{Index: raw.Index, Items: make([]object.Any, len(raw.Items))}
+	return page, decodeItems(raw.Items, page.Items)
 }
 
 // decodeItems decodes a page on as many goroutines as there are processors.

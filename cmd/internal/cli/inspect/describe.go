@@ -1,8 +1,10 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/client"
@@ -56,82 +58,79 @@ func (c *DescribeCmd) describe(s *cli.Session, cl *client.Client, ref object.Ref
 // returns the object along with the error.
 func Describe(ctx context.Context, s *cli.Session, cl *client.Client, ref object.Ref) (view.Description, error) {
 	d := view.Description{Now: time.Now()}
-	owned := startOwned(ctx, cl, ref)
-	related := listRead[*object.Event](ctx, cl, object.KindEvent, client.ListOptions{Of: ref}).start()
-	templates := listRead[*object.Template](ctx, cl, object.KindTemplate, client.ListOptions{Namespace: ref.Namespace, Of: ref})
-	if len(owned) > 0 || ref.Kind.Type() != "" {
-		templates.start()
+	all, incomplete := readRelated(ctx, cl, ref)
+	if len(all) == 0 {
+		return d, lookup.WithNames(s, cl, ref, incomplete)
 	}
-	o, err := cl.Get(ctx, ref)
-	if err != nil {
-		return d, lookup.WithNames(s, cl, ref, err)
-	}
-	d.Object = o
-	about := map[object.Ref]bool{ref: true}
+	d.Object = all[0].Object
+	about, templates := map[object.Ref]bool{ref: true}, map[object.Ref]*object.PodTemplate{}
 	if ref.Kind.Type() != "" {
+		var err error
 		if about, err = describeInstance(ctx, cl, ref, &d); err != nil {
 			return d, err
 		}
 	}
-	for _, list := range owned {
-		objects, err := list()
-		if err != nil {
-			return d, err
-		}
-		for _, x := range objects { // They are filtered here too, because older masters ignore Of.
-			pod, isPod := x.(*object.Pod)
-			if about[x.Head().Owner] || isPod && ref.Kind == object.KindNode && pod.Spec.Node == ref.Name {
-				about[x.Ref()] = true
-				if isPod {
-					d.Pods = append(d.Pods, pod)
-				}
+	for _, item := range all[1:] { // They are filtered here too, because older masters ignore Of.
+		switch x := item.Object.(type) {
+		case *object.Pod:
+			if about[x.Owner] || ref.Kind == object.KindNode && x.Spec.Node == ref.Name {
+				about[x.Ref()], d.Pods = true, append(d.Pods, x)
 			}
+		case *object.Template:
+			templates[x.Ref()] = &x.Spec
+		case *object.Event:
+			if about[x.Spec.About] {
+				d.Events = append(d.Events, x)
+			}
+		default:
+			about[x.Ref()] = about[x.Head().Owner]
 		}
 	}
-	if err := expand(d.Pods, templates); err != nil {
-		return d, err
+	for _, p := range d.Pods {
+		p.Spec.Pod = cmp.Or(p.Spec.Pod, templates[object.Ref{Kind: object.KindTemplate, Namespace: p.Namespace, Name: p.Spec.Template}])
 	}
-	events, err := related()
-	if err != nil {
-		return d, err
-	}
-	for _, e := range events {
-		if about[e.Spec.About] {
-			d.Events = append(d.Events, e)
-		}
-	}
-	return d, nil
+	return d, incomplete
 }
 
-// startOwned starts a list of each kind that an object owns directly or indirectly, and returns those of owners first.
-func startOwned(ctx context.Context, cl *client.Client, ref object.Ref) (lists []read[[]object.Object]) {
-	kind, below := ref.Kind.Owns(), client.ListOptions{Namespace: ref.Namespace, Of: ref, Rows: true}
+// readRelated returns an object, what it owns with the owners first, the templates of its pods, and the events. After
+// an error, it returns what it has read until then.
+func readRelated(ctx context.Context, cl *client.Client, ref object.Ref) ([]object.Any, error) {
+	var kinds []object.Kind
+	for k := ref.Kind.Owns(); k != ""; k = k.Owns() {
+		kinds = append(kinds, k)
+	}
+	below := client.ListOptions{Namespace: ref.Namespace, Of: ref, Rows: true}
 	if ref.Kind == object.KindNode {
-		kind, below.Node = object.KindPod, ref.Name
+		kinds, below.Node = append(kinds, object.KindPod), ref.Name
 	}
-	for ; kind != ""; kind = kind.Owns() { // no other kinds, since older masters may not know them
-		lists = append(lists, listRead[object.Object](ctx, cl, kind, below).start())
+	if len(kinds) > 0 {
+		kinds = append(kinds, object.KindTemplate)
 	}
-	return lists
-}
-
-// expand sets the templates of an object's pods that were listed as rows.
-func expand(pods []*object.Pod, list read[[]*object.Template]) error {
-	if len(pods) == 0 {
-		return nil
+	kinds = append(kinds, object.KindEvent)
+	page, err := cl.Related(ctx, ref, kinds...)
+	if err == nil {
+		return page.Items, nil
 	}
-	templates, err := list()
+	if !slices.Contains([]object.Code{object.CodeNotFound, object.CodeForbidden, object.CodeInvalid}, object.CodeOf(err)) {
+		return nil, err
+	}
+	// The masters may be older, or the user may be allowed to read only a part.
+	o, err := cl.Get(ctx, ref)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	byRef := map[object.Ref]*object.Template{}
-	for _, t := range templates {
-		byRef[t.Ref()] = t
-	}
-	for _, p := range pods {
-		if t := byRef[object.Ref{Kind: object.KindTemplate, Namespace: p.Namespace, Name: p.Spec.Template}]; t != nil && p.Spec.Pod == nil {
-			p.Spec.Pod = &t.Spec
+	all := []object.Any{{Object: o}}
+	for _, k := range kinds {
+		if k == object.KindTemplate && len(page.Items) == 0 { // there are no pods
+			continue
 		}
+		if k == object.KindEvent {
+			below.Namespace = ""
+		}
+		if page, err = cl.List(ctx, k, below); err != nil {
+			break
+		}
+		all = append(all, page.Items...)
 	}
-	return nil
+	return all, err
 }

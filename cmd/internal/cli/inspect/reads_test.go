@@ -23,7 +23,7 @@ func TestReadsShareOneRoundTrip(t *testing.T) {
 	for name, c := range map[string]struct {
 		run      func(*cli.Session, *client.Client, object.Ref) error
 		requests int32
-	}{"describe": {new(DescribeCmd).describe, 5}, "why": {new(WhyCmd).why, 7}} {
+	}{"describe": {new(DescribeCmd).describe, 1}, "why": {new(WhyCmd).why, 3}} {
 		t.Run(name, func(t *testing.T) {
 			var requests atomic.Int32
 			all := make(chan struct{})
@@ -36,10 +36,8 @@ func TestReadsShareOneRoundTrip(t *testing.T) {
 				case <-r.Context().Done():
 				}
 				switch out := json.NewEncoder(w); path.Base(r.URL.Path) {
-				case "web":
-					_ = out.Encode(web)
-				case "pods":
-					_ = out.Encode(object.Page{Items: []object.Any{{Object: pod}}})
+				case "related":
+					_ = out.Encode(object.Page{Items: []object.Any{{Object: web}, {Object: pod}}})
 				default:
 					_ = out.Encode(object.Page{})
 				}
@@ -56,5 +54,43 @@ func TestReadsShareOneRoundTrip(t *testing.T) {
 				t.Errorf("got %d requests and the error %v, want %d at once", requests.Load(), err, c.requests)
 			}
 		})
+	}
+}
+
+// Older masters have no route for related objects, and may ignore the parameter of.
+func TestDescribeWithOlderMasters(t *testing.T) {
+	meta := func(k object.Kind, name string, owner object.Ref) object.Meta {
+		return object.Meta{Kind: k, Namespace: "default", Name: name, Owner: owner}
+	}
+	lists := map[string][]object.Any{}
+	var web *object.Deployment
+	for _, name := range []string{"db", "web"} {
+		web = &object.Deployment{Meta: meta(object.KindDeployment, name, object.Ref{})}
+		set := &object.ReplicaSet{Meta: meta(object.KindReplicaSet, name, web.Ref())}
+		pod := &object.Pod{Meta: meta(object.KindPod, name, set.Ref()), Spec: object.PodSpec{Template: name}}
+		for plural, o := range map[string]object.Object{
+			"replica_sets": set, "pods": pod, "templates": &object.Template{Meta: meta(object.KindTemplate, name, object.Ref{})},
+			"events": &object.Event{Meta: meta(object.KindEvent, name, object.Ref{}), Spec: object.EventSpec{About: pod.Ref()}},
+		} {
+			lists[plural] = append(lists[plural], object.Any{Object: o})
+		}
+	}
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if name := path.Base(r.URL.Path); name == "web" {
+			_ = json.NewEncoder(w).Encode(web)
+		} else if items, ok := lists[name]; ok {
+			_ = json.NewEncoder(w).Encode(object.Page{Items: items})
+		} else {
+			http.Error(w, `{"error":{"code":"not_found","message":"there is no such route"}}`, http.StatusNotFound)
+		}
+	}))
+	defer server.Close()
+	cl, err := client.New(client.Config{Addrs: []string{server.URL}, TLS: server.Client().Transport.(*http.Transport).TLSClientConfig})
+	if err != nil {
+		t.Fatal(err)
+	}
+	d, err := Describe(t.Context(), &cli.Session{Ctx: t.Context()}, cl, web.Ref())
+	if err != nil || len(d.Pods) != 1 || d.Pods[0].Name != "web" || d.Pods[0].Spec.Pod == nil || len(d.Events) != 1 || d.Events[0].Name != "web" {
+		t.Errorf("got %+v and the error %v, want the pod web with its template and its event", d, err)
 	}
 }
