@@ -68,12 +68,12 @@ func NodePortQuota(w *Write) error {
 	return nil
 }
 
-// upcoming yields the same objects as eventually, and pods with their templates. It adds no expectations,
-// so that the many writes which claim nothing unusual do not conflict with each other.
+// upcoming yields the same objects as eventually, and pods with their templates. It skips the existing pods and sets of workloads.
+// It adds no expectations, so that the many writes which claim nothing unusual do not conflict with each other.
 func (w *Write) upcoming(k object.Kind) iter.Seq[object.Object] {
 	return func(yield func(object.Object) bool) {
 		for o := range w.v.List(k) {
-			if w.byRef[o.Ref()] == nil && !yield(w.v.WithTemplate(o)) {
+			if o.Head().Owner.Kind.Owns() != k && w.byRef[o.Ref()] == nil && !yield(w.v.WithTemplate(o)) {
 				return
 			}
 		}

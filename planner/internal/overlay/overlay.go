@@ -72,22 +72,30 @@ func (o State) Workloads() (out []object.Workload) {
 	return out
 }
 
-// Selector returns a function that finds the workloads whose pods a selector selects. It builds an index when it is
-// first called, because a plan may have thousands of services.
+// Selector returns a function that finds the workloads whose pods a selector selects. It indexes a namespace when it is
+// first asked about it, because a plan may have thousands of services. The function is not safe for concurrent use.
 func (o State) Selector() func(namespace string, selector map[string]string) []object.Workload {
-	index := sync.OnceValue(func() map[[3]string][]object.Workload {
-		by := map[[3]string][]object.Workload{}
+	inNamespace := sync.OnceValue(func() map[string][]object.Workload {
+		by := map[string][]object.Workload{}
 		for _, w := range o.Workloads() {
-			for key, value := range object.UnionLabels(controller.PodLabels(w), map[string]string{"": ""}) {
-				by[[3]string{w.Head().Namespace, key, value}] = append(by[[3]string{w.Head().Namespace, key, value}], w)
-			}
+			by[w.Head().Namespace] = append(by[w.Head().Namespace], w)
 		}
 		return by
 	})
+	withLabel := map[string]map[[2]string][]object.Workload{}
 	return func(namespace string, selector map[string]string) []object.Workload {
-		fewest := index()[[3]string{namespace}]
+		fewest, index := inNamespace()[namespace], withLabel[namespace]
+		if index == nil {
+			index = map[[2]string][]object.Workload{}
+			withLabel[namespace] = index
+			for _, w := range fewest {
+				for key, value := range controller.PodLabels(w) {
+					index[[2]string{key, value}] = append(index[[2]string{key, value}], w)
+				}
+			}
+		}
 		for key, value := range selector {
-			if list := index()[[3]string{namespace, key, value}]; len(list) < len(fewest) {
+			if list := index[[2]string{key, value}]; len(list) < len(fewest) {
 				fewest = list
 			}
 		}

@@ -91,8 +91,10 @@ func affectsReachability(after overlay.State, p *object.Plan) bool {
 
 func asNamespace(o object.Object) *object.Namespace {
 	ns, _ := o.(*object.Namespace)
-	return cmp.Or(ns, &object.Namespace{})
+	return cmp.Or(ns, noNamespace)
 }
+
+var noNamespace = new(object.Namespace)
 
 func sameNamespace(a, b *object.Namespace) bool {
 	return a == b || maps.Equal(a.Labels, b.Labels) && slices.Equal(a.Spec.Isolate, b.Spec.Isolate)
