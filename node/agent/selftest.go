@@ -32,8 +32,9 @@ type selfTestingRuntime interface {
 
 // selfTest is the state of the node's self-test.
 type selfTest struct {
-	running slots       // has one slot
-	network atomic.Bool // a pod has got no network, so the test includes that until it passes
+	running slots         // has one slot
+	network atomic.Bool   // a pod has got no network, so the test includes that until it passes
+	ended   chan struct{} // has an element if last may have changed
 	last    atomic.Pointer[selfTestResult]
 }
 
@@ -45,8 +46,16 @@ type selfTestResult struct {
 
 // repeatSelfTest runs the self-test until ctx ends.
 func (a *Agent) repeatSelfTest(ctx context.Context) {
-	for ok := true; ok; ok = sleep(ctx, selfTestRetry) {
-		if last := a.selfTest.last.Load(); last.err != nil || time.Since(last.began) >= selfTestPeriod {
+	for {
+		last, pause := a.selfTest.last.Load(), selfTestRetry
+		if last.err == nil {
+			pause = time.Until(last.began.Add(selfTestPeriod))
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-a.selfTest.ended:
+		case <-time.After(pause):
 			_ = a.runSelfTest(ctx) // the node's condition shows the error
 		}
 	}
@@ -98,6 +107,10 @@ func (a *Agent) runSelfTest(ctx context.Context) error {
 		result.err = last.err
 	}
 	t.last.Store(result)
+	select {
+	case t.ended <- struct{}{}:
+	default:
+	}
 	if (result.err == nil) != (last.err == nil) {
 		a.updateCondition()
 	}

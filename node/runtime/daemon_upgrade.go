@@ -14,7 +14,8 @@ import (
 
 const (
 	shimProgram    = "containerd-shim-runc-v2"
-	programsPeriod = time.Second
+	programsPeriod = 5 * time.Second
+	programsSettle = time.Second // for how long replaced files must stay unchanged
 )
 
 // programs identifies the files of containerd and its shim. A missing file has the zero value.
@@ -39,15 +40,18 @@ func (d *daemon) installed() (p programs) {
 // ends containerd itself and returns true.
 func (d *daemon) awaitEnd() (replaced bool) {
 	var previous, refused programs
-	for {
+	for pause := programsPeriod; ; {
 		select {
 		case <-d.stopping:
 			return false
 		case <-d.exit:
 			return false
-		case <-time.After(programsPeriod):
+		case <-time.After(pause):
 		}
 		current := d.installed()
+		if pause = programsPeriod; current != previous && current != d.launched {
+			pause = programsSettle
+		}
 		complete := current == previous && !slices.Contains(current[:], programFile{}) // files are replaced one by one
 		if previous = current; !complete || current == d.launched {
 			continue
