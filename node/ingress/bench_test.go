@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httputil"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -39,6 +40,8 @@ func TestMain(m *testing.M) {
 		benchPod()
 	case "ingress":
 		benchIngress(os.Getenv(podVariable))
+	case "library":
+		benchLibrary(os.Getenv(podVariable))
 	default:
 		os.Exit(m.Run())
 	}
@@ -59,6 +62,32 @@ func benchPod() {
 	}
 	body := bytes.Repeat([]byte("x"), 128)
 	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = w.Write(body) }))
+	announce(l.Addr().String())
+}
+
+// benchLibrary is the proxy of the standard library with the ingress's headers, buffers and garbage collection. It has no
+// routes, timeouts, metrics or log, so it shows what the ingress could reach at best.
+func benchLibrary(pod string) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		panic(err)
+	}
+	if key := os.Getenv(keyVariable); key != "" {
+		pair, err := tls.X509KeyPair([]byte(os.Getenv(certificateVariable)), []byte(key))
+		if err != nil {
+			panic(err)
+		}
+		l = tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{pair}})
+	}
+	go paceCollections(context.Background())
+	go http.Serve(l, &httputil.ReverseProxy{
+		Transport: &http.Transport{MaxIdleConnsPerHost: benchConnections, DisableCompression: true}, BufferPool: new(buffers),
+		Rewrite: func(p *httputil.ProxyRequest) {
+			p.Out.URL.Scheme, p.Out.URL.Host = "http", pod
+			(&origin{client: peer(p.In)}).forward(p)
+			p.Out.Header.Set(requestID, requestIDOf(p.In))
+		},
+	})
 	announce(l.Addr().String())
 }
 
@@ -147,7 +176,9 @@ http {
 			proxy_set_header X-Forwarded-For $remote_addr;
 			proxy_set_header X-Forwarded-Proto $scheme;
 			proxy_set_header X-Forwarded-Host $host;
+			proxy_set_header X-Real-Ip $remote_addr;
 			proxy_set_header X-Request-Id $request_id;
+			add_header X-Request-Id $request_id;
 		}
 	}
 }
@@ -292,36 +323,32 @@ func BenchmarkKeepAliveTLS(b *testing.B) {
 
 func benchmarkKeepAlive(b *testing.B, secure *tls.Config) {
 	pod := child(b, "pod", "")
-	ours := child(b, "ingress", pod)
-	theirs := nginx(b, pod)
-	const turns = 6
-	n := max(b.N/turns, benchConnections)
-	load(b, secure, ours, n/2) // warm
-	if theirs != "" {
-		load(b, secure, theirs, n/2)
+	type proxy struct {
+		address string
+		all     time.Duration
+		took    []time.Duration
 	}
-	b.ResetTimer()
-	type sum struct {
-		all  time.Duration
-		took []time.Duration
-	}
-	var berth, other sum
-	for range turns {
-		all, took := load(b, secure, ours, n)
-		berth.all, berth.took = berth.all+all, append(berth.took, took...)
-		if theirs != "" {
-			all, took := load(b, secure, theirs, n)
-			other.all, other.took = other.all+all, append(other.took, took...)
+	berth, library, other := &proxy{address: child(b, "ingress", pod)}, &proxy{address: child(b, "library", pod)}, &proxy{address: nginx(b, pod)}
+	const turns = 12
+	for turn := range 1 + turns {
+		for _, p := range []*proxy{berth, library, other} {
+			if p.address == "" {
+				continue
+			}
+			if all, took := load(b, secure, p.address, max(b.N/turns, benchConnections)); turn > 0 { // the first turn warms up
+				p.all, p.took = p.all+all, append(p.took, took...)
+			}
 		}
 	}
-	rate := func(s sum) float64 { return float64(len(s.took)) / s.all.Seconds() }
+	rate := func(p *proxy) float64 { return float64(len(p.took)) / p.all.Seconds() }
 	b.ReportMetric(rate(berth), "req/s")
 	b.ReportMetric(float64(p99(berth.took).Microseconds())/1000, "p99-ms")
 	b.ReportMetric(0, "ns/op")
-	if theirs != "" {
+	if other.address != "" {
 		b.ReportMetric(rate(other), "nginx-req/s")
 		b.ReportMetric(float64(p99(other.took).Microseconds())/1000, "nginx-p99-ms")
 		b.ReportMetric(rate(berth)/rate(other), "x-nginx")
+		b.ReportMetric(rate(library)/rate(other), "library-x-nginx")
 		b.ReportMetric(float64(p99(berth.took))/float64(p99(other.took)), "p99-x-nginx")
 	}
 }
