@@ -67,6 +67,7 @@ func run() error {
 	flag.StringVar(&o.Build, "berth", "bin/berth", "the binary to measure")
 	flag.StringVar(&o.Release, "release", "", "scale: the binary of the release to compare with; default: none")
 	flag.IntVar(&o.Divide, "divide", 1, "scale: divide all sizes by this number")
+	flag.IntVar(&o.Rounds, "rounds", 1, "scale: measure each row this often, and print the medians")
 	flag.Float64Var(&o.Patience, "patience", 1, "scale: multiply all time limits by this number")
 	flag.StringVar(&o.Profiles, "profile", "", "scale: save the profiles of the masters in this directory")
 	out := flag.String("o", "bench.json", "where to save the figures")

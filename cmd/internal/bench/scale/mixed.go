@@ -56,7 +56,7 @@ func (c *cluster) deployTeams(ctx context.Context, teams int) error {
 		_, err := c.berth(ctx, append([]string{"-C", name, "apply", "--auto-approve"}, flags...)...)
 		return err
 	}
-	cost, err := c.masters.Measure(func() error {
+	deploy := func() error {
 		if err := apply("platform", platformStack()); err != nil {
 			return err
 		}
@@ -70,6 +70,11 @@ func (c *cluster) deployTeams(ctx context.Context, teams int) error {
 			return err
 		}
 		return c.awaitQuiet(ctx)
+	}
+	var cost lab.Cost
+	err := c.profile(ctx, "apply", func() (err error) {
+		cost, err = c.masters.Measure(deploy)
+		return err
 	})
 	if err == nil {
 		c.trial.put(figure{work: "apply of each stack in turn: master's time", unit: "s"}, measured(cost.CPU.Seconds()))
@@ -135,15 +140,23 @@ func (c *cluster) recoverFromLoss(ctx context.Context, pods int) error {
 		return err
 	}
 	s, err := c.measure(ctx, "loss", mixedLimit, func(ctx context.Context) error {
-		_, err := awaitCount(ctx, pods, func(ctx context.Context) (ready int, err error) {
-			list, err := client.List[*object.Pod](ctx, c.admin, object.KindPod, client.ListOptions{Labels: map[string]string{"app": "front"}, Rows: true})
-			for _, p := range list {
-				if p.Status.Ready && survives[p.Spec.Node] {
-					ready++
+		// A watch sees the exact moment, and costs the master less than repeated lists.
+		ready, done := map[object.Ref]bool{}, errors.New("all pods are ready")
+		o := client.WatchOptions{Kinds: []object.Kind{object.KindPod}, Labels: map[string]string{"app": "front"}, Rows: true}
+		err := c.admin.Watch(ctx, o, func(e object.WatchEvent) error {
+			if delete(ready, e.Ref); e.Op == object.WatchReset {
+				clear(ready)
+			}
+			if p, ok := e.Object.Object.(*object.Pod); ok && p.Status.Ready && survives[p.Spec.Node] {
+				if ready[e.Ref] = true; len(ready) >= pods {
+					return done
 				}
 			}
-			return ready, err
+			return nil
 		})
+		if errors.Is(err, done) {
+			return nil
+		}
 		return err
 	})
 	if err == nil {

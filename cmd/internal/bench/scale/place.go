@@ -102,12 +102,12 @@ func (t *trial) place(ctx context.Context, nodes int, mode load.Mode) (placement
 	})
 }
 
-// basePlacement returns the placement on 1,000 live nodes, which is measured once in a run.
+// basePlacement returns the placement on 1,000 live nodes, which is measured once in each round.
 func (t *trial) basePlacement(ctx context.Context) (p placement, err error) {
-	p, known := t.placements[t.berth]
+	p, known := t.placements[trialID{t.berth, t.round}]
 	if !known {
 		if p, err = t.place(ctx, 1000, load.Live); err == nil {
-			t.placements[t.berth] = p
+			t.placements[trialID{t.berth, t.round}] = p
 		}
 	}
 	return p, err

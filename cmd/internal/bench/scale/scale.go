@@ -26,6 +26,7 @@ type Options struct {
 	Release  string   // the binary to compare it with; empty for none
 	Rows     []string // empty for the default table
 	Divide   int      // divides all sizes
+	Rounds   int      // how often each row is measured
 	Patience float64  // multiplies all time limits
 	Profiles string   // the directory for the profiles of this build's masters; empty for none
 }
@@ -33,6 +34,7 @@ type Options struct {
 // Report is the measured table.
 type Report struct {
 	Divide int         `json:"sizes_divided_by"`
+	Rounds int         `json:"rounds"`
 	Rows   []table.Row `json:"rows"`
 }
 
@@ -56,7 +58,7 @@ func Child(args []string) func(io.Reader, io.Writer) error {
 
 // Measure prints the table row by row. After an error or an interrupt, the report has the complete rows.
 func Measure(o Options, w io.Writer) (Report, error) {
-	report := Report{Divide: o.Divide}
+	report := Report{Divide: o.Divide, Rounds: o.Rounds}
 	if err := o.complete(); err != nil {
 		return report, err
 	}
@@ -93,6 +95,9 @@ func Measure(o Options, w io.Writer) (Report, error) {
 
 // complete checks the options, and makes their paths absolute.
 func (o *Options) complete() (err error) {
+	if o.Rounds < 1 || o.Rounds%2 == 0 {
+		return fmt.Errorf("ROUNDS must be a positive odd number, so that the median is one of the results; it is %d", o.Rounds)
+	}
 	if o.Divide < 1 || o.Patience <= 0 {
 		return errors.New("-divide must be at least 1, and -patience must be greater than 0")
 	}
@@ -119,6 +124,9 @@ func (o Options) printHeader(w io.Writer) {
 	if o.Divide > 1 {
 		fmt.Fprintf(w, "All sizes are divided by %d. The titles and the goals are those of the full sizes.\n", o.Divide)
 	}
+	if o.Rounds > 1 {
+		fmt.Fprintf(w, "Each figure is the median of %d rounds.\n", o.Rounds)
+	}
 	if o.Profiles != "" {
 		fmt.Fprintf(w, "The figures of this build include the cost of profiling. To read a profile: go tool pprof %s/CASE/m1.cpu.*\n", o.Profiles)
 	}
@@ -136,7 +144,7 @@ func serveRows(in io.Reader, out io.Writer) error {
 	ctx, stop := untilInterrupted()
 	defer stop()
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // the parent may have ended; a write then returns an error
-	s := &session{placements: map[string]placement{}}
+	s := &session{placements: map[trialID]placement{}}
 	if err := json.NewDecoder(in).Decode(&s.order); err != nil {
 		return err
 	}

@@ -18,7 +18,14 @@ import (
 // session is one run of the table.
 type session struct {
 	order
-	placements map[string]placement // of the row place, by binary
+	round      int                   // of the current row
+	placements map[trialID]placement // of the row place
+}
+
+// trialID distinguishes the trials of a row.
+type trialID struct {
+	berth string
+	round int
 }
 
 // size returns a number of nodes, pods, blocks or clients for this run.
@@ -34,8 +41,19 @@ func (s *session) limit(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * s.Patience)
 }
 
-// measure runs a row for the release and for this build.
+// measure runs a row in several rounds, so that the release and this build take turns, and returns the medians.
 func (s *session) measure(ctx context.Context, r row) table.Row {
+	rounds := make([]table.Row, s.Rounds)
+	for s.round = range rounds {
+		if rounds[s.round] = s.measureOnce(ctx, r); len(rounds[s.round].Errors) > 0 {
+			return rounds[s.round]
+		}
+	}
+	return table.Median(rounds)
+}
+
+// measureOnce runs a row for the release and for this build.
+func (s *session) measureOnce(ctx context.Context, r row) table.Row {
 	began, sheet := time.Now(), &sheet{}
 	trials := []*trial{{session: s, sheet: sheet, row: r, berth: s.Build}}
 	if s.Release != "" && !r.buildOnly {
