@@ -75,9 +75,24 @@ func (k *kernel) classOn(v *state.Snapshot, p *object.Pod, n int32) *class {
 
 // fitsWithout reports whether the end of some pods of one node lets a class fit there.
 func (k *kernel) fitsWithout(v *state.Snapshot, c *class, pods []boundPod) bool {
+	if len(pods) == 0 {
+		return false
+	}
+	n, freed := k.nodeIndex(pods[0].node), object.Resource{}
+	for _, x := range pods {
+		freed = freed.Add(object.Resource{CPU: x.pod.Spec.CPU, Memory: x.pod.Spec.Memory})
+	}
+	if n < 0 || !k.nodes[n].wouldHold(c.shape, freed) {
+		return false
+	}
 	restore, some := k.takeOff(v, pods)
 	defer restore()
-	return some && k.total(c, k.nodeIndex(pods[0].node)) != none
+	return some && k.total(c, n) != none
+}
+
+// wouldHold reports whether the requests of a shape would fit if others were freed. It is much cheaper than taking pods off.
+func (n *node) wouldHold(s *shape, freed object.Resource) bool {
+	return (s.cpu == 0 || n.used.CPU+s.cpu-n.has.CPU <= freed.CPU) && (s.memory == 0 || n.used.Memory+s.memory-n.has.Memory <= freed.Memory)
 }
 
 // fitsAfterEnding reports whether a class fits on a node once the pods that are stopping there have

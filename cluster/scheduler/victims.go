@@ -73,7 +73,7 @@ func (w *writer) lowerPods(x *search, node string) (allowed, protected, foreign 
 	all, gone := w.candidatesOn(node), w.ending[node]
 	allowed = make([]victim, 0, len(all))
 	for i := range all {
-		y, near := victim{&all[i], all[i].approved}, all[i].pod.Namespace == x.workload.Namespace
+		y, near := victim{&all[i], all[i].approved}, all[i].workload.Namespace == x.workload.Namespace
 		if near {
 			y.priority = y.own
 		}
@@ -107,6 +107,8 @@ func (k *kernel) optionOn(w *writer, c *class, n int32, x *search) option {
 	return k.optionAmong(w, c, n, x)
 }
 
+const budgetObstacle = "a disruption budget keeps it from preempting pods of lower priority"
+
 // optionAmong is optionOn for a node from which the stopping pods have been taken off.
 func (k *kernel) optionAmong(w *writer, c *class, n int32, x *search) option {
 	allowed, protected, foreign := w.lowerPods(x, k.nodes[n].obj.Name)
@@ -114,8 +116,8 @@ func (k *kernel) optionAmong(w *writer, c *class, n int32, x *search) option {
 	switch o := t.cheapest(allowed); {
 	case o.victims != nil:
 		return o
-	case len(protected) > 0 && t.first(slices.Concat(allowed, protected)).victims != nil:
-		x.obstacle = "a disruption budget keeps it from preempting pods of lower priority"
+	case x.obstacle != budgetObstacle && len(protected) > 0 && t.first(slices.Concat(allowed, protected)).victims != nil:
+		x.obstacle = budgetObstacle
 	case x.obstacle == "" && len(foreign) > 0 && t.first(slices.Concat(allowed, protected, foreign)).victims != nil:
 		x.obstacle = "it can preempt pods of other namespaces only if an administrator sets max_priority for the namespace " + c.namespace
 	}
@@ -156,9 +158,7 @@ func (t *attempt) mayFit(pods []victim, count int) bool {
 		sum.CPU, most.CPU = sum.CPU+x.pod.Spec.CPU, max(most.CPU, x.pod.Spec.CPU)
 		sum.Memory, most.Memory = sum.Memory+x.pod.Spec.Memory, max(most.Memory, x.pod.Spec.Memory)
 	}
-	s, n := t.class.shape, &t.k.nodes[t.node]
-	return (s.cpu == 0 || n.used.CPU+s.cpu-n.has.CPU <= min(sum.CPU, most.CPU*object.CPU(count))) &&
-		(s.memory == 0 || n.used.Memory+s.memory-n.has.Memory <= min(sum.Memory, most.Memory*object.Bytes(count)))
+	return t.k.nodes[t.node].wouldHold(t.class.shape, object.Resource{CPU: min(sum.CPU, most.CPU*object.CPU(count)), Memory: min(sum.Memory, most.Memory*object.Bytes(count))})
 }
 
 // cheapest returns the option with the fewest victims among those whose highest priority is as low as possible.
@@ -199,7 +199,9 @@ func (t *attempt) first(pods []victim) option {
 	}
 	if t.fits() {
 		for i, c := range slices.Backward(lifted) {
-			if t.k.putBack(t.node, c); t.fits() {
+			if c != nil && !t.k.nodes[t.node].wouldHold(t.class.shape, object.Resource{CPU: -c.key.cpu, Memory: -c.key.memory}) {
+				o.victims = slices.Insert(o.victims, 0, pods[i]) // its requests alone rule out that it stays
+			} else if t.k.putBack(t.node, c); t.fits() {
 				lifted[i] = nil
 			} else {
 				t.k.add(c, t.node, -1)
