@@ -73,7 +73,7 @@ func (w *writer) lowerPods(x *search, node string) (allowed, protected, foreign 
 	all, gone := w.candidatesOn(node), w.ending[node]
 	allowed = make([]victim, 0, len(all))
 	for i := range all {
-		y, near := victim{&all[i], all[i].approved}, all[i].workload.Namespace == x.workload.Namespace
+		y, near := victim{&all[i], all[i].approved}, all[i].pod.Namespace == x.workload.Namespace
 		if near {
 			y.priority = y.own
 		}
