@@ -95,10 +95,13 @@ func edits(from, to []string) (all []object.PeersEdit) {
 type Cache struct {
 	mu    sync.Mutex
 	diffs map[[2]weak.Pointer[object.PolicyRules]][]*Change
-	size  int // the number of diffs, edits and addresses
+	size  int // of the diffs, lines, edits and addresses
 }
 
-const maxCached = 1 << 14
+const (
+	maxCached = 1 << 16
+	lineSize  = 8 // what an encoded line counts for, besides its addresses
+)
 
 // Diff returns the changes that an entry of the log has made, or nil if the new version has to be sent whole.
 func (c *Cache) Diff(index uint64, before, after *object.PolicyRules) []*Change {
@@ -113,7 +116,7 @@ func (c *Cache) Diff(index uint64, before, after *object.PolicyRules) []*Change 
 	}
 	changes := diff(index, before, after)
 	c.diffs[key] = changes
-	c.size++
+	c.size += 1 + lineSize*len(changes)
 	for _, change := range changes {
 		for _, e := range change.edits {
 			c.size += 1 + len(e.Add)
