@@ -49,7 +49,7 @@ type nodeUsage struct {
 }
 
 func newLinks() tree[link] {
-	return newTree(5, link.less) // links are large, and each write copies a path of nodes
+	return newTree(6, link.less) // links are large, and each write copies a path of nodes
 }
 
 func newIndexes() indexes {

@@ -28,7 +28,7 @@ type cursor[T any] interface {
 
 // defaultDegree suits trees that are read more often than they are written. A write copies one path of
 // nodes, each with up to twice as many items as the degree.
-const defaultDegree = 12
+const defaultDegree = 16
 
 func newTree[T any](degree int, less func(a, b T) bool) tree[T] {
 	return bTree[T]{btree.NewBTreeGOptions(less, btree.Options{NoLocks: true, Degree: degree})}
