@@ -24,6 +24,7 @@ type startOrder struct {
 	starts   []object.PlannedStart
 	started  []byte           // a bit for each start
 	progress func() time.Time // of its plan
+	lostNode func() bool      // whether one of its nodes is lost
 }
 
 func (o *startOrder) hasStarted(i int) bool { return o.started[i/8]&(1<<(i%8)) != 0 }
@@ -69,6 +70,12 @@ func newStartOrders(v *state.Snapshot, running []*object.Revision, now time.Time
 		if starts := r.Spec.Order; len(starts) > 0 {
 			o := &startOrder{revision: r, starts: starts, started: make([]byte, (len(starts)+7)/8)}
 			o.progress = sync.OnceValue(func() time.Time { return v.PlanProgress(r, now) })
+			o.lostNode = sync.OnceValue(func() bool {
+				return slices.ContainsFunc(starts, func(x object.PlannedStart) bool {
+					n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: x.Node})
+					return ok && n.Status.Condition == object.NodeLost
+				})
+			})
 			copy(o.started, r.Status.Started)
 			all.list = append(all.list, o)
 		}
@@ -144,6 +151,11 @@ func (all startOrders) isVictim(p *object.Pod) bool {
 	return slices.ContainsFunc(all.victims, func(x object.PlannedVictim) bool { return x.Pod == p.Ref() })
 }
 
+// showsPreemption reports whether a plan has shown that a pod preempts others, or that one of its victims is preempted.
+func (all startOrders) showsPreemption(p *object.Pod, victims []victim) bool {
+	return all.starts(p) && all.slots[p.Ref()].start().Preempts || slices.ContainsFunc(victims, func(x victim) bool { return all.isVictim(x.pod) })
+}
+
 // holdsForTurn reports whether a pod has to wait for earlier steps of a plan, and writes the reason into its status.
 // If nothing else happens meanwhile, the rollout is not going as forecast, and its order is given up.
 func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) bool {
@@ -158,6 +170,9 @@ func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) boo
 	switch {
 	case hasGrownSince(w.v, w.v.WorkloadOf(p), x.order.revision.Spec.Time):
 		x.order.giveUp(w, "autoscaling has added pods")
+		return false
+	case x.order.lostNode():
+		x.order.giveUp(w, "one of its nodes is lost")
 		return false
 	case !s.waitsUntil(w.now, x.order.progress().Add(plannedPatience)):
 		x.order.giveUp(w, "a step is late")

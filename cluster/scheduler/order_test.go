@@ -237,3 +237,24 @@ func TestTheExplanationOfAPodFollowsTheOrder(t *testing.T) {
 		t.Errorf("%q, %v", e.Summary, err)
 	}
 }
+
+func TestAnOrderIsGivenUpWhenOneOfItsNodesIsLost(t *testing.T) {
+	for order, want := range map[string]string{"low-0>n1 middle-0>n1": "", "low-1>n3 low-0>n1 middle-0>n1": "middle-0>n1"} {
+		lost := currentNode("n3", 1000, gib(4))
+		lost.Status.Condition = object.NodeLost
+		w := ordered(t, startsOf(order), lost, pendingPod("middle-0", 400))
+		if got := places(New().Place(w.v(), t0, 0)); got != want {
+			t.Errorf("with the order %s, placed %q, want %q", order, got, want)
+		}
+	}
+}
+
+func TestAPlannedNodeGetsWorseVictimsOnlyIfThePlanShowedAPreemption(t *testing.T) {
+	for shown, want := range map[bool]string{false: "low-0", true: "middle-0 middle-1"} {
+		starts := []object.PlannedStart{{Pod: podRef("high-0"), Node: "n1", Preempts: shown}}
+		w := ordered(t, starts, runningPod("middle-0", "n1", 500), runningPod("middle-1", "n1", 500), runningPod("low-0", "n2", 1000), pendingPod("high-0", 1000))
+		if got := victimsOf(New().Place(w.v(), t0, 0)); got != want {
+			t.Errorf("the plan showed a preemption: %t; the victims are %q, want %q", shown, got, want)
+		}
+	}
+}

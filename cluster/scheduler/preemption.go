@@ -175,9 +175,15 @@ func (s *Scheduler) preempt(w *writer, c *class, p *object.Pod, x *search, prefe
 	if x.options == nil {
 		s.findOptions(w, c, p.Home(), x)
 	}
-	o := x.best(c, preferred, func(n int32) option { return k.optionOn(w, c, n, x) })
+	current := func(n int32) option { return k.optionOn(w, c, n, x) }
+	o := x.best(c, preferred, current)
 	if len(o.victims) == 0 {
 		return -1
+	}
+	if o.node == preferred && !w.orders.showsPreemption(p, o.victims) { // a planned node alone justifies no worse victims
+		if other := x.best(c, -1, current); len(other.victims) > 0 && other.compareCost(o) < 0 {
+			o = other
+		}
 	}
 	for _, victim := range o.victims {
 		w.preempt(victim, p)
@@ -238,8 +244,12 @@ func (k *kernel) options(c *class, home string, on func(node int32) option) []op
 
 // compareOptions orders options by their cost, and then as for any pod.
 func (c *class) compareOptions(a, b option) int {
-	x, y := a.cost(), b.cost()
-	return cmp.Or(slices.Compare(x[:], y[:]), cmp.Compare(b.score+c.spreadScore(b.node), a.score+c.spreadScore(a.node)), cmp.Compare(a.node, b.node))
+	return cmp.Or(a.compareCost(b), cmp.Compare(b.score+c.spreadScore(b.node), a.score+c.spreadScore(a.node)), cmp.Compare(a.node, b.node))
+}
+
+func (o option) compareCost(other option) int {
+	x, y := o.cost(), other.cost()
+	return slices.Compare(x[:], y[:])
 }
 
 // cost returns what counts against an option, the most important first.
