@@ -46,3 +46,11 @@ func TestBehind(t *testing.T) {
 		}
 	})
 }
+
+func TestNodesReportSeveralTimesWithinAShortTimeout(t *testing.T) {
+	for timeout, want := range map[time.Duration]time.Duration{3 * time.Second: time.Second, time.Minute: 5 * time.Second} {
+		if m := startMaster(t, func(c *Config) { c.NodeTimeout = timeout }); m.config.Heartbeat != want {
+			t.Errorf("with a node timeout of %s, nodes report every %s, want %s", timeout, m.config.Heartbeat, want)
+		}
+	}
+}
