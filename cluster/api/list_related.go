@@ -31,6 +31,9 @@ func (s *Server) getRelated(ctx context.Context, in *relatedInput) (*pageAnswer,
 	if err != nil {
 		return nil, object.Errorf(object.CodeInvalid, object.Ref{}, "the parameter of: %w", err)
 	}
+	if info, _ := object.Info(of.Kind); info.Namespaced && of.Namespace == "" {
+		return nil, object.Errorf(object.CodeInvalid, of, "the parameter of needs a namespace: write %s/NAMESPACE/NAME", of.Kind)
+	}
 	r := s.reader(ctx)
 	if of.Kind == object.KindToken && r.Who.Role != object.RoleAdmin {
 		return nil, &object.Error{Code: object.CodeForbidden, Message: "role " + string(r.Who.Role) + " may not read tokens through this route"}

@@ -110,6 +110,8 @@ func TestRelatedEqualsSeparateReads(t *testing.T) {
 	}
 	_, err := w.as("n1", "node").Related(t.Context(), node.Ref(), kinds...)
 	wantCode(t, err, object.CodeForbidden)
+	_, err = w.admin().Related(t.Context(), object.Ref{Kind: set.Kind, Name: set.Name}, kinds...)
+	wantCode(t, err, object.CodeInvalid)
 	for _, bad := range [][]object.Kind{{object.KindSecret}, {object.KindPod, object.KindPod}} {
 		_, err = w.admin().Related(t.Context(), set.Ref(), bad...)
 		wantCode(t, err, object.CodeInvalid)

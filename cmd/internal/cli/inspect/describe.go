@@ -99,7 +99,7 @@ func readRelated(ctx context.Context, cl *client.Client, ref object.Ref) ([]obje
 	for k := ref.Kind.Owns(); k != ""; k = k.Owns() {
 		kinds = append(kinds, k)
 	}
-	below := client.ListOptions{Namespace: ref.Namespace, Of: ref, Rows: true}
+	below := client.ListOptions{Namespace: ref.Namespace, Of: ref}
 	if ref.Kind == object.KindNode {
 		kinds, below.Node = append(kinds, object.KindPod), ref.Name
 	}
@@ -121,7 +121,7 @@ func readRelated(ctx context.Context, cl *client.Client, ref object.Ref) ([]obje
 	}
 	all := []object.Any{{Object: o}}
 	for _, k := range kinds {
-		if k == object.KindTemplate && len(page.Items) == 0 { // there are no pods
+		if k == object.KindTemplate { // These pods come with theirs, and a grant for their workload does not cover templates.
 			continue
 		}
 		if k == object.KindEvent {

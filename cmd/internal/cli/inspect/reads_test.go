@@ -57,7 +57,8 @@ func TestReadsShareOneRoundTrip(t *testing.T) {
 	}
 }
 
-// Older masters have no route for related objects, and may ignore the parameter of.
+// Older masters have no route for related objects, and may ignore the parameter of. This one also has no
+// templates, which a grant for deployments does not cover.
 func TestDescribeWithOlderMasters(t *testing.T) {
 	meta := func(k object.Kind, name string, owner object.Ref) object.Meta {
 		return object.Meta{Kind: k, Namespace: "default", Name: name, Owner: owner}
@@ -67,9 +68,9 @@ func TestDescribeWithOlderMasters(t *testing.T) {
 	for _, name := range []string{"db", "web"} {
 		web = &object.Deployment{Meta: meta(object.KindDeployment, name, object.Ref{})}
 		set := &object.ReplicaSet{Meta: meta(object.KindReplicaSet, name, web.Ref())}
-		pod := &object.Pod{Meta: meta(object.KindPod, name, set.Ref()), Spec: object.PodSpec{Template: name}}
+		pod := &object.Pod{Meta: meta(object.KindPod, name, set.Ref()), Spec: object.PodSpec{Pod: new(object.PodTemplate)}}
 		for plural, o := range map[string]object.Object{
-			"replica_sets": set, "pods": pod, "templates": &object.Template{Meta: meta(object.KindTemplate, name, object.Ref{})},
+			"replica_sets": set, "pods": pod,
 			"events": &object.Event{Meta: meta(object.KindEvent, name, object.Ref{}), Spec: object.EventSpec{About: pod.Ref()}},
 		} {
 			lists[plural] = append(lists[plural], object.Any{Object: o})
@@ -78,7 +79,7 @@ func TestDescribeWithOlderMasters(t *testing.T) {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if name := path.Base(r.URL.Path); name == "web" {
 			_ = json.NewEncoder(w).Encode(web)
-		} else if items, ok := lists[name]; ok {
+		} else if items, ok := lists[name]; ok && r.URL.Query().Get("expand") != "false" {
 			_ = json.NewEncoder(w).Encode(object.Page{Items: items})
 		} else {
 			http.Error(w, `{"error":{"code":"not_found","message":"there is no such route"}}`, http.StatusNotFound)
