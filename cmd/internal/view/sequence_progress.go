@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
@@ -43,6 +44,17 @@ func (p *SequenceProgress) Update(rev *object.Revision) {
 	case p.rolled[stack]:
 		text += ", deleting"
 	}
+	p.show(stack, text)
+}
+
+// Failed shows the object that has failed a revision, if there is one, because the revert may take long.
+func (p *SequenceProgress) Failed(rev *object.Revision) {
+	if st := &rev.Status; !st.Object.IsZero() && st.Object.Kind != object.KindRevision {
+		p.show(rev.Spec.Stack, display.OneLine(fmt.Sprintf("%s failed: %s", st.Object, cmp.Or(st.Message, st.Reason))))
+	}
+}
+
+func (p *SequenceProgress) show(stack, text string) {
 	if p.shown[stack] != text {
 		p.shown[stack] = text
 		p.Line("  ", display.Pad(stack, p.width), "  ", text)

@@ -49,6 +49,7 @@ func (t tracker) showSideBySide(all []object.Applied, ended map[object.Ref]*obje
 				paused = rev
 			case object.RevisionReverting, object.RevisionReverted, object.RevisionFailed:
 				reverts = true
+				progress.Failed(rev)
 			default:
 				progress.Update(rev)
 			}
