@@ -24,7 +24,7 @@ type startOrder struct {
 	starts   []object.PlannedStart
 	started  []byte           // a bit for each start
 	progress func() time.Time // of its plan
-	lostNode func() bool      // whether one of its nodes is lost
+	lostNode func() bool      // whether a node was lost since its apply
 }
 
 func (o *startOrder) hasStarted(i int) bool { return o.started[i/8]&(1<<(i%8)) != 0 }
@@ -70,12 +70,7 @@ func newStartOrders(v *state.Snapshot, running []*object.Revision, now time.Time
 		if starts := r.Spec.Order; len(starts) > 0 {
 			o := &startOrder{revision: r, starts: starts, started: make([]byte, (len(starts)+7)/8)}
 			o.progress = sync.OnceValue(func() time.Time { return v.PlanProgress(r, now) })
-			o.lostNode = sync.OnceValue(func() bool {
-				return slices.ContainsFunc(starts, func(x object.PlannedStart) bool {
-					n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: x.Node})
-					return ok && n.Status.Condition == object.NodeLost
-				})
-			})
+			o.lostNode = sync.OnceValue(func() bool { return hasLostNodeSince(v, r.Spec.Time) })
 			copy(o.started, r.Status.Started)
 			all.list = append(all.list, o)
 		}
@@ -172,7 +167,7 @@ func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) boo
 		x.order.giveUp(w, "autoscaling has added pods")
 		return false
 	case x.order.lostNode():
-		x.order.giveUp(w, "one of its nodes is lost")
+		x.order.giveUp(w, "a node is lost")
 		return false
 	case !s.waitsUntil(w.now, x.order.progress().Add(plannedPatience)):
 		x.order.giveUp(w, "a step is late")
@@ -185,6 +180,16 @@ func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) boo
 		w.unfit = append(w.unfit, unfit{c, []*object.Pod{p}, k.unfitReason(c)})
 	}
 	return true
+}
+
+// hasLostNodeSince reports whether a node was lost after a time. The replacements of its pods are in no order.
+func hasLostNodeSince(v *state.Snapshot, t time.Time) bool {
+	for n := range state.All[*object.Node](v, object.KindNode) {
+		if n.Status.Condition == object.NodeLost && n.Status.Since.After(t) {
+			return true
+		}
+	}
+	return false
 }
 
 // hasGrownSince reports whether the last decision of autoscaling has added pods to a workload after a time.

@@ -238,13 +238,13 @@ func TestTheExplanationOfAPodFollowsTheOrder(t *testing.T) {
 	}
 }
 
-func TestAnOrderIsGivenUpWhenOneOfItsNodesIsLost(t *testing.T) {
-	for order, want := range map[string]string{"low-0>n1 middle-0>n1": "", "low-1>n3 low-0>n1 middle-0>n1": "middle-0>n1"} {
+func TestAnOrderIsGivenUpWhenANodeIsLost(t *testing.T) {
+	for since, want := range map[time.Time]string{t0.Add(-time.Second): "", t0.Add(time.Second): "middle-0>n1"} {
 		lost := currentNode("n3", 1000, gib(4))
-		lost.Status.Condition = object.NodeLost
-		w := ordered(t, startsOf(order), lost, pendingPod("middle-0", 400))
-		if got := places(New().Place(w.v(), t0, 0)); got != want {
-			t.Errorf("with the order %s, placed %q, want %q", order, got, want)
+		lost.Status.Condition, lost.Status.Since = object.NodeLost, since
+		w := ordered(t, startsOf("low-0>n1 middle-0>n1"), lost, pendingPod("middle-0", 400))
+		if got := places(New().Place(w.v(), t0.Add(2*time.Second), 0)); got != want {
+			t.Errorf("after a loss at %s, placed %q, want %q", since, got, want)
 		}
 	}
 }
