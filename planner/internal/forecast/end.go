@@ -29,6 +29,20 @@ func (r *simulation) underWay() bool {
 	return (len(r.revisions) == 0 || r.outcome == OutcomeHealthy && r.hasEnded()) && r.isRolling()
 }
 
+// awaitsPersonOrNode reports whether a workload's revision waits for a person or a node. If the workload is held back for
+// other steps of the plan, the revisions that roll beside its own count, too.
+func awaitsPersonOrNode(v *state.Snapshot, w object.Workload, own *object.Revision) bool {
+	if !v.IsHeldBack(w) {
+		return controller.WaitsForPersonOrNode(v, own)
+	}
+	for rev := range state.All[*object.Revision](v, object.KindRevision) {
+		if rev.Created == own.Created && controller.WaitsForPersonOrNode(v, rev) {
+			return true
+		}
+	}
+	return false
+}
+
 // isRolling reports whether a workload in the scope has a rollout in progress, or a pod that is starting
 // and may take the place of another, or one that is stopping and may be replaced.
 func (r *simulation) isRolling() bool {
@@ -46,9 +60,9 @@ func (r *simulation) isRolling() bool {
 		if set, ok := o.(*object.StatefulSet); ok && set.WaitsForNodes() {
 			continue
 		}
-		if _, x, ok := query.Rollout(o); ok && x.Status.Phase == object.RolloutProgressing {
+		if w, x, ok := query.Rollout(o); ok && x.Status.Phase == object.RolloutProgressing {
 			// An operation promotes nothing outside its scope, for which this rollout may wait.
-			if rev, ok := v.NewestRevision(o.Head().Stack); !ok || len(r.revisions) > 0 || rev.Status.Phase.Final() || !controller.WaitsForPersonOrNode(v, rev) {
+			if rev, ok := v.NewestRevision(o.Head().Stack); !ok || len(r.revisions) > 0 || rev.Status.Phase.Final() || !awaitsPersonOrNode(v, w, rev) {
 				return true
 			}
 		}
