@@ -45,7 +45,13 @@ func (w *Work) ProgressDeadline(of object.Workload, since time.Time, limit time.
 	if p, ok := of.(*object.Pod); ok {
 		pods = append(pods, p)
 	}
+	held := slices.ContainsFunc(pods, func(p *object.Pod) bool {
+		return p.Spec.Node == "" && !p.Spec.Stop && p.CreatedAt.Before(end) && (p.Status.Wait == object.WaitTurn || p.Spec.Nominated != "")
+	})
 	for _, p := range pods { // pods that are created again and again must not extend it
+		if held && p.Spec.Node != "" && !p.CreatedAt.Before(end) { // a replacement during a long wait has yet to use its time
+			since = Latest(since, p.CreatedAt)
+		}
 		if p.Spec.Node != "" && !p.Spec.Stop && p.CreatedAt.Before(end) {
 			since = Latest(since, Latest(p.Spec.Waited, p.Status.Downloaded))
 			if p.Status.Download != nil && p.Status.Reason == "" { // its node aborts a download that stalls
