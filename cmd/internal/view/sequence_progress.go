@@ -49,7 +49,7 @@ func (p *SequenceProgress) Update(rev *object.Revision) {
 
 // Failed shows the object that has failed a revision, if there is one, because the revert may take long.
 func (p *SequenceProgress) Failed(rev *object.Revision) {
-	if st := &rev.Status; !st.Object.IsZero() && st.Object.Kind != object.KindRevision {
+	if st := &rev.Status; !st.Object.IsZero() {
 		p.show(rev.Spec.Stack, display.OneLine(fmt.Sprintf("%s failed: %s", st.Object, cmp.Or(st.Message, st.Reason))))
 	}
 }
