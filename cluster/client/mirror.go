@@ -69,18 +69,28 @@ func (m *Mirror) completeList() (changes []object.WatchEvent) {
 }
 
 // WatchUntil keeps a mirror up to date until done returns true or an error, or ctx ends. It calls done
-// whenever a list is complete, and with each later change.
+// whenever a list is complete, and with the changes of each later entry of the log, so that done never
+// sees only some of the objects that were written together.
 func (c *Client) WatchUntil(ctx context.Context, o WatchOptions, m *Mirror, done func(changes []object.WatchEvent) (bool, error)) error {
 	stop := errors.New("done")
-	err := c.Watch(ctx, o, func(e object.WatchEvent) error {
-		changes := m.Apply(e)
-		if len(changes) == 0 && e.Op != object.WatchSynced {
-			return nil
-		}
-		if ok, err := done(changes); err != nil || !ok {
+	var changes []object.WatchEvent
+	report := func() error {
+		ok, err := done(changes)
+		if changes = nil; err != nil || !ok {
 			return err
 		}
 		return stop
+	}
+	err := c.Watch(ctx, o, func(e object.WatchEvent) error {
+		if len(changes) > 0 && m.Synced() && completeIndex(e) >= changes[0].Index {
+			if err := report(); err != nil {
+				return err
+			}
+		}
+		if changes = append(changes, m.Apply(e)...); e.Op == object.WatchSynced {
+			return report()
+		}
+		return nil
 	})
 	if errors.Is(err, stop) {
 		return nil
