@@ -7,6 +7,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view/display"
+	"github.com/berthdev/berth/cmd/internal/view/internal/progress"
 )
 
 // SequenceProgress prints a line whenever one of several stacks that roll side by side takes a step.
@@ -47,8 +48,9 @@ func (p *SequenceProgress) Update(rev *object.Revision) {
 	p.show(stack, text)
 }
 
-// Failed shows the object that has failed a revision, if there is one, because the revert may take long.
-func (p *SequenceProgress) Failed(rev *object.Revision) {
+// Failed shows the object that has failed one or more revisions, if there is one, because the revert may take long.
+func (p *SequenceProgress) Failed(revisions []*object.Revision) {
+	rev := progress.Cause(revisions)
 	if st := &rev.Status; !st.Object.IsZero() {
 		p.show(rev.Spec.Stack, display.OneLine(fmt.Sprintf("%s failed: %s", st.Object, cmp.Or(st.Message, st.Reason))))
 	}

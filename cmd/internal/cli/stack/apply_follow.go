@@ -60,7 +60,7 @@ func (t tracker) follow(at object.Applied, kinds []object.Kind) (rev, waitsFor *
 	return rev, waitsFor, err
 }
 
-// followUntil is follow with another end. It calls end after every event, once it has the revision.
+// followUntil is follow with another end. It calls end between the entries of the log, once it has the revision.
 func (t tracker) followUntil(at object.Applied, kinds []object.Kind, end func(*follower) bool) (*object.Revision, error) {
 	s, cl := t.s, t.client
 	f := follower{out: t.out, ref: at.Revision, held: map[object.Ref]bool{}}
@@ -115,7 +115,7 @@ func (t tracker) followUntil(at object.Applied, kinds []object.Kind, end func(*f
 		if f.deleted {
 			return nil, object.Errorf(object.CodeNotFound, at.Revision, "was deleted before its rollout had ended")
 		}
-		over := f.stack.Synced() && f.rev != nil && end(&f)
+		over := f.stack.Synced() && !f.partial && f.rev != nil && end(&f)
 		now := time.Now()
 		since := now.Sub(drawn)
 		if !f.stack.Synced() || f.rev == nil || !over && since < max(time.Second, pause) && !(fresh && since >= pause) {
@@ -159,6 +159,7 @@ type follower struct {
 	blockers blockers
 	stack    client.Mirror
 	uptime   *object.Uptime
+	partial  bool                // more events of the last entry may follow
 	deleted  bool                // the revision no longer exists
 	held     map[object.Ref]bool // workloads that wait for a person
 }
@@ -168,6 +169,7 @@ func (f *follower) update(e object.WatchEvent) {
 		f.uptime = up
 		return
 	}
+	f.partial = !e.Ref.IsZero()
 	for _, c := range f.stack.Apply(e) {
 		if c.Ref == f.ref {
 			f.rev, _ = c.Object.Object.(*object.Revision)

@@ -34,7 +34,7 @@ func (t tracker) showSideBySide(all []object.Applied, ended map[object.Ref]*obje
 	mirror := client.Mirror{Keep: func(o object.Object) bool { return wanted[o.Ref()] }}
 	progress := view.NewSequenceProgress(t.out, all, t.s.Style(t.out))
 	watch := client.WatchOptions{Kinds: []object.Kind{object.KindRevision}, Rows: true}
-	var failed *object.Revision
+	var failed []*object.Revision
 	err = t.client.WatchUntil(t.ctx, watch, &mirror, func(events []object.WatchEvent) (bool, error) {
 		for _, e := range events {
 			rev, ok := e.Object.Object.(*object.Revision)
@@ -48,9 +48,7 @@ func (t tracker) showSideBySide(all []object.Applied, ended map[object.Ref]*obje
 			case object.RevisionPaused:
 				paused = rev
 			case object.RevisionReverting, object.RevisionReverted, object.RevisionFailed:
-				if failed == nil || rev.Status.Object.Kind != object.KindRevision { // the others name the revision that has failed
-					failed = rev
-				}
+				failed = append(failed, rev)
 			default:
 				progress.Update(rev)
 			}
