@@ -2,7 +2,6 @@ package state
 
 import (
 	"iter"
-	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -18,20 +17,6 @@ type indexes struct {
 	byMark  tree[link]          // labels, templates, selectors and what is read -> pods, services and readers; see marks.go
 	pods    tree[ownerEntry]    // owner -> its pods with their counts; see PodSet
 	events  tree[*object.Event] // see EventsByAge
-}
-
-type link struct{ from, to object.Ref }
-
-// less groups the links of one object, in the order of references. The order of the groups does not
-// matter: it compares names first, since these differ soonest.
-func (a link) less(b link) bool {
-	if c := strings.Compare(a.from.Name, b.from.Name); c != 0 {
-		return c < 0
-	}
-	if a.from != b.from {
-		return a.from.Compare(b.from) < 0
-	}
-	return a.to.Compare(b.to) < 0
 }
 
 // Usage is the sum of the requests of the pods bound to a node. Pods that have ended request
@@ -115,9 +100,9 @@ func (s *Store) updatePodIndexes(r object.Ref, old, now *object.Pod) {
 	if was, is := isPending(old), isPending(now); was != is {
 		s.dirty.pending = true
 		if is {
-			idx.pending.Set(link{to: r})
+			idx.pending.Set(newLink(object.Ref{}, r))
 		} else {
-			idx.pending.Delete(link{to: r})
+			idx.pending.Delete(newLink(object.Ref{}, r))
 		}
 	}
 	if from, to := usageOfPod(old), usageOfPod(now); from != to || regrouped(old, now) {
@@ -132,10 +117,10 @@ func moveLink(t tree[link], changed *bool, r, from, to object.Ref) {
 	}
 	*changed = true
 	if !from.IsZero() {
-		t.Delete(link{from, r})
+		t.Delete(newLink(from, r))
 	}
 	if !to.IsZero() {
-		t.Set(link{to, r})
+		t.Set(newLink(to, r))
 	}
 }
 
@@ -223,7 +208,8 @@ func (v *Snapshot) Expand(p *object.Pod) *object.Pod {
 
 func (v *Snapshot) links(t tree[link], from object.Ref) iter.Seq[object.Ref] {
 	return func(yield func(object.Ref) bool) {
-		ascendLinks(t, link{from: from}, func(l link) bool { return l.from == from && yield(l.to) })
+		first := firstLink(from)
+		ascendLinks(t, first, func(l link) bool { return l.from == first.from && yield(l.to.ref()) })
 	}
 }
 
@@ -278,7 +264,7 @@ func (v *Snapshot) Pending() iter.Seq[*object.Pod] {
 func (v *Snapshot) Ending() iter.Seq[*object.Pod] {
 	return func(yield func(*object.Pod) bool) {
 		v.idx.ending.Scan(func(l link) bool {
-			p, ok := Find[*object.Pod](v, l.to)
+			p, ok := Find[*object.Pod](v, l.to.ref())
 			return !ok || yield(p)
 		})
 	}

@@ -68,11 +68,11 @@ func (v *Snapshot) ReclassedVolumesOf(set object.Ref) iter.Seq[*object.Persisten
 func (v *Snapshot) VolumesOfOtherSize(set object.Ref, as string, size object.Bytes) (out []*object.PersistentVolume) {
 	all, same := ownMark(set, "size", as+"\x00").Name, sizeMark(set, as, size).Name
 	collect := func(from string, while func(mark string) bool) {
-		ascendLinks(v.idx.byMark, link{from: object.Ref{Name: from}}, func(l link) bool {
-			if !strings.HasPrefix(l.from.Name, all) || !while(l.from.Name) {
+		ascendLinks(v.idx.byMark, firstLink(object.Ref{Name: from}), func(l link) bool {
+			if !strings.HasPrefix(l.from.name, all) || !while(l.from.name) {
 				return false
 			}
-			if x, ok := Find[*object.PersistentVolume](v, l.to); ok {
+			if x, ok := Find[*object.PersistentVolume](v, l.to.ref()); ok {
 				out = append(out, x)
 			}
 			return true

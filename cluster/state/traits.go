@@ -103,10 +103,10 @@ func (x *planIndexes) replaceTraits(r object.Ref, was, is []object.Ref) {
 		return
 	}
 	for _, t := range was {
-		x.byTrait.put(link{t, r}, false)
+		x.byTrait.put(newLink(t, r), false)
 	}
 	for _, t := range is {
-		x.byTrait.put(link{t, r}, true)
+		x.byTrait.put(newLink(t, r), true)
 	}
 }
 
@@ -134,8 +134,8 @@ func ownTemplate(p *object.Pod) *object.PodTemplate {
 func (x *planIndexes) updateVacancy(v *Snapshot, r object.Ref) {
 	volume, ok := Find[*object.PersistentVolume](v, r)
 	is := ok && volume.Spec.Writer.Pod != "" && v.CurrentWriter(volume) == nil
-	if _, was := x.byTrait.Get(link{vacantTrait, r}); was != is {
-		x.byTrait.put(link{vacantTrait, r}, is)
+	if _, was := x.byTrait.Get(newLink(vacantTrait, r)); was != is {
+		x.byTrait.put(newLink(vacantTrait, r), is)
 	}
 }
 
