@@ -45,7 +45,7 @@ func (p *plans) plannedNode(pod *object.Pod) string {
 
 // isReverted reports whether a revert restores the workload of a pod.
 func isReverted(v *state.Snapshot, p *object.Pod) bool {
-	return v.Reverting(p.Stack, v.WorkloadOf(p)) != nil
+	return v.HasUnfinishedRevert() && v.Reverting(p.Stack, v.WorkloadOf(p)) != nil
 }
 
 // nodeInRelease returns the node that the release which is being reverted has planned for a pod of the same name, or "".

@@ -8,6 +8,7 @@ import (
 )
 
 var (
+	revertMark    = object.Ref{Kind: object.KindRevision, Name: "revert"}
 	returningMark = object.Ref{Kind: object.KindRevision, Name: "returning"}
 	awaitingMark  = object.Ref{Kind: object.KindRevision, Name: "awaiting"}
 )
@@ -25,8 +26,10 @@ func marksOfRevision(o object.Object) (marks []object.Ref) {
 	returns := func(c object.RevisionChange) bool {
 		return c.Leaves != "" || !c.After.IsZero() && c.After.Head().Stack != rev.Spec.Stack
 	}
-	if rev.Spec.Cause == object.CauseRevert && slices.ContainsFunc(rev.Spec.Changes, returns) {
-		marks = append(marks, returningMark)
+	if rev.Spec.Cause == object.CauseRevert {
+		if marks = append(marks, revertMark); slices.ContainsFunc(rev.Spec.Changes, returns) {
+			marks = append(marks, returningMark)
+		}
 	}
 	if len(rev.Status.Awaits) > 0 {
 		marks = append(marks, awaitingMark)
@@ -50,9 +53,20 @@ func (v *Snapshot) Awaiting(workload object.Ref) iter.Seq[object.Ref] {
 // AwaitingAny yields the unfinished revisions that wait for any workload which they have restarted, ordered by name.
 func (v *Snapshot) AwaitingAny() iter.Seq[object.Ref] { return v.links(v.idx.byMark, awaitingMark) }
 
+// HasUnfinishedRevert reports whether any stack is being reverted. It is cheap enough to ask for each pod.
+func (v *Snapshot) HasUnfinishedRevert() bool {
+	for range v.links(v.idx.byMark, revertMark) {
+		return true
+	}
+	return false
+}
+
 // Reverting returns the change by which an unfinished revert restores a workload of a stack, or nil. The change is
 // empty if the revert only restarts the workload.
 func (v *Snapshot) Reverting(stack string, workload object.Ref) *object.RevisionChange {
+	if !v.HasUnfinishedRevert() {
+		return nil
+	}
 	reverts := slices.AppendSeq(slices.Collect(v.ReturningReverts()), v.Awaiting(workload))
 	if rev, ok := v.NewestRevision(stack); ok {
 		reverts = append(reverts, rev.Ref())
