@@ -83,9 +83,11 @@ func ImagesOf(o Object) (out []string) {
 		templates = templatesOf(o)
 	}
 	for _, t := range templates {
-		for _, c := range slices.Concat(t.Init, t.Containers) {
-			if image := t.Pinned(c.Image); !slices.Contains(out, image) {
-				out = append(out, image)
+		for _, list := range [][]Container{t.Init, t.Containers} {
+			for i := range list {
+				if image := t.Pinned(list[i].Image); !slices.Contains(out, image) {
+					out = append(out, image)
+				}
 			}
 		}
 	}

@@ -142,16 +142,17 @@ func (f *fleet) findImages(v *state.Snapshot, node string, but *object.Pod) {
 	}
 	images := map[string]time.Time{}
 	f.images[node] = images
-	type key struct{ namespace, template string }
-	known := map[key]bool{}
+	known := make(map[object.Ref]bool, v.UsageOf(node).Pods)
 	for p := range v.PodsOn(node) {
-		k := key{p.Namespace, p.Spec.Template}
+		k := object.Ref{Kind: object.KindTemplate, Namespace: p.Namespace, Name: p.Spec.Template}
 		if p.Name == but.Name && p.Namespace == but.Namespace || p.Status.Started.IsZero() || known[k] {
 			continue
 		}
 		known[k] = true
-		for _, image := range object.ImagesOf(v.WithTemplate(p)) {
-			images[image] = f.from
+		if t, ok := v.Get(k); ok {
+			for _, image := range object.ImagesOf(t) {
+				images[image] = f.from
+			}
 		}
 	}
 }

@@ -23,7 +23,7 @@ func (b *recorder) addStaying(before, after *state.Snapshot, nodes []object.Node
 			is, ok := state.Find[*object.Pod](after, was.Ref())
 			switch {
 			case !ok || is.Created != was.Created || !query.Live(was) || !query.Live(is):
-			case !b.counts(before, was) && !b.counts(after, is):
+			case !b.counts(before, was) && (is == was || !b.counts(after, is)):
 				n.Others++
 			default:
 				if n.Unnamed++; named < mostStaying {
