@@ -78,6 +78,10 @@ func stoppedForBackup(v *state.Snapshot, c object.Changeset) (pods []*object.Pod
 				pods = append(pods, p)
 			}
 		case *object.PersistentVolume:
+			if stored, ok := v.Get(x.Ref()); ok && change.Part != object.PartStatus { // the state ignores the status of this write
+				x = x.Clone().(*object.PersistentVolume)
+				object.CopyStatus(x, stored)
+			}
 			for p := range v.PodsMounting(x.Ref()) {
 				if x.HasTask() && x.Spec.Task.Pause && p.Writes(x.Name) {
 					pods = append(pods, p)
