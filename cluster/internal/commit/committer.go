@@ -121,6 +121,7 @@ func (m *Committer) Submit(ctx context.Context, by caller.Request, sub Submissio
 		}
 		recordSelfService(w)
 		recordScopes(w)
+		m.recordStartOrder(w)
 		m.Built(c)
 		w.r = m.Grants.Reader(by, v, m.Now()) // a view notes the grants that it uses, and only those for the changes are expected
 		w.effect = admission.NewWrite(v, c)
