@@ -124,6 +124,11 @@ func (w *Work) plannedNodes(of object.Ref) map[string]bool {
 	for s := range w.State.List(object.KindStack) {
 		if rev, ok := w.State.NewestRevision(s.Head().Name); ok && rev.Status.Phase == object.RevisionRunning {
 			add(rev.Spec.Placements)
+			for _, x := range rev.Spec.Order { // the scheduler prefers these nodes, which may be others
+				if x.Pod == of || of.Kind != object.KindPod && x.Pod.Namespace == of.Namespace && state.PlannedSet(x.Pod).Name == of.Name {
+					nodes[x.Node] = true
+				}
+			}
 		}
 	}
 	return nodes
