@@ -79,18 +79,19 @@ func surveySets(v *state.Snapshot, pods []*object.Pod) (out []setSurvey) {
 		if !ok || !isReady(p) || slices.ContainsFunc(out, func(s setSurvey) bool { return s.set == set }) {
 			continue
 		}
-		s := setSurvey{set: set}
+		s, members := setSurvey{set: set}, v.PodSet(set.Ref())
 		for i := range set.Replicas() {
-			name := object.MemberName(set.Name, i)
-			switch member, ok := state.Find[*object.Pod](v, object.Ref{Kind: object.KindPod, Namespace: set.Namespace, Name: name}); {
-			case ok && slices.Contains(pods, member):
+			switch member := members.Member(i); { // it keeps its name while the set is being renamed
+			case member == nil:
+				s.missing = append(s.missing, object.MemberName(set.Name, i))
+			case slices.Contains(pods, member):
 				if isReady(member) {
 					s.stopping++
 				}
-			case ok && isReady(member) && !isAboutToStop(v, member):
+			case isReady(member) && !isAboutToStop(v, member):
 				s.staying++
 			default:
-				s.missing = append(s.missing, name)
+				s.missing = append(s.missing, member.Name)
 			}
 		}
 		out = append(out, s)
