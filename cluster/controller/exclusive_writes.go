@@ -39,7 +39,9 @@ func (r *deploymentReconciler) exclusiveNodes() int {
 // once as the configuration allows, but at least one. Scaling up beyond the nodes that they have
 // had to themselves needs all of them.
 func (r *deploymentReconciler) limitToStopFirst(in *rollout.Input) {
-	if s := &r.d.Spec; s.Update.Strategy != "recreate" && r.status.Alone == 0 && len(s.Pod.WritesDirectories()) == 0 {
+	s := &r.d.Spec
+	hasVolumeAlone := r.status.Alone > 0 && r.State.WritesExclusively(r.d.Namespace, &s.Pod) // the count may be that of a reverted version
+	if s.Update.Strategy != "recreate" && !hasVolumeAlone && len(s.Pod.WritesDirectories()) == 0 {
 		return // The usual case does not need the copy, which is allocated.
 	}
 	d := *r.d
