@@ -86,6 +86,9 @@ func Restore(v *state.Snapshot, r plan.Restore, version string) (object.Plan, ob
 	undoMoves(v, r.Stacks)
 	stacks := (&plan.Request{Restore: &r}).Desires()
 	all, givers, found := diffTogether(v, stacks, false)
+	if len(all) < len(stacks) { // two of them claim the same object
+		return object.Plan{}, found
+	}
 	order := dependenciesOf(v, stacks)
 	interleave(all, order)
 	var parts []object.Plan

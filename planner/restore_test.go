@@ -2,6 +2,7 @@ package planner
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -181,5 +182,17 @@ func TestFormerOfWhatWasUnderWay(t *testing.T) {
 	}
 	if f := FormerOf(state.New().Snapshot(), "shop"); f.Desired.Target != 0 || len(f.Desired.Objects) != 0 {
 		t.Errorf("%+v", f)
+	}
+}
+
+// A restore includes the present state of the stacks that use its resource types, which may have taken over an object.
+func TestRestoreRefusesAnObjectOfTwoStacks(t *testing.T) {
+	then, now := newCluster(t, 1), newCluster(t, 1)
+	then.apply(then.plan(inStack("types", configMap("conf", "a"))), time.Second)
+	now.apply(now.plan(inStack("shop", configMap("conf", "a"))), time.Second)
+	v := now.store.Snapshot()
+	_, found := Restore(v, plan.Restore{Stacks: []plan.Former{FormerOf(then.store.Snapshot(), "types"), FormerOf(v, "shop")}}, "test")
+	if !found.HasErrors() || !strings.Contains(found[0].Detail, "types") || !strings.Contains(found[0].Detail, "shop") {
+		t.Errorf("got %v, want an error that names both stacks", found)
 	}
 }
