@@ -64,6 +64,7 @@ import (
 //	shows TEXT               the outcome, warnings, broken references, or unplaced, preempted or blocked pods of the last plan contain the text
 //	omits TEXT               they do not contain it
 //	held STACK               the newest revision of the stack reports no deviation from its plan
+//	deviated STACK TEXT      it reports one with the text
 //	missed STACK             it reports fewer ready pods than planned
 //	starts NUMBER            the last plan starts that many pods
 //	is TEXT                  the description of the cluster contains the text
@@ -286,6 +287,10 @@ func (s *script) do(command string, args []string) error {
 		if rev, ok := s.state().NewestRevision(text); !ok || len(rev.Status.Deviations) > 0 {
 			return fmt.Errorf("the revision is %+v", rev)
 		}
+	case "deviated":
+		stack, why, _ := strings.Cut(text, " ")
+		rev, _ := s.state().NewestRevision(stack)
+		return contains(fmt.Sprint(rev.Status.Deviations), why)
 	case "missed":
 		if rev, ok := s.state().NewestRevision(text); !ok || len(rev.Broken()) == 0 {
 			return errors.New("the lowest readiness is as planned")

@@ -67,10 +67,21 @@ func (a *reconciler) deviations() (kept int, out []object.Deviation) {
 			kept++
 		case p.Spec.Node == "", p.Created < a.rev.Created && (p.Spec.Stop || a.State.Leaving(p)): // the revision does not wait for it, or for its successor
 		default:
-			out = append(out, object.Deviation{Pod: name, Planned: planned, Actual: p.Spec.Node, Why: cmp.Or(p.Spec.Elsewhere, "it was placed while the plan was not being followed")})
+			out = append(out, object.Deviation{Pod: name, Planned: planned, Actual: p.Spec.Node, Why: cmp.Or(p.Spec.Elsewhere, a.whyMoved(r, planned))})
 		}
 	}
 	return kept, out
+}
+
+// whyMoved explains a deviation for which the scheduler has recorded no reason. A start order that disagrees with the
+// plan is from the forecast with which the masters accepted it.
+func (a *reconciler) whyMoved(pod object.Ref, planned string) string {
+	for _, x := range sequenceOf(a.State, a.rev)[0].Spec.Order {
+		if x.Pod == pod && x.Node != "" && x.Node != planned {
+			return planned + " could no longer take it when the plan was applied"
+		}
+	}
+	return "it was placed while the plan was not being followed"
 }
 
 // mayBeAbsent reports whether the absence of a planned pod is no deviation. Its workload is either still rolling out or
