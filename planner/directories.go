@@ -24,6 +24,10 @@ func (c *check) checkDirectories(v *state.Snapshot, p *object.Plan) {
 		}
 		d := *after
 		d.Status = now.Status
+		d.Spec.Pod.Volumes = slices.DeleteFunc(slices.Clone(d.Spec.Pod.Volumes), func(m object.Volume) bool { // the status is that of the present version
+			x, ok := c.after.Get(object.Ref{Kind: object.KindVolume, Namespace: d.Namespace, Name: m.Volume}).(*object.PersistentVolume)
+			return ok && x.Spec.Shared
+		})
 		dir := object.AloneIn(&d)
 		if dir == "" {
 			continue
