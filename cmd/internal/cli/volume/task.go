@@ -72,6 +72,14 @@ func podNames(pods []*object.Pod) string {
 	return strings.Join(out, ", ")
 }
 
+// podsWithVerb returns the names of some pods, followed by the matching form of a verb.
+func podsWithVerb(pods []*object.Pod, one, many string) string {
+	if len(pods) == 1 {
+		return pods[0].Name + " " + one
+	}
+	return podNames(pods) + " " + many
+}
+
 // age says how old data is.
 func age(of time.Time) string {
 	return "is from " + of.UTC().Format("2006-01-02 15:04 MST") + ", " + object.Duration(time.Since(of).Round(time.Second)).String() + " ago"
@@ -116,7 +124,7 @@ func (t *volumeTask) approve(x *object.PersistentVolume, do, snapshot string, ap
 		cost = append(cost, fmt.Sprintf("It waits for the end of %s, since a stopped pod would not be started again.", podNames(await)))
 	}
 	if len(stop) > 0 {
-		cost = append(cost, fmt.Sprintf("%s stops for about %s, while %s are copied.", podNames(stop), object.Duration(estimateCopy(&x.Status.Data)), x.Status.Data.Used.Human()))
+		cost = append(cost, fmt.Sprintf("%s for about %s, while %s are copied.", podsWithVerb(stop, "stops", "stop"), object.Duration(estimateCopy(&x.Status.Data)), x.Status.Data.Used.Human()))
 	}
 	if do == object.VolumeRestore {
 		cost = append(cost, "Its current data becomes a snapshot.")
@@ -180,7 +188,7 @@ func (t *volumeTask) perform(x *object.PersistentVolume, do, snapshot string) er
 		fmt.Fprintf(t.out, "%s is not ready: it is %s. See: berth why -n %s %s\n", p.Name, view.PodStatus(p), p.Namespace, p.Name)
 	}
 	if len(unready) == 0 {
-		fmt.Fprintf(t.out, "%s is ready, after %s in all.\n", podNames(stop), object.Duration(time.Since(began).Round(100*time.Millisecond)))
+		fmt.Fprintf(t.out, "%s ready, after %s in all.\n", podsWithVerb(stop, "is", "are"), object.Duration(time.Since(began).Round(100*time.Millisecond)))
 	}
 	return nil
 }
