@@ -164,8 +164,16 @@ func stepTarget(steps []object.CanaryStep, want int) int {
 
 // provenVersion returns the version that was stable last, nil if it has no pods any more.
 func (r *deploymentReconciler) provenVersion() *version {
+	if x := r.versionNamed(r.status.Proven); x != nil && x.counts.Size > 0 {
+		return x
+	}
+	return nil
+}
+
+// versionNamed returns the version with a replica set of that name, or nil.
+func (r *deploymentReconciler) versionNamed(set string) *version {
 	for _, x := range r.versions {
-		if x.set.Name == r.status.Proven && x.counts.Size > 0 {
+		if x.set.Name == set {
 			return x
 		}
 	}
@@ -174,7 +182,7 @@ func (r *deploymentReconciler) provenVersion() *version {
 
 // isAborted reports whether a person aborted the rollout and there is a version to return to.
 func (r *deploymentReconciler) isAborted() bool {
-	return r.wanted != nil && r.d.Spec.Aborted == r.name && r.name != r.status.Proven && r.provenVersion() != nil
+	return r.wanted != nil && r.d.Spec.Aborted == r.name && r.name != r.status.Proven && r.versionNamed(r.status.Proven) != nil
 }
 
 // returnToProven replaces an aborted version by the one that was stable before, whatever on_failure
@@ -190,7 +198,7 @@ func (r *deploymentReconciler) returnToProven(in rollout.Input) {
 		r.fail(&reconcile.Failure{Reason: object.ReasonAborted, Message: "aborted by hand; returning to " + st.Proven})
 	}
 	st.Phase = object.RolloutFailed
-	r.wanted, r.name = r.provenVersion(), st.Proven
+	r.wanted, r.name = r.versionNamed(st.Proven), st.Proven
 	again := r.rolloutInput()
 	again.Paused, again.Scaled = false, false
 	step := rollout.Next(again)

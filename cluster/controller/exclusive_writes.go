@@ -39,9 +39,12 @@ func (r *deploymentReconciler) exclusiveNodes() int {
 // once as the configuration allows, but at least one. Scaling up beyond the nodes that they have
 // had to themselves needs all of them.
 func (r *deploymentReconciler) limitToStopFirst(in *rollout.Input) {
-	s := &r.d.Spec
-	hasVolumeAlone := r.status.Alone > 0 && r.State.WritesExclusively(r.d.Namespace, &s.Pod) // the count may be that of a reverted version
-	if s.Update.Strategy != "recreate" && !hasVolumeAlone && len(s.Pod.WritesDirectories()) == 0 {
+	next := &r.d.Spec.Pod
+	if r.wanted != nil { // after an abort, it is not the declared version
+		next = &r.wanted.set.Spec.Pod
+	}
+	hasVolumeAlone := r.status.Alone > 0 && r.State.WritesExclusively(r.d.Namespace, next) // the count may be that of a reverted version
+	if r.d.Spec.Update.Strategy != "recreate" && !hasVolumeAlone && len(next.WritesDirectories()) == 0 {
 		return // The usual case does not need the copy, which is allocated.
 	}
 	d := *r.d

@@ -458,6 +458,11 @@ func (w *world) command(title string, err error) bool {
 func (a actor) abort() bool {
 	for _, ref := range sorted(a.history.unfinished) {
 		if rev, _ := state.Find[*object.Revision](a.state(), ref); rev.Spec.Stack != bystanderStack {
+			for d := range state.All[*object.Deployment](a.state(), object.KindDeployment, state.OfStack(rev.Spec.Stack)) {
+				if next := d.Clone().(*object.Deployment); a.state().Index()%2 == 0 && object.Abort(next) == nil {
+					return a.command("berth rollout abort "+d.Ref().String(), a.masters.put(next))
+				}
+			}
 			return a.command("berth rollout abort --stack "+rev.Spec.Stack, a.masters.abort(rev.Spec.Stack))
 		}
 	}

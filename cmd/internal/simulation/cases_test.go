@@ -33,7 +33,7 @@ import (
 //	saved                    apply the saved plan
 //	refused TEXT             the masters refuse the saved plan with the text
 //	fails STACK DIR TEXT     planning the files below DIR fails with the text
-//	abort STACK              abort its rollout, and wait
+//	abort STACK              abort its rollout, or that of deployment/default/web, and wait
 //	guarded COMMAND...       the plan of the command is refused, because a workload would start without its data
 //	logged TEXT              the last step, such as a plan that is refused, contains the text
 //	backup                   start a backup of all volumes
@@ -200,6 +200,11 @@ func (s *script) do(command string, args []string) error {
 	case "abort":
 		defer s.rest()
 		s.atRest = false
+		if ref, err := object.ParseRef(text); err == nil {
+			o, _ := s.state().Get(ref)
+			next := o.Clone().(object.Workload)
+			return errors.Join(object.Abort(next), s.masters.put(next))
+		}
 		return s.masters.abort(text)
 	case "snapshot":
 		s.snapshot()

@@ -38,6 +38,18 @@ func nodesAreNotOvercommitted(v *state.Snapshot, events []state.Event) error {
 	return nil
 }
 
+// abortedVersionsNeverComplete checks the deployments that have just been written.
+func abortedVersionsNeverComplete(events []state.Event) error {
+	for i := range events {
+		was, _ := events[i].Before.(*object.Deployment)
+		is, _ := events[i].After.(*object.Deployment)
+		if was != nil && is != nil && is.Status.Proven != was.Status.Proven && is.Status.Proven == is.Spec.Aborted && is.Status.Observed == is.Version {
+			return fmt.Errorf("%s has completed %s", is.Ref(), is.Spec.Aborted)
+		}
+	}
+	return nil
+}
+
 // rolloutKeepsItsLimit checks a write of a workload's controller against the state from which it was computed: it
 // leaves as many ready pods as the update block demands, or stops none, or may make room.
 func rolloutKeepsItsLimit(v *state.Snapshot, x write, lowest lowestReady) error {

@@ -122,6 +122,7 @@ func (w *world) commit(batch []object.Changeset) []error {
 	w.observePods(events)
 	w.require("no node's devices are overcommitted", devicesSuffice(v, events))
 	w.require("no node is overcommitted", nodesAreNotOvercommitted(v, events))
+	w.require("an aborted version never completes", abortedVersionsNeverComplete(events))
 	w.require("no pod stops before its successor has its images", w.successorsHaveImages(events))
 	w.followRelease(events)
 	w.require("enough pods receive traffic", haveServers(v, w.leastServers))
