@@ -118,31 +118,50 @@ type greeting struct {
 	Group   object.History     `json:"group,omitempty"`
 	Name    raft.ServerID      `json:"name"`
 	Address raft.ServerAddress `json:"address"`
+	// Process is random for each start of a master. It is empty before format 5.
+	Process string `json:"process,omitempty"`
+	// Refusal is set in the response to a duplicate, and says where the member is running.
+	Refusal string `json:"refusal,omitempty"`
 }
 
 func (n *Node) greeting() greeting {
-	return greeting{Group: n.group.ID, Name: raft.ServerID(n.config.ID), Address: joinAddress(n.config.RaftAddress, n.config.APIAddress)}
+	return greeting{Group: n.group.ID, Name: raft.ServerID(n.config.ID), Address: joinAddress(n.config.RaftAddress, n.config.APIAddress), Process: n.process}
 }
 
 // greet exchanges greetings on a new connection.
 func (n *Node) greet(ctx context.Context, conn net.Conn) error {
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	if _, err := conn.Write([]byte{greetingByte}); err != nil {
+	other, err := exchangeGreetings(ctx, conn, n.greeting())
+	if err != nil {
 		return err
 	}
-	if err := writeCall(conn, n.greeting()); err != nil {
+	if other.Refusal != "" {
+		return n.acceptRefusal(other.Refusal)
+	}
+	if err := n.MeetGroup(other.Group); err != nil {
 		return err
+	}
+	return n.meet(other, conn)
+}
+
+// exchangeGreetings sends a greeting, and returns the response.
+func exchangeGreetings(ctx context.Context, conn net.Conn, own greeting) (greeting, error) {
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if _, err := conn.Write([]byte{greetingByte}); err != nil {
+		return greeting{}, err
+	}
+	if err := writeCall(conn, own); err != nil {
+		return greeting{}, err
 	}
 	other, err := readGreeting(conn)
 	if err != nil {
-		return fmt.Errorf("the other master does not say which Raft group it belongs to: %w", err)
+		return greeting{}, fmt.Errorf("the other master does not say which Raft group it belongs to: %w", err)
 	}
-	return n.meet(other)
+	return other, nil
 }
 
-// meet notes where another master is, or returns an error if it is of another group.
-func (n *Node) meet(other greeting) error {
-	if err := n.MeetGroup(other.Group); err != nil {
+// meet notes where another master of this group is, or returns an error if it is a duplicate.
+func (n *Node) meet(other greeting, conn net.Conn) error {
+	if err := n.checkUnique(other, hostOf(conn.RemoteAddr())); err != nil {
 		return err
 	}
 	n.noteAddress(other.Name, other.Address)
@@ -189,7 +208,8 @@ func (c *greetedConn) Read(b []byte) (int, error) {
 	return c.startedConn.Read(b)
 }
 
-// admit responds to the greeting of an accepted connection, and returns an error unless it is from this group.
+// admit responds to the greeting of an accepted connection, and returns an error unless it is from a master
+// of this group that is no duplicate.
 func (n *Node) admit(c *startedConn) error {
 	first := make([]byte, 1)
 	if _, err := io.ReadFull(c.Conn, first); err != nil {
@@ -206,8 +226,16 @@ func (n *Node) admit(c *startedConn) error {
 	if other.Group < n.group.ID {
 		n.config.Logger.Warn("refused a master that was a member before the cluster was recovered", "master", other.Name, "from", c.RemoteAddr().String())
 	}
-	if err := writeCall(c.Conn, n.greeting()); err != nil {
+	response := n.greeting()
+	var duplicate error
+	if other.Group == n.group.ID {
+		duplicate = n.meet(other, c.Conn)
+	}
+	if duplicate != nil {
+		response.Refusal = duplicate.Error()
+	}
+	if err := writeCall(c.Conn, response); err != nil {
 		return err
 	}
-	return n.meet(other)
+	return errors.Join(duplicate, n.MeetGroup(other.Group))
 }

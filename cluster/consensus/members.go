@@ -138,6 +138,9 @@ func (n *Node) AddVoter(ctx context.Context, m object.Master) error {
 		}
 		conn.Close()
 	}
+	if err := n.checkMove(ctx, raft.ServerID(m.Name), address); err != nil {
+		return err
+	}
 	return n.change(ctx, n.raft.AddVoter(raft.ServerID(m.Name), address, 0, n.config.ElectionTimeout*5))
 }
 

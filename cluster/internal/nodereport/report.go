@@ -80,6 +80,7 @@ func reportNode(t *eventRecorder, name string, r *object.Report, step object.Res
 		}
 		setResync(n, step)
 		n.Status.Since, n.Status.Scanned = now, ""
+		n.Status.Machine = object.NodeMachine{}
 		c.Create(n)
 		return refused
 	}
@@ -98,6 +99,7 @@ func reportNode(t *eventRecorder, name string, r *object.Report, step object.Res
 	}
 	setResync(n, step)
 	n.Status.Since, n.Status.Scanned = was.Status.Since, cmp.Or(r.Scanned, was.Status.Scanned)
+	n.Status.Machine = was.Status.Machine
 	if n.Status.Condition != was.Status.Condition || step != was.Status.Resync {
 		n.Status.Since = now
 	}

@@ -89,6 +89,10 @@ const masterGarbage = 75
 
 // Run creates or joins a cluster if the data directory is empty, and then serves until ctx ends.
 func Run(ctx context.Context, c Config) error {
+	return daemon.RunUnlessDuplicate(c.Data, object.RoleMaster, func() error { return c.run(ctx) })
+}
+
+func (c *Config) run(ctx context.Context) error {
 	debug.SetGCPercent(masterGarbage)
 	log := daemon.NewLogger(c.Log, c.LogFormat, c.LogLevel)
 	if err := daemon.Identify(&c.Name, &c.Advertise, c.Listen); err != nil {

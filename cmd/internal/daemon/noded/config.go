@@ -39,7 +39,8 @@ type Config struct {
 	Version string    `kong:"-"` // of this program
 	Log     io.Writer `kong:"-"`
 
-	followsAddress bool // Advertise was AdvertiseAuto
+	followsAddress bool               // Advertise was AdvertiseAuto
+	machine        object.NodeMachine // set while the agent runs
 }
 
 // AdvertiseAuto is the value of --advertise with which a node follows the address of its machine.

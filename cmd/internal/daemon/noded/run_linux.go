@@ -38,6 +38,10 @@ func Run(ctx context.Context, c Config) error {
 	if os.Geteuid() != 0 {
 		return &object.Error{Code: object.CodeForbidden, Message: "a node needs root: it runs containers and configures their network", Hint: "Run it again with sudo, or as a service."}
 	}
+	return daemon.RunUnlessDuplicate(c.Data, object.RoleNode, func() error { return c.run(ctx) })
+}
+
+func (c *Config) run(ctx context.Context) error {
 	log := daemon.NewLogger(c.Log, c.LogFormat, c.LogLevel)
 	if len(c.Join) == 0 {
 		return &object.Error{Code: object.CodeInvalid, Message: "no masters to join", Hint: "Set them with --join HOST:PORT,HOST:PORT."}
@@ -51,6 +55,7 @@ func Run(ctx context.Context, c Config) error {
 		return err
 	}
 	c.State = c.state()
+	c.machine = c.identifyMachine(daemon.OnHost(c.Advertise, c.Listen))
 	ctx, release := untilPowerDown(ctx)
 	defer release()
 	identity, masters, err := c.Connect(ctx)
@@ -58,6 +63,11 @@ func Run(ctx context.Context, c Config) error {
 		return err
 	}
 	defer masters.Close()
+	if !c.hasRunningPods() { // otherwise the agent has to run, either to serve them or to stop them
+		if err := c.awaitIdentity(ctx, log, masters); err != nil || ctx.Err() != nil {
+			return err
+		}
+	}
 	entry := c.newEntrance(log)
 	defer entry.sockets.Close()
 	listener, err := daemon.Listen(c.Listen, "--listen")
@@ -70,6 +80,17 @@ func Run(ctx context.Context, c Config) error {
 
 // state returns the directory of sockets and mounts.
 func (c *Config) state() string { return cmp.Or(c.State, filepath.Join(c.Data, "run")) }
+
+// sandboxes returns the namespaces of the node's pods.
+func (c *Config) sandboxes() runtime.Sandboxes {
+	return runtime.Sandboxes{Dir: filepath.Join(c.state(), "ns")}
+}
+
+// hasRunningPods reports whether an earlier agent may have left pods running since the machine was booted.
+func (c *Config) hasRunningPods() bool {
+	pods, err := c.sandboxes().Pods()
+	return err != nil || slices.ContainsFunc(pods, c.sandboxes().Alive)
+}
 
 // containers returns the settings of the runtime.
 func (c *Config) containers() runtime.Config {
@@ -97,7 +118,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 		return err
 	}
 	defer containers.Close()
-	address := daemon.OnHost(c.Advertise, c.Listen)
+	address := c.machine.Address
 	status := func(podRange string) (object.NodeStatus, error) {
 		return agent.Machine(agent.Capacity{CPU: c.CPU, Memory: c.Memory}, c.Version, address, podRange, c.withHTTPPorts(containers.Attributes()))
 	}
@@ -149,9 +170,10 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 	}
 	defer end()
 	listener, ownTLS := (&callers{masters: masters}).guard(masters.WithTunnels(listener, c.Name, log), identity.MutualTLS(pki.RoleMaster, string(object.RoleAdmin), pki.RoleNode))
+	claiming := newClaimingClient(masters)
 	config := agent.Config{
 		Node: c.Name, Dir: filepath.Join(c.Data, "agent"), Labels: c.Label, Status: is,
-		Masters: masters, Runtime: containers, Limiter: containers, Devices: containers.Devices, Sandboxes: runtime.Sandboxes{Dir: filepath.Join(c.State, "ns")}, Network: pods, Volumes: volumes, Storage: data, Identities: podidentity.Issuer{Masters: masters},
+		Masters: claiming, Runtime: containers, Limiter: containers, Devices: containers.Devices, Sandboxes: c.sandboxes(), Network: pods, Volumes: volumes, Storage: data, Identities: podidentity.Issuer{Masters: masters},
 		Prober: prober{probe.New(0)}, Firewall: masquerade, Check: func() error { return errors.Join(routes.Check(), conntrackFull(proxy.Conntrack())) }, Connections: network.Connections, LeaveTime: c.LeaveTimeout.D(), Guard: tools, Traffic: tools.ingress.Traffic, Resolver: func() netip.Addr { return resolver }, Metrics: registry,
 		Tools:     slices.Concat([]agent.NamedTool{{Name: "routes", NetworkTool: routes}, {Name: "masquerade", NetworkTool: proxy.Following{Masquerade: masquerade}}, {Name: "firewall", NetworkTool: firewall}}, tools.list),
 		Disturbed: firewall.disturbed, Listener: listener, TLS: ownTLS, Logger: log,
@@ -170,6 +192,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 	log.Info("node is up", "name", c.Name, "api", address, "pods", given.Range)
 	// The agent is ended by Purge or Halt, or by its context, which leaves the pods running.
 	purge, kept := false, false
+	var duplicate error
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	g, gctx := errgroup.WithContext(running)
@@ -185,6 +208,9 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 		select {
 		case <-ctx.Done():
 			purge = c.stop(ctx, log, a, func() { kept = true; cancel() })
+		case duplicate = <-claiming.refused:
+			log.Error("stopping the pods on this machine", "error", duplicate)
+			a.Halt()
 		case <-gctx.Done():
 		}
 		return nil
@@ -202,6 +228,10 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 	})
 	g.Go(func() error { return c.keepRenewed(gctx, log, masters, identity) })
 	err = g.Wait()
+	if duplicate != nil {
+		entry.leave(false)
+		return errors.Join(duplicate, err)
+	}
 	entry.leave(kept || ctx.Err() == nil)
 	// Only a requested stop ends the pods: a node that fails leaves them to the next agent.
 	if purge {

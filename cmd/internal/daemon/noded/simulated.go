@@ -5,6 +5,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/daemon"
 	"github.com/berthdev/berth/cmd/internal/simnode"
@@ -12,12 +13,20 @@ import (
 
 // Simulate joins the cluster if the data directory is empty, and then runs a node without containers until ctx ends.
 func Simulate(ctx context.Context, c Config) error {
+	return daemon.RunUnlessDuplicate(c.Data, object.RoleNode, func() error { return c.simulate(ctx) })
+}
+
+func (c *Config) simulate(ctx context.Context) error {
 	log := daemon.NewLogger(c.Log, c.LogFormat, c.LogLevel)
+	c.machine = c.identifyMachine(c.Listen)
 	identity, masters, err := c.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer masters.Close()
+	if err := c.awaitIdentity(ctx, log, masters); err != nil || ctx.Err() != nil {
+		return err
+	}
 	listener, err := daemon.Listen(c.Listen, "--listen")
 	if err != nil {
 		return err
