@@ -257,6 +257,28 @@ func mountFile(file, point string) error {
 	return nil
 }
 
+// openLoop opens a loop device such as "loop8". It creates a missing device node, because the /dev of
+// a container has only those that existed when the container started.
+func openLoop(name string) (*os.File, error) {
+	path := filepath.Join("/dev", name)
+	if loop, err := os.OpenFile(path, os.O_RDWR, 0); !errors.Is(err, fs.ErrNotExist) {
+		return loop, err
+	}
+	numbers, err := os.ReadFile(filepath.Join("/sys/block", name, "dev"))
+	if err != nil {
+		return nil, err
+	}
+	var major, minor uint32
+	if _, err := fmt.Sscanf(string(numbers), "%d:%d", &major, &minor); err != nil {
+		return nil, fmt.Errorf("cannot read the device number of %s: %w", name, err)
+	}
+	err = unix.Mknod(path, unix.S_IFBLK|0o600, int(unix.Mkdev(major, minor)))
+	if err != nil && !errors.Is(err, fs.ErrExist) {
+		return nil, fmt.Errorf("cannot create the device node %s: %w", path, err)
+	}
+	return os.OpenFile(path, os.O_RDWR, 0)
+}
+
 // boundLoop returns the open loop device of a file, or nil if it has none. A container may still
 // use that of an earlier mount.
 func boundLoop(file string) (*os.File, error) {
@@ -269,9 +291,14 @@ func boundLoop(file string) (*os.File, error) {
 		return nil, err
 	}
 	for _, b := range bound {
-		loop, err := os.OpenFile("/dev/"+filepath.Base(filepath.Dir(b)), os.O_RDWR, 0)
+		loop, err := openLoop(filepath.Base(filepath.Dir(b)))
+		freed := errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENXIO)
+		foreign := errors.Is(err, fs.ErrPermission) // a container may be limited to some of the devices
+		if freed || foreign {
+			continue
+		}
 		if err != nil {
-			continue // it has just been freed
+			return nil, err
 		}
 		if has, err := unix.IoctlLoopGetStatus64(int(loop.Fd())); err == nil && has.Device == is.Dev && has.Inode == is.Ino {
 			return loop, nil
@@ -302,7 +329,7 @@ func loopOf(file string) (*os.File, error) {
 		if err != nil {
 			return nil, fmt.Errorf("no loop device is free: %w", err)
 		}
-		loop, err := os.OpenFile("/dev/loop"+strconv.Itoa(number), os.O_RDWR, 0)
+		loop, err := openLoop("loop" + strconv.Itoa(number))
 		if err != nil {
 			return nil, err
 		}

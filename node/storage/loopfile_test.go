@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -175,5 +176,42 @@ func TestFileSystemMistakes(t *testing.T) {
 	}
 	if have := names(t, filepath.Join(dir, "data")); have != broken.Source.ID+".ext4" {
 		t.Errorf("there is %s", have)
+	}
+}
+
+// The /dev of a container gets no nodes for new loop devices, and a new container lacks those of the last one.
+func TestLoopDeviceWithoutNode(t *testing.T) {
+	asRoot(t)
+	if os.Getenv("BERTH_TEST_MOUNTNS") == "" {
+		child := exec.Command("/proc/self/exe", "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), "BERTH_TEST_MOUNTNS=1")
+		child.SysProcAttr = &unix.SysProcAttr{Unshareflags: unix.CLONE_NEWNS}
+		if out, err := child.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return
+	}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	file := filepath.Join(t.TempDir(), "disk")
+	must(os.WriteFile(file, make([]byte, mib), 0o600))
+	var control unix.Stat_t
+	must(unix.Stat("/dev/loop-control", &control))
+	must(unix.Mount("tmpfs", "/dev", "tmpfs", 0, ""))
+	must(unix.Mknod("/dev/loop-control", control.Mode, int(control.Rdev)))
+
+	first, err := loopOf(file)
+	must(err)
+	defer first.Close()
+	must(os.Remove(first.Name()))
+	second, err := loopOf(file)
+	must(err)
+	defer second.Close()
+	if first.Name() != second.Name() {
+		t.Errorf("the file has two loop devices, %s and %s", first.Name(), second.Name())
 	}
 }
