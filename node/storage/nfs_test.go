@@ -1,12 +1,15 @@
 package storage
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -37,12 +40,10 @@ func TestNFSArguments(t *testing.T) {
 	}
 }
 
-// The real mount program of NFS asks the kernel, as this one does.
+// A failed mount blames the kernel only if it has no NFS, not if the module has yet to be loaded. The real mount
+// program of NFS asks the kernel, as this one does. Without the option addr, a kernel with NFS refuses the mount too.
 func TestKernelWithoutNFS(t *testing.T) {
 	asRoot(t)
-	if b, err := os.ReadFile("/proc/filesystems"); err != nil || knowsNFS(b) {
-		t.Skipf("this kernel has NFS (%v)", err)
-	}
 	mount, err := exec.LookPath("mount")
 	if err != nil {
 		t.Skip(err)
@@ -57,8 +58,13 @@ func TestKernelWithoutNFS(t *testing.T) {
 	v := volume("files", func(v *object.PodVolume) {
 		v.Source.Remote, v.Source.NFS = true, &object.NFSStorage{Server: "127.0.0.1", Path: "/export"}
 	})
-	if _, err := s.Attach(t.Context(), "pod1", v); err == nil || !strings.Contains(err.Error(), "the kernel of this node does not support NFS") {
-		t.Errorf("%v", err)
+	_, err = s.Attach(t.Context(), "pod1", v)
+	want := "cannot mount 127.0.0.1:/export"
+	if errors.Is(unix.Mount("", t.TempDir(), "nfs", 0, ""), unix.ENODEV) {
+		want = "the kernel of this node does not support NFS"
+	}
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("the error is %v, want %q", err, want)
 	}
 	wantFile(t, filepath.Join(dir, "arguments"), "127.0.0.1:/export "+filepath.Join(s.mounts, v.Source.ID)+" -o retry=0\n")
 	if err := s.Release("pod1"); err != nil { // its pod can be deleted
