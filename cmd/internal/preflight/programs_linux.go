@@ -3,7 +3,6 @@ package preflight
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"strings"
@@ -85,9 +84,8 @@ func checkPrograms(ctx context.Context, privileged bool) (r Report) {
 		}
 	}
 	if path := find("iptables"); path != "" && privileged {
-		if out, err := exec.CommandContext(ctx, path, "-w", "-t", "nat", "-S", "POSTROUTING").CombinedOutput(); err != nil {
-			r = append(r, Result{"programs", Problem, fmt.Sprintf("iptables does not work: %s", strings.Join(strings.Fields(string(out)), " ")),
-				"Load the kernel modules for NAT, or choose the other variant of iptables: update-alternatives --config iptables"})
+		if result := checkIPTables(ctx, path); result.Status != OK {
+			r = append(r, result)
 		}
 	}
 	if len(r) == 0 {

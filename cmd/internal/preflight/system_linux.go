@@ -36,10 +36,11 @@ func checkSystem(ctx context.Context, n Needs) (r Report) {
 		r = append(r, checkKernel(unix.ByteSliceToString(u.Release[:])), checkCgroups(cgroupRoot, root))
 		privileged := root
 		if root { // without it these would only repeat that
-			namespaces := checkNamespaces()
+			namespaces := inNewNamespaces(checkLinks)
 			r, privileged = append(r, namespaces), namespaces.Status == OK
 		}
 		r = append(r, checkPrograms(ctx, privileged)...)
+		r = append(r, checkBridgeFilter(ctx, bridgeSettings)...)
 	}
 	r = append(r, checkFeaturePrograms(n.Containers)...)
 	for _, x := range n.Ranges {
@@ -95,28 +96,38 @@ func checkCgroups(dir string, root bool) Result {
 	return Result{Check: "cgroups", Status: OK, Detail: version + " with cpu, memory and pids"}
 }
 
-// checkNamespaces does what a node does first, in namespaces that end with their thread.
-func checkNamespaces() Result {
+// inNewNamespaces runs a check in network and mount namespaces that end with its thread, so that it does not
+// change the machine. Programs that the check starts inherit them.
+func inNewNamespaces(check func() Result) Result {
 	done := make(chan Result, 1)
 	go func() {
-		runtime.LockOSThread() // never unlocked
+		runtime.LockOSThread()
+		if unix.Gettid() == unix.Getpid() { // The main thread never ends, and /proc/self shows its namespaces.
+			defer runtime.UnlockOSThread()
+			done <- inNewNamespaces(check)
+			return
+		}
 		if err := unix.Unshare(unix.CLONE_NEWNET | unix.CLONE_NEWNS); err != nil {
 			done <- Result{"namespaces", Problem, fmt.Sprintf("cannot create namespaces: %v", err), "Root needs all its capabilities. " + inContainers}
 			return
 		}
-		for _, link := range []netlink.Link{
-			&netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "bridge"}},
-			&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "a"}, PeerName: "b"},
-		} {
-			if err := netlink.LinkAdd(link); err != nil {
-				done <- Result{"namespaces", Problem, fmt.Sprintf("cannot create a %s device: %v", link.Type(), err),
-					"Load the kernel module: modprobe " + link.Type() + ". After an upgrade of the kernel, restart the machine. " + inContainers}
-				return
-			}
-		}
-		done <- Result{Check: "namespaces", Status: OK, Detail: "namespaces, bridges and veth pairs can be created"}
+		done <- check()
 	}()
 	return <-done
+}
+
+// checkLinks creates the network devices that a node creates first.
+func checkLinks() Result {
+	for _, link := range []netlink.Link{
+		&netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "bridge"}},
+		&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "a"}, PeerName: "b"},
+	} {
+		if err := netlink.LinkAdd(link); err != nil {
+			return Result{"namespaces", Problem, fmt.Sprintf("cannot create a %s device: %v", link.Type(), err),
+				"Load the kernel module: modprobe " + link.Type() + ". After an upgrade of the kernel, restart the machine. " + inContainers}
+		}
+	}
+	return Result{Check: "namespaces", Status: OK, Detail: "namespaces, bridges and veth pairs can be created"}
 }
 
 // InUse returns an error if this machine has an address or a route in a range.
