@@ -2,9 +2,22 @@
 # Unpacks Debian packages with the libraries that they need into a new directory. Nothing
 # is installed on this machine. Usage: unpack.sh CACHE DIRECTORY PACKAGE...
 set -eu
-cache=$1 root=$2
+umask 022
+# The packages of different releases do not work together.
+# shellcheck source=/dev/null
+release=$(. /etc/os-release && echo "$ID${VERSION_ID:-}")
+cache=$1/$release root=$2
 shift 2
-mkdir -p "$cache" "$root"
+if ! command -v apt-get >/dev/null; then
+	echo "This machine has no apt-get. Build the image on Debian or Ubuntu." >&2
+	exit 1
+fi
+mkdir -p "$cache"
+# Depending on its release, a package has its files in /bin or in /usr/bin. As on an installed system, both paths work.
+for directory in bin sbin lib lib64; do
+	mkdir -p "$root/usr/$directory"
+	ln -s "usr/$directory" "$root/$directory"
+done
 apt-cache show "$@" >/dev/null 2>&1 || apt-get -qq update
 packages=$(apt-cache depends --recurse --no-recommends --no-suggests --no-conflicts --no-breaks --no-replaces --no-enhances "$@" |
 	grep '^[a-z]' | sort -u | grep -E '^(lib|zlib|tzdata|postgresql-[0-9]+|postgresql-client-[0-9]+|redis|nginx|busybox|etcd-server|etcd-client|prometheus-node-exporter)' | grep -vE 'perl|llvm|libz3|debian-installer|newt|slang')
@@ -18,6 +31,6 @@ download() { apt-get -qq -o APT::Sandbox::User=root download "$@"; } # all at on
 # shellcheck disable=SC2086 # names of packages have no blanks
 [ -z "$missing" ] || download $missing || { apt-get -qq update && download $missing; } # the lists may be old
 for p in $packages; do
-	dpkg-deb -x "${p}"_*.deb "$root"
+	dpkg-deb --fsys-tarfile "${p}"_*.deb | tar -x --keep-directory-symlink -C "$root"
 done
 rm -rf "$root"/usr/share/doc "$root"/usr/share/man "$root"/usr/share/locale "$root"/usr/lib/postgresql/*/lib/bitcode
