@@ -8,6 +8,7 @@ set -euo pipefail
 # shellcheck source=examples/shop/steps.sh
 . "$(dirname "$0")/steps.sh"
 go=${GO:-go}
+curl() { command curl -q --noproxy '*' "$@"; } # a proxy cannot reach the nodes
 
 step "Three masters and three nodes, each a host of its own on this machine"
 run dev up --masters 3 --nodes 3 --leave-timeout 10s # on a busy machine, nodes can need more than the default of 1s

@@ -29,6 +29,7 @@ func TestDistributionKernel(t *testing.T) {
 	if kind := c.shell("stat -f -c %T /sys/fs/cgroup"); kind != "cgroup2fs" {
 		t.Fatalf("the control groups are of type %s", kind)
 	}
+	c.checkMissingModules()
 	c.shell("ip link add home type dummy && ip address add " + machineAddress + "/24 dev home && ip link set home up")
 	c.shell("sysctl kernel.pid_max=2048") // so that a pod reaches the limit soon
 	c.must(0, "cluster", "create", "--name", "machine", "--advertise", machineAddress)
@@ -68,6 +69,20 @@ func TestDistributionKernel(t *testing.T) {
 				t.Errorf("the idle pod was disturbed: %v, %+v", err, p.Status)
 			}
 		})
+	}
+}
+
+// checkMissingModules hides kernel modules from berth doctor. It must run before anything has loaded them.
+func (c machineCluster) checkMissingModules() {
+	for _, module := range []string{"nft_compat", "xt_statistic"} {
+		c.shell("echo install " + module + " /bin/false >/etc/modprobe.d/hidden.conf")
+		if out := c.must(1, "doctor", "--for", "node").stdout; !strings.Contains(out, module) {
+			c.t.Errorf("berth doctor does not name the missing module %s:\n%s", module, out)
+		}
+	}
+	c.shell("rm /etc/modprobe.d/hidden.conf")
+	if out := c.must(0, "doctor", "--for", "node").stdout; strings.Contains(out, "module") {
+		c.t.Errorf("berth doctor reports a module that can be loaded:\n%s", out)
 	}
 }
 
