@@ -32,10 +32,13 @@ var featurePrograms = []struct {
 
 // installHint returns the fix that installs packages, by their names on Debian and on Fedora.
 func installHint(debs, rpms []string) string {
-	if find("dnf") != "" && find("apt-get") == "" {
+	switch {
+	case find("apt-get") != "":
+		return "Install with: sudo apt-get install " + strings.Join(debs, " ")
+	case find("dnf") != "":
 		return "Install with: sudo dnf install " + strings.Join(rpms, " ")
 	}
-	return "Install with: sudo apt-get install " + strings.Join(debs, " ")
+	return "Use your package manager to install " + strings.Join(debs, " ")
 }
 
 // checkFeaturePrograms only warns of missing programs, because a cluster works without those features.

@@ -27,6 +27,7 @@ func TestAllProblemsAreReportedAtOnce(t *testing.T) {
 	defer taken.Close()
 	bin := t.TempDir()
 	write(t, filepath.Join(bin, "containerd"), "#!/bin/sh\necho containerd github.com/containerd/containerd v1.4.13 abc\n")
+	write(t, filepath.Join(bin, "apt-get"), "")
 	t.Setenv("PATH", bin)
 	all := programs // without root, the real ones are found outside of PATH, too
 	t.Cleanup(func() { programs = all })
