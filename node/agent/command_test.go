@@ -8,8 +8,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -29,11 +27,6 @@ type talk struct {
 
 func dialCommand(t *testing.T, h http.Handler, path string) talk {
 	t.Helper()
-	if os.Getenv("BERTH_TEST_NETNS") != "" { // see TestMain
-		if out, err := exec.Command("ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-	}
 	s := httptest.NewServer(h)
 	t.Cleanup(s.Close)
 	ws, _, err := websocket.Dial(t.Context(), s.URL+path, nil) //nolint:bodyclose // Dial closes it

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/moby/sys/mountinfo"
+	"github.com/vishvananda/netlink"
 
 	"github.com/berthdev/berth/cluster/clustertest/machine"
 	"github.com/berthdev/berth/cluster/object"
@@ -37,7 +38,14 @@ import (
 // TestMain runs the tests in a network namespace of their own: a real node makes
 // a bridge and iptables rules.
 func TestMain(m *testing.M) {
-	if !machine.Privileged() || os.Getenv("BERTH_TEST_NETNS") != "" {
+	if !machine.Privileged() {
+		os.Exit(m.Run())
+	}
+	if os.Getenv("BERTH_TEST_NETNS") != "" {
+		if err := netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}); err != nil {
+			fmt.Fprintln(os.Stderr, "cannot enable the loopback device:", err)
+			os.Exit(1)
+		}
 		os.Exit(m.Run())
 	}
 	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
@@ -75,17 +83,14 @@ func newNode(t testing.TB) *node {
 	if testing.Short() {
 		t.Skip("real containers take a while")
 	}
-	for _, b := range []string{"containerd", "runc", "iptables"} {
+	for _, b := range []string{"containerd", "runc", "iptables", "ip"} {
 		if _, err := exec.LookPath(b); err != nil {
-			t.Fatalf("%s is missing: apt-get install containerd runc iptables", b)
+			t.Skip(b + " is not installed")
 		}
 	}
 	n := &node{t: t, m: newMasters(), data: t.TempDir(), state: "/run/berth-test-agent-" + strconv.Itoa(os.Getpid()), log: slog.New(slog.DiscardHandler)}
 	if testing.Verbose() {
 		n.log = slog.New(slog.NewTextHandler(os.Stderr, nil))
-	}
-	if out, err := exec.Command("ip", "link", "set", "lo", "up").CombinedOutput(); err != nil { // of the test's own namespace
-		t.Fatalf("%v: %s", err, out)
 	}
 	t.Cleanup(func() {
 		if n.kill != nil {

@@ -21,6 +21,7 @@ func TestMain(m *testing.M) {
 	if !machine.Privileged() || os.Getenv("BERTH_TEST_NETNS") != "" {
 		os.Exit(m.Run())
 	}
+	exec.Command("modprobe", "br_netfilter").Run() // Tests change its settings. A kernel may have it built in.
 	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.Env = append(os.Environ(), "BERTH_TEST_NETNS=1")

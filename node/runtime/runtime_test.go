@@ -27,7 +27,7 @@ func needContainers(t testing.TB) {
 	}
 	for _, b := range []string{"containerd", "runc"} {
 		if _, err := exec.LookPath(b); err != nil {
-			t.Fatalf("%s is missing: apt-get install containerd runc", b)
+			t.Skip(b + " is not installed")
 		}
 	}
 }

@@ -20,15 +20,21 @@ func onBtrfs(t *testing.T) string {
 	}
 	dir := t.TempDir()
 	file, mount := filepath.Join(dir, "disk"), filepath.Join(dir, "mount")
-	for _, argv := range [][]string{
-		{"truncate", "--size", "256M", file}, {"mkfs.btrfs", "--quiet", file}, {"mkdir", mount}, {"mount", "-o", "loop", file, mount},
-	} {
+	for _, argv := range [][]string{{"truncate", "--size", "256M", file}, {"mkfs.btrfs", "--quiet", file}, {"mkdir", mount}} {
 		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
-			if argv[0] == "mount" && strings.Contains(string(out), "unknown filesystem") {
-				t.Skip("this kernel has no btrfs")
-			}
 			t.Fatalf("%v: %v\n%s", argv, err, out)
 		}
+	}
+	loop, err := loopOf(file) // mount -o loop would not create a missing device node
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer loop.Close()
+	if out, err := exec.Command("mount", "-t", "btrfs", loop.Name(), mount).CombinedOutput(); err != nil {
+		if strings.Contains(string(out), "unknown filesystem") {
+			t.Skip("this kernel has no btrfs")
+		}
+		t.Fatalf("mount: %v\n%s", err, out)
 	}
 	t.Cleanup(func() {
 		if out, err := exec.Command("umount", mount).CombinedOutput(); err != nil {

@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -49,6 +50,9 @@ func asRoot(t *testing.T) {
 	t.Helper()
 	if testing.Short() || !machine.Privileged() {
 		t.Skip("only root can mount")
+	}
+	if _, err := exec.LookPath("mkfs.ext4"); err != nil {
+		t.Skip("e2fsprogs is not installed")
 	}
 	if f, err := os.OpenFile("/dev/loop-control", os.O_RDWR, 0); err != nil {
 		t.Skipf("this machine has no loop devices: %v", err)

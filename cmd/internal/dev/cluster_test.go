@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -49,9 +50,7 @@ func inNetns[T any](name string, f func() (T, error)) (T, error) {
 }
 
 func TestHostsReachEachOtherAndNothingIsLeft(t *testing.T) {
-	if testing.Short() || !machine.Privileged() {
-		t.Skip("network namespaces need root")
-	}
+	needFirewall(t)
 	dir := filepath.Join(t.TempDir(), "dev")
 	c, err := New(dir, testName(), Ranges{Subnet: "10.231.7.0/24", Pods: "10.232.0.0/16", NodeBits: 24, Services: "10.250.0.0/16"}, nil, 0)
 	if err != nil {
@@ -192,9 +191,7 @@ func TestEndKillsWhatDoesNotListen(t *testing.T) {
 }
 
 func TestZonesWithSegmentsOfTheirOwn(t *testing.T) {
-	if testing.Short() || !machine.Privileged() {
-		t.Skip("network namespaces need root")
-	}
+	needFirewall(t)
 	c, err := New(filepath.Join(t.TempDir(), "dev"), testName(), Ranges{Subnet: "10.231.8.0/24", Pods: "10.234.0.0/16", NodeBits: 24, Services: "10.235.0.0/16"}, []string{"a", "b"}, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -269,3 +266,16 @@ func TestDelays(t *testing.T) {
 
 // nothing is what these hosts leave elsewhere: their processes are no nodes.
 func nothing(string) error { return nil }
+
+// needFirewall skips a test unless it can create networks and their iptables rules.
+func needFirewall(t *testing.T) {
+	t.Helper()
+	if testing.Short() || !machine.Privileged() {
+		t.Skip("network namespaces need root")
+	}
+	trial := exec.Command("iptables", "-w", "-t", "nat", "-A", "POSTROUTING", "-m", "comment", "--comment", "trial", "-j", "MASQUERADE")
+	trial.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
+	if out, err := trial.CombinedOutput(); err != nil {
+		t.Skipf("iptables cannot add a rule: %v %s", err, out)
+	}
+}

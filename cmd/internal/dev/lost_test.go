@@ -15,8 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/berthdev/berth/cluster/clustertest/machine"
-
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 )
@@ -50,9 +48,7 @@ func waitFor(t *testing.T, what string, holds func() bool) {
 // A host's agent is found when no command has noted it, and ends with its host; a cluster is
 // found when its dev.json is gone; and neither its name nor its hosts go to another one.
 func TestWhatNoFileKnowsIsFound(t *testing.T) {
-	if testing.Short() || !machine.Privileged() {
-		t.Skip("network namespaces need root")
-	}
+	needFirewall(t)
 	dir := filepath.Join(t.TempDir(), "dev")
 	ranges := Ranges{Subnet: "10.231.9.0/24", Pods: "10.236.0.0/16", NodeBits: 24, Services: "10.237.0.0/16"}
 	c, err := New(dir, testName(), ranges, nil, 0)

@@ -33,7 +33,7 @@ func run(paths []string, o options, w io.Writer) error {
 	if n := reportSkips(w, r.skipped); n > 0 && o.inCI {
 		problems = append(problems, fmt.Errorf("%d tests were skipped that CI has to run", n))
 	} else if n > 0 {
-		fmt.Fprintf(w, "To run %d of these, use Linux as root, outside of an unprivileged container.\n", n)
+		fmt.Fprintf(w, "To run %d of these, use Linux as root, outside of an unprivileged container, and install what they name.\n", n)
 	}
 	missing := r.missing(o.declared)
 	if o.left != "" {

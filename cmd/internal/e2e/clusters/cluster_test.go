@@ -27,6 +27,7 @@ import (
 	"github.com/berthdev/berth/cluster/clustertest/machine"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/e2e"
+	"github.com/berthdev/berth/cmd/internal/preflight"
 )
 
 // realCluster is a development cluster of this test alone, driven through the
@@ -288,12 +289,17 @@ func needContainers(t *testing.T) {
 	if !machine.Privileged() {
 		t.Skip("network namespaces and containers need root")
 	}
-	for _, tool := range []string{"containerd", "runc", "iptables"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("%s is not installed; make setup does it", tool)
+	for _, result := range machineReport() {
+		if result.Status == preflight.Problem || strings.Contains(result.Detail, "br_netfilter") {
+			t.Skip("containers cannot run here: " + result.Detail)
 		}
 	}
 }
+
+// machineReport returns what berth doctor finds on this machine.
+var machineReport = sync.OnceValue(func() preflight.Report {
+	return preflight.Run(context.Background(), preflight.Needs{Containers: true, Dir: os.TempDir()})
+})
 
 // startRealOf is startReal with the programs of another source tree.
 func startRealOf(t *testing.T, tree, name, subnet, pods string, up ...string) *realCluster {

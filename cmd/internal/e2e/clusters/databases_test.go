@@ -31,6 +31,9 @@ import (
 // debian makes an image of Debian's packages, as the demo does, and gives it to all nodes.
 func (c *realCluster) debian(name string, args ...string) {
 	c.t.Helper()
+	if _, err := exec.LookPath("apt-cache"); err != nil {
+		c.t.Skip("the images are made of Debian's packages")
+	}
 	c.must(0, "image", "import", once(c.t, e2e.Root, append([]string{"go", "run", "./examples/database/image", "-tag", name}, args...)...))
 }
 
