@@ -13,6 +13,9 @@ concurrency:
   group: ci-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
+env:
+  GO_VERSION: "1.26" # its newest patch; go.mod names the oldest one that works
+
 jobs:
   test:
     runs-on: ubuntu-24.04
@@ -21,6 +24,27 @@ jobs:
     # containers, whose overlay file systems need directories that are not on an overlay themselves.
     container:
       image: golang:1.26-bookworm
+      options: --privileged --init --cgroupns=host --shm-size=2g # Chromium needs more than the default of 64 MB
+      volumes:
+        - /tmp
+        - /lib/modules:/lib/modules:ro # nodes load br_netfilter; the kernel loads the other modules itself
+        - /usr/local/lib/android:/unused
+    steps:
+      - name: Free disk space, because a runner guarantees only 14 GB
+        run: rm -rf /unused/*
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the upgrade test builds the newest release from the history
+          persist-credentials: false
+      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run
+
+  # The next two jobs run the commands of the README as a newcomer would. With CI=true, a skipped test would fail them.
+  debian:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    container:
+      image: golang:1.26-trixie
       options: --privileged --init --cgroupns=host
       volumes:
         - /tmp
@@ -28,16 +52,45 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the upgrade test builds the newest release from the history
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Load the kernel modules that nodes need
-        run: apt-get -qq update && apt-get -qq install -y kmod && modprobe -a br_netfilter overlay vxlan
-      - run: .ci/run
+      - run: env -u CI BERTH_DEV_DIR=/tmp/berth-dev make demo test
+
+  ubuntu:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        user: [root, runner]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ env.GO_VERSION }}
+          check-latest: true
+          cache: false
+      - run: sudo -u ${{ matrix.user }} env -u CI "PATH=$PATH" make demo test
+
+  vulncheck:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ env.GO_VERSION }}
+          check-latest: true
+          cache: false
+      - run: make vulncheck
 
   release:
     if: github.ref_type == 'tag'
-    needs: test
+    needs: [test, debian, ubuntu, vulncheck]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:
@@ -48,7 +101,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: ${{ env.GO_VERSION }}
+          check-latest: true
           cache: false
       - run: make release VERSION="$GITHUB_REF_NAME"
       - name: Publish the archives and packages
