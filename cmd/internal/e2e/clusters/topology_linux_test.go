@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -19,9 +18,10 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/e2e"
+	"github.com/berthdev/berth/cmd/internal/e2e/lab"
 )
 
-// modelCluster is a cluster in a topology of testdata/networks/topologies.sh. Its master and its command line are on
+// modelCluster is a cluster in a topology of ../lab/topologies.sh. Its master and its command line are on
 // n1, and each of its three nodes runs a web server.
 type modelCluster struct {
 	*realCluster
@@ -59,7 +59,7 @@ func (c *modelCluster) write(file, text string) {
 
 // try runs commands with the functions of topologies.sh.
 func (c *modelCluster) try(script string) (string, bool) {
-	out, err := exec.Command("testdata/networks/topologies.sh", c.name, script).CombinedOutput()
+	out, err := lab.NetworkCommand(c.name, script).CombinedOutput()
 	return string(out), err == nil
 }
 

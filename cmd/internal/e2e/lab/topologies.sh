@@ -34,18 +34,21 @@ rented() {
 	at "$1" ip route add default via "2001:db8:$2::1"
 }
 
+# switched HOST ROUTER ADDRESS [MTU] connects a host to the switch of a router.
+switched() {
+	plug "$1" "$2" "${4:-1500}"
+	at "$2" ip link set "to-$1" master switch
+	at "$1" ip address add "$3/24" dev eth0
+	at "$1" ip route add default via "${3%.*}.1"
+}
+
 # site NUMBER SUBNET MTU MACHINE... puts machines on the switch of a router. Machine nN has the address SUBNET.1N.
 site() {
 	add "r$1"
 	rented "r$1" "10$1"
 	at "r$1" ip link add switch up mtu "$3" type bridge
 	at "r$1" ip address add "$2.1/24" dev switch
-	for host in "${@:4}"; do
-		plug "$host" "r$1" "$3"
-		at "r$1" ip link set "to-$host" master switch
-		at "$host" ip address add "$2.1${host#n}/24" dev eth0
-		at "$host" ip route add default via "$2.1"
-	done
+	for host in "${@:4}"; do switched "$host" "r$1" "$2.1${host#n}" "$3"; done
 }
 
 # household NUMBER MACHINE... is a site whose router accepts no connections from outside.
@@ -71,12 +74,17 @@ firewall() {
 	done
 }
 
-up() {
-	down
-	add world client n1 n2 n3
+internet() {
+	add world client
 	at world sh -c 'echo 1 >/proc/sys/net/ipv6/conf/all/forwarding'
 	at world ip route add blackhole default
 	rented client 99
+}
+
+up() {
+	down
+	internet
+	add n1 n2 n3
 }
 
 down() {
@@ -143,6 +151,36 @@ homes() {
 	rented n1 11
 	household 2 n2
 	household 3 n3
+}
+
+# The machines of a lab get a new network namespace at each boot, so they are connected one by one.
+
+# lab_switch is the switch of flat without machines. The client has a route to it.
+lab_switch() {
+	site 1 10.204.0 1500
+	without_arp r1 switch 1
+	at world ip route add 10.204.0.0/24 via 203.0.113.101
+}
+
+# on_lab_switch HOST NUMBER
+on_lab_switch() {
+	switched "$1" r1 "10.204.0.$2"
+	without_arp "$1" eth0 "$2"
+}
+
+# without_arp HOST INTERFACE NUMBER fixes the hardware addresses of all machines. Otherwise, a failed ARP request would
+# reveal a dead machine within three seconds. Addresses from 100 on still use ARP, so that they can float.
+without_arp() {
+	at "$1" ip link set "$2" address "02:00:00:00:00:$3"
+	for n in {10..99}; do
+		echo "neighbour replace 10.204.0.$n lladdr 02:00:00:00:00:$n dev $2 nud permanent"
+	done | at "$1" ip -batch -
+}
+
+# remove HOST ROUTER deletes the link itself, because the kernel destroys a namespace only some time later.
+remove() {
+	at "$2" ip link delete "to-$1"
+	ip netns delete "$name-$1"
 }
 
 eval "${*:2}"

@@ -1,0 +1,168 @@
+package clusters
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/berthdev/berth/cmd/internal/e2e"
+	"github.com/berthdev/berth/cmd/internal/e2e/lab"
+)
+
+// The URLs of the site in testdata/ledger.
+const (
+	labSite  = "http://site.test/"
+	labItems = "http://site.test/items"
+)
+
+// startLab returns a lab with a cluster of this source, which runs the site in testdata/ledger.
+func startLab(t *testing.T, o lab.Options) *lab.Lab {
+	t.Helper()
+	if _, err := os.Stat("/dev/loop-control"); err != nil {
+		t.Skip("this machine has no loop devices")
+	}
+	e2e.DependOn(t, "testdata/ledger")
+	l := lab.New(t, o)
+	l.Install(berthOf(t, e2e.Root))
+	source := realCluster{t: t, tree: e2e.Root}
+	n1 := l.Machines[0]
+	n1.Upload(source.build("", "./cmd/internal/e2e/clusters/testdata/ledger"), "ledger")
+	n1.Upload("testdata/ledger/main.hcl", "site/main.hcl")
+	n1.Run("berth image pack ledger --tag lab.test/ledger:1 --out ledger.tar")
+	n1.Run("berth image import ledger.tar")
+	n1.Run("berth -C site apply --auto-approve")
+	return l
+}
+
+// TestLab cuts the power of the machine that has the site's data, while a client reads and writes.
+func TestLab(t *testing.T) {
+	shareMachine(t)
+	l := startLab(t, lab.Options{})
+	reads, writes := l.Client.StartReads(labSite), l.Client.StartWrites(labItems)
+	l.AwaitHealthy(reads)
+	l.AwaitHealthy(writes)
+
+	node := l.Machines[0].Run("berth get pods -l app=ledger --jq '.items[0].spec.node'")
+	i := slices.IndexFunc(l.Machines, func(m *lab.Machine) bool { return m.Name == node })
+	if i < 0 {
+		t.Fatalf("the ledger runs on %q, which is not a machine of the lab", node)
+	}
+	victim, survivor := l.Machines[i], l.Machines[(i+1)%len(l.Machines)]
+	victim.Run("grep ^/dev/loop /proc/mounts")
+	before := time.Now()
+	cutSilently(t, l, victim, survivor)
+	dead := time.Now()
+	l.AwaitHealthy(reads)
+	if len(reads.Results().Since(before).Failed()) == 0 {
+		t.Error("no read has failed, although the balancer needs seconds to notice a dead machine")
+	}
+	l.Eventually("a write has failed", func() error {
+		if len(writes.Results().Since(dead).Failed()) == 0 {
+			return errors.New("the client has recorded no failure")
+		}
+		return nil
+	})
+	if items := writes.Results().Since(dead).Confirmed(); len(items) > 0 {
+		t.Errorf("%v were confirmed while their only volume was off", items)
+	}
+	survivor.Await("berth token create --role node") // two masters are a majority
+
+	victim.Boot()
+	l.AwaitHealthy(writes)
+	l.AwaitHealthy(reads)
+	confirmed, all := writes.Stop().Confirmed(), reads.Stop().Since(before)
+	t.Logf("%d of %d reads have failed since the power cut, and %d writes are confirmed.", len(all.Failed()), len(all), len(confirmed))
+	answer := l.Client.Get(labItems)
+	noError(t, answer.Err)
+	stored := strings.Fields(answer.Body)
+	for _, item := range confirmed {
+		if !slices.Contains(stored, item) {
+			t.Errorf("%s was confirmed, but is lost", item)
+		}
+	}
+}
+
+// cutSilently cuts the power of a machine that listens on port 80. It checks that an open connection and new ones, of
+// the client and of a neighbor, get no answer of any kind.
+func cutSilently(t *testing.T, l *lab.Lab, victim, neighbor *lab.Machine) {
+	t.Helper()
+	address := victim.Address() + ":80"
+	open, err := l.Client.Dial(t.Context(), "tcp", address)
+	noError(t, err)
+	defer open.Close()
+	victim.CutPower()
+
+	deadline := time.Now().Add(5 * time.Second) // ARP would fail after three
+	noError(t, open.SetDeadline(deadline))
+	ctx, cancel := context.WithDeadline(t.Context(), deadline)
+	defer cancel()
+	var checks sync.WaitGroup
+	checks.Go(func() {
+		if _, err := open.Read(make([]byte, 1)); !os.IsTimeout(err) {
+			t.Errorf("an open connection ends with %v, want a timeout", err)
+		}
+	})
+	checks.Go(func() {
+		if _, err := l.Client.Dial(ctx, "tcp", address); !os.IsTimeout(err) {
+			t.Errorf("a new connection ends with %v, want a timeout", err)
+		}
+	})
+	const curlTimeout = 28
+	_, err = neighbor.Try("ip neighbor flush dev eth0; curl -sS --max-time 5 http://" + address)
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != curlTimeout {
+		t.Errorf("a neighbor's connection ends with %v, want a timeout", err)
+	}
+	checks.Wait()
+}
+
+// TestLabMachines checks what each operation keeps of a machine.
+func TestLabMachines(t *testing.T) {
+	shareMachine(t)
+	l := lab.New(t, lab.Options{Network: lab.Rented})
+	expect := func(m *lab.Machine, script, want string) {
+		t.Helper()
+		if got := m.Run(script); got != want {
+			t.Errorf("%s on %s prints %q, want %q", script, m.Name, got, want)
+		}
+	}
+	const (
+		marks     = "find /etc /var /run -maxdepth 1 -name mark -printf '%h '"
+		address   = "hostname -I | cut -d ' ' -f 1"
+		machineID = "cat /etc/machine-id"
+	)
+	m := l.Machines[0]
+	expect(m, "systemctl --failed --no-legend", "")
+	id := m.Run(machineID)
+	m.Run("touch /etc/mark /var/mark /run/mark; ip link add mark type bridge")
+
+	clone := m.Clone("clone", 21)
+	clone.Boot()
+	expect(clone, marks, "/etc /var")
+	expect(clone, machineID, id)
+	expect(clone, address, "203.0.113.21")
+	clone.Run("rm /etc/mark /var/mark")
+	expect(m, marks, "/etc /var /run")
+
+	m.Run("systemd-run --property 'ExecStop=touch /root/stopped' sleep infinity")
+	m.Reboot()
+	expect(m, "ls", "stopped")
+	expect(m, marks, "/etc /var")
+	expect(m, "ip link show type bridge", "")
+
+	m.ChangeAddress(22)
+	expect(m, address, "203.0.113.22")
+	expect(m, "journalctl --quiet --list-boots | wc -l", "3")
+
+	m.Reinstall()
+	expect(m, marks, "")
+	expect(m, "hostname", "n1")
+	if m.Run(machineID) == id {
+		t.Error("the reinstalled machine has its former machine ID")
+	}
+}

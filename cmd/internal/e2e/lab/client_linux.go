@@ -1,0 +1,85 @@
+package lab
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"github.com/vishvananda/netns"
+)
+
+// Client is a user outside the machines' network. For it, every host name leads to the balancer.
+type Client struct {
+	// HTTP opens a new connection for each request, so that net/http never repeats one.
+	HTTP *http.Client
+
+	lab   *Lab
+	items atomic.Int64 // how many it has tried to write
+}
+
+func newClient(l *Lab) *Client {
+	c := &Client{lab: l}
+	c.HTTP = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DialContext: c.Dial, DisableKeepAlives: true}}
+	return c
+}
+
+// Dial opens a connection from the client's network namespace.
+func (c *Client) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	if net.ParseIP(host) == nil {
+		host = c.lab.Balancer.Address()
+	}
+	namespace, err := netns.GetFromPath(c.lab.namespace("client"))
+	if err != nil {
+		return nil, err
+	}
+	defer namespace.Close()
+
+	var conn net.Conn
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		runtime.LockOSThread() // the thread ends with the goroutine, so no other code runs in the namespace
+		if err = netns.Set(namespace); err == nil {
+			conn, err = new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(host, port))
+		}
+	}()
+	<-done
+	return conn, err
+}
+
+// Get sends one GET request.
+func (c *Client) Get(target string) Result {
+	return resultOf(func() (*http.Response, error) { return c.HTTP.Get(target) })
+}
+
+// Write posts a form whose field "item" has a value that is unique in the lab.
+func (c *Client) Write(target string) Result {
+	item := fmt.Sprint("item-", c.items.Add(1))
+	r := resultOf(func() (*http.Response, error) { return c.HTTP.PostForm(target, url.Values{"item": {item}}) })
+	r.Item = item
+	return r
+}
+
+func resultOf(send func() (*http.Response, error)) Result {
+	start := time.Now()
+	response, err := send()
+	if err != nil {
+		return Result{Start: start, End: time.Now(), Err: err}
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode/100 != 2 {
+		err = fmt.Errorf("status %s: %.100q", response.Status, body)
+	}
+	return Result{Start: start, End: time.Now(), Status: response.StatusCode, Body: string(body), Err: err}
+}

@@ -1,0 +1,166 @@
+package lab
+
+import (
+	"cmp"
+	"embed"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/berthdev/berth/cluster/clustertest/machine"
+	"github.com/berthdev/berth/cmd/internal/e2e"
+)
+
+var (
+	debian = flag.Int("lab.debian", 12, "the Debian release of a lab's machines: 12 or 13")
+	keep   = flag.Duration("lab.keep", 0, "how long a lab keeps running after its test")
+)
+
+//go:embed machine.sh remove.sh topologies.sh
+var scripts embed.FS
+
+// Options select the machines and the network of a lab.
+type Options struct {
+	Debian  int     // 12 or 13; by default the value of -lab.debian
+	Network Network // by default Switch
+}
+
+// Lab is three machines with a balancer and a client.
+type Lab struct {
+	Machines []*Machine // n1, n2 and n3, whose addresses end in 11, 12 and 13 at first
+	Balancer *Machine   // its address ends in 10
+	Client   *Client
+
+	t       testing.TB
+	dir     string
+	name    string // the unique prefix of its network namespaces and control groups
+	network Network
+	all     []*Machine // including the balancer and clones
+}
+
+// New boots a lab whose machines do not have Berth yet. It skips the test without root.
+//
+// The first run builds a root directory with mmdebstrap, and keeps it below berth/lab in the user's cache directory.
+// Delete that directory to get newer packages.
+func New(t testing.TB, o Options) *Lab {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("boots several machines")
+	}
+	if !machine.Privileged() {
+		t.Skip("the machines of a lab need root")
+	}
+	l := &Lab{t: t, network: cmp.Or(o.Network, Switch)}
+	l.require("ip")
+	l.createDirectory(l.system(cmp.Or(o.Debian, *debian)))
+	t.Cleanup(l.finish)
+
+	// The machines cannot load modules. If the kernel lacks one, Berth's own check of the machine names it.
+	_ = exec.Command("modprobe", "--all", "br_netfilter", "loop", "overlay").Run()
+	l.wire(l.network.build)
+	for i := 1; i <= 3; i++ {
+		l.Machines = append(l.Machines, l.AddMachine(fmt.Sprint("n", i), 10+i))
+	}
+	l.Balancer = l.AddMachine("balancer", 10)
+	l.Balance(l.Machines...)
+	l.Client = newClient(l)
+	return l
+}
+
+// createDirectory prepares what machine.sh expects.
+func (l *Lab) createDirectory(system string) {
+	dir, err := os.MkdirTemp("", "lab")
+	l.check(err)
+	l.dir, l.name = dir, filepath.Base(dir)
+	l.check(os.CopyFS(dir, scripts))
+	l.removeAtEnd()
+	l.check(os.Symlink(system, l.path("system")))
+
+	// The kernel adds new loop devices only to the host's /dev, so the machines get their files in advance.
+	const loopMajor, loopDevices = 7, 256
+	l.check(os.Mkdir(l.path("devices"), 0o755))
+	for minor := range uint32(loopDevices) {
+		l.check(unix.Mknod(l.path("devices", fmt.Sprint("loop", minor)), unix.S_IFBLK|0o600, int(unix.Mkdev(loopMajor, minor))))
+	}
+}
+
+// removeAtEnd starts remove.sh in its own session, which Ctrl-C does not reach.
+func (l *Lab) removeAtEnd() {
+	var stderr strings.Builder
+	cmd := exec.Command("bash", l.path("remove.sh"))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.Stderr = &stderr
+	pipe, err := cmd.StdinPipe()
+	l.check(err)
+	l.check(cmd.Start())
+	l.t.Cleanup(func() {
+		pipe.Close()
+		if err := cmd.Wait(); err != nil {
+			l.t.Errorf("cannot remove the lab in %s: %v\n%s", l.dir, err, &stderr)
+		}
+	})
+}
+
+// finish prints the journals if the test has failed, and then waits as long as -lab.keep says.
+func (l *Lab) finish() {
+	for _, m := range l.all {
+		if l.t.Failed() && m.Running() {
+			journal, _ := m.Command("journalctl", "--lines", "30").CombinedOutput() // the output includes any error
+			l.t.Logf("The journal of %s ends with:\n%s", m.Name, journal)
+		}
+	}
+	if *keep > 0 {
+		l.t.Logf("The lab keeps running for %s. To use it:\nbash %s run n1 bash\nnsenter --net=%s curl http://%s/",
+			*keep, l.path("machine.sh"), l.namespace("client"), l.network.address(10))
+		time.Sleep(*keep)
+	}
+}
+
+// Eventually waits until a check returns nil. After e2e.Patience, it fails the test with the last error.
+func (l *Lab) Eventually(what string, check func() error) {
+	l.t.Helper()
+	deadline := time.Now().Add(e2e.Patience)
+	for tick := time.Tick(200 * time.Millisecond); ; <-tick {
+		err := check()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			l.t.Fatalf("waited too long until %s: %v", what, err)
+		}
+	}
+}
+
+func (l *Lab) path(elements ...string) string {
+	return filepath.Join(l.dir, filepath.Join(elements...))
+}
+
+func (l *Lab) require(program string) {
+	l.t.Helper()
+	if _, err := exec.LookPath(program); err != nil {
+		l.t.Skipf("%s is not installed; make tools does it", program)
+	}
+}
+
+func (l *Lab) check(err error) {
+	l.t.Helper()
+	if err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+// must runs a command, and fails the test with its output unless it succeeds.
+func (l *Lab) must(what string, cmd *exec.Cmd) {
+	l.t.Helper()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		l.t.Fatalf("%s: %v\n%s", what, err, out)
+	}
+}

@@ -1,0 +1,25 @@
+#!/bin/sh
+# Usage: system.sh SUITE DIR
+#
+# Builds the root directory that all machines start from. It has what Berth's package depends on and recommends, and
+# HAProxy for the balancer. The caller provides a mount namespace, so that an interrupted run leaves no mount behind.
+set -eu
+suite=$1 dir=$2
+
+# Without a Debian mirror in this machine's sources, mmdebstrap uses its default.
+mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Label: Debian' | head -n 1)
+rm -rf "$dir.new"
+mmdebstrap --quiet --variant=apt --format=directory --dpkgopt=force-unsafe-io \
+	--include=systemd-sysv,dbus,mount,procps,curl,ca-certificates,haproxy \
+	--include=containerd,runc,iptables,iproute2,e2fsprogs,catatonit,restic,rsync \
+	"$suite" "$dir.new" ${mirror:+"$mirror"}
+
+cd "$dir.new"
+: >etc/apt/sources.list
+: >etc/resolv.conf
+: >etc/machine-id # each machine generates its own at its first boot
+rm -f var/lib/dbus/machine-id
+chroot . systemctl --quiet disable haproxy
+# These units need a console or a mirror, or would act on the host's kernel and disks.
+chroot . systemctl --quiet mask getty.target console-getty.service timers.target e2scrub_reap.service systemd-binfmt.service
+mv "$dir.new" "$dir"
