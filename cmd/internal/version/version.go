@@ -29,11 +29,11 @@ var built string
 var archived string
 
 // nextRelease is the version of the next release.
-const nextRelease = "0.1.0"
+const nextRelease = "0.2.0"
 
 // versionOf returns the version from the linker, or else from the archive's commit, or else from
 // the module or commit that the Go command has recorded. A commit without a tag has the next
-// release's version with its own time and hash: 0.1.0-dev.20261126124057+5b5c857.
+// release's version with its own time and hash: 0.2.0-dev.20261126124057+5b5c857.
 func versionOf(built, archived string, build *debug.BuildInfo) string {
 	if built != "" && !strings.Contains(built, " ") {
 		return strings.TrimPrefix(built, "v")
