@@ -48,12 +48,7 @@ func TestLab(t *testing.T) {
 	l.AwaitHealthy(reads)
 	l.AwaitHealthy(writes)
 
-	node := l.Machines[0].Run("berth get pods -l app=ledger --jq '.items[0].spec.node'")
-	i := slices.IndexFunc(l.Machines, func(m *lab.Machine) bool { return m.Name == node })
-	if i < 0 {
-		t.Fatalf("the ledger runs on %q, which is not a machine of the lab", node)
-	}
-	victim, survivor := l.Machines[i], l.Machines[(i+1)%len(l.Machines)]
+	victim, survivor := ledgerMachine(t, l)
 	victim.Run("grep ^/dev/loop /proc/mounts")
 	before := time.Now()
 	cutSilently(t, l, victim, survivor)
@@ -78,6 +73,23 @@ func TestLab(t *testing.T) {
 	l.AwaitHealthy(reads)
 	confirmed, all := writes.Stop().Confirmed(), reads.Stop().Since(before)
 	t.Logf("%d of %d reads have failed since the power cut, and %d writes are confirmed.", len(all.Failed()), len(all), len(confirmed))
+	checkStored(t, l, confirmed)
+}
+
+// ledgerMachine returns the machine that has the site's data, and another one.
+func ledgerMachine(t *testing.T, l *lab.Lab) (holder, other *lab.Machine) {
+	t.Helper()
+	node := l.Machines[0].Run("berth get pods -l app=ledger --jq '.items[0].spec.node'")
+	i := slices.IndexFunc(l.Machines, func(m *lab.Machine) bool { return m.Name == node })
+	if i < 0 {
+		t.Fatalf("the ledger runs on %q, which is not a machine of the lab", node)
+	}
+	return l.Machines[i], l.Machines[(i+1)%len(l.Machines)]
+}
+
+// checkStored checks that the site has all confirmed items.
+func checkStored(t *testing.T, l *lab.Lab, confirmed []string) {
+	t.Helper()
 	answer := l.Client.Get(labItems)
 	noError(t, answer.Err)
 	stored := strings.Fields(answer.Body)
