@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"path"
 	"reflect"
 	"strings"
 	"sync"
@@ -107,7 +108,7 @@ func reachStructs(t reflect.Type, reached map[reflect.Type][]laterField) {
 			continue
 		}
 		f := laterField{index: i, name: name, since: 1, omit: sf.Tag.Get("older") == "omit"}
-		if name != "" {
+		if name != "" && inVocabulary(t) {
 			word := t.Name() + "." + name
 			f.since = formats.Since(word)
 			if f.form = sf.Tag.Get("later"); f.form != "" {
@@ -128,6 +129,13 @@ func reachStructs(t reflect.Type, reached map[reflect.Type][]laterField) {
 		}
 	}
 	reached[t] = fields
+}
+
+// inVocabulary reports whether a type belongs to package object or to one below it. The files of the formats name
+// types without their package, so they do not apply to a type of the same name elsewhere.
+func inVocabulary(t reflect.Type) bool {
+	objectPackage := path.Dir(reflect.TypeFor[laterField]().PkgPath())
+	return strings.HasPrefix(t.PkgPath(), objectPackage)
 }
 
 // ElementType returns what pointers, lists and maps of a type lead to.
