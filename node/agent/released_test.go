@@ -48,12 +48,13 @@ func (shown) Purge() error                             { return nil }
 // TestReleasedCheckpoint starts an agent on what one of each release has left: without masters
 // it goes on with the pods and the network that they wanted, and disturbs no container.
 func TestReleasedCheckpoint(t *testing.T) {
-	t.Run("format 1", func(t *testing.T) { resumeReleased(t, "5b5c857", 6, 4) })
-	t.Run("format 2", func(t *testing.T) { resumeReleased(t, "e9513fc4", 9, 5) })
-	t.Run("format 3", func(t *testing.T) { resumeReleased(t, "764d9572", 10, 5) })
+	t.Run("format 1", func(t *testing.T) { resumeReleased(t, "5b5c857", 6, 4, 1) })
+	t.Run("format 2", func(t *testing.T) { resumeReleased(t, "e9513fc4", 9, 5, 1) })
+	t.Run("format 3", func(t *testing.T) { resumeReleased(t, "764d9572", 10, 5, 1) })
+	t.Run("format 4", func(t *testing.T) { resumeReleased(t, "2c9ac99f", 12, 5, 2) })
 }
 
-func resumeReleased(t *testing.T, commit string, pods, services int) {
+func resumeReleased(t *testing.T, commit string, pods, services, ingresses int) {
 	dir := t.TempDir()
 	if out, err := exec.Command("tar", "-xzf", "../../cmd/internal/e2e/released/testdata/"+commit+".tgz", "-C", dir, "./node").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -120,7 +121,7 @@ func resumeReleased(t *testing.T, commit string, pods, services int) {
 		case <-probes:
 			seen++
 		case v := <-views:
-			network = len(v.Services) == services && len(v.Nodes) == 2 && len(v.Ingresses) == 1 && len(v.Policies) == 2 && v.Network != nil
+			network = len(v.Services) == services && len(v.Nodes) == 2 && len(v.Ingresses) == ingresses && len(v.Policies) == 2 && v.Network != nil
 			if !network {
 				t.Fatalf("the stored view of the network is %+v", v)
 			}

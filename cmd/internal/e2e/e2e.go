@@ -25,7 +25,7 @@ const Root = "../../../.."
 const Patience = 2 * time.Minute
 
 // Releases are the commits of the released formats, beginning with format 1.
-var Releases = []string{"5b5c857", "e9513fc4", "764d9572"}
+var Releases = []string{"5b5c857", "e9513fc4", "764d9572", "2c9ac99f"}
 
 // Main runs the tests of a package with the test binary on the PATH as berth. When the binary is
 // started under that name, Main runs the program instead.

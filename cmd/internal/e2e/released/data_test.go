@@ -66,8 +66,8 @@ func (c *storedCluster) sameObjects() {
 }
 
 // withoutProgress removes the message from a revision that is still running: a new leader writes
-// what the revision waits for, which the releases did not. It also removes the version and history of the uptime,
-// in which a restore notes that a new history begins.
+// what the revision waits for, which the releases did not. Of the uptime it keeps the outages that have ended: a restore
+// begins a new history, and a leader that finds a rollout with a deadline records the time without masters.
 func withoutProgress(o map[string]any) map[string]any {
 	meta, _ := o["meta"].(map[string]any)
 	if status, _ := o["status"].(map[string]any); meta["kind"] == string(object.KindRevision) && status["phase"] == "running" {
@@ -78,8 +78,15 @@ func withoutProgress(o map[string]any) map[string]any {
 		delete(meta, "status_version")
 	}
 	if meta["kind"] == string(object.KindUptime) {
-		delete(meta, "version")
-		delete(o["spec"].(map[string]any), "history")
+		for _, field := range []string{"version", "changed_at", "changed_why"} {
+			delete(meta, field)
+		}
+		spec := o["spec"].(map[string]any)
+		delete(spec, "history")
+		delete(spec, "seen")
+		if outages, ok := spec["outages"].([]any); ok {
+			spec["outages"] = slices.DeleteFunc(outages, func(x any) bool { return x.(map[string]any)["until"] == nil })
+		}
 	}
 	return o
 }

@@ -76,6 +76,15 @@ func auditLog(body []byte, format int) error {
 	return errors.Join(jsonOf[object.AuditEntry](body[:last], format), jsonOf[object.AuditEnd](body[last:], format))
 }
 
+// imageCopy is the codec of the JSON value that precedes the blobs of an image.
+func imageCopy(body []byte, format int) error {
+	var head json.RawMessage
+	if err := json.NewDecoder(bytes.NewReader(body)).Decode(&head); err != nil {
+		return err
+	}
+	return jsonOf[object.ImageCopy](head, format)
+}
+
 func planRequest(body []byte, format int) error {
 	r, err := plan.Decode(body, object.InOrder, func(string, object.Ref, []byte) object.Object { return nil })
 	if err != nil {

@@ -2,8 +2,10 @@ package released
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"errors"
+	"io"
 	"io/fs"
 	"net/http"
 	"os"
@@ -14,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/e2e"
 )
 
@@ -67,6 +70,16 @@ var routes = []route{
 	{pattern: `master POST /images`, response: jsonOf[object.ImagesPage], once: true},
 	{pattern: `master POST /images/resolve`, request: jsonOf[object.ImageQuestion], response: jsonOf[object.ImageAnswer]},
 	{pattern: `master GET /images/needed`, response: jsonOf[object.NeededImages]},
+	{pattern: `master POST /images/missing`, request: jsonOf[object.ImageBlobs], response: jsonOf[object.ImageBlobs]},
+	{pattern: `master POST /images/remove`, request: jsonOf[object.ImageRemoval], response: jsonOf[object.ImageRemoval], once: true},
+	{pattern: `master GET /images/source`, response: jsonOf[object.ImageCopy]},
+	{pattern: `master POST /acme`, request: jsonOf[object.ACMERequest], response: jsonOf[object.ACMEAnswer]},
+	{pattern: `master GET /acme/challenges/.*`, response: jsonOf[object.ACMEChallenges]},
+	{pattern: `master POST /restores`, request: jsonOf[plan.DataRequest], response: jsonOf[plan.Data], once: true},
+	{pattern: `master POST /keyring/reencrypt`},
+	{pattern: `master GET /nodes/\w+/outages`, response: jsonOf[object.NodeOutages]},
+	{pattern: `master GET /nodes/\w+/tunnel|node GET /blobs/.*`, once: true},
+	{pattern: `master GET /logins/.*/reveal`, response: jsonOf[object.RegistryLogin]},
 	{pattern: `master GET .*/reveal`, response: jsonOf[object.Revealed]},
 	{pattern: `master GET .*/why`, response: jsonOf[object.Explanation]},
 	{pattern: `master POST .*/exec`, request: jsonOf[object.CommandRequest], response: jsonOf[object.Written]},
@@ -75,6 +88,7 @@ var routes = []route{
 	{pattern: `master GET .*/snapshots/.*|node GET /volumes/.*`, once: true}, // node/storage opens the released archives
 	{pattern: `master GET /relay|node GET /moves/.*`, once: true},            // their packages have tests of the streams
 	{pattern: `node (GET|POST) /images`, response: jsonOf[object.NodeImages]},
+	{pattern: `node POST /imports|node DELETE /imports/.*`, request: imageCopy, response: jsonOf[object.NodeImages]},
 	{pattern: `node GET /usage`, response: jsonOf[object.MeasuredUsage]},
 	{pattern: `master GET (/namespaces/\w+)?/\w+`, response: jsonOf[object.Page]},
 	{pattern: `master GET (/namespaces/\w+)?/\w+/[^/]+`, response: jsonOf[object.Any]},
@@ -113,6 +127,9 @@ func (c *storedCluster) exchanges() (all []*exchange) {
 		}
 		x := &exchange{request: read(".in"), response: afterUpgrade(read(".out"))}
 		c.check(json.Unmarshal(read(".json"), x))
+		if x.ResponseHeader.Get("Content-Encoding") == "gzip" {
+			x.response = c.decompress(x.response)
+		}
 		name, _, _ := strings.Cut(strings.Replace(x.String(), "/v1", "", 1), "?")
 		for i := 0; i < len(routes) && x.route == nil; i++ {
 			if patterns[i].MatchString(name) {
@@ -129,6 +146,14 @@ func (c *storedCluster) exchanges() (all []*exchange) {
 		c.t.Fatalf("the recording has only %d exchanges", len(all))
 	}
 	return all
+}
+
+func (c *storedCluster) decompress(body []byte) []byte {
+	r, err := gzip.NewReader(bytes.NewReader(body))
+	c.check(err)
+	plain, err := io.ReadAll(r)
+	c.check(err)
+	return plain
 }
 
 // afterUpgrade removes the header that a handler has written itself to upgrade its connection.

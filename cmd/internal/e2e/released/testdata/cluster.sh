@@ -1,14 +1,19 @@
 # What make.sh and record.sh share. They set $here and $berth first.
 # shellcheck shell=bash
 tmp=/tmp/berth-released # revisions and plans name the directory
-mkdir "$tmp" && cp -r "$here"/{world,canary,store,tenant,modules,fleet,disk} "$tmp"
+mkdir "$tmp" && cp -r "$here"/{world,canary,store,tenant,modules,fleet,disk,edge,pull,crowd} "$tmp"
 format=$("$berth" version --json | jq -r '.format // 1')
 if ((format >= 2)); then # an apply now waits for the end of a pod that is restarted only on failure
   sed -i 's/"on_failure"/"always"/' "$tmp/world/main.hcl"
 fi
+if ((format >= 4)); then # the nodes store and report their WireGuard keys
+  sed -i 's/mode = "auto"/mode = "wireguard"/' "$tmp/world/main.hcl"
+  export SSL_CERT_FILE=$tmp/pebble.crt
+  openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=pebble -addext subjectAltName=IP:10.237.0.1 -keyout "$tmp/pebble.key" -out "$SSL_CERT_FILE" 2>/dev/null
+fi
 out=$tmp/out dev=$tmp/dev client=$tmp/out/client
 export BERTH_CONFIG=$tmp/config BERTH_PIN_IMAGES=cluster NO_COLOR=1
-trap '"$berth" dev --dir "$dev" down >/dev/null; rm -rf "$tmp"' EXIT
+trap 'jobs -pr | xargs -r kill; "$berth" dev --dir "$dev" down >/dev/null; rm -rf "$tmp"' EXIT
 pid() { "$berth" dev --dir "$dev" status --json | jq -r ".hosts[] | select(.name == \"$1\").process.pid"; }
 until_says() { for _ in $(seq 150); do "${@:2}" 2>&1 | grep -q "$1" && return; sleep 0.2; done; echo "never said: $1"; "${@:2}"; exit 1; }
 
@@ -28,6 +33,31 @@ apply_fleet() {
   secrets first >"$out/first.hclvars"
   "$berth" apply --all "$tmp/fleet" --var-file "$out/first.hclvars" --auto-approve
   "$berth" backup run -n shop all
+}
+
+# commit DIR makes a repository of a directory.
+commit() {
+  git -C "$1" init -q --template=
+  git -C "$1" add .
+  git -C "$1" -c user.name=example -c user.email=example@example.com commit -qm notice
+}
+
+# apply_edge releases an environment, and waits for its certificate. Pebble accepts challenges without a request.
+apply_edge() {
+  go -C "$here" build -o "$tmp/pebble" github.com/letsencrypt/pebble/v2/cmd/pebble
+  jq -n --arg at "$tmp/pebble" '{pebble: {listenAddress: "10.237.0.1:14000", certificate: "\($at).crt", privateKey: "\($at).key"}}' >"$tmp/pebble.json"
+  PEBBLE_VA_ALWAYS_VALID=1 PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 "$tmp/pebble" -config "$tmp/pebble.json" -dnsserver 127.0.0.1:1 >"$tmp/pebble.log" 2>&1 &
+  until_says newOrder curl -sS --noproxy '*' --cacert "$SSL_CERT_FILE" https://10.237.0.1:14000/dir
+  commit "$tmp/edge"
+  "$berth" -C "$tmp/edge" apply --all --environment edge --release-into "$out/release.json" --auto-approve
+  until_says serial "$berth" get ingress/site -n shop --json
+}
+
+# start_pull leaves a rollout that waits for its image.
+start_pull() {
+  "$berth" -C "$tmp/pull" apply --auto-approve
+  "$berth" -C "$tmp/pull" apply --auto-approve --detach --var image=127.0.0.1:1/shop/web:2 --pin-images off
+  until_says refused "$berth" get image_pulls -A --json
 }
 
 pack() {

@@ -25,8 +25,8 @@ mkdir -p "$out"
 store=("$berth" -C "$tmp/store") kinds=()
 if ((format >= 2)); then
   kinds=(certificates daemon_sets grants jobs resources resource_types schedulings stateful_sets uptimes volumes volume_classes)
-  git=(git -C "$tmp/modules" -c user.name=example -c user.email=example@example.com)
-  "${git[@]}" init -q && "${git[@]}" add . && "${git[@]}" commit -qm notice && "${git[@]}" tag v1
+  commit "$tmp/modules"
+  git -C "$tmp/modules" tag v1
   mkdir "$tmp/kept"
   "${store[@]}" init
   "${store[@]}" apply --auto-approve
@@ -54,11 +54,21 @@ if ((format >= 3)); then
   cp -r "$tmp"/{fleet,backups} "$out"
 fi
 
+# What came with format 4: its kinds, an environment with a release file, and an image of one namespace.
+if ((format >= 4)); then
+  kinds+=(acme_certificates image_pulls image_records)
+  apply_edge
+  "$berth" image pack "$web" --tag shop/own:1 --out "$tmp/own.tar"
+  "$berth" image import -n shop "$tmp/own.tar"
+  cp -r "$tmp/edge" "$out"
+fi
+
 # A restored snapshot leaves one on the disk of the master, and the log goes on after it.
 "$berth" snapshot save "$tmp/early.snapshot"
 "$berth" snapshot restore "$tmp/early.snapshot" --auto-approve
 "${canary[@]}" apply --auto-approve --detach --var release=2
 until_says 'waits for you' "$berth" rollout status -n shop canary --no-wait
+if ((format >= 4)); then start_pull; fi
 
 # A client's folder: certificates, tokens and a configuration that names them.
 mkdir -p "$client"

@@ -21,6 +21,10 @@ if [ ! -x "$berth" ]; then (
 ) fi
 
 . "$here/cluster.sh"
+# api HOST PATH [ARGUMENT...] sends a request with curl.
+api() {
+  curl -sS --fail --noproxy '*' --cacert "$dev/m1/admin/ca.crt" --cert "$dev/m1/admin/tls.pem" -H "Berth-Format: $format" "https://10.237.0.$1:7400$2" "${@:3}"
+}
 export WIRETAP=$out/wire
 mkdir -p "$WIRETAP"
 up --masters 3
@@ -45,8 +49,7 @@ while read -r command; do "$berth" $command >/dev/null; done <"$here/commands.tx
 "$berth" snapshot save "$tmp/snapshot"
 "$berth" token revoke "$("$berth" token create --role planner)"
 for host in 11 12 13; do # two of them forward the write to the leader
-  curl -sS --fail --noproxy '*' --cacert "$dev/m1/admin/ca.crt" --cert "$dev/m1/admin/tls.pem" -H "Berth-Format: $format" -X PUT \
-    --json '{"spec": {"data": {"through": "'$host'"}}}' "https://10.237.0.$host:7400/v1/namespaces/shop/config_maps/through-$host"
+  api $host "/v1/namespaces/shop/config_maps/through-$host" -X PUT --json '{"spec": {"data": {"through": "'$host'"}}}'
 done
 "$berth" node cordon n2
 "$berth" node uncordon n2
@@ -67,6 +70,21 @@ if ((format >= 3)); then
   apply_fleet
   "$berth" keyring rotate
   "$berth" backup list -n shop
+fi
+if ((format >= 4)); then
+  apply_edge
+  curl -sS --noproxy '*' -H 'Host: site.test' http://10.237.0.101/.well-known/acme-challenge/unknown # the node asks a master
+  "$berth" -C "$tmp/crowd" apply --auto-approve
+  "$berth" -C "$tmp/crowd" apply --auto-approve --var replicas=4
+  "$berth" -C "$tmp/crowd" destroy --auto-approve
+  "$berth" image pack "$tmp/disk/main.hcl" --tag shop/small:1 --out "$tmp/small.tar" # small enough to keep its upload
+  "$berth" image import -n shop "$tmp/small.tar"
+  "$berth" image remove -n shop shop/small:1
+  "$berth" backup restore -n shop disk-0-data --auto-approve
+  "$berth" keyring rotate --public-key --keep-old-keys
+  "$berth" secret reencrypt "$out/first.hclvars"
+  api 11 /v1/nodes/n2/outages
+  start_pull
 fi
 
 # The tests start m1 alone on the final state, on which the last plan was made.
