@@ -82,11 +82,8 @@ func (x *Content) PutBytes(key string, value []byte, isFile bool) {
 		}
 		return
 	}
-	if x.Private && inline {
-		x.Put(key, x.c.Hide(x.Name+"_"+key, Literal(text)))
-		return
-	} else if x.Private {
-		x.putBinary(key, x.c.Hide(x.Name+"_"+key+"_base64", Literal(encoded)))
+	if x.Private {
+		x.PutPrivate(key, value)
 		return
 	}
 	if isFile || !inline || strings.Contains(strings.TrimSuffix(text, "\n"), "\n") {
@@ -103,6 +100,15 @@ func (x *Content) PutBytes(key string, value []byte, isFile bool) {
 		x.Put(key, Literal(text))
 	} else {
 		x.putBinary(key, Literal(encoded))
+	}
+}
+
+// PutPrivate adds a key to a config map whose value goes to the file of secrets.
+func (x *Content) PutPrivate(key string, value []byte) {
+	if IsString(value) {
+		x.Put(key, x.c.Hide(x.Name+"_"+key, Literal(string(value))))
+	} else {
+		x.putBinary(key, x.c.Hide(x.Name+"_"+key+"_base64", Literal(base64.StdEncoding.EncodeToString(value))))
 	}
 }
 

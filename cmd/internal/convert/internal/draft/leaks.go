@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -15,8 +16,6 @@ var (
 	// noLiteral matches values that are references or switches.
 	noLiteral = regexp.MustCompile(`^(?i:(var|secret|config_map)\.|file\(|(true|false|yes|off|none|null)\b)`)
 	word      = regexp.MustCompile(`[\w+!@#^&*-]+`)
-	// hints are a quick test for the lines that passwordSetting may match.
-	hints = []string{"pass", "secret", "token", "key", "auth", "redis-cli", "curl", "mysql", "slack"}
 )
 
 // CheckLeaks reports the lines that are meant for git and seem to have a password, with one note for each
@@ -55,8 +54,11 @@ func (c *Config) CheckLeaks(files []File) {
 }
 
 func leaks(line string, known map[string]bool) bool {
-	if strings.HasPrefix(line, "#") {
-		return false
+	if strings.HasPrefix(line, "#") { // prose may mention a flag, but a URL that was commented out is a leak
+		return strings.Contains(line, "://") && HasLiteralPassword(line)
+	}
+	if HasLiteralPassword(line) || HasPrivateKey(line) {
+		return true
 	}
 	if len(known) > 0 {
 		for _, w := range word.FindAllString(line, -1) {
@@ -65,16 +67,8 @@ func leaks(line string, known map[string]bool) bool {
 			}
 		}
 	}
-	lower := strings.ToLower(line)
-	for _, hint := range hints {
-		if strings.Contains(lower, hint) {
-			for _, m := range passwordSetting.FindAllStringSubmatch(line, -1) {
-				if !noLiteral.MatchString(m[1] + m[2] + m[3]) {
-					return true
-				}
-			}
-			break
-		}
+	if !mayHavePassword(line) {
+		return false
 	}
-	return false
+	return slices.ContainsFunc(passwordSetting.FindAllStringSubmatch(line, -1), func(m []string) bool { return !noLiteral.MatchString(m[1] + m[2] + m[3]) })
 }

@@ -1,7 +1,9 @@
 package draft
 
 import (
+	"iter"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -33,10 +35,20 @@ var (
 	plainValue = regexp.MustCompile(`(?i)^(|true|false|yes|no|on|off|[01]|(/[\w.-]+)+\.\w+)$`)
 
 	secretFlag = `--?(?:(?:[a-mo-z]|n[a-np-z])[\w.-]*)?(?:password|passwd|requirepass|masterauth|secret|token)`
-	// embedded matches passwords inside a text: in a URL, a connection string or a command line. Its last
-	// group that matches is the password.
-	embedded  = regexp.MustCompile(`(?i)://[^/\s:@]*:([^/\s@$][^/\s@]*)@|\w:([^/\s@$][^\s@]*)@tcp\(|(?:^|\s)` + secretFlag + `(?:=|\s+)["']?([^\s"'$;&|<>(` + "`" + `-][^\s"';&|]*)|\b(?:password|pwd)=([^\s"'$;&]+)`)
-	flagAlone = regexp.MustCompile(`(?i)^` + secretFlag + `$`)
+	// embedded matches passwords inside a text. Each alternative has the password as its only group.
+	embedded = regexp.MustCompile(`(?i)` + strings.Join([]string{
+		`://[^/\s:"',]*:([^/\s@$][^/\s@]*(?:@[^/\s@"',;?]*)*)@`, // user and password may have an unescaped @
+		`://[\w.-]*:(\d*[a-z+][\w+=-]*/[\w+=/-]*)@`,             // or a slash, as in base64
+		`https?://([\w-]{20,})@`,                                // a token in place of the user
+		`[?&](?:[\w-]*(?:token|secret|signature|api_?key)|sig|pass)=([^\s"'$;&]+)`,
+		`\w:([^/\s@$][^\s@]*)@(?:tcp|unix)\(`,
+		`jdbc:oracle:\w+:\w+/([^\s@$][^\s@]*)@`,
+		`(?:^|\s)` + secretFlag + `(?:=|\s+)["']?([^\s"'$;&|<>(` + "`" + `-][^\s"';&|]*)`,
+		`\b(?:password|pwd|accountkey|sharedaccesskey)=([^\s"'$;&]+)`,
+	}, "|"))
+	// placeholder matches what a program or a template replaces with the password.
+	placeholder = regexp.MustCompile(`\$[{(]|^(\{\{|\{\w*}|%[s(]|<\w+>|\\)`)
+	flagAlone   = regexp.MustCompile(`(?i)^` + secretFlag + `$`)
 )
 
 // IsSecretName reports whether a variable of this name usually holds a password or key.
@@ -57,8 +69,42 @@ func HasPrivateKey(text string) bool {
 
 // HasPassword reports whether a text contains a password, as a URL or a command line may.
 func HasPassword(text string) bool {
-	return strings.ContainsAny(text, "@=-") && embedded.MatchString(text)
+	return mayHavePassword(text) && embedded.MatchString(text)
 }
+
+// HasLiteralPassword is like HasPassword, but ignores placeholders.
+func HasLiteralPassword(text string) bool {
+	for start, end := range literalPasswords(text) {
+		if !placeholder.MatchString(text[start:end]) {
+			return true
+		}
+	}
+	return false
+}
+
+// literalPasswords yields the start and end of each password in a text that is neither an expression nor a switch.
+func literalPasswords(text string) iter.Seq2[int, int] {
+	return func(yield func(int, int) bool) {
+		if !mayHavePassword(text) {
+			return
+		}
+		for _, m := range embedded.FindAllStringSubmatchIndex(text, -1) {
+			group := slices.DeleteFunc(m[2:], func(offset int) bool { return offset < 0 })
+			password := text[group[0]:group[1]]
+			if !strings.Contains(password, "\x00") && !plainValue.MatchString(password) && !yield(group[0], group[1]) {
+				return
+			}
+		}
+	}
+}
+
+// mayHavePassword is a quick test for the texts that embedded or passwordSetting may match.
+func mayHavePassword(text string) bool {
+	lower := strings.ToLower(text)
+	return slices.ContainsFunc(hints, func(hint string) bool { return strings.Contains(lower, hint) })
+}
+
+var hints = []string{"@", "pass", "pwd", "secret", "token", "key", "auth", "sig", "redis-cli", "curl", "mysql", "slack"}
 
 // Store puts a sensitive expression into a secret, because containers can refer to secrets but not to
 // sensitive variables. It returns the reference. The name DB_PASSWORD gives the key password of the secret
@@ -128,17 +174,11 @@ func (c *Config) concealEmbedded(owner *Object, t Text) Text {
 			return c.conceal(owner, "text", s)
 		})
 	}
-	if !HasPassword(string(t)) {
-		return t
-	}
 	var out strings.Builder
 	done := 0
-	for _, m := range embedded.FindAllStringSubmatchIndex(string(t), -1) {
-		start, end := max(m[2], m[4], m[6], m[8]), max(m[3], m[5], m[7], m[9])
-		if password := string(t[start:end]); !strings.Contains(password, "\x00") && !plainValue.MatchString(password) {
-			out.WriteString(string(t[done:start] + c.conceal(owner, "password", password)))
-			done = end
-		}
+	for start, end := range literalPasswords(string(t)) {
+		out.WriteString(string(t[done:start] + c.conceal(owner, "password", string(t[start:end]))))
+		done = end
 	}
 	return Text(out.String()) + t[done:]
 }

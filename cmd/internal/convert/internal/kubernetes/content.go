@@ -167,8 +167,11 @@ func (c *converter) fill(x *content) {
 		if !x.readByPods && renamed[key] != "" {
 			name = renamed[key]
 		}
-		switch {
+		switch text := string(x.values[key]); {
 		case x.forRegistry && !x.readByPods && key == dockerConfig:
+		case !secret && (draft.HasLiteralPassword(text) || draft.HasPrivateKey(text)):
+			x.PutPrivate(name, x.values[key])
+			c.Check(x.Block, x.at, "The key %s seems to have a password or private key, so its value is in %s. Plans show the values of config maps, so move it to a secret.", key, draft.SecretsFile)
 		case x.values[key] != nil:
 			x.PutBytes(name, x.values[key], false)
 		default:
