@@ -2,6 +2,7 @@ package access
 
 import (
 	"bytes"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/berthdev/berth/cluster/composed"
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/seal"
 	"github.com/berthdev/berth/cluster/textfile"
 	"github.com/berthdev/berth/cmd/internal/cli"
@@ -26,7 +28,7 @@ type secretFile struct {
 	foreign           int              // the number of ciphertexts of other clusters
 }
 
-// maxSecretFile is the size of the largest file that is searched in a directory.
+// maxSecretFile is the size of the largest file that is searched.
 const maxSecretFile = 64 << 20
 
 // unsearched are the directories whose files belong to other programs, or are pinned by their hashes.
@@ -50,8 +52,14 @@ func readSecretFiles(dir string, paths []string, key seal.PublicKey) (files []*s
 			switch {
 			case info != nil && info.IsDir() && path != root && slices.Contains(unsearched, info.Name()):
 				return fs.SkipDir
-			case err != nil || seen[path] || !info.Mode().IsRegular() || path != root && info.Size() > maxSecretFile:
+			case err != nil || seen[path] || info.IsDir():
 				return err
+			case !info.Mode().IsRegular() || info.Size() > maxSecretFile:
+				if path != root {
+					return nil
+				}
+				return &object.Error{Code: object.CodeInvalid, Hint: "Name the text files that have the ciphertexts, or their directory.",
+					Message: fmt.Sprintf("%s cannot be searched, because it is not a regular file of at most %d MiB", path, maxSecretFile>>20)}
 			}
 			seen[path] = true
 			content, err := os.ReadFile(path)

@@ -1,6 +1,8 @@
 package access
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -36,5 +38,20 @@ func TestReencryptingKeepsOtherBytes(t *testing.T) {
 	}
 	if f := scanSecretFile("archive", []byte("PK\x03\x04\x00\xff"+old), key); f != nil {
 		t.Error("a binary file would be changed")
+	}
+}
+
+func TestLargeFilesAreNotSearched(t *testing.T) {
+	dir := t.TempDir()
+	large := filepath.Join(dir, "large")
+	os.WriteFile(large, nil, 0o600)
+	if err := os.Truncate(large, maxSecretFile+1); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := readSecretFiles(dir, []string{"large"}, seal.PublicKey{}); err == nil || !strings.Contains(err.Error(), "at most 64 MiB") {
+		t.Errorf("a named file: %v", err)
+	}
+	if _, err := readSecretFiles(dir, nil, seal.PublicKey{}); err != nil {
+		t.Errorf("its directory: %v", err)
 	}
 }
