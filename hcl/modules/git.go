@@ -62,7 +62,7 @@ func (r repository) git(ctx context.Context, args ...string) (string, error) {
 	case errors.Is(err, exec.ErrNotFound):
 		return "", &object.Error{Code: object.CodeUnavailable, Message: "git, which fetches modules, is not installed on this machine", Hint: "Install it (apt-get install git), or copy the module to a directory beside the configuration."}
 	case err != nil:
-		return "", errors.New(errorLines(stderr.String(), err))
+		return "", errors.New(object.HideCredentials(errorLines(stderr.String(), err)))
 	}
 	return strings.TrimSpace(out.String()), nil
 }

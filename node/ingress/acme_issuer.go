@@ -159,7 +159,7 @@ func explainOrder(err error) string {
 		return "the CA reports: " + p.Detail
 	}
 	if u, ok := errors.AsType[*url.Error](err); ok {
-		return "the CA cannot be reached: " + u.Error()
+		return "the CA cannot be reached: " + object.HideCredentials(u.Error())
 	}
 	return err.Error()
 }

@@ -423,7 +423,7 @@ func requestToken(ctx context.Context, at, bearer string) (token string, again b
 	r.Header.Set("Accept", "application/json")
 	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
-		return "", true, err
+		return "", true, errors.New(object.HideCredentials(err.Error()))
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {

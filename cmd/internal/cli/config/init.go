@@ -54,7 +54,7 @@ func (c *InitCmd) Run(s *cli.Session) (err error) {
 			return err
 		}
 		for _, x := range changes {
-			change := initChange{Source: x.Source, Was: x.Was, Now: x.Now}
+			change := initChange{Source: object.HideCredentials(x.Source), Was: x.Was, Now: x.Now}
 			if c.All != "" {
 				change.Directory = filepath.ToSlash(dirs[i])
 			}
