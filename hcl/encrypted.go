@@ -71,7 +71,7 @@ func (r *run) takeCiphertexts(d *declaration, in *instance, work *decode.Decoder
 // canonicalText returns a sensitive value with ciphertexts as the masters get it, after check has accepted each.
 func canonicalText(o object.Confidential, key, text string, check func(object.Ciphertext) (string, error)) (string, error) {
 	if secret, ok := o.(*object.Secret); ok {
-		v, err := composed.Parse(secret, key, text)
+		v, err := composed.Parse(secret, key, mark.UnbindCiphertexts(text))
 		if err == nil {
 			_, err = v.Fill(check)
 		}
@@ -82,8 +82,11 @@ func canonicalText(o object.Confidential, key, text string, check func(object.Ci
 		return "", err
 	}
 	v = mark.EditCiphertexts(v, func(text string) string {
-		parts := composed.Split(text)
+		parts := composed.Split(mark.UnbindCiphertexts(text))
 		if parts.Whole() {
+			if len(parts[0].Encodings) > 0 {
+				err = errors.New("has a ciphertext that was passed to trimspace or chomp. Pass the ciphertext alone, and trim the value in the resource type")
+			}
 			return parts[0].Text
 		}
 		if len(parts) > 1 || parts[0].Encrypted {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/composed"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/seal"
 	"github.com/berthdev/berth/hcl"
 )
 
@@ -45,11 +46,11 @@ func TestCiphertextReachesSecrets(t *testing.T) {
 	for _, main := range []string{
 		inSecret(`var.hidden`),
 		inSecret(`file("db.enc")`),
-		inSecret(`trimspace(indent(4, file("db.enc")))`),
+		inSecret(`trimspace(file("db.enc"))`),
 		inSecret(`jsondecode(jsonencode([var.hidden]))[0]`),
-		inSecret(`replace(file("db.enc"), "\n", "")`),
+		inSecret("<<E\n  " + dbCiphertext + "\nE\n"),
 		inSecret(`lookup({}, "none", var.hidden)`),
-		inSecret(`yamldecode("k: ${var.hidden}").k`),
+		inSecret(`yamldecode("k: ${file("db.enc")}").k`),
 		inSecret(`module.pass.value`) + "\nmodule \"pass\" {\n  source = \"./pass\"\n  value = var.hidden\n}",
 		"secret \"db\" {\n  namespace = \"pr-12\"\n  binary_data = { k = var.hidden }\n}",
 	} {
@@ -77,10 +78,10 @@ func TestCiphertextIsNeverAPlainValue(t *testing.T) {
 		{strings.Replace(dbCiphertext, ":v1:", ":v2:", 1), inSecret(`var.hidden`), "newer release"},
 		{dbCiphertext[:len(dbCiphertext)-9], inSecret(`"db://${var.hidden}@db"`), "damaged ciphertext"},
 		{dbCiphertext[:len(dbCiphertext)-9], inSecret(`urlencode(var.hidden)`), "an argument is encrypted"},
-		{dbCiphertext, inSecret(`"'${replace(var.hidden, "'", "''")}'"`), "passed to replace"},
-		{dbCiphertext, inSecret(`"key: ${indent(2, var.hidden)}"`), "passed to indent"},
-		{dbCiphertext, inSecret(`format("p=%q", var.hidden)`), "passed to format"},
-		{dbCiphertext, inSecret(`format("%v", [var.hidden])`), "passed to format"},
+		{dbCiphertext, inSecret(`"'${replace(var.hidden, "'", "''")}'"`), "an argument is encrypted"},
+		{dbCiphertext, inSecret(`"key: ${indent(2, var.hidden)}"`), "an argument is encrypted"},
+		{dbCiphertext, inSecret(`format("p=%q", var.hidden)`), "an argument is encrypted"},
+		{dbCiphertext, inSecret(`format("%v", [var.hidden])`), "an argument is encrypted"},
 		{dbCiphertext, inSecret(`yamlencode({ p = "a\n${var.hidden}" })`), "jsonencode accepts it"},
 		{dbCiphertext, inSecret(`urlencode(urlencode(urlencode(var.hidden)))`), "more than 2 times"},
 		{dbCiphertext, inSecret(`join(",", [for i in range(502) : var.hidden])`), "more than 500"},
@@ -91,6 +92,7 @@ func TestCiphertextIsNeverAPlainValue(t *testing.T) {
 		{dbCiphertext, `config_map "c" { data = { k = urlencode(file("db.enc")) } }`, "is not decrypted"},
 		{dbCiphertext, vault + `resource "vault" "main" { users = { a = "a:${var.hidden}" } }`, "only a secret can have"},
 		{dbCiphertext, vault + `resource "vault" "main" { users = urlencode(var.hidden) }`, "only a secret can have"},
+		{dbCiphertext, vault + `resource "vault" "main" { users = chomp(var.hidden) }`, "trim the value in the resource type"},
 		{"", inSecret(`yamldecode("p: ENC[AES256_GCM,data:AA==,type:str]").p`), "still encrypted by SOPS"},
 		{dbCiphertext, inSecret(`base64encode(var.hidden)`), "an argument is encrypted"},
 		{dbCiphertext, inSecret(`sha256(var.hidden)`), "an argument is encrypted"},
@@ -135,11 +137,19 @@ func TestComposedValueEqualsPlainValue(t *testing.T) {
 		text, _ := parts.Fill(func(object.Ciphertext) (string, error) { return plain, nil })
 		return text
 	}
-	for _, plain := range []string{"hunter2", " p@ss/\"w\\ö<&'\n\t: #\u2028 "} {
+	for _, plain := range []string{"hunter2", "line\r\n", " p@ss/\"w\\ö<&'\n\t: #\u2028 "} {
 		for _, expression := range []string{
 			`"ä = ${var.hidden}\nb = ${var.hidden}${var.hidden}abc\n"`,
 			`"db://a:${urlencode(var.hidden)}@db"`,
 			`urlencode(var.hidden)`,
+			`"${var.hidden}\n"`,
+			`jsonencode(" ${var.hidden}")`,
+			`trimspace(var.hidden)`,
+			`trimspace(" a${var.hidden} ")`,
+			`"(${urlencode(chomp(var.hidden))})"`,
+			`var.hidden != "" && var.hidden != null && [var.hidden] != [] ? var.hidden : "none"`,
+			`try(tolist(var.hidden)[0], { a = var.hidden }.b, var.hidden)`,
+			`yamldecode(yamlencode({ p = var.hidden })).p`,
 			`urlencode("a b:${var.hidden}")`,
 			`jsonencode({ p = var.hidden, url = ["db://${urlencode(var.hidden)}", "a\n${var.hidden}"] })`,
 			`urlencode(jsonencode(var.hidden))`,
@@ -158,6 +168,46 @@ func TestComposedValueEqualsPlainValue(t *testing.T) {
 		document := valueOf(wrapped, `yamlencode({ p = "${var.hidden} and ${var.hidden} ${var.hidden}" })`, plain)
 		if got := valueOf(document, `yamldecode(var.hidden).p`, ""); got != plain+" and "+plain+" "+plain {
 			t.Errorf("%s is read as %q", document, got)
+		}
+	}
+}
+
+func TestNothingComputesWithACiphertext(t *testing.T) {
+	for _, expression := range []string{
+		`replace(P, "a b", "")`, `replace("a", "/a/", P)`, `trimprefix(P, "x")`, `split(";", P)[0]`, `base64encode(P)`, `length(P)`,
+		`sort([P, "c"])[0]`, `distinct([P, "a"])[0]`, `length(toset([P, "a"]))`, `contains([P], "a")`, `index(["a"], P)`, `lookup({}, P, "")`,
+		`format(P)`, `format("%d", P)`, `tonumber(P)`, `max(P, 1)`, `element(["a"], P)`, `jsondecode(P)`, `yamldecode(P)`, `yamldecode("k: ${P}").k`,
+		`templatestring(P, {})`, `templatestring("$${p + 1}", { p = P })`,
+		`P == "a"`, `[P] != ["a"]`, `P + 1`, `-P`, `!P`, `P < 1`, `P && true`, `P ? 1 : 2`, `{ a = 1 }[P]`, `[for x in [1] : x if P][0]`,
+	} {
+		for _, form := range []string{`%s`, `try(%s, "")`, `can(try(%s))`} {
+			main := inSecret(fmt.Sprintf(form, strings.ReplaceAll(expression, "P", "var.hidden")))
+			_, diags := loadWithCiphertext(t, dbCiphertext, main)
+			if !diags.HasErrors() || form != "%s" && !strings.Contains(diags[0].Detail, "is encrypted") {
+				t.Errorf("%s: %+v", main, diags)
+			}
+		}
+	}
+}
+
+func TestYAMLIsFoldedByThePlainValue(t *testing.T) {
+	ring, err := seal.Generate("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	valueOf := func(given string) *object.Secret {
+		cfg, diags := loadWithCiphertext(t, given, inSecret(`yamlencode({ db = [{ dsn = "host=db password=${var.hidden} a b ${var.hidden} c d" }] })`))
+		if diags.HasErrors() {
+			t.Fatal(diags)
+		}
+		return cfg.Objects[0].Object.(*object.Secret)
+	}
+	for length := 1; length < 60; length++ {
+		plain := strings.Repeat("x", length)
+		encrypted, _ := ring.PublicKey().Encrypt([]byte(plain), []string{"default"}, []string{"secret.db"})
+		want, _ := valueOf(plain).Spec.Data["k"].Reveal()
+		if got, err := ring.Decrypt(valueOf(encrypted), "k"); err != nil || got != want {
+			t.Errorf("got %q, %v; want %q", got, err, want)
 		}
 	}
 }

@@ -114,7 +114,7 @@ func (r *run) readVariable(k *syntax.Block) {
 			r.wrong(src, at, "Invalid default", "The default of variable %q does not fit: %s.", name, v.discreet(problem))
 			v.failed = true
 		} else {
-			v.def = mark.EditCiphertexts(val, mark.TrimCiphertext)
+			v.def = mark.EditCiphertexts(val, mark.BindCiphertext)
 		}
 	}
 	for i := range k.Body.Blocks {
@@ -251,7 +251,7 @@ func (r *run) setValue(v *variable, values map[string]given) {
 			r.diags = append(r.diags, d)
 			v.failed = true
 		}
-		v.value = mark.EditCiphertexts(val, mark.TrimCiphertext)
+		v.value = mark.EditCiphertexts(val, mark.BindCiphertext)
 	case v.def != cty.NilVal:
 		v.value = v.def
 	case r.misread:

@@ -2,6 +2,6 @@
 // with an encrypted password. The language builds them, and the masters fill them in.
 //
 // A ciphertext stands for its plain value. It may follow prefixes of the form berth-encrypted:via:ENCODING:, which
-// say how that value is escaped, from left to right. No encoding selects a part of a value or fails for some
-// values, because either would let the author of a plan guess the value piece by piece.
+// say how that value is escaped or trimmed, from left to right. No encoding removes more than white space or fails
+// for some values, because either would let the author of a plan guess the value piece by piece.
 package composed

@@ -12,7 +12,8 @@ import (
 // Limits of a value with several parts.
 const (
 	maxParts     = 1001 // 500 ciphertexts, and the text around them
-	maxEncodings = 2
+	maxEscapes   = 2
+	maxEncodings = 16
 	maxSize      = 1 << 20
 )
 
@@ -26,7 +27,8 @@ type Part struct {
 // Value is a sensitive value in its parts.
 type Value []Part
 
-// Split returns the parts of a text without checking them. White space around a single ciphertext is no part.
+// Split returns the parts of a text without checking them. White space around a single ciphertext is no part,
+// unless that is Verbatim.
 func Split(text string) (v Value) {
 	found, end := Find(text), 0
 	for _, m := range found {
@@ -35,7 +37,8 @@ func Split(text string) (v Value) {
 			name, rest, _ := strings.Cut(p.Text[len(encodingStart):], ":")
 			p.Encodings, p.Text = append(p.Encodings, Encoding(name)), rest
 		}
-		if len(found) == 1 && len(strings.TrimFunc(text, IsSpace)) == m.End-m.Start {
+		alone := len(found) == 1 && len(strings.TrimFunc(text, IsSpace)) == m.End-m.Start
+		if alone && !slices.Contains(p.Encodings, Verbatim) {
 			return Value{p}
 		}
 		v, end = append(v, Part{Text: text[end:m.Start]}, p), m.End
@@ -55,10 +58,9 @@ func (v Value) String() string {
 	return b.String()
 }
 
-// Whole reports whether the value is one ciphertext that needs no encoding. Edits do not count, because they are
-// meant for the text of such a ciphertext.
+// Whole reports whether the value is one ciphertext that needs no escaping.
 func (v Value) Whole() bool {
-	return len(v) == 1 && v[0].Encrypted && !slices.ContainsFunc(v[0].Encodings, Encoding.supported)
+	return len(v) == 1 && v[0].Encrypted && !slices.ContainsFunc(v[0].Encodings, Encoding.escapes)
 }
 
 var errTooLarge = fmt.Errorf("may be larger than %s once its ciphertexts are filled in. Give the large parts keys of their own", object.Bytes(maxSize).Human())
@@ -72,9 +74,6 @@ func Parse(of *object.Secret, key, text string) (Value, error) {
 	v := Split(text)
 	if len(v) > maxParts {
 		return nil, fmt.Errorf("has more than %d ciphertexts. Divide it among several keys", maxParts/2)
-	}
-	if v.Whole() {
-		v[0].Encodings = nil
 	}
 	size := 0
 	for _, p := range v {
@@ -113,13 +112,19 @@ func (p Part) largestSize(alone bool) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	size := len(c.Payload)
+	size, escapes := len(c.Payload), 0
 	for i, e := range p.Encodings {
 		if !e.supported() {
 			return 0, fmt.Errorf("has a ciphertext that was passed to %.20s, which the masters cannot apply to the plain value. Insert it afterwards with a template, or escape it with urlencode, jsonencode or yamlencode", e)
 		}
 		if i == maxEncodings {
-			return 0, fmt.Errorf("has a ciphertext that is encoded more than %d times. Encrypt the encoded value", maxEncodings)
+			return 0, errors.New("has a ciphertext that is trimmed too often. Encrypt the trimmed value")
+		}
+		if e.escapes() {
+			escapes++
+		}
+		if escapes > maxEscapes {
+			return 0, fmt.Errorf("has a ciphertext that is encoded more than %d times. Encrypt the encoded value", maxEscapes)
 		}
 		size *= encoders[e].growth
 	}

@@ -2,9 +2,7 @@ package funcs
 
 import (
 	"net/url"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
@@ -14,30 +12,40 @@ import (
 )
 
 // callComposing calls a function, and records at the ciphertexts in its result what it would have done to their
-// plain values. The masters repeat an encoding, and a secret refuses anything else; see package composed.
+// plain values, so that the masters can repeat that; see package composed.
 func callComposing(name string, fn function.Function, args []cty.Value) (cty.Value, error) {
-	own := composed.Encoding(name)
-	switch {
-	case own == composed.URL && mark.ContainsCiphertext(args[0]):
+	if !slices.ContainsFunc(args, mark.ContainsCiphertext) {
+		v, err := fn.Call(args)
+		if err == nil && name == "file" {
+			v = mark.EditCiphertexts(v, mark.TrimCiphertext)
+		}
+		return v, err
+	}
+	unwrap := func(*composed.Part) {} // line breaks in ciphertexts must not be escaped
+	switch name {
+	case "urlencode":
 		return editParts(args[0], func(p *composed.Part) {
-			if addEncoding(own)(p); !p.Encrypted {
+			if addEncoding(composed.URL)(p); !p.Encrypted {
 				p.Text = url.QueryEscape(p.Text)
 			}
 		}), nil
-	case own == composed.JSON || own == composed.YAML:
-		args = []cty.Value{editParts(args[0], func(*composed.Part) {})} // line breaks in ciphertexts must not be escaped
-	}
-	if own == composed.YAML && hasEncryptedLines(args[0]) {
-		return cty.DynamicVal, errEncryptedLines
+	case "yamlencode":
+		return encodeYAML(fn, editParts(args[0], unwrap))
+	case "jsonencode":
+		args = []cty.Value{editParts(args[0], unwrap)}
 	}
 	v, err := fn.Call(args)
 	switch {
+	case err != nil && (name == "format" || name == "formatlist"): // the verb may need a number
+		return v, errCiphertext
 	case err != nil:
 		return v, err
-	case name == "file":
-		return mark.EditCiphertexts(v, mark.TrimCiphertext), nil
-	case own == composed.JSON || own == composed.YAML || editsCiphertext(name, args):
-		return editParts(v, addEncoding(own)), nil
+	case name == "jsonencode":
+		return editParts(v, addEncoding(composed.JSON)), nil
+	case name == "trimspace":
+		return trimEdge(trimEdge(v, composed.TrimLeft), composed.TrimRight), nil
+	case name == "chomp":
+		return trimEdge(v, composed.Chomp), nil
 	case slices.Contains(decoders, name):
 		return editParts(v, func(p *composed.Part) {
 			if n := len(p.Encodings) - 1; n >= 0 && (p.Encodings[n] == composed.JSON || p.Encodings[n] == composed.YAML) {
@@ -48,33 +56,19 @@ func callComposing(name string, fn function.Function, args []cty.Value) (cty.Val
 	return v, nil
 }
 
-// editingVerb matches the verbs of format that quote, pad or cut a string.
-var editingVerb = regexp.MustCompile(`%[^a-zA-Z%]*q|%[-+# \d.]+(\[\d+])?[sv]`)
-
-// editsCiphertext reports whether a call may leave a ciphertext intact where it would change the plain value.
-func editsCiphertext(name string, args []cty.Value) bool {
-	switch name {
-	case "basename", "dirname", "regex", "regexall", "replace", "split", "substr", "trim", "trimprefix", "trimsuffix", "urldecode", "indent":
-		if name == "replace" {
-			args = args[:2] // the replacement is inserted as it is
+// trimEdge lets the masters trim the value of an encrypted variable that is at the affected edge of a string.
+func trimEdge(v cty.Value, trim composed.Encoding) cty.Value {
+	return mark.EditCiphertexts(v, func(text string) string {
+		parts := composed.Split(text)
+		edge := &parts[len(parts)-1]
+		if trim == composed.TrimLeft {
+			edge = &parts[0]
 		}
-		return slices.ContainsFunc(args, mark.ContainsCiphertext)
-	case "format", "formatlist":
-		format, _ := args[0].Unmark()
-		return slices.ContainsFunc(args, func(a cty.Value) bool {
-			return mark.ContainsCiphertext(a) && (name == "format" && a.Type() != cty.String || format.IsKnown() && editingVerb.MatchString(format.AsString()))
-		})
-	}
-	return false
-}
-
-// hasEncryptedLines reports whether a string of several lines has a ciphertext. YAML has no escapes in those.
-func hasEncryptedLines(v cty.Value) (found bool) {
-	mark.EditCiphertexts(v, func(text string) string {
-		found = found || strings.Contains(text, "\n")
-		return text
+		if slices.Contains(edge.Encodings, composed.Verbatim) {
+			addEncoding(trim)(edge)
+		}
+		return parts.String()
 	})
-	return found
 }
 
 func addEncoding(e composed.Encoding) func(*composed.Part) {

@@ -1,6 +1,7 @@
 package funcs
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"path/filepath"
@@ -111,6 +112,9 @@ var keepsSecrets = []string{
 // arguments.
 func discreet(args []cty.Value, err error) error {
 	if err != nil && !errors.Is(err, errCiphertext) && slices.ContainsFunc(args, mark.ContainsSensitive) {
+		if refusesCiphertext(err.Error()) {
+			return errCiphertext
+		}
 		return errors.New("it refuses these arguments, and the reason is withheld, for it could show a sensitive value")
 	}
 	return err
@@ -141,7 +145,7 @@ func withoutPanics(name string, fn function.Function) function.Function {
 	return function.New(&function.Spec{
 		Description: fn.Description(), Params: fn.Params(), VarParam: fn.VarParam(),
 		Type: func(args []cty.Value) (cty.Type, error) {
-			if err := withinLimits(name, args); err != nil {
+			if err := cmp.Or(checkCiphertexts(name, args), withinLimits(name, args)); err != nil {
 				return cty.DynamicPseudoType, err
 			}
 			t, err := fn.ReturnTypeForValues(args)
@@ -149,9 +153,6 @@ func withoutPanics(name string, fn function.Function) function.Function {
 		},
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
 			v, err := callComposing(name, fn, args)
-			if consumesCiphertext(name, args, v) {
-				return cty.DynamicVal, errCiphertext
-			}
 			if err == nil && (v.Type() == cty.Number || slices.Contains(decoders, name)) {
 				if problem := limit.Exceeded(v); problem != "" {
 					return v, errors.New(problem)
@@ -197,6 +198,9 @@ func refusingSecrets(name string, fn function.Function) function.Function {
 		spec.VarParam = &p
 	}
 	check := func(args []cty.Value) ([]cty.Value, error) {
+		if err := checkCiphertexts(name, args); err != nil { // before a conversion fails for another reason
+			return nil, err
+		}
 		out := slices.Clone(args)
 		for i, a := range args {
 			if a.ContainsMarked() {

@@ -250,6 +250,9 @@ func template(name string, src []byte, vars cty.Value, functions map[string]func
 		}
 	}
 	v, diags := limit.Evaluate(e, &hcl.EvalContext{Variables: known, Functions: functions})
+	if at := slices.IndexFunc(diags, aboutCiphertext); at >= 0 {
+		return cty.DynamicVal, fmt.Errorf("%s: %w", diags[at].Subject, errCiphertext)
+	}
 	if diags.HasErrors() {
 		return cty.DynamicVal, diags
 	}
@@ -258,8 +261,11 @@ func template(name string, src []byte, vars cty.Value, functions map[string]func
 
 // templateSpec returns a function for a template's file name or text. If that is sensitive, no
 // error quotes it.
-func templateSpec(impl func(text string, vars cty.Value) (cty.Value, error)) function.Function {
+func templateSpec(name string, impl func(text string, vars cty.Value) (cty.Value, error)) function.Function {
 	call := func(args []cty.Value) (cty.Value, error) {
+		if err := checkCiphertexts(name, args); err != nil {
+			return cty.DynamicVal, err
+		}
 		text, marks := args[0].Unmark()
 		v, err := impl(text.AsString(), args[1])
 		return v.WithMarks(marks), discreet(args[:1], err)
@@ -289,7 +295,7 @@ func noTemplate(name string) function.Function {
 }
 
 func templateFileFunc(disk fileSource, functions map[string]function.Function) function.Function {
-	return templateSpec(func(name string, vars cty.Value) (cty.Value, error) {
+	return templateSpec("templatefile", func(name string, vars cty.Value) (cty.Value, error) {
 		src, err := readFrom(disk, name)
 		if err != nil {
 			return cty.DynamicVal, function.NewArgError(0, err)
@@ -304,7 +310,7 @@ func templateFileFunc(disk fileSource, functions map[string]function.Function) f
 }
 
 func templateStringFunc(functions map[string]function.Function) function.Function {
-	return templateSpec(func(text string, vars cty.Value) (cty.Value, error) {
+	return templateSpec("templatestring", func(text string, vars cty.Value) (cty.Value, error) {
 		return template("<template>", []byte(text), vars, functions)
 	})
 }

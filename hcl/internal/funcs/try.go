@@ -1,8 +1,11 @@
 package funcs
 
 import (
+	"strings"
+
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/ext/customdecode"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 
@@ -21,6 +24,9 @@ func attempting(fn function.Function) function.Function {
 					break
 				}
 				for _, d := range diags {
+					if aboutCiphertext(d) {
+						return cty.DynamicPseudoType, function.NewArgError(i, errCiphertext)
+					}
 					if s := aboutPlaceholder(d); s != "" {
 						return cty.DynamicPseudoType, function.NewArgErrorf(i, "the value of %s is not known here, so it cannot be found out whether this works; look at the variable that the value comes from", s)
 					}
@@ -43,4 +49,21 @@ func aboutPlaceholder(d *hcl.Diagnostic) string {
 	}
 	_, marks := v.UnmarkDeep()
 	return mark.Placeholder(marks)
+}
+
+// aboutCiphertext reports whether an error might not occur with the plain value of a ciphertext: a function or operator
+// has refused it, or it was used as a key, a number or a bool.
+func aboutCiphertext(d *hcl.Diagnostic) bool {
+	if refusesCiphertext(d.Detail) {
+		return true
+	}
+	operand := d.Expression
+	converts := strings.Contains(d.Detail, "number") || strings.Contains(d.Detail, "bool")
+	if index, ok := operand.(*hclsyntax.IndexExpr); ok && d.Summary == "Invalid index" {
+		operand = index.Key
+	} else if operand == nil || !converts {
+		return false
+	}
+	v, diags := operand.Value(d.EvalContext)
+	return !diags.HasErrors() && v.Type() == cty.String && mark.ContainsCiphertext(v)
 }

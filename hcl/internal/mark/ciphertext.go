@@ -1,6 +1,8 @@
 package mark
 
 import (
+	"bytes"
+	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -47,4 +49,38 @@ func TrimCiphertext(text string) string {
 		return strings.TrimFunc(text, composed.IsSpace)
 	}
 	return text
+}
+
+// BindCiphertext returns the text of a variable's value. If that is one ciphertext, it stands for the plain value from
+// here on: expressions that add or trim white space mean that value, and no longer the ciphertext's own text.
+func BindCiphertext(text string) string {
+	parts := composed.Split(text)
+	if !parts.Whole() || len(parts[0].Encodings) > 0 {
+		return text
+	}
+	parts[0].Text = TrimCiphertext(text) // errors find its place in a file by its lines
+	parts[0].Encodings = []composed.Encoding{composed.Verbatim}
+	return parts.String()
+}
+
+// UnbindCiphertexts removes the marks of BindCiphertext, which masters before format 5 do not know, unless the text
+// would lose white space without them.
+func UnbindCiphertexts(text string) string {
+	parts := composed.Split(text)
+	for i := range parts {
+		parts[i].Encodings = slices.DeleteFunc(parts[i].Encodings, func(e composed.Encoding) bool { return e == composed.Verbatim })
+	}
+	if unbound := parts.String(); len(composed.Split(unbound)) == len(parts) {
+		return unbound
+	}
+	return text
+}
+
+// PlainLength returns the number of bytes of a ciphertext's value, which the age format does not hide.
+func PlainLength(ciphertext string) int {
+	const nonceAndTag = 16 + 16
+	c, _ := object.ParseCiphertext(ciphertext) // the secret reports damage
+	_, mac, _ := bytes.Cut(c.Payload, []byte("\n--- "))
+	_, body, _ := bytes.Cut(mac, []byte("\n"))
+	return max(1, len(body)-nonceAndTag-len(c.Scope.String()+"\n"))
 }
