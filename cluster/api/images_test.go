@@ -31,12 +31,12 @@ func pinnedWeb(image, digest string) *object.Deployment {
 func (w *world) holding(name string, images ...string) *object.Node {
 	out := object.NodeImages{Node: name}
 	for i := 0; i < len(images); i += 2 {
-		out.Images = append(out.Images, object.Image{Name: images[i], Digest: images[i+1]})
+		out.Images = append(out.Images, object.Image{Name: images[i], Digest: images[i+1], Origin: object.ImageImported})
 	}
 	return readyNode(name, w.agent(name, func(rw http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(rw).Encode(out) }))
 }
 
-// What a tag stands for is what pods run, else what most nodes have; who has a certain
+// What a tag stands for is what most nodes have imported; who has a certain
 // content is asked whatever its name; and of what is pinned, where the tag has gone.
 func TestResolveImages(t *testing.T) {
 	w, ctx := newWorld(t, "m1"), context.Background()
@@ -61,7 +61,7 @@ func TestResolveImages(t *testing.T) {
 		nowhere, everyone bool
 	}
 	for i, want := range []found{
-		{content("a"), object.PinnedByPods, false, false},
+		{content("c"), object.PinnedByNodes, false, false},
 		{content("d"), object.PinnedByNodes, false, false},
 		{content("a"), object.PinnedByPods, false, false},
 		{content("e"), object.PinnedByNodes, false, false},

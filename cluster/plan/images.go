@@ -36,6 +36,7 @@ type lookup struct {
 	digest   string // the required digest; empty: to be resolved
 	promoted bool   // the request requires it, and not an earlier revision
 	latest   bool   // the digest in its registry counts, not the one that runs
+	imported bool   // nodes have imported the tag for all namespaces
 }
 
 // result returns the entry of a plan for the image, given what was found out. A required digest is
@@ -126,6 +127,8 @@ func (x *Images) Answer(known object.ImageAnswer, err error) {
 		if err == nil {
 			*f = known.Images[i]
 		}
+		x.list[i].imported = f.ImportedFor != ""
+		f.ImportedFor = ""
 		if f.Nowhere && x.never[x.list[i].image] {
 			f.Gone, f.Why = true, "no node has it, and it is not to be pulled (pull = \"never\")"
 		}
@@ -143,12 +146,24 @@ func (x *Images) stays(k object.KeptImage) bool {
 	return keeps != nil && keeps(k)
 }
 
+// needsRegistry reports whether the registry decides about an image of the list, given the cluster's answer.
+func (x *Images) needsRegistry(i int) bool {
+	switch found, a := x.found[i], x.list[i]; {
+	case x.never[a.image]:
+		return false
+	case a.digest != "":
+		return found.Digest == ""
+	default:
+		return a.latest || !a.imported
+	}
+}
+
 // Unknown returns the references to ask registries for.
 func (x *Images) Unknown() Question {
 	var q Question
 	for i := range x.found {
-		if f, a := &x.found[i], x.list[i]; (f.Digest == "" || a.latest && !x.never[a.image]) && !f.Gone {
-			q.New = append(q.New, a.reference())
+		if x.needsRegistry(i) {
+			q.New = append(q.New, x.list[i].reference())
 		}
 	}
 	for _, k := range x.known {
@@ -168,7 +183,7 @@ func (x *Images) Registries(answers map[string]RegistryAnswer) {
 		f := &x.found[i]
 		a, ok := answers[x.list[i].reference()]
 		switch {
-		case !ok || f.Gone:
+		case !ok || !x.needsRegistry(i):
 		case a.Digest != "":
 			f.Digest, f.From, f.Why = a.Digest, object.PinnedByRegistry, ""
 			f.Everywhere = false

@@ -18,7 +18,7 @@ func creates(w object.Workload) *object.Plan {
 	return &object.Plan{Stack: "shop", Cause: "apply", Changes: []object.PlannedChange{{Ref: w.Ref(), Actions: []string{object.ActionCreate}, After: object.Any{Object: w}}}}
 }
 
-// The cluster is asked first, and registries for what it does not know.
+// Registries are asked for all tags that were not imported.
 func TestImagesAreFoundOut(t *testing.T) {
 	known := object.ImageAnswer{Images: []object.PinnedImage{{Image: "web:1", Digest: "sha256:a", From: object.PinnedByPods}}}
 	unknown := object.ImageAnswer{Images: []object.PinnedImage{{Image: "web:1", Why: "no node has it", Nowhere: true}}}
@@ -31,7 +31,7 @@ func TestImagesAreFoundOut(t *testing.T) {
 		registries map[string]RegistryAnswer
 		want       []object.PinnedImage
 	}{
-		{name: "the cluster knows", cluster: known, want: known.Images},
+		{name: "only the cluster knows", cluster: known, asks: Question{New: []string{"web:1"}}, want: known.Images},
 		{name: "a registry knows", cluster: unknown, asks: Question{New: []string{"web:1"}}, registries: map[string]RegistryAnswer{"web:1": {Digest: "sha256:b"}},
 			want: []object.PinnedImage{{Image: "web:1", Digest: "sha256:b", From: object.PinnedByRegistry, Nowhere: true}}},
 		{name: "it has none", cluster: unknown, asks: Question{New: []string{"web:1"}}, registries: map[string]RegistryAnswer{"web:1": {Gone: true, Why: "no such tag"}},
@@ -40,7 +40,7 @@ func TestImagesAreFoundOut(t *testing.T) {
 		{name: "not to be pulled", pull: "never", cluster: unknown, want: []object.PinnedImage{{Image: "web:1", Gone: true, Nowhere: true, Why: `no node has it, and it is not to be pulled (pull = "never")`}}},
 		{name: "pulled at each start", pull: "always", cluster: known, asks: Question{New: []string{"web:1"}}, registries: map[string]RegistryAnswer{"web:1": {Digest: "sha256:b"}},
 			want: []object.PinnedImage{{Image: "web:1", Digest: "sha256:b", From: object.PinnedByRegistry}}},
-		{name: "a tag has moved", cluster: moved, asks: Question{Known: []string{"db:1"}}, registries: map[string]RegistryAnswer{"db:1": {Digest: "sha256:new"}},
+		{name: "a tag has moved", cluster: moved, asks: Question{New: []string{"web:1"}, Known: []string{"db:1"}}, registries: map[string]RegistryAnswer{"db:1": {Digest: "sha256:new"}},
 			want: []object.PinnedImage{known.Images[0], {Image: "db:1", Digest: "sha256:old", By: []string{"deployment.db"}, Now: "sha256:new"}}},
 		{name: "no answer", failed: errors.New("away"), asks: Question{New: []string{"web:1"}}, want: []object.PinnedImage{{Image: "web:1", Why: "the masters could not be asked"}}},
 	} {

@@ -47,7 +47,11 @@ func (a *Agent) fetchImport(ctx context.Context, p container.Pull, d *download) 
 	}
 	asking, cancel := context.WithTimeout(ctx, sourceTime)
 	defer cancel()
-	c, unknown := a.cfg.ImageSources.ImageSource(asking, p.Namespace, p.Ref)
+	scope := p.Namespace
+	if p.SkipNamespaceImports {
+		scope = ""
+	}
+	c, unknown := a.cfg.ImageSources.ImageSource(asking, scope, p.Ref)
 	if unknown != nil && p.Policy != container.PullNever {
 		return false, nil
 	}

@@ -19,21 +19,27 @@ type namespacedRuntime interface {
 // the download queue. See downloads.run for progress.
 func (a *Agent) ensureImage(ctx context.Context, namespace string, t *object.PodTemplate, image, policy string, progress func(object.Download)) error {
 	ref := t.Pinned(image)
+	// Through a resource type, a team can pin the tag of a privileged pod without the right to choose its image.
+	hasNodeAccess := object.ImportScope(&object.Pod{Spec: object.PodSpec{Pod: t}}) == "*"
+	req := container.Pull{Ref: ref, Namespace: namespace, Policy: policy, SkipNamespaceImports: hasNodeAccess && ref != image}
 	if policy != container.PullAlways {
-		_, err := a.pull(ctx, container.Pull{Ref: ref, Namespace: namespace, Policy: container.PullNever})
+		local := req
+		local.Policy = container.PullNever
+		_, err := a.pull(ctx, local)
 		if policy == container.PullNever && a.cfg.Imports == nil || !container.IsImageFault(err, container.ImageAbsent) {
 			return err
 		}
 	}
 	return a.downloads.run(ctx, ref, image, progress, func(d *download) error {
-		if done, err := a.fetchImport(ctx, container.Pull{Ref: ref, Namespace: namespace, Policy: policy}, d); done {
+		if done, err := a.fetchImport(ctx, req, d); done {
 			return err
 		}
 		logins, ambiguous, err := a.logins(ctx, namespace, t)
 		if err != nil {
 			return err
 		}
-		got, err := a.pull(ctx, container.Pull{Ref: ref, Namespace: namespace, Policy: policy, Logins: logins, Admit: d.admit, Progress: d.advance})
+		req.Logins, req.Admit, req.Progress = logins, d.admit, d.advance
+		got, err := a.pull(ctx, req)
 		var refused *container.ImageError
 		if ambiguous != "" && errors.As(err, &refused) && refused.Fault == container.ImageUnauthorized {
 			refused.Hint = fmt.Sprintf("The secret %s was not used, because the pod has images of several registries. Name its registry in the key %q", ambiguous, object.RegistryHost)

@@ -281,7 +281,11 @@ func (a *Agent) listImages(w http.ResponseWriter, r *http.Request) {
 	a.reportImages(r.Context(), list) // a plan asks for them, and another program may have imported some
 	out := object.NodeImages{Node: a.cfg.Node}
 	for _, i := range list {
-		out.Images = append(out.Images, object.Image{Name: i.Name, Digest: i.Digest, Size: object.Bytes(i.Size)})
+		origin := object.ImageImported
+		if i.Pulled {
+			origin = object.ImagePulled
+		}
+		out.Images = append(out.Images, object.Image{Name: i.Name, Digest: i.Digest, Size: object.Bytes(i.Size), Origin: origin})
 	}
 	answer(w, http.StatusOK, out)
 }

@@ -238,9 +238,6 @@ func (r *Runtime) Pull(ctx context.Context, p container.Pull) (container.Image, 
 	defer r.mu.Unlock()
 	r.pulls++
 	r.images[ref] = img
-	if _, taken := r.images[tag]; pinned && !taken {
-		r.images[tag] = container.Image{Name: tag, Digest: digest}
-	}
 	return img, nil
 }
 

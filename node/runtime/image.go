@@ -55,8 +55,7 @@ func NormalizeImage(ref string) (string, error) {
 
 // PullImage makes sure that an image is on the node and unpacked. With policy "never" it contacts
 // no registry, and with "missing" only if the image is not on the node. For a reference with a
-// digest only the content counts, not the name. If the reference has a tag, too, and no image of
-// the node has that name, the content gets it. Failures are *container.ImageError, or
+// digest, the tag does not count. Failures are *container.ImageError, or
 // *container.UnavailableError if containerd does not answer.
 func (r *Runtime) PullImage(ctx context.Context, ref string, auth *container.Auth, policy string) (container.Image, error) {
 	return r.Pull(ctx, container.NodePull(ref, auth, policy))
@@ -68,11 +67,11 @@ func (r *Runtime) present(ctx context.Context, img containerd.Image) (container.
 		return container.Image{}, err
 	}
 	r.markUsed(ctx, img)
-	return container.Image{Name: img.Name(), Digest: img.Target().Digest.String(), Used: time.Now()}, nil
+	return container.Image{Name: referenceOf(img.Name()), Digest: img.Target().Digest.String(), Used: time.Now()}, nil
 }
 
 // imageFault converts an error of a pull to an *container.ImageError.
-func (r *Runtime) imageFault(ctx context.Context, ref string, err error) error {
+func (r *Runtime) imageFault(ctx context.Context, namespace, ref string, err error) error {
 	e := &container.ImageError{Ref: ref, Err: err}
 	var status remoteerrors.ErrUnexpectedStatus
 	var limited *rateLimitError
@@ -105,7 +104,7 @@ func (r *Runtime) imageFault(ctx context.Context, ref string, err error) error {
 	default:
 		e.Fault, e.Hint = container.ImageUnreachable, "check the registry's name and this node's network"
 	}
-	return r.explainTag(context.WithoutCancel(ctx), ref, e)
+	return r.explainTag(context.WithoutCancel(ctx), namespace, ref, e)
 }
 
 // ImportImage unpacks the images in an OCI or docker archive (tar, gzipped or not) and returns
@@ -129,7 +128,7 @@ func (r *Runtime) ImportImage(ctx context.Context, archive io.Reader) ([]string,
 			}
 			return ref
 		}),
-		containerd.WithImageLabels(map[string]string{labelUsed: now()}))
+		containerd.WithImageLabels(map[string]string{labelUsed: now(), labelImported: "true"}))
 	if err != nil {
 		if h := r.Health(); h != nil {
 			return nil, h
@@ -166,7 +165,7 @@ func (r *Runtime) ImportImage(ctx context.Context, archive io.Reader) ([]string,
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	return slices.Compact(names), nil
+	return slices.Compact(names), r.unavailable(r.forgetPulledTags(ctx, names...))
 }
 
 // noSpace reports whether the error is caused by a full disk; containerd returns errors as text.
@@ -224,10 +223,15 @@ func (r *Runtime) ListImages(ctx context.Context) ([]container.Image, error) {
 		if err != nil {
 			size = 0 // removed meanwhile, or for another platform
 		}
-		out = append(out, container.Image{Name: img.Name, Digest: img.Target.Digest.String(), Size: size, Used: usedAt(img)})
+		out = append(out, container.Image{Name: referenceOf(img.Name), Digest: img.Target.Digest.String(), Size: size, Used: usedAt(img), Pulled: isPulled(img, list)})
 	}
-	slices.SortFunc(out, func(a, b container.Image) int { return cmp.Compare(a.Name, b.Name) })
-	return out, nil
+	slices.SortFunc(out, func(a, b container.Image) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Digest, b.Digest), b.Used.Compare(a.Used))
+	})
+	same := func(a, b container.Image) bool {
+		return a.Name == b.Name && a.Digest == b.Digest && a.Pulled == b.Pulled
+	}
+	return slices.CompactFunc(out, same), nil // several namespaces may have pulled a tag
 }
 
 // RemoveImage removes an image and its name by digest; running containers keep its layers.
@@ -237,6 +241,9 @@ func (r *Runtime) RemoveImage(ctx context.Context, ref string) error {
 		return err
 	}
 	ctx = r.ns(ctx)
+	if err := r.forgetPulledTags(ctx, name); err != nil {
+		return r.unavailable(err)
+	}
 	store := r.client.ImageService()
 	img, err := store.Get(ctx, name)
 	if errdefs.IsNotFound(err) {
@@ -254,12 +261,12 @@ func (r *Runtime) RemoveImage(ctx context.Context, ref string) error {
 }
 
 // image returns the image for a new container, with its configuration.
-func (r *Runtime) image(ctx context.Context, ref string) (containerd.Image, imageConfig, error) {
+func (r *Runtime) image(ctx context.Context, namespace, ref string) (containerd.Image, imageConfig, error) {
 	name, err := NormalizeImage(ref)
 	if err != nil {
 		return nil, imageConfig{}, err
 	}
-	img, err := r.client.GetImage(ctx, name)
+	img, err := r.imageIn(ctx, namespace, name)
 	if errdefs.IsNotFound(err) {
 		return nil, imageConfig{}, &container.ImageError{Ref: ref, Fault: container.ImageAbsent, Hint: "pull or import it first"}
 	}
@@ -282,12 +289,12 @@ func (r *Runtime) imageConfig(ctx context.Context, img containerd.Image) (imageC
 	}
 	fault := func(err error) error {
 		if noSpace(err) {
-			return withoutSpace(img.Name(), err)
+			return withoutSpace(referenceOf(img.Name()), err)
 		}
 		if h := r.Health(); h != nil {
 			return h
 		}
-		return &container.ImageError{Ref: img.Name(), Fault: container.ImageInvalid, Err: err,
+		return &container.ImageError{Ref: referenceOf(img.Name()), Fault: container.ImageInvalid, Err: err,
 			Hint: "remove it from the node and pull or import it again"}
 	}
 	if err := img.Unpack(ctx, r.snapshotter); err != nil {

@@ -227,8 +227,8 @@ func TestPinnedContent(t *testing.T) {
 	if err != nil || got.Digest != first || !got.Pulled || got.Name != host+"/shop/web@"+first {
 		t.Fatalf("by its digest: %+v, %v", got, err)
 	}
-	if have := names(); len(have) != 1 || have[tag] != first {
-		t.Errorf("the node has %v, want %s by its tag", have, first)
+	if have := names(); len(have) != 1 || have[got.Name] != first {
+		t.Errorf("the node has %v, want %s without a tag", have, first)
 	}
 	if got, err := r.PullImage(ctx, tag, nil, container.PullAlways); err != nil || got.Digest != second {
 		t.Fatalf("the tag: %+v, %v", got, err)
@@ -245,9 +245,8 @@ func TestPinnedContent(t *testing.T) {
 	if have := names(); len(have) != 2 || have[tag] != second || have[host+"/shop/web@"+first] != first {
 		t.Errorf("the node has %v", have)
 	}
-	// The same content by another name is the same content.
-	if got, err := r.PullImage(ctx, host+"/mirror/web:1@"+second, nil, container.PullNever); err != nil || got.Digest != second {
-		t.Errorf("by another name: %+v, %v", got, err)
+	if got, err := r.PullImage(ctx, host+"/mirror/web:1@"+second, nil, container.PullMissing); !container.IsImageFault(err, container.ImageNotFound) {
+		t.Errorf("from a repository that does not have it: %+v, %v", got, err)
 	}
 	if got, err := r.PullImage(ctx, tag+"@"+second, nil, container.PullAlways); err != nil || got.Digest != second || !got.Pulled {
 		t.Errorf("always: %+v, %v", got, err)

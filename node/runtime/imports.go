@@ -25,6 +25,9 @@ import (
 // labelImported marks the blobs of imported images, and the names that keep them. Other nodes may read only such blobs.
 const labelImported = "berth.dev/imported"
 
+// labelOfNamespace marks the names of an image that only an import into a namespace has brought.
+const labelOfNamespace = "berth.dev/of-namespace"
+
 // StoreImage stores a copy of an imported image. The image gets its names last, so a failure changes nothing.
 func (r *Runtime) StoreImage(ctx context.Context, image container.Import) error {
 	root := ocispec.Descriptor{MediaType: image.MediaType, Digest: digest.Digest(image.Blobs[0].Digest), Size: image.Blobs[0].Size}
@@ -103,6 +106,8 @@ func (r *Runtime) publish(ctx context.Context, image container.Import, img image
 	if image.Namespace == "" {
 		err = r.shareImage(ctx, img.Target.Digest)
 	} else {
+		img.Name += namespaceSeparator + image.Namespace // its archive may claim any repository
+		img.Labels[labelOfNamespace] = "true"
 		err = r.restrictImage(ctx, img.Target.Digest, image.Namespace)
 	}
 	for _, img.Name = range append([]string{img.Name}, image.Tags...) {
@@ -113,7 +118,10 @@ func (r *Runtime) publish(ctx context.Context, image container.Import, img image
 			_, err = r.client.ImageService().Update(ctx, img, "target", "labels")
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return r.forgetPulledTags(ctx, image.Tags...)
 }
 
 // SendBlob writes a blob of an imported image to w. It returns container.ErrDamagedBlob if the disk has changed it.

@@ -71,7 +71,7 @@ func (r *Runtime) StartContainer(ctx context.Context, s container.Spec) (contain
 	if err := r.eraseIncomplete(ctx, s); err != nil {
 		return container.Started{}, err
 	}
-	img, conf, err := r.image(ctx, s.Image)
+	img, conf, err := r.image(ctx, s.Pod.Namespace, s.Image)
 	if err != nil {
 		return container.Started{}, err
 	}

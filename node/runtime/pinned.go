@@ -3,6 +3,7 @@ package runtime
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/node/runtime/container"
@@ -29,8 +30,8 @@ func taggedAs(ref string) string {
 	return ""
 }
 
-// byContent finds an image with the digest of name under any name, and adds this one. It returns a
-// not found error if there is none.
+// byContent finds an image with the digest of name that was imported, or pulled from the same repository, and adds
+// this name. It returns a not found error if there is none.
 func (r *Runtime) byContent(ctx context.Context, name string) (containerd.Image, error) {
 	_, digest, pinned := strings.Cut(name, "@")
 	if !pinned {
@@ -40,13 +41,45 @@ func (r *Runtime) byContent(ctx context.Context, name string) (containerd.Image,
 	if err != nil {
 		return nil, err
 	}
-	if len(list) == 0 {
+	at := slices.IndexFunc(list, func(img images.Image) bool { return provides(img, name, list) })
+	if at < 0 {
 		return nil, fmt.Errorf("image %s: %w", name, errdefs.ErrNotFound)
 	}
-	if err := r.name(ctx, name, list[0].Target); err != nil {
+	named := images.Image{Name: name, Target: list[at].Target, Labels: map[string]string{labelUsed: now()}}
+	if list[at].Labels[labelOfNamespace] != "" {
+		named.Labels[labelOfNamespace] = "true"
+	} else if isPulled(list[at], list) {
+		named.Labels[labelPulled] = "true"
+	}
+	if _, err := r.client.ImageService().Create(ctx, named); err != nil && !errdefs.IsAlreadyExists(err) {
 		return nil, err
 	}
 	return r.client.GetImage(ctx, name)
+}
+
+// provides reports whether a stored image may serve a name with its digest.
+func provides(img images.Image, name string, store []images.Image) bool {
+	return !isPulled(img, store) || byDigest(img.Name, img.Target) == name
+}
+
+// refuseNamespaceImport returns the error of an absent image if only imports into namespaces provide it.
+func (r *Runtime) refuseNamespaceImport(ctx context.Context, ref string, img containerd.Image) error {
+	list, err := r.client.ImageService().List(ctx, fmt.Sprintf("target.digest==%q", img.Target().Digest))
+	if err != nil {
+		return r.unavailable(err)
+	}
+	info, err := r.client.ContentStore().Info(ctx, img.Target().Digest)
+	if err != nil {
+		return r.unavailable(err)
+	}
+	for _, x := range list {
+		privateImport := info.Labels[labelPrivate] != "" && !isPulled(x, list) // format 4 did not set labelOfNamespace
+		if x.Labels[labelOfNamespace] == "" && !privateImport && provides(x, img.Name(), list) {
+			return nil
+		}
+	}
+	return &container.ImageError{Ref: ref, Fault: container.ImageAbsent,
+		Hint: "a pod with access to its node has to name the import of a namespace by its digest"}
 }
 
 // name adds a name to an image, unless another image has it.
@@ -60,7 +93,7 @@ func (r *Runtime) name(ctx context.Context, name string, target ocispec.Descript
 
 // byDigest returns the name of an image with its digest.
 func byDigest(name string, target ocispec.Descriptor) string {
-	named, err := reference.ParseNormalizedNamed(name)
+	named, err := reference.ParseNormalizedNamed(referenceOf(name))
 	if err != nil {
 		return name
 	}
@@ -69,13 +102,13 @@ func byDigest(name string, target ocispec.Descriptor) string {
 
 // explainTag adds to the error about a missing pinned image which other image the node has under
 // its tag, since users see the tag in the list of images.
-func (r *Runtime) explainTag(ctx context.Context, ref string, e *container.ImageError) *container.ImageError {
+func (r *Runtime) explainTag(ctx context.Context, namespace, ref string, e *container.ImageError) *container.ImageError {
 	_, wanted, pinned := strings.Cut(ref, "@")
 	tag := taggedAs(ref)
 	if !pinned || tag == "" {
 		return e
 	}
-	img, err := r.client.GetImage(ctx, tag)
+	img, err := r.imageIn(ctx, namespace, tag)
 	if err != nil || img.Target().Digest.String() == wanted {
 		return e
 	}

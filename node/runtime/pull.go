@@ -45,22 +45,14 @@ func (r *Runtime) Pull(ctx context.Context, req container.Pull) (container.Image
 	if err != nil {
 		return container.Image{}, p.fault(ctx, err)
 	}
-	if tag := taggedAs(req.Ref); tag != "" && tag != name {
-		if err := r.name(ctx, tag, img.Target()); err != nil {
-			return container.Image{}, r.unavailable(err)
-		}
-	}
 	return container.Image{Name: name, Digest: img.Target().Digest.String(), Used: time.Now(), Pulled: true}, nil
 }
 
 // findImage returns an image that is on the node, if the namespace may use it.
 func (r *Runtime) findImage(ctx context.Context, name string, req container.Pull) (container.Image, error) {
-	img, err := r.client.GetImage(ctx, name)
+	img, err := r.imageIn(ctx, req.Namespace, name)
 	if errdefs.IsNotFound(err) {
-		img, err = r.byContent(ctx, name)
-	}
-	if errdefs.IsNotFound(err) {
-		return container.Image{}, r.explainTag(ctx, req.Ref, &container.ImageError{Ref: req.Ref, Fault: container.ImageAbsent,
+		return container.Image{}, r.explainTag(ctx, req.Namespace, req.Ref, &container.ImageError{Ref: req.Ref, Fault: container.ImageAbsent,
 			Hint: `import it with "berth image import ARCHIVE", or allow pulling with pull = "missing"`})
 	}
 	if err != nil {
@@ -68,6 +60,11 @@ func (r *Runtime) findImage(ctx context.Context, name string, req container.Pull
 	}
 	if err := r.checkAccess(ctx, req.Ref, img.Target().Digest, req.Namespace); err != nil {
 		return container.Image{}, err
+	}
+	if req.SkipNamespaceImports {
+		if err := r.refuseNamespaceImport(ctx, req.Ref, img); err != nil {
+			return container.Image{}, err
+		}
 	}
 	return r.present(ctx, img)
 }
@@ -112,7 +109,7 @@ func (p *pull) run(ctx context.Context) (containerd.Image, error) {
 
 // fault explains the error of run.
 func (p *pull) fault(ctx context.Context, err error) error {
-	err = p.r.imageFault(ctx, p.Ref, err)
+	err = p.r.imageFault(ctx, p.Namespace, p.Ref, redactedError{err})
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var e *container.ImageError
@@ -122,7 +119,7 @@ func (p *pull) fault(ctx context.Context, err error) error {
 	return err
 }
 
-// Resolve implements remotes.Resolver.
+// Resolve implements remotes.Resolver. containerd stores the image under the name that it returns.
 func (p *pull) Resolve(ctx context.Context, ref string) (string, ocispec.Descriptor, error) {
 	name, desc, err := p.Resolver.Resolve(ctx, ref)
 	if err != nil {
@@ -132,7 +129,7 @@ func (p *pull) Resolve(ctx context.Context, ref string) (string, ocispec.Descrip
 	if p.fetcher, err = p.Resolver.Fetcher(ctx, name); err == nil {
 		p.foreign, err = p.r.foreignContent(ctx, p.Namespace, p.name.Name())
 	}
-	return name, desc, err
+	return nameIn(p.Namespace, name), desc, err
 }
 
 // Fetcher implements remotes.Resolver.

@@ -150,7 +150,8 @@ func TestPrivateImages(t *testing.T) {
 	r.Runtime = open(t, c)
 
 	t.Run("the cache serves only the namespace", func(t *testing.T) {
-		for _, name := range []string{ref, ref + pin, public.Host + "/other" + pin} {
+		r.wants(t, container.ImageAbsent, "shop", public.Host+"/other"+pin, "never", "")
+		for _, name := range []string{ref, ref + pin} {
 			r.wants(t, container.ImageAbsent, "shop", name, "never", "")
 			r.wants(t, "", "bank", name, "never", "")
 			_, err := r.StartContainer(t.Context(), container.Spec{Pod: container.Pod{Namespace: "shop", Name: "p"}, Name: "c", Image: name})
@@ -196,12 +197,12 @@ func TestPrivateImages(t *testing.T) {
 
 	t.Run("a public image may share its layers", func(t *testing.T) {
 		r.wants(t, "", "shop", public.Host+"/child:1", "missing", "")
-		r.wants(t, container.ImageAbsent, "shop", ref, "never", "")
+		r.wants(t, container.ImageAbsent, "shop", ref+pin, "never", "")
 	})
 
 	t.Run("a login does not take a public image from others", func(t *testing.T) {
 		r.wants(t, "", "shop", public.Host+"/copy:1", "missing", "")
 		r.wants(t, "", "bank", ref, "always", "one")
-		r.wants(t, "", "blog", public.Host+"/copy:1", "never", "")
+		r.wants(t, "", "blog", public.Host+"/copy:1"+pin, "never", "")
 	})
 }

@@ -70,7 +70,7 @@ func TestInterruptedStart(t *testing.T) {
 	for _, name := range []string{"before", "after"} {
 		s := container.Spec{Pod: container.Pod{Namespace: "default", Name: name}, Name: "tick", Image: runtimetest.Image, Args: []string{"tick"}}
 		ctx := r.ns(t.Context())
-		img, conf, err := r.image(ctx, s.Image)
+		img, conf, err := r.image(ctx, "", s.Image)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -37,7 +37,7 @@ func newestContents(v *state.Snapshot, containers []running) map[string]string {
 		} else if t := v.Template(r.pod); t != nil && t.Images[r.image] != "" {
 			c.seen = time.Time{}
 		}
-		if at := planned[r.image+"@"+c.digest]; at.After(c.seen) {
+		if at := planned[stackPin{r.pod.Stack, r.image, c.digest}]; at.After(c.seen) {
 			c.seen = at
 		}
 		if have, ok := newest[r.image]; !ok || cmp.Or(c.seen.Compare(have.seen), c.started.Compare(have.started)) > 0 {
@@ -69,13 +69,16 @@ func pinningOf(v *state.Snapshot, owner object.Ref) pinning {
 	return pinning{}
 }
 
-// planTimes returns when each IMAGE@DIGEST was last pinned by an apply. Revisions that lead back
+// stackPin is a digest to which a stack has pinned an image.
+type stackPin struct{ stack, image, digest string }
+
+// planTimes returns when each pin was last made by an apply. Revisions that lead back
 // bring earlier pins, and do not count.
-func planTimes(v *state.Snapshot) map[string]time.Time {
-	out := map[string]time.Time{}
+func planTimes(v *state.Snapshot) map[stackPin]time.Time {
+	out := map[stackPin]time.Time{}
 	for rev := range state.All[*object.Revision](v, object.KindRevision) {
 		for image, digest := range rev.Spec.Images {
-			if key := image + "@" + digest; rev.Spec.Target == 0 && rev.Spec.Time.After(out[key]) {
+			if key := (stackPin{rev.Spec.Stack, image, digest}); rev.Spec.Target == 0 && rev.Spec.Time.After(out[key]) {
 				out[key] = rev.Spec.Time
 			}
 		}

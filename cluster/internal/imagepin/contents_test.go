@@ -36,8 +36,8 @@ func TestResolveImagesAfterARestart(t *testing.T) {
 		t.Helper()
 		pat := caller.Request{Identity: caller.Identity{Name: "pat", Role: object.RolePlanner}}
 		r := new(caller.GrantCache).Reader(pat, state.Load(1, objects).Snapshot(), at)
-		got := Resolve(r, object.ImageQuestion{Images: []string{"web:1"}}, nil)
-		if got.Images[0].Digest != want {
+		got := newestContents(r.State, readableContainers(r, []string{"web:1"}))
+		if got["web:1"] != want {
 			t.Errorf("%s: %+v; want %s", when, got, want)
 		}
 	}
@@ -45,6 +45,8 @@ func TestResolveImagesAfterARestart(t *testing.T) {
 	expect("before a restarted pod runs", content("b"))
 	runs("scaled", content("a"), time.Time{}, at.Add(time.Minute))
 	expect("after a pod with the former pin has started", content("b"))
+	objects = append(objects, &object.Revision{Meta: object.Meta{Kind: object.KindRevision, Name: "other-1"}, Spec: object.RevisionSpec{Stack: "other", Time: at.Add(time.Hour), Images: map[string]string{"web:1": content("a")}}})
+	expect("after another stack has pinned the tag", content("b"))
 	objects = append(objects, &object.Revision{Meta: object.Meta{Kind: object.KindRevision, Name: "shop-1"}, Spec: object.RevisionSpec{Time: at.Add(time.Hour), Images: map[string]string{"web:1": content("a")}}})
 	expect("after a later apply has pinned the tag", content("a"))
 }

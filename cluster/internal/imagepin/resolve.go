@@ -1,14 +1,11 @@
 package imagepin
 
 import (
-	"fmt"
 	"iter"
 	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/distribution/reference"
 
 	"github.com/berthdev/berth/cluster/internal/caller"
 	"github.com/berthdev/berth/cluster/object"
@@ -16,28 +13,22 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// Stores returns the images in the stores of some nodes, and how many of the nodes did not answer.
-type Stores func(v *state.Snapshot, nodes []string) (found []object.NodeImages, silent int)
-
-// maxAsked is how many nodes are asked for their images; in larger clusters only pods count.
-const maxAsked = 64
-
-// Resolve returns the digests of tags, as far as the reader may know the pods that run them.
+// Resolve returns the digests of the tags that were imported on nodes, and whether the cluster has the images that are
+// named by digest. The question names no namespace, so pods define no tag here; see FromOwnPods.
 func Resolve(r caller.Reader, req object.ImageQuestion, ask Stores) object.ImageAnswer {
 	v := r.State
-	runs := func(p object.Object) bool { return r.May.Reads(p) && r.May.Trim(p) == p }
-	want := make(map[string]bool, len(req.Images))
-	for _, image := range req.Images {
-		want[image] = !slices.Contains(req.Anew, image)
+	isTag := func(image string) bool { return !strings.Contains(image, "@") }
+	present := map[string]string{}
+	for _, c := range readableContainers(r, slices.DeleteFunc(slices.Clone(req.Images), isTag)) {
+		present[c.image] = c.digest
 	}
 	imports, private := plan.NewImportedImages(v.ImportedImages()), privateImports(v)
-	running := newestContents(v, runningImages(v, want, podsWithImages(v, req.Images, runs)))
 	out := object.ImageAnswer{Images: make([]object.PinnedImage, len(req.Images))}
 	var unknown []*object.PinnedImage
 	for i, image := range req.Images {
 		x := &out.Images[i]
 		x.Image = image
-		if digest, ok := running[image]; ok && !private[digest] {
+		if digest, ok := present[image]; ok && !private[digest] {
 			x.Digest, x.From = digest, object.PinnedByPods
 		} else {
 			unknown = append(unknown, x)
@@ -121,6 +112,16 @@ type running struct {
 	pod           *object.Pod
 }
 
+// readableContainers returns the containers that run some images, in the pods that the reader may know.
+func readableContainers(r caller.Reader, images []string) []running {
+	want := make(map[string]bool, len(images))
+	for _, image := range images {
+		want[image] = true
+	}
+	readable := func(p object.Object) bool { return r.May.Reads(p) && r.May.Trim(p) == p }
+	return runningImages(r.State, want, podsWithImages(r.State, images, readable))
+}
+
 // podsWithImages yields the pods that have any version of some images and that keep accepts, ordered by
 // namespace and name.
 func podsWithImages(v *state.Snapshot, images []string, keep func(object.Object) bool) iter.Seq[*object.Pod] {
@@ -174,79 +175,4 @@ func runningImages(v *state.Snapshot, want map[string]bool, pods iter.Seq[*objec
 		}
 	}
 	return out
-}
-
-const noNode = "no pod runs it, and no node has it"
-
-// queryNodes finds images in the stores of nodes. If nodes have different contents for a tag, the
-// most frequent one counts.
-func queryNodes(v *state.Snapshot, unknown []*object.PinnedImage, ask Stores) {
-	var nodes []string
-	for n := range state.All[*object.Node](v, object.KindNode) {
-		if n.Status.Condition == object.NodeReady {
-			nodes = append(nodes, n.Name)
-		}
-	}
-	why := noNode
-	if len(nodes) > maxAsked {
-		why = fmt.Sprintf("no pod runs it, and %d nodes are too many to be asked", len(nodes))
-		nodes = nil
-	}
-	items, silent := ask(v, nodes)
-	if silent > 0 {
-		why = fmt.Sprintf("no pod runs it, and %d of %d nodes cannot be asked", silent, len(items))
-	}
-	nowhere := why == noNode && len(items) > 0
-	held, holders := map[string]string{}, map[string]int{} // by name; by name and digest, and by digest
-	for _, n := range items {
-		contents := map[string]bool{}
-		for _, i := range n.Images {
-			if i.Digest == "" {
-				continue
-			}
-			holders[i.Name+"@"+i.Digest]++
-			if !contents[i.Digest] {
-				contents[i.Digest] = true
-				holders[i.Digest]++
-			}
-		}
-	}
-	for _, n := range items {
-		for _, i := range n.Images {
-			if have, ok := held[i.Name]; i.Digest != "" && (!ok || holders[i.Name+"@"+i.Digest] > holders[i.Name+"@"+have]) {
-				held[i.Name] = i.Digest
-			}
-		}
-	}
-	for _, x := range unknown {
-		if x.From == object.PinnedByPlan { // only the current digest of the tag is needed
-			if now, ok := held[fullName(x.Image)]; ok {
-				x.Now = now
-			}
-			continue
-		}
-		x.Why, x.Nowhere = why, nowhere
-		if _, digest, exactly := strings.Cut(x.Image, "@"); exactly {
-			if n := holders[digest]; n > 0 {
-				x.Digest, x.From, x.Why = digest, object.PinnedByNodes, ""
-				x.Nowhere, x.Everywhere = false, n == len(items)
-			}
-			continue
-		}
-		for _, name := range []string{x.Image, fullName(x.Image)} {
-			if digest, ok := held[name]; ok {
-				x.Digest, x.From, x.Why = digest, object.PinnedByNodes, ""
-				x.Nowhere, x.Everywhere = false, holders[name+"@"+digest] == len(items)
-			}
-		}
-	}
-}
-
-// fullName returns a reference as runtimes store it: "web:1" is "docker.io/library/web:1".
-func fullName(image string) string {
-	n, err := reference.ParseDockerRef(image)
-	if err != nil {
-		return image
-	}
-	return n.String()
 }

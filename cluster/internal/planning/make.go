@@ -177,7 +177,7 @@ func (s *Service) pinImages(r caller.Reader, p *object.Plan, req *plan.Request) 
 		restarts, x = w, plan.ImagesOfPods(w)
 	}
 	x.Imported(plan.NewImportedImages(r.State.ImportedImages()))
-	readsConfigs := min(s.Format, r.Who.Format) >= object.KindImageRecord.Since()
+	knowsImports := min(s.Format, r.Who.Format) >= object.KindImageRecord.Since()
 	if req.Options.PinImages == plan.PinOff {
 		p.Images = x.Off()
 	} else {
@@ -186,7 +186,7 @@ func (s *Service) pinImages(r caller.Reader, p *object.Plan, req *plan.Request) 
 		}
 		if req.Options.PinImages == plan.PinAuto && req.Options.Registries == nil {
 			q := x.Unknown()
-			if p.Images = x.Result(); readsConfigs {
+			if p.Images = x.Result(); knowsImports {
 				q.Configs = imagepin.Unread(r.State, p, q.New)
 			}
 			if !q.Empty() {
@@ -195,16 +195,20 @@ func (s *Service) pinImages(r caller.Reader, p *object.Plan, req *plan.Request) 
 		}
 		x.Registries(req.Options.Registries)
 		p.Images = x.Result()
+		if restarts == nil {
+			p.Images = imagepin.FromOwnPods(r, p, knowsImports)
+		}
 	}
 	if restarts != nil {
 		o := *p.Operation
 		o.Pins = plan.Repinned(restarts, p.Images)
 		p.Operation = &o
 	}
-	var err error
-	if readsConfigs {
-		p.ImageRecords, err = imagepin.Records(r.State, p, req.Options.Registries)
+	if !knowsImports {
+		return plan.Question{}, imagepin.CheckUnscoped(p)
 	}
+	var err error
+	p.ImageRecords, err = imagepin.Records(r.State, p, req.Options.Registries)
 	return plan.Question{}, err
 }
 

@@ -14,6 +14,8 @@ type Pull struct {
 	// Namespace is where the image will run. An image that only other namespaces may use counts as absent. If Namespace
 	// is empty, the node itself asks: it finds every image, and all namespaces may use what it downloads.
 	Namespace string
+	// SkipNamespaceImports makes an image count as absent if it was only imported into namespaces.
+	SkipNamespaceImports bool
 	// Logins are those of the namespace. A host gets the first one that is for it.
 	Logins []Auth
 	// Admit is called before layers are downloaded, and may block. Optional.

@@ -14,7 +14,7 @@ import (
 
 // PinFlag chooses how the tags of images are resolved.
 type PinFlag struct {
-	PinImages string `enum:"auto,cluster,off" default:"auto" env:"BERTH_PIN_IMAGES" placeholder:"MODE" help:"How to resolve image tags to digests: auto (from pods and nodes, then from registries), cluster (from pods and nodes only) or off."`
+	PinImages string `enum:"auto,cluster,off" default:"auto" env:"BERTH_PIN_IMAGES" placeholder:"MODE" help:"How to resolve image tags to digests: auto (from imports, registries, and then pods of the same namespace), cluster (without registries) or off."`
 }
 
 // Time limits for registries: for new images, and for those that are only checked for a moved tag.

@@ -139,6 +139,46 @@ func TestRegistriesAndContainerd(t *testing.T) {
 		c.awaitOutput(`1/1`, "get", "pod", "-n", "team", "other")
 	})
 
+	step("a team defines no tag for an administrator", func(t *testing.T) {
+		// run starts a pod, and returns the digest that containerd runs.
+		run := func(namespace, name, container string, flags ...string) string {
+			c.must(0, c.declarePod(name, fmt.Sprintf("namespace = %q", namespace), container+probed, flags...)...)
+			pods := get[object.Pod](c, "pods", "-n", namespace)
+			pod := pods[slices.IndexFunc(pods, func(p object.Pod) bool { return p.Name == name })]
+			_, digest, _ := strings.Cut(pod.Status.Containers[0].Image, "@")
+			return digest
+		}
+		proxy := push(public, "proxy:1")
+		run("team", "outdated", proxy, "--pin-images=auto")
+		image := registrytest.Image(t, 100, program)
+		tag := public.Push(t, "proxy:1", image)
+		current, _ := image.Digest()
+
+		digests := filepath.Join(t.TempDir(), "images.json")
+		writeFile(t, digests, fmt.Sprintf(`{"images": {%q: %q}}`, tag, run("team", "own", push(public, "team:1"))))
+		c.must(0, c.declarePod("mislabeled", `namespace = "team"`, proxy, "--images", digests, "--detach")...)
+		c.awaitOutput("not found in its registry", "why", "-n", "team", "mislabeled")
+
+		archive := filepath.Join(t.TempDir(), "proxy.tar")
+		c.must(0, "image", "pack", c.build("", "./node/runtime/runtimetest/program"), "--tag", public.Host+"/proxy:own", "--out", archive)
+		imported := regexp.MustCompile(`sha256:\w{64}`).FindString(c.must(0, "image", "import", "-n", "team", archive, "--json").stdout)
+		writeFile(t, digests, fmt.Sprintf(`{"images": {%q: %q}}`, tag, imported))
+		c.must(0, c.declarePod("imported", `namespace = "team"`, proxy, "--images", digests, "--detach")...)
+		c.awaitOutput(`1/1`, "get", "pod", "-n", "team", "imported")
+		c.must(0, c.declarePod("privileged", `namespace = "team"`, proxy+"\nprivileged = true", "--images", digests, "--detach")...)
+		c.awaitOutput("not found in its registry", "why", "-n", "team", "privileged")
+
+		for _, mode := range []string{"cluster", "auto"} {
+			if got := run("default", "proxy-"+mode, proxy+"\nprivileged = true", "--pin-images", mode); got != current.String() {
+				t.Errorf("with --pin-images %s, the pod runs %s instead of %s", mode, got, current)
+			}
+		}
+		public.Set(registrytest.Faults{Down: true})
+		if got := run("team", "offline", proxy, "--pin-images=auto"); got != imported {
+			t.Errorf("without the registry, the team's pod runs %s instead of %s", got, imported)
+		}
+	})
+
 	step("downloads show progress and block no restart", func(t *testing.T) {
 		private.Set(registrytest.Faults{Down: true})
 		public.Set(registrytest.Faults{StallAfter: 100_000})
