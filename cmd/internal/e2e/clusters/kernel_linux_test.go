@@ -32,8 +32,10 @@ func TestDistributionKernel(t *testing.T) {
 	c.checkMissingModules()
 	c.shell("ip link add home type dummy && ip address add " + machineAddress + "/24 dev home && ip link set home up")
 	c.shell("sysctl kernel.pid_max=2048") // so that a pod reaches the limit soon
+	defer c.logIfFailed()
 	c.must(0, "cluster", "create", "--name", "machine", "--advertise", machineAddress)
 	c.must(0, "image", "pack", "/bin/busybox", "--tag", "t/busybox:1", "--out", "/tmp/busybox.tar")
+	c.awaitCondition(object.NodeReady)
 	c.must(0, "image", "import", "/tmp/busybox.tar")
 	c.start("bystander", "sleep 99999", "resources {\n limits { memory = \"48Mi\" }\n}")
 	c.awaitReady("bystander")
@@ -55,11 +57,7 @@ func TestDistributionKernel(t *testing.T) {
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			c := machineCluster{&realCluster{t: t, bin: c.bin, env: c.env, patience: c.patience}}
-			defer func() {
-				if t.Failed() {
-					t.Log(c.shell("journalctl -n 20 -o cat -u berth-node; dmesg | tail -n 10; grep . /sys/fs/cgroup/berth-*/pids.*; berth get pods"))
-				}
-			}()
+			defer c.logIfFailed()
 			c.awaitCondition(object.NodeReady)
 			x.check(c)
 			if after := c.shell(services); after != before {
@@ -69,6 +67,12 @@ func TestDistributionKernel(t *testing.T) {
 				t.Errorf("the idle pod was disturbed: %v, %+v", err, p.Status)
 			}
 		})
+	}
+}
+
+func (c machineCluster) logIfFailed() {
+	if c.t.Failed() {
+		c.t.Log(c.shell("journalctl -n 40 -o cat -u berth-master -u berth-node; dmesg | tail -n 10; grep . /sys/fs/cgroup/berth-*/pids.*; berth get pods"))
 	}
 }
 
@@ -94,7 +98,8 @@ func (c machineCluster) checkAppArmor() {
 	if got := c.inPod("bystander", read); got != "berth-default (enforce)" {
 		c.t.Errorf("a program with the path of one of the node's profiles has the profile %q", got)
 	}
-	if got := c.inPod("unconfined", "cat /proc/self/attr/current"); got != "unconfined" {
+	// AppArmor 4 has a profile without restrictions for runc, which the container inherits.
+	if got := c.inPod("unconfined", "cat /proc/self/attr/current"); got != "unconfined" && got != "runc (unconfined)" {
 		c.t.Errorf("a container that opts out has the profile %q", got)
 	}
 }

@@ -15,7 +15,8 @@ HOME=/root sh -eu /mnt/script && echo "The script has succeeded."
 END
 chmod +x "$files/run"
 mkfs.ext4 -q -d "$files" "$work/disk" 2G >/dev/null
-timeout --foreground 60m qemu-system-x86_64 -accel tcg -machine q35 -cpu Westmere -m 1536 -nodefaults -display none -no-reboot \
+# With -icount, the machine's clock counts its instructions, so that a slow or busy host causes no timeouts in it.
+timeout --foreground 120m qemu-system-x86_64 -accel tcg -icount shift=0 -machine q35 -cpu Westmere -m 1536 -nodefaults -display none -no-reboot \
 	-kernel "$dir/kernel" -initrd "$dir/initrd" -device virtio-rng-pci \
 	-append 'root=/dev/vda rw console=ttyS0 quiet cgroup_no_v1=all mitigations=off norandmaps init_on_alloc=0 nowatchdog no_timer_check systemd.wants=test.service systemd.mask=serial-getty@ttyS0.service systemd.default_timeout_start_sec=600' \
 	-drive "file=$dir/disk,if=virtio,format=raw,snapshot=on" -drive "file=$work/disk,if=virtio,format=raw" \
