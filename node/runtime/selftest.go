@@ -3,6 +3,8 @@ package runtime
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 
 	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/core/containers"
@@ -13,6 +15,10 @@ import (
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
+const selfTestName = "self-test"
+
+var selfTestPod = container.Pod{Namespace: "berth", Name: "self_test"}
+
 // SelfTest creates and removes a container that depends on no image and no setting of a user, so an error means that
 // this node cannot start any container. It uses the snapshotter, the shim, the OCI runtime and the control groups.
 func (r *Runtime) SelfTest(ctx context.Context) error {
@@ -21,15 +27,16 @@ func (r *Runtime) SelfTest(ctx context.Context) error {
 	}
 	// The program only has to exist, because it is never executed. Pods can opt out of seccomp and AppArmor.
 	s := container.Spec{
-		Pod: container.Pod{Namespace: "berth", Name: "self_test"}, Name: "self-test", Unconfined: true, NoAppArmor: true,
+		Pod: selfTestPod, Name: selfTestName, Unconfined: true, NoAppArmor: true,
 		Command: []string{"/program"}, Mounts: []container.Mount{{Source: r.binary, Target: "/program", ReadOnly: true}},
 	}
 	unlock, err := r.lockPod(ctx, s.Pod)
 	if err != nil {
 		return err
 	}
+	s.Attempt, err = r.freeAttempt(r.ns(ctx), s)
 	id := r.containerID(s)
-	if err = r.erase(r.ns(ctx), id); err == nil { // an earlier test may have been interrupted
+	if err == nil {
 		err = r.createEmpty(r.ns(ctx), id, s)
 	}
 	cleanup, cancel := context.WithTimeout(r.ns(r.ctx), daemonStop)
@@ -44,6 +51,28 @@ func (r *Runtime) SelfTest(ctx context.Context) error {
 			Hint: "check the installation of containerd and " + r.cfg.RuntimeBinary + ", and restart containerd if it was upgraded"}
 	}
 	return nil
+}
+
+// freeAttempt removes what interrupted tests have left, and returns the first attempt whose container can be created.
+// If the deletion of a task times out, containerd may keep its bundle, and then refuses every new task with that ID.
+func (r *Runtime) freeAttempt(ctx context.Context, s container.Spec) (int, error) {
+	for ; ; s.Attempt++ {
+		id := r.containerID(s)
+		if err := r.erase(ctx, id); err != nil || !r.hasBundle(id) {
+			return s.Attempt, err
+		}
+	}
+}
+
+// hasBundle reports whether containerd is known to have the bundle of a container.
+func (r *Runtime) hasBundle(id string) bool {
+	r.words.mu.Lock()
+	defer r.words.mu.Unlock()
+	if r.words.bundles == "" {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(r.words.bundles, id))
+	return err == nil
 }
 
 // createEmpty creates a container with an empty file system, up to the point where its program would be executed.
