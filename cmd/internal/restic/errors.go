@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -26,6 +27,7 @@ const (
 	Locked          = "store_locked"
 	Incomplete      = "incomplete_backup"
 	NewerFormat     = "newer_format"
+	incompleteList  = "incomplete_list"
 )
 
 // Is reports whether an error has the reason.
@@ -62,6 +64,7 @@ var failures = map[string]struct {
 	Denied:          {object.CodeInvalid, "the store %s denies access", "Check access_key_id and secret_access_key, and the permissions of the bucket or directory."},
 	Locked:          {object.CodeConflict, "another process has locked the store %s", "Try again when it has ended. The lock of a process that was killed on another machine expires after 30 minutes."},
 	NewerFormat:     {object.CodeInvalid, "the store %s has a newer format than the installed restic can read", "Nothing in the store was changed. Upgrade restic on all masters and nodes."},
+	incompleteList:  {object.CodeTimeout, "the backups in %s cannot all be listed", "Check that the store is healthy, and that all its files can be read."},
 	Incomplete:      {object.CodeInvalid, "some files could not be read, so no backup was saved in %s", "Check the disk that holds the data."},
 }
 
@@ -77,20 +80,26 @@ func (r Repository) fail(reason, detail string) *object.Error {
 	return &object.Error{Code: f.code, Reason: reason, Message: message, Hint: f.hint}
 }
 
+// signedParts matches the query of a URL, the password in one, and the parts of an S3 signature.
+var signedParts = regexp.MustCompile(`(?i)(/[^\s"?]*\?)[^\s"]+|(://)[^\s"/]+@|((?:signature|credential|security-token)=)[^\s",]+`)
+
 // printable shortens a text of restic to one line, and removes the credentials, which a service may repeat.
 func (r Repository) printable(text string) string {
 	const longest, shortestSecret = 300, 8 // replacing a shorter secret would reveal it in ordinary words
-	for _, secret := range []string{r.Access.Password, r.Access.SecretAccessKey} {
+	for _, secret := range []string{r.Access.Password, r.Access.SecretAccessKey, r.Access.AccessKeyID} {
 		if len(secret) >= shortestSecret {
 			text = strings.ReplaceAll(text, secret, "(hidden)")
 		}
 	}
+	text = hideSignatures(text)
 	text = strings.Join(strings.Fields(strings.TrimPrefix(text, "Fatal: ")), " ")
 	if len(text) > longest {
 		text = strings.ToValidUTF8(text[:longest], "") + "…"
 	}
 	return text
 }
+
+func hideSignatures(text string) string { return signedParts.ReplaceAllString(text, "$1$2$3(hidden)") }
 
 // symptoms has the texts by which restic reports each reason, in lower case. Version 0.14 has no exit codes for
 // them. The first match wins, because the later texts also accompany the earlier ones.
@@ -102,11 +111,12 @@ var symptoms = []struct {
 	{NewerFormat, []string{"unsupported repository version"}},
 	{Full, []string{"no space left on device", "quota exceeded", "quota has been exceeded", "minimum free d", "storage full", "insufficient storage", "cap exceeded"}},
 	{WrongClock, []string{"requesttimetooskewed", "difference between the request time"}},
-	{Denied, []string{"access denied", "accessdenied", "access key", "signature", "forbidden", "permission denied", "read-only file system", "operation not permitted"}},
+	{Denied, []string{"access denied", "accessdenied", "access key", "signature", "forbidden", "unauthorized", "permission denied", "read-only file system", "operation not permitted"}},
 	{Locked, []string{"repository is already locked", "invalid lock file"}},
 	{Unreachable, []string{"connection refused", "connection reset", "no route to host", "no such host", "i/o timeout", "network is unreachable", "x509:", "tls:"}},
 	{Damaged, []string{"ciphertext verification failed", "is damaged", "repository contains errors", "invalid data returned", "not found in repository", "not found in index", "does not match", "wrong data returned", "repository already contains"}},
-	{NoRepository, []string{"is there a repository at", "repository does not exist", "bucket does not exist"}},
+	{NoRepository, []string{"config: no such file or directory", "config: the system cannot find", "config file: stat: the specified key does not exist", "bucket does not exist", "repository does not exist"}},
+	{Refused, []string{"unable to open config file"}},
 }
 
 // diagnose returns the reason that restic's messages show, and the message that shows it.
@@ -114,7 +124,7 @@ func diagnose(messages ...string) (reason, message string) {
 	for _, s := range symptoms {
 		for _, m := range messages {
 			switch {
-			case !containsAny(strings.ToLower(m), s.texts...):
+			case !containsAny(strings.ToLower(hideSignatures(m)), s.texts...):
 			case s.reason == Full && strings.Contains(m, "restic-temp-pack-"):
 				return TempFull, m
 			default:

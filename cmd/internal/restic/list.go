@@ -39,7 +39,11 @@ type storedSnapshot struct {
 func (r Repository) Snapshots(ctx context.Context) ([]Snapshot, error) { return r.snapshots(ctx) }
 
 func (r Repository) snapshots(ctx context.Context, filter ...string) ([]Snapshot, error) {
-	stored, err := query[[]storedSnapshot](ctx, r, append([]string{"snapshots"}, filter...)...)
+	args := append([]string{"snapshots"}, filter...)
+	stored, err := query[[]storedSnapshot](ctx, r, args...)
+	if Is(err, incompleteList) { // the retention may just have removed a snapshot
+		stored, err = query[[]storedSnapshot](ctx, r, args...)
+	}
 	var out []Snapshot
 	for _, s := range stored {
 		if snapshot, ok := s.parse(); ok {
@@ -82,7 +86,11 @@ func (r Repository) find(ctx context.Context, id string) (Snapshot, error) {
 			return all[0], nil
 		}
 		// restic only warns of a snapshot that it cannot read.
-		if files, err := r.files(ctx, "snapshots"); err == nil && len(id) == 64 && slices.Contains(files, id) {
+		files, err := r.files(ctx, "snapshots")
+		if err != nil {
+			return Snapshot{}, err
+		}
+		if len(id) == 64 && slices.Contains(files, id) {
 			return Snapshot{}, r.fail(Damaged, "the snapshot "+id+" cannot be read")
 		}
 	}

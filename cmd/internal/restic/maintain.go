@@ -22,7 +22,11 @@ func (r Repository) Init(ctx context.Context) error {
 func (r Repository) CheckMounted() error {
 	if _, s3 := r.endpoint(); !s3 {
 		store := filepath.Dir(r.Access.Repository)
-		if info, err := os.Stat(store); err != nil || !info.IsDir() {
+		info, err := os.Stat(store)
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			return r.fail(Unreachable, err.Error())
+		}
+		if err != nil || !info.IsDir() {
 			return &object.Error{Code: object.CodeNotFound, Reason: NoRepository, Message: "the directory " + store + " does not exist",
 				Hint: "Mount it at this path on all masters, and on the nodes whose volumes are backed up."}
 		}

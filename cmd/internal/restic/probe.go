@@ -14,9 +14,12 @@ import (
 // patience is how long a store may be unreachable or locked before an operation fails.
 var patience = 20 * time.Second
 
+// probeTimeout is how long a store may take to answer a request that is not restic's.
+const probeTimeout = 10 * time.Second
+
 // probe checks that the store responds. restic waits for a silent one for many minutes.
 func (r Repository) probe(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	if endpoint, s3 := r.endpoint(); s3 {
 		return r.probeService(ctx, endpoint)
@@ -36,13 +39,18 @@ func (r Repository) probe(ctx context.Context) error {
 	}
 }
 
-// probeService accepts any response, because the request has no credentials.
-func (r Repository) probeService(ctx context.Context, endpoint string) error {
+// transport connects to an S3 service as restic does.
+func (r Repository) transport() *http.Transport {
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
 	if r.Access.CA != "" {
 		transport.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
 		transport.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(r.Access.CA))
 	}
+	return transport
+}
+
+// probeService accepts any response, because the request has no credentials.
+func (r Repository) probeService(ctx context.Context, endpoint string) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodHead, endpoint, nil)
 	if err != nil {
 		if parse, ok := errors.AsType[*url.Error](err); ok {
@@ -50,7 +58,7 @@ func (r Repository) probeService(ctx context.Context, endpoint string) error {
 		}
 		return r.fail(Unreachable, err.Error())
 	}
-	response, err := transport.RoundTrip(request)
+	response, err := r.transport().RoundTrip(request)
 	switch {
 	case err == nil:
 		response.Body.Close()

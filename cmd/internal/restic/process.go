@@ -70,8 +70,17 @@ func (r Repository) validate() error {
 	return nil
 }
 
-// run runs restic once. It ends the process if the store stops responding.
+// run runs restic once. Its error has the reason NoRepository only if the store has confirmed that.
 func (r Repository) run(ctx context.Context, c command) error {
+	err := r.runProcess(ctx, c)
+	if Is(err, NoRepository) {
+		return cmp.Or(r.confirmAbsent(ctx), err)
+	}
+	return err
+}
+
+// runProcess ends the process if the store stops responding.
+func (r Repository) runProcess(ctx context.Context, c command) error {
 	if err := r.validate(); err != nil {
 		return err
 	}
@@ -137,6 +146,9 @@ func (r Repository) run(ctx context.Context, c command) error {
 	if err != nil && !errors.Is(err, exec.ErrWaitDelay) {
 		return r.explain(c.args[0], log.messages, err)
 	}
+	if c.args[0] == "snapshots" && log.unlisted != "" {
+		return r.fail(incompleteList, log.unlisted)
+	}
 	return nil
 }
 
@@ -191,6 +203,8 @@ type errorLog struct {
 	retries  map[string]retries // by request
 	// undeleted says that a file could not be deleted. restic 0.18 exits with 0 all the same.
 	undeleted bool
+	// unlisted is the warning about snapshots that the store has not delivered. restic lists the others and exits with 0.
+	unlisted string
 }
 
 type retries struct {
@@ -225,6 +239,9 @@ func (l *errorLog) add(line []byte) {
 		return
 	}
 	l.undeleted = l.undeleted || strings.HasPrefix(text, "unable to remove ") && strings.Contains(text, " from the repository")
+	if hidesSnapshots(text) {
+		l.unlisted = text
+	}
 	const most = 40
 	if l.messages = append(l.messages, text); len(l.messages) > most {
 		l.messages = append(l.messages[:most/2], l.messages[most/2+1:]...)
@@ -233,6 +250,13 @@ func (l *errorLog) add(line []byte) {
 		_, cause, _ := strings.Cut(rest, ": ")
 		l.retried(request, cause)
 	}
+}
+
+// hidesSnapshots reports whether a warning means that a list may lack usable snapshots. A damaged one is not usable,
+// and must not keep the others from being restored.
+func hidesSnapshots(warning string) bool {
+	reason, _ := diagnose(warning)
+	return reason != Damaged && containsAny(warning, "could not load snapshot", "failed to load snapshot", `Ignoring "`)
 }
 
 // retried ends the process if repeating a request is of no use. restic would go on for up to 15 minutes.
