@@ -110,7 +110,7 @@ func (r retention) expired(found contents) (states, volumes []restic.Snapshot) {
 	kept := maps.Clone(r.named)
 	keep := func(all []restic.Snapshot, saved bool, moments []time.Time) {
 		if saved {
-			all = slices.Concat(selectKept(all, &b.Spec, moments), ofLastGoodRun(all, r.good), lastOfHistories(all))
+			all = slices.Concat(selectKept(all, &b.Spec, moments), ofLastGoodRun(all, r.good), lastOfHistories(all), beforeCollapse(all))
 		}
 		for _, s := range all {
 			kept[s.ID] = true
@@ -177,6 +177,25 @@ func lastOfHistories(series []restic.Snapshot) []restic.Snapshot {
 		last[h] = s
 	}
 	return slices.Collect(maps.Values(last))
+}
+
+// collapse is the factor by which a volume has to shrink for the retention to suspect a loss of its data.
+const collapse = 10
+
+// beforeCollapse returns the last snapshots from before a volume became much smaller than it was. No node notices a
+// loss if the application creates new files at once, and nodes of earlier releases accept any empty directory.
+func beforeCollapse(series []restic.Snapshot) (kept []restic.Snapshot) {
+	if len(series) == 0 {
+		return nil
+	}
+	later := series[len(series)-1]
+	for _, s := range slices.Backward(series) {
+		if !s.Volume.IsZero() && s.Size > collapse*later.Size {
+			kept = append(kept, s)
+			later = s
+		}
+	}
+	return kept
 }
 
 // ofLastGoodRun returns the snapshot of a series that the last complete run has made, if any. good is its start.

@@ -24,7 +24,8 @@ func at(t *testing.T, text string) time.Time {
 
 func TestRetention(t *testing.T) {
 	// A snapshot is written as WHAT@MONTH-DAYThh, which is also its ID. A leading minus says that it expires.
-	// WHAT may be followed by =ORIGIN, and that by an apostrophe for each restore.
+	// WHAT may be followed by =ORIGIN, and that by an apostrophe for each restore. Each plus sign
+	// at its end makes the snapshot four times as large.
 	for _, c := range []struct {
 		name, snapshots string
 		keep            object.BackupKeep
@@ -50,6 +51,8 @@ func TestRetention(t *testing.T) {
 		{name: "an earlier volume of the name", snapshots: "-db=a@03-01T03 db=a@03-02T03 -db=b@03-03T03 db=b@03-04T03"},
 		{name: "what a restore has turned back", snapshots: "-db=a@03-01T03 db=a@03-01T20 -db=a'@03-01T21 db=a'@03-01T22 db=a''@03-01T23"},
 		{name: "backups of an earlier release", keep: object.BackupKeep{Last: 2}, snapshots: "-db@03-01T03 db@03-02T03 -db=a@03-03T03 files=a@03-04T03 files=a@03-05T03"},
+		{name: "a volume that was emptied", snapshots: "-db=a+++@03-01T03 db=a++@03-01T04 -db=a@03-01T05 db=a@03-01T06"},
+		{name: "a volume that has grown again", snapshots: "-db=a++@03-01T04 -db=a@03-01T05 db=a+@03-01T06"},
 		{name: "an early pass replaces nothing", snapshots: "db@03-01T03 -early@03-02T03"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -70,7 +73,8 @@ func TestRetention(t *testing.T) {
 				}
 				what, when, _ := strings.Cut(id, "@")
 				s := restic.Snapshot{BackupCopy: object.BackupCopy{ID: id, Time: at(t, when)}}
-				what, data, _ := strings.Cut(what, "=")
+				s.Size = 1 << (2 * strings.Count(what, "+"))
+				what, data, _ := strings.Cut(strings.TrimRight(what, "+"), "=")
 				s.Of = object.DataVersion{Origin: strings.Trim(data, "'"), Restored: time.Time{}.AddDate(strings.Count(data, "'"), 0, 0)}
 				switch s.Early = what == "early"; what {
 				case "state":
