@@ -21,10 +21,10 @@ type Files struct{ Dir string }
 
 func (f Files) path(name string) string { return filepath.Join(f.Dir, name) }
 
-// Joined reports whether the machine has a certificate.
+// Joined reports whether the machine has a certificate. One that cannot be examined counts, so that it is not replaced.
 func (f Files) Joined() bool {
 	_, err := os.Stat(f.path("tls.pem"))
-	return err == nil
+	return !os.IsNotExist(err)
 }
 
 // Identity reads the certificate; fs.ErrNotExist means that there is none yet.

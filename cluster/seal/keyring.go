@@ -73,6 +73,8 @@ func Generate(dir string) (*Keyring, error) {
 	if dir != "" {
 		if _, err := os.Stat(filepath.Join(dir, file)); err == nil {
 			return nil, object.Errorf(object.CodeExists, object.Ref{}, "%s already holds a keyring; without it the cluster's secrets cannot be read, so it is not replaced", dir)
+		} else if !os.IsNotExist(err) {
+			return nil, err
 		}
 	}
 	row := newKey(time.Now())

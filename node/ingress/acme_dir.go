@@ -90,7 +90,11 @@ func (d acmeDir) accountKey(how object.ACME) (*ecdsa.PrivateKey, error) {
 	email := cmp.Or(how.Email, "default")
 	user, _, _ := strings.Cut(email, "@")
 	file := filepath.Join(string(d), "acme", "acme", caName(how), "users", fileName(email), fileName(user)+".key")
-	if text, err := os.ReadFile(file); err == nil && d != "" {
+	if d != "" {
+		text, err := os.ReadFile(file)
+		if err != nil && !os.IsNotExist(err) {
+			return nil, err
+		}
 		if block, _ := pem.Decode(text); block != nil {
 			if key, err := x509.ParseECPrivateKey(block.Bytes); err == nil {
 				return key, nil

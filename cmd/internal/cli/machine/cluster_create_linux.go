@@ -44,6 +44,9 @@ func (c *ClusterCreateCmd) Run(s *cli.Session) error {
 	master := c.master()
 	api := daemon.OnHost(c.Advertise, c.Listen)
 	was, err := c.files(object.RoleMaster).Identity()
+	if err != nil && c.files(object.RoleMaster).Joined() {
+		return fmt.Errorf("this machine is a master already, but its certificate cannot be read: %w", err)
+	}
 	founded := err == nil
 	if founded { // of the flags of this run, only --advertise has an effect
 		config, err := client.ReadFile(filepath.Join(master.Data, "admin", "config"))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
+	"github.com/berthdev/berth/cluster/seal"
 )
 
 // A master whose certificate is lost issues itself another one of the same authority; for
@@ -72,5 +73,37 @@ func TestLostFilesOfAMaster(t *testing.T) {
 		if err := os.WriteFile(path, kept, 0o600); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+func TestIncompleteCAIsNotReplaced(t *testing.T) {
+	c := &Config{Name: "m1", Data: t.TempDir(), Advertise: "127.0.0.1", Listen: "127.0.0.1:7400"}
+	key := filepath.Join(c.files().Dir, "ca.key")
+	if err := errors.Join(os.Mkdir(c.files().Dir, 0o700), os.WriteFile(key, []byte("the only copy"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	err := c.Found()
+	if text, _ := os.ReadFile(key); err == nil || string(text) != "the only copy" {
+		t.Errorf("a new cluster has replaced the key; the error is %v", err)
+	}
+}
+
+func TestUnreadableCredentialsAreNotAbsent(t *testing.T) {
+	c := &Config{Name: "m1", Data: t.TempDir(), Advertise: "127.0.0.1", Listen: "127.0.0.1:7400"}
+	if err := c.Found(); err != nil {
+		t.Fatal(err)
+	}
+	keys := filepath.Join(c.Data, "keys")
+	files, _ := filepath.Glob(filepath.Join(keys, "*"))
+	for _, file := range append(files, filepath.Join(c.files().Dir, "tls.pem")) {
+		if err := errors.Join(os.Remove(file), os.Symlink(file, file)); err != nil { // not even root can read a loop
+			t.Fatal(err)
+		}
+	}
+	if !c.files().Joined() {
+		t.Error("the machine counts as a new one")
+	}
+	if _, err := seal.Generate(keys); err == nil {
+		t.Error("the keyring was replaced")
 	}
 }

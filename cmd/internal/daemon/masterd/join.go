@@ -24,7 +24,10 @@ const adminName = "admin"
 // administrator's client configuration.
 func (c *Config) Found() error {
 	files := c.files()
-	if _, err := files.CA(); err == nil && !consensus.IsJoining(c.raftDir()) {
+	if _, err := os.Lstat(filepath.Join(files.Dir, "ca.key")); !errors.Is(err, fs.ErrNotExist) && !consensus.IsJoining(c.raftDir()) {
+		if _, err := files.CA(); err != nil {
+			return fmt.Errorf("cannot read the CA in %s, so no new cluster is created; repair it, or move it away: %w", files.Dir, err)
+		}
 		return c.awaitRestore() // the keys were copied here
 	}
 	if err := os.MkdirAll(c.Data, 0o700); err != nil {
