@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
@@ -97,4 +98,22 @@ func TestNodesLearnWhichImagesToKeep(t *testing.T) {
 	}
 	_, err := w.as("someone", "reader").NeededImages(t.Context())
 	wantCode(t, err, object.CodeForbidden)
+}
+
+// The first pod of a volume is bound before the volume has data, and its node may return with a blank disk.
+func TestNodeLearnsThatAVolumeHasData(t *testing.T) {
+	w, x := newWorld(t, "m1"), volumeOn("n1", "db")
+	x.Status.InUse = time.Now()
+	w.write(x, &object.Pod{Meta: object.Meta{Kind: object.KindPod, Namespace: x.Namespace, Name: "db"},
+		Spec: object.PodSpec{Node: "n1", Volumes: []object.PodVolume{{Name: "data", Volume: x.Name, Source: x.Spec.Source, Refill: true}}}})
+	var got object.PodVolume
+	err := w.as("n1", "node").WatchPods(t.Context(), "n1", 0, func(e object.WatchEvent) error {
+		if p, ok := e.Object.Object.(*object.Pod); ok {
+			got = p.Spec.Volumes[0]
+		}
+		return errDone
+	})
+	if !errors.Is(err, errDone) || !got.InUse || got.Refill {
+		t.Errorf("the node got %+v and the error %v", got, err)
+	}
 }

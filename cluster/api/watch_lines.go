@@ -105,6 +105,9 @@ type lineKey struct {
 
 // encode returns the line of an event. before is the version that the watch has got last, or nil.
 func (c *lineCache) encode(w *watching, e object.WatchEvent, before object.Object) []byte {
+	if p, ok := e.Object.Object.(*object.Pod); ok && w.who.Role == object.RoleNode {
+		e.Object.Object = w.reader.State.WithCurrentVolumes(p)
+	}
 	k := lineKey{object: e.Object.Object, op: e.Op, index: e.Index}
 	if w.sel.Expand == "false" {
 		k.view |= 1

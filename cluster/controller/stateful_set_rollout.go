@@ -363,7 +363,10 @@ func (m *statefulSetReconciler) waitMessage() string {
 	var out []string
 	by, data := map[string][]string{}, map[string]bool{} // by node
 	for p := range m.membersWith(state.PodUnready) {
-		if slices.Contains(m.status.Away, p.Name) {
+		away := slices.Contains(m.status.Away, p.Name)
+		if away && p.Status.Reason == object.ReasonVolume && !p.Holds() { // its node has returned without the data
+			out = append(out, p.Name+" waits for "+p.Status.Message)
+		} else if away {
 			node := m.awaitedNode(p)
 			by[node] = append(by[node], p.Name)
 			data[node] = data[node] || m.hasVolumeOn(p, node)

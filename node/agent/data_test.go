@@ -109,11 +109,81 @@ func TestPodWithoutItsData(t *testing.T) {
 		if !strings.Contains(s.Message, "is missing") || len(w.running()) > 0 {
 			t.Errorf("%+v", s)
 		}
-		if err := os.MkdirAll(filepath.Join(w.dir, "data", "default.db-0-data.1"), 0o700); err != nil { // it is mounted
+		if err := os.MkdirAll(filepath.Join(w.dir, "data", "default.db-0-data.1"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		w.m.wait(t, ref, time.Minute, "refusing an empty directory", func(s object.PodStatus) bool { return strings.Contains(s.Message, "is empty") })
+		if err := os.WriteFile(filepath.Join(w.dir, "data", "default.db-0-data.1", "rows"), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if s := w.m.wait(t, ref, time.Minute, "ready", ready); s.Reason != "" {
 			t.Errorf("%+v", s)
 		}
 	})
+}
+
+// startWriter starts the first pod of a volume, writes a file, and lets the node measure it.
+func (w *world) startWriter(restart string) (pod object.Ref, file string) {
+	tpl, bind := member("default.db-0-data.1")
+	tpl.Restart = restart
+	pod = w.m.create("db-0", tpl, bind)
+	w.m.wait(w.t, pod, time.Minute, "ready", ready)
+	dir, _ := w.source(pod)
+	file = filepath.Join(dir, "rows")
+	if err := os.WriteFile(file, []byte("1"), 0o600); err != nil {
+		w.t.Fatal(err)
+	}
+	w.m.keepVolume(100 << 20)
+	time.Sleep(time.Minute)
+	return pod, file
+}
+
+func TestFirstPodWaitsForDataThatHasGoneMissing(t *testing.T) {
+	for name, lose := range map[string]func(w *world, file string){
+		"emptied before a restart of the container": func(w *world, file string) {
+			os.Remove(file)
+			w.r.Kill(w.running()[0].ID, 1, false)
+		},
+		"unmounted after a reboot": func(w *world, _ string) {
+			w.stop()
+			w.killAll()
+			os.RemoveAll(filepath.Join(w.dir, "data"))
+			w.start()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, fake.Script{}, func(w *world) {
+				pod, file := w.startWriter("always")
+				lose(w, file)
+				w.m.wait(w.t, pod, time.Minute, "waiting", reason(object.ReasonVolume))
+				if n := w.r.Starts(); n != 1 {
+					t.Errorf("the container has started %d times", n)
+				}
+			})
+		})
+	}
+}
+
+func TestPodMayEmptyItsVolumeAtItsEnd(t *testing.T) {
+	for name, end := range map[string]func(w *world, pod object.Ref, file string){
+		"it succeeds": func(w *world, pod object.Ref, file string) {
+			os.Remove(file)
+			w.r.Kill(w.running()[0].ID, 0, false)
+			w.m.wait(w.t, pod, time.Minute, "succeeded", phase(object.PodSucceeded))
+		},
+		"it is stopped": func(w *world, pod object.Ref, file string) {
+			w.m.remove(pod)
+			synctest.Wait()
+			os.Remove(file)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, fake.Script{"db:1": {Stop: time.Second}}, func(w *world) {
+				pod, file := w.startWriter("never")
+				end(w, pod, file)
+				tpl, bind := member("default.db-0-data.1")
+				w.m.wait(w.t, w.m.create("next", tpl, bind), time.Minute, "ready", ready)
+			})
+		})
+	}
 }

@@ -8,7 +8,7 @@ import (
 
 // finder is a Storage that can list the data that it has.
 type finder interface {
-	Found(classes []*object.VolumeClass) []object.FoundVolume
+	Scan(classes []*object.VolumeClass) ([]object.FoundVolume, error)
 	Moved() []object.VolumeSource
 	Exists(ctx context.Context, v *object.VolumeSource) (bool, error)
 	CheckCurrent(v *object.VolumeSource) error
@@ -36,8 +36,13 @@ func (k *volumes) reportFound(ctx context.Context, classes []*object.VolumeClass
 	}
 	k.scanning = true
 	k.work.Go(func() { // network storage may be slow to answer
+		found, err := storage.Scan(classes)
+		if err != nil && scan != "" { // the masters would conclude that the unread data is lost
+			k.a.log.Warn("cannot list all volumes for the masters; retrying", "error", err)
+			found, scan = nil, ""
+		}
 		var unknown []object.FoundVolume
-		for _, x := range storage.Found(classes) {
+		for _, x := range found {
 			if known[x.Source.ID] {
 				continue
 			}

@@ -291,6 +291,11 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 			}
 			lost = false
 		}
+		if r.attempt >= 0 { // the data may have gone missing since the pod's setup
+			if _, err := r.w.attachData(ctx); err != nil {
+				return err
+			}
+		}
 		spec, err := r.spec(ctx, r.attempt+1)
 		if err != nil {
 			return err

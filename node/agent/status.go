@@ -106,7 +106,7 @@ func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 }
 
 // order has the most important reasons first: those that fail a rollout.
-var order = []string{object.ReasonEvicted, object.ReasonConfig, object.ReasonImageNotFound, object.ReasonCrashLoop, object.ReasonOOM, object.ReasonImagePull, object.ReasonNodeResources}
+var order = []string{object.ReasonEvicted, object.ReasonConfig, object.ReasonImageNotFound, object.ReasonVolume, object.ReasonCrashLoop, object.ReasonOOM, object.ReasonImagePull, object.ReasonNodeResources}
 
 func worst(troubles map[string]trouble) (string, string) {
 	var out trouble

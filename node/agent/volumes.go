@@ -167,6 +167,9 @@ func (k *volumes) set(o object.Object) {
 			v = &volumeState{}
 			k.all[x.Ref()] = v
 		}
+		if v.object != nil && v.object.Status.InUse.IsZero() && !x.Status.InUse.IsZero() {
+			v.next = time.Time{} // a measurement also notes that the volume has files now
+		}
 		v.object = x
 		v.endWithdrawn()
 		if !k.a.reports.pendingVolume(x.Ref()) {
@@ -297,9 +300,10 @@ func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 	}
 	grow := source.Enforced && x.Spec.Size > v.grown && (due || x.Spec.Size != v.tried)
 	v.tried = x.Spec.Size
+	next := v.next
 	k.mu.Unlock()
 	if !due && !grow {
-		return v.next
+		return next
 	}
 	began := time.Now()
 	if grow {
@@ -321,8 +325,12 @@ func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 	return v.next
 }
 
+// dataMissing begins the trouble of a volume whose data is missing. The masters look for this text.
+const dataMissing = "its data is missing"
+
 // erased is the trouble of a volume that has had data, of which the node finds neither files nor records.
-const erased = "its data is missing on its node. If the disk with the node's volumes is not mounted, mount it; if the data is lost, restore a backup with berth backup restore"
+const erased = dataMissing + " on its node. If the disk with the node's volumes is not mounted, mount it. " +
+	"If the data is lost, restore a backup with berth backup restore, or start without it with berth backup restore --empty"
 
 // measure measures a volume's data, and reports it if it has changed enough for an entry of the
 // masters' log. It returns false after an error.
@@ -339,9 +347,7 @@ func (k *volumes) measure(ctx context.Context, v *volumeState, x *object.Persist
 	}
 	data.Done, data.Took, data.Saved = before.Done, before.Took, before.Saved
 	data.Trouble = ""
-	if t := v.object.Spec.Task; t != nil && (t.ID == before.Done || v.object.Refilling()) && strings.HasPrefix(before.Trouble, failed(t)) {
-		data.Trouble = before.Trouble // keep the message about the task that failed
-	} else if outdated := k.checkCurrent(v.object); outdated != nil {
+	if outdated := k.checkCurrent(v.object); outdated != nil {
 		data.Trouble = outdated.Error()
 	} else if err != nil {
 		data.Trouble = err.Error()
@@ -350,10 +356,24 @@ func (k *volumes) measure(ctx context.Context, v *volumeState, x *object.Persist
 	} else if v.stuck != "" {
 		data.Trouble = v.stuck
 	}
+	if keepsFailure(v.object, &before, data.Trouble) {
+		data.Trouble = before.Trouble
+	}
 	if worthReporting(&before, &data, x.Spec.Size) {
 		k.report(v, data)
 	}
 	return err == nil
+}
+
+// keepsFailure reports whether the message about a failed task takes precedence over the trouble that a measurement has
+// found. It must not hide that the data has gone missing or has returned since.
+func keepsFailure(x *object.PersistentVolume, before *object.VolumeData, trouble string) bool {
+	t := x.Spec.Task
+	if t == nil || !strings.HasPrefix(before.Trouble, failed(t)) {
+		return false
+	}
+	outdated := strings.Contains(before.Trouble, dataMissing) != strings.Contains(trouble, dataMissing)
+	return x.Refilling() || t.ID == before.Done && !outdated
 }
 
 // report queues a volume's status; volumes.mu is held.

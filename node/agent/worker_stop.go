@@ -93,6 +93,12 @@ func (w *worker) stopContainers(ctx context.Context) bool {
 			live[s.ID] = r
 		}
 	}
+	w.mu.Lock()
+	urgent := w.cut // the masters count on its end, and its storage may not answer
+	w.mu.Unlock()
+	if len(live) > 0 && !urgent && w.hasItsData(ctx) {
+		defer w.acceptContent(ctx) // a program may remove its only files, such as a socket, when it stops
+	}
 	grace, begun := 30*time.Second, time.Now()
 	if t := w.pod.Spec.Pod; t != nil {
 		grace = t.Grace.D()

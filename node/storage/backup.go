@@ -27,6 +27,9 @@ func (s *Storage) BackUp(ctx context.Context, v *object.VolumeSource, t *object.
 		if err := s.checkRestored(v); err != nil {
 			return err
 		}
+		if err := s.checkContent(v, p); err != nil {
+			return err
+		}
 		switch {
 		case t.Backup.Early:
 			err = flush(dir)
@@ -90,7 +93,10 @@ func (s *Storage) Fetch(ctx context.Context, v *object.VolumeSource, t *object.V
 // Refill gives a volume that has no data on this node that of a backup, as Fetch gets it. Until it has succeeded,
 // Attach refuses the pods that wait for it. Repeating it afterwards changes nothing.
 func (s *Storage) Refill(ctx context.Context, v *object.VolumeSource, size object.Bytes, t *object.VolumeTask, fetch func(ctx context.Context, to string) error) error {
-	if err := check(v); err != nil || s.seenBefore(v) {
+	if err := check(v); err != nil {
+		return err
+	}
+	if seen, err := s.seenBefore(v); err != nil || seen {
 		return err
 	}
 	if err := s.Fetch(ctx, v, t, fetch); err != nil {

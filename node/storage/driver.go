@@ -46,8 +46,11 @@ type place struct {
 type missingError struct{ path string }
 
 func (e *missingError) Error() string {
-	return fmt.Sprintf("its data is missing: %s does not exist. If its disk or network storage is not mounted, mount it; if the data is lost, restore a backup with berth backup restore or a snapshot with berth volume restore, or create the directory to begin with an empty volume", e.path)
+	return fmt.Sprintf("its data is missing: %s does not exist. %s", e.path, missingAdvice)
 }
+
+const missingAdvice = "If its disk or network storage is not mounted, mount it. If the data is lost, restore a backup with berth backup restore " +
+	"or a snapshot with berth volume restore, or start without it with berth backup restore --empty"
 
 // begin makes sure that the data exists: if create is set, it creates an empty directory.
 func (p place) begin(create bool) error {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -17,32 +18,48 @@ import (
 // directories of classes, and those on network storage that its pods have mounted. Other data on network
 // storage may belong to another cluster.
 func (s *Storage) Found(classes []*object.VolumeClass) []object.FoundVolume {
+	found, _ := s.Scan(classes) // callers that need a complete list use Scan
+	return found
+}
+
+// Scan is like Found. If a directory or mark cannot be read, it returns an error together with the rest.
+func (s *Storage) Scan(classes []*object.VolumeClass) ([]object.FoundVolume, error) {
 	found := map[string]object.FoundVolume{}
-	addDirectory(found, s.own, "")
+	errs := []error{addDirectory(found, s.own, "")}
 	for _, c := range classes {
 		if d := c.Spec.Directory; d != nil && !d.SharedByNodes {
-			addDirectory(found, d.Path, d.Path)
+			errs = append(errs, addDirectory(found, d.Path, d.Path))
 		}
 	}
-	marked := slices.Concat(s.marked(partialDirectory), s.marked(knownDirectory))
+	unfinished, unfinishedErr := s.marked(partialDirectory)
+	known, knownErr := s.marked(knownDirectory)
+	_, movedErr := s.marked(handedDirectory) // without these marks, an outdated copy would look current
+	errs = append(errs, unfinishedErr, knownErr, movedErr)
+	marked := slices.Concat(unfinished, known)
 	for _, v := range marked {
 		if _, seen := found[v.ID]; v.Remote {
 			found[v.ID] = object.FoundVolume{}
 		} else if !seen && v.Path != "" {
-			addDirectory(found, v.Path, v.Path) // its class is not known any more
+			errs = append(errs, addDirectory(found, v.Path, v.Path)) // its class is not known any more
 		}
 	}
 	for _, v := range marked { // only marks have the origin of data that has moved
 		if x, ok := found[v.ID]; ok {
-			x.Source, x.Partial = v, s.isPartial(&v)
+			incomplete, err := s.isPartial(&v)
+			errs = append(errs, err)
+			x.Source, x.Partial = v, incomplete
 			found[v.ID] = x
 		}
 	}
-	return slices.SortedFunc(maps.Values(found), func(a, b object.FoundVolume) int { return strings.Compare(a.Source.ID, b.Source.ID) })
+	sorted := slices.SortedFunc(maps.Values(found), func(a, b object.FoundVolume) int { return strings.Compare(a.Source.ID, b.Source.ID) })
+	return sorted, errors.Join(errs...)
 }
 
 // Moved returns the data that this node has handed over to another place, as it was at that time.
-func (s *Storage) Moved() []object.VolumeSource { return s.marked(handedDirectory) }
+func (s *Storage) Moved() []object.VolumeSource {
+	moved, _ := s.marked(handedDirectory) // Scan returns the error
+	return moved
+}
 
 // Exists reports whether data that Found has returned is still there. A mark says only that this node has
 // used data on network storage, which another node may have moved or purged since.
@@ -90,21 +107,31 @@ func (s *Storage) existsOnExport(ctx context.Context, d nfs, v *object.VolumeSou
 }
 
 // marked returns the sources in a directory of marks, except those of imported directories.
-func (s *Storage) marked(directory string) (out []object.VolumeSource) {
-	marks, _ := os.ReadDir(filepath.Join(s.own, directory)) // there is none before the first volume
+func (s *Storage) marked(directory string) (out []object.VolumeSource, unread error) {
+	marks, err := os.ReadDir(filepath.Join(s.own, directory))
+	unread = unlessAbsent(err)
 	for _, e := range marks {
 		var v object.VolumeSource
 		text, err := os.ReadFile(filepath.Join(s.own, directory, e.Name()))
+		unread = errors.Join(unread, unlessAbsent(err))
 		if err == nil && json.Unmarshal(text, &v) == nil && v.ID == e.Name() && !v.Imported { // earlier releases left the file empty
 			out = append(out, v)
 		}
 	}
-	return out
+	return out, unread
+}
+
+// unlessAbsent returns an error unless it says that a file does not exist.
+func unlessAbsent(err error) error {
+	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return nil
+	}
+	return err
 }
 
 // addDirectory adds the volumes in a directory. path is what their sources say.
-func addDirectory(found map[string]object.FoundVolume, dir, path string) {
-	entries, _ := os.ReadDir(dir) // Room reports a directory that cannot be read
+func addDirectory(found map[string]object.FoundVolume, dir, path string) error {
+	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		id, enforced := strings.CutSuffix(e.Name(), ".ext4")
 		x := object.FoundVolume{Source: object.VolumeSource{ID: id, Path: path, Enforced: enforced}}
@@ -116,6 +143,7 @@ func addDirectory(found map[string]object.FoundVolume, dir, path string) {
 		}
 		found[id] = x
 	}
+	return unlessAbsent(err)
 }
 
 // CheckCurrent returns the error that a pod would get because a move has not completed the data, or has

@@ -100,9 +100,11 @@ func (s *Storage) removeMark(directory string, v *object.VolumeSource) error {
 }
 
 // isPartial reports whether the data is the unfinished copy of a move.
-func (s *Storage) isPartial(v *object.VolumeSource) bool {
-	_, err := os.Lstat(s.markPath(partialDirectory, v))
-	return err == nil && !s.seenBefore(v)
+func (s *Storage) isPartial(v *object.VolumeSource) (bool, error) {
+	if seen, err := s.seenBefore(v); err != nil || seen {
+		return false, err
+	}
+	return exists(s.markPath(partialDirectory, v))
 }
 
 // checkCurrent returns an error if pods must not use the data, because a move has not completed it or has
@@ -112,7 +114,9 @@ func (s *Storage) checkCurrent(v *object.VolumeSource) error {
 	if err := s.checkRestored(v); err != nil {
 		return err
 	}
-	if s.isPartial(v) {
+	if unfinished, err := s.isPartial(v); err != nil {
+		return err
+	} else if unfinished {
 		return errors.New("this node has only an unfinished copy of its data")
 	}
 	path := s.markPath(handedDirectory, v)
@@ -126,8 +130,8 @@ func (s *Storage) checkCurrent(v *object.VolumeSource) error {
 		return nil
 	}
 	const moved = "a move has taken its data to another place; berth volume list shows that data as found, and berth why volume/NAME shows how to restore it"
-	if !s.seenBefore(v) { // the old copy was purged
-		return errors.New(moved)
+	if seen, err := s.seenBefore(v); !seen { // the old copy was purged
+		return errors.Join(errors.New(moved), err)
 	}
 	return fmt.Errorf("%s. To use the outdated copy on this node instead, delete %s", moved, path)
 }

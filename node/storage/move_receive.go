@@ -55,13 +55,15 @@ func (s *Storage) Receive(ctx context.Context, x *object.PersistentVolume, conne
 		return err
 	}
 	defer unlock()
-	if s.seenBefore(v) {
-		return nil
+	if seen, err := s.seenBefore(v); err != nil || seen {
+		return err
 	}
 	if _, err := findRsync(); err != nil {
 		return err
 	}
-	if !s.isPartial(v) {
+	if begun, err := s.isPartial(v); err != nil {
+		return err
+	} else if !begun {
 		if err := s.writeMark(partialDirectory, v); err != nil {
 			return withRoomRefusal(err)
 		}

@@ -103,7 +103,11 @@ func (s *Storage) listChanges(x *object.PersistentVolume, p place, dir string, s
 	v := &x.Spec.Source
 	top, err := os.Open(dir)
 	if errors.Is(err, fs.ErrNotExist) && dir == p.data {
-		if s.seenBefore(v) || v.Imported || !x.Status.InUse.IsZero() {
+		seen, err := s.seenBefore(v)
+		if err != nil {
+			return summary{}, err
+		}
+		if seen || v.Imported || !x.Status.InUse.IsZero() {
 			return summary{}, refusal("%v", &missingError{dir})
 		}
 		snapshots, err := s.snapshotsIn(p, step)
@@ -116,6 +120,9 @@ func (s *Storage) listChanges(x *object.PersistentVolume, p place, dir string, s
 	if dir != p.data {
 		err := l.walk(top, "", true)
 		return l.summary, err
+	}
+	if err := s.checkContent(v, p); err != nil {
+		return summary{}, refusal("%v", err)
 	}
 	last := s.findRound(v, since)
 	if l.last = last; x.Spec.Move.Phase != object.MoveFinishing {

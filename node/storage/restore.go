@@ -122,7 +122,7 @@ func (s *Storage) restoreInPlace(v *object.VolumeSource, p place, from, before s
 func checkReplaceable(dir string, step stepFunc) error {
 	top, err := openTop(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return &missingError{dir}
+		return fmt.Errorf("its data is missing: %s does not exist. Mount or create that directory, and run the restore again", dir)
 	} else if err != nil {
 		return err
 	}

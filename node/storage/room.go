@@ -43,7 +43,7 @@ func (s *Storage) measure(ctx context.Context, v *object.VolumeSource, step step
 			return data, err
 		}
 	}
-	p, _ := d.attached(v)
+	p, mounted := d.attached(v)
 	if err := p.finishRestore(); err != nil {
 		return data, err
 	}
@@ -51,8 +51,21 @@ func (s *Storage) measure(ctx context.Context, v *object.VolumeSource, step step
 	if err != nil {
 		return data, err
 	}
-	if u.written.IsZero() && s.seenBefore(v) {
+	seen, err := s.seenBefore(v)
+	if err != nil {
+		return data, err
+	}
+	absent := u.written.IsZero()
+	if files, ok := d.(loopFiles); ok && absent {
+		p.data = files.file(v) // messages name the file instead of its mount point
+	}
+	if absent && seen {
 		return data, &missingError{p.data}
+	}
+	if absent || mounted {
+		if err := s.checkContent(v, p); err != nil {
+			return data, err
+		}
 	}
 	if data.Snapshots, err = s.snapshotsIn(p, step); err != nil {
 		return data, err

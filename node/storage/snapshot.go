@@ -101,7 +101,7 @@ func (s *Storage) Do(ctx context.Context, v *object.VolumeSource, t *object.Volu
 				return none, err
 			}
 			// It may take the place of a refill, or of data that a move has made outdated.
-			if err := errors.Join(s.markSeen(v), s.removeMark(handedDirectory, v)); err != nil {
+			if err := errors.Join(s.markSeen(v), s.acceptContent(v, p), s.removeMark(handedDirectory, v)); err != nil {
 				return none, fmt.Errorf("%s: the data has been replaced, but the node cannot record that: %w", object.RestoreUnfinished, err)
 			}
 			return none, nil
@@ -215,7 +215,7 @@ func (s *Storage) purge(ctx context.Context, v *object.VolumeSource) error {
 	if err := os.Remove(s.knownPath(v)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := errors.Join(s.removeMark(restoringDirectory, v), removeTree(s.markPath(fetchedDirectory, v), ctx.Err)); err != nil {
+	if err := errors.Join(s.removeMark(restoringDirectory, v), s.removeMark(filledDirectory, v), removeTree(s.markPath(fetchedDirectory, v), ctx.Err)); err != nil {
 		return err
 	}
 	return s.forgetMove(v) // the mark of a handover stays, so that no pod starts with an empty volume in its place

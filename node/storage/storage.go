@@ -92,7 +92,11 @@ func (s *Storage) Attach(ctx context.Context, pod string, v *object.PodVolume) (
 	if err := check(&v.Source); err != nil {
 		return "", err
 	}
-	if v.Refill && !s.seenBefore(&v.Source) {
+	seen, err := s.seenBefore(&v.Source)
+	if err != nil {
+		return "", fmt.Errorf("volume %s: %w", v.Volume, err)
+	}
+	if v.Refill && !seen {
 		return "", fmt.Errorf("volume %s: its data is being restored from a backup; berth volume list shows the progress", v.Volume)
 	}
 	s.use(pod, &v.Source) // before the check, so that a move which hands the data over sees the pod
@@ -100,8 +104,14 @@ func (s *Storage) Attach(ctx context.Context, pod string, v *object.PodVolume) (
 		return "", fmt.Errorf("volume %s: %w", v.Volume, err)
 	}
 	dir, err := runApart(ctx, s, &v.Source, func(ctx context.Context, _ stepFunc) (string, error) {
-		p, err := s.attach(ctx, &v.Source, v.Size, !v.InUse && !s.seenBefore(&v.Source))
+		p, err := s.attach(ctx, &v.Source, v.Size, !v.InUse && !seen)
+		if v.InUse && !seen && !v.Source.Remote { // the node has lost its marks, so an empty directory proves nothing
+			s.markFilled(&v.Source, p)
+		}
 		if err != nil {
+			return "", err
+		}
+		if err := s.checkContent(&v.Source, p); err != nil {
 			return "", err
 		}
 		return p.data, s.markSeen(&v.Source)
@@ -346,20 +356,18 @@ func (s *Storage) knownPath(v *object.VolumeSource) string {
 
 const knownDirectory = ".known"
 
-func (s *Storage) seenBefore(v *object.VolumeSource) bool {
-	_, err := os.Lstat(s.knownPath(v))
-	return err == nil
-}
+func (s *Storage) seenBefore(v *object.VolumeSource) (bool, error) { return exists(s.knownPath(v)) }
 
 func (s *Storage) markSeen(v *object.VolumeSource) error {
 	text, _ := os.ReadFile(s.knownPath(v)) // a mark that is missing or unreadable is written again
 	if was, err := object.ParseVolumeSource(string(text)); err == nil && was.Version().Compare(v.Version()) >= 0 {
 		return nil
 	}
-	if err := s.writeMark(knownDirectory, v); err != nil && !s.seenBefore(v) { // a full disk must not keep pods from their data
-		return err
+	err := s.writeMark(knownDirectory, v)
+	if seen, _ := s.seenBefore(v); seen { // a full disk must not keep pods from their data
+		return nil
 	}
-	return nil
+	return err
 }
 
 // Grow extends a volume whose size is enforced, also while it is being written to.

@@ -71,7 +71,7 @@ func TestVolumeKeepsItsData(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if have := names(t, admins) + names(t, filepath.Join(dir, "data")); have != "" && have != ".known" {
+			if have := names(t, admins) + names(t, filepath.Join(dir, "data")); have != ".known" && have != ".filled .known" {
 				t.Errorf("purged, and %s is left", have)
 			}
 		})
@@ -133,10 +133,11 @@ func TestLostDataIsNoNewVolume(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), "is missing") || names(t, admins) != "" {
 				t.Fatalf("%v; there is %s", err, names(t, admins))
 			}
-			if err := os.Mkdir(filepath.Join(admins, v.Source.ID), 0o700); err != nil { // as the error says
+			if err := os.Mkdir(filepath.Join(admins, v.Source.ID), 0o700); err != nil { // the disk is mounted
 				t.Fatal(err)
 			}
-			if err := os.Remove(s.mustAttach(t, "pod1", v)); err != nil {
+			write(t, filepath.Join(admins, v.Source.ID, "rows"), "1")
+			if err := os.RemoveAll(s.mustAttach(t, "pod1", v)); err != nil {
 				t.Fatal(err)
 			}
 		})

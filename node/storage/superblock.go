@@ -2,8 +2,11 @@ package storage
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"io"
 	"os"
+	"slices"
 )
 
 // superblock has the size and the free space in the superblock of a file system.
@@ -18,8 +21,11 @@ func readSuperblock(file string) (superblock, error) {
 	}
 	defer f.Close()
 	b := make([]byte, 1024)
-	if _, err := f.ReadAt(b, 1024); err != nil {
-		return superblock{}, fmt.Errorf("%s has no file system: %w", file, err)
+	if _, err := f.ReadAt(b, 1024); err != nil && !errors.Is(err, io.EOF) {
+		return superblock{}, err
+	}
+	if slices.Max(b) == 0 {
+		return superblock{}, emptiedError(file)
 	}
 	const magic, many = 0xEF53, 0x80 // many: more blocks than 32 bits can count
 	word := func(at int) int64 { return int64(binary.LittleEndian.Uint32(b[at:])) }

@@ -49,8 +49,9 @@ func (s *Sources) choose(x *object.PersistentVolume, r *plan.DataRequest, named 
 	whole := named.exists() && (r.Set || replicated)
 	for _, y := range membersOf(s.v, x) {
 		c := &choice{volume: y}
+		alsoMissing := replicated && r != nil && !r.Empty && isMissing(x) && isMissing(y)
 		switch {
-		case y == x, whole, y.AwaitsSource() && !s.hasData(x), replicated && y.Rejoining() && y.Spec.Node == "":
+		case y == x, whole, alsoMissing, y.AwaitsSource() && !s.hasData(x), replicated && y.Rejoining() && y.Spec.Node == "":
 			c.from, c.others, c.waits = s.newest(y)
 			d.choices = append(d.choices, c)
 		case y.Spec.Node != "" || y.Refilling():
@@ -135,7 +136,9 @@ func (d *Decision) waits(c *choice) string {
 
 // InPlace returns the backup if the decision is to restore it into a volume that has data, and otherwise nil.
 func (d *Decision) InPlace() *object.BackupCopy {
-	if c := d.choices[0]; len(d.choices) == 1 && d.s.hasData(c.volume) {
+	c := d.choices[0]
+	needsNewPlace := isMissing(c.volume) && !c.volume.Spec.Source.Imported
+	if len(d.choices) == 1 && d.s.hasData(c.volume) && !needsNewPlace {
 		return c.from.backup
 	}
 	return nil

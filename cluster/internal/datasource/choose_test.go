@@ -95,7 +95,7 @@ func (c *cluster) outcome() string {
 			out = append(out, "waits")
 		case x.Refilling():
 			out = append(out, x.Spec.Task.Backup.Copy.ID)
-		case x.Rejoining():
+		case x.Status.InUse.IsZero():
 			out = append(out, "empty")
 		default:
 			out = append(out, x.Spec.Node)

@@ -2,6 +2,7 @@ package datasource
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -35,6 +36,12 @@ func Lose(v *state.Snapshot, x *object.PersistentVolume, now time.Time) *object.
 	}
 	after.Spec.Restoration, after.Spec.Task = r, after.RefillTask(object.BackupCopy{}, now)
 	return after
+}
+
+// isMissing reports whether the node of a volume does not find its data. Nodes of all releases report that in these
+// words. The disk may only be unmounted, so only a user's request replaces such data.
+func isMissing(x *object.PersistentVolume) bool {
+	return strings.Contains(x.Status.Data.Trouble, "its data is missing")
 }
 
 // Waiting returns the volumes for which a source has to be chosen.

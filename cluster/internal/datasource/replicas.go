@@ -103,7 +103,8 @@ func (d *Decision) holders() []int {
 	}
 	for _, y := range d.survivors {
 		unused := y.Spec.Source.Rejoin && y.Status.InUse.IsZero()
-		note(y, y.Refilling() && !y.AwaitsSource() || !unused && d.s.hasData(y))
+		missing := d.request != nil && isMissing(y) // without a request, the set waits for its disk
+		note(y, y.Refilling() && !y.AwaitsSource() || !unused && !missing && d.s.hasData(y))
 	}
 	for _, c := range d.choices {
 		note(c.volume, c.from.isCurrent())

@@ -31,7 +31,7 @@ func (s *Sources) Choose(x *object.PersistentVolume, r *plan.DataRequest) (*Deci
 		return nil, err
 	}
 	d := s.choose(x, r, named)
-	if r.Empty && s.hasData(x) && (!HasReplicas(s.v, x) || !slices.ContainsFunc(d.holders(), d.canDonate)) {
+	if r.Empty && s.hasData(x) && !isMissing(x) && (!HasReplicas(s.v, x) || !slices.ContainsFunc(d.holders(), d.canDonate)) {
 		return nil, refusal(x, "has data on "+x.Spec.Node, "--empty is for a volume that has lost its data, or for a member of a replicated set while another one has data on a ready node.")
 	}
 	for _, c := range d.choices {
@@ -40,7 +40,7 @@ func (s *Sources) Choose(x *object.PersistentVolume, r *plan.DataRequest) (*Deci
 			return nil, refusal(y, "has a backup in "+c.others[0].backup.Store+", but no backup block with that store covers the namespace "+y.Namespace,
 				"Apply a backup block that has this store, or its new location, and this volume in its volumes. Only if the store is lost, give the data up with --empty.")
 		case !c.decided() && (y == x || !y.AwaitsSource()):
-			return nil, noBackup(y.Ref(), "", y.AwaitsSource())
+			return nil, noBackup(y.Ref(), "", y.AwaitsSource() || isMissing(y))
 		case d.InPlace() != nil || !s.hasData(y):
 		case s.node(y.Spec.Node).Status.Condition != object.NodeReady:
 			return nil, refusal(y, "is on "+y.Spec.Node+", which is not ready", "If that node is permanently off: "+object.GiveUpNode(y.Spec.Node, true))
@@ -80,7 +80,7 @@ func (s *Sources) checkRequest(x *object.PersistentVolume, r *plan.DataRequest) 
 func (s *Sources) named(x *object.PersistentVolume, r *plan.DataRequest) (*object.PersistentVolume, source, error) {
 	name := cmp.Or(r.From, x.Ref())
 	of, _ := state.Find[*object.PersistentVolume](s.v, name)
-	lost := x.Spec.Restoration != nil && !s.hasData(x)
+	lost := x.Spec.Restoration != nil && !s.hasData(x) || isMissing(x) && HasReplicas(s.v, x)
 	switch {
 	case r.Empty, lost && name == x.Ref() && r.ID+r.Store == "" && (!r.Set || s.needsNoCommonRun(x)):
 		return x, source{}, nil
@@ -118,7 +118,7 @@ func (s *Sources) named(x *object.PersistentVolume, r *plan.DataRequest) (*objec
 	case len(copies) == 0 && r.Store != "":
 		return nil, source{}, noBackup(name, strings.TrimSpace(r.ID+" in the store of a backup block named "+brief.Quote(r.Store)), false)
 	case len(copies) == 0:
-		return nil, source{}, noBackup(name, r.ID, false)
+		return nil, source{}, noBackup(name, r.ID, r.ID == "" && of == x && isMissing(x))
 	case len(copies) > 1 && r.ID != "":
 		return nil, source{}, &object.Error{Code: object.CodeInvalid, Ref: name, Message: fmt.Sprintf("has %d backups whose IDs begin with %s", len(copies), r.ID), Hint: ListHint(name)}
 	}

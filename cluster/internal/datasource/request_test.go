@@ -92,3 +92,35 @@ func TestRequestedPlanSaysNothingOfWaiting(t *testing.T) {
 		t.Errorf("the other member has the warning %q", warning)
 	}
 }
+
+func TestDecisionsAboutMissingData(t *testing.T) {
+	for name, tc := range map[string]struct {
+		replicated, empty bool
+		missing           []int
+		want              string
+	}{
+		"restore":                   {missing: []int{0}, want: "at3 n1"},
+		"start empty":               {missing: []int{0}, empty: true, want: "empty n1"},
+		"a replica has survived":    {missing: []int{0}, replicated: true, want: "empty n1"},
+		"no replica has survived":   {missing: []int{0, 1}, replicated: true, want: "empty at4"},
+		"the only copy is not lost": {missing: []int{1}, replicated: true, empty: true, want: "n0 n1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, tc.replicated)
+			c.saved("/nightly", 3, data(0, 0, 0))
+			c.saved("/nightly", 4, data(1, 0, 0))
+			for _, member := range tc.missing {
+				c.write(func(_ *state.Snapshot, changes *object.Changeset) {
+					changes.SetStatus(c.volume(member), &object.PersistentVolumeStatus{InUse: midnight, Data: object.VolumeData{Trouble: "its data is missing on its node"}})
+				})
+			}
+			err := c.request(plan.DataRequest{Empty: tc.empty})
+			if c.outcome() != tc.want {
+				t.Fatalf("got %q and the error %v, want %q", c.outcome(), err, tc.want)
+			}
+			if err == nil && c.volume(0).BackupVersion().Restored.IsZero() {
+				t.Error("the new data continues the history of the lost data, whose last backup would expire")
+			}
+		})
+	}
+}

@@ -97,6 +97,9 @@ func New(v *state.Snapshot, survey Survey, now time.Time) *Sources {
 
 // isSpare reports whether a volume stands for a complete copy of data that no other volume has.
 func (s *Sources) isSpare(x *object.PersistentVolume) bool {
+	if isMissing(x) {
+		return false
+	}
 	kept := x.Spec.Leftover && x.Spec.Until.After(x.Spec.Destroyed) && (x.Spec.Task == nil || x.Spec.Task.Do != object.VolumePurge)
 	return (kept || x.Unclaimed()) && !x.AwaitsSource() && !x.Moving() && (x.Spec.Source.Remote || s.node(x.Spec.Node) != nil) && !IsOwned(s.v, x.Spec.Source.ID, x)
 }

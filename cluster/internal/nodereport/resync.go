@@ -69,7 +69,6 @@ func resyncStep(v *state.Snapshot, c *object.Changeset, from Sender, r *object.R
 		for _, p := range missing {
 			s.giveUp(p)
 		}
-		s.requireData()
 	}
 	if strays {
 		return object.ResyncStopping
@@ -125,27 +124,6 @@ func (s *resync) giveUp(p *object.Pod) {
 	}
 	s.c.Update(p, p.Stopped(object.StopRecovered))
 	s.c.SetStatus(p, &object.PodStatus{Phase: object.PodStopped, Since: s.c.Time})
-}
-
-// requireData keeps the standalone pods that the node lacks from starting on empty directories. Nothing binds them
-// again, so their rows may be from before their volumes had data, and the node may be another machine with that name.
-func (s *resync) requireData() {
-	for p := range s.v.PodsOn(s.node) {
-		if !p.Owner.IsZero() || s.running[p.Ref()] || s.dropped[p.Ref()] {
-			continue
-		}
-		after := p.Clone().(*object.Pod)
-		after.Spec.Volumes = slices.Clone(p.Spec.Volumes)
-		changed := false
-		for i, m := range p.Spec.Volumes {
-			if x, ok := state.Find[*object.PersistentVolume](s.v, m.Ref(p.Namespace)); ok && !m.InUse && !x.Status.InUse.IsZero() {
-				after.Spec.Volumes[i].InUse, changed = true, true
-			}
-		}
-		if changed {
-			s.c.Update(p, after)
-		}
-	}
 }
 
 func (s *resync) drop(p *object.Pod) {

@@ -127,7 +127,7 @@ func TestStandalonePodRequiresItsDataAfterARecovery(t *testing.T) {
 	if _, err := store.Apply(2, changes); err != nil {
 		t.Fatal(err)
 	}
-	if p, ok := state.Find[*object.Pod](store.Snapshot(), pod.Ref()); !ok || !p.Spec.Volumes[0].InUse {
+	if p, ok := state.Find[*object.Pod](store.Snapshot(), pod.Ref()); !ok || !store.Snapshot().WithCurrentVolumes(p).Spec.Volumes[0].InUse {
 		t.Errorf("the node may create an empty directory for %+v", p)
 	}
 }

@@ -43,6 +43,8 @@ import (
 //	lose NODE                cut a node off from the masters
 //	return NODE
 //	replace NODE             destroy a node with its disk, remove it, and join a new one with its name
+//	reinstall NODE           the node returns with a blank disk, and was not removed
+//	decide VOLUME [--empty]  run berth backup restore for a volume whose data is missing
 //	crash WORKLOAD NUMBER    that many of its pods begin to crash
 //	down [IMAGE]             from now on, new pods of this image crash, as if they lacked a database
 //	with [FLAG...]           the following plans have --stop-first or --skip-steps
@@ -221,6 +223,10 @@ func (s *script) do(command string, args []string) error {
 		s.requestRun(s.backupOfAll())
 	case "replace":
 		s.replace(s.nodes[slices.Index(nodeNames, text)])
+	case "reinstall":
+		s.reinstall(s.nodes[slices.Index(nodeNames, text)])
+	case "decide":
+		return s.decideMissing(object.Ref{Kind: object.KindVolume, Namespace: object.DefaultNamespace, Name: args[0]}, slices.Contains(args, "--empty"))
 	case "crash":
 		n, err := strconv.Atoi(args[1])
 		s.crash(args[0], n)

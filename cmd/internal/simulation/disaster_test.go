@@ -411,7 +411,7 @@ func (w *world) dataOn(m *machine) (found []object.FoundVolume) {
 // refusesData reports whether a machine holds a pod back, because recovered masters ask for data that it has handed
 // over or does not have. Masters with a current state never ask for that.
 func (w *world) refusesData(m *machine, p *object.Pod) bool {
-	return w.state().History() != "" && slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool {
+	return (w.state().History() != "" || m.reinstalled) && slices.ContainsFunc(w.state().WithCurrentVolumes(p).Spec.Volumes, func(v object.PodVolume) bool {
 		epoch, handed := w.disks.handed[v.Source.ID]
 		_, has := m.data[v.Source.ID]
 		return handed && v.Source.Epoch <= epoch || v.InUse && !v.Source.Remote && (!has || w.disks.unusable[v.Source.ID] != "")

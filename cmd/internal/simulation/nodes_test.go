@@ -40,6 +40,8 @@ type machine struct {
 	tasks     int                            // how often it has started the image taskImage
 	changed   bool                           // its pods have changed since it last looked
 	next      time.Time                      // when something happens on it next; zero: nothing will
+
+	reinstalled bool // it has returned with a blank disk
 }
 
 // process is a pod on a machine.
@@ -273,6 +275,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 	w.require("a marker in a volume is there at every later start", w.markersAreFound(x))
 	w.require("no pod starts before its backup is restored", w.stores.hasItsData(p))
 	w.require("a pod starts on the only current copy of its data", w.startsOnNewestData(p))
+	w.require("a volume that has been in use does not start empty", w.findsUsedVolumes(m, p))
 	w.require("an empty member starts beside one with data", w.hasDonor(p))
 	for _, mount := range p.Spec.Volumes {
 		m.keep(mount.Source)

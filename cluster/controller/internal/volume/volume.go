@@ -331,7 +331,8 @@ func (s *reconciler) grantTask() {
 			return
 		}
 		for _, p := range writers {
-			if p.Owner.IsZero() || p.Owner.Kind == object.KindJob {
+			needsRestore := t.Do == object.VolumeRestore && p.Status.Reason == object.ReasonVolume // it would never end
+			if (p.Owner.IsZero() || p.Owner.Kind == object.KindJob) && !needsRestore {
 				continue // nothing would start it again, or its work would be lost: it runs to its end
 			}
 			s.SetReason("%s: %s", s.x.Name, t.Do)
