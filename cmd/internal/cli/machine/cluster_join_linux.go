@@ -102,6 +102,7 @@ func (c *ClusterJoinCmd) Run(s *cli.Session) error {
 	if err := c.startNode(s, cl); err != nil {
 		return err
 	}
+	printExpectedVolumes(s.Ctx, s.Stdout, cl, c.Name)
 	if err := testNetwork(s, cl, c.Name); err != nil {
 		return err
 	}
