@@ -134,6 +134,11 @@ func (w *world) startWriter(restart string) (pod object.Ref, file string) {
 		w.t.Fatal(err)
 	}
 	w.m.keepVolume(100 << 20)
+	w.m.mu.Lock()
+	used := w.m.storage[dataRef].Clone().(*object.PersistentVolume)
+	used.Status.InUse = time.Now()
+	w.m.store(used)
+	w.m.mu.Unlock()
 	time.Sleep(time.Minute)
 	return pod, file
 }

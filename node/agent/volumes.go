@@ -167,6 +167,9 @@ func (k *volumes) set(o object.Object) {
 			v = &volumeState{}
 			k.all[x.Ref()] = v
 		}
+		if storage, ok := k.a.cfg.Storage.(contentKeeper); ok {
+			storage.SetInUse(&x.Spec.Source, !x.Status.InUse.IsZero())
+		}
 		if v.object != nil && v.object.Status.InUse.IsZero() && !x.Status.InUse.IsZero() {
 			v.next = time.Time{} // a measurement also notes that the volume has files now
 		}

@@ -93,9 +93,7 @@ func (w *worker) stopContainers(ctx context.Context) bool {
 			live[s.ID] = r
 		}
 	}
-	w.mu.Lock()
-	urgent := w.cut // the masters count on its end, and its storage may not answer
-	w.mu.Unlock()
+	urgent := w.isCutOff() // the masters count on its end, and its storage may not answer
 	if len(live) > 0 && !urgent && w.hasItsData(ctx) {
 		defer w.acceptContent(ctx) // a program may remove its only files, such as a socket, when it stops
 	}

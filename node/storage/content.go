@@ -33,7 +33,18 @@ func (s *Storage) markFilled(v *object.VolumeSource, p place) {
 	}
 }
 
-// checkContent returns a *missingError if a volume has had files and has none now. It marks a volume that has files.
+// SetInUse records whether the files of a volume would be missed. Until then they may come and go, because a database
+// removes them when its initialization fails.
+func (s *Storage) SetInUse(v *object.VolumeSource, inUse bool) {
+	if inUse {
+		s.inUse.Store(v.ID, true)
+	} else {
+		s.inUse.Delete(v.ID)
+	}
+}
+
+// checkContent returns a *missingError if a volume has had files and has none now. It marks a volume that is in use
+// and has files.
 func (s *Storage) checkContent(v *object.VolumeSource, p place) error {
 	filled, err := exists(s.filledMark(v, p))
 	if err != nil {
@@ -42,7 +53,7 @@ func (s *Storage) checkContent(v *object.VolumeSource, p place) error {
 	empty, err := hasNoFiles(p.data)
 	switch {
 	case !filled:
-		if err == nil && !empty {
+		if _, inUse := s.inUse.Load(v.ID); inUse && err == nil && !empty {
 			s.markFilled(v, p)
 		}
 		return nil

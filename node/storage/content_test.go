@@ -15,6 +15,7 @@ func (s *Storage) mustUse(t *testing.T, v *object.PodVolume) string {
 	t.Helper()
 	dir := s.mustAttach(t, "first", v)
 	write(t, filepath.Join(dir, "rows"), "1")
+	s.SetInUse(&v.Source, true)
 	if _, err := s.Measure(t.Context(), &v.Source); err != nil {
 		t.Fatal(err)
 	}
@@ -57,11 +58,17 @@ func TestEmptiedVolumeIsMissing(t *testing.T) {
 	}
 }
 
-func TestVolumeThatNeverHadFilesMayBeEmpty(t *testing.T) {
+func TestVolumeMayBeEmptyUntilItHasFilesInUse(t *testing.T) {
 	s, _ := open(t)
 	v := volume("a")
-	s.mustAttach(t, "first", v)
+	file := filepath.Join(s.mustAttach(t, "first", v), "unfinished")
+	write(t, file, "1")
+	_, err := s.Measure(t.Context(), &v.Source)
+	if err := errors.Join(err, os.Remove(file)); err != nil {
+		t.Fatal(err)
+	}
 	v.InUse = true
+	s.SetInUse(&v.Source, true)
 	s.mustAttach(t, "next", v)
 }
 

@@ -207,6 +207,7 @@ func (s *Storage) purge(ctx context.Context, v *object.VolumeSource) error {
 		s.mu.Lock()
 		delete(s.used, v.ID)
 		s.mu.Unlock()
+		s.SetInUse(v, false)
 		return struct{}{}, errors.Join(err, s.Release(user))
 	})
 	if err != nil {

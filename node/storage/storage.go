@@ -24,6 +24,8 @@ type Storage struct {
 	patience time.Duration
 	driver   func(*object.VolumeSource) driver
 
+	inUse sync.Map // has the IDs of the volumes that are in use; see SetInUse
+
 	mu      sync.Mutex
 	works   int
 	held    map[string]*hold       // by ID of the volume

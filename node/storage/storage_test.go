@@ -71,7 +71,7 @@ func TestVolumeKeepsItsData(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if have := names(t, admins) + names(t, filepath.Join(dir, "data")); have != ".known" && have != ".filled .known" {
+			if have := names(t, admins) + names(t, filepath.Join(dir, "data")); have != "" && have != ".known" {
 				t.Errorf("purged, and %s is left", have)
 			}
 		})
