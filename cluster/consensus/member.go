@@ -91,7 +91,10 @@ func BeginMembership(dir string) error {
 // HasLog reports whether a master has run in a Disk storage's directory.
 func HasLog(dir string) bool {
 	info, err := os.Stat(filepath.Join(dir, LogFile))
-	return err == nil && info.Size() > 0
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist) // a log that cannot be examined must not be replaced
+	}
+	return info.Size() > 0
 }
 
 // member is the membership of a running master, in memory and, if it has a directory, on the disk.
