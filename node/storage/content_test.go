@@ -72,6 +72,41 @@ func TestVolumeMayBeEmptyUntilItHasFilesInUse(t *testing.T) {
 	s.mustAttach(t, "next", v)
 }
 
+func TestVolumeThatBeganEmpty(t *testing.T) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	begin := func() (*Storage, *object.PodVolume, string) {
+		s, _ := open(t)
+		v := volume("a")
+		s.SetInUse(&v.Source, true)
+		return s, v, filepath.Join(s.mustUse(t, v), "rows")
+	}
+
+	// A running pod may empty it. Afterwards it may also be empty after a power cut.
+	s, v, file := begin()
+	must(os.Remove(file))
+	s.mustUse(t, v)
+	must(s.Release("first"))
+	must(os.Remove(file))
+	s.mustAttach(t, "next", v)
+
+	// Its files disappear while no pod is running.
+	s, v, file = begin()
+	must(s.Release("first"))
+	must(os.Remove(file))
+	s.wantMissing(t, v)
+
+	// Another directory takes its place while a pod is running.
+	s, v, file = begin()
+	must(os.Rename(filepath.Dir(file), filepath.Dir(file)+".away"))
+	must(os.Mkdir(filepath.Dir(file), 0o700))
+	s.wantMissing(t, v)
+}
+
 func TestEmptyMountPointOnABlankNode(t *testing.T) {
 	s, _ := open(t)
 	s.wantMissing(t, &object.PodVolume{InUse: true, Source: object.VolumeSource{ID: "a", Path: t.TempDir(), Imported: true}})

@@ -45,6 +45,7 @@ type hold struct {
 	source  object.VolumeSource
 	users   map[string]bool
 	mounted bool
+	filled  fs.FileInfo   // see observeFiles
 	free    chan struct{} // closed when it is not busy any more; nil if it is not
 }
 
@@ -108,7 +109,7 @@ func (s *Storage) Attach(ctx context.Context, pod string, v *object.PodVolume) (
 	dir, err := runApart(ctx, s, &v.Source, func(ctx context.Context, _ stepFunc) (string, error) {
 		p, err := s.attach(ctx, &v.Source, v.Size, !v.InUse && !seen)
 		if v.InUse && !seen && !v.Source.Remote { // the node has lost its marks, so an empty directory proves nothing
-			s.markFilled(&v.Source, p)
+			s.markContent(&v.Source, p, alwaysFilled)
 		}
 		if err != nil {
 			return "", err
