@@ -51,7 +51,7 @@ func offerPackages(t *testing.T, files map[string]string) {
 	}
 	for path, text := range map[string]string{
 		"Packages":               index.String(),
-		"apt.conf":               fmt.Sprintf("Dir %q;\nDir::Cache \".\";\nDir::State::status \"/dev/null\";\n", dir),
+		"apt.conf":               fmt.Sprintf("Dir %q;\nDir::Cache %[1]q;\nDir::State::status \"/dev/null\";\n", dir),
 		"etc/apt/sources.list":   "deb [trusted=yes] copy:" + dir + " ./\n",
 		"var/lib/apt/lists/lock": "",
 	} {
