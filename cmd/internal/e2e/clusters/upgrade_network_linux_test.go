@@ -22,10 +22,15 @@ func (c *realCluster) closeUpgradedNetwork(next string, format int) {
 			c.t.Fatalf("the network has mode %q and access %q, want %q and %q", n.Mode, n.Access, mode, access)
 		}
 	}
-	if out := apply(&today, ""); !strings.Contains(out.stdout+out.stderr, "The pod network is open") {
-		c.t.Errorf("a plan does not say that the network is open:\n%s", out.stdout)
+	out := apply(&today, "")
+	if format >= 4 { // its development clusters set access, so there is nothing to warn of
+		expect("auto", "open")
+	} else {
+		expect("auto", "")
+		if !strings.Contains(out.stdout+out.stderr, "The pod network is open") {
+			c.t.Errorf("a plan does not say that the network is open:\n%s", out.stdout)
+		}
 	}
-	expect("auto", "")
 	apply(&today, "mode = \"vxlan\"\naccess = \"closed\"")
 	if format >= 3 { // earlier clients compare the configuration with the state themselves
 		apply(c, `trusted_proxies = ["192.0.2.1"]`)
