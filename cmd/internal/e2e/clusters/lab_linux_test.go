@@ -150,6 +150,7 @@ func TestLabMachines(t *testing.T) {
 	)
 	m := l.Machines[0]
 	expect(m, "systemctl --failed --no-legend", "")
+	m.Run("test -d /sys/fs/cgroup/memory || grep -w memory /sys/fs/cgroup/cgroup.controllers") // pods need it
 	id := m.Run(machineID)
 	m.Run("touch /etc/mark /var/mark /run/mark; ip link add mark type bridge")
 

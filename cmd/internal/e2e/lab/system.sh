@@ -21,5 +21,6 @@ cd "$dir.new"
 rm -f var/lib/dbus/machine-id
 chroot . systemctl --quiet disable haproxy
 # These units need a console or a mirror, or would act on the host's kernel and disks.
-chroot . systemctl --quiet mask getty.target console-getty.service timers.target e2scrub_reap.service systemd-binfmt.service
+chroot . systemctl --quiet mask getty.target console-getty.service timers.target \
+	e2scrub_reap.service systemd-binfmt.service systemd-modules-load.service
 mv "$dir.new" "$dir"

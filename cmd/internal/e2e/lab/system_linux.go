@@ -37,6 +37,8 @@ func (l *Lab) system(release int) string {
 	}
 	l.require("mmdebstrap")
 	l.t.Logf("Building Debian %d in %s.", release, dir)
-	l.must("building the root directory", exec.Command("unshare", "--mount", "sh", "-c", systemScript, "system.sh", suite, dir))
+	build := exec.Command("unshare", "--mount", "sh", "-c", systemScript, "system.sh", suite, dir)
+	build.ExtraFiles = []*os.File{lock} // the build keeps the lock if the test is killed
+	l.must("building the root directory", build)
 	return dir
 }
