@@ -15,7 +15,7 @@ chmod -R a+rX "$files"
 
 # Emulation is too slow for all tests. Those that need root are the ones that skip themselves here without it.
 for package; do
-	if ! output=$(cd "$files/$package" && setpriv --reuid 65534 --regid 65534 --clear-groups ./package.test -test.v -test.skip "$SKIP" 2>&1); then
+	if ! output=$(cd "$files/$package" && setpriv --reuid 65534 --regid 65534 --clear-groups "$PWD/package.test" -test.v -test.skip "$SKIP" 2>&1); then
 		printf '%s\n' "$output" "The tests of $package fail without root." >&2
 		exit 1
 	fi
@@ -35,7 +35,7 @@ status=0
 while read -r package names; do
 	echo "== $package"
 	cd "/mnt/$package"
-	TMPDIR=/var/tmp ./package.test -test.v -test.run "^($names)\$" </dev/null || status=1
+	TMPDIR=/var/tmp "$PWD/package.test" -test.v -test.run "^($names)\$" </dev/null || status=1
 done </mnt/selected
 exit $status
 END
