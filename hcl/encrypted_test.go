@@ -144,6 +144,7 @@ func TestComposedValueEqualsPlainValue(t *testing.T) {
 			`urlencode(var.hidden)`,
 			`"${var.hidden}\n"`,
 			`jsonencode(" ${var.hidden}")`,
+			`jsonencode({ (var.hidden) = "admin" })`,
 			`trimspace(var.hidden)`,
 			`trimspace(" a${var.hidden} ")`,
 			`"(${urlencode(chomp(var.hidden))})"`,

@@ -11,8 +11,8 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// ContainsCiphertext reports whether a string in a value has a ciphertext of berth secret encrypt. Ciphertexts
-// need no mark, because their text identifies them.
+// ContainsCiphertext reports whether a string or key in a value has a ciphertext of berth secret encrypt.
+// Ciphertexts need no mark, because their text identifies them.
 func ContainsCiphertext(v cty.Value) bool {
 	switch v, _ = v.Unmark(); {
 	case !v.IsKnown() || v.IsNull():
@@ -20,7 +20,7 @@ func ContainsCiphertext(v cty.Value) bool {
 		return object.HasCiphertext(v.AsString())
 	case v.CanIterateElements():
 		for it := v.ElementIterator(); it.Next(); {
-			if _, e := it.Element(); ContainsCiphertext(e) {
+			if key, e := it.Element(); ContainsCiphertext(e) || hasKeys(v) && ContainsCiphertext(key) {
 				return true
 			}
 		}
@@ -37,10 +37,31 @@ func EditCiphertexts(v cty.Value, edit func(string) string) cty.Value {
 		if text, marks := e.Unmark(); text.Type() == cty.String && ContainsCiphertext(text) {
 			return cty.StringVal(edit(text.AsString())).WithMarks(marks), nil
 		}
-		return e, nil
+		return editKeys(e, edit), nil
 	})
 	return out
 }
+
+// editKeys is EditCiphertexts for the keys of one map or object.
+func editKeys(v cty.Value, edit func(string) string) cty.Value {
+	if !hasKeys(v) || !ContainsCiphertext(v) {
+		return v
+	}
+	v, marks := v.Unmark()
+	elements := map[string]cty.Value{}
+	for key, e := range v.AsValueMap() {
+		if object.HasCiphertext(key) {
+			key = edit(key)
+		}
+		elements[key] = e
+	}
+	if v.Type().IsMapType() {
+		return cty.MapVal(elements).WithMarks(marks)
+	}
+	return cty.ObjectVal(elements).WithMarks(marks)
+}
+
+func hasKeys(v cty.Value) bool { return v.Type().IsMapType() || v.Type().IsObjectType() }
 
 // TrimCiphertext removes the white space around a text that is one ciphertext. The final newline of its file or
 // heredoc would otherwise become a part of a longer string.
