@@ -47,3 +47,12 @@ func TestPasswordsInAddresses(t *testing.T) {
 		}
 	}
 }
+
+func TestPasswordInEscapedJSON(t *testing.T) {
+	manifests := fmt.Sprintf(manifestsWithValue, `postgres:\\/\\/app:hush@db\\/shop`)
+	for _, f := range convert(t, project(t, file("app.yaml", manifests))).Files {
+		if !f.Private && strings.Contains(string(f.Data), "hush") {
+			t.Errorf("the password reaches %s:\n%s", f.Path, f.Data)
+		}
+	}
+}

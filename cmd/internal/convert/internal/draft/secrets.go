@@ -39,6 +39,7 @@ var (
 	embedded = regexp.MustCompile(`(?i)` + strings.Join([]string{
 		`://[^/\s:"',]*:([^/\s@$][^/\s@]*(?:@[^/\s@"',;?]*)*)@`, // user and password may have an unescaped @
 		`://[\w.-]*:(\d*[a-z+][\w+=-]*/[\w+=/-]*)@`,             // or a slash, as in base64
+		`:\\/\\/[^/\s:"',]*:([^/\s@$][^/\s@]*)@`,                // JSON may escape slashes
 		`https?://([\w-]{20,})@`,                                // a token in place of the user
 		`[?&](?:[\w-]*(?:token|secret|signature|api_?key)|sig|pass)=([^\s"'$;&]+)`,
 		`\w:([^/\s@$][^\s@]*)@(?:tcp|unix)\(`,
