@@ -64,7 +64,7 @@ func TestPullErrorsHaveNoSignedURLs(t *testing.T) {
 	host, _ := testRegistry(t)
 	push(t, host+"/shop/web:1")
 	registry := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: host})
-	for _, location := range []string{"/denied?X-Amz-Signature=hush", "/cut?s=hush", "/cut/hush/blob", "/%zz?s=hush"} {
+	for _, location := range []string{"/denied?X-Amz-Signature=hush", "/cut?s=hush", "/cut/hush/blob", "/%zz?s=hush", "/loop/blobs/a?s=hush", "?s=hush"} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 			switch {
 			case req.URL.Path == "/denied":
@@ -80,7 +80,7 @@ func TestPullErrorsHaveNoSignedURLs(t *testing.T) {
 		}))
 		_, err := r.PullImage(t.Context(), server.Listener.Addr().String()+"/shop/web:1", nil, container.PullMissing)
 		server.Close()
-		if text := fmt.Sprint(err); strings.Contains(text, "hush") || !strings.Contains(text, server.URL) {
+		if text := fmt.Sprint(err); strings.Contains(text, "hush") || !strings.Contains(text, server.URL) && !strings.Contains(text, "10 redirects") {
 			t.Errorf("%s: %s", location, text)
 		}
 	}
