@@ -192,3 +192,14 @@ func TestPodMayEmptyItsVolumeAtItsEnd(t *testing.T) {
 		})
 	}
 }
+
+func TestLeftoverWithoutDataIsReported(t *testing.T) {
+	inBubble(t, fake.Script{}, func(w *world) {
+		w.m.keepVolume(100 << 20)
+		w.m.editVolume(func(s *object.PersistentVolumeSpec) { s.Leftover, s.Destroyed = true, time.Now() })
+		time.Sleep(time.Minute)
+		if data, _ := w.m.volumeData(); !strings.Contains(data.Trouble, "its data is missing") {
+			t.Errorf("the node reports %+v", data)
+		}
+	})
+}

@@ -297,7 +297,7 @@ func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 		return time.Now().Add(volumePeriod)
 	}
 	// A volume that starts empty gets its new status just after its new source, and may have been measured in between.
-	due := !time.Now().Before(v.next) || v.data.Trouble == erased && x.Status.InUse.IsZero()
+	due := !time.Now().Before(v.next) || v.data.Trouble == erased && !expectsData(x) && !x.Destroyed()
 	if x.Spec.Size < v.tried {
 		v.stuck, due = "", true // a size that it could not reach was taken back
 	}
@@ -354,7 +354,7 @@ func (k *volumes) measure(ctx context.Context, v *volumeState, x *object.Persist
 		data.Trouble = outdated.Error()
 	} else if err != nil {
 		data.Trouble = err.Error()
-	} else if data.Written.IsZero() && !x.Status.InUse.IsZero() && !v.object.Status.InUse.IsZero() && !x.Busy() && !x.Destroyed() {
+	} else if data.Written.IsZero() && expectsData(x) && expectsData(v.object) && !x.Busy() {
 		data.Trouble = erased
 	} else if v.stuck != "" {
 		data.Trouble = v.stuck
@@ -366,6 +366,14 @@ func (k *volumes) measure(ctx context.Context, v *volumeState, x *object.Persist
 		k.report(v, data)
 	}
 	return err == nil
+}
+
+// expectsData reports whether the masters count on the data of a volume.
+func expectsData(x *object.PersistentVolume) bool {
+	if x.Spec.Leftover {
+		return x.Spec.Task == nil // otherwise it is being purged
+	}
+	return !x.Status.InUse.IsZero() && !x.Destroyed()
 }
 
 // keepsFailure reports whether the message about a failed task takes precedence over the trouble that a measurement has
@@ -437,6 +445,7 @@ func (k *volumes) carryOut(ctx context.Context, v *volumeState, x *object.Persis
 	v.busy = false
 	if measureErr != nil {
 		data = v.data
+		v.next = time.Now().Add(time.Second) // the client has to see the task's result before this error
 	}
 	data.Done, data.Took, data.Trouble = t.ID, object.Duration(time.Since(began).Round(time.Millisecond)), ""
 	data.Saved, data.Progress = saved, nil

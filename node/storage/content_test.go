@@ -22,12 +22,14 @@ func (s *Storage) mustUse(t *testing.T, v *object.PodVolume) string {
 	return dir
 }
 
-// wantMissing checks that no pod, measurement or backup accepts a volume.
+// wantMissing checks that no pod, measurement, snapshot or backup accepts a volume.
 func (s *Storage) wantMissing(t *testing.T, v *object.PodVolume) {
 	t.Helper()
 	_, err := s.Attach(t.Context(), "next", v)
 	wantError(t, err, "its data is missing")
 	_, err = s.Measure(t.Context(), &v.Source)
+	wantError(t, err, "its data is missing")
+	err = s.Do(t.Context(), &v.Source, &object.VolumeTask{Do: object.VolumeSnapshot, Snapshot: "empty"})
 	wantError(t, err, "its data is missing")
 	err = s.BackUp(t.Context(), &v.Source, &object.VolumeTask{Backup: &object.VolumeBackup{}}, func(context.Context, string) error { return nil })
 	wantError(t, err, "its data is missing")

@@ -86,6 +86,9 @@ func (s *Storage) Do(ctx context.Context, v *object.VolumeSource, t *object.Volu
 			if err := s.checkRestored(v); err != nil {
 				return none, err
 			}
+			if err := s.checkContent(v, p); err != nil {
+				return none, err
+			}
 			if t.Live {
 				if err := requireInstantCopy(p.data, step); err != nil {
 					return none, object.Errorf(object.CodeInvalid, object.Ref{}, "%w; request a snapshot again", err)

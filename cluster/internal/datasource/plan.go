@@ -17,7 +17,7 @@ func Describe(decisions ...*Decision) plan.Data {
 		for _, c := range d.choices {
 			out := d.describe(c)
 			p.Volumes = append(p.Volumes, out)
-			sources = append(sources, fmt.Sprint(out.Volume, out.From, out.Replaces, out.Others))
+			sources = append(sources, fmt.Sprint(out.Volume, out.From, out.Replaces, out.InPlace, out.Others))
 			if c.from.exists() {
 				sources = append(sources, c.from.String())
 			}

@@ -124,3 +124,23 @@ func TestDecisionsAboutMissingData(t *testing.T) {
 		})
 	}
 }
+
+// The client takes other steps for a restore in place, so it must not approve one plan and get the other.
+func TestPlanIsOutdatedWhenDataGoesMissing(t *testing.T) {
+	c := newCluster(t, false)
+	c.saved("/nightly", 3, data(0, 0, 0))
+	digest := func() string {
+		d, err := datasource.New(c.store.Snapshot(), c.survey, at(13)).Choose(c.volume(0), &plan.DataRequest{Volume: c.volume(0).Ref()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return datasource.Describe(d).Digest
+	}
+	before := digest()
+	c.write(func(_ *state.Snapshot, changes *object.Changeset) {
+		changes.SetStatus(c.volume(0), &object.PersistentVolumeStatus{InUse: midnight, Data: object.VolumeData{Trouble: "its data is missing on its node"}})
+	})
+	if digest() == before {
+		t.Error("the plan has the same digest")
+	}
+}

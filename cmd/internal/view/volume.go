@@ -89,6 +89,9 @@ func volumeState(x *object.PersistentVolume) string {
 	switch {
 	case t != nil && t.ID != d.Done && t.Do == object.VolumePurge:
 		return "its data is being deleted"
+	case x.Spec.Leftover && d.Trouble != "":
+		problem, _, _ := strings.Cut(d.Trouble, ". ") // the advice is for a volume in use
+		return "left behind by a move or a restore; " + problem
 	case x.Spec.Leftover:
 		return "left behind by a move or a restore; can be restored until " + x.Spec.Until.UTC().Format("2006-01-02 15:04 MST")
 	case !x.Spec.Destroyed.IsZero():
