@@ -121,6 +121,7 @@ func (m *Planner) forecast(p *object.Plan) (err error) {
 		m.reviewBackups(p)
 		m.warnOfGaps(p)
 		m.warnOfDegraded(p)
+		err = m.refuseUnsearchedVolumes(p)
 	}
 	return err
 }

@@ -25,6 +25,10 @@ const (
 // ChooseSources returns the changes that give lost volumes their newest data, or that record why they wait.
 func ChooseSources(v *state.Snapshot, survey api.Survey, now time.Time) object.Changeset {
 	c := object.Changeset{Author: "master", Reason: "looked for the data of lost volumes", Time: now.UTC()}
+	datasource.FinishSearch(v, survey, &c)
+	if !c.Empty() {
+		return c // the choices have to take the new volumes into account
+	}
 	for _, d := range datasource.New(v, survey, now).ChooseAll() {
 		d.Write(&c)
 	}
@@ -45,7 +49,7 @@ func (m *Master) chooseSources(ctx context.Context) {
 	for ctx.Err() == nil {
 		v := m.node.Snapshot()
 		switch waiting := datasource.Waiting(v); {
-		case len(waiting) == 0:
+		case len(waiting) == 0 && len(datasource.Unsearched(v)) == 0:
 			last = survey{}
 			if m.awaitChange(ctx, v.Index(), concernsLostVolume) != nil {
 				pause(ctx, watchRetryDelay)
@@ -81,6 +85,9 @@ func (m *Master) surveyStores(ctx context.Context, v *state.Snapshot, waiting []
 	var namespaces []string
 	for _, x := range waiting {
 		s.lost[x.Namespace+x.Spec.Source.ID], namespaces = true, append(namespaces, x.Namespace)
+	}
+	for _, b := range datasource.Unsearched(v) {
+		namespaces = append(namespaces, b.Namespace)
 	}
 	s.answers = api.SurveyStores(ctx, v, m.config.Keys, m.config.Backups, slices.Compact(namespaces)...)
 	for store, listing := range s.answers {

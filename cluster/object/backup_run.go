@@ -29,6 +29,8 @@ type BackupStatus struct {
 	Filled time.Time `json:"filled,omitzero"`
 	// Emptied is when a run last found that the earlier backups were gone from the store.
 	Emptied time.Time `json:"emptied,omitzero"`
+	// Unsearched means that the store has been unreadable since a recovery, so it may have volumes that the state lacks.
+	Unsearched bool `json:"unsearched,omitempty" older:"omit"`
 	// OldKeys says that the keyring or the CA was rotated after the cluster's state was last saved, and StateDue
 	// that no run has started since.
 	OldKeys  bool `json:"old_keys,omitempty"`

@@ -173,6 +173,13 @@ func (r *Request) loseVolumes(saved *state.Snapshot) step {
 		for _, x := range datasource.Unknown(saved, r.Stores, r.Recovery.Saved, c.Time) {
 			c.Create(x)
 		}
+		for b := range state.All[*object.Backup](v, object.KindBackup) {
+			if r.Stores[b.Spec.Store()].Err != nil && !b.Spec.ReadOnly {
+				status := b.Status
+				status.Unsearched = true
+				c.SetStatus(b, &status)
+			}
+		}
 		return nil
 	}
 }

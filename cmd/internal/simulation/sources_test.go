@@ -63,9 +63,15 @@ func (w *world) survey(v *state.Snapshot) api.Survey {
 	return api.SurveyStores(context.Background(), v, w.masters.keys, storeLister{masters: w.masters})
 }
 
+func (w *world) hasUnsearchedStore() bool {
+	backups := slices.Collect(state.All[*object.Backup](w.state(), object.KindBackup))
+	return slices.ContainsFunc(backups, func(b *object.Backup) bool { return b.Status.Unsearched })
+}
+
 // chooseSources does what the leader does for lost volumes.
 func (w *world) chooseSources() bool {
-	if w.stores.waiting = w.stores.waiting && len(w.volumesWith((*object.PersistentVolume).AwaitsSource)) > 0; !w.stores.waiting {
+	w.stores.waiting = w.stores.waiting && (len(w.volumesWith((*object.PersistentVolume).AwaitsSource)) > 0 || w.hasUnsearchedStore())
+	if !w.stores.waiting {
 		return false
 	}
 	c := master.ChooseSources(w.state(), w.survey(w.state()), w.now)

@@ -57,7 +57,17 @@ func TestNewestDataDrill(t *testing.T) {
 	if os.Getenv("DRILLS") == "" {
 		t.Skip("make drills runs it")
 	}
+	recoverNewestData(t, false) // not in parallel, because the next test has the same addresses
+}
+
+// TestRecoveryWithAFailingStore is TestNewestDataDrill with a store that the recovery itself cannot read.
+func TestRecoveryWithAFailingStore(t *testing.T) {
 	shareMachine(t)
+	recoverNewestData(t, true)
+}
+
+func recoverNewestData(t *testing.T, storeFailsFirst bool) {
+	needContainers(t)
 	const passphrase = "seven brown owls"
 	config, nightly, hourly := t.TempDir(), t.TempDir(), t.TempDir()
 	restictest.InitStore(t, nightly, passphrase)
@@ -106,9 +116,15 @@ func TestNewestDataDrill(t *testing.T) {
 	c.must(0, c.dev("stop", "n1", "--kill")...)
 	c.must(0, c.dev("stop", "m1", "--kill")...)
 	rename(filepath.Join(c.dir, "m1"), filepath.Join(c.dir, "lost"))
-	c.prints(0, "volume.hourly-0-data in "+hourly, "cluster", "recover", "--from", nightly, "--lost-nodes", "n1", "--auto-approve", "--no-service",
-		"--master-data", filepath.Join(c.dir, "m1"), "--name", "m1", "--advertise", "10.233.127.11")
-	rename(hourly, hourly+"-away")
+	recovery := []string{"cluster", "recover", "--from", nightly, "--lost-nodes", "n1", "--auto-approve", "--no-service",
+		"--master-data", filepath.Join(c.dir, "m1"), "--name", "m1", "--advertise", "10.233.127.11"}
+	if storeFailsFirst {
+		rename(hourly, hourly+"-away")
+		c.prints(0, hourly+" cannot be read", recovery...)
+	} else {
+		c.prints(0, "volume.hourly-0-data in "+hourly, recovery...)
+		rename(hourly, hourly+"-away")
+	}
 	c.must(0, c.dev("start", "m1")...)
 	c.eventually("the volume waits for the store", func() (string, bool) {
 		out := c.run("why", "volume/hourly-0-data").stdout
@@ -117,6 +133,9 @@ func TestNewestDataDrill(t *testing.T) {
 	run(":", "evening", "moved-0")
 	if after, err := c.pod("moved-0"); err != nil || !after.Status.Started.Equal(before.Status.Started) {
 		t.Errorf("the pod with current data was started again at %s: %v", after.Status.Started, err)
+	}
+	if storeFailsFirst {
+		c.prints(1, "later-0-data: would start empty", applyAll...)
 	}
 	rename(hourly+"-away", hourly)
 	run(":", "evening", "hourly-0")
