@@ -13,18 +13,28 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/berthdev/berth/cluster/clustertest/machine"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
+
+// needMounts must be called outside of virtual time, where a skipped test would count as passed.
+func needMounts(t *testing.T) {
+	t.Helper()
+	if !machine.Privileged() {
+		t.Skip("only root can mount")
+	}
+}
 
 // A real file system that is really full: proposals are refused with the reason,
 // nothing acknowledged is lost, and with space the master goes on, also after a
 // restart.
 func TestReallyFullDisk(t *testing.T) {
+	needMounts(t)
 	inVirtualTime(t, func(t *testing.T) {
 		dir := t.TempDir()
 		if err := syscall.Mount("berth-test", dir, "tmpfs", 0, "size=6m"); err != nil {
-			t.Skipf("needs the right to mount: %v", err)
+			t.Fatal(err)
 		}
 		t.Cleanup(func() { syscall.Unmount(dir, syscall.MNT_DETACH) })
 		ballast := filepath.Join(dir, "ballast")
@@ -72,10 +82,11 @@ func TestReallyFullDisk(t *testing.T) {
 // Snapshots that a full disk or a power cut has ended take no space, and one that is under
 // way is left alone.
 func TestUnfinishedSnapshotsAreDeleted(t *testing.T) {
+	needMounts(t)
 	inVirtualTime(t, func(t *testing.T) {
 		dir := t.TempDir()
 		if err := syscall.Mount("berth-test", dir, "tmpfs", 0, "size=1m"); err != nil {
-			t.Skipf("needs the right to mount: %v", err)
+			t.Fatal(err)
 		}
 		t.Cleanup(func() { syscall.Unmount(dir, syscall.MNT_DETACH) })
 		s, err := openSnapshots(dir, slog.New(slog.DiscardHandler))

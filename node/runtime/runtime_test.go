@@ -18,8 +18,7 @@ import (
 	"github.com/berthdev/berth/node/runtime/runtimetest"
 )
 
-// needContainers skips without root, and fails without containerd: make test
-// installs it, so its absence is a mistake.
+// needContainers skips a test without root or containerd.
 func needContainers(t testing.TB) {
 	t.Helper()
 	if testing.Short() || !machine.Privileged() {

@@ -11,15 +11,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/berthdev/berth/cluster/clustertest/machine"
 	"github.com/berthdev/berth/cluster/object"
 )
 
 func openForBackups(t *testing.T) *Storage {
 	t.Helper()
-	if !machine.Privileged() {
-		t.Skip("mounts need root")
-	}
+	asRoot(t)
 	dir := t.TempDir()
 	s, err := Open(filepath.Join(dir, "data"), filepath.Join(dir, "mounts"))
 	if err != nil {
