@@ -1,7 +1,6 @@
 package ingress
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"io"
@@ -77,39 +76,46 @@ func (l line) text(name, value string) line {
 	return append(append(append(l, '"'), value...), '"')
 }
 
-// lines buffers lines of the access log, so that not every request causes a write.
+// lines buffers lines of the access log, so that no request waits for the disk.
 type lines struct {
-	w   io.Writer
-	due *time.Timer // started by the first line in the buffer
-	mu  sync.Mutex
-	b   bytes.Buffer
+	w     io.Writer
+	due   *time.Timer // started by the first line in the buffer
+	mu    sync.Mutex
+	b     []byte
+	spare []byte // the buffer that was written last; used only by run
 }
 
 func newLines(w io.Writer) *lines { return &lines{w: w, due: time.NewTimer(linesWait)} }
 
 const (
-	linesSize = 64 << 10
-	linesWait = 200 * time.Millisecond
+	linesSize  = 64 << 10 // a buffer of this size is written at once
+	linesLimit = 4 << 20  // further lines are dropped while the disk does not respond
+	linesWait  = 200 * time.Millisecond
 )
 
 func (l *lines) add(p []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.b.Len() == 0 {
-		l.due.Reset(linesWait)
+	before := len(l.b)
+	if before >= linesLimit {
+		return
 	}
-	l.b.Write(p)
-	if l.b.Len() >= linesSize {
-		l.flush()
+	l.b = append(l.b, p...)
+	switch {
+	case before < linesSize && len(l.b) >= linesSize:
+		l.due.Reset(0)
+	case before == 0:
+		l.due.Reset(linesWait)
 	}
 }
 
-// flush writes the buffer; l.mu is held. After an error the lines are dropped: requests are served
-// without a log, too.
+// flush writes the buffer. After an error the lines are dropped: requests are served without a log, too.
 func (l *lines) flush() {
-	if l.b.Len() > 0 {
-		_, _ = l.w.Write(l.b.Bytes())
-		l.b.Reset()
+	l.mu.Lock()
+	l.b, l.spare = l.spare[:0], l.b
+	l.mu.Unlock()
+	if len(l.spare) > 0 {
+		_, _ = l.w.Write(l.spare)
 	}
 }
 
@@ -121,9 +127,7 @@ func (l *lines) run(ctx context.Context) {
 		case <-ctx.Done():
 			ended = true
 		}
-		l.mu.Lock()
 		l.flush()
-		l.mu.Unlock()
 	}
 }
 
