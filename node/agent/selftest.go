@@ -36,6 +36,15 @@ type selfTest struct {
 	network atomic.Bool   // a pod has got no network, so the test includes that until it passes
 	ended   chan struct{} // has an element if last may have changed
 	last    atomic.Pointer[selfTestResult]
+	began   atomic.Pointer[time.Time] // of the test that is running
+}
+
+// failure returns the error of the last test, or of one that is overdue. A call that waits for a disk ignores its context.
+func (t *selfTest) failure() error {
+	if began := t.began.Load(); began != nil && time.Since(*began) > selfTestTimeout {
+		return fmt.Errorf("the self-test has not ended within %s; check the node's disk and containerd", selfTestTimeout)
+	}
+	return t.last.Load().err
 }
 
 type selfTestResult struct {
@@ -63,7 +72,7 @@ func (a *Agent) repeatSelfTest(ctx context.Context) {
 
 // nodeFault is called when the start of a pod has failed. It returns an error if the node is the cause.
 func (a *Agent) nodeFault(ctx context.Context) error {
-	err := a.selfTest.last.Load().err
+	err := a.selfTest.failure()
 	if err == nil && ctx.Err() == nil {
 		err = a.runSelfTest(ctx)
 	}
@@ -94,6 +103,7 @@ func (a *Agent) runSelfTest(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), selfTestTimeout)
 	defer cancel()
 	result := &selfTestResult{began: time.Now(), attributes: last.attributes}
+	t.began.Store(&result.began)
 	if r, ok := a.cfg.Runtime.(selfTestingRuntime); ok {
 		result.err, result.attributes = r.SelfTest(ctx), map[string]string{}
 		maps.Copy(result.attributes, last.attributes)
@@ -107,6 +117,7 @@ func (a *Agent) runSelfTest(ctx context.Context) error {
 		result.err = last.err
 	}
 	t.last.Store(result)
+	t.began.Store(nil)
 	select {
 	case t.ended <- struct{}{}:
 	default:

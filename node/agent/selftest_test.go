@@ -1,12 +1,14 @@
 package agent_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/fake"
 )
 
 func TestNodeWithoutPodNetworkIsNotReady(t *testing.T) {
@@ -28,6 +30,37 @@ func TestNodeWithoutPodNetworkIsNotReady(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		if w.condition() != object.NodeReady || w.net.count() != 0 {
 			t.Errorf("the node is %s, and %d addresses are in use", w.condition(), w.net.count())
+		}
+	})
+}
+
+// hungRuntime has a self-test that ignores its context, like a write to a frozen file system.
+type hungRuntime struct {
+	*fake.Runtime
+	resumed chan struct{}
+}
+
+func (r hungRuntime) SelfTest(context.Context) error {
+	<-r.resumed
+	return nil
+}
+
+func (hungRuntime) Attributes() map[string]string { return nil }
+
+func TestSelfTestThatDoesNotEndHasFailed(t *testing.T) {
+	inBubble(t, nil, func(w *world) {
+		runtime := hungRuntime{w.r, make(chan struct{})}
+		w.stop()
+		w.runtime = runtime
+		w.start()
+		time.Sleep(40 * time.Second)
+		if s := w.m.nodeStatus(); s.Condition != object.NodeNotReady || !strings.Contains(s.Message, "has not ended") {
+			t.Errorf("the node is %s: %s", s.Condition, s.Message)
+		}
+		close(runtime.resumed)
+		time.Sleep(5 * time.Second)
+		if w.condition() != object.NodeReady {
+			t.Errorf("the node is %s after the test has ended", w.condition())
 		}
 	})
 }
