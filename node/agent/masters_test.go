@@ -209,6 +209,9 @@ func (m *masters) Reveal(_ context.Context, namespace, name string) (object.Reve
 		return object.Revealed{}, errAway
 	}
 	m.reads++
+	if name == replacedContent {
+		return object.Revealed{}, object.Errorf(object.CodeForbidden, object.Ref{}, "no pod on node n1 reads it")
+	}
 	d, ok := m.contents[namespace+"/"+name]
 	if !ok {
 		return object.Revealed{}, object.Errorf(object.CodeNotFound, object.Ref{Kind: object.KindContent, Namespace: namespace, Name: name}, "does not exist")

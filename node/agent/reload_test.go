@@ -117,3 +117,25 @@ func TestANewContentReachesAContainerThatIsStarting(t *testing.T) {
 		}
 	})
 }
+
+// replacedContent is a version that the masters of the tests no longer give to the node.
+const replacedContent = "config_map.conf.replaced"
+
+func TestContentThatIsReplacedDuringTheStartFailsNoRollout(t *testing.T) {
+	inBubble(t, nil, func(w *world) {
+		w.m.put("default/config_map.conf.newest", map[string]string{"app.toml": "b"})
+		pod := one("web:1")
+		pod.Reads = map[string]string{"config_map/conf": "replaced"}
+		pod.Volumes = []object.Volume{{Name: "c", ConfigMap: "conf"}}
+		ref := w.m.create("p", pod)
+		status := w.m.wait(t, ref, time.Minute, "waiting", func(s object.PodStatus) bool { return s.Reason != "" })
+		if reason, failing := (&object.Pod{Status: status}).Failing(); failing {
+			t.Errorf("the pod fails its rollout with %s", reason)
+		}
+		w.m.edit(ref, func(p *object.Pod) {
+			p.Version++
+			p.Spec.Reads = map[string]string{"config_map/conf": "newest"}
+		})
+		w.m.wait(t, ref, time.Minute, "ready", ready)
+	})
+}
