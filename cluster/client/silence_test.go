@@ -79,3 +79,17 @@ func TestWatchesLeaveAHangingMaster(t *testing.T) {
 		})
 	}
 }
+
+func TestShortDeadlinesLeaveAHangingMaster(t *testing.T) {
+	k := besideHangingMaster(t, "", `{"data":{"from":"m2"}}`)
+	short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if _, err := k.Content(short, "default", "a"); !object.IsCode(err, object.CodeTimeout) {
+		t.Fatalf("the first request returned %v, want a timeout", err)
+	}
+	long, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if data, err := k.Content(long, "default", "a"); err != nil || data["from"] != "m2" {
+		t.Fatalf("the second request returned %v and %v, want the answer of the other master", data, err)
+	}
+}

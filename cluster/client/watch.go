@@ -179,6 +179,9 @@ func (c *Client) watch(ctx context.Context, o WatchOptions, each func(object.Wat
 			return c.masters.outdated(r.Request.URL.Host, seen)
 		}
 		if e.Op == object.WatchError && e.Error != nil {
+			if isRetryable(e.Error) {
+				c.masters.failed(r.Request.URL.Host, false)
+			}
 			return e.Error
 		}
 		if err := each(e); err != nil {
