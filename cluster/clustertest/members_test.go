@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -34,4 +35,20 @@ func TestClientsSeeSinceWhenAMasterIsSilent(t *testing.T) {
 	})
 	c.Restart(name)
 	c.Eventually("it is back", func() bool { m := seen(name); return m.Alive && m.SilentSince.IsZero() })
+}
+
+func TestWatchEndsAtAMasterThatIsCutOff(t *testing.T) {
+	t.Parallel()
+	c := Start(t, Options{})
+	victim := c.Follower()
+	others := slices.DeleteFunc(c.Masters(), func(name string) bool { return name == victim })
+	err := c.Client(c.Address(victim)).WatchNetwork(testContext(t), 0, func(e object.WatchEvent) error {
+		if e.Op == object.WatchSynced {
+			c.Partition(others)
+		}
+		return nil
+	})
+	if !object.IsCode(err, object.CodeNoLeader) {
+		t.Errorf("the watch ended with %v", err)
+	}
 }

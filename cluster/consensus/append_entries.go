@@ -24,6 +24,7 @@ func (t *transport) correctAppend(r raft.RPC) raft.RPC {
 	}
 	compared, _ := lastEntry(q)
 	applied := f.AppliedIndex()
+	t.backlog.announce(q.LeaderCommitIndex, applied)
 	covered := q.PrevLogEntry <= applied && q.PrevLogEntry < f.LastIndex() &&
 		f.CurrentTerm() <= q.Term && // read last: an earlier leader may lack what was applied
 		t.isCoveredBySnapshot(q.PrevLogEntry, q.PrevLogTerm)

@@ -121,6 +121,9 @@ func (n *Node) waitLeading(ctx context.Context) error {
 		if n.raft.State() != raft.Leader {
 			return n.notLeader()
 		}
+		if err := n.givingWay(); err != nil {
+			return err
+		}
 		n.mu.Lock()
 		leading, established := n.leading, n.established
 		n.mu.Unlock()

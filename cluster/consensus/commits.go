@@ -117,6 +117,9 @@ func (n *Node) announceCommits() {
 
 // AppendEntries implements raft.Transport.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, q *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
+	if err := t.givingWay(); err != nil {
+		return err
+	}
 	err := t.Transport.AppendEntries(id, target, q, answer)
 	if err == nil && answer.Success {
 		t.commits.accepted(id, target, q)
@@ -126,6 +129,9 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, q
 
 // AppendEntries implements raft.AppendPipeline.
 func (p *pipeline) AppendEntries(q *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if err := p.of.givingWay(); err != nil {
+		return nil, err
+	}
 	p.of.commits.sent(p.id, q)
 	return p.AppendPipeline.AppendEntries(q, answer)
 }

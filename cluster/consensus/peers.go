@@ -158,8 +158,7 @@ func (n *Node) Differing() int {
 
 // Problem returns what keeps this master from working normally; "" if nothing does.
 func (n *Node) Problem() string {
-	if problem := n.guard.problem.Load(); problem != nil {
-		err := *problem
+	if err := n.guard.failure(); err != nil {
 		if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 			return diskProblem + ": the disk is full"
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -36,13 +37,21 @@ func (n *Node) Barrier(ctx context.Context) error {
 		go n.runReads()
 	}
 	n.reads.mu.Unlock()
-	select {
-	case <-r.done:
-		return r.err
-	case <-ctx.Done():
-		return timeout(ctx, "")
-	case <-n.closing:
-		return errClosed()
+	check := time.NewTicker(n.config.ElectionTimeout)
+	defer check.Stop()
+	for {
+		select {
+		case <-r.done:
+			return r.err
+		case <-ctx.Done():
+			return timeout(ctx, "")
+		case <-n.closing:
+			return errClosed()
+		case <-check.C:
+			if err := n.givingWay(); err != nil {
+				return err
+			}
+		}
 	}
 }
 

@@ -33,7 +33,9 @@ type transport struct {
 	deleteLogUpTo func(index uint64) error
 	follower      atomic.Pointer[raft.Raft] // nil until Raft runs; log and forget are set before
 
-	commits commitNotices
+	commits   commitNotices
+	backlog   backlog
+	givingWay func() error // see Node.givingWay
 
 	mu        sync.Mutex
 	closed    bool
@@ -43,7 +45,8 @@ type transport struct {
 func newTransport(inner raft.Transport, m *member, old asReleased) *transport {
 	t := &transport{
 		Transport: inner, member: m, old: old, requests: make(chan raft.RPC), contacts: make(chan raft.RPC, 1), closing: make(chan struct{}), pipelines: map[*pipeline]bool{},
-		commits: commitNotices{followers: map[raft.ServerID]*followerLog{}, wake: make(chan struct{}, 1)},
+		givingWay: func() error { return nil },
+		commits:   commitNotices{followers: map[raft.ServerID]*followerLog{}, wake: make(chan struct{}, 1)},
 	}
 	go t.deliver()
 	return t
