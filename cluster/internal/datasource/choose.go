@@ -49,7 +49,8 @@ func (s *Sources) choose(x *object.PersistentVolume, r *plan.DataRequest, named 
 	whole := named.exists() && (r.Set || replicated)
 	for _, y := range membersOf(s.v, x) {
 		c := &choice{volume: y}
-		alsoMissing := replicated && r != nil && !r.Empty && isMissing(x) && isMissing(y)
+		restoresMissing := r != nil && !r.Empty && isMissing(x)
+		alsoMissing := replicated && restoresMissing && isMissing(y)
 		switch {
 		case y == x, whole, alsoMissing, y.AwaitsSource() && !s.hasData(x), replicated && y.Rejoining() && y.Spec.Node == "":
 			c.from, c.others, c.waits = s.newest(y)

@@ -104,7 +104,9 @@ func (d *Decision) holders() []int {
 	for _, y := range d.survivors {
 		unused := y.Spec.Source.Rejoin && y.Status.InUse.IsZero()
 		missing := d.request != nil && isMissing(y) // without a request, the set waits for its disk
-		note(y, y.Refilling() && !y.AwaitsSource() || !unused && !missing && d.s.hasData(y))
+		downloading := y.Refilling() && !y.AwaitsSource()
+		intact := !unused && !missing && d.s.hasData(y)
+		note(y, downloading || intact)
 	}
 	for _, c := range d.choices {
 		note(c.volume, c.from.isCurrent())

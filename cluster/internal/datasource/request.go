@@ -31,7 +31,8 @@ func (s *Sources) Choose(x *object.PersistentVolume, r *plan.DataRequest) (*Deci
 		return nil, err
 	}
 	d := s.choose(x, r, named)
-	if r.Empty && s.hasData(x) && !isMissing(x) && (!HasReplicas(s.v, x) || !slices.ContainsFunc(d.holders(), d.canDonate)) {
+	discardsData := r.Empty && s.hasData(x) && !isMissing(x)
+	if discardsData && (!HasReplicas(s.v, x) || !slices.ContainsFunc(d.holders(), d.canDonate)) {
 		return nil, refusal(x, "has data on "+x.Spec.Node, "--empty is for a volume that has lost its data, or for a member of a replicated set while another one has data on a ready node.")
 	}
 	for _, c := range d.choices {
