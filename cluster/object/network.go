@@ -54,6 +54,11 @@ type NodeNetwork struct {
 	Userspace bool   `json:"userspace,omitempty"`  // it runs wireguard-go, because its kernel lacks WireGuard
 	Probed    bool   `json:"probed,omitempty"`     // its first test of the paths has ended
 	Problem   string `json:"problem,omitempty"`    // with the likely cause and the remedy
+
+	// Unreachable has the sorted names of the nodes that fail its path tests, separated by commas.
+	Unreachable string `json:"unreachable,omitempty" older:"omit"`
+	// Isolated means that it reaches no other node, while the others reach each other. It is not ready then.
+	Isolated bool `json:"isolated,omitempty" older:"omit"`
 }
 
 var carrierNAT = netip.MustParsePrefix("100.64.0.0/10")
@@ -147,22 +152,29 @@ func (o *Node) Ranges() []netip.Prefix {
 	return out
 }
 
-// ForNetwork returns what other nodes need of a node: its labels, condition, address, pod ranges, mode and key.
+// ForNetwork returns what other nodes need of a node: its labels, condition, address, pod ranges, mode and key,
+// and the signs that it or its peers have failed.
 func (o *Node) ForNetwork() *Node {
 	return &Node{
-		Meta:   Meta{Kind: o.Kind, Name: o.Name, Labels: o.Labels, Created: o.Created, Version: o.Version, StatusVersion: o.StatusVersion},
-		Spec:   NodeSpec{PodRange: o.Spec.PodRange},
-		Status: NodeStatus{Condition: o.Status.Condition, Address: o.Status.Address, PodRange: o.Status.PodRange, Network: o.Status.Network.forPeers()},
+		Meta: Meta{Kind: o.Kind, Name: o.Name, Labels: o.Labels, Created: o.Created, Version: o.Version, StatusVersion: o.StatusVersion},
+		Spec: NodeSpec{PodRange: o.Spec.PodRange},
+		Status: NodeStatus{
+			Condition: o.Status.Condition, SilentSince: o.Status.SilentSince,
+			Address: o.Status.Address, PodRange: o.Status.PodRange, Network: o.Status.Network.forPeers(),
+		},
 	}
 }
 
 // SameForNetwork reports whether the results of ForNetwork for two versions of a node differ only in their versions.
 func (o *Node) SameForNetwork(x *Node) bool {
 	return o.Spec.PodRange == x.Spec.PodRange && o.Status.PodRange == x.Status.PodRange && o.Status.Address == x.Status.Address && maps.Equal(o.Labels, x.Labels) &&
-		o.Status.Condition == x.Status.Condition && o.Status.Network.forPeers() == x.Status.Network.forPeers()
+		o.Status.Condition == x.Status.Condition && o.Status.SilentSince.Equal(x.Status.SilentSince) &&
+		o.Status.Network.forPeers() == x.Status.Network.forPeers()
 }
 
-func (n NodeNetwork) forPeers() NodeNetwork { return NodeNetwork{Mode: n.Mode, PublicKey: n.PublicKey} }
+func (n NodeNetwork) forPeers() NodeNetwork {
+	return NodeNetwork{Mode: n.Mode, PublicKey: n.PublicKey, Unreachable: n.Unreachable, Isolated: n.Isolated}
+}
 
 // NetworkView is what a node has to know of the cluster's network at one index.
 // The lists are ordered by Ref; objects that did not change keep their pointers
@@ -176,4 +188,8 @@ type NetworkView struct {
 	Ingresses []*Ingress
 	Policies  []*PolicyRules
 	Masters   []netip.AddrPort // of their APIs, in order
+
+	// Abandoned has the sorted names of the nodes that are lost, or that this node cannot reach. Connections to
+	// their pods are reset, unless a pod is still a ready endpoint in this view. The agent sets it, and does not save it.
+	Abandoned []string `json:"-"`
 }

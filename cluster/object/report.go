@@ -76,6 +76,8 @@ type ReportAnswer struct {
 	Scan History `json:"scan,omitempty" older:"omit"`
 	// Measure asks for the node's Load in each LoadPeriod, because autoscaling needs it.
 	Measure bool `json:"measure,omitempty" older:"omit"`
+	// NetworkIndex is an index that the node's view of the network must reach. A node that stays below it is behind.
+	NetworkIndex uint64 `json:"network_index,omitempty" older:"omit"`
 }
 
 // WatchOp is the operation of a line of a watch.

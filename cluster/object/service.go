@@ -137,6 +137,9 @@ type Endpoint struct {
 	Unready bool `json:"unready,omitempty" older:"omit"`
 	// AllPorts marks a pod that also receives the ports that the service does not declare.
 	AllPorts bool `json:"all_ports,omitempty"`
+	// Lost marks a pod that is not ready only because its node is lost. Nodes that still reach it use it while the
+	// service has no ready pod.
+	Lost bool `json:"lost,omitempty" older:"omit"`
 }
 
 // Endpoints carries the name of its service.

@@ -44,6 +44,7 @@ func architecture(t *testing.T) map[string]allowance {
 	}
 	for _, row := range rows {
 		a := table[row[1]]
+		a.imports = append(a.imports, "cluster/timing") // every package may import it
 		for _, word := range strings.Fields(row[3]) {
 			switch word {
 			case "–":
