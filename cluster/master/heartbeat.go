@@ -1,7 +1,6 @@
 package master
 
 import (
-	"fmt"
 	"sync"
 	"time"
 
@@ -15,6 +14,8 @@ type heartbeats struct {
 	mu      sync.Mutex
 	heard   map[string]heartbeat
 	awaited map[uint64]*acknowledgements // by their index
+
+	massSilence time.Time // when most nodes were last silent together
 }
 
 // heartbeat is the last report of a node.
@@ -66,63 +67,4 @@ func (b *heartbeats) cannotReport(v *state.Snapshot, now, since time.Time, limit
 		nodes = true
 	}
 	return nodes && (missing || now.Sub(heard) > limit), heard
-}
-
-// conditionChanges returns the changes of node conditions: a node without a heartbeat for longer
-// than limit, counted from since (when this master began to receive reports), becomes lost; a lost
-// one that reports again becomes ready. When a node becomes lost, nodes whose last heartbeat is at
-// most one interval (each) newer become lost in the same pass: otherwise its pods could be placed
-// on nodes that failed at the same time. Other conditions are up to the nodes themselves.
-func (b *heartbeats) conditionChanges(v *state.Snapshot, now, since time.Time, limit, each time.Duration) []object.Changeset {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	silence := func(n *object.Node) time.Duration {
-		last := since
-		if x, ever := b.heard[n.Name]; ever && x.at.After(last) {
-			last = x.at
-		}
-		if n.CreatedAt.After(last) {
-			last = n.CreatedAt
-		}
-		return now.Sub(last)
-	}
-	together := limit
-	if limit >= 4*each { // with a shorter limit, nodes that are just late would be lost, too
-		for n := range state.All[*object.Node](v, object.KindNode) {
-			if n.Status.Condition != object.NodeLost && n.Status.Resync == "" && silence(n) > limit {
-				together = limit - each
-			}
-		}
-	}
-	var out []object.Changeset
-	for n := range state.All[*object.Node](v, object.KindNode) {
-		if n.Status.Resync != "" {
-			continue // after a recovery it keeps its pods, however late it reports
-		}
-		x, ever := b.heard[n.Name]
-		heard := x.at
-		lost := n.Status.Condition == object.NodeLost
-		silent := silence(n) > together
-		if lost {
-			silent = silence(n) > limit
-		}
-		c := n.Clone().(*object.Node)
-		switch {
-		case silent && !lost:
-			c.Status.Condition = object.NodeLost
-			c.Status.Message = fmt.Sprintf("silent for more than %s", object.Duration(together))
-		case ever && !silent && lost && heard.After(n.Status.Since):
-			c.Status.Condition, c.Status.Message = object.NodeReady, ""
-		default:
-			continue
-		}
-		c.Status.Since = now
-		cs := object.Changeset{Author: "master", Reason: fmt.Sprintf("node %s is %s", n.Name, c.Status.Condition), Time: now}
-		cs.UpdateStatus(n, c)
-		if !silent {
-			state.Tell(v, &cs, n.Ref(), object.EventSpec{Level: "info", Reason: "node_ready", Message: "it reports again", Source: "master", Last: now})
-		}
-		out = append(out, cs)
-	}
-	return out
 }

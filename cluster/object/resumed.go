@@ -32,6 +32,7 @@ func Resumed(o Object, now time.Time) Object {
 		if x.Status.Condition == NodeLost {
 			after := x.Clone().(*Node)
 			after.Status.Since = now.UTC()
+			after.Status.SilentSince = time.Time{}
 			return after
 		}
 	}

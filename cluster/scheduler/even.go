@@ -46,6 +46,15 @@ func (a amounts) plus(b amounts, sign int64) amounts {
 // the spread, a pod leaves only a node that is more than a twentieth above the mean in cpu, memory or
 // number of pods. Nothing is written, and equal snapshots give equal results.
 func (s *Scheduler) Even(v *state.Snapshot, most int, may func(*object.Pod) bool) []object.Placement {
+	return s.findMoves(v, most, may, false)
+}
+
+// Spread is Even with only the moves that improve the spread of a set.
+func (s *Scheduler) Spread(v *state.Snapshot, most int, may func(*object.Pod) bool) []object.Placement {
+	return s.findMoves(v, most, may, true)
+}
+
+func (s *Scheduler) findMoves(v *state.Snapshot, most int, may func(*object.Pod) bool, onlySpread bool) []object.Placement {
 	s.sync(v)
 	k := s.kernel
 	e := balancer{k: k, sets: map[*tally]*tally{}, used: make([]amounts, len(k.nodes)), has: make([]amounts, len(k.nodes)), takesPods: make([]bool, len(k.nodes)), groups: make([][]*group, len(k.nodes))}
@@ -72,7 +81,7 @@ func (s *Scheduler) Even(v *state.Snapshot, most int, may func(*object.Pod) bool
 	var out []object.Placement
 	for len(out) < most {
 		from, g, to := e.nextMove()
-		if g == nil {
+		if g == nil || onlySpread && e.spreadGain(g.class, from, to) <= 0 {
 			break
 		}
 		out = append(out, object.Placement{Pod: g.pods[0], Node: k.nodes[to].obj.Name, Workload: g.class.key.set})

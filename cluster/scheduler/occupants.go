@@ -178,6 +178,9 @@ func (k *kernel) readPod(p *object.Pod) {
 	if n < 0 {
 		return
 	}
+	if isLost(k.nodes[n].obj) && p.Owner.Kind == object.KindReplicaSet && !p.Occupies() {
+		return // it must not keep its replacement out of its zone
+	}
 	t := o.from.Template(p)
 	if t == nil {
 		t = emptyTemplate

@@ -8,7 +8,7 @@ import (
 )
 
 // sync updates the kernel to a snapshot of any store. It reads the nodes and pods that have changed, and
-// starts from nothing when nodes were added, removed or moved to another zone.
+// starts from nothing when nodes were added, removed, lost or moved to another zone.
 func (s *Scheduler) sync(v *state.Snapshot) {
 	s.roomIn = nil
 	k := s.kernel
@@ -30,13 +30,18 @@ func (s *Scheduler) sync(v *state.Snapshot) {
 func (s *Scheduler) replaceNodes(v *state.Snapshot) bool {
 	k, i := s.kernel, 0
 	for o := range state.All[*object.Node](v, object.KindNode) {
-		if i == len(k.nodes) || (k.nodes[i].obj != o && (k.nodes[i].obj.Name != o.Name || !k.replaceNode(int32(i), o))) {
+		if i == len(k.nodes) {
+			return false
+		}
+		if was := k.nodes[i].obj; was != o && (was.Name != o.Name || isLost(was) != isLost(o) || !k.replaceNode(int32(i), o)) {
 			return false
 		}
 		i++
 	}
 	return i == len(k.nodes)
 }
+
+func isLost(n *object.Node) bool { return n.Status.Condition == object.NodeLost }
 
 func (s *Scheduler) reset(v *state.Snapshot) {
 	s.kernel = newKernel(readWeights(v), slices.Collect(state.All[*object.Node](v, object.KindNode)))

@@ -168,7 +168,7 @@ func isUnsteady(p *object.Pod) bool { return p != nil && !p.Terminal() && !isSte
 // admittedUsage returns what a pod counts for in its namespace: nothing if it has ended or has not been
 // admitted yet.
 func admittedUsage(p *object.Pod) Usage {
-	if p == nil || p.Terminal() && !p.Returns() || p.Spec.Template == "" {
+	if p == nil || !p.UsesQuota() {
 		return Usage{}
 	}
 	return Usage{CPU: p.Spec.CPU, Memory: p.Spec.Memory, Pods: 1}

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/berthdev/berth/cluster/internal/compat"
 	"github.com/berthdev/berth/cluster/object"
@@ -81,6 +82,7 @@ func reportNode(t *eventRecorder, name string, r *object.Report, step object.Res
 		setResync(n, step)
 		n.Status.Since, n.Status.Scanned = now, ""
 		n.Status.Machine = object.NodeMachine{}
+		n.Status.SilentSince = time.Time{}
 		c.Create(n)
 		return refused
 	}
@@ -89,6 +91,10 @@ func reportNode(t *eventRecorder, name string, r *object.Report, step object.Res
 	case r.Status != nil:
 		n.Status = *r.Status
 	case r.Scanned != "":
+	case step == was.Status.Resync && !was.Status.SilentSince.IsZero():
+		if was.Status.Condition == object.NodeLost {
+			n.Status.Message = ""
+		}
 	case step == was.Status.Resync:
 		return nil // the masters' loop marks a lost node as ready by its heartbeat
 	default: // the heartbeat of an older node after a recovery
@@ -100,6 +106,7 @@ func reportNode(t *eventRecorder, name string, r *object.Report, step object.Res
 	setResync(n, step)
 	n.Status.Since, n.Status.Scanned = was.Status.Since, cmp.Or(r.Scanned, was.Status.Scanned)
 	n.Status.Machine = was.Status.Machine
+	n.Status.SilentSince = time.Time{}
 	if n.Status.Condition != was.Status.Condition || step != was.Status.Resync {
 		n.Status.Since = now
 	}
@@ -158,6 +165,9 @@ func reportPod(t *eventRecorder, node string, r *object.PodReport) {
 	p, ok := state.Find[*object.Pod](t.v, r.Ref)
 	if !ok || p.Created != r.Created || p.Spec.Node != node || p.Status.Phase == object.PodLost && !p.Returns() {
 		return
+	}
+	if gaveUp := p.StandsBy() && p.Status.Reason == object.ReasonNodeResources; gaveUp && !r.Status.Ready {
+		return // its node could not run it, and it would displace its replacement
 	}
 	n := p.Clone().(*object.Pod)
 	n.Status = r.Status

@@ -189,6 +189,7 @@ func awaitNodes(v *state.Snapshot, c *object.Changeset) error {
 	for n := range state.All[*object.Node](v, object.KindNode) {
 		status := n.Status
 		status.Resync, status.Message, status.Since = object.ResyncAwaited, object.ResyncAwaited.Message(n.Name), c.Time
+		status.SilentSince = time.Time{}
 		if status.Condition != object.NodeLost {
 			status.Condition = object.NodeNotReady
 		}

@@ -47,7 +47,7 @@ func maxQuota(a, b object.Quota) object.Quota {
 // quotaUse returns what a pod counts for in its namespace's quota: nothing if it has ended or was
 // not admitted yet.
 func quotaUse(p *object.Pod) object.Quota {
-	if p == nil || p.Terminal() && !p.Returns() || p.Spec.Template == "" {
+	if p == nil || !p.UsesQuota() {
 		return object.Quota{}
 	}
 	return object.Quota{CPU: p.Spec.CPU, Memory: p.Spec.Memory, Pods: 1}

@@ -11,8 +11,17 @@ import (
 // complete, have no rollout in progress and have room in their quota. Pods with a volume or directory on their node stay, since
 // their data would, and so do those whose nodes a scheduler of one's own chooses.
 func PodsToRebalance(v *state.Snapshot, most int) []object.Ref {
+	var out []object.Ref
+	for _, x := range scheduler.New().Even(v, most, movablePods(v)) {
+		out = append(out, x.Pod)
+	}
+	return out
+}
+
+// movablePods returns the test for the pods that PodsToRebalance may choose.
+func movablePods(v *state.Snapshot) func(*object.Pod) bool {
 	calm := map[object.Ref]bool{}
-	may := func(p *object.Pod) bool {
+	return func(p *object.Pod) bool {
 		if p.Owner.Kind != object.KindReplicaSet || !isServing(p) || p.Spec.Move || p.Tied() {
 			return false
 		}
@@ -24,11 +33,6 @@ func PodsToRebalance(v *state.Snapshot, most int) []object.Ref {
 		}
 		return ok
 	}
-	var out []object.Ref
-	for _, x := range scheduler.New().Even(v, most, may) {
-		out = append(out, x.Pod)
-	}
-	return out
 }
 
 // canMovePods reports whether a replica set has exactly its desired pods, all ready, and room in its quota for

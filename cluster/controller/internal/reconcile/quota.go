@@ -73,8 +73,7 @@ func (w *Work) QuotaRoom(namespace string, owner object.Kind, t *object.PodTempl
 	}
 	ns, staying := w.namespaceWithQuota(namespace), w.admitted[namespace]
 	for p := range state.All[*object.Pod](w.State, object.KindPod, state.InNamespace(namespace)) {
-		// A pod without a template has not been admitted yet.
-		if (!p.Terminal() || p.Returns()) && p.Spec.Template != "" && !p.Spec.Stop && !w.stopped[p.Ref()] && !p.IsRun() {
+		if p.UsesQuota() && !p.Spec.Stop && !w.stopped[p.Ref()] && !p.IsRun() {
 			addUsage(&staying, p)
 			if of := w.State.Template(p); of != nil {
 				staying.addDevices(of.DeviceCounts(), 1)
