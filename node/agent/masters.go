@@ -44,3 +44,9 @@ type patchingMasters interface {
 	// WatchNetworkChanges works like WatchNetwork, but may deliver changes as WatchPatch and WatchPeers.
 	WatchNetworkChanges(ctx context.Context, since uint64, each func(object.WatchEvent) error) error
 }
+
+// movingMasters are Masters that can choose among several masters.
+type movingMasters interface {
+	// MoveWatches ends the open watches, so that they resume at another master. It reports whether it has ended any.
+	MoveWatches() bool
+}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/timing"
 )
 
 // gather is how long a report is delayed after the first change, so that the statuses of pods that
@@ -49,7 +50,8 @@ type reporter struct {
 	unready  map[object.Ref]bool // pods that are starting, or running but not ready
 	gathered chan struct{}       // has an element if the last of them has become ready since the last report
 
-	trust podTrust
+	trust     podTrust
+	freshness freshness
 
 	measures bool          // the leader has asked for the node's load
 	asked    chan struct{} // has an element if it has just begun to ask
@@ -73,7 +75,7 @@ type reportEntry struct {
 }
 
 func newReporter(node string, labels map[string]string, m Masters, log *slog.Logger) *reporter {
-	return &reporter{node: node, labels: labels, masters: m, log: log,
+	return &reporter{node: node, labels: labels, masters: m, log: log, freshness: freshness{news: make(chan struct{}, 1)},
 		pods: map[object.Ref]*reportEntry{}, volumes: map[object.Ref]object.VolumeReport{}, answer: time.Now(), wake: make(chan struct{}, 1), first: true,
 		pulls: map[object.Ref]object.ImagePullReport{}, unready: map[object.Ref]bool{}, gathered: make(chan struct{}, 1), asked: make(chan struct{}, 1)}
 }
@@ -220,7 +222,8 @@ func (r *reporter) reportedNotReady() bool {
 func (r *reporter) setApplied(index uint64, urgent bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.applied = max(r.applied, index)
+	r.applied = index // it may be lower after a recovery
+	r.freshness.advance(index)
 	if urgent {
 		r.kick()
 	}
@@ -265,23 +268,28 @@ func (e *reportEntry) release() {
 // is purged.
 func (r *reporter) run(ctx context.Context) {
 	defer r.sendLast(ctx)
-	heartbeat := 5 * time.Second
+	heartbeat := timing.Heartbeat
 	format := -1 // of the masters
-	retry := doubling(250*time.Millisecond, 5*time.Second)
+	retry := doubling(250*time.Millisecond, timing.Heartbeat)
 	for {
+		began := time.Now()
 		answer, err := r.send(ctx)
-		wait := heartbeat
+		var wait time.Duration
 		if err != nil {
 			if ctx.Err() != nil {
 				return
 			}
 			wait = retry.NextBackOff()
+			if !isRefusal(err) {
+				wait = min(wait, timing.SecondTry)
+			}
 		} else {
 			retry.Reset()
 			if format >= 0 && answer.Format > format {
 				r.repeat()
 			}
 			format = answer.Format
+			r.freshness.demand(answer.NetworkIndex)
 			r.trust.announce(answer.Trust)
 			if answer.Scan != "" && !answer.Resync && r.rescan != nil {
 				r.rescan()
@@ -290,8 +298,9 @@ func (r *reporter) run(ctx context.Context) {
 				r.masterList(answer.Masters)
 			}
 			if d := answer.Heartbeat.D(); d > 0 {
-				heartbeat, wait = d, d
+				heartbeat = d
 			}
+			wait = heartbeat - time.Since(began) // a slow answer must not delay the next heartbeat
 			if r.resync = answer.Resync && r.inventory != nil; r.resync {
 				wait = min(wait, resyncPause)
 			}
@@ -312,6 +321,11 @@ func (r *reporter) run(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// isRefusal reports whether the masters have rejected the node's credentials.
+func isRefusal(err error) bool {
+	return object.IsCode(err, object.CodeForbidden) || object.IsCode(err, object.CodeUnauthorized)
 }
 
 // repeat queues all statuses again, because the masters may have others: they store fields of a new
@@ -418,7 +432,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 	}
 	if r.silence == nil && ctx.Err() == nil {
 		r.log.Warn("cannot report to the masters; pods keep running", "error", err)
-		if object.IsCode(err, object.CodeForbidden) || object.IsCode(err, object.CodeUnauthorized) {
+		if isRefusal(err) {
 			r.log.Warn("if this node was removed, or its certificate has expired or is of a retired CA, " + object.RejoinNode(r.node))
 		}
 	}
