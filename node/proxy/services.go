@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/internal/lostpods"
 )
 
 // Services forwards connections to virtual addresses and node ports to ready pods. It stores no
@@ -27,6 +28,9 @@ type Services struct {
 	// used.
 	Gateway netip.Addr
 	Logger  *slog.Logger // default: discard
+	// Namespaces is a pattern for filepath.Glob that matches the network namespaces of the node's pods. Without it,
+	// their direct connections to lost pods are not reset.
+	Namespaces string
 
 	mu         sync.Mutex
 	k          *kernel
@@ -40,6 +44,8 @@ type Services struct {
 	pending    [][]change // changes whose UDP flows have not been deleted yet
 	begun      bool       // whether flows of an earlier process have been checked
 	sessions   sessions
+	lostPods   lostpods.Tracker
+	losses     []lostpods.Loss // whose connections have not been reset yet
 	problems   []string
 	looked     time.Time       // when all rules were last read
 	rest       time.Duration   // pause until they are read again, since reading many takes long
@@ -98,6 +104,12 @@ func (s *Services) Apply(ctx context.Context, v *object.NetworkView) error {
 		}
 	}
 	if err := s.forget(); err != nil {
+		return err
+	}
+	if loss, found := s.lostPods.Update(v); found {
+		s.losses = append(s.losses, loss)
+	}
+	if err := s.endLost(); err != nil {
 		return err
 	}
 	_, problems := s.configureMachine()
@@ -421,6 +433,7 @@ func (s *Services) Purge() error {
 	}
 	s.k, s.have, s.want, s.kept, s.printed, s.builder = nil, nil, nil, nil, nil, builder{}
 	s.pending, s.begun, s.sessions = nil, false, sessions{}
+	s.lostPods, s.losses = lostpods.Tracker{}, nil
 	s.known, s.configured, s.routed, s.rest = false, nil, false, 0
 	return removeServiceRoutes()
 }

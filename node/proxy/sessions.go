@@ -8,17 +8,21 @@ import (
 	"io/fs"
 	"maps"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"github.com/berthdev/berth/node/internal/lostpods"
 )
 
 // Values of the kernel's state of a tracked TCP connection.
 const (
-	tcpSynSent  = 1
-	tcpTimeWait = 7
+	tcpSynSent     = 1
+	tcpEstablished = 3
+	tcpTimeWait    = 7
 )
 
 const (
@@ -41,11 +45,14 @@ const (
 //     reach another pod. All others stay: an answered one is about to be established,
 //     and one that either side has closed may still carry data or repeated packets.
 //   - when a connection is reset, that one: by the kernel itself, see sysctlReset.
-//   - when a pod is removed, all except those that were closed properly, of which there
+//   - when a pod has stopped or is lost, all except those that were closed properly, of which there
 //     may be tens of thousands: the kernel forgets these itself when the port is reused.
+//     Their clients are reset.
+//
+// A pod that leaves the endpoints without stopping, as after a change of the selector, keeps its connections.
 type sessions struct {
 	fresh map[way]uint64    // pods that left, by the turn in which they did; their unanswered connections are to be deleted
-	gone  map[way]time.Time // pods that the service does not have any more, and since when
+	gone  map[way]time.Time // pods that have stopped, and since when
 	seen  map[caller]bool   // unanswered connections that the last pass has found
 	turn  uint64            // number of calls of note
 	began time.Time         // time of the first call of note
@@ -71,6 +78,20 @@ func (f *flow) ways() []netip.AddrPort {
 		return []netip.AddrPort{netip.AddrPortFrom(f.addr, f.port)}
 	}
 	return []netip.AddrPort{netip.AddrPortFrom(f.addr, f.port), netip.AddrPortFrom(netip.Addr{}, f.nodePort)}
+}
+
+// stopping returns the addresses of the service's pods that are stopping.
+func (f *flow) stopping() map[netip.Addr]bool {
+	if f.eps == nil {
+		return nil
+	}
+	pods := map[netip.Addr]bool{}
+	for _, e := range f.eps.Spec.Leaving {
+		if a, err := netip.ParseAddr(e.Address); err == nil {
+			pods[a] = true
+		}
+	}
+	return pods
 }
 
 // recordLeft records the pods that left because of applied changes. Repeating it does no harm.
@@ -102,13 +123,14 @@ func (s *sessions) recordLeft(changes []change, now time.Time) {
 	}
 	for _, c := range changes {
 		each(c.before, func(by netip.AddrPort, f *flow) {
+			stopping := f.stopping()
 			for pod, led := range f.pods() {
 				w := way{by, pod}
 				_, known := after[by][pod]
 				switch {
 				case after[by] == nil: // without a service it is unknown whether the pod exists
 					delete(s.gone, w)
-				case !known && s.gone[w].IsZero():
+				case !known && stopping[pod.Addr()] && s.gone[w].IsZero():
 					s.gone[w] = now
 				}
 				if led {
@@ -132,10 +154,12 @@ type pass struct {
 	fresh   map[way]uint64
 	gone    map[way]bool
 	seen    map[caller]bool
-	all     map[netip.AddrPort]map[netip.AddrPort]bool // the pods behind each address: others were removed
+	all     map[netip.AddrPort]map[netip.AddrPort]bool // the pods behind each address: others have left
 	pods    netip.Prefix                               // the pods of all nodes
 	own     map[netip.Addr]bool                        // this node's addresses
 	waiting map[caller]bool                            // unanswered connections that it has found for the first time
+	lost    []lostpods.Loss
+	reset   []connection // deleted connections whose clients may still be waiting
 }
 
 // next returns the next pass, or nil if none is needed. Connections to removed pods are included
@@ -186,7 +210,13 @@ func (s *sessions) finish(k *pass) {
 
 // ends reports whether to delete a connection.
 func (k *pass) ends(c *connection) bool {
-	if c.protocol != unix.IPPROTO_TCP || c.state == tcpTimeWait || c.to == c.pod {
+	if c.protocol != unix.IPPROTO_TCP || c.state == tcpTimeWait {
+		return false
+	}
+	if k.isLost(c) {
+		return true
+	}
+	if !c.translated() {
 		return false
 	}
 	by := c.to
@@ -196,10 +226,26 @@ func (k *pass) ends(c *connection) bool {
 	return k.endsOn(way{by, c.pod}, c) || by.Port() == c.pod.Port() && k.endsOn(way{anyPort(by), anyPort(c.pod)}, c)
 }
 
+// isLost reports whether a connection leads to a lost pod.
+func (k *pass) isLost(c *connection) bool {
+	return slices.ContainsFunc(k.lost, func(l lostpods.Loss) bool { return l.Has(c.pod.Addr()) })
+}
+
+// resets reports whether the client of a deleted connection needs an error.
+func (k *pass) resets(c *connection) bool {
+	if c.state == tcpSynSent {
+		return !c.translated() // otherwise its next attempt reaches another pod
+	}
+	return c.state == tcpEstablished || k.isLost(c)
+}
+
 // endsOn reports whether to delete a connection that has taken a way.
 func (k *pass) endsOn(w way, c *connection) bool {
 	if k.gone[w] {
 		return true
+	}
+	if c.state != tcpSynSent {
+		return false
 	}
 	if pods, ours := k.all[w.by]; ours && k.pods.Contains(c.pod.Addr()) {
 		if _, known := pods[w.pod]; !known {
@@ -209,13 +255,11 @@ func (k *pass) endsOn(w way, c *connection) bool {
 	if k.fresh[w] == 0 {
 		return false
 	}
-	if c.state == tcpSynSent {
-		who := caller{c.from, w}
-		if k.seen[who] {
-			return true
-		}
-		k.waiting[who] = true
+	who := caller{c.from, w}
+	if k.seen[who] {
+		return true
 	}
+	k.waiting[who] = true
 	return false
 }
 
@@ -235,6 +279,9 @@ func (k *pass) run() (ended int, err error) {
 		var c connection
 		if c.read(b) && k.ends(&c) {
 			doomed = append(doomed, b[nl.SizeofNfgenmsg:])
+			if k.resets(&c) {
+				k.reset = append(k.reset, c)
+			}
 		}
 		return true
 	})
@@ -258,6 +305,9 @@ type connection struct {
 	from, to        netip.AddrPort // as the client sees it
 	pod             netip.AddrPort // source of the answers
 }
+
+// translated reports whether the client has connected to a service instead of the pod's own address.
+func (c *connection) translated() bool { return c.to != c.pod }
 
 // read parses a message; it returns false if it is not about IPv4.
 func (c *connection) read(b []byte) bool {
@@ -359,6 +409,27 @@ func (s *Services) Drain(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// endLost ends the connections to the pods that were lost since its last success; s.mu is held.
+func (s *Services) endLost() error {
+	if len(s.losses) == 0 {
+		return nil
+	}
+	k := &pass{lost: s.losses}
+	if _, err := k.run(); err != nil {
+		return err
+	}
+	s.losses = nil
+	s.reset(k.reset)
+	return nil
+}
+
+// reset resets the clients of deleted connections; s.mu is held. A failure must not hold back the view.
+func (s *Services) reset(connections []connection) {
+	if err := resetClients(connections, s.Namespaces); err != nil {
+		s.log().Warn("cannot reset all connections to lost or stopped pods", "error", err)
+	}
+}
+
 // runPass runs a pass and records its results.
 func (s *Services) runPass(k *pass) error {
 	n, err := k.run()
@@ -368,8 +439,9 @@ func (s *Services) runPass(k *pass) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sessions.finish(k)
+	s.reset(k.reset)
 	if n > 0 {
-		s.log().Debug("cannot delete connections to pods that left", "ended", n)
+		s.log().Debug("deleted connections to pods that left", "ended", n)
 	}
 	return nil
 }

@@ -358,14 +358,14 @@ func TestSessions(t *testing.T) {
 		{"half closed", [][]change{{{ab, leaving}}}, time.Hour, finWait, virtual, a, true, false},
 		{"established, just gone", [][]change{{{ab, leaving}}, {{leaving, b}}}, goneTime - 1, established, virtual, a, false, false},
 		{"established, gone", [][]change{{{ab, leaving}}, {{leaving, b}}}, goneTime, established, virtual, a, false, true},
-		{"gone at once", [][]change{{{ab, b}}}, goneTime, finWait, node, a, false, true},
-		{"ended in due form", [][]change{{{ab, b}}}, goneTime, tcpTimeWait, virtual, a, false, false},
-		{"gone and back", [][]change{{{ab, b}}, {{b, ab}}}, goneTime, syn, virtual, a, true, false},
-		{"gone and back, noted twice", [][]change{{{ab, b}}, {{b, ab}}, {{ab, b}}, {{b, ab}}}, goneTime, established, virtual, a, true, false},
-		{"gone and back, leaving", [][]change{{{ab, b}}, {{b, leaving}}}, goneTime, established, virtual, a, true, false},
+		{"half closed, no longer selected", [][]change{{{ab, b}}}, goneTime, finWait, node, a, false, false},
+		{"ended in due form", [][]change{{{leaving, b}}}, goneTime, tcpTimeWait, virtual, a, false, false},
+		{"gone and back", [][]change{{{leaving, b}}, {{b, ab}}}, goneTime, syn, virtual, a, true, false},
+		{"gone and back, noted twice", [][]change{{{leaving, b}}, {{b, ab}}, {{leaving, b}}, {{b, ab}}}, goneTime, established, virtual, a, true, false},
+		{"gone and back, leaving", [][]change{{{leaving, b}}, {{b, leaving}}}, goneTime, established, virtual, a, true, false},
 		{"the service is no more", [][]change{{{ab, nil}}}, goneTime, established, virtual, a, true, false},
 		{"the service is no more, unanswered", [][]change{{{ab, nil}}}, goneTime, syn, virtual, a, true, true},
-		{"the address is another service's", [][]change{{{nil, b}, {ab, nil}}}, goneTime, established, virtual, a, true, true},
+		{"the address is another service's", [][]change{{{nil, b}, {leaving, nil}}}, goneTime, established, virtual, a, true, true},
 	} {
 		var s sessions
 		for _, changes := range c.applies {
@@ -397,7 +397,7 @@ func TestSessions(t *testing.T) {
 	}
 	k := s.next(now.Add(goneTime), true, testLayout, []remembered{{part: leaving}})
 	for pod, want := range map[string]bool{a: false, "10.77.1.3:8080": false, "10.77.9.9:8080": true, "192.0.2.78:80": false} {
-		c := connection{protocol: unix.IPPROTO_TCP, state: established, to: netip.MustParseAddrPort(virtual), pod: netip.MustParseAddrPort(pod)}
+		c := connection{protocol: unix.IPPROTO_TCP, state: syn, to: netip.MustParseAddrPort(virtual), pod: netip.MustParseAddrPort(pod)}
 		if got := k.ends(&c); got != want {
 			t.Errorf("left by an earlier process, to %s: ends: %t", pod, got)
 		}

@@ -26,6 +26,9 @@ func (s Sandboxes) Alive(pod string) bool {
 	return pinned(namespaceFiles(filepath.Join(s.Dir, pod)).Net)
 }
 
+// NetworkPattern returns a pattern for filepath.Glob that matches the network namespaces of all pods.
+func (s Sandboxes) NetworkPattern() string { return namespaceFiles(filepath.Join(s.Dir, "*")).Net }
+
 // Pods returns the sorted ids of the pods that have namespaces.
 func (s Sandboxes) Pods() ([]string, error) {
 	entries, err := os.ReadDir(s.Dir)
