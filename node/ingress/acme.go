@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -41,8 +42,22 @@ func newACMEHosts(cfg *Config) *acmeHosts {
 	return &acmeHosts{cfg: cfg, issuer: newIssuer(acmeDir(cfg.Dir), cfg.Authorities), hosts: map[string]*renewal{}}
 }
 
-// manage keeps certificates for exactly these hosts, until ctx ends. Those on disk are loaded when it returns.
+// loadTime is how long a view waits for the stored certificates of new hosts, in case the disk hangs.
+const loadTime = 2 * time.Second
+
+// manage keeps certificates for exactly these hosts, until ctx ends. It waits up to loadTime for those on disk.
 func (a *acmeHosts) manage(ctx context.Context, sites map[string]acmeSite) {
+	for _, loaded := range a.setHosts(ctx, sites) {
+		select {
+		case <-loaded:
+		case <-time.After(loadTime):
+			return
+		}
+	}
+}
+
+// setHosts starts and ends renewals. Each new one closes its channel when it has read its stored certificate.
+func (a *acmeHosts) setHosts(ctx context.Context, sites map[string]acmeSite) (loading []chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for host, r := range a.hosts {
@@ -58,10 +73,18 @@ func (a *acmeHosts) manage(ctx context.Context, sites map[string]acmeSite) {
 		}
 		life, cancel := context.WithCancel(ctx)
 		r := newRenewal(a.cfg, a.issuer, host, site, cancel)
-		if a.hosts[host] = r; !a.cfg.NoOrders {
-			a.running.Go(func() { r.run(life) })
-		}
+		a.hosts[host] = r
+		loaded := make(chan struct{})
+		loading = append(loading, loaded)
+		a.running.Go(func() {
+			r.load()
+			close(loaded)
+			if !a.cfg.NoOrders {
+				r.run(life)
+			}
+		})
 	}
+	return loading
 }
 
 // renewalOf returns nil if a host does not use ACME.

@@ -47,13 +47,16 @@ type renewal struct {
 }
 
 func newRenewal(cfg *Config, i *issuer, host string, site acmeSite, cancel context.CancelFunc) *renewal {
-	r := &renewal{host: host, account: site.account, serial: site.serial, masters: cfg.Certificates, issuer: i, log: cfg.Logger.With("host", host), cancel: cancel, wake: make(chan struct{}, 1)}
-	if pair, ok := i.dir.load(site.account, host); ok {
+	return &renewal{host: host, account: site.account, serial: site.serial, masters: cfg.Certificates, issuer: i, log: cfg.Logger.With("host", host), cancel: cancel, wake: make(chan struct{}, 1)}
+}
+
+// load serves the stored certificate, if there is one.
+func (r *renewal) load() {
+	if pair, ok := r.issuer.dir.load(r.account, r.host); ok {
 		if err := r.serve(pair); err != nil {
 			r.log.Warn("the stored certificate will be replaced", "error", err)
 		}
 	}
-	return r
 }
 
 // notice wakes the renewal if the masters' certificate has changed.

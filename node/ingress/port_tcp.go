@@ -74,12 +74,12 @@ func (s *Server) forwardTCP(c *net.TCPConn, key portKey) {
 	}
 	defer up.active.Add(-1)
 	defer p.series.begin()()
-	s.relay(c, pod, in, p.series)
+	defer pod.unregister()
+	s.relay(c, pod.TCPConn, in, p.series)
 }
 
 // dialTCP connects to a pod of a port, and tries others if that fails. It returns nil if none answers.
-func (s *Server) dialTCP(key portKey) (*net.TCPConn, *upstream) {
-	d := net.Dialer{Timeout: portConnectTimeout}
+func (s *Server) dialTCP(key portKey) (*podConn, *upstream) {
 	var tried []*upstream
 	for len(tried) <= portRetries {
 		up := s.choosePod(key, tried)
@@ -89,10 +89,10 @@ func (s *Server) dialTCP(key portKey) (*net.TCPConn, *upstream) {
 		if len(tried) > 0 {
 			s.metrics.retries.Inc()
 		}
-		c, err := d.DialContext(s.life, "tcp", up.key.address)
+		c, err := up.dial(s.life)
 		up.endRequest() // a drain does not wait for open connections
 		if err == nil {
-			return c.(*net.TCPConn), up
+			return c, up
 		}
 		s.log.Debug("the ingress cannot connect to a pod", "pod", up.key.pod, "error", err)
 		up.active.Add(-1)

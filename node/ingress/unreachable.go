@@ -15,7 +15,14 @@ const checkPause = time.Second
 // answer causes a test of the pod, which ends with ctx.
 func (u *upstream) roundTrip(ctx context.Context, r *http.Request) (*http.Response, error) {
 	defer time.AfterFunc(u.connectTimeout(), func() { u.check(ctx) }).Stop()
-	return u.transport.RoundTrip(r)
+	if u.key.protocol == "https" {
+		r = detectStalls(r)
+	}
+	res, err := u.transport.RoundTrip(r)
+	if err != nil && u.gaveUp(err) && repeatable(r) {
+		return nil, &connectError{err}
+	}
+	return res, err
 }
 
 func (u *upstream) connectTimeout() time.Duration { return cmp.Or(u.key.connect, portConnectTimeout) }

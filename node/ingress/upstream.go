@@ -31,6 +31,9 @@ type upstream struct {
 	cookie    string // value of the sticky cookie for this pod
 	revision  string // the set of the pod
 
+	life    context.Context // ends when the pod is lost, which resets its connections
+	abandon context.CancelFunc
+
 	users   int // number of compiled ingresses that use it; guarded by Server.mu
 	active  atomic.Int64
 	pending atomic.Int64
@@ -44,7 +47,10 @@ type upstream struct {
 
 func newUpstream(k upstreamKey) *upstream {
 	sum := sha256.Sum256([]byte(k.pod))
-	return &upstream{key: k, transport: newTransport(k), cookie: hex.EncodeToString(sum[:8]), revision: revisionOf(k.pod), drained: make(chan struct{})}
+	u := &upstream{key: k, cookie: hex.EncodeToString(sum[:8]), revision: revisionOf(k.pod), drained: make(chan struct{})}
+	u.life, u.abandon = context.WithCancel(context.Background())
+	u.transport = u.newTransport()
+	return u
 }
 
 // revisionOf returns the replica set of a pod, whose name is SET-ORDINAL; for a pod without one,
@@ -92,7 +98,8 @@ func (u *upstream) retire() {
 	u.transport.CloseIdleConnections()
 }
 
-// connectError means that the connection failed and the pod has not received the request.
+// connectError means that the connection failed and another pod may get the request: this one has not received it,
+// or it is repeatable.
 type connectError struct{ error }
 
 func (e *connectError) Unwrap() error { return e.error }
@@ -105,16 +112,10 @@ func (e *connectError) Timeout() bool {
 
 // newTransport returns the transport for a pod. Each pod has its own, so that its connections can
 // be closed when it leaves.
-func newTransport(k upstreamKey) *http.Transport {
-	d := net.Dialer{Timeout: k.connect, KeepAlive: 30 * time.Second}
+func (u *upstream) newTransport() *http.Transport {
+	k := u.key
 	t := &http.Transport{
-		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			c, err := d.DialContext(ctx, network, address)
-			if err != nil {
-				return nil, &connectError{err}
-			}
-			return c, nil
-		},
+		DialContext:            u.dialHTTP,
 		DisableCompression:     true, // the client decides about compression
 		MaxIdleConnsPerHost:    1024,
 		IdleConnTimeout:        90 * time.Second,
