@@ -28,10 +28,12 @@ type assignment map[string][]string
 type devices struct {
 	file string
 
-	mu       sync.Mutex
-	has      object.NodeDevices
-	problem  string                // the last error of listing them
+	mu       sync.Mutex            // held while the file is written
 	assigned map[string]assignment // by the pod's id
+
+	listing sync.Mutex // separate from mu, so that the node's status does not wait for the disk
+	has     object.NodeDevices
+	problem string // the last error of listing them
 }
 
 // load reads the assignments of earlier agents.
@@ -75,6 +77,7 @@ func (d *devices) assign(pod string, counts object.DeviceCounts) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	has := d.now()
 	taken := map[string]bool{}
 	for _, a := range d.assigned {
 		for _, names := range a {
@@ -89,14 +92,14 @@ func (d *devices) assign(pod string, counts object.DeviceCounts) error {
 	})
 	own := assignment{}
 	for _, key := range keys {
-		names := slices.DeleteFunc(slices.Clone(d.assigned[pod][key]), func(name string) bool { return !slices.Contains(d.has.Counted, name) })
-		for _, name := range d.has.Counted {
+		names := slices.DeleteFunc(slices.Clone(d.assigned[pod][key]), func(name string) bool { return !slices.Contains(has.Counted, name) })
+		for _, name := range has.Counted {
 			if len(names) < counts[key] && !taken[name] && object.DeviceMatches(name, key) {
 				names, taken[name] = append(names, name), true
 			}
 		}
 		if len(names) < counts[key] {
-			return fmt.Errorf("waits for devices %s: it needs %d, and %d of the node's %d are free", key, counts[key], len(names), d.has.Count(key))
+			return fmt.Errorf("waits for devices %s: it needs %d, and %d of the node's %d are free", key, counts[key], len(names), has.Count(key))
 		}
 		own[key] = names
 	}
@@ -134,8 +137,8 @@ func (d *devices) of(pod string) assignment {
 
 // now returns the node's devices as they were found last.
 func (d *devices) now() object.NodeDevices {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	d.listing.Lock()
+	defer d.listing.Unlock()
 	return d.has
 }
 
@@ -154,10 +157,10 @@ func (a *Agent) updateDevices() {
 	if err != nil {
 		problem = fmt.Sprintf("some CDI specifications are ignored: %.500s", err)
 	}
-	a.devices.mu.Lock()
+	a.devices.listing.Lock()
 	known := problem == a.devices.problem
 	a.devices.has, a.devices.problem = has, problem
-	a.devices.mu.Unlock()
+	a.devices.listing.Unlock()
 	if problem != "" && !known {
 		a.log.Warn("some CDI specifications are ignored", "error", err)
 		a.reports.addEvent(object.NodeEvent{Reason: "devices_ignored", Warning: true, Message: problem})

@@ -26,7 +26,6 @@ const (
 	installHint   = "install them with: apt-get install containerd runc"
 	daemonStart   = 30 * time.Second // until its socket answers
 	daemonStop    = 10 * time.Second // between SIGTERM and SIGKILL
-	daemonLogSize = 16 << 20
 	restartMin    = 100 * time.Millisecond
 	restartMax    = 10 * time.Second
 	restartForget = time.Minute // after a longer run the restart backoff starts from the beginning
@@ -161,11 +160,8 @@ func ourDaemon(pid int, cfg Config) bool {
 func (d *daemon) launch() error {
 	d.before()
 	d.launched = d.installed()
-	flags := os.O_CREATE | os.O_WRONLY | os.O_APPEND
-	if s, err := os.Stat(d.cfg.daemonLog()); err == nil && s.Size() > daemonLogSize {
-		flags |= os.O_TRUNC
-	}
-	logFile, err := os.OpenFile(d.cfg.daemonLog(), flags, 0o600)
+	d.trimLog()
+	logFile, err := os.OpenFile(d.cfg.daemonLog(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return fmt.Errorf("containerd's log: %w", err)
 	}
@@ -271,7 +267,18 @@ func (d *daemon) relaunch() error {
 	if err := d.launch(); err != nil {
 		return err // exit is still closed, so supervise tries again
 	}
-	return d.await(ctx)
+	err := d.await(ctx)
+	if err != nil {
+		d.end() // it may hang while it starts
+	}
+	return err
+}
+
+// process returns the containerd that was started last.
+func (d *daemon) process() *os.Process {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.cmd.Process
 }
 
 func (d *daemon) health() error {

@@ -37,7 +37,7 @@ func (d *daemon) installed() (p programs) {
 }
 
 // awaitEnd returns when containerd has ended or the daemon is stopping. If the programs are replaced by usable ones, it
-// ends containerd itself and returns true.
+// ends containerd itself and returns true. Meanwhile, it limits the size of the log.
 func (d *daemon) awaitEnd() (replaced bool) {
 	var previous, refused programs
 	for pause := programsPeriod; ; {
@@ -48,6 +48,7 @@ func (d *daemon) awaitEnd() (replaced bool) {
 			return false
 		case <-time.After(pause):
 		}
+		d.trimLog()
 		current := d.installed()
 		if pause = programsPeriod; current != previous && current != d.launched {
 			pause = programsSettle

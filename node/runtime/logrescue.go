@@ -14,21 +14,30 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// If a shim cannot append to a spool because the disk is full, it stops reading that stream for
-// good. The container's pipe fills and the container blocks at its next output, even after disk
-// space was freed. So the runtime checks the pipes periodically. If output waits in one and the
-// spool has not grown between two checks, the runtime reads the pipe itself until the container
-// ends. Running containers matter more than complete logs: what cannot be written is dropped, and a
-// line in the log says how much that was.
+// A shim stops reading a stream while the disk hangs, and for good once the disk was full. The
+// container's pipe fills and the container blocks at its next output. So the runtime checks the pipes
+// periodically. If output waits in one and the spool has not grown between two checks, the runtime
+// reads the pipe itself until the shim writes again or the container ends. Running containers matter
+// more than complete logs: what cannot be written is dropped, and a line in the log says so.
 
 // rescueEvery is how often the pipes are checked.
 const rescueEvery = 5 * time.Second
 
 // pipe is the state of a container's output stream at the last check.
 type pipe struct {
-	hasData bool  // it contained data
-	spool   int64 // size of the spool
-	rescued bool  // the runtime reads it
+	hasData bool            // it contained data
+	spool   int64           // size of the spool
+	rescue  <-chan struct{} // closed when the runtime has stopped reading it; nil if it has not begun
+}
+
+// rescued reports whether the runtime reads the pipe.
+func (p pipe) rescued() bool {
+	select {
+	case <-p.rescue:
+		return false
+	default:
+		return p.rescue != nil
+	}
 }
 
 // checkPipes checks the pipes of all running containers until the runtime closes.
@@ -69,7 +78,7 @@ func (r *Runtime) checkPipe(path, dir, spool string, seen, now map[string]pipe) 
 		return
 	}
 	before := seen[id]
-	if before.rescued {
+	if before.rescued() {
 		now[id] = before
 		return
 	}
@@ -84,26 +93,26 @@ func (r *Runtime) checkPipe(path, dir, spool string, seen, now map[string]pipe) 
 		return
 	}
 	p := pipe{hasData: waiting > 0, spool: info.Size()}
-	if p.rescued = p.hasData && before.hasData && before.spool == p.spool; p.rescued {
+	if p.hasData && before.hasData && before.spool == p.spool {
 		// Fd has made it blocking; Close can interrupt only a non-blocking reader.
 		f.Close()
 		if f, err = os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0); err != nil {
 			return
 		}
-		r.log.Warn("a container's output is not being read, possibly after the disk was full; reading it instead of the shim", "log", dir, "stream", spool)
-		r.logs.rescue(dir, f, filepath.Join(dir, spool))
+		r.log.Warn("a container's output is not being read, possibly because the disk hangs or was full; reading it instead of the shim", "log", dir, "stream", spool)
+		p.rescue = r.logs.rescue(dir, f, filepath.Join(dir, spool), p.spool)
 	} else {
 		f.Close()
 	}
 	now[id] = p
 }
 
-// rescue copies a pipe to a spool until its writers have ended.
-func (s *logStore) rescue(dir string, from *os.File, spool string) {
+// rescue copies a pipe to a spool of the given size, until its writers have ended or the shim writes again.
+func (s *logStore) rescue(dir string, from *os.File, spool string, size int64) <-chan struct{} {
 	done := make(chan struct{})
-	s.mu.Lock()
+	s.rescuing.Lock()
 	s.rescues[dir] = append(s.rescues[dir], done)
-	s.mu.Unlock()
+	s.rescuing.Unlock()
 	stop := make(chan struct{})
 	go func() { // reading ends with the writers or the store
 		select {
@@ -112,25 +121,49 @@ func (s *logStore) rescue(dir string, from *os.File, spool string) {
 		}
 		from.Close()
 	}()
+	waiting := newBacklog()
+	go func() {
+		defer waiting.close()
+		copyWithNotes(waiting, from, gap{})
+	}()
 	go func() {
 		defer close(done)
 		defer close(stop)
 		to, err := os.OpenFile(spool, os.O_RDWR|os.O_APPEND, 0)
 		if err != nil {
 			s.log.Error("cannot collect the log", "log", spool, "error", err)
+			_, _ = io.Copy(io.Discard, waiting) // the container must not block on a read-only disk either
 			return
 		}
 		defer to.Close()
-		copyWithNotes(to, from, gap{open: true, midLine: endsMidway(to)})
+		copyWithNotes(&sharedSpool{file: to, size: size, pipe: from}, waiting, gap{open: true, midLine: endsMidway(to)})
 	}()
+	return done
+}
+
+// sharedSpool appends to a spool, and closes the runtime's end of the pipe when the shim has appended, too. Two
+// readers would reorder the output.
+type sharedSpool struct {
+	file *os.File
+	size int64 // if the shim has written nothing
+	pipe io.Closer
+}
+
+func (s *sharedSpool) Write(b []byte) (int, error) {
+	n, err := s.file.Write(b)
+	s.size += int64(n)
+	if info, err := s.file.Stat(); err == nil && info.Size() > s.size {
+		s.pipe.Close()
+	}
+	return n, err
 }
 
 // rescued waits until the copies to a log whose writers have ended are complete.
 func (s *logStore) rescued(dir string) {
-	s.mu.Lock()
+	s.rescuing.Lock()
 	list := s.rescues[dir]
 	delete(s.rescues, dir)
-	s.mu.Unlock()
+	s.rescuing.Unlock()
 	limit := time.After(2 * time.Second) // a process that has left the container may keep the pipe open
 	for _, done := range list {
 		select {

@@ -67,8 +67,8 @@ func TestLogsGoOnAfterAFullDisk(t *testing.T) {
 	}
 	dir := r.logs.attemptDir(p.Pod, "tick", 0)
 	rescued := func() bool {
-		r.logs.mu.Lock()
-		defer r.logs.mu.Unlock()
+		r.logs.rescuing.Lock()
+		defer r.logs.rescuing.Unlock()
 		return len(r.logs.rescues[dir]) > 0
 	}
 	await(t, "the shim to give up and its work to be taken over", rescued)

@@ -53,6 +53,8 @@ type logStore struct {
 
 	mu    sync.Mutex
 	pumps map[string]*pump // by attempt directory
+
+	rescuing sync.Mutex // guards rescues; unlike mu, it is never held during disk I/O
 	// rescues has the copies that replace a shim's, by attempt directory.
 	rescues map[string][]chan struct{}
 	closed  chan struct{}

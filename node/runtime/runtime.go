@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	goruntime "runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	containerd "github.com/containerd/containerd/v2/client"
@@ -18,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 
+	"github.com/berthdev/berth/cluster/timing"
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
@@ -54,6 +56,7 @@ type Config struct {
 
 	stallAfter  time.Duration     // for tests; see registry_transport.go
 	rescueEvery time.Duration     // for tests; see logrescue.go
+	checkEvery  time.Duration     // for tests; see watchdog.go
 	dial        []grpc.DialOption // options for the connection to containerd; for tests
 
 	Logger *slog.Logger // default: discard
@@ -80,6 +83,9 @@ type Runtime struct {
 	words             exitListener
 	rateLimits        rateLimits
 	restricting       sync.Mutex // see markPrivate
+
+	diskWrite  atomic.Pointer[time.Time] // when the unfinished write of watchDisk began
+	unanswered chan struct{}             // wakes watchDaemon
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -124,6 +130,8 @@ func Open(ctx context.Context, cfg Config) (*Runtime, error) {
 		pods:     map[container.Pod]*podLock{},
 		configs:  map[string]imageConfig{},
 		used:     map[string]imageUse{},
+
+		unanswered: make(chan struct{}),
 	}
 	if err := r.cgroups.weigh(goruntime.NumCPU()); err != nil {
 		r.log.Debug("cannot set the CPU weight of the containers; all together get as much as one process", "error", err)
@@ -175,6 +183,10 @@ func (r *Runtime) open(ctx context.Context) (err error) {
 		return err
 	}
 	r.work.Go(func() { r.checkPipes(cmp.Or(r.cfg.rescueEvery, rescueEvery)) })
+	r.work.Go(r.watchDisk)
+	if r.daemon != nil {
+		r.work.Go(r.watchDaemon)
+	}
 	return nil
 }
 
@@ -200,8 +212,11 @@ func (r *Runtime) Close() error {
 	return errors.Join(err, unlockRoot(r.lock))
 }
 
-// Health returns nil if containerd answers, else an *container.UnavailableError.
+// Health returns nil if the disk and containerd respond, else an *container.UnavailableError.
 func (r *Runtime) Health() error {
+	if err := r.diskHealth(); err != nil {
+		return err
+	}
 	if r.daemon != nil {
 		if err := r.daemon.health(); err != nil {
 			return err
@@ -210,6 +225,7 @@ func (r *Runtime) Health() error {
 	ctx, cancel := context.WithTimeout(r.ctx, 2*time.Second)
 	defer cancel()
 	if _, err := r.client.Version(ctx); err != nil {
+		wake(r.unanswered)
 		return r.unavailable(err)
 	}
 	return nil
@@ -249,6 +265,7 @@ func (c Config) withDefaults() (Config, error) {
 	def(&c.Namespace, "berth")
 	def(&c.RuntimeBinary, "runc")
 	def(&c.Containerd, "containerd")
+	c.checkEvery = cmp.Or(c.checkEvery, timing.Heartbeat)
 	if c.LogSize <= 0 {
 		c.LogSize = 10 << 20
 	}
