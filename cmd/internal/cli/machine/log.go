@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	stdlog "log"
 	"log/slog"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -12,13 +13,20 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view/display"
 )
 
-// withLog runs a master or node, and passes it the stream for its log. With the format json, the
-// messages of libraries and the error that ends the process are JSON, too.
+// withLog runs a master or node, and passes it a stream for its log that never blocks. With the format
+// json, the messages of libraries and the error that ends the process are JSON, too.
 func withLog(s *cli.Session, format string, level slog.Level, run func(log io.Writer) error) error {
-	if format != "json" {
-		return run(s.Stderr)
+	stderr := s.Stderr
+	if format == "json" {
+		stderr = display.Raw(stderr) // the escapes for terminals are not valid in JSON
 	}
-	stream := display.Raw(s.Stderr) // the escapes for terminals are not valid in JSON
+	stream := daemon.NewLogQueue(stderr, format)
+	defer stream.Flush()
+	if format != "json" {
+		defer stdlog.SetOutput(stdlog.Writer())
+		stdlog.SetOutput(stream)
+		return run(stream)
+	}
 	log := daemon.NewLogger(stream, format, level)
 	daemon.CaptureLibraries(log)
 	err := run(stream)
