@@ -32,6 +32,8 @@ func (s *Server) workRoutes() {
 type workInput struct {
 	Queue     string `path:"queue" doc:"A resource type, or pods."`
 	Scheduler string `query:"scheduler" doc:"Of the queue pods: whose items, such as deployment/tools/cheapest. Only for administrators."`
+	Series    string `query:"series" maxLength:"64" doc:"A random name that all tries of this request share."`
+	Sequence  uint64 `query:"sequence" doc:"The number of this try, from 1. An item that was leased to an earlier try is offered again."`
 }
 
 type workAnswer struct {
@@ -55,6 +57,13 @@ func (s *Server) postWork(ctx context.Context, in *workInput) (*workAnswer, erro
 	if err := s.mayWork(ctx, name); err != nil {
 		return nil, err
 	}
+	request := work.Request{Sequence: in.Sequence}
+	if in.Series != "" {
+		request.Series = name + " " + in.Series
+	}
+	q.Begin(request, s.Now())
+	pod, _, isPod := caller.ParsePodLogin(who.Session.Login)
+	wasSilent := isPod && isOnSilentNode(s.Cluster.Snapshot(), pod) // this request proves that the pod lives all the same
 	wait, cancel := context.WithTimeout(ctx, workWait)
 	defer cancel()
 	for {
@@ -65,11 +74,18 @@ func (s *Server) postWork(ctx context.Context, in *workInput) (*workAnswer, erro
 			}
 			return &workAnswer{Status: http.StatusNoContent}, nil
 		}
-		if pod, _, ok := caller.ParsePodLogin(who.Session.Login); ok {
+		if !q.Deliver(lease.ID, request) {
+			return &workAnswer{Status: http.StatusNoContent}, nil
+		}
+		if isPod {
 			q.Hold(lease.ID, pod)
 			if err := caller.CheckPod(s.Cluster.Snapshot(), who.Session.Login); err != nil {
 				q.Abandon(pod) // it has ended while this request waited
 				return nil, err
+			}
+			if !wasSilent && isOnSilentNode(s.Cluster.Snapshot(), pod) {
+				q.Return(lease.ID) // its machine may have died while this request waited
+				return &workAnswer{Status: http.StatusNoContent}, nil
 			}
 		}
 		item, err := s.workItem(lease)
@@ -82,6 +98,16 @@ func (s *Server) postWork(ctx context.Context, in *workInput) (*workAnswer, erro
 		}
 		s.endWork(q, lease, object.WorkResult{})
 	}
+}
+
+// isOnSilentNode reports whether the heartbeat of a pod's node is overdue.
+func isOnSilentNode(v *state.Snapshot, pod object.Ref) bool {
+	p, ok := state.Find[*object.Pod](v, pod)
+	if !ok {
+		return false
+	}
+	n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
+	return ok && !n.Status.SilentSince.IsZero()
 }
 
 // nextWork waits for an item of a queue and leases it. It returns false when ctx, this leadership or

@@ -45,6 +45,8 @@ func (q *Queue) Observe(v *state.Snapshot, e state.Event, now time.Time) {
 		if t := controlledType(v, typ); t != nil && concernsController(t, e) {
 			q.Add(typ, e.Ref, now)
 		}
+	case e.Ref.Kind == object.KindNode:
+		q.observeNode(v, e)
 	case e.Ref.Kind == object.KindPod && v.Count(object.KindResourceType) > 0:
 		if processEnded(e) {
 			q.Abandon(e.Ref)

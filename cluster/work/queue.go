@@ -18,13 +18,14 @@ const (
 
 // Queue has the work items of all queues. It is safe for concurrent use.
 type Queue struct {
-	mu     sync.Mutex
-	term   string // begins the IDs of leases, so that those of other leaders are unknown
-	began  time.Time
-	lines  map[string]*line
-	leases map[string]*item
-	count  uint64
-	ended  chan struct{}
+	mu      sync.Mutex
+	term    string // begins the IDs of leases, so that those of other leaders are unknown
+	began   time.Time
+	lines   map[string]*line
+	leases  map[string]*item
+	retries map[string]retry // by Request.Series
+	count   uint64
+	ended   chan struct{}
 }
 
 // line is one queue.
@@ -47,11 +48,12 @@ type key struct {
 
 // item waits, is leased, or rests until its alarm or a change.
 type item struct {
-	line  *line
-	key   key
-	ready bool
-	lease string     // its ID; empty: it is not leased
-	pod   object.Ref // whose process has the lease, as far as that is known
+	line   *line
+	key    key
+	ready  bool
+	lease  string     // its ID; empty: it is not leased
+	pod    object.Ref // whose process has the lease, as far as that is known
+	series string     // of the Request that has got the lease
 
 	alarm int       // position in the heap of alarms plus one; 0: none
 	at    time.Time // end of the lease, or when the item becomes ready
@@ -65,7 +67,7 @@ type item struct {
 
 // New returns an empty queue. term differs between leaders; now is when this one began.
 func New(term uint64, now time.Time) *Queue {
-	return &Queue{term: strconv.FormatUint(term, 10) + "-", began: now, lines: map[string]*line{}, leases: map[string]*item{}, ended: make(chan struct{})}
+	return &Queue{term: strconv.FormatUint(term, 10) + "-", began: now, lines: map[string]*line{}, leases: map[string]*item{}, retries: map[string]retry{}, ended: make(chan struct{})}
 }
 
 // End closes the channel of Ended: this master no longer leads. It is called once.
@@ -192,7 +194,7 @@ func (q *Queue) ring(l *line, now time.Time) {
 // release ends the lease of an item.
 func (q *Queue) release(x *item) {
 	delete(q.leases, x.lease)
-	x.lease, x.pod = "", object.Ref{}
+	x.lease, x.series, x.pod = "", "", object.Ref{}
 	x.line.leased--
 	x.line.dropAlarm(x)
 }
@@ -217,8 +219,7 @@ func (q *Queue) Abandon(pod object.Ref) {
 			x.question.answers <- object.WorkResult{Error: "the process that had the question has ended"}
 			q.remove(x)
 		default:
-			q.release(x)
-			x.line.push(x)
+			q.offerAgain(x)
 		}
 	}
 }
