@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/timing"
 )
 
 // index is the response of getIndex.
@@ -23,8 +24,9 @@ func (s *Server) getIndex(_ context.Context, _ *struct {
 
 // Times of masters that may be behind.
 const (
-	viewTime   = time.Second     // how long a view of the cluster waits for a new leader
-	lostLeader = 2 * time.Second // after so long without contact to the leader, a follower asks it for its index
+	viewTime     = time.Second                  // how long a view of the cluster waits for a new leader
+	lostLeader   = 2 * time.Second              // after so long without contact to the leader, a follower asks it for its index
+	followerTime = timing.MasterSilence * 3 / 4 // how long a request waits for a follower to catch up, before its client asks another master
 )
 
 // awaitCurrentState returns when this master has applied what was committed before it was started
@@ -43,13 +45,27 @@ func (s *Server) awaitCurrentState(r *http.Request, a access, leader Leader) err
 		_ = s.Cluster.CaughtUp(ctx) // so clients can read from masters without a quorum
 		return nil
 	}
-	if err := s.Cluster.CaughtUp(ctx); err != nil {
+	if err := s.awaitCaughtUp(ctx, leader); err != nil {
 		return err
 	}
 	if !leader.Self && time.Since(s.Cluster.LastContact()) > lostLeader {
 		return s.catchUp(ctx)
 	}
 	return nil
+}
+
+// awaitCaughtUp is Cluster.CaughtUp with a shorter limit on a follower, which may be cut off from a working majority.
+func (s *Server) awaitCaughtUp(ctx context.Context, leader Leader) error {
+	if leader.Self {
+		return s.Cluster.CaughtUp(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, followerTime)
+	defer cancel()
+	err := s.Cluster.CaughtUp(ctx)
+	if err != nil && ctx.Err() != nil {
+		return noLeader(s.Cluster.Leader())
+	}
+	return err
 }
 
 // isStale reports whether a request accepts the state of this master, which may be behind.

@@ -53,7 +53,7 @@ func (s *Server) getLeft(ctx context.Context, in *leftInput) (*answer[leftAnswer
 		if more := len(waiting) - most; more > 0 {
 			names += fmt.Sprintf(" and %d more", more)
 		}
-		return nil, object.Errorf(object.CodeTimeout, ref, "not acknowledged within %s by %s", wait, names)
+		return nil, object.Errorf(object.CodeTimeout, ref, "its removal from services is not acknowledged by %s", names)
 	}
 	return &answer[leftAnswer]{Body: leftAnswer{Left: true}}, nil
 }
