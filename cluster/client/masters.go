@@ -9,10 +9,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/timing"
 )
 
 // awayFor is how long an unreachable master is tried after the others.
@@ -28,12 +30,14 @@ type masters struct {
 	mu      sync.Mutex
 	list    []string             // in the order in which they are tried
 	away    map[string]time.Time // unreachable ones, and since when
+	silent  map[string]time.Time // when they last failed to answer a ping
 	reached map[string]bool      // that have answered this client
 	leader  string               // an address of list; empty: not known
 	newest  object.History       // that a master has responded with
 
-	saving sync.Mutex
-	saved  known // content of the file
+	saving  sync.Mutex
+	writing atomic.Bool // a write of the file has not ended
+	saved   known       // content of the file
 }
 
 // known is the content of the file. It is valid for one cluster and for the addresses that were
@@ -49,7 +53,7 @@ type known struct {
 
 // newMasters returns the configured masters and those in the file.
 func newMasters(given []string, file, authority string) *masters {
-	m := &masters{file: file, authority: authority, given: given, away: map[string]time.Time{}, reached: map[string]bool{}}
+	m := &masters{file: file, authority: authority, given: given, away: map[string]time.Time{}, silent: map[string]time.Time{}, reached: map[string]bool{}}
 	if file != "" {
 		m.read()
 	}
@@ -109,7 +113,8 @@ func (m *masters) moveLast(addr string) {
 }
 
 // order returns the addresses in the order in which to try them. For a write the leader comes
-// first, so that no other master has to forward it.
+// first, so that no other master has to forward it. Masters that have recently been silent come last, because
+// each try there takes seconds.
 func (m *masters) order(write bool) []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -117,7 +122,23 @@ func (m *masters) order(write bool) []string {
 	if i := slices.Index(out, m.leader); write && i > 0 {
 		out = slices.Insert(slices.Delete(out, i, i+1), 0, m.leader)
 	}
-	return out
+	var answering, silent []string
+	for _, addr := range out {
+		if time.Since(m.silent[addr]) < timing.HoldDown {
+			silent = append(silent, addr)
+		} else {
+			answering = append(answering, addr)
+		}
+	}
+	return append(answering, silent...)
+}
+
+// fellSilent records that a master has not answered a ping.
+func (m *masters) fellSilent(addr string) {
+	m.failed(addr, true)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.silent[addr] = time.Now()
 }
 
 // isUnverified reports whether an address only comes from another master's answer: it may be
@@ -177,6 +198,7 @@ func (m *masters) answered(addr, leader, all string) {
 	m.mu.Lock()
 	m.reached[addr] = true
 	delete(m.away, addr)
+	delete(m.silent, addr)
 	if m.file != "" && all != "" {
 		now := strings.Split(all, ",")
 		m.list = slices.DeleteFunc(m.list, func(a string) bool { return !slices.Contains(now, a) && !slices.Contains(m.given, a) })
@@ -197,6 +219,9 @@ func (m *masters) answered(addr, leader, all string) {
 func (m *masters) save() {
 	m.saving.Lock()
 	defer m.saving.Unlock()
+	if m.writing.Load() {
+		return
+	}
 	m.mu.Lock()
 	k := known{Authority: m.authority, Given: m.given, Masters: slices.Sorted(slices.Values(m.list)), Away: maps.Clone(m.away), History: m.newest}
 	m.mu.Unlock()
@@ -209,7 +234,17 @@ func (m *masters) save() {
 		return // the configuration has the same addresses
 	}
 	m.saved = k
-	if b, err := json.MarshalIndent(k, "", "  "); err == nil {
-		_ = durable.Replace(m.file, append(b, '\n')) // see above
+	m.writing.Store(true)
+	written := make(chan struct{})
+	go func() {
+		defer close(written)
+		defer m.writing.Store(false)
+		if b, err := json.MarshalIndent(k, "", "  "); err == nil {
+			_ = durable.Replace(m.file, append(b, '\n')) // see above
+		}
+	}()
+	select {
+	case <-written:
+	case <-time.After(timing.SecondTry): // a disk that hangs must not block all requests
 	}
 }

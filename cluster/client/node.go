@@ -10,14 +10,6 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// Report sends the status of a node (r.Node) and its pods; it is also its heartbeat.
-func (c *Client) Report(ctx context.Context, r object.Report) (object.ReportAnswer, error) {
-	var out object.ReportAnswer
-	// Thousands of nodes keep a connection each, distributed among the masters.
-	err := c.request(ctx, call{method: http.MethodPost, path: "/v1/nodes/" + r.Node + "/report", once: true, spread: true, prompt: true}, r, &out)
-	return out, err
-}
-
 // Reveal returns a content in plain, for a pod of this node that reads it.
 func (c *Client) Reveal(ctx context.Context, namespace, name string) (object.Revealed, error) {
 	var out object.Revealed
@@ -95,7 +87,9 @@ func (c *Client) WatchNetworkChanges(ctx context.Context, since uint64, each fun
 func (c *Client) AwaitLeft(ctx context.Context, pod object.Ref, created uint64) error {
 	q := url.Values{"created": {strconv.FormatUint(created, 10)}}
 	if until, ok := ctx.Deadline(); ok {
-		q.Set("timeout", object.Duration(time.Until(until).Truncate(time.Millisecond)).String())
+		wait := time.Until(until)
+		wait -= min(wait/3, time.Second) // the answer with the names must arrive before the deadline
+		q.Set("timeout", object.Duration(wait.Truncate(time.Millisecond)).String())
 	}
 	return c.exchange(ctx, http.MethodGet, "/v1/namespaces/"+pod.Namespace+"/pods/"+pod.Name+"/left", q, nil, nil)
 }

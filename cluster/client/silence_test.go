@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
@@ -42,20 +41,31 @@ func besideHangingMaster(t *testing.T, before, answer string) *Client {
 func TestReportsLeaveAHangingMaster(t *testing.T) {
 	k := besideHangingMaster(t, "", `{"format":3}`)
 	hanging := k.masters.order(false)[0]
-	// If the time runs out before the report is sent, the client asks the other master in the same call.
-	for k.answerTime = 50 * time.Millisecond; ; k.answerTime *= 2 {
-		begin(k, hanging)
-		_, err := k.Report(t.Context(), object.Report{Node: "n1"})
-		if object.IsCode(err, object.CodeTimeout) && strings.Contains(err.Error(), hanging) {
-			break
-		}
-		if k.answerTime > 30*time.Second {
-			t.Fatalf("the first report returned %v, want a timeout", err)
-		}
+	k.answerTime, k.secondTry = time.Hour, 50*time.Millisecond
+	if answer, err := k.Report(within(t, time.Minute), object.Report{Node: "n1"}); err != nil || answer.Format != 3 {
+		t.Fatalf("the report returned %+v and %v, want the answer of the other master", answer, err)
 	}
-	k.answerTime = time.Minute
-	if answer, err := k.Report(t.Context(), object.Report{Node: "n1"}); err != nil || answer.Format != 3 {
-		t.Fatalf("the second report returned %+v and %v, want the answer of the other master", answer, err)
+	if k.masters.order(false)[0] == hanging {
+		t.Error("the next report would begin with the hanging master")
+	}
+}
+
+func TestMovedWatchResumesAtAnotherMaster(t *testing.T) {
+	k := besideHangingMaster(t, `{"index":1,"op":"synced"}`+"\n", `{"index":2,"op":"bookmark"}`+"\n")
+	k.maxSilence = time.Hour
+	err := k.Watch(within(t, time.Minute), WatchOptions{}, func(e object.WatchEvent) error {
+		if e.Index == 2 {
+			return io.EOF
+		}
+		if k.secondTry = time.Hour; k.MoveWatches() {
+			t.Error("a watch that is receiving data was moved")
+		}
+		k.secondTry = 0
+		k.MoveWatches()
+		return nil
+	})
+	if err != io.EOF {
+		t.Fatal(err)
 	}
 }
 

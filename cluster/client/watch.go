@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/timing"
 )
 
 // WatchOptions select the objects to watch; the zero value selects all.
@@ -34,7 +35,7 @@ type WatchOptions struct {
 // that is too old, it sends a WatchReset, then the existing objects as creates, and WatchSynced. It
 // returns other errors only if a retry cannot help.
 func (c *Client) Watch(ctx context.Context, o WatchOptions, each func(object.WatchEvent) error) error {
-	began, pauses := o.Since != 0, retryPauses(5*time.Second)
+	began, pauses := o.Since != 0, retryPauses(timing.SecondTry)
 	if len(o.Selector) > 0 {
 		each = filterEvents(o, each)
 	}
@@ -153,7 +154,7 @@ func (c *Client) watch(ctx context.Context, o WatchOptions, each func(object.Wat
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	r, err := c.do(ctx, call{method: http.MethodGet, path: "/v1/watch", query: q, prompt: true, repeatable: true})
+	r, err := c.do(ctx, call{method: http.MethodGet, path: "/v1/watch", query: q, prompt: true, repeatable: true, watch: true})
 	if err != nil {
 		return err
 	}

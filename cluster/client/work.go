@@ -3,11 +3,14 @@ package client
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -20,6 +23,13 @@ import (
 func (c *Client) Dequeue(ctx context.Context, queue string) (*object.WorkItem, error) {
 	k := call{method: http.MethodPost, path: "/v1/work/" + queue, needs: needsFor("work queues", object.WorkItem{Deleting: true}),
 		repeatable: true} // an item whose answer was lost comes again
+	// With these numbers, the leader takes back at once what it has sent through a master that has failed.
+	k.query = url.Values{"series": {rand.Text()}}
+	tries := 0
+	k.beforeTry = func() {
+		tries++
+		k.query.Set("sequence", strconv.Itoa(tries))
+	}
 	r, err := c.do(ctx, k)
 	if err != nil {
 		return nil, err

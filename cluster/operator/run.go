@@ -149,6 +149,9 @@ func work(ctx context.Context, c *client.Client, queue string, do func(context.C
 				slog.Warn("no work from the masters, trying again: " + withHint(err))
 				failing = code
 			}
+			if failing == object.CodeNoLeader || failing == object.CodeUnavailable || failing == object.CodeTimeout {
+				pauses.Reset() // work must go on soon after an outage; only refusals are retried more and more slowly
+			}
 			select {
 			case <-time.After(pauses.NextBackOff()):
 			case <-ctx.Done():
