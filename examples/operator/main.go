@@ -59,9 +59,15 @@ func reconcile(ctx context.Context, db *operator.Instance[postgres]) error {
 		}
 		return fmt.Errorf("no replica can take over: the last confirmed rows are only in %s, which does not answer: %w", name(v.Primary), err)
 	}
-	if _, err := sql(ctx, db, db.Member("members", v.Synced), "SELECT 1"); err == nil && late {
-		replace(db)
+	if !late || v.Synced < 0 {
+		return nil
 	}
+	if _, err := sql(ctx, db, db.Member("members", v.Synced), "SELECT 1"); err != nil {
+		// A returned error would delay each further try twice as long.
+		slog.Warn("the replica cannot take over, because it does not answer either", "database", db.Ref, "member", v.Synced, "error", err)
+		return nil
+	}
+	replace(db)
 	return nil
 }
 

@@ -44,7 +44,7 @@ func TestReconcile(t *testing.T) {
 		{"the replica is gone: first it cannot take over", postgres{Replicas: 2, Synced: 1}, []*object.Pod{pod(0, 5)}, map[int]string{0: "f|member1|"}, "0 -1 0 true"},
 		{"and then the primary goes on alone", postgres{Replicas: 2, Synced: -1}, []*object.Pod{pod(0, 5)}, map[int]string{0: "f|member1|"},
 			"0 -1 0 true; 0: ALTER SYSTEM SET synchronous_standby_names = ''; 0: SELECT pg_reload_conf()"},
-		{"the primary is silent for a moment", postgres{Replicas: 2, Synced: 1, Created: true, Silent: ago(5 * time.Second)}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{1: "t||"}, "0 1 0 false; 1: SELECT 1"},
+		{"the primary is silent for a moment", postgres{Replicas: 2, Synced: 1, Created: true, Silent: ago(5 * time.Second)}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{1: "t||"}, "0 1 0 false"},
 		{"it is silent for too long", postgres{Replicas: 2, Synced: 1, Created: true, Silent: ago(11 * time.Second)}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{1: "t||"}, "1 -1 0 false; 1: SELECT 1"},
 		{"the replica is silent, too", postgres{Replicas: 2, Synced: 1, Created: true, Silent: ago(11 * time.Second)}, []*object.Pod{pod(0, 5), pod(1, 6)}, nil, "0 1 0 false"},
 		{"no replica has every row", postgres{Replicas: 2, Synced: -1, Created: true, Silent: ago(time.Hour)}, []*object.Pod{pod(0, 5), pod(1, 6)}, map[int]string{1: "t||"}, "0 -1 0 false; no replica can take over"},

@@ -47,9 +47,9 @@ stateful_set "members" {
   pod {
     labels = { app = "postgres" }
 
-    # The masters give a node up after 30s. Its members have ended by then, and another one may write.
+    # A node is lost after 25s at the earliest. Its members have ended 5s before, so another one may write.
     stop_when_cut_off = "15s"
-    grace             = "10s"
+    grace             = "5s"
 
     container "postgres" {
       image   = var.image
