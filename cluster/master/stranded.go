@@ -1,49 +1,74 @@
 package master
 
 import (
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// explainStranded returns the changes that give lost nodes the remedy as their message, if they have no
-// certificate of the CA's current generation. Such a node cannot report, even if it is running.
+// These are the reasons for which a node cannot report, even if it is running.
+const (
+	missedRotation     = "has missed a rotation of the CA"
+	expiredCertificate = "has an expired certificate"
+	unknownCertificate = "probably has an expired certificate"
+)
+
+// explainStranded returns the changes that give lost nodes the remedy as their message, if they have no valid
+// certificate of the CA's current generation.
 func explainStranded(v *state.Snapshot, generation int, now time.Time) (out []object.Changeset) {
-	if generation == 0 {
-		return nil
-	}
-	var renewed map[string]bool
+	var certificates map[string]newestCertificate
 	for n := range state.All[*object.Node](v, object.KindNode) {
 		if n.Status.Condition != object.NodeLost {
 			continue
 		}
-		message := "has missed a rotation of the CA; " + object.RejoinNode(n.Name)
-		if n.Status.Message == message {
+		remedy := "; " + object.RejoinNode(n.Name)
+		if strings.HasSuffix(n.Status.Message, remedy) {
 			continue
 		}
-		if renewed == nil {
-			renewed = nodesWithCertificates(v, generation)
+		if certificates == nil {
+			certificates = certificatesOfNodes(v)
 		}
-		if renewed[n.Name] {
+		var why string
+		switch c, recorded := certificates[n.Name]; {
+		case recorded && now.After(c.expires):
+			why = expiredCertificate
+		case c.generation < generation:
+			why = missedRotation
+		case !recorded && now.Sub(n.CreatedAt) > pki.Lifetime(pki.RoleNode): // a record is deleted soon after it expires
+			why = unknownCertificate
+		default:
 			continue
 		}
 		after := n.Clone().(*object.Node)
-		after.Status.Message = message
-		cs := object.Changeset{Author: "master", Reason: "node " + n.Name + " has missed a rotation of the CA", Time: now}
+		after.Status.Message = why + remedy
+		cs := object.Changeset{Author: "master", Reason: "node " + n.Name + " " + why, Time: now}
 		cs.UpdateStatus(n, after)
 		out = append(out, cs)
 	}
 	return out
 }
 
-// nodesWithCertificates returns the nodes that have a certificate of a generation of the CA, or of a later one.
-func nodesWithCertificates(v *state.Snapshot, generation int) map[string]bool {
-	nodes := map[string]bool{}
+// newestCertificate has the latest generation of the CA and the latest expiry among the certificates of a node.
+type newestCertificate struct {
+	generation int
+	expires    time.Time
+}
+
+func certificatesOfNodes(v *state.Snapshot) map[string]newestCertificate {
+	nodes := map[string]newestCertificate{}
 	for c := range state.All[*object.Certificate](v, object.KindCertificate) {
-		if c.Spec.Role == object.RoleNode && c.Spec.Generation >= generation {
-			nodes[c.Spec.Holder] = true
+		if c.Spec.Role != object.RoleNode || strings.HasPrefix(c.Name, object.CertificatesOf) {
+			continue
 		}
+		newest := nodes[c.Spec.Holder]
+		newest.generation = max(newest.generation, c.Spec.Generation)
+		if c.Spec.Expires.After(newest.expires) {
+			newest.expires = c.Spec.Expires
+		}
+		nodes[c.Spec.Holder] = newest
 	}
 	return nodes
 }
