@@ -42,7 +42,7 @@ type Config struct {
 	// Devices lists the machine's devices; it may return some together with an error. If nil, the node has none.
 	Devices func() (container.Devices, error)
 	// LeaveTime is how long a pod's stop signal waits at most for all nodes to stop sending it new
-	// requests; default 1 s.
+	// requests; default 1 s. For a stop that the masters request, the limit is at least timing.LeaveWait.
 	LeaveTime time.Duration
 	// Connections returns the number of open connections to the network namespace at a path. If
 	// nil, pods are stopped without waiting for open connections.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,6 +40,9 @@ type masters struct {
 	storage  map[object.Ref]object.Object // persistent volumes of the node, and classes
 	stored   []object.WatchEvent          // lines of WatchVolumes
 	measured []object.VolumeReport        // all that came
+
+	leftError    error // AwaitLeft returns it at once
+	networkIndex atomic.Uint64
 }
 
 func newMasters() *masters {
@@ -154,8 +158,11 @@ func (m *masters) WatchNetwork(ctx context.Context, _ uint64, each func(object.W
 func (m *masters) AwaitLeft(ctx context.Context, pod object.Ref, _ uint64) error {
 	m.mu.Lock()
 	m.asked = append(m.asked, pod)
-	left := m.left
+	left, err := m.left, m.leftError
 	m.mu.Unlock()
+	if err != nil {
+		return err
+	}
 	select {
 	case <-left:
 		return nil
@@ -199,7 +206,7 @@ func (m *masters) Report(_ context.Context, r object.Report) (object.ReportAnswe
 		m.history[x.Ref] = append(m.history[x.Ref], x.Status)
 		m.publish(object.WatchUpdate, &c)
 	}
-	return object.ReportAnswer{Index: m.index, Heartbeat: object.Duration(5 * time.Second), Format: m.format, Storage: len(m.storage) > 0, Masters: m.api}, nil
+	return object.ReportAnswer{Index: m.index, Heartbeat: object.Duration(5 * time.Second), Format: m.format, Storage: len(m.storage) > 0, Masters: m.api, NetworkIndex: m.networkIndex.Load()}, nil
 }
 
 func (m *masters) Reveal(_ context.Context, namespace, name string) (object.Revealed, error) {
