@@ -78,16 +78,32 @@ type servingState struct {
 	ready, leaving          bool
 	ending                  bool // its node stops it without a request of the masters
 	down                    bool // see isDown
+	lost                    bool // its node is lost, but it may still run
 }
 
 // servingStateOf returns where a pod can be reached; the zero value if nowhere. Pods that are
 // stopping still answer open connections.
 func servingStateOf(p *object.Pod) servingState {
-	if p == nil || p.Terminal() || p.Spec.Node == "" || p.Status.Address == "" {
+	if p == nil || p.Spec.Node == "" || p.Status.Address == "" {
+		return servingState{}
+	}
+	lost := p.Status.Phase == object.PodLost && !p.Spec.Stop
+	if p.Terminal() && !lost {
 		return servingState{}
 	}
 	ending := p.Status.Phase == object.PodStopping || p.Status.Reason == object.ReasonEvicted
-	return servingState{p.Created, p.Spec.Node, p.Status.Address, p.Spec.Template, p.Status.Ready && !p.Spec.Stop, p.Spec.Stop, ending, isDown(p)}
+	return servingState{p.Created, p.Spec.Node, p.Status.Address, p.Spec.Template, p.Status.Ready && !p.Spec.Stop, p.Spec.Stop, ending, isDown(p), lost}
+}
+
+// servedUntilLost reports whether a lost pod was ready when its node was lost. Only its endpoint remembers that.
+// Until all masters store Endpoint.Lost, the next reconciliation therefore drops the pod.
+func servedUntilLost(have *object.Endpoints, pod string) bool {
+	byPod := func(e object.Endpoint, pod string) int { return cmp.Compare(e.Pod, pod) }
+	if i, ok := slices.BinarySearchFunc(have.Spec.Ready, pod, byPod); ok {
+		return !have.Spec.Ready[i].Unready
+	}
+	i, ok := slices.BinarySearchFunc(have.Spec.NotReady, pod, byPod)
+	return ok && have.Spec.NotReady[i].Lost
 }
 
 // isDown reports whether all containers of a pod have exited or cannot start. A pod that is starting normally is not
@@ -139,6 +155,11 @@ func (Endpoints) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (re
 		}
 		e := object.Endpoint{Pod: p.Name, Node: at.node, Address: at.address, Share: shareOf(svc, split, p), Ports: targets(p), AllPorts: traffic.ReceivesAllPorts(v, svc, p)}
 		switch {
+		case at.lost:
+			if exists && servedUntilLost(have, p.Name) {
+				e.Lost = true
+				want.Spec.NotReady = append(want.Spec.NotReady, e)
+			}
 		case at.leaving:
 			want.Spec.Leaving = append(want.Spec.Leaving, e)
 		case at.down && (at.ready || svc.ForwardsAllPorts()): // include_unready alone keeps such a pod

@@ -93,3 +93,37 @@ func TestLargeClustersCollectChangesOfEndpoints(t *testing.T) {
 		}
 	}
 }
+
+func TestEndpointsKeepPodsThatWereReadyWhenLost(t *testing.T) {
+	s := newService(t, 1)
+	pod := func(name string) *object.Pod {
+		p, _ := state.Find[*object.Pod](s.Snapshot(), object.Ref{Kind: object.KindPod, Namespace: "default", Name: name})
+		return p
+	}
+	set := func(name string, phase object.PodPhase, ready bool) object.EndpointsSpec {
+		after := *pod(name)
+		after.Status.Phase, after.Status.Ready = phase, ready
+		var c object.Changeset
+		c.UpdateStatus(pod(name), &after)
+		s.commit(c)
+		e, _ := s.reconcile()
+		return e.Spec
+	}
+	s.toggle("a")
+	s.toggle("unready")
+	set("unready", object.PodRunning, false)
+	set("a", object.PodLost, false)
+	if got := set("unready", object.PodLost, false); len(got.Ready) != 0 || len(got.NotReady) != 1 || got.NotReady[0].Pod != "a" || !got.NotReady[0].Lost {
+		t.Errorf("after the loss: %+v", got)
+	}
+	if got := set("a", object.PodRunning, true); len(got.Ready) != 1 || got.Ready[0].Lost {
+		t.Errorf("after the return: %+v", got)
+	}
+	set("a", object.PodLost, false)
+	var c object.Changeset
+	c.Update(pod("a"), pod("a").Stopped("replaced"))
+	s.commit(c)
+	if got, _ := s.reconcile(); len(got.Spec.NotReady)+len(got.Spec.Leaving) != 0 {
+		t.Errorf("after the stop: %+v", got.Spec)
+	}
+}
