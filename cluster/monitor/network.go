@@ -8,12 +8,18 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// NetworkProblem returns what a node has found wrong with its paths to other nodes. The report of a lost node is outdated.
+// NetworkProblem returns what a node has found wrong with its paths to other nodes. The report of a silent or lost
+// node is outdated.
 func NetworkProblem(n *object.Node) string {
-	if n.Status.Condition == object.NodeLost {
+	if n.Status.Condition == object.NodeLost || Silent(n) {
 		return ""
 	}
 	return n.Status.Network.Problem
+}
+
+// Silent reports whether a node's heartbeat is overdue, although the node is not lost yet.
+func Silent(n *object.Node) bool {
+	return n.Status.Condition != object.NodeLost && !n.Status.SilentSince.IsZero()
 }
 
 // Transport says whether pod traffic between nodes is encrypted, and which port it needs.

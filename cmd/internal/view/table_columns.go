@@ -318,6 +318,9 @@ var columns = map[object.Kind][]column{
 	object.KindNode: {
 		col("STATUS", func(o *object.Node, _ time.Time) string {
 			s := string(o.Status.Condition)
+			if monitor.Silent(o) {
+				s += ", silent"
+			}
 			if o.Spec.Drain {
 				s += ", draining"
 			} else if o.Spec.Unschedulable {

@@ -26,6 +26,11 @@ func (x *cardSet) nodeProblem(n *object.Node) {
 		x.problem(n.Ref().String()+"/network", problem{Health: healthFailing, Rank: rankFailing, Title: "Node " + n.Name + " has a network problem", Why: why,
 			Look: x.command("describe %s", n.Ref()), sort: "nodes have a network problem", subject: n.Name})
 	}
+	if monitor.Silent(n) {
+		x.problem(n.Ref().String()+"/silent", problem{Health: healthFailing, Rank: rankFailing, Title: "Node " + n.Name + " is silent",
+			Why:  "Its heartbeat is overdue. Services avoid its pods while others can serve.",
+			Look: x.command("describe %s", n.Ref()), sort: "nodes are silent", subject: n.Name})
+	}
 	how := strings.ReplaceAll(string(n.Status.Condition), "_", " ")
 	if how == "" || n.Status.Condition == object.NodeReady && !n.Spec.Drain && !n.Spec.Unschedulable {
 		return // it has just joined, or is healthy
