@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -41,8 +40,7 @@ func (r *Routes) Status() object.NodeNetwork {
 
 // assess updates the status after the routes were written, and returns all problems.
 func (r *Routes) assess(t *table, v *object.NetworkView, want []way, problems []error) error {
-	r.prober.SetPeers(r.peersToProbe(t, v, want))
-	failures, probed := r.prober.Failures()
+	failures, probed := r.assessPaths(r.ringOf(v, want), func(w way) int { return r.wayMTU(t, v, w) })
 	problems = append(r.explainFailures(t, modeOf(v), want, failures), problems...)
 	var held []string
 	for _, w := range want {
@@ -66,18 +64,6 @@ func (r *Routes) assess(t *table, v *object.NetworkView, want []way, problems []
 	r.status.PublicKey, r.status.Userspace = r.wireGuard.PublicKey(), device != nil && device.Type() != "wireguard"
 	r.status.Switching, r.status.Probed, r.status.Problem = len(held) > 0, probed || !r.cfg.Source.IsValid(), strings.Join(texts, "; ")
 	return errors.Join(problems...)
-}
-
-// peersToProbe returns the ready nodes, beginning with the range after this node's. So every node is among the first
-// peers of some others.
-func (r *Routes) peersToProbe(t *table, v *object.NetworkView, want []way) (peers []pathprobe.Peer) {
-	after, _ := slices.BinarySearchFunc(want, r.cfg.Range.Addr(), func(w way, a netip.Addr) int { return w.to.Addr().Compare(a) })
-	for _, w := range slices.Concat(want[after:], want[:after]) {
-		if st := &w.peer.Status; st.Condition == object.NodeReady && st.PodRange == w.to.String() && v.Network != nil && v.Network.Spec.CNI == "" {
-			peers = append(peers, pathprobe.Peer{Name: w.node, Gateway: w.to.Addr().Next(), MTU: r.wayMTU(t, v, w)})
-		}
-	}
-	return peers
 }
 
 // explainFailures returns one problem for each likely cause.

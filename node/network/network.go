@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/vishvananda/netlink"
@@ -42,10 +43,10 @@ type Network struct {
 	tag    string // part of the names of interfaces
 	bridge string
 
-	mu      sync.Mutex // guards ipam and pathMTU
+	mu      sync.Mutex // guards ipam, and is held while that writes to the disk
 	ipam    *allocator
-	pathMTU int // size limit for packets of pods that leave the node; 0: the link's
-	link    int // index of the bridge
+	pathMTU atomic.Int64 // size limit for packets of pods that leave the node; 0: the link's
+	link    int          // index of the bridge
 	h       *netlink.Handle
 }
 
@@ -114,9 +115,7 @@ func (n *Network) Bridge() string { return n.bridge }
 // bridge silently drops larger packets. Existing pods learn of a lower limit from the node when
 // they first send a larger packet.
 func (n *Network) SetPathMTU(mtu int) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.pathMTU = mtu
+	n.pathMTU.Store(int64(mtu))
 }
 
 // defaultMTU returns the MTU of the interface with the default route; 1500 if there is none.
@@ -291,9 +290,7 @@ func (n *Network) configure(inside *netlink.Handle, addr netip.Addr) error {
 	if err := inside.LinkSetUp(eth); err != nil {
 		return err
 	}
-	n.mu.Lock()
-	route := &netlink.Route{LinkIndex: eth.Attrs().Index, Gw: n.Gateway().AsSlice(), MTU: n.pathMTU}
-	n.mu.Unlock()
+	route := &netlink.Route{LinkIndex: eth.Attrs().Index, Gw: n.Gateway().AsSlice(), MTU: int(n.pathMTU.Load())}
 	if err := inside.RouteAdd(route); err != nil {
 		return fmt.Errorf("default route: %w", err)
 	}

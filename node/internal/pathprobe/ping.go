@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	answerTime = 2 * time.Second
+	// answerTime is how long a test waits. A later answer counts for the next test.
+	answerTime = 500 * time.Millisecond
 	headers    = ipv4.HeaderLen + 8 // of IP and ICMP
 )
 
@@ -48,7 +49,7 @@ func listen(from netip.Addr) (*pinger, error) {
 // exchange sends packets, and returns the size of the largest answer from each address.
 func (p *pinger) exchange(packets []packet) map[netip.Addr]int {
 	p.round++
-	_ = p.SetDeadline(time.Now().Add(answerTime)) // it fails only if the socket is closed
+	_ = p.SetWriteDeadline(time.Now().Add(answerTime)) // it fails only if the socket is closed
 	open, passed := map[packet]bool{}, map[netip.Addr]int{}
 	for _, x := range packets {
 		request := icmp.Message{Type: ipv4.ICMPTypeEcho, Body: &icmp.Echo{ID: int(p.id), Seq: int(p.round), Data: make([]byte, x.size-headers)}}
@@ -60,6 +61,7 @@ func (p *pinger) exchange(packets []packet) map[netip.Addr]int {
 			open[x] = true
 		}
 	}
+	_ = p.SetReadDeadline(time.Now().Add(answerTime))
 	for len(open) > 0 {
 		n, sender, err := p.ReadFrom(p.buffer)
 		if err != nil {
@@ -70,9 +72,13 @@ func (p *pinger) exchange(packets []packet) map[netip.Addr]int {
 			continue
 		}
 		from, _ := netip.AddrFromSlice(sender.(*net.IPAddr).IP.To4())
-		if echo, ok := m.Body.(*icmp.Echo); ok && echo.ID == int(p.id) && echo.Seq == int(p.round) {
+		echo, ok := m.Body.(*icmp.Echo)
+		if !ok || echo.ID != int(p.id) {
+			continue
+		}
+		passed[from] = max(passed[from], headers+len(echo.Data))
+		if echo.Seq == int(p.round) {
 			delete(open, packet{from, headers + len(echo.Data)})
-			passed[from] = max(passed[from], headers+len(echo.Data))
 		}
 	}
 	return passed

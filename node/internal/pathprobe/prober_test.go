@@ -14,7 +14,7 @@ import (
 func withPeers(n int) *Prober {
 	p, peers := New(), make([]Peer, n)
 	for i := range peers {
-		peers[i] = Peer{Name: fmt.Sprint("n", i), Gateway: netip.AddrFrom4([4]byte{127, byte(i >> 8), byte(i), 1}), MTU: 1450}
+		peers[i] = Peer{Name: fmt.Sprint("n", i), Gateway: netip.AddrFrom4([4]byte{127, byte(i >> 8), byte(i), 1}), MTU: 1450, Neighbor: i < Neighbors}
 	}
 	p.SetPeers(peers)
 	return p
@@ -46,25 +46,25 @@ func TestResults(t *testing.T) {
 		"repaired":     {[]int{0, 0, 0, 0, 1450}, "[] true"},
 	} {
 		p := withPeers(1)
-		for i, size := range x.rounds {
-			p.test(upTo(size), time.Unix(0, 0).Add(time.Duration(i)*Period))
+		for _, size := range x.rounds {
+			p.round(upTo(size))
 		}
-		failures, probed := p.Failures()
+		result := p.Result()
 		var sizes []int
-		for _, f := range failures {
+		for _, f := range result.Failures {
 			sizes = append(sizes, f.Passes)
 		}
-		if got := fmt.Sprint(sizes, probed); got != x.want {
+		if got := fmt.Sprint(sizes, result.Probed); got != x.want {
 			t.Errorf("%s: got %s, want %s", name, got, x.want)
 		}
 	}
 }
 
 func TestSampleIsBoundedAndReachesAllPeers(t *testing.T) {
-	for _, x := range []struct{ passes, packets, peers int }{{1450, 8, 500}, {0, 64, 8}} {
+	for _, x := range []struct{ passes, packets, peers int }{{1450, 8, 500}, {0, 40, 500}} {
 		p, seen := withPeers(500), map[netip.Addr]bool{}
 		for range 500 {
-			p.test(func(packets []packet) map[netip.Addr]int {
+			p.round(func(packets []packet) map[netip.Addr]int {
 				if len(packets) > x.packets {
 					t.Fatalf("a round has %d packets", len(packets))
 				}
@@ -72,7 +72,7 @@ func TestSampleIsBoundedAndReachesAllPeers(t *testing.T) {
 					seen[sent.to] = true
 				}
 				return upTo(x.passes)(packets)
-			}, time.Time{})
+			})
 		}
 		if len(seen) != x.peers {
 			t.Errorf("%d peers were tested, want %d", len(seen), x.peers)
@@ -101,7 +101,9 @@ func BenchmarkIdle(b *testing.B) {
 	p, tick := withPeers(5000), time.Tick(100*time.Millisecond) // each round has to wake the process
 	before := used()
 	for b.Loop() {
-		if p.test(socket.exchange, <-tick); len(p.suspects) > 0 {
+		<-tick
+		p.round(socket.exchange)
+		if !p.Result().Probed {
 			b.Fatal("a packet was not answered")
 		}
 	}
