@@ -5,9 +5,39 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/internal/avoid"
 )
+
+// probingTool is a NetworkTool that tests the paths to other nodes. It announces new results through Config.Disturbed.
+type probingTool interface {
+	Reachability() avoid.Paths
+}
+
+// toolOf returns the first tool that implements an interface.
+func toolOf[T any](a *Agent) (tool T, ok bool) {
+	for _, t := range a.cfg.Tools {
+		if tool, ok = t.NetworkTool.(T); ok {
+			break
+		}
+	}
+	return tool, ok
+}
+
+// filterView returns a view without the endpoints that the node avoids now, and updates the health of the ingress.
+func (a *Agent) filterView(tracker *avoid.Tracker, v *object.NetworkView) *object.NetworkView {
+	var paths avoid.Paths
+	if prober, ok := toolOf[probingTool](a); ok {
+		paths = prober.Reachability()
+	}
+	filtered, stranded := tracker.View(v, paths, time.Now())
+	if h := a.view.health.Load(); h != nil {
+		h.observe(v, paths, stranded)
+	}
+	return filtered
+}
 
 // publishNetwork reports the state of the paths at once if it differs from the last one, because other nodes wait for
 // it. It returns the current state.

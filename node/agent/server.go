@@ -36,6 +36,7 @@ import (
 //	PUT  /v1/volumes/{snapshot}?source=JSON     makes a snapshot from a tar archive
 //	GET  /v1/moves/{namespace}/{name}?step=ID   an upgrade by which the target of a volume's move reads the volume
 //	GET  /v1/profile?type=TYPE&duration=30s     a profile of the agent, in the format of pprof
+//	GET  /v1/fitness      a fitness.Report, for other ingress nodes
 //	GET  /metrics         Prometheus text
 //	GET  /healthz         200 if the node can take pods, else 503 and the reason
 func (a *Agent) Handler() http.Handler {
@@ -60,6 +61,7 @@ func (a *Agent) Handler() http.Handler {
 			fail(w, err)
 		}
 	}))
+	m.HandleFunc("GET "+fitnessPath, a.serveFitness)
 	m.HandleFunc("GET /metrics", allowed(a.serveMetrics))
 	m.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		if why := a.notReadyMessage(); why != "" {

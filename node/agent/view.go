@@ -11,10 +11,15 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/cenkalti/backoff/v5"
 
 	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/internal/avoid"
+	"github.com/berthdev/berth/node/internal/fitness"
 )
 
 // NamedTool is a NetworkTool with its name for logs and events.
@@ -24,8 +29,8 @@ type NamedTool struct {
 }
 
 const (
-	// ensurePeriod is how often the rules of the tools are checked.
-	ensurePeriod = 5 * time.Second
+	// ensurePeriod is how often the rules of the tools are checked, and the view is filtered again.
+	ensurePeriod = fitness.ObservePeriod
 	// drainTime is how long requests to a pod that has left may take before the node acknowledges
 	// all the same.
 	drainTime = time.Second
@@ -49,6 +54,7 @@ type view struct {
 	changed   chan struct{}      // has an element if the view has changed
 
 	applied appliedView
+	health  atomic.Pointer[ingressHealth] // nil if the node has no ingress
 }
 
 // ordered has objects sorted by Ref. Lists returned by publish are never modified.
@@ -283,7 +289,8 @@ func (v *view) setMasters(masters []netip.AddrPort) {
 // sameParts reports whether two views are equal except for the index.
 func sameParts(a, b *object.NetworkView) bool {
 	return a != nil && a.Network == b.Network && slices.Equal(a.Nodes, b.Nodes) && slices.Equal(a.Services, b.Services) &&
-		slices.Equal(a.Endpoints, b.Endpoints) && slices.Equal(a.Ingresses, b.Ingresses) && slices.Equal(a.Policies, b.Policies) && slices.Equal(a.Masters, b.Masters)
+		slices.Equal(a.Endpoints, b.Endpoints) && slices.Equal(a.Ingresses, b.Ingresses) && slices.Equal(a.Policies, b.Policies) && slices.Equal(a.Masters, b.Masters) &&
+		slices.Equal(a.Abandoned, b.Abandoned)
 }
 
 // watchNetwork follows the masters' network objects until ctx ends.
@@ -348,52 +355,76 @@ func (a *Agent) restoreView() *object.NetworkView {
 func (a *Agent) applyViews(ctx context.Context, kept *object.NetworkView) {
 	ensure := time.NewTicker(ensurePeriod)
 	defer ensure.Stop()
-	retry := doubling(500*time.Millisecond, 10*time.Second)
+	a.startIngressHealth()
 	trouble := map[string]string{}
-	var again <-chan time.Time
-	var applied *object.NetworkView
+	p := applier{a: a, tracker: avoid.Tracker{Self: a.cfg.Node}, retry: doubling(500*time.Millisecond, 10*time.Second), newest: kept}
+	p.refresh(ctx)           // the last known state, until the masters send a newer one
 	acknowledged := closed() // closed when all views so far are acknowledged
-	if kept != nil {
-		if err := a.apply(ctx, kept); err != nil { // the last known state, until the masters send a newer one
-			a.log.Error("cannot apply the saved network state", "error", err)
-		}
-	}
+	var saved *object.NetworkView
+	var pending, left bool // the newest view awaits its acknowledgement; an endpoint has left since the last one
 	for published := (object.NodeNetwork{}); ; published = a.publishNetwork(published) {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ensure.C:
 			a.ensureTools(ctx, trouble)
-			continue
 		case <-a.cfg.Disturbed:
+			p.refresh(ctx) // a failed path must not wait for the checks of all rules
 			a.ensureRules()
 			a.ensureTools(ctx, trouble)
-			continue
 		case <-a.view.changed:
-		case <-again:
+			v, removed := a.view.take()
+			p.newest, p.again = v, nil
+			pending, left = true, left || removed
+		case <-p.again:
+			p.again = nil
 		}
-		v, left := a.view.take()
-		if sameParts(applied, v) {
-			acknowledged = a.acknowledge(ctx, v.Index, left, acknowledged)
+		if applied := p.refresh(ctx); !applied || !pending {
 			continue
 		}
-		again = nil
-		if err := a.apply(ctx, v); err != nil {
-			if ctx.Err() != nil {
-				return
-			}
-			a.log.Error("cannot apply the network state", "error", err)
-			a.reports.addEvent(object.NodeEvent{Reason: "network_failed", Warning: true, Message: err.Error()})
-			again = time.After(retry.NextBackOff())
-			applied = nil
-			continue
+		if !sameParts(saved, p.newest) {
+			saved = p.newest
+			a.view.applied.set(saved)
+			a.touchView(saved)
 		}
-		retry.Reset()
-		applied = v
-		a.view.applied.set(v)
-		acknowledged = a.acknowledge(ctx, v.Index, left, acknowledged)
-		a.touchView(v)
+		acknowledged = a.acknowledge(ctx, p.newest.Index, left, acknowledged)
+		pending, left = false, false
 	}
+}
+
+// applier gives the tools the newest view, without the endpoints that the node avoids.
+type applier struct {
+	a       *Agent
+	tracker avoid.Tracker
+	retry   backoff.BackOff
+	newest  *object.NetworkView // as the masters have sent it; nil if there is none yet
+	applied *object.NetworkView // as the tools have it; nil after a failure
+	again   <-chan time.Time    // ends the pause after a failure; otherwise nil
+}
+
+// refresh filters the newest view, and applies the result if it has changed. It reports whether the tools have it.
+func (p *applier) refresh(ctx context.Context) bool {
+	if p.newest == nil {
+		return false
+	}
+	v := p.a.filterView(&p.tracker, p.newest)
+	if p.again != nil {
+		return false
+	}
+	if sameParts(p.applied, v) {
+		return true
+	}
+	if err := p.a.apply(ctx, v); err != nil {
+		if ctx.Err() == nil {
+			p.a.log.Error("cannot apply the network state", "error", err)
+			p.a.reports.addEvent(object.NodeEvent{Reason: "network_failed", Warning: true, Message: err.Error()})
+		}
+		p.applied, p.again = nil, time.After(p.retry.NextBackOff())
+		return false
+	}
+	p.retry.Reset()
+	p.applied = v
+	return true
 }
 
 // apply applies a view with all tools concurrently.
@@ -418,11 +449,13 @@ func (a *Agent) eachTool(do func(NamedTool) error) error {
 // ensureTools lets each tool restore what is missing. trouble has the last error of each tool: an
 // error that persists is logged once, not every few seconds, and stays in the node's status.
 func (a *Agent) ensureTools(ctx context.Context, trouble map[string]string) {
+	disturbed := false
 	for _, t := range a.cfg.Tools { // one at a time, since the rules of the tools depend on each other's order
 		mended, err := t.Ensure(ctx)
 		if ctx.Err() != nil {
 			return
 		}
+		disturbed = disturbed || len(mended) > 0
 		for _, m := range mended {
 			a.log.Warn("mended", "tool", t.Name, "what", m)
 			a.reports.addEvent(object.NodeEvent{Reason: "network_mended", Warning: true, Message: t.Name + ": " + m})
@@ -436,6 +469,9 @@ func (a *Agent) ensureTools(ctx context.Context, trouble map[string]string) {
 			a.reports.addEvent(object.NodeEvent{Reason: "network_failed", Warning: true, Message: text})
 		}
 		trouble[t.Name] = text
+	}
+	if disturbed { // what has removed the rules of a tool has probably removed those of host ports too
+		a.ensureRules()
 	}
 	var problems []string
 	for _, t := range a.cfg.Tools {
