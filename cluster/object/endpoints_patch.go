@@ -65,7 +65,8 @@ func (s *EndpointsSpec) Lacks(before *EndpointsSpec) bool {
 }
 
 func (e Endpoint) equal(x Endpoint) bool {
-	return e.Pod == x.Pod && e.Node == x.Node && e.Address == x.Address && e.Share == x.Share && e.Unready == x.Unready && e.AllPorts == x.AllPorts && maps.Equal(e.Ports, x.Ports)
+	return e.Pod == x.Pod && e.Node == x.Node && e.Address == x.Address && e.Share == x.Share &&
+		e.Unready == x.Unready && e.Lost == x.Lost && e.AllPorts == x.AllPorts && maps.Equal(e.Ports, x.Ports)
 }
 
 // DiffEndpoints returns the patch that turns one version of an object into a later one, or nil if no patch

@@ -45,6 +45,9 @@ type entrance struct {
 	ingress *ingress.Role
 	access  io.Closer
 
+	check     func(context.Context) bool // the agent's health check; nil in a stand-in
+	unhealthy atomic.Bool                // the last result of that check
+
 	answering  atomic.Bool // the DNS server may listen
 	handedOver atomic.Bool // a stand-in has the sockets
 
@@ -81,6 +84,7 @@ func (e *entrance) open(accessLog string, in ingress.Config) (err error) {
 	in.Dir, in.Memory = filepath.Join(e.cfg.Data, "ingress"), filepath.Join(e.cfg.State, "ingress")
 	in.HTTP, in.HTTPS, in.Gateway, in.Logger = e.cfg.HTTP, e.cfg.HTTPS, e.cfg.Gateway, e.log
 	in.ListenTCP, in.ListenUDP, in.Listening = e.sockets.ListenTCP, e.sockets.ListenUDP, e.setForwarded
+	in.Healthy = e.healthy
 	access := ingress.LogFile(filepath.Join(in.Dir, accessLog), accessLogMegabytes, accessLogFiles)
 	in.Access, e.access = access, access
 	if e.ingress, err = ingress.OpenRole(e.cfg.Node, e.cfg.Always, in); err != nil {
@@ -138,6 +142,17 @@ type ingressTool struct {
 
 func (t ingressTool) Apply(ctx context.Context, v *object.NetworkView) error {
 	return t.e.apply(ctx, "ingress", t.Role, v)
+}
+
+// SetHealthCheck is called by the agent before the ingress listens.
+func (t ingressTool) SetHealthCheck(check func(context.Context) bool) { t.e.check = check }
+
+// healthy answers the health check of a load balancer. A stand-in repeats the last answer of its agent.
+func (e *entrance) healthy(ctx context.Context) bool {
+	if e.check != nil {
+		e.unhealthy.Store(!e.check(ctx))
+	}
+	return !e.unhealthy.Load()
 }
 
 // apply applies a view with one tool, and releases the predecessor as soon as both serve.

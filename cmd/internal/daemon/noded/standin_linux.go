@@ -33,6 +33,7 @@ type standInState struct {
 	Agent      int // the process ID
 	View       *object.NetworkView
 	Namespaces map[netip.Addr]string // of the node's pods
+	Unhealthy  bool                  // the ingress has failed its last health check
 }
 
 // agentOffer and standInOffer return where those processes offer their sockets.
@@ -61,7 +62,7 @@ func (e *entrance) leave(podsRun bool) {
 
 // startStandIn returns when a new process serves a view at the entrance's sockets.
 func (e *entrance) startStandIn(v *object.NetworkView) error {
-	state, err := object.Encode(standInState{Config: e.cfg, Agent: os.Getpid(), View: v, Namespaces: e.clients.Namespaces()})
+	state, err := object.Encode(standInState{Config: e.cfg, Agent: os.Getpid(), View: v, Namespaces: e.clients.Namespaces(), Unhealthy: e.unhealthy.Load()})
 	if err != nil {
 		return err
 	}
@@ -96,6 +97,7 @@ func StandIn(ctx context.Context, input io.Reader, log io.Writer) error {
 	}
 	_ = os.WriteFile("/proc/self/comm", []byte("berth-stand-in"), 0) // otherwise ps and systemd call it "exe"
 	e := &entrance{cfg: state.Config, log: daemon.NewLogger(log, state.Config.LogFormat, state.Config.LogLevel).With("stand_in", os.Getpid())}
+	e.unhealthy.Store(state.Unhealthy)
 	for address, namespace := range state.Namespaces {
 		e.clients.Add(address.String(), namespace, address)
 	}
