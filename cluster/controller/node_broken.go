@@ -25,16 +25,20 @@ func relieveBrokenNode(w *reconcile.Work, n *object.Node) {
 			if !p.Occupies() && !w.WaitsUntil(p.ChangedAt.Add(t.Grace.D()+timing.BrokenNode)) {
 				giveUpPod(w, n, p)
 			}
-		case serves, p.Spec.Move:
+		case serves, p.Status.Ready && p.Spec.Move:
 		case !canRunElsewhere(w, t, p):
 			w.WakeIn(reconcile.RetryDelay)
-		case p.Status.Ready, p.Occupies():
-			// Its owner moves it as in a drain, which never has two writers or members of one name.
+		case p.Status.Ready:
+			// It serves only clients on its own node. Its owner moves it as in a drain.
 			moved := p.Clone().(*object.Pod)
 			moved.Spec.Move = true
 			moved.Spec.StopWhy = why
 			w.SetReason("%s", why)
 			w.Changes.Update(p, moved)
+		case p.Occupies():
+			// Its replacement has to wait until the node has confirmed the end.
+			w.SetReason("%s", why)
+			w.StopPod(p, why)
 		default:
 			giveUpPod(w, n, p)
 		}

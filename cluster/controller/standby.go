@@ -5,6 +5,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cluster/timing"
 )
 
@@ -42,4 +43,29 @@ func stopUnreportedPods(w *reconcile.Work, n *object.Node) {
 		w.SetReason("node %s has returned without some of its pods", n.Name)
 		w.StopPod(p, "node "+n.Name+" has returned without it")
 	}
+}
+
+// waitsForNodes reports whether all nodes were lost in the middle of the rollout. It then stays where it is: no new pod
+// could start, and its next steps or its revert would stop the pods that may still serve.
+func (r *deploymentReconciler) waitsForNodes() bool {
+	st := &r.d.Status
+	if st.Phase != object.RolloutProgressing || st.Observed != r.d.Version {
+		return false
+	}
+	interrupted := false
+	for _, x := range r.versions {
+		for p := range x.pods.With(state.PodEnded) {
+			interrupted = interrupted || p.StandsBy() && !p.Status.Since.Before(st.Since)
+		}
+	}
+	if !interrupted {
+		return false
+	}
+	for n := range state.All[*object.Node](r.State, object.KindNode) {
+		if n.Status.Condition != object.NodeLost {
+			return false
+		}
+	}
+	r.WakeIn(reconcile.RetryDelay)
+	return true
 }

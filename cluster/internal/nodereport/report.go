@@ -163,11 +163,8 @@ func allKnown(v *state.Snapshot, node string, pods []object.PodReport) bool {
 // again.
 func reportPod(t *eventRecorder, node string, r *object.PodReport) {
 	p, ok := state.Find[*object.Pod](t.v, r.Ref)
-	if !ok || p.Created != r.Created || p.Spec.Node != node || p.Status.Phase == object.PodLost && !p.Returns() {
+	if !ok || p.Created != r.Created || p.Spec.Node != node || !p.Accepts(&r.Status) {
 		return
-	}
-	if gaveUp := p.StandsBy() && p.Status.Reason == object.ReasonNodeResources; gaveUp && !r.Status.Ready {
-		return // its node could not run it, and it would displace its replacement
 	}
 	n := p.Clone().(*object.Pod)
 	n.Status = r.Status

@@ -42,6 +42,7 @@ import (
 //	restore STACK... [&]
 //	lose NODE                cut a node off from the masters
 //	return NODE
+//	lag NODE DURATION        the node sees no changes for that long, and soon is not ready
 //	replace NODE             destroy a node with its disk, remove it, and join a new one with its name
 //	reinstall NODE           the node returns with a blank disk, and was not removed
 //	decide VOLUME [--empty]  run berth backup restore for a volume whose data is missing
@@ -277,6 +278,11 @@ func (s *script) do(command string, args []string) error {
 		}
 		least, err := strconv.Atoi(args[1])
 		s.leastServers = map[string]int{args[0]: least}
+		return err
+	case "lag":
+		d, err := time.ParseDuration(args[1])
+		s.nodes[slices.Index(nodeNames, args[0])].lag(s.now, d)
+		s.atRest = false
 		return err
 	case "return":
 		s.nodes[slices.Index(nodeNames, text)].reconnect(s.now)

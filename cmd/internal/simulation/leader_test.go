@@ -11,6 +11,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/scheduler"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/cluster/timing"
 )
 
 // leader is what one term of a leading master keeps in memory.
@@ -111,6 +112,7 @@ func (w *world) commitProposed() bool {
 		batch[i] = x.changes
 		w.require("bystander stacks are untouched", bystandersAreUntouched(l.seen, x))
 		w.require("a backup keeps majorities and budgets", backupKeepsAvailability(l.seen, x.changes))
+		w.require("originals stop last", w.originalsStopLast(l.seen, x))
 		w.require("a rollout keeps its unavailable", rolloutKeepsItsLimit(l.seen, x, w.history.lowest))
 	}
 	for i, err := range w.commit(batch) {
@@ -167,7 +169,7 @@ const (
 // work does everything that is due at the current time.
 func (w *world) work() {
 	index := w.state().Index()
-	for n := 0; w.failure == nil && (w.round() || w.measureChecks() || w.controlInstances() || w.doStoreSteps() || w.resyncNodes() || w.chooseSources() || w.autoscale()); n++ {
+	for n := 0; w.failure == nil && (w.round() || w.measureChecks() || w.controlInstances() || w.doStoreSteps() || w.resyncNodes() || w.chooseSources() || w.autoscale() || w.respread()); n++ {
 		if n > mostRounds {
 			var writers []string
 			for _, x := range w.leader.proposed {
@@ -198,6 +200,11 @@ func (w *world) advance(limit time.Time) bool {
 	}
 	for _, m := range w.nodes {
 		consider(m.next)
+	}
+	for n := range state.All[*object.Node](w.state(), object.KindNode) {
+		if spreads := n.Status.Since.Add(timing.HoldDown); n.Status.Since.After(epoch) && spreads.After(w.now) {
+			consider(spreads)
+		}
 	}
 	for _, c := range w.pendingChecks() {
 		consider(c.due)

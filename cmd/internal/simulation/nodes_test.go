@@ -9,6 +9,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/cluster/timing"
 )
 
 // nodeNames are the nodes of the cluster. The first is never lost, drained or tainted, so that the
@@ -42,6 +43,8 @@ type machine struct {
 	next      time.Time                      // when something happens on it next; zero: nothing will
 
 	reinstalled bool // it has returned with a blank disk
+
+	lagsSince, lagsUntil time.Time // see lag
 }
 
 // process is a pod on a machine.
@@ -94,7 +97,8 @@ func (m *machine) register(now time.Time) *object.Node {
 		Meta: object.Meta{Kind: object.KindNode, Name: m.name, Labels: map[string]string{"zone": zone}},
 		Status: object.NodeStatus{
 			Condition: object.NodeReady, Since: now, CPU: 4000, Memory: 8 << 30, Pods: 110, Devices: devicesOfNodes[m.name], PullsAhead: !m.released, PausesPods: !m.released,
-			Attributes: map[string]string{object.FormatAttribute: strconv.Itoa(object.Format), "kernel": "6.12.0"},
+			EnforcesLeases: !m.released,
+			Attributes:     map[string]string{object.FormatAttribute: strconv.Itoa(object.Format), "kernel": "6.12.0"},
 		},
 	}
 }
@@ -130,7 +134,7 @@ func (w *world) runNodes() bool {
 		m.changed, m.next = false, time.Time{}
 		c := object.Changeset{Author: "node/" + m.name}
 		w.updateCondition(m, &c)
-		if !m.isSilent() && !w.state().Resync(m.name).Undecided() {
+		if !m.isSilent() && !m.lags(w.now) && !w.state().Resync(m.name).Undecided() {
 			w.runAgent(m, &c)
 		}
 		if !c.Empty() {
@@ -155,7 +159,7 @@ func (w *world) updateCondition(m *machine, c *object.Changeset) {
 	if !ok || n.Status.Resync != "" {
 		return
 	}
-	condition := object.NodeReady
+	condition := m.ownCondition(w.now)
 	if m.isSilent() {
 		if lost := m.silent.Add(nodeTimeout); w.now.Before(lost) {
 			m.wakeAt(lost, w.now)
@@ -165,6 +169,7 @@ func (w *world) updateCondition(m *machine, c *object.Changeset) {
 	}
 	if status := n.Status; status.Condition != condition {
 		status.Condition, status.Since = condition, w.now
+		status.SilentSince = m.silent
 		c.SetStatus(n, &status)
 	}
 }
@@ -223,7 +228,11 @@ func (w *world) runAgent(m *machine, c *object.Changeset) {
 			m.wakeAt(x.ready, w.now)
 			m.wakeAt(x.ends, w.now)
 		}
-		if status := statusOf(v, p, x, w.now); status.Phase != p.Status.Phase || status.Ready != p.Status.Ready || status.Reason != p.Status.Reason {
+		status := statusOf(v, p, x, w.now)
+		if !p.Accepts(&status) {
+			continue
+		}
+		if status.Phase != p.Status.Phase || status.Ready != p.Status.Ready || status.Reason != p.Status.Reason {
 			c.SetStatus(p, &status)
 			if status.Phase == object.PodSucceeded || status.Ready && !x.finite && !x.broken {
 				x.workload = workloadOf(v, p) // it may have been renamed since the start
@@ -246,9 +255,12 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 		return nil
 	}
 	x := &process{
-		row: p, pod: p.Ref(), workload: workloadOf(v, p), created: p.Created, running: w.now.Add(m.startTime), cutOff: t.StopWhenCutOff.D(),
+		row: p, pod: p.Ref(), workload: workloadOf(v, p), created: p.Created, running: w.now.Add(m.startTime),
 		locked: setting(v, p, "SERVER") != "",
 		broken: w.isBroken(p, t) || w.down[mainImage(t)] || w.failsOnCopy(p), finite: p.IsRun() || p.Owner.IsZero() && t.RunsToEnd(),
+	}
+	if t.StopWhenCutOff > 0 {
+		x.cutOff = max(t.StopWhenCutOff.D(), timing.ShortestLease)
 	}
 	if mainImage(t) == taskImage && !p.Spec.Completed {
 		m.tasks++

@@ -139,6 +139,8 @@ func (s *scenario) run(m *masters) (w *world) {
 		actor{world: w, dice: newDice(s.salt, scenarioLength, 4), id: scenarioLength + 3, waits: true}.rebuild()
 		if d := newDice(s.salt, scenarioLength, 5); d.percent(*disasterPercent) {
 			actor{world: w, dice: d, id: scenarioLength + 4, waits: true}.surviveDisaster()
+		} else {
+			actor{world: w, dice: d, id: scenarioLength + 4, waits: true}.survivePartialFailure()
 		}
 	}
 	return w
@@ -243,7 +245,9 @@ func checkEverythingHappened(t *testing.T, total counts) {
 		"scaled up", "scaled down", "count fits the load", "pod preempted", "budget used",
 		applicationAction.name, "login failed", "request followed", "revert on a healthy cluster",
 		"fix on a degraded cluster", "rollback of a fix", "scale-up on call", "advice followed", "image pulled ahead", "successor followed", "import applied", "recovery",
+		"original replaced", "pods spread again",
 	}
+	names = append(names, partialFailures...)
 	for _, x := range edits {
 		names = append(names, x.name)
 	}

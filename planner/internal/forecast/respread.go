@@ -25,7 +25,11 @@ func PodsToRespread(v *state.Snapshot, now time.Time) []object.Ref {
 	}
 	sets := map[object.Ref]bool{}
 	for rs := range state.All[*object.ReplicaSet](v, object.KindReplicaSet) {
-		if len(rs.Spec.Pod.Spread) > 0 && rs.Spec.Replicas > 1 && !isApplying(v, rs.Stack) {
+		if len(rs.Spec.Pod.Spread) == 0 || rs.Spec.Replicas < 2 {
+			continue
+		}
+		moving := v.PodSet(rs.Ref()).Count(state.PodLeaving|state.PodStopping) > 0 // the scheduler still counts these pods
+		if !moving && !isApplying(v, rs.Stack) {
 			sets[rs.Ref()] = true
 		}
 	}
@@ -34,7 +38,7 @@ func PodsToRespread(v *state.Snapshot, now time.Time) []object.Ref {
 	}
 	isMovable := movablePods(v)
 	may := func(p *object.Pod) bool {
-		return sets[p.Owner] && !p.CreatedAt.After(returned) && v.PodSet(p.Owner).Count(state.PodLeaving) == 0 && isMovable(p)
+		return sets[p.Owner] && !p.CreatedAt.After(returned) && isMovable(p)
 	}
 	var pods []object.Ref
 	for _, x := range scheduler.New().Spread(v, respreadBatch, may) {
