@@ -96,7 +96,9 @@ func StandIn(ctx context.Context, input io.Reader, log io.Writer) error {
 		return &object.Error{Code: object.CodeInvalid, Message: "the input is not the state of a node", Hint: "Only an agent runs this command, when it stops."}
 	}
 	_ = os.WriteFile("/proc/self/comm", []byte("berth-stand-in"), 0) // otherwise ps and systemd call it "exe"
-	e := &entrance{cfg: state.Config, log: daemon.NewLogger(log, state.Config.LogFormat, state.Config.LogLevel).With("stand_in", os.Getpid())}
+	queue := daemon.NewLogQueue(log, state.Config.LogFormat)
+	defer queue.Flush()
+	e := &entrance{cfg: state.Config, log: daemon.NewLogger(queue, state.Config.LogFormat, state.Config.LogLevel).With("stand_in", os.Getpid())}
 	e.unhealthy.Store(state.Unhealthy)
 	for address, namespace := range state.Namespaces {
 		e.clients.Add(address.String(), namespace, address)

@@ -77,7 +77,7 @@ func (c *Config) tools(log *slog.Logger, masters *client.Client, registry *prome
 	}
 	t.list = []agent.NamedTool{
 		{Name: "policies", NetworkTool: t.policies}, // before the tools that lead traffic to pods
-		{Name: "services", NetworkTool: services{&proxy.Services{Node: c.Name, Bridge: bridge, Range: given.Range, Gateway: gateway, Logger: log}}},
+		{Name: "services", NetworkTool: services{&proxy.Services{Node: c.Name, Bridge: bridge, Range: given.Range, Gateway: gateway, Namespaces: c.sandboxes().NetworkPattern(), Logger: log}}},
 	}
 	e.cfg.Resolver, e.cfg.Gateway = resolver, gateway
 	if err := e.open("access.log", ingress.Config{Listening: firewall.setForwarded, Secrets: masters, Certificates: masters, Registry: registry, PaceGC: true}); err != nil {
