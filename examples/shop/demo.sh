@@ -11,7 +11,7 @@ go=${GO:-go}
 curl() { command curl -q --noproxy '*' "$@"; } # a proxy cannot reach the nodes
 
 step "Three masters and three nodes, each a host of its own on this machine"
-run dev up --masters 3 --nodes 3 --leave-timeout 10s # on a busy machine, nodes can need more than the default of 1s
+run dev up --masters 3 --nodes 3
 export BERTH_CONFIG=${BERTH_DEV_DIR:-/var/lib/berth-dev}/config # and no other cluster that may be the current one
 if ! "$berth" get jobs --all-namespaces >/dev/null 2>&1; then
   step "This cluster runs an older release: its hosts are upgraded one after another"

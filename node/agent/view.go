@@ -18,6 +18,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/timing"
 	"github.com/berthdev/berth/node/internal/avoid"
 	"github.com/berthdev/berth/node/internal/fitness"
 )
@@ -186,6 +187,7 @@ func (v *view) event(e object.WatchEvent) {
 		v.ingresses.removeUnlisted()
 		v.policies.removeUnlisted()
 		v.leaving = v.leaving || len(v.endpoints.list) != before
+		v.index = e.Index // it may be lower after a recovery
 		v.advance(e.Index)
 	case object.WatchBookmark:
 		v.advance(e.Index)
@@ -297,7 +299,7 @@ func sameParts(a, b *object.NetworkView) bool {
 func (a *Agent) watchNetwork(ctx context.Context) {
 	var since uint64
 	resumable := false // A list or a patch of peers cannot be repeated, so its end must have arrived.
-	retry := doubling(250*time.Millisecond, 5*time.Second)
+	retry := doubling(250*time.Millisecond, timing.SecondTry)
 	watch := a.cfg.Masters.WatchNetwork
 	if m, ok := a.cfg.Masters.(patchingMasters); ok {
 		watch = m.WatchNetworkChanges

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/timing"
 	"github.com/berthdev/berth/node/agent"
 	"github.com/berthdev/berth/node/fake"
 )
@@ -306,7 +307,7 @@ func TestPersistentTroubleIsReportedOnce(t *testing.T) {
 	})
 }
 
-// The stop signal waits until every node has taken the pod out, one second at most.
+// The stop signal waits until every node has taken the pod out, at most for timing.LeaveWait.
 func TestAPodIsStoppedWhenItHasLeftEverywhere(t *testing.T) {
 	inNetwork(t, func(w *world, x *tool) {
 		ref := w.m.create("p", one("web:1"))
@@ -327,10 +328,10 @@ func TestAPodIsStoppedWhenItHasLeftEverywhere(t *testing.T) {
 		slow := w.m.create("slow", one("web:1"))
 		w.m.wait(t, slow, time.Minute, "ready", ready)
 		w.m.stop(slow)
-		time.Sleep(1100 * time.Millisecond)
+		time.Sleep(timing.LeaveWait + time.Second)
 		synctest.Wait()
 		if len(w.running()) != 0 {
-			t.Error("a node that does not acknowledge holds a pod for more than a second")
+			t.Error("a node that does not acknowledge holds a pod beyond the limit")
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/timing"
 )
 
 const (
@@ -100,7 +101,7 @@ func (k *volumes) watch(ctx context.Context) {
 	defer k.moves.work.Wait()
 	var since uint64
 	var listed map[object.Ref]bool
-	retry := doubling(250*time.Millisecond, 5*time.Second)
+	retry := doubling(250*time.Millisecond, timing.SecondTry)
 	for ctx.Err() == nil {
 		if since == 0 {
 			listed = map[object.Ref]bool{}

@@ -59,7 +59,7 @@ type DevUpCmd struct {
 
 	Latency      object.Duration  `help:"Network latency to add to traffic into each --split segment, if the kernel supports it."`
 	NodeTimeout  *object.Duration `placeholder:"DURATION" help:"Mark a node as lost after this long without a heartbeat. Default: 30s."`
-	LeaveTimeout *object.Duration `placeholder:"DURATION" help:"Maximum time to delay a pod's stop signal until all nodes have removed the pod from its services. Default: 1s."`
+	LeaveTimeout *object.Duration `placeholder:"DURATION" help:"Maximum time to delay a pod's stop signal until all nodes have removed the pod from its services. For rollouts and other requested stops, the limit is at least 18s. Default: 1s."`
 	ResolvConf   string           `type:"path" placeholder:"FILE" help:"File that lists the upstream DNS servers for names outside the cluster. Default: /etc/resolv.conf."`
 	Insecure     []string         `placeholder:"HOST:PORT" help:"Registries to access without TLS. The hosts can also use a registry on this machine's localhost."`
 }

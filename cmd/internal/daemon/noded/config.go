@@ -31,7 +31,7 @@ type Config struct {
 	RegistryConfig   string            `default:"/etc/containerd/certs.d" placeholder:"DIR" help:"Directory that configures registry mirrors and CAs, in containerd's format (REGISTRY/hosts.toml)."`
 	RegistryAuth     string            `env:"BERTH_REGISTRY_AUTH" default:"/etc/berth/registry-auth.json" placeholder:"FILE" help:"File with registry logins and credential helpers for the pods of all namespaces, in the format of Docker's config.json."`
 	CDIDir           []string          `name:"cdi-dir" env:"BERTH_CDI_DIR" default:"/etc/cdi,/var/run/cdi" placeholder:"DIR" help:"Directories with specifications of the Container Device Interface (CDI), such as for GPUs."`
-	LeaveTimeout     object.Duration   `default:"1s" placeholder:"DURATION" help:"Maximum time to delay a pod's stop signal until all nodes have removed the pod from its services."`
+	LeaveTimeout     object.Duration   `default:"1s" placeholder:"DURATION" help:"Maximum time to delay a pod's stop signal until all nodes have removed the pod from its services. For rollouts and other requested stops, the limit is at least 18s."`
 	KeepPods         bool              `help:"Keep pods running when the agent stops, such as for an upgrade, instead of stopping and removing them. Shutting down the machine always stops the pods, and they start again when it boots."`
 	LogLevel         slog.Level        `default:"info" placeholder:"LEVEL" help:"Log level: debug, info, warn or error."`
 	LogFormat        string            `default:"text" enum:"text,json" placeholder:"FORMAT" help:"Log format: text, or json for one JSON object per line."`

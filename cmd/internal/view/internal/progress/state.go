@@ -177,7 +177,8 @@ const noticeableWait = 3 * time.Second
 // IsStuck reports whether a pod has an error, or has been waiting for a node or an image for some time.
 func IsStuck(p *object.Pod, now time.Time) bool {
 	waits := p.Spec.Node == "" && p.Status.Message != "" && !p.Terminal() && now.Sub(p.Status.Since) >= noticeableWait
-	return !p.Spec.Stop && (p.Status.Reason != "" || waits || p.Status.Download != nil)
+	waitsToStop := p.Status.Phase == object.PodStopping && strings.HasPrefix(p.Status.Message, "waiting to stop: ")
+	return waitsToStop || !p.Spec.Stop && (p.Status.Reason != "" || waits || p.Status.Download != nil)
 }
 
 // PodTrouble returns the reason in the status of a pod, with its message.
