@@ -156,23 +156,27 @@ func (c *ClusterCreateCmd) addNode(s *cli.Session, cl *client.Client, api string
 	return c.startNode(s, cl)
 }
 
-// startNode starts the node's service and waits until the node is ready.
+// startNode starts the node's service and waits until the node is ready, or isolated, which testNetwork explains.
 func (m *MachineFlags) startNode(s *cli.Session, cl *client.Client) error {
 	run := m.service(object.RoleNode)
 	if err := run.start(s.Ctx); err != nil {
 		return err
 	}
+	isolated := false
 	err := poll(s.Ctx, func(ctx context.Context) (bool, error) {
 		n, err := client.Get[*object.Node](ctx, cl, object.Ref{Kind: object.KindNode, Name: m.Name})
 		if err != nil {
 			return false, err
 		}
-		return n.Status.Condition == object.NodeReady, fmt.Errorf("it is %s", n.Status.Condition)
+		isolated = n.Status.Condition == object.NodeNotReady && n.Status.Network.Isolated
+		return n.Status.Condition == object.NodeReady || isolated, fmt.Errorf("it is %s", n.Status.Condition)
 	})
 	if err != nil {
 		return run.failed("the node is not ready", err)
 	}
-	fmt.Fprintf(s.Stdout, "Node %s is ready.\n", m.Name)
+	if !isolated {
+		fmt.Fprintf(s.Stdout, "Node %s is ready.\n", m.Name)
+	}
 	return nil
 }
 
