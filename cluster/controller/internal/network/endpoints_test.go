@@ -101,12 +101,16 @@ func TestEndpointsKeepPodsThatWereReadyWhenLost(t *testing.T) {
 		return p
 	}
 	set := func(name string, phase object.PodPhase, ready bool) object.EndpointsSpec {
+		before, _ := s.reconcile()
 		after := *pod(name)
 		after.Status.Phase, after.Status.Ready = phase, ready
 		var c object.Changeset
 		c.UpdateStatus(pod(name), &after)
 		s.commit(c)
 		e, _ := s.reconcile()
+		if patch := object.DiffEndpoints(before, e); patch != nil && object.Digest(patch.Apply(before).Spec) != object.Digest(e.Spec) {
+			t.Errorf("nodes get %+v, want %+v", patch.Apply(before).Spec, e.Spec)
+		}
 		return e.Spec
 	}
 	s.toggle("a")
