@@ -124,6 +124,7 @@ func (l *liveness) isSilent(others []string) bool {
 	if !staysSilent(step) {
 		return false
 	}
+	c.dropIdleConnections()
 	asked := time.Now()
 	if !c.pingAny(ctx, others) {
 		return false

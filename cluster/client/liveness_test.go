@@ -149,3 +149,22 @@ func TestBusyMasterIsNotSilent(t *testing.T) {
 		t.Error("a master whose handlers take long counts as silent")
 	}
 }
+
+func TestSecondTryUsesANewConnection(t *testing.T) {
+	var used sync.Map
+	k, masters := threeMasters(t, func(_ int, w http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		if _, stalled := used.LoadOrStore(r.RemoteAddr, true); stalled {
+			<-r.Context().Done()
+		}
+		io.WriteString(w, "{}")
+	})
+	k.masterSilence, k.secondTry = time.Hour, 50*time.Millisecond
+	for _, m := range masters {
+		begin(k, m.addr)
+		k.Content(within(t, time.Minute), "default", "a")
+	}
+	if _, err := k.Report(within(t, time.Minute), object.Report{Node: "n1"}); err != nil {
+		t.Error(err)
+	}
+}

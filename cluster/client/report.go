@@ -64,6 +64,7 @@ func (c *Client) firstAnswer(ctx context.Context, k call, r object.Report) (obje
 		case <-next.C:
 			if started < len(masters) {
 				started++
+				c.dropIdleConnections()
 				tries.Go(try)
 			}
 		case x := <-results:

@@ -61,6 +61,10 @@ func (c *Client) roundTrip(r *http.Request, k call) (*http.Response, error) {
 	return answer, nil
 }
 
+// dropIdleConnections makes the next requests connect again. What has stalled one connection, such as a firewall that
+// has lost its state, has probably stalled the idle ones too.
+func (c *Client) dropIdleConnections() { c.connections().CloseIdleConnections() }
+
 // observedBody counts the bytes of an answer as signs of life, and ends its request when it is closed.
 type observedBody struct {
 	io.ReadCloser
@@ -92,6 +96,7 @@ func (c *Client) MoveWatches() (moved bool) {
 			received := r.received.Load()
 			if r.watch && received != nil && time.Since(*received) >= c.secondTry/2 {
 				c.masters.failed(master.addr, false)
+				c.dropIdleConnections()
 				r.cancel(errMoved)
 				moved = true
 			}
