@@ -35,6 +35,7 @@ func (r *release) has(stacks ...string) bool {
 func (w *world) beginRelease(before *state.Snapshot, p *object.Plan) {
 	if w.release == nil && p.Operation == nil {
 		w.release = &release{healthy: w.isHealthy(before, p), before: askEverything(before), failed: map[request]error{}, stopsAll: map[object.Ref]bool{}}
+		w.release.disturbed = !allLost(before, w.nodes) // as in followRelease; the machine may return before the next write
 		for r, a := range w.release.before {
 			w.release.healthy = w.release.healthy && (r.from == "" || a.err == nil)
 			if isLosingPods(before, a.at) {
