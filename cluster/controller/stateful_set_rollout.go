@@ -222,7 +222,7 @@ func (m *statefulSetReconciler) surveyMember(run state.PodRun, r *memberSurvey) 
 		m.repairMember(i, p, current, r)
 		return
 	}
-	if m.isNodeLost(p.Spec.Node) {
+	if isNodeLost(m.State, p.Spec.Node) {
 		r.busy = true // the pod will be marked as lost soon, which wakes the set
 		return
 	}
@@ -258,8 +258,8 @@ func (m *statefulSetReconciler) isCurrent(p *object.Pod) bool {
 }
 
 // isNodeLost reports whether a node is lost.
-func (m *statefulSetReconciler) isNodeLost(node string) bool {
-	n, ok := state.Find[*object.Node](m.State, object.Ref{Kind: object.KindNode, Name: node})
+func isNodeLost(v *state.Snapshot, node string) bool {
+	n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: node})
 	return ok && n.Status.Condition == object.NodeLost
 }
 
