@@ -152,11 +152,15 @@ func (w *worker) relabel(labels map[string]string) {
 	same := maps.Equal(w.labels, labels)
 	w.labels = labels
 	w.mu.Unlock()
-	addr, ok := w.attached()
-	if same || !ok {
-		return // setup calls guard once it has an address
+	if same {
+		return
 	}
+	// The caller holds the agent's lock, and the network may be waiting for the disk.
 	w.a.wg.Go(func() {
+		addr, ok := w.attached()
+		if !ok {
+			return // setup calls guard once it has an address
+		}
 		if err := w.guard(addr, true); err != nil {
 			w.log.Error("cannot apply network policies to a pod with new labels", "error", err)
 		}
