@@ -1,5 +1,6 @@
 // Package avoid takes the pods of failed nodes out of a node's view of the network, long before the masters
-// replace them.
+// replace them. The agent passes in each view with the results of its path tests, and gives the result to the proxy,
+// DNS and the ingress.
 package avoid
 
 import (
