@@ -66,12 +66,14 @@ func run() error {
 	var o scale.Options
 	flag.StringVar(&o.Build, "berth", "bin/berth", "the binary to measure")
 	flag.StringVar(&o.Release, "release", "", "scale: the binary of the release to compare with; default: none")
+	flag.StringVar(&o.Newest, "newest", "", "scale: the binary of the newest release, which the idle rows compare with; default: none")
+	flag.StringVar(&o.NewestNodes, "newest-nodes", "", "scale: this command built with the client of that release, for its simulated nodes")
 	flag.IntVar(&o.Divide, "divide", 1, "scale: divide all sizes by this number")
 	flag.IntVar(&o.Rounds, "rounds", 1, "scale: measure each row this often, and print the medians")
 	flag.Float64Var(&o.Patience, "patience", 1, "scale: multiply all time limits by this number")
 	flag.StringVar(&o.Profiles, "profile", "", "scale: save the profiles of the masters in this directory")
 	out := flag.String("o", "bench.json", "where to save the figures")
-	only := flag.String("only", "", "go or cli: only that half; page: only the web page; ingress: only the ingress beside nginx; literals, modules, stacks, revert, backup, backup-requests or convert: only that part of cli; scale or scale/ROW,ROW: only that table")
+	only := flag.String("only", "", "go or cli: only that half; page: only the web page; ingress: only the ingress beside nginx; literals, modules, stacks, revert, backup, backup-requests or convert: only that part of cli; scale or scale/ROW,ROW: only that table; idle: only its idle rows")
 	var at place
 	flag.StringVar(&at.name, "name", "bench", "name of the development clusters")
 	flag.StringVar(&at.subnet, "subnet", "10.79.0.0/24", "their hosts' addresses")
@@ -79,6 +81,9 @@ func run() error {
 	flag.StringVar(&at.services, "services", "10.81.0.0/16", "their services' addresses")
 	flag.Parse()
 	r := report{Time: time.Now().UTC(), Go: runtime.Version(), CPUs: runtime.NumCPU()}
+	if *only == "idle" {
+		*only = "scale/idle,idle1000"
+	}
 	part, rows, _ := strings.Cut(*only, "/")
 	if part != "scale" {
 		if err := r.measure(o.Build, *only, at); err != nil {

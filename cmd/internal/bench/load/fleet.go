@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,7 @@ const (
 	RegisterOnly Mode = iota // they report their capacity once
 	Live                     // they watch their pods, report them, and send heartbeats
 	WithNetwork              // they also watch and acknowledge the network
+	LikeAgents               // they watch the network with the client of an agent, so each decodes every change
 )
 
 // NodesCommand is the argument with which the program has to call ServeNodes.
@@ -30,6 +32,7 @@ const nodesPerProcess = 2000
 
 // Nodes describes simulated nodes.
 type Nodes struct {
+	Program      string // the build of this command that runs them; the default is the running one
 	Masters      []string
 	Token        string
 	Mode         Mode
@@ -66,7 +69,7 @@ type child struct {
 func StartFleet(ctx context.Context, bed *lab.Bed, all Nodes) (Fleet, error) {
 	var f Fleet
 	for first := 0; first < all.Count; first += nodesPerProcess {
-		cmd := bed.Command(ctx, lab.Self, NodesCommand)
+		cmd := bed.Command(ctx, cmp.Or(all.Program, lab.Self), NodesCommand)
 		in, err := cmd.StdinPipe()
 		if err != nil {
 			return f, err
@@ -137,10 +140,13 @@ func (f Fleet) Visit(ctx context.Context) (Counts, error) {
 }
 
 // Received returns the bytes that the nodes have read from their connections, including the overhead of TLS.
-func (f Fleet) Received() (uint64, error) {
+func (f Fleet) Received() (uint64, error) { return f.Processes().BytesRead() }
+
+// Processes returns the processes in which the nodes run.
+func (f Fleet) Processes() lab.Group {
 	var g lab.Group
 	for _, c := range f.children {
 		g = append(g, c.PID)
 	}
-	return g.BytesRead()
+	return g
 }

@@ -86,8 +86,11 @@ func (n *node) start(ctx context.Context, mode Mode) {
 		n.Close()
 		return
 	}
-	if mode == WithNetwork {
+	switch mode {
+	case WithNetwork:
 		n.config.Network = n.network
+	case LikeAgents:
+		n.config.Network = n.Client
 	}
 	n.live = fake.New(n.config)
 	go func() { _ = n.live.Run(ctx) }() // it returns only the error of ctx

@@ -12,16 +12,14 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/berthdev/berth/cmd/internal/bench/lab"
 	"github.com/berthdev/berth/cmd/internal/bench/table"
 )
 
-// inDevCluster calls do with a development cluster of three masters and one node, and the process ID of the
-// node's agent. The cluster's bridge is in the benchmark's network namespace, so it has no outside link. Where
+// inDevCluster calls do with a development cluster of three masters and some nodes, and the processes of the
+// nodes' agents. The cluster's bridge is in the benchmark's network namespace, so it has no outside link. Where
 // containers cannot run, it records that for the figures instead.
-func (t *trial) inDevCluster(ctx context.Context, figures []figure, do func(c *cluster, agent int) error) error {
+func (t *trial) inDevCluster(ctx context.Context, nodes int, figures []figure, do func(c *cluster, agents lab.Group) error) error {
 	if _, err := exec.LookPath("containerd"); err != nil || !t.Privileged {
 		for _, f := range figures {
 			t.put(f, table.Value{State: table.Skipped, Reason: "needs root, containerd"})
@@ -41,7 +39,7 @@ func (t *trial) inDevCluster(ctx context.Context, figures []figure, do func(c *c
 			_, err := dev(ctx, "down")
 			return err
 		})
-		_, err := dev(ctx, "up", "--masters=3", "--nodes=1", "--resolv-conf", c.Path("resolv.conf"),
+		_, err := dev(ctx, "up", "--masters=3", fmt.Sprint("--nodes=", nodes), "--resolv-conf", c.Path("resolv.conf"),
 			"--subnet=10.150.0.0/24", "--pods=10.151.0.0/16", "--services=10.152.0.0/16")
 		if err != nil {
 			return err
@@ -50,7 +48,7 @@ func (t *trial) inDevCluster(ctx context.Context, figures []figure, do func(c *c
 		if err != nil {
 			return err
 		}
-		agent, err := c.adoptHosts(status.Output)
+		agents, err := c.adoptHosts(status.Output)
 		if err != nil {
 			return err
 		}
@@ -60,7 +58,7 @@ func (t *trial) inDevCluster(ctx context.Context, figures []figure, do func(c *c
 		if err := c.awaitQuietBriefly(ctx); err != nil {
 			return err
 		}
-		return do(c, agent)
+		return do(c, agents)
 	})
 }
 
@@ -69,8 +67,8 @@ const cleanupLimit = 2 * time.Minute
 // devName is the name of the development cluster, which differs from that of any other run on this machine.
 func devName() string { return fmt.Sprintf("sc%x", os.Getpid()) }
 
-// adoptHosts records the masters in the output of berth dev status, and returns the process ID of the agent.
-func (c *cluster) adoptHosts(status string) (agent int, err error) {
+// adoptHosts records the masters in the output of berth dev status, and returns the processes of the agents.
+func (c *cluster) adoptHosts(status string) (agents lab.Group, err error) {
 	var dev struct {
 		Hosts []struct {
 			Name, Role string
@@ -78,55 +76,19 @@ func (c *cluster) adoptHosts(status string) (agent int, err error) {
 		}
 	}
 	if err := json.Unmarshal([]byte(status), &dev); err != nil {
-		return 0, fmt.Errorf("berth dev status: %w", err)
+		return nil, fmt.Errorf("berth dev status: %w", err)
 	}
 	for _, h := range dev.Hosts {
 		if h.Role == "master" {
 			c.masters, c.names = append(c.masters, h.Process.PID), append(c.names, h.Name)
 		} else {
-			agent = h.Process.PID
+			agents = append(agents, h.Process.PID)
 		}
 	}
-	if agent == 0 || slices.Contains(c.masters, 0) {
-		return 0, errors.New("berth dev status does not show a process for each host")
+	if len(agents) == 0 || slices.Contains(agents, 0) || slices.Contains(c.masters, 0) {
+		return nil, errors.New("berth dev status does not show a process for each host")
 	}
-	return agent, nil
-}
-
-// idle measures one long period, so that it includes the work that is done only now and then.
-func idle(ctx context.Context, t *trial) error {
-	figures := []figure{{"leader", "% of a core", nil}, {"follower", "% of a core", nil}, {"agent", "% of a core", nil}}
-	return t.inDevCluster(ctx, figures, func(c *cluster, agent int) error {
-		if err := lab.Sleep(ctx, t.window(5*time.Second)); err != nil { // the processes have just started
-			return err
-		}
-		status, err := c.admin.Status(ctx)
-		if err != nil {
-			return err
-		}
-		leader := slices.Index(c.names, status.Leader)
-		if leader < 0 {
-			return fmt.Errorf("the leader %q is not among the masters %v", status.Leader, c.names)
-		}
-		return c.profile(ctx, "", func() error {
-			var g errgroup.Group
-			percent := make([]float64, len(figures))
-			for i, pid := range []int{c.masters[leader], c.masters[(leader+1)%len(c.masters)], agent} {
-				g.Go(func() error {
-					cost, err := lab.Group{pid}.Measure(func() error { return lab.Sleep(ctx, t.window(20*time.Second)) })
-					percent[i] = 100 * cost.CPU.Seconds() / cost.Wall.Seconds()
-					return err
-				})
-			}
-			if err := g.Wait(); err != nil {
-				return err
-			}
-			for i, f := range figures {
-				t.put(f, measured(percent[i]))
-			}
-			return nil
-		})
-	})
+	return agents, nil
 }
 
 const (
@@ -153,7 +115,7 @@ const (
 func applyToReady(ctx context.Context, t *trial) error {
 	f := figure{"time", "ms", &table.Goal{Limit: 1.6, Of: table.OfPeer}}
 	filtered := figure{work: "the same, beside ctr run --seccomp", unit: "ms"} // pods have a seccomp filter, too
-	return t.inDevCluster(ctx, []figure{f}, func(c *cluster, _ int) error {
+	return t.inDevCluster(ctx, 1, []figure{f}, func(c *cluster, _ lab.Group) error {
 		archive, err := c.importWebImage(ctx)
 		if err != nil {
 			return err

@@ -15,6 +15,7 @@ type row struct {
 
 	extra     bool          // it is measured only on request
 	buildOnly bool          // the release is left out
+	newest    bool          // it compares with the newest release
 	together  bool          // the release and this build run at the same time, because the figure is not a time
 	slow      bool          // it takes minutes, so each figure is also printed as soon as it is known
 	limit     time.Duration // for a whole trial with its preparations; the default is trialLimit
@@ -42,7 +43,8 @@ var rows = []row{
 	{name: "fmt", title: "fmt of 10,000 blocks", run: format},
 	{name: "blocks", title: "validate, plan and apply of 50,000 deployments without pods, against 10,000", run: manyBlocks},
 	{name: "ready", title: "apply to ready pod, with real containers", run: applyToReady},
-	{name: "idle", title: "an idle cluster of three masters and one real node", run: idle},
+	{name: "idle", title: "three idle masters and three real nodes, against the newest release", run: idleWithRealNodes, newest: true},
+	{name: "idle1000", title: "three idle masters and 1,000 simulated nodes, against the newest release", run: idleWithSimulatedNodes, newest: true},
 	{name: "autoscale", title: "1,000 autoscaled deployments under steady load on 100 nodes, three masters", run: steadyAutoscaling, buildOnly: true},
 	{name: "applies", title: "a small master after 2,000 applies", run: manyApplies, together: true},
 

@@ -22,13 +22,15 @@ import (
 
 // Options say what is measured.
 type Options struct {
-	Build    string   // the binary to measure
-	Release  string   // the binary to compare it with; empty for none
-	Rows     []string // empty for the default table
-	Divide   int      // divides all sizes
-	Rounds   int      // how often each row is measured
-	Patience float64  // multiplies all time limits
-	Profiles string   // the directory for the profiles of this build's masters; empty for none
+	Build       string   // the binary to measure
+	Release     string   // the binary to compare it with; empty for none
+	Newest      string   // replaces Release in the rows that compare with the newest release
+	NewestNodes string   // the program that simulates nodes with the client of that release
+	Rows        []string // empty for the default table
+	Divide      int      // divides all sizes
+	Rounds      int      // how often each row is measured
+	Patience    float64  // multiplies all time limits
+	Profiles    string   // the directory for the profiles of this build's masters; empty for none
 }
 
 // Report is the measured table.
@@ -101,10 +103,13 @@ func (o *Options) complete() (err error) {
 	if o.Divide < 1 || o.Patience <= 0 {
 		return errors.New("-divide must be at least 1, and -patience must be greater than 0")
 	}
+	if o.Newest != "" && o.NewestNodes == "" {
+		return errors.New("-newest needs -newest-nodes; make bench builds both programs")
+	}
 	if _, err := selectRows(o.Rows); err != nil {
 		return err
 	}
-	for _, path := range []*string{&o.Build, &o.Release, &o.Profiles} {
+	for _, path := range []*string{&o.Build, &o.Release, &o.Newest, &o.NewestNodes, &o.Profiles} {
 		if *path == "" {
 			continue
 		}

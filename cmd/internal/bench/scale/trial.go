@@ -56,8 +56,12 @@ func (s *session) measure(ctx context.Context, r row) table.Row {
 func (s *session) measureOnce(ctx context.Context, r row) table.Row {
 	began, sheet := time.Now(), &sheet{}
 	trials := []*trial{{session: s, sheet: sheet, row: r, berth: s.Build}}
-	if s.Release != "" && !r.buildOnly {
-		trials = slices.Insert(trials, 0, &trial{session: s, sheet: sheet, row: r, berth: s.Release, isRelease: true})
+	release := s.Release
+	if r.newest {
+		release = s.Newest
+	}
+	if release != "" && !r.buildOnly {
+		trials = slices.Insert(trials, 0, &trial{session: s, sheet: sheet, row: r, berth: release, isRelease: true})
 	}
 	errs := make([]error, len(trials))
 	var running sync.WaitGroup
