@@ -7,24 +7,25 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"runtime"
 	"sync/atomic"
 	"time"
-
-	"github.com/vishvananda/netns"
 )
 
-// Client is a user outside the machines' network. For it, every host name leads to the balancer.
+// Client sends requests from outside the machines' network, or from a machine. For it, every host name leads to the balancer.
 type Client struct {
 	// HTTP opens a new connection for each request, so that net/http never repeats one.
 	HTTP *http.Client
 
 	lab   *Lab
+	host  string       // whose network namespace it uses
 	items atomic.Int64 // how many it has tried to write
 }
 
-func newClient(l *Lab) *Client {
-	c := &Client{lab: l}
+// Client returns a client on the machine, which reaches its services and pods. The machine's CPU limits do not apply to it.
+func (m *Machine) Client() *Client { return newClient(m.lab, m.Name) }
+
+func newClient(l *Lab, host string) *Client {
+	c := &Client{lab: l, host: host}
 	c.HTTP = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DialContext: c.Dial, DisableKeepAlives: true}}
 	return c
 }
@@ -38,22 +39,11 @@ func (c *Client) Dial(ctx context.Context, network, address string) (net.Conn, e
 	if net.ParseIP(host) == nil {
 		host = c.lab.Balancer.Address()
 	}
-	namespace, err := netns.GetFromPath(c.lab.namespace("client"))
-	if err != nil {
-		return nil, err
-	}
-	defer namespace.Close()
-
 	var conn net.Conn
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		runtime.LockOSThread() // the thread ends with the goroutine, so no other code runs in the namespace
-		if err = netns.Set(namespace); err == nil {
-			conn, err = new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(host, port))
-		}
-	}()
-	<-done
+	err = c.lab.inNamespace(c.host, func() (err error) {
+		conn, err = new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(host, port))
+		return err
+	})
 	return conn, err
 }
 
@@ -62,7 +52,7 @@ func (c *Client) Get(target string) Result {
 	return resultOf(func() (*http.Response, error) { return c.HTTP.Get(target) })
 }
 
-// Write posts a form whose field "item" has a value that is unique in the lab.
+// Write posts a form whose field "item" has a value that is unique for the client.
 func (c *Client) Write(target string) Result {
 	item := fmt.Sprint("item-", c.items.Add(1))
 	r := resultOf(func() (*http.Response, error) { return c.HTTP.PostForm(target, url.Values{"item": {item}}) })

@@ -31,6 +31,8 @@ var scripts embed.FS
 type Options struct {
 	Debian  int     // 12 or 13; by default the value of -lab.debian
 	Network Network // by default Switch
+	// Disk is /var or a directory below it. It gets a file system of its own on each machine, which can fill up or hang.
+	Disk string
 }
 
 // Lab is three machines with a balancer and a client.
@@ -43,6 +45,7 @@ type Lab struct {
 	dir     string
 	name    string // the unique prefix of its network namespaces and control groups
 	network Network
+	disk    string
 	all     []*Machine // including the balancer and clones
 }
 
@@ -58,7 +61,10 @@ func New(t testing.TB, o Options) *Lab {
 	if !machine.Privileged() {
 		t.Skip("the machines of a lab need root")
 	}
-	l := &Lab{t: t, network: cmp.Or(o.Network, Switch)}
+	l := &Lab{t: t, network: cmp.Or(o.Network, Switch), disk: o.Disk}
+	if _, err := os.Stat("/dev/loop-control"); err != nil && o.Disk != "" {
+		t.Skip("this machine has no loop devices")
+	}
 	l.require("ip")
 	l.createDirectory(l.system(cmp.Or(o.Debian, *debian)))
 	t.Cleanup(l.finish)
@@ -71,7 +77,7 @@ func New(t testing.TB, o Options) *Lab {
 	}
 	l.Balancer = l.AddMachine("balancer", 10)
 	l.Balance(l.Machines...)
-	l.Client = newClient(l)
+	l.Client = newClient(l, "client")
 	return l
 }
 
@@ -109,19 +115,34 @@ func (l *Lab) removeAtEnd() {
 	})
 }
 
-// finish prints the journals if the test has failed, and then waits as long as -lab.keep says.
+// finish saves the journals if the test has failed, and then waits as long as -lab.keep says.
 func (l *Lab) finish() {
-	for _, m := range l.all {
-		if l.t.Failed() && m.Running() {
-			journal, _ := m.Command("journalctl", "--lines", "30").CombinedOutput() // the output includes any error
-			l.t.Logf("The journal of %s ends with:\n%s", m.Name, journal)
-		}
+	if l.t.Failed() {
+		l.saveJournals()
 	}
 	if *keep > 0 {
 		l.t.Logf("The lab keeps running for %s. To use it:\nbash %s run n1 bash\nnsenter --net=%s curl http://%s/",
 			*keep, l.path("machine.sh"), l.namespace("client"), l.network.address(10))
 		time.Sleep(*keep)
 	}
+}
+
+// saveJournals writes the journals of the running machines to a directory that outlives the test. It also prints their
+// ends, because CI keeps only the output.
+func (l *Lab) saveJournals() {
+	dir, err := os.MkdirTemp("", "journals-"+strings.ReplaceAll(l.t.Name(), "/", "-")+"-")
+	l.check(err)
+	for _, m := range l.all {
+		if !m.Running() {
+			continue
+		}
+		m.manage("thaw")
+		journal, _ := m.Command("journalctl", "--output", "short-precise").CombinedOutput() // the output includes any error
+		l.check(os.WriteFile(filepath.Join(dir, m.Name+".log"), journal, 0o600))
+		lines := strings.SplitAfter(string(journal), "\n")
+		l.t.Logf("The journal of %s ends with:\n%s", m.Name, strings.Join(lines[max(0, len(lines)-30):], ""))
+	}
+	l.t.Logf("The complete journals are in %s.", dir)
 }
 
 // Eventually waits until a check returns nil. After e2e.Patience, it fails the test with the last error.

@@ -7,20 +7,54 @@
 #   disk/changes  the files that differ from the shared root directory
 #   disk/var      /var, which is no overlay, because containerd puts its own overlays there
 #   groups        a line for each control group: its directory, and the mount point, type and options of its hierarchy
+#   mounted       a link to the directory below disk that has a file system of its own, if there is one
 #   pid           the host's ID of process 1
 set -eu
 lab=$(dirname "$0") name=$2
 machine=$lab/machines/$name
 path=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
-# format_disk gives the machine a blank system.
+# format_disk [DIRECTORY] gives the machine a blank system, with a file system of its own for the directory.
 format_disk() {
+	remove_file_system
 	rm -rf "$machine/disk"
 	umask 022
 	mkdir -p "$machine/disk/changes/etc"
 	cp -a "$lab/system/var" "$machine/disk/var"
 	echo "$name" >"$machine/disk/changes/etc/hostname"
 	printf '127.0.0.1 localhost\n127.0.1.1 %s\n' "$name" >"$machine/disk/changes/etc/hosts"
+	[ -z "${1-}" ] || add_file_system "$machine/disk$1"
+}
+
+# The file system is mounted on the host, so that it can be thawed whatever has happened to the machine.
+add_file_system() {
+	mkdir -p "$1"
+	mkfs.ext4 -q -m 0 -E lazy_journal_init -d "$1" "$machine/ext4" 8G
+	ln -s "$1" "$machine/mounted"
+	mount -o loop,nobarrier,noinit_itable "$machine/ext4" "$1"
+	rmdir "$1/lost+found"
+}
+
+remove_file_system() {
+	! mountpoint -q "$machine/mounted/" || umount --lazy "$machine/mounted/"
+	rm -f "$machine/mounted" "$machine/ext4"
+}
+
+# set_disk freeze|unfreeze fails without a mount, because fsfreeze would then act on the host's file system.
+set_disk() { mountpoint "$machine/mounted/" && fsfreeze "--$1" "$machine/mounted/"; }
+
+# thaw ends the faults in which processes cannot be killed.
+thaw() {
+	set_disk unfreeze &>/dev/null || true
+	set_freezer 0 THAWED
+}
+
+# set_cpu FILE VALUE FILE VALUE writes a setting of the CPU controller, as cgroup v2 and v1 name it.
+set_cpu() {
+	for group in $(groups); do
+		[ ! -e "$group/$1" ] || echo "$2" >"$group/$1"
+		[ ! -e "$group/$3" ] || echo "$4" >"$group/$3"
+	done
 }
 
 # copy_disk MACHINE copies the disk to another machine. No process writes meanwhile, as with a snapshot.
@@ -74,7 +108,7 @@ mount_disk() {
 	rm -rf "$machine/work"
 	mkdir -p "$machine/work" "$machine/root"
 	mount -t overlay -o "volatile,index=off,lowerdir=$lab/system,upperdir=$machine/disk/changes,workdir=$machine/work" disk "$machine/root"
-	mount --bind "$machine/disk/var" "$machine/root/var"
+	mount --rbind "$machine/disk/var" "$machine/root/var"
 }
 
 mount_kernel() {
@@ -114,7 +148,7 @@ run() {
 
 # stop kills what is left of the machine, and removes its control groups. Its mounts end with its last process.
 stop() {
-	set_freezer 0 THAWED
+	thaw
 	for group in $(groups); do retry remove_group "$group"; done
 	rm -f "$machine/groups" "$machine/pid"
 }

@@ -129,10 +129,11 @@ func (m *Machine) CutPower() {
 		return
 	}
 	// The link goes down first, because the kernel closes the connections of killed processes.
-	l.wire("at", l.network.router, "ip link set", "to-"+m.Name, "down")
+	m.Unplug()
 	if err := m.init.Kill(); !errors.Is(err, os.ErrProcessDone) {
 		l.check(err)
 	}
+	m.manage("thaw")
 	m.awaitHalt()
 	m.init = nil
 	m.manage("stop")
@@ -171,7 +172,7 @@ func (m *Machine) Reboot() {
 func (m *Machine) Reinstall() {
 	m.lab.t.Helper()
 	m.CutPower()
-	m.manage("format_disk")
+	m.manage("format_disk", m.lab.disk)
 	m.Boot()
 }
 

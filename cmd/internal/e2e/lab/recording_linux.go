@@ -50,7 +50,7 @@ func (rs Results) Confirmed() []string {
 	return items
 }
 
-// Recording sends ten requests a second. A request that hangs does not delay the next one, so the number of failures
+// Recording sends requests at a fixed rate. A request that hangs does not delay the next one, so the number of failures
 // reflects the length of an outage.
 type Recording struct {
 	cancel  context.CancelFunc
@@ -60,25 +60,26 @@ type Recording struct {
 	results Results // those of open requests are zero
 }
 
-// StartReads records calls of Get.
+// StartReads records ten calls of Get a second.
 func (c *Client) StartReads(target string) *Recording {
-	return c.record(func() Result { return c.Get(target) })
+	return c.lab.Record(time.Second/10, func() Result { return c.Get(target) })
 }
 
-// StartWrites records calls of Write.
+// StartWrites records ten calls of Write a second.
 func (c *Client) StartWrites(target string) *Recording {
-	return c.record(func() Result { return c.Write(target) })
+	return c.lab.Record(time.Second/10, func() Result { return c.Write(target) })
 }
 
-func (c *Client) record(send func() Result) *Recording {
-	ctx, cancel := context.WithCancel(c.lab.t.Context())
+// Record calls send at an interval. Each result must have its start and its end.
+func (l *Lab) Record(interval time.Duration, send func() Result) *Recording {
+	ctx, cancel := context.WithCancel(l.t.Context())
 	r := &Recording{cancel: cancel}
 	r.running.Go(func() {
-		for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
+		for tick := time.Tick(interval); ctx.Err() == nil; <-tick {
 			r.start(send)
 		}
 	})
-	c.lab.t.Cleanup(r.running.Wait)
+	l.t.Cleanup(r.running.Wait)
 	return r
 }
 

@@ -9,6 +9,7 @@ lab=$(dirname "$0") status=0
 cat >/dev/null
 for machine in "$lab"/machines/*; do
 	bash "$lab/machine.sh" stop "${machine##*/}" || status=1
+	bash "$lab/machine.sh" remove_file_system "${machine##*/}" || status=1
 done
 bash "$lab/topologies.sh" "${lab##*/}" down || status=1
 rm -rf --one-file-system "$lab" || status=1

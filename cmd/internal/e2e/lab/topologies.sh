@@ -177,6 +177,15 @@ without_arp() {
 	done | at "$1" ip -batch -
 }
 
+# detour add|delete HOST ADDRESS PEER sends the packets from a host to a peer through the router's device "relay".
+detour() {
+	at r1 sh -c 'cd /proc/sys/net/ipv4/conf; echo 0 >all/rp_filter; echo 0 >relay/rp_filter'
+	at r1 ip link set relay up
+	at r1 ip route replace default dev relay table 100
+	at r1 ip rule "$1" iif switch from "$3" to "$4" table 100
+	at "$2" ip route "$1" "$4" via 10.204.0.1
+}
+
 # remove HOST ROUTER deletes the link itself, because the kernel destroys a namespace only some time later.
 remove() {
 	at "$2" ip link delete "to-$1"
