@@ -46,6 +46,7 @@ func TestArgumentsAndMemberNames(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")
 	}
+	shareMachine(t)
 	stack := t.TempDir()
 	writeFile(t, filepath.Join(stack, "main.hcl"), argumentsStack)
 	c := startReal(t, "bar", "10.233.61.0/24", "10.188.0.0/16", "--services", "10.189.0.0/16", "--masters", "1", "--nodes", "1")

@@ -50,6 +50,7 @@ func TestProgramsThatMayComplete(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")
 	}
+	shareMachine(t)
 	stack, dir := t.TempDir(), t.TempDir()
 	writeFile(t, filepath.Join(stack, "main.hcl"), completionStack)
 	c := startReal(t, "bco", "10.233.147.0/24", "10.106.0.0/16", "--services", "10.107.0.0/16", "--masters", "1", "--nodes", "1")
