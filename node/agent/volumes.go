@@ -320,6 +320,7 @@ func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 		}
 		k.mu.Unlock()
 	}
+	k.markLeftover(x)
 	measured := k.measure(ctx, v, x)
 	k.mu.Lock()
 	defer k.mu.Unlock()

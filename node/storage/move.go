@@ -129,7 +129,7 @@ func (s *Storage) checkCurrent(v *object.VolumeSource) error {
 	if handed, err := object.ParseVolumeSource(string(text)); err == nil && v.Epoch > handed.Epoch {
 		return nil
 	}
-	const moved = "a move has taken its data to another place; berth volume list shows that data as found, and berth why volume/NAME shows how to restore it"
+	const moved = "a move has taken its data to another place, or a restore has replaced it; berth volume list shows that data as found, and berth why volume/NAME shows how to restore it"
 	if seen, err := s.seenBefore(v); !seen { // the old copy was purged
 		return errors.Join(errors.New(moved), err)
 	}
