@@ -50,6 +50,7 @@ func (a *Agent) removeLeftovers(ids map[string]bool, orphans []container.Pod) {
 	}
 	remove(a.cfg.Sandboxes.Pods, a.cfg.Sandboxes.Remove)
 	remove(a.cfg.Volumes.Pods, a.cfg.Volumes.Remove)
+	remove(func() ([]string, error) { return a.leases.Pods(), nil }, a.leases.Release)
 	remove(a.devices.pods, a.devices.release)
 	remove(a.etcPods, func(id string) error { return os.RemoveAll(a.etcDir(id)) })
 	errs = append(errs, a.cfg.Network.Retain(busy), a.retainData(busy))
@@ -96,6 +97,7 @@ func (a *Agent) releaseResources(id string) error {
 	}
 	return errors.Join(
 		ports, guard,
+		a.leases.Release(id),
 		a.cfg.Sandboxes.Remove(id),
 		a.cfg.Network.Detach(id),
 		a.cfg.Volumes.Remove(id),

@@ -93,11 +93,14 @@ func (w *worker) halt(ctx context.Context) {
 		w.awaitLeft(ctx, reported)
 		w.awaitQuiet(ctx)
 	}
-	w.stopContainers(ctx)
+	stopped := w.stopContainers(ctx)
 	if ctx.Err() != nil {
 		return
 	}
 	var errs []error
+	if stopped {
+		errs = append(errs, w.a.leases.Release(w.id))
+	}
 	if w.a.cfg.HostPorts != nil {
 		errs = append(errs, w.a.cfg.HostPorts.Release(w.id))
 	}

@@ -106,7 +106,7 @@ func (r *runner) repeats() bool {
 func (r *runner) run(ctx context.Context) bool {
 	for ctx.Err() == nil {
 		o, ok := r.attemptOnce(ctx)
-		if !ok {
+		if !ok || !r.w.checkLease() { // an exit that the lease guard has caused is neither a success nor a failure
 			return false
 		}
 		o.repeats = r.repeats()
@@ -310,6 +310,9 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 			return err
 		}
 		defer r.w.a.slots.release()
+		if err := r.w.cover(r.c.Name, r.attempt+1); err != nil {
+			return err
+		}
 		r.attempt++
 		r.expectExit(r.attempt)
 		r.w.mu.Lock()
@@ -339,6 +342,7 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 	if !ok {
 		return "", time.Time{}, false
 	}
+	r.w.coverRunning(r.c.Name, r.attempt)
 	began := now()
 	for _, note := range started.Notes {
 		r.w.log.Info("reduced", "container", r.c.Name, "note", note)

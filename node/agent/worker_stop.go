@@ -34,7 +34,8 @@ func (w *worker) shutdown(ctx context.Context, why error) {
 			s.Reason, s.Message = "", message // earlier problems are not the reason for the stop
 		}
 	})
-	if (wasReady || w.servesUnready()) && !errors.Is(why, errRemoved) {
+	canWait := !errors.Is(why, errRemoved) && !errors.Is(why, errCutOff)
+	if (wasReady || w.servesUnready()) && canWait {
 		w.awaitLeft(ctx, reported)
 		w.awaitQuiet(ctx)
 	}
@@ -94,6 +95,9 @@ func (w *worker) stopContainers(ctx context.Context) bool {
 		}
 	}
 	urgent := w.isCutOff() // the masters count on its end, and its storage may not answer
+	if urgent {
+		_ = w.a.leases.TakeOverStop(w.id) // if it fails, the containers get their stop signals twice
+	}
 	if len(live) > 0 && !urgent && w.hasItsData(ctx) {
 		defer w.acceptContent(ctx) // a program may remove its only files, such as a socket, when it stops
 	}

@@ -91,7 +91,9 @@ type CLI struct {
 	Completion CompletionCmd       `cmd:"" group:"other" help:"Print a shell completion script."`
 	Evaluate   machine.EvaluateCmd `cmd:"" hidden:"" group:"other" help:"Evaluate HCL for a master, as its child process."`
 	StandIn    machine.StandInCmd  `cmd:"" name:"stand-in" hidden:"" group:"other" help:"Serve the ingress and DNS of a node while its agent restarts."`
-	Man        ManCmd              `cmd:"" name:"manual" hidden:"" group:"other" help:"Print the man page."`
+
+	LeaseGuard machine.LeaseGuardCmd `cmd:"" name:"lease-guard" hidden:"" group:"other" help:"Stop the pods of a node whose leases have ended."`
+	Man        ManCmd                `cmd:"" name:"manual" hidden:"" group:"other" help:"Print the man page."`
 }
 
 // newParser returns the parser of the command line, made from the tags of the structs.

@@ -111,6 +111,8 @@ func Sweep(data string) error {
 
 // serve opens the runtime, the network and the storage, and runs the agent with them.
 func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Client, identity *pki.Identity, listener net.Listener, entry *entrance) error {
+	untilClosed, closed := context.WithCancel(context.WithoutCancel(ctx))
+	defer closed()
 	cfg := c.containers()
 	cfg.Logger = log
 	containers, err := runtime.Open(ctx, cfg)
@@ -231,6 +233,9 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 	if duplicate != nil {
 		entry.leave(false)
 		return errors.Join(duplicate, err)
+	}
+	if kept {
+		go a.RenewLeases(untilClosed) // the ingress has yet to finish its requests
 	}
 	entry.leave(kept || ctx.Err() == nil)
 	// Only a requested stop ends the pods: a node that fails leaves them to the next agent.
