@@ -83,6 +83,7 @@ func Sweep(cfg Config) error {
 func sweep(cfg Config, c cgroups) error {
 	var errs []error
 	errs = append(errs, endProcesses(func() []int { return c.processes("") }))
+	errs = append(errs, cfg.leaseHost().Purge())
 	if cfg.Socket == "" {
 		sockets := shimSockets(cfg)
 		errs = append(errs, endProcesses(func() []int { return shims(cfg) }))

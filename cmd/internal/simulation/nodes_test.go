@@ -241,6 +241,7 @@ func (w *world) runAgent(m *machine, c *object.Changeset) {
 		}
 	}
 	for x := range v.VolumesOf(m.ref()) {
+		w.markLeftover(m, x)
 		w.runTask(m, x, c)
 	}
 	w.runCopies(m, c)
