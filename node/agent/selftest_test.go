@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -30,6 +31,22 @@ func TestNodeWithoutPodNetworkIsNotReady(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		if w.condition() != object.NodeReady || w.net.count() != 0 {
 			t.Errorf("the node is %s, and %d addresses are in use", w.condition(), w.net.count())
+		}
+	})
+}
+
+func TestConditionDoesNotWaitForTheAddressFile(t *testing.T) {
+	inBubble(t, nil, func(w *world) {
+		ref := w.m.create("p", one("web:1"))
+		time.Sleep(10 * time.Second)
+		w.net.hung.Store(true)
+		defer w.net.hung.Store(false)
+		w.m.relabel(ref, map[string]string{"role": "primary"})
+		synctest.Wait()
+		w.trouble.Store(new(errors.New("the disk hangs")))
+		time.Sleep(10 * time.Second)
+		if w.condition() != object.NodeNotReady {
+			t.Errorf("the node is %s", w.condition())
 		}
 	})
 }

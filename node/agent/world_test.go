@@ -32,6 +32,7 @@ type addresses struct {
 	pods map[string]netip.Addr
 
 	broken atomic.Bool
+	hung   atomic.Bool // Address waits, as it does behind a write to a hung disk
 }
 
 func (n *addresses) Attach(pod, _ string) (netip.Addr, error) {
@@ -49,6 +50,9 @@ func (n *addresses) Attach(pod, _ string) (netip.Addr, error) {
 }
 
 func (n *addresses) Address(pod string) (netip.Addr, bool) {
+	for n.hung.Load() {
+		time.Sleep(time.Second)
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	a, ok := n.pods[pod]
