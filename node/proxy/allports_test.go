@@ -82,8 +82,9 @@ func TestAllPortsForgetConnectionsToRemovedPods(t *testing.T) {
 	var b builder
 	var s sessions
 	now := time.Unix(1, 0)
-	for _, pods := range [][]object.Endpoint{{podA, podB}, {podB}} {
-		services, endpoints := withAllPorts(pods...)
+	for _, stopping := range [][]object.Endpoint{{podA}, nil} {
+		services, endpoints := withAllPorts(podB)
+		endpoints[0].Spec.Leaving = stopping
 		_, changes := b.build(testLayout, services, endpoints)
 		s.recordLeft(changes, now)
 	}
