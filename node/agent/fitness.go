@@ -90,7 +90,7 @@ func (h *ingressHealth) facts() fitness.Facts {
 func (h *ingressHealth) observe(v *object.NetworkView, paths avoid.Paths, stranded []object.Ref) {
 	last := h.last.Load()
 	f := fitness.Facts{
-		Alone: paths.Alone, Isolated: paths.Isolated, Stranded: len(stranded), SiteDown: paths.Alone && leadsToAny(v.Ingresses, stranded),
+		Alone: paths.Alone, Isolated: paths.Isolated, Stranded: len(stranded), SiteDown: paths.Alone && leadOnlyTo(v.Ingresses, stranded),
 		Peers: last.Peers, Relieved: last.Relieved,
 	}
 	if last.view == nil || !slices.Equal(last.view.Nodes, v.Nodes) {
@@ -100,15 +100,18 @@ func (h *ingressHealth) observe(v *object.NetworkView, paths avoid.Paths, strand
 	h.checker.Observe()
 }
 
-func leadsToAny(ingresses []*object.Ingress, services []object.Ref) bool {
+// leadOnlyTo reports whether some ingresses have destinations, and all of them are among some services.
+func leadOnlyTo(ingresses []*object.Ingress, services []object.Ref) bool {
+	found := false
 	for _, in := range ingresses {
 		for _, to := range in.Destinations() {
-			if slices.Contains(services, to.Service) {
-				return true
+			if !slices.Contains(services, to.Service) {
+				return false
 			}
+			found = true
 		}
 	}
-	return false
+	return found
 }
 
 // ingressPeers returns the nodes that are most likely to be working ingress nodes, and whether the view shows that one

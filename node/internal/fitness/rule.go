@@ -23,7 +23,7 @@ type Facts struct {
 	Alone    bool      // it reaches none of several peers
 	Isolated bool      // it is alone, and the peers reach each other
 	Stranded int       // the number of services whose pods are all out of its reach
-	SiteDown bool      // an ingress leads to one of those services
+	SiteDown bool      // the ingresses lead only to those services, so even a sole survivor loses nothing by failing
 	Relieved bool      // its view has another ingress node that reports and is not isolated
 	Peers    []string  // the nodes to compare itself with
 }
