@@ -18,7 +18,10 @@ const (
 	nodeData   = "/var/lib/berth/node"
 
 	// toleratedOutage is how long after a fault new requests may fail.
-	toleratedOutage  = 15 * time.Second
+	toleratedOutage = 15 * time.Second
+	// requestTimeout is short, because a connection to a dead pod would otherwise succeed once the node has noticed.
+	requestTimeout = 3 * time.Second
+
 	flapDown, flapUp = 20 * time.Second, 8 * time.Second
 )
 
@@ -163,9 +166,13 @@ func (d *halfAliveDrill) chooseVictim() {
 
 func (d *halfAliveDrill) startClients() {
 	service := d.serviceURL("web")
-	d.recordings[throughBalancer] = d.Client.StartReads(labSite)
+	start := func(client *lab.Client, url string) *lab.Recording {
+		client.HTTP.Timeout = requestTimeout
+		return client.StartReads(url)
+	}
+	d.recordings[throughBalancer] = start(d.Client, labSite)
 	for _, m := range d.healthy {
-		d.recordings["the service on "+m.Name] = m.Client().StartReads(service)
+		d.recordings["the service on "+m.Name] = start(m.Client(), service)
 	}
 }
 
