@@ -1,13 +1,14 @@
 package lab
 
 import (
+	"errors"
 	"math/rand/v2"
 	"os"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
 )
 
 // Relay delays and drops the packets between the three machines. Unlike netem, it works with every kernel.
@@ -28,18 +29,32 @@ type packet struct {
 // a fraction of them. The paths of the balancer and the client stay as they are.
 func (l *Lab) StartRelay(delay time.Duration, loss float64) *Relay {
 	l.t.Helper()
-	tun := &netlink.Tuntap{
-		LinkAttrs: netlink.LinkAttrs{Name: "relay"},
-		Mode:      netlink.TUNTAP_MODE_TUN, Flags: netlink.TUNTAP_NO_PI, Queues: 1, NonPersist: true,
-	}
-	l.check(l.inNamespace(l.network.router, func() error { return netlink.LinkAdd(tun) }))
-	r := &Relay{lab: l, device: tun.Fds[0]}
+	r := &Relay{lab: l}
+	l.check(l.inNamespace(l.network.router, r.createDevice))
 	l.t.Cleanup(r.close)
 	queue := make(chan packet, 10000)
 	r.running.Go(func() { r.receive(queue, delay, loss) })
 	r.running.Go(func() { r.deliver(queue) })
 	r.setDetours("add")
 	return r
+}
+
+// createDevice adds the TUN device "relay", which exists until its file is closed.
+func (r *Relay) createDevice() error {
+	request, err := unix.NewIfreq("relay")
+	if err != nil {
+		return err
+	}
+	request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
+	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return os.NewSyscallError("open /dev/net/tun", err)
+	}
+	if err := unix.IoctlIfreq(fd, unix.TUNSETIFF, request); err != nil {
+		return errors.Join(err, unix.Close(fd))
+	}
+	r.device = os.NewFile(uintptr(fd), "relay") // Go can poll it only after the ioctl
+	return nil
 }
 
 // Stop restores the direct paths, and returns the numbers of packets.
