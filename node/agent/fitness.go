@@ -143,14 +143,15 @@ func ingressPeers(nodes []*object.Node, self string) (names []string, relieved b
 // dial connects to the API of the node whose name is the host of an address.
 func (h *ingressHealth) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	name, _, _ := strings.Cut(address, ":")
-	nodes := ordered[*object.Node]{list: h.last.Load().view.Nodes}
+	view := h.last.Load().view
+	nodes := ordered[*object.Node]{list: view.Nodes}
 	i, ok := nodes.find(object.Ref{Kind: object.KindNode, Name: name})
 	if !ok {
 		return nil, fmt.Errorf("node %s has been removed", name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.Heartbeat) // the transport lets a dial outlive its request
 	defer cancel()
-	plain, err := h.a.dialNode(ctx, name, nodes.list[i].Status.Address)
+	plain, err := dialAny(ctx, apiAddresses(nodes.list[i], view.Network))
 	if err != nil {
 		return nil, err
 	}
@@ -160,6 +161,30 @@ func (h *ingressHealth) dial(ctx context.Context, _, address string) (net.Conn, 
 		return nil, err
 	}
 	return conn, nil
+}
+
+// apiAddresses returns a node's advertised address and that in the pod network, the likelier one first. A firewall that
+// cuts a node off from the masters often closes the first, too.
+func apiAddresses(n *object.Node, network *object.Network) []string {
+	inPods, ok := addressInPodNetwork(n, n.Status.Address)
+	switch {
+	case !ok || network == nil || network.Spec.CNI != "":
+		return []string{n.Status.Address}
+	case network.Spec.Mode == "wireguard":
+		return []string{inPods, n.Status.Address}
+	}
+	return []string{n.Status.Address, inPods}
+}
+
+// dialAny connects to the first address that answers soon.
+func dialAny(ctx context.Context, addresses []string) (conn net.Conn, err error) {
+	dialer := net.Dialer{Timeout: timing.SecondTry}
+	for _, address := range addresses {
+		if conn, err = dialer.DialContext(ctx, "tcp", address); err == nil {
+			break
+		}
+	}
+	return conn, err
 }
 
 func (h *ingressHealth) ask(ctx context.Context, node string) (report fitness.Report, err error) {

@@ -75,12 +75,21 @@ func (a *Agent) nodeInView(name string) (n *object.Node, wireGuard bool) {
 func (a *Agent) dialNode(ctx context.Context, name, address string) (net.Conn, error) {
 	dialer := net.Dialer{Timeout: dialTime}
 	if n, wireGuard := a.nodeInView(name); wireGuard && n != nil {
-		_, port, _ := net.SplitHostPort(address) // the last attempt reports an invalid one
-		if pods, ok := object.Prefix(n.Status.PodRange); ok {
-			if c, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(pods.Addr().Next().String(), port)); err == nil {
+		if inPods, ok := addressInPodNetwork(n, address); ok {
+			if c, err := dialer.DialContext(ctx, "tcp", inPods); err == nil {
 				return c, nil
 			}
 		}
 	}
 	return dialer.DialContext(ctx, "tcp", address)
+}
+
+// addressInPodNetwork returns the gateway of a node's pods, with the port of another address.
+func addressInPodNetwork(n *object.Node, address string) (string, bool) {
+	_, port, err := net.SplitHostPort(address)
+	pods, ok := object.Prefix(n.Status.PodRange)
+	if err != nil || !ok {
+		return "", false
+	}
+	return net.JoinHostPort(pods.Addr().Next().String(), port), true
 }

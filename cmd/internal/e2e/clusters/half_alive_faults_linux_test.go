@@ -17,6 +17,7 @@ type machineFault struct {
 	symptoms     []symptom // each is present during the fault, and absent before and after it
 	disk         string    // the directory that needs a file system of its own
 	flaps        int       // how often the fault goes away briefly
+	blinds       bool      // the victim still gets requests, but can learn nothing from masters or nodes
 }
 
 // symptom is an effect of a fault that does not depend on how Berth reacts.
@@ -41,7 +42,7 @@ var (
 	agentCut = packetFilter(agentWithoutMasters,
 		"-p tcp --dport 7400 -m cgroup --path "+agentGroup+" -j CONNMARK --or-mark 0x40000000",
 		"-m connmark --mark 0x40000000/0x40000000 -j DROP",
-		"-p tcp --dport 7410 -j DROP")
+		"-p tcp --dport 7410 -m addrtype --dst-type LOCAL -j DROP")
 
 	killedNode = machineFault{
 		inject:   runScript(writeNodeGroups("cgroup.kill", 1) + "; systemctl stop berth-node"),
@@ -107,6 +108,11 @@ func (f machineFault) and(other machineFault) machineFault {
 // flapping returns a fault that occurs three times.
 func (f machineFault) flapping() machineFault {
 	f.flaps = 2
+	return f
+}
+
+func (f machineFault) blinding() machineFault {
+	f.blinds = true
 	return f
 }
 

@@ -58,7 +58,7 @@ var halfAliveCells = []struct {
 	{onFollower, "dead", powerCut},
 	{onFollower, "cut_from_masters", controlPortsCut},
 	{onFollower, "cut_from_peers", podTrafficCut},
-	{onFollower, "cut_from_both", controlPortsCut.and(podTrafficCut)},
+	{onFollower, "cut_from_both", controlPortsCut.and(podTrafficCut).blinding()},
 	{onFollower, "frozen", frozenMachine},
 	{onFollower, "disk_full", fullDisk("/var")},
 	{onFollower, "disk_hung", hungDisk("/var")},
@@ -270,7 +270,7 @@ func (d *halfAliveDrill) awaitSpread(release int) {
 }
 
 // checkOnlyNewRelease checks that the healthy machines have used no old pod since the apply, not even at the return.
-// The balancer is exempt, because the victim cannot know of the release while it is cut off.
+// The balancer must have left the victim within the tolerated outage, unless that cannot know that it is outdated.
 func (d *halfAliveDrill) checkOnlyNewRelease(applied time.Time) {
 	for name, recording := range d.recordings {
 		old := slices.DeleteFunc(recording.Stop().Since(applied), func(r lab.Result) bool { return r.Err != nil || isNewRelease(r.Body) })
@@ -279,7 +279,8 @@ func (d *halfAliveDrill) checkOnlyNewRelease(applied time.Time) {
 		}
 		text := fmt.Sprintf("%s: old pods answer %d requests until %s: %q", name, len(old), d.offset(old[len(old)-1].Start), distinctAnswers(old))
 		d.events = append(d.events, lab.Event{Time: old[0].Start, Text: text})
-		if name != throughBalancer {
+		late := old[len(old)-1].Start.After(d.fault.Add(toleratedOutage))
+		if name != throughBalancer || late && !d.failure.blinds {
 			d.t.Error(text)
 		}
 	}
