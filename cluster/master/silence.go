@@ -59,19 +59,21 @@ func (b *heartbeats) conditionChanges(v *state.Snapshot, now, since time.Time, l
 		}
 	}
 
+	suspicion := limits.suspicion()
 	if isMassSilence(silent, reporting) {
+		suspicion = limits.timeout
 		b.massSilence = now
 	}
 	timeout := b.currentTimeout(silent, now, limits)
 	for _, n := range silent {
-		overdue := now.Sub(n.since) > timeout
+		silence := now.Sub(n.since)
 		// A node becomes lost only after it has SilentSince. Each report then writes the node, so it either conflicts
 		// with the loss or ends it. Leases rely on that.
 		unmarked := limits.suspects && n.Status.SilentSince.IsZero()
 		switch {
-		case unmarked && (overdue || !b.massSilence.Equal(now)):
+		case unmarked && silence > suspicion:
 			changes = append(changes, markSilent(n, now))
-		case overdue:
+		case !unmarked && silence > timeout:
 			changes = append(changes, markLost(n, timeout, now))
 		}
 	}

@@ -37,15 +37,15 @@ func TestSilenceOfNodes(t *testing.T) {
 		},
 		"all return one after another": {
 			away:   map[string]int{"a": 100, "b": 105, "c": 115},
-			silent: map[string]int{"c": 105},
+			silent: map[string]int{"a": 31, "b": 31, "c": 31},
 		},
 		"all but one return": {
 			away:   map[string]int{"a": 100, "b": 100, "c": forever},
-			silent: map[string]int{"c": 100}, lost: map[string]int{"c": 114},
+			silent: map[string]int{"a": 31, "b": 31, "c": 31}, lost: map[string]int{"c": 114},
 		},
 		"most stay silent": {
 			away:   map[string]int{"a": forever, "b": forever},
-			silent: map[string]int{"a": 301, "b": 301}, lost: map[string]int{"a": 302, "b": 302},
+			silent: map[string]int{"a": 31, "b": 31}, lost: map[string]int{"a": 301, "b": 301},
 		},
 		"the largest zone dies": {
 			away: map[string]int{"a": forever, "b": forever}, zones: map[string]string{"a": "east", "b": "east", "c": "west"},
