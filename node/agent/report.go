@@ -402,6 +402,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err == nil {
+		wasAway := r.silence != nil || time.Since(r.answer) > absence
 		r.answer, r.format, r.storage = began, answer.Format, r.storage || answer.Storage
 		for ref, v := range volumes { // so far they counted as being sent
 			if object.Digest(r.volumes[ref]) == object.Digest(v) {
@@ -422,10 +423,10 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 		}
 		if r.silence != nil {
 			r.log.Info("the masters answer again")
-			if r.status == nil { // they may have marked the node as lost
-				r.status = r.last
-				r.kick()
-			}
+		}
+		if wasAway && r.status == nil { // they may have marked the node as lost
+			r.status = r.last
+			r.kick()
 		}
 		r.silence = nil
 		return answer, nil
