@@ -42,7 +42,7 @@ func (x *cardSet) nodeProblem(n *object.Node) {
 		for _, p := range pods {
 			switch {
 			case p.Spec.Node != n.Name:
-			case p.Returns():
+			case p.Returns() && !p.StandsBy():
 				wait = append(wait, p.Namespace+"/"+p.Name)
 			case !p.Terminal() && !p.Owner.IsZero():
 				moving++

@@ -72,7 +72,8 @@ func (x *cardSet) rolls(stack string, of object.Ref) bool {
 func (x *cardSet) lacking(o object.Object, pods []*object.Pod, ready, want int) {
 	loops := false
 	pods = slices.DeleteFunc(slices.Clone(pods), func(p *object.Pod) bool {
-		if p.Spec.Stop || p.ForCheck() || p.Status.Phase == object.PodSucceeded || p.Status.Phase == object.PodLost && !p.Returns() { // it is replaced
+		replaced := p.StandsBy() || p.Status.Phase == object.PodLost && !p.Returns()
+		if p.Spec.Stop || p.ForCheck() || p.Status.Phase == object.PodSucceeded || replaced {
 			return true
 		}
 		if x.looping(p) {
