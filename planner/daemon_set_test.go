@@ -103,9 +103,22 @@ func TestOperationsLeaveDaemonSetsAlone(t *testing.T) {
 			t.Errorf("%s: %s %s, stays: %v, unplaced: %v, %v", name, f.Outcome, f.Reason, f.Stays, f.Unplaced, diags)
 		}
 		for _, a := range f.Lowest {
-			if a.Workload.Kind == object.KindDaemonSet && a.Ready < a.Want {
+			if a.Workload.Kind == object.KindDaemonSet && (a.Ready != 2 || a.Want != 2) {
 				t.Errorf("%s: %+v", name, a)
 			}
+		}
+		if name != object.OperationNodeLoss {
+			continue
+		}
+		// The pods of the lost node end at once, although the masters stop them later.
+		var ended []object.Ref
+		for _, s := range f.Steps {
+			if s.Op == object.StepStop && s.At == 0 {
+				ended = append(ended, s.Ref)
+			}
+		}
+		if want := c.store.Snapshot().UsageOf("node-2").Pods; len(ended) != want || f.Stop != want {
+			t.Errorf("%d pods stop, and %v at once; want %d", f.Stop, ended, want)
 		}
 	}
 }

@@ -412,7 +412,7 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 		delete(b.unplaced, e.Ref)
 	}
 	b.countUpdated(w, e.Ref, before, after)
-	stops := after != nil && after.Spec.Stop && (before == nil || !before.Spec.Stop)
+	stops := isGivenUp(after) && !isGivenUp(before)
 	vanishes := after == nil && !before.Spec.Stop && !before.Terminal()
 	if x, expected := b.victims[e.Ref]; expected && stops && after.Spec.Preempted {
 		b.preempted = append(b.preempted, x)
@@ -430,12 +430,25 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 		if hasRun := before != nil && before.Terminal() && before.Status.Phase != object.PodLost; step.Node != "" && !hasRun {
 			delete(b.ended, e.Ref)
 			step.Op, step.Note, b.last = object.StepStop, p.Spec.StopWhy, at
+			if stops && !p.Spec.Stop {
+				step.Note = "node " + p.Spec.Node + " is lost"
+			}
 			b.steps = append(b.steps, step)
 		}
 	} else if before != nil && after != nil && query.Live(before) && !query.Live(after) {
 		b.ended[e.Ref] = before.Spec.Node
 	}
 	return top
+}
+
+// isGivenUp reports whether the set of a pod, which may be nil, continues without it. A forecast shows the end of a
+// lost pod when it is lost, because it never assumes that a node returns.
+func isGivenUp(p *object.Pod) bool {
+	if p == nil {
+		return false
+	}
+	lostDaemon := p.Owner.Kind.PerNode() && p.Status.Phase == object.PodLost
+	return p.Spec.Stop || p.StandsBy() || lostDaemon
 }
 
 // isNodeGone reports whether a node is lost or removed.
@@ -452,6 +465,9 @@ func (b *recorder) updateNode(v *state.Snapshot, node string, own bool) {
 		return
 	}
 	u := v.UsageOf(node)
+	if isNodeGone(v, node) {
+		u = state.Usage{} // its pods would count beside their replacements
+	}
 	b.total.CPU += u.CPU - n.now.CPU
 	b.total.Memory += u.Memory - n.now.Memory
 	n.now, n.touched = object.Resource{CPU: u.CPU, Memory: u.Memory}, n.touched || own
