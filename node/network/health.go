@@ -42,6 +42,9 @@ func (r *Routes) Status() object.NodeNetwork {
 func (r *Routes) assess(t *table, v *object.NetworkView, want []way, problems []error) error {
 	failures, probed := r.assessPaths(r.ringOf(v, want), func(w way) int { return r.wayMTU(t, v, w) })
 	problems = append(r.explainFailures(t, modeOf(v), want, failures), problems...)
+	if r.Status().Isolated { // this comes first, because the network works for the other nodes
+		problems = slices.Insert(problems, 0, errIsolated)
+	}
 	var held []string
 	for _, w := range want {
 		if w.held {
