@@ -50,6 +50,7 @@ type recorder struct {
 	explained      []object.Explanation  // ordered by pod
 	last           time.Duration         // the last time when a pod started, stopped, or changed its readiness
 	ended          map[object.Ref]string // pods that ended without being stopped, and their nodes
+	lost           map[object.Ref]bool   // see givesUp
 }
 
 // peakOf returns the larger amount of each resource.
@@ -412,7 +413,7 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 		delete(b.unplaced, e.Ref)
 	}
 	b.countUpdated(w, e.Ref, before, after)
-	stops := isGivenUp(after) && !isGivenUp(before)
+	stops := b.givesUp(before, after)
 	vanishes := after == nil && !before.Spec.Stop && !before.Terminal()
 	if x, expected := b.victims[e.Ref]; expected && stops && after.Spec.Preempted {
 		b.preempted = append(b.preempted, x)
@@ -441,14 +442,26 @@ func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration
 	return top
 }
 
-// isGivenUp reports whether the set of a pod, which may be nil, continues without it. A forecast shows the end of a
-// lost pod when it is lost, because it never assumes that a node returns.
-func isGivenUp(p *object.Pod) bool {
-	if p == nil {
+// givesUp reports whether an event is the stop of a pod. If the pod is lost during the forecast and its set continues
+// without it, that moment counts instead of the later request, because a forecast never assumes that a node returns.
+func (b *recorder) givesUp(before, after *object.Pod) bool {
+	if after == nil || before != nil && before.Spec.Stop {
 		return false
 	}
-	lostDaemon := p.Owner.Kind.PerNode() && p.Status.Phase == object.PodLost
-	return p.Spec.Stop || p.StandsBy() || lostDaemon
+	if after.Spec.Stop {
+		shown := b.lost[after.Ref()]
+		delete(b.lost, after.Ref())
+		return !shown
+	}
+	becomesLost := before != nil && before.Status.Phase != object.PodLost && after.Status.Phase == object.PodLost
+	if !becomesLost || !after.StandsBy() && !after.Owner.Kind.PerNode() {
+		return false
+	}
+	if b.lost == nil {
+		b.lost = map[object.Ref]bool{}
+	}
+	b.lost[after.Ref()] = true
+	return true
 }
 
 // isNodeGone reports whether a node is lost or removed.
