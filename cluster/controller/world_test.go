@@ -378,6 +378,23 @@ func (w *world) setNodeLost(node string, lost bool) {
 	w.setNode(node, condition)
 }
 
+// returnedSurplus counts the pods that have returned with their node, and whose sets have yet to remove their
+// replacements. No rollout has started them. lost collects the pods that were lost, with their incarnations.
+func returnedSurplus(v *state.Snapshot, lost map[string]uint64) (surplus int) {
+	for set := range state.All[*object.ReplicaSet](v, object.KindReplicaSet) {
+		returned := 0
+		for p := range v.PodsOf(set.Ref()) {
+			if p.Status.Phase == object.PodLost {
+				lost[p.Name] = p.Created
+			} else if lost[p.Name] == p.Created && !p.Spec.Stop {
+				returned++
+			}
+		}
+		surplus += min(returned, max(0, v.PodSet(set.Ref()).Count(state.PodLive)-set.Spec.Replicas))
+	}
+	return surplus
+}
+
 // actions is how many kinds of steps a script has.
 const actions = 8
 
@@ -403,12 +420,12 @@ func play(t *rapid.T, script []int) string {
 	}
 	if !has(4) { // a drain has its own surplus
 		surge, _ := rollout.Limits(want, script[0]%3, script[1]%2)
-		low := w.watch
+		low, lost := w.watch, map[string]uint64{}
 		w.watch = func(v *state.Snapshot) {
 			if low != nil {
 				low(v)
 			}
-			if n := len(slices.Concat(slices.Collect(maps.Values(w.livePods("web")))...)); n > want+surge {
+			if n := len(slices.Concat(slices.Collect(maps.Values(w.livePods("web")))...)) - returnedSurplus(v, lost); n > want+surge {
 				w.t.Fatalf("%d pods, at most %d were promised:\n%s", n, want+surge, w.dump())
 			}
 		}
