@@ -26,7 +26,7 @@ stateful_set "db" {
 }
 `
 
-// TestForgottenMoveDrill restores a state from before a move, and gets the data back as the manual says. Then
+// TestForgottenMoveDrill restores a state from before a move, after which the pod gets the moved data. Then
 // the node with the data misses a rotation of the CA, and joins again.
 func TestForgottenMoveDrill(t *testing.T) {
 	if os.Getenv("DRILLS") == "" {
@@ -44,40 +44,28 @@ func TestForgottenMoveDrill(t *testing.T) {
 	}
 	writeFile(t, in("stack/main.hcl"), twoVolumes)
 	c.must(0, "-C", in("stack"), "apply", "--auto-approve")
-	home := c.home("db-0")
 	c.must(0, "snapshot", "save", in("before.snap"))
 	c.must(0, "volume", "move", "db-0-data", "--auto-approve")
 	writeFile(t, in("order"), "written after the move")
 	c.must(0, "cp", in("order"), "db-0:/data/order")
 	c.must(0, "snapshot", "restore", in("before.snap"), "--auto-approve")
 
-	shows(object.ReasonVolume, "get", "pods")
-	shows("a move has taken its data", "describe", "volume/db-0-data")
-	for _, step := range [][2]string{{"db-0-data", "db-0 is not ready"}, {"db-0-wal", "db-0 is ready"}} {
-		name, found := step[0], ""
-		shows("a copy of "+name, "volume", "list")
-		for _, x := range get[object.PersistentVolume](c, "volumes") {
-			if of, ok := x.CopyOf(); ok && of == name {
-				found = x.Name
-			}
-		}
-		t.Log(c.must(0, "volume", "list").stdout, c.must(1, "volume", "restore", found).stderr)
-		c.must(0, "volume", "snapshot", found, "--to", in(name+".tar"))
-		if out := c.must(0, "volume", "restore", name, "--from", in(name+".tar"), "--auto-approve").stdout; !strings.Contains(out, step[1]) {
-			t.Errorf("the restore of %s prints:\n%s", name, out)
-		}
-		c.must(0, "delete", "volume/"+found)
+	awaitOrder := func(target string) {
+		t.Helper()
+		c.eventually("the pod has what was written after the move", func() (string, bool) {
+			out := c.run("cp", "db-0:/data/order", in(target))
+			text, _ := os.ReadFile(in(target)) // it is missing until the copy succeeds
+			return out.stderr, string(text) == "written after the move"
+		})
 	}
+	awaitOrder("restored")
 
+	home := c.home("db-0")
 	c.must(0, c.dev("stop", home, "--kill")...)
 	shows(string(object.NodeLost), "get", "node/"+home)
 	c.must(0, "cert", "rotate-ca", "--auto-approve", "--force")
 	c.must(0, c.dev("start", home)...)
 	shows("has missed a rotation", "describe", "node/"+home)
 	c.must(0, c.dev("up")...)
-	c.eventually("the pod runs again", func() (string, bool) {
-		out := c.run("cp", "db-0:/data/order", in("restored"))
-		text, _ := os.ReadFile(in("restored")) // it is missing until the copy succeeds
-		return out.stderr, string(text) == "written after the move"
-	})
+	awaitOrder("rejoined")
 }
