@@ -269,9 +269,9 @@ func startReal(t *testing.T, name, subnet, pods string, up ...string) *realClust
 	return startRealOf(t, e2e.Root, name, subnet, pods, up...)
 }
 
-// busy has room for as many busy clusters as the tests may use CPUs. Tests
+// busy has room for one cluster for each CPU, and one more, because clusters often wait. Tests
 // that must not lose a single request are not parallel: they have the machine for themselves.
-var busy = make(chan struct{}, min(runtime.GOMAXPROCS(0), 6)) // more would wait for the disk
+var busy = make(chan struct{}, min(runtime.GOMAXPROCS(0)+1, 6)) // more would wait for the disk
 
 // shareMachine makes a test parallel, and waits until there is room for its cluster.
 func shareMachine(t *testing.T) {
