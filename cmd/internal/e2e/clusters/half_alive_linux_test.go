@@ -273,7 +273,11 @@ func (d *halfAliveDrill) awaitSpread(release int) {
 // The balancer must have left the victim within the tolerated outage, unless that cannot know that it is outdated.
 func (d *halfAliveDrill) checkOnlyNewRelease(applied time.Time) {
 	for name, recording := range d.recordings {
-		old := slices.DeleteFunc(recording.Stop().Since(applied), func(r lab.Result) bool { return r.Err != nil || isNewRelease(r.Body) })
+		old := slices.DeleteFunc(recording.Stop().Since(applied), func(r lab.Result) bool {
+			// An apply ends when its last old pod is requested to stop, a moment before that leaves the service.
+			leaving := r.Start.Sub(applied) < timing.Heartbeat && !strings.Contains(r.Body, "node="+d.victim.Name)
+			return r.Err != nil || isNewRelease(r.Body) || leaving
+		})
 		if len(old) == 0 {
 			continue
 		}
