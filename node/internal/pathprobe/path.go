@@ -36,7 +36,9 @@ type path struct {
 
 // undecided reports whether the peer must be tested before the next round.
 func (x *path) undecided() bool {
-	return x.urgent || x.misses > 0 && !x.unreachable && (x.answered || x.Suspected)
+	missing := x.misses > 0 && !x.unreachable
+	mayBeStarting := !x.answered && !x.Suspected
+	return x.urgent || missing && !mayBeStarting
 }
 
 // watched reports whether the peer must be tested before its turn.
