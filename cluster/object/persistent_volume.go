@@ -121,6 +121,8 @@ type VolumeTask struct {
 	// Pause means that the task was granted while its writers still run. Their node stops their containers and starts
 	// them again by itself, so that they do not stay stopped if the masters fail.
 	Pause bool `json:"pause,omitempty" older:"omit"`
+	// AllowOutage lets a snapshot or a restore stop pods that a disruption budget or a majority cannot spare.
+	AllowOutage bool `json:"allow_outage,omitempty" older:"omit"`
 }
 
 // What a node does with the data of a volume.
