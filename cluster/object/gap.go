@@ -14,6 +14,8 @@ type Gap struct {
 	For   Duration `json:"for"`             // the sum of the interruptions until the forecast ends
 	// Lasting is set if there is still no pod when the forecast ends.
 	Lasting bool `json:"lasting,omitempty"`
+	// NoNode means that the ingress loses its last ingress node, whatever happens to its pods.
+	NoNode bool `json:"no_node,omitempty" older:"omit"`
 }
 
 // String returns the gap as a sentence without its period.
@@ -24,6 +26,9 @@ func (g Gap) String() string {
 	}
 	if g.Route != "" {
 		what = g.Route + " of " + what
+	}
+	if g.NoNode {
+		return what + " would be unreachable, because no ingress node would be left"
 	}
 	if g.Lasting {
 		return fmt.Sprintf("%s would have no ready pod from +%s on", what, at)

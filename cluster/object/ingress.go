@@ -50,6 +50,7 @@ type IngressPath struct {
 	StripPrefix    bool             `json:"strip_prefix,omitempty" hcl:"strip_prefix" doc:"Removes the matched path from the URL before the request is forwarded."`
 	Rewrite        string           `json:"rewrite,omitempty" hcl:"rewrite" doc:"Replaces the matched path with this one before the request is forwarded."`
 	Redirect       *Redirect        `json:"redirect,omitempty" hcl:"redirect,block" doc:"Responds with a redirect instead of forwarding to a service."`
+	Response       *FixedResponse   `json:"response,omitempty" hcl:"response,block" doc:"Sends a fixed response, such as a maintenance page, instead of forwarding to a service."`
 	Headers        *HeaderRules     `json:"headers,omitempty" hcl:"headers,block" doc:"Sets and removes HTTP headers, after the headers block of the ingress has been applied."`
 	Timeout        Duration         `json:"timeout" hcl:"timeout" default:"60s" doc:"Time to wait for the first byte of the response. After that, the client gets status 504."`
 	ConnectTimeout Duration         `json:"connect_timeout" hcl:"connect_timeout" default:"2s" doc:"Time to wait for a connection to a pod."`

@@ -35,6 +35,7 @@ type NetworkSpec struct {
 
 	TrustedProxies []string `json:"trusted_proxies,omitempty" hcl:"trusted_proxies" effect:"in_place" doc:"IP addresses or CIDR ranges of HTTP proxies in front of the ingress nodes. For a load balancer that forwards TCP, use proxy_protocol instead. Their X-Forwarded-For, X-Forwarded-Proto and X-Forwarded-Host headers are kept; those of other clients are replaced."`
 	ProxyProtocol  []string `json:"proxy_protocol,omitempty" hcl:"proxy_protocol" effect:"in_place" doc:"IP addresses or CIDR ranges of TCP load balancers in front of the ingress nodes. Their connections to HTTP, HTTPS and forwarded TCP ports must begin with a PROXY protocol header, which names the client."`
+	DrainDelay     Duration `json:"drain_delay,omitzero" hcl:"drain_delay" effect:"in_place" doc:"Time that load balancers need to notice a change in the health check of an ingress node. The drain of such a node waits this long. If it is unset or 0s, the time is 15s."`
 }
 
 // NetworkAccessSince is the first format whose masters store NetworkSpec.Access, and whose nodes obey it.
@@ -59,6 +60,12 @@ type NodeNetwork struct {
 	Unreachable string `json:"unreachable,omitempty" older:"omit"`
 	// Isolated means that it reaches no other node, while the others reach each other. It is not ready then.
 	Isolated bool `json:"isolated,omitempty" older:"omit"`
+
+	// AlwaysIngress means that it was started with --ingress, and serves ingresses without the label.
+	AlwaysIngress bool `json:"always_ingress,omitempty" older:"omit"`
+	// InRotation means that load balancers may send it requests: it serves ingresses, and a drain has not yet
+	// failed its health check for the network's DrainDelay.
+	InRotation bool `json:"in_rotation,omitempty" older:"omit"`
 }
 
 var carrierNAT = netip.MustParsePrefix("100.64.0.0/10")
@@ -152,12 +159,12 @@ func (o *Node) Ranges() []netip.Prefix {
 	return out
 }
 
-// ForNetwork returns what other nodes need of a node: its labels, condition, address, pod ranges, mode and key,
+// ForNetwork returns what other nodes need of a node: its labels, drain, condition, address, pod ranges, mode and key,
 // and the signs that it or its peers have failed.
 func (o *Node) ForNetwork() *Node {
 	return &Node{
 		Meta: Meta{Kind: o.Kind, Name: o.Name, Labels: o.Labels, Created: o.Created, Version: o.Version, StatusVersion: o.StatusVersion},
-		Spec: NodeSpec{PodRange: o.Spec.PodRange},
+		Spec: NodeSpec{PodRange: o.Spec.PodRange, Drain: o.Spec.Drain},
 		Status: NodeStatus{
 			Condition: o.Status.Condition, SilentSince: o.Status.SilentSince,
 			Address: o.Status.Address, PodRange: o.Status.PodRange, Network: o.Status.Network.forPeers(),
@@ -169,11 +176,11 @@ func (o *Node) ForNetwork() *Node {
 func (o *Node) SameForNetwork(x *Node) bool {
 	return o.Spec.PodRange == x.Spec.PodRange && o.Status.PodRange == x.Status.PodRange && o.Status.Address == x.Status.Address && maps.Equal(o.Labels, x.Labels) &&
 		o.Status.Condition == x.Status.Condition && o.Status.SilentSince.Equal(x.Status.SilentSince) &&
-		o.Status.Network.forPeers() == x.Status.Network.forPeers()
+		o.Spec.Drain == x.Spec.Drain && o.Status.Network.forPeers() == x.Status.Network.forPeers()
 }
 
 func (n NodeNetwork) forPeers() NodeNetwork {
-	return NodeNetwork{Mode: n.Mode, PublicKey: n.PublicKey, Unreachable: n.Unreachable, Isolated: n.Isolated}
+	return NodeNetwork{Mode: n.Mode, PublicKey: n.PublicKey, Unreachable: n.Unreachable, Isolated: n.Isolated, AlwaysIngress: n.AlwaysIngress}
 }
 
 // NetworkView is what a node has to know of the cluster's network at one index.

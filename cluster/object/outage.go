@@ -2,10 +2,12 @@ package object
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
-// DrainOutage is a workload that has too few ready pods once the drained nodes are shut down.
+// DrainOutage is a workload that has too few ready pods once the drained nodes are shut down, or an ingress that
+// loses requests then.
 type DrainOutage struct {
 	Workload Ref `json:"workload,omitzero"` // zero if the client may not read it
 	Ready    int `json:"ready"`             // the ready pods that remain
@@ -14,15 +16,28 @@ type DrainOutage struct {
 	Majority bool `json:"majority,omitempty"`
 	// Silent are the nodes whose pods were not counted, because the nodes have not reported since the request.
 	Silent []string `json:"silent,omitempty"`
+	// NoNode means that Workload is an ingress, and that no other ingress node is ready.
+	NoNode bool `json:"no_node,omitempty" older:"omit"`
+	// InRotation means that Workload is an ingress, and that load balancers may still use the node. This ends by
+	// itself during a drain.
+	InRotation bool `json:"in_rotation,omitempty" older:"omit"`
 }
 
 // String describes the outage.
 func (o DrainOutage) String() string {
+	if o.InRotation {
+		return "load balancers may still send requests to the node"
+	}
 	text := "a workload that you may not read"
+	if o.NoNode {
+		text = "an ingress that you may not read"
+	}
 	if !o.Workload.IsZero() {
 		text = o.Workload.Namespace + "/" + o.Workload.Address()
 	}
 	switch {
+	case o.NoNode:
+		text += " would have no ingress node"
 	case o.Ready == 0:
 		text += " would have no ready pod"
 	case o.Majority:
@@ -47,20 +62,42 @@ func (list DrainOutages) String() string {
 		parts = append(parts, o.String())
 	}
 	if len(list) > most {
-		parts = append(parts, "and "+count(len(list)-most, "more workload"))
+		noun := "more workload"
+		if slices.ContainsFunc(list[most:], func(o DrainOutage) bool { return o.NoNode }) {
+			noun = "more outage"
+		}
+		parts = append(parts, "and "+count(len(list)-most, noun))
 	}
 	return strings.Join(parts, "; ")
 }
 
 // OutageAdvice says what to do about the outages of a drain.
-const OutageAdvice = "Bring back or uncordon other nodes, make room on them, or run more pods. To accept the outage, add --allow-outage to berth node drain or berth apply."
+const OutageAdvice = "Bring back or uncordon other nodes, make room on them, or run more pods. " + acceptOutage
+
+const (
+	acceptOutage   = "To accept the outage, add --allow-outage to berth node drain or berth apply."
+	addIngressNode = "Bring back or uncordon another ingress node, or give a node the label " + LabelIngress + "=true and send the clients to it. "
+)
+
+// Advice says what to do about the outages.
+func (list DrainOutages) Advice() string {
+	ingresses := slices.ContainsFunc(list, func(o DrainOutage) bool { return o.NoNode })
+	workloads := slices.ContainsFunc(list, func(o DrainOutage) bool { return !o.NoNode })
+	switch {
+	case ingresses && workloads:
+		return addIngressNode + OutageAdvice
+	case ingresses:
+		return addIngressNode + acceptOutage
+	}
+	return OutageAdvice
+}
 
 // Refusal returns the error for a drain that would cause the outages, or nil if there are none.
 func (list DrainOutages) Refusal() error {
 	if len(list) == 0 {
 		return nil
 	}
-	return &Error{Code: CodeGuard, Message: "the drain would cause an outage: " + list.String(), Hint: OutageAdvice}
+	return &Error{Code: CodeGuard, Message: "the drain would cause an outage: " + list.String(), Hint: list.Advice()}
 }
 
 // NodeOutages answers GET /v1/nodes/NAME/outages.

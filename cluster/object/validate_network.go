@@ -243,13 +243,13 @@ func (p *IngressPath) check(c *checker, at *step) {
 		c.fail(at, "Invalid path", "%q does not begin with a slash.", p.Path)
 	}
 	n := 0
-	for _, set := range []bool{p.Service != "", len(p.Backends) > 0, p.Redirect != nil} {
+	for _, set := range []bool{p.Service != "", len(p.Backends) > 0, p.Redirect != nil, p.Response != nil} {
 		if set {
 			n++
 		}
 	}
 	if n != 1 {
-		c.fail(at, "Not one destination", "A path must have exactly one of service, backend blocks and redirect; this has %d.", n)
+		c.fail(at, "Not one destination", "A path must have exactly one of service, backend blocks, redirect and response; this has %d.", n)
 	}
 	c.portRef(p.Port, at.to("port"))
 	sum := 0
