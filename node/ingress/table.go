@@ -243,6 +243,7 @@ type route struct {
 	sum      int // sum of the services' weights
 	turn     *rotor
 	to       *object.Redirect
+	response *object.FixedResponse
 	strip    bool
 	rewrite  string
 	headers  *object.HeaderRules
@@ -338,7 +339,7 @@ func (c *compiled) certificate(name string, was *compiled) {
 func (c *compiled) path(v *object.NetworkView, l lasting, p *object.IngressPath, was *compiled) {
 	r := &route{
 		front: c.front, path: p.CanonicalPath(), exact: p.Match == "exact", to: p.Redirect, strip: p.StripPrefix, rewrite: p.Rewrite,
-		headers: p.Headers, retries: p.Retries, sticky: p.Sticky, turn: &rotor{},
+		response: p.Response, headers: p.Headers, retries: p.Retries, sticky: p.Sticky, turn: &rotor{},
 	}
 	r.label = r.path
 	if r.exact {
