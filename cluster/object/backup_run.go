@@ -160,6 +160,8 @@ type BackupCopy struct {
 	Of DataVersion `json:"of,omitzero" older:"omit"`
 	// Unready has the numbers of the members of a replicated set that were not ready, separated by spaces.
 	Unready string `json:"unready,omitempty" older:"omit"`
+	// Dump means that it has the output of a dump command instead of the volume's files.
+	Dump bool `json:"dump,omitempty" older:"omit"`
 }
 
 // BackupAccess is what opens one of the two restic repositories of a store.
@@ -189,6 +191,10 @@ type VolumeBackup struct {
 	Limit Duration `json:"limit,omitempty"`
 	// Unready is stored with the backup. See BackupCopy.
 	Unready string `json:"unready,omitempty" older:"omit"`
+	// Declared is the volume's backup block, if the task needs it.
+	Declared *VolumeBackupSpec `json:"declared,omitempty" older:"omit"`
+	// SkipLoad means that a trial only reads a dump, because no pod of the volume could load it.
+	SkipLoad bool `json:"skip_load,omitempty" older:"omit"`
 }
 
 // What a node does between a volume and a store.

@@ -97,12 +97,14 @@ func (o *PersistentVolume) BackupTask() *VolumeTask {
 // BackupMethod is how the backup of a volume becomes consistent.
 type BackupMethod string
 
-// The methods of backups. They follow from a volume's file system and its writers.
+// The methods of backups. They follow from a volume's backup block, its file system and its writers.
 const (
 	BackupByStop     BackupMethod = "stop"     // its writer is stopped while the last changes are saved
 	BackupBySnapshot BackupMethod = "snapshot" // the file system takes a snapshot while pods write
 	BackupOfDump     BackupMethod = "dump"     // only jobs write it, and it is saved after a run that succeeded
 	BackupOfIdle     BackupMethod = "idle"     // no workload keeps writing it
+	BackupByLiveCopy BackupMethod = "live"     // its files are copied while pods write them
+	BackupByCommand  BackupMethod = "command"  // the output of its dump command is saved
 )
 
 // BackupForecast says how a volume will be backed up.
@@ -110,7 +112,7 @@ type BackupForecast struct {
 	Backup  Ref          `json:"backup"`
 	Volume  Ref          `json:"volume"`
 	Method  BackupMethod `json:"method"`
-	Writers []Ref        `json:"writers,omitempty"` // the workloads that are stopped, or the jobs that write the dump
+	Writers []Ref        `json:"writers,omitempty"` // the workloads that are stopped, or that make the dump
 	// Stopped is how long the last backup kept the writers stopped, and MaxStop is the limit for that.
 	Stopped Duration `json:"stopped,omitempty"`
 	MaxStop Duration `json:"max_stop,omitempty"`
@@ -136,9 +138,14 @@ func BackupMethodOf(x *PersistentVolume, workloads []Object) (BackupMethod, []Re
 			dumps = append(dumps, o.Ref())
 		}
 	}
+	declared := x.DeclaredBackup(workloads...)
 	switch {
+	case len(lasting) > 0 && declared.Dumps():
+		return BackupByCommand, lasting
 	case len(lasting) > 0 && x.Status.Data.Live:
 		return BackupBySnapshot, nil
+	case declared != nil && declared.Live:
+		return BackupByLiveCopy, nil
 	case len(lasting) > 0:
 		return BackupByStop, lasting
 	case len(dumps) > 0:

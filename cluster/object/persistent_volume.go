@@ -22,6 +22,8 @@ type PersistentVolumeSpec struct {
 	Class  string `json:"class,omitempty" hcl:"class" effect:"fixed" doc:"Name of the volume_class (storage class). If unset, the class \"default\" is used, or else a directory on a node's disk. To change the class of an existing volume, run berth volume move first."`
 	Shared bool   `json:"shared,omitempty" hcl:"shared" effect:"in_place" doc:"Allows several pods to write to the volume at the same time. Otherwise only one can; any number can read it."`
 
+	Backup *VolumeBackupSpec `json:"backup,omitempty" hcl:"backup,block" effect:"in_place" doc:"How backups save the volume without stopping the pods that write it."`
+
 	// The masters fill in the rest.
 
 	// Source is where nodes find the data.

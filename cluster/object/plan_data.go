@@ -79,7 +79,7 @@ func (o *PersistentVolume) Destroyed() bool { return !o.Spec.Destroyed.IsZero() 
 // A former state of a volume that is gone says nothing of where the next one lies.
 func (o *PersistentVolume) Bare() *PersistentVolume {
 	c := *o
-	c.Spec = PersistentVolumeSpec{Size: o.Spec.Size, Class: o.Spec.Class, Shared: o.Spec.Shared, Stack: o.Spec.Stack, Of: o.Spec.Of, Member: o.Spec.Member, As: o.Spec.As}
+	c.Spec = PersistentVolumeSpec{Size: o.Spec.Size, Class: o.Spec.Class, Shared: o.Spec.Shared, Backup: o.Spec.Backup, Stack: o.Spec.Stack, Of: o.Spec.Of, Member: o.Spec.Member, As: o.Spec.As}
 	return &c
 }
 

@@ -40,6 +40,8 @@ type Volume struct {
 	Volume    string    `json:"volume,omitempty" hcl:"volume" doc:"Name of a separately declared volume object, which several workloads can mount."`
 	Shared    bool      `json:"shared,omitempty" hcl:"shared" doc:"Allows several pods to write to a host_path at the same time. Otherwise, the one pod that uses the directory on a node stops before its replacement starts there."`
 	Create    bool      `json:"create,omitempty" hcl:"create" doc:"Creates a missing host_path as a directory that belongs to root."`
+
+	Backup *VolumeBackupSpec `json:"backup,omitempty" hcl:"backup,block" effect:"in_place" doc:"How backups save a volume that has a size without stopping its pod. A change restarts no pod."`
 }
 
 // persistent reports whether the data of the volume outlives its pod.

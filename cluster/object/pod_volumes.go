@@ -17,13 +17,15 @@ func (t *PodTemplate) Persistent() []PodVolume {
 // writes reports whether a container may write a volume.
 func (t *PodTemplate) writes(volume string) bool {
 	for _, list := range [][]Container{t.Init, t.Containers} {
-		if slices.ContainsFunc(list, func(c Container) bool {
-			return c.ImageVolumes == volume || slices.ContainsFunc(c.Mounts, func(m Mount) bool { return m.Volume == volume && !m.ReadOnly })
-		}) {
+		if slices.ContainsFunc(list, func(c Container) bool { return c.writes(volume) }) {
 			return true
 		}
 	}
 	return false
+}
+
+func (x *Container) writes(volume string) bool {
+	return x.ImageVolumes == volume || slices.ContainsFunc(x.Mounts, func(m Mount) bool { return m.Volume == volume && !m.ReadOnly })
 }
 
 // StorageRefs returns the volumes and volume classes that an object names.

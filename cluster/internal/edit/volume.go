@@ -20,7 +20,7 @@ func (ed Editor) completeVolume(v *state.Snapshot, was, o object.Object, now tim
 	after := x.Clone().(*object.PersistentVolume)
 	before, ok := was.(*object.PersistentVolume)
 	if !ok {
-		after.Spec = object.PersistentVolumeSpec{Size: x.Spec.Size, Class: x.Spec.Class, Shared: x.Spec.Shared}
+		after.Spec = object.PersistentVolumeSpec{Size: x.Spec.Size, Class: x.Spec.Class, Shared: x.Spec.Shared, Backup: x.Spec.Backup}
 		return after, nil
 	}
 	if x.Spec.Size < before.Spec.Size && !v.CanLower(before, x.Spec.Size) {
@@ -35,6 +35,7 @@ func (ed Editor) completeVolume(v *state.Snapshot, was, o object.Object, now tim
 	}
 	after.Spec = before.Spec
 	after.Spec.Size, after.Spec.Shared = x.Spec.Size, x.Spec.Shared
+	after.Spec.Backup = x.Spec.Backup
 	if !before.Spec.Destroyed.IsZero() {
 		if err := updateDestroyed(v, before, x, after, now); err != nil {
 			return nil, err

@@ -94,7 +94,8 @@ func compareFields(d *Difference, t reflect.Type, b, a reflect.Value, path, effe
 			fa = a.Field(f.Index)
 		}
 		e := effect
-		if e == "" || f.Effect == EffectGrows || f.Effect == EffectFixed {
+		sparesPods := e == "rolls" && f.Effect == "in_place"
+		if e == "" || sparesPods || f.Effect == EffectGrows || f.Effect == EffectFixed {
 			e = f.Effect // others hold for everything inside, whatever that says itself
 		}
 		if f.Remain {
