@@ -114,6 +114,7 @@ func (d *dataRules) importData(m *plan.Import) {
 	if x != nil {
 		declared := x.Object.(*object.PersistentVolume)
 		volume.Meta, volume.Spec.Size, volume.Spec.Class, volume.Spec.Shared = declared.Meta, declared.Spec.Size, declared.Spec.Class, declared.Spec.Shared
+		volume.Spec.Backup = declared.Spec.Backup
 	}
 	volume.Spec.Stack = d.r.Stack
 	if have == nil {
