@@ -20,10 +20,26 @@ type ACMEOrder struct {
 	Challenge string    `json:"challenge,omitempty"` // the key authorization, which is public
 	Failure   string    `json:"failure,omitempty"`
 	Failures  int       `json:"failures,omitempty"`
+
+	Path          ChallengePath `json:"path,omitempty" older:"omit"`           // what Node found before its attempt
+	BlindFailures int           `json:"blind_failures,omitempty" older:"omit"` // those of Failures that followed a failed test of the path
+	RetryAt       time.Time     `json:"retry_at,omitzero" older:"omit"`        // the CA accepts no attempt before this time
+	Requested     bool          `json:"requested,omitempty" older:"omit"`      // a user or another node has asked for a new certificate
 }
 
+// ChallengePath says how far a node got when it requested a test challenge by the host's name. A higher value is
+// better, and 0 means that the node has made no test.
+type ChallengePath int
+
+// The results of a test of the challenge path.
+const (
+	ChallengeUnresolved ChallengePath = iota + 1 // the name has no address
+	ChallengeUnanswered                          // no ingress node of this cluster has answered
+	ChallengeAnswered
+)
+
 // ACMECertificate is a certificate that the ingress nodes share. The masters write it for them, and
-// delete it with the last ingress that uses it.
+// delete it with the record of its host.
 type ACMECertificate struct {
 	Meta `json:"meta"`
 	Spec ACMECertificateSpec `json:"spec"`
@@ -52,6 +68,10 @@ type ACMERequest struct {
 	Claim     bool    `json:"claim,omitempty"`     // the node asks to order a replacement for Have
 	Challenge string  `json:"challenge,omitempty"` // of the node's order
 	Failure   string  `json:"failure,omitempty"`   // ends the node's order
+
+	Epoch      uint64        `json:"epoch,omitempty" older:"omit"`       // of the host when the node got Have; 0 if unknown
+	Path       ChallengePath `json:"path,omitempty" older:"omit"`        // accompanies Claim
+	RetryAfter Duration      `json:"retry_after,omitzero" older:"omit"` // accompanies Failure if the CA has asked for a pause
 }
 
 // ACMEAnswer is the masters' answer to an ACMERequest.
@@ -59,6 +79,10 @@ type ACMEAnswer struct {
 	Current KeyPair  `json:"current,omitzero"`  // set if it differs from the node's
 	Granted bool     `json:"granted,omitempty"` // the node may order now
 	Wait    Duration `json:"wait,omitempty"`    // until a refused claim should be repeated
+
+	Epoch uint64 `json:"epoch,omitempty" older:"omit"` // of the host; the node discards a certificate of another epoch
+	Test  string `json:"test,omitempty" older:"omit"`  // a key authorization that all ingress nodes answer
+	Renew bool   `json:"renew,omitempty" older:"omit"` // the certificate is due, whatever its age
 }
 
 // ACMEChallenges are the key authorizations of the active orders for a host.

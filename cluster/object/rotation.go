@@ -133,6 +133,10 @@ func ReplaceSealed(o Object, f func(of Ref, key string, v Sensitive) Sensitive) 
 		c := *x
 		c.Spec.Keys, c.Spec.BinaryKeys = replaceValues(c.Spec.Keys, bound(c.Spec.Of)), replaceValues(c.Spec.BinaryKeys, bound(c.Spec.Of))
 		out = &c
+	case *HostRecord:
+		c := *x
+		c.Spec.Key = bound(c.Ref())(TLSKey, c.Spec.Key)
+		out = &c
 	case *ACMECertificate:
 		c := *x
 		c.Spec.Key = bound(c.Ref())(TLSKey, c.Spec.Key)

@@ -22,6 +22,10 @@ func redact(may *rights.View, o object.Object) object.Object {
 		c, digests := *x, may.ReadsDigests(x.Ref())
 		c.Spec.Keys, c.Spec.BinaryKeys = hideAll(x.Spec.Keys, digests), hideAll(x.Spec.BinaryKeys, digests)
 		return &c
+	case *object.HostRecord:
+		c := *x
+		c.Spec.Key = object.Sensitive{}
+		return &c
 	case *object.ACMECertificate:
 		c := *x
 		c.Spec.Key = object.Sensitive{}

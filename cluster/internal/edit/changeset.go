@@ -62,7 +62,7 @@ func checkChange(x object.Change) error {
 		if x.Op != object.OpDelete {
 			return object.Errorf(object.CodeForbidden, x.Ref, "tokens are made by POST /v1/tokens")
 		}
-	case object.KindRevision, object.KindStack, object.KindTemplate, object.KindContent, object.KindCertificate, object.KindUptime, object.KindOperationPlan, object.KindACMECertificate, object.KindImageRecord, object.KindImagePull:
+	case object.KindRevision, object.KindStack, object.KindTemplate, object.KindContent, object.KindCertificate, object.KindUptime, object.KindOperationPlan, object.KindACMECertificate, object.KindHostRecord, object.KindImageRecord, object.KindImagePull:
 		e := object.Errorf(object.CodeForbidden, x.Ref, "a %s is written by the masters only", x.Ref.Kind)
 		e.Hint = "Plan and apply (POST /v1/plan, POST /v1/apply), or write the object that it is made of."
 		if x.Ref.Kind == object.KindCertificate {
