@@ -115,6 +115,11 @@ type IngressCertificate struct {
 	Expires  time.Time `json:"expires,omitzero"`
 	Expiring bool      `json:"expiring,omitempty"` // it should have been replaced by now
 	Failure  string    `json:"failure,omitempty"`  // why it cannot be obtained, renewed or used
+
+	Source   string `json:"source,omitempty" older:"omit"`   // see Ingress.CertificateSource
+	Former   string `json:"former,omitempty" older:"omit"`   // digest of the certificate that serves meanwhile, which Expires then describes
+	Plain    bool   `json:"plain,omitempty" older:"omit"`    // plain HTTP serves meanwhile, without a redirect
+	Renewing bool   `json:"renewing,omitempty" older:"omit"` // a new one was requested, and no attempt has succeeded yet
 }
 
 // IngressNode is a node that has the label of ingress nodes.
