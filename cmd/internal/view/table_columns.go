@@ -466,6 +466,9 @@ func leads(p *object.IngressPath) string {
 	if p.Redirect != nil {
 		return s + p.Redirect.To
 	}
+	if p.Response != nil {
+		return s + "status " + strconv.Itoa(p.Response.Status)
+	}
 	if p.Service != "" {
 		return s + p.Service
 	}

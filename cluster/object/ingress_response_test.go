@@ -1,0 +1,36 @@
+package object
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestFixedResponseIsValidated(t *testing.T) {
+	for want, change := range map[string]func(*FixedResponse){
+		"":                       func(r *FixedResponse) { r.Body = strings.Repeat("x", 65536) },
+		"the maximum is 65536":   func(r *FixedResponse) { r.Body = strings.Repeat("x", 65537) },
+		"not text in UTF-8":      func(r *FixedResponse) { r.Body = "\xff" },
+		"101 is not":             func(r *FixedResponse) { r.Status = 101 },
+		"600 is not":             func(r *FixedResponse) { r.Status = 600 },
+		"has no body":            func(r *FixedResponse) { r.Status = 204 },
+		"not a media type":       func(r *FixedResponse) { r.ContentType = "html" },
+		"not the name":           func(r *FixedResponse) { r.Headers["Retry After"] = "1" },
+		"attribute content_type": func(r *FixedResponse) { r.Headers["Content-Type"] = "text/html" },
+		"controls the header":    func(r *FixedResponse) { r.Headers["Content-Length"] = "1" },
+		"set twice":              func(r *FixedResponse) { r.Headers["retry-after"] = "1" },
+		"line break":             func(r *FixedResponse) { r.Headers["Retry-After"] = "1\n" },
+		"the maximum is 8192":    func(r *FixedResponse) { r.Headers["Link"] = strings.Repeat("x", 8192) },
+	} {
+		r := &FixedResponse{Status: 503, Body: "Back soon", ContentType: "text/html", Headers: map[string]string{"Retry-After": "600"}}
+		change(r)
+		in := &Ingress{Meta: Meta{Kind: KindIngress, Namespace: "default", Name: "shop"}}
+		in.Spec.Paths = []IngressPath{{Path: "/", Match: "prefix", Protocol: "http", Timeout: 1, ConnectTimeout: 1, Response: r}}
+		found := Validate(in)
+		if want == "" && len(found) == 0 {
+			continue
+		}
+		if want == "" || len(found) != 1 || !strings.Contains(found[0].Detail, want) {
+			t.Errorf("got %v, want %q", found, want)
+		}
+	}
+}
