@@ -167,7 +167,7 @@ func (d *halfAliveDrill) chooseVictim() {
 func (d *halfAliveDrill) startClients() {
 	service := d.serviceURL("web")
 	start := func(client *lab.Client, url string) *lab.Recording {
-		client.HTTP.Timeout = requestTimeout
+		client.LimitWaits(requestTimeout)
 		return client.StartReads(url)
 	}
 	d.recordings[throughBalancer] = start(d.Client, labSite)

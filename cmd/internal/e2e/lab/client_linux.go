@@ -32,6 +32,10 @@ func newClient(l *Lab, host string) *Client {
 
 // Dial opens a connection from the client's network namespace.
 func (c *Client) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return c.dialWith(ctx, new(net.Dialer), network, address)
+}
+
+func (c *Client) dialWith(ctx context.Context, dialer *net.Dialer, network, address string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
@@ -41,7 +45,7 @@ func (c *Client) Dial(ctx context.Context, network, address string) (net.Conn, e
 	}
 	var conn net.Conn
 	err = c.lab.inNamespace(c.host, func() (err error) {
-		conn, err = new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(host, port))
+		conn, err = dialer.DialContext(ctx, network, net.JoinHostPort(host, port))
 		return err
 	})
 	return conn, err

@@ -1,0 +1,94 @@
+package lab
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// LimitWaits makes plain HTTP requests fail if their connection or their response takes longer than a limit.
+//
+// The kernel measures both waits. A timer in the test would also count the time for which a busy host does not run the
+// client, and would blame the site for it.
+func (c *Client) LimitWaits(limit time.Duration) {
+	c.HTTP = &http.Client{Transport: limitedTransport{client: c, limit: limit}}
+}
+
+type limitedTransport struct {
+	client *Client
+	limit  time.Duration
+}
+
+// RoundTrip sends a request over a new connection.
+func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	address := net.JoinHostPort(request.URL.Hostname(), cmp.Or(request.URL.Port(), "80"))
+	conn, err := t.client.dialWith(request.Context(), &net.Dialer{Control: t.limitRetransmissions}, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+
+	request = request.Clone(request.Context())
+	request.Close = true
+	if err := request.Write(conn); err != nil {
+		return nil, err
+	}
+	response, err := http.ReadResponse(bufio.NewReader(limitedReader{conn.(*net.TCPConn), t.limit}), request)
+	if err != nil {
+		return nil, err
+	}
+	body, err := io.ReadAll(response.Body)
+	if err != nil {
+		return nil, err
+	}
+	response.Body = io.NopCloser(bytes.NewReader(body))
+	return response, nil
+}
+
+func (t limitedTransport) limitRetransmissions(_, _ string, socket syscall.RawConn) error {
+	var optionErr error
+	err := socket.Control(func(fd uintptr) {
+		optionErr = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(t.limit.Milliseconds()))
+	})
+	return errors.Join(err, optionErr)
+}
+
+// limitedReader fails only if the socket is still empty after the limit.
+type limitedReader struct {
+	conn  *net.TCPConn
+	limit time.Duration
+}
+
+func (r limitedReader) Read(p []byte) (int, error) {
+	socket, err := r.conn.SyscallConn()
+	if err != nil {
+		return 0, err
+	}
+	readable := false
+	if err := socket.Control(func(fd uintptr) { readable = awaitData(fd, r.limit) }); err != nil {
+		return 0, err
+	}
+	if !readable {
+		return 0, fmt.Errorf("read tcp %s->%s: no response within %s", r.conn.LocalAddr(), r.conn.RemoteAddr(), r.limit)
+	}
+	return r.conn.Read(p)
+}
+
+func awaitData(fd uintptr, limit time.Duration) bool {
+	remaining := unix.NsecToTimespec(limit.Nanoseconds()) // the kernel counts it down
+	for {
+		ready, err := unix.Ppoll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, &remaining, nil)
+		if !errors.Is(err, unix.EINTR) {
+			return ready > 0
+		}
+	}
+}
