@@ -125,7 +125,7 @@ func (r *reporter) forget(ref object.Ref, created uint64) {
 	}
 }
 
-// pending reports whether a status of the pod is queued or being sent.
+// pending reports whether a status of the pod is queued.
 func (r *reporter) pending(ref object.Ref) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -127,8 +127,8 @@ func worst(troubles map[string]trouble) (string, string) {
 // report queues the current status, because the masters have another one.
 func (w *worker) report() {
 	w.mu.Lock()
+	defer w.mu.Unlock() // otherwise it could replace a newer status in the queue
 	s := w.status
-	w.mu.Unlock()
 	if s.Phase == object.PodStarting && s.Containers == nil && len(w.runners) > 0 {
 		return // the first change reports them; without them the restarts would seem to be 0
 	}
