@@ -24,6 +24,12 @@ const Root = "../../../.."
 // Patience is how long a test waits for a condition. It only ends a hang, so it is generous.
 const Patience = 2 * time.Minute
 
+// PollPause returns the time until the next check of a condition for which a test has been waiting since began. It grows,
+// because most checks run a program, and tests that wait would otherwise take the CPU from those that work.
+func PollPause(began time.Time) time.Duration {
+	return min(200*time.Millisecond+time.Since(began)/10, time.Second)
+}
+
 // Releases are the commits of the released formats, beginning with format 1.
 var Releases = []string{"5b5c857", "e9513fc4", "764d9572", "2c9ac99f"}
 

@@ -147,8 +147,7 @@ func (c *realCluster) pods(deployment string) []object.Pod {
 // eventually polls until ok, and fails with what it saw last.
 func (c *realCluster) eventually(what string, ok func() (seen string, done bool)) {
 	c.t.Helper()
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
+	began := time.Now()
 	deadline := time.After(cmp.Or(c.patience, e2e.Patience))
 	for {
 		seen, done := ok()
@@ -156,7 +155,7 @@ func (c *realCluster) eventually(what string, ok func() (seen string, done bool)
 			return
 		}
 		select {
-		case <-tick.C:
+		case <-time.After(e2e.PollPause(began)):
 		case <-deadline:
 			c.t.Fatalf("waited too long until %s; at last: %s\n%s", what, seen, c.logs())
 		}

@@ -148,13 +148,12 @@ func (l *Lab) saveJournals() {
 // Eventually waits until a check returns nil. After e2e.Patience, it fails the test with the last error.
 func (l *Lab) Eventually(what string, check func() error) {
 	l.t.Helper()
-	deadline := time.Now().Add(e2e.Patience)
-	for tick := time.Tick(200 * time.Millisecond); ; <-tick {
+	for began := time.Now(); ; <-time.After(e2e.PollPause(began)) {
 		err := check()
 		if err == nil {
 			return
 		}
-		if time.Now().After(deadline) {
+		if time.Since(began) > e2e.Patience {
 			l.t.Fatalf("waited too long until %s: %v", what, err)
 		}
 	}
