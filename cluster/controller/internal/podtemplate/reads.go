@@ -51,38 +51,28 @@ func Resolve(v *state.Snapshot, namespace string, t *object.PodTemplate) (Reads,
 
 // add adds a config map or secret at its current version.
 func (r *Reads) add(v *state.Snapshot, o object.Object) {
-	of, digest := o.Ref(), object.ContentDigest(o)
-	content := &object.Content{
-		Meta: object.Meta{Kind: object.KindContent, Namespace: of.Namespace, Name: object.ContentName(of, digest)},
-		Spec: object.ContentSpec{Of: of},
-	}
-	switch x := o.(type) {
-	case *object.ConfigMap:
-		content.Spec.Data, content.Spec.Binary = x.Spec.Data, x.Spec.BinaryData
-	case *object.Secret:
-		content.Spec.Keys, content.Spec.BinaryKeys = x.Spec.Data, x.Spec.BinaryData
-	}
+	of, digest, spec := o.Ref(), object.ContentDigest(o), contentOf(o)
+	pin, stored := pinFor(v, spec, digest)
 	if r.Pinned == nil {
 		r.Pinned, r.Rolling = map[string]string{}, map[string]string{}
 	}
-	r.Pinned[ReadKey(of)] = digest
+	r.Pinned[ReadKey(of)] = pin
 	if object.ReloadOf(o) == object.ReloadRestart {
 		r.Rolling[ReadKey(of)] = digest
 	}
-	if have, ok := v.Get(content.Ref()); ok {
-		r.known = append(r.known, have)
-	} else {
-		r.contents = append(r.contents, content)
+	if stored != nil {
+		r.known = append(r.known, stored)
+		return
 	}
+	meta := object.Meta{Kind: object.KindContent, Namespace: of.Namespace, Name: object.ContentName(of, pin)}
+	r.contents = append(r.contents, &object.Content{Meta: meta, Spec: spec})
 }
 
 // ContentForms reports whether a version that a pod reads has binary data, and whether one has keys
 // that are paths. The versions are stored, or among those found that are about to be stored.
 func ContentForms(v *state.Snapshot, p *object.Pod, t *object.PodTemplate, found ...Reads) (binary, keyPaths bool) {
 	for key, digest := range p.Versions(t) {
-		kind, name, _ := strings.Cut(key, "/")
-		of := object.Ref{Kind: object.Kind(kind), Namespace: p.Namespace, Name: name}
-		ref := object.Ref{Kind: object.KindContent, Namespace: p.Namespace, Name: object.ContentName(of, digest)}
+		ref := contentRef(readRef(p.Namespace, key), digest)
 		o, _ := v.Get(ref)
 		for _, r := range found {
 			for _, x := range r.contents {
@@ -201,9 +191,25 @@ func unfitEnvironment(get func(object.Ref) (object.Object, bool), namespace stri
 // the template receive: those with reload = "signal". It returns none while a key is missing that
 // the template refers to: the pods keep what works.
 func Reloaded(v *state.Snapshot, namespace string, t *object.PodTemplate) Reads {
+	return currentVersions(v, namespace, t, isSignaled)
+}
+
+// ForNewPods returns the versions that new pods get in place of those that their template pins: those of Reloaded,
+// and secrets in which only keys have changed that the pods do not receive. Their nodes thus learn no rotated values.
+func ForNewPods(v *state.Snapshot, namespace string, t *object.PodTemplate) Reads {
+	return currentVersions(v, namespace, t, func(o object.Object) bool {
+		key := ReadKey(o.Ref())
+		isReadSecret := o.Ref().Kind == object.KindSecret && !t.OnlyPullsWith(o.Ref())
+		return isSignaled(o) || isReadSecret && IsUpToDate(v, namespace, t, key, t.Reads[key])
+	})
+}
+
+func isSignaled(o object.Object) bool { return object.ReloadOf(o) == object.ReloadSignal }
+
+func currentVersions(v *state.Snapshot, namespace string, t *object.PodTemplate, selected func(object.Object) bool) Reads {
 	var out Reads
 	for _, r := range t.ReadRefs(namespace) {
-		if o, ok := v.Get(r); ok && object.ReloadOf(o) == object.ReloadSignal {
+		if o, ok := v.Get(r); ok && selected(o) {
 			out.add(v, o)
 		}
 	}
