@@ -134,9 +134,10 @@ func (n *Node) pinned(image string) string {
 }
 
 func (n *Node) reveal(ctx context.Context, ref object.Ref, p *pod) error {
-	for _, key := range slices.Sorted(maps.Keys(p.spec.Reads)) {
+	versions := p.row.Versions(p.spec)
+	for _, key := range slices.Sorted(maps.Keys(versions)) {
 		kind, name, _ := strings.Cut(key, "/")
-		content := object.ContentName(object.Ref{Kind: object.Kind(kind), Name: name}, p.spec.Reads[key])
+		content := object.ContentName(object.Ref{Kind: object.Kind(kind), Name: name}, versions[key])
 		for {
 			_, err := n.cfg.Masters.Reveal(ctx, ref.Namespace, content)
 			if err == nil {
