@@ -25,7 +25,7 @@ func (r *deploymentReconciler) adoptUnpinnedSet() bool {
 		}
 		rs := x.set.Clone().(*object.ReplicaSet)
 		rs.Spec.Pod.Images = pins
-		rs.Annotations = map[string]string{object.AnnotationVersion: r.digest, object.AnnotationGeneration: strconv.Itoa(x.gen)}
+		rs.Annotations = map[string]string{object.AnnotationVersion: r.versionWithPins(x, pins), object.AnnotationGeneration: strconv.Itoa(x.gen)}
 		r.SetReason("%s runs what is pinned", rs.Name)
 		r.Changes.Update(x.set, rs)
 		return true
@@ -42,7 +42,7 @@ func (r *deploymentReconciler) runsPinnedImages(x *version, pins map[string]stri
 			return false
 		}
 	}
-	if maps.Equal(had, pins) || x.set.Annotations[object.AnnotationVersion] != r.versionWithPins(had) {
+	if maps.Equal(had, pins) || x.set.Annotations[object.AnnotationVersion] != r.versionWithPins(x, had) {
 		return false
 	}
 	some := false
@@ -76,9 +76,14 @@ func runsImage(p *object.Pod, container, digest string) bool {
 	return false
 }
 
-// versionWithPins returns the version digest of the deployment's template with these pins.
-func (r *deploymentReconciler) versionWithPins(pins map[string]string) string {
+// versionWithPins returns the version digest of the deployment's template with these pins and the contents of x. It
+// returns "" if those are out of date.
+func (r *deploymentReconciler) versionWithPins(x *version, pins map[string]string) string {
+	reads, _, ok := r.reads.Keep(r.State, r.d.Namespace, &x.set.Spec.Pod)
+	if !ok {
+		return ""
+	}
 	t := r.d.Spec.Pod
-	t.Reads, t.Images = r.reads.Rolling, pins
+	t.Reads, t.Images = reads, pins
 	return versionDigest(t, r.d.Spec.Restarted)
 }

@@ -46,6 +46,16 @@ func readOverrides(given, pinned, wanted map[string]string) map[string]string {
 	return out
 }
 
+// reloadedReads returns the overrides of a running pod after a reload. It keeps the versions in which nothing has
+// changed that it receives.
+func reloadedReads(v *state.Snapshot, p *object.Pod, t *object.PodTemplate, now podtemplate.Reads) map[string]string {
+	has, wanted := p.Versions(t), maps.Clone(now.Pinned)
+	maps.DeleteFunc(wanted, func(key, pin string) bool {
+		return has[key] == pin || podtemplate.IsUpToDate(v, p.Namespace, t, key, has[key])
+	})
+	return readOverrides(p.Spec.Reads, t.Reads, wanted)
+}
+
 // outdatedReaders returns the live pods of a workload to which reloadPods has to give other contents, in
 // the order of their state.PodSet.
 func outdatedReaders(w *reconcile.Work, set object.Workload) []*object.Pod {
@@ -55,7 +65,7 @@ func outdatedReaders(w *reconcile.Work, set object.Workload) []*object.Pod {
 	}
 	return slices.Collect(w.State.PodSet(set.Ref()).Like(state.PodLive, func(p *object.Pod) bool {
 		own := w.State.Template(p)
-		return own != nil && !maps.Equal(readOverrides(p.Spec.Reads, own.Reads, now.Pinned), p.Spec.Reads)
+		return own != nil && !maps.Equal(reloadedReads(w.State, p, own, now), p.Spec.Reads)
 	}))
 }
 
@@ -76,7 +86,7 @@ func reloadPods(w *reconcile.Work, owner object.Ref, t *object.PodTemplate, pods
 		if own == nil || p.Spec.Stop || p.Terminal() || given == podBatch {
 			continue
 		}
-		reads := readOverrides(p.Spec.Reads, own.Reads, now.Pinned)
+		reads := reloadedReads(w.State, p, own, now)
 		if maps.Equal(reads, p.Spec.Reads) || w.HasChange(p.Ref()) {
 			continue
 		}
@@ -86,12 +96,13 @@ func reloadPods(w *reconcile.Work, owner object.Ref, t *object.PodTemplate, pods
 		w.Changes.Update(p, after)
 		given++
 		before := p.Versions(own)
-		for key, digest := range now.Pinned {
+		for key, digest := range after.Versions(own) {
 			news[key] = news[key] || before[key] != digest
 		}
 	}
 	if given > 0 {
 		w.SetReason("running pods of %s get new contents", owner.Name)
+		now.Only(news)
 		podtemplate.StoreContents(w, now)
 		maps.DeleteFunc(news, func(_ string, is bool) bool { return !is })
 		w.RecordEvent(owner, reconcile.LevelInfo, "reloaded", "%s: new content of %s, while they run", reconcile.Plural(given, "pod"), strings.Join(sortedKeys(news), ", "))

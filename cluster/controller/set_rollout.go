@@ -17,6 +17,7 @@ type setRollout struct {
 	rollout  *object.RolloutStatus // within the status that is being computed
 	version  string                // digest of the wanted version
 	declared string                // digest of the version that the specification declares; "" if that is not known
+	pins     map[string]string     // contents that pods of the declared version pin in place of the current ones
 	minReady object.Duration
 }
 

@@ -24,34 +24,129 @@ func versionInputs(kind object.Kind) []Input {
 	return append([]Input{{Kind: object.KindConfigMap, Keys: readers}, {Kind: object.KindSecret, Keys: readers}}, revision.ReleaseInputs(kind)...)
 }
 
-// wantedVersion returns the version that the pods of a workload should have now, and the one that
-// its specification declares. The two differ while the workload waits for its wave. declared is ""
-// if something that the pods read is missing; problem says what.
-func wantedVersion(w *reconcile.Work, o object.Workload, status *object.RolloutStatus, t object.PodTemplate, restarted time.Time) (wanted, declared string, problem *reconcile.Failure) {
-	r, _ := o.Rollout()
-	found, problem := podtemplate.Resolve(w.State, o.Head().Namespace, &t)
+// findVersions sets the version that the pods of a set should have now, and the one that its specification declares.
+// The two differ while the set waits for its wave. The failure says what the pods cannot read.
+func (s *setRollout) findVersions(t object.PodTemplate, restarted time.Time) *reconcile.Failure {
+	r, _ := s.of.Rollout()
+	st := r.Status
+	s.version = st.Set
+	found, problem := podtemplate.Resolve(s.State, s.of.Head().Namespace, &t)
 	if problem != nil {
-		return r.Status.Set, "", problem
+		return problem
 	}
-	if st := r.Status; st.Set == "" && st.Reason == object.ReasonConfig && st.Observed == o.Head().Version && revision.WaitsForWave(w.State, o) {
-		return "", "", &reconcile.Failure{Reason: st.Reason, Message: st.Message} // it would start a version that is about to be replaced
+	observed := st.Observed == s.of.Head().Version
+	if st.Set == "" && st.Reason == object.ReasonConfig && observed && revision.WaitsForWave(s.State, s.of) {
+		return &reconcile.Failure{Reason: st.Reason, Message: st.Message} // it would start a version that is about to be replaced
 	}
-	declared = declaredVersion(w.State, o, status, t, restarted, &found)
-	if declared != r.Status.Set && r.Status.Set != "" && r.Status.Observed == o.Head().Version && revision.HoldsVersion(w.State, o) {
-		return r.Status.Set, declared, nil
+	s.declared, s.pins = declaredVersion(s.State, s.of, s.rollout, t, restarted, &found)
+	if held := s.declared != st.Set && st.Set != "" && observed && revision.HoldsVersion(s.State, s.of); !held {
+		s.version = s.declared
 	}
-	return declared, declared, nil
+	return nil
 }
 
-// declaredVersion returns the version of a template with what it reads. It completes found and the status that the
-// controller is going to write; see Reads.AddLoginVersion.
-func declaredVersion(v *state.Snapshot, o object.Workload, status *object.RolloutStatus, t object.PodTemplate, restarted time.Time, found *podtemplate.Reads) string {
+// declaredVersion returns the version of a template with what it reads. A version that the workload already has is
+// still the declared one if only keys have changed that its pods do not receive. pins then has the earlier contents
+// from which its digest was computed.
+//
+// It completes found and the status that the controller is going to write; see Reads.AddLoginVersion.
+func declaredVersion(v *state.Snapshot, o object.Workload, status *object.RolloutStatus, t object.PodTemplate, restarted time.Time, found *podtemplate.Reads) (digest string, pins map[string]string) {
 	version := func(reads map[string]string) string {
 		t.Reads = reads
 		return versionDigest(t, restarted)
 	}
 	found.AddLoginVersion(v, o, status, version)
-	return version(found.Rolling)
+	digest = version(found.Rolling)
+	if len(found.Rolling) == 0 {
+		return digest, nil
+	}
+	stored := storedVersions(v, o, status)
+	if slices.ContainsFunc(stored, func(x storedVersion) bool { return x.digest == digest && x.rank < rankOther }) {
+		return digest, nil
+	}
+	for _, x := range stored {
+		if reads, kept, ok := found.Keep(v, o.Head().Namespace, x.template); ok && version(reads) == x.digest {
+			return x.digest, kept
+		}
+	}
+	return digest, nil
+}
+
+// storedVersion is a version of a workload with a template that pins what it reads.
+type storedVersion struct {
+	digest   string
+	template *object.PodTemplate
+	rank     int
+}
+
+// Several versions may give pods the same values, because releases before format 5 rolled for every key. The lowest rank
+// replaces the fewest pods.
+const (
+	rankWanted = iota
+	rankProven
+	rankOther
+)
+
+// storedVersions returns the versions of a workload whose templates are known, ordered by rank.
+func storedVersions(v *state.Snapshot, o object.Workload, status *object.RolloutStatus) (out []storedVersion) {
+	add := func(name, digest string, t *object.PodTemplate) {
+		x := storedVersion{digest: digest, template: t, rank: rankOther}
+		switch name {
+		case status.Set:
+			x.rank = rankWanted
+		case status.Proven:
+			x.rank = rankProven
+		}
+		out = append(out, x)
+	}
+	if o.Ref().Kind.Owns() == object.KindReplicaSet {
+		for owned := range v.Owned(o.Ref()) {
+			if set, ok := owned.(*object.ReplicaSet); ok {
+				add(set.Name, set.Annotations[object.AnnotationVersion], &set.Spec.Pod)
+			}
+		}
+	} else {
+		for _, p := range podOfEachVersion(v.PodSet(o.Ref())) {
+			if digest, t := p.Annotations[object.AnnotationVersion], v.Template(p); t != nil {
+				add(digest, digest, t)
+			}
+		}
+	}
+	if set, ok := o.(*object.StatefulSet); ok {
+		if kept, ok := state.Find[*object.Template](v, object.Ref{Kind: object.KindTemplate, Namespace: set.Namespace, Name: set.Status.Kept}); ok {
+			add(status.Proven, status.Proven, &kept.Spec)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b storedVersion) int { return a.rank - b.rank })
+	return out
+}
+
+// podOfEachVersion returns the first pod of each version, without visiting all pods.
+func podOfEachVersion(pods state.PodSet) (first []*object.Pod) {
+	seen := map[string]bool{}
+	isNew := func(p *object.Pod) bool { return !seen[p.Annotations[object.AnnotationVersion]] }
+	for more := true; more; {
+		more = false
+		for p := range pods.Like(state.AnyPod, isNew) {
+			seen[p.Annotations[object.AnnotationVersion]] = true
+			first = append(first, p)
+			more = true
+			break
+		}
+	}
+	return first
+}
+
+// Rolls reports whether the change of a config map or secret that a template reads gives its pods a new version.
+// before is nil for a new object.
+func Rolls(t *object.PodTemplate, before, after object.Object) bool {
+	return podtemplate.Rolls(t, before, after)
+}
+
+// ReceivesChange reports whether the change of a config map or secret that a template reads concerns a key that
+// reaches one of its containers. before is nil for a new object.
+func ReceivesChange(t *object.PodTemplate, before, after object.Object) bool {
+	return podtemplate.ReceivesChange(t, before, after)
 }
 
 // versionDigest identifies a version of a workload by its template and its last restart.

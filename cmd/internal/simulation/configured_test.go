@@ -67,6 +67,9 @@ func rolloutKeepsItsLimit(v *state.Snapshot, x write, lowest lowestReady) error 
 			object.CopyStatus(w, c.Object.Object)
 		}
 	}
+	if err := rollsOnlyForNewValues(v, o.(object.Workload), w); err != nil {
+		return err
+	}
 	want, _ := w.Pods()
 	if d, ok := w.(*object.Deployment); ok && d.Status.Canary != nil {
 		want -= max(0, d.Status.Canary.Later) // an update by zones adds these replicas in later zones

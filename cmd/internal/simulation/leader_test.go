@@ -180,6 +180,7 @@ func (w *world) work() {
 	}
 	if w.state().Index() != index {
 		w.require("endpoints list only ready pods", endpointsListReadyPods(w.state()))
+		w.require("pods have the current values", podsHaveCurrentValues(w.state()))
 	}
 	w.endRelease()
 }

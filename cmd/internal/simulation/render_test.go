@@ -183,13 +183,13 @@ func (r *renderer) block(b *block) string {
 	head := fmt.Sprintf("%s %q", b.kind, b.label)
 	switch b.kind {
 	case object.KindConfigMap:
-		t.add(inObject, "data = { MODE = %q }", b.versionText())
+		t.add(inObject, "data = { MODE = %q, SERIAL = %q }", b.modeText(), b.versionText())
 	case object.KindSecret:
-		mode := b.versionText()
+		mode := b.modeText()
 		if b.id%2 == 0 && b.repeat == "" { // a ciphertext names its secrets
 			mode = toEncrypt(mode, b.ref())
 		}
-		t.add(inObject, `data = { MODE = %q, username = "robot", password = "secret" }`, mode)
+		t.add(inObject, `data = { MODE = %q, SERIAL = %q, username = "robot", password = "secret" }`, mode, b.versionText())
 	case object.KindVolume:
 		t.addText(inObject, sizeOf(b))
 	case object.KindBackup:
@@ -376,6 +376,14 @@ func (r *renderer) uses(b *block, t *body) (first func(useForm, string) string) 
 		t.add(inPod, "registry_secret = %s", list[0])
 	}
 	return func(form useForm, otherwise string) string { return append(values[form], otherwise)[0] }
+}
+
+// modeText returns the value that the readers of a single key get. Every other version leaves it unchanged.
+func (b *block) modeText() string {
+	if b.broken {
+		return brokenVersion
+	}
+	return fmt.Sprint((b.version + 1) / 2)
 }
 
 // mayWrite reports whether a workload is written as a writer of a volume. A volume that is not

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/health"
+	"github.com/berthdev/berth/cluster/controller/internal/podtemplate"
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/controller/internal/volume"
 	"github.com/berthdev/berth/cluster/object"
@@ -66,10 +67,11 @@ func (a *reconciler) inheritRestarts() {
 // releasedReaders returns the workloads that waited for a wave of a superseded revision, and that this one does
 // not change. They now roll because of the config maps and secrets that earlier waves have written.
 func (a *reconciler) releasedReaders(before *object.Revision) (out []object.AwaitedRestart) {
-	written := map[object.Ref]bool{}
+	written := map[object.Ref]*object.RevisionChange{}
 	for i := range before.Spec.Changes {
-		c := &before.Spec.Changes[i]
-		written[c.Ref] = c.Wave <= before.Status.Wave && object.RollingDigest(c.Before.Object) != object.RollingDigest(c.After.Object)
+		if c := &before.Spec.Changes[i]; c.Wave <= before.Status.Wave {
+			written[c.Ref] = c
+		}
 	}
 	for i := range before.Spec.Changes {
 		c := &before.Spec.Changes[i]
@@ -78,7 +80,11 @@ func (a *reconciler) releasedReaders(before *object.Revision) (out []object.Awai
 		}
 		if w, ok := a.get(c.Ref).(object.Workload); ok {
 			reads := w.Template().ReadRefs(c.Ref.Namespace)
-			if j := slices.IndexFunc(reads, func(r object.Ref) bool { return written[r] }); j >= 0 {
+			rolls := func(r object.Ref) bool {
+				read := written[r]
+				return read != nil && podtemplate.Rolls(w.Template(), read.Before.Object, read.After.Object)
+			}
+			if j := slices.IndexFunc(reads, rolls); j >= 0 {
 				out = append(out, object.AwaitedRestart{Workload: c.Ref, Cause: reads[j], Failing: exemption(w, reads[j]) != ""})
 			}
 		}

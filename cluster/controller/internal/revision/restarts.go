@@ -59,7 +59,13 @@ func Restarts(v *state.Snapshot, workloads Workloads, after object.Object, runs 
 				// pods have this very content.
 				x, _ := w.Rollout()
 				lacked := x.Status.Reason == object.ReasonConfig
-				if want, _ := w.Pods(); (rolls && !w.Template().OnlyPullsWith(after.Ref()) || lacked) && !(before == nil && lacked && isComplete(then(), workloads, w)) {
+				affected := podtemplate.Rolls(w.Template(), before, after)
+				if before == nil && lacked {
+					affected = !isComplete(then(), workloads, w)
+				} else if before != nil && !affected {
+					affected = canRead(v, w) != canRead(then(), w)
+				}
+				if want, _ := w.Pods(); affected {
 					add(r, want)
 				}
 			}
