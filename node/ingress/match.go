@@ -12,6 +12,7 @@ type site struct {
 	exact, prefix map[string]*route
 	cert          *tls.Certificate
 	acme          *acmeSite
+	interim       interim
 	lacks         []string
 }
 
