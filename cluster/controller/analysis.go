@@ -8,6 +8,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/controller/internal/health"
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -208,7 +209,7 @@ func (r *deploymentReconciler) createCheckPod(check *object.Check, ref object.Re
 func (r *deploymentReconciler) stopUnneededCheckPods() {
 	for _, p := range r.checkPods {
 		if !slices.Contains(r.checks.neededPods, p.Name) {
-			r.StopPod(p, "its check no longer needs it")
+			r.StopPod(p, "its check no longer needs it", spare.Removal)
 		}
 	}
 }

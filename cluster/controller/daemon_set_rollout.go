@@ -9,6 +9,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/controller/internal/health"
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -89,7 +90,7 @@ func (d *daemonSetReconciler) replaceOldPods() (beside, instead []*nodePods) {
 	give := func(list []*object.Pod, why string) {
 		for _, p := range list {
 			d.SetReason("%s: %s", d.set.Name, why)
-			d.StopPod(p, why)
+			d.StopPod(p, why, spare.Removal)
 		}
 	}
 	const renewed = "replaced by a new version"

@@ -5,6 +5,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/controller/internal/volume"
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -97,7 +98,7 @@ func (instances) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (Re
 	for o := range v.Owned(key) {
 		switch made := o.(type) {
 		case *object.Pod:
-			w.StopPod(made, key.Address()+" was deleted")
+			w.StopPod(made, key.Address()+" was deleted", spare.Removal)
 		case *object.PersistentVolume: // its data is kept
 			after := volume.Released(made)
 			after.Instance = object.Ref{}

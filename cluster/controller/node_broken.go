@@ -2,6 +2,7 @@ package controller
 
 import (
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/timing"
 )
@@ -38,7 +39,7 @@ func relieveBrokenNode(w *reconcile.Work, n *object.Node) {
 		case p.Occupies():
 			// Its replacement has to wait until the node has confirmed the end.
 			w.SetReason("%s", why)
-			w.StopPod(p, why)
+			w.StopPod(p, why, spare.Eviction)
 		default:
 			giveUpPod(w, n, p)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -21,7 +22,7 @@ func stopMisplacedPods(w *reconcile.Work, rs *object.ReplicaSet, n *podCensus) {
 			continue
 		}
 		w.SetReason("%s creates pods in another zone now", rs.Name)
-		w.StopPod(p, "created in another zone instead")
+		w.StopPod(p, "created in another zone instead", spare.Repair)
 		n.staying--
 		n.drop(p)
 	}

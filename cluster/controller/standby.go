@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cluster/timing"
@@ -29,7 +30,7 @@ func stopReplacedOriginals(w *reconcile.Work, rs *object.ReplicaSet, n *podCensu
 	needed := min(max(rs.Spec.Replicas-n.ready, 0), len(n.standingBy))
 	for _, p := range n.standingBy[needed:] {
 		w.SetReason("%s has replaced its lost pods", rs.Name)
-		w.StopPod(p, "lost; replaced")
+		w.StopPod(p, "lost; replaced", spare.Repair)
 	}
 }
 
@@ -41,7 +42,7 @@ func stopUnreportedPods(w *reconcile.Work, n *object.Node) {
 			continue
 		}
 		w.SetReason("node %s has returned without some of its pods", n.Name)
-		w.StopPod(p, "node "+n.Name+" has returned without it")
+		w.StopPod(p, "node "+n.Name+" has returned without it", spare.Repair)
 	}
 }
 

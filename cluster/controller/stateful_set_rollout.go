@@ -10,7 +10,7 @@ import (
 	"github.com/berthdev/berth/cluster/controller/internal/health"
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/controller/internal/revision"
-	"github.com/berthdev/berth/cluster/controller/internal/volume"
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -78,8 +78,7 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 		}
 	}
 	if r.blocked != nil && !r.busy {
-		b, _ := m.State.BudgetFor(r.blocked)
-		m.ReportBlocked(r.blocked, b)
+		m.ReportBlocked(r.blocked, m.budgetKeeping(r.blocked))
 	}
 	extra := m.scaleDown(want, r.busy && problem == nil && !recreates && m.pods.Count(state.PodFailing) == 0)
 	switch {
@@ -228,7 +227,7 @@ func (m *statefulSetReconciler) surveyMember(run state.PodRun, r *memberSurvey) 
 	}
 	st.Ready++
 	r.busy = r.busy || m.isAboutToBeEvicted(p) // its stop wakes the set
-	if volume.IsPausing(m.State, p) {
+	if m.State.Pausing(p) {
 		r.busy = true
 		m.WakeIn(availabilityRetry)
 	}
@@ -244,7 +243,7 @@ func (m *statefulSetReconciler) surveyMember(run state.PodRun, r *memberSurvey) 
 	if !current {
 		r.next = p
 	} else if m.State.Leaving(p) {
-		if b, limited := m.State.BudgetFor(p); limited && b.Spare() == 0 {
+		if m.budgetKeeping(p) != nil {
 			r.blocked = p // it does not hold up the rollout
 		} else {
 			r.old, r.next = append(r.old, run), p
@@ -290,7 +289,7 @@ func (m *statefulSetReconciler) repairMember(i int, p *object.Pod, current bool,
 			m.status.Early = append(slices.Clone(m.status.Early), i)
 		}
 		m.SetReason("%s has a member that does not work", m.set.Name)
-		m.StopPod(p, why)
+		m.StopPod(p, why, spare.Repair)
 	}
 	f, failing := health.PodFailure(m.Work, p)
 	stays := m.isAtRest()
@@ -300,10 +299,10 @@ func (m *statefulSetReconciler) repairMember(i int, p *object.Pod, current bool,
 			break
 		}
 		m.SetReason("%s has a member that ended", m.set.Name)
-		m.StopPod(p, fmt.Sprintf("%s; replaced", p.Status.Phase))
+		m.StopPod(p, fmt.Sprintf("%s; replaced", p.Status.Phase), spare.Repair)
 	case m.lacksVolume(p):
 		m.SetReason("%s has a member whose volume is gone", m.set.Name)
-		m.StopPod(p, "its volume is gone; its replacement starts with an empty one")
+		m.StopPod(p, "its volume is gone; its replacement starts with an empty one", spare.Repair)
 		return
 	case current:
 		if failing && p.CreatedAt.Before(st.Retried) {
@@ -316,12 +315,50 @@ func (m *statefulSetReconciler) repairMember(i int, p *object.Pod, current bool,
 	case p.Spec.Node == "" && (m.set.Replicas() == 1 || p.Created < m.set.Version):
 		// It has yet to start, and it is the next to be replaced or was already waiting before the change.
 		replace("replaced by another version")
-	case !m.WaitsUntil(m.DeadlineAfter(p.Status.Since, unreadyPatience)):
+	case m.mayMissReplacedMember(p):
+	case !m.WaitsUntil(m.DeadlineAfter(reconcile.Latest(p.Status.Since, m.lastReturn(p)), unreadyPatience)):
 		replace("replaced by another version, since it is not ready")
 	}
 	if current && failing && r.bad == nil && !p.CreatedAt.Before(st.Retried) {
 		r.bad = &f
 	}
+}
+
+// failedDuringRollout reports whether a running member has become unready since the rollout began. Only those are
+// protected, so that a further apply repairs a set whose members need one another to become ready.
+func (m *statefulSetReconciler) failedDuringRollout(p *object.Pod) bool {
+	return p.Status.Phase == object.PodRunning && p.Status.Since.After(m.status.Rollout.Since) && !m.isReverted()
+}
+
+// mayMissReplacedMember reports whether a member may be unready only because the rollout has another one down.
+func (m *statefulSetReconciler) mayMissReplacedMember(p *object.Pod) bool {
+	if !m.failedDuringRollout(p) {
+		return false
+	}
+	for i := range m.set.Replicas() {
+		other := m.pods.Member(i)
+		if other == p || !m.isReached(i) {
+			continue
+		}
+		if other == nil {
+			return true
+		}
+		isReplaced := other.Spec.Stop || m.isCurrent(other) && !other.Status.Ready
+		if isReplaced && !m.waitsForNode(other) {
+			return true
+		}
+	}
+	return false
+}
+
+// lastReturn returns when the last replaced member that p may have missed became ready. p needs time to notice that.
+func (m *statefulSetReconciler) lastReturn(p *object.Pod) (at time.Time) {
+	if m.failedDuringRollout(p) {
+		for other := range m.membersOf(m.version) {
+			at = reconcile.Latest(at, other.Status.ReadySince)
+		}
+	}
+	return at
 }
 
 // lacksVolume reports whether a member without a node has lost a volume of its own, which a new pod would
@@ -367,7 +404,7 @@ func (m *statefulSetReconciler) waitMessage() string {
 		if away && p.Status.Reason == object.ReasonVolume && !p.Holds() { // its node has returned without the data
 			out = append(out, p.Name+" waits for "+p.Status.Message)
 		} else if away {
-			node := m.awaitedNode(p)
+			node := m.State.AwaitedNode(p)
 			by[node] = append(by[node], p.Name)
 			data[node] = data[node] || m.hasVolumeOn(p, node)
 		} else if node := p.Spec.Node; p.Spec.Ordinal >= m.set.Replicas() && p.Holds() {
@@ -419,7 +456,7 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 			m.checkDeadline()
 		}
 	case m.pausesAtStep(r.reached):
-	case m.waitsForAvailability():
+	case m.waitsForAvailability(r.next):
 	case m.podsAwaitImages(m.template(m.version), r.next):
 	default:
 		st.Step++
@@ -430,14 +467,40 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 	}
 }
 
-// replace stops a member that has another version, or that has to leave its node. The disruption budget limits only
-// the latter.
+// replace stops a member that has another version, or that has to leave its node.
 func (m *statefulSetReconciler) replace(p *object.Pod) {
-	if m.isCurrent(p) && m.State.Leaving(p) {
-		m.Disrupt("moved away from node "+p.Spec.Node, p)
-		return
+	why := "replaced by another version"
+	if m.isCurrent(p) {
+		why = "moved away from node " + p.Spec.Node
 	}
-	m.StopPod(p, "replaced by another version")
+	m.StopPod(p, why, m.causeFor(p))
+}
+
+// causeFor returns the cause with which the rollout replaces a ready member.
+func (m *statefulSetReconciler) causeFor(p *object.Pod) spare.Cause {
+	_, resumed := m.majorityHold()
+	accepted := resumed || m.set.Spec.Update.Strategy == "recreate"
+	switch moves := m.isCurrent(p); {
+	case moves && (accepted || m.isReverted()):
+		return spare.ResumedRelocation
+	case moves:
+		return spare.Relocation
+	case m.isReverted():
+		return spare.Revert
+	case accepted:
+		return spare.AcceptedOutage
+	}
+	return spare.Update
+}
+
+// shortageWithout returns the minimum that keeps a cause from stopping a member, or nil.
+func (m *statefulSetReconciler) shortageWithout(p *object.Pod, cause spare.Cause) *spare.Minimum {
+	return m.State.Shortage(spare.Stop{Cause: cause, Pods: []*object.Pod{p}})
+}
+
+// budgetKeeping returns the disruption budget that keeps a member on its node, or nil.
+func (m *statefulSetReconciler) budgetKeeping(p *object.Pod) *spare.Minimum {
+	return m.shortageWithout(p, spare.ResumedRelocation)
 }
 
 // pausesAtStep reports whether the rollout pauses at a step. reached is the number of updated
@@ -479,12 +542,19 @@ func (m *statefulSetReconciler) atStep() bool {
 
 // waitsForAvailability reports whether the next step has to wait because it would go below the
 // plan's minimum availability, or cost the set its majority. After a while it pauses the rollout.
-func (m *statefulSetReconciler) waitsForAvailability() bool {
+func (m *statefulSetReconciler) waitsForAvailability(next *object.Pod) bool {
 	st := &m.status.Rollout
 	least, by := minimumAvailability(m.State, m.set, m.set.Replicas())
-	holder, why := m.majorityHolder()
-	forMajority := holder != ""
-	if !forMajority && by != nil && st.Ready-1 < least {
+	short := m.shortageWithout(next, m.causeFor(next))
+	forMajority := short != nil
+	staying := st.Ready - 1
+	var holder, why string
+	if forMajority {
+		staying = short.Staying
+		holder, _ = m.majorityHold()
+		why = fmt.Sprintf("that is less than a majority. %s. To continue without a majority: berth rollout resume -n %s stateful_set/%s",
+			cmp.Or(m.waitMessage(), "The node of "+short.Missing+" does not answer"), m.set.Namespace, m.set.Name)
+	} else if by != nil && staying < least {
 		holder, why = by.Name, fmt.Sprintf("the plan of revision %d needs at least %d. The rollout continues when more are ready", by.Spec.Number, least)
 	}
 	if holder == "" {
@@ -502,25 +572,19 @@ func (m *statefulSetReconciler) waitsForAvailability() bool {
 		return true
 	}
 	st.Phase, st.Reason = object.RolloutPaused, object.ReasonPromise
-	st.Message = fmt.Sprintf("the next step would leave %d of %d ready; %s", st.Ready-1, m.set.Replicas(), why)
+	st.Message = fmt.Sprintf("the next step would leave %d of %d ready; %s", staying, m.set.Replicas(), why)
 	return true
 }
 
-// majorityHolder returns what berth rollout resume has to release if the next step would cost the set its
-// majority because members wait for their nodes, and the reason. A revert of the set does not wait.
-func (m *statefulSetReconciler) majorityHolder() (holder, why string) {
-	if len(m.status.Away) == 0 || m.status.Rollout.Ready != m.set.Replicas()/2+1 || m.isReverted() {
-		return "", ""
-	}
+// majorityHold returns the name of the wait for a majority, and whether berth rollout resume has ended that wait.
+func (m *statefulSetReconciler) majorityHold() (holder string, resumed bool) {
 	own := "majority-" + m.version
 	holder = own
 	if rev, ok := m.State.NewestRevision(m.set.Stack); ok && !rev.Status.Phase.Final() {
 		holder = rev.Name
 	}
-	if r, _ := m.set.Rollout(); r.Released != nil && (*r.Released == holder || *r.Released == own) {
-		return "", ""
-	}
-	return holder, "that is less than a majority. " + m.waitMessage() + ". To continue without a majority: berth rollout resume -n " + m.set.Namespace + " stateful_set/" + m.set.Name
+	released := m.set.Spec.Released
+	return holder, released == holder || released == own
 }
 
 // checkDeadline fails a rollout that has made no progress for too long.

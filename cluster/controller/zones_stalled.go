@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/health"
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/rollout"
 )
@@ -38,7 +39,7 @@ func (r *deploymentReconciler) removeBlockingPods(in rollout.Input) bool {
 		size, most = size-absent, most-absent
 		for p := range r.State.PodsOf(x.set.Ref()) {
 			if most > 0 && size > 0 && health.Live(p) && !p.Status.Ready && !r.State.Leaving(p) && !runsWithin(r.Work, p, zone) {
-				r.StopPod(p, "it is not ready, and blocks the update of "+r.zoneTurn.by+" "+r.zoneTurn.zone)
+				r.StopPod(p, "it is not ready, and blocks the update of "+r.zoneTurn.by+" "+r.zoneTurn.zone, spare.Repair)
 				size, most = size-1, most-1
 			}
 		}

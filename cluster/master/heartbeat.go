@@ -35,6 +35,17 @@ func (b *heartbeats) record(node string, applied uint64, at time.Time) {
 	}
 }
 
+// lastReport returns when the last report of a node arrived, and the index from which on the state has its content.
+// Drains ask the same record.
+func (m *Master) lastReport(node string) (time.Time, uint64) {
+	if m.api != nil {
+		return m.api.LastReport(node)
+	}
+	m.beats.mu.Lock()
+	defer m.beats.mu.Unlock()
+	return m.beats.heard[node].at, 0
+}
+
 // reset drops the heartbeats of an earlier leadership.
 func (b *heartbeats) reset() {
 	b.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -15,7 +16,7 @@ type candidate struct {
 	own, approved int // its priority within its namespace, and against other namespaces
 	reluctance    int // 0 if a plan names it as a victim, 1 if it is not ready, and otherwise 2
 	budgeted      bool
-	spare         int // how many pods its budget can spare, if it is budgeted
+	spare         int // how many pods its budget and its majority can spare, if it is budgeted
 }
 
 // victim is a candidate for one class.
@@ -46,10 +47,12 @@ func (w *writer) candidatesOn(node string) []candidate {
 		if t == nil || !isPreemptible(v, p) {
 			continue
 		}
-		b, limited := v.BudgetFor(p)
 		x := candidate{
 			pod: p, workload: v.WorkloadOf(p), own: v.Priority(p.Namespace, t), approved: v.ApprovedPriority(p.Namespace, t),
-			reluctance: 2, budgeted: limited || !p.Status.Ready && restoresBudget(v, p), spare: b.Spare(),
+			reluctance: 2, budgeted: !p.Status.Ready && restoresBudget(v, p),
+		}
+		for _, workload := range v.LimitedBy(spare.Stop{Cause: spare.Preemption, Pods: []*object.Pod{p}}) {
+			x.spare, x.budgeted = v.Census(workload, nil, nil).Spare(spare.Preemption)
 		}
 		if w.orders.isVictim(p) {
 			x.reluctance = 0
@@ -109,6 +112,16 @@ func (k *kernel) optionOn(w *writer, c *class, n int32, x *search) option {
 
 const budgetObstacle = "a disruption budget keeps it from preempting pods of lower priority"
 
+// obstacleAmong names what protects some pods.
+func obstacleAmong(v *state.Snapshot, protected []victim) string {
+	for _, x := range protected {
+		if workload, _ := v.Get(x.workload); object.BudgetOf(workload) != nil {
+			return budgetObstacle
+		}
+	}
+	return "preempting pods of lower priority would cost a stateful set its majority"
+}
+
 // optionAmong is optionOn for a node from which the stopping pods have been taken off.
 func (k *kernel) optionAmong(w *writer, c *class, n int32, x *search) option {
 	allowed, protected, foreign := w.lowerPods(x, k.nodes[n].obj.Name)
@@ -117,7 +130,7 @@ func (k *kernel) optionAmong(w *writer, c *class, n int32, x *search) option {
 	case o.victims != nil:
 		return o
 	case x.obstacle != budgetObstacle && len(protected) > 0 && t.first(slices.Concat(allowed, protected)).victims != nil:
-		x.obstacle = budgetObstacle
+		x.obstacle = obstacleAmong(w.v, protected)
 	case x.obstacle == "" && len(foreign) > 0 && t.first(slices.Concat(allowed, protected, foreign)).victims != nil:
 		x.obstacle = "it can preempt pods of other namespaces only if an administrator sets max_priority for the namespace " + c.namespace
 	}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -24,28 +25,18 @@ func (v *Snapshot) ServingOn(node string) []object.Ref {
 }
 
 // OutageOf counts the ready pods that a workload keeps if all drained nodes are shut down, and reports whether they
-// are too few. If off is not nil, it is called with the node of each other ready pod, and leaves the pod out by
-// returning true.
+// are too few. Pods on silent nodes do not count. If off is not nil, it is called with the node of each ready pod that
+// is not drained, and leaves the pod out by returning true.
 func (v *Snapshot) OutageOf(workload object.Ref, off func(node string) bool) (object.DrainOutage, bool) {
 	w, ok := Find[object.Workload](v, workload)
 	if !ok {
 		return object.DrainOutage{}, false
 	}
+	census := v.Census(w, nil, func(node string) bool {
+		n, _ := Find[*object.Node](v, nodeRef(node))
+		return factsOf(n).drained || off != nil && off(node)
+	})
+	o := census.Minimums(spare.Shutdown)[0].Outage()
 	want, _ := w.Pods()
-	o := object.DrainOutage{Workload: workload, Least: 1}
-	if b := object.BudgetOf(w); b != nil {
-		o.Least = max(1, b.Least(want))
-	} else if workload.Kind == object.KindStatefulSet && want > 2 {
-		o.Least, o.Majority = want/2+1, true
-	}
-	pods := v.PodsFor(workload)
-	if p, standalone := w.(*object.Pod); standalone {
-		pods = slices.Values([]*object.Pod{p})
-	}
-	for p := range pods {
-		if serves(p) && !v.factsFor(p).drained && (off == nil || !off(p.Spec.Node)) {
-			o.Ready++
-		}
-	}
 	return o, want > 0 && o.Ready < o.Least
 }

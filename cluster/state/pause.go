@@ -1,6 +1,10 @@
 package state
 
-import "github.com/berthdev/berth/cluster/object"
+import (
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+)
 
 // VolumesStoppingForBackups returns the volumes whose writers a backup has stopped, or is about to stop.
 func (v *Snapshot) VolumesStoppingForBackups() (volumes []*object.PersistentVolume) {
@@ -25,4 +29,12 @@ func (v *Snapshot) pausedBy(x *object.PersistentVolume) (pods []*object.Pod) {
 		}
 	}
 	return pods
+}
+
+// Pausing reports whether a move or a backup is about to stop a pod, or a move waits for it to work on the copy.
+func (v *Snapshot) Pausing(p *object.Pod) bool {
+	return slices.ContainsFunc(p.Spec.Volumes, func(mount object.PodVolume) bool {
+		x, ok := Find[*object.PersistentVolume](v, mount.Ref(p.Namespace))
+		return ok && (x.Spec.Move.Halts() || x.Spec.Move.Switched() || x.StopsForBackup() && !mount.ReadOnly)
+	})
 }

@@ -29,7 +29,7 @@ const (
 	PodFailing                        // it was not requested to stop, and object.Pod.Failing holds
 	PodCharged                        // it counts towards the quota of its namespace; see Snapshot.UsageIn
 
-	podIrregular // a live member whose node is lost or evicts pods, or whose name is not that of its number
+	podIrregular // a live pod whose node is unheard, or a live member whose node evicts pods or whose name is not that of its number
 	nodeWanted   // not a pod, but a node that should have one of a daemon set
 	nodeReady    // such a node that takes pods
 
@@ -44,7 +44,10 @@ func (f PodFlags) position() int { return bits.TrailingZeros16(uint16(f)) }
 
 // nodeFacts are all that the flags of a pod depend on in its node. When they change, Apply indexes the
 // node's pods again.
-type nodeFacts struct{ drained, unsafe bool }
+type nodeFacts struct {
+	drained, evicts bool
+	unheard         bool // it is silent or lost, or the states of its pods are older than a recovery
+}
 
 // factsOf returns the facts of a node, which may be nil.
 func factsOf(n *object.Node) nodeFacts {
@@ -52,7 +55,8 @@ func factsOf(n *object.Node) nodeFacts {
 		return nodeFacts{}
 	}
 	evicts := slices.ContainsFunc(n.Spec.Taints, func(t object.Taint) bool { return t.Effect == "no_execute" })
-	return nodeFacts{drained: n.Spec.Drain, unsafe: evicts || n.Status.Condition == object.NodeLost}
+	unheard := n.Status.Condition == object.NodeLost || !n.Status.SilentSince.IsZero() || n.Status.Resync != ""
+	return nodeFacts{drained: n.Spec.Drain, evicts: evicts, unheard: unheard}
 }
 
 func (v *Snapshot) factsFor(p *object.Pod) nodeFacts {
@@ -102,7 +106,8 @@ func (v *Snapshot) flagsOf(p *object.Pod) PodFlags {
 	add(PodConfined, p.Spec.Node == "" && p.Spec.Within != nil)
 	add(PodLeaving, leaves(p, node))
 	add(PodStaying, flags&PodLeaving == 0)
-	add(podIrregular, p.Owner.Kind == object.KindStatefulSet && (node.unsafe || !isNamedByOrdinal(p)))
+	add(podIrregular, p.Owner.Kind == object.KindStatefulSet && (node.evicts || !isNamedByOrdinal(p)))
+	add(podIrregular, node.unheard && !p.Owner.Kind.PerNode())
 	return flags | PodLive
 }
 

@@ -48,7 +48,7 @@ func (ed Editor) completeVolume(v *state.Snapshot, was, o object.Object, now tim
 	if after.Spec.Move, err = updateMove(v, before, x.Spec.Move); err != nil {
 		return nil, err
 	}
-	after.Spec.Task, err = ed.updateTask(before, x.Spec.Task, now)
+	after.Spec.Task, err = ed.updateTask(v, before, x.Spec.Task, now)
 	return after, err
 }
 
@@ -77,9 +77,12 @@ func updateDestroyed(v *state.Snapshot, before, x, after *object.PersistentVolum
 	return nil
 }
 
+// allowOutageSince is the format that introduced VolumeTask.AllowOutage.
+const allowOutageSince = 5
+
 // updateTask returns the task of a volume after a client's write. A pending one can be withdrawn
 // before its node begins; a snapshot also later, by forgetting it.
-func (ed Editor) updateTask(before *object.PersistentVolume, asked *object.VolumeTask, at time.Time) (*object.VolumeTask, error) {
+func (ed Editor) updateTask(v *state.Snapshot, before *object.PersistentVolume, asked *object.VolumeTask, at time.Time) (*object.VolumeTask, error) {
 	now := before.Spec.Task
 	refuse := func(format string, args ...any) (*object.VolumeTask, error) {
 		return nil, object.Errorf(object.CodeInvalid, before.Ref(), format, args...)
@@ -116,6 +119,12 @@ func (ed Editor) updateTask(before *object.PersistentVolume, asked *object.Volum
 	task := before.NewTask(asked.Do, asked.Snapshot)
 	t := &task
 	t.ID, t.Asked, t.Transient = asked.ID, at, asked.Transient && ed.Format >= object.FoundVolumesSince
+	t.AllowOutage = asked.AllowOutage && ed.Format >= allowOutageSince
+	if err := v.TaskRefusal(before, t); err != nil && asked.AllowOutage {
+		return refuse("has pods that cannot be spared, and --allow-outage works only after all masters have been upgraded")
+	} else if err != nil {
+		return nil, err
+	}
 	if t.ID == "" || t.ID == before.Status.Data.Done {
 		t.ID = object.Digest([]any{before.Ref(), before.Version, *t})
 	}

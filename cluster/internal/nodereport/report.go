@@ -168,8 +168,24 @@ func reportPod(t *eventRecorder, node string, r *object.PodReport) {
 	}
 	n := p.Clone().(*object.Pod)
 	n.Status = r.Status
+	n.Status.Since = statusSince(&p.Status, &r.Status, t.c.Time)
 	if !reflect.DeepEqual(n.Status, p.Status) {
 		t.c.UpdateStatus(p, n)
 		t.pod(p, n)
 	}
+}
+
+// statusSince returns since when a pod has had a reported status. Nodes date only the phase and the reason, but the
+// patience with a running pod has to count from when it stopped being ready.
+func statusSince(stored, reported *object.PodStatus, now time.Time) time.Time {
+	keepsRunning := stored.Phase == object.PodRunning && reported.Phase == object.PodRunning
+	switch {
+	case reported.Ready || !keepsRunning || stored.Reason != reported.Reason:
+		return reported.Since
+	case stored.Ready:
+		return now
+	case stored.Since.After(reported.Since):
+		return stored.Since
+	}
+	return reported.Since
 }

@@ -48,3 +48,17 @@ func (w cluster) get(r object.Ref) object.Object {
 	}
 	return o
 }
+
+func TestUnreadyPodIsDatedFromItsFirstUnreadyReport(t *testing.T) {
+	started := time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
+	status := object.PodStatus{Phase: object.PodRunning, Ready: true, Since: started}
+	pod := &object.Pod{Meta: object.Meta{Kind: object.KindPod, Namespace: "default", Name: "db-0"}, Spec: object.PodSpec{Node: "n1"}, Status: status}
+	w := newCluster(t, pod)
+	status.Ready = false
+	for range 2 {
+		w.report(object.Report{Pods: []object.PodReport{{Ref: pod.Ref(), Created: w.get(pod.Ref()).Head().Created, Status: status}}})
+		if got := w.get(pod.Ref()).(*object.Pod).Status; got.Ready || !got.Since.After(started) {
+			t.Fatalf("the status is %+v", got)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"time"
 
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -40,6 +41,8 @@ type Result struct {
 	// Done means that the key needs no further reconciliation once the changes are committed,
 	// unless another writer comes in between: the changes need not wake it. False promises nothing.
 	Done bool
+	// Stop has the pods that the changes stop or pause, if a budget or a majority limits that.
+	Stop spare.Stop
 
 	pulls []*object.ImagePull // that the key waits for; see PullsAhead
 }

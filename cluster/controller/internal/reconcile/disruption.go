@@ -1,44 +1,69 @@
 package reconcile
 
 import (
-	"maps"
+	"slices"
 
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// Disrupt is StopPod for pods that are moved without a rollout. It stops all of them, or none if a disruption budget
-// cannot spare them; then it returns that budget and false.
-func (w *Work) Disrupt(why string, pods ...*object.Pod) (state.Budget, bool) {
-	used := state.Disruptions{}
-	maps.Copy(used, w.disrupted)
-	if b, ok := used.Add(w.State, pods...); !ok {
-		return b, false
-	}
-	for _, p := range pods {
-		before := len(w.Changes.Changes)
-		w.StopPod(p, why)
-		if _, limited := w.State.BudgetFor(p); limited && len(w.Changes.Changes) > before {
-			w.Changes.Changes[before].Object.Object.(*object.Pod).Spec.Disrupted = true
-		}
-	}
-	return state.Budget{}, true
+// StopPod is StopPods for one pod.
+func (w *Work) StopPod(p *object.Pod, why string, cause ...spare.Cause) *spare.Minimum {
+	return w.StopPods([]*object.Pod{p}, why, append(cause, spare.AcceptedOutage)[0])
 }
 
-// countStop counts a pod that stops for any reason against its budget, so that Disrupt does not rely on it.
-func (w *Work) countStop(p *object.Pod) {
-	if b, limited := w.State.BudgetFor(p); limited {
-		if w.disrupted == nil {
-			w.disrupted = state.Disruptions{}
-		}
-		w.disrupted[b.Workload]++
+// StopPods requests that pods be stopped, and deletes those without a node. If the limits of the cause cannot spare all
+// of them, it stops none and returns the minimum that is in the way.
+func (w *Work) StopPods(pods []*object.Pod, why string, cause spare.Cause) *spare.Minimum {
+	if short := w.Spare(cause, pods...); short != nil {
+		return short
 	}
+	if w.stopped == nil {
+		w.stopped = map[object.Ref]bool{}
+	}
+	for _, p := range pods {
+		if p.Spec.Stop || w.stopped[p.Ref()] {
+			continue
+		}
+		w.stopped[p.Ref()] = true
+		if p.Spec.Node == "" {
+			w.Changes.Delete(p)
+			continue
+		}
+		stopped := p.Stopped(why)
+		if cause.RespectsBudget() {
+			_, stopped.Spec.Disrupted = w.State.BudgetFor(p)
+		}
+		w.Changes.Update(p, stopped)
+	}
+	return nil
+}
+
+// Spare is the check of StopPods alone, for pods that their node pauses or that stop later in this call. If it returns
+// nil, further checks of this call do not count on the pods.
+func (w *Work) Spare(cause spare.Cause, pods ...*object.Pod) *spare.Minimum {
+	if w.State.LimitedBy(spare.Stop{Cause: cause, Pods: pods}) != nil {
+		stop := spare.Stop{Cause: cause, Pods: slices.Concat(w.down, pods)}
+		if short := w.State.Shortage(stop); short != nil {
+			return short
+		}
+		w.Stop = stop
+	}
+	w.down = append(w.down, pods...)
+	return nil
+}
+
+// BudgetOf describes a minimum that is no majority, with the pods that are ready before the stop.
+func BudgetOf(m *spare.Minimum) state.Budget {
+	return state.Budget{Workload: m.Workload, Ready: m.Staying + m.Stopping, Least: m.Least}
 }
 
 // ReportBlocked records an event, once, that a budget keeps a pod on its node. If this call has used up the budget,
 // the next one reports it.
-func (w *Work) ReportBlocked(p *object.Pod, b state.Budget) {
+func (w *Work) ReportBlocked(p *object.Pod, short *spare.Minimum) {
 	const reason = "disruption_blocked"
+	b := BudgetOf(short)
 	message := "pods stay on node " + p.Spec.Node + ": " + b.String()
 	if b.Spare() == 0 && !w.Exists(object.Ref{Kind: object.KindEvent, Namespace: p.Namespace, Name: object.EventName(b.Workload, reason, message)}) {
 		w.SetReason("%s has no pod to spare", b.Workload.Name)

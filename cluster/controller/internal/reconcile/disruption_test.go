@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -23,12 +24,12 @@ func TestScalingAndADisruptionDoNotRelyOnTheSameSparePod(t *testing.T) {
 		objects, pods = append(objects, p), append(pods, p)
 	}
 	v := state.Load(1, objects).Snapshot()
-	if _, ok := NewWork("", v, time.Time{}).Disrupt("drained", pods[0]); !ok {
+	if NewWork("", v, time.Time{}).StopPod(pods[0], "drained", spare.Relocation) != nil {
 		t.Fatal("the budget does not spare one of three pods")
 	}
 	w := NewWork("", v, time.Time{})
-	w.StopPod(pods[2], "scaled down")
-	if _, ok := w.Disrupt("drained", pods[0]); ok {
+	w.StopPod(pods[2], "scaled down", spare.Removal)
+	if w.StopPod(pods[0], "drained", spare.Relocation) == nil {
 		t.Error("the budget spares a pod although another one is scaled away")
 	}
 }

@@ -14,11 +14,11 @@ import (
 // Work collects the changes and the next wake-up time of one Reconcile call. State and Now are the
 // arguments of that call.
 type Work struct {
-	State     *state.Snapshot
-	Now       time.Time
-	admitted  map[string]usage    // by namespace: pods that this changeset admits under a quota
-	stopped   map[object.Ref]bool // pods that this changeset stops: a second write of one would conflict
-	disrupted state.Disruptions
+	State    *state.Snapshot
+	Now      time.Time
+	admitted map[string]usage    // by namespace: pods that this changeset admits under a quota
+	stopped  map[object.Ref]bool // pods that this changeset stops: a second write of one would conflict
+	down     []*object.Pod       // those pods, and the others that this changeset does not count on
 	// YieldsQuota makes the pods of this call leave the quota that rollouts have freed for their replacements.
 	YieldsQuota bool
 	Result
@@ -101,23 +101,6 @@ const (
 // RecordEvent records an event.
 func (w *Work) RecordEvent(about object.Ref, level, reason, format string, args ...any) {
 	state.Tell(w.State, &w.Changes, about, object.EventSpec{Level: level, Reason: reason, Message: fmt.Sprintf(format, args...), Source: w.Changes.Author, Last: w.Now})
-}
-
-// StopPod requests that a pod be stopped. A pod without a node is deleted at once.
-func (w *Work) StopPod(p *object.Pod, why string) {
-	if p.Spec.Stop || w.stopped[p.Ref()] {
-		return
-	}
-	if w.stopped == nil {
-		w.stopped = map[object.Ref]bool{}
-	}
-	w.stopped[p.Ref()] = true
-	w.countStop(p)
-	if p.Spec.Node == "" {
-		w.Changes.Delete(p)
-		return
-	}
-	w.Changes.Update(p, p.Stopped(why))
 }
 
 // Plural returns a count with its noun: "1 pod", "2 pods".

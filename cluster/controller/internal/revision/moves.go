@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -146,7 +147,7 @@ func (a *reconciler) disown(e amender, m move) {
 		switch x := o.(type) {
 		case *object.Pod:
 			if x.Owner == name {
-				a.StopPod(x, "another "+name.Address()+" has its name now")
+				a.StopPod(x, "another "+name.Address()+" has its name now", spare.Removal)
 			}
 		case *object.ReplicaSet:
 			if x.Owner == name { // without its annotations it is no version that the deployment could want

@@ -12,6 +12,7 @@ import (
 	"github.com/berthdev/berth/cluster/controller/internal/podtemplate"
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/controller/internal/traffic"
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -442,7 +443,7 @@ func (a *reconciler) writeChange(c *object.RevisionChange) (bool, *object.Error)
 func (a *reconciler) removeObject(now object.Object) {
 	switch x := now.(type) {
 	case *object.Pod:
-		a.StopPod(x, "removed by revision "+a.rev.Name)
+		a.StopPod(x, "removed by revision "+a.rev.Name, spare.Removal)
 	case *object.Node: // removing a node from a configuration does not remove the machine
 		n := x.Clone().(*object.Node)
 		n.Stack, n.Address, n.After, n.PreventDestroy = "", "", nil, false
@@ -478,7 +479,7 @@ func (a *reconciler) declarePod(old, want *object.Pod, replace bool) bool {
 			return false
 		case replace || have.Spec.Pod == nil || row.Spec.Pod == nil || !object.Equal(have, same) || !object.SamePins(have, row):
 			if !old.Status.Ready || row.Spec.Pod == nil || !a.awaitsImages(old.Ref(), reconcile.SuccessorOf(a.State, old, row.Spec.Pod)) {
-				a.StopPod(old, "replaced by revision "+a.rev.Name)
+				a.StopPod(old, "replaced by revision "+a.rev.Name, spare.Removal)
 			}
 			return false
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/controller/internal/health"
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -247,9 +248,9 @@ func (m *mover) stopPods() {
 		m.move.Stopped = m.Now
 		ready := slices.DeleteFunc(slices.Clone(m.pods), func(p *object.Pod) bool { return !health.Live(p) || !p.Status.Ready })
 		m.move.Ready += len(ready)
-		m.Disrupt(why, ready...) // awaitedPause has asked the budgets
+		m.Spare(spare.VolumeWork, m.pods...) // awaitedPause has asked about the same pods
 	}
-	if !m.stopAll(why) {
+	if !m.stopAll(why, spare.VolumeWork) {
 		m.enter(object.MoveFinishing)
 	}
 	m.move.Message = ""
@@ -260,11 +261,11 @@ func (m *mover) stopPods() {
 }
 
 // stopAll stops the pods that have a node, and reports whether there are any.
-func (m *mover) stopAll(why string) (some bool) {
+func (m *mover) stopAll(why string, cause spare.Cause) (some bool) {
 	for _, p := range m.pods {
 		if p.Spec.Node != "" {
 			m.SetReason("%s", why)
-			m.StopPod(p, why)
+			m.StopPod(p, why, cause)
 			some = true
 		}
 	}
@@ -423,7 +424,7 @@ func (m *mover) beginReturn(why string) {
 			m.Changes.UpdateStatus(p, p) // conflicts if the pod has just become ready
 		}
 	}
-	m.stopAll(m.volumes[0].Ref().Address() + " returns to " + m.move.From.Node)
+	m.stopAll(m.volumes[0].Ref().Address()+" returns to "+m.move.From.Node, spare.Revert)
 	m.write(nil)
 }
 
@@ -439,7 +440,7 @@ func (m *mover) goBack() {
 	case !m.canReturn():
 		m.complete(true)
 	case m.isShared() && m.targetWasAway(): // it may still run them
-	case !m.stopAll(m.volumes[0].Ref().Address() + " returns to " + m.move.From.Node):
+	case !m.stopAll(m.volumes[0].Ref().Address()+" returns to "+m.move.From.Node, spare.Revert):
 		m.expectVolumes()
 		m.fail(m.move.Message)
 	}

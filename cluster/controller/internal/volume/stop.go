@@ -6,6 +6,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/controller/internal/health"
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -42,81 +43,31 @@ func AwaitedStop(v *state.Snapshot, volumes []*object.PersistentVolume, pods []*
 			return fmt.Sprintf("waits until revision %d of the stack %s has ended", rev.Spec.Number, stack)
 		}
 	}
-	for _, s := range surveySets(v, pods) {
-		for _, name := range s.missing {
-			if !slices.Contains(s.set.Status.Away, name) {
-				return "waits until " + name + " is ready: the members of a set stop one at a time"
-			}
+	for _, p := range pods {
+		set, ok := state.Find[*object.StatefulSet](v, p.Owner)
+		if !ok || !isReady(p) {
+			continue
+		}
+		if name := v.Census(set, pods, nil).Expected; name != "" {
+			return "waits until " + name + " is ready: the members of a set stop one at a time"
 		}
 	}
 	return Outage(v, pods)
 }
 
-// Outage returns why a disruption budget, or the majority of a set that lacks members, cannot spare some pods, or "".
+// Outage returns why some pods cannot be spared for the work on a volume, or "".
 func Outage(v *state.Snapshot, pods []*object.Pod) string {
-	for _, s := range surveySets(v, pods) {
-		if majority := s.set.Replicas()/2 + 1; len(s.missing) > 0 && s.staying < majority && s.staying+s.stopping >= majority {
-			return fmt.Sprintf("waits until %s is back: the pause would leave no majority of %s ready", s.missing[0], s.set.Ref().Address())
-		}
+	switch m := v.Shortage(spare.Stop{Cause: spare.VolumeWork, Pods: pods}); {
+	case m == nil:
+		return ""
+	case m.Majority:
+		return fmt.Sprintf("waits until %s is back: the pause would leave no majority of %s ready", m.Missing, m.Workload.Address())
+	default:
+		return "waits until more pods are ready: " + reconcile.BudgetOf(m).String()
 	}
-	if b, ok := (state.Disruptions{}).Add(v, pods...); !ok {
-		return "waits until more pods are ready: " + b.String()
-	}
-	return ""
-}
-
-// setSurvey is what the stop of some pods does to a stateful set.
-type setSurvey struct {
-	set               *object.StatefulSet
-	stopping, staying int      // ready members
-	missing           []string // the other members, except those among the pods
-}
-
-// surveySets returns the sets that have ready members among some pods.
-func surveySets(v *state.Snapshot, pods []*object.Pod) (out []setSurvey) {
-	for _, p := range pods {
-		set, ok := state.Find[*object.StatefulSet](v, p.Owner)
-		if !ok || !isReady(p) || slices.ContainsFunc(out, func(s setSurvey) bool { return s.set == set }) {
-			continue
-		}
-		s, members := setSurvey{set: set}, v.PodSet(set.Ref())
-		for i := range set.Replicas() {
-			switch member := members.Member(i); { // it keeps its name while the set is being renamed
-			case member == nil:
-				s.missing = append(s.missing, object.MemberName(set.Name, i))
-			case slices.Contains(pods, member):
-				if isReady(member) {
-					s.stopping++
-				}
-			case isReady(member) && !isAboutToStop(v, member):
-				s.staying++
-			default:
-				s.missing = append(s.missing, member.Name)
-			}
-		}
-		out = append(out, s)
-	}
-	return out
 }
 
 func isReady(p *object.Pod) bool { return health.Live(p) && p.Status.Ready }
-
-// IsPausing reports whether a move or a backup is about to stop a pod, or a move waits for it to work on the copy.
-func IsPausing(v *state.Snapshot, p *object.Pod) bool {
-	return slices.ContainsFunc(p.Spec.Volumes, func(mount object.PodVolume) bool {
-		x, ok := state.Find[*object.PersistentVolume](v, mount.Ref(p.Namespace))
-		return ok && (x.Spec.Move.Halts() || x.Spec.Move.Switched() || x.StopsForBackup() && !mount.ReadOnly)
-	})
-}
-
-// isAboutToStop reports whether a move, the task of a volume or the loss of its node ends a pod that may still be ready.
-func isAboutToStop(v *state.Snapshot, p *object.Pod) bool {
-	n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
-	return ok && n.Status.Condition == object.NodeLost || IsPausing(v, p) || slices.ContainsFunc(p.Spec.Volumes, func(mount object.PodVolume) bool {
-		x, ok := state.Find[*object.PersistentVolume](v, mount.Ref(p.Namespace))
-		return ok && x.Resting() && x.Spec.Task.Disturbs(&mount)
-	})
-}
 
 // PausingNode returns the node that runs all of some pods and can pause them by itself, or "".
 func PausingNode(v *state.Snapshot, pods []*object.Pod) (node string) {
@@ -140,8 +91,8 @@ func (s *reconciler) stopForBackup(writers []*object.Pod) {
 	live := slices.DeleteFunc(slices.Clone(writers), func(p *object.Pod) bool { return p.Spec.Stop || p.IsRun() || p.Owner.IsZero() })
 	// The backup has asked about the same pods. With another answer, it would repeat its request without end.
 	asked := slices.DeleteFunc(Writers(s.State, s.x), func(p *object.Pod) bool { return slices.Contains(live, p) })
-	if why := Outage(s.State, append(asked, live...)); why != "" {
-		s.SetReason("the backup of %s %s", s.x.Name, why)
+	if short := s.Spare(spare.VolumeWork, append(asked, live...)...); short != nil {
+		s.SetReason("the backup of %s waits: %s", s.x.Name, short.Outage())
 		s.spec.Task = nil
 		return
 	}
@@ -151,9 +102,26 @@ func (s *reconciler) stopForBackup(writers []*object.Pod) {
 		t.Granted, t.Pause = true, true
 		s.spec.Task = &t
 	} else {
-		s.Disrupt(why, live...) // Outage has asked the budgets
+		s.StopPods(live, why, spare.VolumeWork)
 	}
 	for _, p := range live {
 		s.RecordEvent(s.State.WorkloadOf(p), reconcile.LevelInfo, "backup_stop", "pod %s is %s, with a max_stop of %s", p.Name, why, t.Backup.Limit)
+	}
+}
+
+// stopForTask stops the pods that disturb a snapshot or a restore. If they can no longer be spared, it withdraws the
+// task, which would otherwise keep pods from starting and strike at a time that no user expects.
+func (s *reconciler) stopForTask(users []*object.Pod) {
+	t := s.spec.Task
+	pods := slices.DeleteFunc(users, func(p *object.Pod) bool {
+		runsToEnd := p.Owner.IsZero() || p.Owner.Kind == object.KindJob                        // nothing would start it again, or its work would be lost
+		needsRestore := t.Do == object.VolumeRestore && p.Status.Reason == object.ReasonVolume // it would never end
+		return runsToEnd && !needsRestore
+	})
+	s.SetReason("%s: %s", s.x.Name, t.Do)
+	why := fmt.Sprintf("a task of %s needs it stopped: %s", s.x.Ref().Address(), t.Do)
+	if short := s.StopPods(pods, why, spare.CauseOf(t)); short != nil {
+		s.spec.Task = nil
+		s.RecordEvent(s.x.Ref(), reconcile.LevelWarning, "disruption_blocked", "its %s is cancelled: %s", t.Do, short.Outage())
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -21,7 +22,7 @@ func (s *reconciler) makeWayForJob() {
 		for p := range s.State.PodsMounting(s.x.Ref()) {
 			if p.Spec.Node != "" && !p.Spec.Stop && s.State.YieldsTo(p, s.x, job) && !s.HasChange(p.Ref()) {
 				s.SetReason("%s needs %s", job.Ref().Address(), s.x.Name)
-				s.StopPod(p, fmt.Sprintf("%s needs %s", job.Ref().Address(), s.x.Ref().Address()))
+				s.StopPod(p, fmt.Sprintf("%s needs %s", job.Ref().Address(), s.x.Ref().Address()), spare.AcceptedOutage)
 			}
 		}
 	}

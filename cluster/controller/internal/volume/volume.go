@@ -1,8 +1,6 @@
 package volume
 
 import (
-	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -319,9 +317,7 @@ func (s *reconciler) grantTask() {
 	if t == nil || t.Granted || t.ID == s.x.Status.Data.Done || s.x.Refilling() || t.Do == object.VolumePurge {
 		return
 	}
-	writers := slices.DeleteFunc(s.State.PodsUsing(s.State.NamesOfData(s.x)), func(p *object.Pod) bool {
-		return p.Spec.Node == "" || !slices.ContainsFunc(p.Spec.Volumes, func(v object.PodVolume) bool { return v.Source.ID == s.x.Spec.Source.ID && t.Disturbs(&v) })
-	})
+	writers := s.State.DisturbedBy(s.x, t)
 	if len(writers) > 0 { // their ends wake the volume
 		if s.State.HasSecondName(s.x) {
 			s.WakeIn(reconcile.RetryDelay) // the end of a pod wakes only the names that it mounts
@@ -330,14 +326,7 @@ func (s *reconciler) grantTask() {
 			s.stopForBackup(writers)
 			return
 		}
-		for _, p := range writers {
-			needsRestore := t.Do == object.VolumeRestore && p.Status.Reason == object.ReasonVolume // it would never end
-			if (p.Owner.IsZero() || p.Owner.Kind == object.KindJob) && !needsRestore {
-				continue // nothing would start it again, or its work would be lost: it runs to its end
-			}
-			s.SetReason("%s: %s", s.x.Name, t.Do)
-			s.StopPod(p, fmt.Sprintf("a task of %s needs it stopped: %s", s.x.Ref().Address(), t.Do))
-		}
+		s.stopForTask(writers)
 		return
 	}
 	s.SetReason("nothing writes %s", s.x.Name)
