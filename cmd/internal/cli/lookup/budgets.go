@@ -44,16 +44,31 @@ func (b *Budgets) Exhausted(ctx context.Context, pods ...*object.Pod) (out []sta
 
 // load returns the workload above the owner of a pod with all that it owns, or nil if it has no budget.
 func (b *Budgets) load(ctx context.Context, owner object.Ref) (*state.Snapshot, error) {
-	w, err := b.Client.Get(ctx, owner)
-	if err == nil && !w.Head().Owner.IsZero() {
-		w, err = b.Client.Get(ctx, w.Head().Owner)
-	}
+	w, err := WorkloadAbove(ctx, b.Client, owner)
 	if err != nil || object.BudgetOf(w) == nil {
 		return nil, err
 	}
+	objects, err := WithOwned(ctx, b.Client, w)
+	if err != nil {
+		return nil, err
+	}
+	return state.Load(1, objects).Snapshot(), nil
+}
+
+// WorkloadAbove returns the workload to which the owner of a pod belongs, which may be the owner itself.
+func WorkloadAbove(ctx context.Context, cl *client.Client, owner object.Ref) (object.Object, error) {
+	w, err := cl.Get(ctx, owner)
+	if err == nil && !w.Head().Owner.IsZero() {
+		return cl.Get(ctx, w.Head().Owner)
+	}
+	return w, err
+}
+
+// WithOwned returns a workload with its sets and pods.
+func WithOwned(ctx context.Context, cl *client.Client, w object.Object) ([]object.Object, error) {
 	objects := []object.Object{w}
 	for kind := w.Ref().Kind.Owns(); kind != ""; kind = kind.Owns() {
-		page, err := b.Client.List(ctx, kind, client.ListOptions{Namespace: owner.Namespace, Of: w.Ref(), Rows: true})
+		page, err := cl.List(ctx, kind, client.ListOptions{Namespace: w.Ref().Namespace, Of: w.Ref(), Rows: true})
 		if err != nil {
 			return nil, err
 		}
@@ -61,5 +76,5 @@ func (b *Budgets) load(ctx context.Context, owner object.Ref) (*state.Snapshot, 
 			objects = append(objects, x.Object)
 		}
 	}
-	return state.Load(1, objects).Snapshot(), nil
+	return objects, nil
 }

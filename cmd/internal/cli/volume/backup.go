@@ -18,12 +18,13 @@ import (
 // BackupRestoreCmd is `berth backup restore`.
 type BackupRestoreCmd struct {
 	lookup.VolumeArg
-	ID          string          `name:"id" placeholder:"ID" help:"ID of the backup to restore, or its first characters, as berth backup list shows it. Default: the newest backup."`
-	From        string          `placeholder:"[NAMESPACE/]VOLUME" help:"Restore a backup of this other volume, which does not have to exist any more. It can also name data that was found or left behind on a node."`
-	Store       string          `placeholder:"NAME" help:"Use only the store of this backup block. Default: all stores, and a read-only one only if no other has a backup."`
-	Set         bool            `help:"Restore all volumes of the volume's stateful set together. A replicated set is always restored as a whole."`
-	Empty       bool            `help:"Start a lost volume without its data, or let a member of a replicated set copy from the others again."`
-	To          string          `placeholder:"NODE" help:"Restore a lost volume on this node, even if another member of its set is there."`
+	ID    string `name:"id" placeholder:"ID" help:"ID of the backup to restore, or its first characters, as berth backup list shows it. Default: the newest backup."`
+	From  string `placeholder:"[NAMESPACE/]VOLUME" help:"Restore a backup of this other volume, which does not have to exist any more. It can also name data that was found or left behind on a node."`
+	Store string `placeholder:"NAME" help:"Use only the store of this backup block. Default: all stores, and a read-only one only if no other has a backup."`
+	Set   bool   `help:"Restore all volumes of the volume's stateful set together. A replicated set is always restored as a whole."`
+	Empty bool   `help:"Start a lost volume without its data, or let a member of a replicated set copy from the others again."`
+	To    string `placeholder:"NODE" help:"Restore a lost volume on this node, even if another member of its set is there."`
+	OutageFlag
 	AutoApprove bool            `help:"Skip the interactive approval."`
 	Timeout     object.Duration `default:"24h" placeholder:"DURATION" help:"Maximum time to wait."`
 }
@@ -49,7 +50,7 @@ func (c *BackupRestoreCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	t := &volumeTask{s: s, cl: cl, out: s.Stdout, timeout: c.Timeout.D()}
+	t := &volumeTask{s: s, cl: cl, out: s.Stdout, timeout: c.Timeout.D(), allowOutage: c.AllowOutage}
 	p, planned, err := lookup.PlanRestore(s, cl, request)
 	if err != nil {
 		return err

@@ -23,6 +23,8 @@ type volumeTask struct {
 	out     io.Writer
 	timeout time.Duration
 
+	allowOutage bool
+
 	// file describes the file that the data comes from or goes to, if the snapshot is only needed for that.
 	file string
 }
@@ -104,6 +106,9 @@ func (t *volumeTask) approve(x *object.PersistentVolume, do, snapshot string, ap
 			return err
 		}
 	}
+	if err := t.expectedRefusal(x, do, stop); err != nil {
+		return err
+	}
 	question := fmt.Sprintf("Copy the data of %s?", x.Ref())
 	if do == object.VolumeRestore {
 		question = fmt.Sprintf("Replace the data of %s?", x.Ref())
@@ -168,6 +173,9 @@ func (t *volumeTask) perform(x *object.PersistentVolume, do, snapshot string) er
 	}
 	began := time.Now()
 	done, err := t.execute(x.Ref(), do, snapshot)
+	if object.IsCode(err, object.CodeConflict) {
+		return t.explainWithdrawal(x.Ref(), do, stop, err)
+	}
 	if err != nil {
 		return err
 	}
@@ -196,7 +204,7 @@ func (t *volumeTask) perform(x *object.PersistentVolume, do, snapshot string) er
 // execute writes a task, and waits until the volume's node has executed it. If it is interrupted it
 // cancels the task, so that no pod stays stopped.
 func (t *volumeTask) execute(ref object.Ref, do, snapshot string) (*object.PersistentVolume, error) {
-	return t.executeTask(ref, object.VolumeTask{Do: do, Snapshot: snapshot, Transient: t.file != ""})
+	return t.executeTask(ref, object.VolumeTask{Do: do, Snapshot: snapshot, Transient: t.file != "", AllowOutage: t.allowOutage})
 }
 
 // executeTask is execute for any task.
@@ -271,6 +279,7 @@ func (t *volumeTask) forget(ref object.Ref, snapshot string) error {
 func (t *volumeTask) awaitPods(x *object.PersistentVolume, do string, stopped []*object.Pod) (unready []*object.Pod, err error) {
 	ctx, cancel := context.WithTimeout(t.s.Ctx, t.timeout)
 	defer cancel()
+	returning := t.countReturning(x, stopped)
 	next := client.Mirror{Keep: func(o object.Object) bool {
 		p := o.(*object.Pod)
 		before := slices.ContainsFunc(stopped, func(q *object.Pod) bool { return q.Created == p.Created })
@@ -282,7 +291,7 @@ func (t *volumeTask) awaitPods(x *object.PersistentVolume, do string, stopped []
 			for _, o := range next.Objects {
 				pods = append(pods, o.(*object.Pod))
 			}
-			unready, done = restarted(do, stopped, pods)
+			unready, done = restarted(do, stopped, pods, returning)
 			return done, nil
 		})
 	switch {
@@ -297,15 +306,45 @@ func (t *volumeTask) awaitPods(x *object.PersistentVolume, do string, stopped []
 	return nil, err
 }
 
+// countReturning returns how many of the pods were already stopping before the task, and get a successor with the volume.
+func (t *volumeTask) countReturning(x *object.PersistentVolume, pods []*object.Pod) (n int) {
+	surplus := map[object.Ref]int{} // by workload: its pods, less those that it wants
+	stopping := map[object.Ref]int{}
+	for _, p := range pods {
+		o, _ := lookup.WorkloadAbove(t.s.Ctx, t.cl, p.Owner)
+		w, exists := o.(object.Workload)
+		if !exists || x.Spec.Of != w.Ref() && !object.WritesVolume(w, x) {
+			continue
+		}
+		want, _ := w.Pods()
+		if p.Owner.Kind == object.KindStatefulSet && p.Spec.Ordinal >= want {
+			continue
+		}
+		if _, seen := surplus[w.Ref()]; !seen {
+			surplus[w.Ref()] = -want
+		}
+		surplus[w.Ref()]++
+		if p.Spec.Stop {
+			stopping[w.Ref()]++
+		}
+	}
+	for w, count := range stopping {
+		n += max(0, count-max(0, surplus[w]))
+	}
+	return n
+}
+
 // restarted reports whether the wait for the successors of stopped pods is over, and returns those that are not
 // ready. As many must be ready as before. A restore may repair the others, so it waits until they are ready or
-// report a problem, such as another volume that has yet to be restored.
-func restarted(do string, stopped, successors []*object.Pod) (unready []*object.Pod, done bool) {
-	replaced, wanted, ready, starting := 0, 0, 0, 0
+// report a problem, such as another volume that has yet to be restored. It does the same for the successors of the
+// returning pods, which were already stopping.
+func restarted(do string, stopped, successors []*object.Pod, returning int) (unready []*object.Pod, done bool) {
+	replaced, wanted, ready, starting := returning, 0, 0, 0
 	for _, p := range stopped {
-		if !p.Spec.Stop { // one that was stopping already may get no successor
-			replaced++
+		if p.Spec.Stop {
+			continue
 		}
+		replaced++
 		if p.Status.Ready {
 			wanted++
 		}
@@ -315,7 +354,8 @@ func restarted(do string, stopped, successors []*object.Pod) (unready []*object.
 			ready++
 			continue
 		}
-		if unready = append(unready, p); p.Status.Reason == "" && do == object.VolumeRestore {
+		unready = append(unready, p)
+		if p.Status.Reason == "" && (do == object.VolumeRestore || returning > 0) {
 			starting++
 		}
 	}

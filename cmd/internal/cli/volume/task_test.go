@@ -22,8 +22,26 @@ func TestWaitForRestartedPods(t *testing.T) {
 		"ready pod has to become ready":        {object.VolumeRestore, ready, blocked, false, 1},
 		"snapshot repairs nothing":             {object.VolumeSnapshot, starting, starting, true, 1},
 	} {
-		if unready, done := restarted(c.do, c.before, c.after); done != c.done || len(unready) != c.unready {
+		if unready, done := restarted(c.do, c.before, c.after, 0); done != c.done || len(unready) != c.unready {
 			t.Errorf("%s: done is %t, and %d pods are not ready", name, done, len(unready))
+		}
+	}
+}
+
+func TestWaitForTheSuccessorOfAStoppingPod(t *testing.T) {
+	stopping := []*object.Pod{{Spec: object.PodSpec{Stop: true}}}
+	for name, c := range map[string]struct {
+		returning int
+		after     []*object.Pod
+		done      bool
+	}{
+		"it is scaled away":      {0, nil, true},
+		"no successor yet":       {1, nil, false},
+		"its successor starts":   {1, []*object.Pod{{}}, false},
+		"its successor is ready": {1, []*object.Pod{{Status: object.PodStatus{Ready: true}}}, true},
+	} {
+		if _, done := restarted(object.VolumeSnapshot, stopping, c.after, c.returning); done != c.done {
+			t.Errorf("%s: done is %t", name, done)
 		}
 	}
 }

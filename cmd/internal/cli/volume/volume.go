@@ -72,8 +72,9 @@ func (c *VolumeListCmd) Run(s *cli.Session) error {
 // VolumeSnapshotCmd is `berth volume snapshot`.
 type VolumeSnapshotCmd struct {
 	lookup.VolumeArg
-	Name        string          `placeholder:"NAME" help:"Name of the snapshot. Default: the current time."`
-	To          string          `complete:"file" placeholder:"FILE" help:"Write the snapshot to this local tar archive, or to standard output with -. The cluster keeps the snapshot only if you also set --name."`
+	Name string `placeholder:"NAME" help:"Name of the snapshot. Default: the current time."`
+	To   string `complete:"file" placeholder:"FILE" help:"Write the snapshot to this local tar archive, or to standard output with -. The cluster keeps the snapshot only if you also set --name."`
+	OutageFlag
 	AutoApprove bool            `help:"Skip the interactive approval."`
 	Timeout     object.Duration `default:"1h" placeholder:"DURATION" help:"Maximum time to wait."`
 }
@@ -114,7 +115,7 @@ func (c *VolumeSnapshotCmd) Run(s *cli.Session) error {
 			return err
 		}
 	}
-	t := volumeTask{s: s, cl: cl, out: out, timeout: c.Timeout.D()}
+	t := volumeTask{s: s, cl: cl, out: out, timeout: c.Timeout.D(), allowOutage: c.AllowOutage}
 	if c.To != "" {
 		return t.save(x, name, c)
 	}
@@ -137,7 +138,8 @@ func snapshotsOf(x *object.PersistentVolume) []string {
 // VolumeRestoreCmd is `berth volume restore`.
 type VolumeRestoreCmd struct {
 	lookup.VolumeArg
-	From        string          `complete:"file" placeholder:"SNAPSHOT|FILE" help:"Snapshot of the volume, or a file written by berth volume snapshot --to. Without this flag, the destroyed volume with this name is recovered."`
+	From string `complete:"file" placeholder:"SNAPSHOT|FILE" help:"Snapshot of the volume, or a file written by berth volume snapshot --to. Without this flag, the destroyed volume with this name is recovered."`
+	OutageFlag
 	AutoApprove bool            `help:"Skip the interactive approval."`
 	Timeout     object.Duration `default:"1h" placeholder:"DURATION" help:"Maximum time to wait."`
 }
@@ -166,7 +168,7 @@ func (c *VolumeRestoreCmd) Run(s *cli.Session) error {
 		}
 		return recoverVolume(s, cl, x, c.Timeout.D())
 	}
-	t := volumeTask{s: s, cl: cl, out: s.Stdout, timeout: c.Timeout.D()}
+	t := volumeTask{s: s, cl: cl, out: s.Stdout, timeout: c.Timeout.D(), allowOutage: c.AllowOutage}
 	if slices.Contains(names, c.From) {
 		return t.run(x, object.VolumeRestore, c.From, c.AutoApprove)
 	}
