@@ -3,6 +3,7 @@ package volume
 import (
 	"slices"
 
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -96,7 +97,7 @@ func (s *reconciler) followRestoration() {
 	for p := range s.State.PodsMounting(s.x.Ref()) {
 		if s.x.Replaces(p) {
 			s.SetReason("%s is restored", s.x.Name)
-			s.StopPod(p, s.x.Ref().Address()+" gets other data")
+			s.StopPod(p, s.x.Ref().Address()+" gets other data", spare.AcceptedOutage)
 		}
 	}
 	s.followOtherName()
