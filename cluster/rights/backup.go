@@ -28,6 +28,11 @@ func (x *View) forBackups(c *object.PlannedChange, verb string) *Missing {
 		return x.Need(c.Ref, verb, object.Right{May: object.MayWrite, Kind: object.KindVolume, Namespace: o.Namespace}, "it copies the data of volumes and stops their writers")
 	case *object.PersistentVolume:
 		before, _ := c.Before.Object.(*object.PersistentVolume)
+		if choosesCommands(before, o) {
+			if m := x.ForVolumeCommands(o, verb); m != nil {
+				return m
+			}
+		}
 		for _, saved := range copiesOf(o) {
 			if slices.Contains(copiesOf(before), saved) {
 				continue

@@ -1,5 +1,6 @@
 # A nightly backup of the whole cluster to an S3-compatible bucket: its state, its keys, and the
 # volumes of all namespaces. Keep the passphrase outside the cluster, because recovery needs it.
+# Give each volume a backup block, as docs/backups.md shows, so that no pod is stopped for it.
 #
 #   berth apply --var-file backup.hclvars
 #   berth backup run

@@ -34,11 +34,11 @@ func (d *Decision) replicate(x *object.PersistentVolume, named source) {
 	case len(holders) == 0 && seed < 0:
 		return
 	case len(holders) == 0:
-		holders = []int{seed}
 		for _, y := range unfinished {
 			doubt = y.Name + " may have finished copying newer data, but its pod has not been ready"
 			d.choices = append(d.choices, &choice{volume: y})
 		}
+		holders = []int{d.passDumpsToFirst(seed)}
 		d.survivors = nil
 	case newest.backup != nil && !slices.ContainsFunc(holders, func(member int) bool { return !wasUnready(newest.backup, member) }):
 		doubt = fmt.Sprintf("%s may be newer than the surviving members, which were not ready at that time", newest)

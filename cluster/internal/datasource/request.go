@@ -49,7 +49,7 @@ func (s *Sources) Choose(x *object.PersistentVolume, r *plan.DataRequest) (*Deci
 			return nil, refusal(y, "cannot be restored now: its node is doing other work on its data", "berth volume list shows that work.")
 		}
 	}
-	return d, nil
+	return d, d.checkLoaders()
 }
 
 func refusal(x *object.PersistentVolume, message, hint string) error {

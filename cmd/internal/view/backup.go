@@ -138,6 +138,9 @@ func BackupCopies(w io.Writer, copies []object.BackupCopy, now time.Time, o disp
 		if !c.Volume.IsZero() {
 			content = c.Volume.String()
 		}
+		if c.Dump {
+			content += " (dump)"
+		}
 		rows = append(rows, []string{fmt.Sprintf("%.8s", c.ID), c.Time.UTC().Format("2006-01-02 15:04:05 MST"), phrase.Age(c.Time, now), content, c.Size.Human(), c.Store})
 	}
 	if !slices.ContainsFunc(copies, func(c object.BackupCopy) bool { return c.Store != copies[0].Store }) {

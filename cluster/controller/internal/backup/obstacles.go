@@ -53,6 +53,9 @@ func (r *reconciler) obstacleOf(x *object.PersistentVolume) obstacle {
 		}
 		return o
 	}
+	if declared := r.declaredMethod(x); declared != nil {
+		return r.obstacleToDeclared(x, declared)
+	}
 	if r.hasOnlyRuns(x) {
 		return r.obstacleOfRuns(x)
 	}
@@ -64,6 +67,9 @@ func (r *reconciler) obstacleOf(x *object.PersistentVolume) obstacle {
 		if o := r.obstacleToStop(x, p); o.why != "" {
 			return o
 		}
+	}
+	if why := r.budgetForbidsStop(x); why != "" {
+		return obstacle{why: why}
 	}
 	if why := volume.Outage(r.State, writers); why != "" {
 		return obstacle{why: "its writer must keep running " + strings.TrimPrefix(why, "waits "), patience: healthWait}

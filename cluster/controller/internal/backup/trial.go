@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/controller/internal/volume"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -29,6 +30,10 @@ func (r *reconciler) try(x *object.PersistentVolume) (over bool) {
 	switch why := r.unreachable(x); {
 	case done && data.Saved != nil:
 		run.Restored++
+		onlyRead := hasDump(x) && data.Saved.ID == x.Status.Backup.ID && !data.Saved.Dump
+		if onlyRead && !r.copiesFromOthers(x) {
+			run.Warn(fmt.Sprintf("the dump of %s was read but not loaded, because the volume has no pod or its disk has too little free space", x.Ref()))
+		}
 	case done && data.Trouble != "":
 		run.Fail(fmt.Sprintf("%s cannot be restored: %s", x.Ref(), strings.TrimPrefix(data.Trouble, object.VolumeTrial+" failed: ")))
 	case done:
@@ -40,7 +45,7 @@ func (r *reconciler) try(x *object.PersistentVolume) (over bool) {
 			after.Spec.Task = nil
 			r.Changes.Update(x, after)
 		}
-	case n.Format() < object.TrialsSince:
+	case n.Format() < object.TrialsSince, hasDump(x) && n.Format() < object.DeclaredBackupsSince:
 		skip("its node " + n.Name + " runs an older release of Berth")
 	case x.HasTask() && x.Spec.Task.ID == run.Task:
 		r.WakeIn(reconcile.RetryDelay) // to notice a lost node
@@ -60,6 +65,8 @@ func (r *reconciler) try(x *object.PersistentVolume) (over bool) {
 	return true
 }
 
+func hasDump(x *object.PersistentVolume) bool { return x.Status.Backup != nil && x.Status.Backup.Dump }
+
 const busyWithData = "other work on its data has not ended"
 
 // isBeingSaved reports whether it is the volume's turn in the run of another backup, which needs the result of
@@ -77,6 +84,12 @@ func (r *reconciler) giveTrial(x *object.PersistentVolume) {
 	run, after := r.status.Run, x.Clone().(*object.PersistentVolume)
 	run.Task, run.Waits = object.Digest([]string{x.Ref().String(), run.ID, strconv.FormatUint(x.Version, 10)}), ""
 	after.Spec.Task = &object.VolumeTask{ID: run.Task, Do: object.VolumeTrial, Asked: r.Now.UTC(), Live: true, Backup: &object.VolumeBackup{Backup: r.backup.Ref()}}
+	b, node := after.Spec.Task.Backup, volume.CommandNode(r.State, x, false)
+	b.Declared = volume.DeclaredBackup(r.State, x)
+	b.SkipLoad = node == "" || r.copiesFromOthers(x)
+	if !b.SkipLoad {
+		after.Spec.Node = node
+	}
 	r.SetReason("%s is restored for a trial", x.Ref())
 	r.Changes.Update(x, after)
 }

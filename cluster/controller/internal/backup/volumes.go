@@ -65,8 +65,8 @@ func (r *reconciler) saves(x *object.PersistentVolume) bool {
 	return r.backup.Covers(x) && x.Spec.Node != "" && !x.Refilling() && volume.HasData(r.State, x)
 }
 
-// save takes the next step with a volume, and reports whether its turn is over. Unless the file system takes a
-// snapshot, the volume is saved twice: early, while pods write it, and then again while they are stopped, which
+// save takes the next step with a volume, and reports whether its turn is over. Without a backup block or a
+// file system snapshot, the volume is saved twice: early, while pods write it, and then again while they are stopped, which
 // only has to read what has changed since.
 func (r *reconciler) save(x *object.PersistentVolume) (over bool) {
 	run, t := r.status.Run, x.Spec.Task
@@ -119,15 +119,16 @@ func (r *reconciler) hasWaited(since time.Time, patience time.Duration) bool {
 // giveTask asks the node of a volume to save it. early is the result of the first pass, if that is done.
 func (r *reconciler) giveTask(x *object.PersistentVolume, early *object.BackupCopy) {
 	run := r.status.Run
-	b := &object.VolumeBackup{Backup: r.backup.Ref(), Unready: r.unreadyMembers(x)}
+	b := &object.VolumeBackup{Backup: r.backup.Ref(), Unready: r.unreadyMembers(x), Declared: r.declaredMethod(x)}
 	t := &object.VolumeTask{ID: object.Digest([]string{x.Ref().String(), run.ID, strconv.FormatUint(x.Version, 10)}), Do: object.VolumeBackUp, Asked: r.Now.UTC(), Backup: b}
-	if early != nil {
+	if early != nil && b.Declared == nil {
 		b.Copy, b.Limit = *early, r.backup.Spec.MaxStop
 		run.Added += early.Added
 		// A move or another backup may have seen the same state, and be about to stop another member.
 		r.Changes.Expect = append(r.Changes.Expect, object.Expectation{Ref: object.Ref{Kind: object.KindVolume}, Version: r.State.Index()})
 	} else {
-		t.Live, b.Early = true, !x.Status.Data.Live || r.hasOnlyRuns(x)
+		t.Live = true
+		b.Early = b.Declared == nil && (!x.Status.Data.Live || r.hasOnlyRuns(x))
 		if last := x.Status.Backup; last != nil && last.Store == r.backup.Spec.Store() {
 			b.Copy = *last
 		}
@@ -137,6 +138,9 @@ func (r *reconciler) giveTask(x *object.PersistentVolume, early *object.BackupCo
 	after.Spec.Task = t
 	if x.Spec.Source.Remote && b.Early { // the node that saves a volume can pause only its own pods
 		after.Spec.Node = cmp.Or(volume.PausingNode(r.State, volume.Writers(r.State, x)), x.Spec.Node)
+	}
+	if b.Declared.Dumps() {
+		after.Spec.Node = volume.CommandNode(r.State, x, true)
 	}
 	r.SetReason("%s is saved", x.Ref())
 	r.Changes.Update(x, after)
@@ -151,6 +155,7 @@ func (r *reconciler) record(x *object.PersistentVolume) {
 	}
 	run.Saved, run.Size, run.Added = run.Saved+1, run.Size+saved.Size, run.Added+saved.Added
 	saved.Volume, saved.Store, saved.Of, saved.Unready = x.Ref(), r.backup.Spec.Store(), x.BackupVersion(), x.Spec.Task.Backup.Unready
+	saved.Dump = x.Spec.Task.Backup.Declared.Dumps()
 	after := x.Clone().(*object.PersistentVolume)
 	after.Status.Backup = &saved
 	r.SetReason("%s has been saved", x.Ref())

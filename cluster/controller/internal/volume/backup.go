@@ -3,7 +3,11 @@ package volume
 import (
 	"slices"
 
+<<<<<<< HEAD
 	"github.com/berthdev/berth/cluster/internal/spare"
+=======
+	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+>>>>>>> 5bf768fa (backup: follow the backup blocks of volumes)
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -37,9 +41,17 @@ func (s *reconciler) followBackup() {
 			s.SetReason("no backup waits for %s", s.x.Name)
 			s.spec.Task = nil
 		}
+	case t.Do == object.VolumeFetch && t.Backup.Copy.Dump && !t.Granted:
+		s.prepareLoad()
 	case t.Backup.Refill:
-		if b := s.State.BackupWith(t.Backup.Copy.Store, s.x.Namespace); b != nil {
-			task, backup := *t, *t.Backup
+		lacksPod := false
+		if t.Backup.Copy.Dump {
+			s.prepareLoad()
+			s.WakeIn(reconcile.RetryDelay) // to notice a pod, or a corrected load command
+			lacksPod = s.spec.Source.Remote && CommandNode(s.State, s.x, false) == ""
+		}
+		if b := s.State.BackupWith(t.Backup.Copy.Store, s.x.Namespace); b != nil && !lacksPod {
+			task, backup := *s.spec.Task, *s.spec.Task.Backup
 			task.Backup, task.Granted, backup.Backup = &backup, true, b.Ref()
 			s.SetReason("%s is restored from %s", s.x.Name, b.Ref())
 			s.spec.Task = &task

@@ -100,7 +100,7 @@ func preemptedLines(f *object.Forecast) (out []string) {
 func podName(pod object.Ref) string { return pod.Namespace + "/" + pod.Name }
 
 // BudgetAdvice says what to do about pods that a disruption budget keeps from moving.
-const BudgetAdvice = "Lower the budget, or run more pods."
+const BudgetAdvice = "Lower the budget. More pods help only if they do not share a volume that has to move."
 
 // IsBlocked reports whether a plan is for moving pods, and disruption budgets would keep it from ending, or it
 // would cause an outage.
