@@ -14,6 +14,11 @@ const acmeBody = 64 << 10
 func (s *Server) acmeRoutes() {
 	typed(s, op("POST", "/v1/acme", "Exchange a certificate and the state of its order, for a node that serves ingresses", "nodes"), access{roles: onlyNode, whole: true, leader: needLeader, limit: acmeBody}, withBody(s.postACME))
 	typed(s, op("GET", "/v1/acme/challenges/{name}", "The open ACME challenges of a host, for a node that serves ingresses", "nodes"), access{roles: onlyNode, whole: true, leader: needReads}, s.getChallenges)
+	typed(s, op("POST", "/v1/namespaces/{namespace}/ingresses/{name}/renew", "Request a new ACME certificate and key for an ingress", "objects"), access{roles: onlyAdmin, users: true, whole: true, leader: needLeader, limit: smallBody}, s.postIngressRenewal)
+}
+
+func (s *Server) entrance(v *state.Snapshot) entrance.Cluster {
+	return entrance.Cluster{State: v, Keys: s.Keys, Format: s.Cluster.Format(), Now: s.Now().UTC()}
 }
 
 // requireIngressNode returns an error about an object unless a node has the label of ingress nodes.
@@ -37,9 +42,36 @@ func (s *Server) postACME(ctx context.Context, r object.ACMERequest) (*answer[ob
 	who, out := identityOf(ctx), &answer[object.ACMEAnswer]{}
 	_, err := s.committer(ctx).Propose(ctx, who.Author(), "", func(v *state.Snapshot, c *object.Changeset) (err error) {
 		if err = requireIngressNode(v, who.Name, object.Ref{}); err == nil {
-			out.Body, err = entrance.Exchange(v, c, s.Keys, who.Name, r)
+			out.Body, err = s.entrance(v).Exchange(c, who.Name, r)
 		}
 		return err
+	})
+	return out, err
+}
+
+type renewalInput struct {
+	Namespace string `path:"namespace"`
+	Name      string `path:"name"`
+}
+
+// postIngressRenewal requests a new certificate for a caller that may write the ingress.
+func (s *Server) postIngressRenewal(ctx context.Context, in *renewalInput) (*answer[object.IngressCertificate], error) {
+	ref := object.Ref{Kind: object.KindIngress, Namespace: in.Namespace, Name: in.Name}
+	who, out := identityOf(ctx), &answer[object.IngressCertificate]{}
+	_, err := s.committer(ctx).Propose(ctx, who.Author(), "requested a new certificate", func(v *state.Snapshot, c *object.Changeset) (err error) {
+		r := s.readerAt(ctx, v)
+		if err := r.MayWrite(ref); err != nil {
+			return err
+		}
+		ingress, ok := state.Find[*object.Ingress](v, ref)
+		if !ok {
+			return r.NotFound(ref)
+		}
+		if out.Body, err = s.entrance(v).Renew(c, ingress); err != nil {
+			return err
+		}
+		c.Expect = append(c.Expect, r.May.Used()...)
+		return who.Expect(v, c)
 	})
 	return out, err
 }
@@ -53,5 +85,5 @@ func (s *Server) getChallenges(ctx context.Context, in *challengesInput) (*answe
 	if err := requireIngressNode(v, identityOf(ctx).Name, object.Ref{}); err != nil {
 		return nil, err
 	}
-	return &answer[object.ACMEChallenges]{Body: entrance.Challenges(v, in.Host)}, nil
+	return &answer[object.ACMEChallenges]{Body: s.entrance(v).Challenges(in.Host)}, nil
 }

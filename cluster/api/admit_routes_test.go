@@ -131,7 +131,7 @@ func columnsOf(method, path string) (columns []string, reason string) {
 		return nil, "it writes only the records of images, which no configuration declares"
 	case "PUT /v1/namespaces/{namespace}/volumes/{name}/snapshots/{snapshot}":
 		return nil, "it sends an archive to nodes"
-	case "POST /v1/namespaces/{namespace}/backups/{name}/runs":
+	case "POST /v1/namespaces/{namespace}/backups/{name}/runs", "POST /v1/namespaces/{namespace}/ingresses/{name}/renew":
 		return nil, "it records a request in a status, and changes no configuration"
 	case "POST /v1/restores":
 		return nil, "the masters choose its changes, which the scripts of backups try under rights and freezes"

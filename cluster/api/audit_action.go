@@ -77,6 +77,7 @@ var actions = map[string]action{
 	"GET /v1/rotations/keyring":  {name: "keyring rotate", reads: true},
 
 	"POST /v1/acme": {name: "acme"},
+	"POST /v1/namespaces/{namespace}/ingresses/{name}/renew": {name: "cert renew"},
 
 	restoreRoute: {name: "backup restore"},
 	runRoute:     {name: "backup run"}, // or backup verify

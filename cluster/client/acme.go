@@ -21,3 +21,15 @@ func (c *Client) ACMEChallenges(ctx context.Context, host string) (object.ACMECh
 	err := c.exchange(ctx, http.MethodGet, "/v1/acme/challenges/"+host, nil, nil, &out)
 	return out, err
 }
+
+// RenewIngressCertificate requests a new ACME certificate and key for an ingress, and returns the status of the present
+// certificate. It does not wait for the order. It needs masters of format 5.
+func (c *Client) RenewIngressCertificate(ctx context.Context, namespace, name string) (object.IngressCertificate, error) {
+	var out object.IngressCertificate
+	k := call{method: http.MethodPost, path: "/v1/namespaces/" + namespace + "/ingresses/" + name + "/renew"}
+	k.needs = func() object.Need {
+		return object.Need{Format: object.KindHostRecord.Since(), What: "berth cert renew"}
+	}
+	err := c.request(ctx, k, nil, &out)
+	return out, err
+}

@@ -114,3 +114,9 @@ func (c *Client) release(ctx context.Context, addr string) string {
 	}
 	return "Berth " + s.Version
 }
+
+// MasterFormat returns the format of the master that answers.
+func (c *Client) MasterFormat(ctx context.Context) (format int, err error) {
+	err = c.request(ctx, call{method: http.MethodGet, path: "/v1/status", repeatable: true, format: &format}, nil, &object.ClusterStatus{})
+	return format, err
+}

@@ -5,11 +5,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/internal/brief"
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cluster/seal"
 	"github.com/berthdev/berth/cluster/state"
 )
 
@@ -30,33 +30,36 @@ func recordOf(in *object.Ingress) object.Ref {
 }
 
 // Exchange adds what an ingress node reports to a changeset, and returns the answer for the node.
-func Exchange(v *state.Snapshot, c *object.Changeset, keys *seal.Keyring, node string, r object.ACMERequest) (out object.ACMEAnswer, err error) {
-	ref, used := recordRef(r.Host, r.Account.Directory), false
-	for in := range state.All[*object.Ingress](v, object.KindIngress) {
-		used = used || in.Spec.Host == r.Host && recordOf(in) == ref
-	}
-	if !used {
+func (x Cluster) Exchange(c *object.Changeset, node string, r object.ACMERequest) (out object.ACMEAnswer, err error) {
+	ref, ingresses := recordRef(r.Host, r.Account.Directory), x.ingressesOf(r.Host)
+	if !slices.ContainsFunc(ingresses, func(in *object.Ingress) bool { return recordOf(in) == ref }) {
 		return out, object.Errorf(object.CodeInvalid, object.Ref{}, "no ingress gets a certificate for %s from %s", brief.Quote(r.Host), brief.Quote(r.Account.Directory))
 	}
-	was, exists := state.Find[*object.ACMECertificate](v, ref)
+	was, exists := state.Find[*object.ACMECertificate](x.State, ref)
 	if !exists {
 		was = &object.ACMECertificate{Meta: object.Meta{Kind: ref.Kind, Name: ref.Name}, Spec: object.ACMECertificateSpec{Host: r.Host, Directory: r.Account.Directory}}
 	}
 	next := *was
-	var stored object.KeyPair
-	if key, err := keys.Reveal(ref, object.TLSKey, was.Spec.Key); err == nil { // a key that cannot be decrypted is replaced like a missing one
-		stored = object.KeyPair{Chain: was.Spec.Chain, Key: key}
+	stored := x.reveal(ref, was.Spec.Chain, was.Spec.Key)
+	epoch := x.historyOf(ingresses[0]).Epoch
+	if r.Epoch != 0 && r.Epoch != epoch { // the node was away while the host was destroyed
+		r.Have = object.KeyPair{}
 	}
-	newer, err := supersedes(r, stored, holds(was.Spec.Order, node), c.Time)
+	newer, err := supersedes(r, stored, holds(was.Spec.Order, node), x.Now)
 	switch {
 	case err != nil:
 	case newer:
-		next.Spec.Chain, next.Spec.Order = r.Have.Chain, object.ACMEOrder{}
-		next.Spec.Key, err = keys.Seal(ref, object.TLSKey, r.Have.Key)
+		next.Spec.Chain, next.Spec.Order = r.Have.Chain, object.ACMEOrder{Node: node}
+		// A certificate from a node's disk does not have the new key that was requested.
+		next.Spec.Order.Requested = was.Spec.Order.Requested && !holds(was.Spec.Order, node)
+		next.Spec.Key, err = x.Keys.Seal(ref, object.TLSKey, r.Have.Key)
 	case stored != r.Have:
 		out.Current = stored
 	default:
-		out, err = advance(v, &next.Spec.Order, node, r, c.Time)
+		out, err = x.advance(&next.Spec.Order, node, r)
+	}
+	if x.recordsHosts() {
+		out.Epoch, out.Test, out.Renew = epoch, x.testChallenge(r.Host), next.Spec.Order.Requested
 	}
 	switch {
 	case err != nil || !newer && next.Spec.Order == was.Spec.Order:

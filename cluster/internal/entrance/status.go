@@ -4,7 +4,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
-	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"time"
@@ -27,44 +27,64 @@ const (
 // Concerns reports whether an event may change the result of Reconcile.
 func Concerns(e state.Event) bool {
 	switch e.Ref.Kind {
-	case object.KindIngress, object.KindACMECertificate: // a change of its secret changes the status of an ingress
+	case object.KindIngress, object.KindACMECertificate, object.KindHostRecord: // a change of its secret changes the status of an ingress
 		return true
+	case object.KindStack:
+		stack, exists := e.After.(*object.Stack)
+		return !exists || stack.IsDestroyed()
 	case object.KindNode:
 		return entryOf(e.Before) != entryOf(e.After)
 	}
 	return false
 }
 
-// Reconcile returns the changes that update the certificates and nodes in the status of ingresses, and that
-// delete unused certificates.
-func Reconcile(v *state.Snapshot, keys *seal.Keyring, now time.Time) object.Changeset {
-	c := object.Changeset{Author: "master", Reason: "the certificates and nodes of ingresses", Time: now}
-	nodes, used := ingressNodes(v), map[object.Ref]bool{}
-	byHost := map[string]object.IngressCertificate{} // the first ingress of a host provides its certificate
-	for _, in := range slices.SortedFunc(state.All[*object.Ingress](v, object.KindIngress), object.CompareIngresses) {
+// Reconcile returns the changes that update the records of hosts and the status of ingresses, and that delete
+// unused certificates.
+func (x Cluster) Reconcile() (object.Changeset, error) {
+	c := object.Changeset{Author: "master", Reason: "the certificates and nodes of ingresses", Time: x.Now}
+	nodes, used := ingressNodes(x.State), map[object.Ref]bool{}
+	byHost := map[string][]*object.Ingress{}
+	for _, in := range slices.SortedFunc(state.All[*object.Ingress](x.State, object.KindIngress), object.CompareIngresses) {
 		used[recordOf(in)] = true
-		status := in.Status
-		status.Nodes, status.Certificate = nodes, object.IngressCertificate{}
-		if in.Spec.TLS != nil {
-			var shared bool
-			if status.Certificate, shared = byHost[in.Spec.Host]; !shared {
-				status.Certificate = certificateOf(v, keys, in, now)
-			}
-			if status.Certificate.Serial != "" || in.Spec.TLS.ACME != nil {
-				byHost[in.Spec.Host] = status.Certificate
+		byHost[in.Spec.Host] = append(byHost[in.Spec.Host], in)
+	}
+	// The default host and wildcards come last, because other hosts may still have to inherit from their records.
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(byHost))) {
+		ingresses := byHost[name]
+		h := x.examine(ingresses)
+		if x.recordsHosts() {
+			if err := x.record(&c, h, ingresses[0].Stack); err != nil {
+				return c, err
 			}
 		}
-		if len(c.Changes) < mostChanges && object.Digest(status) != object.Digest(in.Status) {
-			c.SetStatus(in, &status)
-			recordEvents(v, &c, in, status.Certificate)
+		for _, in := range ingresses {
+			status := in.Status
+			status.Nodes, status.Certificate = nodes, h.statusOf(in)
+			if object.Digest(status) != object.Digest(in.Status) {
+				c.SetStatus(in, &status)
+				recordEvents(x.State, &c, in, status.Certificate)
+			}
+			if len(c.Changes) >= mostChanges {
+				return c, nil
+			}
 		}
 	}
-	for o := range v.List(object.KindACMECertificate) {
-		if !used[o.Ref()] {
-			c.Delete(o)
+	kept := map[string]bool{}
+	for r := range state.All[*object.HostRecord](x.State, object.KindHostRecord) {
+		kept[r.Spec.Host] = len(byHost[r.Spec.Host]) > 0 || x.retire(&c, r)
+	}
+	for r := range state.All[*object.ACMECertificate](x.State, object.KindACMECertificate) {
+		if !used[r.Ref()] && !(kept[r.Spec.Host] && x.helpsRollback(r)) {
+			c.Delete(r)
 		}
 	}
-	return c
+	return c, nil
+}
+
+// helpsRollback reports whether a record has a certificate or a pause of the CA that has not expired.
+func (x Cluster) helpsRollback(r *object.ACMECertificate) bool {
+	leaf, err := firstCertificate(r.Spec.Chain)
+	return err == nil && x.Now.Before(leaf.NotAfter) || x.Now.Before(r.Spec.Order.RetryAt)
 }
 
 // entryOf describes an ingress node. It returns zero for anything else.
@@ -88,31 +108,6 @@ func ingressNodes(v *state.Snapshot) []object.IngressNode {
 	}
 	all := slices.Concat(others, ready)
 	return all[:min(len(all), mostNodes)]
-}
-
-// certificateOf describes the certificate of an ingress that has a tls block.
-func certificateOf(v *state.Snapshot, keys *seal.Keyring, in *object.Ingress, now time.Time) (out object.IngressCertificate) {
-	var leaf *x509.Certificate
-	if record, ok := state.Find[*object.ACMECertificate](v, recordOf(in)); ok {
-		leaf, _ = firstCertificate(record.Spec.Chain) // nil before the first order has succeeded
-		out.Failure = record.Spec.Order.Failure
-	}
-	// The ingress controller reports missing secrets and keys.
-	ref := object.Ref{Kind: object.KindSecret, Namespace: in.Namespace, Name: in.Spec.TLS.Secret}
-	if secret, ok := state.Find[*object.Secret](v, ref); ok && object.LacksText(secret, object.TLSCertificate) == "" {
-		chain, err := keys.Reveal(ref, object.TLSCertificate, secret.Spec.Data[object.TLSCertificate])
-		if err == nil {
-			leaf, err = firstCertificate(chain)
-		}
-		if err != nil { // its text might quote the secret
-			out.Failure = fmt.Sprintf("secret %s has no readable certificate in PEM format", ref.Name)
-		}
-	}
-	if leaf != nil {
-		out.Serial, out.Expires = brief.Cut(leaf.SerialNumber.Text(16), 64), leaf.NotAfter.UTC()
-		out.Expiring = leaf.NotAfter.Sub(now) < min(expiryNotice, leaf.NotAfter.Sub(leaf.NotBefore)/6)
-	}
-	return out
 }
 
 func firstCertificate(chain string) (*x509.Certificate, error) {
@@ -143,4 +138,10 @@ func recordEvents(v *state.Snapshot, c *object.Changeset, in *object.Ingress, is
 	case replaced && is.Serial != "" && in.Spec.TLS.ACME != nil:
 		record("info", "certificate_issued", "is valid until "+brief.Time(is.Expires))
 	}
+}
+
+// Reconcile is Cluster.Reconcile without the records of hosts.
+func Reconcile(v *state.Snapshot, keys *seal.Keyring, now time.Time) object.Changeset {
+	c, _ := Cluster{State: v, Keys: keys, Now: now}.Reconcile() // only the records can fail
+	return c
 }
