@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -25,7 +27,7 @@ type Certificates interface {
 // acmeSite is what the view says about the certificate of a host.
 type acmeSite struct {
 	account object.ACME
-	serial  string // of the masters' certificate
+	status  object.IngressCertificate
 }
 
 // acmeHosts runs a renewal for each host that uses ACME.
@@ -34,8 +36,9 @@ type acmeHosts struct {
 	issuer  *issuer
 	running sync.WaitGroup
 
-	mu    sync.Mutex
-	hosts map[string]*renewal
+	mu     sync.Mutex
+	hosts  map[string]*renewal
+	pruned bool // no host has left since the last call of prune
 }
 
 func newACMEHosts(cfg *Config) *acmeHosts {
@@ -62,16 +65,17 @@ func (a *acmeHosts) setHosts(ctx context.Context, sites map[string]acmeSite) (lo
 	defer a.mu.Unlock()
 	for host, r := range a.hosts {
 		if site, ok := sites[host]; !ok || site.account != r.account {
-			r.cancel()
+			r.cancel(errHostLeft)
 			delete(a.hosts, host)
+			a.pruned = false
 		}
 	}
 	for host, site := range sites {
 		if r := a.hosts[host]; r != nil {
-			r.notice(site.serial)
+			r.notice(site.status)
 			continue
 		}
-		life, cancel := context.WithCancel(ctx)
+		life, cancel := context.WithCancelCause(ctx)
 		r := newRenewal(a.cfg, a.issuer, host, site, cancel)
 		a.hosts[host] = r
 		loaded := make(chan struct{})
@@ -84,7 +88,25 @@ func (a *acmeHosts) setHosts(ctx context.Context, sites map[string]acmeSite) (lo
 			}
 		})
 	}
+	if !a.pruned && !a.cfg.NoOrders {
+		a.pruned = true
+		a.running.Go(a.prune)
+	}
 	return loading
+}
+
+// prune deletes the stored certificates and keys of hosts that no longer use ACME. The masters have them for a rollback.
+func (a *acmeHosts) prune() {
+	a.issuer.files.Lock()
+	defer a.issuer.files.Unlock()
+	for _, dir := range a.issuer.dir.siteDirs() {
+		if a.renewalOf(filepath.Base(dir)) != nil {
+			continue
+		}
+		if err := os.RemoveAll(dir); err != nil {
+			a.cfg.Logger.Warn("cannot delete an unused certificate", "error", err)
+		}
+	}
 }
 
 // renewalOf returns nil if a host does not use ACME.
@@ -98,6 +120,14 @@ func (a *acmeHosts) renewalOf(host string) *renewal {
 func (a *acmeHosts) certificate(host string) *tls.Certificate {
 	if r := a.renewalOf(host); r != nil {
 		return r.served.Load()
+	}
+	return nil
+}
+
+// otherCertificate returns the stored certificate of a host from its former CA, or nil.
+func (a *acmeHosts) otherCertificate(host string) *tls.Certificate {
+	if r := a.renewalOf(host); r != nil {
+		return r.other.Load()
 	}
 	return nil
 }

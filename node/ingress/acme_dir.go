@@ -9,10 +9,12 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/durable"
@@ -50,21 +52,67 @@ func (d acmeDir) site(how object.ACME, host string) string {
 	return filepath.Join(d.certificates(), caName(how), fileName(host), fileName(host))
 }
 
-func (d acmeDir) load(how object.ACME, host string) (object.KeyPair, bool) {
+// siteDirs returns the directories of all stored certificates. Each is named after its host.
+func (d acmeDir) siteDirs() []string {
 	if d == "" {
-		return object.KeyPair{}, false
+		return nil
 	}
-	chain, chainErr := os.ReadFile(d.site(how, host) + ".crt")
-	key, keyErr := os.ReadFile(d.site(how, host) + ".key")
-	return object.KeyPair{Chain: string(chain), Key: string(key)}, chainErr == nil && keyErr == nil
+	dirs, _ := fs.Glob(os.DirFS(d.certificates()), "*/*") // the pattern is valid
+	for i, dir := range dirs {
+		dirs[i] = filepath.Join(d.certificates(), dir)
+	}
+	return dirs
 }
 
-func (d acmeDir) store(how object.ACME, host string, pair object.KeyPair) error {
-	at := d.site(how, host)
-	if err := d.write(at+".key", []byte(pair.Key)); err != nil {
-		return err
+// otherSites is like site, for the stored certificates of a host from other CAs.
+func (d acmeDir) otherSites(how object.ACME, host string) (sites []string) {
+	cas, _ := os.ReadDir(d.certificates()) // it is missing before the first certificate
+	for _, ca := range cas {
+		if ca.Name() != caName(how) {
+			sites = append(sites, filepath.Join(d.certificates(), ca.Name(), fileName(host), fileName(host)))
+		}
 	}
-	return errors.Join(d.write(at+".crt", []byte(pair.Chain)), d.write(at+".json", fmt.Appendf(nil, `{"sans":[%q],"issuer_data":{}}`, host)))
+	return sites
+}
+
+// load returns the certificate at the result of site, and the epoch of its host, which is 0 if it is unknown.
+func (d acmeDir) load(site string) (_ object.KeyPair, epoch uint64, ok bool) {
+	if d == "" {
+		return object.KeyPair{}, 0, false
+	}
+	chain, chainErr := os.ReadFile(site + ".crt")
+	key, keyErr := os.ReadFile(site + ".key")
+	if text, err := os.ReadFile(site + ".epoch"); err == nil {
+		epoch, _ = strconv.ParseUint(string(text), 10, 64)
+	}
+	return object.KeyPair{Chain: string(chain), Key: string(key)}, epoch, chainErr == nil && keyErr == nil
+}
+
+// store makes a certificate the only stored one of its host.
+func (d acmeDir) store(how object.ACME, host string, pair object.KeyPair, epoch uint64) error {
+	at := d.site(how, host)
+	for _, file := range []struct{ extension, content string }{
+		{".key", pair.Key},
+		{".crt", pair.Chain},
+		{".json", fmt.Sprintf(`{"sans":[%q],"issuer_data":{}}`, host)},
+		{".epoch", strconv.FormatUint(epoch, 10)},
+	} {
+		if err := d.write(at+file.extension, []byte(file.content)); err != nil {
+			return err
+		}
+	}
+	return d.remove(d.otherSites(how, host))
+}
+
+// remove deletes the files of sites.
+func (d acmeDir) remove(sites []string) (err error) {
+	if d == "" {
+		return nil
+	}
+	for _, site := range sites {
+		err = errors.Join(err, os.RemoveAll(filepath.Dir(site)))
+	}
+	return err
 }
 
 // removeCertificates deletes all certificates with their keys, and keeps the accounts.

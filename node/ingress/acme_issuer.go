@@ -30,8 +30,9 @@ const (
 
 // issuer sends the requests to CAs. Each node has accounts of its own.
 type issuer struct {
-	dir  acmeDir
-	http *http.Client
+	dir   acmeDir
+	http  *http.Client
+	files sync.RWMutex // held for reading to use the files of one host, and for writing to prune all
 
 	mu       sync.Mutex // guards accounts and their files
 	accounts map[object.ACME]*account
@@ -103,14 +104,15 @@ func (a *account) register(ctx context.Context, c *acme.Client) (acme.Account, e
 	return a.Account, nil
 }
 
-// obtain orders a certificate with a new key.
-func (i *issuer) obtain(ctx context.Context, how object.ACME, host string, s acmez.Solver) (none object.KeyPair, err error) {
+// obtain orders a certificate with a new key. old is the certificate that it replaces, or nil.
+func (i *issuer) obtain(ctx context.Context, via http.RoundTripper, how object.ACME, host string, old *tls.Certificate, s acmez.Solver) (none object.KeyPair, err error) {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
 	c, err := i.client(how)
 	if err != nil {
 		return none, err
 	}
+	c.HTTPClient = &http.Client{Transport: via, Timeout: caTimeout}
 	a, err := i.account(how)
 	if err != nil {
 		return none, err
@@ -123,8 +125,23 @@ func (i *issuer) obtain(ctx context.Context, how object.ACME, host string, s acm
 	if err != nil {
 		return none, err
 	}
+	csr, err := acmez.NewCSR(key, []string{host})
+	if err != nil {
+		return none, err
+	}
+	order, err := acmez.OrderParametersFromCSR(registered, csr)
+	if err != nil {
+		return none, err
+	}
+	if directory, err := c.GetDirectory(ctx); err == nil && directory.RenewalInfo != "" && old != nil {
+		order.Replaces = old.Leaf
+	}
 	orders := acmez.Client{Client: c, ChallengeSolvers: map[string]acmez.Solver{acme.ChallengeTypeHTTP01: s}}
-	chains, err := orders.ObtainCertificateForSANs(ctx, registered, key, []string{host})
+	chains, err := orders.ObtainCertificate(ctx, order)
+	if order.Replaces != nil && mayRefuseReplacement(err) {
+		order.Replaces = nil
+		chains, err = orders.ObtainCertificate(ctx, order)
+	}
 	if err != nil {
 		i.mu.Lock()
 		defer i.mu.Unlock()
@@ -135,6 +152,14 @@ func (i *issuer) obtain(ctx context.Context, how object.ACME, host string, s acm
 		return none, errors.New("the CA has sent no certificate")
 	}
 	return object.KeyPair{Chain: string(chains[0].ChainPEM), Key: string(keyPEM)}, nil
+}
+
+// mayRefuseReplacement reports whether an order may have failed because the CA does not know the replaced certificate,
+// or has issued it to another account. RFC 9773 defines no error for these cases.
+func mayRefuseReplacement(err error) bool {
+	p, ok := errors.AsType[acme.Problem](err)
+	_, failedValidation := p.Resource.(acme.Authorization)
+	return ok && !failedValidation && p.Type != acme.ProblemTypeRateLimited
 }
 
 // renewalTime returns when the CA wants a certificate to be renewed (RFC 9773), if it says so.

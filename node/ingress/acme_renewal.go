@@ -3,8 +3,10 @@ package ingress
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -23,48 +25,97 @@ const (
 	orderPause = time.Minute
 )
 
+// errHostLeft ends a renewal whose files may be pruned.
+var errHostLeft = errors.New("the host no longer uses this ACME account")
+
 // renewal keeps the certificate of one host current.
 type renewal struct {
-	host    string
-	account object.ACME
-	masters Certificates // may be nil
-	issuer  *issuer
-	log     *slog.Logger
-	cancel  context.CancelFunc
-	wake    chan struct{}
-	serial  string // as in the last view; guarded by acmeHosts.mu
+	host     string
+	account  object.ACME
+	masters  Certificates      // may be nil
+	selfTest http.RoundTripper // may be nil
+	issuer   *issuer
+	log      *slog.Logger
+	cancel   context.CancelCauseFunc
+	wake     chan struct{}
+	status   object.IngressCertificate // as in the last view; guarded by acmeHosts.mu
 
 	served     atomic.Pointer[tls.Certificate]
-	unreported atomic.Pointer[string] // the last failure, unless the masters have it
+	other      atomic.Pointer[tls.Certificate] // from the former CA, until there is one to serve
+	unreported atomic.Pointer[string]          // the last failure, unless the masters have it
 	challenges challenges
 
 	// Only run uses these.
 	pair     object.KeyPair
+	epoch    uint64    // of the host; 0 if unknown
 	due      time.Time // of the next order
 	earliest time.Time // for an order, even if one is due
+	retryAt  time.Time // after a failure, even if an order is requested
+	obtained time.Time // when an order succeeded, until the masters have accepted its result
 	advised  time.Time // when the CA was last asked for its advice
 	pause    time.Duration
 }
 
-func newRenewal(cfg *Config, i *issuer, host string, site acmeSite, cancel context.CancelFunc) *renewal {
-	return &renewal{host: host, account: site.account, serial: site.serial, masters: cfg.Certificates, issuer: i, log: cfg.Logger.With("host", host), cancel: cancel, wake: make(chan struct{}, 1)}
+func newRenewal(cfg *Config, i *issuer, host string, site acmeSite, cancel context.CancelCauseFunc) *renewal {
+	return &renewal{host: host, account: site.account, status: site.status, selfTest: cfg.SelfTest, masters: cfg.Certificates, issuer: i, log: cfg.Logger.With("host", host), cancel: cancel, wake: make(chan struct{}, 1)}
 }
 
-// load serves the stored certificate, if there is one.
+// load serves the stored certificate, or else one from the host's former CA.
 func (r *renewal) load() {
-	if pair, ok := r.issuer.dir.load(r.account, r.host); ok {
+	r.issuer.files.RLock()
+	defer r.issuer.files.RUnlock()
+	dir := r.issuer.dir
+	if pair, epoch, ok := dir.load(dir.site(r.account, r.host)); ok {
+		r.epoch = epoch
 		if err := r.serve(pair); err != nil {
 			r.log.Warn("the stored certificate will be replaced", "error", err)
+		}
+		return
+	}
+	for _, site := range dir.otherSites(r.account, r.host) {
+		pair, epoch, _ := dir.load(site)
+		if c, err := tls.X509KeyPair([]byte(pair.Chain), []byte(pair.Key)); err == nil {
+			r.epoch = epoch
+			r.other.Store(&c)
 		}
 	}
 }
 
-// notice wakes the renewal if the masters' certificate has changed.
-func (r *renewal) notice(serial string) {
-	if serial == r.serial {
+// store keeps the certificate for a start without the masters.
+func (r *renewal) store(ctx context.Context) {
+	r.issuer.files.RLock()
+	defer r.issuer.files.RUnlock()
+	if errors.Is(context.Cause(ctx), errHostLeft) || r.pair.Chain == "" {
 		return
 	}
-	r.serial = serial
+	if err := r.issuer.dir.store(r.account, r.host, r.pair, r.epoch); err != nil {
+		r.log.Warn("cannot store the certificate for a restart", "error", err)
+	}
+}
+
+// enterEpoch records the epoch of the host, and discards the certificates of another one.
+func (r *renewal) enterEpoch(ctx context.Context, epoch uint64) {
+	if r.epoch == 0 {
+		r.epoch = epoch
+		r.store(ctx)
+		return
+	}
+	r.epoch, r.pair = epoch, object.KeyPair{}
+	r.due, r.earliest = time.Time{}, time.Time{}
+	r.served.Store(nil)
+	r.other.Store(nil)
+	dir := r.issuer.dir
+	if err := dir.remove(append(dir.otherSites(r.account, r.host), dir.site(r.account, r.host))); err != nil {
+		r.log.Warn("cannot delete the certificate of a destroyed ingress", "error", err)
+	}
+}
+
+// notice wakes the renewal if the status of the masters' certificate has changed.
+func (r *renewal) notice(status object.IngressCertificate) {
+	if status == r.status {
+		return
+	}
+	r.status = status
 	select {
 	case r.wake <- struct{}{}:
 	default:
@@ -84,10 +135,21 @@ func (r *renewal) run(ctx context.Context) {
 // step compares the certificate with the masters', orders a new one if that is due and this node's turn, and
 // returns the time until the next step.
 func (r *renewal) step(ctx context.Context) time.Duration {
-	due := r.untilOrder() <= 0
-	answer, err := r.share(ctx, object.ACMERequest{Claim: due})
+	answer, err := r.share(ctx, object.ACMERequest{})
+	if answer.Epoch != 0 && answer.Epoch != r.epoch {
+		r.enterEpoch(ctx, answer.Epoch)
+	}
+	if err == nil && !answer.Renew {
+		r.obtained = time.Time{}
+	}
+	// A request that outlasts its order, because the masters prefer their certificate, must not cause a flood of orders.
+	untilRequested := max(time.Until(r.retryAt), time.Until(r.obtained.Add(recheck)))
+	due := r.untilOrder() <= 0 || answer.Renew && untilRequested <= 0
+	if due && err == nil && answer.Current.Chain == "" {
+		answer, err = r.share(ctx, object.ACMERequest{Claim: true, Path: r.testPath(ctx, answer.Test)})
+	}
 	if err == nil && answer.Current.Chain != "" {
-		if err = r.adopt(answer.Current); err == nil {
+		if err = r.adopt(ctx, answer.Current); err == nil {
 			return 0
 		}
 	}
@@ -102,7 +164,10 @@ func (r *renewal) step(ctx context.Context) time.Duration {
 		r.log.Debug("cannot compare the certificate with that of the masters", "error", err)
 		return mastersRetry
 	case due:
-		return answer.Wait.D()
+		return min(answer.Wait.D(), selfTestInterval)
+	}
+	if answer.Renew {
+		return untilRequested
 	}
 	r.takeAdvice(ctx)
 	if excluded { // the node may get the label, or the masters their upgrade
@@ -111,7 +176,9 @@ func (r *renewal) step(ctx context.Context) time.Duration {
 	return r.untilOrder()
 }
 
-func (r *renewal) untilOrder() time.Duration { return max(time.Until(r.due), time.Until(r.earliest)) }
+func (r *renewal) untilOrder() time.Duration {
+	return max(time.Until(r.due), time.Until(r.earliest), time.Until(r.retryAt))
+}
 
 // expiresSoon reports whether the renewal cannot wait for the masters any longer.
 func (r *renewal) expiresSoon() bool {
@@ -138,16 +205,18 @@ func (r *renewal) share(ctx context.Context, q object.ACMERequest) (object.ACMEA
 	}
 	ctx, cancel := context.WithTimeout(ctx, mastersTimeout)
 	defer cancel()
-	q.Host, q.Account, q.Have = r.host, r.account, r.pair
+	q.Host, q.Account, q.Have, q.Epoch = r.host, r.account, r.pair, r.epoch
 	return r.masters.ShareCertificate(ctx, q)
 }
 
 // order makes one attempt to get a certificate, which the next step gives to the masters. shared says whether
 // they have granted the order.
 func (r *renewal) order(ctx context.Context, shared bool) {
-	pair, err := r.issuer.obtain(ctx, r.account, r.host, solver{r, shared})
+	retry := &retryAfter{RoundTripper: r.issuer.http.Transport}
+	pair, err := r.issuer.obtain(ctx, retry, r.account, r.host, r.served.Load(), solver{r, shared})
 	if err == nil {
-		err = r.adopt(pair)
+		r.obtained = time.Now()
+		err = r.adopt(ctx, pair)
 	}
 	if err == nil && r.untilOrder() <= 0 { // it has expired already, so a clock is wrong
 		r.backOff()
@@ -157,8 +226,13 @@ func (r *renewal) order(ctx context.Context, shared bool) {
 	}
 	r.log.Error("cannot get a certificate; retrying", "error", err)
 	text := fmt.Sprintf("%.600s", explainOrder(err))
+	r.retryAt = retry.until
 	if shared {
-		if _, err := r.share(ctx, object.ACMERequest{Failure: text}); err == nil {
+		report := object.ACMERequest{Failure: text}
+		if r.epoch != 0 { // older masters know neither field
+			report.RetryAfter = object.Duration(max(0, time.Until(retry.until)))
+		}
+		if _, err := r.share(ctx, report); err == nil {
 			r.unreported.Store(nil)
 			return
 		}
@@ -169,11 +243,13 @@ func (r *renewal) order(ctx context.Context, shared bool) {
 
 func (r *renewal) backOff() {
 	r.pause = min(max(orderPause, 2*r.pause), recheck)
-	r.earliest = time.Now().Add(r.pause)
+	if at := time.Now().Add(r.pause); at.After(r.retryAt) {
+		r.retryAt = at
+	}
 }
 
 // adopt serves a new certificate, and stores it for a start without the masters.
-func (r *renewal) adopt(pair object.KeyPair) error {
+func (r *renewal) adopt(ctx context.Context, pair object.KeyPair) error {
 	if err := r.serve(pair); err != nil {
 		return err
 	}
@@ -184,9 +260,8 @@ func (r *renewal) adopt(pair object.KeyPair) error {
 	}
 	r.unreported.Store(nil)
 	r.log.Info("got a certificate", "expires", expires)
-	if err := r.issuer.dir.store(r.account, r.host, pair); err != nil {
-		r.log.Warn("cannot store the certificate for a restart", "error", err)
-	}
+	r.other.Store(nil)
+	r.store(ctx)
 	return nil
 }
 

@@ -56,6 +56,7 @@ type compiled struct {
 	ports     []*port
 	upstreams []*upstream // without duplicates
 	cert      *tls.Certificate
+	former    *tls.Certificate // see interim
 	lacks     []string
 }
 
@@ -174,9 +175,12 @@ func (s *site) add(c *compiled) {
 		paths[r.path] = r
 	}
 	s.lacks = append(s.lacks, c.lacks...)
+	if c.ingress.Spec.TLS != nil {
+		s.interim.add(c)
+	}
 	if x := c.ingress.Spec.TLS; x != nil && s.cert == nil && s.acme == nil {
 		if s.cert = c.cert; x.ACME != nil {
-			s.acme = &acmeSite{*x.ACME, c.ingress.Status.Certificate.Serial}
+			s.acme = &acmeSite{*x.ACME, c.ingress.Status.Certificate}
 		}
 	}
 }
@@ -185,20 +189,6 @@ func (s *site) add(c *compiled) {
 func (t *table) route(host, path string) *route {
 	if s, ok := lookup(t.sites, host); ok {
 		return s.route(path)
-	}
-	return nil
-}
-
-// certificate returns the certificate of a host from its own ingress, or else from that of a
-// wildcard.
-func (t *table) certificate(host string) *tls.Certificate {
-	if s := t.sites[host]; s != nil && s.cert != nil {
-		return s.cert
-	}
-	if i := strings.IndexByte(host, '.'); i > 0 {
-		if s := t.sites["*"+host[i:]]; s != nil {
-			return s.cert
-		}
 	}
 	return nil
 }
@@ -227,6 +217,7 @@ type front struct {
 	bodyLimit   int64
 	gzip        bool
 	redirect    bool // redirect plain requests to HTTPS
+	plain       bool // but only once the host has its certificate
 }
 
 // allows reports whether allow and deny let a client pass.
@@ -292,6 +283,13 @@ func (c *compiled) compile(v *object.NetworkView, l lasting, was *compiled) {
 	}
 	if x := spec.TLS; x != nil && x.Secret != "" {
 		c.certificate(x.Secret, was)
+	}
+	f.plain = c.ingress.Status.Certificate.Plain
+	if c.secrets != nil && c.ingress.Status.Certificate.Former != "" {
+		data := c.secrets.Former.Data
+		if pair, err := tls.X509KeyPair([]byte(data[object.TLSCertificate]), []byte(data[object.TLSKey])); err == nil { // else it has not arrived yet
+			c.former = &pair
+		}
 	}
 	for i := range spec.Paths {
 		c.path(v, l, &spec.Paths[i], was)
@@ -478,3 +476,17 @@ func contains(list []netip.Prefix, a netip.Addr) bool {
 
 // seconds returns a duration in whole seconds, at least one.
 func seconds(d time.Duration) int { return max(1, int((d+time.Second-1)/time.Second)) }
+
+// certificate returns the certificate of a host from its own ingress, or else from that of a
+// wildcard.
+func (t *table) certificate(host string) *tls.Certificate {
+	if s := t.sites[host]; s != nil && s.cert != nil {
+		return s.cert
+	}
+	if i := strings.IndexByte(host, '.'); i > 0 {
+		if s := t.sites["*"+host[i:]]; s != nil {
+			return s.cert
+		}
+	}
+	return nil
+}

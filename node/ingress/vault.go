@@ -26,6 +26,9 @@ import (
 // memorySize limits the size of all secrets.
 const memorySize = 16 << 20
 
+// formerName stands for the former certificate of an ingress among the names of its secrets.
+const formerName = "(former)"
+
 // The delay before a failed request for a secret is repeated.
 const (
 	firstWait = time.Second
@@ -122,10 +125,15 @@ func (v *vault) setWanted(list []*object.Ingress) {
 	v.mu.Lock()
 	wanted := make(map[object.Ref]map[string]string)
 	for _, o := range list {
-		if len(o.SecretRefs()) > 0 {
+		if former := o.Status.Certificate.Former; former != "" {
+			wanted[o.Ref()] = map[string]string{formerName: former}
+			maps.Copy(wanted[o.Ref()], o.Status.Secrets)
+		} else if len(o.SecretRefs()) > 0 {
 			wanted[o.Ref()] = o.Status.Secrets
 		}
 	}
+	// The pause after a failed request does not delay another version.
+	maps.DeleteFunc(v.late, func(ref object.Ref, _ attempt) bool { return !maps.Equal(v.wanted[ref], wanted[ref]) })
 	v.wanted = wanted
 	for ref := range v.held {
 		if _, ok := wanted[ref]; !ok {
@@ -187,15 +195,14 @@ func current(s *object.IngressSecrets, digests map[string]string) bool {
 	if s == nil {
 		return len(digests) == 0
 	}
-	if len(s.Secrets) != len(digests) {
-		return false
+	held := make(map[string]string, len(digests))
+	for name, secret := range s.Secrets {
+		held[name] = secret.Digest
 	}
-	for name, d := range digests {
-		if s.Secrets[name].Digest != d {
-			return false
-		}
+	if s.Former.Digest != "" {
+		held[formerName] = s.Former.Digest
 	}
-	return true
+	return maps.Equal(held, digests)
 }
 
 // run fetches missing secrets until ctx ends.
@@ -261,7 +268,7 @@ func (v *vault) fetch(ctx context.Context, ref object.Ref) bool {
 }
 
 func equalSecrets(a, b *object.IngressSecrets) bool {
-	return maps.EqualFunc(a.Secrets, b.Secrets, func(x, y object.PlainSecret) bool { return x.Digest == y.Digest && maps.Equal(x.Data, y.Data) })
+	return a.Former.Digest == b.Former.Digest && maps.EqualFunc(a.Secrets, b.Secrets, func(x, y object.PlainSecret) bool { return x.Digest == y.Digest && maps.Equal(x.Data, y.Data) })
 }
 
 func write(file string, s object.IngressSecrets) error {
