@@ -35,7 +35,10 @@ func ingressLacks(in *object.Ingress, now time.Time) string {
 		parts = append(parts, "the renewal failed: "+c.Failure)
 	case c.Serial == "" && len(in.Status.Nodes) > 0 && in.Spec.TLS != nil && in.Spec.TLS.ACME != nil:
 		parts = append(parts, "no node has reported a certificate yet")
+	case c.Renewing:
+		parts = append(parts, "a new certificate is being ordered")
 	}
+	parts = append(parts, servedMeanwhile(c))
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), "; ")
 }
 

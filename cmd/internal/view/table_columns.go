@@ -172,6 +172,9 @@ var columns = map[object.Kind][]column{
 		col("SIZE", imported(func(i *object.ImageImport) string { return i.Size().Human() })),
 		col("COPIES", imported(func(i *object.ImageImport) string { return strings.Join(i.Nodes, ",") })),
 	},
+	object.KindHostRecord: {
+		col("HOST", func(o *object.HostRecord, _ time.Time) string { return o.Spec.Host }),
+	},
 	object.KindACMECertificate: {
 		col("HOST", func(o *object.ACMECertificate, _ time.Time) string { return o.Spec.Host }),
 		col("DIRECTORY", func(o *object.ACMECertificate, _ time.Time) string { return o.Spec.Directory }),

@@ -16,6 +16,7 @@ import (
 type CertCmd struct {
 	List   CertListCmd   `cmd:"" default:"withargs" help:"List the valid certificates."`
 	Revoke CertRevokeCmd `cmd:"" help:"Revoke one certificate, or all certificates issued to a name."`
+	Renew  CertRenewCmd  `cmd:"" help:"Replace the ACME certificate of an ingress and its key."`
 
 	RotateCA CertRotateCACmd `cmd:"" name:"rotate-ca" help:"Replace the cluster's CA and all certificates, and retire the old CA."`
 }

@@ -82,7 +82,7 @@ type CLI struct {
 	Login   access.LoginCmd   `cmd:"" group:"access" help:"Log in with a token, with a browser, or with the OIDC token of a CI job."`
 	Auth    access.AuthCmd    `cmd:"" group:"access" help:"Show identities and check permissions."`
 	Tokens  access.TokenCmd   `cmd:"" name:"token" group:"access" help:"Manage the tokens for joining and logging in."`
-	Cert    access.CertCmd    `cmd:"" group:"access" help:"List and revoke user and machine certificates."`
+	Cert    access.CertCmd    `cmd:"" group:"access" help:"List, revoke and renew certificates."`
 	Secret  access.SecretCmd  `cmd:"" group:"access" help:"Encrypt values so that they can be committed to git."`
 	Keyring access.KeyringCmd `cmd:"" group:"access" help:"Manage the keys that encrypt secrets."`
 	Audit   access.AuditCmd   `cmd:"" group:"access" help:"Show the audit log, including refused requests."`

@@ -174,8 +174,10 @@ func (job *applyJob) follow(t tracker, applied object.Applied, detach bool) appl
 			err = t.confirmDrains(&job.request)
 		}
 	default:
+		acme := acmeIngresses(p)
 		job.request = object.ApplyRequest{} // it may be large, and is no longer needed
 		r, err = t.followRevisions(applied, kinds, parallel)
+		r.acme, r.client = acme, job.client
 	}
 	if err != nil {
 		r = applyResult{Outcome: outcomeUnknown, err: err}

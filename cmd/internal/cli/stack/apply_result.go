@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/outcome"
@@ -41,6 +42,8 @@ type applyResult struct {
 	waitsFor  *object.Revision  // the revision that WaitsFor names
 	operation *object.Operation // nil for other plans
 	note      string            // the text for an empty plan, or for a result without a plan
+	acme      []object.Ref      // the written ingresses that use ACME
+	client    *client.Client    // that has applied them
 }
 
 // resultOf returns the result of one revision.
@@ -110,6 +113,7 @@ func reportResult(s *cli.Session, r applyResult, f ApplyFlags) error {
 		err = s.JSON(r)
 	} else {
 		err = printResult(s, r)
+		noteCertificates(s, r)
 	}
 	if f.JSONInto != "" {
 		err = errors.Join(err, cli.WriteNamed(f.JSONInto, func(w io.Writer) error { return display.JSON(w, r) }))

@@ -19,7 +19,7 @@ type WaitCmd struct {
 	cli.NamespaceFlags
 	lookup.SelectorFlag
 	Objects []string        `arg:"" name:"object" complete:"object" help:"Objects to wait for, such as deployment/web, pod/x, node/n1 or revision/shop-3. With --labels, give a kind such as pods."`
-	For     awaited         `enum:"healthy,gone,exists" default:"healthy" placeholder:"CONDITION" help:"Condition to wait for: healthy, gone or exists."`
+	For     awaited         `enum:"healthy,gone,exists" default:"healthy" placeholder:"CONDITION" help:"Condition to wait for: healthy, gone or exists. An ingress with TLS is healthy when it has its certificate."`
 	Timeout object.Duration `default:"5m" placeholder:"DURATION" help:"Maximum time to wait."`
 }
 
@@ -66,6 +66,10 @@ func (c *WaitCmd) wait(ctx context.Context, s *cli.Session, cl *client.Client, r
 	last := "does not exist"
 	if ref.Kind.Type() != "" && c.For == "healthy" {
 		err := awaitInstance(ctx, s, cl, ref, &last)
+		return c.waited(ctx, s, ref, err, last)
+	}
+	if ref.Kind == object.KindIngress && c.For == "healthy" {
+		err := awaitCertificate(ctx, cl, ref, &last)
 		return c.waited(ctx, s, ref, err, last)
 	}
 	if c.For == "healthy" {

@@ -35,8 +35,7 @@ func TestEntranceDrill(t *testing.T) {
 	c := startRealOf(t, releasedSource(t, e2e.Releases[2]), "end", "10.233.61.0/24", "10.132.0.0/16", "--services", "10.133.0.0/16", "--masters", "1", "--nodes", "2")
 	ca := startPebble(t, "10.233.61.1", 90*24*time.Hour)
 	dir := filepath.Join(t.TempDir(), "site")
-	writeFile(t, filepath.Join(dir, "ca.pem"), ca.root)
-	t.Setenv("SSL_CERT_FILE", filepath.Join(dir, "ca.pem"))
+	ca.configureAgents(t)
 	labelN2 := func(ingress bool) {
 		writeFile(t, filepath.Join(dir, "node.hcl"), fmt.Sprintf(`node "n2" { labels = { "berth/ingress" = "%t" } }`, ingress))
 		c.must(0, "-C", dir, "apply", "-auto-approve")

@@ -7,6 +7,8 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
+	"encoding/json"
 	"encoding/pem"
 	"io"
 	"log"
@@ -15,6 +17,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"os"
+	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -55,7 +58,11 @@ func noError(t *testing.T, err error) {
 // among its targets.
 type pebble struct {
 	directory string
-	root      string // the certificate of its API
+	root      string       // the certificate of its API
+	balancer  string       // its URL; as a proxy, it lets nodes test the challenge path without a name server
+	issuer    []byte       // the root of the certificates that it issues
+	limited   atomic.Bool  // orders get status 429 and Retry-After
+	replacing atomic.Int64 // orders that name the certificate that they replace
 	targets   atomic.Pointer[[]string]
 	permits   chan struct{} // each order waits for one
 	orders    atomic.Int64  // that have arrived
@@ -69,15 +76,22 @@ func startPebble(t *testing.T, host string, lifetime time.Duration) *pebble {
 	pair := selfSigned(t, host, time.Hour)
 	p := &pebble{root: pair.Chain, permits: make(chan struct{}, 10)}
 	quiet := log.New(io.Discard, "", 0)
+	p.targets.Store(&[]string{nowhere})
 	var turn atomic.Int64
-	balancer := httptest.NewServer(&httputil.ReverseProxy{ErrorLog: quiet, Transport: &http.Transport{DisableKeepAlives: true}, Rewrite: func(r *httputil.ProxyRequest) {
+	balancer := httptest.NewUnstartedServer(&httputil.ReverseProxy{ErrorLog: quiet, Transport: &http.Transport{DisableKeepAlives: true}, Rewrite: func(r *httputil.ProxyRequest) {
 		targets := *p.targets.Load()
 		r.Out.URL.Scheme, r.Out.URL.Host = "http", targets[int(turn.Add(1))%len(targets)]
 	}})
+	balancer.Listener.Close()
+	var err error
+	balancer.Listener, err = net.Listen("tcp", host+":0")
+	noError(t, err)
+	balancer.Start()
 	t.Cleanup(balancer.Close)
 	store := db.NewMemoryStore()
 	authority := ca.New(quiet, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: uint64(lifetime.Seconds())}})
-	validator := va.New(quiet, balancer.Listener.Addr().(*net.TCPAddr).Port, 1, false, loopbackNames(t), store)
+	p.balancer, p.issuer = balancer.URL, authority.GetRootCert(0).PEM()
+	validator := va.New(quiet, balancer.Listener.Addr().(*net.TCPAddr).Port, 1, false, nameServer(t, host), store)
 	front := wfe.New(quiet, store, validator, authority, []string{"pebble.test"}, false, false, 1, 1)
 	api := front.Handler()
 
@@ -86,7 +100,12 @@ func startPebble(t *testing.T, host string, lifetime time.Duration) *pebble {
 	cert, err := tls.X509KeyPair([]byte(pair.Chain), []byte(pair.Key))
 	noError(t, err)
 	server := &http.Server{ErrorLog: quiet, TLSConfig: &tls.Config{Certificates: []tls.Certificate{cert}}, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/order-plz" || p.permitted(r) {
+		if r.URL.Path == "/order-plz" && p.limited.Load() {
+			w.Header().Set("Retry-After", "12000")
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusTooManyRequests)
+			io.WriteString(w, `{"type": "urn:ietf:params:acme:error:rateLimited", "detail": "too many orders"}`)
+		} else if r.URL.Path != "/order-plz" || p.permitted(r) {
 			api.ServeHTTP(w, r)
 		}
 	})}
@@ -96,10 +115,27 @@ func startPebble(t *testing.T, host string, lifetime time.Duration) *pebble {
 	return p
 }
 
+// nowhere is a target that cannot be dialed.
+const nowhere = "127.0.0.1:0"
+
+// configureAgents makes the agents that start from now on trust the CA, and test the challenge path through its balancer.
+func (p *pebble) configureAgents(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "ca.pem")
+	writeFile(t, file, p.root)
+	t.Setenv("SSL_CERT_FILE", file)
+	t.Setenv("HTTP_PROXY", p.balancer)
+	t.Setenv("NO_PROXY", "0.0.0.0/0") // only names go through the proxy
+}
+
 // permitted holds an order until the test permits it, or its client gives up.
 func (p *pebble) permitted(r *http.Request) bool {
 	body, _ := io.ReadAll(r.Body) // the server notices a closed connection only afterwards
 	r.Body = io.NopCloser(bytes.NewReader(body))
+	var signed struct{ Payload string }
+	json.Unmarshal(body, &signed)
+	if order, _ := base64.RawURLEncoding.DecodeString(signed.Payload); bytes.Contains(order, []byte(`"replaces"`)) {
+		p.replacing.Add(1)
+	}
 	p.waiting.Add(1)
 	defer p.waiting.Add(-1)
 	p.orders.Add(1)
@@ -111,8 +147,8 @@ func (p *pebble) permitted(r *http.Request) bool {
 	}
 }
 
-// loopbackNames returns the address of a DNS server that finds every host at 127.0.0.1.
-func loopbackNames(t *testing.T) string {
+// nameServer returns the address of a DNS server that finds every host at one address.
+func nameServer(t *testing.T, address string) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	noError(t, err)
 	t.Cleanup(func() { l.Close() })
@@ -120,7 +156,7 @@ func loopbackNames(t *testing.T) string {
 		_ = dns.ActivateAndServe(l, nil, dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 			m := new(dns.Msg).SetReply(q)
 			if q.Question[0].Qtype == dns.TypeA {
-				m.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeA, Class: dns.ClassINET}, A: net.IPv4(127, 0, 0, 1)}}
+				m.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeA, Class: dns.ClassINET}, A: net.ParseIP(address)}}
 			}
 			_ = w.WriteMsg(m)
 		}))

@@ -11,6 +11,8 @@ func (x *cardSet) ingress(in *object.Ingress) {
 	t := problem{Health: healthFailing, Rank: rankFailing, Title: "The certificate of " + name + " " + x.expires(c.Expires),
 		Look: x.command("describe %s", in.Ref()), subject: name, sort: "ingresses need a new certificate"}
 	switch {
+	case c.Former != "" || c.Plain:
+		t.Title, t.Why = name+" is served as before until it has its new certificate", c.Failure
 	case c.Serial == "":
 		t.Title, t.Why = name+" has no certificate", c.Failure
 	case c.Failure != "":
@@ -20,7 +22,7 @@ func (x *cardSet) ingress(in *object.Ingress) {
 	default:
 		t.Why = "No ingress node has renewed it."
 	}
-	if c.Expires.Before(x.Now) {
+	if c.Expires.Before(x.Now) && !c.Plain {
 		t.Rank, t.Harm = rankOutage, "Clients cannot reach "+in.Spec.Host+" over HTTPS."
 	}
 	x.problem(in.Ref().String(), t)
