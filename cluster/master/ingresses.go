@@ -23,11 +23,13 @@ func (m *Master) reportIngresses(ctx context.Context) {
 			continue
 		}
 		v, wait := m.node.Snapshot(), expiryCheck
-		if c := entrance.Reconcile(v, m.config.Keys, m.config.Now().UTC()); !c.Empty() {
-			if _, err := m.node.Propose(ctx, c); err != nil {
-				m.log.Debug("cannot update the status of ingresses", "error", err)
-				wait = time.Second
-			}
+		c, err := entrance.Cluster{State: v, Keys: m.config.Keys, Format: m.node.Format(), Now: m.config.Now().UTC()}.Reconcile()
+		if err == nil && !c.Empty() {
+			_, err = m.node.Propose(ctx, c)
+		}
+		if err != nil {
+			m.log.Debug("cannot update the status of ingresses", "error", err)
+			wait = time.Second
 		}
 		bounded, cancel := context.WithTimeout(ctx, wait)
 		_ = m.awaitChange(bounded, v.Index(), entrance.Concerns) // after an error, the next pass reads everything again

@@ -147,19 +147,17 @@ func (s *Server) securePort() int {
 // certificate returns the certificate for a TLS handshake.
 func (s *Server) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	t, host := s.table.Load(), cleanHost(hello.ServerName)
-	if c := t.certificate(host); c != nil && host != "" {
-		return c, nil
-	}
-	if c := s.acme.certificate(host); c != nil {
+	if c := s.awaitCertificate(hello.Context(), host); c != nil {
 		return c, nil
 	}
 	if host == "" { // without a name there is only one choice if there is one certificate
 		var only *tls.Certificate
 		for _, s := range t.sites {
-			if s.cert != nil && only != nil {
+			c := cmp.Or(s.cert, s.interim.former)
+			if c != nil && only != nil {
 				return nil, errors.New("the client sent no host name, and there are several certificates")
 			}
-			only = cmp.Or(s.cert, only)
+			only = cmp.Or(c, only)
 		}
 		if only != nil {
 			return only, nil

@@ -60,7 +60,7 @@ func (r *Role) Apply(ctx context.Context, v *object.NetworkView) error {
 	if r.server != nil {
 		r.retire()
 	} else if first { // the label may have been removed while no agent was running
-		return purgeMemory(r.cfg.Memory)
+		return errors.Join(purgeMemory(r.cfg.Memory), acmeDir(r.cfg.Dir).removeCertificates())
 	}
 	return nil
 }

@@ -476,17 +476,3 @@ func contains(list []netip.Prefix, a netip.Addr) bool {
 
 // seconds returns a duration in whole seconds, at least one.
 func seconds(d time.Duration) int { return max(1, int((d+time.Second-1)/time.Second)) }
-
-// certificate returns the certificate of a host from its own ingress, or else from that of a
-// wildcard.
-func (t *table) certificate(host string) *tls.Certificate {
-	if s := t.sites[host]; s != nil && s.cert != nil {
-		return s.cert
-	}
-	if i := strings.IndexByte(host, '.'); i > 0 {
-		if s := t.sites["*"+host[i:]]; s != nil {
-			return s.cert
-		}
-	}
-	return nil
-}

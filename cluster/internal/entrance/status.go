@@ -11,7 +11,6 @@ import (
 
 	"github.com/berthdev/berth/cluster/internal/brief"
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cluster/seal"
 	"github.com/berthdev/berth/cluster/state"
 )
 
@@ -138,10 +137,4 @@ func recordEvents(v *state.Snapshot, c *object.Changeset, in *object.Ingress, is
 	case replaced && is.Serial != "" && in.Spec.TLS.ACME != nil:
 		record("info", "certificate_issued", "is valid until "+brief.Time(is.Expires))
 	}
-}
-
-// Reconcile is Cluster.Reconcile without the records of hosts.
-func Reconcile(v *state.Snapshot, keys *seal.Keyring, now time.Time) object.Changeset {
-	c, _ := Cluster{State: v, Keys: keys, Now: now}.Reconcile() // only the records can fail
-	return c
 }

@@ -125,6 +125,9 @@ func (a *reconciler) blockedHealth(c *object.RevisionChange) gate {
 
 // changeHealth returns the health of the object of a change.
 func (a *reconciler) changeHealth(c *object.RevisionChange) gate {
+	if g := a.certificateHealth(c); g.kind != gateOpen {
+		return g
+	}
 	return a.withRefusal(c.Ref, a.reportedHealth(c))
 }
 

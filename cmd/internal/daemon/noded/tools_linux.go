@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -80,7 +81,7 @@ func (c *Config) tools(log *slog.Logger, masters *client.Client, registry *prome
 		{Name: "services", NetworkTool: services{&proxy.Services{Node: c.Name, Bridge: bridge, Range: given.Range, Gateway: gateway, Namespaces: c.sandboxes().NetworkPattern(), Logger: log}}},
 	}
 	e.cfg.Resolver, e.cfg.Gateway = resolver, gateway
-	if err := e.open("access.log", ingress.Config{Listening: firewall.setForwarded, Secrets: masters, Certificates: masters, Registry: registry, PaceGC: true}); err != nil {
+	if err := e.open("access.log", ingress.Config{Listening: firewall.setForwarded, Secrets: masters, Certificates: masters, SelfTest: http.DefaultTransport, Registry: registry, PaceGC: true}); err != nil {
 		return nil, nil, err
 	}
 	t.list = append(t.list, e.tools()...)
