@@ -6,6 +6,9 @@ import (
 	"crypto/x509"
 	"io"
 	"log/slog"
+	"net/http"
+	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -33,7 +36,7 @@ type acmeServer struct {
 	stop          func()
 }
 
-// startACME labels the nodes n1 to n3, but not n4, and creates an ingress for site.test.
+// startACME labels the nodes n1 to n3, but not n4, and creates an ingress for site.test. The nodes cannot reach that host.
 func startACME(t *testing.T, lifetime, nodeTimeout time.Duration) *acmeCluster {
 	if testing.Short() {
 		t.Skip("waits for a CA")
@@ -68,8 +71,9 @@ func (c *acmeCluster) as(node string) *client.Client {
 func (c *acmeCluster) serve(node, dir string) {
 	roots, masters := x509.NewCertPool(), c.as(node)
 	roots.AppendCertsFromPEM([]byte(c.ca.root))
-	s, err := ingress.Open(ingress.Config{HTTP: []string{"127.0.0.1:0"}, HTTPS: []string{"127.0.0.1:0"}, Dir: dir, Certificates: masters, Authorities: roots,
-		Logger: slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("node", node)})
+	s, err := ingress.Open(ingress.Config{HTTP: []string{"127.0.0.1:0"}, HTTPS: []string{"127.0.0.1:0"}, Dir: dir, Certificates: masters, Secrets: masters, Authorities: roots,
+		SelfTest: &http.Transport{Proxy: func(*http.Request) (*url.URL, error) { return url.Parse("http://" + nowhere) }},
+		Logger:   slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("node", node)})
 	noError(c.t, err)
 	ctx, cancel := context.WithCancel(c.t.Context())
 	noError(c.t, s.Apply(ctx, &object.NetworkView{Ingresses: []*object.Ingress{c.site}}))
@@ -160,6 +164,7 @@ func TestIngressNodesShareOneCertificate(t *testing.T) {
 	c.servers[lost].stop()
 	c.Node(lost).Stop()
 	c.awaitColumn("ADDRESSES", lost+" is lost")
+	c.permit() // for the order with replaces, which the CA refuses from another account
 	c.permit()
 	c.awaitCertificate(first)
 }
@@ -229,6 +234,7 @@ func TestCertificateIsRenewedWithoutMastersBeforeItExpires(t *testing.T) {
 	c.Stop(master)
 	c.serve("n1", dir)
 	c.permit()
+	close(c.ca.permits) // the CA refuses to replace a certificate that it does not know
 	c.Eventually("the node has renewed it", func() bool { return serialAt(c.servers["n1"].secure) != old })
 	c.Restart(master)
 	c.awaitCertificate(old)
@@ -296,4 +302,79 @@ func TestExpiringCertificateInASecretIsReported(t *testing.T) {
 	c.requireEvent("certificate_expiring")
 	store(75 * 24 * time.Hour)
 	c.Eventually("nothing is lacking", func() bool { return view.Cell(object.KindIngress, "LACKS", c.current(), time.Now()) == "" })
+}
+
+func TestRenewalOnRequest(t *testing.T) {
+	c := startACME(t, 90*24*time.Hour, time.Hour)
+	dirs := map[string]string{"n1": t.TempDir(), "n2": t.TempDir()}
+	for node, dir := range dirs {
+		c.serve(node, dir)
+	}
+	c.permit()
+	first := c.awaitCertificate("")
+	renew := func(name, may, namespace string) error {
+		c.put(&object.Grant{Meta: object.Meta{Kind: object.KindGrant, Name: name}, Spec: object.GrantSpec{To: []string{name}, May: may, Namespaces: []string{namespace}}})
+		_, err := c.ClientOf(c.Identity(name, object.RoleUser)).RenewIngressCertificate(t.Context(), "default", "site")
+		return err
+	}
+	for _, err := range []error{renew("reader", object.MayRead, "default"), renew("neighbor", object.MayWrite, "other")} {
+		if !object.IsCode(err, object.CodeForbidden) {
+			t.Errorf("without the right to write the ingress: %v", err)
+		}
+	}
+	noError(t, renew("owner", object.MayWrite, "default"))
+	c.permit()
+	second := c.awaitCertificate(first)
+	if c.ca.replacing.Load() == 0 {
+		t.Error("the renewal did not name the certificate that it replaces")
+	}
+
+	c.ca.limited.Store(true)
+	noError(t, renew("owner2", object.MayWrite, "default"))
+	c.awaitColumn("LACKS", "too many orders")
+	answer, err := c.as("n3").ShareCertificate(t.Context(), object.ACMERequest{Host: "site.test", Account: *c.site.Spec.TLS.ACME})
+	noError(t, err)
+	answer, err = c.as("n3").ShareCertificate(t.Context(), object.ACMERequest{Host: "site.test", Account: *c.site.Spec.TLS.ACME, Have: answer.Current, Claim: true, Path: object.ChallengeAnswered})
+	if err != nil || answer.Wait.D() < 3*time.Hour || renew("owner3", object.MayWrite, "default") == nil {
+		t.Errorf("Retry-After is not respected: %+v, %v", answer, err)
+	}
+	c.ca.limited.Store(false)
+
+	// n2 is away while the ingress is deleted and created again.
+	c.servers["n2"].stop()
+	_, err = c.Client().Delete(t.Context(), c.site.Ref(), 0)
+	noError(t, err)
+	c.Eventually("the masters and n1 have deleted the key", func() bool {
+		keys, _ := filepath.Glob(filepath.Join(dirs["n1"], "acme/certificates/*/*/*.key"))
+		return len(keys)+len(c.records()) == 0
+	})
+	c.servers["n1"].stop()
+	c.put(c.site)
+	c.serve("n2", dirs["n2"])
+	c.permit()
+	c.awaitCertificate(second)
+}
+
+func TestFormerCertificateServesUntilTheNewOneExists(t *testing.T) {
+	c := startACME(t, 90*24*time.Hour, time.Hour)
+	c.serve("n1", t.TempDir())
+	c.permit()
+	serial := c.awaitCertificate("")
+	for _, tls := range []*object.IngressTLS{{ACME: &object.ACME{Directory: "https://" + nowhere}}, {Secret: "missing"}, c.site.Spec.TLS} {
+		c.site.Spec.TLS = tls
+		c.put(c.site)
+		c.Eventually("the masters have seen the change", func() bool {
+			if got := serialAt(c.servers["n1"].secure); got != serial {
+				t.Fatalf("with %+v, the node serves %q", tls, got)
+			}
+			in := c.current()
+			return in.Status.Certificate.Source == in.CertificateSource(c.Snapshot().Get)
+		})
+		c.serve("n2", t.TempDir())
+		c.Eventually("a new node serves the certificate", func() bool { return serialAt(c.servers["n2"].secure) == serial })
+		c.servers["n2"].stop()
+	}
+	if c.awaitCertificate("") != serial || c.ca.orders.Load() != 1 {
+		t.Error("the return to the first CA needed another order")
+	}
 }
