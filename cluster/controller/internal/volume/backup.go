@@ -3,11 +3,8 @@ package volume
 import (
 	"slices"
 
-<<<<<<< HEAD
-	"github.com/berthdev/berth/cluster/internal/spare"
-=======
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
->>>>>>> 5bf768fa (backup: follow the backup blocks of volumes)
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
