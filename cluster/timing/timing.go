@@ -34,6 +34,15 @@ const (
 	LeaveWait = Heartbeat + StaleView + Heartbeat
 )
 
+// These timers belong to the reboot of an ingress node.
+const (
+	// DrainDelay is the default for how long load balancers get to notice a change in a node's health check.
+	DrainDelay = 3 * Heartbeat
+	// BootWait is how long a node keeps the ports of ingresses closed after a boot, while it cannot be sure to answer
+	// requests. It outlasts the loss of a master and a test of the paths.
+	BootWait = MasterSilence + PathFailure
+)
+
 // These timers replace the pods of a node.
 const (
 	// NodeTimeout is the default for how long a node may send no report before it is lost.

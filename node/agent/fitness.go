@@ -31,6 +31,10 @@ type balancedTool interface {
 	SetHealthCheck(healthy func(context.Context) bool)
 	// Serving reports whether the node is an ingress node.
 	Serving() bool
+	// Withdrawn reports whether the node is drained, and another one takes over.
+	Withdrawn() bool
+	// Resumes reports whether an earlier agent has left its network running.
+	Resumes() bool
 }
 
 // ingressHealth connects a fitness.Checker to the agent and to other nodes.
@@ -82,6 +86,7 @@ func (h *ingressHealth) facts() fitness.Facts {
 	}
 	applied, _ := h.a.view.applied.get()
 	f.Starting = applied == nil
+	f.Withdrawn = h.tool.Withdrawn()
 	f.Behind = h.a.viewBehind() != ""
 	return f
 }
@@ -100,10 +105,14 @@ func (h *ingressHealth) observe(v *object.NetworkView, paths avoid.Paths, strand
 	h.checker.Observe()
 }
 
-// leadOnlyTo reports whether some ingresses have destinations, and all of them are among some services.
+// leadOnlyTo reports whether some ingresses have destinations, and all of them are among some services. A
+// site that shows a maintenance page needs none.
 func leadOnlyTo(ingresses []*object.Ingress, services []object.Ref) bool {
 	found := false
 	for _, in := range ingresses {
+		if slices.ContainsFunc(in.Spec.Paths, func(p object.IngressPath) bool { return p.Response != nil && p.Path == "/" }) {
+			return false
+		}
 		for _, to := range in.Destinations() {
 			if !slices.Contains(services, to.Service) {
 				return false
@@ -209,7 +218,7 @@ func (a *Agent) serveFitness(w http.ResponseWriter, _ *http.Request) {
 	var report fitness.Report
 	if h := a.view.health.Load(); h != nil {
 		report = h.checker.Observe()
-		report.Serves = h.tool.Serving()
+		report.Serves = h.tool.Serving() && !h.tool.Withdrawn()
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(report) // fails if the caller has disconnected

@@ -357,6 +357,7 @@ func (a *Agent) applyViews(ctx context.Context, kept *object.NetworkView) {
 	a.startIngressHealth()
 	trouble := map[string]string{}
 	p := applier{a: a, tracker: avoid.Tracker{Self: a.cfg.Node}, retry: doubling(500*time.Millisecond, 10*time.Second), newest: kept}
+	p.beginOpening()
 	p.refresh(ctx)           // the last known state, until the masters send a newer one
 	acknowledged := closed() // closed when all views so far are acknowledged
 	var saved *object.NetworkView
@@ -373,10 +374,11 @@ func (a *Agent) applyViews(ctx context.Context, kept *object.NetworkView) {
 			a.ensureTools(ctx, trouble)
 		case <-a.view.changed:
 			v, removed := a.view.take()
-			p.newest, p.again = v, nil
+			p.newest, p.again, p.received = v, nil, true
 			pending, left = true, left || removed
 		case <-p.again:
 			p.again = nil
+		case <-p.opening.check:
 		}
 		if applied := p.refresh(ctx); !applied || !pending {
 			continue
@@ -399,13 +401,24 @@ type applier struct {
 	newest  *object.NetworkView // as the masters have sent it; nil if there is none yet
 	applied *object.NetworkView // as the tools have it; nil after a failure
 	again   <-chan time.Time    // ends the pause after a failure; otherwise nil
+
+	received bool // newest is not the saved view
+	opening  opening
 }
 
-// refresh filters the newest view, and applies the result if it has changed. It reports whether the tools have it.
+// refresh gives the tools the newest view, and reports whether they have it.
 func (p *applier) refresh(ctx context.Context) bool {
 	if p.newest == nil {
 		return false
 	}
+	if applied := p.applyNewest(ctx); p.opening.done {
+		return applied
+	}
+	return p.openIngress(ctx)
+}
+
+// applyNewest filters the newest view, and applies the result if it has changed. It reports whether the tools have it.
+func (p *applier) applyNewest(ctx context.Context) bool {
 	v := p.a.filterView(&p.tracker, p.newest)
 	if p.again != nil {
 		return false
@@ -413,7 +426,7 @@ func (p *applier) refresh(ctx context.Context) bool {
 	if sameParts(p.applied, v) {
 		return true
 	}
-	if err := p.a.apply(ctx, v); err != nil {
+	if err := applyView(ctx, p.tools(), v); err != nil {
 		if ctx.Err() == nil {
 			p.a.log.Error("cannot apply the network state", "error", err)
 			p.a.reports.addEvent(object.NodeEvent{Reason: "network_failed", Warning: true, Message: err.Error()})
@@ -426,17 +439,13 @@ func (p *applier) refresh(ctx context.Context) bool {
 	return true
 }
 
-// apply applies a view with all tools concurrently.
-func (a *Agent) apply(ctx context.Context, v *object.NetworkView) error {
-	return a.eachTool(func(t NamedTool) error { return t.Apply(ctx, v) })
-}
-
-func (a *Agent) eachTool(do func(NamedTool) error) error {
-	errs := make([]error, len(a.cfg.Tools))
+// applyView applies a view with some tools concurrently.
+func applyView(ctx context.Context, tools []NamedTool, v *object.NetworkView) error {
+	errs := make([]error, len(tools))
 	var wg sync.WaitGroup
-	for i, t := range a.cfg.Tools {
+	for i, t := range tools {
 		wg.Go(func() {
-			if err := do(t); err != nil {
+			if err := t.Apply(ctx, v); err != nil {
 				errs[i] = fmt.Errorf("%s: %w", t.Name, err)
 			}
 		})

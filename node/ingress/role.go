@@ -20,6 +20,8 @@ type Role struct {
 	always bool
 	cfg    Config
 
+	withdrawal withdrawal
+
 	mu      sync.Mutex
 	view    *object.NetworkView // the last one applied
 	server  *Server             // nil if the node is not an ingress node
@@ -29,7 +31,9 @@ type Role struct {
 
 // OpenRole returns a Role, which serves nothing before the first Apply. With always, it needs no label.
 func OpenRole(node string, always bool, cfg Config) (*Role, error) {
-	return &Role{node: node, always: always, cfg: cfg}, nil
+	r := &Role{node: node, always: always, cfg: cfg}
+	r.cfg.withdrawn = r.Withdrawn
+	return r, nil
 }
 
 // serves reports whether the node is an ingress node in a view.
@@ -54,6 +58,7 @@ func (r *Role) Apply(ctx context.Context, v *object.NetworkView) error {
 	}
 	first := r.view == nil
 	r.view = v
+	r.withdrawal.observe(v, r.node, r.serves(v))
 	if r.serves(v) {
 		return r.serve(ctx)
 	}

@@ -49,7 +49,7 @@ func simulate(t *testing.T, fault func(node, second int) machine) (seen [3]strin
 				return Report{}, errors.New("no route")
 			}
 			report := checkers[peer].Observe()
-			report.Serves = true
+			report.Serves = !at(peer, second()).Withdrawn
 			return report, nil
 		}
 	}
@@ -104,6 +104,12 @@ func TestOnlyTheNodeThatIsWorseOffFails(t *testing.T) {
 		}},
 		"alone without a site": {`\.{1,10}X+`, func(n, _ int) machine {
 			return during(n == 0, machine{Facts: Facts{Alone: true, SiteDown: true}, noMasters: true, noPeers: true})
+		}},
+		"drained":                          {`X{40}\.+`, func(n, s int) machine { return machine{Facts: Facts{Withdrawn: n == 0 && s < 40}} }},
+		"drained beside handicapped nodes": {`X+`, func(n, _ int) machine { return machine{Facts: Facts{Withdrawn: n == 0, Behind: n > 0}} }},
+		"drained without masters":          {`X+`, func(n, _ int) machine { return machine{Facts: Facts{Withdrawn: n == 0}, noMasters: true} }},
+		"drained sole survivor": {`X{1,10}\.+`, func(n, _ int) machine {
+			return during(n == 0, machine{Facts: Facts{Withdrawn: true}, noMasters: true, noPeers: true})
 		}},
 		"flapping": {`-+X+-+X+\.+`, func(n, s int) machine {
 			return during(n == 0 && s < 48 && s%28 < 20, machine{Facts: Facts{Alone: s%28 > 6}, noMasters: true, noPeers: true, noBalancer: true})

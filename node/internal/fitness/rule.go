@@ -17,20 +17,21 @@ const (
 
 // Facts is what a node knows about itself.
 type Facts struct {
-	Contact  time.Time // when the masters last answered
-	Starting bool      // it has only the view that an earlier agent saved
-	Behind   bool      // its view lags behind the leader's
-	Alone    bool      // it reaches none of several peers
-	Isolated bool      // it is alone, and the peers reach each other
-	Stranded int       // the number of services whose pods are all out of its reach
-	SiteDown bool      // the ingresses lead only to those services, so even a sole survivor loses nothing by failing
-	Relieved bool      // its view has another ingress node that reports and is not isolated
-	Peers    []string  // the nodes to compare itself with
+	Contact   time.Time // when the masters last answered
+	Starting  bool      // it has only the view that an earlier agent saved
+	Behind    bool      // its view lags behind the leader's
+	Alone     bool      // it reaches none of several peers
+	Isolated  bool      // it is alone, and the peers reach each other
+	Stranded  int       // the number of services whose pods are all out of its reach
+	SiteDown  bool      // the ingresses lead only to those services, so even a sole survivor loses nothing by failing
+	Relieved  bool      // its view has another ingress node that reports and is not isolated
+	Withdrawn bool      // it is drained, and its view has another node that takes over
+	Peers     []string  // the nodes to compare itself with
 }
 
 // Report is what a node answers to a peer with a handicap. It has durations, because clocks differ.
 type Report struct {
-	Serves   bool          `json:"serves"`   // it is an ingress node
+	Serves   bool          `json:"serves"`   // it is an ingress node, and has not withdrawn
 	Silence  time.Duration `json:"silence"`  // since the masters last answered
 	Working  time.Duration `json:"working"`  // since it was last cut off; 0 while it is
 	Stranded int           `json:"stranded"` // see Facts
@@ -73,7 +74,7 @@ func (s *state) outdated() bool { return s.silent() || s.Starting || s.Behind }
 
 func (s *state) cutOff() bool { return s.outdated() || s.Isolated }
 
-func (s *state) handicapped() bool { return s.cutOff() || s.held() || s.Stranded > 0 }
+func (s *state) handicapped() bool { return s.cutOff() || s.held() || s.Stranded > 0 || s.Withdrawn }
 
 func (s *state) report() Report {
 	return Report{Silence: s.now.Sub(s.Contact), Working: s.now.Sub(s.cutOffAt), Stranded: s.Stranded, Steady: s.now.Sub(s.changed)}
@@ -87,7 +88,14 @@ type comparison struct {
 
 // unfit returns why load balancers should not use the node, or "".
 func (s *state) unfit(peers map[string]comparison) string {
+	const drained = "it is drained"
+	if s.Withdrawn && !s.silent() {
+		return drained
+	}
 	for name, c := range peers {
+		if s.Withdrawn && c.peer.Serves { // without the masters, only a peer can confirm that it still takes over
+			return drained
+		}
 		if why := s.worseOff(c.own, c.peer); why != "" {
 			return why + ", unlike node " + name
 		}

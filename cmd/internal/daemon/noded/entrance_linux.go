@@ -44,6 +44,7 @@ type entrance struct {
 	names   *dns.Server
 	ingress *ingress.Role
 	access  io.Closer
+	resumes bool // an earlier agent has left sockets or pods, so the machine has not just booted
 
 	check     func(context.Context) bool // the agent's health check; nil in a stand-in
 	unhealthy atomic.Bool                // the last result of that check
@@ -66,6 +67,7 @@ func (c *Config) newEntrance(log *slog.Logger) *entrance {
 	if err := e.sockets.Take(e.cfg.standInOffer()); err != nil {
 		log.Warn("cannot take over the sockets of the ingress and DNS; opening new ones", "error", err)
 	}
+	e.resumes = len(e.sockets.Inherited()) > 0 || c.hasRunningPods()
 	return e
 }
 
@@ -146,6 +148,16 @@ func (t ingressTool) Apply(ctx context.Context, v *object.NetworkView) error {
 
 // SetHealthCheck is called by the agent before the ingress listens.
 func (t ingressTool) SetHealthCheck(check func(context.Context) bool) { t.e.check = check }
+
+// Resumes reports whether the ingress can open at once, because only the agent has restarted.
+func (t ingressTool) Resumes() bool { return t.e.resumes }
+
+// withIngress adds the state of the ingress to that of the node's network.
+func (e *entrance) withIngress(status object.NodeNetwork) object.NodeNetwork {
+	status.AlwaysIngress = e.cfg.Always
+	status.InRotation = e.ingress.InRotation()
+	return status
+}
 
 // healthy answers the health check of a load balancer. A stand-in repeats the last answer of its agent.
 func (e *entrance) healthy(ctx context.Context) bool {

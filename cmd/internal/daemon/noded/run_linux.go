@@ -180,7 +180,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 		Tools:     slices.Concat([]agent.NamedTool{{Name: "routes", NetworkTool: routes}, {Name: "masquerade", NetworkTool: proxy.Following{Masquerade: masquerade}}, {Name: "firewall", NetworkTool: firewall}}, tools.list),
 		Disturbed: firewall.disturbed, Listener: listener, TLS: ownTLS, Logger: log,
 	}
-	config.NetworkStatus = routes.Status
+	config.NetworkStatus = func() object.NodeNetwork { return entry.withIngress(routes.Status()) }
 	config.Backups = backups{masters: masters, data: data, cache: filepath.Join(c.Data, "restic")}
 	config.Imports, config.ImageSources = containers, masters
 	config.Moves, config.NodeTLS = data, func(node string) *tls.Config { return identity.ClientTLS(pki.RoleNode, node) }
