@@ -20,7 +20,8 @@ type outagesInput struct {
 	Name string `path:"name"`
 }
 
-// getOutages returns the workloads that would have too few ready pods if a node were shut down now.
+// getOutages returns the workloads that would have too few ready pods if a node were shut down now, and the
+// ingresses that would lose requests.
 func (s *Server) getOutages(ctx context.Context, in *outagesInput) (*answer[object.NodeOutages], error) {
 	if err := s.Cluster.Barrier(ctx); err != nil {
 		return nil, err
@@ -31,6 +32,9 @@ func (s *Server) getOutages(ctx context.Context, in *outagesInput) (*answer[obje
 	}
 	if o, ok := r.State.Get(node); !ok || !r.May.Reads(o) {
 		return nil, r.NotFound(node)
+	}
+	if waiting := awaitsBalancers(r.State, node); len(waiting) > 0 {
+		return &answer[object.NodeOutages]{Body: object.NodeOutages{Outages: commit.ReadableOutages(r.May, waiting)}}, nil
 	}
 	outages, err := s.outages(ctx, []object.Ref{node}, r.State.ServingOn(in.Name))
 	return &answer[object.NodeOutages]{Body: object.NodeOutages{Outages: commit.ReadableOutages(r.May, outages)}}, err
@@ -76,7 +80,7 @@ func (s *Server) outagesSince(asked time.Time, without, workloads []object.Ref) 
 			found = append(found, o)
 		}
 	}
-	return found
+	return append(found, s.ingressOutagesSince(v, asked, without)...)
 }
 
 // writtenReport is when a node's report arrived, and the index from which on the state has its content.

@@ -145,9 +145,14 @@ func (l *clientLog) isStarting(p *object.Pod) bool {
 	return !failing
 }
 
-// routesOf returns for each path and port of an ingress whether a pod receives its traffic.
+// routesOf returns for each path and port of an ingress whether a pod or the ingress itself answers.
 func routesOf(v *state.Snapshot, in *object.Ingress) map[string]bool {
 	routes := map[string]bool{}
+	for i := range in.Spec.Paths {
+		if p := &in.Spec.Paths[i]; p.Response != nil || p.Redirect != nil {
+			routes["path["+strconv.Quote(p.Path)+"]"] = true
+		}
+	}
 	for _, to := range in.Destinations() {
 		route, served := to.Route(), false
 		s, _ := state.Find[*object.Service](v, to.Service)
@@ -230,6 +235,7 @@ func (l *clientLog) addTo(after *state.Snapshot, f *object.Forecast) {
 			f.Gaps = append(f.Gaps, *e.gap)
 		}
 	}
+	f.Gaps = append(f.Gaps, ingressNodeGaps(l.before, after)...)
 	slices.SortFunc(f.Gaps, func(a, b object.Gap) int { return cmp.Or(a.Ref.Compare(b.Ref), cmp.Compare(a.Route, b.Route)) })
 	for i := range f.Lowest {
 		if a := &f.Lowest[i]; !l.serving[a.Workload].Service.IsZero() {

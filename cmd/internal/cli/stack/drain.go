@@ -91,15 +91,13 @@ func (t tracker) confirmDrains(r *object.ApplyRequest) error {
 
 // confirmDrained reports a node as drained as soon as it is safe to shut it down.
 func (t tracker) confirmDrained(node string, allowOutage bool) error {
-	if !allowOutage {
-		switch outages, err := t.awaitSafe(node); {
+	if !allowOutage || t.mayBeInRotation(node) {
+		switch outages, err := t.awaitSafe(node, allowOutage); {
 		case err == nil:
 		case t.s.Ctx.Err() != nil:
 			return drainInterrupted(t.s, node)
 		case t.ctx.Err() != nil:
-			return &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node},
-				Message: "is not safe to shut down: " + cmp.Or(outages.String(), "the other nodes have not confirmed their pods in time"),
-				Hint:    fmt.Sprintf("To wait again: berth node drain %s\nTo accept the outage: berth node drain %[1]s --allow-outage", node)}
+			return notSafe(node, outages)
 		default:
 			return err
 		}
@@ -108,11 +106,34 @@ func (t tracker) confirmDrained(node string, allowOutage bool) error {
 	return nil
 }
 
-// awaitSafe waits until the workloads can spare the pods that stay on a node, unless the masters are too old to check
-// that. With an error, it returns the last outages.
-func (t tracker) awaitSafe(node string) (last object.DrainOutages, _ error) {
+// notSafe returns the error for a drain whose time has run out.
+func notSafe(node string, outages object.DrainOutages) error {
+	e := &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node},
+		Message: "is not safe to shut down: " + cmp.Or(outages.String(), "the other nodes have not confirmed their pods in time"),
+		Hint:    "To wait again: berth node drain " + node}
+	if len(outages) == 0 || slices.ContainsFunc(outages, isAcceptable) {
+		e.Hint += "\nTo accept the outage: berth node drain " + node + " --allow-outage"
+	}
+	return e
+}
+
+// isAcceptable reports whether --allow-outage covers an outage. It does not skip the wait for load balancers, because
+// accepting the outage of one workload must not fail the requests of all others.
+func isAcceptable(o object.DrainOutage) bool { return !o.InRotation }
+
+func (t tracker) mayBeInRotation(node string) bool {
+	n, err := client.Get[*object.Node](t.ctx, t.client, object.Ref{Kind: object.KindNode, Name: node})
+	return err != nil || n.Status.Network.InRotation
+}
+
+// awaitSafe waits until the workloads and ingresses can spare a node, unless the masters are too old to check that.
+// With an error, it returns the last outages.
+func (t tracker) awaitSafe(node string, allowOutage bool) (last object.DrainOutages, _ error) {
 	for {
 		outages, err := t.client.Outages(t.ctx, node)
+		if allowOutage {
+			outages = slices.DeleteFunc(outages, isAcceptable)
+		}
 		switch {
 		case object.IsCode(err, object.CodeNotFound), err == nil && len(outages) == 0:
 			return nil, nil
