@@ -96,7 +96,10 @@ func (c *ClusterCreateCmd) Run(s *cli.Session) error {
 		return err
 	}
 	printExample(s)
-	return printTokens(s, cl, api, masters, "berth cluster create")
+	if err := printTokens(s, cl, api, masters, "berth cluster create"); err != nil {
+		return err
+	}
+	return c.printFirstNodeToken(s, cl, api)
 }
 
 // start starts the configured master, logs in, and adds the node. It returns an administrator's client and the number
@@ -138,7 +141,11 @@ func errMember(what string) error {
 func (c *ClusterCreateCmd) addNode(s *cli.Session, cl *client.Client, api string) error {
 	run := c.service(object.RoleNode)
 	if !c.files(object.RoleNode).Joined() {
-		t, err := cl.CreateToken(s.Ctx, object.TokenRequest{Role: object.RoleNode, Uses: 1, Name: c.Name, Comment: "berth cluster create"})
+		labels, err := c.ownNodeLabels(s, cl)
+		if err != nil {
+			return err
+		}
+		t, err := cl.CreateToken(s.Ctx, object.TokenRequest{Role: object.RoleNode, Uses: 1, Name: c.Name, Labels: labels, Comment: "berth cluster create"})
 		if err != nil {
 			return err
 		}

@@ -20,7 +20,8 @@ type MachineFlags struct {
 type ClusterCreateCmd struct {
 	MachineFlags
 	masterd.FoundingFlags
-	Node bool `default:"true" negatable:"" help:"Also run a node on this machine."`
+	Node    bool `default:"true" negatable:"" help:"Also run a node on this machine."`
+	Ingress bool `default:"true" negatable:"" help:"Let the cluster's first node serve ingresses on ports 80 and 443, by giving it the label berth/ingress=true."`
 }
 
 // ClusterJoinCmd is `berth cluster join`.

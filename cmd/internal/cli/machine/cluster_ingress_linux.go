@@ -1,0 +1,53 @@
+package machine
+
+import (
+	"fmt"
+	"net"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/cli"
+)
+
+// firstNodeLabels returns the label of ingress nodes if the next node is the cluster's first, and is to serve ingresses.
+func (c *ClusterCreateCmd) firstNodeLabels(s *cli.Session, cl *client.Client) (labels map[string]string, _ error) {
+	nodes, err := client.List[*object.Node](s.Ctx, cl, object.KindNode, client.ListOptions{})
+	if c.Ingress && len(nodes) == 0 {
+		labels = map[string]string{object.LabelIngress: "true"}
+	}
+	return labels, err
+}
+
+// ownNodeLabels is firstNodeLabels for this machine. It leaves the HTTP ports to a program that already uses them,
+// because the ingress would take them during that program's next restart.
+func (c *ClusterCreateCmd) ownNodeLabels(s *cli.Session, cl *client.Client) (map[string]string, error) {
+	labels, err := c.firstNodeLabels(s, cl)
+	if err != nil || len(labels) == 0 {
+		return nil, err
+	}
+	for _, port := range []string{"80", "443"} {
+		l, err := net.Listen("tcp", ":"+port)
+		if err != nil {
+			fmt.Fprintf(s.Stdout, "Node %s will not serve ingresses, because port %s is not available (%v). To change that, free the port and give the node the label %s=true.\n",
+				c.Name, port, err, object.LabelIngress)
+			return map[string]string{}, nil
+		}
+		l.Close()
+	}
+	fmt.Fprintf(s.Stdout, "Node %s will serve ingresses on ports 80 and 443.\n", c.Name)
+	return labels, nil
+}
+
+// printFirstNodeToken prints how to add an ingress node to a cluster that has no node yet.
+func (c *ClusterCreateCmd) printFirstNodeToken(s *cli.Session, cl *client.Client, api string) error {
+	labels, err := c.firstNodeLabels(s, cl)
+	if err != nil || len(labels) == 0 {
+		return err
+	}
+	t, err := cl.CreateToken(s.Ctx, object.TokenRequest{Role: object.RoleNode, Uses: 1, Labels: labels, Comment: "berth cluster create"})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(s.Stdout, "\nUse this token for the first node, so that it serves ingresses:\n  sudo berth cluster join %s --token %s\n", api, t.Token)
+	return nil
+}
