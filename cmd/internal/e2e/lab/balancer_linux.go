@@ -61,6 +61,12 @@ func (l *Lab) AwaitBalanced() {
 	}
 }
 
+// RequireUnbalanced fails unless the balancer of BalanceByHealth has left a machine out.
+func (l *Lab) RequireUnbalanced(m *Machine) {
+	l.t.Helper()
+	l.Balancer.Run("curl -sS 'http://127.0.0.1:8404/;csv' | grep '^port80," + m.Name + ",.*,DOWN,'")
+}
+
 // Event is something that has happened in a lab.
 type Event struct {
 	Time time.Time

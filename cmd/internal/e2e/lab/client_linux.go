@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -18,6 +19,7 @@ type Client struct {
 
 	lab   *Lab
 	host  string       // whose network namespace it uses
+	via   *Machine     // replaces the balancer; optional
 	items atomic.Int64 // how many it has tried to write
 }
 
@@ -28,6 +30,21 @@ func newClient(l *Lab, host string) *Client {
 	c := &Client{lab: l, host: host}
 	c.HTTP = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DialContext: c.Dial, DisableKeepAlives: true}}
 	return c
+}
+
+// KeepingConnections returns a client at the same place that reuses its connections.
+func (c *Client) KeepingConnections() *Client {
+	keeping := newClient(c.lab, c.host)
+	keeping.HTTP.Transport = &http.Transport{DialContext: keeping.Dial}
+	c.lab.t.Cleanup(keeping.HTTP.CloseIdleConnections)
+	return keeping
+}
+
+// Via returns a client at the same place for which every host name leads to a machine.
+func (c *Client) Via(m *Machine) *Client {
+	direct := newClient(c.lab, c.host)
+	direct.via = m
+	return direct
 }
 
 // Dial opens a connection from the client's network namespace.
@@ -41,7 +58,7 @@ func (c *Client) dialWith(ctx context.Context, dialer *net.Dialer, network, addr
 		return nil, err
 	}
 	if net.ParseIP(host) == nil {
-		host = c.lab.Balancer.Address()
+		host = cmp.Or(c.via, c.lab.Balancer).Address()
 	}
 	var conn net.Conn
 	err = c.lab.inNamespace(c.host, func() (err error) {

@@ -13,11 +13,11 @@ func (l *Lab) Install(program string, flags ...string) {
 		m.Upload(program, Program)
 	}
 	first := l.Machines[0]
-	first.Run("berth cluster create --no-node " + strings.Join(flags, " ")) // its node gets the label from a token
+	first.Run("berth cluster create " + strings.Join(flags, " "))
 	for _, m := range l.Machines[1:] {
 		m.JoinAsMaster(first)
 	}
-	for _, m := range l.Machines {
+	for _, m := range l.Machines[1:] {
 		m.JoinAsNode(first)
 	}
 }
