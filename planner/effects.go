@@ -210,12 +210,13 @@ func counted(n int, noun string) string {
 // warnOfGaps adds the gaps of a plan's forecast as a warning, which every format and every release shows.
 func (m *Planner) warnOfGaps(p *object.Plan) {
 	var list []string
-	for _, gap := range p.Forecast.Gaps {
+	gaps := unintendedGaps(m.State, p)
+	for _, gap := range gaps {
 		if m.reads(gap.Ref) {
 			list = append(list, gap.String())
 		}
 	}
-	if hidden := len(p.Forecast.Gaps) - len(list); hidden > 0 {
+	if hidden := len(gaps) - len(list); hidden > 0 {
 		list = append(list, fmt.Sprintf("services or routes that you may not read would have no ready pod (%d)", hidden))
 	}
 	if len(list) > 0 {

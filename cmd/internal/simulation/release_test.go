@@ -165,7 +165,7 @@ func (r *release) noteReverts(v *state.Snapshot) {
 		}
 		for s := range v.ServicesFor(p.Namespace, p.Labels) {
 			want, _ := w.Pods()
-			r.stopsAll[s.Ref()] = r.stopsAll[s.Ref()] || mayLack(v, w) >= want
+			r.stopsAll[s.Ref()] = r.stopsAll[s.Ref()] || want > 0 && mayLack(v, w) >= want
 		}
 	}
 	for in := range state.All[*object.Ingress](v, object.KindIngress) {

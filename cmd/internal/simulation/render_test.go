@@ -210,6 +210,8 @@ func (r *renderer) block(b *block) string {
 			if b.id%2 == 0 && first(asCredentials, "") == "" {
 				t.add(inObject, "port \"raw\" {\nport = %d\nservice = %s\ntarget = 80\n}", 9000+b.id, service)
 			}
+		} else if b.id%2 == 0 {
+			t.add(inObject, "path \"/\" {\nresponse {\nstatus = 503\nbody = \"Back soon\"\ncontent_type = \"text/html\"\nheaders = { Retry-After = \"60\" }\n}\n}")
 		} else {
 			t.add(inObject, "path \"/\" {\nredirect { to = \"https://shop.example\" }\n}")
 		}

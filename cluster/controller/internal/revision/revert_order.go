@@ -43,6 +43,8 @@ func orderReverts(v *state.Snapshot, reverts []*object.Revision) {
 		r.Spec.Waves = max(2, first+len(levels))
 		for i := range r.Spec.Changes {
 			switch c := &r.Spec.Changes[i]; {
+			case o.answersUntilSwitch(reverts, c) && o.mayWait(c):
+				c.Wave = r.Spec.Waves
 			case c.Op == object.OpUpdate && c.Ref.Kind.Rolls() && o.mayWait(c):
 				c.Wave = first + slices.Index(levels, c.Wave)
 			case o.rolls && (o.isInUse(c) && o.mayWait(c) || o.staysExternal(r, c)):

@@ -29,7 +29,7 @@ func outageLines(list object.DrainOutages) (out []string) {
 // outageFindings returns one finding for each outage.
 func outageFindings(list object.DrainOutages) (out object.Diagnostics) {
 	for _, o := range list {
-		out = append(out, object.Diagnostic{Severity: object.SeverityError, Summary: outageTitle, Address: o.Workload.Address(), Detail: o.String() + ". " + object.OutageAdvice})
+		out = append(out, object.Diagnostic{Severity: object.SeverityError, Summary: outageTitle, Address: o.Workload.Address(), Detail: o.String() + ". " + list.Advice()})
 	}
 	return out
 }
