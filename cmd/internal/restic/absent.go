@@ -42,6 +42,9 @@ func (r Repository) confirmAbsent(ctx context.Context) error {
 		config.Close()
 		return r.fail(Refused, "it reported the repository as missing, although it exists")
 	}
+	if minio.ToErrorResponse(err).StatusCode == http.StatusUnauthorized {
+		return r.fail(Denied, "401 Unauthorized: "+err.Error())
+	}
 	if meansAbsent(minio.ToErrorResponse(err).Code) {
 		return nil
 	}

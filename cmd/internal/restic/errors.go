@@ -18,6 +18,7 @@ const (
 	NoCopy          = "no_copy"
 	Unreachable     = "store_unreachable"
 	Full            = "store_full"
+	Capped          = "store_capped"
 	TempFull        = "temporary_directory_full"
 	CacheFull       = "cache_full"
 	WrongClock      = "wrong_clock"
@@ -56,6 +57,7 @@ var failures = map[string]struct {
 	NoCopy:          {object.CodeNotFound, "the backup is not in %s", "List the backups with: berth backup list"},
 	Unreachable:     {object.CodeTimeout, "the store %s cannot be reached", "Check its location, that its service runs and has free space, and that all masters and nodes can connect to it."},
 	Full:            {object.CodeTooLarge, "the store %s is full", "Give it more space. The earlier backups are intact."},
+	Capped:          {object.CodeTooLarge, "the account of the store %s has reached its cap on downloads or requests", "Raise that cap at the provider, or wait until it is reset. The backups are intact."},
 	TempFull:        {object.CodeTooLarge, "the temporary directory of the machine that writes to %s is full", "Free some space there, or set TMPDIR for Berth's service on that machine."},
 	CacheFull:       {object.CodeTooLarge, "the disk that holds the local cache of %s is full", "Free some space in Berth's data directory on that machine."},
 	WrongClock:      {object.CodeInvalid, "the store %s refuses requests because the clocks differ", "Synchronize the clocks of the masters, the nodes and the S3 service."},
@@ -109,6 +111,7 @@ var symptoms = []struct {
 }{
 	{WrongPassphrase, []string{"wrong password or no key found"}},
 	{NewerFormat, []string{"unsupported repository version"}},
+	{Capped, []string{"download bandwidth", "download cap", "transaction cap", "transaction (class"}},
 	{Full, []string{"no space left on device", "quota exceeded", "quota has been exceeded", "minimum free d", "storage full", "insufficient storage", "cap exceeded"}},
 	{WrongClock, []string{"requesttimetooskewed", "difference between the request time"}},
 	{Denied, []string{"access denied", "accessdenied", "access key", "signature", "forbidden", "unauthorized", "permission denied", "read-only file system", "operation not permitted"}},

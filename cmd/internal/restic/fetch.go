@@ -23,16 +23,12 @@ func (r Repository) Fetch(ctx context.Context, id string, volume object.Ref, to 
 	if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
 		return object.Errorf(object.CodeExists, object.Ref{}, "a backup cannot be restored to %s, because that path is in use", to)
 	}
-	s, err := r.find(ctx, id)
-	switch {
-	case err != nil:
+	s, err := r.FindBackup(ctx, id, volume)
+	if err != nil {
 		return err
-	case s.Volume != volume:
-		return r.fail(NoCopy, "the snapshot "+id+" is a backup of something else")
-	case r.Access.Cluster != "" && s.Cluster != r.Access.Cluster:
-		return r.fail(NoCopy, "the snapshot "+id+" belongs to another cluster")
-	case s.Early:
-		return r.fail(NoCopy, "the snapshot "+id+" was made while its data was changing")
+	}
+	if s.Dump {
+		return &object.Error{Code: object.CodeInvalid, Message: "the backup " + id + " is a dump", Hint: "Restore it with the client of the masters' release."}
 	}
 	temp := to + ".restic"
 	defer os.RemoveAll(temp)
@@ -46,10 +42,30 @@ func (r Repository) Fetch(ctx context.Context, id string, volume object.Ref, to 
 	return os.Rename(filepath.Join(temp, top), to)
 }
 
+// FindBackup returns a snapshot if it is a complete backup of a volume.
+func (r Repository) FindBackup(ctx context.Context, id string, volume object.Ref) (Snapshot, error) {
+	s, err := r.find(ctx, id)
+	switch {
+	case err != nil:
+	case s.Volume != volume:
+		err = r.fail(NoCopy, "the snapshot "+id+" is a backup of something else")
+	case r.Access.Cluster != "" && s.Cluster != r.Access.Cluster:
+		err = r.fail(NoCopy, "the snapshot "+id+" belongs to another cluster")
+	case s.Early && s.Dump:
+		err = r.fail(NoCopy, "the snapshot "+id+" is an unfinished dump")
+	case s.Early:
+		err = r.fail(NoCopy, "the snapshot "+id+" was made while its data was changing")
+	}
+	return s, err
+}
+
+// CanSpare reports whether a trial can write so much to a path without putting its disk under pressure.
+func CanSpare(to string, size object.Bytes) bool { return size <= spareRoom(filepath.Dir(to)) }
+
 // Try is like Fetch for a caller that only wants to know whether a backup can be restored. If the disk has no room
-// to spare, it reassembles all files without writing them.
+// to spare, or the backup is a dump, it reassembles all files without writing them.
 func (r Repository) Try(ctx context.Context, c object.BackupCopy, to string, progress func(object.Transfer)) error {
-	if c.Size <= spareRoom(filepath.Dir(to)) {
+	if !c.Dump && CanSpare(to, c.Size) {
 		return r.Fetch(ctx, c.ID, c.Volume, to, progress)
 	}
 	return r.run(ctx, command{args: []string{"dump", "--no-lock", c.ID, "/"}, data: io.Discard})
@@ -113,7 +129,7 @@ func (r Repository) restoreOnce(ctx context.Context, s Snapshot, dir string, pro
 			switch reason, _ := diagnose(cause); {
 			case reason == Full:
 				return errNoRoom(s, dir)
-			case reason == Unreachable:
+			case reason == Unreachable, reason == Capped:
 				return r.fail(reason, message)
 			case reason == Damaged || missing(cause) || containsAny(message, "StreamPack", "<data/"):
 				return r.fail(Damaged, message)

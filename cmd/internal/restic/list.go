@@ -16,8 +16,10 @@ import (
 type Snapshot struct {
 	object.BackupCopy
 	Cluster string // the ID of the cluster that made it
-	Early   bool   // made while the data could change
+	Early   bool   // no backup: the first pass over changing files, or a dump that may be incomplete
 	Tree    string // the same in snapshots with the same files
+	// Commands is the backup block with which a dump was made, and nil for a backup of files.
+	Commands *object.VolumeBackupSpec
 
 	dense bool   // it is known that no file had holes
 	links []link // the symbolic links that restic may not have saved correctly

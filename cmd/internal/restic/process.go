@@ -24,6 +24,7 @@ type command struct {
 	args    []string
 	dir     string
 	stdin   string
+	input   *os.File // takes the place of stdin
 	stdout  io.Writer
 	data    io.Writer // takes the place of stdout for the content of files, which counts as progress
 	env     []string
@@ -31,6 +32,10 @@ type command struct {
 	// fileError gets the errors that concern single files, and so say nothing about the store. If it returns an
 	// error, the process is killed.
 	fileError func(message string) error
+	// excused reports whether the error of a file does not count.
+	excused func(item string) bool
+	// idle reports whether the process waits for its input, which is no stall of the store.
+	idle func() bool
 }
 
 // inherited are the only variables that restic gets from this process. Others could name credentials.
@@ -76,6 +81,11 @@ func (r Repository) run(ctx context.Context, c command) error {
 	if Is(err, NoRepository) {
 		return cmp.Or(r.confirmAbsent(ctx), err)
 	}
+	if Is(err, Refused) { // restic prints the body of the response, but not its status
+		if answer := r.confirmAbsent(ctx); Is(answer, Denied) {
+			return answer
+		}
+	}
 	return err
 }
 
@@ -106,10 +116,13 @@ func (r Repository) runProcess(ctx context.Context, c command) error {
 	go r.watch(ctx, abort)
 
 	cmd := exec.CommandContext(ctx, program, append(args, c.args...)...)
-	log := &errorLog{repository: r, fileError: c.fileError, abort: abort}
+	log := &errorLog{repository: r, fileError: c.fileError, excused: c.excused, abort: abort}
 	cmd.Dir, cmd.Env = c.dir, append(r.environment(), c.env...)
-	stall := &stallWatch{limit: longestStall}
+	stall := &stallWatch{limit: longestStall, idle: c.idle}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(c.stdin), stall.count(c.stdout), stall.count(&lineWriter{line: log.add})
+	if c.input != nil {
+		cmd.Stdin = c.input
+	}
 	if c.data != nil {
 		cmd.Stdout = c.data
 	}
@@ -138,6 +151,9 @@ func (r Repository) runProcess(ctx context.Context, c command) error {
 		return cause
 	}
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 3 && c.args[0] == "backup" {
+		if log.hasExcused {
+			return nil // any other error of a file has ended the process
+		}
 		return r.fail(Incomplete, "")
 	}
 	if err == nil && log.undeleted {
@@ -197,10 +213,12 @@ func query[T any](ctx context.Context, r Repository, args ...string) (result T, 
 type errorLog struct {
 	repository Repository
 	fileError  func(message string) error
+	excused    func(item string) bool
 	abort      context.CancelCauseFunc
 
-	messages []string           // the first ones and the last ones
-	retries  map[string]retries // by request
+	messages   []string           // the first ones and the last ones
+	retries    map[string]retries // by request
+	hasExcused bool
 	// undeleted says that a file could not be deleted. restic 0.18 exits with 0 all the same.
 	undeleted bool
 	// unlisted is the warning about snapshots that the store has not delivered. restic lists the others and exits with 0.
@@ -226,6 +244,10 @@ func (l *errorLog) add(line []byte) {
 	}
 	if m.Type == "error" || strings.HasPrefix(text, "ignoring error for ") {
 		text = cmp.Or(text, m.Error.Message, m.Item)
+		if m.During != "scan" && l.excused != nil && l.excused(m.Item) {
+			l.hasExcused = true
+			return
+		}
 		if l.fileError != nil {
 			if m.During != "scan" { // which only estimates the size
 				if err := l.fileError(text); err != nil {
@@ -270,7 +292,7 @@ func (l *errorLog) retried(request, cause string) {
 	}
 	l.retries[request] = r
 	switch reason, _ := diagnose(cause); {
-	case reason == Full || reason == Denied || reason == WrongClock:
+	case reason == Full, reason == Capped, reason == Denied, reason == WrongClock:
 		l.abort(l.repository.fail(reason, cause))
 	case r.count < 3:
 	case reason == Damaged || missing(cause) && containsAny(request, "<data/", "<index/"):

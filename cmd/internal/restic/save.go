@@ -24,7 +24,9 @@ type SaveOptions struct {
 	Parent string
 	// Early says that the files may change meanwhile. The snapshot only serves as the Parent of the next one, so
 	// files that cannot be read are no error.
-	Early    bool
+	Early bool
+	// Live says that the files may change meanwhile, and that the snapshot is a backup all the same. It lacks files that vanish.
+	Live     bool
 	Progress func(object.Transfer) // optional; called about once a second
 }
 
@@ -85,18 +87,17 @@ func unusableParent(err error) bool {
 	return containsAny(err.Error(), "no matching ID found", "failed to load snapshot", "<snapshot/")
 }
 
-func (r Repository) backup(ctx context.Context, dir string, o SaveOptions, size object.Bytes, tags []string) (summary, error) {
+func (r Repository) backupArguments(o SaveOptions, tags []string) []string {
 	args := []string{"backup", "--json", "--host", cmp.Or(r.Access.Cluster, "berth"), "--time", o.Time.UTC().Format("2006-01-02 15:04:05.999999999")}
 	for _, tag := range tags {
 		args = append(args, "--tag", tag)
 	}
-	if snapshotID.MatchString(o.Parent) {
-		args = append(args, "--parent", o.Parent)
-	} else {
-		args = append(args, "--force") // read all files, instead of trusting a parent that restic chooses
-	}
-	var result summary
-	output := func(line []byte) {
+	return args
+}
+
+// followBackup returns a writer for the output of restic backup, which reports its progress and sets its result.
+func followBackup(result *summary, progress func(done object.Bytes)) *lineWriter {
+	return &lineWriter{line: func(line []byte) {
 		var m struct {
 			Type string `json:"message_type"`
 			Done int64  `json:"bytes_done"`
@@ -105,13 +106,29 @@ func (r Repository) backup(ctx context.Context, dir string, o SaveOptions, size 
 		switch err := json.Unmarshal(line, &m); {
 		case err != nil:
 		case m.Type == "summary":
-			result = m.summary
-		case m.Type == "status" && o.Progress != nil:
-			o.Progress(object.Transfer{Done: min(object.Bytes(m.Done), size), Total: size})
+			*result = m.summary
+		case m.Type == "status":
+			progress(object.Bytes(m.Done))
 		}
+	}}
+}
+
+func (r Repository) backup(ctx context.Context, dir string, o SaveOptions, size object.Bytes, tags []string) (summary, error) {
+	args := r.backupArguments(o, tags)
+	if snapshotID.MatchString(o.Parent) {
+		args = append(args, "--parent", o.Parent)
+	} else {
+		args = append(args, "--force") // read all files, instead of trusting a parent that restic chooses
 	}
+	var result summary
+	output := followBackup(&result, func(done object.Bytes) {
+		if o.Progress != nil {
+			o.Progress(object.Transfer{Done: min(done, size), Total: size})
+		}
+	})
 	err := r.runLocking(ctx, command{
-		args: append(args, "--", filepath.Base(dir)), dir: filepath.Dir(dir), stdout: &lineWriter{line: output},
+		args: append(args, "--", filepath.Base(dir)), dir: filepath.Dir(dir), stdout: output,
+		excused: func(item string) bool { return o.Live && hasVanished(dir, item, o.Time) },
 		fileError: func(message string) error {
 			if reason, _ := diagnose(message); reason == TempFull {
 				return r.fail(reason, message)

@@ -16,6 +16,7 @@ var longestStall = 5 * time.Minute
 // stallWatch ends a process that has stopped reading and writing.
 type stallWatch struct {
 	limit  time.Duration
+	idle   func() bool  // see command; may be nil
 	output atomic.Int64 // the bytes of its messages, which it also writes while it waits
 }
 
@@ -43,7 +44,8 @@ func (s *stallWatch) watch(ctx context.Context, r Repository, pid int, abort con
 		}
 		read, written, known := transferred(pid)
 		now := read + written - s.output.Load()
-		if known && now-before < idleBytes {
+		lacksInput := s.idle != nil && s.idle()
+		if known && !lacksInput && now-before < idleBytes {
 			abort(r.fail(Unreachable, "nothing was transferred for "+object.Duration(s.limit).String()))
 		}
 		before = now

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"syscall"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/prometheus/procfs"
@@ -74,4 +75,9 @@ func spareRoom(dir string) object.Bytes {
 		return 0
 	}
 	return max(0, object.Bytes(s.Bavail)-object.Bytes(s.Blocks/5)) / 2 * object.Bytes(s.Bsize)
+}
+
+// changeTime returns when a file was last created, renamed or changed.
+func changeTime(info fs.FileInfo) time.Time {
+	return time.Unix(info.Sys().(*syscall.Stat_t).Ctim.Unix())
 }

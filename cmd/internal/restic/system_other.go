@@ -6,6 +6,7 @@ import (
 	"context"
 	"io/fs"
 	"os/exec"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -23,3 +24,5 @@ func spareRoom(string) object.Bytes                 { return 0 }
 func (r Repository) extract(ctx context.Context, s Snapshot, dir string, progress func(object.Transfer)) (top string, err error) {
 	return r.restore(ctx, s, dir, progress)
 }
+
+func changeTime(info fs.FileInfo) time.Time { return info.ModTime() }

@@ -1,6 +1,7 @@
 package restic
 
 import (
+	"encoding/json"
 	"net/url"
 	"slices"
 	"strconv"
@@ -18,6 +19,7 @@ const (
 	tagVolume = "volume" // NAMESPACE/NAME
 	tagSize   = "size"   // the bytes of all files without their holes; earlier releases counted the holes
 	tagLink   = "link"   // PATH, a zero byte and TARGET, for each of Snapshot.links
+	tagDump   = "dump"   // Snapshot.Commands as JSON
 	tagSave   = "save"   // a random ID, by which a failed Save finds what it has left behind
 
 	// These hold BackupCopy.Of and BackupCopy.Unready.
@@ -55,6 +57,10 @@ func (s Snapshot) tags() []string {
 	if !s.Of.Restored.IsZero() {
 		add(tagRestored, s.Of.Restored.UTC().Format(time.RFC3339Nano))
 	}
+	if s.Commands != nil {
+		commands, _ := json.Marshal(s.Commands) // it has only strings and numbers
+		add(tagDump, string(commands))
+	}
 	for _, l := range s.links {
 		add(tagLink, l.path+"\x00"+l.target)
 	}
@@ -75,6 +81,9 @@ func (s storedSnapshot) parse() (out Snapshot, ok bool) {
 		case tagSize:
 			n, _ := strconv.ParseInt(value, 10, 64)
 			out.Size = object.Bytes(n)
+		case tagDump:
+			out.Dump = true
+			_ = json.Unmarshal([]byte(value), &out.Commands)
 		case tagDense:
 			out.dense = true
 		case tagLink:
