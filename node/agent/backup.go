@@ -37,6 +37,14 @@ func (k *volumes) transfer(ctx context.Context, v *volumeState, x *object.Persis
 	v.transfer, v.cancel = t.ID, cancel
 	v.endWithdrawn()
 	k.mu.Unlock()
+	backups := k.a.cfg.Backups
+	if withDumps, ok := backups.(DumpBackups); ok {
+		commands := volumeCommands{k.a, x}
+		if err := commands.awaitCleanup(ctx); err != nil {
+			return nil, err
+		}
+		backups = withDumps.WithCommands(commands)
+	}
 	if t.Pause {
 		resume, err := k.pauseWriters(ctx, x)
 		if err != nil {
@@ -47,12 +55,12 @@ func (k *volumes) transfer(ctx context.Context, v *volumeState, x *object.Persis
 	}
 	if limit := t.Backup.Limit; limit > 0 {
 		late := time.AfterFunc(limit.D(), func() {
-			cancel(fmt.Errorf("its last changes were not saved within %s, so its writer starts again; raise max_stop, or back up a dump", limit))
+			cancel(fmt.Errorf("its last changes were not saved within %s, so its writer starts again; raise max_stop, or give the volume a backup block", limit))
 		})
 		defer late.Stop()
 	}
 	reported := time.Now()
-	saved, err := k.a.cfg.Backups.Do(ctx, x, t, func(p object.Transfer) {
+	saved, err := backups.Do(ctx, x, t, func(p object.Transfer) {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		if time.Since(reported) >= progressPeriod && ctx.Err() == nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -49,7 +50,11 @@ type stopOptions struct {
 // command with everything in its session. If the program does not exist or is not executable, the
 // exit code is 127 or 126 and Stderr has the reason.
 func (r *Runtime) Run(ctx context.Context, id string, c container.Command) (int, error) {
-	return r.run(ctx, id, c, stopOptions{hangUp: 5 * time.Second, rest: 2 * time.Second})
+	how := stopOptions{hangUp: 5 * time.Second, rest: 2 * time.Second}
+	if c.WholeOutput {
+		how.rest = math.MaxInt64
+	}
+	return r.run(ctx, id, c, how)
 }
 
 func (r *Runtime) run(ctx context.Context, id string, c container.Command, how stopOptions) (int, error) {

@@ -31,7 +31,9 @@ func (s *Storage) BackUp(ctx context.Context, v *object.VolumeSource, t *object.
 			return err
 		}
 		switch {
-		case t.Backup.Early:
+		case t.Backup.Declared.Dumps(): // save does not read the files
+			return whileAnswering(dir, step, func() error { return save(ctx, dir) })
+		case t.Backup.Early, t.Backup.Declared != nil:
 			err = flush(dir)
 		case !t.Live:
 			err = markChanged(dir, t.Backup.Copy.Time, step)
@@ -74,8 +76,14 @@ func (s *Storage) Fetch(ctx context.Context, v *object.VolumeSource, t *object.V
 			}
 			scratch, install = local, copyTree
 		}
-		if err = requireRoom(scratch, t.Backup.Copy.Size); err == nil {
-			err = s.expose(ctx, v, scratch, 0, step, func(ctx context.Context, dir string) error { return fetch(ctx, filepath.Join(dir, "data")) })
+		fetchInto := func(ctx context.Context, dir string) error { return fetch(ctx, filepath.Join(dir, "data")) }
+		err = requireRoom(scratch, t.Backup.Copy.Size)
+		if err == nil && t.Backup.Copy.Dump { // a container writes the files, and has to follow its own links
+			err = whileRoom(ctx, scratch, func(ctx context.Context) error {
+				return whileAnswering(scratch, step, func() error { return fetchInto(ctx, scratch) })
+			})
+		} else if err == nil {
+			err = s.expose(ctx, v, scratch, 0, step, fetchInto)
 		}
 		if err == nil {
 			err = p.createAtomically(to, func(made string) error {

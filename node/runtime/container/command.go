@@ -19,6 +19,8 @@ type Command struct {
 	// without more data. Run does not wait for a pending Read when the command has ended.
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
+	// WholeOutput makes Run wait until the output is closed, however long it is silent after the command has ended.
+	WholeOutput bool
 }
 
 // Size is the size of a terminal in characters; zero if unknown.
