@@ -3,7 +3,6 @@ package planner
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -61,40 +60,4 @@ func backupOf(backups []*object.Backup, x *object.PersistentVolume) *object.Back
 		return backups[i]
 	}
 	return nil
-}
-
-// warnOfBlockedBackups warns of workloads that a backup has to stop, and whose disruption budgets never allow that.
-func (m *Planner) warnOfBlockedBackups(p *object.Plan) {
-	if m.State.Count(object.KindBackup) == 0 && len(p.Forecast.Backups) == 0 {
-		return
-	}
-	after := overlay.Of(m.State, p)
-	stopped := map[object.Ref]bool{}
-	for _, f := range p.Forecast.Backups {
-		for _, writer := range f.Writers {
-			stopped[writer] = true
-		}
-	}
-	backups := overlay.List[*object.Backup](after, object.KindBackup)
-	for w := range writtenBy[object.Workload](p) {
-		if !sparesNoPod(w) {
-			continue
-		}
-		for x := range state.All[*object.PersistentVolume](m.State, object.KindVolume, state.InNamespace(w.Head().Namespace)) {
-			if object.WritesVolume(w, x) && !x.Status.Data.Live && backupOf(backups, x) != nil {
-				stopped[w.Ref()] = true
-			}
-		}
-	}
-	for _, ref := range slices.SortedFunc(maps.Keys(stopped), object.Ref.Compare) {
-		if w, ok := after.Get(ref).(object.Workload); ok && sparesNoPod(w) && (after.Changed[ref] != nil || m.reads(ref)) {
-			p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Budget blocks every backup",
-				Detail: fmt.Sprintf("A backup has to stop a pod of %s, but its disruption budget requires all of them to stay ready. Lower the budget, keep the data on btrfs, or back up a dump instead.", ref)})
-		}
-	}
-}
-
-func sparesNoPod(w object.Workload) bool {
-	want, _ := w.Pods()
-	return object.BudgetOf(w) != nil && want > 0 && object.BudgetOf(w).Least(want) >= want
 }
