@@ -153,6 +153,11 @@ func chooseFor(r caller.Reader, sources *datasource.Sources, request *plan.DataR
 	if err != nil {
 		return nil, err
 	}
+	if d.LoadsDump() {
+		if err := r.May.Refuse(r.May.ForVolumeCommands(x, "restore a dump into")); err != nil {
+			return nil, err
+		}
+	}
 	return d, mayRestore(r, d.Volumes())
 }
 

@@ -65,9 +65,10 @@ func (s *volumeState) awaitsData(x *object.PersistentVolume) string {
 // restoreLimits returns where a volume may go that has lost its node: not to the nodes of the members that it was
 // apart from, unless a user has chosen its node.
 func (s *volumeState) restoreLimits(x *object.PersistentVolume) (out limits) {
+	out = s.dumpLimits(x)
 	r := x.Spec.Restoration
 	if r == nil {
-		return nil
+		return out
 	}
 	var older []string
 	for _, n := range s.allNodes() {
@@ -85,6 +86,20 @@ func (s *volumeState) restoreLimits(x *object.PersistentVolume) (out limits) {
 		out = append(out, notOn(taken, "with the data of another member (add a node, or run "+object.RestoreCommand(x.Ref())+" --to NODE)"))
 	}
 	return out
+}
+
+// dumpLimits keeps a volume that waits for a dump off the nodes that cannot load one.
+func (s *volumeState) dumpLimits(x *object.PersistentVolume) limits {
+	if !x.Refilling() || !x.Spec.Task.Backup.Copy.Dump {
+		return nil
+	}
+	var older []string
+	for _, n := range s.allNodes() {
+		if n.Format() < object.DeclaredBackupsSince {
+			older = append(older, n.Name)
+		}
+	}
+	return limits{notOn(older, "of an older release, which cannot load a dump")}
 }
 
 // nodesApartFrom returns the nodes of the members that were on other nodes than a volume when it was lost.

@@ -10,6 +10,7 @@ import (
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/restic"
+	"github.com/berthdev/berth/node/agent"
 	"github.com/berthdev/berth/node/storage"
 )
 
@@ -18,6 +19,8 @@ type backups struct {
 	masters *client.Client
 	data    *storage.Storage
 	cache   string // restic's directory
+
+	commands agent.VolumeCommands // of the task's volume
 }
 
 // Do gets the keys of the store for this task only, so that the node keeps none.
@@ -36,7 +39,7 @@ func (b backups) do(ctx context.Context, x *object.PersistentVolume, t *object.V
 	}
 	repository, source := restic.Repository{Access: access, Cache: b.cache}, &x.Spec.Source
 	fetch := func(ctx context.Context, to string) error {
-		return repository.Fetch(ctx, t.Backup.Copy.ID, t.Backup.Copy.Volume, to, progress)
+		return b.fetch(ctx, repository, t.Backup, to, progress)
 	}
 	switch {
 	case t.Backup.Refill:
@@ -49,11 +52,17 @@ func (b backups) do(ctx context.Context, x *object.PersistentVolume, t *object.V
 		return nil, errors.New("this node does not know the task; upgrade it to the release of the masters")
 	}
 	began, saved := time.Now().UTC(), make(chan object.BackupCopy, 1)
-	err = b.data.BackUp(ctx, source, t, func(ctx context.Context, dir string) error {
-		c, err := repository.Save(ctx, dir, restic.SaveOptions{
-			Volume: x.Ref(), Time: began, Of: x.BackupVersion(), Unready: t.Backup.Unready,
-			Parent: t.Backup.Copy.ID, Early: t.Backup.Early, Progress: progress,
-		})
+	options := restic.SaveOptions{
+		Volume: x.Ref(), Time: began, Of: x.BackupVersion(), Unready: t.Backup.Unready,
+		Parent: t.Backup.Copy.ID, Early: t.Backup.Early, Live: t.Backup.Declared != nil, Progress: progress,
+	}
+	err = b.data.BackUp(ctx, source, t, func(ctx context.Context, dir string) (err error) {
+		var c object.BackupCopy
+		if t.Backup.Declared.Dumps() {
+			c, err = b.saveDump(ctx, repository, t.Backup.Declared, options)
+		} else {
+			c, err = repository.Save(ctx, dir, options)
+		}
 		saved <- c
 		return err
 	})
@@ -69,7 +78,7 @@ func (b backups) do(ctx context.Context, x *object.PersistentVolume, t *object.V
 var errTried = errors.New("the trial has ended")
 
 // try restores the newest backup of a volume beside its data, and deletes the result. It returns that backup, or nil
-// if the store has none.
+// if the store has none. Dump is set in the result only if a dump was loaded.
 func (b backups) try(ctx context.Context, r restic.Repository, x *object.PersistentVolume, t *object.VolumeTask, progress func(object.Transfer)) (*object.BackupCopy, error) {
 	copies, err := r.List(ctx)
 	if copies = slices.DeleteFunc(copies, func(c object.BackupCopy) bool { return !c.IsOf(x.Ref(), x) }); err != nil || len(copies) == 0 {
@@ -77,8 +86,13 @@ func (b backups) try(ctx context.Context, r restic.Repository, x *object.Persist
 	}
 	newest, fetch := copies[len(copies)-1], *t
 	fetch.Snapshot = "trial-" + t.ID
+	fetch.Backup = &object.VolumeBackup{Copy: object.BackupCopy{Dump: newest.Dump}} // without a size, since a trial needs no room
 	err = b.data.Fetch(ctx, &x.Spec.Source, &fetch, func(ctx context.Context, to string) error {
-		return cmp.Or(r.Try(ctx, newest, to, progress), errTried)
+		if newest.Dump && !t.Backup.SkipLoad && restic.CanSpare(to, newest.Size+x.Status.Data.Used) {
+			return cmp.Or(b.fetch(ctx, r, &object.VolumeBackup{Copy: newest, Declared: t.Backup.Declared}, to, progress), errTried)
+		}
+		newest.Dump = false // the masters warn of a dump that was not loaded
+		return cmp.Or(r.Try(ctx, copies[len(copies)-1], to, progress), errTried)
 	})
 	if !errors.Is(err, errTried) {
 		return nil, err

@@ -30,6 +30,10 @@ func backupMethod(f object.BackupForecast) string {
 	switch f.Method {
 	case object.BackupBySnapshot:
 		return "from a file system snapshot, without a stop"
+	case object.BackupByLiveCopy:
+		return "by a copy of its files, without a stop"
+	case object.BackupByCommand:
+		return "by its dump command in " + phrase.Names(writers) + ", without a stop"
 	case object.BackupOfDump:
 		return "as a dump, after a successful run of " + phrase.Names(writers)
 	case object.BackupByStop:
