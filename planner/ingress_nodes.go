@@ -2,10 +2,11 @@ package planner
 
 import "github.com/berthdev/berth/cluster/object"
 
-// warnOfUnservedIngresses warns of the ingresses that a plan writes while the cluster has no ingress node.
+// warnOfUnservedIngresses warns of the ingresses that a plan writes while the cluster has no ingress node. A plan
+// with errors writes none.
 func (c *check) warnOfUnservedIngresses(p *object.Plan) {
 	for in := range writtenBy[*object.Ingress](p) {
-		if c.hasIngressNode() {
+		if c.diags.HasErrors() || c.hasIngressNode() {
 			return
 		}
 		c.warn(in.Ref(), "", "No node serves this ingress", "The cluster has no working ingress node, so no request can arrive. "+
