@@ -25,21 +25,17 @@ func isBeingReleased(v *state.Snapshot, w object.Workload) bool {
 
 // fewestDuringRelease returns how many pods a workload needs so that its update leaves one of them ready, if the plan
 // that changes or restarts it has shown that. Otherwise it returns 0.
-func fewestDuringRelease(v *state.Snapshot, w object.Workload) int {
-	revisions := []*object.Revision{openRevision(v, w)}
-	for ref := range v.Awaiting(w.Ref()) {
-		rev, _ := state.Find[*object.Revision](v, ref)
-		revisions = append(revisions, rev)
-	}
-	for _, rev := range revisions {
-		if rev == nil || rev.Status.Phase.Final() {
+func fewestDuringRelease(v *state.Snapshot, w object.Workload) (fewest int) {
+	for s := range v.List(object.KindStack) { // another stack may be about to take the workload over, or to restart it
+		rev, ok := v.NewestRevision(s.Head().Name)
+		if !ok || rev.Status.Phase.Final() {
 			continue
 		}
 		if p, ok := rev.Spec.Promised(w.Ref()); ok && p.Ready > 0 && p.Ready < p.Want {
-			return p.Want - p.Ready + 1
+			fewest = max(fewest, p.Want-p.Ready+1)
 		}
 	}
-	return 0
+	return fewest
 }
 
 // withoutContendedNodes returns a workload that cannot use the nodes on which the pods of running plans take turns.

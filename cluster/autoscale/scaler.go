@@ -157,8 +157,10 @@ func (s *Scaler) decide(v *state.Snapshot, w object.Workload, h *history, m Meas
 	if next < current && w.Owns() == object.KindPod {
 		next = min(current, seen.membersFor(next))
 	}
-	if fewest := min(current, fewestDuringRelease(v, w)); next < fewest {
-		next, problems = fewest, append(problems, fmt.Sprintf("it keeps %d pods until its release has ended, so that one is always ready", fewest))
+	if next < current {
+		if fewest := min(current, fewestDuringRelease(v, w)); next < fewest {
+			next, problems = fewest, append(problems, fmt.Sprintf("it keeps %d pods until its release has ended, so that one is always ready", fewest))
+		}
 	}
 	wanted = a.Limit(wanted)
 	if most := controller.MembersWithoutHold(v, w, max(wanted, current)); most < max(wanted, current) {
