@@ -1,8 +1,12 @@
 package stack
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
@@ -21,6 +25,14 @@ type ApplyCmd struct {
 	AutoApprove bool   `help:"Skip the interactive approval."`
 	AllowOutage bool   `help:"Apply the saved plan of a drain even if it causes an outage, or some pods cannot be scheduled on any node."`
 	Destroy     bool   `help:"Destroy all objects in the stack, as berth destroy does."`
+
+	givesOnFailure bool // the value of --on-failure is not just its default
+}
+
+// BeforeApply is a hook of the parser. It notes whether the command line has --on-failure.
+func (c *ApplyCmd) BeforeApply(line *kong.Context) error {
+	c.givesOnFailure = slices.ContainsFunc(line.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == "on-failure" })
+	return nil
 }
 
 // Run applies a plan and follows the rollout to its end, unless detached.
@@ -98,6 +110,10 @@ func (c *ApplyCmd) saved(s *cli.Session, data string) (*applyJob, error) {
 	p, secrets, cl, err := savedPlan(s, c.Plan, c.PlanFlags)
 	if err != nil {
 		return nil, err
+	}
+	hasRollout := !p.Empty() && p.Operation == nil
+	if planned := cmp.Or(p.OnFailure, "revert"); hasRollout && c.givesOnFailure && c.OnFailure != planned {
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan cannot be changed, and this one has --on-failure " + planned, Hint: "Give --on-failure to berth plan."}
 	}
 	p.Context = cl.Context()
 	job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, Secrets: neededSecrets(p, secrets), Guards: c.guards()}, show: p.Empty(), saved: true}
