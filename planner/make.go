@@ -83,6 +83,7 @@ func (m *Planner) Complete(p *object.Plan) error {
 	if err := m.check(p, false); err != nil {
 		return err
 	}
+	p.Revert.NoFloors = true
 	return m.forecast(p)
 }
 
@@ -115,12 +116,14 @@ func (m *Planner) check(p *object.Plan, whole bool) error {
 
 // forecast adds the forecast, and the warnings that follow from it.
 func (m *Planner) forecast(p *object.Plan) (err error) {
-	if p.Forecast, err = m.Forecast(p); err == nil {
+	if p.Forecast, err = m.forecastWithRevert(p); err == nil {
 		m.warnOfCrowdedMembers(p)
 		m.warnOfMovedHostPorts(p)
 		m.reviewBackups(p)
 		m.warnOfGaps(p)
 		m.warnOfDegraded(p)
+		m.warnOfFailingRevert(p)
+		m.announceRevertFloors(p)
 		err = m.refuseUnsearchedVolumes(p)
 	}
 	return err

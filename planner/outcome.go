@@ -78,7 +78,7 @@ func CheckOutcome(r *object.ApplyRequest) error {
 		return nil
 	}
 	e := object.Errorf(object.CodeWouldFail, object.Ref{}, "the rollout would fail, and was not started: %s", r.Plan.Forecast.Reason)
-	e.Hint = cmp.Or(r.Plan.Remedy, "Remove the cause and plan again. If you expect the forecast to be wrong, start the rollout with --allow-failure. On full nodes, its revert can fail too.")
+	e.Hint = cmp.Or(r.Plan.Remedy, "Remove the cause and plan again. If you expect the forecast to be wrong, start the rollout with --allow-failure.")
 	return e
 }
 

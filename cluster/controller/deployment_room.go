@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/controller/internal/health"
+	"github.com/berthdev/berth/cluster/controller/internal/revision"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/rollout"
 	"github.com/berthdev/berth/cluster/state"
@@ -86,7 +87,7 @@ func (r *deploymentReconciler) nextStep(in rollout.Input) rollout.Step {
 }
 
 // makeRoom takes old pods out of a step, and reports whether it did: those that serve nothing or else, if mayStop, one
-// ready pod above the floor of the baseline.
+// ready pod above the floor.
 func (r *deploymentReconciler) makeRoom(in rollout.Input, step *rollout.Step, mayStop bool) bool {
 	old := slices.DeleteFunc(slices.Clone(r.versions), func(x *version) bool { return x == r.wanted })
 	last := -1
@@ -107,10 +108,25 @@ func (r *deploymentReconciler) makeRoom(in rollout.Input, step *rollout.Step, ma
 	skipsSteps := !r.mayMixVersions() || in.Canary && r.d.Spec.Update.Strategy != "blue_green" && r.status.Ready-r.wanted.ready == 1
 	if step.Changed && r.zoneTurn != nil {
 		r.zoneTurn.scaling = true // these pods may be in any zone
-	} else if !step.Changed && mayStop && last >= 0 && r.status.Available > min(r.status.Baseline.Floor, in.Want) && !skipsSteps {
+	} else if !step.Changed && mayStop && last >= 0 && r.status.Available > r.floor(in.Want) && !skipsSteps {
 		step.Old[last], step.Changed = step.Old[last]-1, true
 	}
 	return step.Changed
+}
+
+// floor returns how many pods must stay available when old ones make room. A revert without capacity may go one below
+// its baseline, if the plan has announced that and the disruption budget allows it.
+func (r *deploymentReconciler) floor(want int) int {
+	floor := min(r.status.Baseline.Floor, want)
+	announced, ok := revision.RevertFloor(r.State, r.d)
+	if !ok || !r.lacksRoom {
+		return floor
+	}
+	lowered := max(announced, floor-1)
+	if budget := r.d.Spec.Budget; budget != nil {
+		lowered = max(lowered, budget.Least(want))
+	}
+	return min(floor, lowered)
 }
 
 // mayMixVersions reports whether new pods may take the connections of old ones that make room for them.

@@ -40,7 +40,9 @@ func (s *Service) Apply(ctx context.Context, by caller.Request, req *object.Appl
 			if err != nil {
 				return err
 			}
-			revisions, made := object.Commit(full, v.Get, c.Author, c.Time)
+			guarded := *full
+			guarded.Forecast.Lowest = guardRevertFloors(v, p, req.Guards.MinReady)
+			revisions, made := object.Commit(&guarded, v.Get, c.Author, c.Time)
 			c.Reason, c.Changes, c.Expect = revisions.Reason, revisions.Changes, slices.Concat(revisions.Expect, c.Expect)
 			setAttempt(c, req.Attempt)
 			keepAccess(v, c)

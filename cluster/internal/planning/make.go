@@ -41,6 +41,7 @@ func (s *Service) Make(ctx context.Context, r caller.Reader, req *plan.Request) 
 	m.Guarded = req.Revision == nil && req.Rollback == nil && (req.Restore == nil || !r.May.All())
 	m.Review = func(p *object.Plan) error {
 		notes.AddTo(p)
+		p.Revert.NoFloors = min(s.Format, r.Who.Format) < revertFloorsSince
 		return s.review(r, p, req)
 	}
 	p, err := m.Make(req)
@@ -115,7 +116,11 @@ func (s *Service) planner(ctx context.Context, r caller.Reader) *planner.Planner
 	now := s.Now().UTC()
 	return &planner.Planner{
 		State: r.State, Now: now, Version: s.Version, Each: s.Each, Types: s.Types, Digest: s.Keys.Digest, Reveal: edit.Revealer(s.Keys, r.State, nil),
-		Forecast:  func(p *object.Plan) (object.Forecast, error) { return s.Forecast(ctx, r.State, p, now) },
+		Forecast: func(p *object.Plan) (object.Forecast, error) {
+			f, err := s.Forecast(ctx, r.State, p, now)
+			f.Revert.Failure = r.May.Reason(f.Revert.Failure)
+			return f, err
+		},
 		Visible:   func(stacks ...*plan.Desired) (*state.Snapshot, error) { return visible(r, stacks...) },
 		Reads:     r.May.ReadsObject,
 		Authorize: func(d *plan.Desired, sent bool) error { return mayEvaluate(r, d, sent) },

@@ -44,6 +44,8 @@ var goals = []goal{
 	{pkg: "planner", bench: "Diff10000New", metric: "ns/op", unit: "ms", scale: nsToMs, name: "diff of 10,000 new deployments"},
 	{pkg: "planner", bench: "Diff10000OneChanged", metric: "ns/op", unit: "ms", scale: nsToMs, name: "diff with one change among 10,000"},
 	{pkg: "planner", bench: "Forecast1000Pods", metric: "ns/op", unit: "s", scale: nsToS, name: "forecast of a rollout of 1,000 pods", bound: 0.3},
+	{pkg: "planner", bench: "RevertForecast/requested=60", metric: "x-without", unit: "x", scale: 1, name: "CPU time of a plan against one without the forecast of its revert", bound: 1.3, time: "200x"},
+	{pkg: "planner", bench: "RevertForecast/requested=90", metric: "x-without", unit: "x", scale: 1, name: "the same on nodes that are 90 % full", time: "200x"},
 	{pkg: "planner", bench: "Forecast10000Deployments", metric: "ns/op", unit: "s", scale: nsToS, name: "forecast of 10,000 new deployments with a pod each", time: "1x"},
 	{pkg: "planner/internal/reach", bench: "Reachability/policy", metric: "ns/op", unit: "ms", scale: nsToMs, name: "reachability: one of 1,000 policies changes", bound: 200},
 	{pkg: "planner/internal/reach", bench: "Reachability/namespace", metric: "ns/op", unit: "s", scale: nsToS, name: "reachability: 1,000 applications cut off at once", bound: 4, time: "1x"},

@@ -241,7 +241,8 @@ func isKept(r, next *object.Revision) bool {
 type lowestReady map[object.Ref]int
 
 // note follows a write of a workload's controller that goes from one number of ready pods to another. It reports whether
-// a rollout that lacks pods may go that far: no lower than it has been, unless its plan has --stop-first.
+// a rollout that lacks pods may go that far: no lower than it has been, unless its plan has --stop-first or
+// has announced it for the revert.
 func (l lowestReady) note(v *state.Snapshot, was, is object.Workload, before, after int) bool {
 	old, _ := was.Rollout()
 	now, _ := is.Rollout()
@@ -259,6 +260,9 @@ func (l lowestReady) note(v *state.Snapshot, was, is object.Workload, before, af
 	for o := range v.Owned(ref) {
 		set, ok := o.(*object.ReplicaSet)
 		lacks = lacks || ok && set.Status.Failing > 0
+	}
+	if lacks && isAnnouncedStop(v, is, after) {
+		return true
 	}
 	return lacks && (after >= least || slices.ContainsFunc(v.RevisionsSinceHealthy(was.Head().Stack), func(r *object.Revision) bool { return r.Spec.Concessions.StopFirst }))
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -33,6 +34,7 @@ func (r *release) has(stacks ...string) bool {
 
 // beginRelease notes a plan that has been committed on a state.
 func (w *world) beginRelease(before *state.Snapshot, p *object.Plan) {
+	w.require("a plan announces the pods that its revert may stop", floorsAreAnnounced(p))
 	if w.release == nil && p.Operation == nil {
 		w.release = &release{healthy: w.isHealthy(before, p), before: askEverything(before), failed: map[request]error{}, stopsAll: map[object.Ref]bool{}}
 		w.release.disturbed = !allLost(before, w.nodes) // as in followRelease; the machine may return before the next write
@@ -135,6 +137,7 @@ func (w *world) followRelease(events []state.Event) {
 			delete(r.before, req)
 		}
 		shown := errors.Is(a.err, errNoEndpoint) && (r.showsGap(a.at) || r.stopsAll[a.at]) || errors.Is(a.err, errDropped) && r.showsDenial(v, a.at)
+		shown = shown || errors.Is(a.err, errNoService) && r.showsBrokenRoute(v, a.at)
 		if a.err != nil && r.failed[req] == nil && !shown {
 			r.failed[req] = fmt.Errorf("at %s, a request from %s to %s failed: %w", w.now.Sub(epoch), cmp.Or(req.from, "a node"), req.to, a.err)
 		}
@@ -200,6 +203,16 @@ func (r *release) showsGap(at object.Ref) bool {
 	})
 }
 
+// showsBrokenRoute reports whether a plan has said that it deletes a service of an ingress, and that service is gone.
+func (r *release) showsBrokenRoute(v *state.Snapshot, ingress object.Ref) bool {
+	return slices.ContainsFunc(r.plans, func(p *object.Plan) bool {
+		return slices.ContainsFunc(p.Effects.Breaks, func(b object.BrokenReference) bool {
+			_, exists := v.Get(b.To)
+			return b.From == ingress && b.To.Kind == object.KindService && !exists
+		})
+	})
+}
+
 // showsDenial reports whether a plan has said that its policies would close a service, or one of an ingress.
 func (r *release) showsDenial(v *state.Snapshot, at object.Ref) bool {
 	if in, ok := state.Find[*object.Ingress](v, at); ok {
@@ -236,15 +249,61 @@ func (w *world) endRelease() {
 	}
 }
 
-// revertSucceeds holds for a revert that ends after an undisturbed release.
+// revertSucceeds holds for a revert that ends after an undisturbed release, unless the plan warned that it would fail.
 func (w *world) revertSucceeds(rev *object.Revision) error {
 	if rev.Spec.Cause != object.CauseRevert || !w.release.isUndisturbed() {
 		return nil
 	}
-	if w.counts["revert on a healthy cluster"]++; rev.Status.Phase == object.RevisionFailed {
+	w.counts["revert on a healthy cluster"]++
+	p := w.release.plans[0]
+	if warningOf(p, "Revert may stop ready pods") != "" {
+		w.counts["revert allowed to stop pods"]++
+	}
+	if warningOf(p, "Revert would fail") != "" {
+		w.counts["revert expected to fail"]++
+		w.counts["revert expected to fail is "+string(rev.Status.Phase)]++
+	} else if rev.Status.Phase == object.RevisionFailed {
 		return fmt.Errorf("%s is: %s", rev.Ref(), describe(rev))
 	}
 	return nil
+}
+
+// warningOf returns the detail of a plan's warning, or "".
+func warningOf(p *object.Plan, summary string) string {
+	for _, w := range p.Warnings {
+		if w.Summary == summary {
+			return w.Detail
+		}
+	}
+	return ""
+}
+
+// floorsAreAnnounced checks that the text of a plan names each workload of which its revert may stop a ready pod.
+func floorsAreAnnounced(p *object.Plan) error {
+	for _, a := range p.Forecast.Lowest {
+		text := fmt.Sprintf("%s (down to %d ready)", a.Workload.Address(), a.RevertFloor)
+		if a.RevertFloor > 0 && !strings.Contains(warningOf(p, "Revert may stop ready pods"), text) {
+			return fmt.Errorf("no warning has %q", text)
+		}
+	}
+	return nil
+}
+
+// isAnnouncedStop reports whether the revert of a workload may go down to a number of ready pods, because the plan of the
+// failed release said so and the disruption budget allows it.
+func isAnnouncedStop(v *state.Snapshot, w object.Workload, ready int) bool {
+	want, _ := w.Pods()
+	change := v.Reverting(w.Head().Stack, w.Ref())
+	if budget := object.BudgetOf(w); change == nil || budget != nil && ready < budget.Least(want) {
+		return false
+	}
+	for rev := range state.All[*object.Revision](v, object.KindRevision) {
+		planned, _ := rev.Spec.Promised(cmp.Or(change.From, w.Ref()))
+		if rev.Status.Phase == object.RevisionReverting && planned.RevertFloor > 0 && ready >= planned.RevertFloor {
+			return true
+		}
+	}
+	return false
 }
 
 // losesNode reports whether the masters mark a node as lost. It can be the first write since the node failed.

@@ -234,7 +234,7 @@ func (w *world) observeHistory(before *state.Snapshot, events []state.Event) {
 		w.counts["revision "+string(rev.Status.Phase)]++
 		w.require("bystander stacks make progress", bystanderRevisionSucceeds(rev))
 		w.require("a healthy revision has no failed job or pod", healthyRevisionWorks(w.state(), rev))
-		w.require("a revert on a healthy cluster succeeds", w.revertSucceeds(rev))
+		w.require("a revert on a healthy cluster succeeds, unless its plan warned", w.revertSucceeds(rev))
 		if rev.Status.Phase == object.RevisionReverted && rev.Status.RevertedBy == 0 && newestRevision(w.state(), stack).Name == rev.Name {
 			delete(h.good, stack) // it had changed nothing
 		}

@@ -30,6 +30,7 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	}
 	r := newSimulation(queue, fork, p, from, m, each)
 	r.stopped = stopped
+	r.forecastsRevert = p.Revert.Simulate
 	r.queue.Omit(controller.ForNodesOnly) // the simulated nodes have no network
 	r.requestExplanations(p)
 	r.endBackups()
@@ -69,6 +70,7 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	f.Data = withKeptData(before, p, dataChanges(before, after, r.log.scope))
 	f.Room = leastRoom(after, f.Data)
 	f.Backups, f.AtRisk = backupsOf(after, r.log.scope, f.Data), dataOnLostNodes(before, p.Operation)
+	r.addRevert(before, p, &f)
 	return f
 }
 
@@ -123,13 +125,16 @@ type simulation struct {
 	budget       budget
 	log          *recorder
 	timeline     *Timeline // of which the simulation is a part, or nil
-	failed       bool      // the revision failed: its revert is not forecast
+	failed       bool      // the revision failed: the simulation ends before its revert
 	keepsState   bool      // the fork is used afterwards, so the revert is simulated, too; see Apply
 	complete     bool      // an operation has been simulated until nothing more would happen
 	waits        bool      // it has failed by pausing at a minimum availability or a majority
 	outcome      string
 	reason       string
 	conflicts    int // keys with conflicts within one entry, to be reconciled one by one
+
+	forecastsRevert bool
+	beforeEnd       *checkpoint // see noteCheckpoint
 
 	refusals []*state.Refusal // that are still to be recorded
 

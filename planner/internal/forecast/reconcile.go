@@ -131,6 +131,7 @@ func (r *simulation) reconcileBatch() {
 	if len(batch) == 0 {
 		return
 	}
+	r.noteCheckpoint(v, writers)
 	events, errs := r.fork.ApplyOwned(v.Index()+1, batch)
 	v = r.fork.Snapshot()
 	_ = each(2, func(i int) error { // the two share nothing that either writes

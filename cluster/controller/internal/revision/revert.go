@@ -16,7 +16,7 @@ import (
 func (a *reconciler) failWave(g gate) {
 	st := &a.status
 	first := st.Phase != object.RevisionPaused
-	st.Object, st.Reason, st.Message, st.LastLog = g.object, g.Reason, g.Message+a.roomAdvice(g), g.Log
+	st.Object, st.Reason, st.Message, st.LastLog = g.object, g.Reason, g.Message+a.roomAdvice(g)+a.revertAdvice(g), g.Log
 	if a.rev.Spec.Cause != object.CauseRevert && g.Reason != object.ReasonAborted && (g.kind == gatePaused || a.rev.Spec.OnFailure == health.OnPause) {
 		if first {
 			st.Phase = object.RevisionPaused

@@ -1,0 +1,98 @@
+package forecast
+
+import (
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// hasRoomForRevert reports whether a revert plainly cannot lack capacity, so that it need not be simulated: all pods
+// that the plan stops would fit again on top of the peak of the release, even if each were as large as the largest.
+func (b *recorder) hasRoomForRevert(before *state.Snapshot, p *object.Plan, f *object.Forecast) bool {
+	var stopped []*object.Pod
+	var largest object.Resource
+	for i := range f.Steps {
+		if s := &f.Steps[i]; s.Op == object.StepStop {
+			if pod, ok := state.Find[*object.Pod](before, s.Ref); ok {
+				stopped = append(stopped, pod)
+				largest = peakOf(largest, object.Resource{CPU: pod.Spec.CPU, Memory: pod.Spec.Memory})
+			}
+		}
+	}
+	if len(stopped) == 0 {
+		return true
+	}
+	// Pods that wait now may take the capacity that the release frees.
+	contended := len(b.order.unfitSince)+len(b.order.outside)+len(b.preempted) > 0
+	if contended || !quotasHaveRoom(before, f, len(stopped), largest) {
+		return false
+	}
+	for i := range p.Changes {
+		if t := object.TemplateOf(p.Changes[i].After.Object); t != nil && excludesPods(t) {
+			return false
+		}
+	}
+	checked := map[string]bool{} // templates whose pods can go to any node that they allow
+	for _, pod := range stopped {
+		if checked[pod.Spec.Template] {
+			continue
+		}
+		t := before.Template(pod)
+		if t == nil || excludesPods(t) {
+			return false
+		}
+		tied := pod.Tied() || pod.Owner.Kind.PerNode() || len(t.Persistent())+len(t.WritesDirectories()) > 0
+		allows, missing := t.NodeFilter(pod.Owner.Kind), len(stopped)
+		for n := range state.All[*object.Node](before, object.KindNode) {
+			if (!tied || n.Name == pod.Spec.Node) && allows(n) {
+				missing -= b.spareSlots(n, largest)
+			}
+			if missing <= 0 {
+				break
+			}
+		}
+		if missing > 0 {
+			return false
+		}
+		checked[pod.Spec.Template] = !tied
+	}
+	return true
+}
+
+// spareSlots returns how many further pods of a size a node could take at the peak of the release.
+func (b *recorder) spareSlots(n *object.Node, size object.Resource) int {
+	if n.Status.Condition != object.NodeReady || n.Spec.Unschedulable || n.Spec.Drain {
+		return 0
+	}
+	load := b.nodes[n.Name]
+	slots := n.Status.Pods - load.pods
+	if size.CPU > 0 {
+		slots = min(slots, int((load.capacity.CPU-load.peak.CPU)/size.CPU))
+	}
+	if size.Memory > 0 {
+		slots = min(slots, int((load.capacity.Memory-load.peak.Memory)/size.Memory))
+	}
+	return max(0, slots)
+}
+
+// quotasHaveRoom reports whether each namespace of a forecast could take a number of further pods of a size at its peak.
+func quotasHaveRoom(before *state.Snapshot, f *object.Forecast, pods int, size object.Resource) bool {
+	for _, x := range f.Namespaces {
+		need := x.Peak
+		need.Pods += pods
+		need.CPU += object.CPU(pods) * size.CPU
+		need.Memory += object.Bytes(pods) * size.Memory
+		ns, ok := state.Find[*object.Namespace](before, object.Ref{Kind: object.KindNamespace, Name: x.Namespace})
+		if ok && !ns.Spec.Quota.Covers(need) {
+			return false
+		}
+	}
+	return true
+}
+
+// excludesPods reports whether the pods of a template compete with others for more than CPU and memory.
+func excludesPods(t *object.PodTemplate) bool {
+	avoids := slices.ContainsFunc(t.Avoid, func(a object.Avoid) bool { return a.Prefer == 0 })
+	return avoids || t.HasHostPorts() || len(t.DeviceCounts())+len(t.NamedDevices()) > 0
+}
