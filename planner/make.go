@@ -121,6 +121,7 @@ func (m *Planner) forecast(p *object.Plan) (err error) {
 		m.warnOfMovedHostPorts(p)
 		m.reviewBackups(p)
 		m.warnOfGaps(p)
+		m.warnOfClosedServices(p)
 		m.warnOfDegraded(p)
 		m.warnOfFailingRevert(p)
 		m.announceRevertFloors(p)

@@ -224,7 +224,8 @@ func (r *release) showsDenial(v *state.Snapshot, at object.Ref) bool {
 			after, _ := c.After.Object.(*object.Namespace)
 			return before != nil && after != nil && after.Name == at.Namespace && len(after.Spec.Isolate) > len(before.Spec.Isolate)
 		})
-		return isolates || slices.ContainsFunc(p.Forecast.Reach, func(x object.ReachChange) bool { return x.To == at && !x.Allowed })
+		warns := strings.Contains(warningOf(p, "Nodes lose access"), at.Address())
+		return isolates || warns || slices.ContainsFunc(p.Forecast.Reach, func(x object.ReachChange) bool { return x.To == at && !x.Allowed })
 	})
 }
 

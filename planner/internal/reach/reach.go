@@ -41,8 +41,13 @@ func Add(v *state.Snapshot, p *object.Plan, f *object.Forecast) {
 	if !affectsReachability(after, p) {
 		return
 	}
+	newReach(after, p).compare(f)
+}
+
+// newReach returns the workloads, policies and services before and after a plan.
+func newReach(after overlay.State, p *object.Plan) *reach {
 	r := &reach{keys: map[string]bool{}}
-	r.was, r.is = newReachWorld(overlay.State{Base: v}), newReachWorld(after)
+	r.was, r.is = newReachWorld(overlay.State{Base: after.Base}), newReachWorld(after)
 	for _, w := range []*reachWorld{r.was, r.is} {
 		for _, policy := range w.set.Policies {
 			for k := range policy.Spec.Selector {
@@ -63,7 +68,7 @@ func Add(v *state.Snapshot, p *object.Plan, f *object.Forecast) {
 	}
 	r.was.fill(r.keys, nil)
 	r.is.fill(r.keys, deleted)
-	r.compare(f)
+	return r
 }
 
 // affectsReachability reports whether a plan can change which pods reach which: a cheap test by the
