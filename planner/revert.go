@@ -23,7 +23,7 @@ func (m *Planner) warnOfFailingRevert(p *object.Plan) {
 	}
 	detail := "If this apply fails or is aborted, Berth could not restore the previous version: " + strings.TrimSuffix(revert.Failure, ".") + "."
 	if revert.LacksCapacity {
-		detail += "\nAdd capacity first, or change fewer workloads at a time. After a failed revert, --stop-first lets an apply of the previous configuration stop ready pods to make room."
+		detail += "\nTo avoid that, add capacity first, or change fewer workloads at a time."
 	} else {
 		detail += "\nRemove that cause first, or plan with --on-failure pause and correct a failure with another apply."
 	}
