@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/internal/spare"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -51,7 +52,18 @@ func (b *Binder) Place(s *Scheduler, v *state.Snapshot, now time.Time) (Result, 
 		b.postponedUntil = now.Add(controllerPatience)
 		return Result{}, nil
 	}
-	return r, split(r.Changes, func(pod object.Ref) bool { return b.suspects[pod] != nil })
+	gated := limitedVictims(v, &r)
+	return r, split(r.Changes, func(pod object.Ref) bool { return b.suspects[pod] != nil || gated[pod] })
+}
+
+// limitedVictims returns the preempted pods whose stops wait for new reports. Other bindings must not wait with them.
+func limitedVictims(v *state.Snapshot, r *Result) map[object.Ref]bool {
+	limited := map[object.Ref]bool{}
+	for _, x := range r.Preempted {
+		w, ok := state.Find[object.Workload](v, x.Workload)
+		limited[x.Pod] = ok && spare.Preemption.Limits(w)
+	}
+	return limited
 }
 
 // controllerPatience is the longest time that a round waits for the controllers, which may never be idle

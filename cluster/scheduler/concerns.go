@@ -50,10 +50,13 @@ func (b *Binder) Concerns(e state.Event) bool {
 	return have.Ready > had.Ready || was.Health().State != is.Health().State
 }
 
-// mayAllowPreemption reports whether an event changes a limit of priorities, or what a disruption budget can spare.
+// mayAllowPreemption reports whether an event changes a limit of priorities, or what a budget or a majority can spare.
 func mayAllowPreemption(e state.Event) bool {
 	if e.Ref.Kind == object.KindNamespace {
 		return e.Part != object.PartStatus
+	}
+	if set, ok := e.Before.(*object.StatefulSet); ok && len(set.Status.Away) > 0 {
+		return true
 	}
 	if object.BudgetOf(e.Before) == nil || e.After == nil {
 		return false

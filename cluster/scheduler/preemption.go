@@ -276,7 +276,9 @@ func (w *writer) preempt(x victim, by *object.Pod) {
 	if by.Namespace == p.Namespace {
 		why, which = "preempted by pod "+by.Name, ""
 	}
-	w.disrupted.Add(w.v, p) // optionOn has left out what the budget cannot spare
+	if x.budgeted && p.Status.Ready { // optionOn has left out what cannot be spared
+		w.disrupted[x.workload]++
+	}
 	w.ending[p.Spec.Node] = append(w.ending[p.Spec.Node], boundPod{p, p.Spec.Node})
 	stopped := p.Stopped(why)
 	stopped.Spec.Disrupted, stopped.Spec.Preempted = true, true
