@@ -94,7 +94,7 @@ func (t tracker) awaitHealthy(ref object.Ref, how *string) error {
 				return false, nil
 			}
 			healthy, *how = object.Healthy(o)
-			return healthy || hasFailed(o), nil
+			return healthy && !lacksMembers(o) || hasFailed(o), nil
 		})
 		if err != nil || !hasFailed(o) {
 			return err
@@ -106,6 +106,13 @@ func (t tracker) awaitHealthy(ref object.Ref, how *string) error {
 			return err
 		}
 	}
+}
+
+// lacksMembers reports whether an object is a stateful set with unready members. Its rollout may be complete, but a
+// script that waits between two reboots must not go on.
+func lacksMembers(o object.Object) bool {
+	set, ok := o.(*object.StatefulSet)
+	return ok && set.Status.Rollout.Ready < set.Replicas()
 }
 
 // hasFailed reports whether an object cannot become healthy unless it is changed.
