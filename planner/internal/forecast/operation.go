@@ -68,6 +68,10 @@ func (r *simulation) summarizeOperation(before *state.Snapshot, o *object.Operat
 		if _, x, ok := query.Rollout(w); ok && x.Status.Failed() && r.outcome == OutcomeHealthy {
 			r.outcome, r.reason = OutcomeFailed, ref.Address()+": "+x.Status.Message
 		}
+		if set, ok := w.(*object.StatefulSet); ok && o.Name == object.OperationRestart && set.Status.Rollout.Reason == object.ReasonPromise {
+			r.outcome, r.reason = OutcomeFailed, ref.Address()+": "+set.Status.Rollout.Message
+			r.waits = true
+		}
 	}
 	if o.Name != object.OperationDrain {
 		return
