@@ -72,6 +72,9 @@ func (w *world) runTask(m *machine, x *object.PersistentVolume, c *object.Change
 	if x.Refilling() && t.Backup.Copy.Store == s.damaged {
 		return
 	}
+	if x.Refilling() || t.Do == object.VolumeFetch {
+		w.require("a backup is restored by the method that has made it", s.usesItsMethod(t))
+	}
 	if t.Pause && !w.pauseWriters(m, x) {
 		m.wakeAt(w.now.Add(time.Second), w.now)
 		return
@@ -106,7 +109,7 @@ func (w *world) runTask(m *machine, x *object.PersistentVolume, c *object.Change
 		}
 	case t.Backup.Refill:
 		w.counts["volume refilled"]++
-		if have := s.copies[t.Backup.Copy.ID]; have != x.Spec.Source.DataID() {
+		if have := s.copies[t.Backup.Copy.ID]; have != x.Spec.Source.DataID() && !w.isDumpOfPeer(x, t.Backup.Copy.ID) {
 			w.require("a lost volume gets a consistent backup of its own data", fmt.Errorf("%s has the data %s, and gets %q", x.Ref(), x.Spec.Source.DataID(), have))
 		}
 		s.restored[x.Spec.Source.ID], m.changed = true, true
@@ -167,6 +170,7 @@ func (w *world) backupsEnd() error {
 		switch {
 		case t == nil, x.AwaitsSource() && (x.Spec.Restoration.Waits != "" || x.Destroyed()):
 		case t.Backup.Refill && (n < 0 || w.nodes[n].isSilent() || w.state().BackupWith(t.Backup.Copy.Store, x.Namespace) == nil):
+		case t.Backup.Refill && t.Backup.Copy.Dump && !w.hasWriter(x):
 		case t.Do == object.VolumeFetch && w.nodes[n].isSilent():
 		default:
 			return fmt.Errorf("%s still has the task %s", x.Ref(), t.Do)

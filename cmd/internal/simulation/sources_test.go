@@ -46,7 +46,7 @@ func (l storeLister) Copies(_ context.Context, store api.BackupStore, _ bool) (l
 // storeCopy puts the backup that the task of a volume has made into its store.
 func (w *world) storeCopy(x *object.PersistentVolume, id string) {
 	t := x.Spec.Task.Backup
-	saved := object.BackupCopy{Store: t.Copy.Store, ID: id, Volume: x.Ref(), Time: w.now, Of: x.BackupVersion(), Unready: t.Unready}
+	saved := object.BackupCopy{Store: t.Copy.Store, ID: id, Volume: x.Ref(), Time: w.now, Of: x.BackupVersion(), Unready: t.Unready, Dump: t.Declared.Dumps()}
 	w.stores.saved = append(w.stores.saved, storedCopy{saved, w.disks.content[x.Spec.Source.ID]})
 }
 
