@@ -191,7 +191,7 @@ func (r *renderer) block(b *block) string {
 		}
 		t.add(inObject, `data = { MODE = %q, SERIAL = %q, username = "robot", password = "secret" }`, mode, b.versionText())
 	case object.KindVolume:
-		t.addText(inObject, sizeOf(b))
+		t.addText(inObject, sizeOf(b)+backupBlockOf(b))
 	case object.KindBackup:
 		t.add(inObject, "secret = %q\nkeep { last = %d }", backupKeys.Name, b.version)
 	case object.KindService:
@@ -243,7 +243,7 @@ func sizeOf(b *block) string {
 // writePods adds the pod template of a workload, and what it says about its pods.
 func writePods(b *block, t *body, full bool) {
 	if b.size > 0 {
-		t.add(inPod, "volume %q {\n%s}", b.own.label(), sizeOf(b))
+		t.add(inPod, "volume %q {\n%s}", b.own.label(), sizeOf(b)+backupBlockOf(b))
 		t.add(inContainer, `mount %q { path = "/own" }`, b.own.label())
 		if b.id%2 == 0 {
 			t.add(inContainer, "image_volumes = %q", b.own.label())

@@ -63,7 +63,7 @@ func Outage(v *state.Snapshot, pods []*object.Pod) string {
 	case m.Majority:
 		return fmt.Sprintf("waits until %s is back: the pause would leave no majority of %s ready", m.Missing, m.Workload.Address())
 	default:
-		return "waits until more pods are ready: " + reconcile.BudgetOf(m).String()
+		return "waits until its pods can be spared: " + reconcile.BudgetOf(m).String()
 	}
 }
 
