@@ -12,7 +12,7 @@ import (
 const acmeBody = 64 << 10
 
 func (s *Server) acmeRoutes() {
-	typed(s, op("POST", "/v1/acme", "Exchange a certificate and the state of its order, for a node that serves ingresses", "nodes"), access{roles: onlyNode, whole: true, leader: needLeader, limit: acmeBody}, withBody(s.postACME))
+	typed(s, op("POST", "/v1/acme", "Exchange a certificate and the state of its order, for a node that serves ingresses", "nodes"), access{roles: onlyNode, leader: needLeader, limit: acmeBody}, withBody(s.postACME))
 	typed(s, op("GET", "/v1/acme/challenges/{name}", "The open ACME challenges of a host, for a node that serves ingresses", "nodes"), access{roles: onlyNode, whole: true, leader: needReads}, s.getChallenges)
 	typed(s, op("POST", "/v1/namespaces/{namespace}/ingresses/{name}/renew", "Request a new ACME certificate and key for an ingress", "objects"), access{roles: onlyAdmin, users: true, whole: true, leader: needLeader, limit: smallBody}, s.postIngressRenewal)
 }

@@ -41,7 +41,7 @@ func awaitCertificate(ctx context.Context, cl *client.Client, ref object.Ref, ho
 	return err
 }
 
-// noteCertificates tells the user what the ingresses of a complete apply need to get their ACME certificates. It leaves
+// noteCertificates prints what the ingresses of a complete apply need to get their ACME certificates. It leaves
 // out what it cannot read, because the apply has succeeded.
 func noteCertificates(s *cli.Session, r applyResult) {
 	if r.Outcome != outcome.Complete || len(r.acme) == 0 {
