@@ -39,7 +39,7 @@ func (k *volumes) transfer(ctx context.Context, v *volumeState, x *object.Persis
 	k.mu.Unlock()
 	backups := k.a.cfg.Backups
 	if withDumps, ok := backups.(DumpBackups); ok {
-		commands := volumeCommands{k.a, x}
+		commands := volumeCommands{k.a, withDumps, x}
 		if err := commands.awaitCleanup(ctx); err != nil {
 			return nil, err
 		}

@@ -17,6 +17,8 @@ import (
 type DumpBackups interface {
 	// WithCommands returns the Backups for one task of a volume.
 	WithCommands(VolumeCommands) Backups
+	// Listeners returns the TCP addresses on which the network namespace at a path listens. A load waits for them.
+	Listeners(namespace string) ([]netip.AddrPort, error)
 }
 
 // VolumeCommands runs the commands of a backup block for one volume.
@@ -37,8 +39,9 @@ const (
 
 // volumeCommands implements VolumeCommands with the pods of this node.
 type volumeCommands struct {
-	a      *Agent
-	volume *object.PersistentVolume
+	a       *Agent
+	backups DumpBackups
+	volume  *object.PersistentVolume
 }
 
 // volumeWriter is a container in which the commands of a volume can run.
@@ -83,6 +86,7 @@ func (c volumeCommands) Load(ctx context.Context, declared *object.VolumeBackupS
 		return err
 	}
 	commands := dumps.Commands{Runtime: c.a.cfg.Runtime, Declared: declared, Mask: writer.w.masker(ctx)}
+	pod.Listeners = func() ([]netip.AddrPort, error) { return c.backups.Listeners(w.namespaces.Net) }
 	return commands.Load(ctx, pod, dump)
 }
 
@@ -166,10 +170,7 @@ func (w *worker) setUpCopy(volume, dir string) error {
 
 // describeCopy pulls the images of a pod's copy, and returns what is needed to run it.
 func (w *worker) describeCopy(ctx context.Context, loader string) (dumps.Pod, error) {
-	pod := dumps.Pod{
-		Template: w.pod.Spec.Pod, Loader: loader, Specs: map[string]container.Spec{}, Probes: map[string][][]string{},
-		Listeners: func() ([]netip.AddrPort, error) { return dumps.Listeners(w.namespaces.Net) },
-	}
+	pod := dumps.Pod{Template: w.pod.Spec.Pod, Loader: loader, Specs: map[string]container.Spec{}, Probes: map[string][][]string{}}
 	for _, r := range w.runners {
 		policy := r.c.Pull
 		if policy == container.PullAlways {

@@ -2,6 +2,7 @@ package network
 
 import (
 	"fmt"
+	"net/netip"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
@@ -21,30 +22,18 @@ const (
 // path listens, including those not accepted yet. Outgoing connections and those inside the
 // namespace do not count.
 func Connections(path string) (int, error) {
-	ns, err := netns.GetFromPath(path)
+	sockets, err := tcpSockets(path)
 	if err != nil {
-		return 0, fmt.Errorf("namespace %s: %w", path, err)
+		return 0, err
 	}
-	defer ns.Close()
-	h, err := netlink.NewHandleAt(ns, unix.NETLINK_INET_DIAG)
-	if err != nil {
-		return 0, fmt.Errorf("namespace %s: %w", path, err)
-	}
-	defer h.Close()
 	listens := map[uint16]bool{}
 	var open []*netlink.Socket
-	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
-		sockets, err := dump.Whole(func() ([]*netlink.Socket, error) { return h.SocketDiagTCP(family) })
-		if err != nil {
-			return 0, fmt.Errorf("sockets of namespace %s: %w", path, err)
-		}
-		for _, s := range sockets {
-			switch s.State {
-			case tcpListen:
-				listens[s.ID.SourcePort] = true
-			case tcpEstablished, tcpSynRecv:
-				open = append(open, s)
-			}
+	for _, s := range sockets {
+		switch s.State {
+		case tcpListen:
+			listens[s.ID.SourcePort] = true
+		case tcpEstablished, tcpSynRecv:
+			open = append(open, s)
 		}
 	}
 	n := 0
@@ -54,4 +43,36 @@ func Connections(path string) (int, error) {
 		}
 	}
 	return n, nil
+}
+
+// Listeners returns the TCP addresses on which the network namespace at path listens.
+func Listeners(path string) (list []netip.AddrPort, err error) {
+	sockets, err := tcpSockets(path)
+	for _, s := range sockets {
+		if addr, ok := netip.AddrFromSlice(s.ID.Source); ok && s.State == tcpListen {
+			list = append(list, netip.AddrPortFrom(addr.Unmap(), s.ID.SourcePort))
+		}
+	}
+	return list, err
+}
+
+func tcpSockets(path string) (all []*netlink.Socket, err error) {
+	ns, err := netns.GetFromPath(path)
+	if err != nil {
+		return nil, fmt.Errorf("namespace %s: %w", path, err)
+	}
+	defer ns.Close()
+	h, err := netlink.NewHandleAt(ns, unix.NETLINK_INET_DIAG)
+	if err != nil {
+		return nil, fmt.Errorf("namespace %s: %w", path, err)
+	}
+	defer h.Close()
+	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
+		sockets, err := dump.Whole(func() ([]*netlink.Socket, error) { return h.SocketDiagTCP(family) })
+		if err != nil {
+			return nil, fmt.Errorf("sockets of namespace %s: %w", path, err)
+		}
+		all = append(all, sockets...)
+	}
+	return all, nil
 }

@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/netip"
 	"os"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/restic"
 	"github.com/berthdev/berth/node/agent"
+	"github.com/berthdev/berth/node/network"
 )
 
 var _ agent.DumpBackups = backups{}
@@ -19,6 +21,11 @@ var _ agent.DumpBackups = backups{}
 func (b backups) WithCommands(commands agent.VolumeCommands) agent.Backups {
 	b.commands = commands
 	return b
+}
+
+// Listeners implements agent.DumpBackups.
+func (backups) Listeners(namespace string) ([]netip.AddrPort, error) {
+	return network.Listeners(namespace)
 }
 
 // saveDump streams the output of a volume's dump command into the store.
