@@ -2,9 +2,7 @@ package simulation
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -35,61 +33,6 @@ func (w *world) pauseWriters(m *machine, x *object.PersistentVolume) bool {
 		}
 	}
 	return true
-}
-
-// backupKeepsAvailability holds for each write that stops or pauses ready pods for a backup, in the state that its
-// author has seen: their workloads keep their budgets, and a set that lacks members keeps its majority.
-func backupKeepsAvailability(v *state.Snapshot, c object.Changeset) error {
-	stopping := stoppedForBackup(v, c)
-	for _, pod := range stopping {
-		w, ok := state.Find[object.Workload](v, v.WorkloadOf(pod))
-		if !ok || serves(pod) == 0 || isPaused(v, pod) {
-			continue
-		}
-		want, _ := w.Pods()
-		before, after, writers := 0, 0, 0
-		for p := range v.PodsFor(w.Ref()) {
-			ready := serves(p)
-			if isPaused(v, p) {
-				ready = 0
-			}
-			if before += ready; slices.Contains(stopping, p) {
-				writers++
-			} else {
-				after += ready
-			}
-		}
-		if b := object.BudgetOf(w); b != nil && after < b.Least(want) {
-			return fmt.Errorf("%s has %d ready pods without %s, and its budget requires %d", w.Ref(), after, pod.Name, b.Least(want))
-		}
-		if w.Ref().Kind == object.KindStatefulSet && after+writers < want && 2*before > want && 2*after <= want && pod.Spec.Ordinal < want {
-			return fmt.Errorf("%s has %d of %d members ready without %s", w.Ref(), after, want, pod.Name)
-		}
-	}
-	return nil
-}
-
-// stoppedForBackup returns the pods that a write stops for a backup, or lets their node pause.
-func stoppedForBackup(v *state.Snapshot, c object.Changeset) (pods []*object.Pod) {
-	for _, change := range c.Changes {
-		switch x := change.Object.Object.(type) {
-		case *object.Pod:
-			if p, ok := state.Find[*object.Pod](v, x.Ref()); ok && strings.Contains(x.Spec.StopWhy, " backup") {
-				pods = append(pods, p)
-			}
-		case *object.PersistentVolume:
-			if stored, ok := v.Get(x.Ref()); ok && change.Part != object.PartStatus { // the state ignores the status of this write
-				x = x.Clone().(*object.PersistentVolume)
-				object.CopyStatus(x, stored)
-			}
-			for p := range v.PodsMounting(x.Ref()) {
-				if x.HasTask() && x.Spec.Task.Pause && p.Writes(x.Name) {
-					pods = append(pods, p)
-				}
-			}
-		}
-	}
-	return pods
 }
 
 // isPaused reports whether the node of a pod has been allowed to pause it, whatever it has reported so far.

@@ -14,43 +14,14 @@ func isVoluntary(p *object.Pod) bool {
 	return slices.ContainsFunc([]string{"is drained", "moved away", " moves to ", "preempted"}, func(s string) bool { return strings.Contains(p.Spec.StopWhy, s) })
 }
 
-// followDisruptions checks each voluntary stop of an entry, with the pods that were ready at that moment.
-func (w *world) followDisruptions(before *state.Snapshot, events []state.Event) {
-	changed := map[object.Ref]int{} // ready pods by workload
+// followPreemptions checks the priorities in each preemption of an entry.
+func (w *world) followPreemptions(before *state.Snapshot, events []state.Event) {
 	for _, e := range events {
 		was, _ := e.Before.(*object.Pod)
 		is, _ := e.After.(*object.Pod)
-		if was == nil {
-			continue
-		}
-		ref := before.WorkloadOf(was)
-		changed[ref] += serves(is) - serves(was)
-		if is == nil || was.Spec.Stop || !is.Spec.Stop || !isVoluntary(is) {
-			continue
-		}
-		if strings.Contains(is.Spec.StopWhy, "preempted") {
+		if was != nil && is != nil && !was.Spec.Stop && strings.Contains(is.Spec.StopWhy, "preempted") {
 			w.counts["pod preempted"]++
 			w.require("only pods of higher priority preempt", isOutranked(before, was))
-		}
-		workload, _ := state.Find[object.Workload](before, ref)
-		if object.BudgetOf(workload) == nil || serves(was) == 0 {
-			continue
-		}
-		w.counts["budget used"]++
-		ready := changed[ref]
-		for p := range before.PodsFor(ref) {
-			ready += serves(p)
-		}
-		// The same entry may also change the budget or the number of pods.
-		least := func(o object.Object) int {
-			if object.BudgetOf(o) == nil {
-				return 0
-			}
-			want, _ := o.(object.Workload).Pods()
-			return object.BudgetOf(o).Least(want)
-		}
-		if now, _ := w.state().Get(ref); ready < min(least(workload), least(now)) {
-			w.require("disruption budgets hold", fmt.Errorf("%s has %d ready pods after the stop of %s: %s", ref, ready, is.Name, is.Spec.StopWhy))
 		}
 	}
 }

@@ -20,6 +20,8 @@ type leader struct {
 	scheduler *scheduler.Scheduler
 	binder    scheduler.Binder
 	podsDue   bool
+	stops     controller.StopGate
+	heldUntil time.Time // when a preemption that the gate has held back is tried again
 	scaler    *autoscale.Scaler
 	decides   time.Time // when the scaler runs next
 
@@ -34,6 +36,8 @@ type write struct {
 	controller controller.Controller
 	key        object.Ref
 	changes    object.Changeset
+	stops      stopping
+	done       func(error)
 }
 
 func newLeader(v *state.Snapshot) *leader {
@@ -46,6 +50,11 @@ func (l *leader) observe(v *state.Snapshot, events []state.Event) {
 	l.queue.Observe(v, events)
 	l.scaler.Observe(events)
 	l.podsDue = l.podsDue || slices.ContainsFunc(events, l.binder.Concerns)
+}
+
+func (w *world) gate() *controller.StopGate {
+	w.leader.stops.LastReport = w.lastReport
+	return &w.leader.stops
 }
 
 // idleQueue returns a copy of the queue if it has only alarms, and otherwise nil.
@@ -80,7 +89,13 @@ func (w *world) reconcile() {
 		if r.Changes.Author == "" {
 			r.Changes.Author = "controller/" + c.Name()
 		}
-		l.proposed = append(l.proposed, write{c, key, r.Changes})
+		done, retry := w.gate().Admit(v, r, w.now)
+		if done == nil {
+			w.counts["stop held back"]++
+			l.queue.WakeAt(c, key, retry)
+			continue
+		}
+		l.proposed = append(l.proposed, write{c, key, r.Changes, w.noteStops(v, r.Changes), done})
 	}
 }
 
@@ -111,13 +126,16 @@ func (w *world) commitProposed() bool {
 	for i, x := range writes {
 		batch[i] = x.changes
 		w.require("bystander stacks are untouched", bystandersAreUntouched(l.seen, x))
-		w.require("a backup keeps majorities and budgets", backupKeepsAvailability(l.seen, x.changes))
 		w.require("originals stop last", w.originalsStopLast(l.seen, x))
 		w.require("a rollout keeps its unavailable", rolloutKeepsItsLimit(l.seen, x, w.history.lowest))
 	}
+	before := w.state()
+	var committed []stopping
 	for i, err := range w.commit(batch) {
 		x := writes[i]
+		x.done(err)
 		if err == nil {
+			committed = append(committed, x.stops)
 			l.queue.Succeeded(x.controller, x.key)
 			l.queue.WakeAt(x.controller, x.key, w.now)
 			continue
@@ -127,12 +145,17 @@ func (w *world) commitProposed() bool {
 		refusal := l.queue.Refused(x.controller, x.key, err, w.now)
 		w.require("no write is refused forever", noWriteIsRefusedForever(x.changes.Author+" for "+x.key.String(), err, alone != nil, refusal))
 	}
+	w.checkStops(before, committed...)
 	return true
 }
 
 // schedule runs a round of the scheduler, and reports whether it has written anything.
 func (w *world) schedule() bool {
 	l := w.leader
+	if !l.heldUntil.IsZero() && !w.now.Before(l.heldUntil) {
+		l.podsDue = true
+		l.heldUntil = time.Time{}
+	}
 	if w.state().PendingCount() == 0 {
 		l.binder = scheduler.Binder{}
 		return false
@@ -144,7 +167,18 @@ func (w *world) schedule() bool {
 	l.podsDue = false
 	_, batches := l.binder.Place(l.scheduler, w.state(), w.now)
 	for _, b := range batches {
+		before := w.state()
+		done, retry := w.gate().AdmitBatch(before, b.Changes, w.now)
+		if done == nil {
+			l.heldUntil = retry
+			continue
+		}
+		stops := w.noteStops(before, b.Changes)
 		err := w.write(b.Changes)
+		done(err)
+		if err == nil {
+			w.checkStops(before, stops)
+		}
 		refusal, _ := l.binder.Done(w.state(), b, err, w.now)
 		w.require("no write is refused forever", noWriteIsRefusedForever("the scheduler", err, true, refusal))
 	}
@@ -196,6 +230,7 @@ func (w *world) advance(limit time.Time) bool {
 	}
 	alarm, _ := w.leader.queue.NextWake()
 	consider(alarm)
+	consider(w.leader.heldUntil)
 	if at, _ := w.leader.binder.NextWake(); at.After(w.now) {
 		consider(at)
 	}

@@ -159,19 +159,28 @@ func (w *world) updateCondition(m *machine, c *object.Changeset) {
 	if !ok || n.Status.Resync != "" {
 		return
 	}
+	status := n.Status
 	condition := m.ownCondition(w.now)
 	if m.isSilent() {
-		if lost := m.silent.Add(nodeTimeout); w.now.Before(lost) {
-			m.wakeAt(lost, w.now)
+		suspected, lost := m.silent.Add(timing.Suspicion), m.silent.Add(nodeTimeout)
+		m.wakeAt(suspected, w.now)
+		m.wakeAt(lost, w.now)
+		switch {
+		case w.now.Before(suspected):
 			return
+		case w.now.Before(lost):
+			condition = status.Condition
+		default:
+			condition = object.NodeLost
 		}
-		condition = object.NodeLost
 	}
-	if status := n.Status; status.Condition != condition {
+	if status.Condition != condition {
 		status.Condition, status.Since = condition, w.now
-		status.SilentSince = m.silent
-		c.SetStatus(n, &status)
+	} else if status.SilentSince.Equal(m.silent) {
+		return
 	}
+	status.SilentSince = m.silent
+	c.SetStatus(n, &status)
 }
 
 // disconnect cuts a machine off from the masters. Its pods keep running unless it has lost power.

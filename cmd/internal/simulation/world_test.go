@@ -130,7 +130,7 @@ func (w *world) commit(batch []object.Changeset) []error {
 	w.followMoves(events)
 	w.followSources(events)
 	w.followScaling(events)
-	w.followDisruptions(before, events)
+	w.followPreemptions(before, events)
 	w.observeHistory(before, events)
 	if w.watch != nil {
 		w.watch.observe(v, events)
