@@ -43,6 +43,9 @@ func decision(t *testing.T, c Controller, v *state.Snapshot, key object.Ref, now
 			p.Spec.Pod = nil
 		}
 	}
+	for i, p := range r.Stop.Pods {
+		r.Stop.Pods[i] = &object.Pod{Meta: p.Meta}
+	}
 	b, err := json.Marshal(r)
 	if err != nil {
 		t.Fatal(err)

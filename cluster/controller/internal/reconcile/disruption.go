@@ -9,8 +9,8 @@ import (
 )
 
 // StopPod is StopPods for one pod.
-func (w *Work) StopPod(p *object.Pod, why string, cause ...spare.Cause) *spare.Minimum {
-	return w.StopPods([]*object.Pod{p}, why, append(cause, spare.AcceptedOutage)[0])
+func (w *Work) StopPod(p *object.Pod, why string, cause spare.Cause) *spare.Minimum {
+	return w.StopPods([]*object.Pod{p}, why, cause)
 }
 
 // StopPods requests that pods be stopped, and deletes those without a node. If the limits of the cause cannot spare all
