@@ -162,13 +162,16 @@ func (f fate) moveIn(c *spare.Count) {
 	}
 }
 
+func (t *tally) isOff(p *object.Pod) bool {
+	return t.off != nil && p.Spec.Node != "" && t.off(p.Spec.Node)
+}
+
 // checkNode takes out a ready pod whose node does not count.
 func (t *tally) checkNode(p *object.Pod) {
 	if !serves(p) || t.fates[p.Ref()] == stops {
 		return
 	}
-	isOff := t.off != nil && t.off(p.Spec.Node)
-	if isOff || t.v.factsFor(p).unheard {
+	if t.isOff(p) || t.v.factsFor(p).unheard {
 		t.take(p, unheard)
 	}
 }
@@ -191,7 +194,7 @@ func (t *tally) findMissing(set *object.StatefulSet) {
 	for p := range pods.With(PodUnready) {
 		if t.isMember(p) && pods.Member(p.Spec.Ordinal) == p {
 			present++
-			t.noteMissing(p, t.v.factsFor(p).unheard || t.v.AwaitedNode(p) != "")
+			t.noteMissing(p, t.v.factsFor(p).unheard || t.v.AwaitedNode(p) != "" || t.isOff(p))
 		}
 	}
 	if present >= t.members {

@@ -25,8 +25,8 @@ func (v *Snapshot) ServingOn(node string) []object.Ref {
 }
 
 // OutageOf counts the ready pods that a workload keeps if all drained nodes are shut down, and reports whether they
-// are too few. Pods on silent nodes do not count. If off is not nil, it is called with the node of each ready pod that
-// is not drained, and leaves the pod out by returning true.
+// are too few. Pods on silent nodes do not count. If off is not nil, it is called with the nodes of the pods, unless they
+// are drained, and leaves a pod out by returning true.
 func (v *Snapshot) OutageOf(workload object.Ref, off func(node string) bool) (object.DrainOutage, bool) {
 	w, ok := Find[object.Workload](v, workload)
 	if !ok {

@@ -152,3 +152,23 @@ func TestChores(t *testing.T) {
 		}
 	}
 }
+
+// The member on the dead node is already stopping, so none of the ready pods shows that the set is degraded.
+func TestPreemptionAfterTheDrainOfADeadNode(t *testing.T) {
+	d := newDice(0, 0, 1)
+	a := actor{world: newWorld(newMasters(t), 1<<16, d), dice: d, allowsUnplaced: true}
+	a.commit(a.planFiles("apply", "quorum", files{"main.hcl": fmt.Sprintf(quorumText, 5, "", 1, "empty_dir {}")}, ""))
+	a.rest()
+	dead := a.nodes[2]
+	dead.disconnect(a.now, false)
+	drain := &object.Operation{Name: object.OperationDrain, On: []object.Ref{dead.ref()}}
+	drained := a.commit(a.plan("drain", fixed(plan.Request{Operation: drain})))
+	applied := a.commit(a.planFiles("apply", "urgent", files{"main.hcl": urgentText}, ""))
+	a.pass(time.Minute)
+	if a.failure != nil {
+		t.Fatal(a.report())
+	}
+	if !drained || !applied {
+		t.Fatal("a plan was refused: ", a.steps)
+	}
+}
