@@ -122,7 +122,7 @@ func setKeepsReadyPods(v *state.Snapshot, set *object.ReplicaSet, x write) error
 }
 
 // drainWaitsForReplacements holds for a deployment whose pods can run side by side. With a disruption budget, it does
-// not wait for replacements that have no room; followDisruptions checks that the budget holds.
+// not wait for replacements that have no room; checkStops checks that the budget holds.
 func drainWaitsForReplacements(v *state.Snapshot, set *object.ReplicaSet, x write) error {
 	d, ok := state.Find[*object.Deployment](v, set.Owner)
 	if !ok || mayLack(v, d) >= d.Replicas() || len(set.Spec.Pod.Persistent())+len(set.Spec.Pod.WritesDirectories()) > 0 {

@@ -141,6 +141,7 @@ func (s *scenario) run(m *masters) (w *world) {
 			actor{world: w, dice: d, id: scenarioLength + 4, waits: true}.surviveDisaster()
 		} else {
 			actor{world: w, dice: d, id: scenarioLength + 4, waits: true}.survivePartialFailure()
+			actor{world: w, dice: d}.snapshotVolumes()
 		}
 	}
 	return w
@@ -245,7 +246,7 @@ func checkEverythingHappened(t *testing.T, total counts) {
 		"scaled up", "scaled down", "count fits the load", "pod preempted", "budget used",
 		applicationAction.name, "login failed", "request followed", "revert on a healthy cluster",
 		"fix on a degraded cluster", "rollback of a fix", "scale-up on call", "advice followed", "image pulled ahead", "successor followed", "import applied", "recovery",
-		"original replaced", "pods spread again",
+		"original replaced", "pods spread again", "volume snapshot",
 	}
 	names = append(names, partialFailures...)
 	for _, x := range edits {
