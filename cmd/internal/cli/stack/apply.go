@@ -113,7 +113,8 @@ func (c *ApplyCmd) saved(s *cli.Session, data string) (*applyJob, error) {
 	}
 	hasRollout := !p.Empty() && p.Operation == nil
 	if planned := cmp.Or(p.OnFailure, "revert"); hasRollout && c.givesOnFailure && c.OnFailure != planned {
-		return nil, &object.Error{Code: object.CodeInvalid, Message: "a saved plan cannot be changed, and this one has --on-failure " + planned, Hint: "Give --on-failure to berth plan."}
+		// Released clients accept the flag here, so it is no error.
+		fmt.Fprintf(s.Stderr, "Warning: the saved plan keeps its setting --on-failure %s. To change it, give that flag to berth plan.\n", planned)
 	}
 	p.Context = cl.Context()
 	job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, Secrets: neededSecrets(p, secrets), Guards: c.guards()}, show: p.Empty(), saved: true}
