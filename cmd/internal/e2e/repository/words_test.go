@@ -53,7 +53,7 @@ var privateWordsLeft = map[string]int{
 	"hcl/lsp":          1,
 	"hcl/modules":      2,
 	"hcl/policy":       4,
-	"node/agent":       11,
+	"node/agent":       10,
 	"node/dns":         6,
 	"node/ingress":     8,
 	"node/network":     2,
