@@ -75,7 +75,7 @@ func resolve(v *state.Snapshot, name object.Ref) (*object.Service, error) {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("%s %w", name, errNoService)
+	return nil, fmt.Errorf("%s does not resolve", name)
 }
 
 // callServer connects a pod to the address in its environment.
@@ -97,7 +97,6 @@ func callServer(v *state.Snapshot, from *object.Pod) ([]*object.Pod, answer) {
 
 var (
 	errNoEndpoint = errors.New("no pod receives its traffic")
-	errNoService  = errors.New("does not resolve")
 	errPreview    = errors.New("a preview service answers only while the newest version is ready")
 	errDropped    = errors.New("a network policy drops the packets")
 )

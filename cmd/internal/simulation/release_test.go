@@ -137,7 +137,6 @@ func (w *world) followRelease(events []state.Event) {
 			delete(r.before, req)
 		}
 		shown := errors.Is(a.err, errNoEndpoint) && (r.showsGap(a.at) || r.stopsAll[a.at]) || errors.Is(a.err, errDropped) && r.showsDenial(v, a.at)
-		shown = shown || errors.Is(a.err, errNoService) && r.showsBrokenRoute(v, a.at)
 		if a.err != nil && r.failed[req] == nil && !shown {
 			r.failed[req] = fmt.Errorf("at %s, a request from %s to %s failed: %w", w.now.Sub(epoch), cmp.Or(req.from, "a node"), req.to, a.err)
 		}
@@ -200,16 +199,6 @@ func (r *release) showsGap(at object.Ref) bool {
 			}
 		}
 		return slices.ContainsFunc(p.Forecast.Gaps, func(g object.Gap) bool { return g.Ref == name })
-	})
-}
-
-// showsBrokenRoute reports whether a plan has said that it deletes a service of an ingress, and that service is gone.
-func (r *release) showsBrokenRoute(v *state.Snapshot, ingress object.Ref) bool {
-	return slices.ContainsFunc(r.plans, func(p *object.Plan) bool {
-		return slices.ContainsFunc(p.Effects.Breaks, func(b object.BrokenReference) bool {
-			_, exists := v.Get(b.To)
-			return b.From == ingress && b.To.Kind == object.KindService && !exists
-		})
 	})
 }
 
