@@ -116,6 +116,8 @@ func exemption(w object.Workload, cause object.Ref) string {
 		return "it is paused, and restarts only when it is resumed"
 	case r.Status.Failed(), r.Status.Phase == object.RolloutStable && want > 0 && have.Ready == 0:
 		return "it has already failed"
+	case r.Status.Reason == object.ReasonPromise:
+		return "it is already waiting for missing pods"
 	case cause.Kind == object.KindNode && have.Ready < want:
 		return "it already lacks ready pods"
 	}
