@@ -143,7 +143,7 @@ func (t *volumeTask) approve(x *object.PersistentVolume, do, snapshot string, ap
 
 // checkNode returns an error if a volume's node cannot do a task, or would not take back the pods that it stops.
 func (t *volumeTask) checkNode(x *object.PersistentVolume, n *object.Node, stop []*object.Pod) error {
-	if n.Status.Condition == object.NodeLost {
+	if n.Status.Condition == object.NodeLost || !n.Status.SilentSince.IsZero() {
 		return &object.Error{Code: object.CodeUnavailable, Ref: x.Ref(), Message: "cannot be reached: " + n.Name + " does not answer", Hint: "If that node is permanently off: " + object.GiveUpNode(n.Name, x.OnDisk() != "")}
 	}
 	for _, p := range stop {
