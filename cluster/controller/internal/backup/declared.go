@@ -1,6 +1,8 @@
 package backup
 
 import (
+	"slices"
+
 	"github.com/berthdev/berth/cluster/controller/internal/volume"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -32,6 +34,16 @@ func (r *reconciler) obstacleToDeclared(x *object.PersistentVolume, declared *ob
 		return obstacle{why: "no ready pod has the container for its dump command", patience: healthWait}
 	}
 	return obstacle{}
+}
+
+// runsFormerDump reports whether the task of a volume has a dump command or a timeout that is no longer declared. A dump
+// that hangs must not outlast its correction.
+func (r *reconciler) runsFormerDump(x *object.PersistentVolume) bool {
+	running, declared := x.Spec.Task.Backup.Declared, volume.DeclaredBackup(r.State, x)
+	if !running.Dumps() {
+		return false
+	}
+	return !declared.Dumps() || !slices.Equal(running.Dump, declared.Dump) || running.Timeout != declared.Timeout
 }
 
 // copiesFromOthers reports whether the pod of a volume relies on the first member of its set to create the data, and

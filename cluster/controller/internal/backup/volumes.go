@@ -78,6 +78,8 @@ func (r *reconciler) save(x *object.PersistentVolume) (over bool) {
 	case t == nil || t.ID != run.Task || t.Backup == nil: // not begun, or a user's task has taken its place
 	case t.Backup.Copy.Store != r.backup.Spec.Store(): // it is unknown which of the two the node has written
 		return r.fail(x, "the store of the backup has changed during the run")
+	case t.ID != x.Status.Data.Done && r.runsFormerDump(x):
+		return r.fail(x, "its dump was cancelled, because its backup block has changed")
 	case t.ID != x.Status.Data.Done:
 		r.WakeIn(reconcile.RetryDelay) // to notice a lost node
 		return !t.Granted && r.hasWaited(t.Asked, longestWait) && r.fail(x, "its writer has not stopped")

@@ -208,6 +208,8 @@ func TestDumpDrill(t *testing.T) {
 	d.sql("DELETE FROM orders WHERE id > 5")
 	d.wantFailure(d.run("backup", "verify"), "the load command")
 	d.wantFailure(d.run(restore...), "the load command")
+	d.apply(dump, "load=true")
+	d.wantFailure(d.run("backup", "verify"), "without reading the whole dump")
 	d.apply(dump)
 	d.must(0, "backup", "verify")
 	d.wantRows("default", "5")
@@ -240,7 +242,8 @@ func TestDumpDrill(t *testing.T) {
 	d.wantFailure(d.run("backup", "run"), "exit code 3")
 	d.apply(dump+"; sleep 600; : slow-dump", "timeout=15s")
 	d.wantFailure(d.during("slow-dump", d.restartAgent, "backup", "run"), "longer than 15s")
-	d.apply(dump + "; sleep 600; : cut-dump")
+	d.apply(dump + "; sleep 600; : hung-dump")
+	d.wantFailure(d.during("hung-dump", func() { d.apply(dump + "; sleep 600; : cut-dump") }, "backup", "run"), "its dump was cancelled")
 	d.wantFailure(d.during("cut-dump", func() { d.run("exec", "db-0", "--", "/bin/sh", "-c", "kill -QUIT 1") }, "backup", "run"), "the dump command")
 	if now := d.backups(); fmt.Sprint(now) != fmt.Sprint(good) {
 		t.Fatalf("the backups were %v, and are %v", good, now)

@@ -52,6 +52,9 @@ func (c Commands) Load(ctx context.Context, p Pod, dump io.Reader) error {
 	if err := c.run(ctx, "load", l.ids[p.Loader], container.Command{Args: c.Declared.Load, Stdin: dump}); err != nil {
 		return err
 	}
+	if unread, _ := dump.Read(make([]byte, 1)); unread > 0 {
+		return fmt.Errorf("the load command %s ended without reading the whole dump; it has to read from standard input", c.Declared.Load[0])
+	}
 	return l.stop(ctx)
 }
 

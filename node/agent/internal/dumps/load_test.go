@@ -77,6 +77,18 @@ func TestLoadWaitsForTheFinalServer(t *testing.T) {
 	}
 }
 
+func TestLoadMustReadTheDump(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &database{}
+		commands := dumps.Commands{Runtime: d, Declared: &object.VolumeBackupSpec{Load: []string{"true"}}}
+		template := &object.PodTemplate{Containers: []object.Container{{Name: "db"}}}
+		err := commands.Load(t.Context(), dumps.Pod{Template: template, Loader: "db", Listeners: d.listeners}, strings.NewReader("rows"))
+		if err == nil || !strings.Contains(err.Error(), "without reading the whole dump") {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 func TestCopyCanChangeNothingOfItsPod(t *testing.T) {
 	p := &object.Pod{Spec: object.PodSpec{
 		Volumes: []object.PodVolume{{Name: "data", Source: object.VolumeSource{Rejoin: true}}, {Name: "uploads"}},
