@@ -74,21 +74,36 @@ func (r *simulation) isRolling() bool {
 func (r *simulation) hasEnded() bool {
 	all := true
 	for _, ref := range r.revisions {
+		r.waits = false // an earlier pause may have ended
 		switch rev, ok := state.Find[*object.Revision](r.fork.Snapshot(), ref); {
 		case !ok:
 			r.outcome, r.reason = OutcomeFailed, "the revision is gone"
 			return true
 		case rev.Status.Phase == object.RevisionHealthy:
-			r.outcome = OutcomeHealthy
+			r.outcome, r.reason = OutcomeHealthy, ""
 		case hasFailed(rev):
 			r.outcome, r.reason = OutcomeFailed, describeFailure(r.causeOf(rev))
-			r.waits = rev.Status.Phase == object.RevisionPaused && rev.Status.Reason == object.ReasonPromise
+			r.waits = waitsForPods(rev)
 			return true
 		default:
 			all = false
 		}
 	}
 	return all
+}
+
+// rollsAfterEnd reports whether pods still start or stop although hasEnded is true. A pause holds up only the workload
+// that lacks pods, and a released workload goes on with a rollout that a superseded revision had held back.
+func (r *simulation) rollsAfterEnd() bool {
+	if r.outcome != OutcomeHealthy {
+		return r.waits && !r.failed && r.isRolling()
+	}
+	return r.isRolling() || r.awaitsKeptRoom() || len(r.log.resumed) > 0
+}
+
+// waitsForPods reports whether a revision is paused until a workload has more ready pods.
+func waitsForPods(rev *object.Revision) bool {
+	return rev.Status.Phase == object.RevisionPaused && rev.Status.Reason == object.ReasonPromise
 }
 
 // causeOf returns the revision whose failure has reverted rev, which may be rev itself. The first revision of a

@@ -153,8 +153,7 @@ func (r *simulation) advance() bool {
 		if r.reportGrowth() || r.reportInstances() {
 			continue
 		}
-		// A released workload goes on with a rollout that the superseded revision had held back.
-		if len(r.revisions) > 0 && !r.keepsState && r.hasEnded() && (r.outcome != OutcomeHealthy || !r.isRolling() && !r.awaitsKeptRoom() && len(r.log.resumed) == 0) {
+		if len(r.revisions) > 0 && !r.keepsState && r.hasEnded() && !r.rollsAfterEnd() {
 			return true
 		}
 		if r.promoteWaiting() {
@@ -202,7 +201,9 @@ func (r *simulation) recordEvents(v *state.Snapshot, events []state.Event) {
 			for _, x := range rev.Status.Awaits {
 				r.log.extendScope(v, x.Workload)
 			}
-			r.failed = r.failed || !r.keepsState && hasFailed(rev)
+			if !r.keepsState && hasFailed(rev) && !waitsForPods(rev) {
+				r.failed = true
+			}
 		} else if ok && rev.Status.Phase != object.RevisionRunning {
 			delete(r.log.resumed, rev.Spec.Stack)
 		} else if was, existed := e.Before.(*object.Revision); ok && existed && was.Status.Reason == object.ReasonUnplaceable {
