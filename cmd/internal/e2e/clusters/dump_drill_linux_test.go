@@ -208,8 +208,6 @@ func TestDumpDrill(t *testing.T) {
 	d.sql("DELETE FROM orders WHERE id > 5")
 	d.wantFailure(d.run("backup", "verify"), "the load command")
 	d.wantFailure(d.run(restore...), "the load command")
-	d.apply(dump, "load=true")
-	d.wantFailure(d.run("backup", "verify"), "without reading the whole dump")
 	d.apply(dump)
 	d.must(0, "backup", "verify")
 	d.wantRows("default", "5")
@@ -253,6 +251,12 @@ func TestDumpDrill(t *testing.T) {
 	d.must(0, append(restore, "-n", "staging", "--from", "default/db-0-data")...)
 	d.wantRows("staging", "200000")
 	d.must(0, append(restore, "--id", good[0])...)
+	d.wantRows("default", "10")
+
+	t.Log("A load that ignores even a small dump restores nothing.")
+	d.apply(dump, "load=true")
+	d.must(0, "backup", "run")
+	d.wantFailure(d.run(restore...), "without reading the whole dump")
 	d.wantRows("default", "10")
 }
 

@@ -21,6 +21,8 @@ const (
 	settleTime = 2 * time.Second
 	// portlessWait is how long a copy that declares no port gets to open one.
 	portlessWait = 30 * time.Second
+	// inputDelay keeps a small dump from vanishing into the pipe of a command that ends without reading it.
+	inputDelay = 2 * time.Second
 )
 
 // Pod is the copy of a pod, whose namespaces and directories exist. The caller removes them and the containers.
@@ -49,13 +51,24 @@ func (c Commands) Load(ctx context.Context, p Pod, dump io.Reader) error {
 	if err := l.start(ctx); err != nil {
 		return fmt.Errorf("the copy of the pod that loads the dump, with empty volumes and no network, did not start: %w", err)
 	}
-	if err := c.run(ctx, "load", l.ids[p.Loader], container.Command{Args: c.Declared.Load, Stdin: dump}); err != nil {
+	input := delayedReader{Reader: dump, until: time.Now().Add(inputDelay)}
+	if err := c.run(ctx, "load", l.ids[p.Loader], container.Command{Args: c.Declared.Load, Stdin: input}); err != nil {
 		return err
 	}
 	if unread, _ := dump.Read(make([]byte, 1)); unread > 0 {
 		return fmt.Errorf("the load command %s ended without reading the whole dump; it has to read from standard input", c.Declared.Load[0])
 	}
 	return l.stop(ctx)
+}
+
+type delayedReader struct {
+	io.Reader
+	until time.Time
+}
+
+func (r delayedReader) Read(p []byte) (int, error) {
+	time.Sleep(time.Until(r.until))
+	return r.Reader.Read(p)
 }
 
 func (l *load) start(ctx context.Context) error {
