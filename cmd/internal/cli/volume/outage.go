@@ -35,10 +35,9 @@ func (t *volumeTask) expectedRefusal(x *object.PersistentVolume, do string, stop
 			known[o.Ref()] = o
 		}
 	}
-	if nodes, err := t.cl.List(t.s.Ctx, object.KindNode, client.ListOptions{}); err == nil {
-		for _, n := range nodes.Items {
-			known[n.Ref()] = n.Object
-		}
+	nodes, _ := lookup.ReadableNodes(t.s, t.cl)
+	for _, n := range nodes {
+		known[n.Ref()] = n
 	}
 	task := x.NewTask(do, "")
 	return state.Load(1, slices.Collect(maps.Values(known))).Snapshot().TaskRefusal(x, &task)
