@@ -69,8 +69,8 @@ type ACMERequest struct {
 	Challenge string  `json:"challenge,omitempty"` // of the node's order
 	Failure   string  `json:"failure,omitempty"`   // ends the node's order
 
-	Epoch      uint64        `json:"epoch,omitempty" older:"omit"`       // of the host when the node got Have; 0 if unknown
-	Path       ChallengePath `json:"path,omitempty" older:"omit"`        // accompanies Claim
+	Epoch      uint64        `json:"epoch,omitempty" older:"omit"`      // of the host when the node got Have; 0 if unknown
+	Path       ChallengePath `json:"path,omitempty" older:"omit"`       // accompanies Claim
 	RetryAfter Duration      `json:"retry_after,omitzero" older:"omit"` // accompanies Failure if the CA has asked for a pause
 }
 

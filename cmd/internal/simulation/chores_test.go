@@ -136,8 +136,8 @@ func (a actor) doChores() {
 func TestChores(t *testing.T) {
 	m, total := newMasters(t), counts{}
 	for seed := range seeds.Each(t, 100) {
-		d := newDice(uint64(seed), 0, 1)
-		w := newWorld(m, mix(uint64(seed), 1)>>32<<16, d)
+		d := newDice(seed, 0, 1)
+		w := newWorld(m, mix(seed, 1)>>32<<16, d)
 		actor{world: w, dice: d, allowsUnplaced: true}.doChores()
 		if w.failure != nil {
 			t.Fatalf("seed %d: %s", seed, w.report())
