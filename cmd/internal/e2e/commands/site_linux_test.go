@@ -124,12 +124,12 @@ func (s *site) has(text string, patterns ...string) {
 // until waits for a condition, and fails with what it has seen last.
 func (s *site) until(what string, ok func() (seen string, done bool)) {
 	s.t.Helper()
-	for deadline := time.Now().Add(e2e.Patience); ; <-time.After(100 * time.Millisecond) {
+	for began := time.Now(); ; <-time.After(e2e.PollPause(began)) {
 		seen, done := ok()
 		if done {
 			return
 		}
-		if time.Now().After(deadline) {
+		if time.Since(began) > e2e.Patience {
 			s.t.Fatalf("waited too long until %s; at last:\n%s", what, seen)
 		}
 	}

@@ -304,18 +304,18 @@ func exitsWith(ts *testscript.TestScript, neg bool, args []string) {
 func soon(ts *testscript.TestScript, neg bool, args []string) {
 	want, err := regexp.Compile(args[0])
 	ts.Check(err)
-	for deadline := time.Now().Add(e2e.Patience); ; {
+	for began := time.Now(); ; {
 		ts.Check(ts.Exec(args[1], args[2:]...))
 		if want.MatchString(ts.ReadFile("stdout")) {
 			return
 		}
-		if time.Now().After(deadline) {
+		if time.Since(began) > e2e.Patience {
 			for _, look := range []string{"get pods -A --wide", "get nodes", "events -A"} { // why not
 				_ = ts.Exec("berth", strings.Fields(look)...)
 			}
 			ts.Fatalf("it did not print %s", args[0])
 		}
-		<-time.After(200 * time.Millisecond) // the cluster needs the processor, too
+		<-time.After(e2e.PollPause(began))
 	}
 }
 
