@@ -110,7 +110,8 @@ func TestNoRequestIsLost(t *testing.T) {
 	c.image("3", "-X main.broken=yes")
 	dir := filepath.Join(tmp, "lossless")
 	writeFile(t, filepath.Join(dir, "main.hcl"), lossless)
-	writeFile(t, filepath.Join(dir, "network.hcl"), `network "cluster" { drain_delay = "1s" }`) // there is no load balancer
+	// No load balancer has to notice the drain.
+	writeFile(t, filepath.Join(dir, "network.hcl"), `network "cluster" { drain_delay = "1s" }`)
 	c.must(0, "node", "cordon", "n3") // the clients are on another node than the servers
 	c.must(0, "-C", dir, "apply", "-auto-approve")
 
