@@ -65,13 +65,28 @@ func (a actor) failFullRelease() {
 	a.finish()
 }
 
+func runFullStack(m *masters, seed uint64) *world {
+	d := newDice(seed, 0, 1)
+	w := newWorld(m, (seed%(1<<20)+1)<<16, d)
+	actor{world: w, dice: d, waits: true, allowsUnplaced: true}.failFullRelease()
+	return w
+}
+
+// These reverts fit in their forecasts, but run out of room when their small pods start faster than the large ones.
+func TestRevertsThatDependOnTiming(t *testing.T) {
+	m := newMasters(t)
+	for _, seed := range []uint64{902313408295, 902313408549} {
+		if w := runFullStack(m, seed); w.failure != nil {
+			t.Error(w.report())
+		}
+	}
+}
+
 // TestFullStacks runs failing releases of nearly full stacks, which the other scenarios seldom have.
 func TestFullStacks(t *testing.T) {
 	m, total := newMasters(t), counts{}
 	for seed := range seeds.Each(t, 40) {
-		d := newDice(seed, 0, 1)
-		w := newWorld(m, (seed%(1<<20)+1)<<16, d)
-		actor{world: w, dice: d, waits: true, allowsUnplaced: true}.failFullRelease()
+		w := runFullStack(m, seed)
 		if w.failure != nil && *shrinks {
 			t.Fatal(w.report())
 		} else if w.failure != nil {

@@ -42,7 +42,7 @@ func (r *simulation) endsRevision(w workItem) bool {
 }
 
 // addRevert adds what happens if the release is reverted: where its forecast fails, or else just before it succeeds.
-// If the revert succeeds only by stopping ready pods, the forecast gets the floors that allow this.
+// If the revert may have to stop ready pods to succeed, the forecast gets the floors that allow this.
 func (r *simulation) addRevert(before *state.Snapshot, p *object.Plan, f *object.Forecast) {
 	tooLarge := max(f.Start, f.Stop) > maxRevertPods
 	if r.beforeEnd == nil || tooLarge || r.log.hasRoomForRevert(before, p, f) {
@@ -50,15 +50,21 @@ func (r *simulation) addRevert(before *state.Snapshot, p *object.Plan, f *object
 	}
 	planned := *p
 	planned.Forecast = *f
-	f.Revert = r.forecastRevert(before, &planned)
-	if !f.Revert.LacksCapacity || p.Revert.NoFloors {
+	result, contended := r.forecastRevert(before, &planned)
+	f.Revert = result
+	dependsOnTiming := contended && r.log.mayFragment(before, f)
+	needsFloors := result.LacksCapacity || dependsOnTiming
+	if !needsFloors || p.Revert.NoFloors {
 		return
 	}
 	planned.Forecast.Lowest = withRevertFloors(before, r.beforeEnd.state, p, f.Lowest)
 	if slices.Equal(planned.Forecast.Lowest, f.Lowest) {
 		return
 	}
-	if r.forecastRevert(before, &planned).Failure == "" {
+	if result.Failure != "" {
+		result, _ = r.forecastRevert(before, &planned)
+	}
+	if result.Failure == "" {
 		f.Lowest = planned.Forecast.Lowest
 		f.Revert = object.RevertForecast{}
 	}
@@ -66,16 +72,16 @@ func (r *simulation) addRevert(before *state.Snapshot, p *object.Plan, f *object
 
 // forecastRevert returns the result of the revert of a plan that has its forecast. A revert follows no start order, so
 // if its pods compete for capacity, it also has to succeed with pods that start sooner and stop later.
-func (r *simulation) forecastRevert(before *state.Snapshot, p *object.Plan) object.RevertForecast {
+func (r *simulation) forecastRevert(before *state.Snapshot, p *object.Plan) (_ object.RevertForecast, contended bool) {
 	model := r.nodes.model
 	model.Choose = nil // custom schedulers are asked only about pods that the plan shows
 	back := r.simulateRevert(before, p, model)
 	if result := back.revertResult(); result.Failure != "" || back.log.startOrder(false) == nil {
-		return result
+		return result, false
 	}
 	model.Pull = 0
 	model.Stop *= 4
-	return r.simulateRevert(before, p, model).revertResult()
+	return r.simulateRevert(before, p, model).revertResult(), true
 }
 
 // simulateRevert continues from the checkpoint with the revert, and returns that simulation at its end.

@@ -10,16 +10,7 @@ import (
 // hasRoomForRevert reports whether a revert plainly cannot lack capacity, so that it need not be simulated: all pods
 // that the plan stops would fit again on top of the peak of the release, even if each were as large as the largest.
 func (b *recorder) hasRoomForRevert(before *state.Snapshot, p *object.Plan, f *object.Forecast) bool {
-	var stopped []*object.Pod
-	var largest object.Resource
-	for i := range f.Steps {
-		if s := &f.Steps[i]; s.Op == object.StepStop {
-			if pod, ok := state.Find[*object.Pod](before, s.Ref); ok {
-				stopped = append(stopped, pod)
-				largest = peakOf(largest, object.Resource{CPU: pod.Spec.CPU, Memory: pod.Spec.Memory})
-			}
-		}
-	}
+	stopped, largest := stoppedPods(before, f)
 	if len(stopped) == 0 {
 		return true
 	}
@@ -58,6 +49,35 @@ func (b *recorder) hasRoomForRevert(before *state.Snapshot, p *object.Plan, f *o
 		checked[pod.Spec.Template] = !tied
 	}
 	return true
+}
+
+// stoppedPods returns the existing pods that a forecast stops, and their largest requests.
+func stoppedPods(before *state.Snapshot, f *object.Forecast) (stopped []*object.Pod, largest object.Resource) {
+	for i := range f.Steps {
+		if s := &f.Steps[i]; s.Op == object.StepStop {
+			if pod, ok := state.Find[*object.Pod](before, s.Ref); ok {
+				stopped = append(stopped, pod)
+				largest = peakOf(largest, object.Resource{CPU: pod.Spec.CPU, Memory: pod.Spec.Memory})
+			}
+		}
+	}
+	return stopped, largest
+}
+
+// mayFragment reports whether the smaller pods of a revert can split the free capacity so that its largest pod fits on no
+// node, depending on which pods start first. That is assumed if the whole cluster has room for fewer than two such pods.
+func (b *recorder) mayFragment(before *state.Snapshot, f *object.Forecast) bool {
+	stopped, largest := stoppedPods(before, f)
+	var free object.Resource
+	for _, load := range b.nodes {
+		free.CPU += load.capacity.CPU - load.before.CPU
+		free.Memory += load.capacity.Memory - load.before.Memory
+	}
+	return slices.ContainsFunc(stopped, func(p *object.Pod) bool {
+		splitsCPU := p.Spec.CPU < largest.CPU && free.CPU < 2*largest.CPU
+		splitsMemory := p.Spec.Memory < largest.Memory && free.Memory < 2*largest.Memory
+		return splitsCPU || splitsMemory
+	})
 }
 
 // spareSlots returns how many further pods of a size a node could take at the peak of the release.
