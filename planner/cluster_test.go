@@ -141,6 +141,9 @@ func (f *scenario) changeNode(v *state.Snapshot, now time.Time) object.Changeset
 	n := o.Clone().(*object.Node)
 	x := object.Changeset{Author: "master"}
 	if n.Spec.Drain != t.drain {
+		if n.Status.Condition == object.NodeLost {
+			f.dead[t.node] = true // its first report would make it ready
+		}
 		n.Spec.Drain, n.Spec.Unschedulable = t.drain, t.drain
 		x.Update(o, n)
 		return x
