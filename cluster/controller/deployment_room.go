@@ -106,9 +106,10 @@ func (r *deploymentReconciler) makeRoom(in rollout.Input, step *rollout.Step, ma
 	}
 	// Steps end with the last pod of the proven version.
 	skipsSteps := !r.mayMixVersions() || in.Canary && r.d.Spec.Update.Strategy != "blue_green" && r.status.Ready-r.wanted.ready == 1
+	mayStopReady := mayStop && last >= 0 && !skipsSteps
 	if step.Changed && r.zoneTurn != nil {
 		r.zoneTurn.scaling = true // these pods may be in any zone
-	} else if !step.Changed && mayStop && last >= 0 && r.status.Available > r.floor(in.Want) && !skipsSteps {
+	} else if !step.Changed && mayStopReady && r.status.Available > r.floor(in.Want) {
 		step.Old[last], step.Changed = step.Old[last]-1, true
 	}
 	return step.Changed

@@ -35,6 +35,11 @@ func (v *Snapshot) pausedBy(x *object.PersistentVolume) (pods []*object.Pod) {
 func (v *Snapshot) Pausing(p *object.Pod) bool {
 	return slices.ContainsFunc(p.Spec.Volumes, func(mount object.PodVolume) bool {
 		x, ok := Find[*object.PersistentVolume](v, mount.Ref(p.Namespace))
-		return ok && (x.Spec.Move.Halts() || x.Spec.Move.Switched() || x.StopsForBackup() && !mount.ReadOnly)
+		if !ok {
+			return false
+		}
+		forMove := x.Spec.Move.Halts() || x.Spec.Move.Switched()
+		forBackup := x.StopsForBackup() && !mount.ReadOnly
+		return forMove || forBackup
 	})
 }

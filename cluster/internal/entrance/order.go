@@ -55,7 +55,9 @@ func (x Cluster) advance(o *object.ACMEOrder, node string, r object.ACMERequest)
 // from its rate limits only for the same account, and each node has its own.
 func (x Cluster) offerToLastNode(o *object.ACMEOrder, claimant string) {
 	untried := o.Until.IsZero() && o.Failures == 0
-	if last, ok := x.node(o.Node); ok && untried && o.Node != claimant && x.recordsHosts() && renewsOnRequest(last) {
+	last, exists := x.node(o.Node)
+	canBeAsked := exists && x.recordsHosts() && renewsOnRequest(last)
+	if untried && canBeAsked && o.Node != claimant {
 		o.Requested, o.Until = true, x.Now.Add(handicap)
 	}
 }
