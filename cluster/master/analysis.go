@@ -199,13 +199,22 @@ func (c *sourceChecks) startOfTraffic(a measurementID, d *object.Deployment, p *
 
 // measureTraffic returns a measurement of the traffic that the ingresses have counted.
 func (c *sourceChecks) measureTraffic(a measurementID, d *object.Deployment, p *object.Pending, now time.Time) object.Measurement {
-	r, err := c.traffic.Of(d.Namespace, d.Status.Set).Since(c.started[a].SetTraffic).Signal(p.Check.Signal)
-	m := object.Inconclusive("%v", err)
-	if err == nil {
-		m = p.Check.Judge(r)
-	}
+	m := evaluateTraffic(p.Check, c.traffic.Of(d.Namespace, d.Status.Set).Since(c.started[a].SetTraffic))
 	m.At = now
 	return m
+}
+
+// evaluateTraffic returns the result of a check for the requests of one measurement.
+func evaluateTraffic(check *object.Check, traffic object.SetTraffic) object.Measurement {
+	idle := traffic.Requests < uint64(max(check.Signal.MinRequests, 1))
+	if idle && check.Signal.AllowIdle {
+		return object.Measurement{Result: object.ResultPassed, Value: "too few requests to measure"}
+	}
+	reading, err := traffic.Signal(check.Signal)
+	if err != nil {
+		return object.Inconclusive("%v", err)
+	}
+	return check.Judge(reading)
 }
 
 func (c *sourceChecks) storeResult(a measurementID, m object.Measurement) {
