@@ -22,13 +22,6 @@ func (l layout) allPorts(p *part, svc *object.Service, eps *object.Endpoints) {
 	if len(groups) == 0 {
 		return
 	}
-	for _, g := range groups {
-		for _, t := range g.targets {
-			if t.node == l.node {
-				p.local = append(p.local, t.at.Addr())
-			}
-		}
-	}
 	name := fmt.Sprintf("%s/%s:%s", svc.Namespace, svc.Name, otherPorts)
 	chain := leaf(prefixPods, p.addr, name)
 	p.chains[chain] = l.choose(svc, "", groups)

@@ -66,7 +66,7 @@ type part struct {
 	virtual  []entry             // rules for its virtual address
 	ports    []entry             // rules for its node ports
 	closed   []entry             // node ports without a ready pod
-	local    []netip.Addr        // its ready pods on this node
+	local    []netip.Addr        // its pods on this node
 	flows    []flow              // its TCP and UDP ports
 	problems []string
 }
@@ -126,9 +126,28 @@ func (l layout) part(svc *object.Service, eps *object.Endpoints) *part {
 	if svc.ForwardsAllPorts() {
 		l.allPorts(p, svc, eps)
 	}
-	slices.SortFunc(p.local, netip.Addr.Compare)
-	p.local = slices.Compact(p.local)
+	p.local = l.localPods(eps)
 	return p
+}
+
+// localPods returns the pods on this node that may reach themselves through a service. It includes those that get
+// no new connections, because a packet can be translated just before the rules change and masqueraded just after.
+func (l layout) localPods(eps *object.Endpoints) []netip.Addr {
+	if eps == nil {
+		return nil
+	}
+	var local []netip.Addr
+	for _, list := range [][]object.Endpoint{eps.Spec.Ready, eps.Spec.NotReady, eps.Spec.Leaving} {
+		for _, e := range list {
+			if e.Node != l.node {
+				continue
+			}
+			if a, err := netip.ParseAddr(e.Address); err == nil && a.Is4() {
+				local = append(local, a)
+			}
+		}
+	}
+	return local
 }
 
 func (p *part) problem(svc *object.Service, format string, args ...any) {
@@ -154,7 +173,6 @@ func (l layout) port(p *part, svc *object.Service, sp *object.ServicePort, addr 
 		for _, t := range g.targets {
 			if t.node == l.node {
 				here[i].targets = append(here[i].targets, t)
-				p.local = append(p.local, t.at.Addr())
 			}
 		}
 		all, local = all+len(g.targets), local+len(here[i].targets)

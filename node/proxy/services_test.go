@@ -514,6 +514,10 @@ func TestServiceChangeUnderLoad(t *testing.T) {
 	const changes = 30
 	for i := range changes {
 		services, endpoints := []*object.Service{web()}, []*object.Endpoints{newEndpoints("web", sets[i%len(sets)]...)}
+		// As in a cluster, a pod that gets no more connections is still listed.
+		endpoints[0].Spec.NotReady = slices.DeleteFunc([]object.Endpoint{podA, podB, podFar}, func(e object.Endpoint) bool {
+			return slices.ContainsFunc(endpoints[0].Spec.Ready, func(ready object.Endpoint) bool { return ready.Pod == e.Pod })
+		})
 		if i%3 == 0 { // neighbours in the same bucket come and go, too
 			services, endpoints = slices.Insert(services, 0, other), slices.Insert(endpoints, 0, newEndpoints("other", podA))
 		}
@@ -531,6 +535,23 @@ func TestServiceChangeUnderLoad(t *testing.T) {
 		}
 	}
 	t.Logf("%d connections, %d changes", asked, changes)
+}
+
+// A packet that the old rules sent back to its own pod may reach POSTROUTING under the new rules. Without
+// masquerading, the pod would drop it and all of its retransmissions.
+func TestHairpinRuleOutlastsReadiness(t *testing.T) {
+	for name, spec := range map[string]object.EndpointsSpec{
+		"not ready": {NotReady: []object.Endpoint{podA, podFar}},
+		"leaving":   {Leaving: []object.Endpoint{podA, podFar}},
+	} {
+		endpoints := newEndpoints("web")
+		endpoints.Spec = spec
+		rules, _ := new(builder).build(testLayout, []*object.Service{web()}, []*object.Endpoints{endpoints})
+		want := []string{"-s 10.77.1.2/32 -d 10.77.1.2/32 -j MASQUERADE"}
+		if got := rules["nat"][chainSelf]; !slices.Equal(got, want) {
+			t.Errorf("%s: the rules are %q, want %q", name, got, want)
+		}
+	}
 }
 
 // TestStaleFlows: which flows of UDP end with a change.
