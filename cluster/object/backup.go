@@ -19,6 +19,7 @@ type BackupSpec struct {
 	ReadOnly       bool   `json:"read_only,omitempty" hcl:"read_only" effect:"in_place" doc:"Only restores volumes from the store, which may belong to another cluster. Nothing is written to it. In such a block, volumes names the other namespaces that can use the store, as in \"shop/*\"."`
 
 	Cluster bool     `json:"cluster,omitempty" hcl:"cluster" effect:"in_place" doc:"Backs up the state of the cluster with its CA and encryption keys. Only administrators can set it."`
+	Images  bool     `json:"images,omitempty" hcl:"images" effect:"in_place" doc:"Also backs up the built and imported images that workloads run, and restores those of which no node has a copy. It requires cluster = true."`
 	Volumes []string `json:"volumes,omitempty" hcl:"volumes" effect:"in_place" doc:"Names of the volumes to back up, in which * matches any text. Administrators can name other namespaces, as in \"shop/db-*\" or \"*/*\"."`
 	MaxStop Duration `json:"max_stop" hcl:"max_stop" default:"1m" effect:"in_place" doc:"Longest time for which a volume's writer stays stopped while its last changes are saved. After that, the backup of the volume fails and the pod starts again."`
 
@@ -159,6 +160,9 @@ func (s *BackupSpec) check(c *checker, at *step) {
 		s.checkReadOnly(c, at)
 	} else if !s.Cluster && len(s.Volumes) == 0 {
 		c.fail(at, "Nothing to back up", "Set cluster = true, list volumes, or do both. For all volumes of this namespace: volumes = [\"*\"].")
+	}
+	if s.Images && !s.Cluster {
+		c.fail(at.to("images"), "Images without the cluster", "Images are backed up with the state of the cluster that runs them. Set cluster = true, or remove images.")
 	}
 	for _, entry := range s.Volumes {
 		if !volumeEntry.MatchString(entry) {
