@@ -66,6 +66,25 @@ type ImageRecordSpec struct {
 	Config    ImageConfig  `json:"config,omitzero"`
 	Import    *ImageImport `json:"import,omitempty"` // nil for an image from a registry
 	Time      time.Time    `json:"time,omitzero"`    // when it was recorded, or last gained or lost a tag
+
+	// Pulled are the copies that nodes keep of an image from a registry, in case the registry deletes it.
+	Pulled []PulledImage `json:"pulled,omitempty" older:"omit"`
+	// Used is set once a workload has referred to a built image, which then expires with the last reference.
+	Used bool `json:"used,omitempty" older:"omit"`
+	// Owner is zero until the namespace exists, because an import may precede it.
+	Owner ImageOwner `json:"owner,omitzero" older:"omit"`
+}
+
+// PulledImage is the part of an image that the nodes of one architecture have pulled from one repository.
+type PulledImage struct {
+	Arch    string      `json:"arch"`
+	Content ImageImport `json:"content"`
+}
+
+// ImageOwner distinguishes the namespace of an image from a later one with the same name.
+type ImageOwner struct {
+	Created uint64 `json:"created"`
+	Stack   string `json:"stack,omitempty"`
 }
 
 // Names returns the tags of an imported image, or its name with the digest if it has none.
@@ -146,4 +165,6 @@ type ImageCopy struct {
 	Peers  []ImagePeer     `json:"peers,omitempty"`
 	Sent   []ImageBlob     `json:"sent,omitempty"` // follow this message, in the order of the image's blobs
 	Unpack bool            `json:"unpack,omitempty"`
+	// Pulled means that the image came from a registry, and that Image.Import is the content of a PulledImage.
+	Pulled bool `json:"pulled,omitempty" older:"omit"`
 }
