@@ -19,7 +19,7 @@ var exempt = map[string]string{
 	"Only the runtime of a node reads it. To a plan it is a change of the template like any other.": `
 		Capabilities.drop Container.apparmor Container.liveness Container.no_new_privileges Container.read_only_root Container.reload_signal
 		Container.stop_signal Container.user Container.work_dir EnvFrom.prefix HTTPProbe.headers HTTPProbe.path HTTPProbe.scheme
-		ContainerPort.host_address Limits.pids Mount.no_exec Probe.failure Probe.timeout Volume.create Volume.mode Volume.owner`,
+		ContainerPort.host_address HTTPProbe.allow_4xx Limits.pids Mount.no_exec Probe.failure Probe.timeout Volume.create Volume.mode Volume.owner`,
 	"Only the proxies of the nodes read it, and it changes in place.": `
 		BasicAuth.realm IngressPath.connect_timeout IngressPath.headers IngressPath.match IngressPath.protocol IngressPath.retries
 		IngressPath.rewrite IngressPath.sticky IngressPath.strip_prefix IngressPath.timeout IngressSpec.allow IngressSpec.body_limit
@@ -36,7 +36,7 @@ var exempt = map[string]string{
 		HTTPSource.body HTTPSource.ca HTTPSource.headers HTTPSource.json HTTPSource.method HTTPSource.password HTTPSource.status
 		HTTPSource.timeout HTTPSource.username PrometheusSource.ca PrometheusSource.headers PrometheusSource.password
 		PrometheusSource.timeout PrometheusSource.username
-		SignalSource.metric=latency_p50 SignalSource.metric=latency_p90 SignalSource.metric=latency_p99`,
+		SignalSource.allow_idle SignalSource.metric=latency_p50 SignalSource.metric=latency_p90 SignalSource.metric=latency_p99`,
 	"It is about who may do what, and all requests come from an administrator. Package api has random tests of rights.": `
 		GrantSpec.host GrantSpec.kinds GrantSpec.may=exec GrantSpec.may=grant GrantSpec.may=write GrantSpec.needs_reason GrantSpec.until
 		GrantSpec.outputs GrantSpec.prometheus
