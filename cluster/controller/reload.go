@@ -16,7 +16,8 @@ import (
 // reloads: it may have been deleted before, while its readers kept the old content or lacked pods.
 func reloadInputs(owners func(v *state.Snapshot, read object.Ref) []object.Ref) []Input {
 	keys := func(v *state.Snapshot, e state.Event) []object.Ref {
-		if e.Before != nil && object.ReloadOf(e.After) != object.ReloadSignal {
+		signals := object.ReloadOf(e.Before) == object.ReloadSignal || object.ReloadOf(e.After) == object.ReloadSignal
+		if e.Before != nil && !signals {
 			return nil
 		}
 		return owners(v, e.Ref)
@@ -47,9 +48,19 @@ func readOverrides(given, pinned, wanted map[string]string) map[string]string {
 }
 
 // reloadedReads returns the overrides of a running pod after a reload. It keeps the versions in which nothing has
-// changed that it receives.
+// changed that it receives. It also returns to its template's version if that is current again, as after the revert of
+// a switch to reload = "signal", because no rollout would replace the pod.
 func reloadedReads(v *state.Snapshot, p *object.Pod, t *object.PodTemplate, now podtemplate.Reads) map[string]string {
-	has, wanted := p.Versions(t), maps.Clone(now.Pinned)
+	if len(now.Pinned)+len(p.Spec.Reads) == 0 {
+		return nil
+	}
+	has, wanted := p.Versions(t), map[string]string{}
+	for key := range p.Spec.Reads {
+		if podtemplate.IsUpToDate(v, p.Namespace, t, key, t.Reads[key]) {
+			wanted[key] = t.Reads[key]
+		}
+	}
+	maps.Copy(wanted, now.Pinned)
 	maps.DeleteFunc(wanted, func(key, pin string) bool {
 		return has[key] == pin || podtemplate.IsUpToDate(v, p.Namespace, t, key, has[key])
 	})
@@ -59,10 +70,11 @@ func reloadedReads(v *state.Snapshot, p *object.Pod, t *object.PodTemplate, now 
 // outdatedReaders returns the live pods of a workload to which reloadPods has to give other contents, in
 // the order of their state.PodSet.
 func outdatedReaders(w *reconcile.Work, set object.Workload) []*object.Pod {
-	now := podtemplate.Reloaded(w.State, set.Head().Namespace, set.Template())
-	if len(now.Pinned) == 0 {
+	namespace := set.Head().Namespace
+	if len(set.Template().ReadRefs(namespace)) == 0 {
 		return nil
 	}
+	now := podtemplate.Reloaded(w.State, namespace, set.Template())
 	return slices.Collect(w.State.PodSet(set.Ref()).Like(state.PodLive, func(p *object.Pod) bool {
 		own := w.State.Template(p)
 		return own != nil && !maps.Equal(reloadedReads(w.State, p, own, now), p.Spec.Reads)
@@ -77,9 +89,6 @@ func reloadPods(w *reconcile.Work, owner object.Ref, t *object.PodTemplate, pods
 		return
 	}
 	now := podtemplate.Reloaded(w.State, owner.Namespace, t)
-	if len(now.Pinned) == 0 {
-		return
-	}
 	given, news := 0, map[string]bool{}
 	for _, p := range pods {
 		own := w.State.Template(p)
