@@ -82,6 +82,13 @@ func TestRevertsThatDependOnTiming(t *testing.T) {
 	}
 }
 
+// In its forecast, a pod of this release is unplaceable for almost its whole patience, and then waits for a pod to end.
+func TestReleaseThatIsSlowerThanItsForecast(t *testing.T) {
+	if w := runFullStack(newMasters(t), 683041086620); w.failure != nil {
+		t.Error(w.report())
+	}
+}
+
 // TestFullStacks runs failing releases of nearly full stacks, which the other scenarios seldom have.
 func TestFullStacks(t *testing.T) {
 	m, total := newMasters(t), counts{}

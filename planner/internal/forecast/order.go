@@ -58,14 +58,16 @@ func (l *startLog) record(v *state.Snapshot, workload object.Ref, before, after 
 		}
 	} else if roomOf(after) == "" {
 		unplaceable := before != nil && l.waiting[after.Ref()].Unplaceable
-		if !unplaceable && after.Status.Reason == object.ReasonUnplaceable {
+		if after.Status.Reason != object.ReasonUnplaceable {
+			brief := l.endUnfit(v, workload, after.Ref(), at)
+			unplaceable = unplaceable && !brief
+		} else if !unplaceable {
 			unplaceable, l.unfitSince[after.Ref()] = true, at
 		}
 		l.waiting[after.Ref()] = object.PlannedStart{Pod: after.Ref(), Workload: workload, Template: after.Spec.Template, Unplaceable: unplaceable}
 	} else if before == nil || roomOf(before) == "" {
 		ref := after.Ref()
-		since, ok := l.unfitSince[ref]
-		brief := ok && at-since < controller.RoomPatience(v, workload)
+		brief := l.endUnfit(v, workload, ref, at)
 		l.starts = append(l.starts, object.PlannedStart{
 			Pod: ref, Workload: workload, At: object.Duration(at), Node: roomOf(after), Template: after.Spec.Template,
 			Unplaceable: l.waiting[ref].Unplaceable && !brief, Preempts: l.preemptors[ref],
@@ -74,6 +76,14 @@ func (l *startLog) record(v *state.Snapshot, workload object.Ref, before, after 
 		delete(l.waiting, ref)
 		delete(l.preemptors, ref)
 	}
+}
+
+// endUnfit records that a pod has got room or can wait for it, and reports whether it was unplaceable too briefly for
+// its controller to act.
+func (l *startLog) endUnfit(v *state.Snapshot, workload, pod object.Ref, at time.Duration) (brief bool) {
+	since, ok := l.unfitSince[pod]
+	delete(l.unfitSince, pod)
+	return ok && at-since < controller.RoomPatience(v, workload)
 }
 
 // roomOf returns the node that a pod is bound to or nominated for.
