@@ -5,27 +5,15 @@ import (
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
+
+	"github.com/berthdev/berth/node/agent/internal/wait"
 )
 
-// doubling returns delays that begin at first and double up to most, without jitter.
 func doubling(first, most time.Duration) *backoff.ExponentialBackOff {
-	return &backoff.ExponentialBackOff{InitialInterval: first, Multiplier: 2, MaxInterval: most}
+	return wait.Doubling(first, most)
 }
 
-// sleep waits for d; it returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
-}
+func sleep(ctx context.Context, d time.Duration) bool { return wait.Sleep(ctx, d) }
 
 // now returns the time in the form that is reported: UTC without the monotonic clock, so that times
 // read back from the masters compare equal.

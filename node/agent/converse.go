@@ -13,6 +13,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/agent/internal/respond"
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
@@ -66,7 +67,7 @@ func Converse(w http.ResponseWriter, r *http.Request, run func(context.Context, 
 		if r.Context().Err() != nil {
 			err = object.Errorf(object.CodeUnavailable, object.Ref{}, "the node's agent is stopping and has ended the command")
 		}
-		last = object.CommandMessage{Error: errorOf(err)}
+		last = object.CommandMessage{Error: respond.ErrorOf(err)}
 	}
 	saying, said := context.WithTimeout(context.WithoutCancel(ctx), exitTime)
 	defer said()

@@ -2,103 +2,86 @@ package agent
 
 import (
 	"context"
+	"io"
+	"net/url"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/agent/internal/images"
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
-// imagesPeriod is how often the node looks which images it has, unless it has pulled one.
-const imagesPeriod = 2 * time.Minute
-
-// presentImages are the images of the node as its status has them.
-type presentImages struct {
-	mu     sync.Mutex
-	list   []string
-	listed time.Time
+// Imports stores the copies of imported images; package runtime implements it.
+type Imports interface {
+	// StoreImage stores an image completely, or changes nothing.
+	StoreImage(ctx context.Context, image container.Import) error
+	// DropImage deletes an image that was imported into a namespace, which is empty for the whole cluster.
+	DropImage(ctx context.Context, digest, namespace string) error
+	// SendBlob writes a blob of an imported image to w, and returns container.ErrDamagedBlob if that was not its content.
+	SendBlob(ctx context.Context, digest string, w io.Writer) error
+	// DropBlob deletes a blob.
+	DropBlob(ctx context.Context, digest string) error
 }
 
-// now returns the list as it was found last.
-func (p *presentImages) now() []string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.list
+// ImageSources finds imported images; package cluster/client implements it.
+type ImageSources interface {
+	// ImageSource returns the nodes that have an image of a namespace, or CodeNotFound if it was not imported.
+	ImageSource(ctx context.Context, namespace, image string) (object.ImageCopy, error)
+	// OpenBlob reads a blob from a node through a master.
+	OpenBlob(ctx context.Context, node, digest string, query url.Values) (io.ReadCloser, error)
 }
 
-// outdate makes the next check of the node list the images, so that a revert finds those that were just pulled.
-func (p *presentImages) outdate() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.listed = time.Time{}
+// newImages connects a manager of images to the other parts of an agent.
+func newImages(a *Agent) *images.Manager {
+	pulls, _ := a.cfg.Masters.(images.PullWatcher)
+	return images.New(images.Config{
+		Node: a.cfg.Node, Parallel: a.cfg.Parallel, MinDisk: a.cfg.MinDisk, Log: a.log,
+		Runtime: a.cfg.Runtime, Store: a.cfg.Imports, Sources: a.cfg.ImageSources, Pulls: pulls,
+		Reporter: imageReporter{a.reports, a.updateCondition},
+		Login:    a.login, NodeTLS: a.cfg.NodeTLS, DialNode: a.dialNode,
+		Disk: func() (free, capacity object.Bytes, err error) {
+			d, err := diskAt(a.cfg.Dir)
+			return d.Free, d.Capacity, err
+		},
+	})
 }
 
-// updateImages lists the images again if the last list is old. If the runtime does not answer, that
-// list stays.
-func (a *Agent) updateImages(ctx context.Context) {
-	a.images.mu.Lock()
-	due := a.images.listed.IsZero() || time.Since(a.images.listed) >= imagesPeriod
-	if due {
-		a.images.listed = time.Now()
-	}
-	a.images.mu.Unlock()
-	if !due {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, checkPeriod)
-	defer cancel()
-	found, err := a.cfg.Runtime.ListImages(ctx)
-	a.images.mu.Lock()
-	defer a.images.mu.Unlock()
-	if err == nil {
-		a.images.list = digestsOf(found)
+// imageReporter implements images.Reporter.
+type imageReporter struct {
+	*reporter
+	updateStatus func()
+}
+
+func (r imageReporter) MastersKnow(format int) bool { return r.knows(format) }
+
+func (r imageReporter) ReportEvent(e object.NodeEvent) { r.addEvent(e) }
+
+func (r imageReporter) Explain(err error) (reason, message string) {
+	reason, message, _ = explain(err)
+	return reason, message
+}
+
+func (r imageReporter) ReportPull(x object.ImagePullReport) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.pulls[x.Ref].Created <= x.Created {
+		r.pulls[x.Ref] = x
+		r.kick()
 	}
 }
 
-// announceImages wakes the pods that wait for an image, and reports the node's images.
-func (a *Agent) announceImages(ctx context.Context) {
-	a.notifyImported()
-	if list, err := a.cfg.Runtime.ListImages(ctx); err == nil {
-		a.reportImages(ctx, list)
-	}
-}
-
-// reportImages reports a new list of images at once, and waits briefly until the masters have it: the plan that
-// follows an import has to find the image.
-func (a *Agent) reportImages(ctx context.Context, found []container.Image) {
-	list := digestsOf(found)
-	a.images.mu.Lock()
-	same := slices.Equal(list, a.images.list)
-	a.images.list = list
-	a.images.mu.Unlock()
-	if same {
-		return
-	}
-	a.updateCondition()
+func (r imageReporter) ReportImages(ctx context.Context, list []string) {
+	r.updateStatus()
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	for !a.reports.hasReportedImages(list) && sleep(ctx, 5*time.Millisecond) {
+	for !r.hasReported(list) && sleep(ctx, 5*time.Millisecond) {
 	}
 }
 
-// hasReportedImages reports whether the masters have a list of images.
-func (r *reporter) hasReportedImages(list []string) bool {
+// hasReported reports whether the masters have a list of images.
+func (r imageReporter) hasReported(list []string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.last != nil && slices.Equal(r.last.Images, list)
-}
-
-// digestsOf returns images as a node's status has them: of too many those that were used last.
-func digestsOf(found []container.Image) []string {
-	found = slices.Clone(found)
-	slices.SortStableFunc(found, func(x, y container.Image) int { return y.Used.Compare(x.Used) })
-	var out []string
-	for _, i := range found {
-		if x := object.PresentImage(i.Digest); x != "" && !slices.Contains(out, x) && len(out) < object.MostPresentImages {
-			out = append(out, x)
-		}
-	}
-	slices.Sort(out)
-	return out
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/node/runtime/container"
 )
 
 // loginRetry is the longest time until a pull that was refused is repeated, perhaps with a new password.
@@ -16,28 +15,6 @@ const loginRetry = 30 * time.Second
 // loginMasters are Masters that reveal the current values of registry secrets.
 type loginMasters interface {
 	RegistryLogin(ctx context.Context, namespace, secret string) (object.RegistryLogin, error)
-}
-
-// logins returns the current logins of a template, each bound to one registry. ambiguous names a secret that was left
-// out because its registry is not known.
-func (a *Agent) logins(ctx context.Context, namespace string, t *object.PodTemplate) (logins []container.Auth, ambiguous string, err error) {
-	registries := t.Registries()
-	for _, name := range t.Logins() {
-		l, err := a.login(ctx, namespace, t, name)
-		switch {
-		case err != nil:
-			return nil, "", err
-		case l.Username == "" || l.Password == "":
-			return nil, "", object.Errorf(object.CodeInvalid, object.Ref{}, "secret %q has no registry credentials: it needs the keys username and password", name)
-		case l.Registry == "" && len(registries) != 1:
-			ambiguous = name
-			continue
-		case l.Registry == "":
-			l.Registry = registries[0]
-		}
-		logins = append(logins, container.Auth{Registry: l.Registry, Username: l.Username, Password: l.Password})
-	}
-	return logins, ambiguous, nil
 }
 
 // login returns the current value of a registry secret. If the secret was renamed or deleted, or the masters run an

@@ -256,7 +256,7 @@ func (r *runner) image() string { return r.w.pod.Spec.Pod.Pinned(r.c.Image) }
 // fetch makes sure that the image is on the node, or returns why it is not.
 func (r *runner) fetch(ctx context.Context, policy string) error {
 	defer r.showDownload(nil)
-	return r.w.a.ensureImage(ctx, r.w.pod.Namespace, r.w.pod.Spec.Pod, r.c.Image, policy, func(d object.Download) { r.showDownload(&d) })
+	return r.w.a.images.Ensure(ctx, r.w.pod.Namespace, r.w.pod.Spec.Pod, r.c.Image, policy, func(d object.Download) { r.showDownload(&d) })
 }
 
 // showDownload puts the progress of the container's image into the pod's status; nil removes it.
@@ -301,15 +301,15 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 			return err
 		}
 		if r.quick > 1 || failures > 1 { // containers in a crash loop must not delay the others
-			if err := r.w.a.loops.acquire(ctx); err != nil {
+			if err := r.w.a.loops.Acquire(ctx); err != nil {
 				return err
 			}
-			defer r.w.a.loops.release()
+			defer r.w.a.loops.Release()
 		}
-		if err := r.w.a.slots.acquire(ctx); err != nil {
+		if err := r.w.a.slots.Acquire(ctx); err != nil {
 			return err
 		}
-		defer r.w.a.slots.release()
+		defer r.w.a.slots.Release()
 		if err := r.w.cover(r.c.Name, r.attempt+1); err != nil {
 			return err
 		}

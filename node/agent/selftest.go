@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/berthdev/berth/node/agent/internal/wait"
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
@@ -32,7 +33,7 @@ type selfTestingRuntime interface {
 
 // selfTest is the state of the node's self-test.
 type selfTest struct {
-	running slots         // has one slot
+	running wait.Slots    // has one slot
 	network atomic.Bool   // a pod has got no network, so the test includes that until it passes
 	ended   chan struct{} // has an element if last may have changed
 	last    atomic.Pointer[selfTestResult]
@@ -91,10 +92,10 @@ func (a *Agent) networkFault(ctx context.Context, err error) error {
 // runSelfTest returns the result of a test that begins after the call. Concurrent callers share one.
 func (a *Agent) runSelfTest(ctx context.Context) error {
 	t, called := &a.selfTest, time.Now()
-	if err := t.running.acquire(ctx); err != nil {
+	if err := t.running.Acquire(ctx); err != nil {
 		return err
 	}
-	defer t.running.release()
+	defer t.running.Release()
 	last := t.last.Load()
 	if last.began.After(called) {
 		return last.err

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/profile"
+	"github.com/berthdev/berth/node/agent/internal/respond"
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
@@ -42,13 +42,7 @@ import (
 func (a *Agent) Handler() http.Handler {
 	m := http.NewServeMux()
 	m.HandleFunc("GET /v1/logs/{namespace}/{pod}/{container}", allowed(a.serveLogs))
-	m.HandleFunc("POST /v1/images", allowed(a.importImages))
-	m.HandleFunc("GET /v1/images", allowed(a.listImages))
-	if a.cfg.Imports != nil {
-		m.HandleFunc("POST /v1/imports", allowed(a.receiveImport))
-		m.HandleFunc("DELETE /v1/imports/{digest}", allowed(a.dropImport))
-		m.HandleFunc("GET /v1/blobs/{digest}", a.serveBlob)
-	}
+	a.images.Register(m, allowed)
 	m.HandleFunc("GET /v1/forward/{namespace}/{pod}", allowed(a.serveForward))
 	m.HandleFunc("GET /v1/usage", allowed(a.serveUsage))
 	m.HandleFunc("GET /v1/exec/{namespace}/{pod}/{container}", allowed(a.serveExec))
@@ -127,53 +121,7 @@ func allowed(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-var statuses = map[object.Code]int{
-	object.CodeInvalid: http.StatusBadRequest, object.CodeNotFound: http.StatusNotFound, object.CodeUnauthorized: http.StatusUnauthorized,
-	object.CodeForbidden: http.StatusForbidden, object.CodeUnavailable: http.StatusServiceUnavailable, object.CodeConflict: http.StatusConflict,
-}
-
-// fail writes an error as the response.
-func fail(w http.ResponseWriter, err error) {
-	e := errorOf(err)
-	status, ok := statuses[e.Code]
-	if !ok {
-		status = http.StatusInternalServerError
-	}
-	answer(w, status, map[string]any{"error": e})
-}
-
-// errorOf converts an error to the form that clients get.
-func errorOf(err error) *object.Error {
-	var e *object.Error
-	var missing *container.NotFoundError
-	var away *container.UnavailableError
-	var image *container.ImageError
-	switch {
-	case errors.As(err, &e):
-	case errors.As(err, &missing):
-		e = object.Errorf(object.CodeNotFound, object.Ref{}, "%w", err)
-	case errors.As(err, &away):
-		e = object.Errorf(object.CodeUnavailable, object.Ref{}, "%w", err)
-	case errors.As(err, &image):
-		code := object.CodeInvalid
-		if image.Fault == container.ImageNoSpace {
-			code = object.CodeUnavailable
-		}
-		e = object.Errorf(code, object.Ref{}, "%w", err)
-		e.Hint = image.Hint
-	case isDiskFull(err):
-		e = object.Errorf(object.CodeUnavailable, object.Ref{}, "the node's disk is full: %w", err)
-	default:
-		e = object.Errorf(object.CodeInternal, object.Ref{}, "%w", err)
-	}
-	return e
-}
-
-func answer(w http.ResponseWriter, status int, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // fails only if the client has disconnected
-}
+func fail(w http.ResponseWriter, err error) { respond.Error(w, err) }
 
 // flag returns a boolean query parameter, which may have no value: ?follow or ?follow=true.
 func flag(r *http.Request, name string) bool {
@@ -259,39 +207,6 @@ func (a *Agent) workerOf(ref object.Ref, name string) (*worker, error) {
 	return nil, e
 }
 
-func (a *Agent) importImages(w http.ResponseWriter, r *http.Request) {
-	names, err := a.cfg.Runtime.ImportImage(r.Context(), r.Body)
-	if err != nil {
-		fail(w, err)
-		return
-	}
-	a.log.Info("images imported", "names", names)
-	a.announceImages(r.Context())
-	out := object.NodeImages{Node: a.cfg.Node}
-	for _, name := range names {
-		out.Images = append(out.Images, object.Image{Name: name})
-	}
-	answer(w, http.StatusOK, out)
-}
-
-func (a *Agent) listImages(w http.ResponseWriter, r *http.Request) {
-	list, err := a.cfg.Runtime.ListImages(r.Context())
-	if err != nil {
-		fail(w, err)
-		return
-	}
-	a.reportImages(r.Context(), list) // a plan asks for them, and another program may have imported some
-	out := object.NodeImages{Node: a.cfg.Node}
-	for _, i := range list {
-		origin := object.ImageImported
-		if i.Pulled {
-			origin = object.ImagePulled
-		}
-		out.Images = append(out.Images, object.Image{Name: i.Name, Digest: i.Digest, Size: object.Bytes(i.Size), Origin: origin})
-	}
-	answer(w, http.StatusOK, out)
-}
-
 // snapshotOf returns the location of the volume and the name of the snapshot in a request.
 func (a *Agent) snapshotOf(r *http.Request) (*object.VolumeSource, string, error) {
 	name := r.PathValue("snapshot")
@@ -311,30 +226,16 @@ func (a *Agent) readSnapshot(w http.ResponseWriter, r *http.Request) {
 		fail(w, err)
 		return
 	}
-	out := &begun{w: w}
+	out := &respond.Stream{To: w}
 	err = a.cfg.Storage.ReadArchive(r.Context(), s, name, out)
 	switch {
 	case err == nil || r.Context().Err() != nil:
-	case !out.yes:
+	case !out.Begun:
 		fail(w, err)
 	default:
 		a.log.Warn("cannot send the rest of a volume's archive", "volume", s.ID, "snapshot", name, "error", err)
 		panic(http.ErrAbortHandler) // aborts the connection, so that the client does not take this for the end of the archive
 	}
-}
-
-// begun notes whether a part of the response has been written.
-type begun struct {
-	w   http.ResponseWriter
-	yes bool
-}
-
-func (b *begun) Write(p []byte) (int, error) {
-	if !b.yes {
-		b.w.Header().Set("Content-Type", "application/x-tar")
-	}
-	b.yes = true
-	return b.w.Write(p)
 }
 
 func (a *Agent) writeSnapshot(w http.ResponseWriter, r *http.Request) {
@@ -346,7 +247,7 @@ func (a *Agent) writeSnapshot(w http.ResponseWriter, r *http.Request) {
 		fail(w, err)
 		return
 	}
-	answer(w, http.StatusOK, struct{}{})
+	respond.JSON(w, http.StatusOK, struct{}{})
 }
 
 func (a *Agent) serveMetrics(w http.ResponseWriter, _ *http.Request) {

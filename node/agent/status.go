@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/agent/internal/respond"
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
@@ -54,7 +55,7 @@ func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 	}
 	if s.Download != before.Download {
 		advanced := w.advances // the end of such a download counts, too
-		if w.advances = w.furthest.advances(s.Download); w.advances || advanced {
+		if w.advances = w.furthest.Advances(s.Download); w.advances || advanced {
 			s.Downloaded = now()
 		}
 	}
@@ -181,7 +182,7 @@ func explain(err error) (reason, message string, soon bool) {
 			return object.ReasonConfig, err.Error(), false
 		}
 		return "masters_away", err.Error(), true
-	case isDiskFull(err):
+	case respond.IsDiskFull(err):
 		return object.ReasonNodeResources, "the node's disk is full: " + err.Error(), false
 	case isData(err):
 		return object.ReasonVolume, err.Error(), true

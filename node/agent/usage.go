@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/agent/internal/respond"
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
@@ -197,7 +198,7 @@ func (a *Agent) serveUsage(w http.ResponseWriter, _ *http.Request) {
 	a.meter.mu.Lock()
 	u := a.meter.usage
 	a.meter.mu.Unlock()
-	answer(w, http.StatusOK, u)
+	respond.JSON(w, http.StatusOK, u)
 }
 
 // usageMetrics writes the last measurement in Prometheus' text format, without values that are

@@ -62,7 +62,7 @@ func (w *worker) persist(ctx context.Context, what string, try func() error) boo
 		select {
 		case <-ctx.Done():
 		case <-t.C:
-		case <-w.a.imagesImported(): // the image may be there now
+		case <-w.a.images.Imported(): // the image may be there now
 		}
 		t.Stop()
 		if ctx.Err() != nil {
@@ -97,10 +97,10 @@ func (w *worker) setup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := w.a.slots.acquire(ctx); err != nil {
+	if err := w.a.slots.Acquire(ctx); err != nil {
 		return err
 	}
-	defer w.a.slots.release()
+	defer w.a.slots.Release()
 	paths, err := w.a.cfg.Volumes.Prepare(w.id, w.otherVolumes(), files)
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package agent
+package images
 
 import (
 	"cmp"
@@ -22,9 +22,11 @@ import (
 // peerStallTime is how long a peer may send nothing before the next one is asked.
 const peerStallTime = 20 * time.Second
 
+const handshakeTime = 5 * time.Second
+
 // imagePeers reads the blobs of one imported image from other nodes.
 type imagePeers struct {
-	a        *Agent
+	m        *Manager
 	image    object.ImageRecordSpec
 	routes   []peerRoute // the one that has worked last comes first
 	download *download   // nil if no pod waits
@@ -36,11 +38,11 @@ type peerRoute struct {
 	byMaster bool
 }
 
-func (a *Agent) newImagePeers(c object.ImageCopy, d *download) *imagePeers {
-	p := &imagePeers{a: a, image: c.Image, download: d}
+func (m *Manager) newImagePeers(c object.ImageCopy, d *download) *imagePeers {
+	p := &imagePeers{m: m, image: c.Image, download: d}
 	for _, byMaster := range []bool{false, true} {
 		for _, i := range rand.Perm(len(c.Peers)) {
-			if c.Peers[i].Node != a.cfg.Node {
+			if c.Peers[i].Node != m.cfg.Node {
 				p.routes = append(p.routes, peerRoute{c.Peers[i], byMaster})
 			}
 		}
@@ -62,7 +64,7 @@ func (p *imagePeers) fetch(ctx context.Context, b container.Blob, write func(io.
 			p.routes[0], p.routes[i] = route, p.routes[0]
 			return err
 		}
-		if p.a.log.Warn("cannot read a blob from a peer", "peer", route.Node, "blob", b.Digest, "error", err); !route.byMaster {
+		if p.m.cfg.Log.Warn("cannot read a blob from a peer", "peer", route.Node, "blob", b.Digest, "error", err); !route.byMaster {
 			faults = append(faults, fmt.Sprintf("node %s: %v", route.Node, err))
 		}
 	}
@@ -105,19 +107,19 @@ func (f byteCounter) Write(b []byte) (int, error) {
 func (p *imagePeers) open(ctx context.Context, route peerRoute, blob string) (io.ReadCloser, error) {
 	query := url.Values{"image": {p.image.Digest}, "namespace": {p.image.Namespace}}
 	if route.byMaster {
-		return p.a.cfg.ImageSources.OpenBlob(ctx, route.Node, blob, query)
+		return p.m.cfg.Sources.OpenBlob(ctx, route.Node, blob, query)
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+route.Address+"/v1/blobs/"+blob+"?"+query.Encode(), nil)
 	if err != nil {
 		return nil, err
 	}
-	config := p.a.cfg.NodeTLS(route.Node)
+	config := p.m.cfg.NodeTLS(route.Node)
 	config.NextProtos = []string{"http/1.1"}
 	transport := &http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			return p.a.dialNode(ctx, route.Node, address)
+			return p.m.cfg.DialNode(ctx, route.Node, address)
 		},
-		TLSClientConfig: config, TLSHandshakeTimeout: dialTime, DisableKeepAlives: true,
+		TLSClientConfig: config, TLSHandshakeTimeout: handshakeTime, DisableKeepAlives: true,
 	}
 	response, err := transport.RoundTrip(r)
 	if err != nil {

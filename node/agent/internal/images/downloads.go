@@ -1,4 +1,4 @@
-package agent
+package images
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/agent/internal/wait"
 )
 
 // Each report of progress is a write to the masters' log. So a short download reports none, and the interval grows
@@ -18,7 +19,7 @@ const (
 
 // downloads is the queue of the images that are on their way to the node.
 type downloads struct {
-	slots slots
+	slots wait.Slots
 
 	mu     sync.Mutex
 	active map[string]*download // by reference
@@ -26,7 +27,7 @@ type downloads struct {
 
 // download is one attempt to get an image.
 type download struct {
-	slots slots
+	slots wait.Slots
 	began time.Time
 	ended chan struct{}
 
@@ -37,7 +38,7 @@ type download struct {
 }
 
 func newDownloads(parallel int) *downloads {
-	return &downloads{slots: make(slots, parallel), active: map[string]*download{}}
+	return &downloads{slots: make(wait.Slots, parallel), active: map[string]*download{}}
 }
 
 // run calls fetch when no other call is fetching the same reference, so fetch may find the image present. Meanwhile it
@@ -79,7 +80,7 @@ func (q *downloads) end(ref string, d *download) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if d.admitted {
-		q.slots.release()
+		q.slots.Release()
 	}
 	delete(q.active, ref)
 	close(d.ended)
@@ -95,7 +96,7 @@ func (d *download) admit(ctx context.Context) error {
 	}
 	before := d.state.Swap(&object.Download{Queued: true})
 	defer d.state.Store(before)
-	err := d.slots.acquire(ctx)
+	err := d.slots.Acquire(ctx)
 	d.admitted = err == nil
 	return err
 }

@@ -1,4 +1,4 @@
-package agent
+package images
 
 import (
 	"context"
@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/agent/internal/wait"
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
-// pullingMasters are Masters that can ask a node for images before they bind the pods.
-type pullingMasters interface {
-	// WatchImagePulls works like WatchPods, for the image pulls of the node.
+// PullWatcher is a client of masters that can ask a node for images before they bind the pods.
+type PullWatcher interface {
+	// WatchImagePulls follows the image pulls of the node.
 	WatchImagePulls(ctx context.Context, node string, since uint64, each func(object.WatchEvent) error) error
 }
 
@@ -23,20 +24,19 @@ const (
 	pullAheadTouch = time.Minute
 )
 
-// watchImagePulls carries out the node's image pulls until ctx ends. Downloads outlast a connection to the masters.
-func (a *Agent) watchImagePulls(ctx context.Context) {
-	masters, ok := a.cfg.Masters.(pullingMasters)
-	if !ok {
+// WatchPulls carries out the node's image pulls until ctx ends. Downloads outlast a connection to the masters.
+func (m *Manager) WatchPulls(ctx context.Context) {
+	if m.cfg.Pulls == nil {
 		return
 	}
-	pulls := pullsAhead{a: a, running: map[object.Ref]runningPull{}}
+	pulls := pullsAhead{m: m, running: map[object.Ref]runningPull{}}
 	defer pulls.work.Wait()
-	for retry := doubling(100*time.Millisecond, 5*time.Second); sleep(ctx, retry.NextBackOff()); {
-		if !a.reports.knows(object.KindImagePull.Since()) {
+	for retry := wait.Doubling(100*time.Millisecond, 5*time.Second); wait.Sleep(ctx, retry.NextBackOff()); {
+		if !m.cfg.Reporter.MastersKnow(object.KindImagePull.Since()) {
 			continue
 		}
 		unlisted := maps.Clone(pulls.running)
-		err := masters.WatchImagePulls(ctx, a.cfg.Node, 0, func(e object.WatchEvent) error {
+		err := m.cfg.Pulls.WatchImagePulls(ctx, m.cfg.Node, 0, func(e object.WatchEvent) error {
 			retry.Reset()
 			switch x, ok := e.Object.Object.(*object.ImagePull); {
 			case ok:
@@ -51,13 +51,13 @@ func (a *Agent) watchImagePulls(ctx context.Context) {
 			}
 			return nil
 		})
-		a.log.Debug("the watch of image pulls ended", "error", err)
+		m.cfg.Log.Debug("the watch of image pulls ended", "error", err)
 	}
 }
 
 // pullsAhead are the image pulls that the node knows. Only the goroutine of the watch uses it.
 type pullsAhead struct {
-	a       *Agent
+	m       *Manager
 	running map[object.Ref]runningPull
 	work    sync.WaitGroup
 }
@@ -74,7 +74,7 @@ func (p *pullsAhead) start(ctx context.Context, x *object.ImagePull) {
 	p.cancel(x.Ref())
 	ctx, cancel := context.WithCancel(ctx)
 	p.running[x.Ref()] = runningPull{x.Created, cancel}
-	p.work.Go(func() { p.a.pullAhead(ctx, x) })
+	p.work.Go(func() { p.m.pullAhead(ctx, x) })
 }
 
 func (p *pullsAhead) cancel(ref object.Ref) {
@@ -85,49 +85,49 @@ func (p *pullsAhead) cancel(ref object.Ref) {
 }
 
 // pullAhead gets the images of a pull, and then keeps them from being collected as unused until ctx ends.
-func (a *Agent) pullAhead(ctx context.Context, x *object.ImagePull) {
-	t, status, furthest := x.Spec.Pod.Template(), x.Status, furthestDownloads{}
+func (m *Manager) pullAhead(ctx context.Context, x *object.ImagePull) {
+	t, status, furthest := x.Spec.Pod.Template(), x.Status, FurthestDownloads{}
 	report := func(next object.ImagePullStatus) {
 		if status = next; ctx.Err() == nil {
-			a.reports.putPull(object.ImagePullReport{Ref: x.Ref(), Created: x.Created, Status: status})
+			m.cfg.Reporter.ReportPull(object.ImagePullReport{Ref: x.Ref(), Created: x.Created, Status: status})
 		}
 	}
 	progress := func(d object.Download) {
-		if furthest.advances(&d) || status.Reason == "" {
+		if furthest.Advances(&d) || status.Reason == "" {
 			report(object.ImagePullStatus{Message: d.String()})
 		}
 	}
 	for _, c := range t.Containers {
-		for retry := doubling(time.Second, pullAheadRetry); !status.Done; {
-			err := a.ensureImage(ctx, x.Namespace, t, c.Image, c.Pull, progress)
+		for retry := wait.Doubling(time.Second, pullAheadRetry); !status.Done; {
+			err := m.Ensure(ctx, x.Namespace, t, c.Image, c.Pull, progress)
 			if err == nil {
 				break
 			}
-			reason, message, _ := explain(err)
+			reason, message := m.cfg.Reporter.Explain(err)
 			if reason != object.ReasonImageNotFound {
 				reason = object.ReasonImagePull // a rollout resumes by itself after some of the others
 			}
-			if report(object.ImagePullStatus{Reason: reason, Message: message}); !sleep(ctx, retry.NextBackOff()) {
+			if report(object.ImagePullStatus{Reason: reason, Message: message}); !wait.Sleep(ctx, retry.NextBackOff()) {
 				return
 			}
 		}
 	}
 	for {
 		report(object.ImagePullStatus{Done: true}) // repeated, because a restored state may lack it
-		if !sleep(ctx, pullAheadTouch) {
+		if !wait.Sleep(ctx, pullAheadTouch) {
 			return
 		}
 		for _, c := range t.Containers {
-			_ = a.ensureImage(ctx, x.Namespace, t, c.Image, container.PullNever, nil) // the pod pulls what has been removed
+			_ = m.Ensure(ctx, x.Namespace, t, c.Image, container.PullNever, nil) // the pod pulls what has been removed
 		}
 	}
 }
 
-// furthestDownloads has the fewest bytes that each image has lacked.
-type furthestDownloads map[string]object.Bytes
+// FurthestDownloads has the fewest bytes that each image has lacked.
+type FurthestDownloads map[string]object.Bytes
 
-// advances records the state of a download, which may be nil, and reports whether no earlier attempt has come as far.
-func (f furthestDownloads) advances(d *object.Download) bool {
+// Advances records the state of a download, which may be nil, and reports whether no earlier attempt has come as far.
+func (f FurthestDownloads) Advances(d *object.Download) bool {
 	if d == nil || d.Done == 0 {
 		return false
 	}
@@ -136,14 +136,4 @@ func (f furthestDownloads) advances(d *object.Download) bool {
 	}
 	f[d.Image] = d.Total - d.Done
 	return true
-}
-
-// putPull queues the status of an image pull.
-func (r *reporter) putPull(x object.ImagePullReport) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.pulls[x.Ref].Created <= x.Created {
-		r.pulls[x.Ref] = x
-		r.kick()
-	}
 }

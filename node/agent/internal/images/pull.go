@@ -1,4 +1,4 @@
-package agent
+package images
 
 import (
 	"context"
@@ -9,15 +9,15 @@ import (
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
-// namespacedRuntime is a Runtime that keeps the private images of namespaces apart, and reports progress.
-type namespacedRuntime interface {
+// NamespacedRuntime is a Runtime that keeps the private images of namespaces apart, and reports progress.
+type NamespacedRuntime interface {
 	Pull(ctx context.Context, p container.Pull) (container.Image, error)
 }
 
-// ensureImage makes one attempt to get an image of a template onto the node, for the pods of a namespace. image is the
+// Ensure makes one attempt to get an image of a template onto the node, for the pods of a namespace. image is the
 // reference as a container has it, and policy is a pull policy. An image that is present needs neither the masters nor
 // the download queue. See downloads.run for progress.
-func (a *Agent) ensureImage(ctx context.Context, namespace string, t *object.PodTemplate, image, policy string, progress func(object.Download)) error {
+func (m *Manager) Ensure(ctx context.Context, namespace string, t *object.PodTemplate, image, policy string, progress func(object.Download)) error {
 	ref := t.Pinned(image)
 	// Through a resource type, a team can pin the tag of a privileged pod without the right to choose its image.
 	hasNodeAccess := object.ImportScope(&object.Pod{Spec: object.PodSpec{Pod: t}}) == "*"
@@ -25,38 +25,38 @@ func (a *Agent) ensureImage(ctx context.Context, namespace string, t *object.Pod
 	if policy != container.PullAlways {
 		local := req
 		local.Policy = container.PullNever
-		_, err := a.pull(ctx, local)
-		if policy == container.PullNever && a.cfg.Imports == nil || !container.IsImageFault(err, container.ImageAbsent) {
+		_, err := m.pull(ctx, local)
+		if policy == container.PullNever && m.cfg.Store == nil || !container.IsImageFault(err, container.ImageAbsent) {
 			return err
 		}
 	}
-	return a.downloads.run(ctx, ref, image, progress, func(d *download) error {
-		if done, err := a.fetchImport(ctx, req, d); done {
+	return m.downloads.run(ctx, ref, image, progress, func(d *download) error {
+		if done, err := m.fetchImport(ctx, req, d); done {
 			return err
 		}
-		logins, ambiguous, err := a.logins(ctx, namespace, t)
+		logins, ambiguous, err := m.logins(ctx, namespace, t)
 		if err != nil {
 			return err
 		}
 		req.Logins, req.Admit, req.Progress = logins, d.admit, d.advance
-		got, err := a.pull(ctx, req)
+		got, err := m.pull(ctx, req)
 		var refused *container.ImageError
 		if ambiguous != "" && errors.As(err, &refused) && refused.Fault == container.ImageUnauthorized {
 			refused.Hint = fmt.Sprintf("The secret %s was not used, because the pod has images of several registries. Name its registry in the key %q", ambiguous, object.RegistryHost)
 		}
 		if got.Pulled {
-			a.images.outdate()
+			m.present.outdate()
 		}
 		if err == nil && got.Pulled && ref != image {
-			a.reports.addEvent(object.NodeEvent{Reason: "image_pulled", Message: "pulled " + got.Name + " as " + image})
+			m.cfg.Reporter.ReportEvent(object.NodeEvent{Reason: "image_pulled", Message: "pulled " + got.Name + " as " + image})
 		}
 		return err
 	})
 }
 
 // pull passes a request to the runtime, or as much of it as the runtime supports.
-func (a *Agent) pull(ctx context.Context, p container.Pull) (container.Image, error) {
-	if r, ok := a.cfg.Runtime.(namespacedRuntime); ok {
+func (m *Manager) pull(ctx context.Context, p container.Pull) (container.Image, error) {
+	if r, ok := m.cfg.Runtime.(NamespacedRuntime); ok {
 		return r.Pull(ctx, p)
 	}
 	if p.Admit != nil {
@@ -69,5 +69,5 @@ func (a *Agent) pull(ctx context.Context, p container.Pull) (container.Image, er
 	if len(p.Logins) == 1 {
 		login = &p.Logins[0] // it names its host, which may be a mirror
 	}
-	return a.cfg.Runtime.PullImage(ctx, p.Ref, login, p.Policy)
+	return m.cfg.Runtime.PullImage(ctx, p.Ref, login, p.Policy)
 }

@@ -1,0 +1,40 @@
+package agent
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/node/agent/internal/images"
+	"github.com/berthdev/berth/node/network"
+	"github.com/berthdev/berth/node/podidentity"
+	"github.com/berthdev/berth/node/runtime"
+	"github.com/berthdev/berth/node/storage"
+)
+
+// The agent finds these interfaces by type assertion, so a signature that drifts would silently turn a feature off.
+func TestOptionalInterfaces(t *testing.T) {
+	implements[*runtime.Runtime, images.NamespacedRuntime](t)
+	implements[*runtime.Runtime, leasingRuntime](t)
+	implements[*runtime.Runtime, selfTestingRuntime](t)
+
+	implements[*storage.Storage, contentKeeper](t)
+	implements[*storage.Storage, finder](t)
+	implements[*storage.Storage, snapshotter](t)
+	implements[*storage.Storage, supersedingStorage](t)
+
+	implements[*client.Client, images.PullWatcher](t)
+	implements[*client.Client, loginMasters](t)
+	implements[*client.Client, movingMasters](t)
+	implements[*client.Client, patchingMasters](t)
+
+	implements[podidentity.Issuer, trustVersions](t)
+	implements[*network.Routes, probingTool](t)
+}
+
+func implements[Real, Optional any](t *testing.T) {
+	t.Helper()
+	if concrete, optional := reflect.TypeFor[Real](), reflect.TypeFor[Optional](); !concrete.Implements(optional) {
+		t.Errorf("%s does not implement %s", concrete, optional)
+	}
+}
