@@ -13,14 +13,9 @@ import (
 // ends with an attribute it returns that alone.
 func ElementsAt(path string) (doc string, elements []schema.Element, err error) {
 	words := strings.Split(path, ".")
-	kind, err := ParseKind(words[0])
+	doc, body, err := topBlock(words[0])
 	if err != nil {
 		return "", nil, err
-	}
-	info, _ := Info(kind)
-	doc, body := info.Doc, schema.BodyOf(info.SpecType())
-	if kind == KindResource { // its attributes are the variables of its type
-		body = Language().Find(string(kind)).Body
 	}
 	for i, w := range words[1:] {
 		e := body.Find(w)
@@ -42,4 +37,21 @@ func ElementsAt(path string) (doc string, elements []schema.Element, err error) 
 		}
 	}
 	return doc, slices.Concat(body.Labels, body.Elements), nil
+}
+
+// topBlock describes the image block, or the block of a kind.
+func topBlock(name string) (doc string, body *schema.Body, err error) {
+	if name == "image" {
+		e := Language().Find(name)
+		return e.Doc, e.Body, nil
+	}
+	kind, err := ParseKind(name)
+	if err != nil {
+		return "", nil, err
+	}
+	info, _ := Info(kind)
+	if kind == KindResource { // its attributes are the variables of its type
+		return info.Doc, Language().Find(string(kind)).Body, nil
+	}
+	return info.Doc, schema.BodyOf(info.SpecType()), nil
 }

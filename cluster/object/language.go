@@ -46,6 +46,7 @@ type settings struct {
 	Module   []moduleBlock   `hcl:"module,block" doc:"Calls a module and sets its input variables. Its outputs are available as module.NAME.OUTPUT."`
 	Resource []resourceBlock `hcl:"resource,block" doc:"Declares an instance of a resource_type. The arguments are the type's variables, and its outputs are available as resource.TYPE.NAME.OUTPUT."`
 	Data     []dataBlock     `hcl:"data,block" doc:"Reads an object of another stack at plan time. It is available as data.KIND.NAME. With the kind stack, it reads the outputs of another stack, as data.stack.NAME.outputs."`
+	Image    []imageBlock    `hcl:"image,block" doc:"Builds a container image from a Dockerfile during berth apply. Containers refer to it as image.NAME.ref."`
 	Check    []checkBlock    `hcl:"check,block" doc:"Declares assertions that add a warning to the plan if they are false."`
 	Moved    []movedBlock    `hcl:"moved,block" doc:"Renames an object without recreating it. The pods of a deployment keep running."`
 	Removed  []removedBlock  `hcl:"removed,block" doc:"Says what happens to an object that is no longer declared."`
@@ -86,8 +87,23 @@ type outputBlock struct {
 type moduleBlock struct {
 	Name   string `hcl:"name,label"`
 	Source word   `hcl:"source,required" doc:"Location of the module: a local directory such as \"./web\", or a git source."`
+	Builds bool   `hcl:"allow_builds" doc:"Allows the image blocks of git modules to run their Dockerfiles on your machine. Only the root configuration can set it."`
 	Repeat repeat `hcl:",remain"`
 	Inputs any    `hcl:"*"`
+}
+
+type imageBlock struct {
+	Name       string            `hcl:"name,label"`
+	Context    word              `hcl:"context,required" doc:"Directory of the build context, relative to the root configuration. A module uses \"${path.module}/DIR\"."`
+	Dockerfile word              `hcl:"dockerfile" doc:"Path of the Dockerfile, relative to the context. Default: \"Dockerfile\"."`
+	Target     word              `hcl:"target" doc:"Stage of the Dockerfile to build. Default: the last stage."`
+	Args       map[string]string `hcl:"args" type:"map of string" doc:"Build arguments. They cannot be sensitive, because the image records them."`
+	Secrets    map[string]string `hcl:"secrets" type:"map of string" doc:"Build secrets, for RUN --mount=type=secret,id=NAME. A changed value causes no new build."`
+	Platforms  []word            `hcl:"platforms" type:"list of string" doc:"Platforms to build for, such as \"linux/arm64\". Default: those of the nodes."`
+	Push       word              `hcl:"push" doc:"Repository to push the image to, such as \"registry.example.com/shop/api\". Default: the cluster stores the image."`
+	Count      uint              `hcl:"count" doc:"Number of images to build. count.index is the index of each."`
+	ForEach    collection        `hcl:"for_each" doc:"Builds one image for each element, which is available as each.key and each.value."`
+	Enabled    bool              `hcl:"enabled" doc:"Set to false to build no image. Default: true."`
 }
 
 type resourceBlock struct {
