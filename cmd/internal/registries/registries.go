@@ -1,14 +1,15 @@
-// Package registries finds out from image registries which digest a tag refers to, so that a plan
-// can show it. It downloads no images and knows no cluster: it gets names and returns digests or
-// the reasons why there are none. Only the client uses it; nodes pull images with node/runtime and
-// the credentials of the cluster.
+// Package registries finds out from image registries which digest a tag refers to, so that a plan can show it, and
+// pushes built images. It uses the credentials of this machine, downloads no layers and knows no cluster. Nodes pull
+// images with node/runtime and the credentials of the cluster.
 package registries
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -19,8 +20,12 @@ import (
 	"github.com/containerd/containerd/v2/core/remotes/docker"
 	remoteerrors "github.com/containerd/containerd/v2/core/remotes/errors"
 	"github.com/containerd/errdefs"
+	containerdlog "github.com/containerd/log"
 	"github.com/distribution/reference"
 )
+
+// containerd's library logs to standard error what its errors also say.
+func init() { _ = containerdlog.SetLevel("fatal") }
 
 // Answer is a registry's answer about one image.
 type Answer struct {
@@ -35,12 +40,35 @@ type Answer struct {
 const (
 	together = 8
 	most     = 200
+	// totalTimeout ends all lookups, however many slow answers arrive.
+	totalTimeout = time.Minute
+	// helperTimeout allows a credential helper to ask a cloud's API or the user.
+	helperTimeout = 30 * time.Second
 )
 
-// Ask requests the digest of each image within a time limit, and the configurations of some, which get more time
-// once their registry has answered. Further requests to an unreachable registry are skipped.
+// Ask requests the digest of each image, and the configurations of some. The time limit applies to each request for a
+// digest. Further requests to a registry that has never answered are skipped.
 func Ask(ctx context.Context, limit time.Duration, images, configs []string) map[string]Answer {
-	soon, cancel := context.WithTimeout(ctx, limit)
+	transport := docker.DefaultHTTPTransport(nil)
+	defer transport.CloseIdleConnections()
+	return newAsker(transport, limit).ask(ctx, images, configs)
+}
+
+type asker struct {
+	logins    *logins
+	transport http.RoundTripper
+	limit     time.Duration
+
+	mu        sync.Mutex
+	reachable map[string]bool // by host, once a lookup has ended
+}
+
+func newAsker(transport http.RoundTripper, limit time.Duration) *asker {
+	return &asker{logins: newLogins(), transport: transport, limit: limit, reachable: map[string]bool{}}
+}
+
+func (a *asker) ask(ctx context.Context, images, configs []string) map[string]Answer {
+	ctx, cancel := context.WithTimeout(ctx, totalTimeout)
 	defer cancel()
 	configs = configs[:min(len(configs), most)]
 	images = slices.Concat(images, slices.DeleteFunc(slices.Clone(configs), func(x string) bool { return slices.Contains(images, x) }))
@@ -51,20 +79,20 @@ func Ask(ctx context.Context, limit time.Duration, images, configs []string) map
 		}
 		images = images[:most]
 	}
-	a := asker{logins: newLogins(), client: httpClient(), away: map[string]bool{}}
 	answers := make([]Answer, len(images))
 	var wg sync.WaitGroup
 	slots, readers := make(chan struct{}, together), make(chan struct{}, together)
-	later, stop := context.WithTimeout(ctx, limit+configTakes)
-	defer stop()
 	for i, image := range images {
+		slots <- struct{}{}
 		wg.Go(func() {
-			slots <- struct{}{}
+			client := &http.Client{Transport: a.transport, Timeout: a.limit}
 			var found source
-			answers[i] = a.digest(soon, image, &found)
-			if <-slots; answers[i].Digest != "" && slices.Contains(configs, image) {
+			answers[i] = a.digest(ctx, client, image, &found)
+			<-slots
+			if answers[i].Digest != "" && slices.Contains(configs, image) {
+				client.Timeout += configTakes
 				readers <- struct{}{}
-				answers[i].Config = found.config(later)
+				answers[i].Config = found.config(ctx)
 				<-readers
 			}
 		})
@@ -76,51 +104,55 @@ func Ask(ctx context.Context, limit time.Duration, images, configs []string) map
 	return out
 }
 
-type asker struct {
-	logins *logins
-	client *http.Client
-
-	mu   sync.Mutex
-	away map[string]bool // hosts
-}
-
 // digest resolves an image, and sets found to where its content can be read.
-func (a *asker) digest(ctx context.Context, image string, found *source) Answer {
+func (a *asker) digest(ctx context.Context, client *http.Client, image string, found *source) Answer {
+	if object.IsBuiltImage(image) {
+		return Answer{Why: "it comes from an image block, and is in no registry"}
+	}
 	named, err := reference.ParseDockerRef(image)
 	if err != nil {
 		return Answer{Why: "it is not a valid image reference"}
 	}
 	host := reference.Domain(named)
-	unreachable := Answer{Why: "the registry " + host + " cannot be reached"}
-	a.mu.Lock()
-	away := a.away[host]
-	a.mu.Unlock()
-	if away {
+	registry := "the registry " + host
+	unreachable := Answer{Why: registry + " cannot be reached"}
+	if a.isUnreachable(host) {
 		return unreachable
 	}
-	var noLogin error // why there are no credentials, if they were needed
-	found.resolver = resolver(a.client, sync.OnceValue(func() (l Login) {
-		l, noLogin = a.logins.find(ctx, named.Name())
-		return l
-	}))
+	access := &access{logins: a.logins, repository: named}
+	found.resolver = access.resolver(ctx, client)
 	found.name, found.root, err = found.resolver.Resolve(ctx, named.String())
-	var status remoteerrors.ErrUnexpectedStatus
+	_, noAnswer := errors.AsType[*url.Error](err)
+	a.recordLookup(host, !noAnswer)
+	status, hasStatus := errors.AsType[remoteerrors.ErrUnexpectedStatus](err)
 	switch {
-	case err != nil && noLogin != nil && (ctx.Err() != nil || wantsLogin(err)):
-		return Answer{Why: "the registry " + host + " requires credentials: " + noLogin.Error()}
 	case err == nil:
 		return Answer{Digest: found.root.Digest.String()}
-	case ctx.Err() == nil && errdefs.IsNotFound(err):
-		return Answer{Gone: true, Why: "the registry " + host + " has no such image"}
-	case wantsLogin(err):
-		return Answer{Why: "the registry " + host + " requires credentials, and none were found"}
-	}
-	if !errors.As(err, &status) { // there was no HTTP answer
-		a.mu.Lock()
-		a.away[host] = true
-		a.mu.Unlock()
+	case wantsLogin(err), ctx.Err() != nil && access.err != nil:
+		return Answer{Why: access.refusal()}
+	case ctx.Err() != nil:
+		return Answer{Why: registry + " did not answer in time"}
+	case errdefs.IsNotFound(err):
+		return Answer{Gone: true, Why: registry + " has no such image"}
+	case status.StatusCode == http.StatusTooManyRequests:
+		return Answer{Why: "the rate limit of " + registry + " is exceeded (status 429)"}
+	case hasStatus:
+		return Answer{Why: fmt.Sprintf("%s answered with status %d", registry, status.StatusCode)}
 	}
 	return unreachable
+}
+
+func (a *asker) isUnreachable(host string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	reachable, tried := a.reachable[host]
+	return tried && !reachable
+}
+
+func (a *asker) recordLookup(host string, answered bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.reachable[host] = a.reachable[host] || answered
 }
 
 // wantsLogin reports whether a registry has refused a request because of missing credentials.
@@ -133,18 +165,39 @@ func wantsLogin(err error) bool {
 	return strings.Contains(text, "401 Unauthorized") || strings.Contains(text, "403 Forbidden") || strings.Contains(text, "insufficient_scope")
 }
 
-func httpClient() *http.Client {
-	transport := docker.DefaultHTTPTransport(nil)
-	transport.ResponseHeaderTimeout = 5 * time.Second
-	return &http.Client{Transport: transport}
+// access has the user's credentials for one repository. They are read only if the registry requires them.
+type access struct {
+	logins     *logins
+	repository reference.Named
+
+	once  sync.Once
+	login Login
+	err   error // why there is no login
 }
 
-// resolver works like that of the nodes, with the user's credentials for one repository, which it
-// reads only if the registry requires them.
-func resolver(client *http.Client, login func() Login) remotes.Resolver {
+// refusal explains why the registry has refused a request.
+func (a *access) refusal() string {
+	registry := "the registry " + reference.Domain(a.repository)
+	switch {
+	case a.err != nil:
+		return registry + " requires credentials: " + a.err.Error()
+	case a.login.Username != "":
+		return registry + " refused the credentials of the user " + a.login.Username
+	case a.login.Password != "":
+		return registry + " refused the stored identity token"
+	}
+	return registry + " requires credentials, and none were found"
+}
+
+// resolver works like that of the nodes.
+func (a *access) resolver(ctx context.Context, client *http.Client) remotes.Resolver {
 	authorizer := docker.NewDockerAuthorizer(docker.WithAuthClient(client), docker.WithAuthCreds(func(string) (string, string, error) {
-		l := login()
-		return l.Username, l.Password, nil
+		a.once.Do(func() {
+			ctx, cancel := context.WithTimeout(ctx, helperTimeout)
+			defer cancel()
+			a.login, a.err = a.logins.find(ctx, a.repository.Name())
+		})
+		return a.login.Username, a.login.Password, nil
 	}))
 	return docker.NewResolver(docker.ResolverOptions{Hosts: docker.ConfigureDefaultRegistries(
 		docker.WithClient(client), docker.WithAuthorizer(authorizer),

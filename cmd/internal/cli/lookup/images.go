@@ -17,22 +17,15 @@ type PinFlag struct {
 	PinImages string `enum:"auto,cluster,off" default:"auto" env:"BERTH_PIN_IMAGES" placeholder:"MODE" help:"How to resolve image tags to digests: auto (from imports, registries, and then pods of the same namespace), cluster (without registries) or off."`
 }
 
-// Time limits for registries: for new images, and for those that are only checked for a moved tag.
-const (
-	registryTakes = 3 * time.Second
-	movedTakes    = time.Second
-)
+// registryTakes is how long a registry may take to answer one request.
+const registryTakes = 3 * time.Second
 
 // AskRegistries returns a function that finds the digests of images in registries, with the credentials of
-// this machine. Answers after the time limit are missing.
+// this machine.
 func AskRegistries(ctx context.Context) func(plan.Question) map[string]plan.RegistryAnswer {
 	return func(q plan.Question) map[string]plan.RegistryAnswer {
-		takes := registryTakes
-		if len(q.New)+len(q.Configs) == 0 {
-			takes = movedTakes
-		}
 		out := map[string]plan.RegistryAnswer{}
-		for reference, a := range registries.Ask(ctx, takes, slices.Concat(q.New, q.Known), q.Configs) {
+		for reference, a := range registries.Ask(ctx, registryTakes, slices.Concat(q.New, q.Known), q.Configs) {
 			out[reference] = plan.RegistryAnswer{Digest: a.Digest, Gone: a.Gone, Why: a.Why, Config: a.Config}
 		}
 		return out
