@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"strings"
+
+	"github.com/distribution/reference"
 )
 
 // Pull is a request to make an image present for the pods of a namespace.
@@ -16,7 +18,7 @@ type Pull struct {
 	Namespace string
 	// SkipNamespaceImports makes an image count as absent if it was only imported into namespaces.
 	SkipNamespaceImports bool
-	// Logins are those of the namespace. A host gets the first one that is for it.
+	// Logins are those of the namespace. LoginFor selects the one for a host.
 	Logins []Auth
 	// Admit is called before layers are downloaded, and may block. Optional.
 	Admit func(context.Context) error
@@ -34,14 +36,44 @@ func NodePull(ref string, auth *Auth, policy string) Pull {
 }
 
 // LoginFor returns the login for a host that serves the images of a registry, or nil. The host is that of the
-// registry itself or of a mirror.
+// registry itself or of a mirror. Of several logins for the host, the one with the longest path that contains the
+// image is used, or else the first.
 func (p Pull) LoginFor(host, registry string) *Auth {
-	for i := range p.Logins {
-		if strings.EqualFold(cmp.Or(p.Logins[i].Registry, registry), host) {
-			return &p.Logins[i]
+	repository := ""
+	if named, err := reference.ParseDockerRef(p.Ref); err == nil {
+		repository = reference.Path(named)
+	}
+	var best *Auth
+	longest := -1
+	for _, login := range p.Logins {
+		loginHost, path := splitRegistry(cmp.Or(login.Registry, registry))
+		if !strings.EqualFold(loginHost, host) {
+			continue
+		}
+		matched := -1
+		if path == "" || strings.HasPrefix(repository+"/", path+"/") {
+			matched = len(path)
+		}
+		if best == nil || matched > longest {
+			login.Registry = loginHost
+			best, longest = &login, matched
 		}
 	}
-	return nil
+	return best
+}
+
+// splitRegistry returns the host, as image references have it, and the path of a registry that may be written as a URL.
+func splitRegistry(registry string) (host, path string) {
+	registry = strings.ToLower(strings.TrimSpace(registry))
+	registry = strings.TrimPrefix(strings.TrimPrefix(registry, "https://"), "http://")
+	host, path, _ = strings.Cut(strings.TrimRight(registry, "/"), "/")
+	if host == "index.docker.io" || host == "registry-1.docker.io" {
+		host = "docker.io"
+	}
+	if path == "v1" || path == "v2" { // the version of the API
+		path = ""
+	}
+	return host, path
 }
 
 // IsImageFault reports whether err is an *ImageError with the given fault.
