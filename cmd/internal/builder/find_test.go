@@ -1,0 +1,44 @@
+package builder
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestFind(t *testing.T) {
+	const noEngine = `[ $1 = --version ] || { echo Cannot connect to the Docker daemon >&2; exit 1; }`
+	for _, c := range []struct {
+		name, choice string
+		scripts      map[string]string
+		want         Builder
+		err          string
+	}{
+		{name: "buildx", scripts: map[string]string{docker: "echo 28.2.2", podman: ""}, want: Builder{docker, true, true}},
+		{name: "no buildx", scripts: map[string]string{docker: "echo 28.2.2; [ $1 != buildx ]"}, want: Builder{docker, false, false}},
+		{name: "old client", scripts: map[string]string{docker: "echo 20.10.24+dfsg1"}, want: Builder{docker, true, false}},
+		{name: "no engine", scripts: map[string]string{docker: noEngine, buildah: ""}, want: Builder{program: buildah}},
+		{name: "alias", scripts: map[string]string{docker: "echo podman version 4.3.1", podman: ""}, want: Builder{program: podman}},
+		{name: "choice", choice: buildah, scripts: map[string]string{docker: "", buildah: ""}, want: Builder{program: buildah}},
+		{name: "missing choice", choice: podman, scripts: map[string]string{buildah: ""}, err: "podman is not installed"},
+		{name: "unknown choice", choice: "kaniko", err: `BERTH_BUILDER is "kaniko"`},
+		{name: "none", scripts: map[string]string{docker: noEngine}, err: "Docker daemon; podman is not installed; buildah is not installed"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			dir := t.TempDir()
+			t.Setenv("PATH", dir)
+			t.Setenv(choiceVariable, c.choice)
+			for name, script := range c.scripts {
+				os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755)
+			}
+			got, err := Find(t.Context())
+			if c.err == "" && (err != nil || *got != c.want) {
+				t.Errorf("got %+v and %v, want %+v", got, err, c.want)
+			}
+			if c.err != "" && (err == nil || !strings.Contains(err.Error(), c.err)) {
+				t.Errorf("got the error %v, want %q", err, c.err)
+			}
+		})
+	}
+}

@@ -1,0 +1,43 @@
+package builder
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/berthdev/berth/cmd/internal/registries"
+	"github.com/containerd/containerd/v2/pkg/archive/compression"
+	"github.com/containerd/containerd/v2/plugins/content/local"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+)
+
+// Push uploads the image with a digest from a complete OCI archive to a registry, as REPOSITORY:TAG. It needs no builder.
+func Push(ctx context.Context, archive io.Reader, digest, ref string) error {
+	dir, err := newDirectory()
+	if err != nil {
+		return err
+	}
+	defer dir.discard()
+	plain, err := compression.DecompressStream(interruptible{ctx, archive})
+	if err != nil {
+		return err
+	}
+	defer plain.Close()
+	if err := dir.unpack(plain, nil); err != nil {
+		return fmt.Errorf("cannot unpack the archive of %s: %w", ref, err)
+	}
+	index, err := readJSON[ocispec.Index](dir, ocispec.ImageIndexFile)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(index.Manifests, func(d ocispec.Descriptor) bool { return d.Digest.String() == digest })
+	if i < 0 {
+		return fmt.Errorf("the archive of %s has no image with the digest %s", ref, digest)
+	}
+	blobs, err := local.NewStore(dir.Name()) // It has the same paths as an OCI layout.
+	if err != nil {
+		return err
+	}
+	return registries.Push(ctx, ref, index.Manifests[i], blobs)
+}
