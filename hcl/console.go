@@ -152,6 +152,12 @@ func (c *Console) Names() []string {
 	for name := range r.locals {
 		out = append(out, "local."+name)
 	}
+	for name, b := range r.images {
+		out = append(out, "image."+name)
+		if !b.repeated() {
+			out = append(out, "image."+name+".ref")
+		}
+	}
 	for name, m := range r.calls {
 		out = append(out, "module."+name)
 		if m.dir != nil && !m.repeated() {

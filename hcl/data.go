@@ -201,21 +201,9 @@ func (r *run) evaluateData(d *datum) {
 	if d.failed = work.Diags.HasErrors(); d.failed {
 		return
 	}
-	switch {
-	case unknown:
-		d.value = cty.DynamicVal
-	case d.each != nil:
-		m := make(map[string]cty.Value, len(d.reps))
-		for i, rep := range d.reps {
-			m[rep.key.AsString()] = d.values[i]
-		}
-		d.value = cty.ObjectVal(m)
-	case d.count != nil:
-		d.value = cty.TupleVal(d.values)
-	case len(d.values) == 1:
-		d.value = d.values[0]
-	default: // enabled = false
-		d.value = cty.NullVal(cty.DynamicPseudoType)
+	d.value = cty.DynamicVal
+	if !unknown {
+		d.value = valueOfInstances(d.each, d.count, d.reps, d.values)
 	}
 }
 

@@ -48,6 +48,9 @@ type Options struct {
 	Modules func(source string) (Fetched, error)
 	// Types returns a resource type that the configuration does not declare. Nil: there is none.
 	Types func(name string) (FetchedType, error)
+	// ImageRef returns the ref of an image block, which depends on the files of its context. It may be
+	// called by several goroutines at once. Nil: refs are unknown.
+	ImageRef func(Image) (string, error)
 	// Overlay holds texts that are not saved yet, by absolute path: they stand in the
 	// place of the files, and beside them if there are none.
 	Overlay map[string][]byte
@@ -92,6 +95,8 @@ type Configuration struct {
 	SensitiveOutputs map[string]object.Sensitive
 	// Types are the resource types of the objects that the configuration does not declare itself.
 	Types []*object.ResourceType
+	// Images are the instances of image blocks whose refs are known, ordered by address.
+	Images []Image
 	// Moves, Removals and Imports are what moved, removed and import blocks say.
 	Moves    []plan.Move
 	Removals []plan.Removal

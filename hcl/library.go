@@ -87,6 +87,12 @@ func (l *library) read(top *directory) hcl.Diagnostics {
 	return diags
 }
 
+// moduleDirs returns the directories of all modules and resource types.
+func (l *library) moduleDirs() []string {
+	modules := slices.DeleteFunc(keys(l.dirs), func(path string) bool { return path == l.root })
+	return slices.Concat(modules, l.typeDirs)
+}
+
 // blocks returns the top-level blocks of some kinds.
 func (d *directory) blocks(kinds ...string) []*syntax.Block {
 	var out []*syntax.Block

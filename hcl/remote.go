@@ -81,6 +81,11 @@ func inside(root, path string) bool {
 
 // unfetched returns the reason why a remote module is not available.
 func unfetched(at hcl.Range, err error) *hcl.Diagnostic {
+	return diag.At(at, "Module not available", "%s", detailOf(err))
+}
+
+// detailOf returns an error and its hint as sentences.
+func detailOf(err error) string {
 	detail := diag.Capital(err.Error())
 	if !strings.HasSuffix(detail, ".") {
 		detail += "."
@@ -89,7 +94,7 @@ func unfetched(at hcl.Range, err error) *hcl.Diagnostic {
 	if errors.As(err, &problem) && problem.Hint != "" {
 		detail += " " + problem.Hint
 	}
-	return diag.At(at, "Module not available", "%s", detail)
+	return detail
 }
 
 // Modules reads the configuration of a directory and its modules without evaluating them, which

@@ -234,6 +234,8 @@ func (r *run) belong(o object.Object) {
 func (r *run) refuseInType(k *syntax.Block, info object.KindInfo) bool {
 	why := ""
 	switch {
+	case k.Kind == "image":
+		why = "The masters evaluate resource types, and they build no images. Declare the image where the type is used, and pass image.NAME.ref in a variable."
 	case k.Kind == "data":
 		why = "What a resource type makes depends on its variables alone. Read the object where the type is used, and pass the value by a variable."
 	case k.Kind == string(object.KindResource), k.Kind == string(object.KindResourceType):

@@ -21,6 +21,7 @@ func fileShape() syntax.Shape {
 	top := blockShapes{
 		"berth": leaf, "locals": leaf, "moved": leaf, "import": leaf,
 		"module":   fixed(1, nil),
+		"image":    fixed(1, nil),
 		"output":   fixed(1, blockShapes{"precondition": leaf}),
 		"check":    fixed(1, blockShapes{"assert": leaf}),
 		"data":     fixed(2, blockShapes{"lifecycle": lifecycle}),

@@ -28,6 +28,9 @@ func (r *run) readVariableFile(values map[string]given, path string, f variableF
 		r.general("Cannot read a variable file", "%v.", err)
 		return
 	}
+	if abs, err := filepath.Abs(path); err == nil {
+		r.variableFiles = append(r.variableFiles, abs)
+	}
 	r.giveFile(values, src, f)
 }
 

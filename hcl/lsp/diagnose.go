@@ -95,6 +95,7 @@ func (s *server) load(dir string, unsaved map[string][]byte) (diags object.Diagn
 	}()
 	o := s.o.Load(dir)
 	o.Overlay, o.Unset, o.Input = unsaved, true, nil
+	o.ImageRef = nil // hashing a context is too slow for each change of a text
 	_, diags = hcl.Load(dir, o)
 	return diags
 }

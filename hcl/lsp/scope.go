@@ -268,6 +268,9 @@ func (s *scope) members(before []step, in *node) []member {
 	if d := iterated(in, root); d {
 		return plain(kindField, "key", "value")
 	}
+	if root == "image" {
+		return s.images(rest)
+	}
 	k, ok := object.Info(object.Kind(root))
 	switch {
 	case !ok || !k.Declared:
@@ -295,6 +298,17 @@ func (s *scope) values(root string, rest []step) []member {
 
 func (s *scope) objects(kind string) []member {
 	return s.declared(kind, 1, func(*outline, *node) (string, string) { return kind, "" }, kindReference)
+}
+
+// images returns the members for image.NAME.
+func (s *scope) images(rest []step) []member {
+	switch {
+	case len(rest) == 0:
+		return s.objects("image")
+	case len(rest) == 1, len(rest) == 2 && rest[1].index:
+		return []member{{name: "ref", kind: kindField, detail: "string", doc: "Name and tag of the image. The tag is a hash of its source."}}
+	}
+	return nil
 }
 
 // data returns the members for data.KIND.NAME.
@@ -422,6 +436,9 @@ func (s *scope) roots(in *node) []member {
 		if n.attr("count") != nil {
 			out = append(out, member{name: "count", kind: kindKeyword, doc: "count.index is the number of this instance, from 0."})
 		}
+	}
+	if len(s.objects("image")) > 0 {
+		out = append(out, member{name: "image", kind: kindKeyword, doc: "Images that this configuration builds."})
 	}
 	kinds := map[string]bool{}
 	s.blocks(func(_ string, _ *outline, n *node) {

@@ -149,6 +149,7 @@ func concealConfiguration(src []byte) []byte {
 		}
 		switch block, attribute := l.path[0], l.path[2]; {
 		case block == "secret" && (attribute == "data" || attribute == "binary_data"),
+			block == "image" && attribute == "secrets",
 			(block == "resource" || block == "module") && secretInput.MatchString(l.path[len(l.path)-1]):
 			places = append(places, l.at)
 		case block == "variable" && attribute == "default":
