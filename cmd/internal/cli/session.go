@@ -16,6 +16,7 @@ import (
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/textfile"
+	"github.com/berthdev/berth/cmd/internal/buildcontext"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/hcl"
 )
@@ -198,6 +199,10 @@ type Session struct {
 	Flags  *Globals
 	// Copy is set if the configuration is read from a temporary checkout.
 	Copy *Copy
+	// Sources has the build contexts that the command has hashed.
+	Sources buildcontext.Cache
+	// ImageRef, unless it is nil, supplies the refs of image blocks, so that their sources are not read.
+	ImageRef func(hcl.Image) (string, error)
 
 	// mistakes and warnings are what Diagnose has printed in calls with and without errors. mu guards them.
 	mistakes, warnings object.Diagnostics

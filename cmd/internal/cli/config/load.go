@@ -87,10 +87,23 @@ func optionsIn(s *cli.Session, dir string) hcl.Options {
 	o := hcl.Options{Environ: os.Environ(), Version: version.Current, Now: time.Now().UTC().Truncate(time.Second)}
 	store := moduleStore(s, dir)
 	o.Modules, o.Types = store.Find, store.Type
+	o.ImageRef = func(image hcl.Image) (string, error) { return imageRef(s, image) }
 	if s.Interactive() {
 		o.Input = func(q hcl.Question) (string, error) { return askVariable(s, q) }
 	}
 	return o
+}
+
+// imageRef returns the ref that the command supplies for an image, or else the one of its source.
+func imageRef(s *cli.Session, image hcl.Image) (string, error) {
+	if s.ImageRef != nil {
+		return s.ImageRef(image)
+	}
+	source, err := s.Sources.Source(image)
+	if err != nil {
+		return "", err
+	}
+	return image.Repository + ":" + source.Tag, nil
 }
 
 // askVariable asks the user for the value of a variable.

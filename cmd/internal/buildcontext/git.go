@@ -1,0 +1,50 @@
+package buildcontext
+
+import (
+	"context"
+	"os/exec"
+	"strings"
+)
+
+// gitFiles returns the records of git ls-files in a directory. There are none without git or outside a checkout.
+func gitFiles(ctx context.Context, dir string, args ...string) []string {
+	cmd := exec.CommandContext(ctx, "git", append([]string{"-C", dir, "ls-files", "-z"}, args...)...)
+	out, err := cmd.Output()
+	if err != nil {
+		return nil
+	}
+	return strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 })
+}
+
+// takeModesFromGit marks the files that git's index has as executable, for file systems without that permission.
+func (t *tree) takeModesFromGit() {
+	isExecutable := map[string]bool{}
+	for _, record := range gitFiles(context.Background(), t.dir, "--stage", "--recurse-submodules") {
+		_, name, _ := strings.Cut(record, "\t")
+		isExecutable[name] = strings.HasPrefix(record, "100755 ")
+	}
+	for _, e := range t.entries {
+		if e.isFile() && isExecutable[e.path] {
+			e.kind = executable
+		}
+	}
+}
+
+// ignoredByGit returns the files and directories of the source that git ignores.
+func (s *Source) ignoredByGit(ctx context.Context) []string {
+	ignored := map[string]bool{}
+	for _, name := range gitFiles(ctx, s.dir, "--others", "--ignored", "--exclude-standard", "--directory") {
+		ignored[name] = true
+	}
+	var found []string
+	for _, e := range s.entries {
+		name := e.path
+		if e.kind == directory {
+			name += "/"
+		}
+		if ignored[name] {
+			found = append(found, name)
+		}
+	}
+	return found
+}
