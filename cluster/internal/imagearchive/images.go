@@ -31,7 +31,8 @@ var (
 type finder struct {
 	*Archive
 	known    map[string]object.ImageBlob
-	verified map[string]object.ImageBlob // layers of the archive
+	verified map[string]object.ImageBlob          // layers of the archive
+	stripped map[digest.Digest]ocispec.Descriptor // see identify
 	visited  int
 	unpacked int64
 }
@@ -45,7 +46,7 @@ func findImages(a *Archive, known map[string]object.ImageBlob) (out []object.Ima
 	if len(roots) > maxBlobs {
 		return nil, errTooManyBlobs
 	}
-	f := finder{Archive: a, known: known, verified: map[string]object.ImageBlob{}}
+	f := finder{Archive: a, known: known, verified: map[string]object.ImageBlob{}, stripped: map[digest.Digest]ocispec.Descriptor{}}
 	unnamed, taken := errors.New("none of its images has a name"), map[string]bool{}
 	for _, root := range slices.Backward(roots) { // the last image with a name gets it
 		name := cmp.Or(root.Annotations[fullNameAnnotation], root.Annotations[ocispec.AnnotationRefName])
@@ -63,6 +64,12 @@ func findImages(a *Archive, known map[string]object.ImageBlob) (out []object.Ima
 			continue
 		}
 		taken[full.String()] = true
+		_, tagged := full.(reference.Tagged)
+		if tagged { // a name with a digest must keep it
+			if root, err = f.identify(root); err != nil {
+				return nil, fmt.Errorf("image %s: %w", full, err)
+			}
+		}
 		i := slices.IndexFunc(out, func(x object.ImageRecordSpec) bool { return x.Digest == root.Digest.String() })
 		if i < 0 {
 			image := object.ImageRecordSpec{Digest: root.Digest.String(), Import: &object.ImageImport{Repository: full.Name(), MediaType: root.MediaType}}
@@ -71,7 +78,7 @@ func findImages(a *Archive, known map[string]object.ImageBlob) (out []object.Ima
 			}
 			i, out = len(out), append(out, image)
 		}
-		if _, tagged := full.(reference.Tagged); tagged {
+		if tagged {
 			out[i].Import.Tags = sortedSet(append(out[i].Import.Tags, full.String()))
 		}
 	}
@@ -79,6 +86,16 @@ func findImages(a *Archive, known map[string]object.ImageBlob) (out []object.Ima
 		return nil, unnamed
 	}
 	return out, nil
+}
+
+// identify returns the root by which an image is known. It reads each index once, however many names it has.
+func (f *finder) identify(root ocispec.Descriptor) (stripped ocispec.Descriptor, err error) {
+	stripped, known := f.stripped[root.Digest]
+	if !known {
+		stripped, err = f.withoutAttestations(root)
+		f.stripped[root.Digest] = stripped
+	}
+	return stripped, err
 }
 
 // roots returns the entries of the archive's index.
