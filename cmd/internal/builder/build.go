@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/containerd/platforms"
 	"github.com/distribution/reference"
 )
 
@@ -87,7 +88,11 @@ func (b *Builder) Build(ctx context.Context, r Request) (*Image, error) {
 	for _, platform := range platforms {
 		v := variant{platform: platform, tag: temporaryTag(), cacheTag: cacheTag(name.Name(), platform)}
 		image.variants = append(image.variants, v) // An interrupted build may have set its tag.
-		if err := b.build(ctx, r, v); err != nil {
+		err := b.build(ctx, r, v)
+		if err == nil && b.reusedOtherPlatform(ctx, v) {
+			err = b.build(ctx, r, v, "--no-cache")
+		}
+		if err != nil {
 			image.Close()
 			return nil, err
 		}
@@ -136,8 +141,9 @@ func cacheTag(repository, platform string) string {
 	return fmt.Sprintf("%s:cache-%.8x", localRepository, sha256.Sum256([]byte(dir+"\n"+repository+"\n"+platform)))
 }
 
-func (b *Builder) build(ctx context.Context, r Request, v variant) error {
+func (b *Builder) build(ctx context.Context, r Request, v variant, flags ...string) error {
 	args, env := b.dialect(r)
+	args = append(args, flags...)
 	args = append(args, "--file", r.Dockerfile, "--tag", v.tag)
 	if v.platform != "" {
 		args = append(args, "--platform", v.platform)
@@ -166,6 +172,22 @@ func (b *Builder) build(ctx context.Context, r Request, v variant) error {
 		return fmt.Errorf("%s build failed: %w", b.program, err)
 	}
 	return nil
+}
+
+// reusedOtherPlatform reports whether a build has the wrong architecture. For a stage that begins with FROM scratch,
+// the cache of Buildah 1.28 and Podman 4.3 ignores the platform.
+func (b *Builder) reusedOtherPlatform(ctx context.Context, v variant) bool {
+	want, err := platforms.Parse(v.platform)
+	if err != nil || b.program == docker {
+		return false
+	}
+	field := "{{.Architecture}}"
+	if b.program == buildah {
+		field = "{{.OCIv1.Architecture}}"
+	}
+	var got strings.Builder
+	err = b.run(ctx, &got, "inspect", "--type", "image", "--format", field, v.tag)
+	return err == nil && strings.TrimSpace(got.String()) != want.Architecture
 }
 
 // dialect returns the arguments and environment variables of a build that differ between the programs.

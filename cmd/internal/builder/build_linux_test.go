@@ -29,7 +29,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 )
 
-var ownBuilder = flag.Bool("own-builder", false, "test the builder that the environment selects, instead of a private Buildah")
+var ownBuilder = flag.Bool("own-builder", false, "run all tests, with the builder that the environment selects instead of a private Buildah")
 
 // TestRealBuilder reads the results with tar, go-containerregistry and a real registry.
 func TestRealBuilder(t *testing.T) {
@@ -141,10 +141,15 @@ func testSecret(t *testing.T, b *Builder) {
 	}
 	r.Rebuild = true // Builders use their cache even if a secret has changed.
 	checkSum(rand.Text())
-	checkSum(rand.Text())
+	if *ownBuilder {
+		checkSum(rand.Text())
+	}
 }
 
 func testInterrupt(t *testing.T, b *Builder) {
+	if !*ownBuilder {
+		t.Skip("make compose runs it")
+	}
 	marker, secret := rand.Text(), rand.Text()
 	r := shellRequest(t, "RUN sleep 180; echo "+marker)
 	r.Secrets = map[string]string{"token": secret}
