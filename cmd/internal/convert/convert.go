@@ -20,7 +20,7 @@ type Options struct {
 	Dir   string
 	Stdin io.Reader
 	// Stack and Namespace override the names that come from the input. The absolute path Out names the stack
-	// if the input has no name.
+	// if the input has no name, and build contexts are relative to it.
 	Stack, Namespace, Out string
 	// EnvFiles and Profiles are for Compose.
 	EnvFiles, Profiles []string
@@ -76,7 +76,7 @@ func Convert(ctx context.Context, o Options) (*Result, object.Diagnostics) {
 	var c *draft.Config
 	format := "compose"
 	if len(in.compose) > 0 {
-		c, err = compose.Convert(ctx, compose.Source{Dir: in.dir, Files: in.compose, EnvFiles: o.EnvFiles, Profiles: o.Profiles, Privacy: privacy}, o.Stack, o.Namespace)
+		c, err = compose.Convert(ctx, compose.Source{Dir: in.dir, Out: o.Out, Files: in.compose, EnvFiles: o.EnvFiles, Profiles: o.Profiles, Privacy: privacy}, o.Stack, o.Namespace)
 	} else {
 		format = "kubernetes"
 		c, err = kubernetes.Convert(in.manifests, privacy, cmp.Or(o.Stack, draft.Name(cmp.Or(in.name, nameOf(o.Out)))), o.Namespace)

@@ -44,7 +44,7 @@ func file(name, text string) txtar.File { return txtar.File{Name: name, Data: []
 
 func convert(t testing.TB, dir string) *Result {
 	t.Helper()
-	r, diags := Convert(t.Context(), Options{Paths: []string{dir}})
+	r, diags := Convert(t.Context(), Options{Paths: []string{dir}, Out: filepath.Join(dir, "berth")})
 	if diags.HasErrors() {
 		t.Fatal(diags)
 	}

@@ -1,34 +1,70 @@
 package convert
 
 import (
-	"os/exec"
+	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/hcl"
 )
 
-// TestBuildCommands lets a shell run the commands of the report, with functions in place of the programs.
-func TestBuildCommands(t *testing.T) {
-	r := convert(t, project(t, file("compose.yaml", `services:
+func TestBuilds(t *testing.T) {
+	dir := project(t, file(".env", "FLAVOR=plain\nLICENSE=hunter1\n"), file("npmrc", "hunter2\n"), file("compose.yaml", `services:
+  cron: {image: "registry.example/api:latest"}
   api:
-    profiles: [extra]
+    image: registry.example/api
     build:
       context: my api
       dockerfile: ci/Dockerfile
       target: runtime
-      args: {TITLE: "it's $$(echo a)  *", LINES: "a\n\tb\\n", NPM_TOKEN: hunter2}
-`)))
-	if len(r.Notes) != 2 || r.Notes[1].Kind != Check {
-		t.Fatal(r.Notes)
+      args: {TITLE: "it's $${a}", FLAVOR: null, UNSET: null, NPM_TOKEN: hunter3, INDEX: "https://u:hunter4@a/${FLAVOR}"}
+      secrets: [npm, {source: license, target: key}]
+      platforms: [linux/amd64, linux/arm64]
+  web: {build: ./web/}
+  worker: {build: {context: web, dockerfile: Dockerfile}, profiles: [extra]}
+  mail: {build: web}
+  passed: {build: {context: web, args: [FLAVOR]}}
+  1st: {build: {target: debug}}
+  tool: {build: tool, profiles: [extra]}
+secrets:
+  npm: {file: npmrc}
+  license: {environment: LICENSE}
+`))
+	r, out := convert(t, dir), filepath.Join(dir, "berth")
+	if _, err := r.Write(out, false); err != nil || r.Count(Lost) > 0 {
+		t.Fatal(err, r.Notes)
 	}
-	script := `NPM_TOKEN=own; docker() { printf '<%s>' "$@"; }; berth() { cat; docker "$@"; }; ` + strings.Join(r.Notes[1].Commands, "\n")
-	got, err := exec.Command("sh", "-c", script).CombinedOutput()
-	want := "<build><--tag><localhost/shop-api:latest><--file><my api/ci/Dockerfile><--target><runtime><--build-arg><TITLE=it's $(echo a)  *>" +
-		"<--build-arg><LINES=a\n\tb\\n><--build-arg><NPM_TOKEN=own><my api><save><localhost/shop-api:latest><image><import><->"
-	if err != nil || string(got) != want {
-		t.Errorf("%s: %v\ngot  %q\nwant %q", script, err, got, want)
+	checkFormatted(t, r)
+	for _, f := range r.Files {
+		if text := string(f.Data); !f.Private && (strings.Contains(text, "hunter") || strings.Contains(text, dir)) {
+			t.Errorf("%s has a secret or an absolute path:\n%s", f.Path, text)
+		}
+	}
+	cfg, diags := hcl.Load(out, hcl.Options{ImageRef: func(i hcl.Image) (string, error) { return i.Repository + ":1", nil }})
+	if diags.HasErrors() || len(cfg.Images) != 4 {
+		t.Fatalf("%v\n%s", diags, r.Files[0].Data)
+	}
+	images := map[string]string{}
+	for _, d := range objects[*object.Deployment](cfg) {
+		images[d.Name] = d.Spec.Pod.Containers[0].Image
+	}
+	if images["cron"] != images["api"] || images["mail"] != images["web"] || images["passed"] == images["web"] {
+		t.Errorf("the services run %v", images)
+	}
+	api := cfg.Images[0]
+	if api.Dockerfile != filepath.Join(dir, "my api/ci/Dockerfile") || api.Target != "runtime" || len(api.Platforms) != 2 {
+		t.Errorf("%+v", api)
+	}
+	if !maps.Equal(api.Args, map[string]string{"TITLE": "it's ${a}", "FLAVOR": "plain", "NPM_TOKEN": "hunter3", "INDEX": "https://u:hunter4@a/plain"}) {
+		t.Errorf("the arguments are %v", api.Args)
+	}
+	for id, want := range map[string]string{"key": "hunter1", "npm": "hunter2\n"} {
+		if got, _ := api.Secrets[id].Reveal(); got != want {
+			t.Errorf("the secret %s is %q", id, got)
+		}
 	}
 }
 
@@ -43,6 +79,11 @@ func TestDifferencesAreLosses(t *testing.T) {
 		"command: ping host.docker.internal",
 		"volumes: [./proxy/lb.cfg:/lb.cfg:ro]",
 		"build: proxy",
+		"build: {context: app, ssh: [default]}",
+		"build: {context: app, no_cache: true}",
+		"build: {context: app, dockerfile_inline: FROM scratch}",
+		"build: {context: app, additional_contexts: {a: b}}",
+		"build: https://git.example/app.git",
 		"volumes: [.:/app]",
 		"tmpfs: /a:nr_inodes=5",
 		"tmpfs: /run\n    restart: always",

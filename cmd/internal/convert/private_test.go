@@ -67,7 +67,7 @@ volumes: {data: {}}
 		"repeated values": {files: []txtar.File{file(".env", "A=hush1\nB=hush2\nC=hush3\nD=hush4\n"), compose(`    hostname: ${A}
     container_name: ${B}
   api: {build: ., image: "api:${C}", volumes: ["/srv/${D}:/a"], networks: {default: {aliases: ["${A}"]}}}
-`)}, want: []string{`"aliases":["hush2","hush1"]`, "api:hush3"}},
+`)}, want: []string{`"aliases":["hush2","hush1"]`}},
 		"override": {files: []txtar.File{file("compose.override.yaml", `services:
   web:
     image: hush1

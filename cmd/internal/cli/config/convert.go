@@ -117,9 +117,6 @@ func (c *conversion) print(w io.Writer, out string) {
 			fmt.Fprintln(w, noteHeadings[n.Kind])
 		}
 		fmt.Fprintf(w, "  %s:%d: %s\n", display.OneLine(n.File), n.Line, display.OneLine(n.Message))
-		for _, command := range n.Commands {
-			fmt.Fprintln(w, "    "+command)
-		}
 		if i == len(c.Notes)-1 || n.Kind != c.Notes[i+1].Kind {
 			fmt.Fprintln(w)
 		}

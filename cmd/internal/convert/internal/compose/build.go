@@ -4,195 +4,201 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"regexp"
+	"path/filepath"
 	"slices"
 	"strings"
-	"unicode"
+	"unicode/utf8"
 
 	"github.com/berthdev/berth/cmd/internal/convert/internal/draft"
 	"github.com/berthdev/berth/cmd/internal/convert/internal/input"
 )
 
-// builtImage returns the name of the image that a service builds.
-func (c *converter) builtImage(s *service) string {
-	return cmp.Or(s.Get("image").Peek(), "localhost/"+c.Stack+"-"+c.builtName(s)+":latest")
+// build is a distinct build section, which becomes an image block.
+type build struct {
+	users []*service // The first one has the section.
+	image *draft.Object
 }
 
-func (c *converter) builtName(s *service) string {
-	if s.imageName == "" {
-		s.imageName = c.imageNames.Take(draft.Name(s.Key))
+// findBuilds groups the services by the image that they build, or that another service builds for them.
+func (c *converter) findBuilds() {
+	bySection, byImage := map[string]*build{}, map[string]*build{}
+	imageOf := func(s *service) string {
+		return strings.TrimSuffix(cmp.Or(s.Get("image").Peek(), c.name()+"-"+s.Key), ":latest")
 	}
-	return s.imageName
+	for _, s := range c.services {
+		if s.Get("build") == nil {
+			continue
+		}
+		key := c.buildKey(s)
+		if bySection[key] == nil {
+			bySection[key] = &build{}
+		}
+		s.build = bySection[key]
+		s.build.users = append(s.build.users, s)
+		byImage[imageOf(s)] = s.build
+	}
+	for _, s := range c.services {
+		if b := byImage[imageOf(s)]; b != nil && s.build == nil {
+			s.build = b
+			b.users = append(b.users, s)
+		}
+	}
 }
 
-// buildCommand is a command line of docker build.
-type buildCommand struct {
-	*converter
-	words []string
-	needs []string // the variables that it takes from the shell
+// buildKey returns a text that is equal for services whose builds are equal, whatever the values of the variables.
+func (c *converter) buildKey(s *service) string {
+	n := s.Get("build")
+	context, dockerfile := n.Get("context"), n.Get("dockerfile")
+	lines := []string{
+		fmt.Sprint("context ", path.Clean(context.Peek()), c.templates[context]),
+		fmt.Sprint("dockerfile ", path.Clean(cmp.Or(dockerfile.Peek(), "Dockerfile")), c.templates[dockerfile]),
+		"platform " + s.Get("platform").Peek(),
+	}
+	n.Walk(func(x *input.Node) {
+		if x != context && x != dockerfile {
+			lines = append(lines, fmt.Sprintf("%q %d %q %v", strings.TrimPrefix(x.Path(), n.Path()), x.Kind, x.Peek(), c.templates[x]))
+		}
+	})
+	for _, e := range slices.Concat(n.Get("args").Entries(), n.Get("ssh").Entries()) { // Walk skips those without a value.
+		lines = append(lines, "key "+e.Key)
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
 }
 
-// reportBuild reports the commands that build the image of a service and import it. Keys that have no flag
-// stay unread.
-func (c *converter) reportBuild(s *service) {
-	n, b := s.Get("build"), &buildCommand{converter: c}
-	image := b.word(s.Get("image"), c.builtImage(s))
-	b.words = []string{"docker build --tag", image}
-	context := cmp.Or(n.Get("context").Text(), ".")
+// builtImage returns the reference to the image block of a service.
+func (c *converter) builtImage(s *service) draft.Code {
+	if s.build.image == nil {
+		c.declareImage(s.build)
+	}
+	if s != s.build.users[0] {
+		s.Ignore("build")
+	}
+	name := s.Get("image")
+	name.Done()
+	c.kept[name], c.hidden[name] = true, true // Neither the name nor its variables are in the result.
+	if name != nil && s.Get("build") != nil {
+		c.Info(s.build.image.Block, name, "The name of the image is left out, because the cluster stores it. To use a registry instead, set push.")
+	}
+	return s.build.image.Ref("ref")
+}
+
+// declareImage writes the block of a build. Keys for which it has no attribute stay unread, and so are reported as lost.
+func (c *converter) declareImage(b *build) {
+	s := b.users[0]
+	n := s.Get("build")
+	b.image = c.Place(c.DeclareImage(s.Key))
+	b.image.Set("enabled", c.anyEnabled(b.users))
+	b.image.Set("context", c.buildContext(s))
+	b.image.Set("dockerfile", c.text(n.Get("dockerfile")))
+	b.image.Set("target", c.text(n.Get("target")))
+	b.image.Set("args", c.buildArguments(b.image, n.Get("args")))
+	b.image.Set("secrets", c.buildSecrets(n.Get("secrets")))
+	platforms := n.Get("platforms").Texts()
+	if only := s.Get("platform").Peek(); strings.HasPrefix(only, "linux/") {
+		platforms = []string{only}
+	}
+	b.image.Set("platforms", draft.Strings(platforms))
 	if inline := n.Get("dockerfile_inline"); inline != nil {
-		b.words = slices.Concat([]string{`printf '%s\n'`, b.value("DOCKERFILE", inline, inline.Text()), "|"}, b.words, []string{"--file -"})
-	} else if file := n.Get("dockerfile").Text(); file != "" {
-		if !path.IsAbs(file) && !strings.Contains(context, "://") && !strings.HasPrefix(context, "git@") {
-			file = path.Join(context, file) // Compose begins at the context, and Docker at the working directory.
-		}
-		b.add("--file", shellWord(file))
+		c.Lost(b.image.Block, inline, "dockerfile_inline is not translated. Save its text in a file, and name that file in dockerfile.")
 	}
-	for _, key := range []string{"target", "network", "shm_size", "cache_from", "cache_to"} {
-		for _, item := range n.Get(key).Items() {
-			b.add("--"+strings.ReplaceAll(key, "_", "-"), b.word(item, item.Text()))
-		}
-	}
-	for _, tag := range n.Get("tags").Items() {
-		b.add("--tag", b.word(tag, tag.Text()))
-	}
-	if platforms := strings.Join(n.Get("platforms").Texts(), ","); platforms != "" || s.Get("platform") != nil {
-		b.add("--platform", shellWord(cmp.Or(s.Get("platform").Peek(), platforms)))
+	if ssh := n.Get("ssh"); ssh != nil {
+		c.Lost(b.image.Block, ssh, "ssh is not translated: builds have no access to an SSH agent. Pass a key or a token in secrets.")
 	}
 	for _, key := range []string{"no_cache", "pull"} {
 		if n.Get(key).True() {
-			b.add("--" + strings.ReplaceAll(key, "_", "-"))
+			c.Lost(b.image.Block, n.Get(key), "%s is not translated. To build without the cache and with fresh base images, run berth apply --rebuild.", key)
 		}
 	}
-	b.arguments(n.Get("args"))
-	for _, flag := range [][2]string{{"labels", "--label"}, {"additional_contexts", "--build-context"}, {"extra_hosts", "--add-host"}, {"ssh", "--ssh"}} {
-		b.pairs(flag[1], n.Get(flag[0]))
-	}
-	b.secrets(n.Get("secrets"))
-	if strings.HasPrefix(context, "-") {
-		context = "./" + context
-	}
-	if draft.HasPassword(context) {
-		b.add(b.fromShell("CONTEXT"))
-	} else {
-		b.add(b.word(n.Get("context"), context))
-	}
-
-	when := "Before the first apply"
-	if !c.active(s) {
-		when = "Before you enable its profile"
-	}
-	if slices.Sort(b.needs); len(b.needs) > 0 {
-		when += ", set " + strings.Join(slices.Compact(b.needs), ", ") + " in your shell. Then"
-	}
-	n.Walk(func(x *input.Node) { c.kept[x] = true })
-	c.Instruct(s.block, n, when+", build and import the image of "+s.Key+" in the project's directory:",
-		strings.Join(b.words, " "), "docker save "+image+" | berth image import -")
 }
 
-func (b *buildCommand) add(words ...string) { b.words = append(b.words, words...) }
-
-var notInShellName = regexp.MustCompile(`^\d|\W`)
-
-func (b *buildCommand) fromShell(name string) string {
-	name = notInShellName.ReplaceAllString(name, "_")
-	b.needs = append(b.needs, name)
-	return `"${` + name + `?}"`
+// anyEnabled returns the condition under which at least one of the services runs, or nil if one always does.
+func (c *converter) anyEnabled(services []*service) draft.Expr {
+	if slices.ContainsFunc(services, func(s *service) bool { return len(s.profiles()) == 0 }) {
+		return nil
+	}
+	var conditions []string
+	for _, s := range services {
+		conditions = append(conditions, string(c.enabled(s)))
+	}
+	return draft.Code(strings.Join(slices.Compact(conditions), " || "))
 }
 
-// word quotes the value of a node. Variables that have no value come from the shell.
-func (b *buildCommand) word(n *input.Node, value string) string {
-	if n == nil || b.known(n) != nil {
-		return shellWord(value)
+// buildContext returns the path of a context as seen from the directory of the result.
+func (c *converter) buildContext(s *service) draft.Expr {
+	n := s.Get("build", "context")
+	context := n.Text()
+	if strings.Contains(context, "://") || strings.HasPrefix(context, "git@") {
+		c.Lost(s.build.image.Block, n, "Berth builds only from local directories, so it does not download this context.")
+		return c.Ask(s.Key+"_context", draft.String, false, n, "the path of a local copy of the build context of %s", s.Key).Ref()
 	}
-	var out strings.Builder
-	for _, p := range b.templates[n] {
-		if text, known := p.evaluate(b.lookup); known {
-			out.WriteString(shellWord(text))
-		} else {
-			out.WriteString(b.fromShell(p.name))
+	if !filepath.IsAbs(context) {
+		context = under(c.Dir, context)
+		if absolute, err := filepath.Abs(context); err == nil {
+			context = absolute
+		}
+		if relative, err := filepath.Rel(c.Out, context); err == nil { // Windows has no such path between drives.
+			context = relative
 		}
 	}
-	return out.String()
+	return draft.Literal(filepath.ToSlash(context))
 }
 
-// value is like word, but leaves a value that may be secret to a variable of the shell.
-func (b *buildCommand) value(name string, n *input.Node, value string) string {
-	t := b.templates[n]
-	if !b.isPrivate(n) && !isSecret(name, value, true) && !slices.ContainsFunc(t.names(), draft.IsSecretName) {
-		return b.word(n, value)
-	}
-	if b.hidden[n] = true; len(t) == 1 && !t[0].is('+') {
-		name = t[0].name
-	}
-	return b.fromShell(name)
-}
-
-func (b *buildCommand) arguments(args *input.Node) {
+func (c *converter) buildArguments(image *draft.Object, args *input.Node) (out draft.Map) {
 	for _, e := range args.Entries() {
-		value, set := e.Text(), true
-		if e.Is(input.Null) {
-			if value, set = b.lookup(e.Key); set {
-				b.templates[e] = template{{name: e.Key}}
+		if e.Is(input.Null) { // It passes a variable of the project on.
+			if _, set := c.lookup(e.Key); !set {
+				c.Info(image.Block, e, "The build argument %s has no value in .env, so it stays unset.", e.Key)
+				continue
 			}
+			c.templates[e] = template{{name: e.Key}}
 		}
-		if set {
-			b.add("--build-arg", shellWord(e.Key)+"="+b.value(e.Key, e, value))
-		} else {
-			b.add("--build-arg", shellWord(e.Key))
+		secret := false
+		reveal := func(_ string, code draft.Code) draft.Text {
+			secret = true
+			return draft.Insert(draft.Call("nonsensitive", code))
 		}
+		value := c.read(e, reveal)
+		_, constant := value.Constant()
+		if constant && isSecret(e.Key, e.Peek(), true) || draft.HasLiteralPassword(string(value)) {
+			value = value.MapLiterals(func(literal string) draft.Text {
+				if literal == "" {
+					return ""
+				}
+				return reveal(e.Key, c.SecretVariable(e.Key, literal).Ref())
+			})
+		}
+		if secret {
+			c.Check(image.Block, e, "The build argument %s looks like a secret, and images and release files record their arguments. "+
+				"Move it to secrets, and read it with RUN --mount=type=secret.", e.Key)
+		}
+		out = append(out, draft.Pair{Key: e.Key, Value: c.hide(e, image.Label+"_"+e.Key, value)})
 	}
+	return out
 }
 
-// pairs adds a flag for each entry of a mapping, or of a list of NAME=VALUE.
-func (b *buildCommand) pairs(flag string, n *input.Node) {
-	for _, e := range slices.Concat(n.Entries(), n.Items()) {
-		name, value := e.Key, e.Text()
-		if name == "" {
-			name, value, _ = strings.Cut(value, "=")
-		}
-		if other, ok := strings.CutPrefix(value, "service:"); ok && b.byName[other] != nil {
-			value = "docker-image://" + b.builtImage(b.byName[other])
-		}
-		if value == "" {
-			b.add(flag, shellWord(name))
-		} else {
-			b.add(flag, shellWord(name)+"="+b.value(name, e, value))
-		}
-	}
-}
-
-func (b *buildCommand) secrets(list *input.Node) {
+func (c *converter) buildSecrets(list *input.Node) (out draft.Map) {
 	for _, n := range list.Items() {
-		name := cmp.Or(n.Get("source"), n).Text()
-		declared := b.root.Get("secrets", name)
-		source := "src=" + declared.Get("file").Peek()
-		if variable := declared.Get("environment").Peek(); variable != "" {
-			source, b.needs = "env="+variable, append(b.needs, variable)
+		f := c.namedFiles("secrets", cmp.Or(n.Get("source"), n))
+		if f.buildValue == "" {
+			f.buildValue = c.buildSecret(f, n)
 		}
-		b.add("--secret", shellWord("id="+cmp.Or(strings.TrimPrefix(n.Get("target").Text(), "/run/secrets/"), name)+","+source))
+		id := cmp.Or(strings.TrimPrefix(n.Get("target").Text(), "/run/secrets/"), f.name)
+		out = out.With(id, f.buildValue)
 	}
+	return out
 }
 
-var plainShellWord = regexp.MustCompile(`^[\w@%+:,./-][\w@%+=:,./-]*$`)
-
-// shellWord quotes a text for a POSIX shell, on one printable line. Line feeds at its end are dropped.
-func shellWord(text string) string {
-	if plainShellWord.MatchString(text) {
-		return text
+// buildSecret returns a variable with the content of a secret. Builds cannot read the secrets of a cluster.
+func (c *converter) buildSecret(f *files, at *input.Node) draft.Code {
+	switch {
+	case f.variable != "":
+		code, _ := c.contentVariable(f)
+		return code
+	case f.missing != "":
+		return c.Ask(f.name, draft.String, true, at, "%s", f.missing).Ref()
+	case f.directory || !utf8.Valid(f.entries[0].data):
+		return c.Ask(f.name, draft.String, true, at, "the build secret %s, which is not a text file", f.name).Ref()
 	}
-	if !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-	}
-	var escaped strings.Builder
-	for _, c := range []byte(text) {
-		switch {
-		case c == '\n':
-			escaped.WriteString(`\n`)
-		case c < ' ' || c > '~' || c == '\\':
-			fmt.Fprintf(&escaped, `\0%03o`, c)
-		default:
-			escaped.WriteByte(c)
-		}
-	}
-	return `"$(printf %b ` + shellWord(escaped.String()) + `)"`
+	return c.SecretVariable(f.name, string(f.entries[0].data)).Ref()
 }

@@ -53,17 +53,15 @@ func (p *pod) container(s *service) {
 }
 
 func (p *pod) image(s *service) {
-	b := s.block
-	if s.Get("image") == nil {
-		b.Set("image", p.Variable(s.Key+"_image", draft.String, draft.Literal(p.builtImage(s))).Ref())
-	}
-	b.Set("image", p.text(s.Get("image")))
 	policy := s.Get("pull_policy")
-	if policy.OneOf("always", "never") && s.Get("build") == nil {
-		b.Set("pull", draft.Text(policy.Peek()))
+	policy.OneOf("always", "never", "missing", "if_not_present", "build")
+	if s.build != nil {
+		s.block.Set("image", p.builtImage(s))
+		return
 	}
-	if policy.OneOf("missing", "if_not_present", "build"); s.Get("build") != nil {
-		p.reportBuild(s)
+	s.block.Set("image", p.text(s.Get("image")))
+	if policy.OneOf("always", "never") {
+		s.block.Set("pull", draft.Text(policy.Peek()))
 	}
 }
 

@@ -22,7 +22,6 @@ type converter struct {
 	kept       map[*input.Node]bool       // the nodes whose variables are variables of the result
 	hidden     map[*input.Node]bool       // the nodes whose private values are variables of the result
 	references map[*input.Node]*reference // by the line of an environment file; nil if it has none
-	imageNames draft.Names
 	profiles   *draft.Variable
 	used       map[*input.Node]bool // the top-level declarations that a service uses
 
@@ -73,6 +72,7 @@ func Convert(ctx context.Context, source Source, stack, namespace string) (*draf
 	if err := c.findServices(); err != nil {
 		return nil, err
 	}
+	c.findBuilds()
 	c.findMounts()
 	if err := c.findConnections(); err != nil {
 		return nil, err

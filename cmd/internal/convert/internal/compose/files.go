@@ -25,7 +25,8 @@ type files struct {
 	variable string      // it has the content
 	missing  string      // the user has to supply what this describes
 
-	content *draft.Content
+	content    *draft.Content
+	buildValue draft.Code // the content for image blocks
 }
 
 type entry struct {
@@ -76,6 +77,13 @@ func (c *converter) namedFiles(section string, source *input.Node) *files {
 	return f
 }
 
+// contentVariable returns the variable that has the content of a file, and whether it is secret.
+func (c *converter) contentVariable(f *files) (draft.Code, bool) {
+	v := c.variable(f.variable, f.at)
+	v.required, v.fallbacks, v.secret = true, []string{""}, v.secret || f.secret && v.declared == nil
+	return c.code(part{name: f.variable}, f.at, draft.String)
+}
+
 // contentOf returns the config map or secret of the files.
 func (c *converter) contentOf(f *files, at *input.Node) *draft.Content {
 	if f.content != nil {
@@ -91,9 +99,7 @@ func (c *converter) contentOf(f *files, at *input.Node) *draft.Content {
 	case f.missing != "":
 		value = c.Ask(f.name, draft.String, f.secret, f.at, "%s", f.missing).Ref()
 	case f.variable != "":
-		v := c.variable(f.variable, f.at)
-		v.required, v.fallbacks, v.secret = true, []string{""}, v.secret || f.secret && v.declared == nil
-		code, secret := c.code(part{name: f.variable}, f.at, draft.String)
+		code, secret := c.contentVariable(f)
 		value, f.secret = code, f.secret || secret
 	case c.templates[f.value] != nil:
 		value = c.hide(f.value, f.name, c.read(f.value, func(_ string, code draft.Code) draft.Text {

@@ -24,6 +24,7 @@ import (
 // Source is the input of a translation.
 type Source struct {
 	Dir      string   // relative paths begin here
+	Out      string   // the absolute path of the result
 	Files    []File   // a later one overrides the earlier ones
 	EnvFiles []string // in place of .env
 	Profiles []string // those that are active by default

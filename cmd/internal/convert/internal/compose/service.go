@@ -13,12 +13,12 @@ import (
 // service is a service of the project, which becomes a container.
 type service struct {
 	*input.Node
-	pod       *pod
-	block     *draft.Block
-	mounts    []*mount
-	envFiles  []*envFile
-	imageName string // see builtName
-	awaited   bool   // another service waits until it has completed
+	pod      *pod
+	block    *draft.Block
+	mounts   []*mount
+	envFiles []*envFile
+	build    *build // nil if its image is pulled
+	awaited  bool   // another service waits until it has completed
 
 	healthNeeded *input.Node // where another service waits until it is healthy
 	state        *volume     // for the VOLUME paths of its image, and the paths of the project that only it mounts
@@ -119,8 +119,8 @@ func (c *converter) podsWhere(validName bool) []*pod {
 	return slices.DeleteFunc(slices.Clone(c.pods), func(p *pod) bool { return object.IsName(p.main.Key) != validName })
 }
 
-// enabled returns the condition under which a service with profiles runs, or nil.
-func (c *converter) enabled(s *service) draft.Expr {
+// enabled returns the condition under which a service with profiles runs, or "".
+func (c *converter) enabled(s *service) draft.Code {
 	var conditions []string
 	for _, n := range s.Get("profiles").Items() {
 		if c.profiles == nil && c.isPrivateVariable("COMPOSE_PROFILES") {

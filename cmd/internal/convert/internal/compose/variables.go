@@ -189,9 +189,9 @@ func (c *converter) read(n *input.Node, conceal func(name string, value draft.Co
 // text reads a value for an attribute that cannot hold secrets, so none of its variables is one.
 func (c *converter) text(n *input.Node) draft.Text {
 	t := c.read(n, func(_ string, code draft.Code) draft.Text { return draft.Insert(draft.Call("nonsensitive", code)) })
-	// Names, notes and commands may repeat the current value, so hideRest still has to search for it. Nothing repeats
-	// an image that is only pulled, and the digits of its tag would match unrelated numbers.
-	if n != nil && (n.Key != "image" || n.Parent.Get("build") != nil) {
+	// Names and notes may repeat the current value, so hideRest still has to search for it. Nothing repeats
+	// an image, and the digits of its tag would match unrelated numbers.
+	if n != nil && n.Key != "image" {
 		delete(c.hidden, n)
 	}
 	return t

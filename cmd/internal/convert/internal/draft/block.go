@@ -18,15 +18,11 @@ type Block struct {
 // comment is a text above a block.
 type comment struct {
 	place, text string
-	commands    []string // They follow the text, and are not wrapped.
-	quoted      string   // the parts that come from the input
+	quoted      string // the parts that come from the input
 }
 
 func (c comment) write(out *strings.Builder, indent string) {
 	writeComment(out, indent, c.place+" "+c.text)
-	for _, command := range c.commands {
-		out.WriteString(indent + "#   " + command + "\n")
-	}
 }
 
 // SetLabel gives a complete nested block a label with expressions, by making it a dynamic block.

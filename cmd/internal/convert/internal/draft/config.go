@@ -23,6 +23,7 @@ type Config struct {
 	labels    map[object.Kind]*Names
 	variables []*Variable
 	varNames  Names
+	images    Names
 	secrets   secrets
 	files     []File
 	paths     map[string]bool // of the files and their directories, in lower case
@@ -49,7 +50,7 @@ type Object struct {
 }
 
 // Address returns the reference to the object.
-func (o *Object) Address() Code { return Code(string(o.Kind) + "." + o.Label) }
+func (o *Object) Address() Code { return Code(o.Type + "." + o.Label) }
 
 // Ref returns the reference to an attribute of the object.
 func (o *Object) Ref(attribute string) Code { return o.Address() + "." + Code(attribute) }
@@ -83,6 +84,11 @@ func (c *Config) Declare(kind object.Kind, namespace, name string) *Object {
 		o.Set("namespace", Literal(namespace))
 	}
 	return o
+}
+
+// DeclareImage returns a new image block with a unique label. It is written only after Place.
+func (c *Config) DeclareImage(name string) *Object {
+	return &Object{Block: &Block{Type: "image", Label: c.images.Take(startWithLetter(Name(name)))}}
 }
 
 // Place appends an object to the configuration, and returns it.

@@ -34,8 +34,6 @@ type Note struct {
 	// Variable and Type describe the variable in a note of the kind Value.
 	Variable string `json:"variable,omitempty"`
 	Type     string `json:"type,omitempty"`
-	// Commands are lines for a POSIX shell that do what the message asks for.
-	Commands []string `json:"commands,omitempty"`
 }
 
 // Lost reports behavior that the configuration lacks. Like the other notes, it becomes a comment above
@@ -49,13 +47,6 @@ func (c *Config) Lost(b *Block, at *input.Node, message string, args ...any) {
 // is not marked as read.
 func (c *Config) Differs(b *Block, at *input.Node, message string, args ...any) {
 	c.note(Lost, b, at, message, args...)
-}
-
-// Instruct reports commands that the user has to run. They must be printable.
-func (c *Config) Instruct(b *Block, at *input.Node, message string, commands ...string) {
-	c.Check(b, at, "%s", message)
-	last := &b.comments[len(b.comments)-1]
-	c.notes[len(c.notes)-1].Commands, last.commands, last.quoted = commands, commands, strings.Join(commands, " ")
 }
 
 // Check reports a translation that the user should look at. It does not mark the node as read.
