@@ -29,6 +29,25 @@ type storageDemand struct {
 	by    map[object.Ref]object.Ref   // what declares their sizes
 }
 
+// imageShortages returns the new namespaces whose quotas are too small for the images that were imported in advance.
+func (v *Snapshot) imageShortages(c StorageChanges) (out []StorageShortage) {
+	for ref, o := range c.After {
+		ns, ok := o.(*object.Namespace)
+		if !ok || ns.Spec.Quota == nil || ns.Spec.Quota.Storage == 0 {
+			continue
+		}
+		if _, exists := v.Get(ref); exists || ns.Name == object.DefaultNamespace {
+			continue
+		}
+		if size := v.ImportedSize(ns.Name); size > ns.Spec.Quota.Storage {
+			out = append(out, StorageShortage{Ref: ref, Quota: true, Message: fmt.Sprintf(
+				"the imported images of namespace %s would have %s, and its quota is %s of storage", ns.Name, size.Human(), ns.Spec.Quota.Storage.Human())})
+		}
+	}
+	slices.SortFunc(out, func(a, b StorageShortage) int { return a.Ref.Compare(b.Ref) })
+	return out
+}
+
 // StorageShortages returns the storage quotas that a write exceeds, and the disks without room for the
 // volumes that it enlarges. New volumes are left to the scheduler, which chooses their disks. A write that
 // needs no more than before is never refused.
@@ -39,6 +58,7 @@ func (v *Snapshot) StorageShortages(c StorageChanges) (out []StorageShortage) {
 			first[ref.Namespace] = ref
 		}
 	}
+	out = v.imageShortages(c)
 	growth, causes := map[disk]object.Bytes{}, map[disk]object.Ref{}
 	for _, namespace := range slices.Sorted(maps.Keys(first)) {
 		before, after := v.storageDemand(namespace, StorageChanges{}), v.storageDemand(namespace, c)
