@@ -50,6 +50,7 @@ var actions = map[string]action{
 	"PUT /v1/snapshot": {name: "snapshot restore"},
 	"POST /v1/images":  {name: "image import"},
 
+	"GET " + imageArchivePath: {name: "image save"},
 	"POST /v1/images/missing": {name: "image import", reads: true},
 	"POST /v1/images/remove":  {name: "image remove"},
 	"POST /v1/images/configs": {name: "image record"},

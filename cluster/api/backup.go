@@ -31,6 +31,7 @@ const (
 	BackupStoreEmptied       = "backup_store_emptied"       // earlier backups are gone; the run continues
 	BackupRetentionPostponed = "backup_retention_postponed" // another process uses the store; the run succeeds
 	BackupRetentionFailed    = "backup_retention_failed"    // the run fails
+	BackupImagesMissing      = "backup_images_missing"      // the run fails
 )
 
 // BackupSource is the part of Cluster that a backup reads.
@@ -44,6 +45,8 @@ type BackupStore struct {
 	Backup  *object.Backup
 	Cluster string            // the ID of this cluster
 	Secret  map[string]string // has BackupSpec.SecretKeys
+	// WriteImage is Server.WriteImage. Only Backups.Step needs it, for a backup with images.
+	WriteImage func(context.Context, object.ImageRecordSpec, io.Writer) error
 }
 
 // StoreOf reads the secret of a backup.

@@ -4,15 +4,17 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// imageNodes implements imports.Nodes.
+// imageNodes implements imports.Nodes and imports.Agents.
 type imageNodes struct{ s *Server }
 
 func (n imageNodes) Store(ctx context.Context, node string, c object.ImageCopy, blobs io.Reader) error {
@@ -29,6 +31,31 @@ func (n imageNodes) Load(ctx context.Context, node string, archive io.Reader) er
 
 func (n imageNodes) Drop(ctx context.Context, node string, image object.ImageRecordSpec) error {
 	return n.send(ctx, node, http.MethodDelete, "/v1/imports/"+image.Digest+"?namespace="+image.Namespace, nil)
+}
+
+func (n imageNodes) Ping(ctx context.Context, node string) error {
+	return n.s.askNode(ctx, n.s.Cluster.Snapshot(), node, listImages, new(object.NodeImages))
+}
+
+func (n imageNodes) OpenBlob(ctx context.Context, node string, image object.ImageRecordSpec, blob string) (io.ReadCloser, error) {
+	address, err := agentOf(n.s.Cluster.Snapshot(), node)
+	if err != nil {
+		return nil, err
+	}
+	query := url.Values{"image": {image.Digest}, "namespace": {image.Namespace}}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+address+"/v1/blobs/"+blob+"?"+query.Encode(), nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := n.s.transport(object.RoleNode, node).RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode != http.StatusOK {
+		response.Body.Close()
+		return nil, fmt.Errorf("the agent answered %s", response.Status)
+	}
+	return response.Body, nil
 }
 
 // send sends a request to an agent, and waits for its answer as long as the node is not lost. A node that is not ready gets

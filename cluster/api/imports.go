@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/berthdev/berth/cluster/api/internal/serve"
 	"github.com/berthdev/berth/cluster/internal/brief"
@@ -18,6 +19,7 @@ import (
 	"github.com/berthdev/berth/cluster/internal/imports"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/cluster/rights"
 	"github.com/berthdev/berth/cluster/state"
 )
 
@@ -27,6 +29,7 @@ const spoolReserve = 256 << 20
 func (s *Server) importRoutes() {
 	writers := access{roles: onlyAdmin, users: true, whole: true, leader: needLeader, limit: smallBody}
 	s.plain(op("POST", "/v1/images", "Import an OCI or Docker archive for the whole cluster, or into a namespace", "nodes"), access{roles: onlyAdmin, users: true, leader: needLeader, limit: fileBody, stream: true}, s.postImages)
+	s.plain(op("GET", imageArchivePath, "A built or imported image as an OCI archive", "nodes"), access{roles: onlyAdmin, users: true, stream: true}, s.getImageArchive)
 	typed(s, op("POST", "/v1/images/missing", "The blobs that an import has to upload", "nodes"), writers, withBody(s.postMissing))
 	typed(s, op("POST", "/v1/images/remove", "Remove imported images", "nodes"), writers, withBody(s.postRemoveImages))
 	typed(s, op("POST", "/v1/images/configs", "Record the configuration of an image that is pinned without a plan", "nodes"), writers, withBody(s.postImageConfig))
@@ -35,11 +38,16 @@ func (s *Server) importRoutes() {
 }
 
 // KeepImages replaces the lost copies of imported images until ctx ends. The leader calls it.
-func (s *Server) KeepImages(ctx context.Context) { s.imports("images").Keep(ctx) }
+func (s *Server) KeepImages(ctx context.Context) {
+	var restoring sync.WaitGroup
+	defer restoring.Wait()
+	restoring.Go(func() { s.restoreImages(ctx) })
+	s.imports("images").Keep(ctx)
+}
 
 func (s *Server) imports(author string) *imports.Service {
 	committer := commit.Committer{Cluster: s.Cluster, Now: s.Now}
-	return &imports.Service{State: s.Cluster.Snapshot, Nodes: imageNodes{s}, Now: s.Now, Log: s.Log,
+	return &imports.Service{State: s.Cluster.Snapshot, Nodes: imageNodes{s}, Agents: imageNodes{s}, Now: s.Now, Log: s.Log,
 		Propose: func(ctx context.Context, reason string, build func(*state.Snapshot, *object.Changeset) error) error {
 			_, err := committer.Propose(ctx, author, reason, build)
 			return err
@@ -54,28 +62,57 @@ func (s *Server) recordsImages() bool {
 // mayImport returns an error unless the client may change the images of a namespace, or of the whole cluster.
 func (s *Server) mayImport(ctx context.Context, namespace string) error {
 	if namespace == "" { // the pods of all namespaces run these images, privileged ones too
-		err := s.requireRight(ctx, object.Ref{Kind: object.KindNode, Name: "*"}, object.Right{May: object.MayWrite, Kind: object.KindNode, Host: true}, "give images to")
-		if e, ok := errors.AsType[*object.Error](err); ok && e.Code == object.CodeForbidden {
-			e.Hint = strings.TrimSpace("For the images of one namespace, add -n NAMESPACE. " + e.Hint)
-		}
+		return s.requireClusterImages(ctx, "give images to")
+	}
+	if err := checkImageNamespace(namespace); err != nil {
 		return err
 	}
-	if !object.IsName(namespace) {
-		return object.Errorf(object.CodeInvalid, object.Ref{}, "%q is not the name of a namespace", brief.Quote(namespace))
-	}
 	ref, may := object.Ref{Kind: object.KindNamespace, Name: namespace}, s.reader(ctx).May
-	writes := func(k object.Kind) object.Right {
-		return object.Right{May: object.MayWrite, Kind: k, Namespace: namespace}
-	}
 	switch {
-	case !slices.ContainsFunc(object.Workloads(), func(k object.Kind) bool { return may.Decide(writes(k)).By != nil }):
-		return may.Refuse(may.Need(ref, "change the images of", writes(object.KindDeployment), ""))
-	case !imports.NamespaceExists(s.Cluster.Snapshot(), namespace): // no quota would apply
-		return &object.Error{Code: object.CodeInvalid, Ref: ref, Message: "does not exist", Hint: "Check the name with berth get namespaces. To create the namespace first, run: berth apply --target namespace." + namespace}
+	case !writesWorkloads(may, namespace):
+		return may.Refuse(may.Need(ref, "change the images of", object.Right{May: object.MayWrite, Kind: object.KindDeployment, Namespace: namespace}, ""))
+	case !imports.NamespaceExists(s.Cluster.Snapshot(), namespace) && !createsNamespace(may, namespace):
+		return &object.Error{Code: object.CodeInvalid, Ref: ref, Message: "does not exist, and you may not create it", Hint: "Check the name with berth get namespaces, or ask an administrator to create it."}
 	case !s.recordsImages():
 		return &object.Error{Code: object.CodeInvalid, Message: "this cluster cannot keep images for a namespace", Hint: "Upgrade the masters and the nodes first. Simulated nodes store no images."}
 	}
 	return nil
+}
+
+// requireClusterImages returns an error unless the client has the right for the images of the whole cluster.
+func (s *Server) requireClusterImages(ctx context.Context, verb string) error {
+	err := s.requireRight(ctx, object.Ref{Kind: object.KindNode, Name: "*"}, object.Right{May: object.MayWrite, Kind: object.KindNode, Host: true}, verb)
+	if e, ok := errors.AsType[*object.Error](err); ok && e.Code == object.CodeForbidden {
+		e.Hint = strings.TrimSpace("For the images of one namespace, add -n NAMESPACE. " + e.Hint)
+	}
+	return err
+}
+
+func checkImageNamespace(namespace string) error {
+	if !object.IsName(namespace) {
+		return object.Errorf(object.CodeInvalid, object.Ref{}, "%q is not the name of a namespace", brief.Quote(namespace))
+	}
+	return nil
+}
+
+// writesWorkloads reports whether an identity may write some kind of workload in a namespace.
+func writesWorkloads(may *rights.View, namespace string) bool {
+	return slices.ContainsFunc(object.Workloads(), func(k object.Kind) bool {
+		return may.Decide(object.Right{May: object.MayWrite, Kind: k, Namespace: namespace}).By != nil
+	})
+}
+
+// createsNamespace reports whether an identity could create a namespace by applying a stack of the same name.
+func createsNamespace(may *rights.View, name string) bool {
+	ns := &object.Namespace{Meta: object.Meta{Kind: object.KindNamespace, Name: name, Stack: name}}
+	missing := may.Write([]string{name}, []object.PlannedChange{{Ref: ns.Ref(), After: object.Any{Object: ns}}})
+	return !slices.ContainsFunc(missing, func(m *rights.Missing) bool { return m.Ref == ns.Ref() })
+}
+
+// importRequest describes an import of the client.
+func (s *Server) importRequest(ctx context.Context, namespace string) imports.Request {
+	may := s.reader(ctx).May
+	return imports.Request{Namespace: namespace, MayWrite: func(other string) bool { return writesWorkloads(may, other) }}
 }
 
 // postImages imports an archive, which may leave out the layers that postMissing has not asked for.
@@ -99,7 +136,9 @@ func (s *Server) postImages(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer archive.Close()
-	items, err := s.imports(identityOf(ctx).Author()).Import(ctx, namespace, archive)
+	request := s.importRequest(ctx, namespace)
+	request.Replace = r.URL.Query().Get("replace") == "true"
+	items, err := s.imports(identityOf(ctx).Author()).Import(ctx, request, archive)
 	if err == nil {
 		serve.WriteJSON(w, object.ImagesPage{Items: items})
 	}
@@ -119,8 +158,8 @@ func (s *Server) postMissing(ctx context.Context, q object.ImageBlobs) (*answer[
 	if err := s.mayImport(ctx, q.Namespace); err != nil {
 		return nil, err
 	}
-	missing, err := imports.Missing(s.Cluster.Snapshot(), q)
-	return &answer[object.ImageBlobs]{Body: missing}, err
+	missing, err := imports.Missing(s.Cluster.Snapshot(), s.importRequest(ctx, q.Namespace), q.Blobs)
+	return &answer[object.ImageBlobs]{Body: object.ImageBlobs{Namespace: q.Namespace, Blobs: missing}}, err
 }
 
 func (s *Server) postRemoveImages(ctx context.Context, req object.ImageRemoval) (*answer[object.ImageRemoval], error) {
@@ -137,6 +176,9 @@ func (s *Server) postImageConfig(ctx context.Context, given object.ImageRecordSp
 		return nil, err
 	}
 	_, err := s.committer(ctx).Propose(ctx, identityOf(ctx).Author(), "", func(v *state.Snapshot, c *object.Changeset) error {
+		if !imports.NamespaceExists(v, spec.Namespace) {
+			return object.Errorf(object.CodeInvalid, object.Ref{Kind: object.KindNamespace, Name: spec.Namespace}, "does not exist")
+		}
 		c.AddImageRecords([]object.ImageRecordSpec{spec}, v.Get)
 		return imports.CheckCount(v, spec.Namespace, len(c.Changes))
 	})

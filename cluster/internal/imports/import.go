@@ -40,16 +40,15 @@ func visibleIn(namespace string, r *object.ImageRecord) bool {
 }
 
 // Missing returns those of an import's blobs that have to be uploaded, unless they exceed the quota.
-func Missing(v *state.Snapshot, q object.ImageBlobs) (object.ImageBlobs, error) {
+func Missing(v *state.Snapshot, q Request, blobs []object.ImageBlob) ([]object.ImageBlob, error) {
 	if _, others := readyNodes(v); q.Namespace == "" && len(others) > 0 { // they need the whole archive
-		return q, nil
+		return blobs, nil
 	}
-	if err := checkQuota(v, q.Namespace, q.Blobs); err != nil {
-		return q, err
+	if err := q.checkRoom(v, 1, blobs); err != nil {
+		return nil, err
 	}
 	known := Known(v, q.Namespace)
-	q.Blobs = slices.DeleteFunc(q.Blobs, func(b object.ImageBlob) bool { return known[b.Digest] == b })
-	return q, nil
+	return slices.DeleteFunc(blobs, func(b object.ImageBlob) bool { return known[b.Digest] == b }), nil
 }
 
 // checkQuota refuses blobs that do not fit into the storage quota of a namespace.
@@ -81,21 +80,26 @@ func CheckCount(v *state.Snapshot, namespace string, further int) error {
 }
 
 // Import gives the images of an archive to nodes, and records those of which a node has a copy then. Without a
-// namespace, every ready node gets them. It returns the result of each node that it has tried.
-func (s *Service) Import(ctx context.Context, namespace string, archive *imagearchive.Archive) ([]object.NodeImages, error) {
-	v := s.State()
+// namespace, every ready node gets them. It returns the result of each node that it has tried, except for unreachable
+// ones that can fetch the images of the whole cluster later.
+func (s *Service) Import(ctx context.Context, q Request, archive *imagearchive.Archive) ([]object.NodeImages, error) {
+	v, namespace := s.State(), q.Namespace
 	keepers, others := readyNodes(v)
 	if len(keepers) == 0 {
 		return nil, &object.Error{Code: object.CodeUnavailable, Message: "no node that can store images is ready", Hint: "berth node list shows the nodes."}
 	}
-	if err := checkArchive(v, namespace, archive); err != nil {
+	if namespace != "" || len(others) == 0 { // the others cannot fetch an index that the archive lacks
+		archive.KeepIdentities(keptIn(v, namespace))
+	}
+	if err := checkArchive(v, q, archive); err != nil {
 		return nil, err
 	}
+	watchdog := newWatchdog(s.Agents)
 	var results results
 	var stored []object.ImageRecordSpec
 	for _, image := range archive.Images {
 		image.Namespace = namespace
-		send := s.sender(ctx, v, archive, image)
+		send := s.sender(ctx, v, watchdog, archive, image)
 		store := func(n *object.Node) error { return results.add(n.Name, send(n), image) }
 		var holders []*object.Node
 		if namespace == "" {
@@ -116,19 +120,38 @@ func (s *Service) Import(ctx context.Context, namespace string, archive *imagear
 		each(len(others), func(i int) error {
 			whole := archive.Open(archive.Blobs())
 			defer whole.Close()
-			return results.add(others[i].Name, s.Nodes.Load(ctx, others[i].Name, whole), archive.Images...)
+			node := others[i].Name
+			err := watchdog.run(ctx, node, func(ctx context.Context) error { return s.Nodes.Load(ctx, node, whole) })
+			return results.add(node, err, archive.Images...)
 		})
 	}
 	err := s.Propose(ctx, "image import", func(v *state.Snapshot, c *object.Changeset) error {
 		c.Expect = append(c.Expect, object.ScopedExpectation{Kind: object.KindImageRecord, Version: v.Index()}.Unscoped())
 		Record(v, c, stored)
-		return checkQuota(v, namespace, archive.Blobs())
+		return cmp.Or(q.checkTags(v, stored), q.checkRoom(v, len(stored), archive.Blobs()))
 	})
+	if namespace == "" && len(stored) == len(archive.Images) {
+		for _, n := range keepers {
+			if watchdog.failure(n.Name) != nil {
+				delete(results.byNode, n.Name)
+			}
+		}
+	}
 	return results.sorted(), err
 }
 
+// keptIn returns the images that were imported into a namespace and still have a copy.
+func keptIn(v *state.Snapshot, namespace string) (images []object.ImageRecordSpec) {
+	for r := range v.ImportedImages() {
+		if r.Spec.Namespace == namespace && HasCopy(v, r) {
+			images = append(images, r.Spec)
+		}
+	}
+	return images
+}
+
 // checkArchive refuses an archive before any node gets it.
-func checkArchive(v *state.Snapshot, namespace string, archive *imagearchive.Archive) error {
+func checkArchive(v *state.Snapshot, q Request, archive *imagearchive.Archive) error {
 	nodes := slices.Collect(state.All[*object.Node](v, object.KindNode))
 	for _, image := range archive.Images {
 		if err := CheckRecord(image); err != nil {
@@ -139,11 +162,11 @@ func checkArchive(v *state.Snapshot, namespace string, archive *imagearchive.Arc
 				Hint: "Build it for the nodes: docker build --platform linux/" + nodes[0].Status.Attributes["arch"]}
 		}
 	}
-	return cmp.Or(CheckCount(v, namespace, len(archive.Images)), checkQuota(v, namespace, archive.Blobs()))
+	return cmp.Or(q.checkTags(v, archive.Images), CheckCount(v, q.Namespace, len(archive.Images)), q.checkRoom(v, len(archive.Images), archive.Blobs()))
 }
 
 // sender returns a function that gives an image to a node, which reads the layers that the archive lacks from its peers.
-func (s *Service) sender(ctx context.Context, v *state.Snapshot, archive *imagearchive.Archive, image object.ImageRecordSpec) func(*object.Node) error {
+func (s *Service) sender(ctx context.Context, v *state.Snapshot, watchdog *watchdog, archive *imagearchive.Archive, image object.ImageRecordSpec) func(*object.Node) error {
 	var sent []object.ImageBlob
 	omitted := map[string]bool{}
 	for _, b := range image.Import.Blobs {
@@ -162,7 +185,9 @@ func (s *Service) sender(ctx context.Context, v *state.Snapshot, archive *imagea
 		for i, b := range sent {
 			blobs[i] = archive.Blob(b.Digest)
 		}
-		return s.Nodes.Store(ctx, n.Name, object.ImageCopy{Image: image, Peers: peers, Sent: sent, Unpack: image.Namespace == "" && image.Config.RunsOn(n)}, io.MultiReader(blobs...))
+		reachable := slices.DeleteFunc(slices.Clone(peers), func(p object.ImagePeer) bool { return watchdog.failure(p.Node) != nil })
+		c := object.ImageCopy{Image: image, Peers: reachable, Sent: sent, Unpack: image.Namespace == "" && image.Config.RunsOn(n)}
+		return watchdog.run(ctx, n.Name, func(ctx context.Context) error { return s.Nodes.Store(ctx, n.Name, c, io.MultiReader(blobs...)) })
 	}
 }
 

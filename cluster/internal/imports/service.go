@@ -25,12 +25,21 @@ type Nodes interface {
 	Drop(ctx context.Context, node string, image object.ImageRecordSpec) error
 }
 
+// Agents reads from the agents of nodes.
+type Agents interface {
+	// Ping returns an error unless the agent and the containerd of a node answer.
+	Ping(ctx context.Context, node string) error
+	// OpenBlob reads a blob of an image. The caller verifies it.
+	OpenBlob(ctx context.Context, node string, image object.ImageRecordSpec, blob string) (io.ReadCloser, error)
+}
+
 // Service does the leader's work on imported images. Its caller checks permissions.
 type Service struct {
 	State func() *state.Snapshot
 	// Propose commits the changes that build makes, and calls it again after a conflict.
 	Propose func(ctx context.Context, reason string, build func(*state.Snapshot, *object.Changeset) error) error
 	Nodes   Nodes
+	Agents  Agents
 	Now     func() time.Time
 	Log     *slog.Logger
 }
