@@ -37,6 +37,9 @@ func (s store) retain(ctx context.Context, found contents, r retention) error {
 	if err == nil {
 		err = remove(s.volumes, found.volumes, volumes)
 	}
+	if err == nil {
+		err = remove(s.images, found.images, expiredImages(found, states))
+	}
 	switch locked := restic.Is(err, restic.Locked); {
 	case err == nil || locked && r.restoring: // the next run removes them
 		return nil

@@ -41,11 +41,13 @@ func (s *Stores) saveState(ctx context.Context, st store, cluster api.BackupSour
 		if err := s.collect(ctx, dir, cluster); err != nil {
 			return fmt.Errorf("the state and its keys cannot be collected on the leader's disk: %w", err)
 		}
-		if saved, err = st.state.Save(ctx, dir, restic.SaveOptions{}); err != nil {
+		var unusable error
+		v, unusable = openState(dir)
+		if saved, err = st.state.Save(ctx, dir, restic.SaveOptions{Needs: imageKeys(st.imagesOf(v))}); err != nil {
 			return err
 		}
-		if v, err = openState(dir); err != nil {
-			return errUnusableState(saved.ID, err, "Check the directories keys and pki in the leader's data directory, and run the backup again.")
+		if unusable != nil {
+			return errUnusableState(saved.ID, unusable, "Check the directories keys and pki in the leader's data directory, and run the backup again.")
 		}
 		return nil
 	})

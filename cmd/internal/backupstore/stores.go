@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -35,9 +36,10 @@ func (s *Stores) scratch() string { return filepath.Join(s.data, "backup", "scra
 
 // store is the store of one backup.
 type store struct {
-	backup         *object.Backup
-	cluster        string
-	state, volumes restic.Repository
+	backup                 *object.Backup
+	cluster                string
+	state, volumes, images restic.Repository
+	writeImage             func(context.Context, object.ImageRecordSpec, io.Writer) error
 }
 
 func (s *Stores) of(b api.BackupStore) store {
@@ -53,7 +55,14 @@ func (s *Stores) of(b api.BackupStore) store {
 		return restic.Repository{Access: a, Cache: filepath.Join(s.data, "backup", "cache")}
 	}
 	passphrase := b.Secret[object.BackupPassphrase]
-	return store{b.Backup, b.Cluster, repository(restic.Cluster(spec.Store(), passphrase)), repository(restic.Volumes(spec.Store(), passphrase))}
+	return store{
+		backup:     b.Backup,
+		cluster:    b.Cluster,
+		state:      repository(restic.Cluster(spec.Store(), passphrase)),
+		volumes:    repository(restic.Volumes(spec.Store(), passphrase)),
+		images:     repository(restic.Images(spec.Store(), passphrase)),
+		writeImage: b.WriteImage,
+	}
 }
 
 // Step implements api.Backups. A step waits for a cancelled one in the same store, which may still be pruning.
@@ -117,6 +126,7 @@ func (s *Stores) NodeAccess(b api.BackupStore) (object.BackupAccess, error) {
 // contents is what a store contains.
 type contents struct {
 	state, volumes       []restic.Snapshot // oldest first
+	images               []restic.Snapshot // only for the retention
 	hasState, hasVolumes bool              // whether the repositories exist
 }
 
@@ -209,7 +219,7 @@ func (s store) wasEmptied(found contents, v *state.Snapshot) bool {
 	return len(found.state) == 0 && b.Spec.Cluster && st.Good.After(b.ChangedAt) && !st.Good.Before(st.Filled)
 }
 
-// finish saves the state, and applies the retention. It also does that in a full store, to make room.
+// finish saves the state and its images, and applies the retention. It also does that in a full store, to make room.
 func (s *Stores) finish(ctx context.Context, st store, cluster api.BackupSource) (saved object.BackupCopy, err error) {
 	found, err := st.read(ctx, true)
 	if err != nil {
@@ -220,13 +230,18 @@ func (s *Stores) finish(ctx context.Context, st store, cluster api.BackupSource)
 		saved, newest, err = s.saveState(ctx, st, cluster)
 		switch {
 		case err == nil:
-			found.state = append(found.state, restic.Snapshot{BackupCopy: saved})
+			found.state = append(found.state, restic.Snapshot{BackupCopy: saved, Needs: imageKeys(st.imagesOf(newest))})
 		case !restic.Is(err, restic.Full):
 			return saved, err
 		case len(found.state) > 0:
 			if newest, _ = s.fetchState(ctx, st, found.state[len(found.state)-1].ID); newest == nil {
 				return saved, err // nothing is removed, because it is not known which copies that state needs
 			}
+		}
+		if err == nil {
+			found.images, err = st.saveImages(ctx, st.imagesOf(newest), found.state, &saved)
+		} else {
+			found.images, _, _ = st.listImages(ctx, found.state) // if this fails too, all images stay
 		}
 	}
 	if st.backup.Status.Run.StateOnly {
@@ -249,10 +264,6 @@ func (s *Stores) verify(ctx context.Context, st store, v *state.Snapshot) error 
 	if err != nil {
 		return err
 	}
-	lacks := func(what string) error {
-		return &object.Error{Code: object.CodeNotFound, Reason: restic.NoCopy, Message: "the store " + b.Spec.Store() + " " + what,
-			Hint: "Make a backup with: berth backup run -n " + b.Namespace + " " + b.Name}
-	}
 	if found.hasVolumes {
 		if err := st.volumes.Check(ctx, true); err != nil {
 			return err
@@ -264,7 +275,7 @@ func (s *Stores) verify(ctx context.Context, st store, v *state.Snapshot) error 
 		}
 	}
 	if len(found.state)+len(found.volumes) == 0 {
-		return lacks("has no backups")
+		return st.lacks("has no backups")
 	}
 	stored := map[string]bool{}
 	for _, snapshot := range found.volumes {
@@ -272,17 +283,27 @@ func (s *Stores) verify(ctx context.Context, st store, v *state.Snapshot) error 
 	}
 	for x := range state.All[*object.PersistentVolume](v, object.KindVolume) {
 		if last := x.Status.Backup; last != nil && last.Store == b.Spec.Store() && b.Covers(x) && !stored[last.ID] {
-			return lacks(fmt.Sprintf("does not contain %.8s, the last backup of %s", last.ID, x.Ref()))
+			return st.lacks(fmt.Sprintf("does not contain %.8s, the last backup of %s", last.ID, x.Ref()))
 		}
 	}
 	if !b.Spec.Cluster {
 		return nil
 	}
 	if len(found.state) == 0 {
-		return lacks("has no backup of the cluster's state")
+		return st.lacks("has no backup of the cluster's state")
 	}
-	_, err = s.fetchState(ctx, st, found.state[len(found.state)-1].ID)
-	return err
+	newest, err := s.fetchState(ctx, st, found.state[len(found.state)-1].ID)
+	if err != nil {
+		return err
+	}
+	return st.verifyImages(ctx, found.state, newest)
+}
+
+// lacks returns the error of a verification that has not found something.
+func (s store) lacks(what string) error {
+	b := s.backup
+	return &object.Error{Code: object.CodeNotFound, Reason: restic.NoCopy, Message: "the store " + b.Spec.Store() + " " + what,
+		Hint: "Make a backup with: berth backup run -n " + b.Namespace + " " + b.Name}
 }
 
 // turns is a lock for each store.

@@ -16,7 +16,7 @@ const (
 	PKIDir    = "pki"
 )
 
-// Repository is one of the two repositories of a store.
+// Repository is one of the repositories of a store.
 type Repository struct {
 	Access object.BackupAccess
 	Cache  string // directory for restic's cache; empty for none
@@ -31,6 +31,11 @@ func Cluster(store, passphrase string) object.BackupAccess {
 // only get the result of ForNodes.
 func Volumes(store, passphrase string) object.BackupAccess {
 	return access(store, "volumes", passphrase)
+}
+
+// Images returns the access to the repository with the built and imported images.
+func Images(store, passphrase string) object.BackupAccess {
+	return access(store, "images", passphrase)
 }
 
 // access trims the passphrase as restic trims a password file, so that the same file works for both programs.

@@ -19,12 +19,18 @@ import (
 const dumpFile = "dump"
 
 // SaveDump backs up what dump writes, and records the commands that belong to it.
+func (r Repository) SaveDump(ctx context.Context, commands *object.VolumeBackupSpec, o SaveOptions, dump func(context.Context, io.Writer) error) (object.BackupCopy, error) {
+	s := Snapshot{BackupCopy: object.BackupCopy{Volume: o.Volume, Time: o.Time.UTC(), Of: o.Of, Unready: o.Unready}, Commands: commands}
+	return r.saveStream(ctx, s, o, dump)
+}
+
+// saveStream backs up what dump writes, with the tags of s.
 //
 // restic saves a snapshot whenever its input ends, even if that is because this process was killed. So the snapshot
 // has the tag of an unfinished one until both dump and restic have succeeded.
-func (r Repository) SaveDump(ctx context.Context, commands *object.VolumeBackupSpec, o SaveOptions, dump func(context.Context, io.Writer) error) (object.BackupCopy, error) {
+func (r Repository) saveStream(ctx context.Context, s Snapshot, o SaveOptions, dump func(context.Context, io.Writer) error) (object.BackupCopy, error) {
 	attempt := tagSave + "=" + rand.Text()[:12]
-	s := Snapshot{BackupCopy: object.BackupCopy{Volume: o.Volume, Time: o.Time.UTC(), Of: o.Of, Unready: o.Unready}, Early: true, Commands: commands}
+	s.Early = true
 	var result summary
 	err := r.whenUnlocked(ctx, func() (err error) {
 		result, s.Size, err = r.pipe(ctx, o, append(s.tags(), attempt), dump)

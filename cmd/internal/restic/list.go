@@ -20,9 +20,13 @@ type Snapshot struct {
 	Tree    string // the same in snapshots with the same files
 	// Commands is the backup block with which a dump was made, and nil for a backup of files.
 	Commands *object.VolumeBackupSpec
+	// Image is the ImageKey of the image that it contains, and Needs has those of the images that a state runs.
+	Image string
+	Needs []string
 
-	dense bool   // it is known that no file had holes
-	links []link // the symbolic links that restic may not have saved correctly
+	imageName string // only written, for users of restic
+	dense     bool   // it is known that no file had holes
+	links     []link // the symbolic links that restic may not have saved correctly
 }
 
 // storedSnapshot is a snapshot as restic lists it.

@@ -19,7 +19,8 @@ type SaveOptions struct {
 	Volume  object.Ref // zero for the cluster's state
 	Time    time.Time  // default: now
 	Of      object.DataVersion
-	Unready string // as in object.BackupCopy
+	Unready string   // as in object.BackupCopy
+	Needs   []string // as in Snapshot
 	// Parent is the ID of an earlier snapshot whose unchanged files need not be read. It need not exist any more.
 	Parent string
 	// Early says that the files may change meanwhile. The snapshot only serves as the Parent of the next one, so
@@ -59,7 +60,7 @@ func (r Repository) Save(ctx context.Context, dir string, o SaveOptions) (object
 
 	attempt := tagSave + "=" + rand.Text()[:12]
 	saved := object.BackupCopy{Volume: o.Volume, Time: o.Time.UTC(), Size: files.size, Of: o.Of, Unready: o.Unready}
-	tags := append(Snapshot{BackupCopy: saved, Early: o.Early, dense: !files.sparse, links: files.links}.tags(), attempt)
+	tags := append(Snapshot{BackupCopy: saved, Early: o.Early, Needs: o.Needs, dense: !files.sparse, links: files.links}.tags(), attempt)
 	s, err := r.backup(ctx, dir, o, files.length, tags)
 	if err != nil && o.Parent != "" && unusableParent(err) {
 		o.Parent = ""

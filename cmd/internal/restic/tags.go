@@ -21,6 +21,9 @@ const (
 	tagLink   = "link"   // PATH, a zero byte and TARGET, for each of Snapshot.links
 	tagDump   = "dump"   // Snapshot.Commands as JSON
 	tagSave   = "save"   // a random ID, by which a failed Save finds what it has left behind
+	tagImage  = "image"  // Snapshot.Image
+	tagName   = "name"   // of that image
+	tagNeeds  = "needs"  // for each of Snapshot.Needs
 
 	// These hold BackupCopy.Of and BackupCopy.Unready.
 	tagOrigin   = "origin"
@@ -35,6 +38,9 @@ func (s Snapshot) tags() []string {
 	tags := []string{tagState}
 	if !s.Volume.IsZero() {
 		tags[0] = tagVolume + "=" + s.Volume.Namespace + "/" + s.Volume.Name
+	}
+	if s.Image != "" {
+		tags = []string{tagImage + "=" + s.Image, tagName + "=" + s.imageName}
 	}
 	if s.Early {
 		tags = append(tags, tagEarly)
@@ -61,6 +67,9 @@ func (s Snapshot) tags() []string {
 		commands, _ := json.Marshal(s.Commands) // it has only strings and numbers
 		add(tagDump, string(commands))
 	}
+	for _, key := range s.Needs {
+		add(tagNeeds, key)
+	}
 	for _, l := range s.links {
 		add(tagLink, l.path+"\x00"+l.target)
 	}
@@ -78,6 +87,10 @@ func (s storedSnapshot) parse() (out Snapshot, ok bool) {
 		case tagVolume:
 			out.Volume.Kind = object.KindVolume
 			out.Volume.Namespace, out.Volume.Name, ok = strings.Cut(value, "/")
+		case tagImage:
+			out.Image, ok = value, true
+		case tagNeeds:
+			out.Needs = append(out.Needs, value)
 		case tagSize:
 			n, _ := strconv.ParseInt(value, 10, 64)
 			out.Size = object.Bytes(n)

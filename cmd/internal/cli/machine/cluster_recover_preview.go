@@ -44,6 +44,7 @@ func (p *preview) String() string {
 	p.nodes()
 	p.stores()
 	p.volumes()
+	p.images()
 	p.jobs()
 	p.credentials()
 	return p.text.String()
@@ -91,7 +92,36 @@ func (p *preview) stores() {
 		p.line("  %s cannot be read: %v", store, p.unread[store])
 	}
 	if !declared {
-		p.line("  No backup block names %s, so no volume is restored from there. To use it, put that location into the block, and apply it after the recovery.", p.from.store)
+		p.line("  No backup block names %s, so no volume or image is restored from there. To use it, put that location into the block, and apply it after the recovery.", p.from.store)
+	}
+}
+
+// images says where the built and imported images come from if their nodes are lost.
+func (p *preview) images() {
+	survives := func(node string) bool {
+		_, kept := p.after.Get(object.Ref{Kind: object.KindNode, Name: node})
+		return kept
+	}
+	var lost, stores []string
+	for _, image := range p.from.Images() {
+		if !slices.ContainsFunc(image.Import.Nodes, survives) {
+			lost = append(lost, image.Names()[0])
+		}
+	}
+	if len(lost) == 0 {
+		return
+	}
+	for b := range state.All[*object.Backup](p.after, object.KindBackup) {
+		if b.Spec.Images {
+			stores = append(stores, b.Spec.Store())
+		}
+	}
+	p.section("Images")
+	p.line("  Kept on lost nodes: %s", abridge(lost))
+	if len(stores) == 0 {
+		p.line("  No backup has images = true, so build or import them again after the recovery.")
+	} else {
+		p.line("  Those that %s has are restored when a node is ready. berth events names any others.", strings.Join(stores, " or "))
 	}
 }
 

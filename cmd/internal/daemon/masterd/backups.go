@@ -7,6 +7,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/api"
 	"github.com/berthdev/berth/cluster/master"
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cmd/internal/backupstore"
@@ -31,6 +32,9 @@ func (s *Saved) SurveyStores(ctx context.Context) (map[string]error, error) {
 	}
 	return failed, ctx.Err()
 }
+
+// Images returns the built and imported images that the workloads of the saved state need.
+func (s *Saved) Images() []object.ImageRecordSpec { return api.RunningImages(s.State) }
 
 // PlanSources returns where the lost volumes of the recovered state get their data from.
 func (s *Saved) PlanSources(ctx context.Context, recovered *state.Snapshot) (plan.Data, error) {
