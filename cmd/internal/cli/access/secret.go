@@ -16,6 +16,7 @@ import (
 
 // SecretCmd groups the commands for encrypted values that can be committed.
 type SecretCmd struct {
+	Generate  SecretGenerateCmd  `cmd:"" help:"Add an encrypted random value for a sensitive variable to a variable file."`
 	Encrypt   SecretEncryptCmd   `cmd:"" help:"Encrypt a value so that it can be committed to git."`
 	Reencrypt SecretReencryptCmd `cmd:"" help:"Encrypt committed values again for the cluster's new public key."`
 	PublicKey SecretPublicKeyCmd `cmd:"" help:"Print the cluster's public key, for encrypting without a login."`
@@ -122,8 +123,13 @@ func (c *SecretEncryptCmd) key(s *cli.Session) (seal.PublicKey, error) {
 	if c.Key == "" {
 		return clusterKey(s)
 	}
+	return readPublicKey(c.Key)
+}
+
+// readPublicKey reads the file of --key.
+func readPublicKey(file string) (seal.PublicKey, error) {
 	var key seal.PublicKey
-	text, err := readAtMost(c.Key, maxKeyFile)
+	text, err := readAtMost(file, maxKeyFile)
 	if err == nil {
 		text, err = textfile.Plain(text)
 	}
@@ -131,7 +137,7 @@ func (c *SecretEncryptCmd) key(s *cli.Session) (seal.PublicKey, error) {
 		key, err = seal.ParsePublicKey(string(text))
 	}
 	if err != nil {
-		return key, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("--key %s: %v", c.Key, err), Hint: "Create the file with: berth secret public-key > FILE"}
+		return key, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("--key %s: %v", file, err), Hint: "Create the file with: berth secret public-key > FILE"}
 	}
 	return key, nil
 }

@@ -323,6 +323,9 @@ var commandExamples = map[string][]commandExample{
 	"secret public-key": {
 		{"Save the cluster's public key in the repository", "berth secret public-key > production.pub"},
 	},
+	"secret generate": {
+		{"Create a password that only the masters can read", "berth secret generate db_password --var-file production.hclvars"},
+	},
 	"secret encrypt": {
 		{"Encrypt a value for the secret db in the namespace production", "berth secret encrypt --key production.pub -n production --secret db"},
 	},

@@ -1,0 +1,54 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/cli/config"
+)
+
+// SecretGenerateCmd is `berth secret generate`.
+type SecretGenerateCmd struct {
+	Variables []string `arg:"" name:"variable" help:"Names of sensitive variables."`
+	config.VariableFlags
+	config.AllFlag
+	Key       string   `placeholder:"FILE" help:"The cluster's public key. Without it, the key is requested from the current cluster."`
+	Namespace []string `short:"n" placeholder:"NAME" help:"Another namespace in which the values may be used, or a pattern such as 'pr-*'. Can be repeated."`
+	Rotate    bool     `help:"Generate a value for a variable that has none here, although its secret has one in the cluster."`
+}
+
+// Help returns the details for --help.
+func (SecretGenerateCmd) Help() string {
+	return "Each value has 32 random letters and digits. It is encrypted for the secrets and namespaces that the variable reaches in the configuration, and is never shown.\n\n" +
+		"The ciphertexts are added to the last --var-file, or to secrets.auto.hclvars. Commit that file. A variable that has a value or a default is left as it is."
+}
+
+// Run generates the values that are missing.
+func (c *SecretGenerateCmd) Run(s *cli.Session) error {
+	g := config.SecretGeneration{Vars: c.VariableFlags, All: c.AllFlag, Namespaces: c.Namespace, Rotate: c.Rotate}
+	for _, name := range c.Variables {
+		g.Names = append(g.Names, strings.TrimPrefix(name, "var."))
+	}
+	if c.Key != "" {
+		key, err := readPublicKey(c.Key)
+		if err != nil {
+			return err
+		}
+		g.Key = &key
+	}
+	generated, err := config.GenerateSecrets(s, g)
+	if err != nil {
+		return err
+	}
+	for _, name := range g.Names {
+		if !slices.ContainsFunc(generated, func(x config.GeneratedSecret) bool { return x.Name == name }) {
+			fmt.Fprintf(s.Stdout, "var.%s already has a value or a default, which was kept.\n", name)
+		}
+	}
+	for _, x := range generated {
+		fmt.Fprintf(s.Stdout, "Added var.%s to %s, encrypted for %s in %s.\n", x.Name, x.File, strings.Join(x.Scope.Objects, ", "), strings.Join(x.Scope.Namespaces, ", "))
+	}
+	return nil
+}
