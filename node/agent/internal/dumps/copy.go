@@ -41,6 +41,8 @@ func CopyOf(p *object.Pod, volume, loader string) *object.Pod {
 	return &object.Pod{Meta: p.Meta, Spec: object.PodSpec{Pod: &t, Ordinal: p.Spec.Ordinal, Volumes: []object.PodVolume{{Name: volume}}}}
 }
 
+// writes reports whether a container writes a volume, by the rule that chooses the default container for a dump.
 func writes(c object.Container, volume string) bool {
-	return c.ImageVolumes == volume || slices.ContainsFunc(c.Mounts, func(m object.Mount) bool { return m.Volume == volume && !m.ReadOnly })
+	var byDefault object.VolumeBackupSpec
+	return byDefault.ContainerIn(&object.PodTemplate{Containers: []object.Container{c}}, volume) != nil
 }
