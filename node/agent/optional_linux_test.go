@@ -6,6 +6,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/node/agent/internal/images"
+	"github.com/berthdev/berth/node/agent/internal/volumes"
 	"github.com/berthdev/berth/node/network"
 	"github.com/berthdev/berth/node/podidentity"
 	"github.com/berthdev/berth/node/runtime"
@@ -18,10 +19,10 @@ func TestOptionalInterfaces(t *testing.T) {
 	implements[*runtime.Runtime, leasingRuntime](t)
 	implements[*runtime.Runtime, selfTestingRuntime](t)
 
-	implements[*storage.Storage, contentKeeper](t)
-	implements[*storage.Storage, finder](t)
-	implements[*storage.Storage, snapshotter](t)
-	implements[*storage.Storage, supersedingStorage](t)
+	implements[*storage.Storage, volumes.ContentKeeper](t)
+	implements[*storage.Storage, volumes.Finder](t)
+	implements[*storage.Storage, volumes.Snapshotter](t)
+	implements[*storage.Storage, volumes.SupersedingStorage](t)
 
 	implements[*client.Client, images.PullWatcher](t)
 	implements[*client.Client, loginMasters](t)

@@ -74,19 +74,31 @@ func (w *worker) disturbs(x *object.PersistentVolume) bool {
 	return slices.ContainsFunc(w.pod.Spec.Volumes, func(m object.PodVolume) bool { return m.Source.ID == x.Spec.Source.ID && x.Spec.Task.Disturbs(&m) })
 }
 
-// pauseWriters returns when no container writes a volume any more. The containers start again when resume is called.
-func (k *volumes) pauseWriters(ctx context.Context, x *object.PersistentVolume) (resume func(), err error) {
-	for _, w := range k.a.currentWorkers() {
+// volumePods implements volumes.Pods.
+type volumePods struct{ a *Agent }
+
+// Disturb reports whether a pod of this node has to end before the task of a volume can begin. The masters do
+// not wait for a pod with a shared volume whose row was deleted, for example while this node was unreachable.
+func (v volumePods) Disturb(x *object.PersistentVolume) bool {
+	return !x.Refilling() && slices.ContainsFunc(v.a.currentWorkers(), func(w *worker) bool {
+		p := object.Pod{Status: w.current()}
+		return !p.Terminal() && !w.ended() && w.disturbs(x) && !(x.Spec.Task.Pause && w.resting.Load())
+	})
+}
+
+// Pause returns when no container writes a volume any more. The containers start again when resume is called.
+func (v volumePods) Pause(ctx context.Context, x *object.PersistentVolume) (resume func(), err error) {
+	for _, w := range v.a.currentWorkers() {
 		if w.disturbs(x) && !w.ended() && w.current().Phase == object.PodRunning {
 			if _, err := w.readContents(ctx); err != nil { // an agent that has adopted the pod does not have its secrets yet
 				return nil, fmt.Errorf("pod %s could not start again after a stop: %w", w.pod.Name, err)
 			}
 		}
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, k.a.StopTime()+x.Spec.Task.Backup.Limit.D(), errors.New("its writer has not stopped"))
+	ctx, cancel := context.WithTimeoutCause(ctx, v.a.StopTime()+x.Spec.Task.Backup.Limit.D(), errors.New("its writer has not stopped"))
 	defer cancel()
-	resume = k.a.pauses.begin(x)
-	for k.isDisturbed(x) {
+	resume = v.a.pauses.begin(x)
+	for v.Disturb(x) {
 		if !sleep(ctx, quietLook) {
 			resume()
 			return nil, context.Cause(ctx)

@@ -170,42 +170,6 @@ func (r *reporter) knows(format int) bool {
 	return r.format >= format
 }
 
-// hasStorage reports whether the masters have, or had, volumes or volume classes for this node.
-func (r *reporter) hasStorage() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.storage
-}
-
-// putVolume queues a volume's status.
-func (r *reporter) putVolume(v object.VolumeReport) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	key := v.Ref
-	if v.Copy { // a node can have both the data and its copy
-		key.Name += "/copy"
-	}
-	r.volumes[key] = v
-	r.kick()
-}
-
-// putFound queues data for which the node knows no volume.
-func (r *reporter) putFound(found []object.FoundVolume, scanned object.History) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.found, r.scanned = found, scanned; len(found) > 0 || scanned != "" {
-		r.kick()
-	}
-}
-
-// pendingVolume reports whether a status of the volume is queued or being sent.
-func (r *reporter) pendingVolume(ref object.Ref) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	_, ok := r.volumes[ref]
-	return ok
-}
-
 // reportedNotReady reports whether the last node status was not ready.
 func (r *reporter) reportedNotReady() bool {
 	r.mu.Lock()

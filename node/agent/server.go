@@ -47,9 +47,7 @@ func (a *Agent) Handler() http.Handler {
 	m.HandleFunc("GET /v1/usage", allowed(a.serveUsage))
 	m.HandleFunc("GET /v1/exec/{namespace}/{pod}/{container}", allowed(a.serveExec))
 	m.HandleFunc("GET /v1/files/{namespace}/{pod}/{container}", allowed(a.serveFiles))
-	m.HandleFunc("GET /v1/volumes/{snapshot}", allowed(a.readSnapshot))
-	m.HandleFunc("PUT /v1/volumes/{snapshot}", allowed(a.writeSnapshot))
-	m.HandleFunc("GET /v1/moves/{namespace}/{name}", a.volumes.moves.serve)
+	a.volumes.Register(m, allowed)
 	m.HandleFunc("GET "+profile.AgentPath, allowed(func(w http.ResponseWriter, r *http.Request) {
 		if err := profile.Serve(w, r); err != nil {
 			fail(w, err)
@@ -205,49 +203,6 @@ func (a *Agent) workerOf(ref object.Ref, name string) (*worker, error) {
 	e := object.Errorf(object.CodeNotFound, ref, "has no container %q; it has %v", name, names)
 	e.Hint = object.DidYouMean(name, names)
 	return nil, e
-}
-
-// snapshotOf returns the location of the volume and the name of the snapshot in a request.
-func (a *Agent) snapshotOf(r *http.Request) (*object.VolumeSource, string, error) {
-	name := r.PathValue("snapshot")
-	switch {
-	case a.cfg.Storage == nil:
-		return nil, "", object.Errorf(object.CodeInvalid, object.Ref{Kind: object.KindNode, Name: a.cfg.Node}, "does not support persistent volumes")
-	case !object.IsSnapshotName(name):
-		return nil, "", object.Errorf(object.CodeInvalid, object.Ref{}, "%q cannot be the name of a snapshot", name)
-	}
-	s, err := object.ParseVolumeSource(r.URL.Query().Get("source"))
-	return s, name, err
-}
-
-func (a *Agent) readSnapshot(w http.ResponseWriter, r *http.Request) {
-	s, name, err := a.snapshotOf(r)
-	if err != nil {
-		fail(w, err)
-		return
-	}
-	out := &respond.Stream{To: w}
-	err = a.cfg.Storage.ReadArchive(r.Context(), s, name, out)
-	switch {
-	case err == nil || r.Context().Err() != nil:
-	case !out.Begun:
-		fail(w, err)
-	default:
-		a.log.Warn("cannot send the rest of a volume's archive", "volume", s.ID, "snapshot", name, "error", err)
-		panic(http.ErrAbortHandler) // aborts the connection, so that the client does not take this for the end of the archive
-	}
-}
-
-func (a *Agent) writeSnapshot(w http.ResponseWriter, r *http.Request) {
-	s, name, err := a.snapshotOf(r)
-	if err == nil {
-		err = a.cfg.Storage.WriteArchive(r.Context(), s, name, r.Body)
-	}
-	if err != nil {
-		fail(w, err)
-		return
-	}
-	respond.JSON(w, http.StatusOK, struct{}{})
 }
 
 func (a *Agent) serveMetrics(w http.ResponseWriter, _ *http.Request) {

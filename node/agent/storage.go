@@ -7,6 +7,23 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
+// Backups moves data between volumes and the stores of backups.
+type Backups interface {
+	// Do carries out a task that has a Backup, and returns the backup that it has made, if any. It can be
+	// repeated, and ends soon after ctx.
+	Do(ctx context.Context, x *object.PersistentVolume, t *object.VolumeTask, progress func(object.Transfer)) (*object.BackupCopy, error)
+}
+
+// Moves transfers the data of volumes between nodes.
+type Moves interface {
+	// Send answers one connection of the target of a volume's move, and closes it.
+	Send(ctx context.Context, x *object.PersistentVolume, conn io.ReadWriteCloser) error
+	// Receive brings the copy of a moving volume up to date, through connections that lead to Send on the source.
+	// In the phase object.MoveFinishing it also verifies the copy and releases it for pods. It can be repeated. An
+	// error with object.CodeInvalid means that another attempt would not help.
+	Receive(ctx context.Context, x *object.PersistentVolume, connect func(context.Context) (io.ReadWriteCloser, error), progress func(object.Transfer)) error
+}
+
 // Storage manages the data of persistent volumes, on this machine's disk or on network storage.
 // Methods can be called concurrently and repeated. Only the task "purge" deletes data. Storage that
 // does not answer causes an error after a timeout.

@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/timing"
+	"github.com/berthdev/berth/node/agent/internal/wait"
 )
 
 const (
@@ -29,10 +30,10 @@ const (
 	taskRetry = time.Minute
 )
 
-// volumes manages the persistent volumes that the masters assigned to this node: it measures them,
+// Manager manages the persistent volumes that the masters assigned to this node: it measures them,
 // extends them and carries out tasks.
-type volumes struct {
-	a     *Agent
+type Manager struct {
+	cfg   Config
 	moves *moves
 
 	mu      sync.Mutex
@@ -40,7 +41,7 @@ type volumes struct {
 	classes map[string]*object.VolumeClass
 	room    map[string]object.Bytes
 	trouble map[string]string
-	scanDue bool          // see rescan
+	scanDue bool          // see Rescan
 	wake    chan struct{} // has an element if there is something to do
 	work    sync.WaitGroup
 
@@ -49,7 +50,7 @@ type volumes struct {
 	snapshotClasses []string // as in object.NodeStatus; guarded by mu
 }
 
-// volumeState is what the node knows about a volume; guarded by volumes.mu.
+// volumeState is what the node knows about a volume; guarded by Manager.mu.
 type volumeState struct {
 	object  *object.PersistentVolume
 	data    object.VolumeData // as last reported, or about to be
@@ -66,47 +67,55 @@ type volumeState struct {
 	cancel   context.CancelCauseFunc // ends that task
 }
 
-func newVolumes(a *Agent) *volumes {
-	return &volumes{a: a, moves: &moves{a: a, steps: map[object.Ref]*moveStep{}}, all: map[object.Ref]*volumeState{}, classes: map[string]*object.VolumeClass{}, wake: make(chan struct{}, 1)}
+// New returns a manager without volumes. It begins to work when Watch and Run are called.
+func New(c Config) *Manager {
+	return &Manager{
+		cfg:     c,
+		moves:   &moves{cfg: c, steps: map[object.Ref]*moveStep{}},
+		all:     map[object.Ref]*volumeState{},
+		classes: map[string]*object.VolumeClass{},
+		wake:    make(chan struct{}, 1),
+	}
 }
 
-// resume restores the space that an earlier agent measured.
-func (k *volumes) resume(room map[string]object.Bytes, trouble map[string]string) {
+// Resume restores the space that an earlier agent measured.
+func (k *Manager) Resume(room map[string]object.Bytes, trouble map[string]string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.room, k.trouble = room, trouble
 }
 
-// roomNow returns the fields of object.NodeStatus about volumes.
-func (k *volumes) roomNow() (room map[string]object.Bytes, trouble map[string]string) {
+// Room returns the fields of object.NodeStatus about volumes.
+func (k *Manager) Room() (room map[string]object.Bytes, trouble map[string]string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.room, k.trouble
 }
 
-func (k *volumes) snapshotClassesNow() []string {
+// SnapshotClasses returns the classes whose volumes can be copied while pods write them.
+func (k *Manager) SnapshotClasses() []string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.snapshotClasses
 }
 
-// watch follows the volumes and classes until ctx ends. It connects only once there are any, which
+// Watch follows the volumes and classes until ctx ends. It connects only once there are any, which
 // saves thousands of idle connections.
-func (k *volumes) watch(ctx context.Context) {
-	for !k.a.reports.hasStorage() {
-		if !sleep(ctx, time.Second) {
+func (k *Manager) Watch(ctx context.Context) {
+	for !k.cfg.Reporter.HasStorage() {
+		if !wait.Sleep(ctx, time.Second) {
 			return
 		}
 	}
 	defer k.moves.work.Wait()
 	var since uint64
 	var listed map[object.Ref]bool
-	retry := doubling(250*time.Millisecond, timing.SecondTry)
+	retry := wait.Doubling(250*time.Millisecond, timing.SecondTry)
 	for ctx.Err() == nil {
 		if since == 0 {
 			listed = map[object.Ref]bool{}
 		}
-		err := k.a.cfg.Masters.WatchVolumes(ctx, k.a.cfg.Node, since, func(e object.WatchEvent) error {
+		err := k.cfg.Watch(ctx, k.cfg.Node, since, func(e object.WatchEvent) error {
 			retry.Reset()
 			switch e.Op {
 			case object.WatchCreate, object.WatchUpdate:
@@ -126,7 +135,7 @@ func (k *volumes) watch(ctx context.Context) {
 					k.moves.retain(func(r object.Ref) bool { return listed[r] })
 				}
 				listed = nil
-				k.rescan()
+				k.Rescan()
 			}
 			since = max(since, e.Index)
 			return nil
@@ -134,17 +143,17 @@ func (k *volumes) watch(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		k.a.log.Debug("the watch of volumes ended", "error", err)
+		k.cfg.Log.Debug("the watch of volumes ended", "error", err)
 		if listed != nil || object.IsCode(err, object.CodeGone) {
 			since = 0
 		}
-		if !sleep(ctx, retry.NextBackOff()) {
+		if !wait.Sleep(ctx, retry.NextBackOff()) {
 			return
 		}
 	}
 }
 
-func (k *volumes) kick() {
+func (k *Manager) kick() {
 	select {
 	case k.wake <- struct{}{}:
 	default:
@@ -152,14 +161,14 @@ func (k *volumes) kick() {
 }
 
 // set adds or updates a volume or a class.
-func (k *volumes) set(o object.Object) {
+func (k *Manager) set(o object.Object) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	switch x := o.(type) {
 	case *object.VolumeClass:
 		k.classes[x.Name] = x
 	case *object.PersistentVolume:
-		if x.Moving() && x.Spec.Node != k.a.cfg.Node { // the node has only the other copy of its move
+		if x.Moving() && x.Spec.Node != k.cfg.Node { // the node has only the other copy of its move
 			delete(k.all, x.Ref())
 			return
 		}
@@ -168,7 +177,7 @@ func (k *volumes) set(o object.Object) {
 			v = &volumeState{}
 			k.all[x.Ref()] = v
 		}
-		if storage, ok := k.a.cfg.Storage.(contentKeeper); ok {
+		if storage, ok := k.cfg.Storage.(ContentKeeper); ok {
 			storage.SetInUse(&x.Spec.Source, !x.Status.InUse.IsZero())
 		}
 		if v.object != nil && v.object.Status.InUse.IsZero() && !x.Status.InUse.IsZero() {
@@ -176,7 +185,7 @@ func (k *volumes) set(o object.Object) {
 		}
 		v.object = x
 		v.endWithdrawn()
-		if !k.a.reports.pendingVolume(x.Ref()) {
+		if !k.cfg.Reporter.PendingVolume(x.Ref()) {
 			v.data = x.Status.Data
 		}
 	default:
@@ -185,7 +194,7 @@ func (k *volumes) set(o object.Object) {
 	k.kick()
 }
 
-func (k *volumes) drop(ref object.Ref) {
+func (k *Manager) drop(ref object.Ref) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if v := k.all[ref]; v != nil && v.cancel != nil {
@@ -199,7 +208,7 @@ func (k *volumes) drop(ref object.Ref) {
 }
 
 // removeUnlisted removes the volumes and classes that are not in the masters' complete list.
-func (k *volumes) removeUnlisted(listed map[object.Ref]bool) {
+func (k *Manager) removeUnlisted(listed map[object.Ref]bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	maps.DeleteFunc(k.all, func(ref object.Ref, _ *volumeState) bool { return !listed[ref] })
@@ -207,11 +216,11 @@ func (k *volumes) removeUnlisted(listed map[object.Ref]bool) {
 	k.kick()
 }
 
-// run reconciles the volumes until ctx ends.
-func (k *volumes) run(ctx context.Context) {
+// Run reconciles the volumes until ctx ends.
+func (k *Manager) Run(ctx context.Context) {
 	defer k.work.Wait()
-	for !k.a.reports.knows(object.KindVolume.Since()) { // older masters do not store the results
-		if !sleep(ctx, time.Second) {
+	for !k.cfg.Reporter.MastersKnow(object.KindVolume.Since()) { // older masters do not store the results
+		if !wait.Sleep(ctx, time.Second) {
 			return
 		}
 	}
@@ -248,7 +257,7 @@ func (k *volumes) run(ctx context.Context) {
 	}
 }
 
-func (k *volumes) list() []*volumeState {
+func (k *Manager) list() []*volumeState {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	var out []*volumeState
@@ -258,23 +267,14 @@ func (k *volumes) list() []*volumeState {
 	return out
 }
 
-func (k *volumes) classesNow() []*object.VolumeClass {
+func (k *Manager) classesNow() []*object.VolumeClass {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return slices.SortedFunc(maps.Values(k.classes), func(a, b *object.VolumeClass) int { return a.Ref().Compare(b.Ref()) })
 }
 
-// isDisturbed reports whether a pod of this node has to end before the task of a volume can begin. The masters do
-// not wait for a pod with a shared volume whose row was deleted, for example while this node was unreachable.
-func (k *volumes) isDisturbed(x *object.PersistentVolume) bool {
-	return !x.Refilling() && slices.ContainsFunc(k.a.currentWorkers(), func(w *worker) bool {
-		p := object.Pod{Status: w.current()}
-		return !p.Terminal() && !w.ended() && w.disturbs(x) && !(x.Spec.Task.Pause && w.resting.Load())
-	})
-}
-
 // reconcile does what is due for a volume and returns when to call it again.
-func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
+func (k *Manager) reconcile(ctx context.Context, v *volumeState) time.Time {
 	k.mu.Lock()
 	x, t := v.object, v.object.Spec.Task
 	source := x.Spec.Source
@@ -288,7 +288,7 @@ func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 	case t != nil && t.Granted && t.ID != v.data.Done && (t.ID != v.retries || !time.Now().Before(v.retry)):
 		again := t.ID == v.last.Done // the masters do not have the report yet
 		k.mu.Unlock()
-		if !again && !t.Pause && k.isDisturbed(x) {
+		if !again && !t.Pause && k.cfg.Pods.Disturb(x) {
 			return time.Now().Add(time.Second)
 		}
 		k.mu.Lock()
@@ -311,7 +311,7 @@ func (k *volumes) reconcile(ctx context.Context, v *volumeState) time.Time {
 	}
 	began := time.Now()
 	if grow {
-		err := k.a.cfg.Storage.Grow(ctx, &source, x.Spec.Size)
+		err := k.cfg.Storage.Grow(ctx, &source, x.Spec.Size)
 		k.mu.Lock()
 		if v.stuck = ""; err != nil {
 			v.stuck = object.GrowFailure(x.Spec.Size, err)
@@ -339,8 +339,8 @@ const erased = dataMissing + " on its node. If the disk with the node's volumes 
 
 // measure measures a volume's data, and reports it if it has changed enough for an entry of the
 // masters' log. It returns false after an error.
-func (k *volumes) measure(ctx context.Context, v *volumeState, x *object.PersistentVolume) bool {
-	data, err := k.a.cfg.Storage.Measure(ctx, &x.Spec.Source)
+func (k *Manager) measure(ctx context.Context, v *volumeState, x *object.PersistentVolume) bool {
+	data, err := k.cfg.Storage.Measure(ctx, &x.Spec.Source)
 	if ctx.Err() != nil {
 		return false
 	}
@@ -389,10 +389,10 @@ func keepsFailure(x *object.PersistentVolume, before *object.VolumeData, trouble
 	return x.Refilling() || t.ID == before.Done && !outdated
 }
 
-// report queues a volume's status; volumes.mu is held.
-func (k *volumes) report(v *volumeState, data object.VolumeData) {
+// report queues a volume's status; Manager.mu is held.
+func (k *Manager) report(v *volumeState, data object.VolumeData) {
 	v.data = data
-	k.a.reports.putVolume(object.VolumeReport{Ref: v.object.Ref(), ID: v.object.Spec.Source.ID, Data: data})
+	k.cfg.Reporter.PutVolume(object.VolumeReport{Ref: v.object.Ref(), ID: v.object.Spec.Source.ID, Data: data})
 }
 
 // worthReporting reports whether a difference is large enough to report.
@@ -422,16 +422,16 @@ func failed(t *object.VolumeTask) string { return t.Do + " failed: " }
 
 // carryOut carries out a task. It is done even if it fails, so that pods can start again; only a
 // purge is retried until all data is deleted, and a refill until the volume has data.
-func (k *volumes) carryOut(ctx context.Context, v *volumeState, x *object.PersistentVolume, t *object.VolumeTask, again bool) {
+func (k *Manager) carryOut(ctx context.Context, v *volumeState, x *object.PersistentVolume, t *object.VolumeTask, again bool) {
 	began := time.Now()
 	var saved *object.BackupCopy
 	var err error
 	if !again {
-		k.a.log.Info("carrying out a volume's task", "volume", x.Ref().String(), "do", t.Do, "snapshot", t.Snapshot)
+		k.cfg.Log.Info("carrying out a volume's task", "volume", x.Ref().String(), "do", t.Do, "snapshot", t.Snapshot)
 		if t.Backup != nil {
 			saved, err = k.transfer(ctx, v, x, t)
 		} else {
-			err = k.a.cfg.Storage.Do(ctx, &x.Spec.Source, t)
+			err = k.cfg.Storage.Do(ctx, &x.Spec.Source, t)
 		}
 	}
 	defer k.kick()
@@ -440,7 +440,7 @@ func (k *volumes) carryOut(ctx context.Context, v *volumeState, x *object.Persis
 	}
 	data, measureErr := object.VolumeData{}, error(nil)
 	if t.Do != object.VolumePurge {
-		data, measureErr = k.a.cfg.Storage.Measure(ctx, &x.Spec.Source)
+		data, measureErr = k.cfg.Storage.Measure(ctx, &x.Spec.Source)
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -457,7 +457,7 @@ func (k *volumes) carryOut(ctx context.Context, v *volumeState, x *object.Persis
 	if errors.Is(err, errWithdrawn) {
 		data.Done = v.data.Done
 	} else if err != nil {
-		k.a.log.Warn("cannot carry out a volume's task", "volume", x.Ref().String(), "do", t.Do, "error", err)
+		k.cfg.Log.Warn("cannot carry out a volume's task", "volume", x.Ref().String(), "do", t.Do, "error", err)
 		data.Trouble = failed(t) + err.Error()
 		if t.Do == object.VolumePurge || t.Backup != nil && t.Backup.Refill {
 			data.Done, v.retry, v.retries = v.data.Done, time.Now().Add(taskRetry), t.ID
@@ -469,16 +469,22 @@ func (k *volumes) carryOut(ctx context.Context, v *volumeState, x *object.Persis
 	k.report(v, data)
 }
 
-// snapshotter is a Storage that can copy the volumes of some classes while pods write them.
-type snapshotter interface {
+// ContentKeeper is a Storage that refuses a volume whose files have all disappeared.
+type ContentKeeper interface {
+	SetInUse(v *object.VolumeSource, inUse bool)
+	AcceptContent(ctx context.Context, v *object.VolumeSource) error
+}
+
+// Snapshotter is a Storage that can copy the volumes of some classes while pods write them.
+type Snapshotter interface {
 	SnapshotClasses(classes []*object.VolumeClass) []string
 }
 
 // measureRoom measures the space for volumes, and reports it if it has changed considerably.
-func (k *volumes) measureRoom(classes []*object.VolumeClass) {
-	room, trouble := k.a.cfg.Storage.Room(classes)
+func (k *Manager) measureRoom(classes []*object.VolumeClass) {
+	room, trouble := k.cfg.Storage.Room(classes)
 	var instant []string
-	if storage, ok := k.a.cfg.Storage.(snapshotter); ok {
+	if storage, ok := k.cfg.Storage.(Snapshotter); ok {
 		instant = storage.SnapshotClasses(classes)
 	}
 	k.mu.Lock()
@@ -488,7 +494,6 @@ func (k *volumes) measureRoom(classes []*object.VolumeClass) {
 	}
 	k.mu.Unlock()
 	if !same {
-		k.a.requestSave()
-		k.a.updateCondition()
+		k.cfg.RoomChanged()
 	}
 }

@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"context"
@@ -14,21 +14,14 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/node/runtime/container"
+	"github.com/berthdev/berth/node/agent/internal/respond"
+	"github.com/berthdev/berth/node/agent/internal/wait"
 )
-
-// Moves transfers the data of volumes between nodes.
-type Moves interface {
-	// Send answers one connection of the target of a volume's move, and closes it.
-	Send(ctx context.Context, x *object.PersistentVolume, conn io.ReadWriteCloser) error
-	// Receive brings the copy of a moving volume up to date, through connections that lead to Send on the source.
-	// In the phase object.MoveFinishing it also verifies the copy and releases it for pods. It can be repeated. An
-	// error with object.CodeInvalid means that another attempt would not help.
-	Receive(ctx context.Context, x *object.PersistentVolume, connect func(context.Context) (io.ReadWriteCloser, error), progress func(object.Transfer)) error
-}
 
 const (
 	moveProtocol = "berth-move"
+	// handshakeTime limits the wait for the source to accept a connection.
+	handshakeTime = 5 * time.Second
 	// shortRound is the duration of a round of copying after which the pods can be stopped. They are also
 	// stopped after mostRounds, and when rounds do not become shorter.
 	shortRound = 2 * time.Second
@@ -44,7 +37,7 @@ const (
 // moves does the node's part in the moves of volumes: it copies those whose target it is, and lets
 // their targets read those that it has.
 type moves struct {
-	a *Agent
+	cfg Config
 
 	mu    sync.Mutex
 	steps map[object.Ref]*moveStep
@@ -76,7 +69,7 @@ func (m *moves) set(ctx context.Context, x *object.PersistentVolume) {
 	s := &moveStep{volume: x}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	m.steps[x.Ref()] = s
-	if x.Spec.Move.To.Node == m.a.cfg.Node {
+	if x.Spec.Move.To.Node == m.cfg.Node {
 		m.work.Go(func() { m.receive(s) })
 	}
 }
@@ -104,7 +97,7 @@ func (m *moves) report(s *moveStep, data object.VolumeData) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if x := s.volume; s.ctx.Err() == nil {
-		m.a.reports.putVolume(object.VolumeReport{Ref: x.Ref(), ID: x.Spec.Move.To.Source.ID, Copy: true, Data: data})
+		m.cfg.Reporter.PutVolume(object.VolumeReport{Ref: x.Ref(), ID: x.Spec.Move.To.Source.ID, Copy: true, Data: data})
 	}
 }
 
@@ -112,19 +105,19 @@ func (m *moves) report(s *moveStep, data object.VolumeData) {
 // because the pause may have to wait for a long time.
 func (m *moves) receive(s *moveStep) {
 	x, began := m.volumeOf(s), time.Now()
-	move, log := x.Spec.Move, m.a.log.With("volume", x.Ref().String())
+	move, log := x.Spec.Move, m.cfg.Log.With("volume", x.Ref().String())
 	log.Info("copying a volume", "from", move.From.Node, "phase", move.Phase)
 	took, err := m.catchUp(s)
 	done := object.VolumeData{Done: move.Step(), Took: object.Duration(time.Since(began).Round(time.Millisecond))}
 	if err == nil {
 		m.report(s, done)
 	}
-	for err == nil && move.Phase != object.MoveFinishing && sleep(s.ctx, max(refreshPeriod, 4*took)) {
+	for err == nil && move.Phase != object.MoveFinishing && wait.Sleep(s.ctx, max(refreshPeriod, 4*took)) {
 		took, err = m.round(s, func(object.Transfer) {})
 	}
 	if err != nil && s.ctx.Err() == nil {
 		log.Warn("cannot copy a volume", "error", err)
-		done.Trouble = fmt.Sprintf("node %s cannot copy it: %v", m.a.cfg.Node, err)
+		done.Trouble = fmt.Sprintf("node %s cannot copy it: %v", m.cfg.Node, err)
 		m.report(s, done)
 	}
 }
@@ -132,14 +125,14 @@ func (m *moves) receive(s *moveStep) {
 // catchUp copies until the next round would be short, and returns how long the last one took.
 func (m *moves) catchUp(s *moveStep) (took time.Duration, err error) {
 	move := m.volumeOf(s).Spec.Move
-	if m.a.cfg.Moves == nil {
+	if m.cfg.Moves == nil {
 		return 0, errors.New("it does not support moves")
 	}
 	if move.Phase == object.MoveFinishing {
 		return m.round(s, m.progress(s))
 	}
 	for _, image := range move.Images { // only masters that create no image pulls set them
-		if _, err := m.a.cfg.Runtime.PullImage(s.ctx, image, nil, container.PullMissing); err != nil {
+		if err := m.cfg.PullImage(s.ctx, image); err != nil {
 			return 0, fmt.Errorf("the pods could not start there: %w", err)
 		}
 	}
@@ -168,18 +161,18 @@ func (m *moves) progress(s *moveStep) func(object.Transfer) {
 
 // round brings the copy up to date once, and returns how long the attempt took that succeeded.
 func (m *moves) round(s *moveStep, progress func(object.Transfer)) (time.Duration, error) {
-	retry := doubling(20*time.Millisecond, 2*time.Second) // at first, the source may not know the step yet
+	retry := wait.Doubling(20*time.Millisecond, 2*time.Second) // at first, the source may not know the step yet
 	var failed time.Time
 	for attempt := 1; ; attempt++ {
 		x, began := m.volumeOf(s), time.Now()
-		err := m.a.cfg.Moves.Receive(s.ctx, x, func(ctx context.Context) (io.ReadWriteCloser, error) { return m.connect(ctx, x) }, progress)
+		err := m.cfg.Moves.Receive(s.ctx, x, func(ctx context.Context) (io.ReadWriteCloser, error) { return m.connect(ctx, x) }, progress)
 		if attempt == 1 {
 			failed = time.Now()
 		}
-		if err == nil || object.IsCode(err, object.CodeInvalid) || attempt >= leastAttempts && time.Since(failed) >= movePatience || !sleep(s.ctx, retry.NextBackOff()) {
+		if err == nil || object.IsCode(err, object.CodeInvalid) || attempt >= leastAttempts && time.Since(failed) >= movePatience || !wait.Sleep(s.ctx, retry.NextBackOff()) {
 			return time.Since(began), err
 		}
-		m.a.log.Debug("a round of copying has failed", "volume", x.Ref().String(), "error", err)
+		m.cfg.Log.Debug("a round of copying has failed", "volume", x.Ref().String(), "error", err)
 	}
 }
 
@@ -193,16 +186,16 @@ func (m *moves) connect(ctx context.Context, x *object.PersistentVolume) (io.Rea
 	}
 	r.Header.Set("Connection", "Upgrade")
 	r.Header.Set("Upgrade", moveProtocol)
-	config := m.a.cfg.NodeTLS(move.From.Node)
+	config := m.cfg.NodeTLS(move.From.Node)
 	config.NextProtos = []string{"http/1.1"}
-	raw, err := m.a.dialNode(ctx, move.From.Node, move.Address)
+	raw, err := m.cfg.DialNode(ctx, move.From.Node, move.Address)
 	if err != nil {
 		return nil, fmt.Errorf("node %s does not answer: %w", move.From.Node, err)
 	}
 	below := newReadAhead(raw)
 	transport := &http.Transport{
 		DialContext:     func(context.Context, string, string) (net.Conn, error) { return below, nil },
-		TLSClientConfig: config, TLSHandshakeTimeout: dialTime, ResponseHeaderTimeout: dialTime,
+		TLSClientConfig: config, TLSHandshakeTimeout: handshakeTime, ResponseHeaderTimeout: handshakeTime,
 	}
 	response, err := transport.RoundTrip(r)
 	if err != nil {
@@ -229,22 +222,22 @@ func (m *moves) serve(w http.ResponseWriter, r *http.Request) {
 	if s != nil {
 		x = m.volumeOf(s)
 	}
-	if x == nil || m.a.cfg.Moves == nil || x.Spec.Node != m.a.cfg.Node || x.Spec.Move.Step() != r.URL.Query().Get("step") || !isFromNode(r, x.Spec.Move.To.Node) {
-		fail(w, object.Errorf(object.CodeForbidden, ref, "only the target of a volume's move may read the volume, and this node knows no such move"))
+	if x == nil || m.cfg.Moves == nil || x.Spec.Node != m.cfg.Node || x.Spec.Move.Step() != r.URL.Query().Get("step") || !isFromNode(r, x.Spec.Move.To.Node) {
+		respond.Error(w, object.Errorf(object.CodeForbidden, ref, "only the target of a volume's move may read the volume, and this node knows no such move"))
 		return
 	}
 	conn, _, err := http.NewResponseController(w).Hijack() // the target sends nothing before it has the response
 	if err != nil {
-		fail(w, object.Errorf(object.CodeInternal, ref, "the connection cannot be upgraded: %w", err))
+		respond.Error(w, object.Errorf(object.CodeInternal, ref, "the connection cannot be upgraded: %w", err))
 		return
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Time{}) // no time limit for the stream
 	if _, err = fmt.Fprintf(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n", moveProtocol); err == nil {
-		err = m.a.cfg.Moves.Send(s.ctx, x, conn)
+		err = m.cfg.Moves.Send(s.ctx, x, conn)
 	}
 	if err != nil && s.ctx.Err() == nil {
-		m.a.log.Warn("cannot send a volume", "volume", ref.String(), "to", x.Spec.Move.To.Node, "error", err)
+		m.cfg.Log.Warn("cannot send a volume", "volume", ref.String(), "to", x.Spec.Move.To.Node, "error", err)
 	}
 }
 

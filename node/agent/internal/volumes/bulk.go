@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"bufio"

@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"context"
@@ -6,8 +6,8 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// finder is a Storage that can list the data that it has.
-type finder interface {
+// Finder is a Storage that can list the data that it has.
+type Finder interface {
 	Scan(classes []*object.VolumeClass) ([]object.FoundVolume, error)
 	Moved() []object.VolumeSource
 	Exists(ctx context.Context, v *object.VolumeSource) (bool, error)
@@ -17,11 +17,11 @@ type finder interface {
 // reportFound reports data for which the masters have given this node no volume, such as that of volumes
 // which are newer than a restored snapshot of the cluster. They ignore what they know by now. If they ask for a
 // scan, it reports all data, and what moves have taken away.
-func (k *volumes) reportFound(ctx context.Context, classes []*object.VolumeClass) {
-	storage, ok := k.a.cfg.Storage.(finder)
-	scan := k.a.reports.askedScan()
-	if !ok || !k.a.reports.knows(object.FoundVolumesSince) {
-		k.a.reports.putFound(nil, scan)
+func (k *Manager) reportFound(ctx context.Context, classes []*object.VolumeClass) {
+	storage, ok := k.cfg.Storage.(Finder)
+	scan := k.cfg.Reporter.AskedScan()
+	if !ok || !k.cfg.Reporter.MastersKnow(object.FoundVolumesSince) {
+		k.cfg.Reporter.PutFound(nil, scan)
 		return
 	}
 	known := map[string]bool{}
@@ -38,7 +38,7 @@ func (k *volumes) reportFound(ctx context.Context, classes []*object.VolumeClass
 	k.work.Go(func() { // network storage may be slow to answer
 		found, err := storage.Scan(classes)
 		if err != nil && scan != "" { // the masters would conclude that the unread data is lost
-			k.a.log.Warn("cannot list all volumes for the masters; retrying", "error", err)
+			k.cfg.Log.Warn("cannot list all volumes for the masters; retrying", "error", err)
 			found, scan = nil, ""
 		}
 		var unknown []object.FoundVolume
@@ -47,7 +47,7 @@ func (k *volumes) reportFound(ctx context.Context, classes []*object.VolumeClass
 				continue
 			}
 			if there, err := storage.Exists(ctx, &x.Source); err != nil {
-				k.a.log.Debug("cannot look for a volume's data", "id", x.Source.ID, "error", err)
+				k.cfg.Log.Debug("cannot look for a volume's data", "id", x.Source.ID, "error", err)
 			} else if there {
 				unknown = append(unknown, x)
 			}
@@ -55,7 +55,7 @@ func (k *volumes) reportFound(ctx context.Context, classes []*object.VolumeClass
 		if scan != "" {
 			unknown = withMoved(unknown, storage.Moved())
 		}
-		k.a.reports.putFound(unknown, scan)
+		k.cfg.Reporter.PutFound(unknown, scan)
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		if k.scanning = false; k.scanDue {
@@ -80,24 +80,18 @@ func withMoved(found []object.FoundVolume, moved []object.VolumeSource) []object
 	return found
 }
 
-func (r *reporter) askedScan() object.History {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.scan
-}
-
 // checkCurrent returns an error if the node refuses to give a volume to pods because of a move that the
 // masters do not know.
-func (k *volumes) checkCurrent(x *object.PersistentVolume) error {
-	storage, ok := k.a.cfg.Storage.(finder)
+func (k *Manager) checkCurrent(x *object.PersistentVolume) error {
+	storage, ok := k.cfg.Storage.(Finder)
 	if !ok || x.Moving() || x.Destroyed() || x.Unclaimed() {
 		return nil
 	}
 	return storage.CheckCurrent(&x.Spec.Source)
 }
 
-// rescan makes the node look for unknown data at once, because the masters may have lost volumes.
-func (k *volumes) rescan() {
+// Rescan makes the node look for unknown data at once, because the masters may have lost volumes.
+func (k *Manager) Rescan() {
 	k.mu.Lock()
 	k.scanDue = true
 	k.mu.Unlock()

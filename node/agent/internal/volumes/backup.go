@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"context"
@@ -8,13 +8,6 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 )
-
-// Backups moves data between volumes and the stores of backups.
-type Backups interface {
-	// Do carries out a task that has a Backup, and returns the backup that it has made, if any. It can be
-	// repeated, and ends soon after ctx.
-	Do(ctx context.Context, x *object.PersistentVolume, t *object.VolumeTask, progress func(object.Transfer)) (*object.BackupCopy, error)
-}
 
 // progressPeriod is how often the progress of a transfer is reported; each report is an entry of the masters' log.
 const progressPeriod = 2 * time.Second
@@ -27,8 +20,8 @@ const abortTime = 3 * time.Second
 var errWithdrawn = errors.New("the task was withdrawn")
 
 // transfer carries out a task between a volume and a store, within its time limit.
-func (k *volumes) transfer(ctx context.Context, v *volumeState, x *object.PersistentVolume, t *object.VolumeTask) (*object.BackupCopy, error) {
-	if k.a.cfg.Backups == nil {
+func (k *Manager) transfer(ctx context.Context, v *volumeState, x *object.PersistentVolume, t *object.VolumeTask) (*object.BackupCopy, error) {
+	if k.cfg.Backups == nil {
 		return nil, errors.New("this node does not support backups")
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -37,16 +30,12 @@ func (k *volumes) transfer(ctx context.Context, v *volumeState, x *object.Persis
 	v.transfer, v.cancel = t.ID, cancel
 	v.endWithdrawn()
 	k.mu.Unlock()
-	backups := k.a.cfg.Backups
-	if withDumps, ok := backups.(DumpBackups); ok {
-		commands := volumeCommands{k.a, withDumps, x}
-		if err := commands.awaitCleanup(ctx); err != nil {
-			return nil, err
-		}
-		backups = withDumps.WithCommands(commands)
+	backups, err := k.cfg.Backups(ctx, x)
+	if err != nil {
+		return nil, err
 	}
 	if t.Pause {
-		resume, err := k.pauseWriters(ctx, x)
+		resume, err := k.cfg.Pods.Pause(ctx, x)
 		if err != nil {
 			return nil, err
 		}
@@ -75,7 +64,7 @@ func (k *volumes) transfer(ctx context.Context, v *volumeState, x *object.Persis
 	return saved, err
 }
 
-// endWithdrawn ends the transfer of a volume that no longer has its task; volumes.mu is held.
+// endWithdrawn ends the transfer of a volume that no longer has its task; Manager.mu is held.
 func (v *volumeState) endWithdrawn() {
 	if t := v.object.Spec.Task; v.cancel != nil && (t == nil || t.ID != v.transfer) {
 		v.cancel(errWithdrawn)
