@@ -95,6 +95,11 @@ func checkImageBody(k *syntax.Block) (diags hcl.Diagnostics) {
 func (r *run) resolveImage(n *node, t hcl.Traversal) *hcl.Diagnostic {
 	name, nameAt, _ := syntax.Step(t, 1)
 	b := r.images[name]
+	if b == nil && r.resource != nil && len(r.home.blocks("image")) > 0 { // the block was refused
+		n.failed = true
+		n.broken = append(n.broken, syntax.SpanOf(t.SourceRange()))
+		return nil
+	}
 	if b == nil {
 		hint := diag.Hint(name, keys(r.images), "Declare it: image \""+name+"\" { context = \"./DIR\" }.")
 		return diag.At(nameAt, "No such image", "There is no image %q in this configuration.%s", name, hint)

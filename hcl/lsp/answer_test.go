@@ -48,6 +48,9 @@ func TestCompletion(t *testing.T) {
 		{"nested fields", around + "output \"o\" {\n  value = service.api.port[\"http\"].‸\n}", "port target", "host"},
 		{"nested by name", around + "output \"o\" {\n  value = service.api.port.http.p‸\n}", "port target", "host"},
 		{"data", around + "output \"o\" {\n  value = data.node.n.‸\n}", "labels", "host"},
+		{"an image block", "image \"api\" {\n  ‸\n}", "context args push for_each", "dynamic namespace"},
+		{"images", "image \"api\" {}\noutput \"o\" {\n  value = image.‸\n}", "api", "ref"},
+		{"an image", "image \"api\" {}\noutput \"o\" {\n  value = image.api.‸\n}", "ref", "context"},
 		{"kinds of data", "data \"‸\" \"x\" {}", "node service", "variable"},
 		{"the plan", "check \"c\" {\n  assert {\n    condition = plan.‸\n  }\n}", "duration deployment", ""},
 		{"a workload of it", "deployment \"web\" {}\ncheck \"c\" {\n  assert {\n    condition = plan.deployment[\"web\"].‸\n  }\n}", "min_ready", "duration"},
@@ -95,6 +98,17 @@ func TestHover(t *testing.T) {
 		case h != nil && (c.want == "" || !strings.Contains(h.Contents.Value, c.want)):
 			t.Errorf("%s: %s", c.text, h.Contents.Value)
 		}
+	}
+}
+
+func TestDiagnosticsHashNoContext(t *testing.T) {
+	hash := func(hcl.Image) (string, error) { return "", fs.ErrNotExist }
+	s := &server{o: Options{Load: func(string) hcl.Options { return hcl.Options{ImageRef: hash} }}}
+	dir := t.TempDir()
+	text := "image \"api\" { context = \".\" }\noutput \"o\" { value = image.api.tag }\n"
+	diags := s.load(dir, map[string][]byte{filepath.Join(dir, "main.hcl"): []byte(text)})
+	if len(diags) != 1 || diags[0].Summary != "No such attribute" {
+		t.Errorf("got %v, want only the error about tag", diags)
 	}
 }
 
