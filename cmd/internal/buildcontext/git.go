@@ -8,8 +8,9 @@ import (
 
 // gitFiles returns the records of git ls-files in a directory. There are none without git or outside a checkout.
 func gitFiles(ctx context.Context, dir string, args ...string) []string {
-	cmd := exec.CommandContext(ctx, "git", append([]string{"-C", dir, "ls-files", "-z"}, args...)...)
-	out, err := cmd.Output()
+	// A context can contain a repository whose configuration names a program as its file monitor.
+	args = append([]string{"-C", dir, "-c", "core.fsmonitor=false", "ls-files", "-z"}, args...)
+	out, err := exec.CommandContext(ctx, "git", args...).Output()
 	if err != nil {
 		return nil
 	}
