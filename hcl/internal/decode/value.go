@@ -67,6 +67,10 @@ func (d *Decoder) scalar(dst reflect.Value, f form, v cty.Value, src *syntax.Sou
 		d.Fail(src, at, p, "Infinite number", "This number is infinite: something is divided by zero, or too large.")
 		return
 	}
+	if t.IsObjectType() && t.HasAttribute("ref") && f == formString { // image.NAME
+		d.Fail(src, at, p, "Invalid type", "A string is required here, not an object. To use its ref, add .ref.")
+		return
+	}
 	mismatch := func() {
 		d.Fail(src, at, p, "Invalid type", "%s is required here, not %s.", diag.Capital(wanted(dst.Type(), f)), diag.Describe(v))
 	}
