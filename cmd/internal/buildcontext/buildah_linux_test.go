@@ -45,10 +45,11 @@ func TestCopyEqualsDirectBuild(t *testing.T) {
 // generateContext adds files, links and an ignore file to a directory, and returns the text of the ignore file.
 func generateContext(t *testing.T, root string, random *rand.Rand) string {
 	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	put(t, root, "src/two\nlines", "") // Buildah fails to exclude such a name with its directory
 	for i := range 60 {
 		dir := filepath.Join(root, pick("", "docs", "lib", "a b"), pick("", "", "cache", "lib"))
 		check(t, os.MkdirAll(dir, 0o755))
-		name := pick("a.txt", "keep.txt", "b.log", ".env", "-rf", "größe", "two\nlines", "[id].js", `back\slash`, "latin\xe9", strings.Repeat("n", 200))
+		name := pick("a.txt", "keep.txt", "b.log", ".env", "-rf", "größe", "[id].js", `back\slash`, "latin\xe9", strings.Repeat("n", 200))
 		switch random.IntN(8) {
 		case 0:
 			check(t, os.Symlink(pick("a.txt", "..", "/nowhere", "../../../outside"), filepath.Join(dir, fmt.Sprint("link", i))))

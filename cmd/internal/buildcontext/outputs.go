@@ -25,6 +25,7 @@ var textOutput = regexp.MustCompile(`^(?:` + strings.Join([]string{
 	// The results of tests.
 	`\{"format_version":"1\.\d+","status":"[a-z]+","passed":`,
 	`<\?xml[^>]*><testsuites[^>]*><testsuitename="[^"]*\.berthtest\.hcl"`,
+	`<\?xml[^>]*><testsuitestests="0"failures="0"errors="0"></testsuites>`,
 	// A release file, or the digests of images.
 	`\{"commit":"[0-9a-f]{40,64}","images":\{(\}|"[^"]+":"(sha256:|"))`,
 	`\{"images":\{"[^"]+":"sha256:[0-9a-f]{64}"`,

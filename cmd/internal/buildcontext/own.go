@@ -72,15 +72,9 @@ func (t *tree) withoutOwnFiles(configurations, files []string) ([]*entry, error)
 func (t *tree) configurationDirs(given []string) map[string]bool {
 	queue := slices.Clone(given)
 	for _, e := range t.entries {
-		isTest := strings.HasSuffix(e.path, hcl.TestSuffix)
-		if !isTest && !e.hasBerthBlock {
-			continue
+		if e.hasBerthBlock || strings.HasSuffix(e.path, hcl.TestSuffix) {
+			queue = append(queue, filepath.Join(t.dir, path.Dir(e.path)))
 		}
-		dir := filepath.Join(t.dir, path.Dir(e.path))
-		if isTest && filepath.Base(dir) == "tests" {
-			dir = filepath.Dir(dir)
-		}
-		queue = append(queue, dir)
 	}
 	found := map[string]bool{}
 	for ; len(queue) > 0; queue = queue[1:] {

@@ -117,13 +117,13 @@ func TestWhatChangesTheTag(t *testing.T) {
 		`echo 'path "a" {}' > src/a.policy.hcl`: true,
 		`echo '{"images": {}}' > a.images`:      true,
 
-		`touch -t 200101010101 src src/run`:                       false,
-		`chmod 777 src src/run`:                                   false,
-		`mkfifo pipe`:                                             false,
-		`mkdir .git .berth; touch .git/a src/.git`:                false,
-		`touch main.hcl .main.hcl.swp .berth.lock.hcl`:            false,
-		`mkdir env; touch env/a.hclvars.json`:                     false,
-		`mkdir -p m/tests; touch m/a.hcl m/tests/a.berthtest.hcl`: false,
+		`touch -t 200101010101 src src/run`:            false,
+		`chmod 777 src src/run`:                        false,
+		`mkfifo pipe`:                                  false,
+		`mkdir .git .berth; touch .git/a src/.git`:     false,
+		`touch main.hcl .main.hcl.swp .berth.lock.hcl`: false,
+		`mkdir env; touch env/a.hclvars.json`:          false,
+		`mkdir m; touch m/a.hcl m/a.berthtest.hcl`:     false,
 		`mkdir db m; touch m/a.hcl; printf 'berth {}\nmodule "m" { source = "../m" }' > db/a.hcl`: false,
 	} {
 		image := application(t)
