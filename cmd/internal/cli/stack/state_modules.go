@@ -20,6 +20,7 @@ func moduleAddresses(s *cli.Session, stack string) map[object.Ref]string {
 	}
 	o := config.Options(s, config.VariableFlags{})
 	o.Input, o.Unset = nil, true
+	o.ImageRef = nil // addresses do not depend on the sources of images
 	cfg, diags := hcl.Load(s.Flags.Chdir, o)
 	if diags.HasErrors() {
 		return nil
