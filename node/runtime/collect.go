@@ -36,7 +36,7 @@ type Wanted interface {
 	// Pods returns the pods whose logs stay.
 	Pods() []container.Pod
 	// NeededImages returns the references of the images that workloads name, with digests where they are
-	// pinned. These images stay unless they came from a registry.
+	// pinned. These images stay if they were imported, or are copies that the masters have placed.
 	NeededImages(ctx context.Context) ([]string, error)
 }
 
@@ -141,7 +141,7 @@ func (r *Runtime) collectImages(ctx context.Context, p CollectPolicy) (removed [
 	return removed, nil
 }
 
-// keepIrreplaceable adds the digests of images that did not come from a registry to needed: of those that refs
+// keepIrreplaceable adds the digests of images that were imported or are kept copies to needed: of those that refs
 // name, or of all if that is unknown.
 func keepIrreplaceable(needed map[string]bool, list []images.Image, refs []string, unknown bool) {
 	named, pulled := map[string]bool{}, map[string]bool{}

@@ -97,6 +97,11 @@ func (r *Runtime) imageFault(ctx context.Context, namespace, ref string, err err
 		e.Fault, e.Hint = container.ImageUnreachable, "the registry answers with errors; retrying"
 	case strings.Contains(text, "no match for platform"):
 		e.Fault, e.Hint = container.ImageInvalid, "the image has no variant for this node's architecture"
+	case errdefs.IsNotFound(err) && strings.Contains(ref, "@"):
+		e.Fault, e.Hint = container.ImageNotFound, "The registry does not have this digest, and no node has delivered a copy. Push the image again, or bring back a node that has it"
+		if taggedAs(ref) != "" {
+			e.Hint += ". If a plan has pinned the digest, pin the current image of the tag: berth rollout restart NAME"
+		}
 	case errdefs.IsNotFound(err):
 		e.Fault, e.Hint = container.ImageNotFound, "check the name and the tag"
 	case r.Health() != nil:

@@ -103,9 +103,17 @@ func (r *Runtime) publish(ctx context.Context, image container.Import, img image
 			return err
 		}
 	}
-	if image.Namespace == "" {
+	switch {
+	case image.Pulled:
+		img.Name += keptSuffix
+		img.Labels[labelPulled] = "true"
+		err = r.markPrivate(ctx, img.Target.Digest, image.Namespace, image.Repository)
+		if err == nil {
+			err = r.restrictImage(ctx, img.Target.Digest, image.Namespace)
+		}
+	case image.Namespace == "":
 		err = r.shareImage(ctx, img.Target.Digest)
-	} else {
+	default:
 		img.Name += namespaceSeparator + image.Namespace // its archive may claim any repository
 		img.Labels[labelOfNamespace] = "true"
 		err = r.restrictImage(ctx, img.Target.Digest, image.Namespace)

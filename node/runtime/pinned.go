@@ -127,7 +127,7 @@ func withoutDigestNames(list []images.Image) []images.Image {
 	}
 	var out []images.Image
 	for _, img := range list {
-		if !tagged[img.Name] {
+		if !tagged[strings.TrimSuffix(img.Name, keptSuffix)] {
 			out = append(out, img)
 		}
 	}

@@ -180,13 +180,20 @@ func (p *pull) beforeLayers(ctx context.Context, next images.Handler, config oci
 	if len(diffs) != len(layers) {
 		return fmt.Errorf("%w: it has %d layers, and its configuration lists %d", errWrongContent, len(layers), len(diffs))
 	}
-	var foreign []int
+	var foreign, unpacked []int
 	var size int64
 	chains := identity.ChainIDs(slices.Clone(diffs))
 	for i, layer := range layers {
+		_, err := p.r.client.SnapshotService(p.r.snapshotter).Stat(ctx, chains[i].String())
+		isUnpacked := err == nil
+		_, err = store.Info(ctx, layer.Digest)
+		isStored := err == nil
+		if isUnpacked && !isStored {
+			unpacked = append(unpacked, i)
+		}
 		if p.foreign[layer.Digest] || p.foreign[diffs[i]] || p.foreign[chains[i]] {
 			foreign = append(foreign, i)
-		} else if _, err := p.r.client.SnapshotService(p.r.snapshotter).Stat(ctx, chains[i].String()); err == nil {
+		} else if isUnpacked && isStored {
 			continue
 		}
 		size += layer.Size
@@ -199,6 +206,12 @@ func (p *pull) beforeLayers(ctx context.Context, next images.Handler, config oci
 	p.count(0, size)
 	for _, i := range foreign {
 		if err := p.verify(ctx, layers[i], diffs[i]); err != nil {
+			return err
+		}
+	}
+	// containerd skips a layer that it has unpacked from a blob with another compression, but copies need this blob.
+	for _, i := range unpacked {
+		if _, err := next.Handle(ctx, layers[i]); err != nil {
 			return err
 		}
 	}

@@ -20,11 +20,26 @@ type Import struct {
 	Namespace string
 	// Tags are full names that the image takes from any other.
 	Tags []string
+	// Pulled means that another node has pulled it from Repository for Namespace. It then counts as pulled here, too.
+	Pulled bool
 	// Unpack prepares it for containers.
 	Unpack bool
 	// Fetch is called for each blob that the node lacks, in their order. It passes the content to write, which verifies
 	// it and can be called again after an error.
 	Fetch func(b Blob, write func(io.Reader) error) error
+}
+
+// Content describes an image that a node has pulled.
+type Content struct {
+	Repository, MediaType string
+	// Blobs are those for the node's platform. The first one has the image's digest.
+	Blobs []Blob
+	// Unpacked has the sizes of the unpacked layers, by the digests of their blobs.
+	Unpacked map[string]int64
+	// Platforms are all that the image has, such as linux/amd64.
+	Platforms []string
+	// Volumes are the paths of its VOLUME instructions.
+	Volumes []string
 }
 
 // ErrDamagedBlob is the error for content that does not have the digest or the size of its blob.

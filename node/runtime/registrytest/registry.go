@@ -62,7 +62,7 @@ func Start(t testing.TB) *Registry {
 
 const configuration = `version: 0.1
 log: {level: error, accesslog: {disabled: true}}
-storage: {filesystem: {rootdirectory: %q}}
+storage: {filesystem: {rootdirectory: %q}, delete: {enabled: true}}
 http: {net: unix, addr: %q, relativeurls: true}
 `
 
@@ -123,6 +123,14 @@ func (r *Registry) Push(t testing.TB, tag string, image remote.Taggable) string 
 	must(t, err)
 	must(t, remote.Push(ref, image, remote.WithTransport(r.backend), remote.WithContext(t.Context())))
 	return ref.String()
+}
+
+// Delete deletes the manifest of a name such as shop/web@sha256:…, whatever the faults are.
+func (r *Registry) Delete(t testing.TB, image string) {
+	t.Helper()
+	ref, err := name.ParseReference(r.Host+"/"+image, name.Insecure)
+	must(t, err)
+	must(t, remote.Delete(ref, remote.WithTransport(r.backend), remote.WithContext(t.Context())))
 }
 
 // Image returns a new image for this machine. It has the given layers, and then one with size random bytes. Its entry

@@ -2,55 +2,22 @@ package images
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
-// sourceTime is how long a pull waits for the masters to say whether its image was imported.
-const sourceTime = 5 * time.Second
-
-// fetchImport gets an image from other nodes if it was imported. It returns false if the registry has to be asked, which
-// must also work while the masters do not answer.
-func (m *Manager) fetchImport(ctx context.Context, p container.Pull, d *download) (done bool, err error) {
-	if m.cfg.Store == nil || p.Policy == container.PullAlways && !strings.Contains(p.Ref, "@") {
-		return false, nil
-	}
-	asking, cancel := context.WithTimeout(ctx, sourceTime)
-	defer cancel()
-	scope := p.Namespace
-	if p.SkipNamespaceImports {
-		scope = ""
-	}
-	c, unknown := m.cfg.Sources.ImageSource(asking, scope, p.Ref)
-	if unknown != nil && p.Policy != container.PullNever {
-		return false, nil
-	}
-	p.Policy = container.PullNever
-	if _, err := m.pull(ctx, p); !container.IsImageFault(err, container.ImageAbsent) || object.IsCode(unknown, object.CodeNotFound) {
-		return true, err // another pod may have fetched it
-	}
-	if unknown != nil {
-		return true, unknown
-	}
-	c.Unpack = true
-	err = m.storeImport(ctx, c, nil, d)
-	if e, ok := errors.AsType[*object.Error](err); ok {
-		err = &container.ImageError{Ref: p.Ref, Fault: container.ImageNoCopy, Err: errors.New(e.Message), Hint: e.Hint}
-	}
-	return true, err
-}
+// mostSpare limits the tenth of its disk that a node does not use for copies of pulled images.
+const mostSpare = 2 << 30
 
 // storeImport stores an image. It reads the blobs in c.Sent from sent, and the others from peers. d may be nil.
 func (m *Manager) storeImport(ctx context.Context, c object.ImageCopy, sent io.Reader, d *download) error {
 	record, peers := c.Image.Import, m.newImagePeers(c, d)
-	image := container.Import{Repository: record.Repository, MediaType: record.MediaType, Namespace: c.Image.Namespace, Unpack: c.Unpack}
+	image := container.Import{Repository: record.Repository, MediaType: record.MediaType, Namespace: c.Image.Namespace, Pulled: c.Pulled, Unpack: c.Unpack}
 	if image.Namespace == "" { // a tag on the node applies to all namespaces
 		image.Tags = record.Tags
 	}
@@ -62,6 +29,10 @@ func (m *Manager) storeImport(ctx context.Context, c object.ImageCopy, sent io.R
 		image.Blobs = append(image.Blobs, container.Blob{Digest: b.Digest, Size: int64(b.Size)})
 	}
 	reserve := m.cfg.MinDisk // with less, pods would be evicted
+	isPrecaution := c.Pulled && !c.Unpack
+	if _, capacity, err := m.cfg.Disk(); err == nil && isPrecaution {
+		reserve += min(int64(capacity)/10, mostSpare)
+	}
 	image.Fetch = func(b container.Blob, write func(io.Reader) error) error {
 		reserve += unpacked[b.Digest]
 		if free, _, err := m.cfg.Disk(); err == nil && int64(free) < b.Size+reserve {

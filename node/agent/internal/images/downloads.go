@@ -128,3 +128,15 @@ func (d *download) follow(ctx context.Context, image string, progress func(objec
 		}
 	}
 }
+
+// cancelIfStalled calls cancel if no data arrives for a time. Waiting in the queue and unpacking do not count.
+func (d *download) cancelIfStalled(ctx context.Context, limit time.Duration, cancel func()) {
+	for last := *d.state.Load(); wait.Sleep(ctx, limit); {
+		now := *d.state.Load()
+		complete := now.Total > 0 && now.Done == now.Total
+		if now == last && !now.Queued && !complete {
+			cancel()
+		}
+		last = now
+	}
+}

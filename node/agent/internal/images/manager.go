@@ -1,4 +1,5 @@
 // Package images gets images onto a node, from registries and from other nodes, and serves the copies that it keeps.
+// It knows neither the agent nor its pods. The agent asks it for the images of a template, and sends its reports.
 package images
 
 import (
@@ -27,6 +28,11 @@ type Store interface {
 	DropImage(ctx context.Context, digest, namespace string) error
 	SendBlob(ctx context.Context, digest string, w io.Writer) error
 	DropBlob(ctx context.Context, digest string) error
+}
+
+// Describer is a Store that lists the content of pulled images.
+type Describer interface {
+	DescribePulled(ctx context.Context, namespace, ref string) (container.Content, error)
 }
 
 // Sources finds the copies on other nodes. agent.ImageSources describes its methods.

@@ -3,7 +3,6 @@ package images
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/node/runtime/container"
@@ -22,27 +21,20 @@ func (m *Manager) Ensure(ctx context.Context, namespace string, t *object.PodTem
 	// Through a resource type, a team can pin the tag of a privileged pod without the right to choose its image.
 	hasNodeAccess := object.ImportScope(&object.Pod{Spec: object.PodSpec{Pod: t}}) == "*"
 	req := container.Pull{Ref: ref, Namespace: namespace, Policy: policy, SkipNamespaceImports: hasNodeAccess && ref != image}
-	if policy != container.PullAlways {
-		local := req
-		local.Policy = container.PullNever
-		_, err := m.pull(ctx, local)
+	isBuilt := object.IsBuiltImage(ref) && m.cfg.Store != nil // a simulated runtime has no store, and asks no registry
+	if isBuilt {
+		req.Policy = container.PullNever
+	}
+	if req.Policy != container.PullAlways {
+		err := m.findLocal(ctx, req)
 		if policy == container.PullNever && m.cfg.Store == nil || !container.IsImageFault(err, container.ImageAbsent) {
 			return err
 		}
 	}
 	return m.downloads.run(ctx, ref, image, progress, func(d *download) error {
-		if done, err := m.fetchImport(ctx, req, d); done {
-			return err
-		}
-		logins, ambiguous, err := m.logins(ctx, namespace, t)
-		if err != nil {
-			return err
-		}
-		req.Logins, req.Admit, req.Progress = logins, d.admit, d.advance
-		got, err := m.pull(ctx, req)
-		var refused *container.ImageError
-		if ambiguous != "" && errors.As(err, &refused) && refused.Fault == container.ImageUnauthorized {
-			refused.Hint = fmt.Sprintf("The secret %s was not used, because the pod has images of several registries. Name its registry in the key %q", ambiguous, object.RegistryHost)
+		got, err := m.fetch(ctx, t, req, d)
+		if e, ok := errors.AsType[*container.ImageError](err); ok && isBuilt && e.Fault == container.ImageAbsent {
+			e.Hint = "The cluster does not have this built image. To build it again, run berth apply with its source"
 		}
 		if got.Pulled {
 			m.present.outdate()

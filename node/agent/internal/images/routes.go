@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/node/agent/internal/respond"
@@ -20,6 +22,9 @@ func (m *Manager) Register(mux *http.ServeMux, restricted func(http.HandlerFunc)
 		mux.HandleFunc("POST /v1/imports", restricted(m.receiveImport))
 		mux.HandleFunc("DELETE /v1/imports/{digest}", restricted(m.dropImport))
 		mux.HandleFunc("GET /v1/blobs/{digest}", m.serveBlob)
+	}
+	if store, ok := m.cfg.Store.(Describer); ok {
+		mux.HandleFunc("GET /v1/images/pulled", restricted(describePulled(store)))
 	}
 }
 
@@ -96,5 +101,31 @@ func (m *Manager) serveBlob(w http.ResponseWriter, r *http.Request) {
 		m.repairImport(context.WithoutCancel(r.Context()), r.URL.Query().Get("namespace"), r.URL.Query().Get("image"), blob)
 	case err != nil && !out.Begun:
 		respond.Error(w, object.Errorf(object.CodeNotFound, object.Ref{}, "%w", err))
+	}
+}
+
+// describePulled answers with a pulled image in the form of an import, which the leader can have copied to other nodes.
+func describePulled(store Describer) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		namespace := r.URL.Query().Get("namespace")
+		content, err := store.DescribePulled(r.Context(), namespace, r.URL.Query().Get("image"))
+		if container.IsImageFault(err, container.ImageAbsent) {
+			err = object.Errorf(object.CodeNotFound, object.Ref{}, "%w", err)
+		}
+		if err != nil {
+			respond.Error(w, err)
+			return
+		}
+		out := object.ImageRecordSpec{Namespace: namespace, Digest: content.Blobs[0].Digest,
+			Import: &object.ImageImport{Repository: content.Repository, MediaType: content.MediaType}}
+		for _, b := range content.Blobs {
+			out.Import.Blobs = append(out.Import.Blobs, object.ImageBlob{Digest: b.Digest, Size: object.Bytes(b.Size), Unpacked: object.Bytes(content.Unpacked[b.Digest])})
+		}
+		out.Config.Volumes = slices.Sorted(slices.Values(content.Volumes))
+		for _, platform := range content.Platforms {
+			os, arch, _ := strings.Cut(platform, "/")
+			out.Config.Add(os, arch, slices.Values(content.Volumes))
+		}
+		respond.JSON(w, http.StatusOK, out)
 	}
 }

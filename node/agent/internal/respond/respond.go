@@ -1,4 +1,5 @@
-// Package respond writes the responses and errors of the node's API.
+// Package respond writes the responses and errors of the node's API. It converts the errors of the runtime into those
+// that clients get, and knows no route.
 package respond
 
 import (

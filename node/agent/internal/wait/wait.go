@@ -1,4 +1,5 @@
-// Package wait has the delays and the limits on concurrency that the parts of the agent share.
+// Package wait has the delays and the limits on concurrency that the parts of the agent share. Each wait ends with its
+// context. The package knows nothing else of Berth.
 package wait
 
 import (
