@@ -18,6 +18,10 @@ func imageMatchers(v *state.Snapshot, namespace string, t *object.PodTemplate) (
 	for _, c := range slices.Concat(t.Init, t.Containers) {
 		r := v.ImageRecord(namespace, t.Pinned(c.Image))
 		if r == nil {
+			if _, digest, pinned := strings.Cut(t.Pinned(c.Image), "@"); pinned && object.IsBuiltImage(c.Image) {
+				key += digest
+				out = append(out, missingBuild(digest))
+			}
 			continue
 		}
 		text := object.UnplacedPlatform + " (" + strings.Join(r.Spec.Config.Platforms, ", ") + ")"
@@ -34,4 +38,12 @@ func imageMatchers(v *state.Snapshot, namespace string, t *object.PodTemplate) (
 		out = append(out, matcher{text: `without an image that has pull = "never" (berth image import)`, match: func(n *object.Node) bool { return !n.LacksImages(unpullable) }})
 	}
 	return key, out
+}
+
+// missingBuild keeps a built image without a record away from the nodes that would ask a registry for it.
+func missingBuild(digest string) matcher {
+	const buildsSince = 5
+	return matcher{text: "without a built image of which the cluster has no record", match: func(n *object.Node) bool {
+		return n.Format() >= buildsSince || !n.LacksImages([]string{object.PresentImage(digest)})
+	}}
 }

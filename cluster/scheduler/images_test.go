@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
 )
 
 func TestRecordsOfImagesDecideTheNode(t *testing.T) {
@@ -62,6 +63,17 @@ func TestTheWayBackPrefersNodesWithTheImage(t *testing.T) {
 				Spec: object.RevisionSpec{Stack: "a", Number: 3, Cause: c.cause, Target: c.target}, Status: object.RevisionStatus{Phase: c.phase}})
 		if got := places(New().Place(w.v(), t0, 0)); got != c.want {
 			t.Errorf("%s, %s: the round placed %q, want %q", c.cause, c.phase, got, c.want)
+		}
+	}
+}
+
+func TestOlderNodesGetNoMissingBuild(t *testing.T) {
+	pod := &object.PodTemplate{Containers: []object.Container{{Image: "berth.invalid/web:src-1@sha256:" + strings.Repeat("a", 64)}}}
+	_, matchers := imageMatchers(state.New().Snapshot(), "default", pod)
+	for format, want := range map[string]bool{"4": false, "5": true} {
+		n := &object.Node{Status: object.NodeStatus{Attributes: map[string]string{"containerd": "2", object.FormatAttribute: format}}}
+		if len(matchers) != 1 || matchers[0].match(n) != want {
+			t.Errorf("a node of format %s should match: %t", format, want)
 		}
 	}
 }

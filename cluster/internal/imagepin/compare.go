@@ -13,7 +13,7 @@ import (
 // in the plan.
 func Compare(v *state.Snapshot, p *object.Plan) object.Diagnostics {
 	if !p.Several() {
-		return compareStackPins(v, p)
+		return append(compareStackPins(v, p), uncheckedPins(p)...)
 	}
 	var out object.Diagnostics
 	for _, part := range p.Parts() {
@@ -29,7 +29,7 @@ func Compare(v *state.Snapshot, p *object.Plan) object.Diagnostics {
 			p.Images[i] = part.Images[n]
 		}
 	}
-	return out
+	return append(out, uncheckedPins(p)...)
 }
 
 // compareStackPins compares the images that a plan pins, and those that the stack's pods run, with
@@ -64,6 +64,9 @@ func compareStackPins(v *state.Snapshot, p *object.Plan) object.Diagnostics {
 			} else if x.From == "" && x.Why != "" {
 				warn("Promoted image was not found", "It is not known whether %s@%s can be pulled: %s. Pods of %s start only if their nodes can pull it.", x.Image, x.Digest, x.Why, users)
 			}
+		case x.Gone && x.From == object.PinnedByPlan:
+			warned[x.Image] = true
+			warn("Pinned image is gone from its registry", "%s", goneDetail(v, p, x))
 		case x.Gone:
 			warn("Image is gone", "%s is not available: %s. Pods of %s that need it cannot start.", x.Image, x.Why, strings.Join(usersOf(p, x.Image), ", "))
 		case x.From == object.PinnedByPlan:

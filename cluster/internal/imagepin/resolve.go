@@ -78,6 +78,9 @@ func pinnedImages(r caller.Reader, imports plan.ImportedImages, stack string) []
 			if imported[image] != "" { // plans follow its tag
 				continue
 			}
+			if imports.Find(o.Ref().Namespace, "@"+digest) != nil || object.IsBuiltImage(image) { // no registry is needed
+				continue
+			}
 			x := found[image+"@"+digest]
 			if x == nil {
 				x = &object.KeptImage{PinnedImage: object.PinnedImage{Image: image, Digest: digest, From: object.PinnedByPlan}, Never: true}

@@ -15,41 +15,36 @@ import (
 )
 
 const (
-	checkPeriod   = time.Second
-	retryPeriod   = 30 * time.Second // after an image could not get enough copies
-	collectPeriod = 10 * time.Minute
+	checkPeriod = time.Second
+	retryPeriod = 30 * time.Second // after an image could not get enough copies
 	// freshTime is how long nodes keep an image that nothing refers to, even if their disks are nearly full.
 	freshTime = 24 * time.Hour
-	// untaggedTime is how long an unused record without a tag stays. It is the default lifetime of a saved plan.
-	untaggedTime = 7 * 24 * time.Hour
 )
 
-// Keep replaces lost copies and deletes unused records until ctx ends.
+// Keep replaces the lost copies of imported images until ctx ends.
 func (s *Service) Keep(ctx context.Context) {
-	check, collect := time.NewTicker(checkPeriod), time.NewTicker(collectPeriod)
-	defer check.Stop()
-	defer collect.Stop()
 	paused := map[object.Ref]time.Time{}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-check.C:
-			maps.DeleteFunc(paused, func(_ object.Ref, until time.Time) bool { return s.Now().After(until) })
-			s.replicate(ctx, paused)
-		case <-collect.C:
-			if err := s.collect(ctx); err != nil {
-				s.Log.Warn("cannot delete unused image records", "error", err)
-			}
-		}
+	for waitForCheck(ctx, s.State()) {
+		maps.DeleteFunc(paused, func(_ object.Ref, until time.Time) bool { return s.Now().After(until) })
+		s.replicate(ctx, paused)
+	}
+}
+
+// waitForCheck waits until the next check is due, and returns false if ctx ends first. A check may read all pods, so
+// large clusters get fewer.
+func waitForCheck(ctx context.Context, v *state.Snapshot) bool {
+	const podsPerPeriod = 10_000
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(checkPeriod * time.Duration(1+v.Count(object.KindPod)/podsPerPeriod)):
+		return true
 	}
 }
 
 // safeHolders returns the nodes of a record whose copies count. A drained node may be about to leave.
-func safeHolders(v *state.Snapshot, r *object.ImageRecord) []*object.Node {
-	return slices.DeleteFunc(recorded(v, r.Spec), func(n *object.Node) bool {
-		return n.Spec.Drain || n.Status.Condition != object.NodeReady || !has(n, r.Spec)
-	})
+func safeHolders(v *state.Snapshot, image object.ImageRecordSpec) []*object.Node {
+	return slices.DeleteFunc(readyHolders(v, image), func(n *object.Node) bool { return n.Spec.Drain })
 }
 
 // replicate copies the needed images that have too few holders, and pauses the records for which that has not helped.
@@ -62,7 +57,7 @@ func (s *Service) replicate(ctx context.Context, paused map[object.Ref]time.Time
 	})
 	var due []*object.ImageRecord
 	for r := range v.ImportedImages() {
-		switch n := len(safeHolders(v, r)); {
+		switch n := len(safeHolders(v, r.Spec)); {
 		case n >= copies || !paused[r.Ref()].IsZero() || n >= len(candidates()):
 		case len(Peers(v, r.Spec)) > 0 && (s.Now().Sub(r.Spec.Time) < freshTime || uses()[r.Ref()] != Use{}):
 			due = append(due, r)
@@ -79,62 +74,57 @@ func (s *Service) replicate(ctx context.Context, paused map[object.Ref]time.Time
 }
 
 func (s *Service) addCopies(ctx context.Context, v *state.Snapshot, r *object.ImageRecord, candidates []*object.Node) error {
-	holders, c := safeHolders(v, r), object.ImageCopy{Image: r.Spec, Peers: Peers(v, r.Spec)}
-	candidates = slices.DeleteFunc(slices.Clone(candidates), func(n *object.Node) bool { return slices.Contains(holders, n) })
-	var results results
-	names := namesOf(spread(candidates, holders, r.Spec, func(n *object.Node) error {
-		return results.add(n.Name, s.Nodes.Store(ctx, n.Name, c, strings.NewReader("")))
-	}))
-	for _, name := range r.Spec.Import.Nodes { // a lost node may come back with its copy
-		if n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: name}); ok && has(n, r.Spec) && len(names) < copies && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	err := s.Propose(ctx, "image copied", func(v *state.Snapshot, c *object.Changeset) error {
+	names, err := s.addHolders(ctx, v, object.ImageCopy{Image: r.Spec}, candidates)
+	return errors.Join(err, s.Propose(ctx, "image copied", func(v *state.Snapshot, c *object.Changeset) error {
 		if was, ok := state.Find[*object.ImageRecord](v, r.Ref()); ok && was.Version == r.Version && !slices.Equal(names, was.Spec.Import.Nodes) {
 			next := edited(was)
 			next.Spec.Import.Nodes = names
 			c.Update(was, next)
 		}
 		return nil
-	})
+	}))
+}
+
+// addHolders makes candidates fetch an image until it has enough holders. It returns all holders, also if some candidates fail.
+func (s *Service) addHolders(ctx context.Context, v *state.Snapshot, c object.ImageCopy, candidates []*object.Node) (names []string, err error) {
+	c.Peers = Peers(v, c.Image)
+	holders := safeHolders(v, c.Image)
+	candidates = slices.DeleteFunc(slices.Clone(candidates), func(n *object.Node) bool { return n.Spec.Drain || slices.Contains(holders, n) })
+	var results results
+	names = namesOf(spread(candidates, holders, c.Image, func(n *object.Node) error {
+		return results.add(n.Name, s.Nodes.Store(ctx, n.Name, c, strings.NewReader("")))
+	}))
+	for _, name := range c.Image.Import.Nodes { // a lost node may come back with its copy
+		n, exists := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: name})
+		hasRoom := len(names) < copies && !slices.Contains(names, name)
+		if exists && hasRoom && has(n, c.Image) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
 	for _, item := range results.sorted() {
 		if item.Error != nil {
 			err = errors.Join(err, fmt.Errorf("node %s: %w", item.Node, item.Error))
 		}
 	}
-	return err
+	return names, err
 }
 
-// collect deletes the records that nothing refers to, and that no plan could use any more. It leaves their blobs to the
-// garbage collection of the nodes.
-func (s *Service) collect(ctx context.Context) error {
-	return s.Propose(ctx, "image unused", func(v *state.Snapshot, c *object.Changeset) error {
-		uses := sync.OnceValue(func() map[object.Ref]Use { return usesOfRecords(v) })
-		for r := range state.All[*object.ImageRecord](v, object.KindImageRecord) {
-			if expired(v, r, c.Time.Sub(r.Spec.Time)) && uses()[r.Ref()] == (Use{}) {
-				c.Delete(r)
-			}
-		}
-		return nil
-	})
+// Keeper does the leader's periodic work on images.
+type Keeper struct {
+	*Service
+	// Format returns the format of the cluster.
+	Format func() int
+	// Describe asks a node for the content that it has pulled for a reference with a digest, and returns it as Import.
+	// It returns CodeNotFound unless the namespace may use that image on the node.
+	Describe func(ctx context.Context, node, namespace, image string) (object.ImageRecordSpec, error)
 }
 
-func expired(v *state.Snapshot, r *object.ImageRecord, age time.Duration) bool {
-	switch {
-	case age < freshTime:
-		return false
-	case !NamespaceExists(v, r.Spec.Namespace):
-		return true
-	case r.Spec.Import == nil || len(r.Spec.Import.Tags) == 0:
-		return age > untaggedTime
-	}
-	return !slices.ContainsFunc(slices.Collect(state.All[*object.Node](v, object.KindNode)), func(n *object.Node) bool { return has(n, r.Spec) })
-}
-
-// NamespaceExists reports whether images can be imported into a namespace, which is empty for the whole cluster.
-func NamespaceExists(v *state.Snapshot, namespace string) bool {
-	_, exists := v.Get(object.Ref{Kind: object.KindNamespace, Name: namespace})
-	return exists || namespace == "" || namespace == object.DefaultNamespace
+// Run keeps copies of the images that the cluster needs, and deletes the records of the others, until ctx ends.
+func (k Keeper) Run(ctx context.Context) {
+	var loops sync.WaitGroup // a large copy must not delay the other work
+	loops.Go(func() { k.Keep(ctx) })
+	loops.Go(func() { k.keepPulled(ctx) })
+	loops.Go(func() { k.keepCollecting(ctx) })
+	loops.Wait()
 }

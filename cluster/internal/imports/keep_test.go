@@ -24,6 +24,8 @@ type world struct {
 	state *state.Store
 	now   time.Time
 	full  string
+
+	dropped string // the namespace of the image that a node has dropped last
 }
 
 var image = "sha256:" + strings.Repeat("a", 64)
@@ -88,8 +90,11 @@ func (w *world) Store(_ context.Context, node string, c object.ImageCopy, _ io.R
 
 func (w *world) Load(context.Context, string, io.Reader) error { return errors.ErrUnsupported }
 
-func (w *world) Drop(context.Context, string, object.ImageRecordSpec) error {
-	return errors.ErrUnsupported
+func (w *world) Drop(_ context.Context, _ string, image object.ImageRecordSpec) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.dropped = image.Namespace
+	return nil
 }
 
 func (w *world) deploy() {
@@ -143,7 +148,7 @@ func TestOnlyUnusedRecordsWithoutATagExpire(t *testing.T) {
 	w.add("sha256:" + strings.Repeat("c", 64))
 	for _, want := range []string{"abc", "ac"} {
 		w.now = w.now.Add(untaggedTime - time.Hour)
-		if err := w.collect(t.Context()); err != nil {
+		if err := w.keeper().collect(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		got := ""

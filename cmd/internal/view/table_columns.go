@@ -170,7 +170,7 @@ var columns = map[object.Kind][]column{
 		col("IMPORTED AS", imported(func(i *object.ImageImport) string { return cmp.Or(strings.Join(i.Tags, ","), i.Repository+" (no tag)") })),
 		col("PLATFORMS", func(o *object.ImageRecord, _ time.Time) string { return strings.Join(o.Spec.Config.Platforms, ",") }),
 		col("SIZE", imported(func(i *object.ImageImport) string { return i.Size().Human() })),
-		col("COPIES", imported(func(i *object.ImageImport) string { return strings.Join(i.Nodes, ",") })),
+		col("COPIES", imageCopies),
 	},
 	object.KindHostRecord: {
 		col("HOST", func(o *object.HostRecord, _ time.Time) string { return o.Spec.Host }),
@@ -496,6 +496,19 @@ func labels(m map[string]string) string {
 		parts = append(parts, k+"="+m[k])
 	}
 	return strings.Join(parts, ",")
+}
+
+// imageCopies lists the nodes that keep an imported or pulled image.
+func imageCopies(o *object.ImageRecord, _ time.Time) string {
+	var nodes []string
+	if o.Spec.Import != nil {
+		nodes = append(nodes, o.Spec.Import.Nodes...)
+	}
+	for _, p := range o.Spec.Pulled {
+		nodes = append(nodes, p.Content.Nodes...)
+	}
+	slices.Sort(nodes)
+	return strings.Join(slices.Compact(nodes), ",")
 }
 
 // imported returns a cell that is empty for an image from a registry.
