@@ -37,12 +37,12 @@ func (s *Server) importRoutes() {
 	s.plain(op("GET", "/v1/nodes/{name}/blobs/{digest}", "A blob of an imported image, for a node that cannot reach its peer", "nodes"), access{roles: onlyNode, stream: true}, s.getBlob)
 }
 
-// KeepImages replaces the lost copies of imported images until ctx ends. The leader calls it.
+// KeepImages keeps copies of imported and pinned images until ctx ends. The leader calls it.
 func (s *Server) KeepImages(ctx context.Context) {
 	var restoring sync.WaitGroup
 	defer restoring.Wait()
 	restoring.Go(func() { s.restoreImages(ctx) })
-	s.imports("images").Keep(ctx)
+	s.imageKeeper().Run(ctx)
 }
 
 func (s *Server) imports(author string) *imports.Service {
@@ -190,8 +190,11 @@ type imageSourceInput struct {
 	Image     string `query:"image"`
 }
 
-func (s *Server) getImageSource(_ context.Context, in *imageSourceInput) (*answer[object.ImageCopy], error) {
+func (s *Server) getImageSource(ctx context.Context, in *imageSourceInput) (*answer[object.ImageCopy], error) {
 	v := s.Cluster.Snapshot()
+	if c, ok := imports.PulledSource(v, identityOf(ctx).Name, in.Namespace, in.Image); ok {
+		return &answer[object.ImageCopy]{Body: c}, nil
+	}
 	r := v.ImageRecord(in.Namespace, in.Image)
 	if !strings.Contains(in.Image, "@") { // the tags on a node are those of the whole cluster
 		r = plan.NewImportedImages(v.ImportedImages()).Find("", in.Image)

@@ -167,8 +167,10 @@ func (x *Images) Unknown() Question {
 		}
 	}
 	for _, k := range x.known {
-		if !k.Never && !slices.Contains(q.New, k.Image) && !slices.Contains(q.Known, k.Image) {
-			q.Known = append(q.Known, k.Image)
+		for _, reference := range []string{k.Image, k.Image + "@" + k.Digest} {
+			if !k.Never && !slices.Contains(q.New, reference) && !slices.Contains(q.Known, reference) {
+				q.Known = append(q.Known, reference)
+			}
 		}
 	}
 	return q
@@ -183,6 +185,8 @@ func (x *Images) Registries(answers map[string]RegistryAnswer) {
 		f := &x.found[i]
 		a, ok := answers[x.list[i].reference()]
 		switch {
+		case a.Gone && x.list[i].promoted && f.From == object.PinnedByPods: // other namespaces cannot use their copies
+			f.Gone, f.Why = true, a.Why
 		case !ok || !x.needsRegistry(i):
 		case a.Digest != "":
 			f.Digest, f.From, f.Why = a.Digest, object.PinnedByRegistry, ""
@@ -194,12 +198,25 @@ func (x *Images) Registries(answers map[string]RegistryAnswer) {
 	}
 	for i := range x.known {
 		if k := &x.known[i]; !k.Never {
-			k.Now = answers[k.Image].Digest
+			checkPin(&k.PinnedImage, answers)
 		}
 	}
 }
 
-// Result returns what is known of each image, and the pinned images whose tags have moved.
+// checkPin notes what a registry says about the tag and the digest of a pinned image, or why it has not answered.
+func checkPin(x *object.PinnedImage, answers map[string]RegistryAnswer) {
+	tag, pinned := answers[x.Image], answers[x.Image+"@"+x.Digest]
+	x.Now = tag.Digest
+	switch {
+	case tag.Digest == x.Digest:
+	case pinned.Digest == "":
+		x.Gone, x.Why = pinned.Gone, pinned.Why
+	case !tag.Gone:
+		x.Why = tag.Why
+	}
+}
+
+// Result returns what is known of each image, and the pinned images that have moved, are gone or could not be checked.
 func (x *Images) Result() []object.PinnedImage {
 	out := slices.Clone(x.imported)
 	for i, a := range x.list {
@@ -210,7 +227,7 @@ func (x *Images) Result() []object.PinnedImage {
 		out = append(out, a.result(found))
 	}
 	for _, k := range x.known {
-		if k.Now != "" && k.Now != k.Digest {
+		if moved := k.Now != "" && k.Now != k.Digest; moved || k.Gone || k.Why != "" {
 			out = append(out, k.PinnedImage)
 		}
 	}

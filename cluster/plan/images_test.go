@@ -40,7 +40,7 @@ func TestImagesAreFoundOut(t *testing.T) {
 		{name: "not to be pulled", pull: "never", cluster: unknown, want: []object.PinnedImage{{Image: "web:1", Gone: true, Nowhere: true, Why: `no node has it, and it is not to be pulled (pull = "never")`}}},
 		{name: "pulled at each start", pull: "always", cluster: known, asks: Question{New: []string{"web:1"}}, registries: map[string]RegistryAnswer{"web:1": {Digest: "sha256:b"}},
 			want: []object.PinnedImage{{Image: "web:1", Digest: "sha256:b", From: object.PinnedByRegistry}}},
-		{name: "a tag has moved", cluster: moved, asks: Question{New: []string{"web:1"}, Known: []string{"db:1"}}, registries: map[string]RegistryAnswer{"db:1": {Digest: "sha256:new"}},
+		{name: "a tag has moved", cluster: moved, asks: Question{New: []string{"web:1"}, Known: []string{"db:1", "db:1@sha256:old"}}, registries: map[string]RegistryAnswer{"db:1": {Digest: "sha256:new"}},
 			want: []object.PinnedImage{known.Images[0], {Image: "db:1", Digest: "sha256:old", By: []string{"deployment.db"}, Now: "sha256:new"}}},
 		{name: "no answer", failed: errors.New("away"), asks: Question{New: []string{"web:1"}}, want: []object.PinnedImage{{Image: "web:1", Why: "the masters could not be asked"}}},
 	} {

@@ -34,7 +34,7 @@ func TestImagesOfSeveralStacks(t *testing.T) {
 	}
 	// Only the blog keeps an image that follows its tag, although other stacks change objects at the same address.
 	x.Answer(object.ImageAnswer{Images: make([]object.PinnedImage, 2), Kept: []object.KeptImage{kept("shop", "web:0"), kept("blog", "blog:1"), kept("blog", "web:1")}}, nil)
-	if known := x.Unknown().Known; !slices.Equal(known, []string{"blog:1"}) {
+	if known := x.Unknown().Known; !slices.Equal(known, []string{"blog:1", "blog:1@" + kept("blog", "blog:1").Digest}) {
 		t.Errorf("checked for moved tags: %v", known)
 	}
 	p.Images = x.Result()

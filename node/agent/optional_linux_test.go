@@ -15,6 +15,7 @@ import (
 
 // The agent finds these interfaces by type assertion, so a signature that drifts would silently turn a feature off.
 func TestOptionalInterfaces(t *testing.T) {
+	implements[*runtime.Runtime, images.Describer](t)
 	implements[*runtime.Runtime, images.NamespacedRuntime](t)
 	implements[*runtime.Runtime, leasingRuntime](t)
 	implements[*runtime.Runtime, selfTestingRuntime](t)

@@ -25,6 +25,7 @@ import (
 //	GET  /v1/logs/{namespace}/{pod}/{container}?follow&tail=N&previous&since=TIME&notes   text, one line per line
 //	POST /v1/images       an OCI or docker archive; returns an object.NodeImages with the imported images
 //	GET  /v1/images       an object.NodeImages
+//	GET  /v1/images/pulled?namespace=NAME&image=REF   an object.ImageRecordSpec with the blobs of a pulled image
 //	POST /v1/imports      an object.ImageCopy and its blobs
 //	DELETE /v1/imports/{digest}?namespace=NAME
 //	GET  /v1/blobs/{digest}?image=DIGEST&namespace=NAME   a blob of an imported image, also for other nodes
