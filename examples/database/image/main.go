@@ -27,8 +27,8 @@ var unpack string
 func main() {
 	log.SetFlags(0)
 	config := ociarchive.Config{Entrypoint: []string{"/bin/sh", "-c"}, Files: map[string][]byte{
-		"/etc/passwd": []byte("root:x:0:0::/:/bin/sh\nwww-data:x:33:33::/:/bin/sh\npostgres:x:999:999::/:/bin/sh\n"),
-		"/etc/group":  []byte("root:x:0:\nwww-data:x:33:\npostgres:x:999:\n"),
+		"/etc/passwd": []byte("root:x:0:0::/:/bin/sh\nwww-data:x:33:33::/:/bin/sh\npostgres:x:999:999::/:/bin/sh\nredis:x:998:998::/:/bin/sh\n"),
+		"/etc/group":  []byte("root:x:0:\nwww-data:x:33:\npostgres:x:999:\nredis:x:998:\n"),
 	}}
 	tag := flag.String("tag", "", "name of the image")
 	cache := flag.String("cache", "bin/debian", "directory for cached packages and archives")
@@ -39,6 +39,14 @@ func main() {
 		b, err := os.ReadFile(file)
 		config.Files[path] = b
 		return err
+	})
+	flag.Func("env", "NAME=VALUE: an environment variable; repeatable", func(s string) error {
+		config.Env = append(config.Env, s)
+		return nil
+	})
+	flag.Func("entrypoint", "the words of another entrypoint than /bin/sh -c", func(s string) error {
+		config.Entrypoint = strings.Fields(s)
+		return nil
 	})
 	flag.Parse()
 	if *tag == "" || flag.NArg() == 0 {

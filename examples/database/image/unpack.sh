@@ -19,8 +19,10 @@ for directory in bin sbin lib lib64; do
 	ln -s "usr/$directory" "$root/$directory"
 done
 apt-cache show "$@" >/dev/null 2>&1 || apt-get -qq update
+wanted='lib|zlib|tzdata|postgresql-[0-9]+|postgresql-client-[0-9]+|redis|nginx|busybox|etcd-server|etcd-client|prometheus-node-exporter'
+case $* in *python3*) wanted="$wanted|python3" ;; esac
 packages=$(apt-cache depends --recurse --no-recommends --no-suggests --no-conflicts --no-breaks --no-replaces --no-enhances "$@" |
-	grep '^[a-z]' | sort -u | grep -E '^(lib|zlib|tzdata|postgresql-[0-9]+|postgresql-client-[0-9]+|redis|nginx|busybox|etcd-server|etcd-client|prometheus-node-exporter)' | grep -vE 'perl|llvm|libz3|debian-installer|newt|slang')
+	grep '^[a-z]' | sort -u | grep -E "^($wanted)" | grep -vE 'perl|llvm|libz3|debian-installer|newt|slang')
 cd "$cache"
 missing=
 for p in $packages; do
@@ -32,5 +34,9 @@ download() { apt-get -qq -o APT::Sandbox::User=root download "$@"; } # all at on
 [ -z "$missing" ] || download $missing || { apt-get -qq update && download $missing; } # the lists may be old
 for p in $packages; do
 	dpkg-deb --fsys-tarfile "${p}"_*.deb | tar -x --keep-directory-symlink -C "$root"
+done
+# As in the official image, the programs of PostgreSQL are on the PATH.
+for program in "$root"/usr/lib/postgresql/*/bin/*; do
+	[ ! -e "$program" ] || ln -sf "${program#"$root"}" "$root/usr/bin/"
 done
 rm -rf "$root"/usr/share/doc "$root"/usr/share/man "$root"/usr/share/locale "$root"/usr/lib/postgresql/*/lib/bitcode
