@@ -10,6 +10,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/scaffold"
 	"github.com/berthdev/berth/cmd/internal/stacks"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/hcl/modules"
@@ -17,6 +18,7 @@ import (
 
 // InitCmd is `berth init`.
 type InitCmd struct {
+	CreateFlags
 	AllFlag
 	cli.JSONFlag
 	Upgrade bool `help:"Download all modules and resource types again and pin their current versions, instead of keeping the versions in the lock file."`
@@ -27,6 +29,7 @@ type initResult struct {
 	Modules int          `json:"modules"`
 	Types   int          `json:"types,omitempty"` // resource types of the cluster
 	Changes []initChange `json:"changes"`
+	creation
 }
 
 type initChange struct {
@@ -36,22 +39,56 @@ type initChange struct {
 	Now       string `json:"now,omitempty"`
 }
 
-// Run fetches modules and the resource types of the cluster, and pins them. If any cannot be fetched, no lock file changes.
+// Run pins what an existing configuration uses, and then writes new files, which use nothing that needs a pin.
 func (c *InitCmd) Run(s *cli.Session) (err error) {
+	wantsFiles := c.describesApplication() || len(c.With) > 0
+	if c.All != "" && wantsFiles {
+		return initError("--all cannot be combined with --host, --port, --name or --with", "Choose one directory with -C.")
+	}
+	_, configured := hcl.IsStack(s.Flags.Chdir)
+	hasInput := wantsFiles || scaffold.FindDockerfile(s.Flags.Chdir) != ""
+	isNew := c.All == "" && !configured && hasInput
+	if configured && c.describesApplication() {
+		return initError("--host, --port and --name are for a new configuration, but the directory already has *.hcl files",
+			"Edit the configuration instead. If the files belong to another tool, move them to another directory.")
+	}
+	out := initResult{Changes: []initChange{}}
+	if !isNew {
+		if out, err = c.pin(s); err != nil {
+			return err
+		}
+	}
+	if isNew || wantsFiles {
+		if out.creation, err = c.create(s, configured); err != nil {
+			return err
+		}
+	}
+	if c.JSON {
+		return s.JSON(out)
+	}
+	if len(out.Files) == 0 || len(out.Changes) > 0 {
+		out.print(s)
+	}
+	out.creation.print(s.Stdout)
+	return nil
+}
+
+// pin fetches modules and the resource types of the cluster, and pins them. If any cannot be fetched, no lock file changes.
+func (c *InitCmd) pin(s *cli.Session) (out initResult, err error) {
 	dirs := []string{s.Flags.Chdir}
 	if c.All != "" {
 		if dirs, _, err = stacks.Find(c.Root(s)); err != nil {
-			return err
+			return out, err
 		}
 	}
 	stores, out, diags := c.fetch(s, dirs)
 	if s.Diagnose(diags) {
-		return cli.ExitCode(cli.ExitError)
+		return out, cli.ExitCode(cli.ExitError)
 	}
 	for i, store := range stores {
 		changes, err := store.Save()
 		if err != nil {
-			return err
+			return out, err
 		}
 		for _, x := range changes {
 			change := initChange{Source: object.HideCredentials(x.Source), Was: x.Was, Now: x.Now}
@@ -61,11 +98,7 @@ func (c *InitCmd) Run(s *cli.Session) (err error) {
 			out.Changes = append(out.Changes, change)
 		}
 	}
-	if c.JSON {
-		return s.JSON(out)
-	}
-	out.print(s)
-	return nil
+	return out, nil
 }
 
 // errDeclaredHere is the answer for a resource type that needs no pin, because another of the stacks declares it.

@@ -1,0 +1,234 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/netip"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/scaffold"
+	"github.com/berthdev/berth/cmd/internal/view/display"
+	"github.com/berthdev/berth/hcl"
+)
+
+// CreateFlags are the flags with which `berth init` writes files.
+type CreateFlags struct {
+	Host string   `placeholder:"HOST" help:"Serve a new configuration at this host name, with a certificate from Let's Encrypt."`
+	Port *int     `placeholder:"PORT" help:"Port on which the application of a new configuration serves HTTP. Default: the Dockerfile's EXPOSE."`
+	Name string   `placeholder:"NAME" help:"Stack and namespace of a new configuration. Default: the name of the directory."`
+	With []string `placeholder:"MODULE" help:"Add a database to a new or existing configuration: postgresql or redis. Can be repeated."`
+}
+
+// creation is the part of init's result that describes new files.
+type creation struct {
+	Files     []string `json:"files,omitempty"`
+	Kept      []string `json:"existing_modules,omitempty"` // that --with names
+	NextSteps []string `json:"next_steps,omitempty"`
+}
+
+func (f CreateFlags) describesApplication() bool {
+	return f.Host != "" || f.Port != nil || f.Name != ""
+}
+
+// create writes a configuration if the directory has only a Dockerfile, and adds the modules of --with.
+func (f CreateFlags) create(s *cli.Session, configured bool) (creation, error) {
+	var databases []scaffold.Database
+	for _, name := range f.With {
+		d, err := scaffold.FindDatabase(name)
+		if err != nil {
+			return creation{}, err
+		}
+		if !slices.Contains(databases, d) {
+			databases = append(databases, d)
+		}
+	}
+	dockerfile := scaffold.FindDockerfile(s.Flags.Chdir)
+	switch {
+	case !configured && dockerfile != "":
+		return f.createApplication(s, dockerfile, databases)
+	case f.describesApplication():
+		return creation{}, initError("the directory has no Dockerfile", "Run berth init in the directory of the application's Dockerfile.")
+	}
+	return addDatabases(s, databases)
+}
+
+func (f CreateFlags) createApplication(s *cli.Session, dockerfile string, databases []scaffold.Database) (out creation, _ error) {
+	app, err := f.application(s.Flags.Chdir, dockerfile)
+	if err != nil {
+		return out, err
+	}
+	app.Databases = databases
+	files, err := app.Files()
+	if err != nil {
+		return out, err
+	}
+	if err := out.write(s, files, databases); err != nil {
+		return out, err
+	}
+	out.addStep("Review main.hcl, and deploy it: %s apply", berthIn(s))
+	if app.Host != "" {
+		out.addStep("Point the DNS record of %s to the ingress nodes.", app.Host)
+	} else {
+		out.addStep("Try it: berth port-forward -n %s service/web 8080:%d", app.Name, app.Port)
+		out.addStep("To publish it, add an ingress: berth explain ingress")
+	}
+	if app.HasVolume || len(databases) > 0 {
+		out.addStep(backupStep)
+	}
+	return out, nil
+}
+
+const backupStep = "Unless the cluster already backs up all volumes, add a backup: berth explain backup"
+
+// application checks the flags, and takes what they leave out from the directory.
+func (f CreateFlags) application(dir, dockerfile string) (scaffold.Application, error) {
+	app := scaffold.Application{Name: cmp.Or(f.Name, nameOfDirectory(dir)), Dockerfile: dockerfile, Host: strings.ToLower(f.Host)}
+	if !object.IsName(app.Name) {
+		return app, initError(fmt.Sprintf("%q cannot be the name of a stack", app.Name), "Set --name to at most 63 lower-case letters, digits and hyphens.")
+	}
+	if app.Host != "" && !isDomainName(app.Host) {
+		return app, initError(fmt.Sprintf("--host %q is not a name that can get a certificate", f.Host),
+			"Write a domain name such as shop.example.com, in ASCII and without a scheme, port or wildcard.")
+	}
+	stage, err := scaffold.ReadDockerfile(filepath.Join(dir, dockerfile))
+	if err != nil {
+		return app, err
+	}
+	app.HasVolume = stage.HasVolume
+	switch {
+	case f.Port == nil:
+		app.Port, err = stage.Port()
+	case *f.Port < 1 || *f.Port > 65535:
+		err = initError(fmt.Sprintf("--port %d is not a port", *f.Port), "Use a number from 1 to 65535.")
+	default:
+		app.Port = *f.Port
+	}
+	return app, err
+}
+
+func nameOfDirectory(dir string) string {
+	if abs, err := filepath.Abs(dir); err == nil {
+		dir = abs
+	}
+	words := regexp.MustCompile(`[a-z0-9]+`).FindAllString(strings.ToLower(filepath.Base(dir)), -1)
+	return cmp.Or(strings.Join(words, "-"), filepath.Base(dir))
+}
+
+func isDomainName(host string) bool {
+	if _, err := netip.ParseAddr(host); err == nil || len(host) > 253 {
+		return false
+	}
+	labels := strings.Split(host, ".")
+	return len(labels) > 1 && !slices.ContainsFunc(labels, func(label string) bool { return !object.IsName(label) })
+}
+
+// addDatabases adds the modules that a configuration does not call yet. The user connects them, because init edits no file.
+func addDatabases(s *cli.Session, databases []scaffold.Database) (out creation, _ error) {
+	existing, _ := hcl.IdentityOf(s.Flags.Chdir)
+	var added []scaffold.Database
+	for _, d := range databases {
+		if slices.Contains(existing.Blocks, "module."+d.Name) {
+			out.Kept = append(out.Kept, d.Name)
+			continue
+		}
+		if taken := nameInUse(existing, d); taken != "" {
+			return out, initError(fmt.Sprintf("the configuration already has %s, so nothing was written", taken),
+				fmt.Sprintf("The module %s needs that name. Rename the block, or keep the database that you have.", d.Name))
+		}
+		added = append(added, d)
+	}
+	if len(added) == 0 {
+		return out, nil
+	}
+	files, err := scaffold.DatabaseFiles(added, "")
+	if err != nil {
+		return out, err
+	}
+	if err := out.write(s, files, added); err != nil {
+		return out, err
+	}
+	for _, d := range added {
+		out.addStep("Add this to the env of each container that uses %s: %s", d.Name, d.Connection())
+	}
+	out.addStep("Deploy the configuration: %s apply", berthIn(s))
+	out.addStep(backupStep)
+	return out, nil
+}
+
+// nameInUse returns the address of a block whose name the module needs, or "".
+func nameInUse(existing hcl.Identity, d scaffold.Database) string {
+	if slices.Contains(existing.Variables, d.Variable()) {
+		return "var." + d.Variable()
+	}
+	for _, kind := range []string{"stateful_set", "service", "secret", "network_policy"} {
+		if address := kind + "." + d.Name; slices.Contains(existing.Blocks, address) {
+			return address
+		}
+	}
+	return ""
+}
+
+// write creates the files, and generates the passwords of the databases. If that fails, it becomes a step for the user.
+func (c *creation) write(s *cli.Session, files []scaffold.File, databases []scaffold.Database) error {
+	if err := scaffold.Write(s.Flags.Chdir, files); err != nil {
+		return err
+	}
+	for _, f := range files {
+		c.Files = append(c.Files, f.Path)
+	}
+	if len(databases) == 0 {
+		return nil
+	}
+	var variables []string
+	for _, d := range databases {
+		variables = append(variables, d.Variable())
+	}
+	generated, err := GenerateSecrets(s, SecretGeneration{Names: variables})
+	if err != nil {
+		s.Diagnose(object.Diagnostics{{Severity: object.SeverityWarning, Summary: "No passwords were generated", Detail: err.Error()}})
+		c.addStep("When you can reach your cluster, generate the passwords: %s secret generate %s", berthIn(s), strings.Join(variables, " "))
+	} else if len(generated) > 0 {
+		file := filepath.Base(generated[0].File)
+		c.Files = append(c.Files, file)
+		c.addStep("Commit these files. Only the current cluster can decrypt the passwords in %s.", file)
+	}
+	return nil
+}
+
+func (c *creation) addStep(format string, args ...any) {
+	c.NextSteps = append(c.NextSteps, fmt.Sprintf(format, args...))
+}
+
+func (c creation) print(w io.Writer) {
+	for _, name := range c.Kept {
+		fmt.Fprintf(w, "The configuration already has module.%s, which is unchanged.\n", name)
+	}
+	if len(c.Files) == 0 {
+		return
+	}
+	for _, file := range slices.Sorted(slices.Values(c.Files)) {
+		fmt.Fprintf(w, "  + %s\n", file)
+	}
+	fmt.Fprintf(w, "Success! %s written.\n\nNext steps:\n", cli.Plural(len(c.Files), "file"))
+	for i, step := range c.NextSteps {
+		fmt.Fprintf(w, "  %d. %s\n", i+1, step)
+	}
+}
+
+// berthIn returns the beginning of a command for the same directory.
+func berthIn(s *cli.Session) string {
+	if filepath.Clean(s.Flags.Chdir) == "." {
+		return "berth"
+	}
+	return "berth -C " + display.ShellWord(s.Flags.Chdir)
+}
+
+func initError(message, hint string) error {
+	return &object.Error{Code: object.CodeInvalid, Message: message, Hint: hint}
+}
