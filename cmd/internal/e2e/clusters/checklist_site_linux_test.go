@@ -167,7 +167,7 @@ func (s *checklistSite) deploySite() {
 	s.office.WriteFile("site/certificate.pem", bought.Chain)
 	s.office.Upload(checklistFiles+"/site/main.hcl", "site/main.hcl")
 	for _, script := range []string{"postgres.sh", "ready.sh"} {
-		s.office.Upload(e2e.Root+"/examples/database/"+script, "site/"+script)
+		s.office.Upload(replicaWorkload+"/"+script, "site/"+script)
 	}
 	setVariable(s.office, "site", "cluster", printClusterID)
 	setVariable(s.office, "site", "tls_key", encrypting(bought.Key, "shop", "tls"))

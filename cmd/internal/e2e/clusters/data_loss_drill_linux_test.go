@@ -108,7 +108,8 @@ func startLossDrill(t *testing.T, example string, number int) *lossDrill {
 	d.patience = 5 * time.Minute
 	d.env = append(d.env, "BERTH_BACKUP_PASSPHRASE="+drillPassphrase)
 	t.Cleanup(d.explainFailure)
-	d.ok(os.CopyFS(d.config, os.DirFS(filepath.Join(e2e.Root, "examples", example))))
+	sources := map[string]string{"database": replicaWorkload, "operator": e2e.Root + "/examples/operator"}
+	d.ok(os.CopyFS(d.config, os.DirFS(sources[example])))
 	for _, store := range []string{"nightly", "hourly"} {
 		d.ok(os.Mkdir(filepath.Join(d.stores, store), 0o700))
 	}

@@ -28,6 +28,9 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e"
 )
 
+// replicaWorkload is a configuration of PostgreSQL with a replica, and without an operator.
+const replicaWorkload = "testdata/workloads/replica"
+
 // debian makes an image of Debian's packages, as the demo does, and gives it to all nodes.
 func (c *realCluster) debian(name string, args ...string) {
 	c.t.Helper()
@@ -211,7 +214,7 @@ const patience = e2e.Patience
 
 // TestStatefulSoftware rolls, drains, reboots and kills the nodes of databases while clients
 // use them: PostgreSQL in a directory of a node, as a deployment has it, and with a replica
-// and volumes, as in examples/database; Redis; and etcd, whose three members keep their
+// and volumes, as in replicaWorkload; Redis; and etcd, whose three members keep their
 // quorum. They lose and double nothing that they have confirmed, and no client has to try
 // again for longer than patience. nginx beside them cuts no request. At last the directory
 // becomes a volume, with all that is in it.
@@ -236,7 +239,7 @@ func TestStatefulSoftware(t *testing.T) {
 		c.must(0, "-C", dir, "apply", "-auto-approve", "-var", "data="+data, "-var", "release="+release)
 	}
 	apply("1")
-	c.must(0, "-C", e2e.Root+"/examples/database", "apply", "-auto-approve", "-var", "image=shop/postgres:1", "-var", "size=512Mi")
+	c.must(0, "-C", replicaWorkload, "apply", "-auto-approve", "-var", "image=shop/postgres:1", "-var", "size=512Mi")
 
 	entry := ""
 	for _, n := range get[object.Node](c, "nodes") {

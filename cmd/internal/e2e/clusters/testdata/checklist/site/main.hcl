@@ -1,4 +1,4 @@
-# The site of the checklist drill. The scripts of the database come from examples/database.
+# The site of the checklist drill. The scripts of the database come from workloads/replica.
 
 berth {
   stack     = "site"
