@@ -36,6 +36,7 @@ backup "nightly" {
   schedule        = "03:00"
   verify_schedule = "0 5 * * 0" # on Sundays
   cluster         = true
+  images          = true # those that were built or imported, and that run
   volumes         = ["*/*"]
   secret          = secret.backup.name
 

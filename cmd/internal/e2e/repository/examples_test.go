@@ -18,6 +18,7 @@ var exampleFlags = map[string][]string{
 	"backup":          {"--var", "passphrase=a", "--var", "access_key_id=b", "--var", "secret_access_key=c"},
 	"patterns-config": {"--var", "api_key=opensesame"},
 	"repository":      {"--all"},
+	"wordcount":       {"--var", "postgresql_password=a"},
 }
 
 // berth runs a command without an environment, and returns its exit code and output.
