@@ -75,7 +75,7 @@ locals {
     # Set the password before clients can connect, and keep it out of the log.
     pg_ctl start -t 86400 -o "-h '' -k $PGHOST -c log_statement=none -c log_min_duration_statement=-1 -c log_min_error_statement=panic"
     psql -Xq -v ON_ERROR_STOP=1 -U postgres -d postgres <<'SQL'
-    \set password `printenv PGPASSWORD`
+    \set password `printf %s "$PGPASSWORD"`
     ALTER ROLE app PASSWORD :'password';
     SQL
     pg_ctl stop -t 86400
