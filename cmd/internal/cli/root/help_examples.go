@@ -21,6 +21,7 @@ func examplesOf(n *kong.Node) []commandExample {
 // command.
 var commandExamples = map[string][]commandExample{
 	"init": {
+		{"Write a configuration for the Dockerfile in this directory", "berth init --host shop.example.com --with postgresql"},
 		{"Download the modules that the configuration uses", "berth init"},
 		{"Upgrade them and update the lock file", "berth init --upgrade"},
 	},

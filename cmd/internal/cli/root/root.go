@@ -27,7 +27,7 @@ import (
 type CLI struct {
 	cli.Globals `group:"global"`
 
-	Init     config.InitCmd     `cmd:"" group:"workflow" help:"Download modules and resource types, and pin their versions."`
+	Init     config.InitCmd     `cmd:"" group:"workflow" help:"Write a first configuration, or download and pin modules."`
 	Validate config.ValidateCmd `cmd:"" group:"workflow" help:"Check the configuration for errors, without a cluster."`
 	Plan     stack.PlanCmd      `cmd:"" group:"workflow" help:"Show the required changes and forecast their rollout."`
 	Apply    stack.ApplyCmd     `cmd:"" group:"workflow" help:"Apply the changes and follow their rollout."`
