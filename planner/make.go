@@ -74,6 +74,7 @@ func (m *Planner) Make(req *plan.Request) (*object.Plan, error) {
 	}
 	expectDropped(m.State, p)
 	explainRestarts(p)
+	explainAddedPins(p)
 	return p, nil
 }
 
@@ -197,10 +198,7 @@ func (m *Planner) changes(req *plan.Request) (*object.Plan, error) {
 	var found object.Diagnostics
 	var err error
 	m.senders, m.warnings, m.parallelism = map[string]bool{}, nil, req.Options.Parallelism
-	var imports plan.ImportedImages
-	if req.Options.PinImages != plan.PinOff {
-		imports = plan.NewImportedImages(m.State.ImportedImages())
-	}
+	imports := req.Options.Imports(m.State.ImportedImages())
 	for _, d := range req.Configured() {
 		m.senders[d.Stack], d.Images, d.Imported, d.Concessions = true, req.Options.Images, imports, req.Options.Concessions
 	}

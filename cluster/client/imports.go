@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -30,6 +31,40 @@ func (c *Client) ImportArchive(ctx context.Context, namespace string, r io.Reade
 		return out, err
 	}
 	defer archive.Close()
+	return c.importArchive(ctx, namespace, archive, false)
+}
+
+// ImageArchive is a verified image archive in a temporary file.
+type ImageArchive struct{ archive *imagearchive.Archive }
+
+// ErrLayersLeftOut says that an upload needs layers that its archive has left out.
+var ErrLayersLeftOut = errors.New("the archive leaves out layers that the cluster lacks")
+
+// ReadImageArchive reads an OCI or Docker archive, which may leave out the known layers. The caller must close the result.
+func ReadImageArchive(r io.Reader, known map[string]object.ImageBlob) (*ImageArchive, error) {
+	archive, err := imagearchive.Read(r, imagearchive.Options{Known: known})
+	if err != nil {
+		return nil, err
+	}
+	return &ImageArchive{archive}, nil
+}
+
+// Images returns the images of the archive. There is at least one.
+func (a *ImageArchive) Images() []object.ImageRecordSpec { return a.archive.Images }
+
+// Close deletes the temporary file.
+func (a *ImageArchive) Close() { a.archive.Close() }
+
+// UploadImage imports the image of an archive that a plan needs. It returns CodeExists if another build has the tag.
+func (c *Client) UploadImage(ctx context.Context, u object.ImageUpload, from *ImageArchive) (Imported, error) {
+	archive, err := from.archive.Only(u.Digest, u.Image)
+	if err != nil {
+		return Imported{}, object.Errorf(object.CodeInvalid, object.Ref{}, "cannot upload %s: %w", u.Image, err)
+	}
+	return c.importArchive(ctx, u.Namespace, archive, u.Replace)
+}
+
+func (c *Client) importArchive(ctx context.Context, namespace string, archive *imagearchive.Archive, replace bool) (out Imported, err error) {
 	all := archive.Blobs()
 	var missing object.ImageBlobs
 	err = c.request(ctx, call{method: http.MethodPost, path: "/v1/images/missing", repeatable: true}, object.ImageBlobs{Namespace: namespace, Blobs: all}, &missing)
@@ -43,10 +78,16 @@ func (c *Client) ImportArchive(ctx context.Context, namespace string, r io.Reade
 	}
 	out.Images, out.Size = archive.Images, (&object.ImageImport{Blobs: all}).Size()
 	upload := func(blobs []object.ImageBlob) error {
-		k := call{method: http.MethodPost, path: "/v1/images", contentType: "application/x-tar", repeatable: true}
+		if slices.ContainsFunc(blobs, func(b object.ImageBlob) bool { return archive.Blob(b.Digest) == nil }) {
+			return ErrLayersLeftOut
+		}
+		k := call{method: http.MethodPost, path: "/v1/images", query: url.Values{}, contentType: "application/x-tar", repeatable: true}
 		k.body = func() (io.ReadCloser, error) { return archive.Open(blobs), nil }
 		if namespace != "" {
-			k.query = url.Values{"namespace": {namespace}}
+			k.query.Set("namespace", namespace)
+		}
+		if replace {
+			k.query.Set("replace", "true")
 		}
 		var page object.ImagesPage
 		err := c.request(ctx, k, nil, &page)

@@ -29,6 +29,7 @@ func (r *Request) Check() error {
 	}
 	c.oneOf("options.pin_images", r.Options.PinImages, "", PinAuto, PinCluster, PinOff)
 	c.images(r)
+	c.builds(r)
 	if n := r.Options.Parallelism; n < 0 {
 		c.add("options.parallelism", "cannot be %d: it is 1 or more", n)
 	}

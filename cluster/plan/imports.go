@@ -13,6 +13,7 @@ import (
 // ImportedImages finds imported images by their tags and digests. The zero value has none.
 type ImportedImages struct {
 	records map[importKey]*object.ImageRecord
+	builds  map[string]Build // see With
 }
 
 // importKey is a tag or a digest in a namespace, which is empty for the whole cluster.
@@ -20,7 +21,7 @@ type importKey struct{ namespace, name string }
 
 // NewImportedImages returns the imported images among some records.
 func NewImportedImages(records iter.Seq[*object.ImageRecord]) ImportedImages {
-	x := ImportedImages{map[importKey]*object.ImageRecord{}}
+	x := ImportedImages{records: map[importKey]*object.ImageRecord{}}
 	for r := range records {
 		if r.Spec.Import == nil {
 			continue
@@ -34,7 +35,7 @@ func NewImportedImages(records iter.Seq[*object.ImageRecord]) ImportedImages {
 }
 
 // Empty reports whether there are no imported images.
-func (x ImportedImages) Empty() bool { return len(x.records) == 0 }
+func (x ImportedImages) Empty() bool { return len(x.records)+len(x.builds) == 0 }
 
 // Find returns the imported image that a reference means in a namespace, or nil. The namespace's own imports
 // count before those for the whole cluster.
@@ -61,8 +62,8 @@ func (x ImportedImages) Pins(o object.Object) map[string]string {
 	}
 	scope, always := object.ImportScope(o), planOf(o).PulledAlways()
 	for _, image := range object.TagsOf(o) {
-		if r := x.Find(scope, image); r != nil && !always[image] {
-			pins[image] = r.Spec.Digest
+		if digest := x.digestOf(scope, image); digest != "" && (!always[image] || x.builds[image].Push) {
+			pins[image] = digest
 		}
 	}
 	return pins
@@ -90,7 +91,7 @@ func (x *Images) Imported(imports ImportedImages) {
 		for _, image := range object.TagsOf(o) {
 			a, found := lookup{image: image}, newest[image]
 			if required, ok := open[image+"@"+cmp.Or(x.promoted[image], pins[image])]; ok {
-				if a, found = required, ""; imports.Find(o.Ref().Namespace, a.reference()) != nil {
+				if a, found = required, ""; imports.Find(o.Ref().Namespace, a.reference()) != nil || imports.builds[image].Digest == a.digest {
 					found = a.digest
 				}
 			} else if _, ok := open[image]; !ok && (x.plan.Back() || pins[image] != found) {
@@ -101,7 +102,11 @@ func (x *Images) Imported(imports ImportedImages) {
 			} else if key := [2]string{object.ImportScope(o), a.reference()}; !seen[key] {
 				seen[key] = true
 				everywhere := imports.Find("", "@"+found) != nil
-				x.imported = append(x.imported, a.result(object.PinnedImage{Digest: found, From: object.PinnedByNodes, ImportedFor: key[0], Everywhere: everywhere}))
+				pin := object.PinnedImage{Digest: found, From: object.PinnedByNodes, ImportedFor: key[0], Everywhere: everywhere}
+				if imports.builds[image].Push {
+					pin = object.PinnedImage{Digest: found, From: object.PinnedByRegistry}
+				}
+				x.imported = append(x.imported, a.result(pin))
 			}
 		}
 	}

@@ -37,6 +37,8 @@ type Options struct {
 	// Images prescribes digests, by image as configurations write it. The declared workloads are pinned
 	// to them, also those that do not change otherwise, and the tags are not resolved. See Images.Promote.
 	Images map[string]string `json:"images,omitempty"`
+	// Builds are the images that the client can deliver, by reference as configurations write it.
+	Builds map[string]Build `json:"builds,omitempty"`
 	// Concessions apply to configurations and rollbacks.
 	Concessions object.Concessions `json:"concessions,omitzero"`
 	// Parallelism is how many independent stacks of a sequence may roll at a time. The default is one.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/berthdev/berth/cluster/internal/builds"
 	"github.com/berthdev/berth/cluster/internal/caller"
 	"github.com/berthdev/berth/cluster/internal/environment"
 	"github.com/berthdev/berth/cluster/object"
@@ -46,6 +47,9 @@ func checkCurrent(v *state.Snapshot, may *rights.View, req *object.ApplyRequest,
 		return err
 	}
 	if err := checkHiddenOutputs(v, may, p); err != nil {
+		return err
+	}
+	if err := builds.CheckCommit(v, p, c); err != nil {
 		return err
 	}
 	e := planner.Stale(v, p, may.ReadsObject)

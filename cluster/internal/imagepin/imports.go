@@ -47,10 +47,12 @@ func MissingImports(r caller.Reader, p *object.Plan) (out object.Diagnostics) {
 	for _, w := range workloads {
 		namespace := w.Ref().Namespace
 		for _, image := range object.ImagesOf(w.Object) {
-			_, digest, _ := strings.Cut(image, "@")
+			tag, digest, _ := strings.Cut(image, "@")
 			d := object.Diagnostic{Severity: object.SeverityWarning, Address: w.address}
 			switch record := v.ImageRecord(namespace, image); {
 			case warned[namespace+" "+image] || !r.May.ReadsPlanned(w.Ref()):
+				continue
+			case slices.ContainsFunc(p.Uploads, func(u object.ImageUpload) bool { return u.Image == tag }):
 				continue
 			case lost[record]:
 				d.Summary = "No copy of an imported image is left"

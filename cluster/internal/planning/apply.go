@@ -41,6 +41,7 @@ func (s *Service) Apply(ctx context.Context, by caller.Request, req *object.Appl
 				return err
 			}
 			guarded := *full
+			guarded.ImageRecords = slices.DeleteFunc(slices.Clone(p.ImageRecords), func(x object.ImageRecordSpec) bool { return x.Import != nil })
 			guarded.Forecast.Lowest = guardRevertFloors(v, p, req.Guards.MinReady)
 			revisions, made := object.Commit(&guarded, v.Get, c.Author, c.Time)
 			c.Reason, c.Changes, c.Expect = revisions.Reason, revisions.Changes, slices.Concat(revisions.Expect, c.Expect)

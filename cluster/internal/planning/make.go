@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/berthdev/berth/cluster/internal/builds"
 	"github.com/berthdev/berth/cluster/internal/caller"
 	"github.com/berthdev/berth/cluster/internal/commit"
 	"github.com/berthdev/berth/cluster/internal/edit"
@@ -18,6 +19,9 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner"
 )
+
+// buildsSince is the format that brought built images.
+const buildsSince = 5
 
 // Make returns the sealed plan for a request. If the client has to ask registries for images first, it
 // returns no plan, but that question.
@@ -35,6 +39,11 @@ func (s *Service) Make(ctx context.Context, r caller.Reader, req *plan.Request) 
 		p := &object.Plan{Version: s.Version, Cluster: s.Keys.Cluster(), Index: r.State.Index(), Time: s.Now().UTC()}
 		notes.AddTo(p)
 		return planFor(r.Who, p), nil, nil
+	}
+	if min(s.Format, r.Who.Format) >= buildsSince {
+		builds.AddFromOutputs(r, req)
+	} else if len(req.Options.Builds) > 0 {
+		return nil, nil, &object.Error{Code: object.CodeInvalid, Message: "some masters run an earlier release, which does not support image blocks", Hint: "Upgrade all masters first."}
 	}
 	m := s.planner(ctx, r)
 	// The types of a rollback come from the state, and those of an administrator's snapshot were applied once.
@@ -74,7 +83,7 @@ func (s *Service) Complete(ctx context.Context, r caller.Reader, p *object.Plan)
 		return nil, err
 	}
 	v := r.State
-	p.ImageRecords = nil // only Make checks them
+	p.ImageRecords, p.Uploads = nil, nil // only Make checks them
 	if err := environment.RefuseUnplanned(p); err != nil {
 		return nil, err
 	}
@@ -155,6 +164,12 @@ func (s *Service) review(r caller.Reader, p *object.Plan, req *plan.Request) err
 	if !question.Empty() {
 		return &openQuestion{question}
 	}
+	if err := builds.AddUploads(r, p, req, s.Now()); err != nil {
+		return err
+	}
+	if err := builds.CheckPlan(r.State, p); err != nil {
+		return err
+	}
 	if err := s.checkPlan(p, req.Created(p)); err != nil {
 		return err
 	}
@@ -181,7 +196,8 @@ func (s *Service) pinImages(r caller.Reader, p *object.Plan, req *plan.Request) 
 		}
 		restarts, x = w, plan.ImagesOfPods(w)
 	}
-	x.Imported(plan.NewImportedImages(r.State.ImportedImages()))
+	x.Imported(plan.NewImportedImages(r.State.ImportedImages()).With(req.Options.Builds))
+	x.SkipBuilt(req.Options.Builds)
 	knowsImports := min(s.Format, r.Who.Format) >= object.KindImageRecord.Since()
 	if req.Options.PinImages == plan.PinOff {
 		p.Images = x.Off()
@@ -194,6 +210,7 @@ func (s *Service) pinImages(r caller.Reader, p *object.Plan, req *plan.Request) 
 			if p.Images = x.Result(); knowsImports {
 				q.Configs = imagepin.Unread(r.State, p, q.New)
 			}
+			q = q.Without(req.Options.Builds)
 			if !q.Empty() {
 				return q, nil
 			}
