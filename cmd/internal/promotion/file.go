@@ -22,6 +22,7 @@ const maxFileSize = 4 << 20
 type file struct {
 	Commit string  `json:"commit,omitempty"` // of a release
 	Images digests `json:"images"`
+	Builds []Build `json:"builds,omitempty"` // of a release
 }
 
 // digests are the digests of images, by reference as configurations write it.

@@ -17,10 +17,11 @@ import (
 type Release struct {
 	Commit string
 	Images map[string]string
+	Builds []Build
 }
 
 // Write writes the release as a file.
-func (r Release) Write(w io.Writer) error { return file{r.Commit, r.Images}.write(w) }
+func (r Release) Write(w io.Writer) error { return file{r.Commit, r.Images, r.Builds}.write(w) }
 
 var commitHash = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
 
@@ -34,7 +35,7 @@ func ReadRelease(name string) (Release, error) {
 		return Release{}, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("cannot read a release from %s: %v", name, err),
 			Hint: "Write the file with berth apply --release-into FILE, in the environment that you promote from."}
 	}
-	return Release{f.Commit, f.Images}, nil
+	return Release{f.Commit, f.Images, f.Builds}, nil
 }
 
 // Evaluated is a release with the desired states that its commit gives in the environment to promote to.
@@ -46,7 +47,7 @@ type Evaluated struct {
 // Next returns the release that follows the current one, and false if the candidate has neither another desired
 // state nor a new digest. Tags that only the target environment uses keep their digests.
 func Next(current, candidate Evaluated) (Release, bool) {
-	next := Release{Commit: candidate.Commit, Images: map[string]string{}}
+	next := Release{Commit: candidate.Commit, Images: map[string]string{}, Builds: candidate.Builds}
 	maps.Copy(next.Images, candidate.Images)
 	tags := slices.Collect(maps.Keys(next.Images))
 	for _, d := range candidate.Stacks {

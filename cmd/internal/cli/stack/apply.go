@@ -12,6 +12,7 @@ import (
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
+	"github.com/berthdev/berth/cmd/internal/delivery"
 )
 
 // ApplyCmd is `berth apply`.
@@ -21,12 +22,14 @@ type ApplyCmd struct {
 	DataFlags
 	AllowFlags
 	PipelineFlags
+	BuildFlags
 	Plan        string `arg:"" optional:"" type:"path" help:"Saved plan file to apply. Without one, Berth creates a plan and asks for approval."`
 	AutoApprove bool   `help:"Skip the interactive approval."`
 	AllowOutage bool   `help:"Apply the saved plan of a drain even if it causes an outage, or some pods cannot be scheduled on any node."`
 	Destroy     bool   `help:"Destroy all objects in the stack, as berth destroy does."`
 
 	givesOnFailure bool // the value of --on-failure is not just its default
+	images         *delivery.Delivery
 }
 
 // BeforeApply is a hook of the parser. It notes whether the command line has --on-failure.
@@ -36,7 +39,12 @@ func (c *ApplyCmd) BeforeApply(line *kong.Context) error {
 }
 
 // Run applies a plan and follows the rollout to its end, unless detached.
-func (c *ApplyCmd) Run(s *cli.Session) error {
+func (c *ApplyCmd) Run(s *cli.Session) (err error) {
+	if c.images, err = c.newDelivery(s, c.PromotionFlags, c.Plan, true); err != nil {
+		return reportResult(s, refusal(err), c.ApplyFlags)
+	}
+	defer c.images.Close()
+	s.Sources.Omit(c.JSONInto, c.ReleaseInto)
 	switch {
 	case c.Environment != "" && c.Plan == "":
 		return c.applyEnvironment(s)
@@ -58,6 +66,7 @@ func (c *ApplyCmd) prepare(s *cli.Session) (*applyJob, error) {
 		return nil, err
 	}
 	job.joinsUnfinished = true
+	job.images = c.images
 	job.unchanged = "\nApply complete! Resources: 0 added, 0 changed, 0 destroyed."
 	c.allow(job)
 	if o := job.request.Plan.Operation; c.AllowOutage && o != nil && o.Name == object.OperationDrain {
@@ -75,12 +84,12 @@ func (c *ApplyCmd) planned(s *cli.Session, data string) (*applyJob, error) {
 	if c.Environment == "" { // the plan of an environment shows which sequences it needs
 		before = awaitSequences(s, c.ApplyFlags, &waited)
 	}
-	made, err := planStack(s, c.PlanFlags, plan.Options{Guards: c.guards(), PinImages: c.PinImages}, c.Destroy, data, !c.JSON, before)
+	made, err := planStack(s, c.PlanFlags, c.images, plan.Options{Guards: c.guards(), PinImages: c.PinImages}, c.Destroy, data, !c.JSON, before)
 	if err != nil {
 		return nil, err
 	}
 	p := made.plan
-	job := &applyJob{client: made.client, request: object.ApplyRequest{Plan: *p, Secrets: neededSecrets(p, made.secrets)}, show: true, waited: waited}
+	job := &applyJob{client: made.client, request: object.ApplyRequest{Plan: *p, Secrets: neededSecrets(p, made.secrets)}, show: true, waited: waited, builds: made.builds}
 	switch {
 	case c.AutoApprove:
 	case c.Destroy:
@@ -117,6 +126,7 @@ func (c *ApplyCmd) saved(s *cli.Session, data string) (*applyJob, error) {
 		fmt.Fprintf(s.Stderr, "Warning: the saved plan keeps its setting --on-failure %s. To change it, give that flag to berth plan.\n", planned)
 	}
 	p.Context = cl.Context()
+	c.images.Cluster = cl
 	job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, Secrets: neededSecrets(p, secrets), Guards: c.guards()}, show: p.Empty(), saved: true}
 	if !p.Empty() && data != "" && data != p.Data {
 		if data == object.DataDestroy || p.Data != "" || p.Cause != "destroy" {

@@ -32,10 +32,11 @@ func (c *ApplyCmd) applyEnvironment(s *cli.Session) error {
 		return reportResult(s, refusal(err), c.ApplyFlags)
 	}
 	began := time.Now()
+	used := func() time.Duration { return time.Since(began) - c.images.Spent() }
 	r, basis := c.attempt(s, 0)
 	for plans := 1; plans < maxPlans && c.plansAgain(r); plans++ {
 		fmt.Fprintf(s.Stderr, "Planning again: %v.\n", r.err)
-		r, basis = c.attempt(s, time.Since(began))
+		r, basis = c.attempt(s, used())
 	}
 	if errors.Is(r.err, errSkipped) {
 		note := fmt.Sprintf("Skipped: %s has a later commit, whose job deploys the environment.", c.IfLatest)
@@ -47,7 +48,7 @@ func (c *ApplyCmd) applyEnvironment(s *cli.Session) error {
 	if r.Applied != nil {
 		basis.committed = r.Applied.Index
 	}
-	return c.writeRelease(s, commit, basis, time.Since(began))
+	return c.writeRelease(s, commit, basis, used())
 }
 
 // plansAgain reports whether a plan was stale, and no person has approved it.
@@ -68,7 +69,7 @@ func (c *ApplyCmd) attempt(s *cli.Session, used time.Duration) (applyResult, rel
 	// A later commit that was applied before the plan is found by this check. One that is applied after the plan
 	// makes it stale.
 	job.waited, job.precondition = used, func() error { return c.checkLatest(s) }
-	basis := basisOf(&job.request.Plan)
+	basis := basisOf(job)
 	if err := job.awaitNeeded(s, c.ApplyFlags); err != nil {
 		return refusal(err), basis
 	}

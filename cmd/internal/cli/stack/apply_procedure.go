@@ -9,6 +9,8 @@ import (
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/delivery"
+	"github.com/berthdev/berth/cmd/internal/promotion"
 	"github.com/berthdev/berth/cmd/internal/view/planview"
 )
 
@@ -32,7 +34,9 @@ func (f ApplyFlags) limit(ctx context.Context, used time.Duration) (context.Cont
 type applyJob struct {
 	client  *client.Client
 	request object.ApplyRequest
-	waited  time.Duration // for other revisions, before the plan was made
+	waited  time.Duration      // for other revisions, before the plan was made
+	images  *delivery.Delivery // set for the plans of configurations, which alone have uploads
+	builds  []promotion.Build  // for a release file
 
 	show             bool   // print the plan first
 	question, detail string // ask for approval, unless empty
@@ -63,6 +67,11 @@ func applyPlan(s *cli.Session, job *applyJob, f ApplyFlags) applyResult {
 	p := &job.request.Plan
 	if err := job.approve(s, f.JSON); err != nil {
 		return refusal(err)
+	}
+	if len(p.Uploads) > 0 {
+		if err := job.images.Upload(s.Ctx, p); err != nil {
+			return refusal(err)
+		}
 	}
 	ctx, cancel := f.limit(s.Ctx, job.waited)
 	defer cancel()
@@ -99,7 +108,7 @@ func (job *applyJob) approve(s *cli.Session, quiet bool) error {
 		}
 		fmt.Fprintln(w)
 	}
-	if p.Empty() {
+	if !hasWork(p) {
 		return nil
 	}
 	if err := job.refuse(s); err != nil || job.question == "" {

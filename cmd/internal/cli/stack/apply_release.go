@@ -16,10 +16,12 @@ import (
 type releaseBasis struct {
 	stacks             []string // that the plan has compared
 	planned, committed uint64   // the state indexes of the plan and of its revisions
+	builds             []promotion.Build
 }
 
-func basisOf(p *object.Plan) releaseBasis {
-	return releaseBasis{stacks: slices.Concat(p.Stacks(), p.Unchanged), planned: p.Index}
+func basisOf(job *applyJob) releaseBasis {
+	p := &job.request.Plan
+	return releaseBasis{stacks: slices.Concat(p.Stacks(), p.Unchanged), planned: p.Index, builds: job.builds}
 }
 
 // releasedCommit returns the commit for --release-into, before anything is applied.
@@ -64,7 +66,7 @@ func (c *ApplyCmd) writeRelease(s *cli.Session, commit string, basis releaseBasi
 	if s.Simulated() {
 		fmt.Fprintln(s.Stderr, "Note: this cluster is simulated. Its digests are made up, and no real cluster can pull them.")
 	}
-	return cli.WriteWithMode(c.ReleaseInto, cli.PublicFile, promotion.Release{Commit: commit, Images: images}.Write)
+	return cli.WriteWithMode(c.ReleaseInto, cli.PublicFile, promotion.Release{Commit: commit, Images: images, Builds: basis.builds}.Write)
 }
 
 // read returns the members of an environment with their workloads. It fails unless they are as the plan has left them.

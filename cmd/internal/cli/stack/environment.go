@@ -30,7 +30,7 @@ func (f PlanFlags) environment(s *cli.Session, destroy bool, data string) (*plan
 			Hint: "Use up to 63 lowercase letters, digits and hyphens."}
 	case f.All == "" && (!destroy || len(f.Target)+len(f.Var)+len(f.VarFile) > 0 || f.Overrides != config.Overrides{}):
 		return nil, &object.Error{Code: object.CodeInvalid, Message: "--environment needs --all",
-			Hint: "To change a single stack, omit --environment. The stack stays a member of its environment."}
+			Hint: "If this directory is the whole environment, add --all: its other stacks are then destroyed. To change a single stack, omit --environment. The stack stays a member of its environment."}
 	}
 	e := &plan.Environment{Name: f.Environment, From: f.FromEnvironment, Destroy: destroy, Data: data, OnFailure: f.OnFailure}
 	if f.All == "" {

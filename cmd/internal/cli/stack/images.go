@@ -5,6 +5,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
 	"github.com/berthdev/berth/cmd/internal/promotion"
+	"github.com/berthdev/berth/hcl"
 )
 
 // PromotionFlags name a file with what another environment has run.
@@ -34,10 +35,12 @@ func (f PromotionFlags) promoted(s *cli.Session, all *config.AllFlag) (r promoti
 }
 
 // checkOut returns a temporary copy of a directory as a release has it. Messages name its files by their paths in the repository.
+// Its image blocks get their references from the release.
 func checkOut(s *cli.Session, r promotion.Release, dir string) (copied string, remove func(), err error) {
 	copied, tree, remove, err := r.CheckOut(s.Ctx, dir)
 	if err == nil {
 		s.Copy = cli.NewCopy(tree, copied, dir)
+		s.ImageRef = func(block hcl.Image) (string, error) { return r.RefOf(releasedBuild(copied, block)) }
 	}
 	return copied, remove, err
 }

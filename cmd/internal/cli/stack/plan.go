@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/delivery"
 	"github.com/berthdev/berth/cmd/internal/view/planview"
 	"github.com/berthdev/berth/planner"
 )
@@ -22,6 +24,8 @@ type PlanStackCmd struct {
 	PlanOutput
 	ExplainFlag
 	DataFlags
+	BuildFlags
+	Build   bool `help:"Build the missing images of image blocks. With --out FILE, save them to FILE.images."`
 	Destroy bool `help:"Plan the destruction of all objects in the stack."`
 }
 
@@ -32,12 +36,26 @@ func (c *PlanStackCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	made, err := planStack(s, c.PlanFlags, c.options(c.GuardFlags, c.PinFlag, c.ExplainFlag), c.Destroy, data, format == "text", nil)
+	images, err := c.newDelivery(s, c.PromotionFlags, "", c.Build)
+	if err != nil {
+		return err
+	}
+	defer images.Close()
+	s.Sources.Omit(c.JSONInto, c.HTMLInto)
+	if c.Out != "" {
+		s.Sources.Omit(c.Out, delivery.FileOf(c.Out))
+	}
+	made, err := planStack(s, c.PlanFlags, images, c.options(c.GuardFlags, c.PinFlag, c.ExplainFlag), c.Destroy, data, format == "text", nil)
 	if err != nil && made != nil { // a condition refuses the plan
 		return errors.Join(c.refused(s, made.plan), err)
 	}
 	if err != nil {
 		return err
+	}
+	if c.Out != "" {
+		if err := saveImages(s, images, made.plan, c.Out); err != nil {
+			return err
+		}
 	}
 	return deliver(s, made.plan, c.PlanOutput)
 }
@@ -78,7 +96,7 @@ func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
 		return err
 	}
 	showLack(s, o.format(), p, "You")
-	if o.format() == "text" && o.Out != "" && !p.Empty() {
+	if o.format() == "text" && o.Out != "" && hasWork(p) {
 		showSaved(s, p, o.Out)
 	}
 	s.PrintError(object.Broken(p.Broken))
@@ -91,11 +109,14 @@ func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
 		return cli.ExitCode(cli.ExitPolicy)
 	case p.Forecast.Outcome == planner.OutcomeFailed:
 		return cli.ExitCode(cli.ExitFailed)
-	case o.DetailedExitcode && !p.Empty():
+	case o.DetailedExitcode && hasWork(p):
 		return cli.ExitCode(cli.ExitChanges)
 	}
 	return nil
 }
+
+// hasWork reports whether a plan changes objects or delivers images.
+func hasWork(p *object.Plan) bool { return !p.Empty() || len(p.Uploads) > 0 }
 
 // addLocalFindings gives a plan the verdicts of policy files, and all diagnostics of this command that it lacks.
 func addLocalFindings(s *cli.Session, p *object.Plan, verdicts []object.PolicyVerdict) {
@@ -138,6 +159,20 @@ func writePlan(file string, p *object.Plan) error {
 
 // makePlan requests a plan from the masters, and prints its warnings.
 func makePlan(s *cli.Session, cl *client.Client, r *plan.Request) (*object.Plan, error) {
+	request, err := planRequester(s, cl, r)
+	if err != nil {
+		return nil, err
+	}
+	p, err := request()
+	if err != nil {
+		return nil, err
+	}
+	s.Diagnose(slices.Clone(p.Warnings)) // the plan's own warnings are sealed
+	return p, nil
+}
+
+// planRequester returns a function that requests a plan for the current content of r, and prints its mistakes.
+func planRequester(s *cli.Session, cl *client.Client, r *plan.Request) (func() (*object.Plan, error), error) {
 	simulated, err := s.AskSimulated()
 	if err != nil {
 		return nil, err
@@ -146,19 +181,32 @@ func makePlan(s *cli.Session, cl *client.Client, r *plan.Request) (*object.Plan,
 		fmt.Fprintln(s.Stderr, "Note: this cluster is simulated. No container runs, and no image is pulled.")
 		r.Options.PinImages = plan.PinOff
 	}
-	p, err := cl.MakePlan(s.Ctx, r, lookup.AskRegistries(s.Ctx))
-	if object.IsCode(err, object.CodeInvalid) && strings.Contains(err.Error(), "unknown field") && r.Unbind() { // config.Load has checked the binding
-		p, err = cl.MakePlan(s.Ctx, r, lookup.AskRegistries(s.Ctx))
+	ask := remembering(lookup.AskRegistries(s.Ctx))
+	return func() (*object.Plan, error) {
+		p, err := cl.MakePlan(s.Ctx, r, ask)
+		if object.IsCode(err, object.CodeInvalid) && strings.Contains(err.Error(), "unknown field") && r.Unbind() { // config.Load has checked the binding
+			p, err = cl.MakePlan(s.Ctx, r, ask)
+		}
+		if e := new(object.Error); errors.As(err, &e) && e.Code == object.CodeInvalid && len(e.Diagnostics) > 0 {
+			s.Diagnose(e.Diagnostics)
+			return nil, cli.ExitCode(cli.ExitError)
+		}
+		return p, err
+	}, nil
+}
+
+type askRegistries func(plan.Question) map[string]plan.RegistryAnswer
+
+// remembering answers a repeated question without registries, so that the plan after a build does not wait for them again.
+func remembering(ask askRegistries) askRegistries {
+	var asked plan.Question
+	var answers map[string]plan.RegistryAnswer
+	return func(q plan.Question) map[string]plan.RegistryAnswer {
+		if !reflect.DeepEqual(q, asked) {
+			asked, answers = q, ask(q)
+		}
+		return answers
 	}
-	if e := new(object.Error); errors.As(err, &e) && e.Code == object.CodeInvalid && len(e.Diagnostics) > 0 {
-		s.Diagnose(e.Diagnostics)
-		return nil, cli.ExitCode(cli.ExitError)
-	}
-	if err != nil {
-		return nil, err
-	}
-	s.Diagnose(slices.Clone(p.Warnings)) // the plan's own warnings are sealed
-	return p, nil
 }
 
 // options returns the options of a request for a plan.

@@ -14,7 +14,9 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/delivery"
 	"github.com/berthdev/berth/cmd/internal/desired"
+	"github.com/berthdev/berth/cmd/internal/promotion"
 	"github.com/berthdev/berth/hcl"
 )
 
@@ -38,18 +40,19 @@ type planned struct {
 	plan    *object.Plan
 	secrets map[string]string // the plain values of its secrets, by digest
 	client  *client.Client
+	builds  []promotion.Build // the image blocks, for a release file
 }
 
 // planStack loads the configuration and requests a sealed plan with its forecast. data is
 // plan.Desired.Data. If a condition of the configuration fails it returns both the plan and an
 // error; such a plan must not be applied. With show it is printed.
-func planStack(s *cli.Session, f PlanFlags, o plan.Options, destroy bool, data string, show bool, before beforePlan) (*planned, error) {
+func planStack(s *cli.Session, f PlanFlags, images *delivery.Delivery, o plan.Options, destroy bool, data string, show bool, before beforePlan) (*planned, error) {
 	promoted, remove, err := f.promoted(s, &f.AllFlag)
 	if err != nil {
 		return nil, err
 	}
 	defer remove()
-	o.Images, o.Concessions = promoted.Images, f.concessions()
+	o.Images, o.Concessions = promoted.Digests(), f.concessions()
 	if o.Parallelism, err = f.parallelism(); err != nil {
 		return nil, err
 	}
@@ -78,7 +81,17 @@ func planStack(s *cli.Session, f PlanFlags, o plan.Options, destroy bool, data s
 	if err != nil {
 		return nil, err
 	}
-	p, err := makePlan(s, cl, r)
+	var blocks []hcl.Image
+	for _, c := range configs {
+		blocks = append(blocks, c.Images...)
+	}
+	images.Cluster = cl
+	var p *object.Plan
+	if destroy {
+		p, err = makePlan(s, cl, r)
+	} else {
+		p, err = makePlanWithImages(s, images, r, blocks)
+	}
 	if promoted.Commit != "" && (errors.Is(err, cli.ExitCode(cli.ExitError)) || object.IsCode(err, object.CodeGuard)) {
 		s.Diagnose(object.Diagnostics{{Severity: object.SeverityWarning, Summary: "Stacks come from the release",
 			Detail: fmt.Sprintf("They were read from commit %.12s, so a change to their files takes effect only after its promotion. To return to a release that ran before, run: berth rollback --environment %s",
@@ -91,6 +104,10 @@ func planStack(s *cli.Session, f PlanFlags, o plan.Options, destroy bool, data s
 	if len(configs) > 0 {
 		err = planConditions(s, configs, out, show)
 		out.plan.Variables, out.secrets = variablesOf(configs), desired.Secrets(out.plan, secrets)
+	}
+	for _, block := range blocks {
+		out.plan.Variables[imageKey(block)] = block.Ref
+		out.builds = append(out.builds, releasedBuild(f.Root(s), block))
 	}
 	if f.All != "" {
 		out.plan.Root, _ = filepath.Abs(f.Root(s)) // without it, apply needs --all, too

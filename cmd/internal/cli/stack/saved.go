@@ -55,6 +55,7 @@ func savedPlan(s *cli.Session, file string, f PlanFlags) (*object.Plan, map[stri
 	if len(want) == 0 && !compare {
 		return p, nil, cl, nil
 	}
+	skipSources(s, p)
 	configs, dir, err := loadAgain(s, p, f.AllFlag, f.VariableFlags)
 	if err != nil && len(want) == 0 {
 		return nil, nil, nil, fmt.Errorf("cannot compare --var and --var-file with the plan, since %s has errors; they can be omitted: %w", dir, err)

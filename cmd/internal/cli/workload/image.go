@@ -20,6 +20,7 @@ type ImageCmd struct {
 	List    ImageListCmd    `cmd:"" default:"1" help:"List the images on the nodes."`
 	Pack    ImagePackCmd    `cmd:"" help:"Build an image archive from a statically linked program."`
 	Remove  ImageRemoveCmd  `cmd:"" help:"Remove imported images that no workload runs."`
+	Save    ImageSaveCmd    `cmd:"" help:"Download a built or imported image as an OCI archive."`
 }
 
 // ImageListCmd is `berth image list`.

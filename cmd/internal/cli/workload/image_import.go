@@ -47,7 +47,7 @@ func (c *ImageImportCmd) Run(s *cli.Session) error {
 		}
 	}
 	var errs []error
-	stored := map[string]bool{} // the digests that the cluster has recorded
+	stored := map[string]bool{} // the names that the cluster has recorded
 	for _, n := range result.Nodes {
 		if n.Error != nil && n.Error.Ref.Kind == object.KindNode {
 			errs = append(errs, n.Error)
@@ -55,24 +55,33 @@ func (c *ImageImportCmd) Run(s *cli.Session) error {
 			errs = append(errs, fmt.Errorf("node %s: %w", n.Node, n.Error))
 		}
 		for _, i := range n.Images {
-			if stored[i.Digest] = true; !c.JSON {
+			if stored[i.Name] = true; !c.JSON {
 				fmt.Fprintf(s.Stdout, "%s: %s\n", n.Node, i.Name)
 			}
 		}
 	}
-	recorded := !slices.ContainsFunc(result.Images, func(i object.ImageRecordSpec) bool { return !stored[i.Digest] })
+	recorded := !slices.ContainsFunc(result.Images, func(i object.ImageRecordSpec) bool { return !stored[i.Names()[0]] })
 	if recorded && !c.JSON {
 		fmt.Fprintf(s.Stderr, "Uploaded %s of %s.\n", result.Uploaded.Human(), result.Size.Human())
 	}
 	if c.Namespace == "" {
 		warnOfSkippedNodes(s, cl, result.Nodes, recorded)
 	} else if recorded {
+		noteMissingNamespace(s, cl, c.Namespace)
 		for _, err := range errs {
 			fmt.Fprintf(s.Stderr, "Warning: %s\n", display.OneLine(err.Error()))
 		}
 		return nil
 	}
 	return errors.Join(errs...)
+}
+
+// noteMissingNamespace points out an import into a namespace that does not exist, because its name may be misspelled.
+func noteMissingNamespace(s *cli.Session, cl *client.Client, name string) {
+	_, err := client.Get[*object.Namespace](s.Ctx, cl, object.Ref{Kind: object.KindNamespace, Name: name})
+	if name != object.DefaultNamespace && object.IsCode(err, object.CodeNotFound) {
+		fmt.Fprintf(s.Stderr, "Note: the namespace %s does not exist. The images are deleted unless it is created within a day.\n", name)
+	}
 }
 
 // warnOfSkippedNodes names the nodes that were not ready for an import, and that will not fetch the image themselves.

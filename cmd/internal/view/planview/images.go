@@ -1,6 +1,7 @@
 package planview
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -57,6 +58,28 @@ func (p *printer) images(plan *object.Plan) {
 			reason = " (" + keys[0] + ")"
 		}
 		p.Line("Images not pinned: ", firstOf(not), reason, ".")
+	}
+}
+
+// uploads prints the images that an apply builds or delivers.
+func (p *printer) uploads(plan *object.Plan) {
+	if len(plan.Uploads) > 0 {
+		p.Line()
+	}
+	for _, u := range plan.Uploads {
+		action := "uploaded to namespace " + u.Namespace
+		if u.Push {
+			action = "pushed as " + u.Image
+		} else if u.Namespace == "" {
+			action = "uploaded for the whole cluster"
+		}
+		if u.Digest == "" {
+			action = "built and " + action
+		}
+		if u.Digest == "" && u.Replace {
+			action += ". Its pods are replaced if the digest changes"
+		}
+		p.Line(p.Paint(display.Bold, cmp.Or(u.Address, u.Image)), " will be ", action, ".")
 	}
 }
 

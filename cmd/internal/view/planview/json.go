@@ -73,6 +73,7 @@ type jsonPlan struct {
 	Diagnostic object.Diagnostics         `json:"diagnostics,omitempty"`
 	Findings   object.Diagnostics         `json:"findings,omitempty"`
 	Images     []object.PinnedImage       `json:"images,omitempty"`
+	Uploads    []object.ImageUpload       `json:"image_uploads,omitempty"`
 	Effects    object.Effects             `json:"effects,omitzero"`
 	Drift      []object.Drift             `json:"drift,omitempty"`
 	Guards     object.Guards              `json:"guards,omitzero"`
@@ -210,6 +211,8 @@ func JSON(w io.Writer, plan *object.Plan) error {
 	}
 	out.Effects, out.Verdicts, out.Freezes = plan.Effects, slices.Concat(plan.Verdicts, plan.Local.Verdicts), plan.Freezes
 	out.Guards, out.Broken, out.Drift, out.Images = plan.Guards, plan.Broken, plan.Drift, plan.Images
+	out.Uploads = plan.Uploads
+	out.Applyable = out.Applyable || len(plan.Uploads) > 0
 	out.Missing, out.Lack = plan.Missing, plan.Lack().Text
 	if !plan.Expires.IsZero() {
 		out.Expires = plan.Expires.UTC().Format("2006-01-02T15:04:05Z")

@@ -124,6 +124,7 @@ func (p *Page) rollout(plan *object.Plan) {
 		p.Steps = styled(maxPageSteps, func(q *printer) { q.qualify = qualify; q.rollouts(plan) })
 		p.Forecast = styled(maxPagePart, func(q *printer) {
 			q.verdict(f, plan.Time)
+			q.uploads(plan)
 			q.images(plan)
 		})
 		p.Reach = styled(maxPagePart, func(q *printer) { q.reach(f) })

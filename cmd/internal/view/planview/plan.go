@@ -32,6 +32,9 @@ func sourceOf(plan *object.Plan) string {
 
 // nothingToDo returns the summary of an empty plan.
 func nothingToDo(plan *object.Plan) string {
+	if len(plan.Uploads) > 0 {
+		return "The objects match the configuration, but images have to be uploaded."
+	}
 	return "No changes. Your infrastructure matches " + cmp.Or(sourceOf(plan), "the configuration") + "."
 }
 
@@ -75,6 +78,9 @@ func Print(w io.Writer, plan *object.Plan, o display.Options) error {
 	case len(plan.Changes) == 0 && len(plan.OutputChanges) == 0 && plan.Effects.Drops():
 		p.Line()
 		p.Line(display.Wrap("The objects match the configuration now, but a revision in progress is about to change them. Applying this plan cancels those changes.", o.Width))
+	case plan.Empty() && len(plan.Uploads) > 0:
+		p.Line()
+		p.Line(nothingToDo(plan))
 	case plan.Empty():
 		p.Line()
 		p.Line(p.Paint(display.Green.Bold(), "No changes."), p.Paint(display.Bold, strings.TrimPrefix(nothingToDo(plan), "No changes.")))
@@ -83,6 +89,7 @@ func Print(w io.Writer, plan *object.Plan, o display.Options) error {
 	default:
 		p.differences(plan)
 	}
+	p.uploads(plan)
 	p.unchanged(plan)
 	p.drift(plan)
 	if len(plan.Changes) > 0 {

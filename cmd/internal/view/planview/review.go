@@ -66,6 +66,9 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 	if lines := assumedPods(plan); len(lines) > 0 && !bytes.Contains(out.Bytes(), []byte(lines[len(lines)-1])) { // the forecast is too long
 		section(&out, "Autoscaling", firstLines(rendered(func(p *printer) { p.qualify = to.qualify; p.autoscaled(f.Autoscaled) }), maxWarningText), true)
 	}
+	if len(plan.Uploads) > 0 {
+		section(&out, "Builds", firstLines(strings.TrimPrefix(rendered(func(p *printer) { p.uploads(plan) }), "\n"), maxWarningText), true)
+	}
 	if slices.ContainsFunc(plan.Images, func(x object.PinnedImage) bool { return x.Promoted }) {
 		section(&out, "Images", firstLines(strings.TrimPrefix(rendered(func(p *printer) { p.images(plan) }), "\n"), maxWarningText), true)
 	}
