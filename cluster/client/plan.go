@@ -30,6 +30,9 @@ func (c *Client) MakePlan(ctx context.Context, r *plan.Request, ask func(plan.Qu
 		if cannotMove(req.Operation, err) {
 			return nil, &object.Error{Code: object.CodeInvalid, Message: "these masters run an earlier release, which cannot move volumes", Hint: "Upgrade the masters and the nodes first."}
 		}
+		if isUnknownField(err) && len(req.Options.Builds) > 0 {
+			return nil, &object.Error{Code: object.CodeInvalid, Message: "these masters run an earlier release, which does not support image blocks", Hint: "Upgrade the masters first."}
+		}
 		if isUnknownField(err) && req.Options.Parallelism > 0 {
 			return nil, &object.Error{Code: object.CodeInvalid, Message: "these masters run an earlier release, which cannot roll out stacks side by side", Hint: "Upgrade the masters, or omit --parallelism."}
 		}
