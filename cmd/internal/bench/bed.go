@@ -36,7 +36,7 @@ var parts = []struct {
 	name  string
 	nodes int // noCluster if it needs none
 	run   func(*bed) error
-}{{"literals", 0, literals}, {"modules", 0, modules}, {"stacks", 0, stacks}, {"revert", 3, revert}, {"backup", 1, backups}, {"backup-requests", 1, backupRequests}, {"convert", noCluster, conversions}}
+}{{"literals", 0, literals}, {"modules", 0, modules}, {"stacks", 0, stacks}, {"revert", 3, revert}, {"backup", 1, backups}, {"backup-requests", 1, backupRequests}, {"builds", 2, builds}, {"convert", noCluster, conversions}}
 
 const noCluster = -1
 
