@@ -16,14 +16,13 @@ import (
 // images prints the digests that a plan pins, those that it restores, and the images that could not
 // be resolved.
 func (p *printer) images(plan *object.Plan) {
-	var pinned, promoted, not, back []string
-	why := map[string]bool{}
+	var pinned, promoted, back []string
+	not := map[string][]string{} // by reason
 	for _, x := range plan.Images {
 		switch {
 		case x.From == object.PinnedByPlan: // unchanged; a warning reports a tag that has moved
 			if plan.Operation != nil {
-				not = append(not, x.Image+", which stays "+phrase.ShortDigest(x.Digest))
-				why[x.Why] = true
+				not[x.Why] = append(not[x.Why], x.Image+", which stays "+phrase.ShortDigest(x.Digest))
 			}
 		case x.From == object.PinnedByRevision:
 			back = append(back, x.Image+" @ "+phrase.ShortDigest(x.Digest))
@@ -36,8 +35,7 @@ func (p *printer) images(plan *object.Plan) {
 			}
 			pinned = append(pinned, text)
 		default:
-			not = append(not, x.Image)
-			why[x.Why] = true
+			not[x.Why] = append(not[x.Why], x.Image)
 		}
 	}
 	if len(pinned)+len(promoted)+len(not)+len(back) > 0 {
@@ -52,12 +50,12 @@ func (p *printer) images(plan *object.Plan) {
 	if len(back) > 0 {
 		p.Line("Images pinned as before: ", firstOf(back), ".")
 	}
-	if len(not) > 0 {
+	for _, why := range slices.Sorted(maps.Keys(not)) {
 		reason := ""
-		if keys := slices.Sorted(maps.Keys(why)); len(keys) == 1 && keys[0] != "" {
-			reason = " (" + keys[0] + ")"
+		if why != "" {
+			reason = " (" + why + ")"
 		}
-		p.Line("Images not pinned: ", firstOf(not), reason, ".")
+		p.Line("Images not pinned: ", firstOf(not[why]), reason, ".")
 	}
 }
 
