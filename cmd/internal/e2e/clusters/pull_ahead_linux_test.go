@@ -149,4 +149,6 @@ func TestPodsServeWhileImagesArrive(t *testing.T) {
 		t.Fatalf("the release should go to %s, and the pod should answer after its revert: %v\n%s%s", drained, err, out.stdout, out.stderr)
 	}
 	answer.Body.Close()
+
+	runDroppedImage(c, registry, program, 2).survivesDrain()
 }
