@@ -77,6 +77,9 @@ func lastRun(j *object.Job, phases ...object.JobPhase) (object.JobRun, bool) {
 // FailedRun returns the last finished run of a job if it has failed. It remains so while the next run
 // is active. Runs that an apply has started do not count, because their revision fails.
 func FailedRun(j *object.Job) (object.JobRun, bool) {
+	if j.Spec.OneOff != nil { // its user gets the exit code, and no later run would end the alert
+		return object.JobRun{}, false
+	}
 	run, ok := lastRun(j, object.JobSucceeded, object.JobFailed)
 	return run, ok && run.Phase == object.JobFailed && (j.Spec.Schedule != "" || j.Status.Hand != "")
 }

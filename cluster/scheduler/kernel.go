@@ -229,14 +229,18 @@ func (k *kernel) findClass(p *object.Pod, t *object.PodTemplate, from *conflicti
 	}
 	need := object.Needs(&p.Spec)
 	within := limit.Key() + storage.key()
-	variant := classVariant{key, p.Namespace, within, from.key(), need, hashLabels(p.Labels)}
+	labels := p.Labels
+	if object.IsOneOff(p) {
+		labels = nil // the pods of its workload must not avoid it
+	}
+	variant := classVariant{key, p.Namespace, within, from.key(), need, hashLabels(labels)}
 	head := k.classes[variant]
 	for c := head; c != nil; c = c.next {
-		if maps.Equal(c.labels, p.Labels) {
+		if maps.Equal(c.labels, labels) {
 			return c
 		}
 	}
-	c := &class{key: key, next: head, namespace: p.Namespace, within: within, need: need, template: p.Spec.Template, labels: p.Labels, writes: t.WritesDirectories(), set: k.set(set)}
+	c := &class{key: key, next: head, namespace: p.Namespace, within: within, need: need, template: p.Spec.Template, labels: labels, writes: t.WritesDirectories(), set: k.set(set)}
 	if t.Scheduler != "" {
 		c.chooser = t.SchedulerRef()
 	}

@@ -82,8 +82,8 @@ func (o *outlook) workloads() []object.Workload {
 		if k == object.KindPod {
 			continue
 		}
-		for x := range o.v.List(k) {
-			if x.Head().Owner.IsZero() && o.changes[x.Ref()] == nil {
+		for x := range o.v.Unowned(k) {
+			if o.changes[x.Ref()] == nil {
 				out = append(out, x.(object.Workload))
 			}
 		}

@@ -26,13 +26,14 @@ type victim struct {
 }
 
 // isPreemptible reports whether a pod can run elsewhere or later. Nothing replaces a pod without an owner, the room
-// of a pod with local data stays reserved, and an apply waits for the end of its jobs and checks.
+// of a pod with local data stays reserved, an apply waits for the end of its jobs and checks, and a one-off command
+// cannot be repeated.
 func isPreemptible(v *state.Snapshot, p *object.Pod) bool {
 	if p.Spec.Stop || p.Terminal() || p.Owner.IsZero() || p.Owner.Kind.PerNode() || p.Owner.Kind.Owns() != object.KindPod || p.Tied() {
 		return false
 	}
 	job, ok := state.Find[*object.Job](v, p.Owner)
-	return !ok || !job.Spec.ByApply()
+	return !ok || !job.Spec.ByApply() && job.Spec.OneOff == nil
 }
 
 // candidatesOn returns the preemptible pods of a node. It reads them once for all classes.

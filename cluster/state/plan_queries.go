@@ -8,13 +8,14 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// Unowned is List for the objects that have no owner. It does not visit the pods of workloads in other stacks.
+// Unowned is List for the objects that have no owner, except one-off jobs. It does not visit the pods of workloads in
+// other stacks.
 func (v *Snapshot) Unowned(k object.Kind, where ...Where) iter.Seq[object.Object] {
 	return v.List(k, append(slices.Clip(where), func(f *filter) {
 		if k == object.KindPod && f.stack == "" {
 			f.stack = unownedPods
 		}
-		f.match = append(f.match, func(o object.Object) bool { return o.Head().Owner.IsZero() })
+		f.match = append(f.match, func(o object.Object) bool { return o.Head().Owner.IsZero() && !object.IsOneOff(o) })
 	})...)
 }
 

@@ -65,7 +65,7 @@ func addUnrunnable(before, after *state.Snapshot, p *object.Plan, f *object.Fore
 	}
 	if everywhere || len(volumes) > 0 {
 		for _, k := range []object.Kind{object.KindJob, object.KindDeployment} {
-			for o := range after.List(k) {
+			for o := range after.Unowned(k) {
 				if !changed[o.Ref()] {
 					examine(o, false)
 				}

@@ -302,7 +302,7 @@ func namespacesOf(v *state.Snapshot, p *object.NetworkPolicy, q *object.PolicyPe
 
 // podsIn yields the pods of a namespace that have addresses and these labels.
 func podsIn(v *state.Snapshot, namespace string, labels map[string]string) func(func(*object.Pod) bool) {
-	all := v.PodsWith(namespace, labels)
+	all := v.AllPodsWith(namespace, labels)
 	if len(labels) == 0 {
 		all = state.All[*object.Pod](v, object.KindPod, state.InNamespace(namespace))
 	}

@@ -107,7 +107,7 @@ func (w *Work) addReserved(u *usage, namespace string, asks object.Kind) {
 		return
 	}
 	for job := range state.All[*object.Job](w.State, object.KindJob, state.InNamespace(namespace)) {
-		if job.Status.Phase == object.JobRunning && w.State.PodSet(job.Ref()).Count(state.PodCharged) == 0 {
+		if job.Status.Phase == object.JobRunning && job.Spec.OneOff == nil && w.State.PodSet(job.Ref()).Count(state.PodCharged) == 0 {
 			u.add(&job.Spec.Pod, 1)
 		}
 	}

@@ -123,6 +123,12 @@ func (a *reconciler) handOver(e amender, m move) {
 			amend(e, o, func(next object.Object) { next.Head().Owner = m.to })
 		}
 	}
+	for job := range a.State.OneOffJobs(m.from) {
+		if oneOff := *job.Spec.OneOff; oneOff.Workload == m.from {
+			oneOff.Workload = m.to
+			amend(e, job, func(next *object.Job) { next.Spec.OneOff = &oneOff })
+		}
+	}
 	stack := cmp.Or(a.moves.changeOf(m.to).After.Head().Stack, a.rev.Spec.Stack)
 	if was := a.get(m.from); was != nil && was.Head().Stack != stack { // it also changes its stack, or was released
 		for _, o := range a.ownedOutside(m.from, stack) {
