@@ -39,6 +39,9 @@ var actions = map[string]action{
 	"GET /v1/namespaces/{namespace}/pods/{name}/files":   {name: "cp"},
 	admitRoute: {name: "exec"},
 
+	"POST /v1/runs": {name: "run"},
+	"DELETE /v1/namespaces/{namespace}/jobs/{name}/run": {name: "delete"},
+
 	// These only read, but take data out of the cluster.
 	"GET /v1/namespaces/{namespace}/volumes/{name}/snapshots/{snapshot}": {name: "volume snapshot"},
 	"GET /v1/snapshot": {name: "snapshot save"},

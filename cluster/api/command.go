@@ -194,6 +194,9 @@ func (s *Server) recordCommand(ctx context.Context, pod object.Ref, q object.Com
 		if err := s.mayReach(ctx, pod, object.MayExec); err != nil {
 			return err
 		}
+		if workload, ok := v.OneOffWorkload(p); ok {
+			p = asPodOf(p, v.WithTemplate(workload))
+		}
 		overridden, err := s.committer(ctx).AdmitCommand(v, c, p, q.Action, requestOf(ctx).OverridePolicy)
 		if err != nil {
 			return err

@@ -35,7 +35,12 @@ const maxCommand = 48 << 10
 // Exec runs a program in a container of a pod and returns its exit code. If ctx ends, or the
 // connection, the program is stopped.
 func (c *Client) Exec(ctx context.Context, pod object.Ref, o ExecOptions) (int, error) {
-	q := url.Values{"command": o.Command}
+	return c.exec(ctx, pod, url.Values{}, o)
+}
+
+// exec adds a command to a query, and calls the exec route with it.
+func (c *Client) exec(ctx context.Context, pod object.Ref, q url.Values, o ExecOptions) (int, error) {
+	q["command"] = o.Command
 	if o.Container != "" {
 		q.Set("container", o.Container)
 	}

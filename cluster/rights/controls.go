@@ -24,6 +24,9 @@ func (x *View) Controls(o object.Object) bool {
 	if len(x.types) == 0 {
 		return false
 	}
+	if workload, ok := x.v.OneOffWorkload(o); ok {
+		o = workload
+	}
 	if t := o.Ref().Kind.Type(); t != "" {
 		return x.types[t]
 	}

@@ -243,6 +243,9 @@ func (x *View) readsWhole(o object.Object) bool {
 	if of(o.Ref()) {
 		return true
 	}
+	if workload, ok := x.v.OneOffWorkload(o); ok {
+		return x.readsWhole(workload)
+	}
 	owner := cmp.Or(o.Head().Owner, o.Head().Instance)
 	if r := o.Ref(); owner.IsZero() && r.Kind.Type() != "" {
 		owner = object.Ref{Kind: r.Kind, Namespace: r.Namespace}
@@ -261,8 +264,14 @@ func (x *View) readsWhole(o object.Object) bool {
 // Makers returns the objects whose rights apply to an object, too: its top owner, or the object itself,
 // the instance of a resource type that makes that, and the type. So a grant for deployments applies to
 // their pods, one for instances to all that these consist of, and one for a type, which decides what
-// that is, to its instances.
+// that is, to its instances. A one-off job and its pod have those of their workload.
 func (x *View) Makers(o object.Object) []object.Ref {
+	if workload, ok := x.v.OneOffWorkload(o); ok {
+		return x.Makers(workload)
+	}
+	if object.IsOneOff(o) { // it is being deleted, and a grant for jobs must not open its pod meanwhile
+		return []object.Ref{o.Ref()}
+	}
 	r, m := o.Ref(), o.Head()
 	for owner := m.Owner; !owner.IsZero() && owner != r; owner = m.Owner {
 		r = owner

@@ -146,9 +146,13 @@ func OneScheduling(w *Write) error {
 }
 
 // JobRuns refuses a request for a run that sets a variable which the job's pod does not declare, or that
-// refers to a secret. Plans request no runs by hand: they only keep earlier requests.
+// refers to a secret. Plans request no runs by hand: they only keep earlier requests. It also refuses to write a
+// one-off job, which would get the identity of the workload that it names.
 func JobRuns(w *Write) error {
 	for _, x := range w.Changes {
+		if x.Ref.Kind == object.KindJob && x.Written && (object.IsOneOff(x.Before) || object.IsOneOff(x.After)) {
+			return refuse(object.CodeForbidden, x.Ref, "is a one-off job, which only the masters write", "Start another one: berth run WORKLOAD -- COMMAND")
+		}
 		job, ok := x.After.(*object.Job)
 		if !ok || !x.Written || x.Planned {
 			continue

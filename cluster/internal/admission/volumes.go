@@ -122,7 +122,7 @@ func (w *Write) workloads(namespace string, except ...object.Kind) []object.Obje
 			out = append(out, w.after(k, namespace)...)
 		}
 	}
-	return slices.DeleteFunc(out, func(o object.Object) bool { return !o.Head().Owner.IsZero() })
+	return slices.DeleteFunc(out, func(o object.Object) bool { return !o.Head().Owner.IsZero() || object.IsOneOff(o) })
 }
 
 // ClassesInUse refuses to delete a volume class that a volume or a workload uses.

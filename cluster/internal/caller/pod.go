@@ -46,6 +46,9 @@ func podOfLogin(v *state.Snapshot, login string, deps *[]object.Ref) (*object.Po
 // WorkloadName returns the name of a pod in histories and grants: its workload, such as
 // deployment/tools/dashboard. No person has a name with a slash (see pki.CheckName).
 func WorkloadName(v *state.Snapshot, p *object.Pod) string {
+	if workload, ok := v.OneOffWorkload(p); ok {
+		return workload.Ref().String()
+	}
 	ref := p.Ref()
 	for owner := p.Owner; !owner.IsZero(); {
 		ref = owner
