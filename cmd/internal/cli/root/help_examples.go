@@ -186,6 +186,10 @@ var commandExamples = map[string][]commandExample{
 		{"Wait until a deployment is healthy", "berth wait deployment/web --timeout 2m"},
 		{"Wait until a pod has been deleted", "berth wait pod/migrate --for gone"},
 	},
+	"run": {
+		{"Run a task that releases do not interrupt", "berth run deployment/web -- ./manage.py backfill"},
+		{"Open a console with the application's environment", "berth run -it deployment/web -- sh"},
+	},
 	"exec": {
 		{"Open a shell in a pod", "berth exec -it db-0 -- sh"},
 		{"Run a command in one of a deployment's pods", "berth exec deployment/web -c nginx -- nginx -t"},

@@ -63,6 +63,7 @@ type CLI struct {
 	UI       ui.UICmd            `cmd:"" name:"ui" group:"inspect" help:"Open the web UI in a browser."`
 	Wait     stack.WaitCmd       `cmd:"" group:"inspect" help:"Wait until objects exist, are healthy or are deleted."`
 	Exec     workload.ExecCmd    `cmd:"" group:"inspect" help:"Run a command in a container."`
+	OneOff   workload.RunCmd     `cmd:"" name:"run" group:"inspect" help:"Run a command in a new pod that is like those of a workload."`
 	Cp       workload.CpCmd      `cmd:"" group:"inspect" help:"Copy files and directories to and from containers."`
 	Forward  workload.ForwardCmd `cmd:"" name:"port-forward" group:"inspect" help:"Forward local ports to a pod or service."`
 

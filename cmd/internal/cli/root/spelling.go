@@ -56,7 +56,6 @@ var foreignCommands = map[string]string{
 	"replace":        "Change the configuration, then: berth plan",
 	"restart":        "Use: berth rollout restart NAME",
 	"rm":             "To replace a pod: berth delete POD; to delete it permanently, remove it from the configuration, then: berth apply",
-	"run":            "Write a deployment or a pod into a configuration, then: berth apply",
 	"server":         "Use: berth master run; to set up a cluster: berth cluster create",
 	"set":            "Change the configuration, or its variables with --var NAME=VALUE, then: berth plan",
 	"stack":          "A stack is what a configuration declares: berth apply, berth destroy, berth history, berth state list",

@@ -26,7 +26,7 @@ type DeleteCmd struct {
 func (DeleteCmd) Help() string {
 	return "The pod's workload starts a replacement. When the replacement is ready, the old pod is removed from its services and stopped, with its grace period. " +
 		"To delete an object that a configuration declares, remove its block and apply the configuration. " +
-		"With volume/NAME, the command destroys a volume that no stack declares and no pod uses."
+		"With volume/NAME, the command destroys a volume that no stack declares and no pod uses. With job/NAME, it stops and deletes a job of berth run."
 }
 
 // Run replaces the pods one after the other.
@@ -84,6 +84,9 @@ func (c *DeleteCmd) replace(s *cli.Session, cl *client.Client, ref object.Ref) e
 	}
 	if ref.Kind.Type() != "" {
 		return deleteInstance(s, cl, ref)
+	}
+	if ref.Kind == object.KindJob {
+		return deleteJob(s, cl, ref)
 	}
 	if ref.Kind != object.KindPod {
 		return notDeleted(s, cl, ref)

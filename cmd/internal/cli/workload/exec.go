@@ -33,6 +33,11 @@ type ExecCmd struct {
 // failed.
 func (c *ExecCmd) Run(s *cli.Session) error {
 	code, err := c.run(s)
+	return commandResult(s, code, err)
+}
+
+// commandResult returns the exit code of a program as an error, or prints why it is unknown.
+func commandResult(s *cli.Session, code int, err error) error {
 	if errors.Is(err, context.Canceled) && s.Ctx.Err() != nil { // the program has not started
 		return err
 	}
@@ -55,6 +60,23 @@ func (c *ExecCmd) run(s *cli.Session) (int, error) {
 	if err != nil {
 		return -1, err
 	}
+	code, err := c.connect(s, pod, cl.Exec)
+	if signaled := cli.ExitCode(0); errors.As(err, &signaled) {
+		return int(signaled), nil
+	}
+	why := whyKilled(s, cl, pod, code)
+	if object.IsCode(err, object.CodeUnavailable) { // the node may have noticed the end of the container first
+		why = whyStopped(s, cl, pod)
+	}
+	if why != "" {
+		fmt.Fprintf(s.Stderr, "The command ended because %s.\nFor a command that has to survive releases, use: berth run WORKLOAD -- COMMAND\n", why)
+	}
+	return code, lookup.OrWorkload(s, cl, pod, err, "its first ready pod: berth exec")
+}
+
+// connect calls start with the streams, the terminal and the signals of this process. If a signal has ended the
+// connection, the error is a cli.ExitCode.
+func (c *ExecCmd) connect(s *cli.Session, pod object.Ref, start func(context.Context, object.Ref, client.ExecOptions) (int, error)) (int, error) {
 	o := client.ExecOptions{Container: c.Container, Command: c.Command, Terminal: c.Terminal, Stdout: programOutput(s, s.Stdout), Stderr: programOutput(s, s.Stderr)}
 	if c.Stdin {
 		o.Stdin = s.Stdin
@@ -74,11 +96,11 @@ func (c *ExecCmd) run(s *cli.Session) (int, error) {
 	signals := make(chan string)
 	o.Signals = signals
 	defer passSignals(ctx, signals, cancel)()
-	code, err := cl.Exec(ctx, pod, o)
+	code, err := start(ctx, pod, o)
 	if sent, ok := context.Cause(ctx).(cli.ExitCode); ok { //nolint:errorlint // passSignals returns it as it is
-		return int(sent), nil
+		return -1, sent
 	}
-	return code, lookup.OrWorkload(s, cl, pod, err, "its first ready pod: berth exec")
+	return code, err
 }
 
 // terminal prepares this machine's terminal for a program in a container. restore resets it.
