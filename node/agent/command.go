@@ -13,17 +13,22 @@ import (
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
-// serveExec runs a command in a container and connects it to the client.
+// serveExec runs a command in a container and connects it to the client. With start, the command is that of a
+// one-off pod, whose container does not run yet.
 func (a *Agent) serveExec(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	if len(q["command"]) == 0 || q["command"][0] == "" {
 		fail(w, &object.Error{Code: object.CodeInvalid, Message: "the request has no command", Hint: "?command=PROGRAM&command=ARGUMENT"})
 		return
 	}
-	a.serveCommand(w, r, func(ctx context.Context, id string, c container.Command) (int, error) {
+	starts := flag(r, "start")
+	a.serveCommand(w, r, !starts, func(ctx context.Context, of *runner, id string, c container.Command) (int, error) {
 		c.Args, c.Terminal = q["command"], flag(r, "tty")
 		if !flag(r, "stdin") {
 			c.Stdin = nil
+		}
+		if starts {
+			return of.startCommand(ctx, c, flag(r, "detach"))
 		}
 		return a.cfg.Runtime.Run(ctx, id, c)
 	})
@@ -37,7 +42,7 @@ func (a *Agent) serveFiles(w http.ResponseWriter, r *http.Request) {
 		fail(w, &object.Error{Code: object.CodeInvalid, Message: "the request has no path", Hint: "?path=/etc/hosts"})
 		return
 	}
-	a.serveCommand(w, r, func(ctx context.Context, id string, c container.Command) (int, error) {
+	a.serveCommand(w, r, true, func(ctx context.Context, _ *runner, id string, c container.Command) (int, error) {
 		var left []string
 		var err error
 		if write {
@@ -60,7 +65,7 @@ func (a *Agent) serveFiles(w http.ResponseWriter, r *http.Request) {
 
 // serveCommand upgrades the request to a websocket and connects it to run, for the container in the
 // request's path.
-func (a *Agent) serveCommand(w http.ResponseWriter, r *http.Request, run func(ctx context.Context, id string, c container.Command) (int, error)) {
+func (a *Agent) serveCommand(w http.ResponseWriter, r *http.Request, mustRun bool, run func(ctx context.Context, of *runner, id string, c container.Command) (int, error)) {
 	ref := object.Ref{Kind: object.KindPod, Namespace: r.PathValue("namespace"), Name: r.PathValue("pod")}
 	name := r.PathValue("container")
 	worker, err := a.workerOf(ref, name)
@@ -69,7 +74,7 @@ func (a *Agent) serveCommand(w http.ResponseWriter, r *http.Request, run func(ct
 		return
 	}
 	id := worker.runner(name).runningID()
-	if id == "" {
+	if id == "" && mustRun {
 		e := object.Errorf(object.CodeUnavailable, ref, "container %s is not running", name)
 		e.Hint = fmt.Sprintf("See: berth describe -n %s pod/%s", ref.Namespace, ref.Name)
 		fail(w, e)
@@ -85,7 +90,7 @@ func (a *Agent) serveCommand(w http.ResponseWriter, r *http.Request, run func(ct
 	a.mu.Unlock()
 	defer a.commands.Done()
 	Converse(w, r, func(ctx context.Context, c container.Command) (int, error) {
-		code, err := run(ctx, id, c)
+		code, err := run(ctx, worker.runner(name), id, c)
 		var ended *container.EndedError
 		if errors.As(err, &ended) {
 			err = object.Errorf(object.CodeUnavailable, ref, "container %s ended while the command was running", name)

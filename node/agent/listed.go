@@ -88,5 +88,5 @@ func (w *worker) servesUnready() bool {
 }
 
 func includesUnready(s *object.Service, p *object.Pod) bool {
-	return s.Spec.IncludeUnready && s.Namespace == p.Namespace && object.HasLabels(p.Labels, s.Spec.Selector)
+	return s.Spec.IncludeUnready && s.Namespace == p.Namespace && object.HasLabels(p.Labels, s.Spec.Selector) && !object.IsOneOff(p)
 }

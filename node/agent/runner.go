@@ -47,6 +47,9 @@ type runner struct {
 	restart *backoff.ExponentialBackOff
 	quick   int // short runs in a row
 
+	commands chan *commandStart // from clients, for a container that awaits its command
+	command  *commandStart      // that is being started
+
 	// Guarded by worker.mu.
 	status   object.ContainerStatus
 	download *object.Download
@@ -64,7 +67,7 @@ type runner struct {
 
 func newRunner(w *worker, c *object.Container, init bool) *runner {
 	return &runner{
-		w: w, c: c, init: init, attempt: -1, waitFor: -1,
+		w: w, c: c, init: init, attempt: -1, waitFor: -1, commands: make(chan *commandStart),
 		restart: doubling(restartFirst, cmp.Or(w.pod.Spec.Pod.MaxRestartDelay.D(), restartMost)),
 		status:  object.ContainerStatus{Name: c.Name, State: "waiting", Image: c.Image},
 	}
@@ -80,6 +83,8 @@ type outcome struct {
 	liveness string // last failure of the liveness or startup probe, if that was the cause
 	cut      bool   // the machine went down
 	repeats  bool   // see runner.repeats
+
+	notStarted string // why the command of a one-off pod has not run
 }
 
 // workTime is how long a program has to run for exit code 0 to count as finished work.
@@ -174,6 +179,9 @@ func (r *runner) attemptOnce(ctx context.Context) (outcome, bool) {
 		default: // created but never started: use a new attempt
 			r.last = s.ID
 		}
+	}
+	if id == "" && r.c.AwaitsCommand {
+		return r.runCommand(ctx)
 	}
 	if id == "" {
 		var ok bool
@@ -322,6 +330,10 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 		if started, err = r.w.a.cfg.Runtime.StartContainer(ctx, spec); err != nil {
 			var image *container.ImageError
 			if lost = errors.As(err, &image); lost {
+				return err
+			}
+			if r.command != nil {
+				r.command.abort(err)
 				return err
 			}
 			if fault := r.w.a.nodeFault(ctx); fault != nil {
@@ -478,6 +490,8 @@ func looping(c *object.Container, times int, bad bool, message string) string {
 // describe returns why an attempt ended, as a reason and a message.
 func describe(c *object.Container, o outcome) (reason, message string) {
 	switch {
+	case o.notStarted != "":
+		return "cannot_start", "was not started: " + o.notStarted
 	case o.nodeOOM:
 		return object.ReasonOOM, "killed by the kernel: the node ran out of memory. Pods that use more than they request are killed first"
 	case o.oom:
@@ -502,6 +516,9 @@ func describe(c *object.Container, o outcome) (reason, message string) {
 
 // lastLines returns the last lines of the container's log.
 func (r *runner) lastLines(ctx context.Context) []string {
+	if r.c.AwaitsCommand { // viewers read the status, and may not read the output of a command
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	var lines []string

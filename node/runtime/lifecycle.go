@@ -49,6 +49,9 @@ func (r *Runtime) StartContainer(ctx context.Context, s container.Spec) (contain
 			return container.Started{}, err
 		}
 	}
+	if s.Attached != nil {
+		s = withAttachedCommand(s)
+	}
 	if err := r.joinPID(ctx, &s); err != nil {
 		return container.Started{}, err
 	}
@@ -89,6 +92,7 @@ func (r *Runtime) StartContainer(ctx context.Context, s container.Spec) (contain
 			r.log.Warn("cannot clean up after a failed start; retrying later", "container", id, "error", cleanup)
 			r.keepIncomplete(m)
 		}
+		r.logs.detach(r.logDir(m))
 		_ = r.logs.discard(r.logs.attemptDir(s.Pod, s.Name, s.Attempt))
 		return container.Started{}, r.unavailable(err)
 	}
@@ -159,6 +163,9 @@ func (r *Runtime) prepare(ctx context.Context, m *monitor, s container.Spec, img
 	if err != nil {
 		return nil, nil, "", err
 	}
+	if s.Attached != nil {
+		describeCommand(spec.Process, *s.Attached)
+	}
 	if err := createMountPoints(s.Mounts); err != nil {
 		return nil, nil, "", err
 	}
@@ -182,9 +189,20 @@ func (r *Runtime) prepare(ctx context.Context, m *monitor, s container.Spec, img
 	if err != nil {
 		return nil, nil, "", err
 	}
-	task, err := c.NewTask(ctx, func(string) (cio.IO, error) { return spoolIO{stdout, stderr}, nil })
+	streams := spoolIO{stdout: stdout, stderr: stderr}
+	if s.Attached != nil {
+		if err := r.logs.attach(&streams, s.Attached); err != nil {
+			return nil, nil, "", err
+		}
+	}
+	task, err := c.NewTask(ctx, func(string) (cio.IO, error) { return streams, nil })
 	if err != nil {
 		return nil, nil, "", fmt.Errorf("cannot create container %s: %w", s.Name, startHint(err))
+	}
+	if s.Attached != nil {
+		if err := checkProgram(task.Pid(), spec.Process); err != nil {
+			return nil, nil, "", err
+		}
 	}
 	exits, err = task.Wait(r.ns(r.ctx))
 	if err != nil {
@@ -257,12 +275,17 @@ func (r *Runtime) snapshot(ctx context.Context, id string, img containerd.Image,
 }
 
 // spoolIO gives the shim two files to append the output to; see logs.go.
-type spoolIO struct{ stdout, stderr string }
+type spoolIO struct {
+	stdin, stdout, stderr string
+	terminal              bool
+}
 
-func (s spoolIO) Config() cio.Config { return cio.Config{Stdout: s.stdout, Stderr: s.stderr} }
-func (spoolIO) Cancel()              {}
-func (spoolIO) Wait()                {}
-func (spoolIO) Close() error         { return nil }
+func (s spoolIO) Config() cio.Config {
+	return cio.Config{Stdin: s.stdin, Stdout: s.stdout, Stderr: s.stderr, Terminal: s.terminal}
+}
+func (spoolIO) Cancel()      {}
+func (spoolIO) Wait()        {}
+func (spoolIO) Close() error { return nil }
 
 func parseSignal(s string) (syscall.Signal, error) {
 	if n, err := strconv.Atoi(s); err == nil && n > 0 && n < 65 {

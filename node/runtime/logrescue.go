@@ -109,6 +109,9 @@ func (r *Runtime) checkPipe(path, dir, spool string, seen, now map[string]pipe) 
 
 // rescue copies a pipe to a spool of the given size, until its writers have ended or the shim writes again.
 func (s *logStore) rescue(dir string, from *os.File, spool string, size int64) <-chan struct{} {
+	if a := s.attachment(dir); a != nil {
+		a.damaged.Store(true)
+	}
 	done := make(chan struct{})
 	s.rescuing.Lock()
 	s.rescues[dir] = append(s.rescues[dir], done)

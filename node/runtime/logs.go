@@ -54,6 +54,8 @@ type logStore struct {
 	mu    sync.Mutex
 	pumps map[string]*pump // by attempt directory
 
+	attachments sync.Map // by attempt directory; see attach.go
+
 	rescuing sync.Mutex // guards rescues; unlike mu, it is never held during disk I/O
 	// rescues has the copies that replace a shim's, by attempt directory.
 	rescues map[string][]chan struct{}
@@ -142,6 +144,7 @@ func (s *logStore) collect(dir string) error {
 		p.closeFiles()
 		return err
 	}
+	p.client = s.attachment(dir)
 	s.pumps[dir] = p
 	go p.run()
 	return nil
@@ -250,6 +253,7 @@ type pump struct {
 	spools  [2]*os.File // stdout, stderr
 	watches [2]int32
 	punched [2]int64
+	client  *attachment // that reads the spools too; may be nil
 	pos     *os.File
 	out     *os.File
 	at      position
@@ -497,7 +501,7 @@ func (p *pump) step(i int, buf []byte, size int64, when time.Time, ended bool) (
 	if rotated {
 		p.trim()
 	}
-	p.punch(i, int64(*offset))
+	p.punch(i, p.client.freeable(i, int64(*offset)))
 	return used, nil
 }
 

@@ -194,6 +194,7 @@ func (r *Runtime) adoptOne(ctx context.Context, c containerd.Container) error {
 		return r.unavailable(err)
 	}
 	r.work.Go(func() { r.watch(m, exits) })
+	r.work.Go(func() { r.hangUp(r.ctx, m) }) // no client has survived the earlier agent
 	return nil
 }
 
