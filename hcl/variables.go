@@ -276,7 +276,11 @@ func (r *run) setValue(v *variable, values map[string]given) {
 		r.unset[v.name] = true
 		v.failed = true
 	default:
-		r.wrong(src, v.blk.Head, "No value for a variable", "Variable %q has no default. Give it a value: --var %s=…, --var-file FILE, berth.hclvars or BERTH_VAR_%s.", v.name, v.name, v.name)
+		advice := ""
+		if v.sensitive && (v.typ == cty.String || v.typ == cty.DynamicPseudoType) {
+			advice = " To create a random value, run: berth secret generate " + v.name
+		}
+		r.wrong(src, v.blk.Head, "No value for a variable", "Variable %q has no default. Give it a value: --var %s=…, --var-file FILE, berth.hclvars or BERTH_VAR_%s.%s", v.name, v.name, v.name, advice)
 		v.failed = true
 	}
 	if v.failed {
