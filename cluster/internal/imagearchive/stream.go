@@ -14,13 +14,19 @@ import (
 )
 
 // Stream writes a recorded image as an uncompressed OCI archive. copyBlob is called for the blobs in the order of the
-// record. The index comes last, so that no program accepts an archive that was cut off.
+// record.
 func Stream(w io.Writer, image object.ImageRecordSpec, copyBlob func(io.Writer, object.ImageBlob) error) error {
+	return streamLayout(w, []object.ImageRecordSpec{image}, image.Import.Blobs, copyBlob)
+}
+
+// streamLayout writes images with some of their blobs. The index comes last, so that no program accepts an archive that
+// was cut off.
+func streamLayout(w io.Writer, images []object.ImageRecordSpec, blobs []object.ImageBlob, copyBlob func(io.Writer, object.ImageBlob) error) error {
 	out := tar.NewWriter(w)
 	if err := streamJSON(out, ocispec.ImageLayoutFile, ocispec.ImageLayout{Version: ocispec.ImageLayoutVersion}); err != nil {
 		return err
 	}
-	for _, b := range image.Import.Blobs {
+	for _, b := range blobs {
 		name := "blobs/" + strings.Replace(b.Digest, ":", "/", 1)
 		if err := out.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(b.Size)}); err != nil {
 			return err
@@ -30,11 +36,13 @@ func Stream(w io.Writer, image object.ImageRecordSpec, copyBlob func(io.Writer, 
 		}
 	}
 	index := ocispec.Index{Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageIndex}
-	for _, name := range image.Names() {
-		index.Manifests = append(index.Manifests, ocispec.Descriptor{
-			MediaType: image.Import.MediaType, Digest: digest.Digest(image.Digest), Size: int64(image.Import.Blobs[0].Size),
-			Annotations: map[string]string{fullNameAnnotation: name, ocispec.AnnotationRefName: name},
-		})
+	for _, image := range images {
+		for _, name := range image.Names() {
+			index.Manifests = append(index.Manifests, ocispec.Descriptor{
+				MediaType: image.Import.MediaType, Digest: digest.Digest(image.Digest), Size: int64(image.Import.Blobs[0].Size),
+				Annotations: map[string]string{fullNameAnnotation: name, ocispec.AnnotationRefName: name},
+			})
+		}
 	}
 	if err := streamJSON(out, ocispec.ImageIndexFile, index); err != nil {
 		return err
