@@ -19,6 +19,9 @@ var backupColumns = []column{
 			return "nothing"
 		}
 		what := o.Spec.Volumes
+		if o.Spec.Images {
+			what = slices.Concat([]string{"images"}, what)
+		}
 		if o.Spec.Cluster {
 			what = slices.Concat([]string{"cluster state"}, what)
 		}

@@ -112,12 +112,20 @@ func success(b *object.Backup, run *object.BackupRun) string {
 	}
 	var what []string
 	if b.Spec.Cluster {
-		what = append(what, "the cluster state")
+		what = append(what, clusterContents(b))
 	}
 	if len(b.Spec.Volumes) > 0 {
 		what = append(what, phrase.Plural(run.Saved, "volume"))
 	}
 	return fmt.Sprintf("Backed up %s (%s) in %s. Added %s to %s.", strings.Join(what, " and "), run.Size.Human(), took, run.Added.Human(), b.Spec.Store())
+}
+
+// clusterContents names what a backup of the cluster saves besides volumes.
+func clusterContents(b *object.Backup) string {
+	if b.Spec.Images {
+		return "the cluster state with its images"
+	}
+	return "the cluster state"
 }
 
 // follow prints the progress of a run to standard error, and returns the status with which it has ended.
@@ -162,7 +170,7 @@ func stepText(b *object.Backup) string {
 	case run.Step == object.BackupVerify:
 		return "Reading and checking " + b.Spec.Store()
 	case run.Step == object.BackupFinish && b.Spec.Cluster:
-		return "Saving the cluster state, and removing expired backups"
+		return "Saving " + clusterContents(b) + ", and removing expired backups"
 	case run.Step == object.BackupFinish:
 		return "Removing expired backups"
 	}
