@@ -28,7 +28,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// builder builds the releases of an image of 50 MB with Buildah, in a store of its own.
+// builder builds the releases of an image of about 16 MB with Buildah, in a store of its own.
 type builder struct {
 	t   *testing.T
 	dir string
@@ -42,7 +42,7 @@ func newBuilder(c *realCluster) builder {
 	}
 	writeFile(c.t, b.dir+"/src/base/echo", string(program))
 	writeFile(c.t, b.dir+"/src/Dockerfile", "FROM scratch\nCOPY --chmod=755 base /\nCOPY version /files/\nVOLUME /data\nENTRYPOINT [\"/echo\", \"serve\"]\n")
-	noise := make([]byte, 45e6)
+	noise := make([]byte, 10e6)
 	_, _ = rand.Read(noise) // it never fails
 	writeFile(b.t, b.dir+"/src/base/noise", string(noise))
 	return b
@@ -184,7 +184,7 @@ func TestImportedImages(t *testing.T) {
 	c.servesFile("shop", "", "one")
 	two := b.build("two")
 	edit := c.pipe(two, 0, "Uploaded", kim, "-n", "shop")
-	if t.Logf("an archive of %d bytes took %d, and the edit %d", len(one), whole, edit); whole < 45e6 || edit >= 100e3 {
+	if t.Logf("an archive of %d bytes took %d, and the edit %d", len(one), whole, edit); whole < 10e6 || edit >= 100e3 {
 		t.Error("the edit should take less than 100 kB")
 	}
 	c.prints(2, "rolls 1 pod", team("plan", "--detailed-exitcode")...)
@@ -197,7 +197,7 @@ func TestImportedImages(t *testing.T) {
 	c.pipe(damaged, 1, "is damaged", kim, "-n", "shop")
 	c.pipe(one[:len(one)/2], 1, "ends too early", kim, "-n", "shop")
 	compressed := b.save("oci-archive", "localhost/base:1")
-	if sent := c.pipe(compressed, 1, "its storage quota is 80Mi", kim, "-n", "shop"); sent >= 100e3 {
+	if sent := c.pipe(compressed, 1, "its storage quota is 24Mi", kim, "-n", "shop"); sent >= 100e3 {
 		t.Errorf("the quota refused the import after %d bytes", sent)
 	}
 	c.must(0, team("plan", "--detailed-exitcode")...)

@@ -1,5 +1,5 @@
 namespace "shop" {
-  quota { storage = "80Mi" }
+  quota { storage = "24Mi" }
 }
 
 namespace "other" {}
