@@ -1,6 +1,6 @@
 // Package delivery gets the images of image blocks to where a plan needs them.
 //
-// A first plan tells the client which images are missing. The client builds them, or finds them in a cluster if they are
+// A first plan lists the missing images. The client builds them, or finds them in a cluster if they are
 // promoted, and plans again with their digests. Nothing leaves the client until that plan is approved.
 package delivery
 
