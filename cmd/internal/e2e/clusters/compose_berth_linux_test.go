@@ -19,10 +19,7 @@ type convertedProject struct {
 	project composeProject
 	dir     string
 	report  struct {
-		Notes []struct {
-			Message  string
-			Commands []string
-		}
+		Notes []struct{ Message string }
 	}
 	firstNode map[string]object.Node // by service
 }
@@ -54,12 +51,6 @@ func (p *convertedProject) start(t *testing.T) {
 		here.must(t, "git", "add", "berth")
 		if staged := here.must(t, "git", "diff", "--cached"); staged == "" || strings.Contains(staged, secret) {
 			t.Errorf("git must track the configuration without the private values, but it has:\n%s", staged)
-		}
-	}
-	for _, note := range p.report.Notes {
-		for _, command := range note.Commands {
-			t.Log(command)
-			here.must(t, "sh", "-ec", command)
 		}
 	}
 	p.apply(t)

@@ -38,7 +38,7 @@ func startDocker(ctx context.Context, t *testing.T, cache string) *dockerDaemon 
 	dir := t.TempDir()
 	d := &dockerDaemon{cache: cache, commandEnv: commandEnv{dir, []string{
 		fmt.Sprintf("PATH=%[1]s/docker/usr/bin:%[1]s/docker/usr/sbin:%s", cache, os.Getenv("PATH")),
-		"DOCKER_HOST=unix://" + dir + "/docker.sock", "DOCKER_CONFIG=" + dir + "/client", "DOCKER_BUILDKIT=0",
+		"DOCKER_HOST=unix://" + dir + "/docker.sock", "DOCKER_CONFIG=" + dir + "/client", "DOCKER_BUILDKIT=0", "BERTH_BUILDER=docker",
 	}, ctx}}
 	for _, name := range []string{dockerMachine, dockerClient} {
 		d.must(t, "ip", "netns", "add", name)

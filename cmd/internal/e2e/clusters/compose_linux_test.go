@@ -35,8 +35,9 @@ func TestCompose(t *testing.T) {
 		t.Fatalf("ONLY must be a regular expression: %v", err)
 	}
 	projects := slices.DeleteFunc(slices.Clone(composeProjects), func(p composeProject) bool { return !only.MatchString(p.name) })
-	if len(projects) == 0 {
-		t.Fatalf("ONLY=%s matches none of the projects in testdata/compose", only)
+	builds := only.MatchString("builds")
+	if len(projects) == 0 && !builds {
+		t.Fatalf("ONLY=%s matches neither builds nor a project in testdata/compose", only)
 	}
 	// An interrupt fails the commands, so that the test still takes Docker and the cluster down.
 	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM)
@@ -77,6 +78,15 @@ func TestCompose(t *testing.T) {
 			})
 		}
 		wg.Wait()
+	}
+	for _, p := range all {
+		if p.edit != nil && p.compared == len(composeStages) {
+			t.Run(p.name+"/edit/berth", p.converted.editSource)
+		}
+	}
+	if builds {
+		t.Run("builds/builder", docker.testBuilder)
+		t.Run("builds/cluster", func(t *testing.T) { builtImages(t, c, docker.env) })
 	}
 }
 

@@ -7,6 +7,7 @@ type composeProject struct {
 	ownerOnly string   // a file with mode 0600
 	secret    string   // a text that git must not find in the converted project
 	requests  []composeRequest
+	edit      *composeEdit
 }
 
 // composeRequest is a shell script whose output is compared. It is repeated, so it must be idempotent. $STAGE is the
@@ -57,6 +58,11 @@ var composeProjects = []composeProject{
 	{name: "proxy", crash: []string{"api"}, requests: []composeRequest{
 		{outside: "front", script: `curl $HOST:8002/cgi-bin/version`, docker: byRelease("release 1, it's $5", "release 2, it's $5")},
 		{outside: "dynamic", script: `curl $HOST:8003/cgi-bin/version`, docker: byRelease("release 1, it's $5", "release 2, it's $5")},
+	}, edit: &composeEdit{
+		script:    `sed -i s/release/edition/ 'back end/version'`,
+		request:   composeRequest{outside: "front", script: `curl $HOST:8002/cgi-bin/version`},
+		answer:    "edition 2, it's $5",
+		untouched: "front",
 	}},
 	{name: "broker", crash: []string{"rabbitmq", "prometheus"}, requests: []composeRequest{
 		releaseOf("rabbitmq"),
