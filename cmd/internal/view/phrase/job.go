@@ -42,6 +42,9 @@ func NextRuns(s *object.JobSpec, now time.Time) string {
 
 // JobClock returns when a job runs that an apply does not run.
 func JobClock(job *object.Job, now time.Time) string {
+	if x := job.Spec.OneOff; x != nil {
+		return "runs only once, for berth run " + string(x.Workload.Kind) + "/" + x.Workload.Name
+	}
 	if job.Spec.Manual {
 		return "runs only on request: berth job run -n " + job.Namespace + " " + job.Name
 	}
