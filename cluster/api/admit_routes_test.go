@@ -127,6 +127,8 @@ func columnsOf(method, path string) (columns []string, reason string) {
 		return nil, "a node reports facts, which no rule may refuse"
 	case "POST /v1/namespaces/{namespace}/pods/{name}/exec":
 		return nil, "it records an event"
+	case "POST /v1/runs", "DELETE /v1/namespaces/{namespace}/jobs/{name}/run":
+		return nil, "the masters derive the job, which is admitted like a command"
 	case "POST /v1/images", "POST /v1/images/remove", "POST /v1/images/configs":
 		return nil, "it writes only the records of images, which no configuration declares"
 	case "PUT /v1/namespaces/{namespace}/volumes/{name}/snapshots/{snapshot}":
