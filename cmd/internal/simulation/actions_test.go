@@ -76,6 +76,7 @@ func (a actor) take(x action) {
 		if a.release != nil && slices.Contains([]string{"delete a pod", "node loss", "replace a node", "load change"}, x.name) {
 			a.release.disturbed = true
 		}
+		a.sometimesRunOneOff()
 		a.wait()
 	}
 }

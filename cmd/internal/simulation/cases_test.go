@@ -53,6 +53,8 @@ import (
 //	runs WORKLOAD IMAGE NUMBER  the machines run that many working pods of it, and none with another image
 //	import IMAGE BUILD [NAMESPACE]
 //	built WORKLOAD [BUILD]   its pods run that import of their image, or else the image from the registry
+//	one-off WORKLOAD         start a command with berth run that does not end, and wait
+//	one-offs NUMBER          that many of those are running
 //	tasks NUMBER             the machines have started the image task:1, which exits with 0, that often
 //	slow NODE                pods take 10 s longer to start there
 //	pulls DURATION           nodes take that long to get images ahead of their pods
@@ -242,6 +244,12 @@ func (s *script) do(command string, args []string) error {
 		return err
 	case "runs":
 		return contains(fmt.Sprint(s.imagesOf(func(r object.Ref) bool { return r.Name == args[0] })), "map["+args[1]+":"+args[2]+"]")
+	case "one-off":
+		defer s.rest()
+		ref, err := object.ParseRef(text)
+		return errors.Join(err, s.runOneOff(ref, endlessProgram))
+	case "one-offs":
+		return contains(fmt.Sprintf("[%d]", runningOneOffs(s.state())), "["+text+"]")
 	case "tasks":
 		return s.hasRunTasks(text)
 	case "slow":

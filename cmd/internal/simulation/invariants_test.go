@@ -23,6 +23,7 @@ import (
 func (w *world) checkAtRest() {
 	w.require("every revision ends", everyRevisionEnds(w.state()))
 	w.require("every transition ends", transitionsEnd(w.state()))
+	w.require("one-off commands stay apart", oneOffsStayApart(w.state()))
 	w.require("every move ends", w.everyMoveEnds())
 	w.require("the number of pods settles at the load", w.countsFitTheLoad())
 	w.require("no move loses data", w.noDataIsLost())
@@ -130,6 +131,9 @@ func podsAreAsPlanned(x *watch) error {
 			stops[x.current(s.Workload)]++
 		}
 	}
+	for _, job := range x.announcedOneOffStops() {
+		stops[job] = 1
+	}
 	for _, workload := range sorted(x.shown()) {
 		if x.troubled[workload] && (x.isExempt(workload) || x.startedAtEnd[workload] == starts[workload] && x.started[workload] > starts[workload]) {
 			continue // it goes on when it gets what it lacked, which may be after the apply
@@ -188,6 +192,9 @@ func (x *watch) shown() map[object.Ref]bool {
 	}
 	for _, r := range x.plan.Effects.Restarts {
 		out[x.current(r.Workload)] = true
+	}
+	for _, job := range x.announcedOneOffStops() {
+		out[job] = true
 	}
 	if o := x.plan.Operation; o != nil {
 		for _, r := range o.On {

@@ -267,7 +267,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 	x := &process{
 		row: p, pod: p.Ref(), workload: workloadOf(v, p), created: p.Created, running: w.now.Add(m.startTime),
 		locked: setting(v, p, "SERVER") != "",
-		broken: w.isBroken(p, t) || w.down[mainImage(t)] || w.failsOnCopy(p), finite: p.IsRun() || p.Owner.IsZero() && t.RunsToEnd(),
+		broken: w.isBroken(p, t) || w.down[mainImage(t)] || w.failsOnCopy(p), finite: p.IsRun() && !isEndless(v, p) || p.Owner.IsZero() && t.RunsToEnd(),
 	}
 	if t.StopWhenCutOff > 0 {
 		x.cutOff = max(t.StopWhenCutOff.D(), timing.ShortestLease)

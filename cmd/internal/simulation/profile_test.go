@@ -46,6 +46,9 @@ func (w *world) slowDown() {
 
 // runTimeOf returns how long a pod takes that runs to its end.
 func (w *world) runTimeOf(p *object.Pod) time.Duration {
+	if object.IsOneOff(p) {
+		return oneOffTime
+	}
 	if job, ok := state.Find[*object.Job](w.state(), p.Owner); ok && w.profile.slow && job.Spec.ByApply() && (job.Spec.Timeout == 0 || job.Spec.Timeout.D() > slowRun) {
 		return slowRun
 	} else if ok && w.profile.slow && job.Spec.ByApply() && job.Status.Took.D() >= slowRun && w.watch != nil && w.watch.plan.Forecast.Outcome == "failed" {

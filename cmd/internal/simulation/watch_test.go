@@ -153,6 +153,9 @@ func declaredObjects(v *state.Snapshot, where ...state.Where) map[object.Ref]obj
 	out := map[object.Ref]object.Object{}
 	for _, k := range declaredKinds {
 		for o := range v.List(k, where...) {
+			if object.IsOneOff(o) {
+				continue
+			}
 			if x, ok := o.(*object.PersistentVolume); !o.Head().Owner.IsZero() || ok && (!x.Spec.Of.IsZero() || x.Destroyed()) {
 				continue
 			}
