@@ -41,7 +41,7 @@ stateful_set "db" {
 `
 
 // TestArgumentsAndMemberNames runs a stateful set whose members get a secret as an argument, and find each other
-// by their full host names.
+// by their full host names. A one-off command then runs in a pod of its own.
 func TestArgumentsAndMemberNames(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")
@@ -68,4 +68,5 @@ func TestArgumentsAndMemberNames(t *testing.T) {
 	if got := inside("db-1", "ping", "-c", "1", name); !strings.Contains(got, "("+address+")") {
 		t.Errorf("db-0 has the address %s, but its peer finds:\n%s", address, got)
 	}
+	c.wantFromShell(`printf piped | $0 run stateful_set/db -- /bin/busybox sh -c 'cat; test -e /given || exit 7'; echo " code $?"`, "piped code 7")
 }
