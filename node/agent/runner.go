@@ -264,7 +264,7 @@ func (r *runner) image() string { return r.w.pod.Spec.Pod.Pinned(r.c.Image) }
 // fetch makes sure that the image is on the node, or returns why it is not.
 func (r *runner) fetch(ctx context.Context, policy string) error {
 	defer r.showDownload(nil)
-	return r.w.a.images.Ensure(ctx, r.w.pod.Namespace, r.w.pod.Spec.Pod, r.c.Image, policy, func(d object.Download) { r.showDownload(&d) })
+	return r.w.a.images.Ensure(ctx, r.w.pod.Namespace, withoutData(r.w.pod), r.c.Image, policy, func(d object.Download) { r.showDownload(&d) })
 }
 
 // showDownload puts the progress of the container's image into the pod's status; nil removes it.
