@@ -10,8 +10,6 @@ import (
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/containerd/containerd/v2/core/images"
-	"github.com/containerd/platforms"
 	"github.com/opencontainers/go-digest"
 	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -97,8 +95,8 @@ func (a *archive) export(ctx context.Context, v variant) error {
 		return fmt.Errorf("it has %d layers, and its configuration lists %d", got, want)
 	}
 	// Some builders only warn if the base image is for another platform.
-	if want, err := platforms.Parse(v.platform); err == nil && want.Architecture != s.config.Architecture {
-		return fmt.Errorf("it is for %s instead of %s; use a base image for that platform", platforms.Format(s.config.Platform), v.platform)
+	if !v.accepts(s.config.Architecture) {
+		return fmt.Errorf("it is for %s instead of %s; use a base image for that platform", s.config.OS+"/"+s.config.Architecture, v.platform)
 	}
 	return nil
 }
@@ -119,7 +117,7 @@ func (a *archive) write(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	root.Annotations = map[string]string{images.AnnotationImageName: a.image.ref, ocispec.AnnotationRefName: a.image.ref}
+	root.Annotations = map[string]string{"io.containerd.image.name": a.image.ref, ocispec.AnnotationRefName: a.image.ref}
 	index.Manifests = []ocispec.Descriptor{root}
 	text := encode(index)
 	if err := a.writeFile(ocispec.ImageIndexFile, int64(len(text)), bytes.NewReader(text)); err != nil {

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/containerd/platforms"
 	"github.com/distribution/reference"
 )
 
@@ -55,6 +54,15 @@ type variant struct {
 	tag string
 	// cacheTag names the latest build. Except with BuildKit, an image's build cache is deleted with the image.
 	cacheTag string
+}
+
+// kernelArchitectures replaces the names that builders accept with those that images have.
+var kernelArchitectures = strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64")
+
+// accepts reports whether an architecture is the requested one.
+func (v variant) accepts(architecture string) bool {
+	parts := strings.Split(kernelArchitectures.Replace(v.platform), "/")
+	return v.platform == "" || slices.Contains(parts, architecture)
 }
 
 const (
@@ -177,8 +185,7 @@ func (b *Builder) build(ctx context.Context, r Request, v variant, flags ...stri
 // reusedOtherPlatform reports whether a build has the wrong architecture. For a stage that begins with FROM scratch,
 // the cache of Buildah 1.28 and Podman 4.3 ignores the platform.
 func (b *Builder) reusedOtherPlatform(ctx context.Context, v variant) bool {
-	want, err := platforms.Parse(v.platform)
-	if err != nil || b.program == docker {
+	if v.platform == "" || b.program == docker {
 		return false
 	}
 	field := "{{.Architecture}}"
@@ -186,8 +193,8 @@ func (b *Builder) reusedOtherPlatform(ctx context.Context, v variant) bool {
 		field = "{{.OCIv1.Architecture}}"
 	}
 	var got strings.Builder
-	err = b.run(ctx, &got, "inspect", "--type", "image", "--format", field, v.tag)
-	return err == nil && strings.TrimSpace(got.String()) != want.Architecture
+	err := b.run(ctx, &got, "inspect", "--type", "image", "--format", field, v.tag)
+	return err == nil && !v.accepts(strings.TrimSpace(got.String()))
 }
 
 // dialect returns the arguments and environment variables of a build that differ between the programs.

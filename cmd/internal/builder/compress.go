@@ -1,13 +1,42 @@
 package builder
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"io"
+	"strings"
 
-	"github.com/containerd/containerd/v2/pkg/archive/compression"
 	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
 )
+
+// The formats of layers and archives, by their first bytes.
+const (
+	uncompressed = ""
+	gzipMagic    = "\x1f\x8b"
+	zstdMagic    = "\x28\xb5\x2f\xfd"
+)
+
+// decompress returns the uncompressed content of a stream, and its format.
+func decompress(r io.Reader) (io.ReadCloser, string, error) {
+	buffered := bufio.NewReaderSize(r, 64<<10)
+	start, err := buffered.Peek(len(zstdMagic))
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, "", err
+	case strings.HasPrefix(string(start), gzipMagic):
+		plain, err := gzip.NewReader(buffered)
+		return plain, gzipMagic, err
+	case string(start) == zstdMagic:
+		plain, err := zstd.NewReader(buffered)
+		if err != nil {
+			return nil, "", err
+		}
+		return plain.IOReadCloser(), zstdMagic, nil
+	}
+	return io.NopCloser(buffered), uncompressed, nil
+}
 
 // recompress returns the name of a file that has a layer either compressed with gzip or uncompressed. The next call
 // may overwrite that file.
@@ -17,16 +46,16 @@ func recompress(ctx context.Context, dir directory, name string, compress bool) 
 		return "", err
 	}
 	defer in.Close()
-	plain, err := compression.DecompressStream(interruptible{ctx, in})
+	plain, format, err := decompress(interruptible{ctx, in})
 	if err != nil {
 		return "", err
 	}
 	defer plain.Close()
-	want := compression.Uncompressed
+	want := uncompressed
 	if compress {
-		want = compression.Gzip
+		want = gzipMagic
 	}
-	if plain.GetCompression() == want {
+	if format == want {
 		return name, nil
 	}
 	const converted = "converted-layer"

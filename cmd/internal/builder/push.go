@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cmd/internal/registries"
-	"github.com/containerd/containerd/v2/pkg/archive/compression"
-	"github.com/containerd/containerd/v2/plugins/content/local"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
@@ -19,7 +17,7 @@ func Push(ctx context.Context, archive io.Reader, digest, ref string) error {
 		return err
 	}
 	defer dir.discard()
-	plain, err := compression.DecompressStream(interruptible{ctx, archive})
+	plain, _, err := decompress(interruptible{ctx, archive})
 	if err != nil {
 		return err
 	}
@@ -35,9 +33,5 @@ func Push(ctx context.Context, archive io.Reader, digest, ref string) error {
 	if i < 0 {
 		return fmt.Errorf("the archive of %s has no image with the digest %s", ref, digest)
 	}
-	blobs, err := local.NewStore(dir.Name()) // It has the same paths as an OCI layout.
-	if err != nil {
-		return err
-	}
-	return registries.Push(ctx, ref, index.Manifests[i], blobs)
+	return registries.Push(ctx, ref, index.Manifests[i], dir.Name())
 }

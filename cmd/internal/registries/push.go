@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/containerd/containerd/v2/core/content"
 	"github.com/containerd/containerd/v2/core/remotes"
 	"github.com/containerd/containerd/v2/core/remotes/docker"
+	"github.com/containerd/containerd/v2/plugins/content/local"
 	"github.com/containerd/platforms"
 	"github.com/distribution/reference"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -22,8 +22,12 @@ const (
 )
 
 // Push uploads the blobs of an image that the registry lacks, and then sets the tag of ref. It sends the manifests
-// unchanged, so the registry has the image under the digest of root.
-func Push(ctx context.Context, ref string, root ocispec.Descriptor, blobs content.Provider) error {
+// unchanged, so the registry has the image under the digest of root. layout is a directory with an OCI layout.
+func Push(ctx context.Context, ref string, root ocispec.Descriptor, layout string) error {
+	blobs, err := local.NewStore(layout) // It uses the same paths.
+	if err != nil {
+		return err
+	}
 	named, err := reference.ParseDockerRef(ref)
 	if err != nil {
 		return fmt.Errorf("cannot push to %q: %w", ref, err)

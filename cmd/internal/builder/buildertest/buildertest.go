@@ -1,4 +1,5 @@
-// Package buildertest configures Buildah for tests and benchmarks.
+// Package buildertest configures Buildah for tests and benchmarks. It writes the settings of a private store, and returns
+// them as environment variables. It knows neither clusters nor configurations.
 package buildertest
 
 import (
