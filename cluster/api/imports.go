@@ -47,7 +47,7 @@ func (s *Server) KeepImages(ctx context.Context) {
 
 func (s *Server) imports(author string) *imports.Service {
 	committer := commit.Committer{Cluster: s.Cluster, Now: s.Now}
-	return &imports.Service{State: s.Cluster.Snapshot, Nodes: imageNodes{s}, Agents: imageNodes{s}, Now: s.Now, Log: s.Log,
+	return &imports.Service{State: s.Cluster.Snapshot, Nodes: imageNodes{s}, Agents: imageNodes{s}, Format: s.Cluster.Format, Now: s.Now, Log: s.Log,
 		Propose: func(ctx context.Context, reason string, build func(*state.Snapshot, *object.Changeset) error) error {
 			_, err := committer.Propose(ctx, author, reason, build)
 			return err

@@ -61,7 +61,7 @@ func (k Keeper) collect(ctx context.Context) error {
 			}
 			next := *r
 			next.Spec = withoutRemovedNodes(v, r.Spec)
-			if k.Format() >= pulledSince {
+			if k.Format() >= pulledSince && !predatesOwners(v, r) {
 				next.Spec = withOwner(v, next.Spec)
 				next.Spec.Used = r.Spec.Used || isBuilt(r.Spec) && isNeeded()
 			}

@@ -22,7 +22,7 @@ func (w *world) keeper() Keeper {
 		content := &object.ImageImport{Repository: repository, Blobs: []object.ImageBlob{{Digest: digest, Size: 10}}}
 		return object.ImageRecordSpec{Namespace: namespace, Digest: digest, Import: content}, nil
 	}
-	return Keeper{Service: &w.Service, Format: func() int { return object.Format }, Describe: describe}
+	return Keeper{Service: &w.Service, Describe: describe}
 }
 
 func (w *world) create(o object.Object) {
@@ -124,4 +124,21 @@ func TestARemovedNodeHasNoCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.wantCopies("n1", "n2")
+}
+
+func TestOnlyNewImportsGetAnOwner(t *testing.T) {
+	for format, wantOwner := range map[int]bool{4: false, object.Format: true} {
+		w := newWorld(t, "a")
+		w.create(&object.Namespace{Meta: object.Meta{Kind: shop.Kind, Name: shop.Name}})
+		importer := Service{Format: func() int { return format }}
+		images := []object.ImageRecordSpec{{Namespace: "shop", Digest: image, Import: &object.ImageImport{Tags: []string{"localhost/web:1"}}}}
+		w.write(func(v *state.Snapshot, c *object.Changeset) { Record(v, c, importer.withOwners(v, images)) })
+		if err := w.keeper().collect(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		r := w.State().ImageRecord("shop", "@"+image)
+		if hasOwner := r.Spec.Owner.Created != 0; hasOwner != wantOwner || r.Version != r.Created {
+			t.Errorf("an import of format %d has the owner %v, and was created at %d and changed at %d", format, r.Spec.Owner, r.Created, r.Version)
+		}
+	}
 }

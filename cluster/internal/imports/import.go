@@ -127,7 +127,7 @@ func (s *Service) Import(ctx context.Context, q Request, archive *imagearchive.A
 	}
 	err := s.Propose(ctx, "image import", func(v *state.Snapshot, c *object.Changeset) error {
 		c.Expect = append(c.Expect, object.ScopedExpectation{Kind: object.KindImageRecord, Version: v.Index()}.Unscoped())
-		Record(v, c, stored)
+		Record(v, c, s.withOwners(v, stored))
 		return cmp.Or(q.checkTags(v, stored), q.checkRoom(v, len(stored), archive.Blobs()))
 	})
 	if namespace == "" && len(stored) == len(archive.Images) {

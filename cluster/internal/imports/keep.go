@@ -113,8 +113,6 @@ func (s *Service) addHolders(ctx context.Context, v *state.Snapshot, c object.Im
 // Keeper does the leader's periodic work on images.
 type Keeper struct {
 	*Service
-	// Format returns the format of the cluster.
-	Format func() int
 	// Describe asks a node for the content that it has pulled for a reference with a digest, and returns it as Import.
 	// It returns CodeNotFound unless the namespace may use that image on the node.
 	Describe func(ctx context.Context, node, namespace, image string) (object.ImageRecordSpec, error)

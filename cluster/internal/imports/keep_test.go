@@ -34,6 +34,7 @@ var image = "sha256:" + strings.Repeat("a", 64)
 func newWorld(t *testing.T, zones ...string) *world {
 	w := &world{t: t, state: state.New(), now: time.Unix(1e9, 0)}
 	w.Service = Service{State: w.state.Snapshot, Propose: w.propose, Nodes: w, Now: func() time.Time { return w.now }, Log: slog.New(slog.DiscardHandler)}
+	w.Format = func() int { return object.Format }
 	w.write(func(v *state.Snapshot, c *object.Changeset) {
 		for i, zone := range zones {
 			c.Create(&object.Node{

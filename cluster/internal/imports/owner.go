@@ -47,6 +47,25 @@ func hasWorkloadBefore(v *state.Snapshot, namespace string, index uint64) bool {
 	return false
 }
 
+// withOwners returns the records of an import with their owners, if the format of the cluster has those.
+func (s *Service) withOwners(v *state.Snapshot, images []object.ImageRecordSpec) []object.ImageRecordSpec {
+	if s.Format() < pulledSince {
+		return images
+	}
+	owned := make([]object.ImageRecordSpec, len(images))
+	for i, image := range images {
+		owned[i] = withOwner(v, image)
+	}
+	return owned
+}
+
+// predatesOwners reports whether an earlier release has imported an image. Its record stays as it was stored.
+func predatesOwners(v *state.Snapshot, r *object.ImageRecord) bool {
+	owner, exists := ownerOf(v, r.Spec.Namespace)
+	isArchive := r.Spec.Import != nil && !isBuilt(r.Spec)
+	return isArchive && r.Spec.Owner.Created == 0 && exists && owner.Created < r.Created
+}
+
 // withOwner returns a record that follows its namespace. An image loses its tags when the namespace is deleted, so that
 // only a rollback finds it. The revert of the apply that creates a namespace leaves the images for the next attempt.
 func withOwner(v *state.Snapshot, image object.ImageRecordSpec) object.ImageRecordSpec {

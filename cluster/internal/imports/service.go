@@ -40,6 +40,7 @@ type Service struct {
 	Propose func(ctx context.Context, reason string, build func(*state.Snapshot, *object.Changeset) error) error
 	Nodes   Nodes
 	Agents  Agents
+	Format  func() int // of the cluster
 	Now     func() time.Time
 	Log     *slog.Logger
 }
