@@ -47,6 +47,9 @@ func (c *SecretGenerateCmd) Run(s *cli.Session) error {
 			fmt.Fprintf(s.Stdout, "var.%s already has a value or a default, which was kept.\n", name)
 		}
 	}
+	if len(generated) == 0 && len(g.Vars.VarFile) > 0 {
+		fmt.Fprintln(s.Stdout, "Every environment reads secrets.auto.hclvars. For separate values, rename it, for example to production.hclvars.")
+	}
 	for _, x := range generated {
 		fmt.Fprintf(s.Stdout, "Added var.%s to %s, encrypted for %s in %s.\n", x.Name, x.File, strings.Join(x.Scope.Objects, ", "), strings.Join(x.Scope.Namespaces, ", "))
 	}

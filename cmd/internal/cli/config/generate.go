@@ -53,6 +53,9 @@ func GenerateSecrets(s *cli.Session, g SecretGeneration) ([]GeneratedSecret, err
 		if err != nil {
 			return nil, err
 		}
+		if err := checkNoPassphrase(name, reached); err != nil {
+			return nil, err
+		}
 		if g.Key == nil && !g.Rotate {
 			if err := checkUnused(t.masters, name, reached); err != nil {
 				return nil, err
@@ -93,6 +96,19 @@ func (g SecretGeneration) publicKey(m *masters) (seal.PublicKey, error) {
 	return seal.ParsePublicKey(text)
 }
 
+// checkNoPassphrase refuses a variable that may protect a backup, which must be readable without the cluster. The key
+// decides, because the backup can be declared later or in another stack.
+func checkNoPassphrase(name string, reached []secretValue) error {
+	for _, x := range reached {
+		if x.key == object.BackupPassphrase {
+			e := object.Errorf(object.CodeInvalid, x.of, "has var.%s as its %s. Only this cluster could read a generated value, so a backup that uses it would be lost with the cluster", name, x.key)
+			e.Hint = "Create the passphrase in a password manager, and encrypt it with berth secret encrypt."
+			return e
+		}
+	}
+	return nil
+}
+
 // checkUnused refuses a variable that reaches a value which the cluster has already. That came from a source that this
 // command cannot see, such as the environment of a CI job, and the next apply would replace it.
 func checkUnused(m *masters, name string, reached []secretValue) error {
@@ -110,7 +126,7 @@ func checkUnused(m *masters, name string, reached []secretValue) error {
 		}
 		if _, exists := maps.Collect(stored.SensitiveValues())[x.key]; exists {
 			e := object.Errorf(object.CodeExists, x.of, "already has a value for %q, which a new value of var.%s would replace", x.key, name)
-			e.Hint = "The variable may be set in another variable file, or in CI. To change the value on purpose, pass --rotate."
+			e.Hint = "The variable may be set in another variable file, or in CI. For another environment, pass its variables. To change the value on purpose, pass --rotate."
 			return e
 		}
 	}

@@ -135,6 +135,7 @@ func TestGenerationWritesNothing(t *testing.T) {
 		{"not a string", "tokens", "out", "", "map(string)"},
 		{"not sensitive", "x", "x.hcl", `variable "x" {}`, "is not sensitive"},
 		{"one of two is unused", "password x", "x.hcl", `variable "x" { sensitive = true }`, "reaches no secret"},
+		{"passphrase of a backup", "password", "x.hcl", `secret "x" { data = { passphrase = var.password } }`, "lost with the cluster"},
 		{"hashed", "password", "x.hcl", `secret "x" { data = { x = sha256(var.password) } }`, "an argument is encrypted"},
 		{"broken file", "password", "out", `password = "x`, "out"},
 		{"Latin-1", "password", "out", "# caf\xe9\n", "Save it as UTF-8"},
