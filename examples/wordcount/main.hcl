@@ -3,6 +3,8 @@ berth {
   namespace = "wordcount"
 }
 
+namespace "main" { name = berth.namespace }
+
 # `berth apply` builds this image when the source has changed.
 image "app" {
   context = "."
@@ -57,6 +59,7 @@ deployment "web" {
   disruption_budget { max_unavailable = 1 }
 
   # One new pod serves visitors for 20 seconds. If too many get a server error, the release is reverted.
+  # During an outage, `berth apply --skip-steps` deploys without this check.
   update {
     step "try" {
       scale = 1

@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"net/netip"
@@ -9,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
@@ -63,6 +65,10 @@ func (f CreateFlags) createApplication(s *cli.Session, dockerfile string, databa
 	if err != nil {
 		return out, err
 	}
+	if f.Name == "" && hasStack(s, app.Name) {
+		return out, initError(fmt.Sprintf("the cluster already has a stack %q, whose objects this configuration would replace", app.Name),
+			"Choose a name with --name. To replace that stack on purpose, pass its name.")
+	}
 	app.Databases = databases
 	files, err := app.Files()
 	if err != nil {
@@ -82,6 +88,19 @@ func (f CreateFlags) createApplication(s *cli.Session, dockerfile string, databa
 		out.addStep(backupStep)
 	}
 	return out, nil
+}
+
+// hasStack reports whether the current cluster is reachable and has a stack.
+func hasStack(s *cli.Session, name string) bool {
+	const timeout = 5 * time.Second // init also works offline
+	cl, err := s.Connect()
+	if err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(s.Ctx, timeout)
+	defer cancel()
+	_, err = cl.Get(ctx, object.Ref{Kind: object.KindStack, Name: name})
+	return err == nil
 }
 
 const backupStep = "Unless the cluster already backs up all volumes, add a backup: berth explain backup"
