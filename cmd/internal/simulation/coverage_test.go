@@ -28,10 +28,11 @@ var exempt = map[string]string{
 		NetworkSpec.cni NetworkSpec.drain_delay NetworkSpec.proxy_protocol NetworkSpec.trusted_proxies NetworkSpec.upstream`,
 	"To a plan it is a reference to a service or a secret, like IngressPath.service and BasicAuth.secret.": `
 		IngressPath.backend IngressSpec.tls PodTemplate.registry_secrets`,
-	"It only decides when a store is read or written, and changes in place.": `BackupSpec.read_only BackupSpec.verify_schedule`,
-	"Only restic reads it, and it changes in place.":                         `BackupKeep.daily BackupKeep.monthly BackupKeep.weekly BackupS3.ca BackupS3.region`,
-	"To a plan, udp is a claim like tcp.":                                    `IngressPort.protocol`,
-	"It is treated like udp.":                                                `ContainerPort.protocol=sctp PolicyPort.protocol=sctp ServicePort.protocol=sctp`,
+	"It only decides when a store is read or written, and changes in place.":   `BackupSpec.read_only BackupSpec.verify_schedule`,
+	"Only restic reads it, and it changes in place.":                           `BackupKeep.daily BackupKeep.monthly BackupKeep.weekly BackupS3.ca BackupS3.region`,
+	"It only adds to what the leader stores, which package backupstore tests.": `BackupSpec.images`,
+	"To a plan, udp is a claim like tcp.":                                      `IngressPort.protocol`,
+	"It is treated like udp.":                                                  `ContainerPort.protocol=sctp PolicyPort.protocol=sctp ServicePort.protocol=sctp`,
 	"It says how a check is measured, and the simulated leader lets all measurements over the network pass.": `
 		HTTPSource.body HTTPSource.ca HTTPSource.headers HTTPSource.json HTTPSource.method HTTPSource.password HTTPSource.status
 		HTTPSource.timeout HTTPSource.username PrometheusSource.ca PrometheusSource.headers PrometheusSource.password

@@ -269,6 +269,6 @@ func (r *buildRepository) push() {
 		r.t.Errorf("the deployment has the pins %v, and the registry has %v: %v", pod.Images, pushed, err)
 	}
 	r.plain.must(0, append(r.app("plan", "--detailed-exitcode"), variables...)...)
-	r.plain.must(0, "-C", r.dir+"/user", "destroy", "--auto-approve")
+	r.plain.must(0, "-C", r.dir+"/user", "destroy", "--auto-approve", "--destroy-data")
 	r.plain.must(0, r.app("destroy", "--auto-approve")...)
 }
