@@ -11,7 +11,7 @@ import (
 func (s *Source) Warnings(ctx context.Context) []string {
 	var warnings, scripts []string
 	if ignored := s.ignoredByGit(ctx); len(ignored) > 0 {
-		warnings = append(warnings, "The build context includes files that git ignores, so another clone may build a different image: "+
+		warnings = append(warnings, "The build context includes files that git ignores, so the image may contain local secrets, and differ from that of another clone: "+
 			listOf(ignored)+". Add them to .dockerignore unless the build needs them.")
 	}
 	for _, e := range s.entries {
