@@ -40,3 +40,8 @@ for program in "$root"/usr/lib/postgresql/*/bin/*; do
 	[ ! -e "$program" ] || ln -sf "${program#"$root"}" "$root/usr/bin/"
 done
 rm -rf "$root"/usr/share/doc "$root"/usr/share/man "$root"/usr/share/locale "$root"/usr/lib/postgresql/*/lib/bitcode
+# Python asks ldconfig, which is a static program, for the paths of libraries.
+if [ -e "$root/usr/bin/python3" ]; then
+	cp /sbin/ldconfig "$root/usr/sbin/"
+	/sbin/ldconfig -r "$root"
+fi
