@@ -78,7 +78,7 @@ func TestInitDrill(t *testing.T) {
 
 	t.Log("a new password is released, although the old pods fail with theirs")
 	noError(t, os.Remove(filepath.Join(d.config, "secrets.auto.hclvars")))
-	d.berth(0, "secret", "generate", "postgresql_password")
+	d.berth(0, "secret", "generate", "--rotate", "postgresql_password")
 	d.whileVisiting("/", func() { d.apply(0) })
 	d.awaitPage("/", "3 words")
 }
