@@ -71,7 +71,8 @@ func (r *deploymentReconciler) advanceCanary(in *rollout.Input) {
 	judged, over := r.runBackgroundChecks(&c)
 	for c.Step < len(u.Steps) {
 		s := u.Steps[c.Step]
-		in.Canary, in.Target, in.Hold = true, stepTarget(u.Steps[:c.Step+1], in.Want), !weighs
+		in.Canary, in.Target = true, stepTarget(u.Steps[:c.Step+1], in.Want)
+		in.Hold = !weighs && !keepsOldPodsForChecks(&u, c.Step, in.Unavailable)
 		if in.Tight { // the step is a share of the pods that have room
 			in.Target = min(in.Target, stepTarget(u.Steps[:c.Step+1], max(st.Baseline.Bound, 1)))
 		}
@@ -105,6 +106,19 @@ func (r *deploymentReconciler) advanceCanary(in *rollout.Input) {
 		c.Weight = max(c.Weight, r.availablePercent(r.wanted))
 	}
 	st.Canary = &c
+}
+
+// keepsOldPodsForChecks reports whether a step of a rolling update keeps old pods as far as the surge allows, as a canary
+// does. An unchecked pod is no substitute for an old one, since the other old pods may be on a node that has just failed.
+// But an update that allows unavailable pods, or whose checks run pods, may depend on the room of the old ones.
+func keepsOldPodsForChecks(u *object.Update, step, unavailable int) bool {
+	remaining := slices.Clone(u.Checks)
+	for _, s := range u.Steps[step:] {
+		remaining = append(remaining, s.Checks...)
+	}
+	runsPod := func(c object.Check) bool { return c.Run != nil }
+	needsRoom := unavailable > 0 || slices.ContainsFunc(remaining, runsPod)
+	return len(remaining) > 0 && !needsRoom
 }
 
 // stepsOf returns a copy of the progress that a version has made through its steps, zones or switch.
