@@ -71,6 +71,11 @@ func TestMasterWithinOneGigabyte(t *testing.T) {
 	refuse := func(what string, c credentials, path, contentType string, head, unit, tail string) {
 		sent.Go(func() {
 			status, answer, err := m.post(ctx, c, path, contentType, head, unit, tail, 60*mib)
+			// While memory is short, the master disconnects a sender that pauses, as this one may on a busy machine.
+			for attempt := 1; err != nil && attempt < 3; attempt++ {
+				t.Logf("%s: %v", what, err)
+				status, answer, err = m.post(ctx, c, path, contentType, head, unit, tail, 60*mib)
+			}
 			if err != nil || status != http.StatusRequestEntityTooLarge && status != http.StatusBadRequest && status != http.StatusBadGateway || len(answer) > 16<<10 {
 				t.Errorf("%s: %d, an answer of %d bytes, %v: %.200s", what, status, len(answer), err, answer)
 			}
