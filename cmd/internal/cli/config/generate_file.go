@@ -90,6 +90,9 @@ func (f *valueFile) additions(name, value string) []string {
 		lines += "\n"
 	}
 	asHCL := fmt.Sprintf("%s%s = %q\n", lines, name, value)
+	if formatted(lines) == lines { // it must still pass berth fmt --check
+		asHCL = formatted(asHCL)
+	}
 	asYAML := fmt.Sprintf("%s%s: %q\n", lines, name, value)
 	asJSON := withMember(lines, fmt.Sprintf("%q: %q", name, value))
 	switch strings.ToLower(filepath.Ext(f.path)) {
@@ -99,6 +102,15 @@ func (f *valueFile) additions(name, value string) []string {
 		return []string{asYAML, asHCL, asJSON}
 	}
 	return []string{asHCL, asYAML, asJSON}
+}
+
+// formatted returns the canonical form of a variable file, or the text itself if it is not HCL.
+func formatted(text string) string {
+	canonical, diags := hcl.FormatSource(generatedFile, []byte(text))
+	if diags.HasErrors() {
+		return text
+	}
+	return string(canonical)
 }
 
 // withMember adds a member at the end of a JSON object.
