@@ -50,7 +50,7 @@ func (c *LogsCmd) Run(s *cli.Session) error {
 		if err != nil {
 			return err
 		}
-		return logsOfMany(s, cl, object.Ref{Namespace: namespace}, c.Selector, time.Time{}, o)
+		return logsOfMany(s, cl, object.Ref{Namespace: namespace}, c.Selector, nil, o)
 	}
 	ref, err := lookup.ParseRef(s, c.Object, c.NamespaceFlags, object.KindPod)
 	if err != nil {
@@ -77,11 +77,10 @@ func (c *LogsCmd) Run(s *cli.Session) error {
 	if err := checkContainer(workload, c.Container); err != nil {
 		return err
 	}
-	from := time.Time{}
 	if job, ok := workload.(*object.Job); ok {
-		from = job.Status.Since // logs of earlier runs need the name of a pod
+		return logsOfJob(s, cl, job, o)
 	}
-	return logsOfMany(s, cl, ref, nil, from, o)
+	return logsOfMany(s, cl, ref, nil, nil, o)
 }
 
 // logLine returns a line of a log for standard output: unchanged for a file or another program. A
@@ -127,14 +126,15 @@ func checkContainer(workload object.Object, name string) error {
 }
 
 // logsOfMany prints the logs of a workload's pods, or of those that a selector matches in the
-// namespace of ref. It skips pods created before from. With o.Follow it includes later pods.
-func logsOfMany(s *cli.Session, cl *client.Client, ref object.Ref, selector object.Selector, from time.Time, o client.LogOptions) error {
+// namespace of ref. If job is set, it skips the pods of earlier runs. With o.Follow it includes later pods.
+func logsOfMany(s *cli.Session, cl *client.Client, ref object.Ref, selector object.Selector, job *object.Job, o client.LogOptions) error {
 	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(s.Ctx)
 	reading := map[object.Ref]uint64{}
 	failed := 0 // logs that could not be read
 	read := func(p *object.Pod, o client.LogOptions) {
-		if p.CreatedAt.Before(from) || p.Spec.Node == "" || !lookup.HasStarted(p, o.Container) || reading[p.Ref()] == p.Created {
+		ofEarlierRun := job != nil && p.CreatedAt.Before(job.Status.Since)
+		if ofEarlierRun || p.Spec.Node == "" || !lookup.HasStarted(p, o.Container) || reading[p.Ref()] == p.Created {
 			return
 		}
 		reading[p.Ref()] = p.Created
@@ -196,7 +196,13 @@ func logsOfMany(s *cli.Session, cl *client.Client, ref object.Ref, selector obje
 				}
 			}
 			waiting, synced = nil, true
-			if len(reading) == 0 {
+			switch {
+			case len(reading) > 0:
+			case job != nil && job.Status.Phase != "":
+				if err := explainMissingLog(s, job, o.Follow); err != nil {
+					return err
+				}
+			default:
 				fmt.Fprintf(s.Stderr, "No pod %s has started.\n", whose)
 			}
 			if !o.Follow {

@@ -51,9 +51,8 @@ func (c *RunCmd) run(s *cli.Session) (int, error) {
 	for _, part := range x.job.Spec.OneOff.LeftOut {
 		fmt.Fprintf(s.Stderr, "Left out: %s.\n", part)
 	}
-	pod, err := x.awaitPod()
+	pod, err := x.place()
 	if err != nil {
-		x.delete()
 		return -1, err
 	}
 	fmt.Fprintf(s.Stderr, "Running as job/%s on %s.\n", x.job.Name, pod.Spec.Node)
@@ -83,15 +82,41 @@ func (c *RunCmd) create(s *cli.Session) (*oneOff, error) {
 		return nil, err
 	}
 	s.EndsItself.Store(true) // Ctrl-C has to delete the job
-	job, err := cl.CreateOneOff(s.Ctx, object.OneOff{Workload: ref, Container: c.Container, Program: c.Command[0]})
-	return &oneOff{s: s, cl: cl, job: job}, err
+	request := object.OneOff{Workload: ref, Container: c.Container, Program: c.Command[0]}
+	job, err := cl.CreateOneOff(s.Ctx, request)
+	return &oneOff{s: s, cl: cl, request: request, job: job}, err
 }
 
 // oneOff is the job of a berth run.
 type oneOff struct {
-	s   *cli.Session
-	cl  *client.Client
-	job *object.Job
+	s       *cli.Session
+	cl      *client.Client
+	request object.OneOff
+	job     *object.Job // as it was last read
+}
+
+// maxPlacements is how many pods berth run tries before it gives up.
+const maxPlacements = 3
+
+// place returns a pod that is ready for the command, and deletes the jobs that fail before that. It replaces a job whose
+// pod is lost. That cannot run the command twice, because no node has received it yet.
+func (x *oneOff) place() (*object.Pod, error) {
+	for attempt := 1; ; attempt++ {
+		pod, err := x.awaitPod()
+		if err == nil {
+			return pod, nil
+		}
+		x.delete()
+		if !isRunLost(x.job) || attempt == maxPlacements {
+			return nil, err
+		}
+		fmt.Fprintf(x.s.Stderr, "Starting another pod, because this one was lost before the command was sent: %s\n", x.job.Status.Message)
+		job, err := x.cl.CreateOneOff(x.s.Ctx, x.request)
+		if err != nil {
+			return nil, fmt.Errorf("the command was not started: %w", err)
+		}
+		x.job = job
+	}
 }
 
 // awaitPod returns the job's pod when it is ready for the command, and prints what delays it. It polls, because a grant
@@ -104,7 +129,7 @@ func (x *oneOff) awaitPod() (*object.Pod, error) {
 		if err != nil {
 			return nil, err
 		}
-		if pod != nil && !pod.Spec.Stop {
+		if pod != nil && !pod.Spec.Stop && !pod.Terminal() { // a lost pod keeps the last status of its containers
 			if slices.ContainsFunc(pod.Status.Containers, awaitsCommand) {
 				return pod, nil
 			}
@@ -125,9 +150,11 @@ func (x *oneOff) awaitPod() (*object.Pod, error) {
 // pod returns the job's pod, or nil if it has none at the moment. The end of the job is an error.
 func (x *oneOff) pod() (*object.Pod, error) {
 	job, err := client.Get[*object.Job](x.s.Ctx, x.cl, x.job.Ref())
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
+	}
+	x.job = job
+	switch {
 	case job.Status.Phase == object.JobSucceeded:
 		return nil, errors.New("the command was not started, because the pod has ended without it; simulated nodes cannot run commands")
 	case !job.Status.Ended.IsZero():
