@@ -65,6 +65,7 @@ func (c *converter) findMounts() {
 		}
 		c.memoryMounts(s)
 	}
+	c.dropCodeMounts()
 	c.placeBinds()
 	for _, s := range c.services {
 		for _, m := range s.mounts {
