@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -61,7 +62,9 @@ func TestLogsOfAJobWithoutPods(t *testing.T) {
 		"never run":      {job: jobWith(object.JobStatus{}), want: "No pod"},
 	} {
 		var stderr strings.Builder
-		err := logsOfJob(&cli.Session{Ctx: t.Context(), Stderr: &stderr}, cl, c.job, client.LogOptions{Follow: c.follow})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		err := logsOfJob(&cli.Session{Ctx: ctx, Stderr: &stderr}, cl, c.job, client.LogOptions{Follow: c.follow})
+		cancel()
 		said := fmt.Sprint(stderr.String(), err)
 		deniesRun := c.fails && strings.Contains(said, "No pod")
 		if (err != nil) != c.fails || !strings.Contains(said, c.want) || deniesRun {
