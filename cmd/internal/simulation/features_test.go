@@ -117,6 +117,7 @@ var features = []feature{
 		"surge = \"100%\"\nunavailable = \"50%\"",
 		"step \"first\" {\nscale = 1\npause = \"10s\"\n}",
 		"strategy = \"canary\"\nstep \"try\" {\nweight = 10\npause = \"10s\"\n}\nstep \"half\" {\nweight = 50\nmanual = true\n}",
+		"step \"try\" {\nscale = 1\n" + signalCheck + "\n}",
 		"strategy = \"canary\"\nstep \"try\" {\nweight = 20\n" + trafficCheck + "\n" + prometheusCheck + "\n}",
 		"strategy = \"canary\"\nstep \"try\" {\nweight = 20\n" + runCheck + "\n}\n" + restartsCheck,
 		"strategy = \"blue_green\"\nblue_green {\nafter = \"5s\"\nkeep = \"1m\"\n}",
