@@ -6,12 +6,12 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/textfile"
+	"github.com/berthdev/berth/cmd/internal/dockerfile"
 )
 
 const maxDockerfile = 128 << 10
@@ -61,23 +61,23 @@ func finalStage(text string) *Stage {
 	global := newStage(nil) // has the arguments before the first FROM
 	named := map[string]*Stage{}
 	stage := global
-	for _, in := range instructions(text) {
-		switch in.name {
+	for _, in := range dockerfile.Instructions(text) {
+		switch in.Name {
 		case "FROM":
-			base := strings.ToLower(global.expand(in.words[0]))
+			base := strings.ToLower(global.expand(in.Words[0]))
 			stage = newStage(named[base])
-			if len(in.words) == 3 { // BASE AS NAME
-				named[strings.ToLower(in.words[2])] = stage
+			if len(in.Words) == 3 { // BASE AS NAME
+				named[strings.ToLower(in.Words[2])] = stage
 			}
 		case "ARG":
-			for _, word := range in.words {
+			for _, word := range in.Words {
 				name, value, _ := strings.Cut(word, "=")
 				stage.args[name] = cmp.Or(stage.expand(value), global.args[name], stage.args[name])
 			}
 		case "ENV":
-			stage.setEnv(in.words)
+			stage.setEnv(in.Words)
 		case "EXPOSE":
-			for _, word := range in.words {
+			for _, word := range in.Words {
 				stage.exposed = append(stage.exposed, strings.Fields(cmp.Or(stage.expand(word), word))...)
 			}
 		case "VOLUME":
@@ -151,65 +151,4 @@ func (s *Stage) Port() (int, error) {
 		return ports[0], nil
 	}
 	return 0, invalid(fmt.Sprintf("the Dockerfile exposes several ports, such as %d and %d", ports[0], ports[1]), hint)
-}
-
-// instruction has its name in upper case, and at least one word. Flags such as --platform are left out.
-type instruction struct {
-	name  string
-	words []string
-}
-
-var (
-	backtickDirective = regexp.MustCompile("(?i)^(?:#\\s*\\w+\\s*=.*\n)*#\\s*escape\\s*=\\s*`")
-	quotedWord        = regexp.MustCompile(`(?:\\.|"(?:\\.|[^"\\])*"|'[^']*'|\S)+`)
-	heredocStart      = regexp.MustCompile(`^\d*<<-?([^<]+)$`)
-)
-
-// instructions joins continued lines, and skips comments and here-documents.
-func instructions(text string) []instruction {
-	escape := `\`
-	if backtickDirective.MatchString(text) {
-		escape = "`"
-	}
-	var out []instruction
-	var joined strings.Builder
-	var delimiters []string // of the here-documents that have not ended
-	for line := range strings.Lines(text) {
-		trimmed := strings.TrimSpace(line)
-		if len(delimiters) > 0 {
-			if trimmed == delimiters[0] {
-				delimiters = delimiters[1:]
-			}
-			continue
-		}
-		if trimmed == "" || trimmed[0] == '#' {
-			continue
-		}
-		part, continues := strings.CutSuffix(strings.TrimRight(line, " \t\r\n"), escape)
-		joined.WriteString(part)
-		if continues {
-			continue
-		}
-		words := quotedWord.FindAllString(joined.String(), -1)
-		joined.Reset()
-		words = slices.DeleteFunc(words, func(word string) bool { return strings.HasPrefix(word, "--") })
-		if len(words) > 1 {
-			in := instruction{strings.ToUpper(words[0]), words[1:]}
-			out = append(out, in)
-			delimiters = in.heredocDelimiters()
-		}
-	}
-	return out
-}
-
-func (in instruction) heredocDelimiters() (delimiters []string) {
-	if !slices.Contains([]string{"RUN", "COPY", "ADD", "ONBUILD"}, in.name) {
-		return nil
-	}
-	for _, word := range in.words {
-		if match := heredocStart.FindStringSubmatch(word); match != nil {
-			delimiters = append(delimiters, unquote.Replace(match[1]))
-		}
-	}
-	return delimiters
 }

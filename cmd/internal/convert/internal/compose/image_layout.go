@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/moby/patternmatcher"
 	"github.com/moby/patternmatcher/ignorefile"
+
+	"github.com/berthdev/berth/cmd/internal/dockerfile"
 )
 
 // imageLayout is where a stage of a Dockerfile puts the files of its context. Paths with variables or wildcards match nothing.
@@ -25,16 +26,13 @@ type copied struct {
 	intoDirectory bool
 }
 
-var (
-	lineContinuation = regexp.MustCompile(`\\[ \t\r]*\n`)
-	jsonPunctuation  = strings.NewReplacer(`"`, " ", "[", " ", "]", " ", ",", " ")
-)
+var jsonPunctuation = strings.NewReplacer(`"`, " ", "[", " ", "]", " ", ",", " ")
 
 // readLayout returns the layout of the image that a service builds. It is empty if the Dockerfile cannot be read.
 func readLayout(s *service, context string) imageLayout {
-	dockerfile := under(context, cmp.Or(s.Get("build", "dockerfile").Peek(), "Dockerfile"))
-	layout := stageLayout(smallText(dockerfile), s.Get("build", "target").Peek())
-	rules := cmp.Or(smallText(dockerfile+".dockerignore"), smallText(under(context, ".dockerignore")), smallText(under(context, ".containerignore")))
+	file := under(context, cmp.Or(s.Get("build", "dockerfile").Peek(), "Dockerfile"))
+	layout := stageLayout(smallText(file), s.Get("build", "target").Peek())
+	rules := cmp.Or(smallText(file+".dockerignore"), smallText(under(context, ".dockerignore")), smallText(under(context, ".containerignore")))
 	layout.ignored, _ = ignorefile.ReadAll(strings.NewReader(rules)) // The build reports an invalid file.
 	return layout
 }
@@ -49,26 +47,25 @@ func smallText(name string) string {
 }
 
 // stageLayout returns the layout of the target stage, or of the last one.
-func stageLayout(dockerfile, target string) imageLayout {
+func stageLayout(text, target string) imageLayout {
 	stage, named := &imageLayout{}, map[string]*imageLayout{}
-	for line := range strings.Lines(lineContinuation.ReplaceAllString(dockerfile, "")) {
-		words := strings.Fields(jsonPunctuation.Replace(line))
-		words = slices.DeleteFunc(words, func(word string) bool { return strings.HasPrefix(word, "--") })
-		if len(words) < 2 || strings.Contains(line, "--from=") || strings.Contains(line, "--exclude=") {
+	for _, in := range dockerfile.Instructions(text) {
+		words := strings.Fields(jsonPunctuation.Replace(strings.Join(in.Words, " ")))
+		if len(words) == 0 || slices.Contains(in.Flags, "--from") || slices.Contains(in.Flags, "--exclude") {
 			continue
 		}
 		last := words[len(words)-1]
-		switch strings.ToUpper(words[0]) {
+		switch in.Name {
 		case "FROM":
-			base := cmp.Or(named[strings.ToLower(words[1])], &imageLayout{workdir: "/"})
+			base := cmp.Or(named[strings.ToLower(words[0])], &imageLayout{workdir: "/"})
 			stage = &imageLayout{workdir: base.workdir, copies: slices.Clip(base.copies)}
-			if len(words) == 4 { // FROM BASE AS NAME
+			if len(words) == 3 { // BASE AS NAME
 				named[strings.ToLower(last)] = stage
 			}
 		case "WORKDIR":
 			stage.workdir = stage.resolve(last)
 		case "COPY", "ADD":
-			for _, from := range words[1 : len(words)-1] {
+			for _, from := range words[:len(words)-1] {
 				stage.copies = append(stage.copies, copied{path.Join("/", from), stage.resolve(last), last == "." || strings.HasSuffix(last, "/")})
 			}
 		}
