@@ -63,7 +63,7 @@ func TestImagesAreKept(t *testing.T) {
 		today := time.Now()
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Until(today)) // for the certificates
-			s := newImageStores(t, newDice(uint64(seed), 0, 1))
+			s := newImageStores(t, newDice(seed, 0, 1))
 			s.release()
 			s.settle()
 			s.dropped = true
