@@ -81,6 +81,7 @@ type Node struct {
 	pods   map[object.Ref]*pod
 	dirty  map[object.Ref]struct{}
 	frozen bool
+	held   bool // see HoldVolumes
 	wake   chan struct{}
 	nextIP uint32
 	timers sync.WaitGroup
@@ -145,6 +146,15 @@ func (n *Node) Behave(image string, b Behavior) {
 func (n *Node) Freeze(silent bool) {
 	n.mu.Lock()
 	n.frozen = silent
+	n.mu.Unlock()
+	n.kick()
+}
+
+// HoldVolumes withholds the reports about volumes until it is called with false: it simulates a healthy node whose
+// volume tasks take long.
+func (n *Node) HoldVolumes(held bool) {
+	n.mu.Lock()
+	n.held = held
 	n.mu.Unlock()
 	n.kick()
 }
@@ -420,7 +430,9 @@ func (n *Node) batch(first bool) (object.Report, bool) {
 		r.Pods = append(r.Pods, object.PodReport{Ref: ref, Created: p.created, Status: p.status})
 	}
 	clear(n.dirty)
-	r.Volumes = n.data.changed()
+	if !n.held {
+		r.Volumes = n.data.changed()
+	}
 	return r, false
 }
 

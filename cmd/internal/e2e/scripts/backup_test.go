@@ -58,7 +58,7 @@ func TestBackups(t *testing.T) {
 					return nil
 				},
 				Cmds: map[string]func(*testscript.TestScript, bool, []string){
-					"as": w.as, "code": exitsWith, "soon": soon, "json": jsonMember, "lose": w.lose, "sub": substitute, "capture": capture,
+					"as": w.as, "code": exitsWith, "soon": soon, "json": jsonMember, "lose": w.lose, "hold": w.hold, "sub": substitute, "capture": capture,
 					"ports": freePorts, "s3": w.serveS3, "store": w.initStore, "save": w.saveVolume, "cluster": w.clusterWithStores,
 				},
 			})
@@ -112,4 +112,9 @@ func (w *scriptWorld) clusterWithStores(ts *testscript.TestScript, _ bool, args 
 	}
 	w.c = clustertest.Start(w.t, o)
 	w.as(ts, false, []string{"config", "admin"})
+}
+
+// hold keeps the volume tasks of a node from finishing, until the script negates it.
+func (w *scriptWorld) hold(_ *testscript.TestScript, neg bool, args []string) {
+	w.c.Node(args[0]).HoldVolumes(!neg)
 }
