@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -31,7 +32,7 @@ type limitedTransport struct {
 // RoundTrip sends a request over a new connection.
 func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	address := net.JoinHostPort(request.URL.Hostname(), cmp.Or(request.URL.Port(), "80"))
-	conn, err := t.client.dialWith(request.Context(), &net.Dialer{Control: t.limitRetransmissions}, "tcp", address)
+	conn, err := t.dial(request.Context(), address)
 	if err != nil {
 		return nil, err
 	}
@@ -52,6 +53,33 @@ func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, erro
 	}
 	response.Body = io.NopCloser(bytes.NewReader(body))
 	return response, nil
+}
+
+// dial returns a connection that was established just now. If the host has not run the client since, it connects again,
+// because a pod that has stopped in the meantime does not owe an answer to a request that was never sent.
+func (t limitedTransport) dial(ctx context.Context, address string) (net.Conn, error) {
+	const attempts = 5
+	for attempt := 1; ; attempt++ {
+		conn, err := t.client.dialWith(ctx, &net.Dialer{Control: t.limitRetransmissions}, "tcp", address)
+		if err != nil || attempt == attempts || ageOf(conn.(*net.TCPConn)) < time.Second {
+			return conn, err
+		}
+		conn.Close()
+	}
+}
+
+// ageOf returns the time since the handshake of a connection that has received no data, or 0 if it is unknown.
+func ageOf(conn *net.TCPConn) (age time.Duration) {
+	socket, err := conn.SyscallConn()
+	if err != nil {
+		return 0
+	}
+	_ = socket.Control(func(fd uintptr) { // it fails only for a closed connection
+		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			age = time.Duration(info.Last_data_recv) * time.Millisecond
+		}
+	})
+	return age
 }
 
 func (t limitedTransport) limitRetransmissions(_, _ string, socket syscall.RawConn) error {

@@ -8,9 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"net"
 	"net/http"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 )
 
@@ -22,14 +24,25 @@ func main() {
 	})
 	stopped, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer cancel()
-	server := &http.Server{Addr: ":8080"}
-	go func() {
-		if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
-			log.Fatal(err)
-		}
-	}()
-	<-stopped.Done()
-	if err := server.Shutdown(context.Background()); err != nil {
+	listener, err := net.Listen("tcp", ":8080")
+	if err != nil {
 		log.Fatal(err)
 	}
+	context.AfterFunc(stopped, func() { listener.Close() })
+
+	// Server.Shutdown would drop a request that arrives afterwards on a connection that it has already accepted.
+	var open sync.WaitGroup
+	server := &http.Server{ConnState: func(_ net.Conn, state http.ConnState) {
+		switch state {
+		case http.StateNew:
+			open.Add(1)
+		case http.StateClosed:
+			open.Done()
+		}
+	}}
+	if err := server.Serve(listener); !errors.Is(err, net.ErrClosed) {
+		log.Fatal(err)
+	}
+	server.SetKeepAlivesEnabled(false) // closes the idle connections
+	open.Wait()
 }
