@@ -66,7 +66,7 @@ func TestMaxStopWithoutAMaster(t *testing.T) {
 	if err := errors.Join(err, os.WriteFile(in("restic"), fmt.Appendf(nil, hangingRestic, program), 0o755)); err != nil {
 		t.Fatal(err)
 	}
-	c := startReal(t, "bms", "10.233.117.0/24", "10.172.0.0/16", "--services", "10.173.0.0/16", "--masters", "1", "--nodes", "1")
+	c := startReal(t, "bms", "10.233.118.0/24", "10.164.0.0/16", "--services", "10.165.0.0/16", "--masters", "1", "--nodes", "1")
 	c.image("1", "")
 	restictest.InitStore(t, in("store"), "example")
 	writeFile(t, in("stack/main.hcl"), backedUpWriter)

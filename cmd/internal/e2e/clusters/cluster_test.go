@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -300,10 +301,29 @@ var machineReport = sync.OnceValue(func() preflight.Report {
 	return preflight.Run(context.Background(), preflight.Needs{Containers: true, Dir: os.TempDir()})
 })
 
+// rangeOwners has the name of the cluster for each address range that a test has used.
+var rangeOwners sync.Map
+
+// claimRanges fails if another cluster has used one of the ranges among some arguments. Otherwise, two tests with the
+// same range would fail only when they happen to run at the same time.
+func claimRanges(t *testing.T, cluster string, arguments ...string) {
+	t.Helper()
+	for _, argument := range arguments {
+		prefix, err := netip.ParsePrefix(argument)
+		if err != nil {
+			continue
+		}
+		if owner, _ := rangeOwners.LoadOrStore(prefix, cluster); owner != cluster {
+			t.Fatalf("the clusters %s and %s both use %s; give one of them another range", owner, cluster, prefix)
+		}
+	}
+}
+
 // startRealOf is startReal with the programs of another source tree.
 func startRealOf(t *testing.T, tree, name, subnet, pods string, up ...string) *realCluster {
 	t.Helper()
 	needContainers(t)
+	claimRanges(t, name, append([]string{subnet, pods}, up...)...)
 	e2e.DependOn(t, e2e.Root+"/examples", "testdata/workloads")
 	tmp := t.TempDir()
 	c := &realCluster{t: t, name: name, bin: berthOf(t, tree), dir: filepath.Join(tmp, "dev"), tree: tree}

@@ -32,8 +32,8 @@ func TestEntranceDrill(t *testing.T) {
 		t.Skip("make drills runs it")
 	}
 	next := berthOf(t, e2e.Root)
-	c := startRealOf(t, releasedSource(t, e2e.Releases[2]), "end", "10.233.61.0/24", "10.132.0.0/16", "--services", "10.133.0.0/16", "--masters", "1", "--nodes", "2")
-	ca := startPebble(t, "10.233.61.1", 90*24*time.Hour)
+	c := startRealOf(t, releasedSource(t, e2e.Releases[2]), "end", "10.233.62.0/24", "10.132.0.0/16", "--services", "10.133.0.0/16", "--masters", "1", "--nodes", "2")
+	ca := startPebble(t, "10.233.62.1", 90*24*time.Hour)
 	dir := filepath.Join(t.TempDir(), "site")
 	ca.configureAgents(t)
 	labelN2 := func(ingress bool) {

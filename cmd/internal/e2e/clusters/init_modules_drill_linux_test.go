@@ -109,8 +109,8 @@ func startInitDrill(t *testing.T, number int) *initDrill {
 	}
 	restictest.Require(t)
 	d := &initDrill{subnet: fmt.Sprintf("10.233.%d.", 236+number), config: filepath.Join(t.TempDir(), "wordcount"), stores: t.TempDir()}
-	d.realCluster = startReal(t, fmt.Sprint("ini", number), d.subnet+"0/24", fmt.Sprintf("10.%d.0.0/16", 56+number),
-		"--services", fmt.Sprintf("10.%d.0.0/16", 58+number), "--masters", "1", "--nodes", "2")
+	d.realCluster = startReal(t, fmt.Sprint("ini", number), d.subnet+"0/24", fmt.Sprintf("10.%d.0.0/16", 62+number),
+		"--services", fmt.Sprintf("10.%d.0.0/16", 66+number), "--masters", "1", "--nodes", "2")
 	d.env = append(d.env, "BERTH_BACKUP_PASSPHRASE="+drillPassphrase)
 	d.patience = 2 * time.Minute
 	d.debian("docker.io/library/postgres:18-trixie", "postgresql")
