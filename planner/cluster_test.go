@@ -141,9 +141,6 @@ func (f *scenario) changeNode(v *state.Snapshot, now time.Time) object.Changeset
 	n := o.Clone().(*object.Node)
 	x := object.Changeset{Author: "master"}
 	if n.Spec.Drain != t.drain {
-		if n.Status.Condition == object.NodeLost {
-			f.dead[t.node] = true // its first report would make it ready
-		}
 		n.Spec.Drain, n.Spec.Unschedulable = t.drain, t.drain
 		x.Update(o, n)
 		return x
@@ -160,6 +157,10 @@ func (f *scenario) report(v *state.Snapshot, now time.Time) (x object.Changeset,
 	x.Author = "node"
 	for pod := range state.All[*object.Pod](v, object.KindPod) {
 		if pod.Spec.Node == "" || f.dead[pod.Spec.Node] || pod.Status.Phase == object.PodStopped || pod.Status.Phase == object.PodSucceeded {
+			continue
+		}
+		node, exists := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: pod.Spec.Node})
+		if exists && node.Status.Condition == object.NodeLost { // its first report would make it ready
 			continue
 		}
 		l := f.lives[pod.Ref()]
