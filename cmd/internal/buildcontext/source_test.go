@@ -275,7 +275,7 @@ func TestClones(t *testing.T) {
 	windows := clone("022", "-c core.autocrlf=true")
 	shell(t, windows.Context, "mkdir dist; touch dist/a src/a.pyc berth.hclvars; chmod -x src/run")
 	warnings := strings.Join(sourceOf(t, windows).Warnings(t.Context()), "\n")
-	for _, want := range []string{`image: "dist/", "src/a.pyc". `, `CRLF: "src/run". `} {
+	for _, want := range []string{`clone: "dist/", "src/a.pyc". `, `CRLF: "src/run". `} {
 		if !strings.Contains(warnings, want) {
 			t.Errorf("%s is missing in %s", want, warnings)
 		}
