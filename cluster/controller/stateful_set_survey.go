@@ -36,8 +36,12 @@ func (m *statefulSetReconciler) surveyMembers() memberSurvey {
 	pausing := m.pausingMembers()
 	whole := func(run state.PodRun) bool {
 		first, last := run.First.Spec.Ordinal, run.Last.Spec.Ordinal
-		return first >= want || first >= 0 && last < want && health.AllAvailable(m.Work, run, m.minReady) &&
-			!slices.ContainsFunc(pausing, func(i int) bool { return first <= i && i <= last })
+		if first >= want {
+			return true
+		}
+		allWanted := first >= 0 && last < want
+		inRun := func(i int) bool { return first <= i && i <= last }
+		return allWanted && health.AllAvailable(m.Work, run, m.minReady) && !slices.ContainsFunc(pausing, inRun)
 	}
 	for run := range m.pods.Runs(whole) {
 		first := run.First.Spec.Ordinal
@@ -56,8 +60,11 @@ func (m *statefulSetReconciler) surveyMembers() memberSurvey {
 	}
 	m.surveyMissing(next, want, &r)
 	r.busy = r.busy || r.overloaded.restored > 0 || r.overloaded.inherited > 0 && len(r.old) > 0
-	if r.excused != nil && !r.busy && (!r.lacking.isAcceptable(st, st.Ready+r.lacking.total()) || r.next != nil && st.Ready <= st.Baseline.Floor) {
-		r.bad, r.busy = r.excused, true
+	if r.excused != nil && !r.busy {
+		lacksTooMany := !r.lacking.isAcceptable(st, st.Ready+r.lacking.total())
+		if lacksTooMany || r.next != nil && st.Ready <= st.Baseline.Floor {
+			r.bad, r.busy = r.excused, true
+		}
 	}
 	if st.Scale != nil { // autoscaling adds members of the proven version above the updated ones
 		r.reached = st.Updated

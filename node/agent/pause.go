@@ -82,7 +82,11 @@ type volumePods struct{ a *Agent }
 func (v volumePods) Disturb(x *object.PersistentVolume) bool {
 	return !x.Refilling() && slices.ContainsFunc(v.a.currentWorkers(), func(w *worker) bool {
 		p := object.Pod{Status: w.current()}
-		return !p.Terminal() && !w.ended() && w.disturbs(x) && !(x.Spec.Task.Pause && w.resting.Load())
+		if p.Terminal() || w.ended() || !w.disturbs(x) {
+			return false
+		}
+		pausedForTask := x.Spec.Task.Pause && w.resting.Load()
+		return !pausedForTask
 	})
 }
 

@@ -169,7 +169,9 @@ func (m *moves) round(s *moveStep, progress func(object.Transfer)) (time.Duratio
 		if attempt == 1 {
 			failed = time.Now()
 		}
-		if err == nil || object.IsCode(err, object.CodeInvalid) || attempt >= leastAttempts && time.Since(failed) >= movePatience || !wait.Sleep(s.ctx, retry.NextBackOff()) {
+		final := err == nil || object.IsCode(err, object.CodeInvalid)
+		exhausted := attempt >= leastAttempts && time.Since(failed) >= movePatience
+		if final || exhausted || !wait.Sleep(s.ctx, retry.NextBackOff()) {
 			return time.Since(began), err
 		}
 		m.cfg.Log.Debug("a round of copying has failed", "volume", x.Ref().String(), "error", err)
@@ -222,7 +224,8 @@ func (m *moves) serve(w http.ResponseWriter, r *http.Request) {
 	if s != nil {
 		x = m.volumeOf(s)
 	}
-	if x == nil || m.cfg.Moves == nil || x.Spec.Node != m.cfg.Node || x.Spec.Move.Step() != r.URL.Query().Get("step") || !isFromNode(r, x.Spec.Move.To.Node) {
+	isSource := x != nil && m.cfg.Moves != nil && x.Spec.Node == m.cfg.Node
+	if !isSource || x.Spec.Move.Step() != r.URL.Query().Get("step") || !isFromNode(r, x.Spec.Move.To.Node) {
 		respond.Error(w, object.Errorf(object.CodeForbidden, ref, "only the target of a volume's move may read the volume, and this node knows no such move"))
 		return
 	}
