@@ -16,6 +16,8 @@ type CertificateSpec struct {
 	Comment string    `json:"comment,omitempty"` // that of the token
 	// Generation is that of the CA that issued it: the number of rotations before.
 	Generation int `json:"generation,omitempty" older:"omit"`
+	// Request is the SHA-256 of the signing request with which a machine joined, which lets it repeat the join.
+	Request string `json:"request,omitempty" older:"omit"`
 	// Revoked is since when the certificate is refused.
 	Revoked time.Time `json:"revoked,omitzero"`
 	// PEM is the certificate itself, in a request that makes it known; it is not kept.

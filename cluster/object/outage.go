@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// DrainOutage is a workload that has too few ready pods once the drained nodes are shut down, or an ingress that
-// loses requests then.
+// DrainOutage is a workload that has too few ready pods once the drained nodes are shut down, an ingress that
+// loses requests then, or the loss of the masters' majority.
 type DrainOutage struct {
 	Workload Ref `json:"workload,omitzero"` // zero if the client may not read it
 	Ready    int `json:"ready"`             // the ready pods that remain
@@ -21,6 +21,9 @@ type DrainOutage struct {
 	// InRotation means that Workload is an ingress, and that load balancers may still use the node. This ends by
 	// itself during a drain.
 	InRotation bool `json:"in_rotation,omitempty" older:"omit"`
+	// Masters means that the node's machine runs a master that the majority needs. Ready, Least and Silent then
+	// refer to masters, and Workload is zero.
+	Masters bool `json:"masters,omitempty" older:"omit"`
 }
 
 // String describes the outage.
@@ -36,6 +39,8 @@ func (o DrainOutage) String() string {
 		text = o.Workload.Namespace + "/" + o.Workload.Address()
 	}
 	switch {
+	case o.Masters:
+		text = fmt.Sprintf("the cluster would have %s, and needs %d for a majority", count(o.Ready, "working master"), o.Least)
 	case o.NoNode:
 		text += " would have no ingress node"
 	case o.Ready == 0:
@@ -76,20 +81,24 @@ const OutageAdvice = "Bring back or uncordon other nodes, make room on them, or 
 
 const (
 	acceptOutage   = "To accept the outage, add --allow-outage to berth node drain or berth apply."
+	repairMasters  = "Bring back the other masters, or remove those that are gone for good: berth master remove NAME. "
 	addIngressNode = "Bring back or uncordon another ingress node, or give a node the label " + LabelIngress + "=true and send the clients to it. "
 )
 
 // Advice says what to do about the outages.
 func (list DrainOutages) Advice() string {
-	ingresses := slices.ContainsFunc(list, func(o DrainOutage) bool { return o.NoNode })
-	workloads := slices.ContainsFunc(list, func(o DrainOutage) bool { return !o.NoNode })
-	switch {
-	case ingresses && workloads:
-		return addIngressNode + OutageAdvice
-	case ingresses:
-		return addIngressNode + acceptOutage
+	advice := ""
+	if slices.ContainsFunc(list, func(o DrainOutage) bool { return o.Masters }) {
+		advice += repairMasters
 	}
-	return OutageAdvice
+	if slices.ContainsFunc(list, func(o DrainOutage) bool { return o.NoNode }) {
+		advice += addIngressNode
+	}
+	workloads := slices.ContainsFunc(list, func(o DrainOutage) bool { return !o.NoNode && !o.Masters })
+	if workloads || advice == "" {
+		return advice + OutageAdvice
+	}
+	return advice + acceptOutage
 }
 
 // Refusal returns the error for a drain that would cause the outages, or nil if there are none.
