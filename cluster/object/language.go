@@ -51,6 +51,8 @@ type settings struct {
 	Moved    []movedBlock    `hcl:"moved,block" doc:"Renames an object without recreating it. The pods of a deployment keep running."`
 	Removed  []removedBlock  `hcl:"removed,block" doc:"Says what happens to an object that is no longer declared."`
 	Import   []importBlock   `hcl:"import,block" doc:"Adopts an existing object that belongs to no stack into this stack."`
+	Machines machinesBlock   `hcl:"machines,block" doc:"Settings for all machines of a cluster. A directory with this block declares machines instead of a stack."`
+	Machine  []machineBlock  `hcl:"machine,block" doc:"Declares a server that berth apply installs and maintains over SSH."`
 }
 
 type berthBlock struct {
@@ -104,6 +106,31 @@ type imageBlock struct {
 	Count      uint              `hcl:"count" doc:"Number of images to build. count.index is the index of each."`
 	ForEach    collection        `hcl:"for_each" doc:"Builds one image for each element, which is available as each.key and each.value."`
 	Enabled    bool              `hcl:"enabled" doc:"Set to false to build no image. Default: true."`
+}
+
+type machinesBlock struct {
+	Version       word `hcl:"version,required" doc:"Exact version of Berth that the machines run. Changing it upgrades them."`
+	Programs      word `hcl:"programs" doc:"Directory or URL with the release files of that version. Default: the client's own executable, or a cross-build."`
+	Pods          word `hcl:"pods" doc:"CIDR range of pod IP addresses in a new cluster. Default: \"10.78.0.0/16\"."`
+	NodeBits      uint `hcl:"node_bits" doc:"Prefix length of each node's pod subnet in a new cluster. Default: 24."`
+	Services      word `hcl:"services" doc:"CIDR range of service IP addresses in a new cluster. Default: \"10.79.0.0/16\"."`
+	NodePorts     word `hcl:"node_ports" doc:"Port range for services of type node_port in a new cluster. Default: \"30000-32767\"."`
+	NetworkMode   word `hcl:"network_mode" doc:"How pod traffic travels between the nodes of a new cluster: vxlan, wireguard, route or auto. Default: wireguard if the advertised address is public, and otherwise vxlan."`
+	NetworkAccess word `hcl:"network_access" doc:"Whether the pods and services of a new cluster are closed or open to other machines. Default: \"closed\"."`
+}
+
+type machineBlock struct {
+	Label       string     `hcl:"name,label"`
+	SSH         word       `hcl:"ssh,required" doc:"SSH destination: USER@HOST, an alias from your SSH configuration, or ssh://USER@HOST:PORT. The user must be root or be able to use sudo."`
+	Roles       []word     `hcl:"roles,required" type:"list of string" doc:"Any of master, node and ingress, which requires node. An empty list removes the machine from the cluster."`
+	Name        word       `hcl:"name" doc:"Name of the machine in the cluster. Default: the block's label, plus the count or for_each key."`
+	Advertise   word       `hcl:"advertise" doc:"Hostname or IP address at which the other machines reach this one. Default: detected on the machine."`
+	HostKey     word       `hcl:"host_key" doc:"Public SSH host key to accept, such as \"ssh-ed25519 AAAA...\". Default: your known hosts."`
+	NodeFlags   []word     `hcl:"node_flags" type:"list of string" doc:"Additional flags of berth node run, each written as --NAME or --NAME=VALUE."`
+	MasterFlags []word     `hcl:"master_flags" type:"list of string" doc:"Additional flags of berth master run, each written as --NAME or --NAME=VALUE."`
+	Count       uint       `hcl:"count" doc:"Number of machines to declare. count.index is the index of each."`
+	ForEach     collection `hcl:"for_each" doc:"Declares one machine for each element, which is available as each.key and each.value."`
+	Enabled     bool       `hcl:"enabled" doc:"Set to false to ignore the block. This does not remove the machine. Default: true."`
 }
 
 type resourceBlock struct {
