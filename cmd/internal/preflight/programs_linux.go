@@ -11,25 +11,6 @@ import (
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
-// programs are what a node runs, with their packages.
-var programs = []struct{ name, deb, rpm string }{
-	{"containerd", "containerd", "containerd"},
-	{"runc", "runc", "runc"},
-	{"iptables", "iptables", "iptables-nft"},
-	{"ip", "iproute2", "iproute"},
-	{"mkfs.ext4", "e2fsprogs", "e2fsprogs"},
-}
-
-// featurePrograms are what only one feature runs. Their packages have their names.
-var featurePrograms = []struct {
-	name, feature string
-	onlyNodes     bool
-}{
-	{"restic", "backups", false},
-	{"rsync", "moves of volumes", true},
-	{"catatonit", "pods with reap or share_pid", true},
-}
-
 // installHint returns the fix that installs packages, by their names on Debian and on Fedora.
 func installHint(debs, rpms []string) string {
 	switch {
@@ -72,10 +53,10 @@ func find(name string) string {
 func checkPrograms(ctx context.Context, privileged bool) (r Report) {
 	var found, missing, debs, rpms []string
 	for _, p := range programs {
-		if find(p.name) != "" {
-			found = append(found, p.name)
+		if find(p.Name) != "" {
+			found = append(found, p.Name)
 		} else {
-			missing, debs, rpms = append(missing, p.name), append(debs, p.deb), append(rpms, p.rpm)
+			missing, debs, rpms = append(missing, p.Name), append(debs, p.Deb), append(rpms, p.RPM)
 		}
 	}
 	if len(missing) > 0 {

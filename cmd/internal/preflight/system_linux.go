@@ -33,7 +33,7 @@ func checkSystem(ctx context.Context, n Needs) (r Report) {
 	if n.Containers {
 		var u unix.Utsname
 		_ = unix.Uname(&u) // it fails only for a wrong pointer
-		r = append(r, checkKernel(unix.ByteSliceToString(u.Release[:])), checkCgroups(cgroupRoot, root))
+		r = append(r, CheckKernel(unix.ByteSliceToString(u.Release[:])), checkCgroups(cgroupRoot, root))
 		privileged := root
 		if root { // without it these would only repeat that
 			namespaces := inNewNamespaces(checkLinks)
@@ -57,19 +57,6 @@ func checkSystemd(ctx context.Context) Result {
 	return Result{Check: "systemd", Status: OK, Detail: "it is running"}
 }
 
-func checkKernel(release string) Result {
-	var major, minor int
-	_, err := fmt.Sscanf(release, "%d.%d", &major, &minor)
-	before := func(x, y int) bool { return err == nil && slices.Compare([]int{major, minor}, []int{x, y}) < 0 }
-	switch {
-	case before(5, 3):
-		return Result{"kernel", Problem, "Linux " + release + " is too old", "Install Linux 5.12 or newer; 5.3 is the minimum."}
-	case before(5, 12):
-		return Result{"kernel", Warning, "Linux " + release + " has no recursive read-only mounts, and enforces the sizes of volumes only from 5.8 on", "Install Linux 5.12 or newer."}
-	}
-	return Result{Check: "kernel", Status: OK, Detail: "Linux " + release}
-}
-
 const (
 	cgroupRoot   = "/sys/fs/cgroup"
 	inContainers = "In a container, start it with --privileged."
@@ -82,7 +69,7 @@ func checkCgroups(dir string, root bool) Result {
 	if err != nil {
 		version, written = "v1", filepath.Join(dir, "memory")
 	}
-	missing := slices.DeleteFunc([]string{"cpu", "memory", "pids"}, func(controller string) bool {
+	missing := slices.DeleteFunc(slices.Clone(Controllers), func(controller string) bool {
 		_, statErr := os.Stat(filepath.Join(dir, controller, "cgroup.procs"))
 		return slices.Contains(strings.Fields(string(listed)), controller) || err != nil && statErr == nil
 	})
@@ -156,12 +143,6 @@ func suggestRange(flag string) string {
 	return ""
 }
 
-// Free disk space. A node is not ready with less than the first, and a few images fill the second.
-const (
-	leastDisk  object.Bytes = 256 << 20
-	enoughDisk object.Bytes = 2 << 30
-)
-
 func checkDisk(dir string) Result {
 	var s unix.Statfs_t
 	at, err := dir, unix.Statfs(dir, &s)
@@ -177,8 +158,8 @@ func checkDisk(dir string) Result {
 		return Result{"disk", Problem, fmt.Sprintf("cannot use %s: %v", dir, err), "Choose another data directory."}
 	case s.Flags&unix.ST_RDONLY != 0:
 		return Result{"disk", Problem, dir + " is on a read-only file system", "Choose another data directory."}
-	case free < leastDisk:
-		return Result{"disk", Problem, "only " + detail + ", and the minimum is " + leastDisk.Human(), fix}
+	case free < LeastDisk:
+		return Result{"disk", Problem, "only " + detail + ", and the minimum is " + LeastDisk.Human(), fix}
 	case free < enoughDisk:
 		return Result{"disk", Warning, "only " + detail, fix}
 	}

@@ -52,7 +52,7 @@ func TestAllProblemsAreReportedAtOnce(t *testing.T) {
 
 func TestKernels(t *testing.T) {
 	for release, want := range map[string]Status{"4.19.0-27-amd64": Problem, "5.2.21": Problem, "5.10.0": Warning, "5.12.0": OK, "6.1.0-rpi7": OK, "unusual": OK} {
-		if got := checkKernel(release); got.Status != want {
+		if got := CheckKernel(release); got.Status != want {
 			t.Errorf("%s: %+v, want %s", release, got, want)
 		}
 	}
