@@ -46,6 +46,7 @@ type callReply struct {
 	Error   string `json:"error,omitempty"`
 
 	Storage object.MasterStorage `json:"storage,omitzero"` // see SetStorage
+	Version string               `json:"version,omitempty"`
 }
 
 func (r callReply) err() error {
@@ -247,7 +248,7 @@ func (n *Node) handleCall(q callRequest) callReply {
 	if !n.running.Load() {
 		return callReply{Error: "master " + n.config.ID + " is starting"}
 	}
-	r := callReply{Format: object.Format, Problem: n.Problem(), Storage: n.storageOf(n.config.ID)}
+	r := callReply{Format: object.Format, Version: n.config.Version, Problem: n.Problem(), Storage: n.storageOf(n.config.ID)}
 	ctx, cancel := context.WithTimeout(n.life, n.leaderTimeout()/2)
 	defer cancel()
 	var err error

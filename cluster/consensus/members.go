@@ -91,9 +91,10 @@ func (n *Node) Masters() ([]object.Master, error) {
 	}
 	_, leader := n.raft.LeaderWithID()
 	leads := n.raft.State() == raft.Leader
-	problems, storage := map[string]string{}, map[string]object.MasterStorage{}
+	problems, versions, storage := map[string]string{}, map[string]string{}, map[string]object.MasterStorage{}
 	for _, s := range f.Configuration().Servers {
 		problems[string(s.ID)] = n.problemOf(string(s.ID))
+		versions[string(s.ID)] = n.versionOf(string(s.ID))
 		storage[string(s.ID)] = n.storageOf(string(s.ID))
 	}
 	n.heartbeats.mu.Lock()
@@ -106,6 +107,7 @@ func (n *Node) Masters() ([]object.Master, error) {
 		out = append(out, object.Master{
 			Name: string(s.ID), Raft: raftAddr, API: apiAddr, Voter: s.Suffrage == raft.Voter, Leader: s.ID == leader,
 			Alive: known && !silent, Unknown: !known, Problem: problems[string(s.ID)], SilentSince: since, Storage: storage[string(s.ID)],
+			Version: versions[string(s.ID)],
 		})
 	}
 	slices.SortFunc(out, func(a, b object.Master) int { return cmp.Compare(a.Name, b.Name) })

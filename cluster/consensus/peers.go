@@ -19,6 +19,7 @@ import (
 type peers struct {
 	mu        sync.Mutex
 	problems  map[string]string    // by master
+	versions  map[string]string    // of the masters that answered the last call
 	differing []string             // masters whose state differs from the majority's
 	mute      map[string]time.Time // until when masters that cannot answer are not called
 	stalled   bool                 // too few masters can write
@@ -103,17 +104,19 @@ func (n *Node) fetchProblems(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*n.config.ElectionTimeout)
 	defer cancel()
 	voters := n.voters()
-	problems := map[string]string{}
+	problems, versions := map[string]string{}, map[string]string{}
 	for id, r := range n.callAll(ctx, voters, callRequest{}) {
 		if r.Problem != "" {
 			problems[id] = r.Problem
 		}
+		versions[id] = r.Version
 		n.peers.setStorage(id, r.Storage)
 	}
 	p := &n.peers
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.problems = problems
+	p.versions = versions
 	writable := len(voters)
 	for _, s := range voters {
 		if string(s.ID) == n.config.ID && n.guard.writeError() != nil || strings.HasPrefix(problems[string(s.ID)], diskProblem) {
@@ -144,6 +147,19 @@ func (n *Node) storageOf(id string) object.MasterStorage {
 	n.peers.mu.Lock()
 	defer n.peers.mu.Unlock()
 	return n.peers.storage[id]
+}
+
+// versionOf returns the version that a master runs. Followers know only their own.
+func (n *Node) versionOf(id string) string {
+	if id == n.config.ID {
+		return n.config.Version
+	}
+	if n.raft.State() == raft.Follower {
+		return ""
+	}
+	n.peers.mu.Lock()
+	defer n.peers.mu.Unlock()
+	return n.peers.versions[id]
 }
 
 // diskProblem is the beginning of the problem of a master that cannot write its log.
