@@ -58,16 +58,25 @@ func (s *Server) mastersAt() []string {
 
 // FormatOf returns the newest format that another master knows.
 func (s *Server) FormatOf(ctx context.Context, m object.Master) (int, error) {
+	_, header, err := s.askHealth(ctx, m)
+	if err != nil {
+		return 0, err
+	}
+	return object.ReadFormat(header.Get(object.FormatHeader)), nil
+}
+
+// askHealth requests /healthz from another master.
+func (s *Server) askHealth(ctx context.Context, m object.Master) (status int, _ http.Header, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+m.API+"/healthz", nil)
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	resp, err := s.transport(object.RoleMaster, m.Name).RoundTrip(r)
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	resp.Body.Close()
-	return object.ReadFormat(resp.Header.Get(object.FormatHeader)), nil
+	return resp.StatusCode, resp.Header, nil
 }

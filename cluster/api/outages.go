@@ -20,8 +20,8 @@ type outagesInput struct {
 	Name string `path:"name"`
 }
 
-// getOutages returns the workloads that would have too few ready pods if a node were shut down now, and the
-// ingresses that would lose requests.
+// getOutages returns the workloads that would have too few ready pods if a node were shut down now, the
+// ingresses that would lose requests, and whether the masters would lose their majority.
 func (s *Server) getOutages(ctx context.Context, in *outagesInput) (*answer[object.NodeOutages], error) {
 	if err := s.Cluster.Barrier(ctx); err != nil {
 		return nil, err
@@ -37,6 +37,7 @@ func (s *Server) getOutages(ctx context.Context, in *outagesInput) (*answer[obje
 		return &answer[object.NodeOutages]{Body: object.NodeOutages{Outages: commit.ReadableOutages(r.May, waiting)}}, nil
 	}
 	outages, err := s.outages(ctx, []object.Ref{node}, r.State.ServingOn(in.Name))
+	outages = append(s.majorityOutage(ctx, []object.Ref{node}), outages...)
 	return &answer[object.NodeOutages]{Body: object.NodeOutages{Outages: commit.ReadableOutages(r.May, outages)}}, err
 }
 

@@ -45,6 +45,8 @@ type Committer struct {
 	// Outages returns those of some workloads that have too few ready pods without some nodes, and without the nodes
 	// that do not report during the call.
 	Outages func(ctx context.Context, without, workloads []object.Ref) (object.DrainOutages, error)
+	// MajorityOutage returns an outage if the masters need the machines of some nodes for their majority.
+	MajorityOutage func(ctx context.Context, without []object.Ref) object.DrainOutages
 	// Built is called with each changeset of a submission, before the rules may refuse it.
 	Built func(*object.Changeset)
 }

@@ -13,7 +13,8 @@ import (
 // rule applied to them.
 const outagesSince = 4
 
-// checkDrains refuses a drain that would leave a workload with too few ready pods, or records that its author accepts that.
+// checkDrains refuses a drain that would leave a workload with too few ready pods or the masters without a
+// majority, or records that its author accepts that.
 func (m *Committer) checkDrains(ctx context.Context, w *write) error {
 	p := drainOf(w)
 	if p == nil || w.by.Format < outagesSince {
@@ -28,7 +29,7 @@ func (m *Committer) checkDrains(ctx context.Context, w *write) error {
 	if err != nil {
 		return err
 	}
-	outages := f.Outages
+	outages := append(m.MajorityOutage(ctx, p.Operation.On), f.Outages...)
 	if w.AllowOutage || w.Apply != nil && w.Apply.AllowOutage {
 		if len(outages) > 0 {
 			state.Tell(w.v, w.c, p.Operation.On[0], object.EventSpec{Level: "warning", Reason: "outage_allowed", Source: "master", Last: w.c.Time,

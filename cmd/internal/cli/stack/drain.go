@@ -102,8 +102,26 @@ func (t tracker) confirmDrained(node string, allowOutage bool) error {
 			return err
 		}
 	}
+	if allowOutage {
+		t.warnOfMajority(node)
+	}
 	fmt.Fprintf(t.out, "%s is drained. To schedule pods on it again: berth node uncordon %[1]s\n", node)
 	return nil
+}
+
+// warnOfMajority warns if the masters need a node's machine. The user may have accepted only the outages of the
+// forecast, which does not cover the masters.
+func (t tracker) warnOfMajority(node string) {
+	masters, err := t.client.Masters(t.ctx)
+	if err != nil || !slices.ContainsFunc(masters, func(m object.Master) bool { return !m.Alive || m.Problem != "" }) {
+		return // the next request would wait for the reports of nodes
+	}
+	outages, _ := t.client.Outages(t.ctx, node) // the drain has succeeded either way
+	for _, o := range outages {
+		if o.Masters {
+			fmt.Fprintf(t.s.Stderr, "Warning: without the machine of %s, %s.\n", node, o)
+		}
+	}
 }
 
 // notSafe returns the error for a drain whose time has run out.
