@@ -29,3 +29,6 @@ type ClusterJoinCmd struct {
 	Address string `arg:"" help:"Address of a master, as HOST or HOST:PORT. Separate several addresses with commas."`
 	MachineFlags
 }
+
+// MembershipCmds are the commands for a machine that has joined a cluster.
+type MembershipCmds struct{}
