@@ -2,6 +2,7 @@ package lab
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -38,15 +39,20 @@ func (l *Lab) Balance(machines ...*Machine) {
 // HealthPath is where an ingress node answers the checks of a balancer.
 const HealthPath = "/.well-known/berth/health"
 
-// BalanceByHealth restarts the balancer for port 80 of the three machines. It requests HealthPath once a second, and
-// leaves a machine out after two failures.
-func (l *Lab) BalanceByHealth() {
+// BalanceByHealth restarts the balancer for ports 80 and 443 of the three machines and of further ones. It requests
+// HealthPath once a second, and leaves a machine out after two failures.
+func (l *Lab) BalanceByHealth(further ...*Machine) {
 	l.t.Helper()
+	machines := slices.Concat(l.Machines, further)
 	var config strings.Builder
 	config.WriteString(balancerDefaults)
 	fmt.Fprintf(&config, "\nlisten port80\n  bind :80\n  option httpchk GET %s\n  timeout check 2s\n", HealthPath)
-	for _, m := range l.Machines {
+	for _, m := range machines {
 		fmt.Fprintf(&config, "  server %s %s:80 fall 2\n", m.Name, m.Address())
+	}
+	config.WriteString("\nlisten port443\n  bind :443\n")
+	for _, m := range machines {
+		fmt.Fprintf(&config, "  server %s %s:443 no-check track port80/%[1]s\n", m.Name, m.Address())
 	}
 	config.WriteString("\nlisten stats\n  bind 127.0.0.1:8404\n  mode http\n  stats uri /\n")
 	l.restartBalancer(config.String())

@@ -18,6 +18,8 @@
 // without an error result fail the test, so call them from its goroutine. The lab is removed when the test ends, even
 // if its process is killed. [New] has the requirements, and [Machine] the differences from real servers.
 //
+// A [Workstation] manages the machines through sshd and sudo, as their owner would.
+//
 // For trials by hand, -lab.keep keeps a lab running after its test, until the time is over or you press Ctrl-C. The
 // test prints the commands that open a shell on a machine and send a request as the client.
 //

@@ -12,7 +12,7 @@ func (m *Machine) Unplug() { m.setLink("down") }
 func (m *Machine) Plug() { m.setLink("up") }
 
 func (m *Machine) setLink(state string) {
-	m.lab.wire("at", m.lab.network.router, "ip link set", "to-"+m.Name, state)
+	m.lab.wire("at", m.network.router, "ip link set", "to-"+m.Name, state)
 }
 
 // Freeze suspends all processes of the machine. Its kernel still answers pings and accepts connections.

@@ -5,6 +5,7 @@ import (
 	"embed"
 	"flag"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -46,7 +47,8 @@ type Lab struct {
 	name    string // the unique prefix of its network namespaces and control groups
 	network Network
 	disk    string
-	all     []*Machine // including the balancer and clones
+	all     []*Machine           // including the balancer and clones
+	servers map[int]*http.Server // by port; see Serve
 }
 
 // New boots a lab whose machines do not have Berth yet. It skips the test without root.
@@ -61,7 +63,7 @@ func New(t testing.TB, o Options) *Lab {
 	if !machine.Privileged() {
 		t.Skip("the machines of a lab need root")
 	}
-	l := &Lab{t: t, network: cmp.Or(o.Network, Switch), disk: o.Disk}
+	l := &Lab{t: t, network: cmp.Or(o.Network, Switch), disk: o.Disk, servers: map[int]*http.Server{}}
 	if _, err := os.Stat("/dev/loop-control"); err != nil && o.Disk != "" {
 		t.Skip("this machine has no loop devices")
 	}
@@ -123,7 +125,26 @@ func (l *Lab) finish() {
 	if *keep > 0 {
 		l.t.Logf("The lab keeps running for %s. To use it:\nbash %s run n1 bash\nnsenter --net=%s curl http://%s/",
 			*keep, l.path("machine.sh"), l.namespace("client"), l.network.address(10))
-		time.Sleep(*keep)
+		l.operateUntil(time.Now().Add(*keep))
+	}
+	for _, server := range l.servers {
+		server.Close()
+	}
+}
+
+// operateUntil does for a person what a provider's console would. A file in a machine's directory requests an action.
+func (l *Lab) operateUntil(end time.Time) {
+	l.t.Logf("To operate a machine, create the file off, boot or reinstall in %s.", l.path("machines", "NAME"))
+	for tick := time.Tick(time.Second); time.Now().Before(end); <-tick {
+		l.completeReboots()
+		for _, m := range l.all {
+			for file, action := range map[string]func(){"off": m.CutPower, "boot": m.Reboot, "reinstall": m.Reinstall} {
+				if _, err := os.Stat(m.path(file)); err == nil {
+					action()
+					l.check(os.Remove(m.path(file)))
+				}
+			}
+		}
 	}
 }
 

@@ -8,21 +8,25 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"syscall"
 )
 
 // Machine is a server with a disk and one address.
 //
 // It shares the host's kernel, clock, memory and disk space, and can change only the net.* kernel parameters. A power
-// cut loses no write that has reached the host's file system, even without fsync. A machine that shuts itself down or
-// reboots itself stays off until the test calls Boot.
+// cut loses no write that has reached the host's file system, even without fsync. A machine that shuts itself down stays
+// off until the test calls Boot. One that reboots itself comes back while the test waits for a [Process].
 type Machine struct {
 	Name string
 
-	lab    *Lab
-	number int           // the last part of its address
-	init   *os.Process   // nil while it has no power
-	halted chan struct{} // closed when init has ended, and with it all other processes
+	lab       *Lab
+	network   Network
+	setups    []func()      // see Provision
+	number    int           // the last part of its address
+	init      *os.Process   // nil while it has no power
+	halted    chan struct{} // closed when init has ended, and with it all other processes
+	rebooting atomic.Bool   // init has ended with a request to restart
 }
 
 // machineName is short enough for the name of a link.
@@ -42,14 +46,14 @@ func (l *Lab) newMachine(name string, number int) *Machine {
 	if taken || !machineName.MatchString(name) {
 		l.t.Fatalf("a machine cannot be named %q; choose an unused name that matches %s", name, machineName)
 	}
-	m := &Machine{Name: name, lab: l, number: number}
+	m := &Machine{Name: name, lab: l, network: l.network, number: number}
 	l.check(os.MkdirAll(m.path(""), 0o700))
 	l.all = append(l.all, m)
 	return m
 }
 
 // Address returns the machine's IPv4 address.
-func (m *Machine) Address() string { return m.lab.network.address(m.number) }
+func (m *Machine) Address() string { return m.network.address(m.number) }
 
 // Running reports whether the machine is on.
 func (m *Machine) Running() bool {
@@ -75,7 +79,7 @@ func (m *Machine) Boot() {
 	}
 	m.CutPower() // it may have shut itself down
 	l.wire("add", m.Name)
-	l.wire(l.network.connect, m.Name, strconv.Itoa(m.number))
+	l.wire(m.network.connect, m.Name, strconv.Itoa(m.number))
 	m.createGroups()
 	m.startInit()
 	l.Eventually(m.Name+" has booted", m.booted)
@@ -97,6 +101,8 @@ func (m *Machine) startInit() {
 	m.init, m.halted = cmd.Process, halted
 	go func() {
 		_ = cmd.Wait() // even a clean shutdown ends with a signal
+		// In a PID namespace, reboot(2) ends process 1 with SIGHUP for a restart, and with SIGINT otherwise.
+		m.rebooting.Store(cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() == syscall.SIGHUP)
 		close(halted)
 	}()
 }
@@ -137,7 +143,7 @@ func (m *Machine) CutPower() {
 	m.awaitHalt()
 	m.init = nil
 	m.manage("stop")
-	l.wire("remove", m.Name, l.network.router)
+	l.wire("remove", m.Name, m.network.router)
 }
 
 // Shutdown lets systemd stop all units, and then cuts the power.
@@ -174,6 +180,25 @@ func (m *Machine) Reinstall() {
 	m.CutPower()
 	m.manage("format_disk", m.lab.disk)
 	m.Boot()
+	for _, setup := range m.setups {
+		setup()
+	}
+}
+
+// Provision calls a function now and after each Reinstall, as a provider runs cloud-init.
+func (m *Machine) Provision(setup func()) {
+	m.setups = append(m.setups, setup)
+	setup()
+}
+
+// completeReboots boots the machines that have halted in order to restart.
+func (l *Lab) completeReboots() {
+	l.t.Helper()
+	for _, m := range l.all {
+		if !m.Running() && m.rebooting.Swap(false) {
+			m.Boot()
+		}
+	}
 }
 
 // ChangeAddress shuts the machine down, and boots it with an address that ends in another number. It changes neither

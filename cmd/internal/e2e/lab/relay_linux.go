@@ -29,13 +29,19 @@ type packet struct {
 // a fraction of them. The paths of the balancer and the client stay as they are.
 func (l *Lab) StartRelay(delay time.Duration, loss float64) *Relay {
 	l.t.Helper()
+	r := l.newRelay(l.network.router, delay, loss)
+	r.setDetours("add")
+	return r
+}
+
+func (l *Lab) newRelay(router string, delay time.Duration, loss float64) *Relay {
+	l.t.Helper()
 	r := &Relay{lab: l}
-	l.check(l.inNamespace(l.network.router, r.createDevice))
+	l.check(l.inNamespace(router, r.createDevice))
 	l.t.Cleanup(r.close)
 	queue := make(chan packet, 10000)
 	r.running.Go(func() { r.receive(queue, delay, loss) })
 	r.running.Go(func() { r.deliver(queue) })
-	r.setDetours("add")
 	return r
 }
 

@@ -179,12 +179,33 @@ without_arp() {
 
 # detour add|delete HOST ADDRESS PEER sends the packets from a host to a peer through the router's device "relay".
 detour() {
-	at r1 sh -c 'cd /proc/sys/net/ipv4/conf; echo 0 >all/rp_filter; echo 0 >relay/rp_filter'
-	at r1 ip link set relay up
-	at r1 ip route replace default dev relay table 100
+	relay_table r1
 	at r1 ip rule "$1" iif switch from "$3" to "$4" table 100
 	at "$2" ip route "$1" "$4" via 10.204.0.1
 }
+
+# distant HOST sends all packets from a rented host through the device "relay" of the router "world".
+distant() {
+	relay_table world
+	at world ip rule add iif "to-$1" table 100
+}
+
+relay_table() {
+	at "$1" sh -c 'cd /proc/sys/net/ipv4/conf; echo 0 >all/rp_filter; echo 0 >relay/rp_filter'
+	at "$1" ip link set relay up
+	at "$1" ip route replace default dev relay table 100
+}
+
+# only_ssh_and_web HOST drops what a rented host sends to other ports than 22, 80 and 443.
+only_ssh_and_web() {
+	for tables in iptables ip6tables; do
+		at world $tables -A FORWARD -i "to-$1" -p tcp -m multiport --dports 22,80,443 -j ACCEPT
+		at world $tables -A FORWARD -i "to-$1" -j DROP
+	done
+}
+
+# no_direct_ssh HOST ADDRESS also closes port 22 of an address to it.
+no_direct_ssh() { at world iptables -I FORWARD -i "to-$1" -d "$2" -p tcp --dport 22 -j DROP; }
 
 # remove HOST ROUTER deletes the link itself, because the kernel destroys a namespace only some time later.
 remove() {
