@@ -35,14 +35,13 @@ const consoleFile = "<console>"
 // functions are available. The console is nil if the files cannot be parsed.
 func NewConsole(dir string, o Options) (*Console, object.Diagnostics) {
 	r := newRun(dir, o)
-	r.unset = map[string]bool{}
+	r.unset, r.expected = map[string]bool{}, anyDirectory
 	if sources, wrongs := sourcesOf(dir, dir, o.Overlay); len(sources) == 0 && len(wrongs) == 0 {
 		r.bare()
 	} else {
 		r.load()
 	}
-	diags := fromHCL(distinct(r.diags), r.files)
-	diags.Sort()
+	diags := r.sortedDiagnostics()
 	if r.root == nil {
 		return nil, diags
 	}

@@ -53,7 +53,9 @@ func IdentityWith(dir string, o Options) (id Identity, ok bool) {
 	}
 	r.resolveSettings(abs)
 	id = Identity{Cluster: r.cluster, Blocks: r.blockAddresses(), Source: object.Source{Directory: filepath.ToSlash(abs), DefaultName: r.defaultName()}}
-	if id.StackErr = r.whyUnresolved(settingStack); id.StackErr == nil {
+	if r.machines != nil {
+		id.StackErr = fmt.Errorf("%s declares machines, which do not belong to a stack", placeOfBlock(r.machines.first))
+	} else if id.StackErr = r.whyUnresolved(settingStack); id.StackErr == nil {
 		id.Stack = r.stack
 	}
 	if id.NamespaceErr = r.whyUnresolved(settingNamespace); id.NamespaceErr == nil {
@@ -116,6 +118,9 @@ func (r *run) blockAddresses() []string {
 func declared(dir string) (r *run, ok bool) {
 	r = newRun(dir, Options{})
 	bodies := r.read()
+	if k := (&directory{bodies: bodies}).firstMachineBlock(); k != nil {
+		r.machines = &machineSet{first: k}
+	}
 	for i := range bodies {
 		r.collect(&bodies[i])
 	}

@@ -13,10 +13,11 @@ type Role int
 
 // The roles.
 const (
-	RoleNone   Role = iota // it has no configuration files
-	RoleModule             // it has no berth block
-	RoleEither             // its berth block has nothing that a module may not have
-	RoleStack              // it cannot be a module, or its files cannot be parsed
+	RoleNone     Role = iota // it has no configuration files
+	RoleModule               // it has no berth block
+	RoleEither               // its berth block has nothing that a module may not have
+	RoleStack                // it cannot be a module, or its files cannot be parsed
+	RoleMachines             // it declares machines, and nothing of a stack
 )
 
 // Outline is what is known of a directory without evaluating it.
@@ -36,6 +37,10 @@ func OutlineOf(dir string) Outline {
 	d := directory{bodies: newRun(dir, Options{}).read()}
 	if d.bodies == nil {
 		return Outline{Role: RoleStack}
+	}
+	// A stack with a stray machine block stays a stack. Otherwise its environment would delete it.
+	if d.firstMachineBlock() != nil && d.firstStackBlock() == nil {
+		return Outline{Role: RoleMachines}
 	}
 	out := Outline{Role: RoleModule}
 	for _, k := range d.blocks("berth") {

@@ -86,7 +86,7 @@ func (r *run) resolveSettings(abs string) {
 	r.resolveEnabled()
 	r.resolveName(settingStack, r.opts.Stack, &r.stack)
 	r.resolveName(settingNamespace, r.opts.Namespace, &r.namespace)
-	if r.defaultName() && !labelForm.MatchString(r.stack) {
+	if r.machines == nil && r.defaultName() && !labelForm.MatchString(r.stack) {
 		r.general("No name for the stack", "The stack is named after its directory, and %q is not a name of lower-case letters, digits and hyphens. Name it: berth { stack = \"NAME\" }.", r.stack)
 	}
 	a := r.setting(settingCluster)

@@ -22,6 +22,8 @@ func fileShape() syntax.Shape {
 		"berth": leaf, "locals": leaf, "moved": leaf, "import": leaf,
 		"module":   fixed(1, nil),
 		"image":    fixed(1, nil),
+		"machines": leaf,
+		"machine":  fixed(1, nil),
 		"output":   fixed(1, blockShapes{"precondition": leaf}),
 		"check":    fixed(1, blockShapes{"assert": leaf}),
 		"data":     fixed(2, blockShapes{"lifecycle": lifecycle}),

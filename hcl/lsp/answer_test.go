@@ -202,7 +202,7 @@ func TestGrammarIsTheLoaders(t *testing.T) {
 				if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(head+" {\n"+text+"\n}\n"), 0o644); err != nil {
 					t.Fatal(err)
 				}
-				_, diags := hcl.Load(dir, hcl.Options{})
+				diags := hcl.Check(dir, hcl.Options{})
 				refused := false
 				for _, d := range diags {
 					if d.Range == nil || d.Range.Start.Line != 2 || !strings.HasPrefix(d.Summary, "Unknown ") {

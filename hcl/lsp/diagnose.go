@@ -96,8 +96,7 @@ func (s *server) load(dir string, unsaved map[string][]byte) (diags object.Diagn
 	o := s.o.Load(dir)
 	o.Overlay, o.Unset, o.Input = unsaved, true, nil
 	o.ImageRef = nil // hashing a context is too slow for each change of a text
-	_, diags = hcl.Load(dir, o)
-	return diags
+	return hcl.Check(dir, o)
 }
 
 // placeOf returns a diagnostic's file and range; the file is empty if it has none.

@@ -131,7 +131,7 @@ func validate(t *testing.T, blocks []Block) (problems []string) {
 		}
 	}
 	if loads {
-		_, diags := hcl.Load(dir, hcl.Options{Now: time.Unix(0, 0), Unset: true})
+		diags := hcl.Check(dir, hcl.Options{Now: time.Unix(0, 0), Unset: true})
 		found = append(found, diags...)
 	}
 	for _, d := range found {

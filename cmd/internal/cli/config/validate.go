@@ -19,21 +19,14 @@ type ValidateCmd struct {
 
 // Run checks everything that needs no cluster.
 func (c *ValidateCmd) Run(s *cli.Session) error {
-	configs, diags, err := c.evaluate(s)
+	summary, diags, err := c.evaluate(s)
 	switch {
 	case err != nil:
 		return err
 	case c.JSON:
 		err = display.DiagnosticsJSON(s.Stdout, diags)
 	case !s.Diagnose(diags):
-		objects, what := 0, "The configuration is"
-		for _, cfg := range configs {
-			objects += len(cfg.Objects)
-		}
-		if len(configs) > 1 {
-			what = fmt.Sprintf("The configurations of %d stacks are", len(configs))
-		}
-		fmt.Fprintf(s.Stdout, "Success! %s valid: %s.\n", what, cli.Plural(objects, "object"))
+		fmt.Fprintf(s.Stdout, "Success! %s.\n", summary)
 	}
 	if err == nil && diags.HasErrors() {
 		return cli.ExitCode(cli.ExitError)
@@ -41,7 +34,30 @@ func (c *ValidateCmd) Run(s *cli.Session) error {
 	return err
 }
 
-func (c *ValidateCmd) evaluate(s *cli.Session) ([]*hcl.Configuration, object.Diagnostics, error) {
+// evaluate returns the mistakes, and a summary if none of them is an error.
+func (c *ValidateCmd) evaluate(s *cli.Session) (summary string, _ object.Diagnostics, _ error) {
+	if c.All == "" && hcl.DeclaresMachines(s.Flags.Chdir) {
+		machines, diags := hcl.LoadMachines(s.Flags.Chdir, Options(s, c.VariableFlags))
+		if diags.HasErrors() {
+			return "", diags, nil
+		}
+		return "The configuration is valid: " + cli.Plural(len(machines.Machines), "machine"), diags, nil
+	}
+	configs, diags, err := c.evaluateStacks(s)
+	if err != nil || diags.HasErrors() {
+		return "", diags, err
+	}
+	objects, what := 0, "The configuration is"
+	for _, cfg := range configs {
+		objects += len(cfg.Objects)
+	}
+	if len(configs) > 1 {
+		what = fmt.Sprintf("The configurations of %d stacks are", len(configs))
+	}
+	return what + " valid: " + cli.Plural(objects, "object"), diags, nil
+}
+
+func (c *ValidateCmd) evaluateStacks(s *cli.Session) ([]*hcl.Configuration, object.Diagnostics, error) {
 	if c.All == "" {
 		cfg, diags := hcl.Load(s.Flags.Chdir, Options(s, c.VariableFlags))
 		return []*hcl.Configuration{cfg}, suggestConvert(diags, s.Flags.Chdir), nil
