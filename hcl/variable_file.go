@@ -51,6 +51,9 @@ func (r *run) giveFile(values map[string]given, src []byte, f variableFile) {
 		r.giveYAML(values, s, f)
 	case formatJSON:
 		body, diags := syntax.ParseJSON(s, syntax.Shape{})
+		if !diags.HasErrors() && r.unwrapTerraformOutputs(&body) {
+			f.shared = true // most outputs are meant for other programs
+		}
 		r.giveBody(values, &body, diags, f)
 	default:
 		body, diags := syntax.Parse(s)
