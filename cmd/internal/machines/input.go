@@ -168,11 +168,12 @@ type Workload struct {
 const (
 	RebootAll    = "all"
 	RebootNeeded = "needed"
+	RebootNone   = "none" // cancels the reboots that an interrupted apply has left
 )
 
 // Options are the flags of a plan.
 type Options struct {
-	Reboot  []string `json:"reboot,omitempty"`  // names, RebootAll or RebootNeeded
+	Reboot  []string `json:"reboot,omitempty"`  // names, or the constants above
 	Replace []string `json:"replace,omitempty"` // members whose machine has a new disk
 	Lost    []string `json:"lost,omitempty"`    // members whose machine is off and stays off
 	// DestroyData gives up the volumes of those members that have no source. The others are always restored.

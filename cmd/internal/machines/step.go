@@ -4,20 +4,23 @@ import "github.com/berthdev/berth/cluster/object"
 
 // Plan is the result of Make.
 type Plan struct {
-	ClusterID string // empty if the plan creates the cluster
-	Version   string
-	Machines  int // how many have a role in the configuration
+	ClusterID string `json:"cluster_id,omitempty"` // empty if the plan creates the cluster
+	Version   string `json:"version"`
+	Machines  int    `json:"machines"` // how many have a role in the configuration
+	// Unreachable are the members that could not be compared with the configuration.
+	Unreachable []string `json:"unreachable,omitempty"`
 
 	// Steps run in order, and the first failure stops the apply. A refused plan has none.
-	Steps []Step
+	Steps []Step `json:"steps"`
 	// Deferred are the steps that have to wait for an unreachable machine. The apply fails after Steps if there are any.
-	Deferred []Step
+	Deferred []Step `json:"deferred,omitempty"`
 	// Partial means that the steps only start masters. The rest can be planned once they have a leader.
-	Partial bool
+	Partial bool `json:"partial,omitempty"`
 	// Mark is what StepMark writes. Its baseline is that of all gates.
-	Mark Mark
+	Mark Mark `json:"mark"`
 
-	Warnings, Refusals object.Diagnostics
+	Warnings object.Diagnostics `json:"warnings,omitempty"`
+	Refusals object.Diagnostics `json:"refusals,omitempty"`
 }
 
 // Empty reports whether the machines match the configuration.
@@ -53,6 +56,8 @@ const (
 	// StepDrain first records the node's current Scheduling as Restore in the machine's mark, unless that is set. It then
 	// drains the node, and waits until it is safe to shut down and load balancers have left it.
 	StepDrain Kind = "drain"
+	// StepCordon records Restore like StepDrain, and then cordons the node.
+	StepCordon Kind = "cordon"
 	// StepReboot reboots the machine if it still has BootID, and waits for another boot ID.
 	StepReboot Kind = "reboot"
 	// StepUncordon returns the node, if it exists, to the Restore of the machine's mark, and then clears Restore. For
@@ -75,6 +80,8 @@ type Gate string
 
 // The gates. The empty one is always open.
 const (
+	GateLeader  Gate = "leader"  // a leader
+	GateRemoved Gate = "removed" // a leader that does not list the roles of the step's machine
 	GateMember  Gate = "member"  // a leader, and the roles of the step's machine
 	GateMasters Gate = "masters" // all masters
 	GateAll     Gate = "all"     // all masters, and the nodes and workloads of the baseline
@@ -96,7 +103,7 @@ type Step struct {
 	Flags       []string `json:"flags,omitzero"`
 	FromFlags   []string `json:"from_flags,omitempty"`
 	Packages    []string `json:"packages,omitempty"`
-	BootID      string   `json:"boot_id,omitempty"`
+	BootID      string   `json:"boot_id,omitempty"`      // also ties the approval of a creation or replacement to one boot
 	MoveVolumes bool     `json:"move_volumes,omitempty"` // of StepDrain
 	Volumes     []Volume `json:"volumes,omitempty"`      // that StepDrain moves, or that StepRemove restores or gives up
 
@@ -105,11 +112,50 @@ type Step struct {
 	Impact       Impact `json:"impact,omitzero"`
 }
 
+// String returns the step as an instruction, such as "restart the master of a".
+func (s *Step) String() string {
+	switch s.Kind {
+	case StepInstall:
+		return "prepare " + s.Machine
+	case StepCreate:
+		return "create the cluster on " + s.Machine
+	case StepJoin:
+		return "join " + s.Machine + " as " + s.Roles.String()
+	case StepStart, StepRestart, StepStop:
+		return string(s.Kind) + " the " + s.Service() + " of " + s.Machine
+	case StepSnapshot:
+		return "save a snapshot"
+	case StepIngress:
+		if s.Roles.Ingress {
+			return "serve ingresses on " + s.Machine
+		}
+		return "stop serving ingresses on " + s.Machine
+	case StepMark:
+		return "record the apply on the machines"
+	case StepUnmark:
+		return "finish the apply"
+	case StepRemove:
+		return "remove the " + s.Roles.String() + " " + s.Machine
+	case StepLeave:
+		return "delete the " + s.Roles.String() + " credentials of " + s.Machine
+	}
+	return string(s.Kind) + " " + s.Machine
+}
+
+// Service names the service of a step that has one role.
+func (s *Step) Service() string {
+	if s.Roles.Master {
+		return "master"
+	}
+	return "agent"
+}
+
 // Impact is what clients see during a step. The zero value means nothing.
 type Impact struct {
 	API     bool `json:"api_unavailable,omitempty"` // the other masters are no majority
 	Address bool `json:"address_fails,omitempty"`   // requests to the machine's own address fail
 	Ingress bool `json:"ingress_down,omitempty"`    // no other node serves ingresses
+	AllPods bool `json:"all_pods_stop,omitempty"`   // no other node can take the pods
 	Sockets bool `json:"sockets_pause,omitempty"`   // the agent is too old to hand over its ingress and DNS
 
 	// The remaining fields come from the forecast of a drain.
@@ -122,5 +168,5 @@ type Impact struct {
 type Pause struct {
 	Ref   object.Ref      `json:"ref"`
 	Ready int             `json:"ready,omitempty"` // the pods that remain
-	For   object.Duration `json:"for,omitempty"`   // 0 means until the node is back
+	For   object.Duration `json:"for,omitempty"`   // 0 means until the node is back or the volume has moved
 }

@@ -1,0 +1,43 @@
+package machines
+
+import "slices"
+
+// prepareMark sets the plan's mark, which continues the newest one on a member.
+func (p *planner) prepareMark(savedReboots map[string]string) {
+	var last Mark
+	for _, m := range p.where((*machine).isMember) {
+		if mark := m.facts.Mark; mark != nil && mark.Serial > last.Serial {
+			last = *mark
+		}
+	}
+	if p.Options.AllowDegraded {
+		last.Baseline = Baseline{}
+	}
+	p.plan.Mark = Mark{
+		Serial:   last.Serial + 1,
+		Reboots:  p.chooseReboots(savedReboots, last.Reboots),
+		Baseline: p.baseline(last.Baseline),
+	}
+}
+
+// prepareDisruption marks the machines, and uncordons the nodes that an interrupted apply has left, except those given.
+func (p *planner) prepareDisruption(keep ...*machine) {
+	if !p.planned(StepMark) {
+		marked := p.where(func(m *machine) bool { return m.reachable && (m.isMember() || m.Roles.Any()) })
+		p.plan.Steps = append(p.plan.Steps, Step{Kind: StepMark, Machines: names(marked)})
+	}
+	p.uncordon(func(m *machine) bool { return !slices.Contains(keep, m) })
+}
+
+// unmark ends the apply. The baseline is forgotten only when the cluster has returned to it.
+func (p *planner) unmark() {
+	p.uncordon(func(m *machine) bool { return m.node != nil })
+	marked := names(p.where(func(m *machine) bool { return m.facts.Mark != nil }))
+	for _, s := range p.plan.Steps {
+		marked = append(marked, s.Machines...)
+	}
+	slices.Sort(marked)
+	if len(marked) > 0 {
+		p.plan.Steps = append(p.plan.Steps, Step{Kind: StepUnmark, Machines: slices.Compact(marked), Before: GateAll})
+	}
+}

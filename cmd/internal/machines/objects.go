@@ -1,0 +1,60 @@
+package machines
+
+import "github.com/berthdev/berth/cluster/object"
+
+// NodeOf converts a node. The caller adds Pods and IngressStack, which depend on other objects.
+func NodeOf(o *object.Node) Node {
+	n := Node{
+		Name:       o.Name,
+		Address:    o.Status.Address,
+		Condition:  o.Status.Condition,
+		Message:    o.Status.Message,
+		Scheduling: Schedulable,
+		Ingress:    o.ServesIngress(),
+		Stack:      o.Stack,
+		Silent:     !o.Status.SilentSince.IsZero(),
+		Network:    o.Status.Network.Problem,
+	}
+	switch {
+	case o.Spec.Drain:
+		n.Scheduling = Drained
+	case o.Spec.Unschedulable:
+		n.Scheduling = Cordoned
+	}
+	testsPaths := o.Status.Network.Mode != ""
+	if testsPaths && !o.Status.Network.Probed && n.Network == "" {
+		n.Network = "the test is still running"
+	}
+	return n
+}
+
+// VolumesOf returns the volumes whose data would be lost with a node's disk. The caller adds Source.
+func VolumesOf(all []*object.PersistentVolume) (local []Volume) {
+	for _, v := range all {
+		if v.OnDisk() != "" && !v.SurvivesNode() && !v.GoesWithNode() {
+			local = append(local, Volume{Ref: v.Ref(), Node: v.OnDisk()})
+		}
+	}
+	return local
+}
+
+func (c *Cluster) master(name string) *object.Master {
+	for i := range c.Masters {
+		if c.Masters[i].Name == name {
+			return &c.Masters[i]
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) node(name string) *Node {
+	for i := range c.Nodes {
+		if c.Nodes[i].Name == name {
+			return &c.Nodes[i]
+		}
+	}
+	return nil
+}
+
+func (n *Node) reports() bool { return n.Condition != object.NodeLost && !n.Silent }
+func (n *Node) ready() bool   { return n.Condition == object.NodeReady && !n.Silent }
