@@ -43,6 +43,8 @@ type Context struct {
 	Cert      string   `json:"cert,omitempty"`
 	Key       string   `json:"key,omitempty"`
 	Token     string   `json:"token,omitempty"`
+	// Via has the SSH hosts through which the addresses are reached; see Config.Via.
+	Via []string `json:"via,omitempty"`
 }
 
 // ConfigPath returns the path of the configuration file; environ is os.Getenv or similar.
@@ -104,7 +106,7 @@ func (f File) Write(path string) error {
 }
 
 // Load returns the cluster to use, with the credentials. name selects a cluster of the
-// configuration file; empty means BERTH_CLUSTER, then the file's current one. BERTH_ADDR
+// configuration file; empty means BERTH_CLUSTER, then the file's current one. BERTH_ADDR and BERTH_VIA
 // (comma-separated) and BERTH_TOKEN override the file. Unless BERTH_ADDR is set, the client caches
 // the addresses of all masters in a file beside the configuration.
 func Load(name string, environ func(string) string) (Config, error) {
@@ -120,6 +122,7 @@ func Load(name string, environ func(string) string) (Config, error) {
 		c.Name = name
 		c.MastersFile = filepath.Join(filepath.Dir(path), "masters-"+url.PathEscape(name)+".json")
 	}
+	c.Via, c.SSHConfig = x.via(c.Addrs, environ), environ("BERTH_SSH_CONFIG")
 	if t := environ("BERTH_TOKEN"); t != "" {
 		c.Token = t
 	} else if x.Cert != "" {

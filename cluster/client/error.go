@@ -13,6 +13,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
+	"github.com/berthdev/berth/internal/openssh"
 )
 
 // codes is the inverse of the table in api/internal/serve/error.go, for answers with a foreign body, such as those
@@ -67,6 +68,9 @@ func readError(r *http.Response) *object.Error {
 func connectionError(addr string, err error, sent bool) error {
 	var own *object.Error
 	if errors.As(err, &own) {
+		if errors.Is(own, openssh.ErrNoForwarding) { // sshd may permit the address of another master
+			return &misfit{err: own}
+		}
 		return own
 	}
 	var p *pki.Problem

@@ -66,12 +66,16 @@ func (s *Session) Connect() (*client.Client, error) {
 		return nil, e
 	}
 	s.dev = s.devKindOf(config.Name)
-	s.startRenewal(config)
+	renewal := config
 	config.Override, config.OverrideFreeze = s.Flags.OverridePolicy, s.Flags.OverrideFreeze
 	config.Reason = s.Flags.Reason
-	cl, err := client.New(config)
+	cl, err := s.NewClient(config)
+	if err != nil {
+		return nil, err
+	}
+	s.startRenewal(renewal)
 	s.unasked.Store(cl)
-	return cl, err
+	return cl, nil
 }
 
 // ReadLine reads a line from standard input. The last one may lack its newline.

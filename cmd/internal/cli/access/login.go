@@ -39,6 +39,7 @@ type LoginCmd struct {
 	Data      string          `default:"/var/lib/berth/master" complete:"directory" placeholder:"DIR" help:"Data directory of the master, used with --local."`
 	Name      string          `placeholder:"NAME" help:"Name to record for you in the history, if the token does not set one. Default: your user name, or admin with --local."`
 	Pin       string          `env:"BERTH_PIN" placeholder:"HASH" help:"Hash of the cluster's CA key for --oidc, as printed by berth token pin. Default: the pin of the cluster in the client configuration. A person is asked to confirm an unknown cluster."`
+	Via       string          `env:"BERTH_VIA" placeholder:"[USER@]HOST" help:"SSH host through which this and later commands reach the masters. Separate several hosts with commas, or use none to connect directly. Default: the hosts in the client configuration."`
 	As        string          `placeholder:"LOGIN" help:"Name of the identity provider's login block to use. Default: the first block that matches the token."`
 	Audience  string          `env:"BERTH_OIDC_AUDIENCE" default:"berth" placeholder:"AUDIENCE" help:"Audience of the token requested from GitHub Actions, which must match the identity provider's. Other CI systems set the audience themselves."`
 	TokenFile string          `env:"BERTH_OIDC_TOKEN_FILE" complete:"file" placeholder:"FILE" help:"File that contains the OIDC token."`
@@ -76,10 +77,8 @@ func (c *LoginCmd) byIdentityToken(s *cli.Session) error {
 		return &object.Error{Code: object.CodeInvalid, Message: "--cluster: " + err.Error()}
 	}
 	x := file.Clusters[name]
-	if s.Flags.Address != "" {
-		x.Addresses = client.Addresses(s.Flags.Address)
-	}
-	if len(x.Addresses) == 0 {
+	to := c.routeTo(s, x)
+	if len(to.addresses) == 0 {
 		return ErrNoAddress()
 	}
 	pin := strings.ToLower(strings.TrimSpace(c.Pin))
@@ -95,7 +94,7 @@ func (c *LoginCmd) byIdentityToken(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	cl, err := client.New(client.Config{Addrs: x.Addresses, TLS: pki.PinnedTLS(pki.Token{CAHash: pin})})
+	cl, err := to.connect(s, pki.PinnedTLS(pki.Token{CAHash: pin}))
 	if err != nil {
 		return err
 	}
@@ -112,7 +111,7 @@ func (c *LoginCmd) byIdentityToken(s *cli.Session) error {
 		name += "-login" // keep the user's own certificate
 	}
 	defer warnOfToken(s)
-	return c.keep(s, path, file, name, x.Addresses, joined, key)
+	return c.keep(s, path, file, name, to, joined, key)
 }
 
 func warnOfToken(s *cli.Session) {
@@ -152,21 +151,19 @@ func (c *LoginCmd) byToken(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	name, addresses, err := loginPlace(s, path, file, token.CAHash)
+	name, known, err := c.loginPlace(s, path, file, token.CAHash)
 	if err != nil {
 		return err
 	}
-	if s.Flags.Address != "" {
-		addresses = client.Addresses(s.Flags.Address)
-	}
-	if len(addresses) == 0 {
+	to := c.routeTo(s, known)
+	if len(to.addresses) == 0 {
 		return ErrNoAddress()
 	}
 	key, csr, err := pki.NewRequest("login") // the masters choose the name
 	if err != nil {
 		return err
 	}
-	cl, err := client.New(client.Config{Addrs: addresses, TLS: pki.PinnedTLS(token)})
+	cl, err := to.connect(s, pki.PinnedTLS(token))
 	if err != nil {
 		return err
 	}
@@ -183,7 +180,7 @@ func (c *LoginCmd) byToken(s *cli.Session) error {
 	if joined.Role == object.RoleNode || joined.Role == object.RoleMaster {
 		return &object.Error{Code: object.CodeForbidden, Message: fmt.Sprintf("the token is for a %s", joined.Role), Hint: "Create one for a person with: berth token create --role admin --name NAME"}
 	}
-	return c.keep(s, path, file, name, addresses, joined, key)
+	return c.keep(s, path, file, name, to, joined, key)
 }
 
 // userName returns the name of the user of this machine, if a certificate can have it, or admin.
@@ -197,16 +194,16 @@ func userName(s *cli.Session) string {
 }
 
 // loginPlace finds the cluster with the hash of an authority in the client configuration. It returns its
-// addresses and the name for its login: another name if the cluster already has a certificate that
+// entry and the name for its login: another name if the cluster already has a certificate that
 // is not from a login.
-func loginPlace(s *cli.Session, path string, file client.File, hash string) (name string, addresses []string, err error) {
-	same := sameCluster(s, file, hash)
+func (c *LoginCmd) loginPlace(s *cli.Session, path string, file client.File, hash string) (name string, known client.Context, err error) {
+	same := c.sameCluster(s, file, hash)
 	if name = s.Flags.Cluster; name != "" {
 		if err := pki.CheckName(name); err != nil {
-			return "", nil, &object.Error{Code: object.CodeInvalid, Message: "--cluster: " + err.Error()}
+			return "", known, &object.Error{Code: object.CodeInvalid, Message: "--cluster: " + err.Error()}
 		}
 		if x, ok := file.Clusters[name]; ok && (x.CA != "" || x.Token != "") && !same(name) {
-			return "", nil, &object.Error{Code: object.CodeExists, Message: fmt.Sprintf("%s has another cluster called %q", path, name), Hint: "Give this one another name with --cluster."}
+			return "", known, &object.Error{Code: object.CodeExists, Message: fmt.Sprintf("%s has another cluster called %q", path, name), Hint: "Give this one another name with --cluster."}
 		}
 	} else {
 		names := append([]string{file.Current}, slices.Sorted(maps.Keys(file.Clusters))...)
@@ -226,7 +223,7 @@ func loginPlace(s *cli.Session, path string, file client.File, hash string) (nam
 	if x.Token != "" || x.Cert != "" && !strings.HasPrefix(x.Cert, loginDir) {
 		name += "-login"
 	}
-	return name, x.Addresses, nil
+	return name, x, nil
 }
 
 // storedPin returns the pin of a cluster in the client configuration, or "".
@@ -285,33 +282,31 @@ func (c *LoginCmd) OnMaster(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	name, addresses, err := loginPlace(s, path, file, ca.Hash())
+	name, known, err := c.loginPlace(s, path, file, ca.Hash())
 	if err != nil {
 		return err
 	}
-	if own := masterd.Address(c.Data); own != "" && !slices.Contains(addresses, own) {
-		addresses = []string{own} // the configured masters may be gone, and this one names the others
+	if own := masterd.Address(c.Data); own != "" && !slices.Contains(known.Addresses, own) {
+		known.Addresses = []string{own} // the configured masters may be gone, and this one names the others
 	}
-	if s.Flags.Address != "" {
-		addresses = client.Addresses(s.Flags.Address)
-	}
-	if len(addresses) == 0 {
+	to := c.routeTo(s, known)
+	if len(to.addresses) == 0 {
 		if founded, err := client.ReadFile(filepath.Join(c.Data, "admin", "config")); err == nil {
-			addresses = founded.Clusters[founded.Current].Addresses
+			to.addresses = founded.Clusters[founded.Current].Addresses
 		}
 	}
-	if len(addresses) == 0 {
-		addresses = own.Addresses()
+	if len(to.addresses) == 0 {
+		to.addresses = own.Addresses()
 	}
 	if err := masterd.NoteIssued(c.Data, leaf); err != nil {
 		return err
 	}
 	joined := object.Joined{Name: c.Name, Role: object.RoleAdmin, Certificate: string(chain), CA: string(ca.CertPEM()), Expires: leaf.NotAfter}
-	return c.keep(s, path, file, name, addresses, joined, key)
+	return c.keep(s, path, file, name, to, joined, key)
 }
 
 // keep stores a certificate beside the client configuration, and makes its cluster the current one.
-func (c *LoginCmd) keep(s *cli.Session, path string, file client.File, name string, addresses []string, joined object.Joined, key []byte) error {
+func (c *LoginCmd) keep(s *cli.Session, path string, file client.File, name string, to route, joined object.Joined, key []byte) error {
 	before := file.Current
 	dir := loginDir + name
 	if own := filepath.Base(path); own != "config" { // another configuration in the directory may have a login to the same cluster
@@ -324,7 +319,7 @@ func (c *LoginCmd) keep(s *cli.Session, path string, file client.File, name stri
 	if err := files.SaveIdentity([]byte(joined.Certificate), key); err != nil {
 		return err
 	}
-	file.Clusters[name] = client.Context{Addresses: addresses, CA: dir + "/ca.crt", Cert: dir + "/tls.pem"}
+	file.Clusters[name] = client.Context{Addresses: to.addresses, Via: to.via, CA: dir + "/ca.crt", Cert: dir + "/tls.pem"}
 	file.Current = name
 	if err := file.Write(path); err != nil {
 		return err

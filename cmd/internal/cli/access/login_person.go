@@ -32,15 +32,15 @@ func (c *LoginCmd) asPerson(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	pin, addresses, err := c.trustedCluster(s, file)
+	pin, to, err := c.trustedCluster(s, file)
 	if err != nil {
 		return err
 	}
-	name, _, err := loginPlace(s, path, file, pin)
+	name, _, err := c.loginPlace(s, path, file, pin)
 	if err != nil {
 		return err
 	}
-	cl, err := client.New(client.Config{Addrs: addresses, TLS: pinnedTLS(pin)})
+	cl, err := to.connect(s, pinnedTLS(pin))
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (c *LoginCmd) asPerson(s *cli.Session) error {
 			return err
 		}
 		defer warnOfToken(s)
-		return c.keep(s, path, file, name, addresses, joined, key)
+		return c.keep(s, path, file, name, to, joined, key)
 	}}
 
 	ctx, cancel := context.WithTimeout(s.Ctx, c.Timeout.D())

@@ -14,37 +14,34 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 )
 
-// trustedCluster returns the pin and the addresses of the cluster that a person logs in to. The pin
+// trustedCluster returns the pin of and the route to the cluster that a person logs in to. The pin
 // comes from --pin or the client configuration, or else the person confirms it. The master names the
 // issuer and receives the identity token, so a false one could log in as the person.
-func (c *LoginCmd) trustedCluster(s *cli.Session, file client.File) (pin string, addresses []string, err error) {
+func (c *LoginCmd) trustedCluster(s *cli.Session, file client.File) (pin string, to route, err error) {
 	names := slices.Sorted(maps.Keys(file.Clusters))
 	known := cmp.Or(s.Flags.Cluster, file.Current)
-	addresses = file.Clusters[known].Addresses
-	if s.Flags.Address != "" {
-		addresses = client.Addresses(s.Flags.Address)
-		if s.Flags.Cluster == "" {
-			known = clusterAt(file, append([]string{file.Current}, names...), addresses)
-		}
+	if s.Flags.Address != "" && s.Flags.Cluster == "" {
+		known = clusterAt(file, append([]string{file.Current}, names...), client.Addresses(s.Flags.Address))
 	}
-	if len(addresses) == 0 {
-		return "", nil, ErrNoAddress()
+	to = c.routeTo(s, file.Clusters[known])
+	if len(to.addresses) == 0 {
+		return "", to, ErrNoAddress()
 	}
 	if pin = strings.ToLower(strings.TrimSpace(c.Pin)); pin != "" {
-		return pin, addresses, checkPin(pin)
+		return pin, to, checkPin(pin)
 	}
 	if _, ok := file.Clusters[known]; ok {
 		if pin = storedPin(s, known); pin != "" {
-			return pin, addresses, nil
+			return pin, to, nil
 		}
 	}
-	if pin, err = offeredPin(s, addresses); err != nil {
-		return "", nil, err
+	if pin, err = offeredPin(s, to); err != nil {
+		return "", to, err
 	}
 	if slices.ContainsFunc(names, func(n string) bool { return storedPin(s, n) == pin }) { // a new address of a known cluster
-		return pin, addresses, nil
+		return pin, to, nil
 	}
-	return pin, addresses, confirmPin(s, addresses, pin)
+	return pin, to, confirmPin(s, to.addresses, pin)
 }
 
 // clusterAt returns the first of the named clusters that has one of the addresses, or "".
@@ -58,8 +55,8 @@ func clusterAt(file client.File, names, addresses []string) string {
 }
 
 // offeredPin returns the unverified pin of the CA that a master presents.
-func offeredPin(s *cli.Session, addresses []string) (string, error) {
-	state, err := handshake(s, addresses)
+func offeredPin(s *cli.Session, to route) (string, error) {
+	state, err := handshake(s, to)
 	if err != nil {
 		return "", err
 	}
@@ -68,7 +65,7 @@ func offeredPin(s *cli.Session, addresses []string) (string, error) {
 
 // handshake returns the unverified certificates of a master, among which is a CA. It ends the handshake
 // there, so it sends no request.
-func handshake(s *cli.Session, addresses []string) (tls.ConnectionState, error) {
+func handshake(s *cli.Session, to route) (tls.ConnectionState, error) {
 	offered := make(chan tls.ConnectionState, 1)
 	config := pki.PinnedTLS(pki.Token{})
 	config.VerifyConnection = func(state tls.ConnectionState) error {
@@ -80,7 +77,7 @@ func handshake(s *cli.Session, addresses []string) (tls.ConnectionState, error) 
 		}
 		return &pki.Problem{Message: "the server is not a master of a Berth cluster", Hint: "check the address"}
 	}
-	cl, err := client.New(client.Config{Addrs: addresses, TLS: config, Patience: -1})
+	cl, err := s.NewClient(client.Config{Addrs: to.addresses, Via: to.via, TLS: config, Patience: -1})
 	if err != nil {
 		return tls.ConnectionState{}, err
 	}
@@ -143,7 +140,7 @@ func pinnedTLS(pin string) *tls.Config {
 // sameCluster returns a function that reports whether a cluster of the client configuration is the one with a
 // pin. A rotation of the CA may lie between that pin and the stored one. Therefore, the cluster that the flags
 // select also matches if a master at its stored addresses has a certificate that is valid under both pins.
-func sameCluster(s *cli.Session, file client.File, pin string) func(name string) bool {
+func (c *LoginCmd) sameCluster(s *cli.Session, file client.File, pin string) func(name string) bool {
 	names := append([]string{file.Current}, slices.Sorted(maps.Keys(file.Clusters))...)
 	selected := cmp.Or(s.Flags.Cluster, file.Current)
 	if s.Flags.Address != "" && s.Flags.Cluster == "" {
@@ -154,7 +151,8 @@ func sameCluster(s *cli.Session, file client.File, pin string) func(name string)
 		if stored == pin || stored == "" || name != selected {
 			return stored == pin
 		}
-		state, err := handshake(s, file.Clusters[name].Addresses)
+		known := file.Clusters[name]
+		state, err := handshake(s, route{known.Addresses, c.routeTo(s, known).via})
 		return err == nil && pinnedTLS(pin).VerifyConnection(state) == nil && pinnedTLS(stored).VerifyConnection(state) == nil
 	}
 }

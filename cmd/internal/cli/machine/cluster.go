@@ -11,17 +11,20 @@ import (
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/internal/openssh"
 )
 
 // ClusterCmd groups the commands for clusters.
 type ClusterCmd struct {
-	Create     ClusterCreateCmd     `cmd:"" help:"Create a cluster with this machine as its first master and node."`
-	Join       ClusterJoinCmd       `cmd:"" help:"Join this machine to a cluster. The role of the token decides whether it becomes a master or a node."`
+	Create ClusterCreateCmd `cmd:"" help:"Create a cluster with this machine as its first master and node."`
+	Join   ClusterJoinCmd   `cmd:"" help:"Join this machine to a cluster as a master, a node or both."`
+	MembershipCmds
 	Recover    ClusterRecoverCmd    `cmd:"" help:"Recover a cluster on this machine from a backup, a snapshot or its surviving master."`
 	List       ClusterListCmd       `cmd:"" default:"withargs" help:"List the clusters in the client configuration."`
 	Use        ClusterUseCmd        `cmd:"" help:"Select the cluster that commands use by default."`
 	Add        ClusterAddCmd        `cmd:"" help:"Add the clusters from another client configuration, such as a master's admin directory."`
 	SetAddress ClusterSetAddressCmd `cmd:"" help:"Replace the addresses of a cluster's masters in the client configuration."`
+	SetVia     ClusterSetViaCmd     `cmd:"" help:"Replace the SSH hosts through which commands reach a cluster's masters."`
 }
 
 // ClusterListCmd is `berth cluster list`.
@@ -37,6 +40,7 @@ type knownCluster struct {
 	Name      string   `json:"name"`
 	Current   bool     `json:"current"`
 	Addresses []string `json:"addresses"`
+	Via       []string `json:"via,omitempty"`
 }
 
 // Run lists the clusters and marks the current one with a star.
@@ -53,13 +57,17 @@ func (c *ClusterListCmd) Run(s *cli.Session) error {
 	known := []knownCluster{}
 	rows := [][]string{{"CURRENT", "NAME", "MASTERS"}}
 	for _, name := range slices.Sorted(maps.Keys(f.Clusters)) {
-		x := knownCluster{Name: name, Current: name == current, Addresses: f.Clusters[name].Addresses}
+		x := knownCluster{Name: name, Current: name == current, Addresses: f.Clusters[name].Addresses, Via: f.Clusters[name].Via}
 		known = append(known, x)
 		star := ""
 		if x.Current {
 			star = "*"
 		}
-		rows = append(rows, []string{star, name, strings.Join(x.Addresses, ",")})
+		masters := strings.Join(x.Addresses, ",")
+		if len(x.Via) > 0 {
+			masters += " via " + destinations(x.Via)
+		}
+		rows = append(rows, []string{star, name, masters})
 	}
 	if c.JSON {
 		return s.JSON(known)
@@ -99,6 +107,30 @@ type ClusterSetAddressCmd struct {
 
 // Run changes the addresses of the selected cluster, and keeps its credentials.
 func (c *ClusterSetAddressCmd) Run(s *cli.Session) error {
+	return changeRoute(s, func(x *client.Context) { x.Addresses = client.Addresses(c.Addresses) })
+}
+
+// ClusterSetViaCmd is `berth cluster set-via`.
+type ClusterSetViaCmd struct {
+	Hosts string `arg:"" help:"SSH host, as [USER@]HOST[:PORT], which a space and its public host key may follow. Separate several hosts with commas, or use none to connect directly."`
+}
+
+// Run changes the SSH hosts of the selected cluster, and keeps its credentials.
+func (c *ClusterSetViaCmd) Run(s *cli.Session) error {
+	return changeRoute(s, func(x *client.Context) { x.Via = openssh.SplitHosts(c.Hosts) })
+}
+
+// destinations lists SSH hosts without their keys.
+func destinations(via []string) string {
+	names := make([]string, len(via))
+	for i, host := range via {
+		names[i], _, _ = strings.Cut(host, " ")
+	}
+	return strings.Join(names, ",")
+}
+
+// changeRoute changes how the selected cluster is reached, if the result is valid.
+func changeRoute(s *cli.Session, change func(*client.Context)) error {
 	path := client.ConfigPath(s.Environ)
 	f, err := client.ReadFile(path)
 	if err != nil {
@@ -109,8 +141,8 @@ func (c *ClusterSetAddressCmd) Run(s *cli.Session) error {
 	if !ok {
 		return &object.Error{Code: object.CodeNotFound, Message: fmt.Sprintf("%s has no cluster %q", path, name), Hint: "See berth cluster list, and select one with --cluster."}
 	}
-	x.Addresses = client.Addresses(c.Addresses)
-	if _, err := client.New(client.Config{Addrs: x.Addresses, TLS: &tls.Config{}}); err != nil { // it checks the addresses, and does not connect
+	change(&x)
+	if _, err := client.New(client.Config{Addrs: x.Addresses, Via: x.Via, TLS: &tls.Config{}}); err != nil { // it checks the addresses, and does not connect
 		return err
 	}
 	f.Clusters[name] = x
@@ -118,5 +150,8 @@ func (c *ClusterSetAddressCmd) Run(s *cli.Session) error {
 		return err
 	}
 	fmt.Fprintf(s.Stdout, "The masters of %s are at %s.\n", name, strings.Join(x.Addresses, ", "))
+	if len(x.Via) > 0 {
+		fmt.Fprintf(s.Stdout, "Commands reach them through SSH at %s.\n", destinations(x.Via))
+	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/internal/openssh"
 )
 
 // ClusterAddCmd is `berth cluster add`.
@@ -43,9 +44,12 @@ func (c *ClusterAddCmd) Run(s *cli.Session) error {
 			return &object.Error{Code: object.CodeInvalid, Message: from + ": " + err.Error()}
 		}
 		x, name := added.Clusters[old], old
+		if _, err := openssh.Via(x.Via, ""); err != nil { // It checks the hosts, and does not connect.
+			return object.Errorf(object.CodeInvalid, object.Ref{}, "%s: via of %s: %w", from, old, err)
+		}
 		for n := 2; ; n++ {
 			known, taken := f.Clusters[name]
-			if !taken || slices.Equal(known.Addresses, x.Addresses) {
+			if !taken || slices.Equal(known.Addresses, x.Addresses) && slices.Equal(known.Via, x.Via) { // Private addresses are not unique.
 				break
 			}
 			name = fmt.Sprintf("%s-%d", old, n)
@@ -57,6 +61,9 @@ func (c *ClusterAddCmd) Run(s *cli.Session) error {
 			f.Current = name
 		}
 		fmt.Fprintf(s.Stdout, "Added %s. To use it: berth cluster use %[1]s\n", name)
+		if len(x.Via) > 0 {
+			fmt.Fprintf(s.Stdout, "Commands reach it by logging in to %s with your SSH keys.\n", destinations(x.Via))
+		}
 	}
 	return f.Write(path)
 }
