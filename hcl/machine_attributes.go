@@ -20,10 +20,12 @@ import (
 	"github.com/berthdev/berth/hcl/internal/diag"
 	"github.com/berthdev/berth/hcl/internal/mark"
 	"github.com/berthdev/berth/hcl/internal/syntax"
+	"github.com/berthdev/berth/internal/openssh"
 )
 
 var (
 	exactVersion = regexp.MustCompile(`^v?\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?$`)
+	hostname     = regexp.MustCompile(`^\w[\w.-]{0,252}$`)
 	longFlag     = regexp.MustCompile(`^--[a-z][a-z0-9-]*(=\PC*)?$`)
 	machineRoles = []string{"master", "node", "ingress"}
 )
@@ -210,6 +212,9 @@ func (d machineDecoder) name(rep repetition) string {
 	if !d.isBad("name") && !object.IsName(name) {
 		d.fail("name", "Invalid name", "%.80q cannot be the name of a machine. Set name to at most 63 lower-case letters, digits and hyphens.", name)
 	}
+	if name == "all" || name == "needed" {
+		d.fail("name", "Reserved name", "A machine cannot be named %q, because --reboot %[1]s has another meaning.", name)
+	}
 	return name
 }
 
@@ -219,9 +224,9 @@ func (d machineDecoder) endpoint(destination string) string {
 		d.missing("ssh", `"ops@192.0.2.10"`)
 		return ""
 	}
-	host, port, err := SplitDestination(destination)
+	_, host, port, err := openssh.Host{Destination: destination}.Split()
 	if err != nil {
-		d.fail("ssh", "Invalid ssh", "%v.", err)
+		d.fail("ssh", "Invalid ssh", "%s", detailOf(err))
 		return ""
 	}
 	if port == "" || port == "22" {
@@ -232,9 +237,11 @@ func (d machineDecoder) endpoint(destination string) string {
 
 func (d machineDecoder) advertise() string {
 	host := d.text("advertise")
-	address, err := netip.ParseAddr(host)
-	unspecified := err == nil && address.IsUnspecified()
-	if host != "" && (!isHost(host) || unspecified) {
+	valid := host == "" || hostname.MatchString(host)
+	if address, err := netip.ParseAddr(host); err == nil {
+		valid = !address.IsUnspecified() && address.Zone() == ""
+	}
+	if !valid {
 		d.fail("advertise", "Invalid advertise", "%.80q is not the hostname or IP address of a machine. Write it without a port or prefix length.", host)
 	}
 	return host

@@ -2,6 +2,7 @@ package hcl
 
 import (
 	"encoding/json"
+	"slices"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
@@ -71,7 +72,7 @@ func (r *run) unwrapTerraformOutputs(body *syntax.Body) bool {
 // acceptsWholeOutput reports whether the variable's type lets a stack unwrap an output itself, as var.NAME.value. Such stacks
 // work with earlier releases, and must keep their meaning.
 func (v *variable) acceptsWholeOutput(a *syntax.Attribute) bool {
-	if v.typ.IsObjectType() && !v.typ.HasAttribute("value") {
+	if v.typ.IsObjectType() && !slices.ContainsFunc([]string{"sensitive", "type", "value"}, v.typ.HasAttribute) {
 		return false
 	}
 	whole, _ := a.Value(nil) // giveBody reports its mistakes
