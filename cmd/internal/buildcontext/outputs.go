@@ -20,6 +20,8 @@ var textOutput = regexp.MustCompile(`^(?:` + strings.Join([]string{
 	`###Planof[^*]+\*\*(Plan:|Nochanges)`,
 	`###Planningfailed\*\*Thereisnoplan,`,
 	`<!doctypehtml>.*<metaname="generator"content="Berth">`,
+	// A saved plan of machines.
+	`\{"berth_machines_plan":`,
 	// The result of an apply.
 	`\{"outcome":"[a-z_]+",("earlier_outcome":"[a-z_]+",)?"changed":(true|false)`,
 	// The results of tests.

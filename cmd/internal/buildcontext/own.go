@@ -46,7 +46,7 @@ func (t *tree) withoutOwnFiles(configurations, files []string) ([]*entry, error)
 	var kept []*entry
 	for _, e := range slices.Backward(t.entries) {
 		parent := path.Dir(e.path)
-		own := hasOwn[e.path] && !hasSource[e.path]
+		own := (e.own || hasOwn[e.path]) && !hasSource[e.path]
 		if e.kind != directory {
 			configures := isConfiguration[parent] && isHCL(e.info.Name())
 			own = e.own || configures || listed.contains(e.info)
@@ -72,7 +72,7 @@ func (t *tree) withoutOwnFiles(configurations, files []string) ([]*entry, error)
 func (t *tree) configurationDirs(given []string) map[string]bool {
 	queue := slices.Clone(given)
 	for _, e := range t.entries {
-		if e.hasBerthBlock || strings.HasSuffix(e.path, hcl.TestSuffix) {
+		if e.hasBerthBlock || e.hasMachinesBlock || strings.HasSuffix(e.path, hcl.TestSuffix) {
 			queue = append(queue, filepath.Join(t.dir, path.Dir(e.path)))
 		}
 	}

@@ -34,11 +34,12 @@ type entry struct {
 	sum    [sha256.Size]byte // of the content or the target
 	err    error             // why it cannot be read, which matters only if it stays in the source
 
-	implied       bool // a directory that is ignored, and is listed only for the sake of its contents
-	own           bool // its name or content shows that it belongs to Berth
-	requested     bool // a ! line names it
-	hasBerthBlock bool
-	crlfShebang   bool
+	implied          bool // a directory that is ignored, and is listed only for the sake of its contents
+	own              bool // its name or content shows that it belongs to Berth
+	requested        bool // a ! line names it
+	hasBerthBlock    bool
+	hasMachinesBlock bool
+	crlfShebang      bool
 }
 
 func (e *entry) isFile() bool { return e.kind == plainFile || e.kind == executable }
@@ -73,6 +74,7 @@ func scan(dir string, rules *ignoreRules, limits limits) (*tree, error) {
 		}
 		return nil
 	})
+	t.omitMachines()
 	return t, err
 }
 
@@ -187,4 +189,5 @@ func (e *entry) inspect(start []byte) {
 	}
 	e.own = e.own || isOwnOutput(start) || isPolicy(e.path, start)
 	e.hasBerthBlock = isHCL(e.info.Name()) && berthBlock.Match(start)
+	e.hasMachinesBlock = isHCL(e.info.Name()) && machinesBlock.Match(start)
 }

@@ -125,6 +125,13 @@ func TestWhatChangesTheTag(t *testing.T) {
 		`mkdir env; touch env/a.hclvars.json`:          false,
 		`mkdir m; touch m/a.hcl m/a.berthtest.hcl`:     false,
 		`mkdir db m; touch m/a.hcl; printf 'berth {}\nmodule "m" { source = "../m" }' > db/a.hcl`: false,
+
+		`mkdir -p m/dist/empty; touch m/tf.json m/dist/a.deb; echo 'machines {}' > m/a.hcl`: false,
+		`mkdir m; touch m/tf.json; echo 'machines {' > m/a.hcl`:                             false,
+		`echo '{"berth_machines_plan": 1}' > plan`:                                          false,
+		`echo 'machines {}' > a.hcl`:                                                        false,
+		`mkdir machines; touch machines/models.py`:                                          true,
+		`mkdir m; touch m/a.py; echo '{"variable": {"machines": {}}}' > m/a.hcl.json`:       true,
 	} {
 		image := application(t)
 		shell(t, image.Context, script)
