@@ -15,14 +15,16 @@ import (
 	"github.com/berthdev/berth/hcl/internal/syntax"
 )
 
-// LockFile is the name of the file in the configuration's directory that pins remote modules and the
-// resource types of the cluster. It begins with a dot, so that it does not belong to the configuration.
+// LockFile is the name of the file in the configuration's directory that pins remote modules, the
+// resource types of the cluster and the programs for machines. It begins with a dot, so that it does
+// not belong to the configuration.
 const LockFile = ".berth.lock.hcl"
 
 // Lock is the content of a lock file.
 type Lock struct {
-	Modules []Locked
-	Types   []LockedType
+	Modules  []Locked
+	Types    []LockedType
+	Programs []LockedProgram
 }
 
 // Locked is a pinned source: its state when it was last fetched.
@@ -37,6 +39,12 @@ type Locked struct {
 type LockedType struct {
 	Name string
 	Hash string // see HashOfType
+}
+
+// LockedProgram is an archive or a package of Berth that is installed on machines.
+type LockedProgram struct {
+	File string // berth_0.2.0_linux_amd64.tar.gz
+	Hash string // sha256:…
 }
 
 const lockHead = `# Written by "berth init"; commit it with the configuration.
@@ -63,6 +71,12 @@ func FormatLock(lock Lock) []byte {
 		f.Body().AppendNewline()
 		f.Body().AppendNewBlock(string(object.KindResourceType), []string{l.Name}).Body().SetAttributeValue("hash", cty.StringVal(l.Hash))
 	}
+	programs := slices.Clone(lock.Programs)
+	slices.SortFunc(programs, func(a, b LockedProgram) int { return strings.Compare(a.File, b.File) })
+	for _, l := range programs {
+		f.Body().AppendNewline()
+		f.Body().AppendNewBlock("program", []string{l.File}).Body().SetAttributeValue("hash", cty.StringVal(l.Hash))
+	}
 	return append([]byte(lockHead), hclwrite.Format(f.Bytes())...)
 }
 
@@ -88,8 +102,10 @@ func ReadLock(dir string) (Lock, object.Diagnostics) {
 	for i := range b.Blocks {
 		k := &b.Blocks[i]
 		isType := k.Kind == string(object.KindResourceType)
-		if k.Kind != "module" && !isType || len(k.Labels) != 1 {
-			bad(k.Head, "A lock file has blocks module \"SOURCE\" { … } and resource_type \"NAME\" { … } only.")
+		isProgram := k.Kind == "program"
+		onlyHash := isType || isProgram
+		if k.Kind != "module" && !onlyHash || len(k.Labels) != 1 {
+			bad(k.Head, "A lock file has blocks module \"SOURCE\" { … }, resource_type \"NAME\" { … } and program \"FILE\" { … } only.")
 			continue
 		}
 		name := k.Labels[0]
@@ -99,7 +115,7 @@ func ReadLock(dir string) (Lock, object.Diagnostics) {
 		seen[k.Kind+" "+name] = true
 		l := Locked{Source: name}
 		fields := map[string]*string{"ref": &l.Ref, "commit": &l.Commit, "hash": &l.Hash}
-		if isType {
+		if onlyHash {
 			fields = map[string]*string{"hash": &l.Hash}
 		}
 		for j := range k.Body.Attrs {
@@ -117,10 +133,13 @@ func ReadLock(dir string) (Lock, object.Diagnostics) {
 			*to = v.AsString()
 		}
 		switch {
-		case isType && l.Hash == "":
+		case onlyHash && l.Hash == "":
 			bad(k.Head, "The hash of %s is missing.", name)
 		case isType:
 			out.Types = append(out.Types, LockedType{Name: name, Hash: l.Hash})
+			continue
+		case isProgram:
+			out.Programs = append(out.Programs, LockedProgram{File: name, Hash: l.Hash})
 			continue
 		case l.Commit == "" || l.Hash == "":
 			bad(k.Head, "The commit or the hash of %s is missing.", l.Source)

@@ -220,6 +220,9 @@ func (s *Store) read() error {
 		return errors.New(d.Detail)
 	}
 	s.pinned, s.types = make(map[string]hcl.Locked, len(locked.Modules)), make(map[string]string, len(locked.Types))
+	if s.mode != Upgrade { // after an upgrade, the next plan that needs a program pins it again
+		s.used.Programs = locked.Programs
+	}
 	for _, l := range locked.Types {
 		s.types[l.Name] = l.Hash
 	}
@@ -258,18 +261,23 @@ func (s *Store) Save() ([]Change, error) {
 	}
 	out = append(out, s.changedTypes()...)
 	slices.SortFunc(out, func(a, b Change) int { return strings.Compare(a.Source, b.Source) })
-	file := filepath.Join(s.dir, hcl.LockFile)
-	if len(s.used.Modules)+len(s.used.Types) == 0 {
+	return out, WriteLock(s.dir, s.used)
+}
+
+// WriteLock replaces the lock file of a directory if it has changed, and removes it if it pins nothing.
+func WriteLock(dir string, lock hcl.Lock) error {
+	file := filepath.Join(dir, hcl.LockFile)
+	if len(lock.Modules)+len(lock.Types)+len(lock.Programs) == 0 {
 		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, err
+			return err
 		}
-		return out, nil
+		return nil
 	}
-	text := hcl.FormatLock(s.used)
+	text := hcl.FormatLock(lock)
 	if before, err := os.ReadFile(file); err == nil {
 		if text = textfile.Encode(text, before); bytes.Equal(before, text) {
-			return out, nil
+			return nil
 		}
 	}
-	return out, durable.Write(file, 0o644, func(w io.Writer) error { _, err := w.Write(text); return err })
+	return durable.Write(file, 0o644, func(w io.Writer) error { _, err := w.Write(text); return err })
 }
