@@ -1,0 +1,81 @@
+package host
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/machines"
+	"github.com/berthdev/berth/cmd/internal/machines/programs"
+	"github.com/berthdev/berth/cmd/internal/preflight"
+	"github.com/berthdev/berth/cmd/internal/ssh"
+)
+
+// Install installs system packages, and uploads a program for Activate unless it is nil. For a new node, it then runs
+// the checks that need both. It neither replaces the installed program nor restarts a service of Berth.
+func (h *Host) Install(ctx context.Context, m machines.Machine, packages []string, program *programs.Program) error {
+	if len(packages) > 0 {
+		install := ssh.Command{Script: script("apt.sh", "packages.sh"), Args: packages}
+		if err := h.change(ctx, "install "+strings.Join(packages, ", "), install); err != nil {
+			return err
+		}
+	}
+	uploaded := ""
+	if program != nil {
+		if err := h.upload(ctx, program); err != nil {
+			return err
+		}
+		uploaded = program.Version
+	}
+	if !m.Roles.Node {
+		return nil
+	}
+	return h.check(ctx, uploaded, object.RoleNode)
+}
+
+func (h *Host) upload(ctx context.Context, p *programs.Program) error {
+	args := []string{p.Version, string(p.Packager), p.SHA256}
+	earlier, err := h.conn.Run(ctx, ssh.Command{Script: script("uploaded.sh"), Args: args})
+	if err != nil {
+		return err
+	}
+	if bytes.HasPrefix(earlier, []byte(p.SHA256+" ")) {
+		return nil
+	}
+	content, err := p.Open()
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	return h.change(ctx, "upload Berth from "+p.Origin, ssh.Command{Script: script("upload.sh"), Args: args, Stdin: content})
+}
+
+// checksOfFlags depend on settings that berth doctor does not know. The probe has covered them.
+var checksOfFlags = []string{"ports", "ranges", "disk"}
+
+func (h *Host) check(ctx context.Context, uploaded string, role object.Role) error {
+	out, err := h.conn.Run(ctx, ssh.Command{Script: script("doctor.sh"), Args: []string{uploaded, string(role)}})
+	if err != nil {
+		return fmt.Errorf("cannot run berth doctor: %w", err)
+	}
+	var report preflight.Report
+	if err := json.Unmarshal(out, &report); err != nil {
+		return fmt.Errorf("cannot read the output of berth doctor: %w", err)
+	}
+	report = slices.DeleteFunc(report, func(r preflight.Result) bool { return slices.Contains(checksOfFlags, r.Check) })
+	if err := report.Err("be a " + string(role)); err != nil {
+		err.Hint = ssh.Printable(err.Hint)
+		return err
+	}
+	return nil
+}
+
+// Activate makes an uploaded version the installed one, unless it is already, and refreshes the systemd units. Services
+// keep running the previous program until their next start.
+func (h *Host) Activate(ctx context.Context, version string) error {
+	return h.change(ctx, "install Berth "+version, ssh.Command{Script: script("apt.sh", "activate.sh"), Args: []string{version}})
+}

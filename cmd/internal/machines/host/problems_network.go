@@ -1,0 +1,99 @@
+package host
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/machines"
+	"github.com/berthdev/berth/cmd/internal/preflight"
+)
+
+// listenAddresses returns where a service will listen according to a flag, or else on all addresses with a default port.
+func (s service) listenAddresses(m machines.Machine, flag string, defaultPort uint16) (list []netip.AddrPort) {
+	flags := s.fileFlags
+	if desired := desiredFlags(m, s.role); desired != nil {
+		flags = slices.Concat(without(flags, extraFlags(s.role, flags)), desired)
+	}
+	values := flagValues(slices.Concat(s.unitFlags, flags), flag)
+	if len(values) == 0 {
+		return []netip.AddrPort{netip.AddrPortFrom(netip.IPv4Unspecified(), defaultPort)}
+	}
+	for value := range strings.SplitSeq(strings.Join(values, ","), ",") {
+		host, portText, _ := net.SplitHostPort(value)
+		port, err := strconv.ParseUint(portText, 10, 16)
+		if err != nil {
+			continue // the service reports it
+		}
+		address, err := netip.ParseAddr(host)
+		if err != nil {
+			address = netip.IPv4Unspecified()
+		}
+		list = append(list, netip.AddrPortFrom(address, uint16(port)))
+	}
+	return list
+}
+
+// memberAddresses returns where the machine will listen for other members.
+func (r *Report) memberAddresses(m machines.Machine) (list []netip.AddrPort) {
+	if m.Roles.Master {
+		list = append(list, r.master.listenAddresses(m, "--listen", preflight.APIPort)...)
+		list = append(list, r.master.listenAddresses(m, "--raft", preflight.RaftPort)...)
+	}
+	if m.Roles.Node {
+		list = append(list, r.node.listenAddresses(m, "--listen", preflight.AgentPort)...)
+	}
+	return list
+}
+
+func (r *Report) portProblems(m machines.Machine) []machines.Problem {
+	list := r.takenPorts(r.memberAddresses(m), "Stop and disable that program.")
+	if m.Roles.Ingress {
+		web := slices.Concat(r.node.listenAddresses(m, "--ingress-http", 80), r.node.listenAddresses(m, "--ingress-https", 443))
+		const remedy = "Stop and disable that program, remove the role ingress, or set --ingress-http and --ingress-https in node_flags."
+		list = append(list, r.takenPorts(web, remedy)...)
+	}
+	return list
+}
+
+func (r *Report) takenPorts(needed []netip.AddrPort, remedy string) (list []machines.Problem) {
+	for _, address := range needed {
+		i := slices.IndexFunc(r.listeners, func(l listener) bool { return !l.ofBerth && collide(l.address, address) })
+		if i >= 0 {
+			list = append(list, problem(fmt.Sprintf("port %d is in use by %s", address.Port(), r.listeners[i].process), remedy)...)
+		}
+	}
+	return list
+}
+
+func collide(a, b netip.AddrPort) bool {
+	shareAddress := a.Addr() == b.Addr() || a.Addr().IsUnspecified() || b.Addr().IsUnspecified()
+	return a.Port() == b.Port() && shareAddress
+}
+
+// RangeProblems returns the routes of a new node that lie in the cluster's ranges for pods and services. founding has
+// the flags of berth cluster create by name, and may leave out those with their default.
+func (r *Report) RangeProblems(m machines.Machine, founding map[string]string) (list []machines.Problem) {
+	if !m.Roles.Node || r.node.facts().Configured {
+		return nil
+	}
+	ranges := map[string]string{"pods": object.PodsDefault, "services": object.ServicesDefault}
+	maps.Copy(ranges, founding)
+	for _, name := range []string{"pods", "services"} {
+		reserved, _ := object.Prefix(ranges[name]) // an invalid range overlaps nothing
+		for _, route := range r.routes {
+			inside := reserved.Overlaps(route.prefix) && route.prefix.Bits() >= reserved.Bits()
+			if inside && !strings.HasPrefix(route.link, "berth") {
+				list = append(list, problem(fmt.Sprintf("%s has a route to %s, which is in the range %s of %s", route.link, route.prefix, reserved, name),
+					"Remove that route or address. For a new cluster, you can instead set "+name+" in the machines block.")...)
+				break
+			}
+		}
+	}
+	return list
+}

@@ -1,0 +1,85 @@
+# shellcheck shell=sh disable=SC2034
+# This file precedes each of the other scripts, which run as root.
+set -eu
+
+settings=/etc/berth
+state=/var/lib/berth-machine # berth cluster leave does not delete it
+mark=$state/mark.json
+
+# The login's environment must not redirect commands to another cluster.
+unset BERTH_ADDR BERTH_TOKEN BERTH_CLUSTER BERTH_CONFIG BERTH_VIA BERTH_JOIN_TOKEN
+
+fail() {
+	printf '%s\n' "$*" >&2
+	exit 1
+}
+
+have() {
+	command -v "$1" >/dev/null
+}
+
+# section NAME begins a part of the output. The client accepts the output only if the last part is named "end".
+section() {
+	printf '\000%s\n' "$1"
+}
+
+# unit_command ROLE prints the command line of a service, or nothing if there is no such service.
+unit_command() {
+	property=$(systemctl show --property=ExecStart "berth-$1") || return
+	printf '%s\n' "$property" | sed -n 's/.* argv\[\]=\(.*\) ; ignore_errors=.*/\1/p'
+}
+
+# file_flags ROLE prints the value of FLAGS in the environment file of a service.
+file_flags() {
+	[ -e "$settings/$1.env" ] || return 0
+	awk '
+		/^[ \t]*[#;]/ { next }
+		sub(/\\$/, "") { line = line $0; next }
+		{ line = line $0 }
+		sub(/^[ \t]*FLAGS[ \t]*=[ \t]*/, "", line) { flags = line }
+		{ line = "" }
+		END { print flags }' "$settings/$1.env"
+}
+
+# find_program sets berth to the path of the program that the services run, or will run.
+find_program() {
+	berth=$(unit_command master)
+	[ -n "$berth" ] || berth=$(unit_command node)
+	berth=${berth%% *}
+	[ -n "$berth" ] || berth=$(command -v berth) || berth=/usr/local/bin/berth
+	berth=$(readlink -m "$berth")
+}
+
+# find_data ROLE sets arguments to those of a service, and data to its data directory.
+find_data() {
+	arguments=$(unit_command "$1")
+	flags=$(file_flags "$1")
+	arguments="$arguments $flags"
+	data=$(printf '%s\n' "$arguments" | tr -d "\"'" | sed -n 's/.*[[:space:]]--data[=[:space:]]\{1,\}\([^[:space:]]*\).*/\1/p')
+	data=${data:-/var/lib/berth/$1}
+}
+
+# find_upload VERSION PACKAGER sets upload to the path at which a program waits for its activation.
+find_upload() {
+	if [ -n "$2" ]; then
+		upload=$state/upload-$1.$2
+	else
+		upload=${berth%/*}/.berth-upload-$1
+	fi
+}
+
+# require_version PROGRAM VERSION fails unless a program runs on this machine and has the version.
+require_version() {
+	found=$("$1" version --json) || fail "$1 does not run on this machine"
+	found=$(printf '%s\n' "$found" | sed -n 's/.*"berth": *"\([^"]*\)".*/\1/p')
+	[ "$found" = "$2" ] || fail "the program reports the version $found instead of $2"
+}
+
+# Releases before format 5 lack the commands and flags for automation.
+can_configure() {
+	"$berth" cluster --help | grep -Eq '^ *(cluster )?configure( |$)'
+}
+
+require_configure() {
+	can_configure || fail "$berth is too old for this step. Raise version in the machines block, and apply that first."
+}
