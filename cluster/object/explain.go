@@ -39,9 +39,9 @@ func ElementsAt(path string) (doc string, elements []schema.Element, err error) 
 	return doc, slices.Concat(body.Labels, body.Elements), nil
 }
 
-// topBlock describes the image block, or the block of a kind.
+// topBlock describes an image or machine block, or the block of a kind.
 func topBlock(name string) (doc string, body *schema.Body, err error) {
-	if name == "image" {
+	if name == "image" || name == "machine" || name == "machines" {
 		e := Language().Find(name)
 		return e.Doc, e.Body, nil
 	}
