@@ -37,6 +37,7 @@ func makePlan(in Input, reboots map[string]string) *Plan {
 	default:
 		p.revive()
 	}
+	p.checkCommands()
 	if len(p.plan.Refusals) > 0 {
 		p.plan.Steps, p.plan.Deferred, p.plan.Partial = nil, nil, false
 	}
@@ -62,6 +63,8 @@ func (p *planner) change() {
 	p.reboot()
 	p.withdrawIngresses()
 	p.retire()
+	p.uncordon(func(m *machine) bool { return m.node != nil })
+	p.rebalance()
 	p.unmark()
 
 	if len(p.plan.Unreachable) > 0 {

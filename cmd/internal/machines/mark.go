@@ -31,7 +31,6 @@ func (p *planner) prepareDisruption(keep ...*machine) {
 
 // unmark ends the apply. The baseline is forgotten only when the cluster has returned to it.
 func (p *planner) unmark() {
-	p.uncordon(func(m *machine) bool { return m.node != nil })
 	marked := names(p.where(func(m *machine) bool { return m.facts.Mark != nil }))
 	for _, s := range p.plan.Steps {
 		marked = append(marked, s.Machines...)

@@ -59,10 +59,19 @@ func (p *planner) removeDead() {
 		for _, role := range serviceRoles {
 			service := m.service(role)
 			if (service.Configured || service.Joined) && !m.memberships().contains(role) {
-				p.add(m, Step{Kind: StepLeave, Roles: role, Before: GateRemoved, Reason: reasonNoMember})
+				p.leave(m, Step{Roles: role, Reason: reasonNoMember})
 			}
 		}
 	}
+}
+
+// leave adds a StepLeave. Its gate protects a master whose join has finished since the plan was made.
+func (p *planner) leave(m *machine, s Step) {
+	s.Kind, s.Before = StepLeave, GateRemoved
+	if p.lacksCommands(m.facts.Installed) {
+		s.Version = p.Config.Version
+	}
+	p.add(m, s)
 }
 
 // removal returns the step that removes a member without a drain.
@@ -128,7 +137,7 @@ func (p *planner) retireNode(m *machine) {
 	p.add(m, drain)
 	p.add(m, Step{Kind: StepStop, Roles: nodeRole, Before: GateMasters, Impact: impact})
 	p.add(m, Step{Kind: StepRemove, Roles: nodeRole})
-	p.add(m, Step{Kind: StepLeave, Roles: nodeRole, Before: GateRemoved, After: GateAll})
+	p.leave(m, Step{Roles: nodeRole, After: GateAll})
 }
 
 // retireMaster stops a master before its removal, because nodes keep watching a removed master of an older release.
@@ -140,5 +149,5 @@ func (p *planner) retireMaster(m *machine) {
 	} else {
 		p.add(m, Step{Kind: StepRemove, Roles: masterRole, Before: GateAll})
 	}
-	p.add(m, Step{Kind: StepLeave, Roles: masterRole, Before: GateRemoved, After: GateAll})
+	p.leave(m, Step{Roles: masterRole, After: GateAll})
 }

@@ -48,6 +48,15 @@ func (p *planner) awaitsReboot(m *machine) bool {
 	return chosen && m.reachable && m.Roles.Any() && bootID == m.facts.BootID
 }
 
+// rebalance follows reboots, which leave the last node empty.
+func (p *planner) rebalance() {
+	unfinished := p.planned(StepMark) || p.some(func(m *machine) bool { return m.facts.Mark != nil })
+	emptied := p.some(func(m *machine) bool { return p.plan.Mark.Reboots[m.Name] != "" && m.acceptsPods() && p.canDrain(m) })
+	if unfinished && emptied && len(p.Cluster.Workloads) > 0 {
+		p.plan.Steps = append(p.plan.Steps, Step{Kind: StepRebalance, Before: GateAll})
+	}
+}
+
 func (p *planner) reboot() {
 	for _, m := range p.inTurn(p.awaitsReboot) {
 		s := Step{Kind: StepReboot, BootID: m.facts.BootID, Roles: m.memberships(), Impact: p.ingressImpact(m)}

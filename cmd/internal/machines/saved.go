@@ -85,7 +85,7 @@ func (s *Step) consequences() (list []string) {
 
 // coveredBy reports whether a step is an approved step, or what remains of one that was interrupted.
 func (s *Step) coveredBy(approved Step) bool {
-	if s.Machine == "" { // snapshots and marks
+	if s.Machine == "" { // a snapshot, a rebalance or the marks
 		return true
 	}
 	if s.Machine != approved.Machine {

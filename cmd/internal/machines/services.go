@@ -37,6 +37,8 @@ func (p *planner) start(m *machine, role Roles, after Gate) {
 	if unusable && readsData && installed != desired {
 		s.FromVersion, s.Version = installed, desired
 		s.RaisesFormat = p.Cluster == nil && !sameFormat
+	} else if p.lacksCommands(installed) {
+		s.Flags, s.FromFlags = nil, nil // they follow with the upgrade
 	}
 	p.add(m, s)
 }

@@ -63,6 +63,8 @@ const (
 	// StepUncordon returns the node, if it exists, to the Restore of the machine's mark, and then clears Restore. For
 	// Cordoned it ends the drain and keeps the cordon, and for Drained it leaves the node as it is.
 	StepUncordon Kind = "uncordon"
+	// StepRebalance spreads the pods over the nodes again after reboots. It has no machine.
+	StepRebalance Kind = "rebalance"
 
 	// StepStop stops and disables the service of its one role.
 	StepStop Kind = "stop"
@@ -130,6 +132,8 @@ func (s *Step) String() string {
 			return "serve ingresses on " + s.Machine
 		}
 		return "stop serving ingresses on " + s.Machine
+	case StepRebalance:
+		return "rebalance the pods"
 	case StepMark:
 		return "record the apply on the machines"
 	case StepUnmark:

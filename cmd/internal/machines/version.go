@@ -5,6 +5,26 @@ import "golang.org/x/mod/semver"
 // handoverFormat is the first format whose agents hand over their sockets when they restart.
 const handoverFormat = 4
 
+// commandsFormat is the first format whose program has the commands with which an apply changes roles and flags.
+const commandsFormat = 5
+
+func (p *planner) lacksCommands(version string) bool {
+	return version == "" || p.formats[version] > 0 && p.formats[version] < commandsFormat
+}
+
+// checkCommands refuses the steps that the configured version cannot carry out.
+func (p *planner) checkCommands() {
+	if !p.lacksCommands(p.Config.Version) {
+		return
+	}
+	for _, s := range p.plan.Steps {
+		if s.Kind == StepCreate || s.Kind == StepJoin || s.Kind == StepLeave || s.Flags != nil {
+			p.refuse(nil, "Version "+p.Config.Version+" is too old for changes of roles or flags", "The plan would %s. Raise version to a release of format %d or later.", &s, commandsFormat)
+			return
+		}
+	}
+}
+
 func older(a, b string) bool { return semver.Compare("v"+a, "v"+b) < 0 }
 
 func (p *planner) knownFormats() map[string]int {
