@@ -1,10 +1,7 @@
 package planview
 
 import (
-	"strings"
-
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
 
@@ -54,18 +51,15 @@ const (
 // NewPage returns the page of a plan. saved is the file to which the plan was saved, or empty.
 func NewPage(plan *object.Plan, saved string) *Page {
 	p := &Page{Title: planTitle(plan), Sentence: sentence(plan)}
-	if strings.HasPrefix(saved, "-") {
-		saved = "./" + saved // otherwise it would be a flag
-	}
 	all := "`berth plan --out FILE` saves the whole plan, and `berth show FILE` prints it."
 	if saved != "" {
-		all = "`berth show " + display.ShellWord(saved) + "` prints the whole plan."
+		all = "`berth show " + fileArgument(saved) + "` prints the whole plan."
 	}
 	found := findings(plan)
 	p.Facts = facts(plan, found)
 	p.findings(found)
 	if !refused(plan, found) && saved != "" {
-		p.Apply = "berth apply " + display.ShellWord(saved)
+		p.Apply = "berth apply " + fileArgument(saved)
 		if !plan.Back() && len(plan.Sensitives()) > 0 {
 			p.ApplyIn = "Run it in the directory of the configuration, with the same variables: the plan does not contain the values of secrets."
 		}

@@ -1,0 +1,2 @@
+// Package machineview prints the plans of machines as text, JSON, Markdown, annotations and HTML.
+package machineview
