@@ -64,7 +64,8 @@ describe_network() {
 	# Each line has an inode, a process ID, whether that process belongs to Berth's services, and its name.
 	section owners
 	sockets=$(echo "$listeners" | awk '{ print "socket:[" $2 "]" }')
-	find /proc/[0-9]*/fd -maxdepth 1 -lname 'socket:*' -printf '%l %h\n' 2>/dev/null | grep -F "$sockets" | tr -cd '0-9 \n' |
+	find /proc/[0-9]*/fd -maxdepth 1 -lname 'socket:*' -printf '%l %h\n' 2>/dev/null | grep -F "$sockets" |
+		sed 's|socket:\[\([0-9]*\)\] .*/\([0-9]*\)/fd|\1 \2|' |
 		while read -r inode pid; do
 			read -r name 2>/dev/null <"/proc/$pid/comm" || continue
 			owner=other
