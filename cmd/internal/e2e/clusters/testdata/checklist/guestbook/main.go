@@ -1,7 +1,8 @@
-// Command guestbook is the application of the checklist drill. It stores each item as a file and as a row.
+// Command guestbook is the application of two drills. It stores each item as a file and as a row.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,7 +78,7 @@ func files(*http.Request) (contents []string, _ error) {
 
 // query neither keeps its connection nor retries, so that the client sees each outage of the database.
 func query(ctx context.Context, sql string, args ...any) ([]string, error) {
-	db, err := pgx.Connect(ctx, "host=db-0.db user=postgres sslmode=disable")
+	db, err := pgx.Connect(ctx, cmp.Or(os.Getenv("DATABASE_URL"), "host=db-0.db user=postgres sslmode=disable"))
 	if err != nil {
 		return nil, err
 	}
