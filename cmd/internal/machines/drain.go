@@ -28,7 +28,8 @@ func (p *planner) needsDrain(m *machine) bool {
 // uncordon returns the matching nodes that an interrupted apply has cordoned to their earlier state.
 func (p *planner) uncordon(match func(*machine) bool) {
 	for _, m := range p.where(match) {
-		if m.restore != "" {
+		// The mark of a removed node is cleared only if it joins again.
+		if m.restore != "" && (m.node != nil || m.Roles.Node) {
 			p.add(m, Step{Kind: StepUncordon, Reason: "an interrupted apply has cordoned it"})
 		}
 	}

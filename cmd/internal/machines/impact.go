@@ -27,50 +27,72 @@ func (p *Plan) Outage() bool {
 	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Outage() })
 }
 
-// AddForecast adds the masters' forecast to the drain at an index of Steps. The forecast is for the current cluster, so
-// its lack of capacity does not count if nodes join before the drain.
+// AddForecast adds the masters' forecast to the drain at an index of Steps.
+//
+// The forecast is for the current cluster. It lacks the nodes that join before the drain, and the node that an
+// interrupted apply has left drained. In the latter case, the drain keeps the pauses that this apply had announced.
 func (p *Plan) AddForecast(index int, f *object.Forecast) {
 	s := &p.Steps[index]
-	grows := slices.ContainsFunc(p.Steps[:index], func(s Step) bool { return s.Kind == StepJoin && s.Roles.Node })
 	s.Impact.Forecast = true
 	s.Impact.Moved = f.Start
-
-	var obstacles []string
 	for _, move := range f.Moves {
 		switch {
 		case move.Problem != "":
-			obstacles = append(obstacles, "The volume "+move.Volume.Name+" cannot move: "+move.Problem)
 		case move.Pause > 0:
 			s.Impact.setPause(Pause{Ref: move.Volume, For: move.Pause})
 		default: // no pod uses the volume
 			s.Impact.dropPause(move.Volume)
 		}
 	}
-	if len(f.Unplaced) > 0 {
-		obstacles = append(obstacles, "The pod "+f.Unplaced[0].Pod.Name+" fits on no other node")
+	announced, distorted := p.announced[s.Machine]
+	pauses := workloadPauses(f)
+	if distorted {
+		pauses = announced
 	}
+	for _, pause := range pauses {
+		s.Impact.setPause(pause)
+	}
+	if p.Mark.Pauses == nil {
+		p.Mark.Pauses = map[string][]Pause{}
+	}
+	p.Mark.Pauses[s.Machine] = pauses
+
+	grows := slices.ContainsFunc(p.Steps[:index], func(s Step) bool { return s.Kind == StepJoin && s.Roles.Node })
+	if cause := obstacle(f); cause != "" && !grows && !distorted {
+		detail := cause + ". Add capacity or change the workload, or the apply stops at this step."
+		p.Warnings = append(p.Warnings, diagnostic(object.SeverityWarning, nil, "The drain of "+s.Machine+" would not finish", detail))
+	}
+}
+
+func workloadPauses(f *object.Forecast) (pauses []Pause) {
 	for _, gap := range f.Gaps {
 		if gap.Ref.Kind == object.KindService && !gap.Lasting {
-			s.Impact.setPause(Pause{Ref: gap.Ref, For: gap.For})
+			pauses = append(pauses, Pause{Ref: gap.Ref, For: gap.For})
 		}
 	}
 	for _, outage := range f.Outages {
 		// The plan knows better than the forecast which masters and ingress nodes exist at this step.
-		ofWorkload := !outage.Workload.IsZero() && outage.Workload.Kind != object.KindIngress
-		if ofWorkload {
-			s.Impact.setPause(Pause{Ref: outage.Workload, Ready: outage.Ready})
+		if outage.Workload.Namespace != "" && outage.Workload.Kind != object.KindIngress {
+			pauses = append(pauses, Pause{Ref: outage.Workload, Ready: outage.Ready})
 		}
 	}
-	if grows {
-		obstacles = nil
+	return pauses
+}
+
+// obstacle returns why a drain would not finish, or "".
+func obstacle(f *object.Forecast) string {
+	for _, move := range f.Moves {
+		if move.Problem != "" {
+			return "The volume " + move.Volume.Name + " cannot move: " + move.Problem
+		}
 	}
-	if len(f.Blocked) > 0 {
-		obstacles = append(obstacles, "A disruption budget keeps pods from moving")
+	switch {
+	case len(f.Unplaced) > 0:
+		return "The pod " + f.Unplaced[0].Pod.Name + " fits on no other node"
+	case len(f.Blocked) > 0:
+		return "A disruption budget keeps pods from moving"
 	}
-	if len(obstacles) > 0 {
-		detail := obstacles[0] + ". Add capacity or change the workload, or the apply stops at this step."
-		p.Warnings = append(p.Warnings, diagnostic(object.SeverityWarning, nil, "The drain of "+s.Machine+" would not finish", detail))
-	}
+	return ""
 }
 
 func (i *Impact) setPause(pause Pause) {

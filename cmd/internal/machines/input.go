@@ -183,13 +183,15 @@ type Options struct {
 }
 
 // Mark is what an unfinished apply has to remember. It is a JSON file on each machine, which is replaced atomically and
-// survives reboots. Reboots and Baseline are on all machines, so any one mark is enough to continue.
+// survives reboots. All but Restore is the same on all machines, so any one mark is enough to continue.
 type Mark struct {
 	// Serial is higher than that of the marks that the apply found. The mark with the highest one counts.
 	Serial int `json:"serial"`
 	// Reboots has the chosen machines with their boot IDs. A machine with another boot ID has been rebooted.
 	Reboots  map[string]string `json:"reboots,omitempty"`
 	Baseline Baseline          `json:"baseline"`
+	// Pauses has what the forecast of each machine's drain has announced.
+	Pauses map[string][]Pause `json:"pauses,omitempty"`
 	// Restore is the state of this machine's node before the apply drained it. It is empty outside a drain.
 	Restore Scheduling `json:"restore,omitempty"`
 }

@@ -47,6 +47,7 @@ func makePlan(in Input, reboots map[string]string) *Plan {
 
 // change plans for a cluster that has a leader. It repairs first, then adds, and removes last.
 func (p *planner) change() {
+	p.dropOldMarks()
 	p.removeDead()
 	p.repair()
 	p.uncordon(func(m *machine) bool { return !p.needsDrain(m) })
@@ -76,9 +77,9 @@ func (p *planner) change() {
 // add appends a step for a machine, after a snapshot if the step is the first to need one.
 func (p *planner) add(m *machine, s Step) {
 	s.Machine = m.Name
-	held := p.formatIsHeld()
+	format := p.commonFormat()
 	m.assume(s)
-	if held && !p.formatIsHeld() {
+	if p.commonFormat() > format {
 		s.RaisesFormat = true
 	}
 

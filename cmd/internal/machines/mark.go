@@ -18,6 +18,21 @@ func (p *planner) prepareMark(savedReboots map[string]string) {
 		Reboots:  p.chooseReboots(savedReboots, last.Reboots),
 		Baseline: p.baseline(last.Baseline),
 	}
+	cordoned := p.some(func(m *machine) bool { return m.node != nil && m.restore != "" })
+	if cordoned || len(last.Baseline.regressions(p.Cluster)) > 0 {
+		p.plan.announced = last.Pauses
+	}
+}
+
+// dropOldMarks deletes the marks of machines that are about to join, since those may be from an apply that has ended.
+func (p *planner) dropOldMarks() {
+	joining := p.where(func(m *machine) bool { return m.facts.Mark != nil && !m.isMember() && m.Roles.Any() })
+	for _, m := range joining {
+		m.facts.Mark, m.restore = nil, ""
+	}
+	if len(joining) > 0 {
+		p.plan.Steps = append(p.plan.Steps, Step{Kind: StepUnmark, Machines: names(joining)})
+	}
 }
 
 // prepareDisruption marks the machines, and uncordons the nodes that an interrupted apply has left, except those given.
@@ -33,7 +48,9 @@ func (p *planner) prepareDisruption(keep ...*machine) {
 func (p *planner) unmark() {
 	marked := names(p.where(func(m *machine) bool { return m.facts.Mark != nil }))
 	for _, s := range p.plan.Steps {
-		marked = append(marked, s.Machines...)
+		if s.Kind == StepMark {
+			marked = append(marked, s.Machines...)
+		}
 	}
 	slices.Sort(marked)
 	if len(marked) > 0 {

@@ -36,7 +36,9 @@ func (p *planner) hasDeadMaster(m *machine) bool {
 		return m.reachable
 	case !m.leaves(masterRole):
 		return false
-	case !m.master.Alive || m.facts.Master.Running == "":
+	case m.facts.Master.Running == "":
+		return m.facts.Master.Failed // otherwise it is started, since the steps before its removal may need its vote
+	case !m.master.Alive:
 		return true
 	}
 	// A master with a problem still votes, but no gate would open while it is a member.
@@ -95,7 +97,7 @@ func (m *machine) removal(role Roles) Step {
 func (p *planner) withdrawIngresses() {
 	for _, m := range p.inTurn(func(m *machine) bool { return m.Roles.Node && m.leaves(ingressRole) }) {
 		s := Step{Kind: StepIngress, Impact: p.ingressImpact(m)}
-		if s.Impact.Address && !s.Impact.Ingress && p.canDrain(m) {
+		if s.Impact.Address && p.canDrain(m) {
 			p.whileDrained(m, s)
 		} else {
 			p.add(m, s)

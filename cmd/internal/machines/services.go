@@ -1,5 +1,7 @@
 package machines
 
+import "github.com/berthdev/berth/cluster/object"
+
 // repair starts stopped services, and gives those that do not work their new flags or version. No gate precedes these
 // steps, because they may be what the gates are waiting for.
 func (p *planner) repair() {
@@ -13,7 +15,7 @@ func (p *planner) repair() {
 				s := p.restartStep(m, role)
 				s.After = GateMember
 				p.add(m, s)
-			case role.Node && !m.node.ready() && !p.overtakesMasters(m):
+			case role.Node && m.node.Condition != object.NodeReady && !p.overtakesMasters(m):
 				p.add(m, p.restartStep(m, role))
 			}
 		}

@@ -21,6 +21,9 @@ type Plan struct {
 
 	Warnings object.Diagnostics `json:"warnings,omitempty"`
 	Refusals object.Diagnostics `json:"refusals,omitempty"`
+
+	// announced has the pauses of an interrupted apply, while its unfinished step distorts new forecasts.
+	announced map[string][]Pause
 }
 
 // Empty reports whether the machines match the configuration.

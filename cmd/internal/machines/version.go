@@ -1,6 +1,10 @@
 package machines
 
-import "golang.org/x/mod/semver"
+import (
+	"math"
+
+	"golang.org/x/mod/semver"
+)
 
 // handoverFormat is the first format whose agents hand over their sockets when they restart.
 const handoverFormat = 4
@@ -44,22 +48,24 @@ func (p *planner) mastersChangeVersion() bool {
 	})
 }
 
-// formatIsHeld reports whether a master keeps the cluster at its format. If the format of the configured version is
-// unknown, it counts as a newer one.
-func (p *planner) formatIsHeld() bool {
-	return p.Cluster != nil && p.some(func(m *machine) bool {
-		if m.master == nil {
-			return false
+// commonFormat returns the format that the masters would agree on. If the format of the configured version is unknown,
+// it counts as newer than all others.
+func (p *planner) commonFormat() int {
+	if p.Cluster == nil {
+		return 0
+	}
+	lowest := math.MaxInt
+	for _, m := range p.machines {
+		version := m.masterVersion()
+		switch {
+		case m.master == nil:
+		case !m.facts.Master.Joined:
+			return p.Cluster.Format
+		case p.formats[version] > 0 || version != p.Config.Version:
+			lowest = min(lowest, p.formats[version])
 		}
-		if !m.facts.Master.Joined {
-			return true
-		}
-		format := p.formats[m.masterVersion()]
-		if format == 0 {
-			return m.masterVersion() != p.Config.Version
-		}
-		return format <= p.Cluster.Format
-	})
+	}
+	return max(lowest, p.Cluster.Format)
 }
 
 // checkVersion refuses a version that may be unable to read the masters' data, and one that cannot reach all masters.
