@@ -25,9 +25,15 @@ type note struct {
 	text  string
 }
 
+// mostNames is how many machines a title names. A longer list gets its own line.
+const mostNames = 5
+
 func (e *entry) title() string {
 	if e.machines[0] == "" {
 		return phrase.Capital(e.action)
+	}
+	if len(e.machines) > mostNames {
+		return phrase.Plural(len(e.machines), "machine") + ": " + e.action
 	}
 	return strings.Join(e.machines, ", ") + ": " + e.action
 }
@@ -185,7 +191,7 @@ func impactOf(s *machines.Step) (notes []note) {
 		add(display.Yellow, "The node's ingress and DNS pause "+during+", because the old agent cannot hand them over.")
 	}
 	if impact.API {
-		add(display.Yellow, "Berth's API is unavailable "+during+". Running pods do not need it.")
+		add(display.Yellow, "Berth's API is unavailable "+during+".")
 	}
 	return notes
 }

@@ -61,6 +61,9 @@ func printEntries(p *display.Printer, entries []entry, indent string) {
 	}
 	for _, e := range entries {
 		p.Line(indent, p.Paint(symbolStyles[e.symbol], e.symbol), " ", p.Paint(display.Bold, wrap(e.title())))
+		if len(e.machines) > mostNames {
+			p.Line(below, p.Paint(display.Dim, wrap(strings.Join(e.machines, ", "))))
+		}
 		for _, n := range e.notes {
 			p.Line(below, p.Paint(n.style, wrap(n.text)))
 		}
