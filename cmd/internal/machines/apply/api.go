@@ -1,0 +1,118 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/pki"
+)
+
+// api is an administrator's client that follows the masters while they are replaced.
+type api struct {
+	*client.Client
+	config client.Config
+	direct map[string]*client.Client // each asks only the master at its address
+}
+
+// openAPI gets a certificate and the first addresses from some masters. One answer is enough.
+func (f *Fleet) openAPI(ctx context.Context, masters []*machine) error {
+	config := f.API
+	config.Dial = f.SSH.Dial
+	var addresses []string
+	var mu sync.Mutex
+	errs := concurrently(masters, func(m *machine) error {
+		admin, err := m.host().Admin(ctx, f.User)
+		if err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		config.TLS, config.Authority = admin.ClientTLS(pki.RoleMaster, ""), admin.Origin()
+		addresses = append(addresses, m.report.API())
+		return nil
+	})
+	if len(addresses) == 0 {
+		return cmp.Or(errs...)
+	}
+	opened := &api{config: config}
+	if err := opened.use(addresses); err != nil {
+		return err
+	}
+	if f.api != nil {
+		f.api.close()
+	}
+	f.api = opened
+	return nil
+}
+
+// use replaces the addresses of the masters.
+func (a *api) use(addresses []string) error {
+	slices.Sort(addresses)
+	if len(addresses) == 0 || slices.Equal(addresses, a.config.Addrs) {
+		return nil
+	}
+	config := a.config
+	config.Addrs = addresses
+	all, err := client.New(config)
+	if err != nil {
+		return err
+	}
+	direct := map[string]*client.Client{}
+	for _, address := range addresses {
+		one := config
+		one.Addrs, one.Patience = []string{address}, -1
+		if direct[address], err = client.New(one); err != nil {
+			return err
+		}
+	}
+	a.close()
+	*a = api{Client: all, config: config, direct: direct}
+	return nil
+}
+
+// follow limits the client to the living masters, because each attempt to reach a lost machine takes seconds.
+func (a *api) follow(masters []object.Master) error {
+	var addresses []string
+	for _, m := range masters {
+		if m.Alive {
+			addresses = append(addresses, m.API)
+		}
+	}
+	return a.use(addresses)
+}
+
+// close ends the idle connections. The clients remain usable.
+func (a *api) close() {
+	if a.Client != nil {
+		a.Close()
+	}
+	for _, cl := range a.direct {
+		cl.Close()
+	}
+}
+
+// list returns all objects of a kind. Masters of an older release have none of a kind that they do not know.
+func list[T object.Object](ctx context.Context, a *api, kind object.Kind, o client.ListOptions) ([]T, error) {
+	objects, err := client.List[T](ctx, a.Client, kind, o)
+	if object.IsCode(err, object.CodeNotFound) {
+		return nil, nil
+	}
+	return objects, err
+}
+
+func nodeRef(name string) object.Ref { return object.Ref{Kind: object.KindNode, Name: name} }
+
+var networkRef = object.Ref{Kind: object.KindNetwork, Name: object.NetworkName}
+
+// isTransient reports whether a request has failed only because no leader has answered it.
+func isTransient(err error) bool {
+	switch object.CodeOf(err) {
+	case object.CodeNoLeader, object.CodeUnavailable, object.CodeTimeout:
+		return true
+	}
+	return false
+}

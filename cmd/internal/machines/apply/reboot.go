@@ -1,0 +1,60 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/ssh"
+)
+
+// reboot reboots a machine, and locks it again when it is back.
+func (r *run) reboot(ctx context.Context, m *machine, bootID string) error {
+	m.rebooting.Store(true)
+	defer m.rebooting.Store(false)
+	if err := m.host().Reboot(ctx, bootID); err != nil {
+		return err
+	}
+	r.api.close() // its connections may lead through this machine
+	m.disconnect(ssh.ErrUnreachable)
+
+	// Most errors can be temporary: a machine refuses logins while it shuts down or boots, and another apply holds its
+	// lock until the other machines refuse that apply.
+	err := r.await(ctx, func(ctx context.Context) ([]string, error) {
+		err := r.reconnect(ctx, m, bootID)
+		if err == nil {
+			return nil, nil
+		}
+		m.disconnect(err)
+		if errors.Is(err, ssh.ErrChangedHostKey) || errors.Is(err, ssh.ErrSudoPassword) {
+			return nil, object.Errorf(object.CodeForbidden, object.Ref{}, "%w", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(loginPause):
+		}
+		return []string{err.Error()}, nil
+	})
+	return withHint(err, fmt.Sprintf("Check the console of %s. If it is off and stays off, apply with --lost %[1]s.", m.Name))
+}
+
+// loginPause keeps the attempts below the rate at which firewalls such as ufw block a client: six in 30 seconds.
+const loginPause = 6 * time.Second
+
+// reconnect connects to a machine and locks it, unless it still has an old boot ID.
+func (r *run) reconnect(ctx context.Context, m *machine, oldBootID string) error {
+	m.conn, m.failure = r.SSH.Connect(ctx, m.destination())
+	if m.failure != nil {
+		return m.failure
+	}
+	bootID, err := m.host().BootID(ctx)
+	if err != nil {
+		return err
+	}
+	if bootID == oldBootID {
+		return errors.New(m.Name + " has not shut down yet")
+	}
+	return r.lock(ctx, m)
+}
