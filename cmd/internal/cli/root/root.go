@@ -16,6 +16,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli/config"
 	"github.com/berthdev/berth/cmd/internal/cli/inspect"
 	"github.com/berthdev/berth/cmd/internal/cli/machine"
+	"github.com/berthdev/berth/cmd/internal/cli/machines"
 	"github.com/berthdev/berth/cmd/internal/cli/stack"
 	"github.com/berthdev/berth/cmd/internal/cli/ui"
 	"github.com/berthdev/berth/cmd/internal/cli/volume"
@@ -110,7 +111,7 @@ func newParser(tree *CLI, s *cli.Session, more ...kong.Option) (*kong.Kong, erro
 		kong.Help(help),
 		kong.UsageOnError(),
 		kong.NamedMapper("variable", config.VariableMapper()),
-		kong.Bind(s),
+		kong.Bind(s, config.ApplyMachines(machines.Init)),
 	}, more...)...)
 }
 
@@ -201,7 +202,7 @@ func (o *checkedOutput) Write(b []byte) (int, error) {
 // runCommand runs the selected command. If the command was asked for JSON and fails before it has
 // printed anything, its error becomes the document, so that programs always have one to read.
 func runCommand(s *cli.Session, k *kong.Context) error {
-	err := k.Run()
+	err := machines.Run(s, k)
 	if err == nil || display.Written(s.Stdout) || !printsErrorAsJSON(k) {
 		return err
 	}

@@ -23,9 +23,10 @@ type ApplyCmd struct {
 	AllowFlags
 	PipelineFlags
 	BuildFlags
+	MachineFlags
 	Plan        string `arg:"" optional:"" type:"path" help:"Saved plan file to apply. Without one, Berth creates a plan and asks for approval."`
 	AutoApprove bool   `help:"Skip the interactive approval."`
-	AllowOutage bool   `help:"Apply the saved plan of a drain even if it causes an outage, or some pods cannot be scheduled on any node."`
+	AllowOutage bool   `help:"Apply the saved plan of a drain even if it causes an outage, or some pods cannot be scheduled on any node. For machines, accept the outages in the plan without being asked."`
 	Destroy     bool   `help:"Destroy all objects in the stack, as berth destroy does."`
 
 	givesOnFailure bool // the value of --on-failure is not just its default

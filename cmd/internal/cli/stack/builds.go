@@ -37,7 +37,7 @@ func (f BuildFlags) newDelivery(s *cli.Session, promoted PromotionFlags, saved s
 		return d, nil
 	}
 	config, err := client.Load(f.ImagesFrom, func(name string) string {
-		if name == "BERTH_ADDR" || name == "BERTH_TOKEN" { // they belong to the cluster that is changed
+		if name == "BERTH_ADDR" || name == "BERTH_TOKEN" || name == "BERTH_VIA" { // they belong to the cluster that is changed
 			return ""
 		}
 		return s.Environ(name)
@@ -46,7 +46,7 @@ func (f BuildFlags) newDelivery(s *cli.Session, promoted PromotionFlags, saved s
 		return nil, err
 	}
 	config.Reason = s.Flags.Reason
-	d.From, err = client.New(config)
+	d.From, err = s.NewClient(config)
 	return d, err
 }
 

@@ -245,7 +245,7 @@ func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, option
 		return err
 	}
 	if len(p.Operation.Moves) > 0 {
-		job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, AllowUnplaced: true, AllowFailure: true, AllowOutage: options.AllowOutage}, show: true}
+		job := &applyJob{client: cl, request: drainRequest(p, options), show: true}
 		if !options.AutoApprove {
 			job.question = fmt.Sprintf("Do you want to drain %s and move %s?", node.Name, cli.Plural(len(p.Operation.Moves), "volume"))
 			job.detail = "The pods that mount a volume will be stopped for the pause that is shown above."
@@ -265,17 +265,7 @@ func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, option
 	if fmt.Fprintf(s.Stdout, "%s is being drained\n", node.Name); options.NoWait {
 		return nil
 	}
-	volumes, err := lookup.ListVolumes(s, cl, "")
-	if err != nil {
-		return err
-	}
-	moving := movedVolumes(p.Operation)
-	for _, x := range volumes {
-		if x.Moving() && x.Spec.Move.From.OnDisk() == node.Name && !slices.Contains(moving, x.Ref()) {
-			moving = append(moving, x.Ref())
-		}
-	}
-	end, err := newTracker(s.Ctx, s, cl, false).awaitMoves(&o, moving)
+	end, err := newTracker(s.Ctx, s, cl, false).awaitMovesFrom(node.Name, p.Operation)
 	if err != nil {
 		return err
 	}
@@ -283,6 +273,25 @@ func DrainWithVolumes(s *cli.Session, cl *client.Client, node object.Ref, option
 		return reportResult(s, applyResult{Outcome: outcome.Failed, revision: &object.Revision{Status: end}, operation: &o}, ApplyFlags{})
 	}
 	return followDrain(s, cl, node.Name, options, true)
+}
+
+func drainRequest(p *object.Plan, options DrainOptions) object.ApplyRequest {
+	return object.ApplyRequest{Plan: *p, AllowUnplaced: true, AllowFailure: true, AllowOutage: options.AllowOutage}
+}
+
+// awaitMovesFrom follows the moves of a drain, and those that were already leaving its node.
+func (t tracker) awaitMovesFrom(node string, o *object.Operation) (object.RevisionStatus, error) {
+	volumes, err := lookup.ListVolumes(t.s, t.client, "")
+	if err != nil {
+		return object.RevisionStatus{}, err
+	}
+	moving := movedVolumes(o)
+	for _, x := range volumes {
+		if x.Moving() && x.Spec.Move.From.OnDisk() == node && !slices.Contains(moving, x.Ref()) {
+			moving = append(moving, x.Ref())
+		}
+	}
+	return t.awaitMoves(o, moving)
 }
 
 func movedVolumes(o *object.Operation) (volumes []object.Ref) {

@@ -25,13 +25,15 @@ type PlanStackCmd struct {
 	ExplainFlag
 	DataFlags
 	BuildFlags
-	Build   bool `help:"Build the missing images of image blocks. With --out FILE, save them to FILE.images."`
-	Destroy bool `help:"Plan the destruction of all objects in the stack."`
+	MachineFlags
+	AllowOutage bool `help:"Do not exit with 5 if a plan of machines causes an outage. To apply the saved plan, pass this flag again."`
+	Build       bool `help:"Build the missing images of image blocks. With --out FILE, save them to FILE.images."`
+	Destroy     bool `help:"Plan the destruction of all objects in the stack."`
 }
 
 // Run makes and prints a plan. If some pods fit on no node the exit code is 6.
 func (c *PlanStackCmd) Run(s *cli.Session) error {
-	format := c.format()
+	format := c.Chosen()
 	data, err := c.choice(c.Destroy)
 	if err != nil {
 		return err
@@ -89,14 +91,14 @@ func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
 	if err := o.into(p, o.Out); err != nil {
 		return err
 	}
-	if err := showPlan(s, o.format(), p); err != nil {
+	if err := showPlan(s, o.Chosen(), p); err != nil {
 		return err
 	}
-	if err := showExplanation(s, o.format(), p); err != nil {
+	if err := showExplanation(s, o.Chosen(), p); err != nil {
 		return err
 	}
-	showLack(s, o.format(), p, "You")
-	if o.format() == "text" && o.Out != "" && hasWork(p) {
+	showLack(s, o.Chosen(), p, "You")
+	if o.Chosen() == "text" && o.Out != "" && hasWork(p) {
 		showSaved(s, p, o.Out)
 	}
 	s.PrintError(object.Broken(p.Broken))

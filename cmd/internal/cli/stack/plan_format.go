@@ -26,8 +26,8 @@ func (f *PlanFormat) AfterApply(s *cli.Session) error {
 	return f.JSONFlag.AfterApply(s)
 }
 
-// format returns the output format; --json is short for --format json.
-func (f PlanFormat) format() string {
+// Chosen returns the output format; --json is short for --format json.
+func (f PlanFormat) Chosen() string {
 	if f.JSON {
 		return "json"
 	}
@@ -40,10 +40,11 @@ func (f PlanFormat) into(p *object.Plan, saved string) error {
 	if saved != "" {
 		saved = filepath.Base(saved) // its directory is different for other readers
 	}
-	return f.writeFiles(func() *planview.Page { return planview.NewPage(p, saved) }, func(w io.Writer) error { return planview.JSON(w, p) })
+	return f.WriteFiles(func() *planview.Page { return planview.NewPage(p, saved) }, func(w io.Writer) error { return planview.JSON(w, p) })
 }
 
-func (f PlanFormat) writeFiles(newPage func() *planview.Page, writeJSON func(io.Writer) error) error {
+// WriteFiles writes the files of --html-into and --json-into.
+func (f PlanFormat) WriteFiles(newPage func() *planview.Page, writeJSON func(io.Writer) error) error {
 	if f.HTMLInto != "" {
 		if err := cli.WriteWithMode(f.HTMLInto, cli.PublicFile, func(w io.Writer) error { return page.Plan(w, newPage()) }); err != nil {
 			return err
@@ -58,8 +59,8 @@ func (f PlanFormat) writeFiles(newPage func() *planview.Page, writeJSON func(io.
 // failed writes why there is no plan. Errors are printed as text and as JSON in the same way for all commands.
 func (f PlanFormat) failed(w io.Writer, e *object.Error, found object.Diagnostics) error {
 	e.Diagnostics, found = planview.Published(e.Diagnostics), planview.Published(found)
-	err := f.writeFiles(func() *planview.Page { return planview.FailurePage(found) }, func(w io.Writer) error { return display.ErrorJSON(w, e) })
-	switch f.format() {
+	err := f.WriteFiles(func() *planview.Page { return planview.FailurePage(found) }, func(w io.Writer) error { return display.ErrorJSON(w, e) })
+	switch f.Chosen() {
 	case "markdown":
 		return errors.Join(err, planview.FailureMarkdown(w, found))
 	case "github":
@@ -72,13 +73,13 @@ func (f PlanFormat) failed(w io.Writer, e *object.Error, found object.Diagnostic
 func (f PlanFormat) refused(s *cli.Session, p *object.Plan) error {
 	s.ReportFailure = nil
 	addLocalFindings(s, p, nil)
-	showLack(s, f.format(), p, "You")
+	showLack(s, f.Chosen(), p, "You")
 	s.PrintError(object.Broken(p.Broken))
 	showRefusals(s, p)
-	if err := f.into(p, ""); err != nil || f.format() == "text" || f.format() == "json" {
+	if err := f.into(p, ""); err != nil || f.Chosen() == "text" || f.Chosen() == "json" {
 		return err
 	}
-	return showPlan(s, f.format(), p)
+	return showPlan(s, f.Chosen(), p)
 }
 
 // showPlan prints a complete plan. The text lacks the findings that go to standard error.

@@ -46,16 +46,16 @@ func (c *ShowFileCmd) Run(s *cli.Session) error {
 		if err := c.into(p, c.File); err != nil {
 			return err
 		}
-		if err := showPlan(s, c.format(), p); err != nil || c.format() != "text" {
+		if err := showPlan(s, c.Chosen(), p); err != nil || c.Chosen() != "text" {
 			return err
 		}
 		s.Diagnose(slices.Concat(p.Local.Diagnostics, p.Warnings))
-		showLack(s, c.format(), p, object.PlanAuthor)
+		showLack(s, c.Chosen(), p, object.PlanAuthor)
 		showRefusals(s, p)
 		return planview.Terms(s.Stdout, p, s.Style(s.Stdout))
 	}
 	s.ReportFailure = nil // it is for plans
-	if f := c.format(); f != "text" && f != "json" || c.JSONInto != "" || c.HTMLInto != "" {
+	if f := c.Chosen(); f != "text" && f != "json" || c.JSONInto != "" || c.HTMLInto != "" {
 		return &object.Error{Code: object.CodeInvalid, Message: "--format markdown, --format github, --json-into and --html-into are for plans", Hint: "Use them with a saved plan: berth show FILE. A stack is shown as text or with --json."}
 	}
 	stack, err := stackName(s, c.Stack)
@@ -71,7 +71,7 @@ func (c *ShowFileCmd) Run(s *cli.Session) error {
 		return err
 	}
 	list := slices.Collect(v.Declared(state.OfStack(stack)))
-	if c.format() == "json" {
+	if c.Chosen() == "json" {
 		page := object.Page{Index: v.Index()}
 		for _, o := range list {
 			page.Items = append(page.Items, object.Any{Object: o})
