@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -13,16 +12,11 @@ import (
 	"github.com/berthdev/berth/internal/openssh"
 )
 
-// Tests change these.
-var (
+const (
 	// lockDir is on a file system that a reboot empties, and only root can open its files.
 	lockDir = "/run/berth-lock"
 	// lockExpiry is how long a machine keeps a lock without a heartbeat.
 	lockExpiry = 20 * time.Second
-	heartbeat  = 2 * time.Second
-)
-
-const (
 	// lockedStatus is the exit status with which the two scripts refuse.
 	lockedStatus = 253
 	lockedHint   = "Wait for the other command, and try again. The lock of a client that has died or hangs ends within 20 seconds."
@@ -39,6 +33,7 @@ case $? in
 *) exit 1 ;;
 esac
 trap 'rm -f id holder' EXIT
+trap exit HUP PIPE TERM
 printf '%s since %s\n' "$holder" "$(date -u '+%F %T UTC')" >holder && echo "$id" >id || exit
 while echo && timeout "$expiry" sh -c 'read -r heartbeat' 9>&-; do :; done
 `
@@ -87,18 +82,22 @@ type Lock struct {
 // Lock locks the machine, or returns ErrLocked with the name of the holder. It then waits for a step that has outlived
 // an earlier client, so that the caller reads the result of that step. ctx limits only this call.
 func (c *Conn) Lock(ctx context.Context, holder string) (*Lock, error) {
+	return c.lockFor(ctx, holder, lockExpiry)
+}
+
+func (c *Conn) lockFor(ctx context.Context, holder string, expiry time.Duration) (*Lock, error) {
 	l := &Lock{conn: c, id: rand.Text(), lost: make(chan struct{})}
 	var err error
 	if l.shell, err = c.openShell(ctx, &l.answers); err != nil {
 		return nil, err
 	}
-	fmt.Fprint(l.shell.Stdin, scriptLine(lockScript, lockDir, l.id, holder, strconv.FormatFloat(lockExpiry.Seconds(), 'f', -1, 64)))
+	fmt.Fprint(l.shell.Stdin, scriptLine(lockScript, lockDir, l.id, holder, fmt.Sprint(expiry.Seconds())))
 	if err := l.awaitGrant(ctx); err != nil {
 		l.shell.Kill()
 		return nil, err
 	}
 	c.lock.Store(l)
-	go l.keep(heartbeat, lockExpiry)
+	go l.keep(expiry)
 	if _, err := c.Run(ctx, Command{Script: ":", Step: true}); err != nil {
 		l.Release()
 		return nil, err
@@ -127,7 +126,8 @@ func (l *Lock) awaitGrant(ctx context.Context) error {
 }
 
 // keep sends heartbeats until the lock is released or lost. It gives up before the machine does.
-func (l *Lock) keep(period, expiry time.Duration) {
+func (l *Lock) keep(expiry time.Duration) {
+	period := expiry / 10
 	patience := expiry - 2*period
 	silence := time.NewTimer(patience)
 	answered := l.answers.Changed()
