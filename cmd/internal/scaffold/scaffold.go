@@ -1,5 +1,5 @@
-// Package scaffold creates the files of `berth init`: a first configuration for a Dockerfile, and copies of the
-// database modules. It never changes an existing file, and does not access a cluster.
+// Package scaffold creates the files of `berth init`: a first configuration for a Dockerfile, one for machines, and copies
+// of the database modules. It does not access a cluster.
 package scaffold
 
 import (
@@ -38,9 +38,12 @@ func (a Application) Files() ([]File, error) {
 	if err != nil {
 		return nil, err
 	}
-	main, err := render("main.hcl", "main.hcl.tmpl", a)
+	main, err := a.Main()
 	return append(files, main), err
 }
+
+// Main returns the configuration of the application alone.
+func (a Application) Main() (File, error) { return render("main.hcl", "main.hcl.tmpl", a) }
 
 // Database describes one of the modules.
 type Database struct {
@@ -96,7 +99,7 @@ func DatabaseFiles(databases []Database, app string) ([]File, error) {
 }
 
 // render fills in a template, and formats the result.
-func render[T Application | moduleCall](name, templateName string, input T) (File, error) {
+func render[T Application | moduleCall | machineList](name, templateName string, input T) (File, error) {
 	t, err := template.ParseFS(embedded, "templates/"+templateName)
 	if err != nil {
 		return File{}, err

@@ -19,6 +19,7 @@ import (
 // InitCmd is `berth init`.
 type InitCmd struct {
 	CreateFlags
+	MachineFlags
 	AllFlag
 	cli.JSONFlag
 	Upgrade bool `help:"Download all modules and resource types again and pin their current versions, instead of keeping the versions in the lock file."`
@@ -29,6 +30,8 @@ type initResult struct {
 	Modules int          `json:"modules"`
 	Types   int          `json:"types,omitempty"` // resource types of the cluster
 	Changes []initChange `json:"changes"`
+	Cluster string       `json:"cluster,omitempty"` // only with --machine
+	Records []dnsRecord  `json:"dns_records,omitempty"`
 	creation
 }
 
@@ -40,10 +43,16 @@ type initChange struct {
 }
 
 // Run pins what an existing configuration uses, and then writes new files, which use nothing that needs a pin.
-func (c *InitCmd) Run(s *cli.Session) (err error) {
-	wantsFiles := c.describesApplication() || len(c.With) > 0
+func (c *InitCmd) Run(s *cli.Session, apply ApplyMachines) (err error) {
+	wantsFiles := c.describesApplication() || len(c.With) > 0 || len(c.Machine) > 0
 	if c.All != "" && wantsFiles {
-		return initError("--all cannot be combined with --host, --port, --name or --with", "Choose one directory with -C.")
+		return initError("--all cannot be combined with --host, --port, --name, --with or --machine", "Choose one directory with -C.")
+	}
+	if wantsFiles && hcl.DeclaresMachines(s.Flags.Chdir) {
+		return initError("this directory declares machines", "Run berth init in the directory of the application. To change the machines, edit their blocks and run berth apply.")
+	}
+	if len(c.Machine) > 0 {
+		return c.setUp(s, apply)
 	}
 	_, configured := hcl.IsStack(s.Flags.Chdir)
 	hasInput := wantsFiles || scaffold.FindDockerfile(s.Flags.Chdir) != ""

@@ -40,15 +40,9 @@ func (f CreateFlags) describesApplication() bool {
 
 // create writes a configuration if the directory has only a Dockerfile, and adds the modules of --with.
 func (f CreateFlags) create(s *cli.Session, configured bool) (creation, error) {
-	var databases []scaffold.Database
-	for _, name := range f.With {
-		d, err := scaffold.FindDatabase(name)
-		if err != nil {
-			return creation{}, err
-		}
-		if !slices.Contains(databases, d) {
-			databases = append(databases, d)
-		}
+	databases, err := f.databases()
+	if err != nil {
+		return creation{}, err
 	}
 	dockerfile := scaffold.FindDockerfile(s.Flags.Chdir)
 	switch {
@@ -58,6 +52,21 @@ func (f CreateFlags) create(s *cli.Session, configured bool) (creation, error) {
 		return creation{}, initError("the directory has no Dockerfile", "Run berth init in the directory of the application's Dockerfile.")
 	}
 	return addDatabases(s, databases)
+}
+
+// databases returns the modules of --with.
+func (f CreateFlags) databases() ([]scaffold.Database, error) {
+	var databases []scaffold.Database
+	for _, name := range f.With {
+		d, err := scaffold.FindDatabase(name)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(databases, d) {
+			databases = append(databases, d)
+		}
+	}
+	return databases, nil
 }
 
 func (f CreateFlags) createApplication(s *cli.Session, dockerfile string, databases []scaffold.Database) (out creation, _ error) {
@@ -111,9 +120,8 @@ func (f CreateFlags) application(dir, dockerfile string) (scaffold.Application, 
 	if !object.IsName(app.Name) {
 		return app, initError(fmt.Sprintf("%q cannot be the name of a stack", app.Name), "Set --name to at most 63 lower-case letters, digits and hyphens.")
 	}
-	if app.Host != "" && !isDomainName(app.Host) {
-		return app, initError(fmt.Sprintf("--host %q is not a name that can get a certificate", f.Host),
-			"Write a domain name such as shop.example.com, in ASCII and without a scheme, port or wildcard.")
+	if err := f.checkHost(); err != nil {
+		return app, err
 	}
 	stage, err := scaffold.ReadDockerfile(filepath.Join(dir, dockerfile))
 	if err != nil {
@@ -129,6 +137,14 @@ func (f CreateFlags) application(dir, dockerfile string) (scaffold.Application, 
 		app.Port = *f.Port
 	}
 	return app, err
+}
+
+func (f CreateFlags) checkHost() error {
+	if f.Host != "" && !isDomainName(strings.ToLower(f.Host)) {
+		return initError(fmt.Sprintf("--host %q is not a name that can get a certificate", f.Host),
+			"Write a domain name such as shop.example.com, in ASCII and without a scheme, port or wildcard.")
+	}
+	return nil
 }
 
 func nameOfDirectory(dir string) string {
@@ -149,21 +165,9 @@ func isDomainName(host string) bool {
 
 // addDatabases adds the modules that a configuration does not call yet. The user connects them, because init edits no file.
 func addDatabases(s *cli.Session, databases []scaffold.Database) (out creation, _ error) {
-	existing, _ := hcl.IdentityOf(s.Flags.Chdir)
-	var added []scaffold.Database
-	for _, d := range databases {
-		if slices.Contains(existing.Blocks, "module."+d.Name) {
-			out.Kept = append(out.Kept, d.Name)
-			continue
-		}
-		if taken := nameInUse(existing, d); taken != "" {
-			return out, initError(fmt.Sprintf("the configuration already has %s, so nothing was written", taken),
-				fmt.Sprintf("The module %s needs that name. Rename the block, or keep the database that you have.", d.Name))
-		}
-		added = append(added, d)
-	}
-	if len(added) == 0 {
-		return out, nil
+	added, err := out.missingDatabases(s.Flags.Chdir, databases)
+	if err != nil || len(added) == 0 {
+		return out, err
 	}
 	files, err := scaffold.DatabaseFiles(added, "")
 	if err != nil {
@@ -172,12 +176,34 @@ func addDatabases(s *cli.Session, databases []scaffold.Database) (out creation, 
 	if err := out.write(s, files, added); err != nil {
 		return out, err
 	}
-	for _, d := range added {
-		out.addStep("Add this to the env of each container that uses %s: %s", d.Name, d.Connection())
-	}
+	out.addConnectionSteps(added)
 	out.addStep("Deploy the configuration: %s apply", berthIn(s))
 	out.addStep(backupStep)
 	return out, nil
+}
+
+// missingDatabases returns the modules that a configuration does not call yet, and records the others.
+func (c *creation) missingDatabases(dir string, databases []scaffold.Database) ([]scaffold.Database, error) {
+	existing, _ := hcl.IdentityOf(dir)
+	var added []scaffold.Database
+	for _, d := range databases {
+		if slices.Contains(existing.Blocks, "module."+d.Name) {
+			c.Kept = append(c.Kept, d.Name)
+			continue
+		}
+		if taken := nameInUse(existing, d); taken != "" {
+			return nil, initError(fmt.Sprintf("the configuration already has %s, so nothing was written", taken),
+				fmt.Sprintf("The module %s needs that name. Rename the block, or keep the database that you have.", d.Name))
+		}
+		added = append(added, d)
+	}
+	return added, nil
+}
+
+func (c *creation) addConnectionSteps(added []scaffold.Database) {
+	for _, d := range added {
+		c.addStep("Add this to the env of each container that uses %s: %s", d.Name, d.Connection())
+	}
 }
 
 // nameInUse returns the address of a block whose name the module needs, or "".
@@ -193,7 +219,7 @@ func nameInUse(existing hcl.Identity, d scaffold.Database) string {
 	return ""
 }
 
-// write creates the files, and generates the passwords of the databases. If that fails, it becomes a step for the user.
+// write creates the files, and generates the passwords of the databases.
 func (c *creation) write(s *cli.Session, files []scaffold.File, databases []scaffold.Database) error {
 	if err := scaffold.Write(s.Flags.Chdir, files); err != nil {
 		return err
@@ -201,8 +227,14 @@ func (c *creation) write(s *cli.Session, files []scaffold.File, databases []scaf
 	for _, f := range files {
 		c.Files = append(c.Files, f.Path)
 	}
+	c.generatePasswords(s, databases)
+	return nil
+}
+
+// generatePasswords generates those that have no value. If that fails, it becomes a step for the user.
+func (c *creation) generatePasswords(s *cli.Session, databases []scaffold.Database) {
 	if len(databases) == 0 {
-		return nil
+		return
 	}
 	var variables []string
 	for _, d := range databases {
@@ -217,7 +249,6 @@ func (c *creation) write(s *cli.Session, files []scaffold.File, databases []scaf
 		c.Files = append(c.Files, file)
 		c.addStep("Commit these files. Only the current cluster can decrypt the passwords in %s.", file)
 	}
-	return nil
 }
 
 func (c *creation) addStep(format string, args ...any) {
@@ -234,7 +265,12 @@ func (c creation) print(w io.Writer) {
 	for _, file := range slices.Sorted(slices.Values(c.Files)) {
 		fmt.Fprintf(w, "  + %s\n", file)
 	}
-	fmt.Fprintf(w, "Success! %s written.\n\nNext steps:\n", cli.Plural(len(c.Files), "file"))
+	fmt.Fprintf(w, "Success! %s written.\n", cli.Plural(len(c.Files), "file"))
+	c.printSteps(w)
+}
+
+func (c creation) printSteps(w io.Writer) {
+	fmt.Fprintln(w, "\nNext steps:")
 	for i, step := range c.NextSteps {
 		fmt.Fprintf(w, "  %d. %s\n", i+1, step)
 	}

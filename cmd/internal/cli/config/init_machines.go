@@ -1,0 +1,138 @@
+package config
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/scaffold"
+	"github.com/berthdev/berth/hcl"
+)
+
+// MachineFlags are the flags with which `berth init` sets up a cluster.
+type MachineFlags struct {
+	Machine     []string `placeholder:"[NAME=]USER@HOST" help:"Declare this server in machines/main.hcl, and install Berth on it over SSH. Can be repeated."`
+	AutoApprove bool     `help:"Apply the plan for --machine without asking for approval."`
+}
+
+// setUp is `berth init --machine`. Each of its steps skips what is done already, so the same command continues after a failure.
+func (c *InitCmd) setUp(s *cli.Session, apply ApplyMachines) error {
+	stdout := s.Stdout
+	if c.JSON {
+		s.Stdout = s.Stderr
+	}
+	out, err := c.setUpCluster(s, apply)
+	s.Stdout = stdout
+	if err != nil {
+		return err
+	}
+	if c.JSON {
+		return s.JSON(out)
+	}
+	fmt.Fprintf(s.Stdout, "\nSuccess! The cluster %s is ready.\n", out.Cluster)
+	printRecords(s.Stdout, out.Records)
+	out.printSteps(s.Stdout)
+	return nil
+}
+
+func (c *InitCmd) setUpCluster(s *cli.Session, apply ApplyMachines) (initResult, error) {
+	out := initResult{Changes: []initChange{}}
+	if overrides := ignoreChosenCluster(s); len(overrides) > 0 {
+		out.addStep("Unset %s, so that commands use your new login.", strings.Join(overrides, " and "))
+	}
+	if err := c.writeProject(s, &out.creation); err != nil {
+		return out, err
+	}
+	dir := filepath.Join(s.Flags.Chdir, scaffold.MachinesDir)
+	var err error
+	if out.Cluster, err = apply(s, dir, c.AutoApprove); err != nil {
+		fmt.Fprintf(s.Stderr, "The files are kept. To continue, run the same command again. You can first correct its flags or edit %s.\n", scaffold.MachinesFile)
+		return out, err
+	}
+	if err := s.CheckCluster(out.Cluster); err != nil {
+		return out, err
+	}
+	if machines, _ := hcl.LoadMachines(dir, offlineOptions(s, dir)); machines != nil {
+		out.Records = dnsRecords(s, strings.ToLower(c.Host), machines.Machines)
+	}
+	if _, configured := hcl.IsStack(s.Flags.Chdir); !configured {
+		out.addStep("Add a Dockerfile or your own main.hcl, and run the same command again.")
+		return out, nil
+	}
+	c.connectApplication(s, &out)
+	return out, nil
+}
+
+// ignoreChosenCluster makes the session use only the current entry of the client configuration, which the login to the machines
+// is going to set. It returns the environment variables that would choose another cluster.
+func ignoreChosenCluster(s *cli.Session) (overrides []string) {
+	env := s.Env
+	for _, name := range []string{"BERTH_ADDR", "BERTH_TOKEN", "BERTH_CLUSTER", "BERTH_VIA"} {
+		if env(name) != "" {
+			overrides = append(overrides, name)
+		}
+	}
+	s.Flags.Address, s.Flags.Token, s.Flags.Cluster = "", "", ""
+	s.Env = func(name string) string {
+		if slices.Contains(overrides, name) {
+			return ""
+		}
+		return env(name)
+	}
+	return overrides
+}
+
+// offlineOptions evaluate as much of a directory as needs no prompt, cluster or build context.
+func offlineOptions(s *cli.Session, dir string) hcl.Options {
+	o := optionsIn(s, dir)
+	o.Input, o.Types, o.ImageRef, o.Unset = nil, nil, nil, true
+	return o
+}
+
+// connectApplication binds the configuration to the new cluster, and creates what needs that cluster. Whatever fails
+// becomes a step for the user.
+func (c *InitCmd) connectApplication(s *cli.Session, out *initResult) {
+	id, _ := s.Identity()
+	if id.Cluster != out.Cluster {
+		if _, err := hcl.Bind(s.Flags.Chdir, out.Cluster); err != nil {
+			out.addStep("Bind the configuration to the cluster: %v.", err)
+		}
+	}
+	if pinned, err := c.pin(s); err != nil {
+		out.addStep("Fetch the modules and resource types: %s init", berthIn(s))
+	} else {
+		out.Modules, out.Types, out.Changes = pinned.Modules, pinned.Types, pinned.Changes
+	}
+	var databases []scaffold.Database
+	for _, block := range id.Blocks {
+		d, err := scaffold.FindDatabase(strings.TrimPrefix(block, "module."))
+		if err == nil && slices.Contains(id.Variables, d.Variable()) {
+			databases = append(databases, d)
+		}
+	}
+	out.generatePasswords(s, databases)
+	if c.Host != "" && lacksIngress(s, c.Host) {
+		out.addStep("Add an ingress for %s to the configuration: berth explain ingress", c.Host)
+	}
+	out.addStep("Review the configuration, and deploy it: %s apply", berthIn(s))
+	out.addStep("Back up the cluster and its volumes: berth explain backup")
+}
+
+// lacksIngress reports whether the configuration can be evaluated, and has no ingress that may serve a host.
+func lacksIngress(s *cli.Session, host string) bool {
+	cfg, _ := hcl.Load(s.Flags.Chdir, offlineOptions(s, s.Flags.Chdir))
+	if cfg == nil {
+		return false
+	}
+	host = strings.ToLower(host)
+	_, domain, _ := strings.Cut(host, ".")
+	for _, o := range cfg.Objects {
+		if ingress, ok := o.Object.(*object.Ingress); ok && slices.Contains([]string{host, "*." + domain, ""}, ingress.Spec.Host) {
+			return false
+		}
+	}
+	return true
+}
