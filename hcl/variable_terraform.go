@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/convert"
 	ctyjson "github.com/zclconf/go-cty/cty/json"
 
 	"github.com/berthdev/berth/hcl/internal/diag"
@@ -19,7 +20,7 @@ type terraformOutput struct {
 	valueAt   hcl.Range
 }
 
-// parseTerraformOutput returns false unless an attribute in JSON has the form of an output, and its value has the stated type.
+// parseTerraformOutput returns false unless an attribute in JSON has the form of an output.
 func parseTerraformOutput(src *syntax.Source, a *syntax.Attribute) (out terraformOutput, ok bool) {
 	pairs, diags := hcl.ExprMap(a.Expr)
 	if diags.HasErrors() {
@@ -37,8 +38,19 @@ func parseTerraformOutput(src *syntax.Source, a *syntax.Attribute) (out terrafor
 		return out, false
 	}
 	out.valueAt = members["value"]
-	out.value, err = ctyjson.Unmarshal(out.valueAt.SliceBytes(src.Data), t)
-	return out, err == nil
+	text := out.valueAt.SliceBytes(src.Data)
+	var plain ctyjson.SimpleJSONValue
+	if json.Unmarshal(text, &plain) != nil {
+		return out, false
+	}
+	// The type restores sets. It is ignored if an edit of the file has added or removed attributes.
+	_, added := ctyjson.Unmarshal(text, t)
+	typed, removed := convert.Convert(plain.Value, t)
+	out.value = plain.Value
+	if added == nil && removed == nil {
+		out.value = typed
+	}
+	return out, true
 }
 
 // unwrapTerraformOutputs reports whether all attributes of a JSON file are outputs. If so, it replaces them with their

@@ -23,6 +23,8 @@ func TestTerraformOutputs(t *testing.T) {
 		{`variable "x" { type = map(any) }`, object, `var.x.ip == "a"`, 0},
 		{`variable "x" { type = object({ ip = optional(string) }) }`, object, `var.x.ip == "a"`, 0},
 		{`variable "x" { type = string }`, secrets, `issensitive(var.x)`, 0},
+		{`variable "x" { type = map(string) }`, strings.Replace(object, `"a"`, `"a", "added": "b"`, 1), `length(var.x) == 2`, 0},
+		{`variable "x" { type = map(string) }`, strings.Replace(object, `"ip": "a"`, ``, 1), `length(var.x) == 0`, 0},
 		{`variable "x" { default = 1 }`, `{}`, `var.x == 1`, 0},
 		{machinesSettings + `variable "x" {}`, set, `var.x == toset(["a"])`, 0},
 
