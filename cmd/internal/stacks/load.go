@@ -29,8 +29,8 @@ type Stack struct {
 func (s *Stack) Identify() object.Diagnostics {
 	id, parsed := hcl.IdentityWith(s.Dir, s.Options)
 	s.Identity, s.Name, s.Cluster = id, id.Stack, id.Cluster
-	if !parsed {
-		_, found := hcl.Load(s.Dir, s.Options) // it ends with the syntax errors
+	if !parsed || hcl.DeclaresMachines(s.Dir) {
+		_, found := hcl.Load(s.Dir, s.Options) // it ends with the syntax errors, or at the misplaced block
 		return found
 	}
 	if err := cmp.Or(id.EnabledErr, id.StackErr, id.ClusterErr); err != nil && !id.Disabled {
