@@ -51,8 +51,10 @@ func (p *planner) checkMachines() {
 	p.checkNames()
 
 	masters := p.where(func(m *machine) bool { return !m.lost && (m.Roles.Master || !m.declared && m.votes()) })
-	if len(masters) == 0 && len(p.machines) > 0 {
-		p.refuse(nil, "The cluster would have no master", `Add "master" to the roles of one or three machines.`)
+	// An apply reaches the API through a master that has a block.
+	managed := slices.ContainsFunc(masters, func(m *machine) bool { return m.declared })
+	if !managed && len(p.machines) > 0 {
+		p.refuse(nil, "The configuration would have no master", `Add "master" to the roles of one or three machines.`)
 	}
 	if len(masters) == 2 {
 		p.warn(nil, "Two masters tolerate no failure", "The API is unavailable while either is down. Use one or three masters.")

@@ -33,6 +33,7 @@ type machine struct {
 	master  *object.Master
 	node    *Node
 	volumes []Volume
+	marked  bool
 	restore Scheduling // set while an apply keeps the node cordoned
 }
 
@@ -58,7 +59,7 @@ func combine(in Input) []*machine {
 		m.Machine, m.facts, m.declared = block, facts, true
 		m.reachable = facts.Unreachable == "" && len(facts.Problems) == 0
 		if facts.Mark != nil {
-			m.restore = facts.Mark.Restore
+			m.marked, m.restore = true, facts.Mark.Restore
 		}
 	}
 	if c := in.Cluster; c != nil {
@@ -125,7 +126,8 @@ func (m *machine) newFlags(role Roles) []string {
 	if role.Master {
 		desired = m.MasterFlags
 	}
-	if slices.Equal(desired, m.service(role).Flags) {
+	pointless := !m.Roles.contains(role) && !m.service(role).Failed // the service runs only until its removal
+	if pointless || slices.Equal(desired, m.service(role).Flags) {
 		return nil
 	}
 	return desired

@@ -1,6 +1,9 @@
 package machines
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // prepareMark sets the plan's mark, which continues the newest one on a member.
 func (p *planner) prepareMark(savedReboots map[string]string) {
@@ -18,17 +21,20 @@ func (p *planner) prepareMark(savedReboots map[string]string) {
 		Reboots:  p.chooseReboots(savedReboots, last.Reboots),
 		Baseline: p.baseline(last.Baseline),
 	}
-	cordoned := p.some(func(m *machine) bool { return m.node != nil && m.restore != "" })
-	if cordoned || len(last.Baseline.regressions(p.Cluster)) > 0 {
-		p.plan.announced = last.Pauses
+	drained := p.where((*machine).midDrain)
+	if len(drained) > 0 || len(last.Baseline.regressions(p.Cluster)) > 0 {
+		p.plan.announced = maps.Clone(last.Pauses)
+	}
+	for _, m := range drained {
+		delete(p.plan.announced, m.Name) // its own forecast is accurate
 	}
 }
 
 // dropOldMarks deletes the marks of machines that are about to join, since those may be from an apply that has ended.
 func (p *planner) dropOldMarks() {
-	joining := p.where(func(m *machine) bool { return m.facts.Mark != nil && !m.isMember() && m.Roles.Any() })
+	joining := p.where(func(m *machine) bool { return m.marked && !m.isMember() && m.Roles.Any() })
 	for _, m := range joining {
-		m.facts.Mark, m.restore = nil, ""
+		m.marked, m.restore = false, ""
 	}
 	if len(joining) > 0 {
 		p.plan.Steps = append(p.plan.Steps, Step{Kind: StepUnmark, Machines: names(joining)})
@@ -39,21 +45,22 @@ func (p *planner) dropOldMarks() {
 func (p *planner) prepareDisruption(keep ...*machine) {
 	if !p.planned(StepMark) {
 		marked := p.where(func(m *machine) bool { return m.reachable && (m.isMember() || m.Roles.Any()) })
+		for _, m := range marked {
+			m.marked = true
+		}
 		p.plan.Steps = append(p.plan.Steps, Step{Kind: StepMark, Machines: names(marked)})
 	}
 	p.uncordon(func(m *machine) bool { return !slices.Contains(keep, m) })
 }
 
 // unmark ends the apply. The baseline is forgotten only when the cluster has returned to it.
+// Members lose their marks last, because only theirs count if the apply is interrupted.
 func (p *planner) unmark() {
-	marked := names(p.where(func(m *machine) bool { return m.facts.Mark != nil }))
-	for _, s := range p.plan.Steps {
-		if s.Kind == StepMark {
-			marked = append(marked, s.Machines...)
+	former := p.where(func(m *machine) bool { return m.marked && !m.isMember() })
+	members := p.where(func(m *machine) bool { return m.marked && m.isMember() })
+	for _, marked := range [][]*machine{former, members} {
+		if len(marked) > 0 {
+			p.plan.Steps = append(p.plan.Steps, Step{Kind: StepUnmark, Machines: names(marked), Before: GateAll})
 		}
-	}
-	slices.Sort(marked)
-	if len(marked) > 0 {
-		p.plan.Steps = append(p.plan.Steps, Step{Kind: StepUnmark, Machines: slices.Compact(marked), Before: GateAll})
 	}
 }

@@ -79,6 +79,11 @@ func (h *history) event() {
 			h.logf("reinstall %s", name)
 			h.reinstall(name)
 		}
+		if h.config.ClusterID == "" && !h.leadsToMaster() {
+			// A creation was killed before it bound the directory, and no trace of that empty cluster is left.
+			clear(h.masters)
+			h.founded = false
+		}
 	case 12:
 		h.logf("stop a service of %s", name)
 		pick(h, &s.master, &s.agent).running = ""
@@ -142,6 +147,11 @@ func (h *history) options() Options {
 
 // command runs one command, with or without a saved plan, and may repeat it after it was killed.
 func (h *history) command() {
+	if id := h.config.ClusterID; id != "" && h.leadsToMaster() && h.oneIn(2) {
+		h.logf("use a checkout that is not bound to the cluster")
+		h.config.ClusterID = ""
+		defer func() { h.config.ClusterID = id }()
+	}
 	o := h.options()
 	var saved *Saved
 	if in := h.input(o); h.oneIn(2) {
@@ -170,7 +180,7 @@ func (h *history) command() {
 				return
 			}
 		}
-		h.damaged = h.damaged && !o.AllowDegraded
+		h.damaged = h.damaged && !o.AllowDegraded && !h.marksOutOfReach(in)
 		if !h.apply(p, o) {
 			continue
 		}
@@ -180,6 +190,16 @@ func (h *history) command() {
 		}
 		return
 	}
+}
+
+// marksOutOfReach reports whether only servers that are gone or have no block remember an unfinished apply.
+func (h *history) marksOutOfReach(in Input) bool {
+	for name, f := range in.Facts {
+		if f.Mark != nil && (h.masters[name] != nil || h.nodes[name] != nil) {
+			return false
+		}
+	}
+	return slices.ContainsFunc(h.rented, func(s *server) bool { return s.mark != nil })
 }
 
 // save returns a plan as it is read from its file, or nil if it is refused.

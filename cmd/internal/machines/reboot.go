@@ -50,7 +50,7 @@ func (p *planner) awaitsReboot(m *machine) bool {
 
 // rebalance follows reboots, which leave the last node empty.
 func (p *planner) rebalance() {
-	unfinished := p.planned(StepMark) || p.some(func(m *machine) bool { return m.facts.Mark != nil })
+	unfinished := p.some(func(m *machine) bool { return m.marked })
 	emptied := p.some(func(m *machine) bool { return p.plan.Mark.Reboots[m.Name] != "" && m.acceptsPods() && p.canDrain(m) })
 	if unfinished && emptied && len(p.Cluster.Workloads) > 0 {
 		p.plan.Steps = append(p.plan.Steps, Step{Kind: StepRebalance, Before: GateAll})

@@ -63,7 +63,7 @@ func TestInterruptedDrainAddsNoPauses(t *testing.T) {
 	planWith := func(f *object.Forecast) *Plan {
 		p := Make(w.input(o))
 		for i, s := range p.Steps {
-			if s.Kind == StepDrain {
+			if s.Kind == StepDrain && s.Machine != "b" {
 				p.AddForecast(i, f)
 			}
 		}

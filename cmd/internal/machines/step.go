@@ -140,7 +140,7 @@ func (s *Step) String() string {
 	case StepMark:
 		return "record the apply on the machines"
 	case StepUnmark:
-		return "finish the apply"
+		return "delete the record of the apply"
 	case StepRemove:
 		return "remove the " + s.Roles.String() + " " + s.Machine
 	case StepLeave:

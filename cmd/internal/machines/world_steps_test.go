@@ -110,9 +110,7 @@ func (e *execution) create() {
 	s := e.server
 	e.do(func() { s.master.configured, s.founder = true, true })
 	e.do(func() {
-		// The only trace of a cluster may have been on a disk that was erased before the directory was bound.
-		traces := e.config.ClusterID != "" || slices.ContainsFunc(e.config.Machines, func(m Machine) bool { return e.servers[m.Name].master.keys })
-		e.require(!traces, "a second cluster was founded")
+		e.require(!e.founded, "a second cluster was founded")
 		s.master.keys, s.master.flags = true, e.block(e.step.Machine).MasterFlags
 		e.masters = map[string]*member{e.step.Machine: {server: s, voter: true}}
 		e.founded, e.format = true, formatOf[s.installed]

@@ -19,6 +19,7 @@ type world struct {
 	config Config
 
 	servers map[string]*server // where the block of each name leads
+	rented  []*server
 	boots   int
 
 	founded bool
@@ -116,6 +117,7 @@ func (w *world) deleteBlock(name string) {
 // rent points a name at a blank server. The previous one keeps running.
 func (w *world) rent(name string) {
 	w.servers[name] = &server{}
+	w.rented = append(w.rented, w.servers[name])
 	w.powerOn(w.servers[name])
 }
 
@@ -175,6 +177,11 @@ func (w *world) raiseFormat() bool {
 	}
 	w.format = slices.Min(formats)
 	return true
+}
+
+// leadsToMaster reports whether the server of a block has a master's keys, even if it is off.
+func (w *world) leadsToMaster() bool {
+	return slices.ContainsFunc(w.config.Machines, func(m Machine) bool { return w.servers[m.Name].master.keys })
 }
 
 func sorted[T any](m map[string]T) []string { return slices.Sorted(maps.Keys(m)) }

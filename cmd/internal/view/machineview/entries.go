@@ -38,9 +38,11 @@ func (e *entry) title() string {
 	return strings.Join(e.machines, ", ") + ": " + e.action
 }
 
-func entriesOf(steps []machines.Step) (entries []entry) {
-	if len(steps) > 1 { // marks are shown only if nothing else remains
-		steps = slices.DeleteFunc(slices.Clone(steps), func(s machines.Step) bool { return len(s.Machines) > 0 })
+// entriesOf groups steps. It omits those for the marks, unless nothing else remains.
+func entriesOf(all []machines.Step) (entries []entry) {
+	steps := slices.DeleteFunc(slices.Clone(all), func(s machines.Step) bool { return len(s.Machines) > 0 })
+	if len(steps) == 0 {
+		steps = all[len(all)-1:]
 	}
 	for len(steps) > 0 {
 		n := 1
