@@ -89,5 +89,9 @@ func checkTokenExpiry(t *object.Token, now time.Time) error {
 	if now.Before(t.Spec.Expires) {
 		return nil
 	}
-	return &object.Error{Code: object.CodeUnauthorized, Message: "the token expired at " + brief.Time(t.Spec.Expires), Hint: "Create a new one with: berth token create"}
+	e := &object.Error{Code: object.CodeUnauthorized, Message: "the token expired at " + brief.Time(t.Spec.Expires), Hint: "Create a new one with: berth token create"}
+	if t.Spec.Role == object.RoleMaster || t.Spec.Role == object.RoleNode {
+		e.Hint += " --role " + string(t.Spec.Role) // berth cluster join reads the role from this
+	}
+	return e
 }
