@@ -21,6 +21,12 @@ func IsDuplicate(err error) bool {
 	return ok && e.Reason == object.ReasonDuplicateIdentity
 }
 
+// WasDuplicate reports whether the masters have refused the master or node of a data directory as a duplicate.
+func WasDuplicate(data string) bool {
+	_, err := os.Stat(filepath.Join(data, duplicateFile))
+	return err == nil
+}
+
 // RunUnlessDuplicate runs the master or node of a data directory. Once that has been refused as a duplicate, it does
 // not start again, because its outdated data would replace the other machine during the next reboot.
 func RunUnlessDuplicate(data string, role object.Role, run func() error) error {

@@ -40,13 +40,18 @@ func Join(ctx context.Context, role object.Role, masters []string, token string,
 	if err != nil {
 		return object.Joined{}, nil, err
 	}
-	cl, err := client.New(client.Config{Addrs: masters, Token: token, Patience: patience})
+	joined, err := RequestJoin(ctx, masters, patience, object.JoinRequest{Token: token, Role: role, Name: name, CSR: string(csr)})
+	return joined, key, err
+}
+
+// RequestJoin sends a request to the masters that its token pins.
+func RequestJoin(ctx context.Context, masters []string, patience time.Duration, r object.JoinRequest) (object.Joined, error) {
+	cl, err := client.New(client.Config{Addrs: masters, Token: r.Token, Patience: patience})
 	if err != nil {
-		return object.Joined{}, nil, err
+		return object.Joined{}, err
 	}
 	defer cl.Close()
-	joined, err := cl.Join(ctx, object.JoinRequest{Token: token, Role: role, Name: name, CSR: string(csr)})
-	return joined, key, err
+	return cl.Join(ctx, r)
 }
 
 // CertificateObject returns the object that registers a certificate with the masters.

@@ -96,6 +96,9 @@ func (c *Config) files() pki.Files { return pki.Files{Dir: filepath.Join(c.Data,
 // HasLog reports whether the data directory has a Raft log, which means that the master is or was a member.
 func (c *Config) HasLog() bool { return consensus.HasLog(c.raftDir()) }
 
+// IsJoining reports whether the master has its credentials, but has not stored any of the cluster's state yet.
+func (c *Config) IsJoining() bool { return consensus.IsJoining(c.raftDir()) }
+
 // raftDir returns the directory of this master's log and snapshots.
 func (c *Config) raftDir() string { return filepath.Join(c.Data, "raft") }
 

@@ -70,6 +70,12 @@ func (c *Config) Refused(ctx context.Context) bool {
 	return object.IsCode(problem, object.CodeUnauthorized)
 }
 
+// MustRejoin is like Refused, and also covers a node that was removed from the cluster.
+func (c *Config) MustRejoin(ctx context.Context) bool {
+	_, problem := c.checkCertificate(ctx)
+	return problem != nil
+}
+
 // checkCluster returns an error if the token would take the node with its data to another cluster.
 func (c *Config) checkCluster(ctx context.Context) error {
 	token, err := pki.ParseToken(c.JoinToken)

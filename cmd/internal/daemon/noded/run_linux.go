@@ -150,7 +150,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 		return err
 	}
 	// Mounts are below the directory whose mounts are removed before any files of the node.
-	data, err := storage.Open(filepath.Join(c.Data, "agent", "data"), filepath.Join(c.State, "volumes"))
+	data, err := storage.Open(c.VolumeDir(), filepath.Join(c.State, "volumes"))
 	if err != nil {
 		return err
 	}
