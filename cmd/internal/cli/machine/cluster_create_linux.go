@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
@@ -14,18 +15,18 @@ import (
 	"github.com/berthdev/berth/cmd/internal/preflight"
 )
 
-// How many machines can join with the tokens that create prints: three masters are enough for most
-// clusters.
-const (
-	moreMasters = 2
-	moreNodes   = 10
-)
-
 // outside is an address that no machine has, so that the default route leads to it.
 const outside = "192.0.2.1"
 
 // Run creates the cluster, or continues an interrupted run.
 func (c *ClusterCreateCmd) Run(s *cli.Session) error {
+	return withResult(s, c.JSON, func(result *setupResult) error { return c.create(s, result) })
+}
+
+func (c *ClusterCreateCmd) create(s *cli.Session, result *setupResult) error {
+	if err := c.checkSetup(c.ExtraFlags); err != nil {
+		return err
+	}
 	chosen := c.Advertise
 	if err := c.complete(s, outside); err != nil {
 		return err
@@ -48,6 +49,7 @@ func (c *ClusterCreateCmd) Run(s *cli.Session) error {
 		return fmt.Errorf("this machine is a master already, but its certificate cannot be read: %w", err)
 	}
 	founded := err == nil
+	result.Changed = !founded || c.Node && !c.files(object.RoleNode).Joined()
 	if founded { // of the flags of this run, only --advertise has an effect
 		config, err := client.ReadFile(filepath.Join(master.Data, "admin", "config"))
 		if err != nil {
@@ -55,7 +57,8 @@ func (c *ClusterCreateCmd) Run(s *cli.Session) error {
 		}
 		known := config.Clusters[config.Current].Addresses
 		if len(known) == 0 {
-			return errMember("a master")
+			return &object.Error{Code: object.CodeExists, Message: fmt.Sprintf("this machine has already joined cluster %s as master %s", clusterOf(was), was.Name()),
+				Hint: "Nothing was changed. To add more machines to that cluster, run: berth token create --role node"}
 		}
 		if err := c.readvertise(s, chosen, object.RoleMaster, object.RoleNode); err != nil {
 			return err
@@ -69,7 +72,11 @@ func (c *ClusterCreateCmd) Run(s *cli.Session) error {
 		}
 	}
 	if c.Node && !founded && c.files(object.RoleNode).Joined() {
-		return errMember("a node")
+		node, err := c.files(object.RoleNode).Identity()
+		if err != nil {
+			return fmt.Errorf("this machine is a node already, but its certificate cannot be read: %w", err)
+		}
+		return errMember(node)
 	}
 	if founded {
 		fmt.Fprintf(s.Stdout, "The cluster already exists, with %s at %s.\n", c.Name, api)
@@ -83,7 +90,7 @@ func (c *ClusterCreateCmd) Run(s *cli.Session) error {
 	}
 	run := c.service(object.RoleMaster)
 	if !founded || !run.configured() {
-		if err := run.configure("berth cluster create", c.flags(object.RoleMaster, append([]string{"--bootstrap"}, foundingArguments(c.FoundingFlags)...)...)); err != nil {
+		if err := run.configure("berth cluster create", c.flags(object.RoleMaster, slices.Concat([]string{"--bootstrap"}, foundingArguments(c.FoundingFlags), c.MasterFlag)...)); err != nil {
 			return err
 		}
 	}
@@ -96,10 +103,21 @@ func (c *ClusterCreateCmd) Run(s *cli.Session) error {
 		return err
 	}
 	printExample(s)
-	if err := printTokens(s, cl, api, masters, "berth cluster create"); err != nil {
-		return err
+	result.membership = c.directories().membership()
+	result.Address = api
+	wantsTokens := !founded
+	if c.Tokens != nil {
+		wantsTokens = *c.Tokens
 	}
-	return c.printFirstNodeToken(s, cl, api)
+	if !wantsTokens {
+		fmt.Fprintln(s.Stdout, "\nTo get the commands that add more machines, run this command again with --tokens.")
+		return nil
+	}
+	result.Tokens, err = c.invite(s, cl, api, masters, "berth cluster create")
+	if err == nil && !c.JSON {
+		printInvitations(s, result.Tokens)
+	}
+	return err
 }
 
 // start starts the configured master, logs in, and adds the node. It returns an administrator's client and the number
@@ -131,12 +149,6 @@ func (c *ClusterCreateCmd) start(s *cli.Session, api string) (*client.Client, in
 	return cl, len(masters), nil
 }
 
-// errMember returns the error for a machine that already belongs to another cluster.
-func errMember(what string) error {
-	return &object.Error{Code: object.CodeExists, Message: "this machine is " + what + " of another cluster",
-		Hint: "Remove it from that cluster (berth master remove, berth node remove), then on this machine: systemctl disable --now berth-master berth-node, and remove its directories below /var/lib/berth."}
-}
-
 // addNode makes the first master also a node.
 func (c *ClusterCreateCmd) addNode(s *cli.Session, cl *client.Client, api string) error {
 	run := c.service(object.RoleNode)
@@ -156,7 +168,7 @@ func (c *ClusterCreateCmd) addNode(s *cli.Session, cl *client.Client, api string
 		}
 	}
 	if !run.configured() {
-		if err := run.configure("berth cluster create", c.flags(object.RoleNode, "--join="+api)); err != nil {
+		if err := run.configure("berth cluster create", append(c.flags(object.RoleNode, "--join="+api), c.NodeFlag...)); err != nil {
 			return err
 		}
 	}
@@ -195,24 +207,6 @@ func printExample(s *cli.Session) {
 		example = packagedExample
 	}
 	fmt.Fprintf(s.Stdout, "  berth -C %s plan\n  berth -C %s apply\n", example, example)
-}
-
-// printTokens prints how to add more machines. by is the command, for the comment of the tokens.
-func printTokens(s *cli.Session, cl *client.Client, api string, masters int, by string) error {
-	var tokens [2]object.IssuedToken
-	for i, r := range []object.TokenRequest{{Role: object.RoleMaster, Uses: moreMasters}, {Role: object.RoleNode, Uses: moreNodes}} {
-		var err error
-		r.Comment = by
-		if tokens[i], err = cl.CreateToken(s.Ctx, r); err != nil {
-			return err
-		}
-	}
-	if masters < 3 {
-		fmt.Fprintf(s.Stdout, "\nTo add two masters, so that the cluster survives the loss of one:\n  sudo berth cluster join %s --token %s\n", api, tokens[0].Token)
-	}
-	fmt.Fprintf(s.Stdout, "\nTo add up to %d nodes:\n  sudo berth cluster join %s --token %s\n", moreNodes, api, tokens[1].Token)
-	fmt.Fprintf(s.Stdout, "\nThe tokens expire at %s. Create new ones with: berth token create --role node\nLogs: journalctl -u berth-master -u berth-node\n", tokens[0].Expires.Local().Format("15:04 MST"))
-	return nil
 }
 
 // packagedExample is a configuration in the package.

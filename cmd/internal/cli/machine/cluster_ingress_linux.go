@@ -37,17 +37,3 @@ func (c *ClusterCreateCmd) ownNodeLabels(s *cli.Session, cl *client.Client) (map
 	fmt.Fprintf(s.Stdout, "Node %s will serve ingresses on ports 80 and 443.\n", c.Name)
 	return labels, nil
 }
-
-// printFirstNodeToken prints how to add an ingress node to a cluster that has no node yet.
-func (c *ClusterCreateCmd) printFirstNodeToken(s *cli.Session, cl *client.Client, api string) error {
-	labels, err := c.firstNodeLabels(s, cl)
-	if err != nil || len(labels) == 0 {
-		return err
-	}
-	t, err := cl.CreateToken(s.Ctx, object.TokenRequest{Role: object.RoleNode, Uses: 1, Labels: labels, Comment: "berth cluster create"})
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(s.Stdout, "\nUse this token for the first node, so that it serves ingresses:\n  sudo berth cluster join %s --token %s\n", api, t.Token)
-	return nil
-}

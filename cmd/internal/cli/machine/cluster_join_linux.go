@@ -2,7 +2,6 @@ package machine
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net"
 	"os"
@@ -19,221 +18,214 @@ import (
 	"github.com/berthdev/berth/cmd/internal/preflight"
 )
 
-// masterPort is the port of a master's API if an address has none.
-const masterPort = "7400"
+// loginPatience is how long interactive commands wait for masters that do not answer.
+const loginPatience = 15 * time.Second
 
-// Run joins with the role of the token, and starts the service for it. An interrupted run can be
-// repeated with the same token, even if that has been used up.
+// roleIngress, in --roles, stands for a node with the label of ingress nodes.
+const roleIngress = "ingress"
+
+// joining is one run of berth cluster join.
+type joining struct {
+	*ClusterJoinCmd
+	s       *cli.Session
+	given   MachineFlags // without the detected name and address
+	masters []string
+	token   pki.Token
+	held    map[object.Role]*pki.Identity // the certificates that the masters have not refused
+	changed bool
+}
+
+// Run adds the roles that the machine lacks, and starts their services. The machine's certificates say what is left
+// to do, so a repeated run needs no valid token.
 func (c *ClusterJoinCmd) Run(s *cli.Session) error {
-	masters := client.Addresses(c.Address)
-	for i, a := range masters {
-		if _, _, err := net.SplitHostPort(a); err != nil {
-			masters[i] = net.JoinHostPort(strings.Trim(a, "[]"), masterPort)
-		}
+	j := &joining{ClusterJoinCmd: c, s: s, given: c.MachineFlags, held: map[object.Role]*pki.Identity{}}
+	return withResult(s, c.JSON, j.run)
+}
+
+func (j *joining) run(result *setupResult) error {
+	if err := j.readArguments(); err != nil {
+		return err
 	}
-	if len(masters) == 0 {
+	if err := j.readCertificates(); err != nil {
+		return err
+	}
+	roles, err := j.chooseRoles()
+	if err != nil {
+		return err
+	}
+	if len(roles) == 0 {
+		role, err := j.exchange(j.token, "")
+		if err != nil {
+			return err
+		}
+		roles = append(roles, role)
+	} else if err := j.checkRoles(roles); err != nil {
+		return err
+	}
+	var admin *client.Client
+	if slices.Contains(roles, object.RoleMaster) {
+		if admin, err = j.addMaster(); err != nil {
+			return err
+		}
+		defer admin.Close()
+	}
+	if slices.Contains(roles, object.RoleNode) {
+		if err := j.addNode(admin); err != nil {
+			return err
+		}
+	} else if j.held[object.RoleNode] == nil {
+		fmt.Fprintln(j.s.Stdout, "\nTo run pods on it, too, repeat the command with --roles master,node.")
+	}
+	fmt.Fprintln(j.s.Stdout, "Logs: journalctl -u berth-master -u berth-node")
+	*result = setupResult{membership: j.directories().membership(), Address: j.masters[0], Changed: j.changed}
+	return os.RemoveAll(j.directories().requestFile())
+}
+
+func (j *joining) readArguments() error {
+	if j.wantsIngress() && !slices.Contains(j.Roles, string(object.RoleNode)) {
+		return &object.Error{Code: object.CodeInvalid, Message: "--roles has ingress without node", Hint: "Only nodes serve ingresses, so add the role node."}
+	}
+	if err := j.checkSetup(j.ExtraFlags); err != nil {
+		return err
+	}
+	for _, a := range client.Addresses(j.Address) {
+		if _, _, err := net.SplitHostPort(a); err != nil {
+			a = net.JoinHostPort(strings.Trim(a, "[]"), client.DefaultPort)
+		}
+		j.masters = append(j.masters, a)
+	}
+	if len(j.masters) == 0 {
 		return access.ErrNoAddress()
 	}
-	text, err := c.token(s)
+	text, err := j.readToken(j.s)
 	if err != nil {
 		return err
 	}
-	token, err := pki.ParseToken(text)
-	if err != nil {
+	if j.token, err = pki.ParseToken(text); err != nil {
 		return &object.Error{Code: object.CodeInvalid, Message: err.Error()}
 	}
-	host, _, err := net.SplitHostPort(masters[0])
+	host, _, err := net.SplitHostPort(j.masters[0])
 	if err != nil {
 		return err
 	}
-	listens, _, _ := net.SplitHostPort(c.Listen) // complete reports an invalid one
-	chosen := c.Advertise
-	c.followsAddress = chosen == "" && daemon.Everywhere(listens)
-	if err := c.complete(s, host); err != nil {
-		return err
+	if len(j.Roles) > 0 {
+		j.Name = cmp.Or(j.Name, j.directories().membership().Name)
 	}
-	only, other, err := c.possibleRole(s)
-	if err != nil {
-		return err
-	}
-	by := "berth cluster join with token " + token.ID
-	role, err := c.unfinished(s.Ctx, masters, token, by)
-	if err != nil {
-		return err
-	}
-	if role == "" {
-		fmt.Fprintf(s.Stdout, "Joining as %s at %s, by %s.\n", c.Name, c.Advertise, strings.Join(masters, ", "))
-		role, err = c.join(s.Ctx, masters, text, only)
-		for _, given := range []object.Role{object.RoleNode, object.RoleMaster} {
-			if object.IsCode(err, object.CodeForbidden) && strings.Contains(err.Error(), "the token is for role "+string(given)) {
-				return requireMachine(s, other, "be a "+string(given), "Nothing was changed, and the token can still be used.")
-			}
-		}
+	listens, _, _ := net.SplitHostPort(j.Listen) // complete reports an invalid one
+	j.followsAddress = j.Advertise == "" && daemon.Everywhere(listens)
+	return j.complete(j.s, host)
+}
+
+func (j *joining) wantsIngress() bool { return slices.Contains(j.Roles, roleIngress) }
+
+// author names this command in the files that it writes.
+func (j *joining) author() string { return "berth cluster join with token " + j.token.ID }
+
+// readCertificates finds the roles that the machine has. It returns an error if they are in another cluster.
+func (j *joining) readCertificates() error {
+	for _, role := range machineRoles {
+		id, err := j.files(role).Identity()
 		if err != nil {
-			return withNATHint(err, host)
+			continue // a join replaces a damaged certificate
 		}
-	} else if err := c.readvertise(s, chosen, role); err != nil {
-		return err
-	}
-	if run := c.service(role); !run.madeBy(by) {
-		if err := run.configure(by, c.withServiceFlags(role, "--join="+strings.Join(masters, ","))); err != nil {
+		same, err := daemon.SameCluster(j.s.Ctx, j.masters, j.token, id)
+		if err != nil {
 			return err
 		}
-		if err := run.restart(s.Ctx); err != nil { // it may be running with a certificate that has expired
-			return err
+		if !same {
+			return errMember(id)
+		}
+		if !j.isRefused(role, id) {
+			j.held[role] = id
 		}
 	}
-	if err := c.checkForRole(s, role, masters); err != nil {
-		fmt.Fprintln(s.Stderr, "The machine has joined, but cannot start yet. Fix the following, then run the same command again.")
-		return err
-	}
-	if role == object.RoleMaster {
-		return c.startMaster(s)
-	}
-	identity, err := c.files(role).Identity()
-	if err != nil {
-		return err
-	}
-	cl, err := client.New(client.Config{Addrs: masters, TLS: identity.ClientTLS(pki.RoleMaster, "")})
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	if err := c.startNode(s, cl); err != nil {
-		return err
-	}
-	printExpectedVolumes(s.Ctx, s.Stdout, cl, c.Name)
-	if err := testNetwork(s, cl, c.Name); err != nil {
-		return err
-	}
-	fmt.Fprint(s.Stdout, "\nOn a machine with a login: berth get nodes\nLogs: journalctl -u berth-node\n")
 	return nil
 }
 
-// possibleRole checks this machine before its token is used. Only the masters know which role the token gives.
-// If the machine can have only one, possibleRole returns that, and in other the problems of the other role.
-func (c *ClusterJoinCmd) possibleRole(s *cli.Session) (only object.Role, other preflight.Report, err error) {
-	asNode, asMaster := preflight.Run(s.Ctx, c.needs(s.Ctx, object.RoleNode)), preflight.Run(s.Ctx, c.needs(s.Ctx, object.RoleMaster))
-	switch noNode, noMaster := len(asNode.With(preflight.Problem)) > 0, len(asMaster.With(preflight.Problem)) > 0; {
-	case noNode && noMaster:
-		both := preflight.Run(s.Ctx, c.needs(s.Ctx, object.RoleNode, object.RoleMaster))
-		return "", nil, requireMachine(s, both, "be a master or a node", "A master needs no cgroups, namespaces or programs.")
-	case noNode:
-		return object.RoleMaster, asNode, nil
-	case noMaster:
-		return object.RoleNode, asMaster, nil
+// isRefused reports whether the masters refuse a certificate of this machine.
+func (j *joining) isRefused(role object.Role, id *pki.Identity) bool {
+	if role == object.RoleNode {
+		return j.node(j.masters...).MustRejoin(j.s.Ctx)
 	}
-	return "", nil, nil
-}
-
-// checkForRole checks this machine after it has joined. A node can then read the ranges of the cluster.
-func (c *ClusterJoinCmd) checkForRole(s *cli.Session, role object.Role, masters []string) error {
-	needs := c.needs(s.Ctx, role)
-	if needs.Containers {
-		_, cl, err := c.node(masters...).Connect(s.Ctx)
-		if err != nil {
-			return err
-		}
-		defer cl.Close()
-		if n, err := client.Get[*object.Network](s.Ctx, cl, object.Ref{Kind: object.KindNetwork, Name: object.NetworkName}); err == nil && n.Spec.CNI == "" { // the node checks them again
-			needs.Ranges = rangesOf("", n.Spec.Pods, "", n.Spec.Services)
-		}
-	}
-	return requireMachine(s, preflight.Run(s.Ctx, needs), "be a "+string(role), "")
-}
-
-// token returns the token to join with, from a flag, the environment or a prompt.
-func (c *ClusterJoinCmd) token(s *cli.Session) (string, error) {
-	if t := cmp.Or(s.Flags.Token, s.Env("BERTH_JOIN_TOKEN")); t != "" {
-		return t, nil
-	}
-	f, ok := s.Stdin.(*os.File)
-	if !s.Interactive() || !ok {
-		return "", &object.Error{Code: object.CodeUnauthorized, Message: "no token to join with", Hint: "Create one on a machine with a login: berth token create --role node. Then pass it with --token or BERTH_JOIN_TOKEN."}
-	}
-	fmt.Fprint(s.Stderr, "Token: ")
-	return s.ReadHidden(f)
-}
-
-// unfinished returns the role with which this machine has already joined the token's cluster, if
-// that was with this token or its service is not configured. It returns "" if there is none or the
-// machine was removed from the cluster, and an error if it belongs to another cluster.
-func (c *ClusterJoinCmd) unfinished(ctx context.Context, masters []string, token pki.Token, by string) (found object.Role, err error) {
-	for _, role := range []object.Role{object.RoleNode, object.RoleMaster} {
-		id, err := c.files(role).Identity()
-		if err != nil {
-			continue // not a member with this role
-		}
-		if same, err := daemon.SameCluster(ctx, masters, token, id); err != nil {
-			return "", err
-		} else if !same {
-			return "", errMember("a " + string(role))
-		}
-		if run := c.service(role); run.madeBy(by) || !run.configured() && id.CAHash() == token.CAHash && !removed(ctx, masters, id) {
-			found, c.Name = role, id.Name()
-		}
-	}
-	return found, nil
-}
-
-// removed reports whether the masters refuse the machine's certificate.
-func removed(ctx context.Context, masters []string, id *pki.Identity) bool {
-	cl, err := client.New(client.Config{Addrs: masters, TLS: id.ClientTLS(pki.RoleMaster, ""), Patience: loginPatience})
+	cl, err := j.connectAs(id)
 	if err != nil {
 		return false
 	}
 	defer cl.Close()
-	_, err = cl.Get(ctx, object.Ref{Kind: object.KindNode, Name: id.Name()})
-	return object.IsCode(err, object.CodeForbidden)
+	masters, err := cl.Masters(j.s.Ctx)
+	if err != nil {
+		return object.IsCode(err, object.CodeForbidden)
+	}
+	return !slices.ContainsFunc(masters, isVoter(id.Name()))
 }
 
-// join exchanges the token for this machine's certificate, and returns the token's role. With only, the
-// masters refuse a token for another role.
-func (c *ClusterJoinCmd) join(ctx context.Context, masters []string, token string, only object.Role) (object.Role, error) {
-	joined, key, err := daemon.Join(ctx, only, masters, token, loginPatience, c.Name, c.Advertise)
-	if err != nil {
-		return "", err
-	}
-	switch {
-	case joined.Role == object.RoleNode:
-		err = c.node().Keep(joined, key)
-	case joined.Role != object.RoleMaster:
-		err = &object.Error{Code: object.CodeForbidden, Message: fmt.Sprintf("the token is for a person with role %s", joined.Role), Hint: "Create one for a machine: berth token create --role node"}
-	default:
-		err = c.master().Keep(joined, key)
-	}
-	return joined.Role, err
+func isVoter(name string) func(object.Master) bool {
+	return func(m object.Master) bool { return m.Name == name && m.Voter }
 }
 
-// loginPatience is how long interactive commands wait for masters that do not answer.
-const loginPatience = 15 * time.Second
+func (j *joining) connectAs(id *pki.Identity) (*client.Client, error) {
+	return client.New(client.Config{Addrs: j.masters, TLS: id.ClientTLS(pki.RoleMaster, "")})
+}
 
-// startMaster starts the master's service and waits until it is a voting member.
-func (c *ClusterJoinCmd) startMaster(s *cli.Session) error {
-	run := c.service(object.RoleMaster)
-	if err := run.start(s.Ctx); err != nil {
-		return err
+// chooseRoles returns the roles of the flag or of the token. It returns none for a blank machine that can have
+// either role, which learns the token's role by using it.
+func (j *joining) chooseRoles() ([]object.Role, error) {
+	if len(j.Roles) > 0 {
+		return rolesAmong(j.Roles), nil
 	}
-	cl, err := c.administrator(s)
-	if err != nil {
-		return err
+	present := slices.DeleteFunc(slices.Clone(machineRoles), func(role object.Role) bool { return !j.files(role).Joined() })
+	if len(present) == 0 || os.Geteuid() != 0 {
+		both := preflight.Run(j.s.Ctx, j.needs(j.s.Ctx, machineRoles...))
+		if len(both.With(preflight.Problem)) == 0 {
+			return nil, nil
+		}
+		if !slices.ContainsFunc(machineRoles, j.canBe) {
+			return nil, requireMachine(j.s, both, "be a master or a node", "A master needs no cgroups, namespaces or programs.")
+		}
 	}
-	defer cl.Close()
-	var masters []object.Master
-	err = poll(s.Ctx, func(ctx context.Context) (_ bool, err error) {
-		masters, err = cl.Masters(ctx)
-		return slices.ContainsFunc(masters, func(m object.Master) bool { return m.Name == c.Name && m.Voter }), err
-	})
-	if err != nil {
-		return run.failed("the master is not a member yet", err)
+	role, err := j.askRole()
+	if object.IsCode(err, object.CodeUnauthorized) && len(present) > 0 {
+		fmt.Fprintf(j.s.Stderr, "Warning: %v. No role is added.\n", err)
+		return present, nil
 	}
-	if err := c.loginCaller(s, cl, daemon.OnHost(c.Advertise, c.Listen)); err != nil {
-		s.PrintError(err)
+	return []object.Role{role}, err
+}
+
+// rolesAmong returns the roles with a service that a flag names.
+func rolesAmong(names []string) []object.Role {
+	return slices.DeleteFunc(slices.Clone(machineRoles), func(role object.Role) bool { return !slices.Contains(names, string(role)) })
+}
+
+func (j *joining) canBe(role object.Role) bool {
+	return len(preflight.Run(j.s.Ctx, j.needs(j.s.Ctx, role)).With(preflight.Problem)) == 0
+}
+
+// checkRoles checks the machine for all new roles, before the token is used for the first.
+func (j *joining) checkRoles(roles []object.Role) error {
+	var missing []object.Role
+	var jobs []string
+	for _, role := range roles {
+		id := j.held[role]
+		if id == nil {
+			missing = append(missing, role)
+			jobs = append(jobs, "a "+string(role))
+			continue
+		}
+		renames := j.given.Name != "" && j.given.Name != id.Name()
+		if renames && !j.service(role).madeBy(j.author()) {
+			return &object.Error{Code: object.CodeExists, Message: fmt.Sprintf("this machine is already the %s %s, and cannot become %s", role, id.Name(), j.given.Name),
+				Hint: "To rename it, run berth cluster leave first. On a copy of another machine, add --local, so that the original stays a member."}
+		}
+		fmt.Fprintf(j.s.Stdout, "%s is already a member of the cluster, as a %s.\n", id.Name(), role)
 	}
-	fmt.Fprintf(s.Stdout, "%s is one of %s.\n", c.Name, cli.Plural(len(masters), "master"))
-	if len(masters) == 2 {
-		fmt.Fprintln(s.Stdout, "Two masters do not survive the loss of one: add a third with the same command.")
+	if len(missing) == 0 {
+		return nil
 	}
-	fmt.Fprint(s.Stdout, "\nTo run pods on it, too, join again with a token for a node: berth token create --role node\nLogs: journalctl -u berth-master\n")
-	return nil
+	needs := j.needs(j.s.Ctx, missing...)
+	defaultPorts := !slices.ContainsFunc(j.NodeFlag, hasFlag("--ingress-http", "--ingress-https"))
+	if j.wantsIngress() && defaultPorts && !j.files(object.RoleNode).Joined() {
+		needs.Ports = append(needs.Ports, preflight.Port{Address: ":80"}, preflight.Port{Address: ":443"})
+	}
+	problems := preflight.Run(j.s.Ctx, needs).With(preflight.Problem) // prepareService prints the warnings
+	return requireMachine(j.s, problems, "be "+strings.Join(jobs, " and "), "Nothing was changed, and the token can still be used.")
 }

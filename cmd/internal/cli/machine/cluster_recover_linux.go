@@ -179,7 +179,7 @@ func (c *ClusterRecoverCmd) check(s *cli.Session, own *masterd.Config, from sour
 		return nil
 	}
 	if !from.Issued(node) {
-		return errMember("a node")
+		return errMember(node)
 	}
 	ref := object.Ref{Kind: object.KindNode, Name: node.Name()}
 	_, was := from.State.Get(ref)
@@ -216,7 +216,12 @@ func (c *ClusterRecoverCmd) startServices(s *cli.Session) error {
 	if err := os.Remove(c.unfinishedFile()); err != nil {
 		return err
 	}
-	return printTokens(s, cl, api, masters, by)
+	invitations, err := create.invite(s, cl, api, masters, by)
+	if err != nil {
+		return err
+	}
+	printInvitations(s, invitations)
+	return nil
 }
 
 // withServiceFlags is like flags, and keeps the other settings that the role's service has so far.

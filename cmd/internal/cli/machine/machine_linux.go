@@ -104,7 +104,7 @@ func (m *MachineFlags) needs(ctx context.Context, roles ...object.Role) prefligh
 		case m.service(role).active(ctx):
 			needs.Running = append(needs.Running, role)
 		case role == object.RoleNode:
-			needs.Containers, needs.Ports = true, append(needs.Ports, preflight.Port{Address: "0.0.0.0:7410"})
+			needs.Containers, needs.Ports = true, append(needs.Ports, preflight.Port{Address: fmt.Sprintf("0.0.0.0:%d", preflight.AgentPort)})
 		default:
 			needs.Ports = append(needs.Ports, preflight.Port{Address: m.Listen, Flag: "--listen"}, preflight.Port{Address: m.Raft, Flag: "--raft"})
 		}
@@ -112,13 +112,34 @@ func (m *MachineFlags) needs(ctx context.Context, roles ...object.Role) prefligh
 	return needs
 }
 
-// administrator returns a client for this machine's master. It logs root in first, if root has no
-// certificate of the cluster.
+// administrator returns a client for this machine's master.
 func (m *MachineFlags) administrator(s *cli.Session) (*client.Client, error) {
-	ca, err := m.files(object.RoleMaster).CA()
+	config, err := loginRoot(s, m.master().Data, m.staleLogins)
 	if err != nil {
 		return nil, err
 	}
+	config.Patience = startPatience
+	return client.New(config)
+}
+
+// loginRoot returns root's credentials for the cluster of a master's data directory. It logs root in first, if root
+// has none or they are stale.
+func loginRoot(s *cli.Session, data string, stale bool) (client.Config, error) {
+	ca, err := pki.Files{Dir: filepath.Join(data, "pki")}.CA()
+	if err != nil {
+		return client.Config{}, err
+	}
+	root := rootSession(s)
+	if pin, err := client.Pin(root.Flags.Cluster, root.Environ); err != nil || pin != ca.Hash() || stale {
+		if err := (&access.LoginCmd{Data: data}).OnMaster(root); err != nil {
+			return client.Config{}, err
+		}
+	}
+	return client.Load(root.Flags.Cluster, root.Environ)
+}
+
+// rootSession returns a quiet session with root's own client configuration.
+func rootSession(s *cli.Session) *cli.Session {
 	environ := map[string]string{"BERTH_ADDR": "", "BERTH_TOKEN": "", "BERTH_CLUSTER": ""} // these may belong to another cluster, or be for joining
 	if s.Env("SUDO_USER") != "" {                                                          // some systems keep the user's HOME
 		if root, err := user.LookupId("0"); err == nil {
@@ -127,23 +148,12 @@ func (m *MachineFlags) administrator(s *cli.Session) (*client.Client, error) {
 	}
 	flags := *s.Flags
 	flags.Address, flags.Token = "", ""
-	root := cli.Session{Ctx: s.Ctx, Stdin: s.Stdin, Stdout: io.Discard, Stderr: s.Stderr, Flags: &flags, Env: func(name string) string {
+	return &cli.Session{Ctx: s.Ctx, Stdin: s.Stdin, Stdout: io.Discard, Stderr: s.Stderr, Flags: &flags, Env: func(name string) string {
 		if v, ok := environ[name]; ok {
 			return v
 		}
 		return s.Env(name)
 	}}
-	if pin, err := client.Pin(flags.Cluster, root.Environ); err != nil || pin != ca.Hash() || m.staleLogins {
-		if err := (&access.LoginCmd{Data: filepath.Join(m.Data, "master")}).OnMaster(&root); err != nil {
-			return nil, err
-		}
-	}
-	config, err := client.Load(flags.Cluster, root.Environ)
-	if err != nil {
-		return nil, err
-	}
-	config.Patience = startPatience
-	return client.New(config)
 }
 
 // loginCaller logs in the user who ran this command with sudo. The login runs as that user, who

@@ -87,7 +87,8 @@ func (c *MasterListCmd) Run(s *cli.Session) error {
 
 // MasterRemoveCmd is `berth master remove`.
 type MasterRemoveCmd struct {
-	Name string `arg:"" help:"Name of the master."`
+	Name     string `arg:"" help:"Name of the master."`
+	IfExists bool   `help:"Succeed if there is no such master."`
 }
 
 // Run removes a master from the members.
@@ -96,7 +97,12 @@ func (c *MasterRemoveCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	if err := cl.RemoveMaster(s.Ctx, c.Name); err != nil {
+	err = cl.RemoveMaster(s.Ctx, c.Name)
+	if c.IfExists && object.IsCode(err, object.CodeNotFound) {
+		fmt.Fprintf(s.Stdout, "There is no master %s.\n", c.Name)
+		return nil
+	}
+	if err != nil {
 		return err
 	}
 	fmt.Fprintf(s.Stdout, "Master %s is no longer a member.\n", c.Name)

@@ -76,7 +76,7 @@ type NodeDrainCmd struct {
 	NoWait      bool            `help:"Return immediately, without waiting for the result."`
 	MoveVolumes bool            `help:"Also move the volumes on the node's disk to other nodes. Their pods are stopped for a short pause, so the command shows the plan and asks for approval."`
 	AutoApprove bool            `help:"Skip the interactive approval of --move-volumes."`
-	AllowOutage bool            `help:"Drain the node even if, without it, a workload would have no ready pod, fall below its disruption budget or lose its majority."`
+	AllowOutage bool            `help:"Drain the node even if, without it, a workload would have no ready pod, fall below its disruption budget or lose its majority, or the masters would lose theirs."`
 }
 
 // Run shows the forecast, cordons the node, moves its pods, and waits until it can be shut down.

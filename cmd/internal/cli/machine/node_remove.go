@@ -18,6 +18,7 @@ import (
 // NodeRemoveCmd is `berth node remove`.
 type NodeRemoveCmd struct {
 	lookup.NodeArg
+	IfExists    bool `help:"Succeed if there is no such node."`
 	Force       bool `help:"Remove the node even if it is ready or has pods."`
 	Off         bool `help:"Confirm that the machine is powered off and will stay off, so that pods waiting for it can run elsewhere. Without this flag, Berth asks if there are such pods."`
 	DestroyData bool `help:"Also give up the volumes that are stored on the node's disk. With --restore-data, this applies only to those without a backup."`
@@ -50,8 +51,12 @@ func (c *NodeRemoveCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	if missing != nil && len(d.data)+len(d.other) == 0 {
-		return missing // otherwise a pod was bound to the node just when it was removed
+	if missing != nil && len(d.data)+len(d.other) == 0 { // otherwise a pod was bound to the node just when it was removed
+		if !c.IfExists {
+			return missing
+		}
+		fmt.Fprintf(s.Stdout, "There is no node %s.\n", c.Node)
+		return nil
 	}
 	if c.RestoreData {
 		if err := d.planRestore(s, cl, c.Node); err != nil {

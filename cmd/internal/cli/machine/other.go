@@ -32,6 +32,18 @@ func (c *ClusterJoinCmd) Run(*cli.Session) error { return errLinuxOnly("a master
 // Run returns an error.
 func (c *ClusterRecoverCmd) Run(*cli.Session) error { return errLinuxOnly("a master") }
 
+// Run returns an error.
+func (c *ClusterLeaveCmd) Run(*cli.Session) error { return errLinuxOnly("a master or node") }
+
+// Run returns an error.
+func (c *ClusterFactsCmd) Run(*cli.Session) error { return errLinuxOnly("a master or node") }
+
+// Run returns an error.
+func (c *ClusterConfigureCmd) Run(*cli.Session) error { return errLinuxOnly("a master or node") }
+
+// Run returns an error.
+func (c *ClusterForgetCmd) Run(*cli.Session) error { return errLinuxOnly("a master") }
+
 // needs returns nothing, because the check of the kernel fails anyway.
 func (m *MachineFlags) needs(context.Context, ...object.Role) preflight.Needs {
 	return preflight.Needs{}

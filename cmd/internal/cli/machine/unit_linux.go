@@ -35,12 +35,19 @@ func (u unit) file() string { return filepath.Join(u.settings, string(u.role)+".
 // plainFlag matches flags that systemd does not split or expand.
 var plainFlag = regexp.MustCompile(`^[A-Za-z0-9@%+=:,./_\[\]-]+$`)
 
-// configure writes the flags of the service. by is the command that does, for madeBy.
-func (u unit) configure(by string, flags []string) error {
+func checkPlain(flags []string) error {
 	for _, f := range flags {
 		if !plainFlag.MatchString(f) {
 			return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("a service cannot have the flag %q", f), Hint: "Use letters, digits and . , : / @ _ - only."}
 		}
+	}
+	return nil
+}
+
+// configure writes the flags of the service. by is the command that does, for madeBy.
+func (u unit) configure(by string, flags []string) error {
+	if err := checkPlain(flags); err != nil {
+		return err
 	}
 	if err := os.MkdirAll(u.settings, 0o755); err != nil {
 		return err
@@ -69,6 +76,21 @@ func (u unit) flags() (flags []string) {
 	return flags
 }
 
+// setFlags replaces the flags of a configured service, and leaves the rest of its file alone.
+func (u unit) setFlags(flags []string) error {
+	if err := checkPlain(flags); err != nil {
+		return err
+	}
+	text, err := os.ReadFile(u.file())
+	if err != nil {
+		return err
+	}
+	lines := strings.Split(strings.TrimRight(string(text), "\n"), "\n")
+	lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, "FLAGS=") })
+	lines = append(lines, "FLAGS="+strings.Join(flags, " "))
+	return durable.Replace(u.file(), []byte(strings.Join(lines, "\n")+"\n"))
+}
+
 // restart restarts the service if it runs, so that it reads its flags and certificate again.
 func (u unit) restart(ctx context.Context) error {
 	if !u.active(ctx) {
@@ -93,23 +115,74 @@ func (u unit) madeBy(by string) bool {
 // start enables and starts the service. Without the package it writes the unit first.
 func (u unit) start(ctx context.Context) error {
 	if _, err := systemctl(ctx, "cat", u.name()); err != nil {
-		text, err := unitFiles.ReadFile("units/" + u.name() + ".service")
-		if err != nil {
-			return err
-		}
-		self, err := os.Executable()
-		if err != nil {
-			return err
-		}
-		text = bytes.ReplaceAll(text, []byte("/usr/bin/berth"), []byte(self))
-		if err := durable.Replace("/etc/systemd/system/"+u.name()+".service", text); err != nil {
-			return err
-		}
-		if _, err := systemctl(ctx, "daemon-reload"); err != nil {
+		if err := u.install(ctx); err != nil {
 			return err
 		}
 	}
 	_, err := systemctl(ctx, "enable", "--now", u.name())
+	return err
+}
+
+// ownPath returns where the unit is on a machine without the package.
+func (u unit) ownPath() string { return "/etc/systemd/system/" + u.name() + ".service" }
+
+// install writes the unit for this program. It keeps a copy of a different one, which may have been edited.
+func (u unit) install(ctx context.Context) error {
+	text, err := unitFiles.ReadFile("units/" + u.name() + ".service")
+	if err != nil {
+		return err
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	text = bytes.ReplaceAll(text, []byte("/usr/bin/berth"), []byte(self))
+	if former, err := os.ReadFile(u.ownPath()); err == nil && !bytes.Equal(former, text) {
+		if err := durable.Replace(u.ownPath()+".previous", former); err != nil {
+			return err
+		}
+	}
+	if err := durable.Replace(u.ownPath(), text); err != nil {
+		return err
+	}
+	_, err = systemctl(ctx, "daemon-reload")
+	return err
+}
+
+// property returns a property of the unit in systemd, or "".
+func (u unit) property(ctx context.Context, name string) string {
+	value, _ := systemctl(ctx, "show", "--value", "--property="+name, u.name())
+	return value
+}
+
+// control runs a command of systemctl on the unit, unless the unit is not installed.
+func (u unit) control(ctx context.Context, command string) error {
+	_, err := systemctl(ctx, command, u.name())
+	if err != nil && u.property(ctx, "LoadState") == "not-found" {
+		return nil
+	}
+	return err
+}
+
+// halt stops a node with the signal of a shutdown, so that it stops its pods first.
+func (u unit) halt(ctx context.Context) error {
+	override := "/run/systemd/system/" + u.name() + ".service.d/leave.conf"
+	if err := os.MkdirAll(filepath.Dir(override), 0o755); err != nil {
+		return err
+	}
+	if err := os.WriteFile(override, []byte("[Service]\nKillSignal=SIGPWR\n"), 0o644); err != nil {
+		return err
+	}
+	if _, err := systemctl(ctx, "daemon-reload"); err != nil {
+		return err
+	}
+	if err := u.control(ctx, "stop"); err != nil {
+		return err
+	}
+	if err := os.Remove(override); err != nil {
+		return err
+	}
+	_, err := systemctl(ctx, "daemon-reload")
 	return err
 }
 
@@ -153,10 +226,14 @@ func proxySettings(getenv func(string) string) (lines string) {
 }
 
 // advertised returns the service's --advertise, or "".
-func (u unit) advertised() string {
-	flags := u.flags()
-	if i := slices.IndexFunc(flags, hasFlag("--advertise")); i >= 0 {
-		return strings.TrimPrefix(flags[i], "--advertise=")
+func (u unit) advertised() string { return u.value("--advertise") }
+
+// value returns the value of one of the service's flags, or "".
+func (u unit) value(name string) string {
+	for _, flag := range slices.Backward(u.flags()) {
+		if value, ok := strings.CutPrefix(flag, name+"="); ok {
+			return value
+		}
 	}
 	return ""
 }
