@@ -6,17 +6,17 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
-	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/machines"
 	"github.com/berthdev/berth/cmd/internal/machines/programs"
 	"github.com/berthdev/berth/cmd/internal/preflight"
 	"github.com/berthdev/berth/cmd/internal/ssh"
 )
 
-// Install installs system packages, and uploads a program for Activate unless it is nil. For a new node, it then runs
-// the checks that need both. It neither replaces the installed program nor restarts a service of Berth.
+// Install installs system packages, and uploads a program for Activate unless it is nil. That program then checks
+// the flags of m and the requirements of a new node. The installed program and the services stay as they are.
 func (h *Host) Install(ctx context.Context, m machines.Machine, packages []string, program *programs.Program) error {
 	if len(packages) > 0 {
 		install := ssh.Command{Script: script("apt.sh", "packages.sh"), Args: packages}
@@ -31,10 +31,7 @@ func (h *Host) Install(ctx context.Context, m machines.Machine, packages []strin
 		}
 		uploaded = program.Version
 	}
-	if !m.Roles.Node {
-		return nil
-	}
-	return h.check(ctx, uploaded, object.RoleNode)
+	return h.check(ctx, m, uploaded)
 }
 
 func (h *Host) upload(ctx context.Context, p *programs.Program) error {
@@ -57,17 +54,18 @@ func (h *Host) upload(ctx context.Context, p *programs.Program) error {
 // checksOfFlags depend on settings that berth doctor does not know. The probe has covered them.
 var checksOfFlags = []string{"ports", "ranges", "disk"}
 
-func (h *Host) check(ctx context.Context, uploaded string, role object.Role) error {
-	out, err := h.conn.Run(ctx, ssh.Command{Script: script("doctor.sh"), Args: []string{uploaded, string(role)}})
+func (h *Host) check(ctx context.Context, m machines.Machine, uploaded string) error {
+	args := append([]string{uploaded, strconv.FormatBool(m.Roles.Node)}, flagArgumentsOf(m, m.Roles)...)
+	out, err := h.conn.Run(ctx, ssh.Command{Script: script("check.sh"), Args: args})
 	if err != nil {
-		return fmt.Errorf("cannot run berth doctor: %w", err)
+		return fmt.Errorf("the check of the flags and requirements has failed: %w", err)
 	}
 	var report preflight.Report
 	if err := json.Unmarshal(out, &report); err != nil {
 		return fmt.Errorf("cannot read the output of berth doctor: %w", err)
 	}
 	report = slices.DeleteFunc(report, func(r preflight.Result) bool { return slices.Contains(checksOfFlags, r.Check) })
-	if err := report.Err("be a " + string(role)); err != nil {
+	if err := report.Err("be a node"); err != nil {
 		err.Hint = ssh.Printable(err.Hint)
 		return err
 	}

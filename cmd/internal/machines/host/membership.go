@@ -50,12 +50,11 @@ func (h *Host) Join(ctx context.Context, m machines.Machine, roles machines.Role
 
 // Leave stops the services of some roles, and deletes their credentials and settings. The data of volumes stays.
 func (h *Host) Leave(ctx context.Context, roles machines.Roles) error {
-	for _, role := range slices.Backward(serviceRoles(roles)) {
-		if err := h.change(ctx, "remove the "+string(role), ssh.Command{Script: script("leave.sh"), Args: []string{string(role)}}); err != nil {
-			return err
-		}
+	services := machines.Roles{Master: roles.Master, Node: roles.Node}
+	if !services.Any() {
+		return nil // without roles, the command would remove all
 	}
-	return nil
+	return h.change(ctx, "leave the cluster", ssh.Command{Script: script("leave.sh"), Args: []string{strings.Join(services.Names(), ",")}})
 }
 
 // memberArguments returns the arguments that berth cluster create and join have in common.
@@ -64,8 +63,5 @@ func memberArguments(m machines.Machine, roles machines.Roles) []string {
 	if m.Advertise != "" {
 		args = append(args, "--advertise="+m.Advertise)
 	}
-	for _, role := range serviceRoles(roles) {
-		args = append(args, flagArguments(role, desiredFlags(m, role))...)
-	}
-	return args
+	return append(args, flagArgumentsOf(m, roles)...)
 }

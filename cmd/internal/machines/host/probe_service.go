@@ -8,6 +8,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/machines"
+	"github.com/berthdev/berth/cmd/internal/serviceflags"
 )
 
 // service is what a machine has of a master or a node.
@@ -28,7 +29,7 @@ type service struct {
 	hasUnit, hasSettings, hasKeys, hasAdmin, hasLog, hasVolumes bool
 
 	brokenLink bool // the path of the data directory leads to a missing target
-	leaving    bool // Leave has begun
+	leaving    bool // berth cluster leave has begun
 }
 
 // issuerPrefix precedes the cluster's ID in the name of its CA, also after a rotation.
@@ -42,9 +43,9 @@ func parseService(out sections, role object.Role) (service, error) {
 	has, unit := out.words(prefix+"has"), out.words(prefix+"unit")
 	s := service{
 		role:         role,
-		unitFlags:    splitFlags(strings.ReplaceAll(out[prefix+"command"], "$FLAGS", "")),
-		fileFlags:    splitFlags(out[prefix+"flags"]),
-		startedFlags: splitFlags(strings.TrimPrefix(out[prefix+"started"], "FLAGS=")),
+		unitFlags:    serviceflags.Split(strings.ReplaceAll(out[prefix+"command"], "$FLAGS", "")),
+		fileFlags:    serviceflags.Split(out[prefix+"flags"]),
+		startedFlags: serviceflags.Split(strings.TrimPrefix(out[prefix+"started"], "FLAGS=")),
 		failed:       slices.Contains(unit, "ActiveState=failed") || slices.Contains(unit, "SubState=auto-restart"),
 		data:         out[prefix+"data"],
 		address:      out[prefix+"address"],
@@ -100,7 +101,7 @@ func (s service) flag(name string) string {
 }
 
 func (s service) facts() machines.Service {
-	flags := extraFlags(s.role, s.fileFlags)
+	flags := serviceflags.Extra(s.role, s.fileFlags)
 	runs := s.running.Version != ""
 	return machines.Service{
 		Configured: s.hasSettings || s.hasKeys || s.leaving,
@@ -108,7 +109,7 @@ func (s service) facts() machines.Service {
 		Running:    s.running.Version,
 		Failed:     s.failed,
 		Flags:      flags,
-		Stale:      runs && s.hasSettings && !slices.Equal(flags, extraFlags(s.role, s.startedFlags)),
+		Stale:      runs && s.hasSettings && !slices.Equal(flags, serviceflags.Extra(s.role, s.startedFlags)),
 	}
 }
 

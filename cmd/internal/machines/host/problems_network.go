@@ -12,13 +12,14 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/machines"
 	"github.com/berthdev/berth/cmd/internal/preflight"
+	"github.com/berthdev/berth/cmd/internal/serviceflags"
 )
 
 // listenAddresses returns where a service will listen according to a flag, or else on all addresses with a default port.
 func (s service) listenAddresses(m machines.Machine, flag string, defaultPort uint16) (list []netip.AddrPort) {
 	flags := s.fileFlags
 	if desired := desiredFlags(m, s.role); desired != nil {
-		flags = slices.Concat(without(flags, extraFlags(s.role, flags)), desired)
+		flags = slices.Concat(without(flags, serviceflags.Extra(s.role, flags)), desired)
 	}
 	values := flagValues(slices.Concat(s.unitFlags, flags), flag)
 	if len(values) == 0 {

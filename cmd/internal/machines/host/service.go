@@ -47,17 +47,6 @@ func (h *Host) Journal(ctx context.Context, role object.Role) string {
 	return strings.TrimSpace(ssh.Printable(string(out)))
 }
 
-// serviceRoles returns the roles that have a service, in the order in which they start.
-func serviceRoles(roles machines.Roles) (list []object.Role) {
-	if roles.Master {
-		list = append(list, object.RoleMaster)
-	}
-	if roles.Node {
-		list = append(list, object.RoleNode)
-	}
-	return list
-}
-
 func desiredFlags(m machines.Machine, role object.Role) []string {
 	if role == object.RoleMaster {
 		return m.MasterFlags
@@ -69,6 +58,17 @@ func desiredFlags(m machines.Machine, role object.Role) []string {
 func flagArguments(role object.Role, flags []string) (args []string) {
 	for _, flag := range flags {
 		args = append(args, "--"+string(role)+"-flag="+flag)
+	}
+	return args
+}
+
+// flagArgumentsOf is flagArguments for the services of some roles of a machine.
+func flagArgumentsOf(m machines.Machine, roles machines.Roles) (args []string) {
+	if roles.Master {
+		args = append(args, flagArguments(object.RoleMaster, m.MasterFlags)...)
+	}
+	if roles.Node {
+		args = append(args, flagArguments(object.RoleNode, m.NodeFlags)...)
 	}
 	return args
 }

@@ -29,6 +29,5 @@ done
 require_version "$berth" "$1"
 if can_configure; then
 	"$berth" cluster configure
-else
-	systemctl daemon-reload
 fi
+systemctl daemon-reload
