@@ -52,6 +52,9 @@ func (c *InitCmd) setUpCluster(s *cli.Session, apply ApplyMachines) (initResult,
 		fmt.Fprintf(s.Stderr, "The files are kept. To continue, run the same command again. You can first correct its flags or edit %s.\n", scaffold.MachinesFile)
 		return out, err
 	}
+	if out.Cluster == "" {
+		return out, initError("the machines in "+dir+" form no cluster", "Give at least one of them the role master.")
+	}
 	if err := s.CheckCluster(out.Cluster); err != nil {
 		return out, err
 	}
