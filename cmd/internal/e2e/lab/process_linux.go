@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 )
 
@@ -40,10 +41,10 @@ func (m *Machine) Start(command string) *Process {
 // Output returns what the process has written to standard output and standard error so far.
 func (p *Process) Output() string { return p.machine.lab.read(p.log) }
 
-// Signal sends a signal such as KILL to the process, but not to its children.
+// Signal sends a signal such as KILL to the process, but not to its children. It does nothing if the process has ended.
 func (p *Process) Signal(name string) {
 	p.machine.lab.t.Helper()
-	p.machine.Run(fmt.Sprintf("kill -%s $(cat %s)", name, p.pidFile))
+	p.machine.Run(fmt.Sprintf("kill -%s $(cat %s) || true", name, p.pidFile))
 }
 
 // Wait returns the exit code of the process.
@@ -59,14 +60,34 @@ func (p *Process) RunsUntil(condition func() bool) bool {
 	l.t.Helper()
 	deadline := time.After(15 * time.Minute)
 	for !condition() {
+		l.completeReboots()
 		select {
 		case <-p.ended:
-			return false
+			return condition()
 		case <-deadline:
 			l.t.Fatalf("waited too long for %s:\n%s", p.command, p.Output())
-		case <-time.After(50 * time.Millisecond):
-			l.completeReboots()
+		case <-time.After(20 * time.Millisecond):
 		}
 	}
 	return true
+}
+
+// CommandLines returns what ps would show. It is cheap, and any goroutine may call it, also while the machine is off.
+func (m *Machine) CommandLines() []string {
+	pid, err := os.ReadFile(m.path("pid"))
+	if err != nil {
+		return nil
+	}
+	init := "/proc/" + strings.TrimSpace(string(pid))
+	if name, _ := os.ReadFile(init + "/comm"); string(name) != "systemd\n" {
+		return nil // it still has the host's /proc
+	}
+	var lines []string
+	processes, _ := filepath.Glob(init + "/root/proc/[0-9]*")
+	for _, process := range processes {
+		if line, err := os.ReadFile(process + "/cmdline"); err == nil {
+			lines = append(lines, strings.ReplaceAll(string(line), "\x00", " "))
+		}
+	}
+	return lines
 }

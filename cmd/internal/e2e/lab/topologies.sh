@@ -184,10 +184,10 @@ detour() {
 	at "$2" ip route "$1" "$4" via 10.204.0.1
 }
 
-# distant HOST sends all packets from a rented host through the device "relay" of the router "world".
+# distant add|delete HOST sends all packets from a rented host through the device "relay" of the router "world".
 distant() {
 	relay_table world
-	at world ip rule add iif "to-$1" table 100
+	at world ip rule "$1" iif "to-$2" table 100
 }
 
 relay_table() {

@@ -82,9 +82,12 @@ func (m *Machine) addOperator(publicKeys, password string) {
 	m.Run("chpasswd </run/password; rm /run/password")
 }
 
-// Delay adds some time to each round trip between the workstation and the other machines.
-func (w *Workstation) Delay(roundTrip time.Duration) {
+// WithDelay adds some time to each round trip between the workstation and the other machines during an action.
+func (w *Workstation) WithDelay(roundTrip time.Duration, action func()) {
 	w.lab.t.Helper()
-	w.lab.newRelay(w.network.router, roundTrip, 0)
-	w.lab.wire("distant", w.Name)
+	relay := w.lab.newRelay(w.network.router, roundTrip, 0)
+	w.lab.wire("distant add", w.Name)
+	action()
+	w.lab.wire("distant delete", w.Name)
+	relay.close()
 }
