@@ -24,12 +24,23 @@ const (
 // startLab returns a lab with a cluster of this source, which runs the site in testdata/ledger.
 func startLab(t *testing.T, o lab.Options) *lab.Lab {
 	t.Helper()
+	needLoopDevices(t)
+	l := lab.New(t, o)
+	l.Install(berthOf(t, e2e.Root))
+	deployLedger(t, l)
+	return l
+}
+
+func needLoopDevices(t *testing.T) {
+	t.Helper()
 	if _, err := os.Stat("/dev/loop-control"); err != nil {
 		t.Skip("this machine has no loop devices")
 	}
+}
+
+func deployLedger(t *testing.T, l *lab.Lab) {
+	t.Helper()
 	e2e.DependOn(t, "testdata/ledger")
-	l := lab.New(t, o)
-	l.Install(berthOf(t, e2e.Root))
 	source := realCluster{t: t, tree: e2e.Root}
 	n1 := l.Machines[0]
 	n1.Upload(source.build("", "./cmd/internal/e2e/clusters/testdata/ledger"), "ledger")
@@ -37,13 +48,30 @@ func startLab(t *testing.T, o lab.Options) *lab.Lab {
 	n1.Run("berth image pack ledger --tag lab.test/ledger:1 --out ledger.tar")
 	n1.Run("berth image import ledger.tar")
 	n1.Run("berth -C site apply --auto-approve")
-	return l
 }
 
-// TestLab cuts the power of the machine that has the site's data, while a client reads and writes.
+// TestLab takes blank servers to HTTPS with two commands, upgrades them, and cuts the power of one.
 func TestLab(t *testing.T) {
 	shareMachine(t)
-	l := startLab(t, lab.Options{})
+	needLoopDevices(t)
+	s := startSSHSite(t, lab.Options{}, "ledger")
+	s.berth(initArguments(s.Machines...))
+	s.deploy()
+
+	s.shareWithColleague()
+	s.finish(s.workstation.Start(asColleague + "berth " + planMachines))
+
+	s.chooseNewerVersion()
+	s.berth(applyMachines)
+	s.checkUpgraded(s.Machines...)
+	s.awaitShop()
+
+	deployLedger(t, s.Lab)
+	survivePowerCut(t, s.Lab)
+}
+
+// survivePowerCut cuts the power of the machine that has the ledger's data, while a client reads and writes.
+func survivePowerCut(t *testing.T, l *lab.Lab) {
 	reads, writes := l.Client.StartReads(labSite), l.Client.StartWrites(labItems)
 	l.AwaitHealthy(reads)
 	l.AwaitHealthy(writes)
