@@ -28,7 +28,7 @@ func (h Host) Failure(code object.Code, cause error, details, hint string) error
 	if details != "" {
 		details = ": " + details
 	}
-	e := object.Errorf(code, object.Ref{}, "%s %w%s", h.Destination, cause, details)
+	e := object.Errorf(code, object.Ref{}, "host %s %w%s", h.Destination, cause, details)
 	e.Hint = hint
 	return e
 }

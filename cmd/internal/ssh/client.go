@@ -1,4 +1,6 @@
 // Package ssh runs shell scripts as root on other machines, and locks those machines against concurrent changes.
+// Connections come from package openssh. It knows nothing about clusters: its callers supply the scripts, and decide
+// which machines to lock.
 package ssh
 
 import (

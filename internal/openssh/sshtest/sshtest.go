@@ -1,4 +1,5 @@
-// Package sshtest runs a real sshd on loopback, with real sudo and its own accounts, /etc and /run.
+// Package sshtest runs a real sshd on loopback, with real sudo and its own accounts, /etc and /run. They exist only
+// in a mount namespace, so tests change nothing on the machine. A server can also drop or freeze its connections.
 package sshtest
 
 import (
