@@ -145,6 +145,9 @@ func (u unit) install(ctx context.Context) error {
 	if err := durable.Replace(u.ownPath(), text); err != nil {
 		return err
 	}
+	if err := os.Chmod(u.ownPath(), 0o644); err != nil { // otherwise systemd logs a warning at each reload
+		return err
+	}
 	_, err = systemctl(ctx, "daemon-reload")
 	return err
 }
