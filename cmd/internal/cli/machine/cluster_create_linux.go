@@ -211,3 +211,10 @@ func printExample(s *cli.Session) {
 
 // packagedExample is a configuration in the package.
 const packagedExample = "/usr/share/doc/berth/examples/hello"
+
+// isCreatedService reports whether this process is the service that create has set up, whose unit exports FLAGS.
+// These keep --bootstrap, with which a master that boots without its disk would create a second cluster.
+func isCreatedService(s *cli.Session) bool {
+	run := unit{role: object.RoleMaster, settings: "/etc/berth"}
+	return s.Env("FLAGS") != "" && run.madeBy("berth cluster create")
+}

@@ -29,6 +29,7 @@ func (c *MasterRunCmd) Run(s *cli.Session) error {
 	s.EndsItself.Store(true)
 	return withLog(s, c.LogFormat, c.LogLevel, func(log io.Writer) error {
 		c.Version, c.Log = version.Current, log
+		c.Founded = isCreatedService(s)
 		return masterd.Run(s.Ctx, c.Config)
 	})
 }

@@ -48,3 +48,5 @@ func (c *ClusterForgetCmd) Run(*cli.Session) error { return errLinuxOnly("a mast
 func (m *MachineFlags) needs(context.Context, ...object.Role) preflight.Needs {
 	return preflight.Needs{}
 }
+
+func isCreatedService(*cli.Session) bool { return false }

@@ -30,6 +30,10 @@ func (c *Config) Found() error {
 		}
 		return c.awaitRestore() // the keys were copied here
 	}
+	if c.Founded {
+		return &object.Error{Code: object.CodeInvalid, Message: c.Data + " has lost the data of this master, so it does not start",
+			Hint: "Check that its disk is mounted. If the data is gone, remove the master and join it again, or use berth cluster recover if it was the only one."}
+	}
 	if err := os.MkdirAll(c.Data, 0o700); err != nil {
 		return err
 	}

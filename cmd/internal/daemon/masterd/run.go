@@ -49,6 +49,9 @@ type Config struct {
 	SnapshotFlags
 	FoundingFlags
 
+	// Founded means that berth cluster create has already created the cluster, so that missing data is an error.
+	Founded bool `kong:"-"`
+
 	Version string    `kong:"-"` // of this program
 	Log     io.Writer `kong:"-"`
 }
