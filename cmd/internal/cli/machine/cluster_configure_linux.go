@@ -1,7 +1,10 @@
 package machine
 
 import (
+	"crypto/sha256"
 	"fmt"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,6 +14,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/daemon/masterd"
 	"github.com/berthdev/berth/cmd/internal/daemon/noded"
+	"github.com/berthdev/berth/cmd/internal/serviceflags"
 )
 
 // Run brings the units in line with this program, and replaces the extra flags of some services.
@@ -31,15 +35,13 @@ func (c *ClusterConfigureCmd) Run(s *cli.Session) error {
 		}
 	}
 	for _, role := range machineRoles {
-		if run := services.service(role); run.property(s.Ctx, "FragmentPath") == run.ownPath() && run.property(s.Ctx, "LoadState") != "masked" {
-			if err := run.install(s.Ctx); err != nil {
-				return err
-			}
+		if err := refreshUnit(s, services.service(role)); err != nil {
+			return err
 		}
 	}
 	for _, role := range rolesAmong(c.SetFlags) {
 		run := services.service(role)
-		own := slices.DeleteFunc(run.flags(), func(flag string) bool { return !isOwnFlag(role)(flag) })
+		own := slices.DeleteFunc(run.flags(), func(flag string) bool { return !serviceflags.IsOwn(role, flag) })
 		if err := run.setFlags(append(own, c.extraOf(role)...)); err != nil {
 			return err
 		}
@@ -48,17 +50,34 @@ func (c *ClusterConfigureCmd) Run(s *cli.Session) error {
 	return nil
 }
 
-// isOwnFlag returns a function that reports whether create and join decide a flag of a service.
-func isOwnFlag(role object.Role) func(string) bool {
-	names := []string{"--name", "--advertise", "--data", "--join", "--join-token"}
-	if role == object.RoleMaster {
-		names = append(names, "--bootstrap", "--listen", "--raft")
-		for _, flag := range foundingArguments(masterd.FoundingFlags{}) {
-			name, _, _ := strings.Cut(flag, "=")
-			names = append(names, name)
-		}
+// refreshUnit replaces a unit that Berth has written. It leaves those of packages and of users alone.
+func refreshUnit(s *cli.Session, run unit) error {
+	if run.property(s.Ctx, "FragmentPath") != run.ownPath() {
+		return nil
 	}
-	return hasFlag(names...)
+	text, err := os.ReadFile(run.ownPath())
+	if err != nil {
+		return err
+	}
+	if !isUnedited(text) {
+		fmt.Fprintf(s.Stderr, "Warning: %s has been edited, so it is not updated.\n", run.ownPath())
+		return nil
+	}
+	return run.install(s.Ctx)
+}
+
+// unitSums are the SHA-256 sums of all units that Berth has had, in pairs of master and node.
+var unitSums = []string{
+	"b2a2844e9c1a649c7a7dd3f494c9214a9a1b11e65b5ee6f76f40cb5dace45613", "d5f8778e32ec780b92e82e980fbb0a20ad8f6198d27047465cc08fba961513c9",
+	"1eec4006c7a6b013ca35eec967c03559006fa807af64c8259b5e40dd8924c8ec", "b03ba9c5171c1392b242df1d2bb73f6f53ebec4309c6cffb8a1fd49c662a8d95",
+}
+
+var unitProgram = regexp.MustCompile(`(?m)^ExecStart=\S+`)
+
+// isUnedited reports whether a unit is one of Berth's, apart from the path of the program.
+func isUnedited(text []byte) bool {
+	packaged := unitProgram.ReplaceAll(text, []byte("ExecStart=/usr/bin/berth"))
+	return slices.Contains(unitSums, fmt.Sprintf("%x", sha256.Sum256(packaged)))
 }
 
 func (f ExtraFlags) extraOf(role object.Role) []string {
@@ -83,7 +102,7 @@ func (f ExtraFlags) checkFlags() error {
 		if err := checkPlain(flags); err != nil {
 			return err
 		}
-		if i := slices.IndexFunc(flags, isOwnFlag(role)); i >= 0 {
+		if i := slices.IndexFunc(flags, func(flag string) bool { return serviceflags.IsOwn(role, flag) }); i >= 0 {
 			name, _, _ := strings.Cut(flags[i], "=")
 			return object.Errorf(object.CodeInvalid, object.Ref{}, "%s cannot be an extra flag of the %s, because berth cluster create and join set it", name, role)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/serviceflags"
 	"github.com/berthdev/berth/cmd/internal/version"
 )
 
@@ -57,7 +58,7 @@ func (c *ClusterFactsCmd) Run(s *cli.Session) error {
 			Active:         run.active(s.Ctx),
 			RunningVersion: run.runningVersion(s.Ctx),
 			Flags:          flags,
-			ExtraFlags:     slices.DeleteFunc(slices.Clone(flags), isOwnFlag(role)),
+			ExtraFlags:     serviceflags.Extra(role, flags),
 		})
 	}
 	if c.JSON {

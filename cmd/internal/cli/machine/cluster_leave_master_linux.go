@@ -22,7 +22,8 @@ const destroyClusterHint = "To delete it anyway, with its keys and snapshots, ad
 // retireMaster ends the master's membership and stops it. If the cluster needs the master, nothing changes.
 func (l *leaving) retireMaster() error {
 	hasJoined := l.files(object.RoleMaster).Joined() || l.master().HasLog()
-	if hasJoined && !l.isLeaving(object.RoleMaster) {
+	running := l.service(object.RoleMaster).active(l.s.Ctx) // an edited unit can have its data elsewhere
+	if (hasJoined || running) && !l.isLeaving(object.RoleMaster) {
 		if err := l.releaseMaster(); err != nil {
 			if !l.DestroyCluster {
 				return err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/serviceflags"
 )
 
 //go:embed units/*.service
@@ -56,24 +57,17 @@ func (u unit) configure(by string, flags []string) error {
 	return durable.Replace(u.file(), []byte(text+proxySettings(os.Getenv)))
 }
 
+// flagsVariable matches an assignment of FLAGS, which quotes or backslashes can continue on further lines.
+var flagsVariable = regexp.MustCompile(`(?ms)^[ \t]*FLAGS[ \t]*=[ \t]*("(?:\\.|[^"\\])*"|'[^']*'|(?:\\.|[^\n])*)\n?`)
+
 // flags returns the flags of the service, each with its value after an equals sign.
-func (u unit) flags() (flags []string) {
-	b, _ := os.ReadFile(u.file()) // a service that is not configured has none
-	for line := range strings.Lines(string(b)) {
-		text, ok := strings.CutPrefix(line, "FLAGS=")
-		if !ok {
-			continue
-		}
-		flags = nil
-		for word := range strings.FieldsSeq(strings.Trim(strings.TrimSpace(text), `"`)) {
-			if last := len(flags) - 1; last >= 0 && !strings.HasPrefix(word, "-") {
-				flags[last] += "=" + word
-			} else {
-				flags = append(flags, word)
-			}
-		}
+func (u unit) flags() []string {
+	text, _ := os.ReadFile(u.file()) // a service that is not configured has none
+	found := flagsVariable.FindAllStringSubmatch(string(text), -1)
+	if len(found) == 0 {
+		return nil
 	}
-	return flags
+	return serviceflags.Split(strings.ReplaceAll(found[len(found)-1][1], "\\\n", ""))
 }
 
 // setFlags replaces the flags of a configured service, and leaves the rest of its file alone.
@@ -85,10 +79,8 @@ func (u unit) setFlags(flags []string) error {
 	if err != nil {
 		return err
 	}
-	lines := strings.Split(strings.TrimRight(string(text), "\n"), "\n")
-	lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, "FLAGS=") })
-	lines = append(lines, "FLAGS="+strings.Join(flags, " "))
-	return durable.Replace(u.file(), []byte(strings.Join(lines, "\n")+"\n"))
+	rest := bytes.TrimRight(flagsVariable.ReplaceAll(text, nil), "\n")
+	return durable.Replace(u.file(), fmt.Appendf(rest, "\nFLAGS=%s\n", strings.Join(flags, " ")))
 }
 
 // restart restarts the service if it runs, so that it reads its flags and certificate again.
@@ -126,7 +118,7 @@ func (u unit) start(ctx context.Context) error {
 // ownPath returns where the unit is on a machine without the package.
 func (u unit) ownPath() string { return "/etc/systemd/system/" + u.name() + ".service" }
 
-// install writes the unit for this program. It keeps a copy of a different one, which may have been edited.
+// install writes the unit for this program.
 func (u unit) install(ctx context.Context) error {
 	text, err := unitFiles.ReadFile("units/" + u.name() + ".service")
 	if err != nil {
@@ -137,11 +129,6 @@ func (u unit) install(ctx context.Context) error {
 		return err
 	}
 	text = bytes.ReplaceAll(text, []byte("/usr/bin/berth"), []byte(self))
-	if former, err := os.ReadFile(u.ownPath()); err == nil && !bytes.Equal(former, text) {
-		if err := durable.Replace(u.ownPath()+".previous", former); err != nil {
-			return err
-		}
-	}
 	if err := durable.Replace(u.ownPath(), text); err != nil {
 		return err
 	}
