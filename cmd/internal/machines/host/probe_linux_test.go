@@ -161,3 +161,13 @@ func TestWarnings(t *testing.T) {
 		}
 	}
 }
+
+func TestUnitsThatCannotBeUpgraded(t *testing.T) {
+	s, h := newSandbox(t)
+	s.addNodeByHand()
+	for command, want := range map[string]string{"opt/nice berth master run": "run berth directly", "other/berth master run": "the same program"} {
+		s.write("units/berth-master--property=ExecStart", "ExecStart={ path=x ; argv[]="+s.path(command)+" ; ignore_errors=no }\n")
+		_, err := h.Probe(t.Context())
+		requireError(t, err, want)
+	}
+}

@@ -43,11 +43,21 @@ file_flags() {
 
 # find_program sets berth to the path of the program that the services run, or will run.
 find_program() {
-	berth=$(unit_command master)
-	[ -n "$berth" ] || berth=$(unit_command node)
-	berth=${berth%% *}
-	[ -n "$berth" ] || berth=$(command -v berth) || berth=/usr/local/bin/berth
-	berth=$(readlink -m "$berth")
+	berth=
+	for service in master node; do
+		line=$(unit_command $service)
+		[ -n "$line" ] || continue
+		path=${line%% *}
+		# An upgrade replaces this file, so it must not be a wrapper such as sh or nice.
+		case "${path##*/} ${line#* }" in
+		berth*" $service run"*) ;;
+		*) fail "berth-$service.service starts $path. Change its ExecStart to run berth directly." ;;
+		esac
+		path=$(readlink -m "$(command -v "$path" || echo "$path")")
+		[ "${berth:-$path}" = "$path" ] || fail "the master runs $berth, but the node runs $path. Give both units the same program."
+		berth=$path
+	done
+	[ -n "$berth" ] || berth=$(readlink -m "$(command -v berth || echo /usr/local/bin/berth)")
 }
 
 # find_data ROLE sets arguments to those of a service, and data to its data directory.
