@@ -264,6 +264,17 @@ var commandExamples = map[string][]commandExample{
 	},
 	"cluster join": {
 		{"Join with a token from berth token create (as root)", `berth cluster join 10.0.0.1 --token "$TOKEN"`},
+		{"Take all roles, with a token for a master on standard input", "berth cluster join 10.0.0.1 --roles master,node,ingress --token-file -"},
+	},
+	"cluster leave": {
+		{"Leave the cluster after a drain (as root)", "berth cluster leave"},
+		{"Stop being a master, and remain a node", "berth cluster leave --roles master"},
+	},
+	"cluster facts": {
+		{"Print the ID of this machine's cluster (as root)", "berth cluster facts --jq .cluster"},
+	},
+	"cluster configure": {
+		{"Give pods two cores from the node's next start on (as root)", "berth cluster configure --set-flags node --node-flag=--cpu=2"},
 	},
 	"cluster recover": {
 		{"Show what the newest backup of a store would bring back", "berth cluster recover --from /mnt/backups --dry-run"},
