@@ -27,7 +27,7 @@ func (f *Fleet) Lock(ctx context.Context) (context.Context, error) {
 		case strings.Contains(err.Error(), f.holder):
 			// Two blocks lead to this machine, which the plan refuses with both names.
 		default:
-			return err
+			return fmt.Errorf("another apply is running: %w", err)
 		}
 		return ctx.Err()
 	}

@@ -22,6 +22,7 @@ func (r *run) reboot(ctx context.Context, m *machine, bootID string) error {
 
 	// Most errors can be temporary: a machine refuses logins while it shuts down or boots, and another apply holds its
 	// lock until the other machines refuse that apply.
+	var lastFailure error
 	err := r.await(ctx, func(ctx context.Context) ([]string, error) {
 		err := r.reconnect(ctx, m, bootID)
 		if err == nil {
@@ -29,14 +30,20 @@ func (r *run) reboot(ctx context.Context, m *machine, bootID string) error {
 		}
 		m.disconnect(err)
 		if errors.Is(err, ssh.ErrChangedHostKey) || errors.Is(err, ssh.ErrSudoPassword) {
-			return nil, object.Errorf(object.CodeForbidden, object.Ref{}, "%w", err)
+			return nil, &object.Error{Code: object.CodeForbidden, Message: err.Error(), Hint: hintOf(err)}
+		}
+		if ctx.Err() == nil {
+			lastFailure = err
 		}
 		select {
 		case <-ctx.Done():
 		case <-time.After(loginPause):
 		}
-		return []string{err.Error()}, nil
+		return []string{m.Name + " is not back yet"}, nil
 	})
+	if object.IsCode(err, object.CodeTimeout) && lastFailure != nil {
+		err = withHint(err, fmt.Sprintf("The last attempt failed: %v", lastFailure))
+	}
 	return withHint(err, fmt.Sprintf("Check the console of %s. If it is off and stays off, apply with --lost %[1]s.", m.Name))
 }
 
