@@ -197,7 +197,7 @@ func (a *application) bind(clusterID string) {
 
 func (a *application) operate(ctx context.Context, cl *client.Client, p *object.Plan, allowOutage bool) error {
 	// The advice of an interrupted drain is dropped, because the next apply continues it.
-	s := &cli.Session{Ctx: ctx, Stdout: indented{a.out}, Stderr: io.Discard, Env: a.s.Env, Flags: a.s.Flags}
+	s := &cli.Session{Ctx: ctx, Stdout: &indented{out: a.out}, Stderr: io.Discard, Env: a.s.Env, Flags: a.s.Flags}
 	return stack.Operate(s, cl, p, stack.DrainOptions{AllowOutage: allowOutage, Timeout: a.timeout})
 }
 
@@ -205,14 +205,22 @@ func (a *application) warn(summary, detail string) {
 	a.s.Diagnose(object.Diagnostics{{Severity: object.SeverityWarning, Summary: summary, Detail: detail}})
 }
 
-// indented puts whole lines below the line of their step.
-type indented struct{ io.Writer }
+// indented puts lines below the line of their step.
+type indented struct {
+	out     io.Writer
+	midLine bool
+}
 
-func (w indented) Write(text []byte) (int, error) {
-	for line := range bytes.Lines(text) {
-		if _, err := fmt.Fprintf(w.Writer, "  %s", line); err != nil {
+func (w *indented) Write(text []byte) (int, error) {
+	for part := range bytes.Lines(text) {
+		indent := "  "
+		if w.midLine {
+			indent = ""
+		}
+		if _, err := fmt.Fprintf(w.out, "%s%s", indent, part); err != nil {
 			return 0, err
 		}
+		w.midLine = !bytes.HasSuffix(part, []byte("\n"))
 	}
 	return len(text), nil
 }

@@ -46,6 +46,11 @@ func (r *run) drain(ctx context.Context, m *machine, step *machines.Step) error 
 	if err != nil {
 		return err
 	}
+	for _, move := range drain.Forecast.Moves {
+		if move.Problem != "" { // moves have no timeout
+			return fmt.Errorf("%s cannot move: %s", move.Volume, move.Problem)
+		}
+	}
 	if added := unapprovedPauses(r.plan, step, &drain.Forecast); len(added) > 0 {
 		return unapproved(strings.Join(added, "; "))
 	}
