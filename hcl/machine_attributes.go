@@ -16,11 +16,11 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/openssh"
 	"github.com/berthdev/berth/hcl/internal/decode"
 	"github.com/berthdev/berth/hcl/internal/diag"
 	"github.com/berthdev/berth/hcl/internal/mark"
 	"github.com/berthdev/berth/hcl/internal/syntax"
-	"github.com/berthdev/berth/internal/openssh"
 )
 
 var (

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/openssh"
 	"github.com/berthdev/berth/cluster/pki"
-	"github.com/berthdev/berth/internal/openssh"
 )
 
 // codes is the inverse of the table in api/internal/serve/error.go, for answers with a foreign body, such as those

@@ -3,7 +3,7 @@ package client
 import (
 	"slices"
 
-	"github.com/berthdev/berth/internal/openssh"
+	"github.com/berthdev/berth/cluster/openssh"
 )
 
 // via returns the SSH hosts for the addresses that Load has chosen. A token with addresses that the context lacks is

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/openssh"
 	"github.com/berthdev/berth/cmd/internal/ssh"
-	"github.com/berthdev/berth/internal/openssh"
 )
 
 // SSH returns a new client for commands on other machines. The caller closes it.

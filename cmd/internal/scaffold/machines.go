@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/internal/openssh"
+	"github.com/berthdev/berth/cluster/openssh"
 )
 
 // The directory and the file of a project's machines.

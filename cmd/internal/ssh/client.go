@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/berthdev/berth/internal/openssh"
+	"github.com/berthdev/berth/cluster/openssh"
 )
 
 // Host is a machine's SSH destination with its optional pinned key.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/berthdev/berth/internal/openssh"
+	"github.com/berthdev/berth/cluster/openssh"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/berthdev/berth/internal/openssh/sshtest"
+	"github.com/berthdev/berth/cluster/openssh/sshtest"
 )
 
 func lock(t *testing.T, conn *Conn, holder string) *Lock {

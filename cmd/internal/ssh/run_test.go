@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/internal/openssh/sshtest"
+	"github.com/berthdev/berth/cluster/openssh/sshtest"
 )
 
 func connect(t *testing.T, s *sshtest.Server, user string) *Conn {

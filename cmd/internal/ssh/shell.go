@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/internal/openssh"
+	"github.com/berthdev/berth/cluster/openssh"
 )
 
 // The login shell always receives the same command line, which starts sh as root. The script and its arguments follow

@@ -8,9 +8,9 @@ import (
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/openssh"
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/internal/openssh"
 )
 
 // route has the addresses of a cluster's masters, and the SSH hosts through which they are reached.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/openssh"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/hcl"
-	"github.com/berthdev/berth/internal/openssh"
 )
 
 // dnsRecord is a record that the user has to create.

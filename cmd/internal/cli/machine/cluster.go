@@ -10,8 +10,8 @@ import (
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/openssh"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/internal/openssh"
 )
 
 // ClusterCmd groups the commands for clusters.

@@ -10,9 +10,9 @@ import (
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/openssh"
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/internal/openssh"
 )
 
 // ClusterAddCmd is `berth cluster add`.

@@ -9,8 +9,8 @@ import (
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/clustertest"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/openssh/sshtest"
 	"github.com/berthdev/berth/cmd/internal/e2e"
-	"github.com/berthdev/berth/internal/openssh/sshtest"
 )
 
 func TestLoginViaSSH(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/berthdev/berth/internal/openssh/sshtest"
+	"github.com/berthdev/berth/cluster/openssh/sshtest"
 )
 
 // closedPort is outside of the range from which listeners get their ports.
