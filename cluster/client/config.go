@@ -43,7 +43,8 @@ type Context struct {
 	Cert      string   `json:"cert,omitempty"`
 	Key       string   `json:"key,omitempty"`
 	Token     string   `json:"token,omitempty"`
-	// Via has the SSH hosts through which the addresses are reached; see Config.Via.
+	// Via has the SSH hosts through which the addresses are reached; see Config.Via. File.Write stores them in a
+	// second file, whose name ends with ".via".
 	Via []string `json:"via,omitempty"`
 }
 
@@ -86,13 +87,13 @@ func ReadFile(path string) (File, error) {
 	if f.Clusters == nil {
 		f.Clusters = map[string]Context{}
 	}
-	return f, nil
+	return f, f.addVia(path)
 }
 
 // Write replaces the file at path, or the target of a link there. Only its owner can read it, since
 // it may contain tokens.
 func (f File) Write(path string) error {
-	b, err := json.MarshalIndent(f, "", "  ")
+	b, err := json.MarshalIndent(f.withoutVia(), "", "  ")
 	if err != nil {
 		return err
 	}
@@ -100,6 +101,9 @@ func (f File) Write(path string) error {
 		return err
 	}
 	if err := os.Chmod(path, 0o600); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := f.writeVia(path); err != nil {
 		return err
 	}
 	return durable.Write(path, 0o600, func(w io.Writer) error { _, err := w.Write(append(b, '\n')); return err })
