@@ -13,6 +13,9 @@ import (
 	"github.com/berthdev/berth/cmd/internal/machines"
 )
 
+// volumeStays is the summary of the warning with which the plan of a drain leaves a volume out.
+const volumeStays = "Volume stays on its node"
+
 func (a *api) planDrain(ctx context.Context, step *machines.Step) (*object.Plan, error) {
 	drain := object.Operation{Name: object.OperationDrain, On: []object.Ref{nodeRef(step.Machine)}, MoveVolumes: step.MoveVolumes}
 	return a.MakePlan(ctx, &plan.Request{Operation: &drain}, nil)
@@ -20,9 +23,9 @@ func (a *api) planDrain(ctx context.Context, step *machines.Step) (*object.Plan,
 
 // addForecast adds the masters' forecast and warnings to the drain at an index of a plan's steps.
 func (a *api) addForecast(ctx context.Context, p *machines.Plan, index int) error {
+	nodesJoin := slices.ContainsFunc(p.Steps[:index], func(s machines.Step) bool { return s.Kind == machines.StepJoin && s.Roles.Node })
 	drain, err := a.planDrain(ctx, &p.Steps[index])
 	if err != nil {
-		nodesJoin := slices.ContainsFunc(p.Steps[:index], func(s machines.Step) bool { return s.Kind == machines.StepJoin && s.Roles.Node })
 		if nodesJoin && !isTransient(err) {
 			return ctx.Err() // the volumes may fit only on those nodes, and the step already shows their pauses
 		}
@@ -30,7 +33,9 @@ func (a *api) addForecast(ctx context.Context, p *machines.Plan, index int) erro
 	}
 	p.AddForecast(index, &drain.Forecast)
 	for _, warning := range drain.Warnings {
-		if !slices.ContainsFunc(p.Warnings, func(d object.Diagnostic) bool { return d.Detail == warning.Detail }) {
+		premature := nodesJoin && warning.Summary == volumeStays
+		repeated := slices.ContainsFunc(p.Warnings, func(d object.Diagnostic) bool { return d.Detail == warning.Detail })
+		if !premature && !repeated {
 			p.Warnings = append(p.Warnings, warning)
 		}
 	}
@@ -46,10 +51,8 @@ func (r *run) drain(ctx context.Context, m *machine, step *machines.Step) error 
 	if err != nil {
 		return err
 	}
-	for _, move := range drain.Forecast.Moves {
-		if move.Problem != "" { // moves have no timeout
-			return fmt.Errorf("%s cannot move: %s", move.Volume, move.Problem)
-		}
+	if err := checkMoves(drain); err != nil {
+		return err
 	}
 	if added := unapprovedPauses(r.plan, step, &drain.Forecast); len(added) > 0 {
 		return unapproved(strings.Join(added, "; "))
@@ -78,6 +81,21 @@ func (r *run) drain(ctx context.Context, m *machine, step *machines.Step) error 
 		left, err := r.volumesLeft(ctx, step)
 		return append(left, unapprovedOutages(r.plan, step, outages)...), err
 	})
+}
+
+// checkMoves returns an error if a drain would disturb the pods of a node that then has to stay for a volume.
+func checkMoves(drain *object.Plan) error {
+	for _, warning := range drain.Warnings {
+		if warning.Summary == volumeStays {
+			return errors.New(strings.TrimSuffix(warning.Detail, "."))
+		}
+	}
+	for _, move := range drain.Forecast.Moves {
+		if move.Problem != "" {
+			return fmt.Errorf("%s cannot move: %s", move.Volume, move.Problem)
+		}
+	}
+	return nil
 }
 
 // volumesLeft describes the volumes that a drain should have moved. Their node must keep running.
