@@ -31,7 +31,7 @@ func TestAllProblemsAreReportedAtOnce(t *testing.T) {
 	t.Setenv("PATH", bin)
 	all := programs // without root, the real ones are found outside of PATH, too
 	t.Cleanup(func() { programs = all })
-	programs = []struct{ name, deb, rpm string }{all[0], {"no-such-program", "its-package", "its-rpm"}}
+	programs = []Program{all[0], {Name: "no-such-program", Deb: "its-package", RPM: "its-rpm"}}
 	e := Run(t.Context(), Needs{
 		Systemd: true, Containers: true, Dir: filepath.Join(bin, "containerd", "data"),
 		Ports:  []Port{{taken.Addr().String(), "--listen"}},
