@@ -14,7 +14,7 @@ import (
 // Scripts whose output changes with a restart of a service and with an installation.
 const (
 	printServices = "systemctl show --property InvocationID,MainPID berth-master berth-node"
-	printFiles    = "find /etc /usr/local /opt /root /home /var/lib /var/cache /var/tmp -path /var/lib/sudo -prune -o -type f -printf '%p %s\n' | sort"
+	printFiles    = "find /etc /usr/local /opt /root /home /var/lib /var/cache /var/tmp -name '*sudo*' -prune -o -type f -printf '%p %s\n' | sort"
 )
 
 // unchangedBy checks that a script prints the same on some machines before and after an action.

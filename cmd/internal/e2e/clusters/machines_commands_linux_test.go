@@ -120,7 +120,7 @@ func (s *sshSite) chooseNewerVersion() {
 
 // declare replaces the machine blocks, given the attributes of each besides ssh.
 func (s *sshSite) declare(blocks map[string]string) {
-	text, _, _ := strings.Cut(s.workstation.Run("cat "+machinesFile), "\nmachine \"")
+	text := s.workstation.Run(`sed '/^machine "/,/^}/d' ` + machinesFile)
 	for _, name := range slices.Sorted(maps.Keys(blocks)) {
 		text += fmt.Sprintf("\nmachine %q {\nssh = \"ops@%[1]s\"\n%s\n}\n", name, blocks[name])
 	}

@@ -125,7 +125,7 @@ func (s *sshSite) applyUnderLoad(writes *lab.Recording, flags string) {
 		paused bool
 	}
 	periods := []period{{name: "the start", start: time.Now()}}
-	steps := s.plannedSteps("--out /root/saved.plan " + flags)
+	steps := s.plannedSteps("--allow-outage --out /root/saved.plan " + flags)
 	s.withoutFailedReads(func() {
 		apply := s.start("-C machines apply --allow-outage /root/saved.plan")
 		for _, step := range steps {

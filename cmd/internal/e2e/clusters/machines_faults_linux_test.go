@@ -18,89 +18,100 @@ func reaches(apply *lab.Process, step machines.Step) bool {
 
 // killEachStep creates, upgrades, reboots and shrinks a cluster with a client that is killed again and again.
 func (s *sshSite) killEachStep() {
-	init := s.start(initArguments(s.Machines...))
-	s.killAt(init, machines.Step{Kind: machines.StepInstall, Machine: "n1"})
-	s.applyWithKills("", machines.StepCreate, machines.StepJoin)
+	s.repeatWithKills(initArguments(s.Machines...), "prepare", "create", "join")
 	s.checkMembers("n1 n2 n3", "n1 n2 n3")
 	s.deploy()
 
 	s.chooseNewerVersion()
 	s.withoutFailedReads(func() {
-		s.applyWithKills("", machines.StepSnapshot, machines.StepRestart)
+		s.repeatWithKills(applyMachines, "snapshot", "restart the master", "restart the agent")
 		s.checkUpgraded(s.Machines...)
 
-		s.applyWithKills("--reboot n2,n3", machines.StepDrain, machines.StepReboot, machines.StepUncordon)
+		s.repeatWithKills(applyMachines+"--reboot n2,n3", "drain", "reboot", "uncordon")
 		s.checkRebootedOnce(s.Machines[1:]...)
 		s.checkMembers("n1 n2 n3", "n1 n2 n3")
 
 		s.competeForLock()
 
 		s.declare(map[string]string{"n1": noRoles, "n2": allRoles, "n3": `roles = ["node"]`})
-		s.applyWithKills("", machines.StepIngress, machines.StepStop, machines.StepRemove, machines.StepLeave)
+		s.repeatWithKills(applyMachines, "stop serving", "stop the agent", "remove the master", "remove the node", "credentials")
 		s.checkMembers("n2", "n2 n3")
 		s.checkOutsideCluster(s.Machines[0])
 	})
 }
 
-// applyWithKills repeats one command. It kills it in the first step of each kind and role, and then lets it finish. The
-// plans must have at least the given kinds.
-func (s *sshSite) applyWithKills(flags string, kinds ...machines.Kind) {
+// progressLine matches the line with which an apply begins a step, such as "[4/9] restart the agent of n2 ...".
+var progressLine = regexp.MustCompile(`(?m)^\[\d+/\d+\] (.*) \.\.\.$`)
+
+const lastStep = "delete the record of the apply"
+
+var serverName = regexp.MustCompile(`\bn\d\b`)
+
+// repeatWithKills repeats one command. It kills it in the first step of each kind, and lets it finish when no kind is
+// left. The interrupted steps must include some verbs.
+func (s *sshSite) repeatWithKills(arguments string, verbs ...string) {
 	s.t.Helper()
-	var killed []machines.Step
-	isNew := func(step machines.Step) bool {
-		// After the last step, the same command would rightly begin another round of reboots.
-		endsReboots := step.Kind == machines.StepUnmark && flags != ""
-		return !endsReboots && !slices.ContainsFunc(killed, func(k machines.Step) bool { return k.Kind == step.Kind && k.Roles == step.Roles })
-	}
+	var killed []string
 	for {
-		steps := s.plannedSteps(flags)
-		next := slices.IndexFunc(steps, isNew)
-		if next < 0 {
+		apply := s.start(arguments)
+		var step string
+		beginsNewKind := func() bool {
+			for _, line := range progressLine.FindAllStringSubmatch(apply.Output(), -1) {
+				if kind := serverName.ReplaceAllString(line[1], "a machine"); !slices.Contains(killed, kind) {
+					step = line[1]
+					killed = append(killed, kind)
+					return true
+				}
+			}
+			return false
+		}
+		if !apply.RunsUntil(beginsNewKind) {
+			s.finish(apply)
 			break
 		}
-		s.killAt(s.start(applyMachines+flags), steps[next])
-		killed = append(killed, steps[next])
-	}
-	s.berth(applyMachines + flags)
-	for _, kind := range kinds {
-		if !slices.ContainsFunc(killed, func(k machines.Step) bool { return k.Kind == kind }) {
-			s.t.Errorf("no step of the kind %s was interrupted", kind)
+		s.killDuring(apply, step)
+		if strings.Contains(apply.Output(), lastStep) { // it may be complete, and the flag would then request new reboots
+			arguments, _, _ = strings.Cut(arguments, "--reboot")
 		}
 	}
+	s.contains(strings.Join(killed, "\n"), verbs...)
 }
 
-func (s *sshSite) killAt(apply *lab.Process, step machines.Step) {
+// killDuring kills an apply once a step is under way, or else at its next line of output.
+func (s *sshSite) killDuring(apply *lab.Process, step string) {
 	s.t.Helper()
-	if !reaches(apply, step) {
-		s.t.Fatalf("the apply has ended before the step %q:\n%s", &step, apply.Output())
+	server := s.servers[0]
+	for _, m := range s.servers {
+		if m.Name == serverName.FindString(step) {
+			server = m
+		}
 	}
-	server := s.servers[max(0, slices.IndexFunc(s.servers, func(m *lab.Machine) bool { return m.Name == step.Machine }))]
 	announced := apply.Output()
 	apply.RunsUntil(func() bool { return isUnderWay(step, server) || apply.Output() != announced })
 	apply.Signal("KILL")
 	apply.Wait()
-	lines := strings.Split(strings.TrimSpace(apply.Output()), "\n")
-	s.t.Logf("It was killed at %q, after the line: %s", &step, lines[len(lines)-1])
+	steps := progressLine.FindAllString(apply.Output(), -1)
+	s.t.Logf("It was killed after the start of %q, in %s", step, steps[len(steps)-1])
 	if !server.Running() {
 		server.Boot()
 	}
 }
 
 // isUnderWay reports whether the machine of a step shows that the step has begun. Short steps begin at once.
-func isUnderWay(step machines.Step, m *lab.Machine) bool {
+func isUnderWay(step string, m *lab.Machine) bool {
 	runs := func(pattern string) bool {
 		return slices.ContainsFunc(m.CommandLines(), regexp.MustCompile(`^\S*`+pattern).MatchString)
 	}
-	switch step.Kind {
-	case machines.StepInstall:
+	switch verb, _, _ := strings.Cut(step, " "); verb {
+	case "prepare":
 		return runs("sha256sum")
-	case machines.StepCreate, machines.StepJoin, machines.StepLeave:
-		return runs("berth cluster " + string(step.Kind))
-	case machines.StepRestart, machines.StepStop:
-		return runs("systemctl (restart|disable|stop)")
-	case machines.StepReboot:
+	case "create", "join", "delete":
+		return runs("berth cluster (create|join|leave)") || step == lastStep
+	case "restart", "stop":
+		return runs("systemctl (restart|disable|stop)") || strings.Contains(step, "ingresses")
+	case "reboot":
 		return !m.Running()
-	case machines.StepDrain:
+	case "drain", "rebalance":
 		return false // only the output of the apply shows it
 	}
 	return true
