@@ -18,6 +18,13 @@ const volumeStays = "Volume stays on its node"
 
 func (a *api) planDrain(ctx context.Context, step *machines.Step) (*object.Plan, error) {
 	drain := object.Operation{Name: object.OperationDrain, On: []object.Ref{nodeRef(step.Machine)}, MoveVolumes: step.MoveVolumes}
+	node, err := client.Get[*object.Node](ctx, a.Client, nodeRef(step.Machine))
+	if err != nil {
+		return nil, err
+	}
+	if node.Spec.Drain && !step.MoveVolumes {
+		return a.planBegunDrain(ctx, &drain)
+	}
 	return a.MakePlan(ctx, &plan.Request{Operation: &drain}, nil)
 }
 
