@@ -51,6 +51,7 @@ var commandExamples = map[string][]commandExample{
 		{"Deploy from a script, without a prompt", "berth apply --auto-approve --var version=2.1 --timeout 10m"},
 		{"Deploy an environment, and write down its release", "berth apply --all stacks --environment staging --release-into release.json"},
 		{"Deploy that release to another environment", "berth apply --all stacks --environment production --release release.json"},
+		{"Reboot the machines that need it, one at a time", "berth apply -C machines --reboot needed"},
 	},
 	"destroy": {
 		{"Destroy the stack after confirmation", "berth destroy"},
