@@ -178,8 +178,13 @@ func (s *sshSite) growFromOneServer() {
 		n2.Run("! systemctl is-active berth-node")
 		s.RequireUnbalanced(n1)
 
-		const text = "--registry-config=/etc/a b;touch /run/expanded;$(touch /run/expanded)`touch /run/expanded`'\"\\ $HOME %H *"
-		s.change("", map[string]string{"n1": allRoles, "n2": allRoles, "n3": fmt.Sprintf("%s\nnode_flags = [%q]", allRoles, text)})
+		withFlag := func(flag string) map[string]string {
+			return map[string]string{"n1": allRoles, "n2": allRoles, "n3": fmt.Sprintf("%s\nnode_flags = [%q]", allRoles, flag)}
+		}
+		s.declare(withFlag("--registry-config=/a b';touch /run/expanded;$(touch /run/expanded)"))
+		s.unchangedBy(printServices, s.Machines, func() { s.refused(s.start(applyMachines), "node_flags") })
+		const text = "--registry-config=/[e]tc/%H" // a pattern for shells, and a specifier for systemd
+		s.change("", withFlag(text))
 		s.checkMembers("n1 n2 n3", "n1 n2 n3")
 		s.AwaitBalanced()
 		arguments := strings.Split(n3.Run("cat /proc/$(systemctl show --value --property MainPID berth-node)/cmdline"), "\x00")

@@ -21,23 +21,28 @@ func (s *sshSite) killEachStep() {
 	s.repeatWithKills(initArguments(s.Machines...), "prepare", "create", "join")
 	s.checkMembers("n1 n2 n3", "n1 n2 n3")
 	s.deploy()
+	deployLedger(s.t, s.Lab)
+	writes := s.Client.StartWrites(labItems)
+	s.AwaitHealthy(writes)
 
 	s.chooseNewerVersion()
 	s.withoutFailedReads(func() {
 		s.repeatWithKills(applyMachines, "snapshot", "restart the master", "restart the agent")
 		s.checkUpgraded(s.Machines...)
 
-		s.repeatWithKills(applyMachines+"--reboot n2,n3", "drain", "reboot", "uncordon")
+		s.repeatWithKills(applyMachines+"--allow-outage --reboot n2,n3", "drain", "reboot", "uncordon")
 		s.checkRebootedOnce(s.Machines[1:]...)
 		s.checkMembers("n1 n2 n3", "n1 n2 n3")
 
 		s.competeForLock()
 
 		s.declare(map[string]string{"n1": noRoles, "n2": allRoles, "n3": `roles = ["node"]`})
-		s.repeatWithKills(applyMachines, "stop serving", "stop the agent", "remove the master", "remove the node", "credentials")
+		s.repeatWithKills(applyMachines+"--allow-outage", "stop serving", "stop the agent", "remove the master", "remove the node", "credentials")
 		s.checkMembers("n2", "n2 n3")
 		s.checkOutsideCluster(s.Machines[0])
 	})
+	s.AwaitHealthy(writes)
+	checkStored(s.t, s.Lab, writes.Stop().Confirmed())
 }
 
 // progressLine matches the line with which an apply begins a step, such as "[4/9] restart the agent of n2 ...".
@@ -119,7 +124,7 @@ func isUnderWay(step string, m *lab.Machine) bool {
 
 // competeForLock starts a colleague's apply beside one that is running and then freezes.
 func (s *sshSite) competeForLock() {
-	const reboot = applyMachines + "--reboot n1"
+	const reboot = applyMachines + "--allow-outage --reboot n1"
 	s.shareWithColleague()
 	first := s.start(reboot)
 	if !reaches(first, machines.Step{Kind: machines.StepDrain, Machine: "n1"}) {
@@ -127,7 +132,7 @@ func (s *sshSite) competeForLock() {
 	}
 	first.Signal("STOP")
 	frozen := time.Now()
-	s.refused(s.workstation.Start(asColleague+"berth "+reboot), "locked", "root@workstation")
+	s.refused(s.workstation.Start(asColleague+"berth "+reboot), "locked", "@workstation")
 	s.Eventually("the colleague finishes the apply", func() error {
 		waited := time.Since(frozen)
 		second := s.workstation.Start(asColleague + "berth " + reboot)
