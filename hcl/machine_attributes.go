@@ -26,7 +26,7 @@ import (
 var (
 	exactVersion = regexp.MustCompile(`^v?\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?$`)
 	hostname     = regexp.MustCompile(`^\w[\w.-]{0,252}$`)
-	longFlag     = regexp.MustCompile(`^--[a-z][a-z0-9-]*(=\PC*)?$`)
+	longFlag     = regexp.MustCompile(`^--[a-z][a-z0-9-]*(=[A-Za-z0-9@%+=:,./_\[\]-]*)?$`)
 	machineRoles = []string{"master", "node", "ingress"}
 )
 
@@ -284,7 +284,7 @@ func (d machineDecoder) flags(attribute string) []string {
 	flags := d.list(attribute)
 	for _, flag := range flags {
 		if !longFlag.MatchString(flag) {
-			d.fail(attribute, "Invalid "+attribute, "%.80q is not a flag. Write each element as \"--NAME\" or \"--NAME=VALUE\", on one line.", flag)
+			d.fail(attribute, "Invalid "+attribute, "%.80q is not a flag. Write each element as \"--NAME\" or \"--NAME=VALUE\". A value can have letters, digits and . , : / @ _ - + = %% [ ].", flag)
 			return nil
 		}
 	}

@@ -90,6 +90,7 @@ func TestMistakesInMachines(t *testing.T) {
 		{machine(ssh, roles, `host_key = "SHA256:abc"`), 5, "Invalid host_key"},
 		{machine(ssh, roles, `node_flags = ["--cpu 2"]`), 5, "Invalid node_flags"},
 		{machine(ssh, roles, `node_flags = ["--cpu=2\n"]`), 5, "Invalid node_flags"},
+		{machine(ssh, roles, `node_flags = ["--runtime=a b;c"]`), 5, "Invalid node_flags"},
 		{machine(ssh, roles) + `machine "a" {}`, 6, "Duplicate name"},
 		{strings.TrimPrefix(machine(ssh, roles), machinesSettings), 1, "Missing machines block"},
 		{machinesSettings + `config_map "a" {}`, 2, "Machines and a stack"},
