@@ -45,7 +45,7 @@ type Context struct {
 	Token     string   `json:"token,omitempty"`
 	// Via has the SSH hosts through which the addresses are reached; see Config.Via. File.Write stores them in a
 	// second file, whose name ends with ".via".
-	Via []string `json:"via,omitempty"`
+	Via []string `json:"-"`
 }
 
 // ConfigPath returns the path of the configuration file; environ is os.Getenv or similar.
@@ -93,7 +93,7 @@ func ReadFile(path string) (File, error) {
 // Write replaces the file at path, or the target of a link there. Only its owner can read it, since
 // it may contain tokens.
 func (f File) Write(path string) error {
-	b, err := json.MarshalIndent(f.withoutVia(), "", "  ")
+	b, err := json.MarshalIndent(f, "", "  ")
 	if err != nil {
 		return err
 	}

@@ -38,25 +38,14 @@ func readVia(path string) (hosts map[string][]string, _ error) {
 	return hosts, nil
 }
 
-// addVia gives the clusters their stored SSH hosts, unless the configuration itself lists some.
+// addVia gives the clusters their stored SSH hosts.
 func (f File) addVia(path string) error {
 	hosts, err := readVia(path)
 	for name, x := range f.Clusters {
-		if x.Via == nil {
-			x.Via = hosts[name]
-			f.Clusters[name] = x
-		}
-	}
-	return err
-}
-
-func (f File) withoutVia() File {
-	f.Clusters = maps.Clone(f.Clusters)
-	for name, x := range f.Clusters {
-		x.Via = nil
+		x.Via = hosts[name]
 		f.Clusters[name] = x
 	}
-	return f
+	return err
 }
 
 // writeVia stores the SSH hosts of the clusters if they have changed.

@@ -45,6 +45,7 @@ func TestLoginViaSSH(t *testing.T) {
 	env["BERTH_VIA"] = "none"
 	expect("kim", "auth", "whoami")
 
-	os.WriteFile(admin, []byte(`{"clusters": {"c": {"addresses": ["127.0.0.1"], "via": ["-v"]}}}`), 0o600)
+	os.WriteFile(admin, []byte(`{"clusters": {"c": {"addresses": ["127.0.0.1"]}}}`), 0o600)
+	os.WriteFile(admin+".via", []byte(`{"c": ["-v"]}`), 0o600)
 	expect("is not an SSH destination", "cluster", "add", admin)
 }

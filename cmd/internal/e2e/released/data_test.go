@@ -276,7 +276,7 @@ func TestReleasedConfiguration(t *testing.T) {
 		reflect.TypeFor[client.Context](): {"addresses", "ca", "cert", "key", "token"},
 	} {
 		for f := range typ.Fields() {
-			if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); !slices.Contains(want, name) {
+			if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "-" && !slices.Contains(want, name) {
 				t.Errorf("%s.%s: the command line of %s would refuse a configuration with %q; keep what is new in a file beside it", typ, f.Name, e2e.Releases[0], name)
 			}
 		}
