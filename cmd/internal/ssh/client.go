@@ -4,14 +4,12 @@
 package ssh
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
 	"net"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -82,27 +80,6 @@ func (c *Client) Connect(ctx context.Context, host Host) (*Conn, error) {
 	shell.Stdin.Close()
 	c.dialer.Add(login)
 	return conn, nil
-}
-
-// Reconnect repeats Connect while the machine is unreachable, as it is during a reboot.
-func (c *Client) Reconnect(ctx context.Context, host Host) (*Conn, error) {
-	var last error
-	for ctx.Err() == nil {
-		conn, err := c.Connect(ctx, host)
-		if errors.Is(err, ErrUnreachable) {
-			last = err
-		} else if err == nil || ctx.Err() == nil {
-			return conn, err
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Second):
-		}
-	}
-	if errors.Is(ctx.Err(), context.Canceled) {
-		return nil, ctx.Err()
-	}
-	return nil, cmp.Or(last, host.Unreachable("the login timed out"))
 }
 
 // Dial opens a TCP connection through any of the open connections.

@@ -71,7 +71,7 @@ func TestSudoErrors(t *testing.T) {
 		{"careful", func() (string, error) { return "wrong", nil }, ErrSudoPassword},
 	} {
 		client := &Client{Config: s.Config, SudoPassword: c.password}
-		if _, err := client.Reconnect(t.Context(), Host{Destination: c.user + "@" + s.Addr}); !errors.Is(err, c.want) {
+		if _, err := client.Connect(t.Context(), Host{Destination: c.user + "@" + s.Addr}); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", c.user, err, c.want)
 		}
 	}

@@ -104,7 +104,7 @@ func (c *Conn) awaitRoot(ctx context.Context, shell *openssh.Session, begun <-ch
 	}
 }
 
-const passwordHint = "Enter the password in a terminal, or set BERTH_SUDO_PASSWORD. All machines that need a password get the same one."
+const passwordHint = "Run the command again in a terminal to enter the password, or set BERTH_SUDO_PASSWORD. All machines that need a password get the same one."
 
 func (c *Conn) wrongPassword() error {
 	return c.Host().Failure(object.CodeUnauthorized, ErrSudoPassword, "sudo rejected the password", passwordHint)
