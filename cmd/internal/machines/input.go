@@ -31,7 +31,7 @@ type Machine struct {
 	HostKey   string `json:"host_key,omitempty"`
 	Advertise string `json:"advertise,omitempty"`
 	Roles     Roles  `json:"roles"` // without any, the machine is removed
-	// Nil flags leave those on the machine unchanged, whereas an empty list removes them.
+	// Nil flags leave those that a person has set on the machine, whereas an empty list removes them.
 	MasterFlags []string      `json:"master_flags,omitzero"`
 	NodeFlags   []string      `json:"node_flags,omitzero"`
 	Range       *object.Range `json:"range,omitempty"`
@@ -101,10 +101,11 @@ type Service struct {
 	Configured bool // a create or join has begun, and no leave has finished
 	Joined     bool // it has the credentials of a member
 
-	Running string   // the version of the process; empty if none runs
-	Failed  bool     // it does not run because it exits with an error, and not because it was stopped
-	Flags   []string // those in its environment file, without the ones that create and join write
-	Stale   bool     // the process was started with other flags than the file has now
+	Running  string   // the version of the process; empty if none runs
+	Failed   bool     // it does not run because it exits with an error, and not because it was stopped
+	Flags    []string // those in its environment file, without the ones that create and join write
+	Declared bool     // Flags came from a machine block, and not from a person
+	Stale    bool     // the process was started with other flags than the file has now
 }
 
 // Cluster is the leader's view. It must not come from a stale read.

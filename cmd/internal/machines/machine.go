@@ -126,6 +126,9 @@ func (m *machine) newFlags(role Roles) []string {
 	if role.Master {
 		desired = m.MasterFlags
 	}
+	if desired == nil && m.service(role).Declared {
+		desired = []string{} // deleting the attribute undoes it
+	}
 	pointless := !m.Roles.contains(role) && !m.service(role).Failed // the service runs only until its removal
 	if pointless || slices.Equal(desired, m.service(role).Flags) {
 		return nil

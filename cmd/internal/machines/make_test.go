@@ -70,6 +70,10 @@ func TestMake(t *testing.T) {
 			input: editFacts("a", func(f *Facts) { f.Node.Flags = []string{"--cpu=2"} }),
 			steps: "restart a/node",
 		},
+		"deleted flags": {
+			input: editFacts("a", func(f *Facts) { f.Node.Flags, f.Node.Declared = []string{"--cpu=2"}, true }),
+			steps: "restart a/node",
+		},
 		"upgrade and growth": {
 			world: func(w *world) {
 				w.setVersion("0.3.0")

@@ -183,6 +183,8 @@ func (s *sshSite) growFromOneServer() {
 		}
 		s.declare(withFlag("--registry-config=/a b';touch /run/expanded;$(touch /run/expanded)"))
 		s.unchangedBy(printServices, s.Machines, func() { s.refused(s.start(applyMachines), "node_flags") })
+		s.declare(withFlag("--bogus=1"))
+		s.refused(s.start(planMachines), "unknown flag --bogus")
 		const text = "--registry-config=/[e]tc/%H" // a pattern for shells, and a specifier for systemd
 		s.change("", withFlag(text))
 		s.checkMembers("n1 n2 n3", "n1 n2 n3")
@@ -192,6 +194,9 @@ func (s *sshSite) growFromOneServer() {
 			s.t.Errorf("the agent has the arguments %q, want %q among them", arguments, text)
 		}
 		runOnEach("test ! -e /run/expanded", []*lab.Machine{n3, s.workstation.Machine})
+
+		s.change("", map[string]string{"n1": allRoles, "n2": allRoles, "n3": allRoles})
+		n3.Run("! grep -z registry-config /proc/$(systemctl show --value --property MainPID berth-node)/cmdline")
 	})
 }
 

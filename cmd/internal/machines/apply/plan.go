@@ -137,6 +137,8 @@ func (f *Fleet) complete(ctx context.Context, p *machines.Plan, c *machines.Clus
 		switch step := &p.Steps[i]; step.Kind {
 		case machines.StepInstall:
 			err = f.checkProgram(ctx, p, step)
+		case machines.StepStart, machines.StepRestart:
+			err = f.checkFlags(ctx, step)
 		case machines.StepCreate:
 			err = f.checkForwarding(ctx)
 		case machines.StepDrain:
@@ -147,6 +149,15 @@ func (f *Fleet) complete(ctx context.Context, p *machines.Plan, c *machines.Clus
 		}
 	}
 	return nil
+}
+
+// checkFlags validates the new flags of a service. Those for another version are checked after its upload.
+func (f *Fleet) checkFlags(ctx context.Context, step *machines.Step) error {
+	m := f.machine(step.Machine)
+	if len(step.Flags) == 0 || m.facts().Installed != f.Config.Version {
+		return nil
+	}
+	return m.host().CheckFlags(ctx, m.Machine)
 }
 
 func (f *Fleet) checkProgram(ctx context.Context, p *machines.Plan, step *machines.Step) error {

@@ -51,6 +51,15 @@ func (h *Host) upload(ctx context.Context, p *programs.Program) error {
 	return h.change(ctx, "upload Berth from "+p.Origin, ssh.Command{Script: script("upload.sh"), Args: args, Stdin: content})
 }
 
+// CheckFlags has the installed program validate the flags of m. It changes nothing.
+func (h *Host) CheckFlags(ctx context.Context, m machines.Machine) error {
+	args := append([]string{"", "false"}, flagArgumentsOf(m, m.Roles)...)
+	if _, err := h.conn.Run(ctx, ssh.Command{Script: script("check.sh"), Args: args}); err != nil {
+		return fmt.Errorf("the check of the flags of %s has failed: %w", m.Name, err)
+	}
+	return nil
+}
+
 // checksOfFlags depend on settings that berth doctor does not know. The probe has covered them.
 var checksOfFlags = []string{"ports", "ranges", "disk"}
 

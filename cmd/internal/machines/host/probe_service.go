@@ -28,8 +28,9 @@ type service struct {
 
 	hasUnit, hasSettings, hasKeys, hasAdmin, hasLog, hasVolumes bool
 
-	brokenLink bool // the path of the data directory leads to a missing target
-	leaving    bool // berth cluster leave has begun
+	declaredFlags bool // an apply has written the extra flags
+	brokenLink    bool // the path of the data directory leads to a missing target
+	leaving       bool // berth cluster leave has begun
 }
 
 // issuerPrefix precedes the cluster's ID in the name of its CA, also after a rotation.
@@ -42,21 +43,22 @@ func parseService(out sections, role object.Role) (service, error) {
 	}
 	has, unit := out.words(prefix+"has"), out.words(prefix+"unit")
 	s := service{
-		role:         role,
-		unitFlags:    serviceflags.Split(strings.ReplaceAll(out[prefix+"command"], "$FLAGS", "")),
-		fileFlags:    serviceflags.Split(out[prefix+"flags"]),
-		startedFlags: serviceflags.Split(strings.TrimPrefix(out[prefix+"started"], "FLAGS=")),
-		failed:       slices.Contains(unit, "ActiveState=failed") || slices.Contains(unit, "SubState=auto-restart"),
-		data:         out[prefix+"data"],
-		address:      out[prefix+"address"],
-		hasUnit:      out[prefix+"command"] != "",
-		hasSettings:  slices.Contains(has, "settings"),
-		hasKeys:      slices.Contains(has, "keys"),
-		hasAdmin:     slices.Contains(has, "admin"),
-		hasLog:       slices.Contains(has, "log"),
-		hasVolumes:   slices.Contains(has, "volumes"),
-		brokenLink:   slices.Contains(has, "broken-link"),
-		leaving:      slices.Contains(has, "leaving"),
+		role:          role,
+		unitFlags:     serviceflags.Split(strings.ReplaceAll(out[prefix+"command"], "$FLAGS", "")),
+		fileFlags:     serviceflags.Split(out[prefix+"flags"]),
+		startedFlags:  serviceflags.Split(strings.TrimPrefix(out[prefix+"started"], "FLAGS=")),
+		failed:        slices.Contains(unit, "ActiveState=failed") || slices.Contains(unit, "SubState=auto-restart"),
+		data:          out[prefix+"data"],
+		address:       out[prefix+"address"],
+		hasUnit:       out[prefix+"command"] != "",
+		hasSettings:   slices.Contains(has, "settings"),
+		hasKeys:       slices.Contains(has, "keys"),
+		hasAdmin:      slices.Contains(has, "admin"),
+		hasLog:        slices.Contains(has, "log"),
+		hasVolumes:    slices.Contains(has, "volumes"),
+		declaredFlags: slices.Contains(has, "declared-flags"),
+		brokenLink:    slices.Contains(has, "broken-link"),
+		leaving:       slices.Contains(has, "leaving"),
 	}
 	var blocks, blockSize int64
 	_, err := fmt.Sscan(out[prefix+"free"], &blocks, &blockSize)
@@ -109,6 +111,7 @@ func (s service) facts() machines.Service {
 		Running:    s.running.Version,
 		Failed:     s.failed,
 		Flags:      flags,
+		Declared:   s.declaredFlags,
 		Stale:      runs && s.hasSettings && !slices.Equal(flags, serviceflags.Extra(s.role, s.startedFlags)),
 	}
 }

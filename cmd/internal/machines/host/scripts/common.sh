@@ -69,6 +69,20 @@ find_data() {
 	data=${data:-/var/lib/berth/$1}
 }
 
+# note_flags ARGUMENT... records which services get extra flags from a machine block. Unlike flags that a person has
+# set, these are removed when the block no longer has its attribute.
+note_flags() {
+	for argument; do
+		case $argument in
+		--master-flag=*) service=master ;;
+		--node-flag=*) service=node ;;
+		*) continue ;;
+		esac
+		mkdir -p "$state"
+		touch "$state/$service.declared-flags"
+	done
+}
+
 # find_upload VERSION PACKAGER sets upload to the path at which a program waits for its activation.
 find_upload() {
 	if [ -n "$2" ]; then

@@ -11,4 +11,5 @@ for role in master node; do
 		break
 	fi
 done
+note_flags "$@"
 "$berth" cluster "$@"

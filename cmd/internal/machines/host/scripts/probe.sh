@@ -137,6 +137,7 @@ describe_data() {
 	section "$1.has"
 	if [ ! -e "$existing" ]; then echo broken-link; fi
 	if listed "$settings/$1.env"; then echo settings; fi
+	if [ -e "$state/$1.declared-flags" ]; then echo declared-flags; fi
 	if [ -e "$data/leaving" ]; then echo leaving; fi
 	if [ -e "$data/pki/ca.crt" ] || [ -e "$data/pki/ca.key" ]; then echo keys; fi
 	if [ -e "$data/admin/config" ]; then echo admin; fi

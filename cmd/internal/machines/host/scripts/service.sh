@@ -8,6 +8,8 @@ if [ $# -gt 0 ]; then
 	find_program
 	require_configure
 	"$berth" cluster configure "$@"
+	rm -f "$state/$role.declared-flags"
+	note_flags "$@"
 fi
 systemctl is-enabled --quiet "berth-$role" || systemctl enable --quiet "berth-$role"
 systemctl "$action" "berth-$role"
