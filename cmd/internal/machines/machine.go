@@ -171,7 +171,7 @@ func (m *machine) assume(s Step) {
 		if s.Roles.Master && m.master != nil {
 			m.master.Alive = true
 		}
-		if s.Roles.Node && s.Kind == StepStart {
+		if s.Roles.Node && s.After == GateMember {
 			m.node.Condition, m.node.Silent = object.NodeReady, false
 		}
 	case StepIngress:

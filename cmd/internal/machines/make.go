@@ -83,7 +83,7 @@ func (p *planner) add(m *machine, s Step) {
 		s.RaisesFormat = true
 	}
 
-	restartsMaster := s.Kind == StepRestart && s.Roles.Master
+	restartsMaster := s.Kind == StepRestart && s.Roles.Master && s.Reason != reasonHung
 	needsSnapshot := restartsMaster || s.RaisesFormat
 	if needsSnapshot && p.Cluster != nil && !p.planned(StepSnapshot) {
 		p.plan.Steps = append(p.plan.Steps, Step{Kind: StepSnapshot})

@@ -108,6 +108,12 @@ func TestMake(t *testing.T) {
 			options: Options{Reboot: []string{RebootNeeded}},
 			steps:   "drain c, reboot c, uncordon c, drain a, reboot a, uncordon a, rebalance",
 		},
+		"reboot of a hung machine": {
+			input:   func(in *Input) { in.Cluster.Masters[1].Alive = false },
+			options: Options{Reboot: []string{"b"}},
+			steps:   "restart b/master, drain b, reboot b, uncordon b, rebalance",
+			warning: "b has an unhealthy master",
+		},
 		"reboot of the only machine": {
 			machines: "a",
 			options:  Options{Reboot: []string{"a"}},

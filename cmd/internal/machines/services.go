@@ -11,6 +11,7 @@ func (p *planner) repair() {
 			case m.service(role).Running == "":
 				p.start(m, role, GateMember)
 			case !p.outdated(m, role):
+				p.restartIfHung(m, role)
 			case role.Master && !m.master.Alive:
 				s := p.restartStep(m, role)
 				s.After = GateMember
@@ -19,6 +20,16 @@ func (p *planner) repair() {
 				p.add(m, p.restartStep(m, role))
 			}
 		}
+	}
+}
+
+const reasonHung = "it does not answer"
+
+// restartIfHung restarts a silent service of a machine that is to be rebooted. The gate and the drain before the reboot
+// would otherwise wait for that very service.
+func (p *planner) restartIfHung(m *machine, role Roles) {
+	if p.awaitsReboot(m) && !m.responds(role) {
+		p.add(m, Step{Kind: StepRestart, Roles: role, Reason: reasonHung, After: GateMember})
 	}
 }
 

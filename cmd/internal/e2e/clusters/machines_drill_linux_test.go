@@ -198,6 +198,12 @@ func (s *sshSite) growFromOneServer() {
 		s.change("", map[string]string{"n1": allRoles, "n2": allRoles, "n3": allRoles})
 		n3.Run("! grep -z registry-config /proc/$(systemctl show --value --property MainPID berth-node)/cmdline")
 	})
+
+	n2.Run("systemctl kill --kill-whom=main --signal=STOP berth-master berth-node")
+	n3.Await("berth get nodes | grep -E '^n2 .*lost'")
+	s.berth(applyMachines + "--reboot n2 --allow-outage")
+	s.checkRebootedOnce(n2)
+	s.checkMembers("n1 n2 n3", "n1 n2 n3")
 }
 
 // adoptLastRelease takes over a cluster that was made by hand from the last release's package, and upgrades the package.
