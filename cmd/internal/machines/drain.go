@@ -3,7 +3,7 @@ package machines
 // whileDrained adds a step between the drain of a node and its return.
 func (p *planner) whileDrained(m *machine, s Step) {
 	p.prepareDisruption(m)
-	p.add(m, Step{Kind: StepDrain, Before: m.drainGate(), Impact: Impact{Ingress: s.Impact.Ingress}})
+	p.add(m, Step{Kind: StepDrain, Before: m.drainGate(), StaysUp: s.Kind == StepIngress, Impact: Impact{Ingress: s.Impact.Ingress}})
 	p.add(m, s)
 	p.add(m, Step{Kind: StepUncordon, After: GateAll})
 }

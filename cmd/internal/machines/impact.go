@@ -45,7 +45,7 @@ func (p *Plan) AddForecast(index int, f *object.Forecast) {
 		}
 	}
 	announced, distorted := p.announced[s.Machine]
-	pauses := workloadPauses(f)
+	pauses := s.workloadPauses(f)
 	if distorted {
 		pauses = announced
 	}
@@ -64,11 +64,14 @@ func (p *Plan) AddForecast(index int, f *object.Forecast) {
 	}
 }
 
-func workloadPauses(f *object.Forecast) (pauses []Pause) {
+func (s *Step) workloadPauses(f *object.Forecast) (pauses []Pause) {
 	for _, gap := range f.Gaps {
 		if gap.Ref.Kind == object.KindService && !gap.Lasting {
 			pauses = append(pauses, Pause{Ref: gap.Ref, For: gap.For})
 		}
+	}
+	if s.StaysUp {
+		return pauses
 	}
 	for _, outage := range f.Outages {
 		// The plan knows better than the forecast which masters and ingress nodes exist at this step.

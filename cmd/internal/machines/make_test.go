@@ -2,6 +2,7 @@ package machines
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -253,6 +254,20 @@ func expectDiagnostics(t *testing.T, got object.Diagnostics, want ...string) {
 	for i, d := range got {
 		if !strings.Contains(d.Summary+d.Detail, want[i]) {
 			t.Errorf("%s: %s\nwant %q", d.Summary, d.Detail, want[i])
+		}
+	}
+}
+
+func TestOnlyShutdownsPauseThePodsThatStay(t *testing.T) {
+	for _, reboots := range []bool{false, true} {
+		w := running(t, "a b c")
+		w.block("b").Roles.Ingress = reboots
+		w.servers["b"].rebootNeeded = reboots
+		p := Make(w.input(Options{Reboot: []string{RebootNeeded}}))
+		drain := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Kind == StepDrain })
+		p.AddForecast(drain, &object.Forecast{Outages: object.DrainOutages{{Workload: web}}})
+		if p.Outage() != reboots {
+			t.Errorf("outage = %t for %s", p.Outage(), outline(p.Steps))
 		}
 	}
 }

@@ -1,6 +1,10 @@
 package machines
 
-import "github.com/berthdev/berth/cluster/object"
+import (
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+)
 
 // Plan is the result of Make.
 type Plan struct {
@@ -110,6 +114,7 @@ type Step struct {
 	Packages    []string `json:"packages,omitempty"`
 	BootID      string   `json:"boot_id,omitempty"`      // also ties the approval of a creation or replacement to one boot
 	MoveVolumes bool     `json:"move_volumes,omitempty"` // of StepDrain
+	StaysUp     bool     `json:"stays_up,omitempty"`     // no shutdown follows StepDrain, so the pods that cannot move keep running
 	Volumes     []Volume `json:"volumes,omitempty"`      // that StepDrain moves, or that StepRemove restores or gives up
 
 	// RaisesFormat means that the masters may raise the cluster's format after the step, which is irreversible.
@@ -140,7 +145,7 @@ func (s *Step) String() string {
 	case StepMark:
 		return "record the apply on the machines"
 	case StepUnmark:
-		return "delete the record of the apply"
+		return "delete the record of the apply on " + strings.Join(s.Machines, ", ")
 	case StepRemove:
 		return "remove the " + s.Roles.String() + " " + s.Machine
 	case StepLeave:

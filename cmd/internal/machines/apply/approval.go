@@ -29,7 +29,7 @@ func unapprovedOutages(p *machines.Plan, drain *machines.Step, outages object.Dr
 		case outage.NoNode:
 			approved = drain.Impact.Ingress
 		default:
-			approved = showsPause(p, outage.Workload, outage.Ready)
+			approved = drain.StaysUp || showsPause(p, outage.Workload, outage.Ready)
 		}
 		if !approved {
 			added = append(added, outage.String())
