@@ -21,10 +21,11 @@ import (
 type testProject struct {
 	*testing.T
 	dir, home string
+	with      []string
 }
 
 func newTestProject(t *testing.T) testProject {
-	p := testProject{t, t.TempDir(), t.TempDir()}
+	p := testProject{t, t.TempDir(), t.TempDir(), []string{"postgresql"}}
 	p.write("Dockerfile", "FROM scratch\nEXPOSE 80\n")
 	return p
 }
@@ -53,7 +54,7 @@ func (p testProject) init(apply ApplyMachines, host, machine string) (out initRe
 	s := &cli.Session{Ctx: p.Context(), Stdout: &stdout, Stderr: io.Discard,
 		Flags: &cli.Globals{Chdir: p.dir, Cluster: "unrelated"}, Env: func(name string) string { return env[name] }}
 	var c InitCmd
-	c.Host, c.Machine, c.With, c.JSON = host, []string{machine}, []string{"postgresql"}, true
+	c.Host, c.Machine, c.With, c.JSON = host, []string{machine}, p.with, true
 	if err := c.Run(s, apply); err != nil {
 		return out, err
 	}
@@ -74,7 +75,10 @@ func TestInitCorrectsOnlyUneditedFiles(t *testing.T) {
 		}
 	}
 	run("shpo.example", "ops@typo", true)
+	p.with = append(p.with, "redis")
 	run("shop.example", "ops@a", true)
+	p.expect("main.hcl", "module.redis.url")
+	p.expect("redis.hcl", "app = ")
 	p.expect("main.hcl", `host = "shop.example"`)
 	p.expect("machines/main.hcl", `"ops@a"`)
 

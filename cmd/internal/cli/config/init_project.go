@@ -107,37 +107,49 @@ func (p *project) addApplication(f CreateFlags, out *creation) error {
 		p.created, err = app.Files()
 		return err
 	}
-	if configured && !p.correctHost(f, databases) && f.describesApplication() {
-		fmt.Fprintln(p.s.Stdout, "The directory already has a configuration, which --host, --port and --name do not change.")
-	}
 	added, err := out.missingDatabases(dir, databases)
 	if err != nil {
 		return err
+	}
+	if app, unedited := p.uneditedApplication(f, databases, added); unedited {
+		return p.correctApplication(app, added)
+	}
+	if configured && f.describesApplication() {
+		fmt.Fprintln(p.s.Stdout, "The directory already has a configuration, which --host, --port and --name do not change.")
 	}
 	out.addConnectionSteps(added)
 	p.created, err = scaffold.DatabaseFiles(added, "")
 	return err
 }
 
-// correctHost reports whether main.hcl is as an earlier run wrote it. It then gives the file the current --host.
-func (p *project) correctHost(f CreateFlags, databases []scaffold.Database) bool {
+// uneditedApplication returns the application of the current flags, and whether main.hcl is as an earlier run wrote it.
+// That run may have had another --host, and lacked the added databases.
+func (p *project) uneditedApplication(f CreateFlags, databases, added []scaffold.Database) (_ scaffold.Application, unedited bool) {
 	dir := p.s.Flags.Chdir
+	f.Host = cmp.Or(f.Host, p.previous.Host)
 	app, err := f.application(dir, scaffold.FindDockerfile(dir))
 	if err != nil || len(p.previous.Machines) == 0 {
-		return false
+		return app, false
 	}
 	app.Databases = databases
 	earlier := app
 	earlier.Host = p.previous.Host
-	was, errWas := earlier.Main()
-	now, errNow := app.Main()
-	if cmp.Or(errWas, errNow) != nil || !p.has(was) {
-		return false
+	earlier.Databases = slices.DeleteFunc(slices.Clone(databases), func(d scaffold.Database) bool { return slices.Contains(added, d) })
+	written, err := earlier.Main()
+	return app, err == nil && p.has(written)
+}
+
+// correctApplication leaves the files as a first run with the current flags would.
+func (p *project) correctApplication(app scaffold.Application, added []scaffold.Database) error {
+	main, err := app.Main()
+	if err != nil {
+		return err
 	}
-	if app.Host != "" && !p.has(now) {
-		p.replaced = append(p.replaced, now)
+	if !p.has(main) {
+		p.replaced = append(p.replaced, main)
 	}
-	return true
+	p.created, err = scaffold.DatabaseFiles(added, app.Name)
+	return err
 }
 
 func (p *project) addMachines(setup scaffold.Setup) error {
