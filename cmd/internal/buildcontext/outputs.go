@@ -20,7 +20,8 @@ var textOutput = regexp.MustCompile(`^(?:` + strings.Join([]string{
 	`###Planof[^*]+\*\*(Plan:|Nochanges)`,
 	`###Planningfailed\*\*Thereisnoplan,`,
 	`<!doctypehtml>.*<metaname="generator"content="Berth">`,
-	// A saved plan of machines.
+	// A plan of machines, as JSON or saved.
+	`\{"format_version":"1\.\d+",("cluster":\{[^}]*\},)?"version":"[^"]+","applyable":`,
 	`\{"berth_machines_plan":`,
 	// The result of an apply.
 	`\{"outcome":"[a-z_]+",("earlier_outcome":"[a-z_]+",)?"changed":(true|false)`,

@@ -126,6 +126,7 @@ func TestWhatChangesTheTag(t *testing.T) {
 		`mkdir m; touch m/a.hcl m/a.berthtest.hcl`:     false,
 		`mkdir db m; touch m/a.hcl; printf 'berth {}\nmodule "m" { source = "../m" }' > db/a.hcl`: false,
 
+		`echo '{"format_version": "1.0", "version": "0.2.0", "applyable": true}' > p.json`:  false,
 		`mkdir -p m/dist/empty; touch m/tf.json m/dist/a.deb; echo 'machines {}' > m/a.hcl`: false,
 		`mkdir m; touch m/tf.json; echo 'machines {' > m/a.hcl`:                             false,
 		`echo '{"berth_machines_plan": 1}' > plan`:                                          false,

@@ -39,7 +39,8 @@ func (s *Session) Environ(name string) string {
 // NoClusterHint is the hint for a machine without a client configuration.
 const NoClusterHint = `Try Berth without root:     berth dev up --simulate
 Try it with containers:     sudo berth dev up
-Create a cluster:           sudo berth cluster create
+Create a cluster:           sudo berth cluster create, or berth init --machine USER@HOST
+Log in by machine blocks:   berth -C machines apply
 Use an existing cluster:    berth --address HOST:7400 login, with a token from its administrator, or set BERTH_ADDR and BERTH_TOKEN`
 
 // ClusterConfig returns the client configuration of a cluster, by default the current one.
