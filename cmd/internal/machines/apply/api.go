@@ -1,10 +1,8 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"sync"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
@@ -18,26 +16,19 @@ type api struct {
 	direct map[string]*client.Client // each asks only the master at its address
 }
 
-// openAPI gets a certificate and the first addresses from some masters. One answer is enough.
+// openAPI gets a certificate and the first addresses from some masters.
 func (f *Fleet) openAPI(ctx context.Context, masters []*machine) error {
 	config := f.API
 	config.Dial = f.SSH.Dial
 	var addresses []string
-	var mu sync.Mutex
-	errs := concurrently(masters, func(m *machine) error {
-		admin, err := m.host().Admin(ctx, f.User)
-		if err != nil {
-			return err
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		config.TLS, config.Authority = admin.ClientTLS(pki.RoleMaster, ""), admin.Origin()
+	for _, m := range masters {
 		addresses = append(addresses, m.report.API())
-		return nil
-	})
-	if len(addresses) == 0 {
-		return cmp.Or(errs...)
 	}
+	admin, err := f.administrator(ctx, masters)
+	if err != nil {
+		return err
+	}
+	config.TLS, config.Authority = admin.ClientTLS(pki.RoleMaster, ""), admin.Origin()
 	opened := &api{config: config}
 	if err := opened.use(addresses); err != nil {
 		return err
@@ -47,6 +38,25 @@ func (f *Fleet) openAPI(ctx context.Context, masters []*machine) error {
 	}
 	f.api = opened
 	return nil
+}
+
+// administrator has one of some masters issue a certificate. Running masters come first, because a stopped one may
+// have missed a rotation of the CA.
+func (f *Fleet) administrator(ctx context.Context, masters []*machine) (admin *pki.Identity, err error) {
+	var running, stopped []*machine
+	for _, m := range masters {
+		if m.facts().Master.Running != "" {
+			running = append(running, m)
+		} else {
+			stopped = append(stopped, m)
+		}
+	}
+	for _, m := range append(running, stopped...) {
+		if admin, err = m.host().Admin(ctx, f.User); err == nil {
+			break
+		}
+	}
+	return admin, err
 }
 
 // use replaces the addresses of the masters.

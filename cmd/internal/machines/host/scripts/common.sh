@@ -44,8 +44,10 @@ file_flags() {
 # find_program sets berth to the path of the program that the services run, or will run.
 find_program() {
 	berth=
+	master_command=$(unit_command master)
+	node_command=$(unit_command node)
 	for service in master node; do
-		line=$(unit_command $service)
+		find_line $service
 		[ -n "$line" ] || continue
 		path=${line%% *}
 		# An upgrade replaces this file, so it must not be a wrapper such as sh or nice.
@@ -60,11 +62,19 @@ find_program() {
 	[ -n "$berth" ] || berth=$(readlink -m "$(command -v berth || echo /usr/local/bin/berth)")
 }
 
+# find_line ROLE sets line to the command line that find_program has read for a service.
+find_line() {
+	case $1 in
+	master) line=$master_command ;;
+	node) line=$node_command ;;
+	esac
+}
+
 # find_data ROLE sets arguments to those of a service, and data to its data directory.
 find_data() {
-	arguments=$(unit_command "$1")
+	find_line "$1"
 	flags=$(file_flags "$1")
-	arguments="$arguments $flags"
+	arguments="$line $flags"
 	data=$(printf '%s\n' "$arguments" | tr -d "\"'" | sed -n 's/.*[[:space:]]--data[=[:space:]]\{1,\}\([^[:space:]]*\).*/\1/p')
 	data=${data:-/var/lib/berth/$1}
 }

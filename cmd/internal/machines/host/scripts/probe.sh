@@ -83,6 +83,7 @@ describe_program() {
 	section installed
 	installed=$("$berth" version --json) || installed= # a damaged program is installed again
 	echo "$installed"
+	[ "$berth" != /usr/local/bin/berth ] || return 0 # packages do not use that directory
 	section packager
 	if have dpkg-query && dpkg-query --listfiles berth 2>/dev/null | grep -qxF "$berth"; then
 		echo deb
@@ -92,6 +93,8 @@ describe_program() {
 }
 
 describe_process() {
+	find_line "$1"
+	[ -n "$line" ] || return 0
 	section "$1.unit"
 	unit=$(systemctl show --property=MainPID,ActiveState,SubState "berth-$1")
 	echo "$unit"
