@@ -89,7 +89,7 @@ note_flags() {
 		*) continue ;;
 		esac
 		mkdir -p "$state"
-		touch "$state/$service.declared-flags"
+		: >"$state/$service.declared-flags"
 	done
 }
 
