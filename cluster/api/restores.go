@@ -77,6 +77,7 @@ func (s *Server) postRestore(ctx context.Context, in *struct{ Body body[plan.Dat
 	may := s.reader(ctx).May
 	for i := range p.Volumes {
 		p.Volumes[i].Waits, p.Volumes[i].Unplaced = may.Text(p.Volumes[i].Waits), may.Text(p.Volumes[i].Unplaced)
+		p.Volumes[i].Unconfirmed = may.Text(p.Volumes[i].Unconfirmed)
 	}
 	return &answer[plan.Data]{Body: p}, err
 }

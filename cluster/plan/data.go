@@ -57,6 +57,9 @@ type VolumeData struct {
 	Time time.Time `json:"time,omitzero"`
 	// Waits says why the masters do not use the source without an approval.
 	Waits string `json:"waits,omitempty"`
+	// Unconfirmed says why the source may not exist, in which case it does not count as a copy of the data. Masters
+	// before format 5 do not set it.
+	Unconfirmed string `json:"unconfirmed,omitempty"`
 	// Others describes the sources that may have writes which this one lacks.
 	Others []string `json:"others,omitempty"`
 	// Survivors are the volumes of other members of its set that keep their data.

@@ -21,6 +21,9 @@ func Describe(decisions ...*Decision) plan.Data {
 			if c.from.exists() {
 				sources = append(sources, c.from.String())
 			}
+			if out.Unconfirmed != "" {
+				sources = append(sources, out.Unconfirmed)
+			}
 		}
 	}
 	p.Digest = object.Digest(sources)
@@ -30,6 +33,7 @@ func Describe(decisions ...*Decision) plan.Data {
 func (d *Decision) describe(c *choice) plan.VolumeData {
 	x := c.volume
 	out := plan.VolumeData{Volume: x.Ref(), From: plan.FromUnknown, Backup: c.from.backup, Time: c.from.time, Waits: d.waits(c), Replaces: d.s.hasData(x), InPlace: d.InPlace() != nil}
+	out.Unconfirmed = d.unconfirmed(c)
 	if out.Replaces {
 		out.Node = x.Spec.Node
 	}
@@ -91,7 +95,8 @@ func (s *Sources) Plan(stopped func() error, decisions ...*Decision) (plan.Data,
 	return p, nil
 }
 
-// PlanRemoval returns the plan for the volumes on a node's disk that have a source if the node is removed.
+// PlanRemoval returns the plan for the volumes on a node's disk that may have a source if the node is removed. It
+// includes unconfirmed sources, because clients delete the volumes that it omits.
 func (s *Sources) PlanRemoval(stopped func() error, node string) (plan.Data, error) {
 	c := object.Changeset{Time: s.now}
 	if n := s.node(node); n != nil {

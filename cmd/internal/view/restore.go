@@ -46,6 +46,9 @@ func RestoreLines(x *plan.VolumeData, approving bool, now time.Time) (lines []st
 	if IsBehindMembers(x) {
 		add("Warning", "the other members keep data that may be newer: "+phrase.Names(x.Survivors)+". If they hold copies of the same data, first set replicated = true in the stateful_set.")
 	}
+	if x.Unconfirmed != "" && x.Waits == "" {
+		add("Warning", x.Unconfirmed)
+	}
 	if x.Waits != "" && approving {
 		add("Warning", x.Waits)
 	} else if x.Waits != "" {

@@ -63,6 +63,14 @@ func (c *NodeRemoveCmd) Run(s *cli.Session) error {
 			return err
 		}
 	}
+	if doubts := d.unconfirmed(); len(doubts) > 0 && !c.DestroyData {
+		message := "may have the only copy of " + strings.Join(doubts, ", ")
+		if len(d.data) > 0 {
+			message += "; it also has data that would be lost: " + strings.Join(d.described(), ", ")
+		}
+		return &object.Error{Code: object.CodeInvalid, Ref: c.Ref(), Message: message,
+			Hint: "Check the stores with berth backup list, and repair them or bring the node back. To accept the possible loss, add --destroy-data. Volumes that may have a source then wait for it."}
+	}
 	asks := len(d.waits) > 0 && !c.Off
 	if loses := len(d.data) > 0 && !c.DestroyData; loses || asks && !s.Interactive() {
 		var why []string
@@ -97,7 +105,7 @@ func (c *NodeRemoveCmd) Run(s *cli.Session) error {
 		fmt.Fprintf(s.Stdout, "Lost data: %s.\n", strings.Join(d.described(), ", "))
 	}
 	for _, x := range d.plan.Volumes {
-		if name := x.Volume.Namespace + "/" + x.Volume.Address(); x.Waits != "" {
+		if name := x.Volume.Namespace + "/" + x.Volume.Address(); x.Waits != "" || x.Unconfirmed != "" {
 			fmt.Fprintf(s.Stdout, "%s waits for its source. To decide now: %s\n", name, object.RestoreCommand(x.Volume))
 		} else if x.Backup != nil {
 			fmt.Fprintf(s.Stdout, "%s is restored from its backup of %s before its pod starts.\n", name, stamp(x.Time))
@@ -180,6 +188,18 @@ func (d *dependents) planRestore(s *cli.Session, cl *client.Client, node string)
 		}
 	}
 	return nil
+}
+
+// unconfirmed describes the volumes on the disk whose sources may not exist. They are never deleted, because a store
+// may only be unreachable for a moment.
+func (d *dependents) unconfirmed() (doubts []string) {
+	for _, x := range d.plan.Volumes {
+		onDisk := slices.ContainsFunc(d.refilled, func(y *object.PersistentVolume) bool { return y.Ref() == x.Volume })
+		if onDisk && x.Unconfirmed != "" {
+			doubts = append(doubts, fmt.Sprintf("%s/%s (%s)", x.Volume.Namespace, x.Volume.Address(), x.Unconfirmed))
+		}
+	}
+	return doubts
 }
 
 // checkPlan returns an error if the sources have changed while the user was asked.
