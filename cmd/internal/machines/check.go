@@ -145,8 +145,23 @@ func (p *planner) checkMembers() {
 		}
 		p.warnOfHealth(m)
 	}
+	for _, r := range p.Cluster.Restores {
+		if r.Obstacle != "" {
+			p.plan.Warnings = append(p.plan.Warnings, r.Warning())
+		}
+	}
 	p.checkFounding()
 	p.checkVersion()
+}
+
+// Warning says why the volume has no data, and names the command that chooses a source.
+func (r Restore) Warning() object.Diagnostic {
+	advice := "Its pods start when it has its data. If berth volume list -n " + r.Ref.Namespace + " shows that it waits or fails, choose a source with:"
+	if r.Obstacle != "" {
+		advice = "Its pods cannot start: " + r.Obstacle + ".\nThe restore continues when you remove the cause. Otherwise, choose a source with:"
+	}
+	summary := "The volume " + r.Ref.Namespace + "/" + r.Ref.Name + " is not restored yet"
+	return diagnostic(object.SeverityWarning, nil, summary, advice+"\n  "+object.RestoreCommand(r.Ref))
 }
 
 func (p *planner) checkLost(m *machine) {
@@ -208,15 +223,22 @@ func (p *planner) refuseOldData(m *machine) {
 	p.refuse(m, "has volumes from an earlier membership", "They may have data that exists nowhere else. Copy what you need, and then run this on the machine: sudo berth cluster leave --local --roles node --destroy-data")
 }
 
-// checkData refuses to give up the only copy of a volume without --destroy-data.
+// checkData refuses to give up what may be the only copy of a volume without --destroy-data.
 func (p *planner) checkData(m *machine) {
+	if p.Options.DestroyData {
+		return
+	}
 	var only []string
 	for _, v := range m.volumes {
-		if v.Source == "" {
-			only = append(only, v.Ref.Namespace+"/"+v.Ref.Name)
+		switch name := v.Ref.Namespace + "/" + v.Ref.Name; {
+		case v.Source == "":
+			only = append(only, name)
+		case v.Unconfirmed != "":
+			p.refuse(m, "may have the only copy of a volume", "No other copy of %s is confirmed: %s. Check the stores with berth backup list -n %s --volume %s, and repair them or bring the disk back. "+
+				"To accept the possible loss, pass --destroy-data. The volume is then still restored if its source becomes available.", name, v.Unconfirmed, v.Ref.Namespace, v.Ref.Name)
 		}
 	}
-	if len(only) > 0 && !p.Options.DestroyData {
+	if len(only) > 0 {
 		p.refuse(m, "has the only copy of a volume", "There is no backup or other copy of %s. Bring the disk back, or pass --destroy-data to give up the data.", strings.Join(only, ", "))
 	}
 }

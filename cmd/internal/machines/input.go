@@ -116,6 +116,7 @@ type Cluster struct {
 	Masters   []object.Master
 	Nodes     []Node
 	Volumes   []Volume
+	Restores  []Restore
 	Workloads []Workload
 	Ingresses int
 }
@@ -156,6 +157,14 @@ type Volume struct {
 	// Source describes what --restore-data would use, such as "the backup of 2027-01-01 03:00 UTC". It is empty if the
 	// disk has the only copy. Plans read it only for the nodes in Options.Replace and Options.Lost.
 	Source string `json:"source,omitempty"`
+	// Unconfirmed says why Source may not exist. The volume then needs Options.DestroyData, but is kept in case it does.
+	Unconfirmed string `json:"unconfirmed,omitempty"`
+}
+
+// Restore is a volume that has lost its data and does not have it back yet.
+type Restore struct {
+	Ref      object.Ref `json:"ref"`
+	Obstacle string     `json:"obstacle,omitempty"` // empty while none is known
 }
 
 // Workload counts the pods of a deployment, stateful set or daemon set.

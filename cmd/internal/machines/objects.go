@@ -38,6 +38,20 @@ func VolumesOf(all []*object.PersistentVolume) (local []Volume) {
 	return local
 }
 
+// RestoresOf returns the unfinished restores of the volumes that are declared.
+func RestoresOf(all []*object.PersistentVolume) (restores []Restore) {
+	for _, v := range all {
+		switch {
+		case v.Unclaimed(), v.Destroyed():
+		case v.AwaitsSource():
+			restores = append(restores, Restore{Ref: v.Ref(), Obstacle: v.Spec.Restoration.Waits})
+		case v.Refilling():
+			restores = append(restores, Restore{Ref: v.Ref(), Obstacle: v.Status.Data.Trouble})
+		}
+	}
+	return restores
+}
+
 func (c *Cluster) master(name string) *object.Master {
 	for i := range c.Masters {
 		if c.Masters[i].Name == name {

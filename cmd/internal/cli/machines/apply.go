@@ -105,6 +105,9 @@ func (a *application) run() (err error) {
 	case a.result.ClusterID == "":
 		return nil
 	}
+	if a.result.Restores, err = a.fleet.Restores(ctx); err != nil {
+		a.warn("Cannot check whether all volumes have their data", err.Error()+". See berth volume list.")
+	}
 	if err := a.updateLogin(ctx); err != nil && a.selectsCluster {
 		return err
 	} else if err != nil {

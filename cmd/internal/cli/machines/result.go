@@ -15,12 +15,13 @@ import (
 
 // result is the JSON output of an apply. Its fields and outcomes have the same meanings as those for stacks.
 type result struct {
-	Outcome   string          `json:"outcome"`
-	Changed   bool            `json:"changed"` // a step has begun
-	ClusterID string          `json:"cluster_id,omitempty"`
-	Steps     []machines.Step `json:"steps,omitempty"` // that are complete
-	Duration  object.Duration `json:"duration,omitempty"`
-	Error     *object.Error   `json:"error,omitempty"`
+	Outcome   string             `json:"outcome"`
+	Changed   bool               `json:"changed"` // a step has begun
+	ClusterID string             `json:"cluster_id,omitempty"`
+	Steps     []machines.Step    `json:"steps,omitempty"`    // that are complete
+	Restores  []machines.Restore `json:"restores,omitempty"` // that are unfinished
+	Duration  object.Duration    `json:"duration,omitempty"`
+	Error     *object.Error      `json:"error,omitempty"`
 }
 
 // report prints the result of an apply, and returns the error for its exit code.
@@ -51,6 +52,9 @@ func (a *application) report(failure error, f stack.ApplyFlags) error {
 			a.s.PrintError(failure)
 		}
 		failure = errors.Join(cli.ExitCode(cli.ExitFailed), failure)
+	}
+	for _, restore := range r.Restores {
+		a.s.Diagnose(object.Diagnostics{restore.Warning()})
 	}
 
 	var err error

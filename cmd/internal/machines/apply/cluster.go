@@ -88,10 +88,22 @@ func (a *api) cluster(ctx context.Context, givenUp []string) (*machines.Cluster,
 	if c.Format, err = a.format(ctx); err != nil {
 		return nil, err
 	}
-	if c.Volumes, _, err = a.volumes(ctx, givenUp); err != nil {
+	local, all, err := a.volumes(ctx, givenUp)
+	if err != nil {
 		return nil, err
 	}
+	c.Volumes, c.Restores = local, machines.RestoresOf(all)
 	return c, nil
+}
+
+// Restores returns the volumes that do not have their data back yet. The masters continue these restores by themselves,
+// unless a person has to choose between sources.
+func (f *Fleet) Restores(ctx context.Context) ([]machines.Restore, error) {
+	if f.api == nil {
+		return nil, nil
+	}
+	all, err := list[*object.PersistentVolume](ctx, f.api, object.KindVolume, client.ListOptions{})
+	return machines.RestoresOf(all), err
 }
 
 // founding returns the current values of the founding flags.

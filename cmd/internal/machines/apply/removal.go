@@ -12,6 +12,9 @@ import (
 	"github.com/berthdev/berth/cmd/internal/machines"
 )
 
+// confirmsSince is the format from which masters set plan.VolumeData.Unconfirmed.
+const confirmsSince = 5
+
 // volumes returns the volumes on the nodes' disks, with the sources of those on some nodes, and all volume objects.
 func (a *api) volumes(ctx context.Context, givenUp []string) ([]machines.Volume, []*object.PersistentVolume, error) {
 	all, err := list[*object.PersistentVolume](ctx, a, object.KindVolume, client.ListOptions{})
@@ -29,32 +32,42 @@ func (a *api) volumes(ctx context.Context, givenUp []string) ([]machines.Volume,
 		}
 		for i, v := range local {
 			if v.Node == node {
-				local[i].Source = sources[v.Ref]
+				local[i].Source = describeSource(sources[v.Ref])
+				local[i].Unconfirmed = sources[v.Ref].Unconfirmed
 			}
 		}
 	}
 	return local, all, nil
 }
 
-// sources describes the data with which the masters would restore the volumes of a node.
-func (a *api) sources(ctx context.Context, node string, all []*object.PersistentVolume) (map[object.Ref]string, error) {
+// sources returns the data with which the masters would restore the volumes of a node.
+func (a *api) sources(ctx context.Context, node string, all []*object.PersistentVolume) (map[object.Ref]plan.VolumeData, error) {
 	restore, err := a.RestoreData(ctx, plan.DataRequest{Node: node})
 	e, failed := errors.AsType[*object.Error](err)
 	onlyBackups := failed && e.Reason == plan.ReasonOlderMasters
 	if err != nil && !onlyBackups {
 		return nil, err
 	}
-	byData := map[string]string{} // the data has two volumes during a rename
+	format, err := a.format(ctx)
+	if err != nil {
+		return nil, err
+	}
+	byData := map[string]plan.VolumeData{} // the data has two volumes during a rename
 	for _, v := range all {
 		if i := slices.IndexFunc(restore.Volumes, func(d plan.VolumeData) bool { return d.Volume == v.Ref() }); i >= 0 {
-			byData[v.Spec.Source.ID] = describeSource(restore.Volumes[i])
+			byData[v.Spec.Source.ID] = restore.Volumes[i]
 		} else if saved := v.NewestBackup(); onlyBackups && saved != nil {
-			byData[v.Spec.Source.ID] = describeSource(plan.VolumeData{From: plan.FromBackup, Time: saved.Time})
+			byData[v.Spec.Source.ID] = plan.VolumeData{From: plan.FromBackup, Time: saved.Time}
 		}
 	}
-	sources := map[object.Ref]string{}
+	sources := map[object.Ref]plan.VolumeData{}
 	for _, v := range all {
-		sources[v.Ref()] = byData[v.Spec.Source.ID]
+		source := byData[v.Spec.Source.ID]
+		needsStore := source.From == plan.FromBackup || source.From == plan.FromUnknown
+		if needsStore && format < confirmsSince {
+			source.Unconfirmed = "the masters run an older release, which does not confirm that a backup still exists"
+		}
+		sources[v.Ref()] = source
 	}
 	return sources, nil
 }
@@ -70,7 +83,7 @@ func describeSource(d plan.VolumeData) string {
 	case plan.FromMembers:
 		source = "the other members of its set"
 	case plan.FromUnknown:
-		source = "a source that is not known yet"
+		source = "another copy"
 	default:
 		return ""
 	}
@@ -80,8 +93,11 @@ func describeSource(d plan.VolumeData) string {
 	if d.From != plan.FromMembers && len(d.Survivors) > 0 {
 		source += ", although other members keep newer data"
 	}
-	if d.Waits != "" {
-		source += ", once you run " + object.RestoreCommand(d.Volume)
+	switch {
+	case d.Unconfirmed != "":
+		source += " only if that is available, and may be lost entirely: " + d.Unconfirmed
+	case d.Waits != "":
+		source += ", but not yet: " + d.Waits
 	}
 	return source
 }
@@ -102,7 +118,10 @@ func (a *api) removeNode(ctx context.Context, name string, approved []machines.V
 	restored := map[object.Ref]bool{}
 	for _, v := range local {
 		if v.Node == name && !slices.Contains(approved, v) {
-			return unapproved(fmt.Sprintf("the data of %s on its disk would be lost or replaced", v.Ref))
+			if v.Source == "" {
+				return unapproved(fmt.Sprintf("the only copy of %s would be lost", v.Ref))
+			}
+			return unapproved(fmt.Sprintf("%s would be restored from %s", v.Ref, v.Source))
 		}
 		restored[v.Ref] = v.Source != ""
 	}

@@ -1,0 +1,41 @@
+package machines
+
+import (
+	"testing"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+func TestUnconfirmedSourceNeedsDestroyData(t *testing.T) {
+	w := running(t, "a b c")
+	w.addVolume("c", "the backup")
+	w.volumes[0].Unconfirmed = "the store cannot be read"
+	w.reinstall("c")
+	replaced := w.input(Options{Replace: []string{"c"}})
+	lost := w.input(Options{Lost: []string{"c"}})
+	lost.Facts["c"] = Facts{Unreachable: "no route to host"}
+	for _, in := range []Input{replaced, lost} {
+		expectDiagnostics(t, Make(in).Refusals, "the store cannot be read")
+		in.Options.DestroyData = true
+		expectDiagnostics(t, Make(in).Refusals)
+	}
+}
+
+func TestPlanNamesTheCommandForAWaitingVolume(t *testing.T) {
+	v := &object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: "shop", Name: "db"}}
+	in := running(t, "a").input(Options{})
+	expect := func(warnings ...string) {
+		t.Helper()
+		in.Cluster.Restores = RestoresOf([]*object.PersistentVolume{v})
+		expectDiagnostics(t, Make(in).Warnings, warnings...)
+	}
+	v.Spec.Restoration = &object.Restoration{Pending: true, Waits: "the store cannot be read"}
+	expect("berth backup restore -n shop db")
+
+	v.Spec.Restoration = &object.Restoration{}
+	v.Spec.Task = v.RefillTask(object.BackupCopy{ID: "84c5d9ea"}, v.CreatedAt)
+	expect()
+
+	v.Status.Data.Trouble = "the download failed"
+	expect("the download failed")
+}
