@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -15,36 +16,51 @@ import (
 // ImageImportCmd is `berth image import`.
 type ImageImportCmd struct {
 	cli.JSONFlag
-	Archive   string `arg:"" type:"existingfile" help:"Image archive written by docker save, podman save, buildah, skopeo or berth image pack. Use - for standard input."`
-	Namespace string `short:"n" complete:"namespace" placeholder:"NAME" help:"Import the images only for this namespace. Default: the whole cluster, which requires the host right."`
+	Archive   []string `arg:"" type:"existingfile" help:"Image archives written by docker save, podman save, buildah, skopeo or berth image pack. Use - for standard input."`
+	Namespace string   `short:"n" complete:"namespace" placeholder:"NAME" help:"Import the images only for this namespace. Default: the whole cluster, which requires the host right."`
 }
 
-// Run uploads the parts of the archive that the cluster lacks.
+// Run uploads the parts of the archives that the cluster lacks. It stops at the first archive that fails.
 func (c *ImageImportCmd) Run(s *cli.Session) error {
 	cl, err := s.Connect()
 	if err != nil {
 		return err
 	}
-	archive := s.Stdin
-	if c.Archive != "-" {
-		f, err := os.Open(c.Archive)
+	var nodes []object.NodeImages
+	for _, path := range c.Archive {
+		var reached []object.NodeImages
+		reached, err = c.importArchive(s, cl, path)
+		nodes = append(nodes, reached...)
 		if err != nil {
-			return err
+			break
+		}
+	}
+	if c.JSON && len(nodes) > 0 {
+		return cmp.Or(s.JSON(nodes), err)
+	}
+	return err
+}
+
+// importArchive imports one archive, and returns the results of the nodes even if some have failed.
+func (c *ImageImportCmd) importArchive(s *cli.Session, cl *client.Client, path string) ([]object.NodeImages, error) {
+	if len(c.Archive) > 1 {
+		fmt.Fprintf(s.Stderr, "Importing %s.\n", path)
+	}
+	archive := s.Stdin
+	if path != "-" {
+		f, err := os.Open(path)
+		if err != nil {
+			return nil, err
 		}
 		defer f.Close()
 		archive = f
 	}
 	result, err := cl.ImportArchive(s.Ctx, c.Namespace, archive)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if len(result.Nodes) == 0 {
-		return &object.Error{Code: object.CodeUnavailable, Message: "no node is ready to take the image", Hint: "See: berth node list"}
-	}
-	if c.JSON {
-		if err := s.JSON(result.Nodes); err != nil {
-			return err
-		}
+		return nil, &object.Error{Code: object.CodeUnavailable, Message: "no node is ready to take the image", Hint: "See: berth node list"}
 	}
 	var errs []error
 	stored := map[string]bool{} // the names that the cluster has recorded
@@ -71,9 +87,9 @@ func (c *ImageImportCmd) Run(s *cli.Session) error {
 		for _, err := range errs {
 			fmt.Fprintf(s.Stderr, "Warning: %s\n", display.OneLine(err.Error()))
 		}
-		return nil
+		return result.Nodes, nil
 	}
-	return errors.Join(errs...)
+	return result.Nodes, errors.Join(errs...)
 }
 
 // noteMissingNamespace points out an import into a namespace that does not exist, because its name may be misspelled.

@@ -19,7 +19,7 @@ type membershipDrill struct {
 
 const (
 	leaveCommand   = "berth cluster leave --auto-approve"
-	withAllRoles       = " --roles master,node,ingress"
+	withAllRoles   = " --roles master,node,ingress"
 	servicePIDs    = "systemctl show --value -p MainPID berth-master berth-node"
 	rolesOfMachine = `berth cluster facts --jq '.roles | join(",")'`
 )

@@ -20,7 +20,9 @@ func TestNamesAndPorts(t *testing.T) {
 	c := startReal(t, "bnp", "10.233.53.0/24", "10.176.0.0/16", "--services", "10.177.0.0/16", "--masters", "1", "--nodes", "2")
 	archive := filepath.Join(t.TempDir(), "echo.tar")
 	c.must(0, "image", "pack", c.build("", "./cmd/internal/e2e/clusters/testdata/echo"), "--tag", "t/echo:1", "--out", archive)
-	c.must(0, "image", "import", archive)
+	unused := filepath.Join(t.TempDir(), "unused.tar")
+	c.must(0, "image", "pack", c.build("", "./cmd/internal/e2e/clusters/testdata/echo"), "--tag", "t/unused:1", "--out", unused)
+	c.must(0, "image", "import", unused, archive) // the pods need the second archive
 	dir, err := filepath.Abs("testdata/workloads/names")
 	if err != nil {
 		t.Fatal(err)
