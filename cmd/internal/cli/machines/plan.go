@@ -50,10 +50,11 @@ func runPlan(s *cli.Session, c *stack.PlanStackCmd, given flagNames) error {
 	if c.Out != "" && c.Chosen() == "text" && !p.Empty() {
 		showSaved(s.Stdout, p, c.Out)
 	}
+	matches := p.Empty() && len(p.Unreachable) == 0
 	switch {
 	case p.Outage() && !c.AllowOutage:
 		return errOutage()
-	case c.DetailedExitcode && !p.Empty():
+	case c.DetailedExitcode && !matches:
 		return cli.ExitCode(cli.ExitChanges)
 	}
 	return nil
