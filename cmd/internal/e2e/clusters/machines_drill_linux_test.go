@@ -36,6 +36,7 @@ func TestMachinesDrill(t *testing.T) {
 		{"growth", "12-rented", (*sshSite).growFromOneServer},
 		{"adoption", "12-switch", (*sshSite).adoptLastRelease},
 		{"kills", "12-switch", (*sshSite).killEachStep},
+		{"restore", "13-rented", (*sshSite).replaceDatabaseServer},
 		{"doubt", "13-switch", (*sshSite).doubtDestroysNothing},
 	} {
 		for variant, options := range variants {

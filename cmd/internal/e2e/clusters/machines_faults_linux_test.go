@@ -145,7 +145,7 @@ func (s *sshSite) competeForLock() {
 	})
 	s.unchangedBy(printServices, s.Machines, func() {
 		first.Signal("CONT")
-		s.refused(first, "lock")
+		s.refused(first, "The apply stopped") // it notices either the lost lock or the timeout of its current command
 	})
 	s.checkRebootedOnce(s.Machines[0])
 	s.checkMembers("n1 n2 n3", "n1 n2 n3")
@@ -190,6 +190,7 @@ func (s *sshSite) doubtDestroysNothing() {
 
 	s.t.Log("a machine is unreachable, and then given up")
 	n3.CutPower()
+	s.refused(s.start(planMachines), "n3 is unreachable") // a job that looks for drift fails
 	s.unchangedBy(printServices, s.Machines[:2], func() { s.refused(s.start(applyMachines+"--reboot n1 --allow-outage"), "n3") })
 	s.change("--lost n3", map[string]string{"n1": allRoles, "n2": allRoles, "n3": noRoles, "n4": allRoles})
 	s.declare(map[string]string{"n1": allRoles, "n2": allRoles, "n4": allRoles})

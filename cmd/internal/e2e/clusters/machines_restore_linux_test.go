@@ -1,0 +1,70 @@
+package clusters
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync/atomic"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/e2e/lab"
+	"github.com/berthdev/berth/cmd/internal/restic/restictest"
+)
+
+const shopBackup = `
+secret "backup" {
+  data = { passphrase = "correct horse battery", access_key_id = %q, secret_access_key = %q }
+}
+
+backup "nightly" {
+  volumes = ["*"]
+  secret  = secret.backup.name
+
+  s3 {
+    endpoint = "http://%s:9000"
+    bucket   = %q
+  }
+}
+`
+
+// replaceDatabaseServer reinstalls the machine of the database. Its replacement needs a backup that can be read.
+func (s *sshSite) replaceDatabaseServer() {
+	var denied atomic.Bool
+	s.berth(initArguments(s.Machines...) + " --with postgresql")
+	s.addBackup(&denied)
+	s.deployWithDatabase()
+	s.sql("INSERT INTO items SELECT generate_series(1, 1000)")
+	s.berth("backup run nightly")
+
+	var pods struct{ Items []object.Pod }
+	s.query("get pod postgresql-0", &pods)
+	server := s.Machines[slices.IndexFunc(s.Machines, func(m *lab.Machine) bool { return m.Name == pods.Items[0].Spec.Node })]
+	server.Reinstall()
+	s.workstation.Await("berth get nodes | grep -E '^" + server.Name + " .*lost'")
+
+	replace := applyMachines + "--replace " + server.Name
+	denied.Store(true)
+	s.unchangedBy(printFiles, []*lab.Machine{server}, func() { s.refused(s.start(replace), "may have the only copy") })
+	denied.Store(false)
+	s.t.Log(s.berth(replace))
+	s.berth("wait stateful_set/postgresql --timeout 5m")
+	s.contains(s.sql("SELECT count(*) FROM items"), "1000")
+	s.checkMembers("n1 n2 n3", "n1 n2 n3")
+}
+
+// addBackup declares a backup to an S3 store outside the cluster, which refuses all requests while denied is set.
+func (s *sshSite) addBackup(denied *atomic.Bool) {
+	store := restictest.StartS3(s.t, "127.0.0.1:0")
+	endpoint, err := url.Parse(store.Endpoint)
+	noError(s.t, err)
+	proxy := proxyTo(endpoint, &http.Transport{})
+	s.Serve(9000, nil, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if denied.Load() {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	s.workstation.WriteFile("shop/backup.hcl", fmt.Sprintf(shopBackup, store.AccessKeyID, store.SecretAccessKey, lab.InternetAddress, store.Bucket))
+}
