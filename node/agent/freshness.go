@@ -56,6 +56,13 @@ func (f *freshness) advance(index uint64) {
 	}
 }
 
+// confirmed reports whether the leader has answered since the agent started, and the view has reached its index.
+func (f *freshness) confirmed() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return !f.answered.IsZero() && f.applied >= f.wanted
+}
+
 // isStale reports whether the view has been stuck for too long; f.mu is held. The masters must have answered in the
 // meantime, so that their outage cannot make all nodes stale.
 func (f *freshness) isStale() bool {

@@ -59,7 +59,6 @@ func (p *applier) openIngress(ctx context.Context) bool {
 // obstacle returns why the ingress might fail requests that another node would answer, or "".
 func (p *applier) obstacle() string {
 	a := p.a
-	_, lags := a.lag()
 	isThisNodeSilent := func(n *object.Node) bool { return n.Name == a.cfg.Node && !avoid.Reports(n) }
 	switch {
 	case !p.received:
@@ -68,7 +67,7 @@ func (p *applier) obstacle() string {
 		return "the network state cannot be applied"
 	case len(p.newest.Ingresses) == 0:
 		return ""
-	case lags || a.reports.lastAnswer().IsZero():
+	case !a.reports.freshness.confirmed():
 		return "the leader has not confirmed that the network state is current"
 	case slices.ContainsFunc(p.newest.Nodes, isThisNodeSilent):
 		return "the other nodes do not know that this one is back"

@@ -54,6 +54,13 @@ func TestPortsOpenWhenRequestsCanBeAnswered(t *testing.T) {
 			w.wantOpen(false, time.Second)
 			w.m.told(object.WatchBookmark, 7)
 		},
+		"late answer of the leader": func(w *bootWorld) {
+			w.m.setDeaf(true)
+			w.start()
+			w.m.told(object.WatchSynced, 6, site)
+			w.wantOpen(false, time.Second)
+			w.m.setDeaf(false)
+		},
 		"late routes": func(w *bootWorld) {
 			w.routes.fail = errors.New("the link is down")
 			w.start()
