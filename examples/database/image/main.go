@@ -31,6 +31,7 @@ func main() {
 		"/etc/group":  []byte("root:x:0:\nwww-data:x:33:\npostgres:x:999:\nredis:x:998:\n"),
 	}}
 	tag := flag.String("tag", "", "name of the image")
+	suite := flag.String("suite", "", "Debian release, such as trixie, from which to take the packages with all their dependencies")
 	cache := flag.String("cache", "bin/debian", "directory for cached packages and archives")
 	flag.StringVar(&config.User, "user", "", "UID:GID for its programs")
 	flag.StringVar(&config.StopSignal, "signal", "", "stop signal")
@@ -56,9 +57,9 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	archive := filepath.Join(dir, fmt.Sprintf("%x.tar", sha256.Sum256(fmt.Appendf(nil, "%s %s %q %+v", unpack, *tag, flag.Args(), config))))
+	archive := filepath.Join(dir, fmt.Sprintf("%x.tar", sha256.Sum256(fmt.Appendf(nil, "%s %s %s %q %+v", unpack, *suite, *tag, flag.Args(), config))))
 	if _, err := os.Stat(archive); err != nil {
-		if err := write(archive, dir, *tag, config, flag.Args()); err != nil {
+		if err := write(archive, dir, *suite, *tag, config, flag.Args()); err != nil {
 			log.Fatalf("image %s: %v", *tag, err)
 		}
 	}
@@ -66,7 +67,7 @@ func main() {
 }
 
 // write creates the archive atomically.
-func write(archive, cache, tag string, config ociarchive.Config, packages []string) error {
+func write(archive, cache, suite, tag string, config ociarchive.Config, packages []string) error {
 	root, err := os.MkdirTemp("", "image")
 	if err != nil {
 		return err
@@ -74,6 +75,7 @@ func write(archive, cache, tag string, config ociarchive.Config, packages []stri
 	defer os.RemoveAll(root)
 	config.Root = filepath.Join(root, "root")
 	script := exec.Command("/bin/sh", append([]string{"-c", unpack, "unpack", cache, config.Root, "busybox-static"}, packages...)...)
+	script.Env = append(os.Environ(), "DEBIAN_SUITE="+suite)
 	script.Stderr = os.Stderr
 	if err := script.Run(); err != nil {
 		return fmt.Errorf("cannot unpack %s: %w", strings.Join(packages, " "), err)
