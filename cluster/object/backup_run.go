@@ -66,6 +66,10 @@ type BackupRun struct {
 	Ended  time.Time  `json:"ended,omitzero"`
 	// Volume is the volume that is being saved. Those before it, in the order of references, are done.
 	Volume Ref `json:"volume,omitzero"`
+	// Deferred are the volumes that the run has passed over because primaries use them. They follow all others, and
+	// InDeferred says that Volume is one of them.
+	Deferred   []Ref `json:"deferred,omitempty" older:"omit"`
+	InDeferred bool  `json:"in_deferred,omitempty" older:"omit"`
 	// Since is when its turn began, and Waits says why it has no task yet.
 	Since time.Time `json:"since,omitzero"`
 	Waits string    `json:"waits,omitempty"`

@@ -13,7 +13,7 @@ func (x *Container) Commands() iter.Seq2[string, []string] {
 		if !yield(textsOfCommand, x.Command) || !yield(textsOfArgs, x.Args) || !yield(textsOfBeforeStop, x.BeforeStop) {
 			return
 		}
-		for i, p := range []*Probe{x.Readiness, x.Liveness, x.Startup} {
+		for i, p := range []*Probe{x.Readiness, x.Liveness, x.Startup, x.Primary.Probe()} {
 			if p != nil && p.Exec != nil && !yield(textsOfProbes[i], p.Exec.Command) {
 				return
 			}
@@ -23,7 +23,7 @@ func (x *Container) Commands() iter.Seq2[string, []string] {
 
 const textsOfBeforeStop = "before_stop"
 
-var textsOfProbes = []string{"readiness.exec.command", "liveness.exec.command", "startup.exec.command"}
+var textsOfProbes = []string{"readiness.exec.command", "liveness.exec.command", "startup.exec.command", "primary.exec.command"}
 
 // IsCommand reports whether a path in a container is one that Commands can yield.
 func IsCommand(path string) bool {

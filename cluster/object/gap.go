@@ -16,6 +16,8 @@ type Gap struct {
 	Lasting bool `json:"lasting,omitempty"`
 	// NoNode means that the ingress loses its last ingress node, whatever happens to its pods.
 	NoNode bool `json:"no_node,omitempty" older:"omit"`
+	// Switchover means that clients only wait while a primary that is stopped hands its role to another ready member.
+	Switchover bool `json:"switchover,omitempty" older:"omit"`
 }
 
 // String returns the gap as a sentence without its period.
@@ -33,7 +35,11 @@ func (g Gap) String() string {
 	if g.Lasting {
 		return fmt.Sprintf("%s would have no ready pod from +%s on", what, at)
 	}
-	return fmt.Sprintf("%s would have no ready pod for about %s, starting at +%s", what, Duration(max(time.Second, g.For.D().Round(time.Second))), at)
+	length := Duration(max(time.Second, g.For.D().Round(time.Second)))
+	if g.Switchover {
+		return fmt.Sprintf("%s would pause for about %s during a switchover, starting at +%s", what, length, at)
+	}
+	return fmt.Sprintf("%s would have no ready pod for about %s, starting at +%s", what, length, at)
 }
 
 // Route returns the block of the ingress that has the destination: path["/"].

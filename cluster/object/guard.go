@@ -85,7 +85,7 @@ func (g Guards) Check(p *Plan, f *Forecast, declared int) []Breach {
 		for _, gap := range f.Gaps { // a lasting one is either counted above, or its pods are removed on purpose
 			renumbered := gap.Ref.Kind == KindService && gap.Route != ""
 			uncounted := !gap.Lasting || renumbered || gap.NoNode
-			if len(out) == earlier && uncounted && g.MinReady.Of(1, true) > 0 {
+			if len(out) == earlier && uncounted && !gap.Switchover && g.MinReady.Of(1, true) > 0 {
 				say(GuardMinReady, "%s; --min-ready asks for %s.", gap, g.MinReady)
 			}
 		}

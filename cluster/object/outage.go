@@ -24,6 +24,8 @@ type DrainOutage struct {
 	// Masters means that the node's machine runs a master that the majority needs. Ready, Least and Silent then
 	// refer to masters, and Workload is zero.
 	Masters bool `json:"masters,omitempty" older:"omit"`
+	// Handover is set if Workload is a stateful set that keeps enough members, but no primary.
+	Handover HandoverState `json:"handover,omitempty" older:"omit"`
 }
 
 // String describes the outage.
@@ -43,6 +45,8 @@ func (o DrainOutage) String() string {
 		text = fmt.Sprintf("the cluster would have %s, and needs %d for a majority", count(o.Ready, "working master"), o.Least)
 	case o.NoNode:
 		text += " would have no ingress node"
+	case o.Handover != "":
+		text += " " + o.Handover.describe()
 	case o.Ready == 0:
 		text += " would have no ready pod"
 	case o.Majority:
@@ -55,6 +59,10 @@ func (o DrainOutage) String() string {
 	}
 	return text
 }
+
+// Transient reports whether the outage ends by itself during a drain. A drain waits for that even if outages are
+// allowed, because accepting the outage of one workload must not fail the requests of others.
+func (o DrainOutage) Transient() bool { return o.InRotation || o.Handover == HandoverPending }
 
 // DrainOutages are ordered by workload.
 type DrainOutages []DrainOutage
@@ -83,6 +91,7 @@ const (
 	acceptOutage   = "To accept the outage, add --allow-outage to berth node drain or berth apply."
 	repairMasters  = "Bring back the other masters, or remove those that are gone for good: berth master remove NAME. "
 	addIngressNode = "Bring back or uncordon another ingress node, or give a node the label " + LabelIngress + "=true and send the clients to it. "
+	switchOver     = "Move the primary role with the program's own command, or uncordon the node and drain it again. "
 )
 
 // Advice says what to do about the outages.
@@ -94,7 +103,10 @@ func (list DrainOutages) Advice() string {
 	if slices.ContainsFunc(list, func(o DrainOutage) bool { return o.NoNode }) {
 		advice += addIngressNode
 	}
-	workloads := slices.ContainsFunc(list, func(o DrainOutage) bool { return !o.NoNode && !o.Masters })
+	if slices.ContainsFunc(list, func(o DrainOutage) bool { return o.Handover == HandoverFailed }) {
+		advice += switchOver
+	}
+	workloads := slices.ContainsFunc(list, func(o DrainOutage) bool { return !o.NoNode && !o.Masters && o.Handover != HandoverFailed })
 	if workloads || advice == "" {
 		return advice + OutageAdvice
 	}

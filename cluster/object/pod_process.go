@@ -97,7 +97,7 @@ func (t *PodTemplate) checkDelays(c *checker, at *step, deadline Duration) {
 		for _, p := range []struct {
 			name  string
 			probe *Probe
-		}{{"startup", x.Startup}, {"readiness", x.Readiness}} {
+		}{{"startup", x.Startup}, {"readiness", x.Readiness}, {"primary", x.Primary.Probe()}} {
 			if p.probe != nil && deadline > 0 && p.probe.Delay >= deadline {
 				here := &step{up: at, name: "container", label: x.Name, key: true}
 				c.warn(here.to(p.name).to("delay"), "No time to make progress", "The %s probe starts after %s, but a rollout fails after %s without a new ready pod. Raise progress_deadline in the update block, or lower the delay.", p.name, p.probe.Delay, deadline)

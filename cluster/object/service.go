@@ -22,6 +22,7 @@ type ServiceSpec struct {
 	IncludeUnready  bool              `json:"include_unready,omitempty" hcl:"include_unready" effect:"in_place" doc:"Gives pods traffic and DNS records as soon as they have an address, even if they are not ready. Pods that are stopping still leave the service."`
 	Aliases         []string          `json:"aliases,omitempty" hcl:"aliases" effect:"in_place" doc:"Additional DNS names of the service, which resolve only for pods of the same namespace. They can contain dots, underscores and capitals."`
 	AllPorts        bool              `json:"all_ports,omitempty" hcl:"all_ports" effect:"in_place" doc:"Forwards every port of the virtual address that has no port block to the same port of a pod. Pods with host_network receive only the declared ports."`
+	Role            ServiceRole       `json:"role,omitempty" hcl:"role" enum:",primary,replica" effect:"in_place" doc:"Restricts the service by the primary probe of its pods. primary leads to the one pod that became primary last, and replica to the other ready pods."`
 }
 
 // ServiceShare is the part of a service's connections that a set of its pods gets.

@@ -20,6 +20,7 @@ type ServiceVersion struct {
 	Ports    []ServicePort     `json:"ports,omitempty"`
 	Selector map[string]string `json:"selector,omitempty"`
 	AllPorts bool              `json:"all_ports,omitempty"`
+	Role     ServiceRole       `json:"role,omitempty" older:"omit"`
 	// Active is set if the pods of Selector receive traffic, because they are versions of the same workload.
 	Active bool `json:"active,omitempty"`
 	// Standby is set if they receive traffic only while the service selects no ready pod.
