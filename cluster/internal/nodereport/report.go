@@ -54,6 +54,7 @@ func Write(v *state.Snapshot, c *object.Changeset, from Sender, r object.Report,
 			reportPod(t, from.Node, &p)
 		}
 	}
+	v.AssignRoles(c, from.Node)
 	for i := range r.Volumes {
 		reportVolume(t, from.Node, &r.Volumes[i])
 	}
@@ -169,6 +170,7 @@ func reportPod(t *eventRecorder, node string, r *object.PodReport) {
 	n := p.Clone().(*object.Pod)
 	n.Status = r.Status
 	n.Status.Since = statusSince(&p.Status, &r.Status, t.c.Time)
+	n.Status.PrimaryIndex, n.Status.Superseded = p.Status.PrimaryIndex, p.Status.Superseded // only AssignRoles changes them
 	if !reflect.DeepEqual(n.Status, p.Status) {
 		t.c.UpdateStatus(p, n)
 		t.pod(p, n)
