@@ -36,6 +36,8 @@ type NetworkSpec struct {
 	TrustedProxies []string `json:"trusted_proxies,omitempty" hcl:"trusted_proxies" effect:"in_place" doc:"IP addresses or CIDR ranges of HTTP proxies in front of the ingress nodes. For a load balancer that forwards TCP, use proxy_protocol instead. Their X-Forwarded-For, X-Forwarded-Proto and X-Forwarded-Host headers are kept; those of other clients are replaced."`
 	ProxyProtocol  []string `json:"proxy_protocol,omitempty" hcl:"proxy_protocol" effect:"in_place" doc:"IP addresses or CIDR ranges of TCP load balancers in front of the ingress nodes. Their connections to HTTP, HTTPS and forwarded TCP ports must begin with a PROXY protocol header, which names the client."`
 	DrainDelay     Duration `json:"drain_delay,omitzero" hcl:"drain_delay" effect:"in_place" doc:"Time that load balancers need to notice a change in the health check of an ingress node. The drain of such a node waits this long. If it is unset or 0s, the time is 15s."`
+
+	Entrance []string `json:"entrance,omitempty" hcl:"entrance" effect:"in_place" doc:"Up to 16 IP addresses or host names at which clients reach a working ingress node, such as those of a load balancer or a floating address. Berth does not create them. It shows them as the target for DNS records, and plans assume that they survive the loss of a node."`
 }
 
 // NetworkAccessSince is the first format whose masters store NetworkSpec.Access, and whose nodes obey it.

@@ -173,6 +173,7 @@ func (n *NetworkSpec) check(c *checker, at *step) {
 	}
 	c.prefixes(n.TrustedProxies, at.to("trusted_proxies"))
 	c.prefixes(n.ProxyProtocol, at.to("proxy_protocol"))
+	n.checkEntrance(c, at)
 	for i, u := range n.Upstream {
 		if _, err := netip.ParseAddrPort(u); err != nil {
 			if _, err := netip.ParseAddr(u); err != nil {
@@ -180,6 +181,41 @@ func (n *NetworkSpec) check(c *checker, at *step) {
 			}
 		}
 	}
+}
+
+const maxEntrances = 16
+
+func (n *NetworkSpec) checkEntrance(c *checker, at *step) {
+	if len(n.Entrance) > maxEntrances {
+		c.fail(at.to("entrance"), "Too many entrances", "entrance has %d entries; it can have at most %d.", len(n.Entrance), maxEntrances)
+		return
+	}
+	pods, _ := Prefix(n.Pods)
+	services, _ := n.ServicePool()
+	for i, entrance := range n.Entrance {
+		here := &step{up: at, name: "entrance", index: i + 1}
+		address, err := netip.ParseAddr(entrance)
+		reachable := address.IsGlobalUnicast() && address.Zone() == ""
+		switch {
+		case slices.Contains(n.Entrance[:i], entrance):
+			c.fail(here, "Duplicate entrance", "%q is listed twice. Remove one of the entries.", entrance)
+		case err != nil && !isEntranceName(entrance):
+			c.fail(here, "Invalid entrance", "%q is not an IP address or a host name in lower case, such as \"192.0.2.80\" or \"balancer.example\". Leave out any scheme, port or prefix length.", entrance)
+		case err == nil && !reachable:
+			c.fail(here, "Invalid entrance", "Other machines cannot connect to %s. Use the address of the load balancer, or the floating address.", entrance)
+		case pods.Contains(address) || services.Contains(address):
+			c.fail(here, "Invalid entrance", "%s is in the range of the pods or the services. Use the address to which clients outside the cluster connect.", entrance)
+		}
+	}
+}
+
+// isEntranceName reports whether a text names one host. A number as the last label indicates a mistyped address.
+func isEntranceName(name string) bool {
+	const maxLength = 253
+	lastLabel := name[strings.LastIndex(name, ".")+1:]
+	numeric := strings.Trim(lastLabel, "0123456789") == ""
+	wildcard := strings.HasPrefix(name, "*")
+	return len(name) <= maxLength && !numeric && !wildcard && ingressHost().MatchString(name)
 }
 
 // space checks one of the network's ranges; an absent one is no mistake.

@@ -25,7 +25,7 @@ var exempt = map[string]string{
 		IngressPath.rewrite IngressPath.sticky IngressPath.strip_prefix IngressPath.timeout IngressSpec.allow IngressSpec.body_limit
 		IngressSpec.deny IngressSpec.gzip IngressSpec.headers IngressSpec.rate_limit Redirect.code
 		IngressSpec.connection_limit IngressSpec.cors
-		NetworkSpec.cni NetworkSpec.drain_delay NetworkSpec.proxy_protocol NetworkSpec.trusted_proxies NetworkSpec.upstream`,
+		NetworkSpec.cni NetworkSpec.drain_delay NetworkSpec.entrance NetworkSpec.proxy_protocol NetworkSpec.trusted_proxies NetworkSpec.upstream`,
 	"To a plan it is a reference to a service or a secret, like IngressPath.service and BasicAuth.secret.": `
 		IngressPath.backend IngressSpec.tls PodTemplate.registry_secrets`,
 	"It only decides when a store is read or written, and changes in place.":   `BackupSpec.read_only BackupSpec.verify_schedule`,
