@@ -53,7 +53,7 @@ const (
 	ServiceRoleReplica ServiceRole = "replica"
 )
 
-// ReasonNoPrimary is the reason of a rollout whose members were ready, but had no primary until the progress deadline.
+// ReasonNoPrimary is the reason of a rollout whose members were ready, but had no primary for too long.
 const ReasonNoPrimary = "no_primary"
 
 // IsPrimary reports whether the masters have given the pod the primary role, and it has neither ended nor been lost.
@@ -76,6 +76,16 @@ type Handover struct {
 	Since time.Time `json:"since"`
 	// Over means that a member has taken the role, or that the time for that has run out.
 	Over bool `json:"over,omitempty"`
+}
+
+// HandoverFrom returns the handover for the drain of a node, or nil.
+func (s *StatefulSetStatus) HandoverFrom(node string) *Handover {
+	for i := range s.Handovers {
+		if s.Handovers[i].Node == node {
+			return &s.Handovers[i]
+		}
+	}
+	return nil
 }
 
 // StopHandover is the StopWhy of a primary that a drain restarts.
