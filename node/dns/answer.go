@@ -75,6 +75,10 @@ func (z *zone) clusterName(owner, rest string, qtype uint16, self []netip.Addr) 
 			return failure(fromCluster, "this node does not know the masters' addresses yet")
 		}
 		return z.addresses(owner, qtype, movingTTL, shuffled(z.masters)...)
+	case ingressNodesName:
+		if addresses := ingressAddresses(z.nodes); len(addresses) > 0 {
+			return z.addresses(owner, qtype, movingTTL, addresses...)
+		}
 	}
 	// No name of ours has escaped characters, as in `a\.b`.
 	labels := strings.Split(rest, ".")

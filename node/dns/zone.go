@@ -22,6 +22,7 @@ type zone struct {
 	reverse  reverse
 	ranges   []netip.Prefix // address ranges that belong to the cluster
 	masters  []netip.Addr
+	nodes    []*object.Node
 }
 
 // service has the answers for one service.
@@ -65,7 +66,7 @@ func emptyZone() *zone { return &zone{} }
 // small changes are cheap. notes has a message for each invalid field in new objects, which is
 // omitted from the answers.
 func (z *zone) next(v *object.NetworkView) (next *zone, notes []string) {
-	n := &zone{index: v.Index, viewed: v.Network != nil, services: make([]*service, 0, len(v.Services)), reverse: z.reverse}
+	n := &zone{index: v.Index, viewed: v.Network != nil, services: make([]*service, 0, len(v.Services)), reverse: z.reverse, nodes: v.Nodes}
 	if v.Network != nil {
 		for _, text := range []string{v.Network.Spec.Pods, v.Network.Spec.Services} {
 			if p, err := netip.ParsePrefix(text); err == nil {
