@@ -47,7 +47,7 @@ func runApart[T any](ctx context.Context, s *Storage, v *object.VolumeSource, f 
 		err   error
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	hangs, done := make(chan struct{}), make(chan result, 1)
+	hangs, done := make(chan error, 1), make(chan result, 1)
 	var mu sync.Mutex // guards ended and counted
 	ended, counted := false, false
 	timer := time.AfterFunc(s.patience, func() {
@@ -56,7 +56,7 @@ func runApart[T any](ctx context.Context, s *Storage, v *object.VolumeSource, f 
 		if !ended && !counted {
 			counted = true
 			s.markSilent(server)
-			close(hangs)
+			hangs <- s.notAnswering(server) // later, the call may have returned, and the error would be nil
 		}
 	})
 	step := func() error {
@@ -82,9 +82,9 @@ func runApart[T any](ctx context.Context, s *Storage, v *object.VolumeSource, f 
 	select {
 	case r := <-done:
 		return r.value, r.err
-	case <-hangs:
+	case err := <-hangs:
 		cancel()
-		return none, s.notAnswering(server)
+		return none, err
 	case <-ctx.Done():
 		select {
 		case r := <-done: // f has returned, which ended ctx

@@ -104,6 +104,9 @@ func eachEntry(dir *os.File, step stepFunc, f func(name string, s *unix.Stat_t) 
 		}
 		names, err := dir.Readdirnames(listed)
 		for _, name := range names {
+			if err := step(); err != nil { // on network storage, each entry costs a round trip
+				return err
+			}
 			var s unix.Stat_t
 			stat := func() error { return unix.Fstatat(int(dir.Fd()), name, &s, unix.AT_SYMLINK_NOFOLLOW) }
 			if err := retryAsOwner(dir, "", stat); errors.Is(err, fs.ErrNotExist) {

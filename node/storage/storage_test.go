@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -301,6 +303,33 @@ func TestSlowStorageIsNotAway(t *testing.T) {
 		cancel()
 		if _, err := runApart(ctx, s, v, func(_ context.Context, step stepFunc) (int, error) { return 0, step() }); !errors.Is(err, context.Canceled) {
 			t.Errorf("it does not end with its context: %v", err)
+		}
+	})
+}
+
+// Each file costs a round trip on network storage, so a large directory takes longer than the limit for one step.
+func TestLargeDirectoryIsNotAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := open(t)
+		v := &object.VolumeSource{ID: "x", Remote: true, Path: t.TempDir()}
+		for _, name := range []string{"a", "b", "c", "d"} {
+			write(t, filepath.Join(v.Path, name), "text")
+		}
+		top, err := openTop(v.Path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer top.Close()
+		files, err := runApart(t.Context(), s, v, func(_ context.Context, step stepFunc) (files int, err error) {
+			err = eachEntry(top, step, func(string, *unix.Stat_t) error {
+				time.Sleep(s.patience / 2)
+				files++
+				return nil
+			})
+			return files, err
+		})
+		if files != 4 || err != nil {
+			t.Errorf("got %d files and the error %v, want 4 files", files, err)
 		}
 	})
 }
