@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -58,7 +57,7 @@ func (c *Client) dialWith(ctx context.Context, dialer *net.Dialer, network, addr
 		return nil, err
 	}
 	if net.ParseIP(host) == nil {
-		host = cmp.Or(c.via, c.lab.Balancer).Address()
+		host = c.entrance()
 	}
 	var conn net.Conn
 	err = c.lab.inNamespace(c.host, func() (err error) {
@@ -66,6 +65,19 @@ func (c *Client) dialWith(ctx context.Context, dialer *net.Dialer, network, addr
 		return err
 	})
 	return conn, err
+}
+
+// SetEntrance makes host names lead to an address instead of the balancer.
+func (l *Lab) SetEntrance(address string) { l.entrance.Store(&address) }
+
+func (c *Client) entrance() string {
+	if c.via != nil {
+		return c.via.Address()
+	}
+	if address := c.lab.entrance.Load(); address != nil {
+		return *address
+	}
+	return c.lab.Balancer.Address()
 }
 
 // Get sends one GET request.

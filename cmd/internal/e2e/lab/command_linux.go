@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"io/fs"
@@ -57,6 +58,16 @@ func (m *Machine) Upload(source, path string) {
 	info, err := file.Stat()
 	m.lab.check(err)
 	m.write(path, info.Mode().Perm(), file)
+}
+
+// UploadDirectory copies the contents of a directory of the host to the machine.
+func (m *Machine) UploadDirectory(source, path string) {
+	m.lab.t.Helper()
+	archive, err := exec.Command("tar", "--create", "--directory", source, ".").Output()
+	m.lab.check(err)
+	cmd := m.Command("sh", "-ec", `mkdir -p "$0"; tar --extract --no-same-owner --directory "$0"`, path)
+	cmd.Stdin = bytes.NewReader(archive)
+	m.lab.must("writing "+path+" on "+m.Name, cmd)
 }
 
 // WriteFile writes a file on the machine, and creates its directory if necessary.

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -49,6 +50,8 @@ type Lab struct {
 	disk    string
 	all     []*Machine           // including the balancer and clones
 	servers map[int]*http.Server // by port; see Serve
+
+	entrance atomic.Pointer[string] // see SetEntrance
 }
 
 // New boots a lab whose machines do not have Berth yet. It skips the test without root.
@@ -134,11 +137,11 @@ func (l *Lab) finish() {
 
 // operateUntil does for a person what a provider's console would. A file in a machine's directory requests an action.
 func (l *Lab) operateUntil(end time.Time) {
-	l.t.Logf("To operate a machine, create the file off, boot or reinstall in %s.", l.path("machines", "NAME"))
+	l.t.Logf("To operate a machine, create the file off, boot, reinstall, unplug or plug in %s.", l.path("machines", "NAME"))
 	for tick := time.Tick(time.Second); time.Now().Before(end); <-tick {
 		l.completeReboots()
 		for _, m := range l.all {
-			for file, action := range map[string]func(){"off": m.CutPower, "boot": m.Reboot, "reinstall": m.Reinstall} {
+			for file, action := range map[string]func(){"off": m.CutPower, "boot": m.Reboot, "reinstall": m.Reinstall, "unplug": m.Unplug, "plug": m.Plug} {
 				if _, err := os.Stat(m.path(file)); err == nil {
 					action()
 					l.check(os.Remove(m.path(file)))

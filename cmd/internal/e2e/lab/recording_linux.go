@@ -119,14 +119,16 @@ func (l *Lab) AwaitHealthy(r *Recording) {
 	l.t.Helper()
 	const enough = 30
 	called := time.Now()
-	l.Eventually("the client's requests succeed", func() error {
-		results := r.Results().Since(called)
-		if len(results) < enough {
-			return fmt.Errorf("only %d requests have ended", len(results))
-		}
-		if failed := results[len(results)-enough:].Failed(); len(failed) > 0 {
-			return fmt.Errorf("%d of the last %d have failed, such as %s", len(failed), enough, failed[0])
-		}
-		return nil
-	})
+	l.Eventually("the client's requests succeed", func() error { return r.Results().Since(called).CheckLast(enough) })
+}
+
+// CheckLast returns an error unless the results end with a number of successes.
+func (rs Results) CheckLast(count int) error {
+	if len(rs) < count {
+		return fmt.Errorf("only %d requests have ended", len(rs))
+	}
+	if failed := rs[len(rs)-count:].Failed(); len(failed) > 0 {
+		return fmt.Errorf("%d of the last %d have failed, such as %s", len(failed), count, failed[0])
+	}
+	return nil
 }
