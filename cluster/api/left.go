@@ -94,7 +94,7 @@ func (s *Server) outOfEndpoints(ctx context.Context, ref object.Ref, created uin
 func serviceOf(v *state.Snapshot, p *object.Pod) (since uint64, service string) {
 	for svc := range v.ServicesFor(p.Namespace, p.Labels) {
 		e, ok := state.Find[*object.Endpoints](v, object.Ref{Kind: object.KindEndpoints, Namespace: svc.Namespace, Name: svc.Name})
-		if !ok {
+		if !ok || svc.Spec.Role == object.ServiceRolePrimary { // a primary serves until it has handed over its role
 			continue
 		}
 		if e.Spec.Serves(p.Name, p.Status.Address) {

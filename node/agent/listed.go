@@ -68,7 +68,8 @@ func missingFrom(v *object.NetworkView, p *object.Pod, address string) string {
 		return ""
 	}
 	for _, s := range v.Services {
-		if !includesUnready(s, p) || s.Spec.Preview { // which leaves out the pods of older versions
+		listsAllPods := !s.Spec.Preview && s.Spec.Role == ""
+		if !includesUnready(s, p) || !listsAllPods {
 			continue
 		}
 		all := ordered[*object.Endpoints]{list: v.Endpoints}

@@ -174,6 +174,7 @@ func (r *runner) markPaused() {
 	r.last = cmp.Or(r.running, r.last)
 	r.running, r.versions, r.exits, r.waitFor = "", nil, nil, -1
 	r.ready, r.started, r.failed = false, false, false
+	r.primary.end()
 	r.status.State, r.status.ExitCode, r.status.Reason, r.status.Message = "waiting", 0, "", ""
 	r.status.Pauses = max(0, r.attempt+1-r.status.Restarts)
 }

@@ -54,6 +54,7 @@ type runner struct {
 	status   object.ContainerStatus
 	download *object.Download
 	ready    bool
+	primary  primaryProbe
 	resting  bool // it repeats, and its last run has succeeded
 	started  bool // it has started at least once
 	running  string
@@ -456,6 +457,7 @@ func (r *runner) recordExit(ctx context.Context, o outcome) {
 			r.last = r.running
 		}
 		r.running, r.versions, r.exits, r.waitFor, r.ready = "", nil, nil, -1, false
+		r.primary.end()
 		r.status.State, r.status.ExitCode, r.status.Finished = "exited", o.code, o.at.UTC().Round(0)
 		r.status.Reason, r.status.Message = reason, message
 		if lines != nil {

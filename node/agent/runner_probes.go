@@ -15,20 +15,11 @@ import (
 // the container has to be restarted.
 func (r *runner) probe(ctx context.Context, id string, sick chan<- string) {
 	watch := func(ctx context.Context, kind string, p *object.Probe, verdict func(bool, string)) {
-		q, err := r.resolve(p)
-		if err != nil {
-			r.w.setTrouble(kind+" probe of "+r.c.Name, object.ReasonConfig, err.Error())
+		q, ok := r.prepareProbe(ctx, kind, p)
+		if !ok {
 			return
 		}
 		command := kind + ".exec.command"
-		// Without its secrets the probe waits instead of failing, so that an outage of the masters restarts nothing.
-		if q.Exec != nil && !r.w.persist(ctx, kind+" probe of "+r.c.Name, func() error {
-			arguments, err := r.arguments(ctx, command, object.Placeholder.String)
-			q.Exec = &object.ExecProbe{Command: arguments}
-			return err
-		}) {
-			return
-		}
 		r.w.a.cfg.Prober.Watch(ctx, r.w.id+"/"+r.c.Name+"/"+kind, r.w.address, q, r.exec(id, r.programOf(command)), func(good bool, why string) {
 			if why != "" { // it has the output of a command, or the body of a response
 				why = r.w.masker(ctx)(why)
@@ -53,6 +44,9 @@ func (r *runner) probe(ctx context.Context, id string, sick chan<- string) {
 		if r.c.Readiness == nil {
 			r.w.change(func(*object.PodStatus) { r.ready = true })
 		}
+	}
+	if p := r.c.Primary; p != nil {
+		r.startPrimaryProbe(ctx, id, p.Delay)
 	}
 	var wg sync.WaitGroup
 	if p := r.c.Readiness; p != nil {
@@ -84,6 +78,27 @@ func (r *runner) probe(ctx context.Context, id string, sick chan<- string) {
 		})
 	}
 	wg.Wait()
+}
+
+// prepareProbe returns a probe with its port numbers and secrets. It returns false if the probe is invalid, or if ctx
+// ends first.
+func (r *runner) prepareProbe(ctx context.Context, kind string, p *object.Probe) (object.Probe, bool) {
+	what := kind + " probe of " + r.c.Name
+	q, err := r.resolve(p)
+	if err != nil {
+		r.w.setTrouble(what, object.ReasonConfig, err.Error())
+		return q, false
+	}
+	if q.Exec == nil {
+		return q, true
+	}
+	// Without its secrets the probe waits instead of failing, so that an outage of the masters restarts nothing.
+	ok := r.w.persist(ctx, what, func() error {
+		arguments, err := r.arguments(ctx, kind+".exec.command", object.Placeholder.String)
+		q.Exec = &object.ExecProbe{Command: arguments}
+		return err
+	})
+	return q, ok
 }
 
 // resolve returns the probe with numbers in place of port names.

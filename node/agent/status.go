@@ -69,6 +69,10 @@ func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 			s.Started = now()
 		}
 	}
+	if r := w.primaryRunner(); r != nil {
+		s.Primary = r.primary.passes
+		ready = r.primary.confirmReadiness(ready)
+	}
 	ready = (ready || s.Outcome == object.PodOutcomeCompleted) && s.Phase == object.PodRunning && !w.stopping
 	if ready != s.Ready {
 		s.Ready = ready
@@ -150,6 +154,7 @@ func (w *worker) differs(s object.PodStatus) bool {
 	mine.Written, s.Written = 0, 0
 	mine.Download, s.Download = nil, nil
 	s.Downloaded = mine.Downloaded
+	s.PrimaryIndex, s.Superseded = mine.PrimaryIndex, mine.Superseded // the masters set them
 	return object.Digest(mine) != object.Digest(s)
 }
 

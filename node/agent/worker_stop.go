@@ -40,6 +40,9 @@ func (w *worker) shutdown(ctx context.Context, why error) {
 		w.awaitQuiet(ctx)
 	}
 	w.stopContainers(ctx)
+	if ctx.Err() != nil {
+		return // the next agent continues the stop
+	}
 	if t := w.pod.Spec.Pod; t != nil && t.Restart == "never" { // clients that wait for its end need the exit codes
 		for _, r := range w.runners {
 			if lines := r.lastLines(ctx); len(lines) > 0 {
@@ -122,7 +125,10 @@ func (w *worker) stopContainers(ctx context.Context) bool {
 				continue
 			}
 			wg.Go(func() {
-				if err := w.a.cfg.Runtime.Stop(ctx, id, stopSignal(r.c), r.beforeStop(ctx, id, left)); err != nil && ctx.Err() == nil {
+				err := w.a.cfg.Runtime.Stop(ctx, id, stopSignal(r.c), r.beforeStop(ctx, id, left))
+				if err == nil {
+					r.endPrimaryProbe()
+				} else if ctx.Err() == nil {
 					w.log.Warn("cannot stop the container", "container", id, "error", err)
 				}
 			})
@@ -170,6 +176,7 @@ func (w *worker) markExited() {
 			r.status.State = "exited"
 		}
 		r.ready = false
+		r.primary.end()
 	}
 	w.mu.Unlock()
 }

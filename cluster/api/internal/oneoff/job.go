@@ -105,6 +105,7 @@ func (d *derivation) chooseContainers(name string) {
 	var init, containers []object.Container
 	for i, c := range slices.Concat(d.pod.Init, d.pod.Containers) {
 		isInit := i < len(d.pod.Init)
+		c = withoutPrimaryProbe(c)
 		switch why := d.whyUnneeded(c, isInit); {
 		case c.Name == name:
 			containers = append(containers, d.forCommand(c))
@@ -151,6 +152,13 @@ func (d *derivation) forCommand(c object.Container) object.Container {
 		c.ImageVolumes = ""
 	}
 	return d.withoutHostPorts(c)
+}
+
+// withoutPrimaryProbe also applies to sidecars, because a one-off pod is no member of its set.
+func withoutPrimaryProbe(c object.Container) object.Container {
+	c.Primary = nil
+	c.SecretArguments = slices.DeleteFunc(slices.Clone(c.SecretArguments), func(path string) bool { return strings.HasPrefix(path, "primary.") })
+	return c
 }
 
 // withoutHostPorts keeps the names of ports, because probes and network policies refer to them.
