@@ -42,7 +42,7 @@ func (c *compiled) port(v *object.NetworkView, l lasting, spec *object.IngressPo
 		}
 	}
 	p.leaving = c.fill(p.pods, v, "port "+spec.Name, spec.Destination(c.ref.Namespace), func(pod, address string) target {
-		return target{up: l.upstream(upstreamKey{pod: pod, address: address, protocol: spec.Protocol})}
+		return target{up: l.upstream(upstreamKey{service: spec.Service, pod: pod, address: address, protocol: spec.Protocol})}
 	})
 	c.ports = append(c.ports, p)
 }
@@ -92,7 +92,7 @@ func (s *Server) choosePod(key portKey, tried []*upstream) *upstream {
 // keeps reports whether a UDP session can stay with its pod: that is ready, or still stopping.
 func (p *port) keeps(up *upstream) bool {
 	if slices.Contains(p.leaving, up.key.address) {
-		return true
+		return up.life.Err() == nil
 	}
 	return slices.ContainsFunc(p.pods.shares, func(s share) bool {
 		return slices.ContainsFunc(s.targets, func(t target) bool { return t.up == up })

@@ -203,6 +203,19 @@ func find[T object.Object](list []T, ref object.Ref) (T, bool) {
 	return none, false
 }
 
+// findService also finds a service by its former name, because a release may rename it before it changes the ingress.
+func findService(v *object.NetworkView, ref object.Ref) (*object.Service, bool) {
+	if s, ok := find(v.Services, ref); ok {
+		return s, true
+	}
+	for _, s := range v.Services {
+		if s.Namespace == ref.Namespace && s.HasVersionNamed(ref.Name) {
+			return s, true
+		}
+	}
+	return nil, false
+}
+
 // front has the settings for all paths and ports of an ingress.
 type front struct {
 	ref         object.Ref
@@ -382,7 +395,7 @@ func (c *compiled) pool(v *object.NetworkView, l lasting, r *route, p *object.In
 	}
 	to := object.Destination{Service: object.Ref{Kind: object.KindService, Namespace: c.ref.Namespace, Name: service}, Port: ref}
 	c.fill(out, v, r.path, to, func(pod, address string) target {
-		up := l.upstream(upstreamKey{pod: pod, address: address, protocol: p.Protocol, connect: p.ConnectTimeout.D(), answer: p.Timeout.D()})
+		up := l.upstream(upstreamKey{service: service, pod: pod, address: address, protocol: p.Protocol, connect: p.ConnectTimeout.D(), answer: p.Timeout.D()})
 		return target{up, l.series(seriesKey{c.front.name, r.label, service, up.revision, up.namespace()})}
 	})
 	return out
@@ -393,16 +406,14 @@ func (c *compiled) pool(v *object.NetworkView, l lasting, r *route, p *object.In
 // ready only if no pod is ready, so that a rollout loses no requests.
 func (c *compiled) fill(out *pool, v *object.NetworkView, label string, to object.Destination, newTarget func(pod, address string) target) (leaving []string) {
 	service := to.Service.Name
-	s, ok := find(v.Services, to.Service)
-	for i := 0; !ok && i < len(v.Services); i++ { // a release may have renamed it before it changes the ingress
-		if s = v.Services[i]; s.Namespace == to.Service.Namespace && s.HasVersionNamed(service) {
-			ok, c.to = true, append(c.to, object.Destination{Service: s.Ref()})
-		}
-	}
+	s, ok := findService(v, to.Service)
 	if !ok {
 		out.lacks = fmt.Sprintf("service %s does not exist", service)
 		c.lack("%s: %s", label, out.lacks)
 		return nil
+	}
+	if s.Name != service {
+		c.to = append(c.to, object.Destination{Service: s.Ref()})
 	}
 	port, err := to.FindOpenPort(s)
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 
 // upstreamKey has everything that connections to a pod depend on.
 type upstreamKey struct {
+	service  string // its connections can be reset without those of other services
 	pod      string // namespace/name
 	address  string // host:port
 	protocol string // http, h2c, https
@@ -31,10 +32,11 @@ type upstream struct {
 	cookie    string // value of the sticky cookie for this pod
 	revision  string // the set of the pod
 
-	life    context.Context // ends when the pod is lost, which resets its connections
+	life    context.Context // ends when the pod is lost or replaced as the primary, which resets its connections
 	abandon context.CancelFunc
 
-	users   int // number of compiled ingresses that use it; guarded by Server.mu
+	service string // the current name of key.service; guarded by Server.mu
+	users   int    // number of compiled ingresses that use it; guarded by Server.mu
 	active  atomic.Int64
 	pending atomic.Int64
 	left    atomic.Bool
@@ -47,7 +49,7 @@ type upstream struct {
 
 func newUpstream(k upstreamKey) *upstream {
 	sum := sha256.Sum256([]byte(k.pod))
-	u := &upstream{key: k, cookie: hex.EncodeToString(sum[:8]), revision: revisionOf(k.pod), drained: make(chan struct{})}
+	u := &upstream{key: k, service: k.service, cookie: hex.EncodeToString(sum[:8]), revision: revisionOf(k.pod), drained: make(chan struct{})}
 	u.life, u.abandon = context.WithCancel(context.Background())
 	u.transport = u.newTransport()
 	return u

@@ -14,19 +14,31 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/timing"
+	"github.com/berthdev/berth/node/internal/lostpods"
 )
 
-// abandonLostPods resets the connections to the pods that are lost as of a view; s.mu is held.
+// abandonLostPods resets the connections to the pods that are lost or replaced as primaries in a view; s.mu is held.
 func (s *Server) abandonLostPods(v *object.NetworkView) {
-	loss, found := s.lostPods.Update(v)
-	if !found {
-		return
-	}
+	loss, _ := s.lostPods.Update(v)
 	for u := range s.leaving {
-		if at, err := netip.ParseAddrPort(u.key.address); err == nil && loss.Has(at.Addr()) {
+		primary := u.followService(v)
+		at, err := netip.ParseAddrPort(u.key.address)
+		if err == nil && (loss.Has(at.Addr()) || primary.Replaces(at.Addr())) {
 			u.abandon()
 		}
 	}
+}
+
+// followService records a new name of the upstream's service, and returns the service's primary, if it has one.
+func (u *upstream) followService(v *object.NetworkView) lostpods.Primary {
+	s, ok := findService(v, object.Ref{Kind: object.KindService, Namespace: u.namespace(), Name: u.service})
+	if !ok {
+		return nil
+	}
+	u.service = s.Name
+	endpoints, _ := find(v.Endpoints, object.Ref{Kind: object.KindEndpoints, Namespace: s.Namespace, Name: s.Name})
+	primary, _ := lostpods.PrimaryOf(s, endpoints)
+	return primary
 }
 
 // podConn is a connection that is reset when its pod is lost.

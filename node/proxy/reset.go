@@ -13,11 +13,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// resetClients makes the clients of connections that are no longer tracked fail at once, even if they only wait for
-// an answer. namespaces is Services.Namespaces.
-func resetClients(connections []connection, namespaces string) error {
+// abortClients aborts the sockets of clients on the node and in its pods, and returns the other connections.
+// namespaces is Services.Namespaces.
+func abortClients(connections []connection, namespaces string) ([]connection, error) {
 	if len(connections) == 0 {
-		return nil
+		return nil, nil
 	}
 	remaining, err := destroySockets(netns.None(), connections)
 	errs := []error{err}
@@ -31,7 +31,7 @@ func resetClients(connections []connection, namespaces string) error {
 		remaining, err = destroySockets(ns, remaining)
 		errs = append(errs, err, ns.Close())
 	}
-	return errors.Join(append(errs, tickle(remaining))...)
+	return remaining, errors.Join(errs...)
 }
 
 // destroySockets aborts the clients' sockets in a network namespace, like `ss --kill`, and returns the other
@@ -103,6 +103,9 @@ func socketEnds(family byte, id []byte) [2]netip.AddrPort {
 // number (a "tickle ACK"), and the client answers with the right one (RFC 9293, section 3.10.7.4). That answer is no
 // longer translated, so the node refuses it with a valid reset.
 func tickle(connections []connection) error {
+	if len(connections) == 0 {
+		return nil
+	}
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.IPPROTO_RAW)
 	if err != nil {
 		return fmt.Errorf("cannot open a raw socket: %w", err)
@@ -110,7 +113,7 @@ func tickle(connections []connection) error {
 	defer unix.Close(fd)
 	var failure error
 	for _, c := range connections {
-		if !c.translated() {
+		if !c.translated() || c.state == tcpSynSent { // a client that is still connecting would not give up
 			continue
 		}
 		if err := unix.Sendto(fd, emptyACK(c.to, c.from), 0, &unix.SockaddrInet4{Addr: c.from.Addr().As4()}); err != nil {

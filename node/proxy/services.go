@@ -41,7 +41,7 @@ type Services struct {
 	printed    prints
 	verified   uint32     // the kernel's generation when all rules were last correct
 	known      bool       // whether verified is valid
-	pending    [][]change // changes whose UDP flows have not been deleted yet
+	pending    [][]change // changes whose UDP flows and connections to former primaries have not been ended yet
 	begun      bool       // whether flows of an earlier process have been checked
 	sessions   sessions
 	lostPods   lostpods.Tracker
@@ -103,13 +103,13 @@ func (s *Services) Apply(ctx context.Context, v *object.NetworkView) error {
 			return err
 		}
 	}
-	if err := s.forget(); err != nil {
-		return err
-	}
 	if loss, found := s.lostPods.Update(v); found {
 		s.losses = append(s.losses, loss)
 	}
 	if err := s.endLost(); err != nil {
+		return err
+	}
+	if err := s.forget(); err != nil {
 		return err
 	}
 	_, problems := s.configureMachine()
@@ -395,7 +395,7 @@ func (s *Services) report(problems []string) {
 
 func (s *Services) log() *slog.Logger {
 	if s.Logger == nil {
-		s.Logger = slog.New(slog.DiscardHandler)
+		return slog.New(slog.DiscardHandler)
 	}
 	return s.Logger
 }

@@ -49,7 +49,8 @@ const (
 //     may be tens of thousands: the kernel forgets these itself when the port is reused.
 //     Their clients are reset.
 //
-// A pod that leaves the endpoints without stopping, as after a change of the selector, keeps its connections.
+// A pod that leaves the endpoints without stopping, as after a change of the selector, keeps its connections,
+// unless it was the service's primary.
 type sessions struct {
 	fresh map[way]uint64    // pods that left, by the turn in which they did; their unanswered connections are to be deleted
 	gone  map[way]time.Time // pods that have stopped, and since when
@@ -159,7 +160,9 @@ type pass struct {
 	own     map[netip.Addr]bool                        // this node's addresses
 	waiting map[caller]bool                            // unanswered connections that it has found for the first time
 	lost    []lostpods.Loss
-	reset   []connection // deleted connections whose clients may still be waiting
+	moved   primaries
+	doomed  [][]byte     // the kernel's messages about the connections to delete
+	reset   []connection // those of them whose clients may still be waiting
 }
 
 // next returns the next pass, or nil if none is needed. Connections to removed pods are included
@@ -213,17 +216,22 @@ func (k *pass) ends(c *connection) bool {
 	if c.protocol != unix.IPPROTO_TCP || c.state == tcpTimeWait {
 		return false
 	}
-	if k.isLost(c) {
+	if k.isLost(c) || k.leadsToFormerPrimary(c) {
 		return true
 	}
 	if !c.translated() {
 		return false
 	}
-	by := c.to
-	if k.own[by.Addr()] {
-		by = netip.AddrPortFrom(netip.Addr{}, by.Port())
-	}
+	by := k.entrance(c)
 	return k.endsOn(way{by, c.pod}, c) || by.Port() == c.pod.Port() && k.endsOn(way{anyPort(by), anyPort(c.pod)}, c)
+}
+
+// entrance returns the address of the service that a connection has used, in the form of flow.ways.
+func (k *pass) entrance(c *connection) netip.AddrPort {
+	if k.own[c.to.Addr()] {
+		return netip.AddrPortFrom(netip.Addr{}, c.to.Port())
+	}
+	return c.to
 }
 
 // isLost reports whether a connection leads to a lost pod.
@@ -233,6 +241,9 @@ func (k *pass) isLost(c *connection) bool {
 
 // resets reports whether the client of a deleted connection needs an error.
 func (k *pass) resets(c *connection) bool {
+	if k.leadsToFormerPrimary(c) {
+		return true
+	}
 	if c.state == tcpSynSent {
 		return !c.translated() // otherwise its next attempt reaches another pod
 	}
@@ -263,22 +274,22 @@ func (k *pass) endsOn(w way, c *connection) bool {
 	return false
 }
 
-// run checks all connections and deletes those that are not needed.
-func (k *pass) run() (ended int, err error) {
+func conntrackRequest(kind, flags int) *nl.NetlinkRequest {
+	r := nl.NewNetlinkRequest(netlink.ConntrackTable<<8|kind, flags)
+	r.AddData(&nl.Nfgenmsg{NfgenFamily: unix.AF_INET, Version: nl.NFNETLINK_V0})
+	return r
+}
+
+// find checks all connections and records those that are not needed.
+func (k *pass) find() (err error) {
 	if k.own, err = ownAddresses(); err != nil {
-		return 0, err
-	}
-	var doomed [][]byte
-	request := func(kind, flags int) *nl.NetlinkRequest {
-		r := nl.NewNetlinkRequest(netlink.ConntrackTable<<8|kind, flags)
-		r.AddData(&nl.Nfgenmsg{NfgenFamily: unix.AF_INET, Version: nl.NFNETLINK_V0})
-		return r
+		return err
 	}
 	// The library allocates an object for each connection, which takes seven times as long.
-	err = request(nl.IPCTNL_MSG_CT_GET, unix.NLM_F_DUMP).ExecuteIter(unix.NETLINK_NETFILTER, 0, func(b []byte) bool {
+	err = conntrackRequest(nl.IPCTNL_MSG_CT_GET, unix.NLM_F_DUMP).ExecuteIter(unix.NETLINK_NETFILTER, 0, func(b []byte) bool {
 		var c connection
 		if c.read(b) && k.ends(&c) {
-			doomed = append(doomed, b[nl.SizeofNfgenmsg:])
+			k.doomed = append(k.doomed, b[nl.SizeofNfgenmsg:])
 			if k.resets(&c) {
 				k.reset = append(k.reset, c)
 			}
@@ -286,17 +297,21 @@ func (k *pass) run() (ended int, err error) {
 		return true
 	})
 	if err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) { // an interrupted dump has all connections that existed before
-		return 0, fmt.Errorf("cannot delete connections to pods that left a service: %w", err)
+		return fmt.Errorf("cannot delete connections to pods that left a service: %w", err)
 	}
-	for _, b := range doomed {
-		r := request(nl.IPCTNL_MSG_CT_DELETE, unix.NLM_F_ACK)
+	return nil
+}
+
+// delete makes the kernel forget the connections that find has recorded.
+func (k *pass) delete() error {
+	for _, b := range k.doomed {
+		r := conntrackRequest(nl.IPCTNL_MSG_CT_DELETE, unix.NLM_F_ACK)
 		r.AddRawData(b) // with its id, so that a new connection in its place is not deleted
 		if _, err := r.Execute(unix.NETLINK_NETFILTER, 0); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return ended, fmt.Errorf("cannot delete a connection to a pod that left a service: %w", err)
+			return fmt.Errorf("cannot delete a connection to a pod that left a service: %w", err)
 		}
-		ended++
 	}
-	return ended, nil
+	return nil
 }
 
 // connection has the needed parts of a message about a tracked connection.
@@ -409,38 +424,44 @@ func (s *Services) Drain(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// endLost ends the connections to the pods that were lost since its last success; s.mu is held.
+// endLost ends the connections to the pods that were lost or replaced as primaries since its last success; s.mu is held.
 func (s *Services) endLost() error {
-	if len(s.losses) == 0 {
+	k := &pass{lost: s.losses, moved: movedPrimaries(s.pending)}
+	if len(k.lost)+len(k.moved) == 0 {
 		return nil
 	}
-	k := &pass{lost: s.losses}
-	if _, err := k.run(); err != nil {
+	if err := s.endConnections(k); err != nil {
 		return err
 	}
 	s.losses = nil
-	s.reset(k.reset)
 	return nil
 }
 
-// reset resets the clients of deleted connections; s.mu is held. A failure must not hold back the view.
-func (s *Services) reset(connections []connection) {
-	if err := resetClients(connections, s.Namespaces); err != nil {
+// endConnections deletes the connections that a pass finds, and makes their clients fail at once, even if they only
+// wait for an answer. Sockets are aborted while their packets are still translated, so that a living pod gets the reset.
+func (s *Services) endConnections(k *pass) error {
+	if err := k.find(); err != nil {
+		return err
+	}
+	remote, abortErr := abortClients(k.reset, s.Namespaces)
+	if err := k.delete(); err != nil {
+		return err
+	}
+	if err := errors.Join(abortErr, tickle(remote)); err != nil { // this must not hold back the view
 		s.log().Warn("cannot reset all connections to lost or stopped pods", "error", err)
 	}
+	return nil
 }
 
 // runPass runs a pass and records its results.
 func (s *Services) runPass(k *pass) error {
-	n, err := k.run()
-	if err != nil {
+	if err := s.endConnections(k); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sessions.finish(k)
-	s.reset(k.reset)
-	if n > 0 {
+	if n := len(k.doomed); n > 0 {
 		s.log().Debug("deleted connections to pods that left", "ended", n)
 	}
 	return nil

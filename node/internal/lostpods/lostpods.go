@@ -1,5 +1,6 @@
 // Package lostpods finds the pods whose open connections a node has to reset: those on abandoned or removed nodes,
-// unless they are still ready endpoints. It reads only network views; the proxy and the ingress act on the result.
+// unless they are still ready endpoints, and the former primaries of services. It reads only network views;
+// the proxy and the ingress act on the result.
 package lostpods
 
 import (
