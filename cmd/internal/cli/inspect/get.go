@@ -57,6 +57,9 @@ func (c *GetCmd) Run(s *cli.Session) error {
 	}
 	all := object.Page{Items: []object.Any{}}
 	tables := c.tables(s, asked)
+	if err := c.addEntrance(s, cl, tables[object.KindIngress]); err != nil {
+		return err
+	}
 	printed := false
 	var missing []error
 	var unread []string // kinds of "all" that the client may not read
@@ -137,6 +140,23 @@ func addRevisions(s *cli.Session, cl *client.Client, table *view.ObjectTable, st
 		return err
 	}
 	table.SetRevisions(revisions)
+	return nil
+}
+
+// addEntrance gives a table of ingresses, which may be nil, the cluster's entrance, if the client may read one.
+func (c *GetCmd) addEntrance(s *cli.Session, cl *client.Client, table *view.ObjectTable) error {
+	if table == nil || c.JSON || c.names {
+		return nil
+	}
+	networks, err := client.List[*object.Network](s.Ctx, cl, object.KindNetwork, client.ListOptions{})
+	if err != nil && !object.IsCode(err, object.CodeForbidden) {
+		return err
+	}
+	for _, n := range networks {
+		if entrance := strings.Join(n.Spec.Entrance, ","); entrance != "" {
+			table.AddColumn("ENTRANCE", func(object.Object) string { return entrance })
+		}
+	}
 	return nil
 }
 

@@ -42,6 +42,9 @@ func (c *GetCmd) watch(s *cli.Session, cl *client.Client, asked []lookup.Request
 		}
 	}
 	w := getWatch{GetCmd: c, s: s, client: cl, tables: c.tables(s, asked), shown: map[object.Ref]object.Object{}}
+	if err := c.addEntrance(s, cl, w.tables[object.KindIngress]); err != nil {
+		return err
+	}
 	w.seen.Keep = func(o object.Object) bool {
 		return slices.ContainsFunc(asked, func(r lookup.Request) bool { return r.Includes(o) && !c.hides(r, o) })
 	}

@@ -61,6 +61,9 @@ func (x *cardSet) pod(p *object.Pod) {
 		r, _ := w.Rollout()
 		c.Old = r.Status.Set != "" && versionOf(p) != r.Status.Set
 	}
+	if role := view.PodRole(p, x.hasRoles(top)); role != "" {
+		c.Status += ", " + role
+	}
 	if len(x.podSpaces) > 1 {
 		c.Label = p.Namespace + "/" + p.Name
 	}
@@ -247,8 +250,15 @@ func (x *cardSet) service(s *object.Service) {
 		}
 	}
 	c.Text = phrase.Plural(len(c.Pods), "ready endpoint")
-	if len(c.Pods) == 0 {
+	switch {
+	case len(c.Pods) == 0 && s.Spec.Role != "":
+		c.Health, c.Text = healthPending, "no ready "+string(s.Spec.Role)
+	case len(c.Pods) == 0:
 		c.Health, c.Text = healthPending, "no ready endpoints"
+	case s.Spec.Role == object.ServiceRolePrimary:
+		c.Text = "primary " + strings.TrimPrefix(c.Pods[0], s.Namespace+"/")
+	case s.Spec.Role == object.ServiceRoleReplica:
+		c.Text = phrase.Plural(len(c.Pods), "ready replica")
 	}
 	x.cards["service/"+s.Namespace+"/"+s.Name] = c
 }

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,6 +55,7 @@ func (x *cardSet) harm(t *problem, of object.Ref) {
 // explains them.
 func (x *cardSet) services() {
 	silent := map[*object.Service][]string{}
+	withoutPrimary := map[*object.Service][]object.Ref{}
 	explained := map[*object.Service]bool{}
 	for of, list := range x.unserved() {
 		_, wrong := x.cards["problem/"+of.String()]
@@ -66,6 +68,10 @@ func (x *cardSet) services() {
 			}
 		}
 		for _, s := range list {
+			if s.Spec.Role == object.ServiceRolePrimary {
+				withoutPrimary[s] = append(withoutPrimary[s], of)
+				continue
+			}
 			// The pods of a first version may still start, and a rollout with a card is the cause.
 			if slices.ContainsFunc(x.pods[of], x.mayBecomeReady) || wrong || x.isCovered(stack, of) || x.rolls(stack, of) || rolling {
 				explained[s] = true
@@ -73,12 +79,15 @@ func (x *cardSet) services() {
 			silent[s] = append(silent[s], of.Address())
 		}
 	}
+	for s, workloads := range withoutPrimary {
+		x.missingPrimary(s, workloads)
+	}
 	for s, of := range silent {
 		if explained[s] {
 			continue
 		}
 		slices.Sort(of)
-		x.problem(s.Ref().String(), problem{Health: healthFailing, Rank: rankOutage, Title: fmt.Sprintf("%s has no ready pod", called(s.Ref())), Why: "It selects pods of " + strings.Join(of, ", ") + ".",
+		x.problem(s.Ref().String(), problem{Health: healthFailing, Rank: rankOutage, Title: fmt.Sprintf("%s has no ready pod", called(s.Ref())), Why: "It selects " + cmp.Or(string(s.Spec.Role), "pod") + "s of " + strings.Join(of, ", ") + ".",
 			Look: x.command("describe %s", s.Ref()), sort: "services have no ready pod", subject: called(s.Ref())})
 	}
 }
