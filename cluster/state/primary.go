@@ -1,6 +1,8 @@
 package state
 
 import (
+	"slices"
+
 	"github.com/berthdev/berth/cluster/object"
 )
 
@@ -63,21 +65,21 @@ func (a roleAssignment) decideClaim(stored *object.Pod) {
 	primary := object.PrimaryAmong(func(yield func(*object.Pod) bool) {
 		members(func(p *object.Pod) bool { return yield(a.current(p)) })
 	})
-	if primary != nil && primary.Name == stored.Name {
-		return
-	}
-	if primary != nil && !a.displaces(stored, primary) {
+	hasRole := primary != nil && primary.Name == stored.Name
+	if primary != nil && !hasRole && !a.displaces(stored, primary) {
 		a.supersede(stored)
 		return
 	}
-	for other := range members {
+	for other := range members { // concurrent reports may have given the role to two
 		if other.Name != stored.Name && a.current(other).Status.PrimaryIndex > 0 {
 			a.supersede(other)
 		}
 	}
-	status := a.edit(stored)
-	status.PrimaryIndex = a.v.Index() + 1
-	status.Superseded = false
+	if !hasRole {
+		status := a.edit(stored)
+		status.PrimaryIndex = a.v.Index() + 1
+		status.Superseded = false
+	}
 }
 
 // displaces reports whether a claim shows a promotion that is newer than that of the primary. A former primary may
@@ -108,8 +110,11 @@ func (a roleAssignment) written(p *object.Pod) *object.PodStatus {
 	return nil
 }
 
-// current returns a pod with the status that it has after the changeset.
+// current returns a pod with the status that it has after the changeset. One that it deletes, as after a recovery, has none.
 func (a roleAssignment) current(p *object.Pod) *object.Pod {
+	if slices.ContainsFunc(a.c.Changes, func(x object.Change) bool { return x.Op == object.OpDelete && x.Ref == p.Ref() }) {
+		return &object.Pod{Meta: p.Meta}
+	}
 	if status := a.written(p); status != nil {
 		return &object.Pod{Meta: p.Meta, Spec: p.Spec, Status: *status}
 	}

@@ -145,6 +145,7 @@ func (s *resync) adopt(p *object.Pod) bool {
 	}
 	row := model.Clone().(*object.Pod)
 	row.Name, row.Status = p.Name, p.Status
+	row.Status.PrimaryIndex = 0 // it belongs to an earlier history; the node's next report renews the role
 	row.Spec = object.PodSpec{Template: model.Spec.Template, Reads: model.Spec.Reads, Binary: model.Spec.Binary, KeyPaths: model.Spec.KeyPaths, CPU: model.Spec.CPU, Memory: model.Spec.Memory, Ordinal: p.Spec.Ordinal, Node: s.node}
 	if p.Owner.Kind.PerNode() {
 		row.Spec.Within = model.Spec.Within

@@ -79,6 +79,8 @@ type servingState struct {
 	ending                  bool // its node stops it without a request of the masters
 	down                    bool // see isDown
 	lost                    bool // its node is lost, but it may still run
+	claims                  bool // its primary probe passes
+	primaryIndex            uint64
 }
 
 // servingStateOf returns where a pod can be reached; the zero value if nowhere. Pods that are
@@ -92,7 +94,11 @@ func servingStateOf(p *object.Pod) servingState {
 		return servingState{}
 	}
 	ending := p.Status.Phase == object.PodStopping || p.Status.Reason == object.ReasonEvicted
-	return servingState{p.Created, p.Spec.Node, p.Status.Address, p.Spec.Template, p.Status.Ready && !p.Spec.Stop, p.Spec.Stop, ending, isDown(p), lost}
+	return servingState{
+		created: p.Created, node: p.Spec.Node, address: p.Status.Address, template: p.Spec.Template,
+		ready: p.Status.Ready && !p.Spec.Stop, leaving: p.Spec.Stop, ending: ending, down: isDown(p), lost: lost,
+		claims: p.Status.Primary, primaryIndex: p.Status.PrimaryIndex,
+	}
 }
 
 // servedUntilLost reports whether a lost pod was ready when its node was lost. Only its endpoint remembers that.
@@ -148,6 +154,7 @@ func (Endpoints) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (re
 	}
 	want.Spec.Shares = endpointShares(split)
 	targets := traffic.Targets(v, svc)
+	hasRole := traffic.RoleFilter(v, svc)
 	for p := range traffic.Backends(v, svc) {
 		at := servingStateOf(p)
 		if at == (servingState{}) || svc.Spec.Preview && !isNewestVersion(v, p) {
@@ -156,12 +163,16 @@ func (Endpoints) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (re
 		e := object.Endpoint{Pod: p.Name, Node: at.node, Address: at.address, Share: shareOf(svc, split, p), Ports: targets(p), AllPorts: traffic.ReceivesAllPorts(v, svc, p)}
 		switch {
 		case at.lost:
-			if exists && servedUntilLost(have, p.Name) {
+			if exists && hasRole(p) && servedUntilLost(have, p.Name) {
 				e.Lost = true
 				want.Spec.NotReady = append(want.Spec.NotReady, e)
 			}
+		case hasRole(p) && traffic.ServesUntilItEnds(svc, p):
+			want.Spec.Ready = append(want.Spec.Ready, e)
 		case at.leaving:
 			want.Spec.Leaving = append(want.Spec.Leaving, e)
+		case !hasRole(p):
+			want.Spec.NotReady = append(want.Spec.NotReady, e)
 		case at.down && (at.ready || svc.ForwardsAllPorts()): // include_unready alone keeps such a pod
 			want.Spec.NotReady = append(want.Spec.NotReady, e)
 		case at.ready, svc.Spec.IncludeUnready && !at.ending:

@@ -36,7 +36,7 @@ func Upcoming(s *object.Service) *object.Service {
 		return s
 	}
 	next := *s
-	next.Spec = object.ServiceSpec{Selector: s.Status.Versions[n-1].Selector, Ports: s.Status.Versions[n-1].Ports}
+	next.Spec = object.ServiceSpec{Selector: s.Status.Versions[n-1].Selector, Ports: s.Status.Versions[n-1].Ports, Role: s.Status.Versions[n-1].Role}
 	return &next
 }
 

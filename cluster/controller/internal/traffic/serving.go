@@ -20,9 +20,10 @@ func Weight(d *object.Deployment, set string) (int, bool) {
 
 // Serves reports whether any pod receives the traffic of a service, at the named port if there is a name.
 func Serves(v *state.Snapshot, s *object.Service, port string) bool {
-	targets := Targets(v, s)
+	targets, hasRole := Targets(v, s), RoleFilter(v, s)
 	for p := range Backends(v, s) {
-		if !isReady(p) || len(s.Spec.Ports) > 0 && len(targets(p)) == 0 || port != "" && targets(p)[port] == 0 {
+		receives := hasRole(p) && (isReady(p) || ServesUntilItEnds(s, p))
+		if !receives || len(s.Spec.Ports) > 0 && len(targets(p)) == 0 || port != "" && targets(p)[port] == 0 {
 			continue
 		}
 		if share := ShareOf(s, p); share.Weight > 0 || len(s.Spec.Shares) == 0 && !isIdle(v, v.WorkloadOf(p), p.Owner) {

@@ -204,7 +204,7 @@ func (r release) followsPods(namespace string, before, after map[string]string) 
 
 func (r release) ofService(now, after *object.Service) []object.ServiceVersion {
 	version := func(s *object.Service, since uint64) object.ServiceVersion {
-		return object.ServiceVersion{Since: since, Name: s.Name, Aliases: s.Spec.AliasNames(), Ports: s.Spec.Ports, Selector: s.Spec.Selector, AllPorts: s.Spec.AllPorts}
+		return object.ServiceVersion{Since: since, Name: s.Name, Aliases: s.Spec.AliasNames(), Ports: s.Spec.Ports, Selector: s.Spec.Selector, AllPorts: s.Spec.AllPorts, Role: s.Spec.Role}
 	}
 	versions, next := slices.Clone(versionsOf(now)), version(after, r.index)
 	if len(versions) == 0 {
