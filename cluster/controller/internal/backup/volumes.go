@@ -29,12 +29,10 @@ func (r *reconciler) takeTurns(step func(*object.PersistentVolume) (over bool)) 
 	}
 	last := run.Volume
 	run.Volume, run.Task, run.Since, run.Waits = object.Ref{}, "", time.Time{}, ""
-	for x := range state.All[*object.PersistentVolume](r.State, object.KindVolume) {
-		if (last.IsZero() || x.Ref().Compare(last) > 0) && r.saves(x) {
-			r.SetReason("%s is next", x.Ref())
-			run.Volume, run.Since = x.Ref(), r.Now.UTC()
-			return false
-		}
+	if next, ok := r.nextVolume(last); ok {
+		r.SetReason("%s is next", next)
+		run.Volume, run.Since = next, r.Now.UTC()
+		return false
 	}
 	r.SetReason("all volumes have had their turn")
 	return true

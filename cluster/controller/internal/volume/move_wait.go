@@ -68,6 +68,9 @@ func (m *mover) awaitedPause() string {
 			return "waits until pod " + p.Name + " has run to completion"
 		}
 	}
+	if p := m.awaitedReplica(); p != nil {
+		return "waits until " + p.Name + " has moved: the primary of a set moves last"
+	}
 	return AwaitedStop(m.State, m.volumes, m.pods)
 }
 
