@@ -20,7 +20,7 @@ type outagesInput struct {
 	Name string `path:"name"`
 }
 
-// getOutages returns the workloads that would have too few ready pods if a node were shut down now, the
+// getOutages returns the workloads that would have too few ready pods or no primary if a node were shut down now, the
 // ingresses that would lose requests, and whether the masters would lose their majority.
 func (s *Server) getOutages(ctx context.Context, in *outagesInput) (*answer[object.NodeOutages], error) {
 	if err := s.Cluster.Barrier(ctx); err != nil {
@@ -33,10 +33,19 @@ func (s *Server) getOutages(ctx context.Context, in *outagesInput) (*answer[obje
 	if o, ok := r.State.Get(node); !ok || !r.May.Reads(o) {
 		return nil, r.NotFound(node)
 	}
-	if waiting := awaitsBalancers(r.State, node); len(waiting) > 0 {
+	waiting, workloads := awaitsBalancers(r.State, node), r.State.ServingOn(in.Name)
+	for _, handover := range r.State.HandoversFrom(in.Name) {
+		if handover.Transient() {
+			waiting = append(waiting, handover)
+		} else if !slices.Contains(workloads, handover.Workload) {
+			workloads = append(workloads, handover.Workload)
+		}
+	}
+	slices.SortFunc(workloads, object.Ref.Compare)
+	if len(waiting) > 0 {
 		return &answer[object.NodeOutages]{Body: object.NodeOutages{Outages: commit.ReadableOutages(r.May, waiting)}}, nil
 	}
-	outages, err := s.outages(ctx, []object.Ref{node}, r.State.ServingOn(in.Name))
+	outages, err := s.outages(ctx, []object.Ref{node}, workloads)
 	outages = append(s.majorityOutage(ctx, []object.Ref{node}), outages...)
 	return &answer[object.NodeOutages]{Body: object.NodeOutages{Outages: commit.ReadableOutages(r.May, outages)}}, err
 }

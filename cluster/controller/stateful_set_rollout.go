@@ -43,6 +43,7 @@ func (m *statefulSetReconciler) startRollout() {
 func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 	st, want := &m.status.Rollout, m.set.Replicas()
 	r := m.surveyMembers()
+	m.noteVacancy()
 	mayPass := slices.Contains([]string{object.ReasonConfig, object.ReasonUnplaceable, object.ReasonVolume}, st.Reason) ||
 		st.Reason == object.ReasonQuota && len(r.missing) == 0
 	if mayPass && problem == nil && r.bad == nil && r.excused == nil && !revision.WaitsForWave(m.State, m.set) {
@@ -73,7 +74,7 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 		if st.Reason == "" { // no member can show that the version works until a node returns; see advance for the deadline
 			st.Message, st.HeldSince = m.waitMessage(), cmp.Or(st.HeldSince, m.Now)
 		}
-	case len(r.old) == 0 && !r.busy && !extra: // also after a failure: its cause is gone
+	case len(r.old) == 0 && !r.busy && !extra && !m.lacksPrimary(): // also after a failure: its cause is gone
 		m.completeRollout()
 	case st.Reason != "" && (st.Reason != object.ReasonPromise || revision.WaitsForWave(m.State, m.set)): // it waits for a new specification, or for a person
 	case r.bad != nil && st.Phase != object.RolloutStable:
@@ -178,18 +179,21 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 			m.replace(p)
 		}
 		m.checkDeadline()
+	case len(r.old) == 0 && !r.busy && !extra && m.lacksPrimary():
+		m.awaitPrimary()
 	case r.busy || extra || r.next == nil:
 		if st.Phase != object.RolloutStable {
 			m.checkDeadline()
 		}
 	case m.pausesAtStep(r.reached):
+	case m.waitsForElection():
 	case m.waitsForAvailability(r.next):
 	case m.podsAwaitImages(m.template(m.version), r.next):
 	default:
 		st.Step++
 		raiseBaseline(st)
 		m.SetReason("%s rolls", m.set.Name)
-		m.status.From = min(m.status.From, r.next.Spec.Ordinal)
+		m.reach(r.next.Spec.Ordinal)
 		m.replace(r.next)
 	}
 }

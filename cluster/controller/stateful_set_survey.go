@@ -13,13 +13,13 @@ import (
 // memberSurvey is what one pass over all members finds.
 type memberSurvey struct {
 	busy    bool               // a member is starting or stopping: no ready one may stop
-	next    *object.Pod        // the highest member that is ready and of another version
+	next    *object.Pod        // the ready member to replace next; see chooseNext
 	old     []state.PodRun     // all members of another version
 	missing map[string][]int   // numbers without a pod, by the version that they should have
 	bad     *reconcile.Failure // failure of a member of the wanted version
 	blocked *object.Pod        // a member that the disruption budget keeps on a node that it has to leave
 	gap     bool               // a lower member is missing or does not work
-	reached int                // members of the wanted version, counted from the highest unless the set is autoscaled
+	reached int                // members of the wanted version, counted from the highest unless the set is autoscaled or has roles
 
 	overloaded shortfall // members that run and have not failed: they hold up replacements, but not scaling
 	lacking    shortfall
@@ -33,7 +33,10 @@ func (m *statefulSetReconciler) surveyMembers() memberSurvey {
 	r := memberSurvey{missing: map[string][]int{}}
 	st.Ready, st.Available, st.Updated, m.status.Away = 0, 0, 0, nil
 	want, next := m.set.Replicas(), 0
-	pausing := m.pausingMembers()
+	apart := m.pausingMembers() // the members that are surveyed one by one
+	if m.primary != nil {
+		apart = append(apart, m.primary.Spec.Ordinal)
+	}
 	whole := func(run state.PodRun) bool {
 		first, last := run.First.Spec.Ordinal, run.Last.Spec.Ordinal
 		if first >= want {
@@ -41,7 +44,7 @@ func (m *statefulSetReconciler) surveyMembers() memberSurvey {
 		}
 		allWanted := first >= 0 && last < want
 		inRun := func(i int) bool { return first <= i && i <= last }
-		return allWanted && health.AllAvailable(m.Work, run, m.minReady) && !slices.ContainsFunc(pausing, inRun)
+		return allWanted && health.AllAvailable(m.Work, run, m.minReady) && !slices.ContainsFunc(apart, inRun)
 	}
 	for run := range m.pods.Runs(whole) {
 		first := run.First.Spec.Ordinal
@@ -66,7 +69,7 @@ func (m *statefulSetReconciler) surveyMembers() memberSurvey {
 			r.bad, r.busy = r.excused, true
 		}
 	}
-	if st.Scale != nil { // autoscaling adds members of the proven version above the updated ones
+	if st.Scale != nil || m.hasRoles() { // added members or the primary may have the proven version above the updated ones
 		r.reached = st.Updated
 	}
 	return r
@@ -160,12 +163,13 @@ func (m *statefulSetReconciler) surveyMember(run state.PodRun, r *memberSurvey) 
 		m.status.Born++
 	}
 	if !current {
-		r.next = p
+		m.chooseNext(r, p)
 	} else if m.State.Leaving(p) {
 		if m.budgetKeeping(p) != nil {
 			r.blocked = p // it does not hold up the rollout
 		} else {
-			r.old, r.next = append(r.old, run), p
+			r.old = append(r.old, run)
+			m.chooseNext(r, p)
 		}
 	}
 }

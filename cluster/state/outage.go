@@ -25,18 +25,19 @@ func (v *Snapshot) ServingOn(node string) []object.Ref {
 }
 
 // OutageOf counts the ready pods that a workload keeps if all drained nodes are shut down, and reports whether they
-// are too few. Pods on silent nodes do not count. If off is not nil, it is called with the nodes of the pods, unless they
-// are drained, and leaves a pod out by returning true.
+// are too few or lack their primary. Pods on silent nodes do not count. If off is not nil, it is called with the nodes of
+// the pods, unless they are drained, and leaves a pod out by returning true.
 func (v *Snapshot) OutageOf(workload object.Ref, off func(node string) bool) (object.DrainOutage, bool) {
 	w, ok := Find[object.Workload](v, workload)
 	if !ok {
 		return object.DrainOutage{}, false
 	}
-	census := v.Census(w, nil, func(node string) bool {
-		n, _ := Find[*object.Node](v, nodeRef(node))
-		return factsOf(n).drained || off != nil && off(node)
-	})
-	o := census.Minimums(spare.Shutdown)[0].Outage()
+	isOff := func(node string) bool { return v.IsDrained(node) || off != nil && off(node) }
+	o := v.Census(w, nil, isOff).Minimums(spare.Shutdown)[0].Outage()
 	want, _ := w.Pods()
-	return o, want > 0 && o.Ready < o.Least
+	tooFew := o.Ready < o.Least
+	if set, ok := w.(*object.StatefulSet); ok && !tooFew {
+		o.Handover = v.handoverState(set, isOff)
+	}
+	return o, want > 0 && (tooFew || o.Handover != "")
 }

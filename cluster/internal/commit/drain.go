@@ -30,6 +30,7 @@ func (m *Committer) checkDrains(ctx context.Context, w *write) error {
 		return err
 	}
 	outages := append(m.MajorityOutage(ctx, p.Operation.On), f.Outages...)
+	outages = slices.DeleteFunc(outages, object.DrainOutage.Transient)
 	if w.AllowOutage || w.Apply != nil && w.Apply.AllowOutage {
 		if len(outages) > 0 {
 			state.Tell(w.v, w.c, p.Operation.On[0], object.EventSpec{Level: "warning", Reason: "outage_allowed", Source: "master", Last: w.c.Time,
@@ -55,7 +56,7 @@ func (m *Committer) outagesBySilence(ctx context.Context, drained []object.Ref, 
 		}
 	}
 	outages, err := m.Outages(ctx, drained, reduced)
-	return slices.DeleteFunc(outages, func(o object.DrainOutage) bool { return len(o.Silent) == 0 }), err
+	return slices.DeleteFunc(outages, func(o object.DrainOutage) bool { return len(o.Silent) == 0 || o.Transient() }), err
 }
 
 // drainOf returns the plan of the drain that a write starts, or nil.

@@ -18,6 +18,7 @@ const (
 	Preemption                     // a pod of higher priority needs its capacity
 	VolumeWork                     // a move, backup, snapshot or restore of its volume
 	Shutdown                       // its node is shut down after a drain
+	Handover                       // a drain restarts a primary, so that another member takes its role
 )
 
 // majorityRule says when a stateful set of three or more members has to keep a majority of them ready.
@@ -51,6 +52,7 @@ var limitsOf = [...]limits{
 	Preemption:        {budget: true, majority: ifMemberIsAway},
 	VolumeWork:        {budget: true, majority: ifMemberIsMissing},
 	Shutdown:          {budget: true, majority: unlessBudgeted, lastPod: true},
+	Handover:          {budget: true, majority: ifMemberIsMissing, lastPod: true},
 }
 
 // CauseOf returns the cause with which the task of a volume stops pods.

@@ -23,7 +23,7 @@ func (w *Work) StopPods(pods []*object.Pod, why string, cause spare.Cause) *spar
 		w.stopped = map[object.Ref]bool{}
 	}
 	for _, p := range pods {
-		if p.Spec.Stop || w.stopped[p.Ref()] {
+		if w.IsStopped(p) {
 			continue
 		}
 		w.stopped[p.Ref()] = true
@@ -39,6 +39,9 @@ func (w *Work) StopPods(pods []*object.Pod, why string, cause spare.Cause) *spar
 	}
 	return nil
 }
+
+// IsStopped reports whether the stop of a pod has been requested, by this call or earlier.
+func (w *Work) IsStopped(p *object.Pod) bool { return p.Spec.Stop || w.stopped[p.Ref()] }
 
 // Spare is the check of StopPods alone, for pods that their node pauses or that stop later in this call. If it returns
 // nil, further checks of this call do not count on the pods.

@@ -1,0 +1,97 @@
+package controller
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// electionPatience returns how long a set may lack a primary before its election counts as failed. That leaves time for
+// a second attempt, and for busy machines.
+func (m *statefulSetReconciler) electionPatience() time.Duration {
+	if probe := m.set.Spec.Pod.PrimaryProbe(); probe != nil {
+		return max(2*probe.Takeover.D(), time.Minute)
+	}
+	return time.Minute
+}
+
+// hasRoles reports whether the wanted version has a primary probe, or an earlier one still has a primary.
+func (m *statefulSetReconciler) hasRoles() bool {
+	return m.set.Spec.Pod.PrimaryProbe() != nil || m.primary != nil
+}
+
+// noteVacancy records since when the ready members have had no primary. One without the probe may be the primary.
+func (m *statefulSetReconciler) noteVacancy() {
+	vacant := m.hasRoles() && m.primary == nil && m.status.Rollout.Ready > 0 && m.allReadyHaveProbes()
+	if vacant {
+		m.status.NoPrimarySince = cmp.Or(m.status.NoPrimarySince, m.Now)
+	} else {
+		m.status.NoPrimarySince = time.Time{}
+	}
+}
+
+func (m *statefulSetReconciler) allReadyHaveProbes() bool {
+	for range m.pods.Like(state.PodReady, func(p *object.Pod) bool { return !m.State.HasRoles(p) }) {
+		return false
+	}
+	return true
+}
+
+// chooseNext makes a member the next to be replaced, unless it is the primary and another one has to be replaced too.
+// The survey offers the members in ascending order.
+func (m *statefulSetReconciler) chooseNext(r *memberSurvey, p *object.Pod) {
+	if p != m.primary || r.next == nil {
+		r.next = p
+	}
+}
+
+// reach records that the rollout replaces a member. In a set with roles, it may have passed over higher ones.
+func (m *statefulSetReconciler) reach(i int) {
+	if !m.hasRoles() {
+		m.status.From = min(m.status.From, i)
+	} else if !m.isReached(i) {
+		m.status.Early = append(slices.Clone(m.status.Early), i)
+	}
+}
+
+// waitsForElection reports whether the next step waits for a primary, because it could stop the member that is being
+// promoted. The wait is limited, so that a rollout can repair a set that elects none.
+func (m *statefulSetReconciler) waitsForElection() bool {
+	st, since := &m.status.Rollout, m.status.NoPrimarySince
+	if since.IsZero() || !m.WaitsUntil(m.DeadlineAfter(since, m.electionPatience())) {
+		return false
+	}
+	st.Message = awaitsPrimary
+	st.HeldSince = cmp.Or(st.HeldSince, m.Now) // the wait does not count towards the progress deadline
+	return true
+}
+
+const awaitsPrimary = "waiting for a member to become the primary"
+
+// lacksPrimary reports whether a rollout cannot succeed yet, because no member is the primary.
+func (m *statefulSetReconciler) lacksPrimary() bool {
+	return m.status.Rollout.Phase != object.RolloutStable && !m.status.NoPrimarySince.IsZero()
+}
+
+// awaitPrimary fails a rollout that lacks nothing but a primary for too long. The first version gets the whole progress
+// deadline. A later one gets less, because clients are waiting for its revert.
+func (m *statefulSetReconciler) awaitPrimary() {
+	st := &m.status.Rollout
+	limit := m.set.Spec.Update.ProgressDeadline.D()
+	if st.Proven != "" {
+		limit = min(limit, m.electionPatience())
+	}
+	if m.WaitsUntil(m.DeadlineAfter(reconcile.Latest(st.Progress, m.status.NoPrimarySince), limit)) {
+		st.Message = awaitsPrimary
+		return
+	}
+	m.fail(&reconcile.Failure{
+		Reason:  object.ReasonNoPrimary,
+		Message: fmt.Sprintf("no member has passed its primary probe for %s; check the probe and the logs of the members", object.Duration(limit)),
+	})
+}

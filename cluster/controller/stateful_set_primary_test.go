@@ -1,0 +1,216 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// database models a program that elects its primary, and promotes the highest ready member three seconds after the
+// primary has ended. That is the worst choice for an update by index. Members with the image ok:replica are never promoted.
+type database struct {
+	*world
+	primary  *object.Pod
+	vacant   time.Time
+	only     string   // if set, no other member is promoted
+	promoted []string // since the set was healthy
+	stopped  []string
+}
+
+func withPrimary(s *object.StatefulSet) {
+	probe := &object.PrimaryProbe{}
+	object.SetDefaults(probe)
+	probe.Exec = &object.ExecProbe{Command: []string{"is-primary"}}
+	s.Spec.Pod.Containers[0].Primary = probe
+}
+
+// runDatabase makes a world run a healthy set of three with a primary, and with the services primary and replica.
+func runDatabase(w *world, primary string, change ...func(*object.StatefulSet)) *database {
+	w.t.Helper()
+	d := &database{world: w, only: primary}
+	w.program = d.step
+	w.waitForPhase(w.commit(one(db("ok:1", 3, append(change, withPrimary)...))), object.RevisionHealthy)
+	for _, role := range []object.ServiceRole{object.ServiceRolePrimary, object.ServiceRoleReplica} {
+		s := service(string(role))
+		s.Stack, s.Spec.Role, s.Spec.Selector = "", role, map[string]string{object.LabelSet: "db"}
+		w.put(s)
+	}
+	w.passTime(time.Minute)
+	d.only, d.promoted = "", nil
+	seen := map[string]bool{}
+	w.watch = func(v *state.Snapshot) {
+		for p := range state.All[*object.Pod](v, object.KindPod) {
+			if id := fmt.Sprint(p.Name, p.Created); p.Spec.Stop && !seen[id] {
+				seen[id] = true
+				d.stopped = append(d.stopped, p.Name)
+			}
+		}
+	}
+	return d
+}
+
+func (d *database) isPrimary(p *object.Pod) bool {
+	return d.primary != nil && p.Name == d.primary.Name && p.Created == d.primary.Created && !p.Terminal()
+}
+
+func (d *database) promote(name string) {
+	d.primary = d.pod(name)
+	d.promoted = append(d.promoted, name)
+}
+
+// step holds an election if one is due, and reports the probes. It returns the time of the next election.
+func (d *database) step() (next time.Time) {
+	pods := slices.Collect(state.All[*object.Pod](d.view(), object.KindPod))
+	if d.primary != nil && (!slices.ContainsFunc(pods, d.isPrimary) || d.dead[d.primary.Spec.Node]) {
+		d.primary, d.vacant = nil, d.now
+	}
+	if due := d.vacant.Add(3 * time.Second); d.now.Before(due) {
+		next = due
+	}
+	for _, p := range slices.Backward(pods) {
+		if p.Spec.Node == "" || d.dead[p.Spec.Node] {
+			continue
+		}
+		eligible := p.Status.Ready && d.view().Template(p).Containers[0].Image != "ok:replica" && (d.only == "" || d.only == p.Name)
+		if d.primary == nil && next.IsZero() && eligible {
+			d.promote(p.Name)
+		}
+		c := object.Changeset{Author: "nodes"}
+		p = d.pod(p.Name)
+		if status := p.Status; d.view().HasRoles(p) && status.Primary != d.isPrimary(p) {
+			status.Primary = !status.Primary
+			c.SetStatus(p, &status)
+		}
+		d.view().AssignRoles(&c, p.Spec.Node)
+		d.apply(c)
+	}
+	return next
+}
+
+func (d *database) assertHistory(stopped, promoted string) {
+	d.t.Helper()
+	if strings.Join(d.stopped, " ") != stopped || strings.Join(d.promoted, " ") != promoted {
+		d.t.Fatalf("stopped %v and promoted %v, want [%s] and [%s]:\n%s", d.stopped, d.promoted, stopped, promoted, d.dump())
+	}
+}
+
+// assertServed checks the pods that nodes may use for a service.
+func (d *database) assertServed(service, want string) {
+	d.t.Helper()
+	d.runUntilIdle()
+	e, _ := state.Find[*object.Endpoints](d.view(), ref(object.KindEndpoints, service))
+	var got []string
+	for _, x := range e.Spec.Ready {
+		got = append(got, x.Pod)
+	}
+	for _, x := range e.Spec.NotReady {
+		if x.Lost {
+			got = append(got, "lost "+x.Pod)
+		}
+	}
+	if strings.Join(got, " ") != want {
+		d.t.Fatalf("the service %s leads to %v, want [%s]", service, got, want)
+	}
+}
+
+func TestServicesFollowThePrimary(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-0")
+	d.assertServed("primary", "db-0")
+	d.assertServed("replica", "db-1 db-2")
+
+	d.dead["n1"] = true
+	d.passTime(3 * time.Second)
+	d.assertServed("primary", "db-2")
+	d.assertServed("replica", "db-1")
+
+	d.only = "none"
+	d.put(d.pod("db-2").Stopped(object.StopRequested))
+	d.passTime(time.Second)
+	d.assertServed("primary", "db-2")
+	d.passTime(time.Minute)
+	d.assertServed("primary", "")
+
+	d.promote("db-1")
+	d.assertServed("primary", "db-1")
+	d.setNodeLost("n2", true)
+	d.assertServed("primary", "lost db-1")
+	d.promote("db-2")
+	d.assertServed("primary", "db-2")
+}
+
+func TestUpdateReplacesThePrimaryLast(t *testing.T) {
+	for _, c := range []struct{ primary, stopped, promoted string }{
+		{"db-0", "db-2 db-1 db-0", "db-2"},
+		{"db-1", "db-2 db-0 db-1", "db-2"},
+		{"db-2", "db-1 db-0 db-2", "db-1"},
+	} {
+		d := runDatabase(newWorld(t, 3), c.primary)
+		d.only = c.promoted
+		d.waitForPhase(d.commit(one(db("ok:2", 3, withPrimary))), object.RevisionHealthy)
+		d.assertHistory(c.stopped, c.promoted)
+	}
+}
+
+func TestUpdateFollowsARoleThatMoves(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-0")
+	update := d.commit(one(db("ok:2", 3, withPrimary)))
+	d.runUntilIdle()
+	d.primary, d.only = nil, "none"
+	d.passTime(40 * time.Second)
+	d.assertHistory("db-2", "")
+	d.only = ""
+	d.promote("db-1")
+	d.waitForPhase(update, object.RevisionHealthy)
+	d.assertHistory("db-2 db-0 db-1", "db-1 db-2")
+}
+
+func TestCanaryIsAReplica(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-2")
+	d.commit(one(db("ok:2", 3, withPrimary, canary(1))))
+	const paused = "0 ok:1 n1, 1 ok:2 n2, 2 ok:1 n3"
+	d.assertMembersStay(paused, 5*time.Minute)
+	d.put(d.pod("db-2").Stopped(object.StopRequested))
+	d.assertMembersStay(paused, 5*time.Minute)
+}
+
+func TestVersionWithoutAPrimaryIsReverted(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-1")
+	d.commit(one(db("ok:replica", 3, withPrimary)))
+	d.until("the rollout fails", func(v *state.Snapshot) bool {
+		rev, _ := v.NewestRevision("shop")
+		return rev.Spec.Cause == object.CauseRevert
+	})
+	if !strings.Contains(d.dump(), object.ReasonNoPrimary) {
+		t.Errorf("the failure lacks its reason:\n%s", d.dump())
+	}
+	d.assertMembersStay(three, time.Minute)
+	d.assertHistory("db-2 db-0 db-1 db-2 db-1 db-0", "db-2")
+}
+
+func TestUpdateRepairsASetWithoutAPrimary(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-0")
+	d.primary, d.only = nil, "none"
+	update := d.commit(one(db("ok:2", 3, withPrimary)))
+	d.waitForMembers("0 ok:2 n1, 1 ok:2 n2, 2 ok:2 n3")
+	if h := d.set().Health(); h.State != object.HealthWaits || h.Message != awaitsPrimary {
+		t.Fatalf("health without a primary: %+v", h)
+	}
+	d.only = ""
+	d.waitForPhase(update, object.RevisionHealthy)
+}
+
+func TestBackupStopsThePrimaryLast(t *testing.T) {
+	d := runDatabase(backedUpSet(t, ""), "db-0")
+	d.beginBackup()
+	d.doStep(object.BackupFinish)
+	d.passTime(time.Minute)
+	d.assertHistory("db-1 db-2 db-0", "db-2")
+	if run := d.backup().Status.Run; run.Saved != 3 {
+		t.Errorf("run: %+v", run)
+	}
+}
