@@ -29,6 +29,8 @@ func (p *planner) baseline(earlier Baseline) Baseline {
 	before := byRef(earlier.Workloads)
 	for _, w := range p.Cluster.Workloads {
 		w.Ready = max(min(w.Ready, w.Desired), requiredPods(before[w.Ref], w))
+		w.NoPrimary = w.NoPrimary && !needsPrimary(before[w.Ref])
+		w.CatchingUp = 0
 		if w.Ready > 0 {
 			b.Workloads = append(b.Workloads, w)
 		}
@@ -52,6 +54,9 @@ func requiredPods(before, now Workload) int {
 	}
 	return min(before.Ready, now.Desired)
 }
+
+// needsPrimary reports whether the lack of a primary makes a workload less healthy than before.
+func needsPrimary(before Workload) bool { return before.Ready > 0 && !before.NoPrimary }
 
 // Waits returns what a gate of a step is waiting for. The gate is open if that is nothing. c is nil without a leader.
 func (p *Plan) Waits(gate Gate, s *Step, c *Cluster) []string {
@@ -106,8 +111,14 @@ func (b *Baseline) regressions(c *Cluster) (problems []string) {
 	}
 	before := byRef(b.Workloads)
 	for _, w := range c.Workloads {
-		if required := requiredPods(before[w.Ref], w); w.Ready < required {
-			problems = append(problems, fmt.Sprintf("%s/%s has %d of %d pods ready", w.Ref.Namespace, w.Ref.Address(), w.Ready, required))
+		name := w.Ref.Namespace + "/" + w.Ref.Address()
+		switch required := requiredPods(before[w.Ref], w); {
+		case w.Ready < required:
+			problems = append(problems, fmt.Sprintf("%s has %d of %d pods ready", name, w.Ready, required))
+		case w.Ready-w.CatchingUp < required:
+			problems = append(problems, name+" has a member that has not been ready for its min_ready_time")
+		case w.NoPrimary && needsPrimary(before[w.Ref]):
+			problems = append(problems, name+" has no primary")
 		}
 	}
 	return problems

@@ -3,6 +3,7 @@ package machines
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -14,15 +15,15 @@ func TestGate(t *testing.T) {
 		want   string
 	}{
 		"broken before": {func(*Cluster) {}, ""},
-		"scaled down":   {func(c *Cluster) { c.Workloads[0] = Workload{web, 1, 1} }, ""},
-		"node removed":  {func(c *Cluster) { c.Workloads[1] = Workload{logs, 1, 2} }, ""},
+		"scaled down":   {func(c *Cluster) { c.Workloads[0] = Workload{Ref: web, Ready: 1, Desired: 1} }, ""},
+		"node removed":  {func(c *Cluster) { c.Workloads[1] = Workload{Ref: logs, Ready: 1, Desired: 2} }, ""},
 		"fewer pods":    {func(c *Cluster) { c.Workloads[0].Ready = 1 }, "shop/deployment.web has 1 of 2 pods ready"},
 		"power cut":     {func(c *Cluster) { c.Nodes[0].Silent = true }, "node a has not reported"},
 		"network":       {func(c *Cluster) { c.Nodes[1].Network = "no path to a" }, "node b has not passed its network test: no path to a"},
 		"master":        {func(c *Cluster) { c.Masters[2].Alive = false }, "master c does not answer"},
 	} {
 		in := running(t, "a b c").input(Options{})
-		in.Cluster.Workloads = []Workload{{web, 2, 3}, {logs, 2, 3}}
+		in.Cluster.Workloads = []Workload{{Ref: web, Ready: 2, Desired: 3}, {Ref: logs, Ready: 2, Desired: 3}}
 		in.Cluster.Nodes[2].Condition = object.NodeNotReady
 		p := Make(in)
 		c.change(in.Cluster)
@@ -46,5 +47,32 @@ func TestAllowDegradedAcceptsOnlyEarlierDamage(t *testing.T) {
 		in := w.input(o)
 		w.apply(saved.Resume(in.Facts, in.Cluster), o)
 		w.require(len(w.rebooted) == 2, "rebooted: %v", w.rebooted)
+	}
+}
+
+func TestGateWaitsForMembersAndTheirPrimary(t *testing.T) {
+	db := func(available int, noPrimarySince time.Time) []Workload {
+		return []Workload{WorkloadOf(&object.StatefulSet{
+			Meta:   object.Meta{Kind: object.KindStatefulSet, Namespace: "shop", Name: "db"},
+			Spec:   object.StatefulSetSpec{Replicas: 3},
+			Status: object.StatefulSetStatus{Rollout: object.RolloutStatus{Ready: 3, Available: available}, NoPrimarySince: noPrimarySince},
+		})}
+	}
+	healthy, returned, vacant := db(3, time.Time{}), db(2, time.Time{}), db(3, time.Unix(1, 0))
+	for _, c := range []struct {
+		before, now []Workload
+		want        string
+	}{
+		{healthy, returned, "shop/stateful_set.db has a member that has not been ready for its min_ready_time"},
+		{healthy, vacant, "shop/stateful_set.db has no primary"},
+		{vacant, vacant, ""},
+	} {
+		in := running(t, "a b c").input(Options{})
+		in.Cluster.Workloads = c.before
+		p := Make(in)
+		in.Cluster.Workloads = c.now
+		if got := strings.Join(p.Waits(GateAll, &Step{}, in.Cluster), "; "); got != c.want {
+			t.Errorf("waits for %q, want %q", got, c.want)
+		}
 	}
 }

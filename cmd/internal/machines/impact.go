@@ -66,7 +66,7 @@ func (p *Plan) AddForecast(index int, f *object.Forecast) {
 
 func (s *Step) workloadPauses(f *object.Forecast) (pauses []Pause) {
 	for _, gap := range f.Gaps {
-		if gap.Ref.Kind == object.KindService && !gap.Lasting {
+		if gap.Ref.Kind == object.KindService && !gap.Lasting && !gap.Switchover {
 			pauses = append(pauses, Pause{Ref: gap.Ref, For: gap.For})
 		}
 	}
@@ -75,7 +75,7 @@ func (s *Step) workloadPauses(f *object.Forecast) (pauses []Pause) {
 	}
 	for _, outage := range f.Outages {
 		// The plan knows better than the forecast which masters and ingress nodes exist at this step.
-		if outage.Workload.Namespace != "" && outage.Workload.Kind != object.KindIngress {
+		if outage.Workload.Namespace != "" && outage.Workload.Kind != object.KindIngress && !outage.Transient() {
 			pauses = append(pauses, Pause{Ref: outage.Workload, Ready: outage.Ready})
 		}
 	}

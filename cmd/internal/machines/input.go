@@ -172,6 +172,10 @@ type Workload struct {
 	Ref     object.Ref `json:"ref"`
 	Ready   int        `json:"ready"`
 	Desired int        `json:"desired"`
+	// NoPrimary means that the members of a stateful set have a primary probe, and none passes it.
+	NoPrimary bool `json:"no_primary,omitempty"`
+	// CatchingUp counts the members of a stateful set that have been ready for less than its min_ready_time.
+	CatchingUp int `json:"-"`
 }
 
 // The values of Options.Reboot that are not names.

@@ -28,6 +28,17 @@ func NodeOf(o *object.Node) Node {
 	return n
 }
 
+// WorkloadOf converts a workload.
+func WorkloadOf(o object.Workload) Workload {
+	desired, have := o.Pods()
+	w := Workload{Ref: o.Ref(), Ready: have.Ready, Desired: desired}
+	if set, ok := o.(*object.StatefulSet); ok {
+		w.NoPrimary = !set.Status.NoPrimarySince.IsZero()
+		w.CatchingUp = have.Ready - set.Status.Rollout.Available
+	}
+	return w
+}
+
 // VolumesOf returns the volumes whose data would be lost with a node's disk. The caller adds Source.
 func VolumesOf(all []*object.PersistentVolume) (local []Volume) {
 	for _, v := range all {

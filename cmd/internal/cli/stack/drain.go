@@ -91,7 +91,7 @@ func (t tracker) confirmDrains(r *object.ApplyRequest) error {
 
 // confirmDrained reports a node as drained as soon as it is safe to shut it down.
 func (t tracker) confirmDrained(node string, allowOutage bool) error {
-	if !allowOutage || t.mayBeInRotation(node) {
+	if !allowOutage || t.mayBeInRotation(node) || t.mayHandOver() {
 		switch outages, err := t.awaitSafe(node, allowOutage); {
 		case err == nil:
 		case t.s.Ctx.Err() != nil:
@@ -129,15 +129,23 @@ func notSafe(node string, outages object.DrainOutages) error {
 	e := &object.Error{Code: object.CodeTimeout, Ref: object.Ref{Kind: object.KindNode, Name: node},
 		Message: "is not safe to shut down: " + cmp.Or(outages.String(), "the other nodes have not confirmed their pods in time"),
 		Hint:    "To wait again: berth node drain " + node}
+	if slices.ContainsFunc(outages, func(o object.DrainOutage) bool { return o.Handover == object.HandoverFailed }) {
+		e.Hint += "\nTo restart the primary once more, first end the drain: berth node uncordon " + node
+	}
 	if len(outages) == 0 || slices.ContainsFunc(outages, isAcceptable) {
 		e.Hint += "\nTo accept the outage: berth node drain " + node + " --allow-outage"
 	}
 	return e
 }
 
-// isAcceptable reports whether --allow-outage covers an outage. It does not skip the wait for load balancers, because
-// accepting the outage of one workload must not fail the requests of all others.
-func isAcceptable(o object.DrainOutage) bool { return !o.InRotation }
+// isAcceptable reports whether --allow-outage covers an outage. It does not skip the waits for load balancers and handovers.
+func isAcceptable(o object.DrainOutage) bool { return !o.Transient() }
+
+// mayHandOver reports whether any stateful set has a primary probe.
+func (t tracker) mayHandOver() bool {
+	sets, err := client.List[*object.StatefulSet](t.ctx, t.client, object.KindStatefulSet, client.ListOptions{})
+	return err != nil || slices.ContainsFunc(sets, func(set *object.StatefulSet) bool { return set.Spec.Pod.PrimaryProbe() != nil })
+}
 
 func (t tracker) mayBeInRotation(node string) bool {
 	n, err := client.Get[*object.Node](t.ctx, t.client, object.Ref{Kind: object.KindNode, Name: node})

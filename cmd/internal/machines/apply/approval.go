@@ -25,7 +25,7 @@ func unapprovedOutages(p *machines.Plan, drain *machines.Step, outages object.Dr
 	for _, outage := range outages {
 		var approved bool
 		switch {
-		case outage.InRotation, outage.Masters:
+		case outage.Transient(), outage.Masters:
 		case outage.NoNode:
 			approved = drain.Impact.Ingress
 		default:
@@ -40,7 +40,8 @@ func unapprovedOutages(p *machines.Plan, drain *machines.Step, outages object.Dr
 
 // unapprovedPauses describes what the current forecast of a drain adds to a plan.
 func unapprovedPauses(p *machines.Plan, drain *machines.Step, f *object.Forecast) []string {
-	added := unapprovedOutages(p, drain, f.Outages)
+	lasting := slices.DeleteFunc(slices.Clone(f.Outages), object.DrainOutage.Transient)
+	added := unapprovedOutages(p, drain, lasting)
 	for _, move := range f.Moves {
 		if move.Pause > 0 && !showsPause(p, move.Volume, 0) {
 			added = append(added, "the pods of "+move.Volume.String()+" would pause")
@@ -50,7 +51,7 @@ func unapprovedPauses(p *machines.Plan, drain *machines.Step, f *object.Forecast
 		return added // their services pause with them, which the plan cannot name if the new nodes had yet to join
 	}
 	for _, gap := range f.Gaps {
-		if gap.Ref.Kind == object.KindService && !gap.Lasting && !showsPause(p, gap.Ref, 0) {
+		if gap.Ref.Kind == object.KindService && !gap.Lasting && !gap.Switchover && !showsPause(p, gap.Ref, 0) {
 			added = append(added, gap.Ref.String()+" would have no ready pod")
 		}
 	}

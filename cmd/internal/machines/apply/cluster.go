@@ -48,8 +48,7 @@ func (a *api) health(ctx context.Context) (*machines.Cluster, []*object.Node, er
 			return nil, nil, err
 		}
 		for _, w := range workloads {
-			desired, have := w.Pods()
-			c.Workloads = append(c.Workloads, machines.Workload{Ref: w.Ref(), Ready: have.Ready, Desired: desired})
+			c.Workloads = append(c.Workloads, machines.WorkloadOf(w))
 		}
 	}
 	return c, nodes, nil

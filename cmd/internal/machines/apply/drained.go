@@ -13,7 +13,7 @@ import (
 // still moving, and leave out all workloads until the node has left its load balancers.
 func (a *api) planBegunDrain(ctx context.Context, drain *object.Operation) (*object.Plan, error) {
 	var all []object.Object
-	for _, kind := range []object.Kind{object.KindNode, object.KindDeployment, object.KindReplicaSet, object.KindStatefulSet, object.KindPod} {
+	for _, kind := range []object.Kind{object.KindNode, object.KindDeployment, object.KindReplicaSet, object.KindStatefulSet, object.KindTemplate, object.KindPod} {
 		objects, err := list[object.Object](ctx, a, kind, client.ListOptions{Rows: kind == object.KindPod})
 		if err != nil {
 			return nil, err
