@@ -24,7 +24,7 @@ type CreateFlags struct {
 	Host string   `placeholder:"HOST" help:"Serve a new configuration at this host name, with a certificate from Let's Encrypt."`
 	Port *int     `placeholder:"PORT" help:"Port on which the application of a new configuration serves HTTP. Default: the Dockerfile's EXPOSE."`
 	Name string   `placeholder:"NAME" help:"Stack and namespace of a new configuration. Default: the name of the directory."`
-	With []string `placeholder:"MODULE" help:"Add a database to a new or existing configuration: postgresql or redis. Can be repeated."`
+	With []string `placeholder:"MODULE" help:"Add a module to a new or existing configuration: postgresql, postgresql-replicated, redis or floating-address. Can be repeated."`
 }
 
 // creation is the part of init's result that describes new files.
@@ -40,36 +40,42 @@ func (f CreateFlags) describesApplication() bool {
 
 // create writes a configuration if the directory has only a Dockerfile, and adds the modules of --with.
 func (f CreateFlags) create(s *cli.Session, configured bool) (creation, error) {
-	databases, err := f.databases()
+	modules, err := f.modules()
 	if err != nil {
 		return creation{}, err
 	}
 	dockerfile := scaffold.FindDockerfile(s.Flags.Chdir)
 	switch {
 	case !configured && dockerfile != "":
-		return f.createApplication(s, dockerfile, databases)
+		return f.createApplication(s, dockerfile, modules)
 	case f.describesApplication():
 		return creation{}, initError("the directory has no Dockerfile", "Run berth init in the directory of the application's Dockerfile.")
 	}
-	return addDatabases(s, databases)
+	return addModules(s, modules)
 }
 
-// databases returns the modules of --with.
-func (f CreateFlags) databases() ([]scaffold.Database, error) {
-	var databases []scaffold.Database
+// modules returns the modules of --with.
+func (f CreateFlags) modules() ([]scaffold.Module, error) {
+	var modules []scaffold.Module
 	for _, name := range f.With {
-		d, err := scaffold.FindDatabase(name)
+		m, err := scaffold.FindModule(name)
 		if err != nil {
 			return nil, err
 		}
-		if !slices.Contains(databases, d) {
-			databases = append(databases, d)
+		if slices.Contains(modules, m) {
+			continue
 		}
+		for _, other := range modules {
+			if m.IsDatabase() && m.Env == other.Env {
+				return nil, initError(fmt.Sprintf("the modules %s and %s both provide %s", other.Name, m.Name, m.Env), "Choose one of them.")
+			}
+		}
+		modules = append(modules, m)
 	}
-	return databases, nil
+	return modules, nil
 }
 
-func (f CreateFlags) createApplication(s *cli.Session, dockerfile string, databases []scaffold.Database) (out creation, _ error) {
+func (f CreateFlags) createApplication(s *cli.Session, dockerfile string, modules []scaffold.Module) (out creation, _ error) {
 	app, err := f.application(s.Flags.Chdir, dockerfile)
 	if err != nil {
 		return out, err
@@ -78,22 +84,22 @@ func (f CreateFlags) createApplication(s *cli.Session, dockerfile string, databa
 		return out, initError(fmt.Sprintf("the cluster already has a stack %q, whose objects this configuration would replace", app.Name),
 			"Choose a name with --name. To replace that stack on purpose, pass its name.")
 	}
-	app.Databases = databases
+	app.Modules = modules
 	files, err := app.Files()
 	if err != nil {
 		return out, err
 	}
-	if err := out.write(s, files, databases); err != nil {
+	if err := out.write(s, files, modules); err != nil {
 		return out, err
 	}
 	out.addStep("Review main.hcl, and deploy it: %s apply", berthIn(s))
-	if app.Host != "" {
-		out.addStep("Point the DNS record of %s to the ingress nodes.", app.Host)
-	} else {
+	if app.Host == "" {
 		out.addStep("Try it: berth port-forward -n %s service/web 8080:%d", app.Name, app.Port)
 		out.addStep("To publish it, add an ingress: berth explain ingress")
+	} else if !slices.Contains(f.With, scaffold.FloatingAddress) {
+		out.addStep("Point the DNS record of %s to the ingress nodes.", app.Host)
 	}
-	if app.HasVolume || len(databases) > 0 {
+	if app.HasVolume || slices.ContainsFunc(modules, scaffold.Module.IsDatabase) {
 		out.addStep(backupStep)
 	}
 	return out, nil
@@ -163,13 +169,13 @@ func isDomainName(host string) bool {
 	return len(labels) > 1 && !slices.ContainsFunc(labels, func(label string) bool { return !object.IsName(label) })
 }
 
-// addDatabases adds the modules that a configuration does not call yet. The user connects them, because init edits no file.
-func addDatabases(s *cli.Session, databases []scaffold.Database) (out creation, _ error) {
-	added, err := out.missingDatabases(s.Flags.Chdir, databases)
+// addModules adds the modules that a configuration does not call yet. The user connects them, because init edits no file.
+func addModules(s *cli.Session, modules []scaffold.Module) (out creation, _ error) {
+	added, err := out.missingModules(s.Flags.Chdir, modules)
 	if err != nil || len(added) == 0 {
 		return out, err
 	}
-	files, err := scaffold.DatabaseFiles(added, "")
+	files, err := scaffold.ModuleFiles(added, "")
 	if err != nil {
 		return out, err
 	}
@@ -178,41 +184,48 @@ func addDatabases(s *cli.Session, databases []scaffold.Database) (out creation, 
 	}
 	out.addConnectionSteps(added)
 	out.addStep("Deploy the configuration: %s apply", berthIn(s))
-	out.addStep(backupStep)
+	if slices.ContainsFunc(added, scaffold.Module.IsDatabase) {
+		out.addStep(backupStep)
+	}
 	return out, nil
 }
 
-// missingDatabases returns the modules that a configuration does not call yet, and records the others.
-func (c *creation) missingDatabases(dir string, databases []scaffold.Database) ([]scaffold.Database, error) {
+// missingModules returns the modules that a configuration does not call yet, and records the others.
+func (c *creation) missingModules(dir string, modules []scaffold.Module) ([]scaffold.Module, error) {
 	existing, _ := hcl.IdentityOf(dir)
-	var added []scaffold.Database
-	for _, d := range databases {
-		if slices.Contains(existing.Blocks, "module."+d.Name) {
-			c.Kept = append(c.Kept, d.Name)
+	var added []scaffold.Module
+	for _, m := range modules {
+		if slices.Contains(existing.Blocks, "module."+m.Name) {
+			c.Kept = append(c.Kept, m.Name)
 			continue
 		}
-		if taken := nameInUse(existing, d); taken != "" {
+		if taken := nameInUse(existing, m); taken != "" {
 			return nil, initError(fmt.Sprintf("the configuration already has %s, so nothing was written", taken),
-				fmt.Sprintf("The module %s needs that name. Rename the block, or keep the database that you have.", d.Name))
+				fmt.Sprintf("The module %s needs that name. Rename the block, or keep what you have.", m.Name))
 		}
-		added = append(added, d)
+		if m.Name == "postgresql-replicated" && slices.Contains(existing.Blocks, "module.postgresql") {
+			c.addStep("The new database starts empty. Before you connect to it, move the data of module.postgresql as docs/replicated-postgresql.md describes.")
+		}
+		added = append(added, m)
 	}
 	return added, nil
 }
 
-func (c *creation) addConnectionSteps(added []scaffold.Database) {
-	for _, d := range added {
-		c.addStep("Add this to the env of each container that uses %s: %s", d.Name, d.Connection())
+func (c *creation) addConnectionSteps(added []scaffold.Module) {
+	for _, m := range added {
+		if m.IsDatabase() {
+			c.addStep("Add this to the env of each container that uses %s: %s", m.Name, m.Connection())
+		}
 	}
 }
 
 // nameInUse returns the address of a block whose name the module needs, or "".
-func nameInUse(existing hcl.Identity, d scaffold.Database) string {
-	if slices.Contains(existing.Variables, d.Variable()) {
-		return "var." + d.Variable()
+func nameInUse(existing hcl.Identity, m scaffold.Module) string {
+	if slices.Contains(existing.Variables, m.Variable()) {
+		return "var." + m.Variable()
 	}
-	for _, kind := range []string{"stateful_set", "service", "secret", "network_policy"} {
-		if address := kind + "." + d.Name; slices.Contains(existing.Blocks, address) {
+	for _, kind := range []string{"stateful_set", "daemon_set", "service", "secret", "network_policy"} {
+		if address := kind + "." + m.ObjectName; slices.Contains(existing.Blocks, address) {
 			return address
 		}
 	}
@@ -220,25 +233,30 @@ func nameInUse(existing hcl.Identity, d scaffold.Database) string {
 }
 
 // write creates the files, and generates the passwords of the databases.
-func (c *creation) write(s *cli.Session, files []scaffold.File, databases []scaffold.Database) error {
+func (c *creation) write(s *cli.Session, files []scaffold.File, modules []scaffold.Module) error {
 	if err := scaffold.Write(s.Flags.Chdir, files); err != nil {
 		return err
 	}
 	for _, f := range files {
 		c.Files = append(c.Files, f.Path)
 	}
-	c.generatePasswords(s, databases)
+	c.provideVariables(s, modules)
 	return nil
 }
 
-// generatePasswords generates those that have no value. If that fails, it becomes a step for the user.
-func (c *creation) generatePasswords(s *cli.Session, databases []scaffold.Database) {
-	if len(databases) == 0 {
-		return
-	}
+// provideVariables generates the passwords that have no value, and asks for the floating address.
+// If it cannot generate them, that becomes a step for the user.
+func (c *creation) provideVariables(s *cli.Session, modules []scaffold.Module) {
 	var variables []string
-	for _, d := range databases {
-		variables = append(variables, d.Variable())
+	for _, m := range modules {
+		if m.IsDatabase() {
+			variables = append(variables, m.Variable())
+		} else {
+			c.addStep("Set %s to a free IPv4 address on the switch of the ingress nodes, and point your DNS records to it.", m.Variable())
+		}
+	}
+	if len(variables) == 0 {
+		return
 	}
 	generated, err := GenerateSecrets(s, SecretGeneration{Names: variables})
 	if err != nil {

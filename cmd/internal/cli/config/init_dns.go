@@ -12,6 +12,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/openssh"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/scaffold"
 	"github.com/berthdev/berth/hcl"
 )
 
@@ -42,6 +43,16 @@ func dnsRecords(s *cli.Session, host string, machines []hcl.Machine) (records []
 		records = append(records, record)
 	}
 	return records
+}
+
+// hasEntrance reports whether visitors reach the ingress nodes through another address, or will after the next apply.
+func hasEntrance(s *cli.Session) bool {
+	if id, _ := s.Identity(); slices.Contains(id.Blocks, "module."+scaffold.FloatingAddress) {
+		return true
+	}
+	o, err := (&masters{Session: s}).read(object.Ref{Kind: object.KindNetwork, Name: object.NetworkName})
+	network, ok := o.(*object.Network)
+	return err == nil && ok && len(network.Spec.Entrance) > 0
 }
 
 // addressesOf returns the addresses at which SSH and the cluster reach a machine, as far as they can be found quickly.

@@ -58,7 +58,7 @@ func (c *InitCmd) setUpCluster(s *cli.Session, apply ApplyMachines) (initResult,
 	if err := s.CheckCluster(out.Cluster); err != nil {
 		return out, err
 	}
-	if machines, _ := hcl.LoadMachines(dir, offlineOptions(s, dir)); machines != nil {
+	if machines, _ := hcl.LoadMachines(dir, offlineOptions(s, dir)); machines != nil && !hasEntrance(s) {
 		out.Records = dnsRecords(s, strings.ToLower(c.Host), machines.Machines)
 	}
 	if _, configured := hcl.IsStack(s.Flags.Chdir); !configured {
@@ -109,14 +109,14 @@ func (c *InitCmd) connectApplication(s *cli.Session, out *initResult) {
 	} else {
 		out.Modules, out.Types, out.Changes = pinned.Modules, pinned.Types, pinned.Changes
 	}
-	var databases []scaffold.Database
+	var modules []scaffold.Module
 	for _, block := range id.Blocks {
-		d, err := scaffold.FindDatabase(strings.TrimPrefix(block, "module."))
-		if err == nil && slices.Contains(id.Variables, d.Variable()) {
-			databases = append(databases, d)
+		m, err := scaffold.FindModule(strings.TrimPrefix(block, "module."))
+		if err == nil && slices.Contains(id.Variables, m.Variable()) {
+			modules = append(modules, m)
 		}
 	}
-	out.generatePasswords(s, databases)
+	out.provideVariables(s, modules)
 	if c.Host != "" && lacksIngress(s, c.Host) {
 		out.addStep("Add an ingress for %s to the configuration: berth explain ingress", c.Host)
 	}

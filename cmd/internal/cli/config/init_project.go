@@ -89,7 +89,7 @@ func (p *project) checkBinding() error {
 
 func (p *project) addApplication(f CreateFlags, out *creation) error {
 	dir := p.s.Flags.Chdir
-	databases, err := f.databases()
+	modules, err := f.modules()
 	if err != nil {
 		return err
 	}
@@ -103,44 +103,44 @@ func (p *project) addApplication(f CreateFlags, out *creation) error {
 		if err != nil {
 			return err
 		}
-		app.Databases = databases
+		app.Modules = modules
 		p.created, err = app.Files()
 		return err
 	}
-	added, err := out.missingDatabases(dir, databases)
+	added, err := out.missingModules(dir, modules)
 	if err != nil {
 		return err
 	}
-	if app, unedited := p.uneditedApplication(f, databases, added); unedited {
+	if app, unedited := p.uneditedApplication(f, modules, added); unedited {
 		return p.correctApplication(app, added)
 	}
 	if configured && f.describesApplication() {
 		fmt.Fprintln(p.s.Stdout, "The directory already has a configuration, which --host, --port and --name do not change.")
 	}
 	out.addConnectionSteps(added)
-	p.created, err = scaffold.DatabaseFiles(added, "")
+	p.created, err = scaffold.ModuleFiles(added, "")
 	return err
 }
 
 // uneditedApplication returns the application of the current flags, and whether main.hcl is as an earlier run wrote it.
 // That run may have had another --host, and lacked the added databases.
-func (p *project) uneditedApplication(f CreateFlags, databases, added []scaffold.Database) (_ scaffold.Application, unedited bool) {
+func (p *project) uneditedApplication(f CreateFlags, modules, added []scaffold.Module) (_ scaffold.Application, unedited bool) {
 	dir := p.s.Flags.Chdir
 	f.Host = cmp.Or(f.Host, p.previous.Host)
 	app, err := f.application(dir, scaffold.FindDockerfile(dir))
 	if err != nil || len(p.previous.Machines) == 0 {
 		return app, false
 	}
-	app.Databases = databases
+	app.Modules = modules
 	earlier := app
 	earlier.Host = p.previous.Host
-	earlier.Databases = slices.DeleteFunc(slices.Clone(databases), func(d scaffold.Database) bool { return slices.Contains(added, d) })
+	earlier.Modules = slices.DeleteFunc(slices.Clone(modules), func(m scaffold.Module) bool { return slices.Contains(added, m) })
 	written, err := earlier.Main()
 	return app, err == nil && p.has(written)
 }
 
 // correctApplication leaves the files as a first run with the current flags would.
-func (p *project) correctApplication(app scaffold.Application, added []scaffold.Database) error {
+func (p *project) correctApplication(app scaffold.Application, added []scaffold.Module) error {
 	main, err := app.Main()
 	if err != nil {
 		return err
@@ -148,7 +148,7 @@ func (p *project) correctApplication(app scaffold.Application, added []scaffold.
 	if !p.has(main) {
 		p.replaced = append(p.replaced, main)
 	}
-	p.created, err = scaffold.DatabaseFiles(added, app.Name)
+	p.created, err = scaffold.ModuleFiles(added, app.Name)
 	return err
 }
 

@@ -1,0 +1,106 @@
+"""Runs Patroni, and repairs a replica that it leaves behind."""
+
+import json
+import os
+import re
+import shutil
+import string
+import subprocess
+import time
+from pathlib import Path
+
+import psutil
+import yaml
+
+import consensus
+import peers
+from peers import DATA, KEY, OTHERS
+
+FILES = Path(__file__).parent
+CONFIG = Path(os.environ["PATRONICTL_CONFIG_FILE"])
+NAME = os.environ["BERTH_POD"]
+
+
+def create():
+    subprocess.check_call(["sh", FILES / "create.sh"])
+
+
+def publish_settings():
+    settings = yaml.safe_load((FILES / "settings.yml").read_text())
+    return consensus.put("/service/postgresql/config", json.dumps(settings))
+
+
+def start():
+    template = string.Template((FILES / "patroni.yml").read_text())
+    CONFIG.write_text(template.safe_substitute(
+        name=NAME,
+        address=os.environ["BERTH_POD_ADDRESS"],
+        data=DATA,
+        programs=Path(shutil.which("postgres")).resolve().parent,
+        key=KEY,
+        api_password=peers.derive("patroni"),
+    ))
+    # No server runs in a new container, but another process may have the ID in these files.
+    for lock in (DATA / "postmaster.pid", Path("/tmp/.s.PGSQL.5432.lock")):
+        lock.unlink(missing_ok=True)
+    return subprocess.Popen(["patroni", CONFIG])
+
+
+def stop(patroni):
+    was_primary = is_primary("127.0.0.1")
+    if was_primary:
+        query("CHECKPOINT")  # shortens the shutdown, during which clients wait
+    patroni.terminate()
+    patroni.wait()
+
+    # The election is faster while this member's etcd runs and its address answers.
+    deadline = time.monotonic() + 5
+    while was_primary and not other_primary() and time.monotonic() < deadline:
+        time.sleep(0.5)
+
+
+def is_primary(host):
+    return bool(peers.request(host, 8008, "/primary"))
+
+
+def other_primary():
+    return next(filter(is_primary, OTHERS), None)
+
+
+def is_working():
+    """Reports whether this member is the primary or streams from it."""
+    status = json.loads(peers.request("127.0.0.1", 8008, "/health") or "{}")
+    return status.get("role") == "primary" or status.get("replication_state") == "streaming"
+
+
+def query(sql, host="/tmp"):
+    """Returns the result of a statement, which is empty after a failure."""
+    server = f"host={host} connect_timeout=5 sslmode=verify-ca sslrootcert={KEY} sslcert={KEY} sslkey={KEY}"
+    try:
+        return subprocess.check_output(["psql", "-XAtc", sql, server], text=True, timeout=30).strip()
+    except subprocess.SubprocessError:
+        return ""
+
+
+def needed_segment():
+    """Returns the number of the WAL segment that recovery has reached, or None.
+
+    It comes from the title of a process, because a server that lacks WAL may not accept connections.
+    """
+    for process in psutil.process_iter(["cmdline"]):
+        title = " ".join(process.info["cmdline"] or [])
+        if match := re.match(r"postgres: postgresql: startup +(?:recovering|waiting for) \w{8}(\w{16})", title):
+            return match[1]
+    return None
+
+
+def primary_lacks(segment):
+    primary = other_primary()
+    if not primary:
+        return False
+    oldest = query("SELECT min(right(name, 16) COLLATE \"C\") FROM pg_ls_waldir() WHERE length(name) = 24", primary)
+    return segment < oldest
+
+
+def copy_again():
+    subprocess.call(["patronictl", "reinit", "--force", "postgresql", NAME])

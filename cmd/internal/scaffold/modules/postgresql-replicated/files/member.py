@@ -1,0 +1,128 @@
+"""Joins or founds the etcd cluster, and then runs etcd and Patroni. If either one ends, the container restarts.
+
+etcd only coordinates the members, so its data can be replaced. No code here chooses a primary.
+"""
+
+import functools
+import signal
+import sys
+import time
+
+import consensus
+import database
+import peers
+
+CHECK_PERIOD = 5  # seconds
+
+
+@functools.lru_cache(maxsize=1)
+def log(message):
+    """Prints a message unless it repeats the previous one."""
+    print(message)
+
+
+def may_create_database(own, others):
+    if not own.empty or not peers.all_empty(others):
+        return False
+    candidates = [state.host for state in [own, *others] if not state.must_copy]
+    return own.host == min(candidates, default=None)
+
+
+def may_found_cluster(own, others):
+    if not own.has_data:
+        return False
+    if own.key:
+        return peers.all_empty(others)
+    # The data is new or was loaded from a dump, so it does not have to wait for a third machine.
+    return bool(others) and all(state.empty for state in others)
+
+
+def join():
+    """Returns the initial cluster state with which etcd can start, or None if the member has to wait."""
+    if peers.own_state().has_etcd:
+        return "existing"
+    consensus.discard()  # what an interrupted start has left
+    others = peers.other_states()
+    if may_create_database(peers.own_state(), others):
+        log("No member has data. Creating the database.")
+        database.create()
+    if may_found_cluster(peers.own_state(), others):
+        log("Only this member has data. Founding an etcd cluster.")
+        peers.save_key(peers.generate_key())
+        return "new"
+
+    voters = [state for state in others if state.has_etcd]
+    if not voters:
+        log(f"Waiting for an etcd cluster under the name {peers.SELF}. {len(others)} of the other members answer.")
+        return None
+    peers.save_key(voters[0].key)
+    if not any(state.formed for state in voters):
+        return "new"
+    log("Joining the etcd cluster, which needs both other members.")
+    return "existing" if consensus.register(voters[0].host) else None
+
+
+def check_etcd(etcd):
+    """Ends the container if etcd has ended. Damaged or outdated data is discarded if the others can replace it."""
+    if etcd.poll() is None:
+        return
+    was_killed = etcd.returncode < 0
+    if not was_killed and all(consensus.members(host) for host in peers.OTHERS):
+        consensus.discard()
+    sys.exit(f"etcd has ended with code {etcd.returncode}.")
+
+
+def check_majority(etcd):
+    """Ends the container and discards etcd's data if its cluster can never have a majority again."""
+    if peers.own_state().formed and peers.all_empty(peers.other_states()):
+        etcd.kill()
+        etcd.wait()
+        consensus.discard()
+        sys.exit("Both other members have lost their data. Restarting with a new etcd cluster.")
+
+
+def supervise(etcd, patroni):
+    previous_segment = None
+    while patroni.poll() is None:
+        time.sleep(CHECK_PERIOD)
+        check_etcd(etcd)
+        if database.is_working():
+            previous_segment = None
+            continue
+        check_majority(etcd)
+        segment = database.needed_segment()
+        is_stuck = segment is not None and segment == previous_segment
+        if is_stuck and database.primary_lacks(segment):
+            log(f"The primary no longer has the WAL segment {segment}. Taking a new copy.")
+            database.copy_again()
+        previous_segment = segment
+    sys.exit(f"Patroni has ended with code {patroni.returncode}.")
+
+
+def main():
+    signal.signal(signal.SIGINT, lambda *_: sys.exit())
+    peers.serve_state()
+    while not (cluster_state := join()):
+        time.sleep(0.5)
+
+    etcd = consensus.start(cluster_state)
+    patroni = None
+    try:
+        while not database.publish_settings():
+            log("Waiting for a majority of etcd.")
+            check_etcd(etcd)
+            check_majority(etcd)
+            time.sleep(0.5)
+        peers.FORMED.touch()
+        peers.sync(peers.ETCD)
+        patroni = database.start()
+        supervise(etcd, patroni)
+    finally:
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
+        if patroni:
+            database.stop(patroni)
+        consensus.stop(etcd)
+
+
+if __name__ == "__main__":
+    main()
