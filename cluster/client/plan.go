@@ -27,6 +27,12 @@ func (c *Client) MakePlan(ctx context.Context, r *plan.Request, ask func(plan.Qu
 	}
 	for {
 		answer, media, err := c.requestPlan(ctx, req)
+		if isUnknownField(err) && req.Operation != nil && req.Operation.Loss != nil {
+			if err := dropLossOptions(req); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		if cannotMove(req.Operation, err) {
 			return nil, &object.Error{Code: object.CodeInvalid, Message: "these masters run an earlier release, which cannot move volumes", Hint: "Upgrade the masters and the nodes first."}
 		}

@@ -59,7 +59,7 @@ func (s *Service) Make(ctx context.Context, r caller.Reader, req *plan.Request) 
 	}
 	if err == nil {
 		p.Warnings = append(p.Warnings, networkWarnings(r, p)...)
-		p, err = s.finish(r, p)
+		p, err = s.finish(ctx, r, p)
 	}
 	if err != nil {
 		return nil, nil, located(err, req)
@@ -107,7 +107,7 @@ func (s *Service) Complete(ctx context.Context, r caller.Reader, p *object.Plan)
 	if err := s.planner(ctx, r).Complete(p); err != nil {
 		return nil, err
 	}
-	p, err := s.finish(r, p)
+	p, err := s.finish(ctx, r, p)
 	if err != nil {
 		return nil, err
 	}
@@ -268,7 +268,7 @@ func located(err error, req *plan.Request) error {
 
 // finish adds to what the planner has made what only masters know: drift, rights, and the results of
 // guards, policies and freezes. It leaves out what the author may not read. Only the seal is missing then.
-func (s *Service) finish(r caller.Reader, p *object.Plan) (*object.Plan, error) {
+func (s *Service) finish(ctx context.Context, r caller.Reader, p *object.Plan) (*object.Plan, error) {
 	v, may, now := r.State, r.May, p.Time
 	p.Cluster, p.Seal = s.Keys.Cluster(), ""
 	if err := setExpiry(p, now); err != nil {
@@ -280,6 +280,9 @@ func (s *Service) finish(r caller.Reader, p *object.Plan) (*object.Plan, error) 
 	}
 	p.Warnings = append(p.Warnings, imagepin.MissingImports(r, p)...)
 	if err := s.Committer.Assess(r, p); err != nil {
+		return nil, err
+	}
+	if err := s.addLoss(ctx, r, p); err != nil {
 		return nil, err
 	}
 	may.Forecast(p) // guards and policies have seen all of it

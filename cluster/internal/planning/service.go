@@ -34,6 +34,10 @@ type Service struct {
 	Format       int    // that every master knows
 	Version      string // of the masters
 
+	// Masters and NodeTimeout are for plans of the loss of machines.
+	Masters     func(context.Context, *state.Snapshot) []Master
+	NodeTimeout time.Duration
+
 	// Compared is called with the keys of the secrets with which a request compares values.
 	Compared func([]object.SecretAt)
 }
