@@ -108,7 +108,7 @@ func (r *run) checkAdvance(f *TestFile, t *TestRun, k *syntax.Block) {
 	if t.Plans() {
 		return
 	}
-	for _, name := range []string{"command", "lose", "drain"} {
+	for _, name := range []string{"command", "lose", "max_outage", "drain"} {
 		if a := k.Body.Attr(name); a != nil {
 			r.wrong(src, a.NameAt, "A plan takes no time", "A run with advance makes a plan only to apply it. Set command = \"apply\", or move %s into a run of its own.", name)
 			return

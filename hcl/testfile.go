@@ -36,6 +36,8 @@ type TestFile struct {
 	Runs   []*TestRun
 	Start  time.Time // of its clock; zero if the file neither sets nor advances one
 
+	Masters []string // the nodes whose machines also run a master
+
 	dir    string
 	src    *syntax.Source
 	values map[string]given
@@ -63,6 +65,8 @@ type TestRun struct {
 	Range          object.Range
 	// Advance is the time from the beginning of the run to its end, unless its apply takes longer.
 	Advance time.Duration
+	// Loss is set if the run plans a loss: that of Lose, or else that of each machine in turn.
+	Loss *object.LossOptions
 
 	loads    []*TestLoadBlock
 	values   map[string]given
@@ -97,9 +101,9 @@ const (
 
 var (
 	testBlocks     = []string{"clock", "given", "node", "run", "variables"}
-	testNodeNames  = []string{"attributes", "count", "cpu", "devices", "labels", "memory", "pods", "zone"}
+	testNodeNames  = []string{"attributes", "count", "cpu", "devices", "ingress", "labels", "master", "memory", "pods", "zone"}
 	testTaintNames = []string{"effect", "value"}
-	testRunNames   = []string{"advance", "command", "drain", "expect_error", "expect_failures", "expect_refusals", "fail", "lose"}
+	testRunNames   = []string{"advance", "command", "drain", "expect_error", "expect_failures", "expect_refusals", "fail", "lose", "lose_zones", "max_outage"}
 )
 
 // ReadTests reads the test files of a directory, sorted by name, and reports all mistakes that can
@@ -420,6 +424,7 @@ func (r *run) readTestRun(f *TestFile, k *syntax.Block, vars map[string]cty.Valu
 			t.Advance = r.testDuration(src, a, vars, time.Second)
 		case "lose":
 			t.Lose = r.testNodes(f, src, a, vars)
+		case "lose_zones", "max_outage": // see readLoss
 		case "drain":
 			t.Drain = r.testNodes(f, src, a, vars)
 		case "expect_error":
@@ -437,7 +442,8 @@ func (r *run) readTestRun(f *TestFile, k *syntax.Block, vars map[string]cty.Valu
 			r.wrong(src, a.NameAt, "Unknown attribute", "A run has no attribute %q.%s", a.Name, diag.Hint(a.Name, testRunNames, "There are: "+strings.Join(testRunNames, ", ")+", and blocks variables, load and assert."))
 		}
 	}
-	lose, drain, expect := k.Body.Attr("lose"), k.Body.Attr("drain"), k.Body.Attr("expect_error")
+	lose := r.readLoss(t, k, vars)
+	drain, expect := k.Body.Attr("drain"), k.Body.Attr("expect_error")
 	if refusals := k.Body.Attr("expect_refusals"); refusals != nil && (lose != nil || expect != nil) {
 		r.wrong(src, refusals.NameAt, "Expected refusal cannot occur", "Policies are evaluated for what can be applied: neither a loss of nodes nor a plan that ends with an error.")
 	}

@@ -17,7 +17,7 @@ import (
 
 func newTestNode(name string) *object.Node {
 	n := &object.Node{Meta: object.Meta{Kind: object.KindNode, Name: name}}
-	n.Status = object.NodeStatus{Condition: object.NodeReady, Pods: testPods}
+	n.Status = object.NodeStatus{Condition: object.NodeReady, Pods: testPods, EnforcesLeases: true}
 	_ = n.Status.CPU.UnmarshalText([]byte(testCPU)) // constants, checked by a test of this package
 	_ = n.Status.Memory.UnmarshalText([]byte(testMemory))
 	knowsFormat(n)
@@ -59,6 +59,9 @@ func (r *run) readTestNode(f *TestFile, k *syntax.Block, vars map[string]cty.Val
 		before := len(r.diags)
 		r.fillTestNode(n, k, vars, index)
 		knowsFormat(n)
+		if a := k.Body.Attr("master"); a != nil && r.testBool(src, a, vars, index) {
+			f.Masters = append(f.Masters, n.Name)
+		}
 		if slices.ContainsFunc(f.Nodes, func(o *object.Node) bool { return o.Name == n.Name }) {
 			r.wrong(src, k.Head, "Duplicate name", "There is a node %q already; the %s of node %q are called %s-1, %s-2 and so on.", n.Name, plural(count, "node"), name, name, name)
 		}
@@ -75,7 +78,11 @@ func (r *run) fillTestNode(n *object.Node, k *syntax.Block, vars, index map[stri
 		a := &k.Body.Attrs[i]
 		var to encoding.TextUnmarshaler
 		switch a.Name {
-		case "count":
+		case "count", "master":
+		case "ingress":
+			if r.testBool(src, a, vars, index) {
+				n.Labels[object.LabelIngress] = "true"
+			}
 		case "pods":
 			n.Status.Pods = r.testNumber(src, a, vars, 1, 1_000_000)
 		case "zone":

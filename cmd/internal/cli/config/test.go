@@ -377,10 +377,10 @@ func (t *testRunner) run(f *hcl.TestFile, run *hcl.TestRun, out *view.TestRunRep
 	if !diags.HasErrors() && run.Plans() {
 		var found object.Diagnostics
 		switch {
-		case len(run.Lose) > 0:
-			out.Plan, found = t.cluster.operation(object.OperationNodeLoss, run.Lose)
+		case run.Loss != nil:
+			out.Plan, found = t.cluster.loss(t.ctx, run, f.Masters)
 		case len(run.Drain) > 0:
-			out.Plan, found = t.cluster.operation(object.OperationDrain, run.Drain)
+			out.Plan, found = t.cluster.drain(run.Drain)
 		default:
 			if out.Plan, found = t.cluster.plan(trial.Configuration); out.Plan != nil {
 				found = slices.Concat(found, trial.Judge(out.Plan))
@@ -396,6 +396,9 @@ func (t *testRunner) run(f *hcl.TestFile, run *hcl.TestRun, out *view.TestRunRep
 	}
 	refused := out.Plan == nil && run.Plans() || diags.HasErrors()
 	broken := refused
+	if !refused && len(out.Plan.Broken) > 0 { // like an assertion, it fails only this run
+		add("Outage exceeds max_outage", out.Plan.Broken[0].Message)
+	}
 	stopped := false // by an expected refusal of a policy
 	if !refused && run.Plans() {
 		var found object.Diagnostics

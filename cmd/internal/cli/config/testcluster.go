@@ -1,6 +1,7 @@
 package config
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -84,13 +85,43 @@ func (w *testCluster) plan(cfg *hcl.Configuration) (*object.Plan, object.Diagnos
 	return withDiagnostics(m, &plan.Request{Desired: &d})
 }
 
-// operation returns the plan that berth plan node-loss or berth plan drain would make.
-func (w *testCluster) operation(name string, nodes []string) (*object.Plan, object.Diagnostics) {
-	o := &object.Operation{Name: name}
-	for _, n := range nodes {
-		o.On = append(o.On, object.Ref{Kind: object.KindNode, Name: n})
+func nodeRefs(names []string) []object.Ref {
+	refs := make([]object.Ref, len(names))
+	for i, name := range names {
+		refs[i] = object.Ref{Kind: object.KindNode, Name: name}
 	}
-	return withDiagnostics(w.planner(), &plan.Request{Operation: o})
+	return refs
+}
+
+// drain returns the plan that berth plan drain would make.
+func (w *testCluster) drain(nodes []string) (*object.Plan, object.Diagnostics) {
+	return withDiagnostics(w.planner(), &plan.Request{Operation: &object.Operation{Name: object.OperationDrain, On: nodeRefs(nodes)}})
+}
+
+// loss returns the plan that berth plan node-loss would make. masters are the nodes whose machines run one.
+func (w *testCluster) loss(ctx context.Context, run *hcl.TestRun, masters []string) (*object.Plan, object.Diagnostics) {
+	m := w.planner()
+	p, found := withDiagnostics(m, &plan.Request{Operation: &object.Operation{Name: object.OperationNodeLoss, On: nodeRefs(run.Lose), Loss: run.Loss}})
+	if p == nil {
+		return nil, found
+	}
+	var c planner.LossCluster
+	for _, ref := range nodeRefs(masters) {
+		n, ok := state.Find[*object.Node](m.State, ref)
+		c.Masters = append(c.Masters, planner.LossMaster{Name: ref.Name, Nodes: []string{ref.Name}, Down: !ok || n.Status.Condition == object.NodeLost})
+	}
+	var problem string
+	switch err := m.AddLoss(ctx.Err, p, c); {
+	case err != nil:
+		problem = err.Error() + "."
+	case run.Loss.MaxOutage != nil && len(p.Loss.Verdicts) == 0:
+		problem = "The cluster has no site or service for max_outage to check. Apply the configuration first, with a given block or an earlier run."
+	case run.Apply && p.Loss.Scenarios[0].NoMajority:
+		problem = "The masters would lose their majority, so the test cannot continue from this loss. Remove command = \"apply\"."
+	default:
+		return p, p.Warnings
+	}
+	return nil, object.Diagnostics{{Severity: object.SeverityError, Summary: "The operation fails", Detail: problem}}
 }
 
 // withDiagnostics returns a plan with its warnings, or the mistakes because of which there is none.

@@ -40,6 +40,7 @@ var commandExamples = map[string][]commandExample{
 		{"Show where the pods of a node would go", "berth plan drain n2"},
 	},
 	"plan node-loss": {
+		{"Fail unless everything is back within a minute of the loss of any machine", "berth plan node-loss --max-outage 1m"},
 		{"Forecast the failure of a whole zone", "berth plan node-loss zone=a"},
 	},
 	"plan scale": {

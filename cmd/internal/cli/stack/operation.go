@@ -16,7 +16,7 @@ import (
 type PlanCmd struct {
 	Stack     PlanStackCmd     `cmd:"" default:"withargs" help:"Plan the changes that the configuration requires."`
 	Drain     PlanDrainCmd     `cmd:"" help:"Plan a node drain, showing which pods move and where they go."`
-	NodeLoss  PlanNodeLossCmd  `cmd:"" help:"Forecast what happens if nodes fail. This plan cannot be applied."`
+	NodeLoss  PlanNodeLossCmd  `cmd:"" help:"Forecast whether sites and services survive the loss of machines. This plan cannot be applied."`
 	Move      PlanMoveCmd      `cmd:"" help:"Plan the move of a volume to another node or class."`
 	Restart   PlanRestartCmd   `cmd:"" help:"Plan a rolling restart of a workload."`
 	Scale     PlanScaleCmd     `cmd:"" help:"Plan a change in the number of replicas."`
@@ -56,27 +56,6 @@ func (c *PlanDrainCmd) Run(s *cli.Session) error {
 	}
 	c.allowOutage = c.AllowOutage
 	return planOperation(s, cl, object.Operation{Name: object.OperationDrain, On: refs, MoveVolumes: c.MoveVolumes}, c.PlanOutput, c.options(c.GuardFlags, lookup.PinFlag{}, c.ExplainFlag))
-}
-
-// PlanNodeLossCmd is `berth plan node-loss`.
-type PlanNodeLossCmd struct {
-	Nodes string `arg:"" complete:"node" help:"Name of a node, or zone=ZONE for all nodes in a zone."`
-	PlanFormat
-	ExplainFlag
-	DetailedExitcode bool `help:"Exit with 0 if there are no changes, 1 on an error, and 2 if there are changes."`
-}
-
-// Run forecasts what happens after the masters mark the nodes as lost.
-func (c *PlanNodeLossCmd) Run(s *cli.Session) error {
-	cl, err := s.Connect()
-	if err != nil {
-		return err
-	}
-	refs, err := namedNodes(s, cl, c.Nodes)
-	if err != nil {
-		return err
-	}
-	return planOperation(s, cl, object.Operation{Name: object.OperationNodeLoss, On: refs}, PlanOutput{PlanFormat: c.PlanFormat, DetailedExitcode: c.DetailedExitcode}, plan.Options{Explain: c.Explain})
 }
 
 // namedNodes returns the node with the name, or with zone=Z those of a zone that are not lost yet.

@@ -65,6 +65,15 @@ func OperationTitle(o *object.Operation) string {
 		}
 		on = append(on, x)
 	}
+	switch {
+	case o.Loss == nil:
+	case o.Loss.Zones:
+		on = []string{"each machine and each zone"}
+	case len(on)+len(o.Loss.Masters) == 0:
+		on = []string{"each machine"}
+	default:
+		on = append(on, o.Loss.Masters...)
+	}
 	title := map[string]string{object.OperationDrain: "Drain", object.OperationNodeLoss: "Loss", object.OperationRestart: "Restart", object.OperationScale: "Scale", object.OperationRebalance: "Move", object.OperationMove: "Move"}[o.Name]
 	switch {
 	case o.Hold:

@@ -65,6 +65,7 @@ type jsonPlan struct {
 	Data       []object.DataChange        `json:"data,omitempty"`
 	Moves      []object.MoveForecast      `json:"volume_moves,omitempty"`
 	AtRisk     []object.DataChange        `json:"data_at_risk,omitempty"`
+	Loss       *object.LossReport         `json:"loss,omitempty"`
 	Backups    []object.BackupForecast    `json:"backups,omitempty"`
 	DataRoom   *object.DataRoom           `json:"data_room,omitempty"`
 	Reach      []object.ReachChange       `json:"reachability"`
@@ -212,6 +213,7 @@ func JSON(w io.Writer, plan *object.Plan) error {
 	out.Effects, out.Verdicts, out.Freezes = plan.Effects, slices.Concat(plan.Verdicts, plan.Local.Verdicts), plan.Freezes
 	out.Guards, out.Broken, out.Drift, out.Images = plan.Guards, plan.Broken, plan.Drift, plan.Images
 	out.Uploads = plan.Uploads
+	out.Loss = plan.Loss
 	out.Applyable = out.Applyable || len(plan.Uploads) > 0
 	out.Missing, out.Lack = plan.Missing, plan.Lack().Text
 	if !plan.Expires.IsZero() {

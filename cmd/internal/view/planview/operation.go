@@ -17,7 +17,7 @@ func (p *printer) operation(plan *object.Plan) {
 		p.schedulings(&plan.Forecast)
 		return
 	}
-	if !plan.Operation.Idle() {
+	if !plan.Operation.Idle() && !hasOnlyVerdicts(plan) {
 		p.moves(plan)
 	}
 	p.outcome(plan)
@@ -48,6 +48,10 @@ func (p *printer) moves(plan *object.Plan) {
 // outcome prints the result of an operation.
 func (p *printer) outcome(plan *object.Plan) {
 	o, f := plan.Operation, &plan.Forecast
+	if hasOnlyVerdicts(plan) {
+		p.loss(plan)
+		return
+	}
 	if o.Idle() && o.Name == object.OperationMove {
 		p.inPlace(o)
 		return
@@ -87,10 +91,14 @@ func (p *printer) outcome(plan *object.Plan) {
 		p.Line(p.Paint(display.Yellow, phrase.Plural(len(alone), "pod")+" would not be moved"), ", because no workload would create a replacement, or no node fits one: ", stayers(alone))
 	}
 	p.outages(f.Outages)
-	p.atRisk(plan)
 	if !o.Applicable() {
 		p.Line()
-		p.Line("This is only a forecast, and cannot be applied. Times count from when the masters mark the nodes as lost.")
+		p.Line("This is only a forecast, and cannot be applied. The times of pods count from when the masters mark the nodes as lost.")
+	}
+	if plan.Loss != nil {
+		p.loss(plan)
+	} else {
+		p.atRisk(plan) // masters of earlier releases give no verdicts
 	}
 }
 

@@ -107,7 +107,7 @@ func planTitle(plan *object.Plan) string {
 func (p *Page) rollout(plan *object.Plan) {
 	f, qualify := &plan.Forecast, destinationOf(plan).qualify
 	if plan.Operation != nil {
-		if !plan.Operation.Idle() {
+		if !plan.Operation.Idle() && !hasOnlyVerdicts(plan) {
 			p.Steps = styled(maxPageSteps, func(q *printer) { q.qualify = qualify; q.moves(plan) })
 		}
 		p.Forecast = styled(maxPagePart, func(q *printer) {

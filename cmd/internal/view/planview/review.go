@@ -63,6 +63,9 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 	case f.Outcome != "" && len(plan.Changes) > 0:
 		section(&out, "Forecast", firstLines(rendered(func(p *printer) { p.qualify = to.qualify; p.forecast(plan) }), maxForecastText), true)
 	}
+	if plan.Loss != nil && !bytes.Contains(out.Bytes(), []byte("\n"+lossSentence(plan.Loss))) { // the forecast is too long
+		section(&out, "Verdicts", firstLines(rendered(func(p *printer) { p.loss(plan) }), maxWarningText), true)
+	}
 	if lines := assumedPods(plan); len(lines) > 0 && !bytes.Contains(out.Bytes(), []byte(lines[len(lines)-1])) { // the forecast is too long
 		section(&out, "Autoscaling", firstLines(rendered(func(p *printer) { p.qualify = to.qualify; p.autoscaled(f.Autoscaled) }), maxWarningText), true)
 	}
@@ -127,6 +130,8 @@ func worstFirst(out *bytes.Buffer, changes []object.PlannedChange, whole string,
 // sentence returns the summary of a plan.
 func sentence(plan *object.Plan) string {
 	switch {
+	case plan.Loss != nil:
+		return lossSentence(plan.Loss)
 	case plan.Operation != nil:
 		return pods(&plan.Forecast)
 	case plan.Empty() && plan.Restore != nil:
@@ -244,6 +249,9 @@ func Annotations(w io.Writer, plan *object.Plan) error {
 	}
 	if text := parallelism(plan); text != "" {
 		notices = append(notices, text)
+	}
+	if plan.Loss != nil {
+		notices = append(notices, firstLines(rendered(func(p *printer) { p.loss(plan) }), maxWarningText))
 	}
 	if lines := assumedPods(plan); len(lines) > 0 {
 		notices = append(notices, "Autoscaling: "+strings.Join(lines, "\nAutoscaling: "))
