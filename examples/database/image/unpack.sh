@@ -55,7 +55,10 @@ use_suite() {
 # Prints all dependencies in that release, except large ones that only installations and optional features need.
 select_from_suite() {
 	actions=$(apt-get --simulate --no-install-recommends install "$@")
-	echo "$actions" | awk '$1 == "Inst" { print $2 }' | grep -vE 'perl|llvm|libz3|^(locales|libc-l10n|systemd|dpkg|debconf|passwd)$'
+	{
+		echo "$actions" | awk '$1 == "Inst" { print $2 }' | grep -vE 'perl|llvm|libz3|^(locales|libc-l10n|systemd|dpkg|debconf|passwd)$'
+		printf '%s\n' "$@" # a package that the caller names is never left out
+	} | sort -u
 }
 
 if [ -n "$suite" ]; then
