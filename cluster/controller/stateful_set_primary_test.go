@@ -214,3 +214,46 @@ func TestBackupStopsThePrimaryLast(t *testing.T) {
 		t.Errorf("run: %+v", run)
 	}
 }
+
+func TestRenameReplacesThePrimaryLast(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-2")
+	d.only = "store-0"
+	next := db("ok:1", 3, withPrimary, func(s *object.StatefulSet) { s.Name = "store" })
+	p := &object.Plan{Stack: "shop", Waves: 1, OnFailure: "revert", Changes: []object.PlannedChange{{
+		Ref: next.Ref(), From: d.set().Ref(), Actions: []string{object.ActionUpdate}, Wave: 1,
+		Before: object.Any{Object: object.Renamed(d.set(), next.Ref())}, After: object.Any{Object: next},
+	}}}
+	number := d.stack("shop").Spec.Revision + 1
+	d.apply(object.CommitPlan(p, d.stack("shop"), number, "ann", d.now))
+	d.waitForPhase(number, object.RevisionHealthy)
+	d.assertHistory("db-1 db-0 db-2", "store-0")
+}
+
+func TestRoleIsAddedTogetherWithTheProbe(t *testing.T) {
+	d := &database{world: newWorld(t, 3), only: "db-0"}
+	d.program = d.step
+	front := func(role object.ServiceRole) *object.Service {
+		s := service("front")
+		s.Spec.Role, s.Spec.Selector = role, map[string]string{object.LabelSet: "db"}
+		return s
+	}
+	d.waitForPhase(d.commit(one(db("ok:1", 3), front(""))), object.RevisionHealthy)
+	update := d.commit(one(db("ok:1", 3, withPrimary), front(object.ServiceRolePrimary)))
+	d.passTime(time.Second)
+	d.assertServed("front", "db-0 db-1")
+	d.only = "db-2"
+	d.waitForPhase(update, object.RevisionHealthy)
+	d.assertServed("front", "db-2")
+}
+
+func TestRevertReplacesThePrimaryLast(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-0")
+	d.commit(one(db("ok:2", 3, withPrimary), bare("late", "never:1")))
+	d.waitForMembers("0 ok:2 n1, 1 ok:2 n2, 2 ok:2 n3")
+	d.assertHistory("db-2 db-1 db-0", "db-2")
+	d.only, d.promoted = "db-1", nil
+	d.waitForMembers(three)
+	if len(d.promoted) != 1 {
+		t.Errorf("the revert has promoted %v", d.promoted)
+	}
+}
