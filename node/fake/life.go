@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -19,16 +20,22 @@ var errStopped = errors.New("stopped")
 
 // live simulates one pod.
 func (n *Node) live(ctx context.Context, ref object.Ref, p *pod) {
+	adopted := p.adopted()
+	var election sync.WaitGroup
+	if probe := p.spec.PrimaryProbe(); probe != nil {
+		election.Go(func() { n.campaign(ctx, ref, p, probe.Takeover.D()) })
+	}
 	var err error
 	switch {
 	case p.row.Spec.Completed || p.row.Status.Outcome != "":
 		n.update(ref, p, func(s *object.PodStatus) { s.Conclude(cmp.Or(p.row.Status.Outcome, object.PodOutcomeCompleted)) })
 		err = p.forever(ctx)
-	case p.adopted():
+	case adopted:
 		err = n.run(ctx, ref, p)
 	default:
 		err = n.start(ctx, ref, p)
 	}
+	election.Wait() // a primary gives up its role before it ends
 	if ctx.Err() != nil {
 		return
 	}

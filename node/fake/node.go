@@ -38,6 +38,8 @@ type Config struct {
 	// Network makes the node watch and acknowledge the cluster's network, and delay the end of a pod
 	// until the other nodes have done so, as a real one does; optional.
 	Network Network
+	// Election is shared by the nodes of a cluster. Without it, the pods of this node elect primaries among themselves.
+	Election Election
 }
 
 // Script has the behavior of containers by image reference, as in the pod template; "" is for all
@@ -119,6 +121,9 @@ func New(c Config) *Node {
 	s.Condition = cmp.Or(s.Condition, object.NodeReady)
 	if s.Attributes == nil {
 		s.Attributes = map[string]string{"os": "linux", "arch": "amd64", object.FormatAttribute: strconv.Itoa(object.Format)}
+	}
+	if c.Election == nil {
+		c.Election = &MemoryElection{}
 	}
 	h := fnv.New32a()
 	h.Write([]byte(c.Name))

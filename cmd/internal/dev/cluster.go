@@ -330,6 +330,9 @@ func (c *Cluster) Down(ctx context.Context, report func(string), sweep func(data
 // removeFiles removes the files of the cluster, and the directory if it is empty then.
 func (c *Cluster) removeFiles() error {
 	made := []string{"dev.json", "dev.json.new", "config", "logs"}
+	if c.File.Simulated {
+		made = append(made, "elections")
+	}
 	for _, h := range c.File.Hosts {
 		made = append(made, h.Name)
 	}

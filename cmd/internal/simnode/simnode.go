@@ -28,12 +28,13 @@ type Config struct {
 	Masters       fake.Masters
 	Listener      net.Listener
 	TLS           *tls.Config // admits only masters
+	Elections     string      // a directory that all nodes of the cluster share
 }
 
 // Run runs the node until ctx ends.
 func Run(ctx context.Context, c Config) error {
 	node := fake.New(fake.Config{
-		Name: c.Name, Labels: c.Labels, Masters: c.Masters, Reveal: true, Otherwise: behavior,
+		Name: c.Name, Labels: c.Labels, Masters: c.Masters, Reveal: true, Otherwise: behavior, Election: directoryElection(c.Elections),
 		Status: object.NodeStatus{
 			Address: c.Listener.Addr().String(), Version: c.Version, Message: "simulated: no container runs",
 			Attributes: map[string]string{"os": "linux", "arch": "amd64", "simulated": "true", object.FormatAttribute: strconv.Itoa(object.Format)},

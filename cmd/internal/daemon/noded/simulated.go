@@ -2,6 +2,7 @@ package noded
 
 import (
 	"context"
+	"path/filepath"
 
 	"golang.org/x/sync/errgroup"
 
@@ -35,7 +36,10 @@ func (c *Config) simulate(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.keepRenewed(ctx, log, masters, identity) })
 	g.Go(func() error {
-		return simnode.Run(ctx, simnode.Config{Name: c.Name, Version: c.Version, Labels: c.Label, Masters: masters, Listener: listener, TLS: identity.MutualTLS(pki.RoleMaster)})
+		return simnode.Run(ctx, simnode.Config{
+			Name: c.Name, Version: c.Version, Labels: c.Label, Masters: masters, Listener: listener, TLS: identity.MutualTLS(pki.RoleMaster),
+			Elections: filepath.Join(filepath.Dir(c.Data), "elections"),
+		})
 	})
 	return g.Wait()
 }
