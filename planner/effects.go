@@ -210,7 +210,7 @@ func counted(n int, noun string) string {
 // warnOfGaps adds the gaps of a plan's forecast as a warning, which every format and every release shows.
 func (m *Planner) warnOfGaps(p *object.Plan) {
 	var list []string
-	gaps := unintendedGaps(m.State, p)
+	gaps := slices.DeleteFunc(unintendedGaps(m.State, p), func(g object.Gap) bool { return g.Switchover })
 	for _, gap := range gaps {
 		if m.reads(gap.Ref) {
 			list = append(list, gap.String())

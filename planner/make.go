@@ -122,6 +122,7 @@ func (m *Planner) forecast(p *object.Plan) (err error) {
 		m.warnOfMovedHostPorts(p)
 		m.reviewBackups(p)
 		m.warnOfGaps(p)
+		m.announceSwitchovers(p)
 		m.warnOfClosedServices(p)
 		m.warnOfDegraded(p)
 		m.warnOfFailingRevert(p)

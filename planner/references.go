@@ -52,6 +52,7 @@ func brokenReferences(v *state.Snapshot, p *object.Plan) []object.BrokenReferenc
 		case before == nil:
 		case c.Ref.Kind.HasPods():
 			x.findEmptiedServices(before, c.After.Object)
+			x.findLostRoles(before)
 		case c.After.IsZero() || c.Moved():
 		case c.Ref.Kind == object.KindService:
 			x.findLostPorts(before.(*object.Service), c.After.Object.(*object.Service))

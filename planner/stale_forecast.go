@@ -15,6 +15,7 @@ func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref
 	was, what := &p.Forecast, "plan"
 	if p.Operation != nil {
 		what = p.Operation.Name
+		now = withoutAnnouncedHandovers(was, now)
 	}
 	assumed, added := map[object.Ref]int{}, 0
 	for _, x := range was.Autoscaled {

@@ -20,6 +20,7 @@ type clientLog struct {
 	entries  map[entryKey]*entry
 	serving  map[object.Ref]object.Availability // by workload: the lowest number of pods that receive traffic
 	starting map[object.Ref]bool                // services that lose a pod which was about to serve
+	withRole map[object.Ref]bool                // services that the plan changes, and that have a role before or after it
 }
 
 // entryKey is a service or a route of an ingress, by its name after the plan.
@@ -35,9 +36,33 @@ type entry struct {
 	since  time.Duration
 }
 
+// condition is what the clients of a service or route get. A higher value is better.
+type condition int
+
+const (
+	down      condition = iota
+	switching           // they wait for the successor of a primary
+	up
+)
+
+// conditionOf returns the condition of a service, at the named port if there is a name.
+func conditionOf(v *state.Snapshot, s *object.Service, port string) condition {
+	switch {
+	case controller.Serves(v, s, port):
+		return up
+	case awaitsSuccessor(v, s):
+		return switching
+	}
+	return down
+}
+
 func newClientLog(v *state.Snapshot, p *object.Plan) *clientLog {
 	l := &clientLog{before: v, starting: map[object.Ref]bool{}, final: map[object.Ref]object.Ref{}, first: map[object.Ref]object.Ref{}, entries: map[entryKey]*entry{}, serving: map[object.Ref]object.Availability{}}
+	l.withRole = map[object.Ref]bool{}
 	for i := range p.Changes {
+		if c := &p.Changes[i]; hasRole(c.Before.Object) || hasRole(c.After.Object) {
+			l.withRole[c.Ref] = true
+		}
 		if c := &p.Changes[i]; c.Moved() {
 			l.final[c.From], l.first[c.Ref] = c.Ref, c.From
 		} else if c.After.IsZero() {
@@ -51,6 +76,11 @@ func newClientLog(v *state.Snapshot, p *object.Plan) *clientLog {
 		}
 	}
 	return l
+}
+
+func hasRole(o object.Object) bool {
+	s, ok := o.(*object.Service)
+	return ok && s.Spec.Role != ""
 }
 
 // nameAfter returns the name of an object after the plan, and false if the plan deletes it.
@@ -92,7 +122,7 @@ func (l *clientLog) record(v *state.Snapshot, events []state.Event, inScope func
 				l.starting[s.Ref()] = true
 				add(s, v.WorkloadOf(o))
 			}
-		case isServing(was) != isServing(is) || d != nil && d.Status.Canary != nil || isServing(is) && !maps.Equal(was.Labels, is.Labels):
+		case isServing(was) != isServing(is), isPrimary(was) != isPrimary(is), d != nil && d.Status.Canary != nil, isServing(is) && !maps.Equal(was.Labels, is.Labels):
 			for s := range v.ServicesFor(e.Ref.Namespace, controller.PodLabels(o)) {
 				if inScope(o) {
 					add(s, v.WorkloadOf(o))
@@ -106,13 +136,17 @@ func (l *clientLog) record(v *state.Snapshot, events []state.Event, inScope func
 		if !stays || s.Spec.Preview {
 			continue
 		}
-		served := controller.Serves(v, s, "")
-		if !l.note(entryKey{ref: name}, served, at) {
+		now := conditionOf(v, s, "")
+		if !l.note(entryKey{ref: name}, now, at) {
 			continue
+		}
+		lacksPrimary := s.Spec.Role == object.ServiceRolePrimary && now == down
+		if (hasRole(s) || l.withRole[name]) && !lacksPrimary {
+			continue // it leaves out ready pods on purpose
 		}
 		for w := range workloads {
 			x := object.Availability{Service: name, At: object.Duration(at)}
-			if served {
+			if now == up {
 				x.Ready = controller.Receiving(v, w, object.Ref{})
 			}
 			w, _ = l.nameAfter(w)
@@ -124,12 +158,12 @@ func (l *clientLog) record(v *state.Snapshot, events []state.Event, inScope func
 	for namespace, affected := range namespaces {
 		for in := range state.All[*object.Ingress](v, object.KindIngress, state.InNamespace(namespace)) {
 			if name, stays := l.nameAfter(in.Ref()); stays && affected {
-				for route, served := range routesOf(v, in) {
+				for route, now := range routesOf(v, in) {
 					key := entryKey{name, route}
 					if l.entries[key] == nil {
 						l.entries[key] = &entry{worked: l.routeWorked(in, route)}
 					}
-					l.note(key, served, at)
+					l.note(key, now, at)
 				}
 			}
 		}
@@ -145,16 +179,16 @@ func (l *clientLog) isStarting(p *object.Pod) bool {
 	return !failing
 }
 
-// routesOf returns for each path and port of an ingress whether a pod or the ingress itself answers.
-func routesOf(v *state.Snapshot, in *object.Ingress) map[string]bool {
-	routes := map[string]bool{}
+// routesOf returns the condition of each path and port of an ingress.
+func routesOf(v *state.Snapshot, in *object.Ingress) map[string]condition {
+	routes := map[string]condition{}
 	for i := range in.Spec.Paths {
 		if p := &in.Spec.Paths[i]; p.Response != nil || p.Redirect != nil {
-			routes["path["+strconv.Quote(p.Path)+"]"] = true
+			routes["path["+strconv.Quote(p.Path)+"]"] = up
 		}
 	}
 	for _, to := range in.Destinations() {
-		route, served := to.Route(), false
+		route, now := to.Route(), down
 		s, _ := state.Find[*object.Service](v, to.Service)
 		for o := range v.InTransition() {
 			if x, ok := o.(*object.Service); s != nil {
@@ -164,10 +198,11 @@ func routesOf(v *state.Snapshot, in *object.Ingress) map[string]bool {
 			}
 		}
 		if s != nil {
-			port, err := to.FindOpenPort(s)
-			served = err == nil && controller.Serves(v, s, port.Name)
+			if port, err := to.FindOpenPort(s); err == nil {
+				now = conditionOf(v, s, port.Name)
+			}
 		}
-		routes[route] = routes[route] || served
+		routes[route] = max(routes[route], now)
 	}
 	return routes
 }
@@ -175,12 +210,12 @@ func routesOf(v *state.Snapshot, in *object.Ingress) map[string]bool {
 // routeWorked reports whether a route had a pod before the plan, in the same ingress or in another one for its host.
 func (l *clientLog) routeWorked(in *object.Ingress, route string) bool {
 	if was, ok := state.Find[*object.Ingress](l.before, cmp.Or(l.first[in.Ref()], in.Ref())); ok {
-		if served, had := routesOf(l.before, was)[route]; had {
-			return served
+		if then, had := routesOf(l.before, was)[route]; had {
+			return then == up
 		}
 	}
 	for was := range state.All[*object.Ingress](l.before, object.KindIngress) {
-		if was.Spec.Host == in.Spec.Host && routesOf(l.before, was)[route] {
+		if was.Spec.Host == in.Spec.Host && routesOf(l.before, was)[route] == up {
 			return true
 		}
 	}
@@ -188,7 +223,8 @@ func (l *clientLog) routeWorked(in *object.Ingress, route string) bool {
 }
 
 // note records whether a service or route has a pod, and reports whether it had one before the plan.
-func (l *clientLog) note(key entryKey, served bool, at time.Duration) bool {
+func (l *clientLog) note(key entryKey, now condition, at time.Duration) bool {
+	served := now == up
 	e := l.entries[key]
 	if e == nil {
 		s, ok := state.Find[*object.Service](l.before, cmp.Or(l.first[key.ref], key.ref))
@@ -197,13 +233,14 @@ func (l *clientLog) note(key entryKey, served bool, at time.Duration) bool {
 	}
 	e.served = e.served || served
 	if e.gap == nil && (e.worked || e.served || l.starting[key.ref]) && !served {
-		e.gap = &object.Gap{Ref: key.ref, Route: key.route, At: object.Duration(at)}
+		e.gap = &object.Gap{Ref: key.ref, Route: key.route, At: object.Duration(at), Switchover: true}
 	}
 	if e.gap != nil {
 		if e.gap.Lasting {
 			e.gap.For += object.Duration(at - e.since)
 		}
 		e.gap.Lasting, e.since = !served, at
+		e.gap.Switchover = e.gap.Switchover && now != down
 	}
 	return e.worked
 }
@@ -215,7 +252,7 @@ func (l *clientLog) endTransitions(after *state.Snapshot, at time.Duration) {
 		if !ok || l.entries[entryKey{ref: s.Ref()}] == nil || controller.Serves(after, &object.Service{Meta: s.Meta, Spec: s.Spec}, "") {
 			continue
 		}
-		l.note(entryKey{ref: s.Ref()}, false, at)
+		l.note(entryKey{ref: s.Ref()}, down, at)
 		for w, x := range l.serving {
 			if x.Service == s.Ref() {
 				l.serving[w] = object.Availability{Service: s.Ref(), At: object.Duration(at)}
@@ -230,10 +267,13 @@ func (l *clientLog) addTo(after *state.Snapshot, f *object.Forecast) {
 		l.endTransitions(after, f.Duration.D())
 	}
 	for key, e := range l.entries {
-		if e.gap != nil {
-			l.note(key, !e.gap.Lasting, max(e.since, f.Duration.D()))
-			f.Gaps = append(f.Gaps, *e.gap)
+		if e.gap == nil {
+			continue
 		}
+		if e.gap.Lasting {
+			l.note(key, down, max(e.since, f.Duration.D()))
+		}
+		f.Gaps = append(f.Gaps, *e.gap)
 	}
 	f.Gaps = append(f.Gaps, ingressNodeGaps(l.before, after)...)
 	slices.SortFunc(f.Gaps, func(a, b object.Gap) int { return cmp.Or(a.Ref.Compare(b.Ref), cmp.Compare(a.Route, b.Route)) })

@@ -218,6 +218,7 @@ func (r *simulation) recordEvents(v *state.Snapshot, events []state.Event) {
 		if e.Ref.Kind == object.KindVolume && e.Part != object.PartStatus {
 			r.growing = append(r.growing, e.Ref)
 		}
+		r.nodes.observeRole(v, &e, r.now)
 		after, ok := e.After.(*object.Pod)
 		if !ok || after.Spec.Node == "" {
 			continue
@@ -275,12 +276,11 @@ func promotableRollout(o object.Object) (object.Workload, *object.CanaryStatus) 
 func (r *simulation) reportStatuses() {
 	r.passChecks()
 	r.reportCopies()
-	batch := r.nodes.report(r.fork.Snapshot(), r.now)
-	if len(batch) == 0 {
-		return
+	if batch := r.nodes.report(r.fork.Snapshot(), r.now); len(batch) > 0 {
+		events, _ := r.fork.ApplyOwned(r.fork.Snapshot().Index()+1, batch)
+		r.observe(events)
 	}
-	events, _ := r.fork.ApplyOwned(r.fork.Snapshot().Index()+1, batch)
-	r.observe(events)
+	r.reportPrimaries()
 }
 
 // nextTime returns when something happens next.

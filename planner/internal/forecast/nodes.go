@@ -43,6 +43,7 @@ type fleet struct {
 	history     history
 	durations   map[object.Ref]time.Duration // of the pods of jobs; nil outside a timeline
 	ongoing     map[jobRun]time.Duration     // see noteOngoingRun
+	elections   elections
 
 	stacks []string         // of the plan
 	runs   []object.RunTime // of their pods that run to their end
@@ -50,6 +51,7 @@ type fleet struct {
 
 func newFleet(m NodeModel, from time.Time, p *object.Plan) *fleet {
 	f := &fleet{model: m, from: from, stacks: p.Stacks(), busyUntil: map[string]time.Time{}, images: map[string]map[string]time.Time{}, pulled: map[string]bool{}}
+	f.elections = newElections()
 	f.ongoing = map[jobRun]time.Duration{}
 	for i := range p.Images {
 		f.pulled[p.Images[i].Image] = p.Images[i].Everywhere
@@ -60,6 +62,7 @@ func newFleet(m NodeModel, from time.Time, p *object.Plan) *fleet {
 // addPods schedules what the existing pods do next.
 func (f *fleet) addPods(v *state.Snapshot) {
 	f.history = newHistory(v)
+	f.addVacancies(v)
 	for _, p := range f.changingPods(v) {
 		f.noteOngoingRun(v, p)
 		n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
@@ -242,7 +245,10 @@ func (f *fleet) report(v *state.Snapshot, now time.Time) []object.Changeset {
 	for len(f.transitions) > 0 && !f.transitions[0].at.After(now) {
 		x := heap.Pop(&f.transitions).(scheduledTransition)
 		p, ok := state.Find[*object.Pod](v, x.pod)
-		if !ok || p.Created != x.created || p.Terminal() || (p.Spec.Stop && x.what != end) {
+		if ok && v.HasRoles(p) {
+			f.elections.due[p.Owner] = true
+		}
+		if !ok || x.what == elect || p.Created != x.created || p.Terminal() || (p.Spec.Stop && x.what != end) {
 			continue
 		}
 		st := p.Status
@@ -274,6 +280,7 @@ func (f *fleet) report(v *state.Snapshot, now time.Time) []object.Changeset {
 			st.Phase = object.PodSucceeded
 		case end:
 			st.Phase, st.Ready = object.PodStopped, false
+			st.Primary, st.PrimaryIndex = false, 0
 		}
 		if st.Phase == object.PodSucceeded && f.model.Fails != nil && f.model.Fails(p) {
 			st.Phase = object.PodFailed
@@ -320,6 +327,7 @@ const (
 	becomeReady
 	succeed // of a check's run, or of a pod that runs to its end
 	end
+	elect // changes nothing by itself; see reportPrimaries
 )
 
 type scheduledTransition struct {

@@ -1,0 +1,159 @@
+package forecast
+
+import (
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/cluster/timing"
+)
+
+// switchoverTime is how long a set has no primary after the previous one has shut down, unless its takeover is shorter.
+// It was measured with Patroni.
+const switchoverTime = 4 * time.Second
+
+// elections stands in for the programs of the stateful sets that have a primary probe.
+type elections struct {
+	notBefore map[object.Ref]time.Time // by set: when a successor has been promoted
+	due       map[object.Ref]bool      // sets that may get a primary at this moment
+}
+
+func newElections() elections {
+	return elections{notBefore: map[object.Ref]time.Time{}, due: map[object.Ref]bool{}}
+}
+
+// addVacancies schedules the elections of the sets that have no primary when the simulation begins.
+func (f *fleet) addVacancies(v *state.Snapshot) {
+	for set := range state.All[*object.StatefulSet](v, object.KindStatefulSet) {
+		if probe := set.Spec.Pod.PrimaryProbe(); probe != nil && v.PrimaryOf(set.Ref()) == nil {
+			f.scheduleElection(v, set.Ref(), probe, f.from)
+		}
+	}
+}
+
+// observeRole schedules an election if an event leaves a set without its primary.
+func (f *fleet) observeRole(v *state.Snapshot, e *state.Event, now time.Time) {
+	was, _ := e.Before.(*object.Pod)
+	if !isPrimary(was) || v.PrimaryOf(was.Owner) != nil {
+		return
+	}
+	if probe := v.Template(was).PrimaryProbe(); probe != nil {
+		f.scheduleElection(v, was.Owner, probe, now)
+	}
+}
+
+// scheduleElection lets the ready members of a set stand for the role once the program has had its time. If there are
+// none, the first member that becomes ready gets the role at once.
+func (f *fleet) scheduleElection(v *state.Snapshot, set object.Ref, probe *object.PrimaryProbe, now time.Time) {
+	at := now.Add(min(switchoverTime, probe.Takeover.D()))
+	for p := range v.PodsOf(set) {
+		if isLostPrimary(p) {
+			at = latest(now, powerCutOf(v, p).Add(probe.Takeover.D()))
+		}
+	}
+	for p := range v.PodsOf(set) {
+		if isServing(p) {
+			f.elections.notBefore[set] = at
+			f.schedule(at, p, elect)
+		}
+	}
+}
+
+// powerCutOf returns when the node of a lost pod failed.
+func powerCutOf(v *state.Snapshot, p *object.Pod) time.Time {
+	if n := nodeOf(v, p); n != nil && !n.Status.SilentSince.IsZero() {
+		return n.Status.SilentSince
+	}
+	return p.Status.Since.Add(-timing.NodeTimeout)
+}
+
+// reportPrimaries lets a member of each set whose election is due claim the role.
+func (r *simulation) reportPrimaries() {
+	e := &r.nodes.elections
+	for _, set := range sortedRefs(e.due) {
+		v := r.fork.Snapshot()
+		if r.now.Before(e.notBefore[set]) || v.PrimaryOf(set) != nil {
+			continue
+		}
+		winner := likelyPrimary(v, set)
+		if winner == nil {
+			continue
+		}
+		status := winner.Status
+		status.Primary = true
+		c := object.Changeset{Author: "node/" + winner.Spec.Node, Time: r.now}
+		c.SetStatus(winner, &status)
+		v.AssignRoles(&c, winner.Spec.Node)
+		_ = r.apply(c) // there is no other writer
+	}
+	clear(e.due)
+}
+
+// likelyPrimary returns the member that the forecast lets win an election, or nil. The program may choose another one.
+// While a ready member has no probe, that member is assumed to have the role without reporting it.
+func likelyPrimary(v *state.Snapshot, set object.Ref) (winner *object.Pod) {
+	for p := range v.PodsOf(set) {
+		if !isServing(p) || isNodeGone(v, p.Spec.Node) {
+			continue
+		}
+		if !v.HasRoles(p) {
+			return nil
+		}
+		if winner == nil || winsOver(v, p, winner) {
+			winner = p
+		}
+	}
+	return winner
+}
+
+// winsOver prefers members whose nodes are not drained, and then the one that has been ready for the longest time.
+func winsOver(v *state.Snapshot, p, other *object.Pod) bool {
+	if drained := nodeOf(v, p).Spec.Drain; drained != nodeOf(v, other).Spec.Drain {
+		return !drained
+	}
+	return p.Status.ReadySince.Before(other.Status.ReadySince)
+}
+
+// awaitsSuccessor reports whether a service without a pod is only in a switchover: its primary was not lost, and a
+// ready member can take the role.
+func awaitsSuccessor(v *state.Snapshot, s *object.Service) bool {
+	if s.Spec.Role != object.ServiceRolePrimary {
+		return false
+	}
+	selectors := []map[string]string{s.Spec.Selector}
+	for _, version := range s.Status.Versions {
+		if version.Active {
+			selectors = append(selectors, version.Selector)
+		}
+	}
+	sets := map[object.Ref]bool{}
+	for _, selector := range selectors {
+		for p := range v.PodsWith(s.Namespace, selector) {
+			if isLostPrimary(p) {
+				return false
+			}
+			if isServing(p) && v.HasRoles(p) {
+				sets[p.Owner] = true
+			}
+		}
+	}
+	for set := range sets {
+		if v.PrimaryOf(set) == nil && likelyPrimary(v, set) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+func isPrimary(p *object.Pod) bool { return p != nil && p.IsPrimary() }
+
+// isLostPrimary reports whether a pod was lost with the role, and has no successor yet.
+func isLostPrimary(p *object.Pod) bool {
+	return p.Status.Phase == object.PodLost && p.Status.PrimaryIndex > 0
+}
+
+// nodeOf returns the node of a pod, or nil if it was removed.
+func nodeOf(v *state.Snapshot, p *object.Pod) *object.Node {
+	n, _ := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
+	return n
+}
