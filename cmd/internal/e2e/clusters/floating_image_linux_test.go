@@ -15,6 +15,6 @@ func floatingArchive(t *testing.T, packages ...string) string {
 	t.Helper()
 	run := []string{"go", "run", "./examples/database/image", "-suite", "trixie", "-tag", floatingImage}
 	base := []string{"bash", "coreutils", "grep", "libc-bin", "sed", "util-linux"}
-	installed := []string{"keepalived", "iproute2", "iptables", "curl"}
+	installed := []string{"keepalived", "libperl5.40", "iproute2", "iptables", "curl"}
 	return once(t, e2e.Root, slices.Concat(run, base, installed, packages)...)
 }

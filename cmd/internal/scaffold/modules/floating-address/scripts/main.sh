@@ -116,7 +116,7 @@ fi
 await_nodes
 find_interfaces
 check_address_is_free
-keepalived --version 2>/dev/null || fail "The image has no working keepalived."
+version=$(keepalived --version 2>&1) || fail "The image has no working keepalived: $version"
 await_turn
 
 stopping=false
