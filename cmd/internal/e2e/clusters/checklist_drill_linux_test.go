@@ -67,7 +67,7 @@ func (s *checklistSite) inspect() {
 	for _, m := range s.Machines {
 		m.Run("berth doctor --for master,node")
 		forecast := s.admin.Run("berth plan node-loss " + m.Name + " 2>&1 || test $? = 6")
-		if strings.Contains(forecast, "deployment.uploads has its data on the lost machine") != (m.Name == s.nodeOf("uploads")) {
+		if strings.Contains(forecast, "deployment.web has its data on the lost machine") != (m.Name == s.nodeOf("uploads")) {
 			s.t.Errorf("want an outage of the route only for the node with the uploads:\n%s", forecast)
 		}
 	}
