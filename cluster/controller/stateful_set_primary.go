@@ -75,7 +75,18 @@ const awaitsPrimary = "waiting for a member to become the primary"
 
 // lacksPrimary reports whether a rollout cannot succeed yet, because no member is the primary.
 func (m *statefulSetReconciler) lacksPrimary() bool {
-	return m.status.Rollout.Phase != object.RolloutStable && !m.status.NoPrimarySince.IsZero()
+	return m.status.Rollout.Phase != object.RolloutStable && !m.status.NoPrimarySince.IsZero() && !m.primaryIsAway()
+}
+
+// primaryIsAway reports whether the last primary is on a lost node and has no successor. It may still serve, for
+// example if only the agent is down, so its absence says nothing about the version.
+func (m *statefulSetReconciler) primaryIsAway() bool {
+	for p := range m.membersWith(state.PodEnded) {
+		if p.Holds() && p.Status.PrimaryIndex > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitPrimary fails a rollout that lacks nothing but a primary for too long. The first version gets the whole progress

@@ -257,3 +257,12 @@ func TestRevertReplacesThePrimaryLast(t *testing.T) {
 		t.Errorf("the revert has promoted %v", d.promoted)
 	}
 }
+
+func TestUpdateSucceedsWhileThePrimaryIsAway(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-0", func(s *object.StatefulSet) { s.Spec.Replicas = 2 })
+	d.only = "none"
+	d.setNodeLost("n1", true)
+	d.passTime(time.Minute)
+	d.waitForPhase(d.commit(one(db("ok:2", 2, withPrimary))), object.RevisionHealthy)
+	d.assertServed("primary", "lost db-0")
+}
