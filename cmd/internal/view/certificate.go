@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
 )
 
 // PendingCertificate prints how an ingress is served until it has its ACME certificate, and the DNS records that it needs.
-func PendingCertificate(w io.Writer, in *object.Ingress) {
+func PendingCertificate(w io.Writer, in *object.Ingress, entrance []string) {
 	host := in.Spec.Host
 	fmt.Fprintf(w, "\nThe certificate for %s has not been issued yet; %s.\n", host, cmp.Or(servedMeanwhile(in.Status.Certificate), "HTTPS starts when it is"))
 	if len(in.Status.Nodes) == 0 {
@@ -18,18 +19,50 @@ func PendingCertificate(w io.Writer, in *object.Ingress) {
 		return
 	}
 	fmt.Fprintln(w, "The host must lead to port 80 of the ingress nodes. If it does not yet, create these DNS records:")
-	for _, n := range in.Status.Nodes {
-		kind, value := "A", "(the address of node "+n.Name+")"
-		if address, err := netip.ParseAddr(n.Address); err == nil {
-			value = address.WithZone("").String()
-			if address.Is6() {
-				kind = "AAAA"
-			}
+	if len(entrance) > 0 {
+		entranceRecords(w, host, entrance)
+	} else {
+		nodeRecords(w, host, in.Status.Nodes)
+	}
+	fmt.Fprintf(w, "Wait for the certificate with: berth wait %s\n", in.Ref())
+}
+
+// entranceRecords prints a record for each address of the entrance. A CNAME cannot have other records beside it, so it
+// prints one only if there is no address.
+func entranceRecords(w io.Writer, host string, entrance []string) {
+	if slices.Contains(entrance, host) {
+		fmt.Fprintf(w, "  (none, because %s is the cluster's entrance)\n", host)
+		return
+	}
+	printed := false
+	for _, target := range entrance {
+		if address, err := netip.ParseAddr(target); err == nil {
+			addressRecord(w, host, address)
+			printed = true
 		}
-		fmt.Fprintf(w, "  %s. IN %s %s\n", host, kind, value)
+	}
+	if !printed {
+		fmt.Fprintf(w, "  %s. IN CNAME %s.\n", host, entrance[0])
+	}
+}
+
+func nodeRecords(w io.Writer, host string, nodes []object.IngressNode) {
+	for _, n := range nodes {
+		if address, err := netip.ParseAddr(n.Address); err == nil {
+			addressRecord(w, host, address)
+		} else {
+			fmt.Fprintf(w, "  %s. IN A (the address of node %s)\n", host, n.Name)
+		}
 	}
 	fmt.Fprintln(w, "Behind a load balancer or NAT, use the public address instead.")
-	fmt.Fprintf(w, "Wait for the certificate with: berth wait %s\n", in.Ref())
+}
+
+func addressRecord(w io.Writer, host string, address netip.Addr) {
+	kind := "A"
+	if address.Is6() {
+		kind = "AAAA"
+	}
+	fmt.Fprintf(w, "  %s. IN %s %s\n", host, kind, address.WithZone(""))
 }
 
 // servedMeanwhile says how a host is served without its own certificate, or returns "".

@@ -61,9 +61,18 @@ func noteCertificates(s *cli.Session, r applyResult) {
 		})
 		if in, ok := o.(*object.Ingress); ok && err == nil && in.Status.Certificate.Serial == "" && !noted[in.Spec.Host] {
 			noted[in.Spec.Host] = true
-			view.PendingCertificate(s.Stderr, in)
+			view.PendingCertificate(s.Stderr, in, declaredEntrance(ctx, cl))
 		}
 	}
+}
+
+// declaredEntrance returns the entrance of the cluster's network, or nil if the client cannot read it.
+func declaredEntrance(ctx context.Context, cl *client.Client) []string {
+	o, err := cl.Get(ctx, object.Ref{Kind: object.KindNetwork, Name: object.NetworkName})
+	if network, ok := o.(*object.Network); ok && err == nil {
+		return network.Spec.Entrance
+	}
+	return nil
 }
 
 // acmeIngresses returns the ingresses with an acme block that a plan writes.
