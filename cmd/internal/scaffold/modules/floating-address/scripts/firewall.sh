@@ -74,20 +74,22 @@ update_firewall() {
 	note_withdrawals
 	rules=$(print_rules)
 	[[ $rules != "$applied_rules" ]] || return 0
-	"$iptables-restore" --wait --noflush <<<"$rules"
+	"$iptables-restore" --wait --noflush <<<"$rules" || log "Cannot set these firewall rules: $rules"
 	applied_rules=$rules
 }
 
 # jump OPERATION TABLE/CHAIN
 jump() { "$iptables" --wait --table "${2%/*}" "$1" "${2#*/}" --jump "$chain"; }
 
-# restore_firewall also adds what a reload of the machine's firewall has removed.
+# restore_firewall adds the rules at the start, and after a reload of the machine's firewall. A missing rule is no reason
+# to give up the address.
 restore_firewall() {
 	local from
-	applied_rules=
-	update_firewall
 	for from in "${jumps[@]}"; do
-		jump --check "$from" 2>/dev/null || jump --insert "$from"
+		! jump --check "$from" 2>/dev/null || continue
+		applied_rules=
+		update_firewall
+		jump --insert "$from" || log "Cannot add the firewall rules to $from."
 	done
 }
 

@@ -1,9 +1,8 @@
 # shellcheck shell=bash
 # Configures and runs keepalived, which elects the node with the highest priority.
 
-state=BACKUP      # the last VRRP state that keepalived has reported
-resuming_until=0  # until then, this node counts as the holder, because its previous pod was
-keepalived=       # the ID of its process group
+state=BACKUP # the last VRRP state that keepalived has reported
+keepalived=  # the ID of its process group
 configured_nodes=
 priority=
 
@@ -37,6 +36,7 @@ print_configuration() {
 	END
 }
 
+# Without no_track, keepalived would resign when that of the node's next pod starts and removes the address.
 print_address() {
 	if [[ $MODE != switch ]]; then
 		echo "  no_virtual_ipaddress"
@@ -44,12 +44,15 @@ print_address() {
 	fi
 	cat <<-END
 		  virtual_ipaddress {
-		    $ADDRESS/32 dev $switch_interface
+		    $ADDRESS/32 dev $switch_interface no_track
 		  }
 		  garp_master_delay 1
 		  garp_lower_prio_delay 1
 		  garp_master_refresh 5
 	END
+	if [[ $switch_interface != "$node_interface" ]]; then
+		printf '  track_interface {\n    %s\n  }\n' "$switch_interface"
+	fi
 }
 
 write_configuration() {
@@ -57,7 +60,7 @@ write_configuration() {
 	configured_nodes=${nodes[*]}
 }
 
-is_holder() { [[ $state == MASTER ]] || ((SECONDS < resuming_until)); }
+is_holder() { [[ $state == MASTER ]]; }
 
 # Each criterion outweighs all later ones. A failure only lowers the priority, so the address stays where it is if all
 # nodes fail together. keepalived acts after three seconds, which hides a single failed check.
@@ -81,6 +84,8 @@ start_keepalived() {
 	setsid keepalived --dont-fork --dont-respawn --vrrp --log-console --no-syslog --use-file /run/pod/keepalived.conf \
 		--pid /run/pod/keepalived.pid --vrrp_pid /run/pod/vrrp.pid &
 	keepalived=$!
+	disown
+	await_event 15
 }
 
 update_peers() {
@@ -90,11 +95,19 @@ update_peers() {
 	kill -HUP "$keepalived"
 }
 
-# await_event waits briefly for a line such as: INSTANCE "ingress" MASTER 200
+# await_event SECONDS waits for a line such as: INSTANCE "ingress" MASTER 200
 await_event() {
 	local event
-	read -r -t 0.5 -u "$events" _ _ event _ || return 0
+	read -r -t "$1" -u "$events" _ _ event _ || return 0
 	case $event in
 	MASTER | BACKUP | FAULT | STOP) state=$event ;;
 	esac
+}
+
+# check_claim restarts the container if another program, such as a network manager, has taken the holder's address away.
+check_claim() {
+	[[ $MODE == switch ]] && is_holder || return 0
+	[[ $(interfaces_with "$ADDRESS") != *"$switch_interface"* ]] || return 0
+	await_event 2 # keepalived may just have resigned
+	! is_holder || fail "$ADDRESS was removed from $switch_interface."
 }

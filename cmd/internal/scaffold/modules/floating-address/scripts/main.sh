@@ -2,7 +2,7 @@
 # Runs keepalived on one node. During an update the node has two pods, which share these files in /run/node:
 #
 #   active    locked by the pod that runs keepalived
-#   waiting   locked by the pods that are prepared to replace it
+#   waiting   locked by the pods that are prepared to replace it, until their keepalived runs
 #   owner     the name and the entrance of the active pod
 #   claim     the address that its keepalived may have added, and the interface
 #   handover  exists if a pod has left its successor the role of the holder
@@ -38,14 +38,12 @@ await_turn() {
 	touch /run/pod/ready
 	flock "$active" &
 	wait $! # unlike a command in the foreground, this lets signals through
-	flock --unlock "$waiting"
 }
 
 take_over() {
 	echo "$NAME $ENTRANCE" >/run/node/owner
 	if [[ -e /run/node/handover ]]; then
 		state=MASTER
-		resuming_until=$((SECONDS + 4))
 		rm /run/node/handover
 	fi
 	read_nodes
@@ -53,6 +51,7 @@ take_over() {
 	add_address
 	restore_firewall
 	start_keepalived
+	flock --unlock "$waiting"
 	touch /run/pod/ready
 }
 
@@ -64,26 +63,28 @@ supervise() {
 		read_nodes
 		update_firewall
 		update_priority
-		if [[ $state == MASTER && $MODE != switch ]]; then
+		if is_holder && [[ $MODE != switch ]]; then
 			publish /run/pod/elected "$EPOCHSECONDS"
 		fi
 		if ((SECONDS >= next_repair)); then
+			check_claim
 			add_address
 			restore_firewall
 			next_repair=$((SECONDS + 5))
 		fi
-		await_event
+		await_event 0.5
 		update_peers
 	done
 }
 
-# hand_over kills keepalived, so that it cannot resign. The next one starts before the other nodes miss it.
+# hand_over keeps keepalived running until that of the next pod has started, and then kills it, so that it cannot resign.
 hand_over() {
 	log "Handing over to the next pod of this node."
 	if is_holder; then touch /run/node/handover; fi
-	kill -KILL -- "-$keepalived"
 	trap - EXIT
 	flock --unlock "$active"
+	flock --wait 20 /run/node/waiting true || log "The next pod has not started keepalived in time."
+	kill -KILL -- "-$keepalived"
 }
 
 # leave resigns, keeps serving while another node takes the address, and removes all that the pod has added.
