@@ -32,7 +32,9 @@ func Advertised(listen string) (string, error) {
 	}
 	for _, ipv4 := range []bool{true, false} {
 		for _, a := range addrs {
-			if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() && (n.IP.To4() != nil) == ipv4 {
+			n, ok := a.(*net.IPNet)
+			usable := ok && n.IP.IsGlobalUnicast() && !IsFloating(n.IP)
+			if usable && (n.IP.To4() != nil) == ipv4 {
 				return n.IP.String(), nil
 			}
 		}

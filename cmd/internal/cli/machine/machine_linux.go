@@ -44,7 +44,7 @@ func (m *MachineFlags) complete(s *cli.Session, other string) error {
 		return nil
 	}
 	if host, _, err := net.SplitHostPort(m.Listen); err == nil && daemon.Everywhere(host) {
-		if from, err := network.SourceFor(s.Ctx, other); err == nil {
+		if from, err := network.SourceFor(s.Ctx, other); err == nil && !daemon.IsFloating(from.AsSlice()) {
 			m.Advertise = from.String()
 			return nil
 		}

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/berthdev/berth/cmd/internal/daemon"
 	"github.com/berthdev/berth/node/network"
 )
 
@@ -21,7 +22,7 @@ func (c *Config) detectAddress(ctx context.Context) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	if from, err := network.SourceFor(ctx, host); err == nil {
+	if from, err := network.SourceFor(ctx, host); err == nil && !daemon.IsFloating(from.AsSlice()) {
 		return from.String()
 	}
 	return ""
