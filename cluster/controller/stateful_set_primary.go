@@ -79,10 +79,11 @@ func (m *statefulSetReconciler) lacksPrimary() bool {
 }
 
 // primaryIsAway reports whether the last primary is on a lost node and has no successor. It may still serve, for
-// example if only the agent is down, so its absence says nothing about the version.
+// example if only the agent is down, so its absence says nothing about the version. Another lost member may have been
+// promoted unnoticed. That excuses only a revert, because no service leads there, and a new version may be at fault.
 func (m *statefulSetReconciler) primaryIsAway() bool {
 	for p := range m.membersWith(state.PodEnded) {
-		if p.Holds() && p.Status.PrimaryIndex > 0 {
+		if p.Holds() && (p.Status.PrimaryIndex > 0 || m.isReverted()) {
 			return true
 		}
 	}

@@ -266,3 +266,15 @@ func TestUpdateSucceedsWhileThePrimaryIsAway(t *testing.T) {
 	d.waitForPhase(d.commit(one(db("ok:2", 2, withPrimary))), object.RevisionHealthy)
 	d.assertServed("primary", "lost db-0")
 }
+
+func TestLostReplicaExcusesOnlyARevert(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-0", func(s *object.StatefulSet) { s.Spec.Replicas = 2 })
+	d.only = "none"
+	d.setNodeLost("n2", true)
+	d.passTime(time.Minute)
+	d.commit(one(db("ok:2", 2, withPrimary)))
+	d.until("the update has been reverted", func(v *state.Snapshot) bool {
+		rev, _ := v.NewestRevision("shop")
+		return rev.Spec.Cause == object.CauseRevert && rev.Status.Phase == object.RevisionHealthy
+	})
+}
