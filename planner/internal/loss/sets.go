@@ -17,8 +17,8 @@ func memberRef(set *object.StatefulSet, i int) object.Ref {
 
 // survivors counts the members of a set that serve throughout.
 func (s *scenario) survivors(set *object.StatefulSet) (n int) {
-	for i := range set.Replicas() {
-		if servesIn(s.during, memberRef(set, i)) {
+	for p := range s.State.PodsOf(set.Ref()) { // during a rename, some still have their former names
+		if p.Spec.Ordinal < set.Replicas() && servesIn(s.during, p.Ref()) {
 			n++
 		}
 	}
