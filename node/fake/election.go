@@ -47,20 +47,27 @@ func (e *MemoryElection) Announce(set object.Ref, c Candidate) ([]Candidate, err
 // campaign keeps a pod a candidate while it is ready, and reports whether it is the primary. A pod that stops withdraws
 // at once. The entry of one whose node is frozen or has ended expires after the takeover.
 func (n *Node) campaign(ctx context.Context, ref object.Ref, p *pod, takeover time.Duration) {
-	entry := Candidate{Member: ref.Name}
+	entry, set := Candidate{Member: ref.Name}, p.row.Owner
 	for {
 		stopping := p.wait(ctx, electionPeriod) != nil
 		if ctx.Err() != nil {
 			return
 		}
 		n.mu.Lock()
-		status, frozen := p.status, n.frozen
+		status, owner, frozen := p.status, p.owner, n.frozen
 		n.mu.Unlock()
+		if owner != set {
+			_, _ = n.cfg.Election.Announce(set, Candidate{Member: ref.Name}) // otherwise the entry expires
+			set = owner
+			if !status.Primary {
+				entry.Since = now() // the primary gets time to arrive under the new name
+			}
+		}
 
 		leads := status.Primary && now().Before(entry.Until)
 		if !frozen {
 			entry = entry.renewed(status.Ready && !stopping, takeover)
-			all, err := n.cfg.Election.Announce(p.row.Owner, entry)
+			all, err := n.cfg.Election.Announce(set, entry)
 			leads = err == nil && seniorOf(all) == entry.Member
 		}
 		if leads = leads && !stopping; leads != status.Primary {

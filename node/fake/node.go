@@ -97,6 +97,7 @@ type Node struct {
 type pod struct {
 	created uint64
 	row     *object.Pod // as the masters first sent it
+	owner   object.Ref  // the current one, which a rename changes
 	status  object.PodStatus
 	spec    *object.PodTemplate
 	cancel  context.CancelFunc
@@ -285,6 +286,7 @@ func (n *Node) updatePod(ctx context.Context, d *object.Pod) {
 		n.pods[ref] = p
 		n.timers.Go(func() { n.live(ctx, ref, p) })
 	}
+	p.owner = d.Owner
 	if d.Status.Phase == object.PodLost && d.Returns() && p.status.Phase != "" {
 		n.mark(ref) // the masters had given it up
 	}
