@@ -1,6 +1,10 @@
 package planner
 
 import (
+	"cmp"
+	"fmt"
+	"iter"
+	"maps"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/controller"
@@ -47,8 +51,8 @@ func (x *references) findLostRoles(before object.Object) {
 	}
 }
 
-// announceSwitchovers names the services and routes that pause while a primary hands over its role. The role can move
-// before a drain begins, so the plan of a drain also names the members that it would then restart.
+// announceSwitchovers names the services and routes that pause while a primary hands over its role. No plan knows where
+// the role goes, so it also names the members that a drain would then restart.
 func (m *Planner) announceSwitchovers(p *object.Plan) {
 	var list []string
 	for _, gap := range p.Forecast.Gaps {
@@ -56,15 +60,50 @@ func (m *Planner) announceSwitchovers(p *object.Plan) {
 			list = append(list, gap.String())
 		}
 	}
-	restarted := handoversOf(&p.Forecast)
-	for _, x := range p.Forecast.Stays {
-		pod, ok := state.Find[*object.Pod](m.State, x.Pod)
-		if ok && m.State.HasRoles(pod) && !pod.IsPrimary() && restarted[pod.Owner] == 0 && m.reads(pod.Owner) {
-			list = append(list, "if "+x.Pod.String()+" becomes the primary, the drain restarts it to hand over the role")
+	for set, node := range drainedReplicas(m.State, p) {
+		if m.reads(set) {
+			list = append(list, fmt.Sprintf("if a member of %s on %s becomes the primary, the drain may restart it to hand over the role", set, node))
 		}
 	}
 	if len(list) > 0 {
-		p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Switchover", Detail: firstOf(list, "; ") + "."})
+		p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Switchover", Detail: firstOf(slices.Compact(list), "; ") + "."})
+	}
+}
+
+// drainedReplicas yields the set and the node of each replica that stays on a drained node, if a plan drains that node
+// or restarts the set.
+func drainedReplicas(v *state.Snapshot, p *object.Plan) iter.Seq2[object.Ref, string] {
+	sets, stays := map[object.Ref]*object.StatefulSet{}, map[object.Ref]bool{} // the sets after the plan, by their present names
+	add := func(r object.Ref) {
+		if r.Kind == object.KindStatefulSet {
+			sets[r], _ = state.Find[*object.StatefulSet](v, r)
+		}
+	}
+	for _, x := range p.Forecast.Stays {
+		add(x.Workload)
+		stays[x.Pod] = true
+	}
+	for _, x := range p.Forecast.Lowest {
+		add(x.Workload)
+	}
+	for set, c := range writtenBy[*object.StatefulSet](p) {
+		if _, restarts := sets[c.Ref]; restarts {
+			sets[cmp.Or(c.From, c.Ref)] = set
+		}
+	}
+	return func(yield func(object.Ref, string) bool) {
+		for _, name := range slices.SortedFunc(maps.Keys(sets), object.Ref.Compare) {
+			set := sets[name]
+			if set == nil || !hasPrimaryProbe(set) {
+				continue
+			}
+			for pod := range v.PodsOf(name) {
+				drained := stays[pod.Ref()] || pod.Tied() && v.IsDrained(pod.Spec.Node)
+				if drained && !pod.IsPrimary() && !yield(set.Ref(), pod.Spec.Node) {
+					return
+				}
+			}
+		}
 	}
 }
 
