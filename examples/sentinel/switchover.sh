@@ -1,0 +1,9 @@
+#!/bin/sh
+# A primary that stops asks for a successor, so that clients need not wait until Sentinel notices a failure.
+is_primary() { redis-cli -p 26379 SENTINEL get-master-addr-by-name main | grep -qx "$(hostname).member"; }
+is_primary || exit 0
+
+redis-cli CLIENT PAUSE 30000 WRITE # holds back the writes that the successor would miss
+# This pod has left the service "member", so the request reaches a Sentinel that keeps running.
+timeout 2 redis-cli -h member -p 26379 SENTINEL FAILOVER main | grep -q OK || exit 0
+while is_primary; do sleep 1; done
