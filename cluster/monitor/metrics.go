@@ -232,6 +232,7 @@ func (s Scrape) workloads(out sink) {
 				out.flag(rolloutFailed, RolloutStopped(w), labels...)
 				autoscaling(out, w, labels)
 				s.budget(out, w, labels)
+				primary(out, w, labels)
 			}
 			if kind == object.KindDeployment {
 				out.flag(singleNode, SingleNode(w, s.State.PodsFor(w.Ref()), explain) != "", labels...)

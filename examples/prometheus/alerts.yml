@@ -140,6 +140,16 @@ groups:
           summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has fewer ready pods than desired."
           runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthworkloaddegraded
 
+      - alert: BerthNoPrimary
+        expr: max without (instance, master) (berth_workload_without_primary) == 1
+        for: 2m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has no primary."
+          runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthnoprimary
+
       - alert: BerthRevisionFailed
         expr: max without (instance, master) (berth_stack_revision_failed) == 1
         for: 1m

@@ -45,6 +45,7 @@ var scenarios = []scenario{
 	{"quota refuses a pod", func(w *world) {
 		w.pods, w.web.Status.Ready, w.set.Status = w.pods[:1], 1, object.ReplicaSetStatus{Ready: 1, LastFailure: "quota: no pods are left"}
 	}, []string{"BerthWorkloadDegraded"}, "deployment.web in shop has 1 of 2 pods ready"},
+	{"no primary", (*world).addSetWithoutPrimary, []string{"BerthNoPrimary"}, "service.db in shop has no primary"},
 	{name: "scaled to zero", change: func(w *world) { w.pods, w.web.Spec.Replicas, w.web.Status.Ready = nil, 0, 0 }},
 	{"revision pauses", func(w *world) {
 		w.revision.Status.Phase, w.revision.Status.Object, w.web.Status.Phase = object.RevisionPaused, w.web.Ref(), object.RolloutFailed
