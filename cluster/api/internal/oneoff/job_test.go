@@ -25,7 +25,7 @@ func TestJobTakesOnlyWhatCanBeShared(t *testing.T) {
 		Init: []object.Container{{Name: "render", Mounts: mounts("scratch")}, {Name: "migrate"}},
 		Containers: []object.Container{
 			{Name: "db", Image: "db:1", Mounts: mounts("own", "host", "shared"), Liveness: &object.Probe{}, Ports: []object.ContainerPort{{Port: 80, HostPort: 80}}},
-			{Name: "proxy", Sidecar: true}, {Name: "archiver", Sidecar: true, Mounts: mounts("own")}, {Name: "worker"},
+			{Name: "proxy", Sidecar: true, Primary: &object.PrimaryProbe{}}, {Name: "archiver", Sidecar: true, Mounts: mounts("own")}, {Name: "worker"},
 		},
 	}
 	before := object.Digest(set.Spec.Pod)
@@ -44,6 +44,9 @@ func TestJobTakesOnlyWhatCanBeShared(t *testing.T) {
 	}
 	if c := pod.Containers[0]; !slices.Equal(c.Mounts, mounts("shared")) || c.Liveness != nil || pod.HasHostPorts() {
 		t.Errorf("the container is %+v", c)
+	}
+	if pod.PrimaryProbe() != nil {
+		t.Error("the pod has kept the primary probe of a sidecar")
 	}
 	if pod.Images["db:1"] != "sha256:abc" || object.Needs(&pod).Format < 5 {
 		t.Errorf("the pod needs the pinned image, and a node that waits for the command: %+v", pod)
