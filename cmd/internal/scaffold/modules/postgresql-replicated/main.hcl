@@ -149,10 +149,7 @@ stateful_set "server" {
         timeout = "5s"
         failure = 4
 
-        http {
-          port = 8008
-          path = "/read-only-quorum?lag=64MB"
-        }
+        http { port = 8010 } # files/readiness.py
       }
 
       resources {

@@ -55,25 +55,47 @@ def stop(etcd):
         etcd.kill()
 
 
-def call(host, path, body):
+def call(host, path, body=None):
     """Calls etcd's API. Returns None if that fails."""
     tls = ssl.create_default_context(cafile=KEY)
     tls.load_cert_chain(KEY)
-    answer = peers.request(host, 2379, "/v3/" + path, body, tls)
+    answer = peers.request(host, 2379, path, body, tls)
     return json.loads(answer) if answer else None
 
 
-def put(key, value):
-    def encode(text):
-        return base64.b64encode(text.encode()).decode()
+def encode(text):
+    return base64.b64encode(text.encode()).decode()
 
-    return call("127.0.0.1", "kv/put", {"key": encode(key), "value": encode(value)})
+
+def delete(key):
+    return call("127.0.0.1", "/v3/kv/deleterange", {"key": encode(key)})
+
+
+def put(key, value):
+    return call("127.0.0.1", "/v3/kv/put", {"key": encode(key), "value": encode(value)})
 
 
 def members(host):
     """Returns the members of the etcd cluster, or None unless the host belongs to a majority."""
-    answer = call(host, "cluster/member/list", {"linearizable": True})
+    answer = call(host, "/v3/cluster/member/list", {"linearizable": True})
     return answer and answer["members"]
+
+
+def has_run(member):
+    return "clientURLs" in member
+
+
+def knows_version():
+    """A new cluster reports version 3.0 until all members have started."""
+    answer = call("127.0.0.1", "/version")
+    return answer and answer["etcdcluster"] not in ("not_decided", "3.0.0")
+
+
+def stop_expecting(host):
+    """Removes a member that has never started. It can register later."""
+    for member in members("127.0.0.1") or []:
+        if peer_url(host) in member["peerURLs"] and not has_run(member):
+            call("127.0.0.1", "/v3/cluster/member/remove", {"ID": member["ID"]})
 
 
 def register(host):
@@ -84,13 +106,12 @@ def register(host):
     for member in current:
         if peer_url(SELF) not in member["peerURLs"]:
             continue
-        has_run = "clientURLs" in member
-        if not has_run:
+        if not has_run(member):
             return True
         # A member that has forgotten its votes must not return with the same ID.
-        if not call(host, "cluster/member/remove", {"ID": member["ID"]}):
+        if not call(host, "/v3/cluster/member/remove", {"ID": member["ID"]}):
             return False
-    return bool(call(host, "cluster/member/add", {"peerURLs": [peer_url(SELF)]}))
+    return bool(call(host, "/v3/cluster/member/add", {"peerURLs": [peer_url(SELF)]}))
 
 
 def discard():

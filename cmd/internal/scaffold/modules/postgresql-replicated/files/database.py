@@ -43,6 +43,8 @@ def start():
     # No server runs in a new container, but another process may have the ID in these files.
     for lock in (DATA / "postmaster.pid", Path("/tmp/.s.PGSQL.5432.lock")):
         lock.unlink(missing_ok=True)
+    # Patroni would wait for an answer from this member's previous address.
+    consensus.delete(f"/service/postgresql/members/{NAME}")
     return subprocess.Popen(["patroni", CONFIG])
 
 
@@ -67,10 +69,14 @@ def other_primary():
     return next(filter(is_primary, OTHERS), None)
 
 
-def is_working():
-    """Reports whether this member is the primary or streams from it."""
-    status = json.loads(peers.request("127.0.0.1", 8008, "/health") or "{}")
-    return status.get("role") == "primary" or status.get("replication_state") == "streaming"
+def status(check):
+    """Returns this member's status, which is empty unless one of Patroni's health checks passes."""
+    return json.loads(peers.request("127.0.0.1", 8008, check) or "{}")
+
+
+def is_working(member):
+    """Reports whether the member with a status is the primary or streams from it."""
+    return member.get("role") == "primary" or member.get("replication_state") == "streaming"
 
 
 def query(sql, host="/tmp"):

@@ -11,6 +11,7 @@ import time
 import consensus
 import database
 import peers
+import readiness
 
 CHECK_PERIOD = 5  # seconds
 
@@ -62,6 +63,22 @@ def join():
     return "existing" if consensus.register(voters[0].host) else None
 
 
+def prepare_etcd():
+    """Reports whether Patroni can start."""
+    if not database.publish_settings():
+        return False
+    peers.FORMED.touch()
+    peers.sync(peers.ETCD)
+
+    # Patroni chooses its API once, by etcd's version. A missing third machine must not keep that unknown.
+    if consensus.knows_version():
+        return True
+    for host in peers.OTHERS:
+        if not peers.request(host, peers.PORT, "/"):
+            consensus.stop_expecting(host)
+    return False
+
+
 def check_etcd(etcd):
     """Ends the container if etcd has ended. Damaged or outdated data is discarded if the others can replace it."""
     if etcd.poll() is None:
@@ -86,7 +103,7 @@ def supervise(etcd, patroni):
     while patroni.poll() is None:
         time.sleep(CHECK_PERIOD)
         check_etcd(etcd)
-        if database.is_working():
+        if database.is_working(database.status("/health")):
             previous_segment = None
             continue
         check_majority(etcd)
@@ -100,25 +117,24 @@ def supervise(etcd, patroni):
 
 
 def main():
-    signal.signal(signal.SIGINT, lambda *_: sys.exit())
-    peers.serve_state()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    peers.serve(peers.PORT, peers.StateHandler)
+    peers.serve(readiness.PORT, readiness.Handler)
     while not (cluster_state := join()):
         time.sleep(0.5)
 
     etcd = consensus.start(cluster_state)
     patroni = None
     try:
-        while not database.publish_settings():
+        while not prepare_etcd():
             log("Waiting for a majority of etcd.")
             check_etcd(etcd)
             check_majority(etcd)
             time.sleep(0.5)
-        peers.FORMED.touch()
-        peers.sync(peers.ETCD)
         patroni = database.start()
         supervise(etcd, patroni)
     finally:
-        signal.signal(signal.SIGINT, signal.SIG_IGN)
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)
         if patroni:
             database.stop(patroni)
         consensus.stop(etcd)

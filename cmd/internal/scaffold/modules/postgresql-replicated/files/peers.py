@@ -85,9 +85,14 @@ def resolve(host):
         return None
 
 
-class StateHandler(http.server.BaseHTTPRequestHandler):
+class QuietHandler(http.server.BaseHTTPRequestHandler):
     timeout = 5
 
+    def log_message(self, *_):
+        pass
+
+
+class StateHandler(QuietHandler):
     def do_GET(self):
         # The state includes the key. Other pods must not get it, even if another network policy lets them connect.
         if self.client_address[0] not in map(resolve, OTHERS):
@@ -97,12 +102,9 @@ class StateHandler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(json.dumps(dataclasses.asdict(own_state())).encode())
 
-    def log_message(self, *_):
-        pass
 
-
-def serve_state():
-    server = http.server.ThreadingHTTPServer(("", PORT), StateHandler)
+def serve(port, handler):
+    server = http.server.ThreadingHTTPServer(("", port), handler)
     threading.Thread(target=server.serve_forever, args=[None], daemon=True).start()
 
 

@@ -1,5 +1,6 @@
 # Checks that the image suits the volume, and runs the member.
 set -eu
+trap exit INT TERM # process 1 ignores signals without a handler
 umask 077
 export PGUSER=postgres PGDATABASE=postgres
 
@@ -35,5 +36,5 @@ else
 fi
 
 # The shell remains process 1, and reaps orphans.
-trap 'kill -INT $!; wait $!; exit' INT TERM
+trap 'kill $!; wait $!; exit' INT TERM
 wait $!
