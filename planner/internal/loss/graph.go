@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner/internal/query"
@@ -26,7 +27,7 @@ type graph struct {
 
 func newGraph(v *state.Snapshot) *graph {
 	g := &graph{
-		hosts: map[object.Ref]string{}, services: map[object.Ref]*object.Service{}, backends: map[object.Ref][]object.Ref{},
+		hosts: map[object.Ref]string{}, services: map[object.Ref]*object.Service{}, backends: backendsOf(v),
 		needs: map[object.Ref][]object.Ref{}, users: map[object.Ref][]object.Ref{}, coordinators: map[object.Ref]bool{},
 	}
 	for in := range state.All[*object.Ingress](v, object.KindIngress) {
@@ -40,7 +41,6 @@ func newGraph(v *state.Snapshot) *graph {
 	for s := range state.All[*object.Service](v, object.KindService) {
 		g.targets = append(g.targets, s.Ref())
 		g.services[s.Ref()] = s
-		g.backends[s.Ref()] = workloadsOf(v, s)
 		for _, w := range g.backends[s.Ref()] {
 			g.link(s.Ref(), w)
 			fronts[w] = append(fronts[w], s.Ref())
@@ -86,21 +86,38 @@ func (g *graph) addSet(set *object.StatefulSet) {
 	}
 }
 
-// workloadsOf returns the workloads that are meant to serve a service.
-func workloadsOf(v *state.Snapshot, s *object.Service) (workloads []object.Ref) {
-	if len(s.Spec.Selector) == 0 {
-		return nil
+// backendsOf returns the workloads that are meant to serve each service, even if they have no pod at present.
+func backendsOf(v *state.Snapshot) map[object.Ref][]object.Ref {
+	backends := map[object.Ref][]object.Ref{}
+	add := func(service, workload object.Ref) {
+		if slices.Contains(backends[service], workload) {
+			return
+		}
+		if w, ok := v.Get(workload); ok && query.DesiredPods(w) > 0 {
+			backends[service] = append(backends[service], workload)
+		}
 	}
-	for p := range v.PodsWith(s.Namespace, s.Spec.Selector) {
-		ref := v.WorkloadOf(p)
-		if p.IsRun() || p.Status.Phase == object.PodSucceeded || slices.Contains(workloads, ref) {
+	for s := range state.All[*object.Service](v, object.KindService) {
+		if len(s.Spec.Selector) == 0 {
 			continue
 		}
-		if w, ok := v.Get(ref); ok && (ref.Kind.PerNode() || query.DesiredPods(w) > 0) {
-			workloads = append(workloads, ref)
+		for p := range v.PodsWith(s.Namespace, s.Spec.Selector) {
+			if !p.IsRun() && p.Status.Phase != object.PodSucceeded {
+				add(s.Ref(), v.WorkloadOf(p))
+			}
 		}
 	}
-	return workloads
+	for _, kind := range []object.Kind{object.KindDeployment, object.KindStatefulSet} {
+		for w := range v.List(kind) {
+			labels := controller.PodLabels(w)
+			for s := range v.ServicesFor(w.Head().Namespace, labels) {
+				if object.HasLabels(labels, s.Spec.Selector) {
+					add(s.Ref(), w.Ref())
+				}
+			}
+		}
+	}
+	return backends
 }
 
 // propagate gives each target the worst verdict among itself and all that it depends on, and returns the affected ones.

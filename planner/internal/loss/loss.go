@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner/internal/forecast"
@@ -32,7 +33,7 @@ type Cluster struct {
 	HasCopy func(v *state.Snapshot, image *object.ImageRecord, except ...string) bool
 }
 
-// Input is what a report is made from. All fields are required.
+// Input is what a report is made from. All exported fields are required.
 type Input struct {
 	Cluster
 	State   *state.Snapshot
@@ -41,6 +42,8 @@ type Input struct {
 	Each    object.Each
 	Stopped func() error          // an error ends the work
 	Reads   func(object.Ref) bool // reports whether the report may name an object
+
+	queue *controller.Queue // see pendingWork
 }
 
 // Report returns the verdicts for a node-loss operation.
@@ -49,6 +52,7 @@ func Report(in Input, o *object.Operation) (*object.LossReport, error) {
 	if err != nil {
 		return nil, err
 	}
+	in.queue = in.pendingWork()
 	g := newGraph(in.State)
 	present, err := in.newScenario(g, powerCut{})
 	if err != nil {

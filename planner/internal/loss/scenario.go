@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cluster/timing"
@@ -91,6 +92,25 @@ func (s *scenario) election() time.Duration {
 	return timing.MasterSilence
 }
 
+// pendingWork returns a queue with only the keys for which a controller has something to do. All scenarios start from
+// it, so that each object is reconciled once, and not once for each machine.
+func (in *Input) pendingWork() *controller.Queue {
+	controllers := controller.All()
+	all, pending := controller.NewQueue(controllers), controller.NewQueue(controllers)
+	all.Omit(controller.ForNodesOnly)
+	all.Seed(in.State)
+	for in.Stopped() == nil {
+		c, key, ok := all.Next(in.Now)
+		if !ok {
+			break
+		}
+		if r, err := c.Reconcile(in.State, key, in.Now); err != nil || !r.Changes.Empty() || !r.Wake.IsZero() {
+			pending.WakeAt(c, key, in.Now)
+		}
+	}
+	return pending
+}
+
 // replacePods runs the forecast from the moment at which the nodes become lost, and returns the pods that it preempts.
 func (s *scenario) replacePods() (victims []*object.Pod, err error) {
 	since := s.Now.Add(s.election()) // a new leader counts the silence from its election
@@ -118,7 +138,7 @@ func (s *scenario) replacePods() (victims []*object.Pod, err error) {
 		return nil, err
 	}
 	lostAt := since.Add(s.timeoutFor(silent, reporting))
-	f := forecast.Run(s.Stopped, nil, fork, &object.Plan{Operation: operation}, lostAt, s.Nodes, object.InOrder)
+	f := forecast.Run(s.Stopped, s.queue.Clone(), fork, &object.Plan{Operation: operation}, lostAt, s.Nodes, object.InOrder)
 	if err := s.Stopped(); err != nil {
 		return nil, err
 	}

@@ -73,7 +73,7 @@ func (s *scenario) ofSet(set *object.StatefulSet) object.LossVerdict {
 func (s *scenario) ofLostMajority(set *object.StatefulSet) object.LossVerdict {
 	name, members, left := set.Ref().Address(), set.Replicas(), s.survivors(set)
 	cause := fmt.Sprintf("%s has no majority, with %d of %d members", name, left, members)
-	remedy := "Keep all members of " + name + " ready, each on its own machine and in its own zone."
+	remedy := spreadMembers(set)
 	if s.noMajority && set.Spec.Pod.StopWhenCutOff != 0 {
 		remedy = spreadMasters
 	}
@@ -115,7 +115,14 @@ func (s *scenario) ofReplicas(set *object.StatefulSet) object.LossVerdict {
 		return s.replaced(set.Ref(), times[lacking-1])
 	}
 	name := set.Ref().Address()
-	return needsPerson(name+" has no replica left", "Add a member to "+name+".")
+	if set.Replicas() < leastWithMajority {
+		return needsPerson(name+" has no replica left", "Add a member to "+name+".")
+	}
+	return needsPerson(name+" has no replica left", spreadMembers(set))
+}
+
+func spreadMembers(set *object.StatefulSet) string {
+	return "Keep all members of " + set.Ref().Address() + " ready, each on its own machine and in its own zone."
 }
 
 // operatorOf returns the resource type whose controller manages a set, if there is one.

@@ -200,6 +200,8 @@ func (s *scenario) notReplaced(w object.Ref) object.LossVerdict {
 		return needsPerson(name+" is not replaced while it might still run", "Set stop_when_cut_off in the pod of "+name+".")
 	case s.imageless[w] != "":
 		return needsPerson(name+" cannot get the image "+s.imageless[w]+" on another node", "Import "+s.imageless[w]+" again, or push it to a registry.")
+	case !s.isOff(p):
+		return needsPerson(name+" is preempted, and fits on no other node", "Add capacity, or raise the priority of "+name+".")
 	case isUnplaced:
 		return needsPerson(name+" fits on no other node: "+unplaced.Reason, unplaced.Advice()+", or run "+name+" on several machines.")
 	}
