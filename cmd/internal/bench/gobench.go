@@ -47,6 +47,8 @@ var goals = []goal{
 	{pkg: "planner", bench: "RevertForecast/requested=60", metric: "x-without", unit: "x", scale: 1, name: "CPU time of a plan against one without the forecast of its revert", bound: 1.3, time: "200x"},
 	{pkg: "planner", bench: "RevertForecast/requested=90", metric: "x-without", unit: "x", scale: 1, name: "the same on nodes that are 90 % full", time: "200x"},
 	{pkg: "planner", bench: "Forecast10000Deployments", metric: "ns/op", unit: "s", scale: nsToS, name: "forecast of 10,000 new deployments with a pod each", time: "1x"},
+	{pkg: "cmd/internal/cli/config", bench: "NodeLoss/machines=3", metric: "ns/op", unit: "s", scale: nsToS, name: "plan for the loss of each of 3 machines", bound: 1},
+	{pkg: "cmd/internal/cli/config", bench: "NodeLoss/machines=100", metric: "ns/op", unit: "s", scale: nsToS, name: "the same for 100 machines with 3,000 pods", bound: 15, time: "1x"},
 	{pkg: "planner/internal/reach", bench: "Reachability/policy", metric: "ns/op", unit: "ms", scale: nsToMs, name: "reachability: one of 1,000 policies changes", bound: 200},
 	{pkg: "planner/internal/reach", bench: "Reachability/namespace", metric: "ns/op", unit: "s", scale: nsToS, name: "reachability: 1,000 applications cut off at once", bound: 4, time: "1x"},
 	{pkg: "cluster/scheduler", bench: "Kernel/classes=100", metric: "ns/op", unit: "s", scale: nsToS, name: "kernel: 1,000,000 placements on 10,000 nodes", bound: 1},
