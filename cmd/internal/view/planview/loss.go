@@ -18,8 +18,10 @@ const (
 	mostLossCases = 4  // for each site or service
 )
 
+func hasVerdicts(plan *object.Plan) bool { return plan.Operation != nil && plan.Loss != nil }
+
 // hasOnlyVerdicts reports whether a plan of a loss names no nodes, and so has no timeline.
-func hasOnlyVerdicts(plan *object.Plan) bool { return plan.Loss != nil && len(plan.Operation.On) == 0 }
+func hasOnlyVerdicts(plan *object.Plan) bool { return hasVerdicts(plan) && len(plan.Operation.On) == 0 }
 
 // lossCase is a verdict with the scenarios that lead to it.
 type lossCase struct {

@@ -63,7 +63,7 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 	case f.Outcome != "" && len(plan.Changes) > 0:
 		section(&out, "Forecast", firstLines(rendered(func(p *printer) { p.qualify = to.qualify; p.forecast(plan) }), maxForecastText), true)
 	}
-	if plan.Loss != nil && !bytes.Contains(out.Bytes(), []byte("\n"+lossSentence(plan.Loss))) { // the forecast is too long
+	if hasVerdicts(plan) && !bytes.Contains(out.Bytes(), []byte("\n"+lossSentence(plan.Loss))) { // the forecast is too long
 		section(&out, "Verdicts", firstLines(rendered(func(p *printer) { p.loss(plan) }), maxWarningText), true)
 	}
 	if lines := assumedPods(plan); len(lines) > 0 && !bytes.Contains(out.Bytes(), []byte(lines[len(lines)-1])) { // the forecast is too long
@@ -130,7 +130,7 @@ func worstFirst(out *bytes.Buffer, changes []object.PlannedChange, whole string,
 // sentence returns the summary of a plan.
 func sentence(plan *object.Plan) string {
 	switch {
-	case plan.Loss != nil:
+	case hasVerdicts(plan):
 		return lossSentence(plan.Loss)
 	case plan.Operation != nil:
 		return pods(&plan.Forecast)
@@ -250,7 +250,7 @@ func Annotations(w io.Writer, plan *object.Plan) error {
 	if text := parallelism(plan); text != "" {
 		notices = append(notices, text)
 	}
-	if plan.Loss != nil {
+	if hasVerdicts(plan) {
 		notices = append(notices, firstLines(rendered(func(p *printer) { p.loss(plan) }), maxWarningText))
 	}
 	if lines := assumedPods(plan); len(lines) > 0 {
