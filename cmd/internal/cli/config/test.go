@@ -396,7 +396,7 @@ func (t *testRunner) run(f *hcl.TestFile, run *hcl.TestRun, out *view.TestRunRep
 	}
 	refused := out.Plan == nil && run.Plans() || diags.HasErrors()
 	broken := refused
-	if !refused && len(out.Plan.Broken) > 0 { // like an assertion, it fails only this run
+	if out.Plan != nil && len(out.Plan.Broken) > 0 { // like an assertion, it fails only this run
 		add("Outage exceeds max_outage", out.Plan.Broken[0].Message)
 	}
 	stopped := false // by an expected refusal of a policy
