@@ -7,6 +7,11 @@ locals {
   image   = var.image != null ? var.image : image.keepalived[0].ref
   hooks   = var.hook != null ? [var.hook] : []
   address = var.address != null ? var.address : ""
+
+  scripts = merge(
+    { for name in fileset("${path.module}/scripts", "*.sh") : name => file("${path.module}/scripts/${name}") },
+    { for hook in local.hooks : "hook" => hook },
+  )
 }
 
 image "keepalived" {
@@ -18,10 +23,9 @@ image "keepalived" {
 
 config_map "scripts" {
   name = var.name
-  data = merge(
-    { for name in fileset("${path.module}/scripts", "*.sh") : name => file("${path.module}/scripts/${name}") },
-    { for hook in local.hooks : "hook" => hook },
-  )
+
+  # A checkout on Windows can add a byte order mark and carriage returns, which shells do not accept.
+  data = { for name, text in local.scripts : name => replace(trimprefix(text, "\uFEFF"), "\r\n", "\n") }
 }
 
 secret "hook" {

@@ -52,7 +52,7 @@ variable "hook" {
   default     = null
 
   validation {
-    condition     = var.hook == null || try(startswith(var.hook, "#!"), false)
+    condition     = var.hook == null || try(startswith(trimprefix(var.hook, "\uFEFF"), "#!"), false)
     error_message = "The hook must be the text of a script that begins with #!. Read it with file(\"PATH\")."
   }
 }

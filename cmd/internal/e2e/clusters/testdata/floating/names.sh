@@ -4,7 +4,8 @@
 # Starts BIND at an address with the zone shop.test, and makes Unbound this machine's resolver. BIND does not recurse,
 # and Unbound refuses all other names, so neither contacts another server. The programs are below /tools.
 set -eu
-mkdir -p /tools/names
+mkdir -p /tools/names /tools/dev
+cp -a /dev/null /dev/urandom /tools/dev
 cd /tools/names
 chroot /tools tsig-keygen entrance >key
 

@@ -19,7 +19,6 @@ print_configuration() {
 		}
 
 		vrrp_instance ingress {
-		  state $state
 		  interface $node_interface
 		  virtual_router_id $ROUTER_ID
 		  priority 1
@@ -85,7 +84,13 @@ start_keepalived() {
 		--pid /run/pod/keepalived.pid --vrrp_pid /run/pod/vrrp.pid &
 	keepalived=$!
 	disown
-	await_event 15
+
+	# keepalived starts as BACKUP, and needs three seconds to resume the role of the previous pod.
+	local wanted=$state deadline=$((SECONDS + 15))
+	state=STOP
+	while [[ $state != "$wanted" && $state != MASTER ]] && ((SECONDS < deadline)); do
+		await_event 0.5
+	done
 }
 
 update_peers() {
@@ -98,7 +103,8 @@ update_peers() {
 # await_event SECONDS waits for a line such as: INSTANCE "ingress" MASTER 200
 await_event() {
 	local event
-	read -r -t "$1" -u "$events" _ _ event _ || return 0
+	read -r -n 1 -t "$1" -u "$events" || return 0 # a timeout in the middle of a line would lose the event
+	read -r -u "$events" _ _ event _
 	case $event in
 	MASTER | BACKUP | FAULT | STOP) state=$event ;;
 	esac
