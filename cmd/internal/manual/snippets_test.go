@@ -113,6 +113,12 @@ func validate(t *testing.T, blocks []Block) (problems []string) {
 		if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, text, 0o600)); err != nil {
 			t.Fatal(err)
 		}
+		if b.Has("with") {
+			module := filepath.Join("modules", b.Options["with"])
+			if err := os.CopyFS(filepath.Join(dir, module), os.DirFS(filepath.Join(root, "cmd/internal/scaffold", module))); err != nil {
+				t.Fatal(err)
+			}
+		}
 		if b.Language != "hcl" {
 			continue
 		}
