@@ -31,8 +31,8 @@ const changingTime = time.Minute
 // inode identifies a file that has several names.
 type inode struct{ device, number uint64 }
 
-// listed is how many entries of a directory are read at once, since it may have millions.
-const listed = 1024
+// listed is how many entries of a directory are read in one step. Network storage may look up each one that it lists.
+const listed = 32
 
 // measureTree returns the space used by the files below a directory, counting files with several
 // names once. A missing directory uses none, and files may be deleted meanwhile.
