@@ -42,7 +42,11 @@ func (m *Machine) FillDisk() {
 func (m *Machine) FreeDisk() { m.Run("systemctl stop filler; rm " + m.lab.disk + "/filler") }
 
 // PreferCPU gives the machine four times the usual share of a busy host, so that other tests hardly delay its timers.
-func (m *Machine) PreferCPU() { m.manage("set_cpu", "cpu.weight", "400", "cpu.shares", "4096") }
+// It also applies to later boots.
+func (m *Machine) PreferCPU() {
+	m.preferred = true
+	m.manage("set_cpu", "cpu.weight", "400", "cpu.shares", "4096")
+}
 
 // Starve limits the machine to a percentage of one CPU, and starts busy loops that each have the weight of a service.
 func (m *Machine) Starve(percent, loops int) {

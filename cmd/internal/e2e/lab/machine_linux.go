@@ -23,6 +23,7 @@ type Machine struct {
 	lab       *Lab
 	network   Network
 	setups    []func()      // see Provision
+	preferred bool          // see PreferCPU
 	number    int           // the last part of its address
 	init      *os.Process   // nil while it has no power
 	halted    chan struct{} // closed when init has ended, and with it all other processes
@@ -81,6 +82,9 @@ func (m *Machine) Boot() {
 	l.wire("add", m.Name)
 	l.wire(m.network.connect, m.Name, strconv.Itoa(m.number))
 	m.createGroups()
+	if m.preferred {
+		m.PreferCPU()
+	}
 	m.startInit()
 	l.Eventually(m.Name+" has booted", m.booted)
 }
