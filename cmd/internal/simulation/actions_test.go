@@ -232,6 +232,7 @@ func (a actor) commit(p *proposal) bool {
 	fresh := p.plan.Index == before.Index()
 	if undisturbed {
 		a.watch = newWatch(before, p.plan)
+		a.watch.elections = a.electionCounts()
 		defer func() { a.watch = nil }()
 	}
 	p.apply.AllowUnplaced = a.percent(40) || a.allowsUnplaced
@@ -283,8 +284,12 @@ func (w *world) noteCommit(p *proposal, fresh bool) {
 func (w *world) noteManualChange() { clear(w.history.applied) }
 
 func (w *world) checkApply(fresh bool) {
+	w.watch.disturbed = w.watch.disturbed || w.hasUnknownPrimary()
 	if x := w.watch; x.waited && x.brokenPods == 0 && !x.disturbed {
 		w.counts["undisturbed wait for room"]++
+	}
+	if x := w.watch; x.brokenPods == 0 && !x.disturbed && x.plan.Forecast.Outcome == "healthy" && firstUnhealthy(w.state(), x.revisions) == nil {
+		w.checkSwitchovers(x, fresh)
 	}
 	switch x := w.watch; {
 	case x.brokenPods > 0, x.disturbed: // the invariants of the configuration and the clients have checked it

@@ -60,6 +60,8 @@ import (
 //	pulls DURATION           nodes take that long to get images ahead of their pods
 //	registry [IMAGE REASON]  from now on, it refuses those pulls of the image
 //	released NODE            the node cannot pull ahead
+//	primary SET POD          the program moves the role to the pod
+//	counted NUMBER NAME      something has happened that often, such as a handover
 //	cancel VOLUME            cancel its move
 //	crawl                    pods take 45 s to start, and jobs take minutes
 //	serves SERVICE NUMBER    from now on, at least that many pods receive its traffic; without arguments, any number
@@ -267,11 +269,15 @@ func (s *script) do(command string, args []string) error {
 			m.changed = true
 		}
 	case "released":
-		m, c := s.nodes[slices.Index(nodeNames, text)], object.Changeset{Author: "node/" + text}
-		n, _ := s.state().Get(m.ref())
-		m.released = true
-		c.UpdateStatus(n, m.register(s.now))
-		return s.write(c)
+		return s.downgrade(s.nodes[slices.Index(nodeNames, text)])
+	case "primary":
+		defer s.rest()
+		set := object.Ref{Kind: object.KindStatefulSet, Namespace: object.DefaultNamespace, Name: args[0]}
+		if !s.switchOver(set, func(x *process) bool { return x.pod.Name == args[1] }) {
+			return errors.New("it cannot take the role")
+		}
+	case "counted":
+		return contains(fmt.Sprintf("[%d]", s.counts[strings.Join(args[1:], " ")]), "["+args[0]+"]")
 	case "cancel":
 		o, _ := s.state().Get(object.Ref{Kind: object.KindVolume, Namespace: object.DefaultNamespace, Name: text})
 		x := o.Clone().(*object.PersistentVolume)

@@ -187,9 +187,15 @@ func endpointsListReadyPods(v *state.Snapshot) error {
 		}
 		for _, x := range e.Spec.Ready {
 			p, ok := state.Find[*object.Pod](v, object.Ref{Kind: object.KindPod, Namespace: e.Namespace, Name: x.Pod})
+			if ok && p.Status.Primary && s.Spec.Role == object.ServiceRolePrimary && p.Spec.Stop {
+				continue // it has the role until it ends
+			}
 			if !ok || p.Spec.Stop || p.Status.Outcome != "" || !p.Status.Ready && !s.Spec.IncludeUnready || len(s.Status.Versions) == 0 && !object.HasLabels(p.Labels, s.Spec.Selector) {
 				return fmt.Errorf("%s lists %s", e.Ref(), x.Pod)
 			}
+		}
+		if s.Spec.Role != "" {
+			continue // see servicesFollowRoles
 		}
 		for p := range v.PodsWith(s.Namespace, s.Spec.Selector) {
 			if serves(p) == 1 && p.Status.Outcome == "" && !s.Spec.Preview && !e.Spec.Serves(p.Name, p.Status.Address) {

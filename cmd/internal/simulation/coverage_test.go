@@ -19,7 +19,8 @@ var exempt = map[string]string{
 	"Only the runtime of a node reads it. To a plan it is a change of the template like any other.": `
 		Capabilities.drop Container.apparmor Container.liveness Container.no_new_privileges Container.read_only_root Container.reload_signal
 		Container.stop_signal Container.user Container.work_dir EnvFrom.prefix HTTPProbe.headers HTTPProbe.path HTTPProbe.scheme
-		ContainerPort.host_address HTTPProbe.allow_4xx Limits.pids Mount.no_exec Probe.failure Probe.timeout Volume.create Volume.mode Volume.owner`,
+		ContainerPort.host_address HTTPProbe.allow_4xx Limits.pids Mount.no_exec Probe.failure Probe.timeout Volume.create Volume.mode Volume.owner
+		PrimaryProbe.delay PrimaryProbe.failure PrimaryProbe.grpc PrimaryProbe.period PrimaryProbe.success PrimaryProbe.tcp PrimaryProbe.timeout`,
 	"Only the proxies of the nodes read it, and it changes in place.": `
 		BasicAuth.realm IngressPath.connect_timeout IngressPath.headers IngressPath.match IngressPath.protocol IngressPath.retries
 		IngressPath.rewrite IngressPath.sticky IngressPath.strip_prefix IngressPath.timeout IngressSpec.allow IngressSpec.body_limit

@@ -19,6 +19,8 @@
 //	configured_test.go  what the configuration demands of every apply and revert
 //	clients_test.go     requests to services and routes; release_test.go sends them after each write
 //	application_test.go an application whose pods depend on each other
+//	election_test.go    programs that elect a primary; roles_test.go has their invariants
+//	verdicts_test.go    power cuts, compared with their plans
 //	profile_test.go     full nodes, slow pods and outdated plans
 //	coverage_test.go    the kinds and fields that are exempt, with the reasons
 //

@@ -24,6 +24,7 @@ func (w *world) checkAtRest() {
 	w.require("every revision ends", everyRevisionEnds(w.state()))
 	w.require("every transition ends", transitionsEnd(w.state()))
 	w.require("one-off commands stay apart", oneOffsStayApart(w.state()))
+	w.require("a drained node holds no primary", w.drainedNodesHoldNoPrimary())
 	w.require("every move ends", w.everyMoveEnds())
 	w.require("the number of pods settles at the load", w.countsFitTheLoad())
 	w.require("no move loses data", w.noDataIsLost())

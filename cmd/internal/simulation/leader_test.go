@@ -216,6 +216,7 @@ func (w *world) work() {
 		w.require("endpoints list only ready pods", endpointsListReadyPods(w.state()))
 		w.require("pods have the current values", podsHaveCurrentValues(w.state()))
 	}
+	w.require("services follow the true roles", w.servicesFollowRoles())
 	w.endRelease()
 }
 
@@ -230,6 +231,7 @@ func (w *world) advance(limit time.Time) bool {
 	}
 	alarm, _ := w.leader.queue.NextWake()
 	consider(alarm)
+	consider(w.nextElection())
 	consider(w.leader.heldUntil)
 	if at, _ := w.leader.binder.NextWake(); at.After(w.now) {
 		consider(at)

@@ -42,13 +42,16 @@ type machine struct {
 	changed   bool                           // its pods have changed since it last looked
 	next      time.Time                      // when something happens on it next; zero: nothing will
 
-	reinstalled bool // it has returned with a blank disk
+	reinstalled   bool // it has returned with a blank disk
+	onlyAgentDown bool // it is silent, but its pods can be reached
 
 	lagsSince, lagsUntil time.Time // see lag
 }
 
 // process is a pod on a machine.
 type process struct {
+	member
+
 	row      *object.Pod
 	pod      object.Ref
 	created  uint64
@@ -103,6 +106,15 @@ func (m *machine) register(now time.Time) *object.Node {
 	}
 }
 
+// downgrade takes from a machine the abilities that older nodes lack.
+func (w *world) downgrade(m *machine) error {
+	n, _ := w.state().Get(m.ref())
+	m.released = true
+	c := object.Changeset{Author: "node/" + m.name}
+	c.UpdateStatus(n, m.register(w.now))
+	return w.write(c)
+}
+
 // observePods wakes the machines whose pods or volumes have changed.
 func (w *world) observePods(events []state.Event) {
 	for i := range events {
@@ -126,7 +138,9 @@ func (w *world) observePods(events []state.Event) {
 
 // runNodes lets the machines act and report, and returns whether any had something to report.
 func (w *world) runNodes() bool {
+	w.runElections()
 	var reports []object.Changeset
+	var senders []*machine
 	for _, m := range w.nodes {
 		if !m.changed && (m.next.IsZero() || m.next.After(w.now)) {
 			continue
@@ -138,13 +152,18 @@ func (w *world) runNodes() bool {
 			w.runAgent(m, &c)
 		}
 		if !c.Empty() {
-			reports = append(reports, c)
+			reports, senders = append(reports, c), append(senders, m)
 		}
 	}
-	if len(reports) > 0 {
-		w.commit(reports)
+	if len(reports) == 0 {
+		return false
 	}
-	return len(reports) > 0
+	for i, err := range w.commit(reports) {
+		if err != nil { // a claim also writes the former primary, whose node may report at the same moment
+			senders[i].changed = true
+		}
+	}
+	return true
 }
 
 func (m *machine) wakeAt(t, now time.Time) {
@@ -185,7 +204,7 @@ func (w *world) updateCondition(m *machine, c *object.Changeset) {
 
 // disconnect cuts a machine off from the masters. Its pods keep running unless it has lost power.
 func (m *machine) disconnect(now time.Time, power bool) {
-	m.silent, m.changed = now, true
+	m.silent, m.changed, m.onlyAgentDown = now, true, false
 	if !power {
 		m.processes = nil
 	}
@@ -194,7 +213,12 @@ func (m *machine) disconnect(now time.Time, power bool) {
 // reconnect ends the silence of a machine. The pods that it has stopped meanwhile can start again.
 func (m *machine) reconnect(now time.Time) {
 	m.processes = slices.DeleteFunc(m.processes, func(p *process) bool { return m.hasCutOff(p, now) })
-	m.silent, m.changed = time.Time{}, true
+	m.silent, m.changed, m.onlyAgentDown = time.Time{}, true, false
+	for _, p := range m.processes {
+		if p.unaware {
+			p.unaware, p.staleUntil = false, now.Add(staleClaimTime)
+		}
+	}
 }
 
 // hasCutOff reports whether the machine has stopped a pod because it cannot reach the masters.
@@ -235,19 +259,27 @@ func (w *world) runAgent(m *machine, c *object.Changeset) {
 			w.logIn(p, x)
 			m.wakeAt(x.running, w.now)
 			m.wakeAt(x.ready, w.now)
+			m.wakeAt(x.staleUntil, w.now)
 			m.wakeAt(x.ends, w.now)
 		}
 		status := statusOf(v, p, x, w.now)
 		if !p.Accepts(&status) {
 			continue
 		}
-		if status.Phase != p.Status.Phase || status.Ready != p.Status.Ready || status.Reason != p.Status.Reason {
+		if changesPhase(p, &status) {
 			c.SetStatus(p, &status)
 			if status.Phase == object.PodSucceeded || status.Ready && !x.finite && !x.broken {
 				x.workload = workloadOf(v, p) // it may have been renamed since the start
 				w.writeMarkers(x)
 			}
+		} else if status.Primary != p.Status.Primary {
+			status = p.Status
+			status.Primary = x.claims(w.now)
+			c.SetStatus(p, &status)
 		}
+	}
+	if len(w.programs) > 0 {
+		v.AssignRoles(c, m.name)
 	}
 	for x := range v.VolumesOf(m.ref()) {
 		w.markLeftover(m, x)
@@ -269,6 +301,7 @@ func (w *world) startProcess(m *machine, p *object.Pod) *process {
 		locked: setting(v, p, "SERVER") != "",
 		broken: w.isBroken(p, t) || w.down[mainImage(t)] || w.failsOnCopy(p), finite: p.IsRun() && !isEndless(v, p) || p.Owner.IsZero() && t.RunsToEnd(),
 	}
+	x.member = w.joinElection(m, p, t)
 	if t.StopWhenCutOff > 0 {
 		x.cutOff = max(t.StopWhenCutOff.D(), timing.ShortestLease)
 	}
@@ -319,9 +352,15 @@ func (w *world) isBroken(p *object.Pod, t *object.PodTemplate) bool {
 	return hasBrokenImage(t)
 }
 
+// changesPhase reports whether a status gives a pod another phase, readiness or reason.
+func changesPhase(p *object.Pod, s *object.PodStatus) bool {
+	return s.Phase != p.Status.Phase || s.Ready != p.Status.Ready || s.Reason != p.Status.Reason
+}
+
 // statusOf returns what a node reports of a pod; x is nil if the pod never started.
 func statusOf(v *state.Snapshot, p *object.Pod, x *process, now time.Time) object.PodStatus {
 	s := object.PodStatus{Since: now, Started: p.Status.Started, Address: fmt.Sprintf("10.64.%d.%d", p.Created/250%250, p.Created%250+2)}
+	s.Primary = x.claims(now)
 	container := object.ContainerStatus{State: "running"}
 	switch {
 	case x == nil, x.stopped && !x.alive(now):
@@ -346,7 +385,7 @@ func statusOf(v *state.Snapshot, p *object.Pod, x *process, now time.Time) objec
 			s.ReadySince = x.ready
 		}
 	}
-	if t := v.Template(p); t != nil && (s.Phase != p.Status.Phase || s.Ready != p.Status.Ready || s.Reason != p.Status.Reason) {
+	if t := v.Template(p); t != nil && changesPhase(p, &s) {
 		for i := range t.Containers {
 			container.Name, container.Image, container.Ready, container.Started = t.Containers[i].Name, t.Containers[i].Image, s.Ready, s.Started
 			s.Containers = append(s.Containers, container)

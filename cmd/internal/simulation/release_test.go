@@ -157,7 +157,8 @@ func (r *release) declaredRoutes() map[request]answer {
 }
 
 // noteReverts finds the services and ingresses of workloads that a revert restarts with a configuration that stops all
-// their pods first. No plan shows a revert, or what follows the step at which its forecast fails.
+// their pods first, or the last one with a role. No plan shows a revert, or what
+// follows the step at which its forecast fails.
 func (r *release) noteReverts(v *state.Snapshot) {
 	partial := slices.ContainsFunc(r.plans, func(p *object.Plan) bool { return p.Forecast.Outcome != "healthy" })
 	for p := range v.Ending() {
@@ -167,7 +168,8 @@ func (r *release) noteReverts(v *state.Snapshot) {
 		}
 		for s := range v.ServicesFor(p.Namespace, p.Labels) {
 			want, _ := w.Pods()
-			r.stopsAll[s.Ref()] = r.stopsAll[s.Ref()] || want > 0 && mayLack(v, w) >= want
+			lastWithRole := s.Spec.Role == object.ServiceRolePrimary && p.Status.Primary || s.Spec.Role == object.ServiceRoleReplica && v.PodSet(p.Owner).Count(state.PodReady) < 2
+			r.stopsAll[s.Ref()] = r.stopsAll[s.Ref()] || lastWithRole || want > 0 && mayLack(v, w) >= want
 		}
 	}
 	for in := range state.All[*object.Ingress](v, object.KindIngress) {

@@ -197,6 +197,7 @@ func (r *renderer) block(b *block) string {
 	case object.KindService:
 		if !strings.Contains(b.features["service type"], "external") {
 			t.add(inObject, "selector = { app = %q }\nport \"http\" {\nport = 80\ntarget = 8080\n}", first(asSelected, "none"))
+			t.addText(inObject, r.roleOf(b, first(asSelected, "none")))
 		}
 	case object.KindNetworkPolicy:
 		t.add(inObject, "selector = { app = %q }", first(asSelected, "none"))
@@ -242,6 +243,7 @@ func sizeOf(b *block) string {
 
 // writePods adds the pod template of a workload, and what it says about its pods.
 func writePods(b *block, t *body, full bool) {
+	t.addText(inContainer, primaryProbeOf(b))
 	if b.size > 0 {
 		t.add(inPod, "volume %q {\n%s}", b.own.label(), sizeOf(b)+backupBlockOf(b))
 		t.add(inContainer, `mount %q { path = "/own" }`, b.own.label())

@@ -23,7 +23,7 @@ var stopRules = []stopRule{
 	{reasons: []string{"replaced by another version"}, majorityIfAway: true, byRollout: true},
 	{reasons: []string{"is drained", "moved away", "restore its spread", "another pod has replaced it"}, budget: true, majorityIfAway: true, byRollout: true},
 	{reasons: []string{"preempted"}, budget: true, majorityIfAway: true},
-	{reasons: []string{" moves to ", "for the backup", "needs it stopped"}, budget: true, majorityIfDown: true},
+	{reasons: []string{" moves to ", "for the backup", "needs it stopped", object.StopHandover}, budget: true, majorityIfDown: true},
 	{reasons: []string{
 		allowedOutage, "scaled down", " by revision ", " is gone", " was deleted", " has its name now", " was removed", " has the taint ",
 		" returns to ", " gets other data", " needs volume", "lost; replaced",

@@ -26,6 +26,7 @@ type watch struct {
 	troubled map[object.Ref]bool       // workloads that were not complete and healthy before
 
 	startedAtEnd map[object.Ref]int // when the last of the revisions ended
+	elections    map[object.Ref]int // see electionCounts
 
 	paused *object.Revision // as it was when it paused, at which berth apply exits with 4
 

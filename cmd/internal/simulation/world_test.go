@@ -25,6 +25,9 @@ type world struct {
 	load    load
 	profile profile
 
+	programs  map[object.Ref]*program // by stateful set
+	handovers map[handover]bool       // of the current drains
+
 	project     *project
 	application *application       // or nil
 	accepted    map[string]*config // the last configuration of each stack whose plan was accepted
@@ -72,6 +75,7 @@ func newWorld(m *masters, firstIndex uint64, d dice) *world {
 		accepted: map[string]*config{}, history: newHistory(), stores: newStores(), disks: newDisks(), markers: map[dataPlace]marker{}, lastWritten: map[placeOf]string{}, givenUp: map[string]bool{}, startsEmpty: map[string]bool{}, counts: counts{}, shown: map[string]string{},
 	}
 	m.world, w.load = w, load{pods: 1.5}
+	w.programs, w.handovers = map[object.Ref]*program{}, map[handover]bool{}
 	w.leader = newLeader(w.state())
 	network, err := object.FoundNetwork(object.NetworkSpec{})
 	w.require("the cluster starts", err)
@@ -128,6 +132,7 @@ func (w *world) commit(batch []object.Changeset) []error {
 	w.require("enough pods receive traffic", haveServers(v, w.leastServers))
 	w.followMarkers(v, events)
 	w.followMoves(events)
+	w.followRoles(events)
 	w.followSources(events)
 	w.followScaling(events)
 	w.followPreemptions(before, events)
@@ -186,7 +191,7 @@ func isScheduled(v *state.Snapshot, p *object.Pod) bool {
 func describe(o object.Object) string {
 	switch x := o.(type) {
 	case *object.Pod:
-		return fmt.Sprintf("node=%s %s ready=%t stop=%t %s %s %s", x.Spec.Node, x.Status.Phase, x.Status.Ready, x.Spec.Stop, x.Spec.StopWhy, x.Status.Reason, x.Status.Message)
+		return fmt.Sprintf("node=%s %s ready=%t stop=%t %s %s %s", x.Spec.Node, x.Status.Phase, x.Status.Ready, x.Spec.Stop, x.Spec.StopWhy, x.Status.Reason, x.Status.Message) + describeRole(x)
 	case *object.Revision:
 		return fmt.Sprintf("%s %s, wave %d of %d %s %s", x.Spec.Cause, x.Status.Phase, x.Status.Wave, x.Spec.Waves, x.Status.Reason, x.Status.Message)
 	case *object.Node:
@@ -214,6 +219,13 @@ func describe(o object.Object) string {
 		return fmt.Sprintf("stack=%s %s %s %s", x.Head().Stack, h.How, h.Reason, h.Message)
 	}
 	return ""
+}
+
+func describeRole(p *object.Pod) string {
+	if !p.Status.Primary {
+		return ""
+	}
+	return fmt.Sprintf(" primary=%t", p.IsPrimary())
 }
 
 // describeCluster lists the nodes, revisions, workloads and volumes.
