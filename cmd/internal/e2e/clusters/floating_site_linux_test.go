@@ -104,20 +104,35 @@ func (s *floatingSite) awaitStandbys() {
 	}
 }
 
-func (s *floatingSite) awaitServed() time.Time {
+func (s *floatingSite) awaitServed() {
 	s.t.Helper()
-	micros, err := strconv.ParseInt(s.outside.Run("bash served.sh http://"+s.entrance+"/page"), 10, 64)
-	noError(s.t, err)
-	return time.UnixMicro(micros)
+	s.outside.Await("curl -sSf --max-time 2 http://" + s.entrance + "/page")
 }
 
-// servedWithin checks how long after the beginning of a fault curl gets the page again.
+// startClient runs a script on the outside machine, which writes a line for each request to the file results.
+func (s *floatingSite) startClient(script string) {
+	s.t.Helper()
+	s.outside.Run("rm -f stop results; systemd-run --same-dir --unit requests --property StandardOutput=append:/root/results bash " + script)
+	s.awaitRequests(4)
+}
+
+// servedWithin checks the longest time in which curl gets no page because of a fault.
 func (s *floatingSite) servedWithin(limit time.Duration, what string, fault func()) {
 	s.t.Helper()
-	began := time.Now()
+	s.startClient("served.sh http://" + s.entrance + "/page")
 	fault()
-	outage := s.awaitServed().Sub(began).Round(time.Second / 10)
-	s.t.Logf("After %s, curl is served in %s.", what, outage)
+	s.awaitRequests(20)
+	var outage time.Duration
+	var previous int64
+	for line := range strings.FieldsSeq(s.outside.Run("systemctl stop requests; cat results")) {
+		micros, err := strconv.ParseInt(line, 10, 64)
+		noError(s.t, err)
+		if previous != 0 {
+			outage = max(outage, time.Duration(micros-previous)*time.Microsecond)
+		}
+		previous = micros
+	}
+	s.t.Logf("After %s, curl is served in %s.", what, outage.Round(time.Second/10))
 	if outage > limit {
 		s.t.Errorf("after %s, the outage is longer than %s", what, limit)
 	}
@@ -127,8 +142,7 @@ func (s *floatingSite) servedWithin(limit time.Duration, what string, fault func
 func (s *floatingSite) failsNoRequest(what string, seconds int, action func()) {
 	s.t.Helper()
 	urls := "http://" + s.entrance + "/ http://" + s.entrance + ":30080/"
-	s.outside.Run("rm -f stop; systemd-run --same-dir --unit requests --property StandardOutput=truncate:/root/results bash requests.sh " + strconv.Itoa(seconds) + " " + urls)
-	s.awaitRequests(4)
+	s.startClient("requests.sh " + strconv.Itoa(seconds) + " " + urls)
 	action()
 	s.awaitRequests(20)
 	s.outside.Await("touch stop; ! systemctl is-active requests")
@@ -140,7 +154,7 @@ func (s *floatingSite) failsNoRequest(what string, seconds int, action func()) {
 	}
 }
 
-// awaitRequests waits until more requests of failsNoRequest have ended. It sends four a second.
+// awaitRequests waits until the client has written more results. That of failsNoRequest writes four a second.
 func (s *floatingSite) awaitRequests(count int) {
 	s.t.Helper()
 	before := s.outside.Run("cat results | wc -l")

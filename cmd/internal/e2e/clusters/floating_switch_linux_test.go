@@ -115,8 +115,10 @@ func (s *floatingSite) killPrograms() {
 		{"its container", "$(ps -o ppid= $(pgrep --oldest --exact keepalived))"},
 	} {
 		holder := s.arpHolder()
-		s.servedWithin(10*time.Second, "a kill of "+victim.name, func() { holder.Run("kill -KILL " + victim.processes) })
-		s.awaitStandbys()
+		s.servedWithin(10*time.Second, "a kill of "+victim.name, func() {
+			holder.Run("kill -KILL " + victim.processes)
+			s.awaitStandbys()
+		})
 	}
 
 	holder := s.arpHolder()

@@ -1,15 +1,11 @@
 #!/bin/bash
 # Usage: served.sh URL
 #
-# Waits at most a minute until curl gets a page three times in a row, and prints when it got the first, in microseconds.
-successes=0
-while ((successes < 3)); do
-	((SECONDS < 60)) || exit 1
-	if curl --silent --fail --connect-timeout 0.3 --max-time 3 --output /dev/null "$1"; then
-		((successes++ > 0)) || first=${EPOCHREALTIME/./}
-	else
-		successes=0
-		sleep 0.05
-	fi
+# Requests a page ten times a second, each over a new connection, and prints the time of each success in microseconds.
+# curl caches names, so each process sends only a few requests.
+while ((SECONDS < 900)); do
+	curl --silent --fail --connect-timeout 0.3 --max-time 1 --rate 10/s --header 'Connection: close' \
+		--write-out '%{stderr}%{exitcode}\n' "$1?[1-10]" 2>&1 >/dev/null
+done | while read -r code; do
+	((code != 0)) || echo "${EPOCHREALTIME/./}"
 done
-echo "$first"
