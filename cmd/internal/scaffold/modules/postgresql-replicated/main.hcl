@@ -93,7 +93,8 @@ network_policy "clients" {
   }
 }
 
-stateful_set "server" {
+# With the label of the single-server module, a change of the source would rename its set instead of being refused.
+stateful_set "members" {
   name       = var.name
   replicas   = length(local.members)
   replicated = true
@@ -184,7 +185,7 @@ stateful_set "server" {
 
 service "primary" {
   name     = "${var.name}-primary"
-  selector = stateful_set.server.pod.labels
+  selector = stateful_set.members.pod.labels
   role     = "primary"
 
   port "sql" { port = 5432 }
@@ -192,7 +193,7 @@ service "primary" {
 
 service "replicas" {
   name     = "${var.name}-replicas"
-  selector = stateful_set.server.pod.labels
+  selector = stateful_set.members.pod.labels
   role     = "replica"
 
   port "sql" { port = 5432 }

@@ -111,7 +111,7 @@ def serve(port, handler):
 def generate_key():
     names = ",".join(f"DNS:{host}" for host in MEMBERS)
     command = [
-        "openssl", "req", "-x509", "-quiet", "-noenc", "-keyout", "-", "-days", "36500", "-subj", "/CN=postgres",
+        "openssl", "req", "-x509", "-noenc", "-keyout", "-", "-days", "36500", "-subj", "/CN=postgres",
         "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
         "-addext", "keyUsage=digitalSignature,keyCertSign",
         "-addext", f"subjectAltName=IP:127.0.0.1,{names}",
