@@ -84,6 +84,8 @@ for program in "$root"/usr/lib/postgresql/*/bin/*; do
 	[ ! -e "$program" ] || ln -sf "${program#"$root"}" "$root/usr/bin/"
 done
 rm -rf "$root"/usr/share/doc "$root"/usr/share/man "$root"/usr/share/locale "$root"/usr/lib/postgresql/*/lib/bitcode
+# Without LLVM, this library would make expensive queries fail, such as that of pg_rewind.
+rm -f "$root"/usr/lib/postgresql/*/lib/llvmjit.so
 # An installation would give this directory to its user. A volume that is mounted there must not belong to root.
 rm -rf "$root/var/lib/postgresql"
 # Python asks ldconfig, which is a static program, for the paths of libraries.
