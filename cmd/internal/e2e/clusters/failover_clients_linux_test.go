@@ -71,7 +71,7 @@ func (s *failoverSite) checkItems(v *visitor, m *lab.Machine) {
 	}
 	dir := "/mnt/shared/volumes"
 	if v.localUploads {
-		dir = "/var/lib/berth/*/volumes/*local*"
+		dir = "/var/lib/berth/node/agent/data/default.local.*"
 		m = s.onlyMachine("ls " + dir)
 	}
 	contents := map[string]string{}
