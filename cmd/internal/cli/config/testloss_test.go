@@ -125,6 +125,30 @@ func TestLossVerdicts(t *testing.T) {
 	}
 }
 
+func TestLossOfTheMachineThatIsTheEntrance(t *testing.T) {
+	const site = `network "cluster" { entrance = ["192.0.2.1", "2001:db8::1", "a.example"] }
+		ingress "site" { host = "shop.example"; path "/" { service = service.web.name } }; `
+	w := applied(t, 3, site+served("deployment", "web", "replicas = 3", "", ""))
+	for address, want := range map[string]object.LossOutcome{
+		"192.0.2.1:7410":     object.LossNeedsPerson,
+		"[2001:db8::1]:7410": object.LossNeedsPerson,
+		"a.example:7410":     object.LossNeedsPerson,
+		"192.0.2.11:7410":    object.LossBack,
+	} {
+		n, _ := state.Find[*object.Node](w.store.Snapshot(), object.Ref{Kind: object.KindNode, Name: "m-1"})
+		status := n.Status
+		status.Address = address
+		var c object.Changeset
+		c.SetStatus(n, &status)
+		if _, err := w.store.Apply(w.store.Snapshot().Index()+1, c); err != nil {
+			t.Fatal(err)
+		}
+		if v := lossOf(t, w, planner.LossCluster{}).Loss.Verdicts[0]; v.Outcome != want {
+			t.Errorf("with a node at %s: got %+v, want %s", address, v, want)
+		}
+	}
+}
+
 func TestLossOfTheLastCopyOfAnImage(t *testing.T) {
 	digest := "sha256:" + strings.Repeat("a", 64)
 	w := applied(t, 3, strings.Replace(served("deployment", "web", "", "", ""), "app:1", "app@"+digest, 1))
