@@ -21,7 +21,7 @@ func TestPatroniMigrationDrill(t *testing.T) {
 	d.edit("postgresql.hcl", "modules/postgresql-replicated\"\nname = \"other\"", `modules/postgresql"`)
 
 	editAccess := func(script string) {
-		d.berth(0, "exec", "postgresql-0", "--", "sed", "-i", script, "/var/lib/postgresql/pgdata/pg_hba.conf")
+		d.shell("postgresql-0", "sed -i '"+script+"' /var/lib/postgresql/pgdata/pg_hba.conf")
 		d.berth(0, "rollout", "restart", "stateful_set/postgresql")
 		d.berth(0, "rollout", "status", "stateful_set/postgresql")
 	}
