@@ -18,7 +18,7 @@ func Lock(ctx context.Context, dir string, waits func()) (unlock func(), err err
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		if err := os.MkdirAll(dir, 0o755); err != nil {
+		if err := os.MkdirAll(dir, 0o755); err != nil && !removedMeanwhile(err) {
 			return nil, err
 		}
 		f, err := os.Open(dir)
@@ -30,7 +30,9 @@ func Lock(ctx context.Context, dir string, waits func()) (unlock func(), err err
 		}
 		if err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err == nil && isAt(f, dir) {
 			return func() {
-				_ = os.Remove(dir) // fails if it is not empty
+				if isAt(f, dir) { // otherwise it belongs to the next command
+					_ = os.Remove(dir) // fails if it is not empty
+				}
 				f.Close()
 			}, nil
 		}
@@ -48,6 +50,17 @@ func Lock(ctx context.Context, dir string, waits func()) (unlock func(), err err
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// removedMeanwhile reports whether os.MkdirAll has failed because another command created the directory and removed it
+// again. A dangling symbolic link causes the same error.
+func removedMeanwhile(err error) bool {
+	var failed *os.PathError
+	if !errors.Is(err, os.ErrExist) || !errors.As(err, &failed) {
+		return false
+	}
+	_, notLink := os.Readlink(failed.Path)
+	return notLink != nil
 }
 
 // isAt reports whether a path still refers to an open file.
