@@ -298,6 +298,20 @@ func TestDiffKeepsWhatPeopleDid(t *testing.T) {
 	}
 }
 
+func TestReleasedNetworkLosesOnlyItsEntrance(t *testing.T) {
+	network := &object.Network{
+		Meta: object.Meta{Kind: object.KindNetwork, Name: object.NetworkName},
+		Spec: object.NetworkSpec{Mode: "wireguard", Entrance: []string{"192.0.2.80"}},
+	}
+	p, diags := diffOf(world(t, "shop", network).Snapshot(), request())
+	if diags.HasErrors() || len(p.Changes) != 1 {
+		t.Fatalf("%v %+v", diags, p.Changes)
+	}
+	if after := p.Changes[0].After.Object.(*object.Network).Spec; after.Mode != "wireguard" || len(after.Entrance) > 0 {
+		t.Errorf("the network is left with %+v", after)
+	}
+}
+
 func TestDiffAdoptsAndReleasesNodes(t *testing.T) {
 	node := &object.Node{Meta: object.Meta{Kind: object.KindNode, Name: "n1", Labels: map[string]string{"zone": "a"}}, Spec: object.NodeSpec{Unschedulable: true}}
 	want := &object.Node{Meta: object.Meta{Kind: object.KindNode, Name: "n1", Labels: map[string]string{"disk": "ssd"}}, Spec: object.NodeSpec{Taints: []object.Taint{{Key: "gpu", Effect: "no_schedule"}}}}
