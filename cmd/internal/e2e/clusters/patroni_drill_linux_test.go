@@ -27,6 +27,7 @@ func TestPatroniDrill(t *testing.T) {
 	}{
 		{"access", d.checkAccess},
 		{"update", d.update},
+		{"typo", d.mistypeParameter},
 		{"password", d.changePassword},
 		{"versions", d.refuseVersions},
 		{"failover", d.losePrimary},
@@ -95,6 +96,16 @@ func (d *patroniDrill) update() {
 	for _, member := range patroniMembers {
 		d.contains(d.sql(member, "SHOW max_connections"), "120")
 	}
+}
+
+// mistypeParameter releases a parameter with which no member could start again.
+func (d *patroniDrill) mistypeParameter() {
+	const parameters, typo = "  parameters:\n", "    shared_preload_libraries: pg_stat_statement\n"
+	primary, _ := d.roles()
+	d.edit(patroniFiles+"settings.yml", parameters, parameters+typo)
+	d.contains(d.apply(cli.ExitFailed), `could not access file "pg_stat_statement"`)
+	d.edit(patroniFiles+"settings.yml", typo, "")
+	d.contains(d.sql(primary, "SELECT 'pending: ' || count(*) FROM pg_settings WHERE pending_restart"), "pending: 0")
 }
 
 func (d *patroniDrill) changePassword() {

@@ -71,6 +71,14 @@ def delete(key):
     return call("127.0.0.1", "/v3/kv/deleterange", {"key": encode(key)})
 
 
+def get(key):
+    """Returns the value of a key, "" if it has none, or None without a majority."""
+    answer = call("127.0.0.1", "/v3/kv/range", {"key": encode(key)})
+    if not answer:
+        return None
+    return base64.b64decode(answer["kvs"][0]["value"]).decode() if "kvs" in answer else ""
+
+
 def put(key, value):
     return call("127.0.0.1", "/v3/kv/put", {"key": encode(key), "value": encode(value)})
 

@@ -6,6 +6,8 @@ import re
 import shutil
 import string
 import subprocess
+import sys
+import tempfile
 import time
 from pathlib import Path
 
@@ -26,8 +28,25 @@ def create():
 
 
 def publish_settings():
+    """Reports whether etcd has the settings. They reach the running members at once, so a change is checked first."""
+    key = "/service/postgresql/config"
     settings = yaml.safe_load((FILES / "settings.yml").read_text())
-    return consensus.put("/service/postgresql/config", json.dumps(settings))
+    published = consensus.get(key)
+    if published is None:
+        return False
+    if published and json.loads(published) != settings:
+        check_parameters(settings["postgresql"]["parameters"])
+    return consensus.put(key, json.dumps(settings))
+
+
+def check_parameters(parameters):
+    """Ends the container, which reverts the release, unless PostgreSQL accepts the parameters for an empty database."""
+    options = [f"--{name}={value}" for name, value in parameters.items()]
+    with tempfile.TemporaryDirectory() as data:
+        subprocess.check_call(["initdb", "-D", data, "--auth=trust", "--no-sync"], stdout=subprocess.DEVNULL)
+        server = subprocess.run(["postgres", "--single", "-F", "-D", data, *options, "postgres"], input=b"", stdout=subprocess.DEVNULL)
+        if server.returncode != 0:
+            sys.exit("PostgreSQL refuses the parameters in files/settings.yml. The other members keep the previous ones.")
 
 
 def start():
