@@ -60,6 +60,7 @@ func startCluster(t *testing.T) *cluster {
 	w.revert(time.Hour)
 	w.failMove(time.Hour)
 	w.autoscale("")
+	w.addSetWithoutPrimary()
 	w.backup.Status.Emptied, w.backup.Status.Filled = w.ago(time.Hour), w.ago(time.Hour)
 	c.create(w.objects()...)
 
