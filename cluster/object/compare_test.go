@@ -124,7 +124,7 @@ func mutations(t *testing.T, typ reflect.Type, path string, get func(reflect.Val
 		add(path+`["k1"]`, func(v reflect.Value) { v.SetMapIndex(k1, reflect.Value{}) })
 		add(path+`["k1"]`, func(v reflect.Value) {
 			e := reflect.New(typ.Elem()).Elem()
-			n := 777
+			n := 1 << 20 // above the numbers in a filled object, so that the value differs
 			fillValue(t, e, &n)
 			v.SetMapIndex(k1, e)
 		})
