@@ -298,18 +298,26 @@ func (m *masters) status(ref object.Ref) object.PodStatus {
 	return object.PodStatus{}
 }
 
-// wait waits until the masters see the pod as it should be.
+// wait waits until the masters see the pod as it should be. It checks each status that they receive meanwhile, because
+// the next one may replace it before this goroutine runs.
 func (m *masters) wait(t testing.TB, ref object.Ref, within time.Duration, what string, ok func(object.PodStatus) bool) object.PodStatus {
 	t.Helper()
 	deadline := time.NewTimer(within)
 	defer deadline.Stop()
+	m.mu.Lock()
+	checked := len(m.history[ref])
+	m.mu.Unlock()
 	for {
 		m.mu.Lock()
-		changed := m.changed
+		changed, received := m.changed, m.history[ref][checked:]
 		m.mu.Unlock()
+		checked += len(received)
 		s := m.status(ref)
 		if ok(s) {
 			return s
+		}
+		if i := slices.IndexFunc(received, ok); i >= 0 {
+			return received[i]
 		}
 		select {
 		case <-changed:
