@@ -298,6 +298,15 @@ func TestDiffKeepsWhatPeopleDid(t *testing.T) {
 	}
 }
 
+func TestDiffCountsThePodsOfADaemonSet(t *testing.T) {
+	have := daemonSet("logs", "a")
+	have.Status.Wanted = 3
+	p, _ := diffOf(world(t, "shop", have).Snapshot(), request(daemonSet("logs", "b")))
+	if why := p.Changes[0].Fields[0].Why; !strings.HasSuffix(why, " 3 pods") {
+		t.Error(why)
+	}
+}
+
 func TestReleasedNetworkLosesOnlyItsEntrance(t *testing.T) {
 	network := &object.Network{
 		Meta: object.Meta{Kind: object.KindNetwork, Name: object.NetworkName},
