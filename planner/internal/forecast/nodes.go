@@ -248,7 +248,10 @@ func (f *fleet) report(v *state.Snapshot, now time.Time) []object.Changeset {
 		if ok && v.HasRoles(p) {
 			f.elections.due[p.Owner] = true
 		}
-		if !ok || x.what == elect || p.Created != x.created || p.Terminal() || (p.Spec.Stop && x.what != end) {
+		if gone := !ok || p.Created != x.created || p.Terminal(); gone {
+			continue
+		}
+		if interrupted := p.Spec.Stop && x.what != end; interrupted || x.what == elect {
 			continue
 		}
 		st := p.Status

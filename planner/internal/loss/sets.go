@@ -50,7 +50,8 @@ func (s *scenario) ofSet(set *object.StatefulSet) object.LossVerdict {
 	hasProbe := set.Spec.Pod.PrimaryProbe() != nil
 	coordinates := members >= leastWithMajority && s.graph.coordinators[set.Ref()]
 	keepsBudget := set.Spec.Budget != nil && left >= set.Spec.Budget.Least(members)
-	needsMajority := members >= leastWithMajority && !keepsBudget && (hasProbe || coordinates || set.Spec.Replicated)
+	votes := hasProbe || coordinates || set.Spec.Replicated
+	needsMajority := votes && members >= leastWithMajority && !keepsBudget
 	switch {
 	case needsMajority && left <= members/2:
 		return s.ofLostMajority(set)

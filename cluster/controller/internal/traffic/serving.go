@@ -23,7 +23,12 @@ func Serves(v *state.Snapshot, s *object.Service, port string) bool {
 	targets, hasRole := Targets(v, s), RoleFilter(v, s)
 	for p := range Backends(v, s) {
 		receives := hasRole(p) && (isReady(p) || ServesUntilItEnds(s, p))
-		if !receives || len(s.Spec.Ports) > 0 && len(targets(p)) == 0 || port != "" && targets(p)[port] == 0 {
+		if !receives {
+			continue
+		}
+		lacksAllPorts := len(s.Spec.Ports) > 0 && len(targets(p)) == 0
+		lacksNamedPort := port != "" && targets(p)[port] == 0
+		if lacksAllPorts || lacksNamedPort {
 			continue
 		}
 		if share := ShareOf(s, p); share.Weight > 0 || len(s.Spec.Shares) == 0 && !isIdle(v, v.WorkloadOf(p), p.Owner) {
