@@ -138,7 +138,15 @@ func (s *failoverSite) awaitRedundancy() {
 	s.primary()
 	s.await("berth master list --jq 'all(.alive)' | grep true")
 	s.Eventually("all nodes and pods are ready", s.checkReady)
-	s.await("[ $(gluster volume heal shared statistics heal-count | grep -c '^Number of entries: 0$') = 3 ]")
+	s.Eventually("all copies of the uploads are complete", s.checkHealed)
+}
+
+func (s *failoverSite) checkHealed() error {
+	report, err := s.Machines[0].Try("gluster volume heal shared statistics heal-count")
+	if err == nil && strings.Count(report, "Number of entries: 0") != 3 {
+		return errors.New(report)
+	}
+	return err
 }
 
 func (s *failoverSite) checkReady() error {
