@@ -33,7 +33,6 @@ func TestFailoverDrill(t *testing.T) {
 		{"cuts", (*failoverSite).cutEachInTurn},
 		{"maintenance", (*failoverSite).rebootAndShutDown},
 		{"storage", func(s *failoverSite) {
-			s.checkStorageIsPrivate()
 			s.loseMountAndAllPower()
 			s.replaceBlankMachine()
 		}},
