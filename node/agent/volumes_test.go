@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -64,6 +65,7 @@ func TestVolumesAreMeasured(t *testing.T) {
 		dir, _ := w.source(ref)
 		write := func(name string, size int) {
 			t.Helper()
+			synctest.Wait() // a measurement that is due now would see a part of the file
 			if err := os.WriteFile(filepath.Join(dir, name), make([]byte, size), 0o600); err != nil {
 				t.Fatal(err)
 			}
