@@ -77,7 +77,8 @@ func (s *failoverSite) await(script string) (output string) {
 // verdicts returns what the plan says about each host name if some machines are lost.
 func (s *failoverSite) verdicts(machines string) map[string]object.LossVerdict {
 	var plan struct{ Loss object.LossReport }
-	noError(s.t, json.Unmarshal([]byte(s.await("berth plan node-loss --json "+machines)), &plan))
+	const orPodsDoNotFit = " || [ $? = 6 ]"
+	noError(s.t, json.Unmarshal([]byte(s.await("berth plan node-loss --json "+machines+orPodsDoNotFit)), &plan))
 	byHost := map[string]object.LossVerdict{}
 	for _, verdict := range plan.Loss.Verdicts {
 		byHost[verdict.Name] = verdict
