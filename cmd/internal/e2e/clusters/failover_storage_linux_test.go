@@ -59,6 +59,7 @@ func (s *failoverSite) replaceBlankMachine() {
 	s.awaitRedundancy()
 	blank := s.Machines[2]
 	blank.Reinstall()
+	s.awaitServed(v) // the old brick misses these files
 	s.runStorageGuide(blank, guideInstall)
 	s.runStorageGuide(s.Machines[0], guideReplace)
 	s.t.Log(s.berth(applyMachines + "--replace n3"))
