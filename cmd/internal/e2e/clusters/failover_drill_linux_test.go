@@ -298,7 +298,7 @@ func (s *failoverSite) cutZoneWithTwoMasters() {
 	s.awaitRedundancy()
 	zone := machineLoss{argument: "zone=a", machines: []*lab.Machine{n1, n4}}
 	s.movePrimary(s.Machines[1])
-	s.expectLoss(zone, v, object.LossUnaffected)
+	s.expectLoss(zone, v, object.LossBack) // only the address moves
 	s.movePrimary(n1)
 	s.expectLoss(zone, v, object.LossNeedsPerson)
 }
