@@ -15,6 +15,7 @@ import (
 	"github.com/containerd/errdefs"
 	"golang.org/x/sys/unix"
 
+	"github.com/berthdev/berth/node/internal/logfile"
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
@@ -186,7 +187,7 @@ func (r *Runtime) collectLogs(policy CollectPolicy) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	live := map[string]bool{}
+	live := map[string]bool{logfile.Replaced: true}
 	if policy.Wanted != nil {
 		for _, p := range policy.Wanted.Pods() {
 			live[filepath.Base(r.logs.podDir(p))] = true

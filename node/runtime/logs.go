@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/berthdev/berth/node/internal/logfile"
 	"github.com/berthdev/berth/node/runtime/container"
 	"golang.org/x/sys/unix"
 )
@@ -34,7 +35,6 @@ const (
 	spoolOut     = "stdout"
 	spoolErr     = "stderr"
 	positionFile = "position"
-	logSuffix    = ".log"
 
 	maxRecord  = 16 << 10 // longer lines are split into partial records
 	readChunk  = 64 << 10
@@ -79,7 +79,7 @@ func openLogStore(root string, size int64, files int, log *slog.Logger) (*logSto
 }
 
 func (s *logStore) podDir(p container.Pod) string {
-	return filepath.Join(s.dir, fmt.Sprintf("%s_%s_%d", p.Namespace, p.Name, p.Created))
+	return logfile.PodDir(s.dir, p)
 }
 
 func (s *logStore) attemptDir(p container.Pod, name string, attempt int) string {
@@ -113,15 +113,7 @@ func (s *logStore) prepare(p container.Pod, name string, attempt int) (stdout, s
 
 // attempts returns the attempts that have a log, oldest first.
 func (s *logStore) attempts(p container.Pod, name string) []int {
-	entries, _ := os.ReadDir(filepath.Join(s.podDir(p), name))
-	var out []int
-	for _, e := range entries {
-		if n, err := strconv.Atoi(e.Name()); err == nil {
-			out = append(out, n)
-		}
-	}
-	slices.Sort(out)
-	return out
+	return logfile.Attempts(filepath.Join(s.podDir(p), name))
 }
 
 // collect starts the pump of an attempt, which continues where the last one stopped.
@@ -519,7 +511,7 @@ func (p *pump) write(records []byte, at *position) error {
 // rotate starts the next file. Old files are removed only after the position refers to the new one
 // (see trim), since recover needs the file of the last position.
 func (p *pump) rotate(at *position) error {
-	f, err := os.OpenFile(logFile(p.dir, at.seq+1), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	f, err := os.OpenFile(logfile.Path(p.dir, at.seq+1), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
@@ -531,9 +523,9 @@ func (p *pump) rotate(at *position) error {
 
 // trim removes the oldest files beyond the limit.
 func (p *pump) trim() {
-	for _, seq := range logFiles(p.dir) {
+	for _, seq := range logfile.Numbers(p.dir) {
 		if seq+uint64(p.files) <= p.at.seq {
-			_ = os.Remove(logFile(p.dir, seq))
+			_ = os.Remove(logfile.Path(p.dir, seq))
 		}
 	}
 }
@@ -543,14 +535,14 @@ func (p *pump) recover() (err error) {
 	if p.out != nil {
 		p.out.Close()
 	}
-	for _, seq := range logFiles(p.dir) {
+	for _, seq := range logfile.Numbers(p.dir) {
 		if seq > p.at.seq {
-			if err := os.Remove(logFile(p.dir, seq)); err != nil {
+			if err := os.Remove(logfile.Path(p.dir, seq)); err != nil {
 				return err
 			}
 		}
 	}
-	if p.out, err = os.OpenFile(logFile(p.dir, p.at.seq), os.O_WRONLY|os.O_CREATE, 0o600); err != nil {
+	if p.out, err = os.OpenFile(logfile.Path(p.dir, p.at.seq), os.O_WRONLY|os.O_CREATE, 0o600); err != nil {
 		return err
 	}
 	return p.out.Truncate(int64(p.at.size))
@@ -565,22 +557,4 @@ func (p *pump) punch(i int, upTo int64) {
 	}
 	_ = unix.Fallocate(int(p.spools[i].Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, p.punched[i], upTo-p.punched[i])
 	p.punched[i] = upTo
-}
-
-func logFile(dir string, seq uint64) string {
-	return filepath.Join(dir, fmt.Sprintf("%06d%s", seq, logSuffix))
-}
-
-// logFiles returns the numbers of an attempt's record files, oldest first.
-func logFiles(dir string) []uint64 {
-	entries, _ := os.ReadDir(dir)
-	var out []uint64
-	for _, e := range entries {
-		num, ok := strings.CutSuffix(e.Name(), logSuffix)
-		if n, err := strconv.ParseUint(num, 10, 64); ok && err == nil {
-			out = append(out, n)
-		}
-	}
-	slices.Sort(out)
-	return out
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/berthdev/berth/node/internal/logfile"
 	"github.com/berthdev/berth/node/runtime/container"
 	"pgregory.net/rapid"
 )
@@ -95,7 +96,7 @@ func TestLogsNothingLostNothingTwice(t *testing.T) {
 				s = testLogs(t, root, s.size, s.files)
 				if rapid.Bool().Draw(t, "torn") && len(before) == 32 {
 					p, _ := decodePosition(before)
-					if slices.Contains(logFiles(dir), p.seq) {
+					if slices.Contains(logfile.Numbers(dir), p.seq) {
 						if err := os.WriteFile(filepath.Join(dir, positionFile), before, 0o600); err != nil {
 							t.Fatal(err)
 						}
@@ -154,7 +155,7 @@ func TestLogsRotate(t *testing.T) {
 	if err := s.finish(dir); err != nil {
 		t.Fatal(err)
 	}
-	if f := logFiles(dir); len(f) != 3 {
+	if f := logfile.Numbers(dir); len(f) != 3 {
 		t.Errorf("files %v, want 3", f)
 	}
 	all := readLog(t, s, container.LogQuery{})
