@@ -53,7 +53,7 @@ func (a *Agent) removeLeftovers(ids map[string]bool, orphans []container.Pod) {
 	remove(func() ([]string, error) { return a.leases.Pods(), nil }, a.leases.Release)
 	remove(a.devices.pods, a.devices.release)
 	remove(a.etcPods, func(id string) error { return os.RemoveAll(a.etcDir(id)) })
-	errs = append(errs, a.cfg.Network.Retain(busy), a.retainData(busy))
+	errs = append(errs, a.cfg.Network.Retain(busy), a.retainData(busy), a.keepLeftoverLogs(busy))
 	if a.cfg.HostPorts != nil {
 		errs = append(errs, a.cfg.HostPorts.Retain(busy))
 	}
@@ -80,6 +80,9 @@ func (a *Agent) etcPods() ([]string, error) {
 // clean removes everything that was created for a pod, in an order in which nothing is removed
 // while it is used. It can be repeated.
 func (a *Agent) clean(ctx context.Context, p container.Pod) error {
+	if err := a.keepLogs(ctx, p); err != nil {
+		return err
+	}
 	if err := a.cfg.Runtime.RemovePod(ctx, p); err != nil {
 		return err
 	}
@@ -128,7 +131,7 @@ func (a *Agent) purgeAll(ctx, work context.Context) error {
 // removeShared removes what belongs to no single pod.
 func (a *Agent) removeShared() error {
 	a.removeLeftovers(map[string]bool{}, nil)
-	errs := []error{a.purgeTools(), a.cfg.Network.Purge(), a.cfg.Volumes.Purge()}
+	errs := []error{a.purgeTools(), a.cfg.Network.Purge(), a.cfg.Volumes.Purge(), a.replaced.Purge()}
 	if a.cfg.Firewall != nil {
 		errs = append(errs, a.cfg.Firewall.Purge())
 	}

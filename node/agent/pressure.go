@@ -80,6 +80,7 @@ func firstToEvict(claims []claim) claim {
 func (a *Agent) watchPressure(ctx context.Context) {
 	var failed error
 	for pause := time.Duration(0); sleep(ctx, pause); {
+		a.trimReplacedLogs()
 		began := time.Now()
 		list, err := a.shortages()
 		if err != nil && failed == nil {

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/prometheus/common/expfmt"
@@ -16,13 +15,14 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/profile"
 	"github.com/berthdev/berth/node/agent/internal/respond"
-	"github.com/berthdev/berth/node/runtime/container"
 )
 
 // Handler returns the node's own API. Everything but /healthz, /v1/moves and /v1/blobs requires a client certificate with
 // the role master or admin:
 //
 //	GET  /v1/logs/{namespace}/{pod}/{container}?follow&tail=N&previous&since=TIME&notes   text, one line per line
+//	GET  /v1/replaced-pods/{namespace}?since=TIME&id=ID   an object.ReplacedPods
+//	GET  /v1/replaced-pods/{namespace}/{id}/logs?container=NAME&tail=N&since=TIME&notes   text, as above
 //	POST /v1/images       an OCI or docker archive; returns an object.NodeImages with the imported images
 //	GET  /v1/images       an object.NodeImages
 //	GET  /v1/images/pulled?namespace=NAME&image=REF   an object.ImageRecordSpec with the blobs of a pulled image
@@ -43,6 +43,8 @@ import (
 func (a *Agent) Handler() http.Handler {
 	m := http.NewServeMux()
 	m.HandleFunc("GET /v1/logs/{namespace}/{pod}/{container}", allowed(a.serveLogs))
+	m.HandleFunc("GET /v1/replaced-pods/{namespace}", allowed(a.serveReplacedPods))
+	m.HandleFunc("GET /v1/replaced-pods/{namespace}/{id}/logs", allowed(a.serveReplacedLog))
 	a.images.Register(m, allowed)
 	m.HandleFunc("GET /v1/forward/{namespace}/{pod}", allowed(a.serveForward))
 	m.HandleFunc("GET /v1/usage", allowed(a.serveUsage))
@@ -126,64 +128,6 @@ func fail(w http.ResponseWriter, err error) { respond.Error(w, err) }
 func flag(r *http.Request, name string) bool {
 	q := r.URL.Query()
 	return q.Has(name) && q.Get(name) != "false" && q.Get(name) != "0"
-}
-
-func (a *Agent) serveLogs(w http.ResponseWriter, r *http.Request) {
-	ref := object.Ref{Kind: object.KindPod, Namespace: r.PathValue("namespace"), Name: r.PathValue("pod")}
-	name := r.PathValue("container")
-	q := container.LogQuery{Container: name, Follow: flag(r, "follow"), Previous: flag(r, "previous")}
-	if s := r.URL.Query().Get("tail"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil || n < 0 {
-			fail(w, object.Errorf(object.CodeInvalid, ref, "tail=%s is not a number of lines", s))
-			return
-		}
-		if q.Tail = n; n == 0 {
-			q.Tail = -1
-		}
-	}
-	if s := r.URL.Query().Get("since"); s != "" {
-		at, err := time.Parse(time.RFC3339Nano, s)
-		if err != nil {
-			d, derr := time.ParseDuration(s)
-			if derr != nil {
-				fail(w, object.Errorf(object.CodeInvalid, ref, "since=%s is neither a time (2026-01-02T15:04:05Z) nor a duration (10m)", s))
-				return
-			}
-			at = time.Now().Add(-d)
-		}
-		q.Since = at
-	}
-	worker, err := a.workerOf(ref, name)
-	if err != nil {
-		fail(w, err)
-		return
-	}
-	q.Pod = worker.key
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	lines := logText{notes: flag(r, "notes"), times: flag(r, "times")}
-	if lines.times {
-		w.Header().Set(object.LogTimesHeader, "true")
-	}
-	if lines.notes {
-		w.Header().Set(object.LogNotesHeader, "true")
-	}
-	out := &logWriter{w: w, text: lines}
-	if q.Follow && lines.notes && flag(r, "pings") {
-		defer out.ping(r.Context(), idleTime)()
-	}
-	for line, err := range a.cfg.Runtime.Logs(r.Context(), q) {
-		if err != nil {
-			if r.Context().Err() != nil || out.refuse(err) {
-				return
-			}
-			a.log.Warn("cannot read the rest of a log", "pod", ref.String(), "container", name, "error", err)
-			panic(http.ErrAbortHandler) // aborts the connection, so that the client does not take this for the end of the log
-		}
-		if out.write(line, q.Follow && !line.More) != nil {
-			return
-		}
-	}
 }
 
 // workerOf returns the worker of a pod, if the pod has that container.

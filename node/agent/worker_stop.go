@@ -63,6 +63,7 @@ func (w *worker) ended() bool { return hasFinished(w.current()) }
 // removeAll removes everything that was created for the pod, with retries; it returns false if ctx
 // ends first.
 func (w *worker) removeAll(ctx context.Context) bool {
+	w.describeLogs()
 	b := doubling(time.Second, 30*time.Second)
 	for {
 		err := w.a.clean(ctx, w.key)
