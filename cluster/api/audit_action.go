@@ -31,6 +31,7 @@ var actions = map[string]action{
 	"POST /v1/images/resolve":              {name: "plan", reads: true},
 	"GET " + tunnelPath:                    {name: "tunnel", reads: true},
 	"GET " + relayPath:                     {name: "relay", reads: true},
+	"GET " + replacedLogPath:               {name: "logs", reads: true},
 	"GET /v1/watch":                        {name: "watch", reads: true},
 
 	"GET /v1/namespaces/{namespace}/pods/{name}/logs":    {name: "logs", reads: true},

@@ -1,6 +1,7 @@
 package imports
 
 import (
+	"github.com/berthdev/berth/cluster/internal/namespaces"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -22,7 +23,7 @@ func ownerOf(v *state.Snapshot, namespace string) (object.ImageOwner, bool) {
 
 // hasLostOwner reports whether the namespace of an image was deleted.
 func hasLostOwner(v *state.Snapshot, image object.ImageRecordSpec) bool {
-	return image.Owner.Created != 0 && !NamespaceExists(v, image.Namespace) && !hasWorkloadBefore(v, image.Namespace, v.Index()+1)
+	return image.Owner.Created != 0 && !NamespaceExists(v, image.Namespace) && !namespaces.HasWorkloadBefore(v, image.Namespace, v.Index()+1)
 }
 
 // hasOtherOwner reports whether a new namespace has taken the name of an image's own. One that the same stack has
@@ -31,20 +32,7 @@ func hasOtherOwner(v *state.Snapshot, image object.ImageRecordSpec) bool {
 	owner, exists := ownerOf(v, image.Namespace)
 	replaced := exists && image.Owner.Created != 0 && owner.Created != image.Owner.Created
 	sameStack := owner.Stack != "" && owner.Stack == image.Owner.Stack
-	return replaced && !sameStack && !hasWorkloadBefore(v, image.Namespace, owner.Created)
-}
-
-// hasWorkloadBefore reports whether a namespace has a workload that is older than an index. A namespace needs no
-// declaration, so it lives on in its workloads.
-func hasWorkloadBefore(v *state.Snapshot, namespace string, index uint64) bool {
-	for _, kind := range object.Workloads() {
-		for o := range v.List(kind, state.InNamespace(namespace)) {
-			if o.Head().Owner.IsZero() && o.Head().Created < index {
-				return true
-			}
-		}
-	}
-	return false
+	return replaced && !sameStack && !namespaces.HasWorkloadBefore(v, image.Namespace, owner.Created)
 }
 
 // withOwners returns the records of an import with their owners, if the format of the cluster has those.
