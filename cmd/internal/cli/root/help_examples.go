@@ -169,6 +169,7 @@ var commandExamples = map[string][]commandExample{
 	"logs": {
 		{"Follow the logs of all pods of a deployment", "berth logs -f deployment/web"},
 		{"Show the last lines before a container crashed", "berth logs db-0 --previous --tail 50"},
+		{"Include the pods that a release or a rollback has replaced", "berth logs deployment/web --replaced --since 1h"},
 	},
 	"events": {
 		{"Follow the events in all namespaces", "berth events -A -f"},

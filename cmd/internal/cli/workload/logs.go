@@ -32,6 +32,7 @@ type LogsCmd struct {
 	SinceTime  time.Time       `xor:"since" placeholder:"TIME" help:"Show only lines written since this time, such as 2026-01-02T15:04:05Z."`
 	Timestamps bool            `help:"Prefix each line with its timestamp."`
 	Previous   bool            `short:"p" help:"Show the logs from before the container's last restart."`
+	Replaced   bool            `help:"Include pods that were replaced or deleted and the output before restarts, and merge all lines by time."`
 }
 
 // Run prints the log of one pod unchanged, and those of several with the pod's name before each
@@ -40,24 +41,52 @@ func (c *LogsCmd) Run(s *cli.Session) error {
 	if (c.Object == "") != (len(c.Selector) > 0) {
 		return &object.Error{Code: object.CodeInvalid, Message: "give either one object or --labels", Hint: "berth logs deployment/web, or berth logs -l app=web"}
 	}
+	if c.Replaced && (c.Follow || c.Previous || c.AllNamespaces) {
+		return &object.Error{Code: object.CodeInvalid, Message: "--replaced cannot be combined with --follow, --previous or --all-namespaces", Hint: "It prints what the pods of one namespace have written so far, also before a restart."}
+	}
 	cl, err := s.Connect()
 	if err != nil {
 		return err
 	}
-	o := client.LogOptions{Container: c.Container, Follow: c.Follow, Tail: c.Tail, Previous: c.Previous, Since: c.Since.D(), From: c.SinceTime, Times: c.Timestamps}
-	if c.Object == "" {
-		namespace, err := s.Namespace(c.NamespaceFlags)
-		if err != nil {
-			return err
-		}
-		return logsOfMany(s, cl, object.Ref{Namespace: namespace}, c.Selector, nil, o)
-	}
-	ref, err := lookup.ParseRef(s, c.Object, c.NamespaceFlags, object.KindPod)
+	ref, err := c.subject(s, cl)
 	if err != nil {
 		return err
 	}
+	o := client.LogOptions{Container: c.Container, Follow: c.Follow, Tail: c.Tail, Previous: c.Previous, Since: c.Since.D(), From: c.SinceTime, Times: c.Timestamps}
+	history := logHistory{s: s, cl: cl, of: ref, selector: c.Selector, options: o}
+	if c.Replaced {
+		return history.print()
+	}
+	err = c.printCurrent(s, cl, ref, o)
+	looksBack := c.Since > 0 || !c.SinceTime.IsZero() || c.Previous
+	if looksBack || object.IsCode(err, object.CodeNotFound) {
+		history.mention()
+	}
+	return err
+}
+
+// subject returns the pod or workload whose logs are wanted. With a selector, it has only a namespace.
+func (c *LogsCmd) subject(s *cli.Session, cl *client.Client) (object.Ref, error) {
+	if c.Object == "" {
+		namespace, err := s.Namespace(c.NamespaceFlags)
+		return object.Ref{Namespace: namespace}, err
+	}
+	ref, err := lookup.ParseRef(s, c.Object, c.NamespaceFlags, object.KindPod)
+	if err != nil {
+		return ref, err
+	}
 	if ref, err = lookup.WorkloadOf(s, cl, ref, "berth logs", object.Kind.HasPods); err != nil {
-		return err
+		return ref, err
+	}
+	if ref.Kind != object.KindPod && !ref.Kind.HasPods() {
+		return ref, object.Errorf(object.CodeInvalid, ref, "has no log; these kinds have: %s", lookup.KindsWithPods())
+	}
+	return ref, nil
+}
+
+func (c *LogsCmd) printCurrent(s *cli.Session, cl *client.Client, ref object.Ref, o client.LogOptions) error {
+	if c.Object == "" {
+		return logsOfMany(s, cl, ref, c.Selector, nil, o)
 	}
 	if ref.Kind == object.KindPod {
 		o.Note = func(text string) { fmt.Fprintf(s.Stderr, "%s: %s\n", ref.Name, text) }
@@ -66,9 +95,6 @@ func (c *LogsCmd) Run(s *cli.Session) error {
 			return nil
 		}
 		return lookup.OrWorkload(s, cl, ref, err, "for all its pods: berth logs")
-	}
-	if !ref.Kind.HasPods() {
-		return object.Errorf(object.CodeInvalid, ref, "has no log; these kinds have: %s", lookup.KindsWithPods())
 	}
 	workload, err := cl.Get(s.Ctx, ref)
 	if err != nil {

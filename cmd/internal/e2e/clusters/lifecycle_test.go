@@ -113,6 +113,8 @@ func TestRealCluster(t *testing.T) {
 				t.Errorf("apply does not say %q:\n%s\n%s", want, out.stdout, out.stderr)
 			}
 		}
+		c.awaitOutput("schema 7 expected", advisedLogCommand(t, out.stdout+out.stderr)...)
+		c.awaitOutput("(?s)web version 1 starting.*web version 2 starting", "logs", "-n", "shop", "deployment/web", "--replaced")
 		c.must(0, "-C", c.shop, "plan", "-detailed-exitcode", "-var", "release=2")
 		if after := containers(c.pods("web")); fmt.Sprint(after) != fmt.Sprint(before) {
 			t.Errorf("healthy pods were touched by the revert:\nbefore %v\nafter  %v", before, after)

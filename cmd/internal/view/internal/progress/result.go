@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view/display"
@@ -158,7 +159,35 @@ func PrintFailure(p *display.Printer, rev *object.Revision) {
 		p.Line("Last log lines of ", failedPod(rev.Status.Message), ":")
 		p.Log(rev.Status.LastLog)
 	}
+	if command := logCommand(rev); command != "" {
+		p.Line()
+		p.Line("To read the logs: ", command)
+	}
 }
+
+// logCommand returns the command that prints the logs of what has failed, also after a revert has removed its pods.
+func logCommand(rev *object.Revision) string {
+	st := &rev.Status
+	hasRun := len(st.LastLog) > 0 || slices.Contains(reasonsOfRunningPods, st.Reason)
+	if !hasRun || !st.Object.Kind.HasPods() {
+		return ""
+	}
+	command := "berth logs --replaced -n " + st.Object.Namespace
+	pod := podInFailure.FindStringSubmatch(st.Message)
+	if pod == nil {
+		return fmt.Sprintf("%s %s/%s --since-time %s", command, st.Object.Kind, st.Object.Name, rev.CreatedAt.UTC().Format(time.RFC3339))
+	}
+	command += strings.TrimPrefix(pod[1], "pod")
+	if container := containerInFailure.FindStringSubmatch(st.Message); container != nil {
+		command += " -c " + container[1]
+	}
+	return command
+}
+
+// reasonsOfRunningPods are the failures that a log may explain, although the revision has no lines of it.
+var reasonsOfRunningPods = []string{"progress_deadline", object.ReasonCheck, object.ReasonNoPrimary}
+
+var containerInFailure = regexp.MustCompile(`, container ([\w-]+): `)
 
 // podInFailure matches the pod to which the log lines of a failure belong.
 var podInFailure = regexp.MustCompile(`\b(pod [\w.-]+)(?: on [\w.-]+)?(?:, container |: )`)
