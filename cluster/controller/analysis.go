@@ -236,7 +236,10 @@ func (r *deploymentReconciler) runBackgroundChecks(c *object.CanaryStatus) (runn
 	u := &r.d.Spec.Update
 	running = r.status.Reason == "" || stoppedByCheck(r.status.Reason)
 	promoted = r.d.Spec.Promoted == c.Token()
-	if running && (c.Step > 0 || !c.Since.IsZero()) {
+	// With --skip-steps, the steps are over before there is a pod to measure.
+	measurable := len(c.Checks) > 0 || r.wanted != nil && r.wanted.counts.Available > 0
+	begun := !c.Since.IsZero() || c.Step > 0 && measurable
+	if running && begun {
 		if promoted {
 			c.Checks = r.restartOrPassChecks(c.Checks, c.Step >= len(u.Steps))
 		}
