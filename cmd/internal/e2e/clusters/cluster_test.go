@@ -280,6 +280,13 @@ func shareMachine(t *testing.T) {
 	t.Cleanup(func() { <-busy })
 }
 
+// shareMachineFirst is shareMachine for the longest test, which would delay the end if it had to queue.
+func shareMachineFirst(t *testing.T) {
+	busy <- struct{}{}
+	t.Cleanup(func() { <-busy })
+	t.Parallel()
+}
+
 // needContainers skips a test unless it may run a cluster with real containers.
 func needContainers(t *testing.T) {
 	t.Helper()

@@ -54,7 +54,7 @@ func deployLedger(t *testing.T, l *lab.Lab) {
 
 // TestLab takes blank servers to HTTPS with two commands, upgrades them, and cuts the power of one under examples/failover.
 func TestLab(t *testing.T) {
-	t.Parallel() // it mostly waits, and takes too long to queue for the machine
+	shareMachineFirst(t)
 	s := startSSHSite(t, lab.Options{}, "ledger")
 	s.berth(initArguments(s.Machines...))
 	s.deploy()

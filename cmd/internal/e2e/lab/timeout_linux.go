@@ -29,20 +29,44 @@ type limitedTransport struct {
 	limit  time.Duration
 }
 
-// RoundTrip sends a request over a new connection.
+const (
+	// lateRequest is the time after a handshake from which a request counts as held up by the host.
+	lateRequest = time.Second
+	attempts    = 5
+)
+
+// RoundTrip sends a request over a new connection. It repeats a failed read only if the host has held up the client
+// before it could send it, because servers close connections that stay idle.
 func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	for attempt := 1; ; attempt++ {
+		response, sentLate, err := t.exchange(request)
+		repeatable := sentLate && request.Method == http.MethodGet && attempt < attempts
+		if err == nil || !repeatable {
+			return response, err
+		}
+	}
+}
+
+func (t limitedTransport) exchange(request *http.Request) (response *http.Response, sentLate bool, err error) {
 	address := net.JoinHostPort(request.URL.Hostname(), cmp.Or(request.URL.Port(), "80"))
 	conn, err := t.dial(request.Context(), address)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	defer conn.Close()
+	handshake := time.Now().Add(-ageOf(conn.(*net.TCPConn)))
 
 	request = request.Clone(request.Context())
 	request.Close = true
-	if err := request.Write(conn); err != nil {
-		return nil, err
+	err = request.Write(conn)
+	sentLate = time.Since(handshake) >= lateRequest
+	if err == nil {
+		response, err = t.readResponse(conn, request)
 	}
+	return response, sentLate, err
+}
+
+func (t limitedTransport) readResponse(conn net.Conn, request *http.Request) (*http.Response, error) {
 	response, err := http.ReadResponse(bufio.NewReader(limitedReader{conn.(*net.TCPConn), t.limit}), request)
 	if err != nil {
 		return nil, err
@@ -58,10 +82,9 @@ func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, erro
 // dial returns a connection that was established just now. If the host has not run the client since, it connects again,
 // because a pod that has stopped in the meantime does not owe an answer to a request that was never sent.
 func (t limitedTransport) dial(ctx context.Context, address string) (net.Conn, error) {
-	const attempts = 5
 	for attempt := 1; ; attempt++ {
 		conn, err := t.client.dialWith(ctx, &net.Dialer{Control: t.limitRetransmissions}, "tcp", address)
-		if err != nil || attempt == attempts || ageOf(conn.(*net.TCPConn)) < time.Second {
+		if err != nil || attempt == attempts || ageOf(conn.(*net.TCPConn)) < lateRequest {
 			return conn, err
 		}
 		conn.Close()
