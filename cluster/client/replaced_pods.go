@@ -28,7 +28,7 @@ func (c *Client) ReplacedLogs(ctx context.Context, p *object.ReplacedPod, o LogO
 	q.Set("node", p.Node)
 	q.Set("id", p.ID)
 	q.Set("notes", "true")
-	r, err := c.do(ctx, call{method: http.MethodGet, path: replacedPodsPath(p.Namespace) + "/" + p.Name + "/logs", query: q})
+	r, err := c.do(ctx, call{method: http.MethodGet, path: replacedPodsPath(p.Namespace) + "/" + p.Name + "/logs", query: q}) //nolint:bodyclose // the caller closes it
 	if err != nil {
 		return nil, err
 	}
