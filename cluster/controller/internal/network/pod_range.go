@@ -71,7 +71,7 @@ func (PodRanges) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (re
 	for _, x := range left {
 		const reason = "no_pod_range"
 		message := fmt.Sprintf("no pod range is left for it: all /%d of %s are taken or held. Give the network a larger range (pods), or remove nodes that no longer exist", bits, pool)
-		if _, recorded := v.Get(object.Ref{Kind: object.KindEvent, Namespace: object.EventNamespace(x.Ref()), Name: object.EventName(x.Ref(), reason, message)}); !recorded {
+		if !w.HasRecentEvent(x.Ref(), reason, message) {
 			w.SetReason("no pod range is left")
 			w.RecordEvent(x.Ref(), reconcile.LevelWarning, reason, "%s", message)
 		}

@@ -71,7 +71,7 @@ func (Services) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (rec
 	chosen, err := a.Fill(wanted)
 	if err != nil {
 		const reason = "no_address"
-		if _, recorded := v.Get(object.Ref{Kind: object.KindEvent, Namespace: key.Namespace, Name: object.EventName(key, reason, err.Error())}); !recorded {
+		if !w.HasRecentEvent(key, reason, err.Error()) {
 			w.SetReason("service %s gets no address", key.Name)
 			w.RecordEvent(key, reconcile.LevelWarning, reason, "%s", err)
 		}

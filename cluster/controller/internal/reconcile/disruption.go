@@ -68,7 +68,7 @@ func (w *Work) ReportBlocked(p *object.Pod, short *spare.Minimum) {
 	const reason = "disruption_blocked"
 	b := BudgetOf(short)
 	message := "pods stay on node " + p.Spec.Node + ": " + b.String()
-	if b.Spare() == 0 && !w.Exists(object.Ref{Kind: object.KindEvent, Namespace: p.Namespace, Name: object.EventName(b.Workload, reason, message)}) {
+	if b.Spare() == 0 && !w.HasRecentEvent(b.Workload, reason, message) {
 		w.SetReason("%s has no pod to spare", b.Workload.Name)
 		w.RecordEvent(b.Workload, LevelWarning, reason, "%s", message)
 	}

@@ -98,6 +98,14 @@ const (
 	LevelWarning = "warning"
 )
 
+// HasRecentEvent reports whether an event has occurred within the last hour. A lasting condition is recorded no more
+// often than that.
+func (w *Work) HasRecentEvent(about object.Ref, reason, message string) bool {
+	ref := object.Ref{Kind: object.KindEvent, Namespace: object.EventNamespace(about), Name: object.EventName(about, reason, message)}
+	e, exists := state.Find[*object.Event](w.State, ref)
+	return exists && w.Now.Sub(e.Spec.Last) < time.Hour
+}
+
 // RecordEvent records an event.
 func (w *Work) RecordEvent(about object.Ref, level, reason, format string, args ...any) {
 	state.Tell(w.State, &w.Changes, about, object.EventSpec{Level: level, Reason: reason, Message: fmt.Sprintf(format, args...), Source: w.Changes.Author, Last: w.Now})
