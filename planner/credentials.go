@@ -17,13 +17,17 @@ func (c *check) checkCredentials(p *object.Plan) {
 	for i := range p.Changes {
 		x := p.Changes[i].Ref
 		for _, k := range object.Credentials(p.Changes[i].After.Object) {
+			effect, user := "the check cannot be measured", k.SecretKey.String()
+			if x.Kind == object.KindNotification {
+				effect, user = "no message can be sent", "the notification"
+			}
 			s, ok := c.after.Get(k.Secret).(*object.Secret)
 			if !ok {
-				c.report(severity, x, k.Path, "No such secret", "There is no secret %s in the namespace %s, and the check cannot be measured. Create it, or remove %s.", k.Secret.Name, x.Namespace, k.SecretKey)
+				c.report(severity, x, k.Path, "No such secret", "There is no secret %s in the namespace %s, and %s. Create it, or remove %s.", k.Secret.Name, x.Namespace, effect, user)
 				continue
 			}
 			if lacks := object.LacksText(s, k.Key); lacks != "" {
-				c.report(severity, x, k.Path, "No such key", "The secret %s %s, and the check cannot be measured. Add it, or remove %s.", k.Secret.Name, lacks, k.SecretKey)
+				c.report(severity, x, k.Path, "No such key", "The secret %s %s, and %s. Add it, or remove %s.", k.Secret.Name, lacks, effect, user)
 			}
 		}
 	}
@@ -31,7 +35,7 @@ func (c *check) checkCredentials(p *object.Plan) {
 
 // usedByChecksOnly reports whether an object needs a secret for its checks and nothing else.
 func usedByChecksOnly(o object.Object, secret object.Ref) bool {
-	return slices.ContainsFunc(object.Credentials(o), func(k object.Credential) bool { return k.Secret == secret }) &&
+	return o.Ref().Kind.Rolls() && slices.ContainsFunc(object.Credentials(o), func(k object.Credential) bool { return k.Secret == secret }) &&
 		!slices.Contains(object.TemplateOf(o).ReadRefs(o.Ref().Namespace), secret)
 }
 

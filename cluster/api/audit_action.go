@@ -87,6 +87,8 @@ var actions = map[string]action{
 	restoreRoute: {name: "backup restore"},
 	runRoute:     {name: "backup run"}, // or backup verify
 
+	"POST " + notificationTestPath: {name: "notification test"},
+
 	"POST /v1/work/{queue}": {name: "work", reads: true},
 	"PUT /v1/work/{id}":     {name: "work"},
 }

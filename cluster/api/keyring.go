@@ -84,7 +84,7 @@ func (s *Server) sendKeys(ctx context.Context, m object.Master, ring []byte) err
 	if m.Name == s.Name {
 		return nil
 	}
-	_, err := s.putToMaster(ctx, m, "/v1/keyring", ring)
+	_, err := s.callMaster(ctx, m, http.MethodPut, "/v1/keyring", ring)
 	if at := s.CA.Stage(); err == nil && (at.Generation > 0 || at.Phase != pki.Stable) {
 		var ca []byte
 		if ca, err = s.CA.KeyPEM(); err == nil {

@@ -35,7 +35,7 @@ func (s *Server) scrape(ctx context.Context) monitor.Scrape {
 	patient, cancel := context.WithTimeout(ctx, scrapePatience)
 	defer cancel()
 	current := s.Cluster.CaughtUp(patient) == nil
-	out := monitor.Scrape{Status: object.ClusterStatus{Self: s.Name, Leader: s.Cluster.Leader().Name, Masters: s.masters(), CAExpires: s.CA.Expires()}}
+	out := monitor.Scrape{Status: s.mastersStatus()}
 	if current {
 		r := s.reader(ctx)
 		out.State, out.Visible = r.State, func(o object.Object) object.Object {

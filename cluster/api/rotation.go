@@ -220,7 +220,7 @@ func (s *Server) exchange(ctx context.Context, x rotating, m object.Master, keys
 	if err != nil {
 		return out, err
 	}
-	response, err := s.putToMaster(ctx, m, "/v1/rotations/"+x.name(), request)
+	response, err := s.callMaster(ctx, m, http.MethodPut, "/v1/rotations/"+x.name(), request)
 	if err != nil {
 		return out, err
 	}
@@ -228,11 +228,11 @@ func (s *Server) exchange(ctx context.Context, x rotating, m object.Master, keys
 	return out, err
 }
 
-// putToMaster sends an idempotent request with keys to another master, and returns the response.
-func (s *Server) putToMaster(ctx context.Context, m object.Master, path string, body []byte) ([]byte, error) {
+// callMaster sends an idempotent request with keys to another master, and returns the response.
+func (s *Server) callMaster(ctx context.Context, m object.Master, method, path string, body []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, keysTime)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodPut, "https://"+m.API+path, bytes.NewReader(body))
+	r, err := http.NewRequestWithContext(ctx, method, "https://"+m.API+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

@@ -39,6 +39,7 @@ func (s Scrape) Collect(to chan<- prometheus.Metric) {
 	s.jobs(out)
 	s.storage(out)
 	s.ingresses(out)
+	s.notifications(out)
 }
 
 // visible returns the objects of a kind as the caller may see them.
@@ -129,7 +130,7 @@ func (s Scrape) nodes(out sink) {
 		for _, c := range []object.NodeCondition{object.NodeReady, object.NodeNotReady, object.NodeLost} {
 			out.flag(nodeCondition, n.Status.Condition == c, n.Name, string(c))
 		}
-		out.flag(nodeNetwork, NetworkProblem(n) != "", n.Name)
+		out.flag(nodeNetwork, OwnNetworkProblem(n, s.State.Get) != "", n.Name)
 		out.flag(nodeUnschedulable, n.Spec.Unschedulable || n.Spec.Drain, n.Name)
 	}
 }
@@ -228,6 +229,7 @@ func (s Scrape) workloads(out sink) {
 			desired, have := w.Pods()
 			out.gauge(podsDesired, float64(desired), labels...)
 			out.gauge(podsReady, float64(have.Ready), labels...)
+			s.oomKills(out, w, labels)
 			if kind.Rolls() {
 				out.flag(rolloutFailed, RolloutStopped(w), labels...)
 				autoscaling(out, w, labels)

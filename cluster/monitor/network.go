@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -15,6 +16,20 @@ func NetworkProblem(n *object.Node) string {
 		return ""
 	}
 	return n.Status.Network.Problem
+}
+
+// OwnNetworkProblem is NetworkProblem, unless the node only misses nodes that are known to have failed.
+func OwnNetworkProblem(n *object.Node, get func(object.Ref) (object.Object, bool)) string {
+	if n.Status.Network.Unreachable == "" {
+		return NetworkProblem(n)
+	}
+	for name := range strings.SplitSeq(n.Status.Network.Unreachable, ",") {
+		o, _ := get(object.Ref{Kind: object.KindNode, Name: name})
+		if peer, ok := o.(*object.Node); ok && peer.Status.Condition == object.NodeReady && !Silent(peer) {
+			return NetworkProblem(n)
+		}
+	}
+	return ""
 }
 
 // Silent reports whether a node's heartbeat is overdue, although the node is not lost yet.

@@ -107,6 +107,7 @@ type IngressStatus struct {
 
 	Certificate IngressCertificate `json:"certificate,omitzero" older:"omit"`
 	Nodes       []IngressNode      `json:"nodes,omitempty" older:"omit"` // up to 16; those that are not ready come first
+	Errors      IngressErrors      `json:"errors,omitzero" older:"omit"`
 }
 
 // IngressCertificate describes the certificate of an ingress, from a secret or from ACME.

@@ -34,6 +34,8 @@ type Report struct {
 	Inventory *Inventory `json:"inventory,omitempty" older:"omit"`
 	// Load is a new measurement, after an answer with Measure.
 	Load *Load `json:"load,omitempty" older:"omit"`
+	// Statistics has the samples that the masters have not received yet.
+	Statistics *Statistics `json:"statistics,omitempty" older:"omit"`
 	// Pulls are the image pulls whose status has changed.
 	Pulls []ImagePullReport `json:"pulls,omitempty" older:"omit"`
 }

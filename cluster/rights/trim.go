@@ -28,6 +28,10 @@ func (x *View) Trim(o object.Object) object.Object {
 				Status: object.PodStatus{Phase: o.Status.Phase, Ready: o.Status.Ready},
 			}
 		}
+	case *object.Notification:
+		n := *o
+		n.Status.Open = nil // it names the objects of other namespaces
+		return &n
 	case *object.Stack:
 		if !x.ReadsStack(o.Name) { // only its outputs are shared
 			return &object.Stack{

@@ -184,6 +184,7 @@ func (x *View) Write(stacks []string, changes []object.PlannedChange) []*Missing
 			continue
 		}
 		add(x.forBackups(c, verb))
+		add(x.forNotifications(c, verb))
 		write := x.change(c.Ref)
 		if in := instanceOf(c); !in.IsZero() {
 			if types[in.Kind.Type()] {

@@ -3,6 +3,9 @@
 package namespaces
 
 import (
+	"slices"
+	"time"
+
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -27,4 +30,21 @@ func HasWorkloadBefore(v *state.Snapshot, namespace string, index uint64) bool {
 		}
 	}
 	return false
+}
+
+// Began returns the earliest time at which the namespace of an object is known to have existed.
+func Began(v *state.Snapshot, member object.Object) time.Time {
+	namespace := member.Head().Namespace
+	times := []time.Time{member.Head().CreatedAt}
+	if declared, ok := v.Get(object.Ref{Kind: object.KindNamespace, Name: namespace}); ok {
+		times = append(times, declared.Head().CreatedAt)
+	}
+	for _, kind := range object.Workloads() {
+		for o := range v.List(kind, state.InNamespace(namespace)) {
+			if o.Head().Owner.IsZero() {
+				times = append(times, o.Head().CreatedAt)
+			}
+		}
+	}
+	return slices.MinFunc(times, time.Time.Compare)
 }

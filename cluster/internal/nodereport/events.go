@@ -38,6 +38,9 @@ func (t *eventRecorder) pod(before, after *object.Pod) {
 	said := map[string]bool{}
 	for i := range is.Containers {
 		x := &is.Containers[i]
+		if x.State == "running" && x.OOMKills > 0 && x.LastOOMKill.After(lastOOMKill(was, x.Name)) {
+			t.record(after.Ref(), "warning", object.ReasonOOM, "container "+x.Name+": the kernel has killed one of its processes for lack of memory")
+		}
 		if x.State != "exited" || x.Reason == "" || x.Reason == object.ReasonCompleted || x.Finished.Equal(finishedAt(was, x.Name)) {
 			continue
 		}
@@ -64,6 +67,15 @@ func finishedAt(s *object.PodStatus, container string) time.Time {
 	for _, x := range s.Containers {
 		if x.Name == container && x.State == "exited" {
 			return x.Finished
+		}
+	}
+	return time.Time{}
+}
+
+func lastOOMKill(s *object.PodStatus, container string) time.Time {
+	for _, x := range s.Containers {
+		if x.Name == container {
+			return x.LastOOMKill
 		}
 	}
 	return time.Time{}

@@ -51,7 +51,7 @@ func (Ingresses) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (re
 	if !ok {
 		return w.Finish()
 	}
-	status := object.IngressStatus{Certificate: was.Status.Certificate, Nodes: was.Status.Nodes} // the leader writes these
+	status := object.IngressStatus{Certificate: was.Status.Certificate, Nodes: was.Status.Nodes, Errors: was.Status.Errors} // the leader writes these
 	var lacks []string
 	for _, r := range was.SecretRefs() {
 		s, ok := state.Find[*object.Secret](v, r)
