@@ -53,6 +53,10 @@ type Config struct {
 	// Traffic returns what the node's ingress has answered since its start, by replica set; nil if
 	// there is no ingress.
 	Traffic func() []object.SetTraffic
+	// Requests returns the same counters by replica set and by ingress, for the statistics. Optional.
+	Requests func() map[object.Ref]object.SetTraffic
+	// AccessLogs is the directory with the access logs of the ingress. Optional.
+	AccessLogs string
 	// Tools apply the cluster's network on this node, in this order. Without any, the node is not
 	// part of the cluster's network.
 	Tools []NamedTool

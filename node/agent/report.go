@@ -11,6 +11,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/timing"
+	"github.com/berthdev/berth/node/agent/internal/samples"
 )
 
 // gather is how long a report is delayed after the first change, so that the statuses of pods that
@@ -24,6 +25,9 @@ const resyncPause = 500 * time.Millisecond
 // nothing has changed. Statuses that could not be sent stay queued until they are sent or replaced
 // by newer ones.
 type reporter struct {
+	samples  samples.Recorder
+	requests func() map[object.Ref]object.SetTraffic // Config.Requests
+
 	node    string
 	labels  map[string]string
 	masters Masters
@@ -347,12 +351,19 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 	report.Pulls = slices.Collect(maps.Values(r.pulls))
 	status := r.status
 	r.status = nil
+	takesSamples := r.format >= object.StatisticsSince
 	r.mu.Unlock()
 	if r.resync {
 		report.Inventory = r.inventory()
 	}
 	if r.traffic != nil {
 		report.Traffic = r.traffic.next(report.Time)
+	}
+	if r.requests != nil {
+		r.samples.CountRequests(report.Time, r.requests())
+	}
+	if takesSamples {
+		report.Statistics = r.samples.Next(report.Time)
 	}
 
 	for _, ref := range slices.SortedFunc(maps.Keys(sent), object.Ref.Compare) {
@@ -375,6 +386,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 		}
 		maps.DeleteFunc(r.pulls, func(_ object.Ref, x object.ImagePullReport) bool { return slices.Contains(report.Pulls, x) })
 		r.traffic.delivered()
+		r.samples.Delivered()
 		r.scan = answer.Scan
 		r.setMeasures(answer.Measure)
 		for _, e := range sent {

@@ -326,6 +326,7 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 		r.expectExit(r.attempt)
 		r.w.mu.Lock()
 		r.status.Pauses = min(r.status.Pauses, r.attempt) // the attempts begin again if the containers were removed
+		r.status.OOMKills = 0
 		r.setVersions(r.w.applied)
 		r.w.mu.Unlock()
 		if started, err = r.w.a.cfg.Runtime.StartContainer(ctx, spec); err != nil {
@@ -460,6 +461,9 @@ func (r *runner) recordExit(ctx context.Context, o outcome) {
 		r.primary.end()
 		r.status.State, r.status.ExitCode, r.status.Finished = "exited", o.code, o.at.UTC().Round(0)
 		r.status.Reason, r.status.Message = reason, message
+		if o.oom {
+			r.status.LastOOMKill = r.status.Finished
+		}
 		if lines != nil {
 			r.status.LastLog = lines
 		}

@@ -23,6 +23,7 @@ import (
 //	GET  /v1/logs/{namespace}/{pod}/{container}?follow&tail=N&previous&since=TIME&notes   text, one line per line
 //	GET  /v1/replaced-pods/{namespace}?since=TIME&id=ID   an object.ReplacedPods
 //	GET  /v1/replaced-pods/{namespace}/{id}/logs?container=NAME&tail=N&since=TIME&notes   text, as above
+//	GET  /v1/access-log/{namespace}/{name}?follow&tail=N&since=TIME&earliest=TIME&notes   the requests to an ingress, as above
 //	POST /v1/images       an OCI or docker archive; returns an object.NodeImages with the imported images
 //	GET  /v1/images       an object.NodeImages
 //	GET  /v1/images/pulled?namespace=NAME&image=REF   an object.ImageRecordSpec with the blobs of a pulled image
@@ -45,6 +46,7 @@ func (a *Agent) Handler() http.Handler {
 	m.HandleFunc("GET /v1/logs/{namespace}/{pod}/{container}", allowed(a.serveLogs))
 	m.HandleFunc("GET /v1/replaced-pods/{namespace}", allowed(a.serveReplacedPods))
 	m.HandleFunc("GET /v1/replaced-pods/{namespace}/{id}/logs", allowed(a.serveReplacedLog))
+	m.HandleFunc("GET /v1/access-log/{namespace}/{name}", allowed(a.serveAccessLog))
 	a.images.Register(m, allowed)
 	m.HandleFunc("GET /v1/forward/{namespace}/{pod}", allowed(a.serveForward))
 	m.HandleFunc("GET /v1/usage", allowed(a.serveUsage))

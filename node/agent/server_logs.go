@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"iter"
 	"net/http"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/agent/internal/accesslog"
 	"github.com/berthdev/berth/node/agent/internal/respond"
 	"github.com/berthdev/berth/node/runtime/container"
 )
@@ -50,6 +52,22 @@ func (a *Agent) serveReplacedLog(w http.ResponseWriter, r *http.Request) {
 	}
 	q.Container = r.URL.Query().Get("container")
 	a.writeLog(w, r, a.replaced.Logs(r.PathValue("namespace"), r.PathValue("id"), q))
+}
+
+func (a *Agent) serveAccessLog(w http.ResponseWriter, r *http.Request) {
+	ref := object.Ref{Kind: object.KindIngress, Namespace: r.PathValue("namespace"), Name: r.PathValue("name")}
+	q, err := parseLogQuery(r, ref)
+	if q.Tail > accesslog.MostTail {
+		err = object.Errorf(object.CodeInvalid, ref, "the tail of an access log is limited to %d lines; select more lines by their time", accesslog.MostTail)
+	}
+	if err != nil {
+		fail(w, err)
+		return
+	}
+	if earliest, _ := time.Parse(time.RFC3339Nano, r.URL.Query().Get("earliest")); earliest.After(q.Since) { // the masters set it
+		q.Since = earliest
+	}
+	a.writeLog(w, r, accesslog.Read(r.Context(), cmp.Or(a.cfg.AccessLogs, a.cfg.Dir), ref, q))
 }
 
 // parseLogQuery returns the lines that a request selects. ref is for errors.

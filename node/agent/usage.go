@@ -73,13 +73,16 @@ func (m *meter) read(ctx context.Context, a *Agent) (whole bool) {
 	u := object.MeasuredUsage{NodeUsage: object.NodeUsage{Node: a.cfg.Node, Time: now(), Used: &object.Resource{}}}
 	u.Capacity = object.Resource{CPU: a.cfg.Status.CPU, Memory: a.cfg.Status.Memory}
 	spent := make(map[container.Pod]time.Duration, len(workers))
+	byOwner := map[object.Ref]object.Resource{}
 	for _, w := range workers {
 		p := object.PodUsage{Namespace: w.key.Namespace, Name: w.key.Name, Created: w.key.Created, Node: a.cfg.Node}
 		p.Requested = object.Resource{CPU: w.pod.Spec.CPU, Memory: w.pod.Spec.Memory}
 		p.Disk = w.diskUsed()
 		s := w.current()
 		var since time.Duration
-		if p.Used, since, p.Message = m.pod(ctx, a.cfg.Runtime, s.Containers, &is); p.Used != nil {
+		if p.Used, since, p.Message = m.pod(ctx, w, s.Containers, &is); p.Used != nil {
+			owner := cmp.Or(w.pod.Owner, w.pod.Ref())
+			byOwner[owner] = byOwner[owner].Add(*p.Used)
 			*u.Used = u.Used.Add(*p.Used)
 		}
 		if s.Phase != object.PodStopped && s.Phase != object.PodSucceeded && s.Phase != object.PodFailed {
@@ -99,7 +102,9 @@ func (m *meter) read(ctx context.Context, a *Agent) (whole bool) {
 		a.log.Debug("cannot measure the use of the machine", "error", err)
 	}
 	whole = !m.before.at.IsZero() && !slices.ContainsFunc(u.Measured, func(p object.PodUsage) bool { return p.Message == notYet })
-	if !whole {
+	if whole {
+		a.reports.samples.AddUsage(u.Time, byOwner)
+	} else {
 		u.Used, u.Message = nil, notYet
 	}
 	m.before = is
@@ -119,7 +124,7 @@ const (
 
 // pod returns what the running containers of a pod use and the CPU time since the previous reading;
 // nil and the reason if that is unknown.
-func (m *meter) pod(ctx context.Context, r Runtime, list []object.ContainerStatus, is *reading) (*object.Resource, time.Duration, string) {
+func (m *meter) pod(ctx context.Context, w *worker, list []object.ContainerStatus, is *reading) (*object.Resource, time.Duration, string) {
 	var used object.Resource
 	var spent time.Duration
 	message := notRunning
@@ -127,7 +132,7 @@ func (m *meter) pod(ctx context.Context, r Runtime, list []object.ContainerStatu
 		if c.State != "running" {
 			continue
 		}
-		stats, err := r.Stats(ctx, c.ID)
+		stats, err := w.a.cfg.Runtime.Stats(ctx, c.ID)
 		var ended *container.NotFoundError
 		if errors.As(err, &ended) {
 			continue
@@ -135,6 +140,7 @@ func (m *meter) pod(ctx context.Context, r Runtime, list []object.ContainerStatu
 		if err != nil {
 			return nil, 0, "could not be measured: " + err.Error()
 		}
+		w.noteOOMKills(&c, int(stats.OOMs))
 		is.cpu[c.ID] = cpuTime{stats.CPU, time.Now()}
 		was, known := m.before.cpu[c.ID]
 		if !known && c.Started.Before(m.before.at.Add(-usagePeriod)) || m.before.at.IsZero() {

@@ -1,6 +1,7 @@
 package ingress
 
 import (
+	"strings"
 	"sync"
 	"time"
 
@@ -24,6 +25,7 @@ type series struct {
 	requests [len(classes)]prometheus.Counter
 	took     prometheus.Observer
 	set      *tally    // nil if no pod answers
+	site     *tally    // nil if no ingress matches
 	idle     time.Time // since when no table has used it; guarded by metrics.mu
 }
 
@@ -34,9 +36,9 @@ type metrics struct {
 	ports    *portMetrics
 	close    func() // unregisters the metrics for the next server
 
-	mu    sync.Mutex
-	known map[seriesKey]*series
-	sets  map[setKey]*tally
+	mu      sync.Mutex
+	known   map[seriesKey]*series
+	tallies map[object.Ref]*tally
 }
 
 // seriesKept is how long counters are kept that no table uses any more.
@@ -49,7 +51,7 @@ func newMetrics(r prometheus.Registerer, active func() float64) (*metrics, error
 		took: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "berth_ingress_request_seconds", Help: "Time from the first byte of a request to the last byte of its answer.",
 			Buckets: object.TrafficBounds()}, labels),
 		retries: prometheus.NewCounter(prometheus.CounterOpts{Name: "berth_ingress_retries_total", Help: "Attempts at another pod after a failed connection."}),
-		known:   map[seriesKey]*series{}, sets: map[setKey]*tally{}, ports: newPortMetrics(),
+		known:   map[seriesKey]*series{}, tallies: map[object.Ref]*tally{}, ports: newPortMetrics(),
 	}
 	all := []prometheus.Collector{m.requests, m.took, m.retries, m.ports.connections, m.ports.bytes, m.ports.active,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "berth_ingress_requests_active", Help: "Requests and streams in progress at pods."}, active)}
@@ -71,7 +73,10 @@ func (m *metrics) series(k seriesKey) *series {
 	defer m.mu.Unlock()
 	s := m.known[k]
 	if s == nil {
-		s = &series{key: k, took: m.took.WithLabelValues(k.ingress, k.route, k.service, k.revision), set: m.tally(k)}
+		s = &series{key: k, took: m.took.WithLabelValues(k.ingress, k.route, k.service, k.revision)}
+		namespace, name, _ := strings.Cut(k.ingress, "/")
+		s.site = m.tally(object.Ref{Kind: object.KindIngress, Namespace: namespace, Name: name})
+		s.set = m.tally(object.Ref{Kind: object.KindReplicaSet, Namespace: k.namespace, Name: k.revision})
 		for i, c := range classes {
 			s.requests[i] = m.requests.WithLabelValues(k.ingress, k.route, k.service, k.revision, c)
 		}
@@ -97,6 +102,7 @@ func (m *metrics) retain(used map[*series]bool, now time.Time) {
 			m.took.DeleteLabelValues(k.ingress, k.route, k.service, k.revision)
 			delete(m.known, k)
 			m.release(s.set)
+			m.release(s.site)
 		}
 	}
 }
@@ -104,7 +110,6 @@ func (m *metrics) retain(used map[*series]bool, now time.Time) {
 func (s *series) observe(status int, took time.Duration, streamed bool) {
 	s.requests[min(max(status/100, 1), len(classes))-1].Inc()
 	s.took.Observe(took.Seconds())
-	if s.set != nil {
-		s.set.observe(status, took, streamed)
-	}
+	s.set.observe(status, took, streamed)
+	s.site.observe(status, took, streamed)
 }

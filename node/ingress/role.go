@@ -150,6 +150,14 @@ func (r *Role) Traffic() []object.SetTraffic {
 	return nil
 }
 
+// Requests returns the counters of Traffic together with those of each ingress.
+func (r *Role) Requests() map[object.Ref]object.SetTraffic {
+	if s := r.current(); s != nil {
+		return s.metrics.totals()
+	}
+	return nil
+}
+
 // Close closes the server within closeTime. Secrets stay in memory for the next start.
 func (r *Role) Close() error {
 	r.mu.Lock()

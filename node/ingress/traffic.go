@@ -10,30 +10,27 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// setKey identifies a replica set, or a pod without one.
-type setKey struct{ namespace, set string }
-
 var bounds = object.TrafficBounds()
 
-// tally counts the answers of the pods of one set over all routes, for the checks of a rollout.
+// tally counts the answers of the pods of one set, or those of one ingress, over all routes. A set has the kind
+// replica_set whatever it is, because the ingress knows only the names of pods.
 type tally struct {
-	key    setKey
+	key    object.Ref
 	users  int // number of series; guarded by metrics.mu
 	all    atomic.Uint64
 	errors atomic.Uint64
 	took   []atomic.Uint64 // by bounds; the last one is for longer times
 }
 
-// tally returns the tally for a series, or nil if the series has no set; m.mu is held.
-func (m *metrics) tally(k seriesKey) *tally {
-	if k.revision == "" {
+// tally returns the tally of a set or an ingress, or nil for a key without a name; m.mu is held.
+func (m *metrics) tally(key object.Ref) *tally {
+	if key.Name == "" {
 		return nil
 	}
-	key := setKey{k.namespace, k.revision}
-	t := m.sets[key]
+	t := m.tallies[key]
 	if t == nil {
 		t = &tally{key: key, took: make([]atomic.Uint64, len(bounds)+1)}
-		m.sets[key] = t
+		m.tallies[key] = t
 	}
 	t.users++
 	return t
@@ -45,14 +42,14 @@ func (m *metrics) release(t *tally) {
 		return
 	}
 	if t.users--; t.users == 0 {
-		delete(m.sets, t.key)
+		delete(m.tallies, t.key)
 	}
 }
 
 // observe counts a request. It ignores requests whose client disconnected before the answer, and
 // the duration of streams.
 func (t *tally) observe(status int, took time.Duration, streamed bool) {
-	if status == statusGone {
+	if t == nil || status == statusGone {
 		return
 	}
 	t.all.Add(1)
@@ -65,18 +62,28 @@ func (t *tally) observe(status int, took time.Duration, streamed bool) {
 	}
 }
 
-// Traffic returns what the pods of each set have answered since the server was opened, sorted by
-// namespace and name. The counters of a set never decrease until it is forgotten.
-func (s *Server) Traffic() []object.SetTraffic {
-	s.metrics.mu.Lock()
-	defer s.metrics.mu.Unlock()
-	out := make([]object.SetTraffic, 0, len(s.metrics.sets))
-	for k, t := range s.metrics.sets {
-		x := object.SetTraffic{Namespace: k.namespace, Set: k.set, Requests: t.all.Load(), Errors: t.errors.Load(), Took: make([]uint64, len(t.took))}
+func (m *metrics) totals() map[object.Ref]object.SetTraffic {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	out := make(map[object.Ref]object.SetTraffic, len(m.tallies))
+	for k, t := range m.tallies {
+		x := object.SetTraffic{Namespace: k.Namespace, Set: k.Name, Requests: t.all.Load(), Errors: t.errors.Load(), Took: make([]uint64, len(t.took))}
 		for i := range t.took {
 			x.Took[i] = t.took[i].Load()
 		}
-		out = append(out, x)
+		out[k] = x
+	}
+	return out
+}
+
+// Traffic returns what the pods of each set have answered since the server was opened, sorted by
+// namespace and name. The counters of a set never decrease until it is forgotten.
+func (s *Server) Traffic() []object.SetTraffic {
+	out := []object.SetTraffic{}
+	for of, x := range s.metrics.totals() {
+		if of.Kind == object.KindReplicaSet {
+			out = append(out, x)
+		}
 	}
 	slices.SortFunc(out, func(a, b object.SetTraffic) int {
 		return cmp.Or(strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Set, b.Set))

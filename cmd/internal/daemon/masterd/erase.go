@@ -36,6 +36,6 @@ func (c *Config) Erase() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.EBUSY) { // a mounted disk stays in place
 		return err
 	}
-	return daemon.Erase(c.Data, "raft", "raft.*", "snapshots", "spool", "backup", "keys", "admin", "recovery.services",
+	return daemon.Erase(c.Data, "raft", "raft.*", "snapshots", "spool", "statistics", "backup", "keys", "admin", "recovery.services",
 		issuedDir, addressFile, stagingDir, committedDir, formerPrefix+"*")
 }
