@@ -15,6 +15,7 @@ const (
 	ExitOK          = 0
 	ExitError       = 1
 	ExitChanges     = 2 // plan --detailed-exitcode: there are changes
+	ExitProblems    = 2 // status: something is failing
 	ExitStale       = 3 // apply: the saved plan is stale
 	ExitFailed      = 4 // apply: the rollout failed (and was reverted)
 	ExitPolicy      = 5 // apply: refused by a guard, a policy or a freeze

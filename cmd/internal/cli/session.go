@@ -240,3 +240,15 @@ func (s *Session) color(w any) bool {
 func (s *Session) Interactive() bool {
 	return IsTerminal(s.Stdin) && s.Flags.Input && s.Env("BERTH_INPUT") != "0"
 }
+
+// Command returns the start of commands for the same cluster in any shell: berth, with the flags
+// that choose the cluster.
+func (g *Globals) Command() string {
+	words := []string{"berth"}
+	for _, f := range [][2]string{{"--config", g.Config}, {"--cluster", g.Cluster}, {"--address", g.Address}} {
+		if f[1] != "" {
+			words = append(words, f[0], display.ShellWord(f[1]))
+		}
+	}
+	return strings.Join(words, " ")
+}

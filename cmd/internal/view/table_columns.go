@@ -199,6 +199,14 @@ var columns = map[object.Kind][]column{
 			return fmt.Sprintf("%d in, %d out", len(o.Spec.Ingress), len(o.Spec.Egress))
 		}),
 	},
+	object.KindNotification: {
+		col("FORMAT", func(o *object.Notification, _ time.Time) string { return o.Spec.Format }),
+		col("NAMESPACES", func(o *object.Notification, _ time.Time) string {
+			return cmp.Or(strings.Join(o.Spec.Namespaces, ","), "all")
+		}),
+		col("LAST MESSAGE", func(o *object.Notification, now time.Time) string { return phrase.Age(o.Status.Sent, now) }),
+		col("PROBLEM", func(o *object.Notification, _ time.Time) string { return monitor.DeliveryFailure(o) }),
+	},
 	object.KindFreeze: {
 		col("NAMESPACES", func(o *object.Freeze, _ time.Time) string {
 			if len(o.Spec.Namespaces) == 0 {

@@ -57,6 +57,7 @@ type CLI struct {
 
 	Get      inspect.GetCmd      `cmd:"" group:"inspect" help:"List objects of one or more kinds."`
 	Describe inspect.DescribeCmd `cmd:"" group:"inspect" help:"Show objects in detail, with their pods and events."`
+	Status   inspect.StatusCmd   `cmd:"" group:"inspect" help:"List the problems of the cluster."`
 	Why      inspect.WhyCmd      `cmd:"" group:"inspect" help:"Explain why a pod is pending or runs on its node."`
 	Logs     workload.LogsCmd    `cmd:"" group:"inspect" help:"Print container logs."`
 	Events   inspect.EventsCmd   `cmd:"" group:"inspect" help:"List recent events."`
@@ -67,6 +68,8 @@ type CLI struct {
 	OneOff   workload.RunCmd     `cmd:"" name:"run" group:"inspect" help:"Run a command in a new pod that is like those of a workload."`
 	Cp       workload.CpCmd      `cmd:"" group:"inspect" help:"Copy files and directories to and from containers."`
 	Forward  workload.ForwardCmd `cmd:"" name:"port-forward" group:"inspect" help:"Forward local ports to a pod or service."`
+
+	Notification inspect.NotificationCmd `cmd:"" group:"inspect" help:"Send a test notification."`
 
 	Job    workload.JobCmd    `cmd:"" group:"workloads" help:"Run a job on demand."`
 	Delete workload.DeleteCmd `cmd:"" group:"workloads" help:"Delete a pod so that its workload replaces it."`

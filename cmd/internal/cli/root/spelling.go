@@ -61,7 +61,6 @@ var foreignCommands = map[string]string{
 	"stack":          "A stack is what a configuration declares: berth apply, berth destroy, berth history, berth state list",
 	"start":          "Use: berth apply; a host of a development cluster: berth dev start HOST",
 	"stats":          "Use: berth top",
-	"status":         "Use: berth get pods for what runs, berth rollout status for a rollout, berth node list for the machines",
 	"stop":           "Set replicas = 0 in the configuration, or remove the block, then: berth apply",
 	"swarm":          "Use: berth cluster create, berth cluster join",
 	"system":         "berth master list and berth node list show the cluster.",

@@ -5,8 +5,6 @@ import (
 	"context"
 	"maps"
 	"runtime/debug"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -17,7 +15,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
 	"github.com/berthdev/berth/cmd/internal/view/dashboard"
-	"github.com/berthdev/berth/cmd/internal/view/display"
+	"github.com/berthdev/berth/cmd/internal/view/problem"
 )
 
 const (
@@ -75,12 +73,6 @@ func clusterName(s *cli.Session) string {
 	}
 	f, _ := client.ReadFile(client.ConfigPath(s.Environ)) // connect has already read it without an error
 	return cmp.Or(s.Flags.Cluster, s.Env("BERTH_CLUSTER"), f.Current)
-}
-
-// onPage returns the kinds on the page, without those that are newer than a format.
-func onPage(format int) []object.Kind {
-	kinds := append(object.Workloads(), object.KindNode, object.KindService, object.KindEndpoints, object.KindRevision, object.KindVolume, object.KindStack, object.KindBackup, object.KindCertificate, object.KindIngress)
-	return slices.DeleteFunc(kinds, func(k object.Kind) bool { return k.Since() > format })
 }
 
 // run follows the cluster until ctx ends. The page shows unavailable masters and expired logins,
@@ -145,7 +137,7 @@ func (d *feed) watch(ctx context.Context) error {
 	outages.Go(func() { d.watchImages(own, cl) })
 	var err error
 	for format := object.Format; format > 0; format-- { // older masters know fewer kinds
-		if err = cl.Watch(own, client.WatchOptions{Kinds: onPage(format), Rows: true}, d.event); !object.IsCode(err, object.CodeInvalid) {
+		if err = cl.Watch(own, client.WatchOptions{Kinds: problem.Kinds(format), Rows: true}, d.event); !object.IsCode(err, object.CodeInvalid) {
 			break
 		}
 	}
@@ -354,7 +346,7 @@ func (d *feed) now() (*dashboard.Dashboard, <-chan struct{}) {
 	if !d.synced && d.fault == nil && time.Since(d.heard) < 10*time.Second {
 		return nil, d.changed
 	}
-	out := &dashboard.Dashboard{Name: d.name, Command: commandFor(d.session.Flags), Led: d.led, Status: d.status, Heard: d.heard, Now: time.Now(), Whole: d.whole, Images: maps.Clone(d.images), Usage: d.usage,
+	out := &dashboard.Dashboard{Name: d.name, Command: d.session.Flags.Command(), Led: d.led, Status: d.status, Heard: d.heard, Now: time.Now(), Whole: d.whole, Images: maps.Clone(d.images), Usage: d.usage,
 		Fault: d.fault, FaultSince: d.since, Waiting: !d.synced, Limited: d.limited, Objects: make([]object.Object, 0, len(d.mirror.Objects)+1)}
 	unread := map[string]bool{}
 	for _, o := range d.mirror.Objects {
@@ -410,16 +402,4 @@ func (d *feed) complete(ctx context.Context, missing []object.Ref) {
 			d.whole[ref] = r
 		})
 	}
-}
-
-// commandFor returns the start of commands for the same cluster in any shell: berth, with the flags
-// that choose the cluster.
-func commandFor(g *cli.Globals) string {
-	words := []string{"berth"}
-	for _, f := range [][2]string{{"--config", g.Config}, {"--cluster", g.Cluster}, {"--address", g.Address}} {
-		if f[1] != "" {
-			words = append(words, f[0], display.ShellWord(f[1]))
-		}
-	}
-	return strings.Join(words, " ")
 }

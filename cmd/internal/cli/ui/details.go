@@ -19,6 +19,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view/dashboard"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/planview"
+	"github.com/berthdev/berth/cmd/internal/view/problem"
 )
 
 const (
@@ -42,7 +43,7 @@ func (d *feed) Details(ctx context.Context, name string, each func(dashboard.Sec
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(onPage(object.Format), ref.Kind) {
+	if !slices.Contains(problem.Kinds(object.Format), ref.Kind) {
 		return object.Errorf(object.CodeForbidden, ref, "is not shown in the web UI")
 	}
 	ctx, cancel := context.WithTimeout(ctx, detailsTime)

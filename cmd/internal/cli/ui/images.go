@@ -7,6 +7,7 @@ import (
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view/dashboard"
+	"github.com/berthdev/berth/cmd/internal/view/problem"
 )
 
 // watchImages follows the images of workloads until ctx ends, because the rows of the main watch have no templates.
@@ -25,7 +26,7 @@ func (d *feed) watchImages(ctx context.Context, cl *client.Client) {
 		return nil
 	}
 	for format := object.Format; format > 0; format-- { // older masters know fewer kinds
-		kinds := slices.DeleteFunc(onPage(format), func(k object.Kind) bool { return !k.Rolls() && k != object.KindJob })
+		kinds := slices.DeleteFunc(problem.Kinds(format), func(k object.Kind) bool { return !k.Rolls() && k != object.KindJob })
 		if err := cl.Watch(ctx, client.WatchOptions{Kinds: kinds}, event); !object.IsCode(err, object.CodeInvalid) {
 			return
 		}

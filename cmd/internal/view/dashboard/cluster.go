@@ -8,6 +8,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view"
 	"github.com/berthdev/berth/cmd/internal/view/display"
+	"github.com/berthdev/berth/cmd/internal/view/internal/survey"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
 
@@ -27,19 +28,6 @@ func podHealth(p *object.Pod) string {
 	return healthStarting
 }
 
-// workload returns the workload of a pod for users: the deployment instead of its replica set, and
-// for a pod without an owner the pod.
-func (x *cardSet) workload(p *object.Pod) object.Ref {
-	top := p.Owner
-	if top.IsZero() {
-		return p.Ref()
-	}
-	if set := x.objects[top]; set != nil && !set.Head().Owner.IsZero() {
-		top = set.Head().Owner
-	}
-	return top
-}
-
 type podCard struct {
 	Name     string `json:"name"`
 	Space    string `json:"namespace"`
@@ -55,28 +43,19 @@ func (x *cardSet) pod(p *object.Pod) {
 	if p.IsRun() && p.Terminal() {
 		return // it is kept for its log, and uses no resources
 	}
-	top := x.workload(p)
+	top := x.Workload(p)
 	c := podCard{Name: p.Name, Space: p.Namespace, Node: p.Spec.Node, Workload: top.String(), Status: view.PodStatus(p), Health: podHealth(p)}
-	if w, ok := x.objects[top].(object.Workload); ok && top.Kind.Rolls() {
+	if w, ok := x.ByRef[top].(object.Workload); ok && top.Kind.Rolls() {
 		r, _ := w.Rollout()
-		c.Old = r.Status.Set != "" && versionOf(p) != r.Status.Set
+		c.Old = r.Status.Set != "" && survey.VersionOf(p) != r.Status.Set
 	}
-	if role := view.PodRole(p, x.hasRoles(top)); role != "" {
+	if role := view.PodRole(p, x.HasRoles(top)); role != "" {
 		c.Status += ", " + role
 	}
 	if len(x.podSpaces) > 1 {
 		c.Label = p.Namespace + "/" + p.Name
 	}
 	x.cards["pod/"+p.Namespace+"/"+p.Name] = c
-}
-
-// versionOf returns the version of a pod in the form of a rollout's status: the name of its replica
-// set, or else its own version.
-func versionOf(p *object.Pod) string {
-	if p.Owner.Kind == object.KindReplicaSet {
-		return p.Owner.Name
-	}
-	return p.Annotations[object.AnnotationVersion]
 }
 
 // requests are the total requests of the pods bound to a node.
@@ -242,7 +221,7 @@ type serviceCard struct {
 
 func (x *cardSet) service(s *object.Service) {
 	c := serviceCard{Name: s.Name, Space: s.Namespace, Host: s.Host(), Ports: view.Cell(object.KindService, "PORTS", s, x.Now), Health: healthReady, Pods: []string{}}
-	if e, ok := x.objects[object.Ref{Kind: object.KindEndpoints, Namespace: s.Namespace, Name: s.Name}].(*object.Endpoints); ok {
+	if e, ok := x.ByRef[object.Ref{Kind: object.KindEndpoints, Namespace: s.Namespace, Name: s.Name}].(*object.Endpoints); ok {
 		for _, p := range e.Spec.Ready {
 			if !p.Unready {
 				c.Pods = append(c.Pods, s.Namespace+"/"+p.Pod)

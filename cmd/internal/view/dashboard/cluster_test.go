@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/view/problem"
 )
 
 // Of a node that is full by requests and empty by use, both can be seen; of one that did
@@ -55,12 +56,12 @@ func TestMasters(t *testing.T) {
 		"m1": {"leader", ""}, "m2": {"silent for 3m", "Master m2 is silent"}, "m3": {"follower, its disk is full", "Master m3 has a problem"},
 		"m4": {"follower, its clock is 168h behind", "The clock of master m4 is wrong"}, "m5": {"follower", ""},
 	} {
-		t5, _ := cards["problem/master/"+name].(problem)
+		t5, _ := cards["problem/master/"+name].(problem.Problem)
 		if c := cards["master/"+name].(masterCard); c.Text != want[0] || t5.Title != want[1] || (c.Health == healthFailing) != (want[1] != "") {
 			t.Errorf("%+v, %+v", c, t5)
 		}
 	}
-	if p := cards["problem/master/m2"].(problem); p.Since != "for 3m, since "+s.Now.Add(-3*time.Minute).Local().Format("15:04") || !strings.HasPrefix(p.Why, "4 of 5 masters answer; 1 more may fail") {
+	if p := cards["problem/master/m2"].(problem.Problem); p.Since != "for 3m, since "+s.Now.Add(-3*time.Minute).Local().Format("15:04") || !strings.HasPrefix(p.Why, "4 of 5 masters answer; 1 more may fail") {
 		t.Errorf("%+v", p)
 	}
 }
@@ -70,7 +71,7 @@ func TestOldPicture(t *testing.T) {
 	s := dashboardOf(1, 1)
 	s.FaultSince, s.Fault = s.Now.Add(-time.Minute), &object.Error{Code: object.CodeUnauthorized, Message: "the certificate of ann expired", Hint: "Log in again."}
 	cards := s.Cards()
-	p := cards["problem/connection"].(problem)
+	p := cards["problem/connection"].(problem.Problem)
 	if p.Title != "The login of this page has expired" || !strings.HasPrefix(p.Why, "the certificate of ann expired\nLog in again.\n") {
 		t.Errorf("%+v", p)
 	}

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/view/internal/survey"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
+	"github.com/berthdev/berth/cmd/internal/view/problem"
 )
 
 // Dashboard is the data of the cluster's web page, at Now.
@@ -61,21 +63,9 @@ func (s *Dashboard) Cards() map[string]any { return s.Select(Selection{}) }
 // Select returns the cards in a selection, and how many problems there are outside of it.
 func (s *Dashboard) Select(selected Selection) map[string]any {
 	s.Lacks = nil
-	x := &cardSet{Dashboard: s, cards: make(map[string]any, len(s.Objects)), objects: make(map[object.Ref]object.Object, len(s.Objects)),
-		pods: map[object.Ref][]*object.Pod{}, newest: map[string]*object.Revision{}, requests: map[string]requests{},
-		podSpaces: map[string]bool{}, sequences: sequencesOf(s.Objects)}
-	for _, o := range s.Objects {
-		x.objects[o.Ref()] = o
-		if r, ok := o.(*object.Revision); ok {
-			if n := x.newest[r.Spec.Stack]; n == nil || n.Spec.Number < r.Spec.Number {
-				x.newest[r.Spec.Stack] = r
-			}
-		}
-	}
+	x := &cardSet{Dashboard: s, Survey: survey.New(s.Objects, s.Now), cards: make(map[string]any, len(s.Objects)), requests: map[string]requests{}, podSpaces: map[string]bool{}}
 	for _, o := range s.Objects {
 		if p, ok := o.(*object.Pod); ok {
-			top := x.workload(p)
-			x.pods[top] = append(x.pods[top], p)
 			x.addRequests(p)
 			x.podSpaces[p.Namespace] = true
 		}
@@ -89,13 +79,11 @@ func (s *Dashboard) Select(selected Selection) map[string]any {
 			x.pod(o)
 		case *object.Service:
 			x.service(o)
-		case *object.Job:
-			x.failedRun(o)
 		case *object.Revision:
 			x.revision(o)
 		case object.Workload:
 			if o.Ref().Kind.Rolls() {
-				x.rolling(o)
+				x.operation(o)
 			}
 		}
 	}
@@ -116,19 +104,12 @@ func (s *Dashboard) Select(selected Selection) map[string]any {
 // cardSet builds the cards of a selection, with data that several cards need.
 type cardSet struct {
 	*Dashboard
+	*survey.Survey
 	cards    map[string]any
-	objects  map[object.Ref]object.Object
-	pods     map[object.Ref][]*object.Pod // by workload
-	newest   map[string]*object.Revision  // by stack
 	requests map[string]requests          // by node
 	used     map[string]*object.NodeUsage // by node
 
-	podSpaces map[string]bool               // the namespaces that have pods
-	sequences map[string][]*object.Revision // see sequencesOf
-
-	revisions map[string][]*object.Revision    // by stack, see history
-	dark      map[object.Ref][]*object.Service // by workload, see unserved
-	refusals  map[object.Ref]string            // by workload, see uncreated
+	podSpaces map[string]bool // the namespaces that have pods
 }
 
 // The states of a pod or another object on the page, each with a colour and a symbol.
@@ -164,15 +145,15 @@ func (x *cardSet) head(selected Selection, elsewhere int) {
 			if slices.ContainsFunc(c.Rows, func(r stackRow) bool { return r.Health == healthFailing }) {
 				unhealthy++
 			}
-		case problem:
-			if c.reverted {
+		case problem.Problem:
+			if c.Reverted {
 				reverted++
 			}
 			if c.Health == healthFailing {
 				failing++
 			}
 		case podCard:
-			if p, ok := x.objects[object.Ref{Kind: object.KindPod, Namespace: c.Space, Name: c.Name}].(*object.Pod); ok && !p.Spec.Stop && !p.Terminal() {
+			if p, ok := x.ByRef[object.Ref{Kind: object.KindPod, Namespace: c.Space, Name: c.Name}].(*object.Pod); ok && !p.Spec.Stop && !p.Terminal() {
 				n++
 				if p.Status.Ready {
 					ready++
@@ -180,7 +161,7 @@ func (x *cardSet) head(selected Selection, elsewhere int) {
 			}
 		case nodeCard:
 			nodes++
-			if o, ok := x.objects[object.Ref{Kind: object.KindNode, Name: strings.TrimPrefix(name, "node/")}].(*object.Node); ok && o.Status.Condition == object.NodeReady {
+			if o, ok := x.ByRef[object.Ref{Kind: object.KindNode, Name: strings.TrimPrefix(name, "node/")}].(*object.Node); ok && o.Status.Condition == object.NodeReady {
 				up++
 			}
 		}
@@ -225,35 +206,6 @@ func (x *cardSet) head(selected Selection, elsewhere int) {
 		h.Old = "no master answers"
 	}
 	x.cards["head"] = h
-}
-
-// mastersTime is how long masters may not answer or have no leader before the page shows a problem.
-const mastersTime = 10 * time.Second
-
-// silent reports whether no master has answered for mastersTime.
-func (x *cardSet) silent() bool { return x.Now.Sub(x.Heard) > mastersTime }
-
-// connection adds the problem that the page can no longer read from the masters.
-func (x *cardSet) connection() {
-	if x.Fault == nil {
-		return
-	}
-	t := problem{Health: healthFailing, Title: "The masters no longer answer this page", Why: x.Fault.Error()}
-	switch object.CodeOf(x.Fault) {
-	case object.CodeUnauthorized:
-		t.Title = "The login of this page has expired"
-	case object.CodeForbidden:
-		t.Title = "Your login has no permission to read the cluster"
-	}
-	if hint := hintOf(x.Fault); hint != "" {
-		t.Why += "\n" + hint
-	}
-	t.Why += "\nThe page shows the cluster as it was then, and continues after a new login: berth login."
-	if x.Waiting {
-		t.Why = strings.Replace(t.Why, "shows the cluster as it was then, and continues", "continues", 1)
-	}
-	x.since(&t, x.FaultSince)
-	x.problem("connection", t)
 }
 
 type choiceCard struct {

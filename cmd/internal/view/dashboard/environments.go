@@ -10,6 +10,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/release"
 	"github.com/berthdev/berth/cmd/internal/view/display"
+	"github.com/berthdev/berth/cmd/internal/view/internal/survey"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
 
@@ -48,7 +49,7 @@ func worse(a, b string) string {
 func stackRef(name string) object.Ref { return object.Ref{Kind: object.KindStack, Name: name} }
 
 func (x *cardSet) environmentOf(stack string) string {
-	if s, ok := x.objects[stackRef(stack)].(*object.Stack); ok {
+	if s, ok := x.ByRef[stackRef(stack)].(*object.Stack); ok {
 		return s.Spec.Environment
 	}
 	return ""
@@ -64,7 +65,7 @@ func (x *cardSet) environments(selected Selection) (cards map[string]any) {
 		}
 	}
 	for name := range rows {
-		if x.objects[stackRef(name)] == nil { // the user may read only some of its objects
+		if x.ByRef[stackRef(name)] == nil { // the user may read only some of its objects
 			stacks[""] = append(stacks[""], &object.Stack{Meta: object.Meta{Name: name}, Spec: object.StackSpec{Revision: 1}})
 		}
 	}
@@ -72,7 +73,7 @@ func (x *cardSet) environments(selected Selection) (cards map[string]any) {
 	for name, list := range stacks {
 		var revisions []*object.Revision
 		for _, s := range list {
-			revisions = append(revisions, x.history(s.Name)...)
+			revisions = append(revisions, x.History(s.Name)...)
 		}
 		h, health, shown := release.Of(name, list, revisions), healthIdle, false
 		for _, s := range h.Members() {
@@ -97,7 +98,7 @@ func (x *cardSet) environment(h *release.History, health string) environmentCard
 	}
 	current := h.Current()
 	if current != nil {
-		c.Release = display.OneLine(fmt.Sprintf("release %d%s, by %s, %s ago", current.Number, commitText(current.Commit()), current.Author, x.ago(current.Time)))
+		c.Release = display.OneLine(fmt.Sprintf("release %d%s, by %s, %s ago", current.Number, commitText(current.Commit()), current.Author, x.Ago(current.Time)))
 	}
 	i := slices.IndexFunc(h.Entries, func(e release.Entry) bool { return e.Cause != object.CauseRevert })
 	if i >= 0 && (current == nil || h.Entries[i].Index != current.Index) {
@@ -106,7 +107,7 @@ func (x *cardSet) environment(h *release.History, health string) environmentCard
 		if e.Number == 0 {
 			what = "a separate change of " + e.Revisions[0].Spec.Stack
 		}
-		c.Later = what + " " + cmp.Or(setbacks[e.Phase], "is "+string(e.Phase))
+		c.Later = what + " " + cmp.Or(survey.Setbacks[e.Phase], "is "+string(e.Phase))
 	}
 	return c
 }
@@ -124,7 +125,7 @@ func commitText(commit string) string {
 
 func (x *cardSet) stack(s *object.Stack, rows []stackRow) stackCard {
 	c := stackCard{Name: s.Name, Environment: s.Spec.Environment, Health: healthIdle, Rows: rows}
-	history := x.history(s.Name)
+	history := x.History(s.Name)
 	if i := slices.IndexFunc(history, func(r *object.Revision) bool { return r.Status.Phase != object.RevisionReverted }); i >= 0 {
 		r := history[i]
 		c.Revision = display.OneLine(fmt.Sprintf("revision %d%s", r.Spec.Number, commitText(r.Spec.Source.Commit)))
@@ -133,7 +134,7 @@ func (x *cardSet) stack(s *object.Stack, rows []stackRow) stackCard {
 		} else if !r.Status.Phase.Final() {
 			c.Health = healthStarting
 		}
-	} else if x.objects[stackRef(s.Name)] == nil {
+	} else if x.ByRef[stackRef(s.Name)] == nil {
 		c.Revision = "you may not read its revisions or its environment"
 	}
 	for i := range rows {

@@ -28,7 +28,7 @@ func (x *cardSet) addresses() map[object.Ref][]address {
 			continue
 		}
 		add := func(to address, service string) {
-			for _, ref := range append(x.behind(in.Namespace, service), in.Ref()) {
+			for _, ref := range append(x.Behind(in.Namespace, service), in.Ref()) {
 				out[ref] = append(out[ref], to)
 			}
 		}
@@ -58,25 +58,11 @@ func (x *cardSet) addresses() map[object.Ref][]address {
 	return out
 }
 
-// behind returns the workloads that have pods in a service, ready or not.
-func (x *cardSet) behind(namespace, service string) (workloads []object.Ref) {
-	e, ok := x.objects[object.Ref{Kind: object.KindEndpoints, Namespace: namespace, Name: service}].(*object.Endpoints)
-	if !ok {
-		return nil
-	}
-	for _, at := range slices.Concat(e.Spec.Ready, e.Spec.NotReady) {
-		if p, ok := x.objects[object.Ref{Kind: object.KindPod, Namespace: namespace, Name: at.Pod}].(*object.Pod); ok {
-			workloads = append(workloads, x.workload(p))
-		}
-	}
-	return slices.Compact(workloads)
-}
-
 // ingressHealth calls an ingress healthy if it lacks nothing, and each of its services has a ready pod.
 func (x *cardSet) ingressHealth(in *object.Ingress) (health, text string) {
 	var served, dark []string
 	for _, d := range in.Destinations() {
-		s, _ := x.objects[d.Service].(*object.Service)
+		s, _ := x.ByRef[d.Service].(*object.Service)
 		c, _ := x.cards[d.Service.String()].(serviceCard)
 		switch name := d.Service.Address(); {
 		case slices.Contains(served, name), slices.Contains(dark, name):
@@ -95,6 +81,8 @@ func (x *cardSet) ingressHealth(in *object.Ingress) (health, text string) {
 		if text = "no ready pod behind " + phrase.Names(dark); len(served) > 0 {
 			health = healthPending
 		}
+	case !in.Status.Errors.Since.IsZero():
+		return healthFailing, "answers with errors"
 	case certificate != "" && !x.Status.Simulated: // simulated nodes request none
 		health, text = healthPending, certificate
 	case len(served) == 0:

@@ -11,7 +11,9 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/internal/progress"
+	"github.com/berthdev/berth/cmd/internal/view/internal/survey"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
+	"github.com/berthdev/berth/cmd/internal/view/problem"
 )
 
 // stackRow is a workload, an ingress or a volume of a stack.
@@ -30,10 +32,9 @@ type stackRow struct {
 // stackRows returns the rows of all stacks, by stack.
 func (x *cardSet) stackRows() map[string][]stackRow {
 	failing := map[string]bool{}
-	for name, c := range x.cards {
-		if t, ok := c.(problem); ok && t.Health == healthFailing {
-			of, _, _ := strings.Cut(strings.TrimPrefix(name, "problem/"), aspect)
-			failing[of] = true
+	for _, c := range x.cards {
+		if t, ok := c.(problem.Problem); ok && t.Health == healthFailing {
+			failing[t.About.String()] = true
 		}
 	}
 	out, urls := map[string][]stackRow{}, x.addresses()
@@ -43,7 +44,7 @@ func (x *cardSet) stackRows() map[string][]stackRow {
 			continue
 		}
 		row.ref = o.Ref()
-		row.Ref, row.Title, row.URLs = row.ref.String(), called(row.ref), urls[row.ref]
+		row.Ref, row.Title, row.URLs = row.ref.String(), survey.Called(row.ref), urls[row.ref]
 		if failing[row.Ref] {
 			row.Health = healthFailing
 		}
@@ -89,7 +90,7 @@ func (x *cardSet) workloadHealth(w object.Workload) (health, text string) {
 	}
 	job, _ := w.(*object.Job)
 	pod, _ := w.(*object.Pod)
-	switch dark := x.unserved()[w.Ref()]; {
+	switch dark := x.Unserved()[w.Ref()]; {
 	case job != nil && job.Status.Phase == object.JobFailed:
 		if _, counts := monitor.FailedRun(job); counts || h.State == object.HealthFailed { // not the run of a reverted release
 			return healthFailing, h.How
@@ -115,7 +116,7 @@ func (x *cardSet) workloadHealth(w object.Workload) (health, text string) {
 
 // isChanging reports whether a revision of an object's stack is running.
 func (x *cardSet) isChanging(o object.Object) bool {
-	r := x.newest[o.Head().Stack]
+	r := x.Newest[o.Head().Stack]
 	return r != nil && r.Status.Phase == object.RevisionRunning
 }
 
@@ -133,7 +134,7 @@ func ImagesOf(w object.Workload) (images []string) {
 func (x *cardSet) imagesOf(w object.Workload) []string {
 	images := append(ImagesOf(w), x.Images[w.Ref()]...)
 	if len(images) == 0 {
-		for _, p := range x.pods[w.Ref()] {
+		for _, p := range x.Pods[w.Ref()] {
 			for i := range p.Status.Containers {
 				images = append(images, p.Status.Containers[i].Image)
 			}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/view/problem"
 )
 
 func TestOverdueRevisionIsAProblem(t *testing.T) {
@@ -34,7 +35,7 @@ func TestRevisionCardsNameTheNamespace(t *testing.T) {
 	s.revision.Status = object.RevisionStatus{Phase: object.RevisionPaused, Wave: 1, Object: web}
 	const want = "deployment.web in prod"
 	cards := s.Cards()
-	if title := cards["problem/"+s.revision.Ref().String()].(problem).Title; !strings.Contains(title, want) {
+	if title := cards["problem/"+s.revision.Ref().String()].(problem.Problem).Title; !strings.Contains(title, want) {
 		t.Errorf("the problem's title is %q, without %q", title, want)
 	}
 	if title := cards["rollout/shop"].(rolloutCard).Waves[0].Rows[0].Title; title != want {

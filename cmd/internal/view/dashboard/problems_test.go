@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/view/problem"
 )
 
 // shop is a cluster of three nodes with four pods of deployment web, behind a service. Two
@@ -67,13 +68,13 @@ func (s *shop) fail(n int, reason, message string) {
 
 // problemsText returns the problems on the page as text, the most urgent first.
 func (s *shop) problemsText() string {
-	var all []problem
+	var all []problem.Problem
 	for _, c := range s.Cards() {
-		if t, ok := c.(problem); ok {
+		if t, ok := c.(problem.Problem); ok {
 			all = append(all, t)
 		}
 	}
-	slices.SortFunc(all, func(a, b problem) int {
+	slices.SortFunc(all, func(a, b problem.Problem) int {
 		if a.Rank != b.Rank {
 			return a.Rank - b.Rank
 		}
@@ -309,7 +310,7 @@ func TestProblemTellsWhatChanged(t *testing.T) {
 		t.Fatalf("lacks %v", s.Lacks)
 	}
 	s.Whole = whole
-	got := s.Cards()["problem/deployment/shop/web"].(problem)
+	got := s.Cards()["problem/deployment/shop/web"].(problem.Problem)
 	for what, x := range map[string][2]string{
 		"since":   {strings.Split(got.Since, ",")[0], "for 1m"},
 		"why":     {got.Why, `web-2-0 on n1: config: no \u202ekey`},

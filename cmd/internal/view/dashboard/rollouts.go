@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/berthdev/berth/cluster/monitor"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/internal/notation"
 	"github.com/berthdev/berth/cmd/internal/view/internal/progress"
+	"github.com/berthdev/berth/cmd/internal/view/internal/survey"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
 
@@ -62,17 +62,9 @@ const (
 	mostRows = 40
 )
 
-// revision adds the card of a stack's newest revision, and the problem of a failed one.
+// revision adds the card of a stack's newest revision.
 func (x *cardSet) revision(r *object.Revision) {
-	newest, phase := x.newest[r.Spec.Stack], r.Status.Phase
-	switch {
-	case newest == r && monitor.RevisionStopped(r):
-		x.failure(r)
-	case phase == object.RevisionReverting || monitor.RevertIsCurrent(r, newest):
-		if cause := x.releaseOf(r).cause; cause.Status.Phase == object.RevisionReverting || cause.Status.Phase == object.RevisionReverted {
-			x.failure(cause)
-		}
-	}
+	newest, phase := x.Newest[r.Spec.Stack], r.Status.Phase
 	if newest != r {
 		return
 	}
@@ -82,7 +74,7 @@ func (x *cardSet) revision(r *object.Revision) {
 		end = r.Status.Ended
 	}
 	c := rolloutCard{Title: fmt.Sprintf("%s, revision %d", r.Spec.Stack, r.Spec.Number), Phase: cmp.Or(string(phase), string(object.RevisionRunning)), Health: healthStarting,
-		Changed: x.describeRevision(r), At: r.Spec.Time.UnixMilli(), Took: phrase.Duration(end.Sub(r.Spec.Time).Truncate(time.Second)), Ended: phase.Final(), underWay: running}
+		Changed: x.DescribeRevision(r), At: r.Spec.Time.UnixMilli(), Took: phrase.Duration(end.Sub(r.Spec.Time).Truncate(time.Second)), Ended: phase.Final(), underWay: running}
 	c.Past = c.Ended && x.Now.Sub(end) > pastAfter
 	if running && r.Spec.Waves > 1 {
 		c.Phase += fmt.Sprintf(", wave %d of %d", max(1, r.Status.Wave), r.Spec.Waves)
@@ -119,7 +111,7 @@ func (x *cardSet) revision(r *object.Revision) {
 	progress.PrintAccuracy(display.NewPrinter(&accuracy, display.Options{}), r)
 	c.Truth = display.OneLine(strings.TrimSpace(accuracy.String()))
 	if !c.Past {
-		up, _ := x.objects[object.Ref{Kind: object.KindUptime, Name: object.UptimeName}].(*object.Uptime)
+		up, _ := x.ByRef[object.Ref{Kind: object.KindUptime, Name: object.UptimeName}].(*object.Uptime)
 		all := progress.States(r, x.ofStack(r.Spec.Stack), up, x.Now)
 		c.Truth = cmp.Or(c.Truth, display.OneLine(progress.LeftBehind(r, all)))
 		c.Waves = x.waves(r, all)
@@ -129,7 +121,7 @@ func (x *cardSet) revision(r *object.Revision) {
 
 // hasDestroyed reports whether the newest revision of a stack has destroyed it.
 func (x *cardSet) hasDestroyed(r *object.Revision) bool {
-	stack, ok := x.objects[object.Ref{Kind: object.KindStack, Name: r.Spec.Stack}].(*object.Stack)
+	stack, ok := x.ByRef[object.Ref{Kind: object.KindStack, Name: r.Spec.Stack}].(*object.Stack)
 	return ok && stack.Status.Destroyed == r.Spec.Number
 }
 
@@ -154,7 +146,7 @@ func (x *cardSet) waves(r *object.Revision, all []progress.State) []rolloutWave 
 			others[n]++
 		case len(waves[n].Rows) < mostRows:
 			row := x.row(r, &all[i])
-			row.Title += inNamespace(all[i].Change.Ref)
+			row.Title += survey.InNamespace(all[i].Change.Ref)
 			waves[n].Rows = append(waves[n].Rows, row)
 			continue
 		default:
@@ -186,7 +178,7 @@ func (x *cardSet) row(r *object.Revision, st *progress.State) rolloutRow {
 	if st.Phase == progress.Failed && r.Status.Reason == object.ReasonInconclusive {
 		row.State = stateNames[progress.Open] // it continues when its check has a result
 	}
-	if w, ok := x.objects[ref].(object.Workload); ok && ref.Kind.Rolls() && st.Phase != progress.Waiting {
+	if w, ok := x.ByRef[ref].(object.Workload); ok && ref.Kind.Rolls() && st.Phase != progress.Waiting {
 		x.progress(&row, w)
 	}
 	if a, ok := r.Spec.Promised(ref); ok {

@@ -9,6 +9,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
+	"github.com/berthdev/berth/cmd/internal/view/problem"
 )
 
 // Selection chooses what the page shows; the zero value selects everything.
@@ -71,7 +72,7 @@ func (x *cardSet) removeUnselected(s Selection) (failing int) {
 	}
 	within := x.matcher(s)
 	busy := map[string]int{} // number of selected pods by node
-	for top, pods := range x.pods {
+	for top, pods := range x.Pods {
 		for _, p := range pods {
 			if within(p.Ref(), p.Stack, top.Name, p.Spec.Node) {
 				busy[p.Spec.Node]++
@@ -86,7 +87,7 @@ func (x *cardSet) removeUnselected(s Selection) (failing int) {
 		case *object.Node:
 			return busy[o.Name] > 0 || within(o.Ref(), "")
 		case *object.Revision:
-			return slices.ContainsFunc(x.sequenceOf(o), func(r *object.Revision) bool {
+			return slices.ContainsFunc(x.SequenceOf(o), func(r *object.Revision) bool {
 				return slices.ContainsFunc(r.Spec.Changes, func(c object.RevisionChange) bool { return within(c.Ref, r.Spec.Stack) })
 			})
 		}
@@ -94,16 +95,16 @@ func (x *cardSet) removeUnselected(s Selection) (failing int) {
 	}
 	for name, c := range x.cards {
 		of, wrong := strings.CutPrefix(name, "problem/")
-		of, _, _ = strings.Cut(of, aspect)
+		of = problem.SubjectOf(of)
 		var keep bool
 		if stack, ok := strings.CutPrefix(name, "rollout/"); ok {
-			keep = x.newest[stack] == nil || shown(x.newest[stack])
-		} else if ref, err := object.ParseRef(of); err != nil || x.objects[ref] == nil {
+			keep = x.Newest[stack] == nil || shown(x.Newest[stack])
+		} else if ref, err := object.ParseRef(of); err != nil || x.ByRef[ref] == nil {
 			keep = !strings.HasPrefix(of, "master/") || !wrong // no object's card
 		} else if ref.Kind == object.KindPod && !wrong {
 			continue // handled above
 		} else {
-			keep = shown(x.objects[ref])
+			keep = shown(x.ByRef[ref])
 		}
 		switch c := c.(type) {
 		case nodeCard:
@@ -117,7 +118,7 @@ func (x *cardSet) removeUnselected(s Selection) (failing int) {
 		if keep {
 			continue
 		}
-		if p, ok := c.(problem); ok && p.Health == healthFailing {
+		if p, ok := c.(problem.Problem); ok && p.Health == healthFailing {
 			failing++
 		}
 		delete(x.cards, name)

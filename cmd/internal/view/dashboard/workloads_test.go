@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/view/problem"
 )
 
 // What a set lacks, and a run that failed, are problems of their own.
@@ -19,10 +20,10 @@ func TestProblemsOfDaemonSetsAndJobs(t *testing.T) {
 	job := &object.Job{Meta: meta(object.KindJob, "backup"), Spec: object.JobSpec{Schedule: "03:00"}, Status: object.JobStatus{Phase: object.JobFailed, Message: "disk full", LastLog: []string{"no space"}, Ended: since}}
 	s.Objects = append(s.Objects, set, p, job)
 	cards := s.Cards()
-	if x, _ := cards["problem/"+set.Ref().String()].(problem); x.Title != "daemon_set.logs in shop has 1 of 2 pods ready" || !strings.Contains(x.Why, "no memory") {
+	if x, _ := cards["problem/"+set.Ref().String()].(problem.Problem); x.Title != "daemon_set.logs in shop has 1 of 2 pods ready" || !strings.Contains(x.Why, "no memory") {
 		t.Errorf("%+v", x)
 	}
-	if x, _ := cards["problem/"+job.Ref().String()].(problem); x.Title != "The last run of job.backup in shop failed" || !slices.Equal(x.Log, []string{"no space"}) || len(x.Ways) != 1 || x.Ways[0].Command != "berth job run -n shop backup" {
+	if x, _ := cards["problem/"+job.Ref().String()].(problem.Problem); x.Title != "The last run of job.backup in shop failed" || !slices.Equal(x.Log, []string{"no space"}) || len(x.Ways) != 1 || x.Ways[0].Command != "berth job run -n shop backup" {
 		t.Errorf("%+v", x)
 	}
 	if c := cards["pod/shop/logs-0"].(podCard); !c.Old {

@@ -1,4 +1,4 @@
-package dashboard
+package problem
 
 import (
 	"fmt"
@@ -7,39 +7,34 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view"
+	"github.com/berthdev/berth/cmd/internal/view/internal/survey"
 )
-
-// hasRoles reports whether a workload has a primary probe.
-func (x *cardSet) hasRoles(of object.Ref) bool {
-	set, ok := x.objects[of].(*object.StatefulSet)
-	return ok && set.Spec.Pod.PrimaryProbe() != nil
-}
 
 // missingPrimary adds the problem of a service that has no primary among the workloads that it selects. The problems of
 // these workloads do not explain that, because another member should have taken over.
-func (x *cardSet) missingPrimary(s *object.Service, workloads []object.Ref) {
+func (x *finder) missingPrimary(s *object.Service, workloads []object.Ref) {
 	slices.SortFunc(workloads, object.Ref.Compare)
 	var causes []string
 	for _, of := range workloads {
 		hasStarted := func(p *object.Pod) bool { return p.Status.Superseded || !x.mayBecomeReady(p) }
-		if slices.ContainsFunc(x.pods[of], hasStarted) {
+		if slices.ContainsFunc(x.Pods[of], hasStarted) {
 			causes = append(causes, x.whyNoPrimary(of))
 		}
 	}
 	if len(causes) == 0 {
 		return
 	}
-	x.problem(s.Ref().String(), problem{
-		Health: healthFailing, Rank: rankOutage, Title: called(s.Ref()) + " has no primary", Why: strings.Join(causes, "\n"),
-		Look: x.command("logs %s", workloads[0]), sort: "services have no primary", subject: called(s.Ref()),
+	x.add(s.Ref().String(), Problem{
+		Health: Failing, Rank: rankOutage, Title: survey.Called(s.Ref()) + " has no primary", Why: strings.Join(causes, "\n"),
+		Look: x.command("logs %s", workloads[0]), sort: "services have no primary", subject: survey.Called(s.Ref()), cause: x.outageOf(x.Pods[workloads[0]]),
 	})
 }
 
-func (x *cardSet) whyNoPrimary(of object.Ref) string {
-	if !x.hasRoles(of) {
+func (x *finder) whyNoPrimary(of object.Ref) string {
+	if !x.HasRoles(of) {
 		return of.Address() + " has no primary probe."
 	}
-	for _, p := range x.pods[of] {
+	for _, p := range x.Pods[of] {
 		switch {
 		case p.IsPrimary() && !p.Status.Ready:
 			return fmt.Sprintf("The primary %s is %s, but not ready.", p.Name, view.PodStatus(p))
@@ -49,6 +44,6 @@ func (x *cardSet) whyNoPrimary(of object.Ref) string {
 			return fmt.Sprintf("The primary %s on %s is %s, and no other member has taken over.", p.Name, p.Spec.Node, p.Status.Phase)
 		}
 	}
-	want, have := x.objects[of].(object.Workload).Pods()
+	want, have := x.ByRef[of].(object.Workload).Pods()
 	return fmt.Sprintf("The primary probe passes on no member of %s; %d of %d are ready.", of.Address(), have.Ready, want)
 }

@@ -1,4 +1,4 @@
-package dashboard
+package problem
 
 import (
 	"fmt"
@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cmd/internal/view"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/internal/notation"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
@@ -16,27 +15,11 @@ import (
 // blameTime is how long after a change a fault is attributed to it.
 const blameTime = 24 * time.Hour
 
-// history returns the revisions of a stack, newest first.
-func (x *cardSet) history(stack string) []*object.Revision {
-	if x.revisions == nil {
-		x.revisions = map[string][]*object.Revision{}
-		for _, o := range x.Objects {
-			if r, ok := o.(*object.Revision); ok {
-				x.revisions[r.Spec.Stack] = append(x.revisions[r.Spec.Stack], r)
-			}
-		}
-		for _, list := range x.revisions {
-			slices.SortFunc(list, func(a, b *object.Revision) int { return b.Spec.Number - a.Spec.Number })
-		}
-	}
-	return x.revisions[stack]
-}
-
 // addLastChange adds who changed a workload last, and how. If the problem began after that change
 // it adds the command that reverts it.
-func (x *cardSet) addLastChange(t *problem, o object.Object, began time.Time, reason string) {
+func (x *finder) addLastChange(t *Problem, o object.Object, began time.Time, reason string) {
 	m := o.Head()
-	last := object.ChangedLast(x.history(m.Stack), o.Ref())
+	last := object.ChangedLast(x.History(m.Stack), o.Ref())
 	if n := len(m.Edits); n > 0 && (last == nil || m.Edits[n-1].At.After(last.Spec.Time)) {
 		t.Changed = "Last change: " + phrase.Drift(object.Drift{Address: o.Ref().Address(), Edit: m.Edits[n-1]}, x.Now)
 		return
@@ -45,7 +28,7 @@ func (x *cardSet) addLastChange(t *problem, o object.Object, began time.Time, re
 		return
 	}
 	change := x.change(last, o.Ref())
-	t.Changed, t.Fields = fmt.Sprintf("Last change: revision %d of %s, %s", last.Spec.Number, last.Spec.Stack, x.describeRevision(last)), changedFields(change)
+	t.Changed, t.Fields = fmt.Sprintf("Last change: revision %d of %s, %s", last.Spec.Number, last.Spec.Stack, x.DescribeRevision(last)), changedFields(change)
 	switch reason {
 	case object.ReasonNodeLost, object.ReasonNodeResources, object.ReasonImagePull: // the version is not the cause
 		return
@@ -57,24 +40,24 @@ func (x *cardSet) addLastChange(t *problem, o object.Object, began time.Time, re
 	if last.Spec.Cause != "apply" || began.Before(last.Spec.Time) || began.Sub(last.Spec.Time) > blameTime || !last.Status.Phase.Final() {
 		return // a rollback would undo an intended revert, or not help
 	}
-	before := object.VersionBefore(x.history(m.Stack), o.Ref())
+	before := object.VersionBefore(x.History(m.Stack), o.Ref())
 	if before == 0 || changesOnlyLimits(change) {
 		return
 	}
-	if last == x.newest[m.Stack] {
-		t.last = last
+	if last == x.Newest[m.Stack] {
+		t.last, t.undoLast = last, x.rollback(m.Stack)
 	}
 	if o.Ref().Kind.Rolls() {
-		t.Ways = append(t.Ways, way{"Undo that change", x.command("rollout undo %s --to %d", o.Ref(), before)})
-	} else if last == x.newest[m.Stack] {
+		t.Ways = append(t.Ways, Way{"Undo that change", x.command("rollout undo %s --to %d", o.Ref(), before)})
+	} else if last == x.Newest[m.Stack] {
 		t.Ways = append(t.Ways, x.rollback(m.Stack)...)
 	}
 }
 
 // rollback returns the command for a stack's last healthy revision, if there is one.
-func (x *cardSet) rollback(stack string) []way {
-	if n := object.HealthyBefore(x.history(stack)); n > 0 {
-		return []way{{"Roll back", x.command("rollback %d --stack %s", n, stack)}}
+func (x *finder) rollback(stack string) []Way {
+	if n := object.HealthyBefore(x.History(stack)); n > 0 {
+		return []Way{{"Roll back", x.command("rollback %d --stack %s", n, stack)}}
 	}
 	return nil
 }
@@ -91,10 +74,12 @@ func changesOnlyLimits(c *object.RevisionChange) bool {
 }
 
 // change returns what a revision did to an object, or nil if the whole revision is not there yet.
-func (x *cardSet) change(r *object.Revision, ref object.Ref) *object.RevisionChange {
-	whole := x.Whole[r.Ref()]
+func (x *finder) change(r *object.Revision, ref object.Ref) *object.RevisionChange {
+	if x.Whole == nil {
+		return nil
+	}
+	whole := x.Whole(r.Ref())
 	if whole == nil {
-		x.Lacks = append(x.Lacks, r.Ref())
 		return nil
 	}
 	for i := range whole.Spec.Changes {
@@ -103,15 +88,6 @@ func (x *cardSet) change(r *object.Revision, ref object.Ref) *object.RevisionCha
 		}
 	}
 	return nil
-}
-
-// describeRevision returns "apply by admin, 5m ago, commit 1a2b3c".
-func (x *cardSet) describeRevision(r *object.Revision) string {
-	s := fmt.Sprintf("%s by %s, %s ago", view.Cell(object.KindRevision, "CAUSE", r, x.Now), r.Spec.Author, x.ago(r.Spec.Time))
-	if c := r.Spec.Source.Commit; c != "" {
-		s += ", commit " + phrase.Cut(c, 12)
-	}
-	return display.OneLine(s)
 }
 
 // changedFields returns lines such as: pod.container["web"].image "shop/web:1" -> "shop/web:2".

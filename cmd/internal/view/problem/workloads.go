@@ -1,4 +1,4 @@
-package dashboard
+package problem
 
 import (
 	"cmp"
@@ -11,16 +11,15 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view"
 	"github.com/berthdev/berth/cmd/internal/view/internal/progress"
+	"github.com/berthdev/berth/cmd/internal/view/internal/survey"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
 
 // patience is how long a pod without an error may take to become ready again.
 const patience = 15 * time.Second
 
-// rolling adds the problem of a workload that lacks pods or waits for a decision, and its rollout
-// if that has no revision.
-func (x *cardSet) rolling(d object.Workload) {
-	x.operation(d)
+// rolling adds the problem of a workload that lacks pods or waits for a decision.
+func (x *finder) rolling(d object.Workload) {
 	x.autoscaling(d)
 	if x.isCovered(d.Head().Stack, d.Ref()) {
 		return
@@ -34,9 +33,9 @@ func (x *cardSet) rolling(d object.Workload) {
 		return
 	}
 	var pods []*object.Pod
-	for _, p := range x.pods[d.Ref()] {
+	for _, p := range x.Pods[d.Ref()] {
 		// A rollout evaluates the pods of its new version itself, and reverts it.
-		if fresh := st.Phase == object.RolloutProgressing && st.Set != st.Proven && versionOf(p) == st.Set; !fresh {
+		if fresh := st.Phase == object.RolloutProgressing && st.Set != st.Proven && survey.VersionOf(p) == st.Set; !fresh {
 			pods = append(pods, p)
 		}
 	}
@@ -44,32 +43,32 @@ func (x *cardSet) rolling(d object.Workload) {
 	x.lacking(d, pods, st.Ready, want)
 }
 
-func (x *cardSet) replicaSet(o *object.ReplicaSet) {
+func (x *finder) replicaSet(o *object.ReplicaSet) {
 	if !x.isCovered(o.Stack, o.Ref()) && !x.rolls(o.Stack, o.Ref()) {
-		x.lacking(o, x.pods[o.Ref()], o.Status.Ready, o.Spec.Replicas)
+		x.lacking(o, x.Pods[o.Ref()], o.Status.Ready, o.Spec.Replicas)
 	}
 }
 
 // barePod adds the problem of a pod without an owner, which has no replacement.
-func (x *cardSet) barePod(p *object.Pod) {
+func (x *finder) barePod(p *object.Pod) {
 	if p.Status.Ready || p.Status.Phase == object.PodSucceeded || x.isCovered(p.Stack, p.Ref()) || x.rolls(p.Stack, p.Ref()) {
 		return
 	}
-	if n, ok := x.objects[object.Ref{Kind: object.KindNode, Name: p.Spec.Node}].(*object.Node); ok && n.Status.Condition != object.NodeReady && p.Returns() {
+	if n, ok := x.ByRef[object.Ref{Kind: object.KindNode, Name: p.Spec.Node}].(*object.Node); ok && n.Status.Condition != object.NodeReady && p.Returns() {
 		return // the problem of the node covers it
 	}
 	x.lacking(p, []*object.Pod{p}, 0, 1)
 }
 
 // rolls reports whether a running revision changes an object.
-func (x *cardSet) rolls(stack string, of object.Ref) bool {
-	r := x.newest[stack]
+func (x *finder) rolls(stack string, of object.Ref) bool {
+	r := x.Newest[stack]
 	return r != nil && r.Status.Phase == object.RevisionRunning && slices.ContainsFunc(r.Spec.Changes, func(c object.RevisionChange) bool { return c.Ref == of })
 }
 
 // lacking adds the problem of a workload with too few ready pods or with a crash loop. The pods of
 // a crash loop are ready for moments, so their problem would otherwise come and go.
-func (x *cardSet) lacking(o object.Object, pods []*object.Pod, ready, want int) {
+func (x *finder) lacking(o object.Object, pods []*object.Pod, ready, want int) {
 	loops := false
 	pods = slices.DeleteFunc(slices.Clone(pods), func(p *object.Pod) bool {
 		replaced := p.StandsBy() || p.Status.Phase == object.PodLost && !p.Returns()
@@ -94,21 +93,21 @@ func (x *cardSet) lacking(o object.Object, pods []*object.Pod, ready, want int) 
 	})
 	worst, why := troubles(pods)
 	_, bare := o.(*object.Pod)
-	t := problem{Health: healthFailing, Rank: rankFailing, Why: why, subject: called(o.Ref()), sort: "workloads lack ready pods: " + cmp.Or(worst.Status.Reason, "not ready")}
+	t := Problem{Health: Failing, Rank: rankFailing, Why: why, subject: survey.Called(o.Ref()), sort: "workloads lack ready pods: " + cmp.Or(worst.Status.Reason, "not ready")}
 	x.since(&t, worst.Status.Since)
 	switch {
 	case loops:
-		t.Title, t.sort = called(o.Ref())+" is in a crash loop", "workloads are in a crash loop"
+		t.Title, t.sort = survey.Called(o.Ref())+" is in a crash loop", "workloads are in a crash loop"
 		if !bare {
 			t.Why = fmt.Sprintf("%d of %s ready\n%s", ready, phrase.Plural(want, "pod"), why)
 		}
 		x.since(&t, worst.Status.Started) // the reason of a crash loop comes and goes
 	case bare && worst.Terminal():
-		t.Title = called(o.Ref()) + " does not run"
+		t.Title = survey.Called(o.Ref()) + " does not run"
 	case bare:
-		t.Title = called(o.Ref()) + " is not ready"
+		t.Title = survey.Called(o.Ref()) + " is not ready"
 	default:
-		t.Title = fmt.Sprintf("%s has %d of %s ready", called(o.Ref()), ready, phrase.Plural(want, "pod"))
+		t.Title = fmt.Sprintf("%s has %d of %s ready", survey.Called(o.Ref()), ready, phrase.Plural(want, "pod"))
 	}
 	for _, c := range worst.Status.Containers {
 		if len(c.LastLog) > 0 {
@@ -116,20 +115,28 @@ func (x *cardSet) lacking(o object.Object, pods []*object.Pod, ready, want int) 
 		}
 	}
 	x.harm(&t, o.Ref())
-	x.addLastChange(&t, o, worst.Status.Since, worst.Status.Reason)
+	if !loops {
+		t.cause = x.outageBehind(pods)
+	}
+	if t.cause == "" {
+		x.addLastChange(&t, o, worst.Status.Since, worst.Status.Reason)
+	}
+	if mayBeSlow := !loops && worst.Status.Reason == "" && ready > 0; mayBeSlow {
+		t.Delay = slowStartDelay
+	}
 	if worst.Holds() {
-		t.Ways = []way{{"If " + worst.Spec.Node + " is permanently off: start " + worst.Name + " on another node", x.command("%s", x.giveUpCommand(worst.Spec.Node))}}
+		t.Ways = []Way{{"If " + worst.Spec.Node + " is permanently off: start " + worst.Name + " on another node", x.command("%s", x.giveUpCommand(worst.Spec.Node))}}
 	}
 	t.Look = x.command("describe %s", worst.Ref())
 	if worst.Spec.Node == "" {
 		t.Look = x.command("why %s", worst.Ref()) // it shows why each node was rejected
 	}
-	x.problem(o.Ref().String(), t)
+	x.add(o.Ref().String(), t)
 }
 
 // uncreated adds the problem of a workload whose missing pods cannot be created, for example because
 // of a quota.
-func (x *cardSet) uncreated(o object.Object, ready, want int) {
+func (x *finder) uncreated(o object.Object, ready, want int) {
 	if x.refusals == nil {
 		x.refusals = map[object.Ref]string{}
 		for _, maker := range x.Objects {
@@ -140,14 +147,14 @@ func (x *cardSet) uncreated(o object.Object, ready, want int) {
 			}
 		}
 	}
-	if why := x.refusals[o.Ref()]; why != "" && len(x.pods[o.Ref()]) < want {
-		x.problem(o.Ref().String(), problem{Health: healthFailing, Rank: rankFailing, Title: fmt.Sprintf("%s has %d of %s ready", called(o.Ref()), ready, phrase.Plural(want, "pod")),
-			Why: why, Look: x.command("describe %s", o.Ref()), subject: called(o.Ref()), sort: "workloads cannot create pods"})
+	if why := x.refusals[o.Ref()]; why != "" && len(x.Pods[o.Ref()]) < want {
+		x.add(o.Ref().String(), Problem{Health: Failing, Rank: rankFailing, Title: fmt.Sprintf("%s has %d of %s ready", survey.Called(o.Ref()), ready, phrase.Plural(want, "pod")),
+			Why: why, Look: x.command("describe %s", o.Ref()), subject: survey.Called(o.Ref()), sort: "workloads cannot create pods"})
 	}
 }
 
 // looping reports whether a container of the pod is in a crash loop, even if it runs just now.
-func (x *cardSet) looping(p *object.Pod) bool {
+func (x *finder) looping(p *object.Pod) bool {
 	if p.Status.Reason == object.ReasonCrashLoop {
 		return true
 	}
@@ -158,7 +165,7 @@ func (x *cardSet) looping(p *object.Pod) bool {
 
 // mayBecomeReady reports whether a pod may still become ready by itself: it has no error, and it or
 // a container has just started.
-func (x *cardSet) mayBecomeReady(p *object.Pod) bool {
+func (x *finder) mayBecomeReady(p *object.Pod) bool {
 	if p.Status.Reason != "" {
 		return false
 	}
@@ -220,10 +227,10 @@ func upNow(p *object.Pod) string {
 }
 
 // decide adds the problem of a rollout that waits for a decision.
-func (x *cardSet) decide(d object.Workload) {
+func (x *finder) decide(d object.Workload) {
 	rollout, _ := d.Rollout()
 	st := rollout.Status
-	t := problem{Health: healthPending, Rank: rankWaits, Log: st.LastLog, Look: x.command("why %s", d.Ref())}
+	t := Problem{Health: Pending, Rank: rankWaits, Log: st.LastLog, Look: x.command("why %s", d.Ref())}
 	began := st.Progress
 	var parts []string
 	if step := progress.StepText(d); step != "" {
@@ -232,20 +239,22 @@ func (x *cardSet) decide(d object.Workload) {
 	parts = append(parts, progress.CountsText(d))
 	switch {
 	case *rollout.Paused:
-		t.Title, began = "The rollout of "+called(d.Ref())+" is paused on request", d.Head().ChangedAt
+		t.Title, began = "The rollout of "+survey.Called(d.Ref())+" is paused on request", d.Head().ChangedAt
 		t.Ways = append(x.onward(d), x.abort(d)...)
+		t.Deliberate = true
 	case st.Reason == object.ReasonInconclusive:
-		t.Title = "The rollout of " + called(d.Ref()) + " is paused: a check is inconclusive"
+		t.Title = "The rollout of " + survey.Called(d.Ref()) + " is paused: a check is inconclusive"
 		t.Ways = x.decisions(d)
 	case st.Phase == object.RolloutFailed || st.Phase == object.RolloutPaused:
-		t.Title, t.Health, t.Rank = "The rollout of "+called(d.Ref())+" failed", healthFailing, rankFailing
+		t.Title, t.Health, t.Rank = "The rollout of "+survey.Called(d.Ref())+" failed", Failing, rankFailing
 		if st.Reason == object.ReasonPromise {
-			t.Title = "The rollout of " + called(d.Ref()) + " is paused at the minimum availability of its plan"
+			t.Title = "The rollout of " + survey.Called(d.Ref()) + " is paused at the minimum availability of its plan"
 		}
 		t.Ways = append(x.abort(d), x.onward(d)...)
 		x.harm(&t, d.Ref())
 	default:
-		t.Title, began = "The rollout of "+called(d.Ref())+" waits for you", cmp.Or(st.Canary.Since, began)
+		t.Title, began = "The rollout of "+survey.Called(d.Ref())+" waits for you", cmp.Or(st.Canary.Since, began)
+		t.Deliberate = true
 		t.Ways = x.decisions(d)
 	}
 	if st.Message != "" {
@@ -256,5 +265,5 @@ func (x *cardSet) decide(d object.Workload) {
 	ways := t.Ways
 	x.addLastChange(&t, d, time.Time{}, "")
 	t.Ways = ways
-	x.problem(d.Ref().String(), t)
+	x.add(d.Ref().String(), t)
 }

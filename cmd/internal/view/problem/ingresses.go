@@ -1,14 +1,17 @@
-package dashboard
+package problem
 
-import "github.com/berthdev/berth/cluster/object"
+import (
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/view/internal/survey"
+)
 
 // ingress adds the problem of an ingress whose certificate is missing, was not renewed, or expires soon.
-func (x *cardSet) ingress(in *object.Ingress) {
-	c, name := in.Status.Certificate, called(in.Ref())
+func (x *finder) ingress(in *object.Ingress) {
+	c, name := in.Status.Certificate, survey.Called(in.Ref())
 	if in.Spec.TLS == nil || c.Failure == "" && !c.Expiring {
 		return
 	}
-	t := problem{Health: healthFailing, Rank: rankFailing, Title: "The certificate of " + name + " " + x.expires(c.Expires),
+	t := Problem{Health: Failing, Rank: rankFailing, Title: "The certificate of " + name + " " + x.expires(c.Expires),
 		Look: x.command("describe %s", in.Ref()), subject: name, sort: "ingresses need a new certificate"}
 	switch {
 	case c.Former != "" || c.Plain:
@@ -25,5 +28,5 @@ func (x *cardSet) ingress(in *object.Ingress) {
 	if c.Expires.Before(x.Now) && !c.Plain {
 		t.Rank, t.Harm = rankOutage, "Clients cannot reach "+in.Spec.Host+" over HTTPS."
 	}
-	x.problem(in.Ref().String(), t)
+	x.add(in.Ref().String(), t)
 }

@@ -1,4 +1,4 @@
-package ui
+package cli_test
 
 import (
 	"testing"
@@ -12,7 +12,7 @@ func TestCommandForTheSameCluster(t *testing.T) {
 		"berth --config /tmp/c --cluster prod --address 10.0.0.1:7400,10.0.0.2:7400": {Config: "/tmp/c", Cluster: "prod", Address: "10.0.0.1:7400,10.0.0.2:7400"},
 		`berth --cluster 'ann'\''s $(id)'`:                                           {Cluster: "ann's $(id)"},
 	} {
-		if got := commandFor(&g); got != want {
+		if got := g.Command(); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}

@@ -1,0 +1,41 @@
+package problem
+
+import (
+	"fmt"
+
+	"github.com/berthdev/berth/cluster/monitor"
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// nodeDisk adds the problem of a node whose disk is almost full.
+func (x *finder) nodeDisk(u *object.NodeUsage) {
+	if u.Disk != nil {
+		x.fullDisk("node/"+u.Node, "node "+u.Node, *u.Disk, "When it is full, the node evicts pods and accepts no new ones.", x.command("top pods -A"))
+	}
+}
+
+// masterStorage adds the problems of a master's disk and of the snapshots on it.
+func (x *finder) masterStorage(m object.Master) {
+	key, s, look := "master/"+m.Name, m.Storage, x.command("master list")
+	x.fullDisk(key, "master "+m.Name, s.Disk, "When the disks of a majority of the masters are full, nothing can be changed.", look)
+	t := Problem{Health: Failing, Rank: rankFailing, Look: look}
+	switch {
+	case s.Failure != "":
+		t.Title, t.Why = "Master "+m.Name+" cannot save snapshots", s.Failure
+	case m.Alive && monitor.SnapshotOverdue(s, x.Now):
+		t.Title, t.Why = "The snapshot of master "+m.Name+" is overdue", "Its newest snapshot is "+x.Ago(s.Snapshot)+" old."
+	default:
+		return
+	}
+	x.add(key+aspect+"snapshot", t)
+}
+
+// fullDisk adds a problem if the disk of a machine is almost full.
+func (x *finder) fullDisk(key, machine string, disk object.DiskUsage, harm, look string) {
+	used := disk.Capacity - disk.Free
+	if !monitor.AlmostFull(used, disk.Capacity) {
+		return
+	}
+	x.add(key+aspect+"disk", Problem{Health: Failing, Rank: rankFailing, Title: fmt.Sprintf("The disk of %s is %d %% full", machine, used*100/disk.Capacity),
+		Why: fmt.Sprintf("%s of %s are free. %s", disk.Free.Human(), disk.Capacity.Human(), harm), Look: look, subject: machine, sort: "disks are nearly full"})
+}
