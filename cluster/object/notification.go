@@ -32,6 +32,7 @@ type ReportedProblem struct {
 	Key      string `json:"key"`
 	Title    string `json:"title"`
 	Severity string `json:"severity"`
+	Past     bool   `json:"past,omitempty"` // it expires without a message, as a reverted release does
 }
 
 // Notification posts the problems of the cluster to a webhook.

@@ -24,6 +24,7 @@ import (
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/daemon"
 	"github.com/berthdev/berth/cmd/internal/evaluator"
+	"github.com/berthdev/berth/cmd/internal/notify"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/hcl/policy"
 )
@@ -153,7 +154,7 @@ func (c *Config) run(ctx context.Context) error {
 	evaluate, stopEvaluator := NewEvaluator(c.PlanLimit)
 	defer stopEvaluator()
 	config := master.Config{
-		Evaluate: evaluate, Backups: c.backups(), Snapshots: c.snapshots(),
+		Evaluate: evaluate, Backups: c.backups(), Snapshots: c.snapshots(), Notifier: notify.Notifier{Log: log}, Statistics: filepath.Join(c.Data, "statistics"),
 		Version: c.Version, Network: network, CA: own.ca, Identity: own.identity, Keys: own.keys, Policies: &policy.Engine{}, Types: &hcl.Types{}, NodeTimeout: c.NodeTimeout.D(), Log: log,
 		Spool: filepath.Join(c.Data, "spool"), PlanLimit: int64(c.PlanLimit), Audit: filepath.Join(c.Data, "audit"), AuditSize: int64(c.AuditSize),
 		Consensus: consensus.Config{ID: c.Name, RaftAddress: self.Raft, APIAddress: self.API, Storage: consensus.Disk(c.raftDir()), Joined: joined,
