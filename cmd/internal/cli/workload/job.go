@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/logs"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 	"github.com/berthdev/berth/cmd/internal/view/planview"
@@ -205,7 +207,7 @@ func (f *jobFollower) printLog(ctx context.Context, p *object.Pod) {
 			defer f.mu.Unlock()
 			fmt.Fprintf(f.s.Stderr, "%s: %s\n", p.Name, text)
 		}}
-		return copyLog(ctx, f.cl, p.Ref(), o, func(line []byte) {
+		return f.copyWholeLog(ctx, p.Ref(), o, func(line []byte) {
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			if lead != "" && !strings.HasSuffix(string(line), "\n") {
@@ -214,4 +216,17 @@ func (f *jobFollower) printLog(ctx context.Context, p *object.Pod) {
 			fmt.Fprintf(display.Raw(f.s.Stdout), "%s%s", lead, logLine(f.s, line))
 		})
 	})
+}
+
+// copyWholeLog follows a log also through an outage of the masters, and says so if it cannot reach the end.
+func (f *jobFollower) copyWholeLog(ctx context.Context, pod object.Ref, o client.LogOptions, emit func([]byte)) error {
+	open := func(o client.LogOptions) (io.ReadCloser, error) { return f.cl.Logs(ctx, pod, o) }
+	err := logs.Resume(ctx, open, o, func(l logs.Line) { emit(l.Text) })
+	if object.IsCode(err, object.CodeInvalid) { // an older node has no times to resume from
+		err = copyLog(ctx, f.cl, pod, o, emit)
+	}
+	if err != nil && f.s.Ctx.Err() == nil {
+		o.Note(fmt.Sprintf("The output may be incomplete. To read it again: berth logs -n %s %s --replaced", pod.Namespace, pod.Name))
+	}
+	return err
 }

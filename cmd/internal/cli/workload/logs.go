@@ -24,7 +24,7 @@ import (
 type LogsCmd struct {
 	cli.NamespaceFlags
 	lookup.SelectorFlag
-	Object     string          `arg:"" optional:"" complete:"pod|workload" help:"Pod whose logs to print. deployment/NAME and replica_set/NAME select all of their pods, and job/NAME selects the pods of the last run. Omit it to select pods with --labels."`
+	Object     string          `arg:"" optional:"" complete:"pod|workload" help:"Pod whose logs to print. deployment/NAME and replica_set/NAME select all of their pods, and job/NAME selects the pods of the last run. ingress/NAME prints the access log of a site. Omit it to select pods with --labels."`
 	Container  string          `short:"c" complete:"container" placeholder:"NAME" help:"Name of the container. Default: the pod's first container."`
 	Follow     bool            `short:"f" help:"Keep running and print new lines as they are written."`
 	Tail       int             `default:"-1" placeholder:"N" help:"Show only the last N lines, or all lines with -1."`
@@ -53,33 +53,40 @@ func (c *LogsCmd) Run(s *cli.Session) error {
 		return err
 	}
 	o := client.LogOptions{Container: c.Container, Follow: c.Follow, Tail: c.Tail, Previous: c.Previous, Since: c.Since.D(), From: c.SinceTime, Times: c.Timestamps}
-	history := logHistory{s: s, cl: cl, of: ref, selector: c.Selector, options: o}
-	if c.Replaced {
-		return history.print()
+	history := c.history(s, cl, ref, o)
+	switch {
+	case ref.Kind == object.KindIngress:
+		return c.printAccessLog(s, history)
+	case c.Replaced:
+		return history.Read(s.Ctx)
+	}
+	looksBack := c.Since > 0 || !c.SinceTime.IsZero() || c.Previous
+	if looksBack && c.Follow {
+		mentionReplaced(s, history)
+		return c.printCurrent(s, cl, ref, o)
 	}
 	err = c.printCurrent(s, cl, ref, o)
-	looksBack := c.Since > 0 || !c.SinceTime.IsZero() || c.Previous
 	if looksBack || object.IsCode(err, object.CodeNotFound) {
-		history.mention()
+		mentionReplaced(s, history)
 	}
 	return err
 }
 
-// subject returns the pod or workload whose logs are wanted. With a selector, it has only a namespace.
+// subject returns the pod, workload or ingress whose logs are wanted. With a selector, it has only a namespace.
 func (c *LogsCmd) subject(s *cli.Session, cl *client.Client) (object.Ref, error) {
 	if c.Object == "" {
 		namespace, err := s.Namespace(c.NamespaceFlags)
 		return object.Ref{Namespace: namespace}, err
 	}
 	ref, err := lookup.ParseRef(s, c.Object, c.NamespaceFlags, object.KindPod)
-	if err != nil {
+	if err != nil || ref.Kind == object.KindIngress {
 		return ref, err
 	}
 	if ref, err = lookup.WorkloadOf(s, cl, ref, "berth logs", object.Kind.HasPods); err != nil {
 		return ref, err
 	}
 	if ref.Kind != object.KindPod && !ref.Kind.HasPods() {
-		return ref, object.Errorf(object.CodeInvalid, ref, "has no log; these kinds have: %s", lookup.KindsWithPods())
+		return ref, object.Errorf(object.CodeInvalid, ref, "has no log; these kinds have: %s, ingress", lookup.KindsWithPods())
 	}
 	return ref, nil
 }
