@@ -92,7 +92,7 @@ func (d *feed) sections(ctx context.Context, cl *client.Client, ref object.Ref) 
 	}
 	out = append(out, section{"Events", described(func(w io.Writer, about view.Description) error {
 		if len(about.Events) == 0 {
-			fmt.Fprintln(w, "none in the last hour")
+			fmt.Fprintln(w, "no recent events")
 			return nil
 		}
 		return view.Events(w, about.Events, about.Now, display.Options{})

@@ -47,7 +47,7 @@ func TestPicture(t *testing.T) {
 	time.Local = time.UTC // times of day on the page
 	defer func() { time.Local = local }()
 
-	still := &stillSource{pictured(t)}
+	still := &stillSource{shown: pictured(t)}
 	server := httptest.NewUnstartedServer(nil)
 	served := page.New(server.Listener.Addr(), still)
 	server.Config.Handler = served
@@ -80,7 +80,10 @@ func TestPicture(t *testing.T) {
 }
 
 // stillSource is a source in which nothing changes.
-type stillSource struct{ shown *dashboard.Dashboard }
+type stillSource struct {
+	page.Source
+	shown *dashboard.Dashboard
+}
 
 func (s *stillSource) Cards(ctx context.Context, selected dashboard.Selection, each func(map[string]any) error) error {
 	if err := each(s.shown.Select(selected)); err != nil {

@@ -4,7 +4,7 @@
 import { make, say, keep, byName, clock } from "./dom.js";
 import { cards, pods } from "./cards.js";
 import { ask, hasToken, lines } from "./server.js";
-import { seen, go, onMove } from "./address.js";
+import { seen, go, onMove, hasPage, pageOf } from "./address.js";
 
 const $ = (id) => document.getElementById(id);
 let asking = new AbortController();
@@ -80,7 +80,8 @@ export function drawRelated() {
 
 document.addEventListener("click", (e) => {
   const { pod, ref } = e.target.closest?.("[data-pod], [data-ref]")?.dataset ?? {};
-  if (pod ?? ref) go({ details: pod ? "pod/" + pod : ref });
+  if (ref && hasPage(ref)) go(pageOf(ref));
+  else if (pod ?? ref) go({ details: pod ? "pod/" + pod : ref });
 });
 $("details").addEventListener("cancel", (e) => { // Escape
   e.preventDefault();

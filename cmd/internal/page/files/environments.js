@@ -1,6 +1,7 @@
 // Environments with their stacks, and the workloads, ingresses and volumes of each stack.
 import { make, say, keep, byName } from "./dom.js";
 import { list } from "./cards.js";
+import { linkTo, pageOf } from "./address.js";
 
 const marks = { ready: "✓", starting: "◐", pending: "!", failing: "✕", idle: "–" };
 const mostLines = 80; // Environments begin folded once this many lines are shown.
@@ -44,7 +45,12 @@ function fillStack(e, s) {
   say(rest, s.rest);
 }
 
-const createRow = (r) => make("li", {}, make("span", { role: "img" }), make("button", { type: "button", class: "plain text", "data-ref": r.ref }, r.title),
+function createName({ ref, title }) {
+  if (ref.startsWith("volume/")) return make("button", { type: "button", class: "plain text", "data-ref": ref }, title);
+  return linkTo(pageOf(ref), { class: "text" }, title);
+}
+
+const createRow = (r) => make("li", {}, make("span", { role: "img" }), createName(r),
   make("span", { class: "text" }), make("code", { class: "text" }), make("span", { class: "urls text" }));
 
 const createURL = (u) => (u.link ? make("a", { href: u.url, target: "_blank", rel: "noreferrer" }, u.url) : make("span", {}, u.url));

@@ -16,25 +16,29 @@ const mastersTime = 10 * time.Second
 // silent reports whether no master has answered for mastersTime.
 func (x *cardSet) silent() bool { return x.Now.Sub(x.Heard) > mastersTime }
 
+// Cluster returns what problems are derived from. Its Whole adds to Lacks.
+func (s *Dashboard) Cluster() *problem.Cluster {
+	whole := func(revision object.Ref) *object.Revision {
+		if s.Whole[revision] == nil {
+			s.Lacks = append(s.Lacks, revision)
+		}
+		return s.Whole[revision]
+	}
+	return &problem.Cluster{Now: s.Now, Command: s.Command, Status: s.Status, Objects: s.Objects, Usage: s.Usage.Nodes, Whole: whole}
+}
+
 // problems adds a card for each problem.
 func (x *cardSet) problems() {
-	c := problem.Cluster{Now: x.Now, Command: x.Command, Status: x.Status, Objects: x.Objects, Usage: x.Usage.Nodes, Whole: x.whole}
+	c := x.Cluster()
 	switch {
 	case x.silent():
 		x.silence()
 	case x.Now.Sub(x.Led) > mastersTime:
 		c.LeaderlessSince = x.Led
 	}
-	for _, t := range problem.FindIn(&c, x.Survey) {
+	for _, t := range problem.FindIn(c, x.Survey) {
 		x.cards["problem/"+t.Key] = t
 	}
-}
-
-func (x *cardSet) whole(revision object.Ref) *object.Revision {
-	if x.Whole[revision] == nil {
-		x.Lacks = append(x.Lacks, revision)
-	}
-	return x.Whole[revision]
 }
 
 // groupProblems merges the cards of related problems. Cards outside of the selection must already be removed.
