@@ -69,6 +69,16 @@ groups:
           summary: "Master {{ $labels.instance }} does not save its scheduled snapshots."
           runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthmastersnapshotfailed
 
+      - alert: BerthNotificationFailed
+        expr: max without (instance, master) (berth_notification_failed) == 1
+        for: 5m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Notification {{ $labels.namespace }}/{{ $labels.name }} cannot deliver its messages or heartbeats."
+          runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthnotificationfailed
+
   - name: berth-nodes
     rules:
       - alert: BerthNodeLost
@@ -139,6 +149,26 @@ groups:
         annotations:
           summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has fewer ready pods than desired."
           runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthworkloaddegraded
+
+      - alert: BerthIngressFailing
+        expr: max without (instance, master) (berth_ingress_failing) == 1
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Ingress {{ $labels.namespace }}/{{ $labels.name }} keeps answering with a 5xx status."
+          runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthingressfailing
+
+      - alert: BerthOOMKill
+        expr: time() - max without (instance, master) (berth_workload_oom_kill_timestamp_seconds) <= 3600
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A process of {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} was killed for lack of memory."
+          runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthoomkill
 
       - alert: BerthNoPrimary
         expr: max without (instance, master) (berth_workload_without_primary) == 1

@@ -33,8 +33,14 @@ var scenarios = []scenario{
 	{"snapshot of 25 hours", func(w *world) { m3(w).Storage.Snapshot = w.ago(25 * time.Hour) }, []string{"BerthMasterSnapshotFailed"}, "The snapshot of master m3 is overdue"},
 	{name: "snapshot of 23 hours", change: func(w *world) { m3(w).Storage.Snapshot = w.ago(23 * time.Hour) }},
 	{name: "snapshots off", change: func(w *world) { m3(w).Storage.Snapshot, m3(w).Storage.Interval = w.ago(9*day), 0 }},
+	{"receiver is down", (*world).failNotification, []string{"BerthNotificationFailed"}, "notification.chat in shop cannot deliver its messages"},
 
 	{"node lost", func(w *world) { w.node.Status.Condition = object.NodeLost }, []string{"BerthNodeLost"}, "Node n1 is lost"},
+	{"server lost", func(w *world) {
+		m3(w).Alive = false
+		w.more = append(w.more, &object.Node{Meta: object.Meta{Kind: object.KindNode, Name: "m3"}, Status: object.NodeStatus{Condition: object.NodeLost}})
+		w.node.Status.Network = object.NodeNetwork{Problem: "the pods of node m3 are unreachable", Unreachable: "m3"}
+	}, []string{"BerthMasterDown", "BerthNodeLost"}, "Node m3 is lost"},
 	{"node not ready", func(w *world) { w.node.Status.Condition = object.NodeNotReady }, []string{"BerthNodeNotReady"}, "Node n1 is not ready"},
 	{"broken path", func(w *world) { w.node.Status.Network.Problem = "the pods of node n2 are unreachable" }, []string{"BerthNodeNetworkProblem"}, "Node n1 has a network problem"},
 	{"node's disk at 90%", func(w *world) { w.disk.Free = 10 }, []string{"BerthNodeDiskAlmostFull"}, "The disk of node n1 is 90 % full"},
@@ -45,6 +51,9 @@ var scenarios = []scenario{
 	{"quota refuses a pod", func(w *world) {
 		w.pods, w.web.Status.Ready, w.set.Status = w.pods[:1], 1, object.ReplicaSetStatus{Ready: 1, LastFailure: "quota: no pods are left"}
 	}, []string{"BerthWorkloadDegraded"}, "deployment.web in shop has 1 of 2 pods ready"},
+	{"site answers with errors", func(w *world) { w.ingress.Status.Errors.Since = w.ago(time.Hour) }, []string{"BerthIngressFailing"}, "ingress.site in shop answers with errors"},
+	{"OOM kill 30 minutes ago", func(w *world) { w.killProcess(30 * time.Minute) }, []string{"BerthOOMKill"}, "A process of deployment.web in shop was killed"},
+	{name: "OOM kill 61 minutes ago", change: func(w *world) { w.killProcess(61 * time.Minute) }},
 	{"no primary", (*world).addSetWithoutPrimary, []string{"BerthNoPrimary"}, "service.db in shop has no primary"},
 	{name: "scaled to zero", change: func(w *world) { w.pods, w.web.Spec.Replicas, w.web.Status.Ready = nil, 0, 0 }},
 	{"revision pauses", func(w *world) {

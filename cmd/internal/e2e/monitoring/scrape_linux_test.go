@@ -60,6 +60,8 @@ func startCluster(t *testing.T) *cluster {
 	w.revert(time.Hour)
 	w.failMove(time.Hour)
 	w.autoscale("")
+	w.killProcess(time.Hour)
+	w.failNotification()
 	w.addSetWithoutPrimary()
 	w.backup.Status.Emptied, w.backup.Status.Filled = w.ago(time.Hour), w.ago(time.Hour)
 	c.create(w.objects()...)

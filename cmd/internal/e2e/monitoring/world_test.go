@@ -97,6 +97,15 @@ func (w *world) autoscale(problem string) {
 		Readings: []object.ScaleReading{{Target: "cpu", Value: 25, Goal: 70, Replicas: 2}, {Target: "schedule.day", Replicas: 1}}}
 }
 
+func (w *world) killProcess(ago time.Duration) {
+	w.pods[0].Status.Containers = []object.ContainerStatus{{Name: "web", State: "running", OOMKills: 1, LastOOMKill: w.ago(ago)}}
+}
+
+func (w *world) failNotification() {
+	w.more = append(w.more, &object.Notification{Meta: object.Meta{Kind: object.KindNotification, Namespace: "shop", Name: "chat"},
+		Status: object.NotificationStatus{Failure: "the receiver answered 404 Not Found"}})
+}
+
 // breakPods makes n pods of the deployment fail.
 func (w *world) breakPods(n int) {
 	for _, p := range w.pods[:n] {
