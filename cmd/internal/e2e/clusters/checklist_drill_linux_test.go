@@ -20,7 +20,7 @@ import (
 // TestChecklistDrill applies docs/production.md to a site with PostgreSQL and shared uploads, and does its routine work
 // while an outside client writes.
 //
-// A lab has one clock, no identity provider, no log collector and no person to alert. So it runs no time service, CI has
+// A lab has one clock, no identity provider and no log collector. So it runs no time service, CI has
 // a token, and logs and alerts are only queried. Recoveries and upgrades have tests of their own.
 func TestChecklistDrill(t *testing.T) {
 	if os.Getenv("DRILLS") == "" {
@@ -59,6 +59,11 @@ func TestChecklistDrill(t *testing.T) {
 	})
 	saved := slices.DeleteFunc(slices.Clone(results), func(r lab.Result) bool { return r.End.After(backup) })
 	s.checkRestored(saved.Confirmed(), results.Since(ended).Confirmed())
+	for _, title := range s.pager.opened() {
+		if !strings.Contains(title, "maintenance page") {
+			t.Errorf("routine work has caused the message %q", title)
+		}
+	}
 	t.Logf("The client has sent %d writes during routine work, of which %d came before the last backup.", len(results), len(saved))
 }
 

@@ -29,6 +29,7 @@ type checklistSite struct {
 	// developer with a grant for the site's namespace.
 	office *lab.Machine
 	trust  *tls.Config // of the client
+	pager  *pager
 }
 
 func startChecklistSite(t *testing.T) *checklistSite {
@@ -44,6 +45,7 @@ func startChecklistSite(t *testing.T) *checklistSite {
 	s.Client.HTTP.Transport.(*http.Transport).TLSClientConfig = s.trust
 
 	s.nameMachines()
+	s.pager = startPager(t, s.Lab)
 	s.startCA()
 	s.startStore(rclone)
 	s.installCluster()
@@ -134,7 +136,10 @@ func (s *checklistSite) applyPlatform() {
 	setVariable(s.admin, "platform", "cluster", printClusterID)
 	setVariable(s.admin, "platform", "balancer", "echo "+s.Balancer.Address())
 	setVariable(s.admin, "platform", "store_key", encrypting(checklistKey, "ops", "backup"))
+	setVariable(s.admin, "platform", "pager", "echo "+pagerURL)
 	s.admin.Run("berth -C platform apply --auto-approve")
+	s.admin.Run("berth notification test")
+	s.pager.await(s.fault, "this is a test message")
 }
 
 // logIn logs the office in with a new token.

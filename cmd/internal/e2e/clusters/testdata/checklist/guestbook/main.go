@@ -1,4 +1,4 @@
-// Command guestbook is the application of two drills. It stores each item as a file and as a row.
+// Command guestbook is the application of several drills. It stores each item as a file and as a row.
 package main
 
 import (
@@ -19,6 +19,7 @@ import (
 const uploads = "/uploads"
 
 func main() {
+	handleFaults()
 	handle("GET /{$}", func(*http.Request) ([]string, error) { return []string{os.Getenv("API_KEY")}, nil })
 	handle("POST /items", store)
 	handle("GET /rows", func(r *http.Request) ([]string, error) { return query(r.Context(), "SELECT name FROM items") })

@@ -8,6 +8,7 @@ berth {
 
 variable "cluster" {}
 variable "balancer" {}
+variable "pager" {}
 variable "schedule" { default = null }
 variable "store_key" { sensitive = true }
 
@@ -53,4 +54,13 @@ backup "all" {
     endpoint = "http://office.test:9000"
     bucket   = "backups"
   }
+}
+
+secret "pager" {
+  data = { url = "${var.pager}/messages", heartbeat_url = "${var.pager}/heartbeat" }
+}
+
+notification "production" {
+  secret = secret.pager.name
+  format = "json"
 }

@@ -7,6 +7,7 @@ berth {
 }
 
 variable "cluster" {}
+variable "fault" { default = "" }
 variable "db_password" { sensitive = true }
 variable "api_key" { sensitive = true }
 variable "tls_key" { sensitive = true }
@@ -107,7 +108,7 @@ deployment "web" {
     container "web" {
       image = "lab.test/guestbook:1"
       pull  = "never"
-      env   = { PGPASSWORD = secret.app.data.db_password, API_KEY = secret.app.data.api_key }
+      env   = { PGPASSWORD = secret.app.data.db_password, API_KEY = secret.app.data.api_key, FAULT = var.fault }
 
       port "http" { port = 8080 }
       mount "uploads" { path = "/uploads" }
