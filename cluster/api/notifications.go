@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -85,7 +86,11 @@ type notificationInput struct {
 	Name      string `path:"name"`
 }
 
-func (s *Server) postNotificationTest(ctx context.Context, in *notificationInput) (*answer[struct{}], error) {
+type notificationTested struct {
+	Sent time.Time `json:"sent"`
+}
+
+func (s *Server) postNotificationTest(ctx context.Context, in *notificationInput) (*answer[notificationTested], error) {
 	r, ref := s.reader(ctx), object.Ref{Kind: object.KindNotification, Namespace: in.Namespace, Name: in.Name}
 	if err := r.MayWrite(ref); err != nil {
 		return nil, err
@@ -99,5 +104,6 @@ func (s *Server) postNotificationTest(ctx context.Context, in *notificationInput
 	case s.Notifier == nil:
 		return nil, object.Errorf(object.CodeInvalid, ref, "cannot be tested, because this master sends no notifications")
 	}
-	return &answer[struct{}]{}, s.Notifier.Test(ctx, notifierSource{s.Cluster, s}, n)
+	err := s.Notifier.Test(ctx, notifierSource{s.Cluster, s}, n)
+	return &answer[notificationTested]{Body: notificationTested{Sent: s.Now().UTC()}}, err
 }
