@@ -22,7 +22,8 @@ func (s *Server) getAccessLog(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := s.mayReadLogsOf(ctx, ref); err != nil {
+	mayReadPods := func() error { return s.mayReadLogsOf(ctx, object.Ref{Namespace: ref.Namespace}) }
+	if err := mayReadPods(); err != nil {
 		return err
 	}
 	v := s.Cluster.Snapshot()
@@ -34,7 +35,7 @@ func (s *Server) getAccessLog(w http.ResponseWriter, r *http.Request) error {
 		return object.Errorf(object.CodeInvalid, n.Ref(), "runs an older release; read ingress/access.log in its data directory, or upgrade it")
 	}
 	q.Set("earliest", earliest.Format(time.RFC3339Nano))
-	allowed, cancel := s.untilError(ctx, nodeEvery, func() error { return s.mayReadLogsOf(ctx, ref) })
+	allowed, cancel := s.untilError(ctx, nodeEvery, mayReadPods)
 	defer cancel()
 	return s.proxyToNode(w, r.WithContext(allowed), v, n.Name, "/v1/access-log/"+ref.Namespace+"/"+ref.Name, q, nil)
 }

@@ -135,6 +135,8 @@ func columnsOf(method, path string) (columns []string, reason string) {
 		return nil, "it sends an archive to nodes"
 	case "POST /v1/namespaces/{namespace}/backups/{name}/runs", "POST /v1/namespaces/{namespace}/ingresses/{name}/renew":
 		return nil, "it records a request in a status, and changes no configuration"
+	case "POST /v1/namespaces/{namespace}/notifications/{name}/test":
+		return nil, "it only sends a message"
 	case "POST /v1/restores":
 		return nil, "the masters choose its changes, which the scripts of backups try under rights and freezes"
 	case "PUT /v1/snapshot":
