@@ -30,13 +30,17 @@ func expiryOf(e *object.Event) time.Time {
 	return e.Spec.Last.Add(eventAge)
 }
 
+func hasExpired(e *object.Event, now time.Time) bool { return !now.Before(expiryOf(e)) }
+
 // collectEvents deletes events that have expired, and the oldest beyond the limit.
 func collectEvents(w *reconcile.Work, namespace string) {
 	count, events := w.State.EventsByAge(namespace)
-	hasExpired := func(e *object.Event) bool { return !w.Now.Before(expiryOf(e)) }
+	if count > eventLimit+eventSlack {
+		events = slices.Values(limitEvents(w, slices.Collect(events)))
+	}
 	var expired []*object.Event
 	for e := range events {
-		if hasExpired(e) {
+		if hasExpired(e, w.Now) {
 			expired = append(expired, e)
 			continue
 		}
@@ -50,23 +54,29 @@ func collectEvents(w *reconcile.Work, namespace string) {
 		w.SetReason("events have expired")
 		w.Changes.Delete(e)
 	}
-	if count-len(expired) > eventLimit+eventSlack {
-		deleteSurplusEvents(w, slices.DeleteFunc(slices.Collect(events), hasExpired))
-	}
 }
 
-func deleteSurplusEvents(w *reconcile.Work, oldestFirst []*object.Event) {
+// limitEvents deletes the oldest events if too many have not expired, and returns the others.
+func limitEvents(w *reconcile.Work, oldestFirst []*object.Event) []*object.Event {
 	var unreserved []*object.Event // the newest first
 	reserved := 0
 	for _, e := range slices.Backward(oldestFirst) {
-		if isWarning(e) && reserved < warningReserve {
+		switch {
+		case hasExpired(e, w.Now):
+		case isWarning(e) && reserved < warningReserve:
 			reserved++
-		} else {
+		default:
 			unreserved = append(unreserved, e)
 		}
 	}
+	if reserved+len(unreserved) <= eventLimit+eventSlack {
+		return oldestFirst
+	}
+	deleted := map[*object.Event]bool{}
 	for _, e := range slices.Backward(unreserved[eventLimit-reserved:]) {
+		deleted[e] = true
 		w.SetReason("more than %d events", eventLimit)
 		w.Changes.Delete(e)
 	}
+	return slices.DeleteFunc(oldestFirst, func(e *object.Event) bool { return deleted[e] })
 }

@@ -1,7 +1,9 @@
 package controller
 
 import (
+	"maps"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -61,6 +63,41 @@ func TestEventsGoByAgeAndNumber(t *testing.T) {
 			if i, _ := strconv.Atoi(c.Ref.Name); c.Ref.Namespace != "b" || -i >= x.deleted {
 				t.Errorf("%+v: %s is deleted", x, c.Ref)
 			}
+		}
+	}
+}
+
+// Warnings outlast other events, however many of those follow.
+func TestWarningsLastAWeek(t *testing.T) {
+	for _, x := range []struct {
+		age                      time.Duration
+		warnings, others         int
+		wantWarnings, wantOthers int
+	}{
+		{6 * 24 * time.Hour, 10, 10, 10, 10},
+		{7 * 24 * time.Hour, 10, 10, 0, 10},
+		{24 * time.Hour, 10, 2000, 10, 990},
+		{24 * time.Hour, 2000, 2000, 500, 500},
+		{24 * time.Hour, 2000, 10, 990, 10},
+	} {
+		now := epoch.Add(x.age)
+		var all []object.Object
+		add := func(level string, n int, at time.Time) {
+			for i := range n {
+				all = append(all, &object.Event{Meta: object.Meta{Kind: object.KindEvent, Namespace: "a", Name: level + "-" + strconv.Itoa(i)}, Spec: object.EventSpec{Level: level, Last: at}})
+			}
+		}
+		add("warning", x.warnings, epoch)
+		add("stale", 1, now.Add(-2*time.Hour))
+		add("info", x.others, now)
+		r, err := garbage{}.Reconcile(state.Load(1, all).Snapshot(), object.Ref{Kind: object.KindEvent, Namespace: "a"}, now)
+		left := map[string]int{"warning": x.warnings, "stale": 1, "info": x.others}
+		for _, c := range r.Changes.Changes {
+			level, _, _ := strings.Cut(c.Ref.Name, "-")
+			left[level]--
+		}
+		if err != nil || !maps.Equal(left, map[string]int{"warning": x.wantWarnings, "stale": 0, "info": x.wantOthers}) {
+			t.Errorf("%+v: %v are left, %v", x, left, err)
 		}
 	}
 }
