@@ -14,7 +14,7 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 )
 
-// backupKeys is the secret of all backups. It belongs to no stack.
+// backupKeys is the secret of all backups and notifications. It belongs to no stack.
 var backupKeys = object.Ref{Kind: object.KindSecret, Namespace: object.DefaultNamespace, Name: "backup-keys"}
 
 // transferTime is how long a node takes for the task of a volume.
@@ -41,7 +41,7 @@ func newStores() stores {
 
 func (w *world) createBackupKeys() error {
 	keys := `{"meta": {"kind": "secret", "namespace": "default", "name": "backup-keys"},
-		"spec": {"data": {"passphrase": "a", "access_key_id": "b", "secret_access_key": "c"}}}`
+		"spec": {"data": {"passphrase": "a", "access_key_id": "b", "secret_access_key": "c", "url": "d"}}}`
 	_, err := w.masters.call(http.MethodPut, pathOf(backupKeys), "application/json", []byte(keys))
 	return err
 }

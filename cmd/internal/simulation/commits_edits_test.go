@@ -50,7 +50,7 @@ var stackEdits = []stackEdit{
 // to succeed. TestSimulation generates all of these.
 var (
 	editsOutsideCommits = []string{"release", "import", "break"}
-	kindsOutsideCommits = kinds(object.KindNode, object.KindNetwork, object.KindBackup)
+	kindsOutsideCommits = kinds(object.KindNode, object.KindNetwork, object.KindBackup, object.KindNotification)
 	featuresOfCommits   = []string{
 		"module", "tier", "labels", "strategy", "member strategy", "node strategy", "history", "start", "tries", "budget", "annotations",
 		"restart", "containers", "probe", "arguments", "reload", "binary", "retain", "service type", "aliases", "rules",

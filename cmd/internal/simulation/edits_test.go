@@ -69,7 +69,8 @@ func (e editor) create() *block {
 	}
 	if info, _ := object.Info(k.kind); info.Namespaced {
 		b.namespace = object.DefaultNamespace
-		if ns := e.anywhere(object.KindNamespace); e.percent(30) && ns != nil && k.kind != object.KindBackup {
+		needsKeys := k.kind == object.KindBackup || k.kind == object.KindNotification
+		if ns := e.anywhere(object.KindNamespace); e.percent(30) && ns != nil && !needsKeys {
 			b.namespace = ns.label
 		}
 	}

@@ -52,6 +52,7 @@ rule "gentle" {
   error_message = "The plan stops many pods."
 }
 EOT`}},
+	{kind: object.KindNotification, weight: 1, bodies: []string{`format = "slack"`, `format = "discord"`, `format = "text"`, `format = "json"`}},
 	{kind: object.KindFreeze, weight: 1, bodies: []string{"from = \"2020-12-23 18:00\"\nto = \"2020-12-27 08:00\""}},
 	{kind: object.KindGrant, weight: 1, bodies: []string{"to = [\"alice\"]\nmay = \"read\"\nnamespaces = [\"default\"]"}},
 	{kind: object.KindIdentityProvider, weight: 1, bodies: []string{

@@ -192,6 +192,8 @@ func (r *renderer) block(b *block) string {
 		t.add(inObject, `data = { MODE = %q, SERIAL = %q, username = "robot", password = "secret" }`, mode, b.versionText())
 	case object.KindVolume:
 		t.addText(inObject, sizeOf(b)+backupBlockOf(b))
+	case object.KindNotification:
+		t.add(inObject, "secret = %q\nnamespaces = [\"team-%d\"]", backupKeys.Name, b.version)
 	case object.KindBackup:
 		t.add(inObject, "secret = %q\nkeep { last = %d }", backupKeys.Name, b.version)
 	case object.KindService:

@@ -116,7 +116,7 @@ func BenchmarkPage(b *testing.B) {
 		<-rolled
 	}
 	b.ReportMetric(mostMemory(b, ui.Process.Pid), "MB")
-	b.ReportMetric(sizeOfFiles(b), "KB")
+	b.ReportMetric(sizeOfFiles(b, e2e.Root+"/cmd/internal/page/files"), "KB")
 }
 
 // crowdedWorld is a cluster of 500 nodes whose pods are ready a second after their start.
@@ -177,10 +177,10 @@ func mostMemory(b *testing.B, pid int) float64 {
 	return 0
 }
 
-// sizeOfFiles returns how many kilobytes a browser loads before the data.
-func sizeOfFiles(b *testing.B) float64 {
+// sizeOfFiles returns the kilobytes in a directory.
+func sizeOfFiles(b *testing.B, dir string) float64 {
 	size := int64(0)
-	err := filepath.WalkDir(e2e.Root+"/cmd/internal/page/files", func(_ string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}

@@ -141,7 +141,7 @@ func TestPage(t *testing.T) {
 		test func(*testing.T, context.Context)
 	}{
 		{"rollout", testPageRollout}, {"problems", testPageProblems}, {"masters away", testPageMastersAway}, {"plan", testPageOfPlan},
-		{"environments", testPageEnvironments},
+		{"environments", testPageEnvironments}, {"timeline", testPageTimeline},
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			t.Parallel()

@@ -15,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,15 +31,16 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e"
 	"github.com/berthdev/berth/cmd/internal/page"
 	"github.com/berthdev/berth/cmd/internal/view/dashboard"
+	"github.com/berthdev/berth/cmd/internal/view/problem"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/planner"
 )
 
-const picture = e2e.Root + "/docs/page.png"
+var update = flag.Bool("update", false, "write the pictures in docs")
 
-var update = flag.Bool("update", false, "write docs/page.png")
+var screenshots = flag.String("screenshots", "", "write a dark and a narrow picture of the workload's page into this directory")
 
-// TestPicture makes the picture of the page that the README opens with: a rollout is under
+// TestPicture makes the pictures of the manual. In the overview, a rollout is under
 // way and one thing is wrong. The cluster is simulated in virtual time, so that the picture is the
 // same each time. make picture writes it; else only its making is tested.
 func TestPicture(t *testing.T) {
@@ -47,7 +49,7 @@ func TestPicture(t *testing.T) {
 	time.Local = time.UTC // times of day on the page
 	defer func() { time.Local = local }()
 
-	still := &stillSource{shown: pictured(t)}
+	still := &stillSource{shown: pictured(t), rolledBack: rolledBack(t)}
 	server := httptest.NewUnstartedServer(nil)
 	served := page.New(server.Listener.Addr(), still)
 	server.Config.Handler = served
@@ -62,8 +64,24 @@ func TestPicture(t *testing.T) {
 	// Nodes below the viewport have only an estimated height.
 	p.do(chromedp.Evaluate[chromedp.Void](`document.querySelectorAll("#nodes article").forEach((e) => (e.style.contentVisibility = "visible"))`))
 	p.sees(`n9\s+\d pods`)
+	capture(t, p, 1200, e2e.Root+"/docs/page.png", *update)
+
+	p = openTab(t, browser, strings.Replace(served.URL(), "#", "?page=deployment/default/web&at=2026-12-01T01:41:00Z#", 1))
+	p.sees(`(?s)errors at 01:4.*KeyError`)
+	capture(t, p, 1280, e2e.Root+"/docs/workload.png", *update)
+	if *screenshots != "" {
+		p.look(1280, "dark")
+		capture(t, p, 1280, filepath.Join(*screenshots, "dark.png"), true)
+		p.look(380, "light")
+		capture(t, p, 380, filepath.Join(*screenshots, "narrow.png"), true)
+	}
+}
+
+// capture takes a picture of the whole page, and optionally saves it.
+func capture(t *testing.T, p *tab, width int64, picture string, save bool) {
+	t.Helper()
 	height := ask(p, chromedp.Evaluate[int64]("document.documentElement.scrollHeight"))
-	p.do(chromedp.EmulateViewport(1200, height, chromedp.EmulateScale(1.25)))
+	p.do(chromedp.EmulateViewport(width, height, chromedp.EmulateScale(1.25)))
 	shot := ask(p, func(ctx context.Context, tab *chromedp.Target) ([]byte, error) {
 		r, err := cdp.Call(ctx, tab, cdpage.CaptureScreenshot, cdpage.CaptureScreenshotParams{})
 		return r.Data, err
@@ -72,7 +90,7 @@ func TestPicture(t *testing.T) {
 	if len(small) > 150_000 {
 		t.Errorf("the picture has %d bytes", len(small))
 	}
-	if *update {
+	if save {
 		if err := os.WriteFile(picture, small, 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -81,8 +99,8 @@ func TestPicture(t *testing.T) {
 
 // stillSource is a source in which nothing changes.
 type stillSource struct {
-	page.Source
-	shown *dashboard.Dashboard
+	rolledBack *problem.Cluster
+	shown      *dashboard.Dashboard
 }
 
 func (s *stillSource) Cards(ctx context.Context, selected dashboard.Selection, each func(map[string]any) error) error {
@@ -97,16 +115,14 @@ func (s *stillSource) Details(context.Context, string, func(dashboard.Section) e
 	return nil
 }
 
-// pictured returns the cluster of the picture.
-func pictured(t *testing.T) *dashboard.Dashboard {
-	t.Helper()
-	at := func(clock string) time.Time {
-		v, err := time.Parse(time.DateTime, "2026-12-01 "+clock)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v
-	}
+// at returns a time on the day of the pictures.
+func at(clock string) time.Time {
+	v, _ := time.Parse(time.DateTime, "2026-12-01 "+clock)
+	return v
+}
+
+// simulated returns a cluster of nine nodes, and a function that applies a release to it.
+func simulated(t *testing.T) (*state.Store, func(clock, stack, release string, until func() error)) {
 	store, given := state.New(), object.Changeset{Author: "test", Reason: "given nodes", Time: at("01:10:00")}
 	for i := range 9 {
 		given.Create(&object.Node{Meta: object.Meta{Kind: object.KindNode, Name: fmt.Sprintf("n%d", i+1), Labels: map[string]string{"zone": string(rune('a' + i%3))}},
@@ -141,6 +157,13 @@ func pictured(t *testing.T) *dashboard.Dashboard {
 			planner.ForecastUntil(until, nil, store, p, now, planner.DefaultNodes, parallel.Each)
 		}
 	}
+	return store, apply
+}
+
+// pictured returns the cluster of the picture.
+func pictured(t *testing.T) *dashboard.Dashboard {
+	t.Helper()
+	store, apply := simulated(t)
 	apply("01:10:00", "market", "11", nil)
 	apply("01:20:00", "mail", "7", nil)
 	apply("02:09:00", "mail", "8", nil)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -31,6 +32,7 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cmd/internal/daemon/masterd"
 	"github.com/berthdev/berth/cmd/internal/e2e"
+	"github.com/berthdev/berth/cmd/internal/notify"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/hcl/policy"
 	"github.com/berthdev/berth/node/fake"
@@ -79,6 +81,8 @@ var images = fake.Script{
 //	                            what it says from now on
 //	target NODE ok|full|crash|copying|finishing
 //	                            how the node does as the target of moves; a phase makes it hold that
+//	webhook                     start a receiver at $BERTH_VAR_webhook; it refuses all paths but /hook, and
+//	                            writes the last message into the file message
 //	issuer                      start a CI system of the script's own; its address is in $ISSUER
 //	job CLAIM=VALUE…            the job that it runs from now on
 //	identity FILE               write the job's identity token
@@ -121,7 +125,7 @@ func TestScripts(t *testing.T) {
 					"lose": w.lose, "minute": w.minute, "json": jsonMember, "behave": w.behave, "killed": killed, "soon": soon, "capture": capture,
 					"samepods": samePods, "containers": w.containers, "registry": w.registry,
 					"issuer": w.startCI, "job": w.runJob, "identity": w.writeToken, "workflow": w.runWorkflow,
-					"sub": substitute, "source": w.source, "answer": w.answer, "target": w.target,
+					"sub": substitute, "source": w.source, "answer": w.answer, "target": w.target, "webhook": w.webhook,
 				},
 			})
 		})
@@ -180,8 +184,8 @@ func (w *scriptWorld) cluster(ts *testscript.TestScript, neg bool, args []string
 	evaluate, stop := masterd.NewEvaluator(0)
 	w.t.Cleanup(stop)
 	w.c = clustertest.Start(w.t, clustertest.Options{
-		Evaluate: evaluate,
-		Masters:  number(0, 1), Nodes: number(1, 3), Zones: 3, Agents: true, Script: images, Policies: &policy.Engine{}, Types: &hcl.Types{},
+		Evaluate: evaluate, Notifier: notify.Notifier{Log: slog.New(slog.DiscardHandler)},
+		Masters: number(0, 1), Nodes: number(1, 3), Zones: 3, Agents: true, Script: images, Policies: &policy.Engine{}, Types: &hcl.Types{},
 		// As in earnest: on a busy machine a shorter one elects others in the middle of a script.
 		ElectionTimeout: consensus.DefaultElectionTimeout, NodeTimeout: nodeTimeout,
 	})

@@ -83,7 +83,7 @@ func (s *shop) problemsText() string {
 	var out strings.Builder
 	for _, t := range all {
 		fmt.Fprintf(&out, "%s: %s\n", t.Health, t.Title)
-		for _, text := range []string{t.Harm, t.Why} {
+		for _, text := range append([]string{t.Harm, t.Why}, t.Consequences...) {
 			if text != "" {
 				fmt.Fprintf(&out, "  %s\n", strings.ReplaceAll(text, "\n", "\n  "))
 			}
@@ -157,9 +157,8 @@ failing: deployment.web in shop is in a crash loop
 		}, `
 failing: Node n1 is lost
   silent for more than 30s
-  Its other pods start on other nodes. It returns by itself when the machine and berth node run again.
-failing: deployment.web in shop has 3 of 4 pods ready
-  web-2-0: unplaceable: 0 of 3 nodes fit`},
+  Pods that are not tied to it start on other nodes. It returns by itself when the machine and berth node run again.
+  deployment.web in shop has 3 of 4 pods ready.`},
 		"a revision covers its workload": {func(s *shop) {
 			s.fail(4, object.ReasonCrashLoop, "ended 5 times")
 			s.revision.Status = object.RevisionStatus{Phase: object.RevisionPaused, Object: s.web.Ref(), Message: "pod web-2-0 ended"}
@@ -213,7 +212,7 @@ stopping: Node n2 is cordoned
 failing: Node n1 is lost
   1 pod waits for it: shop/alone.
   the masters get no heartbeat from it
-  Its other pods start on other nodes. It returns by itself when the machine and berth node run again.`},
+  Pods that are not tied to it start on other nodes. It returns by itself when the machine and berth node run again.`},
 		"a service selects what is never ready": {func(s *shop) {
 			s.service.Spec.Ready = nil // such as by a port that the pods do not have
 		}, `
@@ -236,11 +235,9 @@ failing: Master m3 has a problem
 failing: Node n1 is lost
   1 pod waits for it: shop/db-0.
   the masters get no heartbeat from it
-  Its other pods start on other nodes. It returns by itself when the machine and berth node run again.
-  If it is permanently off: start these pods on other nodes: berth node remove n1 --off --restore-data
-failing: stateful_set.db in shop has 0 of 1 pod ready
-  db-0 on n1: node_lost: node n1 does not answer
-  If n1 is permanently off: start db-0 on another node: berth node remove n1 --off --restore-data`},
+  Pods that are not tied to it start on other nodes. It returns by itself when the machine and berth node run again.
+  stateful_set.db in shop has 0 of 1 pod ready.
+  If it is permanently off: start these pods on other nodes: berth node remove n1 --off --restore-data`},
 		"a volume is nearly full": {func(s *shop) { s.set("n1").Status.Data.Used = 95 << 20 }, `
 failing: volume.db-0-data in shop is 95 % full
   95Mi of 100Mi are used. Increase its size in the configuration; no pod restarts.`},

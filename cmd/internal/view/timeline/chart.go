@@ -41,7 +41,7 @@ type chart struct {
 	Width float64 `json:"width"`
 }
 
-// styled returns a style that chartStyle defines. Its colors only tell the library what to draw.
+// styled returns a style that chartStyle defines. Its colors only decide what the library draws.
 func styled(class string) chartdraw.Style {
 	return chartdraw.Style{ClassName: class, StrokeColor: chartdraw.ColorBlack, StrokeWidth: 1, FontStyle: chartdraw.FontStyle{FontSize: 9}}
 }

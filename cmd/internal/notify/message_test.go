@@ -1,0 +1,48 @@
+package notify
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/berthdev/berth/cmd/internal/view/problem"
+)
+
+// The limits and field names are those of Slack's Block Kit and of Discord's webhooks.
+func TestFormats(t *testing.T) {
+	const evil = "<!channel> @everyone <https://evil.example|x> [x](https://evil.example) ``` &lt; \x1b[2J\nResolved: ü"
+	forbidden := regexp.MustCompile("[<>&@`\x1b]|://|\\]\\(|\nResolved")
+	report := problem.Report{Severity: problem.Critical, Title: evil, Consequences: slices.Repeat([]string{evil}, 50), Commands: []problem.Way{{Does: "Roll back", Command: "berth rollback 1"}}}
+	for _, count := range []int{1, 5, 1000} {
+		m := message{Notification: "ops", Opened: slices.Repeat([]problem.Report{report}, count)}
+		for format, x := range map[string]struct {
+			path  string
+			limit int
+			has   string
+		}{
+			"slack":   {"blocks.0.text.text", 3000, `"type":"plain_text"`},
+			"discord": {"content", 2000, `"allowed_mentions":{"parse":[]}`},
+			"json":    {"text", 4096, `"resolved":[]`},
+			"text":    {"", 4096, "Berth (ops): "},
+		} {
+			_, body, err := m.encode(format)
+			text := string(body)
+			if x.path != "" {
+				text = gjson.Get(text, x.path).String()
+			}
+			if err != nil || !strings.Contains(string(body), x.has) || len(text) > x.limit {
+				t.Errorf("%d problems as %s have %d bytes: %.300s, %v", count, format, len(text), body, err)
+			}
+			if found := forbidden.FindString(strings.Trim(text, "`")); found != "" {
+				t.Errorf("%s contains %q", format, found)
+			}
+			isComplete := strings.Count(text, "berth rollback 1") == count
+			if isComplete == strings.Contains(text, "berth status") {
+				t.Errorf("%s must have all commands, or say that it is shortened:\n%s", format, text)
+			}
+		}
+	}
+}

@@ -1,0 +1,77 @@
+package dashboard
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/view/problem"
+)
+
+func (s *shop) addFailingSite(ago time.Duration) *object.Ingress {
+	in := &object.Ingress{Meta: meta(object.KindIngress, "site"), Spec: object.IngressSpec{Paths: []object.IngressPath{{Path: "/", Service: "web"}}},
+		Status: object.IngressStatus{Errors: object.IngressErrors{Since: s.Now.Add(-ago), Requests: 100, Failed: 50}}}
+	s.Objects = append(s.Objects, in)
+	return in
+}
+
+func TestFailingSite(t *testing.T) {
+	for name, x := range map[string]struct {
+		ago         time.Duration
+		maintenance bool
+		want, not   string
+	}{
+		"after a release":  {ago: time.Minute, want: "Roll back: berth rollback 1 --stack shop", not: "maintenance"},
+		"before a release": {ago: 10 * time.Minute, want: "berth logs deployment/shop/web --replaced", not: "rollback"},
+		"on purpose":       {ago: time.Minute, maintenance: true, want: "shows its maintenance page", not: "rollback"},
+	} {
+		s := newShop()
+		if in := s.addFailingSite(x.ago); x.maintenance {
+			in.Spec.Paths[0] = object.IngressPath{Path: "/", Response: &object.FixedResponse{Status: 503}}
+		}
+		if text := s.problemsText(); !strings.Contains(text, x.want) || strings.Contains(text, x.not) {
+			t.Errorf("%s: want %q and not %q in\n%s", name, x.want, x.not, text)
+		}
+		if state := s.Cards()["stack/shop"].(stackCard).State; state != "failing" {
+			t.Errorf("%s: the stack is %s", name, state)
+		}
+	}
+}
+
+// A server is one problem from its first silence on. Problems that it cannot have caused stay separate.
+func TestLostServerIsOneProblem(t *testing.T) {
+	s := newShop()
+	site := s.addFailingSite(time.Minute)
+	s.Status.Masters = []object.Master{{Name: "n1"}, {Name: "n2", Leader: true}, {Name: "n3", Alive: true}}
+	s.nodes[1].Status.Network = object.NodeNetwork{Problem: "the pods of node n1 are unreachable", Unreachable: "n1"}
+	db := &object.StatefulSet{Meta: meta(object.KindStatefulSet, "db"), Spec: object.StatefulSetSpec{Replicas: 1}}
+	member := &object.Pod{Meta: meta(object.KindPod, "db-0"), Spec: object.PodSpec{Node: "n1"}, Status: object.PodStatus{Phase: object.PodRunning, Ready: true}}
+	member.Owner = db.Ref()
+	s.Objects = append(s.Objects, db, member)
+	expect := func(want ...string) {
+		t.Helper()
+		var got []string
+		for _, p := range problem.Fold(problem.Find(s.Cluster())) {
+			got = append(got, fmt.Sprint(p.Severity(), " ", p.Title, " +", len(p.Consequences)))
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+
+	s.nodes[0].Status.SilentSince = s.Now.Add(-time.Minute)
+	expect("critical Node n1 is silent +2")
+	s.nodes[0].Status.Condition = object.NodeLost
+	member.Status = object.PodStatus{Phase: object.PodLost, Reason: object.ReasonNodeLost}
+	expect("critical Node n1 is lost +3")
+	if own := problem.Fold(problem.InNamespaces(problem.Find(s.Cluster()), []string{"sh*"})); len(own) != 2 || own[0].Changed+own[1].Changed != "" {
+		t.Errorf("a team wants its site and its database, without a change to blame: %+v", own)
+	}
+
+	site.Status.Errors.Since = s.Now.Add(-time.Hour)
+	s.nodes[1].Status.Network.Unreachable = "n1,n3"
+	expect("critical ingress.site in shop answers with errors +0", "warning Node n1 is lost +2", "warning Node n2 has a network problem +0")
+}
