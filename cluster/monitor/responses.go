@@ -10,7 +10,8 @@ import (
 // sites, and a short burst of errors is no problem on either.
 const (
 	responseInterval = 10 * time.Second
-	errorPercent     = 5 // makes an interval bad
+	errorPercent     = 5  // makes an interval bad
+	abandonedPercent = 50 // likewise; it is higher because visitors also leave long polls
 	recentIntervals  = 8
 	badIntervals     = 5 // among the recent ones, make a problem
 
@@ -23,13 +24,13 @@ const (
 // Responses has the recent responses of an ingress. The zero value has none.
 type Responses struct{ intervals []object.Sample }
 
-// Add counts requests, of which some were answered with 5xx.
-func (r *Responses) Add(requests, errors uint64, now time.Time) {
+// Add counts the requests of a sample.
+func (r *Responses) Add(s object.Sample, now time.Time) {
 	start := now.Truncate(responseInterval)
 	if n := len(r.intervals); n == 0 || !r.intervals[n-1].Time.Equal(start) {
 		r.intervals = append(r.intervals[max(0, n+1-recentIntervals):], object.Sample{Time: start})
 	}
-	r.intervals[len(r.intervals)-1].Add(object.Sample{Requests: requests, Errors: errors})
+	r.intervals[len(r.intervals)-1].Add(s)
 }
 
 // Errors returns the next status of the ingress. Responses before the time observed are unknown, so they do not count as
@@ -41,7 +42,9 @@ func (r *Responses) Errors(current object.IngressErrors, observed, now time.Time
 		if now.Sub(x.Time) > responseMemory || x.Time.Before(observed.Truncate(responseInterval)) {
 			continue
 		}
-		isBad := x.Errors > 0 && x.Errors*100 >= x.Requests*errorPercent
+		fails := x.Errors > 0 && x.Errors*100 >= x.Requests*errorPercent
+		hangs := x.Abandoned*100 > x.Requests*abandonedPercent
+		isBad := fails || hangs
 		answersAgain = !isBad
 		if isBad {
 			if bad == 0 {
@@ -52,7 +55,7 @@ func (r *Responses) Errors(current object.IngressErrors, observed, now time.Time
 		}
 		if bad > 0 {
 			found.Requests += x.Requests
-			found.Failed += x.Errors
+			found.Failed += x.Failed()
 		}
 	}
 	quiet := now.Sub(lastBad)

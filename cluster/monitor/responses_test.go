@@ -10,13 +10,15 @@ import (
 )
 
 // Each character is ten seconds. A dot has 100 good requests, a digit has that many errors among 100, x has one failed
-// request, and a blank has none. A # marks the problem.
+// request, and a blank has none. Clients abandon half of the requests in p, and most in h. A # marks the problem.
 func TestWhenASiteAnswersWithErrors(t *testing.T) {
 	quiet := strings.Repeat(" ", 89)
 	for name, x := range map[string][2]string{
 		"a burst":          {"..9999......", "------------"},
 		"rare errors":      {"444444444444", "------------"},
 		"lasting errors":   {"555555......", "----#######-"},
+		"long polls":       {"pppppp", "------"},
+		"it hangs":         {"hhhhhh", "----##"},
 		"with gaps":        {"9.99.9.9....", "-------#####"},
 		"few visitors":     {"x  x  x  x  x        .", "------------#########-"},
 		"no more visitors": {"xxxxx" + quiet + " ", "----" + strings.Repeat("#", 90) + "-"},
@@ -31,11 +33,15 @@ func TestWhenASiteAnswersWithErrors(t *testing.T) {
 			switch c {
 			case ' ':
 			case '.':
-				responses.Add(100, 0, now)
+				responses.Add(object.Sample{Requests: 100, Errors: 0}, now)
 			case 'x':
-				responses.Add(1, 1, now)
+				responses.Add(object.Sample{Requests: 1, Errors: 1}, now)
+			case 'p':
+				responses.Add(object.Sample{Requests: 4, Abandoned: 2}, now)
+			case 'h':
+				responses.Add(object.Sample{Requests: 4, Abandoned: 3}, now)
 			default:
-				responses.Add(100, uint64(c-'0'), now)
+				responses.Add(object.Sample{Requests: 100, Errors: uint64(c - '0')}, now)
 			}
 			status = responses.Errors(status, start, now)
 			got.WriteString(map[bool]string{true: "-", false: "#"}[status.Since.IsZero()])

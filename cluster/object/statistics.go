@@ -12,9 +12,10 @@ type Sample struct {
 	Of   Ref       `json:"of,omitzero"`
 	Time time.Time `json:"time"` // the start of the minute
 
-	Requests uint64   `json:"requests,omitempty"`
-	Errors   uint64   `json:"errors,omitempty"` // answered with 5xx
-	Took     []uint64 `json:"took,omitempty"`   // as in SetTraffic
+	Requests  uint64   `json:"requests,omitempty"`
+	Errors    uint64   `json:"errors,omitempty"`    // answered with 5xx
+	Abandoned uint64   `json:"abandoned,omitempty"` // their clients gave up after waiting for a second or more
+	Took      []uint64 `json:"took,omitempty"`      // as in SetTraffic
 
 	CPU    CPU   `json:"cpu,omitempty"` // on average, for all pods together
 	Memory Bytes `json:"memory,omitempty"`
@@ -27,9 +28,13 @@ func (s *Sample) Add(x Sample) {
 	s.Took = durations.Took
 	s.Requests += x.Requests
 	s.Errors += x.Errors
+	s.Abandoned += x.Abandoned
 	s.CPU += x.CPU
 	s.Memory += x.Memory
 }
+
+// Failed returns how many requests got an error or no answer.
+func (s *Sample) Failed() uint64 { return s.Errors + s.Abandoned }
 
 // Latency estimates the time within which a share of the requests was answered. It is zero without requests.
 func (s *Sample) Latency(share float64) time.Duration {
@@ -44,7 +49,8 @@ type Statistics struct {
 	Samples []Sample  `json:"samples"`
 }
 
-// IngressErrors says that an ingress keeps answering with 5xx. The counts are those that led to this conclusion.
+// IngressErrors says that an ingress keeps answering with 5xx, or too late.
+// The counts are those that led to this conclusion.
 type IngressErrors struct {
 	Since    time.Time `json:"since,omitzero"`
 	Requests uint64    `json:"requests,omitempty"`

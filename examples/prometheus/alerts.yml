@@ -157,7 +157,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Ingress {{ $labels.namespace }}/{{ $labels.name }} keeps answering with a 5xx status."
+          summary: "Ingress {{ $labels.namespace }}/{{ $labels.name }} keeps answering with a 5xx status, or too late."
           runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthingressfailing
 
       - alert: BerthOOMKill

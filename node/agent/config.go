@@ -54,7 +54,7 @@ type Config struct {
 	// there is no ingress.
 	Traffic func() []object.SetTraffic
 	// Requests returns the same counters by replica set and by ingress, for the statistics. Optional.
-	Requests func() map[object.Ref]object.SetTraffic
+	Requests func() map[object.Ref]object.Sample
 	// AccessLogs is the directory with the access logs of the ingress. Optional.
 	AccessLogs string
 	// Tools apply the cluster's network on this node, in this order. Without any, the node is not

@@ -26,7 +26,7 @@ const resyncPause = 500 * time.Millisecond
 // by newer ones.
 type reporter struct {
 	samples  samples.Recorder
-	requests func() map[object.Ref]object.SetTraffic // Config.Requests
+	requests func() map[object.Ref]object.Sample // Config.Requests
 
 	node    string
 	labels  map[string]string

@@ -151,7 +151,7 @@ func (r *Role) Traffic() []object.SetTraffic {
 }
 
 // Requests returns the counters of Traffic together with those of each ingress.
-func (r *Role) Requests() map[object.Ref]object.SetTraffic {
+func (r *Role) Requests() map[object.Ref]object.Sample {
 	if s := r.current(); s != nil {
 		return s.metrics.totals()
 	}

@@ -15,11 +15,12 @@ var bounds = object.TrafficBounds()
 // tally counts the answers of the pods of one set, or those of one ingress, over all routes. A set has the kind
 // replica_set whatever it is, because the ingress knows only the names of pods.
 type tally struct {
-	key    object.Ref
-	users  int // number of series; guarded by metrics.mu
-	all    atomic.Uint64
-	errors atomic.Uint64
-	took   []atomic.Uint64 // by bounds; the last one is for longer times
+	key       object.Ref
+	users     int // number of series; guarded by metrics.mu
+	all       atomic.Uint64
+	errors    atomic.Uint64
+	abandoned atomic.Uint64   // they are not among all
+	took      []atomic.Uint64 // by bounds; the last one is for longer times
 }
 
 // tally returns the tally of a set or an ingress, or nil for a key without a name; m.mu is held.
@@ -46,10 +47,15 @@ func (m *metrics) release(t *tally) {
 	}
 }
 
-// observe counts a request. It ignores requests whose client disconnected before the answer, and
-// the duration of streams.
+// observe counts a request. It ignores the duration of streams, and clients that have left without waiting.
 func (t *tally) observe(status int, took time.Duration, streamed bool) {
-	if t == nil || status == statusGone {
+	if t == nil {
+		return
+	}
+	if status == statusGone {
+		if took >= time.Second {
+			t.abandoned.Add(1)
+		}
 		return
 	}
 	t.all.Add(1)
@@ -62,12 +68,13 @@ func (t *tally) observe(status int, took time.Duration, streamed bool) {
 	}
 }
 
-func (m *metrics) totals() map[object.Ref]object.SetTraffic {
+func (m *metrics) totals() map[object.Ref]object.Sample {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	out := make(map[object.Ref]object.SetTraffic, len(m.tallies))
+	out := make(map[object.Ref]object.Sample, len(m.tallies))
 	for k, t := range m.tallies {
-		x := object.SetTraffic{Namespace: k.Namespace, Set: k.Name, Requests: t.all.Load(), Errors: t.errors.Load(), Took: make([]uint64, len(t.took))}
+		x := object.Sample{Errors: t.errors.Load(), Abandoned: t.abandoned.Load(), Took: make([]uint64, len(t.took))}
+		x.Requests = t.all.Load() + x.Abandoned
 		for i := range t.took {
 			x.Took[i] = t.took[i].Load()
 		}
@@ -82,7 +89,7 @@ func (s *Server) Traffic() []object.SetTraffic {
 	out := []object.SetTraffic{}
 	for of, x := range s.metrics.totals() {
 		if of.Kind == object.KindReplicaSet {
-			out = append(out, x)
+			out = append(out, object.SetTraffic{Namespace: of.Namespace, Set: of.Name, Requests: x.Requests - x.Abandoned, Errors: x.Errors, Took: x.Took})
 		}
 	}
 	slices.SortFunc(out, func(a, b object.SetTraffic) int {

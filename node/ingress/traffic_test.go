@@ -70,3 +70,21 @@ func TestTrafficBySet(t *testing.T) {
 		t.Errorf("sets: %v", sets)
 	}
 }
+
+// A site counts its own answers too, and the clients that have waited in vain. The checks of rollouts see neither.
+func TestTrafficBySite(t *testing.T) {
+	s := newWorld(t).s
+	pod := s.metrics.series(seriesKey{ingress: "shop/site", revision: "web-1", namespace: "shop"})
+	pod.observe(http.StatusOK, time.Millisecond, false)
+	pod.observe(statusGone, time.Millisecond, false)
+	pod.observe(statusGone, 5*time.Second, false)
+	s.metrics.series(seriesKey{ingress: "shop/site"}).observe(http.StatusServiceUnavailable, 0, false)
+
+	site := s.metrics.totals()[object.Ref{Kind: object.KindIngress, Namespace: "shop", Name: "site"}]
+	if site.Requests != 3 || site.Errors != 1 || site.Abandoned != 1 {
+		t.Errorf("the site has %+v", site)
+	}
+	if sets := s.Traffic(); len(sets) != 1 || sets[0].Requests != 1 {
+		t.Errorf("the sets have %+v", sets)
+	}
+}

@@ -48,7 +48,7 @@ func (r rows) encode() []byte {
 	var data, values []byte
 	for k, s := range r {
 		values = values[:0]
-		for _, n := range append([]uint64{s.Requests, s.Errors, uint64(s.CPU), uint64(s.Memory)}, s.Took...) {
+		for _, n := range append([]uint64{s.Requests, s.Errors, s.Abandoned, uint64(s.CPU), uint64(s.Memory)}, s.Took...) {
 			values = binary.AppendUvarint(values, n)
 		}
 		data = binary.LittleEndian.AppendUint64(data, uint64(k))
@@ -86,7 +86,7 @@ func decode(values []byte) object.Sample {
 		values = values[size:]
 		return n
 	}
-	s := object.Sample{Requests: next(), Errors: next(), CPU: object.CPU(next()), Memory: object.Bytes(next())}
+	s := object.Sample{Requests: next(), Errors: next(), Abandoned: next(), CPU: object.CPU(next()), Memory: object.Bytes(next())}
 	for len(values) > 0 {
 		s.Took = append(s.Took, next())
 	}

@@ -54,7 +54,7 @@ func (c *Collector) Receive(v *state.Snapshot, node string, r *object.Report, no
 		}
 		c.Add(s)
 		if subject.Kind == object.KindIngress && age <= currentAge {
-			c.site(subject).Add(s.Requests, s.Errors, now)
+			c.site(subject).Add(s, now)
 		}
 	}
 }
@@ -97,6 +97,6 @@ func eventFor(errors object.IngressErrors, now time.Time) object.EventSpec {
 	if errors.Since.IsZero() {
 		return object.EventSpec{Level: "info", Reason: "errors_ended", Message: "it no longer answers with errors", Source: "master", Last: now}
 	}
-	message := fmt.Sprintf("it has answered %d of %d requests with a 5xx status", errors.Failed, errors.Requests)
+	message := fmt.Sprintf("%d of %d requests got a 5xx status or no answer", errors.Failed, errors.Requests)
 	return object.EventSpec{Level: "warning", Reason: "errors_began", Message: message, Source: "master", Last: now}
 }

@@ -82,7 +82,7 @@ func TestMastersAgree(t *testing.T) {
 func TestDamageAndExpiry(t *testing.T) {
 	dir := t.TempDir()
 	s, other := NewStore(dir), NewStore(filepath.Join(os.DevNull, "unwritable"))
-	want := object.Sample{Time: noon, Requests: 1 << 40, Errors: 2, Took: []uint64{3, 0, 4}, CPU: 5, Memory: 6 << 30}
+	want := object.Sample{Time: noon, Requests: 1 << 40, Errors: 2, Abandoned: 7, Took: []uint64{3, 0, 4}, CPU: 5, Memory: 6 << 30}
 	added := want
 	added.Of = web
 	s.Add(added)

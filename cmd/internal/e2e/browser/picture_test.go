@@ -66,7 +66,7 @@ func TestPicture(t *testing.T) {
 	p.sees(`n9\s+\d pods`)
 	capture(t, p, 1200, e2e.Root+"/docs/page.png", *update)
 
-	p = openTab(t, browser, strings.Replace(served.URL(), "#", "?page=deployment/default/web&at=2026-12-01T01:41:00Z#", 1))
+	p = openTab(t, browser, strings.Replace(served.URL(), "#", "?page=deployment/default/web&at=2026-12-01T01:45:00Z#", 1))
 	p.sees(`(?s)errors at 01:4.*KeyError`)
 	capture(t, p, 1280, e2e.Root+"/docs/workload.png", *update)
 	if *screenshots != "" {

@@ -66,5 +66,5 @@ func (s *stillSource) Logs(_ context.Context, q timeline.LogQuery, each func(tim
 	for line := range strings.Lines(picturedLog) {
 		each(timeline.LogLine("web-5c21e0-3", q.At.Add(time.Second), []byte(line)))
 	}
-	each(timeline.LogEntry{State: "These are the lines since 1 Dec 01:41:00."})
+	each(timeline.LogEntry{State: "These are the lines since 1 Dec 01:45:00."})
 }

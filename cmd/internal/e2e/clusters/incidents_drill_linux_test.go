@@ -130,7 +130,7 @@ func (s *checklistSite) loseServers() {
 	victim := s.machine(s.nodeOf("db-0-data"))
 	cut := s.note(victim.Name + " loses its power")
 	victim.CutPower()
-	m := s.pager.await(cut, "Node "+victim.Name+" is lost")
+	m := s.pager.await(cut, "(?s)Critical: Node "+victim.Name+" is lost.*ingress.site in shop answers with errors")
 	s.t.Logf("The message came %s after the power cut. berth status shows:\n%s", m.at.Sub(cut), s.office.Run("! berth --config berth/config status"))
 	withinMinutes(s.t, "Prometheus has the alert", func() bool { return slices.Contains(s.firedAlerts(), "BerthNodeLost") })
 

@@ -27,8 +27,7 @@ export function drawLogs(list) {
 // showLogsAt shows the logs from a time on.
 export function showLogsAt(at) {
   go({ at, search: "" });
-  $("logs").scrollIntoView({ block: "nearest" });
-  $("lines").focus({ preventScroll: true });
+  $("lines").focus();
 }
 
 async function open() {
@@ -73,7 +72,10 @@ function append() {
   while (box.childElementCount > mostLines) box.firstChild.remove();
   if (state) say($("logs-state"), state);
   if (isLive && isAtEnd) box.scrollTop = box.scrollHeight;
-  if (!isLive && state) box.scrollTop = (box.querySelector(".alarming")?.offsetTop ?? 0) - 50;
+  if (!isLive && state) {
+    box.scrollTop = (box.querySelector(".alarming")?.offsetTop ?? 0) - 50;
+    if (document.activeElement === box) $("logs").scrollIntoView({ block: "nearest" });
+  }
 }
 
 function createLine({ at, clock, source, text = "", alarming }) {

@@ -28,7 +28,7 @@ func (x *finder) addLastChange(t *Problem, o object.Object, began time.Time, rea
 		return
 	}
 	change := x.change(last, o.Ref())
-	t.Changed, t.Fields = fmt.Sprintf("Last change: revision %d of %s, %s", last.Spec.Number, last.Spec.Stack, x.DescribeRevision(last)), changedFields(change)
+	t.Changed, t.Fields = x.lastChange(last), changedFields(change)
 	switch reason {
 	case object.ReasonNodeLost, object.ReasonNodeResources, object.ReasonImagePull: // the version is not the cause
 		return
@@ -52,6 +52,10 @@ func (x *finder) addLastChange(t *Problem, o object.Object, began time.Time, rea
 	} else if last == x.Newest[m.Stack] {
 		t.Ways = append(t.Ways, x.rollback(m.Stack)...)
 	}
+}
+
+func (x *finder) lastChange(r *object.Revision) string {
+	return fmt.Sprintf("Last change: revision %d of %s, %s", r.Spec.Number, r.Spec.Stack, x.DescribeRevision(r))
 }
 
 // rollback returns the command for a stack's last healthy revision, if there is one.

@@ -17,7 +17,7 @@ import (
 type outage struct {
 	node     *object.Node
 	key      string
-	stranded map[string]bool // the namespaces in which it has taken a whole workload down
+	stranded map[string]bool // the namespaces with pods on it for which no other can stand in
 }
 
 // noticeTime is how long before the masters notice an outage its consequences can begin.
@@ -54,8 +54,11 @@ func (x *finder) findOutages() {
 	}
 }
 
-// servesWithout reports whether a pod's workload has a ready pod on another node.
+// servesWithout reports whether a pod on another node can do the work of a pod.
 func (x *finder) servesWithout(p *object.Pod) bool {
+	if p.Owner.Kind == object.KindStatefulSet && !x.HasRoles(p.Owner) { // clients may address this member
+		return false
+	}
 	return slices.ContainsFunc(x.Pods[x.Workload(p)], func(other *object.Pod) bool { return other.Status.Ready && other.Spec.Node != p.Spec.Node })
 }
 
@@ -99,11 +102,17 @@ func (x *finder) outageOf(pods []*object.Pod) (key string) {
 	return key
 }
 
-// outageIn returns an outage that had taken a whole workload of a namespace down when a problem began there.
-func (x *finder) outageIn(namespace string, began time.Time) string {
+// outageIn returns an outage that has stranded pods of a namespace.
+func (x *finder) outageIn(namespace string) string {
+	return x.outageWhere(func(o outage) bool { return o.stranded[namespace] })
+}
+
+// outageBefore is outageIn for a problem with a known start. A revision between the two is the likelier cause.
+func (x *finder) outageBefore(namespace string, began time.Time, last *object.Revision) string {
 	return x.outageWhere(func(o outage) bool {
 		noticed := cmp.Or(o.node.Status.SilentSince, o.node.Status.Since)
-		return o.stranded[namespace] && began.After(noticed.Add(-noticeTime))
+		hasChangedSince := last != nil && last.Spec.Time.After(noticed) && precedes(last, began)
+		return o.stranded[namespace] && began.After(noticed.Add(-noticeTime)) && !hasChangedSince
 	})
 }
 
@@ -116,7 +125,7 @@ func (x *finder) outageBehind(pods []*object.Pod) (key string) {
 		case p.Status.Reason == object.ReasonUnplaceable: // it would have had room there
 			key = x.outageWhere(func(o outage) bool { return p.CreatedAt.Sub(o.node.Status.Since).Abs() < noticeTime })
 		case p.Status.Reason == "": // its readiness probe may need the database
-			key = x.outageIn(p.Namespace, x.Now)
+			key = x.outageIn(p.Namespace)
 		}
 		if key == "" {
 			break

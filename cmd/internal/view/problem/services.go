@@ -65,6 +65,6 @@ func (x *finder) services() {
 		}
 		slices.Sort(of)
 		x.add(s.Ref().String(), Problem{Health: Failing, Rank: rankOutage, Title: fmt.Sprintf("%s has no ready pod", survey.Called(s.Ref())), Why: "It selects " + cmp.Or(string(s.Spec.Role), "pod") + "s of " + strings.Join(of, ", ") + ".",
-			Look: x.command("describe %s", s.Ref()), sort: "services have no ready pod", subject: survey.Called(s.Ref()), cause: x.outageIn(s.Namespace, x.Now)})
+			Look: x.command("describe %s", s.Ref()), sort: "services have no ready pod", subject: survey.Called(s.Ref()), cause: x.outageIn(s.Namespace)})
 	}
 }

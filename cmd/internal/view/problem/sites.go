@@ -17,11 +17,13 @@ func (x *finder) siteErrors(in *object.Ingress) {
 		return
 	}
 	name, backends := survey.Called(in.Ref()), x.Backends(in)
+	parts := append([]object.Ref{in.Ref()}, backends...)
+	last := x.lastRevision(parts)
 	t := Problem{
 		Health: Failing, Rank: rankOutage, Delay: siteDelay, Title: name + " answers with errors",
-		Harm:    fmt.Sprintf("%d of the first %d requests got a 5xx status.", errors.Failed, errors.Requests),
+		Harm:    fmt.Sprintf("%d of the first %d requests got a 5xx status or no answer.", errors.Failed, errors.Requests),
 		Look:    x.command("logs %s --tail 50", in.Ref()),
-		subject: name, sort: "sites answer with errors", cause: x.outageIn(in.Namespace, errors.Since),
+		subject: name, sort: "sites answer with errors", cause: x.outageBefore(in.Namespace, errors.Since, last),
 	}
 	x.since(&t, errors.Since)
 	switch {
@@ -29,8 +31,8 @@ func (x *finder) siteErrors(in *object.Ingress) {
 		t.Title = name + " shows its maintenance page"
 		t.Why = "The response block of a path has a 5xx status."
 		t.Rank, t.cause = rankFailing, ""
-	case t.cause == "":
-		x.addLastRelease(&t, append([]object.Ref{in.Ref()}, backends...), errors.Since)
+	case t.cause == "" && last != nil && errors.Since.Sub(last.Spec.Time) <= blameTime:
+		x.blame(&t, last, parts, errors.Since)
 	}
 	for _, of := range backends[:min(len(backends), several)] {
 		since := errors.Since.Add(-time.Minute).UTC().Format(time.RFC3339)
@@ -45,25 +47,37 @@ func hasMaintenancePage(in *object.Ingress) bool {
 	})
 }
 
-// addLastRelease adds the newest revision of the objects' stacks, and its rollback if the problem has followed it.
-func (x *finder) addLastRelease(t *Problem, objects []object.Ref, began time.Time) {
-	var last *object.Revision
+// lastRevision returns the newest revision of the objects' stacks, or nil.
+func (x *finder) lastRevision(objects []object.Ref) (last *object.Revision) {
 	for _, ref := range objects {
-		if o := x.ByRef[ref]; o != nil {
-			if r := x.Newest[o.Head().Stack]; r != nil && (last == nil || r.Spec.Time.After(last.Spec.Time)) {
-				last = r
-			}
+		o := x.ByRef[ref]
+		if o == nil {
+			continue
+		}
+		if r := x.Newest[o.Head().Stack]; r != nil && (last == nil || r.Spec.Time.After(last.Spec.Time)) {
+			last = r
 		}
 	}
-	if last == nil || began.Sub(last.Spec.Time) > blameTime {
-		return
-	}
-	t.Changed = fmt.Sprintf("Last change: revision %d of %s, %s", last.Spec.Number, last.Spec.Stack, x.DescribeRevision(last))
+	return last
+}
+
+// precedes reports whether a revision was applied before a site's errors began. That time is rounded down.
+func precedes(r *object.Revision, errors time.Time) bool {
+	const rounding = 10 * time.Second
+	return r.Spec.Time.Before(errors.Add(rounding))
+}
+
+// blame adds what a revision has changed in the objects, and how to take it back if the errors have followed it.
+func (x *finder) blame(t *Problem, r *object.Revision, objects []object.Ref, began time.Time) {
+	t.Changed = x.lastChange(r)
 	for _, ref := range objects {
-		t.Fields = append(t.Fields, changedFields(x.change(last, ref))...)
+		t.Fields = append(t.Fields, changedFields(x.change(r, ref))...)
 	}
-	const rounding = 10 * time.Second // of the time at which errors began
-	if last.Spec.Cause == "apply" && last.Status.Phase.Final() && began.Add(rounding).After(last.Spec.Time) {
-		t.Ways = x.rollback(last.Spec.Stack)
+	switch {
+	case r.Spec.Cause != "apply" || !precedes(r, began):
+	case r.Status.Phase.Final():
+		t.Ways = x.rollback(r.Spec.Stack)
+	default:
+		t.Ways = []Way{{"Revert the rollout", x.command("rollout abort --stack %s", r.Spec.Stack)}}
 	}
 }

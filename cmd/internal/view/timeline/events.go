@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,10 +18,12 @@ type event struct {
 	Text  string `json:"text"`
 }
 
-// events returns the subject's events, the newest first.
+// events returns the subject's events, the newest first. It leaves out the steps of rollouts, which would bury the rest.
 func (s *Subject) events(all []*object.Event) (out []event) {
-	own := slices.DeleteFunc(slices.Clone(all), func(e *object.Event) bool { return !s.concerns(e.Spec.About) })
-	slices.SortStableFunc(own, func(a, b *object.Event) int { return b.Spec.Last.Compare(a.Spec.Last) })
+	own := slices.DeleteFunc(slices.Clone(all), func(e *object.Event) bool { return e.Spec.Reason == "step" || !s.concerns(e.Spec.About) })
+	slices.SortStableFunc(own, func(a, b *object.Event) int {
+		return cmp.Or(b.Spec.Last.Compare(a.Spec.Last), cmp.Compare(b.Version, a.Version))
+	})
 	for _, e := range own[:min(len(own), mostEvents)] {
 		text := display.OneLine(e.Spec.Reason + ": " + e.Spec.Message)
 		if e.Spec.Count > 1 {

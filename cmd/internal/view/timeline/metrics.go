@@ -25,21 +25,16 @@ var metrics = []metric{
 		describe: func(b *bucket) string { return phrase.Plural(int(b.Requests), "request") },
 	},
 	{
-		title: "Errors (5xx) per minute", class: "errors", least: 2, label: number,
-		value: func(b *bucket) (float64, bool) { return float64(b.Errors) / float64(b.minutes), true },
-		describe: func(b *bucket) string {
-			if b.Errors == 0 {
-				return "no errors"
-			}
-			return fmt.Sprintf("%s, %.3g %% of requests", phrase.Plural(int(b.Errors), "error"), 100*float64(b.Errors)/float64(max(b.Requests, b.Errors)))
-		},
+		title: "Errors per minute", class: "errors", least: 2, label: number,
+		value:    func(b *bucket) (float64, bool) { return float64(b.Failed()) / float64(b.minutes), true },
+		describe: (*bucket).errors,
 	},
 	{
 		title: "Latency, 95th percentile", class: "values", least: 0.002, label: seconds,
-		value: func(b *bucket) (float64, bool) { return b.Latency(0.95).Seconds(), b.Requests > 0 },
+		value: func(b *bucket) (float64, bool) { return b.Latency(0.95).Seconds(), b.Latency(0.95) > 0 },
 		describe: func(b *bucket) string {
-			if b.Requests == 0 {
-				return "no requests"
+			if b.Latency(0.95) == 0 {
+				return "no responses"
 			}
 			return seconds(b.Latency(0.95).Seconds()) + ", median " + seconds(b.Latency(0.5).Seconds())
 		},
@@ -50,10 +45,22 @@ var metrics = []metric{
 		describe: func(b *bucket) string { return b.usage(number(float64(b.peak.CPU) / 1000)) },
 	},
 	{
-		title: "Memory in MiB", class: "values", least: 2, label: number,
+		title: "Memory in MiB", class: "values", least: 2, label: func(v float64) string { return fmt.Sprintf("%.0f", v) },
 		value:    func(b *bucket) (float64, bool) { return float64(b.peak.Memory) / mebibyte, b.measured > 0 },
 		describe: func(b *bucket) string { return b.usage(b.peak.Memory.Human()) },
 	},
+}
+
+func (b *bucket) errors() string {
+	failed := b.Failed()
+	if failed == 0 {
+		return "no errors"
+	}
+	text := fmt.Sprintf("%s, %s %% of requests", phrase.Plural(int(failed), "error"), number(100*float64(failed)/float64(max(b.Requests, failed))))
+	if b.Abandoned > 0 {
+		text += fmt.Sprintf("; %d unanswered", b.Abandoned)
+	}
+	return text
 }
 
 func (b *bucket) usage(peak string) string {

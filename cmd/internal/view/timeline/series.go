@@ -29,7 +29,7 @@ func (b *bucket) add(minute object.Sample) {
 		b.measured++
 	}
 	b.peak = object.Resource{CPU: max(b.peak.CPU, minute.CPU), Memory: max(b.peak.Memory, minute.Memory)}
-	if b.minutes == 0 || minute.Errors > b.worst.Errors {
+	if b.minutes == 0 || minute.Failed() > b.worst.Failed() {
 		b.worst = minute
 	}
 	b.minutes++
@@ -100,14 +100,14 @@ func (s *Subject) steps(x *series) (out []step) {
 func (s *Subject) lastErrors(samples []object.Sample) *step {
 	var worst object.Sample
 	for _, x := range slices.Backward(samples) {
-		if x.Errors == 0 && worst.Errors > 0 {
+		if x.Failed() == 0 && worst.Failed() > 0 {
 			break
 		}
-		if x.Errors > worst.Errors {
+		if x.Failed() > worst.Failed() {
 			worst = x
 		}
 	}
-	if worst.Errors == 0 {
+	if worst.Failed() == 0 {
 		return nil
 	}
 	return &step{"Show the logs of the errors at " + s.survey.Clock(worst.Time), worst.Time.UTC()}

@@ -25,7 +25,7 @@ type key struct {
 // Recorder collects samples. The zero value is ready, and its methods may be called concurrently.
 type Recorder struct {
 	mu       sync.Mutex
-	counters map[object.Ref]object.SetTraffic // at the last call of CountRequests
+	counters map[object.Ref]object.Sample // at the last call of CountRequests
 
 	minute   time.Time // of the readings in usage
 	readings int
@@ -36,24 +36,38 @@ type Recorder struct {
 }
 
 // CountRequests records by how much the counters of the ingress have grown.
-func (r *Recorder) CountRequests(now time.Time, counters map[object.Ref]object.SetTraffic) {
+func (r *Recorder) CountRequests(now time.Time, counters map[object.Ref]object.Sample) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for of, total := range counters {
-		before := r.counters[of]
-		if hasRestarted(before, total) {
-			before = object.SetTraffic{}
-		}
-		if added := total.Since(before); added.Requests > 0 || added.Errors > 0 {
-			r.add(object.Sample{Of: of, Time: now.Truncate(time.Minute), Requests: added.Requests, Errors: added.Errors, Took: added.Took})
+		if added := growth(r.counters[of], total); added.Requests > 0 || added.Errors > 0 {
+			added.Of, added.Time = of, now.Truncate(time.Minute)
+			r.add(added)
 		}
 	}
 	r.counters = counters
 }
 
-func hasRestarted(before, total object.SetTraffic) bool {
-	hasGrown := func(earlier, later uint64) bool { return earlier <= later }
-	return total.Requests < before.Requests || total.Errors < before.Errors || !slices.EqualFunc(before.Took, total.Took, hasGrown)
+// growth returns what counters have counted since an earlier reading, or since their restart if one has shrunk.
+func growth(before, total object.Sample) object.Sample {
+	restarted := false
+	since := func(earlier, later uint64) uint64 {
+		restarted = restarted || later < earlier
+		return later - earlier
+	}
+	added := object.Sample{
+		Requests:  since(before.Requests, total.Requests),
+		Errors:    since(before.Errors, total.Errors),
+		Abandoned: since(before.Abandoned, total.Abandoned),
+		Took:      slices.Clone(total.Took),
+	}
+	for i := range min(len(before.Took), len(total.Took)) {
+		added.Took[i] = since(before.Took[i], total.Took[i])
+	}
+	if restarted {
+		return growth(object.Sample{}, total)
+	}
+	return added
 }
 
 // AddUsage records a reading of what the pods of each owner use. The first reading of a minute completes the averages

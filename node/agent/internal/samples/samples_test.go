@@ -15,7 +15,7 @@ func TestSamplesWaitForTheMasters(t *testing.T) {
 	web := object.Ref{Name: "web"}
 	at := func(seconds int64) time.Time { return time.Unix(seconds, 0) }
 	measure := func(seconds int64, requests uint64, memory object.Bytes) {
-		r.CountRequests(at(seconds), map[object.Ref]object.SetTraffic{web: {Requests: requests, Took: []uint64{requests}}})
+		r.CountRequests(at(seconds), map[object.Ref]object.Sample{web: {Requests: requests, Took: []uint64{requests}}})
 		r.AddUsage(at(seconds), map[object.Ref]object.Resource{web: {Memory: memory}})
 	}
 	expect := func(want ...string) {
