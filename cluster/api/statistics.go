@@ -28,7 +28,7 @@ type statisticsInput struct {
 	Namespace string    `path:"namespace"`
 	Kind      string    `query:"kind" required:"true" doc:"A kind of workload, or ingress."`
 	Name      string    `query:"name" required:"true"`
-	Since     time.Time `query:"since" doc:"Only minutes that start at or after this time. Default: the last 24 hours."`
+	Since     time.Time `query:"since" doc:"A time within the first minute to return. Default: the last 24 hours."`
 	Stale     bool      `query:"stale" doc:"Answer with what this master knows, which may be behind."`
 }
 
@@ -42,7 +42,7 @@ func (s *Server) getStatistics(ctx context.Context, in *statisticsInput) (*answe
 	if err != nil {
 		return nil, err
 	}
-	samples, err := s.statistics.Query(ctx, statistics.NamesOf(s.Cluster.Snapshot(), o), since)
+	samples, err := s.statistics.Query(ctx, statistics.NamesOf(s.Cluster.Snapshot(), o), since.Truncate(time.Minute))
 	return &answer[object.Statistics]{Body: object.Statistics{Until: s.Now().UTC(), Samples: samples}}, err
 }
 

@@ -15,7 +15,7 @@ import (
 
 func TestWhoReadsStatisticsAndAccessLogs(t *testing.T) {
 	w := newWorld(t, "m1")
-	created := time.Now().Add(-time.Hour).UTC().Truncate(time.Minute)
+	created := time.Now().Add(-time.Hour).UTC().Truncate(time.Minute).Add(time.Second)
 	site := &object.Ingress{Meta: object.Meta{Kind: object.KindIngress, Namespace: "preview", Name: "site"}}
 	c := object.Changeset{Author: "test", Time: created}
 	c.Create(&object.Namespace{Meta: object.Meta{Kind: object.KindNamespace, Name: "preview"}})
