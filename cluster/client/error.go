@@ -170,8 +170,8 @@ func (r refusals) exhausted(last error) error {
 		}
 		return &e
 	}
-	if answer, ok := errors.AsType[*object.Error](last); ok && answer.Code == object.CodeUnavailable && answer.Ref.Kind == object.KindPod {
-		return last // a master has answered, and the pod is what is unavailable
+	if answer, ok := errors.AsType[*object.Error](last); ok && answer.Code == object.CodeUnavailable && (answer.Ref.Kind == object.KindPod || answer.Ref.Kind == object.KindNode) {
+		return last // a master has answered, and the pod or node is what is unavailable
 	}
 	e := *object.Errorf(object.CodeOf(last), object.Ref{}, "%w", last)
 	switch {
@@ -199,4 +199,10 @@ func join(list []*misfit) string {
 		words[i] = m.err.Error()
 	}
 	return strings.Join(words, "; ")
+}
+
+// concernsLostNode reports whether a master has answered that the request needs a lost node. The others would answer the same.
+func concernsLostNode(err error) bool {
+	answer, ok := errors.AsType[*object.Error](err)
+	return ok && answer.Ref.Kind == object.KindNode && strings.HasPrefix(answer.Message, "has been lost")
 }
