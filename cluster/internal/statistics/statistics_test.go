@@ -52,7 +52,7 @@ func copyAll(t *testing.T, from, to *Store, at *Cursor) {
 // Masters lead, restart and copy in any order. In the end, each has every request once.
 func TestMastersAgree(t *testing.T) {
 	for seed := range seeds.Each(t, 10) {
-		dice := rand.New(rand.NewPCG(uint64(seed), 0))
+		dice := rand.New(rand.NewPCG(seed, 0))
 		dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 		stores := []*Store{NewStore(dirs[0]), NewStore(dirs[1]), NewStore(dirs[2])}
 		var cursors [3][3]Cursor

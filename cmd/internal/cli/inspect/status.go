@@ -49,6 +49,10 @@ func (c *StatusCmd) Run(s *cli.Session) error {
 			return err
 		}
 		list = problem.InNamespaces(list, strings.Fields(c.Namespace))
+	} else {
+		for i := range list { // this command knows only how long it has waited itself
+			list[i].At, list[i].Since = 0, ""
+		}
 	}
 	list = problem.Fold(list)
 	health := healthOf(list)

@@ -36,6 +36,13 @@ var commandExamples = map[string][]commandExample{
 		{"Plan all stacks below a directory together", "berth plan --all stacks --environment staging --var env=staging"},
 		{"Use the image digests that ran in another environment", "berth plan --images production.images.json"},
 	},
+	"status": {
+		{"List what is failing, with the commands that help", "berth status"},
+		{"Check one namespace in a script", "berth status -n shop --json"},
+	},
+	"notification test": {
+		{"Send a test message to the receiver of a notification", "berth notification test -n ops production"},
+	},
 	"plan drain": {
 		{"Show where the pods of a node would go", "berth plan drain n2"},
 	},

@@ -24,7 +24,11 @@ func (d *feed) Timeline(ctx context.Context, q timeline.Query) (timeline.Page, e
 	if now == nil || now.Waiting {
 		return timeline.Page{}, errors.New("the masters have not answered yet")
 	}
-	subject := timeline.NewSubject(q, now.Cluster())
+	cluster := now.Cluster()
+	subject := timeline.NewSubject(q, cluster)
+	if !cluster.LeaderlessSince.IsZero() {
+		return subject.Page(timeline.Records{Failures: []error{errors.New("the masters have no leader, so charts and events are unavailable")}})
+	}
 	return subject.Page(recordsOf(ctx, d.connection(), subject))
 }
 

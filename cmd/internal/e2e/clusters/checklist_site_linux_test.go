@@ -104,7 +104,7 @@ func (s *checklistSite) startCA() {
 func (s *checklistSite) startStore(rclone string) {
 	s.office.Upload(rclone, "rclone")
 	s.office.Run("mkdir -p /var/store/backups")
-	s.office.Run("systemd-run ./rclone serve s3 /var/store --addr :9000 --config '' --etag-hash '' --auth-key berth," + checklistKey)
+	s.office.Run("systemd-run --unit store ./rclone serve s3 /var/store --addr :9000 --config '' --etag-hash '' --auth-key berth," + checklistKey)
 }
 
 func (s *checklistSite) installCluster() {

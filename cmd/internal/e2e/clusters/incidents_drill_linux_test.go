@@ -104,7 +104,7 @@ func (s *checklistSite) crashAndFailBackup() {
 
 	s.pager.refuse(2)
 	s.get("/crash")
-	s.office.Run("mv /var/store/backups /var/store/away; touch /var/store/backups")
+	s.office.Run("mount --bind -o ro /var/store /var/store")
 	s.admin.Run("! berth backup run -n ops all")
 	problems := []string{"A process of deployment.web", "deployment.web in shop is in a crash loop", "The last run of backup.all"}
 	for _, title := range problems {
@@ -112,7 +112,7 @@ func (s *checklistSite) crashAndFailBackup() {
 	}
 	s.leader().Run("systemctl restart berth-master")
 
-	s.office.Run("rm /var/store/backups; mv /var/store/away /var/store/backups")
+	s.office.Run("umount /var/store; systemctl restart store")
 	s.office.Run("berth rollback 1 --stack site --auto-approve")
 	s.admin.Run("berth backup run -n ops all")
 	for _, title := range problems {
@@ -133,6 +133,8 @@ func (s *checklistSite) loseServers() {
 	m := s.pager.await(cut, "(?s)Critical: Node "+victim.Name+" is lost.*ingress.site in shop answers with errors")
 	s.t.Logf("The message came %s after the power cut. berth status shows:\n%s", m.at.Sub(cut), s.office.Run("! berth --config berth/config status"))
 	withinMinutes(s.t, "Prometheus has the alert", func() bool { return slices.Contains(s.firedAlerts(), "BerthNodeLost") })
+
+	s.office.Run("! timeout 10 berth logs ingress/shop/site --tail 1 2>errors; grep 'has been lost' errors")
 
 	second := s.leader()
 	second.CutPower()

@@ -75,3 +75,20 @@ func TestLostServerIsOneProblem(t *testing.T) {
 	s.nodes[1].Status.Network.Unreachable = "n1,n3"
 	expect("critical ingress.site in shop answers with errors +0", "warning Node n1 is lost +2", "warning Node n2 has a network problem +0")
 }
+
+func TestFailingSiteBlamesTheRevisionThatChangedIt(t *testing.T) {
+	for name, edit := range map[string]func(*object.Revision){
+		"another object": func(r *object.Revision) { r.Spec.Changes[0].Ref.Name = "other" },
+		"a rename":       func(r *object.Revision) { r.Spec.Changes[0].Owns = true },
+	} {
+		s := newShop()
+		s.addFailingSite(time.Minute)
+		later := s.revise(3, "apply", object.OpUpdate, 90*time.Second)
+		edit(later)
+		s.Objects = append(s.Objects, later)
+		const want = "Roll back, which also undoes 1 later revision: berth rollback 1 --stack shop"
+		if text := s.problemsText(); !strings.Contains(text, want) {
+			t.Errorf("%s: want %q in\n%s", name, want, text)
+		}
+	}
+}

@@ -42,7 +42,7 @@ func (x *finder) nodeProblem(n *object.Node) {
 			case x.nodeOf(p) != n.Name:
 			case waitsForNode(p):
 				wait = append(wait, p.Namespace+"/"+p.Name)
-			case !p.Terminal() && !p.Owner.IsZero():
+			case !p.Terminal() && !p.Owner.IsZero() && p.Owner.Kind != object.KindDaemonSet:
 				moving++
 			}
 		}
@@ -50,6 +50,7 @@ func (x *finder) nodeProblem(n *object.Node) {
 	slices.Sort(wait)
 	if n.Spec.Drain {
 		t.Delay = rebootDelay
+		t.Title += " after a drain"
 	}
 	switch {
 	case monitor.Silent(n):

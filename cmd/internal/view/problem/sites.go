@@ -8,6 +8,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view/internal/survey"
+	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
 
 // siteErrors adds the problem of an ingress that keeps answering with 5xx.
@@ -18,6 +19,11 @@ func (x *finder) siteErrors(in *object.Ingress) {
 	}
 	name, backends := survey.Called(in.Ref()), x.Backends(in)
 	parts := append([]object.Ref{in.Ref()}, backends...)
+	for _, d := range in.Destinations() {
+		parts = append(parts, d.Service)
+	}
+	slices.SortFunc(parts, object.Ref.Compare)
+	parts = slices.Compact(parts)
 	last := x.lastRevision(parts)
 	t := Problem{
 		Health: Failing, Rank: rankOutage, Delay: siteDelay, Title: name + " answers with errors",
@@ -47,15 +53,20 @@ func hasMaintenancePage(in *object.Ingress) bool {
 	})
 }
 
-// lastRevision returns the newest revision of the objects' stacks, or nil.
+// lastRevision returns the newest revision that has changed more of one of the objects than its name, or nil.
 func (x *finder) lastRevision(objects []object.Ref) (last *object.Revision) {
 	for _, ref := range objects {
 		o := x.ByRef[ref]
 		if o == nil {
 			continue
 		}
-		if r := x.Newest[o.Head().Stack]; r != nil && (last == nil || r.Spec.Time.After(last.Spec.Time)) {
-			last = r
+		changesIt := func(c object.RevisionChange) bool { return c.Ref == ref && !c.Owns }
+		for _, r := range x.History(o.Head().Stack) {
+			wasUndone := r.Spec.Cause == object.CauseRevert || r.Status.Phase == object.RevisionReverted
+			isNewer := last == nil || r.Spec.Time.After(last.Spec.Time)
+			if isNewer && !wasUndone && slices.ContainsFunc(r.Spec.Changes, changesIt) {
+				last = r
+			}
 		}
 	}
 	return last
@@ -76,8 +87,23 @@ func (x *finder) blame(t *Problem, r *object.Revision, objects []object.Ref, beg
 	switch {
 	case r.Spec.Cause != "apply" || !precedes(r, began):
 	case r.Status.Phase.Final():
-		t.Ways = x.rollback(r.Spec.Stack)
+		t.Ways = x.rollbackBefore(r)
 	default:
 		t.Ways = []Way{{"Revert the rollout", x.command("rollout abort --stack %s", r.Spec.Stack)}}
 	}
+}
+
+// rollbackBefore returns the command that takes a stack back to its last healthy revision before r, if there is one.
+func (x *finder) rollbackBefore(r *object.Revision) []Way {
+	history := x.History(r.Spec.Stack)
+	later := slices.Index(history, r)
+	target := object.HealthyBefore(history[later:])
+	if target == 0 {
+		return nil
+	}
+	does := "Roll back"
+	if later > 0 {
+		does += ", which also undoes " + phrase.Plural(later, "later revision")
+	}
+	return []Way{{does, x.command("rollback %d --stack %s", target, r.Spec.Stack)}}
 }

@@ -101,7 +101,7 @@ func (x *finder) lacking(o object.Object, pods []*object.Pod, ready, want int) {
 		if !bare {
 			t.Why = fmt.Sprintf("%d of %s ready\n%s", ready, phrase.Plural(want, "pod"), why)
 		}
-		x.since(&t, worst.Status.Started) // the reason of a crash loop comes and goes
+		t.At, t.Since = 0, "" // pods do not record their first crash
 	case bare && worst.Terminal():
 		t.Title = survey.Called(o.Ref()) + " does not run"
 	case bare:

@@ -36,7 +36,11 @@ var metrics = []metric{
 			if b.Latency(0.95) == 0 {
 				return "no responses"
 			}
-			return seconds(b.Latency(0.95).Seconds()) + ", median " + seconds(b.Latency(0.5).Seconds())
+			text := seconds(b.Latency(0.95).Seconds()) + ", median " + seconds(b.Latency(0.5).Seconds())
+			if b.Abandoned > 0 {
+				text += fmt.Sprintf("; %d unanswered", b.Abandoned)
+			}
+			return text
 		},
 	},
 	{

@@ -133,12 +133,21 @@ func (s *Subject) summary() string {
 
 func (s *Subject) problems() (out []keyedProblem) {
 	for _, t := range problem.FindIn(s.cluster, s.survey) {
-		if of, err := object.ParseRef(t.Page); err == nil && s.includes(of) {
+		of, _ := object.ParseRef(t.Page) // most problems of machines have no page
+		if s.includes(of) {
 			t.Page = ""
-			out = append(out, keyedProblem{t.Key, t})
+		} else if !s.isBehind(s.survey.ByRef[of]) {
+			continue
 		}
+		out = append(out, keyedProblem{t.Key, t})
 	}
 	return out
+}
+
+// isBehind reports whether o is an ingress that leads to the subject.
+func (s *Subject) isBehind(o object.Object) bool {
+	in, ok := o.(*object.Ingress)
+	return ok && in.Namespace == s.Of.Namespace && slices.Contains(s.survey.Backends(in), s.Of)
 }
 
 // links returns the workloads of an ingress, or the ingresses and pods of a workload.
@@ -149,8 +158,8 @@ func (s *Subject) links() (out []link) {
 		}
 	}
 	for _, o := range s.cluster.Objects {
-		if in, ok := o.(*object.Ingress); ok && in.Namespace == s.Of.Namespace && slices.Contains(s.survey.Backends(in), s.Of) {
-			out = append(out, link{in.Ref().String(), in.Ref().Address()})
+		if s.isBehind(o) {
+			out = append(out, link{o.Ref().String(), o.Ref().Address()})
 		}
 	}
 	for _, p := range s.survey.Pods[s.Of] {
