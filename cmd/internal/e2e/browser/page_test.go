@@ -201,7 +201,7 @@ func testPageRollout(t *testing.T, browser context.Context) {
 
 	// What the page's policy blocks would have been heard.
 	p.complains()
-	p.do(chromedp.Evaluate[chromedp.Void](`document.body.append(Object.assign(new Image(), {src: "data:,"}))`))
+	p.do(chromedp.Evaluate[chromedp.Void](`document.body.append(Object.assign(new Image(), {src: URL.createObjectURL(new Blob())}))`))
 	until(p, "complains of a picture that is not its own", func() (string, bool) {
 		heard := strings.Join(p.complains(), "\n")
 		return heard, strings.Contains(heard, "Content Security Policy")
