@@ -41,6 +41,9 @@ type Volume struct {
 	Shared    bool      `json:"shared,omitempty" hcl:"shared" doc:"Allows several pods to write to a host_path at the same time. Otherwise, the one pod that uses the directory on a node stops before its replacement starts there."`
 	Create    bool      `json:"create,omitempty" hcl:"create" doc:"Creates a missing host_path as a directory that belongs to root."`
 
+	Projected   *Projection `json:"projected,omitempty" hcl:"projected,block" doc:"Combines selected keys of config maps and secrets in one read-only directory."`
+	ChangeGroup string      `json:"change_group,omitempty" hcl:"change_group" enum:",always,on_mismatch" doc:"Gives the existing files of a persistent volume to the group of owner, and lets it read and write them, before the pod starts. With on_mismatch, this happens only if that group cannot write the top directory. A revert does not undo it."`
+
 	Backup *VolumeBackupSpec `json:"backup,omitempty" hcl:"backup,block" effect:"in_place" doc:"How backups save a volume that has a size without stopping its pod. A change restarts no pod."`
 }
 

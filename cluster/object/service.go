@@ -141,6 +141,8 @@ type Endpoint struct {
 	// Lost marks a pod that is not ready only because its node is lost. Nodes that still reach it use it while the
 	// service has no ready pod.
 	Lost bool `json:"lost,omitempty" older:"omit"`
+	// Hostname replaces the pod's name in DNS, if the service is the pod's subdomain.
+	Hostname string `json:"hostname,omitempty" older:"omit"`
 }
 
 // Endpoints carries the name of its service.

@@ -75,13 +75,13 @@ func (m *Mount) check(c *checker, at *step) {
 
 func (v *Volume) check(c *checker, at *step) {
 	n := 0
-	for _, set := range []bool{v.ConfigMap != "", v.Secret != "", v.EmptyDir != nil, v.HostPath != "", v.Size != 0, v.Volume != ""} {
+	for _, set := range []bool{v.ConfigMap != "", v.Secret != "", v.Projected != nil, v.EmptyDir != nil, v.HostPath != "", v.Size != 0, v.Volume != ""} {
 		if set {
 			n++
 		}
 	}
 	if n != 1 {
-		c.fail(at, "Not one source", "A volume must have exactly one of size, volume, config_map, secret, empty_dir and host_path; this has %d.", n)
+		c.fail(at, "Not one source", "A volume must have exactly one of size, volume, config_map, secret, projected, empty_dir and host_path; this has %d.", n)
 	}
 	if v.Class != "" && v.Size == 0 {
 		c.fail(at.to("class"), "Only with a size", "class says where the data of a volume with a size is stored.")
@@ -109,6 +109,9 @@ func (v *Volume) checkAccess(c *checker, at *step) {
 	}
 	if v.HostPath != "" && v.Owner != "" {
 		c.fail(at.to("owner"), "Not for a host_path", ofNode)
+	}
+	if v.ChangeGroup != "" && (!v.persistent() || !strings.Contains(v.Owner, ":")) {
+		c.fail(at.to("change_group"), "No group to apply", "change_group needs a persistent volume whose owner has a group, such as owner = \":1000\".")
 	}
 	if most := FileMode(0o7777); v.Mode < 0 || v.Mode > most {
 		c.fail(at.to("mode"), "Invalid mode", "%d is not a mode; \"%s\" is the highest.", int(v.Mode), most)

@@ -14,10 +14,10 @@ import (
 // stop signal.
 const signalTime = 2 * time.Second
 
-// beforeStop runs the before_stop command of a running container, and returns what is left of the grace period.
-// It runs once for each attempt, unless it is interrupted.
+// beforeStop waits for the stop_delay of a running container, runs its before_stop command, and returns what is left of
+// the grace period. It runs once for each attempt, unless it is interrupted.
 func (r *runner) beforeStop(ctx context.Context, id string, grace time.Duration) time.Duration {
-	if len(r.c.BeforeStop) == 0 || grace <= 0 {
+	if len(r.c.BeforeStop) == 0 && r.c.StopDelay == 0 || grace <= 0 {
 		return grace
 	}
 	r.w.mu.Lock()
@@ -29,10 +29,8 @@ func (r *runner) beforeStop(ctx context.Context, id string, grace time.Duration)
 	reserve, begun := min(signalTime, grace/2), time.Now()
 	limited, cancel := context.WithTimeout(ctx, grace-reserve)
 	defer cancel()
-	command, err := r.arguments(limited, "before_stop", object.Placeholder.String)
-	if err == nil {
-		err = r.exec(id, r.c.BeforeStop[0])(limited, command)
-	}
+	sleep(limited, r.c.StopDelay.D())
+	err := r.runBeforeStop(limited, id)
 	left := max(grace-time.Since(begun), reserve)
 	if ctx.Err() != nil {
 		return left
@@ -52,4 +50,15 @@ func (r *runner) beforeStop(ctx context.Context, id string, grace time.Duration)
 	r.w.a.reports.addEvent(object.NodeEvent{Reason: "before_stop_failed", Warning: true, Pod: r.w.pod.Ref(),
 		Message: fmt.Sprintf("before_stop of container %s failed: %.300s", r.c.Name, why)})
 	return left
+}
+
+func (r *runner) runBeforeStop(ctx context.Context, id string) error {
+	if len(r.c.BeforeStop) == 0 {
+		return nil
+	}
+	command, err := r.arguments(ctx, "before_stop", object.Placeholder.String)
+	if err != nil {
+		return err
+	}
+	return r.exec(id, r.c.BeforeStop[0])(ctx, command)
 }

@@ -15,42 +15,45 @@ import (
 func (w *worker) files(contents map[string]object.Revealed) (map[string]map[string]string, error) {
 	files := map[string]map[string]string{}
 	for _, v := range w.pod.Spec.Pod.Volumes {
-		key := contentKey(&v)
-		if key == "" {
-			continue
+		if len(v.Sources()) > 0 {
+			files[v.Name] = map[string]string{}
 		}
-		content, ok := contents[key]
-		if !ok {
-			return nil, notPinned(key, "volume "+v.Name)
-		}
-		if len(content.Binary) == 0 {
-			files[v.Name] = content.Data
-			continue
-		}
-		all := make(map[string]string, len(content.Data)+len(content.Binary))
-		maps.Copy(all, content.Data)
-		for k, v := range content.Binary {
-			raw, err := v.Bytes()
-			if err != nil {
-				return nil, object.Errorf(object.CodeInvalid, object.Ref{}, "%s, key %q: %w", key, k, err)
+		for _, s := range v.Sources() {
+			content, ok := contents[contentKey(s)]
+			if !ok {
+				return nil, notPinned(contentKey(s), "volume "+v.Name)
 			}
-			all[k] = string(raw)
+			if err := addFiles(files[v.Name], s, content); err != nil {
+				return nil, err
+			}
 		}
-		files[v.Name] = all
 	}
 	return files, nil
 }
 
-// contentKey returns the "kind/name" of the config map or secret that a volume shows; empty for
-// other volumes.
-func contentKey(v *object.Volume) string {
-	switch {
-	case v.ConfigMap != "":
-		return "config_map/" + v.ConfigMap
-	case v.Secret != "":
-		return "secret/" + v.Secret
+// addFiles adds the keys that a source selects to the files of a volume.
+func addFiles(files map[string]string, s object.FileSource, content object.Revealed) error {
+	for key, text := range content.Data {
+		if path, selected := s.PathOf(key); selected {
+			files[path] = text
+		}
 	}
-	return ""
+	for key, value := range content.Binary {
+		if path, selected := s.PathOf(key); selected {
+			raw, err := value.Bytes()
+			if err != nil {
+				return object.Errorf(object.CodeInvalid, object.Ref{}, "%s, key %q: %w", contentKey(s), key, err)
+			}
+			files[path] = string(raw)
+		}
+	}
+	return nil
+}
+
+// contentKey returns the "kind/name" of a source's config map or secret.
+func contentKey(s object.FileSource) string {
+	of := s.Ref("")
+	return string(of.Kind) + "/" + of.Name
 }
 
 func notPinned(key, who string) error {

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -22,7 +21,7 @@ func (w *worker) hostname() string {
 	if w.onHost() {
 		return w.a.cfg.Node
 	}
-	return cmp.Or(w.pod.Spec.Pod.Hostname, w.pod.Name)
+	return w.pod.Hostname(w.pod.Spec.Pod)
 }
 
 // sandbox creates or finds the namespaces that the pod's containers share.

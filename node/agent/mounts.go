@@ -62,7 +62,7 @@ func (w *worker) mount(m object.Mount) (container.Mount, error) {
 	ofNode := v.HostPath != "" && !persistent // see withData
 	out := container.Mount{Source: w.paths[m.Volume], Target: m.Path, ReadOnly: m.ReadOnly, NoExec: m.NoExec}
 	switch {
-	case contentKey(&v) != "": // no container can write it, so it has no links
+	case len(v.Sources()) > 0: // no container can write it, so it has no links
 		out.Source, out.ReadOnly = filepath.Join(out.Source, m.Directory, m.File), true
 		return out, nil
 	case ofNode && m.File != "" && isSystemDirectory(v.HostPath):

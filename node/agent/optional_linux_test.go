@@ -9,6 +9,7 @@ import (
 	"github.com/berthdev/berth/node/agent/internal/volumes"
 	"github.com/berthdev/berth/node/network"
 	"github.com/berthdev/berth/node/podidentity"
+	"github.com/berthdev/berth/node/probe"
 	"github.com/berthdev/berth/node/runtime"
 	"github.com/berthdev/berth/node/storage"
 )
@@ -21,6 +22,7 @@ func TestOptionalInterfaces(t *testing.T) {
 	implements[*runtime.Runtime, selfTestingRuntime](t)
 
 	implements[*storage.Storage, volumes.ContentKeeper](t)
+	implements[*storage.Storage, groupStorage](t)
 	implements[*storage.Storage, volumes.Finder](t)
 	implements[*storage.Storage, volumes.Snapshotter](t)
 	implements[*storage.Storage, volumes.SupersedingStorage](t)
@@ -31,6 +33,7 @@ func TestOptionalInterfaces(t *testing.T) {
 	implements[*client.Client, patchingMasters](t)
 
 	implements[podidentity.Issuer, trustVersions](t)
+	implements[*probe.Prober, lifeProber](t)
 	implements[*network.Routes, probingTool](t)
 }
 

@@ -61,8 +61,10 @@ func (w *worker) changedVolumes(before, after map[string]string) map[string]bool
 	before, after = w.versions(before), w.versions(after)
 	out := map[string]bool{}
 	for _, v := range w.pod.Spec.Pod.Volumes {
-		if key := contentKey(&v); key != "" && before[key] != after[key] {
-			out[v.Name] = true
+		for _, s := range v.Sources() {
+			if key := contentKey(s); before[key] != after[key] {
+				out[v.Name] = true
+			}
 		}
 	}
 	return out

@@ -47,6 +47,8 @@ type runner struct {
 	restart *backoff.ExponentialBackOff
 	quick   int // short runs in a row
 
+	releaseNext func() // of a sidecar with start_before: lets the next container start; it can be called repeatedly
+
 	commands chan *commandStart // from clients, for a container that awaits its command
 	command  *commandStart      // that is being started
 

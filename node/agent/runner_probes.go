@@ -20,7 +20,11 @@ func (r *runner) probe(ctx context.Context, id string, sick chan<- string) {
 			return
 		}
 		command := kind + ".exec.command"
-		r.w.a.cfg.Prober.Watch(ctx, r.w.id+"/"+r.c.Name+"/"+kind, r.w.address, q, r.exec(id, r.programOf(command)), func(good bool, why string) {
+		repeat := r.w.a.cfg.Prober.Watch
+		if prober, ok := r.w.a.cfg.Prober.(lifeProber); ok && kind != "readiness" {
+			repeat = prober.WatchLife
+		}
+		repeat(ctx, r.w.id+"/"+r.c.Name+"/"+kind, r.w.address, q, r.exec(id, r.programOf(command)), func(good bool, why string) {
 			if why != "" { // it has the output of a command, or the body of a response
 				why = r.w.masker(ctx)(why)
 			}
@@ -44,6 +48,9 @@ func (r *runner) probe(ctx context.Context, id string, sick chan<- string) {
 		if r.c.Readiness == nil {
 			r.w.change(func(*object.PodStatus) { r.ready = true })
 		}
+	}
+	if r.releaseNext != nil {
+		r.releaseNext()
 	}
 	if p := r.c.Primary; p != nil {
 		r.startPrimaryProbe(ctx, id, p.Delay)
@@ -157,4 +164,9 @@ func (r *runner) exec(id, program string) func(context.Context, []string) error 
 		}
 		return nil
 	}
+}
+
+// lifeProber is a Prober with a schedule of its own for the probes that kill.
+type lifeProber interface {
+	WatchLife(ctx context.Context, key, address string, p object.Probe, exec func(context.Context, []string) error, verdict func(good bool, why string))
 }

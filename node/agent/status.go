@@ -50,7 +50,7 @@ func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 		if !r.init {
 			running = running && r.started
 			ready = ready && (c.Ready || r.resting && len(w.troubles) == 0)
-			served = served && (c.Ready || !r.c.Sidecar)
+			served = served && (c.Ready || !r.c.Sidecar || r.c.StartBefore != "")
 		}
 	}
 	if s.Download != before.Download {

@@ -105,7 +105,7 @@ func (w *worker) stopContainers(ctx context.Context) bool {
 	if len(live) > 0 && !urgent && w.hasItsData(ctx) {
 		defer w.acceptContent(ctx) // a program may remove its only files, such as a socket, when it stops
 	}
-	grace, begun := 30*time.Second, time.Now()
+	grace := 30 * time.Second
 	if t := w.pod.Spec.Pod; t != nil {
 		grace = t.Grace.D()
 	}
@@ -114,15 +114,13 @@ func (w *worker) stopContainers(ctx context.Context) bool {
 		grace = min(grace, evictionGrace)
 	}
 	w.mu.Unlock()
-	for _, sidecars := range []bool{false, true} {
-		left := grace
-		if sidecars {
-			left = max(grace-time.Since(begun), min(grace, sidecarGrace))
-		}
+	left := grace
+	for i, group := range w.stopOrder() {
+		begun := time.Now()
 		var wg sync.WaitGroup
 		for _, id := range slices.Sorted(maps.Keys(live)) {
 			r := live[id]
-			if r.c.Sidecar != sidecars {
+			if !slices.Contains(group, r) {
 				continue
 			}
 			wg.Go(func() {
@@ -135,6 +133,10 @@ func (w *worker) stopContainers(ctx context.Context) bool {
 			})
 		}
 		wg.Wait()
+		left = max(left-time.Since(begun), 0)
+		if sidecarsFollow := i == 0; sidecarsFollow {
+			left = max(left, min(grace, sidecarGrace))
+		}
 	}
 	all, err = w.a.cfg.Runtime.List(ctx)
 	if err != nil {

@@ -83,6 +83,9 @@ func (z *zone) clusterName(owner, rest string, qtype uint16, self []netip.Addr) 
 	// No name of ours has escaped characters, as in `a\.b`.
 	labels := strings.Split(rest, ".")
 	n := len(labels)
+	if labels[n-1] == "pod" && n == 3 {
+		return z.podAddressName(labels[0], owner, qtype)
+	}
 	if labels[n-1] != "svc" || strings.Contains(rest, `\`) {
 		return z.unknown(clusterDomain)
 	}
@@ -112,6 +115,15 @@ func (z *zone) clusterName(owner, rest string, qtype uint16, self []netip.Addr) 
 		}
 	}
 	return z.unknown(clusterDomain)
+}
+
+// podAddressName answers for A-B-C-D.NAMESPACE.pod with that address, if it is one of the cluster's.
+func (z *zone) podAddressName(label, owner string, qtype uint16) reply {
+	address, err := netip.ParseAddr(strings.ReplaceAll(label, "-", "."))
+	if err != nil || !slices.ContainsFunc(z.ranges, func(r netip.Prefix) bool { return r.Contains(address) }) {
+		return z.unknown(clusterDomain)
+	}
+	return z.addresses(owner, qtype, stableTTL, address)
 }
 
 // idle reports whether the service's name exists only while pods are ready, and none is. The
@@ -154,6 +166,9 @@ func (z *zone) serviceName(s *service, owner string, qtype uint16) reply {
 	if s.object.Spec.Type == "external" {
 		return z.externalName(s, owner, qtype)
 	}
+	if qtype == dns.TypeSRV {
+		return z.allPorts(s, owner)
+	}
 	if s.address.IsValid() {
 		r := z.addresses(owner, qtype, stableTTL, s.address)
 		r.own = s.own
@@ -164,6 +179,20 @@ func (z *zone) serviceName(s *service, owner string, qtype uint16) reply {
 		all[i] = p.address
 	}
 	return z.addresses(owner, qtype, movingTTL, shuffled(all)...)
+}
+
+// allPorts answers an SRV query for a service's own name, by which the members of a headless service find each other.
+func (z *zone) allPorts(s *service, owner string) reply {
+	var all reply
+	for i := range s.object.Spec.Ports {
+		r := z.portName(s, &s.object.Spec.Ports[i], owner, dns.TypeSRV)
+		all.answer = append(all.answer, r.answer...)
+		all.extra = append(all.extra, r.extra...)
+	}
+	if len(all.answer) == 0 {
+		return z.nothing(clusterDomain)
+	}
+	return reply{answer: dns.Dedup(all.answer, nil), extra: dns.Dedup(all.extra, nil)}
 }
 
 // shuffled returns a shuffled copy of addresses, so that clients that use the first one, or the

@@ -87,6 +87,9 @@ var everyRecord = []struct {
 	{"_tcp.web.shop.svc.cluster.local", dns.TypeSRV, "NOERROR"}, // something is below it
 	{"_sctp.web.shop.svc.cluster.local", dns.TypeSRV, noSuch},
 	{"_http._tcp.db.shop.svc.cluster.local", dns.TypeSRV, "NOERROR | SRV 0 1 8080 db-0.db.shop.svc.cluster.local. | SRV 0 1 8081 db-1.db.shop.svc.cluster.local."},
+	{"db.shop.svc.cluster.local", dns.TypeSRV, "NOERROR | SRV 0 1 5060 db-0.db.shop.svc.cluster.local. | SRV 0 1 8080 db-0.db.shop.svc.cluster.local. | SRV 0 1 8081 db-1.db.shop.svc.cluster.local."},
+	{"10-78-3-4.shop.pod.cluster.local", dns.TypeA, "NOERROR | A 10.78.3.4"},
+	{"192-0-2-1.shop.pod.cluster.local", dns.TypeA, noSuch},
 	{"_voice._udp.db.shop.svc.cluster.local", dns.TypeSRV, "NOERROR | SRV 0 1 5060 db-0.db.shop.svc.cluster.local."},
 	{"_status._tcp.db.shop.svc.cluster.local", dns.TypeSRV, "NOERROR"}, // no pod listens there
 	{"_http._tcp.canary.shop.svc.cluster.local", dns.TypeSRV, "NOERROR | SRV 0 29490 8080 old-0.canary.shop.svc.cluster.local. | SRV 0 29490 8080 old-1.canary.shop.svc.cluster.local. | SRV 0 6553 8080 new-0.canary.shop.svc.cluster.local."},

@@ -173,13 +173,13 @@ func newService(svc *object.Service, eps *object.Endpoints) (s *service, notes [
 	add := func(list []object.Endpoint, ready bool) {
 		for _, e := range list {
 			if a := read(e.Pod, e.Address); a.IsValid() {
-				s.pods = append(s.pods, pod{name: e.Pod, address: a, ready: ready, allPorts: e.AllPorts, share: e.Share, ports: e.Ports})
+				s.pods = append(s.pods, pod{name: cmp.Or(e.Hostname, e.Pod), address: a, ready: ready, allPorts: e.AllPorts, share: e.Share, ports: e.Ports})
 			}
 		}
 	}
 	add(eps.Spec.Ready, true)
 	add(eps.Spec.NotReady, false)
-	slices.SortFunc(s.pods, func(a, b pod) int { return cmp.Compare(a.name, b.name) })
+	slices.SortStableFunc(s.pods, func(a, b pod) int { return cmp.Compare(a.name, b.name) }) // a ready pod wins a shared host name
 	s.weigh()
 	s.own = ownPods(svc, s.pods)
 	return s, notes

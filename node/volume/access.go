@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,6 +17,13 @@ import (
 type access struct {
 	mode     uint32 // in the form that chmod takes
 	uid, gid int
+	modes    map[string]uint32 // of the files that have one of their own, by path
+}
+
+// ofFile returns the access for one file of a volume.
+func (a access) ofFile(path string) access {
+	a.mode = cmp.Or(a.modes[path], a.mode)
+	return a
 }
 
 // By default, all users of a pod's images can read the files and write to the empty directories.
@@ -32,6 +40,11 @@ func accessOf(vol *object.Volume) (access, error) {
 		of.mode = dirMode
 	} else if of.mode == 0 {
 		of.mode = fileMode
+	}
+	of.modes = map[string]uint32{}
+	for _, s := range vol.Sources() {
+		path, _ := s.PathOf(s.Key)
+		of.modes[path] = uint32(s.Mode) //nolint:gosec // three octal digits
 	}
 	var err error
 	if of.uid, of.gid, err = object.ParseOwner(vol.Owner); err != nil {

@@ -40,7 +40,7 @@ func writeFiles(dir string, files map[string]string, held []string, of access) e
 		temporary += "~"
 	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		file := filepath.Join(dir, name)
+		file, of := filepath.Join(dir, name), of.ofFile(name)
 		b, err := os.ReadFile(file)
 		switch {
 		case err == nil && string(b) == files[name]:

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -78,12 +79,12 @@ func (v *Volumes) prepare(pod string, vol *object.Volume, files map[string]strin
 		return "", err
 	}
 	switch {
-	case vol.Secret != "":
+	case hasSecrets(vol):
 		if err := tmpfs(dir, secretLimit, access{mode: 0o755}); err != nil {
 			return "", err
 		}
 		return dir, writeFiles(dir, files, nil, of)
-	case vol.ConfigMap != "":
+	case len(vol.Sources()) > 0:
 		return dir, writeFiles(dir, files, nil, of)
 	case vol.EmptyDir != nil:
 		return dir, tmpfs(dir, int64(vol.EmptyDir.Size), of)
@@ -91,12 +92,16 @@ func (v *Volumes) prepare(pod string, vol *object.Volume, files map[string]strin
 	return "", object.Errorf(object.CodeInvalid, object.Ref{}, "it has none of config_map, secret, empty_dir, host_path")
 }
 
+func hasSecrets(vol *object.Volume) bool {
+	return slices.ContainsFunc(vol.Sources(), func(s object.FileSource) bool { return s.Secret != "" })
+}
+
 // Replace updates the contents of the config map and secret volumes of a running pod. Files are
 // replaced atomically. Mounts depend on the paths in fixed, by volume: these are never removed, and
 // files among them are written in place.
 func (v *Volumes) Replace(pod string, volumes []object.Volume, files map[string]map[string]string, fixed map[string][]string) error {
 	for _, vol := range volumes {
-		if vol.ConfigMap == "" && vol.Secret == "" {
+		if len(vol.Sources()) == 0 {
 			continue
 		}
 		dir, err := v.dir(pod, vol.Name)
@@ -157,7 +162,7 @@ func (v *Volumes) Paths(pod string, volumes []object.Volume) (map[string]string,
 		if _, err := os.Stat(path); err != nil {
 			return nil, false
 		}
-		if (vol.Secret != "" || (vol.EmptyDir != nil && vol.EmptyDir.Memory)) && !isMount(path) {
+		if (hasSecrets(&vol) || (vol.EmptyDir != nil && vol.EmptyDir.Memory)) && !isMount(path) {
 			return nil, false
 		}
 		paths[vol.Name] = path

@@ -20,6 +20,7 @@ var exempt = map[string]string{
 		Capabilities.drop Container.apparmor Container.liveness Container.no_new_privileges Container.read_only_root Container.reload_signal
 		Container.stop_signal Container.user Container.work_dir EnvFrom.prefix HTTPProbe.headers HTTPProbe.path HTTPProbe.scheme
 		ContainerPort.host_address HTTPProbe.allow_4xx Limits.pids Mount.no_exec Probe.failure Probe.timeout Volume.create Volume.mode Volume.owner
+		FileSource.mode HTTPProbe.follow_redirects Volume.change_group
 		PrimaryProbe.delay PrimaryProbe.failure PrimaryProbe.grpc PrimaryProbe.period PrimaryProbe.success PrimaryProbe.tcp PrimaryProbe.timeout`,
 	"Only the proxies of the nodes read it, and it changes in place.": `
 		BasicAuth.realm IngressPath.connect_timeout IngressPath.headers IngressPath.match IngressPath.protocol IngressPath.retries

@@ -349,6 +349,9 @@ func (r *renderer) uses(b *block, t *body) (first func(useForm, string) string) 
 		case asOneKey:
 			if expression == to.localAddress() {
 				values[asHost] = append(values[asHost], fmt.Sprintf("V%d = %s.data.MODE", to.id, expression))
+			} else if b.id%2 == 0 {
+				t.add(inPod, "volume %q {\nprojected {\nsource {\n%s = %s\nkey = \"MODE\"\npath = \"mode\"\n}\n}\n}", volume, to.kind, name)
+				t.add(inContainer, "mount %q { path = \"/%[1]s\" }", volume)
 			} else {
 				mount(volume, "file = \"MODE\"\n")
 			}

@@ -163,8 +163,11 @@ func (f *fleet) findImages(v *state.Snapshot, node string, but *object.Pod) {
 // stopPod schedules the end of a pod that has to stop.
 func (f *fleet) stopPod(v *state.Snapshot, p *object.Pod, now time.Time) {
 	d := f.model.Stop
-	if t := v.Template(p); t != nil && t.Grace.D() < d {
-		d = t.Grace.D()
+	if t := v.Template(p); t != nil {
+		for i := range t.Containers {
+			d = max(d, f.model.Stop+t.Containers[i].StopDelay.D())
+		}
+		d = min(d, t.Grace.D())
 	}
 	f.schedule(now.Add(d), p, end)
 }

@@ -1,6 +1,7 @@
 package oneoff
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -117,7 +118,23 @@ func (d *derivation) chooseContainers(name string) {
 			containers = append(containers, d.withoutHostPorts(c))
 		}
 	}
+	for i := range containers {
+		if c := &containers[i]; c.StartBefore != "" {
+			c.StartBefore = cmp.Or(firstKept(d.pod.Init[d.pod.InitAfter(c):], init), name)
+		}
+	}
 	d.pod.Init, d.pod.Containers = init, containers
+	d.pod.Subdomain = "" // it is no member of the workload
+}
+
+// firstKept returns the name of the first candidate that is among the kept containers, or "".
+func firstKept(candidates, kept []object.Container) string {
+	for _, c := range candidates {
+		if slices.ContainsFunc(kept, func(k object.Container) bool { return k.Name == c.Name }) {
+			return c.Name
+		}
+	}
+	return ""
 }
 
 func (d *derivation) whyUnneeded(c object.Container, isInit bool) string {
@@ -146,7 +163,7 @@ func (d *derivation) forCommand(c object.Container) object.Container {
 	c.Command, c.Args, c.BeforeStop, c.SecretArguments = nil, nil, nil, nil
 	c.Placeholders = slices.DeleteFunc(slices.Clone(c.Placeholders), func(text string) bool { return !strings.HasPrefix(text, "env[") })
 	c.Readiness, c.Liveness, c.Startup = nil, nil, nil
-	c.StopSignal = "TERM"
+	c.StopSignal, c.StopDelay, c.StartBefore = "TERM", 0, ""
 	c.Mounts = slices.DeleteFunc(slices.Clone(c.Mounts), d.isDropped)
 	if slices.Contains(d.dropped, c.ImageVolumes) {
 		c.ImageVolumes = ""

@@ -161,6 +161,7 @@ func (Endpoints) Reconcile(v *state.Snapshot, key object.Ref, now time.Time) (re
 			continue
 		}
 		e := object.Endpoint{Pod: p.Name, Node: at.node, Address: at.address, Share: shareOf(svc, split, p), Ports: targets(p), AllPorts: traffic.ReceivesAllPorts(v, svc, p)}
+		e.Hostname = hostnameIn(v, svc, p)
 		switch {
 		case at.lost:
 			if exists && hasRole(p) && servedUntilLost(have, p.Name) {
@@ -279,4 +280,15 @@ func shareOf(svc *object.Service, split map[object.Ref]int, p *object.Pod) strin
 		return stableShare
 	}
 	return traffic.ShareOf(svc, p).Name
+}
+
+// hostnameIn returns the name of a pod below a service if that is not the pod's own name, or else "".
+func hostnameIn(v *state.Snapshot, svc *object.Service, p *object.Pod) string {
+	if svc.Spec.Type != "headless" {
+		return ""
+	}
+	if t := v.Template(p); t != nil && t.Subdomain == svc.Name && p.Hostname(t) != p.Name {
+		return p.Hostname(t)
+	}
+	return ""
 }

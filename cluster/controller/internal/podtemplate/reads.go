@@ -105,6 +105,16 @@ func CheckKeys(get func(object.Ref) (object.Object, bool), namespace string, t *
 		}
 		return &reconcile.Failure{Reason: object.ReasonConfig, Message: ReadKey(r) + " " + why}
 	}
+	for _, x := range t.Volumes {
+		for _, s := range x.Sources() {
+			if of := s.Ref(namespace); s.Key != "" {
+				if f := lacks(of.Kind, of.Name, s.Key, true); f != nil {
+					f.Message = "volume " + x.Name + ": " + f.Message
+					return f
+				}
+			}
+		}
+	}
 	for _, name := range t.Logins() {
 		for _, key := range []string{object.RegistryUsername, object.RegistryPassword} {
 			if f := lacks(object.KindSecret, name, key, false); f != nil {
@@ -137,6 +147,8 @@ func CheckKeys(get func(object.Ref) (object.Object, bool), namespace string, t *
 				x := volumes[m.Volume]
 				var f *reconcile.Failure
 				switch {
+				case x.Projected != nil && m.Directory+m.File != "":
+					f = lacksProjected(get, namespace, m, x)
 				case m.Directory != "" && x.ConfigMap != "":
 					f = lacksDirectory(get, object.Ref{Kind: object.KindConfigMap, Namespace: namespace, Name: x.ConfigMap}, m.Directory)
 				case m.Directory != "" && x.Secret != "":
@@ -155,6 +167,18 @@ func CheckKeys(get func(object.Ref) (object.Object, bool), namespace string, t *
 		}
 	}
 	return nil
+}
+
+// lacksProjected returns a failure if a projected volume does not have the file or directory of a mount.
+func lacksProjected(get func(object.Ref) (object.Object, bool), namespace string, m object.Mount, x object.Volume) *reconcile.Failure {
+	for _, s := range x.Sources() {
+		of := s.Ref(namespace)
+		o, _ := get(of)
+		if slices.ContainsFunc(object.DataKeys(o), func(key string) bool { return showsKey(m, x, of, key) }) {
+			return nil
+		}
+	}
+	return &reconcile.Failure{Reason: object.ReasonConfig, Message: fmt.Sprintf("no source of the volume has %q", m.Directory+m.File)}
 }
 
 // lacksDirectory returns a failure if no key of a config map or secret is below a directory.

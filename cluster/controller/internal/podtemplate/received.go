@@ -20,7 +20,7 @@ func Receives(t *object.PodTemplate, of object.Ref, key string) bool {
 			}
 		}
 	}
-	return slices.ContainsFunc(t.Volumes, func(x object.Volume) bool { return isSource(of, x.ConfigMap, x.Secret) && !isMounted(t, x.Name) })
+	return slices.ContainsFunc(t.Volumes, func(x object.Volume) bool { return showsKey(object.Mount{}, x, of, key) && !isMounted(t, x.Name) })
 }
 
 func isMounted(t *object.PodTemplate, volume string) bool {
@@ -70,13 +70,21 @@ func mountsKey(c *object.Container, volumes []object.Volume, of object.Ref, key 
 	return slices.ContainsFunc(c.Mounts, func(m object.Mount) bool {
 		m = m.Origin()
 		i := slices.IndexFunc(volumes, func(x object.Volume) bool { return x.Name == m.Volume })
+		return i >= 0 && showsKey(m, volumes[i], of, key)
+	})
+}
+
+// showsKey reports whether a key is a file in the part of a volume that a mount selects.
+func showsKey(m object.Mount, x object.Volume, of object.Ref, key string) bool {
+	return slices.ContainsFunc(x.Sources(), func(s object.FileSource) bool {
+		path, selected := s.PathOf(key)
 		switch {
-		case i < 0 || !isSource(of, volumes[i].ConfigMap, volumes[i].Secret):
+		case !selected || !isSource(of, s.ConfigMap, s.Secret):
 			return false
 		case m.Directory != "":
-			return strings.HasPrefix(key, m.Directory+"/")
+			return strings.HasPrefix(path, m.Directory+"/")
 		case m.File != "":
-			return key == m.File
+			return path == m.File
 		}
 		return true
 	})

@@ -54,3 +54,22 @@ func TestOnlyReceivedKeysRoll(t *testing.T) {
 		}
 	}
 }
+
+func TestProjectedKeys(t *testing.T) {
+	conf := &object.ConfigMap{Meta: object.Meta{Kind: object.KindConfigMap, Name: "conf"}, Spec: object.ConfigMapSpec{Data: map[string]string{"a": "", "b": ""}}}
+	get := func(object.Ref) (object.Object, bool) { return conf, true }
+	pod := func(key, mountedFile string) *object.PodTemplate {
+		return &object.PodTemplate{
+			Volumes:    []object.Volume{{Name: "v", Projected: &object.Projection{Sources: []object.FileSource{{ConfigMap: "conf", Key: key, Path: "renamed"}}}}},
+			Containers: []object.Container{{Mounts: []object.Mount{{Volume: "v", File: mountedFile}}}},
+		}
+	}
+	for _, file := range []string{"", "renamed"} {
+		if p := pod("a", file); !Receives(p, conf.Ref(), "a") || Receives(p, conf.Ref(), "b") || CheckKeys(get, "", p) != nil {
+			t.Errorf("file = %q: want a valid pod that receives only the selected key", file)
+		}
+	}
+	if CheckKeys(get, "", pod("missing", "")) == nil || CheckKeys(get, "", pod("a", "a")) == nil {
+		t.Error("a missing key or file was accepted")
+	}
+}

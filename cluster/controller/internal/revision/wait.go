@@ -154,7 +154,7 @@ func (a *reconciler) waitForJob(job *object.Job) gate {
 			return a.waitForEnd(p)
 		}
 	}
-	if job.Spec.Timeout != 0 {
+	if job.Spec.Timeout != 0 || job.Spec.Deadline != 0 {
 		a.WakeIn(health.PodDeadline) // a pod may be asked to stop without a change of the job
 		return a.waitForEvent()
 	}

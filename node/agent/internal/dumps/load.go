@@ -74,23 +74,34 @@ func (r delayedReader) Read(p []byte) (int, error) {
 func (l *load) start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("it was not ready within %s", object.Duration(startTimeout)))
 	defer cancel()
-	for _, c := range l.pod.Template.Init {
-		if err := l.runInit(ctx, c.Name); err != nil {
+	for _, init := range l.pod.Template.Init {
+		if err := l.startAll(ctx, func(c object.Container) bool { return c.StartBefore == init.Name }); err != nil {
+			return err
+		}
+		if err := l.runInit(ctx, init.Name); err != nil {
 			return err
 		}
 	}
 	for _, sidecars := range []bool{true, false} {
-		for _, c := range l.pod.Template.Containers {
-			if c.Sidecar != sidecars {
-				continue
-			}
-			if err := l.startContainer(ctx, c.Name); err != nil {
-				return err
-			}
-			l.running = append(l.running, c.Name)
+		if err := l.startAll(ctx, func(c object.Container) bool { return c.Sidecar == sidecars }); err != nil {
+			return err
 		}
 	}
 	return l.awaitReady(ctx)
+}
+
+// startAll starts the selected containers that do not run yet.
+func (l *load) startAll(ctx context.Context, selected func(object.Container) bool) error {
+	for _, c := range l.pod.Template.Containers {
+		if !selected(c) || slices.Contains(l.running, c.Name) {
+			continue
+		}
+		if err := l.startContainer(ctx, c.Name); err != nil {
+			return err
+		}
+		l.running = append(l.running, c.Name)
+	}
+	return nil
 }
 
 func (l *load) startContainer(ctx context.Context, name string) error {
