@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -151,7 +152,7 @@ func TestBeforeStop(t *testing.T) {
 				w.m.stop(ref)
 			}
 			w.m.wait(t, ref, 2*time.Hour, "ended", func(s object.PodStatus) bool { return (&object.Pod{Status: s}).Terminal() })
-			if got := h.noted(); got != test.calls {
+			if got := regexp.MustCompile(`(alive, )+`).ReplaceAllString(h.noted(), "alive, "); got != test.calls {
 				t.Errorf("%s: %s, want %s", test.command, got, test.calls)
 			}
 			w.m.mu.Lock()

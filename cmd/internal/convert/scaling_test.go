@@ -30,6 +30,9 @@ func workloadDocument(kind, name, spec, labels, pod string) string {
 func convertWithNotes(t *testing.T, manifests string, notes []string) *hcl.Configuration {
 	t.Helper()
 	r := convert(t, project(t, file("all.yaml", manifests)))
+	r.Notes = slices.DeleteFunc(r.Notes, func(n Note) bool { // every workload has these
+		return n.Kind == "info" && (n.Path == "kind" || strings.Contains(n.Message, "termination-log"))
+	})
 	if !slices.EqualFunc(r.Notes, notes, func(n Note, want string) bool {
 		kind, part, _ := strings.Cut(want, ": ")
 		return string(n.Kind) == kind && strings.Contains(n.Message, part)

@@ -1,50 +1,8 @@
 package draft
 
 import (
-	"regexp"
 	"slices"
-	"strings"
 )
-
-// Kubernetes restarts a program until its database answers. Berth takes repeated crashes for a
-// failed release, so the workloads that a workload connects to have to start before it.
-
-// Mention is a host name in a text.
-type Mention struct {
-	Host string
-}
-
-var (
-	userInfo = regexp.MustCompile(`//[^/@\s]*@`)
-	hostWord = regexp.MustCompile(`[A-Za-z0-9][\w.-]*`)
-	hostKey  = regexp.MustCompile(`(?i)host|addr|server|url|uri$|endpoint|seed|broker|connect|service|peer|upstream|backend|nodes`)
-	// hostLead matches the end of the text before a host name that has no port.
-	hostLead  = regexp.MustCompile(`(?i)(//|@|@tcp\(|\s-h\s*|(host|hostname|server|addr|address)["']?\s*[=:\s]\s*["']?|_pass\s+|nc\s+(-\w+\s+)+|nslookup\s+)$`)
-	portAfter = regexp.MustCompile(`^:(\d{1,5})\b`)
-)
-
-// leadLength is how much of the text before a word hostLead sees.
-const leadLength = 24
-
-// Mentions finds the known host names in a text. key is the name of the environment variable that has the
-// text, if any. A word counts only where a host is expected, because user names and databases are often
-// named like services.
-func Mentions(key, text string, known func(host string) bool) []Mention {
-	var out []Mention
-	if strings.Contains(text, "@") {
-		text = userInfo.ReplaceAllString(text, "//")
-	}
-	for _, m := range hostWord.FindAllStringIndex(text, -1) {
-		host, before, after := strings.ToLower(strings.TrimRight(text[m[0]:m[1]], ".")), text[max(0, m[0]-leadLength):m[0]], text[m[1]:]
-		if !known(host) || strings.HasPrefix(after, "://") {
-			continue
-		}
-		if portAfter.MatchString(after[:min(len(after), 8)]) || hostLead.MatchString(before) || hostKey.MatchString(key) && !strings.HasSuffix(before, "/") {
-			out = append(out, Mention{host})
-		}
-	}
-	return out
-}
 
 // Order decides which workloads wait for which. The zero value has no workloads.
 type Order struct {
@@ -88,19 +46,6 @@ func (o *Order) Require(from, to *Object) {
 func (o *Order) Prefer(from, to *Object) {
 	v := o.vertex(from)
 	v.edges = append(v.edges, edge{o.vertex(to), false})
-}
-
-// Needs returns the workloads that one is known to need, directly or not, and itself.
-func (o *Order) Needs(x *Object) map[*Object]bool {
-	found := map[*Object]bool{x: true}
-	for todo := []*vertex{o.vertex(x)}; len(todo) > 0; todo = todo[1:] {
-		for _, e := range todo[0].edges {
-			if !found[e.to.Object] {
-				found[e.to.Object], todo = true, append(todo, e.to)
-			}
-		}
-	}
-	return found
 }
 
 // Resolve sets depends_on in the workloads.

@@ -37,6 +37,7 @@ func (p *pod) container(blockType string, n *input.Node) (*draft.Block, error) {
 	} else {
 		policy.OneOf("IfNotPresent")
 	}
+	p.infoOnce(n.Get("name"), noInjection)
 	env := p.environment(b, n)
 	b.Set("command", env.words(n.Get("command"))).Set("args", env.words(n.Get("args")))
 	b.Set("work_dir", draft.Literal(n.Get("workingDir").Text())).Set("env", env.variables)
@@ -67,9 +68,7 @@ func (p *pod) image(n *input.Node) draft.Text {
 
 func (p *pod) lifecycle(b *draft.Block, n *input.Node) {
 	b.Set("before_stop", draft.Strings(n.Get("preStop", "exec", "command").Texts()))
-	if sleep := n.Get("preStop", "sleep"); sleep != nil {
-		p.Info(b, sleep, "The sleep before the stop is left out: Berth waits until no node sends new connections to the pod.")
-	}
+	b.Set("stop_delay", seconds(n.Get("preStop", "sleep", "seconds").IntOr(0), 0))
 	b.Set("stop_signal", draft.Literal(n.Get("stopSignal").Text()))
 	if hook := n.Get("postStart"); hook != nil {
 		p.Lost(b, hook, "Berth has no hook after the start. Move its work to an init container, a sidecar or a job.")
@@ -96,7 +95,10 @@ func (p *pod) security(b *draft.Block, own *input.Node) {
 		p.groups = append(p.groups, group)
 		p.Differs(b, setting("runAsGroup"), "Berth sets a primary group only together with a user, so group %d is a supplementary one.", group)
 	}
-	setting("runAsNonRoot").Done() // it only refuses images whose user is root
+	if guard := setting("runAsNonRoot"); guard.True() && user == 0 {
+		p.Check(b, guard, "Berth does not enforce runAsNonRoot: if the image's user is root, the container runs as root. Set user to rule that out.")
+	}
+	setting("runAsNonRoot").Done()
 	b.SetIf("read_only_root", own.Get("readOnlyRootFilesystem").True())
 	b.SetIf("no_new_privileges", own.Get("allowPrivilegeEscalation").False()).SetIf("privileged", own.Get("privileged").True())
 	for _, profile := range [][2]string{{"seccompProfile", "seccomp"}, {"appArmorProfile", "apparmor"}} {
@@ -167,7 +169,8 @@ func (p *pod) resources(container *draft.Block, n *input.Node) {
 	var devices draft.Map
 	for _, r := range slices.Concat(requests.Entries(), limits.Entries()) {
 		switch {
-		case r.Key == "ephemeral-storage": // nodes evict by actual use when their disk is full
+		case r.Key == "ephemeral-storage":
+			p.infoOnce(r, noDiskLimit)
 			r.Done()
 		case strings.Contains(r.Key, "/"):
 			count := int(quantity(r, 1))

@@ -24,8 +24,6 @@ type content struct {
 	open   bool              // it is absent, and used as a whole
 
 	readByPods, forTLS, forRegistry bool
-	mentions                        []*service // the services that its values name; see mentionedIn
-	searched                        bool
 }
 
 func (x *content) has(key string) bool { _, ok := x.values[key]; return ok }

@@ -27,6 +27,7 @@ type converter struct {
 	published map[publicPort]bool
 	order     draft.Order
 	podRange  *draft.Variable
+	reported  []string // see infoOnce
 
 	defaultClass *input.Node // the PriorityClass with globalDefault
 }
@@ -123,7 +124,7 @@ var unneeded = map[string]string{
 
 const (
 	monitored = "it configures a Prometheus operator. Add the targets and rules to your Prometheus"
-	granted   = "there is no Kubernetes API. A program that calls it needs another way to find its peers"
+	granted   = "there is no Kubernetes API. A program that calls it does not work"
 	issued    = "an ingress obtains its own certificates, and other certificates become variables"
 	external  = "the values of secrets come from variables"
 )
@@ -140,6 +141,8 @@ func (c *converter) report() {
 			c.Rest(m.block, m.Node)
 		case m.merged:
 			c.Converted++
+		case c.grantsNothing(m):
+			c.Info(nil, m.Node, "%s is left out: its role has no rules.", m)
 		case m.kind == "RoleBinding" || m.kind == "ClusterRoleBinding":
 			c.Lost(nil, m.Node, "%s is not translated: %s.", m, granted)
 		case unneeded[m.kind] != "":
@@ -148,4 +151,18 @@ func (c *converter) report() {
 			c.Lost(nil, m.Node, "%s is not translated: Berth has no equivalent for this kind.", m)
 		}
 	}
+}
+
+// grantsNothing reports whether a manifest is a binding to a role of the input that has no rules.
+func (c *converter) grantsNothing(m *manifest) bool {
+	ref := m.Get("roleRef")
+	if ref == nil {
+		return false
+	}
+	of := id{ref.Get("kind").Peek(), m.namespace, ref.Get("name").Peek()}
+	if of.kind == "ClusterRole" {
+		of.namespace = ""
+	}
+	role := c.node(of)
+	return role != nil && len(role.Get("rules").Items()) == 0 && role.Get("aggregationRule") == nil
 }

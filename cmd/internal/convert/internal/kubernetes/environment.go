@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -36,9 +37,9 @@ func (p *pod) environment(b *draft.Block, container *input.Node) *environment {
 		if x := p.content(kind, p.w.namespace, ref.Get("name"), ref.Get("optional").True()); x != nil {
 			e.readAll(x, attribute, n)
 			e.sources = append(e.sources, envSource{x, n.Get("prefix").Peek()})
-			p.w.connects = append(p.w.connects, p.mentionedIn(x)...)
 		}
 	}
+	e.linkServices(container)
 	if p.w.spec.Get("completionMode").Peek() == "Indexed" {
 		e.set("JOB_COMPLETION_INDEX", draft.Insert("self.index"))
 	}
@@ -50,7 +51,6 @@ func (p *pod) environment(b *draft.Block, container *input.Node) *environment {
 			}
 			continue
 		}
-		e.mention(name, n.Get("value").Peek())
 		value := p.ConcealEnv(p.w.object, name, expand(n.Get("value").Text(), e.lookup))
 		if !strings.Contains(n.Get("value").Peek(), "$(") {
 			e.static[name] = value
@@ -83,11 +83,6 @@ func (e *environment) set(name string, value draft.Text) {
 		return
 	}
 	e.index[name], e.variables = len(e.variables), append(e.variables, draft.Pair{Key: name, Value: value})
-}
-
-// mention notes the services that a value names.
-func (e *environment) mention(key, text string) {
-	e.w.connects = append(e.w.connects, e.mentioned(e.w.namespace, key, text)...)
 }
 
 // maxExpanded bounds the text that one reference inserts, because variables that double each other grow
@@ -137,9 +132,7 @@ func expand(text string, lookup func(string) (draft.Text, bool)) draft.Text {
 
 // words reads a command or its arguments.
 func (e *environment) words(n *input.Node) draft.List {
-	texts := n.Texts()
-	e.mention("", " "+strings.Join(texts, " "))
-	return e.expandAll(texts, e.lookup)
+	return e.expandAll(n.Texts(), e.lookup)
 }
 
 // probeWords reads the command of a probe.
@@ -166,7 +159,7 @@ var fields = map[string]draft.Code{
 
 var metadataField = regexp.MustCompile(`^metadata\.(labels|annotations)\['(.+)'\]$`)
 
-// valueFrom returns the value of a variable that has a source. What it cannot translate stays unread.
+// valueFrom returns the value of a variable that has a source.
 func (e *environment) valueFrom(name string, from *input.Node) (draft.Text, bool) {
 	for _, source := range [][2]string{{"configMapKeyRef", "ConfigMap"}, {"secretKeyRef", "Secret"}} {
 		if ref := from.Get(source[0]); ref != nil {
@@ -175,17 +168,19 @@ func (e *environment) valueFrom(name string, from *input.Node) (draft.Text, bool
 			if !x.use(key, optional) {
 				return "", false
 			}
-			e.mention(name, string(x.values[key]))
 			return draft.Insert(x.Ref("data").Index(key)), true
 		}
 	}
+	field := from.Get("fieldRef", "fieldPath").Peek()
+	value := e.field(field)
 	if ref := from.Get("resourceFieldRef"); ref != nil {
-		return e.resourceField(ref)
+		field = ref.Get("resource").Peek()
+		value, _ = e.resourceField(ref)
 	}
-	value := e.field(from.Get("fieldRef", "fieldPath").Peek())
-	if value != "" {
-		from.Ignore("fieldRef")
+	if value == "" {
+		e.Lost(e.container, from, "The variable %s is not set: Berth has no value for %s.", name, cmp.Or(field, "its source"))
 	}
+	from.Ignore("fieldRef")
 	return value, value != ""
 }
 
@@ -193,6 +188,8 @@ func (e *environment) field(path string) draft.Text {
 	switch m := metadataField.FindStringSubmatch(path); {
 	case fields[path] != "":
 		return draft.Insert(fields[path])
+	case m != nil && e.w.kind == "Job" && strings.TrimPrefix(m[2], "batch.kubernetes.io/") == "job-name":
+		return draft.Literal(e.w.object.Name)
 	case m != nil:
 		return draft.Literal(e.w.template.Get("metadata", m[1], m[2]).Peek())
 	case path == "metadata.namespace" && e.w.namespace == e.Config.Namespace:
@@ -200,7 +197,7 @@ func (e *environment) field(path string) draft.Text {
 	case path == "metadata.namespace":
 		return draft.Literal(e.w.namespace)
 	case path == "spec.serviceAccountName":
-		return draft.Literal(e.spec.Get("serviceAccountName").Peek())
+		return draft.Literal(cmp.Or(e.spec.Get("serviceAccountName").Peek(), "default"))
 	}
 	return ""
 }

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -44,20 +45,8 @@ func (p *pod) translate() error {
 	p.placement()
 	p.findVolumes()
 
-	sidecars := false
-	for _, n := range s.Get("initContainers").Items() {
-		b, err := p.container("init", n)
-		if err != nil {
-			return err
-		}
-		if sidecars = sidecars || b.Type == "container"; sidecars && b.Type == "init" {
-			p.Differs(b, n, "Berth starts sidecars after all init containers, so this one cannot use them.")
-		}
-	}
-	for _, n := range s.Get("containers").Items() {
-		if _, err := p.container("container", n); err != nil {
-			return err
-		}
+	if err := p.containers(); err != nil {
+		return err
 	}
 	p.finishVolumes()
 	slices.Sort(p.groups)
@@ -70,10 +59,54 @@ func (p *pod) translate() error {
 	return nil
 }
 
+// containers adds all containers. Each sidecar starts before the next container that is none.
+func (p *pod) containers() error {
+	var sidecars []*draft.Block
+	for _, list := range [][2]string{{"initContainers", "init"}, {"containers", "container"}} {
+		key, blockType := list[0], list[1]
+		for _, n := range p.spec.Get(key).Items() {
+			b, err := p.container(blockType, n)
+			if err != nil {
+				return err
+			}
+			if isSidecar := b.Type != blockType; isSidecar {
+				sidecars = append(sidecars, b)
+				continue
+			}
+			for _, sidecar := range sidecars {
+				sidecar.Set("start_before", draft.Literal(b.Label))
+			}
+			sidecars = nil
+		}
+	}
+	return nil
+}
+
+// subdomain returns the service below which the pods have their full names, or "" if the default is right.
+func (p *pod) subdomain() string {
+	name := p.spec.Get("subdomain").Text()
+	switch {
+	case p.w.kind == "StatefulSet":
+		if name = p.w.spec.Get("serviceName").Text(); name == p.w.object.Name {
+			return ""
+		}
+	case p.w.spec.Get("completionMode").Peek() == "Indexed":
+		name = cmp.Or(name, p.w.object.Name) // for the host names JOB-INDEX
+	}
+	if s := p.services[id{"Service", p.w.namespace, name}]; s != nil {
+		return s.Name
+	}
+	if name != "" && !object.IsName(name) {
+		return draft.Name(name)
+	}
+	return name
+}
+
 func (p *pod) restartPolicy() {
 	switch policy := p.spec.Get("restartPolicy"); {
-	case p.w.object.Kind == object.KindJob: // the job repeats failed pods
-		policy.OneOf("Never", "OnFailure")
+	case p.w.object.Kind == object.KindJob: // the job decides about retries
+		p.w.object.SetIf("retry_in_place", policy.OneOf("OnFailure"))
+		policy.OneOf("Never")
 	case policy.OneOf("Never"):
 		p.Set("restart", draft.Text("never"))
 	case policy.OneOf("OnFailure"):
@@ -89,7 +122,7 @@ func (p *pod) namespaces() {
 	hostNetwork := s.Get("hostNetwork").True()
 	p.SetIf("host_network", hostNetwork).SetIf("host_pid", s.Get("hostPID").True()).SetIf("share_pid", s.Get("shareProcessNamespace").True())
 	if hostname := s.Get("hostname").Text(); !hostNetwork {
-		p.Set("hostname", draft.Literal(hostname))
+		p.Set("hostname", draft.Literal(hostname)).Set("subdomain", draft.Literal(p.subdomain()))
 	}
 	for _, key := range []string{"hostIPC", "setHostnameAsFQDN"} {
 		s.Get(key).OneOf("false")

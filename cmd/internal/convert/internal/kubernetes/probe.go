@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cmd/internal/convert/internal/draft"
@@ -58,7 +59,7 @@ func addCheck(b *draft.Block, probe *input.Node, ports map[string]draft.Expr, en
 		for _, header := range http.Get("httpHeaders").Items() {
 			headers = headers.With(header.Get("name").Text(), draft.Literal(header.Get("value").Text()))
 		}
-		h.Set("headers", headers)
+		h.Set("headers", withDefaultHeaders(headers)).Set("follow_redirects", draft.True)
 	case tcp != nil:
 		b.Add("tcp", "").Set("port", port(tcp))
 	case exec != nil:
@@ -69,4 +70,14 @@ func addCheck(b *draft.Block, probe *input.Node, ports map[string]draft.Expr, en
 		return false
 	}
 	return true
+}
+
+// withDefaultHeaders adds the headers that the kubelet sends. Programs use them to exempt probes from logs and redirects.
+func withDefaultHeaders(headers draft.Map) draft.Map {
+	for _, d := range [][2]string{{"Accept", "*/*"}, {"User-Agent", "kube-probe/1.34"}} {
+		if !slices.ContainsFunc(headers, func(h draft.Pair) bool { return strings.EqualFold(h.Key, d[0]) }) {
+			headers = headers.With(d[0], draft.Literal(d[1]))
+		}
+	}
+	return headers
 }

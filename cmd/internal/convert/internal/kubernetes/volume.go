@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"cmp"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,18 +18,13 @@ type volume struct {
 	template bool // of a stateful set
 
 	translated bool
-	block      *draft.Block // nil if it is made of files, or cannot be translated
+	block      *draft.Block // nil if it cannot be translated
 	content    *content
-	files      []file
+	projected  []string     // the known paths of its files, if it is projected
+	mountedBy  *draft.Block // the first container
 	claim      *claim
 	readOnly   bool
 	written    bool
-}
-
-// file is one key of a config map or secret at a path in the volume.
-type file struct {
-	block     *draft.Block
-	key, path string
 }
 
 func (p *pod) findVolumes() {
@@ -37,6 +33,9 @@ func (p *pod) findVolumes() {
 		p.volumes[n.Get("name").Peek()] = &volume{node: n}
 	}
 	for _, n := range p.w.spec.Get("volumeClaimTemplates").Items() {
+		if overridden := p.volumes[n.Get("metadata", "name").Peek()]; overridden != nil {
+			overridden.node.Done()
+		}
 		p.volumes[n.Get("metadata", "name").Peek()] = &volume{node: n, template: true}
 	}
 }
@@ -84,15 +83,15 @@ func (p *pod) translateVolume(name string, v *volume) {
 		} else {
 			v.block.Set("host_path", v.claim.hostPath).SetIf("shared", p.w.mostReplicas > 1)
 		}
-	case n.Get("configMap") != nil:
-		p.contentVolume(name, v, "ConfigMap", n.Get("configMap"), n.Get("configMap", "defaultMode"), false)
-	case n.Get("secret") != nil:
-		p.contentVolume(name, v, "Secret", n.Get("secret"), n.Get("secret", "defaultMode"), false)
+	case cmp.Or(n.Get("configMap"), n.Get("secret")) != nil:
+		p.files(name, v, []*input.Node{n}, cmp.Or(n.Get("configMap", "defaultMode"), n.Get("secret", "defaultMode")))
+	case n.Get("projected") != nil && strings.HasPrefix(name, "kube-api-access-"): // Kubernetes adds it to every pod
+		n.Done()
 	case n.Get("projected") != nil:
-		p.projected(name, v)
+		p.files(name, v, n.Get("projected", "sources").Items(), n.Get("projected", "defaultMode"))
 	case n.Get("hostPath") != nil:
 		v.block = p.newVolume(name).Set("host_path", draft.Literal(n.Get("hostPath", "path").Text())).SetIf("shared", p.w.mostReplicas > 1)
-		if kind := n.Get("hostPath", "type"); kind.Text() == "DirectoryOrCreate" {
+		if kind := n.Get("hostPath", "type"); kind.Text() == "DirectoryOrCreate" || kind.Peek() == "" {
 			v.block.Set("create", draft.True)
 		} else if kind.Peek() == "FileOrCreate" {
 			p.Differs(v.block, kind, "Berth does not create a file as a host_path. Create it on the nodes first.")
@@ -104,11 +103,11 @@ func (p *pod) translateVolume(name string, v *volume) {
 		v.readOnly = n.Get("nfs", "readOnly").True()
 		v.block = p.newVolume(name).Set("host_path", p.nfs(name, n.Get("nfs"))).Set("shared", draft.True)
 	case n.Get("ephemeral") != nil:
-		v.block = p.newVolume(name)
+		v.block = p.newScratchVolume(name)
 		v.block.Add("empty_dir", "").Set("size", bytesOf(n.Get("ephemeral", "volumeClaimTemplate", "spec", "resources", "requests", "storage")))
 		n.Ignore("ephemeral")
 	case n.Entry("emptyDir") != nil || len(n.Unread()) == 0: // a volume without a source is an empty directory
-		v.block = p.newVolume(name)
+		v.block = p.newScratchVolume(name)
 		dir := n.Get("emptyDir")
 		dir.Get("medium").OneOf("")
 		v.block.Add("empty_dir", "").SetIf("memory", dir.Get("medium").OneOf("Memory")).Set("size", bytesOf(dir.Get("sizeLimit")))
@@ -116,86 +115,28 @@ func (p *pod) translateVolume(name string, v *volume) {
 	p.Rest(cmp.Or(v.block, p.Block), n)
 }
 
-// ownedByGroup gives a new persistent volume to the pod's fsGroup.
-func (p *pod) ownedByGroup(b *draft.Block) {
-	if p.fsGroup >= 0 {
-		setGroup(b, p.fsGroup)
+// newScratchVolume returns a volume with the mode of an emptyDir, in which every user can replace the files of others.
+func (p *pod) newScratchVolume(name string) *draft.Block {
+	if p.fsGroup < 0 {
+		return p.newVolume(name).Set("mode", draft.Mode(0o777))
 	}
+	return p.newVolume(name).Set("owner", draft.Text(":"+strconv.Itoa(p.fsGroup))).Set("mode", draft.Mode(0o2777))
+}
+
+// ownedByGroup gives a persistent volume and its existing files to the pod's fsGroup.
+func (p *pod) ownedByGroup(b *draft.Block) {
+	if p.fsGroup < 0 {
+		return
+	}
+	when := draft.Text("always")
+	if p.spec.Get("securityContext", "fsGroupChangePolicy").Peek() == "OnRootMismatch" {
+		when = "on_mismatch"
+	}
+	b.Set("owner", draft.Text("0:"+strconv.Itoa(p.fsGroup))).Set("mode", draft.Mode(0o2775)).Set("change_group", when)
 }
 
 func setGroup(b *draft.Block, group int) {
 	b.Set("owner", draft.Text(":"+strconv.Itoa(group))).Set("mode", draft.Mode(0o2775))
-}
-
-// contentVolume translates a config map or secret. With items, or as a part of a projected volume, it
-// becomes single files.
-func (p *pod) contentVolume(name string, v *volume, kind string, source, defaultMode *input.Node, projected bool) {
-	optional := source.Get("optional").True()
-	x := p.content(kind, p.w.namespace, cmp.Or(source.Get("secretName"), source.Get("name")), optional)
-	if x == nil {
-		source.Done()
-		if !projected {
-			v.block = p.newVolume(name)
-			v.block.Add("empty_dir", "")
-		}
-		return
-	}
-	p.w.connects = append(p.w.connects, p.mentionedIn(x)...)
-	byMode := map[int]*draft.Block{}
-	block := func(mode int) *draft.Block {
-		if byMode[mode] == nil {
-			byMode[mode] = p.newVolume(name).Set(string(x.Kind), x.Ref("name"))
-			p.fileMode(byMode[mode], mode)
-		}
-		return byMode[mode]
-	}
-	mode := defaultMode.IntOr(0o644)
-	items := source.Get("items").Items()
-	for _, item := range items {
-		if key := item.Get("key").Text(); x.use(key, optional) {
-			v.files = append(v.files, file{block(item.Get("mode").IntOr(mode)), key, path.Clean(item.Get("path").Text())})
-		}
-		item.Done()
-	}
-	switch {
-	case len(items) > 0:
-	case !projected:
-		v.block, v.content = block(mode), x
-	case x.absent:
-		p.Lost(p.Block, source, "The keys of the %s %s are unknown, so it cannot be combined with other files. Mount each key as a file.", kind, x.name)
-	default:
-		for _, key := range x.keys {
-			x.use(key, false)
-			v.files = append(v.files, file{block(mode), key, key})
-		}
-	}
-}
-
-// fileMode sets the access to the files of a config map or secret. They are read-only in any case.
-func (p *pod) fileMode(b *draft.Block, mode int) {
-	if mode &= 0o777; p.fsGroup >= 0 && mode&0o004 == 0 { // the kubelet lets the fsGroup read
-		mode |= 0o440
-		b.Set("owner", draft.Text(":"+strconv.Itoa(p.fsGroup)))
-	}
-	if mode&^0o200 != 0o444 {
-		b.Set("mode", draft.Mode(mode))
-	}
-}
-
-func (p *pod) projected(name string, v *volume) {
-	n := v.node.Get("projected")
-	if strings.HasPrefix(name, "kube-api-access-") { // Kubernetes adds it to every pod
-		n.Done()
-		return
-	}
-	sources := n.Get("sources").Items()
-	for _, source := range sources {
-		if from := source.Get("configMap"); from != nil {
-			p.contentVolume(name, v, "ConfigMap", from, n.Get("defaultMode"), len(sources) > 1)
-		} else if from := source.Get("secret"); from != nil {
-			p.contentVolume(name, v, "Secret", from, n.Get("defaultMode"), len(sources) > 1)
-		}
-	}
 }
 
 // mounts adds the mounts of a container.
@@ -215,11 +156,6 @@ func (p *pod) mounts(container *draft.Block, n *input.Node) {
 		m.Get("recursiveReadOnly").OneOf("Disabled", "IfPossible", "Enabled")
 		target, sub := path.Join("/", m.Get("mountPath").Text()), strings.Trim(path.Join("/", m.Get("subPath").Text()), "/")
 		readOnly := m.Get("readOnly").True() || v.readOnly
-		for _, f := range v.files {
-			if below, ok := strings.CutPrefix(f.path+"/", sub+"/"); ok || sub == "" {
-				container.Add("mount", f.block.Label).Set("path", draft.Literal(path.Join(target, below))).Set("file", draft.Literal(f.key))
-			}
-		}
 		if v.block == nil {
 			continue
 		}
@@ -230,12 +166,23 @@ func (p *pod) mounts(container *draft.Block, n *input.Node) {
 		case v.content != nil:
 			v.content.use(sub, false)
 			b.Set("file", draft.Literal(sub))
-		case draft.IsFileName(sub) && draft.IsFileName(target): // an init container writes it
+		case slices.Contains(v.projected, sub):
 			b.Set("file", draft.Literal(sub))
+		case v.mayHaveFiles(container) && draft.IsFileName(sub) && draft.IsFileName(target):
+			b.Set("file", draft.Literal(sub))
+			p.Check(b, m, "The subPath %s is taken for an existing file. If it is a directory, replace file with directory.", sub)
 		default:
 			b.Set("directory", draft.Literal(sub))
 		}
-		b.SetIf("read_only", readOnly && v.content == nil)
+		b.SetIf("read_only", readOnly && v.content == nil && v.projected == nil)
+		v.mountedBy = cmp.Or(v.mountedBy, container)
 		v.written = v.written || !readOnly
 	}
+}
+
+// mayHaveFiles reports whether anything can have written a volume before a container starts. Otherwise, Kubernetes
+// creates a subPath as a directory.
+func (v *volume) mayHaveFiles(container *draft.Block) bool {
+	isShared := v.claim != nil || cmp.Or(v.node.Get("hostPath"), v.node.Get("nfs")) != nil
+	return isShared || v.mountedBy != nil && v.mountedBy != container
 }

@@ -25,7 +25,6 @@ type workload struct {
 	budget       *manifest
 
 	services []*service // those that are written after it
-	connects []*service // those that its pods name
 	images   []string
 }
 
@@ -122,6 +121,8 @@ func (c *converter) pace(w *workload, startTime, berthDeadline int) {
 		deadline = (needed/60 + 2) * 60
 	}
 	w.object.In("update").Set("min_ready_time", seconds(ready, 0)).Set("progress_deadline", seconds(deadline, berthDeadline))
+	w.object.In("update").Set("tolerate_restarts", draft.True) // Kubernetes starts everything at once, and retries
+	c.infoOnce(w.Get("kind"), reverts)
 	if w.object.Kind == object.KindDeployment {
 		w.object.SetInt("history", max(1, w.spec.Get("revisionHistoryLimit").IntOr(10)), 10)
 	}
@@ -174,7 +175,7 @@ func (c *converter) statefulSet(w *workload) {
 	if s.Get("podManagementPolicy").OneOf("Parallel") {
 		w.object.Set("start", draft.Text("together"))
 	}
-	s.Get("podManagementPolicy").OneOf("OrderedReady")
+	s.Get("podManagementPolicy").OneOf("OrderedReady", "")
 	s.Get("ordinals", "start").OneOf("0")
 	c.updateType(w, s.Get("updateStrategy", "type"))
 	s.Get("updateStrategy", "rollingUpdate", "partition").OneOf("0")
@@ -184,11 +185,12 @@ func (c *converter) statefulSet(w *workload) {
 			c.Lost(w.object.Block, when, "Berth keeps the volumes of removed members until a removed block destroys them.")
 		}
 	}
-	if name := s.Get("serviceName"); name.Peek() != "" && name.Peek() != w.object.Name {
-		c.Differs(w.object.Block, name, "Members resolve under %s as before, but hostname -f prints MEMBER.%s. Check programs that store that name.", name.Peek(), w.object.Name)
-	}
 	s.Ignore("serviceName") // members resolve under every service that selects them
 }
+
+// defaultRetries stands for Kubernetes' six retries. A job of a release may wait for its database, and nine of Berth's
+// retries take about as long.
+var defaultRetries = map[string]int{"CronJob": 6, "Job": 9}
 
 func (c *converter) job(w *workload) {
 	o, s := w.object, w.spec
@@ -198,8 +200,11 @@ func (c *converter) job(w *workload) {
 	completions, parallel := s.Get("completions"), s.Get("parallelism").IntOr(1)
 	w.replicas = completions.IntOr(parallel)
 	o.SetInt("replicas", w.replicas, 1).SetInt("parallel", min(parallel, w.replicas), w.replicas)
-	o.SetInt("retries", s.Get("backoffLimitPerIndex").IntOr(s.Get("backoffLimit").IntOr(6)), 0)
-	o.Set("timeout", seconds(s.Get("activeDeadlineSeconds").IntOr(0), 0))
+	o.SetInt("retries", s.Get("backoffLimitPerIndex").IntOr(s.Get("backoffLimit").IntOr(defaultRetries[w.kind])), 0)
+	o.Set("no_retry", finalExitCodes(s.Get("podFailurePolicy")))
+	c.infoOnce(w.Get("kind"), quickRetries)
+	o.Set("deadline", seconds(s.Get("activeDeadlineSeconds").IntOr(0), 0))
+	o.Set("timeout", seconds(w.template.Get("spec", "activeDeadlineSeconds").IntOr(0), 0))
 	o.SetIf("manual", s.Get("suspend").True())
 	if status := w.Get("status"); w.kind == "Job" && cmp.Or(status.Get("completionTime"), status.Get("succeeded"), status.Get("failed"), status.Get("conditions")) != nil {
 		o.Set("manual", draft.True)
@@ -210,6 +215,21 @@ func (c *converter) job(w *workload) {
 		o.Set("manual", draft.True)
 		c.Differs(o.Block, w.Get("metadata", "annotations", "helm.sh/hook"), "Berth runs no jobs during a destroy or rollback. Run this one with berth job run %s.", o.Name)
 	}
+}
+
+// finalExitCodes reads the first rules of a pod failure policy, as long as they fail the job for a list of exit codes.
+func finalExitCodes(policy *input.Node) (codes draft.List) {
+	for _, rule := range policy.Get("rules").Items() {
+		if rule.Get("action").Peek() != "FailJob" || rule.Get("onExitCodes", "operator").Peek() != "In" {
+			break
+		}
+		for _, code := range rule.Get("onExitCodes", "values").Items() {
+			codes = append(codes, draft.Int(code.IntOr(1)))
+		}
+		rule.Ignore("action")
+		rule.Get("onExitCodes").Ignore("operator") // a containerName stays unread, and is reported
+	}
+	return codes
 }
 
 func isReleaseHook(hook string) bool {
