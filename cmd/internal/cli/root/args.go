@@ -14,7 +14,7 @@ import (
 // --auto-approve. It changes only names of existing long flags, so that -f and -C keep their
 // meaning, and nothing after "--". It also inserts the default arguments of the environment.
 func normalize(app *kong.Application, args []string, env func(string) string) ([]string, error) {
-	args, err := withDefaultArgs(app, args, env)
+	args, err := withDefaultArgs(app, moveNamespaceFlags(app, args), env)
 	if err != nil {
 		return nil, err
 	}

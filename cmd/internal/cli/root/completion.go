@@ -88,7 +88,7 @@ func completeWord(s *cli.Session, app *kong.Application, before, args []string) 
 	}
 	c := &completion{s: s, node: app.Node, given: map[string]string{}}
 	last := len(words) - 1
-	for _, w := range slices.Concat(before, words[:last]) {
+	for _, w := range moveNamespaceFlags(app, slices.Concat(before, words[:last])) {
 		c.read(w)
 	}
 	s.Flags.Address, s.Flags.Token, s.Flags.Config = c.given["address"], c.given["token"], c.given["config"]
