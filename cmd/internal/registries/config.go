@@ -27,18 +27,28 @@ type source struct {
 	root     ocispec.Descriptor
 }
 
+// configDocument is the configuration of an image. OnBuild is an extension by Docker, which ocispec.Image lacks.
+type configDocument struct {
+	ocispec.Platform
+	Config struct {
+		Volumes map[string]struct{}
+		OnBuild []string
+	} `json:"config"`
+}
+
 // config returns the platforms of the image and the VOLUME paths of its first variant for Linux, or nil if they cannot be read.
-func (s source) config(ctx context.Context) *object.ImageConfig {
+// It also returns the ONBUILD instructions of that variant.
+func (s source) config(ctx context.Context) (*object.ImageConfig, []string) {
 	var out object.ImageConfig
 	variant := s.root
 	if images.IsIndexType(variant.MediaType) {
 		index, err := read[ocispec.Index](ctx, s, s.root)
 		if err != nil {
-			return nil
+			return nil, nil
 		}
 		for _, m := range slices.Backward(index.Manifests) {
 			if m.Platform == nil { // it may be for any platform
-				return nil
+				return nil, nil
 			}
 			if m.Platform.OS != "unknown" { // attestations
 				out.Add(m.Platform.OS, m.Platform.Architecture, slices.Values([]string{}))
@@ -48,26 +58,26 @@ func (s source) config(ctx context.Context) *object.ImageConfig {
 			}
 		}
 		if variant.Platform == nil {
-			return &out
+			return &out, nil
 		}
 	}
 	manifest, err := read[ocispec.Manifest](ctx, s, variant)
 	if err != nil {
-		return nil
+		return nil, nil
 	}
-	config, err := read[ocispec.Image](ctx, s, manifest.Config)
+	config, err := read[configDocument](ctx, s, manifest.Config)
 	if err != nil {
-		return nil
+		return nil, nil
 	}
 	if variant.Platform != nil { // nodes choose a variant by the index
 		config.Platform = *variant.Platform
 	}
 	out.Add(config.OS, config.Architecture, maps.Keys(config.Config.Volumes))
-	return &out
+	return &out, config.Config.OnBuild
 }
 
 // read downloads and verifies a JSON document of an image.
-func read[T ocispec.Index | ocispec.Manifest | ocispec.Image](ctx context.Context, s source, d ocispec.Descriptor) (out T, err error) {
+func read[T ocispec.Index | ocispec.Manifest | configDocument](ctx context.Context, s source, d ocispec.Descriptor) (out T, err error) {
 	if err := d.Digest.Validate(); err != nil {
 		return out, err
 	}

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -120,7 +121,7 @@ func TestTimeLimitIsForEachRequest(t *testing.T) {
 			start := time.Now()
 			answers := newAsker(slow, 3*time.Second).ask(t.Context(), images, nil)
 			for _, image := range images {
-				if answers[image] != c.want {
+				if !reflect.DeepEqual(answers[image], c.want) {
 					t.Fatalf("%s with a delay of %s: %+v", image, c.delay, answers[image])
 				}
 			}
