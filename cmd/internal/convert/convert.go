@@ -24,7 +24,15 @@ type Options struct {
 	Stack, Namespace, Out string
 	// EnvFiles and Profiles are for Compose.
 	EnvFiles, Profiles []string
+	// ReadImages finds out which Compose services have data. If it is nil, any pulled image may have some.
+	ReadImages ImageReader
 }
+
+// What a conversion needs to know about images.
+type (
+	Image       = compose.Image
+	ImageReader = compose.ImageReader
+)
 
 // The parts of a result.
 type (
@@ -76,7 +84,11 @@ func Convert(ctx context.Context, o Options) (*Result, object.Diagnostics) {
 	var c *draft.Config
 	format := "compose"
 	if len(in.compose) > 0 {
-		c, err = compose.Convert(ctx, compose.Source{Dir: in.dir, Out: o.Out, Files: in.compose, EnvFiles: o.EnvFiles, Profiles: o.Profiles, Privacy: privacy}, o.Stack, o.Namespace)
+		source := compose.Source{
+			Dir: in.dir, Out: o.Out, Files: in.compose, EnvFiles: o.EnvFiles, Profiles: o.Profiles,
+			Privacy: privacy, ReadImages: o.ReadImages,
+		}
+		c, err = compose.Convert(ctx, source, o.Stack, o.Namespace)
 	} else {
 		format = "kubernetes"
 		c, err = kubernetes.Convert(in.manifests, privacy, cmp.Or(o.Stack, draft.Name(cmp.Or(in.name, nameOf(o.Out)))), o.Namespace)

@@ -151,7 +151,7 @@ func TestPasswordsThatStayAreReported(t *testing.T) {
 		file("compose.yaml", service+"    environment: {DB_PASSWORD: known-value, DB_PASSWORD_FILE: /run/a}\n    command: [redis-cli, -a, third]\n"+
 			"    volumes: [./init.sql:/init.sql:ro, ./redis.conf:/redis.conf:ro]\n")))
 	var got []string
-	for _, n := range r.Notes[1:] { // Every project has the first note.
+	for _, n := range r.Notes[2:] { // The first notes are about restarts and the unread image.
 		lines := strings.Split(string(r.Files[slices.Index(r.Paths(), n.File)].Data), "\n")
 		got = append(got, strings.Join(strings.Fields(lines[n.Line-1]), " "))
 	}

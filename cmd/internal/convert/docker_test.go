@@ -99,7 +99,7 @@ func TestDifferencesAreLosses(t *testing.T) {
 
 func TestOnePasswordNoteForAMount(t *testing.T) {
 	r := convert(t, project(t, file("src/a.py", "password = one\ntoken = two\n"), file("src/b.py", "secret = three\n"), file("compose.yaml", service+"    volumes: [./src:/src:ro]")))
-	if len(r.Notes) != 2 || !strings.Contains(r.Notes[1].Message, "3 such lines") {
+	if len(r.Notes) != 3 || !strings.Contains(r.Notes[2].Message, "3 such lines") {
 		t.Error(r.Notes)
 	}
 }

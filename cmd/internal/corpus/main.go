@@ -74,7 +74,7 @@ func try(berth, dir string) (o outcome) {
 		return output, err == nil
 	}
 	var report convert.Result
-	if output, ok := run("convert", dir, "--json", "--out", out, "--stack", "corpus"); !ok || json.Unmarshal(output, &report) != nil {
+	if output, ok := run("convert", dir, "--offline", "--json", "--out", out, "--stack", "corpus"); !ok || json.Unmarshal(output, &report) != nil {
 		return o
 	}
 	o.lost = report.Count(convert.Lost)

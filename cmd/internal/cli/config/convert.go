@@ -21,6 +21,7 @@ type ConvertCmd struct {
 	Namespace string   `short:"n" placeholder:"NAME" help:"Namespace of the objects that do not name one. Default: the name of the stack for Compose, and \"default\" for Kubernetes."`
 	EnvFile   []string `sep:"none" complete:"file" placeholder:"FILE" help:"Read the variables of a Compose file from this file instead of .env. Can be repeated."`
 	Profile   []string `placeholder:"NAME" help:"Compose profile that is enabled by default. Can be repeated."`
+	Offline   bool     `help:"Do not read the VOLUME paths of images from registries. Compose services then keep a volume for them. BERTH_PIN_IMAGES=cluster or off has the same effect."`
 	Strict    bool     `help:"Write nothing and exit with 1 if any behavior would be lost."`
 	Force     bool     `help:"Replace existing files."`
 	cli.JSONFlag
@@ -43,6 +44,7 @@ func (c *ConvertCmd) Run(s *cli.Session) error {
 	}
 	out := inDirectory(s, c.Out)
 	o := convert.Options{Paths: c.Inputs, Dir: s.Flags.Chdir, Stdin: s.Stdin, Stack: c.Stack, Namespace: c.Namespace, Profiles: c.Profile}
+	o.ReadImages = c.imageReader(s)
 	if abs, err := filepath.Abs(out); err == nil {
 		o.Out = abs
 	}
@@ -51,7 +53,10 @@ func (c *ConvertCmd) Run(s *cli.Session) error {
 	}
 	report := conversion{Written: []string{}}
 	report.Result, report.Diagnostics = convert.Convert(s.Ctx, o)
-	var err error
+	err := s.Ctx.Err()
+	if err != nil { // An interrupt must not write a result for which images were not read.
+		return err
+	}
 	if c.Strict && report.Result != nil {
 		if report.Diagnostics, err = checkStrictly(report.Result); err != nil {
 			return err

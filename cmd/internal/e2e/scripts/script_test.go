@@ -68,6 +68,7 @@ var images = fake.Script{
 //	                            from now on; moved: its tag stands for other content
 //	registry TAG …              an image registry that has these tags of every image;
 //	                            its address is in $REGISTRY
+//	imageconfigs NAME=JSON …    a registry at $REGISTRY whose images NAME:1 have these configurations
 //	soon REGEXP berth …         run berth again and again until it prints that
 //	containers FILE             write which containers run, by pod and id
 //	samepods FILE [DEPLOYMENT]  the pods that were printed as JSON are those in FILE:
@@ -123,7 +124,7 @@ func TestScripts(t *testing.T) {
 				Cmds: map[string]func(*testscript.TestScript, bool, []string){
 					"cluster": w.cluster, "code": exitsWith, "as": w.as, "editplan": editPlan, "match": matches,
 					"lose": w.lose, "minute": w.minute, "json": jsonMember, "behave": w.behave, "killed": killed, "soon": soon, "capture": capture,
-					"samepods": samePods, "containers": w.containers, "registry": w.registry,
+					"samepods": samePods, "containers": w.containers, "registry": w.registry, "imageconfigs": w.imageConfigs,
 					"issuer": w.startCI, "job": w.runJob, "identity": w.writeToken, "workflow": w.runWorkflow,
 					"sub": substitute, "source": w.source, "answer": w.answer, "target": w.target, "webhook": w.webhook,
 				},

@@ -77,6 +77,7 @@ func Convert(ctx context.Context, source Source, stack, namespace string) (*draf
 	if err := c.findConnections(); err != nil {
 		return nil, err
 	}
+	c.findStatelessPods()
 	c.declareWorkloads()
 	for _, pod := range c.pods {
 		pod.translate()

@@ -76,7 +76,9 @@ func (p *pod) restarts() {
 // updates makes a container stop before its replacement starts, and gives that enough time.
 func (p *pod) updates() {
 	o := p.object
-	if o.Kind == object.KindDeployment {
+	if o.Kind == object.KindDeployment && p.scalable() {
+		o.In("update").Set("surge", draft.Int(0)).Set("unavailable", draft.Int(1))
+	} else if o.Kind == object.KindDeployment {
 		o.In("update").Set("strategy", draft.Text("recreate"))
 	}
 	if deadline, ok := berthDeadlines[o.Kind]; ok && p.startTime >= deadline {

@@ -17,7 +17,10 @@ func (p *pod) owns(v *volume) bool { return len(v.users) == 1 && (v.anonymous ||
 // keepsData reports whether the workload needs a stateful set: its pod has a Docker volume of its own, or it
 // can have several pods, each of which keeps the VOLUME paths of its image.
 func (p *pod) keepsData() bool {
-	return !p.single() || p.templates[p.replicas()] != nil || slices.ContainsFunc(p.members, func(s *service) bool {
+	if p.stateless {
+		return false
+	}
+	return p.scalable() || slices.ContainsFunc(p.members, func(s *service) bool {
 		return slices.ContainsFunc(s.mounts, func(m *mount) bool { return m.volume != nil && m.source == "" && !m.memory && p.owns(m.volume) })
 	})
 }
@@ -37,7 +40,9 @@ func (p *pod) podVolume(id, name string, fill func(*draft.Block)) *draft.Block {
 }
 
 func (p *pod) containerMounts(s *service) {
-	s.block.Set("image_volumes", draft.Literal(p.persistentVolume(s.state).Label))
+	if !p.stateless {
+		p.storeImageVolumes(s)
+	}
 	for _, m := range s.mounts {
 		b := s.block.Add("mount", "").Set("path", draft.Literal(m.target))
 		switch {

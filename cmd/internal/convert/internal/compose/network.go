@@ -51,7 +51,11 @@ func (p *pod) translateService() {
 	}
 	s.Set("aliases", aliases)
 	if !p.single() && p.replicas() != nil {
-		p.Differs(s.Block, p.replicas(), "The host name %[1]s resolves to one address that balances over the replicas, whereas Docker returned the address of each. To reach a single replica, use %[1]s-0.%[1]s in place of the name of its container.", s.Name)
+		advice := "To reach a single replica, use %[1]s-0.%[1]s in place of the name of its container."
+		if p.stateless {
+			advice = "If clients need each address, add a headless service."
+		}
+		p.Differs(s.Block, p.replicas(), "The host name %[1]s resolves to one address that balances over the replicas, whereas Docker returned the address of each. "+advice, s.Name)
 	}
 	p.Place(s)
 }

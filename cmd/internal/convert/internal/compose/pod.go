@@ -18,6 +18,8 @@ type pod struct {
 	object  *draft.Object
 	block   *draft.Block
 
+	stateless bool // neither its mounts nor its images have data
+
 	dependsOn        []*pod
 	aliases          []alias
 	address          *input.Node // its fixed address in Docker's network
@@ -51,6 +53,7 @@ func (p *pod) translate() {
 		p.container(m)
 	}
 	p.block.Append(p.volumeBlocks...)
+	p.reportMovingPorts()
 	p.restarts()
 	p.updates()
 	p.Place(o)

@@ -29,6 +29,8 @@ type Source struct {
 	EnvFiles []string // in place of .env
 	Profiles []string // those that are active by default
 	Privacy  *input.Privacy
+
+	ReadImages ImageReader // nil if the conversion is offline
 }
 
 // File is a parsed Compose file.

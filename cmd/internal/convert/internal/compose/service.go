@@ -22,6 +22,8 @@ type service struct {
 
 	healthNeeded *input.Node // where another service waits until it is healthy
 	state        *volume     // for the VOLUME paths of its image, and the paths of the project that only it mounts
+
+	unknownVolumes string // the reason why those VOLUME paths are unknown, if that ties it to its node
 }
 
 func (s *service) profiles() []string { return s.Get("profiles").Texts() }
@@ -84,6 +86,9 @@ func (p *pod) replicas() *input.Node {
 func (p *pod) single() bool {
 	return slices.Contains([]string{"", "0", "1"}, p.replicas().Peek()) && !strings.HasPrefix(p.main.Get("deploy", "mode").Peek(), "global")
 }
+
+// scalable reports whether there are several pods, or a variable can make it so.
+func (p *pod) scalable() bool { return !p.single() || p.templates[p.replicas()] != nil }
 
 // declareWorkloads chooses the kind of each workload, and the order in which they start.
 func (c *converter) declareWorkloads() {
