@@ -42,7 +42,7 @@ func FromOwnPods(r caller.Reader, p *object.Plan, scoped bool) (out []object.Pin
 		case complete:
 			out = append(out, own...)
 		default:
-			out = slices.Concat(out, own, []object.PinnedImage{x})
+			out = append(append(out, own...), x)
 		}
 	}
 	return out
