@@ -31,6 +31,33 @@ func (v *Snapshot) Unsteady() iter.Seq[*object.Pod] {
 	}
 }
 
+// UnsteadyCount returns the number of pods that Unsteady yields. O(1).
+func (v *Snapshot) UnsteadyCount() int { return v.plan.unsteady.Len() }
+
+// scansPerLookup is about how many pods a scan of their table reads in the time that it takes to find one by name.
+const scansPerLookup = 8
+
+// PodsOnAny yields the pods that are bound to any of a set of nodes, in no particular order.
+func (v *Snapshot) PodsOnAny(nodes map[string]bool) iter.Seq[*object.Pod] {
+	return func(yield func(*object.Pod) bool) {
+		if len(nodes)*scansPerLookup > v.Count(object.KindNode) {
+			for p := range All[*object.Pod](v, object.KindPod) {
+				if nodes[p.Spec.Node] && !yield(p) {
+					return
+				}
+			}
+			return
+		}
+		for node := range nodes {
+			for p := range v.PodsOn(node) {
+				if !yield(p) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // SteadyCount returns the number of pods that have not ended and that Unsteady does not yield. O(1).
 func (v *Snapshot) SteadyCount() int { return v.plan.steady }
 

@@ -28,17 +28,40 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	if p.Operation != nil && p.Operation.Name == object.OperationScheduling {
 		return object.Forecast{Index: before.Index(), Outcome: OutcomeHealthy, Arrangements: compareSchedulings(before, p.Operation)}
 	}
-	r := newSimulation(queue, fork, p, from, m, each)
-	r.stopped = stopped
+	simulate := func(queue *controller.Queue, fork *state.Store, b backlog) (object.Forecast, bool) {
+		r := newSimulation(queue, fork, p, from, m, each)
+		r.stopped = stopped
+		return r.forecast(before, p, b)
+	}
+	if b := findBacklog(before, p); b != nil {
+		var clone *controller.Queue
+		if queue != nil {
+			clone = queue.Clone()
+		}
+		if f, ok := simulate(clone, before.Fork(), b); ok {
+			return f
+		}
+	}
+	f, _ := simulate(queue, fork, nil)
+	return f
+}
+
+// forecast simulates a plan without starting the pods of a backlog, which may be nil. It returns false if the result
+// may depend on these pods.
+func (r *simulation) forecast(before *state.Snapshot, p *object.Plan, b backlog) (object.Forecast, bool) {
+	r.nodes.backlog = b
 	r.forecastsRevert = p.Revert.Simulate
 	r.queue.Omit(controller.ForNodesOnly) // the simulated nodes have no network
 	r.requestExplanations(p)
 	r.endBackups()
 	r.carryOut(p)
+	if b != nil && r.dependsOnBacklog() {
+		return object.Forecast{}, false
+	}
 	r.stopKeptPods()
-	after, end := fork.Snapshot(), r.now
+	after, end := r.fork.Snapshot(), r.now
 	if len(r.revisions) == 0 || r.outcome == OutcomeUnfinished {
-		end = from.Add(r.log.last)
+		end = r.from.Add(r.log.last)
 	} else if rev, ok := state.Find[*object.Revision](after, r.revisions[0]); ok && len(r.revisions) == 1 && !rev.Status.Ended.IsZero() {
 		end = rev.Status.Ended
 	}
@@ -58,7 +81,7 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 		reach.Add(before, p, &f)
 		f.Arrangements = compareChangedSchedulings(before, p)
 	}
-	addDrainedRuns(before, p.Operation, from, &f)
+	addDrainedRuns(before, p.Operation, r.from, &f)
 	addMoves(before, after, p.Operation, &f)
 	r.log.addPreemptions(after, &f)
 	if len(r.revisions) > 0 && !f.Partial() {
@@ -70,8 +93,13 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	f.Data = withKeptData(before, p, dataChanges(before, after, r.log.scope))
 	f.Room = leastRoom(after, f.Data)
 	f.Backups, f.AtRisk = backupsOf(after, r.log.scope, f.Data), dataOnLostNodes(before, p.Operation)
-	r.addRevert(before, p, &f)
-	return f
+	if r.hasDoubtfulRevert(before, p, &f) {
+		if b != nil { // the revert continues from a state in which these pods must have started
+			return object.Forecast{}, false
+		}
+		r.addRevert(before, p, &f)
+	}
+	return f, true
 }
 
 func newSimulation(queue *controller.Queue, fork *state.Store, p *object.Plan, from time.Time, m NodeModel, each object.Each) *simulation {
@@ -132,6 +160,8 @@ type simulation struct {
 	outcome      string
 	reason       string
 	conflicts    int // keys with conflicts within one entry, to be reconciled one by one
+
+	needsBacklog bool // the simulation ends, because the pods of its backlog may matter
 
 	forecastsRevert bool
 	beforeEnd       *checkpoint // see noteCheckpoint
@@ -196,6 +226,9 @@ func (r *simulation) commitPlan(p *object.Plan) bool {
 
 // recordEvents updates the simulated nodes and the forecast with what was written.
 func (r *simulation) recordEvents(v *state.Snapshot, events []state.Event) {
+	if b := r.nodes.backlog; b != nil && slices.ContainsFunc(events, b.isDisturbedBy) {
+		r.needsBacklog = true
+	}
 	for _, e := range events {
 		if rev, ok := e.After.(*object.Revision); ok && slices.Contains(r.revisions, e.Ref) {
 			for _, x := range rev.Status.Awaits {

@@ -44,6 +44,7 @@ type fleet struct {
 	durations   map[object.Ref]time.Duration // of the pods of jobs; nil outside a timeline
 	ongoing     map[jobRun]time.Duration     // see noteOngoingRun
 	elections   elections
+	backlog     backlog
 
 	stacks []string         // of the plan
 	runs   []object.RunTime // of their pods that run to their end
@@ -63,7 +64,9 @@ func newFleet(m NodeModel, from time.Time, p *object.Plan) *fleet {
 func (f *fleet) addPods(v *state.Snapshot) {
 	f.history = newHistory(v)
 	f.addVacancies(v)
-	for _, p := range f.changingPods(v) {
+	pods := f.changingPods(v)
+	interleaved := f.queueBacklog(v, pods)
+	for _, p := range byNode(append(pods, interleaved...)) {
 		f.noteOngoingRun(v, p)
 		n, ok := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
 		if !ok || n.Status.Condition != object.NodeReady {
@@ -88,14 +91,24 @@ func (f *fleet) addPods(v *state.Snapshot) {
 	}
 }
 
-// changingPods returns the pods that may change without a request, ordered by node and name.
+// changingPods returns the pods that may change without a request, except for those of the backlog.
 func (f *fleet) changingPods(v *state.Snapshot) []*object.Pod {
-	pods := slices.Collect(v.Unsteady())
+	var pods []*object.Pod
+	for p := range v.Unsteady() {
+		if f.backlog[p.Stack] == nil {
+			pods = append(pods, p)
+		}
+	}
 	for _, stack := range f.stacks {
 		if len(v.RevisionsSinceHealthy(stack)) > 0 { // see isAwaited
 			pods = slices.AppendSeq(pods, state.All[*object.Pod](v, object.KindPod, state.OfStack(stack)))
 		}
 	}
+	return pods
+}
+
+// byNode sorts pods by node and name, and removes duplicates.
+func byNode(pods []*object.Pod) []*object.Pod {
 	slices.SortFunc(pods, func(a, b *object.Pod) int {
 		return cmp.Or(cmp.Compare(a.Spec.Node, b.Spec.Node), a.Ref().Compare(b.Ref()))
 	})
@@ -106,10 +119,18 @@ func (f *fleet) changingPods(v *state.Snapshot) []*object.Pod {
 func (f *fleet) startPod(v *state.Snapshot, p *object.Pod, now time.Time) {
 	node := p.Spec.Node
 	f.findImages(v, node, p)
+	at := f.enqueue(node, v.Template(p), now)
+	if f.backlog[p.Stack] == nil {
+		f.schedule(at, p, run)
+	}
+}
+
+// enqueue gives a node the work of starting a pod, and returns when that pod runs. The template may be nil.
+func (f *fleet) enqueue(node string, t *object.PodTemplate, now time.Time) time.Time {
 	at := latest(now, f.busyUntil[node]).Add(f.model.Each)
 	f.busyUntil[node] = at
 	at = at.Add(f.model.Start)
-	if t := v.Template(p); t != nil {
+	if t != nil {
 		for _, list := range [][]object.Container{t.Init, t.Containers} {
 			for i := range list {
 				image := t.Pinned(list[i].Image)
@@ -129,7 +150,7 @@ func (f *fleet) startPod(v *state.Snapshot, p *object.Pod, now time.Time) {
 			at = at.Add(took)
 		}
 	}
-	f.schedule(at, p, run)
+	return at
 }
 
 // needsNoPull reports whether all nodes have a container's image. If it must not be pulled, it is
@@ -138,24 +159,30 @@ func (f *fleet) needsNoPull(c *object.Container) bool {
 	return c.Pull == "never" || c.Pull != "always" && f.pulled[c.Image]
 }
 
-// findImages notes which images a node has because its other pods run them.
+// findImages notes which images a node has because its other pods run them, unless that is known.
 func (f *fleet) findImages(v *state.Snapshot, node string, but *object.Pod) {
-	if f.images[node] != nil {
-		return
+	if f.images[node] == nil {
+		f.findImagesOn(v, map[string]bool{node: true}, but.Ref())
 	}
-	images := map[string]time.Time{}
-	f.images[node] = images
-	known := make(map[object.Ref]bool, v.UsageOf(node).Pods)
-	for p := range v.PodsOn(node) {
-		k := object.Ref{Kind: object.KindTemplate, Namespace: p.Namespace, Name: p.Spec.Template}
-		if p.Name == but.Name && p.Namespace == but.Namespace || p.Status.Started.IsZero() || known[k] {
+}
+
+// findImagesOn notes which images some nodes have because their pods run them, apart from one pod.
+func (f *fleet) findImagesOn(v *state.Snapshot, nodes map[string]bool, but object.Ref) {
+	for node := range nodes {
+		f.images[node] = map[string]time.Time{}
+	}
+	var template object.Ref
+	var images []string // of that template, whose pods mostly follow each other
+	for p := range v.PodsOnAny(nodes) {
+		if p.Status.Started.IsZero() || p.Ref() == but {
 			continue
 		}
-		known[k] = true
-		if t, ok := v.Get(k); ok {
-			for _, image := range object.ImagesOf(t) {
-				images[image] = f.from
-			}
+		if k := (object.Ref{Kind: object.KindTemplate, Namespace: p.Namespace, Name: p.Spec.Template}); k != template {
+			t, _ := v.Get(k)
+			template, images = k, object.ImagesOf(t)
+		}
+		for _, image := range images {
+			f.images[p.Spec.Node][image] = f.from
 		}
 	}
 }

@@ -22,7 +22,7 @@ type workItem struct {
 // reconcileAll runs controllers and scheduler until neither has anything to do at this moment, or
 // the revision has failed; false if the simulation has to stop before.
 func (r *simulation) reconcileAll() bool {
-	for !r.budget.exhausted() && r.stopped() == nil {
+	for !r.budget.exhausted() && !r.needsBacklog && r.stopped() == nil {
 		if r.queue.AddDue(r.now); r.queue.Len() > 0 {
 			if r.reconcileBatch(); r.failed {
 				return true
@@ -45,6 +45,9 @@ func (r *simulation) placePods() bool {
 	r.log.addUnplaced(v, res.Unplaced)
 	r.log.addExplanations(res.Explained, r.now)
 	if len(batches) == 0 {
+		if r.nodes.backlog != nil { // what a pod without room waits for depends on the other rollouts
+			r.needsBacklog = true
+		}
 		return false
 	}
 	r.budget.spend(false)

@@ -51,6 +51,7 @@ type recorder struct {
 	last           time.Duration         // the last time when a pod started, stopped, or changed its readiness
 	ended          map[object.Ref]string // pods that ended without being stopped, and their nodes
 	lost           map[object.Ref]bool   // see givesUp
+	rewritten      map[object.Ref]bool   // pods from before the plan that the simulation has changed or deleted
 }
 
 // peakOf returns the larger amount of each resource.
@@ -91,7 +92,7 @@ func newRecorder(v *state.Snapshot, p *object.Plan, from time.Time) *recorder {
 		from: from, index: v.Index(), stacks: p.Stacks(), scope: scopeOf(v, p), wave: map[object.Ref]int{}, workloads: map[object.Ref]*workload{}, top: map[object.Ref]object.Ref{},
 		unplaced: map[object.Ref]string{}, placed: map[object.Ref]object.Placement{}, running: map[object.Ref]bool{}, nodes: map[string]*nodeLoad{}, tenants: newNamespaceUses(v),
 		victims: map[object.Ref]object.Preemption{}, losesPods: map[object.Ref]bool{}, delayed: map[object.Ref]bool{},
-		ended: map[object.Ref]string{}, clients: newClientLog(v, p), unplacedBefore: map[object.Ref]bool{},
+		ended: map[object.Ref]string{}, clients: newClientLog(v, p), unplacedBefore: map[object.Ref]bool{}, rewritten: map[object.Ref]bool{},
 	}
 	b.order, b.displaced, b.resumed = newStartLog(v, b.scope), map[object.Ref]bool{}, map[string]bool{}
 	b.mayPreempt = len(b.order.outside) > 0 && mayPreempt(v, p, b.scope)
@@ -368,6 +369,9 @@ func (b *recorder) addPause(d object.Workload, now time.Time) {
 func (b *recorder) recordPod(v *state.Snapshot, e *state.Event, at time.Duration) object.Ref {
 	before, _ := e.Before.(*object.Pod)
 	after, _ := e.After.(*object.Pod)
+	if before != nil && before.Created <= b.index {
+		b.rewritten[e.Ref] = true
+	}
 	p := cmp.Or(after, before)
 	top := b.workloadOf(v, p)
 	own := b.scope[top] && (!isScheduledRun(v, p) || p.Spec.Preempted)

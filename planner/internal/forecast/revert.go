@@ -41,13 +41,15 @@ func (r *simulation) endsRevision(w workItem) bool {
 	})
 }
 
+// hasDoubtfulRevert reports whether the revert of the release may lack capacity, and can be simulated.
+func (r *simulation) hasDoubtfulRevert(before *state.Snapshot, p *object.Plan, f *object.Forecast) bool {
+	tooLarge := max(f.Start, f.Stop) > maxRevertPods
+	return r.beforeEnd != nil && !tooLarge && !r.log.hasRoomForRevert(before, p, f)
+}
+
 // addRevert adds what happens if the release is reverted: where its forecast fails, or else just before it succeeds.
 // If the revert may have to stop ready pods to succeed, the forecast gets the floors that allow this.
 func (r *simulation) addRevert(before *state.Snapshot, p *object.Plan, f *object.Forecast) {
-	tooLarge := max(f.Start, f.Stop) > maxRevertPods
-	if r.beforeEnd == nil || tooLarge || r.log.hasRoomForRevert(before, p, f) {
-		return
-	}
 	planned := *p
 	planned.Forecast = *f
 	result, contended := r.forecastRevert(before, &planned)

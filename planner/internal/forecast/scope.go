@@ -87,6 +87,15 @@ func (s scope) addLimitedByQuota(v *state.Snapshot, stack string) {
 // has reports whether an object is in the scope, or belongs to a workload that is.
 func (s scope) has(v *state.Snapshot, o object.Object) bool { return s[v.WorkloadOf(o)] }
 
+// namespaces returns the namespaces of the objects in the scope.
+func (s scope) namespaces() map[string]bool {
+	out := map[string]bool{}
+	for r := range s {
+		out[r.Namespace] = true
+	}
+	return out
+}
+
 // hasVolume reports whether a volume is in the scope, or belongs to or is mounted by a workload
 // that is.
 func (s scope) hasVolume(v *state.Snapshot, r object.Ref) bool {

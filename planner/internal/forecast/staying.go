@@ -14,27 +14,34 @@ const mostStaying = 5000
 // addStaying adds to each node the pods that run there before and after the plan, and those that
 // end there without being stopped.
 func (b *recorder) addStaying(before, after *state.Snapshot, nodes []object.NodePeak) {
-	at := make(map[string]int, len(nodes))
-	named := 0
+	at, names := make(map[string]int, len(nodes)), make(map[string]bool, len(nodes))
 	for i := range nodes {
-		n := &nodes[i]
-		at[n.Node] = i
-		for was := range before.PodsOn(n.Node) {
-			is, ok := state.Find[*object.Pod](after, was.Ref())
-			switch {
-			case !ok || is.Created != was.Created || !query.Live(was) || !query.Live(is):
-			case !b.counts(before, was) && (is == was || !b.counts(after, is)):
-				n.Others++
-			default:
-				if n.Unnamed++; named < mostStaying {
-					n.Stay = append(n.Stay, was.Namespace+"/"+was.Name)
-				}
-				named++
-			}
+		at[nodes[i].Node], names[nodes[i].Node] = i, true
+	}
+	named := 0
+	var previous *object.Pod
+	counted := false // the result of counts for the previous pod, which also holds for its siblings
+	for was := range before.PodsOnAny(names) {
+		if !areSiblings(previous, was) {
+			previous, counted = was, b.counts(before, was)
 		}
-		slices.Sort(n.Stay)
+		is, exists := was, true
+		if b.rewritten[was.Ref()] {
+			is, exists = state.Find[*object.Pod](after, was.Ref())
+		}
+		switch n := &nodes[at[was.Spec.Node]]; {
+		case !exists || is.Created != was.Created || !query.Live(was) || !query.Live(is):
+		case !counted && (is == was || !b.counts(after, is)):
+			n.Others++
+		default:
+			if n.Unnamed++; named < mostStaying {
+				n.Stay = append(n.Stay, was.Namespace+"/"+was.Name)
+			}
+			named++
+		}
 	}
 	for i := range nodes {
+		slices.Sort(nodes[i].Stay)
 		if named > mostStaying {
 			nodes[i].Stay = nil
 		} else {
@@ -49,4 +56,9 @@ func (b *recorder) addStaying(before, after *state.Snapshot, nodes []object.Node
 	for i := range nodes {
 		slices.Sort(nodes[i].Ended)
 	}
+}
+
+// areSiblings reports whether two pods have the same owner and stack. The first may be nil.
+func areSiblings(a, b *object.Pod) bool {
+	return a != nil && !a.Owner.IsZero() && a.Owner == b.Owner && a.Stack == b.Stack
 }
