@@ -30,6 +30,7 @@ func (p *printer) forecast(plan *object.Plan) {
 	}
 	p.rollouts(plan)
 	p.verdict(f, plan.Time)
+	p.missingProbes(plan)
 	p.reach(f)
 	if len(f.Arrangements) > 0 {
 		p.Line()

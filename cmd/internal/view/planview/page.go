@@ -118,6 +118,7 @@ func (p *Page) rollout(plan *object.Plan) {
 		p.Steps = styled(maxPageSteps, func(q *printer) { q.qualify = qualify; q.rollouts(plan) })
 		p.Forecast = styled(maxPagePart, func(q *printer) {
 			q.verdict(f, plan.Time)
+			q.missingProbes(plan)
 			q.uploads(plan)
 			q.images(plan)
 		})
