@@ -102,7 +102,10 @@ groups:
           runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthnodenotready
 
       - alert: BerthNodeNetworkProblem
-        expr: max without (instance, master) (berth_node_network_problem) == 1
+        # After a time without a leader, the masters do not know yet which of the unreachable nodes are down.
+        expr: |
+          max without (instance, master) (berth_node_network_problem) == 1
+          unless ignoring (node) min_over_time(max without (instance, master) (berth_has_leader)[1m:5s]) == 0
         for: 5s
         keep_firing_for: 2m
         labels:
