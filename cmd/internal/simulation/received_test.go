@@ -66,6 +66,16 @@ func delivered(t *object.PodTemplate, of object.Ref, values map[string]string) m
 			}
 		}
 	}
+	for _, x := range t.Volumes {
+		if x.Projected == nil {
+			continue
+		}
+		for _, s := range x.Projected.Sources { // the generated ones have a key, and are mounted as a whole
+			if names(s.ConfigMap, s.Secret) {
+				out[s.Key] = values[s.Key]
+			}
+		}
+	}
 	if len(unmounted) > 0 {
 		return values
 	}

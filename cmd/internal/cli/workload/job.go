@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -129,7 +130,7 @@ type jobFollower struct {
 	newest  *object.Job
 	run     object.JobRun
 	begun   bool
-	reading map[object.Ref]uint64
+	reading map[object.Ref]attempt
 	printed map[object.Ref]string
 	logs    errgroup.Group
 }
@@ -140,7 +141,7 @@ const lateLog = 5 * time.Second
 // follow returns the run when it has ended. If its log has not been printed, it also returns the
 // last lines of the failed pod.
 func (f *jobFollower) follow() (object.JobRun, []string, error) {
-	f.reading, f.printed = map[object.Ref]uint64{}, map[object.Ref]string{}
+	f.reading, f.printed = map[object.Ref]attempt{}, map[object.Ref]string{}
 	ctx, cancel := context.WithCancel(f.s.Ctx)
 	defer cancel()
 	m := client.Mirror{Keep: func(o object.Object) bool { return o.Ref() == f.job || o.Head().Owner == f.job }}
@@ -185,10 +186,27 @@ func (f *jobFollower) print(about object.Ref, text string) {
 	fmt.Fprintf(f.s.Stderr, "%s: %s\n", about.Name, text)
 }
 
+// attempt identifies one log of a pod. With retry_in_place, each restart has its own.
+type attempt struct {
+	created  uint64
+	restarts int
+}
+
+func (f *jobFollower) attemptOf(p *object.Pod) attempt {
+	containers := f.newest.Spec.Pod.Containers
+	first := slices.IndexFunc(containers, func(c object.Container) bool { return !c.Sidecar })
+	for _, c := range p.Status.Containers {
+		if first >= 0 && c.Name == containers[first].Name {
+			return attempt{p.Created, c.Restarts}
+		}
+	}
+	return attempt{created: p.Created}
+}
+
 // printLog starts to print the log of a pod that belongs to the run, when it has started.
 func (f *jobFollower) printLog(ctx context.Context, p *object.Pod) {
 	switch {
-	case !f.begun || p.CreatedAt.Before(f.run.Since) || !f.run.Ended.IsZero() && p.CreatedAt.After(f.run.Ended) || f.reading[p.Ref()] == p.Created:
+	case !f.begun || p.CreatedAt.Before(f.run.Since) || !f.run.Ended.IsZero() && p.CreatedAt.After(f.run.Ended) || f.reading[p.Ref()] == f.attemptOf(p):
 		return
 	case p.Spec.Node == "" || !lookup.HasStarted(p, ""):
 		if p.Status.Reason != "" && !p.Terminal() {
@@ -196,7 +214,7 @@ func (f *jobFollower) printLog(ctx context.Context, p *object.Pod) {
 		}
 		return
 	}
-	f.reading[p.Ref()] = p.Created
+	f.reading[p.Ref()] = f.attemptOf(p)
 	lead := ""
 	if f.newest.Spec.Replicas > 1 {
 		lead = p.Name + " | "
