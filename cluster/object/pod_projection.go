@@ -46,6 +46,17 @@ func (p *Projection) check(c *checker, at *step) {
 	if len(p.Sources) == 0 {
 		c.fail(at, "No source", "Add a source block with a config_map or a secret.")
 	}
+	files := map[string]bool{}
+	for _, s := range p.Sources {
+		files[cmp.Or(s.Path, s.Key)] = true
+	}
+	for _, file := range sortedKeys(files) {
+		for i := range len(file) {
+			if file[i] == '/' && i > 0 && files[file[:i]] {
+				c.fail(at, "Both a file and a directory", "%q is a file, so it cannot contain %q. Change one of the paths.", file[:i], file)
+			}
+		}
+	}
 }
 
 func (s *FileSource) check(c *checker, at *step) {

@@ -12,7 +12,8 @@ import (
 )
 
 func TestBuilds(t *testing.T) {
-	dir := project(t, file(".env", "FLAVOR=plain\nLICENSE=hunter1\n"), file("npmrc", "hunter2\n"), file("compose.yaml", `services:
+	dir := project(t, file("my api/ci/Dockerfile", ""), file("web/Dockerfile", ""), file("tool/Dockerfile", ""), file("Dockerfile", ""),
+		file(".env", "FLAVOR=plain\nLICENSE=hunter1\n"), file("npmrc", "hunter2\n"), file("compose.yaml", `services:
   cron: {image: "registry.example/api:latest"}
   api:
     image: registry.example/api
@@ -68,6 +69,13 @@ secrets:
 	}
 }
 
+func TestMissingDockerfileBecomesAVariable(t *testing.T) {
+	r := convert(t, project(t, file("compose.yaml", "services: {web: {build: web}, worker: {build: web}}")))
+	if main := string(r.Files[0].Data); r.Count(Value) != 1 || strings.Count(main, "var.web_image") != 2 {
+		t.Errorf("want one variable for both images:\n%s", main)
+	}
+}
+
 func TestDifferencesAreLosses(t *testing.T) {
 	for _, keys := range []string{
 		"tty: true",
@@ -90,7 +98,7 @@ func TestDifferencesAreLosses(t *testing.T) {
 		"depends_on: {db: {condition: service_healthy}}\n  db: {image: db}",
 		"volumes: [mem:/a]\n  b: {image: b, volumes: [mem:/a]}\nvolumes: {mem: {driver_opts: {type: tmpfs, device: tmpfs, o: 'size=8m,uid=5'}}}",
 	} {
-		r := convert(t, project(t, file("proxy/lb.cfg", "nameserver a 127.0.0.11:53"), file("compose.yaml", service+"    "+keys)))
+		r := convert(t, project(t, file("app/Dockerfile", ""), file("proxy/Dockerfile", ""), file("proxy/lb.cfg", "nameserver a 127.0.0.11:53"), file("compose.yaml", service+"    "+keys)))
 		if load(t, r); r.Count(Lost) == 0 {
 			t.Errorf("%s is not reported as a loss: %v", keys, r.Notes)
 		}

@@ -2,7 +2,10 @@ package compose
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -17,6 +20,7 @@ import (
 type build struct {
 	users []*service // The first one has the section.
 	image *draft.Object
+	asked draft.Code // the variable that replaces the block if there is nothing to build
 }
 
 // findBuilds groups the services by the image that they build, or that another service builds for them.
@@ -68,7 +72,10 @@ func (c *converter) buildKey(s *service) string {
 
 // builtImage returns the reference to the image block of a service.
 func (c *converter) builtImage(s *service) draft.Code {
-	if s.build.image == nil {
+	if first := s.build.users[0]; s.build.asked == "" && c.lacksDockerfile(first.Get("build")) {
+		s.build.asked = c.Ask(first.Key+"_image", draft.String, false, first.Get("build"), "the image of %s, whose Dockerfile does not exist", first.Key).Ref()
+	}
+	if s.build.image == nil && s.build.asked == "" {
 		c.declareImage(s.build)
 	}
 	if s != s.build.users[0] {
@@ -77,10 +84,29 @@ func (c *converter) builtImage(s *service) draft.Code {
 	name := s.Get("image")
 	name.Done()
 	c.kept[name], c.hidden[name] = true, true // Neither the name nor its variables are in the result.
+	if s.build.asked != "" {
+		s.Ignore("build")
+		return s.build.asked
+	}
 	if name != nil && s.Get("build") != nil {
 		c.Info(s.build.image.Block, name, "The name of the image is left out, because the cluster stores it. To use a registry instead, set push.")
 	}
 	return s.build.image.Ref("ref")
+}
+
+// lacksDockerfile reports whether a build section names a local Dockerfile that does not exist.
+func (c *converter) lacksDockerfile(build *input.Node) bool {
+	context, file := build.Get("context"), build.Get("dockerfile")
+	hasVariables := c.templates[context] != nil || c.templates[file] != nil
+	if hasVariables || isRemoteContext(context.Peek()) || build.Get("dockerfile_inline") != nil {
+		return false
+	}
+	_, err := os.Stat(under(under(c.Dir, context.Peek()), cmp.Or(file.Peek(), "Dockerfile")))
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+func isRemoteContext(context string) bool {
+	return strings.Contains(context, "://") || strings.HasPrefix(context, "git@")
 }
 
 // declareImage writes the block of a build. Keys for which it has no attribute stay unread, and so are reported as lost.
@@ -128,7 +154,7 @@ func (c *converter) anyEnabled(services []*service) draft.Expr {
 func (c *converter) buildContext(s *service) draft.Expr {
 	n := s.Get("build", "context")
 	context := n.Text()
-	if strings.Contains(context, "://") || strings.HasPrefix(context, "git@") {
+	if isRemoteContext(context) {
 		c.Lost(s.build.image.Block, n, "Berth builds only from local directories, so it does not download this context.")
 		return c.Ask(s.Key+"_context", draft.String, false, n, "the path of a local copy of the build context of %s", s.Key).Ref()
 	}

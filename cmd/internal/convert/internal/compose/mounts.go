@@ -87,6 +87,7 @@ func (p *pod) mountVolume(b *draft.Block, m *mount) {
 	switch {
 	case m.files != nil:
 		b.Set("from_volume", draft.Literal(p.filesVolume(m).Label))
+		p.Check(b, m.node, "This writable copy ties the pod to its node. If the program only reads it, add :ro and convert again.")
 	case m.unfit != nil:
 		p.Lost(b, m.node, "The mount at %s starts as an empty directory. Its source is not copied, because %s. Add the files to the image, or restore them into the volume.", m.target, m.unfit.Error())
 	case m.memory:

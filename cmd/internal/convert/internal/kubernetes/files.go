@@ -19,6 +19,12 @@ func (p *pod) files(name string, v *volume, sources []*input.Node, defaultMode *
 		if from == nil {
 			kind, from = "Secret", source.Get("secret")
 		}
+		if from == nil {
+			for _, other := range source.Entries() {
+				p.Lost(v.block, other, "The files of the %s source are missing from the volume %s.", other.Key, name)
+			}
+			continue
+		}
 		optional, items := from.Get("optional").True(), from.Get("items").Items()
 		x := p.content(kind, p.w.namespace, cmp.Or(from.Get("secretName"), from.Get("name")), optional)
 		addSource := func() *draft.Block {
