@@ -74,7 +74,7 @@ func (f *fleet) addPods(v *state.Snapshot) {
 		}
 		_, failing := p.Failing()
 		switch {
-		case p.Terminal() || failing:
+		case p.Terminal() || failing && !p.Spec.Stop:
 		case p.Spec.Stop:
 			f.stopPod(v, p, f.from)
 		case p.Status.Phase == object.PodRunning && p.IsRun() && f.durations != nil:
