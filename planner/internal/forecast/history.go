@@ -55,7 +55,9 @@ func (h history) measure(image string) {
 	for p := range h.v.PodsWithImage(image) {
 		st := &p.Status
 		d := st.ReadySince.Sub(st.Started)
-		if !st.Ready || st.Started.IsZero() || d <= 0 || d > longestStart || slices.ContainsFunc(st.Containers, func(c object.ContainerStatus) bool { return c.Restarts+c.Pauses > 0 }) {
+		plausible := !st.Started.IsZero() && d > 0 && d <= longestStart
+		startedAgain := slices.ContainsFunc(st.Containers, func(c object.ContainerStatus) bool { return c.Restarts+c.Pauses > 0 })
+		if !st.Ready || !plausible || startedAgain {
 			continue
 		}
 		t := h.v.Template(p)

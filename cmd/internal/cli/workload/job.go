@@ -205,8 +205,9 @@ func (f *jobFollower) attemptOf(p *object.Pod) attempt {
 
 // printLog starts to print the log of a pod that belongs to the run, when it has started.
 func (f *jobFollower) printLog(ctx context.Context, p *object.Pod) {
+	ofAnotherRun := p.CreatedAt.Before(f.run.Since) || !f.run.Ended.IsZero() && p.CreatedAt.After(f.run.Ended)
 	switch {
-	case !f.begun || p.CreatedAt.Before(f.run.Since) || !f.run.Ended.IsZero() && p.CreatedAt.After(f.run.Ended) || f.reading[p.Ref()] == f.attemptOf(p):
+	case !f.begun || ofAnotherRun || f.reading[p.Ref()] == f.attemptOf(p):
 		return
 	case p.Spec.Node == "" || !lookup.HasStarted(p, ""):
 		if p.Status.Reason != "" && !p.Terminal() {

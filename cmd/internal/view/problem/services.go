@@ -50,7 +50,9 @@ func (x *finder) services() {
 				continue
 			}
 			// The pods of a first version may still start, and a rollout with a card is the cause.
-			if slices.ContainsFunc(x.Pods[of], x.mayBecomeReady) || wrong || x.isCovered(stack, of) || x.rolls(stack, of) || rolling {
+			starting := slices.ContainsFunc(x.Pods[of], x.mayBecomeReady)
+			inRollout := rolling || x.rolls(stack, of) || x.isCovered(stack, of)
+			if starting || wrong || inRollout {
 				explained[s] = true
 			}
 			silent[s] = append(silent[s], of.Address())
