@@ -64,7 +64,9 @@ func (c *JobRunCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
+	follower := &jobFollower{s: s, cl: cl, job: ref, id: hand.ID}
 	if _, err := client.Update(s.Ctx, cl, ref, func(j *object.Job) error {
+		follower.containers = j.Spec.Pod.Containers
 		if len(pins) > 0 {
 			j.Repin(pins)
 		}
@@ -82,7 +84,7 @@ func (c *JobRunCmd) Run(s *cli.Session) error {
 		fmt.Fprintf(s.Stdout, "%s runs. Follow it with: %s\n", ref, again)
 		return nil
 	}
-	run, last, err := (&jobFollower{s: s, cl: cl, job: ref, id: hand.ID}).follow()
+	run, last, err := follower.follow()
 	if s.Ctx.Err() != nil {
 		fmt.Fprintf(s.Stderr, "\nInterrupted. The run continues; follow it with: %s\n", again)
 		return cli.ExitCode(cli.ExitError)
@@ -125,6 +127,8 @@ type jobFollower struct {
 	cl  *client.Client
 	job object.Ref
 	id  string
+
+	containers []object.Container // the watched job has no template
 
 	mu      sync.Mutex // guards the output
 	newest  *object.Job
@@ -193,10 +197,9 @@ type attempt struct {
 }
 
 func (f *jobFollower) attemptOf(p *object.Pod) attempt {
-	containers := f.newest.Spec.Pod.Containers
-	first := slices.IndexFunc(containers, func(c object.Container) bool { return !c.Sidecar })
+	first := slices.IndexFunc(f.containers, func(c object.Container) bool { return !c.Sidecar })
 	for _, c := range p.Status.Containers {
-		if first >= 0 && c.Name == containers[first].Name {
+		if first >= 0 && c.Name == f.containers[first].Name {
 			return attempt{p.Created, c.Restarts}
 		}
 	}
