@@ -181,26 +181,18 @@ func killLeaders(t *testing.T, kills int, o Options) {
 			}
 		})
 	}
-	// A write has to succeed within 3 s. The test counts the pauses of Eventually instead of reading
-	// the clock, because they do not advance while a busy machine does not run this process.
-	const limit, pause = 3 * time.Second, 2 * time.Millisecond
-	longest := time.Duration(0)
+	// TestWritesResumeAfterALeaderEnds in cluster/consensus limits the length of the outage, in virtual time.
 	for range kills {
 		before := count()
 		c.Eventually("applies go on", func() bool { return count() >= before+3 })
 		name := c.Leader()
 		c.Kill(name)
 		dead := time.Now() // an answer to what was begun before may still have been on its way
-		var took time.Duration
 		c.Eventually("a write begun without the old leader succeeds", func() bool {
-			took += pause
 			mu.Lock()
 			defer mu.Unlock()
 			return newest.After(dead)
 		})
-		if longest = max(longest, took); took > limit {
-			t.Errorf("the next write succeeded %s after the leader %s was killed", took, name)
-		}
 		c.Restart(name)
 	}
 	stop()
@@ -234,7 +226,7 @@ func killLeaders(t *testing.T, kills int, o Options) {
 		}
 	}
 	c.SameEverywhere()
-	t.Logf("%d applies were acknowledged over %d kills; the next write took %s at most", len(acknowledged), kills, longest)
+	t.Logf("%d applies were acknowledged over %d kills", len(acknowledged), kills)
 }
 
 func TestFollowerWithoutLeader(t *testing.T) {
