@@ -2,6 +2,7 @@ package planner
 
 import (
 	"fmt"
+	"runtime"
 	"testing"
 
 	"github.com/berthdev/berth/cluster/controller"
@@ -48,6 +49,34 @@ func TestSmallPlanDoesNotGrowWithOtherPods(t *testing.T) {
 	}
 	if few, many := allocations(100), allocations(3000); many > 1.2*few {
 		t.Errorf("%.0f allocations beside 100 pods, and %.0f beside 3,000", few, many)
+	}
+}
+
+// The forecast of a stateful set's revert does not list all of its volumes for each member.
+func TestRevertOfStatefulSetGrowsLinearly(t *testing.T) {
+	bytesPerMember := func(members int) float64 {
+		set := func(image string) object.Object {
+			return database(image, members, func(d *object.StatefulSet) {
+				d.Spec.Start = "together"
+				d.Spec.Pod.Containers[0].Resources = object.Resources{CPU: 40, Memory: 16 << 20}
+			})
+		}
+		c := newCluster(t, 20)
+		first := c.plan(request(set("db:1")))
+		c.now = Simulate(c.store, &first, c.now, NodeModel{}, object.InOrder).At
+		p, _ := diffOf(c.store.Snapshot(), request(set("db:2")))
+		p.Revert.Simulate = true
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		f := Forecast(c.store.Snapshot().Fork(), &p, c.now, NodeModel{}, object.InOrder)
+		runtime.ReadMemStats(&after)
+		if f.Outcome != OutcomeHealthy || f.Start != members {
+			t.Fatal(f.Outcome, f.Reason, f.Start)
+		}
+		return float64(after.TotalAlloc-before.TotalAlloc) / float64(members)
+	}
+	if few, many := bytesPerMember(100), bytesPerMember(500); many > 1.3*few {
+		t.Errorf("%.0f bytes for each of 100 members, and %.0f for each of 500", few, many)
 	}
 }
 

@@ -22,27 +22,39 @@ func (s *Scheduler) holdForReverts(v *state.Snapshot) {
 	for _, rev := range s.running.in(v) {
 		for i := range rev.Spec.Changes {
 			c := &rev.Spec.Changes[i]
-			earlier := c.Before.Object
+			earlier := object.TemplateOf(c.Before.Object)
 			if rev.Spec.Cause == object.CauseRevert {
-				earlier = c.After.Object
+				earlier = object.TemplateOf(c.After.Object)
 			}
-			if t := object.TemplateOf(earlier); t != nil && len(t.Volumes) > 0 && c.Ref.Kind.Rolls() {
-				s.holdDifference(v, rev, c.Ref, t)
+			if earlier == nil || len(earlier.Volumes) == 0 || !c.Ref.Kind.Rolls() {
+				continue
+			}
+			w, ok := state.Find[object.Workload](v, c.Ref)
+			if !ok {
+				continue
+			}
+			// The pods have the current template, or the one that the revision has found.
+			if mayAskLess(w.Template(), earlier) || mayAskLess(object.TemplateOf(c.Before.Object), earlier) {
+				s.holdDifference(v, rev, w, earlier)
 			}
 		}
 	}
 }
 
+// mayAskLess reports whether a template is unknown, or requests less CPU or memory than an earlier one.
+func mayAskLess(t, earlier *object.PodTemplate) bool {
+	if t == nil {
+		return true
+	}
+	cpu, memory := t.Asks()
+	earlierCPU, earlierMemory := earlier.Asks()
+	return cpu < earlierCPU || memory < earlierMemory
+}
+
 // holdDifference takes what an earlier template of a workload requests beyond what the writers of its volumes have now.
-func (s *Scheduler) holdDifference(v *state.Snapshot, rev *object.Revision, workload object.Ref, earlier *object.PodTemplate) {
-	w, ok := state.Find[object.Workload](v, workload)
-	if !ok {
-		return
-	}
+func (s *Scheduler) holdDifference(v *state.Snapshot, rev *object.Revision, w object.Workload, earlier *object.PodTemplate) {
+	workload := w.Ref()
 	cpu, memory := earlier.Asks()
-	if newCPU, newMemory := w.Template().Asks(); newCPU >= cpu && newMemory >= memory && rev.Spec.Cause != object.CauseRevert {
-		return
-	}
 	volumes, seen := slices.Collect(v.VolumesOf(workload)), map[string]bool{"": true}
 	for _, m := range earlier.Persistent() {
 		if x, ok := state.Find[*object.PersistentVolume](v, m.Ref(workload.Namespace)); ok && !m.ReadOnly {
