@@ -40,3 +40,29 @@ func TestHistoryOfInitContainers(t *testing.T) {
 		}
 	}
 }
+
+// A pod that has started again became ready long after its first start, which says nothing about its image.
+func TestHistoryIgnoresPodsThatStartedAgain(t *testing.T) {
+	for name, x := range map[string]struct {
+		status object.ContainerStatus
+		want   time.Duration
+	}{
+		"started once":        {want: 40 * time.Second},
+		"restarted":           {status: object.ContainerStatus{Restarts: 1}},
+		"paused for a backup": {status: object.ContainerStatus{Pauses: 1}},
+	} {
+		c := newCluster(t, 1)
+		c.deploy("shop", deployment("web", "web:1", 1))
+		report := object.Changeset{Author: "node"}
+		for pod := range state.All[*object.Pod](c.store.Snapshot(), object.KindPod) {
+			next := pod.Clone().(*object.Pod)
+			next.Status.Started = pod.Status.ReadySince.Add(-40 * time.Second)
+			next.Status.Containers = []object.ContainerStatus{x.status}
+			report.UpdateStatus(pod, next)
+		}
+		c.write(report)
+		if took, _ := newHistory(c.store.Snapshot()).readyTime("web:1"); took != x.want {
+			t.Errorf("%s: the image takes %s, want %s", name, took, x.want)
+		}
+	}
+}
