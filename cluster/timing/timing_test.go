@@ -9,7 +9,7 @@ import (
 )
 
 func TestTheManualHasTheTimers(t *testing.T) {
-	page, err := os.ReadFile("../../docs/failures.md")
+	page, err := os.ReadFile("../../docs/reference/behavior/nodes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -19,7 +19,7 @@ func TestTheManualHasTheTimers(t *testing.T) {
 		"Broken node": BrokenNode, "Hold-down": HoldDown, "Shortest lease": ShortestLease, "Lease margin": LeaseMargin,
 	} {
 		if row := fmt.Sprintf("| %s | %g s |", name, timer.Seconds()); !strings.Contains(string(page), row) {
-			t.Errorf("docs/failures.md has no row that begins with %q", row)
+			t.Errorf("docs/reference/behavior/nodes.md has no row that begins with %q", row)
 		}
 	}
 }

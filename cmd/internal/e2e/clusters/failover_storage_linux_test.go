@@ -11,7 +11,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e/lab"
 )
 
-// The shell blocks of docs/uploads.md, in their order.
+// The shell blocks of docs/failures.md, in their order.
 const (
 	guideInstall = iota
 	guideCreate
@@ -19,7 +19,7 @@ const (
 )
 
 func (s *failoverSite) runStorageGuide(m *lab.Machine, block int) {
-	page, err := os.ReadFile(e2e.Root + "/docs/uploads.md")
+	page, err := os.ReadFile(e2e.Root + "/docs/failures.md")
 	noError(s.t, err)
 	commands := regexp.MustCompile("(?s)```shell\n(.*?)```").FindAllStringSubmatch(string(page), -1)[block][1]
 	m.UploadDirectory(e2e.Root+"/"+failoverExample+"/glusterfs", "glusterfs")
