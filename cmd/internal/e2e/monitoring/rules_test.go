@@ -43,12 +43,12 @@ func rules(t *testing.T) (all []rule) {
 // Each rule has a scenario and links to its own entry in the troubleshooting guide, which has no others.
 func TestRulesAreDocumented(t *testing.T) {
 	var names, entries []string
-	manual := read(t, e2e.Root+"/docs/monitoring.md")
+	manual := read(t, e2e.Root+"/docs/metrics.md")
 	for _, r := range rules(t) {
 		names = append(names, r.Alert)
 		row := fmt.Sprintf(`(?m)^\| \[%s\].* \| %s \| %s \|$`, r.Alert, r.Labels["severity"], strings.NewReplacer("m", " min", "s", " s").Replace(r.For))
 		if !regexp.MustCompile(row).MatchString(manual) {
-			t.Errorf("docs/monitoring.md has no row that matches %s", row)
+			t.Errorf("docs/metrics.md has no row that matches %s", row)
 		}
 		if url, want := r.Annotations["runbook_url"], "/docs/troubleshooting.md#"+strings.ToLower(r.Alert); !strings.HasSuffix(url, want) {
 			t.Errorf("%s links to %q, want …%s", r.Alert, url, want)
@@ -67,7 +67,7 @@ func TestRulesAreDocumented(t *testing.T) {
 
 // The manual lists every metric that the masters derive from their state.
 func TestMetricsAreDocumented(t *testing.T) {
-	manual, missing := read(t, e2e.Root+"/docs/monitoring.md"), map[string]bool{}
+	manual, missing := read(t, e2e.Root+"/docs/metrics.md"), map[string]bool{}
 	for _, s := range scenarios {
 		for series := range history(s.world()) {
 			if name, _, _ := strings.Cut(series, "{"); !strings.HasPrefix(name, "berth_node_disk_") && !strings.Contains(manual, "`"+name+"`") {
@@ -76,7 +76,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 		}
 	}
 	if len(missing) > 0 {
-		t.Errorf("docs/monitoring.md does not list %v", slices.Sorted(maps.Keys(missing)))
+		t.Errorf("docs/metrics.md does not list %v", slices.Sorted(maps.Keys(missing)))
 	}
 }
 
