@@ -1,6 +1,6 @@
 // Package timing has the timers by which masters, nodes and clients react to failures. They are derived from each
-// other, because each one must leave time for the recovery that the previous one starts. docs/failures.md shows them
-// in one table.
+// other, because each one must leave time for the recovery that the previous one starts. They are listed
+// in docs/reference/behavior/nodes.md.
 package timing
 
 import "time"

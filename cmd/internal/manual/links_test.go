@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -49,6 +50,41 @@ func TestLinks(t *testing.T) {
 			} else if anchor != "" && anchors[to] != nil && !anchors[to][anchor] {
 				t.Errorf("%s links to %s, which has no such heading", page, link)
 			}
+		}
+	}
+}
+
+// releasedPages are named in the messages, alert rules and pipeline templates of releases, so they can never be removed.
+// TestRulesAreDocumented checks the headings that the alert rules link to.
+var releasedPages = []string{"ci", "language", "monitoring", "network", "operations", "recovery", "troubleshooting", "upgrading"}
+
+// TestNamedPagesExist checks the pages that today's source and the released programs refer to.
+func TestNamedPagesExist(t *testing.T) {
+	namedBy := map[string]string{}
+	pagePath := regexp.MustCompile(`docs/[\w/-]+\.md`)
+	for _, dir := range []string{"cluster", "cmd", "examples", "hcl", "node", "planner"} {
+		err := fs.WalkDir(os.DirFS(root), dir, func(path string, d fs.DirEntry, err error) error {
+			if err != nil || !d.Type().IsRegular() || strings.Contains(path, "/testdata/") {
+				return err
+			}
+			for _, page := range pagePath.FindAllString(readPage(t, path), -1) {
+				namedBy[page] = path
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(namedBy) == 0 {
+		t.Fatal("the source names no page")
+	}
+	for _, name := range releasedPages {
+		namedBy["docs/"+name+".md"] = "a release"
+	}
+	for page, source := range namedBy {
+		if _, err := os.Stat(filepath.Join(root, page)); err != nil {
+			t.Errorf("%s refers to %s: %v", source, page, err)
 		}
 	}
 }

@@ -204,7 +204,7 @@ func (c *creation) missingModules(dir string, modules []scaffold.Module) ([]scaf
 				fmt.Sprintf("The module %s needs that name. Rename the block, or keep what you have.", m.Name))
 		}
 		if m.Name == "postgresql-replicated" && slices.Contains(existing.Blocks, "module.postgresql") {
-			c.addStep("The new database starts empty. Before you connect to it, move the data of module.postgresql as docs/replicated-postgresql.md describes.")
+			c.addStep("The new database starts empty. Before you connect to it, move the data of module.postgresql as docs/databases.md describes.")
 		}
 		added = append(added, m)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e/lab"
 )
 
-// TestChecklistDrill applies docs/production.md to a site with PostgreSQL and shared uploads, and does its routine work
+// TestChecklistDrill applies the production checklist to a site with PostgreSQL and shared uploads, and does its routine work
 // while an outside client writes.
 //
 // A lab has one clock, no identity provider and no log collector. So it runs no time service, CI has

@@ -21,7 +21,7 @@ const (
 	checklistKey   = "key-of-the-store"
 )
 
-// checklistSite is a lab that is set up as docs/production.md demands.
+// checklistSite is a lab that is set up as the production checklist demands.
 type checklistSite struct {
 	*drillSite
 	admin *lab.Machine

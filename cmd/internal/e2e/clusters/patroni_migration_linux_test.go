@@ -7,7 +7,7 @@ import (
 )
 
 // TestPatroniMigrationDrill moves from the single server to the replicated module and back, as
-// docs/replicated-postgresql.md describes. The clients never stop trying to write.
+// docs/databases.md describes. The clients never stop trying to write.
 func TestPatroniMigrationDrill(t *testing.T) {
 	d := startPatroniDrill(t, 1)
 	d.addModule("postgresql")
