@@ -22,7 +22,7 @@ func blockedError(r *object.ApplyRequest) error {
 		return nil
 	}
 	if len(p.Forecast.Blocked) == 0 {
-		return p.Forecast.Outages.Refusal()
+		return withDrainAdvice(p.Forecast.Outages.Refusal(), p)
 	}
 	first := p.Forecast.Blocked[0]
 	e := &object.Error{Code: object.CodeGuard, Hint: planview.BudgetAdvice,

@@ -3,6 +3,7 @@ package stack
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -29,19 +30,33 @@ type DrainOptions struct {
 // Drain drains a node without its volumes, or follows the drain that has begun.
 func Drain(s *cli.Session, cl *client.Client, node object.Ref, options DrainOptions) error {
 	o := object.Operation{Name: object.OperationDrain, On: []object.Ref{node}}
-	if p, err := cl.MakePlan(s.Ctx, &plan.Request{Operation: &o}, nil); err == nil { // after an error the drain itself reports what is wrong
+	p, planErr := cl.MakePlan(s.Ctx, &plan.Request{Operation: &o}, nil)
+	if planErr == nil { // after an error the drain itself reports what is wrong
 		s.Diagnose(p.Warnings)
 		if err := showDrain(s, p); err != nil {
 			return err
 		}
 	}
 	if err := cl.StartDrain(s.Ctx, node.Name, options.AllowOutage); err != nil {
-		return err
+		if planErr != nil {
+			return err
+		}
+		return withDrainAdvice(err, p)
 	}
 	if fmt.Fprintf(s.Stdout, "%s is being drained\n", node.Name); options.NoWait {
 		return nil
 	}
 	return followDrain(s, cl, node.Name, options, false)
+}
+
+// withDrainAdvice gives the advice of a plan to an error that reports exactly the outages of that plan.
+func withDrainAdvice(err error, p *object.Plan) error {
+	got, isRefused := errors.AsType[*object.Error](err)
+	expected, hasOutages := errors.AsType[*object.Error](p.Forecast.Outages.Refusal())
+	if isRefused && hasOutages && got.Message == expected.Message {
+		got.Hint = p.DrainAdvice()
+	}
+	return err
 }
 
 // followDrain waits until the pods have left a node and it can be shut down.

@@ -27,9 +27,10 @@ func outageLines(list object.DrainOutages) (out []string) {
 }
 
 // outageFindings returns one finding for each outage.
-func outageFindings(list object.DrainOutages) (out object.Diagnostics) {
-	for _, o := range list {
-		out = append(out, object.Diagnostic{Severity: object.SeverityError, Summary: outageTitle, Address: o.Workload.Address(), Detail: o.String() + ". " + list.Advice()})
+func outageFindings(plan *object.Plan) (out object.Diagnostics) {
+	advice := plan.DrainAdvice()
+	for _, o := range plan.Forecast.Outages {
+		out = append(out, object.Diagnostic{Severity: object.SeverityError, Summary: outageTitle, Address: o.Workload.Address(), Detail: o.String() + ". " + advice})
 	}
 	return out
 }

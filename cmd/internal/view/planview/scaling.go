@@ -160,7 +160,7 @@ func scalingFindings(plan *object.Plan) (out object.Diagnostics) {
 	if IsBlocked(plan) {
 		severity = object.SeverityError
 	}
-	return slices.Concat(out, BlockedFindings(f.Blocked, severity), outageFindings(f.Outages))
+	return slices.Concat(out, BlockedFindings(f.Blocked, severity), outageFindings(plan))
 }
 
 // assumedPods returns autoscaledLines without colours.
