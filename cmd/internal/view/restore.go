@@ -61,10 +61,13 @@ func RestoreLines(x *plan.VolumeData, approving bool, now time.Time) (lines []st
 func IsBehindMembers(x *plan.VolumeData) bool { return !x.Time.IsZero() && len(x.Survivors) > 0 }
 
 func restoreSource(x *plan.VolumeData, now time.Time) (source, lost string) {
-	since := fmt.Sprintf("all writes since %s (%s ago)", x.Time.UTC().Format("2006-01-02 15:04:05 MST"), phrase.Age(x.Time, now))
+	when := fmt.Sprintf("%s (%s ago)", x.Time.UTC().Format("2006-01-02 15:04:05 MST"), phrase.Age(x.Time, now))
+	since := "all writes since " + when
 	switch {
+	case x.Backup != nil && x.Replaces && x.Backup.Volume != x.Volume:
+		return backupSource(x), "all of its current data, which is replaced by the source's data of " + when
 	case x.Backup != nil:
-		return fmt.Sprintf("backup %.8s of %s in %s", x.Backup.ID, x.Backup.Volume.Address(), x.Backup.Store), since
+		return backupSource(x), since
 	case x.From == plan.FromDisk && !x.Time.IsZero():
 		return "an earlier copy on " + x.Node + ", " + x.Disk.Name, since
 	case x.From == plan.FromDisk:
@@ -77,6 +80,16 @@ func restoreSource(x *plan.VolumeData, now time.Time) (source, lost string) {
 		return "none; it starts empty", "all of its data"
 	}
 	return "none is known", "all of its data, unless a node or a store turns out to have it"
+}
+
+// backupSource describes the backup that a volume gets, with its namespace if that is another one.
+func backupSource(x *plan.VolumeData) string {
+	from := x.Backup.Volume
+	name := from.Address()
+	if from.Namespace != x.Volume.Namespace {
+		name = from.Namespace + "/" + name
+	}
+	return fmt.Sprintf("backup %.8s of %s in %s", x.Backup.ID, name, x.Backup.Store)
 }
 
 // restoreState returns the state of a volume that waits for a source or for the data of other members, or "".
