@@ -183,7 +183,8 @@ func errForeignStore(b *object.Backup) error {
 	if b.ClusterWide() {
 		message = "a backup store of the administrators cannot be read"
 	}
-	return &object.Error{Code: object.CodeInvalid, Message: message, Hint: "Ask an administrator to run the same command, which shows them the cause."}
+	return &object.Error{Code: object.CodeInvalid, Message: message, Hint: "Ask an administrator to run the same command, which shows them the cause. " +
+		"Meanwhile, you can restore a backup from another store with berth backup restore --id."}
 }
 
 func (s *Server) getVolumeCopies(ctx context.Context, in *revealInput) (*answer[backupCopies], error) {
