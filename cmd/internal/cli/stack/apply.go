@@ -17,6 +17,7 @@ import (
 
 // ApplyCmd is `berth apply`.
 type ApplyCmd struct {
+	AutoApprove bool `help:"Skip the interactive approval."`
 	PlanFlags
 	ApplyFlags
 	DataFlags
@@ -25,9 +26,8 @@ type ApplyCmd struct {
 	BuildFlags
 	MachineFlags
 	Plan        string `arg:"" optional:"" type:"path" help:"Saved plan file to apply. Without one, Berth creates a plan and asks for approval."`
-	AutoApprove bool   `help:"Skip the interactive approval."`
-	AllowOutage bool   `help:"Apply the saved plan of a drain even if it causes an outage, or some pods cannot be scheduled on any node. For machines, accept the outages in the plan without being asked."`
-	Destroy     bool   `help:"Destroy all objects in the stack, as berth destroy does."`
+	AllowOutage bool   `group:"emergencies" help:"Apply the saved plan of a drain even if it causes an outage, or some pods cannot be scheduled on any node. For machines, accept the outages in the plan without being asked."`
+	Destroy     bool   `group:"destroy" help:"Destroy all objects in the stack, as berth destroy does."`
 
 	givesOnFailure bool // the value of --on-failure is not just its default
 	images         *delivery.Delivery
@@ -69,6 +69,9 @@ func (c *ApplyCmd) prepare(s *cli.Session) (*applyJob, error) {
 	job.joinsUnfinished = true
 	job.images = c.images
 	job.unchanged = "\nApply complete! Resources: 0 added, 0 changed, 0 destroyed."
+	if p := &job.request.Plan; p.Cause == "destroy" && p.Empty() {
+		job.unchanged = keptVolumesNote(s, job.client, p) + "\nDestroy complete! Resources: 0 destroyed."
+	}
 	c.allow(job)
 	if o := job.request.Plan.Operation; c.AllowOutage && o != nil && o.Name == object.OperationDrain {
 		job.request.AllowOutage, job.request.AllowUnplaced = true, true
@@ -154,11 +157,11 @@ func describeData(p *object.Plan) string {
 
 // DestroyCmd is `berth destroy`.
 type DestroyCmd struct {
+	AutoApprove bool `help:"Skip the interactive approval."`
 	PlanFlags
 	ApplyFlags
 	DataFlags
 	AllowFlags
-	AutoApprove bool `help:"Skip the interactive approval."`
 }
 
 // Run runs apply --destroy.

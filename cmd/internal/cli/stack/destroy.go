@@ -2,12 +2,15 @@ package stack
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
+	"github.com/berthdev/berth/cmd/internal/cli/lookup"
 	"github.com/berthdev/berth/planner"
 )
 
@@ -66,4 +69,21 @@ func checkDestroyed(s *cli.Session, stack string, flags config.Overrides) error 
 	}
 	return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the stack %s was applied to the namespace %s, not to %s", stack, last.Spec.Source.Namespace, flags.Namespace),
 		Hint: "A destroy deletes all objects of a stack. Choose the stack with --stack; berth get stacks lists them."}
+}
+
+// keptVolumesNote returns a paragraph on the volumes that the stacks of an empty plan still keep, or "".
+func keptVolumesNote(s *cli.Session, cl *client.Client, p *object.Plan) string {
+	stacks := slices.Concat(p.Stacks(), p.Unchanged)
+	volumes, _ := lookup.ListVolumes(s, cl, "") // the destroy succeeds even if its user may not read volumes
+	var kept []string
+	for _, x := range volumes {
+		if slices.ContainsFunc(stacks, x.Kept) {
+			kept = append(kept, x.Namespace+"/"+x.Name)
+		}
+	}
+	if len(kept) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("\nThe data of %s is still kept: %s. To destroy it, run berth destroy with --destroy-data.\n",
+		cli.Plural(len(kept), "volume"), strings.Join(kept, ", "))
 }

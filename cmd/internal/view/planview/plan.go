@@ -35,6 +35,9 @@ func nothingToDo(plan *object.Plan) string {
 	if len(plan.Uploads) > 0 {
 		return "The objects match the configuration, but images have to be uploaded."
 	}
+	if plan.Cause == "destroy" {
+		return "No changes. There are no objects to destroy."
+	}
 	return "No changes. Your infrastructure matches " + cmp.Or(sourceOf(plan), "the configuration") + "."
 }
 
@@ -84,8 +87,10 @@ func Print(w io.Writer, plan *object.Plan, o display.Options) error {
 	case plan.Empty():
 		p.Line()
 		p.Line(p.Paint(display.Green.Bold(), "No changes."), p.Paint(display.Bold, strings.TrimPrefix(nothingToDo(plan), "No changes.")))
-		p.Line()
-		p.Line(display.Wrap("Berth has compared your real infrastructure against "+cmp.Or(p.source, "your configuration")+" and found no differences, so no changes are needed.", o.Width))
+		if plan.Cause != "destroy" {
+			p.Line()
+			p.Line(display.Wrap("Berth has compared your real infrastructure against "+cmp.Or(p.source, "your configuration")+" and found no differences, so no changes are needed.", o.Width))
+		}
 	default:
 		p.differences(plan)
 	}
