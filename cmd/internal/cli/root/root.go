@@ -75,7 +75,7 @@ type CLI struct {
 	Delete workload.DeleteCmd `cmd:"" group:"workloads" help:"Delete a pod so that its workload replaces it."`
 	Volume volume.VolumeCmd   `cmd:"" group:"workloads" help:"List, snapshot, restore and purge volumes."`
 	Backup backup.BackupCmd   `cmd:"" group:"workloads" help:"List, run, verify and restore backups."`
-	Image  workload.ImageCmd  `cmd:"" group:"workloads" help:"List, import and build container images."`
+	Image  workload.ImageCmd  `cmd:"" group:"workloads" help:"List, import, save and remove container images."`
 
 	Dev      machine.DevCmd      `cmd:"" group:"clusters" help:"Run a development cluster on this machine."`
 	Doctor   machine.DoctorCmd   `cmd:"" group:"clusters" help:"Check that this machine meets the requirements."`
@@ -166,16 +166,7 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	k, err := parser.Parse(args)
 	if err != nil {
-		hint := ""
-		if all, err := allCommands(s); err == nil {
-			hint = spelling(all, args)
-		}
-		if hint != "" {
-			wrong, _, _ := strings.Cut(err.Error(), ", did you mean ")
-			fmt.Fprintf(stderr, "berth: %s\n%s\n", wrong, hint)
-		} else {
-			fmt.Fprintf(stderr, "berth: %s\n", err)
-		}
+		fmt.Fprintln(stderr, "berth:", usageError(s, args, err))
 		fmt.Fprintln(stderr, `Run "berth --help", or "berth COMMAND --help", for the usage.`)
 		return cli.ExitUsage
 	}
@@ -184,6 +175,22 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		return s.Exit(fmt.Errorf("cannot write the output: %w", out.err))
 	}
 	return code
+}
+
+// usageError returns the message for a command line that the parser has refused.
+func usageError(s *cli.Session, args []string, refusal error) string {
+	all, err := allCommands(s)
+	if err != nil {
+		return refusal.Error()
+	}
+	if message := missingValue(all, args); message != "" {
+		return message
+	}
+	if hint := spelling(all, args); hint != "" {
+		wrong, _, _ := strings.Cut(refusal.Error(), ", did you mean ")
+		return wrong + "\n" + hint
+	}
+	return refusal.Error()
 }
 
 // checkedOutput records the first write error, which printing functions ignore: a command whose

@@ -1,6 +1,7 @@
 package root
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -20,7 +21,7 @@ var foreignCommands = map[string]string{
 	"attach":         "To follow its output: berth logs -f POD; for a shell in it: berth exec -it POD -- sh",
 	"acl":            "Grants define who may do what: berth explain grant, berth get grants, berth auth whoami",
 	"autoscale":      "Add an autoscale block to the workload, and run: berth apply",
-	"build":          "Build images with docker or podman; from a static program: berth image pack",
+	"build":          "Write an image block into the configuration, then: berth apply. From a static program: berth image pack",
 	"certificate":    "Use: berth cert list",
 	"cluster-info":   "berth master list and berth node list show the cluster.",
 	"compose":        "Write the services as deployments into a configuration, then: berth plan, berth apply",
@@ -28,7 +29,7 @@ var foreignCommands = map[string]string{
 	"context":        "Use: berth cluster list, berth cluster use NAME",
 	"cordon":         "Use: berth node cordon NODE",
 	"create":         "Write its block into the configuration, then: berth plan",
-	"debug":          "To see why a pod does not run: berth why POD; for a shell in it: berth exec -it POD -- sh",
+	"debug":          "To see why a pod does not run: berth why POD; for a shell in it: berth exec -it POD -- sh\nIf its image has no shell, copy a static BusyBox into it: berth cp busybox POD:/busybox, then: berth exec -it POD -- /busybox sh",
 	"deploy":         "Use: berth apply; to list deployments: berth get deployments",
 	"down":           "Use: berth destroy; for a development cluster: berth dev down",
 	"drain":          "Use: berth node drain NODE; for a forecast: berth plan drain NODE",
@@ -74,7 +75,7 @@ var foreignCommands = map[string]string{
 	"use-context":    "Use: berth cluster use NAME",
 	"workspace":      "Each configuration names its stack: berth { stack = … }; to choose a cluster: berth cluster use NAME",
 	"cluster info":   "berth master list and berth node list show the cluster.",
-	"image build":    "Build images with docker or podman; from a static program: berth image pack",
+	"image build":    "Write an image block into the configuration, then: berth apply. From a static program: berth image pack",
 	"image ls":       "Use: berth image list",
 	"image pull":     "Nodes pull images themselves. To import an archive: berth image import FILE",
 	"job list":       "Use: berth get jobs",
@@ -185,5 +186,37 @@ func otherWord(node *kong.Node, word string) string {
 			return "Use: berth get " + info.Plural
 		}
 	}
+	if at := slices.IndexFunc(names, func(name string) bool { return isTransposition(word, name) }); at >= 0 {
+		return fmt.Sprintf("Did you mean %q?", names[at])
+	}
 	return object.DidYouMean(word, names)
+}
+
+// isTransposition reports whether word is name with two adjacent letters swapped, which the edit distance counts as two errors.
+func isTransposition(word, name string) bool {
+	for i := range len(name) - 1 {
+		swapped := []byte(name)
+		swapped[i], swapped[i+1] = swapped[i+1], swapped[i]
+		if string(swapped) == word {
+			return true
+		}
+	}
+	return false
+}
+
+// missingValue returns the message for a command line that ends with a flag that needs a value, or "".
+func missingValue(app *kong.Application, args []string) string {
+	last := args[len(args)-1]
+	if !strings.HasPrefix(last, "-") || last == "-" || slices.Contains(args, "--") {
+		return ""
+	}
+	node, _ := typedCommand(app, args)
+	f := flagOf(node, last)
+	switch {
+	case f != nil && !f.IsBool() && valueFollows(node, last):
+		return fmt.Sprintf("%s needs a value: %[1]s %s", last, f.FormatPlaceHolder())
+	case slices.Contains(namespaceFlagNames, last) && flagBelow(node, last):
+		return fmt.Sprintf("%s needs a namespace and a command, as in: berth %[1]s shop get pods", last)
+	}
+	return ""
 }
