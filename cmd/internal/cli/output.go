@@ -11,9 +11,9 @@ import (
 
 // JSONFlag chooses JSON or YAML as the output format.
 type JSONFlag struct {
-	JSON   bool   `name:"json" help:"Print the output as JSON."`
-	Output string `short:"o" complete:"format" placeholder:"FORMAT" help:"Output format: json or yaml. berth get also accepts wide and name."`
-	Filter string `name:"jq" placeholder:"EXPRESSION" help:"Filter the JSON output with a jq expression. Strings are printed without quotes."`
+	JSON   bool   `name:"json" group:"output" help:"Print the output as JSON."`
+	Output string `short:"o" complete:"format" placeholder:"FORMAT" group:"output" help:"Output format: json or yaml. berth get also accepts wide and name."`
+	Filter string `name:"jq" placeholder:"EXPRESSION" group:"output" help:"Filter the JSON output with a jq expression. Strings are printed without quotes."`
 }
 
 // AfterApply sets the encoding of standard output.

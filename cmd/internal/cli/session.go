@@ -23,8 +23,8 @@ import (
 
 // NamespaceFlags choose the namespace.
 type NamespaceFlags struct {
-	Namespace     string `short:"n" env:"BERTH_NAMESPACE" complete:"namespace" placeholder:"NAME" help:"Namespace to use. Default: the namespace of the configuration, otherwise \"default\"."`
-	AllNamespaces bool   `short:"A" help:"Include all namespaces."`
+	Namespace     string `short:"n" env:"BERTH_NAMESPACE" complete:"namespace" placeholder:"NAME" group:"namespace" help:"Namespace to use. Default: the namespace of the configuration, otherwise \"default\"."`
+	AllNamespaces bool   `short:"A" group:"namespace" help:"Include all namespaces."`
 }
 
 // Environ returns environment variables for the client. Flags take precedence.

@@ -23,7 +23,7 @@ type AuditCmd struct {
 	Action    string `placeholder:"ACTION" help:"Show only entries with this action, such as apply, exec, delete or \"token create\"."`
 	Refused   bool   `help:"Show only requests that were refused."`
 	Limit     int    `placeholder:"N" help:"Show only the newest N entries. Default: 1000 in a table, otherwise all."`
-	Table     bool   `help:"Print a table even if the output is not a terminal."`
+	Table     bool   `group:"output" help:"Print a table even if the output is not a terminal."`
 	Stale     bool   `help:"Read from any single master, which works without a quorum."`
 }
 

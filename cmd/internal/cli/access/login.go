@@ -31,18 +31,18 @@ import (
 type LoginCmd struct {
 	cli.JSONFlag
 	OIDC      bool            `name:"oidc" xor:"by" help:"Log in at an identity provider. A person logs in with a browser. A CI job uses its OIDC token, which comes from --token-file, from BERTH_OIDC_TOKEN, or from GitHub Actions if the job has the permission id-token: write."`
-	Browser   bool            `xor:"flow" help:"Like --oidc, but always wait for a browser on this machine. The command prints the URL to open."`
-	Device    bool            `xor:"flow" help:"Like --oidc, but always print a code to enter in a browser on any device. This is the default over SSH and without a desktop."`
-	Provider  string          `placeholder:"NAME" help:"Identity provider to log in at with a browser, if the cluster has several."`
-	Timeout   object.Duration `default:"10m" placeholder:"DURATION" help:"How long to wait for the login in the browser."`
-	Local     bool            `xor:"by,flow" help:"Issue a new administrator certificate. Run this as root on a master. It works even if all other certificates have expired and the master is down."`
-	Data      string          `default:"/var/lib/berth/master" complete:"directory" placeholder:"DIR" help:"Data directory of the master, used with --local."`
+	Browser   bool            `xor:"flow" group:"oidc" help:"Like --oidc, but always wait for a browser on this machine. The command prints the URL to open."`
+	Device    bool            `xor:"flow" group:"oidc" help:"Like --oidc, but always print a code to enter in a browser on any device. This is the default over SSH and without a desktop."`
+	Provider  string          `placeholder:"NAME" group:"oidc" help:"Identity provider to log in at with a browser, if the cluster has several."`
+	Timeout   object.Duration `default:"10m" placeholder:"DURATION" group:"oidc" help:"How long to wait for the login in the browser."`
+	Local     bool            `xor:"by,flow" group:"emergencies" help:"Issue a new administrator certificate. Run this as root on a master. It works even if all other certificates have expired and the master is down."`
+	Data      string          `default:"/var/lib/berth/master" complete:"directory" placeholder:"DIR" group:"emergencies" help:"Data directory of the master, used with --local."`
 	Name      string          `placeholder:"NAME" help:"Name to record for you in the history, if the token does not set one. Default: your user name, or admin with --local."`
 	Pin       string          `env:"BERTH_PIN" placeholder:"HASH" help:"Hash of the cluster's CA key for --oidc, as printed by berth token pin. Default: the pin of the cluster in the client configuration. A person is asked to confirm an unknown cluster."`
 	Via       string          `env:"BERTH_VIA" placeholder:"[USER@]HOST" help:"SSH host through which this and later commands reach the masters. Separate several hosts with commas, or use none to connect directly. Default: the hosts in the client configuration."`
-	As        string          `placeholder:"LOGIN" help:"Name of the identity provider's login block to use. Default: the first block that matches the token."`
-	Audience  string          `env:"BERTH_OIDC_AUDIENCE" default:"berth" placeholder:"AUDIENCE" help:"Audience of the token requested from GitHub Actions, which must match the identity provider's. Other CI systems set the audience themselves."`
-	TokenFile string          `env:"BERTH_OIDC_TOKEN_FILE" complete:"file" placeholder:"FILE" help:"File that contains the OIDC token."`
+	As        string          `placeholder:"LOGIN" group:"oidc" help:"Name of the identity provider's login block to use. Default: the first block that matches the token."`
+	Audience  string          `env:"BERTH_OIDC_AUDIENCE" default:"berth" placeholder:"AUDIENCE" group:"oidc" help:"Audience of the token requested from GitHub Actions, which must match the identity provider's. Other CI systems set the audience themselves."`
+	TokenFile string          `env:"BERTH_OIDC_TOKEN_FILE" complete:"file" placeholder:"FILE" group:"oidc" help:"File that contains the OIDC token."`
 }
 
 // Run gets a certificate, stores it beside the client configuration, and makes its cluster the

@@ -23,7 +23,7 @@ import (
 
 // AllFlag selects all stacks below a directory.
 type AllFlag struct {
-	All allDirectory `complete:"directory" help:"Use all stacks in and below a directory, which may follow the flag. Default: the current directory, or that of --chdir."`
+	All allDirectory `complete:"directory" group:"environments" help:"Use all stacks in and below a directory, which may follow the flag. Default: the current directory, or that of --chdir."`
 }
 
 // AllIn returns the flag with a directory.

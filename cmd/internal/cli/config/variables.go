@@ -13,8 +13,8 @@ import (
 // VariableFlags are --var and --var-file. The last value of a variable wins across both flags, so
 // each value records its place on the command line.
 type VariableFlags struct {
-	Var     []variable `name:"var" type:"variable" placeholder:"NAME=VALUE" help:"Set the value of an input variable. Can be repeated."`
-	VarFile []variable `name:"var-file" type:"variable" complete:"file" placeholder:"FILE" help:"Load variable values from a file or pipe in HCL, JSON or YAML; - is standard input. A relative path is looked up in the current directory, then in the --chdir directory. Can be repeated."`
+	Var     []variable `name:"var" type:"variable" placeholder:"NAME=VALUE" group:"variables" help:"Set the value of an input variable. Can be repeated."`
+	VarFile []variable `name:"var-file" type:"variable" complete:"file" placeholder:"FILE" group:"variables" help:"Load variable values from a file or pipe in HCL, JSON or YAML; - is standard input. A relative path is looked up in the current directory, then in the --chdir directory. Can be repeated."`
 	// Shared is set if the flags serve several configurations, each of which need declare only some of the variables.
 	Shared bool `kong:"-"`
 }

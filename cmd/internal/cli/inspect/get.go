@@ -24,8 +24,8 @@ type GetCmd struct {
 	Stack     string   `complete:"stack" placeholder:"NAME" help:"List only the objects of this stack."`
 	Destroyed bool     `help:"Also list the stacks that have been destroyed."`
 	Watch     bool     `short:"w" help:"Keep running after the list and print changes as they occur."`
-	Wide      bool     `help:"Show additional columns, such as images, labels and messages."`
-	NoHeaders bool     `help:"Print tables without column headings."`
+	Wide      bool     `group:"output" help:"Show additional columns, such as images, labels and messages."`
+	NoHeaders bool     `group:"output" help:"Print tables without column headings."`
 
 	names bool              // print only kind/name
 	has   map[string]string // contents of each namespace, if namespaces are listed

@@ -14,7 +14,7 @@ import (
 
 // PinFlag chooses how the tags of images are resolved.
 type PinFlag struct {
-	PinImages string `enum:"auto,cluster,off" default:"auto" env:"BERTH_PIN_IMAGES" placeholder:"MODE" help:"How to resolve image tags to digests: auto (from imports, registries, and then pods of the same namespace), cluster (without registries) or off."`
+	PinImages string `enum:"auto,cluster,off" default:"auto" env:"BERTH_PIN_IMAGES" placeholder:"MODE" group:"images" help:"How to resolve image tags to digests: auto (from imports, registries, and then pods of the same namespace), cluster (without registries) or off."`
 }
 
 // registryTakes is how long a registry may take to answer one request.

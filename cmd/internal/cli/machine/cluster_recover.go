@@ -22,11 +22,11 @@ type ClusterRecoverCmd struct {
 	From           string `xor:"source" complete:"directory" placeholder:"STORE" help:"Recover from the store of a backup: a directory, or s3:URL/BUCKET/PREFIX."`
 	Backup         string `placeholder:"ID" help:"Backup of the store to use. Default: the newest."`
 	PassphraseFile string `type:"existingfile" placeholder:"FILE" help:"File that contains the passphrase of the store. Default: BERTH_BACKUP_PASSPHRASE, or a prompt."`
-	S3KeysFile     string `name:"s3-keys-file" type:"existingfile" placeholder:"FILE" help:"File with the lines AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=…. Default: these environment variables, or a prompt."`
-	S3Region       string `name:"s3-region" placeholder:"REGION" help:"Region of the bucket, if the service requires one."`
-	S3CA           string `name:"s3-ca" type:"existingfile" placeholder:"FILE" help:"PEM certificate of the CA that issued the certificate of the S3 service."`
-	Snapshot       string `xor:"source" type:"existingfile" placeholder:"FILE" help:"Recover from a snapshot file."`
-	Keys           string `type:"existingdir" placeholder:"DIR" help:"Directory that holds a master's keys and pki directories, for --snapshot. Default: the data directory of this machine's master."`
+	S3KeysFile     string `name:"s3-keys-file" type:"existingfile" placeholder:"FILE" group:"s3" help:"File with the lines AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=…. Default: these environment variables, or a prompt."`
+	S3Region       string `name:"s3-region" placeholder:"REGION" group:"s3" help:"Region of the bucket, if the service requires one."`
+	S3CA           string `name:"s3-ca" type:"existingfile" placeholder:"FILE" group:"s3" help:"PEM certificate of the CA that issued the certificate of the S3 service."`
+	Snapshot       string `xor:"source" type:"existingfile" placeholder:"FILE" group:"snapshots" help:"Recover from a snapshot file."`
+	Keys           string `type:"existingdir" placeholder:"DIR" group:"snapshots" help:"Directory that holds a master's keys and pki directories, for --snapshot. Default: the data directory of this machine's master."`
 
 	LostNodes []string `placeholder:"NAME" help:"Nodes that are permanently lost, or all. They are removed, and their volumes get their newest data from the surviving nodes or from any store."`
 	Revoke    []string `placeholder:"NAME" help:"Revoke a person's certificates, a serial number or a token. The word unknown stands for the certificates that people got after the state was saved, and all for every certificate of a person and every token."`
@@ -35,10 +35,10 @@ type ClusterRecoverCmd struct {
 	AutoApprove bool `help:"Skip the interactive approval."`
 
 	MachineFlags
-	Service bool `default:"true" negatable:"" help:"Install and start the system services, and log in. With --no-service, only prepare the data directory for berth master run."`
-	Node    bool `default:"true" negatable:"" help:"Also run a node on this machine."`
+	Service bool `default:"true" negatable:"" group:"services" help:"Install and start the system services, and log in. With --no-service, only prepare the data directory for berth master run."`
+	Node    bool `default:"true" negatable:"" group:"services" help:"Also run a node on this machine."`
 
-	MasterData string `type:"path" complete:"directory" placeholder:"DIR" help:"With --no-service, the directory that berth master run gets as --data. Default: master in the data directory."`
+	MasterData string `type:"path" complete:"directory" placeholder:"DIR" group:"services" help:"With --no-service, the directory that berth master run gets as --data. Default: master in the data directory."`
 }
 
 // Help returns the details for --help.

@@ -51,17 +51,17 @@ type DevUpCmd struct {
 	Nodes   *int     `placeholder:"N" help:"Number of nodes. Default: 3, or the current number in an existing cluster."`
 	Zones   []string `placeholder:"ZONE" help:"Zones to assign to the nodes in round-robin order. Default: the zones of --split, otherwise a, b and c."`
 
-	Subnet   string   `placeholder:"RANGE" help:"IP address range for the hosts. Default: 10.77.0.0/24."`
-	Pods     string   `placeholder:"RANGE" help:"IP address range for pods, from which each node gets a subnet. Default: 10.78.0.0/16."`
-	NodeBits int      `placeholder:"BITS" help:"Prefix length of each node's pod subnet. Default: 24."`
-	Services string   `placeholder:"RANGE" help:"IP address range for services. Default: 10.79.0.0/16, or the first free range starting at 10.200.0.0/16."`
-	Split    []string `placeholder:"ZONE" help:"Zones whose nodes get a separate network segment. This machine routes between the segments."`
+	Subnet   string   `placeholder:"RANGE" group:"network" help:"IP address range for the hosts. Default: 10.77.0.0/24."`
+	Pods     string   `placeholder:"RANGE" group:"network" help:"IP address range for pods, from which each node gets a subnet. Default: 10.78.0.0/16."`
+	NodeBits int      `placeholder:"BITS" group:"network" help:"Prefix length of each node's pod subnet. Default: 24."`
+	Services string   `placeholder:"RANGE" group:"network" help:"IP address range for services. Default: 10.79.0.0/16, or the first free range starting at 10.200.0.0/16."`
+	Split    []string `placeholder:"ZONE" group:"network" help:"Zones whose nodes get a separate network segment. This machine routes between the segments."`
 
-	Latency      object.Duration  `help:"Network latency to add to traffic into each --split segment, if the kernel supports it."`
-	NodeTimeout  *object.Duration `placeholder:"DURATION" help:"Mark a node as lost after this long without a heartbeat. Default: 30s."`
-	LeaveTimeout *object.Duration `placeholder:"DURATION" help:"Maximum time to delay a pod's stop signal until all nodes have removed the pod from its services. For rollouts and other requested stops, the limit is at least 18s. Default: 1s."`
-	ResolvConf   string           `type:"path" placeholder:"FILE" help:"File that lists the upstream DNS servers for names outside the cluster. Default: /etc/resolv.conf."`
-	Insecure     []string         `placeholder:"HOST:PORT" help:"Registries to access without TLS. The hosts can also use a registry on this machine's localhost."`
+	Latency      object.Duration  `group:"network" help:"Network latency to add to traffic into each --split segment, if the kernel supports it."`
+	NodeTimeout  *object.Duration `placeholder:"DURATION" group:"limits" help:"Mark a node as lost after this long without a heartbeat. Default: 30s."`
+	LeaveTimeout *object.Duration `placeholder:"DURATION" group:"limits" help:"Maximum time to delay a pod's stop signal until all nodes have removed the pod from its services. For rollouts and other requested stops, the limit is at least 18s. Default: 1s."`
+	ResolvConf   string           `type:"path" placeholder:"FILE" group:"network" help:"File that lists the upstream DNS servers for names outside the cluster. Default: /etc/resolv.conf."`
+	Insecure     []string         `placeholder:"HOST:PORT" group:"images" help:"Registries to access without TLS. The hosts can also use a registry on this machine's localhost."`
 }
 
 // DevOpenCmd is `berth dev open`.

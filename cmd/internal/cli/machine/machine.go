@@ -8,11 +8,11 @@ import (
 // MachineFlags describe a machine that serves a cluster.
 type MachineFlags struct {
 	Name      string `placeholder:"NAME" help:"Name of this machine in the cluster. Default: the hostname."`
-	Advertise string `placeholder:"HOST" help:"Hostname or IP address at which other machines reach this one. Default: the address that this machine uses to reach them."`
+	Advertise string `placeholder:"HOST" group:"addresses" help:"Hostname or IP address at which other machines reach this one. Default: the address that this machine uses to reach them."`
 	Data      string `default:"/var/lib/berth" type:"path" complete:"directory" placeholder:"DIR" help:"Data directory, which holds a master's keys and state and a node's images and volumes."`
-	Listen    string `default:"0.0.0.0:7400" placeholder:"HOST:PORT" help:"Address on which a master's API listens."`
-	Raft      string `default:"0.0.0.0:7401" placeholder:"HOST:PORT" help:"Address on which a master listens for Raft traffic from the other masters."`
-	LogFormat string `default:"text" enum:"text,json" placeholder:"FORMAT" help:"Log format of the services: text, or json for one JSON object per line."`
+	Listen    string `default:"0.0.0.0:7400" placeholder:"HOST:PORT" group:"addresses" help:"Address on which a master's API listens."`
+	Raft      string `default:"0.0.0.0:7401" placeholder:"HOST:PORT" group:"addresses" help:"Address on which a master listens for Raft traffic from the other masters."`
+	LogFormat string `default:"text" enum:"text,json" placeholder:"FORMAT" group:"services" help:"Log format of the services: text, or json for one JSON object per line."`
 	Settings  string `hidden:"" default:"/etc/berth" help:"Directory for the files with the flags of the system services."`
 
 	followsAddress bool // Advertise was detected, and a node detects it again
@@ -25,7 +25,7 @@ type ClusterCreateCmd struct {
 	masterd.FoundingFlags
 	ExtraFlags
 	cli.JSONFlag
-	Node    bool  `default:"true" negatable:"" help:"Also run a node on this machine."`
+	Node    bool  `default:"true" negatable:"" group:"services" help:"Also run a node on this machine."`
 	Ingress bool  `default:"true" negatable:"" help:"Let the cluster's first node serve ingresses on ports 80 and 443, by giving it the label berth/ingress=true."`
 	Tokens  *bool `negatable:"" help:"Issue tokens for further masters and nodes. Default: only if the cluster is new."`
 }
@@ -55,8 +55,8 @@ type ClusterForgetCmd struct {
 
 // ExtraFlags are the flags of the services that do not follow from a machine's place in the cluster.
 type ExtraFlags struct {
-	MasterFlag []string `sep:"none" placeholder:"FLAG" help:"Extra flag for berth master run, such as --master-flag=--log-level=debug. Can be repeated."`
-	NodeFlag   []string `sep:"none" placeholder:"FLAG" help:"Extra flag for berth node run, such as --node-flag=--cpu=2. Can be repeated."`
+	MasterFlag []string `sep:"none" placeholder:"FLAG" group:"services" help:"Extra flag for berth master run, such as --master-flag=--log-level=debug. Can be repeated."`
+	NodeFlag   []string `sep:"none" placeholder:"FLAG" group:"services" help:"Extra flag for berth node run, such as --node-flag=--cpu=2. Can be repeated."`
 }
 
 // Directories say where an installed master or node has its files.

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -78,10 +77,12 @@ func referencePages(app *kong.Application) map[string]string {
 	referenceIndex(&index, app)
 	index.WriteString("\n## Global flags\n\nEvery command accepts these flags.\n\n")
 	referenceFlags(&index, app.Flags)
+	shared := findSharedFlags(app)
+	shared.describe(&index)
 	pages := map[string]string{"commands.md": index.String()}
 	for _, c := range visibleCommands(app.Node) {
 		var page strings.Builder
-		referenceCommand(&page, c)
+		referenceCommand(&page, c, shared)
 		pages["commands/"+referenceFile(c)] = page.String()
 	}
 	return pages
@@ -101,13 +102,13 @@ func referenceIndex(w io.Writer, app *kong.Application) {
 		}
 		if c.Group.Title != group {
 			group = c.Group.Title
-			fmt.Fprintf(w, "\n**%s**\n\n", strings.TrimSuffix(group, ":"))
+			fmt.Fprintf(w, "\n**%s**\n\n", heading(group))
 		}
 		fmt.Fprintf(w, "- [`%s`](commands/%s): %s\n", c.Name, referenceFile(c), prose(c.Help))
 	}
 }
 
-func referenceCommand(w io.Writer, c *kong.Node) {
+func referenceCommand(w io.Writer, c *kong.Node, shared sharedFlags) {
 	fmt.Fprintf(w, "# berth %s\n\n%s", commandPath(c), generatedNotice)
 	about, usage := c.Help+" "+c.Detail, synopsis(c)
 	if len(c.Aliases) > 0 {
@@ -128,14 +129,16 @@ func referenceCommand(w io.Writer, c *kong.Node) {
 		}
 		fmt.Fprintf(w, "- [`%s`](%s): %s\n", commandPath(sub), referenceFile(sub), prose(sub.Help))
 	}
-	flags := ownFlags(c)
-	if len(c.Positional)+len(flags) > 0 {
-		fmt.Fprint(w, "\n## Arguments and flags\n\n")
+	if len(c.Positional) > 0 {
+		fmt.Fprint(w, "\n## Arguments\n\n")
 	}
 	for _, a := range c.Positional {
 		writeWrapped(w, "- ", "  ", "`"+a.Summary()+"`: "+prose(valueHelp(a)))
 	}
-	referenceFlags(w, flags)
+	for _, section := range flagSections(ownFlags(c)) {
+		fmt.Fprintf(w, "\n## %s\n\n", heading(section.title))
+		shared.list(w, section.flags)
+	}
 	referenceExamples(w, commandExamples[commandPath(c)])
 	fmt.Fprint(w, "\nSee also the [global flags](../commands.md#global-flags) and the [other commands](../commands.md).\n")
 }
@@ -143,19 +146,16 @@ func referenceCommand(w io.Writer, c *kong.Node) {
 // ownFlags returns the flags that a command accepts, apart from the global ones. Those of a default
 // subcommand count if the command has examples that run it, as berth plan does.
 func ownFlags(c *kong.Node) []*kong.Flag {
-	var flags []*kong.Flag
-	if c.DefaultCmd != nil && len(commandExamples[commandPath(c)]) > 0 {
-		flags = c.DefaultCmd.Flags
+	listed := *c
+	if len(commandExamples[commandPath(c)]) == 0 {
+		listed.DefaultCmd = nil
 	}
-	for n := c; n.Parent != nil; n = n.Parent {
-		flags = slices.Concat(flags, n.Flags)
-	}
-	return slices.DeleteFunc(flags, func(f *kong.Flag) bool { return f.Hidden })
+	return commandFlags(&listed)
 }
 
 func referenceFlags(w io.Writer, flags []*kong.Flag) {
 	for _, f := range flags {
-		writeWrapped(w, "- ", "  ", "`"+flagSynopsis(f)+"`: "+prose(valueHelp(f.Value)))
+		writeWrapped(w, "- ", "  ", flagEntry(f))
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -15,13 +14,16 @@ import (
 	"github.com/berthdev/berth/cmd/internal/version"
 )
 
-const description = "Berth is a container orchestrator that shows you a plan before it changes anything."
+const description = "Berth is a container orchestrator that shows you a plan before it applies a configuration."
 
 // gettingStarted ends the output of berth --help.
 const gettingStarted = `
 To get started, create a simulated cluster, which needs no root or containers:
   berth dev up --simulate
 `
+
+// globalFlagsLine stands for the global flags in the help of a command.
+const globalFlagsLine = `Run "berth --help" for the global flags, such as -C, --cluster and --token.`
 
 var globalFlags = kong.Group{Key: "global", Title: "Global flags:"}
 
@@ -60,12 +62,36 @@ func help(options kong.HelpOptions, ctx *kong.Context) error {
 	fmt.Fprintf(ctx.Stdout, "%s\n\n", n.Help)
 	n.Help = ""
 	n.Group = nil // subcommands would be listed under the heading of their parent
-	if n.DefaultCmd != nil {
-		n.Flags = slices.Concat(n.Flags, n.DefaultCmd.Flags)
-	}
+	n.Flags = flagsForHelp(n)
+	n.Parent = withoutFlags(n.Parent)
 	err := kong.DefaultHelpPrinter(options, ctx)
+	fmt.Fprintf(ctx.Stdout, "\n%s\n", globalFlagsLine)
 	printExamples(ctx.Stdout, examplesOf(n))
 	return err
+}
+
+// flagsForHelp returns copies of a command's flags, in the order and with the headings of their sections.
+func flagsForHelp(n *kong.Node) []*kong.Flag {
+	var flags []*kong.Flag
+	for _, section := range flagSections(commandFlags(n)) {
+		for _, f := range section.flags {
+			listed := *f
+			listed.Group = &kong.Group{Key: section.title, Title: section.title}
+			flags = append(flags, &listed)
+		}
+	}
+	return flags
+}
+
+// withoutFlags returns a copy of a command and its parents that has no flags for kong to list.
+func withoutFlags(n *kong.Node) *kong.Node {
+	if n == nil {
+		return nil
+	}
+	bare := *n
+	bare.Flags = nil
+	bare.Parent = withoutFlags(n.Parent)
+	return &bare
 }
 
 func printExamples(w io.Writer, examples []commandExample) {

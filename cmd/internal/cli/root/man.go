@@ -33,7 +33,10 @@ func manual(w io.Writer, app *kong.Application) {
 	fmt.Fprint(w, ".SH COMMANDS\n")
 	for _, c := range visibleCommands(app.Node) {
 		fmt.Fprintf(w, ".SS %s\n%s\n", roff(synopsis(c)), roff(c.Help))
-		manualFlags(w, c.Flags)
+		for _, section := range flagSections(c.Flags) {
+			fmt.Fprintf(w, ".PP\n.I %s\n", roff(section.title))
+			manualFlags(w, section.flags)
+		}
 		for _, e := range commandExamples[commandPath(c)] {
 			fmt.Fprintf(w, ".PP\n%s:\n.RS\n.nf\n%s\n.fi\n.RE\n", roff(e.purpose), roff(e.line))
 		}

@@ -12,8 +12,8 @@ import (
 
 // PipelineFlags are the flags of a job that deploys an environment.
 type PipelineFlags struct {
-	IfLatest    string `placeholder:"REMOTE/BRANCH" help:"Change nothing and exit with 0 if this branch has a later commit than the checkout, so that an old job cannot undo a newer one."`
-	ReleaseInto string `type:"path" placeholder:"FILE" help:"When the environment is healthy, write its commit and image digests to this file, for berth promote and --release."`
+	IfLatest    string `placeholder:"REMOTE/BRANCH" group:"environments" help:"Change nothing and exit with 0 if this branch has a later commit than the checkout, so that an old job cannot undo a newer one."`
+	ReleaseInto string `type:"path" placeholder:"FILE" group:"environments" help:"When the environment is healthy, write its commit and image digests to this file, for berth promote and --release."`
 }
 
 // maxPlans limits how often an apply plans an environment that others keep changing.

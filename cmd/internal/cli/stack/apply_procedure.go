@@ -17,7 +17,7 @@ import (
 // ApplyFlags are the flags of the commands that apply a plan and report its result.
 type ApplyFlags struct {
 	cli.JSONFlag
-	JSONInto string          `name:"json-into" placeholder:"FILE" type:"path" help:"Also write the result as JSON to this file."`
+	JSONInto string          `name:"json-into" placeholder:"FILE" type:"path" group:"output" help:"Also write the result as JSON to this file."`
 	Detach   bool            `help:"Return as soon as the change is committed, without waiting for the rollout."`
 	Timeout  object.Duration `placeholder:"DURATION" help:"Maximum total time to wait for an unfinished revision and for the rollout. The rollout continues on the masters after a timeout. Default: no limit. For machines, it limits each health gate, drain and reboot, by default to 10m."`
 }

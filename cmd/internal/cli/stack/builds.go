@@ -17,8 +17,8 @@ import (
 
 // BuildFlags say where the images of image blocks come from.
 type BuildFlags struct {
-	Rebuild    bool   `help:"Build the images of image blocks again, without the cache and with fresh base images, and replace the existing ones."`
-	ImagesFrom string `complete:"cluster" placeholder:"CLUSTER" help:"Copy promoted images of image blocks from this cluster of the client configuration."`
+	Rebuild    bool   `group:"images" help:"Build the images of image blocks again, without the cache and with fresh base images, and replace the existing ones."`
+	ImagesFrom string `complete:"cluster" placeholder:"CLUSTER" group:"images" help:"Copy promoted images of image blocks from this cluster of the client configuration."`
 }
 
 // newDelivery returns the delivery of a command. saved is the plan file that the command applies, or empty.

@@ -16,8 +16,8 @@ import (
 
 // EnvironmentFlags name the environment of the stacks that --all selects.
 type EnvironmentFlags struct {
-	Environment     string `placeholder:"NAME" help:"Name of the environment that the stacks of --all belong to. Its stacks that are no longer there are destroyed, and their data is kept."`
-	FromEnvironment string `placeholder:"NAME" help:"Allow stacks of this environment to move to the one that --environment names. With the same name, confirm that the directory has all its stacks."`
+	Environment     string `placeholder:"NAME" group:"environments" help:"Name of the environment that the stacks of --all belong to. Its stacks that are no longer there are destroyed, and their data is kept."`
+	FromEnvironment string `placeholder:"NAME" group:"environments" help:"Allow stacks of this environment to move to the one that --environment names. With the same name, confirm that the directory has all its stacks."`
 }
 
 // environment returns the environment of a request, or nil. A destroy needs only its name.
@@ -72,7 +72,7 @@ func goneStacks(s *cli.Session, e *plan.Environment, r *config.Repository) (func
 type ReleaseFlags struct {
 	config.AllFlag
 	config.VariableFlags
-	Environment string `placeholder:"NAME" help:"Use all stacks of this environment. No configuration is needed."`
+	Environment string `placeholder:"NAME" group:"environments" help:"Use all stacks of this environment. No configuration is needed."`
 }
 
 // selected returns the history of the stacks that the flags select, or nil if the command is for a single stack.

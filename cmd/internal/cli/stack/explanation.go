@@ -10,7 +10,7 @@ import (
 
 // ExplainFlag requests an explanation of one pod in a plan.
 type ExplainFlag struct {
-	Explain string `placeholder:"POD" help:"Explain where the forecast places this pod, with the scores of the three best nodes and the reasons why others were rejected. Use NAMESPACE/POD if the name is ambiguous."`
+	Explain string `placeholder:"POD" group:"output" help:"Explain where the forecast places this pod, with the scores of the three best nodes and the reasons why others were rejected. Use NAMESPACE/POD if the name is ambiguous."`
 }
 
 // showExplanation prints the requested explanation below the plan. The plan's JSON contains it, and

@@ -10,15 +10,15 @@ import (
 
 // GuardFlags limit what a plan may do. A saved plan contains them.
 type GuardFlags struct {
-	MaxDestroy *object.Amount `placeholder:"N|%" help:"Refuse the plan (exit code 5) if it destroys more than this number or percentage of the stack's objects."`
-	MinReady   *object.Amount `placeholder:"N|%" help:"Refuse the plan (exit code 5) if a workload would fall below this number or percentage of ready pods."`
-	MaxMoved   *uint          `placeholder:"N" help:"Refuse the plan (exit code 5) if it stops more than this number of running pods."`
+	MaxDestroy *object.Amount `placeholder:"N|%" group:"guards" help:"Refuse the plan (exit code 5) if it destroys more than this number or percentage of the stack's objects."`
+	MinReady   *object.Amount `placeholder:"N|%" group:"guards" help:"Refuse the plan (exit code 5) if a workload would fall below this number or percentage of ready pods."`
+	MaxMoved   *uint          `placeholder:"N" group:"guards" help:"Refuse the plan (exit code 5) if it stops more than this number of running pods."`
 }
 
 // DataFlags decide what happens to the data of a destroyed stack.
 type DataFlags struct {
-	DestroyData bool `help:"When destroying the stack, also destroy the data in its volumes. The data can be recovered for the time that its volume_class sets, 72h by default. With --replace or --lost, permanently give up the volumes that cannot be restored."`
-	KeepData    bool `help:"When destroying the stack, keep the data in its volumes for the next stack with the same name."`
+	DestroyData bool `group:"destroy" help:"When destroying the stack, also destroy the data in its volumes. The data can be recovered for the time that its volume_class sets, 72h by default. With --replace or --lost, permanently give up the volumes that cannot be restored."`
+	KeepData    bool `group:"destroy" help:"When destroying the stack, keep the data in its volumes for the next stack with the same name."`
 }
 
 // choice returns the value of the flags. destroy is whether the command destroys a stack.

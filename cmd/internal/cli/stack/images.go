@@ -10,8 +10,8 @@ import (
 
 // PromotionFlags name a file with what another environment has run.
 type PromotionFlags struct {
-	Images  string `xor:"promoted" type:"path" placeholder:"FILE" help:"Pin images to the digests in this file, which berth image digests writes, instead of resolving their tags."`
-	Release string `xor:"promoted" type:"path" placeholder:"FILE" help:"Use the stacks of --all as the commit in this release file has them, with its image digests. Files of --var-file still come from the current checkout."`
+	Images  string `xor:"promoted" type:"path" placeholder:"FILE" group:"images" help:"Pin images to the digests in this file, which berth image digests writes, instead of resolving their tags."`
+	Release string `xor:"promoted" type:"path" placeholder:"FILE" group:"environments" help:"Use the stacks of --all as the commit in this release file has them, with its image digests. Files of --var-file still come from the current checkout."`
 }
 
 // promoted returns the content of the file, if there is one. For a release, it points all to a temporary checkout,

@@ -19,7 +19,7 @@ type PlanNodeLossCmd struct {
 	MaxOutage *object.Duration `placeholder:"DURATION" help:"Exit with 5 unless every site and service is unaffected or back within this time."`
 	PlanFormat
 	ExplainFlag
-	DetailedExitcode bool `help:"Exit with 0 if there are no changes, 1 on an error, and 2 if there are changes."`
+	DetailedExitcode bool `group:"output" help:"Exit with 0 if there are no changes, 1 on an error, and 2 if there are changes."`
 }
 
 // Run forecasts what clients see after a power cut.

@@ -11,10 +11,10 @@ import (
 
 // MachineFlags are the flags of plan and apply that only a directory of machine blocks accepts.
 type MachineFlags struct {
-	Reboot        []string `placeholder:"NAME" help:"Reboot these machines one at a time. Use all for every machine, needed for those whose system asks for it, or none to cancel interrupted reboots."`
-	Replace       []string `placeholder:"NAME" help:"Let a reinstalled machine replace the member with its name. Its volumes are restored from backups or other members."`
-	Lost          []string `placeholder:"NAME" help:"Confirm that an unreachable machine is off and stays off, and remove it. Its volumes are restored as with --replace."`
-	AllowDegraded bool     `help:"Change machines although a stack is rolling out, or workloads are less healthy than before an interrupted apply."`
+	Reboot        []string `placeholder:"NAME" group:"machines" help:"Reboot these machines one at a time. Use all for every machine, needed for those whose system asks for it, or none to cancel interrupted reboots."`
+	Replace       []string `placeholder:"NAME" group:"machines" help:"Let a reinstalled machine replace the member with its name. Its volumes are restored from backups or other members."`
+	Lost          []string `placeholder:"NAME" group:"machines" help:"Confirm that an unreachable machine is off and stays off, and remove it. Its volumes are restored as with --replace."`
+	AllowDegraded bool     `group:"machines" help:"Change machines although a stack is rolling out, or workloads are less healthy than before an interrupted apply."`
 }
 
 // Operate applies the approved plan of a drain or rebalance, and waits until its pods and volumes have moved. The

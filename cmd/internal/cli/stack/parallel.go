@@ -10,7 +10,7 @@ import (
 
 // ParallelismFlag lets the stacks of one plan roll out side by side. A saved plan contains it.
 type ParallelismFlag struct {
-	Parallelism *int `placeholder:"N" help:"If the plan changes several stacks, roll out up to this many at a time, each after those that it depends on. Default: 1."`
+	Parallelism *int `placeholder:"N" group:"environments" help:"If the plan changes several stacks, roll out up to this many at a time, each after those that it depends on. Default: 1."`
 }
 
 // parallelism returns the value for plan.Options. It is 0 for the default, which older masters accept.

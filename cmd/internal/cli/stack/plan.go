@@ -26,9 +26,9 @@ type PlanStackCmd struct {
 	DataFlags
 	BuildFlags
 	MachineFlags
-	AllowOutage bool `help:"Do not exit with 5 if a plan of machines causes an outage. To apply the saved plan, pass this flag again."`
-	Build       bool `help:"Build the missing images of image blocks. With --out FILE, save them to FILE.images."`
-	Destroy     bool `help:"Plan the destruction of all objects in the stack."`
+	AllowOutage bool `group:"emergencies" help:"Do not exit with 5 if a plan of machines causes an outage. To apply the saved plan, pass this flag again."`
+	Build       bool `group:"images" help:"Build the missing images of image blocks. With --out FILE, save them to FILE.images."`
+	Destroy     bool `group:"destroy" help:"Plan the destruction of all objects in the stack."`
 }
 
 // Run makes and prints a plan. If some pods fit on no node the exit code is 6.
@@ -66,11 +66,11 @@ func (c *PlanStackCmd) Run(s *cli.Session) error {
 type PlanOutput struct {
 	PlanFormat
 	Out              string `placeholder:"FILE" type:"path" help:"Save the plan to this file, which you can pass to berth apply."`
-	DetailedExitcode bool   `help:"Exit with 0 if there are no changes, 1 on an error, and 2 if there are changes."`
+	DetailedExitcode bool   `group:"output" help:"Exit with 0 if there are no changes, 1 on an error, and 2 if there are changes."`
 
-	Policy []string `type:"path" placeholder:"FILE" help:"Also check the plan against this policy file, or against the *.policy.hcl files in a directory."`
+	Policy []string `type:"path" placeholder:"FILE" group:"guards" help:"Also check the plan against this policy file, or against the *.policy.hcl files in a directory."`
 
-	Expire object.Duration `placeholder:"DURATION" help:"How long the saved plan remains valid, such as 24h. The maximum is 2160h. Default: 168h (one week)."`
+	Expire object.Duration `placeholder:"DURATION" group:"guards" help:"How long the saved plan remains valid, such as 24h. The maximum is 2160h. Default: 168h (one week)."`
 
 	allowOutage bool // only plan drain has the flag
 }

@@ -15,9 +15,9 @@ import (
 // PlanFormat chooses how a plan is printed.
 type PlanFormat struct {
 	cli.JSONFlag
-	Format   string `enum:"text,json,markdown,github" default:"text" placeholder:"FORMAT" help:"Output format: text, json, markdown (for a pull request comment) or github (annotations for GitHub Actions)."`
-	JSONInto string `name:"json-into" placeholder:"FILE" type:"path" help:"Also write the plan as JSON to this file."`
-	HTMLInto string `name:"html-into" placeholder:"FILE" type:"path" help:"Also write the plan to this file as an HTML page, for reviewers who do not have berth."`
+	Format   string `enum:"text,json,markdown,github" default:"text" placeholder:"FORMAT" group:"output" help:"Output format: text, json, markdown (for a pull request comment) or github (annotations for GitHub Actions)."`
+	JSONInto string `name:"json-into" placeholder:"FILE" type:"path" group:"output" help:"Also write the plan as JSON to this file."`
+	HTMLInto string `name:"html-into" placeholder:"FILE" type:"path" group:"output" help:"Also write the plan to this file as an HTML page, for reviewers who do not have berth."`
 }
 
 // AfterApply makes a command that fails without a plan report that in the chosen formats.

@@ -9,7 +9,7 @@ import (
 // PlanRebalanceCmd is `berth plan rebalance`.
 type PlanRebalanceCmd struct {
 	MaxMoved uint           `placeholder:"N" default:"10" help:"Maximum number of pods to move."`
-	MinReady *object.Amount `placeholder:"N|%" help:"Refuse the plan (exit code 5) if a workload would fall below this number or percentage of ready pods."`
+	MinReady *object.Amount `placeholder:"N|%" group:"guards" help:"Refuse the plan (exit code 5) if a workload would fall below this number or percentage of ready pods."`
 	PlanOutput
 	ExplainFlag
 }

@@ -22,7 +22,7 @@ type BackupRestoreCmd struct {
 	From  string `placeholder:"[NAMESPACE/]VOLUME" help:"Restore a backup of this other volume, which does not have to exist any more. It can also name data that was found or left behind on a node."`
 	Store string `placeholder:"NAME" help:"Use only the store of this backup block. Default: all stores, and a read-only one only if no other has a backup."`
 	Set   bool   `help:"Restore all volumes of the volume's stateful set together. A replicated set is always restored as a whole."`
-	Empty bool   `help:"Start a lost volume without its data, or let a member of a replicated set copy from the others again."`
+	Empty bool   `group:"emergencies" help:"Start a lost volume without its data, or let a member of a replicated set copy from the others again."`
 	To    string `placeholder:"NODE" help:"Restore a lost volume on this node, even if another member of its set is there."`
 	OutageFlag
 	AutoApprove bool            `help:"Skip the interactive approval."`
@@ -97,7 +97,7 @@ func (c *BackupRestoreCmd) request(volume object.Ref) (plan.DataRequest, error) 
 }
 
 func describeBackup(saved *object.BackupCopy) string {
-	return fmt.Sprintf("The backup %.8s of %s %s.", saved.ID, saved.Volume.Address(), age(saved.Time))
+	return fmt.Sprintf("The backup %.8s of %s/%s %s.", saved.ID, saved.Volume.Namespace, saved.Volume.Address(), age(saved.Time))
 }
 
 // restoreInPlace downloads a backup while the pods run, and then replaces their data.

@@ -12,7 +12,7 @@ import (
 
 // OutageFlag is the flag of the commands that stop the pods of a volume.
 type OutageFlag struct {
-	AllowOutage bool `help:"Stop the volume's pods even if their workload falls below its disruption budget or loses its majority."`
+	AllowOutage bool `group:"emergencies" help:"Stop the volume's pods even if their workload falls below its disruption budget or loses its majority."`
 }
 
 // expectedRefusal returns the error with which the masters would refuse a task because of the pods that it stops. It

@@ -33,19 +33,19 @@ import (
 type Config struct {
 	Name        string          `placeholder:"NAME" help:"Name of the master. Default: the hostname."`
 	Data        string          `default:"/var/lib/berth/master" placeholder:"DIR" help:"Data directory, which holds the Raft log, keys and certificates."`
-	Listen      string          `default:"0.0.0.0:7400" placeholder:"HOST:PORT" help:"Address on which the API listens."`
-	Raft        string          `default:"0.0.0.0:7401" placeholder:"HOST:PORT" help:"Address on which to listen for Raft traffic from the other masters."`
-	Advertise   string          `placeholder:"HOST" help:"Hostname or IP address at which others reach this master. Default: the host of --listen, or this machine's first address."`
+	Listen      string          `default:"0.0.0.0:7400" placeholder:"HOST:PORT" group:"addresses" help:"Address on which the API listens."`
+	Raft        string          `default:"0.0.0.0:7401" placeholder:"HOST:PORT" group:"addresses" help:"Address on which to listen for Raft traffic from the other masters."`
+	Advertise   string          `placeholder:"HOST" group:"addresses" help:"Hostname or IP address at which others reach this master. Default: the host of --listen, or this machine's first address."`
 	Bootstrap   bool            `help:"Create a new cluster, unless the data directory already contains one."`
 	Join        []string        `placeholder:"HOST:PORT" help:"Addresses of the masters of the cluster to join. A master that has already joined uses them to find masters whose addresses have changed."`
 	JoinToken   string          `env:"BERTH_JOIN_TOKEN" placeholder:"TOKEN" help:"Join token with the role master, from berth token create --role master."`
-	NodeTimeout object.Duration `default:"30s" placeholder:"DURATION" help:"Mark a node as lost after this long without a heartbeat."`
-	LogLevel    slog.Level      `default:"info" placeholder:"LEVEL" help:"Log level: debug, info, warn or error."`
-	LogFormat   string          `default:"text" enum:"text,json" placeholder:"FORMAT" help:"Log format: text, or json for one JSON object per line."`
+	NodeTimeout object.Duration `default:"30s" placeholder:"DURATION" group:"limits" help:"Mark a node as lost after this long without a heartbeat."`
+	LogLevel    slog.Level      `default:"info" placeholder:"LEVEL" group:"logs" help:"Log level: debug, info, warn or error."`
+	LogFormat   string          `default:"text" enum:"text,json" placeholder:"FORMAT" group:"logs" help:"Log format: text, or json for one JSON object per line."`
 
-	AuditSize object.Bytes `default:"256Mi" placeholder:"SIZE" help:"Maximum size of this master's audit log. The oldest entries are deleted first."`
+	AuditSize object.Bytes `default:"256Mi" placeholder:"SIZE" group:"logs" help:"Maximum size of this master's audit log. The oldest entries are deleted first."`
 
-	PlanLimit object.Bytes `default:"64Mi" placeholder:"SIZE" help:"Maximum size of a plan that this master accepts. Reading a plan takes up to ten times its size in memory."`
+	PlanLimit object.Bytes `default:"64Mi" placeholder:"SIZE" group:"limits" help:"Maximum size of a plan that this master accepts. Reading a plan takes up to ten times its size in memory."`
 
 	SnapshotFlags
 	FoundingFlags
@@ -59,13 +59,13 @@ type Config struct {
 
 // FoundingFlags are the settings of a new cluster's network.
 type FoundingFlags struct {
-	Pods      string `default:"10.78.0.0/16" placeholder:"RANGE" help:"IP address range for pods in a new cluster. Each node gets a subnet of it."`
-	NodeBits  int    `default:"24" placeholder:"BITS" help:"Prefix length of each node's pod subnet in a new cluster. A length of 24 allows 253 pods per node."`
-	Services  string `default:"10.79.0.0/16" placeholder:"RANGE" help:"IP address range for services in a new cluster."`
-	NodePorts string `default:"30000-32767" placeholder:"FIRST-LAST" help:"Port range for services of type node_port in a new cluster."`
+	Pods      string `default:"10.78.0.0/16" placeholder:"RANGE" group:"network" help:"IP address range for pods in a new cluster. Each node gets a subnet of it."`
+	NodeBits  int    `default:"24" placeholder:"BITS" group:"network" help:"Prefix length of each node's pod subnet in a new cluster. A length of 24 allows 253 pods per node."`
+	Services  string `default:"10.79.0.0/16" placeholder:"RANGE" group:"network" help:"IP address range for services in a new cluster."`
+	NodePorts string `default:"30000-32767" placeholder:"FIRST-LAST" group:"network" help:"Port range for services of type node_port in a new cluster."`
 
-	NetworkMode   string `default:"" enum:",vxlan,wireguard,route,auto" placeholder:"MODE" help:"How pod traffic travels between the nodes of a new cluster: vxlan, wireguard, route or auto. Default: wireguard if the advertised address is public, and otherwise vxlan."`
-	NetworkAccess string `default:"closed" enum:"closed,open" placeholder:"ACCESS" help:"Whether the pods and services of a new cluster are closed or open to other machines."`
+	NetworkMode   string `default:"" enum:",vxlan,wireguard,route,auto" placeholder:"MODE" group:"network" help:"How pod traffic travels between the nodes of a new cluster: vxlan, wireguard, route or auto. Default: wireguard if the advertised address is public, and otherwise vxlan."`
+	NetworkAccess string `default:"closed" enum:"closed,open" placeholder:"ACCESS" group:"network" help:"Whether the pods and services of a new cluster are closed or open to other machines."`
 }
 
 // Network returns the network of the cluster.

@@ -11,8 +11,8 @@ import (
 
 // SnapshotFlags are the settings of the snapshots that a master keeps on its own disk.
 type SnapshotFlags struct {
-	SnapshotInterval object.Duration `default:"12h" placeholder:"DURATION" help:"Time between the snapshots that this master saves in the directory snapshots of its data directory. 0s turns them off, except for those before an upgrade."`
-	SnapshotKeep     int             `default:"10" placeholder:"NUMBER" help:"Number of scheduled snapshots to keep. Those from before an upgrade are always kept."`
+	SnapshotInterval object.Duration `default:"12h" placeholder:"DURATION" group:"snapshots" help:"Time between the snapshots that this master saves in the directory snapshots of its data directory. 0s turns them off, except for those before an upgrade."`
+	SnapshotKeep     int             `default:"10" placeholder:"NUMBER" group:"snapshots" help:"Number of scheduled snapshots to keep. Those from before an upgrade are always kept."`
 }
 
 // Validate checks the flags when the command line is parsed.
