@@ -1,3 +1,3 @@
-// Package browser tests the web page and the HTML file of a plan in Chromium. It also makes the
+// Package browser tests the web page, the HTML file of a plan and the manual's web site in Chromium. It also makes the
 // picture in the README.
 package browser
