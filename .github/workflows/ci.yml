@@ -88,6 +88,34 @@ jobs:
           cache: false
       - run: make vulncheck
 
+  # In the repository's settings, the source of Pages must be "GitHub Actions".
+  site:
+    if: github.ref == 'refs/heads/main'
+    needs: [test] # it checks the links and the search of the site
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      contents: read
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deploy.outputs.page_url }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: pages
+        uses: actions/configure-pages@v5
+      - run: make site
+        env:
+          SITE_BASE: ${{ steps.pages.outputs.base_path }}/
+      - uses: actions/upload-pages-artifact@v4
+        with:
+          path: .cache/site/html
+      - id: deploy
+        uses: actions/deploy-pages@v4
+
   release:
     if: github.ref_type == 'tag'
     needs: [test, debian, ubuntu, vulncheck]
