@@ -123,6 +123,7 @@ func readSitePage(t *testing.T, site fs.FS, name string) siteFile {
 
 func checkSiteLinks(t *testing.T, files map[string]siteFile) {
 	t.Helper()
+	broken := map[string][]string{} // pages by target, because a link of the sidebar is on every page
 	for path, file := range files {
 		from := url.URL{Path: path}
 		for _, address := range slices.Concat(file.links, file.loads) {
@@ -133,9 +134,12 @@ func checkSiteLinks(t *testing.T, files map[string]siteFile) {
 			case to.Host != "" && slices.Contains(file.loads, address):
 				t.Errorf("%s loads %s from another host", path, address)
 			case isBrokenLink(to, files):
-				t.Errorf("%s has a broken link to %s", path, to)
+				broken[to.String()] = append(broken[to.String()], path)
 			}
 		}
+	}
+	for target, pages := range broken {
+		t.Errorf("the link to %s is broken, for example on %s", target, slices.Min(pages))
 	}
 }
 
