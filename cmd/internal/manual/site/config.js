@@ -6,7 +6,7 @@ import { sidebar } from "./sidebar.js";
 const base = process.env.SITE_BASE;
 
 // weight ranks the guides above the reference, the top of a page above its sections, and the pages for contributors last.
-// A search such as "berth apply" finds the command first.
+// A search such as "berth apply" favors the page of the command.
 // VitePress sends its source to the browser, so it cannot use anything else in this file.
 function weight(address, term, section) {
   if (/\/(decisions\/|(architecture|benchmarks|controllers)\.html)/.test(address)) return 0.2;
