@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/scaffold"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/hcl/policy"
 )
@@ -102,6 +103,21 @@ func complete(fragment, in string) string {
 	return fmt.Sprintf("%s \"example\" {\n%s}\n", in, fragment)
 }
 
+// writeApplication writes a Dockerfile, and the configuration that berth init creates for it.
+func writeApplication(t *testing.T, dir string) {
+	t.Helper()
+	files, err := scaffold.Application{Name: "shop", Dockerfile: "Dockerfile", Port: 8000}.Files()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := scaffold.Write(dir, files); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte("FROM scratch\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // validate writes blocks to a directory, and returns what is wrong with them.
 func validate(t *testing.T, blocks []Block) (problems []string) {
 	t.Helper()
@@ -112,6 +128,9 @@ func validate(t *testing.T, blocks []Block) (problems []string) {
 		path := filepath.Join(dir, name)
 		if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, text, 0o600)); err != nil {
 			t.Fatal(err)
+		}
+		if b.Options["after"] == "init" {
+			writeApplication(t, dir)
 		}
 		if b.Has("with") {
 			module := filepath.Join("modules", b.Options["with"])

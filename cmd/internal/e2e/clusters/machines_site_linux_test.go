@@ -33,7 +33,7 @@ type sshSite struct {
 	t           *testing.T
 	workstation *lab.Workstation
 	servers     []*lab.Machine // including spare ones
-	caAPI       string         // the certificate with which the servers trust the API of the CA
+	caAPI       string         // the certificates with which the servers trust the API of the CA, and the services beside it
 }
 
 // startSSHSite boots the lab. The application is a package below testdata that listens on port 8080.
@@ -42,7 +42,7 @@ func startSSHSite(t *testing.T, o lab.Options, application string) *sshSite {
 	ca := s.startCA() // before the lab, so that -lab.keep keeps it too
 	s.Lab = lab.New(t, o)
 	s.workstation = s.AddWorkstation()
-	s.publishCA(ca)
+	s.publishCA(ca, nil)
 	s.workstation.GrantAccess(s.Balancer, lab.Access{})
 	for i, access := range []lab.Access{{}, {Bastion: s.Balancer}, {SudoPassword: sudoPassword}} {
 		s.addServer(s.Machines[i], access)
@@ -87,17 +87,27 @@ func (s *sshSite) startCA() *pebble {
 }
 
 // publishCA serves the API of the CA in the lab. The client and the workstation trust only the certificates that it issues.
-func (s *sshSite) publishCA(ca *pebble) {
+// Other services can share its port, each under its own host name.
+func (s *sshSite) publishCA(ca *pebble, others map[string]http.Handler) {
 	directory, err := url.Parse(ca.directory)
 	noError(s.t, err)
 	api := http.NewServeMux()
 	api.Handle("/directory", http.RedirectHandler(directory.Path, http.StatusFound))
 	api.Handle("/", proxyTo(&url.URL{Scheme: "https", Host: directory.Host}, &http.Transport{TLSClientConfig: trustingOnly([]byte(ca.root))}))
-	pair := selfSigned(s.t, defaultCA, time.Hour)
-	certificate, err := tls.X509KeyPair([]byte(pair.Chain), []byte(pair.Key))
-	noError(s.t, err)
-	s.Serve(443, &tls.Config{Certificates: []tls.Certificate{certificate}}, api)
-	s.caAPI = pair.Chain
+	hosts := []string{defaultCA}
+	for host, service := range others {
+		hosts = append(hosts, host)
+		api.Handle(host+"/", service)
+	}
+	config := &tls.Config{}
+	for _, host := range hosts {
+		pair := selfSigned(s.t, host, time.Hour)
+		certificate, err := tls.X509KeyPair([]byte(pair.Chain), []byte(pair.Key))
+		noError(s.t, err)
+		config.Certificates = append(config.Certificates, certificate)
+		s.caAPI += pair.Chain
+	}
+	s.Serve(443, config, api)
 
 	s.Client.HTTP.Transport.(*http.Transport).TLSClientConfig = trustingOnly(ca.issuer)
 	s.workstation.WriteFile("/etc/ssl/certs/ca-certificates.crt", string(ca.issuer))

@@ -3,13 +3,9 @@
 package commands
 
 import (
-	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/berthdev/berth/cmd/internal/cli"
@@ -54,28 +50,6 @@ func (u newcomer) types(code int, line string) string {
 	return string(out)
 }
 
-// varies matches what differs between two runs: times, addresses, digests, and the choice of nodes.
-var varies = regexp.MustCompile(`[\d.]+m?s\b|\d+(\.\d+){3}(:\d+)?|\b[0-9a-f]{4,}(-\d)?\b|\bn\d\b`)
-
-// lacks returns the first line of want that an output does not have in that order. "…" stands for anything.
-func lacks(output, want string) string {
-	plain := func(line string) string { return strings.Join(strings.Fields(varies.ReplaceAllString(line, "#")), " ") }
-	have := strings.Split(output, "\n")
-	for line := range strings.Lines(want) {
-		begin, open := strings.CutSuffix(plain(line), "…")
-		for begin != "" {
-			if len(have) == 0 {
-				return line
-			}
-			next := plain(have[0])
-			if have = have[1:]; next == begin || open && strings.HasPrefix(next, begin) {
-				break
-			}
-		}
-	}
-	return ""
-}
-
 // TestTutorial runs the console blocks of the tutorial on a simulated cluster, and compares their output.
 func TestTutorial(t *testing.T) { runPage(t, "docs/tutorial.md") }
 
@@ -87,27 +61,24 @@ func runPage(t *testing.T, page string) {
 		t.Skip("waits for rollouts in real time")
 	}
 	t.Parallel()
-	blocks, err := pages.Read(filepath.Join(e2e.Root, page))
+	steps, err := pages.ReadSteps(filepath.Join(e2e.Root, page))
 	if err != nil {
 		t.Fatal(err)
 	}
 	u, commands := newNewcomer(t), 0
-	for _, b := range blocks {
-		if b.Has("file") {
-			u.saves(b.Options["file"], b.Text)
-		}
-		if b.Language != "console" {
+	for _, step := range steps {
+		if step.Command == "" {
+			u.saves(step.Options["file"], step.Text)
 			continue
 		}
-		code, _ := strconv.Atoi(cmp.Or(b.Options["exit"], "0"))
-		for _, step := range strings.Split("\n"+b.Text, "\n$ ")[1:] {
-			line, want, _ := strings.Cut(step, "\n")
-			if commands++; b.Has("needs") {
-				line, want = line+" || true", "Error: This cluster is simulated and runs no containers…"
-			}
-			if out := u.types(code, line); lacks(out, want) != "" {
-				t.Fatalf("%s:%d: the output of %s lacks\n%s\nIt is:\n%s", page, b.Line, line, lacks(out, want), out)
-			}
+		commands++
+		if step.Has("needs") {
+			step.Command += " || true"
+			step.Output = "Error: This cluster is simulated and runs no containers…"
+		}
+		out := u.types(step.Exit, step.Command)
+		if missing := pages.MissingLine(out, step.Output); missing != "" {
+			t.Fatalf("%s:%d: the output of %s lacks\n%s\nIt is:\n%s", page, step.Line, step.Command, missing, out)
 		}
 	}
 	if commands < 12 {
@@ -158,8 +129,8 @@ deployment "web" {
 		{0, "berth dev stop m1 && berth dev up && berth wait node/n2 && berth plan --detailed-exitcode", "No changes.…"},
 		{0, "berth dev down && ! pgrep -f \"[d]ata $BERTH_DEV_DIR\" && ! ls $BERTH_DEV_DIR $HOME/.berth/config", "The cluster is deleted."},
 	} {
-		if out := u.types(step.code, step.line); lacks(out, step.want) != "" {
-			t.Fatalf("the output of %s lacks %q:\n%s", step.line, lacks(out, step.want), out)
+		if out := u.types(step.code, step.line); pages.MissingLine(out, step.want) != "" {
+			t.Fatalf("the output of %s lacks %q:\n%s", step.line, pages.MissingLine(out, step.want), out)
 		}
 	}
 }

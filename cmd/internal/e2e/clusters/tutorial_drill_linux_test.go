@@ -1,0 +1,196 @@
+package clusters
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/berthdev/berth/cmd/internal/e2e"
+	"github.com/berthdev/berth/cmd/internal/e2e/lab"
+	"github.com/berthdev/berth/cmd/internal/manual"
+)
+
+// TestTutorialsDrill follows the second and the third tutorial. The commands, files and edits come from the pages. The
+// test adds what they leave to the reader, and visits the site from outside.
+func TestTutorialsDrill(t *testing.T) {
+	r := &tutorialReader{tutorialSite: startTutorialSite(t)}
+	e2e.DependOn(t, "testdata/tutorial")
+	r.workstation.UploadDirectory("testdata/tutorial", tutorialDirectory)
+	r.followServerTutorial()
+	r.followFailoverTutorial()
+}
+
+const tutorialDirectory = "application/"
+
+// tutorialReader follows a page on the workstation.
+type tutorialReader struct {
+	*tutorialSite
+	page  string
+	steps []manual.Step // that remain
+	items []string      // that the site has confirmed, and must keep
+}
+
+func (r *tutorialReader) followServerTutorial() {
+	r.open("docs/tutorial-server.md")
+	r.followThrough("curl")
+	r.checkFrontPage("first-release", "info", tutorialSecrets["api_key"])
+
+	r.items = append(r.items, r.addItem())
+	r.followThrough("berth backup run")
+	r.Balancer.Run("find /var/store/backups -path '*/snapshots/*' | grep .")
+	unsaved := r.addItem()
+	r.followThrough("berth notification test")
+	r.pager.await(time.Time{}, "this is a test message")
+	if slices.Contains(r.checkFrontPage(), unsaved) {
+		r.t.Error("the restore has kept a row that was written after the backup")
+	}
+
+	r.workstation.Run("sed -i s/first-release/second-release/ " + tutorialDirectory + "web.py")
+	if failed := r.whileWriting(r.followToEnd).Failed(); len(failed) > 0 {
+		r.t.Errorf("the second release has lost requests: %v", failed)
+	}
+	r.checkFrontPage("second-release")
+}
+
+func (r *tutorialReader) followFailoverTutorial() {
+	r.open("docs/tutorial-failover.md")
+	r.followThrough("berth init --with postgresql-replicated")
+	r.replaceBuild("postgresql-replicated", patroniArchive(r.t))
+	r.whileWriting(func() { r.followThrough("berth apply --skip-steps") })
+	r.checkFrontPage()
+
+	r.followThrough("berth init --with floating-address")
+	r.replaceBuild("floating-address", floatingArchive(r.t))
+	r.followThrough("berth apply")
+	r.pointDomainTo(failoverAddress)
+	r.followThrough("berth get pods")
+
+	database := failoverSite{sshSite: r.sshSite}
+	lost := database.primary()
+	r.t.Logf("The primary is on %s, and the address on %s.", lost.Name, database.addressHolder().Name)
+	var cut time.Time
+	writes := r.whileWriting(func() {
+		cut = time.Now()
+		lost.CutPower()
+		r.followThrough("curl")
+		r.pager.await(cut, lost.Name+" is lost")
+	})
+	outage, ended := writes.Outage(cut)
+	r.t.Logf("The outage has lasted %s.", outage)
+	if !ended || outage > time.Minute {
+		r.t.Error("the site was not back within the minute that the plan has checked")
+	}
+	r.checkFrontPage()
+
+	r.followThrough("berth status")
+	lost.Boot()
+	r.followToEnd()
+	database.primary() // it has two replicas again
+	r.checkFrontPage()
+}
+
+// replaceBuild gives a module a finished image, because its Dockerfile needs a Debian mirror.
+func (r *tutorialReader) replaceBuild(module, archive string) {
+	tag := "lab/" + module + ":1"
+	r.publishImage(tag, archive)
+	r.workstation.Run(`sed -i '/^  source/a image = "` + tag + `"' ` + tutorialDirectory + module + ".hcl")
+}
+
+func (r *tutorialReader) addItem() string {
+	r.t.Helper()
+	result := r.Client.Write(shopURL)
+	noError(r.t, result.Err)
+	return result.Item
+}
+
+// whileWriting adds items during an action. The site must work before and after it.
+func (r *tutorialReader) whileWriting(action func()) lab.Results {
+	writes := r.Record(time.Second/4, func() lab.Result { return r.Client.Write(shopURL) })
+	r.AwaitHealthy(writes)
+	action()
+	r.AwaitHealthy(writes)
+	results := writes.Stop()
+	r.items = append(r.items, results.Confirmed()...)
+	return results
+}
+
+// checkFrontPage expects some words and all confirmed items, and returns the words of the page.
+func (r *tutorialReader) checkFrontPage(want ...string) (words []string) {
+	r.t.Helper()
+	r.Eventually("the site answers", func() error {
+		result := r.Client.Get(shopURL)
+		words = strings.Fields(result.Body)
+		return result.Err
+	})
+	for _, word := range slices.Concat(want, r.items) {
+		if !slices.Contains(words, word) {
+			r.t.Fatalf("the front page lacks %s: %s", word, words)
+		}
+	}
+	return words
+}
+
+func (r *tutorialReader) open(page string) {
+	steps, err := manual.ReadSteps(filepath.Join(e2e.Root, page))
+	noError(r.t, err)
+	r.page, r.steps = page, steps
+}
+
+// followThrough stops after the next command that begins with a prefix.
+func (r *tutorialReader) followThrough(prefix string) {
+	r.t.Helper()
+	last := slices.IndexFunc(r.steps, func(step manual.Step) bool { return strings.HasPrefix(step.Command, prefix) })
+	if last < 0 {
+		r.t.Fatalf("the rest of %s has no command %q", r.page, prefix)
+	}
+	r.follow(last + 1)
+}
+
+func (r *tutorialReader) followToEnd() { r.follow(len(r.steps)) }
+
+func (r *tutorialReader) follow(count int) {
+	for _, step := range r.steps[:count] {
+		switch {
+		case step.Has("file"):
+			r.workstation.WriteFile(tutorialDirectory+step.Options["file"], withLabAddresses(step.Text))
+		case step.Has("edit"):
+			path := tutorialDirectory + step.Options["edit"]
+			text, err := step.Edit(r.workstation.Run("cat "+path) + "\n")
+			noError(r.t, err)
+			r.workstation.WriteFile(path, text)
+		default:
+			r.runCommand(step)
+		}
+	}
+	r.steps = r.steps[count:]
+}
+
+func withLabAddresses(text string) string { return strings.ReplaceAll(text, "192.0.2.", "10.204.0.") }
+
+var (
+	asksForApproval = regexp.MustCompile(`berth (apply|-C machines apply|backup restore|init .*--machine)`)
+	asksForSecret   = regexp.MustCompile(`(\w+) = .*berth secret encrypt`)
+)
+
+// runCommand has no terminal, so it approves with a flag, and passes secrets on standard input.
+func (r *tutorialReader) runCommand(step manual.Step) {
+	line := withLabAddresses(step.Command)
+	if asksForApproval.MatchString(line) {
+		line += " --auto-approve"
+	}
+	cmd := r.workstation.Command("env", "-C", tutorialDirectory, "timeout", "10m", "sh", "-c", line)
+	if match := asksForSecret.FindStringSubmatch(line); match != nil {
+		cmd.Stdin = strings.NewReader(tutorialSecrets[match[1]])
+	}
+	output, err := cmd.CombinedOutput()
+	r.t.Logf("%s $ %s\n%s", time.Now().UTC().Format(time.TimeOnly), line, output)
+	if cmd.ProcessState.ExitCode() != step.Exit {
+		r.t.Fatalf("%s:%d: want exit code %d, got the error %v", r.page, step.Line, step.Exit, err)
+	}
+	if missing := manual.MissingLine(string(output), step.Output); missing != "" {
+		r.t.Errorf("%s:%d: the output lacks %q", r.page, step.Line, missing)
+	}
+}

@@ -1,0 +1,111 @@
+package clusters
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"testing"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/layout"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+
+	"github.com/berthdev/berth/cmd/internal/e2e"
+	"github.com/berthdev/berth/cmd/internal/e2e/lab"
+	"github.com/berthdev/berth/node/runtime/registrytest"
+)
+
+// tutorialSecrets are the values that the reader enters, by the names of their variables.
+var tutorialSecrets = map[string]string{
+	"api_key":           "key-of-the-application",
+	"passphrase":        drillPassphrase,
+	"access_key_id":     "berth",
+	"secret_access_key": "key-of-the-store",
+	"webhook_url":       "https://chat.example/hook",
+}
+
+// tutorialSite has what docs/tutorial-server.md requires: blank servers, a workstation, and stand-ins for DNS, Let's
+// Encrypt, Docker Hub, an S3 store and a chat service.
+type tutorialSite struct {
+	*sshSite
+	hub   *registrytest.Registry
+	pager *pager
+}
+
+func startTutorialSite(t *testing.T) *tutorialSite {
+	if os.Getenv("DRILLS") == "" {
+		t.Skip("make drills runs it")
+	}
+	shareMachine(t)
+	s := &tutorialSite{sshSite: &sshSite{t: t}, hub: registrytest.Start(t), pager: &pager{t: t}}
+	ca := s.startCA()
+	s.Lab = lab.New(t, lab.Options{})
+	s.workstation = s.AddWorkstation()
+	s.workstation.Upload(berthOf(t, e2e.Root), lab.Program)
+	s.publishImage("library/postgres:18-trixie", debian13Archive(t, "lab.test/postgres:17", "postgresql-17", "sed"))
+	s.publishImage("library/python:3.13-slim", debian13Archive(t, "lab.test/python:3", "python3-flask", "python3-gunicorn", "python3-psycopg"))
+
+	hub := proxyTo(&url.URL{Scheme: "http", Host: s.hub.Host}, &http.Transport{})
+	services := map[string]http.Handler{"index.docker.io": hub, "registry-1.docker.io": hub, "s3.example": s.startStore(), "chat.example": s.pager}
+	s.publishCA(ca, services)
+	s.workstation.WriteFile("/etc/ssl/certs/services.pem", s.caAPI)
+	for _, m := range s.Machines {
+		s.addServer(m, lab.Access{})
+		m.PreferCPU()
+	}
+	s.Machines[0].RemovePackages()
+	for host := range services {
+		s.setRecord(host, lab.InternetAddress)
+	}
+	s.pointDomainTo(s.Machines[0].Address())
+	return s
+}
+
+// startStore runs the S3 store on the lab's balancer, for which the tutorials have no other use.
+func (s *tutorialSite) startStore() http.Handler {
+	keys := tutorialSecrets["access_key_id"] + "," + tutorialSecrets["secret_access_key"]
+	s.Balancer.Upload(serverProgram(s.t, "rclone"), "rclone")
+	s.Balancer.Run("systemctl stop haproxy; mkdir -p /var/store/backups")
+	s.Balancer.Run("systemd-run ./rclone serve s3 /var/store --addr :9000 --config '' --etag-hash '' --auth-key " + keys)
+	return proxyTo(&url.URL{Scheme: "http", Host: s.Balancer.Address() + ":9000"}, s.Client.HTTP.Transport)
+}
+
+// publishImage pushes an archive of Debian packages to the stand-in for Docker Hub.
+func (s *tutorialSite) publishImage(tag, archive string) {
+	dir := s.t.TempDir()
+	noError(s.t, exec.CommandContext(s.t.Context(), "tar", "-xf", archive, "-C", dir).Run())
+	index, err := layout.ImageIndexFromPath(dir)
+	noError(s.t, err)
+	contents, err := index.IndexManifest()
+	noError(s.t, err)
+	image, err := index.Image(contents.Manifests[0].Digest)
+	noError(s.t, err)
+	file, err := image.ConfigFile()
+	noError(s.t, err)
+	file.Config.Entrypoint = nil
+	file.History = []v1.History{{}} // Buildah cannot add layers to an image without a history
+	image, err = mutate.ConfigFile(image, file)
+	noError(s.t, err)
+	s.hub.Push(s.t, tag, image)
+}
+
+func (s *tutorialSite) setRecord(host, address string) {
+	for _, m := range append([]*lab.Machine{s.workstation.Machine}, s.Machines...) {
+		m.Run(fmt.Sprintf("sed -i '/ %s$/d' /etc/hosts; echo %s %[1]s >>/etc/hosts", host, address))
+	}
+}
+
+func (s *tutorialSite) pointDomainTo(address string) {
+	s.setRecord(shopHost, address)
+	s.SetEntrance(address)
+}
+
+// TestTutorialPrerequisitesDrill checks that the tutorials begin with a blank server. With -lab.keep, it provides their
+// lab for trials by hand.
+func TestTutorialPrerequisitesDrill(t *testing.T) {
+	s := startTutorialSite(t)
+	s.workstation.Run("ssh ops@n1 'sudo -n true && ! command -v berth && ! command -v containerd'")
+	s.workstation.Run("buildah pull docker.io/library/python:3.13-slim")
+}
