@@ -34,7 +34,7 @@ type PlanRestoreCmd struct {
 // Help returns the details for --help.
 func (PlanRestoreCmd) Help() string {
 	return "The objects of the stacks return to their state in the snapshot, with a new revision for each stack. All are committed together. " +
-		"Objects without a stack, tokens, nodes and the history do not change; berth snapshot restore replaces those, too."
+		"Objects without a stack, tokens, nodes and the history do not change; berth snapshot restore replaces all of those except tokens."
 }
 
 // Run requests a plan that restores the stacks from the snapshot.
