@@ -76,7 +76,7 @@ func startBackend(t testing.TB) string {
 	socket, config := filepath.Join(dir, "socket"), filepath.Join(dir, "config.yml")
 	must(t, os.WriteFile(config, fmt.Appendf(nil, configuration, dir, socket), 0o600))
 	var output bytes.Buffer
-	cmd := exec.CommandContext(t.Context(), path, "serve", config)
+	cmd := exec.Command(path, "serve", config) // t.Context would end it before the cleanups that still use it
 	cmd.Env, cmd.Stderr = []string{"OTEL_TRACES_EXPORTER=none"}, &output
 	must(t, cmd.Start())
 	ended := make(chan struct{})
@@ -84,7 +84,10 @@ func startBackend(t testing.TB) string {
 		_ = cmd.Wait() // it is killed
 		close(ended)
 	}()
-	t.Cleanup(func() { <-ended })
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill() // it may have ended
+		<-ended
+	})
 	for timeout := time.After(2 * time.Minute); ; {
 		if c, err := net.Dial("unix", socket); err == nil {
 			c.Close()
