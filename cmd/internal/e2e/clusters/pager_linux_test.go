@@ -15,7 +15,7 @@ import (
 
 const pagerURL = "http://" + lab.InternetAddress + ":8090"
 
-// pager receives notifications in the format json, outside of a lab's cluster.
+// pager receives notifications in the formats json and slack, outside of a lab's cluster.
 type pager struct {
 	t *testing.T
 
@@ -28,6 +28,7 @@ type pager struct {
 type pagerMessage struct {
 	Text   string
 	Opened []struct{ Title string }
+	Blocks []struct{ Text struct{ Text string } } // Slack shows these instead of Text
 
 	at   time.Time
 	body string
@@ -51,6 +52,9 @@ func (p *pager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.refusals--
 		w.WriteHeader(http.StatusInternalServerError)
 	case json.Unmarshal(body, &m) == nil:
+		if len(m.Blocks) > 0 {
+			m.Text = m.Blocks[0].Text.Text
+		}
 		p.messages = append(p.messages, m)
 		p.t.Log(m.Text)
 	}
