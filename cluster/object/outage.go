@@ -91,7 +91,6 @@ const (
 	acceptOutage   = "To accept the outage, add --allow-outage to berth node drain or berth apply."
 	repairMasters  = "Bring back the other masters, or remove those that are gone for good: berth master remove NAME. "
 	addIngressNode = "Bring back or uncordon another ingress node, or give a node the label " + LabelIngress + "=true and send the clients to it. "
-	moveVolumes    = "Local volumes keep these pods on the node. To move them with their data, add --move-volumes to berth node drain or berth plan drain. "
 	switchOver     = "Move the primary role with the program's own command, or uncordon the node and drain it again. "
 )
 
@@ -112,22 +111,6 @@ func (list DrainOutages) Advice() string {
 		return advice + OutageAdvice
 	}
 	return advice + acceptOutage
-}
-
-// DrainAdvice says what to do about the outages in the forecast of a drain. Unlike DrainOutages.Advice, it knows
-// which pods stay with their volumes, so that room on other nodes would not help.
-func (p *Plan) DrainAdvice() string {
-	outages := p.Forecast.Outages
-	hasOtherCause := func(o DrainOutage) bool {
-		stays := slices.ContainsFunc(p.Forecast.Stays, func(x Placement) bool { return x.Workload == o.Workload })
-		losesAllPods := !o.Workload.IsZero() && o.Ready == 0 && o.Handover == ""
-		return !stays || !losesAllPods
-	}
-	leavesVolumes := p.Operation != nil && !p.Operation.MoveVolumes
-	if leavesVolumes && !slices.ContainsFunc(outages, hasOtherCause) {
-		return moveVolumes + acceptOutage
-	}
-	return outages.Advice()
 }
 
 // Refusal returns the error for a drain that would cause the outages, or nil if there are none.

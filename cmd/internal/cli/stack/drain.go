@@ -54,7 +54,7 @@ func withDrainAdvice(err error, p *object.Plan) error {
 	got, isRefused := errors.AsType[*object.Error](err)
 	expected, hasOutages := errors.AsType[*object.Error](p.Forecast.Outages.Refusal())
 	if isRefused && hasOutages && got.Message == expected.Message {
-		got.Hint = p.DrainAdvice()
+		got.Hint = planview.DrainAdvice(p)
 	}
 	return err
 }
