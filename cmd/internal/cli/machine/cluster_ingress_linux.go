@@ -3,19 +3,36 @@ package machine
 import (
 	"fmt"
 	"net"
+	"slices"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 )
 
-// firstNodeLabels returns the label of ingress nodes if the next node is the cluster's first, and is to serve ingresses.
-func (c *ClusterCreateCmd) firstNodeLabels(s *cli.Session, cl *client.Client) (labels map[string]string, _ error) {
-	nodes, err := client.List[*object.Node](s.Ctx, cl, object.KindNode, client.ListOptions{})
-	if c.Ingress && len(nodes) == 0 {
-		labels = map[string]string{object.LabelIngress: "true"}
+// firstNodeLabels returns the label of ingress nodes if the first node that joins is to serve ingresses.
+func (c *ClusterCreateCmd) firstNodeLabels(s *cli.Session, cl *client.Client) (map[string]string, error) {
+	needed, err := c.needsIngressNode(s, cl)
+	if err != nil || !needed {
+		return nil, err
 	}
-	return labels, err
+	return map[string]string{object.LabelIngress: "true"}, nil
+}
+
+// needsIngressNode reports whether a new cluster has no node yet, or the sites of a recovered one have lost all of theirs.
+func (c *ClusterCreateCmd) needsIngressNode(s *cli.Session, cl *client.Client) (bool, error) {
+	nodes, err := client.List[*object.Node](s.Ctx, cl, object.KindNode, client.ListOptions{})
+	if err != nil {
+		return false, err
+	}
+	if !c.recovered {
+		return c.Ingress && len(nodes) == 0, nil
+	}
+	if slices.ContainsFunc(nodes, (*object.Node).ServesIngress) {
+		return false, nil
+	}
+	sites, err := client.List[*object.Ingress](s.Ctx, cl, object.KindIngress, client.ListOptions{})
+	return len(sites) > 0, err
 }
 
 // ownNodeLabels is firstNodeLabels for this machine. It leaves the HTTP ports to a program that already uses them,

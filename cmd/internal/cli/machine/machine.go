@@ -28,6 +28,8 @@ type ClusterCreateCmd struct {
 	Node    bool  `default:"true" negatable:"" group:"services" help:"Also run a node on this machine."`
 	Ingress bool  `default:"true" negatable:"" help:"Let the cluster's first node serve ingresses on ports 80 and 443, by giving it the label berth/ingress=true."`
 	Tokens  *bool `negatable:"" help:"Issue tokens for further masters and nodes. Default: only if the cluster is new."`
+
+	recovered bool // the cluster comes from a saved state
 }
 
 // ClusterJoinCmd is `berth cluster join`.

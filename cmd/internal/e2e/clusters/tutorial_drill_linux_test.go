@@ -13,13 +13,15 @@ import (
 	"github.com/berthdev/berth/cmd/internal/manual"
 )
 
-// TestTutorialsDrill follows the second and the third tutorial. The commands, files and edits come from the pages. The
-// test adds what they leave to the reader, and visits the site from outside.
+// TestTutorialsDrill follows the second and the third tutorial, and between them the recovery of a single server.
+// The commands, files and edits come from the pages. The test adds what they leave to the reader, and visits the
+// site from outside.
 func TestTutorialsDrill(t *testing.T) {
 	r := &tutorialReader{tutorialSite: startTutorialSite(t)}
 	e2e.DependOn(t, "testdata/tutorial")
 	r.workstation.UploadDirectory("testdata/tutorial", tutorialDirectory)
 	r.followServerTutorial()
+	r.followRecovery()
 	r.followFailoverTutorial()
 }
 
@@ -53,6 +55,19 @@ func (r *tutorialReader) followServerTutorial() {
 		r.t.Errorf("the second release has lost requests: %v", failed)
 	}
 	r.checkFrontPage("second-release")
+}
+
+func (r *tutorialReader) followRecovery() {
+	r.runCommand(manual.Step{Command: "berth backup run"})
+	server := r.Machines[0]
+	server.Reinstall()
+	server.WriteFile("/root/passphrase", tutorialSecrets["passphrase"])
+	server.WriteFile("/root/keys", "AWS_ACCESS_KEY_ID="+tutorialSecrets["access_key_id"]+"\nAWS_SECRET_ACCESS_KEY="+tutorialSecrets["secret_access_key"])
+
+	r.open("docs/recovery.md")
+	r.followThrough("ssh -t ops@192.0.2.11 sudo berth cluster recover")
+	r.checkFrontPage("second-release")
+	r.followToEnd()
 }
 
 func (r *tutorialReader) followFailoverTutorial() {
@@ -171,15 +186,18 @@ func (r *tutorialReader) follow(count int) {
 func withLabAddresses(text string) string { return strings.ReplaceAll(text, "192.0.2.", "10.204.0.") }
 
 var (
-	asksForApproval = regexp.MustCompile(`berth (apply|-C machines apply|backup restore|init .*--machine)`)
+	asksForApproval = regexp.MustCompile(`berth (apply|-C machines apply|backup restore|cluster recover|init .*--machine)`)
 	asksForSecret   = regexp.MustCompile(`(\w+) = .*berth secret encrypt`)
 )
 
-// runCommand has no terminal, so it approves with a flag, and passes secrets on standard input.
+// runCommand has no terminal, so it approves with a flag, and passes secrets on standard input or in files.
 func (r *tutorialReader) runCommand(step manual.Step) {
 	line := withLabAddresses(step.Command)
 	if asksForApproval.MatchString(line) {
 		line += " --auto-approve"
+	}
+	if strings.Contains(line, "cluster recover") {
+		line += " --passphrase-file /root/passphrase --s3-keys-file /root/keys"
 	}
 	cmd := r.workstation.Command("env", "-C", tutorialDirectory, "timeout", "10m", "sh", "-c", line)
 	if match := asksForSecret.FindStringSubmatch(line); match != nil {

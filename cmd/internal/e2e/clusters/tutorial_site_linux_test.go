@@ -93,7 +93,9 @@ func (s *tutorialSite) publishImage(tag, archive string) {
 
 func (s *tutorialSite) setRecord(host, address string) {
 	for _, m := range append([]*lab.Machine{s.workstation.Machine}, s.Machines...) {
-		m.Run(fmt.Sprintf("sed -i '/ %s$/d' /etc/hosts; echo %s %[1]s >>/etc/hosts", host, address))
+		m.Provision(func() {
+			m.Run(fmt.Sprintf("sed -i '/ %s$/d' /etc/hosts; echo %s %[1]s >>/etc/hosts", host, address))
+		})
 	}
 }
 
