@@ -64,6 +64,11 @@ func (c *WaitCmd) Run(s *cli.Session) error {
 // wait waits for one object.
 func (c *WaitCmd) wait(ctx context.Context, s *cli.Session, cl *client.Client, ref object.Ref) error {
 	last := "does not exist"
+	if c.For == "healthy" {
+		if _, err := cl.Get(ctx, ref); object.IsCode(err, object.CodeNotFound) { // the wait itself reports other errors
+			fmt.Fprintf(s.Stderr, "%s does not exist yet. Waiting up to %s...\n", ref, c.Timeout)
+		}
+	}
 	if ref.Kind.Type() != "" && c.For == "healthy" {
 		err := awaitInstance(ctx, s, cl, ref, &last)
 		return c.waited(ctx, s, ref, err, last)
