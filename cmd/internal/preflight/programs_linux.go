@@ -15,7 +15,7 @@ import (
 func installHint(debs, rpms []string) string {
 	switch {
 	case find("apt-get") != "":
-		return "Install with: sudo apt-get install " + strings.Join(debs, " ")
+		return "Install with: sudo apt-get update && sudo apt-get install " + strings.Join(debs, " ")
 	case find("dnf") != "":
 		return "Install with: sudo dnf install " + strings.Join(rpms, " ")
 	}

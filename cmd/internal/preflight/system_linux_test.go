@@ -41,7 +41,7 @@ func TestAllProblemsAreReportedAtOnce(t *testing.T) {
 		t.Fatal("there is no problem")
 	}
 	for _, want := range []string{
-		"- systemd: ", "- programs: not found: no-such-program", "Install with: sudo apt-get install its-package", "containerd v1.4.13", "is too old",
+		"- systemd: ", "- programs: not found: no-such-program", "Install with: sudo apt-get update && sudo apt-get install its-package", "containerd v1.4.13", "is too old",
 		"- ports: cannot use " + taken.Addr().String(), "with --listen", "- ranges: ", "with --pods", "- disk: cannot use",
 	} {
 		if !strings.Contains(e.Hint, want) {

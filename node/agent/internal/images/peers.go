@@ -68,7 +68,8 @@ func (p *imagePeers) fetch(ctx context.Context, b container.Blob, write func(io.
 			faults = append(faults, fmt.Sprintf("node %s: %v", route.Node, err))
 		}
 	}
-	e := &object.Error{Code: object.CodeNotFound, Message: "no copy of the imported image is left", Hint: "Bring back a node that has it, or import it again."}
+	e := &object.Error{Code: object.CodeNotFound, Message: "no copy of the imported image is left",
+		Hint: "If a backup includes it, wait until it is restored. Otherwise, bring back a node that has it, or import it again."}
 	if slices.Sort(faults); len(faults) > 0 {
 		e.Message = fmt.Sprintf("no node can deliver blob %.19s of the imported image (%s)", b.Digest, strings.Join(faults, "; "))
 	}
