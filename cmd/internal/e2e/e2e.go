@@ -7,7 +7,6 @@ package e2e
 import (
 	"context"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/berthdev/berth/cluster/clustertest/testenv"
 	"github.com/berthdev/berth/cmd/internal/cli/root"
 )
 
@@ -39,20 +39,12 @@ func Main(m *testing.M) {
 	testscript.Main(isolated{m}, map[string]func(){"berth": root.Main})
 }
 
-// isolated runs tests without the variables with which a developer selects a cluster or sets flags. The parser of the
-// command line reads them from the process, also if a command runs with an Env.
+// isolated runs tests without the settings of the user. A command reads some of them from the process, even if it runs
+// with an Env.
 type isolated struct{ *testing.M }
 
 // Run implements testscript.TestingM.
-func (m isolated) Run() int {
-	for _, v := range os.Environ() {
-		name, _, _ := strings.Cut(v, "=")
-		if strings.HasPrefix(name, "BERTH_") && !strings.HasPrefix(name, "BERTH_TEST_") && name != "BERTH_DISPOSABLE_MACHINE" {
-			_ = os.Unsetenv(name) // the name is valid, because it is set
-		}
-	}
-	return m.M.Run()
-}
+func (m isolated) Run() int { return testenv.Run(m.M) }
 
 // DependOn makes Go's test cache notice changes below directories that only other processes read.
 func DependOn(t testing.TB, dirs ...string) {
