@@ -19,7 +19,7 @@ const (
 )
 
 // TestReferenceIsCurrent compares docs/reference with the tags and with the examples in testdata.
-// The tests of cmd/internal/manual validate the examples.
+// The tests of cmd/internal/tools/manual validate the examples.
 func TestReferenceIsCurrent(t *testing.T) {
 	pages := referencePages(t)
 	for name, text := range pages {

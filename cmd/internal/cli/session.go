@@ -16,7 +16,7 @@ import (
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/textfile"
-	"github.com/berthdev/berth/cmd/internal/buildcontext"
+	"github.com/berthdev/berth/cmd/internal/image/buildcontext"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/hcl"
 )

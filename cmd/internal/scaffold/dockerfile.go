@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/berthdev/berth/cluster/textfile"
-	"github.com/berthdev/berth/cmd/internal/dockerfile"
+	"github.com/berthdev/berth/cmd/internal/image/dockerfile"
 )
 
 const maxDockerfile = 128 << 10

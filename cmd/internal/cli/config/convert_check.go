@@ -11,7 +11,7 @@ import (
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/convert"
-	"github.com/berthdev/berth/cmd/internal/desired"
+	"github.com/berthdev/berth/cmd/internal/stacks/desired"
 	"github.com/berthdev/berth/hcl"
 )
 

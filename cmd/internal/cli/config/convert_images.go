@@ -8,7 +8,7 @@ import (
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/convert"
-	"github.com/berthdev/berth/cmd/internal/registries"
+	"github.com/berthdev/berth/cmd/internal/image/registries"
 )
 
 // Time limits for one request to a registry, and for all images of a conversion.

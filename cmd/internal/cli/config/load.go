@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/desired"
+	"github.com/berthdev/berth/cmd/internal/stacks/desired"
 	"github.com/berthdev/berth/cmd/internal/version"
 	"github.com/berthdev/berth/hcl"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/berthdev/berth/cluster/parallel"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
-	"github.com/berthdev/berth/cmd/internal/desired"
+	"github.com/berthdev/berth/cmd/internal/stacks/desired"
 	"github.com/berthdev/berth/cmd/internal/version"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/planner"

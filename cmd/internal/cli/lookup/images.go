@@ -9,7 +9,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/registries"
+	"github.com/berthdev/berth/cmd/internal/image/registries"
 )
 
 // PinFlag chooses how the tags of images are resolved.

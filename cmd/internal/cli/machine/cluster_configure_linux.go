@@ -14,7 +14,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/daemon/masterd"
 	"github.com/berthdev/berth/cmd/internal/daemon/noded"
-	"github.com/berthdev/berth/cmd/internal/serviceflags"
+	"github.com/berthdev/berth/cmd/internal/daemon/serviceflags"
 )
 
 // Run brings the units in line with this program, and replaces the extra flags of some services.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/serviceflags"
+	"github.com/berthdev/berth/cmd/internal/daemon/serviceflags"
 	"github.com/berthdev/berth/cmd/internal/version"
 )
 

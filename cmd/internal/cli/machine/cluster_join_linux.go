@@ -15,7 +15,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/access"
 	"github.com/berthdev/berth/cmd/internal/daemon"
-	"github.com/berthdev/berth/cmd/internal/preflight"
+	"github.com/berthdev/berth/cmd/internal/daemon/preflight"
 )
 
 // loginPatience is how long interactive commands wait for masters that do not answer.

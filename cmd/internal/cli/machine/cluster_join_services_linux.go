@@ -12,7 +12,7 @@ import (
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/daemon"
-	"github.com/berthdev/berth/cmd/internal/preflight"
+	"github.com/berthdev/berth/cmd/internal/daemon/preflight"
 )
 
 // addMaster makes the machine a voting master, and returns an administrator's client.

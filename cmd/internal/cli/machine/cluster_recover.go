@@ -14,7 +14,7 @@ import (
 	"github.com/berthdev/berth/cluster/textfile"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/daemon/masterd"
-	"github.com/berthdev/berth/cmd/internal/restic"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic"
 )
 
 // ClusterRecoverCmd is `berth cluster recover`.

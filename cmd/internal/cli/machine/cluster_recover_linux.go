@@ -17,7 +17,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/daemon"
 	"github.com/berthdev/berth/cmd/internal/daemon/masterd"
-	"github.com/berthdev/berth/cmd/internal/preflight"
+	"github.com/berthdev/berth/cmd/internal/daemon/preflight"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 )
 

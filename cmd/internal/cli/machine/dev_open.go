@@ -11,7 +11,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
-	"github.com/berthdev/berth/cmd/internal/simnode"
+	"github.com/berthdev/berth/cmd/internal/daemon/simnode"
 )
 
 // Run prints the URL of a service or an ingress for this machine, on which the cluster's hosts run.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/preflight"
+	"github.com/berthdev/berth/cmd/internal/daemon/preflight"
 )
 
 func errNoDevCluster() error {

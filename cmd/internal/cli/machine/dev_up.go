@@ -17,8 +17,8 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/daemon/preflight"
 	"github.com/berthdev/berth/cmd/internal/dev"
-	"github.com/berthdev/berth/cmd/internal/preflight"
 )
 
 // devUpTimeout limits the wait for a cluster that should take seconds.

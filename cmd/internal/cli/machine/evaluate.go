@@ -2,7 +2,7 @@ package machine
 
 import (
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/evaluator"
+	"github.com/berthdev/berth/cmd/internal/daemon/evaluator"
 )
 
 // EvaluateCmd is `berth evaluate`, which masters run as their child processes.

@@ -19,7 +19,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/daemon"
 	"github.com/berthdev/berth/cmd/internal/daemon/masterd"
 	"github.com/berthdev/berth/cmd/internal/daemon/noded"
-	"github.com/berthdev/berth/cmd/internal/preflight"
+	"github.com/berthdev/berth/cmd/internal/daemon/preflight"
 	"github.com/berthdev/berth/cmd/internal/version"
 	"github.com/berthdev/berth/node/network"
 )

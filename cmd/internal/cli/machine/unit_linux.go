@@ -15,7 +15,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cmd/internal/serviceflags"
+	"github.com/berthdev/berth/cmd/internal/daemon/serviceflags"
 )
 
 //go:embed units/*.service

@@ -12,7 +12,7 @@ import (
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
-	"github.com/berthdev/berth/cmd/internal/delivery"
+	"github.com/berthdev/berth/cmd/internal/image/delivery"
 )
 
 // ApplyCmd is `berth apply`.

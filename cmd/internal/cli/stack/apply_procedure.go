@@ -9,8 +9,8 @@ import (
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/delivery"
-	"github.com/berthdev/berth/cmd/internal/promotion"
+	"github.com/berthdev/berth/cmd/internal/image/delivery"
+	"github.com/berthdev/berth/cmd/internal/stacks/promotion"
 	"github.com/berthdev/berth/cmd/internal/view/planview"
 )
 

@@ -8,10 +8,10 @@ import (
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
-	"github.com/berthdev/berth/cmd/internal/buildcontext"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/delivery"
-	"github.com/berthdev/berth/cmd/internal/promotion"
+	"github.com/berthdev/berth/cmd/internal/image/buildcontext"
+	"github.com/berthdev/berth/cmd/internal/image/delivery"
+	"github.com/berthdev/berth/cmd/internal/stacks/promotion"
 	"github.com/berthdev/berth/hcl"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
-	"github.com/berthdev/berth/cmd/internal/release"
+	"github.com/berthdev/berth/cmd/internal/stacks/release"
 )
 
 // EnvironmentFlags name the environment of the stacks that --all selects.

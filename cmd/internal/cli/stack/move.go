@@ -11,7 +11,7 @@ import (
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
-	"github.com/berthdev/berth/cmd/internal/outcome"
+	"github.com/berthdev/berth/cmd/internal/stacks/outcome"
 	"github.com/berthdev/berth/cmd/internal/view"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
-	"github.com/berthdev/berth/cmd/internal/delivery"
+	"github.com/berthdev/berth/cmd/internal/image/delivery"
 	"github.com/berthdev/berth/cmd/internal/view/planview"
 	"github.com/berthdev/berth/planner"
 )

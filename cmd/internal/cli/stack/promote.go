@@ -9,7 +9,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
-	"github.com/berthdev/berth/cmd/internal/promotion"
+	"github.com/berthdev/berth/cmd/internal/stacks/promotion"
 )
 
 // PromoteCmd is `berth promote`. Its cluster and variables are those of the environment to promote to.

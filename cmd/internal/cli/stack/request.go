@@ -14,9 +14,9 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
-	"github.com/berthdev/berth/cmd/internal/delivery"
-	"github.com/berthdev/berth/cmd/internal/desired"
-	"github.com/berthdev/berth/cmd/internal/promotion"
+	"github.com/berthdev/berth/cmd/internal/image/delivery"
+	"github.com/berthdev/berth/cmd/internal/stacks/desired"
+	"github.com/berthdev/berth/cmd/internal/stacks/promotion"
 	"github.com/berthdev/berth/hcl"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
-	"github.com/berthdev/berth/cmd/internal/desired"
-	"github.com/berthdev/berth/cmd/internal/outcome"
+	"github.com/berthdev/berth/cmd/internal/stacks/desired"
+	"github.com/berthdev/berth/cmd/internal/stacks/outcome"
 	"github.com/berthdev/berth/planner"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
-	"github.com/berthdev/berth/cmd/internal/release"
+	"github.com/berthdev/berth/cmd/internal/stacks/release"
 )
 
 // RollbackFlags are the flags that shape the plan of a rollback or an undo.

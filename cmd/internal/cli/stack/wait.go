@@ -10,7 +10,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
-	"github.com/berthdev/berth/cmd/internal/outcome"
+	"github.com/berthdev/berth/cmd/internal/stacks/outcome"
 	"github.com/berthdev/berth/cmd/internal/view"
 )
 

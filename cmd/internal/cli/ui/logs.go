@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/berthdev/berth/cluster/client"
-	"github.com/berthdev/berth/cmd/internal/logs"
+	"github.com/berthdev/berth/cmd/internal/cli/logs"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 	"github.com/berthdev/berth/cmd/internal/view/timeline"

@@ -17,7 +17,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/browser"
-	"github.com/berthdev/berth/cmd/internal/page"
+	"github.com/berthdev/berth/cmd/internal/view/page"
 )
 
 // UICmd is `berth ui`.

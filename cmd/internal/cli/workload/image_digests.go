@@ -10,7 +10,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
-	"github.com/berthdev/berth/cmd/internal/promotion"
+	"github.com/berthdev/berth/cmd/internal/stacks/promotion"
 )
 
 // ImageDigestsCmd is `berth image digests`.

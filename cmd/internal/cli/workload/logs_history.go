@@ -8,8 +8,8 @@ import (
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/cli/logs"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
-	"github.com/berthdev/berth/cmd/internal/logs"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )

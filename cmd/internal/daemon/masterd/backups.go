@@ -10,7 +10,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
-	"github.com/berthdev/berth/cmd/internal/backupstore"
+	"github.com/berthdev/berth/cmd/internal/daemon/backupstore"
 )
 
 func (c *Config) backups() api.Backups { return backupstore.New(c.Data) }

@@ -23,8 +23,8 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/daemon"
-	"github.com/berthdev/berth/cmd/internal/evaluator"
-	"github.com/berthdev/berth/cmd/internal/notify"
+	"github.com/berthdev/berth/cmd/internal/daemon/evaluator"
+	"github.com/berthdev/berth/cmd/internal/daemon/notify"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/hcl/policy"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cmd/internal/restic"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic"
 	"github.com/berthdev/berth/node/agent"
 	"github.com/berthdev/berth/node/storage"
 )

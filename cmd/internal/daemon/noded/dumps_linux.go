@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cmd/internal/restic"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic"
 	"github.com/berthdev/berth/node/agent"
 	"github.com/berthdev/berth/node/network"
 )

@@ -21,7 +21,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/daemon"
-	"github.com/berthdev/berth/cmd/internal/registries"
+	"github.com/berthdev/berth/cmd/internal/image/registries"
 	"github.com/berthdev/berth/node/agent"
 	"github.com/berthdev/berth/node/network"
 	"github.com/berthdev/berth/node/podidentity"

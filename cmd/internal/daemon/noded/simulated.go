@@ -9,7 +9,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/daemon"
-	"github.com/berthdev/berth/cmd/internal/simnode"
+	"github.com/berthdev/berth/cmd/internal/daemon/simnode"
 )
 
 // Simulate joins the cluster if the data directory is empty, and then runs a node without containers until ctx ends.

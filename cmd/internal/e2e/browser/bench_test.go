@@ -116,7 +116,7 @@ func BenchmarkPage(b *testing.B) {
 		<-rolled
 	}
 	b.ReportMetric(mostMemory(b, ui.Process.Pid), "MB")
-	b.ReportMetric(sizeOfFiles(b, e2e.Root+"/cmd/internal/page/files"), "KB")
+	b.ReportMetric(sizeOfFiles(b, e2e.Root+"/cmd/internal/view/page/files"), "KB")
 }
 
 // crowdedWorld is a cluster of 500 nodes whose pods are ready a second after their start.

@@ -57,7 +57,7 @@ func buildSite(t *testing.T) fs.FS {
 	if _, err := os.Stat(filepath.Join(e2e.Root, ".cache/site/node_modules/vitepress")); err != nil {
 		t.Skip("there is no VitePress; make site fetches it")
 	}
-	e2e.DependOn(t, filepath.Join(e2e.Root, "docs"), filepath.Join(e2e.Root, "cmd/internal/manual/site"))
+	e2e.DependOn(t, filepath.Join(e2e.Root, "docs"), filepath.Join(e2e.Root, "cmd/internal/tools/manual/site"))
 	if out, err := exec.CommandContext(t.Context(), "make", "-C", e2e.Root, "site", "SITE_BASE="+siteBase).CombinedOutput(); err != nil {
 		t.Fatalf("make site: %v\n%s", err, out)
 	}

@@ -27,8 +27,8 @@ import (
 
 	"github.com/berthdev/berth/cluster/clustertest/machine"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/daemon/preflight"
 	"github.com/berthdev/berth/cmd/internal/e2e"
-	"github.com/berthdev/berth/cmd/internal/preflight"
 )
 
 // realCluster is a development cluster of this test alone, driven through the

@@ -45,6 +45,6 @@ func (p *convertedProject) editSource(t *testing.T) {
 // testBuilder runs the test of package builder with this Docker.
 func (d *dockerDaemon) testBuilder(t *testing.T) {
 	here := commandEnv{e2e.Root, slices.Concat(os.Environ(), d.env), d.ctx}
-	out := here.must(t, "go", "test", "-vet=off", "-count=1", "-v", "./cmd/internal/builder", "-run=^TestRealBuilder$", "-own-builder")
+	out := here.must(t, "go", "test", "-vet=off", "-count=1", "-v", "./cmd/internal/image/builder", "-run=^TestRealBuilder$", "-own-builder")
 	t.Log(regexp.MustCompile(`(PASS|SKIP): \S+`).FindAllString(out, -1))
 }

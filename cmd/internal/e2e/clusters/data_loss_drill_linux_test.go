@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 	"github.com/berthdev/berth/cmd/internal/e2e"
-	"github.com/berthdev/berth/cmd/internal/restic/restictest"
 )
 
 const drillPassphrase = "seven brown owls"

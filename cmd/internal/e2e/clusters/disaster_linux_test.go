@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 	"github.com/berthdev/berth/cmd/internal/e2e"
-	"github.com/berthdev/berth/cmd/internal/restic/restictest"
 )
 
 // TestEveryDiskIsLost backs up the shop to an S3 server while customers order, deletes the disks of all machines,

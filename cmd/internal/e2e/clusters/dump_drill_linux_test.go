@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cmd/internal/restic/restictest"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 )
 
 // dumpedDatabase starts PostgreSQL as its official image does: a temporary server on the Unix socket, which passes the

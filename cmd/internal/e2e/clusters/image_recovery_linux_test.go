@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/berthdev/berth/cmd/internal/restic/restictest"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 )
 
 const imageRecoveryStack = `

@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/berthdev/berth/cmd/internal/builder/buildertest"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/e2e"
+	"github.com/berthdev/berth/cmd/internal/image/builder/buildertest"
 )
 
 // TestInitDrill takes examples/wordcount from its Dockerfile through good and bad releases, and through a recovery.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/restic/restictest"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 )
 
 // databaseClients has psql and redis-cli in a pod that gets the URLs of the modules.

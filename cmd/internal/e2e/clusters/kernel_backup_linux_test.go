@@ -1,6 +1,6 @@
 package clusters
 
-import "github.com/berthdev/berth/cmd/internal/restic/restictest"
+import "github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 
 const squashedBackup = `
 volume_class "private" {

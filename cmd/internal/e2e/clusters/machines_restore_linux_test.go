@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 	"github.com/berthdev/berth/cmd/internal/e2e/lab"
-	"github.com/berthdev/berth/cmd/internal/restic/restictest"
 )
 
 const shopBackup = `

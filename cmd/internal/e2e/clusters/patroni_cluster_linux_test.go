@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cmd/internal/restic/restictest"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 )
 
 // patroniWriters inserts rows from each node. It appends the IDs of confirmed rows to a file that outlives the cluster.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cmd/internal/restic/restictest"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 )
 
 const sparseLog = `berth { stack = "log" }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/berthdev/berth/cmd/internal/e2e"
 	"github.com/berthdev/berth/cmd/internal/e2e/lab"
-	"github.com/berthdev/berth/cmd/internal/manual"
+	"github.com/berthdev/berth/cmd/internal/tools/manual"
 )
 
 // TestTutorialsDrill follows the second and the third tutorial, and between them the recovery of a single server.

@@ -16,8 +16,8 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cluster/seal"
-	"github.com/berthdev/berth/cmd/internal/restic"
-	"github.com/berthdev/berth/cmd/internal/restic/restictest"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 )
 
 // shop has a workload of each sort that a recovery treats differently.

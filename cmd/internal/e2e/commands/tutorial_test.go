@@ -10,7 +10,7 @@ import (
 
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/e2e"
-	pages "github.com/berthdev/berth/cmd/internal/manual"
+	pages "github.com/berthdev/berth/cmd/internal/tools/manual"
 )
 
 // newcomer is a user with an empty home directory.

@@ -9,8 +9,8 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/daemon/masterd"
-	"github.com/berthdev/berth/cmd/internal/restic"
-	"github.com/berthdev/berth/cmd/internal/restic/restictest"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 )
 
 // The test does not run berth cluster recover, which would ask the stored addresses whether they have a leader.

@@ -22,7 +22,7 @@ import (
 
 // TestReleasedSurface fails when something is gone or has changed that users of a release could
 // rely on: commands and flags, exit codes, functions of the language, and routes. Additions are
-// allowed. cmd/internal/goapi checks the Go API. In a checkout of a release, SURFACE=FILE makes the
+// allowed. cmd/internal/tools/goapi checks the Go API. In a checkout of a release, SURFACE=FILE makes the
 // test write its list instead.
 func TestReleasedSurface(t *testing.T) {
 	var now []string

@@ -81,7 +81,7 @@ var doors = map[string]struct {
 	"github.com/hashicorp/raft":         {[]string{"cluster/consensus"}, "the rest of the masters must not know how agreement is reached"},
 	"github.com/hashicorp/raft-boltdb/": {[]string{"cluster/consensus"}, "the log's file is consensus' own affair"},
 	"go.etcd.io/bbolt":                  {[]string{"cluster/consensus"}, "the log's file is consensus' own affair"},
-	"github.com/containerd/":            {[]string{"node/runtime", "cmd/internal/registries"}, "the agent keeps promises; which daemon runs the containers is runtime's affair, and the client only asks registries"},
+	"github.com/containerd/":            {[]string{"node/runtime", "cmd/internal/image/registries"}, "the agent keeps promises; which daemon runs the containers is runtime's affair, and the client only asks registries"},
 	"github.com/coreos/go-iptables/":    {[]string{"node/proxy", "cmd/internal/dev"}, "two writers of iptables rules would undo each other"},
 	"github.com/hashicorp/hcl/":         {[]string{"hcl"}, "everybody else works with objects, not with syntax"},
 	"github.com/compose-spec/":          {[]string{"cmd/internal/convert/internal/compose"}, "everybody else works with the result of a conversion"},
@@ -93,7 +93,7 @@ var doors = map[string]struct {
 	"github.com/coreos/go-oidc":         {[]string{"cluster/oidc"}, "the API asks whose a token is, not how tokens are signed"},
 	"github.com/miekg/dns":              {[]string{"node/dns"}, "everybody else works with names, not with messages"},
 	"github.com/godbus/dbus/":           {[]string{"node/firewalld"}, "everybody else has nothing to ask of the machine's services"},
-	"github.com/vishvananda/netlink":    {[]string{"node/network", "node/proxy", "node/dump", "cmd/internal/dev", "cmd/internal/preflight"}, "links are made by the pod network, and by the development hosts; the proxy forgets flows"},
+	"github.com/vishvananda/netlink":    {[]string{"node/network", "node/proxy", "node/dump", "cmd/internal/dev", "cmd/internal/daemon/preflight"}, "links are made by the pod network, and by the development hosts; the proxy forgets flows"},
 }
 
 // impureImports and impureCalls are what a pure package does not do, for the

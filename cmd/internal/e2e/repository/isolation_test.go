@@ -16,13 +16,13 @@ import (
 var readersOfSettings = []string{
 	"cluster/openssh/sshtest",
 	"cluster/operator",
-	"cmd/internal/buildcontext",
-	"cmd/internal/builder",
+	"cmd/internal/image/buildcontext",
+	"cmd/internal/image/builder",
 	"cmd/internal/cli",
 	"cmd/internal/convert/internal/input",
-	"cmd/internal/promotion",
-	"cmd/internal/registries",
-	"cmd/internal/ssh",
+	"cmd/internal/stacks/promotion",
+	"cmd/internal/image/registries",
+	"cmd/internal/machines/ssh",
 	"hcl/modules",
 }
 

@@ -16,9 +16,9 @@ import (
 	"github.com/berthdev/berth/cluster/consensus"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/seal"
-	"github.com/berthdev/berth/cmd/internal/backupstore"
-	"github.com/berthdev/berth/cmd/internal/restic"
-	"github.com/berthdev/berth/cmd/internal/restic/restictest"
+	"github.com/berthdev/berth/cmd/internal/daemon/backupstore"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 )
 
 // TestBackups runs testdata/backups/*.txtar with the real restic. Besides some commands of TestScripts:

@@ -13,7 +13,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/machines"
 	"github.com/berthdev/berth/cmd/internal/machines/host"
 	"github.com/berthdev/berth/cmd/internal/machines/programs"
-	"github.com/berthdev/berth/cmd/internal/ssh"
+	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
 // Options are the settings of one command.

@@ -11,7 +11,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/machines"
 	"github.com/berthdev/berth/cmd/internal/machines/host"
 	"github.com/berthdev/berth/cmd/internal/machines/programs"
-	"github.com/berthdev/berth/cmd/internal/ssh"
+	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
 // Plan reads the machines and the cluster, and returns the plan with its forecasts. It changes nothing.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/berthdev/berth/cluster/pki"
-	"github.com/berthdev/berth/cmd/internal/ssh"
+	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
 // Admin has a master issue an administrator's certificate, whose name appears in the audit log. It works while the master

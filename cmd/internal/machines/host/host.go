@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/berthdev/berth/cmd/internal/ssh"
+	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
 // Runner runs scripts as root on a machine, as *ssh.Conn does.

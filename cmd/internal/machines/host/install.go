@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/berthdev/berth/cmd/internal/daemon/preflight"
 	"github.com/berthdev/berth/cmd/internal/machines"
 	"github.com/berthdev/berth/cmd/internal/machines/programs"
-	"github.com/berthdev/berth/cmd/internal/preflight"
-	"github.com/berthdev/berth/cmd/internal/ssh"
+	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
 // Install installs system packages, and uploads a program for Activate unless it is nil. That program then checks

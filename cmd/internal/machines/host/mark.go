@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/berthdev/berth/cmd/internal/machines"
-	"github.com/berthdev/berth/cmd/internal/ssh"
+	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
 // ReadMark returns the mark of an unfinished apply, or nil.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/berthdev/berth/cmd/internal/machines"
-	"github.com/berthdev/berth/cmd/internal/ssh"
+	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
 // Membership describes the first master of a new cluster.

@@ -11,10 +11,10 @@ import (
 	"strconv"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/daemon/preflight"
 	"github.com/berthdev/berth/cmd/internal/machines"
 	"github.com/berthdev/berth/cmd/internal/machines/programs"
-	"github.com/berthdev/berth/cmd/internal/preflight"
-	"github.com/berthdev/berth/cmd/internal/ssh"
+	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
 // Report is what the probe has found on a machine, whatever its desired roles are.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/berthdev/berth/cmd/internal/machines"
-	"github.com/berthdev/berth/cmd/internal/ssh"
+	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
 func TestBlankMachineWithDocker(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
+	"github.com/berthdev/berth/cmd/internal/daemon/serviceflags"
 	"github.com/berthdev/berth/cmd/internal/machines"
-	"github.com/berthdev/berth/cmd/internal/serviceflags"
 )
 
 // service is what a machine has of a master or a node.

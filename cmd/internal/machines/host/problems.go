@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/berthdev/berth/cmd/internal/daemon/preflight"
 	"github.com/berthdev/berth/cmd/internal/machines"
-	"github.com/berthdev/berth/cmd/internal/preflight"
-	"github.com/berthdev/berth/cmd/internal/ssh"
+	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
 // problem returns a list of one problem. Its texts may quote the machine's output.

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/daemon/preflight"
+	"github.com/berthdev/berth/cmd/internal/daemon/serviceflags"
 	"github.com/berthdev/berth/cmd/internal/machines"
-	"github.com/berthdev/berth/cmd/internal/preflight"
-	"github.com/berthdev/berth/cmd/internal/serviceflags"
 )
 
 // listenAddresses returns where a service will listen according to a flag, or else on all addresses with a default port.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/berthdev/berth/cmd/internal/ssh"
+	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
 // Reboot requests a reboot if the machine still has a boot ID. The shutdown may end the connection before the answer

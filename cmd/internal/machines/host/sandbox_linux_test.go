@@ -13,7 +13,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/machines"
-	"github.com/berthdev/berth/cmd/internal/ssh"
+	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
 // sandbox runs the real scripts with sh, after moving their system directories below a temporary one. Its PATH has only

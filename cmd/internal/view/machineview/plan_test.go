@@ -9,9 +9,9 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/machines"
-	"github.com/berthdev/berth/cmd/internal/page"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/internal/viewtest"
+	"github.com/berthdev/berth/cmd/internal/view/page"
 )
 
 // cluster returns machines that match their configuration. The first three are masters and ingress nodes.

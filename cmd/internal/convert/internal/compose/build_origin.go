@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/berthdev/berth/cmd/internal/convert/internal/input"
-	"github.com/berthdev/berth/cmd/internal/dockerfile"
+	"github.com/berthdev/berth/cmd/internal/image/dockerfile"
 )
 
 // unresolved stands for a value that is not known. No image reference contains it.

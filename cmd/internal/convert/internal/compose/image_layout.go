@@ -10,7 +10,7 @@ import (
 	"github.com/moby/patternmatcher"
 	"github.com/moby/patternmatcher/ignorefile"
 
-	"github.com/berthdev/berth/cmd/internal/dockerfile"
+	"github.com/berthdev/berth/cmd/internal/image/dockerfile"
 )
 
 // imageLayout is where a stage of a Dockerfile puts the files of its context. Paths with variables or wildcards match nothing.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cmd/internal/release"
+	"github.com/berthdev/berth/cmd/internal/stacks/release"
 	"github.com/berthdev/berth/cmd/internal/view/internal/progress"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
