@@ -112,7 +112,7 @@ func expiredImages(found contents, expiredStates []restic.Snapshot) []restic.Sna
 	return slices.DeleteFunc(slices.Clone(found.images), func(s restic.Snapshot) bool { return needed[s.Image] && !s.Early })
 }
 
-// verifyImages reads all stored images, and looks for those of the newest state.
+// verifyImages reads all stored images, and looks for those with which the newest state was saved.
 func (s store) verifyImages(ctx context.Context, states []restic.Snapshot, newest *state.Snapshot) error {
 	all, exists, err := s.listImages(ctx, states)
 	if err == nil && exists {
@@ -122,8 +122,9 @@ func (s store) verifyImages(ctx context.Context, states []restic.Snapshot, newes
 		return err
 	}
 	stored := storedImages(all)
-	for _, image := range s.imagesOf(newest) {
-		if !stored[restic.ImageKey(image)] {
+	needed := states[len(states)-1].Needs
+	for _, image := range api.RunningImages(newest) {
+		if key := restic.ImageKey(image); slices.Contains(needed, key) && !stored[key] {
 			return s.lacks("does not contain the image " + image.Names()[0] + ", which its newest state runs")
 		}
 	}

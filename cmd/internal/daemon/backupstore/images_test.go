@@ -68,3 +68,12 @@ func TestImagesStayAsLongAsTheirStates(t *testing.T) {
 	}
 	wantError(t, l.step(object.BackupVerify), "is damaged")
 }
+
+func TestStateIsVerifiedWithTheImagesThatItWasSavedWith(t *testing.T) {
+	t.Parallel()
+	l := newLeader(t)
+	l.runImages("a")
+	must(t, l.step(object.BackupFinish))
+	l.Backup.Spec.Images = true
+	must(t, l.step(object.BackupVerify))
+}
