@@ -359,7 +359,7 @@ webapp/main.hcl:8:3 Not in a resource type; namespace of the instance
 webapp/main.hcl:9:25 No such variable; "b"
 webapp/main.hcl:15:22 Not in a resource type; service.a.host`},
 		{"functions of the machine", `config_map "x" { data = { now = timestamp(), home = pathexpand("~"), other = file("../main.hcl") } }`, "",
-			`webapp/main.hcl:1:33 Error in function call; there is no time
+			`webapp/main.hcl:1:33 Error in function call; timestamp cannot be called in a resource type
 webapp/main.hcl:1:53 Error in function call; depends on the machine
 webapp/main.hcl:1:78 Error in function call; the resource type has no file ../main.hcl`},
 		{"two objects of one name", `config_map "a" { name = "x" }

@@ -27,16 +27,21 @@ func (f storedFiles) open(path string) (io.ReadCloser, error) {
 }
 
 func (f storedFiles) functions() map[string]function.Function {
-	machine := func(name string) function.Function {
+	const (
+		machine = "its result depends on the machine. Use a path below the type's directory"
+		clock   = "its result would change with each evaluation. Pass the time in a variable"
+	)
+	refused := func(name, why string) function.Function {
 		return function.New(&function.Spec{
 			VarParam: &anything,
 			Type: func([]cty.Value) (cty.Type, error) {
-				return cty.DynamicPseudoType, fmt.Errorf("%s cannot be called in a resource type, which is evaluated by the masters: its result depends on the machine. Use a path below the type's directory", name)
+				return cty.DynamicPseudoType, fmt.Errorf("%s cannot be called in a resource type, which is evaluated by the masters: %s", name, why)
 			},
 		})
 	}
 	return map[string]function.Function{
-		"abspath": machine("abspath"), "pathexpand": machine("pathexpand"),
+		"abspath": refused("abspath", machine), "pathexpand": refused("pathexpand", machine),
+		"timestamp": refused("timestamp", clock), "plantimestamp": refused("plantimestamp", clock),
 		"fileexists": texts([]string{"path"}, cty.Bool, func(a []string) (cty.Value, error) {
 			_, ok := f[slashes.Clean(a[0])]
 			return cty.BoolVal(ok), nil
