@@ -231,7 +231,7 @@ func (p *planner) checkData(m *machine) {
 	var only []string
 	for _, v := range m.volumes {
 		switch name := v.Ref.Namespace + "/" + v.Ref.Name; {
-		case v.Source == "":
+		case v.OnlyCopy():
 			only = append(only, name)
 		case v.Unconfirmed != "":
 			p.refuse(m, "may have the only copy of a volume", "No other copy of %s is confirmed: %s. Check the stores with berth backup list -n %s --volume %s, and repair them or bring the disk back. "+

@@ -150,17 +150,6 @@ const (
 	Drained     Scheduling = "drained" // also while the drain is in progress
 )
 
-// Volume is a persistent volume whose data would be lost with a node's disk.
-type Volume struct {
-	Ref  object.Ref `json:"ref"`
-	Node string     `json:"node"`
-	// Source describes what --restore-data would use, such as "the backup of 2027-01-01 03:00 UTC". It is empty if the
-	// disk has the only copy. Plans read it only for the nodes in Options.Replace and Options.Lost.
-	Source string `json:"source,omitempty"`
-	// Unconfirmed says why Source may not exist. The volume then needs Options.DestroyData, but is kept in case it does.
-	Unconfirmed string `json:"unconfirmed,omitempty"`
-}
-
 // Restore is a volume that has lost its data and does not have it back yet.
 type Restore struct {
 	Ref      object.Ref `json:"ref"`

@@ -39,16 +39,6 @@ func WorkloadOf(o object.Workload) Workload {
 	return w
 }
 
-// VolumesOf returns the volumes whose data would be lost with a node's disk. The caller adds Source.
-func VolumesOf(all []*object.PersistentVolume) (local []Volume) {
-	for _, v := range all {
-		if v.OnDisk() != "" && !v.SurvivesNode() && !v.GoesWithNode() {
-			local = append(local, Volume{Ref: v.Ref(), Node: v.OnDisk()})
-		}
-	}
-	return local
-}
-
 // RestoresOf returns the unfinished restores of the volumes that are declared.
 func RestoresOf(all []*object.PersistentVolume) (restores []Restore) {
 	for _, v := range all {

@@ -114,7 +114,7 @@ func (s *Step) coveredBy(approved Step) bool {
 	case StepStop:
 		return sameRoles && approved.Kind == StepRemove
 	case StepRemove:
-		sameLoss := !slices.ContainsFunc(s.Volumes, func(v Volume) bool { return !slices.Contains(approved.Volumes, v) })
+		sameLoss := !slices.ContainsFunc(s.Volumes, func(v Volume) bool { return !v.ApprovedBy(approved.Volumes) })
 		sameRemoval := sameKind && sameRoles && sameLoss && s.BootID == approved.BootID
 		return sameRemoval || joins && s.Reason == reasonHalfJoined
 	case StepLeave:

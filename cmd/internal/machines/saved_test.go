@@ -19,7 +19,7 @@ func TestStalePlans(t *testing.T) {
 		"upgraded":               {func(w *world) { w.runRelease("0.2.1") }, "restart the master of a"},
 		"stopped by hand":        {func(w *world) { w.servers["a"].agent.running = "" }, "start the agent of a"},
 		"reinstalled again":      {func(w *world) { w.reinstall("c") }, "remove the node c"},
-		"backup deleted":         {func(w *world) { w.volumes[0].Source = "" }, "remove the node c"},
+		"backup deleted":         {func(w *world) { w.volumes[0].Origin = Origin{} }, "remove the node c"},
 	} {
 		w := running(t, "a b c")
 		w.addVolume("c", "a backup")

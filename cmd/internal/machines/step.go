@@ -76,7 +76,7 @@ const (
 	// StepStop stops and disables the service of its one role.
 	StepStop Kind = "stop"
 	// StepRemove removes the member of its one role through the API, without using the machine. A node is removed as with
-	// --off --force. Those of Volumes that have a Source are restored, and the others are given up. The step must fail if
+	// --off --force. Those of Volumes that have an Origin are restored, and the others are given up. The step must fail if
 	// the node has a volume that is not listed, or if a listed source no longer exists.
 	StepRemove Kind = "remove"
 	// StepLeave stops the services of Roles, with the pods of a node, and deletes their credentials and configuration.

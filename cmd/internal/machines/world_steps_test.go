@@ -262,7 +262,7 @@ func (e *execution) remove(node *member) {
 		for _, v := range e.volumes {
 			if v.Node == name {
 				e.require(givenUp && slices.Contains(e.step.Volumes, v), "a volume was given up without an approval")
-				e.require(v.Source != "" || e.options.DestroyData, "the only copy of a volume was removed")
+				e.require(!v.OnlyCopy() || e.options.DestroyData, "the only copy of a volume was removed")
 				node.server.oldData = true
 			}
 		}

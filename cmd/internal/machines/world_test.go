@@ -143,7 +143,7 @@ func (m *member) agentRuns() bool  { return m != nil && !m.server.off && m.serve
 
 func (w *world) addVolume(node, source string) {
 	ref := object.Ref{Kind: object.KindVolume, Namespace: "shop", Name: fmt.Sprint("data-", len(w.log), "-", len(w.volumes))}
-	w.volumes = append(w.volumes, Volume{Ref: ref, Node: node, Source: source})
+	w.volumes = append(w.volumes, Volume{Ref: ref, Node: node, Origin: Origin{From: source}})
 }
 
 func (w *world) votes() (alive, all int) {

@@ -99,7 +99,12 @@ func MovesOfDrain(v *state.Snapshot, nodes []object.Ref) (moves []object.Planned
 			}
 			chosen, e := t.choose(group, nil, func(n string) bool { return !slices.Contains(nodes, object.Ref{Kind: object.KindNode, Name: n}) })
 			if moves = append(moves, chosen...); e != nil {
-				warnings = append(warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Volume stays on its node", Detail: fmt.Sprintf("%s cannot leave %s: %s.", x.Ref(), n.Name, e.Message)})
+				warnings = append(warnings, object.Diagnostic{
+					Severity: object.SeverityWarning,
+					Summary:  "Volume stays on its node", // Clients of format 5 compare this text.
+					Address:  x.Ref().Address(),
+					Detail:   fmt.Sprintf("%s cannot leave %s: %s.", x.Ref(), n.Name, e.Message),
+				})
 			}
 		}
 	}

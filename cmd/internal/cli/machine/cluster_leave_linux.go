@@ -198,12 +198,12 @@ func (l *leaving) removeNode(name string) error {
 	if err != nil {
 		return err
 	}
-	d, err := dependentsOf(l.s, l.admin, name)
+	d, err := dependentsOf(l.s, l.admin, name, false)
 	if err != nil {
 		return err
 	}
-	if len(d.data) > 0 && !l.DestroyData {
+	if len(d.Lost) > 0 && !l.DestroyData {
 		return errors.New("it has the data of " + strings.Join(d.described(), ", "))
 	}
-	return l.admin.RemoveNode(l.s.Ctx, client.NodeRemoval{Name: name, Node: n, Volumes: slices.Concat(d.data, d.other), Off: true})
+	return l.admin.RemoveNode(l.s.Ctx, d.Request(n, true))
 }

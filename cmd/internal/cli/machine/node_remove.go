@@ -12,6 +12,7 @@ import (
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/machines/removal"
 	"github.com/berthdev/berth/cmd/internal/view"
 )
 
@@ -47,32 +48,27 @@ func (c *NodeRemoveCmd) Run(s *cli.Session) error {
 	if missing == nil && n.Status.Condition == object.NodeReady && !c.Force {
 		return &object.Error{Code: object.CodeInvalid, Ref: c.Ref(), Message: "is ready", Hint: "Drain it, then stop its agent on the machine: systemctl stop berth-node. Or use --force."}
 	}
-	d, err := dependentsOf(s, cl, c.Node)
+	d, err := dependentsOf(s, cl, c.Node, c.RestoreData)
 	if err != nil {
 		return err
 	}
-	if missing != nil && len(d.data)+len(d.other) == 0 { // otherwise a pod was bound to the node just when it was removed
+	if missing != nil && d.Empty() { // otherwise a pod was bound to the node just when it was removed
 		if !c.IfExists {
 			return missing
 		}
 		fmt.Fprintf(s.Stdout, "There is no node %s.\n", c.Node)
 		return nil
 	}
-	if c.RestoreData {
-		if err := d.planRestore(s, cl, c.Node); err != nil {
-			return err
-		}
-	}
 	if doubts := d.unconfirmed(); len(doubts) > 0 && !c.DestroyData {
 		message := "may have the only copy of " + strings.Join(doubts, ", ")
-		if len(d.data) > 0 {
+		if len(d.Lost) > 0 {
 			message += "; it also has data that would be lost: " + strings.Join(d.described(), ", ")
 		}
 		return &object.Error{Code: object.CodeInvalid, Ref: c.Ref(), Message: message,
 			Hint: "Check the stores with berth backup list, and repair them or bring the node back. To accept the possible loss, add --destroy-data. Volumes that may have a source then wait for it."}
 	}
 	asks := len(d.waits) > 0 && !c.Off
-	if loses := len(d.data) > 0 && !c.DestroyData; loses || asks && !s.Interactive() {
+	if loses := len(d.Lost) > 0 && !c.DestroyData; loses || asks && !s.Interactive() {
 		var why []string
 		if asks {
 			why = append(why, "may still run "+strings.Join(d.waits, ", "))
@@ -97,11 +93,11 @@ func (c *NodeRemoveCmd) Run(s *cli.Session) error {
 	if err := d.checkPlan(s, cl, c.Ref()); err != nil {
 		return err
 	}
-	if err := cl.RemoveNode(s.Ctx, client.NodeRemoval{Name: c.Node, Node: n, Volumes: slices.Concat(d.data, d.other), Refilled: d.refilled, Off: c.Off || asks}); err != nil {
+	if err := cl.RemoveNode(s.Ctx, d.Request(n, c.Off || asks)); err != nil {
 		return err
 	}
 	fmt.Fprintf(s.Stdout, "%s is no longer a node.\n", c.Node)
-	if len(d.data) > 0 {
+	if len(d.Lost) > 0 {
 		fmt.Fprintf(s.Stdout, "Lost data: %s.\n", strings.Join(d.described(), ", "))
 	}
 	for _, x := range d.plan.Volumes {
@@ -130,21 +126,18 @@ func (c *NodeRemoveCmd) approveRestore(s *cli.Session, p plan.Data) error {
 
 // dependents has the pods and volumes that depend on a node.
 type dependents struct {
-	waits []string                   // pods that cannot be replaced while it may still run them
-	data  []*object.PersistentVolume // on its disk
-	other []*object.PersistentVolume // also on its disk, but not missed
+	removal.Volumes
+	plan plan.Data // of the restored volumes
 
+	waits []string                // pods that cannot be replaced while it may still run them
 	users map[object.Ref][]string // the pods in waits, by the volumes that they mount
-
-	refilled []*object.PersistentVolume // no longer in data, because their backups take its place
-	plan     plan.Data                  // of those
 }
 
 // printNextSteps says which pods start after the removal. A set creates the lost volumes of its members again, but
 // only an apply creates a volume that has its own block.
 func (d *dependents) printNextSteps(w io.Writer) {
 	blocked := map[string]bool{}
-	for _, x := range d.data {
+	for _, x := range d.Lost {
 		if !x.Spec.Of.IsZero() {
 			continue
 		}
@@ -160,43 +153,11 @@ func (d *dependents) printNextSteps(w io.Writer) {
 	}
 }
 
-// planRestore moves the volumes that have another source from data to refilled.
-func (d *dependents) planRestore(s *cli.Session, cl *client.Client, node string) error {
-	if len(d.data) == 0 {
-		return nil
-	}
-	p, planned, err := lookup.PlanRestore(s, cl, plan.DataRequest{Node: node})
-	if err != nil {
-		return err
-	}
-	restored := map[string]bool{} // by the ID of the data, which has two names during a rename
-	for _, x := range d.data {
-		if saved := x.NewestBackup(); saved != nil && !planned {
-			p.Volumes = append(p.Volumes, plan.VolumeData{Volume: x.Ref(), From: plan.FromBackup, Backup: saved, Time: saved.Time})
-		}
-		if slices.ContainsFunc(p.Volumes, func(y plan.VolumeData) bool { return y.Volume == x.Ref() }) {
-			restored[x.Spec.Source.ID] = true
-		}
-	}
-	all := d.data
-	d.data, d.plan = nil, p
-	for _, x := range all {
-		if restored[x.Spec.Source.ID] {
-			d.refilled = append(d.refilled, x)
-		} else {
-			d.data = append(d.data, x)
-		}
-	}
-	return nil
-}
-
-// unconfirmed describes the volumes on the disk whose sources may not exist. They are never deleted, because a store
-// may only be unreachable for a moment.
+// unconfirmed describes the volumes on the disk whose sources may not exist.
 func (d *dependents) unconfirmed() (doubts []string) {
-	for _, x := range d.plan.Volumes {
-		onDisk := slices.ContainsFunc(d.refilled, func(y *object.PersistentVolume) bool { return y.Ref() == x.Volume })
-		if onDisk && x.Unconfirmed != "" {
-			doubts = append(doubts, fmt.Sprintf("%s/%s (%s)", x.Volume.Namespace, x.Volume.Address(), x.Unconfirmed))
+	for _, x := range d.Restored {
+		if x.Source.Unconfirmed != "" {
+			doubts = append(doubts, fmt.Sprintf("%s/%s (%s)", x.Volume.Namespace, x.Volume.Ref().Address(), x.Source.Unconfirmed))
 		}
 	}
 	return doubts
@@ -216,16 +177,16 @@ func (d *dependents) checkPlan(s *cli.Session, cl *client.Client, node object.Re
 
 // command returns the command that removes the node and loses the least data.
 func (d dependents) command(node string) string {
-	if slices.ContainsFunc(d.data, func(x *object.PersistentVolume) bool { return x.NewestBackup() == nil }) {
+	if slices.ContainsFunc(d.Lost, func(x *object.PersistentVolume) bool { return x.NewestBackup() == nil }) {
 		return object.GiveUpData(node)
 	}
-	return object.GiveUpNode(node, len(d.refilled)+len(d.data) > 0)
+	return object.GiveUpNode(node, len(d.Restored)+len(d.Lost) > 0)
 }
 
 // described returns the volumes whose data would be lost, with its size.
 func (d *dependents) described() []string {
 	var out []string
-	for _, x := range d.data {
+	for _, x := range d.Lost {
 		amount := lookup.AmountIn(x)
 		if saved := x.NewestBackup(); saved != nil {
 			amount += ", with a backup of " + saved.Time.UTC().Format("2006-01-02 15:04 MST")
@@ -235,8 +196,8 @@ func (d *dependents) described() []string {
 	return out
 }
 
-// dependentsOf returns what depends on a node. Older masters have no volumes.
-func dependentsOf(s *cli.Session, cl *client.Client, node string) (dependents, error) {
+// dependentsOf returns what depends on a node. With restore, it looks for other sources of the node's volumes.
+func dependentsOf(s *cli.Session, cl *client.Client, node string, restore bool) (dependents, error) {
 	d := dependents{users: map[object.Ref][]string{}}
 	volumes, err := lookup.ListVolumes(s, cl, "")
 	if err != nil {
@@ -255,14 +216,11 @@ func dependentsOf(s *cli.Session, cl *client.Client, node string) (dependents, e
 			}
 		}
 	}
-	for _, x := range volumes {
-		switch {
-		case x.OnDisk() != node, x.SurvivesNode():
-		case x.GoesWithNode():
-			d.other = append(d.other, x)
-		default:
-			d.data = append(d.data, x)
+	if restore {
+		if d.plan, err = removal.Sources(s.Ctx, cl, node, volumes); err != nil {
+			return d, err
 		}
 	}
+	d.Volumes = removal.Decide(node, volumes, d.plan.Volumes)
 	return d, nil
 }

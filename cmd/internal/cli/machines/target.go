@@ -61,9 +61,8 @@ func configOf(declared *hcl.Machines) machines.Config {
 
 func (t *target) connect(s *cli.Session) (*apply.Fleet, error) {
 	progress := func(message string) { fmt.Fprintln(s.Stderr, message) }
-	return apply.Connect(s.Ctx, apply.Options{
+	return apply.Connect(s.Ctx, s.SSH(), apply.Options{
 		Config:   t.config,
-		SSH:      s.SSH(),
 		Programs: &programs.Finder{Dir: t.dir, Source: t.programs, Version: t.config.Version, Progress: progress},
 		User:     userName(s),
 		API:      client.Config{Reason: s.Flags.Reason, Override: s.Flags.OverridePolicy, OverrideFreeze: s.Flags.OverrideFreeze},

@@ -19,7 +19,7 @@ type api struct {
 // openAPI gets a certificate and the first addresses from some masters.
 func (f *Fleet) openAPI(ctx context.Context, masters []*machine) error {
 	config := f.API
-	config.Dial = f.SSH.Dial
+	config.Dial = f.transport.Dial
 	var addresses []string
 	for _, m := range masters {
 		addresses = append(addresses, m.report.API())

@@ -13,10 +13,6 @@ import (
 	"github.com/berthdev/berth/cmd/internal/machines"
 )
 
-// olderRelease begins the problem that an upgraded leader reports for a healthy master of an older format. A gate that
-// waited for it would prevent that master's upgrade.
-const olderRelease = "runs an older release"
-
 // health reads the part of the cluster that gates check. It also returns the nodes, in the order of Cluster.Nodes.
 func (a *api) health(ctx context.Context) (*machines.Cluster, []*object.Node, error) {
 	nodes, err := list[*object.Node](ctx, a, object.KindNode, client.ListOptions{}) // waits for a leader, unlike Status
@@ -35,7 +31,7 @@ func (a *api) health(ctx context.Context) (*machines.Cluster, []*object.Node, er
 	}
 	c := &machines.Cluster{ID: status.Cluster, Masters: status.Masters}
 	for i, m := range c.Masters {
-		if strings.HasPrefix(m.Problem, olderRelease) {
+		if strings.HasPrefix(m.Problem, object.ProblemOlderRelease) { // Waiting for this problem would prevent the upgrade.
 			c.Masters[i].Problem = ""
 		}
 	}
@@ -87,11 +83,14 @@ func (a *api) cluster(ctx context.Context, givenUp []string) (*machines.Cluster,
 	if c.Format, err = a.format(ctx); err != nil {
 		return nil, err
 	}
-	local, all, err := a.volumes(ctx, givenUp)
+	all, err := a.listVolumes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	c.Volumes, c.Restores = local, machines.RestoresOf(all)
+	if c.Volumes, err = a.volumes(ctx, all, givenUp); err != nil {
+		return nil, err
+	}
+	c.Restores = machines.RestoresOf(all)
 	return c, nil
 }
 
@@ -101,7 +100,7 @@ func (f *Fleet) Restores(ctx context.Context) ([]machines.Restore, error) {
 	if f.api == nil {
 		return nil, nil
 	}
-	all, err := list[*object.PersistentVolume](ctx, f.api, object.KindVolume, client.ListOptions{})
+	all, err := f.api.listVolumes(ctx)
 	return machines.RestoresOf(all), err
 }
 

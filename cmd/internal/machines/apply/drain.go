@@ -11,10 +11,8 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/machines"
+	"github.com/berthdev/berth/cmd/internal/machines/removal"
 )
-
-// volumeStays is the summary of the warning with which the plan of a drain leaves a volume out.
-const volumeStays = "Volume stays on its node"
 
 func (a *api) planDrain(ctx context.Context, step *machines.Step) (*object.Plan, error) {
 	drain := object.Operation{Name: object.OperationDrain, On: []object.Ref{nodeRef(step.Machine)}, MoveVolumes: step.MoveVolumes}
@@ -39,8 +37,12 @@ func (a *api) addForecast(ctx context.Context, p *machines.Plan, index int) erro
 		return fmt.Errorf("cannot plan the drain of %s: %w", p.Steps[index].Machine, err)
 	}
 	p.AddForecast(index, &drain.Forecast)
+	staying, err := a.stayingVolumes(ctx, drain.Operation)
+	if err != nil {
+		return err
+	}
 	for _, warning := range drain.Warnings {
-		premature := nodesJoin && warning.Summary == volumeStays
+		premature := nodesJoin && slices.ContainsFunc(staying, func(v object.Ref) bool { return v.Address() == warning.Address })
 		repeated := slices.ContainsFunc(p.Warnings, func(d object.Diagnostic) bool { return d.Detail == warning.Detail })
 		if !premature && !repeated {
 			p.Warnings = append(p.Warnings, warning)
@@ -58,7 +60,7 @@ func (r *run) drain(ctx context.Context, m *machine, step *machines.Step) error 
 	if err != nil {
 		return err
 	}
-	if err := checkMoves(drain); err != nil {
+	if err := r.api.checkMoves(ctx, drain); err != nil {
 		return err
 	}
 	if added := unapprovedPauses(r.plan, step, &drain.Forecast); len(added) > 0 {
@@ -90,12 +92,33 @@ func (r *run) drain(ctx context.Context, m *machine, step *machines.Step) error 
 	})
 }
 
-// checkMoves returns an error if a drain would disturb the pods of a node that then has to stay for a volume.
-func checkMoves(drain *object.Plan) error {
-	for _, warning := range drain.Warnings {
-		if warning.Summary == volumeStays {
-			return errors.New(strings.TrimSuffix(warning.Detail, "."))
+// stayingVolumes returns the volumes that a drain was asked to move, but for which the masters have found no target.
+func (a *api) stayingVolumes(ctx context.Context, drain *object.Operation) (staying []object.Ref, _ error) {
+	if !drain.MoveVolumes {
+		return nil, nil
+	}
+	all, err := a.listVolumes(ctx)
+	for _, v := range removal.Decide(drain.On[0].Name, all, nil).Lost {
+		planned := slices.ContainsFunc(drain.Moves, func(move object.PlannedMove) bool { return move.Volume == v.Ref() })
+		if !planned && !v.Moving() {
+			staying = append(staying, v.Ref())
 		}
+	}
+	return staying, err
+}
+
+// checkMoves returns an error if a drain would disturb the pods of a node that then has to stay for a volume.
+func (a *api) checkMoves(ctx context.Context, drain *object.Plan) error {
+	staying, err := a.stayingVolumes(ctx, drain.Operation)
+	if err != nil {
+		return err
+	}
+	if len(staying) > 0 {
+		err := fmt.Errorf("no other node can take %s", staying[0])
+		for _, warning := range drain.Warnings {
+			err = withHint(err, warning.Detail)
+		}
+		return err
 	}
 	for _, move := range drain.Forecast.Moves {
 		if move.Problem != "" {
@@ -110,11 +133,9 @@ func (r *run) volumesLeft(ctx context.Context, step *machines.Step) (left []stri
 	if !step.MoveVolumes {
 		return nil, nil
 	}
-	volumes, _, err := r.api.volumes(ctx, nil)
-	for _, v := range volumes {
-		if v.Node == step.Machine {
-			left = append(left, v.Ref.String()+" is still on "+v.Node)
-		}
+	all, err := r.api.listVolumes(ctx)
+	for _, v := range removal.Decide(step.Machine, all, nil).Lost {
+		left = append(left, v.Ref().String()+" is still on "+step.Machine)
 	}
 	return left, err
 }

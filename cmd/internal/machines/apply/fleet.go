@@ -19,7 +19,6 @@ import (
 // Options are the settings of one command.
 type Options struct {
 	Config   machines.Config
-	SSH      *ssh.Client
 	Programs *programs.Finder
 	// User is the name in locks and in the audit log.
 	User string
@@ -30,8 +29,9 @@ type Options struct {
 // Fleet has the connections to the machines of a configuration. It is not safe for concurrent use.
 type Fleet struct {
 	Options
-	machines []*machine // by name
-	api      *api       // nil until a master has issued a certificate
+	transport transport
+	machines  []*machine // by name
+	api       *api       // nil until a master has issued a certificate
 
 	holder string                  // of the locks
 	abort  context.CancelCauseFunc // ends the context that Lock has returned
@@ -40,7 +40,7 @@ type Fleet struct {
 // machine is a machine block with its connection.
 type machine struct {
 	machines.Machine
-	conn    *ssh.Conn // nil if failure is set
+	conn    connection // nil if failure is set
 	failure error
 	unlock  func()       // nil unless the machine is locked
 	report  *host.Report // of the last probe
@@ -63,14 +63,18 @@ func (m *machine) disconnect(cause error) {
 }
 
 // Connect logs in to all machines. A failed login is a fact for the plan, so that all problems are reported together.
-func Connect(ctx context.Context, o Options) (*Fleet, error) {
-	f := &Fleet{Options: o}
+func Connect(ctx context.Context, over *ssh.Client, o Options) (*Fleet, error) {
+	return connect(ctx, sshTransport{over}, o)
+}
+
+func connect(ctx context.Context, over transport, o Options) (*Fleet, error) {
+	f := &Fleet{Options: o, transport: over}
 	for _, m := range o.Config.Machines {
 		f.machines = append(f.machines, &machine{Machine: m})
 	}
 	slices.SortFunc(f.machines, func(a, b *machine) int { return cmp.Compare(a.Name, b.Name) })
 	fatal := concurrently(f.machines, func(m *machine) error {
-		m.conn, m.failure = f.SSH.Connect(ctx, m.destination())
+		m.conn, m.failure = f.transport.Connect(ctx, m.destination())
 		if errors.Is(m.failure, ssh.ErrNotInstalled) {
 			return m.failure
 		}
@@ -92,7 +96,7 @@ func (f *Fleet) Close() {
 		m.disconnect(net.ErrClosed)
 		return nil
 	})
-	f.SSH.Close()
+	f.transport.Close()
 }
 
 // machine returns the machine with a name, or nil if it has no block.

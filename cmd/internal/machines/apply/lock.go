@@ -22,10 +22,10 @@ func (f *Fleet) Lock(ctx context.Context) (context.Context, error) {
 	lock := func(m *machine) error {
 		switch err := f.lock(ctx, m); {
 		case err == nil:
+		case errors.Is(err, ssh.ErrOwnLock):
+			// Two blocks lead to this machine, which the plan refuses with both names.
 		case !errors.Is(err, ssh.ErrLocked):
 			m.disconnect(err)
-		case strings.Contains(err.Error(), f.holder):
-			// Two blocks lead to this machine, which the plan refuses with both names.
 		default:
 			return fmt.Errorf("another apply is running: %w", err)
 		}

@@ -52,7 +52,7 @@ const loginPause = 6 * time.Second
 
 // reconnect connects to a machine and locks it, unless it still has an old boot ID.
 func (r *run) reconnect(ctx context.Context, m *machine, oldBootID string) error {
-	m.conn, m.failure = r.SSH.Connect(ctx, m.destination())
+	m.conn, m.failure = r.transport.Connect(ctx, m.destination())
 	if m.failure != nil {
 		return m.failure
 	}

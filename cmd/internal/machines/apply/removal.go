@@ -2,77 +2,86 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/machines"
+	"github.com/berthdev/berth/cmd/internal/machines/removal"
 )
 
 // confirmsSince is the format from which masters set plan.VolumeData.Unconfirmed.
 const confirmsSince = 5
 
-// volumes returns the volumes on the nodes' disks, with the sources of those on some nodes, and all volume objects.
-func (a *api) volumes(ctx context.Context, givenUp []string) ([]machines.Volume, []*object.PersistentVolume, error) {
-	all, err := list[*object.PersistentVolume](ctx, a, object.KindVolume, client.ListOptions{})
-	if err != nil {
-		return nil, nil, err
+// volumes returns the volumes whose data is on the nodes' disks, with the sources of those on some nodes.
+func (a *api) volumes(ctx context.Context, all []*object.PersistentVolume, givenUp []string) (local []machines.Volume, _ error) {
+	byNode := map[string][]*object.PersistentVolume{}
+	for _, v := range all {
+		if node := v.OnDisk(); node != "" {
+			byNode[node] = append(byNode[node], v)
+		}
 	}
-	local := machines.VolumesOf(all)
-	for _, node := range givenUp {
-		if !slices.ContainsFunc(local, func(v machines.Volume) bool { return v.Node == node }) {
-			continue
-		}
-		sources, err := a.sources(ctx, node, all)
-		if err != nil {
-			return nil, nil, err
-		}
-		for i, v := range local {
-			if v.Node == node {
-				local[i].Source = describeSource(sources[v.Ref])
-				local[i].Unconfirmed = sources[v.Ref].Unconfirmed
+	for _, node := range slices.Sorted(maps.Keys(byNode)) {
+		var sources []plan.VolumeData
+		if slices.Contains(givenUp, node) {
+			var err error
+			if sources, err = a.sources(ctx, node, byNode[node]); err != nil {
+				return nil, err
 			}
 		}
+		local = append(local, plannedVolumes(removal.Decide(node, byNode[node], sources))...)
 	}
-	return local, all, nil
+	return local, nil
+}
+
+func (a *api) listVolumes(ctx context.Context) ([]*object.PersistentVolume, error) {
+	return list[*object.PersistentVolume](ctx, a, object.KindVolume, client.ListOptions{})
 }
 
 // sources returns the data with which the masters would restore the volumes of a node.
-func (a *api) sources(ctx context.Context, node string, all []*object.PersistentVolume) (map[object.Ref]plan.VolumeData, error) {
-	restore, err := a.RestoreData(ctx, plan.DataRequest{Node: node})
-	e, failed := errors.AsType[*object.Error](err)
-	onlyBackups := failed && e.Reason == plan.ReasonOlderMasters
-	if err != nil && !onlyBackups {
+func (a *api) sources(ctx context.Context, node string, all []*object.PersistentVolume) ([]plan.VolumeData, error) {
+	sources, err := removal.Sources(ctx, a, node, all)
+	if err != nil || len(sources.Volumes) == 0 {
 		return nil, err
 	}
 	format, err := a.format(ctx)
 	if err != nil {
 		return nil, err
 	}
-	byData := map[string]plan.VolumeData{} // the data has two volumes during a rename
-	for _, v := range all {
-		if i := slices.IndexFunc(restore.Volumes, func(d plan.VolumeData) bool { return d.Volume == v.Ref() }); i >= 0 {
-			byData[v.Spec.Source.ID] = restore.Volumes[i]
-		} else if saved := v.NewestBackup(); onlyBackups && saved != nil {
-			byData[v.Spec.Source.ID] = plan.VolumeData{From: plan.FromBackup, Time: saved.Time}
-		}
-	}
-	sources := map[object.Ref]plan.VolumeData{}
-	for _, v := range all {
-		source := byData[v.Spec.Source.ID]
+	for i, source := range sources.Volumes {
 		needsStore := source.From == plan.FromBackup || source.From == plan.FromUnknown
 		if needsStore && format < confirmsSince {
-			source.Unconfirmed = "the masters run an older release, which does not confirm that a backup still exists"
+			sources.Volumes[i].Unconfirmed = "the masters run an older release, which does not confirm that a backup still exists"
 		}
-		sources[v.Ref()] = source
 	}
-	return sources, nil
+	return sources.Volumes, nil
 }
 
-// describeSource returns "" for a volume that would start without its data.
+// plannedVolumes converts a decision to the form in which plans show and save it.
+func plannedVolumes(decided removal.Volumes) (volumes []machines.Volume) {
+	for _, v := range decided.Lost {
+		volumes = append(volumes, machines.Volume{Ref: v.Ref(), Node: v.OnDisk()})
+	}
+	for _, restored := range decided.Restored {
+		volumes = append(volumes, machines.Volume{
+			Ref:         restored.Volume.Ref(),
+			Node:        restored.Volume.OnDisk(),
+			Origin:      originOf(restored.Source),
+			Source:      describeSource(restored.Source),
+			Unconfirmed: restored.Source.Unconfirmed,
+		})
+	}
+	return volumes
+}
+
+func originOf(d plan.VolumeData) machines.Origin {
+	behind := d.From != plan.FromMembers && len(d.Survivors) > 0
+	return machines.Origin{From: d.From, Time: d.Time.UTC(), Behind: behind, Waits: d.Waits != ""}
+}
+
 func describeSource(d plan.VolumeData) string {
 	var source string
 	switch d.From {
@@ -82,15 +91,13 @@ func describeSource(d plan.VolumeData) string {
 		source = "another node's copy"
 	case plan.FromMembers:
 		source = "the other members of its set"
-	case plan.FromUnknown:
-		source = "another copy"
 	default:
-		return ""
+		source = "another copy"
 	}
 	if !d.Time.IsZero() {
 		source += " of " + d.Time.UTC().Format("2006-01-02 15:04 MST")
 	}
-	if d.From != plan.FromMembers && len(d.Survivors) > 0 {
+	if originOf(d).Behind {
 		source += ", although other members keep newer data"
 	}
 	switch {
@@ -111,31 +118,25 @@ func (a *api) removeNode(ctx context.Context, name string, approved []machines.V
 	if err != nil {
 		return err
 	}
-	local, all, err := a.volumes(ctx, []string{name})
+	all, err := a.listVolumes(ctx)
 	if err != nil {
 		return err
 	}
-	restored := map[object.Ref]bool{}
-	for _, v := range local {
-		if v.Node == name && !slices.Contains(approved, v) {
-			if v.Source == "" {
-				return unapproved(fmt.Sprintf("the only copy of %s would be lost", v.Ref))
-			}
+	sources, err := a.sources(ctx, name, all)
+	if err != nil {
+		return err
+	}
+	decided := removal.Decide(name, all, sources)
+	for _, v := range plannedVolumes(decided) {
+		switch {
+		case v.ApprovedBy(approved):
+		case v.OnlyCopy():
+			return unapproved(fmt.Sprintf("the only copy of %s would be lost", v.Ref))
+		default:
 			return unapproved(fmt.Sprintf("%s would be restored from %s", v.Ref, v.Source))
 		}
-		restored[v.Ref] = v.Source != ""
 	}
-	removal := client.NodeRemoval{Name: name, Node: node, Off: true}
-	for _, v := range all {
-		switch {
-		case v.OnDisk() != name, v.SurvivesNode():
-		case restored[v.Ref()]:
-			removal.Refilled = append(removal.Refilled, v)
-		default:
-			removal.Volumes = append(removal.Volumes, v)
-		}
-	}
-	return a.RemoveNode(ctx, removal)
+	return a.RemoveNode(ctx, decided.Request(node, true))
 }
 
 // removeMaster removes a master from the members, unless it is none.

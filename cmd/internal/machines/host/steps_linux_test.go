@@ -111,3 +111,16 @@ func TestRebootHappensOnce(t *testing.T) {
 		t.Errorf("want one reboot, got:\n%s", log)
 	}
 }
+
+func TestLeaveKeepsDataAndOtherRoles(t *testing.T) {
+	s, h := newSandbox(t)
+	s.addNodeByHand()
+	s.check(h.Stop(t.Context(), object.RoleMaster)) // The machine has no such service.
+	s.check(h.Leave(t.Context(), machines.Roles{Ingress: true}))
+	s.check(h.Stop(t.Context(), object.RoleNode))
+	s.check(h.Leave(t.Context(), machines.Roles{Node: true, Ingress: true}))
+	const want = "systemctl disable --quiet --now berth-node\n[cluster][leave][--local][--auto-approve][--roles=node]<>\n"
+	if got := s.read("log"); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}

@@ -1,6 +1,8 @@
 // Package ssh runs shell scripts as root on other machines, and locks those machines against concurrent changes.
 // Connections come from package openssh. It knows nothing about clusters: its callers supply the scripts, and decide
 // which machines to lock.
+//
+//tier:long
 package ssh
 
 import (
@@ -30,6 +32,7 @@ var (
 	ErrNoSudo         = errors.New("cannot run commands as root")
 	ErrSudoPassword   = errors.New("needs a valid sudo password")
 	ErrLocked         = errors.New("is locked")
+	ErrOwnLock        = errors.New("this command has already locked the machine")
 )
 
 // Printable replaces the characters with which a machine's output could control a terminal.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -17,6 +18,8 @@ const (
 	lockDir = "/run/berth-lock"
 	// lockExpiry is how long a machine keeps a lock without a heartbeat.
 	lockExpiry = 20 * time.Second
+	// ownLockStatus is the exit status of lockScript if the same holder has the lock through another connection.
+	ownLockStatus = 252
 	// lockedStatus is the exit status with which the two scripts refuse.
 	lockedStatus = 253
 	lockedHint   = "Wait for the other command, and try again. The lock of a client that has died or hangs ends within 20 seconds."
@@ -29,7 +32,12 @@ mkdir -p -m 700 "$dir" && cd "$dir" && exec 9>lock || exit
 flock -n 9
 case $? in
 0) ;;
-1) echo "it is held by $(cat holder 2>/dev/null || echo another client)" >&2; exit 253 ;;
+1)
+	held=$(cat holder 2>/dev/null || echo another client)
+	[ "${held% since *}" != "$holder" ] || exit 252
+	echo "it is held by $held" >&2
+	exit 253
+	;;
 *) exit 1 ;;
 esac
 trap 'rm -f id holder' EXIT
@@ -79,8 +87,8 @@ type Lock struct {
 	ending sync.Once // decides whether the lock was lost or released
 }
 
-// Lock locks the machine, or returns ErrLocked with the name of the holder. It then waits for a step that has outlived
-// an earlier client, so that the caller reads the result of that step. ctx limits only this call.
+// Lock locks the machine, or returns ErrOwnLock, or ErrLocked with the name of the holder. It then waits for a step that
+// has outlived an earlier client, so that the caller reads the result of that step. ctx limits only this call.
 func (c *Conn) Lock(ctx context.Context, holder string) (*Lock, error) {
 	return c.lockFor(ctx, holder, lockExpiry)
 }
@@ -116,7 +124,11 @@ func (l *Lock) awaitGrant(ctx context.Context) error {
 		select {
 		case <-changed:
 		case <-l.shell.Done():
-			return cmp.Or(l.conn.exitError(l.shell), silent)
+			err := l.conn.exitError(l.shell)
+			if exit, ok := errors.AsType[*ExitError](err); ok && exit.Status == ownLockStatus {
+				return ErrOwnLock
+			}
+			return cmp.Or(err, silent)
 		case <-timeout:
 			return silent
 		case <-ctx.Done():

@@ -29,6 +29,9 @@ func TestLockNamesItsHolder(t *testing.T) {
 	if _, err := second.Lock(t.Context(), "ci"); !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), "kim@laptop since") {
 		t.Fatalf("got %v", err)
 	}
+	if _, err := second.Lock(t.Context(), "kim@laptop"); !errors.Is(err, ErrOwnLock) {
+		t.Fatalf("the holder itself got %v", err)
+	}
 	held.Release()
 	lock(t, second, "ci")
 	select {

@@ -1,4 +1,5 @@
 # shellcheck shell=sh disable=SC2154
+# Usage: snapshot.sh
 # Saves a snapshot on this master, and prints its path. The five latest are kept, because a resumed apply saves another.
 
 log_in berth-apply
