@@ -107,7 +107,7 @@ func (d machineDecoder) list(attribute string) []string {
 	return out
 }
 
-func (r *run) exampleVersion() string { return cmp.Or(r.opts.Version, "0.2.0") }
+func (r *run) exampleVersion() string { return cmp.Or(r.opts.Version, "1.2.3") }
 
 // settings decodes the machines block.
 func (d machineDecoder) settings(m *Machines) {

@@ -4,7 +4,6 @@ on:
   pull_request:
   push:
     branches: [main]
-    tags: ["v*"]
 
 permissions:
   contents: read
@@ -117,7 +116,7 @@ jobs:
         uses: actions/deploy-pages@v4
 
   release:
-    if: github.ref_type == 'tag'
+    if: github.ref == 'refs/heads/main'
     needs: [test, debian, ubuntu, vulncheck]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -126,16 +125,13 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
+          fetch-depth: 0 # with the tags
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
           go-version: ${{ env.GO_VERSION }}
           check-latest: true
           cache: false
-      - run: make release VERSION="$GITHUB_REF_NAME"
-      - name: Publish the archives and packages
+      - run: .ci/publish
         env:
           GH_TOKEN: ${{ github.token }}
-        run: |
-          gh release create "$GITHUB_REF_NAME" dist/* --verify-tag \
-            --notes "See the [changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md)."

@@ -110,7 +110,7 @@ type imageBlock struct {
 
 type machinesBlock struct {
 	Version       word `hcl:"version,required" doc:"Exact version of Berth that the machines run. Changing it upgrades them."`
-	Programs      word `hcl:"programs" doc:"Directory or URL with the release files of that version. Default: the client's own executable, or a cross-build."`
+	Programs      word `hcl:"programs" doc:"Directory or URL with the release files of that version. Default: the client's own executable, the published release, or a cross-build."`
 	Pods          word `hcl:"pods" doc:"CIDR range of pod IP addresses in a new cluster. Default: \"10.78.0.0/16\"."`
 	NodeBits      uint `hcl:"node_bits" doc:"Prefix length of each node's pod subnet in a new cluster. Default: 24."`
 	Services      word `hcl:"services" doc:"CIDR range of service IP addresses in a new cluster. Default: \"10.79.0.0/16\"."`

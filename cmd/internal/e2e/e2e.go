@@ -6,6 +6,7 @@ package e2e
 
 import (
 	"context"
+	"flag"
 	"io/fs"
 	"path/filepath"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/clustertest/testenv"
 	"github.com/berthdev/berth/cmd/internal/cli/root"
+	"github.com/berthdev/berth/cmd/internal/version"
 )
 
 // Root is the top directory of the repository, relative to a package below this one.
@@ -31,7 +33,14 @@ func PollPause(began time.Time) time.Duration {
 }
 
 // Releases are the commits of the released formats, beginning with format 1.
-var Releases = []string{"5b5c857", "e9513fc4", "764d9572", "2c9ac99f"}
+var Releases = func() (commits []string) {
+	for _, r := range version.Releases {
+		if r.Format > len(commits) {
+			commits = append(commits, r.Commit)
+		}
+	}
+	return commits
+}()
 
 // Main runs the tests of a package with the test binary on the PATH as berth. When the binary is
 // started under that name, Main runs the program instead.
@@ -44,7 +53,20 @@ func Main(m *testing.M) {
 type isolated struct{ *testing.M }
 
 // Run implements testscript.TestingM.
-func (m isolated) Run() int { return testenv.Run(m.M) }
+func (m isolated) Run() int {
+	skipDrills()
+	return testenv.Run(m.M)
+}
+
+// skipDrills leaves out the tests whose names end in Drill, unless the pattern of -run contains that word.
+func skipDrills() {
+	flag.Parse()
+	if strings.Contains(flag.Lookup("test.run").Value.String(), "Drill") {
+		return
+	}
+	skip := flag.Lookup("test.skip").Value
+	_ = skip.Set(strings.TrimSuffix("Drill$|"+skip.String(), "|")) // The flag accepts any string.
+}
 
 // DependOn makes Go's test cache notice changes below directories that only other processes read.
 func DependOn(t testing.TB, dirs ...string) {

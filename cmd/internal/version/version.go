@@ -16,7 +16,7 @@ import (
 // Current is the version of this binary.
 var Current = func() string {
 	build, _ := debug.ReadBuildInfo()
-	return versionOf(built, archived, build)
+	return versionOf(upcoming.Number, built, archived, build)
 }()
 
 // built is set by the linker flags in the Makefile: a version, or the commit in the form of
@@ -28,13 +28,13 @@ var built string
 //go:embed version.txt
 var archived string
 
-// nextRelease is the version of the next release.
-const nextRelease = "0.2.0"
+// shortCommit is the length of the commit in a version.
+const shortCommit = 7
 
 // versionOf returns the version from the linker, or else from the archive's commit, or else from
 // the module or commit that the Go command has recorded. A commit without a tag has the next
-// release's version with its own time and hash: 0.2.0-dev.20261126124057+5b5c857.
-func versionOf(built, archived string, build *debug.BuildInfo) string {
+// release's version with its own time and hash: 1.2.0-dev.20261126124057+5b5c857.
+func versionOf(nextRelease, built, archived string, build *debug.BuildInfo) string {
 	if built != "" && !strings.Contains(built, " ") {
 		return strings.TrimPrefix(built, "v")
 	}
@@ -53,7 +53,7 @@ func versionOf(built, archived string, build *debug.BuildInfo) string {
 	}
 	at, _ := modules.PseudoVersionTime(plain)
 	commit, _ := modules.PseudoVersionRev(plain)
-	out := next + "-dev." + at.Format(modules.PseudoVersionTimestampFormat) + "+" + commit[:min(7, len(commit))]
+	out := next + "-dev." + at.Format(modules.PseudoVersionTimestampFormat) + "+" + commit[:min(shortCommit, len(commit))]
 	if dirty {
 		out += ".dirty"
 	}

@@ -26,7 +26,7 @@ func TestVersion(t *testing.T) {
 		{name: "go install of a commit", module: "v0.0.0-20261126124057-5b5c85754133", want: "0.2.0-dev.20261126124057+5b5c857"},
 		{name: "go build with changes", module: "v0.3.1-0.20261126124057-5b5c85754133+dirty", want: "0.3.1-dev.20261126124057+5b5c857.dirty"},
 	} {
-		got := versionOf(c.built, c.archived, &debug.BuildInfo{Main: debug.Module{Version: c.module}})
+		got := versionOf("0.2.0", c.built, c.archived, &debug.BuildInfo{Main: debug.Module{Version: c.module}})
 		if got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}

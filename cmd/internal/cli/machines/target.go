@@ -13,6 +13,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/machines"
 	"github.com/berthdev/berth/cmd/internal/machines/apply"
 	"github.com/berthdev/berth/cmd/internal/machines/programs"
+	"github.com/berthdev/berth/cmd/internal/version"
 	"github.com/berthdev/berth/hcl"
 )
 
@@ -39,7 +40,7 @@ func load(s *cli.Session, dir string, vars config.VariableFlags, f stack.Machine
 }
 
 func configOf(declared *hcl.Machines) machines.Config {
-	c := machines.Config{ClusterID: declared.Cluster, Version: declared.Version, Format: programs.Format(declared.Version), Founding: map[string]string{}}
+	c := machines.Config{ClusterID: declared.Cluster, Version: declared.Version, Format: version.Format(declared.Version), Founding: map[string]string{}}
 	for _, flag := range declared.FoundingFlags {
 		name, value, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
 		c.Founding[name] = value
@@ -63,7 +64,7 @@ func (t *target) connect(s *cli.Session) (*apply.Fleet, error) {
 	progress := func(message string) { fmt.Fprintln(s.Stderr, message) }
 	return apply.Connect(s.Ctx, s.SSH(), apply.Options{
 		Config:   t.config,
-		Programs: &programs.Finder{Dir: t.dir, Source: t.programs, Version: t.config.Version, Progress: progress},
+		Programs: &programs.Finder{Dir: t.dir, Source: t.programs, Downloads: version.Downloads, Version: t.config.Version, Progress: progress},
 		User:     userName(s),
 		API:      client.Config{Reason: s.Flags.Reason, Override: s.Flags.OverridePolicy, OverrideFreeze: s.Flags.OverrideFreeze},
 	})

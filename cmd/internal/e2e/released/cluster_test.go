@@ -2,7 +2,9 @@ package released
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
@@ -127,9 +129,9 @@ func (c *storedCluster) start(log string, found bool) {
 	peers, err := net.Listen("tcp", "127.0.0.1:0")
 	c.check(err)
 	config := master.Config{
-		Version: "test", CA: c.ca, Identity: identity, Keys: keys, Listener: listener, Policies: &policy.Engine{}, Types: &hcl.Types{},
+		Version: c.version(), CA: c.ca, Identity: identity, Keys: keys, Listener: listener, Policies: &policy.Engine{}, Types: &hcl.Types{},
 		NodeTimeout: time.Hour, Heartbeat: 100 * time.Millisecond, Spool: c.path("master/spool"), Audit: c.path("master/audit"),
-		Now: func() time.Time { return time.Now().Add(-c.behind) }, Dial: c.dial,
+		Now: func() time.Time { return time.Now().Add(-c.behind) }, Dial: c.dial, Statistics: c.path("master/statistics"),
 		Consensus: consensus.Config{ID: "m1", RaftAddress: "10.237.0.11:7401", APIAddress: c.address, Storage: consensus.Disk(c.path(log)),
 			Listener: peers, ServerTLS: identity.PeerTLS(), ClientTLS: identity.PeerTLS(), Dial: c.dial, ElectionTimeout: 150 * time.Millisecond},
 	}
@@ -150,6 +152,19 @@ func (c *storedCluster) start(log string, found bool) {
 	clustertest.Eventually(c.t, "the master leads at its new address", func() bool {
 		return m.Leading() && m.Cluster().Format() == object.Format && c.advertised() == c.address+" "+c.address
 	})
+}
+
+// version returns the version that the stored master has reported. Releases before format 5 report none.
+func (c *storedCluster) version() string {
+	var answers struct {
+		Masters []object.Master `json:"master list"`
+	}
+	text, err := os.ReadFile(c.path("answers.json"))
+	if err != nil {
+		return "test" // Recordings have no answers.
+	}
+	c.check(json.Unmarshal(text, &answers))
+	return cmp.Or(answers.Masters[0].Version, "test")
 }
 
 // advertised returns the addresses that the master gives clients for the leader and for all masters.

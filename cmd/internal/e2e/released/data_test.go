@@ -72,10 +72,16 @@ func withoutProgress(o map[string]any) map[string]any {
 	meta, _ := o["meta"].(map[string]any)
 	if status, _ := o["status"].(map[string]any); meta["kind"] == string(object.KindRevision) && status["phase"] == "running" {
 		delete(status, "message")
+		delete(status, "wait")
 		delete(meta, "status_version")
 	}
 	if meta["kind"] == string(object.KindIngress) { // the leader adds the certificate and the nodes to its status
 		delete(meta, "status_version")
+	}
+	if meta["kind"] == string(object.KindNode) { // the release noticed the killed agents while its objects were being listed
+		delete(meta, "status_version")
+		status, _ := o["status"].(map[string]any)
+		delete(status, "silent_since")
 	}
 	if meta["kind"] == string(object.KindUptime) {
 		for _, field := range []string{"version", "changed_at", "changed_why"} {
@@ -84,9 +90,9 @@ func withoutProgress(o map[string]any) map[string]any {
 		spec := o["spec"].(map[string]any)
 		delete(spec, "history")
 		delete(spec, "seen")
-		if outages, ok := spec["outages"].([]any); ok {
-			spec["outages"] = slices.DeleteFunc(outages, func(x any) bool { return x.(map[string]any)["until"] == nil })
-		}
+		outages, _ := spec["outages"].([]any)
+		ended := slices.DeleteFunc(outages, func(x any) bool { return x.(map[string]any)["until"] == nil })
+		spec["outages"] = append([]any{}, ended...)
 	}
 	return o
 }

@@ -14,6 +14,8 @@ import (
 
 // TestReleasedFleet uses the files that came with format 3: a saved plan of several stacks, ciphertexts, a public key
 // and an image file.
+//
+//tier:long
 func TestReleasedFleet(t *testing.T) {
 	eachRelease(t, 3, func(t *testing.T, c *storedCluster) {
 		c.start("master/raft", false)

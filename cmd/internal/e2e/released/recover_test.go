@@ -14,6 +14,8 @@ import (
 )
 
 // The test does not run berth cluster recover, which would ask the stored addresses whether they have a leader.
+//
+//tier:long
 func TestRecoveryFromStoredData(t *testing.T) {
 	sources := map[string]func(*storedCluster, *masterd.Config) (*masterd.Saved, error){
 		"log": func(_ *storedCluster, own *masterd.Config) (*masterd.Saved, error) { return own.ReadOwn() },
@@ -50,6 +52,7 @@ func TestRecoveryFromStoredData(t *testing.T) {
 	}
 }
 
+//tier:long
 func TestReleasedBackupOfAVolume(t *testing.T) {
 	eachRelease(t, 3, func(t *testing.T, c *storedCluster) {
 		dir := c.fetch(restic.Volumes, object.Ref{Kind: object.KindVolume, Namespace: "shop", Name: "db-0-data"})

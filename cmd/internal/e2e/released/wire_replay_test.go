@@ -26,14 +26,21 @@ import (
 
 // TestReleasedRequests sends what the clients, nodes and followers of each release have sent to a master of this
 // program, whose nodes answer as those of the release did. The master has the state from the end of the recording.
+//
+//tier:long
 func TestReleasedRequests(t *testing.T) {
 	eachRecording(t, 1, func(t *testing.T, c *storedCluster, all []*exchange) {
 		c.agents = map[string]string{}
 		for _, x := range all {
 			var r object.Report
-			if strings.HasSuffix(x.URI, "/report") && json.Unmarshal(x.request, &r) == nil && r.Status != nil && c.agents[r.Status.Address] == "" {
+			path, _, _ := strings.Cut(x.URI, "?")
+			if strings.HasSuffix(path, "/report") && json.Unmarshal(x.request, &r) == nil && r.Status != nil && c.agents[r.Status.Address] == "" {
 				c.agents[r.Status.Address] = c.serve(r.Node, pki.RoleNode, c.playback(all, "node"))
 			}
+		}
+		if c.format >= object.StatisticsSince { // Other masters ask for the statistics, which only the stored data has.
+			stored := unpackStored(t, c.format, ".tgz")
+			c.check(os.Rename(stored.path("master/statistics"), c.path("master/statistics")))
 		}
 		c.start("master/raft", false)
 		sent, planned := map[string]bool{}, 0

@@ -23,7 +23,7 @@ func (f *Finder) fromBuild(ctx context.Context, t target) (*Program, error) {
 		return nil, noMatch(fmt.Sprintf("It cannot be built: %v.", err))
 	}
 	program := Program{Version: f.Version, Origin: "a build from source", Path: filepath.Join(cache, f.filePrefix()+t.arch)}
-	reproducible := revision(f.Version) != ""
+	reproducible := version.Revision(f.Version) != ""
 	if _, err := os.Stat(program.Path); err == nil && reproducible {
 		return withChecksum(program)
 	}
@@ -37,7 +37,7 @@ func (f *Finder) fromBuild(ctx context.Context, t target) (*Program, error) {
 	defer os.RemoveAll(work)
 	tree, err := f.sourceTree(ctx, work)
 	if err != nil {
-		return nil, noMatch(fmt.Sprintf("It cannot be built without its source: %v", err))
+		return nil, noMatch(fmt.Sprintf("It cannot be built without its source. Run make install in a clone of Berth that has this version. The cause is: %v", err))
 	}
 
 	f.report("Building Berth %s for linux/%s. This can take several minutes.", f.Version, t.arch)
@@ -57,10 +57,10 @@ func (f *Finder) fromBuild(ctx context.Context, t target) (*Program, error) {
 // sourceTree returns a directory with the source of the version. It prefers the checkout in which the client was built,
 // which also has unpublished commits.
 func (f *Finder) sourceTree(ctx context.Context, work string) (string, error) {
-	checkout, rev := checkoutOf(f.executable), revision(f.Version)
+	checkout, rev := checkoutOf(f.executable), version.Revision(f.Version)
 	if checkout != "" && rev != "" {
 		tree := filepath.Join(work, "source")
-		if cloneRevision(ctx, checkout, rev, tree) == nil {
+		if exportRevision(ctx, checkout, rev, tree) == nil {
 			return tree, nil
 		}
 	}
@@ -73,13 +73,17 @@ func (f *Finder) sourceTree(ctx context.Context, work string) (string, error) {
 	return downloadModule(ctx, work, rev)
 }
 
-// checkoutOf returns the directory of Berth's module that contains an executable, or "".
+// checkoutOf returns the directory with the source of the client's executable, or "".
 func checkoutOf(executable string) string {
 	if resolved, err := filepath.EvalSymlinks(executable); err == nil {
 		executable = resolved
 	}
 	beside := filepath.Dir(executable)
-	for _, dir := range []string{beside, filepath.Dir(beside)} { // go build writes ./berth, and make writes bin/berth
+	for _, dir := range []string{
+		beside,               // go build
+		filepath.Dir(beside), // make build
+		filepath.Join(filepath.Dir(beside), "share", "berth", "source-"+version.Current), // make install
+	} {
 		text, err := os.ReadFile(filepath.Join(dir, "go.mod"))
 		if err == nil && modfile.ModulePath(text) == module {
 			return dir
@@ -88,11 +92,15 @@ func checkoutOf(executable string) string {
 	return ""
 }
 
-func cloneRevision(ctx context.Context, checkout, rev, tree string) error {
-	if err := command(ctx, checkout, "git", "clone", "--shared", "--no-checkout", "--config=core.autocrlf=false", ".", tree).Run(); err != nil {
+// exportRevision writes the files of a revision to a new directory. Unlike a clone, this also works if root owns the checkout.
+func exportRevision(ctx context.Context, checkout, rev, tree string) error {
+	if err := os.Mkdir(tree, 0o700); err != nil {
 		return err
 	}
-	return command(ctx, tree, "git", "--git-dir=.git", "switch", "--detach", "--", rev).Run()
+	export := command(ctx, tree, "git", "--git-dir="+filepath.Join(checkout, ".git"), "--work-tree=.", "-c", "core.autocrlf=false",
+		"restore", "--source="+rev, "--", ".")
+	export.Env = append(export.Env, "GIT_INDEX_FILE="+tree+".index")
+	return export.Run()
 }
 
 func downloadModule(ctx context.Context, work, rev string) (string, error) {

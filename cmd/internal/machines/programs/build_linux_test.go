@@ -23,6 +23,8 @@ func run(t *testing.T, dir, name string, args ...string) string {
 }
 
 // TestBuild builds a tiny module with Berth's name. It uses this machine's architecture, whose runtime is already compiled.
+//
+//tier:long
 func TestBuild(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it runs the compiler")
@@ -49,6 +51,18 @@ func TestBuild(t *testing.T) {
 	expect(t, run(t, "", built.Path), committed)
 	expect(t, outcome(t, &Finder{Version: "9.0.0", executable: client}, runtime.GOARCH, ""), "without its source")
 
+	installed := install(t, checkout)
+	if err := os.RemoveAll(checkout); err != nil {
+		t.Fatal(err)
+	}
+	for _, v := range []string{version.Current, strings.Replace(committed, "dev.1", "dev.2", 1)} {
+		rebuilt, err := (&Finder{Version: v, executable: installed}).fromBuild(t.Context(), target{arch: runtime.GOARCH})
+		if err != nil {
+			t.Fatalf("without the clone, the installed program cannot build %s: %v", v, err)
+		}
+		expect(t, run(t, "", rebuilt.Path), v)
+	}
+
 	t.Setenv("PATH", "")
 	for source, f := range map[string]*Finder{"the cache": {Version: committed}, "a static client": {Version: version.Current, executable: built.Path}} {
 		if p, err := f.Find(t.Context(), runtime.GOARCH, ""); err != nil || p.SHA256 != built.SHA256 {
@@ -56,4 +70,21 @@ func TestBuild(t *testing.T) {
 		}
 	}
 	expect(t, outcome(t, &Finder{Version: version.Current, executable: "/usr/bin/env"}, runtime.GOARCH, ""), "dynamically linked")
+}
+
+// install runs the script of make install twice, with a stand-in for the program, and returns the installed path.
+func install(t *testing.T, checkout string) string {
+	run(t, checkout, "git", "restore", ".")
+	run(t, checkout, "touch", "go.sum", "cluster", "examples", "hcl", "node", "planner")
+	write(t, checkout+"/bin/berth", "#!/bin/sh\necho "+version.Current)
+	run(t, checkout, "chmod", "+x", "bin/berth")
+	script, err := os.ReadFile("../../../berth/package/install.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	prefix := filepath.Join(t.TempDir(), "my programs")
+	for range 2 {
+		expect(t, run(t, checkout, "bash", "-c", string(script), "install.sh", "bin/berth", prefix), "export PATH=")
+	}
+	return filepath.Join(prefix, "bin", "berth")
 }

@@ -20,10 +20,11 @@ import (
 
 // Finder finds the programs of one version. It is safe for concurrent use.
 type Finder struct {
-	Dir      string // of the configuration and its lock file
-	Source   string // a URL, or a directory that may be relative to Dir; optional
-	Version  string
-	Progress func(message string) // called before a download or build; optional
+	Dir       string // of the configuration and its lock file
+	Source    string // a URL, or a directory that may be relative to Dir; optional
+	Downloads string // as version.Downloads; optional
+	Version   string
+	Progress  func(message string) // called before a download or build; optional
 
 	mu         sync.Mutex
 	executable string // of the client
@@ -73,7 +74,7 @@ func (f *Finder) search(ctx context.Context, t target) (*Program, error) {
 		}
 	}
 	var hint strings.Builder
-	for _, source := range []func(context.Context, target) (*Program, error){f.fromRelease, f.fromClient, f.fromBuild} {
+	for _, source := range f.lookups(t) {
 		program, err := source(ctx, t)
 		reason, skipped := errors.AsType[noMatch](err)
 		if !skipped {
@@ -83,6 +84,20 @@ func (f *Finder) search(ctx context.Context, t target) (*Program, error) {
 	}
 	hint.WriteString("In the machines block, correct version, or set programs to a directory or URL with the output of make release.")
 	return nil, &object.Error{Code: object.CodeNotFound, Message: fmt.Sprintf("cannot find Berth %s for linux/%s", f.Version, t.arch), Hint: hint.String()}
+}
+
+type lookup func(context.Context, target) (*Program, error)
+
+// lookups returns the sources of a program, best first.
+func (f *Finder) lookups(t target) []lookup {
+	mayBePublished := f.Downloads != "" && version.IsNumber(f.Version)
+	switch {
+	case f.Source != "" || !mayBePublished:
+		return []lookup{f.fromSource, f.fromClient, f.fromBuild}
+	case t.packager != "":
+		return []lookup{f.fromDownloads, f.fromClient, f.fromBuild}
+	}
+	return []lookup{f.fromClient, f.fromDownloads, f.fromBuild} // The client needs no network.
 }
 
 func (f *Finder) fromClient(_ context.Context, t target) (*Program, error) {

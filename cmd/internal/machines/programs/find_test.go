@@ -8,17 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/berthdev/berth/cluster/object"
-	"github.com/berthdev/berth/cmd/internal/version"
 	"github.com/berthdev/berth/hcl/modules"
 )
 
@@ -43,10 +40,12 @@ func write(t *testing.T, path, text string) {
 }
 
 // release writes archives and Debian packages whose content ends with a text.
-func release(t *testing.T, dir, text string) {
+func release(t *testing.T, dir, text string) { releaseOf(t, testVersion, dir, text) }
+
+func releaseOf(t *testing.T, number, dir, text string) {
 	var sums strings.Builder
 	for _, arch := range []string{"amd64", "arm64"} {
-		base := "berth_" + testVersion + "_linux_" + arch
+		base := "berth_" + number + "_linux_" + arch
 		var archive bytes.Buffer
 		compressed := gzip.NewWriter(&archive)
 		files := tar.NewWriter(compressed)
@@ -142,16 +141,24 @@ func TestMissingProgram(t *testing.T) {
 	}
 }
 
-func TestEachReleaseHasItsFormat(t *testing.T) {
-	known := slices.Collect(maps.Values(releasedFormats))
-	for format := 1; format < object.Format; format++ {
-		if !slices.Contains(known, format) {
-			t.Errorf("add the release of format %d to releasedFormats", format)
-		}
-	}
-	for v, want := range map[string]int{"0.1.0-dev.20261231104407+2c9ac99": 4, "0.1.0-dev.1+2c9ac99.dirty": 0, "9.0.0": 0, version.Current: object.Format} {
-		if got := Format(v); got != want {
-			t.Errorf("%s has format %d, want %d", v, got, want)
-		}
+func TestPublishedReleaseIsTheDefault(t *testing.T) {
+	dir, published := isolate(t), t.TempDir()
+	releaseOf(t, "9.1.0", published+"/v9.1.0", "published")
+	releaseOf(t, "9.1.0", published+"/mirror", "mirrored")
+	server := httptest.NewServer(http.FileServer(http.Dir(published)))
+	defer server.Close()
+	finder := func(v string) *Finder { return &Finder{Dir: dir, Downloads: server.URL, Version: v} }
+
+	expect(t, outcome(t, finder("9.1.0"), "arm64", ""), "berth arm64 published")
+	expect(t, outcome(t, finder("9.1.0"), "arm64", Deb), "deb arm64 published")
+	mirrored := &Finder{Dir: t.TempDir(), Source: published + "/mirror", Downloads: server.URL, Version: "9.1.0"}
+	expect(t, outcome(t, mirrored, "arm64", ""), "berth arm64 mirrored")
+
+	// An unpublished version can still be built, but a replaced file ends the search.
+	expect(t, outcome(t, finder("9.2.0"), "arm64", ""), "status 404.\n- It cannot be built")
+	releaseOf(t, "9.1.0", published+"/v9.1.0", "replaced")
+	expect(t, outcome(t, finder("9.1.0"), "amd64", ""), "is damaged or was replaced")
+	if got := outcome(t, finder(testVersion), "arm64", ""); strings.Contains(got, server.URL) {
+		t.Errorf("a development build was requested: %s", got)
 	}
 }

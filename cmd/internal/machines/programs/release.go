@@ -25,7 +25,7 @@ var checksumLine = regexp.MustCompile(`(?m)^([0-9a-f]{64}) [ *](?:\./)?(\S+)\r?$
 // filePrefix returns what the names of the version's files for Linux begin with.
 func (f *Finder) filePrefix() string { return "berth_" + f.Version + "_linux_" }
 
-func (f *Finder) fromRelease(ctx context.Context, t target) (*Program, error) {
+func (f *Finder) fromSource(ctx context.Context, t target) (*Program, error) {
 	if f.Source == "" {
 		return nil, noMatch("The machines block does not set programs.")
 	}
@@ -33,6 +33,19 @@ func (f *Finder) fromRelease(ctx context.Context, t target) (*Program, error) {
 	if err != nil {
 		return nil, err
 	}
+	return f.fromRelease(ctx, from, t)
+}
+
+func (f *Finder) fromDownloads(ctx context.Context, t target) (*Program, error) {
+	from, err := parseSource(f.Dir, f.Downloads+"/v"+f.Version)
+	if err != nil {
+		return nil, err
+	}
+	from.optional = true
+	return f.fromRelease(ctx, from, t)
+}
+
+func (f *Finder) fromRelease(ctx context.Context, from source, t target) (*Program, error) {
 	base := f.filePrefix() + t.arch
 	if t.packager != "" {
 		pin, err := f.pin(ctx, from, base+"."+string(t.packager))

@@ -27,6 +27,8 @@ const (
 type source struct {
 	dir string
 	url *url.URL
+	// optional means that the user has not chosen this source, so the search continues if it is unreachable.
+	optional bool
 }
 
 func parseSource(configDir, text string) (source, error) {
@@ -59,6 +61,9 @@ func (s source) describe(file string) string {
 }
 
 func (s source) unreadable(file, reason string) error {
+	if s.optional {
+		return noMatch(fmt.Sprintf("Cannot download %s: %s.", s.describe(file), reason))
+	}
 	return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("cannot read %s: %s", s.describe(file), reason),
 		Hint: "In the machines block, programs must be a directory or URL with the output of make release."}
 }

@@ -5,6 +5,8 @@
 // The comparison is that of apidiff, which looks at one package at a time: it reports a type that
 // has moved to another package behind an alias as changed, and does not look inside it. Therefore
 // all packages of the module are first merged into one, in which such a move is only a new name.
+//
+//tier:long
 package goapi
 
 import (

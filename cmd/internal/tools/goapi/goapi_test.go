@@ -28,6 +28,8 @@ var release = flag.String("release", "", "store the API of this commit in testda
 
 // TestReleasedAPI fails if a program that imports packages of a release would no longer compile,
 // unless the upgrade guide has the replacement.
+//
+//tier:long
 func TestReleasedAPI(t *testing.T) {
 	if *release != "" {
 		store(t, *release)

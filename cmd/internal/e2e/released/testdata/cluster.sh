@@ -1,7 +1,7 @@
 # What make.sh and record.sh share. They set $here and $berth first.
 # shellcheck shell=bash
 tmp=/tmp/berth-released # revisions and plans name the directory
-mkdir "$tmp" && cp -r "$here"/{world,canary,store,tenant,modules,fleet,disk,edge,pull,crowd} "$tmp"
+mkdir "$tmp" && cp -r "$here"/{world,canary,store,tenant,modules,fleet,disk,edge,pull,crowd,alarm} "$tmp"
 format=$("$berth" version --json | jq -r '.format // 1')
 if ((format >= 2)); then # an apply now waits for the end of a pod that is restarted only on failure
   sed -i 's/"on_failure"/"always"/' "$tmp/world/main.hcl"

@@ -63,6 +63,12 @@ if ((format >= 4)); then
   cp -r "$tmp/edge" "$out"
 fi
 
+# What came with format 5: its kinds. The master also has statistics.
+if ((format >= 5)); then
+  kinds+=(host_records notifications)
+  "$berth" -C "$tmp/alarm" apply --auto-approve
+fi
+
 # A restored snapshot leaves one on the disk of the master, and the log goes on after it.
 "$berth" snapshot save "$tmp/early.snapshot"
 "$berth" snapshot restore "$tmp/early.snapshot" --auto-approve

@@ -86,6 +86,17 @@ if ((format >= 4)); then
   api 11 /v1/nodes/n2/outages
   start_pull
 fi
+if ((format >= 5)); then
+  "$berth" -C "$tmp/alarm" apply --auto-approve
+  api 11 /v1/namespaces/shop/notifications/chat/test -X POST || true # the webhook refuses the connection
+  curl -sS --noproxy '*' -H 'Host: notice.test' http://10.237.0.101/
+  "$berth" logs -n shop ingress/notice
+  "$berth" logs -n shop deployment/web --replaced
+  "$berth" run -n shop deployment/site -- /web check /web </dev/null
+  "$berth" cert renew -n shop ingress/site
+  "$berth" plan node-loss n2 || [ $? = 6 ]
+  api 11 '/v1/namespaces/shop/statistics?kind=ingress&name=notice'
+fi
 
 # The tests start m1 alone on the final state, on which the last plan was made.
 "$berth" master remove m3

@@ -1,0 +1,64 @@
+package released
+
+import (
+	"encoding/json"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/clustertest"
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/e2e"
+)
+
+// initSince is the first format whose init writes a configuration.
+const initSince = 5
+
+// TestReleasedInit plans the projects that each release has generated. They must still declare the same objects, with the
+// same image tags, so that an upgrade neither rebuilds nor restarts anything.
+func TestReleasedInit(t *testing.T) {
+	cluster := clustertest.Start(t, clustertest.Options{Masters: 1, Nodes: 3, Zones: 3})
+	network := &object.Network{Meta: object.Meta{Kind: object.KindNetwork, Name: object.NetworkName}}
+	// A network block inherits these settings of the cluster that made the plans.
+	network.Spec = object.NetworkSpec{Pods: "10.78.0.0/16", NodeBits: 24, Services: "10.79.0.0/16", NodePorts: "30000-32767", Mode: "auto", Access: "open"}
+	if _, err := cluster.Client().Put(t.Context(), network); err != nil {
+		t.Fatal(err)
+	}
+	for _, commit := range e2e.Releases[initSince-1:] {
+		t.Run(commit, func(t *testing.T) {
+			c := &storedCluster{t: t, dir: t.TempDir()}
+			if out, err := exec.Command("tar", "-xpzf", "testdata/"+commit+".init.tgz", "-C", c.dir).CombinedOutput(); err != nil {
+				t.Fatalf("%v: %s", err, out)
+			}
+			cluster.WriteIdentity(c.path("client"), "tester", object.RoleAdmin)
+			login := client.Context{Addresses: cluster.Addresses(), CA: "ca.crt", Cert: "tls.pem"}
+			c.check(client.File{Current: "test", Clusters: map[string]client.Context{"test": login}}.Write(c.path("client/config")))
+
+			plans, _ := filepath.Glob(c.path("*.json"))
+			if len(plans) == 0 {
+				t.Fatal("the archive has no plans")
+			}
+			for _, plan := range plans {
+				c.samePlan(strings.TrimSuffix(filepath.Base(plan), ".json"))
+			}
+			c.berth(cli.ExitOK, "-C", c.path("single/machines"), "validate")
+		})
+	}
+}
+
+func (c *storedCluster) samePlan(project string) {
+	const objects = "[.resource_changes[] | {(.address): .change.after}] | add"
+	planned := c.berth(cli.ExitOK, "-C", c.path(project), "plan", "--var-file", c.path(project+".hclvars"), "--pin-images", "off", "--jq", objects)
+	var was, is map[string]any
+	c.check(json.Unmarshal(c.read(project+".json"), &was))
+	c.check(json.NewDecoder(strings.NewReader(planned)).Decode(&is))
+	if lacks := missing(was, is); lacks != "" {
+		c.t.Errorf("%s%s", project, lacks)
+	}
+	if added := missing(is, was); added != "" {
+		c.t.Errorf("compared with today's plan, the released %s%s", project, added)
+	}
+}
