@@ -8,11 +8,13 @@ import (
 	"go/token"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/berthdev/berth/cmd/internal/e2e"
@@ -20,25 +22,24 @@ import (
 
 const module = "github.com/berthdev/berth/"
 
-// allowance is one row of the package table of docs/architecture.md.
+// allowance is one row of imports.txt.
 type allowance struct {
-	imports []string // of our packages; a prefix ending in /… stands for everything below it
+	imports []string // of our packages
 	pure    bool
 }
 
-// architecture reads the package table of docs/architecture.md, the only place
-// where it is written down: what the page says is what the tests hold.
+// architecture reads the table of permitted imports.
 func architecture(t *testing.T) map[string]allowance {
 	t.Helper()
-	page, err := os.ReadFile(e2e.Root + "/docs/architecture.md")
+	text, err := os.ReadFile("imports.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := regexp.MustCompile("(?m)^\\| `([^`]+)`( \\*\\*pure\\*\\*)? \\| [^|]+ \\| ([^|]+) \\|$").FindAllStringSubmatch(string(page), -1)
+	rows := regexp.MustCompile(`(?m)^([\w/]+)( \(pure\))?:(.*)$`).FindAllStringSubmatch(string(text), -1)
 	table := map[string]allowance{}
 	for _, row := range rows {
 		if _, twice := table[row[1]]; twice {
-			t.Errorf("docs/architecture.md has two rows for %s", row[1])
+			t.Errorf("imports.txt has two rows for %s", row[1])
 		}
 		table[row[1]] = allowance{pure: row[2] != ""}
 	}
@@ -46,28 +47,22 @@ func architecture(t *testing.T) map[string]allowance {
 		a := table[row[1]]
 		a.imports = append(a.imports, "cluster/timing") // every package may import it
 		for _, word := range strings.Fields(row[3]) {
-			switch word {
-			case "–":
-			case "all":
-				a.imports = append(a.imports, "…")
-			default:
-				var meant []string
-				for name := range table {
-					if name == word || strings.HasSuffix(name, "/"+word) {
-						meant = append(meant, name)
-					}
+			var meant []string
+			for name := range table {
+				if name == word || strings.HasSuffix(name, "/"+word) {
+					meant = append(meant, name)
 				}
-				if len(meant) != 1 {
-					t.Errorf("docs/architecture.md: %s may import %q, which means %v: write enough of the path to tell one row of the table", row[1], word, meant)
-					continue
-				}
-				a.imports = append(a.imports, meant[0])
 			}
+			if len(meant) != 1 {
+				t.Errorf("imports.txt: %s may import %q, which means %v: write enough of the path to tell one row of the table", row[1], word, meant)
+				continue
+			}
+			a.imports = append(a.imports, meant[0])
 		}
 		table[row[1]] = a
 	}
 	if len(table) < 15 {
-		t.Fatalf("docs/architecture.md has %d rows of packages only: has the table's form changed?", len(table))
+		t.Fatalf("imports.txt has %d rows of packages only: has the table's form changed?", len(table))
 	}
 	return table
 }
@@ -126,9 +121,14 @@ type listed struct {
 	Imports    []string
 }
 
+// listPackages runs once for all tests, because it takes seconds.
+var listPackages = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("go", "list", "-json=ImportPath,Dir,Doc,GoFiles,Imports", e2e.Root+"/...").Output()
+})
+
 func ourPackages(t *testing.T) []listed {
 	t.Helper()
-	out, err := exec.Command("go", "list", "-json=ImportPath,Dir,Doc,GoFiles,Imports", e2e.Root+"/...").Output()
+	out, err := listPackages()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
@@ -153,12 +153,12 @@ func TestImportsFollowTheArchitecture(t *testing.T) {
 		row, known := table[name]
 		seen[name] = true
 		if !known {
-			t.Errorf("%s is not in the table of docs/architecture.md: give it a row with its one job, or put it elsewhere", name)
+			t.Errorf("%s is not in imports.txt: give it a row, or put it elsewhere", name)
 			continue
 		}
 		for _, imp := range p.Imports {
 			if our, ok := strings.CutPrefix(imp, module); ok && !permitted(row.imports, our, name) {
-				t.Errorf("%s imports %s; docs/architecture.md lets it import only %v", name, our, row.imports)
+				t.Errorf("%s imports %s; imports.txt lets it import only %v", name, our, row.imports)
 			}
 			for lib, d := range doors {
 				if strings.HasPrefix(imp, lib) && !slices.ContainsFunc(d.at, func(at string) bool { return name == at || strings.HasPrefix(name, at+"/") }) {
@@ -169,7 +169,7 @@ func TestImportsFollowTheArchitecture(t *testing.T) {
 	}
 	for name := range table {
 		if !seen[name] {
-			t.Errorf("docs/architecture.md has a row for %s, which is no package", name)
+			t.Errorf("imports.txt has a row for %s, which is no package", name)
 		}
 	}
 }
@@ -205,15 +205,11 @@ func TestPackagesSayTheirJob(t *testing.T) {
 }
 
 func permitted(allowed []string, our, self string) bool {
-	if strings.HasPrefix(our, self+"/") { // its own inner packages
-		return true
+	own := self + "/"
+	if path.Dir(self) == "cmd/internal" { // Its directory also groups independent packages.
+		own += "internal/"
 	}
-	for _, a := range allowed {
-		if prefix, ok := strings.CutSuffix(a, "…"); ok && strings.HasPrefix(our, prefix) || a == our {
-			return true
-		}
-	}
-	return false
+	return strings.HasPrefix(our, own) || slices.Contains(allowed, our)
 }
 
 func TestThePureCoreIsPure(t *testing.T) {
@@ -240,7 +236,7 @@ func TestThePureCoreIsPure(t *testing.T) {
 		}
 	}
 	if checked < 6 {
-		t.Errorf("docs/architecture.md calls %d packages pure; there are six at least", checked)
+		t.Errorf("imports.txt calls %d packages pure; there are six at least", checked)
 	}
 }
 
