@@ -4,6 +4,7 @@
 # themselves back (one that does not start, one whose migration fails), and a database
 # that keeps its rows when it is rolled and when its node loses power.
 # Usage: demo.sh PATH-TO-BERTH. It leaves the cluster running; `berth dev down` ends it.
+# DEMO_FLAGS has further flags for `berth dev up`, such as other address ranges.
 set -euo pipefail
 # shellcheck source=examples/shop/steps.sh
 . "$(dirname "$0")/steps.sh"
@@ -11,7 +12,8 @@ go=${GO:-go}
 curl() { command curl -q --noproxy '*' "$@"; } # a proxy cannot reach the nodes
 
 step "Three masters and three nodes, each a host of its own on this machine"
-run dev up --masters 3 --nodes 3
+# shellcheck disable=SC2086 # DEMO_FLAGS has several words.
+run dev up --masters 3 --nodes 3 ${DEMO_FLAGS:-}
 export BERTH_CONFIG=${BERTH_DEV_DIR:-/var/lib/berth-dev}/config # and no other cluster that may be the current one
 if ! "$berth" get jobs --all-namespaces >/dev/null 2>&1; then
   step "This cluster runs an older release: its hosts are upgraded one after another"
