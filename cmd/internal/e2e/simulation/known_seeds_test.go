@@ -1,0 +1,80 @@
+package simulation
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// knownSeeds are the seeds with which make soak has found a violation that is not fixed. A seed that harms users is an
+// open bug. The others are listed because a further rule in the core would cost more than it gains.
+var knownSeeds = []struct {
+	test      string
+	seed      uint64
+	invariant string
+	effect    string
+}{
+	{
+		"TestFullStacks", 821357616475, "a revert on a healthy cluster succeeds, unless its plan warned",
+		"Harmful: small pods fragment the free CPU during a revert, so a deployment with one pod keeps the new version.",
+	},
+	{
+		"TestFullStacks", 536289885380, "a revert on a healthy cluster succeeds, unless its plan warned",
+		"A release that was forecast to fail gets further, and its revert lacks room. All workloads keep their ready pods.",
+	},
+	{
+		"TestCommits", 301212072619, "commits are generated",
+		"The generator finds no valid first commit.",
+	},
+	{
+		"TestCommits", 386461847509, "a commit is refused only to protect data, with the block to add",
+		"A destroyed volume cannot be declared again while old pods use it. The refused plan changes nothing.",
+	},
+	{
+		"TestCommits", 193663855514, "a commit is refused only to protect data, with the block to add",
+		"A new volume has the name of data that another stack has left. The refused plan names the import block.",
+	},
+	{
+		"TestPrimaries", 563957718113, "every move ends",
+		"The move of a primary's volume waits for a paused release.",
+	},
+	{
+		"TestPrimaries", 760764485739, "clients see the verdict of a plan",
+		"The verdict says that a person is needed, but the service returns by itself.",
+	},
+	{
+		"TestPrimaries", 332586952569, "a drain restarts a primary only once",
+		"A second handover is needed after the stop of an outdated claimant.",
+	},
+	{
+		"TestSimulation", 96511566, "every forecast is complete",
+		"The forecast ends at a manual step, and names the command that continues.",
+	},
+	{
+		"TestSimulation", 122767128, "every forecast is complete",
+		"The forecast ends at a manual step, and names the command that continues.",
+	},
+	{
+		"TestSimulation", 97445850, "an undisturbed apply does what was planned",
+		"The forecast finds no room for a pod, but the apply succeeds.",
+	},
+}
+
+// TestKnownSeeds keeps the table current. A seed stops failing after a fix, but also if the generators draw other scenarios.
+//
+//tier:long
+func TestKnownSeeds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a process for each seed")
+	}
+	for _, known := range knownSeeds {
+		run := exec.Command(os.Args[0], "-test.run=^"+known.test+"$", fmt.Sprint("-rapid.seed=", known.seed), "-rapid.checks=1", "-simulation.shrink=false")
+		out, _ := run.CombinedOutput()
+		if !strings.Contains(string(out), fmt.Sprintf("Seed %d fails: %s:", known.seed, known.invariant)) {
+			t.Errorf("%s no longer fails as listed with seed %d. %s\nAfter a fix, turn the row into a case. Otherwise, delete it if it is harmless.\n%s",
+				known.test, known.seed, known.effect, out)
+		}
+	}
+}
