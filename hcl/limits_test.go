@@ -20,6 +20,8 @@ func TestDoubled(t *testing.T) {
 }
 
 // What would take hours, or all of the memory, is refused.
+//
+//tier:long
 func TestTooMuch(t *testing.T) {
 	dir, err := filepath.Abs("testdata/functions")
 	if err != nil {

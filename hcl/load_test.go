@@ -306,6 +306,8 @@ deployment "web" {
 
 // However a configuration is damaged, Load answers with mistakes or with what it
 // means, and every mistake has a place in a file or says what it is about.
+//
+//tier:long
 func TestDamagedConfigurations(t *testing.T) {
 	lines := strings.SplitAfter(shop, "\n")
 	words := []string{"", "}\n", "  x = var.nothing\n", "  pod {\n", "  count = secret.db.data.password\n", "  dynamic \"port\" {\n", "  replicas = null\n", "  for_each = deployment.web\n", "  labels = [1, null]\n", "  data = { a = { b = 1 } }\n"}

@@ -239,6 +239,8 @@ func TestUpdateWithALostNodeKeepsWritersApart(t *testing.T) {
 
 // Whatever happens to nodes while updates are carried out, moved pods and those that take the
 // place of lost ones included, no two write one directory.
+//
+//tier:long
 func TestPodsStayAloneWhateverHappens(whole *testing.T) {
 	rapid.Check(whole, func(t *rapid.T) {
 		nodes := rapid.IntRange(2, 5).Draw(t, "nodes")

@@ -53,6 +53,8 @@ func TestSmallPlanDoesNotGrowWithOtherPods(t *testing.T) {
 }
 
 // The forecast of a stateful set's revert does not list all of its volumes for each member.
+//
+//tier:long
 func TestRevertOfStatefulSetGrowsLinearly(t *testing.T) {
 	bytesPerMember := func(members int) float64 {
 		set := func(image string) object.Object {

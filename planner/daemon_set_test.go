@@ -32,6 +32,8 @@ func leavesOut(nodes ...string) func(*object.DaemonSet) {
 // Two hundred random clusters, some of whose nodes are tainted or cordoned: each daemon set
 // comes to the nodes that the plan said, under the names that it said, and is no less ready on
 // the way, however long its pods take.
+//
+//tier:long
 func TestPlansOfDaemonSetsHold(t *testing.T) {
 	placed := 0
 	for seed := range seeds.Each(t, 200) {

@@ -22,6 +22,8 @@ func migrateJob(image string, change ...func(*object.Job)) *object.Job {
 
 // What a forecast says of a release with a job is what happens, on clusters of any size and
 // however long the job takes: each pod where it was planned, and no new pod before its end.
+//
+//tier:long
 func TestForecastsOfJobsComeTrue(t *testing.T) {
 	for seed := range seeds.Each(t, 500) {
 		r := rand.New(rand.NewPCG(seed, 5))

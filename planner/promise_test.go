@@ -121,6 +121,8 @@ func TestPlansHold(t *testing.T) {
 
 // Five hundred rollouts in which pods start late, crash and lose their nodes: no controller stops a
 // ready pod if fewer than the plan's minimum availability would remain.
+//
+//tier:long
 func TestThePromisedMinimumIsKept(t *testing.T) {
 	ends := map[string]int{}
 	for seed := range seeds.Each(t, 500) {

@@ -111,6 +111,8 @@ func occupants(v *state.Snapshot, node string, stacks []string) (own []string, o
 
 // The pods on nodes in a forecast are those of the state before, and of the fork after the
 // simulation. Readiness ends there, too, and is nowhere lower than the lowest readiness.
+//
+//tier:long
 func TestForecastHasNodesBeforeAndAfter(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range seeds.Each(t, 200) {

@@ -13,6 +13,8 @@ import (
 
 // TestPowerCut ends all masters at once and starts them again. While they read their logs,
 // no request is answered that an existing object is missing, or that a valid plan is stale.
+//
+//tier:long
 func TestPowerCut(t *testing.T) {
 	t.Parallel() // it mostly waits
 	if testing.Short() {

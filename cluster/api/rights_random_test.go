@@ -120,6 +120,8 @@ func (w *world) logins() {
 
 // TestRightsAreAsWritten compares 10,000 answers of the masters about random grants with those of
 // interpret: what they say of rights, and what they do with reads and writes.
+//
+//tier:long
 func TestRightsAreAsWritten(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "m1")
@@ -189,6 +191,8 @@ func written(grants []*object.Grant) string {
 
 // TestNoGrantExceedsItsAuthor has identities with random grants write others. What one gives, at any
 // time, its author has to have then, with level grant.
+//
+//tier:long
 func TestNoGrantExceedsItsAuthor(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "m1")

@@ -16,6 +16,8 @@ var found = map[uint64]string{
 
 // TestChaosFinds takes the cure of a known fault out and runs seeds with faults that aim
 // at it until one is found. With the cure, none of these seeds may find anything.
+//
+//tier:long
 func TestChaosFinds(t *testing.T) {
 	if testing.Short() {
 		t.Skip("searches many seeds")

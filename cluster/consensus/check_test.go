@@ -11,6 +11,8 @@ import (
 // Random damage rarely hits the few bytes that hold the tree together, and bbolt panics
 // when they contradict each other. So each of them is changed here: the header of every
 // page, and the elements and keys of the branch pages.
+//
+//tier:long
 func TestDamageToTheTreeIsAnswered(t *testing.T) {
 	const keySize = 8 // The key of a log entry is its index.
 	good, _ := diskWithLog(t)

@@ -169,6 +169,8 @@ func TestEndedRunsKeepNoOldContents(t *testing.T) {
 
 // Leaders change and are away, nodes are lost and full, people ask in between, and summer
 // time begins: each time of the clock has one run, or is counted as missed or left out.
+//
+//tier:long
 func TestRandomClocks(t *testing.T) {
 	total := map[string]int{}
 	for seed := range seeds.Each(t, 250) {

@@ -55,6 +55,8 @@ func decision(t *testing.T, c Controller, v *state.Snapshot, key object.Ref, now
 
 // Whatever happens during the rollouts of large sets, their controllers decide the same about a steady run as
 // about its pods one by one.
+//
+//tier:long
 func TestRunsAreTreatedAsTheirPods(t *testing.T) {
 	const nodes = 40
 	for seed := range seeds.Each(t, 6) {

@@ -264,6 +264,8 @@ func TestSequencePauses(t *testing.T) {
 
 // At the end of a random sequence all stacks run the new version, or all run the old one: with
 // failures anywhere, nodes that are lost and come back, and masters that change at any moment.
+//
+//tier:long
 func TestRandomSequences(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(t, 3)

@@ -358,6 +358,7 @@ func TestLeaderChange(t *testing.T) {
 	}
 }
 
+//tier:long
 func TestRandomWorlds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		script := rapid.SliceOfN(rapid.IntRange(0, 1<<20), 3, 14).Draw(t, "script")

@@ -401,6 +401,8 @@ func TestZonesOutliveLeaders(t *testing.T) {
 // TestRandomZones: whatever happens to nodes and versions meanwhile, and whatever
 // people do, it ends in the desired state; and as long as no node is lost and
 // nothing is scaled, pods of one zone at most are down or in the making.
+//
+//tier:long
 func TestRandomZones(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		zones := rapid.SampledFrom([]string{"a", "ab", "abc", "ab-"}).Draw(t, "zones")

@@ -153,6 +153,8 @@ func names(path string) string { return brackets.ReplaceAllString(path, "") }
 
 // No configurable field of any kind can change without the diff seeing it, at
 // its path and in both directions.
+//
+//tier:long
 func TestCompareSeesEveryField(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compares thousands of objects")

@@ -40,6 +40,8 @@ func laterWords(r *rand.Rand) (words []string) {
 
 // What a client of the first format reads of an object has only what that format knows,
 // and when it writes that back unchanged, the object is as it was.
+//
+//tier:long
 func TestOlderClientsLoseNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64().Draw(t, "seed")

@@ -3,4 +3,6 @@
 //
 // Each login is a master process with a private control socket, which all later processes for that host share. Windows
 // has no control sockets, so each process logs in again there.
+//
+//tier:long
 package openssh

@@ -142,6 +142,8 @@ func TestController(t *testing.T) {
 }
 
 // TestControllerSurvivesMasters kills the leader and stops the controller in the middle of steps.
+//
+//tier:long
 func TestControllerSurvivesMasters(t *testing.T) {
 	t.Parallel()
 	c := withDatabases(t, 3)

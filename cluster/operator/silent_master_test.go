@@ -57,6 +57,8 @@ func (s *silencer) pass(ctx context.Context, in net.Conn, master string) {
 }
 
 // The silent master has taken the only work item with it.
+//
+//tier:long
 func TestOperatorLeavesASilentMaster(t *testing.T) {
 	t.Parallel()
 	c := withDatabases(t, 3)

@@ -240,6 +240,8 @@ var contents = map[string]string{"x": "sha256:" + strings.Repeat("1", 64), "y": 
 
 // TestKernelEqualsNaive holds trees, log and counts against plain loops, over
 // 100 worlds of 700 binds and unbinds.
+//
+//tier:long
 func TestKernelEqualsNaive(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		objects := newWorld(t)

@@ -139,6 +139,8 @@ func write(t *testing.T, s *Store, drop bool, objects ...object.Object) {
 
 // The indexes give the same answers as plain scans: after any writes, in earlier snapshots, in forks, and
 // after decoding.
+//
+//tier:long
 func TestIndexedAnswersAreThoseOfScans(t *testing.T) {
 	steady := 0
 	for seed := range seeds.Each(t, 24) {

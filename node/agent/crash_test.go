@@ -395,6 +395,8 @@ func (m *mortal) up(t *testing.T, left int, after bool) (*crash, object.Ref) {
 
 // TestAnAgentIsKilledBetweenAnyTwoSteps: whatever an agent was about, the next one
 // brings it to its end. Nothing runs twice, what ran goes on, nothing is left.
+//
+//tier:long
 func TestAnAgentIsKilledBetweenAnyTwoSteps(t *testing.T) {
 	phases := map[string]func(t *testing.T, m *mortal, left int, after bool) (died string){
 		// A pod comes up.

@@ -113,6 +113,7 @@ func left(t *testing.T, files map[string]string) time.Duration {
 	return time.Until(leaf.NotAfter)
 }
 
+//tier:long
 func TestPodIdentityIsRenewed(t *testing.T) {
 	withIdentities(t, nil, func(w *world, a *authority) {
 		pod := one("web:1")

@@ -192,6 +192,8 @@ func (n *node) logs(ref object.Ref, containerName string) string {
 }
 
 // TestRealNode is one node's life with real containers.
+//
+//tier:long
 func TestRealNode(t *testing.T) {
 	n := newNode(t)
 	n.m.put("default/config_map.web.aaa", map[string]string{"app.toml": "a = 1"})

@@ -119,7 +119,7 @@ func pass(d time.Duration) {
 	synctest.Wait()
 }
 
-func TestScripts(t *testing.T) {
+func TestScriptedBehavior(t *testing.T) {
 	script := Script{
 		"slow":    {Pull: 10 * time.Second, Ready: 5 * time.Second},
 		"typo":    {Missing: true},
@@ -244,6 +244,7 @@ func TestReportsThatFailAreRepeated(t *testing.T) {
 	})
 }
 
+//tier:long
 func TestThousandsOfNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const nodes, each = 2000, 5

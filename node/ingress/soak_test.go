@@ -104,6 +104,8 @@ func newSoaker(t *testing.T, name string) *soaker {
 // TestNoRequestIsLost swaps tables and pods under load: whatever changes, and
 // although pods end without grace as soon as the ingress has drained them, every
 // request is answered by a pod that was there for it.
+//
+//tier:long
 func TestNoRequestIsLost(t *testing.T) {
 	requests, clients := 20_000, 16
 	if testing.Short() {

@@ -43,6 +43,7 @@ func needCNI(t *testing.T) {
 	}
 }
 
+//tier:long
 func TestCNIPluginsAttachPods(t *testing.T) {
 	needCNI(t)
 	leases := t.TempDir()
@@ -121,6 +122,7 @@ func TestCNIPluginsAttachPods(t *testing.T) {
 	})
 }
 
+//tier:long
 func TestCNIFailuresLeaveNothing(t *testing.T) {
 	needCNI(t)
 	leases := t.TempDir()

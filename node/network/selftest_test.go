@@ -9,6 +9,8 @@ import (
 
 // TestSelfTest: whatever drops or refuses the packets of pods is found, by what does not
 // arrive. The rules are of iptables, but nothing here reads them.
+//
+//tier:long
 func TestSelfTest(t *testing.T) {
 	l := newLab(t)
 	if _, err := exec.LookPath("iptables"); err != nil {

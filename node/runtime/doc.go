@@ -5,4 +5,6 @@
 // Its state survives a kill -9 of this process and of containerd: it is stored in labels of
 // containers and in files (see store.go and logs.go). Open restores it without disturbing running
 // containers.
+//
+//tier:long
 package runtime

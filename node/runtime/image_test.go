@@ -392,9 +392,9 @@ func otherArchive(t *testing.T) []byte {
 	return b.Bytes()
 }
 
-// TestFullDisk: an image that does not fit is not called a bad one, containers that
+// TestImageOnAFullDisk: an image that does not fit is not called a bad one, containers that
 // run go on, and once there is room it fits.
-func TestFullDisk(t *testing.T) {
+func TestImageOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	c := testConfig(t)
 	if err := os.MkdirAll(c.Root, 0o711); err != nil {

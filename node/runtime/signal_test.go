@@ -19,7 +19,7 @@ func TestParseSignal(t *testing.T) {
 
 // An image with a stop signal that is none is stopped all the same: once every stop
 // of its containers failed, for as long as they lived.
-func TestStopSignal(t *testing.T) {
+func TestContainerGetsItsStopSignal(t *testing.T) {
 	for _, x := range []struct {
 		given, image string
 		want         syscall.Signal

@@ -106,6 +106,8 @@ func TestHeldFileIsMountedOnce(t *testing.T) {
 
 // Pods come and go while the size is changed: a file system that is being mounted must not be
 // resized or repaired.
+//
+//tier:long
 func TestGrowsBesidePods(t *testing.T) {
 	asRoot(t)
 	s, _ := open(t)

@@ -143,6 +143,7 @@ func wantError(t *testing.T, err error, text string) {
 	}
 }
 
+//tier:long
 func TestMoveKeepsEverything(t *testing.T) {
 	for name, classes := range map[string]func(*testing.T) (from, to func(*object.PodVolume)){
 		"directories":   func(*testing.T) (from, to func(*object.PodVolume)) { return plain, plain },
@@ -325,6 +326,7 @@ func TestMoveOfMissingData(t *testing.T) {
 	}
 }
 
+//tier:long
 func TestMoveNeedsConstantMemory(t *testing.T) {
 	m := newMoving(t, plain, plain)
 	m.writeRandom("file", 64*mib)

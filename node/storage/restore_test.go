@@ -151,6 +151,7 @@ func TestFailedRestoreCreatesNoEmptyVolume(t *testing.T) {
 	wantFile(t, s.mustAttach(t, "pod", v)+"/rows", "one")
 }
 
+//tier:long
 func TestRestoresKeepHoles(t *testing.T) {
 	asRoot(t)
 	for name, class := range map[string]func(*object.PodVolume){"directory": plain, "enforced": enforced(16 * mib), "btrfs": at(onBtrfs(t))} {
@@ -169,6 +170,7 @@ func TestRestoresKeepHoles(t *testing.T) {
 	}
 }
 
+//tier:long
 func TestNestedSubvolumeIsNotOmitted(t *testing.T) {
 	asRoot(t)
 	disk := onBtrfs(t)

@@ -45,6 +45,8 @@ func onBtrfs(t *testing.T) string {
 }
 
 // On btrfs a snapshot is of one instant, though the data is written meanwhile.
+//
+//tier:long
 func TestSnapshotWhileWritten(t *testing.T) {
 	class := onBtrfs(t)
 	s, _ := open(t)

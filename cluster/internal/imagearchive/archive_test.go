@@ -148,6 +148,7 @@ func TestBadArchives(t *testing.T) {
 	}
 }
 
+//tier:long
 func TestMemoryDoesNotGrowWithTheImage(t *testing.T) {
 	allocated := func(size int64) int64 {
 		data := dockerArchive(imageFor("amd64", size/2))

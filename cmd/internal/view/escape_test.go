@@ -73,6 +73,7 @@ func planted[T any](kind object.Kind) T {
 	return x
 }
 
+//tier:long
 func TestTextOfOthersStaysText(t *testing.T) {
 	terminal := display.Options{Color: true, TTY: true, Width: 100, Wide: true}
 	for _, o := range []display.Options{{Wide: true}, terminal} {

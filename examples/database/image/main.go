@@ -3,6 +3,8 @@
 // entrypoint runs a script. The command prints the path of the archive.
 //
 //	image -tag shop/postgres:1 -user 999:999 -signal SIGINT postgresql
+//
+//tier:long
 package main
 
 import (

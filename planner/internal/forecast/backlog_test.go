@@ -37,6 +37,7 @@ func TestAPlanDoesNotAllocateForEachWaitingPodOfOtherStacks(t *testing.T) {
 	}
 }
 
+//tier:long
 func TestABacklogDoesNotChangeTheForecast(t *testing.T) {
 	base := newCluster(t, 30)
 	base.deploy("shop", deployment("web", "web:1", 3))

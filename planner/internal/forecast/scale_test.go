@@ -86,6 +86,7 @@ func BenchmarkLargeJob(b *testing.B) {
 	}
 }
 
+//tier:long
 func TestTheMemoryForAJobGrowsWithItsPods(t *testing.T) {
 	c := newCluster(t, 50)
 	allocated := func(pods, parallel int) uint64 {

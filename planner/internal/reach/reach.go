@@ -1,6 +1,10 @@
 // Package reach finds which connections between pods and services a plan allows or denies that were
 // not so before. It compares the network policies, labels and namespaces of both states, and runs no
 // controller.
+//
+// Its tests are slow to build, because they compile the packages that import it again.
+//
+//tier:long
 package reach
 
 import (

@@ -22,6 +22,8 @@ func testParser(t *testing.T) *kong.Kong {
 }
 
 // Every example is a valid command line, and runs the command under which it is listed.
+//
+//tier:long
 func TestHelpExamplesParse(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, file := range []string{"server", "app.tar", "cluster.snapshot"} { // the parser checks that they exist

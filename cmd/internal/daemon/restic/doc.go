@@ -6,4 +6,6 @@
 //
 // Errors are of the type *object.Error, with a hint and one of the reasons of this package. If a context ends,
 // the error is the context's cause.
+//
+//tier:long
 package restic

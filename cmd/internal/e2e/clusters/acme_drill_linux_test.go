@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -29,9 +28,6 @@ type certificateDrill struct {
 }
 
 func startCertificateDrill(t *testing.T, nodes string) *certificateDrill {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	c := startReal(t, "crt", "10.233.87.0/24", "10.186.0.0/16", "--services", "10.187.0.0/16", "--masters", "1", "--nodes", nodes)
 	d := &certificateDrill{realCluster: c, config: filepath.Join(t.TempDir(), "site"), ca: startPebble(t, "10.233.87.1", 90*24*time.Hour), roots: x509.NewCertPool()}
 	close(d.ca.permits)
@@ -139,6 +135,8 @@ func (d *certificateDrill) keys(n ingressNode) []string {
 }
 
 // TestCertificateDrill moves sites to ACME while the CA cannot reach them, and then renews and changes their certificates.
+//
+//tier:drill 3m
 func TestCertificateDrill(t *testing.T) {
 	d := startCertificateDrill(t, "2")
 	n1, n2 := d.nodes[0], d.nodes[1]
@@ -215,6 +213,8 @@ func TestCertificateDrill(t *testing.T) {
 }
 
 // TestReleasedNodeCertificateDrill changes to ACME on a node of format 4, which does not keep the former certificate.
+//
+//tier:drill 3m
 func TestReleasedNodeCertificateDrill(t *testing.T) {
 	d := startCertificateDrill(t, "1")
 	n1 := d.nodes[0]

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -22,10 +21,9 @@ import (
 //
 // A lab has one clock, no identity provider and no log collector. So it runs no time service, CI has
 // a token, and logs and alerts are only queried. Recoveries and upgrades have tests of their own.
+//
+//tier:drill 3m
 func TestChecklistDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	s := startChecklistSite(t)
 	s.inspect()
 

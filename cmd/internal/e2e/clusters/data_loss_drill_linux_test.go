@@ -42,10 +42,9 @@ backup "store" {
 // TestDataLossDrill runs the two examples of PostgreSQL while a client writes. After backups, moves, renames and
 // failovers in a random order, it loses machines and follows docs/recovery.md. Each confirmed row that is still on
 // a disk or in a store must then be in both members. DRILL_SEED repeats the steps of an earlier run.
+//
+//tier:drill 3m
 func TestDataLossDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	restictest.Require(t)
 	t.Parallel()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("DRILL_SEED"), fmt.Sprint(rand.Uint32())), 10, 64)

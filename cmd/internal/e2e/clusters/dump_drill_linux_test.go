@@ -184,10 +184,9 @@ func (d dumpDrill) restartAgent() {
 }
 
 // TestDumpDrill saves and restores PostgreSQL by commands that succeed, fail and are interrupted.
+//
+//tier:drill 3m
 func TestDumpDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	const dump = "dump=pg_dump -Fc shop"
 	restore := []string{"backup", "restore", "db-0-data", "--auto-approve"}
 	d := startDumpDrill(t, 0)
@@ -261,10 +260,9 @@ func TestDumpDrill(t *testing.T) {
 }
 
 // TestDumpRecoveryDrill recovers the replicated example from its dumps, after the loss of all machines.
+//
+//tier:drill 3m
 func TestDumpRecoveryDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	restictest.Require(t)
 	shareMachine(t)
 	d := startLossDrill(t, "database", 8)

@@ -3,7 +3,6 @@ package clusters
 import (
 	"crypto/tls"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -27,10 +26,9 @@ ingress "site" {
 
 // TestEntranceDrill carries one certificate from the release through an upgrade and a downgrade, and then stops an
 // agent for good.
+//
+//tier:drill 3m
 func TestEntranceDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	next := berthOf(t, e2e.Root)
 	c := startRealOf(t, releasedSource(t, e2e.Releases[2]), "end", "10.233.62.0/24", "10.132.0.0/16", "--services", "10.133.0.0/16", "--masters", "1", "--nodes", "2")
 	ca := startPebble(t, "10.233.62.1", 90*24*time.Hour)

@@ -3,7 +3,6 @@ package clusters
 import (
 	"flag"
 	"fmt"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -12,7 +11,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e/lab"
 )
 
-var failoverCuts = flag.Int("failover.cuts", 20, "how often TestFailoverDrill/cuts cuts the power or the link of a machine")
+var failoverCuts = flag.Int("failover.cuts", 20, "how often TestPowerCutsDrill cuts the power or the link of a machine")
 
 const (
 	failoverLimit    = 45 * time.Second
@@ -22,15 +21,13 @@ const (
 
 // TestFailoverDrill takes machines away from examples/failover and from weaker sites, and compares what clients see with
 // the verdicts of plan node-loss. The scenarios measure seconds, so they run one after the other.
+//
+//tier:drill 3m
 func TestFailoverDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	for _, scenario := range []struct {
 		name string
 		run  func(*failoverSite)
 	}{
-		{"cuts", (*failoverSite).cutEachInTurn},
 		{"maintenance", (*failoverSite).rebootAndShutDown},
 		{"storage", func(s *failoverSite) {
 			s.loseMountAndAllPower()
@@ -42,14 +39,21 @@ func TestFailoverDrill(t *testing.T) {
 			s.cutZoneWithTwoMasters()
 		}},
 	} {
-		t.Run(scenario.name, func(t *testing.T) {
-			patroniArchive(t) // the images are built faster without a running lab
-			floatingArchive(t)
-			s := startSSHSite(t, lab.Options{}, "ledger")
-			s.berth(initArguments(s.Machines...))
-			scenario.run(deployFailoverSite(s))
-		})
+		t.Run(scenario.name, func(t *testing.T) { scenario.run(startFailoverSite(t)) })
 	}
+}
+
+// TestPowerCutsDrill measures how long examples/failover takes to serve again after the loss of each machine.
+//
+//tier:drill 3m
+func TestPowerCutsDrill(t *testing.T) { startFailoverSite(t).cutEachInTurn() }
+
+func startFailoverSite(t *testing.T) *failoverSite {
+	patroniArchive(t) // the images are built faster without a running lab
+	floatingArchive(t)
+	s := startSSHSite(t, lab.Options{}, "ledger")
+	s.berth(initArguments(s.Machines...))
+	return deployFailoverSite(s)
 }
 
 func (s *failoverSite) cutEachInTurn() {

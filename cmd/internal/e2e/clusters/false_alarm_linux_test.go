@@ -19,10 +19,9 @@ import (
 var stressDuration = flag.Duration("stress", 10*time.Minute, "how long TestFalseAlarmDrill slows its machines down")
 
 // TestFalseAlarmDrill slows all machines down without breaking any. Berth must not treat that as a failure.
+//
+//tier:drill 3m
 func TestFalseAlarmDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	t.Parallel()
 	for name, stress := range map[string]func(*drillSite){"cpu_starvation": starveMachines, "delay_and_loss": delayPackets} {
 		t.Run(name, func(t *testing.T) {

@@ -32,9 +32,6 @@ type floatingSite struct {
 
 // startFloatingSite starts a cluster with a site. The module is not applied yet.
 func startFloatingSite(t *testing.T, network lab.Network, entrance string, hookPackages ...string) *floatingSite {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	l := lab.New(t, lab.Options{Network: network})
 	s := &floatingSite{Lab: l, t: t, outside: l.Balancer, entrance: entrance}
 	s.outside.Run("systemctl stop haproxy")

@@ -26,6 +26,8 @@ func startSwitchedSite(t *testing.T) *floatingSite {
 }
 
 // TestFloatingMaintenanceDrill changes the module and the machines on a switch.
+//
+//tier:drill 3m
 func TestFloatingMaintenanceDrill(t *testing.T) {
 	s := startSwitchedSite(t)
 	const slow = 6 // longer than a move of the address
@@ -90,6 +92,8 @@ func (s *floatingSite) followNewMachine() {
 }
 
 // TestFloatingFailuresDrill breaks the holder of an address on a switch.
+//
+//tier:drill 3m
 func TestFloatingFailuresDrill(t *testing.T) {
 	s := startSwitchedSite(t)
 	s.killPrograms()

@@ -28,10 +28,9 @@ stateful_set "db" {
 
 // TestForgottenMoveDrill restores a state from before a move, after which the pod gets the moved data. Then
 // the node with the data misses a rotation of the CA, and joins again.
+//
+//tier:drill 3m
 func TestForgottenMoveDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	c := startReal(t, "bfo", "10.233.41.0/24", "10.190.0.0/16", "--services", "10.191.0.0/16", "--masters", "1", "--nodes", "2")
 	c.image("1", "")
 	in := func(name string) string { return filepath.Join(filepath.Dir(c.dir), name) }

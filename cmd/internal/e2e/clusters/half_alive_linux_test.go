@@ -3,7 +3,6 @@ package clusters
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -83,14 +82,21 @@ var halfAliveCellsOfCI = []string{"leader/dead", "follower/disk_full", "node/cut
 
 // TestHalfAliveDrill breaks one of three machines during a release, and repairs it afterwards. Clients request the site
 // through the balancer, and through its service on the other machines. Each cell has its own lab.
-func TestHalfAliveDrill(t *testing.T) {
+//
+//tier:drill 3m
+func TestHalfAliveDrill(t *testing.T) { runHalfAliveCells(t, false) }
+
+// TestHalfAlive runs the cells that TestHalfAliveDrill leaves to CI.
+func TestHalfAlive(t *testing.T) { runHalfAliveCells(t, true) }
+
+func runHalfAliveCells(t *testing.T, ofCI bool) {
 	t.Parallel()
 	for _, cell := range halfAliveCells {
 		name := cell.target.name + "/" + cell.name
+		if slices.Contains(halfAliveCellsOfCI, name) != ofCI {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
-			if os.Getenv("DRILLS") == "" && !slices.Contains(halfAliveCellsOfCI, name) {
-				t.Skip("make drills runs it")
-			}
 			t.Parallel()
 			site := startDrillSite(t, lab.Options{Disk: cell.fault.disk}, "")
 			d := &halfAliveDrill{drillSite: site, target: cell.target, failure: cell.fault}

@@ -58,10 +58,9 @@ backup "all" {
 
 // TestImageRecoveryDrill imports and backs up images while a node hangs, and then wipes all machines. The store is away
 // when the recovered cluster starts.
+//
+//tier:drill 3m
 func TestImageRecoveryDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	if _, err := exec.LookPath("buildah"); err != nil {
 		t.Skip("needs buildah")
 	}

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -17,10 +16,9 @@ import (
 
 // TestIncidentsDrill breaks the site of the production checklist. A webhook outside the cluster must learn of each incident
 // and of its end, and the evidence must outlast it.
+//
+//tier:drill 3m
 func TestIncidentsDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	for name, incident := range map[string]func(*checklistSite){
 		"errors":  (*checklistSite).releaseErrors,
 		"crashes": (*checklistSite).crashAndFailBackup,

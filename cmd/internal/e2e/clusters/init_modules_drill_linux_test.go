@@ -35,6 +35,8 @@ deployment "client" {
 `
 
 // TestDatabaseModulesDrill follows docs/databases.md, and asks psql and redis-cli for their data after each step.
+//
+//tier:drill 3m
 func TestDatabaseModulesDrill(t *testing.T) {
 	d := startInitDrill(t, 0)
 	d.debian("docker.io/library/redis:8", "-entrypoint", "/bin/busybox env", "redis-server")
@@ -104,9 +106,6 @@ type initDrill struct {
 }
 
 func startInitDrill(t *testing.T, number int) *initDrill {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	restictest.Require(t)
 	d := &initDrill{subnet: fmt.Sprintf("10.233.%d.", 236+number), config: filepath.Join(t.TempDir(), "wordcount"), stores: t.TempDir()}
 	d.realCluster = startReal(t, fmt.Sprint("ini", number), d.subnet+"0/24", fmt.Sprintf("10.%d.0.0/16", 62+number),

@@ -3,7 +3,6 @@ package clusters
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -127,10 +126,9 @@ func (x droppedImage) survivesDrain() {
 }
 
 // TestDroppedImageDrill loses the only node that has run an image, and then starts the image on nodes without a copy.
+//
+//tier:drill 3m
 func TestDroppedImageDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	shareMachine(t)
 	registry := registrytest.Start(t)
 	c := startReal(t, "bki", "10.230.61.0/24", "10.218.0.0/16", "--services", "10.219.0.0/16", "--masters", "1", "--nodes", "6", "--insecure", registry.Host)

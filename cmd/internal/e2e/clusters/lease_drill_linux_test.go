@@ -2,7 +2,6 @@ package clusters
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -21,10 +20,9 @@ const (
 
 // TestLeaseDrill disturbs the node of a single writer in several ways. The writer's log must never interleave with that
 // of its replacement, and the pods on the other nodes must keep running.
+//
+//tier:drill 3m
 func TestLeaseDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	const (
 		start = "systemctl start berth-node"
 		// This is what systemctl freeze does, which refuses to work beside cgroup v1.

@@ -3,7 +3,6 @@ package clusters
 import (
 	"flag"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,10 +17,9 @@ import (
 var allVariants = flag.Bool("machines.matrix", false, "run each scenario of TestMachinesDrill on both Debian releases and both networks")
 
 // TestMachinesDrill manages servers from a workstation. By default, each scenario runs in one of four variants.
+//
+//tier:drill 3m
 func TestMachinesDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	variants := map[string]lab.Options{
 		"12-switch": {Debian: 12, Network: lab.Switch},
 		"12-rented": {Debian: 12, Network: lab.Rented},

@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"testing"
 	"time"
 
@@ -129,10 +128,9 @@ func trustingOnly(root []byte) *tls.Config {
 
 // TestBlankServersDrill checks that the lab has the obstacles that the other drills rely on. With -lab.keep, it provides
 // blank servers for trials by hand, and the spare server n4 without packages.
+//
+//tier:drill 3m
 func TestBlankServersDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	shareMachine(t)
 	s := startSSHSite(t, lab.Options{}, "ledger")
 	n4 := s.AddMachine("n4", 14)

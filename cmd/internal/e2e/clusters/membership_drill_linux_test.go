@@ -2,7 +2,6 @@ package clusters
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
@@ -24,10 +23,8 @@ const (
 	rolesOfMachine = `berth cluster facts --jq '.roles | join(",")'`
 )
 
+//tier:drill 3m
 func TestMembershipDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	l := lab.New(t, lab.Options{})
 	d := membershipDrill{l, t, l.Machines[0], l.Machines[1], l.Machines[2]}
 	for _, m := range l.Machines {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -127,10 +126,9 @@ func (c *modelCluster) useAllOfNodes() {
 }
 
 // TestNetworkDrill covers the other topologies. Each works with the default flags, or Berth says what repairs it.
+//
+//tier:drill 3m
 func TestNetworkDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	for i, x := range []struct {
 		name, topology, master, advertise, mode string
 		then                                    func(*modelCluster)

@@ -51,22 +51,11 @@ backup "hourly" {
 }
 `
 
-// TestNewestDataDrill recovers last night's state after the loss of the master and a node. Since then, one volume
-// has had a backup in another store, one has moved to the surviving node, and one has been created.
-func TestNewestDataDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
-	recoverNewestData(t, false) // not in parallel, because the next test has the same addresses
-}
-
-// TestRecoveryWithAFailingStore is TestNewestDataDrill with a store that the recovery itself cannot read.
+// TestRecoveryWithAFailingStore recovers last night's state after the loss of the master and a node. Since then, one
+// volume has had a backup in another store, one has moved to the surviving node, and one has been created. That store
+// fails between the plan of the recovery and its approval.
 func TestRecoveryWithAFailingStore(t *testing.T) {
 	shareMachine(t)
-	recoverNewestData(t, true)
-}
-
-func recoverNewestData(t *testing.T, storeFailsFirst bool) {
 	needContainers(t)
 	const passphrase = "seven brown owls"
 	config, nightly, hourly := t.TempDir(), t.TempDir(), t.TempDir()
@@ -116,15 +105,11 @@ func recoverNewestData(t *testing.T, storeFailsFirst bool) {
 	c.must(0, c.dev("stop", "n1", "--kill")...)
 	c.must(0, c.dev("stop", "m1", "--kill")...)
 	rename(filepath.Join(c.dir, "m1"), filepath.Join(c.dir, "lost"))
-	recovery := []string{"cluster", "recover", "--from", nightly, "--lost-nodes", "n1", "--auto-approve", "--no-service",
+	recovery := []string{"cluster", "recover", "--from", nightly, "--lost-nodes", "n1", "--no-service",
 		"--master-data", filepath.Join(c.dir, "m1"), "--name", "m1", "--advertise", "10.233.127.11"}
-	if storeFailsFirst {
-		rename(hourly, hourly+"-away")
-		c.prints(0, hourly+" cannot be read", recovery...)
-	} else {
-		c.prints(0, "volume.hourly-0-data in "+hourly, recovery...)
-		rename(hourly, hourly+"-away")
-	}
+	c.prints(1, "volume.hourly-0-data in "+hourly, recovery...)
+	rename(hourly, hourly+"-away")
+	c.prints(0, hourly+" cannot be read", append(recovery, "--auto-approve")...)
 	c.must(0, c.dev("start", "m1")...)
 	c.eventually("the volume waits for the store", func() (string, bool) {
 		out := c.run("why", "volume/hourly-0-data").stdout
@@ -134,9 +119,7 @@ func recoverNewestData(t *testing.T, storeFailsFirst bool) {
 	if after, err := c.pod("moved-0"); err != nil || !after.Status.Started.Equal(before.Status.Started) {
 		t.Errorf("the pod with current data was started again at %s: %v", after.Status.Started, err)
 	}
-	if storeFailsFirst {
-		c.prints(1, "later-0-data: would start empty", applyAll...)
-	}
+	c.prints(1, "later-0-data: would start empty", applyAll...)
 	rename(hourly+"-away", hourly)
 	run(":", "evening", "hourly-0")
 	c.must(0, applyAll...)

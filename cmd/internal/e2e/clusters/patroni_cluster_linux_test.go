@@ -58,9 +58,6 @@ type patroniDrill struct {
 }
 
 func startPatroniDrill(t *testing.T, number int) *patroniDrill {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	restictest.Require(t)
 	d := &patroniDrill{out: t.TempDir(), givenUp: map[string]bool{}}
 	d.initDrill = &initDrill{subnet: fmt.Sprintf("10.233.%d.", 141+number), config: t.TempDir(), stores: t.TempDir()}

@@ -8,6 +8,8 @@ import (
 
 // TestPatroniMigrationDrill moves from the single server to the replicated module and back, as
 // docs/databases.md describes. The clients never stop trying to write.
+//
+//tier:drill 3m
 func TestPatroniMigrationDrill(t *testing.T) {
 	d := startPatroniDrill(t, 1)
 	d.addModule("postgresql")

@@ -2,7 +2,6 @@ package clusters
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -40,10 +39,9 @@ daemon_set "client" {
 `
 
 // TestSentinelDrill moves the primary of examples/sentinel in several ways, and checks what redis-cli sees.
+//
+//tier:drill 3m
 func TestSentinelDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	shareMachine(t)
 	needLoopDevices(t)
 	l := lab.New(t, lab.Options{})

@@ -2,7 +2,6 @@ package clusters
 
 import (
 	"net/http"
-	"os"
 	"testing"
 	"time"
 
@@ -10,10 +9,9 @@ import (
 )
 
 // TestRebootDrill drains, reboots and uncordons each machine behind a balancer that repeats no connection.
+//
+//tier:drill 3m
 func TestRebootDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	shareMachine(t)
 	s := startDrillSite(t, lab.Options{}, "")
 	s.recordings["new connections"] = s.Client.StartReads("http://site.test/")

@@ -53,10 +53,9 @@ service "web" {
 
 // TestRecoveryDrill follows docs/recovery.md after the loss of two of three masters, after the loss of
 // all masters with an older snapshot, and after a change of all addresses. No container may restart.
+//
+//tier:drill 3m
 func TestRecoveryDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	shareMachine(t)
 	const oldNet, newNet = "10.233.14.", "10.233.15."
 	c := startReal(t, "br", oldNet+"0/24", "10.214.0.0/16", "--services", "10.215.0.0/16", "--masters", "3", "--nodes", "3")

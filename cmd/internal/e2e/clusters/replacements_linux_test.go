@@ -2,7 +2,6 @@ package clusters
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -14,10 +13,9 @@ import (
 
 // TestReconnectDrill cuts all nodes off from the masters. No request may fail and no pod may restart, whether the nodes
 // return before or after the masters have given them up.
+//
+//tier:drill 3m
 func TestReconnectDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	t.Parallel()
 	s := startDrillSite(t, lab.Options{}, "")
 	web := watchService(s, "web", 3)
@@ -49,10 +47,9 @@ func TestReconnectDrill(t *testing.T) {
 }
 
 // TestBrokenNodeDrill crashes a pod on a node that cannot restart it, but continues to report.
+//
+//tier:drill 3m
 func TestBrokenNodeDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	t.Parallel()
 	for name, fault := range map[string]machineFault{"disk_full": fullDisk(nodeData), "disk_hung": hungDisk(nodeData)} {
 		t.Run(name, func(t *testing.T) {

@@ -15,6 +15,8 @@ import (
 
 // TestSmallCluster is the real cluster of make test. It plans, applies, rolls out and reverts, and after each step a
 // client asks the ingress which version runs.
+//
+//tier:basic
 func TestSmallCluster(t *testing.T) {
 	c := startReal(t, "bsm", "10.233.81.0/24", "10.182.0.0/16", "--services", "10.183.0.0/16", "--masters", "1", "--nodes", "2")
 	c.image("1", "")

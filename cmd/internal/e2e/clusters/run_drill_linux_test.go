@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -159,10 +158,9 @@ func (c *realCluster) awaitJob(job string, code int) string {
 }
 
 // TestRunDrill runs one-off commands through releases, signals, lost connections and a destroy.
+//
+//tier:drill 3m
 func TestRunDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	stack := t.TempDir()
 	writeFile(t, filepath.Join(stack, "main.hcl"), runStack)
 	c := startReal(t, "bru", "10.233.179.0/24", "10.46.0.0/16", "--services", "10.47.0.0/16", "--masters", "1", "--nodes", "2")

@@ -2,7 +2,6 @@ package clusters
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -48,10 +47,9 @@ backup "production" {
 
 // TestSecondClusterDrill backs up and verifies a volume whose sparse files are longer than its enforced size. Another
 // cluster then restores it from a read-only mount of the store, as docs/backups.md describes.
+//
+//tier:drill 3m
 func TestSecondClusterDrill(t *testing.T) {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	shareMachine(t)
 	const passphrase, readerKey = "seven brown owls", "only the volumes"
 	store := t.TempDir()

@@ -1,6 +1,7 @@
 package clusters
 
 import (
+	"flag"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -13,11 +14,19 @@ import (
 	"github.com/berthdev/berth/cmd/internal/tools/manual"
 )
 
+var onlyTutorialLab = flag.Bool("tutorial.blank", false, "end TestTutorialsDrill before its first step, so that -lab.keep provides its lab for trials")
+
 // TestTutorialsDrill follows the second and the third tutorial, and between them the recovery of a single server.
 // The commands, files and edits come from the pages. The test adds what they leave to the reader, and visits the
 // site from outside.
+//
+//tier:drill 3m
 func TestTutorialsDrill(t *testing.T) {
 	r := &tutorialReader{tutorialSite: startTutorialSite(t)}
+	r.workstation.Run("ssh ops@n1 'sudo -n true && ! command -v berth && ! command -v containerd'")
+	if *onlyTutorialLab {
+		return
+	}
 	e2e.DependOn(t, "testdata/tutorial")
 	r.workstation.UploadDirectory("testdata/tutorial", tutorialDirectory)
 	r.followServerTutorial()

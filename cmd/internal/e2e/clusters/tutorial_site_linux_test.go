@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"os/exec"
 	"testing"
 
@@ -35,9 +34,6 @@ type tutorialSite struct {
 }
 
 func startTutorialSite(t *testing.T) *tutorialSite {
-	if os.Getenv("DRILLS") == "" {
-		t.Skip("make drills runs it")
-	}
 	shareMachine(t)
 	s := &tutorialSite{sshSite: &sshSite{t: t}, hub: registrytest.Start(t), pager: &pager{t: t}}
 	ca := s.startCA()
@@ -102,12 +98,4 @@ func (s *tutorialSite) setRecord(host, address string) {
 func (s *tutorialSite) pointDomainTo(address string) {
 	s.setRecord(shopHost, address)
 	s.SetEntrance(address)
-}
-
-// TestTutorialPrerequisitesDrill checks that the tutorials begin with a blank server. With -lab.keep, it provides their
-// lab for trials by hand.
-func TestTutorialPrerequisitesDrill(t *testing.T) {
-	s := startTutorialSite(t)
-	s.workstation.Run("ssh ops@n1 'sudo -n true && ! command -v berth && ! command -v containerd'")
-	s.workstation.Run("buildah pull docker.io/library/python:3.13-slim")
 }

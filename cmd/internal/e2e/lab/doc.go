@@ -24,4 +24,6 @@
 // test prints the commands that open a shell on a machine and send a request as the client.
 //
 //	go test ./cmd/internal/e2e/clusters -v -timeout 0 -run '^TestLab$' -lab.keep 1h -lab.debian 13
+//
+//tier:long
 package lab

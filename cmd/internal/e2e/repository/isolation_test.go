@@ -27,6 +27,8 @@ var readersOfSettings = []string{
 }
 
 // TestTestsAreIsolated requires an isolated environment in each test binary that links one of readersOfSettings.
+//
+//tier:long
 func TestTestsAreIsolated(t *testing.T) {
 	const binaries = `{{if eq .Name "main"}}{{.ImportPath}} {{join .Deps " "}}{{end}}`
 	out, err := exec.Command("go", "list", "-test", "-f", binaries, e2e.Root+"/...").Output()

@@ -15,6 +15,8 @@ import (
 
 // TestPackage: `make package` writes a package that has what a machine needs, and a binary that
 // knows the package's version.
+//
+//tier:long
 func TestPackage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the package")

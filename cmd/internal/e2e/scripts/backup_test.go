@@ -29,22 +29,24 @@ import (
 //	save STORE PASSPHRASE VOLUME FILES
 //	                             save a directory as a node saves the volume NAMESPACE/NAME
 //	cluster [NODES TIMEOUT]      start a master with simulated nodes, by default one that is never lost
+func TestBackups(t *testing.T) { runBackupScripts(t, "testdata/backups/*.txtar") }
+
+// TestPassphraseDrill changes the passphrase of a store. It is slow because restic creates real keys.
 //
-// Scripts named *_drill run only if DRILLS is set, because restic takes seconds to create a real key.
-func TestBackups(t *testing.T) {
+//tier:drill 3m
+func TestPassphraseDrill(t *testing.T) { runBackupScripts(t, "testdata/drills/passphrase.txtar") }
+
+func runBackupScripts(t *testing.T, pattern string) {
 	if testing.Short() {
 		t.Skip("-short runs only the basic scripts")
 	}
 	restictest.Require(t)
-	files, err := filepath.Glob("testdata/backups/*.txtar")
+	files, err := filepath.Glob(pattern)
 	if err != nil || len(files) == 0 {
 		t.Fatal("there are no scripts", err)
 	}
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txtar"), func(t *testing.T) {
-			if strings.HasSuffix(file, "_drill.txtar") && os.Getenv("DRILLS") == "" {
-				t.Skip("make drills runs it")
-			}
 			if script, _ := os.ReadFile(file); strings.Contains(string(script), "\ns3\n") {
 				restictest.RequireS3(t) // a verb cannot skip the test
 			}

@@ -88,8 +88,15 @@ var images = fake.Script{
 //	job CLAIM=VALUE…            the job that it runs from now on
 //	identity FILE               write the job's identity token
 //	workflow STATUS FILE …      run a GitHub workflow's steps; their output is in the file log
-func TestScripts(t *testing.T) {
-	files, err := filepath.Glob("testdata/*.txtar")
+func TestScripts(t *testing.T) { runScripts(t, "testdata/*.txtar") }
+
+// TestBasicScripts runs the scripts of make test, which have the same commands.
+//
+//tier:basic
+func TestBasicScripts(t *testing.T) { runScripts(t, "testdata/basic/*.txtar") }
+
+func runScripts(t *testing.T, pattern string) {
+	files, err := filepath.Glob(pattern)
 	if err != nil || len(files) == 0 {
 		t.Fatal("there are no scripts", err)
 	}

@@ -77,6 +77,8 @@ import (
 //	is TEXT                  the description of the cluster contains the text
 //	lacks TEXT               it does not contain it
 //	exists OBJECT            the cluster has the object: service/default/db
+//
+//tier:long
 func TestCases(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(paths) == 0 {

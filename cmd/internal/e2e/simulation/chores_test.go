@@ -133,6 +133,8 @@ func (a actor) doChores() {
 }
 
 // TestChores concentrates on a moment that few seeds of TestSimulation reach.
+//
+//tier:long
 func TestChores(t *testing.T) {
 	m, total := newMasters(t), counts{}
 	for seed := range seeds.Each(t, 100) {

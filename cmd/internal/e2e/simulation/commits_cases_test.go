@@ -22,6 +22,8 @@ import (
 //
 // The file of the stack platform has only the version for platformFiles. No case may have to confirm that a
 // workload starts without its data.
+//
+//tier:long
 func TestCommitCases(t *testing.T) {
 	paths, err := filepath.Glob("testdata/commits/*.txtar")
 	if err != nil || len(paths) == 0 {

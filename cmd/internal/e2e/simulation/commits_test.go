@@ -35,6 +35,8 @@ const stepsPerHistory = 10
 
 // TestCommits deploys random histories of commits to an environment, and returns to earlier commits. Each result is
 // compared with what the same commit gives on an empty cluster.
+//
+//tier:long
 func TestCommits(t *testing.T) {
 	c, total := newClusters(t), counts{}
 	for seed := range seeds.Each(t, 20) {

@@ -53,6 +53,8 @@ var exempt = map[string]string{
 
 // TestEverythingIsGenerated compares what the generated configurations really contain with all kinds,
 // fields and enumerated values that the tags of package object declare.
+//
+//tier:long
 func TestEverythingIsGenerated(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it loads many configurations")

@@ -90,6 +90,8 @@ func TestReleaseThatIsSlowerThanItsForecast(t *testing.T) {
 }
 
 // TestFullStacks runs failing releases of nearly full stacks, which the other scenarios seldom have.
+//
+//tier:long
 func TestFullStacks(t *testing.T) {
 	m, total := newMasters(t), counts{}
 	for seed := range seeds.Each(t, 40) {

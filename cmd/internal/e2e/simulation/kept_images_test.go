@@ -54,6 +54,8 @@ const (
 
 // TestImagesAreKept runs the leader's work on images during random releases and failures. The registry deletes its image
 // after the first pull, each build is uploaded once, and the nodes delete every image that the masters do not ask for.
+//
+//tier:long
 func TestImagesAreKept(t *testing.T) {
 	releases := buildsInQuota + 1
 	if testing.Short() {

@@ -12,6 +12,8 @@ import (
 
 // TestPrimaries takes a replicated database through random releases, operations and failures. TestSimulation has such
 // sets too, but few of its steps concern them.
+//
+//tier:long
 func TestPrimaries(t *testing.T) {
 	m, total := newMasters(t), counts{}
 	for seed := range seeds.Each(t, 20) {

@@ -181,9 +181,31 @@ func (s scenario) shrink(m *masters, failed *world) *world {
 }
 
 // TestSimulation runs random scenarios through the whole system; see the comment of the package.
+//
+//tier:long
 func TestSimulation(t *testing.T) {
-	var list []*scenario
+	total := runScenarios(t, drawScenarios(t))
+	if seeds.Standard() && !t.Failed() {
+		checkEverythingHappened(t, total)
+	}
+}
+
+// TestFirstScenarios runs a fifth of TestSimulation in make test.
+func TestFirstScenarios(t *testing.T) {
+	if !seeds.Standard() {
+		t.Skip("TestSimulation runs the same scenarios")
+	}
+	list := drawScenarios(t)
+	runScenarios(t, list[:len(list)/5])
+}
+
+func drawScenarios(t *testing.T) (list []*scenario) {
 	rapid.Check(t, func(t *rapid.T) { list = append(list, scenarios.Draw(t, "scenario")) })
+	return list
+}
+
+// runScenarios reports the scenarios that fail, and returns how often each kind of event has happened.
+func runScenarios(t *testing.T, list []*scenario) counts {
 	results, failed := make([]counts, len(list)), make([]*world, len(list))
 	pool := newPool(t)
 	_ = parallel.Each(len(list), func(i int) error {
@@ -214,12 +236,12 @@ func TestSimulation(t *testing.T) {
 			t.Logf("%7d %s", total[name], name)
 		}
 	}
-	if seeds.Standard() && !t.Failed() {
-		checkEverythingHappened(t, total)
-	}
+	return total
 }
 
 // A failure can be shrunk and repeated only if a scenario does the same in every run.
+//
+//tier:long
 func TestRunsAreRepeatable(t *testing.T) {
 	first, second := newMasters(t), newMasters(t)
 	for seed := range 3 {

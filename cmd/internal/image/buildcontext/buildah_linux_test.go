@@ -18,6 +18,8 @@ import (
 )
 
 // COPY . yields the same from the copy as from the original directory, except for Berth's own files.
+//
+//tier:long
 func TestCopyEqualsDirectBuild(t *testing.T) {
 	env := buildertest.Buildah(t)
 	for seed := range seeds.Each(t, 2) {

@@ -32,6 +32,8 @@ import (
 var ownBuilder = flag.Bool("own-builder", false, "run all tests, with the builder that the environment selects instead of a private Buildah")
 
 // TestRealBuilder reads the results with tar, go-containerregistry and a real registry.
+//
+//tier:long
 func TestRealBuilder(t *testing.T) {
 	if !*ownBuilder {
 		for _, entry := range buildertest.Buildah(t) {

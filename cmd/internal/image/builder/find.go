@@ -2,6 +2,8 @@
 //
 // It runs one build for each platform, and takes only the configuration and the layers from the result. It writes the
 // manifests itself, so that a digest does not depend on the builder's store, compression or attestations.
+//
+//tier:long
 package builder
 
 import (

@@ -107,6 +107,8 @@ func TestLogins(t *testing.T) {
 
 // A registry that lets everyone in needs no helper that works; another one says what is wrong
 // with it.
+//
+//tier:long
 func TestDigestsWithHelpers(t *testing.T) {
 	helpers(t)
 	server := func(private bool) string {

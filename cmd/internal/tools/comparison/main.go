@@ -1,6 +1,8 @@
 // Command comparison converts Kubernetes manifests, runs them on Berth, and compares what their containers observe
 // with the recorded answers of Kubernetes. It can also record those answers again. It uses both systems through
 // their command lines, and testdata/README.md describes its files.
+//
+//tier:long
 package main
 
 import (

@@ -1,6 +1,8 @@
 // Command soak runs all random tests with fresh seeds for a given time; make soak calls it. It
 // finds the tests in the source: they are those that take their seeds from rapid or from package
 // seeds. The simulation of the whole system gets half of the time, and the others share the rest.
+//
+//tier:long
 package main
 
 import (

@@ -1,5 +1,7 @@
 // Command testsummary counts the tests in files with the output of go test -json, and lists those that were skipped or
 // left out. In CI it fails if a test was skipped because the machine lacks something, such as root or a program.
+//
+//tier:long
 package main
 
 import (
@@ -9,6 +11,8 @@ import (
 	"io"
 	"os"
 	"strings"
+
+	"github.com/berthdev/berth/cmd/internal/tools/testlist"
 )
 
 type options struct {
@@ -84,4 +88,15 @@ func main() {
 		fmt.Fprintln(os.Stderr, "testsummary:", err)
 		os.Exit(1)
 	}
+}
+
+// declaredTests returns the tests that make test and make test-all have to run, ordered by package.
+func declaredTests(pattern string) (tests []test, _ error) {
+	all, err := testlist.Load(pattern)
+	for _, t := range all {
+		if t.Tier != testlist.Drill {
+			tests = append(tests, newTest(t.Package, t.Name))
+		}
+	}
+	return tests, err
 }

@@ -185,6 +185,8 @@ func checkInert(t *testing.T, text string, doc *html.Node) {
 
 // A plan of ten thousand changes is one file of limited size: it begins with what is
 // destroyed, and says what it leaves out.
+//
+//tier:long
 func TestPlanOfAnySizeIsAPage(t *testing.T) {
 	plan := release(10_000)
 	for i := range 3000 {

@@ -1,6 +1,10 @@
 // Package progress says how far a revision has come and how it ended. It derives the state of each
 // change from the revision and the current objects. The terminal and the web page both use it, so that
 // they agree.
+//
+// Its tests are slow to build, because they compile the packages that import it again.
+//
+//tier:long
 package progress
 
 import (

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Usage, at the top of the repository: tests.sh DIR PACKAGE...
 #
-# Runs the tests of the packages that need root and do not match $SKIP on the machine in DIR, and then TestSmallCluster.
+# Runs the basic tests of the packages that need root on the machine in DIR, and then TestSmallCluster.
 set -eu
 dir=$1 go=${GO:-go} clusters=./cmd/internal/e2e/clusters
 shift
@@ -15,7 +15,9 @@ chmod -R a+rX "$files"
 
 # Emulation is too slow for all tests. Those that need root are the ones that skip themselves here without it.
 for package; do
-	if ! output=$(cd "$files/$package" && setpriv --reuid 65534 --regid 65534 --clear-groups "$PWD/package.test" -test.v -test.skip "$SKIP" 2>&1); then
+	basic=$("$go" run ./cmd/internal/tools/tiers -packages "$package")
+	[ -n "$basic" ] || continue
+	if ! output=$(cd "$files/$package" && setpriv --reuid 65534 --regid 65534 --clear-groups "$PWD/package.test" -test.v "${basic%% *}" 2>&1); then
 		printf '%s\n' "$output" "The tests of $package fail without root." >&2
 		exit 1
 	fi

@@ -1,4 +1,4 @@
-package repository
+package platforms
 
 import (
 	"os"
@@ -6,8 +6,11 @@ import (
 
 	"golang.org/x/tools/go/packages"
 
-	"github.com/berthdev/berth/cmd/internal/e2e"
+	"github.com/berthdev/berth/cluster/clustertest/testenv"
+	_ "github.com/berthdev/berth/cmd/internal/cli/root" // The cached result ends when the program changes.
 )
+
+func TestMain(m *testing.M) { os.Exit(testenv.Run(m)) }
 
 // TestOtherPlatforms type-checks the program and all its dependencies for the other operating systems of a release.
 // That finds what their compilers would refuse, in a fraction of the time of make cross.
@@ -17,7 +20,7 @@ func TestOtherPlatforms(t *testing.T) {
 	}
 	for _, system := range []string{"darwin", "windows"} {
 		env := append(os.Environ(), "GOOS="+system, "GOARCH=amd64", "CGO_ENABLED=0")
-		program, err := packages.Load(&packages.Config{Mode: packages.LoadAllSyntax &^ packages.NeedTypesInfo, Dir: e2e.Root, Env: env}, "./cmd/berth")
+		program, err := packages.Load(&packages.Config{Mode: packages.LoadAllSyntax &^ packages.NeedTypesInfo, Dir: "../../../..", Env: env}, "./cmd/berth")
 		if err != nil || len(program) != 1 {
 			t.Fatalf("%s: found %d packages: %v", system, len(program), err)
 		}
