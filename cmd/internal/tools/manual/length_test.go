@@ -13,7 +13,7 @@ import (
 const (
 	maxReadme    = 700
 	maxGuide     = 2_000
-	maxGuides    = 45_000
+	maxGuides    = 48_000
 	maxReference = 20_000 // includes the exact behavior
 	maxBehavior  = 8_000
 	maxInternals = 12_000

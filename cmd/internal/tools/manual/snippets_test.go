@@ -124,6 +124,7 @@ func validate(t *testing.T, blocks []Block) (problems []string) {
 	dir, loads := filepath.Join(t.TempDir(), "shop"), false
 	var found object.Diagnostics
 	for i, b := range blocks {
+		b.Text = strings.ReplaceAll(b.Text, versionPlaceholder, "1.2.3")
 		name, text := cmp.Or(b.Options["file"], fmt.Sprintf("block%d.hcl", i+1)), []byte(complete(b.Text, b.Options["in"]))
 		path := filepath.Join(dir, name)
 		if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, text, 0o600)); err != nil {
