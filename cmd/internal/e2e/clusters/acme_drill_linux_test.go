@@ -136,7 +136,7 @@ func (d *certificateDrill) keys(n ingressNode) []string {
 
 // TestCertificateDrill moves sites to ACME while the CA cannot reach them, and then renews and changes their certificates.
 //
-//tier:drill 3m
+//tier:drill 1m
 func TestCertificateDrill(t *testing.T) {
 	d := startCertificateDrill(t, "2")
 	n1, n2 := d.nodes[0], d.nodes[1]

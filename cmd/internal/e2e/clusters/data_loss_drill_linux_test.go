@@ -43,7 +43,7 @@ backup "store" {
 // failovers in a random order, it loses machines and follows docs/recovery.md. Each confirmed row that is still on
 // a disk or in a store must then be in both members. DRILL_SEED repeats the steps of an earlier run.
 //
-//tier:drill 3m
+//tier:drill 7m
 func TestDataLossDrill(t *testing.T) {
 	restictest.Require(t)
 	t.Parallel()

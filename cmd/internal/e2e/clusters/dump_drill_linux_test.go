@@ -185,7 +185,7 @@ func (d dumpDrill) restartAgent() {
 
 // TestDumpDrill saves and restores PostgreSQL by commands that succeed, fail and are interrupted.
 //
-//tier:drill 3m
+//tier:drill 4m
 func TestDumpDrill(t *testing.T) {
 	const dump = "dump=pg_dump -Fc shop"
 	restore := []string{"backup", "restore", "db-0-data", "--auto-approve"}
@@ -261,7 +261,7 @@ func TestDumpDrill(t *testing.T) {
 
 // TestDumpRecoveryDrill recovers the replicated example from its dumps, after the loss of all machines.
 //
-//tier:drill 3m
+//tier:drill 2m
 func TestDumpRecoveryDrill(t *testing.T) {
 	restictest.Require(t)
 	shareMachine(t)

@@ -22,7 +22,7 @@ const (
 // TestFailoverDrill takes machines away from examples/failover and from weaker sites, and compares what clients see with
 // the verdicts of plan node-loss. The scenarios measure seconds, so they run one after the other.
 //
-//tier:drill 3m
+//tier:drill 22m
 func TestFailoverDrill(t *testing.T) {
 	for _, scenario := range []struct {
 		name string
@@ -45,7 +45,7 @@ func TestFailoverDrill(t *testing.T) {
 
 // TestPowerCutsDrill measures how long examples/failover takes to serve again after the loss of each machine.
 //
-//tier:drill 3m
+//tier:drill 24m
 func TestPowerCutsDrill(t *testing.T) { startFailoverSite(t).cutEachInTurn() }
 
 func startFailoverSite(t *testing.T) *failoverSite {

@@ -139,7 +139,7 @@ func providerError(w http.ResponseWriter, status int, code string) {
 
 // TestFloatingRecordDrill lets nsupdate change a record in BIND, which curl resolves through Unbound.
 //
-//tier:drill 3m
+//tier:drill 4m
 func TestFloatingRecordDrill(t *testing.T) {
 	const name, ttl = "entrance.shop.test", 20 // longer than the default drain_delay
 	s := startFloatingSite(t, lab.Rented, name, "bind9-dnsutils")

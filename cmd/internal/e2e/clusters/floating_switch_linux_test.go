@@ -27,7 +27,7 @@ func startSwitchedSite(t *testing.T) *floatingSite {
 
 // TestFloatingMaintenanceDrill changes the module and the machines on a switch.
 //
-//tier:drill 3m
+//tier:drill 4m
 func TestFloatingMaintenanceDrill(t *testing.T) {
 	s := startSwitchedSite(t)
 	const slow = 6 // longer than a move of the address
@@ -93,7 +93,7 @@ func (s *floatingSite) followNewMachine() {
 
 // TestFloatingFailuresDrill breaks the holder of an address on a switch.
 //
-//tier:drill 3m
+//tier:drill 7m
 func TestFloatingFailuresDrill(t *testing.T) {
 	s := startSwitchedSite(t)
 	s.killPrograms()

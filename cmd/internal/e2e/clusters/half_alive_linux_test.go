@@ -83,7 +83,7 @@ var halfAliveCellsOfCI = []string{"leader/dead", "follower/disk_full", "node/cut
 // TestHalfAliveDrill breaks one of three machines during a release, and repairs it afterwards. Clients request the site
 // through the balancer, and through its service on the other machines. Each cell has its own lab.
 //
-//tier:drill 3m
+//tier:drill 12m
 func TestHalfAliveDrill(t *testing.T) { runHalfAliveCells(t, false) }
 
 // TestHalfAlive runs the cells that TestHalfAliveDrill leaves to CI.

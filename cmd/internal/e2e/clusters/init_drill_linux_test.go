@@ -23,7 +23,7 @@ import (
 
 // TestInitDrill takes examples/wordcount from its Dockerfile through good and bad releases, and through a recovery.
 //
-//tier:drill 3m
+//tier:drill 8m
 func TestInitDrill(t *testing.T) {
 	d := &wordcountDrill{initDrill: startInitDrill(t, 1)}
 	d.deploy()

@@ -17,7 +17,7 @@ const (
 // TestPatroniDrill takes the module postgresql-replicated through changes and failures while clients write. After each
 // case, PostgreSQL must have one primary, and each member must have all confirmed rows.
 //
-//tier:drill 3m
+//tier:drill 16m
 func TestPatroniDrill(t *testing.T) {
 	d := startPatroniDrill(t, 0)
 	d.addModule(patroniModule)

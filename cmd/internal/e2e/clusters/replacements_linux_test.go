@@ -14,7 +14,7 @@ import (
 // TestReconnectDrill cuts all nodes off from the masters. No request may fail and no pod may restart, whether the nodes
 // return before or after the masters have given them up.
 //
-//tier:drill 3m
+//tier:drill 8m
 func TestReconnectDrill(t *testing.T) {
 	t.Parallel()
 	s := startDrillSite(t, lab.Options{}, "")
@@ -48,7 +48,7 @@ func TestReconnectDrill(t *testing.T) {
 
 // TestBrokenNodeDrill crashes a pod on a node that cannot restart it, but continues to report.
 //
-//tier:drill 3m
+//tier:drill 2m
 func TestBrokenNodeDrill(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]machineFault{"disk_full": fullDisk(nodeData), "disk_hung": hungDisk(nodeData)} {

@@ -38,7 +38,7 @@ deployment "reader" {
 // TestRotationDrill rotates the CA and the encryption key while requests pass through a service and
 // clients write. One node is offline, and returns first before and then after the retirement of a CA.
 //
-//tier:drill 3m
+//tier:drill 2m
 func TestRotationDrill(t *testing.T) {
 	c := startReal(t, "by", "10.233.16.0/24", "10.224.0.0/16", "--services", "10.225.0.0/16", "--masters", "3", "--nodes", "3")
 	program, tmp := c.image("1", ""), filepath.Dir(c.dir)

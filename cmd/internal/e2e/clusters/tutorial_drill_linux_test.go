@@ -20,7 +20,7 @@ var onlyTutorialLab = flag.Bool("tutorial.blank", false, "end TestTutorialsDrill
 // The commands, files and edits come from the pages. The test adds what they leave to the reader, and visits the
 // site from outside.
 //
-//tier:drill 3m
+//tier:drill 11m
 func TestTutorialsDrill(t *testing.T) {
 	r := &tutorialReader{tutorialSite: startTutorialSite(t)}
 	r.workstation.Run("ssh ops@n1 'sudo -n true && ! command -v berth && ! command -v containerd'")
