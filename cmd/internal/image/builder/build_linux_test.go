@@ -29,7 +29,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 )
 
-var ownBuilder = flag.Bool("own-builder", false, "run all tests, with the builder that the environment selects instead of a private Buildah")
+var ownBuilder = flag.Bool("own-builder", false, "run all tests, with the builder that make compose has started instead of a private Buildah")
 
 // TestRealBuilder reads the results with tar, go-containerregistry and a real registry.
 //
