@@ -19,9 +19,15 @@ fi
 tar -cf - --exclude testdata --exclude '*_test.go' go.mod go.sum cluster cmd examples hcl node planner | tar -xof - -C "$copy"
 chmod -R u=rwX,go=rX "$copy"
 
-rm -rf "$share"/source-*
-mv "$copy" "$share/source-$version"
+current=$share/source-$version
+rm -rf "$current"
+mv "$copy" "$current"
 install -m 755 "$program" "$prefix/bin/berth"
+
+# The previous program needs its source until it has been replaced.
+for source in "$share"/source-*; do
+  [ "$source" = "$current" ] || rm -rf "$source"
+done
 
 echo "Installed Berth $version as $prefix/bin/berth."
 if [ ! "$(command -v berth)" -ef "$prefix/bin/berth" ]; then
