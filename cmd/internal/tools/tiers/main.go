@@ -76,6 +76,9 @@ func executeAll(command []string, runs [][]string) error {
 	for _, arguments := range runs {
 		failures = append(failures, execute(command, arguments, events, shown))
 	}
+	if strings.Contains(*only, "/") && !shown.ranSubtest {
+		failures = append(failures, fmt.Errorf("no subtest matches %q", *only))
+	}
 	if len(shown.failed) > 0 {
 		fmt.Printf("\nFailed:\n    %s\n", strings.Join(shown.failed, "\n    "))
 	}

@@ -27,6 +27,8 @@ type progress struct {
 	failed []string           // the names of tests and packages
 	held   map[string][]event // the output of each running package
 	passed map[[2]string]bool // by package and test; includes those that were skipped
+
+	ranSubtest bool
 }
 
 func (p *progress) follow(events io.Reader) error {
@@ -52,6 +54,7 @@ func (p *progress) add(e event) {
 	if e.Action == "fail" {
 		p.failed = append(p.failed, e.name())
 	}
+	p.ranSubtest = p.ranSubtest || e.Action == "run" && strings.Contains(e.Test, "/")
 	if p.show == "output" || e.Action == "build-output" {
 		fmt.Fprint(p.out, e.Output)
 		return
