@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -148,5 +149,21 @@ func TestStickyCookie(t *testing.T) {
 	a := w.get("h", "/app", with)
 	if p := a.saw(t).Pod; p == mine || len(a.Cookies()) != 1 {
 		t.Errorf("%s %v", p, a.Cookies())
+	}
+}
+
+func TestStickyCookieStaysOutOfSharedCaches(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cache-Control", r.URL.RawQuery)
+	}))
+	defer server.Close()
+	w := newWorld(t)
+	w.service("web", map[string]string{"web-1-0": server.Listener.Addr().String()})
+	w.ingress("shop", simple("h", object.IngressPath{Path: "/", Service: "web", Sticky: &object.Sticky{Cookie: "berth"}}))
+	w.apply()
+	for control, cookies := range map[string]int{"Public,max-age=60": 0, "s-maxage=60": 0, "public,max-age=0": 1, "private,max-age=60": 1, "": 1} {
+		if got := w.get("h", "/?"+control).Cookies(); len(got) != cookies {
+			t.Errorf("Cache-Control: %s: got the cookies %v", control, got)
+		}
 	}
 }
