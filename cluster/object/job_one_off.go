@@ -12,6 +12,8 @@ type OneOff struct {
 	Workload  Ref    `json:"workload"`
 	Container string `json:"container,omitempty"` // that runs the command; default: the first that is not a sidecar
 	Program   string `json:"program"`             // without its arguments, which may be secret
+	// WithEntrypoint passes the command to the entrypoint of the image, which it replaces by default.
+	WithEntrypoint bool `json:"with_entrypoint,omitempty"`
 	// LeftOut names the volumes and containers of the workload that the pod lacks, each with the reason. The masters set it.
 	LeftOut []string `json:"left_out,omitempty"`
 }

@@ -130,6 +130,8 @@ type DeploymentStatus struct {
 	Baseline *Baseline `json:"baseline,omitempty" older:"omit"`
 	// Completed is the version, as in Set, whose pods have all completed; see PodTemplate.MayComplete.
 	Completed string `json:"completed,omitempty" older:"omit"`
+	// FrontPageWorks means that the front page of the proven version last answered below 400; see HTTPProbe.FrontPage.
+	FrontPageWorks bool `json:"front_page_works,omitempty" older:"omit"`
 	// Wait is WaitImage while ready pods stay until the images of their successors have arrived.
 	Wait Wait `json:"wait,omitempty" older:"omit"`
 }

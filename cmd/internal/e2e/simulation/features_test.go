@@ -205,7 +205,7 @@ var features = []feature{
 	{"port", 2, longRunning, inContainer, []string{`port "http" { port = 80 }`, "port \"dns\" {\nport = 53\nprotocol = \"udp\"\nhost_port = 53\n}"}},
 	{"probe", 8, longRunning, inContainer, []string{
 		"readiness {\ntcp { port = 80 }\n}",
-		"readiness {\ndelay = \"2s\"\nperiod = \"1s\"\nsuccess = 2\nhttp { port = 80 }\n}",
+		"readiness {\ndelay = \"2s\"\nperiod = \"1s\"\nsuccess = 2\nhttp {\nport = 80\nfront_page = true\n}\n}",
 		"startup {\nexec { command = [\"true\"] }\n}",
 		"readiness {\ngrpc {\nport = 80\nservice = \"shop\"\n}\n}",
 	}},
