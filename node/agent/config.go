@@ -47,6 +47,8 @@ type Config struct {
 	// Connections returns the number of open connections to the network namespace at a path. If
 	// nil, pods are stopped without waiting for open connections.
 	Connections func(path string) (int, error)
+	// Listeners returns the TCP addresses on which that namespace listens, to explain a failing probe. Optional.
+	Listeners func(path string) ([]netip.AddrPort, error)
 	// Guard applies network policies to pods; usually it is also one of the Tools. Without it the
 	// node enforces no network policies.
 	Guard Guard

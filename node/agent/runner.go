@@ -369,6 +369,7 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 		r.status.State, r.status.ID, r.status.Started, r.status.Finished = "running", started.ID, began, time.Time{}
 		r.status.Restarts = r.restartsAt(r.attempt)
 		r.status.ExitCode, r.status.Reason, r.status.Message = 0, "", ""
+		r.status.Databases = nil
 		if started.Image != "" {
 			r.status.Image = started.Image
 		}

@@ -21,7 +21,7 @@ func (r *runner) probe(ctx context.Context, id string, sick chan<- string) {
 		}
 		command := kind + ".exec.command"
 		repeat := r.w.a.cfg.Prober.Watch
-		if prober, ok := r.w.a.cfg.Prober.(lifeProber); ok && kind != "readiness" {
+		if prober, ok := r.w.a.cfg.Prober.(lifeProber); ok {
 			repeat = prober.WatchLife
 		}
 		repeat(ctx, r.w.id+"/"+r.c.Name+"/"+kind, r.w.address, q, r.exec(id, r.programOf(command)), func(good bool, why string) {
@@ -57,20 +57,7 @@ func (r *runner) probe(ctx context.Context, id string, sick chan<- string) {
 	}
 	var wg sync.WaitGroup
 	if p := r.c.Readiness; p != nil {
-		wg.Go(func() {
-			watch(ctx, "readiness", p, func(good bool, why string) {
-				r.w.change(func(*object.PodStatus) {
-					if ctx.Err() != nil {
-						return
-					}
-					r.ready = good
-					r.status.Message = prefixed("readiness probe: ", why)
-					if good {
-						delete(r.w.troubles, r.c.Name)
-					}
-				})
-			})
-		})
+		wg.Go(func() { r.watchReadiness(ctx, id, p) })
 	}
 	if p := r.c.Liveness; p != nil {
 		wg.Go(func() {

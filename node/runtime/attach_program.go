@@ -16,8 +16,11 @@ import (
 
 // withAttachedCommand makes the command of a client that of the container. It runs under the init program if the node
 // has one, because the first process of a container ignores Ctrl-C unless it has a handler.
-func withAttachedCommand(s container.Spec) container.Spec {
+func withAttachedCommand(s container.Spec, entrypoint []string) container.Spec {
 	c := *s.Attached
+	if s.KeepsEntrypoint {
+		c.Args = slices.Concat(entrypoint, c.Args)
+	}
 	if program, err := initMount(); err == nil {
 		c.Args = slices.Concat([]string{initTarget, "-g", "--"}, c.Args) // -g signals the children too, as a terminal does
 		s.Mounts = append(slices.Clone(s.Mounts), program)

@@ -49,9 +49,6 @@ func (r *Runtime) StartContainer(ctx context.Context, s container.Spec) (contain
 			return container.Started{}, err
 		}
 	}
-	if s.Attached != nil {
-		s = withAttachedCommand(s)
-	}
 	if err := r.joinPID(ctx, &s); err != nil {
 		return container.Started{}, err
 	}
@@ -80,6 +77,9 @@ func (r *Runtime) StartContainer(ctx context.Context, s container.Spec) (contain
 	}
 	if err := r.checkAccess(ctx, s.Image, img.Target().Digest, s.Pod.Namespace); err != nil { // its tag may have moved since the pull
 		return container.Started{}, err
+	}
+	if s.Attached != nil {
+		s = withAttachedCommand(s, conf.config.Entrypoint)
 	}
 	signal = cmp.Or(signal, conf.config.StopSignal, "SIGTERM")
 	m := &monitor{

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -25,6 +26,7 @@ type monitor struct {
 	id     string
 	signal string // default stop signal
 	ended  chan struct{}
+	layer  atomic.Pointer[writableLayer] // nil before the first search for databases
 
 	mu      sync.Mutex
 	status  container.Status
