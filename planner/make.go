@@ -121,6 +121,7 @@ func (m *Planner) forecast(p *object.Plan) (err error) {
 		m.warnOfCrowdedMembers(p)
 		m.warnOfMovedHostPorts(p)
 		m.reviewBackups(p)
+		m.warnOfLostDatabases(p)
 		m.warnOfGaps(p)
 		m.announceSwitchovers(p)
 		m.warnOfClosedServices(p)
