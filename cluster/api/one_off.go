@@ -42,7 +42,7 @@ func (s *Server) postOneOff(ctx context.Context, in *oneOffInput) (*answer[objec
 		if err != nil {
 			return err
 		}
-		job = oneoff.Job(v, workload, container, program)
+		job = oneoff.Job(v, workload, object.OneOff{Container: container, Program: program, WithEntrypoint: q.WithEntrypoint})
 		pod := &object.Pod{
 			Meta: object.Meta{Kind: object.KindPod, Namespace: job.Namespace, Name: job.Name, Labels: job.Spec.Pod.Labels, Owner: job.Ref()},
 		}

@@ -20,12 +20,13 @@ const (
 )
 
 // Job returns the job that runs a program in a container of a workload. The workload must include its template.
-func Job(v *state.Snapshot, workload object.Object, container, program string) *object.Job {
+func Job(v *state.Snapshot, workload object.Object, request object.OneOff) *object.Job {
 	ref := workload.Ref()
 	name := freeName(v, ref)
-	d := &derivation{pod: *object.TemplateOf(workload)}
+	d := &derivation{pod: *object.TemplateOf(workload), keepsEntrypoint: request.WithEntrypoint}
 	d.dropExclusiveVolumes(v, ref.Namespace)
-	d.chooseContainers(container)
+	d.chooseContainers(request.Container)
+	request.Workload, request.LeftOut = ref, d.leftOut
 
 	pod := d.pod
 	pod.Labels = object.UnionLabels(map[string]string{object.LabelOneOff: name}, controller.PodLabels(workload))
@@ -39,8 +40,8 @@ func Job(v *state.Snapshot, workload object.Object, container, program string) *
 	return &object.Job{
 		Meta: object.Meta{Kind: object.KindJob, Namespace: ref.Namespace, Name: name},
 		Spec: object.JobSpec{
-			Manual: true, Replicas: 1, Pod: pod, Hand: []object.JobHand{{ID: program}},
-			OneOff: &object.OneOff{Workload: ref, Container: container, Program: program, LeftOut: d.leftOut},
+			Manual: true, Replicas: 1, Pod: pod, Hand: []object.JobHand{{ID: request.Program}},
+			OneOff: &request,
 		},
 	}
 }
@@ -68,6 +69,8 @@ type derivation struct {
 	pod     object.PodTemplate
 	dropped []string // the names of the volumes that were left out
 	leftOut []string
+
+	keepsEntrypoint bool
 }
 
 // dropExclusiveVolumes leaves out the volumes that only one pod at a time may use.
@@ -160,6 +163,7 @@ func (d *derivation) writesEmptyDir(m object.Mount) bool {
 // forCommand returns a container without the settings that belong to its usual program.
 func (d *derivation) forCommand(c object.Container) object.Container {
 	c.AwaitsCommand, c.Sidecar = true, false
+	c.KeepsEntrypoint = d.keepsEntrypoint
 	c.Command, c.Args, c.BeforeStop, c.SecretArguments = nil, nil, nil, nil
 	c.Placeholders = slices.DeleteFunc(slices.Clone(c.Placeholders), func(text string) bool { return !strings.HasPrefix(text, "env[") })
 	c.Readiness, c.Liveness, c.Startup = nil, nil, nil

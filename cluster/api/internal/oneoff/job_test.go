@@ -29,7 +29,7 @@ func TestJobTakesOnlyWhatCanBeShared(t *testing.T) {
 		},
 	}
 	before := object.Digest(set.Spec.Pod)
-	job := Job(state.New().Snapshot(), set, "db", "psql")
+	job := Job(state.New().Snapshot(), set, object.OneOff{Container: "db", Program: "psql"})
 
 	pod := job.Spec.Pod
 	var kept []string

@@ -60,6 +60,9 @@ func (c *ExecCmd) run(s *cli.Session) (int, error) {
 	if err != nil {
 		return -1, err
 	}
+	if !c.Stdin && isFileWithData(s.Stdin) {
+		fmt.Fprintln(s.Stderr, "Warning: The command does not receive the file on standard input. To pass it, use: berth exec -i")
+	}
 	code, err := c.connect(s, pod, cl.Exec)
 	if signaled := cli.ExitCode(0); errors.As(err, &signaled) {
 		return int(signaled), nil
@@ -72,6 +75,16 @@ func (c *ExecCmd) run(s *cli.Session) (int, error) {
 		fmt.Fprintf(s.Stderr, "The command ended because %s.\nFor a command that has to survive releases, use: berth run WORKLOAD -- COMMAND\n", why)
 	}
 	return code, lookup.OrWorkload(s, cl, pod, err, "its first ready pod: berth exec")
+}
+
+// isFileWithData reports whether the shell has redirected a file that is not empty to an input.
+func isFileWithData(input io.Reader) bool {
+	file, ok := input.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode().IsRegular() && info.Size() > 0
 }
 
 // connect calls start with the streams, the terminal and the signals of this process. If a signal has ended the

@@ -25,6 +25,8 @@ type RunCmd struct {
 	Detach    bool     `short:"d" help:"Print the name of the job and return when the command has started. It gets no input."`
 	Workload  string   `arg:"" complete:"workload" help:"Workload as KIND/NAME, or the name of a deployment."`
 	Command   []string `arg:"" command:"" help:"Command to run in place of the image's entrypoint, with its arguments. A -- before it is optional."`
+
+	WithEntrypoint bool `help:"Pass the command to the image's entrypoint, as docker run does."`
 }
 
 // Help returns the details for --help.
@@ -82,7 +84,7 @@ func (c *RunCmd) create(s *cli.Session) (*oneOff, error) {
 		return nil, err
 	}
 	s.EndsItself.Store(true) // Ctrl-C has to delete the job
-	request := object.OneOff{Workload: ref, Container: c.Container, Program: c.Command[0]}
+	request := object.OneOff{Workload: ref, Container: c.Container, Program: c.Command[0], WithEntrypoint: c.WithEntrypoint}
 	job, err := cl.CreateOneOff(s.Ctx, request)
 	return &oneOff{s: s, cl: cl, request: request, job: job}, err
 }
