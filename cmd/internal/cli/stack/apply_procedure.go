@@ -10,7 +10,9 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/image/delivery"
+	"github.com/berthdev/berth/cmd/internal/stacks/outcome"
 	"github.com/berthdev/berth/cmd/internal/stacks/promotion"
+	"github.com/berthdev/berth/cmd/internal/stacks/sites"
 	"github.com/berthdev/berth/cmd/internal/view/planview"
 )
 
@@ -184,9 +186,13 @@ func (job *applyJob) follow(t tracker, applied object.Applied, detach bool) appl
 		}
 	default:
 		acme := acmeIngresses(p)
+		changes := sites.ChangesOf(p)
 		job.request = object.ApplyRequest{} // it may be large, and is no longer needed
 		r, err = t.followRevisions(applied, kinds, parallel)
 		r.acme, r.client = acme, job.client
+		if err == nil && r.Outcome == outcome.Complete {
+			r.Sites = changes.Sites(t.s.Ctx, job.client)
+		}
 	}
 	if err != nil {
 		r = applyResult{Outcome: outcomeUnknown, err: err}

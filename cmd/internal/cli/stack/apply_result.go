@@ -9,6 +9,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/stacks/outcome"
+	"github.com/berthdev/berth/cmd/internal/stacks/sites"
 	"github.com/berthdev/berth/cmd/internal/view"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 )
@@ -35,6 +36,7 @@ type applyResult struct {
 	Lost      []outcome.Loss         `json:"lost,omitempty"`
 	WaitsFor  *object.Applied        `json:"waits_for,omitempty"` // the paused revision of its sequence
 	Stacks    []applyResult          `json:"stacks,omitempty"`    // of a plan for several stacks
+	Sites     []sites.Site           `json:"sites,omitempty"`     // that a complete apply has changed
 	Error     *object.Error          `json:"error,omitempty"`     // err, for programs
 
 	err       error             // why the apply was refused, or its end is unknown
@@ -114,6 +116,7 @@ func reportResult(s *cli.Session, r applyResult, f ApplyFlags) error {
 	} else {
 		err = printResult(s, r)
 		noteCertificates(s, r)
+		err = errors.Join(err, printSites(s, r.Sites))
 	}
 	if f.JSONInto != "" {
 		err = errors.Join(err, cli.WriteNamed(f.JSONInto, func(w io.Writer) error { return display.JSON(w, r) }))
@@ -163,4 +166,18 @@ func printResult(s *cli.Session, r applyResult) error {
 		return view.Applied(s.Stdout, view.Result{Revision: rev, Outputs: rev.Spec.Outputs, Destroy: rev.Spec.Cause == "destroy", Outcome: r.end()}, style)
 	}
 	return nil
+}
+
+func printSites(s *cli.Session, list []sites.Site) error {
+	p := display.NewPrinter(s.Stdout, s.Style(s.Stdout))
+	if len(list) > 0 {
+		p.Line()
+	}
+	for _, site := range list {
+		p.Line(site.Summary())
+		if advice := site.Advice(); advice != "" {
+			p.Line("  ", advice)
+		}
+	}
+	return p.Err()
 }

@@ -8,6 +8,7 @@
 package progress
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -182,7 +183,24 @@ const noticeableWait = 3 * time.Second
 func IsStuck(p *object.Pod, now time.Time) bool {
 	waits := p.Spec.Node == "" && p.Status.Message != "" && !p.Terminal() && now.Sub(p.Status.Since) >= noticeableWait
 	waitsToStop := p.Status.Phase == object.PodStopping && strings.HasPrefix(p.Status.Message, "waiting to stop: ")
-	return waitsToStop || !p.Spec.Stop && (p.Status.Reason != "" || waits || p.Status.Download != nil)
+	staysUnready := failingProbe(p) != "" && now.Sub(p.Status.Started) >= noticeableUnreadiness
+	return waitsToStop || !p.Spec.Stop && (p.Status.Reason != "" || waits || staysUnready || p.Status.Download != nil)
+}
+
+// noticeableUnreadiness is how long a program may take to start before the result of its probe is shown.
+const noticeableUnreadiness = 10 * time.Second
+
+// failingProbe returns why a running container of a pod is not ready, or "".
+func failingProbe(p *object.Pod) string {
+	if p.Status.Phase != object.PodRunning {
+		return ""
+	}
+	for _, c := range p.Status.Containers {
+		if c.State == "running" && !c.Ready && c.Message != "" {
+			return c.Message
+		}
+	}
+	return ""
 }
 
 // PodTrouble returns the reason in the status of a pod, with its message.
@@ -190,5 +208,5 @@ func PodTrouble(p *object.Pod) string {
 	if p.Status.Reason != "" && p.Status.Message != "" {
 		return p.Status.Reason + ": " + p.Status.Message
 	}
-	return p.Status.Reason + p.Status.Message
+	return cmp.Or(p.Status.Reason+p.Status.Message, failingProbe(p))
 }

@@ -1,0 +1,104 @@
+// Package sites finds the sites that an apply has changed, and what they answer. It takes the answers from the readiness
+// probes, so it needs neither a DNS record nor a certificate. It leaves out what the client cannot read.
+package sites
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/berthdev/berth/cluster/client"
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// These limits keep the report from delaying an apply that has already succeeded.
+const (
+	timeout   = 10 * time.Second
+	mostSites = 20
+)
+
+// Changes has the parts of a plan that can affect a site.
+type Changes struct {
+	namespaces map[string]bool
+	objects    map[object.Ref]bool // the ingresses and services that it writes
+	index      uint64              // pods that were created later are new
+}
+
+// ChangesOf keeps no reference to the plan, which may be large.
+func ChangesOf(p *object.Plan) Changes {
+	c := Changes{namespaces: map[string]bool{}, objects: map[object.Ref]bool{}, index: p.Index}
+	for i := range p.Changes {
+		ref := p.Changes[i].Ref
+		if ref.Namespace != "" {
+			c.namespaces[ref.Namespace] = true
+		}
+		if ref.Kind == object.KindIngress || ref.Kind == object.KindService {
+			c.objects[ref] = true
+		}
+	}
+	return c
+}
+
+// Sites returns the sites whose ingress, service or pods have changed.
+func (c Changes) Sites(ctx context.Context, cl *client.Client) (sites []Site) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var options client.ListOptions
+	if len(c.namespaces) == 1 {
+		options.Namespace = slices.Collect(maps.Keys(c.namespaces))[0]
+	}
+	ingresses, _ := client.List[*object.Ingress](ctx, cl, object.KindIngress, options)
+	for _, in := range ingresses {
+		if !c.namespaces[in.Namespace] || in.Spec.Host == "" {
+			continue
+		}
+		if site, changed := c.firstChangedPath(ctx, cl, in); changed {
+			sites = append(sites, site)
+		}
+		if len(sites) == mostSites || ctx.Err() != nil {
+			break
+		}
+	}
+	return sites
+}
+
+// firstChangedPath describes the shortest path of an ingress that has changed.
+func (c Changes) firstChangedPath(ctx context.Context, cl *client.Client, in *object.Ingress) (_ Site, changed bool) {
+	shortestFirst := func(a, b object.IngressPath) int { return len(a.Path) - len(b.Path) }
+	for _, path := range slices.SortedStableFunc(slices.Values(in.Spec.Paths), shortestFirst) {
+		service := object.Ref{Kind: object.KindService, Namespace: in.Namespace, Name: mainService(path)}
+		pod, err := readyPod(ctx, cl, service)
+		hasNewPod := pod != nil && pod.Created > c.index
+		if err == nil && (c.objects[in.Ref()] || c.objects[service] || hasNewPod) {
+			return describe(in, path, pod), true
+		}
+	}
+	return Site{}, false
+}
+
+// mainService returns the service that gets most requests of a path, or "" if the ingress answers them.
+func mainService(path object.IngressPath) string {
+	if len(path.Backends) == 0 {
+		return path.Service
+	}
+	return slices.MaxFunc(path.Backends, func(a, b object.IngressBackend) int { return a.Weight - b.Weight }).Service
+}
+
+// readyPod returns nil if the service has none.
+func readyPod(ctx context.Context, cl *client.Client, service object.Ref) (*object.Pod, error) {
+	if service.Name == "" {
+		return nil, nil
+	}
+	endpoints, err := client.Get[*object.Endpoints](ctx, cl, object.Ref{Kind: object.KindEndpoints, Namespace: service.Namespace, Name: service.Name})
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range endpoints.Spec.Ready {
+		isIdle := func(s object.EndpointShare) bool { return s.Name == e.Share && s.Weight == 0 }
+		if !slices.ContainsFunc(endpoints.Spec.Shares, isIdle) { // as are the old pods of a blue-green update
+			return client.Get[*object.Pod](ctx, cl, object.Ref{Kind: object.KindPod, Namespace: service.Namespace, Name: e.Pod})
+		}
+	}
+	return nil, nil
+}
