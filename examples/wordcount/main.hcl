@@ -89,15 +89,15 @@ deployment "web" {
       port "http" { port = 8000 }
       mount "uploads" { path = "/uploads" }
 
-      # A release that answers this request with a server error gets no traffic, and is reverted.
+      # A release that breaks this page gets no traffic, and is reverted. To release an intended 401 or 404, add `allow_4xx = true`.
       readiness {
         timeout = "5s"
 
         http {
-          port      = "http"
-          path      = "/" # or your page for health checks
-          allow_4xx = true
-          headers   = { Host = "wordcount.example" }
+          port       = "http"
+          path       = "/" # or your page for health checks
+          front_page = true
+          headers    = { Host = "wordcount.example", X-Forwarded-Proto = "https" }
         }
       }
 
@@ -123,5 +123,9 @@ ingress "web" {
     acme {} # a certificate from Let's Encrypt
   }
 
-  path "/" { service = service.web.name }
+  path "/" {
+    service = service.web.name
+
+    sticky {} # a cookie keeps each visitor on one pod
+  }
 }

@@ -1,50 +1,97 @@
 package scaffold
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
+	"regexp"
+	"slices"
 	"strings"
 )
 
-// FloatingAddress is the name of the module that gives the ingress nodes one address.
-const FloatingAddress = "floating-address"
+// These are the names of the modules that are not databases.
+const (
+	FloatingAddress = "floating-address"
+	Backup          = "backup"
+	Notification    = "notification"
+)
 
-// Module describes one of the modules.
+// Module describes what one value of --with adds.
 type Module struct {
 	Name       string
 	ObjectName string // the default name of its objects
 
 	// Only databases have these fields.
+	Engine       string // the scheme of its URL
 	MajorVersion int
 	Size         string
 	Env          string // the environment variable in which applications expect its URL
+
+	// Block is the address of the main block, if a single file takes the place of a module directory.
+	Block string
+	// Settings and Secrets are the names of the variables that the user has to set, separated by spaces.
+	Settings, Secrets string
+	// Endpoint and Bucket replace the settings of a backup.
+	Endpoint, Bucket string
 }
+
+var modules = []Module{
+	{Name: "postgresql", ObjectName: "postgresql", Engine: "postgresql", MajorVersion: 18, Size: "10Gi", Env: "DATABASE_URL"},
+	{Name: "postgresql-replicated", ObjectName: "pg", Engine: "postgresql", MajorVersion: 18, Size: "10Gi", Env: "DATABASE_URL"},
+	{Name: "mariadb", ObjectName: "mariadb", Engine: "mysql", MajorVersion: 11, Size: "10Gi", Env: "DATABASE_URL"},
+	{Name: "redis", ObjectName: "redis", Engine: "redis", MajorVersion: 8, Size: "2Gi", Env: "REDIS_URL"},
+	{Name: FloatingAddress, ObjectName: FloatingAddress, Settings: "floating_address"},
+	{Name: Backup, ObjectName: Backup, Block: "backup.nightly",
+		Settings: "backup_endpoint backup_bucket", Secrets: "backup_passphrase backup_access_key_id backup_secret_access_key"},
+	{Name: Notification, ObjectName: Notification, Block: "notification.production", Secrets: "notification_url"},
+}
+
+// Modules returns all modules.
+func Modules() []Module { return slices.Clone(modules) }
 
 // FindModule returns the module that --with names.
 func FindModule(name string) (Module, error) {
-	switch name {
-	case "postgresql", "postgres":
-		return Module{Name: "postgresql", ObjectName: "postgresql", MajorVersion: 18, Size: "10Gi", Env: "DATABASE_URL"}, nil
-	case "postgresql-replicated":
-		return Module{Name: name, ObjectName: "pg", MajorVersion: 18, Size: "10Gi", Env: "DATABASE_URL"}, nil
-	case "redis":
-		return Module{Name: name, ObjectName: name, MajorVersion: 8, Size: "2Gi", Env: "REDIS_URL"}, nil
-	case FloatingAddress:
-		return Module{Name: name, ObjectName: name}, nil
+	if location, found := strings.CutPrefix(name, Backup+"="); found {
+		return backupTo(location)
 	}
-	return Module{}, invalid(fmt.Sprintf("there is no module %q", name), "The modules are postgresql, postgresql-replicated, redis and floating-address.")
+	var names []string
+	for _, m := range modules {
+		if m.Name == name || m.Name == "postgresql" && name == "postgres" {
+			return m, nil
+		}
+		names = append(names, m.Name)
+	}
+	if before, _, hasValue := strings.Cut(name, "="); hasValue {
+		name = before + "=…" // the value may be a secret
+	}
+	return Module{}, invalid(fmt.Sprintf("there is no module %q", name), "The modules are "+strings.Join(names, ", ")+".")
+}
+
+func backupTo(location string) (Module, error) {
+	parts := regexp.MustCompile(`^(https?://[\w.:\[\]-]+)/([\w.-]+)/?$`).FindStringSubmatch(location)
+	if parts == nil {
+		return Module{}, invalid("the location of the backup is not the URL of a bucket", "Write the endpoint and the bucket without credentials, such as --with backup=https://s3.example/backups.")
+	}
+	m, err := FindModule(Backup)
+	m.Endpoint, m.Bucket, m.Settings = parts[1], parts[2], ""
+	return m, err
 }
 
 // IsDatabase reports whether the module has a password and a URL.
 func (m Module) IsDatabase() bool { return m.Env != "" }
 
-// Variable returns the name of the variable that the call of the module declares. That of a database has its password.
-func (m Module) Variable() string {
-	name := strings.ReplaceAll(m.Name, "-", "_")
+// Address returns the address of the block by which a configuration is known to have the module.
+func (m Module) Address() string { return cmp.Or(m.Block, "module."+m.Name) }
+
+// Password returns the name of the variable that has the password of a database.
+func (m Module) Password() string { return strings.ReplaceAll(m.Name, "-", "_") + "_password" }
+
+// Variables returns the names of all variables that the module adds to a configuration.
+func (m Module) Variables() []string {
 	if m.IsDatabase() {
-		return name + "_password"
+		return []string{m.Password()}
 	}
-	return name
+	return strings.Fields(m.Settings + " " + m.Secrets)
 }
 
 // Connection returns the entry of a container's env that connects it to a database.
@@ -81,6 +128,9 @@ func ModuleFiles(modules []Module, app string) ([]File, error) {
 
 // source returns all files in the directory of the module.
 func (m Module) source() ([]File, error) {
+	if m.Block != "" {
+		return nil, nil
+	}
 	var files []File
 	err := fs.WalkDir(embedded, "modules/"+m.Name, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {

@@ -6,7 +6,9 @@ import (
 	"bytes"
 	"embed"
 	"fmt"
+	"strings"
 	"text/template"
+	"unicode"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/hcl"
@@ -21,32 +23,23 @@ type File struct {
 	Data []byte
 }
 
-// Application describes a web server that is built from a Dockerfile.
-type Application struct {
-	Name       string // of the stack and its namespace
-	Dockerfile string // the file's name
-	Port       int
-	Host       string // empty if there is no ingress
-	HasVolume  bool
-	Modules    []Module
-}
-
-// Files returns the configuration of the application and its modules.
-func (a Application) Files() ([]File, error) {
-	files, err := ModuleFiles(a.Modules, a.Name)
-	if err != nil {
-		return nil, err
+// Quote returns a text as a string of HCL, in which nothing is interpolated.
+func Quote(text string) string {
+	var quoted strings.Builder
+	for _, c := range strings.NewReplacer("${", "$${", "%{", "%%{", `\`, `\\`, `"`, `\"`).Replace(text) {
+		if unicode.IsControl(c) {
+			fmt.Fprintf(&quoted, `\u%04x`, c)
+		} else {
+			quoted.WriteRune(c)
+		}
 	}
-	main, err := a.Main()
-	return append(files, main), err
+	return `"` + quoted.String() + `"`
 }
-
-// Main returns the configuration of the application alone.
-func (a Application) Main() (File, error) { return render("main.hcl", "main.hcl.tmpl", a) }
 
 // render fills in a template, and formats the result.
 func render[T Application | moduleCall | machineList](name, templateName string, input T) (File, error) {
-	t, err := template.ParseFS(embedded, "templates/"+templateName)
+	functions := template.FuncMap{"quote": Quote, "trimPrefix": strings.TrimPrefix}
+	t, err := template.New(templateName).Funcs(functions).ParseFS(embedded, "templates/"+templateName)
 	if err != nil {
 		return File{}, err
 	}

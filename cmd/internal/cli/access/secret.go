@@ -16,6 +16,7 @@ import (
 
 // SecretCmd groups the commands for encrypted values that can be committed.
 type SecretCmd struct {
+	Set       SecretSetCmd       `cmd:"" help:"Encrypt the value of a sensitive variable into a variable file."`
 	Generate  SecretGenerateCmd  `cmd:"" help:"Add an encrypted random value for a sensitive variable to a variable file."`
 	Encrypt   SecretEncryptCmd   `cmd:"" help:"Encrypt a value so that it can be committed to git."`
 	Reencrypt SecretReencryptCmd `cmd:"" help:"Encrypt committed values again for the cluster's new public key."`
@@ -55,8 +56,13 @@ type SecretEncryptCmd struct {
 	Namespace []string `short:"n" required:"" placeholder:"NAME" help:"A namespace in which the value may be used, or a pattern such as 'pr-*'. Can be repeated."`
 	Secret    []string `placeholder:"NAME" help:"A secret that may have the value. Can be repeated."`
 	Resource  []string `placeholder:"TYPE.NAME" help:"An instance of a resource type that may have the value in a sensitive variable. Can be repeated."`
-	File      string   `placeholder:"FILE" help:"Read the value from this file instead of standard input."`
-	Raw       bool     `help:"Encrypt the bytes exactly as they are, with any final newline or byte order mark."`
+	SecretValueFlags
+}
+
+// SecretValueFlags say how a value is read.
+type SecretValueFlags struct {
+	File string `placeholder:"FILE" help:"Read the value from this file instead of standard input."`
+	Raw  bool   `help:"Encrypt the bytes exactly as they are, with any final newline or byte order mark."`
 }
 
 // Help returns the details for --help.
@@ -76,21 +82,9 @@ func (c *SecretEncryptCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	value, err := c.read(s)
+	value, note, err := c.value(s)
 	if err != nil {
 		return err
-	}
-	note := ""
-	if !c.Raw {
-		if value, note, err = withoutFinalNewline(value); err != nil {
-			return err
-		}
-		if utf8.Valid(value) && !bytes.ContainsRune(value, '\n') && len(bytes.TrimSpace(value)) < len(value) {
-			note += "The value begins or ends with white space, which was kept.\n"
-		}
-	}
-	if len(value) == 0 {
-		return &object.Error{Code: object.CodeInvalid, Message: "the value is empty", Hint: `Check the command or file that it comes from. An empty value needs no encryption: write "".`}
 	}
 	text, err := key.Encrypt(value, c.Namespace, objects)
 	if err != nil {
@@ -158,8 +152,28 @@ func clusterKey(s *cli.Session) (seal.PublicKey, error) {
 // readLimit leaves room for a final CRLF, and for one byte that shows a value to be too large.
 const readLimit = seal.MaxValue + 3
 
+// value returns the value to encrypt, and a note on how it was read.
+func (c SecretValueFlags) value(s *cli.Session) (value []byte, note string, err error) {
+	value, err = c.read(s)
+	if err != nil {
+		return nil, "", err
+	}
+	if !c.Raw {
+		if value, note, err = withoutFinalNewline(value); err != nil {
+			return nil, "", err
+		}
+		if utf8.Valid(value) && !bytes.ContainsRune(value, '\n') && len(bytes.TrimSpace(value)) < len(value) {
+			note += "The value begins or ends with white space, which was kept.\n"
+		}
+	}
+	if len(value) == 0 {
+		return nil, "", &object.Error{Code: object.CodeInvalid, Message: "the value is empty", Hint: `Check the command or file that it comes from. An empty value needs no encryption: write "".`}
+	}
+	return value, note, nil
+}
+
 // read returns the value as it was given.
-func (c *SecretEncryptCmd) read(s *cli.Session) ([]byte, error) {
+func (c SecretValueFlags) read(s *cli.Session) ([]byte, error) {
 	if c.File != "" && c.File != "-" {
 		return cli.Await(s.Ctx, func() ([]byte, error) { return readAtMost(c.File, readLimit) })
 	}

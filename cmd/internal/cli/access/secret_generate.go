@@ -9,35 +9,54 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli/config"
 )
 
-// SecretGenerateCmd is `berth secret generate`.
-type SecretGenerateCmd struct {
+// SecretTargetFlags choose the variables and the file that receive encrypted values.
+type SecretTargetFlags struct {
 	Variables []string `arg:"" name:"variable" help:"Names of sensitive variables."`
 	config.VariableFlags
 	config.AllFlag
 	Key       string   `placeholder:"FILE" help:"The cluster's public key. Without it, the key is requested from the current cluster."`
 	Namespace []string `short:"n" placeholder:"NAME" help:"Another namespace in which the values may be used, or a pattern such as 'pr-*'. Can be repeated."`
-	Rotate    bool     `help:"Generate a value for a variable that has none here, although its secret has one in the cluster."`
 }
 
-// Help returns the details for --help.
-func (SecretGenerateCmd) Help() string {
-	return "Each value has 32 random letters and digits. It is encrypted for the secrets and namespaces that the variable reaches in the configuration, and is never shown.\n\n" +
-		"The ciphertexts are added to the last --var-file, or to secrets.auto.hclvars. Commit that file. A variable that has a value or a default is left as it is."
-}
-
-// Run generates the values that are missing.
-func (c *SecretGenerateCmd) Run(s *cli.Session) error {
-	g := config.SecretGeneration{Vars: c.VariableFlags, All: c.AllFlag, Namespaces: c.Namespace, Rotate: c.Rotate}
+func (c SecretTargetFlags) generation() (config.SecretGeneration, error) {
+	g := config.SecretGeneration{Vars: c.VariableFlags, All: c.AllFlag, Namespaces: c.Namespace}
 	for _, name := range c.Variables {
 		g.Names = append(g.Names, strings.TrimPrefix(name, "var."))
 	}
 	if c.Key != "" {
 		key, err := readPublicKey(c.Key)
 		if err != nil {
-			return err
+			return g, err
 		}
 		g.Key = &key
 	}
+	return g, nil
+}
+
+// SecretGenerateCmd is `berth secret generate`.
+type SecretGenerateCmd struct {
+	SecretTargetFlags
+	Length int  `default:"32" placeholder:"N" help:"Number of characters of each value."`
+	Rotate bool `help:"Generate a value for a variable that has none here, although its secret has one in the cluster."`
+}
+
+// Help returns the details for --help.
+func (SecretGenerateCmd) Help() string {
+	return "Each value has random letters and digits. It is encrypted for the secrets and namespaces that the variable reaches in the configuration, and is never shown.\n\n" +
+		"The ciphertexts are added to the last --var-file, or to secrets.auto.hclvars. Commit that file. A variable that has a value or a default is left as it is."
+}
+
+// Run generates the values that are missing.
+func (c *SecretGenerateCmd) Run(s *cli.Session) error {
+	const shortest, longest = 16, 1024
+	if c.Length < shortest || c.Length > longest {
+		return fmt.Errorf("--length must be from %d to %d", shortest, longest)
+	}
+	g, err := c.generation()
+	if err != nil {
+		return err
+	}
+	g.Rotate, g.Length = c.Rotate, c.Length
 	generated, err := config.GenerateSecrets(s, g)
 	if err != nil {
 		return err
@@ -50,8 +69,16 @@ func (c *SecretGenerateCmd) Run(s *cli.Session) error {
 	if len(generated) == 0 && len(g.Vars.VarFile) > 0 {
 		fmt.Fprintln(s.Stdout, "Every environment reads secrets.auto.hclvars. For separate values, rename it, for example to production.hclvars.")
 	}
-	for _, x := range generated {
-		fmt.Fprintf(s.Stdout, "Added var.%s to %s, encrypted for %s in %s.\n", x.Name, x.File, strings.Join(x.Scope.Objects, ", "), strings.Join(x.Scope.Namespaces, ", "))
-	}
+	printEncrypted(s, generated)
 	return nil
+}
+
+func printEncrypted(s *cli.Session, list []config.GeneratedSecret) {
+	for _, x := range list {
+		action := "Added var." + x.Name + " to"
+		if x.Replaced {
+			action = "Replaced var." + x.Name + " in"
+		}
+		fmt.Fprintf(s.Stdout, "%s %s, encrypted for %s in %s.\n", action, x.File, strings.Join(x.Scope.Objects, ", "), strings.Join(x.Scope.Namespaces, ", "))
+	}
 }

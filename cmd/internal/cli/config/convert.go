@@ -9,7 +9,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/convert"
-	"github.com/berthdev/berth/cmd/internal/scaffold"
+	"github.com/berthdev/berth/cmd/internal/scaffold/detect"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 )
 
@@ -95,7 +95,7 @@ func (c *ConvertCmd) Run(s *cli.Session) error {
 func suggestConvert(diags object.Diagnostics, dir string) object.Diagnostics {
 	if len(diags) == 1 && diags[0].Summary == "Not a configuration" {
 		diags[0].Detail = strings.TrimSpace(diags[0].Detail + " " + convert.Suggestion(dir))
-		if name := scaffold.FindDockerfile(dir); name != "" {
+		if name := detect.FindDockerfile(dir); name != "" {
 			diags[0].Detail += "\nTo write a configuration for the " + name + ", run: berth init"
 		}
 	}

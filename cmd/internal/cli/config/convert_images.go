@@ -17,9 +17,15 @@ const (
 	allImagesTimeout    = 15 * time.Second
 )
 
+const noImageConfig = "the registry did not send its configuration"
+
+func mayAskRegistries(s *cli.Session) bool {
+	return cmp.Or(s.Env("BERTH_PIN_IMAGES"), plan.PinAuto) == plan.PinAuto
+}
+
 // imageReader returns a function that reads images from their registries, or nil if the conversion is offline.
 func (c *ConvertCmd) imageReader(s *cli.Session) convert.ImageReader {
-	if c.Offline || cmp.Or(s.Env("BERTH_PIN_IMAGES"), plan.PinAuto) != plan.PinAuto {
+	if c.Offline || !mayAskRegistries(s) {
 		return nil
 	}
 	return func(references []string) map[string]convert.Image {
@@ -28,7 +34,7 @@ func (c *ConvertCmd) imageReader(s *cli.Session) convert.ImageReader {
 		images := map[string]convert.Image{}
 		for reference, answer := range registries.Ask(ctx, imageRequestTimeout, references, references) {
 			if answer.Config == nil {
-				images[reference] = convert.Image{Unknown: cmp.Or(answer.Why, "the registry did not send its configuration")}
+				images[reference] = convert.Image{Unknown: cmp.Or(answer.Why, noImageConfig)}
 			} else {
 				images[reference] = convert.Image{Volumes: answer.Config.Volumes, OnBuild: answer.OnBuild}
 			}

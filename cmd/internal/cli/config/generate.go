@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"maps"
@@ -12,7 +13,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 )
 
-// SecretGeneration asks for random values of sensitive variables.
+// SecretGeneration asks for encrypted values of sensitive variables.
 type SecretGeneration struct {
 	Names      []string
 	Vars       VariableFlags // the last file receives the values; default: secrets.auto.hclvars
@@ -20,61 +21,129 @@ type SecretGeneration struct {
 	Namespaces []string        // in which the values are valid, besides those of the configuration
 	Key        *seal.PublicKey // nil: the key of the current cluster
 	Rotate     bool            // the cluster may have a value already
+	Existing   ExistingValues
+	Unrelated  []string // variables that are not sensitive, and need no value because no secret depends on them
+
+	// Value returns the value of a variable. Without it, the values are random, and have Length characters.
+	Value  func(name string) ([]byte, error)
+	Length int
 }
+
+// ExistingValues says what happens to a variable that has a value.
+type ExistingValues int
+
+// The default is KeepExisting.
+const (
+	KeepExisting ExistingValues = iota
+	RefuseExisting
+	ReplaceExisting
+)
+
+// DefaultSecretLength is the usual number of characters of a random value.
+const DefaultSecretLength = 32
 
 // GeneratedSecret is a variable that has received a value.
 type GeneratedSecret struct {
 	Name, File string
 	Scope      object.CiphertextScope
+	Replaced   bool
 }
 
-// GenerateSecrets adds the ciphertext of a random value to a variable file for each of the variables that has no value,
-// and returns those. After an error, the file is unchanged. It prints only the mistakes of the configuration.
+// GenerateSecrets writes ciphertexts to a variable file, and returns the variables that have received one.
+// After an error, the file is unchanged. It prints only the mistakes of the configuration.
 func GenerateSecrets(s *cli.Session, g SecretGeneration) ([]GeneratedSecret, error) {
 	file, err := openValueFile(s, g)
 	if err != nil {
 		return nil, err
 	}
-	t, err := newTracer(s, g.All, file.flags(g.Vars))
+	t, err := newTracer(s, g.All, file.flags(g.Vars), g.Unrelated)
 	if err != nil {
 		return nil, err
 	}
-	names, err := t.withoutValue(g.Names)
-	if err != nil || len(names) == 0 {
+	targets, err := g.targets(t, file)
+	if err != nil || len(targets) == 0 {
 		return nil, err
 	}
 	key, err := g.publicKey(t.masters)
 	if err != nil {
 		return nil, err
 	}
-	var generated []GeneratedSecret
-	for _, name := range names {
-		reached, err := t.trace(name)
-		if err != nil {
+	for i := range targets { // all checks come before a person types a value
+		if targets[i].Scope, err = g.scope(t, targets[i]); err != nil {
 			return nil, err
 		}
-		if err := checkNoPassphrase(name, reached); err != nil {
-			return nil, err
-		}
-		if g.Key == nil && !g.Rotate {
-			if err := checkUnused(t.masters, name, reached); err != nil {
-				return nil, err
-			}
-		}
-		scope := scopeOf(reached, g.Namespaces)
-		ciphertext, err := key.Encrypt([]byte(randomValue()), scope.Namespaces, scope.Objects)
-		if err != nil {
-			return nil, err
-		}
-		if err := t.assign(name, ciphertext); err != nil {
-			return nil, err
-		}
-		if err := file.add(name, ciphertext); err != nil {
-			return nil, err
-		}
-		generated = append(generated, GeneratedSecret{Name: name, File: file.path, Scope: scope})
 	}
-	return generated, file.save()
+	for _, x := range targets {
+		ciphertext, err := g.encrypt(key, x)
+		if err != nil {
+			return nil, err
+		}
+		if err := t.assign(x.Name, ciphertext); err != nil {
+			return nil, err
+		}
+		write := file.add
+		if x.Replaced {
+			write = file.replace
+		}
+		if err := write(x.Name, ciphertext); err != nil {
+			return nil, err
+		}
+	}
+	return targets, file.save()
+}
+
+// targets returns the variables that receive a value. Those that have a ciphertext come with its scope.
+func (g SecretGeneration) targets(t *tracer, file *valueFile) (targets []GeneratedSecret, _ error) {
+	unset, err := t.withoutValue(g.Names)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(g.Names))) {
+		x := GeneratedSecret{Name: name, File: file.path}
+		switch {
+		case slices.Contains(unset, name):
+		case g.Existing == KeepExisting:
+			continue
+		case g.Existing == RefuseExisting:
+			return nil, &object.Error{Code: object.CodeExists, Message: fmt.Sprintf("var.%s already has a value", name), Hint: "To replace it, pass --replace."}
+		default:
+			old := file.value(name)
+			if old == "" || !t.hasValue(name, old) {
+				return nil, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the value of var.%s is not a string on one line of %s", name, file.path),
+					Hint: "If another file sets it, pass that as --var-file. Otherwise remove its value or default, and run the command again."}
+			}
+			ciphertext, _ := object.ParseCiphertext(old) // a plain value has no scope
+			x.Replaced, x.Scope = true, ciphertext.Scope
+		}
+		targets = append(targets, x)
+	}
+	return targets, nil
+}
+
+// scope returns where a variable's value has to be valid, which includes the namespaces of the value that it replaces.
+func (g SecretGeneration) scope(t *tracer, x GeneratedSecret) (object.CiphertextScope, error) {
+	reached, err := t.trace(x.Name)
+	if err == nil && g.Value == nil {
+		err = checkNoPassphrase(x.Name, reached)
+	}
+	if err == nil && g.Key == nil && !g.Rotate {
+		override := "--rotate"
+		if g.Existing == RefuseExisting {
+			override = "--replace"
+		}
+		err = checkUnused(t.masters, x.Name, reached, override)
+	}
+	return scopeOf(reached, slices.Concat(g.Namespaces, x.Scope.Namespaces)), err
+}
+
+func (g SecretGeneration) encrypt(key seal.PublicKey, x GeneratedSecret) (_ string, err error) {
+	var value []byte
+	if g.Value == nil {
+		value = []byte(randomValue(cmp.Or(g.Length, DefaultSecretLength)))
+	} else if value, err = g.Value(x.Name); err != nil {
+		return "", err
+	}
+	return key.Encrypt(value, x.Scope.Namespaces, x.Scope.Objects)
 }
 
 // publicKey returns the key to encrypt with. It refuses that of another cluster than the configuration is bound to.
@@ -102,7 +171,7 @@ func checkNoPassphrase(name string, reached []secretValue) error {
 	for _, x := range reached {
 		if x.key == object.BackupPassphrase {
 			e := object.Errorf(object.CodeInvalid, x.of, "has var.%s as its %s. Only this cluster could read a generated value, so a backup that uses it would be lost with the cluster", name, x.key)
-			e.Hint = "Create the passphrase in a password manager, and encrypt it with berth secret encrypt."
+			e.Hint = "Create the passphrase in a password manager, and encrypt it with berth secret set."
 			return e
 		}
 	}
@@ -111,7 +180,7 @@ func checkNoPassphrase(name string, reached []secretValue) error {
 
 // checkUnused refuses a variable that reaches a value which the cluster has already. That came from a source that this
 // command cannot see, such as the environment of a CI job, and the next apply would replace it.
-func checkUnused(m *masters, name string, reached []secretValue) error {
+func checkUnused(m *masters, name string, reached []secretValue, override string) error {
 	for _, x := range reached {
 		o, err := m.read(x.of)
 		if object.IsCode(err, object.CodeNotFound) || object.IsCode(err, object.CodeForbidden) {
@@ -126,7 +195,7 @@ func checkUnused(m *masters, name string, reached []secretValue) error {
 		}
 		if _, exists := maps.Collect(stored.SensitiveValues())[x.key]; exists {
 			e := object.Errorf(object.CodeExists, x.of, "already has a value for %q, which a new value of var.%s would replace", x.key, name)
-			e.Hint = "The variable may be set in another variable file, or in CI. For another environment, pass its variables. To change the value on purpose, pass --rotate."
+			e.Hint = "The variable may be set in another variable file, or in CI. For another environment, pass its variables. To change the value on purpose, pass " + override + "."
 			return e
 		}
 	}
@@ -146,10 +215,10 @@ func scopeOf(reached []secretValue, namespaces []string) object.CiphertextScope 
 	return object.CiphertextScope{Namespaces: slices.Compact(namespaces), Objects: slices.Compact(objects)}
 }
 
-// randomValue returns 32 letters and digits, which need no escaping in a URL, a shell or a configuration file.
-func randomValue() string {
+// randomValue returns letters and digits, which need no escaping in a URL, a shell or a configuration file.
+func randomValue(length int) string {
 	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
-	value := make([]byte, 32)
+	value := make([]byte, length)
 	for i := range value {
 		n, _ := rand.Int(rand.Reader, big.NewInt(int64(len(alphabet)))) // the system's source never fails
 		value[i] = alphabet[n.Int64()]

@@ -8,7 +8,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/durable"
@@ -80,6 +82,37 @@ func (f *valueFile) add(name, value string) error {
 	}
 	return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("%s would no longer be valid with a line for %s at its end", f.path, name),
 		Hint: "Add another --var-file after it, which then receives the values."}
+}
+
+// span returns where the text has the string of a variable with its quotation marks, in HCL, YAML or JSON. It is empty
+// unless there is exactly one such place.
+func (f *valueFile) span(name string) (start, end int) {
+	const oneLineString = `"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|berth-encrypted:\S+`
+	assignment := regexp.MustCompile(`(?m)(?:^[ \t]*"?|[{,] *")` + regexp.QuoteMeta(name) + `"?[ \t]*[=:][ \t]*(` + oneLineString + `)`)
+	if found := assignment.FindAllStringSubmatchIndex(f.text, 2); len(found) == 1 {
+		return found[0][2], found[0][3]
+	}
+	return 0, 0
+}
+
+// value returns the string that the file has for a variable, or "".
+func (f *valueFile) value(name string) string {
+	start, end := f.span(name)
+	if value, err := strconv.Unquote(f.text[start:end]); err == nil {
+		return value
+	}
+	return strings.Trim(f.text[start:end], "'")
+}
+
+// replace changes only that string, and keeps the comments around it.
+func (f *valueFile) replace(name, value string) error {
+	start, end := f.span(name)
+	text := f.text[:start] + strconv.Quote(value) + f.text[end:]
+	if !setsVariable(f.path, text, name) {
+		return fmt.Errorf("%s would no longer be valid with a new value for %s; remove the old one, and run the command again", f.path, name)
+	}
+	f.text = text
+	return nil
 }
 
 // additions returns the text of the file with one more value, in HCL, YAML and JSON. The syntax that the file's name

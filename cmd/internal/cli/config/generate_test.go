@@ -56,6 +56,7 @@ type generation struct {
 	dir     string
 	keyring *seal.Keyring
 	printed bytes.Buffer
+	request SecretGeneration
 }
 
 func newGeneration(t *testing.T, files map[string]string) *generation {
@@ -76,7 +77,9 @@ func (g *generation) run(t *testing.T, file string, names ...string) ([]Generate
 	s := &cli.Session{Ctx: t.Context(), Env: os.Getenv, Flags: &cli.Globals{Chdir: g.dir}}
 	s.Stdin, s.Stdout, s.Stderr = strings.NewReader(""), &g.printed, &g.printed
 	key := g.keyring.PublicKey()
-	return GenerateSecrets(s, SecretGeneration{Names: names, Key: &key, Vars: VariableFlags{VarFile: []variable{{text: filepath.Join(g.dir, file)}}}})
+	g.request.Names, g.request.Key = names, &key
+	g.request.Vars = VariableFlags{VarFile: []variable{{text: filepath.Join(g.dir, file)}}}
+	return GenerateSecrets(s, g.request)
 }
 
 func TestGeneratedSecrets(t *testing.T) {
@@ -152,5 +155,31 @@ func TestGenerationWritesNothing(t *testing.T) {
 				t.Errorf("the file has %q", written)
 			}
 		})
+	}
+}
+
+func TestReplacedSecrets(t *testing.T) {
+	for file, content := range map[string]string{
+		"a.hclvars": "# password = \"x\"\r\npassword = \"old\" # kept\r\n",
+		"a.json":    `{"note": "kept", "password": "old"}`,
+		"a.yaml":    "password: 'old'\nnote: kept\n",
+	} {
+		g := newGeneration(t, map[string]string{file: content})
+		g.request.Existing = RefuseExisting
+		if _, err := g.run(t, file, "password"); err == nil {
+			t.Errorf("%s: the value was replaced without a request", file)
+		}
+		g.request.Existing = ReplaceExisting
+		for _, namespaces := range [][]string{{"pr-*"}, nil} { // the second value keeps the scope of the first
+			g.request.Namespaces = namespaces
+			if _, err := g.run(t, file, "password"); err != nil {
+				t.Fatal(file, err, &g.printed)
+			}
+			written, _ := os.ReadFile(filepath.Join(g.dir, file))
+			ciphertext := regexp.MustCompile(`"berth-encrypted:[^"]*:data,pr-\*,shop:[^"]*"`)
+			if got := ciphertext.ReplaceAllString(string(written), `"old"`); got != strings.ReplaceAll(content, "'", `"`) || got == string(written) {
+				t.Errorf("%s: %s", file, written)
+			}
+		}
 	}
 }

@@ -41,7 +41,7 @@ type secretValue struct {
 	key string
 }
 
-func newTracer(s *cli.Session, all AllFlag, vars VariableFlags) (*tracer, error) {
+func newTracer(s *cli.Session, all AllFlag, vars VariableFlags, unrelated []string) (*tracer, error) {
 	t := &tracer{masters: &masters{Session: s}, missing: map[string]int{}, values: map[string]string{}}
 	empty, err := newTestCluster(nil, time.Now())
 	if err != nil {
@@ -54,9 +54,12 @@ func newTracer(s *cli.Session, all AllFlag, vars VariableFlags) (*tracer, error)
 	for _, x := range t.stacks {
 		t.masters.bound = cmp.Or(t.masters.bound, x.Cluster)
 		for _, q := range missingVariables(x.Dir, x.Options) {
+			if slices.Contains(unrelated, q.Name) {
+				continue
+			}
 			if !q.Sensitive {
 				return nil, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("var.%s has no value, and is not sensitive", q.Name),
-					Hint: "Pass the same variables as to berth plan. Values are generated only for variables with sensitive = true."}
+					Hint: "Pass the same variables as to berth plan. Values are encrypted only for variables with sensitive = true."}
 			}
 			t.missing[q.Name]++
 		}
@@ -154,6 +157,14 @@ func (t *tracer) trace(name string) (reached []secretValue, _ error) {
 	return reached, nil
 }
 
+// hasValue reports whether a variable has a value, as far as the secrets show.
+func (t *tracer) hasValue(name, value string) bool {
+	before, _ := t.secretValues()
+	t.values[name] = value
+	after, err := t.secretValues()
+	return err == nil && maps.Equal(before, after)
+}
+
 // assign gives a variable its ciphertext. It fails if the configuration needs the plain value, for example for a hash.
 func (t *tracer) assign(name, ciphertext string) error {
 	t.values[name] = ciphertext
@@ -193,9 +204,9 @@ func (t *tracer) evaluate() ([]*hcl.Configuration, object.Diagnostics) {
 		o.Input, o.Unset = nil, true
 		o.Read, o.Service = t.masters.read, t.addresses().Service
 		o.Choose = func(s *object.Service) (*object.Assignment, error) { return t.addresses().Choose(s) }
-		o.Environ = slices.Clip(o.Environ)
+		o.Vars = slices.Clip(o.Vars)
 		for name, value := range t.values {
-			o.Environ = append(o.Environ, "BERTH_VAR_"+name+"="+value)
+			o.Vars = append(o.Vars, hcl.VarArgument{Assignment: name + "=" + value, Shared: true})
 		}
 	}
 	return stacks.LoadWithout(all, t.absent)

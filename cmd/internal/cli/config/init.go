@@ -10,7 +10,6 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/scaffold"
 	"github.com/berthdev/berth/cmd/internal/stacks"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/hcl/modules"
@@ -46,7 +45,7 @@ type initChange struct {
 func (c *InitCmd) Run(s *cli.Session, apply ApplyMachines) (err error) {
 	wantsFiles := c.describesApplication() || len(c.With) > 0 || len(c.Machine) > 0
 	if c.All != "" && wantsFiles {
-		return initError("--all cannot be combined with --host, --port, --name, --with or --machine", "Choose one directory with -C.")
+		return initError("--all cannot be combined with --with, --machine, "+applicationFlags, "Choose one directory with -C.")
 	}
 	if wantsFiles && hcl.DeclaresMachines(s.Flags.Chdir) {
 		return initError("this directory declares machines", "Run berth init in the directory of the application. To change the machines, edit their blocks and run berth apply.")
@@ -55,11 +54,11 @@ func (c *InitCmd) Run(s *cli.Session, apply ApplyMachines) (err error) {
 		return c.setUp(s, apply)
 	}
 	_, configured := hcl.IsStack(s.Flags.Chdir)
-	hasInput := wantsFiles || scaffold.FindDockerfile(s.Flags.Chdir) != ""
-	isNew := c.All == "" && !configured && hasInput
+	isApplication := c.All == "" && !configured && c.wantsApplication(s.Flags.Chdir)
+	isNew := isApplication || !configured && wantsFiles
 	if configured && c.describesApplication() {
-		return initError("--host, --port and --name are for a new configuration, but the directory already has *.hcl files",
-			"Edit the configuration instead. If the files belong to another tool, move them to another directory.")
+		return initError(applicationFlags+" are for a new configuration, but the directory already has *.hcl files",
+			"Edit the configuration instead, or delete the generated files to start again. If the files belong to another tool, move them to another directory.")
 	}
 	out := initResult{Changes: []initChange{}}
 	if !isNew {
@@ -68,7 +67,7 @@ func (c *InitCmd) Run(s *cli.Session, apply ApplyMachines) (err error) {
 		}
 	}
 	if isNew || wantsFiles {
-		if out.creation, err = c.create(s, configured); err != nil {
+		if out.creation, err = c.create(s, isApplication); err != nil {
 			return err
 		}
 	}
@@ -78,6 +77,7 @@ func (c *InitCmd) Run(s *cli.Session, apply ApplyMachines) (err error) {
 	if len(out.Files) == 0 || len(out.Changes) > 0 {
 		out.print(s)
 	}
+	printFindings(s, out.Findings)
 	out.creation.print(s.Stdout)
 	return nil
 }

@@ -1,13 +1,10 @@
 package config
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"net/netip"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,16 +12,15 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/scaffold"
+	"github.com/berthdev/berth/cmd/internal/scaffold/detect"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/hcl"
 )
 
 // CreateFlags are the flags with which `berth init` writes files.
 type CreateFlags struct {
-	Host string   `placeholder:"HOST" help:"Serve a new configuration at this host name, with a certificate from Let's Encrypt."`
-	Port *int     `placeholder:"PORT" help:"Port on which the application of a new configuration serves HTTP. Default: the Dockerfile's EXPOSE."`
-	Name string   `placeholder:"NAME" help:"Stack and namespace of a new configuration. Default: the name of the directory."`
-	With []string `placeholder:"MODULE" help:"Add a module to a new or existing configuration: postgresql, postgresql-replicated, redis or floating-address. Can be repeated."`
+	ApplicationFlags
+	With []string `placeholder:"MODULE" help:"Add a module to a new or existing configuration: postgresql, postgresql-replicated, mariadb, redis, floating-address, notification, or backup=URL with the URL of an S3 bucket. none declines the detected databases. Can be repeated."`
 }
 
 // creation is the part of init's result that describes new files.
@@ -32,33 +28,42 @@ type creation struct {
 	Files     []string `json:"files,omitempty"`
 	Kept      []string `json:"existing_modules,omitempty"` // that --with names
 	NextSteps []string `json:"next_steps,omitempty"`
+	detect.Findings
 }
 
-func (f CreateFlags) describesApplication() bool {
-	return f.Host != "" || f.Port != nil || f.Name != ""
-}
-
-// create writes a configuration if the directory has only a Dockerfile, and adds the modules of --with.
-func (f CreateFlags) create(s *cli.Session, configured bool) (creation, error) {
-	modules, err := f.modules()
+// create writes the configuration of a new application, or else adds the modules of --with.
+func (c *InitCmd) create(s *cli.Session, isApplication bool) (creation, error) {
+	modules, err := c.modules(s)
 	if err != nil {
 		return creation{}, err
 	}
-	dockerfile := scaffold.FindDockerfile(s.Flags.Chdir)
-	switch {
-	case !configured && dockerfile != "":
-		return f.createApplication(s, dockerfile, modules)
-	case f.describesApplication():
-		return creation{}, initError("the directory has no Dockerfile", "Run berth init in the directory of the application's Dockerfile.")
+	if isApplication {
+		return c.createApplication(s, modules)
 	}
 	return addModules(s, modules)
 }
 
+// findModule asks for the location of a new backup at a terminal.
+func findModule(s *cli.Session, name string) (scaffold.Module, error) {
+	m, err := scaffold.FindModule(name)
+	if name != scaffold.Backup || !s.Interactive() || slices.Contains(hcl.Addresses(s.Flags.Chdir), m.Address()) {
+		return m, err
+	}
+	location, err := ask(s, "What is the URL of the backup's S3 bucket, such as https://s3.example/backups?")
+	if err != nil || location == "" {
+		return m, err
+	}
+	return scaffold.FindModule(name + "=" + location)
+}
+
 // modules returns the modules of --with.
-func (f CreateFlags) modules() ([]scaffold.Module, error) {
+func (f CreateFlags) modules(s *cli.Session) ([]scaffold.Module, error) {
 	var modules []scaffold.Module
 	for _, name := range f.With {
-		m, err := scaffold.FindModule(name)
+		if name == detect.None {
+			continue
+		}
+		m, err := findModule(s, name)
 		if err != nil {
 			return nil, err
 		}
@@ -75,32 +80,32 @@ func (f CreateFlags) modules() ([]scaffold.Module, error) {
 	return modules, nil
 }
 
-func (f CreateFlags) createApplication(s *cli.Session, dockerfile string, modules []scaffold.Module) (out creation, _ error) {
-	app, err := f.application(s.Flags.Chdir, dockerfile)
+func (c *InitCmd) createApplication(s *cli.Session, modules []scaffold.Module) (out creation, _ error) {
+	app, findings, err := c.newApplication(s, modules)
 	if err != nil {
 		return out, err
 	}
-	if f.Name == "" && hasStack(s, app.Name) {
+	if c.Name == "" && hasStack(s, app.Name) {
 		return out, initError(fmt.Sprintf("the cluster already has a stack %q, whose objects this configuration would replace", app.Name),
 			"Choose a name with --name. To replace that stack on purpose, pass its name.")
 	}
-	app.Modules = modules
+	out.Findings = findings
 	files, err := app.Files()
 	if err != nil {
 		return out, err
 	}
-	if err := out.write(s, files, modules); err != nil {
+	if err := out.write(s, files, wantedValues{app.Modules, app.Secrets(), c.EnvFile}); err != nil {
 		return out, err
 	}
 	out.addStep("Review main.hcl, and deploy it: %s apply", berthIn(s))
 	if app.Host == "" {
 		out.addStep("Try it: berth port-forward -n %s service/web 8080:%d", app.Name, app.Port)
 		out.addStep("To publish it, add an ingress: berth explain ingress")
-	} else if !slices.Contains(f.With, scaffold.FloatingAddress) {
+	} else if !slices.Contains(c.With, scaffold.FloatingAddress) {
 		out.addStep("Point the DNS record of %s to the ingress nodes.", app.Host)
 	}
-	if app.HasVolume || slices.ContainsFunc(modules, scaffold.Module.IsDatabase) {
-		out.addStep(backupStep)
+	if app.Storage.Exists() || slices.ContainsFunc(app.Modules, scaffold.Module.IsDatabase) {
+		out.suggestBackup(s)
 	}
 	return out, nil
 }
@@ -118,55 +123,12 @@ func hasStack(s *cli.Session, name string) bool {
 	return err == nil
 }
 
-const backupStep = "Unless the cluster already backs up all volumes, add a backup: berth explain backup"
-
-// application checks the flags, and takes what they leave out from the directory.
-func (f CreateFlags) application(dir, dockerfile string) (scaffold.Application, error) {
-	app := scaffold.Application{Name: cmp.Or(f.Name, nameOfDirectory(dir)), Dockerfile: dockerfile, Host: strings.ToLower(f.Host)}
-	if !object.IsName(app.Name) {
-		return app, initError(fmt.Sprintf("%q cannot be the name of a stack", app.Name), "Set --name to at most 63 lower-case letters, digits and hyphens.")
+// suggestBackup is for a configuration with data.
+func (c *creation) suggestBackup(s *cli.Session) {
+	id, _ := hcl.IdentityOf(s.Flags.Chdir)
+	if !slices.ContainsFunc(id.Blocks, func(block string) bool { return strings.HasPrefix(block, "backup.") }) {
+		c.addStep("Unless the cluster already backs up all volumes, add a backup: %s init --with backup", berthIn(s))
 	}
-	if err := f.checkHost(); err != nil {
-		return app, err
-	}
-	stage, err := scaffold.ReadDockerfile(filepath.Join(dir, dockerfile))
-	if err != nil {
-		return app, err
-	}
-	app.HasVolume = stage.HasVolume
-	switch {
-	case f.Port == nil:
-		app.Port, err = stage.Port()
-	case *f.Port < 1 || *f.Port > 65535:
-		err = initError(fmt.Sprintf("--port %d is not a port", *f.Port), "Use a number from 1 to 65535.")
-	default:
-		app.Port = *f.Port
-	}
-	return app, err
-}
-
-func (f CreateFlags) checkHost() error {
-	if f.Host != "" && !isDomainName(strings.ToLower(f.Host)) {
-		return initError(fmt.Sprintf("--host %q is not a name that can get a certificate", f.Host),
-			"Write a domain name such as shop.example.com, in ASCII and without a scheme, port or wildcard.")
-	}
-	return nil
-}
-
-func nameOfDirectory(dir string) string {
-	if abs, err := filepath.Abs(dir); err == nil {
-		dir = abs
-	}
-	words := regexp.MustCompile(`[a-z0-9]+`).FindAllString(strings.ToLower(filepath.Base(dir)), -1)
-	return cmp.Or(strings.Join(words, "-"), filepath.Base(dir))
-}
-
-func isDomainName(host string) bool {
-	if _, err := netip.ParseAddr(host); err == nil || len(host) > 253 {
-		return false
-	}
-	labels := strings.Split(host, ".")
-	return len(labels) > 1 && !slices.ContainsFunc(labels, func(label string) bool { return !object.IsName(label) })
 }
 
 // addModules adds the modules that a configuration does not call yet. The user connects them, because init edits no file.
@@ -179,13 +141,13 @@ func addModules(s *cli.Session, modules []scaffold.Module) (out creation, _ erro
 	if err != nil {
 		return out, err
 	}
-	if err := out.write(s, files, added); err != nil {
+	if err := out.write(s, files, wantedValues{modules: added}); err != nil {
 		return out, err
 	}
 	out.addConnectionSteps(added)
 	out.addStep("Deploy the configuration: %s apply", berthIn(s))
 	if slices.ContainsFunc(added, scaffold.Module.IsDatabase) {
-		out.addStep(backupStep)
+		out.suggestBackup(s)
 	}
 	return out, nil
 }
@@ -195,7 +157,7 @@ func (c *creation) missingModules(dir string, modules []scaffold.Module) ([]scaf
 	existing, _ := hcl.IdentityOf(dir)
 	var added []scaffold.Module
 	for _, m := range modules {
-		if slices.Contains(existing.Blocks, "module."+m.Name) {
+		if slices.Contains(existing.Blocks, m.Address()) {
 			c.Kept = append(c.Kept, m.Name)
 			continue
 		}
@@ -221,8 +183,10 @@ func (c *creation) addConnectionSteps(added []scaffold.Module) {
 
 // nameInUse returns the address of a block whose name the module needs, or "".
 func nameInUse(existing hcl.Identity, m scaffold.Module) string {
-	if slices.Contains(existing.Variables, m.Variable()) {
-		return "var." + m.Variable()
+	for _, variable := range m.Variables() {
+		if slices.Contains(existing.Variables, variable) {
+			return "var." + variable
+		}
 	}
 	for _, kind := range []string{"stateful_set", "daemon_set", "service", "secret", "network_policy"} {
 		if address := kind + "." + m.ObjectName; slices.Contains(existing.Blocks, address) {
@@ -232,41 +196,16 @@ func nameInUse(existing hcl.Identity, m scaffold.Module) string {
 	return ""
 }
 
-// write creates the files, and generates the passwords of the databases.
-func (c *creation) write(s *cli.Session, files []scaffold.File, modules []scaffold.Module) error {
+// write creates the files, and provides the values of their variables.
+func (c *creation) write(s *cli.Session, files []scaffold.File, wanted wantedValues) error {
 	if err := scaffold.Write(s.Flags.Chdir, files); err != nil {
 		return err
 	}
 	for _, f := range files {
 		c.Files = append(c.Files, f.Path)
 	}
-	c.provideVariables(s, modules)
+	c.provide(s, wanted)
 	return nil
-}
-
-// provideVariables generates the passwords that have no value, and asks for the floating address.
-// If it cannot generate them, that becomes a step for the user.
-func (c *creation) provideVariables(s *cli.Session, modules []scaffold.Module) {
-	var variables []string
-	for _, m := range modules {
-		if m.IsDatabase() {
-			variables = append(variables, m.Variable())
-		} else {
-			c.addStep("Set %s to a free IPv4 address on the switch of the ingress nodes, and point your DNS records to it.", m.Variable())
-		}
-	}
-	if len(variables) == 0 {
-		return
-	}
-	generated, err := GenerateSecrets(s, SecretGeneration{Names: variables})
-	if err != nil {
-		s.Diagnose(object.Diagnostics{{Severity: object.SeverityWarning, Summary: "No passwords were generated", Detail: err.Error()}})
-		c.addStep("When you can reach your cluster, generate the passwords: %s secret generate %s", berthIn(s), strings.Join(variables, " "))
-	} else if len(generated) > 0 {
-		file := filepath.Base(generated[0].File)
-		c.Files = append(c.Files, file)
-		c.addStep("Commit these files. Only the current cluster can decrypt the passwords in %s.", file)
-	}
 }
 
 func (c *creation) addStep(format string, args ...any) {
@@ -275,7 +214,8 @@ func (c *creation) addStep(format string, args ...any) {
 
 func (c creation) print(w io.Writer) {
 	for _, name := range c.Kept {
-		fmt.Fprintf(w, "The configuration already has module.%s, which is unchanged.\n", name)
+		m, _ := scaffold.FindModule(name)
+		fmt.Fprintf(w, "The configuration already has %s, which is unchanged.\n", m.Address())
 	}
 	if len(c.Files) == 0 {
 		return

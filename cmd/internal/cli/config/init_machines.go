@@ -43,7 +43,8 @@ func (c *InitCmd) setUpCluster(s *cli.Session, apply ApplyMachines) (initResult,
 	if overrides := ignoreChosenCluster(s); len(overrides) > 0 {
 		out.addStep("Unset %s, so that commands use your new login.", strings.Join(overrides, " and "))
 	}
-	if err := c.writeProject(s, &out.creation); err != nil {
+	files := &project{s: s}
+	if err := files.write(c, &out.creation); err != nil {
 		return out, err
 	}
 	dir := filepath.Join(s.Flags.Chdir, scaffold.MachinesDir)
@@ -65,7 +66,7 @@ func (c *InitCmd) setUpCluster(s *cli.Session, apply ApplyMachines) (initResult,
 		out.addStep("Add a Dockerfile or your own main.hcl, and run the same command again.")
 		return out, nil
 	}
-	c.connectApplication(s, &out)
+	c.connectApplication(s, &out, files.wanted)
 	return out, nil
 }
 
@@ -97,7 +98,7 @@ func offlineOptions(s *cli.Session, dir string) hcl.Options {
 
 // connectApplication binds the configuration to the new cluster, and creates what needs that cluster. Whatever fails
 // becomes a step for the user.
-func (c *InitCmd) connectApplication(s *cli.Session, out *initResult) {
+func (c *InitCmd) connectApplication(s *cli.Session, out *initResult, wanted wantedValues) {
 	id, _ := s.Identity()
 	if id.Cluster != out.Cluster {
 		if _, err := hcl.Bind(s.Flags.Chdir, out.Cluster); err != nil {
@@ -109,19 +110,12 @@ func (c *InitCmd) connectApplication(s *cli.Session, out *initResult) {
 	} else {
 		out.Modules, out.Types, out.Changes = pinned.Modules, pinned.Types, pinned.Changes
 	}
-	var modules []scaffold.Module
-	for _, block := range id.Blocks {
-		m, err := scaffold.FindModule(strings.TrimPrefix(block, "module."))
-		if err == nil && slices.Contains(id.Variables, m.Variable()) {
-			modules = append(modules, m)
-		}
-	}
-	out.provideVariables(s, modules)
+	out.provide(s, wanted.declaredIn(id))
 	if c.Host != "" && lacksIngress(s, c.Host) {
 		out.addStep("Add an ingress for %s to the configuration: berth explain ingress", c.Host)
 	}
 	out.addStep("Review the configuration, and deploy it: %s apply", berthIn(s))
-	out.addStep("Back up the cluster and its volumes: berth explain backup")
+	out.suggestBackup(s)
 }
 
 // lacksIngress reports whether the configuration can be evaluated, and has no ingress that may serve a host.

@@ -105,6 +105,7 @@ func TestInitConnectsTheApplication(t *testing.T) {
 		_, err := hcl.Bind(dir, status.Cluster)
 		return status.Cluster, errors.Join(err, file.Write(client.ConfigPath(s.Environ)))
 	}
+	p.write("manage.py", "")
 	p.init(decline, "shop.example", "ops@192.0.2.1")
 	out, err := p.init(logIn, "shop.example", "ops@192.0.2.1")
 	if err != nil {
@@ -115,10 +116,19 @@ func TestInitConnectsTheApplication(t *testing.T) {
 	}
 	p.expect("main.hcl", status.Cluster)
 	p.expect(generatedFile, `postgresql_password = "berth-encrypted:`)
+	p.expect(generatedFile, "secret_key ")
 
 	passwords := p.read(generatedFile)
 	if out, err = p.init(logIn, "shop.example", "ops@192.0.2.1"); err != nil || len(out.Files) > 0 {
 		t.Errorf("the repeated command wrote %v: %v", out.Files, err)
 	}
 	p.expect(generatedFile, passwords)
+}
+
+func TestInitTouchesNoServerWithoutAnApplication(t *testing.T) {
+	p := testProject{t, t.TempDir(), t.TempDir(), []string{"postgresql"}}
+	_, err := p.init(decline, "shop.example", "ops@a")
+	if files, _ := os.ReadDir(p.dir); err == nil || !strings.Contains(err.Error(), "no Dockerfile") || len(files) > 0 {
+		t.Errorf("got the error %v and the files %v", err, files)
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/scaffold"
+	"github.com/berthdev/berth/cmd/internal/scaffold/detect"
 	"github.com/berthdev/berth/cmd/internal/version"
 	"github.com/berthdev/berth/hcl"
 )
@@ -23,16 +24,17 @@ type project struct {
 	previous scaffold.Setup // the flags of an earlier run
 	created  []scaffold.File
 	replaced []scaffold.File // an earlier run wrote them, and they have not been edited since
+	wanted   wantedValues
 }
 
-// writeProject writes the configurations of the application and the machines. It accesses no cluster.
-func (c *InitCmd) writeProject(s *cli.Session, out *creation) error {
-	p := &project{s: s}
+// write writes the configurations of the application and the machines. It accesses no cluster.
+func (p *project) write(c *InitCmd, out *creation) error {
+	s := p.s
 	p.previous = scaffold.SetupOf(p.read(scaffold.MachinesFile))
 	if err := c.checkHost(); err != nil {
 		return err
 	}
-	if err := p.addApplication(c.CreateFlags, out); err != nil {
+	if err := p.addApplication(c, out); err != nil {
 		return err
 	}
 	if err := p.addMachines(scaffold.Setup{Host: strings.ToLower(c.Host), Machines: c.Machine}); err != nil {
@@ -41,6 +43,7 @@ func (c *InitCmd) writeProject(s *cli.Session, out *creation) error {
 	if err := p.checkBinding(); err != nil {
 		return err
 	}
+	printFindings(s, out.Findings)
 	if err := scaffold.Write(s.Flags.Chdir, p.created); err != nil {
 		return err
 	}
@@ -87,23 +90,25 @@ func (p *project) checkBinding() error {
 		"To deploy the configuration to these machines from now on, remove cluster from its berth block. For a second cluster, run berth init --machine in an empty directory.")
 }
 
-func (p *project) addApplication(f CreateFlags, out *creation) error {
+func (p *project) addApplication(c *InitCmd, out *creation) error {
 	dir := p.s.Flags.Chdir
-	modules, err := f.modules()
+	modules, err := c.modules(p.s)
 	if err != nil {
 		return err
 	}
+	p.wanted = wantedValues{modules: modules, envFile: c.EnvFile}
 	_, configured := hcl.IsStack(dir)
 	if _, parsed := hcl.IdentityOf(dir); configured && !parsed {
 		p.s.Diagnose(hcl.Check(dir, hcl.Options{})) // it ends with the syntax errors
 		return cli.ExitCode(cli.ExitError)
 	}
-	if dockerfile := scaffold.FindDockerfile(dir); dockerfile != "" && !configured {
-		app, err := f.application(dir, dockerfile)
+	if !configured && c.wantsApplication(dir) {
+		app, findings, err := c.newApplication(p.s, modules)
 		if err != nil {
 			return err
 		}
-		app.Modules = modules
+		out.Findings = findings
+		p.wanted.secrets = app.Secrets()
 		p.created, err = app.Files()
 		return err
 	}
@@ -111,11 +116,13 @@ func (p *project) addApplication(f CreateFlags, out *creation) error {
 	if err != nil {
 		return err
 	}
-	if app, unedited := p.uneditedApplication(f, modules, added); unedited {
+	app, unedited := p.uneditedApplication(c.CreateFlags, modules, added)
+	p.wanted.secrets = app.Secrets()
+	if unedited {
 		return p.correctApplication(app, added)
 	}
-	if configured && f.describesApplication() {
-		fmt.Fprintln(p.s.Stdout, "The directory already has a configuration, which --host, --port and --name do not change.")
+	if configured && c.describesApplication() {
+		fmt.Fprintln(p.s.Stdout, "The directory already has a configuration, which "+applicationFlags+" do not change.")
 	}
 	out.addConnectionSteps(added)
 	p.created, err = scaffold.ModuleFiles(added, "")
@@ -125,16 +132,21 @@ func (p *project) addApplication(f CreateFlags, out *creation) error {
 // uneditedApplication returns the application of the current flags, and whether main.hcl is as an earlier run wrote it.
 // That run may have had another --host, and lacked the added databases.
 func (p *project) uneditedApplication(f CreateFlags, modules, added []scaffold.Module) (_ scaffold.Application, unedited bool) {
-	dir := p.s.Flags.Chdir
 	f.Host = cmp.Or(f.Host, p.previous.Host)
-	app, err := f.application(dir, scaffold.FindDockerfile(dir))
+	request, err := f.request(p.s, modules)
+	if err != nil {
+		return scaffold.Application{}, false
+	}
+	app, _, err := detect.Application(request)
 	if err != nil || len(p.previous.Machines) == 0 {
 		return app, false
 	}
-	app.Modules = modules
-	earlier := app
-	earlier.Host = p.previous.Host
-	earlier.Modules = slices.DeleteFunc(slices.Clone(modules), func(m scaffold.Module) bool { return slices.Contains(added, m) })
+	request.Host = p.previous.Host
+	request.Modules = slices.DeleteFunc(slices.Clone(modules), func(m scaffold.Module) bool { return slices.Contains(added, m) })
+	earlier, _, err := detect.Application(request)
+	if err != nil {
+		return app, false
+	}
 	written, err := earlier.Main()
 	return app, err == nil && p.has(written)
 }

@@ -20,6 +20,10 @@ const description = "Berth is a container orchestrator that shows you a plan bef
 const gettingStarted = `
 To get started, create a simulated cluster, which needs no root or containers:
   berth dev up --simulate
+
+To deploy a Dockerfile, declare a server in a machine block and install it over SSH:
+  berth init --host shop.example --with postgresql --machine ops@server.example
+  berth apply
 `
 
 // globalFlagsLine stands for the global flags in the help of a command.

@@ -22,6 +22,9 @@ func examplesOf(n *kong.Node) []commandExample {
 var commandExamples = map[string][]commandExample{
 	"init": {
 		{"Write a configuration for the Dockerfile in this directory", "berth init --host shop.example.com --with postgresql"},
+		{"Also install a blank server over SSH", "berth init --host shop.example.com --machine ops@server.example.com"},
+		{"Keep uploads, and encrypt existing settings", "berth init --volume /app/uploads:shared --env-file .env.production"},
+		{"Add a nightly backup", "berth init --with backup=https://s3.example.com/backups"},
 		{"Download the modules that the configuration uses", "berth init"},
 		{"Upgrade them and update the lock file", "berth init --upgrade"},
 	},
@@ -348,6 +351,10 @@ var commandExamples = map[string][]commandExample{
 	},
 	"secret public-key": {
 		{"Save the cluster's public key in the repository", "berth secret public-key > production.pub"},
+	},
+	"secret set": {
+		{"Ask for the value of var.api_key, and add it to secrets.auto.hclvars", "berth secret set api_key"},
+		{"Replace it with the content of a file", "berth secret set api_key --replace --file key.txt"},
 	},
 	"secret generate": {
 		{"Create a password that only the masters can read", "berth secret generate db_password --var-file production.hclvars"},

@@ -22,7 +22,7 @@ func TestWordcountExtendsInit(t *testing.T) {
 		return slices.Collect(strings.Lines(string(text)))
 	}
 	os.WriteFile(filepath.Join(fresh, "Dockerfile"), []byte(strings.Join(lines(example, "Dockerfile"), "")), 0o600)
-	r := e2e.Run(t.Context(), nil, "-C", fresh, "init", "--name", "wordcount", "--host", "wordcount.example", "--with", "postgresql", "--json")
+	r := e2e.Run(t.Context(), e2e.Env{"HOME": t.TempDir(), "BERTH_PIN_IMAGES": "off"}, "-C", fresh, "init", "--name", "wordcount", "--host", "wordcount.example", "--with", "postgresql", "--json")
 	var written struct{ Files []string }
 	if err := json.Unmarshal([]byte(r.Stdout), &written); err != nil || r.Code != 0 {
 		t.Fatal(err, r.Output())

@@ -44,7 +44,7 @@ func resolveContext(path string) (string, error) {
 
 func readDockerfile(path string) ([]byte, error) {
 	const hint = `Set dockerfile to the path of the file, relative to the context, as in dockerfile = "Containerfile".`
-	text, err := readText(path)
+	text, err := ReadText(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, refusal(hint, "there is no Dockerfile at %s", path)
@@ -61,8 +61,8 @@ func open(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 }
 
-// readText reads a small regular file.
-func readText(path string) ([]byte, error) {
+// ReadText reads a small regular file.
+func ReadText(path string) ([]byte, error) {
 	switch info, err := os.Stat(path); {
 	case err != nil:
 		return nil, err

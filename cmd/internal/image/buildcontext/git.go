@@ -49,3 +49,8 @@ func (s *Source) ignoredByGit(ctx context.Context) []string {
 	}
 	return found
 }
+
+// Committed returns the files of a directory that git tracks and that match one of its patterns.
+func Committed(ctx context.Context, dir string, patterns ...string) []string {
+	return gitFiles(ctx, dir, append([]string{"--"}, patterns...)...)
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -33,6 +34,37 @@ type rule struct {
 // noRule is the result of decide if no rule matches.
 const noRule = -1
 
+// IgnoreFile returns the path of a build's ignore file, or "" if it has none, and a test for the paths that it excludes.
+func IgnoreFile(dir, dockerfile string) (file string, excludes func(name string) bool, _ error) {
+	x, err := readIgnoreFile(dir, dockerfile)
+	if err != nil {
+		return "", nil, err
+	}
+	if _, err := os.Lstat(x.file); err == nil {
+		file = x.file
+	}
+	return file, x.excludesPath, nil
+}
+
+// Excludes returns the same test for valid patterns.
+func Excludes(patterns []string) func(name string) bool {
+	var x ignoreRules
+	for _, pattern := range patterns {
+		r, _ := newRule(pattern)
+		x.rules = append(x.rules, r)
+	}
+	return x.excludesPath
+}
+
+func (x *ignoreRules) excludesPath(name string) bool {
+	decided, parent := noRule, ""
+	for segment := range strings.SplitSeq(name, "/") {
+		parent = path.Join(parent, segment)
+		decided = x.decide(parent, decided)
+	}
+	return x.excludes(decided)
+}
+
 // readIgnoreFile reads the first ignore file that exists.
 func readIgnoreFile(dir, dockerfile string) (*ignoreRules, error) {
 	standard := filepath.Join(dir, ".dockerignore")
@@ -49,7 +81,7 @@ func readIgnoreFile(dir, dockerfile string) (*ignoreRules, error) {
 }
 
 func parseIgnoreFile(file string) (*ignoreRules, error) {
-	text, err := readText(file)
+	text, err := ReadText(file)
 	if err != nil {
 		return nil, err
 	}

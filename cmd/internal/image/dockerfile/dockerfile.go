@@ -61,7 +61,7 @@ func split(line string) (in Instruction) {
 		switch {
 		case i == 0:
 			in.Name = strings.ToUpper(word)
-		case strings.HasPrefix(word, "--"):
+		case strings.HasPrefix(word, "--") && len(in.Words) == 0:
 			name, _, _ := strings.Cut(word, "=")
 			in.Flags = append(in.Flags, name)
 		default:

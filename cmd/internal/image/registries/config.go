@@ -30,25 +30,29 @@ type source struct {
 // configDocument is the configuration of an image. OnBuild is an extension by Docker, which ocispec.Image lacks.
 type configDocument struct {
 	ocispec.Platform
-	Config struct {
-		Volumes map[string]struct{}
-		OnBuild []string
-	} `json:"config"`
+	Config Defaults `json:"config"`
+}
+
+// Defaults are the settings that an image passes on to its containers, and to the images that are built on it.
+type Defaults struct {
+	Volumes, ExposedPorts map[string]struct{}
+	Entrypoint, OnBuild   []string
+	WorkingDir            string
 }
 
 // config returns the platforms of the image and the VOLUME paths of its first variant for Linux, or nil if they cannot be read.
-// It also returns the ONBUILD instructions of that variant.
-func (s source) config(ctx context.Context) (*object.ImageConfig, []string) {
+// It also returns the defaults of that variant.
+func (s source) config(ctx context.Context) (*object.ImageConfig, Defaults) {
 	var out object.ImageConfig
 	variant := s.root
 	if images.IsIndexType(variant.MediaType) {
 		index, err := read[ocispec.Index](ctx, s, s.root)
 		if err != nil {
-			return nil, nil
+			return nil, Defaults{}
 		}
 		for _, m := range slices.Backward(index.Manifests) {
 			if m.Platform == nil { // it may be for any platform
-				return nil, nil
+				return nil, Defaults{}
 			}
 			if m.Platform.OS != "unknown" { // attestations
 				out.Add(m.Platform.OS, m.Platform.Architecture, slices.Values([]string{}))
@@ -58,22 +62,22 @@ func (s source) config(ctx context.Context) (*object.ImageConfig, []string) {
 			}
 		}
 		if variant.Platform == nil {
-			return &out, nil
+			return &out, Defaults{}
 		}
 	}
 	manifest, err := read[ocispec.Manifest](ctx, s, variant)
 	if err != nil {
-		return nil, nil
+		return nil, Defaults{}
 	}
 	config, err := read[configDocument](ctx, s, manifest.Config)
 	if err != nil {
-		return nil, nil
+		return nil, Defaults{}
 	}
 	if variant.Platform != nil { // nodes choose a variant by the index
 		config.Platform = *variant.Platform
 	}
 	out.Add(config.OS, config.Architecture, maps.Keys(config.Config.Volumes))
-	return &out, config.Config.OnBuild
+	return &out, config.Config
 }
 
 // read downloads and verifies a JSON document of an image.

@@ -33,8 +33,8 @@ type Answer struct {
 	Gone   bool   // the registry has no such image
 	Why    string // reason why there is no digest
 
-	Config  *object.ImageConfig // nil if it was not requested or cannot be read
-	OnBuild []string            // the ONBUILD instructions of that configuration
+	Config   *object.ImageConfig // nil if it was not requested or cannot be read
+	Defaults                     // of that configuration
 }
 
 // Limits for requests, so that a plan does not wait for an unreachable registry.
@@ -93,7 +93,7 @@ func (a *asker) ask(ctx context.Context, images, configs []string) map[string]An
 			if answers[i].Digest != "" && slices.Contains(configs, image) {
 				client.Timeout += configTakes
 				readers <- struct{}{}
-				answers[i].Config, answers[i].OnBuild = found.config(ctx)
+				answers[i].Config, answers[i].Defaults = found.config(ctx)
 				<-readers
 			}
 		})

@@ -189,3 +189,13 @@ output "url" {
   description = "Connection URL for the env of a container, whose workload then starts after the server."
   value       = "postgresql://app:${secret.password.data.urlencoded}@${stateful_set.server.name}:5432/app?sslmode=disable"
 }
+
+output "host" {
+  description = "Host name of the server, whose clients then start after it."
+  value       = stateful_set.server.name
+}
+
+output "port" { value = 5432 }
+output "user" { value = "app" }
+output "database" { value = "app" }
+output "password" { value = secret.password.data.password }

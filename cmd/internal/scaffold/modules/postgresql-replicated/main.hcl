@@ -208,3 +208,13 @@ output "read_url" {
   description = "Connection URL of the replicas, which may not show the latest commits yet."
   value       = "postgresql://${local.login}@${service.replicas.name}:5432/app?sslmode=disable"
 }
+
+output "host" {
+  description = "Host name of the server, whose clients then start after it."
+  value       = service.primary.name
+}
+
+output "port" { value = 5432 }
+output "user" { value = "app" }
+output "database" { value = "app" }
+output "password" { value = secret.password.data.password }

@@ -152,3 +152,13 @@ output "url" {
   description = "Connection URL for the env of a container, whose workload then starts after the server."
   value       = "redis://default:${secret.password.data.urlencoded}@${stateful_set.server.name}:6379/0"
 }
+
+output "host" {
+  description = "Host name of the server, whose clients then start after it."
+  value       = stateful_set.server.name
+}
+
+output "port" { value = 6379 }
+output "user" { value = "default" }
+output "database" { value = "0" }
+output "password" { value = secret.password.data.password }

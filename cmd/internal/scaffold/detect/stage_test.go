@@ -1,8 +1,6 @@
-package scaffold
+package detect
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -29,22 +27,22 @@ func TestReadDockerfile(t *testing.T) {
 		"unset":          {text: "ARG PORT=80\nFROM a\nEXPOSE $PORT", err: `"$PORT"`},
 		"range":          {text: "FROM a\nEXPOSE 80-90", err: `"80-90"`},
 		"empty":          {err: "no FROM"},
-		"too large":      {text: strings.Repeat("#", maxDockerfile+1), err: "128 KiB"},
+		"too large":      {text: strings.Repeat("#", 1<<20+1), err: "limit of 1Mi"},
+		"large":          {text: strings.Repeat("# comment\n", 20_000) + "FROM a\nEXPOSE 80", port: 80},
+		"command":        {text: "FROM a\nCMD gunicorn --bind 0.0.0.0:81 app", port: 81},
+		"PORT chooses":   {text: "FROM a\nENV PORT=81\nEXPOSE 80 81", port: 81},
+		"base image":     {text: "FROM server AS base\nFROM base", port: 8081, volume: true},
+		"own port":       {text: "FROM server\nEXPOSE 80", port: 80, volume: true},
+		"FastCGI":        {text: "FROM wordpress:fpm", err: "FastCGI"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			path := filepath.Join(t.TempDir(), "Dockerfile")
-			os.WriteFile(path, []byte(c.text), 0o600)
-			port := 0
-			stage, err := ReadDockerfile(path)
-			if err == nil {
-				port, err = stage.Port()
-			}
+			app, _, err := Application(requestFor(t, files{"Dockerfile": c.text}))
 			if c.err != "" {
 				if err == nil || !strings.Contains(err.Error(), c.err) {
 					t.Errorf("got the error %v, want %s", err, c.err)
 				}
-			} else if err != nil || port != c.port || stage.HasVolume != c.volume {
-				t.Errorf("got port %d, %+v, %v", port, stage, err)
+			} else if err != nil || app.Port != c.port || app.Storage.ImageVolumes != c.volume {
+				t.Errorf("got %+v, %v", app, err)
 			}
 		})
 	}

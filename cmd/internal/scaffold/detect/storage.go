@@ -1,0 +1,113 @@
+package detect
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// sharedSuffix ends a --volume whose files several pods may use at once.
+const sharedSuffix = ":shared"
+
+// joinedPath turns the parts of a path in Python, such as "a" / "b", into a path.
+var joinedPath = strings.NewReplacer(`"`, "", "'", "", " ", "", ",", "/")
+
+func (s *survey) chooseStorage() error {
+	given := slices.DeleteFunc(slices.Clone(s.Volumes), func(flag string) bool { return flag == None })
+	declined := len(given) < len(s.Volumes)
+	if declined {
+		s.stage.volumes = nil
+	}
+	files := unknownFiles
+	var known []string
+	for _, m := range s.matches {
+		files = max(files, m.sharing)
+		if m.volume != "" && !declined {
+			known = append(known, absolute(m.dir, strings.ReplaceAll(m.volume, "$1", joinedPath.Replace(m.group))))
+		}
+	}
+	if len(s.Volumes)+len(s.stage.volumes) == 0 {
+		var err error
+		if given, err = s.askForData(known); err != nil {
+			return err
+		}
+	}
+	storage := &s.app.Storage
+	storage.Shared = files != unknownFiles
+	storage.LiveBackup = files == independentFiles
+	var paths []string
+	for _, flag := range slices.Concat(known, given) {
+		name, shared := strings.CutSuffix(flag, sharedSuffix)
+		if err := s.checkVolume(name); err != nil {
+			return err
+		}
+		storage.Shared = storage.Shared || shared
+		paths = append(paths, absolute(s.stage.workDir, name))
+	}
+	storage.Paths = object.UnmountedPaths(paths, s.stage.volumes)
+	storage.ImageVolumes = len(s.stage.volumes) > 0
+	s.explainStorage()
+	return nil
+}
+
+// askForData asks for the directories that neither the image nor a framework names.
+func (s *survey) askForData(known []string) (paths []string, _ error) {
+	var wanted []string
+	for _, m := range s.matches {
+		if m.unlocated != "" {
+			wanted = append(wanted, m.unlocated)
+		}
+	}
+	const anyData = "files that must survive a release"
+	if len(wanted)+len(known) == 0 {
+		wanted = []string{anyData}
+	}
+	for _, data := range wanted {
+		answer, err := s.ask("In which directory of the container does the application keep " + data + "? Press Enter for none.")
+		switch {
+		case err != nil:
+			return nil, err
+		case answer != "" && answer != None:
+			paths = append(paths, answer)
+		case data == sqliteDatabase: // plans name it before they delete it
+			s.warn("The application's settings name a SQLite database, which each release deletes unless it is on a volume. Move it to a directory of its own, and use --volume. Or use --with postgresql, and let the application read DATABASE_URL.")
+		case data != anyData && s.Ask == nil:
+			return nil, invalid("cannot determine where the application keeps "+data,
+				"Name that directory of the container, such as --volume /app/media. If the files are stored elsewhere, pass --volume none.")
+		}
+	}
+	return paths, nil
+}
+
+func (s *survey) checkVolume(name string) error {
+	const hint = "Name a directory of the container that has only data, such as --volume /app/uploads."
+	dir := absolute(s.stage.workDir, name)
+	isPlain := name != "" && name != None && !strings.ContainsAny(name, `:\`) && !strings.ContainsFunc(name, unicode.IsControl)
+	hasCode := slices.ContainsFunc(s.stage.copies, func(c copied) bool { return isWithin(c.to, dir) }) && isWithin(s.stage.workDir, dir)
+	isDeclared := slices.Contains(s.stage.volumes, dir) || slices.ContainsFunc(s.matches, func(m match) bool { return m.volume == dir })
+	switch {
+	case !isPlain || len(object.UnmountedPaths([]string{dir}, nil)) == 0:
+		return invalid(fmt.Sprintf("%q cannot be the path of a volume", name), hint)
+	case slices.Contains([]string{".db", ".sqlite", ".sqlite3"}, path.Ext(dir)):
+		return invalid(fmt.Sprintf("%q is a file, but a volume is a directory", name), hint)
+	case hasCode && !isDeclared:
+		return invalid(fmt.Sprintf("a volume at %s would hide the application's code, so no release would take effect", dir), hint)
+	}
+	return nil
+}
+
+func (s *survey) explainStorage() {
+	storage := s.app.Storage
+	if !storage.Exists() {
+		s.assume("No directory is kept, so each release deletes the files that the application has written (--volume).")
+		return
+	}
+	s.assume("The files in %s are kept on a volume (--volume).", listOf(slices.Concat(storage.Paths, s.stage.volumes)))
+	if storage.IsExclusive() {
+		s.assume("Pods cannot share that volume, so each release has a short outage (--volume PATH:shared).")
+	}
+}
