@@ -49,6 +49,13 @@ func TestSite(t *testing.T) {
 	p.openBySearch("rollback", "incidents.html")
 	p.openBySearch("DNS", "network.html")
 	p.openBySearch("backup", "backups.html")
+	for _, search := range [][2]string{
+		{"SSL", "ingress.html"}, {"liveness", "containers.html"}, {"custom domain", "ingress.html"}, {"memory limit", "containers.html"},
+		{"www redirect", "ingress.html"}, {"health check", "containers.html"}, {"zero downtime", "rollouts.html"},
+		{"environment variables", "containers.html"}, {"mysql", "databases.html"}, {"worker", "containers.html"}, {"dynamic block", "language.html"},
+	} {
+		p.openBySearch(search[0], search[1])
+	}
 	p.works("the site") // A request to another host would be a complaint, because this browser resolves no names.
 }
 

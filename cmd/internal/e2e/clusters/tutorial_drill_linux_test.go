@@ -70,8 +70,8 @@ func (r *tutorialReader) followRecovery() {
 	r.runCommand(manual.Step{Command: "berth backup run"})
 	server := r.Machines[0]
 	server.Reinstall()
-	server.WriteFile("/root/passphrase", tutorialSecrets["passphrase"])
-	server.WriteFile("/root/keys", "AWS_ACCESS_KEY_ID="+tutorialSecrets["access_key_id"]+"\nAWS_SECRET_ACCESS_KEY="+tutorialSecrets["secret_access_key"])
+	server.WriteFile("/root/passphrase", tutorialSecrets["backup_passphrase"])
+	server.WriteFile("/root/keys", "AWS_ACCESS_KEY_ID="+tutorialSecrets["backup_access_key_id"]+"\nAWS_SECRET_ACCESS_KEY="+tutorialSecrets["backup_secret_access_key"])
 
 	r.open("docs/recovery.md")
 	r.followThrough("ssh -t ops@192.0.2.11 sudo berth cluster recover")
@@ -196,7 +196,7 @@ func withLabAddresses(text string) string { return strings.ReplaceAll(text, "192
 
 var (
 	asksForApproval = regexp.MustCompile(`berth (apply|-C machines apply|backup restore|cluster recover|init .*--machine)`)
-	asksForSecret   = regexp.MustCompile(`(\w+) = .*berth secret encrypt`)
+	asksForSecret   = regexp.MustCompile(`berth secret set (\w+)`)
 )
 
 // runCommand has no terminal, so it approves with a flag, and passes secrets on standard input or in files.

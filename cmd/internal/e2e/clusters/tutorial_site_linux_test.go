@@ -18,11 +18,11 @@ import (
 
 // tutorialSecrets are the values that the reader enters, by the names of their variables.
 var tutorialSecrets = map[string]string{
-	"api_key":           "key-of-the-application",
-	"passphrase":        drillPassphrase,
-	"access_key_id":     "berth",
-	"secret_access_key": "key-of-the-store",
-	"webhook_url":       "https://chat.example/hook",
+	"api_key":                  "key-of-the-application",
+	"backup_passphrase":        drillPassphrase,
+	"backup_access_key_id":     "berth",
+	"backup_secret_access_key": "key-of-the-store",
+	"notification_url":         "https://chat.example/hook",
 }
 
 // tutorialSite has what docs/tutorial-server.md requires: blank servers, a workstation, and stand-ins for DNS, Let's
@@ -34,14 +34,24 @@ type tutorialSite struct {
 }
 
 func startTutorialSite(t *testing.T) *tutorialSite {
+	s := startBlankSite(t, 3)
+	s.publishPostgreSQL()
+	s.publishImage("library/python:3.13-slim", debian13Archive(t, "lab.test/python:3", "python3-flask", "python3-gunicorn", "python3-psycopg"))
+	return s
+}
+
+func (s *tutorialSite) publishPostgreSQL() {
+	s.publishImage("library/postgres:18-trixie", debian13Archive(s.t, "lab.test/postgres:17", "postgresql-17", "sed"))
+}
+
+// startBlankSite returns a site whose registry has no images.
+func startBlankSite(t *testing.T, servers int) *tutorialSite {
 	shareMachine(t)
 	s := &tutorialSite{sshSite: &sshSite{t: t}, hub: registrytest.Start(t), pager: &pager{t: t}}
 	ca := s.startCA()
-	s.Lab = lab.New(t, lab.Options{})
+	s.Lab = lab.New(t, lab.Options{Machines: servers})
 	s.workstation = s.AddWorkstation()
 	s.workstation.Upload(berthOf(t, e2e.Root), lab.Program)
-	s.publishImage("library/postgres:18-trixie", debian13Archive(t, "lab.test/postgres:17", "postgresql-17", "sed"))
-	s.publishImage("library/python:3.13-slim", debian13Archive(t, "lab.test/python:3", "python3-flask", "python3-gunicorn", "python3-psycopg"))
 
 	hub := proxyTo(&url.URL{Scheme: "http", Host: s.hub.Host}, &http.Transport{})
 	services := map[string]http.Handler{"index.docker.io": hub, "registry-1.docker.io": hub, "s3.example": s.startStore(), "chat.example": s.pager}
@@ -61,7 +71,7 @@ func startTutorialSite(t *testing.T) *tutorialSite {
 
 // startStore runs the S3 store on the lab's balancer, for which the tutorials have no other use.
 func (s *tutorialSite) startStore() http.Handler {
-	keys := tutorialSecrets["access_key_id"] + "," + tutorialSecrets["secret_access_key"]
+	keys := tutorialSecrets["backup_access_key_id"] + "," + tutorialSecrets["backup_secret_access_key"]
 	s.Balancer.Upload(serverProgram(s.t, "rclone"), "rclone")
 	s.Balancer.Run("systemctl stop haproxy; mkdir -p /var/store/backups")
 	s.Balancer.Run("systemd-run ./rclone serve s3 /var/store --addr :9000 --config '' --etag-hash '' --auth-key " + keys)
@@ -69,7 +79,7 @@ func (s *tutorialSite) startStore() http.Handler {
 }
 
 // publishImage pushes an archive of Debian packages to the stand-in for Docker Hub.
-func (s *tutorialSite) publishImage(tag, archive string) {
+func (s *tutorialSite) publishImage(tag, archive string, changes ...func(*v1.Config)) {
 	dir := s.t.TempDir()
 	noError(s.t, exec.CommandContext(s.t.Context(), "tar", "-xf", archive, "-C", dir).Run())
 	index, err := layout.ImageIndexFromPath(dir)
@@ -81,6 +91,9 @@ func (s *tutorialSite) publishImage(tag, archive string) {
 	file, err := image.ConfigFile()
 	noError(s.t, err)
 	file.Config.Entrypoint = nil
+	for _, change := range changes {
+		change(&file.Config)
+	}
 	file.History = []v1.History{{}} // Buildah cannot add layers to an image without a history
 	image, err = mutate.ConfigFile(image, file)
 	noError(s.t, err)

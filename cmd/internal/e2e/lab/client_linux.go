@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os/exec"
 	"sync/atomic"
 	"time"
 )
@@ -65,6 +66,12 @@ func (c *Client) dialWith(ctx context.Context, dialer *net.Dialer, network, addr
 		return err
 	})
 	return conn, err
+}
+
+// Confine makes a command of the host run in the client's network namespace.
+func (c *Client) Confine(cmd *exec.Cmd) {
+	cmd.Args = append([]string{"nsenter", "--net=" + c.lab.namespace(c.host), cmd.Path}, cmd.Args[1:]...)
+	cmd.Path, cmd.Err = exec.LookPath("nsenter")
 }
 
 // SetEntrance makes host names lead to an address instead of the balancer.

@@ -31,8 +31,9 @@ var scripts embed.FS
 
 // Options select the machines and the network of a lab.
 type Options struct {
-	Debian  int     // 12 or 13; by default the value of -lab.debian
-	Network Network // by default Switch
+	Debian   int     // 12 or 13; by default the value of -lab.debian
+	Network  Network // by default Switch
+	Machines int     // by default three
 	// Disk is /var or a directory below it. It gets a file system of its own on each machine, which can fill up or hang.
 	Disk string
 }
@@ -77,7 +78,7 @@ func New(t testing.TB, o Options) *Lab {
 	// The machines cannot load modules. If the kernel lacks one, Berth's own check of the machine names it.
 	_ = exec.Command("modprobe", "--all", "br_netfilter", "loop", "overlay").Run()
 	l.wire(l.network.build)
-	for i := 1; i <= 3; i++ {
+	for i := 1; i <= cmp.Or(o.Machines, 3); i++ {
 		l.Machines = append(l.Machines, l.AddMachine(fmt.Sprint("n", i), 10+i))
 	}
 	l.Balancer = l.AddMachine("balancer", 10)
