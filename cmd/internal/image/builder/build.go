@@ -80,7 +80,11 @@ func (b *Builder) Build(ctx context.Context, r Request) (*Image, error) {
 	if err := b.checkSecrets(r.Secrets); err != nil {
 		return nil, err
 	}
-	dir, err := os.MkdirTemp("", "berth-dockerfile-*")
+	parent := ""
+	if b.remoteClient != "" { // It would add a file outside the context to it, where COPY finds it.
+		parent = r.Context
+	}
+	dir, err := os.MkdirTemp(parent, "berth-dockerfile-*")
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +113,10 @@ func (b *Builder) Build(ctx context.Context, r Request) (*Image, error) {
 }
 
 func (b *Builder) checkSecrets(secrets map[string]string) error {
-	if len(secrets) > 0 && b.program == docker && !b.buildKit {
+	if len(secrets) == 0 {
+		return nil
+	}
+	if b.program == docker && !b.buildKit {
 		return &object.Error{
 			Code:    object.CodeInvalid,
 			Message: "build secrets need BuildKit, and this Docker has only its legacy builder",
@@ -124,11 +131,11 @@ func (b *Builder) checkSecrets(secrets map[string]string) error {
 			return fmt.Errorf("the build secret %q contains a NUL byte; encode it with base64", name)
 		}
 	}
-	return nil
+	return b.checkRemoteSecrets()
 }
 
 // copyDockerfile copies a Dockerfile into a directory, and returns its new path. The ignore file beside the copy keeps
-// the builder from filtering the context again, by other rules.
+// the builder from filtering the context again, by other rules. It excludes only that directory.
 func copyDockerfile(path, dir string) (string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -138,7 +145,7 @@ func copyDockerfile(path, dir string) (string, error) {
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		return "", err
 	}
-	return path, os.WriteFile(path+ignoreSuffix, []byte("# The context is already filtered.\n"), 0o600)
+	return path, os.WriteFile(path+ignoreSuffix, []byte(filepath.Base(dir)+"\n"), 0o600)
 }
 
 func temporaryTag() string { return localRepository + ":tmp-" + rand.Text() }

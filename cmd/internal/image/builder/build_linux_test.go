@@ -45,6 +45,7 @@ func TestRealBuilder(t *testing.T) {
 	temporary := t.TempDir()
 	t.Setenv("TMPDIR", temporary)
 	t.Run("edits", func(t *testing.T) { testEdits(t, b) })
+	t.Run("context", func(t *testing.T) { testContext(t, b) })
 	t.Run("push", func(t *testing.T) { testPush(t, b) })
 	t.Run("secret", func(t *testing.T) { testSecret(t, b) })
 	t.Run("interrupt", func(t *testing.T) { testInterrupt(t, b) })
@@ -125,6 +126,16 @@ func testPush(t *testing.T, b *Builder) {
 		if err := validate.Image(image); err != nil {
 			t.Errorf("%s: %v", platform, err)
 		}
+	}
+}
+
+// An image has the files of its context, and no others.
+func testContext(t *testing.T, b *Builder) {
+	r := request(t, "FROM scratch\nCOPY . /\n")
+	os.WriteFile(r.Context+"/.dockerignore", []byte("text\n"), 0o644)
+	d, index := unpackLayout(t, buildArchive(t, b, r))
+	if files := filesOf(must(index.Image(d))); len(files) != 2 || files["text"] != "first" {
+		t.Errorf("the image has the files %q", files)
 	}
 }
 

@@ -41,6 +41,8 @@ type Builder struct {
 	program string
 	// buildKit is false if Docker has only its legacy builder, and buildx is true if BuildKit comes from that plugin.
 	buildKit, buildx bool
+	// remoteClient is the version of a Podman that sends its builds to a service, as it does on macOS and Windows.
+	remoteClient string
 }
 
 // Name returns the name of the program.
@@ -84,7 +86,7 @@ func (b *Builder) probe(ctx context.Context) (err error) {
 	case docker:
 		err = b.probeDocker(ctx)
 	case podman:
-		err = b.run(ctx, nil, "version")
+		err = b.probePodman(ctx)
 	case buildah:
 		err = b.run(ctx, nil, "containers", "--quiet")
 	}

@@ -15,9 +15,9 @@ func TestFind(t *testing.T) {
 		want         Builder
 		err          string
 	}{
-		{name: "buildx", scripts: map[string]string{docker: "echo 28.2.2", podman: ""}, want: Builder{docker, true, true}},
-		{name: "no buildx", scripts: map[string]string{docker: "echo 28.2.2; [ $1 != buildx ]"}, want: Builder{docker, false, false}},
-		{name: "old client", scripts: map[string]string{docker: "echo 20.10.24+dfsg1"}, want: Builder{docker, true, false}},
+		{name: "buildx", scripts: map[string]string{docker: "echo 28.2.2", podman: ""}, want: Builder{program: docker, buildKit: true, buildx: true}},
+		{name: "no buildx", scripts: map[string]string{docker: "echo 28.2.2; [ $1 != buildx ]"}, want: Builder{program: docker, buildKit: false, buildx: false}},
+		{name: "old client", scripts: map[string]string{docker: "echo 20.10.24+dfsg1"}, want: Builder{program: docker, buildKit: true, buildx: false}},
 		{name: "no engine", scripts: map[string]string{docker: noEngine, buildah: ""}, want: Builder{program: buildah}},
 		{name: "alias", scripts: map[string]string{docker: "echo podman version 4.3.1", podman: ""}, want: Builder{program: podman}},
 		{name: "choice", choice: buildah, scripts: map[string]string{docker: "", buildah: ""}, want: Builder{program: buildah}},
@@ -40,5 +40,20 @@ func TestFind(t *testing.T) {
 				t.Errorf("got the error %v, want %q", err, c.err)
 			}
 		})
+	}
+}
+
+func TestSecretsWithRemotePodman(t *testing.T) {
+	for version, isSafe := range map[string]bool{"": true, "4.9.9": false, "5.4.2": false, "5.8.1": false, "5.8.2": true, "5.10.0-dev": true, "?": false} {
+		dir := t.TempDir()
+		t.Setenv("PATH", dir)
+		os.WriteFile(filepath.Join(dir, podman), []byte("#!/bin/sh\necho '"+version+"'\n"), 0o755)
+		b, err := Find(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := b.checkSecrets(map[string]string{"token": "x"}); (err == nil) != isSafe || b.checkSecrets(nil) != nil {
+			t.Errorf("the client %q: %v", version, err)
+		}
 	}
 }
