@@ -107,7 +107,7 @@ func TestApplications(t *testing.T) {
 		"entrypoint that serves": {source: rails.with("bin/docker-entrypoint", "#!/bin/sh\nexec puma \"$@\""), want: []string{`command = ["./bin/rails"`}},
 		"text stays text": {source: unknown, flags: func(r *Request) { r.Migrate, r.Volumes = `a "${B}" %{c}`, []string{`/d ${e}"`} },
 			want: []string{`["sh", "-c", "a \"$${B}\" %%{c}"]`, `path = "/d $${e}\""`, "Only one pod"}},
-		"shared volume":       {source: unknown, flags: volumes("up:shared"), want: []string{`path = "/app/up"`, "replicas = 2"}},
+		"shared volume":       {source: unknown, flags: volumes("up:shared"), want: []string{`path = "/app/up"`, "replicas = 2"}, avoid: []string{"disruption_budget"}},
 		"volume over code":    {source: unknown, flags: volumes("/app"), want: []string{"Error", "would hide"}},
 		"volume as in Docker": {source: unknown, flags: volumes("data:/data"), want: []string{"Error", "cannot be the path"}},
 		"secret with a value": {source: unknown, flags: func(r *Request) { r.Secrets = []string{"A=hidden"} }, want: []string{"Error", "--env-file"}, avoid: []string{"hidden"}},
