@@ -3,7 +3,7 @@ package clusters
 import (
 	"errors"
 	"fmt"
-	"path"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -76,9 +76,14 @@ func (s *failoverSite) checkItems(v *visitor, m *lab.Machine) {
 	}
 	contents := map[string]string{}
 	m.Await("grep --recursive ^item- " + dir + " >/run/contents")
-	for line := range strings.FieldsSeq(m.Run("cat /run/contents")) {
+	// GlusterFS lists a directory from one brick, which may lack a new file. The application opens its files by name.
+	m.WriteFile("/run/names", strings.Join(slices.Collect(maps.Values(files)), "\n"))
+	readByName := `for dir in $(sed 's,/[^/]*$,,' /run/contents | sort -u); do
+		cd "$dir"; xargs grep --no-messages --with-filename ^item- </run/names || true
+	done`
+	for line := range strings.FieldsSeq(m.Run(readByName)) {
 		file, content, _ := strings.Cut(line, ":")
-		contents[path.Base(file)] = content
+		contents[file] = content
 	}
 	lost := slices.DeleteFunc(confirmed, func(item string) bool { return contents[files[item]] == item })
 	if len(lost) > 0 {
