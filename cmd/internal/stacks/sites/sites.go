@@ -14,8 +14,9 @@ import (
 
 // These limits keep the report from delaying an apply that has already succeeded.
 const (
-	timeout   = 10 * time.Second
-	mostSites = 20
+	timeout       = 10 * time.Second
+	mostSites     = 20
+	mostUnwritten = 50 // ingresses that are examined for new pods, although the plan has not written them
 )
 
 // Changes has the parts of a plan that can affect a site.
@@ -30,11 +31,14 @@ func ChangesOf(p *object.Plan) Changes {
 	c := Changes{namespaces: map[string]bool{}, objects: map[object.Ref]bool{}, index: p.Index}
 	for i := range p.Changes {
 		ref := p.Changes[i].Ref
-		if ref.Namespace != "" {
-			c.namespaces[ref.Namespace] = true
-		}
 		if ref.Kind == object.KindIngress || ref.Kind == object.KindService {
 			c.objects[ref] = true
+			c.namespaces[ref.Namespace] = true
+		}
+	}
+	for i := range p.Forecast.Steps {
+		if step := &p.Forecast.Steps[i]; step.Op == object.StepStart {
+			c.namespaces[step.Ref.Namespace] = true
 		}
 	}
 	return c
@@ -42,6 +46,9 @@ func ChangesOf(p *object.Plan) Changes {
 
 // Sites returns the sites whose ingress, service or pods have changed.
 func (c Changes) Sites(ctx context.Context, cl *client.Client) (sites []Site) {
+	if len(c.namespaces) == 0 {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var options client.ListOptions
@@ -49,9 +56,16 @@ func (c Changes) Sites(ctx context.Context, cl *client.Client) (sites []Site) {
 		options.Namespace = slices.Collect(maps.Keys(c.namespaces))[0]
 	}
 	ingresses, _ := client.List[*object.Ingress](ctx, cl, object.KindIngress, options)
+	unwritten := 0
 	for _, in := range ingresses {
 		if !c.namespaces[in.Namespace] || in.Spec.Host == "" {
 			continue
+		}
+		if !c.objects[in.Ref()] {
+			unwritten++
+			if unwritten > mostUnwritten {
+				continue
+			}
 		}
 		if site, changed := c.firstChangedPath(ctx, cl, in); changed {
 			sites = append(sites, site)
