@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -121,7 +122,7 @@ func (t *tracer) withoutValue(names []string) (unset []string, _ error) {
 		switch {
 		case stacksWithIt == 0:
 			return nil, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the configuration declares no variable %q", name),
-				Hint: cmp.Or(object.DidYouMean(name, declared), "Declare it with sensitive = true, and use it in a secret.")}
+				Hint: cmp.Or(object.DidYouMean(name, declared), object.DidYouMean(strings.ToLower(name), declared), "Declare it with sensitive = true, and use it in a secret.")}
 		case t.missing[name] == stacksWithIt:
 			unset = append(unset, name)
 		case t.missing[name] > 0:

@@ -85,11 +85,15 @@ func (c *InitCmd) createApplication(s *cli.Session, modules []scaffold.Module) (
 	if err != nil {
 		return out, err
 	}
-	if c.Name == "" && hasStack(s, app.Name) {
+	replaces := hasStack(s, app.Name)
+	if replaces && c.Name == "" {
 		return out, initError(fmt.Sprintf("the cluster already has a stack %q, whose objects this configuration would replace", app.Name),
 			"Choose a name with --name. To replace that stack on purpose, pass its name.")
 	}
 	out.Findings = findings
+	if replaces {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("The cluster already has the stack %q, which this configuration replaces. For a second site, delete the new files, and choose another --name.", app.Name))
+	}
 	files, err := app.Files()
 	if err != nil {
 		return out, err

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -134,9 +135,10 @@ func (p *project) addApplication(c *InitCmd, out *creation) error {
 func (p *project) uneditedApplication(f CreateFlags, modules, added []scaffold.Module) (_ scaffold.Application, unedited bool) {
 	f.Host = cmp.Or(f.Host, p.previous.Host)
 	request, err := f.request(p.s, modules)
-	if err != nil {
+	if err != nil || p.read("main.hcl") == nil {
 		return scaffold.Application{}, false
 	}
+	request.Dockerfile = cmp.Or(request.Dockerfile, p.chosenDockerfile())
 	app, _, err := detect.Application(request)
 	if err != nil || len(p.previous.Machines) == 0 {
 		return app, false
@@ -149,6 +151,14 @@ func (p *project) uneditedApplication(f CreateFlags, modules, added []scaffold.M
 	}
 	written, err := earlier.Main()
 	return app, err == nil && p.has(written)
+}
+
+// chosenDockerfile returns the Dockerfile that main.hcl names, for which an earlier run may have asked, or "".
+func (p *project) chosenDockerfile() string {
+	if found := regexp.MustCompile(`(?m)^  dockerfile = "(.+)"`).FindSubmatch(p.read("main.hcl")); found != nil {
+		return string(found[1])
+	}
+	return ""
 }
 
 // correctApplication leaves the files as a first run with the current flags would.

@@ -62,7 +62,9 @@ func (c *creation) provide(s *cli.Session, wanted wantedValues) {
 		return []byte(cmp.Or(secrets[name].Value, randomValue(secrets[name].Length))), nil
 	}
 	added, err := GenerateSecrets(s, SecretGeneration{Names: slices.Collect(maps.Keys(secrets)), Value: value, Unrelated: settings})
-	if err != nil {
+	if object.IsCode(err, object.CodeExists) {
+		c.addStep("The cluster already has these secrets. Copy %s from the configuration that has created them.", generatedFile)
+	} else if err != nil {
 		s.Diagnose(object.Diagnostics{{Severity: object.SeverityWarning, Summary: "No passwords or keys were encrypted", Detail: err.Error()}})
 		for _, command := range secretCommands(s.Flags.Chdir, secrets, wanted.envFile) {
 			c.addStep("When you can reach your cluster, run: %s secret %s", berthIn(s), command)

@@ -85,7 +85,7 @@ func (s *survey) recognize() {
 			continue
 		}
 		isOnlyFallback := slices.ContainsFunc(s.matches, func(other match) bool { return other.name == f.requires && other.file == m.file })
-		if !isOnlyFallback {
+		if !isOnlyFallback && f.warning == "" {
 			s.Recognized = append(s.Recognized, fmt.Sprintf("%s (%s)", f.name, m.file))
 		}
 		s.matches = append(s.matches, m)
@@ -123,13 +123,24 @@ func (s *survey) chooseReplicas() {
 	}
 }
 
-// ask returns "" without a terminal.
-func (s *survey) ask(question string) (string, error) {
+// ask repeats a question a few times, until its answer is valid or empty. It returns "" without a terminal.
+func (s *survey) ask(question string, check func(answer string) error) (answer string, err error) {
+	const attempts = 3
 	if s.Ask == nil {
 		return "", nil
 	}
-	answer, err := s.Ask(question)
-	return strings.TrimSpace(answer), err
+	prompt := question
+	for range attempts {
+		answer, err = s.Ask(prompt)
+		if answer = strings.TrimSpace(answer); err != nil || answer == "" {
+			return "", err
+		}
+		if err = check(answer); err == nil {
+			break
+		}
+		prompt = fmt.Sprintf("That does not work: %v. %s", err, question)
+	}
+	return answer, err
 }
 
 func (s *survey) assume(format string, args ...any) {

@@ -88,7 +88,7 @@ func TestApplications(t *testing.T) {
 		"declined defaults": {source: postgres, flags: func(r *Request) { r.OnlyTheseModules, r.Volumes, r.Migrate = true, []string{None}, None },
 			want: []string{"SECRET_KEY_BASE"}, avoid: []string{"module.", "job", `volume "`}},
 		"external database": {source: postgres.with("live.env", "DATABASE_URL=postgres://u:hidden@db.example/x"), flags: envFile,
-			want: []string{"secret.app.data.DATABASE_URL"}, avoid: []string{"module.", "hidden"}},
+			want: []string{"secret.app.data.DATABASE_URL", "keep using the database"}, avoid: []string{"module.", "hidden"}},
 		"database of Compose": {source: postgres.with("live.env", "DB_HOST=db\nAPP_URL=http://localhost\nCOUNT=1\nno_proxy=a\nNO_PROXY=a\nEMPTY="), flags: envFile,
 			want: []string{"DB_HOST = module.postgresql.host", "replaced: APP_URL, DB_HOST.", `EMPTY = ""`}},
 		"Django with uploads": {source: django.with("shop/settings.py", "MEDIA_ROOT = BASE_DIR / 'var' / \"media\"\r\nKEY = env('DJANGO_SECRET_KEY')\nX = os.environ['MAIL']"),
@@ -97,7 +97,18 @@ func TestApplications(t *testing.T) {
 			want: []string{`path = "/app/src/m"`, `work_dir = "/app/src"`, `["uv", "run", "python3"`}},
 		"Django with hidden uploads": {source: django.with("a/models.py", "f = models.FileField()"), want: []string{"Error", "--volume /app/media"}},
 		"Django with SQLite":         {source: django.with("a/settings.py", "'django.db.backends.sqlite3'"), want: []string{"name a SQLite database", "replicas = 1"}},
-		"another application":        {source: files{"Dockerfile": "FROM server\nCOPY site /srv", "api/manage.py": ""}, want: []string{"8081"}, avoid: []string{"Django"}},
+		"SQLite beside the code": {source: django.with("a/settings.py", "'django.db.backends.sqlite3',\n'NAME': BASE_DIR / 'db.sqlite3'"), flags: volumes("media"),
+			want: []string{"lies beside the code"}},
+		"SQLite in a directory": {source: django.with("a/settings.py", "'django.db.backends.sqlite3',\n'NAME': BASE_DIR / 'data' / 'db.sqlite3'"),
+			want: []string{`path = "/app/data"`, "shared = true"}, avoid: []string{"SQLite database", "} # remove this"}},
+		"values for development": {source: django.with("live.env", "DJANGO_DEBUG=True\nMEDIA_ROOT=/srv/m\nPATH=/x\nQUEUE=amqp://localhost:1"), flags: envFile,
+			want: []string{"debug or development mode", `path = "/srv/m"`, "own pod: QUEUE."}, avoid: []string{"var.path"}},
+		"settings for development": {source: django.with("manage.py", `("DJANGO_SETTINGS_MODULE", "a.settings.dev")`).with("a/settings/production.py", ""),
+			want: []string{`DJANGO_SETTINGS_MODULE = "a.settings.production"`}},
+		"server for development": {source: django.with("Dockerfile", "FROM a\nCMD flask run --host localhost").with("Dockerfile.prod", ""),
+			want: []string{"development server", "only on 127.0.0.1", "not Dockerfile.prod"}},
+		"volume over a package": {source: django.with("photos/__init__.py", ""), flags: volumes("photos"), want: []string{"Error", "would hide"}},
+		"another application":   {source: files{"Dockerfile": "FROM server\nCOPY site /srv", "api/manage.py": ""}, want: []string{"8081"}, avoid: []string{"Django"}},
 		"WordPress offline": {source: files{"Dockerfile": "FROM wordpress:6"},
 			want: []string{"port = 80", `path = "/var/www/html"`, "WORDPRESS_DB_PASSWORD = module.mariadb.password", "replicas = 1"}},
 		"Laravel":   {source: unknown.with("artisan", ""), want: []string{"/app/storage/app/database.sqlite", "var.app_key"}},
@@ -141,7 +152,7 @@ func TestApplications(t *testing.T) {
 
 func TestQuestions(t *testing.T) {
 	r := requestFor(t, files{"a/Dockerfile": "", "b/Dockerfile": copiesAll})
-	answers := []string{"b/Dockerfile", " 81 ", "data"}
+	answers := []string{"2", "b/Dockerfile", "abc", " 81 ", "no", "/app/data"}
 	r.Ask = func(string) (answer string, _ error) {
 		answer, answers = answers[0], answers[1:]
 		return answer, nil

@@ -44,10 +44,17 @@ func (s *survey) chooseDockerfile() (string, error) {
 		case 0:
 			return "", invalid("the directory has no Dockerfile", "Run berth init in the directory of the application, or pass --dockerfile FILE.")
 		case 1:
+			if others := s.source.find(`(?i)(.*/)?(dockerfile[._-]prod\w*|prod\w*[./]dockerfile)`); len(others) > 0 && others[0] != candidates[0] {
+				s.assume("%s builds the image for production, and not %s (--dockerfile).", candidates[0], others[0])
+			}
 			return candidates[0], nil
 		}
+		exists := func(answer string) error {
+			_, err := os.Stat(s.source.path(answer))
+			return err
+		}
 		var err error
-		if name, err = s.ask("Which Dockerfile builds the web server? The directory has " + listOf(candidates) + "."); err != nil {
+		if name, err = s.ask("Which Dockerfile builds the web server? The directory has "+listOf(candidates)+".", exists); err != nil {
 			return "", err
 		}
 		if name == "" {
@@ -105,7 +112,7 @@ func (s *survey) checkContext() error {
 		}
 	}
 	if s.Dockerfile == "" {
-		s.assume("%s builds the application from this directory (--dockerfile).", s.app.Dockerfile)
+		s.assume("%s builds the application from this directory (--dockerfile). If its context is %s, run berth init there instead.", s.app.Dockerfile, dir)
 	}
 	return nil
 }

@@ -27,6 +27,12 @@ func (s *survey) readEnvFile() (err error) {
 	if s.EnvFile != "" {
 		s.imported, err = envfile.Read(s.source.path(s.EnvFile))
 	}
+	for _, name := range []string{"HOME", "HOSTNAME", "PATH", "PWD"} {
+		if _, found := s.imported[name]; found {
+			delete(s.imported, name)
+			s.assume("%s in %s describes another machine, and is left out.", name, s.EnvFile)
+		}
+	}
 	return err
 }
 
@@ -44,6 +50,10 @@ func (s *survey) hasServer(url string) bool {
 			}
 		}
 	}
+	return s.hasModule(url)
+}
+
+func (s *survey) hasModule(url string) bool {
 	return slices.ContainsFunc(s.app.Modules, func(m scaffold.Module) bool { return m.Env == url })
 }
 
@@ -116,7 +126,7 @@ func (s *survey) valueOf(name string) (_ scaffold.Variable, found bool) {
 	_, isInImage := s.stage.env[name]
 	for _, m := range s.matches {
 		if value, has := m.env[name]; has && !isInImage {
-			return plain(strings.ReplaceAll(value, "$DIR", m.dir))
+			return plain(strings.NewReplacer("$DIR", m.dir, "$1", m.group).Replace(value))
 		}
 		if m.keyFile == name {
 			key := strings.TrimSpace(s.source.text(m.file))
@@ -135,14 +145,24 @@ func (s *survey) valueOf(name string) (_ scaffold.Variable, found bool) {
 }
 
 func (s *survey) explainEnv(unset []string) {
-	var generated, replaced []string
+	var generated, replaced, local []string
+	loopback := regexp.MustCompile(`(^|@|//)(localhost|127\.0\.0\.1)(:\d|/|$)`)
 	for _, v := range s.app.Env {
+		if loopback.MatchString(v.Value) {
+			local = append(local, v.Name)
+		}
 		if v.Length > 0 {
 			generated = append(generated, v.Name)
 		}
 		if s.imported[v.Name] != v.Value && v.File == "" {
 			replaced = append(replaced, v.Name)
 		}
+	}
+	if s.hasServer(sqlURL) && !s.hasModule(sqlURL) {
+		s.assume("The application and its migration keep using the database that %s names (--with adds a new one).", s.EnvFile)
+	}
+	if len(local) > 0 {
+		s.warn("These values of %s name localhost, which in a container is its own pod: %s.", s.EnvFile, listOf(local))
 	}
 	if len(generated) > 0 {
 		s.assume("New random values work for %s (--secret). To keep existing ones, use --env-file.", listOf(generated))

@@ -6,7 +6,7 @@ type framework struct {
 	name string
 
 	// A row matches if the path of a file matches the regular expression path, and its content matches text. The path
-	// finalStage stands for the summary of the Dockerfile; see stage.summary.
+	// finalStage stands for the summary of the Dockerfile; see stage.summary. envFile has the NAME=VALUE lines of --env-file.
 	path, text    string
 	unless        string // if one of those files has this text, the row does not match
 	requires      string // the name of an earlier row that has to match
@@ -21,7 +21,7 @@ type framework struct {
 	// unlocated names data that needs a volume at a path which only the user knows.
 	unlocated     string
 	reads         []string          // names from conventions that the application reads, even if its source does not show it
-	env           map[string]string // $DIR is the application's directory in the image
+	env           map[string]string // $DIR is the application's directory in the image, and $1 is as in volume
 	keyFile       string            // the variable that gets the content of the matching file, as a secret
 	onePod        string            // why only one pod may run
 	note, warning string
@@ -38,7 +38,9 @@ const (
 
 const (
 	finalStage = "<final stage>"
+	envFile    = "<environment file>"
 
+	djangoScript   = `([^/]+/)?manage\.py`
 	djangoSettings = `(.*/)?settings(\.py|/(base|common|prod\w*|__init__)\.py)`
 	envExample     = `(docker/)?(\.env\.(example|sample|template|dist)|example\.env)`
 	nodePackage    = `package\.json`
@@ -49,6 +51,11 @@ const (
 	// belowBaseDir captures "a" / "b" from BASE_DIR / "a" / "b", and likewise from the arguments of os.path.join.
 	belowBaseDir = `BASE_DIR\s*[/,]\s*(["'][\w./-]+["'](?:\s*[/,]\s*["'][\w./-]+["'])*)`
 
+	sqliteName = `[\w.-]+\.(?:sqlite3?|db)["']`
+	// developmentSettings captures the package of the settings module that manage.py uses by default.
+	developmentSettings = `DJANGO_SETTINGS_MODULE["'], *["']([\w.]+)\.(?:dev\w*|local)["']`
+
+	sqliteFile     = "SQLite file" // the name of the rows that know where the database is
 	usesSQLite     = "SQLite has one writer at a time"
 	sqliteDatabase = "its SQLite database"
 )
@@ -78,11 +85,16 @@ var frameworks = []framework{
 	{name: "Solid databases", requires: "Rails", path: railsDatabase, text: `^  (cache|queue|cable):`, unless: `^\s*adapter: *"?sqlite`,
 		reads: []string{"CACHE_DATABASE_URL", "QUEUE_DATABASE_URL", "CABLE_DATABASE_URL"}},
 
-	{name: "Django", path: `([^/]+/)?manage\.py`, port: 8000, migrate: "python3 manage.py migrate --noinput", sharing: independentFiles,
+	{name: "Django", path: djangoScript, port: 8000, migrate: "python3 manage.py migrate --noinput", sharing: independentFiles,
 		reads: []string{"SECRET_KEY", "ALLOWED_HOSTS"}, env: behindProxy},
+	{name: "production settings", requires: "Django", path: `.*/settings/production\.py`},
+	{name: "settings module", requires: "production settings", path: djangoScript, text: developmentSettings, env: map[string]string{"DJANGO_SETTINGS_MODULE": "$1.production"}},
+	{name: "settings module", requires: "Django", path: djangoScript, text: developmentSettings,
+		warning: "manage.py uses the settings for development, unless the Dockerfile or --env-file sets DJANGO_SETTINGS_MODULE."},
 	{name: "debug mode", requires: "Django", path: djangoSettings, text: `^DEBUG *=.*["']DEBUG["'].*True`, env: map[string]string{"DEBUG": "False"}},
 	{name: "debug mode", requires: "Django", path: djangoSettings, text: `^DEBUG *= *True`, unless: `^\s*DEBUG *= *[^T ]`,
 		warning: "The settings have DEBUG = True, which shows the application's source and settings to visitors."},
+	{name: "uploads", requires: "Django", path: envFile, text: `^\w*MEDIA_ROOT=(.+)`, volume: "$1"},
 	{name: "uploads", requires: "Django", path: finalStage, text: `^ENV \w*MEDIA_ROOT=(/.+)`, volume: "$1"},
 	{name: "uploads", requires: "Django", path: djangoSettings, text: `^MEDIA_ROOT *=.*?` + belowBaseDir, volume: "$1"},
 	{name: "uploads", requires: "Django", path: djangoSettings, text: `^MEDIA_ROOT *=[^+\n]*["'](/[\w./-]+)["']`, volume: "$1"},
@@ -90,6 +102,13 @@ var frameworks = []framework{
 		unlocated: "its uploads (MEDIA_ROOT)"},
 	{name: "SQLite", requires: "Django", path: djangoSettings, text: `^[^#\n]*backends\.sqlite3`, unless: `DATABASE_URL|dj_database_url|env\.db|backends\.(postgresql|mysql)`,
 		unlocated: sqliteDatabase, sharing: lockedFiles, onePod: usesSQLite},
+	{name: "SQLite", requires: "Django", withoutServer: true, path: djangoSettings, text: `^[^#\n]*(sqlite:///|backends\.sqlite3)`,
+		unlocated: sqliteDatabase, sharing: lockedFiles, onePod: usesSQLite},
+	{name: sqliteFile, requires: "SQLite", path: djangoSettings, text: `NAME["']: *[\w.(]*BASE_DIR\s*[/,]\s*["']([\w.-]+)(?:/|["']\s*[/,]\s*["'])` + sqliteName, volume: "$1"},
+	{name: sqliteFile, requires: "SQLite", path: djangoSettings, text: `NAME["']: *["'](/[\w./-]+)/` + sqliteName, volume: "$1"},
+	{name: sqliteFile, requires: "SQLite", path: djangoSettings, text: `NAME["']: *[\w.(]*BASE_DIR\s*[/,]\s*["']` + sqliteName,
+		warning: "The SQLite database lies beside the code, where no volume can keep it, so each pod starts without its tables and rows. " +
+			"Let the settings read DATABASE_URL for --with postgresql, or move the file to a directory of its own, and generate the configuration again."},
 
 	{name: "WordPress", path: finalStage, text: `^FROM (.*/)?wordpress([:@]|$)`, with: "mariadb", port: 80, volume: "/var/www/html", sharing: independentFiles,
 		reads:  []string{"WORDPRESS_DB_HOST", "WORDPRESS_DB_USER", "WORDPRESS_DB_PASSWORD", "WORDPRESS_DB_NAME"},
@@ -118,6 +137,13 @@ var frameworks = []framework{
 	{name: "Socket.IO", path: nodePackage + "|" + pythonPackages, text: `(?i)"socket\.io":|(flask|python)-socketio`, unless: `@socket\.io/[\w-]+-adapter`,
 		onePod: "Socket.IO needs an adapter to reach the clients of other pods"},
 
-	{name: "SQLite", withoutServer: true, path: djangoSettings + `|config\.py|` + prismaSchema + "|" + nodePackage,
-		text: `^[^#\n]*(sqlite:///|backends\.sqlite3|"sqlite"$|"(better-)?sqlite3":)`, unlocated: sqliteDatabase, sharing: lockedFiles, onePod: usesSQLite},
+	{name: "SQLite", withoutServer: true, path: `config\.py|` + prismaSchema + "|" + nodePackage,
+		text: `^[^#\n]*(sqlite:///|"sqlite"$|"(better-)?sqlite3":)`, unlocated: sqliteDatabase, sharing: lockedFiles, onePod: usesSQLite},
+
+	{name: "development values", path: envFile, text: `(?i)^((APP_|DJANGO_|FLASK_)?DEBUG=(true|1|yes|on)|\w+_ENV=(dev|development|local))$`,
+		warning: "The environment file turns on a debug or development mode, which can show source code and secrets to visitors."},
+	{name: "development server", path: finalStage, text: `^CMD .*(runserver|flask run|artisan serve|(run|next|yarn|pnpm) dev\b)`,
+		warning: "The Dockerfile starts a development server. Choose the one for production with --dockerfile or --target."},
+	{name: "loopback", path: finalStage, text: `^CMD .*(--bind|-b|--host)[ =](127\.0\.0\.1|localhost)`,
+		warning: "The Dockerfile's command listens only on 127.0.0.1, which is unreachable from outside its pod. Use 0.0.0.0."},
 }

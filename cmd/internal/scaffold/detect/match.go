@@ -18,7 +18,11 @@ type match struct {
 
 func (s *survey) match(f framework) (_ match, found bool) {
 	files, text := s.ownFiles(f.path), s.source.text
-	if f.path == finalStage {
+	switch f.path {
+	case envFile:
+		files = []string{s.EnvFile}
+		text = func(string) string { return assignments("", s.imported) }
+	case finalStage:
 		files = []string{s.app.Dockerfile}
 		text = func(string) string { return s.stage.summary() }
 	}

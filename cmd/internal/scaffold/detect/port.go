@@ -27,14 +27,19 @@ func (s *survey) choosePort() error {
 		s.assume("The application serves HTTP on port %d (--port).", port)
 		return nil
 	}
-	answer, err := s.ask("On which port does the application serve HTTP?")
+	answer, err := s.ask("On which port does the application serve HTTP?", checkPort)
 	if err != nil {
 		return err
 	}
 	if answer == "" {
 		return unknown
 	}
-	if s.app.Port = portNumber(answer); s.app.Port == 0 {
+	s.app.Port = portNumber(answer)
+	return nil
+}
+
+func checkPort(answer string) error {
+	if portNumber(answer) == 0 {
 		return invalid(fmt.Sprintf("%q is not a port", answer), "Use a number from 1 to 65535.")
 	}
 	return nil

@@ -162,11 +162,16 @@ func absolute(dir, name string) string {
 
 // summary has the FROM, CMD and ENV instructions that are in effect, one on each line and without quotation marks.
 func (s *stage) summary() string {
-	lines := []string{"FROM " + s.from, "CMD " + strings.Join(s.cmd, " ")}
-	for _, name := range slices.Sorted(maps.Keys(s.env)) {
-		lines = append(lines, "ENV "+name+"="+s.env[name])
+	return "FROM " + s.from + "\nCMD " + strings.Join(s.cmd, " ") + "\n" + assignments("ENV ", s.env)
+}
+
+// assignments returns a line for each variable.
+func assignments(prefix string, env map[string]string) string {
+	var text strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		fmt.Fprintf(&text, "%s%s=%s\n", prefix, name, env[name])
 	}
-	return strings.Join(lines, "\n")
+	return text.String()
 }
 
 func (s *stage) setEnv(words []string) {

@@ -58,7 +58,8 @@ func (s *survey) chooseStorage() error {
 func (s *survey) askForData(known []string) (paths []string, _ error) {
 	var wanted []string
 	for _, m := range s.matches {
-		if m.unlocated != "" {
+		isLocated := m.unlocated == sqliteDatabase && s.has(sqliteFile)
+		if m.unlocated != "" && !isLocated {
 			wanted = append(wanted, m.unlocated)
 		}
 	}
@@ -67,14 +68,14 @@ func (s *survey) askForData(known []string) (paths []string, _ error) {
 		wanted = []string{anyData}
 	}
 	for _, data := range wanted {
-		answer, err := s.ask("In which directory of the container does the application keep " + data + "? Press Enter for none.")
+		answer, err := s.ask("In which directory of the container does the application keep "+data+"? Press Enter for none.", s.checkAnswer)
 		switch {
 		case err != nil:
 			return nil, err
-		case answer != "" && answer != None:
+		case answer != "":
 			paths = append(paths, answer)
 		case data == sqliteDatabase: // plans name it before they delete it
-			s.warn("The application's settings name a SQLite database, which each release deletes unless it is on a volume. Move it to a directory of its own, and use --volume. Or use --with postgresql, and let the application read DATABASE_URL.")
+			s.warn("The application's settings name a SQLite database, which each release deletes unless it is on a volume. Name its directory with --volume, or let the application read DATABASE_URL for --with postgresql.")
 		case data != anyData && s.Ask == nil:
 			return nil, invalid("cannot determine where the application keeps "+data,
 				"Name that directory of the container, such as --volume /app/media. If the files are stored elsewhere, pass --volume none.")
@@ -83,18 +84,32 @@ func (s *survey) askForData(known []string) (paths []string, _ error) {
 	return paths, nil
 }
 
+// checkAnswer is stricter than a flag, so that "no" does not become a directory.
+func (s *survey) checkAnswer(answer string) error {
+	if !path.IsAbs(answer) {
+		return invalid(fmt.Sprintf("%q does not begin with a slash", answer), "Name a directory of the container, such as /app/uploads.")
+	}
+	return s.checkVolume(strings.TrimSuffix(answer, sharedSuffix))
+}
+
+// hasCode reports whether a directory of the image has the application, or one of its Python or Ruby packages.
+func (s *survey) hasCode(dir string) bool {
+	receivesFiles := slices.ContainsFunc(s.stage.copies, func(c copied) bool { return isWithin(c.to, dir) })
+	isInside := func(file string) bool { return isWithin(s.stage.locate(file), dir) }
+	return receivesFiles && isWithin(s.stage.workDir, dir) || slices.ContainsFunc(s.source.find(`.*(/__init__\.py|\.rb)`), isInside)
+}
+
 func (s *survey) checkVolume(name string) error {
 	const hint = "Name a directory of the container that has only data, such as --volume /app/uploads."
 	dir := absolute(s.stage.workDir, name)
 	isPlain := name != "" && name != None && !strings.ContainsAny(name, `:\`) && !strings.ContainsFunc(name, unicode.IsControl)
-	hasCode := slices.ContainsFunc(s.stage.copies, func(c copied) bool { return isWithin(c.to, dir) }) && isWithin(s.stage.workDir, dir)
 	isDeclared := slices.Contains(s.stage.volumes, dir) || slices.ContainsFunc(s.matches, func(m match) bool { return m.volume == dir })
 	switch {
 	case !isPlain || len(object.UnmountedPaths([]string{dir}, nil)) == 0:
 		return invalid(fmt.Sprintf("%q cannot be the path of a volume", name), hint)
 	case slices.Contains([]string{".db", ".sqlite", ".sqlite3"}, path.Ext(dir)):
 		return invalid(fmt.Sprintf("%q is a file, but a volume is a directory", name), hint)
-	case hasCode && !isDeclared:
+	case s.hasCode(dir) && !isDeclared:
 		return invalid(fmt.Sprintf("a volume at %s would hide the application's code, so no release would take effect", dir), hint)
 	}
 	return nil
