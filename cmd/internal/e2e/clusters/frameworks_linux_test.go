@@ -1,0 +1,150 @@
+package clusters
+
+import (
+	"path/filepath"
+	"testing"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+)
+
+// The tests in this file generate an application with its framework's own tools, deploy it to a blank server with one
+// init and one apply, and use it in Chromium. Images of Debian packages stand in for the official ones.
+
+func TestDjango(t *testing.T) {
+	const image = "library/python:3.13-slim"
+	s := startFrameworkSite(t)
+	s.publishPostgreSQL()
+	s.publishImage(image, debian13Archive(t, "lab.test/django:4", "python3-django", "python3-gunicorn", "python3-whitenoise", "python3-dj-database-url", "python3-psycopg"))
+	s.generateIn(image, "django")
+	s.deploy("Django", "--with", "postgresql")
+	s.run(0, "berth run --with-entrypoint web -- sh -ec 'test $PREPARED; test ! -e .env; DJANGO_SUPERUSER_PASSWORD="+visitorPassword+" python3 manage.py createsuperuser --noinput --email a@shop.example --username "+visitorName+"'")
+	s.browser.open("/admin/login/?next=/")
+	s.browser.fill("username", visitorName, "password", visitorPassword)
+	s.browser.submit("username", greeting)
+	s.addNote("saved")
+
+	s.releaseEdit("notes/templates/front.html")
+	s.losesNoRequest(func() {
+		s.releaseBroken("shop/settings.py", `$a ALLOWED_HOSTS = ["other.example"]`, "answered 400", "allow_4xx = true", "2 old pods still serving")
+	})
+	s.restoreAfter(s.addNote, "/app/media/saved.txt", "postgresql-0-v18", "data")
+
+	t.Log("the import of docs/moving-in.md replaces a migrated database")
+	s.run(0, "berth exec postgresql-0 -- pg_dump -Fc >../old.dump; berth exec postgresql-0 -- psql <../old.dump", "use: berth exec -i")
+	s.run(0, `berth exec postgresql-0 -- dropdb --force app
+		berth exec postgresql-0 -- createdb app
+		berth exec -i postgresql-0 -- pg_restore --no-owner --no-acl --no-comments --single-transaction -d app <../old.dump`)
+	s.awaitSite()
+	s.check()
+
+	t.Log("a plan names a database outside the volumes")
+	s.run(0, `berth exec deployment/web -- python3 -c 'import sqlite3; sqlite3.connect("/tmp/stray").execute("CREATE TABLE t (a)")'; touch new-file`)
+	s.workstation.Await("berth -C " + frameworkDirectory + ` plan 2>&1 | grep '"/tmp/stray"'`)
+}
+
+//tier:drill 8m
+func TestRailsDrill(t *testing.T) {
+	const image = "library/ruby:3.3-slim"
+	s := startFrameworkSite(t)
+	s.publishImage(image, debian13Archive(t, "lab.test/rails:7", "ruby-rails", "puma", "ruby-sqlite3", "tzdata", "bash", "coreutils", "findutils"))
+	s.generateIn(image, "rails")
+	s.deploy("Rails")
+	s.browser.open("/")
+	s.browser.fill("username", visitorName)
+	s.browser.submit("username", greeting)
+	s.addNote("saved")
+	s.run(0, `berth run web -- bin/rails runner 'puts "#{Note.count} note"'`, "1 note")
+
+	s.releaseEdit("app/views/notes/index.html.erb")
+	s.releaseBroken("app/views/notes/index.html.erb", "$a <% raise %>", "answered 500") // without visitors
+	s.restoreAfter(s.addNote, "/rails/storage/upload-1", "data")
+}
+
+func (s *frameworkSite) addNote(title string) {
+	s.browser.open("/")
+	s.browser.fill("title", title)
+	s.browser.attach("file", title)
+	s.browser.submit("title", title)
+	s.notes = append(s.notes, title)
+}
+
+//tier:drill 8m
+func TestWordPressDrill(t *testing.T) {
+	s := startFrameworkSite(t)
+	users := filepath.Join(t.TempDir(), "passwd")
+	writeFile(t, users, "mysql:x:999:999::/:/bin/sh\n")
+	s.publishImage("library/mariadb:11", debian13Archive(t, "lab.test/mariadb:11", "-file", "/etc/passwd="+users, "mariadb-server"))
+	s.publishWordPress()
+	s.generateHere("wordpress")
+	s.deploy("WordPress")
+	s.browser.open("/wp-admin/install.php?step=1")
+	s.browser.fill("user_name", visitorName, "admin_password", visitorPassword, "admin_password2", visitorPassword, "admin_email", "a@shop.example")
+	s.browser.submit("user_name", "Success!")
+	s.browser.open("/wp-login.php?redirect_to=/")
+	s.browser.fill("log", visitorName, "pwd", visitorPassword)
+	s.browser.submit("log", greeting)
+	upload := func(title string) {
+		s.browser.open("/wp-admin/media-new.php?browser-uploader")
+		s.browser.attach("async-upload", title)
+		s.browser.submit("async-upload", title+".txt")
+		s.notes = append(s.notes, title)
+	}
+	upload("saved")
+
+	s.releaseEdit("site.php")
+	s.losesNoRequest(func() { s.releaseBroken("site.php", "$a undefined();", "answered 500") })
+	uploadWithNewPassword := func(title string) {
+		s.workstation.WriteFile("/tmp/password", `a'b"c\d$e@f/%:&é`)
+		s.run(0, "berth secret set --replace mariadb_password --file /tmp/password; "+applyNow+" --skip-steps", siteAnswers)
+		upload(title)
+	}
+	s.restoreAfter(uploadWithNewPassword, "/var/www/html/wp-content/uploads", "mariadb-0-v11", "data")
+}
+
+func (s *frameworkSite) publishWordPress() {
+	var args []string
+	for _, file := range []string{"start.sh", "apache.conf", "wp-config.php"} {
+		args = append(args, "-file", "/image/"+file+"=cmd/internal/e2e/clusters/testdata/frameworks/wordpress-image/"+file)
+	}
+	args = append(args, "wordpress", "wordpress-theme-twentytwentyfive", "libapache2-mod-php", "apache2")
+	s.publishImage("library/wordpress:6", debian13Archive(s.t, "lab.test/wordpress:6", args...), func(c *v1.Config) {
+		c.Cmd = []string{"sh", "/image/start.sh"}
+		c.ExposedPorts = map[string]struct{}{"80/tcp": {}}
+		c.Volumes = map[string]struct{}{"/var/www/html": {}}
+	})
+}
+
+func startNodeSite(t *testing.T, application string) *frameworkSite {
+	s := startFrameworkSite(t)
+	s.publishImage("library/node:20-slim", debian13Archive(t, "lab.test/node:20", "nodejs"))
+	s.generateHere(application)
+	return s
+}
+
+//tier:drill 8m
+func TestNextDrill(t *testing.T) {
+	s := startNodeSite(t, "next")
+	s.deploy("Next.js")
+	s.browser.open("/")
+	s.browser.sees("Hello,")
+	s.browser.fill("username", visitorName)
+	s.browser.submit("username", greeting)
+
+	s.releaseEdit("app/page.js")
+	s.losesNoRequest(func() {
+		s.releaseBroken("Dockerfile", `$a CMD HOSTNAME=127.0.0.1 exec node server.js`, "listens on 127.0.0.1:3000")
+	})
+}
+
+//tier:drill 6m
+func TestSocketIODrill(t *testing.T) {
+	s := startNodeSite(t, "socketio")
+	s.deploy("Socket.IO")
+	s.releaseEdit("front.html")
+	const askForLogin = "s/sendFile.*/sendStatus(401));/"
+	s.releaseBroken("server.js", askForLogin, "answered 401", "add allow_4xx = true") // without visitors
+
+	t.Log("the advice releases an intended 401, and later releases do not need it")
+	s.run(0, "sed -i '"+askForLogin+"' server.js; sed -i '/front_page/a allow_4xx = true' main.hcl; "+applyNow+" --skip-steps", "answers 401")
+	s.run(0, "sed -i '/^allow_4xx/d' main.hcl; "+applyNow+" --skip-steps", "answers 401")
+}
