@@ -17,7 +17,7 @@ const (
 	// settingsFiles are where applications read their environment.
 	settingsFiles = djangoSettings + `|(.*/)?(config|env)\.(py|[mc]?[jt]s)|config/[\w/.]+\.(rb|yml|exs)|[^/]+\.(py|go|php|[mc]?[jt]s)|.*Caddyfile`
 	// readsVariable finds calls such as ENV.fetch("NAME"), as well as process.env.NAME and the fields of Pydantic's settings.
-	readsVariable = `(?m)^[^#\n]*?(?:(?i:env\w*!?|config)(?:\.\w+)?[(\[]\s*["']|process\.env\.)([A-Z][A-Z0-9_]+)|^    ([A-Z][A-Z0-9_]+): `
+	readsVariable = `(?m)^[^#\n]*?(?:(?i:env\w*!?|config)(?:\.\w+)?[(\[]\s*["']|(?:process\.|\{)env\.)([A-Z][A-Z0-9_]+)|^    ([A-Z][A-Z0-9_]+): `
 	setsVariable  = `(?m)^(?:export +)?([A-Z][A-Z0-9_]+)=()`
 	// localServer finds the host of a database on a developer's computer or in a Compose project.
 	localServer = `(^|@|^\w[\w+]*://)(127\.0\.0\.1|[\w-]+)(:\d+)?(/|$)`

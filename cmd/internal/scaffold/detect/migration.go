@@ -55,7 +55,8 @@ func (s *survey) entrypointRunsArguments() bool {
 
 // checkCommand finds an image that leaves its command to a Compose file.
 func (s *survey) checkCommand() {
-	awaitsCommand := len(s.stage.entrypoint) == 1 && regexp.MustCompile(runsItsArguments).MatchString(s.script(s.stage.entrypoint[0]))
+	endsWithArguments := regexp.MustCompile(runsItsArguments + `\S*\s*\z`)
+	awaitsCommand := len(s.stage.entrypoint) == 1 && endsWithArguments.MatchString(s.script(s.stage.entrypoint[0]))
 	if awaitsCommand && len(s.stage.cmd) == 0 {
 		s.warn("The Dockerfile has no CMD for its entrypoint. Add one that starts the web server, or set args in the container \"web\".")
 	}
