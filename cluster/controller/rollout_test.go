@@ -113,7 +113,7 @@ func TestCrashLoopReverts(t *testing.T) {
 }
 
 func TestDeadlineReverts(t *testing.T) {
-	reverts(t, health.ReasonDeadline, "no progress for 2m: 0 of 4 pods available; pod web-", nil, 3*time.Minute, image("never:2"))
+	reverts(t, health.ReasonDeadline, "no progress for 2m: 0 of 4 pods available in the new version, with 4 old pods still serving; pod web-", nil, 3*time.Minute, image("never:2"))
 }
 
 func TestMissingConfigReverts(t *testing.T) {

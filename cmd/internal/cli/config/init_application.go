@@ -23,14 +23,14 @@ import (
 // ApplicationFlags describe the application of a new configuration.
 type ApplicationFlags struct {
 	Host       string   `placeholder:"HOST" help:"Serve a new configuration at this host name, with a certificate from Let's Encrypt."`
-	Port       *int     `placeholder:"PORT" help:"Port on which the application of a new configuration serves HTTP. Default: that of the Dockerfile, its base image or the framework."`
+	Port       *int     `placeholder:"PORT" group:"application" help:"Port on which the application of a new configuration serves HTTP. Default: that of the Dockerfile, its base image or the framework."`
 	Name       string   `placeholder:"NAME" help:"Stack and namespace of a new configuration. Default: the name of the directory."`
-	Dockerfile string   `placeholder:"FILE" help:"Dockerfile that builds the application from this directory. Default: ./Dockerfile, or else the only other one."`
-	Target     string   `placeholder:"STAGE" help:"Stage of the Dockerfile to build. Default: the final one."`
-	Volume     []string `placeholder:"PATH" sep:"none" help:"Keep this directory of the container on a volume. PATH:shared lets several pods use it, and none declines the detected directories. Can be repeated."`
-	Secret     []string `placeholder:"NAME" help:"Set this environment variable to an encrypted random value. Can be repeated."`
-	EnvFile    string   `placeholder:"FILE" help:"Encrypt the environment variables of this file, and pass them to the application."`
-	Migrate    string   `placeholder:"COMMAND" help:"Run this command before each release, or none. Default: the migration of the framework."`
+	Dockerfile string   `placeholder:"FILE" group:"application" help:"Dockerfile that builds the application from this directory. Default: ./Dockerfile, or else the only other one."`
+	Target     string   `placeholder:"STAGE" group:"application" help:"Stage of the Dockerfile to build. Default: the final one."`
+	Volume     []string `placeholder:"PATH" sep:"none" group:"application" help:"Keep this directory of the container on a volume. PATH:shared lets several pods use it, and none declines the detected directories. Can be repeated."`
+	Secret     []string `placeholder:"NAME" group:"application" help:"Set this environment variable to an encrypted random value. Can be repeated."`
+	EnvFile    string   `placeholder:"FILE" group:"application" help:"Encrypt the environment variables of this file, and pass them to the application."`
+	Migrate    string   `placeholder:"COMMAND" group:"application" help:"Run this command before each release, or none. Default: the migration of the framework."`
 }
 
 // applicationFlags names ApplicationFlags in messages.

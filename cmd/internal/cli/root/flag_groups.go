@@ -26,6 +26,7 @@ var flagGroups = []kong.Group{
 	{Key: "snapshots", Title: "Snapshots:"},
 	{Key: "services", Title: "System services:"},
 	{Key: "destroy", Title: "Destroying:"},
+	{Key: "application", Title: "What the application needs:"},
 	{Key: "machines", Title: "Machines:"},
 	{Key: "emergencies", Title: "Emergencies:"},
 	{Key: "logs", Title: "Logging:"},
