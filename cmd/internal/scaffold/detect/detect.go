@@ -77,7 +77,9 @@ func Application(r Request) (scaffold.Application, Findings, error) {
 // recognize finds the rows of frameworks that apply, and adds the modules that they need.
 func (s *survey) recognize() {
 	for _, f := range frameworks {
-		if f.requires != "" && !s.has(f.requires) || s.has(f.name) || f.withoutServer && s.hasServer(sqlURL) {
+		lacksRequiredRow := f.requires != "" && !s.has(f.requires)
+		yieldsToServer := f.withoutServer && s.hasServer(sqlURL)
+		if s.has(f.name) || lacksRequiredRow || yieldsToServer {
 			continue
 		}
 		m, found := s.match(f)

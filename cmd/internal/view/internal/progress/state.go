@@ -184,7 +184,9 @@ func IsStuck(p *object.Pod, now time.Time) bool {
 	waits := p.Spec.Node == "" && p.Status.Message != "" && !p.Terminal() && now.Sub(p.Status.Since) >= noticeableWait
 	waitsToStop := p.Status.Phase == object.PodStopping && strings.HasPrefix(p.Status.Message, "waiting to stop: ")
 	staysUnready := failingProbe(p) != "" && now.Sub(p.Status.Started) >= noticeableUnreadiness
-	return waitsToStop || !p.Spec.Stop && (p.Status.Reason != "" || waits || staysUnready || p.Status.Download != nil)
+	hasError := p.Status.Reason != ""
+	isDelayed := waits || staysUnready || p.Status.Download != nil
+	return waitsToStop || !p.Spec.Stop && (hasError || isDelayed)
 }
 
 // noticeableUnreadiness is how long a program may take to start before the result of its probe is shown.
