@@ -52,8 +52,10 @@ func Prepare(saved *state.Snapshot, r Request, index uint64, now time.Time) (*st
 	for _, name := range r.Revoke {
 		steps = append(steps, revoke(name))
 	}
+	steps = append(steps, r.loseVolumes(saved), awaitNodes, endJobs, endBackups)
+	steps = append(steps, replacePods(saved, lost)...)
 	store := saved.Fork()
-	for _, add := range append(steps, r.loseVolumes(saved), awaitNodes, endJobs, endBackups) {
+	for _, add := range steps {
 		c := object.Changeset{Author: author, Reason: "the cluster was recovered", Time: now.UTC()}
 		if err := add(store.Snapshot(), &c); err != nil {
 			return nil, err
@@ -134,7 +136,7 @@ func removeNode(name string) step {
 		node, _ := v.Get(ref)
 		c.Delete(node)
 		for p := range v.PodsOn(name) {
-			if len(p.Spec.Volumes) > 0 && !p.Owner.IsZero() && !p.IsRun() { // a new node of this name would start it without its data
+			if isDeletedWithNode(p) {
 				c.Delete(p)
 			}
 		}
