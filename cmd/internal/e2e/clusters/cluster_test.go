@@ -280,7 +280,8 @@ func shareMachine(t *testing.T) {
 	t.Cleanup(func() { <-busy })
 }
 
-// shareMachineFirst is shareMachine for the longest test, which would delay the end if it had to queue.
+// shareMachineFirst is shareMachine for the longest tests, which would delay the end if they had to queue. At most two
+// may call it, because they take their room before any parallel test runs.
 func shareMachineFirst(t *testing.T) {
 	busy <- struct{}{}
 	t.Cleanup(func() { <-busy })

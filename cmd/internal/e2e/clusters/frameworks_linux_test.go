@@ -11,6 +11,7 @@ import (
 // init and one apply, and use it in Chromium. Images of Debian packages stand in for the official ones.
 
 func TestDjango(t *testing.T) {
+	shareMachineFirst(t)
 	const image = "library/python:3.13-slim"
 	s := startFrameworkSite(t)
 	s.publishPostgreSQL()
@@ -44,6 +45,7 @@ func TestDjango(t *testing.T) {
 
 //tier:drill 8m
 func TestRailsDrill(t *testing.T) {
+	shareMachine(t)
 	const image = "library/ruby:3.3-slim"
 	s := startFrameworkSite(t)
 	s.publishImage(image, debian13Archive(t, "lab.test/rails:7", "ruby-rails", "puma", "ruby-sqlite3", "tzdata", "bash", "coreutils", "findutils"))
@@ -70,6 +72,7 @@ func (s *frameworkSite) addNote(title string) {
 
 //tier:drill 8m
 func TestWordPressDrill(t *testing.T) {
+	shareMachine(t)
 	s := startFrameworkSite(t)
 	users := filepath.Join(t.TempDir(), "passwd")
 	writeFile(t, users, "mysql:x:999:999::/:/bin/sh\n")
@@ -123,6 +126,7 @@ func startNodeSite(t *testing.T, application string) *frameworkSite {
 
 //tier:drill 8m
 func TestNextDrill(t *testing.T) {
+	shareMachine(t)
 	s := startNodeSite(t, "next")
 	s.deploy("Next.js")
 	s.browser.open("/")
@@ -138,6 +142,7 @@ func TestNextDrill(t *testing.T) {
 
 //tier:drill 6m
 func TestSocketIODrill(t *testing.T) {
+	shareMachine(t)
 	s := startNodeSite(t, "socketio")
 	s.deploy("Socket.IO")
 	s.releaseEdit("front.html")

@@ -34,6 +34,7 @@ type tutorialSite struct {
 }
 
 func startTutorialSite(t *testing.T) *tutorialSite {
+	shareMachine(t)
 	s := startBlankSite(t, 3)
 	s.publishPostgreSQL()
 	s.publishImage("library/python:3.13-slim", debian13Archive(t, "lab.test/python:3", "python3-flask", "python3-gunicorn", "python3-psycopg"))
@@ -46,7 +47,6 @@ func (s *tutorialSite) publishPostgreSQL() {
 
 // startBlankSite returns a site whose registry has no images.
 func startBlankSite(t *testing.T, servers int) *tutorialSite {
-	shareMachine(t)
 	s := &tutorialSite{sshSite: &sshSite{t: t}, hub: registrytest.Start(t), pager: &pager{t: t}}
 	ca := s.startCA()
 	s.Lab = lab.New(t, lab.Options{Machines: servers})
