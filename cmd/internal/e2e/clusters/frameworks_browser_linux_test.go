@@ -5,16 +5,16 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
+
+	"github.com/berthdev/berth/cmd/internal/e2e"
 )
 
 // browserUser is a Chromium outside the lab's network, which keeps its cookies for a whole test.
@@ -32,7 +32,7 @@ func (s *frameworkSite) openBrowser() *browserUser {
 	response.Body.Close()
 	key := sha256.Sum256(response.TLS.PeerCertificates[0].RawSubjectPublicKeyInfo)
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.ExecPath(chromiumProgram(s.t)), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.StartTimeout(browserPatience),
+		chromedp.ExecPath(e2e.Chromium(s.t)), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.StartTimeout(browserPatience),
 		chromedp.ModifyCmdFunc(s.Client.Confine),
 		chromedp.Flag("host-resolver-rules", fmt.Sprintf("MAP %s %s, MAP * ~NOTFOUND", shopHost, s.Machines[0].Address())),
 		chromedp.Flag("no-proxy-server", true),
@@ -43,16 +43,6 @@ func (s *frameworkSite) openBrowser() *browserUser {
 	s.t.Cleanup(closeBrowser)
 	noError(s.t, chromedp.Do(ctx))
 	return &browserUser{s, ctx}
-}
-
-func chromiumProgram(t *testing.T) string {
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
-		if program, err := exec.LookPath(name); err == nil {
-			return program
-		}
-	}
-	t.Skip("there is no chromium in PATH; make browser installs it")
-	return ""
 }
 
 func inBrowser[T any](v *browserUser, action chromedp.Action[T]) (T, error) {

@@ -30,7 +30,7 @@ const (
 
 func startFrameworkSite(t *testing.T) *frameworkSite {
 	needContainers(t)
-	chromiumProgram(t)
+	e2e.Chromium(t)
 	e2e.DependOn(t, "testdata/frameworks")
 	s := &frameworkSite{tutorialSite: startBlankSite(t, 1), release: "first-release"}
 	// With its default driver, Buildah would copy the whole image for each instruction.
