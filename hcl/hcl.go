@@ -105,6 +105,10 @@ type Configuration struct {
 	Reads []object.Expectation
 	// Modules are the real paths of the directories of its modules and resource types.
 	Modules []string
+	// Inputs are the absolute paths of its variable files, the files that functions have read, and the directories of its resource types.
+	Inputs []string
+	// ProtectReleases is the setting protect_releases of the berth block.
+	ProtectReleases bool
 	// Uses are the outputs of other stacks that it refers to.
 	Uses []object.OutputUse
 	// MissingOutputs are the outputs of other stacks that it refers to and has not found, as try allows.

@@ -167,7 +167,7 @@ func addressOfBlock(k *syntax.Block) string {
 
 // evaluateMachines runs after the variables and locals have their values. Nothing can refer to its blocks.
 func (r *run) evaluateMachines(abs string) {
-	for _, name := range []string{settingStack, settingNamespace, settingEnabled} {
+	for _, name := range []string{settingStack, settingNamespace, settingEnabled, settingProtect} {
 		if a := r.setting(name); a != nil {
 			r.wrong(r.settings.Body.Src, a.NameAt, "Setting of a stack", "This directory declares machines, so its berth block cannot set %s. Remove the line.", name)
 		}

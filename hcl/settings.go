@@ -22,6 +22,7 @@ const (
 	settingNamespace = "namespace"
 	settingCluster   = "cluster"
 	settingEnabled   = "enabled"
+	settingProtect   = "protect_releases"
 )
 
 var (
@@ -42,7 +43,7 @@ func (r *run) berth() {
 		return
 	}
 	src := k.Body.Src
-	known := []string{"required_version", settingStack, settingNamespace, settingCluster, settingEnabled}
+	known := []string{"required_version", settingStack, settingNamespace, settingCluster, settingEnabled, settingProtect}
 	for i := range k.Body.Attrs {
 		switch a := &k.Body.Attrs[i]; {
 		case !slices.Contains(known, a.Name):
@@ -83,7 +84,8 @@ func (r *run) setting(name string) *syntax.Attribute {
 // defaults so that the evaluation can find further mistakes.
 func (r *run) resolveSettings(abs string) {
 	r.stack, r.namespace, r.unresolved = filepath.Base(abs), object.DefaultNamespace, map[string]unresolved{}
-	r.resolveEnabled()
+	r.disabled = !r.resolveSwitch(settingEnabled, true)
+	r.protects = r.resolveSwitch(settingProtect, false)
 	r.resolveName(settingStack, r.opts.Stack, &r.stack)
 	r.resolveName(settingNamespace, r.opts.Namespace, &r.namespace)
 	if r.machines == nil && r.defaultName() && !labelForm.MatchString(r.stack) {
@@ -121,21 +123,22 @@ func (r *run) resolveName(setting, override string, to *string) {
 	}
 }
 
-// resolveEnabled evaluates the attribute enabled.
-func (r *run) resolveEnabled() {
-	a := r.setting(settingEnabled)
+// resolveSwitch evaluates a boolean attribute, and returns the default if it has no value.
+func (r *run) resolveSwitch(name string, byDefault bool) bool {
+	a := r.setting(name)
 	if a == nil {
-		return
+		return byDefault
 	}
 	v, ok := r.evaluateEarly(r.settings.Body.Src, a, "the berth block")
 	if !ok {
-		return
+		return byDefault
 	}
-	if enabled, err := convert.Convert(v, cty.Bool); err != nil || enabled.IsNull() {
-		r.refuseSetting(a, "Invalid value", "enabled must be true or false, not %s.", diag.Describe(v))
-	} else {
-		r.disabled = enabled.False()
+	on, err := convert.Convert(v, cty.Bool)
+	if err != nil || on.IsNull() {
+		r.refuseSetting(a, "Invalid value", "%s must be true or false, not %s.", name, diag.Describe(v))
+		return byDefault
 	}
+	return on.True()
 }
 
 // checkEnabled reports whether the evaluation may go on; see Options.RequireEnabled.
@@ -157,8 +160,8 @@ func (r *run) evaluateEarly(src *syntax.Source, a *syntax.Attribute, where strin
 		return cty.NilVal, false
 	}
 	what := a.Name
-	if what == settingEnabled {
-		what = "value of enabled"
+	if what == settingEnabled || what == settingProtect {
+		what = "value of " + what
 	}
 	mentions := mentionsOf(&syntax.Body{Src: src, Attrs: []syntax.Attribute{*a}}, nil, nil)
 	for _, m := range mentions {

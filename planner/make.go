@@ -75,6 +75,7 @@ func (m *Planner) Make(req *plan.Request) (*object.Plan, error) {
 	expectDropped(m.State, p)
 	explainRestarts(p)
 	explainAddedPins(p)
+	m.addSites(p)
 	return p, nil
 }
 
@@ -125,7 +126,10 @@ func (m *Planner) forecast(p *object.Plan) (err error) {
 		m.warnOfGaps(p)
 		m.announceSwitchovers(p)
 		m.warnOfClosedServices(p)
+		m.reviewDeniedConnections(p)
 		m.warnOfDegraded(p)
+		m.warnOfSlowPods(p)
+		m.warnOfRestores(p)
 		m.warnOfFailingRevert(p)
 		m.announceRevertFloors(p)
 		err = m.refuseUnsearchedVolumes(p)

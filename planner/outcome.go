@@ -53,6 +53,17 @@ func (m *Planner) warnOfDegraded(p *object.Plan) {
 	}
 }
 
+// warnOfSlowPods says how a rollout fails if the times of earlier pods hold.
+func (m *Planner) warnOfSlowPods(p *object.Plan) {
+	if p.Forecast.TooSlow == "" {
+		return
+	}
+	detail := "If the new pods take as long as earlier ones, the rollout fails: " + strings.TrimSuffix(p.Forecast.TooSlow, ".") + "." +
+		"\nThe forecast assumes that they are faster. To allow more time, raise progress_deadline, or the timeout or deadline of a job."
+	p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Rollout may time out", Detail: detail})
+	p.Forecast.TooSlow = ""
+}
+
 // CheckPlacement returns an error if a plan would leave pods without a node, unless the request allows that.
 func CheckPlacement(r *object.ApplyRequest) error {
 	p, u := &r.Plan, r.Plan.Forecast.Unplaced

@@ -31,10 +31,28 @@ type leftAnswer struct {
 
 // getLeft returns to the node of a stopping pod when no client sends the pod new connections: it is
 // out of the endpoints of all its services, and every node has applied that. So rolling updates
-// lose no requests.
+// lose no requests. Clients that may read the pod can wait for the same, and learn no names of other objects.
 func (s *Server) getLeft(ctx context.Context, in *leftInput) (*answer[leftAnswer], error) {
 	ref := object.Ref{Kind: object.KindPod, Namespace: in.Namespace, Name: in.Name}
-	who := identityOf(ctx)
+	if who := identityOf(ctx); who.Role == object.RoleNode {
+		return s.awaitLeft(ctx, ref, in, who.Name)
+	}
+	r := s.reader(ctx)
+	if err := r.May.Refuse(r.May.Read(ref)); err != nil {
+		return nil, err
+	}
+	pod, ok := state.Find[*object.Pod](r.State, ref)
+	if !ok || !r.May.Reads(pod) {
+		return nil, r.NotFound(ref)
+	}
+	left, err := s.awaitLeft(ctx, ref, in, pod.Spec.Node)
+	if object.IsCode(err, object.CodeTimeout) {
+		err = object.Errorf(object.CodeTimeout, ref, "may still get new connections")
+	}
+	return left, err
+}
+
+func (s *Server) awaitLeft(ctx context.Context, ref object.Ref, in *leftInput, node string) (*answer[leftAnswer], error) {
 	wait := object.Duration(leaveTime)
 	if in.Timeout != "" {
 		if err := wait.UnmarshalText([]byte(in.Timeout)); err != nil {
@@ -43,7 +61,7 @@ func (s *Server) getLeft(ctx context.Context, in *leftInput) (*answer[leftAnswer
 	}
 	bound, cancel := context.WithTimeout(ctx, min(wait.D(), leaveTimeMax))
 	defer cancel()
-	index, err := s.outOfEndpoints(bound, ref, in.Created, who.Name)
+	index, err := s.outOfEndpoints(bound, ref, in.Created, node)
 	if err != nil {
 		return nil, err
 	}

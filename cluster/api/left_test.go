@@ -46,6 +46,11 @@ func TestLeft(t *testing.T) {
 	if !strings.Contains(e.Message, "by n2") {
 		t.Errorf("%q", e.Message)
 	}
+	reader := w.as("ci", "planner")
+	if e = wantCode(t, reader.AwaitLeft(ctx, pod.Ref(), created), object.CodeTimeout); strings.Contains(e.Message, "n2") {
+		t.Errorf("%q", e.Message)
+	}
+	wantCode(t, w.as("guest", "user").AwaitLeft(ctx, pod.Ref(), created), object.CodeForbidden)
 	done := make(chan error, 1)
 	patient, cancel := context.WithTimeout(ctx, time.Minute) // without a deadline the masters wait for a second
 	defer cancel()
@@ -54,6 +59,9 @@ func TestLeft(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := <-done; err != nil {
+		t.Error(err)
+	}
+	if err := reader.AwaitLeft(patient, pod.Ref(), created); err != nil {
 		t.Error(err)
 	}
 	if err := n1.AwaitLeft(ctx, pod.Ref(), created+1); err != nil {

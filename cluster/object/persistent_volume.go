@@ -266,6 +266,9 @@ func (o *PersistentVolume) Resting() bool {
 	return t != nil && t.ID != o.Status.Data.Done && t.NeedsRest()
 }
 
+// Restoring reports whether a backup or a snapshot is about to replace the data of the volume.
+func (o *PersistentVolume) Restoring() bool { return o.HasTask() && o.Spec.Task.Do == VolumeRestore }
+
 // StopsForBackup reports whether a backup needs the writers of the volume to be stopped.
 func (o *PersistentVolume) StopsForBackup() bool {
 	return o.Resting() && o.Spec.Task.Do == VolumeBackUp

@@ -132,6 +132,8 @@ type DeploymentStatus struct {
 	Completed string `json:"completed,omitempty" older:"omit"`
 	// FrontPageWorks means that the front page of the proven version last answered below 400; see HTTPProbe.FrontPage.
 	FrontPageWorks bool `json:"front_page_works,omitempty" older:"omit"`
+	// PreviousRejected means that a deployment has left its previous version by going back to an earlier one.
+	PreviousRejected bool `json:"previous_rejected,omitempty" older:"omit"`
 	// Wait is WaitImage while ready pods stay until the images of their successors have arrived.
 	Wait Wait `json:"wait,omitempty" older:"omit"`
 }

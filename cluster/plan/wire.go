@@ -56,6 +56,7 @@ func EncodeFor(r *Request, format int) ([]byte, error) {
 	}
 	for _, d := range head.Desires() {
 		d.Outputs = object.As(d.Outputs, format)
+		d.Source = object.As(d.Source, format)
 	}
 	if format < 3 {
 		head.DropOrigin()

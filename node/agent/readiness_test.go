@@ -71,3 +71,27 @@ func TestFrontPage(t *testing.T) {
 		answers(successor, 410)
 	})
 }
+
+func TestFirstReadinessOutlastsLapses(t *testing.T) {
+	inBubble(t, nil, func(w *world) {
+		page := &pageProber{Prober: probe.New(0)}
+		page.status.Store(200)
+		w.stop()
+		w.prober = page
+		w.start()
+		template := one("web")
+		template.Containers[0].Readiness = &object.Probe{HTTP: &object.HTTPProbe{Port: "80", Path: "/"}}
+		pod := w.m.create("web", template)
+		first := w.m.wait(w.t, pod, time.Minute, "ready", ready).ReadySince
+		for range 2 {
+			page.status.Store(0)
+			w.m.wait(w.t, pod, time.Minute, "not ready", func(s object.PodStatus) bool { return !s.Ready })
+			w.stop()
+			page.status.Store(200)
+			w.start()
+			if s := w.m.wait(w.t, pod, time.Minute, "ready", ready); !s.FirstReady.Equal(first) {
+				t.Errorf("the pod was ready at %s, but reports %s", first, s.FirstReady)
+			}
+		}
+	})
+}

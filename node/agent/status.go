@@ -67,6 +67,7 @@ func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 		s.Phase = object.PodRunning
 		if s.Started.IsZero() {
 			s.Started = now()
+			s.FirstReady = time.Time{}
 		}
 	}
 	if r := w.primaryRunner(); r != nil {
@@ -79,6 +80,7 @@ func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 		w.wasReady = w.wasReady || ready
 		switch {
 		case !ready:
+			s.FirstReady = cmp.Or(s.FirstReady, s.ReadySince)
 			s.ReadySince = time.Time{}
 		case s.ReadySince.IsZero():
 			s.ReadySince = now()
@@ -148,12 +150,13 @@ func (w *worker) current() object.PodStatus {
 }
 
 // differs reports whether the masters' status is not the current one. Masters of older releases do
-// not store what the pod has written, or its download.
+// not store what the pod has written, its download or its first readiness.
 func (w *worker) differs(s object.PodStatus) bool {
 	mine := w.current()
 	mine.Written, s.Written = 0, 0
 	mine.Download, s.Download = nil, nil
 	s.Downloaded = mine.Downloaded
+	s.FirstReady = mine.FirstReady
 	s.PrimaryIndex, s.Superseded = mine.PrimaryIndex, mine.Superseded // the masters set them
 	return object.Digest(mine) != object.Digest(s)
 }

@@ -128,6 +128,7 @@ func (s *Service) planner(ctx context.Context, r caller.Reader) *planner.Planner
 		Forecast: func(p *object.Plan) (object.Forecast, error) {
 			f, err := s.Forecast(ctx, r.State, p, now)
 			f.Revert.Failure = r.May.Reason(f.Revert.Failure)
+			f.TooSlow = r.May.Reason(f.TooSlow)
 			return f, err
 		},
 		Visible:   func(stacks ...*plan.Desired) (*state.Snapshot, error) { return visible(r, stacks...) },

@@ -65,8 +65,9 @@ type Difference struct {
 	Sensitive bool
 	Effect    string // the field's effect, or that of the outermost field around it that has one
 	Parts     []*Difference
-	Hidden    int // unchanged attributes (or elements) beside Parts
-	Blocks    int // unchanged blocks beside Parts
+	Hidden    int    // unchanged attributes (or elements) beside Parts
+	Blocks    int    // unchanged blocks beside Parts
+	Default   string // of a single value, as its field declares it
 }
 
 // AddFields adds what differs between two structs of type t. An invalid Value stands for
@@ -118,7 +119,7 @@ func compareField(d *Difference, f Field, b, a reflect.Value, path, effect strin
 	case f.Block || (t.Kind() == reflect.Struct && !IsScalar(t)):
 		compareBlock(d, &Difference{Name: f.Name, Form: FormBlock, Path: p, Effect: effect}, t, PresentBlock(b), PresentBlock(a))
 	case IsScalar(t):
-		compareValue(d, &Difference{Name: f.Name, Form: FormAttribute, Path: p, Effect: effect}, f.Written(b), f.Written(a))
+		compareValue(d, &Difference{Name: f.Name, Form: FormAttribute, Path: p, Effect: effect, Default: f.Default}, f.Written(b), f.Written(a))
 	case t.Kind() == reflect.Map:
 		compareMap(d, &Difference{Name: f.Name, Form: FormMap, Path: p, Effect: effect}, reflect.Indirect(b), reflect.Indirect(a))
 	case t.Kind() == reflect.Slice:

@@ -73,6 +73,8 @@ func (s *Session) ErrorObject(err error) *object.Error {
 		return &object.Error{Code: object.CodeUnavailable, Message: "the command was interrupted"}
 	case !errors.As(err, &code):
 		return &object.Error{Code: object.CodeInternal, Message: err.Error(), Diagnostics: found}
+	case slices.ContainsFunc(found, func(d object.Diagnostic) bool { return d.Code == object.CodeGuard }) && code == ExitPolicy:
+		return &object.Error{Code: object.CodeGuard, Message: "the plan is refused", Diagnostics: found}
 	case found.HasErrors():
 		return &object.Error{Code: object.CodeInvalid, Message: "the configuration has errors", Diagnostics: found}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/textfile"
 	"github.com/berthdev/berth/cmd/internal/image/buildcontext"
+	"github.com/berthdev/berth/cmd/internal/stacks/source"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/hcl"
 )
@@ -188,7 +189,7 @@ type Globals struct {
 	Config         string `name:"config" env:"BERTH_CONFIG" placeholder:"FILE" type:"path" help:"Path of the client configuration. Default: ~/.berth/config."`
 	Cluster        string `name:"cluster" env:"BERTH_CLUSTER" complete:"cluster" placeholder:"NAME" help:"Cluster to use from the client configuration. Default: the current cluster."`
 	OverridePolicy string `name:"override-policy" placeholder:"REASON" help:"Override soft policies in a command that writes, and record this reason."`
-	Reason         string `name:"reason" env:"BERTH_REASON" placeholder:"REASON" help:"Reason to record for a write or for access such as exec. Some grants require one."`
+	Reason         string `name:"reason" env:"BERTH_REASON" placeholder:"REASON" help:"Reason to record for a write or for access such as exec. Some grants require one. It also overrides protect_releases."`
 	OverrideFreeze string `name:"override-freeze" placeholder:"REASON" help:"Override a change freeze in a command that writes, and record this reason."`
 	NoColor        bool   `name:"no-color" help:"Disable colored output. Setting NO_COLOR has the same effect."`
 	Input          bool   `name:"input" default:"true" negatable:"" help:"Prompt for missing values. Use --input=false or BERTH_INPUT=0 to disable prompts."`
@@ -204,6 +205,10 @@ type Session struct {
 	Flags  *Globals
 	// Copy is set if the configuration is read from a temporary checkout.
 	Copy *Copy
+	// Checkout is that of the configurations that the command has loaded last.
+	Checkout source.Checkout
+	// FullPlans is the flag --full.
+	FullPlans bool
 	// Sources has the build contexts that the command has hashed.
 	Sources buildcontext.Cache
 	// ImageRef, unless it is nil, supplies the refs of image blocks, so that their sources are not read.

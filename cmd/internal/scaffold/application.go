@@ -74,6 +74,9 @@ const (
 * text=auto eol=lf
 *.bat eol=crlf
 *.cmd eol=crlf
+
+# The hash ignores empty directories, and takes modes and links from git where the file system lacks them.
+* berth-portable
 `
 )
 

@@ -146,7 +146,8 @@ func plans(t *testing.T, name string, p *object.Plan, o display.Options) {
 	if text := viewtest.Harmless(t, name, func(w io.Writer) error { return planview.Print(w, p, o) }); len(p.Changes) > 0 && !strings.Contains(text, `\x1b[2J`) {
 		t.Errorf("%s does not show the text", name)
 	}
-	viewtest.Harmless(t, name+" in Markdown", func(w io.Writer) error { return planview.Markdown(w, p) })
+	viewtest.Harmless(t, name+", folded", func(w io.Writer) error { return planview.Print(w, p, planview.ForReaders(o, false)) })
+	viewtest.Harmless(t, name+" in Markdown", func(w io.Writer) error { return planview.Markdown(w, p, false) })
 	viewtest.Harmless(t, name+" as annotations", func(w io.Writer) error { return planview.Annotations(w, p) })
 	viewtest.Harmless(t, name+", terms", func(w io.Writer) error { return planview.Terms(w, p, o) })
 	for _, format := range planview.GraphFormats {

@@ -92,6 +92,10 @@ func History(w io.Writer, list []*object.Revision, o display.Options) error {
 	if sequences {
 		rows[0] = append(rows[0], "SEQUENCE")
 	}
+	subjects := slices.ContainsFunc(list, func(r *object.Revision) bool { return r.Spec.Source.Subject != "" })
+	if subjects {
+		rows[0] = append(rows[0], "SUBJECT")
+	}
 	for _, r := range list {
 		row := []string{strconv.Itoa(r.Spec.Number)}
 		for _, c := range revisionColumns {
@@ -107,8 +111,17 @@ func History(w io.Writer, list []*object.Revision, o display.Options) error {
 		if sequences {
 			row = append(row, cmp.Or(r.Spec.Sequence.First, "-"))
 		}
+		if subjects {
+			row = append(row, subjectCell(r))
+		}
 		rows = append(rows, row)
 	}
 	p.Columns(rows)
 	return p.Err()
+}
+
+// subjectCell returns the subject of a revision's commit. It is the last column, so that the others keep their positions.
+func subjectCell(r *object.Revision) string {
+	const most = 60
+	return cmp.Or(display.Abridge(r.Spec.Source.Subject, most), "-")
 }

@@ -36,6 +36,10 @@ type entry struct {
 // tree redraws the rollout in place.
 func (g *Progress) tree(r Rollout) {
 	rev := r.Revision
+	if g.ended != "" && g.ended == rev.Status.Phase {
+		return
+	}
+	g.ended = ""
 	elapsed := r.Now.Sub(rev.Spec.Time)
 	if rev.Status.Phase.Final() && !rev.Status.Ended.IsZero() {
 		elapsed = rev.Status.Ended.Sub(rev.Spec.Time)
@@ -81,6 +85,7 @@ func (g *Progress) tree(r Rollout) {
 	g.drawn = g.p.Redraw(g.drawn, lines)
 	if last {
 		g.drawn = nil // the last picture is not redrawn
+		g.ended = rev.Status.Phase
 	}
 }
 

@@ -142,3 +142,16 @@ func TestProgressOfManyObjectsInALog(t *testing.T) {
 		t.Errorf("%d lines:\n%s", n, out.String())
 	}
 }
+
+func TestLastPictureAppearsOnce(t *testing.T) {
+	var out bytes.Buffer
+	g := NewProgress(&out, display.Options{TTY: true})
+	for _, phase := range []object.RevisionPhase{object.RevisionPaused, object.RevisionPaused, object.RevisionHealthy, object.RevisionHealthy} {
+		if err := g.Update(Rollout{Revision: viewtest.Revision(phase)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if strings.Count(out.String(), "Rollout of") != 2 {
+		t.Error(out.String())
+	}
+}

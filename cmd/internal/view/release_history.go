@@ -21,6 +21,17 @@ func Releases(w io.Writer, entries []release.Entry, o display.Options) error {
 		}
 	}
 	rows := [][]string{{"RELEASE", "CAUSE", "PHASE", "COMMIT", "AUTHOR", "TIME", "REVISIONS"}}
+	subjectOf := map[string]string{} // by commit
+	for i := range entries {
+		for _, r := range entries[i].Revisions {
+			if r.Spec.Source.Subject != "" {
+				subjectOf[r.Spec.Source.Commit] = subjectCell(r)
+			}
+		}
+	}
+	if len(subjectOf) > 0 {
+		rows[0] = append(rows[0], "SUBJECT")
+	}
 	for i := range entries {
 		e := &entries[i]
 		if e.Cause == object.CauseRevert {
@@ -40,8 +51,12 @@ func Releases(w io.Writer, entries []release.Entry, o display.Options) error {
 		if reason != "" {
 			phase += " (" + reason + ")"
 		}
-		rows = append(rows, []string{cmp.Or(numbers[e.Index], "-"), cause, phase, cmp.Or(phrase.Cut(e.Commit(), 12), "-"), e.Author,
-			e.Time.UTC().Format(time.DateTime), phrase.FirstNames(revisions, 4)})
+		row := []string{cmp.Or(numbers[e.Index], "-"), cause, phase, cmp.Or(phrase.Cut(e.Commit(), 12), "-"), e.Author,
+			e.Time.UTC().Format(time.DateTime), phrase.FirstNames(revisions, 4)}
+		if len(subjectOf) > 0 {
+			row = append(row, cmp.Or(subjectOf[e.Commit()], "-"))
+		}
+		rows = append(rows, row)
 	}
 	p := display.NewPrinter(w, o)
 	p.Columns(rows)

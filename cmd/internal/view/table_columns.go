@@ -119,7 +119,7 @@ var columns = map[object.Kind][]column{
 			}
 			return strings.Join(parts, ",")
 		}),
-		wideCol("SELECTOR", func(o *object.Service, _ time.Time) string { return labels(o.Spec.Selector) }),
+		wideCol("SELECTOR", func(o *object.Service, _ time.Time) string { return phrase.Labels(o.Spec.Selector) }),
 	},
 	object.KindEndpoints: {
 		col("READY", func(o *object.Endpoints, _ time.Time) string {
@@ -184,7 +184,7 @@ var columns = map[object.Kind][]column{
 			if len(o.Spec.Selector) == 0 {
 				return "all"
 			}
-			return labels(o.Spec.Selector)
+			return phrase.Labels(o.Spec.Selector)
 		}),
 		col("ISOLATES", func(o *object.NetworkPolicy, _ time.Time) string {
 			var parts []string
@@ -347,7 +347,7 @@ var columns = map[object.Kind][]column{
 		col("MEMORY", func(o *object.Node, _ time.Time) string { return o.Status.Memory.Human() }),
 		col("ADDRESS", func(o *object.Node, _ time.Time) string { return o.Status.Address }),
 		col("VERSION", func(o *object.Node, _ time.Time) string { return o.Status.Version }),
-		wideCol("LABELS", func(o *object.Node, _ time.Time) string { return labels(o.Labels) }),
+		wideCol("LABELS", func(o *object.Node, _ time.Time) string { return phrase.Labels(o.Labels) }),
 		wideCol("TAINTS", func(o *object.Node, _ time.Time) string {
 			var parts []string
 			for _, t := range o.Spec.Taints {
@@ -494,14 +494,6 @@ func images(t *object.PodTemplate) string {
 	var parts []string
 	for _, c := range t.Containers {
 		parts = append(parts, c.Image)
-	}
-	return strings.Join(parts, ",")
-}
-
-func labels(m map[string]string) string {
-	var parts []string
-	for _, k := range slices.Sorted(maps.Keys(m)) {
-		parts = append(parts, k+"="+m[k])
 	}
 	return strings.Join(parts, ",")
 }

@@ -27,7 +27,7 @@ import (
 // results in every run (uuid, bcrypt), which a plan cannot use. Paths are relative to dir; now is
 // the result of timestamp(); files may be nil.
 func InDirectory(dir string, now time.Time, files *Originals) map[string]function.Function {
-	return functionsOn(directoryFiles(dir), now, files)
+	return functionsOn(directoryFiles{dir, files}, now, files)
 }
 
 // InType is like InDirectory for a resource type, which has no clock and reads only its own files.

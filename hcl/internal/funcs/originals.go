@@ -1,6 +1,8 @@
 package funcs
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -11,6 +13,26 @@ type Originals struct {
 	any   atomic.Bool
 	mu    sync.Mutex
 	texts map[string]string // by the composed text
+	paths map[string]bool   // of all files that were read
+}
+
+func (o *Originals) addPath(path string) {
+	if o == nil {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.paths == nil {
+		o.paths = map[string]bool{}
+	}
+	o.paths[path] = true
+}
+
+// Paths returns the files that functions have read from a directory, in order.
+func (o *Originals) Paths() []string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.Sorted(maps.Keys(o.paths))
 }
 
 // add stores the text of a file.

@@ -56,10 +56,13 @@ type fileSource interface {
 }
 
 // directoryFiles is a directory, to which relative paths belong.
-type directoryFiles string
+type directoryFiles struct {
+	dir  string
+	read *Originals // may be nil
+}
 
 func (d directoryFiles) functions() map[string]function.Function {
-	dir := string(d)
+	dir := d.dir
 	return map[string]function.Function{
 		"abspath": absPathFunc(dir), "pathexpand": pathExpandFunc, "fileexists": fileExistsFunc(dir), "fileset": fileSetFunc(dir),
 	}
@@ -67,10 +70,11 @@ func (d directoryFiles) functions() map[string]function.Function {
 
 // open opens a file; its errors name the path as it was written.
 func (d directoryFiles) open(path string) (io.ReadCloser, error) {
-	full, err := inDir(string(d), path)
+	full, err := inDir(d.dir, path)
 	if err != nil {
 		return nil, err
 	}
+	d.read.addPath(full)
 	f, err := os.Open(full)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("no file exists at %s", full)

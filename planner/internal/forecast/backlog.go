@@ -177,7 +177,7 @@ func (f *fleet) queueBacklog(v *state.Snapshot, simulated []*object.Pod) (interl
 		if i == 0 || p.Namespace != queued[i-1].Namespace || p.Spec.Template != queued[i-1].Spec.Template {
 			t = v.Template(p)
 		}
-		f.enqueue(p.Spec.Node, t, f.from)
+		f.enqueue(p, t, f.from)
 	}
 	return interleaved
 }

@@ -28,21 +28,32 @@ func Run(stopped func() error, queue *controller.Queue, fork *state.Store, p *ob
 	if p.Operation != nil && p.Operation.Name == object.OperationScheduling {
 		return object.Forecast{Index: before.Index(), Outcome: OutcomeHealthy, Arrangements: compareSchedulings(before, p.Operation)}
 	}
-	simulate := func(queue *controller.Queue, fork *state.Store, b backlog) (object.Forecast, bool) {
-		r := newSimulation(queue, fork, p, from, m, each)
+	var r *simulation
+	simulate := func(queue *controller.Queue, fork *state.Store, b backlog, ignoresHistory bool) (object.Forecast, bool) {
+		r = newSimulation(queue, fork, p, from, m, each)
 		r.stopped = stopped
+		r.nodes.ignoresHistory = ignoresHistory
 		return r.forecast(before, p, b)
 	}
+	var f object.Forecast
+	var done bool
 	if b := findBacklog(before, p); b != nil {
 		var clone *controller.Queue
 		if queue != nil {
 			clone = queue.Clone()
 		}
-		if f, ok := simulate(clone, before.Fork(), b); ok {
-			return f
+		f, done = simulate(clone, before.Fork(), b, false)
+	}
+	if !done {
+		f, _ = simulate(queue, fork, nil, false)
+	}
+	// The times of earlier pods are only estimates, so they alone must not refuse a plan.
+	if f.Outcome == OutcomeFailed && len(f.Unplaced) == 0 && r.nodes.usedHistory() {
+		if faster, _ := simulate(nil, before.Fork(), nil, true); faster.Outcome == OutcomeHealthy {
+			faster.TooSlow = f.Reason
+			return faster
 		}
 	}
-	f, _ := simulate(queue, fork, nil)
 	return f
 }
 
@@ -67,6 +78,7 @@ func (r *simulation) forecast(before *state.Snapshot, p *object.Plan, b backlog)
 	}
 	f := r.log.forecast(r.outcome, r.reason, end)
 	f.Complete, f.Waits, f.Use = r.complete, r.waits, rebalancedUse(before, after, p.Operation)
+	f.SkippedSteps = r.skipped
 	r.addUndecided(&f)
 	r.addDegraded(after, &f)
 	r.log.clients.addTo(after, &f)
@@ -146,6 +158,7 @@ type simulation struct {
 	instances    []object.Ref        // of resource types, which their controllers have to make ready
 	deleting     []object.Ref        // instances after which their controllers have to clean up
 	growing      []object.Ref        // volumes that may have to be enlarged
+	skipped      []object.Ref        // see noteSkippedSteps
 	copies       []dueCopy           // the work of the targets of moves, by time
 	checks       map[object.Ref]bool // deployments with pending checks, which are not measured here
 	loggedChecks map[checkStart]bool // checks that the forecast has already
@@ -251,6 +264,7 @@ func (r *simulation) recordEvents(v *state.Snapshot, events []state.Event) {
 		if e.Ref.Kind == object.KindVolume && e.Part != object.PartStatus {
 			r.growing = append(r.growing, e.Ref)
 		}
+		r.noteSkippedSteps(&e)
 		r.nodes.observeRole(v, &e, r.now)
 		after, ok := e.After.(*object.Pod)
 		if !ok || after.Spec.Node == "" {

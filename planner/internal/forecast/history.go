@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -22,8 +23,8 @@ type history struct {
 	used     map[string]time.Duration // durations that the forecast used
 }
 
-// longestStart is the longest start that counts: a pod that became ready later than this had lost
-// its readiness in between.
+// longestStart is the longest start that counts. Nodes before format 6 do not report the first readiness, and a pod
+// that became ready later than this has probably lost it in between.
 const longestStart = 5 * time.Minute
 
 func newHistory(v *state.Snapshot) history {
@@ -32,6 +33,9 @@ func newHistory(v *state.Snapshot) history {
 
 // lastRun returns how long a pod without an owner, or one of a job, ran until it succeeded; 0 if that is unknown.
 func (h history) lastRun(of object.Ref) time.Duration {
+	if h.v == nil {
+		return 0
+	}
 	if p, ok := state.Find[*object.Pod](h.v, of); ok && p.Owner.IsZero() {
 		return runTime(&p.Status)
 	}
@@ -41,6 +45,15 @@ func (h history) lastRun(of object.Ref) time.Duration {
 		}
 	}
 	return 0
+}
+
+// projectOf returns the prefix of the keys for an image of a pod. Unrelated stacks give their built images the same
+// name, so each has its own durations.
+func projectOf(p *object.Pod, image string) string {
+	if !object.IsBuiltImage(image) {
+		return ""
+	}
+	return p.Namespace + "/" + p.Stack + " "
 }
 
 // measure reads the durations from the pods that run any version of an image, and keeps the medians. In a
@@ -54,7 +67,7 @@ func (h history) measure(image string) {
 	took, inits := map[string][]time.Duration{}, map[string][]time.Duration{}
 	for p := range h.v.PodsWithImage(image) {
 		st := &p.Status
-		d := st.ReadySince.Sub(st.Started)
+		d := cmp.Or(st.FirstReady, st.ReadySince).Sub(st.Started)
 		plausible := !st.Started.IsZero() && d > 0 && d <= longestStart
 		startedAgain := slices.ContainsFunc(st.Containers, func(c object.ContainerStatus) bool { return c.Restarts+c.Pauses > 0 })
 		if !st.Ready || !plausible || startedAgain {
@@ -68,6 +81,7 @@ func (h history) measure(image string) {
 			if state.ImageName(image) != name {
 				return
 			}
+			prefix = projectOf(p, image) + prefix
 			in[prefix+image] = append(in[prefix+image], d)
 			if name != image {
 				in[prefix+name] = append(in[prefix+name], d)
@@ -104,21 +118,23 @@ func addMedians(to map[string]time.Duration, of map[string][]time.Duration) {
 
 // initTime returns how long an init container takes, until the next one starts; false if it is
 // unknown.
-func (h history) initTime(c *object.Container) (time.Duration, bool) {
+func (h history) initTime(p *object.Pod, c *object.Container) (time.Duration, bool) {
 	h.measure(c.Image)
-	d, ok := h.inits[c.Name+" "+c.Image]
+	prefix := projectOf(p, c.Image) + c.Name + " "
+	d, ok := h.inits[prefix+c.Image]
 	if !ok {
-		d, ok = h.inits[c.Name+" "+state.ImageName(c.Image)]
+		d, ok = h.inits[prefix+state.ImageName(c.Image)]
 	}
 	return d, ok
 }
 
 // readyTime returns how long an image takes to become ready; false if it is unknown.
-func (h history) readyTime(image string) (time.Duration, bool) {
+func (h history) readyTime(p *object.Pod, image string) (time.Duration, bool) {
 	h.measure(image)
-	d, ok := h.measured[image]
+	prefix := projectOf(p, image)
+	d, ok := h.measured[prefix+image]
 	if !ok {
-		d, ok = h.measured[state.ImageName(image)]
+		d, ok = h.measured[prefix+state.ImageName(image)]
 	}
 	if ok {
 		h.used[image] = d

@@ -35,7 +35,7 @@ func TestHistoryOfInitContainers(t *testing.T) {
 	c.write(x)
 	past := newHistory(c.store.Snapshot())
 	for name, want := range map[string]time.Duration{"check": 7 * time.Second, "fill": 10 * time.Second} {
-		if d, ok := past.initTime(&object.Container{Name: name, Image: "web:2"}); !ok || d != want {
+		if d, ok := past.initTime(new(object.Pod), &object.Container{Name: name, Image: "web:2"}); !ok || d != want {
 			t.Errorf("%s takes %s (%v), want %s", name, d, ok, want)
 		}
 	}
@@ -61,7 +61,7 @@ func TestHistoryIgnoresPodsThatStartedAgain(t *testing.T) {
 			report.UpdateStatus(pod, next)
 		}
 		c.write(report)
-		if took, _ := newHistory(c.store.Snapshot()).readyTime("web:1"); took != x.want {
+		if took, _ := newHistory(c.store.Snapshot()).readyTime(new(object.Pod), "web:1"); took != x.want {
 			t.Errorf("%s: the image takes %s, want %s", name, took, x.want)
 		}
 	}

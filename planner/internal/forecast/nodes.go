@@ -46,6 +46,9 @@ type fleet struct {
 	elections   elections
 	backlog     backlog
 
+	ignoresHistory bool            // pods take the times of the model, and the plan's jobs take none
+	slow           map[string]bool // nodes on which pods start later, by slowStart
+
 	stacks []string         // of the plan
 	runs   []object.RunTime // of their pods that run to their end
 }
@@ -62,7 +65,9 @@ func newFleet(m NodeModel, from time.Time, p *object.Plan) *fleet {
 
 // addPods schedules what the existing pods do next.
 func (f *fleet) addPods(v *state.Snapshot) {
-	f.history = newHistory(v)
+	if !f.ignoresHistory {
+		f.history = newHistory(v)
+	}
 	f.addVacancies(v)
 	pods := f.changingPods(v)
 	interleaved := f.queueBacklog(v, pods)
@@ -84,11 +89,17 @@ func (f *fleet) addPods(v *state.Snapshot) {
 		case p.Status.Phase == object.PodRunning && f.isAwaited(v, p):
 			f.schedule(f.endTime(p, f.from), p, succeed)
 		case p.Status.Phase == object.PodRunning && !p.Status.Ready:
-			f.schedule(f.readyAt(v.Template(p), f.from), p, becomeReady)
+			f.schedule(f.readyAt(p, v.Template(p), f.from), p, becomeReady)
 		case p.Status.Phase != object.PodRunning:
 			f.startPod(v, p, f.from)
 		}
 	}
+}
+
+// usedHistory reports whether the times of earlier pods may have affected the simulation.
+func (f *fleet) usedHistory() bool {
+	knowsRun := slices.ContainsFunc(f.runs, func(r object.RunTime) bool { return r.Took > 0 })
+	return knowsRun || len(f.history.used)+len(f.history.inits) > 0
 }
 
 // changingPods returns the pods that may change without a request, except for those of the backlog.
@@ -117,19 +128,22 @@ func byNode(pods []*object.Pod) []*object.Pod {
 
 // startPod schedules the start of a pod that has just been bound.
 func (f *fleet) startPod(v *state.Snapshot, p *object.Pod, now time.Time) {
-	node := p.Spec.Node
-	f.findImages(v, node, p)
-	at := f.enqueue(node, v.Template(p), now)
+	f.findImages(v, p.Spec.Node, p)
+	at := f.enqueue(p, v.Template(p), now)
 	if f.backlog[p.Stack] == nil {
 		f.schedule(at, p, run)
 	}
 }
 
 // enqueue gives a node the work of starting a pod, and returns when that pod runs. The template may be nil.
-func (f *fleet) enqueue(node string, t *object.PodTemplate, now time.Time) time.Time {
+func (f *fleet) enqueue(p *object.Pod, t *object.PodTemplate, now time.Time) time.Time {
+	node := p.Spec.Node
 	at := latest(now, f.busyUntil[node]).Add(f.model.Each)
 	f.busyUntil[node] = at
 	at = at.Add(f.model.Start)
+	if f.slow[node] {
+		at = at.Add(slowStart)
+	}
 	if t != nil {
 		for _, list := range [][]object.Container{t.Init, t.Containers} {
 			for i := range list {
@@ -143,7 +157,7 @@ func (f *fleet) enqueue(node string, t *object.PodTemplate, now time.Time) time.
 			}
 		}
 		for i := range t.Init {
-			took, ok := f.history.initTime(&t.Init[i])
+			took, ok := f.history.initTime(p, &t.Init[i])
 			if !ok {
 				took = f.model.Init
 			}
@@ -200,15 +214,15 @@ func (f *fleet) stopPod(v *state.Snapshot, p *object.Pod, now time.Time) {
 }
 
 // readyAt returns when a pod is ready whose first containers run from `running` on.
-func (f *fleet) readyAt(t *object.PodTemplate, running time.Time) time.Time {
+func (f *fleet) readyAt(pod *object.Pod, t *object.PodTemplate, running time.Time) time.Time {
 	if t == nil {
 		return running
 	}
-	return f.containersReadyAt(t, f.containersReadyAt(t, running, true), false) // sidecars are ready before the others start
+	return f.containersReadyAt(pod, t, f.containersReadyAt(pod, t, running, true), false) // sidecars are ready before the others start
 }
 
 // containersReadyAt returns when the sidecars of a pod are ready, or its other containers.
-func (f *fleet) containersReadyAt(t *object.PodTemplate, running time.Time, sidecars bool) time.Time {
+func (f *fleet) containersReadyAt(pod *object.Pod, t *object.PodTemplate, running time.Time, sidecars bool) time.Time {
 	ready := running
 	for i := range t.Containers {
 		if t.Containers[i].Sidecar != sidecars {
@@ -216,7 +230,7 @@ func (f *fleet) containersReadyAt(t *object.PodTemplate, running time.Time, side
 		}
 		at := running
 		if probed := t.Containers[i].Startup != nil || t.Containers[i].Readiness != nil; probed {
-			if took, ok := f.history.readyTime(t.Containers[i].Image); ok {
+			if took, ok := f.history.readyTime(pod, t.Containers[i].Image); ok {
 				ready = latest(ready, running.Add(took))
 				continue
 			}
@@ -256,6 +270,9 @@ func (f *fleet) runDuration(v *state.Snapshot, p *object.Pod) time.Duration {
 	}
 
 	if job.Spec.ByApply() && slices.Contains(f.stacks, p.Stack) {
+		if f.ignoresHistory {
+			took = 0
+		}
 		f.runs = append(f.runs, object.RunTime{Pod: p.Ref(), Took: took})
 	}
 	return took.D()
@@ -302,7 +319,7 @@ func (f *fleet) report(v *state.Snapshot, now time.Time) []object.Changeset {
 				} else {
 					st.Phase = object.PodSucceeded
 				}
-			} else if at := f.readyAt(t, now); at.After(now) {
+			} else if at := f.readyAt(p, t, now); at.After(now) {
 				f.schedule(at, p, becomeReady)
 			} else {
 				st.Ready, st.ReadySince = true, now

@@ -14,6 +14,13 @@ import (
 // maxRevertPods is the number of pods that a plan may start or stop and still have its revert forecast.
 const maxRevertPods = 1000
 
+// A revert whose result may depend on the speed of the nodes is simulated speedRounds times. In each round, another
+// share of the nodes starts pods slowStart earlier than the rest.
+const (
+	speedRounds = 3
+	slowStart   = time.Second
+)
+
 // checkpoint is a moment of a simulation from which another one can continue.
 type checkpoint struct {
 	state *state.Snapshot
@@ -60,16 +67,35 @@ func (r *simulation) addRevert(before *state.Snapshot, p *object.Plan, f *object
 		return
 	}
 	planned.Forecast.Lowest = withRevertFloors(before, r.beforeEnd.state, p, f.Lowest)
-	if slices.Equal(planned.Forecast.Lowest, f.Lowest) {
-		return
-	}
-	if result.Failure != "" {
+	if result.Failure != "" && !slices.Equal(planned.Forecast.Lowest, f.Lowest) {
 		result, _ = r.forecastRevert(before, &planned)
 	}
-	if result.Failure == "" {
-		f.Lowest = planned.Forecast.Lowest
-		f.Revert = object.RevertForecast{}
+	if result.Failure != "" {
+		return
 	}
+	f.Lowest = planned.Forecast.Lowest
+	f.Revert = object.RevertForecast{}
+	if mayCrowdOut(before, f) {
+		f.Revert = r.forecastUnevenRevert(before, &planned)
+	}
+}
+
+// forecastUnevenRevert returns the first failure of a revert on nodes of different speeds.
+func (r *simulation) forecastUnevenRevert(before *state.Snapshot, p *object.Plan) object.RevertForecast {
+	model := r.nodes.model
+	model.Choose = nil
+	model.Pull = 0
+	nodes := slices.Sorted(maps.Keys(r.log.nodes))
+	for round := range min(speedRounds, len(nodes)) {
+		slow := map[string]bool{}
+		for i, node := range nodes {
+			slow[node] = i%speedRounds != round
+		}
+		if result := r.simulateRevert(before, p, model, slow).revertResult(); result.Failure != "" {
+			return result
+		}
+	}
+	return object.RevertForecast{}
 }
 
 // forecastRevert returns the result of the revert of a plan that has its forecast. A revert follows no start order, so
@@ -77,20 +103,22 @@ func (r *simulation) addRevert(before *state.Snapshot, p *object.Plan, f *object
 func (r *simulation) forecastRevert(before *state.Snapshot, p *object.Plan) (_ object.RevertForecast, contended bool) {
 	model := r.nodes.model
 	model.Choose = nil // custom schedulers are asked only about pods that the plan shows
-	back := r.simulateRevert(before, p, model)
+	back := r.simulateRevert(before, p, model, nil)
 	if result := back.revertResult(); result.Failure != "" || back.log.startOrder(false) == nil {
 		return result, false
 	}
 	model.Pull = 0
 	model.Stop *= 4
-	return r.simulateRevert(before, p, model).revertResult(), true
+	return r.simulateRevert(before, p, model, nil).revertResult(), true
 }
 
 // simulateRevert continues from the checkpoint with the revert, and returns that simulation at its end.
-func (r *simulation) simulateRevert(before *state.Snapshot, p *object.Plan, model NodeModel) *simulation {
+func (r *simulation) simulateRevert(before *state.Snapshot, p *object.Plan, model NodeModel, slow map[string]bool) *simulation {
 	from := r.beforeEnd
 	back := newSimulation(from.queue.Clone(), from.state.Fork(), p, from.now, model, r.each)
 	back.stopped = r.stopped
+	back.nodes.slow = slow
+	back.nodes.ignoresHistory = r.nodes.ignoresHistory
 	maps.Copy(back.log.scope, r.log.scope)
 	back.nodes.addPods(from.state)
 	back.storeForecast(before, p)

@@ -80,6 +80,24 @@ func (b *recorder) mayFragment(before *state.Snapshot, f *object.Forecast) bool 
 	})
 }
 
+// mayCrowdOut reports whether a revert has to find room for a pod beside smaller ones, and may not stop a pod of its
+// workload for that.
+func mayCrowdOut(before *state.Snapshot, f *object.Forecast) bool {
+	stopped, smallest := stoppedPods(before, f)
+	for _, p := range stopped {
+		smallest.CPU = min(smallest.CPU, p.Spec.CPU)
+		smallest.Memory = min(smallest.Memory, p.Spec.Memory)
+	}
+	hasFloor := map[object.Ref]bool{}
+	for _, a := range f.Lowest {
+		hasFloor[a.Workload] = a.RevertFloor > 0
+	}
+	return slices.ContainsFunc(stopped, func(p *object.Pod) bool {
+		isLarger := p.Spec.CPU > smallest.CPU || p.Spec.Memory > smallest.Memory
+		return isLarger && !hasFloor[before.WorkloadOf(p)]
+	})
+}
+
 // spareSlots returns how many further pods of a size a node could take at the peak of the release.
 func (b *recorder) spareSlots(n *object.Node, size object.Resource) int {
 	if n.Status.Condition != object.NodeReady || n.Spec.Unschedulable || n.Spec.Drain {

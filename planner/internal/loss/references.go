@@ -31,13 +31,7 @@ func newReferences(v *state.Snapshot, fronts map[object.Ref][]object.Ref) *refer
 		sets: map[object.Ref]object.Ref{}, concealed: map[string][]object.Ref{},
 	}
 	for s := range state.All[*object.Service](v, object.KindService) {
-		x.addHost(s.Name, s.Ref())
-		if s.Spec.Virtual() {
-			x.hosts[host{name: s.Spec.Address}] = s.Ref()
-		}
-		for _, alias := range s.Spec.AliasNames() {
-			x.hosts[host{s.Namespace, alias}] = s.Ref()
-		}
+		x.addService(s)
 		if !s.Instance.IsZero() {
 			x.instances[s.Instance] = append(x.instances[s.Instance], s.Ref())
 		}
@@ -52,6 +46,23 @@ func newReferences(v *state.Snapshot, fronts map[object.Ref][]object.Ref) *refer
 		}
 	}
 	return x
+}
+
+// NamesService reports whether a command or a variable of a workload has the name or the address of a service.
+func NamesService(v *state.Snapshot, w object.Workload, s *object.Service) bool {
+	x := &references{v: v, hosts: map[host]object.Ref{}}
+	x.addService(s)
+	return len(x.inSettings(w)) > 0
+}
+
+func (x *references) addService(s *object.Service) {
+	x.addHost(s.Name, s.Ref())
+	if s.Spec.Virtual() {
+		x.hosts[host{name: s.Spec.Address}] = s.Ref()
+	}
+	for _, alias := range s.Spec.AliasNames() {
+		x.hosts[host{s.Namespace, alias}] = s.Ref()
+	}
 }
 
 func (x *references) addHost(name string, to object.Ref) {

@@ -80,6 +80,15 @@ func ConcessionsFor(v *state.Snapshot, w object.Workload) (none object.Concessio
 	return c
 }
 
+// LeadsBack reports whether the running revision of a workload's stack is a revert, a rollback or a restore.
+func LeadsBack(v *state.Snapshot, w object.Workload) bool {
+	rev, ok := v.NewestRevision(w.Head().Stack)
+	if !ok || rev.Status.Phase.Final() {
+		return false
+	}
+	return rollsBack(rev) || rev.Spec.Cause == object.CauseRevert || rev.Spec.Cause == object.CauseRestore
+}
+
 // degraded returns the workloads of the stack that lack ready pods of their declared version, and are not rolling out.
 func (a *reconciler) degraded() (out []object.Availability) {
 	for o := range a.State.Declared(state.OfStack(a.stack.Name)) {

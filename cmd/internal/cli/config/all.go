@@ -18,6 +18,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/stacks"
 	"github.com/berthdev/berth/cmd/internal/stacks/desired"
+	"github.com/berthdev/berth/cmd/internal/stacks/source"
 	"github.com/berthdev/berth/hcl"
 )
 
@@ -168,8 +169,8 @@ func (r *Repository) Load() ([]*hcl.Configuration, error) {
 		return nil, err
 	}
 	s, root := r.session, r.root
-	git := make(chan Checkout, 1)
-	go func() { git <- CheckoutOf(s.Ctx, root) }()
+	git := make(chan source.Checkout, 1)
+	go func() { git <- source.CheckoutOf(s.Ctx, root) }()
 	m := &masters{Session: s}
 	a := &desired.Addresses{Read: sync.OnceValues(m.services)}
 	for i := range r.Stacks {
@@ -181,9 +182,9 @@ func (r *Repository) Load() ([]*hcl.Configuration, error) {
 	if err != nil {
 		return nil, err
 	}
-	checkout := <-git
+	s.Checkout = <-git
 	for _, c := range configs {
-		c.Source = checkout.below(root, c.Source.Directory).AddTo(c.Source)
+		c.Source = s.Checkout.Below(root, c.Source.Directory).AddTo(c.Source)
 	}
 	return configs, nil
 }

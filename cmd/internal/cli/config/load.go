@@ -6,8 +6,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/stacks/desired"
+	"github.com/berthdev/berth/cmd/internal/stacks/source"
 	"github.com/berthdev/berth/cmd/internal/version"
 	"github.com/berthdev/berth/hcl"
 )
@@ -59,9 +61,9 @@ func Identify(s *cli.Session, vars VariableFlags, as Overrides) (hcl.Identity, b
 
 // evaluate loads the configuration, which reads from m.
 func evaluate(s *cli.Session, o hcl.Options, m *masters) (*hcl.Configuration, error) {
-	git := make(chan Checkout, 1)
+	git := make(chan source.Checkout, 1)
 	dir := s.Flags.Chdir
-	go func() { git <- CheckoutOf(s.Ctx, dir) }()
+	go func() { git <- source.Open(s.Ctx, dir) }()
 	a := &desired.Addresses{Read: sync.OnceValues(m.services)}
 	o.Read, o.Declared, o.Service, o.Choose = m.read, m.declared, a.Service, a.Choose
 	cfg, diags := hcl.Load(s.Flags.Chdir, o)
@@ -71,7 +73,14 @@ func evaluate(s *cli.Session, o hcl.Options, m *masters) (*hcl.Configuration, er
 	} else if failed {
 		return nil, cli.ExitCode(cli.ExitError)
 	}
-	cfg.Source = (<-git).AddTo(cfg.Source)
+	s.Checkout = <-git
+	s.Checkout.FindRepository(s.Ctx, func() []*object.Revision {
+		if !o.RequireEnabled { // the command may need no cluster
+			return nil
+		}
+		return m.revisions(cfg.Stack)
+	})
+	cfg.Source = s.Checkout.AddTo(cfg.Source)
 	return cfg, nil
 }
 

@@ -2,6 +2,7 @@ package config
 
 import (
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/stacks/source"
 	"github.com/berthdev/berth/hcl"
 )
 
@@ -19,6 +20,6 @@ func LoadMachines(s *cli.Session, dir string, vars VariableFlags) (*hcl.Machines
 	if s.Diagnose(diags) {
 		return nil, cli.ExitCode(cli.ExitError)
 	}
-	machines.Source = CheckoutOf(s.Ctx, dir).AddTo(machines.Source)
+	machines.Source = source.CheckoutOf(s.Ctx, dir).AddTo(machines.Source)
 	return machines, nil
 }

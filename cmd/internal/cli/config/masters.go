@@ -62,6 +62,16 @@ func (m *masters) others(d object.Diagnostics) object.Diagnostics {
 	})
 }
 
+// revisions returns the revisions of a stack without their objects, or none if they cannot be read.
+func (m *masters) revisions(stack string) []*object.Revision {
+	cl, err := m.connect()
+	if err != nil {
+		return nil
+	}
+	list, _ := client.List[*object.Revision](m.Ctx, cl, object.KindRevision, client.ListOptions{Stack: stack, Rows: true})
+	return list
+}
+
 // read returns an object of the current state, for data blocks.
 func (m *masters) read(ref object.Ref) (object.Object, error) {
 	cl, err := m.connect()

@@ -121,6 +121,9 @@ func (t tracker) followUntil(at object.Applied, kinds []object.Kind, end func(*f
 		if !f.stack.Synced() || f.rev == nil || !over && since < max(time.Second, pause) && !(fresh && since >= pause) {
 			continue
 		}
+		if f.partial && hasEnded(f.rev.Status.Phase) { // the last picture needs the rest of its log entry
+			continue
+		}
 		if err := f.draw(now); err != nil {
 			return nil, err
 		}

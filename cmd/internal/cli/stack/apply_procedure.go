@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/client"
@@ -13,12 +14,14 @@ import (
 	"github.com/berthdev/berth/cmd/internal/stacks/outcome"
 	"github.com/berthdev/berth/cmd/internal/stacks/promotion"
 	"github.com/berthdev/berth/cmd/internal/stacks/sites"
+	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/planview"
 )
 
 // ApplyFlags are the flags of the commands that apply a plan and report its result.
 type ApplyFlags struct {
 	cli.JSONFlag
+	FullFlag
 	JSONInto string          `name:"json-into" placeholder:"FILE" type:"path" group:"output" help:"Also write the result as JSON to this file."`
 	Detach   bool            `help:"Return as soon as the change is committed, without waiting for the rollout."`
 	Timeout  object.Duration `placeholder:"DURATION" help:"Maximum total time to wait for an unfinished revision and for the rollout. The rollout continues on the masters after a timeout. Default: no limit. For machines, it limits each health gate, drain and reboot, by default to 10m."`
@@ -101,7 +104,8 @@ func (job *applyJob) approve(s *cli.Session, quiet bool) error {
 		w = s.Stderr
 	}
 	if job.show && (!quiet || job.question != "" && s.Interactive()) {
-		if err := planview.Print(w, p, s.Style(w)); err != nil {
+		addLocalFindings(s, p, nil)
+		if err := printPlan(s, w, p); err != nil {
 			return err
 		}
 	} else if job.saved && !quiet {
@@ -116,7 +120,8 @@ func (job *applyJob) approve(s *cli.Session, quiet bool) error {
 	if err := job.refuse(s); err != nil || job.question == "" {
 		return err
 	}
-	return s.ConfirmOn(w, job.question, planview.DestinationSentence(p)+"\n  "+job.detail)
+	destination := display.Hang(planview.DestinationSentence(p), s.Style(w).Width-2, 0)
+	return s.ConfirmOn(w, job.question, strings.Join(append(destination, job.detail), "\n  "))
 }
 
 // refuse returns the reason why the masters would refuse the plan, so that the user is not asked in
@@ -191,6 +196,7 @@ func (job *applyJob) follow(t tracker, applied object.Applied, detach bool) appl
 		r, err = t.followRevisions(applied, kinds, parallel)
 		r.acme, r.client = acme, job.client
 		if err == nil && r.Outcome == outcome.Complete {
+			changes.AwaitOldPods(t.s.Ctx, job.client)
 			r.Sites = changes.Sites(t.s.Ctx, job.client)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
+	"github.com/berthdev/berth/cmd/internal/stacks/source"
 	"github.com/berthdev/berth/planner"
 )
 
@@ -37,7 +38,7 @@ func stackToDestroy(s *cli.Session, f PlanFlags) (*plan.Desired, error) {
 	case id.StackErr != nil:
 		return nil, s.Undetermined("stack", id.StackErr, setVariables+", or choose the stack with --stack.")
 	default:
-		id.Source = config.CheckoutOf(s.Ctx, s.Flags.Chdir).AddTo(id.Source)
+		id.Source = source.CheckoutOf(s.Ctx, s.Flags.Chdir).AddTo(id.Source)
 		d = &plan.Desired{Stack: id.Stack, Cluster: id.Cluster, Source: id.Source, Origin: originOf(id)}
 	}
 	if err := s.CheckBinding(id, setVariables+", or use only --stack."); err != nil {

@@ -74,7 +74,7 @@ const stopAdvice = "To stop a pod without a replacement: berth delete --now -n N
 
 // showDrain prints the forecast of a drain, and warns of the pods that it would wait for in vain.
 func showDrain(s *cli.Session, p *object.Plan) error {
-	if err := planview.Print(s.Stdout, p, s.Style(s.Stdout)); err != nil {
+	if err := printPlan(s, s.Stdout, p); err != nil {
 		return err
 	}
 	fmt.Fprintln(s.Stdout)

@@ -12,6 +12,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
 	"github.com/berthdev/berth/cmd/internal/stacks/release"
+	"github.com/berthdev/berth/cmd/internal/stacks/source"
 )
 
 // EnvironmentFlags name the environment of the stacks that --all selects.
@@ -37,7 +38,7 @@ func (f PlanFlags) environment(s *cli.Session, destroy bool, data string) (*plan
 		return e, nil
 	}
 	root, err := filepath.Abs(f.Root(s))
-	e.Source = config.CheckoutOf(s.Ctx, root).AddTo(object.Source{Directory: filepath.ToSlash(root)})
+	e.Source = source.CheckoutOf(s.Ctx, root).AddTo(object.Source{Directory: filepath.ToSlash(root)})
 	return e, err
 }
 
@@ -60,7 +61,7 @@ func goneStacks(s *cli.Session, e *plan.Environment, r *config.Repository) (func
 	}
 	missing, gone := past.Missing(e, directories)
 	if gone && len(missing) > 0 {
-		if path := config.NotCheckedOut(s.Ctx, e.Source.Directory); path != "" {
+		if path := source.NotCheckedOut(s.Ctx, e.Source.Directory); path != "" {
 			return nil, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("the plan would destroy the stack %s, but the checkout is incomplete: it lacks %q", missing[0], path),
 				Hint: "For a submodule, run: git submodule update --init --recursive\nFor a sparse checkout, run: git sparse-checkout disable"}
 		}

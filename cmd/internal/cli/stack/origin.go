@@ -7,7 +7,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
-	"github.com/berthdev/berth/cmd/internal/cli/config"
+	"github.com/berthdev/berth/cmd/internal/stacks/source"
 	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/planner"
 )
@@ -20,7 +20,7 @@ func planOrigin(s *cli.Session, flag string) *plan.Origin {
 	}
 	id, ok := s.Identity()
 	if ok {
-		id.Source = config.CheckoutOf(s.Ctx, s.Flags.Chdir).AddTo(id.Source)
+		id.Source = source.CheckoutOf(s.Ctx, s.Flags.Chdir).AddTo(id.Source)
 	}
 	return originOf(id)
 }
@@ -49,7 +49,7 @@ func announce(s *cli.Session, id hcl.Identity) error {
 	}
 	other := ""
 	if last := planner.LastConfigured(past.revisions); last != nil {
-		other = planner.OtherSource(last.Spec.Source, config.CheckoutOf(s.Ctx, s.Flags.Chdir).AddTo(id.Source))
+		other = planner.OtherSource(last.Spec.Source, source.CheckoutOf(s.Ctx, s.Flags.Chdir).AddTo(id.Source))
 	}
 	if other != "" {
 		s.Diagnose(object.Diagnostics{{Severity: object.SeverityWarning, Summary: "Stack was applied from another configuration",

@@ -12,9 +12,32 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view/planview"
 )
 
+// FullFlag is the flag --full.
+type FullFlag struct {
+	Full fullPlans `group:"output" help:"Show the whole plan at a terminal or in Markdown, including defaults, scripts and the new objects of modules."`
+}
+
+type fullPlans bool
+
+// AfterApply is a hook of the parser.
+func (f fullPlans) AfterApply(s *cli.Session) error {
+	s.FullPlans = bool(f)
+	return nil
+}
+
+// printPlan prints the text of a plan. A pipe gets all of it, with unbroken lines, because scripts search it.
+func printPlan(s *cli.Session, w io.Writer, p *object.Plan) error {
+	o := s.Style(w)
+	if cli.IsTerminal(w) {
+		o = planview.ForReaders(o, s.FullPlans)
+	}
+	return planview.Print(w, p, o)
+}
+
 // PlanFormat chooses how a plan is printed.
 type PlanFormat struct {
 	cli.JSONFlag
+	FullFlag
 	Format   string `enum:"text,json,markdown,github" default:"text" placeholder:"FORMAT" group:"output" help:"Output format: text, json, markdown (for a pull request comment) or github (annotations for GitHub Actions)."`
 	JSONInto string `name:"json-into" placeholder:"FILE" type:"path" group:"output" help:"Also write the plan as JSON to this file."`
 	HTMLInto string `name:"html-into" placeholder:"FILE" type:"path" group:"output" help:"Also write the plan to this file as an HTML page, for reviewers who do not have berth."`
@@ -88,9 +111,9 @@ func showPlan(s *cli.Session, format string, p *object.Plan) error {
 	case "json":
 		return planview.JSON(s.Stdout, p)
 	case "markdown":
-		return planview.Markdown(s.Stdout, p)
+		return planview.Markdown(s.Stdout, p, s.FullPlans)
 	case "github":
 		return planview.Annotations(s.Stdout, p)
 	}
-	return planview.Print(s.Stdout, p, s.Style(s.Stdout))
+	return printPlan(s, s.Stdout, p)
 }

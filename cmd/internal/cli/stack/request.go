@@ -44,7 +44,7 @@ type planned struct {
 }
 
 // planStack loads the configuration and requests a sealed plan with its forecast. data is
-// plan.Desired.Data. If a condition of the configuration fails it returns both the plan and an
+// plan.Desired.Data. If a condition of the configuration fails or its source is refused, it returns both the plan and an
 // error; such a plan must not be applied. With show it is printed.
 func planStack(s *cli.Session, f PlanFlags, images *delivery.Delivery, o plan.Options, destroy bool, data string, show bool, before beforePlan) (*planned, error) {
 	promoted, remove, err := f.promoted(s, &f.AllFlag)
@@ -75,6 +75,7 @@ func planStack(s *cli.Session, f PlanFlags, images *delivery.Delivery, o plan.Op
 	var secrets []plan.SecretValue
 	for _, d := range r.Configured() {
 		d.Destroy, d.Data, d.Targets, d.OnFailure = destroy, data, f.Target, f.OnFailure
+		d.Source.Subject = s.Checkout.Subject
 		secrets = append(secrets, d.Secrets...)
 	}
 	cl, err := s.Connect()
@@ -85,7 +86,9 @@ func planStack(s *cli.Session, f PlanFlags, images *delivery.Delivery, o plan.Op
 	for _, c := range configs {
 		blocks = append(blocks, c.Images...)
 	}
+	review := &sourceReview{s: s, client: cl, configs: configs, promoted: promoted.Commit != ""}
 	images.Cluster = cl
+	images.Accept = review.check
 	var p *object.Plan
 	if destroy {
 		p, err = makePlan(s, cl, r)
@@ -100,9 +103,10 @@ func planStack(s *cli.Session, f PlanFlags, images *delivery.Delivery, o plan.Op
 	if err != nil {
 		return nil, err
 	}
+	p.SourceChanges = review.changes
 	out := &planned{client: cl, plan: p}
 	if len(configs) > 0 {
-		err = planConditions(s, configs, out, show)
+		err = planConditions(s, configs, out, review.refusals, show)
 		out.plan.Variables, out.secrets = variablesOf(configs), desired.Secrets(out.plan, secrets)
 	}
 	for _, block := range blocks {

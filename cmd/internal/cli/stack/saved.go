@@ -13,6 +13,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
 	"github.com/berthdev/berth/cmd/internal/stacks/desired"
+	"github.com/berthdev/berth/cmd/internal/stacks/source"
 	"github.com/berthdev/berth/hcl"
 )
 
@@ -83,13 +84,13 @@ func savedPlan(s *cli.Session, file string, f PlanFlags) (*object.Plan, map[stri
 func loadAgain(s *cli.Session, p *object.Plan, all config.AllFlag, vars config.VariableFlags) (configs []*hcl.Configuration, dir string, err error) {
 	if p.Root == "" && all.All == "" {
 		if s.Flags.Chdir == "." && p.Source.Directory != "" {
-			s.Flags.Chdir = config.Relocate(s.Ctx, p.Source.Directory, p.Source)
+			s.Flags.Chdir = source.Relocate(s.Ctx, p.Source.Directory, p.Source)
 		}
 		cfg, err := config.LoadAs(s, vars, config.Overrides{Stack: p.Stack, Namespace: p.Source.Namespace})
 		return []*hcl.Configuration{cfg}, s.Flags.Chdir, err
 	}
 	if all.All == "" && s.Flags.Chdir == "." {
-		all = config.AllIn(config.Relocate(s.Ctx, p.Root, cmp.Or(p.Release.Source, p.Source)))
+		all = config.AllIn(source.Relocate(s.Ctx, p.Root, cmp.Or(p.Release.Source, p.Source)))
 	}
 	r, err := config.FindAll(s, all, vars)
 	if err == nil {

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/berthdev/berth/cmd/internal/cli"
 )
 
 // The tests in this file generate an application with its framework's own tools, deploy it to a blank server with one
@@ -17,14 +19,21 @@ func TestDjango(t *testing.T) {
 	s.publishPostgreSQL()
 	s.publishImage(image, debian13Archive(t, "lab.test/django:4", "python3-django", "python3-gunicorn", "python3-whitenoise", "python3-dj-database-url", "python3-psycopg"))
 	s.generateIn(image, "django")
-	s.deploy("Django", "--with", "postgresql")
+	s.run(0, "git init -q; git config user.name a; git config user.email a@shop.example; git add .; git commit -qm 'Start the shop'")
+	s.initialize("Django", "--with", "postgresql")
+	s.plansWithin(80, "https://"+shopHost+" (new)", "not committed")
+	s.run(0, "git add .; git commit -qm 'Deploy with Berth'; git clone -q . ../stale")
+	s.goLive()
 	s.run(0, "berth run --with-entrypoint web -- sh -ec 'test $PREPARED; test ! -e .env; DJANGO_SUPERUSER_PASSWORD="+visitorPassword+" python3 manage.py createsuperuser --noinput --email a@shop.example --username "+visitorName+"'")
 	s.browser.open("/admin/login/?next=/")
 	s.browser.fill("username", visitorName, "password", visitorPassword)
 	s.browser.submit("username", greeting)
 	s.addNote("saved")
 
+	s.run(0, `for n in 1 2 3 4; do echo "# $n" >>manage.py; git commit -qam "Edit $n"; done; touch debug.py`)
+	s.plansWithin(30, "adds 4 commits", "Edit 4", "1 not committed: debug.py", "job.migrate will run")
 	s.releaseEdit("notes/templates/front.html")
+	s.run(cli.ExitPolicy, "cd ../stale; "+applyNow, "Checkout lacks the running commit")
 	s.losesNoRequest(func() {
 		s.releaseBroken("shop/settings.py", `$a ALLOWED_HOSTS = ["other.example"]`, "answered 400", "allow_4xx = true", "2 old pods still serving")
 	})

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"github.com/rogpeppe/go-internal/txtar"
 
@@ -67,7 +68,7 @@ func (s *frameworkSite) generateHere(name string) {
 }
 
 // run runs a script in the application's directory, and expects an exit code and some texts.
-func (s *frameworkSite) run(code int, script string, want ...string) {
+func (s *frameworkSite) run(code int, script string, want ...string) string {
 	s.t.Helper()
 	cmd := s.workstation.Command("env", "-C", frameworkDirectory, "timeout", "20m", "sh", "-ec", script)
 	output, err := cmd.CombinedOutput()
@@ -80,6 +81,19 @@ func (s *frameworkSite) run(code int, script string, want ...string) {
 			s.t.Errorf("the output lacks %q", text)
 		}
 	}
+	return string(output)
+}
+
+// plansWithin expects a plan with some texts that fills at most a number of rows in a terminal of 100 columns.
+func (s *frameworkSite) plansWithin(most int, want ...string) {
+	s.t.Helper()
+	rows := 0
+	for line := range strings.Lines(s.run(0, "script -qec 'stty cols 100; NO_COLOR=1 berth plan' /dev/null", want...)) {
+		rows += 1 + (utf8.RuneCountInString(strings.TrimRight(line, "\r\n"))-1)/100
+	}
+	if rows > most {
+		s.t.Errorf("the plan has %d rows", rows)
+	}
 }
 
 const (
@@ -89,7 +103,15 @@ const (
 
 // deploy runs the two commands of the README.
 func (s *frameworkSite) deploy(framework string, flags ...string) {
+	s.initialize(framework, flags...)
+	s.goLive()
+}
+
+func (s *frameworkSite) initialize(framework string, flags ...string) {
 	s.run(0, "berth init --auto-approve --host "+shopHost+" --machine ops@n1 "+strings.Join(flags, " "), framework+" (")
+}
+
+func (s *frameworkSite) goLive() {
 	s.run(0, applyNow, siteAnswers)
 	s.run(0, "berth wait ingress/web")
 	s.awaitSite()

@@ -6,11 +6,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/e2e"
 	pages "github.com/berthdev/berth/cmd/internal/tools/manual"
+	"github.com/berthdev/berth/cmd/internal/view/display"
 )
 
 // newcomer is a user with an empty home directory.
@@ -50,6 +52,14 @@ func (u newcomer) types(code int, line string) string {
 	return string(out)
 }
 
+// inTerminal returns a line that runs a simple command with a terminal.
+func inTerminal(command string) string {
+	if runtime.GOOS == "darwin" {
+		return "NO_COLOR=1 script -q /dev/null " + command
+	}
+	return "NO_COLOR=1 script -qec " + display.ShellWord(command) + " /dev/null"
+}
+
 // TestTutorial runs the console blocks of the tutorial on a simulated cluster, and compares their output.
 func TestTutorial(t *testing.T) { runPage(t, "docs/tutorial.md") }
 
@@ -76,7 +86,10 @@ func runPage(t *testing.T, page string) {
 			step.Command += " || true"
 			step.Output = "Error: This cluster is simulated and runs no containers…"
 		}
-		out := u.types(step.Exit, step.Command)
+		if strings.HasPrefix(step.Command, "berth plan") { // readers see its folded form
+			step.Command = inTerminal(step.Command)
+		}
+		out := strings.ReplaceAll(u.types(step.Exit, step.Command), "\r\n", "\n")
 		if missing := pages.MissingLine(out, step.Output); missing != "" {
 			t.Fatalf("%s:%d: the output of %s lacks\n%s\nIt is:\n%s", page, step.Line, step.Command, missing, out)
 		}

@@ -59,6 +59,7 @@ var images = fake.Script{
 //	                            is lost after TIMEOUT, and by default not in a test's time
 //	minute N                    advance the masters' clocks to minute N of an hour
 //	code N berth …              run berth, which must exit with N
+//	terminal N ROWS berth …     the same in a terminal; see inTerminal
 //	as NAME ROLE                write $HOME/.berth/NAME, a configuration of another identity
 //	sub FILE OLD NEW            replace text in a file
 //	match FILE|stdout REGEXP    like grep, for text with spaces over several lines
@@ -133,7 +134,7 @@ func runScripts(t *testing.T, pattern string) {
 					"lose": w.lose, "minute": w.minute, "json": jsonMember, "behave": w.behave, "killed": killed, "soon": soon, "capture": capture,
 					"samepods": samePods, "containers": w.containers, "registry": w.registry, "imageconfigs": w.imageConfigs,
 					"issuer": w.startCI, "job": w.runJob, "identity": w.writeToken, "workflow": w.runWorkflow,
-					"sub": substitute, "source": w.source, "answer": w.answer, "target": w.target, "webhook": w.webhook,
+					"sub": substitute, "source": w.source, "answer": w.answer, "target": w.target, "webhook": w.webhook, "terminal": inTerminal,
 				},
 			})
 		})

@@ -75,7 +75,7 @@ func runFullStack(m *masters, seed uint64) *world {
 // These reverts fit in their forecasts, but run out of room when their small pods start faster than the large ones.
 func TestRevertsThatDependOnTiming(t *testing.T) {
 	m := newMasters(t)
-	for _, seed := range []uint64{902313408295, 902313408549} {
+	for _, seed := range []uint64{902313408295, 902313408549, 821357616475} {
 		if w := runFullStack(m, seed); w.failure != nil {
 			t.Error(w.report())
 		}
@@ -89,12 +89,15 @@ func TestReleaseThatIsSlowerThanItsForecast(t *testing.T) {
 	}
 }
 
+// wrongRevertWarnings is how many reverts of the standard seeds succeed against their forecast. Lower it when that falls.
+const wrongRevertWarnings = 0
+
 // TestFullStacks runs failing releases of nearly full stacks, which the other scenarios seldom have.
 //
 //tier:long
 func TestFullStacks(t *testing.T) {
 	m, total := newMasters(t), counts{}
-	for seed := range seeds.Each(t, 40) {
+	for seed := range seeds.Each(t, 200) {
 		w := runFullStack(m, seed)
 		if w.failure != nil && *shrinks {
 			t.Fatal(w.report())
@@ -109,5 +112,13 @@ func TestFullStacks(t *testing.T) {
 	reverts, warned := total["revert on a healthy cluster"], total["revert expected to fail"]
 	if seeds.Standard() && (total["revert allowed to stop pods"] == 0 || 4*warned > reverts) {
 		t.Error("some plans must let their reverts stop pods, and at most a quarter may expect them to fail")
+	}
+	// "Revert would fail" is wrong for about one revert in a hundred. Fresh seeds get a margin for chance.
+	wrong, tolerated := total["revert expected to fail is healthy"], 4+reverts/40
+	if seeds.Standard() {
+		tolerated = wrongRevertWarnings
+	}
+	if wrong > tolerated {
+		t.Errorf("%d of %d reverts have succeeded although their plans said that they would fail; at most %d may", wrong, reverts, tolerated)
 	}
 }

@@ -17,10 +17,6 @@ var knownSeeds = []struct {
 	effect    string
 }{
 	{
-		"TestFullStacks", 821357616475, "a revert on a healthy cluster succeeds, unless its plan warned",
-		"Harmful: small pods fragment the free CPU during a revert, so a deployment with one pod keeps the new version.",
-	},
-	{
 		"TestFullStacks", 536289885380, "a revert on a healthy cluster succeeds, unless its plan warned",
 		"A release that was forecast to fail gets further, and its revert lacks room. All workloads keep their ready pods.",
 	},

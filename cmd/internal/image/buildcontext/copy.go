@@ -69,12 +69,19 @@ func (s *Source) fill(ctx context.Context, c *Copy) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case e.kind == link:
-			return os.Symlink(e.target, to)
+			return copyLink(e, to)
 		case e.isFile():
 			return s.copyFile(e, to)
 		}
 		return nil
 	})
+}
+
+func copyLink(e *entry, to string) error {
+	if err := os.Symlink(e.target, to); err != nil {
+		return refusal("On Windows, turn on Developer Mode, which allows symbolic links.", "cannot copy the symbolic link %q of the build context: %v", e.path, err)
+	}
+	return nil
 }
 
 // makeDirectory creates a directory whose mode does not depend on the umask.

@@ -17,15 +17,27 @@ func gitFiles(ctx context.Context, dir string, args ...string) []string {
 	return strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 })
 }
 
+// These are modes in git's index.
+const (
+	gitExecutable = "100755"
+	gitLink       = "120000"
+)
+
+// gitModes returns the modes of the tracked files by path.
+func gitModes(ctx context.Context, dir string) map[string]string {
+	modes := map[string]string{}
+	for _, record := range gitFiles(ctx, dir, "--stage", "--recurse-submodules") {
+		_, name, _ := strings.Cut(record, "\t")
+		modes[name], _, _ = strings.Cut(record, " ")
+	}
+	return modes
+}
+
 // takeModesFromGit marks the files that git's index has as executable, for file systems without that permission.
 func (t *tree) takeModesFromGit() {
-	isExecutable := map[string]bool{}
-	for _, record := range gitFiles(context.Background(), t.dir, "--stage", "--recurse-submodules") {
-		_, name, _ := strings.Cut(record, "\t")
-		isExecutable[name] = strings.HasPrefix(record, "100755 ")
-	}
+	modes := gitModes(context.Background(), t.dir)
 	for _, e := range t.entries {
-		if e.isFile() && isExecutable[e.path] {
+		if e.isFile() && modes[e.path] == gitExecutable {
 			e.kind = executable
 		}
 	}

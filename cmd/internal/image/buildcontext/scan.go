@@ -2,6 +2,7 @@ package buildcontext
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"io"
@@ -54,6 +55,8 @@ type tree struct {
 	limits  limits
 	entries []*entry
 	modules map[string][]string // see modulesOf
+
+	portable bool // see portableLine
 }
 
 // scan lists a context, checks the limits, and then hashes its files.
@@ -67,6 +70,10 @@ func scan(dir string, rules *ignoreRules, limits limits) (*tree, error) {
 	}
 	if runtime.GOOS == "windows" {
 		t.takeModesFromGit()
+	}
+	t.portable = isPortable(dir)
+	if t.portable {
+		t.takeKindsFromGit(context.Background())
 	}
 	err := parallel.Each(len(t.entries), func(i int) error {
 		if e := t.entries[i]; e.isFile() && !e.omitted() {

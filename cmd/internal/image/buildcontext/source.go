@@ -22,6 +22,25 @@ type Source struct {
 	dir        string
 	dockerfile []byte
 	entries    []*entry // each directory precedes its contents
+	tree       *tree
+}
+
+// Has reports whether the source contains a file or a directory. The name is relative to the context.
+func (s *Source) Has(name string) bool {
+	_, found := slices.BinarySearchFunc(s.entries, strings.Split(name, "/"), func(e *entry, parts []string) int {
+		return slices.Compare(strings.Split(e.path, "/"), parts)
+	})
+	return found
+}
+
+// Ignores reports whether the ignore file excludes a name, which need not exist.
+func (s *Source) Ignores(name string) bool {
+	decided, parent := noRule, ""
+	for part := range strings.SplitSeq(name, "/") {
+		decided = s.tree.rules.decide(parent+part, decided)
+		parent += part + "/"
+	}
+	return s.tree.rules.excludes(decided)
 }
 
 // Cache reads each context once. The zero value is ready for use by several goroutines.
@@ -96,7 +115,7 @@ func (c *Cache) read(image hcl.Image) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Source{dir: dir, dockerfile: dockerfile, entries: entries}
+	s := &Source{dir: dir, dockerfile: dockerfile, entries: entries, tree: found.tree}
 	s.Tag = "src-" + s.hash(image)
 	return s, nil
 }
@@ -105,6 +124,9 @@ func (s *Source) hash(image hcl.Image) string {
 	h := sha256.New()
 	fmt.Fprintf(h, "berth source %d\x00%x\x00%s\x00", hashVersion, sha256.Sum256(s.dockerfile), hashedAttributes(image))
 	for _, e := range s.entries {
+		if s.tree.portable && e.kind == directory { // git does not track empty ones
+			continue
+		}
 		fmt.Fprintf(h, "%c%s\x00%x\x00", e.kind, e.path, e.sum)
 	}
 	return fmt.Sprintf("%x", h.Sum(nil)[:16])

@@ -36,6 +36,9 @@ type Delivery struct {
 	Rebuild bool   // replace existing images, and use no cache
 	File    string // the images beside a saved plan; optional
 
+	// Accept sees each plan before its images are obtained. A plan that it does not accept is returned as it is; optional.
+	Accept func(*object.Plan) (bool, error)
+
 	blocks  map[string]hcl.Image   // by ref
 	built   map[string]*builtImage // by ref
 	builder *builder.Builder
@@ -68,6 +71,11 @@ func (d *Delivery) Plan(ctx context.Context, blocks []hcl.Image, o *plan.Options
 		}
 		if err := d.refuseUnchecked(p, unchecked); err != nil {
 			return nil, err
+		}
+		if d.Accept != nil {
+			if ok, err := d.Accept(p); err != nil || !ok {
+				return p, err
+			}
 		}
 		before := len(obtained)
 		for _, u := range p.Uploads {

@@ -24,6 +24,7 @@ type Changes struct {
 	namespaces map[string]bool
 	objects    map[object.Ref]bool // the ingresses and services that it writes
 	index      uint64              // pods that were created later are new
+	replacing  []string            // the stacks of a plan with sites that stops pods
 }
 
 // ChangesOf keeps no reference to the plan, which may be large.
@@ -41,7 +42,25 @@ func ChangesOf(p *object.Plan) Changes {
 			c.namespaces[step.Ref.Namespace] = true
 		}
 	}
+	if len(p.Sites) > 0 && p.Forecast.Stop > 0 {
+		c.replacing = p.Stacks()
+	}
 	return c
+}
+
+// AwaitOldPods waits briefly until the stopping pods get no new connections. A revision is complete when they have been
+// asked to stop, which the nodes learn a moment later.
+func (c Changes) AwaitOldPods(ctx context.Context, cl *client.Client) {
+	ctx, cancel := context.WithTimeout(ctx, timeout/2)
+	defer cancel()
+	for _, stack := range c.replacing {
+		pods, _ := client.List[*object.Pod](ctx, cl, object.KindPod, client.ListOptions{Stack: stack, Rows: true})
+		for _, p := range pods {
+			if p.Spec.Stop && !p.Terminal() && p.Version > c.index {
+				_ = cl.AwaitLeft(ctx, p.Ref(), p.Created) // the apply has succeeded in any case
+			}
+		}
+	}
 }
 
 // Sites returns the sites whose ingress, service or pods have changed.

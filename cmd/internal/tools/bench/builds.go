@@ -195,7 +195,7 @@ func (m buildBench) largeContext() error {
 	m.figures = append(m.figures,
 		Figure{Name: "plan with an unchanged context of 15,000 files", Value: middle(plans), Unit: "s"},
 		Figure{Name: "that plan, relative to sha256sum", Value: middle(plans) / middle(sums), Unit: "×", Goal: 1.5})
-	return nil
+	return m.longHistory(src)
 }
 
 func middle(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }

@@ -30,7 +30,7 @@ func (p *Printer) Diagnostic(d object.Diagnostic) {
 	var lines []string
 	for i, l := range strings.Split(strings.TrimRight(d.Summary, "\n"), "\n") {
 		if i == 0 {
-			lines = append(lines, p.Paint(color.Bold(), word+": ")+p.Paint(Bold, l))
+			lines = Hang(p.Paint(color.Bold(), word+": ")+p.Paint(Bold, l), p.Width-2, 2)
 		} else {
 			lines = append(lines, "  "+l)
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 )
@@ -31,6 +32,10 @@ func (p *Printer) Printf(format string, args ...any) {
 
 // Line prints the parts and a newline.
 func (p *Printer) Line(parts ...string) {
+	if p.WrapLines {
+		p.wrapped(strings.Join(parts, ""))
+		return
+	}
 	for _, s := range parts {
 		p.text(s)
 	}

@@ -16,6 +16,9 @@ type Options struct {
 	Width int  // columns to wrap prose at; 0: do not wrap
 	Wide  bool // more columns in tables
 
+	WrapLines bool // Printer.Line wraps at Width
+	Fold      bool // plans leave out details
+
 	Kinds     bool // tables of objects have kinds before the names: pod/web-0
 	NoHeading bool // tables of objects have no headings
 	Least     int  // least width of the columns in tables of objects

@@ -18,6 +18,7 @@ type body struct {
 	whole bool                        // the object is created or deleted: its fields need no reasons
 	// counted texts of several lines are numbers of lines: those of files that a configuration has beside it.
 	counted bool
+	omits   bool // see mayFold
 }
 
 // block prints the attributes, then the nested blocks, then how much is hidden. indent is the

@@ -153,6 +153,6 @@ func (p *printer) namespace(r object.Ref) string {
 // namespaceLine prints the namespace of an object below the heading of its change, unless it is obvious.
 func (p *printer) namespaceLine(r object.Ref) {
 	if in := p.namespace(r); in != "" {
-		p.Line("  #", in)
+		p.remark(strings.TrimSpace(in))
 	}
 }

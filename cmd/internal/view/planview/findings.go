@@ -107,6 +107,7 @@ func findingsSection(out *bytes.Buffer, found object.Diagnostics, size int) {
 		return
 	}
 	text := rendered(func(p *printer) {
+		p.Width = widestPlan
 		for _, d := range found {
 			p.Diagnostic(d)
 		}

@@ -64,28 +64,42 @@ func (p *printer) rollouts(plan *object.Plan) {
 
 // rollout prints the waves of one stack, and deletes the printed steps from steps.
 func (p *printer) rollout(plan *object.Plan, steps map[object.Ref][]object.ForecastStep, last []object.LastRun) (label, name int) {
+	// A folded plan has listed the objects already, so it repeats only those with pods.
+	isShown := func(c *object.PlannedChange) bool { return !p.Fold || c.Ref.Kind.HasPods() }
 	p.Line()
+	if !slices.ContainsFunc(plan.Changes, func(c object.PlannedChange) bool { return isShown(&c) }) {
+		return 0, 0
+	}
 	head := fmt.Sprintf("Rollout of %s, revision %d", plan.Stack, plan.Base+1)
 	if plan.Base > 0 {
 		head += fmt.Sprintf(" (from %d)", plan.Base)
 	}
 	p.Line(p.Paint(display.Bold, head), after(plan), ", in ", phrase.Plural(plan.Waves, "wave"), ":")
-	p.Line()
+	if !p.Fold {
+		p.Line()
+	}
 	name = 18
 	for i := range plan.Changes {
-		name = max(name, display.Cells(plan.Changes[i].Address+p.namespace(plan.Changes[i].Ref)))
+		if c := &plan.Changes[i]; isShown(c) {
+			name = max(name, display.Cells(c.Address+p.namespace(c.Ref)))
+		}
 	}
 	label = len(fmt.Sprintf("wave %d", plan.Waves))
 	wave := 0
 	for i := range plan.Changes {
 		c := &plan.Changes[i]
+		if !isShown(c) {
+			continue
+		}
 		text := ""
 		if c.Wave != wave {
 			text, wave = fmt.Sprintf("wave %d", c.Wave), c.Wave
 		}
 		what := summaryIn(plan, c, last, steps[c.Ref])
 		p.Line(strings.TrimRight("  "+display.Pad(text, label)+"  "+display.Pad(c.Address+p.namespace(c.Ref), name)+"  "+what, " "))
-		p.timeline(steps[c.Ref], label+6)
+		if _, stops := countSteps(steps[c.Ref]); stops > 0 || !p.Fold {
+			p.timeline(steps[c.Ref], label+6)
+		}
 		delete(steps, c.Ref)
 	}
 	return label, name
@@ -139,10 +153,16 @@ func (p *printer) timeline(steps []object.ForecastStep, indent int) {
 		if hasNote(s) {
 			r.op, r.what = "~", s.Note
 		}
+		if hasNote(s) && p.Fold {
+			r.what, r.ready = strings.TrimSuffix(s.Note, " (the forecast assumes that it passes)"), ""
+		}
 		if s.Op == object.StepStop {
 			r.op, r.what = "-", s.Ref.Name+" on "+s.Node
 		}
-		at, what, ready = max(at, len(r.at)), max(what, display.Cells(r.what)), max(ready, len(r.ready))
+		at, ready = max(at, len(r.at)), max(ready, len(r.ready))
+		if !hasNote(s) { // a sentence would widen all rows
+			what = max(what, display.Cells(r.what))
+		}
 		rows[i] = r
 	}
 	for i, x := range shown {
@@ -222,12 +242,13 @@ const reachWhole = 20
 
 // reach prints connections that the apply newly allows or denies.
 func (p *printer) reach(f *object.Forecast) {
-	if len(f.Reach) == 0 && !f.ReachCut {
+	all := slices.DeleteFunc(slices.Clone(f.Reach), func(x object.ReachChange) bool { return x.Unused })
+	if len(all)+f.ReachMore == 0 && !f.ReachCut {
 		return
 	}
 	p.Line()
 	p.Line(p.Paint(display.Bold, "Reachability:"))
-	lines := f.Reach[:min(len(f.Reach), reachWhole)]
+	lines := all[:min(len(all), reachWhole)]
 	name := reachNames(lines)
 	width := 0
 	ends, words := make([]string, len(lines)), make([]string, len(lines))
@@ -254,7 +275,7 @@ func (p *printer) reach(f *object.Forecast) {
 		}
 		p.Line("  ", notation.PaintSymbol(p.Options, op), " ", ends[i], " ", p.Paint(colour, words[i]), strings.Repeat(" ", width-display.Cells(ends[i])-1-len(words[i])), "  ", p.Paint(display.Dim, x.Because))
 	}
-	if more := len(f.Reach) - len(lines) + f.ReachMore; more > 0 {
+	if more := len(all) - len(lines) + f.ReachMore; more > 0 {
 		p.Line("    … and ", strconv.Itoa(more), " more")
 	}
 	if f.ReachCut {
@@ -289,7 +310,9 @@ func pods(f *object.Forecast) string {
 
 // verdict prints the summary of the pods and the capacity, and everything that will fail.
 func (p *printer) verdict(f *object.Forecast, now time.Time) {
-	p.Line()
+	if !p.Fold {
+		p.Line()
+	}
 	line := pods(f)
 	if len(f.Lowest) > 0 {
 		var parts []string
@@ -308,18 +331,20 @@ func (p *printer) verdict(f *object.Forecast, now time.Time) {
 		line += " About " + phrase.RoundUp(f.Duration.D()) + withUnknown(f) + "."
 	}
 	p.Line(line)
-	p.Line(fmt.Sprintf("Capacity: peak cpu %d%%%s, peak memory %d%%%s.", f.PeakCPU, highest(f.Nodes, func(n object.NodePeak) int { return n.CPU }), f.PeakMemory, highest(f.Nodes, func(n object.NodePeak) int { return n.Memory })))
+	if !p.Fold || slices.ContainsFunc(f.Nodes, isNearlyFull) {
+		p.Line(fmt.Sprintf("Capacity: peak cpu %d%%%s, peak memory %d%%%s.", f.PeakCPU, highest(f.Nodes, func(n object.NodePeak) int { return n.CPU }), f.PeakMemory, highest(f.Nodes, func(n object.NodePeak) int { return n.Memory })))
+	}
 	p.data(f, now)
 	p.quotas(f.Namespaces)
 	p.autoscaled(f.Autoscaled)
-	if len(f.Starts) > 0 {
+	if len(f.Starts) > 0 && !p.Fold {
 		var parts []string
 		for _, x := range f.Starts {
 			parts = append(parts, fmt.Sprintf("%s %s", x.Image, phrase.Duration(x.Ready.D())))
 		}
 		p.Line("Estimated start times, from earlier pods of this or another tag: ", phrase.Names(parts), ".")
 	}
-	if parts := lastRuns(f); len(parts) > 0 {
+	if parts := lastRuns(f); len(parts) > 0 && !p.Fold {
 		p.Line("Estimated run times, from earlier runs: ", phrase.Names(parts), ".")
 	}
 	for _, g := range unplacedByReason(f.Unplaced) {
@@ -370,6 +395,11 @@ func lastRuns(f *object.Forecast) []string {
 		}
 	}
 	return out
+}
+
+func isNearlyFull(n object.NodePeak) bool {
+	const percent = 80
+	return max(n.CPU, n.Memory) >= percent
 }
 
 func highest(nodes []object.NodePeak, of func(object.NodePeak) int) string {

@@ -59,6 +59,12 @@ func (p *printer) images(plan *object.Plan) {
 	}
 }
 
+// isNotable reports whether a folded plan shows an image: it is promoted, its tag has moved, or it is not pinned.
+func isNotable(x object.PinnedImage) bool { return x.Promoted || x.Was != "" || x.Digest == "" }
+
+// isUnusual reports whether a folded plan shows an upload: it replaces an image, or leaves its namespace.
+func isUnusual(u object.ImageUpload) bool { return u.Replace || u.Namespace == "" }
+
 // uploads prints the images that an apply builds or delivers.
 func (p *printer) uploads(plan *object.Plan) {
 	if len(plan.Uploads) > 0 {

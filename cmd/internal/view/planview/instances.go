@@ -56,7 +56,7 @@ func arrange(changes []object.PlannedChange, alike map[string]object.Ref) []list
 		lines := len(out)
 		for _, x := range group {
 			switch s := symbol(x); {
-			case s == "+" || s == "-":
+			case s == "+" && !grantsAccess(x.After.Object), s == "-":
 				out = append(out, listed{PlannedChange: x, brief: true, first: own[in] == nil && len(out) == lines})
 				continue
 			case s == "~" && len(x.Fields) > 0 && x.Reason == "" && !x.Moved():
@@ -113,7 +113,7 @@ func (p *printer) does(c *object.PlannedChange) string {
 
 // listed prints a change as arrange has it.
 func (p *printer) listed(x *listed) {
-	if x.first {
+	if x.first && !p.Fold {
 		p.Line()
 	}
 	if !x.brief {
@@ -125,6 +125,6 @@ func (p *printer) listed(x *listed) {
 	if !x.like.IsZero() {
 		note = fmt.Sprintf(", as in %s: %s", x.like.Address(), p.does(x.PlannedChange))
 	}
-	p.Line("  # ", p.Paint(display.Bold, x.Address), " ", p.Paint(style, verb), note)
+	p.Line(p.headingOf(x.PlannedChange), p.Paint(display.Bold, x.Address), " ", p.Paint(style, verb), note)
 	p.namespaceLine(x.Ref)
 }

@@ -88,6 +88,10 @@ type jsonPlan struct {
 
 	Parallelism int                 `json:"parallelism,omitempty"`
 	Needs       map[string][]string `json:"needs,omitempty"`
+
+	SourceChanges []object.SourceChange `json:"source_changes,omitempty"`
+	Sites         []object.PlannedSite  `json:"sites,omitempty"`
+	SkippedSteps  []object.Ref          `json:"skipped_steps,omitempty"`
 }
 
 // jsonCluster is the cluster that a plan is for.
@@ -214,6 +218,7 @@ func JSON(w io.Writer, plan *object.Plan) error {
 	out.Guards, out.Broken, out.Drift, out.Images = plan.Guards, plan.Broken, plan.Drift, plan.Images
 	out.Uploads = plan.Uploads
 	out.Loss = plan.Loss
+	out.SourceChanges, out.Sites, out.SkippedSteps = plan.SourceChanges, plan.Sites, f.SkippedSteps
 	out.Applyable = out.Applyable || len(plan.Uploads) > 0
 	out.Missing, out.Lack = plan.Missing, plan.Lack().Text
 	if !plan.Expires.IsZero() {

@@ -16,7 +16,7 @@ func TestReviewsShowTheReleaseAndMemberships(t *testing.T) {
 	check := func(want ...string) {
 		t.Helper()
 		var comment, notices strings.Builder
-		if err := errors.Join(Markdown(&comment, p), Annotations(&notices, p)); err != nil {
+		if err := errors.Join(Markdown(&comment, p, false), Annotations(&notices, p)); err != nil {
 			t.Fatal(err)
 		}
 		for _, text := range []string{comment.String(), notices.String(), said(reflect.ValueOf(NewPage(p, "")))} {

@@ -50,6 +50,9 @@ func facts(plan *object.Plan, found object.Diagnostics) []Fact {
 		add(x.name, "", brief(x.text, mostLine))
 	}
 
+	for _, t := range (&printer{qualify: to.qualify}).releaseTopics(plan) {
+		add(t.label, "", "", t.items...)
+	}
 	for _, x := range memberships(plan) {
 		add(x.title, x.level, "", x.stacks...)
 	}

@@ -99,9 +99,17 @@ func TestPlanPageHasAllThatTheTerminalHas(t *testing.T) {
 				terminal.WriteString(d.Detail + "\n")
 			}
 			page := said(reflect.ValueOf(NewPage(plan, "")))
+			// The page has the summary as facts, and its own words for the destination and the losses.
+			text, summary, _ := strings.Cut(terminal.String(), "\nSummary:\n")
+			if _, rest, ok := strings.Cut(summary, "\n\n"); ok {
+				text += "\n" + rest
+				for _, topic := range (&printer{qualify: destinationOf(plan).qualify}).releaseTopics(plan) {
+					text += "\n" + strings.Join(topic.items, "\n")
+				}
+			}
 			lines := 0
 		next:
-			for line := range strings.Lines(terminal.String()) {
+			for line := range strings.Lines(text) {
 				line = strings.TrimSpace(line)
 				for _, p := range preface {
 					if strings.HasPrefix(line, p) {

@@ -69,7 +69,11 @@ func Print(w io.Writer, plan *object.Plan, o display.Options) error {
 	p.source, p.lowest = sourceOf(plan), plan.Forecast.Lowest
 	to := destinationOf(plan)
 	p.qualify = to.qualify
-	p.destination(to)
+	hasDigest := len(plan.Changes) > 0
+	p.Fold = p.Fold && hasDigest
+	if !p.Fold {
+		p.destination(to)
+	}
 	switch {
 	case plan.Operation != nil:
 		p.operation(plan)
@@ -94,12 +98,22 @@ func Print(w io.Writer, plan *object.Plan, o display.Options) error {
 	default:
 		p.differences(plan)
 	}
-	p.uploads(plan)
+	if !p.Fold {
+		p.sourceChanges(plan)
+	}
+	if !p.Fold || slices.ContainsFunc(plan.Uploads, isUnusual) {
+		p.uploads(plan)
+	}
 	p.unchanged(plan)
 	p.drift(plan)
-	if len(plan.Changes) > 0 {
+	if hasDigest {
 		p.forecast(plan)
-		p.images(plan)
+		if !p.Fold || slices.ContainsFunc(plan.Images, isNotable) {
+			p.images(plan)
+		}
+		p.Line()
+		p.Line(p.Paint(display.Bold, "Summary:"))
+		p.digest(plan, findings(plan))
 		p.Line()
 		p.Line(Summary(plan, o))
 	}
@@ -115,8 +129,11 @@ func (p *printer) differences(plan *object.Plan) {
 	if len(plan.Changes) > 0 {
 		p.legend(plan)
 		p.Line()
-		p.Line("Berth will perform the following actions:")
+		if !p.Fold {
+			p.Line("Berth will perform the following actions:")
+		}
 		p.changes(plan.Changes)
+		p.foldNote(plan)
 	}
 	p.uses(plan)
 	if len(plan.OutputChanges) > 0 {
@@ -202,6 +219,9 @@ func (p *printer) lead(indent int, symbol string) string {
 }
 
 func (p *printer) legend(plan *object.Plan) {
+	if p.Fold {
+		return
+	}
 	used := map[string]bool{}
 	for i := range plan.Changes {
 		used[symbol(&plan.Changes[i])] = true
@@ -261,39 +281,39 @@ func (p *printer) change(c *object.PlannedChange) {
 	moved, renamed := c.Previous != "" && c.Previous != c.Address, c.Moved() && c.After.Head().DeclaredAt() == c.After.Head().Address
 	switch {
 	case moved && symbol(c) == " ":
-		p.Line("  # ", p.Paint(display.Bold, c.Previous), " has moved to ", p.Paint(display.Bold, c.Address))
+		p.Line(p.headingOf(c), p.Paint(display.Bold, c.Previous), " has moved to ", p.Paint(display.Bold, c.Address))
 	case c.Moved() && symbol(c) == " ":
-		p.Line("  # ", p.Paint(display.Bold, c.Address), " will be renamed")
+		p.Line(p.headingOf(c), p.Paint(display.Bold, c.Address), " will be renamed")
 	default:
-		p.Line("  # ", p.Paint(display.Bold, c.Address), " ", p.Paint(style, verb))
+		p.Line(p.headingOf(c), p.Paint(display.Bold, c.Address), " ", p.Paint(style, verb))
 		if moved {
-			p.Line("  # (moved from ", c.Previous, ")")
+			p.remark("(moved from ", c.Previous, ")")
 		}
 	}
 	p.namespaceLine(c.Ref)
 	if renamed || c.Moved() && !moved {
-		p.Line("  # (its name was ", c.From.Name, " and becomes ", c.Ref.Name, ")")
+		p.remark("(its name was ", c.From.Name, " and becomes ", c.Ref.Name, ")")
 	}
 	if now, ok := c.After.Object.(*object.Service); ok && c.Moved() {
-		p.Line("  # (in DNS it becomes ", now.Host(), ")")
+		p.remark("(in DNS it becomes ", now.Host(), ")")
 	}
 	switch c.Reason {
 	case object.ReasonForget:
 		if p.source != "" {
-			p.Line("  # (because it belongs to no stack in ", p.source, ")")
+			p.remark("(because it belongs to no stack in ", p.source, ")")
 			break
 		}
-		p.Line("  # (destroy = false is set in the configuration)")
+		p.remark("(destroy = false is set in the configuration)")
 	case object.ReasonNoConfig:
-		p.Line("  # (because ", c.Address, " is not in ", cmp.Or(p.source, "configuration"), ")")
+		p.remark("(because ", c.Address, " is not in ", cmp.Or(p.source, "configuration"), ")")
 	case object.ReasonRetry:
 		if c.Ref.Kind == object.KindJob {
-			p.Line("  # (because its last run has failed)")
+			p.remark("(because its last run has failed)")
 			break
 		}
-		p.Line("  # (because it does not run its declared version; its rollout is retried)")
+		p.remark("(because it does not run its declared version; its rollout is retried)")
 	case object.ReasonReads:
-		p.Line("  # (because a config map or secret that its pods read changes)")
+		p.remark("(because a config map or secret that its pods read changes)")
 	}
 	tree := object.Compare(c.Before.Object, c.After.Object)
 	if tree == nil {
@@ -302,6 +322,7 @@ func (p *printer) change(c *object.PlannedChange) {
 	b := body{printer: p, whole: tree.Op != object.OpUpdate}
 	if b.whole {
 		notation.OmitAssumedReplicas(tree, cmp.Or(c.After.Object, c.Before.Object))
+		omitMisleading(tree, c.Ref.Kind)
 	}
 	b.counted = b.whole && c.Ref.Kind == object.KindResourceType
 	known := map[string]bool{}
@@ -322,10 +343,31 @@ func (p *printer) change(c *object.PlannedChange) {
 			graft(tree, f)
 		}
 	}
+	if p.Fold {
+		b.folded(c, tree)
+		return
+	}
 	s := symbol(c)
 	p.Line(p.lead(3-len(s), s), " ", notation.BlockHead(c.Ref.Kind, c.Ref.Name), " {")
 	b.block(tree, 6)
 	p.Line("    }")
+}
+
+// headingOf returns what precedes the address of a change. A folded plan has no block that would show its symbol.
+func (p *printer) headingOf(c *object.PlannedChange) string {
+	if s := symbol(c); p.Fold {
+		return p.lead(3-len(s), s) + " "
+	}
+	return "  # "
+}
+
+// remark prints a comment below the heading of a change.
+func (p *printer) remark(parts ...string) {
+	indent := 2
+	if p.Fold {
+		indent = fieldIndent
+	}
+	p.Line(display.Blanks(indent), "# ", strings.Join(parts, ""))
 }
 
 // graft adds a field to the tree, in the block that its path begins with.

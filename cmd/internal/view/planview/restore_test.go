@@ -40,7 +40,7 @@ func restored() *object.Plan {
 
 func TestRestore(t *testing.T) {
 	viewtest.Golden(t, "restore.txt", func(w io.Writer) error { return Print(w, restored(), display.Options{}) })
-	viewtest.Golden(t, "restore.md", func(w io.Writer) error { return Markdown(w, restored()) })
+	viewtest.Golden(t, "restore.md", func(w io.Writer) error { return Markdown(w, restored(), false) })
 	viewtest.Golden(t, "restore.json", func(w io.Writer) error { return JSON(w, restored()) })
 	viewtest.Golden(t, "restore-annotations.txt", func(w io.Writer) error { return Annotations(w, restored()) })
 	none := restored()

@@ -25,7 +25,7 @@ const (
 
 // Markdown prints a plan for a comment on a pull request: the summary, errors and warnings, the
 // forecast, and the changes, the most dangerous first. It counts the changes that do not fit.
-func Markdown(w io.Writer, plan *object.Plan) error {
+func Markdown(w io.Writer, plan *object.Plan, full bool) error {
 	f := &plan.Forecast
 	var out bytes.Buffer
 	if plan.Operation != nil {
@@ -37,12 +37,22 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 	}
 	fmt.Fprintf(&out, "**%s**\n", sentence(plan))
 	to := destinationOf(plan)
+	prepare := func(p *printer) {
+		p.Options = ForReaders(p.Options, full)
+		p.source, p.lowest, p.qualify = sourceOf(plan), f.Lowest, to.qualify
+	}
 	fmt.Fprintf(&out, "\n%s\n", to.sentence(code))
 	for _, x := range memberships(plan) {
 		fmt.Fprintf(&out, "\n%s\n", x.sentence(code))
 	}
 	if text := parallelism(plan); text != "" {
 		fmt.Fprintf(&out, "\n%s\n", text)
+	}
+	if len(plan.Changes) > 0 {
+		section(&out, "Summary", firstLines(rendered(func(p *printer) { prepare(p); p.digest(plan, nil) }), maxWarningText/2), true)
+	}
+	if text := rendered(func(p *printer) { prepare(p); p.asDiff = true; p.sourceChanges(plan) }); text != "" {
+		fencedSection(&out, "Commits and files", "diff", firstLines(text, maxWarningText/2), false)
 	}
 	if plan.Several() {
 		section(&out, "Stacks", firstLines(rendered(func(p *printer) { p.stacks(plan) }), maxWarningText), true)
@@ -55,18 +65,18 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 	}
 	findingsSection(&out, findings(plan), maxWarningText)
 	if len(plan.Drift) > 0 {
-		section(&out, "Changed outside of the stack", firstLines(rendered(func(p *printer) { p.drift(plan) }), maxWarningText), true)
+		section(&out, "Changed outside of the stack", firstLines(rendered(func(p *printer) { prepare(p); p.drift(plan) }), maxWarningText), true)
 	}
 	switch {
 	case plan.Operation != nil:
 		section(&out, "Forecast", firstLines(rendered(func(p *printer) { p.qualify = to.qualify; p.operation(plan) }), maxForecastText), true)
 	case f.Outcome != "" && len(plan.Changes) > 0:
-		section(&out, "Forecast", firstLines(rendered(func(p *printer) { p.qualify = to.qualify; p.forecast(plan) }), maxForecastText), true)
+		section(&out, "Forecast", firstLines(rendered(func(p *printer) { prepare(p); p.forecast(plan) }), maxForecastText), true)
 	}
 	if hasVerdicts(plan) && !bytes.Contains(out.Bytes(), []byte("\n"+lossSentence(plan.Loss))) { // the forecast is too long
 		section(&out, "Verdicts", firstLines(rendered(func(p *printer) { p.loss(plan) }), maxWarningText), true)
 	}
-	if lines := assumedPods(plan); len(lines) > 0 && !bytes.Contains(out.Bytes(), []byte(lines[len(lines)-1])) { // the forecast is too long
+	if lines := assumedPods(plan); len(lines) > 0 && !containsWords(out.String(), lines[len(lines)-1]) { // the forecast is too long
 		section(&out, "Autoscaling", firstLines(rendered(func(p *printer) { p.qualify = to.qualify; p.autoscaled(f.Autoscaled) }), maxWarningText), true)
 	}
 	if len(plan.Uploads) > 0 {
@@ -93,18 +103,24 @@ func Markdown(w io.Writer, plan *object.Plan) error {
 	if uses != "" {
 		section(&out, "Outputs read from other stacks", firstLines(strings.TrimPrefix(uses, "\n"), maxWarningText), false)
 	}
-	worstFirst(&out, plan.Changes, "`berth show FILE` has the whole plan.", func(p *printer) {
-		p.source, p.lowest, p.qualify = sourceOf(plan), f.Lowest, to.qualify
-	})
+	worstFirst(&out, plan.Changes, "`berth show FILE` has the whole plan.", prepare)
+	if note := rendered(func(p *printer) { prepare(p); p.foldNote(plan) }); note != "" {
+		fmt.Fprintf(&out, "\n%s\n", strings.TrimSpace(note))
+	}
 	_, err := out.WriteTo(w)
 	return err
+}
+
+// containsWords reports whether a text has a sentence, wherever its lines break.
+func containsWords(text, sentence string) bool {
+	return strings.Contains(strings.Join(strings.Fields(text), " "), strings.Join(strings.Fields(sentence), " "))
 }
 
 // worstFirst adds the changes that fit, and counts the others.
 func worstFirst(out *bytes.Buffer, changes []object.PlannedChange, whole string, prepare func(*printer)) {
 	order := arrange(changes, map[string]object.Ref{})
 	slices.SortStableFunc(order, func(a, b listed) int { return gravity(a.PlannedChange) - gravity(b.PlannedChange) })
-	const around = 400 // the lines of the section and the sentence about omitted changes
+	const around = 500 // the lines of the section and the sentences about omitted changes
 	room := MaxMarkdown - out.Len() - around
 	var text strings.Builder
 	shown, qualify := 0, len(namespacesOf(changes)) > 1

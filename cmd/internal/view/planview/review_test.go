@@ -14,8 +14,8 @@ import (
 )
 
 func TestMarkdown(t *testing.T) {
-	viewtest.Golden(t, "plan.md", func(w io.Writer) error { return Markdown(w, viewtest.SamplePlan()) })
-	viewtest.Golden(t, "plan-none.md", func(w io.Writer) error { return Markdown(w, &object.Plan{Stack: "shop"}) })
+	viewtest.Golden(t, "plan.md", func(w io.Writer) error { return Markdown(w, viewtest.SamplePlan(), false) })
+	viewtest.Golden(t, "plan-none.md", func(w io.Writer) error { return Markdown(w, &object.Plan{Stack: "shop"}, false) })
 }
 
 // drained is the plan of a drain, without any change of a configuration.
@@ -34,7 +34,7 @@ func drained() *object.Plan {
 
 func TestOperation(t *testing.T) {
 	viewtest.Golden(t, "operation.txt", func(w io.Writer) error { return Print(w, drained(), display.Options{}) })
-	viewtest.Golden(t, "operation.md", func(w io.Writer) error { return Markdown(w, drained()) })
+	viewtest.Golden(t, "operation.md", func(w io.Writer) error { return Markdown(w, drained(), false) })
 	viewtest.Golden(t, "operation-annotations.txt", func(w io.Writer) error { return Annotations(w, drained()) })
 	asked := drained()
 	asked.Operation.Name = object.OperationNodeLoss
@@ -80,7 +80,7 @@ func TestMarkdownHasAnEnd(t *testing.T) {
 	gone.Name = "gone"
 	p.Changes = append(p.Changes, viewtest.Change(1, gone, nil, nil))
 	var b bytes.Buffer
-	if err := Markdown(&b, p); err != nil {
+	if err := Markdown(&b, p, true); err != nil {
 		t.Fatal(err)
 	}
 	text := b.String()

@@ -76,6 +76,9 @@ func (p *printer) facts(rev *object.Revision) {
 	if s.Source.Commit != "" {
 		fact("Commit", "%s", s.Source.Commit)
 	}
+	if s.Source.Subject != "" {
+		fact("Subject", "%s", brief(s.Source.Subject, mostLine))
+	}
 	if s.Source.Digest != "" {
 		fact("Digest", "%s", s.Source.Digest)
 	}

@@ -33,7 +33,7 @@ func crowdedDrain() *object.Plan {
 func TestScalingInAllFormats(t *testing.T) {
 	p := crowdedDrain()
 	viewtest.Golden(t, "scaling.txt", func(w io.Writer) error { return Print(w, p, display.Options{}) })
-	viewtest.Golden(t, "scaling.md", func(w io.Writer) error { return Markdown(w, p) })
+	viewtest.Golden(t, "scaling.md", func(w io.Writer) error { return Markdown(w, p, false) })
 	viewtest.Golden(t, "scaling-annotations.txt", func(w io.Writer) error { return Annotations(display.NewWriter(w), p) })
 	page := NewPage(p, "drain.plan")
 	viewtest.Golden(t, "scaling-facts.txt", func(w io.Writer) (err error) {
@@ -64,7 +64,7 @@ func TestScalingInLongMarkdown(t *testing.T) {
 	}
 	f.Preemptions = len(f.Preempted)
 	var out strings.Builder
-	if err := Markdown(&out, p); err != nil {
+	if err := Markdown(&out, p, false); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"is assumed to have 6 pods", "501 pods will be preempted", "481 more pods of", "shop/deployment.worker4", "requires 3 ready"} {

@@ -116,6 +116,7 @@ func (p *printer) byStack(plan *object.Plan) {
 			p.outputs(part.OutputChanges)
 		}
 	}
+	p.foldNote(plan)
 }
 
 // uses prints the outputs of other stacks that a stack begins or ceases to read.

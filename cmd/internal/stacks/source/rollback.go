@@ -1,0 +1,73 @@
+package source
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// lastRollback returns the newest rollback if no apply has followed it, and the apply that it has rejected. Each may be nil.
+func lastRollback(newestFirst []*object.Revision) (rollback, rejected *object.Revision) {
+	for _, r := range newestFirst {
+		switch r.Spec.Cause {
+		case object.CauseRollback, "undo":
+			if rollback == nil {
+				rollback = r
+			}
+		case "apply":
+			return rollback, r
+		}
+	}
+	return rollback, nil
+}
+
+// undoes reports whether a plan changes a field that a rollback has changed, or creates or deletes one of its objects again.
+func undoes(p *object.Plan, rollback *object.Revision) bool {
+	if rollback == nil {
+		return false
+	}
+	done := map[object.Ref]object.Op{}
+	for i := range rollback.Spec.Changes {
+		done[rollback.Spec.Changes[i].Ref] = rollback.Spec.Changes[i].Op
+	}
+	for i := range p.Changes {
+		was, is := done[p.Changes[i].Ref], p.Changes[i].Op()
+		recreates := was == object.OpDelete && is == object.OpCreate
+		deletesAgain := was == object.OpCreate && is == object.OpDelete
+		if recreates || deletesAgain {
+			return true
+		}
+	}
+	return slices.ContainsFunc(p.Drift, func(d object.Drift) bool { return d.Index == rollback.Created && done[d.Ref] != "" })
+}
+
+// hasReverted reports whether the checkout has given up the changes of a rejected release. An apply of just that revert
+// changes nothing and leaves no revision, so only git can tell.
+func (c *Checkout) hasReverted(ctx context.Context, rollback, rejected *object.Revision, paths []string) bool {
+	if rejected == nil || c.commit == "" {
+		return false
+	}
+	bad, good := strings.TrimSuffix(rejected.Spec.Source.Commit, dirty), strings.TrimSuffix(rollback.Spec.Source.Commit, dirty)
+	if !c.top.has(ctx, bad) || !c.top.has(ctx, good) {
+		return false
+	}
+	released, current := c.top.difference(ctx, good, bad, paths), c.top.difference(ctx, good, "HEAD", paths)
+	isBack := containsAll(current, released) // the revert was reverted
+	return !isBack && c.top.repeats(ctx, bad, good, paths)
+}
+
+func rollbackObjection(rollback, rejected *object.Revision) object.Diagnostic {
+	s := &rollback.Spec
+	what := fmt.Sprintf("The stack %s was rolled back to revision %d by %s", s.Stack, s.Target, s.Author)
+	if s.Why != "" {
+		what += fmt.Sprintf(", with the reason %.100q", s.Why)
+	}
+	advice := "Undo or fix the change of the rejected release first."
+	if rejected != nil && commitID.MatchString(rejected.Spec.Source.Commit) && rejected.Spec.Source.Commit != s.Source.Commit {
+		advice = "The rejected release had " + describe(rejected.Spec.Source) + ". Undo its changes with git revert, or fix them."
+	}
+	return warning("Plan would undo a rollback", "%s.\n%s", what, advice)
+}
