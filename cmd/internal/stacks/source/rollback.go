@@ -45,7 +45,7 @@ func undoes(p *object.Plan, rollback *object.Revision) bool {
 }
 
 // hasReverted reports whether the checkout has given up the changes of a rejected release. An apply of just that revert
-// changes nothing and leaves no revision, so only git can tell.
+// changes nothing and leaves no revision, so only git shows it.
 func (c *Checkout) hasReverted(ctx context.Context, rollback, rejected *object.Revision, paths []string) bool {
 	if rejected == nil || c.commit == "" {
 		return false
