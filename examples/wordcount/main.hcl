@@ -1,9 +1,9 @@
 berth {
-  stack     = "wordcount"
-  namespace = "wordcount"
-
   # Refuse a plan that lacks the running commit or undoes a rollback, unless it has --reason.
   protect_releases = true
+
+  stack     = "wordcount"
+  namespace = "wordcount"
 }
 
 namespace "main" { name = berth.namespace }

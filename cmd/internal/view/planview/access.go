@@ -22,6 +22,9 @@ func grantsAccess(o object.Object) bool {
 
 // openings describes the ports that an object opens outside the cluster, and its access to machines and to the API.
 func openings(o object.Object) (found []string) {
+	if backup, ok := o.(*object.Backup); ok {
+		return []string{"uses the store " + backup.Spec.Store()}
+	}
 	for _, path := range object.Reaches(o) {
 		found = append(found, "has host access through "+path)
 	}
