@@ -40,7 +40,7 @@ func openings(o object.Object) (found []string) {
 			}
 		}
 	case *object.Ingress:
-		clients := "everyone"
+		clients := "everyone outside the cluster"
 		if len(o.Spec.Allow) > 0 {
 			clients = phrase.Names(o.Spec.Allow)
 		}

@@ -74,8 +74,11 @@ func (p *printer) rollout(plan *object.Plan, steps map[object.Ref][]object.Forec
 	if plan.Base > 0 {
 		head += fmt.Sprintf(" (from %d)", plan.Base)
 	}
-	p.Line(p.Paint(display.Bold, head), after(plan), ", in ", phrase.Plural(plan.Waves, "wave"), ":")
-	if !p.Fold {
+	if p.Fold {
+		p.Line(p.Paint(display.Bold, head), after(plan), ":")
+		last = slices.DeleteFunc(slices.Clone(last), func(r object.LastRun) bool { return r.Run.Phase == object.JobSucceeded })
+	} else {
+		p.Line(p.Paint(display.Bold, head), after(plan), ", in ", phrase.Plural(plan.Waves, "wave"), ":")
 		p.Line()
 	}
 	name = 18
