@@ -7,11 +7,17 @@ import (
 )
 
 func TestPlanKnowsOfARestore(t *testing.T) {
+	for _, task := range []string{object.VolumeFetch, object.VolumeRestore} {
+		t.Run(task, func(t *testing.T) { planDuringTask(t, task) })
+	}
+}
+
+func planDuringTask(t *testing.T, task string) {
 	c := newCluster(t, 2)
 	c.deploy(request(database("db:1", 1)))
 	volume := volumeOf(t, c, "db-0-data")
 	restoring := volume.Clone().(*object.PersistentVolume)
-	restoring.Spec.Task = &object.VolumeTask{ID: "restore", Do: object.VolumeRestore, Snapshot: "night", Asked: c.now}
+	restoring.Spec.Task = &object.VolumeTask{ID: "restore", Do: task, Live: task == object.VolumeFetch, Backup: &object.VolumeBackup{}, Snapshot: "night", Asked: c.now}
 	var x object.Changeset
 	x.Update(volume, restoring)
 	if _, err := c.store.Apply(c.store.Snapshot().Index()+1, x); err != nil {

@@ -1,6 +1,9 @@
 package object
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // HealthyBefore returns the number of the newest healthy revision that differs from the release that a stack runs:
 // where the whole stack goes back to. A rollback that has not succeeded keeps its target. Without any it returns 0.
@@ -182,4 +185,24 @@ func ScaledByHand(o Object, newestFirst []*Revision) bool {
 		}
 	}
 	return false
+}
+
+// SinceWholeApply returns the revisions that were not reverted, back to and including the newest one that has applied or
+// destroyed the whole stack. It leaves out the reverts.
+func SinceWholeApply(newestFirst []*Revision) (list []*Revision) {
+	kept := math.MaxInt // a revert takes back all revisions after its target
+	for _, r := range newestFirst {
+		if r.Spec.Cause == CauseRevert {
+			kept = min(kept, r.Spec.Target)
+			continue
+		}
+		if r.Spec.Number > kept || r.Status.Phase == RevisionReverted {
+			continue
+		}
+		list = append(list, r)
+		if (r.Spec.Cause == "apply" || r.Spec.Cause == "destroy") && !r.Spec.Source.Partial {
+			break
+		}
+	}
+	return list
 }

@@ -267,7 +267,9 @@ func (o *PersistentVolume) Resting() bool {
 }
 
 // Restoring reports whether a backup or a snapshot is about to replace the data of the volume.
-func (o *PersistentVolume) Restoring() bool { return o.HasTask() && o.Spec.Task.Do == VolumeRestore }
+func (o *PersistentVolume) Restoring() bool {
+	return o.HasTask() && (o.Spec.Task.Do == VolumeFetch || o.Spec.Task.Do == VolumeRestore)
+}
 
 // StopsForBackup reports whether a backup needs the writers of the volume to be stopped.
 func (o *PersistentVolume) StopsForBackup() bool {

@@ -18,6 +18,9 @@ type SourceChange struct {
 	// Uncommitted has the changed, deleted and untracked files that the plan releases, relative to the repository.
 	Uncommitted      []string `json:"uncommitted,omitempty"`
 	UncommittedCount int      `json:"uncommitted_count"`
+
+	// Reason is why the author has accepted an objection. The apply of a saved plan records it.
+	Reason string `json:"reason,omitempty"`
 }
 
 // GitCommit identifies a commit for a reader.

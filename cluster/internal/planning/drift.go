@@ -1,7 +1,6 @@
 package planning
 
 import (
-	"math"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -30,21 +29,9 @@ func driftOf(v *state.Snapshot, p *object.Plan) []object.Drift {
 	if len(all) > 0 {
 		newest = all[0].Spec.Time
 	}
-	var back []*object.Revision
-	kept := math.MaxInt // a revert takes back all revisions after its target
-	for _, rev := range all {
-		if rev.Spec.Cause == object.CauseRevert {
-			kept = min(kept, rev.Spec.Target)
-			continue
-		}
-		if rev.Spec.Number > kept || rev.Status.Phase == object.RevisionReverted {
-			continue
-		}
-		if rev.Spec.Cause != "rollback" && rev.Spec.Cause != "undo" && rev.Spec.Cause != object.CauseRestore {
-			break
-		}
-		back = append(back, rev)
-	}
+	back := slices.DeleteFunc(object.SinceWholeApply(all), func(rev *object.Revision) bool {
+		return rev.Spec.Cause != "rollback" && rev.Spec.Cause != "undo" && rev.Spec.Cause != object.CauseRestore
+	})
 	var deleted []object.Drift
 	if stack, ok := state.Find[*object.Stack](v, object.Ref{Kind: object.KindStack, Name: p.Stack}); ok {
 		deleted = stack.Spec.Deleted

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -123,5 +124,9 @@ func History(w io.Writer, list []*object.Revision, o display.Options) error {
 // subjectCell returns the subject of a revision's commit. It is the last column, so that the others keep their positions.
 func subjectCell(r *object.Revision) string {
 	const most = 60
-	return cmp.Or(display.Abridge(r.Spec.Source.Subject, most), "-")
+	subject := cmp.Or(display.Abridge(r.Spec.Source.Subject, most), "-")
+	if strings.HasSuffix(r.Spec.Source.Commit, "-dirty") {
+		subject += " (with uncommitted files)"
+	}
+	return subject
 }

@@ -76,6 +76,7 @@ func planStack(s *cli.Session, f PlanFlags, images *delivery.Delivery, o plan.Op
 	for _, d := range r.Configured() {
 		d.Destroy, d.Data, d.Targets, d.OnFailure = destroy, data, f.Target, f.OnFailure
 		d.Source.Subject = s.Checkout.Subject
+		d.Source.Partial = len(f.Target) > 0
 		secrets = append(secrets, d.Secrets...)
 	}
 	cl, err := s.Connect()

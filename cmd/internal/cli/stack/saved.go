@@ -43,6 +43,9 @@ func savedPlan(s *cli.Session, file string, f PlanFlags) (*object.Plan, map[stri
 	if release.Commit != "" && release.Commit != cmp.Or(p.Release.Source.Commit, p.Source.Commit) {
 		return nil, nil, nil, &object.Error{Code: object.CodeInvalid, Message: "the plan was made from another commit than the release", Hint: "Plan again with --release."}
 	}
+	for i := range p.SourceChanges {
+		s.Flags.Reason = cmp.Or(s.Flags.Reason, p.SourceChanges[i].Reason)
+	}
 	p.Missing = nil // only its author gets this warning
 	cl, err := s.Connect()
 	if err != nil {

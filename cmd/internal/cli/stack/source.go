@@ -2,6 +2,7 @@ package stack
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
@@ -41,13 +42,17 @@ func (r *sourceReview) check(p *object.Plan) (accepted bool, err error) {
 		return false, err
 	}
 	r.changes = nil
-	for i, review := range reviews {
-		if c := review.Change; c.From != "" || c.To != "" || c.UncommittedCount > 0 {
+	reason := strings.TrimSpace(r.s.Flags.Reason)
+	for _, review := range reviews {
+		if len(review.Objections) > 0 {
+			review.Change.Reason = reason
+		}
+		if c := review.Change; c.From+c.To+c.Reason != "" || c.UncommittedCount > 0 {
 			r.changes = append(r.changes, c)
 		}
 		switch {
 		case r.promoted:
-		case configs[i].ProtectReleases && r.s.Flags.Reason == "":
+		case review.Protected && reason == "":
 			r.refuse(review.Objections)
 			r.warn(review.Doubts)
 		default:

@@ -16,6 +16,7 @@ type Review struct {
 	Change object.SourceChange
 	// Objections are warnings that the plan undoes the work of others. Doubts say that this could not be checked.
 	Objections, Doubts object.Diagnostics
+	Protected          bool // the checkout or a running revision has protect_releases
 }
 
 // Stack is what a checkout is compared with.
@@ -26,24 +27,34 @@ type Stack struct {
 	Plan          *object.Plan
 }
 
-// effective returns the revisions that record a source and were not reverted, back to the last destroy.
-func effective(newestFirst []*object.Revision) (list []*object.Revision) {
-	for _, r := range newestFirst {
-		reverted := r.Status.Phase == object.RevisionReverted || r.Status.Phase == object.RevisionReverting
-		switch {
-		case reverted:
-		case r.Spec.Cause == "destroy" || r.Spec.Membership == object.MembershipEnds:
+// running returns the revisions from whose commits the objects of a stack come, newest first. There are several after partial
+// applies. A release without git counts as partial, so that it does not end the protection of the commit before it.
+func running(newestFirst []*object.Revision) (list []*object.Revision) {
+	for {
+		recent := object.SinceWholeApply(newestFirst)
+		if len(recent) == 0 {
 			return list
-		case r.Spec.Source.Directory != "":
-			list = append(list, r)
 		}
+		for _, r := range recent {
+			s := &r.Spec
+			destroys := s.Cause == "destroy" || s.Membership == object.MembershipEnds
+			switch {
+			case destroys && !s.Source.Partial:
+				return list
+			case destroys || s.Source.Commit == "":
+			case s.Source.Partial && s.Target == 0:
+				list = append(list, r)
+			default:
+				return append(list, r)
+			}
+		}
+		newestFirst = newestFirst[slices.Index(newestFirst, recent[len(recent)-1])+1:]
 	}
-	return list
 }
 
-// Compare compares the checkout with the running revision of a stack.
+// Compare compares the checkout with the running revisions of a stack.
 func (c *Checkout) Compare(ctx context.Context, s Stack) Review {
-	r := Review{Change: object.SourceChange{Stack: s.Configuration.Stack, To: c.commit}}
+	r := Review{Change: object.SourceChange{Stack: s.Configuration.Stack, To: c.commit}, Protected: s.Configuration.ProtectReleases}
 	var in inputs
 	if c.top != "" {
 		in = c.inputsOf(s.Configuration, s.Sources)
@@ -51,18 +62,43 @@ func (c *Checkout) Compare(ctx context.Context, s Stack) Review {
 		r.Change.Uncommitted = files[:min(len(files), mostListed)]
 		r.Change.UncommittedCount = len(files)
 	}
-	past := effective(s.Revisions)
-	if len(past) == 0 {
-		return r
+	// The result is that of the first revision with an objection, or else that of the oldest.
+	uncompared := r.Change
+	for _, rev := range running(s.Revisions) {
+		r.Protected = r.Protected || rev.Spec.Source.Protected
+		if len(r.Objections) == 0 {
+			r.Change, r.Doubts = uncompared, nil
+			r.Change.From = rev.Spec.Source.Commit
+			c.compareCommits(ctx, &r, rev, in.paths())
+			r.Doubts = append(r.Doubts, hiddenFromGit(s, rev, &r.Change)...)
+		}
 	}
-	r.Change.From = past[0].Spec.Source.Commit
-	if r.Change.From != "" {
-		c.compareCommits(ctx, &r, past[0], in.paths())
-	}
-	if rollback, rejected := lastRollback(past); undoes(s.Plan, rollback) && !c.hasReverted(ctx, rollback, rejected, in.paths()) {
+	rollback, rejected := lastRollback(object.SinceWholeApply(s.Revisions))
+	if undoes(s.Plan, rollback) && !c.hasDropped(ctx, rollback, rejected, in.paths()) {
 		r.Objections = append(r.Objections, rollbackObjection(rollback, rejected))
 	}
 	return r
+}
+
+// hiddenFromGit warns of differences that neither the commits nor the uncommitted files of this checkout explain.
+func hiddenFromGit(s Stack, running *object.Revision, change *object.SourceChange) object.Diagnostics {
+	was, is := running.Spec.Source, s.Configuration.Source
+	if strings.HasSuffix(was.Commit, dirty) {
+		if was.Directory == is.Directory || !change.Compared {
+			return nil
+		}
+		return object.Diagnostics{warning("Running release has uncommitted files", "Revision %d of %s was applied by %s from a checkout with uncommitted files. "+
+			"Unless they were committed since, this plan removes them.", running.Spec.Number, running.Spec.Stack, running.Spec.Author)}
+	}
+	isSame := change.From == change.To && change.UncommittedCount == 0 && was.Digest == is.Digest
+	for _, image := range s.Configuration.Images {
+		isNew := slices.ContainsFunc(s.Plan.Uploads, func(u object.ImageUpload) bool { return u.Image == image.Ref && !u.Replace })
+		if isSame && isNew && len(s.Plan.Changes) > 0 {
+			return object.Diagnostics{warning("Image differs although the commit is the same", "The source of %s has a difference that git status does not show, "+
+				"such as line endings, modes or ignored files.\nA new clone has exactly the committed files.", image.Address)}
+		}
+	}
+	return nil
 }
 
 func warning(summary, format string, args ...any) object.Diagnostic {

@@ -3,13 +3,14 @@ package source
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// lastRollback returns the newest rollback if no apply has followed it, and the apply that it has rejected. Each may be nil.
+// lastRollback returns the newest rollback among some revisions, and the apply that it has rejected. Each may be nil.
 func lastRollback(newestFirst []*object.Revision) (rollback, rejected *object.Revision) {
 	for _, r := range newestFirst {
 		switch r.Spec.Cause {
@@ -18,7 +19,9 @@ func lastRollback(newestFirst []*object.Revision) (rollback, rejected *object.Re
 				rollback = r
 			}
 		case "apply":
-			return rollback, r
+			if rollback != nil {
+				return rollback, r
+			}
 		}
 	}
 	return rollback, nil
@@ -44,9 +47,9 @@ func undoes(p *object.Plan, rollback *object.Revision) bool {
 	return slices.ContainsFunc(p.Drift, func(d object.Drift) bool { return d.Index == rollback.Created && done[d.Ref] != "" })
 }
 
-// hasReverted reports whether the checkout has given up the changes of a rejected release. An apply of just that revert
+// hasDropped reports whether the checkout has given up the changes of a rejected release. An apply of just that revert
 // changes nothing and leaves no revision, so only git shows it.
-func (c *Checkout) hasReverted(ctx context.Context, rollback, rejected *object.Revision, paths []string) bool {
+func (c *Checkout) hasDropped(ctx context.Context, rollback, rejected *object.Revision, paths []string) bool {
 	if rejected == nil || c.commit == "" {
 		return false
 	}
@@ -55,6 +58,9 @@ func (c *Checkout) hasReverted(ctx context.Context, rollback, rejected *object.R
 		return false
 	}
 	released, current := c.top.difference(ctx, good, bad, paths), c.top.difference(ctx, good, "HEAD", paths)
+	if base := c.top.mergeBase(ctx, bad); base != bad && base == good { // a branch without the rejected commits, unless it has copied them
+		return !slices.ContainsFunc(slices.Collect(maps.Keys(released)), func(v fileVersion) bool { return current[v] })
+	}
 	isBack := containsAll(current, released) // the revert was reverted
 	return !isBack && c.top.repeats(ctx, bad, good, paths)
 }
@@ -65,9 +71,9 @@ func rollbackObjection(rollback, rejected *object.Revision) object.Diagnostic {
 	if s.Why != "" {
 		what += fmt.Sprintf(", with the reason %.100q", s.Why)
 	}
-	advice := "Undo or fix the change of the rejected release first."
+	advice := "Undo the change of the rejected release first."
 	if rejected != nil && commitID.MatchString(rejected.Spec.Source.Commit) && rejected.Spec.Source.Commit != s.Source.Commit {
-		advice = "The rejected release had " + describe(rejected.Spec.Source) + ". Undo its changes with git revert, or fix them."
+		advice = "The rejected release had " + describe(rejected.Spec.Source) + ". Undo its changes with git revert, unless this plan has a fix."
 	}
 	return warning("Plan would undo a rollback", "%s.\n%s", what, advice)
 }

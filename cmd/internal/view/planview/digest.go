@@ -73,7 +73,15 @@ func (p *printer) topics(plan *object.Plan) []topic {
 	}
 	where := []topic{{"Cluster", display.Bold, cluster}, {"Stack", display.Bold, []string{stacksInBrief(plan, to)}}}
 	losses := []topic{{"Data", display.Red.Bold(), p.dataAtRisk(plan)}, {"Destroys", display.Red.Bold(), p.changesWith(plan, destroys, "")}}
-	return slices.Concat(where, p.releaseTopics(plan), losses)
+	return slices.Concat(where, p.releaseTopics(plan), losses, []topic{drifted(plan)})
+}
+
+func drifted(plan *object.Plan) topic {
+	var names []string
+	for _, d := range plan.Drift {
+		names = append(names, d.Address)
+	}
+	return topic{"Drift", display.Yellow.Bold(), oneItem(slices.Compact(names), " had changes outside the configuration.")}
 }
 
 // releaseTopics are the topics that the page of a plan has no other place for.

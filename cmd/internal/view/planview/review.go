@@ -49,7 +49,7 @@ func Markdown(w io.Writer, plan *object.Plan, full bool) error {
 		fmt.Fprintf(&out, "\n%s\n", text)
 	}
 	if len(plan.Changes) > 0 {
-		section(&out, "Summary", firstLines(rendered(func(p *printer) { prepare(p); p.digest(plan, nil) }), maxWarningText/2), true)
+		section(&out, "Summary", firstLines(rendered(func(p *printer) { prepare(p); p.digest(plan, findings(plan)) }), maxWarningText/2), true)
 	}
 	if text := rendered(func(p *printer) { prepare(p); p.asDiff = true; p.sourceChanges(plan) }); text != "" {
 		fencedSection(&out, "Commits and files", "diff", firstLines(text, maxWarningText/2), false)

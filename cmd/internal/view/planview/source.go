@@ -3,6 +3,7 @@ package planview
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -46,20 +47,26 @@ func transition(c *object.SourceChange, subject string) string {
 	case c.RemovedCount > 0:
 		return fmt.Sprintf("%s and removes %d", counts, c.RemovedCount)
 	case from == shortCommit(c.To):
-		return to + " (already running)"
+		return to + " (no new commit)"
 	}
 	return counts
 }
 
 // sourceTopics returns the source of all stacks of a plan for its digest.
 func sourceTopics(plan *object.Plan) []topic {
-	var transitions, added, removed, files []string
+	var transitions, added, removed, files, reasons []string
 	unlisted := 0
 	for i := range plan.SourceChanges {
 		c := &plan.SourceChanges[i]
 		text := transition(c, plan.Source.Subject)
 		if plan.Several() {
 			text = c.Stack + ": " + text
+		}
+		if plan.Source.Partial {
+			text += ", only for the targets"
+		}
+		if c.Reason != "" {
+			reasons = []string{c.Reason}
 		}
 		transitions = append(transitions, text)
 		added = addCommits(added, c.Added)
@@ -73,20 +80,38 @@ func sourceTopics(plan *object.Plan) []topic {
 	slices.Sort(files)
 	return []topic{
 		{"Source", display.Bold, transitions},
-		{"Removes", display.Red.Bold(), removed},
-		{"Adds", display.Bold, added},
+		{"Removes", display.Red.Bold(), firstCommits(removed)},
+		{"Adds", display.Bold, firstCommits(added)},
 		{"Files", display.Yellow.Bold(), uncommittedFiles(slices.Compact(files), unlisted)},
+		{"Reason", display.Bold, reasons},
 	}
 }
 
-// addCommits adds the first commits that a list lacks. The line of the source has their number.
+// addCommits adds the commits that a list lacks, until it has one more than the digest shows.
 func addCommits(lines []string, commits []object.GitCommit) []string {
 	for _, c := range commits {
-		if line := commitLine(c); len(lines) < digestCommits && !slices.Contains(lines, line) {
+		if line := commitLine(c); len(lines) <= digestCommits && !slices.Contains(lines, line) {
 			lines = append(lines, line)
 		}
 	}
 	return lines
+}
+
+// firstCommits cuts such a list. The line of the source has the number of the commits.
+func firstCommits(lines []string) []string {
+	if len(lines) > digestCommits {
+		lines = lines[:digestCommits]
+		lines[digestCommits-1] += " (and others)"
+	}
+	return lines
+}
+
+// fileName quotes a name that could be taken for several.
+func fileName(name string) string {
+	if strings.ContainsAny(name, " ,\"\t\n") {
+		return strconv.Quote(name)
+	}
+	return display.OneLine(name)
 }
 
 func uncommittedFiles(files []string, unlisted int) []string {
@@ -96,7 +121,7 @@ func uncommittedFiles(files []string, unlisted int) []string {
 	}
 	var names []string
 	for _, file := range files[:min(len(files), most)] {
-		names = append(names, display.Shorten(display.OneLine(file), fileWidth))
+		names = append(names, display.Shorten(fileName(file), fileWidth))
 	}
 	if len(files) > most {
 		names = append(names, "…")
@@ -126,7 +151,7 @@ func (p *printer) sourceChanges(plan *object.Plan) {
 		commits("-", c.Removed, c.RemovedCount)
 		commits("+", c.Added, c.AddedCount)
 		for _, file := range c.Uncommitted {
-			p.Line(p.lead(2, "~"), " ", display.OneLine(file), " (not committed)")
+			p.Line(p.lead(2, "~"), " ", fileName(file), " (not committed)")
 		}
 		more(c.UncommittedCount, len(c.Uncommitted), "file")
 	}
