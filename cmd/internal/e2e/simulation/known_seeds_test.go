@@ -45,6 +45,14 @@ var knownSeeds = []struct {
 		"A second handover is needed after the stop of an outdated claimant.",
 	},
 	{
+		"TestPrimaries", 455305594926, "services follow the true roles",
+		"Two lost members return at once. The service follows the only reported claim, before the elected member has reported its own.",
+	},
+	{
+		"TestSimulation", 737160725530, "a ready pod stops only if it can be spared",
+		"A recovery stops the pod of a removed node, while a later pod with the same name runs on a surviving one.",
+	},
+	{
 		"TestSimulation", 96511566, "every forecast is complete",
 		"The forecast ends at a manual step, and names the command that continues.",
 	},
