@@ -1,6 +1,9 @@
 package scheduler
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -27,13 +30,25 @@ func (s *Scheduler) placeReplacements(w *writer, c *class, plans *plans, disks *
 	}
 }
 
+// revertedClasses returns the classes that a revert waits for, the largest pods first: small ones have more alternatives.
+func revertedClasses(v *state.Snapshot, classes []*class) []*class {
+	var reverted []*class
+	for _, c := range classes {
+		if len(c.queue) > 0 && isReverted(v, c.queue[0]) {
+			reverted = append(reverted, c)
+		}
+	}
+	slices.SortStableFunc(reverted, func(a, b *class) int {
+		x, y := &a.queue[0].Spec, &b.queue[0].Spec
+		return cmp.Or(cmp.Compare(y.CPU, x.CPU), cmp.Compare(y.Memory, x.Memory))
+	})
+	return reverted
+}
+
 // placeReturning places the first pod of a class ahead of all others if a revert can return it to its former node. Pods
 // that cannot return to theirs take the room that remains.
 func (s *Scheduler) placeReturning(w *writer, c *class, plans *plans, disks *volumeState, limit int) {
 	queue := c.queue
-	if len(queue) == 0 || !isReverted(w.v, queue[0]) {
-		return
-	}
 	if former := plans.plannedNode(queue[0]); former == "" || !s.kernel.fitsSoon(w.v, c, former) {
 		return
 	}

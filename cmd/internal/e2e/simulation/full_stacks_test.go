@@ -75,7 +75,7 @@ func runFullStack(m *masters, seed uint64) *world {
 // These reverts fit in their forecasts, but run out of room when their small pods start faster than the large ones.
 func TestRevertsThatDependOnTiming(t *testing.T) {
 	m := newMasters(t)
-	for _, seed := range []uint64{902313408295, 902313408549, 821357616475} {
+	for _, seed := range []uint64{902313408295, 902313408549, 821357616475, 551496223919, 536289885380} {
 		if w := runFullStack(m, seed); w.failure != nil {
 			t.Error(w.report())
 		}
@@ -89,8 +89,8 @@ func TestReleaseThatIsSlowerThanItsForecast(t *testing.T) {
 	}
 }
 
-// wrongRevertWarnings is how many reverts of the standard seeds succeed against their forecast. Lower it when that falls.
-const wrongRevertWarnings = 2
+// wrongRevertWarnings is how many reverts of the standard seeds succeed against their forecast.
+const wrongRevertWarnings = 0
 
 // TestFullStacks runs failing releases of nearly full stacks, which the other scenarios seldom have.
 //
@@ -113,7 +113,7 @@ func TestFullStacks(t *testing.T) {
 	if seeds.Standard() && (total["revert allowed to stop pods"] == 0 || 4*warned > reverts) {
 		t.Error("some plans must let their reverts stop pods, and at most a quarter may expect them to fail")
 	}
-	// "Revert would fail" is wrong for about one revert in a hundred. Fresh seeds get a margin for chance.
+	// "Revert would fail" is wrong for fewer than one revert in a hundred. Fresh seeds get a margin for chance.
 	wrong, tolerated := total["revert expected to fail is healthy"], 4+reverts/40
 	if seeds.Standard() {
 		tolerated = wrongRevertWarnings

@@ -17,10 +17,6 @@ var knownSeeds = []struct {
 	effect    string
 }{
 	{
-		"TestFullStacks", 536289885380, "a revert on a healthy cluster succeeds, unless its plan warned",
-		"A release that was forecast to fail gets further, and its revert lacks room. All workloads keep their ready pods.",
-	},
-	{
 		"TestCommits", 301212072619, "commits are generated",
 		"The generator finds no valid first commit.",
 	},
