@@ -18,7 +18,12 @@ type Gap struct {
 	NoNode bool `json:"no_node,omitempty" older:"omit"`
 	// Switchover means that clients only wait while a primary that is stopped hands its role to another ready member.
 	Switchover bool `json:"switchover,omitempty" older:"omit"`
+	// Hold is how long the ingress nodes let the requests of this route wait for a pod.
+	Hold Duration `json:"hold,omitzero" older:"omit"`
 }
+
+// IsHeld reports whether the gap is so short that the requests of its route only wait.
+func (g Gap) IsHeld() bool { return !g.Lasting && g.For < g.Hold }
 
 // String returns the gap as a sentence without its period.
 func (g Gap) String() string {
@@ -39,7 +44,14 @@ func (g Gap) String() string {
 	if g.Switchover {
 		return fmt.Sprintf("%s would pause for about %s during a switchover, starting at +%s", what, length, at)
 	}
-	return fmt.Sprintf("%s would have no ready pod for about %s, starting at +%s", what, length, at)
+	text := fmt.Sprintf("%s would have no ready pod for about %s, starting at +%s", what, length, at)
+	switch {
+	case g.IsHeld():
+		return text + fmt.Sprintf(" (its requests wait, for up to %s)", g.Hold)
+	case g.Hold > 0:
+		return text + fmt.Sprintf(" (its requests wait for only %s)", g.Hold)
+	}
+	return text
 }
 
 // Route returns the block of the ingress that has the destination: path["/"].

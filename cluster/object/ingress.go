@@ -18,6 +18,7 @@ type IngressSpec struct {
 	Ports           []IngressPort `json:"ports,omitempty" hcl:"port,block" effect:"in_place" doc:"TCP or UDP ports of the ingress nodes to forward to services. An ingress with only port blocks claims no host name."`
 	CORS            *CORS         `json:"cors,omitempty" hcl:"cors,block" effect:"in_place" doc:"Allows web pages of other origins to send requests (cross-origin resource sharing)."`
 	ConnectionLimit int           `json:"connection_limit,omitempty" hcl:"connection_limit" effect:"in_place" doc:"Maximum number of concurrent HTTP requests and TCP connections of each client IP address, on each ingress node. Default: no limit."`
+	ErrorPage       string        `json:"error_page,omitempty" hcl:"error_page" effect:"in_place" doc:"HTML page of up to 64 KiB that browsers get with status 502, 503 or 504 when no pod answers. It never replaces the response of a pod."`
 }
 
 // IngressTLS says where the certificate comes from.
@@ -56,6 +57,8 @@ type IngressPath struct {
 	ConnectTimeout Duration         `json:"connect_timeout" hcl:"connect_timeout" default:"2s" doc:"Time to wait for a connection to a pod."`
 	Retries        int              `json:"retries" hcl:"retries" default:"2" doc:"Number of other pods to try if the connection to a pod fails."`
 	Sticky         *Sticky          `json:"sticky,omitempty" hcl:"sticky,block" doc:"Enables sticky sessions: a cookie keeps each client on the same pod."`
+	Buffer         bool             `json:"buffer,omitempty" hcl:"buffer" doc:"Receives the body of a request before it is sent to a pod, so that slow clients occupy no worker. gRPC calls and WebSockets are never buffered."`
+	KeepAssets     bool             `json:"keep_assets,omitempty" hcl:"keep_assets" doc:"Serves a script, style sheet, font or image that a pod lacks from another running version. Public and immutable scripts, style sheets and fonts also remain available after their release."`
 }
 
 // IngressBackend is one of several services behind a path.
@@ -96,7 +99,7 @@ type RateLimit struct {
 
 // BasicAuth names who may ask.
 type BasicAuth struct {
-	Secret string `json:"secret" hcl:"secret,required" doc:"Name of a secret in the same namespace that maps user names to passwords, in plain text or as bcrypt hashes."`
+	Secret string `json:"secret" hcl:"secret,required" doc:"Name of a secret in the same namespace that maps user names to passwords, in plain text or as the bcrypt, MD5 or SHA hashes of htpasswd."`
 	Realm  string `json:"realm" hcl:"realm" default:"Berth" doc:"Authentication realm that browsers display."`
 }
 

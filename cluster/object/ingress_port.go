@@ -51,6 +51,7 @@ func (i *IngressSpec) checkPorts(c *checker, at *step) {
 	}{
 		{"tls", i.TLS != nil}, {"basic_auth", i.BasicAuth != nil}, {"rate_limit", i.RateLimit != nil}, {"cors", i.CORS != nil},
 		{"headers", i.Headers != nil}, {"body_limit", i.BodyLimit != 0}, {"gzip", i.Gzip}, {"host", i.Host != "" && len(i.Paths) == 0},
+		{"error_page", i.ErrorPage != ""},
 	} {
 		if x.set {
 			c.fail(at.to(x.name), "HTTP setting with forwarded ports", "%s applies only to HTTP requests, and the traffic of port blocks would bypass it. Remove it, or move the port blocks to an ingress of their own.", x.name)

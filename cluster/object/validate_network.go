@@ -256,6 +256,9 @@ func (i *IngressSpec) check(c *checker, at *step) {
 		c.fail(at.to("path"), "Missing block", "An ingress without a path leads nowhere; add path \"/\" { service = … }, or a port block.")
 	}
 	i.checkPorts(c, at)
+	if len(i.ErrorPage) > maxResponseBody {
+		c.fail(at.to("error_page"), "Too large", "error_page has %d bytes; the maximum is %d. Remove embedded images or fonts.", len(i.ErrorPage), maxResponseBody)
+	}
 	c.prefixes(i.Allow, at.to("allow"))
 	c.prefixes(i.Deny, at.to("deny"))
 	if t := i.TLS; t != nil {

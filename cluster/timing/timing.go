@@ -34,6 +34,9 @@ const (
 	LeaveWait = Heartbeat + StaleView + Heartbeat
 )
 
+// RequestHold is how long an ingress lets requests wait after a service has lost its last pod.
+const RequestHold = 15 * time.Second
+
 // These timers belong to the reboot of an ingress node.
 const (
 	// DrainDelay is the default for how long load balancers get to notice a change in a node's health check.

@@ -45,6 +45,11 @@ func (x *exchange) log(took time.Duration) {
 	if len(x.tried) > 0 {
 		l = l.number("retries", int64(len(x.tried)))
 	}
+	if x.held > 0 {
+		l = strconv.AppendFloat(l.raw(`,"held_seconds":`), x.held.Seconds(), 'f', 3, 64)
+	}
+	referrer, _, _ := strings.Cut(x.r.Referer(), "?")
+	l = l.optional("user_agent", x.r.UserAgent()).optional("referrer", referrer)
 	switch {
 	case x.err != nil:
 		l = l.text("error", x.err.Error())
@@ -74,6 +79,15 @@ func (l line) text(name, value string) line {
 		}
 	}
 	return append(append(append(l, '"'), value...), '"')
+}
+
+// optional adds the start of a header, unless it is empty.
+func (l line) optional(name, value string) line {
+	const longest = 256
+	if value == "" {
+		return l
+	}
+	return l.text(name, value[:min(len(value), longest)])
 }
 
 // lines buffers lines of the access log, so that no request waits for the disk.

@@ -3,6 +3,8 @@ package ingress
 import (
 	"slices"
 	"sync/atomic"
+
+	"github.com/berthdev/berth/cluster/object"
 )
 
 // rotor distributes turns exactly by weight: among as many turns as the sum of the weights, each
@@ -50,10 +52,12 @@ type share struct {
 // pool has the pods behind a port of a service.
 type pool struct {
 	service string
+	port    object.PortRef
 	lacks   string // why there are none, for messages
 	shares  []share
 	turn    *rotor // for shares
 	start   *rotor // for targets
+	gap     *gap
 }
 
 // pick chooses a pod: first a share by weight, skipping shares without available pods, then the pod

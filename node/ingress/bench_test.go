@@ -185,9 +185,12 @@ http {
 `
 
 // nginx starts Debian's nginx before the pod; without it the address is empty.
-func nginx(b *testing.B, pod string) string {
+func nginx(b testing.TB, pod string) string {
 	b.Helper()
 	path, err := exec.LookPath("nginx")
+	if err != nil {
+		path, err = exec.LookPath("../../bin/tools/bin/nginx")
+	}
 	if err != nil {
 		return ""
 	}
@@ -217,7 +220,7 @@ func nginx(b *testing.B, pod string) string {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { _ = cmd.Process.Signal(os.Interrupt); _ = cmd.Wait() })
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
 		if c, err := net.Dial("tcp", address); err == nil {
 			c.Close()
 			return address

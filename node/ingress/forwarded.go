@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -13,6 +14,10 @@ const (
 	forwardedHost  = "X-Forwarded-Host"
 	forwardedProto = "X-Forwarded-Proto"
 )
+
+// originHeaders also has those that the ingress does not write, but that frameworks believe.
+var originHeaders = []string{forwardedFor, forwardedHost, forwardedProto, "X-Real-Ip",
+	"X-Forwarded-Port", "X-Forwarded-Prefix", "X-Forwarded-Protocol", "X-Forwarded-Scheme", "X-Forwarded-Ssl"}
 
 // origin describes where a request comes from.
 type origin struct {
@@ -68,6 +73,7 @@ func peer(r *http.Request) netip.Addr {
 // forward sets the headers that tell the pod where the request comes from. Headers of a trusted
 // proxy are kept, with its address added to the chain; others are replaced.
 func (o *origin) forward(p *httputil.ProxyRequest) {
+	o.dropClaims(p.Out.Header)
 	if o.proxied {
 		p.Out.Header[forwardedFor] = p.In.Header[forwardedFor]
 	}
@@ -80,4 +86,16 @@ func (o *origin) forward(p *httputil.ProxyRequest) {
 		}
 	}
 	p.Out.Header.Set("X-Real-Ip", o.client.String()) // services trust it, so it must not come from the client
+}
+
+// dropClaims removes what a client says about its own origin. CGI and its successors read an underscore in a name as a
+// hyphen, and proxies pass such names on.
+func (o *origin) dropClaims(h http.Header) {
+	for name := range h {
+		alias := strings.ReplaceAll(name, "_", "-")
+		isTrusted := o.proxied && alias == name
+		if !isTrusted && slices.Contains(originHeaders, http.CanonicalHeaderKey(alias)) {
+			delete(h, name)
+		}
+	}
 }

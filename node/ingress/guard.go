@@ -2,18 +2,16 @@ package ingress
 
 import (
 	"crypto/sha256"
-	"crypto/subtle"
 	"maps"
 	"net/netip"
-	"strings"
 	"sync"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
-	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/time/rate"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/internal/htpasswd"
 )
 
 // clientsKept limits the memory of a rate limit. If there are more clients, those that have been
@@ -109,28 +107,29 @@ const passwordsKept = 1024
 // verified passwords are cached as hashes until the secret changes.
 type auth struct {
 	realm   string
-	users   map[string]string // nil if the secret is missing: all requests are refused
-	decoy   string            // a bcrypt hash if any user has one
+	users   map[string]htpasswd.Entry // nil if the secret is missing: all requests are refused
+	decoy   htpasswd.Entry            // a hash if any user has one
 	right   *lru.Cache[[sha256.Size]byte, struct{}]
-	working chan struct{} // limits concurrent bcrypt computations
+	working chan struct{} // limits concurrent computations of hashes
 }
 
 func newAuth(realm string, users map[string]string) *auth {
 	right, _ := lru.New[[sha256.Size]byte, struct{}](passwordsKept) // fails only for sizes below 1
-	a := &auth{realm: realm, users: users, right: right, working: make(chan struct{}, 2)}
-	for _, p := range users {
-		if isBcrypt(p) {
-			a.decoy = p
+	a := &auth{realm: realm, right: right, working: make(chan struct{}, 2)}
+	if users != nil {
+		a.users = map[string]htpasswd.Entry{}
+	}
+	for user, value := range users {
+		entry := htpasswd.Parse(user, value)
+		a.users[user] = entry
+		if entry.Scheme != "" && entry.Supported() {
+			a.decoy = entry
 		}
 	}
 	return a
 }
 
 func (a *auth) same(b *auth) bool { return a.realm == b.realm && maps.Equal(a.users, b.users) }
-
-func isBcrypt(s string) bool {
-	return len(s) == 60 && (strings.HasPrefix(s, "$2a$") || strings.HasPrefix(s, "$2b$") || strings.HasPrefix(s, "$2y$"))
-}
 
 // verify reports whether the password is correct. An unknown user takes as much time as a wrong
 // password. At most two passwords are checked at once, so that a flood of wrong ones leaves CPU
@@ -140,18 +139,16 @@ func (a *auth) verify(user, password string) bool {
 	if !known {
 		want = a.decoy
 	}
-	if !isBcrypt(want) {
-		x, y := sha256.Sum256([]byte(want)), sha256.Sum256([]byte(password))
-		return subtle.ConstantTimeCompare(x[:], y[:]) == 1 && known
+	if want.Scheme == "" {
+		return want.Matches(password) && known
 	}
-	key := sha256.Sum256([]byte(user + "\x00" + want + "\x00" + password))
+	key := sha256.Sum256([]byte(user + ":" + password))
 	if a.right.Contains(key) {
 		return known
 	}
 	a.working <- struct{}{}
-	err := bcrypt.CompareHashAndPassword([]byte(want), []byte(password))
-	<-a.working
-	if err != nil || !known {
+	defer func() { <-a.working }()
+	if !want.Matches(password) || !known {
 		return false
 	}
 	a.right.Add(key, struct{}{})

@@ -3,6 +3,7 @@ package ingress
 import (
 	"crypto/tls"
 	"encoding/hex"
+	"fmt"
 	"net/url"
 	"strings"
 )
@@ -106,6 +107,20 @@ func (r *route) outward(u *url.URL, path string) (decoded, escaped string) {
 		}
 	}
 	return join(base, path[len(prefix):]), "" // the slash after the prefix was escaped
+}
+
+// completeEscapes escapes the bytes that a client should have escaped. A URL ignores a raw path with any of them, and
+// would then turn %2F into a slash.
+func completeEscapes(raw string) string {
+	var out []byte
+	for _, c := range []byte(raw) {
+		if c <= ' ' || c > '~' || strings.IndexByte("\"#<>\\^`{|}", c) >= 0 {
+			out = fmt.Appendf(out, "%%%02X", c)
+		} else {
+			out = append(out, c)
+		}
+	}
+	return string(out)
 }
 
 // behind returns the part after a clean prefix in an escaped path, unchanged: services distinguish

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -22,4 +23,10 @@ func (x *exchange) sendFixed(fixed *object.FixedResponse) {
 	h.Set("Content-Length", strconv.Itoa(len(fixed.Body)))
 	x.w.WriteHeader(fixed.Status)
 	_, _ = io.WriteString(&x.w, fixed.Body) // fails if the client has disconnected
+}
+
+// showsErrorPage reports whether the site's own page replaces an answer of the ingress. Programs get the usual text.
+func (x *exchange) showsErrorPage(code int) bool {
+	hasPage := x.route != nil && x.route.front.errorPage != ""
+	return hasPage && code >= http.StatusBadGateway && strings.Contains(x.r.Header.Get("Accept"), "text/html")
 }

@@ -231,6 +231,8 @@ type front struct {
 	gzip        bool
 	redirect    bool // redirect plain requests to HTTPS
 	plain       bool // but only once the host has its certificate
+	errorPage   string
+	created     uint64
 }
 
 // allows reports whether allow and deny let a client pass.
@@ -255,6 +257,8 @@ type route struct {
 	sticky   *object.Sticky
 	label    string // the path, for logs and metrics
 	none     *series
+
+	buffer, keepAssets bool
 }
 
 func (r *route) claim() object.IngressClaim {
@@ -271,6 +275,7 @@ func (c *compiled) compile(v *object.NetworkView, l lasting, was *compiled) {
 	f := &front{
 		ref: c.ref, name: c.ingress.Namespace + "/" + c.ingress.Name, host: spec.Host, allow: prefixes(spec.Allow), deny: prefixes(spec.Deny),
 		headers: spec.Headers, bodyLimit: int64(spec.BodyLimit), gzip: spec.Gzip, redirect: spec.TLS != nil && spec.TLS.Redirect,
+		errorPage: spec.ErrorPage, created: c.ingress.Created,
 	}
 	c.front, f.cors = f, newCORS(spec.CORS)
 	if n := spec.ConnectionLimit; n > 0 {
@@ -288,6 +293,11 @@ func (c *compiled) compile(v *object.NetworkView, l lasting, was *compiled) {
 	if a := spec.BasicAuth; a != nil {
 		data, why := c.secret(a.Secret)
 		f.auth = newAuth(a.Realm, data)
+		for user, entry := range f.auth.users {
+			if !entry.Supported() {
+				c.lack("user %q cannot log in, because hashes of the type %s are not supported; create one with htpasswd -B", user, entry.Scheme)
+			}
+		}
 		if data == nil {
 			c.lack("all requests are refused: %s", why)
 		} else if was != nil && was.front.auth != nil && was.front.auth.same(f.auth) {
@@ -351,6 +361,7 @@ func (c *compiled) path(v *object.NetworkView, l lasting, p *object.IngressPath,
 	r := &route{
 		front: c.front, path: p.CanonicalPath(), exact: p.Match == "exact", to: p.Redirect, strip: p.StripPrefix, rewrite: p.Rewrite,
 		response: p.Response, headers: p.Headers, retries: p.Retries, sticky: p.Sticky, turn: &rotor{},
+		buffer: p.Buffer, keepAssets: p.KeepAssets,
 	}
 	r.label = r.path
 	if r.exact {
@@ -385,11 +396,14 @@ func (c *compiled) find(like *route) *route {
 }
 
 func (c *compiled) pool(v *object.NetworkView, l lasting, r *route, p *object.IngressPath, service string, ref object.PortRef, before *route) *pool {
-	out := &pool{service: service, turn: &rotor{}, start: &rotor{}}
+	out := &pool{service: service, port: ref, turn: &rotor{}, start: &rotor{}, gap: newGap()}
 	if before != nil {
 		for _, b := range before.backends {
 			if b.service == service {
 				out.turn, out.start = b.turn, b.start
+			}
+			if b.service == service && b.port == ref {
+				out.gap = b.gap
 			}
 		}
 	}

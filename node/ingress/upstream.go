@@ -83,6 +83,12 @@ func (u *upstream) acquire() bool {
 	return true
 }
 
+// release undoes acquire.
+func (u *upstream) release() {
+	u.active.Add(-1)
+	u.endRequest()
+}
+
 // endRequest ends a request that a drain waits for.
 func (u *upstream) endRequest() {
 	if u.pending.Add(-1) == 0 && u.left.Load() {
@@ -120,7 +126,7 @@ func (u *upstream) newTransport() *http.Transport {
 		DialContext:            u.dialHTTP,
 		DisableCompression:     true, // the client decides about compression
 		MaxIdleConnsPerHost:    1024,
-		IdleConnTimeout:        90 * time.Second,
+		IdleConnTimeout:        time.Second, // less than that of common servers, whose closing would fail a request
 		ResponseHeaderTimeout:  k.answer,
 		TLSHandshakeTimeout:    k.connect,
 		ExpectContinueTimeout:  time.Second,
@@ -129,6 +135,7 @@ func (u *upstream) newTransport() *http.Transport {
 	}
 	switch k.protocol {
 	case "h2c":
+		t.IdleConnTimeout = 90 * time.Second // HTTP/2 announces the end of a connection
 		t.Protocols.SetUnencryptedHTTP2(true)
 	case "https":
 		t.Protocols.SetHTTP1(true)

@@ -71,8 +71,11 @@ func (u *upstream) dialHTTP(ctx context.Context, _, _ string) (net.Conn, error) 
 	if err != nil {
 		return nil, err
 	}
-	if u.key.protocol == "h2c" {
+	switch u.key.protocol {
+	case "h2c":
 		c.failWhenStalled()
+	case "http":
+		return newAnsweringConn(c), nil
 	}
 	return c, nil
 }

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/timing"
 	"github.com/berthdev/berth/cmd/internal/daemon/noded/internal/handover"
 	"github.com/berthdev/berth/node/agent"
 	"github.com/berthdev/berth/node/dns"
@@ -87,6 +88,7 @@ func (e *entrance) open(accessLog string, in ingress.Config) (err error) {
 	in.HTTP, in.HTTPS, in.Gateway, in.Logger = e.cfg.HTTP, e.cfg.HTTPS, e.cfg.Gateway, e.log
 	in.ListenTCP, in.ListenUDP, in.Listening = e.sockets.ListenTCP, e.sockets.ListenUDP, e.setForwarded
 	in.Healthy = e.healthy
+	in.Hold = timing.RequestHold
 	access := ingress.LogFile(filepath.Join(in.Dir, accessLog), accessLogMegabytes, accessLogFiles)
 	in.Access, e.access = access, access
 	if e.ingress, err = ingress.OpenRole(e.cfg.Node, e.cfg.Always, in); err != nil {

@@ -26,7 +26,7 @@ var exempt = map[string]string{
 		BasicAuth.realm IngressPath.connect_timeout IngressPath.headers IngressPath.match IngressPath.protocol IngressPath.retries
 		IngressPath.rewrite IngressPath.sticky IngressPath.strip_prefix IngressPath.timeout IngressSpec.allow IngressSpec.body_limit
 		IngressSpec.deny IngressSpec.gzip IngressSpec.headers IngressSpec.rate_limit Redirect.code
-		IngressSpec.connection_limit IngressSpec.cors
+		IngressSpec.connection_limit IngressSpec.cors IngressSpec.error_page IngressPath.buffer IngressPath.keep_assets
 		NetworkSpec.cni NetworkSpec.drain_delay NetworkSpec.entrance NetworkSpec.proxy_protocol NetworkSpec.trusted_proxies NetworkSpec.upstream`,
 	"To a plan it is a reference to a service or a secret, like IngressPath.service and BasicAuth.secret.": `
 		IngressPath.backend IngressSpec.tls PodTemplate.registry_secrets`,
