@@ -275,6 +275,7 @@ func (l *clientLog) addTo(after *state.Snapshot, f *object.Forecast) {
 		}
 		f.Gaps = append(f.Gaps, *e.gap)
 	}
+	addHolds(l.before, after, f.Gaps)
 	f.Gaps = append(f.Gaps, ingressNodeGaps(l.before, after)...)
 	slices.SortFunc(f.Gaps, func(a, b object.Gap) int { return cmp.Or(a.Ref.Compare(b.Ref), cmp.Compare(a.Route, b.Route)) })
 	for i := range f.Lowest {

@@ -180,7 +180,7 @@ func visitors(plan *object.Plan) topic {
 		for _, gap := range f.Gaps {
 			switch {
 			case ofSite != (gap.Ref.Kind == object.KindIngress):
-			case gap.Switchover:
+			case gap.Switchover, gap.IsHeld():
 				t.items = append(t.items, gap.String()+".")
 			default:
 				t.items = append(t.items, "Outage: "+gap.String()+".")
