@@ -127,7 +127,9 @@ ingress "web" {
   }
 
   path "/" {
-    service = service.web.name
+    service     = service.web.name
+    buffer      = true # slow uploads occupy no worker
+    keep_assets = true # open pages find their scripts after a release
 
     sticky {} # a cookie keeps each visitor on one pod
   }

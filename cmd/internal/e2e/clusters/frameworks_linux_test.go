@@ -133,7 +133,7 @@ func startNodeSite(t *testing.T, application string) *frameworkSite {
 	return s
 }
 
-//tier:drill 8m
+//tier:drill 10m
 func TestNextDrill(t *testing.T) {
 	shareMachine(t)
 	s := startNodeSite(t, "next")
@@ -144,6 +144,11 @@ func TestNextDrill(t *testing.T) {
 	s.browser.submit("username", greeting)
 
 	s.releaseEdit("app/page.js")
+	s.losesNoAsset(func() {
+		s.run(0, `sed -i 's/<p>/<p className="edited">/' app/hydrated.js; `+applyNow, siteAnswers)
+		s.run(0, "berth rollback --auto-approve")
+	})
+	s.run(0, applyNow+" --skip-steps --reason 'The rollback was an exercise'")
 	s.losesNoRequest(func() {
 		s.releaseBroken("Dockerfile", `$a CMD HOSTNAME=127.0.0.1 exec node server.js`, "listens on 127.0.0.1:3000")
 	})
@@ -161,4 +166,17 @@ func TestSocketIODrill(t *testing.T) {
 	t.Log("the advice releases an intended 401, and later releases do not need it")
 	s.run(0, "sed -i '"+askForLogin+"' server.js; sed -i '/front_page/a allow_4xx = true' main.hcl; "+applyNow+" --skip-steps", "answers 401")
 	s.run(0, "sed -i '/^allow_4xx/d' main.hcl; "+applyNow+" --skip-steps", "answers 401")
+}
+
+// The old pod has to stop before the new one starts, so the requests in between wait.
+//
+//tier:drill 4m
+func TestUnsharedVolumeDrill(t *testing.T) {
+	shareMachine(t)
+	s := startNodeSite(t, "socketio")
+	s.run(0, "echo 'VOLUME /data' >>Dockerfile")
+	s.deploy("Socket.IO")
+	s.run(0, "touch new-file; berth plan", "its requests wait, for up to 15s")
+	s.releaseEdit("front.html")
+	s.run(0, "berth logs ingress/web", "held_seconds")
 }
