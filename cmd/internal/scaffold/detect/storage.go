@@ -123,6 +123,6 @@ func (s *survey) explainStorage() {
 	}
 	s.assume("The files in %s are kept on a volume (--volume).", listOf(slices.Concat(storage.Paths, s.stage.volumes)))
 	if storage.IsExclusive() {
-		s.assume("Pods cannot share that volume, so each release has a short outage (--volume PATH:shared).")
+		s.assume("Pods cannot share that volume, so each release pauses the site (--volume PATH:shared).")
 	}
 }
