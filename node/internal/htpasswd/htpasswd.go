@@ -1,4 +1,5 @@
 // Package htpasswd verifies passwords against plain text and the hashes that Apache's htpasswd writes.
+// It knows nothing of HTTP, and its caller limits and caches the slow comparisons.
 package htpasswd
 
 import (

@@ -1,4 +1,5 @@
 // Package spool stores request bodies while they arrive, so that a slow client occupies no worker of an application.
+// It knows nothing of HTTP or of time limits. What it has no room for is passed through, so it never fails a request.
 package spool
 
 import (
