@@ -62,6 +62,7 @@ func (u upload) wantStatus(status int) io.Reader {
 	u.t.Helper()
 	res, err := http.ReadResponse(bufio.NewReader(u), nil)
 	must(u.t, err)
+	u.t.Cleanup(func() { res.Body.Close() })
 	if res.StatusCode != status {
 		u.t.Fatalf("got status %d, want %d", res.StatusCode, status)
 	}
