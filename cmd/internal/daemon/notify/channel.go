@@ -34,7 +34,7 @@ type channel struct {
 }
 
 func newChannel(o *object.Notification) *channel {
-	return &channel{created: o.Created, tracker: newTracker(o.Status.Open), sent: o.Status.Sent, heartbeatFailure: o.Status.HeartbeatFailure}
+	return &channel{created: o.Created, tracker: newTracker(o.Status), sent: o.Status.Sent, heartbeatFailure: o.Status.HeartbeatFailure}
 }
 
 func (c *channel) observe(r receiver, problems []problem.Problem, now time.Time) {
@@ -55,7 +55,7 @@ func (c *channel) takeMessage(now time.Time) (m message, due bool) {
 		return m, false
 	}
 	m = c.tracker.next(now)
-	c.sending = len(m.Opened)+len(m.Resolved) > 0
+	c.sending = len(m.Opened)+len(m.Resolved)+len(m.StillOpen) > 0
 	if !c.sending {
 		c.failure = ""
 	}
@@ -67,7 +67,7 @@ func (c *channel) endMessage(m message, err error, now time.Time) {
 	defer c.mu.Unlock()
 	c.sending, c.failure = false, textOf(err)
 	if err == nil {
-		c.tracker.delivered(m)
+		c.tracker.delivered(m, now)
 		c.sent, c.pause = now.UTC(), 0
 		return
 	}

@@ -26,6 +26,7 @@ type message struct {
 	Text         string           `json:"text"`
 	Opened       []problem.Report `json:"opened"`
 	Resolved     []problem.Report `json:"resolved"`
+	StillOpen    []problem.Report `json:"still_open,omitempty"`
 }
 
 func (m message) encode(format string) (contentType string, body []byte, err error) {
@@ -36,6 +37,8 @@ func (m message) encode(format string) (contentType string, body []byte, err err
 		body, err = json.Marshal(m.forSlack())
 	case "discord":
 		body, err = json.Marshal(m.forDiscord())
+	case "teams":
+		body, err = json.Marshal(m.forTeams())
 	default:
 		m.Text = m.text(textLimit)
 		m.Opened = append([]problem.Report{}, m.Opened...)
@@ -57,6 +60,9 @@ func (m message) headline() string {
 	if n := len(m.Resolved); n > 0 {
 		parts = append(parts, phrase.Plural(n, "resolved problem"))
 	}
+	if n := len(m.StillOpen); n > 0 {
+		parts = append(parts, phrase.Plural(n, "open problem"))
+	}
 	return "Berth (" + m.Notification + "): " + strings.Join(parts, ", ")
 }
 
@@ -70,6 +76,10 @@ func (m message) text(limit int) string {
 	for _, r := range m.Resolved {
 		titles = append(titles, "\n"+line("Resolved: "+r.Title))
 		details = append(details, "")
+	}
+	for _, r := range m.StillOpen {
+		titles = append(titles, "\n"+line("Still open ("+r.Severity+"): "+r.Title))
+		details = append(details, detailsOf(r))
 	}
 	const omission = "\n\nThis message is shortened. For all current problems, run: berth status"
 	room := limit - len(m.headline()) - len(omission)
@@ -119,7 +129,7 @@ func line(text string) string { return "\n" + markup.Replace(display.OneLine(tex
 
 type (
 	slackMessage struct {
-		Text   string       `json:"text"` // for push notifications
+		Text   string       `json:"text"` // for push notifications, and for Mattermost, which ignores blocks
 		Blocks []slackBlock `json:"blocks"`
 	}
 	slackBlock struct {
@@ -136,7 +146,7 @@ type (
 // forSlack uses plain_text, in which Slack does not turn host names into links.
 func (m message) forSlack() slackMessage {
 	section := slackBlock{Type: "section", Text: slackText{Type: "plain_text", Text: m.text(slackLimit)}}
-	return slackMessage{Text: m.headline(), Blocks: []slackBlock{section}}
+	return slackMessage{Text: section.Text.Text, Blocks: []slackBlock{section}}
 }
 
 type (

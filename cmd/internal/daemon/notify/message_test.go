@@ -1,6 +1,10 @@
 package notify
 
 import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -43,6 +47,29 @@ func TestFormats(t *testing.T) {
 			if isComplete == strings.Contains(text, "berth status") {
 				t.Errorf("%s must have all commands, or say that it is shortened:\n%s", format, text)
 			}
+		}
+	}
+}
+
+// Mattermost shows only the text of a Slack message, and a workflow of Teams only the cards among its attachments.
+func TestWhatChatServicesReceive(t *testing.T) {
+	requests := make(chan string, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		requests <- fmt.Sprintf(`{"request":%q,"body":%s}`, r.URL.RawQuery+" "+r.UserAgent(), body)
+	}))
+	defer server.Close()
+	m := message{Notification: "ops", Opened: []problem.Report{{Severity: problem.Critical, Title: "It is down"}}}
+	for format, x := range map[string]struct{ path, has string }{
+		"slack":   {"body.text", "Critical: It is down"},
+		"teams":   {`body.attachments.#(contentType=="application/vnd.microsoft.card.adaptive").content.body.1.inlines.0.text`, "Critical: It is down"},
+		"discord": {"request", "thread_id=7&wait=true DiscordBot (https://"},
+	} {
+		if err := (receiver{format: format, url: server.URL + "?thread_id=7"}).post(t.Context(), m); err != nil {
+			t.Fatal(err)
+		}
+		if got := <-requests; !strings.Contains(gjson.Get(got, x.path).String(), x.has) {
+			t.Errorf("%s gets %s", format, got)
 		}
 	}
 }

@@ -139,3 +139,26 @@ func TestBrokenReceiver(t *testing.T) {
 		})
 	}
 }
+
+func TestOpenProblemsAreRepeatedDaily(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.setNode("n1", object.NodeLost, inService)
+		w.setRevision(1, object.RevisionReverted)
+		w.pass(time.Hour - time.Second)
+		w.elect()
+		w.pass(25 * time.Hour)
+		w.expect("ops/url", "5 +revision/"+object.RevisionName("shop", 1), "65 +node/n1", "86465 =node/n1")
+	})
+}
+
+func TestBackupThatGetsWorseIsReportedAgain(t *testing.T) {
+	inWorld(t, func(w *world) {
+		b := object.Backup{Meta: meta(object.KindBackup, "all"), Spec: object.BackupSpec{Schedule: "0 * * * *"}, Status: object.BackupStatus{Good: time.Now(), Failure: "no space"}}
+		w.put(new(b))
+		w.pass(3 * time.Hour)
+		b.Status.Damage = "a pack is missing"
+		w.put(new(b))
+		w.pass(time.Minute)
+		w.expect("ops/url", "65 +backup/shop/all", "7205 +backup/shop/all", "10805 +backup/shop/all")
+	})
+}

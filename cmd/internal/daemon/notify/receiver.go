@@ -98,6 +98,9 @@ func (r receiver) request(ctx context.Context, method, address, contentType stri
 		return withoutURL(err)
 	}
 	request.Header.Set("User-Agent", "Berth")
+	if r.format == "discord" && method == http.MethodPost {
+		adaptToDiscord(request)
+	}
 	if contentType != "" {
 		request.Header.Set("Content-Type", contentType)
 	}
@@ -114,6 +117,14 @@ func (r receiver) request(ctx context.Context, method, address, contentType stri
 	}
 	wait, _ := time.ParseDuration(response.Header.Get("Retry-After") + "s") // Slack and Discord send seconds
 	return refusal{response.StatusCode, min(wait, longestRetryAfter)}
+}
+
+// adaptToDiscord sets the user agent that Discord requires, and makes it report a message that it has not saved.
+func adaptToDiscord(request *http.Request) {
+	request.Header.Set("User-Agent", fmt.Sprintf("DiscordBot (https://github.com/berthdev/berth, %d)", object.Format))
+	query := request.URL.Query()
+	query.Set("wait", "true")
+	request.URL.RawQuery = query.Encode()
 }
 
 // refusal is a response that is not a success.

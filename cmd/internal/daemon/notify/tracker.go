@@ -20,14 +20,17 @@ const (
 	recoveryTime = 3 * time.Minute
 	// undeliveredTime is how long a problem that is over waits for a receiver that is down.
 	undeliveredTime = 24 * time.Hour
+	// reminderTime is how often the open problems are reported again.
+	reminderTime = 24 * time.Hour
 	// mostRecorded limits the size of a notification's status. A new leader reports further problems again.
 	mostRecorded = 500
 )
 
 // tracked is a problem that exists, or whose end the receiver does not know yet.
 type tracked struct {
-	report problem.Report
-	past   bool // see Problem.Past
+	report      problem.Report
+	past        bool // see Problem.Past
+	titleIsNews bool
 
 	since      time.Time // when it became a problem of its own
 	due        time.Time // of its opening message; zero while it is the consequence of another problem
@@ -35,10 +38,20 @@ type tracked struct {
 	gone       time.Time // since when it has not existed
 	known      string    // the severity that the receiver has got; empty if none
 	knownTitle string
+	sent       time.Time // of its last message
 }
 
 // needsMessage reports whether the problem is new to the receiver, or has become more serious.
-func (t *tracked) needsMessage() bool { return weight(t.report.Severity) > weight(t.known) }
+func (t *tracked) needsMessage() bool {
+	hasOtherCause := t.titleIsNews && t.report.Severity == t.known && t.report.Title != t.knownTitle
+	return weight(t.report.Severity) > weight(t.known) || hasOtherCause
+}
+
+// needsAttention reports whether the receiver knows the problem, and it still fails.
+func (t *tracked) needsAttention() bool {
+	existsByItself := t.gone.IsZero() && !t.due.IsZero()
+	return existsByItself && t.known != "" && !t.past && t.report.Severity != problem.Info
+}
 
 func weight(severity string) int {
 	return slices.Index([]string{problem.Info, problem.Warning, problem.Critical}, severity)
@@ -48,10 +61,10 @@ func weight(severity string) int {
 type tracker struct{ problems map[string]*tracked }
 
 // newTracker continues after the messages of earlier leaders.
-func newTracker(open []object.ReportedProblem) *tracker {
+func newTracker(status object.NotificationStatus) *tracker {
 	k := &tracker{problems: map[string]*tracked{}}
-	for _, p := range open {
-		k.problems[p.Key] = &tracked{report: problem.Report{Key: p.Key}, known: p.Severity, knownTitle: p.Title, past: p.Past}
+	for _, p := range status.Open {
+		k.problems[p.Key] = &tracked{report: problem.Report{Key: p.Key}, known: p.Severity, knownTitle: p.Title, past: p.Past, sent: status.Sent}
 	}
 	return k
 }
@@ -71,6 +84,7 @@ func (k *tracker) observe(all []problem.Problem, now time.Time) {
 		isOwn[p.Key] = true
 		t := k.problems[p.Key]
 		t.report, t.past, t.due = p.Report(), p.Past, t.since.Add(p.Delay)
+		t.titleIsNews = p.TitleIsNews
 		t.confirmed = t.confirmed || !now.Before(t.due)
 	}
 	for key, t := range k.problems {
@@ -107,7 +121,7 @@ func (t *tracked) isOver(now time.Time) bool {
 
 // next returns the message that is due, which is empty if there is none.
 func (k *tracker) next(now time.Time) (m message) {
-	isDue := false
+	isDue, reminds := false, false
 	soon := now.Add(groupTime)
 	for _, t := range k.problems {
 		resolvedAt := t.gone.Add(resolveDelay)
@@ -120,27 +134,34 @@ func (k *tracker) next(now time.Time) (m message) {
 		case t.known != "" && !t.past && resolvesSoon:
 			m.Resolved = append(m.Resolved, problem.Report{Key: t.report.Key, Severity: t.known, Title: t.knownTitle})
 			isDue = isDue || !now.Before(resolvedAt)
+		case t.needsAttention():
+			m.StillOpen = append(m.StillOpen, t.report)
+			reminds = reminds || now.Sub(t.sent) >= reminderTime
 		}
 	}
-	if !isDue {
+	if !isDue && !reminds {
 		return message{}
+	}
+	if !reminds {
+		m.StillOpen = nil
 	}
 	worstFirst := func(a, b problem.Report) int {
 		return cmp.Or(weight(b.Severity)-weight(a.Severity), strings.Compare(a.Key, b.Key))
 	}
 	slices.SortFunc(m.Opened, worstFirst)
 	slices.SortFunc(m.Resolved, worstFirst)
+	slices.SortFunc(m.StillOpen, worstFirst)
 	return m
 }
 
 // delivered records that the receiver has accepted a message.
-func (k *tracker) delivered(m message) {
-	for _, r := range m.Opened {
+func (k *tracker) delivered(m message, now time.Time) {
+	for _, r := range slices.Concat(m.Opened, m.StillOpen) {
 		if k.problems[r.Key] == nil { // it has ended meanwhile
 			k.problems[r.Key] = &tracked{report: r}
 		}
 		t := k.problems[r.Key]
-		t.known, t.knownTitle = r.Severity, r.Title
+		t.known, t.knownTitle, t.sent = r.Severity, r.Title, now
 	}
 	for _, r := range m.Resolved {
 		delete(k.problems, r.Key)

@@ -104,7 +104,7 @@ func (w *world) setNode(name string, condition object.NodeCondition, spec object
 	w.put(&object.Node{Meta: object.Meta{Kind: object.KindNode, Name: name}, Spec: spec, Status: object.NodeStatus{Condition: condition}})
 }
 
-// expect compares the requests since its last call: their seconds, and the keys that they open (+) and resolve (-).
+// expect compares the requests since its last call: their seconds, and the keys that they open (+), repeat (=) and resolve (-).
 func (w *world) expect(address string, want ...string) {
 	w.t.Helper()
 	w.mu.Lock()
@@ -129,6 +129,9 @@ func (w *world) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		for _, p := range m.Resolved {
 			summary = append(summary, "-"+p.Key)
+		}
+		for _, p := range m.StillOpen {
+			summary = append(summary, "="+p.Key)
 		}
 		w.change(func() { status = cmp.Or(w.answers[r.Host], status) })
 	}

@@ -36,6 +36,9 @@ func (x *finder) backup(b *object.Backup) {
 	default:
 		return
 	}
+	if st.Damage != "" || monitor.StoreEmptied(b, x.Now) || overdue {
+		t.Rank, t.TitleIsNews = rankOutage, true
+	}
 	last := "No run has saved everything yet."
 	if !st.Good.IsZero() {
 		last = "The last complete backup began " + x.Ago(st.Good) + " ago."

@@ -2,6 +2,8 @@ package problem
 
 import (
 	"cmp"
+	"slices"
+	"time"
 
 	"github.com/berthdev/berth/cluster/monitor"
 	"github.com/berthdev/berth/cluster/object"
@@ -25,11 +27,26 @@ func (x *finder) failedRun(o *object.Job) {
 	} else if !st.Clock.Next.IsZero() {
 		t.Why += "\nIt runs next at " + x.Clock(st.Clock.Next) + "."
 	}
-	x.since(&t, run.Ended)
+	began := firstFailure(o, run)
+	x.since(&t, began)
 	ways := t.Ways
-	x.addLastChange(&t, o, run.Ended, st.Reason)
+	x.addLastChange(&t, o, began, st.Reason)
 	t.Ways = ways
 	x.add(o.Ref().String(), t)
+}
+
+// firstFailure returns the end of the oldest known run that has failed since the job's last success.
+func firstFailure(o *object.Job, last object.JobRun) time.Time {
+	first := last.Ended
+	for _, run := range slices.Backward(o.Status.Runs) {
+		if run.Phase == object.JobSucceeded {
+			break
+		}
+		if run.Phase == object.JobFailed && run.Ended.Before(first) {
+			first = run.Ended
+		}
+	}
+	return first
 }
 
 // missedRun adds the problem of a job for which a scheduled run did not start.

@@ -38,10 +38,11 @@ type Problem struct {
 	Page   string `json:"page,omitempty"` // the workload or ingress whose page has the evidence
 	Folded bool   `json:"folded,omitempty"`
 
-	Reverted   bool          `json:"-"` // it is a failed change that needs no action
-	Past       bool          `json:"-"` // it is something that has happened, so it expires instead of being resolved
-	Deliberate bool          `json:"-"` // a user has asked for this state
-	Delay      time.Duration `json:"-"` // how long it must last before a notification reports it
+	Reverted    bool          `json:"-"` // it is a failed change that needs no action
+	Past        bool          `json:"-"` // it is something that has happened, so it expires instead of being resolved
+	Deliberate  bool          `json:"-"` // a user has asked for this state
+	TitleIsNews bool          `json:"-"` // another title means another cause, which a notification reports
+	Delay       time.Duration `json:"-"` // how long it must last before a notification reports it
 
 	namespaces []string
 	cause      string // the key of the problem that explains it
