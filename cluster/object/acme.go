@@ -25,6 +25,7 @@ type ACMEOrder struct {
 	BlindFailures int           `json:"blind_failures,omitempty" older:"omit"` // those of Failures that followed a failed test of the path
 	RetryAt       time.Time     `json:"retry_at,omitzero" older:"omit"`        // the CA accepts no attempt before this time
 	Requested     bool          `json:"requested,omitempty" older:"omit"`      // a user or another node has asked for a new certificate
+	DNS           string        `json:"dns,omitempty" older:"omit"`            // a digest of the settings and the token of the attempt's DNS challenge
 }
 
 // ChallengePath says how far a node got when it requested a test challenge by the host's name. A higher value is
@@ -83,6 +84,8 @@ type ACMEAnswer struct {
 	Epoch uint64 `json:"epoch,omitempty" older:"omit"` // of the host; the node discards a certificate of another epoch
 	Test  string `json:"test,omitempty" older:"omit"`  // a key authorization that all ingress nodes answer
 	Renew bool   `json:"renew,omitempty" older:"omit"` // the certificate is due, whatever its age
+
+	DNS DNSAccess `json:"dns,omitzero" older:"omit"` // accompanies a granted claim for the DNS challenge
 }
 
 // ACMEChallenges are the key authorizations of the active orders for a host.

@@ -5,7 +5,7 @@ import "time"
 // IngressSpec leads requests from outside to services, by host and path, and forwards TCP and UDP ports.
 type IngressSpec struct {
 	Host      string        `json:"host,omitempty" hcl:"host" effect:"in_place" doc:"Host name to serve. A wildcard such as \"*.example\" matches one additional DNS label. If unset, the paths serve all hosts that no other ingress names."`
-	TLS       *IngressTLS   `json:"tls,omitempty" hcl:"tls,block" effect:"in_place" doc:"Enables HTTPS in addition to HTTP."`
+	TLS       *IngressTLS   `json:"tls,omitempty" hcl:"tls,block" later:"hostless" effect:"in_place" doc:"Enables HTTPS in addition to HTTP."`
 	Paths     []IngressPath `json:"paths,omitempty" hcl:"path,block" effect:"in_place" doc:"Routing rules by URL path. The longest matching path wins."`
 	Allow     []string      `json:"allow,omitempty" hcl:"allow" effect:"in_place" doc:"Client IP addresses or CIDR ranges to allow. Default: all clients."`
 	Deny      []string      `json:"deny,omitempty" hcl:"deny" effect:"in_place" doc:"Client IP addresses or CIDR ranges to refuse. This takes precedence over allow."`
@@ -13,12 +13,13 @@ type IngressSpec struct {
 	BasicAuth *BasicAuth    `json:"basic_auth,omitempty" hcl:"basic_auth,block" effect:"in_place" doc:"Requires HTTP basic authentication."`
 	Headers   *HeaderRules  `json:"headers,omitempty" hcl:"headers,block" effect:"in_place" doc:"Sets and removes HTTP headers."`
 	BodyLimit Bytes         `json:"body_limit,omitempty" hcl:"body_limit" effect:"in_place" doc:"Maximum size of a request body. Larger requests get status 413. Default: no limit."`
-	Gzip      bool          `json:"gzip,omitempty" hcl:"gzip" effect:"in_place" doc:"Compresses responses for clients that accept gzip."`
+	Gzip      bool          `json:"gzip,omitempty" hcl:"gzip" effect:"in_place" doc:"Compresses responses for clients that accept gzip or zstd."`
 
 	Ports           []IngressPort `json:"ports,omitempty" hcl:"port,block" effect:"in_place" doc:"TCP or UDP ports of the ingress nodes to forward to services. An ingress with only port blocks claims no host name."`
 	CORS            *CORS         `json:"cors,omitempty" hcl:"cors,block" effect:"in_place" doc:"Allows web pages of other origins to send requests (cross-origin resource sharing)."`
 	ConnectionLimit int           `json:"connection_limit,omitempty" hcl:"connection_limit" effect:"in_place" doc:"Maximum number of concurrent HTTP requests and TCP connections of each client IP address, on each ingress node. Default: no limit."`
 	ErrorPage       string        `json:"error_page,omitempty" hcl:"error_page" effect:"in_place" doc:"HTML page of up to 64 KiB that browsers get with status 502, 503 or 504 when no pod answers. It never replaces the response of a pod."`
+	ShareWith       []string      `json:"share_with,omitempty" hcl:"share_with" effect:"in_place" doc:"Namespaces whose ingresses may serve hosts below this wildcard host, and use its certificate instead of ordering their own. In a name, * matches any text. Only administrators can set it."`
 }
 
 // IngressTLS says where the certificate comes from.
@@ -36,8 +37,9 @@ const (
 
 // ACME is an account at a certificate authority.
 type ACME struct {
-	Email     string `json:"email,omitempty" hcl:"email" doc:"Contact email address for the CA."`
-	Directory string `json:"directory" hcl:"directory" default:"https://acme-v02.api.letsencrypt.org/directory" host:"other" doc:"URL of the CA's ACME directory."`
+	Email     string   `json:"email,omitempty" hcl:"email" doc:"Contact email address for the CA."`
+	Directory string   `json:"directory" hcl:"directory" default:"https://acme-v02.api.letsencrypt.org/directory" host:"other" doc:"URL of the CA's ACME directory."`
+	DNS       *ACMEDNS `json:"dns,omitempty" hcl:"dns,block" doc:"Uses the DNS challenge, which works for wildcards and for hosts that the CA cannot reach."`
 }
 
 // IngressPath leads the requests of a path to a service, or several by weight.
@@ -59,6 +61,7 @@ type IngressPath struct {
 	Sticky         *Sticky          `json:"sticky,omitempty" hcl:"sticky,block" doc:"Enables sticky sessions: a cookie keeps each client on the same pod."`
 	Buffer         bool             `json:"buffer,omitempty" hcl:"buffer" doc:"Receives the body of a request before it is sent to a pod, so that slow clients occupy no worker. gRPC calls and WebSockets are never buffered."`
 	KeepAssets     bool             `json:"keep_assets,omitempty" hcl:"keep_assets" doc:"Serves a script, style sheet, font or image that a pod lacks from another running version. Public and immutable scripts, style sheets and fonts also remain available after their release."`
+	LongPoll       bool             `json:"long_poll,omitempty" hcl:"long_poll" doc:"Declares that responses are slow on purpose, so that delays, timeouts and abandoned requests raise no alarm."`
 }
 
 // IngressBackend is one of several services behind a path.
@@ -124,6 +127,7 @@ type IngressCertificate struct {
 	Former   string `json:"former,omitempty" older:"omit"`   // digest of the certificate that serves meanwhile, which Expires then describes
 	Plain    bool   `json:"plain,omitempty" older:"omit"`    // plain HTTP serves meanwhile, without a redirect
 	Renewing bool   `json:"renewing,omitempty" older:"omit"` // a new one was requested, and no attempt has succeeded yet
+	Wildcard string `json:"wildcard,omitempty" older:"omit"` // the shared host whose certificate it uses
 }
 
 // IngressNode is a node that has the label of ingress nodes.

@@ -34,3 +34,28 @@ func TestFixedResponseIsValidated(t *testing.T) {
 		}
 	}
 }
+
+func TestSiteSettingsAreValidated(t *testing.T) {
+	withDNS := func(dns *ACMEDNS) *IngressTLS {
+		return &IngressTLS{ACME: &ACME{Directory: "https://ca.example", DNS: dns}}
+	}
+	for want, spec := range map[string]IngressSpec{
+		"":                     {TLS: &IngressTLS{Secret: "origin"}},
+		"the maximum is 65536": {ErrorPage: strings.Repeat("x", 65537)},
+		"needed with acme":     {TLS: withDNS(nil)},
+		"Add a dns block":      {Host: "*.example", TLS: withDNS(nil)},
+		"belong to provider":   {Host: "*.example", TLS: withDNS(&ACMEDNS{Provider: DNSCloudflare, Secret: "dns", Server: "ns1"})},
+		"TSIG key":             {Host: "*.example", TLS: withDNS(&ACMEDNS{Provider: DNSRFC2136, Secret: "dns", Server: "[2001:db8::1]:53"})},
+		"Only a wildcard":      {Host: "a.example", ShareWith: []string{"pr-*"}},
+		"name of a namespace":  {Host: "*.example", ShareWith: []string{"pr-["}},
+	} {
+		spec.Paths = []IngressPath{{Path: "/", Match: "prefix", Protocol: "http", Timeout: 1, ConnectTimeout: 1, Service: "web"}}
+		var got string
+		for _, d := range Validate(&Ingress{Meta: Meta{Kind: KindIngress, Namespace: "default", Name: "shop"}, Spec: spec}) {
+			got += d.Detail
+		}
+		if (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -34,6 +34,7 @@ type NetworkSpec struct {
 	KeyGeneration int      `json:"key_generation,omitempty" hcl:"key_generation" effect:"in_place" doc:"Whenever this number changes, every node replaces its WireGuard key."`
 
 	TrustedProxies []string `json:"trusted_proxies,omitempty" hcl:"trusted_proxies" effect:"in_place" doc:"IP addresses or CIDR ranges of HTTP proxies in front of the ingress nodes. For a load balancer that forwards TCP, use proxy_protocol instead. Their X-Forwarded-For, X-Forwarded-Proto and X-Forwarded-Host headers are kept; those of other clients are replaced."`
+	ProxyHeaders   string   `json:"proxy_headers,omitempty" hcl:"proxy_headers" enum:",all,client" effect:"in_place" doc:"Which headers of trusted_proxies are kept. client keeps only X-Forwarded-For and X-Forwarded-Proto, for a CDN that passes on a visitor's own X-Forwarded-Host. Default: all."`
 	ProxyProtocol  []string `json:"proxy_protocol,omitempty" hcl:"proxy_protocol" effect:"in_place" doc:"IP addresses or CIDR ranges of TCP load balancers in front of the ingress nodes. Their connections to HTTP, HTTPS and forwarded TCP ports must begin with a PROXY protocol header, which names the client."`
 	DrainDelay     Duration `json:"drain_delay,omitzero" hcl:"drain_delay" effect:"in_place" doc:"Time that load balancers need to notice a change in the health check of an ingress node. The drain of such a node waits this long. If it is unset or 0s, the time is 15s."`
 

@@ -8,7 +8,7 @@ import (
 // NotificationSpec says where the masters report problems.
 type NotificationSpec struct {
 	Secret     string   `json:"secret" hcl:"secret,required" effect:"in_place" doc:"Name of a secret in the same namespace. Messages are posted to the URL in its key \"url\". The URL in the optional key \"heartbeat_url\" is requested every minute while the masters have a leader."`
-	Format     string   `json:"format" hcl:"format,required" enum:"slack,discord,text,json" effect:"in_place" doc:"Format of the messages."`
+	Format     string   `json:"format" hcl:"format,required" enum:"slack,discord,teams,text,json" effect:"in_place" doc:"Format of the messages. slack also suits Mattermost, teams is for the workflows of Microsoft Teams, and text suits ntfy."`
 	Namespaces []string `json:"namespaces,omitempty" hcl:"namespaces" effect:"in_place" doc:"Reports only the problems of these namespaces, in whose names * matches any text. If unset, all problems are reported, including those of masters and nodes."`
 }
 
@@ -51,7 +51,7 @@ func (o *Notification) SecretRef() Ref {
 	return Ref{Kind: KindSecret, Namespace: o.Namespace, Name: o.Spec.Secret}
 }
 
-var notifiedNamespace = regexp.MustCompile(`^[a-z0-9*-]+$`)
+var namespaceGlob = regexp.MustCompile(`^[a-z0-9*-]+$`)
 
 func (s *NotificationSpec) check(c *checker, at *step) {
 	if !IsName(s.Secret) {
@@ -60,9 +60,13 @@ func (s *NotificationSpec) check(c *checker, at *step) {
 	if s.Namespaces != nil && len(s.Namespaces) == 0 {
 		c.fail(at.to("namespaces"), "Empty list", "The notification would report nothing. To report all problems, leave namespaces out.")
 	}
-	for _, name := range s.Namespaces {
-		if !notifiedNamespace.MatchString(name) {
-			c.fail(at.to("namespaces"), "Invalid namespace", "%q is not the name of a namespace. Use lower-case letters, digits and hyphens, and * for any text.", name)
+	c.namespacePatterns(s.Namespaces, at.to("namespaces"))
+}
+
+func (c *checker) namespacePatterns(names []string, at *step) {
+	for _, name := range names {
+		if !namespaceGlob.MatchString(name) {
+			c.fail(at, "Invalid namespace", "%q is not the name of a namespace. Use lower-case letters, digits and hyphens, and * for any text.", name)
 		}
 	}
 }

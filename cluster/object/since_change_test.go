@@ -35,7 +35,8 @@ func laterWords(r *rand.Rand) (words []string) {
 	}
 	slices.Sort(words)
 	r.Shuffle(len(words), func(i, j int) { words[i], words[j] = words[j], words[i] })
-	return words[:len(words)/20]
+	// Format 1 cannot have lacked the host while it required one with tls.
+	return slices.DeleteFunc(words[:len(words)/20], func(word string) bool { return word == "IngressSpec.host" })
 }
 
 // What a client of the first format reads of an object has only what that format knows,

@@ -47,12 +47,18 @@ type Statistics struct {
 	// Until is when the list was made. A node repeats a list until it gets an answer, and the leader counts it once.
 	Until   time.Time `json:"until"`
 	Samples []Sample  `json:"samples"`
+
+	// A node that sets CountsPaths also reports the requests since its previous list by path.
+	CountsPaths bool         `json:"counts_paths,omitempty" older:"omit"`
+	Paths       []PathSample `json:"paths,omitempty" older:"omit"`
 }
 
 // IngressErrors says that an ingress keeps answering with 5xx, or too late.
-// The counts are those that led to this conclusion.
+// The counts begin at Since, and are updated every minute while requests fail.
 type IngressErrors struct {
 	Since    time.Time `json:"since,omitzero"`
 	Requests uint64    `json:"requests,omitempty"`
 	Failed   uint64    `json:"failed,omitempty"`
+
+	Detail *ErrorDetail `json:"detail,omitempty" older:"omit"`
 }

@@ -261,17 +261,10 @@ func (i *IngressSpec) check(c *checker, at *step) {
 	}
 	c.prefixes(i.Allow, at.to("allow"))
 	c.prefixes(i.Deny, at.to("deny"))
-	if t := i.TLS; t != nil {
-		here := at.to("tls")
-		switch {
-		case (t.Secret == "") == (t.ACME == nil):
-			c.fail(here, "Not one certificate", "tls must have exactly one of secret = … and acme { … }.")
-		case i.Host == "":
-			c.fail(at.to("host"), "Missing attribute", "A certificate is for a host: \"host\" is needed with tls.")
-		case t.ACME != nil && strings.HasPrefix(i.Host, "*."):
-			c.fail(here.to("acme"), "No certificate for a wildcard", "A CA validates hosts one by one over HTTP or TLS; name the hosts, or use a secret.")
-		}
+	if i.TLS != nil {
+		i.checkTLS(c, at)
 	}
+	i.checkSharing(c, at)
 	if r := i.RateLimit; r != nil && (r.Requests < 1 || r.Per <= 0) {
 		c.fail(at.to("rate_limit"), "Invalid rate", "requests must be at least 1, and per must be greater than 0s.")
 	}
