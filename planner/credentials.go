@@ -18,8 +18,11 @@ func (c *check) checkCredentials(p *object.Plan) {
 		x := p.Changes[i].Ref
 		for _, k := range object.Credentials(p.Changes[i].After.Object) {
 			effect, user := "the check cannot be measured", k.SecretKey.String()
-			if x.Kind == object.KindNotification {
+			switch x.Kind {
+			case object.KindNotification:
 				effect, user = "no message can be sent", "the notification"
+			case object.KindIngress:
+				effect, user = "no certificate can be ordered", "the dns block"
 			}
 			s, ok := c.after.Get(k.Secret).(*object.Secret)
 			if !ok {

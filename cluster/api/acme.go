@@ -49,16 +49,29 @@ func (s *Server) postACME(ctx context.Context, r object.ACMERequest) (*answer[ob
 	return out, err
 }
 
-type renewalInput struct {
+type ingressInput struct {
 	Namespace string `path:"namespace"`
 	Name      string `path:"name"`
 }
 
-// postIngressRenewal requests a new certificate for a caller that may write the ingress.
-func (s *Server) postIngressRenewal(ctx context.Context, in *renewalInput) (*answer[object.IngressCertificate], error) {
-	ref := object.Ref{Kind: object.KindIngress, Namespace: in.Namespace, Name: in.Name}
-	who, out := identityOf(ctx), &answer[object.IngressCertificate]{}
-	_, err := s.committer(ctx).Propose(ctx, who.Author(), "requested a new certificate", func(v *state.Snapshot, c *object.Changeset) (err error) {
+func (in *ingressInput) ref() object.Ref {
+	return object.Ref{Kind: object.KindIngress, Namespace: in.Namespace, Name: in.Name}
+}
+
+// postIngressRenewal requests a new certificate.
+func (s *Server) postIngressRenewal(ctx context.Context, in *ingressInput) (*answer[object.IngressCertificate], error) {
+	out := &answer[object.IngressCertificate]{}
+	err := s.changeIngress(ctx, in.ref(), "requested a new certificate", func(v *state.Snapshot, c *object.Changeset, ingress *object.Ingress) (err error) {
+		out.Body, err = s.entrance(v).Renew(c, ingress)
+		return err
+	})
+	return out, err
+}
+
+// changeIngress proposes a change for a caller that may write the ingress.
+func (s *Server) changeIngress(ctx context.Context, ref object.Ref, reason string, change func(*state.Snapshot, *object.Changeset, *object.Ingress) error) error {
+	who := identityOf(ctx)
+	_, err := s.committer(ctx).Propose(ctx, who.Author(), reason, func(v *state.Snapshot, c *object.Changeset) error {
 		r := s.readerAt(ctx, v)
 		if err := r.MayWrite(ref); err != nil {
 			return err
@@ -67,13 +80,13 @@ func (s *Server) postIngressRenewal(ctx context.Context, in *renewalInput) (*ans
 		if !ok {
 			return r.NotFound(ref)
 		}
-		if out.Body, err = s.entrance(v).Renew(c, ingress); err != nil {
+		if err := change(v, c, ingress); err != nil {
 			return err
 		}
 		c.Expect = append(c.Expect, r.May.Used()...)
 		return who.Expect(v, c)
 	})
-	return out, err
+	return err
 }
 
 type challengesInput struct {

@@ -133,7 +133,7 @@ func columnsOf(method, path string) (columns []string, reason string) {
 		return nil, "it writes only the records of images, which no configuration declares"
 	case "PUT /v1/namespaces/{namespace}/volumes/{name}/snapshots/{snapshot}":
 		return nil, "it sends an archive to nodes"
-	case "POST /v1/namespaces/{namespace}/backups/{name}/runs", "POST /v1/namespaces/{namespace}/ingresses/{name}/renew":
+	case "POST /v1/namespaces/{namespace}/backups/{name}/runs", "POST /v1/namespaces/{namespace}/ingresses/{name}/renew", "POST /v1/namespaces/{namespace}/ingresses/{name}/resolve":
 		return nil, "it records a request in a status, and changes no configuration"
 	case "POST /v1/namespaces/{namespace}/notifications/{name}/test":
 		return nil, "it only sends a message"

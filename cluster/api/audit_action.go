@@ -88,6 +88,7 @@ var actions = map[string]action{
 	runRoute:     {name: "backup run"}, // or backup verify
 
 	"POST " + notificationTestPath: {name: "notification test"},
+	"POST " + ingressResolvePath:   {name: "status resolve"},
 
 	"POST /v1/work/{queue}": {name: "work", reads: true},
 	"PUT /v1/work/{id}":     {name: "work"},

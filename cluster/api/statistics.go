@@ -33,6 +33,9 @@ type statisticsInput struct {
 }
 
 func (s *Server) getStatistics(ctx context.Context, in *statisticsInput) (*answer[object.Statistics], error) {
+	if err := requireFormat(ctx, object.StatisticsSince); err != nil {
+		return nil, err
+	}
 	ref := object.Ref{Kind: object.Kind(in.Kind), Namespace: in.Namespace, Name: in.Name}
 	hasStatistics := ref.Kind == object.KindIngress || ref.Kind == object.KindPod || ref.Kind.HasPods()
 	if !hasStatistics {
@@ -44,6 +47,15 @@ func (s *Server) getStatistics(ctx context.Context, in *statisticsInput) (*answe
 	}
 	samples, err := s.statistics.Query(ctx, statistics.NamesOf(s.Cluster.Snapshot(), o), since.Truncate(time.Minute))
 	return &answer[object.Statistics]{Body: object.Statistics{Until: s.Now().UTC(), Samples: samples}}, err
+}
+
+// requireFormat refuses a caller whose format has none of the fields of a route's response.
+func requireFormat(ctx context.Context, since int) error {
+	if identityOf(ctx).Format >= since {
+		return nil
+	}
+	hint := fmt.Sprintf("Send the header %s: %d.", object.FormatHeader, object.Format)
+	return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("this route needs format %d or later", since), Hint: hint}
 }
 
 // readablePast returns an object that the caller may read, and how far back the caller may read its records if it wants

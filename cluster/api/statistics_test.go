@@ -61,3 +61,31 @@ func TestWhoReadsStatisticsAndAccessLogs(t *testing.T) {
 		}
 	}
 }
+
+func TestWhoReadsPathsAndResolvesErrors(t *testing.T) {
+	w := newWorld(t, "m1")
+	site := &object.Ingress{Meta: object.Meta{Kind: object.KindIngress, Namespace: "default", Name: "site"}}
+	site.Status.Errors.Since = time.Now()
+	w.write(site)
+	w.write(grant("reader", "reader", object.MayRead, "default"))
+	w.write(grant("writer", "writer", object.MayWrite, "default"))
+	for _, x := range []struct {
+		user            string
+		reads, resolves bool
+	}{{"stranger", false, false}, {"reader", true, false}, {"writer", true, true}} {
+		c := w.as(x.user, "user")
+		if _, err := c.IngressPaths(t.Context(), "default", "site"); (err == nil) != x.reads {
+			t.Errorf("%s reads the paths: %v", x.user, err)
+		}
+		_, err := c.ResolveIngressErrors(t.Context(), "default", "site")
+		stored, _ := client.Get[*object.Ingress](t.Context(), w.as("root", "admin"), site.Ref())
+		if (err == nil) != x.resolves || stored.Status.Errors.Since.IsZero() != x.resolves {
+			t.Errorf("%s leaves %+v: %v", x.user, stored.Status.Errors, err)
+		}
+	}
+
+	status, body, _ := w.raw(w.identity("root", "admin"), w.addrs[0], "GET", "/v1/namespaces/default/statistics?kind=ingress&name=site", nil, object.FormatHeader, "")
+	if status == http.StatusOK || !strings.Contains(string(body), "Send the header Berth-Format") {
+		t.Errorf("a client without a format gets %d %s", status, body)
+	}
+}

@@ -23,6 +23,24 @@ func (c *Client) Statistics(ctx context.Context, of object.Ref, since time.Time)
 	return out, err
 }
 
+func needsPaths(what string) func() object.Need {
+	return func() object.Need { return object.Need{Format: object.PathsSince, What: what} }
+}
+
+// IngressPaths returns the requests for each path of an ingress, for up to two hours. A new leader starts without any.
+func (c *Client) IngressPaths(ctx context.Context, namespace, name string) (object.PathStatistics, error) {
+	var out object.PathStatistics
+	err := c.request(ctx, call{method: http.MethodGet, path: "/v1/namespaces/" + namespace + "/ingresses/" + name + "/paths", needs: needsPaths("a list of paths")}, nil, &out)
+	return out, err
+}
+
+// ResolveIngressErrors ends the problem of an ingress that answers with errors or slowly, and returns it.
+func (c *Client) ResolveIngressErrors(ctx context.Context, namespace, name string) (object.IngressErrors, error) {
+	var out object.IngressErrors
+	err := c.request(ctx, call{method: http.MethodPost, path: "/v1/namespaces/" + namespace + "/ingresses/" + name + "/resolve", needs: needsPaths("berth status --resolve")}, nil, &out)
+	return out, err
+}
+
 // AccessLog reads the requests that one node has logged for an ingress, as JSON lines. It ignores the options Container
 // and Previous. The caller closes it.
 func (c *Client) AccessLog(ctx context.Context, ingress object.Ref, node string, o LogOptions) (io.ReadCloser, error) {

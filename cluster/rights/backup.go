@@ -70,7 +70,7 @@ func secretsUsedBy(o object.Object) (refs []object.Ref) {
 	case *object.Backup:
 		return []object.Ref{o.SecretRef()}
 	case *object.Ingress:
-		return o.SecretRefs()
+		refs = o.SecretRefs()
 	}
 	if t := object.TemplateOf(o); t != nil {
 		refs = t.ReadRefs(o.Head().Namespace)

@@ -28,3 +28,15 @@ func (x *View) forwardsPorts(before object.Object, after *object.Ingress) []*Mis
 	}
 	return out
 }
+
+// sharesWildcard returns the missing right to open a wildcard to further namespaces.
+func (x *View) sharesWildcard(before object.Object, after *object.Ingress) *Missing {
+	var approved []string
+	if was, ok := before.(*object.Ingress); ok && was.Spec.Host == after.Spec.Host {
+		approved = was.Spec.ShareWith
+	}
+	if !slices.ContainsFunc(after.Spec.ShareWith, func(name string) bool { return !slices.Contains(approved, name) }) {
+		return nil
+	}
+	return x.Need(after.Ref(), "change", administer, "share_with lets other namespaces serve the hosts of "+after.Spec.Host)
+}

@@ -364,6 +364,7 @@ func (x *View) beyond(c *object.PlannedChange, changes []object.PlannedChange) [
 	}
 	if o, ok := o.(*object.Ingress); ok {
 		out = append(out, x.forwardsPorts(c.Before.Object, o)...)
+		out = append(out, x.sharesWildcard(c.Before.Object, o))
 		if len(o.Spec.Paths) == 0 {
 			return out // it claims no host
 		}
@@ -374,7 +375,8 @@ func (x *View) beyond(c *object.PlannedChange, changes []object.PlannedChange) [
 			out = append(out, x.Need(o.Ref(), "create", object.Right{May: object.MayWrite, Kind: object.KindIngress}, "without a host it gets the requests for all hosts that no other ingress names"))
 		}
 		for other := range state.All[*object.Ingress](x.v, object.KindIngress) {
-			if other.Namespace != o.Namespace && sameHost(other.Spec.Host, o.Spec.Host) {
+			isShared := other.SharesWith(o.Namespace) && other.Spec.Host != o.Spec.Host
+			if other.Namespace != o.Namespace && sameHost(other.Spec.Host, o.Spec.Host) && !isShared {
 				out = append(out, x.Need(o.Ref(), "create", on(object.MayWrite, other.Ref()), "requests for "+o.Spec.Host+" belong to another namespace"))
 			}
 		}

@@ -163,6 +163,16 @@ groups:
           summary: "Ingress {{ $labels.namespace }}/{{ $labels.name }} keeps answering with a 5xx status, or too late."
           runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthingressfailing
 
+      - alert: BerthIngressDegraded
+        expr: max without (instance, master) (berth_ingress_degraded) == 1
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Ingress {{ $labels.namespace }}/{{ $labels.name }} has become slow, or fails requests that are not known to have worked."
+          runbook_url: https://github.com/berthdev/berth/blob/main/docs/troubleshooting.md#berthingressdegraded
+
       - alert: BerthOOMKill
         expr: time() - max without (instance, master) (berth_workload_oom_kill_timestamp_seconds) <= 3600
         for: 1m

@@ -57,6 +57,8 @@ type Config struct {
 	Traffic func() []object.SetTraffic
 	// Requests returns the same counters by replica set and by ingress, for the statistics. Optional.
 	Requests func() map[object.Ref]object.Sample
+	// Paths returns the requests of the ingress by path since its last call, for alarms. Optional.
+	Paths func() []object.PathSample
 	// AccessLogs is the directory with the access logs of the ingress. Optional.
 	AccessLogs string
 	// Tools apply the cluster's network on this node, in this order. Without any, the node is not

@@ -27,6 +27,7 @@ const resyncPause = 500 * time.Millisecond
 type reporter struct {
 	samples  samples.Recorder
 	requests func() map[object.Ref]object.Sample // Config.Requests
+	paths    func() []object.PathSample          // Config.Paths
 
 	node    string
 	labels  map[string]string
@@ -352,6 +353,10 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 	status := r.status
 	r.status = nil
 	takesSamples := r.format >= object.StatisticsSince
+	var paths func() []object.PathSample
+	if r.format >= object.PathsSince {
+		paths = r.paths
+	}
 	r.mu.Unlock()
 	if r.resync {
 		report.Inventory = r.inventory()
@@ -363,7 +368,7 @@ func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {
 		r.samples.CountRequests(report.Time, r.requests())
 	}
 	if takesSamples {
-		report.Statistics = r.samples.Next(report.Time)
+		report.Statistics = r.samples.Next(report.Time, paths)
 	}
 
 	for _, ref := range slices.SortedFunc(maps.Keys(sent), object.Ref.Compare) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -26,8 +25,14 @@ type Certificates interface {
 
 // acmeSite is what the view says about the certificate of a host.
 type acmeSite struct {
-	account object.ACME
+	account object.ACME // without the dns block, which comes from the masters with each order
+	usesDNS bool
 	status  object.IngressCertificate
+}
+
+func acmeSiteOf(in *object.Ingress) *acmeSite {
+	how := in.Spec.TLS.ACME
+	return &acmeSite{object.ACME{Email: how.Email, Directory: how.Directory}, how.DNS != nil, in.Status.Certificate}
 }
 
 // acmeHosts runs a renewal for each host that uses ACME.
@@ -72,6 +77,7 @@ func (a *acmeHosts) setHosts(ctx context.Context, sites map[string]acmeSite) (lo
 	}
 	for host, site := range sites {
 		if r := a.hosts[host]; r != nil {
+			r.usesDNS.Store(site.usesDNS)
 			r.notice(site.status)
 			continue
 		}
@@ -100,7 +106,7 @@ func (a *acmeHosts) prune() {
 	a.issuer.files.Lock()
 	defer a.issuer.files.Unlock()
 	for _, dir := range a.issuer.dir.siteDirs() {
-		if a.renewalOf(filepath.Base(dir)) != nil {
+		if a.renewalOf(hostOfDir(dir)) != nil {
 			continue
 		}
 		if err := os.RemoveAll(dir); err != nil {

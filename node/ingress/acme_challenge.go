@@ -59,7 +59,7 @@ func (s solver) CleanUp(context.Context, acme.Challenge) error {
 // challenge answers the request if it is an open ACME challenge of any node, and reports whether it was.
 func (a *acmeHosts) challenge(w http.ResponseWriter, q *http.Request) bool {
 	token, ok := strings.CutPrefix(q.URL.Path, challengePath)
-	if !ok || q.TLS != nil || q.Method != http.MethodGet {
+	if !ok || q.Method != http.MethodGet {
 		return false
 	}
 	r := a.renewalOf(cleanHost(q.Host))

@@ -64,6 +64,8 @@ func (d acmeDir) siteDirs() []string {
 	return dirs
 }
 
+func hostOfDir(dir string) string { return strings.Replace(filepath.Base(dir), fileName("*"), "*", 1) }
+
 // otherSites is like site, for the stored certificates of a host from other CAs.
 func (d acmeDir) otherSites(how object.ACME, host string) (sites []string) {
 	cas, _ := os.ReadDir(d.certificates()) // it is missing before the first certificate

@@ -105,9 +105,7 @@ func (a *account) register(ctx context.Context, c *acme.Client) (acme.Account, e
 }
 
 // obtain orders a certificate with a new key. old is the certificate that it replaces, or nil.
-func (i *issuer) obtain(ctx context.Context, via http.RoundTripper, how object.ACME, host string, old *tls.Certificate, s acmez.Solver) (none object.KeyPair, err error) {
-	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
-	defer cancel()
+func (i *issuer) obtain(ctx context.Context, via http.RoundTripper, how object.ACME, host string, old *tls.Certificate, solvers map[string]acmez.Solver) (none object.KeyPair, err error) {
 	c, err := i.client(how)
 	if err != nil {
 		return none, err
@@ -136,7 +134,7 @@ func (i *issuer) obtain(ctx context.Context, via http.RoundTripper, how object.A
 	if directory, err := c.GetDirectory(ctx); err == nil && directory.RenewalInfo != "" && old != nil {
 		order.Replaces = old.Leaf
 	}
-	orders := acmez.Client{Client: c, ChallengeSolvers: map[string]acmez.Solver{acme.ChallengeTypeHTTP01: s}}
+	orders := acmez.Client{Client: c, ChallengeSolvers: solvers}
 	chains, err := orders.ObtainCertificate(ctx, order)
 	if order.Replaces != nil && mayRefuseReplacement(err) {
 		order.Replaces = nil
@@ -174,12 +172,12 @@ func (i *issuer) renewalTime(ctx context.Context, how object.ACME, leaf *x509.Ce
 	return info.SelectedTime, err == nil
 }
 
-// explainOrder returns the cause of a failed order, without the steps that led to it.
-func explainOrder(err error) string {
+// explainOrder returns the cause of a failed order, without the steps that led to it. premise introduces a failed validation.
+func explainOrder(err error, premise string) string {
 	if p, ok := errors.AsType[acme.Problem](err); ok && p.Detail != "" {
 		switch p.Type {
 		case acme.ProblemTypeConnection, acme.ProblemTypeDNS, acme.ProblemTypeUnauthorized:
-			return "the host must lead to port 80 of the ingress nodes, but the CA reports: " + p.Detail
+			return premise + ", but the CA reports: " + p.Detail
 		}
 		return "the CA reports: " + p.Detail
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -40,10 +41,12 @@ type renewal struct {
 	wake     chan struct{}
 	status   object.IngressCertificate // as in the last view; guarded by acmeHosts.mu
 
-	served     atomic.Pointer[tls.Certificate]
-	other      atomic.Pointer[tls.Certificate] // from the former CA, until there is one to serve
-	unreported atomic.Pointer[string]          // the last failure, unless the masters have it
-	challenges challenges
+	served      atomic.Pointer[tls.Certificate]
+	other       atomic.Pointer[tls.Certificate] // from the former CA, until there is one to serve
+	unreported  atomic.Pointer[string]          // the last failure, unless the masters have it
+	usesDNS     atomic.Bool
+	placeholder func() (*tls.Certificate, error)
+	challenges  challenges
 
 	// Only run uses these.
 	pair     object.KeyPair
@@ -57,7 +60,10 @@ type renewal struct {
 }
 
 func newRenewal(cfg *Config, i *issuer, host string, site acmeSite, cancel context.CancelCauseFunc) *renewal {
-	return &renewal{host: host, account: site.account, status: site.status, selfTest: cfg.SelfTest, masters: cfg.Certificates, issuer: i, log: cfg.Logger.With("host", host), cancel: cancel, wake: make(chan struct{}, 1)}
+	r := &renewal{host: host, account: site.account, status: site.status, selfTest: cfg.SelfTest, masters: cfg.Certificates, issuer: i, log: cfg.Logger.With("host", host), cancel: cancel, wake: make(chan struct{}, 1)}
+	r.usesDNS.Store(site.usesDNS)
+	r.placeholder = sync.OnceValues(func() (*tls.Certificate, error) { return newPlaceholder(host) })
+	return r
 }
 
 // load serves the stored certificate, or else one from the host's former CA.
@@ -158,7 +164,7 @@ func (r *renewal) step(ctx context.Context) time.Duration {
 	case ctx.Err() != nil:
 		return 0
 	case due && (answer.Granted || excluded || err != nil && r.expiresSoon()):
-		r.order(ctx, answer.Granted)
+		r.order(ctx, answer)
 		return 0
 	case err != nil && !excluded:
 		r.log.Debug("cannot compare the certificate with that of the masters", "error", err)
@@ -209,11 +215,10 @@ func (r *renewal) share(ctx context.Context, q object.ACMERequest) (object.ACMEA
 	return r.masters.ShareCertificate(ctx, q)
 }
 
-// order makes one attempt to get a certificate, which the next step gives to the masters. shared says whether
-// they have granted the order.
-func (r *renewal) order(ctx context.Context, shared bool) {
+// order makes one attempt to get a certificate, which the next step gives to the masters.
+func (r *renewal) order(ctx context.Context, grant object.ACMEAnswer) {
 	retry := &retryAfter{RoundTripper: r.issuer.http.Transport}
-	pair, err := r.issuer.obtain(ctx, retry, r.account, r.host, r.served.Load(), solver{r, shared})
+	pair, err := r.obtain(ctx, retry, grant)
 	if err == nil {
 		r.obtained = time.Now()
 		err = r.adopt(ctx, pair)
@@ -225,9 +230,9 @@ func (r *renewal) order(ctx context.Context, shared bool) {
 		return
 	}
 	r.log.Error("cannot get a certificate; retrying", "error", err)
-	text := fmt.Sprintf("%.600s", explainOrder(err))
+	text := fmt.Sprintf("%.600s", err)
 	r.retryAt = retry.until
-	if shared {
+	if grant.Granted {
 		report := object.ACMERequest{Failure: text}
 		if r.epoch != 0 { // older masters know neither field
 			report.RetryAfter = object.Duration(max(0, time.Until(retry.until)))

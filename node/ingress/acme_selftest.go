@@ -19,16 +19,20 @@ const (
 	selfTestTimeout = 2500 * time.Millisecond
 )
 
-// testPath requests the masters' test challenge as a CA would, but follows no redirect. A failure proves nothing,
-// because many networks do not let a node reach its own public address.
+// testPath requests the masters' test challenge as a CA would, and again over HTTPS after a redirect. A failure
+// proves nothing, because many networks do not let a node reach its own public address.
 func (r *renewal) testPath(ctx context.Context, authorization string) object.ChallengePath {
-	if r.selfTest == nil || authorization == "" {
+	if r.selfTest == nil || authorization == "" || r.usesDNS.Load() {
 		return 0
 	}
 	ctx, cancel := context.WithTimeout(ctx, selfTestTimeout)
 	defer cancel()
+	return r.requestChallenge(ctx, "http", authorization)
+}
+
+func (r *renewal) requestChallenge(ctx context.Context, scheme, authorization string) object.ChallengePath {
 	token, _, _ := strings.Cut(authorization, ".")
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+r.host+challengePath+token, nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+"://"+r.host+challengePath+token, nil)
 	if err != nil {
 		return 0
 	}
@@ -42,6 +46,9 @@ func (r *renewal) testPath(ctx context.Context, authorization string) object.Cha
 		return object.ChallengeUnanswered
 	}
 	defer response.Body.Close()
+	if scheme == "http" && strings.HasPrefix(response.Header.Get("Location"), "https:") {
+		return r.requestChallenge(ctx, "https", authorization)
+	}
 	body, err := io.ReadAll(io.LimitReader(response.Body, int64(len(authorization))+1))
 	if err != nil || string(body) != authorization {
 		return object.ChallengeUnanswered

@@ -61,7 +61,10 @@ func benchPod() {
 		panic(err)
 	}
 	body := bytes.Repeat([]byte("x"), 128)
-	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = w.Write(body) }))
+	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		_, _ = w.Write(body)
+	}))
 	announce(l.Addr().String())
 }
 
@@ -84,7 +87,7 @@ func benchLibrary(pod string) {
 		Transport: &http.Transport{MaxIdleConnsPerHost: benchConnections, DisableCompression: true}, BufferPool: new(buffers),
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.Out.URL.Scheme, p.Out.URL.Host = "http", pod
-			(&origin{client: peer(p.In)}).forward(p)
+			(&origin{client: peer(p.In)}).forward(p, false)
 			p.Out.Header.Set(requestID, requestIDOf(p.In))
 		},
 	})
@@ -99,13 +102,17 @@ func benchIngress(pod string) {
 	defer os.RemoveAll(dir)
 	access := LogFile(filepath.Join(dir, "access.log"), 100, 1)
 	secrets := &fakeSecrets{all: map[string]object.IngressSecrets{}}
-	s, err := Open(Config{HTTP: []string{"127.0.0.1:0"}, HTTPS: []string{"127.0.0.1:0"}, Secrets: secrets, Access: access, PaceGC: true})
+	s, err := Open(Config{HTTP: []string{"127.0.0.1:0"}, HTTPS: []string{"127.0.0.1:0"}, Secrets: secrets, Dir: dir, Access: access, PaceGC: true})
 	if err != nil {
 		panic(err)
 	}
 	w := &world{s: s, secrets: secrets, services: map[string]*object.Service{}, endpoints: map[string]*object.Endpoints{}, ingresses: map[string]*object.Ingress{}}
 	w.service("web", map[string]string{"web-1-0": pod})
-	w.ingress("shop", simple("shop.example", to("/", "web"), to("/api", "web")))
+	site := simple("shop.example", to("/", "web"), to("/api", "web"))
+	for i := range site.Paths { // as berth init writes them
+		site.Paths[i].Buffer, site.Paths[i].KeepAssets = true, true
+	}
+	w.ingress("shop", site)
 	address := w.plain()
 	if key := os.Getenv(keyVariable); key != "" {
 		w.ingresses["shop"].Spec.TLS, address = &object.IngressTLS{Secret: "tls"}, w.secure()
@@ -125,8 +132,13 @@ func benchIngress(pod string) {
 
 // child starts a process that lives as long as the benchmark and returns its address.
 func child(b *testing.B, role, pod string) string {
+	address, _ := childOf(b, os.Args[0], role, pod)
+	return address
+}
+
+func childOf(b *testing.B, program, role, pod string) (address string, pid int) {
 	b.Helper()
-	cmd := exec.Command(os.Args[0])
+	cmd := exec.Command(program)
 	cmd.Env = append(os.Environ(), roleVariable+"="+role, podVariable+"="+pod)
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
@@ -145,7 +157,7 @@ func child(b *testing.B, role, pod string) string {
 	if err != nil {
 		b.Fatal(err)
 	}
-	return strings.TrimSpace(line)
+	return strings.TrimSpace(line), cmd.Process.Pid
 }
 
 const nginxConf = `

@@ -66,10 +66,29 @@ func (s *Server) redirects(t *table, f *front) bool {
 	return isValid(t.sites[f.host].cert, f.host) || isValid(s.acme.certificate(f.host), f.host)
 }
 
+// borrows reports whether the masters let a host use the certificate of its wildcard.
+func (s *site) borrows() bool { return s.acme != nil && s.acme.status.Wildcard != "" }
+
+// certifiers returns the names of the sites whose certificates may serve a host, the preferred one first.
+func (t *table) certifiers(host string) []string {
+	_, domain, _ := strings.Cut(host, ".")
+	wildcard := "*." + domain
+	own, wider := t.sites[host], t.sites[wildcard]
+	switch {
+	case own == nil && wider == nil:
+		return []string{""}
+	case own == nil || wider == nil:
+	case own.borrows():
+		return []string{wildcard, host}
+	case wider.acme != nil && wider.owner.Namespace != own.owner.Namespace && !wider.owner.SharesWith(own.owner.Namespace):
+		return []string{host}
+	}
+	return []string{host, wildcard}
+}
+
 // bestCertificate returns the first valid certificate for a host, or else any, or nil.
 func (s *Server) bestCertificate(t *table, host string) (fallback *tls.Certificate) {
-	_, domain, _ := strings.Cut(host, ".")
-	for _, name := range [...]string{host, "*." + domain} {
+	for _, name := range t.certifiers(host) {
 		site := t.sites[name]
 		if site == nil {
 			continue

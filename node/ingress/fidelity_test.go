@@ -3,9 +3,12 @@ package ingress
 import (
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
@@ -83,5 +86,24 @@ func TestBrokenResponseCountsAsAnError(t *testing.T) {
 	_, _ = io.Copy(io.Discard, w.beginUpload(0))
 	if got := testutil.ToFloat64(w.s.metrics.requests.WithLabelValues("shop/shop", "/", "web", "web-old", "5xx")); got != 1 {
 		t.Errorf("%v errors were counted", got)
+	}
+}
+
+// A POST fails if the pod closes an idle connection at the same moment, so the ingress must be the first.
+func TestIngressClosesIdleConnections(t *testing.T) {
+	closed := make(chan struct{})
+	server := httptest.NewUnstartedServer(http.NotFoundHandler())
+	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		if state == http.StateClosed {
+			close(closed)
+		}
+	}
+	server.Start()
+	defer server.Close()
+	newShop(t, server.Listener.Addr().String(), object.IngressPath{}).get(shop, "/").want(t, 404, "")
+	select {
+	case <-closed:
+	case <-time.After(time.Minute):
+		t.Error("the connection is still open")
 	}
 }

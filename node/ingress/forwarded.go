@@ -71,29 +71,30 @@ func peer(r *http.Request) netip.Addr {
 }
 
 // forward sets the headers that tell the pod where the request comes from. Headers of a trusted
-// proxy are kept, with its address added to the chain; others are replaced.
-func (o *origin) forward(p *httputil.ProxyRequest) {
-	o.dropClaims(p.Out.Header)
+// proxy are kept, with its address added to the chain; others are replaced. With onlyClient, that holds only for
+// the address and the protocol.
+func (o *origin) forward(p *httputil.ProxyRequest, onlyClient bool) {
+	trustsAll := o.proxied && !onlyClient
+	dropClaims(p.Out.Header, trustsAll)
 	if o.proxied {
 		p.Out.Header[forwardedFor] = p.In.Header[forwardedFor]
 	}
 	p.SetXForwarded()
-	if o.proxied {
-		for _, name := range []string{forwardedHost, forwardedProto} {
-			if p.In.Header.Get(name) != "" {
-				p.Out.Header[name] = p.In.Header[name]
-			}
-		}
+	if o.proxied && p.In.Header.Get(forwardedProto) != "" {
+		p.Out.Header[forwardedProto] = p.In.Header[forwardedProto]
+	}
+	if trustsAll && p.In.Header.Get(forwardedHost) != "" {
+		p.Out.Header[forwardedHost] = p.In.Header[forwardedHost]
 	}
 	p.Out.Header.Set("X-Real-Ip", o.client.String()) // services trust it, so it must not come from the client
 }
 
 // dropClaims removes what a client says about its own origin. CGI and its successors read an underscore in a name as a
 // hyphen, and proxies pass such names on.
-func (o *origin) dropClaims(h http.Header) {
+func dropClaims(h http.Header, fromTrustedProxy bool) {
 	for name := range h {
 		alias := strings.ReplaceAll(name, "_", "-")
-		isTrusted := o.proxied && alias == name
+		isTrusted := fromTrustedProxy && alias == name
 		if !isTrusted && slices.Contains(originHeaders, http.CanonicalHeaderKey(alias)) {
 			delete(h, name)
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
 )
 
 // site has everything that is served for one host, by one or more ingresses.
@@ -14,6 +16,8 @@ type site struct {
 	cert          *tls.Certificate
 	acme          *acmeSite
 	interim       interim
+	owner         *object.Ingress // that provides the certificate, or else the first one
+	guarded       []*route        // of the ingresses that refuse some visitors
 	lacks         []string
 }
 

@@ -19,14 +19,15 @@ import (
 
 // table routes all requests at one index. It is immutable.
 type table struct {
-	view      *object.NetworkView
-	list      []*compiled // in the order of view.Ingresses
-	sites     map[string]*site
-	ports     map[portKey]*port
-	acme      map[string]acmeSite // hosts with certificates by ACME
-	lacks     []string            // what cannot be served, for messages
-	trusted   []netip.Prefix      // trusted proxies
-	balancers []netip.Prefix      // peers that use the PROXY protocol
+	view             *object.NetworkView
+	list             []*compiled // in the order of view.Ingresses
+	sites            map[string]*site
+	ports            map[portKey]*port
+	acme             map[string]acmeSite // hosts with certificates by ACME
+	lacks            []string            // what cannot be served, for messages
+	trusted          []netip.Prefix      // trusted proxies
+	balancers        []netip.Prefix      // peers that use the PROXY protocol
+	trustsOnlyClient bool                // trusted proxies describe only the client's address and protocol
 	// came and went are the ingresses that are only in this table or only in the previous one.
 	came, went []*compiled
 }
@@ -67,6 +68,7 @@ func build(v *object.NetworkView, held secrets, before *table, l lasting) *table
 	t := &table{view: v, list: make([]*compiled, len(v.Ingresses))}
 	if v.Network != nil {
 		t.trusted, t.balancers = prefixes(v.Network.Spec.TrustedProxies), prefixes(v.Network.Spec.ProxyProtocol)
+		t.trustsOnlyClient = v.Network.Spec.ProxyHeaders == "client"
 	}
 	moved := map[object.Ref]bool{} // services that have changed
 	eachDifference(before.view.Services, v.Services, func(r object.Ref) { moved[r] = true })
@@ -146,13 +148,13 @@ func (t *table) arrange(before *table) {
 	for _, c := range order {
 		host := c.ingress.Spec.Host
 		if t.sites[host] == nil {
-			t.sites[host] = &site{exact: map[string]*route{}, prefix: map[string]*route{}}
+			t.sites[host] = &site{exact: map[string]*route{}, prefix: map[string]*route{}, owner: c.ingress}
 		}
 		t.sites[host].add(c)
 	}
 	t.acme = map[string]acmeSite{}
 	for host, s := range t.sites {
-		if s.acme != nil {
+		if s.acme != nil && !s.borrows() {
 			t.acme[host] = *s.acme
 		}
 		t.lacks = append(t.lacks, s.lacks...)
@@ -173,14 +175,18 @@ func (s *site) add(c *compiled) {
 			continue
 		}
 		paths[r.path] = r
+		if c.front.isGuarded() {
+			s.guarded = append(s.guarded, r)
+		}
 	}
 	s.lacks = append(s.lacks, c.lacks...)
 	if c.ingress.Spec.TLS != nil {
 		s.interim.add(c)
 	}
 	if x := c.ingress.Spec.TLS; x != nil && s.cert == nil && s.acme == nil {
-		if s.cert = c.cert; x.ACME != nil {
-			s.acme = &acmeSite{*x.ACME, c.ingress.Status.Certificate}
+		s.owner, s.cert = c.ingress, c.cert
+		if x.ACME != nil {
+			s.acme = acmeSiteOf(c.ingress)
 		}
 	}
 }
@@ -258,7 +264,7 @@ type route struct {
 	label    string // the path, for logs and metrics
 	none     *series
 
-	buffer, keepAssets bool
+	buffer, keepAssets, longPoll bool
 }
 
 func (r *route) claim() object.IngressClaim {
@@ -361,7 +367,7 @@ func (c *compiled) path(v *object.NetworkView, l lasting, p *object.IngressPath,
 	r := &route{
 		front: c.front, path: p.CanonicalPath(), exact: p.Match == "exact", to: p.Redirect, strip: p.StripPrefix, rewrite: p.Rewrite,
 		response: p.Response, headers: p.Headers, retries: p.Retries, sticky: p.Sticky, turn: &rotor{},
-		buffer: p.Buffer, keepAssets: p.KeepAssets,
+		buffer: p.Buffer, keepAssets: p.KeepAssets, longPoll: p.LongPoll,
 	}
 	r.label = r.path
 	if r.exact {

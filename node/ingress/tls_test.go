@@ -244,8 +244,10 @@ func TestACME(t *testing.T) {
 	spec.TLS = &object.IngressTLS{Redirect: true, ACME: &object.ACME{Email: "ops@shop.example", Directory: server.URL + wfe.DirectoryPath}}
 	w.ingress("shop", spec)
 	w.apply()
+	issuers := x509.NewCertPool()
+	issuers.AddCert(authority.GetRootCert(0).Cert)
 	fetch := func(w *world) (*x509.Certificate, error) {
-		d := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true, ServerName: "shop.example"}}
+		d := tls.Dialer{Config: &tls.Config{RootCAs: issuers, ServerName: "shop.example"}}
 		c, err := d.DialContext(context.Background(), "tcp", w.secure())
 		if err != nil {
 			return nil, err

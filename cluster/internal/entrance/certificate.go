@@ -32,8 +32,12 @@ func recordOf(in *object.Ingress) object.Ref {
 // Exchange adds what an ingress node reports to a changeset, and returns the answer for the node.
 func (x Cluster) Exchange(c *object.Changeset, node string, r object.ACMERequest) (out object.ACMEAnswer, err error) {
 	ref, ingresses := recordRef(r.Host, r.Account.Directory), x.ingressesOf(r.Host)
-	if !slices.ContainsFunc(ingresses, func(in *object.Ingress) bool { return recordOf(in) == ref }) {
+	first := slices.IndexFunc(ingresses, func(in *object.Ingress) bool { return recordOf(in) == ref })
+	if first < 0 {
 		return out, object.Errorf(object.CodeInvalid, object.Ref{}, "no ingress gets a certificate for %s from %s", brief.Quote(r.Host), brief.Quote(r.Account.Directory))
+	}
+	if x.lender(ingresses[first]) != nil { // the node has not seen that in the status yet
+		return object.ACMEAnswer{Wait: object.Duration(leaseCheck)}, nil
 	}
 	was, exists := state.Find[*object.ACMECertificate](x.State, ref)
 	if !exists {
@@ -56,7 +60,7 @@ func (x Cluster) Exchange(c *object.Changeset, node string, r object.ACMERequest
 	case stored != r.Have:
 		out.Current = stored
 	default:
-		out, err = x.advance(&next.Spec.Order, node, r)
+		out, err = x.advance(&next.Spec.Order, node, r, x.dnsChallengeOf(ingresses[first]))
 	}
 	if x.recordsHosts() {
 		out.Epoch, out.Test, out.Renew = epoch, x.testChallenge(r.Host), next.Spec.Order.Requested

@@ -16,9 +16,9 @@ func failOrders(x *Cluster, o *object.ACMEOrder, minutes int, paths ...object.Ch
 	for minute := range minutes {
 		for i, path := range paths {
 			node := string(rune('a' + i))
-			if answer, _ := x.advance(o, node, object.ACMERequest{Claim: true, Path: path}); answer.Granted {
+			if answer, _ := x.advance(o, node, object.ACMERequest{Claim: true, Path: path}, dnsChallenge{}); answer.Granted {
 				granted = append(granted, minute)
-				x.advance(o, node, object.ACMERequest{Failure: "refused"})
+				x.advance(o, node, object.ACMERequest{Failure: "refused"}, dnsChallenge{})
 			}
 		}
 		x.Now = x.Now.Add(time.Minute)
@@ -64,13 +64,13 @@ func TestOnlyPlainSitesStayPlain(t *testing.T) {
 		store := state.New()
 		x := Cluster{State: store.Snapshot(), Keys: keys, Format: object.Format, Now: time.Now()}
 		changes := object.Changeset{Author: "test", Time: x.Now}
-		x.record(&changes, x.examine([]*object.Ingress{c.before}), "")
+		x.record(&changes, x.examine([]*object.Ingress{c.before}, nil), "")
 		if _, err := store.Apply(1, changes); err != nil {
 			t.Fatal(err)
 		}
 		x.State = store.Snapshot()
 		c.after.Spec.TLS = &object.IngressTLS{Redirect: true, ACME: &object.ACME{}}
-		if got := x.examine([]*object.Ingress{c.after}).statusOf(c.after).Plain; got != c.plain {
+		if got := x.examine([]*object.Ingress{c.after}, nil).statusOf(c.after).Plain; got != c.plain {
 			t.Errorf("%s: plain is %t", name, got)
 		}
 	}

@@ -3,7 +3,6 @@ package entrance
 import (
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -57,8 +56,7 @@ func (x Cluster) historyOf(first *object.Ingress) object.HostRecordSpec {
 // widerRecord returns the record of the wildcard or default host that would serve an ingress's host without it, if
 // the same stack has it.
 func (x Cluster) widerRecord(in *object.Ingress) (*object.HostRecord, bool) {
-	_, domain, _ := strings.Cut(in.Spec.Host, ".")
-	for _, host := range []string{"*." + domain, ""} {
+	for _, host := range []string{wildcardOf(in.Spec.Host), ""} {
 		r, ok := state.Find[*object.HostRecord](x.State, object.HostRecordRef(host))
 		if ok && r.Spec.Unused.IsZero() && host != in.Spec.Host {
 			return r, r.Spec.Stack == in.Stack
@@ -102,14 +100,14 @@ type host struct {
 	plain       []*object.Ingress // that answer plain HTTP
 }
 
-// examine decides how a host is served, given its ingresses in the order of their precedence.
-func (x Cluster) examine(ingresses []*object.Ingress) host {
+// examine decides how a host is served, given its ingresses and those of its wildcard in the order of their precedence.
+func (x Cluster) examine(ingresses, wildcards []*object.Ingress) host {
 	h := host{history: x.historyOf(ingresses[0])}
 	former := x.reveal(object.HostRecordRef(h.history.Host), h.history.Chain, h.history.Key)
 	if wider, ok := x.widerRecord(ingresses[0]); ok && former.Chain == "" {
 		former = x.reveal(wider.Ref(), wider.Spec.Chain, wider.Spec.Key)
 	}
-	own := x.sourceOfHost(ingresses, former)
+	own := x.borrow(x.sourceOfHost(ingresses, former), wildcards, former)
 	h.certificate = own.status
 	if own.valid {
 		h.working = own.pair

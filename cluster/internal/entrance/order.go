@@ -31,13 +31,17 @@ const (
 func holds(o object.ACMEOrder, node string) bool { return o.Active && o.Node == node }
 
 // advance applies the request of a node that has the current certificate to the order for the next one.
-func (x Cluster) advance(o *object.ACMEOrder, node string, r object.ACMERequest) (out object.ACMEAnswer, err error) {
+func (x Cluster) advance(o *object.ACMEOrder, node string, r object.ACMERequest, dns dnsChallenge) (out object.ACMEAnswer, err error) {
 	switch {
+	case r.Claim && dns.failure != "":
+		o.Active, o.Failure = false, dns.failure
+		out.Wait = object.Duration(firstPause)
 	case r.Claim:
 		x.offerToLastNode(o, node)
-		if out.Wait = object.Duration(x.waitFor(o, node, r)); out.Wait == 0 {
-			o.Node, o.Email, o.Path = node, r.Account.Email, r.Path
-			o.Active, o.Until, o.Challenge = true, x.Now.Add(lease), ""
+		if out.Wait = object.Duration(x.waitFor(o, node, r, dns)); out.Wait == 0 {
+			o.Node, o.Email, o.Path, o.DNS = node, r.Account.Email, r.Path, dns.digest
+			o.Active, o.Until, o.Challenge = true, x.Now.Add(dns.lease()), ""
+			out.DNS = dns.access
 		}
 	case !holds(*o, node):
 	case r.Failure != "":
@@ -91,7 +95,7 @@ func pauseAfter(failures int, pause time.Duration, factor int) time.Duration {
 }
 
 // waitFor returns how long a node has to wait before it claims an order again, or 0 if it gets the order.
-func (x Cluster) waitFor(o *object.ACMEOrder, node string, r object.ACMERequest) time.Duration {
+func (x Cluster) waitFor(o *object.ACMEOrder, node string, r object.ACMERequest, dns dnsChallenge) time.Duration {
 	switch {
 	case o.Active:
 		if holder, ok := x.node(o.Node); ok && o.Node != node && canOrder(holder) && x.Now.Before(o.Until) {
@@ -104,7 +108,7 @@ func (x Cluster) waitFor(o *object.ACMEOrder, node string, r object.ACMERequest)
 		if o.Node == node {
 			return 0
 		}
-	case o.Email != r.Account.Email: // the CA may have refused the former address
+	case o.Email != r.Account.Email, o.DNS != dns.digest: // the former address or token may have been the cause
 		return 0
 	case r.Path > max(o.Path, object.ChallengeUnresolved):
 		return 0

@@ -24,6 +24,8 @@ func (x Cluster) Renew(c *object.Changeset, in *object.Ingress) (none object.Ing
 		return none, refuse("To replace a certificate in a secret, change the secret and apply.", "does not get its certificate with ACME")
 	case recordOf(source.ingress) != recordOf(in):
 		return none, refuse("See: berth get ingresses", "an older ingress provides the certificate for %s", in.Spec.Host)
+	case x.lender(in) != nil:
+		return none, refuse("Renew the ingress of that wildcard instead.", "uses the certificate of %s", wildcardOf(in.Spec.Host))
 	case !x.recordsHosts() || !slices.ContainsFunc(slices.Collect(state.All[*object.Node](x.State, object.KindNode)), renewsOnRequest):
 		return none, refuse("See berth master list and berth node list.", "a renewal on request needs format %d on all masters, and on a running node with the label berth/ingress", object.KindHostRecord.Since())
 	case !ordered:

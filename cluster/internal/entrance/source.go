@@ -51,7 +51,7 @@ func (x Cluster) sourceOf(in *object.Ingress, known object.KeyPair) source {
 	leaf, err := firstCertificate(s.pair.Chain)
 	switch {
 	case err != nil:
-	case leaf.VerifyHostname(in.Spec.Host) != nil:
+	case in.Spec.Host != "" && leaf.VerifyHostname(in.Spec.Host) != nil:
 		s.status.Failure = fmt.Sprintf("the certificate in secret %s is not for %s", in.Spec.TLS.Secret, in.Spec.Host)
 	default:
 		s.valid = x.Now.Before(leaf.NotAfter) && x.Now.Add(clockSlack).After(leaf.NotBefore)

@@ -1,6 +1,7 @@
 package entrance
 
 import (
+	"cmp"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -50,7 +51,7 @@ func (x Cluster) Reconcile() (object.Changeset, error) {
 	// The default host and wildcards come last, because other hosts may still have to inherit from their records.
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(byHost))) {
 		ingresses := byHost[name]
-		h := x.examine(ingresses)
+		h := x.examine(ingresses, byHost[wildcardOf(name)])
 		if x.recordsHosts() {
 			if err := x.record(&c, h, ingresses[0].Stack); err != nil {
 				return c, err
@@ -121,7 +122,7 @@ func firstCertificate(chain string) (*x509.Certificate, error) {
 // recordEvents adds the events for the new state of an ingress's certificate.
 func recordEvents(v *state.Snapshot, c *object.Changeset, in *object.Ingress, is object.IngressCertificate) {
 	record := func(level, reason, text string) {
-		state.Tell(v, c, in.Ref(), object.EventSpec{Level: level, Reason: reason, Message: "the certificate for " + in.Spec.Host + " " + text, Source: c.Author, Last: c.Time})
+		state.Tell(v, c, in.Ref(), object.EventSpec{Level: level, Reason: reason, Message: "the certificate for " + cmp.Or(in.Spec.Host, "all other hosts") + " " + text, Source: c.Author, Last: c.Time})
 	}
 	was := in.Status.Certificate
 	switch {

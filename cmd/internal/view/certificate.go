@@ -18,7 +18,11 @@ func PendingCertificate(w io.Writer, in *object.Ingress, entrance []string) {
 		fmt.Fprintln(w, `No node has the label berth/ingress = "true". Label one, and create a DNS record for the host with its public address.`)
 		return
 	}
-	fmt.Fprintln(w, "The host must lead to port 80 of the ingress nodes. If it does not yet, create these DNS records:")
+	requirement := "The host must lead to port 80 of the ingress nodes."
+	if in.DNSChallenge() != nil || in.Status.Certificate.Wildcard != "" {
+		requirement = "The CA validates it through DNS. For visitors, the host must lead to the ingress nodes."
+	}
+	fmt.Fprintln(w, requirement, "If it does not yet, create these DNS records:")
 	if len(entrance) > 0 {
 		entranceRecords(w, host, entrance)
 	} else {

@@ -148,7 +148,7 @@ var columns = map[object.Kind][]column{
 			case t == nil:
 				return ""
 			case t.ACME != nil:
-				return "acme"
+				return cmp.Or(o.Status.Certificate.Wildcard, "acme")
 			default:
 				return t.Secret
 			}

@@ -19,6 +19,7 @@ import (
 type StatusCmd struct {
 	cli.JSONFlag
 	Namespace string `short:"n" complete:"namespace" placeholder:"NAME" help:"List only the problems of this namespace. Default: all problems that you may read, including those of masters and nodes."`
+	Resolve   string `placeholder:"INGRESS" help:"First mark the errors of this ingress as resolved, for example after you have removed a failing page."`
 }
 
 // Help returns the details for --help.
@@ -37,6 +38,11 @@ func (c *StatusCmd) Run(s *cli.Session) error {
 	cl, err := s.Connect()
 	if err != nil {
 		return err
+	}
+	if c.Resolve != "" {
+		if err := c.resolve(s, cl); err != nil {
+			return err
+		}
 	}
 	cluster, err := observe(s.Ctx, cl)
 	if err != nil {

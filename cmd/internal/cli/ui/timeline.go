@@ -42,6 +42,12 @@ func recordsOf(ctx context.Context, cl *client.Client, s *timeline.Subject) time
 		}
 		r.Samples[of] = statistics.Samples
 	}
+	if s.Of.Kind == object.KindIngress && len(r.Failures) == 0 {
+		var err error
+		if r.Paths, err = cl.IngressPaths(ctx, s.Of.Namespace, s.Of.Name); err != nil {
+			r.Failures = append(r.Failures, fmt.Errorf("cannot read the paths: %w", err))
+		}
+	}
 	events, err := client.List[*object.Event](ctx, cl, object.KindEvent, client.ListOptions{Namespace: s.Of.Namespace})
 	if err != nil {
 		r.Failures = append(r.Failures, fmt.Errorf("cannot read the events: %w", err))

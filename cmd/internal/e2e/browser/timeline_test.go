@@ -66,7 +66,7 @@ func (n loggingNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // newTimelineWorld returns a cluster with one loggingNode, and a function that reports samples.
-func newTimelineWorld(t testing.TB, node loggingNode, configuration string) (*pageWorld, func([]object.Sample)) {
+func newTimelineWorld(t testing.TB, node loggingNode, configuration string) (*pageWorld, func([]object.Sample, ...object.PathSample)) {
 	w := &pageWorld{t: t, dir: t.TempDir(), Cluster: clustertest.Start(t, clustertest.Options{Masters: 1, ElectionTimeout: consensus.DefaultElectionTimeout, NodeTimeout: time.Hour})}
 	identity := w.Identity("n1", object.RoleNode)
 	agent := httptest.NewUnstartedServer(node)
@@ -79,8 +79,8 @@ func newTimelineWorld(t testing.TB, node loggingNode, configuration string) (*pa
 	w.berth(cli.ExitOK, "wait", "node/n1")
 	w.berth(cli.ExitOK, "apply", "--auto-approve", "--var", "release=1")
 	reporter := w.ClientOf(identity)
-	return w, func(samples []object.Sample) {
-		report := object.Report{Node: "n1", Time: time.Now(), Statistics: &object.Statistics{Until: time.Now(), Samples: samples}}
+	return w, func(samples []object.Sample, paths ...object.PathSample) {
+		report := object.Report{Node: "n1", Time: time.Now(), Statistics: &object.Statistics{Until: time.Now(), Samples: samples, Paths: paths}}
 		if _, err := reporter.Report(t.Context(), report); err != nil {
 			t.Fatal(err)
 		}
@@ -94,6 +94,10 @@ func testPageTimeline(t *testing.T, browser context.Context) {
 		{Of: object.Ref{Kind: object.KindIngress, Namespace: "default", Name: "site"}, Time: node.errors, Requests: 600, Errors: 150, Took: []uint64{0, 0, 0, 600}},
 		{Of: object.Ref{Kind: object.KindDeployment, Namespace: "default", Name: "web"}, Time: node.errors, Requests: 590, CPU: 250, Memory: 64 << 20},
 	})
+	ingress := object.Ref{Kind: object.KindIngress, Namespace: "default", Name: "site"}
+	report(nil,
+		object.PathSample{Of: ingress, Path: "POST /" + evil, Succeeded: 1, Failed: 4, Status: 502, Waited: object.Duration(time.Second)},
+		object.PathSample{Of: ingress, Path: "GET /search", Slow: 2, Waited: object.Duration(18 * time.Second)})
 	w.berth(cli.ExitOK, "apply", "--auto-approve", "--var", "release=2")
 	address, _ := w.ui()
 	p := openTab(t, browser, address)
@@ -115,6 +119,7 @@ func testPageTimeline(t *testing.T, browser context.Context) {
 	p.sees(`ingress\.site`)
 	activate(`.stack a[href*="page=ingress"]`)
 	p.sees(`(?s)600 requests.*150 errors, 25 % of requests.*median 7.5 ms.*0\.25.*64Mi.*Revision 2 of shop.*Revision 1 of shop.*listening`)
+	p.sees(`(?s)Failing.*POST /` + asText + `.*4 of 5 failed, status 502.*Slowest.*GET /search.*9s on average, 2 requests.*200ms`)
 	activate("#last-errors")
 	p.sees(`(?s)web-old-0 Traceback: ` + asText + `.*in checkout.*These are the lines since`)
 	hides("listening")

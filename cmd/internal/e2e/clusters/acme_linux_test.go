@@ -378,3 +378,28 @@ func TestFormerCertificateServesUntilTheNewOneExists(t *testing.T) {
 		t.Error("the return to the first CA needed another order")
 	}
 }
+
+func TestOnlyTheOrderingNodeGetsTheDNSToken(t *testing.T) {
+	c := startACME(t, time.Hour, time.Hour)
+	claim := func(node string) object.ACMEAnswer {
+		answer, err := c.as(node).ShareCertificate(t.Context(), object.ACMERequest{Host: "site.test", Account: *c.site.Spec.TLS.ACME, Claim: true})
+		noError(t, err)
+		return answer
+	}
+	c.site.Spec.TLS.ACME.DNS = &object.ACMEDNS{Provider: object.DNSCloudflare, Secret: "dns"}
+	c.put(c.site)
+	if claim("n1").Granted {
+		t.Error("an order without a token was granted")
+	}
+	c.awaitColumn("LACKS", `needs the key "token"`)
+
+	secret := &object.Secret{Meta: object.Meta{Kind: object.KindSecret, Namespace: "default", Name: "dns"}}
+	secret.Spec.Data = map[string]object.Sensitive{"token": object.NewSensitive("\ufeffthe-token\r\n")}
+	c.put(secret)
+	if first, second := claim("n1").DNS.Token, claim("n2").DNS.Token; first != "the-token" || second != "" {
+		t.Errorf("the nodes get %q and %q", first, second)
+	}
+	if shared, err := c.as("n2").IngressSecrets(t.Context(), "default", "site"); err != nil || len(shared.Secrets) > 0 {
+		t.Errorf("all ingress nodes get %v, %v", shared, err)
+	}
+}

@@ -62,7 +62,7 @@ func TestEntranceDrill(t *testing.T) {
 	c.must(0, "-C", dir, "apply", "-auto-approve")
 	c.eventually("n1 gets another certificate without the master's help", func() (string, bool) {
 		conn, err := tls.Dial("tcp", n1.address+":443", &tls.Config{ServerName: "more.test", InsecureSkipVerify: true})
-		return fmt.Sprint(err), err == nil && conn.Close() == nil
+		return fmt.Sprint(err), err == nil && conn.Close() == nil && serialOf(conn.ConnectionState()) != ""
 	})
 	master := c.service("m1")
 	c.must(0, c.dev("stop", "m1")...)

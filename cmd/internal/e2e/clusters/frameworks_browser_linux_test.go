@@ -34,7 +34,7 @@ func (s *frameworkSite) openBrowser() *browserUser {
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(e2e.Chromium(s.t)), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.StartTimeout(browserPatience),
 		chromedp.ModifyCmdFunc(s.Client.Confine),
-		chromedp.Flag("host-resolver-rules", fmt.Sprintf("MAP %s %s, MAP * ~NOTFOUND", shopHost, s.Machines[0].Address())),
+		chromedp.Flag("host-resolver-rules", fmt.Sprintf("MAP %s %s, MAP * ~NOTFOUND", shopHost, s.entrance)),
 		chromedp.Flag("no-proxy-server", true),
 		chromedp.Flag("ignore-certificate-errors-spki-list", base64.StdEncoding.EncodeToString(key[:])))
 	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)

@@ -18,6 +18,7 @@ import (
 	"net/http/httputil"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -64,9 +65,10 @@ type pebble struct {
 	limited   atomic.Bool  // orders get status 429 and Retry-After
 	replacing atomic.Int64 // orders that name the certificate that they replace
 	targets   atomic.Pointer[[]string]
-	permits   chan struct{} // each order waits for one
-	orders    atomic.Int64  // that have arrived
-	waiting   atomic.Int64  // for a permit
+	dialTXT   atomic.Pointer[func() (net.Conn, error)] // connects to the name server for DNS challenges
+	permits   chan struct{}                            // each order waits for one
+	orders    atomic.Int64                             // that have arrived
+	waiting   atomic.Int64                             // for a permit
 }
 
 func startPebble(t *testing.T, host string, lifetime time.Duration) *pebble {
@@ -91,7 +93,7 @@ func startPebble(t *testing.T, host string, lifetime time.Duration) *pebble {
 	store := db.NewMemoryStore()
 	authority := ca.New(quiet, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: uint64(lifetime.Seconds())}})
 	p.balancer, p.issuer = balancer.URL, authority.GetRootCert(0).PEM()
-	validator := va.New(quiet, balancer.Listener.Addr().(*net.TCPAddr).Port, 1, false, nameServer(t, host), store)
+	validator := va.New(quiet, balancer.Listener.Addr().(*net.TCPAddr).Port, 1, false, p.nameServer(t, host), store)
 	front := wfe.New(quiet, store, validator, authority, []string{"pebble.test"}, false, false, 1, 1)
 	api := front.Handler()
 
@@ -148,7 +150,7 @@ func (p *pebble) permitted(r *http.Request) bool {
 }
 
 // nameServer returns the address of a DNS server that finds every host at one address.
-func nameServer(t *testing.T, address string) string {
+func (p *pebble) nameServer(t *testing.T, address string) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	noError(t, err)
 	t.Cleanup(func() { l.Close() })
@@ -158,10 +160,26 @@ func nameServer(t *testing.T, address string) string {
 			if q.Question[0].Qtype == dns.TypeA {
 				m.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeA, Class: dns.ClassINET}, A: net.ParseIP(address)}}
 			}
+			if q.Question[0].Qtype == dns.TypeTXT {
+				m.Answer = p.lookUpTXT(q)
+			}
 			_ = w.WriteMsg(m)
 		}))
 	}()
 	return l.Addr().String()
+}
+
+func (p *pebble) lookUpTXT(q *dns.Msg) []dns.RR {
+	conn, err := (*p.dialTXT.Load())()
+	if err != nil {
+		return nil
+	}
+	defer conn.Close()
+	answer, _, err := new(dns.Client).ExchangeWithConn(q, &dns.Conn{Conn: conn})
+	if err != nil {
+		return nil
+	}
+	return answer.Answer
 }
 
 // serialAt returns the serial number of the certificate for site.test at an address, or "" if there is none.
@@ -171,5 +189,14 @@ func serialAt(address string) string {
 		return ""
 	}
 	defer c.Close()
-	return c.ConnectionState().PeerCertificates[0].SerialNumber.Text(16)
+	return serialOf(c.ConnectionState())
+}
+
+// serialOf returns "" for the certificate with which a node waits for the real one.
+func serialOf(connection tls.ConnectionState) string {
+	leaf := connection.PeerCertificates[0]
+	if strings.HasPrefix(leaf.Issuer.CommonName, "Berth is waiting") {
+		return ""
+	}
+	return leaf.SerialNumber.Text(16)
 }

@@ -25,6 +25,7 @@ func TestTutorialsDrill(t *testing.T) {
 	r := &tutorialReader{tutorialSite: startTutorialSite(t)}
 	r.workstation.Run("ssh ops@n1 'sudo -n true && ! command -v berth && ! command -v containerd'")
 	if *onlyTutorialLab {
+		r.startNameServers()
 		return
 	}
 	e2e.DependOn(t, "testdata/tutorial")

@@ -29,8 +29,10 @@ var tutorialSecrets = map[string]string{
 // Encrypt, Docker Hub, an S3 store and a chat service.
 type tutorialSite struct {
 	*sshSite
-	hub   *registrytest.Registry
-	pager *pager
+	hub      *registrytest.Registry
+	pager    *pager
+	ca       *pebble
+	entrance string // where the site's domain leads
 }
 
 func startTutorialSite(t *testing.T) *tutorialSite {
@@ -48,14 +50,14 @@ func (s *tutorialSite) publishPostgreSQL() {
 // startBlankSite returns a site whose registry has no images.
 func startBlankSite(t *testing.T, servers int) *tutorialSite {
 	s := &tutorialSite{sshSite: &sshSite{t: t}, hub: registrytest.Start(t), pager: &pager{t: t}}
-	ca := s.startCA()
+	s.ca = s.startCA()
 	s.Lab = lab.New(t, lab.Options{Machines: servers})
 	s.workstation = s.AddWorkstation()
 	s.workstation.Upload(berthOf(t, e2e.Root), lab.Program)
 
 	hub := proxyTo(&url.URL{Scheme: "http", Host: s.hub.Host}, &http.Transport{})
 	services := map[string]http.Handler{"index.docker.io": hub, "registry-1.docker.io": hub, "s3.example": s.startStore(), "chat.example": s.pager}
-	s.publishCA(ca, services)
+	s.publishCA(s.ca, services)
 	s.workstation.WriteFile("/etc/ssl/certs/services.pem", s.caAPI)
 	for _, m := range s.Machines {
 		s.addServer(m, lab.Access{})
@@ -111,4 +113,5 @@ func (s *tutorialSite) setRecord(host, address string) {
 func (s *tutorialSite) pointDomainTo(address string) {
 	s.setRecord(shopHost, address)
 	s.SetEntrance(address)
+	s.entrance = address
 }

@@ -52,6 +52,9 @@ var scenarios = []scenario{
 		w.pods, w.web.Status.Ready, w.set.Status = w.pods[:1], 1, object.ReplicaSetStatus{Ready: 1, LastFailure: "quota: no pods are left"}
 	}, []string{"BerthWorkloadDegraded"}, "deployment.web in shop has 1 of 2 pods ready"},
 	{"site answers with errors", func(w *world) { w.ingress.Status.Errors.Since = w.ago(time.Hour) }, []string{"BerthIngressFailing"}, "ingress.site in shop answers with errors"},
+	{"site is slow", func(w *world) {
+		w.ingress.Status.Errors = object.IngressErrors{Since: w.ago(time.Hour), Detail: &object.ErrorDetail{Warning: true, Paths: []object.FailingPath{{Path: "GET /"}}}}
+	}, []string{"BerthIngressDegraded"}, "ingress.site in shop answers slowly"},
 	{"OOM kill 30 minutes ago", func(w *world) { w.killProcess(30 * time.Minute) }, []string{"BerthOOMKill"}, "A process of deployment.web in shop was killed"},
 	{name: "OOM kill 61 minutes ago", change: func(w *world) { w.killProcess(61 * time.Minute) }},
 	{"no primary", (*world).addSetWithoutPrimary, []string{"BerthNoPrimary"}, "service.db in shop has no primary"},

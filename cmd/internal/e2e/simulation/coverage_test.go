@@ -27,6 +27,7 @@ var exempt = map[string]string{
 		IngressPath.rewrite IngressPath.sticky IngressPath.strip_prefix IngressPath.timeout IngressSpec.allow IngressSpec.body_limit
 		IngressSpec.deny IngressSpec.gzip IngressSpec.headers IngressSpec.rate_limit Redirect.code
 		IngressSpec.connection_limit IngressSpec.cors IngressSpec.error_page IngressPath.buffer IngressPath.keep_assets
+		IngressPath.long_poll IngressSpec.share_with NetworkSpec.proxy_headers
 		NetworkSpec.cni NetworkSpec.drain_delay NetworkSpec.entrance NetworkSpec.proxy_protocol NetworkSpec.trusted_proxies NetworkSpec.upstream`,
 	"To a plan it is a reference to a service or a secret, like IngressPath.service and BasicAuth.secret.": `
 		IngressPath.backend IngressSpec.tls PodTemplate.registry_secrets`,

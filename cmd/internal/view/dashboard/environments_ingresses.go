@@ -11,6 +11,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view"
 	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
+	"github.com/berthdev/berth/cmd/internal/view/problem"
 )
 
 // address is a URL of an ingress.
@@ -82,7 +83,7 @@ func (x *cardSet) ingressHealth(in *object.Ingress) (health, text string) {
 			health = healthPending
 		}
 	case !in.Status.Errors.Since.IsZero():
-		return healthFailing, "answers with errors"
+		return healthFailing, problem.SiteSymptom(in.Status.Errors)
 	case certificate != "" && !x.Status.Simulated: // simulated nodes request none
 		health, text = healthPending, certificate
 	case len(served) == 0:

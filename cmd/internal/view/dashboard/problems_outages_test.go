@@ -92,3 +92,30 @@ func TestFailingSiteBlamesTheRevisionThatChangedIt(t *testing.T) {
 		}
 	}
 }
+
+func TestSiteReportNamesTheHostButNoPath(t *testing.T) {
+	s := newShop()
+	in := s.addFailingSite(time.Minute)
+	in.Spec.Host = "shop.example"
+	in.Status.Errors.Detail = &object.ErrorDetail{Paths: []object.FailingPath{{Path: "POST /checkout", Status: 502, Critical: true}}}
+	found := problem.Find(s.Cluster())[0]
+	report := fmt.Sprint(found.Report())
+	if !strings.Contains(report, "shop.example") || !strings.Contains(report, "502") || strings.Contains(report, "checkout") {
+		t.Errorf("a notification gets %s", report)
+	}
+	if !strings.Contains(found.Why, "POST /checkout") {
+		t.Errorf("berth status shows %q", found.Why)
+	}
+}
+
+func TestJobFailsSinceItsFirstFailedRun(t *testing.T) {
+	s := newShop()
+	job := &object.Job{Meta: meta(object.KindJob, "report"), Spec: object.JobSpec{Schedule: "* * * * *"}}
+	for i, phase := range []object.JobPhase{object.JobFailed, object.JobSucceeded, object.JobFailed, object.JobFailed} {
+		job.Status.Runs = append(job.Status.Runs, object.JobRun{Phase: phase, Ended: s.Now.Add(time.Duration(i-4) * time.Minute)})
+	}
+	s.Objects = append(s.Objects, job)
+	if got := problem.Find(s.Cluster())[0]; got.At != job.Status.Runs[2].Ended.UnixMilli() {
+		t.Errorf("%s %s", got.Title, got.Since)
+	}
+}

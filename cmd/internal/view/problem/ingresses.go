@@ -1,6 +1,8 @@
 package problem
 
 import (
+	"cmp"
+
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/view/internal/survey"
 )
@@ -26,7 +28,7 @@ func (x *finder) ingress(in *object.Ingress) {
 		t.Why = "No ingress node has renewed it."
 	}
 	if c.Expires.Before(x.Now) && !c.Plain {
-		t.Rank, t.Harm = rankOutage, "Clients cannot reach "+in.Spec.Host+" over HTTPS."
+		t.Rank, t.Harm = rankOutage, "Clients cannot reach "+cmp.Or(in.Spec.Host, "its hosts")+" over HTTPS."
 	}
 	x.add(in.Ref().String(), t)
 }

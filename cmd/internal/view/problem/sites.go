@@ -1,9 +1,11 @@
 package problem
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -11,7 +13,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/view/phrase"
 )
 
-// siteErrors adds the problem of an ingress that keeps answering with 5xx.
+// siteErrors adds the problem of an ingress that keeps answering with 5xx, or slowly.
 func (x *finder) siteErrors(in *object.Ingress) {
 	errors := in.Status.Errors
 	if errors.Since.IsZero() {
@@ -26,12 +28,16 @@ func (x *finder) siteErrors(in *object.Ingress) {
 	parts = slices.Compact(parts)
 	last := x.lastRevision(parts)
 	t := Problem{
-		Health: Failing, Rank: rankOutage, Delay: siteDelay, Title: name + " answers with errors",
-		Harm:    fmt.Sprintf("%d of the first %d requests got a 5xx status or no answer.", errors.Failed, errors.Requests),
+		Health: Failing, Rank: rankOutage, Delay: siteDelay, Title: name + " " + SiteSymptom(errors),
+		Harm:    siteHarm(in),
+		Why:     x.failingPaths(errors),
 		Look:    x.command("logs %s --tail 50", in.Ref()),
 		subject: name, sort: "sites answer with errors", cause: x.outageBefore(in.Namespace, errors.Since, last),
 	}
 	x.since(&t, errors.Since)
+	if !errors.IsCritical() {
+		t.Rank, t.sort = rankFailing, "sites are slow or have some errors"
+	}
 	switch {
 	case hasMaintenancePage(in):
 		t.Title = name + " shows its maintenance page"
@@ -44,7 +50,48 @@ func (x *finder) siteErrors(in *object.Ingress) {
 		since := errors.Since.Add(-time.Minute).UTC().Format(time.RFC3339)
 		t.Ways = append(t.Ways, Way{"Read the logs of " + of.Name, x.command("logs %s --replaced --since-time %s", of, since)})
 	}
+	if len(errors.Paths()) > 0 && !hasMaintenancePage(in) {
+		t.Ways = append(t.Ways, Way{"If this is intended", x.command("status --resolve %s", in.Ref())})
+	}
 	x.add(in.Ref().String()+aspect+"errors", t)
+}
+
+// SiteSymptom says in a few words what is wrong with the responses of an ingress.
+func SiteSymptom(errors object.IngressErrors) string {
+	if !errors.IsCritical() && len(errors.Paths()) > 0 && firstStatus(errors) == 0 {
+		return "answers slowly"
+	}
+	return "answers with errors"
+}
+
+// firstStatus returns the status of the most serious path that fails, or 0.
+func firstStatus(errors object.IngressErrors) (status int) {
+	for _, p := range errors.Paths() {
+		status = cmp.Or(status, p.Status)
+	}
+	return status
+}
+
+// siteHarm names no path, because notifications send it and visitors choose the paths.
+func siteHarm(in *object.Ingress) string {
+	errors := in.Status.Errors
+	text := fmt.Sprintf("%d of %d requests for %s got a 5xx status or no timely answer.", errors.Failed, errors.Requests, cmp.Or(in.Spec.Host, "its hosts"))
+	if status := firstStatus(errors); status != 0 {
+		text += fmt.Sprintf(" A path that has worked now gets status %d.", status)
+	}
+	return text
+}
+
+func (x *finder) failingPaths(errors object.IngressErrors) string {
+	var lines []string
+	for _, p := range errors.Paths() {
+		what := "has been slow"
+		if p.Status != 0 {
+			what = fmt.Sprintf("has failed with status %d", p.Status)
+		}
+		lines = append(lines, fmt.Sprintf("%s %s since %s.", p.Path, what, x.Clock(p.Since)))
+	}
+	return strings.Join(lines, "\n")
 }
 
 func hasMaintenancePage(in *object.Ingress) bool {

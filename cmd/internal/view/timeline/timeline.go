@@ -41,6 +41,8 @@ type Page struct {
 	Releases   []mark  `json:"releases,omitempty"` // the newest first
 	LastErrors *step   `json:"last_errors,omitempty"`
 
+	Paths *pathLists `json:"paths,omitempty"`
+
 	Logs   []logSource `json:"logs"` // the first one is the default
 	Events []event     `json:"events,omitempty"`
 }
@@ -94,12 +96,14 @@ func (s *Subject) includes(r object.Ref) bool { return r == s.Of || slices.Conta
 type Records struct {
 	Samples  map[object.Ref][]object.Sample // of the subject and its workloads
 	Events   []*object.Event                // of its namespace
+	Paths    object.PathStatistics          // of an ingress
 	Failures []error
 }
 
 // Page returns the page.
 func (s *Subject) Page(r Records) (Page, error) {
 	p := Page{Title: survey.Called(s.Of), Text: s.summary(), Problems: s.problems(), Links: s.links(), Logs: s.logSources(), Events: s.events(r.Events)}
+	p.Paths = s.paths(r.Paths)
 	for _, err := range r.Failures {
 		p.Notes = append(p.Notes, display.OneLine(err.Error()))
 	}

@@ -100,8 +100,9 @@ func (r *Recorder) add(s object.Sample) {
 	}
 }
 
-// Next returns the samples for a report, or nil. It returns the same list until Delivered is called.
-func (r *Recorder) Next(now time.Time) *object.Statistics {
+// Next returns the samples for a report, or nil. It returns the same list until Delivered is called. A new list also
+// gets the result of takePaths, which may be nil.
+func (r *Recorder) Next(now time.Time, takePaths func() []object.PathSample) *object.Statistics {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.underWay != nil || len(r.waiting) == 0 {
@@ -113,6 +114,9 @@ func (r *Recorder) Next(now time.Time) *object.Statistics {
 		delete(r.waiting, key{s.Of, s.Time.Unix()})
 	}
 	r.underWay = &object.Statistics{Until: now, Samples: newest}
+	if takePaths != nil {
+		r.underWay.CountsPaths, r.underWay.Paths = true, takePaths()
+	}
 	return r.underWay
 }
 

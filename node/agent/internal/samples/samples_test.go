@@ -21,7 +21,7 @@ func TestSamplesWaitForTheMasters(t *testing.T) {
 	expect := func(want ...string) {
 		t.Helper()
 		var got []string
-		for _, s := range cmp.Or(r.Next(at(0)), &object.Statistics{}).Samples {
+		for _, s := range cmp.Or(r.Next(at(0), nil), &object.Statistics{}).Samples {
 			got = append(got, fmt.Sprintf("%ds: %d requests, %d bytes", s.Time.Unix(), s.Requests, s.Memory))
 		}
 		if !slices.Equal(got, want) {
@@ -41,7 +41,7 @@ func TestSamplesWaitForTheMasters(t *testing.T) {
 	for minute := range int64(200) {
 		measure(120+60*minute, 3, 50)
 	}
-	if n := len(r.Next(at(0)).Samples); n != 60 {
+	if n := len(r.Next(at(0), nil).Samples); n != 60 {
 		t.Errorf("the backlog has %d minutes", n)
 	}
 }

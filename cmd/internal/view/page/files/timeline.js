@@ -46,10 +46,23 @@ function draw(page) {
   keep($("subject-links"), page.links ?? [], (l) => l.ref, createLink, (e, l) => say(e, l.text));
   drawProblemsIn($("subject-problems"), page.problems ?? []);
   drawCharts(page);
+  drawPaths(page.paths);
   drawLogs(page.logs ?? []);
   $("no-events").hidden = !page.logs || Boolean(page.events);
   keep($("events"), page.events ?? [], (e) => e.id, createEvent, fillEvent);
 }
+
+function drawPaths(paths) {
+  $("paths").hidden = !paths;
+  $("no-failing-paths").hidden = Boolean(paths?.failing);
+  say($("paths-period"), paths?.period);
+  keep($("failing-paths"), paths?.failing ?? [], (p) => p.path, createPath, fillPath);
+  keep($("slowest-paths"), paths?.slowest ?? [], (p) => p.path, createPath, fillPath);
+}
+
+const createPath = ({ path }) => make("li", {}, make("code", { class: "text" }, path), make("span", { class: "soft" }));
+
+const fillPath = (row, { text }) => say(row.lastChild, text);
 
 const createLink = ({ ref }) => linkTo(hasPage(ref) ? pageOf(ref) : { details: ref }, { class: "text" });
 
