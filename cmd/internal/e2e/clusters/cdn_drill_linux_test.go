@@ -40,7 +40,7 @@ const (
 
 // TestCDNDrill runs a Next.js site that has been behind HAProxy from its first apply.
 //
-//tier:drill 10m
+//tier:drill 7m
 func TestCDNDrill(t *testing.T) {
 	shareMachine(t)
 	s := startNodeSite(t, "next")

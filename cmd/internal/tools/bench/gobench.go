@@ -76,6 +76,11 @@ var goals = []goal{
 	{pkg: "node/ingress", bench: "KeepAliveTLS", metric: "req/s", unit: "/s", scale: 1, name: "ingress: requests with TLS", time: "120000x"},
 	{pkg: "node/ingress", bench: "KeepAliveTLS", metric: "x-nginx", unit: "x", scale: 1, name: "ingress: requests with TLS against nginx", bound: 0.8, higher: true, time: "120000x", peer: "nginx"},
 	{pkg: "node/ingress", bench: "KeepAliveTLS", metric: "library-x-nginx", unit: "x", scale: 1, name: "bare httputil.ReverseProxy: requests with TLS against nginx", higher: true, time: "120000x", peer: "nginx"},
+	{pkg: "node/ingress", bench: "AgainstRelease", metric: "x-release", unit: "x", scale: 1, name: "ingress: time of small requests against format 5", bound: 1.03, time: "100x", peer: "git"},
+	{pkg: "node/ingress", bench: "SlowUploads", metric: "x-nginx", unit: "x", scale: 1, name: "ingress: Gunicorn's pages beside 100 slow uploads against nginx", bound: 1.5, time: "10s", peer: "nginx"},
+	{pkg: "node/ingress", bench: "ThousandUploads", metric: "memory-MiB", unit: "MiB", scale: 1, name: "ingress: memory with 1,000 uploads", bound: 300, time: "1x"},
+	{pkg: "node/ingress", bench: "ThousandUploads", metric: "disk-MiB", unit: "MiB", scale: 1, name: "ingress: disk with 1,000 uploads", bound: 2048, time: "1x"},
+	{pkg: "node/ingress", bench: "MillionPaths", metric: "memory-MiB", unit: "MiB", scale: 1, name: "ingress: memory with a million paths", bound: 100, time: "1x"},
 	{pkg: "node/ingress", bench: "Apply", metric: "ns/op", unit: "ms", scale: nsToMs, name: "ingress: one service of 5,000 changes", bound: 50},
 	{pkg: "node/runtime", bench: "Pods/workers=1", metric: "ns/op", unit: "ms", scale: nsToMs, name: "runtime: one container started", bound: 250},
 	{pkg: "node/runtime", bench: "Pods/workers=4", metric: "pods/s", unit: "pods/s", scale: 1, name: "runtime: pods started, four at a time", bound: 15, higher: true},
@@ -102,7 +107,7 @@ var goals = []goal{
 }
 
 // goBenchmarks runs each package's benchmarks once and returns the figures of those whose names
-// have the prefix.
+// have the prefix, or whose package it is.
 func goBenchmarks(prefix string) ([]Figure, error) {
 	var out []Figure
 	var pkgs []string
@@ -113,7 +118,7 @@ func goBenchmarks(prefix string) ([]Figure, error) {
 	}
 	defer os.RemoveAll(dir)
 	for _, g := range goals {
-		if !strings.HasPrefix(g.bench, prefix) {
+		if !strings.HasPrefix(g.bench, prefix) && g.pkg != prefix {
 			continue
 		}
 		if err := fetchPeer(dir, g.peer); err != nil {
@@ -147,6 +152,10 @@ func goBenchmarks(prefix string) ([]Figure, error) {
 		}
 		for _, g := range byPkg[pkg] {
 			v, ok := lines[g.bench][g.metric]
+			if !ok && g.peer != "" {
+				fmt.Fprintf(os.Stderr, "bench: without %s: Benchmark%s was skipped\n", g.name, g.bench)
+				continue
+			}
 			if !ok {
 				return nil, fmt.Errorf("%s: Benchmark%s gave no %s", pkg, g.bench, g.metric)
 			}

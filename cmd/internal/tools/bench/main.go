@@ -103,7 +103,7 @@ func run() error {
 
 // measure adds the figures of the Go benchmarks and of the command line, and prints them.
 func (r *report) measure(berth, only string, at place) error {
-	prefix, onlyGo := map[string]string{"go": "", "page": "Page", "ingress": "KeepAlive"}[only]
+	prefix, onlyGo := map[string]string{"go": "", "page": "Page", "ingress": "node/ingress"}[only]
 	if only == "" || onlyGo {
 		f, err := goBenchmarks(prefix)
 		if err != nil {
