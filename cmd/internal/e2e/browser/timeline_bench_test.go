@@ -55,7 +55,7 @@ func BenchmarkPageOfWorkload(b *testing.B) {
 	b.ReportMetric(sizeOfFiles(b, filepath.Join(w.DataDir("m1"), "statistics"))/1000, "disk-MB")
 }
 
-func fillHistory(b *testing.B, w *pageWorld, report func([]object.Sample)) {
+func fillHistory(b *testing.B, w *pageWorld, report func([]object.Sample, ...object.PathSample)) {
 	admin, end := w.Client(), time.Now().Truncate(time.Minute)
 	took := []uint64{10, 40, 150, 300, 250, 130, 60, 30, 15, 8, 4, 2, 1, 0, 0}
 	for at := end.Add(-24 * time.Hour); at.Before(end); at = at.Add(time.Minute) {
