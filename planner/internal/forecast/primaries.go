@@ -72,11 +72,15 @@ func (r *simulation) reportPrimaries() {
 	e := &r.nodes.elections
 	for _, set := range sortedRefs(e.due) {
 		v := r.fork.Snapshot()
-		if r.now.Before(e.notBefore[set]) || v.PrimaryOf(set) != nil {
+		if v.PrimaryOf(set) != nil {
 			continue
 		}
 		winner := likelyPrimary(v, set)
 		if winner == nil {
+			continue
+		}
+		if at := e.notBefore[set]; r.now.Before(at) { // the members that stood for the role may have stopped since
+			r.nodes.schedule(at, winner, elect)
 			continue
 		}
 		status := winner.Status

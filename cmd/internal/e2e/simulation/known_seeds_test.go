@@ -37,6 +37,10 @@ var knownSeeds = []struct {
 		"The verdict says that a person is needed, but the service returns by itself.",
 	},
 	{
+		"TestPrimaries", 355189862778, "clients see the verdict of a plan",
+		"A second node of three fails while a broken release is unfinished. The verdict misses a gap of a service that the release was to delete.",
+	},
+	{
 		"TestPrimaries", 332586952569, "a drain restarts a primary only once",
 		"A second handover is needed after the stop of an outdated claimant.",
 	},
