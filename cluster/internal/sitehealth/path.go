@@ -21,6 +21,7 @@ type path struct {
 	requests     uint64
 	fast, delays uint64 // its fast responses, and how often they have followed slow ones
 	seen, worked time.Time
+	wasFast      time.Time
 	isDelayed    bool // it has been slow since its last fast response
 
 	streak  streak
@@ -69,14 +70,17 @@ func (p *path) learn(x object.PathSample, now time.Time) evidence {
 	default: // it may have worked at another node
 		e.broken = x.Failed
 	}
-	isKnownAsSlow := p.problem != nil && p.problem.Status == 0
+	isKnownAsSlow := p.streak.stuck > 0
 	if p.fast > p.delays*fastPerDelay || isKnownAsSlow {
 		e.stuck = x.Slow + x.Abandoned
 	} else {
 		e.recovered = e.answered
 	}
 
-	p.fast += x.Succeeded
+	if x.Succeeded > 0 {
+		p.fast += x.Succeeded
+		p.wasFast = now
+	}
 	p.isDelayed = p.isDelayed || x.Slow+x.Abandoned > 0
 	if p.isDelayed && x.Succeeded > 0 {
 		p.isDelayed = false
@@ -136,6 +140,14 @@ func (p *path) open(name string) {
 	if s := p.streak; s.failed+s.broken+s.stuck >= badRequests {
 		p.problem = &object.FailingPath{Path: name, Since: s.since.UTC(), Status: s.status, Critical: s.broken >= badRequests}
 	}
+}
+
+// hasOvercome reports whether a response since a time has ended a problem.
+func (p *path) hasOvercome(problem object.FailingPath, since time.Time) bool {
+	if problem.Status == 0 {
+		return !p.wasFast.Before(since)
+	}
+	return !p.worked.Before(since)
 }
 
 // resume continues a problem that another leader has found.

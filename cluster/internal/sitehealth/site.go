@@ -64,7 +64,8 @@ func (s *Site) follow(x object.PathSample, now time.Time) evidence {
 	p := s.path(x.Path, x.Requests(), now)
 	problem, e := p.problem, p.learn(x, now)
 	p.observe(x.Path, e, s.total, now)
-	if !isPattern(x.Path) {
+	isUsuallySlow := e.recovered && x.Succeeded == 0 // which says nothing about its siblings
+	if !isPattern(x.Path) && !isUsuallySlow {
 		directory := directoryOf(x.Path)
 		s.path(directory, x.Requests(), now).observe(directory, e, s.total, now)
 	}
@@ -162,7 +163,7 @@ func (s *Site) takeOver(current object.IngressErrors, leading time.Time) {
 		}
 	}
 	for _, problem := range current.Paths() {
-		if p := s.path(problem.Path, 0, leading); p.worked.Before(leading) {
+		if p := s.path(problem.Path, 0, leading); !p.hasOvercome(problem, leading) {
 			p.resume(problem)
 			p.streak.before = s.before
 		}

@@ -94,6 +94,7 @@ func TestPatternsOfTraffic(t *testing.T) {
 		"a fault outlasts an outage":     {[]visits{visit("GET /pay", 60, 2, 6, broken), worked("GET /"), visit("GET /", 10, 10, 20, broken), visit("GET /", 10, 20, 90, good)}, "critical 4"},
 		"another page works again":       {[]visits{visit("GET /pay", 60, 10, 14, broken), visit("GET /", 10, 20, 90, good)}, "critical 12"},
 		"an export was always slow":      {[]visits{busy, visit("GET /export", 60, 0, 50, slow), visit("GET /export", 60, 50, 90, broken)}, "critical 52"},
+		"that export is repaired":        {[]visits{visit("GET /export", 60, 10, 20, broken), visit("GET /export", 60, 20, 90, slow)}, "critical 12, healthy 20"},
 		"a scanner fills the table":      {[]visits{busy, worked("GET /pay"), visit("GET /%d", 5, 0, 90, good), visit("GET /pay", 60, 70, 90, slow)}, "warning 72"},
 		"an API hangs":                   {[]visits{worked("GET /api"), visit("GET /api", 5, 10, 90, left)}, "warning 10"},
 	} {
@@ -110,6 +111,14 @@ func TestProblemOutlastsItsLeader(t *testing.T) {
 		if !slices.Equal(states, []string{"critical 12", "healthy 60"}) {
 			t.Errorf("with an election in minute %d: %q", election, states)
 		}
+	}
+}
+
+// The new leader has never seen the page fast, and gets a slow response before it reads the status.
+func TestSlownessOutlastsItsLeader(t *testing.T) {
+	states, _ := replay([]visits{visit("GET /search", 10, 0, 10, good), visit("GET /search", 10, 10, 60, slow), visit("GET /search", 10, 60, 90, good)}, 30)
+	if !slices.Equal(states, []string{"warning 11", "healthy 60"}) {
+		t.Errorf("%q", states)
 	}
 }
 

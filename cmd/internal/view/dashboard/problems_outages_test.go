@@ -119,3 +119,16 @@ func TestJobFailsSinceItsFirstFailedRun(t *testing.T) {
 		t.Errorf("%s %s", got.Title, got.Since)
 	}
 }
+
+func TestNoRollbackToZeroReplicasIsAdvised(t *testing.T) {
+	s := newShop()
+	s.addFailingSite(time.Minute)
+	cluster := s.Cluster()
+	cluster.Whole = func(object.Ref) *object.Revision {
+		stopped := &object.Deployment{Meta: meta(object.KindDeployment, "web")}
+		return &object.Revision{Spec: object.RevisionSpec{Changes: []object.RevisionChange{{Ref: stopped.Ref(), Before: object.Any{Object: stopped}}}}}
+	}
+	if got := fmt.Sprint(problem.Find(cluster)[0].Ways); strings.Contains(got, "rollback") {
+		t.Errorf("the advice is %s", got)
+	}
+}

@@ -58,10 +58,14 @@ func (x *finder) siteErrors(in *object.Ingress) {
 
 // SiteSymptom says in a few words what is wrong with the responses of an ingress.
 func SiteSymptom(errors object.IngressErrors) string {
-	if !errors.IsCritical() && len(errors.Paths()) > 0 && firstStatus(errors) == 0 {
+	if isOnlySlow(errors) {
 		return "answers slowly"
 	}
 	return "answers with errors"
+}
+
+func isOnlySlow(errors object.IngressErrors) bool {
+	return !errors.IsCritical() && len(errors.Paths()) > 0 && firstStatus(errors) == 0
 }
 
 // firstStatus returns the status of the most serious path that fails, or 0.
@@ -75,14 +79,20 @@ func firstStatus(errors object.IngressErrors) (status int) {
 // siteHarm names no path, because notifications send it and visitors choose the paths.
 func siteHarm(in *object.Ingress) string {
 	errors := in.Status.Errors
-	text := fmt.Sprintf("%d of %d requests for %s got a 5xx status or no timely answer.", errors.Failed, errors.Requests, cmp.Or(in.Spec.Host, "its hosts"))
-	if status := firstStatus(errors); status != 0 {
-		text += fmt.Sprintf(" A path that has worked now gets status %d.", status)
+	share := fmt.Sprintf("%d of %d requests for %s", errors.Failed, errors.Requests, cmp.Or(in.Spec.Host, "its hosts"))
+	switch status := firstStatus(errors); {
+	case isOnlySlow(errors):
+		return share + " took over five seconds or were abandoned."
+	case status != 0:
+		return fmt.Sprintf("%s have failed, for example with status %d.", share, status)
 	}
-	return text
+	return share + " got a 5xx status or no timely answer."
 }
 
 func (x *finder) failingPaths(errors object.IngressErrors) string {
+	if !errors.IsCritical() && len(errors.Paths()) == 0 {
+		return "No path that has worked keeps failing. The page of the ingress in berth ui lists the failing paths."
+	}
 	var lines []string
 	for _, p := range errors.Paths() {
 		what := "has been slow"
@@ -128,16 +138,27 @@ func precedes(r *object.Revision, errors time.Time) bool {
 // blame adds what a revision has changed in the objects, and how to take it back if the errors have followed it.
 func (x *finder) blame(t *Problem, r *object.Revision, objects []object.Ref, began time.Time) {
 	t.Changed = x.lastChange(r)
+	hasStartedSite := false // a rollback would then stop it
 	for _, ref := range objects {
-		t.Fields = append(t.Fields, changedFields(x.change(r, ref))...)
+		change := x.change(r, ref)
+		t.Fields = append(t.Fields, changedFields(change)...)
+		hasStartedSite = hasStartedSite || hadNoReplicas(change)
 	}
 	switch {
-	case r.Spec.Cause != "apply" || !precedes(r, began):
+	case r.Spec.Cause != "apply" || !precedes(r, began) || hasStartedSite:
 	case r.Status.Phase.Final():
 		t.Ways = x.rollbackBefore(r)
 	default:
 		t.Ways = []Way{{"Revert the rollout", x.command("rollout abort --stack %s", r.Spec.Stack)}}
 	}
+}
+
+func hadNoReplicas(c *object.RevisionChange) bool {
+	if c == nil {
+		return false
+	}
+	before, ok := c.Before.Object.(*object.Deployment)
+	return ok && before.Spec.Autoscale == nil && before.Replicas() == 0
 }
 
 // rollbackBefore returns the command that takes a stack back to its last healthy revision before r, if there is one.
