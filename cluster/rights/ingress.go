@@ -3,6 +3,7 @@ package rights
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
@@ -39,4 +40,13 @@ func (x *View) sharesWildcard(before object.Object, after *object.Ingress) *Miss
 		return nil
 	}
 	return x.Need(after.Ref(), "change", administer, "share_with lets other namespaces serve the hosts of "+after.Spec.Host)
+}
+
+// whyTaken explains that an ingress of another namespace has the requests for a host.
+func whyTaken(claimant, owner *object.Ingress) string {
+	why := "requests for " + claimant.Spec.Host + " belong to another namespace"
+	if strings.HasPrefix(owner.Spec.Host, "*.") && owner.Spec.Host != claimant.Spec.Host {
+		why += ", unless an administrator adds " + claimant.Namespace + " to share_with of its wildcard"
+	}
+	return why
 }

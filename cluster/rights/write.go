@@ -377,7 +377,7 @@ func (x *View) beyond(c *object.PlannedChange, changes []object.PlannedChange) [
 		for other := range state.All[*object.Ingress](x.v, object.KindIngress) {
 			isShared := other.SharesWith(o.Namespace) && other.Spec.Host != o.Spec.Host
 			if other.Namespace != o.Namespace && sameHost(other.Spec.Host, o.Spec.Host) && !isShared {
-				out = append(out, x.Need(o.Ref(), "create", on(object.MayWrite, other.Ref()), "requests for "+o.Spec.Host+" belong to another namespace"))
+				out = append(out, x.Need(o.Ref(), "create", on(object.MayWrite, other.Ref()), whyTaken(o, other)))
 			}
 		}
 	}

@@ -21,6 +21,9 @@ func TestChallengeIsAnsweredOverHTTPSWithoutACertificate(t *testing.T) {
 	w.changeShop(func(s *object.IngressSpec) { s.TLS = &object.IngressTLS{ACME: &object.ACME{}} })
 	w.s.acme.renewalOf(shop).challenges.own.Store(new("token.proof"))
 	w.viaCDN(shop, challengePath+"token").want(t, 200, "token.proof")
+
+	w.changeShop(func(s *object.IngressSpec) { s.Host = "*." + shop })
+	w.viaCDN("a."+shop, "/").want(t, 200, "")
 }
 
 func TestCertificateWithoutAHostServesOnlyUnnamedHosts(t *testing.T) {
@@ -40,9 +43,9 @@ func TestCDNDescribesOnlyTheClient(t *testing.T) {
 	v := w.view()
 	v.Network.Spec = object.NetworkSpec{TrustedProxies: []string{"127.0.0.1"}, ProxyHeaders: "client"}
 	must(t, w.s.Apply(t.Context(), v))
-	got := w.get(shop, "/", withHeader(forwardedFor, "192.0.2.7"), withHeader(forwardedProto, "https"),
+	got := w.get(shop, "/", withHeader(forwardedFor, "192.0.2.66, 192.0.2.7"), withHeader(forwardedProto, "https"),
 		withHeader(forwardedHost, "other.example"), withHeader("X-Forwarded-Port", "1")).saw(t).Headers
-	for name, want := range map[string]string{"X-Real-Ip": "192.0.2.7", forwardedProto: "https", forwardedHost: shop, "X-Forwarded-Port": ""} {
+	for name, want := range map[string]string{forwardedFor: "192.0.2.7, 127.0.0.1", "X-Real-Ip": "192.0.2.7", forwardedProto: "https", forwardedHost: shop, "X-Forwarded-Port": ""} {
 		if got.Get(name) != want {
 			t.Errorf("%s is %q, want %q", name, got.Get(name), want)
 		}

@@ -150,8 +150,10 @@ func (s *Server) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 	if c := s.awaitCertificate(hello.Context(), host); c != nil {
 		return c, nil
 	}
-	if r := s.acme.renewalOf(host); r != nil {
-		return r.placeholder()
+	for _, name := range t.certifiers(host) {
+		if r := s.acme.renewalOf(name); r != nil {
+			return r.placeholder()
+		}
 	}
 	if host == "" { // without a name there is only one choice if there is one certificate
 		var only *tls.Certificate

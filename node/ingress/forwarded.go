@@ -76,8 +76,10 @@ func peer(r *http.Request) netip.Addr {
 func (o *origin) forward(p *httputil.ProxyRequest, onlyClient bool) {
 	trustsAll := o.proxied && !onlyClient
 	dropClaims(p.Out.Header, trustsAll)
-	if o.proxied {
+	if trustsAll {
 		p.Out.Header[forwardedFor] = p.In.Header[forwardedFor]
+	} else if o.proxied { // many frameworks read the first entry, which a visitor may have sent
+		p.Out.Header.Set(forwardedFor, o.client.String())
 	}
 	p.SetXForwarded()
 	if o.proxied && p.In.Header.Get(forwardedProto) != "" {
