@@ -282,6 +282,7 @@ var (
 	backupVerifyDeadline = metric("berth_backup_verification_deadline_timestamp_seconds", "Time after which the first verification of a store is overdue.", objectLabels...)
 	backupDamaged        = metric("berth_backup_damaged", "1 if the last verification of a backup has failed.", objectLabels...)
 	volumeCapacity       = metric("berth_volume_capacity_bytes", "Size of a volume.", objectLabels...)
+	volumeInodes         = metric("berth_volume_used_inodes_ratio", "Share of the inodes that is used in a volume with an enforced size.", objectLabels...)
 	volumeUsed           = metric("berth_volume_used_bytes", "Size of the data in a volume, as its node last measured it.", objectLabels...)
 	volumeProblem        = metric("berth_volume_problem", "1 if a node cannot provide a volume, or its last operation on the volume has failed.", objectLabels...)
 	volumeMoveFailure    = metric("berth_volume_move_failure_timestamp_seconds", "Time at which the last move of a volume failed, unless it was cancelled.", objectLabels...)
@@ -311,6 +312,7 @@ func (s Scrape) storage(out sink) {
 		if v.HasSize() {
 			out.gauge(volumeCapacity, float64(v.Spec.Size), labels...)
 		}
+		out.gauge(volumeInodes, float64(v.Status.Data.InodePercent)/100, labels...)
 		out.gauge(volumeUsed, float64(v.Status.Data.Used), labels...)
 		out.flag(volumeProblem, v.Status.Data.Trouble != "", labels...)
 		out.timestamp(volumeMoveFailure, MoveFailure(v), labels...)

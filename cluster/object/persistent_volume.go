@@ -170,6 +170,8 @@ type VolumeData struct {
 	Took      Duration         `json:"took,omitempty"`    // how long that took
 	Trouble   string           `json:"trouble,omitempty"` // why that failed, or why the data cannot be had
 
+	// InodePercent is the share of the inodes that is used, if the volume has its own file system.
+	InodePercent int `json:"inode_percent,omitempty" older:"omit"`
 	// Changing is the size of the files that were written shortly before the measurement.
 	Changing Bytes `json:"changing,omitzero" older:"omit"`
 	// Progress is that of the task that is being carried out, if it takes long.

@@ -75,6 +75,14 @@ type DiskUsage struct {
 	FreeInodes int64 `json:"free_inodes,omitempty"`
 }
 
+// InodePercent returns the share of the inodes that is used, or 0 if they have no limit.
+func (d DiskUsage) InodePercent() int {
+	if d.Inodes <= 0 {
+		return 0
+	}
+	return int(float64(d.Inodes-d.FreeInodes) * 100 / float64(d.Inodes))
+}
+
 // MeasuredUsage is what one node has measured last. The node agent answers GET /v1/usage
 // with it.
 type MeasuredUsage struct {

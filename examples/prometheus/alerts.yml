@@ -116,6 +116,7 @@ groups:
 
       - alert: BerthNodeDiskAlmostFull
         expr: (berth_node_disk_capacity_bytes - berth_node_disk_free_bytes) / berth_node_disk_capacity_bytes >= 0.9
+          or (berth_node_disk_inodes - berth_node_disk_free_inodes) / berth_node_disk_inodes >= 0.9
         for: 5m
         keep_firing_for: 2m
         labels:
@@ -261,6 +262,7 @@ groups:
     rules:
       - alert: BerthVolumeAlmostFull
         expr: max without (instance, master) (berth_volume_used_bytes / (berth_volume_capacity_bytes > 0)) >= 0.9
+          or max without (instance, master) (berth_volume_used_inodes_ratio) >= 0.9
         for: 5m
         keep_firing_for: 2m
         labels:

@@ -214,6 +214,7 @@ func (d loopFiles) measure(_ context.Context, v *object.VolumeSource, _ stepFunc
 			return usage{}, err
 		}
 		out.used = object.Bytes(is.Size() - int64(s.Bavail)*s.Bsize)
+		out.inodePercent = object.DiskUsage{Inodes: int64(s.Files), FreeInodes: int64(s.Ffree)}.InodePercent()
 		return out, nil
 	}
 	has, err := readSuperblock(d.file(v))

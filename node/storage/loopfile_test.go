@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -215,5 +216,20 @@ func TestLoopDeviceWithoutNode(t *testing.T) {
 	defer second.Close()
 	if first.Name() != second.Name() {
 		t.Errorf("the file has two loop devices, %s and %s", first.Name(), second.Name())
+	}
+}
+
+func TestSmallFilesUseUpTheInodes(t *testing.T) {
+	asRoot(t)
+	s, _ := open(t)
+	v := volume("sessions", enforced(24*mib))
+	data := s.mustAttach(t, "pod1", v)
+	for i := range 100_000 {
+		if os.WriteFile(filepath.Join(data, strconv.Itoa(i)), nil, 0o600) != nil {
+			break
+		}
+	}
+	if is, err := s.Measure(t.Context(), &v.Source); err != nil || is.InodePercent != 100 || is.Used > 12*mib {
+		t.Errorf("a volume that takes no more files: %+v, %v", is, err)
 	}
 }

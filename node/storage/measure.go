@@ -23,6 +23,8 @@ type usage struct {
 	changing object.Bytes
 	// nested means that some directories are on other file systems, or are btrfs subvolumes of their own.
 	nested bool
+	// inodePercent is known only for a mounted file system.
+	inodePercent int
 }
 
 // changingTime is how long a file counts as being written. A move has to compare such files during its pause.

@@ -74,6 +74,7 @@ func (s *Storage) measure(ctx context.Context, v *object.VolumeSource, step step
 		u.changing = u.used
 	}
 	data.Live, data.Size, data.Changing = copiesAllAtOnce(p.data, u), u.size, u.changing
+	data.InodePercent = u.inodePercent
 	data.Used, data.Written, data.Measured = u.used, u.written.UTC(), time.Now().UTC().Round(0)
 	s.mu.Lock()
 	s.used[v.ID] = volumeUse{v.Path, max(u.used, u.onDisk)}

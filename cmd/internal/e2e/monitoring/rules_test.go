@@ -153,6 +153,8 @@ func history(w *world) map[string][]string {
 	scrape("m2", electionMinute+1, lastMinute, "m2", "m3")
 	add(`berth_node_disk_capacity_bytes{job="berth",instance="n1",node="n1"}`, float64(w.disk.Capacity), 0, lastMinute)
 	add(`berth_node_disk_free_bytes{job="berth",instance="n1",node="n1"}`, float64(w.disk.Free), 0, lastMinute)
+	add(`berth_node_disk_inodes{job="berth",instance="n1",node="n1"}`, float64(w.disk.Inodes), 0, lastMinute)
+	add(`berth_node_disk_free_inodes{job="berth",instance="n1",node="n1"}`, float64(w.disk.FreeInodes), 0, lastMinute)
 	return series
 }
 

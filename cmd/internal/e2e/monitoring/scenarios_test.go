@@ -43,6 +43,7 @@ var scenarios = []scenario{
 	}, []string{"BerthMasterDown", "BerthNodeLost"}, "Node m3 is lost"},
 	{"node not ready", func(w *world) { w.node.Status.Condition = object.NodeNotReady }, []string{"BerthNodeNotReady"}, "Node n1 is not ready"},
 	{"broken path", func(w *world) { w.node.Status.Network.Problem = "the pods of node n2 are unreachable" }, []string{"BerthNodeNetworkProblem"}, "Node n1 has a network problem"},
+	{"node's inodes at 90%", func(w *world) { w.disk.Inodes, w.disk.FreeInodes = 100, 10 }, []string{"BerthNodeDiskAlmostFull"}, "The disk of node n1 uses 90 % of its inodes"},
 	{"node's disk at 90%", func(w *world) { w.disk.Free = 10 }, []string{"BerthNodeDiskAlmostFull"}, "The disk of node n1 is 90 % full"},
 	{name: "node's disk at 89%", change: func(w *world) { w.disk.Free = 11 }},
 
@@ -96,6 +97,7 @@ var scenarios = []scenario{
 		w.run(object.JobRunning, w.now)
 	}},
 
+	{"volume's inodes at 90%", func(w *world) { w.volume.Status.Data.InodePercent = 90 }, []string{"BerthVolumeAlmostFull"}, "volume.data in shop uses 90 % of its inodes"},
 	{"volume at 90%", func(w *world) { w.volume.Status.Data.Used = 90 }, []string{"BerthVolumeAlmostFull"}, "volume.data in shop is 90 % full"},
 	{name: "volume at 89%", change: func(w *world) { w.volume.Status.Data.Used = 89 }},
 	{name: "found volume has no size", change: func(w *world) { w.volume.Status.Data.Used, w.volume.Spec.Found = 2867, true }},

@@ -33,9 +33,16 @@ func (x *finder) masterStorage(m object.Master) {
 // fullDisk adds a problem if the disk of a machine is almost full.
 func (x *finder) fullDisk(key, machine string, disk object.DiskUsage, harm, look string) {
 	used := disk.Capacity - disk.Free
-	if !monitor.AlmostFull(used, disk.Capacity) {
+	t := Problem{Health: Failing, Rank: rankFailing, Look: look, subject: machine, sort: "disks are nearly full"}
+	switch {
+	case monitor.AlmostFull(used, disk.Capacity):
+		t.Title = fmt.Sprintf("The disk of %s is %d %% full", machine, used*100/disk.Capacity)
+		t.Why = fmt.Sprintf("%s of %s are free. %s", disk.Free.Human(), disk.Capacity.Human(), harm)
+	case disk.InodePercent() >= monitor.FullPercent:
+		t.Title = fmt.Sprintf("The disk of %s uses %d %% of its inodes", machine, disk.InodePercent())
+		t.Why = fmt.Sprintf("It has room for %d more files. %s", disk.FreeInodes, harm)
+	default:
 		return
 	}
-	x.add(key+aspect+"disk", Problem{Health: Failing, Rank: rankFailing, Title: fmt.Sprintf("The disk of %s is %d %% full", machine, used*100/disk.Capacity),
-		Why: fmt.Sprintf("%s of %s are free. %s", disk.Free.Human(), disk.Capacity.Human(), harm), Look: look, subject: machine, sort: "disks are nearly full"})
+	x.add(key+aspect+"disk", t)
 }

@@ -21,6 +21,9 @@ func (x *finder) volume(v *object.PersistentVolume) {
 	case v.HasSize() && monitor.AlmostFull(d.Used, v.Spec.Size):
 		t.Title, t.sort = fmt.Sprintf("%s is %d %% full", survey.Called(v.Ref()), d.Used*100/v.Spec.Size), "volumes are nearly full"
 		t.Why = fmt.Sprintf("%s of %s are used. Increase its size in the configuration; no pod restarts.", d.Used.Human(), v.Spec.Size.Human())
+	case d.InodePercent >= monitor.FullPercent:
+		t.Title, t.sort = fmt.Sprintf("%s uses %d %% of its inodes", survey.Called(v.Ref()), d.InodePercent), "volumes are nearly full"
+		t.Why = "Each file needs one. Delete files, or increase the volume's size in the configuration, which adds inodes."
 	case !x.mounted[v.Ref()] && !v.Status.InUse.IsZero() && v.Stack == "":
 		t.Health, t.Rank, t.sort = Stopping, rankKnown, "volumes are kept without a pod"
 		t.Title = survey.Called(v.Ref()) + " is kept without a pod"
