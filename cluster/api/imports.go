@@ -130,6 +130,7 @@ func (s *Server) postImages(w http.ResponseWriter, r *http.Request) error {
 	archive, err := imagearchive.Read(r.Body, imagearchive.Options{Dir: s.Spool, Known: imports.Known(s.Cluster.Snapshot(), namespace), Admit: func(size object.Bytes) error {
 		all := s.spooling.Add(int64(size) - reserved)
 		reserved = int64(size)
+		s.makeRoom(ctx, object.Bytes(all))
 		return s.checkSpool(object.Bytes(all))
 	}})
 	if s.spooling.Add(-reserved); err != nil {
@@ -143,6 +144,20 @@ func (s *Server) postImages(w http.ResponseWriter, r *http.Request) error {
 		serve.WriteJSON(w, object.ImagesPage{Items: items})
 	}
 	return err
+}
+
+// makeRoom deletes the builds of old releases from the node on this machine, while an upload would not fit.
+func (s *Server) makeRoom(ctx context.Context, size object.Bytes) {
+	// Besides the spooled copy, that node stores a layer packed, and unpacked at about twice the size.
+	const copies = 4
+	for range s.Cluster.Snapshot().Count(object.KindImageRecord) {
+		if s.checkSpool(copies*size) == nil {
+			return
+		}
+		if found, err := s.imports("images").Evict(ctx, s.Name); !found || err != nil {
+			return
+		}
+	}
 }
 
 // checkSpool returns an error if further bytes would fill the disk of this master.

@@ -15,7 +15,7 @@ import (
 const describeTime = 5 * time.Minute
 
 func (s *Server) imageKeeper() imports.Keeper {
-	return imports.Keeper{Service: s.imports("images"), Describe: s.describePulled}
+	return imports.Keeper{Service: s.imports("images"), Describe: s.describePulled, Usage: notifierSource{s.Cluster, s}.Usage}
 }
 
 // describePulled implements imports.Keeper.Describe.

@@ -116,6 +116,8 @@ type Keeper struct {
 	// Describe asks a node for the content that it has pulled for a reference with a digest, and returns it as Import.
 	// It returns CodeNotFound unless the namespace may use that image on the node.
 	Describe func(ctx context.Context, node, namespace, image string) (object.ImageRecordSpec, error)
+	// Usage asks the nodes how full their disks are.
+	Usage func(context.Context) []object.NodeUsage
 }
 
 // Run keeps copies of the images that the cluster needs, and deletes the records of the others, until ctx ends.
@@ -124,5 +126,6 @@ func (k Keeper) Run(ctx context.Context) {
 	loops.Go(func() { k.Keep(ctx) })
 	loops.Go(func() { k.keepPulled(ctx) })
 	loops.Go(func() { k.keepCollecting(ctx) })
+	loops.Go(func() { k.keepRoom(ctx) })
 	loops.Wait()
 }

@@ -75,6 +75,7 @@ func (c *HistoryCmd) Run(s *cli.Session) error {
 	if c.JSON {
 		return s.JSON(past.revisions)
 	}
+	defer past.noteMissingBuilds(s)
 	return view.History(s.Stdout, past.revisions, s.Style(s.Stdout))
 }
 
