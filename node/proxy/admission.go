@@ -43,7 +43,7 @@ func admissionJump(table, from, to string) rule {
 }
 
 func isAdmissionChain(name string) bool {
-	return slices.Contains([]string{chainInput, chainOutput, chainTunnel, chainRelay, chainOutside, chainMembers, chainClearText}, name)
+	return slices.Contains([]string{chainInput, chainIngress, chainOutput, chainTunnel, chainRelay, chainOutside, chainMembers, chainClearText}, name)
 }
 
 // Open replaces the rules by those of an opening.
@@ -145,6 +145,10 @@ func (a *admissionRules) reconcileTable(ctx context.Context, table string) (wron
 			}
 		}
 	}
+	_, opensIngress := want[chainIngress]
+	if _, opened := have[table][chainIngress]; err == nil && opened && !opensIngress {
+		_, err = a.k.placeIngressJump(ctx, false)
+	}
 	script, written := have.script(ruleSet{table: want})
 	if err == nil && len(written) > 0 {
 		err = a.k.write(ctx, script)
@@ -152,5 +156,9 @@ func (a *admissionRules) reconcileTable(ctx context.Context, table string) (wron
 	if err == nil {
 		err = ensureJumps(a.k.t, add)
 	}
-	return len(written) > 0, len(add) > 0, err
+	moved := false
+	if err == nil && opensIngress {
+		moved, err = a.k.placeIngressJump(ctx, true)
+	}
+	return len(written) > 0 || moved, len(add) > 0, err
 }

@@ -94,3 +94,24 @@ func TestAdmission(t *testing.T) {
 		}
 	}
 }
+
+func TestIngressIsOpenOnlyAgainstTheDefault(t *testing.T) {
+	s := newSite(t)
+	s.node.answer(t, "ingress", "0.0.0.0:80")
+	a := &Admission{}
+	t.Cleanup(func() { a.Purge() })
+	if err := a.Open(t.Context(), Opening{Ports: []netip.AddrPort{netip.MustParseAddrPort("0.0.0.0:80")}}); err != nil {
+		t.Fatal(err)
+	}
+	for _, refusal := range []string{"-P INPUT DROP", "-A INPUT -j DROP", "-A INPUT ! -i lo -p tcp --syn -j DROP", "-A INPUT -j last"} {
+		s.node.sh(t, "iptables -N last; iptables -A last -j DROP; iptables -A INPUT -s 198.51.100.2 -j DROP; iptables "+refusal)
+		if _, err := a.Ensure(t.Context()); err != nil {
+			t.Error(err)
+		}
+		visitor, banned := s.outside.ask("tcp", "192.0.2.1:80"), s.far.askWithin(silence, "tcp", "198.51.100.1:80")
+		if visitor != "ingress 192.0.2.2" || banned != "timeout" {
+			t.Errorf("with %s, a visitor gets %q, and a banned client %q", refusal, visitor, banned)
+		}
+		s.node.sh(t, "iptables -P INPUT ACCEPT; iptables -F INPUT; iptables -F last; iptables -X last")
+	}
+}

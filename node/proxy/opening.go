@@ -12,6 +12,7 @@ import (
 // The chains of an opening.
 const (
 	chainInput     = "BERTH-INPUT"      // filter, from INPUT
+	chainIngress   = "BERTH-INGRESS"    // filter, from INPUT after the owner's rules: the ports of the ingress
 	chainOutput    = "BERTH-OUTPUT"     // filter, from OUTPUT
 	chainTunnel    = "BERTH-TUNNEL"     // filter, from both: VXLAN packets between the nodes
 	chainRelay     = "BERTH-RELAY"      // filter, from FORWARD: packets between two nodes behind NAT
@@ -72,7 +73,7 @@ func (o *Opening) chains(ipv6 bool) ruleSet {
 
 // accepted returns the chains of the table filter.
 func (o *Opening) accepted(ipv6 bool) map[string][]string {
-	var in, out, tunnel, relay []string
+	var in, ingress, out, tunnel, relay []string
 	if o.Own.IsValid() {
 		for _, protocol := range []string{"udp", "tcp"} {
 			in = append(in, fmt.Sprintf("-s %s -p %[2]s -m %[2]s --dport %d -j ACCEPT", o.Own.Masked(), protocol, portNames))
@@ -91,9 +92,9 @@ func (o *Opening) accepted(ipv6 bool) map[string][]string {
 	accept := func(protocol string, ports []netip.AddrPort) {
 		for _, p := range ports {
 			if rule := fmt.Sprintf("-p %s -m %[1]s --dport %d -j ACCEPT", protocol, p.Port()); p.Addr().IsUnspecified() {
-				in = append(in, rule)
+				ingress = append(ingress, rule)
 			} else if p.Addr().Is6() == ipv6 {
-				in = append(in, fmt.Sprintf("-d %s %s", hostPrefix(p.Addr()), rule))
+				ingress = append(ingress, fmt.Sprintf("-d %s %s", hostPrefix(p.Addr()), rule))
 			}
 		}
 	}
@@ -115,7 +116,7 @@ func (o *Opening) accepted(ipv6 bool) map[string][]string {
 	for _, a := range o.Nodes {
 		tunnel = append(tunnel, fmt.Sprintf("-s %s -j ACCEPT", hostPrefix(a)), fmt.Sprintf("-d %s -j ACCEPT", hostPrefix(a)))
 	}
-	return map[string][]string{chainInput: in, chainOutput: out, chainTunnel: tunnel, chainRelay: relay}
+	return map[string][]string{chainInput: in, chainIngress: ingress, chainOutput: out, chainTunnel: tunnel, chainRelay: relay}
 }
 
 // boundary returns the chains of the table raw. They see packets before their translation, so those for node ports

@@ -27,6 +27,7 @@ type Config struct {
 	Ingress          bool              `group:"network" help:"Serve ingresses even without the label berth/ingress=true. Only nodes with that label receive the secrets of ingresses."`
 	IngressHTTP      []string          `name:"ingress-http" default:":80" placeholder:"HOST:PORT" group:"network" help:"Addresses on which to serve ingresses over HTTP."`
 	IngressHTTPS     []string          `name:"ingress-https" default:":443" placeholder:"HOST:PORT" group:"network" help:"Addresses on which to serve ingresses over HTTPS."`
+	IngressClosed    bool              `name:"ingress-closed" group:"network" help:"Do not open the firewall for the ports of ingresses, so that your own rules decide who can connect."`
 	Insecure         []string          `placeholder:"HOST:PORT" group:"images" help:"Registries to access without TLS. Registries on loopback addresses are always treated this way."`
 	RegistryConfig   string            `default:"/etc/containerd/certs.d" placeholder:"DIR" group:"images" help:"Directory that configures registry mirrors and CAs, in containerd's format (REGISTRY/hosts.toml)."`
 	RegistryAuth     string            `env:"BERTH_REGISTRY_AUTH" default:"/etc/berth/registry-auth.json" placeholder:"FILE" group:"images" help:"File with registry logins and credential helpers for the pods of all namespaces, in the format of Docker's config.json."`

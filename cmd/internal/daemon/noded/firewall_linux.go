@@ -36,6 +36,7 @@ type nodeFirewall struct {
 	own      netip.Prefix     // this node's pods
 	ports    []netip.AddrPort // where the node serves ingresses
 	always   bool             // serve ingresses regardless of the node's label
+	closed   bool             // the owner opens the ports of the ingress
 	resolver netip.Addr
 	apiPort  int
 	pods     *network.Network // nil: CNI plugins attach the pods, and nothing is tested
@@ -61,7 +62,7 @@ type nodeFirewall struct {
 }
 
 func newNodeFirewall(c *Config, own netip.Prefix, log *slog.Logger) *nodeFirewall {
-	return &nodeFirewall{node: c.Name, own: own, ports: ingressPorts(c.IngressHTTP, c.IngressHTTPS), always: c.Ingress, log: log,
+	return &nodeFirewall{node: c.Name, own: own, ports: ingressPorts(c.IngressHTTP, c.IngressHTTPS), always: c.Ingress, closed: c.IngressClosed, log: log,
 		zones: firewalld.New(), changed: make(chan struct{}, 1), disturbed: make(chan struct{}, 1)}
 }
 
@@ -159,6 +160,9 @@ func (f *nodeFirewall) opening() proxy.Opening {
 // held.
 func (f *nodeFirewall) needs() (pods netip.Prefix, tcp, udp []netip.AddrPort) {
 	pods, _ = object.Prefix(f.view.Network.Spec.Pods)
+	if f.closed {
+		return pods, nil, nil
+	}
 	serves := f.always || slices.ContainsFunc(f.view.Nodes, func(n *object.Node) bool { return n.Name == f.node && n.ServesIngress() })
 	if serves {
 		tcp = slices.Clone(f.ports)
@@ -260,15 +264,19 @@ func (f *nodeFirewall) test(ctx context.Context, v *object.NetworkView) error {
 	return describeBlocked(f.known, v.Network.Spec.Pods)
 }
 
-// elsewhere returns an address in the pod range of another node, or the zero value if there is no
-// other node.
+// elsewhere returns an address in the pod range of another node. A single node has routes only to its own range, so it uses
+// the address that a pod would get last.
 func (f *nodeFirewall) elsewhere(v *object.NetworkView) netip.Addr {
 	for _, n := range v.Nodes {
 		if r, ok := object.Prefix(n.Spec.PodRange); ok && n.Name != f.node {
 			return r.Addr().Next()
 		}
 	}
-	return netip.Addr{}
+	last := f.own.Addr()
+	for f.own.Contains(last.Next().Next()) {
+		last = last.Next()
+	}
+	return last
 }
 
 // describeBlocked returns an error with what a firewall drops and how to open it, or nil.

@@ -1,0 +1,65 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// The ports of the ingress are opened only against a firewall's default, so that the owner's bans hold. The jump to their
+// chain therefore follows the other rules of INPUT, but precedes the first that refuses everyone.
+
+const ingressJump = `-m comment --comment "berth: ingress" -j ` + chainIngress
+
+// generalRule matches a rule that selects no client and no port. Its group is the target.
+var generalRule = regexp.MustCompile(`^(?:(?:(?:! )?-i \S+|-d \S+|-[pm] (?:tcp|udp)|--tcp-flags FIN,SYN,RST,ACK SYN|` +
+	`-m (?:state|conntrack) --\w+ \S*NEW\S*|-m comment --comment (?:"[^"]*"|\S+)) )*-[jg] (\S+)`)
+
+// isDefault reports whether a rule carries out the firewall's default.
+func isDefault(rule string, chains map[string][]string) bool {
+	match := generalRule.FindStringSubmatch(rule)
+	if match == nil || strings.HasPrefix(match[1], "BERTH-") {
+		return false
+	}
+	target := match[1]
+	logsAsBlocked := strings.HasSuffix(target, "-after-logging-input") // in ufw
+	if target == "DROP" || target == "REJECT" || logsAsBlocked {
+		return true
+	}
+	return slices.ContainsFunc(chains[target], func(inner string) bool { return isDefault(inner, chains) }) // the kernel allows no loops
+}
+
+// ingressJumpCommands returns what puts the jump in its place, or removes it. It is empty if all is correct.
+func ingressJumpCommands(chains map[string][]string, needed bool) string {
+	have := chains["INPUT"]
+	want := slices.DeleteFunc(slices.Clone(have), func(rule string) bool { return rule == ingressJump })
+	commands := strings.Repeat("-D INPUT "+ingressJump+"\n", len(have)-len(want))
+	if needed {
+		place := slices.IndexFunc(want, func(rule string) bool { return isDefault(rule, chains) })
+		if place < 0 {
+			place = len(want)
+		}
+		want = slices.Insert(want, place, ingressJump)
+		commands += fmt.Sprintf("-I INPUT %d %s\n", place+1, ingressJump)
+	}
+	if slices.Equal(have, want) {
+		return ""
+	}
+	return commands
+}
+
+// placeIngressJump moves the jump in one transaction, and reports whether that was necessary.
+func (k *kernel) placeIngressJump(ctx context.Context, needed bool) (bool, error) {
+	isOwners := func(chain string) bool { return !strings.HasPrefix(chain, "BERTH-") }
+	have, _, err := k.readChains(ctx, isOwners, "filter")
+	if err != nil {
+		return false, err
+	}
+	commands := ingressJumpCommands(have["filter"], needed)
+	if commands == "" {
+		return false, nil
+	}
+	return true, k.write(ctx, []byte("*filter\n"+commands+"COMMIT\n"))
+}
