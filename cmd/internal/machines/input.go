@@ -79,6 +79,10 @@ type Facts struct {
 
 	Installed string // the version of the installed program; empty if there is none
 	Format    int    // of the installed program; 0 if unknown
+	Packaged  bool   // a package manager has installed it
+
+	Previous       string // the version of the program that the last upgrade has kept
+	PreviousFormat int
 
 	ClusterID string // of the cluster whose credentials it has
 	Name      string // in that cluster

@@ -102,7 +102,8 @@ func (p *planner) installations() (steps []Step) {
 			continue
 		}
 		s := Step{Kind: StepInstall, Machine: m.Name, Packages: m.facts.Packages}
-		if p.Facts[m.Name].Installed != p.Config.Version {
+		hasKeptIt := m.facts.Previous == p.Config.Version && !m.facts.Packaged
+		if p.Facts[m.Name].Installed != p.Config.Version && !hasKeptIt {
 			s.Version = p.Config.Version
 		}
 		if s.Version != "" || len(s.Packages) > 0 {

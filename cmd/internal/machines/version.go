@@ -34,6 +34,9 @@ func older(a, b string) bool { return semver.Compare("v"+a, "v"+b) < 0 }
 func (p *planner) knownFormats() map[string]int {
 	formats := map[string]int{p.Config.Version: p.Config.Format}
 	for _, m := range p.machines {
+		if m.facts.PreviousFormat > 0 {
+			formats[m.facts.Previous] = m.facts.PreviousFormat
+		}
 		if m.facts.Format > 0 {
 			formats[m.facts.Installed] = m.facts.Format
 		}

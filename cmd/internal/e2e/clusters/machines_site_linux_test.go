@@ -43,7 +43,7 @@ func startSSHSite(t *testing.T, o lab.Options, application string) *sshSite {
 	s.workstation = s.AddWorkstation()
 	s.publishCA(ca, nil)
 	s.workstation.GrantAccess(s.Balancer, lab.Access{})
-	for i, access := range []lab.Access{{}, {Bastion: s.Balancer}, {SudoPassword: sudoPassword}} {
+	for i, access := range []lab.Access{{}, {Bastion: s.Balancer}, {SudoPassword: sudoPassword}}[:len(s.Machines)] {
 		s.addServer(s.Machines[i], access)
 	}
 

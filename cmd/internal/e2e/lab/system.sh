@@ -2,7 +2,7 @@
 # Usage: system.sh SUITE DIR
 #
 # Builds the root directory that all machines start from. It has what Berth's package depends on and recommends, OpenSSH
-# and sudo, GlusterFS, BIND, HAProxy for the balancer, and Buildah and git for workstations. The packages stay in /srv/packages.
+# and sudo, GlusterFS, BIND, ufw, HAProxy for the balancer, and Buildah and git for workstations. The packages stay in /srv/packages.
 # The caller provides a mount namespace, so that an interrupted run leaves no mount behind.
 set -eu
 suite=$1 dir=$2
@@ -13,7 +13,7 @@ rm -rf "$dir.new"
 mmdebstrap --quiet --variant=apt --format=directory --dpkgopt=force-unsafe-io \
 	--include=systemd-sysv,dbus,mount,procps,curl,ca-certificates,haproxy \
 	--include=containerd,runc,iptables,iproute2,e2fsprogs,catatonit,restic,rsync \
-	--include=openssh-server,sudo,buildah,git,netavark,glusterfs-server,bind9 \
+	--include=openssh-server,sudo,buildah,git,netavark,glusterfs-server,bind9,ufw,nftables \
 	--customize-hook='mkdir "$1/srv/packages" && mv "$1"/var/cache/apt/archives/*.deb "$1/srv/packages"' \
 	"$suite" "$dir.new" ${mirror:+"$mirror"}
 

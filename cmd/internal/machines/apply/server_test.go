@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"compress/gzip"
 	"context"
 	"fmt"
 	"io"
@@ -89,7 +90,12 @@ func (s *server) simulate(ctx context.Context, script string, args []string, inp
 		return "[]", nil
 	case "uploaded":
 	case "upload":
-		s.uploaded = input // The content of a program is its version.
+		content, err := gzip.NewReader(strings.NewReader(input))
+		if err != nil {
+			return "", err
+		}
+		program, _ := io.ReadAll(content)
+		s.uploaded = string(program) // The content of a program is its version.
 	case "activate":
 		if s.installed != args[0] && s.uploaded != args[0] {
 			return "", fmt.Errorf("%s was not uploaded", args[0])
@@ -107,6 +113,8 @@ func (s *server) simulate(ctx context.Context, script string, args []string, inp
 		s.snapshots++
 	case "service":
 		s.control(args[0], args[2:])
+	case "upgrade":
+		s.control("restart", nil)
 	case "stop":
 		s.shutDown()
 	case "reboot":

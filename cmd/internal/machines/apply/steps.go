@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"sync"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -16,13 +17,20 @@ const tokenLifetime = object.Duration(10 * time.Minute)
 
 // install runs installations in parallel, and reports all that fail.
 func (r *run) install(ctx context.Context, steps []machines.Step) error {
+	var printing sync.Mutex
 	return errors.Join(concurrently(steps, func(step machines.Step) error {
 		program, err := r.program(ctx, &step)
 		if err != nil {
 			return err
 		}
 		m := r.machine(step.Machine)
-		if err := m.host().Install(ctx, m.Machine, step.Packages, program); err != nil {
+		h := m.host()
+		h.Uploaded = func(size object.Bytes) {
+			printing.Lock()
+			defer printing.Unlock()
+			r.note("uploading to %s: %s so far", m.Name, size.Human())
+		}
+		if err := h.Install(ctx, m.Machine, step.Packages, program); err != nil {
 			return fmt.Errorf("the installation on %s failed: %w", m.Name, err)
 		}
 		return nil
@@ -66,6 +74,9 @@ func (r *run) doOn(ctx context.Context, m *machine, step *machines.Step) error {
 		return m.host().Start(ctx, services(step.Roles)[0], step.Flags)
 	case machines.StepRestart:
 		r.expectAgent(step)
+		if step.FromVersion != "" && step.Flags == nil { // the previous program may not know new flags
+			return m.host().Upgrade(ctx, services(step.Roles)[0], step.FromVersion, step.Roles.Master && !step.RaisesFormat)
+		}
 		return m.host().Restart(ctx, services(step.Roles)[0], step.Flags)
 	case machines.StepReboot:
 		r.expectAgent(step)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
@@ -16,7 +17,11 @@ type Runner interface {
 }
 
 // Host is one machine. It has no state besides its connection.
-type Host struct{ conn Runner }
+type Host struct {
+	conn Runner
+	// Uploaded is called every few seconds during an upload. It may be nil.
+	Uploaded func(object.Bytes)
+}
 
 // New returns the machine at the other end of a connection.
 func New(conn Runner) *Host { return &Host{conn: conn} }

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -32,23 +31,6 @@ func (h *Host) Install(ctx context.Context, m machines.Machine, packages []strin
 		uploaded = program.Version
 	}
 	return h.check(ctx, m, uploaded)
-}
-
-func (h *Host) upload(ctx context.Context, p *programs.Program) error {
-	args := []string{p.Version, string(p.Packager), p.SHA256}
-	earlier, err := h.conn.Run(ctx, ssh.Command{Script: script("uploaded.sh"), Args: args})
-	if err != nil {
-		return err
-	}
-	if bytes.HasPrefix(earlier, []byte(p.SHA256+" ")) {
-		return nil
-	}
-	content, err := p.Open()
-	if err != nil {
-		return err
-	}
-	defer content.Close()
-	return h.change(ctx, "upload Berth from "+p.Origin, ssh.Command{Script: script("upload.sh"), Args: args, Stdin: content})
 }
 
 // CheckFlags has the installed program validate the flags of m. It changes nothing.

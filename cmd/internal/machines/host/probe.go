@@ -39,6 +39,7 @@ type Report struct {
 
 	path         string // of the program
 	installed    build
+	previous     build
 	master, node service
 	mark         *machines.Mark
 }
@@ -98,6 +99,7 @@ func parseReport(out sections) (*Report, error) {
 	if r.installed, err = parseBuild(out["installed"]); err != nil {
 		return nil, err
 	}
+	r.previous, _ = parseBuild(out["previous"]) // a damaged one is as good as none
 	if r.mark, err = parseMark(out["mark"]); err != nil {
 		return nil, err
 	}
@@ -126,21 +128,24 @@ func parseBuild(text string) (build, error) {
 // Facts returns the input of a plan. Problems and missing packages depend on the desired roles of m.
 func (r *Report) Facts(m machines.Machine) machines.Facts {
 	return machines.Facts{
-		Problems:     r.problems(m),
-		BootID:       r.bootID,
-		RebootNeeded: r.rebootNeeded,
-		Arch:         r.Arch,
-		Packages:     r.missingPackages(m),
-		Installed:    r.installed.Version,
-		Format:       r.installed.Format,
-		ClusterID:    cmp.Or(r.master.cluster, r.node.cluster),
-		Name:         cmp.Or(r.master.name, r.node.name),
-		Advertise:    r.advertised(),
-		Founder:      r.master.founder(),
-		HasData:      r.node.hasVolumes,
-		Master:       r.master.facts(),
-		Node:         r.node.facts(),
-		Mark:         r.mark,
+		Problems:       r.problems(m),
+		BootID:         r.bootID,
+		RebootNeeded:   r.rebootNeeded,
+		Arch:           r.Arch,
+		Packages:       r.missingPackages(m),
+		Installed:      r.installed.Version,
+		Format:         r.installed.Format,
+		Previous:       r.previous.Version,
+		PreviousFormat: r.previous.Format,
+		Packaged:       r.Packager != "",
+		ClusterID:      cmp.Or(r.master.cluster, r.node.cluster),
+		Name:           cmp.Or(r.master.name, r.node.name),
+		Advertise:      r.advertised(),
+		Founder:        r.master.founder(),
+		HasData:        r.node.hasVolumes,
+		Master:         r.master.facts(),
+		Node:           r.node.facts(),
+		Mark:           r.mark,
 	}
 }
 

@@ -38,7 +38,7 @@ func newSandbox(t *testing.T) (*sandbox, *Host) {
 	for _, name := range []string{"findmnt", "apt-get", "sync", "sleep"} {
 		s.tool(name, ":")
 	}
-	for _, name := range []string{"awk", "cat", "chmod", "date", "dirname", "env", "find", "grep", "ls", "mkdir", "mv", "readlink", "rm", "sed", "sha256sum", "tail", "tr", "wc"} {
+	for _, name := range []string{"awk", "cat", "chmod", "date", "dirname", "env", "find", "grep", "gzip", "ln", "ls", "mkdir", "mv", "readlink", "rm", "sed", "sha256sum", "tail", "tr", "wc"} {
 		path, err := exec.LookPath(name)
 		s.check(err)
 		s.link("bin/"+name, path)

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"strconv"
 	"strings"
 	"time"
 
@@ -21,6 +22,12 @@ func (h *Host) Start(ctx context.Context, role object.Role, flags []string) erro
 // Restart is like Start, but also restarts a running service. Invalid flags leave it running.
 func (h *Host) Restart(ctx context.Context, role object.Role, flags []string) error {
 	return h.control(ctx, "restart", role, flags)
+}
+
+// Upgrade restarts a service with a newly activated program. If that keeps crashing, the machine returns to the version
+// from, unless the cluster's format may have risen, and Upgrade fails. keepsFormat says that it cannot have risen.
+func (h *Host) Upgrade(ctx context.Context, role object.Role, from string, keepsFormat bool) error {
+	return h.change(ctx, "upgrade the "+string(role), ssh.Command{Script: script("upgrade.sh"), Args: []string{string(role), from, strconv.FormatBool(keepsFormat)}})
 }
 
 func (h *Host) control(ctx context.Context, action string, role object.Role, flags []string) error {

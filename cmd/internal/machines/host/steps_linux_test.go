@@ -124,3 +124,38 @@ func TestLeaveKeepsDataAndOtherRoles(t *testing.T) {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
+
+func TestCrashingUpgradeReturnsToThePreviousProgram(t *testing.T) {
+	for name, x := range map[string]struct {
+		crashes             int
+		format              string
+		master, keepsFormat bool
+		want                string
+	}{
+		"it runs":                   {0, "5", true, false, "2.0.0"},
+		"it recovers":               {2, "5", true, false, "2.0.0"},
+		"it keeps crashing":         {99, "5", true, false, "1.0.0"},
+		"the format may have risen": {99, "6", true, false, "2.0.0"},
+		"other masters are older":   {99, "6", true, true, "1.0.0"},
+		"it is only a node":         {99, "6", false, false, "1.0.0"},
+	} {
+		s, h := newSandbox(t)
+		s.write(installedPath, standIn("1.0.0"))
+		s.write("usr/local/bin/.berth-upload-2.0.0", strings.Replace(standIn("2.0.0"), `"5"`, `"`+x.format+`"`, 1))
+		if x.master {
+			s.write("var/lib/berth/master/raft/raft.db", "")
+		}
+		const counter = "units/berth-node--property=NRestarts"
+		s.write(counter, "0")
+		s.tool("sleep", fmt.Sprintf(`n=$(cat "$ROOT/%s"); echo $((n + (n < %d))) >"$ROOT/%[1]s"`, counter, x.crashes))
+		for range 2 { // for the master and for the node
+			s.check(h.Activate(t.Context(), "2.0.0"))
+		}
+		err := h.Upgrade(t.Context(), object.RoleNode, "1.0.0", x.keepsFormat)
+		facts := s.probe().Facts(server)
+		if facts.Installed != x.want || facts.Previous != "1.0.0" || (err == nil) != (x.want == "2.0.0") {
+			t.Errorf("%s: %s is installed, and %q is kept: %v", name, facts.Installed, facts.Previous, err)
+		}
+		s.check(h.Activate(t.Context(), "1.0.0")) // without an upload
+	}
+}

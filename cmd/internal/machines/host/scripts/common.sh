@@ -41,7 +41,8 @@ file_flags() {
 		END { print flags }' "$settings/$1.env"
 }
 
-# find_program sets berth to the path of the program that the services run, or will run.
+# find_program sets berth to the path of the program that the services run, or will run, and previous to that of the
+# program before the last upgrade.
 find_program() {
 	berth=
 	master_command=$(unit_command master)
@@ -60,6 +61,7 @@ find_program() {
 		berth=$path
 	done
 	[ -n "$berth" ] || berth=$(readlink -m "$(command -v berth || echo /usr/local/bin/berth)")
+	previous=${berth%/*}/.berth-previous
 }
 
 # find_line ROLE sets line to the command line that find_program has read for a service.
@@ -100,6 +102,19 @@ find_upload() {
 	else
 		upload=${berth%/*}/.berth-upload-$1
 	fi
+}
+
+# build_field PROGRAM NAME prints a field of berth version --json, or nothing if the program does not run.
+build_field() {
+	{ "$1" version --json; } 2>/dev/null | sed -n "s/.*\"$2\": *\"\([^\"]*\)\".*/\1/p"
+}
+
+# link_program FROM TO gives a program another name, which it replaces atomically.
+link_program() {
+	rm -f "$2.new"
+	ln "$1" "$2.new"
+	mv -f "$2.new" "$2"
+	sync "${2%/*}"
 }
 
 # require_version PROGRAM VERSION fails unless a program runs on this machine and has the version.

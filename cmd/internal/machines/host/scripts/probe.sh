@@ -78,6 +78,8 @@ describe_program() {
 	find_program
 	section program
 	echo "$berth"
+	section previous
+	"$previous" version --json 2>/dev/null || :
 	installed=
 	[ -e "$berth" ] || return 0
 	section installed

@@ -1,5 +1,5 @@
 # shellcheck shell=sh disable=SC2154
-# Usage: upload.sh VERSION PACKAGER SHA256 <PROGRAM
+# Usage: upload.sh VERSION PACKAGER SHA256 <PROGRAM.gz
 # Stores a program for activate.sh. It gets its final name only after it has been verified.
 
 version=$1 packager=$2 checksum=$3
@@ -11,7 +11,7 @@ unpacked=${berth%/*}/.berth-upload-unpacked
 rm -f "${berth%/*}"/.berth-upload-* "$state"/upload-*
 trap 'rm -f "$partial" "$unpacked"' EXIT
 mkdir -p "${upload%/*}"
-cat >"$partial" || fail "cannot write to ${upload%/*}; the installed program is unchanged"
+gzip -d >"$partial" || fail "the upload is incomplete, or ${upload%/*} has no room for it; the installed program is unchanged"
 [ "$(sha256sum <"$partial")" = "$checksum  -" ] || fail "the upload is incomplete or damaged; the installed program is unchanged"
 
 case $packager in
