@@ -17,6 +17,9 @@ const ingressJump = `-m comment --comment "berth: ingress" -j ` + chainIngress
 var generalRule = regexp.MustCompile(`^(?:(?:(?:! )?-i \S+|-d \S+|-[pm] (?:tcp|udp)|--tcp-flags FIN,SYN,RST,ACK SYN|` +
 	`-m (?:state|conntrack) --\w+ \S*NEW\S*|-m comment --comment (?:"[^"]*"|\S+)) )*-[jg] (\S+)`)
 
+// passesVisitors matches the rules by which ordinary packets leave a chain that drops the rest, such as ufw-not-local.
+var passesVisitors = regexp.MustCompile(`^(-m addrtype --dst-type LOCAL |-m limit .*)?-j RETURN$`)
+
 // isDefault reports whether a rule carries out the firewall's default.
 func isDefault(rule string, chains map[string][]string) bool {
 	match := generalRule.FindStringSubmatch(rule)
@@ -28,7 +31,15 @@ func isDefault(rule string, chains map[string][]string) bool {
 	if target == "DROP" || target == "REJECT" || logsAsBlocked {
 		return true
 	}
-	return slices.ContainsFunc(chains[target], func(inner string) bool { return isDefault(inner, chains) }) // the kernel allows no loops
+	for _, inner := range chains[target] {
+		if passesVisitors.MatchString(inner) {
+			return false
+		}
+		if isDefault(inner, chains) { // the kernel allows no loops
+			return true
+		}
+	}
+	return false
 }
 
 // ingressJumpCommands returns what puts the jump in its place, or removes it. It is empty if all is correct.

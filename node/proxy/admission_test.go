@@ -104,6 +104,7 @@ func TestIngressIsOpenOnlyAgainstTheDefault(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, refusal := range []string{"-P INPUT DROP", "-A INPUT -j DROP", "-A INPUT ! -i lo -p tcp --syn -j DROP", "-A INPUT -j last"} {
+		s.node.sh(t, "iptables -N stray; iptables -A stray -m addrtype --dst-type LOCAL -j RETURN; iptables -A stray -j DROP; iptables -A INPUT -j stray")
 		s.node.sh(t, "iptables -N last; iptables -A last -j DROP; iptables -A INPUT -s 198.51.100.2 -j DROP; iptables "+refusal)
 		if _, err := a.Ensure(t.Context()); err != nil {
 			t.Error(err)
@@ -112,6 +113,6 @@ func TestIngressIsOpenOnlyAgainstTheDefault(t *testing.T) {
 		if visitor != "ingress 192.0.2.2" || banned != "timeout" {
 			t.Errorf("with %s, a visitor gets %q, and a banned client %q", refusal, visitor, banned)
 		}
-		s.node.sh(t, "iptables -P INPUT ACCEPT; iptables -F INPUT; iptables -F last; iptables -X last")
+		s.node.sh(t, "iptables -P INPUT ACCEPT; iptables -F INPUT; iptables -F last; iptables -X last; iptables -F stray; iptables -X stray")
 	}
 }
