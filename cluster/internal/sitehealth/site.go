@@ -5,7 +5,6 @@ package sitehealth
 import (
 	"cmp"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -125,11 +124,20 @@ func (s *Site) Errors(current object.IngressErrors, leading, now time.Time) obje
 	next.Requests, next.Failed = s.total.requests-s.before.requests, s.total.bad-s.before.bad
 
 	needsRecount := next.Failed != current.Failed && now.Sub(s.counted) >= recountTime
-	if next.Since.Equal(current.Since) && reflect.DeepEqual(next.Detail, current.Detail) && !needsRecount {
+	if isSameProblem(next, current) && !needsRecount {
 		return current
 	}
 	s.counted = now
 	return next
+}
+
+// isSameProblem ignores the counts, and the time zones in which a stored status was decoded.
+func isSameProblem(a, b object.IngressErrors) bool {
+	isSamePath := func(p, q object.FailingPath) bool {
+		p.Since, q.Since = p.Since.UTC(), q.Since.UTC()
+		return p == q
+	}
+	return a.Since.Equal(b.Since) && a.IsCritical() == b.IsCritical() && slices.EqualFunc(a.Paths(), b.Paths(), isSamePath)
 }
 
 // totalWithout returns the total before the requests of a status. It may wrap around, which the later subtraction undoes.

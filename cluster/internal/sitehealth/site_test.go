@@ -130,6 +130,23 @@ func TestCountsFollowTheProblem(t *testing.T) {
 	}
 }
 
+// Every node receives each write of a status.
+func TestUnchangedProblemIsNotWrittenAgain(t *testing.T) {
+	site, now := &Site{}, midnight.Add(123456789)
+	for range 3 {
+		now = now.Add(time.Minute)
+		site.AddPath(object.PathSample{Path: "GET /", Failed: 1, Broken: 1, Status: 500}, now)
+	}
+	var stored object.IngressErrors
+	data, err := object.Encode(site.Errors(stored, midnight, now))
+	if err = cmp.Or(err, object.Decode(data, &stored)); err != nil || len(stored.Paths()) != 1 {
+		t.Fatalf("%+v, %v", stored, err)
+	}
+	if next := site.Errors(stored, midnight, now.Add(time.Hour)); next != stored {
+		t.Errorf("%+v replaces %+v", next.Detail, stored.Detail)
+	}
+}
+
 func TestPersonResolvesAProblem(t *testing.T) {
 	_, status := replay([]visits{visit("GET /pay", 10, 80, 90, broken)}, 0)
 	site, now := &Site{}, midnight.Add(2*time.Hour)
