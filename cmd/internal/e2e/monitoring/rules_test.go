@@ -118,7 +118,7 @@ func history(w *world) map[string][]string {
 			series[name] = slices.Repeat([]string{"stale"}, lastMinute+1)
 		}
 		for minute := from; minute <= to; minute++ {
-			series[name][minute] = fmt.Sprintf("%.2f", value)
+			series[name][minute] = strings.TrimSuffix(fmt.Sprintf("%.2f", value), ".00")
 		}
 	}
 	snapshot := state.Load(1, w.objects()).Snapshot()
