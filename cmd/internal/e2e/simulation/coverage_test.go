@@ -35,6 +35,7 @@ var exempt = map[string]string{
 	"Only restic reads it, and it changes in place.":                           `BackupKeep.daily BackupKeep.monthly BackupKeep.weekly BackupS3.ca BackupS3.region`,
 	"It only adds to what the leader stores, which package backupstore tests.": `BackupSpec.images`,
 	"To a plan, udp is a claim like tcp.":                                      `IngressPort.protocol`,
+	"Only the notifier reads it, like the other formats.":                      `NotificationSpec.format=teams`,
 	"It is treated like udp.":                                                  `ContainerPort.protocol=sctp PolicyPort.protocol=sctp ServicePort.protocol=sctp`,
 	"It says how a check is measured, and the simulated leader lets all measurements over the network pass.": `
 		HTTPSource.body HTTPSource.ca HTTPSource.headers HTTPSource.json HTTPSource.method HTTPSource.password HTTPSource.status
