@@ -394,8 +394,14 @@ func TestOnlyTheOrderingNodeGetsTheDNSToken(t *testing.T) {
 	c.awaitColumn("LACKS", `needs the key "token"`)
 
 	secret := &object.Secret{Meta: object.Meta{Kind: object.KindSecret, Namespace: "default", Name: "dns"}}
-	secret.Spec.Data = map[string]object.Sensitive{"token": object.NewSensitive("\ufeffthe-token\r\n")}
-	c.put(secret)
+	object.SetDefaults(&secret.Spec)
+	token, err := c.Keys(c.Leader()).Seal(secret.Ref(), object.DNSToken, "\ufeffthe-token\r\n")
+	noError(t, err)
+	secret.Spec.Data = map[string]object.Sensitive{object.DNSToken: token}
+	change := object.Changeset{Author: "test", Time: time.Now()}
+	change.Create(secret)
+	_, err = c.Propose(t.Context(), change)
+	noError(t, err)
 	if first, second := claim("n1").DNS.Token, claim("n2").DNS.Token; first != "the-token" || second != "" {
 		t.Errorf("the nodes get %q and %q", first, second)
 	}
