@@ -3,6 +3,7 @@ package openssh
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,6 +25,8 @@ const (
 	LoginTimeout = time.Minute
 	// pinnedAlias is the name under which ssh looks up a pinned key.
 	pinnedAlias = "berth-pinned-host"
+	// waitDelay limits the wait for a process that is ending. A ProxyCommand or the master may keep its pipes open.
+	waitDelay = 5 * time.Second
 )
 
 // Options apply to the logins at all hosts.
@@ -32,6 +35,10 @@ type Options struct {
 	Config string
 	// Prompt lets ssh ask on the terminal if it cannot log in otherwise.
 	Prompt bool
+	// Persist is how long a login stays open after its use, for the next process of the same user. Windows ignores it.
+	Persist time.Duration
+	// Notices receives the banners and other messages of a login that has to wait. It may be nil.
+	Notices io.Writer
 
 	separateLogins bool // tests set it to behave as on Windows
 }
@@ -42,8 +49,10 @@ func (o Options) multiplexes() bool { return runtime.GOOS != "windows" && !o.sep
 type Conn struct {
 	host    Host
 	options Options
-	dir     string // has the control socket and the pinned key
-	log     Tail   // of the process that has logged in
+	dir     string   // has the control socket, the log and the pinned key
+	log     *os.File // of the process that has logged in
+
+	idlePrefix string // see persist.go
 
 	life  context.Context // its end stops all processes of the connection
 	end   context.CancelFunc
@@ -100,11 +109,19 @@ func login(ctx context.Context, host Host, options Options) (*Conn, error) {
 		ctx, cancel = context.WithTimeoutCause(ctx, LoginTimeout, host.Unreachable("the login timed out"))
 		defer cancel()
 	}
-	c := &Conn{host: host, options: options, ended: make(chan struct{})}
+	var prefix string
+	if options.multiplexes() && options.Persist > 0 {
+		var err error
+		if prefix, err = idlePrefix(ctx, host, options); err != nil {
+			options.Persist = 0 // The login explains what is wrong with the configuration.
+		} else if c := resume(ctx, host, options, prefix); c != nil {
+			return c, nil
+		}
+	}
+	c := newConn(host, options, prefix)
 	if err := c.makeDir(); err != nil {
 		return nil, err
 	}
-	c.life, c.end = context.WithCancel(context.Background())
 	defer context.AfterFunc(ctx, c.end)()
 	start := c.testLogin
 	if options.multiplexes() {
@@ -121,65 +138,61 @@ func login(ctx context.Context, host Host, options Options) (*Conn, error) {
 	return c, nil
 }
 
+func newConn(host Host, options Options, idlePrefix string) *Conn {
+	c := &Conn{host: host, options: options, idlePrefix: idlePrefix, ended: make(chan struct{})}
+	c.life, c.end = context.WithCancel(context.Background())
+	return c
+}
+
 // socketParent matches the directories that can hold control sockets. The path of a socket has at most 104 bytes, of
 // which ssh uses 17 for a suffix, and ssh expands some characters in it.
 var socketParent = regexp.MustCompile(`^/[\w./-]{0,55}$`)
 
+// socketDirs returns the directory that has those of all connections.
+func socketDirs() string {
+	if runtime.GOOS != "windows" && !socketParent.MatchString(os.TempDir()) {
+		return "/tmp"
+	}
+	return os.TempDir()
+}
+
 func (c *Conn) makeDir() (err error) {
-	parent := os.TempDir()
-	if !c.options.multiplexes() && c.host.Key == "" {
-		return nil
-	}
-	if c.options.multiplexes() && !socketParent.MatchString(parent) {
-		parent = "/tmp"
-	}
-	if c.dir, err = os.MkdirTemp(parent, "berth-ssh-"); err != nil || c.host.Key == "" {
+	if c.dir, err = os.MkdirTemp(socketDirs(), "berth-ssh-"); err != nil {
 		return err
 	}
-	if err := os.WriteFile(c.knownHosts(), []byte(pinnedAlias+" "+c.host.publicKey()+"\n"), 0o600); err != nil {
+	if c.host.Key != "" {
+		err = os.WriteFile(c.knownHosts(), []byte(pinnedAlias+" "+c.host.publicKey()+"\n"), 0o600)
+	}
+	if err == nil {
+		c.log, err = os.OpenFile(c.logFile(), os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600)
+	}
+	if err != nil {
 		return errors.Join(err, os.RemoveAll(c.dir))
 	}
 	return nil
 }
 
+func (c *Conn) logFile() string    { return filepath.Join(c.dir, "log") }
 func (c *Conn) socket() string     { return filepath.Join(c.dir, "socket") }
 func (c *Conn) knownHosts() string { return filepath.Join(c.dir, "known_hosts") }
 
-// startMaster returns when the master process has logged in, which it shows by creating its socket. The master opens
-// no session, so the account needs no shell for forwarding.
-func (c *Conn) startMaster() error {
-	cmd := c.command(c.options.Prompt, []string{"-N", "-o", "ControlMaster=yes"})
-	cmd.Stderr = &c.log
-	var err error
-	go func() {
-		err = runGuarded(cmd, c.dir)
-		c.cleanUp()
-	}()
-	for tick := time.Tick(5 * time.Millisecond); ; {
-		select {
-		case <-c.ended:
-			if cmd.ProcessState == nil {
-				return err
-			}
-			return c.host.loginError(c.log.String())
-		case <-tick:
-			if _, err := os.Stat(c.socket()); err == nil {
-				return nil
-			}
-		}
-	}
-}
-
 // testLogin checks that later processes can log in without a master.
 func (c *Conn) testLogin() error {
-	context.AfterFunc(c.life, c.cleanUp)
-	cmd := c.command(c.options.Prompt, nil, "exit")
-	cmd.Stderr = &c.log
-	if err := cmd.Run(); cmd.ProcessState == nil {
+	defer context.AfterFunc(c.life, c.cleanUp)
+	if c.host.Key == "" {
+		defer os.RemoveAll(c.dir) // No guard does that if the process ends without Close.
+	}
+	defer c.log.Close() // Windows cannot delete an open file.
+	cmd := c.command(c.life, c.options.Prompt, nil, "exit")
+	cmd.Stderr = c.log
+	if err := cmd.Start(); err != nil {
 		return err
 	}
+	exited := exitOf(cmd)
+	c.awaitLogin(exited)
+	<-exited
 	if cmd.ProcessState.ExitCode() == FailureStatus {
-		return c.host.loginError(c.log.String())
+		return c.host.loginError(c.logSince(0))
 	}
 	return nil
 }
@@ -190,9 +203,9 @@ func (c *Conn) cleanUp() {
 	close(c.ended)
 }
 
-// command returns an ssh process that ends with the connection. Because ssh uses the first value of each option,
+// command returns an ssh process that ends with ctx. Because ssh uses the first value of each option,
 // flags override the settings here, which override the user's configuration.
-func (c *Conn) command(prompt bool, flags []string, remote ...string) *exec.Cmd {
+func (c *Conn) command(ctx context.Context, prompt bool, flags []string, remote ...string) *exec.Cmd {
 	settings := []string{
 		"ControlMaster=no", "ControlPersist=no", "LogLevel=INFO", "ServerAliveInterval=5",
 		"ClearAllForwardings=yes", "ForwardAgent=no", "ForwardX11=no", "PermitLocalCommand=no", "RemoteCommand=none",
@@ -216,15 +229,19 @@ func (c *Conn) command(prompt bool, flags []string, remote ...string) *exec.Cmd 
 	for _, setting := range settings {
 		args = append(args, "-o", setting)
 	}
-	cmd := exec.CommandContext(c.life, "ssh", slices.Concat(args, c.host.arguments(), remote)...)
-	cmd.WaitDelay = 5 * time.Second                                                                          // A ProxyCommand or the master may keep the pipes open.
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "BERTH_") }) // They may be secret.
+	cmd := exec.CommandContext(ctx, "ssh", slices.Concat(args, c.host.arguments(), remote)...)
+	cmd.WaitDelay, cmd.Env = waitDelay, environment()
 	if !prompt {
 		cmd.Env = append(cmd.Env, "SSH_ASKPASS_REQUIRE=never")
 		detach(cmd)
 	}
 	cmd.Cancel = func() error { return terminate(cmd) }
 	return cmd
+}
+
+// environment leaves out Berth's variables, which may be secret.
+func environment() []string {
+	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "BERTH_") })
 }
 
 func (o Options) arguments() []string {
@@ -241,6 +258,7 @@ func (c *Conn) Host() Host { return c.host }
 func (c *Conn) Close() {
 	c.end()
 	<-c.ended
+	c.log.Close()
 }
 
 func (c *Conn) isOpen() bool { return c != nil && c.life.Err() == nil }
@@ -250,14 +268,23 @@ func HostName(ctx context.Context, host Host, options Options) (string, error) {
 	if err := host.Check(); err != nil {
 		return "", err
 	}
-	settings, err := exec.CommandContext(ctx, "ssh", slices.Concat([]string{"-G"}, options.arguments(), host.arguments())...).Output()
+	settings, err := settingsOf(ctx, host, options)
 	if err != nil {
-		return "", object.Errorf(object.CodeInvalid, object.Ref{}, "ssh -G %s failed: %w", host.Destination, err)
+		return "", err
 	}
-	for line := range strings.Lines(string(settings)) {
+	for line := range strings.Lines(settings) {
 		if name, ok := strings.CutPrefix(line, "hostname "); ok {
 			return strings.TrimSpace(name), nil
 		}
 	}
 	return "", object.Errorf(object.CodeInvalid, object.Ref{}, "ssh -G %s printed no host name", host.Destination)
+}
+
+// settingsOf returns the SSH configuration that applies to a host.
+func settingsOf(ctx context.Context, host Host, options Options) (string, error) {
+	settings, err := exec.CommandContext(ctx, "ssh", slices.Concat([]string{"-G"}, options.arguments(), host.arguments())...).Output()
+	if err != nil {
+		return "", object.Errorf(object.CodeInvalid, object.Ref{}, "ssh -G %s failed: %w", host.Destination, err)
+	}
+	return string(settings), nil
 }

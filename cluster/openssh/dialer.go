@@ -40,10 +40,19 @@ func Via(hosts []string, config string) (*Dialer, error) {
 		if err != nil {
 			return nil, err
 		}
-		d.gateways = append(d.gateways, &gateway{host: host, options: d.options})
+		d.gateways = append(d.gateways, &gateway{host: host})
 	}
+	d.SetOptions(d.options)
 	existing, _ := shared.LoadOrStore(config+"\n"+strings.Join(hosts, "\n"), d)
 	return existing.(*Dialer), nil
+}
+
+// SetOptions replaces the options of future logins. Login decides whether they may prompt.
+func (d *Dialer) SetOptions(options Options) {
+	options.Prompt = false
+	for _, g := range d.order() {
+		g.options.Store(&options)
+	}
 }
 
 // SplitHosts splits a list of hosts at its commas. The list "none" is empty.

@@ -71,6 +71,9 @@ func (h Host) loginError(log string) error {
 	case says("bad configuration options", "Can't open user config file", "Bad owner or permissions"):
 		return h.Failure(object.CodeInvalid, errors.New("has an invalid SSH configuration"), details,
 			"Correct ~/.ssh/config, or the file in BERTH_SSH_CONFIG.")
+	case says("connect to host") && says("Connection refused"):
+		return h.Failure(object.CodeUnavailable, ErrUnreachable, details, "Check that sshd is running, and that this works: "+h.commandLine()+
+			". A rate limit such as ufw limit also refuses connections, until 30 seconds after the last attempt.")
 	case says("open failed", "timed out", "connect to host", "Could not resolve"):
 		return h.Unreachable(details)
 	case says("_exchange_identification", "Connection closed by", "Connection reset by"):

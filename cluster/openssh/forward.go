@@ -26,7 +26,7 @@ func (c *Conn) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	if host, _, err := net.SplitHostPort(addr); err != nil || !isHostName(host) {
 		return nil, object.Errorf(object.CodeInvalid, object.Ref{}, "%q is not an address of the form HOST:PORT", addr)
 	}
-	logged := c.log.offset()
+	logged := c.logSize()
 	near, far := net.Pipe() // Unlike the pipes of a process, it has deadlines on all systems.
 	output, outputEnd, err := os.Pipe()
 	if err != nil {
@@ -41,7 +41,7 @@ func (c *Conn) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	opened := make(chan error, 1)
 	go func() {
 		defer output.Close()
-		if s.Stderr.await(channelOpened, 0, s.done) == nil {
+		if s.Stderr.await(channelOpened, s.done) == nil {
 			opened <- c.forwardError(s, addr, logged)
 			return
 		}
@@ -73,12 +73,10 @@ func (s *Session) relay(conn net.Conn, output io.Reader) {
 
 // forwardError explains why a process has ended without a connection to addr. With a master process, the reason is in
 // the master's log after the offset logged.
-func (c *Conn) forwardError(s *Session, addr string, logged int) error {
+func (c *Conn) forwardError(s *Session, addr string, logged int64) error {
 	failed := channelFailed.FindStringSubmatch(s.Stderr.String())
 	if strings.Contains(s.Stderr.String(), "refused by peer") {
-		ctx, cancel := context.WithTimeout(c.life, s.cmd.WaitDelay)
-		defer cancel()
-		failed = c.log.await(channelFailed, logged, ctx.Done())
+		failed = channelFailed.FindStringSubmatch(c.logSince(logged)) // The master logs before it answers.
 	}
 	if failed == nil {
 		return s.lost()

@@ -17,7 +17,7 @@ const (
 // gateway is one of the hosts of a Dialer.
 type gateway struct {
 	host     Host
-	options  Options
+	options  atomic.Pointer[Options]
 	borrowed bool // the connection belongs to the caller of Add, so the gateway neither closes nor replaces it
 	conn     atomic.Pointer[Conn]
 
@@ -36,7 +36,7 @@ func (g *gateway) connect() (*Conn, error) {
 		return conn, nil
 	}
 	if g.failure == nil || time.Now().After(g.retryAt) {
-		g.record(Connect(context.Background(), g.host, g.options))
+		g.record(Connect(context.Background(), g.host, *g.options.Load()))
 		g.prompted = false
 	}
 	return g.conn.Load(), g.failure
@@ -47,7 +47,7 @@ func (g *gateway) prompt(ctx context.Context) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if needsPrompt(g.failure) && !g.prompted {
-		options := g.options
+		options := *g.options.Load()
 		options.Prompt = true
 		g.record(WithTerminal(ctx, func() (*Conn, error) { return login(ctx, g.host, options) }))
 		g.prompted = g.failure != nil

@@ -15,7 +15,6 @@ const tailSize = 64 << 10
 type Tail struct {
 	mu      sync.Mutex
 	text    []byte
-	dropped int
 	changed chan struct{}
 }
 
@@ -26,7 +25,6 @@ func (t *Tail) Write(p []byte) (int, error) {
 	t.text = append(t.text, p...)
 	excess := max(0, len(t.text)-tailSize)
 	t.text = t.text[excess:]
-	t.dropped += excess
 	if t.changed != nil {
 		close(t.changed)
 		t.changed = nil
@@ -44,19 +42,10 @@ func (t *Tail) Changed() <-chan struct{} {
 	return t.changed
 }
 
-func (t *Tail) String() string { return t.since(0) }
-
-// offset returns the number of bytes that have been written.
-func (t *Tail) offset() int {
+func (t *Tail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.dropped + len(t.text)
-}
-
-func (t *Tail) since(offset int) string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return string(bytes.ReplaceAll(t.text[max(0, offset-t.dropped):], []byte("\r"), nil))
+	return string(bytes.ReplaceAll(t.text, []byte("\r"), nil))
 }
 
 // Printable replaces the characters with which text from another machine could control a terminal.
@@ -82,17 +71,17 @@ func LastLines(output string, n int) []string {
 	return lines[max(0, len(lines)-n):]
 }
 
-// await returns the first match after an offset with its groups, or nil if there is none when done is closed.
-func (t *Tail) await(pattern *regexp.Regexp, offset int, done <-chan struct{}) []string {
+// await returns the first match with its groups, or nil if there is none when done is closed.
+func (t *Tail) await(pattern *regexp.Regexp, done <-chan struct{}) []string {
 	for {
 		changed := t.Changed()
-		if match := pattern.FindStringSubmatch(t.since(offset)); match != nil {
+		if match := pattern.FindStringSubmatch(t.String()); match != nil {
 			return match
 		}
 		select {
 		case <-changed:
 		case <-done:
-			return pattern.FindStringSubmatch(t.since(offset))
+			return pattern.FindStringSubmatch(t.String())
 		}
 	}
 }

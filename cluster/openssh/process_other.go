@@ -11,5 +11,10 @@ func detach(*exec.Cmd) {}
 
 func terminate(cmd *exec.Cmd) error { return cmd.Process.Kill() }
 
-// runGuarded is only needed for master processes. All others end when their input does.
-func runGuarded(*exec.Cmd, string) error { return errors.ErrUnsupported }
+// The remaining functions are only needed for master processes. All others end when their input does.
+
+func signalTarget(cmd *exec.Cmd) int { return cmd.Process.Pid }
+
+func isPrivateDir(string) bool { return false }
+
+func claimDir(string) (string, error) { return "", errors.ErrUnsupported }

@@ -3,7 +3,8 @@
 package openssh
 
 import (
-	"fmt"
+	"errors"
+	"os"
 	"os/exec"
 	"syscall"
 )
@@ -23,27 +24,23 @@ func signalTarget(cmd *exec.Cmd) int {
 // terminate ends a process with a signal that lets it restore the terminal.
 func terminate(cmd *exec.Cmd) error { return syscall.Kill(signalTarget(cmd), syscall.SIGTERM) }
 
-// runGuarded runs cmd. If this process ends first, even by SIGKILL, a shell sees the end of its input, terminates
-// cmd and removes dir.
-func runGuarded(cmd *exec.Cmd, dir string) error {
-	const script = `read -r target && { read -r ended || kill -s TERM -- "$target"; }; rm -rf -- "$1"`
-	guard := exec.Command("/bin/sh", "-c", script, "berth-ssh-guard", dir)
-	detach(guard)
-	input, err := guard.StdinPipe()
+// isPrivateDir reports whether a path is a directory that only this user can have made or entered.
+func isPrivateDir(path string) bool {
+	info, err := os.Lstat(path)
+	if err != nil || !info.IsDir() || info.Mode().Perm() != 0o700 {
+		return false
+	}
+	return int(info.Sys().(*syscall.Stat_t).Uid) == os.Geteuid()
+}
+
+// claimDir gives a directory a new name, and returns that. Of several processes, only one succeeds.
+func claimDir(path string) (string, error) {
+	claimed, err := os.MkdirTemp(socketDirs(), "berth-ssh-")
 	if err != nil {
-		return err
+		return "", err
 	}
-	if err := guard.Start(); err != nil {
-		return err
+	if err := syscall.Rename(path, claimed); err != nil { // Unlike os.Rename, it replaces an empty directory.
+		return "", errors.Join(err, os.Remove(claimed))
 	}
-	defer func() {
-		input.Close()
-		_ = guard.Wait() // The caller removes dir too.
-	}()
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	fmt.Fprintln(input, signalTarget(cmd))
-	defer fmt.Fprintln(input, "ended")
-	return cmd.Wait()
+	return claimed, nil
 }

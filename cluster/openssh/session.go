@@ -24,7 +24,7 @@ func (c *Conn) Start(commandLine string, stdout io.Writer) (*Session, error) {
 
 func (c *Conn) start(stdout io.Writer, flags []string, remote ...string) (*Session, error) {
 	prompt := c.options.Prompt && !c.options.multiplexes()
-	s := &Session{conn: c, cmd: c.command(prompt, flags, remote...), done: make(chan struct{})}
+	s := &Session{conn: c, cmd: c.command(c.life, prompt, flags, remote...), done: make(chan struct{})}
 	s.cmd.Stdout = stdout
 	s.cmd.Stderr = &s.Stderr
 	var err error

@@ -2,7 +2,9 @@ package cli
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/openssh"
@@ -11,7 +13,10 @@ import (
 
 // SSH returns a new client for commands on other machines. The caller closes it.
 func (s *Session) SSH() *ssh.Client {
-	c := &ssh.Client{Config: s.Env("BERTH_SSH_CONFIG"), Prompt: s.Interactive()}
+	c := &ssh.Client{Config: s.Env("BERTH_SSH_CONFIG"), Prompt: s.Interactive(), Notices: s.Stderr}
+	if share, err := strconv.ParseBool(s.Env("BERTH_SSH_SHARE")); share || err != nil {
+		c.Persist = time.Minute
+	}
 	if password := s.Env("BERTH_SUDO_PASSWORD"); password != "" {
 		c.SudoPassword = func() (string, error) { return strings.TrimRight(password, "\r\n"), nil }
 	} else if terminal, ok := TerminalFile(s.Stdin); ok && s.Interactive() {
@@ -35,6 +40,7 @@ func (s *Session) NewClient(config client.Config) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	dialer.SetOptions(s.SSH().Options())
 	if err := dialer.Login(s.Ctx, s.Interactive()); err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -47,6 +48,9 @@ type Client struct {
 	Config string
 	// Prompt lets ssh ask on the terminal if it cannot log in otherwise.
 	Prompt bool
+	// Persist and Notices are as in openssh.Options.
+	Persist time.Duration
+	Notices io.Writer
 	// SudoPassword is called at most once, when sudo first asks. If it is nil, sudo must not need a password.
 	SudoPassword func() (string, error)
 
@@ -69,7 +73,7 @@ func (c *Client) Connect(ctx context.Context, host Host) (*Conn, error) {
 	if err := logins.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
-	login, err := openssh.Connect(ctx, host, openssh.Options{Config: c.Config, Prompt: c.Prompt})
+	login, err := openssh.Connect(ctx, host, c.Options())
 	logins.Release(1)
 	if err != nil {
 		return nil, err
@@ -83,6 +87,11 @@ func (c *Client) Connect(ctx context.Context, host Host) (*Conn, error) {
 	shell.Stdin.Close()
 	c.dialer.Add(login)
 	return conn, nil
+}
+
+// Options returns the options of the client's logins.
+func (c *Client) Options() openssh.Options {
+	return openssh.Options{Config: c.Config, Prompt: c.Prompt, Persist: c.Persist, Notices: c.Notices}
 }
 
 // Dial opens a TCP connection through any of the open connections.
