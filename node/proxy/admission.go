@@ -23,6 +23,7 @@ type Admission struct {
 
 // admissionRules are the rules of one address family.
 type admissionRules struct {
+	group    chainGroup
 	k        *kernel
 	want     ruleSet // nil before the first Open
 	written  bool    // whether want has been written
@@ -30,29 +31,38 @@ type admissionRules struct {
 	known    bool    // whether verified is valid
 }
 
-var admissionJumps = []rule{
-	admissionJump("filter", "INPUT", chainInput),
-	admissionJump("filter", "OUTPUT", chainOutput),
-	admissionJump("filter", "FORWARD", chainRelay),
-	admissionJump("raw", "PREROUTING", chainOutside),
-	admissionJump("mangle", "POSTROUTING", chainClearText),
+// chainGroup names the chains that belong together, and the jumps to them.
+type chainGroup struct {
+	chains []string
+	jumps  []rule // at the top of their chains
+	late   string // the chain that follows the owner's rules in INPUT
+}
+
+var admissionGroup = chainGroup{
+	chains: []string{chainInput, chainIngress, chainOutput, chainTunnel, chainRelay, chainOutside, chainMembers, chainClearText},
+	jumps: []rule{
+		admissionJump("filter", "INPUT", chainInput),
+		admissionJump("filter", "OUTPUT", chainOutput),
+		admissionJump("filter", "FORWARD", chainRelay),
+		admissionJump("raw", "PREROUTING", chainOutside),
+		admissionJump("mangle", "POSTROUTING", chainClearText),
+	},
+	late: chainIngress,
 }
 
 func admissionJump(table, from, to string) rule {
 	return rule{table, from, []string{"-m", "comment", "--comment", "berth: node", "-j", to}}
 }
 
-func isAdmissionChain(name string) bool {
-	return slices.Contains([]string{chainInput, chainIngress, chainOutput, chainTunnel, chainRelay, chainOutside, chainMembers, chainClearText}, name)
-}
+func (g chainGroup) has(chain string) bool { return slices.Contains(g.chains, chain) }
 
 // Open replaces the rules by those of an opening.
 func (a *Admission) Open(ctx context.Context, o Opening) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.ipv4.set(o.chains(false))
+	a.ipv4.set(admissionGroup, o.chains(false))
 	if hasIPv6() {
-		a.ipv6.set(o.chains(true))
+		a.ipv6.set(admissionGroup, o.chains(true))
 	}
 	_, err := a.ipv4.reconcile(ctx, iptables.ProtocolIPv4)
 	_, _ = a.ipv6.reconcile(ctx, iptables.ProtocolIPv6) // Ensure reports it; a machine without ip6tables still runs pods
@@ -87,7 +97,8 @@ func (a *Admission) Purge() error {
 	return err
 }
 
-func (a *admissionRules) set(want ruleSet) {
+func (a *admissionRules) set(g chainGroup, want ruleSet) {
+	a.group = g
 	if !reflect.DeepEqual(a.want, want) {
 		a.want, a.written, a.known = want, false, false
 	}
@@ -126,14 +137,14 @@ func (a *admissionRules) reconcile(ctx context.Context, family iptables.Protocol
 // reconcileTable reports whether chains of a table were wrong, and whether jumps to them were missing.
 func (a *admissionRules) reconcileTable(ctx context.Context, table string) (wrong, missing bool, err error) {
 	want := a.want[table]
-	have, jumps, err := a.k.readChains(ctx, isAdmissionChain, table)
+	have, jumps, err := a.k.readChains(ctx, a.group.has, table)
 	if err != nil && len(want) == 0 {
 		return false, false, ctx.Err() // a kernel may lack a table that is not needed
 	} else if err != nil {
 		return false, false, err
 	}
 	var add []rule
-	for _, j := range admissionJumps {
+	for _, j := range a.group.jumps {
 		line := "-A " + j.chain + " " + strings.Join(j.spec, " ")
 		_, needed := want[j.spec[len(j.spec)-1]]
 		if needed && !slices.Contains(jumps[table], line) {
@@ -145,9 +156,9 @@ func (a *admissionRules) reconcileTable(ctx context.Context, table string) (wron
 			}
 		}
 	}
-	_, opensIngress := want[chainIngress]
-	if _, opened := have[table][chainIngress]; err == nil && opened && !opensIngress {
-		_, err = a.k.placeIngressJump(ctx, false)
+	_, opens := want[a.group.late]
+	if _, opened := have[table][a.group.late]; err == nil && opened && !opens {
+		_, err = a.k.placeLateJump(ctx, a.group.late, false)
 	}
 	script, written := have.script(ruleSet{table: want})
 	if err == nil && len(written) > 0 {
@@ -157,8 +168,8 @@ func (a *admissionRules) reconcileTable(ctx context.Context, table string) (wron
 		err = ensureJumps(a.k.t, add)
 	}
 	moved := false
-	if err == nil && opensIngress {
-		moved, err = a.k.placeIngressJump(ctx, true)
+	if err == nil && opens {
+		moved, err = a.k.placeLateJump(ctx, a.group.late, true)
 	}
 	return len(written) > 0 || moved, len(add) > 0, err
 }

@@ -8,10 +8,13 @@ import (
 	"strings"
 )
 
-// The ports of the ingress are opened only against a firewall's default, so that the owner's bans hold. The jump to their
+// Ports are opened only against a firewall's default, so that the owner's bans hold. The jump to their
 // chain therefore follows the other rules of INPUT, but precedes the first that refuses everyone.
 
-const ingressJump = `-m comment --comment "berth: ingress" -j ` + chainIngress
+var lateJumps = map[string]string{
+	chainAdmitted: `-m comment --comment "berth: members" -j ` + chainAdmitted,
+	chainIngress:  `-m comment --comment "berth: ingress" -j ` + chainIngress,
+}
 
 // generalRule matches a rule that selects no client and no port. Its group is the target.
 var generalRule = regexp.MustCompile(`^(?:(?:(?:! )?-i \S+|-d \S+|-[pm] (?:tcp|udp)|--tcp-flags FIN,SYN,RST,ACK SYN|` +
@@ -42,18 +45,19 @@ func isDefault(rule string, chains map[string][]string) bool {
 	return false
 }
 
-// ingressJumpCommands returns what puts the jump in its place, or removes it. It is empty if all is correct.
-func ingressJumpCommands(chains map[string][]string, needed bool) string {
+// lateJumpCommands returns what puts the jump in its place, or removes it. It is empty if all is correct.
+func lateJumpCommands(chains map[string][]string, jump string, needed bool) string {
 	have := chains["INPUT"]
-	want := slices.DeleteFunc(slices.Clone(have), func(rule string) bool { return rule == ingressJump })
-	commands := strings.Repeat("-D INPUT "+ingressJump+"\n", len(have)-len(want))
+	want := slices.DeleteFunc(slices.Clone(have), func(rule string) bool { return rule == jump })
+	commands := strings.Repeat("-D INPUT "+jump+"\n", len(have)-len(want))
 	if needed {
-		place := slices.IndexFunc(want, func(rule string) bool { return isDefault(rule, chains) })
+		// The jump of the ingress comes last, so that the two do not compete for one place.
+		place := slices.IndexFunc(want, func(rule string) bool { return rule == lateJumps[chainIngress] || isDefault(rule, chains) })
 		if place < 0 {
 			place = len(want)
 		}
-		want = slices.Insert(want, place, ingressJump)
-		commands += fmt.Sprintf("-I INPUT %d %s\n", place+1, ingressJump)
+		want = slices.Insert(want, place, jump)
+		commands += fmt.Sprintf("-I INPUT %d %s\n", place+1, jump)
 	}
 	if slices.Equal(have, want) {
 		return ""
@@ -61,14 +65,14 @@ func ingressJumpCommands(chains map[string][]string, needed bool) string {
 	return commands
 }
 
-// placeIngressJump moves the jump in one transaction, and reports whether that was necessary.
-func (k *kernel) placeIngressJump(ctx context.Context, needed bool) (bool, error) {
+// placeLateJump moves the jump in one transaction, and reports whether that was necessary.
+func (k *kernel) placeLateJump(ctx context.Context, to string, needed bool) (bool, error) {
 	isOwners := func(chain string) bool { return !strings.HasPrefix(chain, "BERTH-") }
 	have, _, err := k.readChains(ctx, isOwners, "filter")
 	if err != nil {
 		return false, err
 	}
-	commands := ingressJumpCommands(have["filter"], needed)
+	commands := lateJumpCommands(have["filter"], lateJumps[to], needed)
 	if commands == "" {
 		return false, nil
 	}
