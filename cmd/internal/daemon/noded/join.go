@@ -23,7 +23,7 @@ func (c *Config) Connect(ctx context.Context) (*pki.Identity, *client.Client, er
 		e.Hint = "To replace it, start the node with a new --join-token (berth token create --role node --name " + c.Name + ")."
 		return nil, nil, e
 	}
-	masters, err := client.New(client.Config{Addrs: c.Join, MastersFile: filepath.Join(c.Data, "masters.json"), Authority: identity.Origin(), TLS: identity.ClientTLS(pki.RoleMaster, ""), Machine: c.machine})
+	masters, err := client.New(client.Config{Addrs: c.Join, MastersFile: filepath.Join(c.Data, "masters.json"), Authority: identity.Origin(), TLS: identity.ClientTLS(pki.RoleMaster, ""), Machine: c.machine, Dial: c.dialOwnMaster()})
 	return identity, masters, err
 }
 
