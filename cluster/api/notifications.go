@@ -56,7 +56,11 @@ type notifierSource struct {
 	s *Server
 }
 
-func (n notifierSource) Status() object.ClusterStatus { return n.s.mastersStatus() }
+func (n notifierSource) Status() object.ClusterStatus {
+	status := n.s.mastersStatus()
+	status.ExpiringTokens = expiringTokens(n.Snapshot(), n.s.Now(), func(object.Object) bool { return true })
+	return status
+}
 
 func (n notifierSource) Usage(ctx context.Context) (all []object.NodeUsage) {
 	v := n.Snapshot()

@@ -128,6 +128,7 @@ func (s *Server) queryUsage(ctx context.Context, v *state.Snapshot, u *object.No
 		return nil
 	}
 	u.Time, u.Used, u.Machine, u.MachineCapacity, u.Disk, u.Message = got.Time, got.Used, got.Machine, got.MachineCapacity, got.Disk, got.Message
+	u.Contents, u.RebootNeeded = got.Contents, got.RebootNeeded
 	pods := make(map[incarnation]*object.PodUsage, len(got.Measured))
 	for i := range got.Measured {
 		pods[incarnationOf(&got.Measured[i])] = &got.Measured[i]

@@ -65,6 +65,17 @@ type NodeUsage struct {
 	// Disk is the file system of the node's data directory.
 	Disk    *DiskUsage `json:"disk,omitzero" older:"omit"`
 	Message string     `json:"message,omitempty"`
+	// Contents is measured less often than Disk.
+	Contents *DiskContents `json:"disk_contents,omitzero" older:"omit"`
+	// RebootNeeded is since when the machine's system updates have asked for a reboot.
+	RebootNeeded time.Time `json:"reboot_needed_since,omitzero" older:"omit"`
+}
+
+// DiskContents is the space that a node's own data takes on the file system of its data directory.
+type DiskContents struct {
+	Images  Bytes `json:"images"` // with what containers have written to them
+	Volumes Bytes `json:"volumes"`
+	Logs    Bytes `json:"logs"`
 }
 
 // DiskUsage is the size of a file system and what is free in it. Some have no limit for inodes.

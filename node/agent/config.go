@@ -66,6 +66,8 @@ type Config struct {
 	Tools []NamedTool
 	// NetworkStatus returns the state of the paths to other nodes. Optional.
 	NetworkStatus func() object.NodeNetwork
+	// CompleteUsage adds to each measurement of the node. Optional.
+	CompleteUsage func(*object.NodeUsage)
 	// Disturbed receives an element when another program may have removed packet rules; the agent
 	// then checks all of them at once. Optional.
 	Disturbed <-chan struct{}

@@ -98,6 +98,9 @@ func (m *meter) read(ctx context.Context, a *Agent) (whole bool) {
 	if disk, err := diskAt(a.cfg.Dir); err == nil {
 		u.Disk = (*object.DiskUsage)(&disk)
 	}
+	if a.cfg.CompleteUsage != nil {
+		a.cfg.CompleteUsage(&u.NodeUsage)
+	}
 	if err := m.machine(&u, &is); err != nil {
 		a.log.Debug("cannot measure the use of the machine", "error", err)
 	}

@@ -54,7 +54,28 @@ func NodeUsage(w io.Writer, list []object.NodeUsage, o display.Options) error {
 		}
 		rows = append(rows, append(row, disk, n.Message))
 	}
-	return usageRows(w, rows, o)
+	if err := usageRows(w, rows, o); err != nil {
+		return err
+	}
+	return diskContents(w, list, o)
+}
+
+// diskContents prints a second table with what fills the disks, if any node reports that.
+func diskContents(w io.Writer, list []object.NodeUsage, o display.Options) error {
+	rows := [][]string{{"DISK OF", "IMAGES", "VOLUMES", "LOGS", "OTHER", "FREE", "INODES"}}
+	for _, n := range list {
+		if n.Disk == nil || n.Contents == nil {
+			continue
+		}
+		disk, c := n.Disk, n.Contents
+		other := max(0, disk.Capacity-disk.Free-c.Images-c.Volumes-c.Logs)
+		rows = append(rows, []string{n.Node, c.Images.Human(), c.Volumes.Human(), c.Logs.Human(), other.Human(), disk.Free.Human(), fmt.Sprint(disk.InodePercent(), "%")})
+	}
+	if len(rows) == 1 {
+		return nil
+	}
+	fmt.Fprintln(w)
+	return display.Rows(w, rows, o)
 }
 
 // usageRows prints a table, without its last two columns if they are empty.

@@ -183,6 +183,9 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 		Disturbed: firewall.disturbed, Listener: listener, TLS: ownTLS, Logger: log,
 	}
 	config.NetworkStatus = func() object.NodeNetwork { return entry.withIngress(routes.Status()) }
+	machine := &survey{Config: c}
+	go machine.watchDisk(untilClosed)
+	config.CompleteUsage = machine.complete
 	config.Backups = backups{masters: masters, data: data, cache: filepath.Join(c.Data, "restic")}
 	config.Imports, config.ImageSources = containers, masters
 	config.Moves, config.NodeTLS = data, func(node string) *tls.Config { return identity.ClientTLS(pki.RoleNode, node) }

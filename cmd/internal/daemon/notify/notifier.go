@@ -112,6 +112,9 @@ func (l *leadership) measure(ctx context.Context) {
 	l.usage, l.measured = map[string]object.NodeUsage{}, time.Now()
 	for _, u := range l.cluster.Usage(ctx) {
 		u.Disk = cmp.Or(u.Disk, earlier[u.Node].Disk)
+		if u.Time.IsZero() { // it has not answered
+			u.RebootNeeded = earlier[u.Node].RebootNeeded
+		}
 		l.usage[u.Node] = u
 	}
 }

@@ -10,7 +10,7 @@ import (
 // nodeDisk adds the problem of a node whose disk is almost full.
 func (x *finder) nodeDisk(u *object.NodeUsage) {
 	if u.Disk != nil {
-		x.fullDisk("node/"+u.Node, "node "+u.Node, *u.Disk, "When it is full, the node evicts pods and accepts no new ones.", x.command("top pods -A"))
+		x.fullDisk("node/"+u.Node, "node "+u.Node, *u.Disk, "When it is full, the node evicts pods and accepts no new ones.", x.command("top nodes"))
 	}
 }
 

@@ -168,6 +168,10 @@ func (x *finder) examine() {
 	}
 	for i := range x.Usage {
 		x.nodeDisk(&x.Usage[i])
+		x.pendingReboot(&x.Usage[i])
+	}
+	for _, t := range x.Status.ExpiringTokens {
+		x.expiringToken(t)
 	}
 	for _, r := range x.Newest {
 		x.stuck(r)
