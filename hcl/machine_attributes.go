@@ -124,6 +124,36 @@ func (d machineDecoder) settings(m *Machines) {
 		m.Programs = pathFrom(d.run.lib.root, m.Programs)
 	}
 	m.FoundingFlags = d.foundingFlags()
+	m.APIFrom = d.ranges("api_from")
+	if v, ok := d.value("security_updates", cty.Bool); ok {
+		m.SecurityUpdates = v.True()
+	}
+}
+
+// ranges decodes IP addresses and CIDR ranges. Like list, it returns a slice that is not nil for an empty list.
+func (d machineDecoder) ranges(attribute string) []netip.Prefix {
+	const most = 1000 // each becomes rules that packets pass one by one
+	texts := d.list(attribute)
+	if len(texts) > most {
+		d.fail(attribute, "Invalid "+attribute, "%s can have at most %d elements. Use larger ranges.", attribute, most)
+		return nil
+	}
+	if texts == nil {
+		return nil
+	}
+	ranges := []netip.Prefix{}
+	for _, text := range texts {
+		r, _ := netip.ParsePrefix(text)
+		if address, err := netip.ParseAddr(text); err == nil {
+			r = netip.PrefixFrom(address, address.BitLen())
+		}
+		if !r.IsValid() || r.Addr().Is4In6() {
+			d.fail(attribute, "Invalid "+attribute, `%.80q is not an IP address or a CIDR range such as "192.0.2.0/24".`, text)
+			return nil
+		}
+		ranges = append(ranges, r.Masked())
+	}
+	return ranges
 }
 
 // foundingFlags validates the network of a new cluster, and returns the flags that create it.

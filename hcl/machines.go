@@ -3,6 +3,7 @@ package hcl
 import (
 	"bytes"
 	"fmt"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,6 +23,10 @@ type Machines struct {
 	Machines      []Machine // in the order of their blocks, and then of their keys
 	Range         *object.Range
 	Source        object.Source // what git knows is left to the caller
+
+	// APIFrom may reach Berth's ports besides members and pods. If it is nil, the ports are not guarded.
+	APIFrom         []netip.Prefix
+	SecurityUpdates bool
 }
 
 // Machine is one instance of a machine block.
@@ -221,7 +226,7 @@ func (r *run) evaluateMachineBlock(k *syntax.Block, taken machineClaims) {
 }
 
 var machineAttributes = map[string][]string{
-	"machines": {"network_access", "network_mode", "node_bits", "node_ports", "pods", "programs", "services", "version"},
+	"machines": {"api_from", "network_access", "network_mode", "node_bits", "node_ports", "pods", "programs", "security_updates", "services", "version"},
 	"machine":  {"advertise", "count", "enabled", "for_each", "host_key", "master_flags", "name", "node_flags", "roles", "ssh"},
 }
 

@@ -76,6 +76,7 @@ func TestMistakesInMachines(t *testing.T) {
 		{machine(ssh, `roles = ["master", "ingress"]`), 4, "Invalid roles"},
 		{machine(ssh, `roles = var.unset`) + `variable "unset" {}`, 4, "Value not known"},
 		{machine(ssh, `role = ["node"]`), 4, "Unknown attribute"},
+		{"machines {\nversion = \"1.0.0\"\napi_from = [\"ci.example\"]\n}", 3, "Invalid api_from"},
 		{machine(roles), 2, "Missing ssh"},
 		{machine(roles, `ssh = "-v"`), 4, "Invalid ssh"},
 		{machine(roles, `ssh = "ops@a -p 2222"`), 4, "Invalid ssh"},

@@ -118,6 +118,9 @@ type machinesBlock struct {
 	NodePorts     word `hcl:"node_ports" doc:"Port range for services of type node_port in a new cluster. Default: \"30000-32767\"."`
 	NetworkMode   word `hcl:"network_mode" doc:"How pod traffic travels between the nodes of a new cluster: vxlan, wireguard, route or auto. Default: wireguard if the advertised address is public, and otherwise vxlan."`
 	NetworkAccess word `hcl:"network_access" doc:"Whether the pods and services of a new cluster are closed or open to other machines. Default: \"closed\"."`
+
+	APIFrom         []word `hcl:"api_from" type:"list of string" doc:"IP addresses and CIDR ranges that may reach the API of the masters and the agents, besides members and pods. With an empty list, clients connect through SSH. Default: Berth does not guard its ports."`
+	SecurityUpdates bool   `hcl:"security_updates" doc:"Turns on unattended-upgrades and a time service, unless a machine's own settings turn them off. Removing the attribute leaves them on. Default: false."`
 }
 
 type machineBlock struct {

@@ -141,6 +141,7 @@ func (p *planner) checkMembers() {
 		case m.reachable:
 			p.checkDisk(m)
 			p.checkAdvertise(m)
+			p.checkMoved(m)
 			p.checkNode(m)
 		}
 		p.warnOfHealth(m)
@@ -245,7 +246,7 @@ func (p *planner) checkData(m *machine) {
 
 func (p *planner) checkAdvertise(m *machine) {
 	stays := m.isMember() && m.Roles.Any() && !m.orphans().Any()
-	if !stays || m.Advertise == "" {
+	if !stays || m.Advertise == "" || p.movedServer() == m {
 		return
 	}
 	current := m.facts.Advertise
@@ -255,7 +256,7 @@ func (p *planner) checkAdvertise(m *machine) {
 		changed = differentIPs(current, m.Advertise)
 	}
 	if changed {
-		p.refuse(m, "advertises another address", "An apply does not change the address of a member. Set advertise = %q, or first change --advertise in the machine's /etc/berth/*.env and restart its services.", current)
+		p.refuse(m, "advertises another address", "An apply changes the address only of a cluster's single server. Set advertise = %q, or first change --advertise in the machine's /etc/berth/*.env and restart its services.", current)
 	}
 }
 

@@ -26,7 +26,7 @@ func TestPlanNamesTheCommandForAWaitingVolume(t *testing.T) {
 	in := running(t, "a").input(Options{})
 	expect := func(warnings ...string) {
 		t.Helper()
-		in.Cluster.Restores = RestoresOf([]*object.PersistentVolume{v})
+		in.Cluster.Restores = RestoresOf([]*object.PersistentVolume{v}, nil)
 		expectDiagnostics(t, Make(in).Warnings, warnings...)
 	}
 	v.Spec.Restoration = &object.Restoration{Pending: true, Waits: "the store cannot be read"}
@@ -35,6 +35,9 @@ func TestPlanNamesTheCommandForAWaitingVolume(t *testing.T) {
 	v.Spec.Restoration = &object.Restoration{}
 	v.Spec.Task = v.RefillTask(object.BackupCopy{ID: "84c5d9ea"}, v.CreatedAt)
 	expect()
+	if len(in.Cluster.Restores) > 0 {
+		t.Error("a volume that no pod needs counts as being restored")
+	}
 
 	v.Status.Data.Trouble = "the download failed"
 	expect("the download failed")

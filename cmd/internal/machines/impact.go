@@ -16,7 +16,7 @@ func (p *planner) ingressImpact(m *machine) Impact {
 		serves := o.memberships().Ingress && o.node.ready()
 		return o != m && serves && cmp.Or(o.restore, o.node.Scheduling) != Drained
 	})
-	return Impact{Address: true, Ingress: !takenOver}
+	return Impact{Address: true, Ingress: !takenOver, Direct: p.Cluster.Direct}
 }
 
 // Outage reports whether the step interrupts workloads or ingresses, which the user has to accept.
@@ -57,8 +57,8 @@ func (p *Plan) AddForecast(index int, f *object.Forecast) {
 	}
 	p.Mark.Pauses[s.Machine] = pauses
 
-	grows := slices.ContainsFunc(p.Steps[:index], func(s Step) bool { return s.Kind == StepJoin && s.Roles.Node })
-	if cause := obstacle(f); cause != "" && !grows && !distorted {
+	s.Impact.Grows = slices.ContainsFunc(p.Steps[:index], func(s Step) bool { return s.Kind == StepJoin && s.Roles.Node })
+	if cause := obstacle(f); cause != "" && !s.Impact.Grows && !distorted {
 		detail := cause + ". Add capacity or change the workload, or the apply stops at this step."
 		p.Warnings = append(p.Warnings, diagnostic(object.SeverityWarning, nil, "The drain of "+s.Machine+" would not finish", detail))
 	}

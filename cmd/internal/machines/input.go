@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"net/netip"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -22,6 +23,9 @@ type Config struct {
 	// Founding has the flags of berth cluster create that the configuration sets, by name: "pods", "node-bits".
 	Founding map[string]string `json:"founding,omitempty"`
 	Machines []Machine         `json:"machines"`
+	// APIFrom may reach Berth's ports besides members and pods. If it is nil, the ports are not guarded.
+	APIFrom         []netip.Prefix `json:"api_from,omitzero"`
+	SecurityUpdates bool           `json:"security_updates,omitempty"`
 }
 
 // Machine is one instance of a machine block.
@@ -35,6 +39,7 @@ type Machine struct {
 	MasterFlags []string      `json:"master_flags,omitzero"`
 	NodeFlags   []string      `json:"node_flags,omitzero"`
 	Range       *object.Range `json:"range,omitempty"`
+	Guarded     bool          `json:"-"` // the configuration has APIFrom
 }
 
 // Roles is a set of roles.
@@ -90,6 +95,16 @@ type Facts struct {
 	Founder   bool   // its master is configured to create a cluster, and not to join one
 	HasData   bool   // its node's data directory has the data of a volume
 
+	Address string       // the host that it advertises, or will after its join
+	MovedTo string       // its present address, if its master no longer answers at the advertised one
+	Sources []netip.Addr // from which it may connect to other members
+	Ports   Ports        // also of the roles that it lacks
+	Opens   []uint16     // the ports that it would open as an ingress node
+	Guard   *Guard       // nil if its ports are not guarded
+
+	Updates  Updates
+	Recovery Recovery
+
 	Master, Node Service
 	Mark         *Mark
 }
@@ -123,12 +138,15 @@ type Cluster struct {
 	Restores  []Restore
 	Workloads []Workload
 	Ingresses int
+	Sites     []string // the host names of the ingresses
+	Direct    bool     // the network has no entrance, so visitors may connect to the nodes' own addresses
 }
 
 // Node is a member that runs pods.
 type Node struct {
 	Name       string
-	Address    string // host:port
+	Address    string     // host:port
+	Source     netip.Addr // from which its requests reach the masters
 	Condition  object.NodeCondition
 	Message    string // why it is not ready
 	Scheduling Scheduling
@@ -187,6 +205,9 @@ type Options struct {
 	DestroyData bool `json:"destroy_data,omitempty"`
 	// AllowDegraded replaces the baseline of an interrupted apply with the current health.
 	AllowDegraded bool `json:"allow_degraded,omitempty"`
+	// Recover is the store from which blank machines become the former cluster, and RecoverBackup an older backup in it.
+	Recover       string `json:"recover,omitempty"`
+	RecoverBackup string `json:"recover_backup,omitempty"`
 }
 
 // Mark is what an unfinished apply has to remember. It is a JSON file on each machine, which is replaced atomically and

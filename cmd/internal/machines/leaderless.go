@@ -47,14 +47,22 @@ func (p *planner) create() {
 	if founder == nil {
 		founder = masters[0]
 	}
-	p.add(founder, Step{Kind: StepCreate, Roles: founder.Roles, Version: p.Config.Version, BootID: founder.facts.BootID})
+	mode := p.foundingMode(founder)
+	p.guard()
+	p.testPaths(mode)
+	p.add(founder, Step{Kind: StepCreate, Roles: founder.Roles, Version: p.Config.Version, BootID: founder.facts.BootID, Address: founder.facts.Address, NetworkMode: mode})
 	p.join()
+	p.enableUpdates()
 }
 
-const recoverAdvice = "If a majority of the masters is lost permanently, run berth cluster recover on one machine, and then plan again."
+const recoverAdvice = "If all servers are lost, apply with --recover and the location of the backup. If only a majority of the masters is lost permanently, run berth cluster recover on one machine, and then plan again."
 
-// revive plans for a cluster without a leader. Its members are unknown, so the plan only starts stopped masters.
+// revive plans for a cluster without a leader. Its members are unknown, so the plan only starts stopped masters, and
+// admits new addresses.
 func (p *planner) revive() {
+	if p.some(func(m *machine) bool { return m.facts.Master.Joined && m.facts.Guard != nil }) {
+		p.guard()
+	}
 	stopped := p.where(func(m *machine) bool { return m.facts.Master.Joined && m.facts.Master.Running == "" })
 	// A master that fails again ends the apply, so the others come first.
 	for _, failed := range []bool{false, true} {
@@ -66,7 +74,7 @@ func (p *planner) revive() {
 	}
 	const summary = "The masters have no leader"
 	switch {
-	case len(stopped) > 0:
+	case len(p.plan.Steps) > 0:
 		p.plan.Partial = true
 		p.plan.Steps[len(p.plan.Steps)-1].After = GateLeader
 		p.warn(nil, summary, "%s\n%s", p.describeMasters(), recoverAdvice)

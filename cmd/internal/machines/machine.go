@@ -153,7 +153,12 @@ func (m *machine) acceptsPods() bool {
 func (m *machine) assume(s Step) {
 	m.facts.Installed = cmp.Or(s.Version, m.facts.Installed)
 	switch s.Kind {
-	case StepCreate, StepJoin:
+	case StepGuard:
+		m.facts.Guard = s.Guard
+	case StepCreate, StepJoin, StepRecover:
+		if s.Kind == StepRecover {
+			m.facts.Recovery = RecoveredMaster
+		}
 		if s.Roles.Master {
 			m.master = &object.Master{Name: m.Name, Voter: true, Alive: true}
 			m.facts.Master = Service{Configured: true, Joined: true, Running: s.Version, Flags: m.MasterFlags}

@@ -24,6 +24,8 @@ func makePlan(in Input, reboots map[string]string) *Plan {
 
 	p.checkMachines()
 	switch {
+	case p.recovers():
+		p.recover()
 	case in.Cluster != nil:
 		p.checkMembers()
 		p.prepareMark(reboots)
@@ -38,6 +40,7 @@ func makePlan(in Input, reboots map[string]string) *Plan {
 		p.revive()
 	}
 	p.checkCommands()
+	p.checkGuard()
 	if len(p.plan.Refusals) > 0 {
 		p.plan.Steps, p.plan.Deferred, p.plan.Partial = nil, nil, false
 	}
@@ -47,23 +50,32 @@ func makePlan(in Input, reboots map[string]string) *Plan {
 
 // change plans for a cluster that has a leader. It repairs first, then adds, and removes last.
 func (p *planner) change() {
+	if m := p.movedServer(); m != nil {
+		p.readdress(m)
+		return
+	}
 	p.dropOldMarks()
 	p.removeDead()
+	p.guard()
 	p.repair()
 	p.uncordon(func(m *machine) bool { return !p.needsDrain(m) })
 
 	// New members must not be newer than the masters, so they wait for an upgrade.
 	if !p.mastersChangeVersion() {
-		p.join()
+		p.grow()
 	}
+	p.enableUpdates()
 	harmless := len(p.plan.Steps)
 
 	p.restart(masterRole)
-	p.join()
+	p.grow()
 	p.restart(nodeRole)
+	p.finishRecovery()
 	p.reboot()
+	p.awaitDNS()
 	p.withdrawIngresses()
 	p.retire()
+	p.guard()
 	p.uncordon(func(m *machine) bool { return m.node != nil })
 	p.rebalance()
 	p.unmark()
@@ -77,6 +89,9 @@ func (p *planner) change() {
 // add appends a step for a machine, after a snapshot if the step is the first to need one.
 func (p *planner) add(m *machine, s Step) {
 	s.Machine = m.Name
+	if s.Roles.Ingress && !m.memberships().Ingress {
+		s.Opens = m.facts.Opens
+	}
 	format := p.commonFormat()
 	m.assume(s)
 	if p.commonFormat() > format {
@@ -98,12 +113,14 @@ func (p *planner) planned(kind Kind) bool {
 // installations returns a step for each machine that lacks the program or packages that its other steps need.
 func (p *planner) installations() (steps []Step) {
 	for _, m := range p.machines {
-		if !slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Machine == m.Name && s.Version != "" }) {
+		needsProgram := slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Machine == m.Name && s.Version != "" })
+		needsIPTables := slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Machine == m.Name && s.Guard != nil })
+		if !needsProgram && !needsIPTables {
 			continue
 		}
 		s := Step{Kind: StepInstall, Machine: m.Name, Packages: m.facts.Packages}
 		hasKeptIt := m.facts.Previous == p.Config.Version && !m.facts.Packaged
-		if p.Facts[m.Name].Installed != p.Config.Version && !hasKeptIt {
+		if needsProgram && p.Facts[m.Name].Installed != p.Config.Version && !hasKeptIt {
 			s.Version = p.Config.Version
 		}
 		if s.Version != "" || len(s.Packages) > 0 {

@@ -10,16 +10,22 @@ const (
 
 var ingressRole = Roles{Ingress: true}
 
+// grow adds the missing roles to a running cluster.
+func (p *planner) grow() {
+	p.testPaths(p.Cluster.Founding["network-mode"])
+	p.join()
+}
+
 // join adds the missing roles.
 func (p *planner) join() {
 	for _, m := range p.where(func(m *machine) bool { return m.reachable }) {
-		missing := m.Roles.without(m.memberships())
+		missing := m.newRoles()
 		if missing.Ingress && !missing.Node {
 			p.add(m, Step{Kind: StepIngress, Roles: ingressRole})
 			missing.Ingress = false
 		}
 		if missing.Any() {
-			p.add(m, Step{Kind: StepJoin, Roles: missing, Version: p.Config.Version, After: GateMember})
+			p.add(m, Step{Kind: StepJoin, Roles: missing, Version: p.Config.Version, Address: m.facts.Address, After: GateMember})
 		}
 	}
 }

@@ -1,6 +1,10 @@
 package machines
 
-import "github.com/berthdev/berth/cluster/object"
+import (
+	"net/netip"
+
+	"github.com/berthdev/berth/cluster/object"
+)
 
 // NodeOf converts a node. The caller adds Pods and IngressStack, which depend on other objects.
 func NodeOf(o *object.Node) Node {
@@ -15,6 +19,7 @@ func NodeOf(o *object.Node) Node {
 		Silent:     !o.Status.SilentSince.IsZero(),
 		Network:    o.Status.Network.Problem,
 	}
+	n.Source, _ = netip.ParseAddr(o.Status.Machine.Source) // older masters do not record it
 	switch {
 	case o.Spec.Drain:
 		n.Scheduling = Drained
@@ -39,14 +44,22 @@ func WorkloadOf(o object.Workload) Workload {
 	return w
 }
 
-// RestoresOf returns the unfinished restores of the volumes that are declared.
-func RestoresOf(all []*object.PersistentVolume) (restores []Restore) {
+// RestoresOf returns the unfinished restores of the volumes that are declared. A volume gets a node, and then its data,
+// only when a pod needs it.
+func RestoresOf(all []*object.PersistentVolume, pods []*object.Pod) (restores []Restore) {
+	needed := map[object.Ref]bool{}
+	for _, pod := range pods {
+		for _, mount := range pod.Spec.Volumes {
+			needed[object.Ref{Kind: object.KindVolume, Namespace: pod.Namespace, Name: mount.Volume}] = true
+		}
+	}
 	for _, v := range all {
+		unused := v.Spec.Node == "" && v.Status.Data.Trouble == "" && !needed[v.Ref()]
 		switch {
 		case v.Unclaimed(), v.Destroyed():
 		case v.AwaitsSource():
 			restores = append(restores, Restore{Ref: v.Ref(), Obstacle: v.Spec.Restoration.Waits})
-		case v.Refilling():
+		case v.Refilling() && !unused:
 			restores = append(restores, Restore{Ref: v.Ref(), Obstacle: v.Status.Data.Trouble})
 		}
 	}

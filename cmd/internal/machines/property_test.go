@@ -3,6 +3,7 @@ package machines
 import (
 	"encoding/json"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"testing"
 
@@ -11,11 +12,22 @@ import (
 
 // TestRandomHistories edits the configuration, breaks machines and interrupts applies. The world checks its invariants
 // after each effect of a step. In the end, the machines have to converge to the configuration.
-func TestRandomHistories(t *testing.T) {
+func TestRandomHistories(t *testing.T) { runHistories(t, func(*world) {}) }
+
+// TestGuardedHistories also checks the firewall rules of the machines.
+func TestGuardedHistories(t *testing.T) {
+	runHistories(t, func(w *world) {
+		w.setVersion("0.3.0")
+		w.config.APIFrom = []netip.Prefix{}
+	})
+}
+
+func runHistories(t *testing.T, prepare func(*world)) {
 	runs, converged := 0, 0
 	for seed := range seeds.Each(t, 600) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		h := history{world: newWorld(t, serverNames[:1+random.IntN(5)]...), random: random}
+		prepare(h.world)
 		for range 12 {
 			h.command()
 			for range 1 + random.IntN(2) {
@@ -263,6 +275,7 @@ func (w *world) requireMatch(block Machine) {
 	s, master, node := w.servers[block.Name], w.masters[block.Name], w.nodes[block.Name]
 	roles := Roles{Master: master != nil && master.voter, Node: node != nil, Ingress: node != nil && node.ingress}
 	w.require(roles == block.Roles, "%s has the roles %s", block.Name, roles)
+	w.requireOnlyMembers(s)
 	w.require(s.mark == nil, "%s keeps its mark", block.Name)
 	w.require(node == nil || node.scheduling == node.byUser, "%s is not cordoned as a person left it", block.Name)
 	matches := func(d daemon, desired bool, flags []string) bool {

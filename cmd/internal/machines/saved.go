@@ -85,7 +85,7 @@ func (s *Step) consequences() (list []string) {
 
 // coveredBy reports whether a step is an approved step, or what remains of one that was interrupted.
 func (s *Step) coveredBy(approved Step) bool {
-	if s.Machine == "" { // a snapshot, a rebalance or the marks
+	if s.Machine == "" { // a snapshot, a rebalance, a test or the marks
 		return true
 	}
 	if s.Machine != approved.Machine {
@@ -96,8 +96,12 @@ func (s *Step) coveredBy(approved Step) bool {
 	joins := sameRoles && (approved.Kind == StepJoin || approved.Kind == StepCreate)
 	switch s.Kind {
 	case StepInstall:
-		return approved.Version != ""
-	case StepCreate, StepReboot:
+		return sameKind || approved.Version != ""
+	case StepGuard, StepUpdates, StepAwaitDNS, StepFinishRecovery:
+		return sameKind
+	case StepReaddress:
+		return sameKind && s.Address == approved.Address
+	case StepCreate, StepRecover, StepReboot:
 		return sameKind && s.BootID == approved.BootID
 	case StepJoin:
 		return joins

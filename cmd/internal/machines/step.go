@@ -18,8 +18,10 @@ type Plan struct {
 	Steps []Step `json:"steps"`
 	// Deferred are the steps that have to wait for an unreachable machine. The apply fails after Steps if there are any.
 	Deferred []Step `json:"deferred,omitempty"`
-	// Partial means that the steps only start masters. The rest can be planned once they have a leader.
+	// Partial means that the steps only start masters or make them reachable. The rest can be planned afterward.
 	Partial bool `json:"partial,omitempty"`
+	// OpenPorts means that the configuration could guard Berth's ports, and does not.
+	OpenPorts bool `json:"open_ports,omitempty"`
 	// Mark is what StepMark writes. Its baseline is that of all gates.
 	Mark Mark `json:"mark"`
 
@@ -55,6 +57,21 @@ const (
 	StepSnapshot Kind = "snapshot"
 	// StepIngress gives the node the label of ingress nodes if Roles.Ingress is set, and otherwise takes it away.
 	StepIngress Kind = "ingress"
+
+	// StepGuard writes Guard with its rules, or removes both if it is nil.
+	StepGuard Kind = "guard"
+	// StepTestPaths fails if Paths has Obstacles. It has no machine, and leaves nothing behind.
+	StepTestPaths Kind = "test_paths"
+	// StepUpdates installs Packages, and turns on security updates and a time service.
+	StepUpdates Kind = "updates"
+	// StepReaddress restarts the services of the cluster's only member with Address.
+	StepReaddress Kind = "readdress"
+	// StepAwaitDNS waits while one of Sites resolves to the machine.
+	StepAwaitDNS Kind = "await_dns"
+	// StepRecover makes the machine the only master of the cluster in Store, without any node.
+	StepRecover Kind = "recover"
+	// StepFinishRecovery waits for the volumes and pods, spreads the pods, and clears the machine's Recovery.
+	StepFinishRecovery Kind = "finish_recovery"
 
 	// StepMark writes Plan.Mark to each of Machines, and keeps the Restore of a mark that is there.
 	StepMark Kind = "mark"
@@ -117,6 +134,15 @@ type Step struct {
 	StaysUp     bool     `json:"stays_up,omitempty"`     // no shutdown follows StepDrain, so the pods that cannot move keep running
 	Volumes     []Volume `json:"volumes,omitempty"`      // that StepDrain moves, or that StepRemove restores or gives up
 
+	Address     string   `json:"address,omitempty"` // that the machine will advertise
+	FromAddress string   `json:"from_address,omitempty"`
+	NetworkMode string   `json:"network_mode,omitempty"` // of StepCreate
+	Opens       []uint16 `json:"opens,omitempty"`        // the ports of a new ingress node
+	Guard       *Guard   `json:"guard,omitempty"`
+	Paths       []Path   `json:"paths,omitempty"`
+	Sites       []string `json:"sites,omitempty"`
+	Store       string   `json:"store,omitempty"`
+
 	// RaisesFormat means that the masters may raise the cluster's format after the step, which is irreversible.
 	RaisesFormat bool   `json:"raises_format,omitempty"`
 	Impact       Impact `json:"impact,omitzero"`
@@ -140,6 +166,20 @@ func (s *Step) String() string {
 			return "serve ingresses on " + s.Machine
 		}
 		return "stop serving ingresses on " + s.Machine
+	case StepGuard:
+		return "update the firewall rules of " + s.Machine
+	case StepTestPaths:
+		return "test the network between the machines"
+	case StepUpdates:
+		return "turn on security updates and a time service on " + s.Machine
+	case StepReaddress:
+		return "change the address of " + s.Machine
+	case StepAwaitDNS:
+		return "wait until no DNS record of a site leads to " + s.Machine
+	case StepRecover:
+		return "recover the cluster on " + s.Machine
+	case StepFinishRecovery:
+		return "wait for the volumes and pods of the recovered cluster"
 	case StepRebalance:
 		return "rebalance the pods"
 	case StepMark:
@@ -169,9 +209,11 @@ type Impact struct {
 	Ingress bool `json:"ingress_down,omitempty"`    // no other node serves ingresses
 	AllPods bool `json:"all_pods_stop,omitempty"`   // no other node can take the pods
 	Sockets bool `json:"sockets_pause,omitempty"`   // the agent is too old to hand over its ingress and DNS
+	Direct  bool `json:"no_entrance,omitempty"`     // no load balancer is known that would avoid the address
 
 	// The remaining fields come from the forecast of a drain.
-	Forecast bool    `json:"forecast,omitempty"` // there is one
+	Forecast bool    `json:"forecast,omitempty"`         // there is one
+	Grows    bool    `json:"nodes_join_first,omitempty"` // it lacks nodes that join before the drain
 	Moved    int     `json:"pods_moved,omitempty"`
 	Pauses   []Pause `json:"pauses,omitempty"`
 }

@@ -71,9 +71,15 @@ func (e *execution) run() bool {
 	switch s.Kind {
 	case StepInstall:
 		e.do(func() { server.uploaded = s.Version })
+	case StepGuard:
+		e.guard()
+	case StepTestPaths:
+		e.do(func() {})
 	case StepCreate:
+		e.requireAdmission()
 		e.create()
 	case StepJoin:
+		e.requireAdmission()
 		e.join(s.Roles)
 	case StepStart, StepRestart:
 		e.restart()

@@ -47,6 +47,7 @@ type server struct {
 	boot, installed, uploaded           string
 	master, agent                       daemon
 	mark                                *Mark
+	guard                               *Guard
 }
 
 type daemon struct {
@@ -237,6 +238,7 @@ func (w *world) facts(name string) Facts {
 		BootID: s.boot, RebootNeeded: s.rebootNeeded, Installed: s.installed, Format: formatOf[s.installed], Founder: s.founder,
 		HasData: s.oldData || hasVolume, Master: service(s.master), Node: service(s.agent), Mark: s.mark,
 	}
+	w.addNetworkFacts(s, &f)
 	if s.master.keys || s.agent.keys {
 		f.ClusterID, f.Name = "c1", name
 	}

@@ -154,6 +154,10 @@ func (c *CertRevokeCmd) Run(s *cli.Session) error {
 		return object.Errorf(object.CodeInternal, object.Ref{}, "the masters did not return the revoked certificate")
 	}
 	list, err := client.List[*object.Certificate](s.Ctx, cl, object.KindCertificate, client.ListOptions{})
+	if object.IsCode(err, object.CodeUnauthorized) {
+		fmt.Fprintf(s.Stdout, "Revoked %s, including the certificate of this login. Log in again, for example by applying your machine blocks.\n", name)
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -37,6 +38,7 @@ type LoginCmd struct {
 	Timeout   object.Duration `default:"10m" placeholder:"DURATION" group:"oidc" help:"How long to wait for the login in the browser."`
 	Local     bool            `xor:"by,flow" group:"emergencies" help:"Issue a new administrator certificate. Run this as root on a master. It works even if all other certificates have expired and the master is down."`
 	Data      string          `default:"/var/lib/berth/master" complete:"directory" placeholder:"DIR" group:"emergencies" help:"Data directory of the master, used with --local."`
+	LocalTTL  time.Duration   `hidden:"" env:"BERTH_LOCAL_LOGIN_TTL" help:"Lifetime of the certificate from --local, for berth plan and apply."`
 	Name      string          `placeholder:"NAME" help:"Name to record for you in the history, if the token does not set one. Default: your user name, or admin with --local."`
 	Pin       string          `env:"BERTH_PIN" placeholder:"HASH" help:"Hash of the cluster's CA key for --oidc, as printed by berth token pin. Default: the pin of the cluster in the client configuration. A person is asked to confirm an unknown cluster."`
 	Via       string          `env:"BERTH_VIA" placeholder:"[USER@]HOST" help:"SSH host through which this and later commands reach the masters. Separate several hosts with commas, or use none to connect directly. Default: the hosts in the client configuration."`
@@ -269,7 +271,7 @@ func (c *LoginCmd) OnMaster(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	chain, err := ca.Issue(request, c.Name, string(object.RoleAdmin))
+	chain, err := ca.IssueLogin(request, c.Name, string(object.RoleAdmin), "", cmp.Or(c.LocalTTL, pki.Lifetime(string(object.RoleAdmin))))
 	if err != nil {
 		return &object.Error{Code: object.CodeInvalid, Message: err.Error()}
 	}

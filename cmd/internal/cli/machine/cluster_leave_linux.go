@@ -64,6 +64,11 @@ func (c *ClusterLeaveCmd) Run(s *cli.Session) error {
 			return err
 		}
 	}
+	if len(c.Roles) == 0 { // an apply names the roles, and updates the rules itself
+		if err := (&portGuard{settings: c.Settings}).remove(s.Ctx); err != nil {
+			return err
+		}
+	}
 	return os.RemoveAll(c.requestFile())
 }
 

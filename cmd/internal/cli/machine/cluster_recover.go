@@ -179,7 +179,7 @@ func (c *ClusterRecoverCmd) repository(s *cli.Session) (r restic.Repository, err
 	if c.PassphraseFile != "" {
 		passphrase, err = readText(c.PassphraseFile)
 	} else if passphrase == "" {
-		passphrase, err = askSecret(s, "Passphrase", "Pass it with --passphrase-file, or in BERTH_BACKUP_PASSPHRASE.")
+		passphrase, err = s.AskStoreSecret("Passphrase", "Pass it with --passphrase-file, or in BERTH_BACKUP_PASSPHRASE.")
 	}
 	if err != nil {
 		return r, err
@@ -208,7 +208,7 @@ func (c *ClusterRecoverCmd) s3Key(s *cli.Session, variable, label string) (strin
 		if value := s.Env(variable); value != "" {
 			return value, nil
 		}
-		return askSecret(s, label, "Pass it with --s3-keys-file, or in "+variable+".")
+		return s.AskStoreSecret(label, "Pass it with --s3-keys-file, or in "+variable+".")
 	}
 	text, err := readText(c.S3KeysFile)
 	if err != nil {
@@ -232,14 +232,4 @@ func readText(file string) (string, error) {
 		return "", fmt.Errorf("%s: %w", file, err)
 	}
 	return string(b), nil
-}
-
-// askSecret prompts for a secret. hint says how to pass it without a terminal.
-func askSecret(s *cli.Session, label, hint string) (string, error) {
-	f, ok := s.Stdin.(*os.File)
-	if !ok || !s.Interactive() {
-		return "", &object.Error{Code: object.CodeInvalid, Message: "the store cannot be opened without this value: " + label, Hint: hint}
-	}
-	fmt.Fprint(s.Stderr, label+": ")
-	return s.ReadHidden(f)
 }

@@ -167,6 +167,12 @@ func (c *ClusterRecoverCmd) check(s *cli.Session, own *masterd.Config, from sour
 		return &object.Error{Code: object.CodeConflict, Message: "the cluster still has a leader, according to its master at " + strings.Join(alive, ", "),
 			Hint: "Nothing was changed. To replace a single master, remove it and join a new one. To go back to the saved state, use berth snapshot restore, or stop all masters first."}
 	}
+	if slices.Contains(c.LostNodes, "all") {
+		if serving := from.ServingNodes(s.Ctx); len(serving) > 0 {
+			return &object.Error{Code: object.CodeConflict, Message: "the former cluster still serves visitors: " + abridge(serving),
+				Hint: "Two copies of a cluster would write to the same store. Power the former servers off, and try again."}
+		}
+	}
 	if !c.Service || !c.Node {
 		return nil
 	}

@@ -48,6 +48,12 @@ type MembershipCmds struct {
 	Facts     ClusterFactsCmd     `cmd:"" help:"Show this machine's cluster, roles, flags and versions."`
 	Configure ClusterConfigureCmd `cmd:"" help:"Update this machine's systemd units and their flags, without restarting them."`
 	Forget    ClusterForgetCmd    `cmd:"" hidden:"" help:"Delete the logins to a cluster, for berth cluster leave."`
+	Guard     ClusterGuardCmd     `cmd:"" hidden:"" help:"Write the firewall rules for Berth's own ports, for berth apply."`
+}
+
+// ClusterGuardCmd is `berth cluster guard`.
+type ClusterGuardCmd struct {
+	Settings string `hidden:"" default:"/etc/berth" help:"Directory for the files with the flags of the system services."`
 }
 
 // ClusterForgetCmd is `berth cluster forget`, which leave runs as the user of sudo.

@@ -203,6 +203,7 @@ func (c *NodeRunCmd) Run(s *cli.Session) error {
 	s.EndsItself.Store(true)
 	return withLog(s, c.LogFormat, c.LogLevel, func(log io.Writer) error {
 		c.Version, c.Log = version.Current, log
+		keepPortsGuarded(s, daemon.NewLogger(log, c.LogFormat, c.LogLevel))
 		return noded.Run(s.Ctx, c.Config)
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/daemon"
 	"github.com/berthdev/berth/cmd/internal/daemon/masterd"
 	"github.com/berthdev/berth/cmd/internal/version"
 	"github.com/berthdev/berth/cmd/internal/view"
@@ -30,6 +31,7 @@ func (c *MasterRunCmd) Run(s *cli.Session) error {
 	return withLog(s, c.LogFormat, c.LogLevel, func(log io.Writer) error {
 		c.Version, c.Log = version.Current, log
 		c.Founded = isCreatedService(s)
+		keepPortsGuarded(s, daemon.NewLogger(log, c.LogFormat, c.LogLevel))
 		return masterd.Run(s.Ctx, c.Config)
 	})
 }

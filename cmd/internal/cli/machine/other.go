@@ -4,6 +4,7 @@ package machine
 
 import (
 	"context"
+	"log/slog"
 	"runtime"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -50,3 +51,8 @@ func (m *MachineFlags) needs(context.Context, ...object.Role) preflight.Needs {
 }
 
 func isCreatedService(*cli.Session) bool { return false }
+
+// Run returns an error.
+func (c *ClusterGuardCmd) Run(*cli.Session) error { return errLinuxOnly("a master or node") }
+
+func keepPortsGuarded(*cli.Session, *slog.Logger) {}

@@ -90,7 +90,7 @@ func (a *application) run() (err error) {
 		return err
 	}
 	p, err := a.round(ctx)
-	if err == nil && p.Partial { // it has only started masters, whose leader knows what else is needed
+	if err == nil && p.Partial { // it has only brought back the masters, whose leader knows what else is needed
 		fmt.Fprint(a.out, "\nThe masters have a leader again. Planning the remaining steps.\n\n")
 		p, err = a.round(ctx)
 	}
@@ -125,6 +125,10 @@ func (a *application) round(ctx context.Context) (*machines.Plan, error) {
 	if err := a.approve(p); err != nil {
 		return nil, err
 	}
+	store, err := a.prepareRecovery(ctx, p)
+	if err != nil {
+		return nil, err
+	}
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -139,6 +143,7 @@ func (a *application) round(ctx context.Context) (*machines.Plan, error) {
 		Progress:       a.out,
 		Timeout:        a.timeout.D(),
 		AllowDegraded:  a.options.AllowDegraded,
+		Store:          store,
 		Operate:        a.operate,
 		Created:        a.bind,
 		MastersChanged: a.mastersChanged,

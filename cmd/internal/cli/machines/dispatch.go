@@ -13,7 +13,7 @@ import (
 
 // The flags that have a meaning for machines. All others are refused, so that a new flag of stacks is never ignored.
 var (
-	exclusiveFlags = []string{"reboot", "replace", "lost", "allow-degraded"}
+	exclusiveFlags = []string{"reboot", "replace", "lost", "allow-degraded", "recover", "recover-backup"}
 	commonFlags    = []string{"chdir", "config", "reason", "override-policy", "override-freeze", "no-color", "input", "json", "output", "jq", "json-into", "allow-outage"}
 	planningFlags  = slices.Concat(exclusiveFlags, []string{"var", "var-file", "destroy-data"})
 	outputFlags    = []string{"format", "html-into", "out", "expire", "detailed-exitcode"}

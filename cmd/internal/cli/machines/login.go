@@ -27,7 +27,11 @@ func (a *application) updateLogin(ctx context.Context) error {
 		return err
 	}
 	path := client.ConfigPath(a.s.Environ)
-	name, err := reroute(path, route, a.result.Changed)
+	isValid := func(login client.Config) bool {
+		expired := login.Certificate != nil && time.Now().After(login.Certificate.Expires())
+		return !expired && !a.fleet.Refuses(ctx, login)
+	}
+	name, err := reroute(path, route, a.result.Changed, isValid)
 	if err != nil {
 		return err
 	}
@@ -43,7 +47,7 @@ func (a *application) updateLogin(ctx context.Context) error {
 
 // reroute updates the entries of a cluster in a client configuration, and returns the name of one with a valid login.
 // The user has chosen the addresses of an entry without via, so it only gains addresses, and only after a change.
-func reroute(path string, route apply.Route, changed bool) (valid string, _ error) {
+func reroute(path string, route apply.Route, changed bool, isValid func(client.Config) bool) (valid string, _ error) {
 	file, err := client.ReadFile(path)
 	if err != nil {
 		return "", err
@@ -54,8 +58,7 @@ func reroute(path string, route apply.Route, changed bool) (valid string, _ erro
 		if err != nil || login.Authority != route.Pin {
 			continue
 		}
-		expired := login.Certificate != nil && time.Now().After(login.Certificate.Expires())
-		if !expired && (valid == "" || name == file.Current) {
+		if (valid == "" || name == file.Current) && isValid(login) {
 			valid = name
 		}
 		before := file.Clusters[name]
@@ -90,8 +93,9 @@ func (a *application) logIn(ctx context.Context, path string, route apply.Route)
 		return err
 	}
 	fmt.Fprintf(a.out, "Logged in as %s (%s) to the cluster %q.\n", joined.Name, joined.Role, name)
+	currentPin, _ := client.Pin(file.Current, onlyConfig(path)) // an unreadable login stays the current one
 	switch {
-	case file.Current == "":
+	case file.Current == "", currentPin == route.Pin:
 		return nil
 	case a.selectsCluster:
 		fmt.Fprintf(a.out, "It is the current cluster now; --cluster %s selects the previous one.\n", file.Current)

@@ -17,7 +17,7 @@ import (
 const (
 	// fileStart distinguishes these files from the saved plans of stacks.
 	fileStart   = `{"berth_machines_plan":`
-	fileVersion = 1
+	fileVersion = 2
 )
 
 // planFile is a saved plan. Its paths are relative to the file, so that it can be applied in another checkout.
@@ -55,6 +55,10 @@ func writeSaved(path string, t *target, saved *machines.Saved, lifetime object.D
 		Directory: relative(filepath.Dir(path), dir),
 		Programs:  relative(dir, t.programs),
 		Saved:     *saved,
+	}
+	// Clients of format 5 can apply a plan unless they would ignore one of its settings.
+	if saved.Config.APIFrom == nil && !saved.Config.SecurityUpdates && saved.Options.Recover == "" {
+		content.Version = 1
 	}
 	return cli.WriteNamed(path, func(w io.Writer) error { return json.NewEncoder(w).Encode(content) })
 }

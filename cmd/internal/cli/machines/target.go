@@ -31,16 +31,22 @@ func load(s *cli.Session, dir string, vars config.VariableFlags, f stack.Machine
 	if destroyData && len(f.Replace)+len(f.Lost) == 0 {
 		return nil, &object.Error{Code: object.CodeInvalid, Message: "--destroy-data needs --replace or --lost", Hint: "The volumes of a working machine are moved before its removal."}
 	}
+	store, err := storeLocation(f)
+	if err != nil {
+		return nil, err
+	}
 	declared, err := config.LoadMachines(s, dir, vars)
 	if err != nil {
 		return nil, err
 	}
 	options := machines.Options{Reboot: f.Reboot, Replace: f.Replace, Lost: f.Lost, DestroyData: destroyData, AllowDegraded: f.AllowDegraded}
+	options.Recover, options.RecoverBackup = store, f.RecoverBackup
 	return &target{dir: dir, programs: declared.Programs, config: configOf(declared), options: options}, nil
 }
 
 func configOf(declared *hcl.Machines) machines.Config {
 	c := machines.Config{ClusterID: declared.Cluster, Version: declared.Version, Format: version.Format(declared.Version), Founding: map[string]string{}}
+	c.APIFrom, c.SecurityUpdates = declared.APIFrom, declared.SecurityUpdates
 	for _, flag := range declared.FoundingFlags {
 		name, value, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
 		c.Founding[name] = value

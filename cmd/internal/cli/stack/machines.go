@@ -14,7 +14,9 @@ type MachineFlags struct {
 	Reboot        []string `placeholder:"NAME" group:"machines" help:"Reboot these machines one at a time. Use all for every machine, needed for those whose system asks for it, or none to cancel interrupted reboots."`
 	Replace       []string `placeholder:"NAME" group:"machines" help:"Let a reinstalled machine replace the member with its name. Its volumes are restored from backups or other members."`
 	Lost          []string `placeholder:"NAME" group:"machines" help:"Confirm that an unreachable machine is off and stays off, and remove it. Its volumes are restored as with --replace."`
-	AllowDegraded bool     `group:"machines" help:"Change machines although a stack is rolling out, or workloads are less healthy than before an interrupted apply."`
+	AllowDegraded bool     `group:"machines" help:"Change machines although a stack is rolling out, DNS still leads to a machine that is removed, or workloads are less healthy than before an interrupted apply."`
+	Recover       string   `placeholder:"STORE" group:"machines" help:"Turn blank machines into the former cluster, from the backup at this URL of a bucket or in this directory. Its secrets come from BERTH_BACKUP_PASSPHRASE, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from prompts."`
+	RecoverBackup string   `placeholder:"ID" group:"machines" help:"Backup of the cluster's state to use for --recover. Default: the newest."`
 }
 
 // Operate applies the approved plan of a drain or rebalance, and waits until its pods and volumes have moved. The

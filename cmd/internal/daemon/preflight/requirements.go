@@ -29,11 +29,14 @@ type Program struct {
 	Optional       bool // only one feature needs it
 }
 
+// IPTables is also needed by a master that guards its ports.
+var IPTables = Program{Name: "iptables", Deb: "iptables", RPM: "iptables-nft"}
+
 // programs are what a node runs, with their packages.
 var programs = []Program{
 	{Name: "containerd", Deb: "containerd", RPM: "containerd"},
 	{Name: "runc", Deb: "runc", RPM: "runc"},
-	{Name: "iptables", Deb: "iptables", RPM: "iptables-nft"},
+	IPTables,
 	{Name: "ip", Deb: "iproute2", RPM: "iproute"},
 	{Name: "mkfs.ext4", Deb: "e2fsprogs", RPM: "e2fsprogs"},
 }

@@ -3,10 +3,17 @@ package apply
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
+)
+
+// The certificate of a command is not listed in the cluster, so it expires soon. An apply may move large volumes.
+const (
+	planLifetime  = 30 * time.Minute
+	applyLifetime = 24 * time.Hour
 )
 
 // api is an administrator's client that follows the masters while they are replaced.
@@ -51,8 +58,12 @@ func (f *Fleet) administrator(ctx context.Context, masters []*machine) (admin *p
 			stopped = append(stopped, m)
 		}
 	}
+	lifetime := planLifetime
+	if f.holder != "" {
+		lifetime = applyLifetime
+	}
 	for _, m := range append(running, stopped...) {
-		if admin, err = m.host().Admin(ctx, f.User); err == nil {
+		if admin, err = m.host().Admin(ctx, f.User, lifetime); err == nil {
 			break
 		}
 	}

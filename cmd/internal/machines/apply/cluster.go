@@ -72,14 +72,14 @@ func (a *api) cluster(ctx context.Context, givenUp []string) (*machines.Cluster,
 			c.Nodes[i].IngressStack = n.Stack // a node does not record which of its labels the stack has set
 		}
 	}
-	ingresses, err := list[*object.Ingress](ctx, a, object.KindIngress, client.ListOptions{})
+	if c.Sites, c.Ingresses, err = a.sites(ctx); err != nil {
+		return nil, err
+	}
+	network, err := client.Get[*object.Network](ctx, a.Client, networkRef)
 	if err != nil {
 		return nil, err
 	}
-	c.Ingresses = len(ingresses)
-	if c.Founding, err = a.founding(ctx); err != nil {
-		return nil, err
-	}
+	c.Founding, c.Direct = founding(network.Spec), len(network.Spec.Entrance) == 0
 	if c.Format, err = a.format(ctx); err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (a *api) cluster(ctx context.Context, givenUp []string) (*machines.Cluster,
 	if c.Volumes, err = a.volumes(ctx, all, givenUp); err != nil {
 		return nil, err
 	}
-	c.Restores = machines.RestoresOf(all)
+	c.Restores = machines.RestoresOf(all, pods)
 	return c, nil
 }
 
@@ -101,16 +101,27 @@ func (f *Fleet) Restores(ctx context.Context) ([]machines.Restore, error) {
 		return nil, nil
 	}
 	all, err := f.api.listVolumes(ctx)
-	return machines.RestoresOf(all), err
-}
-
-// founding returns the current values of the founding flags.
-func (a *api) founding(ctx context.Context) (map[string]string, error) {
-	network, err := client.Get[*object.Network](ctx, a.Client, networkRef)
 	if err != nil {
 		return nil, err
 	}
-	spec := network.Spec
+	pods, err := list[*object.Pod](ctx, f.api, object.KindPod, client.ListOptions{Rows: true})
+	return machines.RestoresOf(all, pods), err
+}
+
+// sites returns the host names of the ingresses, and the number of ingresses.
+func (a *api) sites(ctx context.Context) (hosts []string, count int, _ error) {
+	ingresses, err := list[*object.Ingress](ctx, a, object.KindIngress, client.ListOptions{})
+	for _, ingress := range ingresses {
+		if ingress.Spec.Host != "" {
+			hosts = append(hosts, ingress.Spec.Host)
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts), len(ingresses), err
+}
+
+// founding returns the current values of the founding flags.
+func founding(spec object.NetworkSpec) map[string]string {
 	return map[string]string{
 		"pods":           spec.Pods,
 		"node-bits":      strconv.Itoa(spec.NodeBits),
@@ -118,7 +129,7 @@ func (a *api) founding(ctx context.Context) (map[string]string, error) {
 		"node-ports":     spec.NodePorts,
 		"network-mode":   spec.Mode,
 		"network-access": cmp.Or(spec.Access, "open"),
-	}, nil
+	}
 }
 
 // format returns the oldest format among the masters that answer. The cluster's format cannot be newer.

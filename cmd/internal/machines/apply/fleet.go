@@ -44,6 +44,7 @@ type machine struct {
 	failure error
 	unlock  func()       // nil unless the machine is locked
 	report  *host.Report // of the last probe
+	movedTo string       // see machines.Facts
 	// rebooting is set while the machine is expected to lose its lock.
 	rebooting atomic.Bool
 }
@@ -70,6 +71,7 @@ func Connect(ctx context.Context, over *ssh.Client, o Options) (*Fleet, error) {
 func connect(ctx context.Context, over transport, o Options) (*Fleet, error) {
 	f := &Fleet{Options: o, transport: over}
 	for _, m := range o.Config.Machines {
+		m.Guarded = o.Config.APIFrom != nil
 		f.machines = append(f.machines, &machine{Machine: m})
 	}
 	slices.SortFunc(f.machines, func(a, b *machine) int { return cmp.Compare(a.Name, b.Name) })

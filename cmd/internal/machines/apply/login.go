@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/pki"
 )
@@ -29,6 +30,17 @@ func (f *Fleet) Route(ctx context.Context) (Route, error) {
 		}
 	}
 	return route, err
+}
+
+// Refuses reports whether the masters reject the credentials of a login. Route must have succeeded.
+func (f *Fleet) Refuses(ctx context.Context, login client.Config) bool {
+	cl, err := client.New(client.Config{Addrs: f.api.config.Addrs, Dial: f.api.config.Dial, TLS: login.TLS, Token: login.Token})
+	if err != nil {
+		return false
+	}
+	defer cl.Close()
+	_, err = cl.Status(ctx)
+	return object.IsCode(err, object.CodeUnauthorized)
 }
 
 // Login returns an administrator's certificate for the user, with its key. The cluster records it, so that it can be

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cmd/internal/machines"
-	"github.com/berthdev/berth/cmd/internal/machines/host"
 	"github.com/berthdev/berth/cmd/internal/machines/programs"
 	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
@@ -39,6 +39,7 @@ func (f *Fleet) Resume(ctx context.Context, saved *machines.Saved) (*machines.Pl
 
 func (f *Fleet) read(ctx context.Context, options machines.Options) (machines.Input, error) {
 	concurrently(f.connected(), func(m *machine) (err error) {
+		m.movedTo = ""
 		if m.report, err = m.host().Probe(ctx); err != nil {
 			m.disconnect(err)
 		}
@@ -50,10 +51,12 @@ func (f *Fleet) read(ctx context.Context, options machines.Options) (machines.In
 	if c != nil {
 		ranges = c.Founding
 	}
+	master := f.masterHost()
 	for _, m := range f.machines {
 		facts := m.facts()
 		if m.failure == nil {
 			facts.Problems = append(facts.Problems, m.report.RangeProblems(m.Machine, ranges)...)
+			facts.Address, facts.MovedTo = m.report.Address(m.Machine, master), m.movedTo
 		}
 		in.Facts[m.Name] = facts
 	}
@@ -73,6 +76,9 @@ func (f *Fleet) readCluster(ctx context.Context, givenUp []string) (*machines.Cl
 		return nil, nil
 	}
 	c, err := f.api.cluster(ctx, givenUp)
+	if err != nil && len(masters) == 1 && masters[0].report.LacksAddress() {
+		c, err = f.readMoved(ctx, masters[0], givenUp)
+	}
 	if isTransient(err) {
 		return nil, f.checkForwarding(ctx)
 	}
@@ -107,6 +113,8 @@ func (f *Fleet) masters() (masters []*machine) {
 
 // checkForwarding returns an error if no machine lets SSH connections reach the API.
 func (f *Fleet) checkForwarding(ctx context.Context) (refusal error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // sshd refuses at once, whereas a firewall may never answer
+	defer cancel()
 	for _, m := range f.connected() {
 		conn, err := m.conn.Dial(ctx, "tcp", net.JoinHostPort(cmp.Or(m.Advertise, "127.0.0.1"), client.DefaultPort))
 		if err == nil {
@@ -127,11 +135,9 @@ func (f *Fleet) complete(ctx context.Context, p *machines.Plan, c *machines.Clus
 			return err
 		}
 	}
-	reports := map[string]*host.Report{}
 	for _, m := range f.connected() {
-		reports[m.Name] = m.report
+		p.Warnings = append(p.Warnings, m.report.Warnings(m.Machine)...)
 	}
-	p.Warnings = append(p.Warnings, host.Warnings(f.Config, reports)...)
 	for i := range p.Steps {
 		var err error
 		switch step := &p.Steps[i]; step.Kind {
@@ -139,7 +145,7 @@ func (f *Fleet) complete(ctx context.Context, p *machines.Plan, c *machines.Clus
 			err = f.checkProgram(ctx, p, step)
 		case machines.StepStart, machines.StepRestart:
 			err = f.checkFlags(ctx, step)
-		case machines.StepCreate:
+		case machines.StepCreate, machines.StepRecover:
 			err = f.checkForwarding(ctx)
 		case machines.StepDrain:
 			err = f.api.addForecast(ctx, p, i)

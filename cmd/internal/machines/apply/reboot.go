@@ -11,7 +11,7 @@ import (
 )
 
 // reboot reboots a machine, and locks it again when it is back.
-func (r *run) reboot(ctx context.Context, m *machine, bootID string) error {
+func (r *run) reboot(ctx context.Context, m *machine, bootID string, neededForMajority bool) error {
 	m.rebooting.Store(true)
 	defer m.rebooting.Store(false)
 	if err := m.host().Reboot(ctx, bootID); err != nil {
@@ -44,7 +44,11 @@ func (r *run) reboot(ctx context.Context, m *machine, bootID string) error {
 	if object.IsCode(err, object.CodeTimeout) && lastFailure != nil {
 		err = withHint(err, fmt.Sprintf("The last attempt failed: %v", lastFailure))
 	}
-	return withHint(err, fmt.Sprintf("Check the console of %s. If it is off and stays off, apply with --lost %[1]s.", m.Name))
+	advice := "apply with --lost " + m.Name
+	if neededForMajority {
+		advice = "the masters have no majority, and you have to recover the cluster as the recovery guide describes"
+	}
+	return withHint(err, fmt.Sprintf("Check the console of %s. If it is off and stays off, %s.", m.Name, advice))
 }
 
 // loginPause keeps the attempts below the rate at which firewalls such as ufw block a client: six in 30 seconds.

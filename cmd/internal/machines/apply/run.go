@@ -5,11 +5,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/machines"
+	"github.com/berthdev/berth/cmd/internal/machines/host"
 )
 
 // Execution is what Run needs from its command.
@@ -17,8 +20,10 @@ type Execution struct {
 	Progress io.Writer
 	// Timeout limits each wait: for a gate, for a drained node to be spared, and for a machine to reboot.
 	Timeout time.Duration
-	// AllowDegraded lets drains begin during a rollout.
+	// AllowDegraded lets drains begin during a rollout, and while DNS leads to the node.
 	AllowDegraded bool
+	// Store is needed only for a recovery.
+	Store host.Store
 	// Operate applies the plan of a drain or rebalance, and waits until its pods and volumes have moved.
 	Operate func(ctx context.Context, cl *client.Client, p *object.Plan, allowOutage bool) error
 	// Created is called with the ID of a new cluster, before any machine joins it.
@@ -36,6 +41,7 @@ type run struct {
 	started map[string]*agentStart // by node
 	// lastJoin is the latest time at which a master can have joined, also in an interrupted apply.
 	lastJoin time.Time
+	printing sync.Mutex
 }
 
 // Run runs the steps of an approved plan with the context that Lock has returned. It stops at the first failure, and
@@ -71,7 +77,7 @@ func (r *run) step(ctx context.Context, index int) error {
 	if err := r.gate(ctx, step.After, step); err != nil {
 		return r.failure(ctx, "after", index, err)
 	}
-	changesMembers := step.Kind == machines.StepCreate || step.Kind == machines.StepJoin || step.Kind == machines.StepLeave
+	changesMembers := slices.Contains([]machines.Kind{machines.StepCreate, machines.StepRecover, machines.StepJoin, machines.StepLeave}, step.Kind)
 	if changesMembers && step.Roles.Master {
 		r.MastersChanged(ctx)
 	}
@@ -85,4 +91,15 @@ func (r *run) announce(index int) {
 // note adds a line to the progress of the current step.
 func (r *run) note(format string, args ...any) {
 	fmt.Fprintf(r.Progress, "  "+format+"\n", args...)
+}
+
+// reporting returns a machine whose long steps add lines to the progress.
+func (r *run) reporting(m *machine) *host.Host {
+	h := m.host()
+	h.Progress = func(message string) {
+		r.printing.Lock()
+		defer r.printing.Unlock()
+		r.note("%s: %s", m.Name, message)
+	}
+	return h
 }

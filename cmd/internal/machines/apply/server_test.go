@@ -29,6 +29,8 @@ type server struct {
 	boots                        int
 	uploaded, installed, running string // versions
 	flags, mark                  string
+	address, guard               string
+	blocked, updates, recovered  bool
 	wasMarked                    bool
 	snapshots                    int
 	killed                       []string // the pods that were running when it shut down
@@ -109,6 +111,17 @@ func (s *server) simulate(ctx context.Context, script string, args []string, inp
 			s.wasMarked = s.wasMarked || input != ""
 		}
 		return sections(map[string]string{"mark": s.mark}), nil
+	case "guard":
+		s.guard = input
+	case "paths":
+		return s.testPaths(args[0], args[1:]), nil
+	case "packages":
+	case "updates":
+		s.updates = true
+	case "readdress":
+		s.flags = "--advertise=" + args[0]
+	case "recover":
+		return s.recover(args[0]), nil
 	case "snapshot":
 		s.snapshots++
 	case "service":
@@ -148,6 +161,9 @@ func (s *server) probe(required []string) string {
 		"programs":    strings.Join(required, " "),
 		"installed":   build(s.installed),
 		"mark":        s.mark,
+		"addresses":   s.address,
+		"guard":       s.guard,
+		"updater":     "off",
 	}
 	for _, role := range []string{"master", "node"} {
 		found[role+".has"] = ""

@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -45,6 +46,7 @@ type site struct {
 	config  machines.Config
 	servers map[string]*server
 	done    []machines.Step // by all applies
+	resolve func() ([]netip.Addr, error)
 }
 
 // newSite returns a site whose servers match its configuration.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"sync"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -17,20 +16,13 @@ const tokenLifetime = object.Duration(10 * time.Minute)
 
 // install runs installations in parallel, and reports all that fail.
 func (r *run) install(ctx context.Context, steps []machines.Step) error {
-	var printing sync.Mutex
 	return errors.Join(concurrently(steps, func(step machines.Step) error {
 		program, err := r.program(ctx, &step)
 		if err != nil {
 			return err
 		}
 		m := r.machine(step.Machine)
-		h := m.host()
-		h.Uploaded = func(size object.Bytes) {
-			printing.Lock()
-			defer printing.Unlock()
-			r.note("uploading to %s: %s so far", m.Name, size.Human())
-		}
-		if err := h.Install(ctx, m.Machine, step.Packages, program); err != nil {
+		if err := r.reporting(m).Install(ctx, m.Machine, step.Packages, program); err != nil {
 			return fmt.Errorf("the installation on %s failed: %w", m.Name, err)
 		}
 		return nil
@@ -44,6 +36,8 @@ func (r *run) do(ctx context.Context, step *machines.Step) error {
 		return r.snapshot(ctx)
 	case machines.StepRebalance:
 		return r.rebalance(ctx)
+	case machines.StepTestPaths:
+		return r.testPaths(ctx, step.Paths)
 	case machines.StepRemove:
 		return r.remove(ctx, step)
 	case machines.StepMark:
@@ -69,6 +63,19 @@ func (r *run) doOn(ctx context.Context, m *machine, step *machines.Step) error {
 		return r.create(ctx, m, step.Roles)
 	case machines.StepJoin:
 		return r.join(ctx, m, step.Roles)
+	case machines.StepGuard:
+		return m.host().Guard(ctx, step.Guard)
+	case machines.StepUpdates:
+		return r.reporting(m).EnableUpdates(ctx, m.Machine, step.Packages)
+	case machines.StepReaddress:
+		r.expectAgent(step)
+		return r.readdress(ctx, m, step.Address)
+	case machines.StepAwaitDNS:
+		return r.awaitDNS(ctx, m, step.Sites)
+	case machines.StepRecover:
+		return r.recover(ctx, m)
+	case machines.StepFinishRecovery:
+		return r.finishRecovery(ctx, m)
 	case machines.StepStart:
 		r.expectAgent(step)
 		return m.host().Start(ctx, services(step.Roles)[0], step.Flags)
@@ -80,7 +87,7 @@ func (r *run) doOn(ctx context.Context, m *machine, step *machines.Step) error {
 		return m.host().Restart(ctx, services(step.Roles)[0], step.Flags)
 	case machines.StepReboot:
 		r.expectAgent(step)
-		return r.reboot(ctx, m, step.BootID)
+		return r.reboot(ctx, m, step.BootID, step.Impact.API)
 	case machines.StepIngress:
 		return r.setIngress(ctx, m.Name, step.Roles.Ingress)
 	case machines.StepCordon:
@@ -125,7 +132,12 @@ func (r *run) create(ctx context.Context, m *machine, roles machines.Roles) erro
 	if err != nil {
 		return err
 	}
-	r.Created(created.Cluster)
+	return r.enterCluster(ctx, m, created.Cluster)
+}
+
+// enterCluster connects to the first master of a new or recovered cluster.
+func (r *run) enterCluster(ctx context.Context, m *machine, id string) (err error) {
+	r.Created(id)
 	if m.report, err = m.host().Probe(ctx); err != nil {
 		return err
 	}

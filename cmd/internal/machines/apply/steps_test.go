@@ -32,6 +32,10 @@ var scenarios = []struct {
 	{"lost replica", 1, 3, "remove", (*site).loseReplica},
 	{"lost only copy", 1, 2, "remove", (*site).loseOnlyCopy},
 	{"source lost after the plan", 1, 2, "", (*site).loseSourceAfterPlan},
+	{"firewall", 1, 0, "guard test_paths updates", (*site).joinThroughFirewall},
+	{"DNS", 1, 2, "await_dns", (*site).retireAfterDNS},
+	{"new address", 1, 0, "readdress", (*site).changeAddress},
+	{"recovery", 1, 0, "recover finish_recovery", (*site).recoverBlankServers},
 }
 
 func TestSteps(t *testing.T) {

@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"net"
+	"net/netip"
 
 	"github.com/berthdev/berth/cmd/internal/machines/host"
 	"github.com/berthdev/berth/cmd/internal/machines/ssh"
@@ -12,6 +13,9 @@ import (
 type transport interface {
 	Connect(context.Context, ssh.Host) (connection, error)
 	Dial(ctx context.Context, network, address string) (net.Conn, error)
+	HostName(ctx context.Context, destination string) (string, error)
+	// Resolve asks the resolver of this computer.
+	Resolve(ctx context.Context, host string) ([]netip.Addr, error)
 	Close()
 }
 
@@ -37,6 +41,14 @@ func (t sshTransport) Connect(ctx context.Context, to ssh.Host) (connection, err
 		return nil, err
 	}
 	return sshConnection{conn}, nil
+}
+
+func (sshTransport) Resolve(ctx context.Context, host string) ([]netip.Addr, error) {
+	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	for i := range found {
+		found[i] = found[i].Unmap()
+	}
+	return found, err
 }
 
 type sshConnection struct{ *ssh.Conn }

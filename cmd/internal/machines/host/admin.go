@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/berthdev/berth/cluster/pki"
 	"github.com/berthdev/berth/cmd/internal/machines/ssh"
@@ -11,8 +12,8 @@ import (
 
 // Admin has a master issue an administrator's certificate, whose name appears in the audit log. It works while the master
 // is down. Neither the machine nor the cluster keeps the certificate, so a plan can use it, and it must not be stored.
-func (h *Host) Admin(ctx context.Context, name string) (*pki.Identity, error) {
-	out, err := h.read(ctx, ssh.Command{Script: script("login.sh", "admin.sh"), Args: []string{name}})
+func (h *Host) Admin(ctx context.Context, name string, lifetime time.Duration) (*pki.Identity, error) {
+	out, err := h.read(ctx, ssh.Command{Script: script("login.sh", "admin.sh"), Args: []string{name, lifetime.String()}})
 	if err != nil {
 		return nil, fmt.Errorf("cannot get an administrator's certificate: %w", err)
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/machines/ssh"
 )
 
@@ -19,12 +18,12 @@ type Runner interface {
 // Host is one machine. It has no state besides its connection.
 type Host struct {
 	conn Runner
-	// Uploaded is called every few seconds during an upload. It may be nil.
-	Uploaded func(object.Bytes)
+	// Progress is called during long uploads and waits.
+	Progress func(message string)
 }
 
 // New returns the machine at the other end of a connection.
-func New(conn Runner) *Host { return &Host{conn: conn} }
+func New(conn Runner) *Host { return &Host{conn: conn, Progress: func(string) {}} }
 
 //go:embed scripts/*.sh
 var scripts embed.FS

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/berthdev/berth/cmd/internal/daemon/preflight"
 	"github.com/berthdev/berth/cmd/internal/machines"
@@ -17,11 +16,8 @@ import (
 // Install installs system packages, and uploads a program for Activate unless it is nil. That program then checks
 // the flags of m and the requirements of a new node. The installed program and the services stay as they are.
 func (h *Host) Install(ctx context.Context, m machines.Machine, packages []string, program *programs.Program) error {
-	if len(packages) > 0 {
-		install := ssh.Command{Script: script("apt.sh", "packages.sh"), Args: packages}
-		if err := h.change(ctx, "install "+strings.Join(packages, ", "), install); err != nil {
-			return err
-		}
+	if err := h.installPackages(ctx, m, packages); err != nil {
+		return err
 	}
 	uploaded := ""
 	if program != nil {

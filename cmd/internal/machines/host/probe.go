@@ -32,10 +32,16 @@ type Report struct {
 	unconfigured []string // packages whose installation was interrupted
 	unmounted    []string // mount points that are configured, but not in use
 
+	distribution distribution
+	updater      string   // on, off or refused; empty without apt
+	timeServices []string // the names and states of their units
+
 	addresses []netip.Addr
+	links     []linkAddress
 	routes    []route
 	listeners []listener
-	firewall  string // "ufw" or "firewalld", if it is active
+	firewall  string // "ufw", "firewalld" or "nftables", if it is active
+	guard     *machines.Guard
 
 	path         string // of the program
 	installed    build
@@ -59,7 +65,7 @@ func (h *Host) Probe(ctx context.Context) (*Report, error) {
 	for _, p := range preflight.Programs(true) {
 		required = append(required, p.Name)
 	}
-	out, err := h.read(ctx, ssh.Command{Script: script("probe.sh"), Args: required})
+	out, err := h.read(ctx, ssh.Command{Script: script("periodic.sh", "probe.sh"), Args: required})
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +91,12 @@ func parseReport(out sections) (*Report, error) {
 	r.unconfigured = out.words("unconfigured")
 	r.unmounted = without(out.words("mountpoints"), out.words("mounted"))
 	r.addresses = parseAddresses(out.words("addresses"))
+	r.links = parseLinks(out["links"])
 	r.firewall = out["firewall"]
+	r.guard = parseGuard(out["guard"])
+	r.distribution = parseDistribution(out["distribution"])
+	r.updater = out["updater"]
+	r.timeServices = out.words("time")
 	r.path = out["program"]
 	if packager := programs.Packager(out["packager"]); packager == programs.Deb || packager == programs.RPM {
 		r.Packager = packager
@@ -146,6 +157,12 @@ func (r *Report) Facts(m machines.Machine) machines.Facts {
 		Master:         r.master.facts(),
 		Node:           r.node.facts(),
 		Mark:           r.mark,
+		Sources:        r.sources(m),
+		Ports:          r.ports(m),
+		Opens:          r.openedPorts(m),
+		Guard:          r.guard,
+		Updates:        r.updates(),
+		Recovery:       r.master.recovery,
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net/netip"
 	"os"
 	"reflect"
 	"slices"
@@ -21,9 +22,17 @@ func TestBlankMachineWithDocker(t *testing.T) {
 	}
 	s.tool("dpkg-query", "echo installed runc; echo unpacked iptables")
 	want := machines.Facts{BootID: "first-boot", Arch: "amd64", Packages: []string{"iptables", "restic", "rsync", "catatonit"}}
-	if got := s.probe().Facts(server); !reflect.DeepEqual(got, want) {
+	if got := s.probe().Facts(server); !reflect.DeepEqual(got, withSandboxFacts(want)) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
+}
+
+// withSandboxFacts adds the facts that all sandboxes have.
+func withSandboxFacts(f machines.Facts) machines.Facts {
+	f.Sources = []netip.Addr{netip.MustParseAddr("10.0.0.1")}
+	f.Ports, f.Opens = machines.Ports{API: 7400, Raft: 7401, Agent: 7410}, []uint16{80, 443}
+	f.Updates.Obstacle = "Berth can turn them on only with apt."
+	return f
 }
 
 // addNodeByHand sets up a running node whose program and flags have changed since its start.
@@ -44,7 +53,7 @@ func TestMemberMadeByHand(t *testing.T) {
 	s.addNodeByHand()
 	want := machines.Facts{BootID: "first-boot", Arch: "amd64", Installed: "2.0.0", Format: 5, ClusterID: "c1", Name: "a", HasData: true,
 		Node: machines.Service{Configured: true, Joined: true, Running: "1.0.0", Flags: []string{"--cpu=2"}, Stale: true}}
-	if got := s.probe().Facts(machines.Machine{}); !reflect.DeepEqual(got, want) {
+	if got := s.probe().Facts(machines.Machine{}); !reflect.DeepEqual(got, withSandboxFacts(want)) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
@@ -102,7 +111,7 @@ func TestProblems(t *testing.T) {
 		"Linux 4.19.0 is too old":                 func(s *sandbox) { s.tool("uname", "echo Linux 4.19.0 aarch64") },
 		"systemd is not running":                  func(s *sandbox) { os.RemoveAll(s.path("run/systemd")) },
 		"controllers memory are missing":          func(s *sandbox) { s.write("sys/fs/cgroup/cgroup.controllers", "cpu pids") },
-		"neither apt-get nor dnf":                 func(s *sandbox) { os.Remove(s.path("bin/apt-get")) },
+		"cannot install packages":                 func(s *sandbox) { os.Remove(s.path("bin/apt-get")) },
 		"are free for":                            func(s *sandbox) { s.tool("stat", "echo 10 4096") },
 		"port 80 is in use by nginx (process 12)": func(s *sandbox) { s.listenOnPort80("nginx") },
 		"var/lib/berth is not mounted": func(s *sandbox) {
@@ -145,17 +154,12 @@ func TestPortsWithoutConflict(t *testing.T) {
 
 func TestWarnings(t *testing.T) {
 	s, _ := newSandbox(t)
-	reports := map[string]*Report{"b": s.probe()}
-	s.tool("ufw", ":")
-	s.write("etc/ufw/ufw.conf", "ENABLED=yes\n")
-	reports["a"] = s.probe()
-	peer := machines.Machine{Name: "b", Advertise: "10.0.0.2", Roles: machines.Roles{Node: true}}
-	unreachable := machines.Machine{Name: "c", Roles: peer.Roles}
+	s.tool("ip", "echo '2: eth0    inet6 2001:db8::2/64 scope global'")
 	var got strings.Builder
-	for _, d := range Warnings(machines.Config{Machines: []machines.Machine{server, peer, unreachable}}, reports) {
+	for _, d := range s.probe().Warnings(machines.Machine{Name: "b", Advertise: "10.0.0.2", Roles: machines.Roles{Node: true}}) {
 		fmt.Fprintln(&got, d.Summary, d.Detail)
 	}
-	for _, want := range []string{"ufw allow proto tcp from 10.0.0.2 to any port 7400,7401,7410", "b does not have the address 10.0.0.2"} {
+	for _, want := range []string{"cannot reach the internet", "b does not have the address 10.0.0.2"} {
 		if !strings.Contains(got.String(), want) {
 			t.Errorf("%q is missing in:\n%s", want, &got)
 		}

@@ -31,6 +31,7 @@ type service struct {
 	declaredFlags bool // an apply has written the extra flags
 	brokenLink    bool // the path of the data directory leads to a missing target
 	leaving       bool // berth cluster leave has begun
+	recovery      machines.Recovery
 }
 
 // issuerPrefix precedes the cluster's ID in the name of its CA, also after a rotation.
@@ -59,6 +60,12 @@ func parseService(out sections, role object.Role) (service, error) {
 		declaredFlags: slices.Contains(has, "declared-flags"),
 		brokenLink:    slices.Contains(has, "broken-link"),
 		leaving:       slices.Contains(has, "leaving"),
+	}
+	switch {
+	case slices.Contains(has, "recovered-data"):
+		s.recovery = machines.RecoveredData
+	case slices.Contains(has, "recovered") && s.hasLog:
+		s.recovery = machines.RecoveredMaster
 	}
 	var blocks, blockSize int64
 	_, err := fmt.Sscan(out[prefix+"free"], &blocks, &blockSize)

@@ -94,36 +94,6 @@ func (r *Report) diskProblems(m machines.Machine) []machines.Problem {
 	return nil
 }
 
-func (r *Report) packageProblems(m machines.Machine) []machines.Problem {
-	missing := r.missingPackages(m)
-	if len(missing) == 0 || r.canInstall() {
-		return nil
-	}
-	return problem("packages are missing, and the system has neither apt-get nor dnf", "Install these with its package manager: "+strings.Join(missing, ", ")+".")
-}
-
-func (r *Report) canInstall() bool {
-	return slices.Contains(r.programs, "apt-get") || slices.Contains(r.programs, "dnf")
-}
-
-// missingPackages returns the packages to install. Optional ones come only with a new role, so that the plan for an
-// adopted machine, or for a system that does not offer them, is empty.
-func (r *Report) missingPackages(m machines.Machine) (list []string) {
-	withOptional := len(r.newServices(m)) > 0 && r.canInstall()
-	usesRPM := slices.Contains(r.programs, "dnf") && !slices.Contains(r.programs, "apt-get")
-	for _, p := range preflight.Programs(m.Roles.Node) {
-		installed := slices.Contains(r.programs, p.Name) && !slices.Contains(r.unconfigured, p.Deb)
-		switch {
-		case installed, p.Optional && !withOptional:
-		case usesRPM:
-			list = append(list, p.RPM)
-		default:
-			list = append(list, p.Deb)
-		}
-	}
-	return list
-}
-
 // without returns the elements of list that are not among others.
 func without(list, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return slices.Contains(others, s) })

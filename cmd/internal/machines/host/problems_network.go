@@ -15,13 +15,18 @@ import (
 	"github.com/berthdev/berth/cmd/internal/machines"
 )
 
-// listenAddresses returns where a service will listen according to a flag, or else on all addresses with a default port.
-func (s service) listenAddresses(m machines.Machine, flag string, defaultPort uint16) (list []netip.AddrPort) {
+// futureFlags returns the flags that a service will have after the apply.
+func (s service) futureFlags(m machines.Machine) []string {
 	flags := s.fileFlags
 	if desired := desiredFlags(m, s.role); desired != nil {
 		flags = slices.Concat(without(flags, serviceflags.Extra(s.role, flags)), desired)
 	}
-	values := flagValues(slices.Concat(s.unitFlags, flags), flag)
+	return slices.Concat(s.unitFlags, flags)
+}
+
+// listenAddresses returns where a service will listen according to a flag, or else on all addresses with a default port.
+func (s service) listenAddresses(m machines.Machine, flag string, defaultPort uint16) (list []netip.AddrPort) {
+	values := flagValues(s.futureFlags(m), flag)
 	if len(values) == 0 {
 		return []netip.AddrPort{netip.AddrPortFrom(netip.IPv4Unspecified(), defaultPort)}
 	}
@@ -52,12 +57,41 @@ func (r *Report) memberAddresses(m machines.Machine) (list []netip.AddrPort) {
 	return list
 }
 
+func (r *Report) webAddresses(m machines.Machine) []netip.AddrPort {
+	return slices.Concat(r.node.listenAddresses(m, "--ingress-http", 80), r.node.listenAddresses(m, "--ingress-https", 443))
+}
+
+func (r *Report) ports(m machines.Machine) machines.Ports {
+	port := func(s service, flag string, port uint16) uint16 {
+		for _, address := range s.listenAddresses(m, flag, port) {
+			port = address.Port()
+		}
+		return port
+	}
+	return machines.Ports{
+		API:   port(r.master, "--listen", preflight.APIPort),
+		Raft:  port(r.master, "--raft", preflight.RaftPort),
+		Agent: port(r.node, "--listen", preflight.AgentPort),
+	}
+}
+
+// openedPorts returns the ports that the machine opens in its firewall if it serves ingresses.
+func (r *Report) openedPorts(m machines.Machine) (ports []uint16) {
+	flags := r.node.futureFlags(m)
+	if slices.Contains(flags, "--ingress-closed") || slices.Contains(flags, "--ingress-closed=true") {
+		return nil
+	}
+	for _, address := range r.webAddresses(m) {
+		ports = append(ports, address.Port())
+	}
+	return slices.Compact(ports)
+}
+
 func (r *Report) portProblems(m machines.Machine) []machines.Problem {
 	list := r.takenPorts(r.memberAddresses(m), "Stop and disable that program.")
 	if m.Roles.Ingress {
-		web := slices.Concat(r.node.listenAddresses(m, "--ingress-http", 80), r.node.listenAddresses(m, "--ingress-https", 443))
 		const remedy = "Stop and disable that program, remove the role ingress, or set --ingress-http and --ingress-https in node_flags."
-		list = append(list, r.takenPorts(web, remedy)...)
+		list = append(list, r.takenPorts(r.webAddresses(m), remedy)...)
 	}
 	return list
 }

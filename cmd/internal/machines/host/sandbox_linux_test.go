@@ -45,6 +45,7 @@ func newSandbox(t *testing.T) (*sandbox, *Host) {
 	}
 	s.write("run/systemd/system/any", "")
 	s.write("proc/sys/kernel/random/boot_id", "first-boot\n")
+	s.write("etc/os-release", "ID=debian\nVERSION_ID=12\n")
 	s.write("proc/net/tcp", "")
 	s.write("proc/net/route", "")
 	s.write("sys/fs/cgroup/cgroup.controllers", "cpu io memory pids\n")

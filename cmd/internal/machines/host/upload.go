@@ -29,7 +29,7 @@ func (h *Host) upload(ctx context.Context, p *programs.Program) error {
 		return err
 	}
 	defer content.Close()
-	packed := compress(&meter{from: content, report: h.Uploaded, reported: time.Now()})
+	packed := compress(&meter{from: content, report: h.Progress, reported: time.Now()})
 	defer packed.Close()
 	return h.change(ctx, "upload Berth from "+p.Origin, ssh.Command{Script: script("upload.sh"), Args: args, Stdin: packed})
 }
@@ -48,7 +48,7 @@ func compress(content io.Reader) io.ReadCloser {
 // meter reports from time to time how much has been read.
 type meter struct {
 	from     io.Reader
-	report   func(object.Bytes) // may be nil
+	report   func(string)
 	read     object.Bytes
 	reported time.Time
 }
@@ -56,9 +56,9 @@ type meter struct {
 func (m *meter) Read(p []byte) (int, error) {
 	n, err := m.from.Read(p)
 	m.read += object.Bytes(n)
-	if m.report != nil && time.Since(m.reported) >= progressPeriod {
+	if time.Since(m.reported) >= progressPeriod {
 		m.reported = time.Now()
-		m.report(m.read)
+		m.report(m.read.Human() + " of the program uploaded")
 	}
 	return n, err
 }

@@ -85,7 +85,7 @@ func describe(steps []machines.Step) entry {
 		actions = append(actions, action(s))
 		reason = cmp.Or(reason, s.Reason)
 		switch s.Kind {
-		case machines.StepInstall, machines.StepCreate, machines.StepJoin, machines.StepSnapshot:
+		case machines.StepInstall, machines.StepCreate, machines.StepJoin, machines.StepSnapshot, machines.StepRecover, machines.StepUpdates:
 			e.symbol = "+"
 		case machines.StepRemove, machines.StepLeave:
 			e.symbol = "-"
@@ -131,14 +131,34 @@ func action(s *machines.Step) string {
 		return "stop the " + s.Service() + " and delete its credentials"
 	case machines.StepUnmark:
 		return "check the cluster's health, and finish the interrupted apply"
-	case machines.StepSnapshot, machines.StepRebalance:
+	case machines.StepGuard:
+		if s.Guard == nil {
+			return "remove the firewall rules for Berth's ports"
+		}
+		return "guard Berth's ports"
+	case machines.StepUpdates:
+		return "turn on security updates and a time service"
+	case machines.StepReaddress:
+		return "restart with another address"
+	case machines.StepAwaitDNS:
+		return "wait until visitors use other machines"
+	case machines.StepRecover:
+		return "recover the cluster from " + s.Store
+	case machines.StepSnapshot, machines.StepRebalance, machines.StepTestPaths, machines.StepFinishRecovery:
 		return s.String()
 	}
 	return string(s.Kind)
 }
 
 // details returns what a step changes.
-func details(s *machines.Step) (notes []note) {
+func details(s *machines.Step) []note {
+	notes := networkDetails(s)
+	if s.Kind == machines.StepUpdates && len(s.Packages) > 0 {
+		notes = append(notes, note{text: "Installs " + strings.Join(s.Packages, ", ") + "."})
+	}
+	if s.Kind == machines.StepRecover {
+		notes = append(notes, note{display.Red, "The former servers must stay off. Writes and revocations since the last backup are lost."})
+	}
 	if s.FromVersion != "" {
 		notes = append(notes, note{text: fmt.Sprintf("version = %q -> %q", s.FromVersion, s.Version)})
 	}
@@ -171,7 +191,7 @@ func impactOf(s *machines.Step) (notes []note) {
 	switch s.Kind {
 	case machines.StepReboot:
 		during = "until the machine is back"
-	case machines.StepRestart:
+	case machines.StepRestart, machines.StepReaddress:
 		during = "for a few seconds"
 	case machines.StepDrain:
 		if !impact.Forecast {
@@ -184,9 +204,13 @@ func impactOf(s *machines.Step) (notes []note) {
 	if impact.AllPods {
 		add(display.Red, "All its pods are down "+during+", because no other node can take them.")
 	}
-	if impact.Address && impact.Ingress {
+	switch {
+	case !impact.Address:
+	case impact.Ingress:
 		add(display.Red, "All ingresses are unavailable "+during+", because no other node serves them.")
-	} else if impact.Address {
+	case impact.Direct:
+		add(display.Yellow, "Visitors whom DNS sends to its address get errors "+during+". A load balancer or a floating address prevents that.")
+	default:
 		add(display.Yellow, "Load balancers switch to other nodes. Requests to its own address fail "+during+".")
 	}
 	if impact.Sockets {
@@ -208,6 +232,8 @@ func describePause(s *machines.Step, pause machines.Pause) string {
 	switch {
 	case pause.Ref.Kind == object.KindVolume:
 		return address(pause.Ref) + " moves to another node. Its pod pauses " + during + "."
+	case s.Impact.Grows:
+		return address(pause.Ref) + " pauses only if its pods cannot start on the new machines before they stop here."
 	case pause.Ready > 0:
 		return address(pause.Ref) + " has only " + phrase.Plural(pause.Ready, "ready pod") + " " + during + ", which is below its minimum."
 	}

@@ -50,6 +50,9 @@ func printSteps(p *display.Printer, plan *machines.Plan, indent string) {
 	if plan.Partial {
 		paragraph("Further changes can be planned once the masters have a leader.")
 	}
+	if plan.OpenPorts && len(plan.Refusals) == 0 {
+		paragraph(openPortsAdvice)
+	}
 }
 
 var symbolStyles = map[string]display.Style{"+": display.Green, "~": display.Yellow, "-": display.Red}
@@ -83,7 +86,7 @@ func count(plan *machines.Plan) counts {
 	for _, s := range plan.Steps {
 		touched[s.Machine] = true
 		switch s.Kind {
-		case machines.StepCreate, machines.StepJoin:
+		case machines.StepCreate, machines.StepJoin, machines.StepRecover:
 			added[s.Machine] = true
 		case machines.StepRemove:
 			removed[s.Machine] = true

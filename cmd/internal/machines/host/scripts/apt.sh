@@ -17,7 +17,9 @@ when_unlocked() {
 			printf '%s\n' "$output" | tail -n 12 >&2
 			return 1
 		fi
+		printf '%s\n' "$output" | grep -m 1 lock >/run/berth-apt-wait # the client shows it
 		sleep 2
+		rm -f /run/berth-apt-wait
 	done
 }
 

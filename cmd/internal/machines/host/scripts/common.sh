@@ -5,6 +5,8 @@ set -eu
 settings=/etc/berth
 state=/var/lib/berth-machine # berth cluster leave does not delete it
 mark=$state/mark.json
+recovered=$state/recovered # it exists until a recovery has finished
+guard=$settings/ports.json
 
 # The login's environment must not redirect commands to another cluster.
 unset BERTH_ADDR BERTH_TOKEN BERTH_CLUSTER BERTH_CONFIG BERTH_VIA BERTH_JOIN_TOKEN
@@ -21,6 +23,18 @@ have() {
 # section NAME begins a part of the output. The client accepts the output only if the last part is named "end".
 section() {
 	printf '\000%s\n' "$1"
+}
+
+# receive_file PATH SIZE replaces a file with the input, provided that all of it arrives.
+receive_file() {
+	mkdir -p "${1%/*}"
+	partial=$1.partial
+	trap 'rm -f "$partial"' EXIT
+	cat >"$partial"
+	[ "$(wc -c <"$partial")" -eq "$2" ] || fail "${1##*/} has not arrived completely"
+	sync "$partial"
+	mv "$partial" "$1"
+	sync "${1%/*}" "${1%/*/*}"
 }
 
 # unit_command ROLE prints the command line of a service, or nothing if there is no such service.

@@ -8,13 +8,7 @@ read)
 	section end
 	;;
 write)
-	mkdir -p "$state"
-	trap 'rm -f "$mark.partial"' EXIT
-	cat >"$mark.partial"
-	[ "$(wc -c <"$mark.partial")" -eq "$2" ] || fail "the mark has not arrived completely"
-	sync "$mark.partial"
-	mv "$mark.partial" "$mark"
-	sync "$state" "${state%/*}"
+	receive_file "$mark" "$2"
 	;;
 delete)
 	if [ -e "$mark" ]; then

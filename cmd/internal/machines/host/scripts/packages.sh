@@ -1,5 +1,11 @@
 # shellcheck shell=sh
-# Usage: packages.sh PACKAGE...
+# Usage: packages.sh USES_SYSTEM_CONTAINERD PACKAGE...
+
+keeps_containerd=$1
+shift
+if have containerd; then
+	keeps_containerd=true
+fi
 
 if have apt-get; then
 	finish_dpkg
@@ -7,6 +13,10 @@ if have apt-get; then
 	[ -z "$(dpkg --audit)" ] || apt_install --fix-broken
 	apt_install "$@"
 else
-	# Some optional packages are only in EPEL. The checks after the installation report a required one that is missing.
-	dnf install --quiet --assumeyes --setopt=strict=0 --setopt=install_weak_deps=False "$@" >&2 </dev/null
+	dnf install --quiet --assumeyes --setopt=install_weak_deps=False "$@" >&2 </dev/null
+fi
+
+# A node starts its own containerd, so the service of a package that was installed only for Berth would idle.
+if [ "$keeps_containerd" = false ] && have containerd; then
+	systemctl disable --quiet --now containerd
 fi

@@ -22,7 +22,7 @@ describe_system() {
 		[ ! -e "$file" ] || echo "${controller##*/}"
 	done
 	section programs
-	for name in apt-get dnf "$@"; do
+	for name in apt-get dnf unattended-upgrade "$@"; do
 		if have "$name"; then echo "$name"; fi
 	done
 	section unconfigured
@@ -31,6 +31,16 @@ describe_system() {
 	fi
 	section mark
 	print_if_exists "$mark"
+	section guard
+	print_if_exists "$guard"
+	section distribution
+	print_if_exists /etc/os-release
+	if have apt-config; then
+		section updater
+		updater_state
+		section time
+		time_services
+	fi
 }
 
 describe_mounts() {
@@ -46,6 +56,8 @@ describe_mounts() {
 describe_network() {
 	section addresses
 	hostname -I 2>/dev/null || :
+	section links
+	ip -oneline address show scope global 2>/dev/null || :
 	section routes
 	cat /proc/net/route
 	section firewall
@@ -53,6 +65,8 @@ describe_network() {
 		echo ufw
 	elif have firewall-cmd && systemctl is-active --quiet firewalld; then
 		echo firewalld
+	elif have nft && nft list chain inet filter input 2>/dev/null | grep -Eq 'drop|reject'; then
+		echo nftables
 	fi
 
 	# A blank machine may lack ss. Each line has the address and the inode of a listening socket.
@@ -69,7 +83,7 @@ describe_network() {
 		while read -r inode pid; do
 			read -r name 2>/dev/null <"/proc/$pid/comm" || continue
 			owner=other
-			if grep -Eqs '/berth-(master|node)\.service' "/proc/$pid/cgroup"; then owner=berth; fi
+			if grep -Eqs '/berth-(master|node|path-test-[0-9]+)\.service' "/proc/$pid/cgroup"; then owner=berth; fi
 			echo "$inode $pid $owner $name"
 		done
 }
@@ -143,6 +157,8 @@ describe_data() {
 	if [ ! -e "$existing" ]; then echo broken-link; fi
 	if listed "$settings/$1.env"; then echo settings; fi
 	if [ -e "$state/$1.declared-flags" ]; then echo declared-flags; fi
+	if [ -e "$data/recovery.services" ]; then echo recovered-data; fi
+	if [ -e "$recovered" ]; then echo recovered; fi
 	if [ -e "$data/leaving" ]; then echo leaving; fi
 	if [ -e "$data/pki/ca.crt" ] || [ -e "$data/pki/ca.key" ]; then echo keys; fi
 	if [ -e "$data/admin/config" ]; then echo admin; fi
