@@ -17,6 +17,7 @@ type Application struct {
 	Migration  *Migration
 	OnePod     string // why it cannot run twice; empty if it can
 	Modules    []Module
+	Server     Server
 
 	Ignored         []string // the patterns of a new .dockerignore; none if there already is one
 	NeedsAttributes bool     // there is no .gitattributes
@@ -82,7 +83,7 @@ const (
 
 // Files returns the configuration of the application and its modules.
 func (a Application) Files() ([]File, error) {
-	files, err := ModuleFiles(a.Modules, a.Name)
+	files, err := ModuleFiles(a.Modules, a.Name, a.Server)
 	if err != nil {
 		return nil, err
 	}

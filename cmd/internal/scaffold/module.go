@@ -24,7 +24,8 @@ type Module struct {
 	// Only databases have these fields.
 	Engine       string // the scheme of its URL
 	MajorVersion int
-	Size         string
+	SizeGiB      int
+	MemoryMiB    int    // the default of the variable memory_mib
 	Env          string // the environment variable in which applications expect its URL
 
 	// Block is the address of the main block, if a single file takes the place of a module directory.
@@ -36,10 +37,10 @@ type Module struct {
 }
 
 var modules = []Module{
-	{Name: "postgresql", ObjectName: "postgresql", Engine: "postgresql", MajorVersion: 18, Size: "10Gi", Env: "DATABASE_URL"},
-	{Name: "postgresql-replicated", ObjectName: "pg", Engine: "postgresql", MajorVersion: 18, Size: "10Gi", Env: "DATABASE_URL"},
-	{Name: "mariadb", ObjectName: "mariadb", Engine: "mysql", MajorVersion: 11, Size: "10Gi", Env: "DATABASE_URL"},
-	{Name: "redis", ObjectName: "redis", Engine: "redis", MajorVersion: 8, Size: "2Gi", Env: "REDIS_URL"},
+	{Name: "postgresql", ObjectName: "postgresql", Engine: "postgresql", MajorVersion: 18, SizeGiB: 10, MemoryMiB: 512, Env: "DATABASE_URL"},
+	{Name: "postgresql-replicated", ObjectName: "pg", Engine: "postgresql", MajorVersion: 18, SizeGiB: 10, MemoryMiB: 512, Env: "DATABASE_URL"},
+	{Name: "mariadb", ObjectName: "mariadb", Engine: "mysql", MajorVersion: 11, SizeGiB: 10, MemoryMiB: 512, Env: "DATABASE_URL"},
+	{Name: "redis", ObjectName: "redis", Engine: "redis", MajorVersion: 8, SizeGiB: 2, MemoryMiB: 256, Env: "REDIS_URL"},
 	{Name: FloatingAddress, ObjectName: FloatingAddress, Settings: "floating_address"},
 	{Name: Backup, ObjectName: Backup, Block: "backup.nightly",
 		Settings: "backup_endpoint backup_bucket", Secrets: "backup_passphrase backup_access_key_id backup_secret_access_key"},
@@ -100,12 +101,13 @@ func (m Module) Connection() string { return fmt.Sprintf("%s = module.%s.url", m
 // moduleCall is the input of the templates that call a module.
 type moduleCall struct {
 	Module
-	App string
+	App    string
+	Server Server
 }
 
 // ModuleFiles returns a copy of each module, and a file that calls it. The databases accept the pods with that value of
 // the label app, or all pods of the namespace if it is empty.
-func ModuleFiles(modules []Module, app string) ([]File, error) {
+func ModuleFiles(modules []Module, app string, server Server) ([]File, error) {
 	var files []File
 	for _, m := range modules {
 		source, err := m.source()
@@ -116,7 +118,7 @@ func ModuleFiles(modules []Module, app string) ([]File, error) {
 		if m.IsDatabase() {
 			template = "database"
 		}
-		call, err := render(m.Name+".hcl", template+".hcl.tmpl", moduleCall{m, app})
+		call, err := render(m.Name+".hcl", template+".hcl.tmpl", moduleCall{m, app, server})
 		if err != nil {
 			return nil, err
 		}

@@ -94,6 +94,7 @@ func (c *InitCmd) createApplication(s *cli.Session, modules []scaffold.Module) (
 	if replaces {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("The cluster already has the stack %q, which this configuration replaces. For a second site, delete the new files, and choose another --name.", app.Name))
 	}
+	app.Server = largestServer(s)
 	files, err := app.Files()
 	if err != nil {
 		return out, err
@@ -114,14 +115,16 @@ func (c *InitCmd) createApplication(s *cli.Session, modules []scaffold.Module) (
 	return out, nil
 }
 
+// offlineTimeout limits a question to the cluster, because init also works without one.
+const offlineTimeout = 5 * time.Second
+
 // hasStack reports whether the current cluster is reachable and has a stack.
 func hasStack(s *cli.Session, name string) bool {
-	const timeout = 5 * time.Second // init also works offline
 	cl, err := s.Connect()
 	if err != nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(s.Ctx, timeout)
+	ctx, cancel := context.WithTimeout(s.Ctx, offlineTimeout)
 	defer cancel()
 	_, err = cl.Get(ctx, object.Ref{Kind: object.KindStack, Name: name})
 	return err == nil
@@ -141,7 +144,7 @@ func addModules(s *cli.Session, modules []scaffold.Module) (out creation, _ erro
 	if err != nil || len(added) == 0 {
 		return out, err
 	}
-	files, err := scaffold.ModuleFiles(added, "")
+	files, err := scaffold.ModuleFiles(added, "", largestServer(s))
 	if err != nil {
 		return out, err
 	}

@@ -66,6 +66,9 @@ func (c *InitCmd) setUpCluster(s *cli.Session, apply ApplyMachines) (initResult,
 		out.addStep("Add a Dockerfile or your own main.hcl, and run the same command again.")
 		return out, nil
 	}
+	if err := files.fitToServers(); err != nil {
+		return out, err
+	}
 	c.connectApplication(s, &out, files.wanted)
 	return out, nil
 }

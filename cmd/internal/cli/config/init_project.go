@@ -26,6 +26,8 @@ type project struct {
 	created  []scaffold.File
 	replaced []scaffold.File // an earlier run wrote them, and they have not been edited since
 	wanted   wantedValues
+	// application is nil unless main.hcl is as init writes it.
+	application *scaffold.Application
 }
 
 // write writes the configurations of the application and the machines. It accesses no cluster.
@@ -110,6 +112,7 @@ func (p *project) addApplication(c *InitCmd, out *creation) error {
 		}
 		out.Findings = findings
 		p.wanted.secrets = app.Secrets()
+		p.application = &app
 		p.created, err = app.Files()
 		return err
 	}
@@ -120,13 +123,14 @@ func (p *project) addApplication(c *InitCmd, out *creation) error {
 	app, unedited := p.uneditedApplication(c.CreateFlags, modules, added)
 	p.wanted.secrets = app.Secrets()
 	if unedited {
+		p.application = &app
 		return p.correctApplication(app, added)
 	}
 	if configured && c.describesApplication() {
 		fmt.Fprintln(p.s.Stdout, "The directory already has a configuration, which "+applicationFlags+" do not change.")
 	}
 	out.addConnectionSteps(added)
-	p.created, err = scaffold.ModuleFiles(added, "")
+	p.created, err = scaffold.ModuleFiles(added, "", scaffold.Server{})
 	return err
 }
 
@@ -170,7 +174,7 @@ func (p *project) correctApplication(app scaffold.Application, added []scaffold.
 	if !p.has(main) {
 		p.replaced = append(p.replaced, main)
 	}
-	p.created, err = scaffold.ModuleFiles(added, app.Name)
+	p.created, err = scaffold.ModuleFiles(added, app.Name, app.Server)
 	return err
 }
 
