@@ -240,6 +240,8 @@ func (s *sshSite) adoptLastRelease() {
 	s.unchangedBy("pgrep -x ledger || true", s.Machines, func() { s.contains(s.berth(applyMachines), "irreversible") })
 	s.checkUpgraded(s.Machines...)
 	s.checkMembers("n1 n2 n3", "n1 n2 n3")
+	s.awaitOpenPorts(s.Balancer, n1.Address(), "22 80 443 7400 7401 7410")
+	s.contains(s.berth(planMachines), "api_from")
 	runOnEach("dpkg-query --show berth | grep -F "+newerVersion+"; test ! -e "+lab.Program, s.Machines)
 	s.AwaitHealthy(writes)
 	results := writes.Stop().Since(began)

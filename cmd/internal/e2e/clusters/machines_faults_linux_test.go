@@ -175,7 +175,7 @@ func (s *sshSite) doubtDestroysNothing() {
 	n1.Reinstall()
 	s.unchangedBy(printFiles, s.Machines[:1], func() {
 		s.refused(s.start(applyMachines), "--replace n1")
-		runOnEach("systemctl stop ssh", s.Machines[1:])
+		runOnEach("systemctl stop ssh; pkill sshd || true", s.Machines[1:])
 		s.refused(s.start(applyMachines + "--replace n1"))
 		s.workstation.Run("sed -i '/cluster *=/d' " + machinesFile) // as in a checkout from before the first apply
 		s.refused(s.start(applyMachines))

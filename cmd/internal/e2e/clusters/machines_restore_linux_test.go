@@ -12,12 +12,16 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e/lab"
 )
 
+const shopPassphrase = "correct horse battery"
+
 const shopBackup = `
 secret "backup" {
-  data = { passphrase = "correct horse battery", access_key_id = %q, secret_access_key = %q }
+  data = { passphrase = %q, access_key_id = %q, secret_access_key = %q }
 }
 
 backup "nightly" {
+  cluster = true
+  images  = true
   volumes = ["*"]
   secret  = secret.backup.name
 
@@ -54,17 +58,18 @@ func (s *sshSite) replaceDatabaseServer() {
 }
 
 // addBackup declares a backup to an S3 store outside the cluster, which refuses all requests while denied is set.
-func (s *sshSite) addBackup(denied *atomic.Bool) {
+func (s *sshSite) addBackup(denied *atomic.Bool) *restictest.S3 {
 	store := restictest.StartS3(s.t, "127.0.0.1:0")
 	endpoint, err := url.Parse(store.Endpoint)
 	noError(s.t, err)
 	proxy := proxyTo(endpoint, &http.Transport{})
 	s.Serve(9000, nil, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if denied.Load() {
+		if denied != nil && denied.Load() {
 			w.WriteHeader(http.StatusForbidden)
 			return
 		}
 		proxy.ServeHTTP(w, r)
 	}))
-	s.workstation.WriteFile("shop/backup.hcl", fmt.Sprintf(shopBackup, store.AccessKeyID, store.SecretAccessKey, lab.InternetAddress, store.Bucket))
+	s.workstation.WriteFile("shop/backup.hcl", fmt.Sprintf(shopBackup, shopPassphrase, store.AccessKeyID, store.SecretAccessKey, lab.InternetAddress, store.Bucket))
+	return store
 }

@@ -11,18 +11,31 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e/lab"
 )
 
-// TestSmallServerDrill does to one server with ufw and a small disk what a year would.
+// TestSmallServerDrill does to one server with ufw, 1 GB of memory and a small disk what a year would.
 //
-//tier:drill 8m
+//tier:drill 12m
 func TestSmallServerDrill(t *testing.T) {
 	shareMachine(t)
-	s := startSSHSite(t, lab.Options{Machines: 1, Disk: "/var/lib/berth"}, "checklist/guestbook")
-	s.berth(initArguments(s.Machines[0]))
-	s.deploy()
+	s := startSSHSite(t, lab.Options{Machines: 1, Disk: "/var/lib/berth", Network: lab.Rented}, "checklist/guestbook")
+	n1 := s.Machines[0]
+	n1.LimitMemory("960M")
+	n1.Run("ufw limit 22/tcp; ufw --force enable")
+	t.Log(s.berth(initArguments(n1) + " --with postgresql"))
+	s.deployWithDatabase()
+	for range 7 {
+		s.berth("get pods")
+		s.berth(planMachines)
+	}
 	s.withoutFailedReads(s.releaseMoreThanFits)
+	s.withoutFailedReads(s.updateRuntime)
 	s.withoutFailedReads(s.upgradeToCrashingAgent)
+	s.reportUpkeep()
+	s.admitOnlyChosenClients()
+	s.bootWithAnotherAddress()
 	s.banTheBalancer()
+	s.closeIngress()
 	s.dropForwarding()
+	s.revokeOwnLogin()
 }
 
 // releaseMoreThanFits stores twelve times 120 MiB, with 900 MiB free.
@@ -85,4 +98,49 @@ func (s *sshSite) dropForwarding() {
 	n1.Run("! " + advice)
 	n1.Run("nft add table inet filter; nft 'add chain inet filter forward { type filter hook forward priority 0; policy drop; }'")
 	n1.Await(advice)
+}
+
+// updateRuntime replaces the programs below the running pods, and restarts the services as needrestart would.
+func (s *sshSite) updateRuntime() {
+	s.Machines[0].Run("dpkg --install /srv/packages/containerd_*.deb /srv/packages/runc_*.deb; systemctl restart berth-master berth-node")
+	s.berth("wait node/n1")
+	s.workstation.Run("echo 'ENV RUNTIME=updated' >>shop/Dockerfile")
+	s.berth("apply --auto-approve --skip-steps")
+}
+
+func (s *sshSite) reportUpkeep() {
+	s.Machines[0].Run("touch -d '8 days ago' /run/reboot-required")
+	s.workstation.Await("berth status | grep -F 'berth -C machines apply --reboot needed'")
+	s.workstation.Await(`berth top nodes --jq '.. | .disk_contents? | objects | .images > 100e6 and .volumes > 10e6 and .logs > 0' | grep true`)
+	s.t.Log(s.berth("top nodes"))
+}
+
+func (s *sshSite) revokeOwnLogin() {
+	s.berth("cert revoke admin")
+	s.refused(s.start("get pods"), "revoked")
+	s.berth(applyMachines)
+	s.berth("get pods")
+}
+
+func (s *sshSite) bootWithAnotherAddress() {
+	n1 := s.Machines[0]
+	s.sql("INSERT INTO items SELECT generate_series(1, 1000)")
+	former := n1.Address()
+	n1.ChangeAddress(21)
+	s.Balance(n1)
+	s.Eventually("the shop stores an item", func() error { return s.Client.Write(shopURL + "/items").Err })
+	s.awaitOpenPorts(s.Balancer, n1.Address(), "22 80 443")
+
+	s.workstation.Run(fmt.Sprintf("sed -i s/%s/%s/ .ssh/hosts/n1 .ssh/known_hosts", former, n1.Address()))
+	s.withoutFailedReads(func() { s.contains(s.berth(applyMachines), fmt.Sprintf("advertise = %q -> %q", former, n1.Address())) })
+	s.contains(s.sql("SELECT count(*) FROM items WHERE length(name) <= 4"), "1000")
+	s.checkMembers("n1", "n1")
+}
+
+// closeIngress leaves the web ports to the owner's rules.
+func (s *sshSite) closeIngress() {
+	n1 := s.Machines[0]
+	s.change("", map[string]string{"n1": allRoles + "\nnode_flags = [\"--ingress-closed\"]"})
+	n1.Run("ufw allow proto tcp from " + s.Balancer.Address() + " to any port 443")
+	s.awaitOpenPorts(s.Balancer, n1.Address(), "22 443")
 }

@@ -69,13 +69,10 @@ func (r *tutorialReader) followServerTutorial() {
 
 func (r *tutorialReader) followRecovery() {
 	r.runCommand(manual.Step{Command: "berth backup run"})
-	server := r.Machines[0]
-	server.Reinstall()
-	server.WriteFile("/root/passphrase", tutorialSecrets["backup_passphrase"])
-	server.WriteFile("/root/keys", "AWS_ACCESS_KEY_ID="+tutorialSecrets["backup_access_key_id"]+"\nAWS_SECRET_ACCESS_KEY="+tutorialSecrets["backup_secret_access_key"])
+	r.Machines[0].Reinstall()
 
 	r.open("docs/recovery.md")
-	r.followThrough("ssh -t ops@192.0.2.11 sudo berth cluster recover")
+	r.followThrough("berth -C machines apply --recover")
 	r.checkFrontPage("second-release")
 	r.followToEnd()
 }
@@ -196,18 +193,19 @@ func (r *tutorialReader) follow(count int) {
 func withLabAddresses(text string) string { return strings.ReplaceAll(text, "192.0.2.", "10.204.0.") }
 
 var (
-	asksForApproval = regexp.MustCompile(`berth (apply|-C machines apply|backup restore|cluster recover|init .*--machine)`)
+	asksForApproval = regexp.MustCompile(`berth (apply|-C machines apply|backup restore|init .*--machine)`)
 	asksForSecret   = regexp.MustCompile(`berth secret set (\w+)`)
 )
 
-// runCommand has no terminal, so it approves with a flag, and passes secrets on standard input or in files.
+// runCommand has no terminal, so it approves with a flag, and passes secrets on standard input or in variables.
 func (r *tutorialReader) runCommand(step manual.Step) {
 	line := withLabAddresses(step.Command)
 	if asksForApproval.MatchString(line) {
 		line += " --auto-approve"
 	}
-	if strings.Contains(line, "cluster recover") {
-		line += " --passphrase-file /root/passphrase --s3-keys-file /root/keys"
+	if strings.Contains(line, "--recover") {
+		line = "BERTH_BACKUP_PASSPHRASE='" + tutorialSecrets["backup_passphrase"] + "' AWS_ACCESS_KEY_ID=" + tutorialSecrets["backup_access_key_id"] +
+			" AWS_SECRET_ACCESS_KEY=" + tutorialSecrets["backup_secret_access_key"] + " " + line
 	}
 	cmd := r.workstation.Command("env", "-C", tutorialDirectory, "timeout", "10m", "sh", "-c", line)
 	if match := asksForSecret.FindStringSubmatch(line); match != nil {

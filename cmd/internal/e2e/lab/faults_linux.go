@@ -45,18 +45,23 @@ func (m *Machine) FreeDisk() { m.Run("systemctl stop filler; rm " + m.lab.disk +
 // It also applies to later boots.
 func (m *Machine) PreferCPU() {
 	m.preferred = true
-	m.manage("set_cpu", "cpu.weight", "400", "cpu.shares", "4096")
+	m.manage("set_limit", "cpu.weight", "400", "cpu.shares", "4096")
 }
 
 // Starve limits the machine to a percentage of one CPU, and starts busy loops that each have the weight of a service.
 func (m *Machine) Starve(percent, loops int) {
 	quota := strconv.Itoa(percent * 1000) // microseconds in each period of 100 ms
-	m.manage("set_cpu", "cpu.max", quota, "cpu.cfs_quota_us", quota)
+	m.manage("set_limit", "cpu.max", quota, "cpu.cfs_quota_us", quota)
 	m.Run(fmt.Sprintf("for i in $(seq %d); do systemd-run --unit busy-$i sh -c 'while :; do :; done'; done", loops))
 }
 
 // EndStarvation reverses Starve.
 func (m *Machine) EndStarvation() {
 	m.Run("systemctl stop 'busy-*'")
-	m.manage("set_cpu", "cpu.max", "max", "cpu.cfs_quota_us", "-1")
+	m.manage("set_limit", "cpu.max", "max", "cpu.cfs_quota_us", "-1")
+}
+
+// LimitMemory gives the machine a size such as 960M, until its next boot.
+func (m *Machine) LimitMemory(size string) {
+	m.manage("set_limit", "memory.max", size, "memory.limit_in_bytes", size)
 }

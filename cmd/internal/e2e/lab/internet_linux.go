@@ -37,7 +37,7 @@ func (m *Machine) RemovePackages() {
 		m.lab.serveRepository()
 	}
 	m.Provision(func() {
-		m.Run("apt-get -qq purge containerd runc iptables catatonit restic rsync")
+		m.Run("apt-get -qq purge containerd runc iptables catatonit restic rsync unattended-upgrades systemd-timesyncd")
 		m.WriteFile("/etc/apt/sources.list", "deb [trusted=yes] http://"+InternetAddress+"/ ./\n")
 	})
 }

@@ -49,8 +49,8 @@ thaw() {
 	set_freezer 0 THAWED
 }
 
-# set_cpu FILE VALUE FILE VALUE writes a setting of the CPU controller, as cgroup v2 and v1 name it.
-set_cpu() {
+# set_limit FILE VALUE FILE VALUE writes a setting of a controller, as cgroup v2 and v1 name it.
+set_limit() {
 	for group in $(groups); do
 		[ ! -e "$group/$1" ] || echo "$2" >"$group/$1"
 		[ ! -e "$group/$3" ] || echo "$4" >"$group/$3"

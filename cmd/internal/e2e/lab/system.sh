@@ -13,7 +13,7 @@ rm -rf "$dir.new"
 mmdebstrap --quiet --variant=apt --format=directory --dpkgopt=force-unsafe-io \
 	--include=systemd-sysv,dbus,mount,procps,curl,ca-certificates,haproxy \
 	--include=containerd,runc,iptables,iproute2,e2fsprogs,catatonit,restic,rsync \
-	--include=openssh-server,sudo,buildah,git,netavark,glusterfs-server,bind9,ufw,nftables \
+	--include=openssh-server,sudo,buildah,git,netavark,glusterfs-server,bind9,ufw,nftables,unattended-upgrades,systemd-timesyncd \
 	--customize-hook='mkdir "$1/srv/packages" && mv "$1"/var/cache/apt/archives/*.deb "$1/srv/packages"' \
 	"$suite" "$dir.new" ${mirror:+"$mirror"}
 
@@ -22,7 +22,7 @@ cd "$dir.new"
 : >etc/resolv.conf
 : >etc/machine-id # each machine generates its own at its first boot
 rm -f var/lib/dbus/machine-id etc/ssh/ssh_host_*
-chroot . systemctl --quiet disable glusterd haproxy named ssh
+chroot . systemctl --quiet disable glusterd haproxy named ssh unattended-upgrades
 # These units need a console or a mirror, or would act on the host's kernel and disks.
 chroot . systemctl --quiet mask getty.target console-getty.service timers.target \
 	e2scrub_reap.service systemd-binfmt.service systemd-modules-load.service
