@@ -62,7 +62,7 @@ func (s *sshSite) loseAllServers() {
 	s.contains(s.sql("SELECT count(*) FROM items"), "1000")
 	s.checkMembers(strings.Join(names, " "), strings.Join(names, " "))
 	for _, m := range spares {
-		s.Eventually(m.Name+" serves the shop", func() error { return s.Client.Via(m).Get(shopURL).Err })
+		s.workstation.Await("curl -fsS --resolve " + shopHost + ":443:" + m.Address() + " " + shopURL)
 		m.Run("! journalctl --output export | grep -F '" + shopPassphrase + "'")
 	}
 	if len(spares) > 1 {

@@ -105,7 +105,7 @@ func (s *sshSite) updateRuntime() {
 	s.Machines[0].Run("dpkg --install /srv/packages/containerd_*.deb /srv/packages/runc_*.deb; systemctl restart berth-master berth-node")
 	s.berth("wait node/n1")
 	s.workstation.Run("echo 'ENV RUNTIME=updated' >>shop/Dockerfile")
-	s.berth("apply --auto-approve --skip-steps")
+	s.berth("apply --auto-approve --skip-steps --reason 'the rollback is over'")
 }
 
 func (s *sshSite) reportUpkeep() {

@@ -48,17 +48,32 @@ func TestArm64Drill(t *testing.T) {
 //
 //tier:drill 6m
 func TestWindowsDrill(t *testing.T) {
-	run(t, root, ".ci/install", "wine", "/usr/lib/wine/wine64:wine64")
+	run(t, root, ".ci/install", "wine", "/usr/lib/wine/wine64:wine64", "x86_64-w64-mingw32-ld:binutils-mingw-w64-x86-64")
 	program := filepath.Join(t.TempDir(), "berth.exe")
 	run(t, root, "env", "CGO_ENABLED=0", "GOOS=windows", "go", "build", "-gcflags=all=-N -l -dwarf=false", "-o", program, "./cmd/berth")
 	t.Setenv("WINEPREFIX", t.TempDir())
 	t.Setenv("WINEDEBUG", "-all")
 	t.Setenv("WINEDLLOVERRIDES", "mscoree,mshtml=") // Wine would offer to download them.
 	t.Cleanup(func() { run(t, ".", "wineserver", "--wait") })
+	run(t, ".", "wine", "wineboot", "--init")
+	addRandomLibrary(t, filepath.Join(os.Getenv("WINEPREFIX"), "drive_c/windows/system32/bcryptprimitives.dll"))
 	planAndApply(t, "wine", program)
 }
 
-const site = `deployment "web" {
+// addRandomLibrary provides the random source of Go's runtime, which Wine 8.0 has only under an older name.
+func addRandomLibrary(t *testing.T, path string) {
+	if _, err := os.Stat(path); err == nil {
+		return
+	}
+	dir := t.TempDir()
+	check(t, os.WriteFile(filepath.Join(dir, "random.def"), []byte("EXPORTS\nProcessPrng = advapi32.SystemFunction036\n"), 0o600))
+	run(t, dir, "x86_64-w64-mingw32-as", "-o", "empty.o", os.DevNull)
+	run(t, dir, "x86_64-w64-mingw32-ld", "--shared", "--entry=0", "-o", path, "empty.o", "random.def")
+}
+
+const site = `berth { stack = "site" }
+
+deployment "web" {
   replicas = %d
   update { min_ready_time = "10ms" }
   pod {

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/berthdev/berth/cmd/internal/machines"
 	"github.com/berthdev/berth/cmd/internal/machines/ssh"
@@ -22,6 +23,13 @@ type Store struct {
 
 // previewTitle matches the first line of a preview, which all releases with machine blocks print.
 var previewTitle = regexp.MustCompile(`^Cluster (\S+), from backup (\w+) `)
+
+// adviceForApply replaces the flags of berth cluster recover, which an apply does not have.
+var adviceForApply = strings.NewReplacer(
+	" --backup", " --recover-backup",
+	"use --revoke NAME", "run berth cert revoke or berth token revoke afterward",
+	"use --revoke unknown", "run berth cert revoke NAME",
+)
 
 // Preview is what a recovery would bring back.
 type Preview struct {
@@ -40,7 +48,7 @@ func (h *Host) PreviewRecovery(ctx context.Context, m machines.Machine, from Sto
 	if title == nil {
 		return Preview{}, fmt.Errorf("berth cluster recover has not named the cluster of the backup: %.200q", out)
 	}
-	return Preview{Text: ssh.Printable(string(text)), ClusterID: string(title[1]), Backup: string(title[2])}, nil
+	return Preview{Text: adviceForApply.Replace(ssh.Printable(string(text))), ClusterID: string(title[1]), Backup: string(title[2])}, nil
 }
 
 // Recover makes the machine the only master of the cluster in a backup, whose nodes are all lost.
