@@ -173,6 +173,6 @@ func (p *planner) checkGuard() {
 	case !wanted && canGuard:
 		p.plan.OpenPorts = p.plan.Machines > 0
 	case p.planned(StepGuard) && len(p.plan.Unreachable) > 0:
-		p.warn(nil, "Unreachable machines keep their old firewall rules", "They will not admit new members or addresses. Apply again as soon as these machines answer: %s.", strings.Join(p.plan.Unreachable, ", "))
+		p.warn(nil, "Unreachable machines keep their old firewall rules", "They still admit removed members and addresses, and no new ones. Apply again as soon as these machines answer: %s.", strings.Join(p.plan.Unreachable, ", "))
 	}
 }

@@ -52,6 +52,12 @@ func TestPathsDrill(t *testing.T) {
 	n3.Run("ufw disable")
 	s.awaitOpenPorts(n1, n3.Address(), "22 80 443")
 	s.awaitOpenPorts(n2, n3.Address(), "22 80 443 7400 7401 7410")
+
+	t.Log("the apply outlasts its tunnel through the machine that it shuts out")
+	s.workstation.Run(`echo '  ProxyCommand sh -c "sleep 2; exec ssh -W %h:%p ops@balancer"' >>.ssh/hosts/n3`) // n2 connects first
+	s.declare(map[string]string{"n2": noRoles, "n3": allRoles})
+	s.finish(s.workstation.Start("env -C shop BERTH_SSH_SHARE=0 " + withPassword + "berth " + applyMachines))
+	s.checkMembers("n3", "n3")
 }
 
 // dropOnArrival drops packets before iptables sees them, as a provider's firewall does.

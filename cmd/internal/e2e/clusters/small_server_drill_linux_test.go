@@ -116,6 +116,8 @@ func (s *sshSite) reportUpkeep() {
 }
 
 func (s *sshSite) revokeOwnLogin() {
+	s.shareWithColleague() // the last administrator cannot be revoked
+	s.finish(s.workstation.Start(asColleague + "berth " + applyMachines))
 	s.berth("cert revoke admin")
 	s.refused(s.start("get pods"), "revoked")
 	s.berth(applyMachines)

@@ -64,7 +64,7 @@ func (r *run) doOn(ctx context.Context, m *machine, step *machines.Step) error {
 	case machines.StepJoin:
 		return r.join(ctx, m, step.Roles)
 	case machines.StepGuard:
-		return m.host().Guard(ctx, step.Guard)
+		return r.guard(ctx, m, step.Guard)
 	case machines.StepUpdates:
 		return r.reporting(m).EnableUpdates(ctx, m.Machine, step.Packages)
 	case machines.StepReaddress:
@@ -216,6 +216,14 @@ func (r *run) snapshot(ctx context.Context) error {
 			r.note("saved on %s as %s", m.Name, path)
 			return nil
 		}
+	}
+	return err
+}
+
+func (r *run) guard(ctx context.Context, m *machine, guard *machines.Guard) error {
+	err := m.host().Guard(ctx, guard)
+	if r.api != nil {
+		r.api.close() // its connections may lead through a former member, whose packets are now dropped
 	}
 	return err
 }

@@ -30,7 +30,7 @@ func networkDetails(s *machines.Step) (notes []note) {
 		add("Opens the TCP %s to everyone that the machine's firewall does not ban.", portList(s.Opens))
 	}
 	if g := s.Guard; g != nil {
-		add("Only pods and these members reach the TCP %s: %s.", portList(g.Ports.List()), strings.Join(slices.Sorted(maps.Keys(g.Members)), ", "))
+		add("Besides api_from, only pods and these members reach the TCP %s: %s.", portList(g.Ports.List()), strings.Join(slices.Sorted(maps.Keys(g.Members)), ", "))
 		var clients []string
 		for _, r := range g.APIFrom {
 			clients = append(clients, r.String())
