@@ -21,6 +21,7 @@ type BackupSpec struct {
 	Cluster bool     `json:"cluster,omitempty" hcl:"cluster" effect:"in_place" doc:"Backs up the state of the cluster with its CA and encryption keys. Only administrators can set it."`
 	Images  bool     `json:"images,omitempty" hcl:"images" effect:"in_place" doc:"Also backs up the built and imported images that workloads run, and restores those of which no node has a copy. It requires cluster = true."`
 	Volumes []string `json:"volumes,omitempty" hcl:"volumes" effect:"in_place" doc:"Names of the volumes to back up, in which * matches any text. Administrators can name other namespaces, as in \"shop/db-*\" or \"*/*\"."`
+	Except  []string `json:"except,omitempty" hcl:"except" effect:"in_place" doc:"Volumes to leave out, written as in volumes. A namespace that is left out as a whole, as in \"shop-pr-*/*\", also cannot restore from the store."`
 	MaxStop Duration `json:"max_stop" hcl:"max_stop" default:"1m" effect:"in_place" doc:"Longest time for which a volume's writer stays stopped while its last changes are saved. After that, the backup of the volume fails and the pod starts again."`
 
 	Secret    string           `json:"secret" hcl:"secret,required" effect:"in_place" doc:"Name of a secret in the same namespace. Its key \"passphrase\" encrypts the backups. An S3 store also needs the keys \"access_key_id\" and \"secret_access_key\"."`
@@ -125,7 +126,9 @@ func (o *Backup) Names(entry string, volume Ref) bool {
 
 // Covers reports whether the backup saves a volume.
 func (o *Backup) Covers(x *PersistentVolume) bool {
-	return !o.Spec.ReadOnly && !x.Destroyed() && slices.ContainsFunc(o.Spec.Volumes, func(entry string) bool { return o.Names(entry, x.Ref()) })
+	names := func(entry string) bool { return o.Names(entry, x.Ref()) }
+	selected := slices.ContainsFunc(o.Spec.Volumes, names) && !slices.ContainsFunc(o.Spec.Except, names)
+	return !o.Spec.ReadOnly && !x.Destroyed() && selected
 }
 
 // ClusterWide reports whether the backup reads anything outside its own namespace.
@@ -138,7 +141,9 @@ func (o *Backup) ClusterWide() bool {
 
 // Serves reports whether the volumes of a namespace may be restored from the backup's store.
 func (o *Backup) Serves(namespace string) bool {
-	return namespace == o.Namespace || slices.ContainsFunc(o.Spec.Volumes, func(entry string) bool {
+	all := Ref{Kind: KindVolume, Namespace: namespace, Name: "*"}
+	excepted := slices.ContainsFunc(o.Spec.Except, func(entry string) bool { return o.Names(entry, all) })
+	return namespace == o.Namespace || !excepted && slices.ContainsFunc(o.Spec.Volumes, func(entry string) bool {
 		pattern, _ := o.volumePattern(entry)
 		ok, _ := path.Match(pattern, namespace)
 		return ok
@@ -167,6 +172,11 @@ func (s *BackupSpec) check(c *checker, at *step) {
 	for _, entry := range s.Volumes {
 		if !volumeEntry.MatchString(entry) {
 			c.fail(at.to("volumes"), "Invalid volume name", "%q is not the name of a volume. Write NAME or NAMESPACE/NAME, in which * matches any text, as in \"db-*-data\".", entry)
+		}
+	}
+	for _, entry := range s.Except {
+		if !volumeEntry.MatchString(entry) {
+			c.fail(at.to("except"), "Invalid volume name", "%q is not the name of a volume. Write NAME or NAMESPACE/NAME, in which * matches any text.", entry)
 		}
 	}
 	if s.MaxStop <= 0 {

@@ -10,6 +10,7 @@ type NotificationSpec struct {
 	Secret     string   `json:"secret" hcl:"secret,required" effect:"in_place" doc:"Name of a secret in the same namespace. Messages are posted to the URL in its key \"url\". The URL in the optional key \"heartbeat_url\" is requested every minute while the masters have a leader."`
 	Format     string   `json:"format" hcl:"format,required" enum:"slack,discord,teams,text,json" effect:"in_place" doc:"Format of the messages. slack also suits Mattermost, teams is for the workflows of Microsoft Teams, and text suits ntfy."`
 	Namespaces []string `json:"namespaces,omitempty" hcl:"namespaces" effect:"in_place" doc:"Reports only the problems of these namespaces, in whose names * matches any text. If unset, all problems are reported, including those of masters and nodes."`
+	Except     []string `json:"except,omitempty" hcl:"except" effect:"in_place" doc:"Leaves out the problems that concern only these namespaces, such as \"shop-pr-*\"."`
 }
 
 // The keys of the secret that NotificationSpec.Secret names.
@@ -61,6 +62,7 @@ func (s *NotificationSpec) check(c *checker, at *step) {
 		c.fail(at.to("namespaces"), "Empty list", "The notification would report nothing. To report all problems, leave namespaces out.")
 	}
 	c.namespacePatterns(s.Namespaces, at.to("namespaces"))
+	c.namespacePatterns(s.Except, at.to("except"))
 }
 
 func (c *checker) namespacePatterns(names []string, at *step) {

@@ -32,6 +32,10 @@ func gives(holds *object.Grant, namespaces, kind string, g *object.Grant, now ti
 	if !includes(s, object.Kind(kind)) || !passesOn(s, &g.Spec) {
 		return false
 	}
+	keepsLimit := g.Spec.MaxNamespaces > 0 && g.Spec.MaxNamespaces <= s.MaxNamespaces && slices.Equal(g.Spec.Namespaces, s.Namespaces)
+	if s.MaxNamespaces > 0 && isOpen(namespaces) && !keepsLimit {
+		return false
+	}
 	if end := s.End(); !end.IsZero() && (!now.Before(end) || g.Spec.Until == "" || g.Spec.End().After(end)) {
 		return false
 	}

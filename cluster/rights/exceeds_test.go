@@ -36,3 +36,17 @@ func TestMessagesDoNotNameUnreadableStacks(t *testing.T) {
 		}
 	}
 }
+
+func TestLimitOfNamespacesIsPassedOn(t *testing.T) {
+	grant := func(pattern string, most int) *object.Grant {
+		return &object.Grant{Meta: object.Meta{Kind: object.KindGrant, Name: "g"},
+			Spec: object.GrantSpec{To: []string{"lead"}, May: object.MayGrant, Namespaces: []string{pattern}, MaxNamespaces: most}}
+	}
+	held := rights.NewGrants([]*object.Grant{grant("pr-*", 3)})
+	may := rights.NewView(rights.Who{Name: "lead", Names: []string{"lead"}, Role: object.RoleUser}, state.New().Snapshot(), held, now, false)
+	for g, allowed := range map[*object.Grant]bool{grant("pr-*", 2): true, grant("pr-*", 4): false, grant("pr-*", 0): false, grant("pr-1*", 3): false} {
+		if missing := may.Write(nil, []object.PlannedChange{{Ref: g.Ref(), After: object.Any{Object: g}}}); (len(missing) == 0) != allowed {
+			t.Errorf("for %+v, the missing rights are %v", g.Spec, missing)
+		}
+	}
+}

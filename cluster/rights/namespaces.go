@@ -92,7 +92,9 @@ func (x *View) writeNamespace(grants []*object.Grant, c *object.PlannedChange, s
 	case !namedAfter(after.Stack, after.Name):
 		why = fmt.Sprintf("the name of its stack must contain its own, as in %q", "app-"+after.Name)
 	case !there:
-		grants, why = x.withoutQuotas(grants)
+		if grants, why = x.withoutQuotas(grants); why == "" {
+			grants, why = x.belowLimits(grants, changes)
+		}
 	}
 	if why != "" {
 		return x.Need(c.Ref, verb, anyNamespace, why)
@@ -106,10 +108,10 @@ func (x *View) writeNamespace(grants []*object.Grant, c *object.PlannedChange, s
 }
 
 // withoutQuotas returns the grants by which a new namespace evades no quota, or why there is none. A
-// grant that names the kind namespace allows new ones explicitly.
+// grant that names the kind namespace, or limits their number, allows new ones explicitly.
 func (x *View) withoutQuotas(grants []*object.Grant) (free []*object.Grant, why string) {
 	free = slices.DeleteFunc(grants, func(g *object.Grant) bool {
-		if slices.Contains(g.Spec.Kinds, string(object.KindNamespace)) {
+		if slices.Contains(g.Spec.Kinds, string(object.KindNamespace)) || g.Spec.MaxNamespaces > 0 {
 			return false
 		}
 		for ns := range state.All[*object.Namespace](x.v, object.KindNamespace) {
@@ -124,6 +126,40 @@ func (x *View) withoutQuotas(grants []*object.Grant) (free []*object.Grant, why 
 		return free, ""
 	}
 	return nil, why
+}
+
+// belowLimits returns the grants whose max_namespaces allows the namespaces after some changes, or why there is none.
+func (x *View) belowLimits(grants []*object.Grant, changes []object.PlannedChange) (free []*object.Grant, why string) {
+	all := map[string]bool{}
+	for ns := range x.v.List(object.KindNamespace) {
+		all[ns.Head().Name] = true
+	}
+	for i := range changes {
+		if c := &changes[i]; c.Ref.Kind == object.KindNamespace && !c.After.IsZero() {
+			all[c.Ref.Name] = true
+		}
+	}
+	for _, g := range grants {
+		matching := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool {
+			return !slices.ContainsFunc(g.Spec.Namespaces, func(pattern string) bool { return isOpen(pattern) && fits(pattern, name) })
+		})
+		if most := g.Spec.MaxNamespaces; most == 0 || len(matching) <= most {
+			free = append(free, g)
+		} else {
+			why = fmt.Sprintf("%s has max_namespaces = %d, and there would be %s; destroy one of the others first", g.Ref().Address(), most, strings.Join(matching, ", "))
+		}
+	}
+	if len(free) > 0 {
+		return free, ""
+	}
+	return nil, why
+}
+
+// purges reports whether a change only ends the retention of a destroyed volume, which may have outlived its namespace.
+func purges(c *object.PlannedChange) bool {
+	before, was := c.Before.Object.(*object.PersistentVolume)
+	after, is := c.After.Object.(*object.PersistentVolume)
+	return was && is && before.Destroyed() && after.Destroyed() && after.Spec.Until.Before(before.Spec.Until)
 }
 
 // leftUnconfined returns why a namespace cannot be deleted if objects would remain without its quota

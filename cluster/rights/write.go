@@ -350,7 +350,7 @@ func (x *View) beyond(c *object.PlannedChange, changes []object.PlannedChange) [
 	var out []*Missing
 	o := c.After.Object
 	ns := object.Ref{Kind: object.KindNamespace, Name: o.Head().Namespace}
-	if ns.Name != "" && ns.Name != object.DefaultNamespace { // new namespaces have no quota and would bypass those of others
+	if ns.Name != "" && ns.Name != object.DefaultNamespace && !purges(c) { // new namespaces have no quota and would bypass those of others
 		if _, there := x.v.Get(ns); !there && !slices.ContainsFunc(changes, func(c object.PlannedChange) bool { return c.Ref == ns }) {
 			why := "there is no namespace " + ns.Name
 			if x.mayServeItself(ns) {

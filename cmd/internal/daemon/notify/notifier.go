@@ -98,7 +98,8 @@ func (l *leadership) round(ctx context.Context) (cost time.Duration) {
 		}
 		l.channels[o.Ref()] = c
 		isOwnFailure := func(p problem.Problem) bool { return p.Key == o.Ref().String() } // it is over when a message arrives
-		selected := slices.DeleteFunc(slices.Clone(problem.InNamespaces(found, o.Spec.Namespaces)), isOwnFailure)
+		wanted := problem.ExceptNamespaces(problem.InNamespaces(found, o.Spec.Namespaces), o.Spec.Except)
+		selected := slices.DeleteFunc(wanted, isOwnFailure)
 		l.serve(ctx, c, o, selected)
 	}
 	return cost

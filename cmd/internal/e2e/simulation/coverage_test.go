@@ -31,11 +31,11 @@ var exempt = map[string]string{
 		NetworkSpec.cni NetworkSpec.drain_delay NetworkSpec.entrance NetworkSpec.proxy_protocol NetworkSpec.trusted_proxies NetworkSpec.upstream`,
 	"To a plan it is a reference to a service or a secret, like IngressPath.service and BasicAuth.secret.": `
 		IngressPath.backend IngressSpec.tls PodTemplate.registry_secrets`,
-	"It only decides when a store is read or written, and changes in place.":   `BackupSpec.read_only BackupSpec.verify_schedule`,
+	"It only decides when a store is read or written, and changes in place.":   `BackupSpec.except BackupSpec.read_only BackupSpec.verify_schedule`,
 	"Only restic reads it, and it changes in place.":                           `BackupKeep.daily BackupKeep.monthly BackupKeep.weekly BackupS3.ca BackupS3.region`,
 	"It only adds to what the leader stores, which package backupstore tests.": `BackupSpec.images`,
 	"To a plan, udp is a claim like tcp.":                                      `IngressPort.protocol`,
-	"Only the notifier reads it, like the other formats.":                      `NotificationSpec.format=teams`,
+	"Only the notifier reads it.":                                              `NotificationSpec.except NotificationSpec.format=teams`,
 	"It is treated like udp.":                                                  `ContainerPort.protocol=sctp PolicyPort.protocol=sctp ServicePort.protocol=sctp`,
 	"It says how a check is measured, and the simulated leader lets all measurements over the network pass.": `
 		HTTPSource.body HTTPSource.ca HTTPSource.headers HTTPSource.json HTTPSource.method HTTPSource.password HTTPSource.status
@@ -44,7 +44,7 @@ var exempt = map[string]string{
 		SignalSource.allow_idle SignalSource.metric=latency_p50 SignalSource.metric=latency_p90 SignalSource.metric=latency_p99`,
 	"It is about who may do what, and all requests come from an administrator. Package api has random tests of rights.": `
 		GrantSpec.host GrantSpec.kinds GrantSpec.may=exec GrantSpec.may=grant GrantSpec.may=write GrantSpec.needs_reason GrantSpec.until
-		GrantSpec.outputs GrantSpec.prometheus
+		GrantSpec.outputs GrantSpec.prometheus GrantSpec.max_namespaces
 		IdentityProviderSpec.browser IdentityProviderSpec.ca ProviderLogin.groups_claim ProviderLogin.name_claim ProviderLogin.role ProviderLogin.ttl`,
 	"It only refuses a write, and has no effect on a rollout.":            `Quota.node_ports`,
 	"It holds pods back by the same code as the other limits of a quota.": `Quota.devices`,

@@ -111,11 +111,22 @@ func InNamespaces(list []Problem, patterns []string) []Problem {
 	if len(patterns) == 0 {
 		return list
 	}
-	isWanted := func(namespace string) bool {
-		return namespace != "" && slices.ContainsFunc(patterns, func(pattern string) bool {
-			matches, _ := path.Match(pattern, namespace)
-			return matches
-		})
-	}
+	isWanted := func(namespace string) bool { return matchesAny(namespace, patterns) }
 	return slices.DeleteFunc(slices.Clone(list), func(t Problem) bool { return !slices.ContainsFunc(t.namespaces, isWanted) })
+}
+
+// ExceptNamespaces returns a copy of a list without the problems whose namespaces all match some pattern.
+func ExceptNamespaces(list []Problem, patterns []string) []Problem {
+	isExcepted := func(namespace string) bool { return matchesAny(namespace, patterns) }
+	isOther := func(namespace string) bool { return namespace != "" && !isExcepted(namespace) }
+	return slices.DeleteFunc(slices.Clone(list), func(t Problem) bool {
+		return slices.ContainsFunc(t.namespaces, isExcepted) && !slices.ContainsFunc(t.namespaces, isOther)
+	})
+}
+
+func matchesAny(namespace string, patterns []string) bool {
+	return namespace != "" && slices.ContainsFunc(patterns, func(pattern string) bool {
+		matches, _ := path.Match(pattern, namespace)
+		return matches
+	})
 }
