@@ -100,7 +100,13 @@ func (b *Builder) Build(ctx context.Context, r Request) (*Image, error) {
 	for _, platform := range platforms {
 		v := variant{platform: platform, tag: temporaryTag(), cacheTag: cacheTag(name.Name(), platform)}
 		image.variants = append(image.variants, v) // An interrupted build may have set its tag.
-		err := b.build(ctx, r, v)
+		cache, err := b.openCache(ctx, name.Name(), platform)
+		if err == nil {
+			err = b.build(ctx, r, v, cache.flags()...)
+		}
+		if err == nil {
+			err = cache.keep()
+		}
 		if err == nil && b.reusedOtherPlatform(ctx, v) {
 			err = b.build(ctx, r, v, "--no-cache")
 		}
