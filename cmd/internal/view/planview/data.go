@@ -94,6 +94,9 @@ func restorable(list []object.DataChange) string {
 			first = x.Until
 		}
 	}
+	if first.IsZero() {
+		return "It will be deleted at once, and cannot be restored."
+	}
 	return "It can be restored until " + first.UTC().Format("2006-01-02 15:04 MST") + ", and uses its space until then."
 }
 

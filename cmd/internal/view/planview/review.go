@@ -71,7 +71,7 @@ func Markdown(w io.Writer, plan *object.Plan, full bool) error {
 	case plan.Operation != nil:
 		section(&out, "Forecast", firstLines(rendered(func(p *printer) { p.qualify = to.qualify; p.operation(plan) }), maxForecastText), true)
 	case f.Outcome != "" && len(plan.Changes) > 0:
-		section(&out, "Forecast", firstLines(rendered(func(p *printer) { prepare(p); p.forecast(plan) }), maxForecastText), true)
+		section(&out, "Forecast", firstLines(rendered(func(p *printer) { prepare(p); p.forecast(plan) }), maxForecastText), full || f.Outcome != "healthy")
 	}
 	if hasVerdicts(plan) && !bytes.Contains(out.Bytes(), []byte("\n"+lossSentence(plan.Loss))) { // the forecast is too long
 		section(&out, "Verdicts", firstLines(rendered(func(p *printer) { p.loss(plan) }), maxWarningText), true)
@@ -80,7 +80,7 @@ func Markdown(w io.Writer, plan *object.Plan, full bool) error {
 		section(&out, "Autoscaling", firstLines(rendered(func(p *printer) { p.qualify = to.qualify; p.autoscaled(f.Autoscaled) }), maxWarningText), true)
 	}
 	if len(plan.Uploads) > 0 {
-		section(&out, "Builds", firstLines(strings.TrimPrefix(rendered(func(p *printer) { p.uploads(plan) }), "\n"), maxWarningText), true)
+		section(&out, "Builds", firstLines(strings.TrimPrefix(rendered(func(p *printer) { p.uploads(plan) }), "\n"), maxWarningText), full)
 	}
 	if slices.ContainsFunc(plan.Images, func(x object.PinnedImage) bool { return x.Promoted }) {
 		section(&out, "Images", firstLines(strings.TrimPrefix(rendered(func(p *printer) { p.images(plan) }), "\n"), maxWarningText), true)
