@@ -94,6 +94,9 @@ func withCluster(file, text, id string) (string, error) {
 	}
 	settings := &body.Blocks[i].Body
 	if a := settings.Attr(settingCluster); a != nil {
+		if condition, ok := strings.CutSuffix(text[a.ExprAt.Start:a.ExprAt.End], `? "" : ""`); ok { // some environments are not bound
+			return text[:a.ExprAt.Start] + condition + `? "" : ` + strconv.Quote(id) + text[a.ExprAt.End:], nil
+		}
 		v, diags := a.Value(&hcl.EvalContext{})
 		replaceable := v.IsNull() || v.RawEquals(cty.StringVal("")) || v.RawEquals(cty.StringVal(id))
 		if diags.HasErrors() || !replaceable {

@@ -12,6 +12,8 @@ import (
 type Options struct {
 	// Vars are the --var and --var-file arguments in the order given; a later one wins.
 	Vars []VarArgument
+	// SkipVariableFiles are the names of files that are not read automatically.
+	SkipVariableFiles []string
 	// Environ is the environment as os.Environ gives it; BERTH_VAR_name sets a variable.
 	Environ []string
 	// Stack and Namespace override the attributes of the berth block, unless they are empty.

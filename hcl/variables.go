@@ -199,6 +199,9 @@ func (r *run) assign() {
 		}
 	}
 	for _, file := range VariableFiles(r.dir) {
+		if slices.Contains(r.opts.SkipVariableFiles, filepath.Base(file)) {
+			continue
+		}
 		r.readVariableFile(values, file, variableFile{name: filepath.Base(file), automatic: true})
 	}
 	arguments := map[string]given{}

@@ -1,12 +1,35 @@
 berth {
   # Refuse a plan that lacks the running commit or undoes a rollback, unless it has --reason.
-  protect_releases = true
+  protect_releases = var.env == "production"
 
-  stack     = "wordcount"
-  namespace = "wordcount"
+  stack     = var.env == "production" ? "wordcount" : "wordcount-${var.env}"
+  namespace = var.env == "production" ? "wordcount" : "wordcount-${var.env}"
+  cluster   = var.env == "dev" ? "" : "" # its ID, unless any cluster is accepted
 }
 
-namespace "main" { name = berth.namespace }
+# "berth apply --environment NAME" sets this variable, and deploys a copy with its own data and secrets.
+variable "env" { default = "production" }
+
+locals {
+  production = var.env == "production"
+  preview    = startswith(var.env, "pr-") # it reserves almost nothing, so that it cannot block a release
+  host       = local.production ? "wordcount.example" : "${var.env}.wordcount.example"
+  url        = var.env == "dev" ? "http://${local.host}" : "https://${local.host}"
+}
+
+namespace "main" {
+  name = berth.namespace
+
+  dynamic "quota" {
+    for_each = local.preview ? [1] : []
+
+    content {
+      memory  = "512Mi"
+      pods    = 10
+      storage = "8Gi"
+    }
+  }
+}
 
 # `berth apply` builds this image when the source has changed.
 image "app" {
@@ -21,7 +44,7 @@ locals {
 }
 
 volume "uploads" {
-  size   = "10Gi"
+  size   = local.production ? "10Gi" : "1Gi"
   shared = true
   backup { live = true }
 }
@@ -57,7 +80,7 @@ deployment "worker" {
 deployment "web" {
   depends_on = [job.migrate]
 
-  replicas = 2
+  replicas = local.production ? 2 : 1
 
   disruption_budget { max_unavailable = 1 }
 
@@ -100,13 +123,13 @@ deployment "web" {
           port       = "http"
           path       = "/" # or your page for health checks
           front_page = true
-          headers    = { Host = "wordcount.example", X-Forwarded-Proto = "https" }
+          headers    = { Host = local.host, X-Forwarded-Proto = "https" }
         }
       }
 
       resources {
-        cpu    = "100m"
-        memory = "256Mi"
+        cpu    = local.preview ? "1m" : "100m"
+        memory = local.preview ? "1Mi" : "256Mi"
         limits { memory = "1Gi" }
       }
     }
@@ -120,10 +143,14 @@ service "web" {
 }
 
 ingress "web" {
-  host = "wordcount.example"
+  host = local.host
 
-  tls {
-    acme {} # a certificate from Let's Encrypt
+  dynamic "tls" {
+    for_each = var.env == "dev" ? [] : [1]
+
+    content {
+      acme {} # a certificate from Let's Encrypt
+    }
   }
 
   path "/" {
@@ -132,5 +159,21 @@ ingress "web" {
     keep_assets = true # open pages find their scripts after a release
 
     sticky {} # a cookie keeps each visitor on one pod
+  }
+}
+
+output "url" { value = local.url }
+
+# A preview reaches its own pods and the internet, but no other pods and no private network.
+network_policy "preview" {
+  enabled = local.preview
+
+  egress {
+    to { namespaces = [berth.namespace] }
+
+    to {
+      cidr   = "0.0.0.0/0"
+      except = ["10.0.0.0/8", "100.64.0.0/10", "169.254.0.0/16", "172.16.0.0/12", "192.168.0.0/16"]
+    }
   }
 }

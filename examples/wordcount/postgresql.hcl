@@ -7,7 +7,9 @@ module "postgresql" {
   source = "./modules/postgresql"
 
   major_version = 18
-  size          = "10Gi"
+  size          = local.production ? "10Gi" : "1Gi"
   password      = var.postgresql_password
   clients       = { app = "wordcount" } # only pods with these labels can connect
+  memory_mib    = local.production ? 512 : 128
+  reserve       = !local.preview
 }

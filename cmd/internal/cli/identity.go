@@ -12,6 +12,9 @@ import (
 // Identity returns the identity of the configuration in the directory of -C, and false if there is
 // none. Its variables have their defaults, and the values of the environment and the automatic files.
 func (s *Session) Identity() (hcl.Identity, bool) {
+	if s.Environment != nil {
+		return s.Environment.Identity, true
+	}
 	return hcl.IdentityWith(s.Flags.Chdir, hcl.Options{Environ: os.Environ(), Now: time.Now().UTC()})
 }
 
@@ -80,7 +83,7 @@ func (s *Session) namespaceOf(f NamespaceFlags) (string, hcl.Identity, error) {
 	switch {
 	case f.AllNamespaces:
 		return "", hcl.Identity{}, nil
-	case f.Namespace != "":
+	case f.Namespace != "" && s.Environment == nil:
 		return f.Namespace, hcl.Identity{}, nil
 	}
 	id, ok := s.Identity()

@@ -131,6 +131,7 @@ func (s *Session) Diagnose(d object.Diagnostics) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.Copy.quote(d)
+	s.Environment.addToAdvice(d)
 	if d.HasErrors() {
 		s.mistakes = append(s.mistakes, d...)
 	} else {
@@ -188,6 +189,7 @@ type Globals struct {
 	Token          string `name:"token" env:"BERTH_TOKEN" placeholder:"TOKEN" help:"Token to authenticate with, instead of the certificate in the client configuration."`
 	Config         string `name:"config" env:"BERTH_CONFIG" placeholder:"FILE" type:"path" help:"Path of the client configuration. Default: ~/.berth/config."`
 	Cluster        string `name:"cluster" env:"BERTH_CLUSTER" complete:"cluster" placeholder:"NAME" help:"Cluster to use from the client configuration. Default: the current cluster."`
+	Environment    string `name:"environment" placeholder:"NAME" help:"Use this copy of the configuration, such as staging or pr-12. With --all, name the group that the stacks belong to instead; its stacks that are no longer there are destroyed."`
 	OverridePolicy string `name:"override-policy" placeholder:"REASON" help:"Override soft policies in a command that writes, and record this reason."`
 	Reason         string `name:"reason" env:"BERTH_REASON" placeholder:"REASON" help:"Reason to record for a write or for access such as exec. Some grants require one. It also overrides protect_releases."`
 	OverrideFreeze string `name:"override-freeze" placeholder:"REASON" help:"Override a change freeze in a command that writes, and record this reason."`
@@ -203,6 +205,8 @@ type Session struct {
 	Stderr io.Writer
 	Env    func(string) string
 	Flags  *Globals
+	// Environment is nil unless --environment selects a copy of the configuration.
+	Environment *Environment
 	// Copy is set if the configuration is read from a temporary checkout.
 	Copy *Copy
 	// Checkout is that of the configurations that the command has loaded last.

@@ -83,7 +83,7 @@ const (
 
 // Files returns the configuration of the application and its modules.
 func (a Application) Files() ([]File, error) {
-	files, err := ModuleFiles(a.Modules, a.Name, a.Server)
+	files, err := a.ModuleFiles(a.Modules)
 	if err != nil {
 		return nil, err
 	}
@@ -98,4 +98,23 @@ func (a Application) Files() ([]File, error) {
 }
 
 // Main returns the configuration of the application alone.
-func (a Application) Main() (File, error) { return render("main.hcl", "main.hcl.tmpl", a) }
+func (a Application) Main() (File, error) {
+	main, err := render("main.hcl", "main.hcl.tmpl", a)
+	if err != nil {
+		return File{}, err
+	}
+	files, err := WithCopies([]File{main}, a.Name, a.Host)
+	if err != nil {
+		return File{}, err
+	}
+	return files[0], nil
+}
+
+// ModuleFiles returns the files of some of the application's modules.
+func (a Application) ModuleFiles(modules []Module) ([]File, error) {
+	files, err := ModuleFiles(modules, a.Name, a.Server)
+	if err != nil {
+		return nil, err
+	}
+	return WithCopies(files, a.Name, a.Host)
+}

@@ -52,6 +52,9 @@ type GeneratedSecret struct {
 // GenerateSecrets writes ciphertexts to a variable file, and returns the variables that have received one.
 // After an error, the file is unchanged. It prints only the mistakes of the configuration.
 func GenerateSecrets(s *cli.Session, g SecretGeneration) ([]GeneratedSecret, error) {
+	if s.Environment.IsPreview() { // all previews read one file
+		g.Namespaces = append(g.Namespaces, s.Environment.PreviewNamespaces())
+	}
 	file, err := openValueFile(s, g)
 	if err != nil {
 		return nil, err

@@ -20,8 +20,7 @@ import (
 	"github.com/berthdev/berth/hcl"
 )
 
-// generatedFile receives generated values by default. Every command reads it, and unlike berth.hclvars it is committed.
-const generatedFile = "secrets.auto.hclvars"
+const generatedFile = cli.ProductionSecrets
 
 // valueFile is a variable file to which values are added. It keeps its syntax, encoding and line endings.
 type valueFile struct {
@@ -32,6 +31,9 @@ type valueFile struct {
 
 func openValueFile(s *cli.Session, g SecretGeneration) (*valueFile, error) {
 	f := &valueFile{path: filepath.Join(s.Flags.Chdir, generatedFile)}
+	if s.Environment.IsCopy() {
+		f.path = s.Environment.File
+	}
 	if n := len(g.Vars.VarFile); n > 0 {
 		last := g.Vars.VarFile[n-1]
 		if last.stream != nil {
@@ -181,6 +183,9 @@ func (f *valueFile) save() error {
 	}
 	if !bytes.Equal(current, f.original) {
 		return fmt.Errorf("%s has changed while the values were generated; run the command again", f.path)
+	}
+	if err := os.MkdirAll(filepath.Dir(f.path), 0o777); err != nil {
+		return err
 	}
 	return durable.Write(f.path, 0o644, func(w io.Writer) error {
 		_, err := w.Write(textfile.Encode([]byte(f.text), f.original))

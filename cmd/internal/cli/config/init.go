@@ -19,6 +19,7 @@ import (
 type InitCmd struct {
 	CreateFlags
 	MachineFlags
+	PipelineFlags
 	AllFlag
 	cli.JSONFlag
 	Upgrade bool `help:"Download all modules and resource types again and pin their current versions, instead of keeping the versions in the lock file."`
@@ -42,7 +43,10 @@ type initChange struct {
 }
 
 // Run pins what an existing configuration uses, and then writes new files, which use nothing that needs a pin.
-func (c *InitCmd) Run(s *cli.Session, apply ApplyMachines) (err error) {
+func (c *InitCmd) Run(s *cli.Session, apply ApplyMachines, applyStack ApplyStack) (err error) {
+	if c.PipelineFlags != (PipelineFlags{}) || s.Flags.Environment != "" {
+		return c.extend(s, apply, applyStack)
+	}
 	wantsFiles := c.describesApplication() || len(c.With) > 0 || len(c.Machine) > 0
 	if c.All != "" && wantsFiles {
 		return initError("--all cannot be combined with --with, --machine, "+applicationFlags, "Choose one directory with -C.")
@@ -78,6 +82,38 @@ func (c *InitCmd) Run(s *cli.Session, apply ApplyMachines) (err error) {
 		out.print(s)
 	}
 	printFindings(s, out.Findings)
+	out.creation.print(s.Stdout)
+	return nil
+}
+
+// extend adds an environment or a pipeline to an existing project.
+func (c *InitCmd) extend(s *cli.Session, apply ApplyMachines, applyStack ApplyStack) (err error) {
+	application := c.ApplicationFlags
+	application.EnvFile = ""
+	hasOthers := application.describesApplication() || len(c.With)+len(c.Machine) > 0 || c.All != "" || c.Upgrade
+	out, stdout := initResult{Changes: []initChange{}}, s.Stdout
+	if c.JSON {
+		s.Stdout = s.Stderr
+	}
+	switch {
+	case hasOthers || c.CI != "" && s.Flags.Environment != "":
+		err = initError("--ci and --environment each need their own command", "Create and apply the configuration first, and then add one at a time.")
+	case c.CI != "":
+		out.creation, err = c.setUpCI(s, apply, applyStack)
+	case c.Previews:
+		err = initError("--previews needs --ci", "Pass --ci github or --ci gitlab.")
+	default:
+		out.creation, err = c.createEnvironment(s)
+	}
+	s.Stdout = stdout
+	switch {
+	case err != nil:
+		return err
+	case c.JSON:
+		return s.JSON(out)
+	case len(out.Files) == 0:
+		out.printSteps(s.Stdout)
+	}
 	out.creation.print(s.Stdout)
 	return nil
 }

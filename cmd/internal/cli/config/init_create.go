@@ -144,7 +144,7 @@ func addModules(s *cli.Session, modules []scaffold.Module) (out creation, _ erro
 	if err != nil || len(added) == 0 {
 		return out, err
 	}
-	files, err := scaffold.ModuleFiles(added, "", largestServer(s))
+	files, err := moduleFiles(s, added, largestServer(s))
 	if err != nil {
 		return out, err
 	}

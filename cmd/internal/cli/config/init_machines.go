@@ -15,7 +15,7 @@ import (
 // MachineFlags are the flags with which `berth init` sets up a cluster.
 type MachineFlags struct {
 	Machine     []string `placeholder:"[NAME=]USER@HOST" help:"Declare this server in machines/main.hcl, and install Berth on it over SSH. Can be repeated."`
-	AutoApprove bool     `help:"Apply the plan for --machine without asking for approval."`
+	AutoApprove bool     `help:"Apply the plans for --machine and --ci without asking for approval."`
 }
 
 // setUp is `berth init --machine`. Each of its steps skips what is done already, so the same command continues after a failure.

@@ -55,7 +55,7 @@ func (p testProject) init(apply ApplyMachines, host, machine string) (out initRe
 		Flags: &cli.Globals{Chdir: p.dir, Cluster: "unrelated"}, Env: func(name string) string { return env[name] }}
 	var c InitCmd
 	c.Host, c.Machine, c.With, c.JSON = host, []string{machine}, p.with, true
-	if err := c.Run(s, apply); err != nil {
+	if err := c.Run(s, apply, nil); err != nil {
 		return out, err
 	}
 	err = json.Unmarshal(stdout.Bytes(), &out)
@@ -79,7 +79,7 @@ func TestInitCorrectsOnlyUneditedFiles(t *testing.T) {
 	run("shop.example", "ops@a", true)
 	p.expect("main.hcl", "module.redis.url")
 	p.expect("redis.hcl", "app = ")
-	p.expect("main.hcl", `host = "shop.example"`)
+	p.expect("main.hcl", `? "shop.example"`)
 	p.expect("machines/main.hcl", `"ops@a"`)
 
 	p.write("main.hcl", strings.ReplaceAll(p.read("main.hcl"), "shop.example", "edited.example"))
@@ -87,7 +87,7 @@ func TestInitCorrectsOnlyUneditedFiles(t *testing.T) {
 	run("shop.example", "ops@a", true)
 	run("other.example", "ops@edited", true)
 	run("shop.example", "ops@other", false)
-	p.expect("main.hcl", `host = "edited.example"`)
+	p.expect("main.hcl", `? "edited.example"`)
 	p.expect("machines/main.hcl", `"ops@edited"`)
 }
 

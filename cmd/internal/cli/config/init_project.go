@@ -130,7 +130,7 @@ func (p *project) addApplication(c *InitCmd, out *creation) error {
 		fmt.Fprintln(p.s.Stdout, "The directory already has a configuration, which "+applicationFlags+" do not change.")
 	}
 	out.addConnectionSteps(added)
-	p.created, err = scaffold.ModuleFiles(added, "", scaffold.Server{})
+	p.created, err = moduleFiles(p.s, added, scaffold.Server{})
 	return err
 }
 
@@ -174,7 +174,7 @@ func (p *project) correctApplication(app scaffold.Application, added []scaffold.
 	if !p.has(main) {
 		p.replaced = append(p.replaced, main)
 	}
-	p.created, err = scaffold.ModuleFiles(added, app.Name, app.Server)
+	p.created, err = app.ModuleFiles(added)
 	return err
 }
 

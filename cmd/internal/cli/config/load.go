@@ -88,7 +88,7 @@ func evaluate(s *cli.Session, o hcl.Options, m *masters) (*hcl.Configuration, er
 func Options(s *cli.Session, vars VariableFlags) hcl.Options {
 	o := optionsIn(s, s.Flags.Chdir)
 	o.Vars = vars.arguments()
-	return o
+	return s.Environment.Complete(o)
 }
 
 // optionsIn returns the options for a directory, without variables.

@@ -114,7 +114,7 @@ func newParser(tree *CLI, s *cli.Session, more ...kong.Option) (*kong.Kong, erro
 		kong.Help(help),
 		kong.UsageOnError(),
 		kong.NamedMapper("variable", config.VariableMapper()),
-		kong.Bind(s, config.ApplyMachines(machines.Init)),
+		kong.Bind(s, config.ApplyMachines(machines.Init), config.ApplyStack(stack.Init)),
 	}, more...)...)
 }
 
@@ -212,7 +212,10 @@ func (o *checkedOutput) Write(b []byte) (int, error) {
 // runCommand runs the selected command. If the command was asked for JSON and fails before it has
 // printed anything, its error becomes the document, so that programs always have one to read.
 func runCommand(s *cli.Session, k *kong.Context) error {
-	err := machines.Run(s, k)
+	err := selectEnvironment(s, k)
+	if err == nil {
+		err = machines.Run(s, k)
+	}
 	if err == nil || display.Written(s.Stdout) || !printsErrorAsJSON(k) {
 		return err
 	}

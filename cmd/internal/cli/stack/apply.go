@@ -46,14 +46,39 @@ func (c *ApplyCmd) Run(s *cli.Session) (err error) {
 	}
 	defer c.images.Close()
 	s.Sources.Omit(c.JSONInto, c.ReleaseInto)
-	switch {
-	case c.Environment != "" && c.Plan == "":
-		return c.applyEnvironment(s)
-	case c.PipelineFlags != PipelineFlags{}:
-		err := &object.Error{Code: object.CodeInvalid, Message: "--if-latest and --release-into need --environment, and take no saved plan"}
+	if err := c.checkEnvironment(s); err != nil {
 		return reportResult(s, refusal(err), c.ApplyFlags)
 	}
-	return runApply(s, c.ApplyFlags, c.prepare)
+	if c.Plan == "" && (c.Environment != "" || c.IfLatest != "") {
+		return c.applyEnvironment(s)
+	}
+	err = runApply(s, c.ApplyFlags, c.prepare)
+	if err == nil && c.endsPreview(s) {
+		return purgePreview(s)
+	}
+	return err
+}
+
+func (c *ApplyCmd) checkEnvironment(s *cli.Session) error {
+	switch {
+	case c.Plan != "" && c.PipelineFlags != PipelineFlags{}:
+		return &object.Error{Code: object.CodeInvalid, Message: "--if-latest and --release-into take no saved plan"}
+	case c.ReleaseInto != "" && c.Environment == "":
+		return &object.Error{Code: object.CodeInvalid, Message: "--release-into needs --all and --environment"}
+	case c.NeedsConfiguration():
+		return config.RequireEnvironment(s, true)
+	}
+	return nil
+}
+
+// endsPreview reports whether the command destroys a whole preview with its data, and waits for that.
+func (c *ApplyCmd) endsPreview(s *cli.Session) bool {
+	return s.Environment.IsPreview() && c.Destroy && c.DestroyData && len(c.Target) == 0 && !c.Detach
+}
+
+// Init is config.ApplyStack, for berth init.
+func Init(s *cli.Session, autoApprove bool) error {
+	return (&ApplyCmd{AutoApprove: autoApprove, PlanFlags: PlanFlags{OnFailure: "revert"}}).Run(s)
 }
 
 // prepare makes the plan, or reads the saved one.
@@ -67,6 +92,7 @@ func (c *ApplyCmd) prepare(s *cli.Session) (*applyJob, error) {
 		return nil, err
 	}
 	job.joinsUnfinished = true
+	job.purges = c.endsPreview(s)
 	job.images = c.images
 	job.unchanged = "\nApply complete! Resources: 0 added, 0 changed, 0 destroyed."
 	if p := &job.request.Plan; p.Cause == "destroy" && p.Empty() {
@@ -123,6 +149,9 @@ func (c *ApplyCmd) saved(s *cli.Session, data string) (*applyJob, error) {
 	p, secrets, cl, err := savedPlan(s, c.Plan, c.PlanFlags)
 	if err != nil {
 		return nil, err
+	}
+	if e := s.Environment; e != nil && !slices.Equal(p.Stacks(), []string{e.Identity.Stack}) {
+		return nil, object.Errorf(object.CodeInvalid, object.Ref{}, "the saved plan is for %s, and not for the environment %s", stacksOf(p), e.Name)
 	}
 	hasRollout := !p.Empty() && p.Operation == nil
 	if planned := cmp.Or(p.OnFailure, "revert"); hasRollout && c.givesOnFailure && c.OnFailure != planned {

@@ -98,6 +98,9 @@ func (job *applyJob) awaitNeeded(s *cli.Session, f ApplyFlags) error {
 	stacks, needed := p.Stacks(), inSequence
 	if p.Empty() {
 		stacks, needed = p.Unchanged, func(*object.Revision) bool { return !f.Detach }
+		if len(stacks) == 0 && p.Stack != "" { // the plan of a single stack
+			stacks = p.Stacks()
+		}
 		job.joinsUnfinished = false // only a revert that waits for a person or a node can be left
 	}
 	ctx, cancel := f.limit(s.Ctx, job.waited)

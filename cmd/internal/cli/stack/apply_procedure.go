@@ -48,6 +48,7 @@ type applyJob struct {
 	unchanged        string // what to print if the plan is empty
 	saved            bool   // the plan is from a file
 	keepsData        bool   // the user has decided what a saved plan has left open
+	purges           bool   // the command then deletes the destroyed volumes for good
 	// joinsUnfinished makes an empty plan follow the newest revision of its stack if that has not
 	// ended: users who apply again after their job was killed want to see its result.
 	joinsUnfinished bool
@@ -105,7 +106,7 @@ func (job *applyJob) approve(s *cli.Session, quiet bool) error {
 	}
 	if job.show && (!quiet || job.question != "" && s.Interactive()) {
 		addLocalFindings(s, p, nil)
-		if err := printPlan(s, w, p); err != nil {
+		if err := printPlan(s, w, job.shownPlan()); err != nil {
 			return err
 		}
 	} else if job.saved && !quiet {

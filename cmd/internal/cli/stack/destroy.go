@@ -85,6 +85,6 @@ func keptVolumesNote(s *cli.Session, cl *client.Client, p *object.Plan) string {
 	if len(kept) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("\nThe data of %s is still kept: %s. To destroy it, run berth destroy with --destroy-data.\n",
+	return fmt.Sprintf("\nThe data of %s is still kept: %s. To destroy it, repeat this command with --destroy-data.\n",
 		cli.Plural(len(kept), "volume"), strings.Join(kept, ", "))
 }

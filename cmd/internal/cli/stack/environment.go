@@ -17,18 +17,35 @@ import (
 
 // EnvironmentFlags name the environment of the stacks that --all selects.
 type EnvironmentFlags struct {
-	Environment     string `placeholder:"NAME" group:"environments" help:"Name of the environment that the stacks of --all belong to. Its stacks that are no longer there are destroyed, and their data is kept."`
+	Environment     string `kong:"-"` // the global flag, unless it selects a copy
 	FromEnvironment string `placeholder:"NAME" group:"environments" help:"Allow stacks of this environment to move to the one that --environment names. With the same name, confirm that the directory has all its stacks."`
 }
+
+// SelectGroup is called if --environment names a group of stacks.
+func (f *EnvironmentFlags) SelectGroup(name string) { f.Environment = name }
+
+// SelectGroup is called if --environment names a group of stacks.
+func (f *ReleaseFlags) SelectGroup(name string) { f.Environment = name }
+
+// NeedsConfiguration is false, because the history is enough.
+func (*ReleaseFlags) NeedsConfiguration() bool { return false }
+
+// NeedsConfiguration is false, because a destroy needs only a name.
+func (*DestroyCmd) NeedsConfiguration() bool { return false }
+
+// NeedsConfiguration reports whether the command evaluates the configuration.
+func (c *PlanStackCmd) NeedsConfiguration() bool { return !c.Destroy }
+
+// NeedsConfiguration reports whether the command evaluates the configuration.
+func (c *ApplyCmd) NeedsConfiguration() bool { return !c.Destroy && c.Plan == "" }
 
 // environment returns the environment of a request, or nil. A destroy needs only its name.
 func (f PlanFlags) environment(s *cli.Session, destroy bool, data string) (*plan.Environment, error) {
 	switch {
 	case f.EnvironmentFlags == EnvironmentFlags{}:
 		return nil, nil
-	case !object.IsName(f.Environment):
-		return nil, &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("--environment %.80q is not a name", f.Environment),
-			Hint: "Use up to 63 lowercase letters, digits and hyphens."}
+	case f.Environment == "":
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "--from-environment needs --all and --environment"}
 	case f.All == "" && (!destroy || len(f.Target)+len(f.Var)+len(f.VarFile) > 0 || f.Overrides != config.Overrides{}):
 		return nil, &object.Error{Code: object.CodeInvalid, Message: "--environment needs --all",
 			Hint: "If this directory is the whole environment, add --all: its other stacks are then destroyed. To change a single stack, omit --environment. The stack stays a member of its environment."}
@@ -73,7 +90,7 @@ func goneStacks(s *cli.Session, e *plan.Environment, r *config.Repository) (func
 type ReleaseFlags struct {
 	config.AllFlag
 	config.VariableFlags
-	Environment string `placeholder:"NAME" group:"environments" help:"Use all stacks of this environment. No configuration is needed."`
+	Environment string `kong:"-"` // the global flag, unless it selects a copy
 }
 
 // selected returns the history of the stacks that the flags select, or nil if the command is for a single stack.

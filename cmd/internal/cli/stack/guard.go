@@ -17,7 +17,7 @@ type GuardFlags struct {
 
 // DataFlags decide what happens to the data of a destroyed stack.
 type DataFlags struct {
-	DestroyData bool `group:"destroy" help:"When destroying the stack, also destroy the data in its volumes. The data can be recovered for the time that its volume_class sets, 72h by default. With --replace or --lost, permanently give up the volumes that cannot be restored."`
+	DestroyData bool `group:"destroy" help:"When destroying the stack, also destroy the data in its volumes. The data can be recovered for the time that its volume_class sets, 72h by default, except that of a preview. With --replace or --lost, permanently give up the volumes that cannot be restored."`
 	KeepData    bool `group:"destroy" help:"When destroying the stack, keep the data in its volumes for the next stack with the same name."`
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/cli/config"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
 	"github.com/berthdev/berth/cmd/internal/image/delivery"
 	"github.com/berthdev/berth/cmd/internal/view/planview"
@@ -29,6 +30,8 @@ type PlanStackCmd struct {
 	AllowOutage bool `group:"emergencies" help:"Do not exit with 5 if a plan of machines causes an outage. To apply the saved plan, pass this flag again."`
 	Build       bool `group:"images" help:"Build the missing images of image blocks. With --out FILE, save them to FILE.images."`
 	Destroy     bool `group:"destroy" help:"Plan the destruction of all objects in the stack."`
+
+	CheckBaseImages bool `group:"images" help:"Warn if the base image of a stored build has changed in its registry. For --detailed-exitcode, that counts as a change."`
 }
 
 // Run makes and prints a plan. If some pods fit on no node the exit code is 6.
@@ -37,6 +40,11 @@ func (c *PlanStackCmd) Run(s *cli.Session) error {
 	data, err := c.choice(c.Destroy)
 	if err != nil {
 		return err
+	}
+	if c.NeedsConfiguration() {
+		if err := config.RequireEnvironment(s, false); err != nil {
+			return err
+		}
 	}
 	images, err := c.newDelivery(s, c.PromotionFlags, "", c.Build)
 	if err != nil {
@@ -59,6 +67,11 @@ func (c *PlanStackCmd) Run(s *cli.Session) error {
 			return err
 		}
 	}
+	if c.CheckBaseImages {
+		if c.outdated, err = checkBaseImages(s, made); err != nil {
+			return err
+		}
+	}
 	return deliver(s, made.plan, c.PlanOutput)
 }
 
@@ -73,6 +86,7 @@ type PlanOutput struct {
 	Expire object.Duration `placeholder:"DURATION" group:"guards" help:"How long the saved plan remains valid, such as 24h. The maximum is 2160h. Default: 168h (one week)."`
 
 	allowOutage bool // only plan drain has the flag
+	outdated    bool // a base image has changed
 }
 
 // deliver saves and prints a sealed plan, and returns the exit code for its result.
@@ -111,7 +125,7 @@ func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
 		return cli.ExitCode(cli.ExitPolicy)
 	case p.Forecast.Outcome == planner.OutcomeFailed:
 		return cli.ExitCode(cli.ExitFailed)
-	case o.DetailedExitcode && hasWork(p):
+	case o.DetailedExitcode && (hasWork(p) || o.outdated):
 		return cli.ExitCode(cli.ExitChanges)
 	}
 	return nil

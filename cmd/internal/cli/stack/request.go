@@ -40,6 +40,7 @@ type planned struct {
 	plan    *object.Plan
 	secrets map[string]string // the plain values of its secrets, by digest
 	client  *client.Client
+	configs []*hcl.Configuration
 	builds  []promotion.Build // the image blocks, for a release file
 }
 
@@ -105,7 +106,9 @@ func planStack(s *cli.Session, f PlanFlags, images *delivery.Delivery, o plan.Op
 		return nil, err
 	}
 	p.SourceChanges = review.changes
-	out := &planned{client: cl, plan: p}
+	warnOfEnrollment(s, p, f.EnvironmentFlags)
+	nameHolders(s, cl, p)
+	out := &planned{client: cl, plan: p, configs: configs}
 	if len(configs) > 0 {
 		err = planConditions(s, configs, out, review.refusals, show)
 		out.plan.Variables, out.secrets = variablesOf(configs), desired.Secrets(out.plan, secrets)

@@ -78,7 +78,7 @@ var doors = map[string]struct {
 	"go.etcd.io/bbolt":                  {[]string{"cluster/consensus"}, "the log's file is consensus' own affair"},
 	"github.com/containerd/":            {[]string{"node/runtime", "cmd/internal/image/registries"}, "the agent keeps promises; which daemon runs the containers is runtime's affair, and the client only asks registries"},
 	"github.com/coreos/go-iptables/":    {[]string{"node/proxy", "cmd/internal/dev"}, "two writers of iptables rules would undo each other"},
-	"github.com/hashicorp/hcl/":         {[]string{"hcl"}, "everybody else works with objects, not with syntax"},
+	"github.com/hashicorp/hcl/":         {[]string{"hcl", "cmd/internal/scaffold/copies"}, "everybody else works with objects, not with syntax"},
 	"github.com/compose-spec/":          {[]string{"cmd/internal/convert/internal/compose", "cmd/internal/scaffold/envfile"}, "everybody else works with the result of a conversion"},
 	"github.com/creachadair/jrpc2":      {[]string{"hcl/lsp"}, "editors talk to the language server; everybody else speaks HTTP"},
 	"github.com/zclconf/go-cty":         {[]string{"hcl"}, "everybody else works with objects, not with the language's values"},

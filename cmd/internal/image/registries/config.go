@@ -30,7 +30,8 @@ type source struct {
 // configDocument is the configuration of an image. OnBuild is an extension by Docker, which ocispec.Image lacks.
 type configDocument struct {
 	ocispec.Platform
-	Config Defaults `json:"config"`
+	Config Defaults       `json:"config"`
+	RootFS ocispec.RootFS `json:"rootfs"`
 }
 
 // Defaults are the settings that an image passes on to its containers, and to the images that are built on it.

@@ -45,6 +45,27 @@ func (f *Finder) fromDownloads(ctx context.Context, t target) (*Program, error) 
 	return f.fromRelease(ctx, from, t)
 }
 
+// Published returns the URL and the SHA-256 sum of a version's archive for Linux on amd64, or nothing if downloads is empty.
+func Published(ctx context.Context, downloads, version string) (url, sum string, _ error) {
+	if downloads == "" {
+		return "", "", nil
+	}
+	from, err := parseSource("", downloads+"/v"+version)
+	if err != nil {
+		return "", "", err
+	}
+	listed, err := readChecksums(ctx, from)
+	if err != nil {
+		return "", "", err
+	}
+	file := (&Finder{Version: version}).filePrefix() + "amd64.tar.gz"
+	pin := findPin(listed, file)
+	if pin == nil {
+		return "", "", fmt.Errorf("%s does not list %s", from.describe(checksumsFile), file)
+	}
+	return from.describe(file), strings.TrimPrefix(pin.Hash, hashPrefix), nil
+}
+
 func (f *Finder) fromRelease(ctx context.Context, from source, t target) (*Program, error) {
 	base := f.filePrefix() + t.arch
 	if t.packager != "" {

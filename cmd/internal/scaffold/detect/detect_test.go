@@ -80,11 +80,11 @@ func TestApplications(t *testing.T) {
 		flags       func(*Request)
 		want, avoid []string
 	}{
-		"unknown": {source: unknown, want: []string{"No directory is kept", "replicas = 2", "registry is unreachable"}, avoid: []string{"job", `volume "`}},
+		"unknown": {source: unknown, want: []string{"No directory is kept", "replicas = local.production ? 2", "registry is unreachable"}, avoid: []string{"job", `volume "`}},
 		"Rails with SQLite": {source: rails.with("config/master.key", "0123\n"),
 			want:  []string{`path = "/app/storage"`, "shared = true", "replicas = 1", "RAILS_MASTER_KEY", `args = ["./bin/rails", "db:prepare"]`},
 			avoid: []string{"SECRET_KEY_BASE", "0123", "} # remove this"}},
-		"Rails with PostgreSQL": {source: postgres, want: []string{"module.postgresql.url", "/app_queue", "SECRET_KEY_BASE", "replicas = 2"}},
+		"Rails with PostgreSQL": {source: postgres, want: []string{"module.postgresql.url", "/app_queue", "SECRET_KEY_BASE", "replicas = local.production ? 2"}},
 		"declined defaults": {source: postgres, flags: func(r *Request) { r.OnlyTheseModules, r.Volumes, r.Migrate = true, []string{None}, None },
 			want: []string{"SECRET_KEY_BASE"}, avoid: []string{"module.", "job", `volume "`}},
 		"external database": {source: postgres.with("live.env", "DATABASE_URL=postgres://u:hidden@db.example/x"), flags: envFile,
@@ -92,7 +92,7 @@ func TestApplications(t *testing.T) {
 		"database of Compose": {source: postgres.with("live.env", "DB_HOST=db\nAPP_URL=http://localhost\nCOUNT=1\nno_proxy=a\nNO_PROXY=a\nEMPTY="), flags: envFile,
 			want: []string{"DB_HOST = module.postgresql.host", "replaced: APP_URL, DB_HOST.", `EMPTY = ""`}},
 		"Django with uploads": {source: django.with("shop/settings.py", "MEDIA_ROOT = BASE_DIR / 'var' / \"media\"\r\nKEY = env('DJANGO_SECRET_KEY')\nX = os.environ['MAIL']"),
-			want: []string{`path = "/app/var/media"`, "live = true } # remove", `ALLOWED_HOSTS = "shop.example"`, "var.django_secret_key", "): MAIL.", `command = ["python3"`}},
+			want: []string{`path = "/app/var/media"`, "live = true } # remove", `ALLOWED_HOSTS = local.host`, "var.django_secret_key", "): MAIL.", `command = ["python3"`}},
 		"Django in a subdirectory": {source: files{"Dockerfile": copiesAll + "CMD uv run gunicorn", "src/manage.py": "", "src/a/settings.py": `MEDIA_ROOT = os.path.join(BASE_DIR, "m")`},
 			want: []string{`path = "/app/src/m"`, `work_dir = "/app/src"`, `["uv", "run", "python3"`}},
 		"Django with hidden uploads": {source: django.with("a/models.py", "f = models.FileField()"), want: []string{"Error", "--volume /app/media"}},
@@ -118,7 +118,7 @@ func TestApplications(t *testing.T) {
 		"entrypoint that serves": {source: rails.with("bin/docker-entrypoint", "#!/bin/sh\nexec puma \"$@\""), want: []string{`command = ["./bin/rails"`}},
 		"text stays text": {source: unknown, flags: func(r *Request) { r.Migrate, r.Volumes = `a "${B}" %{c}`, []string{`/d ${e}"`} },
 			want: []string{`["sh", "-c", "a \"$${B}\" %%{c}"]`, `path = "/d $${e}\""`, "Only one pod"}},
-		"shared volume":       {source: unknown, flags: volumes("up:shared"), want: []string{`path = "/app/up"`, "replicas = 2"}, avoid: []string{"disruption_budget"}},
+		"shared volume":       {source: unknown, flags: volumes("up:shared"), want: []string{`path = "/app/up"`, "replicas = local.production ? 2"}, avoid: []string{"disruption_budget"}},
 		"volume over code":    {source: unknown, flags: volumes("/app"), want: []string{"Error", "would hide"}},
 		"volume as in Docker": {source: unknown, flags: volumes("data:/data"), want: []string{"Error", "cannot be the path"}},
 		"secret with a value": {source: unknown, flags: func(r *Request) { r.Secrets = []string{"A=hidden"} }, want: []string{"Error", "--env-file"}, avoid: []string{"hidden"}},

@@ -174,3 +174,9 @@ func (s *survey) explainEnv(unset []string) {
 		s.assume("The application works without these variables, which its source mentions (--env-file): %s.", listOf(unset))
 	}
 }
+
+// KeyLength returns the length of an environment variable for which any random value works, or 0.
+func KeyLength(name string) int {
+	length, _ := meaning(secretConventions, name)
+	return length
+}

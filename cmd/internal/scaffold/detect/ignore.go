@@ -18,7 +18,7 @@ var privatePatterns = []string{
 
 // unneededPatterns match files whose changes should not cause a release.
 var unneededPatterns = []string{
-	"README.md", ".berth-version", ".github", ".gitlab-ci.yml", ".gitattributes", ".gitignore", ".idea", ".vscode",
+	"README.md", ".access", ".berth-version", ".github", ".gitlab-ci.yml", ".gitattributes", ".gitignore", ".idea", ".vscode",
 	"**/.DS_Store", "**/__pycache__", ".venv", "venv", "log/*.log", "tmp/cache", "tmp/pids/*.pid",
 }
 

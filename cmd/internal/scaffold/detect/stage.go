@@ -39,6 +39,24 @@ const mostStages = 500
 
 // readStage returns the stage that target names, or else the final one. base describes its base image.
 func readStage(text, target string, base BaseImage) (*stage, error) {
+	return readStageWith(text, target, base, nil)
+}
+
+// BaseOf returns the image on which the result of a build is based.
+func BaseOf(file, target string, args map[string]string) (string, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
+	}
+	s, err := readStageWith(strings.TrimPrefix(string(text), "\ufeff"), target, BaseImage{}, args)
+	if err != nil {
+		return "", err
+	}
+	return s.from, nil
+}
+
+// readStageWith is readStage with values for the arguments in FROM instructions.
+func readStageWith(text, target string, base BaseImage, args map[string]string) (*stage, error) {
 	global := newStage("", BaseImage{}) // has the arguments before the first FROM
 	named := map[string]*stage{}
 	current := global
@@ -51,6 +69,7 @@ func readStage(text, target string, base BaseImage) (*stage, error) {
 		if len(all) == mostStages {
 			return nil, invalid(fmt.Sprintf("the Dockerfile has more than %d stages", mostStages), "Check that it is a Dockerfile.")
 		}
+		maps.Copy(global.args, args)
 		from := global.expand(in.Words[0])
 		current = newStage(from, base)
 		if parent := named[strings.ToLower(from)]; parent != nil {

@@ -44,6 +44,12 @@ variable "memory_mib" {
   default     = 512
 }
 
+variable "reserve" {
+  description = "Whether the node reserves memory and CPU. Without that, the pod is among the first to be evicted."
+  type        = bool
+  default     = true
+}
+
 locals {
   labels  = { database = var.name }
   members = [for i in range(3) : "${var.name}-${i}.${var.name}.${berth.namespace}.svc.cluster.local"]
@@ -154,8 +160,8 @@ stateful_set "members" {
       }
 
       resources {
-        cpu    = "250m"
-        memory = "${local.memory_mib}Mi"
+        cpu    = var.reserve ? "250m" : "1m"
+        memory = var.reserve ? "${local.memory_mib}Mi" : "1Mi"
         limits { memory = "${2 * local.memory_mib}Mi" }
       }
     }

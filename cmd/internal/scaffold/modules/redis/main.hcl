@@ -43,6 +43,12 @@ variable "memory_mib" {
   default     = 256
 }
 
+variable "reserve" {
+  description = "Whether the node reserves memory and CPU. Without that, the pod is among the first to be evicted."
+  type        = bool
+  default     = true
+}
+
 locals {
   image  = coalesce(var.image, "redis:${var.major_version}")
   labels = { database = var.name }
@@ -126,8 +132,8 @@ stateful_set "server" {
       }
 
       resources {
-        cpu    = "100m"
-        memory = "${var.memory_mib}Mi"
+        cpu    = var.reserve ? "100m" : "1m"
+        memory = var.reserve ? "${var.memory_mib}Mi" : "1Mi"
         limits { memory = "${2 * var.memory_mib}Mi" }
       }
     }

@@ -1,0 +1,214 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/scaffold"
+	"github.com/berthdev/berth/cmd/internal/scaffold/detect"
+	"github.com/berthdev/berth/cmd/internal/scaffold/envfile"
+	"github.com/berthdev/berth/cmd/internal/view/display"
+	"github.com/berthdev/berth/hcl"
+)
+
+// FindEnvironment returns the copy of the configuration that a name selects.
+func FindEnvironment(s *cli.Session, name string) (*cli.Environment, error) {
+	e, err := s.EnvironmentNamed(name)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range scaffold.Modules() {
+		if !m.IsDatabase() && slices.Contains(e.Identity.Blocks, m.Address()) {
+			e.Unneeded = append(e.Unneeded, m.Variables()...)
+		}
+	}
+	return e, nil
+}
+
+// RequireEnvironment makes sure that the selected environment has its file, so that a mistyped name deploys nothing. At
+// a terminal, it offers to write that file.
+func RequireEnvironment(s *cli.Session, mayCreate bool) error {
+	e := s.Environment
+	if !e.IsCopy() || e.HasFile() {
+		return nil
+	}
+	if !mayCreate || !s.Interactive() {
+		return &object.Error{Code: object.CodeNotFound, Message: fmt.Sprintf("the environment %s does not exist, because there is no %s", e.Name, e.File),
+			Hint: fmt.Sprintf("To create that file with new passwords, run this and commit the result: %s init --environment %s", berthIn(s), e.Name)}
+	}
+	if err := s.ConfirmOn(s.Stderr, fmt.Sprintf("Do you want to create the environment %s?", e.Name), "Berth will write "+e.File+" with new passwords."); err != nil {
+		return err
+	}
+	var created creation
+	if err := created.addEnvironment(s, ""); err != nil {
+		return err
+	}
+	created.print(s.Stderr)
+	return nil
+}
+
+// createEnvironment is `berth init --environment`.
+func (c *InitCmd) createEnvironment(s *cli.Session) (out creation, err error) {
+	name := s.Flags.Environment
+	if name == cli.Production {
+		return out, initError("production needs no file of its own", "Name another environment, such as staging or dev.")
+	}
+	s.Environment, err = FindEnvironment(s, name)
+	if object.IsCode(err, object.CodeNotFound) {
+		return out, printCopiesPatch(s, name)
+	}
+	if err != nil {
+		return out, err
+	}
+	if err := out.addEnvironment(s, c.EnvFile); err != nil {
+		return out, err
+	}
+	out.addStep("Deploy it: %s apply --environment %s", berthIn(s), name)
+	return out, nil
+}
+
+// printCopiesPatch prints the edit with which a configuration gets environments, and returns the error that explains it.
+func printCopiesPatch(s *cli.Session, name string) error {
+	id, configured := s.Identity()
+	if !configured {
+		return initError("there is no configuration in "+s.Flags.Chdir, "Run berth init without --environment first.")
+	}
+	hasNamespace := slices.ContainsFunc(id.Blocks, func(block string) bool { return strings.HasPrefix(block, "namespace.") })
+	isPlain := cmp.Or(id.StackErr, id.NamespaceErr) == nil && !id.Source.DefaultName && hasNamespace
+	if !isPlain || slices.Contains(id.Variables, cli.EnvironmentVariable) {
+		return initError("this configuration differs too much from a generated one for an automatic edit",
+			`Declare variable "env" { default = "production" }, and make the stack and the namespace in the berth block, and the hosts, depend on it.`)
+	}
+	patch, err := scaffold.CopiesPatch(s.Flags.Chdir, id)
+	if err != nil {
+		return err
+	}
+	out := s.Stdout
+	if !cli.IsTerminal(out) {
+		out = display.Raw(out) // git needs the line endings of the files
+	}
+	fmt.Fprint(out, patch)
+	return initError("the configuration needs the printed edit before it can have environments",
+		fmt.Sprintf("The edit restarts nothing in production. To make it, run these commands in its directory:\n  berth init --environment %s | git apply\n  berth apply\n  berth init --environment %[1]s", name))
+}
+
+// addEnvironment gives the sensitive variables of the selected environment the values that they lack. Passwords and keys
+// are generated. The others come from an environment file or a prompt, and never from production.
+func (c *creation) addEnvironment(s *cli.Session, envFile string) error {
+	e := s.Environment
+	values, unset, err := environmentValues(s, envFile)
+	if err != nil {
+		return err
+	}
+	if len(values) > 0 || !e.HasFile() {
+		if err := writeEnvironment(s, values); err != nil {
+			return err
+		}
+		c.Files = append(c.Files, "environments/"+filepath.Base(e.File))
+	}
+	if len(unset) > 0 {
+		c.addStep("Enter its own values for the remaining variables: %s secret set --environment %s %s", berthIn(s), e.Name, strings.Join(unset, " "))
+	}
+	host := hostOf(s)
+	if e.IsPreview() {
+		host = strings.Replace(host, e.Name, "*", 1)
+	}
+	if e.Name == development {
+		c.addStep("Keep %s out of git, because only this development cluster can decrypt it.", e.File)
+	} else if host != "" {
+		c.addStep("Commit %s, and point the DNS record of %s to the same addresses as production.", e.File, host)
+	}
+	return nil
+}
+
+// development is the environment for a cluster of berth dev.
+const development = "dev"
+
+func environmentValues(s *cli.Session, envFile string) (values map[string]string, unset []string, err error) {
+	given := map[string]string{}
+	if envFile != "" {
+		read, err := envfile.Read(envFile)
+		if err != nil {
+			return nil, nil, err
+		}
+		for name, value := range read {
+			given[scaffold.Variable{Name: name}.Input()] = value
+		}
+	}
+	values = map[string]string{}
+	for _, q := range missingVariables(s.Flags.Chdir, Options(s, VariableFlags{})) {
+		switch length := generatedLength(q.Name); {
+		case !q.Sensitive:
+		case given[q.Name] != "":
+			values[q.Name] = given[q.Name]
+		case length > 0:
+			values[q.Name] = randomValue(length)
+		case s.Interactive():
+			q.Description = "Its value in this environment. Leave it empty for a random one."
+			typed, err := askVariable(s, q)
+			if err != nil {
+				return nil, nil, err
+			}
+			values[q.Name] = cmp.Or(typed, randomValue(DefaultSecretLength))
+		default:
+			unset = append(unset, q.Name)
+		}
+	}
+	return values, unset, nil
+}
+
+// generatedLength returns the length of a variable for which any random value works, or 0.
+func generatedLength(variable string) int {
+	if slices.ContainsFunc(scaffold.Modules(), func(m scaffold.Module) bool { return m.IsDatabase() && m.Password() == variable }) {
+		return DefaultSecretLength
+	}
+	return detect.KeyLength(strings.ToUpper(variable))
+}
+
+func writeEnvironment(s *cli.Session, values map[string]string) error {
+	file := s.Environment.File
+	if err := os.MkdirAll(filepath.Dir(file), 0o777); err != nil {
+		return err
+	}
+	if len(values) == 0 {
+		return os.WriteFile(file, []byte("# The variables of this environment.\n"), 0o666)
+	}
+	g := SecretGeneration{Value: func(name string) ([]byte, error) { return []byte(values[name]), nil }}
+	for name := range values {
+		g.Names = append(g.Names, name)
+	}
+	_, err := GenerateSecrets(s, g)
+	return err
+}
+
+// hostOf returns the host of the first ingress in the selected environment, or "".
+func hostOf(s *cli.Session) string {
+	cfg, _ := hcl.Load(s.Flags.Chdir, s.Environment.Complete(offlineOptions(s, s.Flags.Chdir)))
+	if cfg == nil {
+		return ""
+	}
+	for _, o := range cfg.Objects {
+		if ingress, ok := o.Object.(*object.Ingress); ok {
+			return ingress.Spec.Host
+		}
+	}
+	return ""
+}
+
+// moduleFiles returns the files of modules that are added to a configuration, which may have environments.
+func moduleFiles(s *cli.Session, added []scaffold.Module, server scaffold.Server) ([]scaffold.File, error) {
+	files, err := scaffold.ModuleFiles(added, "", server)
+	if err != nil {
+		return nil, err
+	}
+	if id, _ := s.Identity(); slices.Contains(id.Variables, cli.EnvironmentVariable) && slices.Contains(id.Blocks, "network_policy.preview") {
+		return scaffold.WithCopies(files, id.Stack, "")
+	}
+	return files, nil
+}

@@ -1,0 +1,121 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/hcl"
+)
+
+const (
+	// Production is the environment that a configuration describes without --environment.
+	Production = "production"
+	// ProductionSecrets receives encrypted values by default. Unlike berth.hclvars, it is committed.
+	ProductionSecrets = "secrets.auto.hclvars"
+	// PreviewPrefix begins the name of a pull request's environment.
+	PreviewPrefix = "pr-"
+	// EnvironmentVariable receives the name of the environment.
+	EnvironmentVariable = "env"
+)
+
+// Environment is the copy of a configuration that --environment selects without --all.
+type Environment struct {
+	Name     string
+	File     string // with its variables; it may not exist
+	Identity hcl.Identity
+	// Unneeded are variables that only production uses.
+	Unneeded []string
+}
+
+// EnvironmentNamed returns a copy of the configuration in the directory of -C. It fails unless that has its own stack and
+// namespace, so that no command falls back to production.
+func (s *Session) EnvironmentNamed(name string) (*Environment, error) {
+	e, other := s.identifyEnvironment(name), s.identifyEnvironment(Production)
+	if name == Production {
+		other = s.identifyEnvironment("staging")
+	}
+	id := e.Identity
+	if !slices.Contains(id.Variables, EnvironmentVariable) {
+		return nil, errNoCopies(s, name, `it has no variable "env"`)
+	}
+	for _, err := range []error{id.StackErr, id.NamespaceErr, other.Identity.StackErr, other.Identity.NamespaceErr} {
+		if err != nil {
+			return nil, object.Errorf(object.CodeInvalid, object.Ref{}, "cannot determine the stack of the environment %s: %w", name, err)
+		}
+	}
+	if id.Stack == other.Identity.Stack || id.Source.Namespace == other.Identity.Source.Namespace {
+		return nil, errNoCopies(s, name, "it would share its stack or namespace with "+other.Name)
+	}
+	return e, nil
+}
+
+func errNoCopies(s *Session, name, why string) error {
+	return &object.Error{Code: object.CodeNotFound, Message: fmt.Sprintf("the configuration in %s has no environment %s, because %s", s.Flags.Chdir, name, why),
+		Hint: "To print the edit that adds environments, run: berth init --environment " + name +
+			"\nWith --all, the flag deploys no copy, and only names the group of the selected stacks."}
+}
+
+func (s *Session) identifyEnvironment(name string) *Environment {
+	e := &Environment{Name: name}
+	if e.IsPreview() {
+		name = "preview"
+	}
+	e.File = filepath.Join(s.Flags.Chdir, "environments", name+".hclvars")
+	e.Identity, _ = hcl.IdentityWith(s.Flags.Chdir, e.Complete(hcl.Options{Environ: os.Environ(), Now: time.Now().UTC()}))
+	return e
+}
+
+// IsCopy reports whether an environment other than production is selected. e may be nil.
+func (e *Environment) IsCopy() bool { return e != nil && e.Name != Production }
+
+// IsPreview reports whether the environment belongs to a pull request. e may be nil.
+func (e *Environment) IsPreview() bool { return e != nil && strings.HasPrefix(e.Name, PreviewPrefix) }
+
+// HasFile reports whether the file of its variables exists.
+func (e *Environment) HasFile() bool {
+	_, err := os.Stat(e.File)
+	return err == nil
+}
+
+// PreviewNamespaces returns the pattern of the namespaces of all previews, given one of them.
+func (e *Environment) PreviewNamespaces() string {
+	return strings.TrimSuffix(e.Identity.Source.Namespace, strings.TrimPrefix(e.Name, PreviewPrefix)) + "*"
+}
+
+// Complete adds the variables of the environment to those of the command line. e may be nil. Production is the same with
+// and without the flag, so it has no file of its own.
+func (e *Environment) Complete(o hcl.Options) hcl.Options {
+	if e == nil {
+		return o
+	}
+	var own []hcl.VarArgument
+	if e.IsCopy() {
+		o.SkipVariableFiles = []string{ProductionSecrets}
+		for _, name := range e.Unneeded {
+			own = append(own, hcl.VarArgument{Assignment: name + "=", Shared: true})
+		}
+	}
+	if e.IsCopy() && e.HasFile() {
+		own = append(own, hcl.VarArgument{File: e.File, Shared: true}) // a branch may not declare all of its variables
+	}
+	o.Vars = slices.Concat(own, o.Vars, []hcl.VarArgument{{Assignment: EnvironmentVariable + "=" + e.Name, Shared: true}})
+	return o
+}
+
+var secretCommand = regexp.MustCompile(`berth secret (generate|set)\b`)
+
+// addToAdvice keeps the commands that diagnostics suggest from changing the secrets of production. e may be nil.
+func (e *Environment) addToAdvice(diags object.Diagnostics) {
+	if !e.IsCopy() {
+		return
+	}
+	for i := range diags {
+		diags[i].Detail = secretCommand.ReplaceAllString(diags[i].Detail, "$0 --environment "+e.Name)
+	}
+}
