@@ -1,4 +1,4 @@
-# Copy this file to .github/workflows/berth.yml. docs/ci.md describes the setup.
+# Copy this file to .github/workflows/berth.yml. The README of examples/ci describes the setup.
 #
 # Write the tag or commit of Berth that the jobs install to the file .berth-version.
 #
@@ -62,7 +62,7 @@ jobs:
         id: plan
         run: |
           status=0
-          berth -C "$BERTH_DIR" plan --format github --out plan.berth --html-into plan.html || status=$?
+          berth -C "$BERTH_DIR" plan --build --format github --out plan.berth --html-into plan.html || status=$?
           case $status in
             0 | 4 | 5 | 6) ;; # 4: the rollout would fail, 5: refused by a policy or guard, 6: pods that fit nowhere; the comment says which
             *) exit "$status" ;;
@@ -101,7 +101,7 @@ jobs:
         uses: actions/upload-artifact@v7
         with:
           name: berth-plan
-          path: plan.berth
+          path: plan.berth* # with plan.berth.images, if the plan has built any
           if-no-files-found: error
 
   apply:

@@ -1,7 +1,8 @@
 #!/bin/sh
 # Plans, applies and checks for drift in any CI system, as berth.yml does on GitHub.
 #
-#   ci.sh plan     check, plan, and write plan.berth, plan.md and plan.html to $CI_OUT
+#   ci.sh plan     check, plan, and write plan.berth, plan.md and plan.html to $CI_OUT,
+#                  with plan.berth.images if it has built images
 #   ci.sh apply    apply $CI_OUT/plan.berth, the reviewed plan, and write the
 #                  result to $CI_OUT/result.json; exit with 2 if changes remain
 #   ci.sh drift    exit with 2 if the cluster differs from the configuration;
@@ -34,9 +35,9 @@ plan() {
 	berth fmt --check --recursive "$dir"
 	berth -C "$dir" validate
 	login plan
-	rm -f "$out/plan.berth" "$out/plan.md" "$out/plan.html"
+	rm -f "$out/plan.berth" "$out/plan.berth.images" "$out/plan.md" "$out/plan.html"
 	status=0
-	berth -C "$dir" plan --out "$out/plan.berth" --html-into "$out/plan.html" || status=$?
+	berth -C "$dir" plan --build --out "$out/plan.berth" --html-into "$out/plan.html" || status=$?
 	case $status in
 	0 | 4 | 5 | 6) ;; # 4: the rollout would fail, 5: refused by a policy or guard, 6: pods that fit nowhere; the Markdown says which
 	*) exit "$status" ;;

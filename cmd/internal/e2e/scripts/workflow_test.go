@@ -185,21 +185,25 @@ func (r *runner) step(s workflowStep) {
 	_ = os.Remove(filepath.Join(r.home, "output"))
 }
 
-// upload does what actions/upload-artifact does with a single file.
+// upload does what actions/upload-artifact does with a single pattern.
 func (r *runner) upload(s workflowStep) {
-	file, name := filepath.Join(r.dir, fmt.Sprint(s.With["path"])), fmt.Sprint(s.With["name"])
+	pattern, name := filepath.Join(r.dir, fmt.Sprint(s.With["path"])), fmt.Sprint(s.With["name"])
 	if s.With["archive"] == false {
-		name = filepath.Base(file)
+		name = filepath.Base(pattern)
 	}
-	b, err := os.ReadFile(file)
-	if err != nil && s.With["if-no-files-found"] == "ignore" {
+	files, err := filepath.Glob(pattern)
+	r.ts.Check(err)
+	if len(files) == 0 {
+		if s.With["if-no-files-found"] != "ignore" {
+			r.ts.Fatalf("no file matches %s", pattern)
+		}
 		return
 	}
-	r.ts.Check(err)
 	to := filepath.Join(r.ts.MkAbs("artifacts"), r.known["github.run_id"], name)
 	r.ts.Check(os.MkdirAll(to, 0o755))
-	r.ts.Check(os.WriteFile(filepath.Join(to, filepath.Base(file)), b, 0o600))
-	r.ts.Check(os.Remove(file)) // the next job has another machine
+	for _, file := range files {
+		r.ts.Check(os.Rename(file, filepath.Join(to, filepath.Base(file)))) // the next job has another machine
+	}
 	if s.ID != "" {
 		r.known["steps."+s.ID+".outputs.artifact-url"] = "https://github.example/acme/shop/actions/runs/" + r.known["github.run_id"] + "/artifacts/" + name
 	}

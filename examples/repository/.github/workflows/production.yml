@@ -4,7 +4,7 @@ on:
   push:
     branches: [main]
 
-concurrency: { group: production, queue: max }
+concurrency: { group: production, queue: max } # "queue" is newer than actionlint 1.7.12, which reports it as an error
 
 jobs:
   production:

@@ -5,7 +5,7 @@ on:
     branches: [main]
 
 # Without the queue, running an old job again would cancel a newer one that is waiting.
-concurrency: { group: staging, queue: max }
+concurrency: { group: staging, queue: max } # "queue" is newer than actionlint 1.7.12, which reports it as an error
 
 jobs:
   staging:
