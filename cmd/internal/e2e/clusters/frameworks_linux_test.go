@@ -14,11 +14,10 @@ import (
 
 func TestDjango(t *testing.T) {
 	shareMachineFirst(t)
-	const image = "library/python:3.13-slim"
 	s := startFrameworkSite(t)
 	s.publishPostgreSQL()
-	s.publishImage(image, debian13Archive(t, "lab.test/django:4", "python3-django", "python3-gunicorn", "python3-whitenoise", "python3-dj-database-url", "python3-psycopg"))
-	s.generateIn(image, "django")
+	s.publishImage(djangoBase, djangoArchive(t))
+	s.generateIn(djangoBase, "django")
 	s.run(0, "git init -q; git config user.name a; git config user.email a@shop.example; git add .; git commit -qm 'Start the shop'")
 	s.initialize("Django", "--with", "postgresql")
 	s.plansWithin(80, "https://"+shopHost+" (new)", "not committed")
@@ -50,6 +49,12 @@ func TestDjango(t *testing.T) {
 	t.Log("a plan names a database outside the volumes")
 	s.run(0, `berth exec deployment/web -- python3 -c 'import sqlite3; sqlite3.connect("/tmp/stray").execute("CREATE TABLE t (a)")'; touch new-file`)
 	s.workstation.Await("berth -C " + frameworkDirectory + ` plan 2>&1 | grep '"/tmp/stray"'`)
+}
+
+const djangoBase = "library/python:3.13-slim"
+
+func djangoArchive(t *testing.T) string {
+	return debian13Archive(t, "lab.test/django:4", "python3-django", "python3-gunicorn", "python3-whitenoise", "python3-dj-database-url", "python3-psycopg")
 }
 
 //tier:drill 8m

@@ -29,11 +29,11 @@ const (
 	greeting           = "Hello, " + visitorName
 )
 
-func startFrameworkSite(t *testing.T) *frameworkSite {
+func startFrameworkSite(t *testing.T, further ...standIn) *frameworkSite {
 	needContainers(t)
 	e2e.Chromium(t)
 	e2e.DependOn(t, "testdata/frameworks")
-	s := &frameworkSite{tutorialSite: startBlankSite(t, 1), release: "first-release"}
+	s := &frameworkSite{tutorialSite: startBlankSite(t, 1, further...), release: "first-release"}
 	// With its default driver, Buildah would copy the whole image for each instruction.
 	s.workstation.Run("mkdir -p /var/lib/containers; mount -t tmpfs none /var/lib/containers; sed -i s/vfs/overlay/ /etc/containers/storage.conf")
 	return s

@@ -38,6 +38,7 @@ func selfSigned(t *testing.T, host string, age time.Duration) object.KeyPair {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	noError(t, err)
 	c := &x509.Certificate{DNSNames: []string{host}, NotBefore: time.Now().Add(-age), NotAfter: time.Now().Add(90*24*time.Hour - age)}
+	c.Subject.CommonName = host // curl refuses an issuer without a name
 	if ip := net.ParseIP(host); ip != nil {
 		c.DNSNames, c.IPAddresses = nil, []net.IP{ip}
 	}

@@ -47,8 +47,14 @@ func (s *tutorialSite) publishPostgreSQL() {
 	s.publishImage("library/postgres:18-trixie", debian13Archive(s.t, "lab.test/postgres:17", "postgresql-17", "sed"))
 }
 
+// standIn replaces an HTTPS server on the internet.
+type standIn struct {
+	host    string
+	handler http.Handler
+}
+
 // startBlankSite returns a site whose registry has no images.
-func startBlankSite(t *testing.T, servers int) *tutorialSite {
+func startBlankSite(t *testing.T, servers int, further ...standIn) *tutorialSite {
 	s := &tutorialSite{sshSite: &sshSite{t: t}, hub: registrytest.Start(t), pager: &pager{t: t}}
 	s.ca = s.startCA()
 	s.Lab = lab.New(t, lab.Options{Machines: servers})
@@ -57,6 +63,9 @@ func startBlankSite(t *testing.T, servers int) *tutorialSite {
 
 	hub := proxyTo(&url.URL{Scheme: "http", Host: s.hub.Host}, &http.Transport{})
 	services := map[string]http.Handler{"index.docker.io": hub, "registry-1.docker.io": hub, "s3.example": s.startStore(), "chat.example": s.pager}
+	for _, other := range further {
+		services[other.host] = other.handler
+	}
 	s.publishCA(s.ca, services)
 	s.workstation.WriteFile("/etc/ssl/certs/services.pem", s.caAPI)
 	for _, m := range s.Machines {

@@ -204,6 +204,9 @@ only_ssh_and_web() {
 	done
 }
 
+# admit HOST PORT lets it reach a further TCP port.
+admit() { at world iptables -I FORWARD -i "to-$1" -p tcp --dport "$2" -j ACCEPT; }
+
 # no_direct_ssh HOST ADDRESS also closes port 22 of an address to it.
 no_direct_ssh() { at world iptables -I FORWARD -i "to-$1" -d "$2" -p tcp --dport 22 -j DROP; }
 

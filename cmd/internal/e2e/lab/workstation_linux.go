@@ -37,6 +37,9 @@ runroot = "/run/containers/storage"
 	return w
 }
 
+// Admit lets the workstation reach a further TCP port, as a rule in a provider's firewall would.
+func (w *Workstation) Admit(port int) { w.lab.wire("admit", w.Name, fmt.Sprint(port)) }
+
 // inEachHome runs a script as root and as Colleague.
 func (w *Workstation) inEachHome(script string) string {
 	w.lab.t.Helper()

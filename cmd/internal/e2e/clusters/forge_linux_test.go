@@ -1,0 +1,198 @@
+package clusters
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc/oidctest"
+
+	"github.com/berthdev/berth/cmd/internal/e2e"
+	"github.com/berthdev/berth/cmd/internal/e2e/lab"
+)
+
+// forge stands in for GitHub and GitLab: their token issuers, the download of a release, and the API that gh calls.
+type forge struct {
+	key       *ecdsa.PrivateKey
+	downloads string
+
+	mu       sync.Mutex
+	closed   map[string]bool     // by the number of a pull request
+	comments map[string][]string // likewise
+}
+
+const (
+	releasesPath = "/berthdev/berth/releases/download"
+	mergedPull   = "100" // every commit on the main branch comes from it
+)
+
+// startForgeSite returns a blank server, and a workstation with a published release of Berth and testdata/forge.
+func startForgeSite(t *testing.T) (*frameworkSite, *forge) {
+	shareMachine(t)
+	tools := filepath.Join(e2e.Root, "bin/forge/bin")
+	if _, err := os.Stat(tools); err != nil {
+		t.Skip("act, actionlint and gh are not installed; make forge does it")
+	}
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	noError(t, err)
+	f := &forge{key: key, downloads: t.TempDir(), closed: map[string]bool{}, comments: map[string][]string{}}
+	s := startFrameworkSite(t,
+		standIn{"github.com", http.StripPrefix(releasesPath+"/v"+newerVersion, http.FileServer(http.Dir(f.downloads)))},
+		standIn{"api.github.com", f.api()}, f.issuer("token.actions.githubusercontent.com"), f.issuer("gitlab.com"))
+	f.publishRelease(s)
+
+	e2e.DependOn(t, "testdata/forge")
+	s.workstation.UploadDirectory("testdata/forge", "/opt/forge")
+	s.workstation.UploadDirectory(tools, "/usr/local/bin")
+	s.workstation.Run(`ln -s /opt/forge/github-job /usr/local/bin/
+		cat /etc/ssl/certs/services.pem >>/etc/ssl/certs/ca-certificates.crt
+		git config --system user.name developer
+		git config --system user.email developer@shop.example
+		git config --system init.defaultBranch main
+		for host in github.com gitlab.com; do git config --system --add url./srv/git/.insteadOf https://$host/; done`)
+	for _, name := range []string{"blog", "staging", "pr-1", "pr-2", "pr-3", "pr-4"} {
+		s.setRecord(name+"."+shopHost, s.entrance)
+	}
+	return s, f
+}
+
+func (f *forge) publishRelease(s *frameworkSite) {
+	const set = " -X github.com/berthdev/berth/cmd/internal/version."
+	program := s.build(set+"built="+newerVersion+set+"Downloads=https://github.com"+releasesPath, "./cmd/berth")
+	s.workstation.Upload(program, lab.Program)
+	pack := exec.CommandContext(s.t.Context(), "sh", "-ec", `mkdir $1; cp "$0" $1/; tar -c $1 | gzip -1 >$1.tar.gz; sha256sum $1.tar.gz >checksums.txt`,
+		program, "berth_"+newerVersion+"_linux_amd64")
+	pack.Dir = f.downloads
+	noError(s.t, pack.Run())
+}
+
+// issuer takes the claims of a job from its bearer token, which is a query string.
+func (f *forge) issuer(host string) standIn {
+	keys := &oidctest.Server{PublicKeys: []oidctest.PublicKey{{PublicKey: f.key.Public(), KeyID: "k1", Algorithm: "ES256"}}, Algorithms: []string{"ES256"}}
+	keys.SetIssuer("https://" + host)
+	routes := http.NewServeMux()
+	routes.Handle("/", keys)
+	routes.HandleFunc("/token", func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, `{"value": %q}`, f.token(host, r.FormValue("audience"), strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")))
+	})
+	return standIn{host, routes}
+}
+
+func (f *forge) token(host, audience, query string) string {
+	now := time.Now()
+	claims := fmt.Sprintf(`"iss": "https://%s", "aud": %q, "sub": "job", "jti": %q, "iat": %d, "exp": %d`, host, audience, rand.Text(), now.Unix(), now.Add(time.Hour).Unix())
+	values, _ := url.ParseQuery(query) // a claim that is missing fails the login
+	for name := range values {
+		claims += fmt.Sprintf(", %q: %q", name, values.Get(name))
+	}
+	return oidctest.SignIDToken(f.key, "k1", "ES256", "{"+claims+"}")
+}
+
+func (f *forge) api() http.Handler {
+	routes := http.NewServeMux()
+	routes.HandleFunc("GET /repos/acme/{name}", func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, `{"id": 42, "default_branch": "main", "full_name": %q}`, "acme/"+r.PathValue("name"))
+	})
+	routes.HandleFunc("GET /repos/acme/{name}/commits/{commit}/pulls", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `[{"number": %s}]`, mergedPull)
+	})
+	routes.HandleFunc("PATCH /repos/acme/{name}/pulls/{number}", func(_ http.ResponseWriter, r *http.Request) { f.closed[r.PathValue("number")] = true })
+	routes.HandleFunc("GET /repos/acme/{name}/pulls/{number}", func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, `{"state": %q}`, map[bool]string{false: "open", true: "closed"}[f.closed[r.PathValue("number")]])
+	})
+	routes.HandleFunc("GET /comments/{number}", func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, strings.Join(f.comments[r.PathValue("number")], "\nAnother comment:\n"))
+	})
+	routes.HandleFunc("POST /graphql", f.graphQL)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		w.Header().Set("Content-Type", "application/json")
+		routes.ServeHTTP(w, r)
+	})
+}
+
+// graphQL answers the requests of `gh pr comment`. The number of a pull request is its ID, and that of its last comment.
+func (f *forge) graphQL(w http.ResponseWriter, r *http.Request) {
+	var request struct {
+		Query     string
+		Variables struct {
+			Number int `json:"pr_number"`
+			Input  struct{ ID, SubjectID, Body string }
+		}
+	}
+	if err := json.NewDecoder(r.Body).Decode(&request); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	switch input := request.Variables.Input; {
+	case strings.Contains(request.Query, "addComment"):
+		f.comments[input.SubjectID] = append(f.comments[input.SubjectID], input.Body)
+		fmt.Fprint(w, `{"data": {"addComment": {"commentEdge": {"node": {"url": ""}}}}}`)
+	case strings.Contains(request.Query, "updateIssueComment"):
+		f.comments[input.ID][len(f.comments[input.ID])-1] = input.Body
+		fmt.Fprint(w, `{"data": {"updateIssueComment": {"issueComment": {"url": ""}}}}`)
+	default:
+		number, last := strconv.Itoa(request.Variables.Number), ""
+		if len(f.comments[number]) > 0 {
+			last = fmt.Sprintf(`{"id": %q, "viewerDidAuthor": true}`, number)
+		}
+		fmt.Fprintf(w, `{"data": {"repository": {"pullRequest": {"id": %q, "number": %[1]s, "comments": {"nodes": [%s]}}}}}`, number, last)
+	}
+}
+
+// pushNewRepository returns the script that publishes the current directory.
+func pushNewRepository(host, name string) string {
+	return fmt.Sprintf(`git init -q --bare /srv/git/acme/%[2]s.git; git init -q; git remote add origin https://%[1]s/acme/%[2]s.git; `, host, name) + commitAndPush
+}
+
+const commitAndPush = "git add -A; git commit -qm 'Change the site'; git push -qu origin HEAD"
+
+// propose pushes the branch of a pull request.
+func (s *frameworkSite) propose(number int, edit string) {
+	s.t.Helper()
+	s.run(0, fmt.Sprintf("git switch -q pr-%d || git switch -qc pr-%[1]d; %s; %s; git switch -q main", number, edit, commitAndPush))
+}
+
+// awaitPage waits for the certificate of a host, and expects some texts on its front page. Those after a "!" must be missing.
+func (s *frameworkSite) awaitPage(host string, texts ...string) {
+	s.t.Helper()
+	var page lab.Result
+	s.Eventually(host+" answers", func() error {
+		page = s.Client.Get("https://" + host)
+		return page.Err
+	})
+	for _, text := range texts {
+		if text, unwanted := strings.CutPrefix(text, "!"); strings.Contains(page.Body, text) == unwanted {
+			s.t.Errorf("%s should match %q:\n%s", host, texts, page.Body)
+		}
+	}
+}
+
+// awaitNoPreviews asks the cluster, the server's disk and a visitor. The record of a pulled image has no data, and stays with the history.
+func (s *frameworkSite) awaitNoPreviews() {
+	s.t.Helper()
+	s.workstation.Await("for what in 'get namespaces' 'get volumes -A' 'get image_records'; do berth $what; done >/tmp/left; ! grep -v '^[0-9a-f]*.shop-pr-. *- ' /tmp/left | grep shop-pr-")
+	s.Machines[0].Await("ls /var/lib/berth/node/agent/data >/tmp/left; ! grep shop-pr- /tmp/left")
+	if s.Client.Get("https://pr-1."+shopHost).Err == nil {
+		s.t.Error("the closed preview still answers")
+	}
+}
+
+// keepsPods checks that an action neither starts nor stops a container.
+func (s *frameworkSite) keepsPods(action func()) {
+	s.t.Helper()
+	s.unchangedBy("pgrep -f '[g]unicorn|[h]ttp.server'; pgrep -o postgres", s.Machines, action)
+}

@@ -1,0 +1,190 @@
+package clusters
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/e2e/lab"
+)
+
+// TestGitHubDrill takes the Django site from the end of the second tutorial to staging, previews and deployments from
+// GitHub Actions. It edits no generated line, except to give the server less memory.
+//
+//tier:drill 18m
+func TestGitHubDrill(t *testing.T) {
+	site, _ := startForgeSite(t)
+	s := teamSite{site}
+	s.publishPostgreSQL()
+	s.publishImage(djangoBase, djangoArchive(t))
+	s.generateIn(djangoBase, "django")
+	s.finishTutorial()
+	if *onlyTutorialLab {
+		s.workstation.Admit(7400)
+		return
+	}
+	visits := s.Record(time.Second, func() lab.Result { return s.Client.Get(shopURL) })
+	s.setUpWorkflow()
+	s.deployStaging()
+	s.deployPreviews()
+	s.confinePullRequests()
+	s.mergeOnFullServer()
+	s.removePreviews()
+	s.holdDoubtfulPushes()
+	s.updateBaseImage()
+	results := visits.Stop()
+	t.Logf("%d of %d visits have failed.", len(results.Failed()), len(results))
+	if failed := results.Failed(); len(failed) > 0 {
+		t.Error(failed)
+	}
+}
+
+type teamSite struct{ *frameworkSite }
+
+const frontTemplate = "notes/templates/front.html"
+
+func (s teamSite) finishTutorial() {
+	s.initialize("Django", "--with", "postgresql")
+	s.run(0, "berth init --with backup=https://s3.example/backups --with notification")
+	for _, variable := range []string{"backup_passphrase", "backup_access_key_id", "backup_secret_access_key", "notification_url"} {
+		s.run(0, "echo '"+tutorialSecrets[variable]+"' | berth secret set "+variable)
+	}
+	// Production, its rollout and staging request 1664Mi.
+	s.run(0, `sed -i '/^machine "/a node_flags = ["--memory=1700Mi"]' machines/main.hcl; berth fmt machines; berth `+applyMachines)
+	s.run(0, "echo .env >.gitignore; "+pushNewRepository("github.com", "shop")+"; git clone -q . ../stale")
+	s.run(0, applyNow, siteAnswers)
+	s.addRow(cli.Production)
+	s.awaitPage(shopHost, "row-of-production")
+}
+
+func (s teamSite) addRow(environment string) {
+	s.run(0, "berth exec --environment "+environment+` postgresql-0 -- psql -c "INSERT INTO notes_note (title, file) VALUES ('row-of-`+environment+`', 'a')"`)
+}
+
+func (s teamSite) setUpWorkflow() {
+	const command = "GH_TOKEN=substitute berth init --auto-approve --ci github"
+	s.run(0, command, "api_from", "provider's firewall")
+	s.run(0, "actionlint; berth fmt --check")
+	s.workstation.Admit(7400)
+	s.run(0, command+" --previews", "The API answers")
+	s.run(0, "actionlint; ! grep 'secrets\\.' .github/workflows/berth.yml")
+	s.keepsPods(func() { s.run(0, "echo Shop >README.md; "+commitAndPush+"; github-job push", "No changes") })
+}
+
+func (s teamSite) deployStaging() {
+	s.run(1, applyNow+" --environment staging", "init --environment staging")
+	s.run(0, `printf 'yes\n' | script -qec '`+applyNow+` --environment staging' /dev/null; `+commitAndPush)
+	s.addRow("staging")
+	s.awaitPage("staging."+shopHost, "row-of-staging", "!row-of-production")
+	s.run(0, `for e in production staging; do berth exec --environment $e deployment/web -- sh -c 'echo $SECRET_KEY'; done | sort -u | wc -l | grep -x 2`)
+}
+
+func (s teamSite) comments(number string, want ...string) string {
+	s.t.Helper()
+	return s.run(0, "curl -fsS https://api.github.com/comments/"+number, want...)
+}
+
+func (s teamSite) deployPreviews() {
+	s.propose(1, "echo 'raise Exception(\"no such setting\")' >>shop/settings.py; sed -i /^RUN/d Dockerfile")
+	s.run(1, "github-job pull_request 1")
+	s.comments("1", "The apply has failed", "no such setting")
+
+	s.propose(1, "git checkout main .; sed -i s/first-release/first-change/ "+frontTemplate)
+	s.run(0, "github-job pull_request 1 synchronize")
+	comment := s.comments("1", "Preview: https://pr-1."+shopHost)
+	shown := regexp.MustCompile(`(?s)<details>.*?</details>`).ReplaceAllString(comment, "folded")
+	shown = regexp.MustCompile("(?m)^(|```\\w*|</details>)\n").ReplaceAllString(shown, "") // markup takes no line
+	if lines := strings.Count(shown, "\n"); lines > 25 || strings.Contains(comment, "has failed") {
+		s.t.Errorf("the comment shows %d lines:\n%s", lines, shown)
+	}
+	s.addRow("pr-1")
+	s.awaitPage("pr-1."+shopHost, "first-change", "row-of-pr-1", "!row-of-production")
+
+	s.propose(2, "echo second-change >>"+frontTemplate)
+	s.run(0, "github-job pull_request 2")
+	s.awaitPage("pr-2."+shopHost, "second-change", "!row-of")
+	s.awaitPage(shopHost, "first-release", "row-of-production", "!row-of-staging", "!row-of-pr-1")
+}
+
+// confinePullRequests runs commands with the login of a pull request, as an edited workflow could.
+func (s teamSite) confinePullRequests() {
+	s.workstation.WriteFile("/tmp/login", `eval "$(sed -n 's/^  \(BERTH_[A-Z_]*\): /export \1=/p' .github/workflows/berth.yml)"
+		export HOME=$(mktemp -d) ACTIONS_ID_TOKEN_REQUEST_URL='https://token.actions.githubusercontent.com/token?api-version=2.0'
+		ACTIONS_ID_TOKEN_REQUEST_TOKEN='repository=acme/shop&repository_id=42&actor=developer&event_name=pull_request' berth login --oidc
+		git clone -q . ~/clone; cd ~/clone`)
+	s.run(0, "berth backup run", "4 volumes") // of production and staging
+	const preview = applyNow + " --environment pr-3"
+	s.run(0, ". /tmp/login; "+preview)
+	for _, c := range []struct{ edit, command, want string }{
+		{"true", "berth exec postgresql-0 -- true", "may not"},
+		{"true", "berth run web -- env", "may not"},
+		{"true", "berth backup restore --environment pr-3 --auto-approve --from shop/postgresql-0-v18 postgresql-0-v18", "backup"},
+		{"sed -i 's/? 2 : 1/? 1 : 1/' main.hcl", applyNow, "requires write permission in shop,"},
+		{"touch new", applyNow, "requires write permission in shop,"},
+		{"true", "berth -C .access destroy --auto-approve", "may not"},
+		{"true", applyNow + " --environment pr-4", "max_namespaces"},
+		{"cp secrets.auto.hclvars environments/preview.hclvars", preview, "encrypted for"},
+		{`sed -i 's/${var.env}.shop/www.shop/' main.hcl`, preview, "only its own host name"},
+		{`sed -i 's/${var.env}.shop/shop/' main.hcl`, preview, shopHost},
+		{`sed -i 's/"512Mi"/"4Gi"/' main.hcl`, preview, "needs the quota"},
+	} {
+		s.run(0, ". /tmp/login; "+c.edit+"; "+c.command+" || echo Refused.", c.want, "Refused.")
+	}
+
+	s.t.Log("production's database stays closed even to a preview without its own policy")
+	s.run(0, ". /tmp/login; sed -i 's/enabled = local.preview/enabled = false/' main.hcl; "+preview)
+	const connect = `berth exec --environment pr-3 deployment/web -- python3 -c 'import socket, sys; socket.create_connection((sys.argv[1], 5432), 5)' `
+	s.run(0, connect+"postgresql.shop-pr-3")
+	s.run(1, connect+"postgresql.shop", "sock.connect")
+}
+
+// mergeOnFullServer cancels the first job during its rollout.
+func (s teamSite) mergeOnFullServer() {
+	s.run(0, "git merge -q --no-ff --no-edit pr-1; git push -q")
+	job := s.workstation.Start("env -C " + frameworkDirectory + " unshare --pid --mount-proc --kill-child github-job push")
+	rollsOut := func() bool { return strings.Contains(s.Client.Get(shopURL).Body, "first-change") }
+	if !job.RunsUntil(rollsOut) {
+		s.t.Fatalf("the job has ended too early:\n%s", job.Output())
+	}
+	job.Signal("KILL")
+	s.run(0, "git merge -q --no-ff --no-edit pr-2; git push -q; github-job push", "Building")
+	s.awaitPage(shopHost, "first-change", "second-change", "row-of-production")
+	s.run(cli.ExitPolicy, "cd ../stale; "+applyNow, "Checkout lacks the running commit")
+}
+
+func (s teamSite) removePreviews() {
+	s.run(0, "github-job pull_request 1 closed")
+	s.awaitPage("pr-2."+shopHost, "second-change")
+	s.run(cli.ExitFailed, `. /tmp/login; sed -i 's/"manage.py"/"missing.py"/' main.hcl; `+applyNow+" --environment pr-4")
+	s.run(0, "for n in 2 3 4; do curl -fsS -X PATCH https://api.github.com/repos/acme/shop/pulls/$n; done; github-job schedule")
+	s.awaitNoPreviews()
+	for _, message := range s.pager.since(time.Time{}) {
+		if strings.Contains(message.Text, "shop-pr-") {
+			s.t.Errorf("a preview has alarmed the team: %s", message.Text)
+		}
+	}
+}
+
+func (s teamSite) holdDoubtfulPushes() {
+	s.run(0, `echo 'config_map "extra" { data = { a = "b" } }' >extra.hcl; `+commitAndPush+"; github-job push")
+	s.run(1, "rm extra.hcl; "+commitAndPush+"; github-job push")
+	s.comments(mergedPull, "--max-destroy")
+	s.run(1, "github-job schedule", "1 to destroy")
+	s.run(0, "github-job workflow_dispatch 'it is unused'", "1 destroyed")
+
+	s.run(0, "berth rollback --auto-approve")
+	s.keepsPods(func() {
+		s.run(1, "echo third-change >>"+frontTemplate+"; "+commitAndPush+"; github-job push", "rollback")
+	})
+	s.run(0, "github-job workflow_dispatch 'it is fixed'")
+	s.awaitPage(shopHost, "third-change")
+}
+
+func (s teamSite) updateBaseImage() {
+	s.run(0, `base=docker.io/`+djangoBase+`; c=$(buildah from -q $base); buildah copy $c README.md /patched; buildah commit -q $c docker://$base`)
+	s.run(1, "github-job schedule", "Base image has changed")
+	s.run(0, "github-job workflow_dispatch '' true; github-job schedule")
+	s.run(0, "berth exec deployment/web -- sh -c 'test -e /patched'")
+}

@@ -1,0 +1,96 @@
+package clusters
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/berthdev/berth/cmd/internal/e2e"
+	"github.com/berthdev/berth/cmd/internal/e2e/lab"
+)
+
+// TestGitLabDrill deploys two repositories to one server with the commands of the generated jobs. The release of format 5,
+// which has no environments, has written and applied one of them.
+//
+//tier:drill 10m
+func TestGitLabDrill(t *testing.T) {
+	const setUp = "berth init --auto-approve --ci gitlab"
+	site, forge := startForgeSite(t)
+	s := gitLabSite{site, forge}
+	s.workstation.Admit(7400)
+	s.workstation.Upload(berthOf(t, releasedSource(t, e2e.Releases[4])), "/usr/local/bin/released-berth")
+	s.publishPostgreSQL()
+	s.publishImage(djangoBase, djangoArchive(t))
+	for _, name := range []string{"blog", "shop"} {
+		s.workstation.WriteFile(name+"/Dockerfile", "FROM docker.io/"+djangoBase+"\nWORKDIR /app\nCOPY . .\nEXPOSE 8000\nSTOPSIGNAL SIGINT\n"+`CMD ["python3", "-m", "http.server"]`)
+		s.workstation.WriteFile(name+"/index.html", name)
+	}
+	s.run(0, "cd ../blog; berth init --auto-approve --machine ops@n1 --host blog."+shopHost+"; "+pushNewRepository("gitlab.com", "blog")+"; "+applyNow+"; "+setUp)
+	s.run(0, "released-berth init --with postgresql --host "+shopHost+"; "+pushNewRepository("gitlab.com", "shop")+"; released-berth apply --auto-approve")
+	s.awaitPage(shopHost, "shop")
+
+	s.keepsPods(func() {
+		s.run(1, applyNow+" --environment staging", "init --environment staging")
+		s.run(0, "berth init --environment staging | git apply; berth fmt --check; "+applyNow+"; berth init --environment staging; "+applyNow)
+	})
+	s.run(0, applyNow+" --environment staging")
+	s.awaitPage("staging."+shopHost, "shop")
+
+	s.run(0, setUp+" --previews; "+commitAndPush)
+	s.propose(1, "echo changed >index.html")
+	s.runJob("shop", "plan", "merge_request_event", "pr-1")
+	s.runJob("shop", "preview", "merge_request_event", "pr-1")
+	s.awaitPage("pr-1."+shopHost, "changed")
+	s.awaitPage(shopHost, "!changed")
+
+	s.run(0, "git merge -q pr-1; git push -q; cd ../blog; echo news >index.html; "+commitAndPush)
+	s.runJob("shop", "deploy", "push", "main")
+	s.runJob("blog", "deploy", "push", "main")
+	s.awaitPage(shopHost, "changed")
+	s.awaitPage("blog."+shopHost, "news")
+	s.runJob("shop", "drift", "schedule", "main")
+	s.runJob("shop", "destroy-preview", "merge_request_event", "pr-1")
+	s.awaitNoPreviews()
+
+	t.Log("examples/ci applies a reviewed plan with its built image on another runner")
+	s.workstation.Upload(filepath.Join(e2e.Root, "examples/ci/ci.sh"), "/opt/example/ci.sh")
+	s.run(0, "cd ../blog; echo reviewed >index.html; "+commitAndPush+"; cp "+lab.Program+` /opt/example/
+		token=$(berth token create --role admin --ttl 1h)
+		for step in plan apply; do
+			/opt/forge/runner main env PATH=/opt/example:$PATH BERTH_ADDR=`+s.entrance+`:7400 BERTH_TOKEN=$token CI_OUT=/opt/example sh /opt/example/ci.sh $step
+		done`)
+	s.awaitPage("blog."+shopHost, "reviewed")
+}
+
+type gitLabSite struct {
+	*frameworkSite
+	forge *forge
+}
+
+// runJob runs the commands of a job with its variables. It does not evaluate its rules, image or services.
+func (s gitLabSite) runJob(project, name, source, branch string) {
+	s.t.Helper()
+	var jobs map[string]struct {
+		Extends   string
+		Variables map[string]string
+		Tokens    map[string]struct{ Aud string } `yaml:"id_tokens"`
+		Before    []string                        `yaml:"before_script"`
+		Script    []string
+	}
+	noError(s.t, yaml.Unmarshal([]byte(s.workstation.Run("cat "+project+"/.gitlab-ci.yml")), &jobs))
+	common := jobs[jobs[name].Extends]
+	exports := []string{"export CI=true GITLAB_CI=true CI_PROJECT_DIR=$PWD CI_MERGE_REQUEST_IID=1 CI_MERGE_REQUEST_TARGET_BRANCH_NAME=main BERTH_REASON= REBUILD=false"}
+	for variable, value := range common.Variables {
+		exports = append(exports, fmt.Sprintf("export %s=%q", variable, value))
+	}
+	claims := fmt.Sprintf("project_path=acme/%s&user_login=developer&pipeline_source=%s&ref_path=refs/heads/%s", project, source, branch)
+	for variable, token := range common.Tokens {
+		exports = append(exports, "export "+variable+"="+s.forge.token("gitlab.com", token.Aud, claims))
+	}
+	s.workstation.WriteFile("/tmp/"+name, strings.Join(slices.Concat(exports, common.Before, jobs[name].Script), "\n"))
+	s.run(0, "cd ../"+project+"; /opt/forge/runner "+branch+" sh -e /tmp/"+name)
+}
