@@ -22,6 +22,8 @@ const (
 	PreviewPrefix = "pr-"
 	// EnvironmentVariable receives the name of the environment.
 	EnvironmentVariable = "env"
+
+	previewFile = "preview"
 )
 
 // Environment is the copy of a configuration that --environment selects without --all.
@@ -52,6 +54,9 @@ func (s *Session) EnvironmentNamed(name string) (*Environment, error) {
 	if id.Stack == other.Identity.Stack || id.Source.Namespace == other.Identity.Source.Namespace {
 		return nil, errNoCopies(s, name, "it would share its stack or namespace with "+other.Name)
 	}
+	if name == previewFile {
+		return nil, &object.Error{Code: object.CodeInvalid, Message: "a preview is named after its pull request", Hint: "Pass --environment pr-1. Its secrets are those of all previews."}
+	}
 	return e, nil
 }
 
@@ -64,7 +69,7 @@ func errNoCopies(s *Session, name, why string) error {
 func (s *Session) identifyEnvironment(name string) *Environment {
 	e := &Environment{Name: name}
 	if e.IsPreview() {
-		name = "preview"
+		name = previewFile
 	}
 	e.File = filepath.Join(s.Flags.Chdir, "environments", name+".hclvars")
 	e.Identity, _ = hcl.IdentityWith(s.Flags.Chdir, e.Complete(hcl.Options{Environ: os.Environ(), Now: time.Now().UTC()}))
@@ -76,6 +81,14 @@ func (e *Environment) IsCopy() bool { return e != nil && e.Name != Production }
 
 // IsPreview reports whether the environment belongs to a pull request. e may be nil.
 func (e *Environment) IsPreview() bool { return e != nil && strings.HasPrefix(e.Name, PreviewPrefix) }
+
+// CheckNamespace refuses an object in another namespace. e may be nil.
+func (e *Environment) CheckNamespace(r object.Ref) error {
+	if e == nil || r.Namespace == "" || r.Namespace == e.Identity.Source.Namespace {
+		return nil
+	}
+	return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("%s is not in the environment %s", r, e.Name), Hint: fmt.Sprintf("Write %s/%s, or leave out --environment.", r.Kind, r.Name)}
+}
 
 // HasFile reports whether the file of its variables exists.
 func (e *Environment) HasFile() bool {

@@ -31,6 +31,25 @@ func FindEnvironment(s *cli.Session, name string) (*cli.Environment, error) {
 	return e, nil
 }
 
+// CheckGroupName refuses to treat a configuration with copies as a group that has the name of another copy.
+func CheckGroupName(s *cli.Session, all AllFlag, name string) error {
+	root := &cli.Session{Flags: &cli.Globals{Chdir: all.Root(s)}}
+	id, _ := root.Identity()
+	if !hasCopies(id) {
+		return nil
+	}
+	e, err := root.EnvironmentNamed(name)
+	if err != nil || e.Identity.Stack == id.Stack {
+		return err
+	}
+	return &object.Error{Code: object.CodeInvalid, Message: fmt.Sprintf("with --all, this command would address the stack %s instead of its copy %s", id.Stack, e.Identity.Stack), Hint: "Leave out --all."}
+}
+
+// hasCopies recognizes the blocks with which berth init gives a configuration its environments.
+func hasCopies(id hcl.Identity) bool {
+	return slices.Contains(id.Variables, cli.EnvironmentVariable) && slices.Contains(id.Blocks, "network_policy.preview")
+}
+
 // RequireEnvironment makes sure that the selected environment has its file, so that a mistyped name deploys nothing. At
 // a terminal, it offers to write that file.
 func RequireEnvironment(s *cli.Session, mayCreate bool) error {
@@ -56,7 +75,7 @@ func RequireEnvironment(s *cli.Session, mayCreate bool) error {
 // createEnvironment is `berth init --environment`.
 func (c *InitCmd) createEnvironment(s *cli.Session) (out creation, err error) {
 	name := s.Flags.Environment
-	if name == cli.Production {
+	if name == cli.Production || name == "prod" {
 		return out, initError("production needs no file of its own", "Name another environment, such as staging or dev.")
 	}
 	s.Environment, err = FindEnvironment(s, name)
@@ -179,7 +198,7 @@ func writeEnvironment(s *cli.Session, values map[string]string) error {
 	if len(values) == 0 {
 		return os.WriteFile(file, []byte("# The variables of this environment.\n"), 0o666)
 	}
-	g := SecretGeneration{Value: func(name string) ([]byte, error) { return []byte(values[name]), nil }}
+	g := SecretGeneration{createsEnvironment: true, Value: func(name string) ([]byte, error) { return []byte(values[name]), nil }}
 	for name := range values {
 		g.Names = append(g.Names, name)
 	}
@@ -207,7 +226,7 @@ func moduleFiles(s *cli.Session, added []scaffold.Module, server scaffold.Server
 	if err != nil {
 		return nil, err
 	}
-	if id, _ := s.Identity(); slices.Contains(id.Variables, cli.EnvironmentVariable) && slices.Contains(id.Blocks, "network_policy.preview") {
+	if id, _ := s.Identity(); hasCopies(id) {
 		return scaffold.WithCopies(files, id.Stack, "")
 	}
 	return files, nil

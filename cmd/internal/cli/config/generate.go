@@ -27,6 +27,8 @@ type SecretGeneration struct {
 	// Value returns the value of a variable. Without it, the values are random, and have Length characters.
 	Value  func(name string) ([]byte, error)
 	Length int
+
+	createsEnvironment bool // otherwise, the selected one must exist
 }
 
 // ExistingValues says what happens to a variable that has a value.
@@ -52,6 +54,9 @@ type GeneratedSecret struct {
 // GenerateSecrets writes ciphertexts to a variable file, and returns the variables that have received one.
 // After an error, the file is unchanged. It prints only the mistakes of the configuration.
 func GenerateSecrets(s *cli.Session, g SecretGeneration) ([]GeneratedSecret, error) {
+	if err := RequireEnvironment(s, false); err != nil && !g.createsEnvironment {
+		return nil, err
+	}
 	if s.Environment.IsPreview() { // all previews read one file
 		g.Namespaces = append(g.Namespaces, s.Environment.PreviewNamespaces())
 	}

@@ -184,9 +184,6 @@ func (f *valueFile) save() error {
 	if !bytes.Equal(current, f.original) {
 		return fmt.Errorf("%s has changed while the values were generated; run the command again", f.path)
 	}
-	if err := os.MkdirAll(filepath.Dir(f.path), 0o777); err != nil {
-		return err
-	}
 	return durable.Write(f.path, 0o644, func(w io.Writer) error {
 		_, err := w.Write(textfile.Encode([]byte(f.text), f.original))
 		return err

@@ -102,7 +102,9 @@ func (c *creation) writePipeline(root string, p pipeline.Pipeline) error {
 	for i, f := range files {
 		path := filepath.Join(root, f.Path)
 		switch existing, err := os.ReadFile(path); {
-		case err != nil, string(existing) == string(f.Data):
+		case err != nil:
+		case string(existing) == string(f.Data):
+			continue
 		case string(existing) == string(earlier[i].Data):
 			outdated = append(outdated, path)
 		default:

@@ -18,6 +18,9 @@ func ParseRef(s *cli.Session, text string, f cli.NamespaceFlags, assumed object.
 	if err != nil {
 		return r, err
 	}
+	if err := s.Environment.CheckNamespace(r); err != nil {
+		return r, err
+	}
 	info, ok := object.Info(r.Kind)
 	if !ok {
 		return r, object.Errorf(object.CodeInvalid, object.Ref{}, "%q has no kind; write kind/name, such as deployment/%s", text, text)

@@ -39,7 +39,10 @@ func selectEnvironment(s *cli.Session, line *kong.Context) error {
 	group, takesGroup := command.(stackGroup)
 	if takesGroup && flags.isSet("all") {
 		group.SelectGroup(name)
-		return nil
+		if flags.isSet("var") || flags.isSet("var-file") {
+			return nil
+		}
+		return config.CheckGroupName(s, config.AllIn(flags["all"].String()), name)
 	}
 	e, err := config.FindEnvironment(s, name)
 	if takesGroup && !group.NeedsConfiguration() && (err != nil || isInGroup(s, e)) {

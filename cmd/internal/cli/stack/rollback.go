@@ -55,7 +55,7 @@ func (t RollbackTarget) planRollback(s *cli.Session, f RollbackFlags, o plan.Opt
 	}
 	number := cmp.Or(t.Number, object.HealthyBefore(past.revisions))
 	if number == 0 {
-		return nil, "", &object.Error{Code: object.CodeNotFound, Message: "no earlier revision of " + past.stack + " was healthy and differs from the running one", Hint: "See: berth history"}
+		return nil, "", &object.Error{Code: object.CodeNotFound, Message: "no earlier revision of " + past.stack + " was healthy and differs from the running one", Hint: "See: berth history --stack " + past.stack}
 	}
 	p, err := makePlan(s, past.client, f.request(plan.Revision{Stack: past.stack, Number: number, Origin: planOrigin(s, t.Stack)}, o))
 	if err == nil {

@@ -89,7 +89,7 @@ func (s teamSite) comments(number string, want ...string) string {
 func (s teamSite) deployPreviews() {
 	s.propose(1, "echo 'raise Exception(\"no such setting\")' >>shop/settings.py; sed -i /^RUN/d Dockerfile")
 	s.run(1, "github-job pull_request 1")
-	s.comments("1", "The apply has failed", "no such setting")
+	s.comments("1", "The job has failed", "no such setting")
 
 	s.propose(1, "git checkout main .; sed -i s/first-release/first-change/ "+frontTemplate)
 	s.run(0, "github-job pull_request 1 synchronize")
@@ -158,6 +158,7 @@ func (s teamSite) removePreviews() {
 	s.run(0, "github-job pull_request 1 closed")
 	s.awaitPage("pr-2."+shopHost, "second-change")
 	s.run(cli.ExitFailed, `. /tmp/login; sed -i 's/"manage.py"/"missing.py"/' main.hcl; `+applyNow+" --environment pr-4")
+	s.run(0, ". /tmp/login; berth destroy --environment pr-3 --destroy-data --auto-approve --detach; berth rollout status --stack shop-pr-3") // as after a canceled job
 	s.run(0, "for n in 2 3 4; do curl -fsS -X PATCH https://api.github.com/repos/acme/shop/pulls/$n; done; github-job schedule")
 	s.awaitNoPreviews()
 	for _, message := range s.pager.since(time.Time{}) {
