@@ -8,13 +8,13 @@ import (
 
 	"github.com/containerd/containerd/v2/core/images"
 	"github.com/containerd/containerd/v2/core/remotes/docker"
-	"github.com/opencontainers/go-digest"
+	godigest "github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
 // Layers returns the digests of the uncompressed layers of an image, for the first of some platforms such as linux/amd64
 // that it has.
-func Layers(ctx context.Context, image string, platforms []string) ([]digest.Digest, error) {
+func Layers(ctx context.Context, image string, platforms []string) ([]godigest.Digest, error) {
 	ctx, cancel := context.WithTimeout(ctx, totalTimeout)
 	defer cancel()
 	transport := docker.DefaultHTTPTransport(nil)

@@ -70,7 +70,7 @@ func TestLostServerIsOneProblem(t *testing.T) {
 	if own := problem.Fold(problem.InNamespaces(problem.Find(s.Cluster()), []string{"sh*"})); len(own) != 2 || own[0].Changed+own[1].Changed != "" {
 		t.Errorf("a team wants its site and its database, without a change to blame: %+v", own)
 	}
-	if rest := problem.ExceptNamespaces(problem.Find(s.Cluster()), []string{"*"}); len(rest) != 1 || rest[0].Title != "Node n1 is lost" {
+	if rest := problem.ExceptNamespaces(problem.Find(s.Cluster()), []string{"*"}); len(rest) != 2 || rest[0].Key != "master/n1" || rest[1].Key != "node/n1" {
 		t.Errorf("no exception may hide a lost node: %+v", rest)
 	}
 
