@@ -16,7 +16,7 @@ import (
 // TestGitLabDrill deploys two repositories to one server with the commands of the generated jobs. The release of format 5,
 // which has no environments, has written and applied one of them.
 //
-//tier:drill 10m
+//tier:drill 5m
 func TestGitLabDrill(t *testing.T) {
 	const setUp = "berth init --auto-approve --ci gitlab"
 	site, forge := startForgeSite(t)

@@ -63,13 +63,15 @@ func TestReleasedSurface(t *testing.T) {
 }
 
 // wider returns a line as it is, and as it may have become: what was required can be
-// optional, and one argument several.
+// optional, one argument several, and the flag of a command a global one.
 func wider(line string) []string {
 	out := []string{line}
 	if command, argument, ok := strings.Cut(line, " <"); ok {
 		out = append(out, line+" ...", command+" [<"+argument+"]", command+" [<"+argument+" ...]")
 	} else if one, ok := strings.CutSuffix(line, ">]"); ok {
 		out = append(out, one+"> ...]")
+	} else if _, flag, ok := strings.Cut(line, " --"); ok {
+		out = append(out, "berth --"+flag)
 	}
 	return out
 }
