@@ -1,5 +1,7 @@
 package machines
 
+import "slices"
+
 // Recovery says how far a recovery has come on the machine that has read the backup.
 type Recovery string
 
@@ -30,7 +32,7 @@ func (p *planner) recover() {
 			p.refuse(m, "is not blank", "Its data may be newer than the backup. To keep that, run berth cluster recover on one machine, as the recovery guide describes. To give it up, reinstall the server.")
 		}
 	}
-	masters := append(begun, p.where(func(m *machine) bool { return m.Roles.Master })...)
+	masters := slices.Concat(begun, p.where(func(m *machine) bool { return m.Roles.Master }))
 	if len(masters) == 0 {
 		return // checkMachines has refused the plan
 	}
