@@ -47,7 +47,7 @@ func (c *check) checkBackupSecret(b *object.Backup, secret *object.Secret, sever
 	before, ok := state.Find[*object.Secret](c.after.Base, secret.Ref())
 	was, known := state.Find[*object.Backup](c.after.Base, b.Ref())
 	if ok && known && !was.Status.Good.IsZero() && was.Spec.Store() == b.Spec.Store() && before.Spec.Data[object.BackupPassphrase].Digest != secret.Spec.Data[object.BackupPassphrase].Digest {
-		c.warn(b.Ref(), "secret", "The passphrase of a backup changes", "Backups fail unless the store knows the new passphrase. Add it to both of its repositories with restic key add before you apply this plan.")
+		c.warn(b.Ref(), "secret", "The passphrase of a backup changes", "Backups fail unless the store knows the new passphrase. Add it to each of its repositories with restic key add before you apply this plan.")
 	}
 }
 
