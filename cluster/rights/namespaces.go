@@ -159,7 +159,8 @@ func (x *View) belowLimits(grants []*object.Grant, changes []object.PlannedChang
 func purges(c *object.PlannedChange) bool {
 	before, was := c.Before.Object.(*object.PersistentVolume)
 	after, is := c.After.Object.(*object.PersistentVolume)
-	return was && is && before.Destroyed() && after.Destroyed() && after.Spec.Until.Before(before.Spec.Until)
+	staysDestroyed := was && is && before.Destroyed() && after.Destroyed()
+	return staysDestroyed && after.Spec.Until.Before(before.Spec.Until)
 }
 
 // leftUnconfined returns why a namespace cannot be deleted if objects would remain without its quota

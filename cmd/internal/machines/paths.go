@@ -65,7 +65,9 @@ func (m *machine) newRoles() Roles { return m.Roles.without(m.memberships()) }
 // expectedRoles returns its new roles and those that work. A broken member must not keep its replacement from joining.
 func (m *machine) expectedRoles() Roles {
 	added := m.newRoles()
-	return Roles{Master: added.Master || m.master != nil && m.master.Alive, Node: added.Node || m.node != nil && m.node.ready()}
+	masterWorks := m.master != nil && m.master.Alive
+	nodeWorks := m.node != nil && m.node.ready()
+	return Roles{Master: added.Master || masterWorks, Node: added.Node || nodeWorks}
 }
 
 // newPaths returns the paths from one machine to another that a new role of either needs.

@@ -73,7 +73,8 @@ func (c *ApplyCmd) checkEnvironment(s *cli.Session) error {
 
 // endsPreview reports whether the command destroys a whole preview with its data, and waits for that.
 func (c *ApplyCmd) endsPreview(s *cli.Session) bool {
-	return s.Environment.IsPreview() && c.Destroy && c.DestroyData && len(c.Target) == 0 && !c.Detach
+	destroysEverything := c.Destroy && c.DestroyData && len(c.Target) == 0
+	return s.Environment.IsPreview() && destroysEverything && !c.Detach
 }
 
 // Init is config.ApplyStack, for berth init.
