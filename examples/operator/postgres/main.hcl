@@ -56,6 +56,7 @@ stateful_set "members" {
       user    = "999:999" # the image's postgres; a new volume belongs to it
       command = ["/bin/sh", "-c", file("${path.module}/start.sh"), "start.sh", self.index, var.name]
       env     = { PGPASSWORD = secret.admin.data.password, PGCONNECT_TIMEOUT = "2" }
+      reap    = true # as process 1, PostgreSQL would take the orphan of a canceled probe for a crash
 
       port "sql" { port = 5432 }
 
