@@ -39,9 +39,6 @@ func selectEnvironment(s *cli.Session, line *kong.Context) error {
 	group, takesGroup := command.(stackGroup)
 	if takesGroup && flags.isSet("all") {
 		group.SelectGroup(name)
-		if flags.isSet("var") || flags.isSet("var-file") {
-			return nil
-		}
 		return config.CheckGroupName(s, config.AllIn(flags["all"].String()), name)
 	}
 	e, err := config.FindEnvironment(s, name)
