@@ -2,6 +2,7 @@ package hcl
 
 import (
 	"path/filepath"
+	"slices"
 
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/convert"
@@ -23,7 +24,8 @@ func (d imageDecoder) checkRemote(image Image) {
 			firstRemote = m
 		}
 	}
-	if !d.checkAllowed(outermost) {
+	isTrusted := slices.Contains(d.run.lib.trusted, firstRemote.home.root) // no other remote module chooses its inputs
+	if !isTrusted && !d.checkAllowed(outermost) {
 		return
 	}
 	switch {

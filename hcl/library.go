@@ -28,6 +28,7 @@ type library struct {
 	declared  addresses         // the objects of the stack, for the same
 	originals funcs.Originals   // texts that file() has read
 	fetched   func(string) (Fetched, error)
+	trusted   []string      // the roots of the fetched modules that have Trusted
 	choose    sourceChooser // nil: all choices are read
 	overlay   overlay
 	types     map[string]*resourceType // by name

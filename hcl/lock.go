@@ -33,6 +33,8 @@ type Locked struct {
 	Ref    string // requested reference; empty: the default branch
 	Commit string
 	Hash   string // of the files, h1:…
+	// Version takes the place of Commit for a module that is part of the program.
+	Version string
 }
 
 // LockedType is a resource type as the cluster had it when it was last fetched.
@@ -62,7 +64,11 @@ func FormatLock(lock Lock) []byte {
 		if l.Ref != "" {
 			b.SetAttributeValue("ref", cty.StringVal(l.Ref))
 		}
-		b.SetAttributeValue("commit", cty.StringVal(l.Commit))
+		if l.Version != "" {
+			b.SetAttributeValue("version", cty.StringVal(l.Version))
+		} else {
+			b.SetAttributeValue("commit", cty.StringVal(l.Commit))
+		}
 		b.SetAttributeValue("hash", cty.StringVal(l.Hash))
 	}
 	types := slices.Clone(lock.Types)
@@ -114,7 +120,7 @@ func ReadLock(dir string) (Lock, object.Diagnostics) {
 		}
 		seen[k.Kind+" "+name] = true
 		l := Locked{Source: name}
-		fields := map[string]*string{"ref": &l.Ref, "commit": &l.Commit, "hash": &l.Hash}
+		fields := map[string]*string{"ref": &l.Ref, "commit": &l.Commit, "version": &l.Version, "hash": &l.Hash}
 		if onlyHash {
 			fields = map[string]*string{"hash": &l.Hash}
 		}
@@ -141,7 +147,7 @@ func ReadLock(dir string) (Lock, object.Diagnostics) {
 		case isProgram:
 			out.Programs = append(out.Programs, LockedProgram{File: name, Hash: l.Hash})
 			continue
-		case l.Commit == "" || l.Hash == "":
+		case l.Commit+l.Version == "" || l.Hash == "":
 			bad(k.Head, "The commit or the hash of %s is missing.", l.Source)
 		}
 		out.Modules = append(out.Modules, l)

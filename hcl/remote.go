@@ -18,6 +18,8 @@ import (
 type Fetched struct {
 	Root string // directory of the complete fetched source; relative sources must not leave it
 	Dir  string // the module's directory, Root or below
+	// Trusted means that the module is part of the program, so that its builds need no allow_builds.
+	Trusted bool
 }
 
 // beside reports whether a source is a relative path.
@@ -51,6 +53,9 @@ func (l *library) place(from *directory, src *syntax.Source, a *syntax.Attribute
 		}
 		if err != nil {
 			return "", "", diag.At(at, "No such module", "%v.", err)
+		}
+		if f.Trusted {
+			l.trusted = append(l.trusted, root)
 		}
 		shown = object.HideCredentials(text)
 	}

@@ -41,6 +41,11 @@ type Store struct {
 	Told func(source string)
 	// Cluster returns a resource type as the cluster has it. Nil: there is no cluster to ask.
 	Cluster func(name string) (*object.ResourceType, error)
+	// Shipped has the modules for sources with ShippedPrefix; optional. The directory NAME has the newest version of
+	// each, and NAME@1, NAME@2 and so on have all earlier ones.
+	Shipped fs.FS
+	// Outdated is called if the lock file pins such an earlier version; optional.
+	Outdated func(source string, newest int)
 
 	ctx    context.Context
 	dir    string // of the configuration
@@ -58,7 +63,13 @@ func New(ctx context.Context, dir string, mode Mode) *Store {
 }
 
 // Find is hcl.Options.Modules.
-func (s *Store) Find(source string) (hcl.Fetched, error) {
+func (s *Store) Find(source string) (_ hcl.Fetched, err error) {
+	if strings.HasPrefix(source, ShippedPrefix) {
+		if s.roots[source] == "" {
+			s.roots[source], err = s.findShipped(source)
+		}
+		return hcl.Fetched{Root: s.roots[source], Dir: s.roots[source], Trusted: true}, err
+	}
 	parsed, err := Parse(source)
 	if err != nil {
 		return hcl.Fetched{}, err
@@ -236,7 +247,7 @@ func (s *Store) read() error {
 // Change says how Save has changed the pin of a source or resource type.
 type Change struct {
 	Source   string // of a resource type: its address
-	Was, Now string // commits, or hashes of resource types; empty: not pinned
+	Was, Now string // commits, versions, or hashes of resource types; empty: not pinned
 }
 
 // Save writes a lock file with exactly the modules and resource types found in this run, and returns
@@ -252,12 +263,12 @@ func (s *Store) Save() ([]Change, error) {
 	}
 	for _, l := range s.used.Modules {
 		if was := left[l.Source]; was != l {
-			out = append(out, Change{l.Source, was.Commit, l.Commit})
+			out = append(out, Change{l.Source, was.Commit + was.Version, l.Commit + l.Version})
 		}
 		delete(left, l.Source)
 	}
 	for name, l := range left {
-		out = append(out, Change{Source: name, Was: l.Commit})
+		out = append(out, Change{Source: name, Was: l.Commit + l.Version})
 	}
 	out = append(out, s.changedTypes()...)
 	slices.SortFunc(out, func(a, b Change) int { return strings.Compare(a.Source, b.Source) })
