@@ -27,6 +27,7 @@ func checkData(s *sides) object.Diagnostics {
 	d.refuseOwnedVolumes()
 	d.refuseOtherStorage()
 	d.refuseDataLosses()
+	d.refuseOutdatedData()
 	d.warnOfOtherDirectories()
 	if d.isReturn() {
 		d.refuseDestroyedData()

@@ -3,6 +3,7 @@ package planner
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
@@ -33,13 +34,14 @@ func (m *Planner) reviewDeniedConnections(p *object.Plan) {
 			continue
 		}
 		pods, _ := caller.Pods()
-		isOwn := x.From.Namespace == x.To.Namespace && object.HasLabels(controller.PodLabels(caller), service.Spec.Selector)
+		isOwn := x.From.Namespace == x.To.Namespace && object.HasLabels(controller.PodLabels(caller), overlay.WithoutMember(service.Spec.Selector))
 		isClosed := deniedPorts[[2]object.Ref{x.From, x.To}] >= len(service.Spec.Ports)
 		switch {
 		case isOwn:
 			x.Unused = x.New && pods == 1
 		case !loss.NamesService(m.State, caller, service):
-			x.Unused = x.New && x.From.Kind == object.KindStatefulSet // one database seldom calls another
+			isJobOfModule := x.From.Kind == object.KindJob && strings.HasPrefix(caller.Head().Address, "module.")
+			x.Unused = x.New && (x.From.Kind == object.KindStatefulSet || isJobOfModule) // one database seldom calls another
 		case isClosed && readable(x.From) && readable(x.To):
 			needed = append(needed, fmt.Sprintf("%s is configured to use %s, but %s", x.From.Address(), x.To.Address(), x.Because))
 		}

@@ -125,6 +125,7 @@ func (m *Planner) forecast(p *object.Plan) (err error) {
 		m.warnOfLostDatabases(p)
 		m.warnOfGaps(p)
 		m.announceSwitchovers(p)
+		m.warnOfShrinking(p)
 		m.warnOfClosedServices(p)
 		m.reviewDeniedConnections(p)
 		m.warnOfDegraded(p)

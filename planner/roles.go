@@ -9,6 +9,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/controller"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 )
 
@@ -67,6 +68,14 @@ func (m *Planner) announceSwitchovers(p *object.Plan) {
 	}
 	if len(list) > 0 {
 		p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Switchover", Detail: firstOf(slices.Compact(list), "; ") + "."})
+	}
+}
+
+// warnOfShrinking shows the outages for which the masters would refuse a scale-down.
+func (m *Planner) warnOfShrinking(p *object.Plan) {
+	for _, why := range m.State.ShrinkOutages(p) {
+		p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: plan.SummaryShrinkOutage,
+			Detail: "Writes may stop until a person intervenes, because " + why + ". To accept that, pass --allow-outage."})
 	}
 }
 

@@ -78,6 +78,7 @@ func (s *Server) postRestore(ctx context.Context, in *struct{ Body body[plan.Dat
 	for i := range p.Volumes {
 		p.Volumes[i].Waits, p.Volumes[i].Unplaced = may.Text(p.Volumes[i].Waits), may.Text(p.Volumes[i].Unplaced)
 		p.Volumes[i].Unconfirmed = may.Text(p.Volumes[i].Unconfirmed)
+		p.Volumes[i].Stages = p.Volumes[i].Stages && s.Cluster.Format() >= object.ReplaySince
 	}
 	return &answer[plan.Data]{Body: p}, err
 }
@@ -124,15 +125,26 @@ func (s *Server) restoreVolume(ctx context.Context, request *plan.DataRequest) (
 			return &object.Error{Code: object.CodeConflict, Ref: request.Volume, Message: "has other sources than the plan has shown", Hint: "Nothing was changed. Run the command again."}
 		}
 		c.Expect = append(c.Expect, r.May.Used()...)
-		if saved := d.InPlace(); saved != nil {
-			p.Volumes[0].Task, err = edit.Fetch(r.State, c, p.Volumes[0].Volume, saved)
-			return err
+		if d.InPlace() != nil || request.Stage {
+			return fetchAll(r.State, c, p)
 		}
 		d.Write(c)
 		return nil
 	}
 	_, err = s.committer(ctx).Submit(ctx, requestOf(ctx), commit.Submission{Reason: "restored " + request.Volume.Name, Refs: refs, Build: build, Authorized: true})
 	return p, err
+}
+
+// fetchAll adds the tasks that restore backups beside the data of their volumes, and notes them in the plan.
+func fetchAll(v *state.Snapshot, c *object.Changeset, p plan.Data) (err error) {
+	for i := range p.Volumes {
+		if x := &p.Volumes[i]; x.InPlace || x.Stages {
+			if x.Task, err = edit.Fetch(v, c, x); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // chooseFor returns the decision for a request, if its sender may write all volumes that it changes.
@@ -154,7 +166,7 @@ func chooseFor(r caller.Reader, sources *datasource.Sources, request *plan.DataR
 	if err != nil {
 		return nil, err
 	}
-	if d.LoadsDump() {
+	if d.RunsCommands() {
 		if err := r.May.Refuse(r.May.ForVolumeCommands(x, "restore a dump into")); err != nil {
 			return nil, err
 		}

@@ -278,3 +278,19 @@ func TestLostReplicaExcusesOnlyARevert(t *testing.T) {
 		return rev.Spec.Cause == object.CauseRevert && rev.Status.Phase == object.RevisionHealthy
 	})
 }
+
+func TestBackupDumpsOnlyThePrimary(t *testing.T) {
+	w := runDatabase(backedUpSet(t, ""), "db-1", func(s *object.StatefulSet) {
+		s.Spec.Replicated = true
+		s.Spec.Pod.Volumes[0].Backup = &object.VolumeBackupSpec{Dump: []string{"dump"}, Load: []string{"load"}}
+	})
+	w.beginBackup()
+	w.doStep(object.BackupFinish)
+	for _, name := range []string{"db-0-data", "db-1-data", "db-2-data"} {
+		x := w.volume(name)
+		wasSaved := x.Spec.Task != nil
+		if last := x.Status.Backup; last == nil || last.Volume.Name != "db-1-data" || wasSaved != (name == "db-1-data") {
+			t.Errorf("%s has the backup %+v and the task %+v", name, last, x.Spec.Task)
+		}
+	}
+}

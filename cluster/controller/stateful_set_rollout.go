@@ -28,7 +28,7 @@ func (m *statefulSetReconciler) startRollout() {
 			m.status.From = 0
 		}
 	}
-	if m.set.Spec.Update.Strategy == "recreate" { // also if the rollout began with another strategy
+	if m.recreates() { // also if the rollout began with another strategy
 		m.status.From = 0
 	}
 	if u := &m.set.Spec.Update; len(u.Steps) == 0 || u.Strategy == "recreate" || concessionsOf(st).SkipSteps {
@@ -50,7 +50,7 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 		forgetFreedRoom(m.State, m.set.Ref(), st)
 		m.startRollout() // the config map or secret, room on a node or in the quota, or the data is there now
 	}
-	recreates := m.set.Spec.Update.Strategy == "recreate"
+	recreates := m.recreates()
 	if recreates && (len(r.old) > 0 || m.hasOldSurplus()) {
 		r.missing = nil // all stop before one starts
 	}
@@ -84,6 +84,20 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 	default:
 		m.advance(r, extra)
 	}
+}
+
+// recreates reports whether all members stop before one of the new version starts. So does a single server that
+// becomes the primary of a replicated set, because the added members could not follow its present version.
+func (m *statefulSetReconciler) recreates() bool {
+	if m.set.Spec.Update.Strategy == "recreate" {
+		return true
+	}
+	growsFromOne := m.highest == 0 && m.set.Replicas() > 1
+	if !growsFromOne || !m.set.Spec.Replicated || !m.hasRoles() {
+		return false
+	}
+	running := m.State.Template(m.pods.Member(0))
+	return running != nil && running.PrimaryProbe() == nil
 }
 
 // hasOldSurplus reports whether a member that is being scaled away still runs another version.
@@ -166,7 +180,7 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 		st.Phase, st.Reason, st.Message = object.RolloutProgressing, "", m.waitMessage()
 	}
 	switch {
-	case m.set.Spec.Update.Strategy == "recreate" && len(r.old) > 0:
+	case m.recreates() && len(r.old) > 0:
 		var old []*object.Pod
 		for _, run := range r.old {
 			old = slices.AppendSeq(old, m.members(run.Pods()))
@@ -210,7 +224,7 @@ func (m *statefulSetReconciler) replace(p *object.Pod) {
 // causeFor returns the cause with which the rollout replaces a ready member.
 func (m *statefulSetReconciler) causeFor(p *object.Pod) spare.Cause {
 	_, resumed := m.majorityHold()
-	accepted := resumed || m.set.Spec.Update.Strategy == "recreate"
+	accepted := resumed || m.recreates()
 	switch moves := m.isCurrent(p); {
 	case moves && (accepted || m.isReverted()):
 		return spare.ResumedRelocation

@@ -13,7 +13,10 @@ type VolumeBackupSpec struct {
 	Dump      []string `json:"dump,omitempty" hcl:"dump" doc:"Command whose standard output is the backup, such as pg_dump. It runs in a ready pod that writes the volume, with the container's user and environment. No shell is used."`
 	Load      []string `json:"load,omitempty" hcl:"load" doc:"Command that reads a dump from standard input, such as pg_restore. It runs in a temporary copy of the pod that has empty volumes and no network, and must exit with an error if it cannot load everything."`
 	Container string   `json:"container,omitempty" hcl:"container" doc:"Name of the container in which dump and load run. Default: the first container that writes the volume."`
-	Timeout   Duration `json:"timeout,omitzero" hcl:"timeout" doc:"Time limit for one dump or load. Default: 6h."`
+	Timeout   Duration `json:"timeout,omitzero" hcl:"timeout" doc:"Time limit for one dump, load or replay. Default: 6h."`
+
+	Replay     []string `json:"replay,omitempty" hcl:"replay" older:"omit" doc:"Command that fills an empty volume from an archive, for a point-in-time recovery. It replaces the container's program in a temporary copy of the pod, which has a network and no other container. BERTH_REPLAY_SOURCE is NAMESPACE/VOLUME, and BERTH_REPLAY_TO is an RFC 3339 time or latest. With latest, it must fail if the archive ends well before BERTH_REPLAY_BACKUP_TIME, the time of the newest backup."`
+	ArchiveLag Duration `json:"archive_lag,omitzero" hcl:"archive_lag" older:"omit" doc:"Declares that the pods send each write to the archive within this time. A lost volume is then replayed instead of loaded, and a verification does both. Without it, replay only reads the archives of other volumes."`
 }
 
 // Dumps reports whether the backup is the output of a command. s may be nil.
@@ -31,12 +34,14 @@ func (s *VolumeBackupSpec) ContainerIn(t *PodTemplate, volume string) *Container
 }
 
 func (s *VolumeBackupSpec) check(c *checker, at *step) {
-	hasCommand := len(s.Dump) > 0 || len(s.Load) > 0
+	hasCommand := len(s.Dump) > 0 || len(s.Load) > 0 || s.Replays()
 	switch {
 	case s.Live == hasCommand:
 		c.fail(at, "Not one backup method", "Set either live = true for independent files, or dump and load for a database.")
 	case s.Live && (s.Container != "" || s.Timeout != 0):
 		c.fail(at, "Only for a dump", "container and timeout apply to the commands dump and load. Remove them.")
+	case s.ArchiveLag != 0 && !s.Replays(), s.Replays() && s.Replay[0] == "":
+		c.fail(at.to("replay"), "Missing command", "replay must name the program that restores the volume from its archive.")
 	case s.Live:
 	case len(s.Dump) == 0 || s.Dump[0] == "":
 		c.fail(at.to("dump"), "Missing command", "dump must name the program that writes the backup to standard output, as in dump = [\"pg_dump\", \"-Fc\", \"shop\"].")

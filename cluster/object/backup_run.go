@@ -199,6 +199,10 @@ type VolumeBackup struct {
 	Declared *VolumeBackupSpec `json:"declared,omitempty" older:"omit"`
 	// SkipLoad means that a trial only reads a dump, because no pod of the volume could load it.
 	SkipLoad bool `json:"skip_load,omitempty" older:"omit"`
+	// Replay takes the place of Copy in a restore. A trial restores both.
+	Replay *Replay `json:"replay,omitempty" older:"omit"`
+	// Staged is the replaced data of the volume, if one of its snapshots already has the files for the refill.
+	Staged *VolumeSource `json:"staged,omitempty" older:"omit" host:"*"`
 }
 
 // What a node does between a volume and a store.

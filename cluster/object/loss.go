@@ -101,4 +101,6 @@ type LossData struct {
 	Node   string    `json:"node"`
 	Copies int       `json:"copies"`          // that ready members of its replicated set keep on other machines
 	Backup time.Time `json:"backup,omitzero"` // the time of its newest backup
+	// ArchiveLag is the declared age of the writes that its archive may lack. It is zero without an archive.
+	ArchiveLag Duration `json:"archive_lag,omitzero" older:"omit"`
 }

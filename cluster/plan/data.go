@@ -24,6 +24,11 @@ type DataRequest struct {
 	Empty bool `json:"empty,omitempty"`
 	// To is the node for a lost volume. It may have another member of the set.
 	To string `json:"to,omitempty"`
+	// Replay restores from the archive: to the time At, or to its end if that is zero.
+	Replay bool      `json:"replay,omitempty"`
+	At     time.Time `json:"at,omitzero"`
+	// Stage lets the approval only start the tasks of VolumeData.Stages. A second approval without it replaces the data.
+	Stage bool `json:"stage,omitempty"`
 
 	// Approve is the digest of a plan. The masters carry that plan out, unless they would now make another one.
 	Approve string `json:"approve,omitempty"`
@@ -69,6 +74,16 @@ type VolumeData struct {
 	Replaces bool   `json:"replaces,omitempty"`
 	InPlace  bool   `json:"in_place,omitempty"`
 	Task     string `json:"task,omitempty"`
+	// Stages means that the backup can be restored beside the data first, which changes nothing if it fails.
+	Stages bool `json:"stages,omitempty"`
+	// Undo is the command that brings the replaced data of a replicated set back.
+	Undo string `json:"undo,omitempty"`
+	// Replay is set if the data comes from an archive instead of Backup.
+	Replay *object.Replay `json:"replay,omitempty"`
+	// OfReplaced means that Backup is from before the volume got the data of another one. OfSame means that it is a
+	// backup of the volume under any name, or of one of its replicas.
+	OfReplaced bool `json:"of_replaced,omitempty"`
+	OfSame     bool `json:"of_same,omitempty"`
 	// Node is where the data is expected, and Unplaced says why there is no such node yet.
 	Node     string `json:"node,omitempty"`
 	Unplaced string `json:"unplaced,omitempty"`

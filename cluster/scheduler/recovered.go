@@ -90,12 +90,12 @@ func (s *volumeState) restoreLimits(x *object.PersistentVolume) (out limits) {
 
 // dumpLimits keeps a volume that waits for a dump off the nodes that cannot load one.
 func (s *volumeState) dumpLimits(x *object.PersistentVolume) limits {
-	if !x.Refilling() || !x.Spec.Task.Backup.Copy.Dump {
+	if !x.Refilling() || !x.Spec.Task.Backup.NeedsPod() {
 		return nil
 	}
 	var older []string
 	for _, n := range s.allNodes() {
-		if n.Format() < object.DeclaredBackupsSince {
+		if n.Format() < x.Spec.Task.Backup.NodeFormat() {
 			older = append(older, n.Name)
 		}
 	}

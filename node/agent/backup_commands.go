@@ -29,6 +29,12 @@ type VolumeCommands interface {
 	Load(ctx context.Context, declared *object.VolumeBackupSpec, dump io.Reader, dir string) error
 }
 
+// VolumeReplays is a VolumeCommands that can also run the replay command.
+type VolumeReplays interface {
+	// Replay fills an empty directory from the archive that a task names.
+	Replay(ctx context.Context, task *object.VolumeBackup, dir string) error
+}
+
 const (
 	// loadPod is the runtime's name for the copies of pods that load dumps. No pod can have it, so the next agent
 	// removes such a copy as an orphan.
@@ -59,7 +65,16 @@ func (c volumeCommands) Dump(ctx context.Context, declared *object.VolumeBackupS
 	return commands.Dump(ctx, writer.runningID(), out)
 }
 
-func (c volumeCommands) Load(ctx context.Context, declared *object.VolumeBackupSpec, dump io.Reader, dir string) (err error) {
+func (c volumeCommands) Load(ctx context.Context, declared *object.VolumeBackupSpec, dump io.Reader, dir string) error {
+	return c.inCopy(ctx, declared, dir, false, func(commands dumps.Commands, pod dumps.Pod) error { return commands.Load(ctx, pod, dump) })
+}
+
+func (c volumeCommands) Replay(ctx context.Context, task *object.VolumeBackup, dir string) error {
+	return c.inCopy(ctx, task.Declared, dir, true, func(commands dumps.Commands, pod dumps.Pod) error { return commands.Replay(ctx, pod, task) })
+}
+
+// inCopy calls run with a copy of the volume's pod, which has dir in place of the volume.
+func (c volumeCommands) inCopy(ctx context.Context, declared *object.VolumeBackupSpec, dir string, online bool, run func(dumps.Commands, dumps.Pod) error) (err error) {
 	writer, err := c.awaitWriter(ctx, declared, func(w *worker) bool { return !w.isStopping() })
 	if err != nil {
 		return fmt.Errorf("a dump is loaded in a copy of the volume's pod, so its workload needs at least one replica: %w", err)
@@ -81,13 +96,18 @@ func (c volumeCommands) Load(ctx context.Context, declared *object.VolumeBackupS
 	if err := w.setUpCopy(writer.mount, dir); err != nil {
 		return err
 	}
+	if online {
+		if err := w.connectCopy(ctx); err != nil {
+			return err
+		}
+	}
 	pod, err := w.describeCopy(ctx, writer.c.Name)
 	if err != nil {
 		return err
 	}
 	commands := dumps.Commands{Runtime: c.a.cfg.Runtime, Declared: declared, Mask: writer.w.masker(ctx)}
 	pod.Listeners = func() ([]netip.AddrPort, error) { return c.backups.Listeners(w.namespaces.Net) }
-	return commands.Load(ctx, pod, dump)
+	return run(commands, pod)
 }
 
 // awaitWriter returns the declared container of the newest usable pod that writes the volume.
@@ -166,6 +186,15 @@ func (w *worker) setUpCopy(volume, dir string) error {
 	w.address = dumps.Address.String()
 	w.etc, err = w.a.writeEtc(w.id, w.pod, dumps.Address)
 	return err
+}
+
+// connectCopy gives the copy of a pod a network, with the policies of the original. No service leads to it.
+func (w *worker) connectCopy(ctx context.Context) error {
+	addr, err := w.attach(ctx, w.namespaces)
+	if err != nil {
+		return err
+	}
+	return w.guard(addr, false)
 }
 
 // describeCopy pulls the images of a pod's copy, and returns what is needed to run it.

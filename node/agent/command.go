@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
@@ -75,9 +74,7 @@ func (a *Agent) serveCommand(w http.ResponseWriter, r *http.Request, mustRun boo
 	}
 	id := worker.runner(name).runningID()
 	if id == "" && mustRun {
-		e := object.Errorf(object.CodeUnavailable, ref, "container %s is not running", name)
-		e.Hint = fmt.Sprintf("See: berth describe -n %s pod/%s", ref.Namespace, ref.Name)
-		fail(w, e)
+		fail(w, errNotRunning(ref, name))
 		return
 	}
 	a.mu.Lock()
@@ -91,6 +88,9 @@ func (a *Agent) serveCommand(w http.ResponseWriter, r *http.Request, mustRun boo
 	defer a.commands.Done()
 	Converse(w, r, func(ctx context.Context, c container.Command) (int, error) {
 		code, err := run(ctx, worker.runner(name), id, c)
+		if _, gone := errors.AsType[*container.NotFoundError](err); gone {
+			err = errNotRunning(ref, name)
+		}
 		var ended *container.EndedError
 		if errors.As(err, &ended) {
 			err = object.Errorf(object.CodeUnavailable, ref, "container %s ended while the command was running", name)

@@ -45,10 +45,14 @@ func (r *runner) runCommand(ctx context.Context) (outcome, bool) {
 	case <-time.After(commandTime):
 	case <-ctx.Done():
 	}
-	start := r.command
-	if start == nil {
+	if r.command == nil {
 		return outcome{code: exitNotStarted, at: now(), notStarted: "berth run has disconnected"}, ctx.Err() == nil
 	}
+	return r.runReceivedCommand(ctx)
+}
+
+func (r *runner) runReceivedCommand(ctx context.Context) (outcome, bool) {
+	start := r.command
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	start.abort = abort
@@ -74,13 +78,16 @@ func exitCodeOf(startErr error) int {
 // command has started.
 func (r *runner) startCommand(ctx context.Context, c container.Command, detach bool) (int, error) {
 	runtime, ok := r.w.a.cfg.Runtime.(attacher)
-	if !ok || !r.c.AwaitsCommand {
+	if !ok {
 		return -1, object.Errorf(object.CodeInvalid, r.w.pod.Ref(), "container %s does not wait for a command", r.c.Name)
 	}
 	start := &commandStart{command: c, done: make(chan struct{})}
 	select {
 	case r.commands <- start:
 	case <-time.After(handOverTime):
+		if !r.c.AwaitsCommand {
+			return -1, object.Errorf(object.CodeInvalid, r.w.pod.Ref(), "container %s is not waiting for a restart; while it runs, use berth exec", r.c.Name)
+		}
 		return -1, object.Errorf(object.CodeConflict, r.w.pod.Ref(), "container %s no longer waits for a command", r.c.Name)
 	case <-ctx.Done():
 		return -1, context.Cause(ctx)

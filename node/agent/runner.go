@@ -49,8 +49,9 @@ type runner struct {
 
 	releaseNext func() // of a sidecar with start_before: lets the next container start; it can be called repeatedly
 
-	commands chan *commandStart // from clients, for a container that awaits its command
-	command  *commandStart      // that is being started
+	commands  chan *commandStart // from clients, for a container that awaits its command
+	command   *commandStart      // that is being started
+	repairing bool               // the attempt runs a client's command instead of the program; see awaitRestart
 
 	// Guarded by worker.mu.
 	status   object.ContainerStatus
@@ -131,7 +132,7 @@ func (r *runner) run(ctx context.Context) bool {
 		}
 		pause := r.restart.NextBackOff()
 		r.w.log.Info("container ended; restarting it", "container", r.c.Name, "code", o.code, "oom", o.oom, "in", pause)
-		if !sleep(ctx, min(pause, pause-time.Since(o.at))) { // o.at is in the future if the clock was set back
+		if !r.awaitRestart(ctx, min(pause, pause-time.Since(o.at))) { // o.at is in the future if the clock was set back
 			return false
 		}
 	}
@@ -373,7 +374,7 @@ func (r *runner) start(ctx context.Context) (string, time.Time, bool) {
 		if started.Image != "" {
 			r.status.Image = started.Image
 		}
-		r.ready = !r.init && r.c.Readiness == nil && r.c.Startup == nil
+		r.ready = !r.init && !r.repairing && r.c.Readiness == nil && r.c.Startup == nil
 		if r.w.troubles[r.c.Name].reason == reasonUnknown {
 			delete(r.w.troubles, r.c.Name) // it runs again, and its last exit was no failure
 		}
@@ -395,7 +396,7 @@ func (r *runner) watch(ctx context.Context, id string, began time.Time) (outcome
 	defer probes.Wait()
 	defer cancel()
 	sick := make(chan string, 2)
-	if !r.init {
+	if !r.init && !r.repairing {
 		probes.Go(func() { r.probe(probing, id, sick) })
 	}
 	probes.Go(func() {

@@ -78,7 +78,7 @@ func (s *Storage) Fetch(ctx context.Context, v *object.VolumeSource, t *object.V
 		}
 		fetchInto := func(ctx context.Context, dir string) error { return fetch(ctx, filepath.Join(dir, "data")) }
 		err = requireRoom(scratch, t.Backup.Copy.Size)
-		if err == nil && t.Backup.Copy.Dump { // a container writes the files, and has to follow its own links
+		if err == nil && t.Backup.NeedsPod() { // a container writes the files, and has to follow its own links
 			err = whileRoom(ctx, scratch, func(ctx context.Context) error {
 				return whileAnswering(scratch, step, func() error { return fetchInto(ctx, scratch) })
 			})

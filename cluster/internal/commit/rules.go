@@ -98,7 +98,7 @@ var rules = []rule{
 	{"forecast", onChanges, (*Committer).checkForecast},
 	{"outcome", onChanges, (*Committer).checkOutcome},
 	// It comes last, because it may wait for heartbeats.
-	{"drains", onChanges, (*Committer).checkDrains},
+	{"drains", onChanges, (*Committer).checkOutages},
 }
 
 // pure returns the check for a rule of package admission.

@@ -61,7 +61,9 @@ func (s *Sources) choose(x *object.PersistentVolume, r *plan.DataRequest, named 
 		}
 		switch {
 		case y == x && named.exists():
-			if c.prefer(named); r.From.IsZero() && named.backup != nil && named.version.Origin != "" && !named.backup.HasDataOf(x) {
+			c.prefer(named)
+			hasItsName := r.From.IsZero() && named.backup != nil && named.backup.Volume == x.Ref()
+			if hasItsName && named.version.Origin != "" && !named.backup.HasDataOf(x) {
 				c.waits = "this backup is of another volume that had the same name"
 			}
 		case y == x && r != nil && r.Empty:

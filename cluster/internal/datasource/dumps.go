@@ -37,6 +37,9 @@ func (d *Decision) passDumpsToFirst(seed int) int {
 func (d *Decision) checkLoaders() error {
 	for _, c := range d.choices {
 		x := c.volume
+		if d.replayOf(c) != nil && d.s.hasData(x) && d.s.node(x.Spec.Node).Format() < object.ReplaySince {
+			return refusal(x, "is on "+x.Spec.Node+", whose release of Berth cannot replay an archive", "Upgrade that node, or choose a backup with --id.")
+		}
 		if c.loadsDump() && d.s.hasData(x) && d.s.node(x.Spec.Node).Format() < object.DeclaredBackupsSince {
 			return refusal(x, "is on "+x.Spec.Node+", whose release of Berth cannot load a dump", "Upgrade that node, or choose a backup of files with --id.")
 		}
@@ -44,5 +47,7 @@ func (d *Decision) checkLoaders() error {
 	return nil
 }
 
-// LoadsDump reports whether the decision restores a dump, which runs the load command that is stored with it.
-func (d *Decision) LoadsDump() bool { return slices.ContainsFunc(d.choices, (*choice).loadsDump) }
+// RunsCommands reports whether the decision runs a replay command, or the load command that is stored with a dump.
+func (d *Decision) RunsCommands() bool {
+	return slices.ContainsFunc(d.choices, func(c *choice) bool { return d.transferOf(c).NeedsPod() })
+}

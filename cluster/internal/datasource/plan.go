@@ -21,6 +21,9 @@ func Describe(decisions ...*Decision) plan.Data {
 			if c.from.exists() {
 				sources = append(sources, c.from.String())
 			}
+			if out.Replay != nil {
+				sources = append(sources, object.Digest(out.Replay))
+			}
 			if out.Unconfirmed != "" {
 				sources = append(sources, out.Unconfirmed)
 			}
@@ -34,6 +37,7 @@ func (d *Decision) describe(c *choice) plan.VolumeData {
 	x := c.volume
 	out := plan.VolumeData{Volume: x.Ref(), From: plan.FromUnknown, Backup: c.from.backup, Time: c.from.time, Waits: d.waits(c), Replaces: d.s.hasData(x), InPlace: d.InPlace() != nil}
 	out.Unconfirmed = d.unconfirmed(c)
+	out.Stages, out.Undo, out.Replay = d.canStage(c), d.undo(c), d.replayOf(c)
 	if out.Replaces {
 		out.Node = x.Spec.Node
 	}
@@ -44,6 +48,7 @@ func (d *Decision) describe(c *choice) plan.VolumeData {
 		out.From = plan.FromNothing
 	case c.from.backup != nil:
 		out.From = plan.FromBackup
+		out.OfReplaced, out.OfSame = d.s.isOfReplacedData(c.from.backup, x), d.s.isOfSameData(c.from.backup, x)
 	case c.from.disk != nil:
 		out.From, out.Disk, out.Node = plan.FromDisk, c.from.disk.Ref(), c.from.disk.Spec.Node
 	}

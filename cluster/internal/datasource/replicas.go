@@ -21,7 +21,7 @@ func (d *Decision) replicate(x *object.PersistentVolume, named source) {
 		d.choices[0].waits = name + " may have newer data, and the set has yet to create its member"
 		return
 	}
-	if named.exists() && (d.request.From != object.Ref{} || d.request.ID != "" || named.disk != nil) {
+	if named.exists() && (d.request.From != object.Ref{} || d.request.ID != "" || d.request.Replay || named.disk != nil) {
 		seed = x.Spec.Member
 	}
 	d.setAsideOtherHistories()
@@ -139,7 +139,7 @@ func (d *Decision) newestMember() (member int, newest source) {
 			}
 			return 3
 		}
-		return cmp.Or(cmp.Compare(rank(a, of), rank(b, other)), a.time.Compare(b.time))
+		return cmp.Or(cmp.Compare(rank(a, of), rank(b, other)), a.lastCurrent().Compare(b.lastCurrent()))
 	}
 	oldest := map[int]source{}
 	for _, c := range d.choices {

@@ -23,7 +23,7 @@ func (e *UnreadError) Error() string { return e.Err.Error() }
 
 // Choose returns the decision that a user asks for.
 func (s *Sources) Choose(x *object.PersistentVolume, r *plan.DataRequest) (*Decision, error) {
-	if err := s.checkRequest(x, r); err != nil {
+	if err := cmp.Or(s.checkRequest(x, r), s.checkReplay(x, r)); err != nil {
 		return nil, err
 	}
 	x, named, err := s.named(x, r)
@@ -83,6 +83,7 @@ func (s *Sources) named(x *object.PersistentVolume, r *plan.DataRequest) (*objec
 	of, _ := state.Find[*object.PersistentVolume](s.v, name)
 	lost := x.Spec.Restoration != nil && !s.hasData(x) || isMissing(x) && HasReplicas(s.v, x)
 	switch {
+	case r.Replay:
 	case r.Empty, lost && name == x.Ref() && r.ID+r.Store == "" && (!r.Set || s.needsNoCommonRun(x)):
 		return x, source{}, nil
 	case of != nil && of != x && r.ID+r.Store == "" && s.isSpare(of):
@@ -97,6 +98,11 @@ func (s *Sources) named(x *object.PersistentVolume, r *plan.DataRequest) (*objec
 					copies, owners[c.ID] = append(copies, c), y
 				}
 			}
+		}
+	}
+	if of != nil && !r.From.IsZero() { // only the primary may have been dumped
+		for _, y := range s.sameData(of) {
+			copies = append(copies, slices.DeleteFunc(s.listed(y.Ref(), y), func(c object.BackupCopy) bool { return !c.Dump })...)
 		}
 	}
 	selects := func(b *object.Backup) bool {
@@ -115,9 +121,23 @@ func (s *Sources) named(x *object.PersistentVolume, r *plan.DataRequest) (*objec
 		}
 	}
 	slices.SortFunc(copies, byTime)
+	if of != nil && r.ID == "" && r.Store == "" {
+		restored := s.lastRestored(of)
+		isOutdated := slices.ContainsFunc(copies, func(c object.BackupCopy) bool { return !precedes(&c, restored) })
+		if restored.exists() && !isOutdated && !s.isForeign(restored.backup, x) && s.unconfirmedBackup(x, restored.backup) == "" {
+			return x, restored, nil
+		}
+	}
+	copies = madeBefore(copies, r)
 	switch copies = slices.CompactFunc(copies, func(a, b object.BackupCopy) bool { return a.ID == b.ID }); {
 	case len(copies) == 0 && r.Store != "":
 		return nil, source{}, noBackup(name, strings.TrimSpace(r.ID+" in the store of a backup block named "+brief.Quote(r.Store)), false)
+	case len(copies) == 0 && s.isServedApart(name.Namespace, x.Namespace):
+		return nil, source{}, refusal(x, "cannot get a backup of "+name.String()+", because no backup block covers both namespaces",
+			`Add "`+x.Namespace+`/*" to the volumes of the backup block that saves the source, and apply it.`)
+	case len(copies) == 0 && r.Replay:
+		return nil, source{}, &object.Error{Code: object.CodeNotFound, Ref: name, Message: "has no backup, without which Berth does not read its archive",
+			Hint: "Check the name, or run berth backup run first. The archive then still reaches back before that backup."}
 	case len(copies) == 0:
 		return nil, source{}, noBackup(name, r.ID, r.ID == "" && of == x && isMissing(x))
 	case len(copies) > 1 && r.ID != "":
@@ -135,6 +155,17 @@ func (s *Sources) named(x *object.PersistentVolume, r *plan.DataRequest) (*objec
 		}
 	}
 	return x, ofBackup(newest), nil
+}
+
+// isServedApart reports whether backups serve the namespace of a source, but none of them serves that of the target.
+func (s *Sources) isServedApart(from, to string) (apart bool) {
+	for b := range state.All[*object.Backup](s.v, object.KindBackup) {
+		if b.Serves(from) && b.Serves(to) {
+			return false
+		}
+		apart = apart || b.Serves(from)
+	}
+	return apart
 }
 
 // needsNoCommonRun reports whether the set of a lost volume would lose data by returning to one run of a backup: its

@@ -29,9 +29,18 @@ type source struct {
 	disk    *object.PersistentVolume
 	version object.DataVersion
 	time    time.Time // of its last writes; zero for a disk that is current
+	since   time.Time // when it was restored, if the present data began with it
 }
 
 func (s source) exists() bool { return s.backup != nil || s.disk != nil }
+
+// lastCurrent returns when the volume last had exactly this data.
+func (s source) lastCurrent() time.Time {
+	if s.since.After(s.time) {
+		return s.since
+	}
+	return s.time
+}
 
 func (s source) isCurrent() bool { return s.disk != nil && s.time.IsZero() }
 
@@ -164,7 +173,7 @@ func (s *Sources) backupsOf(x *object.PersistentVolume) (own []source, namesake 
 		case c.HasDataOf(x):
 			own = append(own, found)
 		case c.Volume == x.Ref() && c.Time.Before(x.CreatedAt) && (last == nil || c.ID != last.ID): // of an earlier volume
-		case c.Of.Origin != "":
+		case c.Of.Origin != "" && c.IsOf(x.Ref(), x):
 			namesake = found
 		default:
 			found.version = s.guessVersion(x, listed, i)
@@ -177,6 +186,7 @@ func (s *Sources) backupsOf(x *object.PersistentVolume) (own []source, namesake 
 			first = ofBackup(listed[i]) // the store may have moved
 		}
 		first.version = object.DataVersion{Restored: known.Restored, Epoch: -1}
+		first.since = known.Restored
 		own = append(own, first)
 	}
 	return own, namesake

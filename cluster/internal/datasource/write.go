@@ -48,7 +48,7 @@ func (d *Decision) write(c *object.Changeset) {
 		if !chosen.rejoin {
 			born = max(born, x.Spec.Member+1)
 		}
-		state.Tell(v, c, x.Ref(), object.EventSpec{Level: "info", Reason: "source_chosen", Message: chosen.String(), Source: c.Author, Last: d.s.now})
+		state.Tell(v, c, x.Ref(), object.EventSpec{Level: "info", Reason: "source_chosen", Message: d.event(chosen), Source: c.Author, Last: d.s.now})
 	}
 	// A node may be reporting newer data, or a survivor may just have been lost.
 	c.Expect = append(c.Expect, object.Expectation{Ref: object.Ref{Kind: object.KindVolume}, Version: v.Index()})
@@ -63,6 +63,17 @@ func (d *Decision) createMembers(c *object.Changeset, born int) {
 		status.Born = min(born, set.Replicas())
 		c.SetStatus(set, &status)
 	}
+}
+
+func (d *Decision) event(c *choice) string {
+	text := c.String()
+	if replay := d.replayOf(c); replay != nil {
+		text = "is restored from the archive of " + replay.Source.Name
+	}
+	if undo := d.undo(c); undo != "" {
+		text += "; to undo the restore: " + undo
+	}
+	return text
 }
 
 func (c *choice) String() string {
@@ -123,11 +134,18 @@ func (d *Decision) restored(c *choice) *object.PersistentVolume {
 	switch {
 	case c.from.backup != nil:
 		source.Rejoin, after.Spec.Task = false, after.RefillTask(*c.from.backup, s.now)
-		if s.isOwn(c.from.backup, x) {
-			after.Status.Backup = c.from.backup
+		after.Spec.Task.Backup.Replay = d.replayOf(c)
+		if d.isStaged(c) {
+			after.Spec.Task.Backup.Staged = &x.Spec.Source
 		}
+		after.Status.Backup = s.shownAfter(c.from.backup, x)
 	case c.from.disk == nil:
 		source.Rejoin, after.Status.InUse = c.rejoin, time.Time{}
+		for _, seed := range d.choices {
+			if c.rejoin && seed.loadsDump() && seed.volume.Spec.As == x.Spec.As {
+				after.Status.Backup = s.shownAfter(seed.from.backup, x)
+			}
+		}
 	}
 	return after
 }
@@ -148,9 +166,7 @@ func RestoredInPlace(v *state.Snapshot, x *object.PersistentVolume, snapshot str
 	spec.Source.Epoch, spec.Source.Restored, spec.Restoration = lost.Epoch+1, nextHistory(lost, now.UTC()), nil
 	if saved := spec.Fetched; saved != nil && plan.SnapshotOf(saved) == snapshot {
 		spec.Restoration, spec.Fetched = &object.Restoration{Lost: lost, Backup: saved}, nil
-		if (&Sources{v: v}).isOwn(saved, x) {
-			after.Status.Backup = saved
-		}
+		after.Status.Backup = (&Sources{v: v}).shownAfter(saved, x)
 	}
 	if x.Moving() { // it has waited for the restore, and has the former version in both locations
 		move := *spec.Move
@@ -158,11 +174,6 @@ func RestoredInPlace(v *state.Snapshot, x *object.PersistentVolume, snapshot str
 		spec.Move = &move
 	}
 	return after
-}
-
-// isOwn reports whether this cluster has made a backup of a volume.
-func (s *Sources) isOwn(c *object.BackupCopy, x *object.PersistentVolume) bool {
-	return c.IsOf(x.Ref(), x) && !s.isForeign(c, x)
 }
 
 func (s *Sources) isForeign(c *object.BackupCopy, x *object.PersistentVolume) bool {

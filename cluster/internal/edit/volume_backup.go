@@ -58,13 +58,15 @@ func (ed Editor) restoreBackup(v *state.Snapshot, before, after *object.Persiste
 }
 
 // Fetch adds the task that downloads a backup which the masters have chosen for a volume, and returns its ID.
-func Fetch(v *state.Snapshot, c *object.Changeset, volume object.Ref, saved *object.BackupCopy) (string, error) {
-	x, _ := state.Find[*object.PersistentVolume](v, volume)
+func Fetch(v *state.Snapshot, c *object.Changeset, planned *plan.VolumeData) (string, error) {
+	x, _ := state.Find[*object.PersistentVolume](v, planned.Volume)
+	saved := planned.Backup
 	after := x.Clone().(*object.PersistentVolume)
 	asked := &object.VolumeTask{Do: object.VolumeFetch, Snapshot: plan.SnapshotOf(saved), Backup: &object.VolumeBackup{Copy: *saved}}
 	if err := setFetch(v.BackupWith(saved.Store, x.Namespace), x, after, asked, c.Time); err != nil {
 		return "", err
 	}
+	after.Spec.Task.Backup.Replay = planned.Replay
 	c.Update(x, after)
 	return after.Spec.Task.ID, nil
 }

@@ -33,7 +33,7 @@ func TestRestoreInPlaceBeginsAHistory(t *testing.T) {
 			}
 			good, corrupt := saved("a", 1), saved("b", 2)
 			c := object.Changeset{Time: midnight.Add(3 * time.Hour)}
-			if _, err := edit.Fetch(w.store.Snapshot(), &c, first.Ref(), &good); err != nil {
+			if _, err := edit.Fetch(w.store.Snapshot(), &c, &plan.VolumeData{Volume: first.Ref(), Backup: &good}); err != nil {
 				t.Fatal(err)
 			}
 			c.SetStatus(volume(), &object.PersistentVolumeStatus{Backup: &corrupt})

@@ -29,7 +29,7 @@ func RestoreLines(x *plan.VolumeData, approving bool, now time.Time) (lines []st
 	source, lost := restoreSource(x, now)
 	add("Source", source)
 	if x.Replaces && !x.InPlace {
-		lost += "; its pods stop now, and berth volume list shows how long the replaced data is kept"
+		lost += "; its pods restart, and berth volume list shows how long the replaced data is kept"
 	}
 	add("Lost", lost)
 	for _, other := range x.Others {
@@ -42,6 +42,9 @@ func RestoreLines(x *plan.VolumeData, approving bool, now time.Time) (lines []st
 		add("Node", "none yet: "+x.Unplaced)
 	default:
 		add("Node", "that of its next pod")
+	}
+	if (x.InPlace || x.Stages) && x.OfSame && x.Backup.Dump {
+		add("Warning", "writes are confirmed until the data is exchanged, and are lost too. To stop their clients first: berth scale -n "+x.Volume.Namespace+" WORKLOAD=0")
 	}
 	if IsBehindMembers(x) {
 		add("Warning", "the other members keep data that may be newer: "+phrase.Names(x.Survivors)+". If they hold copies of the same data, first set replicated = true in the stateful_set.")
@@ -64,7 +67,9 @@ func restoreSource(x *plan.VolumeData, now time.Time) (source, lost string) {
 	when := fmt.Sprintf("%s (%s ago)", x.Time.UTC().Format("2006-01-02 15:04:05 MST"), phrase.Age(x.Time, now))
 	since := "all writes since " + when
 	switch {
-	case x.Backup != nil && x.Replaces && x.Backup.Volume != x.Volume:
+	case x.Replay != nil:
+		return replaySource(x, now)
+	case x.OfReplaced, x.Backup != nil && x.Replaces && x.Backup.Volume != x.Volume && !x.OfSame:
 		return backupSource(x), "all of its current data, which is replaced by the source's data of " + when
 	case x.Backup != nil:
 		return backupSource(x), since
@@ -80,6 +85,23 @@ func restoreSource(x *plan.VolumeData, now time.Time) (source, lost string) {
 		return "none; it starts empty", "all of its data"
 	}
 	return "none is known", "all of its data, unless a node or a store turns out to have it"
+}
+
+func replaySource(x *plan.VolumeData, now time.Time) (source, lost string) {
+	from, to := x.Replay.Source, x.Replay.To
+	when := "its end"
+	lost = "the writes that have not reached the archive"
+	if !to.IsZero() {
+		when = to.UTC().Format("2006-01-02 15:04:05.999 MST")
+		if _, offset := now.Zone(); offset != 0 {
+			when += ", which is " + to.In(now.Location()).Format("2006-01-02 15:04:05 MST")
+		}
+		lost = fmt.Sprintf("all writes since then (%s ago)", phrase.Age(to, now))
+	}
+	if x.Replaces && !x.OfSame && from != x.Volume {
+		lost = "all of its current data; " + from.Address() + " is unchanged"
+	}
+	return fmt.Sprintf("the archive of %s/%s, up to %s", from.Namespace, from.Address(), when), lost
 }
 
 // backupSource describes the backup that a volume gets, with its namespace if that is another one.

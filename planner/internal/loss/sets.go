@@ -165,7 +165,7 @@ func (s *scenario) dataRemedy(w object.Ref) string {
 	case s.survivors(set) > 0:
 		return "Let the clients of " + w.Address() + " use a service with a role, instead of one member."
 	}
-	return "Replicate " + w.Address() + " across machines, as berth init --with postgresql-replicated does for PostgreSQL."
+	return "Replicate " + w.Address() + " across machines, as members = 3 does in the PostgreSQL module."
 }
 
 // dataAtRisk returns the volumes on the lost disks.
@@ -178,6 +178,10 @@ func (s *scenario) dataAtRisk() (data []object.LossData) {
 			d := object.LossData{Volume: x.Ref(), Node: node, Copies: s.copiesOf(x)}
 			if saved := x.NewestBackup(); saved != nil {
 				d.Backup = saved.Time
+				if set, _ := s.State.Get(x.Spec.Of); x.DeclaredBackup(set).Archives() {
+					d.ArchiveLag = x.DeclaredBackup(set).ArchiveLag
+					s.assume(x.Ref(), "The archive of a volume works as declared, which berth backup verify tests.")
+				}
 			}
 			data = append(data, d)
 		}

@@ -4,6 +4,7 @@ package overlay
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"sync"
 
@@ -84,6 +85,7 @@ func (o State) Selector() func(namespace string, selector map[string]string) []o
 	})
 	withLabel := map[string]map[[2]string][]object.Workload{}
 	return func(namespace string, selector map[string]string) []object.Workload {
+		selector = WithoutMember(selector)
 		fewest, index := inNamespace()[namespace], withLabel[namespace]
 		if index == nil {
 			index = map[[2]string][]object.Workload{}
@@ -101,6 +103,15 @@ func (o State) Selector() func(namespace string, selector map[string]string) []o
 		}
 		return slices.DeleteFunc(slices.Clone(fewest), func(w object.Workload) bool { return !object.HasLabels(controller.PodLabels(w), selector) })
 	}
+}
+
+// WithoutMember turns the selector of a set's member into that of its workload, whose labels have no index.
+func WithoutMember(selector map[string]string) map[string]string {
+	if _, ofMember := selector[object.LabelIndex]; ofMember {
+		selector = maps.Clone(selector)
+		delete(selector, object.LabelIndex)
+	}
+	return selector
 }
 
 // Mounters returns a function that finds the workloads which mount a volume, with an index like that of Selector.

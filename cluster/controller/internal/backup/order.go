@@ -18,10 +18,15 @@ func (r *reconciler) nextVolume(last object.Ref) (object.Ref, bool) {
 			if hadTurn || !r.saves(x) {
 				continue
 			}
+			if run.Step == object.BackupVolumes {
+				x = r.savedInPlaceOf(x)
+			}
 			if run.Step != object.BackupVolumes || !volume.WrittenByPrimary(r.State, x) {
 				return x.Ref(), true
 			}
-			run.Deferred = append(slices.Clip(run.Deferred), x.Ref())
+			if !slices.Contains(run.Deferred, x.Ref()) {
+				run.Deferred = append(slices.Clip(run.Deferred), x.Ref())
+			}
 		}
 	}
 	run.InDeferred = len(run.Deferred) > 0

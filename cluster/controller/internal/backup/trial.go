@@ -38,6 +38,7 @@ func (r *reconciler) try(x *object.PersistentVolume) (over bool) {
 		run.Fail(fmt.Sprintf("%s cannot be restored: %s", x.Ref(), strings.TrimPrefix(data.Trouble, object.VolumeTrial+" failed: ")))
 	case done:
 		skip("the store has no backup of it yet")
+	case run.Task == "" && x.SharedBackup() != nil && r.copiesFromOthers(x): // the first member loads that dump
 	case why != "":
 		skip(why)
 		if x.HasTask() && x.Spec.Task.ID == run.Task {
@@ -45,7 +46,8 @@ func (r *reconciler) try(x *object.PersistentVolume) (over bool) {
 			after.Spec.Task = nil
 			r.Changes.Update(x, after)
 		}
-	case n.Format() < object.TrialsSince, hasDump(x) && n.Format() < object.DeclaredBackupsSince:
+	case n.Format() < object.TrialsSince, hasDump(x) && n.Format() < object.DeclaredBackupsSince,
+		volume.DeclaredBackup(r.State, x).Archives() && n.Format() < object.ReplaySince:
 		skip("its node " + n.Name + " runs an older release of Berth")
 	case x.HasTask() && x.Spec.Task.ID == run.Task:
 		r.WakeIn(reconcile.RetryDelay) // to notice a lost node
@@ -89,6 +91,12 @@ func (r *reconciler) giveTrial(x *object.PersistentVolume) {
 	b.SkipLoad = node == "" || r.copiesFromOthers(x)
 	if !b.SkipLoad {
 		after.Spec.Node = node
+	}
+	if shared := x.SharedBackup(); shared != nil && shared.Store == r.backup.Spec.Store() {
+		b.Copy = *shared
+	}
+	if !b.SkipLoad && b.Declared.Archives() {
+		b.Replay = &object.Replay{Source: x.ArchiveName()}
 	}
 	r.SetReason("%s is restored for a trial", x.Ref())
 	r.Changes.Update(x, after)

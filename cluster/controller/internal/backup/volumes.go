@@ -129,7 +129,7 @@ func (r *reconciler) giveTask(x *object.PersistentVolume, early *object.BackupCo
 	} else {
 		t.Live = true
 		b.Early = b.Declared == nil && (!x.Status.Data.Live || r.hasOnlyRuns(x))
-		if last := x.Status.Backup; last != nil && last.Store == r.backup.Spec.Store() {
+		if last := x.Status.Backup; last != nil && last.Store == r.backup.Spec.Store() && x.SharedBackup() == nil {
 			b.Copy = *last
 		}
 	}
@@ -156,10 +156,16 @@ func (r *reconciler) record(x *object.PersistentVolume) {
 	run.Saved, run.Size, run.Added = run.Saved+1, run.Size+saved.Size, run.Added+saved.Added
 	saved.Volume, saved.Store, saved.Of, saved.Unready = x.Ref(), r.backup.Spec.Store(), x.BackupVersion(), x.Spec.Task.Backup.Unready
 	saved.Dump = x.Spec.Task.Backup.Declared.Dumps()
-	after := x.Clone().(*object.PersistentVolume)
-	after.Status.Backup = &saved
 	r.SetReason("%s has been saved", x.Ref())
-	r.Changes.UpdateStatus(x, after)
+	covered := []*object.PersistentVolume{x}
+	if saved.Dump && run.InDeferred {
+		covered = append(covered, r.sharingDumps(x)...)
+	}
+	for _, y := range covered {
+		after := y.Clone().(*object.PersistentVolume)
+		after.Status.Backup = &saved
+		r.Changes.UpdateStatus(y, after)
+	}
 }
 
 // fail ends the turn of a volume without a backup. The controller of volumes then withdraws an unfinished task.

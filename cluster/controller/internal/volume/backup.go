@@ -38,11 +38,11 @@ func (s *reconciler) followBackup() {
 			s.SetReason("no backup waits for %s", s.x.Name)
 			s.spec.Task = nil
 		}
-	case t.Do == object.VolumeFetch && t.Backup.Copy.Dump && !t.Granted:
+	case t.Do == object.VolumeFetch && t.Backup.NeedsPod() && !t.Granted:
 		s.prepareLoad()
 	case t.Backup.Refill:
 		lacksPod := false
-		if t.Backup.Copy.Dump {
+		if t.Backup.NeedsPod() {
 			s.prepareLoad()
 			s.WakeIn(reconcile.RetryDelay) // to notice a pod, or a corrected load command
 			lacksPod = s.spec.Source.Remote && CommandNode(s.State, s.x, false) == ""

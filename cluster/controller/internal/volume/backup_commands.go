@@ -17,9 +17,13 @@ func DeclaredBackup(v *state.Snapshot, x *object.PersistentVolume) *object.Volum
 // is responsible for the volume, and can return another one only for network storage. A dump needs a ready pod.
 func CommandNode(v *state.Snapshot, x *object.PersistentVolume, needsReady bool) (node string) {
 	declared := DeclaredBackup(v, x)
+	format := object.DeclaredBackupsSince
+	if t := x.BackupTask(); t != nil {
+		format = max(format, t.Backup.NodeFormat())
+	}
 	for _, p := range Writers(v, x) {
 		n, bound := state.Find[*object.Node](v, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
-		capable := bound && n.Status.Condition != object.NodeLost && n.Format() >= object.DeclaredBackupsSince
+		capable := bound && n.Status.Condition != object.NodeLost && n.Format() >= format
 		stays := !p.IsRun() && !p.Spec.Stop && !x.Replaces(p)
 		switch {
 		case !capable || !stays, needsReady && !p.Status.Ready:

@@ -107,6 +107,9 @@ func (c *WhyCmd) whyPod(s *cli.Session, cl *client.Client, around surroundings, 
 	if pod.Status.Message != "" {
 		fmt.Fprintf(s.Stdout, "%s is %s: %s\n\n", ref, view.PodStatus(pod), pod.Status.Message)
 	}
+	if text := repairAdvice(pod); text != "" {
+		fmt.Fprintf(s.Stdout, "%s\n\n", text)
+	}
 	if text := lookup.AwaitedNode(s, cl, pod); text != "" {
 		fmt.Fprintf(s.Stdout, "%s\n\n", text)
 	}
@@ -117,6 +120,16 @@ func (c *WhyCmd) whyPod(s *cli.Session, cl *client.Client, around surroundings, 
 		fmt.Fprintf(s.Stdout, "%s\n\n", text)
 	}
 	return planview.Explanation(s.Stdout, &why, s.Style(s.Stdout))
+}
+
+// repairAdvice returns how to reach the volumes of the first pod that has some and keeps crashing, or "".
+func repairAdvice(pods ...*object.Pod) string {
+	for _, p := range pods {
+		if p.Status.Reason == object.ReasonCrashLoop && len(p.Spec.Volumes) > 0 {
+			return fmt.Sprintf("If a file on a volume is the cause, repair it with: berth run -it -n %s pod/%s -- sh", p.Namespace, p.Name)
+		}
+	}
+	return ""
 }
 
 // whyVolume prints where a volume's data is, which pods use it, and what keeps others from it.
@@ -164,6 +177,9 @@ func whyRollout(s *cli.Session, cl *client.Client, around surroundings, describe
 	now, style := time.Now(), s.Style(s.Stdout)
 	if err := view.RolloutWhy(s.Stdout, w, d.Pods, now, style); err != nil {
 		return err
+	}
+	if text := repairAdvice(d.Pods...); text != "" {
+		fmt.Fprintf(s.Stdout, "\n%s\n", text)
 	}
 	printDisruptions(s, cl, around, d.Pods)
 	explain := func(pod object.Ref) (object.Explanation, error) { return cl.Why(s.Ctx, pod) }

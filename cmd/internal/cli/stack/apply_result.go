@@ -115,6 +115,7 @@ func reportResult(s *cli.Session, r applyResult, f ApplyFlags) error {
 		err = s.JSON(r)
 	} else {
 		err = printResult(s, r)
+		noteKeptData(s, r.client, r)
 		noteCertificates(s, r)
 		err = errors.Join(err, printSites(s, r.Sites))
 	}

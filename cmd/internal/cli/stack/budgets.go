@@ -9,6 +9,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/lookup"
 	"github.com/berthdev/berth/cmd/internal/view/planview"
@@ -18,6 +19,9 @@ import (
 // ending, unless the request accepts that.
 func blockedError(r *object.ApplyRequest) error {
 	p := &r.Plan
+	if shrinksTooFar(p) && !r.AllowOutage {
+		return &object.Error{Code: object.CodeGuard, Message: "the plan removes the primary or the majority of a replicated set", Hint: "To accept an outage, pass --allow-outage."}
+	}
 	if !planview.IsBlocked(p) || r.AllowOutage {
 		return nil
 	}
@@ -31,6 +35,15 @@ func blockedError(r *object.ApplyRequest) error {
 		e.Hint += " To start the drain anyway, without moving volumes: berth node drain " + o.On[0].Name + " --allow-outage"
 	}
 	return e
+}
+
+func shrinksTooFar(p *object.Plan) bool {
+	return slices.ContainsFunc(p.Warnings, func(d object.Diagnostic) bool { return d.Summary == plan.SummaryShrinkOutage })
+}
+
+// ShrinkFlag accepts the outage of a scale-down.
+type ShrinkFlag struct {
+	AllowOutage bool `group:"emergencies" help:"Accept a plan that removes the primary or the majority of a replicated set."`
 }
 
 // budgetPause is the time between two looks at the disruption budgets that a drain may wait for.

@@ -27,7 +27,7 @@ type PlanStackCmd struct {
 	DataFlags
 	BuildFlags
 	MachineFlags
-	AllowOutage bool `group:"emergencies" help:"Do not exit with 5 if a plan of machines causes an outage. To apply the saved plan, pass this flag again."`
+	AllowOutage bool `group:"emergencies" help:"Do not exit with 5 if a plan of machines or a scale-down causes an outage. To apply the saved plan, pass this flag again."`
 	Build       bool `group:"images" help:"Build the missing images of image blocks. With --out FILE, save them to FILE.images."`
 	Destroy     bool `group:"destroy" help:"Plan the destruction of all objects in the stack."`
 
@@ -37,6 +37,7 @@ type PlanStackCmd struct {
 // Run makes and prints a plan. If some pods fit on no node the exit code is 6.
 func (c *PlanStackCmd) Run(s *cli.Session) error {
 	format := c.Chosen()
+	c.allowOutage = c.AllowOutage
 	data, err := c.choice(c.Destroy)
 	if err != nil {
 		return err
@@ -121,7 +122,7 @@ func deliver(s *cli.Session, p *object.Plan, o PlanOutput) error {
 		return cli.ExitCode(cli.ExitPolicy)
 	case len(p.Forecast.Unplaced) > 0:
 		return cli.ExitCode(cli.ExitUnplaceable)
-	case planview.IsBlocked(p) && (!o.allowOutage || len(p.Forecast.Blocked) > 0):
+	case planview.IsBlocked(p) && (!o.allowOutage || len(p.Forecast.Blocked) > 0), shrinksTooFar(p) && !o.allowOutage:
 		return cli.ExitCode(cli.ExitPolicy)
 	case p.Forecast.Outcome == planner.OutcomeFailed:
 		return cli.ExitCode(cli.ExitFailed)

@@ -98,6 +98,7 @@ type RollbackCmd struct {
 	AutoApprove bool `help:"Skip the interactive approval."`
 	RollbackFlags
 	AllowFlags
+	ShrinkFlag
 	GuardFlags
 	lookup.PinFlag
 }
@@ -114,7 +115,7 @@ func (c *RollbackCmd) prepare(s *cli.Session) (*applyJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p}, show: true}
+	job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, AllowOutage: c.AllowOutage}, show: true}
 	if !c.AutoApprove {
 		job.question, job.detail = question, "This includes config maps, secrets and services."
 	}

@@ -65,6 +65,7 @@ type PlanScaleCmd struct {
 	ExplainFlag
 	GuardFlags
 	PlanOutput
+	ShrinkFlag
 }
 
 // Run plans what berth scale does.
@@ -77,6 +78,7 @@ func (c *PlanScaleCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
+	c.allowOutage = c.AllowOutage
 	return planOperation(s, cl, o, c.PlanOutput, c.options(c.GuardFlags, lookup.PinFlag{}, c.ExplainFlag))
 }
 
@@ -86,6 +88,7 @@ type ScaleCmd struct {
 	ApplyFlags
 	AutoApprove bool `help:"Skip the interactive approval."`
 	AllowFlags
+	ShrinkFlag
 	GuardFlags
 }
 
@@ -114,7 +117,7 @@ func (c *ScaleCmd) prepare(s *cli.Session) (*applyJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p}, show: true}
+	job := &applyJob{client: cl, request: object.ApplyRequest{Plan: *p, AllowOutage: c.AllowOutage}, show: true}
 	if !c.AutoApprove {
 		job.question, job.detail = "Do you want to scale these workloads?", "Berth will perform the actions described above."
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,7 @@ type BackupRestoreCmd struct {
 	Set   bool   `help:"Restore all volumes of the volume's stateful set together. A replicated set is always restored as a whole."`
 	Empty bool   `group:"emergencies" help:"Start a lost volume without its data, or let a member of a replicated set copy from the others again."`
 	To    string `placeholder:"NODE" help:"Restore a lost volume on this node, even if another member of its set is there."`
+	ReplayFlags
 	OutageFlag
 	AutoApprove bool            `help:"Skip the interactive approval."`
 	Timeout     object.Duration `default:"24h" placeholder:"DURATION" help:"Maximum time to wait."`
@@ -32,7 +34,7 @@ type BackupRestoreCmd struct {
 // Help returns the details for --help.
 func (BackupRestoreCmd) Help() string {
 	return "The command shows a plan first. For a volume that has lost its data, it chooses the newest source on any node or in any store. " +
-		"If the volume has data, its node first downloads the backup while the pods keep running. They are then stopped, the data is replaced, and they start again. The former data is kept as a snapshot. " +
+		"If the volume has data, its node first restores the backup beside it while the pods keep running. They are then stopped, the data is replaced, and they start again. The former data is kept, and the command prints how to return to it. " +
 		"To restore the state of the cluster, use berth cluster recover."
 }
 
@@ -50,24 +52,41 @@ func (c *BackupRestoreCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
+	if err := c.addTo(s, cl, &request, x.Spec.Stack); err != nil {
+		return err
+	}
 	t := &volumeTask{s: s, cl: cl, out: s.Stdout, timeout: c.Timeout.D(), allowOutage: c.AllowOutage}
 	p, planned, err := lookup.PlanRestore(s, cl, request)
 	if err != nil {
 		return err
+	}
+	if request.Replay && !slices.ContainsFunc(p.Volumes, func(y plan.VolumeData) bool { return y.Replay != nil }) {
+		return &object.Error{Code: object.CodeInvalid, Ref: x.Ref(), Message: "cannot be restored to a time by these masters", Hint: "Upgrade all masters first; see berth master list."}
 	}
 	if !planned {
 		return c.runWithoutPlan(t, x, cmp.Or(request.From, x.Ref()))
 	}
 	view.RestorePlan(s.Stdout, p, true, time.Now())
 	if request.Approve = p.Digest; p.Volumes[0].InPlace {
-		return c.restoreInPlace(t, x, request, p.Volumes[0].Backup)
+		return c.restoreInPlace(t, x, request, &p.Volumes[0])
 	}
 	if !c.AutoApprove {
 		if err := s.Confirm("Restore "+cli.Plural(len(p.Volumes), "volume")+"?", ""); err != nil {
 			return err
 		}
 	}
-	if _, err := cl.RestoreData(s.Ctx, request); err != nil {
+	if err := t.stage(request, p); err != nil {
+		return err
+	}
+	if p, err = cl.RestoreData(s.Ctx, request); err != nil {
+		return err
+	}
+	for _, y := range p.Volumes {
+		if y.Undo != "" {
+			fmt.Fprintln(s.Stdout, "To undo the restore:", y.Undo)
+		}
+	}
+	if err := t.awaitReplacedPods(p); err != nil {
 		return err
 	}
 	for _, y := range p.Volumes {
@@ -100,9 +119,85 @@ func describeBackup(saved *object.BackupCopy) string {
 	return fmt.Sprintf("The backup %.8s of %s/%s %s.", saved.ID, saved.Volume.Namespace, saved.Volume.Address(), age(saved.Time))
 }
 
-// restoreInPlace downloads a backup while the pods run, and then replaces their data.
-func (c *BackupRestoreCmd) restoreInPlace(t *volumeTask, x *object.PersistentVolume, request plan.DataRequest, saved *object.BackupCopy) error {
+// stage restores the backups of a set beside its data, so that a failure stops no pod.
+func (t *volumeTask) stage(request plan.DataRequest, p plan.Data) error {
+	request.Stage = slices.ContainsFunc(p.Volumes, func(y plan.VolumeData) bool { return y.Stages })
+	if !request.Stage {
+		return nil
+	}
+	started, err := t.cl.RestoreData(t.s.Ctx, request)
+	if err != nil {
+		return err
+	}
+	for _, y := range started.Volumes {
+		if y.Task == "" {
+			continue
+		}
+		if _, err := t.awaitFetch(&y); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitReplacedPods waits until no pod has the replaced data. Until then, a former primary confirms writes that are lost.
+func (t *volumeTask) awaitReplacedPods(p plan.Data) error {
+	ctx, cancel := context.WithTimeout(t.s.Ctx, t.timeout)
+	defer cancel()
+	var replaced []*object.PersistentVolume
+	for _, y := range p.Volumes {
+		if !y.Replaces {
+			continue
+		}
+		x, err := client.Get[*object.PersistentVolume](ctx, t.cl, y.Volume)
+		if err != nil {
+			return err
+		}
+		replaced = append(replaced, x)
+	}
+	if len(replaced) == 0 {
+		return nil
+	}
+	remaining := client.Mirror{Keep: func(o object.Object) bool {
+		pod := o.(*object.Pod)
+		return !pod.Terminal() && slices.ContainsFunc(replaced, func(x *object.PersistentVolume) bool { return x.Replaces(pod) })
+	}}
+	pods := client.WatchOptions{Kinds: []object.Kind{object.KindPod}, Namespace: replaced[0].Namespace, Rows: true}
+	err := t.cl.WatchUntil(ctx, pods, &remaining, func([]object.WatchEvent) (bool, error) { return len(remaining.Objects) == 0, nil })
+	if object.IsCode(err, object.CodeForbidden) {
+		return nil // a restore needs no right to read pods
+	}
+	return err
+}
+
+// awaitFetch waits until a node has restored a backup beside the data of a volume.
+func (t *volumeTask) awaitFetch(started *plan.VolumeData) (*object.PersistentVolume, error) {
+	task := object.VolumeTask{Do: object.VolumeFetch, Backup: &object.VolumeBackup{Copy: *started.Backup, Replay: started.Replay}}
+	x, err := t.awaitTask(started.Volume, task, started.Task)
+	if err != nil {
+		fmt.Fprintln(t.out, "The data is unchanged, and no pod was stopped.")
+	}
+	return x, err
+}
+
+// fetchWork says what a node does for a fetch. b may be nil.
+func fetchWork(b *object.VolumeBackup) string {
+	switch {
+	case b != nil && b.Replay != nil:
+		return "replays the archive"
+	case b != nil && b.Copy.Dump:
+		return "downloads the dump and loads it"
+	}
+	return "downloads the backup"
+}
+
+// restoreInPlace restores a backup beside the data while the pods run, and then replaces their data.
+func (c *BackupRestoreCmd) restoreInPlace(t *volumeTask, x *object.PersistentVolume, request plan.DataRequest, planned *plan.VolumeData) error {
+	saved := planned.Backup
 	t.file = describeBackup(saved)
+	if planned.Replay != nil {
+		t.file, t.source = "The archive is replayed first.", "the archive"
+	}
 	if err := t.approve(x, object.VolumeRestore, plan.SnapshotOf(saved), c.AutoApprove); err != nil {
 		return err
 	}
@@ -110,7 +205,7 @@ func (c *BackupRestoreCmd) restoreInPlace(t *volumeTask, x *object.PersistentVol
 	if err != nil {
 		return err
 	}
-	if x, err = t.awaitTask(x.Ref(), object.VolumeTask{Do: object.VolumeFetch}, started.Volumes[0].Task); err != nil {
+	if x, err = t.awaitFetch(&started.Volumes[0]); err != nil {
 		return err
 	}
 	return t.restoreTransient(x, plan.SnapshotOf(saved))

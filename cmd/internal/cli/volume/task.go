@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,8 @@ type volumeTask struct {
 
 	// file describes the file that the data comes from or goes to, if the snapshot is only needed for that.
 	file string
+	// source names where restored data comes from, if the name of its snapshot would mislead.
+	source string
 }
 
 // copyRate is the assumed speed of a copy in bytes a second, if there is no earlier copy.
@@ -129,10 +132,14 @@ func (t *volumeTask) approve(x *object.PersistentVolume, do, snapshot string, ap
 		cost = append(cost, fmt.Sprintf("It waits for the end of %s, since a stopped pod would not be started again.", podNames(await)))
 	}
 	if len(stop) > 0 {
-		cost = append(cost, fmt.Sprintf("%s for about %s, while %s are copied.", podsWithVerb(stop, "stops", "stop"), object.Duration(estimateCopy(&x.Status.Data)), x.Status.Data.Used.Human()))
+		data := x.Status.Data
+		if last := x.Spec.Task; last != nil && last.Backup != nil {
+			data.Took = 0 // a transfer says nothing about a local copy
+		}
+		cost = append(cost, fmt.Sprintf("%s for about %s, while %s are copied.", podsWithVerb(stop, "stops", "stop"), object.Duration(estimateCopy(&data)), x.Status.Data.Used.Human()))
 	}
 	if do == object.VolumeRestore {
-		cost = append(cost, "Its current data becomes a snapshot.")
+		cost = append(cost, "Its current data becomes a snapshot. Only that snapshot keeps the later writes.")
 	}
 	if approved || do == object.VolumeSnapshot && len(stop) == 0 {
 		fmt.Fprintln(t.out, strings.Join(cost, " "))
@@ -181,7 +188,8 @@ func (t *volumeTask) perform(x *object.PersistentVolume, do, snapshot string) er
 	}
 	what := fmt.Sprintf("The snapshot %s was made in %s", snapshot, done.Status.Data.Took)
 	if do == object.VolumeRestore {
-		what = fmt.Sprintf("The data of %s was restored in %s", snapshot, done.Status.Data.Took)
+		what = fmt.Sprintf("The data of %s was restored in %s", cmp.Or(t.source, snapshot), done.Status.Data.Took)
+		defer t.printUndo(done)
 	}
 	if len(stop) == 0 {
 		fmt.Fprintln(t.out, what+".")
@@ -199,6 +207,16 @@ func (t *volumeTask) perform(x *object.PersistentVolume, do, snapshot string) er
 		fmt.Fprintf(t.out, "%s ready, after %s in all.\n", podsWithVerb(stop, "is", "are"), object.Duration(time.Since(began).Round(100*time.Millisecond)))
 	}
 	return nil
+}
+
+// printUndo names the snapshot in which a restore has kept the former data.
+func (t *volumeTask) printUndo(x *object.PersistentVolume) {
+	for _, kept := range slices.Backward(x.Status.Data.Snapshots) {
+		if strings.HasPrefix(kept.Name, "before-restore-") {
+			fmt.Fprintf(t.out, "To undo the restore: berth volume restore -n %s %s --from %s\n", x.Namespace, x.Name, kept.Name)
+			return
+		}
+	}
 }
 
 // execute writes a task, and waits until the volume's node has executed it. If it is interrupted it
@@ -219,7 +237,7 @@ func (t *volumeTask) executeTask(ref object.Ref, task object.VolumeTask) (*objec
 // awaitTask is the part of executeTask after the masters have accepted the task.
 func (t *volumeTask) awaitTask(ref object.Ref, task object.VolumeTask, id string) (*object.PersistentVolume, error) {
 	if task.Do == object.VolumeFetch {
-		fmt.Fprintln(t.out, "The volume's node downloads the backup. Pods keep running meanwhile.")
+		fmt.Fprintf(t.out, "The volume's node %s. Pods keep running meanwhile.\n", fetchWork(task.Backup))
 		defer t.showProgress(ref)()
 	}
 	ctx, cancel := context.WithTimeout(t.s.Ctx, t.timeout)

@@ -23,7 +23,7 @@ type RunCmd struct {
 	Stdin     bool     `short:"i" name:"stdin" help:"Pass standard input to the command even if it is a terminal. A pipe or file is always passed."`
 	Terminal  bool     `short:"t" name:"tty" help:"Allocate a terminal (TTY) for the command."`
 	Detach    bool     `short:"d" help:"Print the name of the job and return when the command has started. It gets no input."`
-	Workload  string   `arg:"" complete:"workload" help:"Workload as KIND/NAME, or the name of a deployment."`
+	Workload  string   `arg:"" complete:"workload" help:"Workload as KIND/NAME, or the name of a deployment. With pod/NAME, the command runs in place of a container that keeps crashing, with all its volumes."`
 	Command   []string `arg:"" command:"" help:"Command to run in place of the image's entrypoint, with its arguments. A -- before it is optional."`
 
 	WithEntrypoint bool `help:"Pass the command to the image's entrypoint, as docker run does."`
@@ -46,7 +46,20 @@ func (c *RunCmd) run(s *cli.Session) (int, error) {
 	if c.Detach && (c.Stdin || c.Terminal) {
 		return -1, errors.New("--detach cannot be combined with --stdin or --tty")
 	}
-	x, err := c.create(s)
+	ref, err := lookup.ParseRef(s, c.Workload, c.NamespaceFlags, object.KindDeployment)
+	if err != nil {
+		return -1, err
+	}
+	cl, err := s.Connect()
+	if err != nil {
+		return -1, err
+	}
+	if ref.Kind == object.KindPod {
+		if pod, err := client.Get[*object.Pod](s.Ctx, cl, ref); err == nil && !pod.Owner.IsZero() && isCrashing(pod) {
+			return c.repair(s, cl, ref)
+		}
+	}
+	x, err := c.create(s, cl, ref)
 	if err != nil {
 		return -1, err
 	}
@@ -66,20 +79,32 @@ func (c *RunCmd) run(s *cli.Session) (int, error) {
 		}
 		return code, err
 	}
+	return x.attach(pod.Ref(), c.streams(s))
+}
+
+func (c *RunCmd) streams(s *cli.Session) *ExecCmd {
 	_, typed := cli.TerminalFile(s.Stdin)
-	return x.attach(pod.Ref(), &ExecCmd{Command: c.Command, Terminal: c.Terminal, Stdin: c.Stdin || c.Terminal || !typed})
+	return &ExecCmd{Command: c.Command, Terminal: c.Terminal, Stdin: c.Stdin || c.Terminal || !typed}
+}
+
+func isCrashing(p *object.Pod) bool {
+	hasEnded := func(c object.ContainerStatus) bool { return c.Restarts > 0 || c.ExitCode != 0 }
+	return !p.Status.Ready && !p.Terminal() && slices.ContainsFunc(p.Status.Containers, hasEnded)
+}
+
+// repair runs the command in a pod itself, in place of a container that keeps crashing.
+func (c *RunCmd) repair(s *cli.Session, cl *client.Client, pod object.Ref) (int, error) {
+	if c.Detach || c.WithEntrypoint {
+		return -1, errors.New("--detach and --with-entrypoint are for workloads, and not for a pod that keeps crashing")
+	}
+	fmt.Fprintf(s.Stderr, "The container of %s stays stopped until the command has ended.\n", pod.Name)
+	streams := c.streams(s)
+	streams.Container = c.Container
+	return streams.connect(s, pod, cl.StartOneOff)
 }
 
 // create asks the masters for the job.
-func (c *RunCmd) create(s *cli.Session) (*oneOff, error) {
-	ref, err := lookup.ParseRef(s, c.Workload, c.NamespaceFlags, object.KindDeployment)
-	if err != nil {
-		return nil, err
-	}
-	cl, err := s.Connect()
-	if err != nil {
-		return nil, err
-	}
+func (c *RunCmd) create(s *cli.Session, cl *client.Client, ref object.Ref) (_ *oneOff, err error) {
 	if ref, err = lookup.WorkloadOf(s, cl, ref, "berth run", object.Kind.HasPods); err != nil {
 		return nil, err
 	}

@@ -81,7 +81,7 @@ var errTried = errors.New("the trial has ended")
 // if the store has none. Dump is set in the result only if a dump was loaded.
 func (b backups) try(ctx context.Context, r restic.Repository, x *object.PersistentVolume, t *object.VolumeTask, progress func(object.Transfer)) (*object.BackupCopy, error) {
 	copies, err := r.List(ctx)
-	if copies = slices.DeleteFunc(copies, func(c object.BackupCopy) bool { return !c.IsOf(x.Ref(), x) }); err != nil || len(copies) == 0 {
+	if copies = slices.DeleteFunc(copies, func(c object.BackupCopy) bool { return !c.IsOf(x.Ref(), x) && c.ID != t.Backup.Copy.ID }); err != nil || len(copies) == 0 {
 		return nil, err
 	}
 	newest, fetch := copies[len(copies)-1], *t
@@ -94,6 +94,13 @@ func (b backups) try(ctx context.Context, r restic.Repository, x *object.Persist
 		newest.Dump = false // the masters warn of a dump that was not loaded
 		return cmp.Or(r.Try(ctx, copies[len(copies)-1], to, progress), errTried)
 	})
+	if errors.Is(err, errTried) && newest.Dump && t.Backup.Replay != nil {
+		// A working archive reaches up to the present, and not only to the last backup.
+		replay := &object.VolumeBackup{Copy: object.BackupCopy{Time: t.Asked}, Declared: t.Backup.Declared, Replay: t.Backup.Replay}
+		err = b.data.Fetch(ctx, &x.Spec.Source, &fetch, func(ctx context.Context, to string) error {
+			return cmp.Or(b.replay(ctx, replay, to), errTried)
+		})
+	}
 	if !errors.Is(err, errTried) {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cmd/internal/daemon/restic"
 	"github.com/berthdev/berth/node/agent"
 	"github.com/berthdev/berth/node/network"
@@ -36,6 +37,14 @@ func (b backups) saveDump(ctx context.Context, r restic.Repository, declared *ob
 // fetch creates the directory to with the files of a backup. A dump is downloaded beside it first, so that the load
 // command never gets a part of one.
 func (b backups) fetch(ctx context.Context, r restic.Repository, t *object.VolumeBackup, to string, progress func(object.Transfer)) error {
+	if t.Staged != nil {
+		if found, err := b.data.TakeSnapshot(ctx, t.Staged, plan.SnapshotOf(&t.Copy), to); found || err != nil {
+			return err
+		}
+	}
+	if t.Replay != nil {
+		return b.replay(ctx, t, to)
+	}
 	if !t.Copy.Dump {
 		return r.Fetch(ctx, t.Copy.ID, t.Copy.Volume, to, progress)
 	}
@@ -57,6 +66,17 @@ func (b backups) fetch(ctx context.Context, r restic.Repository, t *object.Volum
 		return err
 	}
 	return b.commands.Load(ctx, commands, dump, to)
+}
+
+func (b backups) replay(ctx context.Context, t *object.VolumeBackup, to string) error {
+	commands, ok := b.commands.(agent.VolumeReplays)
+	if !ok || !t.Declared.Replays() {
+		return errors.New("the volume's backup block no longer has a replay command; choose a backup with --id")
+	}
+	if err := os.Mkdir(to, 0o700); err != nil {
+		return err
+	}
+	return commands.Replay(ctx, t, to)
 }
 
 // commandsFor returns how a dump is loaded. The declared load command applies to the dumps of the declared dump command,

@@ -54,7 +54,7 @@ func (b *body) folded(c *object.PlannedChange, tree *schema.Difference) {
 	switch {
 	case !b.whole:
 		b.changedValues(tree)
-	case b.omits && strings.HasPrefix(c.Address, "module."):
+	case b.omits && (strings.HasPrefix(c.Address, "module.") || namesMembers(c)):
 	default:
 		if !strings.HasSuffix(c.Address, "."+c.Ref.Name) {
 			name := &schema.Difference{Name: "name", Form: schema.FormAttribute, Op: tree.Op, Before: c.Ref.Name, After: c.Ref.Name}
@@ -62,6 +62,12 @@ func (b *body) folded(c *object.PlannedChange, tree *schema.Difference) {
 		}
 		b.outline(tree, "", fieldIndent)
 	}
+}
+
+// namesMembers reports whether a change creates the headless service that every stateful set gets.
+func namesMembers(c *object.PlannedChange) bool {
+	s, ok := c.After.Object.(*object.Service)
+	return ok && s.Spec.Type == "headless" && s.Spec.Selector[object.LabelSet] == s.Name
 }
 
 // changedValues prints the differences of an update, each with its path.

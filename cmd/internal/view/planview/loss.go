@@ -208,7 +208,11 @@ func lostData(r *object.LossReport, now time.Time) (lines []string, unsaved bool
 	slices.SortStableFunc(atRisk, func(a, b object.LossData) int { return a.Backup.Compare(b.Backup) })
 	in := phrase.Qualifier(atRisk, func(d object.LossData) object.Ref { return d.Volume })
 	for _, d := range atRisk {
-		lines = append(lines, fmt.Sprintf("%s%s on %s: no other copy, %s.", in(d.Volume), d.Volume.Address(), d.Node, backupAge(object.DataChange{Backup: d.Backup}, now)))
+		saved := backupAge(object.DataChange{Backup: d.Backup}, now)
+		if d.ArchiveLag > 0 {
+			saved = "and its archive lacks at most the last " + d.ArchiveLag.String()
+		}
+		lines = append(lines, fmt.Sprintf("%s%s on %s: no other copy, %s.", in(d.Volume), d.Volume.Address(), d.Node, saved))
 	}
 	if copied := len(all) - len(atRisk); copied > 0 {
 		lines = append(lines, phrase.Verb(copied, "replicated volume", "has", "have")+" a copy on another machine.")

@@ -130,7 +130,7 @@ func (l *load) runInit(ctx context.Context, name string) error {
 			return l.exitError(ctx, s)
 		}
 		if err := pause(ctx); err != nil {
-			return fmt.Errorf("init container %s has not ended: %w", name, err)
+			return fmt.Errorf("container %s has not ended: %w", name, err)
 		}
 	}
 }

@@ -1,0 +1,48 @@
+package state
+
+import (
+	"fmt"
+
+	"github.com/berthdev/berth/cluster/object"
+)
+
+// ShrinkOutage returns why a replicated set that works may stop working with fewer members, or "". Scaling it to zero
+// stops it on purpose.
+func (v *Snapshot) ShrinkOutage(ref object.Ref, members int) string {
+	set, ok := Find[*object.StatefulSet](v, ref)
+	if !ok || !set.Spec.Replicated || members == 0 || members >= set.Replicas() {
+		return ""
+	}
+	const leastWithMajority = 3
+	switch primary := v.PrimaryOf(ref); {
+	case primary == nil:
+	case primary.Spec.Ordinal >= members:
+		return fmt.Sprintf("scaling %s to %d removes its primary, %s", ref.Address(), members, primary.Name)
+	case set.Replicas() >= leastWithMajority && members <= set.Replicas()/2:
+		return fmt.Sprintf("scaling %s from %d to %d removes the majority of its members", ref.Address(), set.Replicas(), members)
+	}
+	return ""
+}
+
+// ShrinkOutages returns the ShrinkOutage of each set that a plan scales down.
+func (v *Snapshot) ShrinkOutages(p *object.Plan) (outages []string) {
+	add := func(ref object.Ref, members int) {
+		if why := v.ShrinkOutage(ref, members); why != "" {
+			outages = append(outages, why)
+		}
+	}
+	if o := p.Operation; o != nil && o.Name == object.OperationScale && len(o.Replicas) == len(o.On) {
+		for i, ref := range o.On {
+			add(ref, o.Replicas[i])
+		}
+		return outages
+	}
+	for i := range p.Changes {
+		c := &p.Changes[i]
+		if set, ok := c.After.Object.(*object.StatefulSet); ok && set.Spec.Autoscale == nil {
+			add(c.Ref, set.Replicas())
+			add(c.From, set.Replicas())
+		}
+	}
+	return outages
+}
