@@ -36,7 +36,9 @@ module "entrance" {
 network "cluster" { entrance = module.entrance.entrance }
 
 module "database" {
-  source        = "../../cmd/internal/scaffold/modules/postgresql-replicated"
+  source        = "../../cmd/internal/scaffold/modules/postgresql"
+  name          = "pg"
+  members       = 3
   major_version = 17
   size          = var.size
   password      = var.password

@@ -4,7 +4,7 @@ variable "postgresql_password" {
 }
 
 module "postgresql" {
-  source = "./modules/postgresql"
+  source = "berth:postgresql"
 
   major_version = 18
   size          = local.production ? "10Gi" : "1Gi"

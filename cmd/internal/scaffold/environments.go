@@ -3,6 +3,7 @@ package scaffold
 import (
 	"bytes"
 	"cmp"
+	"embed"
 	"fmt"
 	"io/fs"
 	"os"
@@ -18,7 +19,7 @@ import (
 
 // WithCopies lets the new files of a stack describe its other environments too. host may be empty.
 func WithCopies(files []File, stack, host string) (edited []File, err error) {
-	site := copies.Site{Stack: stack, Namespace: stack, Host: host, Databases: databasesIn(embedded)}
+	site := copies.Site{Stack: stack, Namespace: stack, Host: host, Databases: databasesIn(embed.FS{})}
 	for _, f := range files {
 		if path.Dir(f.Path) == "." && path.Ext(f.Path) == ".hcl" {
 			if f.Data, err = edit(site, f); err != nil {
@@ -67,18 +68,29 @@ func edit(site copies.Site, f File) ([]byte, error) {
 	if err != nil || bytes.Equal(edited, f.Data) {
 		return edited, err
 	}
-	formatted, diags := hcl.FormatSource(f.Path, edited)
+	return format(f.Path, edited)
+}
+
+func format(name string, edited []byte) ([]byte, error) {
+	formatted, diags := hcl.FormatSource(name, edited)
 	if diags.HasErrors() {
-		return nil, fmt.Errorf("cannot edit %s: %s", f.Path, diags[0].Summary)
+		return nil, fmt.Errorf("cannot edit %s: %s", name, diags[0].Summary)
 	}
 	return formatted, nil
 }
 
+// databasesIn describes the modules of the program, unless a project has copies.
 func databasesIn(project fs.FS) map[string]copies.Database {
 	found := map[string]copies.Database{}
 	for _, m := range modules {
-		if text, err := fs.ReadFile(project, "modules/"+m.Name+"/main.hcl"); err == nil && m.IsDatabase() {
-			found[m.Name] = copies.DatabaseOf(text)
+		if !m.IsDatabase() {
+			continue
+		}
+		found[m.Name] = copies.Database{MemoryMiB: m.MemoryMiB, HasReserve: true}
+		for _, name := range []string{"main.hcl", "variables.hcl"} {
+			if text, err := fs.ReadFile(project, path.Join("modules", m.Name, name)); err == nil {
+				found[m.Name] = copies.DatabaseOf(text)
+			}
 		}
 	}
 	return found

@@ -16,10 +16,14 @@ const (
 	Notification    = "notification"
 )
 
+// Replicated is the PostgreSQL module with three members, under the names that it had as a separate module.
+const Replicated = "postgresql-replicated"
+
 // Module describes what one value of --with adds.
 type Module struct {
 	Name       string
 	ObjectName string // the default name of its objects
+	Copied     bool   // the project gets its files, and not a source with a version
 
 	// Only databases have these fields.
 	Engine       string // the scheme of its URL
@@ -32,13 +36,15 @@ type Module struct {
 	Block string
 	// Settings and Secrets are the names of the variables that the user has to set, separated by spaces.
 	Settings, Secrets string
+	// Generated is the name of a variable that gets a random value.
+	Generated string
 	// Endpoint and Bucket replace the settings of a backup.
 	Endpoint, Bucket string
 }
 
 var modules = []Module{
 	{Name: "postgresql", ObjectName: "postgresql", Engine: "postgresql", MajorVersion: 18, SizeGiB: 10, MemoryMiB: 512, Env: "DATABASE_URL"},
-	{Name: "postgresql-replicated", ObjectName: "pg", Engine: "postgresql", MajorVersion: 18, SizeGiB: 10, MemoryMiB: 512, Env: "DATABASE_URL"},
+	{Name: Replicated, ObjectName: "pg", Engine: "postgresql", MajorVersion: 18, SizeGiB: 10, MemoryMiB: 512, Env: "DATABASE_URL"},
 	{Name: "mariadb", ObjectName: "mariadb", Engine: "mysql", MajorVersion: 11, SizeGiB: 10, MemoryMiB: 512, Env: "DATABASE_URL"},
 	{Name: "redis", ObjectName: "redis", Engine: "redis", MajorVersion: 8, SizeGiB: 2, MemoryMiB: 256, Env: "REDIS_URL"},
 	{Name: FloatingAddress, ObjectName: FloatingAddress, Settings: "floating_address"},
@@ -49,6 +55,16 @@ var modules = []Module{
 
 // Modules returns all modules.
 func Modules() []Module { return slices.Clone(modules) }
+
+// ArchiveModule returns what a backup adds to PostgreSQL. It can share the keys of the bucket only with a new backup,
+// because a ciphertext names the secrets that may have it.
+func ArchiveModule(sharesKeys bool) Module {
+	m := Module{Name: "archive", ObjectName: "archive", Block: "secret.archive", Generated: "archive_passphrase"}
+	if !sharesKeys {
+		m.Secrets = "archive_access_key_id archive_secret_access_key"
+	}
+	return m
+}
 
 // FindModule returns the module that --with names.
 func FindModule(name string) (Module, error) {
@@ -84,6 +100,16 @@ func (m Module) IsDatabase() bool { return m.Env != "" }
 // Address returns the address of the block by which a configuration is known to have the module.
 func (m Module) Address() string { return cmp.Or(m.Block, "module."+m.Name) }
 
+func (m Module) directory() string { return strings.TrimSuffix(m.Name, "-replicated") }
+
+// Source returns the source in the block that calls the module.
+func (m Module) Source() string {
+	if m.Copied {
+		return "./modules/" + m.directory()
+	}
+	return "berth:" + m.directory()
+}
+
 // Password returns the name of the variable that has the password of a database.
 func (m Module) Password() string { return strings.ReplaceAll(m.Name, "-", "_") + "_password" }
 
@@ -92,7 +118,7 @@ func (m Module) Variables() []string {
 	if m.IsDatabase() {
 		return []string{m.Password()}
 	}
-	return strings.Fields(m.Settings + " " + m.Secrets)
+	return strings.Fields(m.Settings + " " + m.Secrets + " " + m.Generated)
 }
 
 // Connection returns the entry of a container's env that connects it to a database.
@@ -105,12 +131,12 @@ type moduleCall struct {
 	Server Server
 }
 
-// ModuleFiles returns a copy of each module, and a file that calls it. The databases accept the pods with that value of
+// ModuleFiles returns a file that calls each module, and any copies. The databases accept the pods with that value of
 // the label app, or all pods of the namespace if it is empty.
 func ModuleFiles(modules []Module, app string, server Server) ([]File, error) {
 	var files []File
 	for _, m := range modules {
-		source, err := m.source()
+		source, err := m.copy()
 		if err != nil {
 			return nil, err
 		}
@@ -128,13 +154,13 @@ func ModuleFiles(modules []Module, app string, server Server) ([]File, error) {
 	return files, nil
 }
 
-// source returns all files in the directory of the module.
-func (m Module) source() ([]File, error) {
-	if m.Block != "" {
+// copy returns all files in the directory of a copied module.
+func (m Module) copy() ([]File, error) {
+	if !m.Copied {
 		return nil, nil
 	}
 	var files []File
-	err := fs.WalkDir(embedded, "modules/"+m.Name, func(path string, entry fs.DirEntry, err error) error {
+	err := fs.WalkDir(embedded, "modules/"+m.directory(), func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}

@@ -1,5 +1,5 @@
-// Package scaffold creates the files of `berth init`: a first configuration for a Dockerfile, one for machines, and copies
-// of the modules. It does not access a cluster.
+// Package scaffold creates the files of `berth init`: a first configuration for a Dockerfile, one for machines, and the
+// calls of modules. It does not access a cluster.
 package scaffold
 
 import (

@@ -22,7 +22,7 @@ type InitCmd struct {
 	PipelineFlags
 	AllFlag
 	cli.JSONFlag
-	Upgrade bool `help:"Download all modules and resource types again and pin their current versions, instead of keeping the versions in the lock file."`
+	Upgrade bool `help:"Download all modules and resource types again and pin their current versions, instead of keeping the versions in the lock file. Unedited copies of Berth's modules are replaced by those of this program."`
 }
 
 // initResult is the JSON output of init.
@@ -42,7 +42,7 @@ type initChange struct {
 	Now       string `json:"now,omitempty"`
 }
 
-// Run pins what an existing configuration uses, and then writes new files, which use nothing that needs a pin.
+// Run pins what an existing configuration uses, and then writes new files.
 func (c *InitCmd) Run(s *cli.Session, apply ApplyMachines, applyStack ApplyStack) (err error) {
 	if c.PipelineFlags != (PipelineFlags{}) || s.Flags.Environment != "" {
 		return c.extend(s, apply, applyStack)
@@ -126,6 +126,13 @@ func (c *InitCmd) pin(s *cli.Session) (out initResult, err error) {
 			return out, err
 		}
 	}
+	if c.Upgrade {
+		for _, dir := range dirs {
+			if err := adoptCopies(s, dir); err != nil {
+				return out, err
+			}
+		}
+	}
 	stores, out, diags := c.fetch(s, dirs)
 	if s.Diagnose(diags) {
 		return out, cli.ExitCode(cli.ExitError)
@@ -158,8 +165,9 @@ func (c *InitCmd) fetch(s *cli.Session, dirs []string) (stores []*modules.Store,
 	cluster := &masters{Session: s}
 	var declared []string
 	for _, dir := range dirs {
-		store := modules.New(s.Ctx, dir, mode)
+		store := newStore(s, dir, mode)
 		store.Told, store.Cluster = printFetching(s.Stderr), cluster.currentType
+		store.Outdated = printOutdated(s.Stderr)
 		if stores = append(stores, store); len(dirs) > 1 {
 			names, found := hcl.DeclaredTypes(dir, hcl.Options{Modules: store.Find})
 			declared, diags = append(declared, names...), append(diags, found...)
@@ -175,6 +183,8 @@ func (c *InitCmd) fetch(s *cli.Session, dirs []string) (stores []*modules.Store,
 		diags = append(diags, hcl.Modules(dir, hcl.Options{Modules: func(source string) (hcl.Fetched, error) {
 			if p, wrong := modules.Parse(source); wrong == nil {
 				packages[p.Package()] = true
+			} else if strings.HasPrefix(source, modules.ShippedPrefix) {
+				packages[source] = true
 			}
 			return stores[i].Find(source)
 		}, Types: func(name string) (hcl.FetchedType, error) {
@@ -234,7 +244,7 @@ func short(commit string) string {
 
 // moduleStore returns the modules of the configuration, as its lock file pins them.
 func moduleStore(s *cli.Session, dir string) *modules.Store {
-	store := modules.New(s.Ctx, dir, modules.Locked)
+	store := newStore(s, dir, modules.Locked)
 	store.Told, store.Cluster = printFetching(s.Stderr), (&masters{Session: s}).currentType
 	return store
 }

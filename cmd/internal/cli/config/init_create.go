@@ -20,7 +20,8 @@ import (
 // CreateFlags are the flags with which `berth init` writes files.
 type CreateFlags struct {
 	ApplicationFlags
-	With []string `placeholder:"MODULE" help:"Add a module to a new or existing configuration: postgresql, postgresql-replicated, mariadb, redis, floating-address, notification, or backup=URL with the URL of an S3 bucket. none declines the detected databases. Can be repeated."`
+	With        []string `placeholder:"MODULE" help:"Add a module to a new or existing configuration: postgresql, postgresql-replicated (the same with three members), mariadb, redis, floating-address, notification, or backup=URL with the URL of an S3 bucket. none declines the detected databases. Can be repeated."`
+	CopyModules bool     `help:"Copy the modules of --with into the directory modules, where you can edit them. Edited copies get no fixes."`
 }
 
 // creation is the part of init's result that describes new files.
@@ -67,6 +68,7 @@ func (f CreateFlags) modules(s *cli.Session) ([]scaffold.Module, error) {
 		if err != nil {
 			return nil, err
 		}
+		m.Copied = f.CopyModules && m.Block == ""
 		if slices.Contains(modules, m) {
 			continue
 		}
@@ -99,7 +101,7 @@ func (c *InitCmd) createApplication(s *cli.Session, modules []scaffold.Module) (
 	if err != nil {
 		return out, err
 	}
-	if err := out.write(s, files, wantedValues{app.Modules, app.Secrets(), c.EnvFile}); err != nil {
+	if err := out.write(s, files, wantedValues{app.Modules, app.Secrets(), c.EnvFile}, app.Modules); err != nil {
 		return out, err
 	}
 	out.addStep("Review main.hcl, and deploy it: %s apply", berthIn(s))
@@ -138,17 +140,17 @@ func (c *creation) suggestBackup(s *cli.Session) {
 	}
 }
 
-// addModules adds the modules that a configuration does not call yet. The user connects them, because init edits no file.
+// addModules adds the modules that a configuration does not call yet. The user connects them to the application.
 func addModules(s *cli.Session, modules []scaffold.Module) (out creation, _ error) {
 	added, err := out.missingModules(s.Flags.Chdir, modules)
-	if err != nil || len(added) == 0 {
+	if err != nil {
 		return out, err
 	}
 	files, err := moduleFiles(s, added, largestServer(s))
 	if err != nil {
 		return out, err
 	}
-	if err := out.write(s, files, wantedValues{modules: added}); err != nil {
+	if err := out.write(s, files, wantedValues{modules: added}, modules); err != nil || len(out.Files) == 0 {
 		return out, err
 	}
 	out.addConnectionSteps(added)
@@ -172,8 +174,8 @@ func (c *creation) missingModules(dir string, modules []scaffold.Module) ([]scaf
 			return nil, initError(fmt.Sprintf("the configuration already has %s, so nothing was written", taken),
 				fmt.Sprintf("The module %s needs that name. Rename the block, or keep what you have.", m.Name))
 		}
-		if m.Name == "postgresql-replicated" && slices.Contains(existing.Blocks, "module.postgresql") {
-			c.addStep("The new database starts empty. Before you connect to it, move the data of module.postgresql as docs/databases.md describes.")
+		if m.Name == scaffold.Replicated && slices.Contains(existing.Blocks, "module.postgresql") {
+			c.addStep("The new database starts empty. To replicate the data of module.postgresql instead, set members = 3 there.")
 		}
 		added = append(added, m)
 	}
@@ -203,14 +205,25 @@ func nameInUse(existing hcl.Identity, m scaffold.Module) string {
 	return ""
 }
 
-// write creates the files, and provides the values of their variables.
-func (c *creation) write(s *cli.Session, files []scaffold.File, wanted wantedValues) error {
+// write creates the files, pins their modules, and provides the values of their variables. named are all modules of --with.
+func (c *creation) write(s *cli.Session, files []scaffold.File, wanted wantedValues, named []scaffold.Module) error {
 	if err := scaffold.Write(s.Flags.Chdir, files); err != nil {
 		return err
 	}
 	for _, f := range files {
 		c.Files = append(c.Files, f.Path)
 	}
+	if slices.ContainsFunc(wanted.modules, func(m scaffold.Module) bool { return m.Block == "" && !m.Copied }) {
+		if _, err := new(InitCmd).pin(s); err != nil {
+			return err
+		}
+		c.noteFile(hcl.LockFile)
+	}
+	archive, err := c.addArchive(s, named)
+	if err != nil {
+		return err
+	}
+	wanted.modules = slices.Concat(wanted.modules, archive)
 	c.provide(s, wanted)
 	return nil
 }

@@ -113,7 +113,13 @@ func (c *InitCmd) connectApplication(s *cli.Session, out *initResult, wanted wan
 	} else {
 		out.Modules, out.Types, out.Changes = pinned.Modules, pinned.Types, pinned.Changes
 	}
-	out.provide(s, wanted.declaredIn(id))
+	archive, err := out.addArchive(s, wanted.modules)
+	if err != nil {
+		out.addStep("Add the archive, which has failed with %q: %s init --with backup", err, berthIn(s))
+	}
+	wanted = wanted.declaredIn(id)
+	wanted.modules = append(wanted.modules, archive...)
+	out.provide(s, wanted)
 	if c.Host != "" && lacksIngress(s, c.Host) {
 		out.addStep("Add an ingress for %s to the configuration: berth explain ingress", c.Host)
 	}

@@ -28,7 +28,7 @@ func (w wantedValues) declaredIn(id hcl.Identity) wantedValues {
 	isMissing := func(variable string) bool { return !slices.Contains(id.Variables, variable) }
 	for _, m := range slices.Concat(w.modules, scaffold.Modules()) {
 		isCalled := slices.Contains(id.Blocks, m.Address()) && !slices.ContainsFunc(m.Variables(), isMissing)
-		if isCalled && !slices.Contains(declared.modules, m) {
+		if isCalled && !slices.ContainsFunc(declared.modules, func(other scaffold.Module) bool { return other.Name == m.Name }) {
 			declared.modules = append(declared.modules, m)
 		}
 	}
@@ -51,6 +51,9 @@ func (c *creation) provide(s *cli.Session, wanted wantedValues) {
 	for _, m := range wanted.modules {
 		if m.IsDatabase() {
 			secrets[m.Password()] = scaffold.Variable{Length: DefaultSecretLength}
+		}
+		if m.Generated != "" {
+			secrets[m.Generated] = scaffold.Variable{Length: DefaultSecretLength}
 		}
 		settings = append(settings, strings.Fields(m.Settings)...)
 		c.addModuleSteps(s, m)

@@ -24,7 +24,7 @@ func (c *LspCmd) Run(s *cli.Session) error {
 	err := lsp.Serve(s.Ctx, s.Stdin, display.Raw(s.Stdout), lsp.Options{
 		Load: func(dir string) hcl.Options {
 			o := Options(s, c.VariableFlags)
-			store := modules.New(s.Ctx, dir, modules.Kept)
+			store := newStore(s, dir, modules.Kept)
 			o.Modules, o.Types = store.Find, store.Type
 			return o
 		},

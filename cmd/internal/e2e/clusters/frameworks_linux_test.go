@@ -38,6 +38,15 @@ func TestDjango(t *testing.T) {
 	})
 	s.restoreAfter(s.addNote, "/app/media/saved.txt", "postgresql-0-v18", "data")
 
+	t.Log("a restore to a point in time has the note that no dump has")
+	s.workstation.Await("berth -C " + frameworkDirectory + " logs postgresql-0 | grep 'has a new backup'")
+	s.addNote("without-dump")
+	s.run(0, `then=$(berth exec postgresql-0 -- psql -Atc 'SELECT now()')
+		berth exec postgresql-0 -- psql -U postgres app -c 'DELETE FROM notes_note' -c 'SELECT pg_switch_wal()'
+		berth backup restore --auto-approve postgresql-0-v18 --at "$then"; berth wait deployment/web`, "To undo the restore")
+	s.awaitSite()
+	s.check()
+
 	t.Log("the import of docs/moving-in.md replaces a migrated database")
 	s.run(0, "berth exec postgresql-0 -- pg_dump -Fc >../old.dump; berth exec postgresql-0 -- psql <../old.dump", "use: berth exec -i")
 	s.run(0, `berth exec postgresql-0 -- dropdb --force app

@@ -52,6 +52,10 @@ func (s *frameworkSite) unpack(name string) (dir, script string) {
 func (s *frameworkSite) generateIn(image, name string) {
 	dir, script := s.unpack(name)
 	s.workstation.UploadDirectory(dir, frameworkDirectory)
+	s.runInImage(image, script)
+}
+
+func (s *frameworkSite) runInImage(image, script string) {
 	s.workstation.WriteFile("/tmp/generate", script)
 	s.run(0, `buildah run --volume "$PWD:/source" --workingdir /source "$(buildah from -q docker.io/`+image+`)" sh -ec "$(cat /tmp/generate)"`)
 }
@@ -155,13 +159,22 @@ func (s *frameworkSite) releaseBroken(file, edit string, want ...string) {
 	s.check()
 }
 
-// restoreAfter backs the site up, adds a note, deletes an upload, and restores the volumes.
-func (s *frameworkSite) restoreAfter(addNote func(title string), upload string, volumes ...string) {
+func (s *frameworkSite) addBackup() {
 	s.run(0, "berth init --with backup=https://s3.example/backups")
 	for _, variable := range []string{"backup_passphrase", "backup_access_key_id", "backup_secret_access_key"} {
 		s.run(0, "echo '"+tutorialSecrets[variable]+"' | berth secret set "+variable)
 	}
 	s.run(0, applyNow+"; berth backup run")
+}
+
+// awaitArchive waits until the module's job finds a backup in the archive.
+func (s *frameworkSite) awaitArchive() {
+	s.workstation.Await("berth -C " + frameworkDirectory + " job run postgresql-archive")
+}
+
+// restoreAfter backs the site up, adds a note, deletes an upload, and restores the volumes.
+func (s *frameworkSite) restoreAfter(addNote func(title string), upload string, volumes ...string) {
+	s.addBackup()
 	saved := s.notes
 	addNote("unsaved")
 	s.notes = saved

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -155,7 +156,10 @@ func (d *initDrill) edit(name, from, to string) {
 // backUp runs a backup, which must leave all containers running.
 func (d *initDrill) backUp() {
 	d.t.Helper()
-	running := func() map[string]string { return containers(get[object.Pod](d.realCluster, "pods", "-n", "wordcount")) }
+	running := func() map[string]string {
+		isOfJob := func(p object.Pod) bool { return p.Owner.Kind == object.KindJob } // it comes and goes by its schedule
+		return containers(slices.DeleteFunc(get[object.Pod](d.realCluster, "pods", "-n", "wordcount"), isOfJob))
+	}
 	before := running()
 	d.must(0, "backup", "run", "-n", "ops", "nightly")
 	if after := running(); len(before) == 0 || !maps.Equal(before, after) {

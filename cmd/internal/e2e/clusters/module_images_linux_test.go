@@ -9,7 +9,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e"
 )
 
-// These images stand in for those that the modules postgresql-replicated and floating-address build.
+// These images stand in for those that the modules postgresql and floating-address build.
 const (
 	patroniImage  = "lab.test/patroni:17"
 	floatingImage = "lab.test/floating-address:1"
@@ -17,7 +17,7 @@ const (
 
 func patroniArchive(t *testing.T) string {
 	t.Helper()
-	return debian13Archive(t, patroniImage, "postgresql-17", "patroni", "python3-etcd", "etcd-server")
+	return debian13Archive(t, patroniImage, "postgresql-17", "sed", "patroni", "python3-etcd", "etcd-server", "pgbackrest", "postgresql-17-cron", "postgresql-17-pgvector")
 }
 
 func floatingArchive(t *testing.T, packages ...string) string {

@@ -43,7 +43,7 @@ daemon_set "writer" {
 
 const (
 	patroniModule = "postgresql-replicated"
-	patroniFiles  = "modules/" + patroniModule + "/files/"
+	patroniPrimary = "service/pg-primary"
 )
 
 var patroniMembers = []string{"pg-0", "pg-1", "pg-2"}
@@ -52,6 +52,7 @@ var patroniMembers = []string{"pg-0", "pg-1", "pg-2"}
 type patroniDrill struct {
 	*initDrill
 	out string // the directory of the writers
+	call string // the file with the module block
 
 	// A restore may lose the confirmed rows that are newer than its backup.
 	givenUp map[string]bool
@@ -78,11 +79,27 @@ func startPatroniDrill(t *testing.T, number int) *patroniDrill {
 	return d
 }
 
-// addModule adds one of the PostgreSQL modules with the test image.
-func (d *patroniDrill) addModule(name string) {
-	d.berth(0, "init", "--with", name)
-	d.edit(name+".hcl", "= 18", fmt.Sprintf("= 17\nimage = %q", patroniImage))
-	d.edit(name+".hcl", "10Gi", "1Gi")
+type drillCase struct {
+	name string
+	run  func()
+}
+
+// runCases calls check after each case, and stops at the first one that leaves the database broken.
+func (d *patroniDrill) runCases(check func(), cases []drillCase) {
+	t := d.t
+	for _, c := range cases {
+		healthy := true
+		t.Run(c.name, func(t *testing.T) {
+			d.t, healthy = t, false
+			c.run()
+			check()
+			healthy = true
+		})
+		d.t = t
+		if !healthy {
+			return
+		}
+	}
 }
 
 func (d *patroniDrill) declareWriters(module string) {
@@ -185,9 +202,9 @@ func (d *patroniDrill) checkRows(servers ...string) {
 	for _, server := range servers {
 		d.eventually(server+" has all confirmed rows", func() (string, bool) {
 			stored := strings.Fields(d.sql(server, "SELECT id FROM t ORDER BY id"))
-			for _, id := range want {
+			for i, id := range want {
 				if _, found := slices.BinarySearch(stored, id); !found && !d.givenUp[id] {
-					return id + " is missing", false
+					return fmt.Sprintf("row %d of %d is missing: %s", i+1, len(want), id), false
 				}
 			}
 			return "", true

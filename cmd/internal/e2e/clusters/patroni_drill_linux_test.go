@@ -14,19 +14,20 @@ const (
 	patroniFailover   = 40 * time.Second
 )
 
-// TestPatroniDrill takes the module postgresql-replicated through changes and failures while clients write. After each
-// case, PostgreSQL must have one primary, and each member must have all confirmed rows.
+// TestPatroniDrill upgrades the module postgresql-replicated of ef38018e, and takes it through changes and failures
+// while clients write. After each case, PostgreSQL must have one primary, and each member must have all confirmed rows.
 //
-//tier:drill 16m
+//tier:drill 18m
 func TestPatroniDrill(t *testing.T) {
 	d := startPatroniDrill(t, 0)
-	d.addModule(patroniModule)
-	d.edit(patroniFiles+"settings.yml", "wal_keep_size: 1GB", "wal_keep_size: 128MB")
+	d.addReleasedModule("replicated", patroniModule)
 	d.startWriters(patroniModule)
-	for _, c := range []struct {
-		name string
-		run  func()
-	}{
+	check := func() {
+		d.roles()
+		d.checkRows(patroniMembers...)
+	}
+	d.runCases(check, []drillCase{
+		{"adoption", d.adopt},
 		{"access", d.checkAccess},
 		{"update", d.update},
 		{"typo", d.mistypeParameter},
@@ -43,20 +44,7 @@ func TestPatroniDrill(t *testing.T) {
 		{"one-disk", d.loseDisk},
 		{"two-disks", d.loseTwoDisks},
 		{"recovery", d.recoverEverything},
-	} {
-		healthy := true
-		t.Run(c.name, func(t *testing.T) {
-			d.t, healthy = t, false
-			c.run()
-			d.roles()
-			d.checkRows(patroniMembers...)
-			healthy = true
-		})
-		d.t = t
-		if !healthy {
-			return
-		}
-	}
+	})
 }
 
 // checkAccess connects from a client, before and after the user adds a policy that allows the whole namespace.
@@ -89,7 +77,7 @@ func (d *patroniDrill) checkAccess() {
 func (d *patroniDrill) update() {
 	for _, connections := range []int{100, 110} {
 		before := d.timeline()
-		d.edit(patroniFiles+"settings.yml", fmt.Sprint("max_connections: ", connections), fmt.Sprint("max_connections: ", connections+10))
+		d.set("parameters", fmt.Sprintf(`{ wal_keep_size = "128MB", max_connections = %d }`, connections+10))
 		d.checkPause(patroniSwitchover, func() { d.apply(0) })
 		if after := d.timeline(); after != before+1 {
 			d.t.Errorf("the update has changed the timeline from %d to %d", before, after)
@@ -102,17 +90,17 @@ func (d *patroniDrill) update() {
 
 // mistypeParameter releases a parameter with which no member could start again.
 func (d *patroniDrill) mistypeParameter() {
-	const parameters, typo = "  parameters:\n", "    shared_preload_libraries: pg_stat_statement\n"
+	const parameters, typo = "wal_keep_size", `shared_preload_libraries = "pg_stat_statement", `
 	primary, _ := d.roles()
-	d.edit(patroniFiles+"settings.yml", parameters, parameters+typo)
+	d.edit(d.call, parameters, typo+parameters)
 	d.contains(d.apply(cli.ExitFailed), `could not access file "pg_stat_statement"`)
-	d.edit(patroniFiles+"settings.yml", typo, "")
+	d.edit(d.call, typo, "")
 	d.contains(d.sql(primary, "SELECT 'pending: ' || count(*) FROM pg_settings WHERE pending_restart"), "pending: 0")
 }
 
 func (d *patroniDrill) changePassword() {
 	oldURL := d.shell("daemon_set/writer", `echo "$URL"`)
-	writeFile(d.t, filepath.Join(d.config, "secrets.auto.hclvars"), fmt.Sprintf("postgresql_replicated_password = %q\n", `a'b"c\d$e@f/%:&é`))
+	writeFile(d.t, filepath.Join(d.config, "secrets.auto.hclvars"), fmt.Sprintf("password = %q\n", `a'b"c\d$e@f/%:&é`))
 	d.apply(0)
 	d.awaitWriter("psql -l '"+oldURL+"'", "password authentication failed")
 }
@@ -125,7 +113,7 @@ func (d *patroniDrill) refuseVersions() {
 
 	for setup, refusal := range map[string]string{
 		`echo 16 >data/PG_VERSION`: "cannot open the data of version 16",
-		`echo 17 >data/PG_VERSION`: "data of another PostgreSQL server",
+		`mkdir other; echo 17 >other/PG_VERSION`: "data of another PostgreSQL server",
 		`mkdir patroni; touch patroni/__init__.py; echo '__version__ = "3.0.2"' >patroni/version.py`: "Patroni 3.0.2 is too old",
 	} {
 		d.contains(d.shell("pg-0", `cd "$(mktemp -d)"; mkdir data; `+setup+`; ! PGDATA=$PWD/data sh /module/start.sh 2>&1`), refusal)
@@ -229,9 +217,7 @@ func (d *patroniDrill) returnToBackup(action func()) {
 	d.contains(d.sql(primary, "CREATE TABLE later ()"), "CREATE TABLE")
 	action()
 	d.roles()
-	for _, id := range d.confirmed()[saved:] {
-		d.givenUp[id] = true
-	}
+	d.giveUp(d.confirmed()[saved:])
 	for _, member := range patroniMembers {
 		d.contains(d.sql(member, "TABLE later"), `"later" does not exist`)
 	}

@@ -133,7 +133,9 @@ func (s *sshSite) bootWithAnotherAddress() {
 	s.Eventually("the shop stores an item", func() error { return s.Client.Write(shopURL + "/items").Err })
 	s.awaitOpenPorts(s.Balancer, n1.Address(), "22 80 443")
 
-	s.workstation.Run(fmt.Sprintf("sed -i s/%s/%s/ .ssh/hosts/n1 .ssh/known_hosts", former, n1.Address()))
+	for _, home := range []string{"/root", "/home/" + lab.Colleague} {
+		s.workstation.Run(fmt.Sprintf("cd %s; sed -i s/%s/%s/ .ssh/hosts/n1 .ssh/known_hosts", home, former, n1.Address()))
+	}
 	s.withoutFailedReads(func() { s.contains(s.berth(applyMachines), fmt.Sprintf("advertise = %q -> %q", former, n1.Address())) })
 	s.contains(s.sql("SELECT count(*) FROM items WHERE length(name) <= 4"), "1000")
 	s.checkMembers("n1", "n1")

@@ -22,24 +22,23 @@ var onlyTutorialLab = flag.Bool("tutorial.blank", false, "end TestTutorialsDrill
 //
 //tier:drill 11m
 func TestTutorialsDrill(t *testing.T) {
-	r := &tutorialReader{tutorialSite: startTutorialSite(t)}
+	r := &tutorialReader{tutorialSite: startTutorialSite(t), dir: "application/"}
 	r.workstation.Run("ssh ops@n1 'sudo -n true && ! command -v berth && ! command -v containerd'")
 	if *onlyTutorialLab {
 		r.startNameServers()
 		return
 	}
 	e2e.DependOn(t, "testdata/tutorial")
-	r.workstation.UploadDirectory("testdata/tutorial", tutorialDirectory)
+	r.workstation.UploadDirectory("testdata/tutorial", r.dir)
 	r.followServerTutorial()
 	r.followRecovery()
 	r.followFailoverTutorial()
 }
 
-const tutorialDirectory = "application/"
-
 // tutorialReader follows a page on the workstation.
 type tutorialReader struct {
 	*tutorialSite
+	dir   string // on the workstation
 	page  string
 	steps []manual.Step // that remain
 	items []string      // that the site has confirmed, and must keep
@@ -60,7 +59,7 @@ func (r *tutorialReader) followServerTutorial() {
 		r.t.Error("the restore has kept a row that was written after the backup")
 	}
 
-	r.workstation.Run("sed -i s/first-release/second-release/ " + tutorialDirectory + "web.py")
+	r.workstation.Run("sed -i s/first-release/second-release/ " + r.dir + "web.py")
 	if failed := r.whileWriting(r.followToEnd).Failed(); len(failed) > 0 {
 		r.t.Errorf("the second release has lost requests: %v", failed)
 	}
@@ -79,9 +78,12 @@ func (r *tutorialReader) followRecovery() {
 
 func (r *tutorialReader) followFailoverTutorial() {
 	r.open("docs/tutorial-failover.md")
-	r.followThrough("berth init --with postgresql-replicated")
-	r.replaceBuild("postgresql-replicated", patroniArchive(r.t))
-	r.whileWriting(func() { r.followThrough("berth apply --skip-steps") })
+	r.followThrough("berth plan node-loss")
+	failed := r.whileWriting(func() { r.followThrough("berth exec postgresql-2") }).Failed()
+	r.t.Logf("%d writes have failed while the database has grown.", len(failed))
+	if len(failed) > 4*15 {
+		r.t.Error("that is more than the writes of 15 seconds")
+	}
 	r.checkFrontPage()
 
 	r.followThrough("berth init --with floating-address")
@@ -118,7 +120,7 @@ func (r *tutorialReader) followFailoverTutorial() {
 func (r *tutorialReader) replaceBuild(module, archive string) {
 	tag := "lab/" + module + ":1"
 	r.publishImage(tag, archive)
-	r.workstation.Run(`sed -i '/^  source/a image = "` + tag + `"' ` + tutorialDirectory + module + ".hcl")
+	r.workstation.Run(`sed -i '/^  source/a image = "` + tag + `"' ` + r.dir + module + ".hcl")
 }
 
 func (r *tutorialReader) addItem() string {
@@ -177,9 +179,9 @@ func (r *tutorialReader) follow(count int) {
 	for _, step := range r.steps[:count] {
 		switch {
 		case step.Has("file"):
-			r.workstation.WriteFile(tutorialDirectory+step.Options["file"], withLabAddresses(step.Text))
+			r.workstation.WriteFile(r.dir+step.Options["file"], withLabAddresses(step.Text))
 		case step.Has("edit"):
-			path := tutorialDirectory + step.Options["edit"]
+			path := r.dir + step.Options["edit"]
 			text, err := step.Edit(r.workstation.Run("cat "+path) + "\n")
 			noError(r.t, err)
 			r.workstation.WriteFile(path, text)
@@ -207,7 +209,7 @@ func (r *tutorialReader) runCommand(step manual.Step) {
 		line = "BERTH_BACKUP_PASSPHRASE='" + tutorialSecrets["backup_passphrase"] + "' AWS_ACCESS_KEY_ID=" + tutorialSecrets["backup_access_key_id"] +
 			" AWS_SECRET_ACCESS_KEY=" + tutorialSecrets["backup_secret_access_key"] + " " + line
 	}
-	cmd := r.workstation.Command("env", "-C", tutorialDirectory, "timeout", "10m", "sh", "-c", line)
+	cmd := r.workstation.Command("env", "-C", r.dir, "timeout", "10m", "sh", "-c", line)
 	if match := asksForSecret.FindStringSubmatch(line); match != nil {
 		cmd.Stdin = strings.NewReader(tutorialSecrets[match[1]])
 	}

@@ -1,15 +1,21 @@
 package clusters
 
 import (
+	"archive/tar"
+	"bytes"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"os/exec"
 	"testing"
+	"testing/fstest"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/static"
+	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"github.com/berthdev/berth/cmd/internal/e2e"
 	"github.com/berthdev/berth/cmd/internal/e2e/lab"
@@ -38,13 +44,33 @@ type tutorialSite struct {
 func startTutorialSite(t *testing.T) *tutorialSite {
 	shareMachine(t)
 	s := startBlankSite(t, 3)
-	s.publishPostgreSQL()
+	s.publishPostgreSQLFrom(patroniArchive(t), skipApt)
 	s.publishImage("library/python:3.13-slim", debian13Archive(t, "lab.test/python:3", "python3-flask", "python3-gunicorn", "python3-psycopg"))
 	return s
 }
 
 func (s *tutorialSite) publishPostgreSQL() {
-	s.publishImage("library/postgres:18-trixie", debian13Archive(s.t, "lab.test/postgres:17", "postgresql-17", "sed"))
+	s.publishPostgreSQLFrom(debian13Archive(s.t, "lab.test/postgres:17", "postgresql-17", "sed", "pgbackrest", "python3"), skipApt)
+}
+
+// skipApt is for an image that already has the module's packages. TestBadMigrationDrill installs them with apt.
+const skipApt = "usr/local/bin/apt-get"
+
+// publishPostgreSQLFrom publishes an image whose pods reach and trust the S3 store, and in which some programs do nothing.
+func (s *tutorialSite) publishPostgreSQLFrom(archive string, skipped ...string) {
+	s.ServeNames("s3.example")
+	files := fstest.MapFS{
+		"usr/lib/ssl/cert.pem": {Data: []byte(s.caAPI), Mode: 0o644},
+	}
+	for _, program := range skipped {
+		files[program] = &fstest.MapFile{Data: []byte("#!/bin/sh\n"), Mode: 0o755}
+	}
+	var layer bytes.Buffer
+	w := tar.NewWriter(&layer)
+	noError(s.t, errors.Join(w.AddFS(files), w.Close()))
+	image, err := mutate.AppendLayers(s.imageIn(archive), static.NewLayer(layer.Bytes(), types.OCIUncompressedLayer))
+	noError(s.t, err)
+	s.hub.Push(s.t, "library/postgres:18-trixie", image)
 }
 
 // standIn replaces an HTTPS server on the internet.
@@ -91,6 +117,10 @@ func (s *tutorialSite) startStore() http.Handler {
 
 // publishImage pushes an archive of Debian packages to the stand-in for Docker Hub.
 func (s *tutorialSite) publishImage(tag, archive string, changes ...func(*v1.Config)) {
+	s.hub.Push(s.t, tag, s.imageIn(archive, changes...))
+}
+
+func (s *tutorialSite) imageIn(archive string, changes ...func(*v1.Config)) v1.Image {
 	dir := s.t.TempDir()
 	noError(s.t, exec.CommandContext(s.t.Context(), "tar", "-xf", archive, "-C", dir).Run())
 	index, err := layout.ImageIndexFromPath(dir)
@@ -108,7 +138,7 @@ func (s *tutorialSite) publishImage(tag, archive string, changes ...func(*v1.Con
 	file.History = []v1.History{{}} // Buildah cannot add layers to an image without a history
 	image, err = mutate.ConfigFile(image, file)
 	noError(s.t, err)
-	s.hub.Push(s.t, tag, image)
+	return image
 }
 
 func (s *tutorialSite) setRecord(host, address string) {

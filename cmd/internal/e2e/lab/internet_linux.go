@@ -6,6 +6,10 @@ import (
 	"net"
 	"net/http"
 	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/miekg/dns"
 )
 
 // InternetAddress is where the machines reach the servers of Serve. It is the address of the lab's client.
@@ -25,6 +29,30 @@ func (l *Lab) Serve(port int, config *tls.Config, handler http.Handler) {
 	server := &http.Server{Handler: handler}
 	l.servers[port] = server
 	go func() { _ = server.Serve(listener) }() // it returns an error when the lab ends
+}
+
+// ServeNames gives the machines, and so their pods, a name server that knows only some hosts of Serve.
+func (l *Lab) ServeNames(hosts ...string) {
+	l.t.Helper()
+	server := &dns.Server{Handler: dns.HandlerFunc(func(w dns.ResponseWriter, query *dns.Msg) {
+		answer, q := new(dns.Msg).SetReply(query), query.Question[0]
+		answer.RecursionAvailable = true
+		if !slices.Contains(hosts, strings.TrimSuffix(q.Name, ".")) {
+			answer.Rcode = dns.RcodeNameError
+		} else if q.Qtype == dns.TypeA {
+			answer.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: q.Name, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: 60}, A: net.ParseIP(InternetAddress)}}
+		}
+		_ = w.WriteMsg(answer) // the client asks again
+	})}
+	l.check(l.inNamespace("client", func() (err error) {
+		server.PacketConn, err = net.ListenPacket("udp4", InternetAddress+":53")
+		return err
+	}))
+	l.names = server.PacketConn
+	go func() { _ = server.ActivateAndServe() }() // it returns an error when the lab ends
+	for _, m := range l.Machines {
+		m.Provision(func() { m.WriteFile("/etc/resolv.conf", "nameserver "+InternetAddress+"\n") })
+	}
 }
 
 const repositoryPort = 80

@@ -5,6 +5,7 @@ import (
 	"embed"
 	"flag"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -51,6 +52,7 @@ type Lab struct {
 	disk    string
 	all     []*Machine           // including the balancer and clones
 	servers map[int]*http.Server // by port; see Serve
+	names   net.PacketConn       // see ServeNames
 
 	entrance atomic.Pointer[string] // see SetEntrance
 }
@@ -133,6 +135,9 @@ func (l *Lab) finish() {
 	}
 	for _, server := range l.servers {
 		server.Close()
+	}
+	if l.names != nil {
+		l.names.Close()
 	}
 }
 

@@ -2,6 +2,7 @@ package released
 
 import (
 	"encoding/json"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -45,6 +46,7 @@ func TestReleasedInit(t *testing.T) {
 				c.samePlan(strings.TrimSuffix(filepath.Base(plan), ".json"))
 			}
 			c.berth(cli.ExitOK, "-C", c.path("single/machines"), "validate")
+			c.upgradeModules()
 		})
 	}
 }
@@ -60,5 +62,24 @@ func (c *storedCluster) samePlan(project string) {
 	}
 	if added := missing(is, was); added != "" {
 		c.t.Errorf("compared with today's plan, the released %s%s", project, added)
+	}
+}
+
+// upgradeModules expects that unedited copies are replaced, whatever their line endings are, and that their sets stay.
+func (c *storedCluster) upgradeModules() {
+	const edited, converted = "single/modules/redis/main.hcl", "single/modules/postgresql/main.hcl"
+	c.check(os.WriteFile(c.path(edited), append(c.read(edited), "# edited\n"...), 0o600))
+	c.check(os.WriteFile(c.path(converted), []byte(strings.ReplaceAll(string(c.read(converted)), "\n", "\r\n")), 0o600))
+	for project, want := range map[string][]string{
+		"single":     {"1 module pinned", "postgresql-0 ->"},
+		"replicated": {"2 modules pinned", "pg-2 ->"},
+	} {
+		out := c.berth(cli.ExitOK, "-C", c.path(project), "init", "--upgrade")
+		out += c.berth(cli.ExitOK, "-C", c.path(project), "plan", "--var-file", c.path(project+".hclvars"), "--pin-images", "off")
+		for _, text := range want {
+			if !strings.Contains(out, text) {
+				c.t.Errorf("%s: %q is missing from:\n%s", project, text, out)
+			}
+		}
 	}
 }

@@ -86,7 +86,7 @@ var doors = map[string]struct {
 	"github.com/danielgtaylor/huma/":    {[]string{"cluster/api"}, "routes are the API's affair"},
 	"github.com/tidwall/btree":          {[]string{"cluster/state"}, "only the state knows how it is stored"},
 	"github.com/coreos/go-oidc":         {[]string{"cluster/oidc"}, "the API asks whose a token is, not how tokens are signed"},
-	"github.com/miekg/dns":              {[]string{"node/dns", "node/internal/dnschallenge"}, "everybody else works with names, not with messages"},
+	"github.com/miekg/dns":              {[]string{"node/dns", "node/internal/dnschallenge", "cmd/internal/e2e/lab"}, "everybody else works with names, not with messages"},
 	"github.com/godbus/dbus/":           {[]string{"node/firewalld"}, "everybody else has nothing to ask of the machine's services"},
 	"github.com/vishvananda/netlink":    {[]string{"node/network", "node/proxy", "node/dump", "cmd/internal/dev", "cmd/internal/daemon/preflight"}, "links are made by the pod network, and by the development hosts; the proxy forgets flows"},
 }

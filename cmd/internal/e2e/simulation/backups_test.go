@@ -170,7 +170,7 @@ func (w *world) backupsEnd() error {
 		switch {
 		case t == nil, x.AwaitsSource() && (x.Spec.Restoration.Waits != "" || x.Destroyed()):
 		case t.Backup.Refill && (n < 0 || w.nodes[n].isSilent() || w.state().BackupWith(t.Backup.Copy.Store, x.Namespace) == nil):
-		case t.Backup.Refill && t.Backup.Copy.Dump && !w.hasWriter(x):
+		case t.Backup.Refill && t.Backup.NeedsPod() && !w.hasWriter(x):
 		case t.Do == object.VolumeFetch && w.nodes[n].isSilent():
 		default:
 			return fmt.Errorf("%s still has the task %s", x.Ref(), t.Do)

@@ -98,7 +98,7 @@ func (s Site) isOnlyForProduction(block *hclsyntax.Block) bool {
 	case "ingress":
 		return literalOf(block, "host") != s.Host
 	}
-	return slices.Contains([]string{"secret.backup", "secret.notification", "module.floating-address"}, addressOf(block))
+	return slices.Contains([]string{"secret.backup", "secret.archive", "secret.notification", "module.floating-address"}, addressOf(block))
 }
 
 func (s Site) editSettings(f *file, block *hclsyntax.Block) {
@@ -140,6 +140,7 @@ func (s Site) shrinkDatabase(f *file, block *hclsyntax.Block) {
 		return
 	}
 	f.wrap(block, "size", `local.production ? %s : "1Gi"`)
+	f.wrap(block, "members", "local.production ? %s : 1")
 	memory, _ := strconv.Atoi(cmp.Or(f.expression(block, "memory_mib"), strconv.Itoa(database.MemoryMiB))) // an expression stays
 	if memory > smallMiB {
 		f.set(block, "memory_mib", fmt.Sprintf("local.production ? %d : %d", memory, smallMiB))

@@ -6,7 +6,7 @@
 //	```hcl in=container       the inside of a block: container, pod, or a kind such as deployment
 //	```hcl file=web/main.hcl  a file with this name, which can also be a policy, a test or a variable file
 //	```hcl continued          another file in the directory of the block before it
-//	```hcl with=redis         a configuration that calls this module of berth init
+//	```hcl with=redis         a file beside the call that berth init --with writes
 //	```hcl after=init         a file beside those that berth init writes for a Dockerfile
 //
 // A block of any other language with file=NAME is written to that directory, too.

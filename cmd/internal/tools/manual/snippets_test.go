@@ -89,6 +89,8 @@ func complete(fragment, in string) string {
 	switch {
 	case in == "":
 		return fragment
+	case in == "postgresql":
+		return "module \"example\" {\nsource = \"berth:postgresql\"\npassword = \"example\"\n" + fragment + "}\n"
 	case in == "container" && !strings.Contains("\n"+fragment, "\nimage "):
 		return complete(fragment+"image = \"app:1\"\n", in)
 	case in == "container":
@@ -118,6 +120,16 @@ func writeApplication(t *testing.T, dir string) {
 	}
 }
 
+// writeCall writes the file that berth init --with adds.
+func writeCall(t *testing.T, dir, name string) {
+	t.Helper()
+	module, findErr := scaffold.FindModule(name)
+	files, err := scaffold.ModuleFiles([]scaffold.Module{module}, "", scaffold.Server{})
+	if err := cmp.Or(findErr, err, scaffold.Write(dir, files)); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // validate writes blocks to a directory, and returns what is wrong with them.
 func validate(t *testing.T, blocks []Block) (problems []string) {
 	t.Helper()
@@ -134,10 +146,7 @@ func validate(t *testing.T, blocks []Block) (problems []string) {
 			writeApplication(t, dir)
 		}
 		if b.Has("with") {
-			module := filepath.Join("modules", b.Options["with"])
-			if err := os.CopyFS(filepath.Join(dir, module), os.DirFS(filepath.Join(root, "cmd/internal/scaffold", module))); err != nil {
-				t.Fatal(err)
-			}
+			writeCall(t, dir, b.Options["with"])
 		}
 		if b.Language != "hcl" {
 			continue
@@ -157,7 +166,11 @@ func validate(t *testing.T, blocks []Block) (problems []string) {
 		}
 	}
 	if loads {
-		diags := hcl.Check(dir, hcl.Options{Now: time.Unix(0, 0), Unset: true})
+		shipped := func(source string) (hcl.Fetched, error) {
+			module := filepath.Join(root, "cmd/internal/scaffold/modules", strings.TrimPrefix(source, "berth:"))
+			return hcl.Fetched{Root: module, Dir: module, Trusted: true}, nil
+		}
+		diags := hcl.Check(dir, hcl.Options{Modules: shipped, Now: time.Unix(0, 0), Unset: true})
 		found = append(found, diags...)
 	}
 	for _, d := range found {

@@ -1,11 +1,9 @@
 # keepalived on all ingress nodes. It keeps an address, or a DNS record, on a node whose ingress works.
-# `berth init` copies this module into your repository. You can edit it, and upgrading Berth does not change it.
-# Test your edits with `berth -C modules/floating-address/tests test`.
 
 locals {
   mode    = var.dns != null ? "dns" : var.hook != null ? "provider" : "switch"
   image   = var.image != null ? var.image : image.keepalived[0].ref
-  hooks   = var.hook != null ? [var.hook] : []
+  hooks   = var.hook != null ? [contains(["hcloud", "nsupdate"], var.hook) ? file("${path.module}/hooks/${var.hook}.sh") : var.hook] : []
   address = var.address != null ? var.address : ""
 
   scripts = merge(

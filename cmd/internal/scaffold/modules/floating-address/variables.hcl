@@ -42,18 +42,18 @@ variable "dns" {
 
   validation {
     condition     = var.dns == null || var.hook != null
-    error_message = "A DNS record needs a hook that changes it, such as hooks/nsupdate.sh."
+    error_message = "A DNS record needs a hook that changes it, such as \"nsupdate\"."
   }
 }
 
 variable "hook" {
-  description = "Text of a script that moves the address or the record. The directory hooks has examples."
+  description = "Text of a script that moves the address or the record, or one of the included scripts: hcloud or nsupdate."
   type        = string
   default     = null
 
   validation {
-    condition     = var.hook == null || try(startswith(trimprefix(var.hook, "\uFEFF"), "#!"), false)
-    error_message = "The hook must be the text of a script that begins with #!. Read it with file(\"PATH\")."
+    condition     = var.hook == null || try(contains(["hcloud", "nsupdate"], var.hook) || startswith(trimprefix(var.hook, "\uFEFF"), "#!"), false)
+    error_message = "The hook must be \"hcloud\", \"nsupdate\", or the text of a script that begins with #!. Read it with file(\"PATH\")."
   }
 }
 

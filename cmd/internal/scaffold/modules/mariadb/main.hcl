@@ -1,6 +1,4 @@
 # One MariaDB server with the database "app". The user "app" can also create databases whose names begin with "app_".
-# `berth init` copies this module into your repository. You can edit it, and upgrading Berth does not change it.
-# Test your edits with `berth -C modules/mariadb/tests test`.
 
 variable "name" {
   description = "Name of the objects, and host name of the server."

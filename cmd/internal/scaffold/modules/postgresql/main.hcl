@@ -1,111 +1,58 @@
-# One PostgreSQL server with the database "app", which the role "app" owns.
-# `berth init` copies this module into your repository. You can edit it, and upgrading Berth does not change it.
-# Test your edits with `berth -C modules/postgresql/tests test`.
-
-variable "name" {
-  description = "Name of the objects, and host name of the server."
-  type        = string
-  default     = "postgresql"
-}
-
-variable "major_version" {
-  description = "Major version of PostgreSQL. Another one needs a dump and a restore."
-  type        = number
-}
-
-variable "image" {
-  description = "Image of that version. Default: the official one."
-  type        = string
-  default     = null
-}
-
-variable "password" {
-  description = "Password of the role, without spaces. A change restarts the server and its clients."
-  type        = string
-  sensitive   = true
-}
-
-variable "clients" {
-  description = "Labels of the pods that may connect. Default: all pods of the namespace."
-  type        = map(string)
-  default     = {}
-}
-
-variable "size" {
-  description = "Size of the volume."
-  type        = string
-  default     = "10Gi"
-}
-
-variable "memory_mib" {
-  description = "Memory request in MiB. The limit is twice as much."
-  type        = number
-  default     = 512
-}
-
-variable "reserve" {
-  description = "Whether the node reserves memory and CPU. Without that, the pod is among the first to be evicted."
-  type        = bool
-  default     = true
-}
+# PostgreSQL with the database "app", which the role "app" owns. server/start.sh is where each member begins. With three
+# members, each also runs Patroni and etcd. Patroni chooses the primary, and a service follows it.
 
 locals {
-  # The tag names the Debian release, because another C library can sort text differently, which corrupts indexes.
-  image  = coalesce(var.image, "postgres:${var.major_version}-trixie")
-  labels = { database = var.name }
+  labels     = { database = var.name }
+  replicated = var.members > 1
+  hosts      = [for i in range(var.members) : "${var.name}-${i}.${var.name}.${berth.namespace}.svc.cluster.local"]
 
-  # Each major version has its own volume, so a plan refuses a new version before it stops the server.
+  is_copy    = can(var.copy_of.image)
+  password   = local.is_copy ? var.copy_of.password : secret.password.data.password
+  urlencoded = local.is_copy ? var.copy_of.urlencoded : secret.password.data.urlencoded
+  parameters = merge(try(var.copy_of.parameters, {}), var.parameters)
+
+  # Patroni and etcd need memory, too.
+  memory_mib = var.memory_mib + (local.replicated ? 128 : 0)
+
+  # Each major version has its own volumes, so a plan refuses a new version before it stops a member.
   volume = "v${var.major_version}"
 
-  # This script replaces the image's entry point, which sets the password only at the first start.
-  start = <<-EOT
-    set -eu
-    program=$(postgres --version | cut -d ' ' -f 3 | sed 's/[^0-9].*//')
-    if [ ! -d "$PGDATA" ]; then
-      # The directory gets its name last, so an interrupted start begins again.
-      rm -rf "$PGDATA.new"
-      initdb -D "$PGDATA.new" -U postgres -E UTF8 --data-checksums --auth-local trust --auth-host scram-sha-256
-      echo 'host all all all scram-sha-256' >>"$PGDATA.new/pg_hba.conf"
-      printf '%s\n' 'CREATE ROLE app LOGIN CREATEDB' 'CREATE DATABASE app OWNER app' |
-        postgres --single -D "$PGDATA.new" -c exit_on_error=on postgres >/dev/null
-      initdb -D "$PGDATA.new" --sync-only
-      mv "$PGDATA.new" "$PGDATA"
-      sync "$PGDATA/.."
-    fi
-    data=$(cat "$PGDATA/PG_VERSION")
-    if [ "$data" != "$program" ]; then
-      echo "PostgreSQL $program cannot open the data of version $data, which is unchanged. Upgrade with a dump and a restore." >&2
-      exit 1
-    fi
+  settings = merge(local.archive_settings, {
+    shared_buffers         = "${max(16, floor(var.memory_mib / 4))}MB"
+    max_slot_wal_keep_size = "2GB"
+  }, local.parameters)
 
-    # Set the password before clients can connect, and keep it out of the log.
-    pg_ctl start -t 86400 -o "-h '' -k $PGHOST -c log_statement=none -c log_min_duration_statement=-1 -c log_min_error_statement=panic"
-    psql -Xq -v ON_ERROR_STOP=1 -U postgres -d postgres <<'SQL'
-    \set password `printf %s "$PGPASSWORD"`
-    ALTER ROLE app PASSWORD :'password';
-    SQL
-    pg_ctl stop -t 86400
+  # The tag names the Debian release, because another C library can sort text differently, which corrupts indexes.
+  image = coalesce(var.image, try(var.copy_of.image, null), try(image.server.ref, null), "postgres:${var.major_version}-trixie")
 
-    # The shell remains process 1. PostgreSQL would take the orphan of a canceled dump for a crash, and disconnect all clients.
-    postgres -h '*' -k "$PGHOST" &
-    trap 'kill -INT $!; wait $!; exit' INT TERM
-    wait $!
-  EOT
+  # The official image also has the repository of the PostgreSQL project. "patroni/trixie" selects Debian's version.
+  packages = concat(
+    local.replicated ? ["patroni/trixie", "python3-etcd", "etcd-server", "openssl"] : [],
+    local.archives ? ["pgbackrest", "python3", "ca-certificates"] : [],
+    var.packages,
+  )
 
-  # The dump creates all roles and databases, so those of the new server must go. Only the superuser cannot be dropped.
-  load = <<-EOT
-    set -eu
-    export PGUSER=postgres PGDATABASE=postgres LC_ALL=C
-    dropdb app
-    dropuser app
-    sed '1,/^CREATE ROLE postgres;$/{/^CREATE ROLE postgres;$/d;}' | psql -Xq -v ON_ERROR_STOP=1 >/dev/null
-    vacuumdb --all --analyze-only
-  EOT
+  env = {
+    PGDATA     = "/var/lib/postgresql/pgdata" # the image's default depends on its version
+    PGHOST     = "/tmp"
+    PGUSER     = "app"
+    PGPASSWORD = local.password
+    PRIMARY    = "${var.name}-primary.${berth.namespace}.svc.cluster.local"
+    PARAMETERS = join(" ", keys(local.parameters))
+    EXTENSIONS = join(" ", var.extensions)
+  }
+}
+
+image "server" {
+  enabled = var.image == null && length(local.packages) > 0
+  context = "${path.module}/image"
+  args    = { MAJOR_VERSION = var.major_version, PACKAGES = join(" ", local.packages) }
 }
 
 secret "password" {
-  name = var.name
-  data = { password = var.password, urlencoded = urlencode(var.password) }
+  enabled = !local.is_copy
+  name    = var.name
+  data    = { password = var.password, urlencoded = urlencode(var.password) }
 }
 
 network_policy "clients" {
@@ -118,63 +65,186 @@ network_policy "clients" {
       selector   = var.clients
     }
 
+    dynamic "from" {
+      for_each = local.upgrades
+      content { selector = local.trial_labels }
+    }
+
     port { port = 5432 }
+  }
+
+  # Only the members reach etcd and Patroni.
+  dynamic "ingress" {
+    for_each = local.replicated ? [1] : []
+
+    content {
+      from { selector = local.labels }
+    }
   }
 }
 
 stateful_set "server" {
   name       = var.name
-  depends_on = [network_policy.clients]
+  replicas   = var.members
+  replicated = local.replicated
+  start      = "together"
+  depends_on = [network_policy.clients, job.trial]
+
+  dynamic "update" {
+    for_each = local.upgrades
+
+    content {
+      strategy          = "recreate" # major versions cannot replicate from each other
+      progress_deadline = "${600 + 2 * update.value.max_pause_seconds}s"
+    }
+  }
+
+  # The first copy of a large database takes long. A member that crashes still fails the rollout at once.
+  dynamic "update" {
+    for_each = local.replicated && var.upgrade == null ? [1] : []
+    content { progress_deadline = "1h" }
+  }
+
+  dynamic "disruption_budget" {
+    for_each = local.replicated ? [1] : []
+    content { max_unavailable = 1 }
+  }
 
   pod {
-    labels = local.labels
-    grace  = "2m"
+    labels            = local.labels
+    grace             = "2m"
+    max_restart_delay = "10s"
+
+    dynamic "avoid" {
+      for_each = local.replicated ? [1] : []
+      content { labels = local.labels }
+    }
 
     container "postgres" {
       image   = local.image
       user    = "postgres"
-      command = ["sh", "-c", local.start]
-      env = {
-        PGDATA     = "/var/lib/postgresql/pgdata" # the image's default depends on its version
-        PGHOST     = "/tmp"
-        PGUSER     = "app"
-        PGPASSWORD = secret.password.data.password
+      command = ["sh", "/module/start.sh"]
+
+      env = merge(local.env, local.archive_env, !local.replicated ? {} : {
+        MEMBERS                = join(",", local.hosts)
+        MEMBER_INDEX           = self.index
+        PATRONICTL_CONFIG_FILE = "/tmp/patroni.yml"
+      })
+
+      dynamic "env_from" {
+        for_each = local.archive != null ? [1] : []
+
+        content {
+          secret = local.archive.secret
+          prefix = "PGBACKREST_REPO1_"
+        }
       }
 
       port "sql" { port = 5432 }
-      mount "shm" { path = "/dev/shm" }
 
       dynamic "mount" {
-        for_each = [local.volume]
-        labels   = [mount.value]
-        content { path = "/var/lib/postgresql" }
+        for_each = merge(local.upgrade_mounts, { files = "/module", shm = "/dev/shm", (local.volume) = "/var/lib/postgresql" })
+        labels   = [mount.key]
+        content { path = mount.value }
       }
 
-      readiness {
-        period  = "2s"
-        timeout = "10s"
-        exec { command = ["pg_isready", "-h", "127.0.0.1", "-t", "0"] }
+      # The takeover consists of the ttl in replication/settings.yml, an election and the promotion.
+      dynamic "primary" {
+        for_each = local.replicated ? [1] : []
+
+        content {
+          takeover = "25s"
+
+          http {
+            port = 8010 # replication/probes.py
+            path = "/primary"
+          }
+        }
+      }
+
+      # A replica is ready when it streams, has caught up, and can take over.
+      dynamic "readiness" {
+        for_each = local.replicated ? [1] : []
+
+        content {
+          period  = "2s"
+          timeout = "5s"
+          failure = 4
+          http { port = 8010 }
+        }
+      }
+
+      dynamic "readiness" {
+        for_each = local.replicated ? [] : [1]
+
+        content {
+          period  = "2s"
+          timeout = "10s"
+          exec { command = ["pg_isready", "-h", "127.0.0.1", "-t", "0"] }
+        }
       }
 
       # Exit code 1 means that the server is recovering, which must not be interrupted.
-      liveness {
-        period  = "30s"
-        timeout = "20s"
-        failure = 10
-        exec { command = ["sh", "-c", "pg_isready -t 15 || [ $? = 1 ]"] }
+      dynamic "liveness" {
+        for_each = local.replicated ? [] : [1]
+
+        content {
+          period  = "30s"
+          timeout = "20s"
+          failure = 10
+          exec { command = ["sh", "-c", "pg_isready -t 15 || [ $? = 1 ]"] }
+        }
       }
 
       resources {
         cpu    = var.reserve ? "250m" : "1m"
-        memory = var.reserve ? "${var.memory_mib}Mi" : "1Mi"
-        limits { memory = "${2 * var.memory_mib}Mi" }
+        memory = var.reserve ? "${local.memory_mib}Mi" : "1Mi"
+        limits { memory = "${2 * local.memory_mib}Mi" }
       }
     }
 
-    volume "shm" {
-      empty_dir { memory = true }
+    # During an upgrade, this container serves the former version's data to the other one.
+    dynamic "container" {
+      for_each = local.upgrades
+      labels   = ["former"]
+
+      content {
+        image   = local.former_image
+        user    = "postgres"
+        command = ["sh", "/module/former.sh"]
+
+        readiness {
+          timeout = "10s"
+          exec { command = ["postgres", "--version"] }
+        }
+
+        dynamic "mount" {
+          for_each = merge(local.upgrade_mounts, { files = "/module" })
+          labels   = [mount.key]
+          content { path = mount.value }
+        }
+      }
     }
 
+    volume "files" {
+      projected {
+        dynamic "source" {
+          for_each = local.config_maps
+          content { config_map = source.value }
+        }
+      }
+    }
+
+    dynamic "volume" {
+      for_each = var.upgrade == null ? ["shm"] : ["shm", "upgrade"]
+      labels   = [volume.value]
+
+      content {
+        empty_dir { memory = true }
+      }
+    }
+
+    # etcd shares the volume, so it is lost, moved and restored together with the data that it describes.
     dynamic "volume" {
       for_each = [local.volume]
       labels   = [volume.value]
@@ -183,25 +253,40 @@ stateful_set "server" {
         size = var.size
 
         backup {
-          dump = ["pg_dumpall", "-U", "postgres"]
-          load = ["sh", "-c", local.load]
+          dump        = ["pg_dumpall", "-U", "postgres"]
+          load        = ["sh", "/module/load.sh"]
+          replay      = local.archive != null ? ["python3", "-Bu", "/module/replay.py"] : null
+          archive_lag = local.archives ? "1m" : null
         }
+      }
+    }
+
+    dynamic "volume" {
+      for_each = local.upgrades
+      labels   = ["v${volume.value.from}"]
+
+      content {
+        size = var.size
+        backup { live = true } # nothing writes it after the upgrade
       }
     }
   }
 }
 
-output "url" {
-  description = "Connection URL for the env of a container, whose workload then starts after the server."
-  value       = "postgresql://app:${secret.password.data.urlencoded}@${stateful_set.server.name}:5432/app?sslmode=disable"
+# A single server has no role. Its index keeps clients off the replicas while they are being added.
+service "primary" {
+  name     = "${var.name}-primary"
+  selector = merge(stateful_set.server.pod.labels, local.replicated ? {} : { "berth/index" = "0" })
+  role     = local.replicated ? "primary" : null
+
+  port "sql" { port = 5432 }
 }
 
-output "host" {
-  description = "Host name of the server, whose clients then start after it."
-  value       = stateful_set.server.name
-}
+service "replicas" {
+  enabled  = local.replicated
+  name     = "${var.name}-replicas"
+  selector = stateful_set.server.pod.labels
+  role     = "replica"
 
-output "port" { value = 5432 }
-output "user" { value = "app" }
-output "database" { value = "app" }
-output "password" { value = secret.password.data.password }
+  port "sql" { port = 5432 }
+}

@@ -1,6 +1,4 @@
 # One Redis server that writes its keys to a volume every second.
-# `berth init` copies this module into your repository. You can edit it, and upgrading Berth does not change it.
-# Test your edits with `berth -C modules/redis/tests test`.
 
 variable "name" {
   description = "Name of the objects, and host name of the server."
