@@ -48,7 +48,7 @@ var hosts = []string{"github.com", "gitlab.com", "bitbucket.org"}
 // scp matches ssh's short form: git@example.com:net/web.git.
 var scp = regexp.MustCompile(`^([A-Za-z0-9._-]+@)([A-Za-z0-9.-]+):([^/].*)$`)
 
-const known = "There are: berth:NAME, git::https://HOST/REPO.git//DIR?ref=v1, git::ssh://…, git::file://…, github.com/OWNER/REPO//DIR?ref=v1 (gitlab.com and bitbucket.org likewise), git@HOST:REPO.git, and directories that begin with ./ or ../."
+const known = "There are: git::https://HOST/REPO.git//DIR?ref=v1, git::ssh://…, git::file://…, github.com/OWNER/REPO//DIR?ref=v1 (gitlab.com and bitbucket.org likewise), git@HOST:REPO.git, berth:NAME, and directories that begin with ./ or ../."
 
 // Parse parses a source in Terraform's forms for git.
 func Parse(text string) (Source, error) {
