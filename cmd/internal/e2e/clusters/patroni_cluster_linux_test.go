@@ -42,7 +42,7 @@ daemon_set "writer" {
 `
 
 const (
-	patroniModule = "postgresql-replicated"
+	patroniModule  = "postgresql-replicated"
 	patroniPrimary = "service/pg-primary"
 )
 
@@ -51,7 +51,7 @@ var patroniMembers = []string{"pg-0", "pg-1", "pg-2"}
 // patroniDrill is a cluster of three nodes with backups, and with clients that write to PostgreSQL.
 type patroniDrill struct {
 	*initDrill
-	out string // the directory of the writers
+	out  string // the directory of the writers
 	call string // the file with the module block
 
 	// A restore may lose the confirmed rows that are newer than its backup.

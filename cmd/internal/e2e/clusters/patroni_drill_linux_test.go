@@ -112,7 +112,7 @@ func (d *patroniDrill) refuseVersions() {
 	d.edit(patroniModule+".hcl", "= 18", "= 17")
 
 	for setup, refusal := range map[string]string{
-		`echo 16 >data/PG_VERSION`: "cannot open the data of version 16",
+		`echo 16 >data/PG_VERSION`:               "cannot open the data of version 16",
 		`mkdir other; echo 17 >other/PG_VERSION`: "data of another PostgreSQL server",
 		`mkdir patroni; touch patroni/__init__.py; echo '__version__ = "3.0.2"' >patroni/version.py`: "Patroni 3.0.2 is too old",
 	} {
