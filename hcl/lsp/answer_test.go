@@ -237,6 +237,9 @@ func TestExamples(t *testing.T) {
 			return err
 		}
 		w := &workspace{open: map[string]*document{}, saved: map[string]savedFile{}}
+		w.modules = func(_, source string) string {
+			return "../../cmd/internal/scaffold/modules/" + source[len("berth:"):]
+		}
 		doc := &document{uri: "file:///" + path, path: path, text: src}
 		w.set(path, doc)
 		s := w.scope(filepath.Dir(path))

@@ -191,9 +191,14 @@ func (s *scope) locals() []member {
 	return out
 }
 
-// module returns the scope of a module's directory; nil if it is not local.
+// module returns the scope of a module's directory; nil if it is remote.
 func (s *scope) module(o *outline, n *node) *scope {
 	source := strings.Trim(o.written(n, "source"), `"`)
+	if strings.HasPrefix(source, "berth:") && s.w.modules != nil {
+		if dir := s.w.modules(s.dir, source); dir != "" {
+			return s.w.scope(dir)
+		}
+	}
 	if !strings.HasPrefix(source, "./") && !strings.HasPrefix(source, "../") {
 		return nil
 	}

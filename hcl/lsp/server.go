@@ -51,6 +51,14 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, o Options) error {
 		}
 		return hcl.FetchedType{}, errNoTypes
 	}
+	s.w.modules = func(dir, source string) string {
+		find := o.Load(dir).Modules
+		if find == nil {
+			return ""
+		}
+		module, _ := find(source) // the diagnostics report the error
+		return module.Dir
+	}
 	s.rpc = jrpc2.NewServer(s, &jrpc2.ServerOptions{
 		AllowPush: true, DisableBuiltin: true, Concurrency: 4,
 		NewContext: func() context.Context { return ctx },

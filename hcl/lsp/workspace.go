@@ -23,6 +23,8 @@ type workspace struct {
 
 	// types returns a resource type that the configuration of a directory does not declare; may be nil.
 	types func(dir, name string) (hcl.FetchedType, error)
+	// modules returns the directory of a module that is part of the program, or ""; may be nil.
+	modules func(dir, source string) string
 }
 
 // document is one version of an open text; a change creates a new document.

@@ -53,7 +53,11 @@ func outcome(t *testing.T, r Request) string {
 	if err := errors.Join(err, scaffold.Write(r.Dir, written)); err != nil {
 		t.Fatal(err)
 	}
-	if _, diags := hcl.Load(r.Dir, hcl.Options{Unset: true}); len(diags) > 0 {
+	shipped := func(source string) (hcl.Fetched, error) {
+		dir := "../modules/" + strings.TrimPrefix(source, "berth:")
+		return hcl.Fetched{Root: dir, Dir: dir, Trusted: true}, nil
+	}
+	if _, diags := hcl.Load(r.Dir, hcl.Options{Unset: true, Modules: shipped}); len(diags) > 0 {
 		t.Errorf("%+v", diags)
 	}
 	main, _ := os.ReadFile(filepath.Join(r.Dir, "main.hcl"))
