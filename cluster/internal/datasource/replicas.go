@@ -21,8 +21,11 @@ func (d *Decision) replicate(x *object.PersistentVolume, named source) {
 		d.choices[0].waits = name + " may have newer data, and the set has yet to create its member"
 		return
 	}
-	if named.exists() && (d.request.From != object.Ref{} || d.request.ID != "" || d.request.Replay || named.disk != nil) {
-		seed = x.Spec.Member
+	if named.exists() {
+		choosesSource := !d.request.From.IsZero() || d.request.ID != "" || d.request.Replay
+		if choosesSource || named.disk != nil {
+			seed = x.Spec.Member
+		}
 	}
 	d.setAsideOtherHistories()
 	holders := d.holders()
