@@ -51,3 +51,6 @@ func (o *PersistentVolume) SharedBackup() *BackupCopy {
 	}
 	return last
 }
+
+// ReasonDataMoved is the reason of a failed revision that is paused, because a database has moved its data to a new volume.
+const ReasonDataMoved = "data_moved"

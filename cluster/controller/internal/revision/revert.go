@@ -17,7 +17,14 @@ func (a *reconciler) failWave(g gate) {
 	st := &a.status
 	first := st.Phase != object.RevisionPaused
 	st.Object, st.Reason, st.Message, st.LastLog = g.object, g.Reason, g.Message+a.roomAdvice(g)+a.revertAdvice(g), g.Log
-	if a.rev.Spec.Cause != object.CauseRevert && g.Reason != object.ReasonAborted && (g.kind == gatePaused || a.rev.Spec.OnFailure == health.OnPause) {
+	mayPause := a.rev.Spec.Cause != object.CauseRevert && g.Reason != object.ReasonAborted
+	pauses := g.kind == gatePaused || a.rev.Spec.OnFailure == health.OnPause
+	if set := a.setWithMovedData(g.object); set != nil && mayPause && !pauses {
+		pauses = true
+		st.Reason = object.ReasonDataMoved
+		st.Message += "; a revert would return " + set.Ref().Address() + " to a volume with outdated data"
+	}
+	if mayPause && pauses {
 		if first {
 			st.Phase = object.RevisionPaused
 			a.SetReason("revision %s is paused: %s", a.rev.Name, g.Reason)

@@ -77,7 +77,10 @@ func (c *creation) addArchive(s *cli.Session, named []scaffold.Module) ([]scaffo
 	isConcerned := slices.ContainsFunc(named, func(m scaffold.Module) bool { return m.Name == scaffold.Backup || m.Engine == "postgresql" })
 	id, _ := hcl.IdentityOf(dir)
 	archive := scaffold.ArchiveModule(slices.Contains(c.Files, scaffold.Backup+".hcl"))
-	if !isConcerned || !slices.Contains(id.Blocks, "backup.nightly") || nameInUse(id, archive) != "" || !backsUpToS3(dir) {
+	if slices.Contains(id.Blocks, archive.Address()) && fileHas(dir, "archive.hcl", "archive = backup.nightly") {
+		return nil, c.connectNewDatabases(dir)
+	}
+	if !isConcerned || !slices.Contains(id.Blocks, "backup.nightly") || nameInUse(id, archive) != "" || !fileHas(dir, scaffold.Backup+".hcl", "s3 {") {
 		return nil, nil
 	}
 	edited, err := scaffold.ConnectArchive(dir)
@@ -98,10 +101,19 @@ func (c *creation) addArchive(s *cli.Session, named []scaffold.Module) ([]scaffo
 	return added, replaceFiles(dir, edited)
 }
 
-// backsUpToS3 reports whether the file that init has written still has its bucket.
-func backsUpToS3(dir string) bool {
-	text, _ := os.ReadFile(filepath.Join(dir, scaffold.Backup+".hcl"))
-	return bytes.Contains(text, []byte("s3 {"))
+// connectNewDatabases gives an existing archive to the databases that this command has written. Others lack it on purpose.
+func (c *creation) connectNewDatabases(dir string) error {
+	edited, err := scaffold.ConnectArchive(dir)
+	if err != nil {
+		return err
+	}
+	return replaceFiles(dir, slices.DeleteFunc(edited, func(f scaffold.File) bool { return !slices.Contains(c.Files, f.Path) }))
+}
+
+// fileHas reports whether a file that init has written still has a text.
+func fileHas(dir, name, part string) bool {
+	text, _ := os.ReadFile(filepath.Join(dir, name))
+	return bytes.Contains(text, []byte(part))
 }
 
 func (c *creation) noteFile(name string) {

@@ -64,6 +64,9 @@ func (x *finder) failure(r *object.Revision) {
 		if r.RollsInSequence() {
 			t.Ways = []Way{{"Revert all its stacks", x.command("rollout abort --stack %s", r.Spec.Stack)}}
 		}
+		if st.Reason == object.ReasonDataMoved {
+			t.Ways = nil
+		}
 		if of != nil {
 			x.harm(&t, of.Ref())
 			t.Ways = append(t.Ways, x.onward(of)...)

@@ -275,6 +275,10 @@ func Failure(rev *object.Revision) object.Diagnostic {
 			detail += fmt.Sprintf("\nFollow it with: berth rollout status --stack %s\nTo skip the check: berth rollout promote %s\nTo abort the new version: berth rollout abort %[2]s", rev.Spec.Stack, named)
 			break
 		}
+		if st.Reason == object.ReasonDataMoved {
+			detail += "\nNothing was reverted. Apply a correction that keeps the database's new version."
+			break
+		}
 		if rev.RollsInSequence() {
 			detail += fmt.Sprintf("\nIt waits for a decision, because of on_failure = \"pause\", and so do the stacks after it.\nTo try again: berth rollout retry %s\nTo revert all stacks: berth rollout abort --stack %s", named, rev.Spec.Stack)
 			break
