@@ -34,7 +34,9 @@ func (m *Planner) findRemedy(p *object.Plan) error {
 			return nil
 		}
 	}
-	if rev, ok := m.State.NewestRevision(p.Stack); ok && !rev.Status.Phase.Final() && rev.Spec.Cause != object.CauseRevert && rev.Spec.Target == 0 {
+	rev, ok := m.State.NewestRevision(p.Stack)
+	isUnfinished := ok && !rev.Status.Phase.Final() && rev.Spec.Cause != object.CauseRevert && rev.Spec.Target == 0
+	if isUnfinished && rev.Status.Reason != object.ReasonDataMoved {
 		p.Remedy = fmt.Sprintf("Remove the cause and plan again. If it belongs to the unfinished revision %d, revert that first: berth rollout abort --stack %s", rev.Spec.Number, p.Stack)
 	}
 	return nil

@@ -16,7 +16,7 @@ type repairable struct{ *fake.Runtime }
 
 func (r repairable) Attach(_ context.Context, id string, c container.Command) (int, error) {
 	spec, _ := r.Spec(id)
-	fmt.Fprint(c.Stdout, spec.Command)
+	fmt.Fprint(c.Stdout, spec.Attached.Args)
 	r.Behave("web", fake.Behavior{})
 	r.Kill(id, 0, false)
 	return 0, nil
@@ -28,7 +28,7 @@ func TestCommandRunsInPlaceOfACrashingContainer(t *testing.T) {
 	w.runtime = repairable{w.r}
 	w.start()
 	ref := w.m.create("p", one("web"))
-	w.m.wait(t, ref, time.Minute, "crashing", func(p *object.Pod) bool { return p.Status.Reason == object.ReasonCrashLoop })
+	w.m.wait(t, ref, time.Minute, "crashing", func(s object.PodStatus) bool { return s.Reason == object.ReasonCrashLoop })
 
 	x := dialCommand(t, w.asMaster(), "/v1/exec/default/p/web?start&command=repair")
 	x.say(object.CommandMessage{Start: true})
