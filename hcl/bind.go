@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -34,7 +33,7 @@ func Bind(dir, clusterID string) (file string, _ error) {
 		return "", r.diags
 	}
 	file = filepath.Join(dir, d.settingsFile())
-	original, err := os.ReadFile(file)
+	original, err := ReadFile(file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}

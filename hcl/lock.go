@@ -88,7 +88,7 @@ func FormatLock(lock Lock) []byte {
 
 // ReadLock reads the lock file of a directory. If there is none, nothing is pinned.
 func ReadLock(dir string) (Lock, object.Diagnostics) {
-	text, err := os.ReadFile(filepath.Join(dir, LockFile))
+	text, err := ReadFile(filepath.Join(dir, LockFile))
 	if os.IsNotExist(err) {
 		return Lock{}, nil
 	}

@@ -2,7 +2,6 @@ package hcl
 
 import (
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 )
@@ -10,7 +9,7 @@ import (
 // overlay has unsaved texts of an editor by absolute path.
 type overlay map[string][]byte
 
-// read works like os.ReadFile, but prefers the text in the overlay.
+// read works like ReadFile, but prefers the text in the overlay.
 func (o overlay) read(file string) ([]byte, error) {
 	if len(o) > 0 {
 		if abs, err := filepath.Abs(file); err == nil {
@@ -19,7 +18,7 @@ func (o overlay) read(file string) ([]byte, error) {
 			}
 		}
 	}
-	return os.ReadFile(file)
+	return ReadFile(file)
 }
 
 // names returns the files of a directory, including those that were never saved.

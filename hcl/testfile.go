@@ -121,7 +121,7 @@ func ReadTests(dir string, o Options) ([]*TestFile, object.Diagnostics) {
 			if e.IsDir() || ignored(e.Name()) || !strings.HasSuffix(e.Name(), TestSuffix) {
 				continue
 			}
-			text, err := os.ReadFile(filepath.Join(dir, e.Name()))
+			text, err := ReadFile(filepath.Join(dir, e.Name()))
 			if err != nil {
 				r.general("Cannot read a file", "%v.", err)
 				continue

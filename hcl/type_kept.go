@@ -53,7 +53,7 @@ func WriteType(dir string, t *object.ResourceType) error {
 // ReadType returns the resource type of a name that WriteType has written.
 func ReadType(dir, name string) (*object.ResourceType, error) {
 	t := &object.ResourceType{Meta: object.Meta{Kind: object.KindResourceType, Name: name}}
-	text, err := os.ReadFile(filepath.Join(dir, typeFile))
+	text, err := ReadFile(filepath.Join(dir, typeFile))
 	if err == nil {
 		err = json.Unmarshal(text, &t.Spec)
 	}

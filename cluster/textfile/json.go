@@ -25,6 +25,9 @@ var (
 // JSONMistake returns where a text is no JSON, and sentences about it, "" if it is. It knows
 // the dialects that editors and programs write.
 func JSONMistake(text string) (at int, detail string) {
+	if at, found := tooDeep(text); found {
+		return at, fmt.Sprintf("Lists and objects are nested more than %d levels deep. Flatten the value, or pass it as a string.", maxJSONDepth)
+	}
 	var raw json.RawMessage
 	err := json.Unmarshal([]byte(text), &raw)
 	if err == nil {
@@ -70,6 +73,30 @@ func JSONMistake(text string) (at int, detail string) {
 		return at, fmt.Sprintf("A string is written in quotation marks: %q.", word)
 	}
 	return at, fmt.Sprintf("Unexpected %q %s.", c, syntax.Error()[strings.LastIndex(syntax.Error(), "' ")+2:])
+}
+
+// maxJSONDepth limits nesting, because the cost of converting a value grows with the square of its depth.
+const maxJSONDepth = 200
+
+func tooDeep(text string) (at int, found bool) {
+	depth, quoted := 0, false
+	for ; at < len(text); at++ {
+		switch c := text[at]; {
+		case c == '\\':
+			at++
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+		case c == '[' || c == '{':
+			depth++
+		case c == ']' || c == '}':
+			depth--
+		}
+		if depth > maxJSONDepth {
+			return at, true
+		}
+	}
+	return 0, false
 }
 
 // halfCharacter finds an escape that is half of a character, in the place of which the

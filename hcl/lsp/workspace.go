@@ -148,7 +148,7 @@ func (w *workspace) text(path string) []byte {
 
 // onDisk returns the text of a file on disk; nil if it cannot be read or is not a text.
 func onDisk(path string) []byte {
-	b, err := os.ReadFile(path)
+	b, err := hcl.ReadFile(path)
 	if err != nil {
 		return nil
 	}

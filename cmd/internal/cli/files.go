@@ -8,6 +8,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/hcl"
 	"github.com/berthdev/berth/planner"
 )
 
@@ -29,7 +30,7 @@ func WriteWithMode(name string, mode fs.FileMode, write func(io.Writer) error) e
 }
 
 func ReadPlan(file string) (*object.Plan, error) {
-	b, err := os.ReadFile(file)
+	b, err := hcl.ReadFile(file)
 	switch info, statErr := os.Stat(file); {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, &object.Error{Code: object.CodeNotFound, Message: "there is no saved plan " + file, Hint: "berth plan --out FILE writes one. To apply the configuration in a directory, use -C."}

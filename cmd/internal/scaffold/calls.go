@@ -13,6 +13,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/textfile"
 	"github.com/berthdev/berth/cmd/internal/scaffold/copies"
+	"github.com/berthdev/berth/hcl"
 )
 
 // Shipped returns the modules for sources such as "berth:postgresql".
@@ -107,7 +108,7 @@ func editCalls(dir string, change func(copies.Call)) (changed []File, _ error) {
 	project := os.DirFS(dir)
 	names, _ := fs.Glob(project, "[^.]*.hcl") // the pattern is valid
 	for _, name := range names {
-		original, err := fs.ReadFile(project, name)
+		original, err := hcl.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			return nil, err
 		}

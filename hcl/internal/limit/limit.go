@@ -18,6 +18,7 @@ import (
 const (
 	MaxElements  = 1_000_000 // results of setproduct and fileset
 	MaxText      = 64 << 20  // bytes of a text, and of a file that is read
+	MaxSource    = 1 << 30   // bytes of a configuration or variable file
 	mostSteps    = 1_000_000 // iterations of nested "for" loops in one expression
 	mostParts    = 1_000_000 // values within a local value, including nested ones
 	mostExponent = 1 << 14   // of a number, base 2

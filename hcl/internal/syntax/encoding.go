@@ -14,12 +14,13 @@ import (
 
 	"github.com/berthdev/berth/cluster/textfile"
 	"github.com/berthdev/berth/hcl/internal/diag"
+	"github.com/berthdev/berth/hcl/internal/limit"
 )
 
 // Text returns a configuration's text in UTF-8, or a single error for a file in another encoding:
 // the parser would report nearly every byte.
 func Text(src []byte, name string) ([]byte, hcl.Diagnostics) {
-	if len(src) > 1<<30 {
+	if len(src) > limit.MaxSource {
 		return nil, hcl.Diagnostics{{Severity: hcl.DiagError, Summary: "File too large", Detail: fmt.Sprintf("%s has %d bytes; the limit is 1 GiB.", name, len(src))}}
 	}
 	text, err := textfile.Decode(src)

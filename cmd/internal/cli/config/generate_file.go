@@ -63,7 +63,7 @@ func (f *valueFile) read() ([]byte, error) {
 	if err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s cannot receive the values, because it is not a regular file", f.path)
 	}
-	return os.ReadFile(f.path)
+	return hcl.ReadFile(f.path)
 }
 
 // flags returns the variable flags without this file if it has no content yet.

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,7 +21,7 @@ func testPolicies(dir string) (out []*policy.Policy, diags object.Diagnostics) {
 	files, err := filepath.Glob(filepath.Join(dir, "*"+hcl.PolicySuffix))
 	for _, file := range files {
 		var source []byte
-		if source, err = os.ReadFile(file); err != nil {
+		if source, err = hcl.ReadFile(file); err != nil {
 			break
 		}
 		p, found := policy.Compile(strings.TrimSuffix(filepath.Base(file), hcl.PolicySuffix), file, source)

@@ -72,7 +72,7 @@ func relative(base, path string) string {
 }
 
 func readSaved(path string) (*planFile, error) {
-	text, err := os.ReadFile(path)
+	text, err := hcl.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}

@@ -79,7 +79,7 @@ func loadPolicies(s *cli.Session, paths []string) ([]*policy.Policy, error) {
 	var out []*policy.Policy
 	var all object.Diagnostics
 	for _, file := range files {
-		source, err := os.ReadFile(file)
+		source, err := hcl.ReadFile(file)
 		if err != nil {
 			return nil, err
 		}
