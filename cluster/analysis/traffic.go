@@ -1,6 +1,7 @@
 package analysis
 
 import (
+	"maps"
 	"sync"
 	"time"
 
@@ -16,6 +17,7 @@ type Traffic struct {
 	mu        sync.Mutex
 	until     map[string]time.Time // by node: the newest report
 	sets      map[setKey]*sum
+	visited   map[string]time.Time // by namespace: when its last request was reported
 	cleanedAt time.Time
 }
 
@@ -30,7 +32,13 @@ type sum struct {
 func (t *Traffic) Reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.until, t.sets = map[string]time.Time{}, map[setKey]*sum{}
+	t.reset()
+}
+
+func (t *Traffic) reset() {
+	t.until = map[string]time.Time{}
+	t.sets = map[setKey]*sum{}
+	t.visited = map[string]time.Time{}
 }
 
 // Add adds a node's report, unless it has been added before.
@@ -38,13 +46,14 @@ func (t *Traffic) Add(node string, r *object.Traffic, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.sets == nil {
-		t.until, t.sets = map[string]time.Time{}, map[setKey]*sum{}
+		t.reset()
 	}
 	if !r.Until.After(t.until[node]) {
 		return
 	}
 	t.until[node] = r.Until
 	for _, x := range r.Sets {
+		t.visited[x.Namespace] = now
 		if len(x.Took) > len(object.TrafficBounds())+1 {
 			continue // from a version with other bounds
 		}
@@ -59,6 +68,7 @@ func (t *Traffic) Add(node string, r *object.Traffic, now time.Time) {
 	}
 	if now.Sub(t.cleanedAt) > time.Minute {
 		t.cleanedAt = now
+		maps.DeleteFunc(t.visited, func(_ string, last time.Time) bool { return now.Sub(last) > setRetention })
 		for k, s := range t.sets {
 			if now.Sub(s.last) > setRetention {
 				delete(t.sets, k)
@@ -76,4 +86,11 @@ func (t *Traffic) Of(namespace, set string) object.SetTraffic {
 		out.Add(s.SetTraffic)
 	}
 	return out
+}
+
+// VisitedSince reports whether the pods of a namespace have had a request after a time within the last hour.
+func (t *Traffic) VisitedSince(namespace string, since time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.visited[namespace].After(since)
 }

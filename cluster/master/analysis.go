@@ -16,6 +16,8 @@ const (
 	dutyCheck = "analysis"
 	// maxRunning is how many measurements may run at once.
 	maxRunning = 64
+	// idleAfter is the time without requests after which a check expects no visitor.
+	idleAfter = 5 * time.Minute
 )
 
 // sourceChecks takes the measurements that need the network while this master leads. It is used by
@@ -23,6 +25,7 @@ const (
 type sourceChecks struct {
 	sources *analysis.Sources
 	traffic *analysis.Traffic
+	since   time.Time           // when this master began to receive that traffic
 	open    map[object.Ref]bool // deployments with such checks
 	running map[measurementID]bool
 	started map[measurementID]trafficStart // traffic at the start of each measurement
@@ -55,7 +58,7 @@ func newChecks(m *Master) *sourceChecks {
 		services = m.api
 	}
 	m.traffic.Reset()
-	return &sourceChecks{sources: analysis.NewClusterSources(services), traffic: &m.traffic, open: map[object.Ref]bool{}, running: map[measurementID]bool{}, started: map[measurementID]trafficStart{}, results: map[measurementID]object.Measurement{}}
+	return &sourceChecks{sources: analysis.NewClusterSources(services), traffic: &m.traffic, since: m.config.Now(), open: map[object.Ref]bool{}, running: map[measurementID]bool{}, started: map[measurementID]trafficStart{}, results: map[measurementID]object.Measurement{}}
 }
 
 // close waits for running measurements, whose context has ended.
@@ -104,6 +107,7 @@ func (l *leader) measureChecks(ctx context.Context, v *state.Snapshot, now time.
 			}
 			a := measurementID{ref, d.Status.Set, p.Step, p.Name, p.Since.UnixNano(), p.Runs}
 			wanted[a] = true
+			p.Check = c.paced(p.Check, d, now)
 			due := record.Due(&p.CheckStatus, p.Check, now)
 			if p.Check.Traffic() {
 				if from := c.startOfTraffic(a, d, &p, now).Add(p.Check.Interval.D()); from.After(due) {
@@ -136,6 +140,22 @@ func (l *leader) measureChecks(ctx context.Context, v *state.Snapshot, now time.
 		}
 	}
 	c.dropOutdated(wanted)
+}
+
+// paced returns a check with the interval that applies now. Waiting for visitors gains nothing if a site has none.
+func (c *sourceChecks) paced(check *object.Check, d *object.Deployment, now time.Time) *object.Check {
+	if !check.Traffic() || check.Signal.IdleInterval == 0 {
+		return check
+	}
+	quietSince := now.Add(-idleAfter)
+	knowsTraffic := c.since.Before(quietSince) || c.since.Before(d.CreatedAt)
+	oldPodsServe := d.Status.Ready > d.Status.Updated // requests that reach no pod are not counted
+	if !knowsTraffic || !oldPodsServe || c.traffic.VisitedSince(d.Namespace, quietSince) {
+		return check
+	}
+	idle := *check
+	idle.Interval = check.Signal.IdleInterval
+	return &idle
 }
 
 // startMeasurement runs a measurement in a goroutine of its own.

@@ -52,6 +52,13 @@ func (x *Check) check(c *checker, at *step) {
 	if x.Interval.D() < time.Second {
 		c.fail(at.to("interval"), "Invalid duration", "interval must be at least 1s; \"10s\" is the default.")
 	}
+	if x.Signal != nil && x.Signal.IdleInterval != 0 {
+		isInRange := x.Signal.IdleInterval.D() >= time.Second && x.Signal.IdleInterval <= x.Interval
+		if !isInRange || !x.Signal.AllowIdle || !x.Traffic() {
+			c.fail(at.to("signal").to("idle_interval"), "Invalid idle_interval",
+				"It must be between 1s and the check's interval, and needs allow_idle = true and an error rate or a latency as the metric.")
+		}
+	}
 	judged := x.Signal != nil || x.Prometheus != nil || x.HTTP != nil && x.HTTP.JSON != ""
 	for _, f := range []struct {
 		name string

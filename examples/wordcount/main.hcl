@@ -95,8 +95,9 @@ deployment "web" {
         success_condition = "< 5%"
 
         signal {
-          metric     = "error_rate"
-          allow_idle = true
+          metric        = "error_rate"
+          allow_idle    = true
+          idle_interval = "2s" # shortens the check if the site has had no visitor for five minutes
         }
       }
     }

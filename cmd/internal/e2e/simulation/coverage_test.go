@@ -41,7 +41,7 @@ var exempt = map[string]string{
 		HTTPSource.body HTTPSource.ca HTTPSource.headers HTTPSource.json HTTPSource.method HTTPSource.password HTTPSource.status
 		HTTPSource.timeout HTTPSource.username PrometheusSource.ca PrometheusSource.headers PrometheusSource.password
 		PrometheusSource.timeout PrometheusSource.username
-		SignalSource.allow_idle SignalSource.metric=latency_p50 SignalSource.metric=latency_p90 SignalSource.metric=latency_p99`,
+		SignalSource.allow_idle SignalSource.idle_interval SignalSource.metric=latency_p50 SignalSource.metric=latency_p90 SignalSource.metric=latency_p99`,
 	"It is about who may do what, and all requests come from an administrator. Package api has random tests of rights.": `
 		GrantSpec.host GrantSpec.kinds GrantSpec.may=exec GrantSpec.may=grant GrantSpec.may=write GrantSpec.needs_reason GrantSpec.until
 		GrantSpec.outputs GrantSpec.prometheus GrantSpec.max_namespaces
