@@ -6,8 +6,11 @@ import (
 	"embed"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/aymanbagabas/go-udiff"
@@ -33,34 +36,47 @@ func WithCopies(files []File, stack, host string) (edited []File, err error) {
 
 // CopiesPatch returns the same edit for an existing configuration, as a unified diff.
 func CopiesPatch(dir string, id hcl.Identity) (string, error) {
-	project := os.DirFS(dir)
-	site := copies.Site{Stack: id.Stack, Namespace: id.Source.Namespace, Databases: databasesIn(project)}
-	names, _ := fs.Glob(project, "[^.]*.hcl") // the pattern is valid
-	originals := map[string][]byte{}
-	var files []File
-	for _, name := range names {
-		original, err := fs.ReadFile(project, name)
-		if err != nil {
-			return "", err
-		}
-		text, err := textfile.Plain(original)
-		if err != nil {
-			return "", fmt.Errorf("%s: %w", name, err)
-		}
-		originals[name] = original
-		files = append(files, File{name, text})
-		site.Host = cmp.Or(site.Host, copies.HostOf(name, text))
+	site := copies.Site{Stack: id.Stack, Namespace: id.Source.Namespace, Databases: databasesIn(os.DirFS(dir))}
+	originals, texts, err := readConfiguration(dir)
+	if err != nil {
+		return "", err
 	}
+	names := slices.Sorted(maps.Keys(texts))
+	for _, name := range names {
+		site.Host = cmp.Or(site.Host, copies.HostOf(name, texts[name]))
+	}
+	site.NoteSecrets(texts)
 	var patch strings.Builder
-	for _, f := range files {
-		edited, err := edit(site, f)
+	for _, name := range names {
+		edited, err := edit(site, File{name, texts[name]})
 		if err != nil {
 			return "", err
 		}
-		original := originals[f.Path]
-		patch.WriteString(udiff.Unified("a/"+f.Path, "b/"+f.Path, string(original), string(textfile.Encode(edited, original))))
+		original := originals[name]
+		patch.WriteString(udiff.Unified("a/"+name, "b/"+name, string(original), string(textfile.Encode(edited, original))))
 	}
 	return patch.String(), nil
+}
+
+// ProductionVariables returns the variables of a configuration for which its other environments need no values.
+func ProductionVariables(dir string) []string {
+	_, texts, _ := readConfiguration(dir) // the evaluation reports a file that cannot be read
+	return copies.ProductionVariables(texts)
+}
+
+// readConfiguration returns the files of a directory by their names, as they are saved and as plain text.
+func readConfiguration(dir string) (originals, texts map[string][]byte, err error) {
+	originals, texts = map[string][]byte{}, map[string][]byte{}
+	names, _ := fs.Glob(os.DirFS(dir), "[^.]*.hcl") // the pattern is valid
+	for _, name := range names {
+		if originals[name], err = hcl.ReadFile(filepath.Join(dir, name)); err != nil {
+			return nil, nil, err
+		}
+		if texts[name], err = textfile.Plain(originals[name]); err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return originals, texts, nil
 }
 
 func edit(site copies.Site, f File) ([]byte, error) {

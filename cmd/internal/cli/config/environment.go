@@ -23,11 +23,7 @@ func FindEnvironment(s *cli.Session, name string) (*cli.Environment, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range append(scaffold.Modules(), scaffold.ArchiveModule(false)) {
-		if !m.IsDatabase() && slices.Contains(e.Identity.Blocks, m.Address()) {
-			e.Unneeded = append(e.Unneeded, m.Variables()...)
-		}
-	}
+	e.Unneeded = scaffold.ProductionVariables(s.Flags.Chdir)
 	return e, nil
 }
 

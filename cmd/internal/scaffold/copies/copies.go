@@ -18,6 +18,8 @@ type Site struct {
 	Host             string // empty without an ingress
 	// Databases are the module blocks that berth init has written, by their names.
 	Databases map[string]Database
+
+	productionSecrets map[string]bool // see NoteSecrets
 }
 
 // Database describes the project's copy of a database module.
@@ -97,6 +99,10 @@ func (s Site) isOnlyForProduction(block *hclsyntax.Block) bool {
 		return true
 	case "ingress":
 		return literalOf(block, "host") != s.Host
+	case "secret":
+		if s.productionSecrets[strings.Join(block.Labels, ".")] {
+			return true
+		}
 	}
 	return slices.Contains([]string{"secret.backup", "secret.archive", "secret.notification", "module.floating-address"}, addressOf(block))
 }
