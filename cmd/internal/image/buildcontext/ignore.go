@@ -23,6 +23,7 @@ type ignoreRules struct {
 	file  string // for messages; it may not exist
 	text  string
 	rules []rule
+	index ruleIndex
 }
 
 type rule struct {
@@ -53,6 +54,7 @@ func Excludes(patterns []string) func(name string) bool {
 		r, _ := newRule(pattern)
 		x.rules = append(x.rules, r)
 	}
+	x.index = newRuleIndex(x.rules)
 	return x.excludesPath
 }
 
@@ -100,6 +102,7 @@ func parseIgnoreFile(file string) (*ignoreRules, error) {
 		}
 		out.rules = append(out.rules, r)
 	}
+	out.index = newRuleIndex(out.rules)
 	return out, nil
 }
 
@@ -142,12 +145,13 @@ func (r rule) mayMatchBelow(dir string) bool {
 
 // decide returns the index of the rule that decides about a path, given the one for its directory.
 func (x *ignoreRules) decide(name string, inherited int) int {
-	for i := len(x.rules) - 1; i > inherited; i-- {
-		if x.rules[i].matches(name) {
-			return i
+	decided := inherited
+	for _, i := range x.index.candidates(name) {
+		if i > decided && x.rules[i].matches(name) {
+			decided = i
 		}
 	}
-	return inherited
+	return decided
 }
 
 func (x *ignoreRules) excludes(decided int) bool {
@@ -156,13 +160,14 @@ func (x *ignoreRules) excludes(decided int) bool {
 
 // mayIncludeBelow reports whether a later rule can bring back a part of an excluded directory.
 func (x *ignoreRules) mayIncludeBelow(dir string, decided int) bool {
-	return slices.ContainsFunc(x.rules[decided+1:], func(r rule) bool { return r.negated && r.mayMatchBelow(dir) })
+	return slices.ContainsFunc(x.index.negatedBelow(dir), func(i int) bool { return i > decided && x.rules[i].mayMatchBelow(dir) })
 }
 
 // names reports whether a ! line asks for a file that Berth leaves out by default. Broad lines such as !src and
 // !*.json do not, because their authors did not mean to ship variables.
 func (x *ignoreRules) names(name string) bool {
-	return slices.ContainsFunc(x.rules, func(r rule) bool {
+	return slices.ContainsFunc(x.index.candidates(name), func(i int) bool {
+		r := x.rules[i]
 		last := r.segments[len(r.segments)-1]
 		specific := last == path.Base(name) || strings.Contains(last, ".hcl")
 		return r.negated && specific && r.matches(name)
@@ -179,5 +184,6 @@ func (x *ignoreRules) within(base string) *ignoreRules {
 			out.rules = append(out.rules, r)
 		}
 	}
+	out.index = newRuleIndex(out.rules)
 	return out
 }
