@@ -26,8 +26,8 @@ func (c *Copy) Remove() error { return os.RemoveAll(c.dir) }
 
 // Copy copies the hashed files with the modes 0644 and 0755, and fails if one of them has changed. The copies have
 // the current time, because BuildKit takes a file with a known size and time for unchanged.
-func (s *Source) Copy(ctx context.Context) (*Copy, error) {
-	dir, err := os.MkdirTemp("", "berth-context-")
+func (s *Source) Copy(ctx context.Context, parent string) (*Copy, error) {
+	dir, err := os.MkdirTemp(parent, "berth-context-")
 	if err != nil {
 		return nil, copyFailure(err)
 	}

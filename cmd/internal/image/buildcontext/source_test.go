@@ -72,7 +72,7 @@ func sourceOf(t *testing.T, image hcl.Image) *Source {
 
 func copyOf(t *testing.T, image hcl.Image) *Copy {
 	t.Helper()
-	c, err := sourceOf(t, image).Copy(t.Context())
+	c, err := sourceOf(t, image).Copy(t.Context(), "")
 	check(t, err)
 	t.Cleanup(func() { c.Remove() })
 	return c
@@ -215,7 +215,7 @@ func TestChangeBetweenHashAndCopy(t *testing.T) {
 		image.Target = "other" // another image of the same context does not read it again
 		s, err := cache.Source(image)
 		check(t, err)
-		_, err = s.Copy(t.Context())
+		_, err = s.Copy(t.Context(), "")
 		expectError(t, err, "has changed since it was hashed")
 		if left := modesIn(t, temp); len(left) > 0 {
 			t.Errorf("%s: left behind %v", script, left)

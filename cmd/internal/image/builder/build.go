@@ -80,7 +80,7 @@ func (b *Builder) Build(ctx context.Context, r Request) (*Image, error) {
 	if err := b.checkSecrets(r.Secrets); err != nil {
 		return nil, err
 	}
-	parent := ""
+	parent := b.TempDir()
 	if b.remoteClient != "" { // It would add a file outside the context to it, where COPY finds it.
 		parent = r.Context
 	}

@@ -24,6 +24,9 @@ var errNotOneImage = errors.New("the builder did not export exactly one image")
 // export writes an image of the builder's store into an empty directory.
 func (b *Builder) export(ctx context.Context, tag string, dir directory, known map[string]object.ImageBlob) (exported, error) {
 	if b.program == docker {
+		if files, err := b.exportChanges(ctx, tag, dir, known); err == nil {
+			return files, nil
+		}
 		return b.exportDocker(ctx, tag, dir, known)
 	}
 	if err := addPlaceholders(dir, known); err != nil {
@@ -47,11 +50,15 @@ func (b *Builder) export(ctx context.Context, tag string, dir directory, known m
 	if err != nil {
 		return exported{}, err
 	}
+	return filesIn(manifest), nil
+}
+
+func filesIn(manifest ocispec.Manifest) exported {
 	out := exported{Config: blobPath(manifest.Config.Digest)}
 	for _, layer := range manifest.Layers {
 		out.Layers = append(out.Layers, blobPath(layer.Digest))
 	}
-	return out, nil
+	return out
 }
 
 // addPlaceholders creates an empty file for each known layer. Podman and Buildah do not read a layer from their

@@ -57,7 +57,7 @@ func (d *Delivery) runBuilder(ctx context.Context, block hcl.Image, platforms []
 	if err != nil {
 		return nil, err
 	}
-	copied, err := source.Copy(ctx)
+	copied, err := source.Copy(ctx, d.builder.TempDir())
 	if err != nil {
 		return nil, err
 	}
