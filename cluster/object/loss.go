@@ -15,6 +15,7 @@ type LossOptions struct {
 	Masters   []string  `json:"masters,omitempty"`    // whose machines are lost together with the operation's nodes
 	Zones     bool      `json:"zones,omitempty"`      // each zone is lost in turn, too
 	MaxOutage *Duration `json:"max_outage,omitempty"` // a longer or unknown outage breaks GuardMaxOutage
+	Namespace string    `json:"namespace,omitempty"`  // the report covers only this one, though with all its dependencies
 }
 
 // LossReport says what the loss of machines means for sites, services and data.

@@ -6,6 +6,7 @@
 package loss
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -69,7 +70,27 @@ func Report(in Input, o *object.Operation) (*object.LossReport, error) {
 	if err != nil {
 		return nil, err
 	}
-	return in.merge(g, present.result(), results), nil
+	report := in.merge(g, present.result(), results)
+	if o.Loss != nil && o.Loss.Namespace != "" {
+		return report, limitTo(report, o.Loss.Namespace)
+	}
+	return report, nil
+}
+
+// limitTo removes the other namespaces from a report. It fails if nothing is left, so that a mistyped name passes no check.
+func limitTo(report *object.LossReport, namespace string) error {
+	isOutside := func(v object.LossVerdict) bool { return v.Ref.Namespace != namespace }
+	report.Verdicts = slices.DeleteFunc(report.Verdicts, isOutside)
+	if len(report.Verdicts) == 0 {
+		return &object.Error{Code: object.CodeNotFound, Message: fmt.Sprintf("the namespace %.80q has no site or service that you may read", namespace), Hint: "See: berth get namespaces"}
+	}
+	for i := range report.Scenarios {
+		s := &report.Scenarios[i]
+		s.Affected = slices.DeleteFunc(s.Affected, isOutside)
+		s.Members = slices.DeleteFunc(s.Members, isOutside)
+		s.Data = slices.DeleteFunc(s.Data, func(d object.LossData) bool { return d.Volume.Namespace != namespace })
+	}
+	return nil
 }
 
 // result is a scenario before it is compared with the present and limited to what the reader may see.

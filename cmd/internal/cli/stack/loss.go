@@ -17,6 +17,7 @@ type PlanNodeLossCmd struct {
 	Nodes     *string          `arg:"" optional:"" complete:"node" help:"Machines that fail together: NAME, NAME,NAME or zone=ZONE. A name is that of a node or a master. Default: each machine in turn."`
 	Zones     bool             `help:"Also try the loss of each zone."`
 	MaxOutage *object.Duration `placeholder:"DURATION" help:"Exit with 5 unless every site and service is unaffected or back within this time."`
+	Namespace string           `short:"n" placeholder:"NAME" help:"Report only on this namespace, for example to leave out staging. Default: all namespaces."`
 	PlanFormat
 	ExplainFlag
 	DetailedExitcode bool `group:"output" help:"Exit with 0 if there are no changes, 1 on an error, and 2 if there are changes."`
@@ -31,7 +32,7 @@ func (c *PlanNodeLossCmd) Run(s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	o := object.Operation{Name: object.OperationNodeLoss, On: []object.Ref{}, Loss: &object.LossOptions{Zones: c.Zones, MaxOutage: c.MaxOutage}}
+	o := object.Operation{Name: object.OperationNodeLoss, On: []object.Ref{}, Loss: &object.LossOptions{Zones: c.Zones, MaxOutage: c.MaxOutage, Namespace: c.Namespace}}
 	if c.Nodes != nil {
 		for name := range strings.SplitSeq(*c.Nodes, ",") {
 			if err := addMachines(s, cl, &o, strings.TrimSpace(name)); err != nil {
