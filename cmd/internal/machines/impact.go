@@ -44,6 +44,7 @@ func (p *Plan) AddForecast(index int, f *object.Forecast) {
 			s.Impact.dropPause(move.Volume)
 		}
 	}
+	p.addSwitchovers(index, f)
 	announced, distorted := p.announced[s.Machine]
 	pauses := s.workloadPauses(f)
 	if distorted {
@@ -61,6 +62,22 @@ func (p *Plan) AddForecast(index int, f *object.Forecast) {
 	if cause := obstacle(f); cause != "" && !s.Impact.Grows && !distorted {
 		detail := cause + ". Add capacity or change the workload, or the apply stops at this step."
 		p.Warnings = append(p.Warnings, diagnostic(object.SeverityWarning, nil, "The drain of "+s.Machine+" would not finish", detail))
+	}
+}
+
+// addSwitchovers also adds them to the later drains, because the role may go to any machine.
+func (p *Plan) addSwitchovers(index int, f *object.Forecast) {
+	for _, gap := range f.Gaps {
+		if gap.Ref.Kind != object.KindService || !gap.Switchover {
+			continue
+		}
+		for i := index; i < len(p.Steps); i++ {
+			impact := &p.Steps[i].Impact
+			isListed := slices.ContainsFunc(impact.Switchovers, func(other Pause) bool { return other.Ref == gap.Ref })
+			if p.Steps[i].Kind == StepDrain && !isListed {
+				impact.Switchovers = append(impact.Switchovers, Pause{Ref: gap.Ref, For: gap.For})
+			}
+		}
 	}
 }
 

@@ -79,3 +79,21 @@ func TestInterruptedDrainAddsNoPauses(t *testing.T) {
 		t.Errorf("steps: %s", outline(p.Steps))
 	}
 }
+
+func TestSwitchoverIsAnnouncedForLaterDrains(t *testing.T) {
+	p := Make(running(t, "a b c").input(Options{Reboot: []string{RebootAll}}))
+	gap := object.Gap{Ref: object.Ref{Kind: object.KindService, Namespace: "shop", Name: "db"}, Switchover: true}
+	var announced []int
+	for i := range p.Steps {
+		if p.Steps[i].Kind != StepDrain {
+			continue
+		}
+		if len(announced) == 1 {
+			p.AddForecast(i, &object.Forecast{Gaps: []object.Gap{gap}})
+		}
+		announced = append(announced, len(p.Steps[i].Impact.Switchovers))
+	}
+	if !slices.Equal(announced, []int{0, 1, 1}) || p.Outage() {
+		t.Errorf("the drains announce %v switchovers, and the outage is %t", announced, p.Outage())
+	}
+}

@@ -216,6 +216,8 @@ type Impact struct {
 	Grows    bool    `json:"nodes_join_first,omitempty"` // it lacks nodes that join before the drain
 	Moved    int     `json:"pods_moved,omitempty"`
 	Pauses   []Pause `json:"pauses,omitempty"`
+	// Switchovers happen if the machine has a primary by then. They need no acceptance.
+	Switchovers []Pause `json:"switchovers,omitempty"`
 }
 
 // Pause is a time in which a workload or service is below its minimum availability, or a volume has no pod.

@@ -201,6 +201,9 @@ func impactOf(s *machines.Step) (notes []note) {
 	for _, pause := range impact.Pauses {
 		add(display.Red, describePause(s, pause))
 	}
+	for _, pause := range impact.Switchovers {
+		add(display.Yellow, address(pause.Ref)+" pauses for about "+phrase.RoundUp(pause.For.D())+" during a switchover, if its primary is on this machine.")
+	}
 	if impact.AllPods {
 		add(display.Red, "All its pods are down "+during+", because no other node can take them.")
 	}
