@@ -24,6 +24,14 @@ func (b *recorder) hasRoomForRevert(before *state.Snapshot, p *object.Plan, f *o
 			return false
 		}
 	}
+	// A pod that must return to its node takes no room on the others.
+	pinned, movable := map[string]int{}, len(stopped)
+	for _, pod := range stopped {
+		if isPinned(pod) {
+			pinned[pod.Spec.Node]++
+			movable--
+		}
+	}
 	checked := map[string]bool{} // templates whose pods can go to any node that they allow
 	for _, pod := range stopped {
 		if checked[pod.Spec.Template] {
@@ -33,22 +41,35 @@ func (b *recorder) hasRoomForRevert(before *state.Snapshot, p *object.Plan, f *o
 		if t == nil || excludesPods(t) {
 			return false
 		}
-		tied := pod.Tied() || pod.Owner.Kind.PerNode() || len(t.Persistent())+len(t.WritesDirectories()) > 0
-		allows, missing := t.NodeFilter(pod.Owner.Kind), len(stopped)
-		for n := range state.All[*object.Node](before, object.KindNode) {
-			if (!tied || n.Name == pod.Spec.Node) && allows(n) {
-				missing -= b.spareSlots(n, largest)
+		allows := t.NodeFilter(pod.Owner.Kind)
+		if isPinned(pod) || len(t.Persistent())+len(t.WritesDirectories()) > 0 {
+			n, exists := state.Find[*object.Node](before, object.Ref{Kind: object.KindNode, Name: pod.Spec.Node})
+			if !exists || !allows(n) || b.spareSlots(n, largest) < pinned[n.Name]+movable {
+				return false
 			}
-			if missing <= 0 {
-				break
-			}
+			continue
 		}
-		if missing > 0 {
+		if !b.hasSlots(before, allows, len(stopped), largest) {
 			return false
 		}
-		checked[pod.Spec.Template] = !tied
+		checked[pod.Spec.Template] = true
 	}
 	return true
+}
+
+func isPinned(p *object.Pod) bool { return p.Tied() || p.Owner.Kind.PerNode() }
+
+// hasSlots reports whether some nodes together could take a number of further pods of a size.
+func (b *recorder) hasSlots(v *state.Snapshot, allows func(*object.Node) bool, pods int, size object.Resource) bool {
+	for n := range state.All[*object.Node](v, object.KindNode) {
+		if allows(n) {
+			pods -= b.spareSlots(n, size)
+		}
+		if pods <= 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // stoppedPods returns the existing pods that a forecast stops, and their largest requests.
