@@ -98,6 +98,7 @@ func Run(ctx context.Context, c Config) error {
 
 func (c *Config) run(ctx context.Context) error {
 	debug.SetGCPercent(masterGarbage)
+	go daemon.ReleaseIdleMemory(ctx)
 	log := daemon.NewLogger(c.Log, c.LogFormat, c.LogLevel)
 	if err := daemon.Identify(&c.Name, &c.Advertise, c.Listen); err != nil {
 		return err

@@ -35,6 +35,7 @@ import (
 // Run joins the cluster if the data directory is empty, and then runs the node until ctx ends.
 func Run(ctx context.Context, c Config) error {
 	debug.SetGCPercent(100)
+	go daemon.ReleaseIdleMemory(ctx)
 	if os.Geteuid() != 0 {
 		return &object.Error{Code: object.CodeForbidden, Message: "a node needs root: it runs containers and configures their network", Hint: "Run it again with sudo, or as a service."}
 	}
