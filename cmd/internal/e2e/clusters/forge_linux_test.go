@@ -38,8 +38,8 @@ const (
 	mergedPull   = "100" // every commit on the main branch comes from it
 )
 
-// startForgeSite returns a blank server, and a workstation with a published release of Berth and testdata/forge.
-func startForgeSite(t *testing.T) (*frameworkSite, *forge) {
+// startForgeSite returns blank servers, and a workstation with a published release of Berth and testdata/forge.
+func startForgeSite(t *testing.T, servers int) (*frameworkSite, *forge) {
 	shareMachine(t)
 	tools := filepath.Join(e2e.Root, "bin/forge/bin")
 	if _, err := os.Stat(tools); err != nil {
@@ -48,7 +48,7 @@ func startForgeSite(t *testing.T) (*frameworkSite, *forge) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	noError(t, err)
 	f := &forge{key: key, downloads: t.TempDir(), closed: map[string]bool{}, comments: map[string][]string{}}
-	s := startFrameworkSite(t,
+	s := startFrameworkSiteOn(t, lab.Options{Machines: servers},
 		standIn{"github.com", http.StripPrefix(releasesPath+"/v"+newerVersion, http.FileServer(http.Dir(f.downloads)))},
 		standIn{"api.github.com", f.api()}, f.issuer("token.actions.githubusercontent.com"), f.issuer("gitlab.com"))
 	f.publishRelease(s)
@@ -194,5 +194,5 @@ func (s *frameworkSite) awaitNoPreviews() {
 // keepsPods checks that an action neither starts nor stops a container.
 func (s *frameworkSite) keepsPods(action func()) {
 	s.t.Helper()
-	s.unchangedBy("pgrep -f '[g]unicorn|[h]ttp.server'; pgrep -o postgres", s.Machines, action)
+	s.unchangedBy("pgrep -f '[g]unicorn|[h]ttp.server'; pgrep -o postgres", s.Machines[:1], action)
 }

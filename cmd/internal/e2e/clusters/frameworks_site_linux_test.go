@@ -30,10 +30,14 @@ const (
 )
 
 func startFrameworkSite(t *testing.T, further ...standIn) *frameworkSite {
+	return startFrameworkSiteOn(t, lab.Options{Machines: 1}, further...)
+}
+
+func startFrameworkSiteOn(t *testing.T, servers lab.Options, further ...standIn) *frameworkSite {
 	needContainers(t)
 	e2e.Chromium(t)
 	e2e.DependOn(t, "testdata/frameworks")
-	s := &frameworkSite{tutorialSite: startBlankSite(t, 1, further...), release: "first-release"}
+	s := &frameworkSite{tutorialSite: startBlankSite(t, servers, further...), release: "first-release"}
 	// With its default driver, Buildah would copy the whole image for each instruction.
 	s.workstation.Run("mkdir -p /var/lib/containers; mount -t tmpfs none /var/lib/containers; sed -i s/vfs/overlay/ /etc/containers/storage.conf")
 	return s

@@ -15,7 +15,7 @@ import (
 //
 //tier:drill 12m
 func TestGitHubDrill(t *testing.T) {
-	site, _ := startForgeSite(t)
+	site, _ := startForgeSite(t, 1)
 	s := teamSite{site}
 	s.publishPostgreSQL()
 	s.publishImage(djangoBase, djangoArchive(t))

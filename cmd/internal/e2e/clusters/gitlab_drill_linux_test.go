@@ -19,7 +19,7 @@ import (
 //tier:drill 5m
 func TestGitLabDrill(t *testing.T) {
 	const setUp = "berth init --auto-approve --ci gitlab"
-	site, forge := startForgeSite(t)
+	site, forge := startForgeSite(t, 1)
 	s := gitLabSite{site, forge}
 	s.workstation.Admit(7400)
 	s.workstation.Upload(berthOf(t, releasedSource(t, e2e.Releases[4])), "/usr/local/bin/released-berth")

@@ -1,6 +1,7 @@
 package clusters
 
 import (
+	"cmp"
 	"flag"
 	"path/filepath"
 	"regexp"
@@ -157,25 +158,28 @@ func (r *tutorialReader) checkFrontPage(want ...string) (words []string) {
 	return words
 }
 
-func (r *tutorialReader) open(page string) {
-	steps, err := manual.ReadSteps(filepath.Join(e2e.Root, page))
+func (r *tutorialReader) open(page string) { r.openFile(filepath.Join(e2e.Root, page)) }
+
+func (r *tutorialReader) openFile(page string) {
+	steps, err := manual.ReadSteps(page)
 	noError(r.t, err)
 	r.page, r.steps = page, steps
 }
 
-// followThrough stops after the next command that begins with a prefix.
-func (r *tutorialReader) followThrough(prefix string) {
+// followThrough stops after the next command that begins with a prefix, and returns the output up to there.
+func (r *tutorialReader) followThrough(prefix string) string {
 	r.t.Helper()
 	last := slices.IndexFunc(r.steps, func(step manual.Step) bool { return strings.HasPrefix(step.Command, prefix) })
 	if last < 0 {
 		r.t.Fatalf("the rest of %s has no command %q", r.page, prefix)
 	}
-	r.follow(last + 1)
+	return r.follow(last + 1)
 }
 
 func (r *tutorialReader) followToEnd() { r.follow(len(r.steps)) }
 
-func (r *tutorialReader) follow(count int) {
+func (r *tutorialReader) follow(count int) string {
+	var output strings.Builder
 	for _, step := range r.steps[:count] {
 		switch {
 		case step.Has("file"):
@@ -186,21 +190,30 @@ func (r *tutorialReader) follow(count int) {
 			noError(r.t, err)
 			r.workstation.WriteFile(path, text)
 		default:
-			r.runCommand(step)
+			output.WriteString(r.runCommand(step))
 		}
 	}
 	r.steps = r.steps[count:]
+	return output.String()
 }
 
 func withLabAddresses(text string) string { return strings.ReplaceAll(text, "192.0.2.", "10.204.0.") }
 
 var (
 	asksForApproval = regexp.MustCompile(`berth (apply|-C machines apply|backup restore|init .*--machine)`)
-	asksForSecret   = regexp.MustCompile(`berth secret set (\w+)`)
+	asksForSecret   = regexp.MustCompile(`(?:berth secret set |^echo ")(\w+)`)
 )
 
+// formerSecrets translates the variables in the tutorial of format 5.
+var formerSecrets = map[string]string{
+	"passphrase":        "backup_passphrase",
+	"access_key_id":     "backup_access_key_id",
+	"secret_access_key": "backup_secret_access_key",
+	"webhook_url":       "notification_url",
+}
+
 // runCommand has no terminal, so it approves with a flag, and passes secrets on standard input or in variables.
-func (r *tutorialReader) runCommand(step manual.Step) {
+func (r *tutorialReader) runCommand(step manual.Step) string {
 	line := withLabAddresses(step.Command)
 	if asksForApproval.MatchString(line) {
 		line += " --auto-approve"
@@ -211,7 +224,7 @@ func (r *tutorialReader) runCommand(step manual.Step) {
 	}
 	cmd := r.workstation.Command("env", "-C", r.dir, "timeout", "10m", "sh", "-c", line)
 	if match := asksForSecret.FindStringSubmatch(line); match != nil {
-		cmd.Stdin = strings.NewReader(tutorialSecrets[match[1]])
+		cmd.Stdin = strings.NewReader(tutorialSecrets[cmp.Or(formerSecrets[match[1]], match[1])])
 	}
 	output, err := cmd.CombinedOutput()
 	r.t.Logf("%s $ %s\n%s", time.Now().UTC().Format(time.TimeOnly), line, output)
@@ -221,4 +234,5 @@ func (r *tutorialReader) runCommand(step manual.Step) {
 	if missing := manual.MissingLine(string(output), step.Output); missing != "" {
 		r.t.Errorf("%s:%d: the output lacks %q", r.page, step.Line, missing)
 	}
+	return string(output)
 }

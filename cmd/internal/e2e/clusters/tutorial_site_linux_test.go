@@ -43,7 +43,7 @@ type tutorialSite struct {
 
 func startTutorialSite(t *testing.T) *tutorialSite {
 	shareMachine(t)
-	s := startBlankSite(t, 3)
+	s := startBlankSite(t, lab.Options{})
 	s.publishPostgreSQLFrom(patroniArchive(t), skipApt)
 	s.publishImage("library/python:3.13-slim", debian13Archive(t, "lab.test/python:3", "python3-flask", "python3-gunicorn", "python3-psycopg"))
 	return s
@@ -53,7 +53,7 @@ func (s *tutorialSite) publishPostgreSQL() {
 	s.publishPostgreSQLFrom(debian13Archive(s.t, "lab.test/postgres:17", "postgresql-17", "sed", "pgbackrest", "python3"), skipApt)
 }
 
-// skipApt is for an image that already has the module's packages. TestBadMigrationDrill installs them with apt.
+// skipApt is for an image that already has the module's packages. TestFirstYearDrill installs them with apt.
 const skipApt = "usr/local/bin/apt-get"
 
 // publishPostgreSQLFrom publishes an image whose pods reach and trust the S3 store, and in which some programs do nothing.
@@ -80,10 +80,10 @@ type standIn struct {
 }
 
 // startBlankSite returns a site whose registry has no images.
-func startBlankSite(t *testing.T, servers int, further ...standIn) *tutorialSite {
+func startBlankSite(t *testing.T, servers lab.Options, further ...standIn) *tutorialSite {
 	s := &tutorialSite{sshSite: &sshSite{t: t}, hub: registrytest.Start(t), pager: &pager{t: t}}
 	s.ca = s.startCA()
-	s.Lab = lab.New(t, lab.Options{Machines: servers})
+	s.Lab = lab.New(t, servers)
 	s.workstation = s.AddWorkstation()
 	s.workstation.Upload(berthOf(t, e2e.Root), lab.Program)
 

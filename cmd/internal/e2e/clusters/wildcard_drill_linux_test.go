@@ -90,7 +90,7 @@ ingress "site" {
 //tier:drill 2m
 func TestWildcardDrill(t *testing.T) {
 	shareMachine(t)
-	s := &frameworkSite{tutorialSite: startBlankSite(t, 1)}
+	s := &frameworkSite{tutorialSite: startBlankSite(t, lab.Options{Machines: 1})}
 	s.ca.targets.Store(&[]string{nowhere}) // the HTTP challenge cannot succeed
 	s.startNameServers()
 	s.workstation.Run("mkdir servers shop pr-1 stranger; berth -C servers init --machine ops@n1 --auto-approve")

@@ -37,6 +37,8 @@ type Options struct {
 	Machines int     // by default three
 	// Disk is /var or a directory below it. It gets a file system of its own on each machine, which can fill up or hang.
 	Disk string
+	// Packages are installed on all machines in addition, and are separated by commas.
+	Packages string
 }
 
 // Lab is three machines with a balancer and a client.
@@ -74,7 +76,7 @@ func New(t testing.TB, o Options) *Lab {
 		t.Skip("this machine has no loop devices")
 	}
 	l.require("ip")
-	l.createDirectory(l.system(cmp.Or(o.Debian, *debian)))
+	l.createDirectory(l.system(cmp.Or(o.Debian, *debian), o.Packages))
 	t.Cleanup(l.finish)
 
 	// The machines cannot load modules. If the kernel lacks one, Berth's own check of the machine names it.

@@ -17,7 +17,7 @@ var systemScript string
 var suites = map[int]string{12: "bookworm", 13: "trixie"}
 
 // system returns the root directory of a Debian release. It builds it unless the cache has one from the same script.
-func (l *Lab) system(release int) string {
+func (l *Lab) system(release int, packages string) string {
 	l.t.Helper()
 	suite, ok := suites[release]
 	if !ok {
@@ -25,7 +25,7 @@ func (l *Lab) system(release int) string {
 	}
 	cache, err := os.UserCacheDir()
 	l.check(err)
-	dir := filepath.Join(cache, "berth", "lab", fmt.Sprintf("%s-%.4x", suite, sha256.Sum256([]byte(systemScript))))
+	dir := filepath.Join(cache, "berth", "lab", fmt.Sprintf("%s-%.4x", suite, sha256.Sum256([]byte(systemScript+packages))))
 	l.check(os.MkdirAll(filepath.Dir(dir), 0o700))
 
 	lock, err := os.Create(dir + ".lock")
@@ -37,7 +37,7 @@ func (l *Lab) system(release int) string {
 	}
 	l.require("mmdebstrap")
 	l.t.Logf("Building Debian %d in %s.", release, dir)
-	build := exec.Command("unshare", "--mount", "sh", "-c", systemScript, "system.sh", suite, dir)
+	build := exec.Command("unshare", "--mount", "sh", "-c", systemScript, "system.sh", suite, dir, packages)
 	build.ExtraFiles = []*os.File{lock} // the build keeps the lock if the test is killed
 	l.must("building the root directory", build)
 	return dir

@@ -34,6 +34,8 @@ driver = "vfs"
 graphroot = "/var/lib/containers/storage"
 runroot = "/run/containers/storage"
 `)
+	// Root in a container may not raise its limits to the defaults of newer Buildahs.
+	w.WriteFile("/etc/containers/containers.conf", "[containers]\ndefault_ulimits = [\"nofile=4096:4096\", \"nproc=4096:4096\"]\n")
 	return w
 }
 
