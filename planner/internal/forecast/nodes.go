@@ -218,7 +218,8 @@ func (f *fleet) readyAt(pod *object.Pod, t *object.PodTemplate, running time.Tim
 	if t == nil {
 		return running
 	}
-	return f.containersReadyAt(pod, t, f.containersReadyAt(pod, t, running, true), false) // sidecars are ready before the others start
+	ready := f.containersReadyAt(pod, t, f.containersReadyAt(pod, t, running, true), false) // sidecars are ready before the others start
+	return latest(ready, f.elections.founded[pod.Owner])
 }
 
 // containersReadyAt returns when the sidecars of a pod are ready, or its other containers.

@@ -12,14 +12,19 @@ import (
 // It was measured with Patroni.
 const switchoverTime = 4 * time.Second
 
+// foundingTime is the same for a single server that stops to become the first primary. Its earlier starts had no election,
+// so they say little about this one. Patroni with etcd took five to eight seconds.
+const foundingTime = 10 * time.Second
+
 // elections stands in for the programs of the stateful sets that have a primary probe.
 type elections struct {
 	notBefore map[object.Ref]time.Time // by set: when a successor has been promoted
+	founded   map[object.Ref]time.Time // by set: when its first election lets members become ready
 	due       map[object.Ref]bool      // sets that may get a primary at this moment
 }
 
 func newElections() elections {
-	return elections{notBefore: map[object.Ref]time.Time{}, due: map[object.Ref]bool{}}
+	return elections{notBefore: map[object.Ref]time.Time{}, founded: map[object.Ref]time.Time{}, due: map[object.Ref]bool{}}
 }
 
 // addVacancies schedules the elections of the sets that have no primary when the simulation begins.
@@ -34,12 +39,32 @@ func (f *fleet) addVacancies(v *state.Snapshot) {
 // observeRole schedules an election if an event leaves a set without its primary.
 func (f *fleet) observeRole(v *state.Snapshot, e *state.Event, now time.Time) {
 	was, _ := e.Before.(*object.Pod)
+	if probe := firstPrimaryProbe(v, e); probe != nil {
+		f.elections.founded[was.Owner] = now.Add(min(foundingTime, probe.Takeover.D()))
+	}
 	if !isPrimary(was) || v.PrimaryOf(was.Owner) != nil {
 		return
 	}
 	if probe := v.Template(was).PrimaryProbe(); probe != nil {
 		f.scheduleElection(v, was.Owner, probe, now)
 	}
+}
+
+// firstPrimaryProbe returns the probe that a set gains, if an event stops its only member, which had none.
+func firstPrimaryProbe(v *state.Snapshot, e *state.Event) *object.PrimaryProbe {
+	was, isPod := e.Before.(*object.Pod)
+	if !isPod || was.Owner.Kind != object.KindStatefulSet || !isServing(was) {
+		return nil
+	}
+	if is, exists := e.After.(*object.Pod); !exists || !is.Spec.Stop || v.HasRoles(is) {
+		return nil
+	}
+	set, ok := state.Find[*object.StatefulSet](v, was.Owner)
+	isAlone := was.Spec.Ordinal == 0 && v.PodSet(was.Owner).Member(1) == nil
+	if !ok || !set.Spec.Replicated || !isAlone {
+		return nil
+	}
+	return set.Spec.Pod.PrimaryProbe()
 }
 
 // scheduleElection lets the ready members of a set stand for the role once the program has had its time. If there are

@@ -131,8 +131,15 @@ func (s *scenario) replaced(w object.Ref, after time.Duration) object.LossVerdic
 		return backAfter(after, name+" is preempted, and starts on another node", "Add capacity, or raise the priority of "+name+".")
 	case slices.ContainsFunc(pods, isExclusive):
 		return backAfter(after, name+" starts on another node when its lease has ended", "")
+	case len(pods) > 1 && s.wantsSpread(w):
+		return backAfter(after, name+" starts on another node", "Spread the pods of "+name+" over the machines: berth plan rebalance")
 	}
 	return backAfter(after, name+" starts on another node", "Run "+name+" on several machines, with replicas and a spread block.")
+}
+
+func (s *scenario) wantsSpread(w object.Ref) bool {
+	d, ok := state.Find[*object.Deployment](s.State, w)
+	return ok && len(d.Spec.Pod.Spread) > 0
 }
 
 // isExclusive reports whether a pod is replaced only when it is known to have stopped.

@@ -122,7 +122,11 @@ func (y *firstYear) grow() {
 }
 
 func (y *firstYear) reboot() {
-	y.asPlanned("the reboots", func() string { return y.run(0, "berth "+applyMachines+"--reboot all --allow-outage") })
+	y.asPlanned("the reboots", func() string {
+		output := y.berth(applyMachines + "--reboot all --allow-outage") // staging has only one database
+		y.t.Log(output)
+		return output
+	})
 }
 
 // These are the limits in the README.
