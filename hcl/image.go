@@ -31,6 +31,8 @@ type Image struct {
 	Secrets             map[string]object.Sensitive
 	Platforms           []string // sorted; empty: those of the nodes
 	Push                string
+	// Shipped means that the block is in a module that is part of the program.
+	Shipped bool
 
 	// Directories are those of the configuration, which comes first, and of its modules and resource types.
 	Directories []string
@@ -146,6 +148,7 @@ func (d imageDecoder) instantiate(rep repetition) cty.Value {
 	unknown := cty.UnknownVal(cty.String)
 	problems := len(d.work.Bad)
 	image := d.decode(rep)
+	image.Shipped = slices.Contains(d.run.lib.trusted, d.run.home.root)
 	d.checkRemote(image)
 	if len(d.work.Bad) > problems {
 		return unknown

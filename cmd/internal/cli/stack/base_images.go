@@ -20,13 +20,11 @@ func checkBaseImages(s *cli.Session, made *planned) (outdated bool, _ error) {
 	}
 	for _, c := range made.configs {
 		for _, block := range c.Images {
-			stored := slices.IndexFunc(records, func(r *object.ImageRecord) bool {
-				return r.Spec.Namespace == c.Source.Namespace && r.Spec.Import != nil && slices.Contains(r.Spec.Import.Tags, block.Ref)
-			})
-			if stored < 0 {
+			stored := storedBuild(records, c.Source.Namespace, block)
+			if stored == nil {
 				continue // the plan builds it, or a registry has it
 			}
-			base, err := newerBase(s, block, &records[stored].Spec)
+			base, err := newerBase(s, block, stored)
 			if err != nil {
 				return false, fmt.Errorf("cannot check the base image of %s: %w", block.Address, err)
 			}
@@ -38,6 +36,27 @@ func checkBaseImages(s *cli.Session, made *planned) (outdated bool, _ error) {
 		}
 	}
 	return outdated, nil
+}
+
+func storedBuild(records []*object.ImageRecord, namespace string, block hcl.Image) *object.ImageRecordSpec {
+	for _, r := range records {
+		if r.Spec.Namespace == namespace && r.Spec.Import != nil && slices.Contains(r.Spec.Import.Tags, block.Ref) {
+			return &r.Spec
+		}
+	}
+	return nil
+}
+
+// hasCurrentBuild is Delivery.IsCurrent. An image that cannot be checked counts as outdated.
+func hasCurrentBuild(s *cli.Session, cl *client.Client, block hcl.Image, u object.ImageUpload) bool {
+	records, _ := client.List[*object.ImageRecord](s.Ctx, cl, object.KindImageRecord, client.ListOptions{})
+	stored := storedBuild(records, u.Namespace, block)
+	if stored == nil {
+		return false
+	}
+	lacksPlatform := slices.ContainsFunc(u.Platforms, func(p string) bool { return !slices.Contains(stored.Config.Platforms, p) })
+	base, err := newerBase(s, block, stored)
+	return !lacksPlatform && err == nil && base == ""
 }
 
 // newerBase returns the name of a block's base image if it has changed since a build, or "".

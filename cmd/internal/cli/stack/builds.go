@@ -17,7 +17,7 @@ import (
 
 // BuildFlags say where the images of image blocks come from.
 type BuildFlags struct {
-	Rebuild    bool   `group:"images" help:"Build the images of image blocks again, without the cache and with fresh base images, and replace the existing ones."`
+	Rebuild    bool   `group:"images" help:"Build the images of image blocks again, without the cache and with fresh base images, and replace the existing ones. Those of berth: modules are rebuilt only for a newer base image or another platform."`
 	ImagesFrom string `complete:"cluster" placeholder:"CLUSTER" group:"images" help:"Copy promoted images of image blocks from this cluster of the client configuration."`
 }
 
@@ -30,6 +30,7 @@ func (f BuildFlags) newDelivery(s *cli.Session, promoted PromotionFlags, saved s
 		return nil, &object.Error{Code: object.CodeInvalid, Message: "--images-from needs the digests of the images to copy", Hint: "Add --release or --images."}
 	}
 	d := &delivery.Delivery{Sources: &s.Sources, Progress: s.Stderr, Build: build, Rebuild: f.Rebuild}
+	d.IsCurrent = func(block hcl.Image, u object.ImageUpload) bool { return hasCurrentBuild(s, d.Cluster, block, u) }
 	if saved != "" {
 		d.File = delivery.FileOf(saved)
 	}

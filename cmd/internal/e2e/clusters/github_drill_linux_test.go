@@ -39,6 +39,7 @@ func TestGitHubDrill(t *testing.T) {
 	if failed := results.Failed(); len(failed) > 0 {
 		t.Error(failed)
 	}
+	s.updateDatabaseImage()
 }
 
 type teamSite struct{ *frameworkSite }
@@ -183,8 +184,18 @@ func (s teamSite) holdDoubtfulPushes() {
 	s.awaitPage(shopHost, "third-change")
 }
 
+func (s teamSite) patchImage(name string) {
+	s.run(0, `base=docker.io/`+name+`; c=$(buildah from -q $base); buildah copy $c README.md /patched; buildah commit -q $c docker://$base`)
+}
+
+// updateDatabaseImage restarts the database, which the rebuild for the application's base image must not do.
+func (s teamSite) updateDatabaseImage() {
+	s.patchImage("library/postgres:18-trixie")
+	s.run(0, applyNow+" --rebuild --skip-steps; berth exec postgresql-0 -- sh -c 'test -e /patched'", "Outage: shop/service.postgresql")
+}
+
 func (s teamSite) updateBaseImage() {
-	s.run(0, `base=docker.io/`+djangoBase+`; c=$(buildah from -q $base); buildah copy $c README.md /patched; buildah commit -q $c docker://$base`)
+	s.patchImage(djangoBase)
 	s.run(1, "github-job schedule", "Base image has changed")
 	s.run(0, "github-job workflow_dispatch '' true; github-job schedule")
 	s.run(0, "berth exec deployment/web -- sh -c 'test -e /patched'")

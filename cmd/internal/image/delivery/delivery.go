@@ -39,6 +39,9 @@ type Delivery struct {
 	// Accept sees each plan before its images are obtained. A plan that it does not accept is returned as it is; optional.
 	Accept func(*object.Plan) (bool, error)
 
+	// IsCurrent reports whether the cluster has a build for an upload's platforms on the newest base image. Rebuild needs it.
+	IsCurrent func(hcl.Image, object.ImageUpload) bool
+
 	blocks  map[string]hcl.Image   // by ref
 	built   map[string]*builtImage // by ref
 	builder *builder.Builder
@@ -72,6 +75,9 @@ func (d *Delivery) Plan(ctx context.Context, blocks []hcl.Image, o *plan.Options
 		if err := d.refuseUnchecked(p, unchecked); err != nil {
 			return nil, err
 		}
+		if d.Rebuild && d.keepCurrentModules(p, o) {
+			continue
+		}
 		if d.Accept != nil {
 			if ok, err := d.Accept(p); err != nil || !ok {
 				return p, err
@@ -100,6 +106,26 @@ func (d *Delivery) Plan(ctx context.Context, blocks []hcl.Image, o *plan.Options
 			return p, nil
 		}
 	}
+}
+
+// keepCurrentModules exempts the images of Berth's own modules from a rebuild that would only restart their databases. It
+// reports whether it has changed the options.
+func (d *Delivery) keepCurrentModules(p *object.Plan, o *plan.Options) (changed bool) {
+	for _, u := range distinct(p.Uploads) {
+		block, build := d.blocks[u.Image], o.Builds[u.Image]
+		if !block.Shipped || !build.Replace || build.Digest != "" {
+			continue
+		}
+		isOutdated := func(other object.ImageUpload) bool { return other.Image == u.Image && !d.IsCurrent(block, other) }
+		if slices.ContainsFunc(p.Uploads, isOutdated) {
+			continue
+		}
+		fmt.Fprintf(d.Progress, "%s is not rebuilt, because its base image is unchanged.\n", block.Address)
+		build.Replace = false
+		o.Builds[u.Image] = build
+		changed = true
+	}
+	return changed
 }
 
 // offer sets the builds of a request. A promoted image is never built, and needs no delivery if a registry has it.
