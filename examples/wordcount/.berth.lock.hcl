@@ -3,5 +3,5 @@
 
 module "berth:postgresql" {
   version = "1"
-  hash    = "h1:UctMf14pmIojhrcfy/VcoT4WcvewR0vGyeqG6HmsS7A="
+  hash    = "h1:5+Zj6nUQks4WKcABeLcMtdEY2IEW6VVP8CcdnIr7O5w="
 }

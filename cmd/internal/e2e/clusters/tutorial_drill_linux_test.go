@@ -68,6 +68,7 @@ func (r *tutorialReader) followServerTutorial() {
 }
 
 func (r *tutorialReader) followRecovery() {
+	r.items = append(r.items, r.addItem()) // the archive would get it only up to a minute later
 	r.runCommand(manual.Step{Command: "berth backup run"})
 	r.Machines[0].Reinstall()
 

@@ -253,7 +253,7 @@ stateful_set "server" {
         size = var.size
 
         backup {
-          dump        = ["pg_dumpall", "-U", "postgres"]
+          dump        = local.archives ? ["sh", "/module/dump.sh"] : ["pg_dumpall", "-U", "postgres"]
           load        = ["sh", "/module/load.sh"]
           replay      = local.archive != null ? ["python3", "-Bu", "/module/replay.py"] : null
           archive_lag = local.archives ? "1m" : null
