@@ -41,6 +41,10 @@ var knownSeeds = []struct {
 		"A second node of three fails while a broken release is unfinished. The verdict misses a gap of a service that the release was to delete.",
 	},
 	{
+		"TestPrimaries", 647890535511, "clients see no gap that the plan did not show",
+		"An open bug: a cut-off node returns just as it is drained, while a release waits for it. The service of the replicas has no pod for some seconds.",
+	},
+	{
 		"TestPrimaries", 332586952569, "a drain restarts a primary only once",
 		"A second handover is needed after the stop of an outdated claimant.",
 	},
