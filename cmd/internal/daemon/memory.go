@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
@@ -31,6 +32,7 @@ func ReleaseIdleMemory(ctx context.Context) {
 		isIdle := allocated-atLastTick < idleBytes
 		hasGarbage := allocated-atLastRelease > idleBytes
 		if isIdle && hasGarbage && live < smallHeap {
+			runtime.GC() // The unused buffers of a sync.Pool survive one collection.
 			debug.FreeOSMemory()
 			atLastRelease = allocated
 		}
