@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
@@ -25,7 +26,9 @@ import (
 
 var (
 	exactVersion = regexp.MustCompile(`^v?\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?$`)
-	hostname     = regexp.MustCompile(`^\w[\w.-]{0,252}$`)
+	hostname     = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^\w[\w.-]{0,252}$`)
+	})
 	longFlag     = regexp.MustCompile(`^--[a-z][a-z0-9-]*(=[A-Za-z0-9@%+=:,./_\[\]-]*)?$`)
 	machineRoles = []string{"master", "node", "ingress"}
 )
@@ -267,7 +270,7 @@ func (d machineDecoder) endpoint(destination string) string {
 
 func (d machineDecoder) advertise() string {
 	host := d.text("advertise")
-	valid := host == "" || hostname.MatchString(host)
+	valid := host == "" || hostname().MatchString(host)
 	if address, err := netip.ParseAddr(host); err == nil {
 		valid = !address.IsUnspecified() && address.Zone() == ""
 	}

@@ -111,14 +111,14 @@ func (s CiphertextScope) Check() error {
 		}
 	}
 	for _, address := range s.Objects {
-		if !scopeObject.MatchString(address) {
+		if !scopeObject().MatchString(address) {
 			return fmt.Errorf("%q is neither secret.NAME nor resource.TYPE.NAME, with names in lower case", excerpt(address))
 		}
 	}
 	return nil
 }
 
-var scopeObject = regexp.MustCompile(`^(secret|resource\.[a-z0-9_-]{1,63})\.[a-z0-9][a-z0-9.-]{0,252}$`)
+var scopeObject = onDemand(`^(secret|resource\.[a-z0-9_-]{1,63})\.[a-z0-9][a-z0-9.-]{0,252}$`)
 
 // Allows returns an error unless the scope includes an object. The error completes the sentence "The value …".
 func (s CiphertextScope) Allows(r Ref) error {

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -22,8 +23,12 @@ type Host struct {
 // Names cannot begin like an option. They contain nothing that a shell interprets either, because ssh inserts them
 // into a ProxyCommand.
 var (
-	userForm    = regexp.MustCompile(`^\w[\w.@+-]{0,254}$`)
-	hostForm    = regexp.MustCompile(`^\w[\w.+-]{0,254}$`)
+	userForm = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^\w[\w.@+-]{0,254}$`)
+	})
+	hostForm = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^\w[\w.+-]{0,254}$`)
+	})
 	keyTypeForm = regexp.MustCompile(`^(ssh|ecdsa|sk)-[\w.@-]+$`)
 )
 
@@ -57,7 +62,7 @@ func (h Host) Split() (user, name, port string, err error) {
 	name = strings.TrimPrefix(h.Destination, "ssh://")
 	if at := strings.LastIndex(name, "@"); at >= 0 {
 		user, name = name[:at], name[at+1:]
-		if !userForm.MatchString(user) {
+		if !userForm().MatchString(user) {
 			return "", "", "", malformed
 		}
 	}
@@ -90,9 +95,9 @@ func (h Host) arguments() []string {
 
 func isHostName(name string) bool {
 	if ip, err := netip.ParseAddr(name); err == nil {
-		return ip.Zone() == "" || hostForm.MatchString(ip.Zone())
+		return ip.Zone() == "" || hostForm().MatchString(ip.Zone())
 	}
-	return hostForm.MatchString(name)
+	return hostForm().MatchString(name)
 }
 
 // publicKey returns the key without its comment, or "" if it is missing or malformed.

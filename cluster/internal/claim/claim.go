@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"regexp"
+	"sync"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -26,11 +27,13 @@ func (c Claim) Encode() string {
 }
 
 // encoded matches the value of Header. Later releases may append fields.
-var encoded = regexp.MustCompile(`^([\w.:%\[\]-]{1,300}),(\w{1,64}),([\w:]{0,64}),(\w{1,64})(?:,|$)`)
+var encoded = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^([\w.:%\[\]-]{1,300}),(\w{1,64}),([\w:]{0,64}),(\w{1,64})(?:,|$)`)
+})
 
 // Decode returns the claim in the header of a request that has arrived from a source host.
 func Decode(header, source string) (Claim, error) {
-	fields := encoded.FindStringSubmatch(header)
+	fields := encoded().FindStringSubmatch(header)
 	if fields == nil {
 		return Claim{}, object.Errorf(object.CodeInvalid, object.Ref{}, "the header %s must have the form ADDRESS,BOOT,HARDWARE,PROCESS; check the node's --advertise", Header)
 	}

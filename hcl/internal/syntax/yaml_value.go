@@ -3,6 +3,7 @@ package syntax
 import (
 	"regexp"
 	"slices"
+	"sync"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
@@ -90,10 +91,12 @@ func (y *yamlReader) plain(n *yaml.Node, t cty.Type) cty.Value {
 	return cty.StringVal(n.Value)
 }
 
-var plainNumber = regexp.MustCompile(`^(0|-?[1-9]\d{0,49}|-?(0|[1-9]\d{0,49})\.\d{0,49}[1-9])$`)
+var plainNumber = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(0|-?[1-9]\d{0,49}|-?(0|[1-9]\d{0,49})\.\d{0,49}[1-9])$`)
+})
 
 // IsPlainNumber reports whether a text is a number whose conversion to a string gives the same text.
-func IsPlainNumber(text string) bool { return plainNumber.MatchString(text) }
+func IsPlainNumber(text string) bool { return plainNumber().MatchString(text) }
 
 func (y *yamlReader) refuse(n *yaml.Node, problem string) cty.Value {
 	if y.mistake == nil {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/compose-spec/compose-go/v2/dotenv"
 
@@ -21,9 +22,11 @@ const (
 )
 
 // IsName reports whether a text is the name of an environment variable.
-func IsName(text string) bool { return validName.MatchString(text) }
+func IsName(text string) bool { return validName().MatchString(text) }
 
-var validName = regexp.MustCompile(`^[A-Za-z_]\w{0,99}$`)
+var validName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[A-Za-z_]\w{0,99}$`)
+})
 
 // Read returns the variables of a file. A value can refer to those above it, but not to the environment.
 func Read(path string) (map[string]string, error) {
