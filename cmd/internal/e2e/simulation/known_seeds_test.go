@@ -42,7 +42,7 @@ var knownSeeds = []struct {
 	},
 	{
 		"TestPrimaries", 647890535511, "clients see no gap that the plan did not show",
-		"An open bug: a cut-off node returns just as it is drained, while a release waits for it. The service of the replicas has no pod for some seconds.",
+		"An open bug: a former primary returns, and counts as available while it still claims the role. A waiting release then stops the only replica.",
 	},
 	{
 		"TestPrimaries", 332586952569, "a drain restarts a primary only once",
