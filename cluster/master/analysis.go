@@ -16,7 +16,7 @@ const (
 	dutyCheck = "analysis"
 	// maxRunning is how many measurements may run at once.
 	maxRunning = 64
-	// idleAfter is the time without requests after which a check expects no visitor.
+	// idleAfter is the time without requests after which a check expects no visitor. Nodes report the next one at once.
 	idleAfter = 5 * time.Minute
 )
 

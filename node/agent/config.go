@@ -55,6 +55,9 @@ type Config struct {
 	// Traffic returns what the node's ingress has answered since its start, by replica set; nil if
 	// there is no ingress.
 	Traffic func() []object.SetTraffic
+	// Visited announces the first request of a quiet set. The agent then reports Traffic at once, because a check with an
+	// idle interval can end before the next heartbeat. Optional.
+	Visited <-chan struct{}
 	// Requests returns the same counters by replica set and by ingress, for the statistics. Optional.
 	Requests func() map[object.Ref]object.Sample
 	// Paths returns the requests of the ingress by path since its last call, for alarms. Optional.

@@ -28,6 +28,7 @@ type reporter struct {
 	samples  samples.Recorder
 	requests func() map[object.Ref]object.Sample // Config.Requests
 	paths    func() []object.PathSample          // Config.Paths
+	visited  <-chan struct{}                     // Config.Visited
 
 	node    string
 	labels  map[string]string
@@ -280,7 +281,9 @@ func (r *reporter) run(ctx context.Context) {
 			t.Stop()
 			return
 		case <-t.C:
-		case <-r.wakeUnless(err):
+		case <-unlessFailed(err, r.visited):
+			t.Stop()
+		case <-unlessFailed(err, r.wake):
 			t.Reset(gather)
 			select {
 			case <-ctx.Done():
@@ -317,12 +320,12 @@ func (r *reporter) sendLast(ctx context.Context) {
 	}
 }
 
-// wakeUnless returns the wake-up channel, or nil after an error: then only the retry delay counts.
-func (r *reporter) wakeUnless(err error) <-chan struct{} {
+// unlessFailed returns a wake-up channel, or nil after an error: then only the retry delay counts.
+func unlessFailed(err error, wake <-chan struct{}) <-chan struct{} {
 	if err != nil {
 		return nil
 	}
-	return r.wake
+	return wake
 }
 
 func (r *reporter) send(ctx context.Context) (object.ReportAnswer, error) {

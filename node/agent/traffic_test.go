@@ -1,7 +1,11 @@
 package agent
 
 import (
+	"context"
+	"log/slog"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -41,4 +45,38 @@ func TestTrafficReports(t *testing.T) {
 	if r := x.next(at.Add(5)); r == nil || r.Sets[0].Requests != 1 || r.Sets[0].Errors != 1 {
 		t.Fatalf("anew: %+v", r)
 	}
+}
+
+// countingMasters add up the errors in the reports.
+type countingMasters struct {
+	Masters
+	errors atomic.Uint64
+}
+
+func (m *countingMasters) Report(_ context.Context, r object.Report) (object.ReportAnswer, error) {
+	if r.Traffic != nil {
+		m.errors.Add(r.Traffic.Sets[0].Errors)
+	}
+	return object.ReportAnswer{}, nil
+}
+
+func TestFirstVisitIsReportedBeforeTheHeartbeat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var failed atomic.Uint64
+		masters, visited := new(countingMasters), make(chan struct{}, 1)
+		r := newReporter("n1", nil, masters, slog.New(slog.DiscardHandler))
+		r.visited = visited
+		r.traffic = &traffic{counters: func() []object.SetTraffic {
+			return []object.SetTraffic{{Namespace: "shop", Set: "web", Requests: failed.Load(), Errors: failed.Load()}}
+		}}
+		go r.run(t.Context())
+		synctest.Wait()
+
+		failed.Add(1)
+		visited <- struct{}{}
+		synctest.Wait()
+		if got := masters.errors.Load(); got != 1 {
+			t.Errorf("the masters know of %d errors", got)
+		}
+	})
 }

@@ -34,7 +34,8 @@ type metrics struct {
 	took     *prometheus.HistogramVec
 	retries  prometheus.Counter
 	ports    *portMetrics
-	close    func() // unregisters the metrics for the next server
+	close    func()          // unregisters the metrics for the next server
+	visited  chan<- struct{} // Config.Visited
 
 	mu      sync.Mutex
 	known   map[seriesKey]*series

@@ -21,7 +21,13 @@ type tally struct {
 	errors    atomic.Uint64
 	abandoned atomic.Uint64   // they are not among all
 	took      []atomic.Uint64 // by bounds; the last one is for longer times
+
+	visited   chan<- struct{} // Config.Visited; nil for an ingress
+	lastVisit atomic.Int64    // in Unix seconds
 }
+
+// quietPeriod is a little shorter than the time without requests after which the masters shorten a check.
+const quietPeriod = 4 * time.Minute
 
 // tally returns the tally of a set or an ingress, or nil for a key without a name; m.mu is held.
 func (m *metrics) tally(key object.Ref) *tally {
@@ -31,6 +37,9 @@ func (m *metrics) tally(key object.Ref) *tally {
 	t := m.tallies[key]
 	if t == nil {
 		t = &tally{key: key, took: make([]atomic.Uint64, len(bounds)+1)}
+		if key.Kind == object.KindReplicaSet {
+			t.visited = m.visited
+		}
 		m.tallies[key] = t
 	}
 	t.users++
@@ -65,6 +74,21 @@ func (t *tally) observe(status int, took time.Duration, streamed bool) {
 	if !streamed {
 		i, _ := slices.BinarySearch(bounds, took.Seconds())
 		t.took[i].Add(1)
+	}
+	if t.visited != nil {
+		t.noteVisit(time.Now())
+	}
+}
+
+// noteVisit announces a request that ends a quiet period.
+func (t *tally) noteVisit(now time.Time) {
+	previous := time.Unix(t.lastVisit.Swap(now.Unix()), 0)
+	if now.Sub(previous) < quietPeriod {
+		return
+	}
+	select {
+	case t.visited <- struct{}{}:
+	default: // an announcement is already waiting
 	}
 }
 

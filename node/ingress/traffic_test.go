@@ -88,3 +88,25 @@ func TestTrafficBySite(t *testing.T) {
 		t.Errorf("the sets have %+v", sets)
 	}
 }
+
+func TestOnlyTheFirstVisitOfASetIsAnnounced(t *testing.T) {
+	visited := make(chan struct{}, 10)
+	s := newWorld(t, func(c *Config) { c.Visited = visited }).s
+	expect := func(after string, want int) {
+		t.Helper()
+		if len(visited) != want {
+			t.Fatalf("after %s, there are %d announcements instead of %d", after, len(visited), want)
+		}
+	}
+	s.metrics.series(seriesKey{ingress: "shop/site"}).observe(http.StatusFound, 0, false)
+	expect("a response of the ingress itself", 0)
+
+	pod := s.metrics.series(seriesKey{ingress: "shop/site", revision: "web-1", namespace: "shop"})
+	pod.observe(http.StatusInternalServerError, 0, false)
+	expect("the first request", 1)
+	last := time.Unix(pod.set.lastVisit.Load(), 0)
+	pod.set.noteVisit(last.Add(time.Minute))
+	expect("a request a minute later", 1)
+	pod.set.noteVisit(last.Add(6 * time.Minute))
+	expect("five quiet minutes", 2)
+}

@@ -178,7 +178,7 @@ func (c *Config) serve(ctx context.Context, log *slog.Logger, masters *client.Cl
 		Node: c.Name, Dir: filepath.Join(c.Data, "agent"), Labels: c.Label, Status: is,
 		Masters: claiming, Runtime: containers, Limiter: containers, Devices: containers.Devices, Sandboxes: c.sandboxes(), Network: pods, Volumes: volumes, Storage: data, Identities: podidentity.Issuer{Masters: masters},
 		Listeners: network.Listeners,
-		Prober:    prober{probe.New(0)}, Firewall: masquerade, Check: func() error { return errors.Join(routes.Check(), conntrackFull(proxy.Conntrack())) }, Connections: network.Connections, LeaveTime: c.LeaveTimeout.D(), Guard: tools, Traffic: tools.ingress.Traffic, Resolver: func() netip.Addr { return resolver }, Metrics: registry,
+		Prober:    prober{probe.New(0)}, Firewall: masquerade, Check: func() error { return errors.Join(routes.Check(), conntrackFull(proxy.Conntrack())) }, Connections: network.Connections, LeaveTime: c.LeaveTimeout.D(), Guard: tools, Traffic: tools.ingress.Traffic, Visited: tools.visited, Resolver: func() netip.Addr { return resolver }, Metrics: registry,
 		Requests: tools.ingress.Requests, Paths: tools.ingress.TakePaths, AccessLogs: filepath.Join(c.Data, "ingress"),
 		Tools:     slices.Concat([]agent.NamedTool{{Name: "routes", NetworkTool: routes}, {Name: "masquerade", NetworkTool: proxy.Following{Masquerade: masquerade}}, {Name: "firewall", NetworkTool: firewall}}, tools.list),
 		Disturbed: firewall.disturbed, Listener: listener, TLS: ownTLS, Logger: log,

@@ -26,6 +26,7 @@ import (
 type nodeTools struct {
 	list     []agent.NamedTool
 	policies *proxy.Policies
+	visited  chan struct{} // from the ingress to the agent
 	*entrance
 }
 
@@ -71,7 +72,7 @@ func (c *Config) withHTTPPorts(attributes map[string]string) map[string]string {
 // bridge, empty with CNI plugins; resolver is the address of the DNS server. The returned function
 // closes them; their rules in the kernel stay.
 func (c *Config) tools(log *slog.Logger, masters *client.Client, registry *prometheus.Registry, given nodeNetwork, bridge string, resolver netip.Addr, firewall *nodeFirewall, e *entrance) (*nodeTools, func(), error) {
-	t := &nodeTools{entrance: e, policies: &proxy.Policies{Logger: log}}
+	t := &nodeTools{entrance: e, policies: &proxy.Policies{Logger: log}, visited: make(chan struct{}, 1)}
 	var gateway netip.Addr
 	if bridge != "" {
 		gateway = resolver
@@ -81,7 +82,7 @@ func (c *Config) tools(log *slog.Logger, masters *client.Client, registry *prome
 		{Name: "services", NetworkTool: services{&proxy.Services{Node: c.Name, Bridge: bridge, Range: given.Range, Gateway: gateway, Namespaces: c.sandboxes().NetworkPattern(), Logger: log}}},
 	}
 	e.cfg.Resolver, e.cfg.Gateway = resolver, gateway
-	if err := e.open("access.log", ingress.Config{Listening: firewall.setForwarded, Secrets: masters, Certificates: masters, SelfTest: http.DefaultTransport, Registry: registry, PaceGC: true}); err != nil {
+	if err := e.open("access.log", ingress.Config{Listening: firewall.setForwarded, Secrets: masters, Certificates: masters, SelfTest: http.DefaultTransport, Registry: registry, PaceGC: true, Visited: t.visited}); err != nil {
 		return nil, nil, err
 	}
 	t.list = append(t.list, e.tools()...)
