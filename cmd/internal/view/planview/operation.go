@@ -58,7 +58,7 @@ func (p *printer) outcome(plan *object.Plan) {
 	}
 	if o.Idle() {
 		p.Line()
-		p.Line(p.Paint(display.Bold, "Nothing to move."), " No pod can be moved that would spread its workload better, or relieve a node that is more than 5 points above the mean in cpu, memory or pods.")
+		p.Line(p.Paint(display.Bold, "Nothing to move."), " No pod can be moved that would spread its workload better, or relieve a node that is more than 5 points above the mean in cpu, memory or pods. Pods with a local volume stay on its node.")
 		p.use(f.Use)
 		return
 	}
