@@ -39,6 +39,7 @@ func TestReleaseSpeed(t *testing.T) {
 
 	s.workstation.WithDelay(roundTrip, func() {
 		s.measureIdleCheck() // before the first visitor
+		s.checkFirstVisitor()
 		s.measureLogins()
 		s.measureReleases()
 	})
@@ -87,6 +88,20 @@ func (s releaseBench) measureIdleCheck() {
 		func() float64 { return s.seconds(editFrontPage(rand.Text()) + applyNow) },
 		func() float64 { return s.seconds(editFrontPage(rand.Text()) + applyNow + " --skip-steps") })
 	s.report("the check of a site without visitors", times[0]-times[1], 5)
+}
+
+// checkFirstVisitor expects that the short check reverts a release whose errors a visitor has seen during it.
+func (s releaseBench) checkFirstVisitor() {
+	s.run(0, `echo 'urlpatterns += [path("broken", lambda request: 1 / 0)]' >>shop/urls.py`)
+	apply := s.start("apply --auto-approve")
+	if !apply.RunsUntil(func() bool { return strings.Contains(apply.Output(), "0 of 2 passed") }) {
+		s.t.Fatalf("the apply has ended without a check:\n%s", apply.Output())
+	}
+	visits := s.Record(time.Second/2, func() lab.Result { return s.Client.Get("https://" + shopHost + "/broken") })
+	apply.Wait()
+	visits.Stop()
+	s.contains(apply.Output(), "was reverted")
+	s.run(0, "sed -i '$d' shop/urls.py")
 }
 
 func (s releaseBench) measureLogins() {
