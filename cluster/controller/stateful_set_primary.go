@@ -62,16 +62,48 @@ func (m *statefulSetReconciler) reach(i int) {
 // waitsForElection reports whether the next step waits for a primary, because it could stop the member that is being
 // promoted. The wait is limited, so that a rollout can repair a set that elects none.
 func (m *statefulSetReconciler) waitsForElection() bool {
-	st, since := &m.status.Rollout, m.status.NoPrimarySince
+	since := m.status.NoPrimarySince
 	if since.IsZero() || !m.WaitsUntil(m.DeadlineAfter(since, m.electionPatience())) {
 		return false
 	}
-	st.Message = awaitsPrimary
-	st.HeldSince = cmp.Or(st.HeldSince, m.Now) // the wait does not count towards the progress deadline
+	m.hold(awaitsPrimary)
 	return true
 }
 
 const awaitsPrimary = "waiting for a member to become the primary"
+
+// waitsForFormerPrimary reports whether the stop of a replica waits for a member that still claims the role which it has
+// lost. That member is ready, but it is not a replica yet. The wait is limited, so that a rollout can repair it.
+func (m *statefulSetReconciler) waitsForFormerPrimary(next *object.Pod) bool {
+	isReplica := m.State.HasRoles(next) && !next.Status.Primary
+	if !isReplica {
+		return false
+	}
+	for p := range m.membersWith(state.PodReady) {
+		hasStaleClaim := p.Status.Primary && p.Status.Superseded
+		if hasStaleClaim && m.WaitsUntil(m.DeadlineAfter(m.returnOf(p), m.electionPatience())) {
+			m.hold("waiting for the former primary " + p.Name + " to become a replica")
+			return true
+		}
+	}
+	return false
+}
+
+// returnOf returns since when a member has been ready and reachable. Its node considers it ready throughout a partition.
+func (m *statefulSetReconciler) returnOf(p *object.Pod) time.Time {
+	node, ok := state.Find[*object.Node](m.State, object.Ref{Kind: object.KindNode, Name: p.Spec.Node})
+	if !ok {
+		return p.Status.ReadySince
+	}
+	return reconcile.Latest(p.Status.ReadySince, node.Status.Since)
+}
+
+// hold records why the next step waits. The wait does not count towards the progress deadline.
+func (m *statefulSetReconciler) hold(message string) {
+	st := &m.status.Rollout
+	st.Message = message
+	st.HeldSince = cmp.Or(st.HeldSince, m.Now)
+}
 
 // lacksPrimary reports whether a rollout cannot succeed yet, because no member is the primary.
 func (m *statefulSetReconciler) lacksPrimary() bool {

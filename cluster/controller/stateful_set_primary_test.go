@@ -18,6 +18,7 @@ type database struct {
 	primary  *object.Pod
 	vacant   time.Time
 	only     string   // if set, no other member is promoted
+	unaware  string   // this member claims the role without having it, until it is stopped
 	promoted []string // since the set was healthy
 	stopped  []string
 }
@@ -82,7 +83,8 @@ func (d *database) step() (next time.Time) {
 		}
 		c := object.Changeset{Author: "nodes"}
 		p = d.pod(p.Name)
-		if status := p.Status; d.view().HasRoles(p) && status.Primary != d.isPrimary(p) {
+		claims := d.isPrimary(p) || p.Name == d.unaware && !slices.Contains(d.stopped, p.Name)
+		if status := p.Status; d.view().HasRoles(p) && status.Primary != claims {
 			status.Primary = !status.Primary
 			c.SetStatus(p, &status)
 		}
@@ -167,6 +169,33 @@ func TestUpdateFollowsARoleThatMoves(t *testing.T) {
 	d.promote("db-1")
 	d.waitForPhase(update, object.RevisionHealthy)
 	d.assertHistory("db-2 db-0 db-1", "db-1 db-2")
+}
+
+func TestUpdateWaitsForAFormerPrimary(t *testing.T) {
+	for name, stepsDown := range map[string]bool{"it steps down": true, "it keeps its claim": false} {
+		t.Run(name, func(t *testing.T) {
+			d := runDatabase(newWorld(t, 3), "db-1")
+			d.only, d.unaware = "db-0", "db-1"
+			d.setNodeLost("n2", true)
+			d.passTime(5 * time.Minute)
+			update := d.commit(one(db("ok:2", 3, withPrimary)))
+			d.passTime(time.Minute)
+
+			d.setNodeLost("n2", false)
+			d.passTime(20 * time.Second)
+			d.assertHistory("", "db-0")
+			d.assertServed("replica", "db-2")
+
+			if stepsDown {
+				d.unaware = ""
+				d.passTime(time.Second)
+				d.assertHistory("db-2", "db-0")
+			}
+			d.only = "db-2"
+			d.waitForPhase(update, object.RevisionHealthy)
+			d.assertHistory("db-2 db-1 db-0", "db-0 db-2")
+		})
+	}
 }
 
 func TestCanaryIsAReplica(t *testing.T) {

@@ -201,6 +201,7 @@ func (m *statefulSetReconciler) advance(r memberSurvey, extra bool) {
 		}
 	case m.pausesAtStep(r.reached):
 	case m.waitsForElection():
+	case m.waitsForFormerPrimary(r.next):
 	case m.waitsForAvailability(r.next):
 	case m.podsAwaitImages(m.template(m.version), r.next):
 	default:

@@ -41,10 +41,6 @@ var knownSeeds = []struct {
 		"A second node of three fails while a broken release is unfinished. The verdict misses a gap of a service that the release was to delete.",
 	},
 	{
-		"TestPrimaries", 647890535511, "clients see no gap that the plan did not show",
-		"An open bug: a former primary returns, and counts as available while it still claims the role. A waiting release then stops the only replica.",
-	},
-	{
 		"TestPrimaries", 332586952569, "a drain restarts a primary only once",
 		"A second handover is needed after the stop of an outdated claimant.",
 	},
