@@ -156,7 +156,7 @@ func TestFloatingRecordDrill(t *testing.T) {
 	holder.Boot()
 	s.awaitStandbys()
 
-	s.outside.Run("chroot /tools tsig-keygen entrance >/tools/names/key; systemctl kill --signal HUP named")
+	s.outside.Run("chroot /tools tsig-keygen entrance >/tools/names/key; systemctl kill --signal HUP zone-server")
 	s.awaitUnreadyPods()
 	s.destroy()
 	s.recordHolder()

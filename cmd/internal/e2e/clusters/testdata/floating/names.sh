@@ -49,6 +49,6 @@ cat >unbound.conf <<-END
 END
 
 start() { systemd-run --property RootDirectory=/tools --property MountAPIVFS=yes "$@"; }
-start --unit named /usr/sbin/named -g -n 1 -c /names/named.conf
+start --unit zone-server /usr/sbin/named -g -n 1 -c /names/named.conf
 start /usr/sbin/unbound -d -d -c /names/unbound.conf
 echo 'nameserver 127.0.0.1' >/etc/resolv.conf
