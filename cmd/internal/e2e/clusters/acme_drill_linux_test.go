@@ -241,6 +241,10 @@ func TestReleasedNodeCertificateDrill(t *testing.T) {
 	if awaitSerial("") != first {
 		t.Error("the revert has not brought back the certificate")
 	}
+	d.eventually("the leader has dropped the failed order", func() (string, bool) {
+		failure := get[object.Ingress](d.realCluster, "ingresses")[0].Status.Certificate.Failure
+		return failure, failure == ""
+	})
 	d.ca.targets.Store(&[]string{n1.address})
 	d.deploy(0, "site", site(acmeBlock(d.ca.directory)))
 	awaitSerial(first)
