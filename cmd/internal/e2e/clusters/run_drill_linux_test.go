@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -230,6 +231,9 @@ func (c *realCluster) checkRunThroughRelease(stack string) {
 
 // checkRunWithoutClient kills the client, and then the agents.
 func (c *realCluster) checkRunWithoutClient() {
+	// Under nohup, the client would inherit that SIGHUP is ignored. A signal with a handler has its default in a child.
+	_, stopHandling := signal.NotifyContext(c.t.Context(), syscall.SIGHUP)
+	defer stopHandling()
 	for _, victim := range []string{"client", "agent"} {
 		backfill := c.startSession("run", "until test -e /uploads/"+victim+"; do sleep 0.2; done; echo finished; exit 4")
 		load := c.startSession("run", "cat; echo committed")
