@@ -18,6 +18,7 @@ type Relay struct {
 	running sync.WaitGroup
 
 	delivered, dropped int
+	lateness           time.Duration // the most that the host has added to the delay of a packet
 }
 
 type packet struct {
@@ -67,6 +68,7 @@ func (r *Relay) createDevice() error {
 func (r *Relay) Stop() (delivered, dropped int) {
 	r.setDetours("delete")
 	r.close()
+	r.lab.t.Logf("The load of the host has added up to %s to the delay of the relay.", r.lateness.Round(time.Millisecond))
 	return r.delivered, r.dropped
 }
 
@@ -104,6 +106,7 @@ func (r *Relay) receive(queue chan<- packet, delay time.Duration, loss float64) 
 func (r *Relay) deliver(queue <-chan packet) {
 	for p := range queue {
 		time.Sleep(time.Until(p.due))
+		r.lateness = max(r.lateness, time.Since(p.due))
 		if _, err := r.device.Write(p.data); err == nil {
 			r.delivered++
 		}
