@@ -60,12 +60,7 @@ func (c *Client) dialWith(ctx context.Context, dialer *net.Dialer, network, addr
 	if net.ParseIP(host) == nil {
 		host = c.entrance()
 	}
-	var conn net.Conn
-	err = c.lab.inNamespace(c.host, func() (err error) {
-		conn, err = dialer.DialContext(ctx, network, net.JoinHostPort(host, port))
-		return err
-	})
-	return conn, err
+	return c.lab.dialFrom(ctx, c.host, *dialer, network, net.JoinHostPort(host, port))
 }
 
 // Confine makes a command of the host run in the client's network namespace.

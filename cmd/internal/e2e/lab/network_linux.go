@@ -4,10 +4,7 @@ import (
 	_ "embed"
 	"fmt"
 	"os/exec"
-	"runtime"
 	"strings"
-
-	"github.com/vishvananda/netns"
 )
 
 //go:embed topologies.sh
@@ -44,25 +41,6 @@ func (l *Lab) wire(words ...string) {
 	l.t.Helper()
 	script := strings.Join(words, " ")
 	l.must(script, NetworkCommand(l.name, script))
-}
-
-// inNamespace calls a function in the network namespace of a host.
-func (l *Lab) inNamespace(host string, do func() error) error {
-	namespace, err := netns.GetFromPath(l.namespace(host))
-	if err != nil {
-		return err
-	}
-	defer namespace.Close()
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread() // the thread ends with the goroutine, so no other code runs in the namespace
-		err := netns.Set(namespace)
-		if err == nil {
-			err = do()
-		}
-		done <- err
-	}()
-	return <-done
 }
 
 // namespace returns the file of a host's network namespace.
