@@ -30,11 +30,15 @@ func handleFaults() {
 
 	const marker = uploads + "/.crash"
 	handle("GET /crash", func(*http.Request) ([]string, error) { return nil, os.WriteFile(marker, nil, 0o644) })
+	crashIfMarked := func() {
+		if _, err := os.Stat(marker); err == nil && os.Getenv("FAULT") == "crashes" {
+			log.Fatal("the key ", os.Getenv("API_KEY"), " was refused")
+		}
+	}
+	crashIfMarked() // a new pod must not be ready for long enough to count as available
 	go func() {
 		for range time.Tick(time.Second) {
-			if _, err := os.Stat(marker); err == nil && os.Getenv("FAULT") == "crashes" {
-				log.Fatal("the key ", os.Getenv("API_KEY"), " was refused")
-			}
+			crashIfMarked()
 		}
 	}()
 }
