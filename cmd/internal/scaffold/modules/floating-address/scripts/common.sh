@@ -7,7 +7,7 @@
 #   hook-works  exists unless the hook keeps failing
 
 nodes=()
-declare -A health
+declare -A health withdrawn_at
 
 log() { echo "$*" >&2; }
 
@@ -40,3 +40,15 @@ is_healthy() { [[ ${health[$1]-} == 200 ]]; }
 
 # A drained node fails its health check with this status, but still serves its clients.
 is_withdrawn() { [[ ${health[$1]-} == 503 ]]; }
+
+# note_withdrawals records since when each node has been withdrawn.
+note_withdrawals() {
+	local node
+	for node in "${nodes[@]}"; do
+		if is_withdrawn "$node"; then
+			withdrawn_at[$node]=${withdrawn_at[$node]-$SECONDS}
+		elif is_healthy "$node"; then
+			unset "withdrawn_at[$node]"
+		fi
+	done
+}

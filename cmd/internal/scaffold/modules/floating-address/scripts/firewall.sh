@@ -4,25 +4,12 @@
 chain=FLOATING-$ROUTER_ID
 jumps=(filter/INPUT filter/OUTPUT mangle/PREROUTING)
 applied_rules=
-declare -A withdrawn_at
 
 # The rules must be in the same backend as those of the machine.
 iptables="iptables-nft"
 if [[ $(iptables-legacy-save 2>/dev/null) == *BERTH-INPUT* ]]; then
 	iptables="iptables-legacy"
 fi
-
-# note_withdrawals records since when each node has been withdrawn.
-note_withdrawals() {
-	local node
-	for node in "${nodes[@]}"; do
-		if is_withdrawn "$node"; then
-			withdrawn_at[$node]=${withdrawn_at[$node]-$SECONDS}
-		elif is_healthy "$node"; then
-			unset "withdrawn_at[$node]"
-		fi
-	done
-}
 
 vrrp_rules() {
 	local node

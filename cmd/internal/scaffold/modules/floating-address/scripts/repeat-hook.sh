@@ -6,6 +6,7 @@ source /scripts/common.sh
 export PUBLIC_ADDRESS=${PUBLIC_ADDRESS:-$NODE_ADDRESS}
 
 readonly patience=60       # seconds for which the elected node leaves the address on another healthy node
+readonly grace=5           # seconds for which it leaves the address on a drained node
 readonly longest_delay=60  # seconds between two failed attempts
 readonly write_penalty=300 # seconds after a failed write in which reads do not prove that the hook works
 
@@ -47,6 +48,12 @@ tolerate_target() {
 	((SECONDS < tolerated_until))
 }
 
+# A drained node needs time to finish its connections. An election takes some, but it may have preceded the drain.
+target_is_finishing() {
+	[[ $target ]] && is_withdrawn "$target" || return
+	((SECONDS < ${withdrawn_at[$target]-$SECONDS} + grace))
+}
+
 move_here() {
 	log "Moving ${ADDRESS:-$DNS_NAME} to this node."
 	distrusted_until=$((SECONDS + write_penalty))
@@ -61,7 +68,7 @@ move_here() {
 attempt() {
 	read_target || return
 	if [[ $target != "$NODE_ADDRESS" ]] && is_elected; then
-		tolerate_target || move_here || return
+		tolerate_target || target_is_finishing || move_here || return
 	fi
 	if [[ $target == "$NODE_ADDRESS" ]]; then
 		tolerated_until=
@@ -94,6 +101,7 @@ trap 'exit 0' TERM
 was_elected=false
 while true; do
 	read_nodes
+	note_withdrawals
 	if ! is_elected; then
 		was_elected=false
 		tolerated_until=
