@@ -41,6 +41,10 @@ var knownSeeds = []struct {
 		"A second node of three fails while a broken release is unfinished. The verdict misses a gap of a service that the release was to delete.",
 	},
 	{
+		"TestPrimaries", 283243560123, "clients see no gap that the plan did not show",
+		"An open bug: a release removes the roles while an earlier restart is about to stop the primary. Its plan lacks that switchover of 2s.",
+	},
+	{
 		"TestPrimaries", 332586952569, "a drain restarts a primary only once",
 		"A second handover is needed after the stop of an outdated claimant.",
 	},
