@@ -42,7 +42,7 @@ var knownSeeds = []struct {
 	},
 	{
 		"TestPrimaries", 283243560123, "clients see no gap that the plan did not show",
-		"An open bug: a release removes the roles while an earlier restart is about to stop the primary. Its plan lacks that switchover of 2s.",
+		"An earlier restart stops the primary between the plan of a release and its first wave. The plan of that restart has shown the switchover.",
 	},
 	{
 		"TestPrimaries", 332586952569, "a drain restarts a primary only once",
