@@ -30,6 +30,7 @@ func TestFailoverDrill(t *testing.T) {
 	}{
 		{"maintenance", (*failoverSite).rebootAndShutDown},
 		{"storage", func(s *failoverSite) {
+			s.createWatchedDirectories()
 			s.loseMountAndAllPower()
 			s.replaceBlankMachine()
 		}},

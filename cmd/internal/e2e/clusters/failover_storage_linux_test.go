@@ -53,6 +53,23 @@ func (s *failoverSite) checkStorageIsPrivate() {
 	}
 }
 
+// createWatchedDirectories looks up directories on two machines while the third one creates them. Nodes do that when
+// their pods start with a new volume.
+func (s *failoverSite) createWatchedDirectories() {
+	const forEach = "for dir in $(seq --format /mnt/shared/watched/%g 600); do "
+	creator := s.Machines[0]
+	creator.Run("mkdir /mnt/shared/watched")
+	var watchers []*lab.Process
+	for _, m := range s.Machines[1:] {
+		watchers = append(watchers, m.Start("timeout 5m sh -c '"+forEach+"until [ -d $dir ]; do :; done; done'"))
+	}
+	creator.Run(forEach + "mkdir $dir; done")
+	for _, watcher := range watchers {
+		s.finish(watcher)
+	}
+	creator.Run("rm -r /mnt/shared/watched")
+}
+
 // replaceBlankMachine reinstalls a machine, and checks that its disk gets all files again.
 func (s *failoverSite) replaceBlankMachine() {
 	v := s.visit(exampleSite)
