@@ -31,6 +31,7 @@ func TestFailoverDrill(t *testing.T) {
 		{"maintenance", (*failoverSite).rebootAndShutDown},
 		{"storage", func(s *failoverSite) {
 			s.createWatchedDirectories()
+			s.readListedFile()
 			s.loseMountAndAllPower()
 			s.replaceBlankMachine()
 		}},

@@ -70,6 +70,18 @@ func (s *failoverSite) createWatchedDirectories() {
 	creator.Run("rm -r /mnt/shared/watched")
 }
 
+// readListedFile reads a file on a machine that has listed it while it was empty. Nodes list files to measure a volume.
+func (s *failoverSite) readListedFile() {
+	writer, reader := s.Machines[0], s.Machines[1]
+	writer.Run("touch /mnt/shared/listed")
+	reader.Run("ls -l /mnt/shared")
+	writer.Run("echo content >/mnt/shared/listed; sync /mnt/shared/listed")
+	if got := reader.Run("head /mnt/shared/listed"); got != "content" {
+		s.t.Errorf("%s reads %q from a file that %s has written", reader.Name, got, writer.Name)
+	}
+	writer.Run("rm /mnt/shared/listed")
+}
+
 // replaceBlankMachine reinstalls a machine, and checks that its disk gets all files again.
 func (s *failoverSite) replaceBlankMachine() {
 	v := s.visit(exampleSite)
