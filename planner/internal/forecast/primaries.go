@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -21,19 +22,33 @@ type elections struct {
 	notBefore map[object.Ref]time.Time // by set: when a successor has been promoted
 	founded   map[object.Ref]time.Time // by set: when its first election lets members become ready
 	due       map[object.Ref]bool      // sets that may get a primary at this moment
+	overdue   map[object.Ref]bool      // sets that had a vacancy for longer than their takeover when the simulation began
 }
 
 func newElections() elections {
-	return elections{notBefore: map[object.Ref]time.Time{}, founded: map[object.Ref]time.Time{}, due: map[object.Ref]bool{}}
+	return elections{
+		notBefore: map[object.Ref]time.Time{},
+		founded:   map[object.Ref]time.Time{},
+		due:       map[object.Ref]bool{},
+		overdue:   map[object.Ref]bool{},
+	}
 }
 
 // addVacancies schedules the elections of the sets that have no primary when the simulation begins.
 func (f *fleet) addVacancies(v *state.Snapshot) {
 	for set := range state.All[*object.StatefulSet](v, object.KindStatefulSet) {
 		if probe := set.Spec.Pod.PrimaryProbe(); probe != nil && v.PrimaryOf(set.Ref()) == nil {
+			since := set.Status.NoPrimarySince
+			f.elections.overdue[set.Ref()] = !since.IsZero() && f.from.Sub(since) > probe.Takeover.D()
 			f.scheduleElection(v, set.Ref(), probe, f.from)
 		}
 	}
+}
+
+// keepsLostPrimary reports whether the members of a set have had their time to replace a lost primary, and have not done
+// so. It may still serve, because only its agent is down, or they may lack a majority. Waiting longer changes neither.
+func (e *elections) keepsLostPrimary(v *state.Snapshot, set object.Ref) bool {
+	return e.overdue[set] && slices.ContainsFunc(slices.Collect(v.PodsOf(set)), isLostPrimary)
 }
 
 // observeRole schedules an election if an event leaves a set without its primary.
@@ -97,7 +112,7 @@ func (r *simulation) reportPrimaries() {
 	e := &r.nodes.elections
 	for _, set := range sortedRefs(e.due) {
 		v := r.fork.Snapshot()
-		if v.PrimaryOf(set) != nil {
+		if v.PrimaryOf(set) != nil || e.keepsLostPrimary(v, set) {
 			continue
 		}
 		winner := likelyPrimary(v, set)

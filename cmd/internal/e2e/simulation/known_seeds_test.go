@@ -45,10 +45,6 @@ var knownSeeds = []struct {
 		"An earlier restart stops the primary between the plan of a release and its first wave. The plan of that restart has shown the switchover.",
 	},
 	{
-		"TestPrimaries", 642408639526, "an undisturbed apply does what was planned",
-		"An open bug: the primary keeps its role on a node whose agent has stopped. The forecast expects an election, but the apply is reverted for lack of a primary.",
-	},
-	{
 		"TestPrimaries", 332586952569, "a drain restarts a primary only once",
 		"A second handover is needed after the stop of an outdated claimant.",
 	},
