@@ -125,7 +125,7 @@ func (s *Sources) named(x *object.PersistentVolume, r *plan.DataRequest) (*objec
 		restored := s.lastRestored(of)
 		isOutdated := slices.ContainsFunc(copies, func(c object.BackupCopy) bool { return !precedes(&c, restored) })
 		if restored.exists() && !isOutdated && !s.isForeign(restored.backup, x) && s.unconfirmedBackup(x, restored.backup) == "" {
-			return x, restored, nil
+			return cmp.Or(owners[restored.backup.ID], x), restored, nil
 		}
 	}
 	copies = madeBefore(copies, r)

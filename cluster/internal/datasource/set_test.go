@@ -38,3 +38,15 @@ func TestRestoreOfASetUsesTheNewestData(t *testing.T) {
 		})
 	}
 }
+
+// The files of a member may contain its identity, so they must not become those of the member that a request names.
+func TestRepeatedRestoreGivesFilesToTheirOwnMember(t *testing.T) {
+	c := newCluster(t, true)
+	c.saved("/nightly", 3, data(0, 0, 0))
+	c.saved("/nightly", 4, data(1, 0, 0))
+	for _, attempt := range []string{"first", "second"} {
+		if err := c.request(plan.DataRequest{Set: true}); err != nil || c.outcome() != "empty at4" {
+			t.Fatalf("the %s restore gives %q and the error %v, want the newest backup in the second member", attempt, c.outcome(), err)
+		}
+	}
+}
