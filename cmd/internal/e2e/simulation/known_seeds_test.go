@@ -45,6 +45,10 @@ var knownSeeds = []struct {
 		"An earlier restart stops the primary between the plan of a release and its first wave. The plan of that restart has shown the switchover.",
 	},
 	{
+		"TestPrimaries", 739012867662, "a rollout keeps its unavailable",
+		"A single server gains a primary probe and further members at once, so it restarts before they start. The plan shows that stop.",
+	},
+	{
 		"TestPrimaries", 332586952569, "a drain restarts a primary only once",
 		"A second handover is needed after the stop of an outdated claimant.",
 	},
