@@ -2,6 +2,6 @@
 # "berth init --upgrade" looks at the sources again.
 
 module "berth:postgresql" {
-  version = "1"
+  version = "2"
   hash    = "h1:5+Zj6nUQks4WKcABeLcMtdEY2IEW6VVP8CcdnIr7O5w="
 }
