@@ -2,7 +2,6 @@ package textfile
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -28,29 +27,19 @@ func JSONMistake(text string) (at int, detail string) {
 	if at, found := tooDeep(text); found {
 		return at, fmt.Sprintf("Lists and objects are nested more than %d levels deep. Flatten the value, or pass it as a string.", maxJSONDepth)
 	}
-	var raw json.RawMessage
-	err := json.Unmarshal([]byte(text), &raw)
-	if err == nil {
+	if json.Valid([]byte(text)) {
 		return halfCharacter(text)
 	}
-	var syntax *json.SyntaxError
-	if !errors.As(err, &syntax) {
-		return 0, err.Error() + "."
-	}
-	at = min(max(int(syntax.Offset)-1, 0), len(text))
-	is := func(what string) bool { return strings.Contains(syntax.Error(), what) }
+	at, want := findSyntaxError(text)
 	switch {
 	case strings.TrimSpace(text) == "":
 		return 0, "The text is empty."
-	case is("unexpected end"):
-		return len(text), "The text ends too early; some of it is missing."
-	case is("in string literal"):
-		return at, "A string ends in its line. Write \\n for a new line in it, and \\t for a tab."
-	case is("in string escape") || is("hexadecimal character escape"):
+	case at == len(text):
+		return at, "The text ends too early; some of it is missing."
+	case want == moreOfString && text[at] == '\\':
 		return at, "There is no such escape. Write \\\\ for a backslash, and \\u0041 for a character by its number."
-	}
-	for at > 0 && (text[at-1] == '-' || text[at-1]|0x20 >= 'a' && text[at-1]|0x20 <= 'z') { // a word that begins like null or true
-		at--
+	case want == moreOfString:
+		return at, "A string ends in its line. Write \\n for a new line in it, and \\t for a tab."
 	}
 	word := jsonWord.FindString(text[at:])
 	c, _ := utf8.DecodeRuneInString(text[at:])
@@ -61,18 +50,18 @@ func JSONMistake(text string) (at int, detail string) {
 		return at, "There is a comma behind the last item. Remove it."
 	case c == '`':
 		return at, "The JSON stands between lines with ```, as in Markdown. Remove them."
-	case is("after top-level value"):
+	case want == theEnd:
 		return at, `Another value begins here, and there can be only one. Of a file with one in each line, decode the lines: [for l in split("\n", chomp(file("FILE"))) : jsondecode(l)].`
 	case strings.ContainsRune("'“”„‘’«»", c):
 		return at, fmt.Sprintf("Strings are written in straight double quotation marks, \"…\", and not in %c.", c)
-	case word != "" && is("object key string"):
+	case word != "" && want == aKey:
 		return at, fmt.Sprintf("A key stands in quotation marks: %q.", word)
 	case jsonValues[word] != "":
 		return at, fmt.Sprintf("JSON has no %s. Write %s.", word, jsonValues[word])
-	case word != "" && !is("after"):
+	case word != "" && want == aValue:
 		return at, fmt.Sprintf("A string is written in quotation marks: %q.", word)
 	}
-	return at, fmt.Sprintf("Unexpected %q %s.", c, syntax.Error()[strings.LastIndex(syntax.Error(), "' ")+2:])
+	return at, fmt.Sprintf("Unexpected %q instead of %s.", c, want)
 }
 
 // maxJSONDepth limits nesting, because the cost of converting a value grows with the square of its depth.

@@ -150,3 +150,12 @@ func TestRoot(t *testing.T) {
 		t.Errorf("a root that does not exist: %v", err)
 	}
 }
+
+// A packed image is pinned by its digest, so another compiler must not change that.
+func TestDigestIsStable(t *testing.T) {
+	archive := write(t, "shop/web:1", Config{Arch: "amd64"})
+	const want = "sha256:259cf26c8f334ab8cd71430bc6466e489ea54b528488df3140a07721dd37741c"
+	if got := digest.FromBytes(archive); got != want {
+		t.Errorf("the archive has the digest %s, want %s", got, want)
+	}
+}

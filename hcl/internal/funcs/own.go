@@ -2,7 +2,6 @@ package funcs
 
 import (
 	"bytes"
-	"compress/gzip"
 	"crypto/md5"
 	"crypto/sha1"
 	"crypto/sha256"
@@ -23,6 +22,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/klauspost/compress/gzip"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/convert"
 	"github.com/zclconf/go-cty/cty/function"
@@ -94,6 +94,8 @@ var urlDecodeFunc = texts([]string{"str"}, cty.String, func(a []string) (cty.Val
 	return cty.StringVal(s), nil
 })
 
+// base64GzipFunc compresses with a library whose version go.mod pins. The output of compress/gzip differs between releases
+// of Go, so two clients would undo each other's applies.
 var base64GzipFunc = texts([]string{"str"}, cty.String, func(a []string) (cty.Value, error) {
 	var b bytes.Buffer
 	w := gzip.NewWriter(&b)

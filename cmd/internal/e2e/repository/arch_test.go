@@ -73,6 +73,7 @@ var doors = map[string]struct {
 	at  []string
 	why string
 }{
+	"compress/":                         {[]string{"node/tarfile", "cmd/internal/machines", "cmd/internal/view/page"}, "its output depends on the release of Go, so it must not reach a plan or a digest"},
 	"github.com/hashicorp/raft":         {[]string{"cluster/consensus"}, "the rest of the masters must not know how agreement is reached"},
 	"github.com/hashicorp/raft-boltdb/": {[]string{"cluster/consensus"}, "the log's file is consensus' own affair"},
 	"go.etcd.io/bbolt":                  {[]string{"cluster/consensus"}, "the log's file is consensus' own affair"},
