@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/hcl"
 )
@@ -38,6 +39,9 @@ type Environment struct {
 // EnvironmentNamed returns a copy of the configuration in the directory of -C. It fails unless that has its own stack and
 // namespace, so that no command falls back to production.
 func (s *Session) EnvironmentNamed(name string) (*Environment, error) {
+	if err := s.CheckSyntax(fixSyntax); err != nil {
+		return nil, err
+	}
 	e, other := s.identifyEnvironment(name), s.identifyEnvironment(Production)
 	if name == Production {
 		other = s.identifyEnvironment("staging")
@@ -60,10 +64,41 @@ func (s *Session) EnvironmentNamed(name string) (*Environment, error) {
 	return e, nil
 }
 
+const fixSyntax = "Correct the file, because it determines what --environment selects."
+
+// SelectsGroup reports whether the name of an environment stands for a group of stacks, which --all has applied. In a
+// directory with a configuration, it does so only if that stack is a member. Otherwise, a command that is meant for one
+// project's staging would reach another project's stacks.
+func (s *Session) SelectsGroup(name string) (bool, error) {
+	if _, hasFiles := hcl.IsStack(s.Flags.Chdir); !hasFiles {
+		return true, nil
+	}
+	if err := s.CheckSyntax(fixSyntax); err != nil {
+		return false, err
+	}
+	id := s.identifyEnvironment(name).Identity
+	if id.StackErr != nil {
+		return false, s.Undetermined("stack", id.StackErr, "To address a group of stacks, run the command in a directory without a configuration.")
+	}
+	cl, err := s.Connect()
+	if err != nil {
+		return false, err
+	}
+	stack, err := client.Get[*object.Stack](s.Ctx, cl, object.Ref{Kind: object.KindStack, Name: id.Stack})
+	if object.IsCode(err, object.CodeNotFound) || object.IsCode(err, object.CodeForbidden) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return stack.Spec.Environment == name, nil
+}
+
 func errNoCopies(s *Session, name, why string) error {
 	return &object.Error{Code: object.CodeNotFound, Message: fmt.Sprintf("the configuration in %s has no environment %s, because %s", s.Flags.Chdir, name, why),
 		Hint: "To print the edit that adds environments, run: berth init --environment " + name +
-			"\nWith --all, the flag deploys no copy, and only names the group of the selected stacks."}
+			"\nWith --all, the flag deploys no copy, and only names the group of the selected stacks." +
+			"\nTo destroy or roll back a group that does not include this stack, run the command in a directory without a configuration."}
 }
 
 func (s *Session) identifyEnvironment(name string) *Environment {

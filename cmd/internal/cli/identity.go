@@ -18,6 +18,24 @@ func (s *Session) Identity() (hcl.Identity, bool) {
 	return hcl.IdentityWith(s.Flags.Chdir, hcl.Options{Environ: os.Environ(), Now: time.Now().UTC()})
 }
 
+// CheckSyntax returns the errors of a configuration whose files cannot be parsed. Identity reports such a directory as
+// having no configuration, so a command must call this before it falls back to another stack or namespace.
+func (s *Session) CheckSyntax(hint string) error {
+	_, hasFiles := hcl.IsStack(s.Flags.Chdir)
+	if !hasFiles {
+		return nil
+	}
+	if _, parsed := hcl.IdentityOf(s.Flags.Chdir); parsed {
+		return nil
+	}
+	return &object.Error{
+		Code:        object.CodeInvalid,
+		Message:     "cannot read the configuration in " + s.Flags.Chdir,
+		Hint:        hint,
+		Diagnostics: hcl.Check(s.Flags.Chdir, hcl.Options{}),
+	}
+}
+
 // Undetermined returns the error for an attribute of the berth block that has no value. how says
 // which flags the command offers instead.
 func (s *Session) Undetermined(setting string, why error, how string) error {
@@ -89,7 +107,7 @@ func (s *Session) namespaceOf(f NamespaceFlags) (string, hcl.Identity, error) {
 	id, ok := s.Identity()
 	switch {
 	case !ok:
-		return object.DefaultNamespace, hcl.Identity{}, nil
+		return object.DefaultNamespace, hcl.Identity{}, s.CheckSyntax(chooseNamespace)
 	case id.NamespaceErr != nil:
 		return "", id, s.Undetermined("namespace", id.NamespaceErr, chooseNamespace)
 	}

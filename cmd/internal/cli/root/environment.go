@@ -7,7 +7,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/cli"
 	"github.com/berthdev/berth/cmd/internal/cli/config"
@@ -41,26 +40,22 @@ func selectEnvironment(s *cli.Session, line *kong.Context) error {
 		group.SelectGroup(name)
 		return config.CheckGroupName(s, config.AllIn(flags["all"].String()), name)
 	}
-	e, err := config.FindEnvironment(s, name)
-	if takesGroup && !group.NeedsConfiguration() && (err != nil || isInGroup(s, e)) {
-		group.SelectGroup(name)
-		return nil
+	if takesGroup && !group.NeedsConfiguration() {
+		isGroup, err := s.SelectsGroup(name)
+		if err != nil {
+			return err
+		}
+		if isGroup {
+			group.SelectGroup(name)
+			return nil
+		}
 	}
+	e, err := config.FindEnvironment(s, name)
 	if err != nil {
 		return err
 	}
 	s.Environment = e
 	return flags.confine(e)
-}
-
-// isInGroup reports whether the stack of the directory is one of several in an environment of that name.
-func isInGroup(s *cli.Session, e *cli.Environment) bool {
-	cl, err := s.Connect()
-	if err != nil {
-		return false // the command reports it
-	}
-	stack, err := client.Get[*object.Stack](s.Ctx, cl, object.Ref{Kind: object.KindStack, Name: e.Identity.Stack})
-	return err == nil && stack.Spec.Environment == e.Name
 }
 
 // commandLine has the values of a command's flags, by their names.

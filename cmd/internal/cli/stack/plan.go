@@ -239,6 +239,9 @@ func stackName(s *cli.Session, flag string) (string, error) {
 	const choose = "Choose the stack with --stack."
 	id, ok := s.Identity()
 	if !ok {
+		if err := s.CheckSyntax(choose); err != nil {
+			return "", err
+		}
 		return "", &object.Error{Code: object.CodeInvalid, Message: "there is no configuration in " + s.Flags.Chdir,
 			Hint: "Choose its directory with -C, or the stack with --stack."}
 	}
