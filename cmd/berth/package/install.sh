@@ -14,7 +14,10 @@ version=$("$program" version --jq .berth)
 copy=$(mktemp -d "$share/new.XXXXXX")
 trap 'rm -rf "$copy"' EXIT
 if [ -e .git ]; then
-  git clone --quiet --bare --no-hardlinks . "$copy/.git"
+  # Root may install from another user's clone. Git accepts that exception only from a configuration file.
+  printf '[safe]\n\tdirectory = *\n' >"$copy/gitconfig"
+  GIT_CONFIG_GLOBAL=$copy/gitconfig git clone --quiet --bare --no-hardlinks . "$copy/.git"
+  rm "$copy/gitconfig"
 fi
 tar -cf - --exclude testdata --exclude '*_test.go' go.mod go.sum cluster cmd examples hcl node planner | tar -xof - -C "$copy"
 chmod -R u=rwX,go=rX "$copy"
