@@ -8,6 +8,7 @@ import (
 	"context"
 	"flag"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -31,6 +32,10 @@ const Patience = 2 * time.Minute
 func PollPause(began time.Time) time.Duration {
 	return min(200*time.Millisecond+time.Since(began)/10, time.Second)
 }
+
+// Alone reports whether a drill has the machine to itself. Only then does it check limits on seconds, because other
+// drills slow it down. Its checks of rows, requests and states always apply.
+func Alone() bool { return os.Getenv("DRILL_SHARES_MACHINE") == "" }
 
 // Releases are the commits of the released formats, beginning with format 1.
 var Releases = func() (commits []string) {

@@ -3,9 +3,10 @@
 //
 // A test belongs to make test unless a directive in its comment says otherwise:
 //
-//	//tier:long         make test-all runs it.
-//	//tier:basic        make test runs it, although its package is long.
-//	//tier:drill 4m     make drills runs it, and it takes about that long. Its name must end in Drill.
+//	//tier:long              make test-all runs it.
+//	//tier:basic             make test runs it, although its package is long.
+//	//tier:drill 4m          make drills runs it beside others, where it takes that long. Its name must end in Drill.
+//	//tier:drill 4m alone    The same, but it has the machine to itself.
 //
 // In the comment of a package, the directive //tier:long changes the default for all of its tests.
 //
@@ -45,6 +46,7 @@ type Test struct {
 	Package, Name string
 	Tier          Tier
 	Takes         time.Duration // only known for drills
+	Alone         bool          // it is a drill that keeps the CPUs busy, or measures a published time
 }
 
 // listedPackage is the output of go list.
@@ -91,14 +93,15 @@ func (p listedPackage) tests() (tests []Test, _ error) {
 			if !ok || !isTest(file, f) {
 				continue
 			}
-			tier, takes, err := readDirective(f.Doc)
-			if err == nil && strings.HasSuffix(f.Name.Name, "Drill") != (tier == Drill) {
+			test, err := readDirective(f.Doc)
+			if err == nil && strings.HasSuffix(f.Name.Name, "Drill") != (test.Tier == Drill) {
 				err = errors.New("a drill needs both a name that ends in Drill and a directive such as //tier:drill 4m")
 			}
 			if err != nil {
 				return nil, fmt.Errorf("%s: %s: %w", path, f.Name, err)
 			}
-			tests = append(tests, Test{Package: p.ImportPath, Name: f.Name.Name, Tier: cmp.Or(tier, usual), Takes: takes})
+			test.Package, test.Name, test.Tier = p.ImportPath, f.Name.Name, cmp.Or(test.Tier, usual)
+			tests = append(tests, test)
 		}
 	}
 	return tests, nil
@@ -111,11 +114,11 @@ func (p listedPackage) defaultTier() (Tier, error) {
 		if err != nil {
 			return "", err
 		}
-		tier, _, err := readDirective(file.Doc)
-		if tier == Long {
+		declared, err := readDirective(file.Doc)
+		if declared.Tier == Long {
 			return Long, nil
 		}
-		if tier != "" || err != nil {
+		if declared.Tier != "" || err != nil {
 			return "", fmt.Errorf("%s: the only tier of a package is //tier:long", path)
 		}
 	}
@@ -133,10 +136,10 @@ func isTest(file *ast.File, f *ast.FuncDecl) bool {
 	return strings.HasPrefix(name, "Test") || strings.HasPrefix(name, "Fuzz")
 }
 
-// readDirective returns the tier that a comment names, or "".
-func readDirective(comment *ast.CommentGroup) (Tier, time.Duration, error) {
+// readDirective returns what a comment declares of a test. Without a directive, the tier is "".
+func readDirective(comment *ast.CommentGroup) (Test, error) {
 	if comment == nil {
-		return "", 0, nil
+		return Test{}, nil
 	}
 	for _, line := range comment.List {
 		text, isDirective := strings.CutPrefix(line.Text, "//tier:")
@@ -144,13 +147,14 @@ func readDirective(comment *ast.CommentGroup) (Tier, time.Duration, error) {
 			continue
 		}
 		if tier := Tier(text); tier == Basic || tier == Long {
-			return tier, 0, nil
+			return Test{Tier: tier}, nil
 		}
-		if duration, isDrill := strings.CutPrefix(text, "drill "); isDrill {
+		if rest, isDrill := strings.CutPrefix(text, "drill "); isDrill {
+			duration, alone := strings.CutSuffix(rest, " alone")
 			takes, err := time.ParseDuration(duration)
-			return Drill, takes, err
+			return Test{Tier: Drill, Takes: takes, Alone: alone}, err
 		}
-		return "", 0, fmt.Errorf("%q is not a tier; write basic, long, or drill and a duration", text)
+		return Test{}, fmt.Errorf("%q is not a tier; write basic, long, or drill and a duration", text)
 	}
-	return "", 0, nil
+	return Test{}, nil
 }

@@ -12,28 +12,25 @@ import (
 	"github.com/berthdev/berth/cmd/internal/tools/testlist"
 )
 
-// drillRuns returns the arguments of a go test command for each selected drill. Many drills measure seconds, so each one
-// has the machine to itself.
-func drillRuns(all []testlist.Test, part, only string) (runs [][]string, _ error) {
+// lanes is how many drills share the machine. They mostly wait, but four at once make two CPUs miss heartbeats.
+const lanes = 3
+
+// selectDrills returns the drills of a share whose names match a pattern, the longest first.
+func selectDrills(all []testlist.Test, part, pattern string) ([]testlist.Test, error) {
 	drills := slices.DeleteFunc(slices.Clone(all), func(t testlist.Test) bool { return t.Tier != testlist.Drill })
 	number, count, err := parsePart(cmp.Or(part, "1/1"), len(drills))
 	if err != nil {
 		return nil, err
 	}
-	pattern, subtests, _ := strings.Cut(only, "/")
 	names, err := regexp.Compile(pattern)
 	if err != nil {
 		return nil, fmt.Errorf("ONLY must be a regular expression: %w", err)
 	}
-	for _, drill := range divide(drills, count)[number-1] {
-		if names.MatchString(drill.Name) {
-			runs = append(runs, []string{strings.TrimSuffix("-test.run=^"+drill.Name+"$/"+subtests, "/"), drill.Package})
-		}
-	}
-	if len(runs) == 0 {
+	selected := slices.DeleteFunc(divide(drills, count)[number-1], func(t testlist.Test) bool { return !names.MatchString(t.Name) })
+	if len(selected) == 0 {
 		return nil, fmt.Errorf("no drill of share %d/%d matches %q", number, count, pattern)
 	}
-	return runs, nil
+	return selected, nil
 }
 
 func parsePart(part string, drills int) (number, count int, _ error) {
@@ -55,7 +52,21 @@ func divide(drills []testlist.Test, count int) [][]testlist.Test {
 	for _, drill := range slices.SortedFunc(slices.Values(drills), longestFirst) {
 		shortest := slices.Index(totals, slices.Min(totals))
 		shares[shortest] = append(shares[shortest], drill)
-		totals[shortest] += drill.Takes
+		totals[shortest] = estimate(shares[shortest])
 	}
 	return shares
+}
+
+// estimate returns how long some drills take on one machine, if they start in their order.
+func estimate(drills []testlist.Test) time.Duration {
+	var alone time.Duration
+	shared := make([]time.Duration, lanes)
+	for _, drill := range drills {
+		if drill.Alone {
+			alone += drill.Takes
+		} else {
+			shared[slices.Index(shared, slices.Min(shared))] += drill.Takes
+		}
+	}
+	return alone + slices.Max(shared)
 }

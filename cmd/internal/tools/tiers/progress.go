@@ -28,7 +28,7 @@ type progress struct {
 	held   map[string][]event // the output of each running package
 	passed map[[2]string]bool // by package and test; includes those that were skipped
 
-	ranSubtest bool
+	ranSubtest, skipped bool
 }
 
 func (p *progress) follow(events io.Reader) error {
@@ -55,6 +55,7 @@ func (p *progress) add(e event) {
 		p.failed = append(p.failed, e.name())
 	}
 	p.ranSubtest = p.ranSubtest || e.Action == "run" && strings.Contains(e.Test, "/")
+	p.skipped = p.skipped || e.Action == "skip"
 	if p.show == "output" || e.Action == "build-output" {
 		fmt.Fprint(p.out, e.Output)
 		return

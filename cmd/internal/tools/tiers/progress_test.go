@@ -18,7 +18,7 @@ func TestFailuresAreShown(t *testing.T) {
 	} {
 		os.WriteFile("p_test.go", []byte(quiet+"func TestA(t *testing.T) { "+body+" }"), 0o600)
 		var events, shown strings.Builder
-		err := execute([]string{"go", "test", "-vet=off"}, []string{"."}, &events, &progress{out: &shown})
+		err := execute([]string{"go", "test", "-vet=off"}, []string{"."}, nil, &events, &progress{out: &shown})
 		if (err == nil) != (body == "") || !strings.Contains(events.String(), `"Package":"p"`) {
 			t.Errorf("%q ends with %v, and has the events:\n%s", body, err, &events)
 		}

@@ -40,9 +40,9 @@ func TestSelectionOfDrills(t *testing.T) {
 		all = append(all, testlist.Test{Package: "p", Name: name, Tier: testlist.Drill, Takes: minutes * time.Minute})
 	}
 	for _, c := range []struct{ part, only, want string }{
-		{"1/2", "", "[[-test.run=^B$ p]]"},
-		{"2/2", "", "[[-test.run=^C$ p] [-test.run=^A$ p]]"},
-		{"", "A/leader/frozen", "[[-test.run=^A$/leader/frozen p]]"},
+		{"1/2", "", "[B]"},
+		{"2/2", "", "[C A]"},
+		{"", "A", "[A]"},
 		{"1/2", "A", "no drill of share 1/2"},
 		{"", "(", "must be a regular expression"},
 		{"0/2", "", "such as 3/8"},
@@ -50,14 +50,19 @@ func TestSelectionOfDrills(t *testing.T) {
 		{"1/4", "", "at most 3 shares"},
 		{"1", "", "such as 3/8"},
 	} {
-		if got := fmt.Sprint(drillRuns(all, c.part, c.only)); !strings.Contains(got, c.want) {
+		drills, err := selectDrills(all, c.part, c.only)
+		var names []string
+		for _, drill := range drills {
+			names = append(names, drill.Name)
+		}
+		if got := fmt.Sprint(names, err); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}
 }
 
 func TestScheduleRunsEveryDrillOnce(t *testing.T) {
-	const longestShare = 25 * time.Minute
+	const longestShare = 45 * time.Minute
 	all, err := testlist.Load(root + "/...")
 	if err != nil {
 		t.Fatal(err)
@@ -73,12 +78,11 @@ func TestScheduleRunsEveryDrillOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var total time.Duration
-		for _, drill := range divide(drills, count)[number-1] {
+		share := divide(drills, count)[number-1]
+		for _, drill := range share {
 			runs[drill.Name]++
-			total += drill.Takes
 		}
-		if total > longestShare {
+		if total := estimate(share); total > longestShare {
 			t.Errorf("share %s takes %s; split its longest drill, or add a share to the workflow", part, total)
 		}
 	}
