@@ -12,9 +12,6 @@ concurrency:
   group: ci-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
-env:
-  GO_VERSION: "1.26" # its newest patch; go.mod names the oldest one that works
-
 jobs:
   test:
     runs-on: ubuntu-24.04
@@ -35,7 +32,6 @@ jobs:
         with:
           fetch-depth: 0 # the upgrade test builds the newest release from the history
           persist-credentials: false
-      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
 
   # The next two jobs run the commands of the README as a newcomer would. With CI=true, a skipped test would fail them.
@@ -43,7 +39,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     container:
-      image: golang:1.26-trixie
+      image: golang:trixie
       options: --privileged --init --cgroupns=host
       volumes:
         - /tmp
@@ -52,7 +48,6 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: env -u CI BERTH_DEV_DIR=/tmp/berth-dev make demo test
 
   ubuntu:
@@ -61,17 +56,17 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        user: [root, runner]
+        command: [sudo make demo test, env -u CI make demo test]
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: ${{ env.GO_VERSION }}
+          go-version: stable
           check-latest: true
           cache: false
-      - run: sudo -u ${{ matrix.user }} env -u CI "PATH=$PATH" make demo test
+      - run: ${{ matrix.command }}
 
   vulncheck:
     runs-on: ubuntu-24.04
@@ -82,7 +77,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: ${{ env.GO_VERSION }}
+          go-version: stable
           check-latest: true
           cache: false
       - run: make vulncheck
@@ -129,7 +124,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: ${{ env.GO_VERSION }}
+          go-version: stable
           check-latest: true
           cache: false
       - run: .ci/publish

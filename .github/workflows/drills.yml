@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [1/17, 2/17, 3/17, 4/17, 5/17, 6/17, 7/17, 8/17, 9/17, 10/17, 11/17, 12/17, 13/17, 14/17, 15/17, 16/17, 17/17]
+        part: [1/8, 2/8, 3/8, 4/8, 5/8, 6/8, 7/8, 8/8]
     # The job "test" of ci.yml explains this container.
     container:
       image: golang:1.26-bookworm
@@ -31,5 +31,4 @@ jobs:
         with:
           fetch-depth: 0 # some drills build releases from the history
           persist-credentials: false
-      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: make drills PART=${{ matrix.part }}

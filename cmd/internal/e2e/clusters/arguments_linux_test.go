@@ -40,9 +40,11 @@ stateful_set "db" {
 }
 `
 
-// TestArgumentsAndMemberNames runs a stateful set whose members get a secret as an argument, and find each other
+// TestArgumentsAndMemberNamesDrill runs a stateful set whose members get a secret as an argument, and find each other
 // by their full host names. A one-off command then runs in a pod of its own.
-func TestArgumentsAndMemberNames(t *testing.T) {
+//
+//tier:drill 1m
+func TestArgumentsAndMemberNamesDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")
 	}

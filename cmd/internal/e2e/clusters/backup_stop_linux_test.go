@@ -55,8 +55,10 @@ esac
 exec %s "$@"
 `
 
-// TestMaxStopWithoutAMaster kills the only master while a backup that hangs has stopped a pod.
-func TestMaxStopWithoutAMaster(t *testing.T) {
+// TestMaxStopWithoutAMasterDrill kills the only master while a backup that hangs has stopped a pod.
+//
+//tier:drill 1m
+func TestMaxStopWithoutAMasterDrill(t *testing.T) {
 	restictest.Require(t)
 	needContainers(t)
 	shareMachine(t)

@@ -25,7 +25,8 @@ import (
 
 const buildSecret = "the-key-of-the-build"
 
-func TestBuiltImages(t *testing.T) {
+//tier:drill 1m
+func TestBuiltImagesDrill(t *testing.T) {
 	needContainers(t)
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")

@@ -8,9 +8,11 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e/lab"
 )
 
-// TestClonedMachine boots a copy of the machine that has the site's data, while a client writes. The copy stays on
+// TestClonedMachineDrill boots a copy of the machine that has the site's data, while a client writes. The copy stays on
 // while the original is rebooted with a new address, which is its best chance to take over.
-func TestClonedMachine(t *testing.T) {
+//
+//tier:drill 1m
+func TestClonedMachineDrill(t *testing.T) {
 	shareMachine(t)
 	l := startLab(t, lab.Options{})
 	writes := l.Client.StartWrites(labItems)

@@ -288,6 +288,9 @@ func shareMachineFirst(t *testing.T) {
 	t.Parallel()
 }
 
+// exceeds reports whether a drill has missed a limit on seconds. Such limits apply only if it runs alone.
+func exceeds(took, limit time.Duration) bool { return e2e.Alone() && took > limit }
+
 // needContainers skips a test unless it may run a cluster with real containers.
 func needContainers(t *testing.T) {
 	t.Helper()

@@ -45,8 +45,10 @@ deployment "program" {
 }
 `
 
-// TestProgramsThatMayComplete counts the starts of a task, a server, and a client that fails four times.
-func TestProgramsThatMayComplete(t *testing.T) {
+// TestProgramsThatMayCompleteDrill counts the starts of a task, a server, and a client that fails four times.
+//
+//tier:drill 1m
+func TestProgramsThatMayCompleteDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")
 	}

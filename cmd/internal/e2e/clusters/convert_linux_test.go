@@ -15,10 +15,12 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e"
 )
 
-// TestConvertedApplications converts one application from a Compose project and from manifests, and applies
+// TestConvertedApplicationsDrill converts one application from a Compose project and from manifests, and applies
 // both without an edit. Each request passes nginx and the application, writes to a table that the migration
 // has created in PostgreSQL, and counts in Redis.
-func TestConvertedApplications(t *testing.T) {
+//
+//tier:drill 1m
+func TestConvertedApplicationsDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")
 	}

@@ -212,13 +212,15 @@ service "nginx" {
 // patience is how long a client of a database tries again before that is an error.
 const patience = e2e.Patience
 
-// TestStatefulSoftware rolls, drains, reboots and kills the nodes of databases while clients
+// TestStatefulSoftwareDrill rolls, drains, reboots and kills the nodes of databases while clients
 // use them: PostgreSQL in a directory of a node, as a deployment has it, and with a replica
 // and volumes, as in replicaWorkload; Redis; and etcd, whose three members keep their
 // quorum. They lose and double nothing that they have confirmed, and no client has to try
 // again for longer than patience. nginx beside them cuts no request. At last the directory
 // becomes a volume, with all that is in it.
-func TestStatefulSoftware(t *testing.T) {
+//
+//tier:drill 1m
+func TestStatefulSoftwareDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")
 	}

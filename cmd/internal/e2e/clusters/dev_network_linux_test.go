@@ -158,9 +158,11 @@ job "fetch" {
   }
 }`
 
-// TestDevClusterBehindAFirewall runs dev up on a computer whose firewall drops what Docker and ufw drop. Its
+// TestDevClusterBehindAFirewallDrill runs dev up on a computer whose firewall drops what Docker and ufw drop. Its
 // router, one hop away, has a registry and a name server, and no route to the cluster.
-func TestDevClusterBehindAFirewall(t *testing.T) {
+//
+//tier:drill 1m
+func TestDevClusterBehindAFirewallDrill(t *testing.T) {
 	if testing.Short() || !machine.Privileged() {
 		t.Skip("network namespaces and containers need root")
 	}

@@ -44,8 +44,10 @@ stateful_set "db" {
 }
 `
 
-// TestRebootsKeepAMajority reboots each node as soon as its drain succeeds, without waiting for anything else.
-func TestRebootsKeepAMajority(t *testing.T) {
+// TestRebootsKeepAMajorityDrill reboots each node as soon as its drain succeeds, without waiting for anything else.
+//
+//tier:drill 1m
+func TestRebootsKeepAMajorityDrill(t *testing.T) {
 	shareMachine(t)
 	c := startReal(t, "bdr", "10.233.91.0/24", "10.160.0.0/16", "--services", "10.161.0.0/16", "--masters", "1", "--nodes", "3")
 	c.image("1", "")

@@ -118,9 +118,11 @@ func (n ingressNode) requireClosed() {
 	}
 }
 
-// TestAgentsRestartUnderLoad restarts each agent while clients use all its ports, the second one while the master
+// TestAgentsRestartUnderLoadDrill restarts each agent while clients use all its ports, the second one while the master
 // does not answer. No request may fail, and the clients must be served even while no agent runs.
-func TestAgentsRestartUnderLoad(t *testing.T) {
+//
+//tier:drill 1m
+func TestAgentsRestartUnderLoadDrill(t *testing.T) {
 	shareMachine(t)
 	c := startReal(t, "enr", "10.233.60.0/24", "10.130.0.0/16", "--services", "10.131.0.0/16", "--masters", "1", "--nodes", "2")
 	dir, archive := filepath.Join(t.TempDir(), "site"), filepath.Join(t.TempDir(), "echo.tar")

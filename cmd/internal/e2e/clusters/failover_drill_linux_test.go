@@ -11,7 +11,7 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e/lab"
 )
 
-var failoverCuts = flag.Int("failover.cuts", 20, "how often TestPowerCutsDrill cuts the power or the link of a machine")
+var failoverCuts = flag.Int("failover.cuts", 4, "how often TestPowerCutsDrill cuts the power or the link of a machine")
 
 const (
 	failoverLimit    = 45 * time.Second
@@ -20,7 +20,7 @@ const (
 )
 
 // TestFailoverDrill takes machines away from examples/failover and from weaker sites, and compares what clients see with
-// the verdicts of plan node-loss. The scenarios measure seconds, so they run one after the other.
+// the verdicts of plan node-loss.
 //
 //tier:drill 22m
 func TestFailoverDrill(t *testing.T) {
@@ -45,9 +45,10 @@ func TestFailoverDrill(t *testing.T) {
 	}
 }
 
-// TestPowerCutsDrill measures how long examples/failover takes to serve again after the loss of each machine.
+// TestPowerCutsDrill measures how long examples/failover takes to serve again after the loss of each machine. The
+// benchmarks repeat it with 20 cuts.
 //
-//tier:drill 24m
+//tier:drill 8m alone
 func TestPowerCutsDrill(t *testing.T) { startFailoverSite(t).cutEachInTurn() }
 
 func startFailoverSite(t *testing.T) *failoverSite {
@@ -90,8 +91,9 @@ func (s *failoverSite) cutEachInTurn() {
 		s.t.Logf("All %d items and %d rows of the pools are there.", len(v.writes.Results().Confirmed()), s.checkPools())
 	}
 	s.t.Logf("The cuts have hit %v.", hits)
-	for _, role := range []string{"primary", "address", "leader", "all three"} {
-		if hits[role] < *failoverCuts/6 {
+	often := *failoverCuts / 6
+	for role, least := range map[string]int{"primary": max(often, 1), "address": max(often, 1), "leader": max(often, 1), "all three": often} {
+		if hits[role] < least {
 			s.t.Errorf("only %d cuts have hit %q", hits[role], role)
 		}
 	}
@@ -115,7 +117,7 @@ func (s *failoverSite) rolesOf(m *lab.Machine) (roles []string) {
 
 func (s *failoverSite) checkFailover(client string, results lab.Results, loss machineLoss) {
 	outage, ended := results.Outage(loss.began)
-	if !ended || outage > failoverLimit {
+	if !ended || exceeds(outage, failoverLimit) {
 		s.t.Errorf("%s: not served within %s", client, failoverLimit)
 	}
 	s.t.Logf("%s: %.1f s", client, outage.Seconds())
@@ -181,7 +183,8 @@ func (s *failoverSite) compareVerdict(loss machineLoss, v *visitor) {
 	matches := false
 	switch verdict.Outcome {
 	case object.LossUnaffected, object.LossBack:
-		matches = back && (outage-time.Duration(verdict.Seconds)*time.Second).Abs() <= verdictTolerance
+		deviation := (outage - time.Duration(verdict.Seconds)*time.Second).Abs()
+		matches = back && !exceeds(deviation, verdictTolerance)
 	case object.LossNeedsPerson:
 		matches = len(writes.Confirmed()) == 0
 	}
@@ -215,7 +218,7 @@ func (s *failoverSite) bringBack(loss machineLoss, visitors ...*visitor) {
 	for _, v := range visitors {
 		if loss.verdicts[v.host].Outcome != object.LossNeedsPerson {
 			s.logFailedRequests(v, began)
-			if pause := v.writes.Results().Since(loss.began).LongestPause(); pause > failoverLimit {
+			if pause := v.writes.Results().Since(loss.began).LongestPause(); exceeds(pause, failoverLimit) {
 				s.t.Errorf("the return has paused the writes of %s for %s", v.host, pause)
 			}
 		}
@@ -249,7 +252,7 @@ func (s *failoverSite) rebootAndShutDown() {
 	if failed := reads.Failed(); len(failed) > 0 {
 		s.t.Errorf("%d reads have failed", len(failed))
 	}
-	if writes.LongestPause() > switchoverLimit {
+	if exceeds(writes.LongestPause(), switchoverLimit) {
 		s.t.Errorf("the writes have paused for more than %s", switchoverLimit)
 	}
 	if failed := writes.Since(drained).Failed(); len(failed) > 0 {

@@ -20,7 +20,7 @@ var stressDuration = flag.Duration("stress", 10*time.Minute, "how long TestFalse
 
 // TestFalseAlarmDrill slows all machines down without breaking any. Berth must not treat that as a failure.
 //
-//tier:drill 12m
+//tier:drill 12m alone
 func TestFalseAlarmDrill(t *testing.T) {
 	t.Parallel()
 	for name, stress := range map[string]func(*drillSite){"cpu_starvation": starveMachines, "delay_and_loss": delayPackets} {

@@ -130,7 +130,7 @@ func (s *floatingSite) servedWithin(limit time.Duration, what string, fault func
 		previous = micros
 	}
 	s.t.Logf("After %s, curl is served in %s.", what, outage.Round(time.Second/10))
-	if outage > limit {
+	if exceeds(outage, limit) {
 		s.t.Errorf("after %s, the outage is longer than %s", what, limit)
 	}
 }

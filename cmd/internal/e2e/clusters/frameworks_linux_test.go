@@ -147,27 +147,6 @@ func startNodeSite(t *testing.T, application string) *frameworkSite {
 	return s
 }
 
-//tier:drill 10m
-func TestNextDrill(t *testing.T) {
-	shareMachine(t)
-	s := startNodeSite(t, "next")
-	s.deploy("Next.js")
-	s.browser.open("/")
-	s.browser.sees("Hello,")
-	s.browser.fill("username", visitorName)
-	s.browser.submit("username", greeting)
-
-	s.releaseEdit("app/page.js")
-	s.losesNoAsset(func() {
-		s.run(0, `sed -i 's/<p>/<p className="edited">/' app/hydrated.js; `+applyNow, siteAnswers)
-		s.run(0, "berth rollback --auto-approve")
-	})
-	s.run(0, applyNow+" --skip-steps --reason 'The rollback was an exercise'")
-	s.losesNoRequest(func() {
-		s.releaseBroken("Dockerfile", `$a CMD HOSTNAME=127.0.0.1 exec node server.js`, "listens on 127.0.0.1:3000")
-	})
-}
-
 //tier:drill 6m
 func TestSocketIODrill(t *testing.T) {
 	shareMachine(t)

@@ -78,25 +78,13 @@ var halfAliveCells = []struct {
 	{onLeadingMaster, "disk_hung", hungDisk(masterData)},
 }
 
-var halfAliveCellsOfCI = []string{"leader/dead", "follower/disk_full", "node/cut_from_masters"}
-
 // TestHalfAliveDrill breaks one of three machines during a release, and repairs it afterwards. Clients request the site
 // through the balancer, and through its service on the other machines. Each cell has its own lab.
 //
-//tier:drill 12m
-func TestHalfAliveDrill(t *testing.T) { runHalfAliveCells(t, false) }
-
-// TestHalfAlive runs the cells that TestHalfAliveDrill leaves to CI.
-func TestHalfAlive(t *testing.T) { runHalfAliveCells(t, true) }
-
-func runHalfAliveCells(t *testing.T, ofCI bool) {
-	t.Parallel()
+//tier:drill 12m alone
+func TestHalfAliveDrill(t *testing.T) {
 	for _, cell := range halfAliveCells {
-		name := cell.target.name + "/" + cell.name
-		if slices.Contains(halfAliveCellsOfCI, name) != ofCI {
-			continue
-		}
-		t.Run(name, func(t *testing.T) {
+		t.Run(cell.target.name+"/"+cell.name, func(t *testing.T) {
 			t.Parallel()
 			site := startDrillSite(t, lab.Options{Disk: cell.fault.disk}, "")
 			d := &halfAliveDrill{drillSite: site, target: cell.target, failure: cell.fault}

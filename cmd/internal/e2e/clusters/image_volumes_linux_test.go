@@ -55,7 +55,8 @@ stateful_set "app" {
 }
 `
 
-func TestImageVolumesAndCopies(t *testing.T) {
+//tier:drill 1m
+func TestImageVolumesAndCopiesDrill(t *testing.T) {
 	shareMachine(t)
 	c := startReal(t, "biv", "10.233.152.0/24", "10.72.0.0/16", "--services", "10.73.0.0/16", "--masters", "1", "--nodes", "1")
 	in := func(name string) string { return filepath.Join(filepath.Dir(c.dir), name) }

@@ -148,8 +148,10 @@ func (c *realCluster) blobFile(node, digest string) string {
 	return filepath.Join(stores[0], "blobs", strings.Replace(digest, ":", "/", 1))
 }
 
-// TestImportedImages follows a team that releases without a registry, while nodes join, fail and damage their copies.
-func TestImportedImages(t *testing.T) {
+// TestImportedImagesDrill follows a team that releases without a registry, while nodes join, fail and damage their copies.
+//
+//tier:drill 1m
+func TestImportedImagesDrill(t *testing.T) {
 	if _, err := exec.LookPath("buildah"); err != nil {
 		t.Skip("needs buildah")
 	}

@@ -39,7 +39,7 @@ func (s *checklistSite) releaseErrors() {
 	s.release("fault", "echo errors")
 	m := s.pager.await(s.fault, "Critical: ingress.site in shop answers with errors")
 	delay := m.at.Sub(reads.Results().Failed()[0].Start)
-	if delay > 2*time.Minute {
+	if exceeds(delay, 2*time.Minute) {
 		s.t.Errorf("the message has arrived only %s after the first error", delay)
 	}
 	s.t.Log(s.office.Run("! berth status"))

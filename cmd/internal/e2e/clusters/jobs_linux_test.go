@@ -12,10 +12,12 @@ import (
 	"github.com/berthdev/berth/cmd/internal/cli"
 )
 
-// TestJobsOfPrograms runs PostgreSQL, its migration and its dump, and node-exporter on every
+// TestJobsOfProgramsDrill runs PostgreSQL, its migration and its dump, and node-exporter on every
 // node: a release waits for its migration, one whose migration fails is put back whole, and
 // the nightly dump runs by hand. Seven pods of busybox share a piece of work.
-func TestJobsOfPrograms(t *testing.T) {
+//
+//tier:drill 1m
+func TestJobsOfProgramsDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")
 	}

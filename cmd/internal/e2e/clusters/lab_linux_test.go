@@ -153,8 +153,10 @@ func cutSilently(t *testing.T, l *lab.Lab, victim, neighbor *lab.Machine) {
 	checks.Wait()
 }
 
-// TestLabMachines checks what each operation keeps of a machine.
-func TestLabMachines(t *testing.T) {
+// TestLabMachinesDrill checks what each operation keeps of a machine.
+//
+//tier:drill 1m
+func TestLabMachinesDrill(t *testing.T) {
 	shareMachine(t)
 	l := lab.New(t, lab.Options{Network: lab.Rented})
 	expect := func(m *lab.Machine, script, want string) {

@@ -10,16 +10,13 @@ import (
 	"github.com/berthdev/berth/cmd/internal/machines"
 )
 
-// TestLostServersDrill destroys all servers, and recovers their cluster at other addresses with one command.
+// TestLostServersDrill destroys three servers, and recovers their cluster at other addresses with one command.
+// TestTutorialsDrill recovers a single server.
 //
 //tier:drill 9m
 func TestLostServersDrill(t *testing.T) {
-	for name, options := range map[string]lab.Options{"one": {Machines: 1}, "three": {Machines: 3, Network: lab.Rented}} {
-		t.Run(name, func(t *testing.T) {
-			shareMachine(t)
-			startSSHSite(t, options, "checklist/guestbook").loseAllServers()
-		})
-	}
+	shareMachine(t)
+	startSSHSite(t, lab.Options{Machines: 3, Network: lab.Rented}, "checklist/guestbook").loseAllServers()
 }
 
 func (s *sshSite) loseAllServers() {
@@ -49,14 +46,12 @@ func (s *sshSite) loseAllServers() {
 		m.CutPower()
 	}
 	s.refused(s.startRecovery(asColleague, store, "wrong"), "passphrase")
-	if len(spares) > 1 {
-		interrupted := s.startRecovery(inShop, store, shopPassphrase)
-		if !reaches(interrupted, machines.Step{Kind: machines.StepJoin, Machine: "n2"}) {
-			s.t.Fatalf("the recovery has ended early:\n%s", interrupted.Output())
-		}
-		interrupted.Signal("KILL")
-		interrupted.Wait()
+	interrupted := s.startRecovery(inShop, store, shopPassphrase)
+	if !reaches(interrupted, machines.Step{Kind: machines.StepJoin, Machine: "n2"}) {
+		s.t.Fatalf("the recovery has ended early:\n%s", interrupted.Output())
 	}
+	interrupted.Signal("KILL")
+	interrupted.Wait()
 	s.t.Log(s.finish(s.startRecovery(inShop, store, shopPassphrase)))
 
 	s.contains(s.sql("SELECT count(*) FROM items"), "1000")
@@ -65,9 +60,7 @@ func (s *sshSite) loseAllServers() {
 		s.workstation.Await("curl -fsS --resolve " + shopHost + ":443:" + m.Address() + " " + shopURL)
 		m.Run("! journalctl --output export | grep -F '" + shopPassphrase + "'")
 	}
-	if len(spares) > 1 {
-		spares[0].Await(`[ "$(pgrep -cx app)" -lt 2 ]`)
-	}
+	spares[0].Await(`[ "$(pgrep -cx app)" -lt 2 ]`)
 	s.berth("backup run nightly")
 	spares[0].Run(`! systemctl is-active containerd && systemctl is-enabled systemd-timesyncd && unattended-upgrade --dry-run`)
 	s.contains(spares[0].Run("apt-config dump"), `APT::Periodic::Unattended-Upgrade "1"`)

@@ -132,9 +132,11 @@ deployment "web" {
 }
 `
 
-// TestMountsOfARealCluster uses every form of a mount at once, then reloads the config map and restores the
+// TestMountsOfARealClusterDrill uses every form of a mount at once, then reloads the config map and restores the
 // volume.
-func TestMountsOfARealCluster(t *testing.T) {
+//
+//tier:drill 1m
+func TestMountsOfARealClusterDrill(t *testing.T) {
 	shareMachine(t)
 	c := startReal(t, "bmo", "10.233.52.0/24", "10.172.0.0/16", "--services", "10.173.0.0/16", "--masters", "1", "--nodes", "1")
 	in := func(name string) string { return filepath.Join(filepath.Dir(c.dir), name) }

@@ -125,8 +125,10 @@ func (c *movingCluster) copies(node string) []string {
 	return found
 }
 
-// TestVolumeMoves moves PostgreSQL to another node and to another class while a client writes.
-func TestVolumeMoves(t *testing.T) {
+// TestVolumeMovesDrill moves PostgreSQL to another node and to another class while a client writes.
+//
+//tier:drill 1m
+func TestVolumeMovesDrill(t *testing.T) {
 	shareMachine(t)
 	c := startMoving(t, 256<<20)
 	stop := c.write()

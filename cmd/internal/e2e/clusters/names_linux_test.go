@@ -13,9 +13,11 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// TestNamesAndPorts runs a stateful set whose members need their service's name and aliases to start, and
+// TestNamesAndPortsDrill runs a stateful set whose members need their service's name and aliases to start, and
 // reaches it through TCP and UDP ports of the ingress.
-func TestNamesAndPorts(t *testing.T) {
+//
+//tier:drill 1m
+func TestNamesAndPortsDrill(t *testing.T) {
 	shareMachine(t)
 	c := startReal(t, "bnp", "10.233.53.0/24", "10.176.0.0/16", "--services", "10.177.0.0/16", "--masters", "1", "--nodes", "2")
 	archive := filepath.Join(t.TempDir(), "echo.tar")

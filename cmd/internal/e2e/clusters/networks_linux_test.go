@@ -17,9 +17,11 @@ import (
 // payload is part of every answer of the web servers.
 const payload = "Welcome to the shop"
 
-// TestCloudSubnet installs with the default flags in a subnet that checks addresses, inside a route to 10.0.0.0/8.
+// TestCloudSubnetDrill installs with the default flags in a subnet that checks addresses, inside a route to 10.0.0.0/8.
 // Then it switches to WireGuard and back under load.
-func TestCloudSubnet(t *testing.T) {
+//
+//tier:drill 1m
+func TestCloudSubnetDrill(t *testing.T) {
 	shareMachine(t)
 	c := newModel(t, "wa", "cloud")
 	c.install("10.204.0.11", "auto")
@@ -71,8 +73,10 @@ func (c *modelCluster) underLoad() (stop func()) {
 	}
 }
 
-// TestHomeRouters has a rented server with a firewall, and two nodes in different homes.
-func TestHomeRouters(t *testing.T) {
+// TestHomeRoutersDrill has a rented server with a firewall, and two nodes in different homes.
+//
+//tier:drill 1m
+func TestHomeRoutersDrill(t *testing.T) {
 	shareMachine(t)
 	c := newModel(t, "wb", "homes; firewall n1; firewall n2")
 	c.install("203.0.113.11", "auto")

@@ -51,10 +51,12 @@ backup "hourly" {
 }
 `
 
-// TestRecoveryWithAFailingStore recovers last night's state after the loss of the master and a node. Since then, one
+// TestRecoveryWithAFailingStoreDrill recovers last night's state after the loss of the master and a node. Since then, one
 // volume has had a backup in another store, one has moved to the surviving node, and one has been created. That store
 // fails between the plan of the recovery and its approval.
-func TestRecoveryWithAFailingStore(t *testing.T) {
+//
+//tier:drill 1m
+func TestRecoveryWithAFailingStoreDrill(t *testing.T) {
 	shareMachine(t)
 	needContainers(t)
 	const passphrase = "seven brown owls"

@@ -38,10 +38,10 @@ const (
 	checkoutRoute = `export const GET = ({ headers }) => new Response(headers.get("x-real-ip") + " " + headers.get("x-forwarded-host"), { status: 200 });`
 )
 
-// TestCDNDrill runs a Next.js site that has been behind HAProxy from its first apply.
+// TestNextDrill runs a Next.js site behind a CDN from its first apply, and then without it.
 //
-//tier:drill 7m
-func TestCDNDrill(t *testing.T) {
+//tier:drill 12m
+func TestNextDrill(t *testing.T) {
 	shareMachine(t)
 	s := startNodeSite(t, "next")
 	s.startCDN()
@@ -63,6 +63,20 @@ func TestCDNDrill(t *testing.T) {
 	s.run(2, "berth status", "GET /checkout has failed with status 500")
 	noError(t, s.Client.Get(checkoutURL).Err)
 	s.workstation.Await("berth -C " + frameworkDirectory + " status")
+	s.run(0, "sed -i s/500/200/ app/checkout/route.js; "+applyNow+" --skip-steps --reason 'The checkout is repaired'")
+
+	t.Log("without the CDN, which drops cookies, a visitor stays logged in through a good release and a bad one")
+	s.pointDomainTo(s.Machines[0].Address())
+	s.Client.HTTP.CloseIdleConnections()
+	s.browser = s.openBrowser()
+	s.browser.open("/")
+	s.browser.sees("Hello,")
+	s.browser.fill("username", visitorName)
+	s.browser.submit("username", greeting)
+	s.releaseEdit("app/page.js")
+	s.losesNoRequest(func() {
+		s.releaseBroken("Dockerfile", `$a CMD HOSTNAME=127.0.0.1 exec node server.js`, "listens on 127.0.0.1:3000")
+	})
 }
 
 func (s *frameworkSite) startCDN() {

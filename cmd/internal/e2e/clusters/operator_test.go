@@ -25,11 +25,13 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e"
 )
 
-// TestFailover has the operator of examples/operator replace a primary that fails while clients on all
+// TestOperatorDrill has the operator of examples/operator replace a primary that fails while clients on all
 // nodes write. By default it cuts the link of the primary's node, whose own clients still reach it.
 // With FAILOVERS=20 it does so and everything else that can happen to a primary, 20 times in all.
 // There are never two primaries, and no confirmed row is lost. With FAILOVERS, another member must write within 40 s.
-func TestFailover(t *testing.T) {
+//
+//tier:drill 1m
+func TestOperatorDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the image is made of Debian's packages")
 	}

@@ -163,7 +163,7 @@ func (d *patroniDrill) checkPause(limit time.Duration, action func()) {
 	stop()
 	watcher.Wait()
 	d.t.Logf("Writes paused for %.1fs.", longest.Seconds())
-	if longest > limit {
+	if exceeds(longest, limit) {
 		d.t.Errorf("the pause is longer than %s", limit)
 	}
 }

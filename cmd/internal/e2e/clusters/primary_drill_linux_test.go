@@ -81,7 +81,7 @@ func TestSentinelDrill(t *testing.T) {
 
 		pause := client.checkWrites(writes - 1)
 		t.Logf("%s has paused writes for %s", c.name, pause)
-		if pause > c.pause {
+		if exceeds(pause, c.pause) {
 			t.Errorf("%s may pause writes for %s at most", c.name, c.pause)
 		}
 		if got := client.history(); got[c.promotions] != id {

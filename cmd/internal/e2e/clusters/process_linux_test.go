@@ -74,8 +74,10 @@ devices:
 - {name: "1", containerEdits: {env: [GPU=1], deviceNodes: [{path: /dev/gpu, hostPath: /dev/full}]}}
 `
 
-// TestProcessesAndDevices runs a pod with the settings that Compose files and manifests give their processes.
-func TestProcessesAndDevices(t *testing.T) {
+// TestProcessesAndDevicesDrill runs a pod with the settings that Compose files and manifests give their processes.
+//
+//tier:drill 1m
+func TestProcessesAndDevicesDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")
 	}

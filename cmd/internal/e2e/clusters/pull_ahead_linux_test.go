@@ -74,8 +74,10 @@ deployment "web" {
 }
 `
 
-// TestPodsServeWhileImagesArrive updates, moves and drains a pod while its registry stalls or refuses.
-func TestPodsServeWhileImagesArrive(t *testing.T) {
+// TestPodsServeWhileImagesArriveDrill updates, moves and drains a pod while its registry stalls or refuses.
+//
+//tier:drill 1m
+func TestPodsServeWhileImagesArriveDrill(t *testing.T) {
 	shareMachine(t)
 	registry := registrytest.Start(t)
 	c := startReal(t, "bpa", "10.230.12.0/24", "10.144.0.0/16", "--services", "10.145.0.0/16", "--masters", "1", "--nodes", "2", "--insecure", registry.Host)

@@ -75,8 +75,10 @@ func installScript(t *testing.T, path, script string) {
 	}
 }
 
-// TestRegistriesAndContainerd runs a node whose registries fail in several ways, and whose containerd is replaced.
-func TestRegistriesAndContainerd(t *testing.T) {
+// TestRegistriesAndContainerdDrill runs a node whose registries fail in several ways, and whose containerd is replaced.
+//
+//tier:drill 1m
+func TestRegistriesAndContainerdDrill(t *testing.T) {
 	needContainers(t)
 	private, public := registrytest.Start(t), registrytest.Start(t)
 	tools := t.TempDir()

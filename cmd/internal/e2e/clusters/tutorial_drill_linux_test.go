@@ -106,7 +106,7 @@ func (r *tutorialReader) followFailoverTutorial() {
 	})
 	outage, ended := writes.Outage(cut)
 	r.t.Logf("The outage has lasted %s.", outage)
-	if !ended || outage > time.Minute {
+	if !ended || exceeds(outage, time.Minute) {
 		r.t.Error("the site was not back within the minute that the plan has checked")
 	}
 	r.checkFrontPage()

@@ -22,11 +22,12 @@ const root = "../../../.."
 var emulatedClient = flag.String("platforms.client", "", "the arm64 program; TestArm64Drill passes it to its own arm64 build")
 
 // unitTests are the packages whose results could depend on the architecture: they hash, encrypt, store or calculate.
-var unitTests = []string{"./cluster/object", "./cluster/state", "./cluster/seal", "./cluster/pki", "./cluster/scheduler", "./cluster/autoscale"}
+var unitTests = []string{"./cluster/object", "./cluster/state", "./cluster/seal", "./cluster/pki", "./cluster/scheduler", "./cluster/autoscale",
+	"./hcl/internal/funcs", "./node/ociarchive"}
 
 // TestArm64Drill runs unit tests, and then a master and the client, as arm64 programs.
 //
-//tier:drill 9m
+//tier:drill 9m alone
 func TestArm64Drill(t *testing.T) {
 	if *emulatedClient != "" {
 		planAndApply(t, "qemu-aarch64", *emulatedClient)
@@ -46,7 +47,7 @@ func TestArm64Drill(t *testing.T) {
 
 // TestWindowsDrill runs the Windows client against a master on Linux.
 //
-//tier:drill 6m
+//tier:drill 6m alone
 func TestWindowsDrill(t *testing.T) {
 	run(t, root, ".ci/install", "wine", "/usr/lib/wine/wine64:wine64", "x86_64-w64-mingw32-ld:binutils-mingw-w64-x86-64")
 	program := filepath.Join(t.TempDir(), "berth.exe")

@@ -61,7 +61,7 @@ func TestExamples(t *testing.T) {
 }
 
 // TestWorkloads: each configuration that people run is valid, in canonical form, and passes
-// its own tests. TestJobsOfPrograms runs some of them.
+// its own tests. TestJobsOfProgramsDrill runs some of them.
 func TestWorkloads(t *testing.T) {
 	entries, err := os.ReadDir(workloads)
 	if err != nil {

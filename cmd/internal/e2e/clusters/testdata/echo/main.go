@@ -1,4 +1,4 @@
-// Command echo is the program of TestNamesAndPorts and TestAgentsRestartUnderLoad.
+// Command echo is the program of TestNamesAndPortsDrill and TestAgentsRestartUnderLoadDrill.
 //
 //	echo serve NAME...  fail unless each name resolves at the first attempt, then answer on port 7000
 //	echo dial ADDRESS   connect over TCP
