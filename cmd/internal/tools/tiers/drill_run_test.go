@@ -125,10 +125,10 @@ func TestDrillsContinueWhereTheyStopped(t *testing.T) {
 func TestWhichEditsKeepAPass(t *testing.T) {
 	const releases = "cmd/internal/version/releases.txt"
 	files := map[string]string{
-		"p_test.go":     "//go:build linux\n\npackage p\n\n// It waits.\n//\n//tier:drill 2m\nfunc TestADrill() { run(\"a // b\") }\n",
-		"docs/guide.md": "Run this:\n\n```console exit=0\n$ berth apply\n```\n",
-		"main.hcl":      "replicas = 2\n",
-		releases:        "0.4.0-dev 7 -\n",
+		"p_test.go": "//go:build linux\n\npackage p\n\n// It waits.\n//\n//tier:drill 2m\nfunc TestADrill() { run(\"a // b\") }\n",
+		"guide.md":  "Run this:\n\n```console exit=0\n$ berth apply\n```\n",
+		"main.hcl":  "replicas = 2\n",
+		releases:    "0.4.0-dev 7 -\n",
 	}
 	enterRepository(t, files)
 	before, err := fingerprint()
@@ -141,14 +141,14 @@ func TestWhichEditsKeepAPass(t *testing.T) {
 	}{
 		{"p_test.go", "It waits.", "It waits\n// for a long time.", true},
 		{"p_test.go", "2m", "5m", true},
-		{"docs/guide.md", "Run this:", "First,\nrun this:", true},
-		{"docs/new.md", "", "A new page.", true},
+		{"guide.md", "Run this:", "First,\nrun this:", true},
+		{"new.md", "", "A new page.", true},
 		{releases, "-dev", "", true},
 		{"p_test.go", "2m", "2m alone", false},
 		{"p_test.go", "linux", "darwin", false},
 		{"p_test.go", "a // b", "a // c", false},
-		{"docs/guide.md", "apply", "destroy", false},
-		{"docs/guide.md", "exit=0", "exit=1", false},
+		{"guide.md", "apply", "destroy", false},
+		{"guide.md", "exit=0", "exit=1", false},
 		{"main.hcl", "2", "3", false},
 		{"untracked.hcl", "", "replicas = 1", false},
 	} {
