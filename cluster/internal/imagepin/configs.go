@@ -117,7 +117,10 @@ func UnmountedVolumes(v *state.Snapshot, p *object.Plan) (out object.Diagnostics
 			if !known || was.Image == image && was.ImageVolumes == c.ImageVolumes && slices.Equal(was.Mounts, c.Mounts) {
 				continue
 			}
-			if paths = c.Unmounted(paths); len(paths) > 0 && c.ImageVolumes == "" {
+			// A job that runs its own command, such as pg_dump in the image of PostgreSQL, only borrows the image's programs.
+			borrowsPrograms := w.Ref().Kind == object.KindJob && len(c.Command) > 0
+			paths = c.Unmounted(paths)
+			if len(paths) > 0 && c.ImageVolumes == "" && !borrowsPrograms {
 				warn("Image volume has no mount", fmt.Sprintf(
 					"The image %s declares VOLUME %s, and container %q of %s mounts nothing there. Files in that path are deleted whenever the container restarts. Mount a persistent volume or set image_volumes to keep them, or mount an empty_dir volume if they are temporary.",
 					c.Image, strings.Join(paths, ", "), c.Name, w.address))
