@@ -79,10 +79,12 @@ download() { apt-get -qq -o APT::Sandbox::User=root download "$@"; } # all at on
 for p in $packages; do
 	dpkg-deb --fsys-tarfile "${p}"_*.deb | tar -x --keep-directory-symlink -C "$root"
 done
-# As in the official image, the programs of PostgreSQL are on the PATH.
-for program in "$root"/usr/lib/postgresql/*/bin/*; do
-	[ ! -e "$program" ] || ln -sf "${program#"$root"}" "$root/usr/bin/"
-done
+# Debian's wrappers for the programs of PostgreSQL need Perl. Without it, the programs themselves go on the PATH.
+if [ ! -e "$root/usr/bin/perl" ]; then
+	for program in "$root"/usr/lib/postgresql/*/bin/*; do
+		[ ! -e "$program" ] || ln -sf "${program#"$root"}" "$root/usr/bin/"
+	done
+fi
 rm -rf "$root"/usr/share/doc "$root"/usr/share/man "$root"/usr/share/locale "$root"/usr/lib/postgresql/*/lib/bitcode
 # Without LLVM, this library would make expensive queries fail, such as that of pg_rewind.
 rm -f "$root"/usr/lib/postgresql/*/lib/llvmjit.so

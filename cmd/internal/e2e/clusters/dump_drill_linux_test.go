@@ -67,19 +67,19 @@ stateful_set "db" {
       dynamic "backup" {
         for_each = var.dump == "" || each.key == "staging" ? [] : [1]
         content {
-          dump    = ["/bin/sh", "-c", "PATH=$(echo /usr/lib/postgresql/*/bin); ${var.dump}"]
-          load    = ["/bin/sh", "-c", "PATH=$(echo /usr/lib/postgresql/*/bin); ${var.load}"]
+          dump    = ["/bin/sh", "-c", var.dump]
+          load    = ["/bin/sh", "-c", var.load]
           timeout = var.timeout
         }
       }
     }
     container "postgres" {
       image = "shop/postgres:1"
-      env   = { PGDATA = "/data", PGHOST = "/tmp", PGUSER = "postgres" }
+      user  = "postgres"
+      env   = { PGHOST = "/tmp", PGUSER = "postgres" }
       command = ["/bin/sh", "-ec", <<-EOT
-        PATH=$(echo /usr/lib/postgresql/*/bin)
-        if [ ! -e /data/PG_VERSION ]; then
-          initdb -N -A trust --locale C
+        if [ ! -e $PGDATA/PG_VERSION ]; then
+          initdb -N -A trust
           pg_ctl start -o "-h '' -k /tmp"
           sleep 6
           createdb shop
@@ -92,9 +92,9 @@ stateful_set "db" {
       readiness {
         period  = "2s"
         timeout = "30s"
-        exec { command = ["/bin/sh", "-c", "/usr/lib/postgresql/*/bin/pg_isready"] }
+        exec { command = ["pg_isready"] }
       }
-      mount "data" { path = "/data" }
+      mount "data" { path = "/var/lib/postgresql/data" }
     }
   }
 }
@@ -114,7 +114,7 @@ func startDumpDrill(t *testing.T, number int) dumpDrill {
 	d.realCluster = startReal(t, fmt.Sprint("bdu", number), fmt.Sprintf("10.233.%d.0/24", 226+number), fmt.Sprintf("10.%d.0.0/16", 56+number),
 		"--services", fmt.Sprintf("10.%d.0.0/16", 58+number), "--masters", "1", "--nodes", "1")
 	d.patience = 5 * time.Minute
-	d.debian("shop/postgres:1", "-user", "999:999", "-signal", "SIGINT", "postgresql")
+	d.must(0, "image", "import", officialPostgres17.archive(t, "shop/postgres:1"))
 	restictest.InitStore(t, d.store, "example")
 	writeFile(t, filepath.Join(d.config, "main.hcl"), dumpedDatabase)
 	return d

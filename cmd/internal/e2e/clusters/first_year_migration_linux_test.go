@@ -2,14 +2,10 @@ package clusters
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/berthdev/berth/node/ociarchive"
 )
 
 // addOrders gives the Django site a page that stores orders.
@@ -81,13 +77,5 @@ func (s *frameworkSite) query(flags, statement string) string {
 
 // postgresWithApt returns the archive of an image in which the module's Dockerfile works as it does in the official one.
 func postgresWithApt(t *testing.T) string {
-	cache, err := os.UserCacheDir()
-	noError(t, err)
-	root := filepath.Join(cache, "berth", "lab", "postgres")
-	once(t, ".", "unshare", "--mount", "sh", "testdata/postgres-image.sh", root)
-	archive, err := os.Create(filepath.Join(t.TempDir(), "image.tar"))
-	noError(t, err)
-	defer archive.Close()
-	noError(t, ociarchive.Write(archive, "lab.test/postgres:17", root+"/usr/sbin/ldconfig", ociarchive.Config{Root: root}))
-	return archive.Name()
+	return officialPostgres18.archiveBy(t, officialFiles+"postgres-with-apt.sh", "lab.test/postgres:18")
 }

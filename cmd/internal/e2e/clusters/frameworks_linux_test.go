@@ -1,10 +1,7 @@
 package clusters
 
 import (
-	"path/filepath"
 	"testing"
-
-	v1 "github.com/google/go-containerregistry/pkg/v1"
 
 	"github.com/berthdev/berth/cmd/internal/cli"
 )
@@ -15,7 +12,7 @@ import (
 func TestDjango(t *testing.T) {
 	shareMachineFirst(t)
 	s := startFrameworkSite(t)
-	s.publishPostgreSQL()
+	s.publishPostgreSQLFrom(officialPostgres18.archive(t, "lab.test/postgres:18", "pgbackrest", "python3"), skipApt)
 	s.publishImage(djangoBase, djangoArchive(t))
 	s.generateIn(djangoBase, "django")
 	s.run(0, "git init -q; git config user.name a; git config user.email a@shop.example; git add .; git commit -qm 'Start the shop'")
@@ -63,7 +60,7 @@ func TestDjango(t *testing.T) {
 const djangoBase = "library/python:3.13-slim"
 
 func djangoArchive(t *testing.T) string {
-	return debian13Archive(t, "lab.test/django:4", "python3-django", "python3-gunicorn", "python3-whitenoise", "python3-dj-database-url", "python3-psycopg")
+	return officialPython.archive(t, "lab.test/django:4", "python3-django", "python3-gunicorn", "python3-whitenoise", "python3-dj-database-url", "python3-psycopg")
 }
 
 //tier:drill 8m
@@ -71,7 +68,7 @@ func TestRailsDrill(t *testing.T) {
 	shareMachine(t)
 	const image = "library/ruby:3.3-slim"
 	s := startFrameworkSite(t)
-	s.publishImage(image, debian13Archive(t, "lab.test/rails:7", "ruby-rails", "puma", "ruby-sqlite3", "tzdata", "bash", "coreutils", "findutils"))
+	s.publishImage(image, officialRuby.archive(t, "lab.test/rails:7", "ruby-rails", "puma", "ruby-sqlite3"))
 	s.generateIn(image, "rails")
 	s.deploy("Rails")
 	s.browser.open("/")
@@ -97,10 +94,8 @@ func (s *frameworkSite) addNote(title string) {
 func TestWordPressDrill(t *testing.T) {
 	shareMachine(t)
 	s := startFrameworkSite(t)
-	users := filepath.Join(t.TempDir(), "passwd")
-	writeFile(t, users, "mysql:x:999:999::/:/bin/sh\n")
-	s.publishImage("library/mariadb:11", debian13Archive(t, "lab.test/mariadb:11", "-file", "/etc/passwd="+users, "mariadb-server"))
-	s.publishWordPress()
+	s.publishImage("library/mariadb:11", officialMariaDB.archive(t, "lab.test/mariadb:11"))
+	s.publishImage("library/wordpress:6", officialWordPress.archive(t, "lab.test/wordpress:6"))
 	s.generateHere("wordpress")
 	s.deploy("WordPress")
 	s.browser.open("/wp-admin/install.php?step=1")
@@ -127,22 +122,9 @@ func TestWordPressDrill(t *testing.T) {
 	s.restoreAfter(uploadWithNewPassword, "/var/www/html/wp-content/uploads", "mariadb-0-v11", "data")
 }
 
-func (s *frameworkSite) publishWordPress() {
-	var args []string
-	for _, file := range []string{"start.sh", "apache.conf", "wp-config.php"} {
-		args = append(args, "-file", "/image/"+file+"=cmd/internal/e2e/clusters/testdata/frameworks/wordpress-image/"+file)
-	}
-	args = append(args, "wordpress", "wordpress-theme-twentytwentyfive", "libapache2-mod-php", "apache2")
-	s.publishImage("library/wordpress:6", debian13Archive(s.t, "lab.test/wordpress:6", args...), func(c *v1.Config) {
-		c.Cmd = []string{"sh", "/image/start.sh"}
-		c.ExposedPorts = map[string]struct{}{"80/tcp": {}}
-		c.Volumes = map[string]struct{}{"/var/www/html": {}}
-	})
-}
-
 func startNodeSite(t *testing.T, application string) *frameworkSite {
 	s := startFrameworkSite(t)
-	s.publishImage("library/node:20-slim", debian13Archive(t, "lab.test/node:20", "nodejs"))
+	s.publishImage("library/node:20-slim", officialNode.archive(t, "lab.test/node:20"))
 	s.generateHere(application)
 	return s
 }

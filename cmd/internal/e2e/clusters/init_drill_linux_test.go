@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -109,17 +108,10 @@ func (d *wordcountDrill) deploy() {
 
 // prepareBuilder gives Buildah a stand-in for the example's base image, which already has the packages that pip would download.
 func (d *wordcountDrill) prepareBuilder() {
-	const name = "docker.io/library/python:3.13-slim"
-	base := once(d.t, e2e.Root, "go", "run", "./examples/database/image", "-tag", name, "-entrypoint", "/bin/busybox env",
-		"-env", "PIP_NO_INDEX=1", "-env", "PIP_NO_DEPS=1", "-env", "PIP_BREAK_SYSTEM_PACKAGES=1",
-		"python3-pip", "python3-flask", "python3-gunicorn", "python3-psycopg")
+	python := officialPython
+	python.config.Env = []string{"PIP_NO_INDEX=1", "PIP_NO_DEPS=1", "PIP_BREAK_SYSTEM_PACKAGES=1"}
+	base := python.archive(d.t, "docker.io/library/python:3.13-slim", "python3-pip", "python3-flask", "python3-gunicorn", "python3-psycopg")
 	d.env = append(d.env, buildertest.Buildah(d.t, base)...)
-	// Buildah cannot add layers to an image without a history, which a commit creates.
-	commit := exec.CommandContext(d.t.Context(), "sh", "-c", `buildah commit --squash --rm "$(buildah from --pull-never "$0")" "$0"`, name)
-	commit.Env = d.env
-	if out, err := commit.CombinedOutput(); err != nil {
-		d.t.Fatalf("%v\n%s", err, out)
-	}
 }
 
 // startCA starts a CA that the nodes and the browser trust.

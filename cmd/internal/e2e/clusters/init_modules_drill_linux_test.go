@@ -40,7 +40,7 @@ deployment "client" {
 //tier:drill 3m
 func TestDatabaseModulesDrill(t *testing.T) {
 	d := startInitDrill(t, 0)
-	d.debian("docker.io/library/redis:8", "-entrypoint", "/bin/busybox env", "redis-server")
+	d.must(0, "image", "import", officialRedis8.archive(t, "docker.io/library/redis:8"))
 	writeFile(t, filepath.Join(d.config, "main.hcl"), `berth { namespace = "wordcount" }`)
 	d.berth(0, "init", "--with", "postgresql,redis")
 	writeFile(t, filepath.Join(d.config, "client.hcl"), databaseClients)
@@ -113,7 +113,7 @@ func startInitDrill(t *testing.T, number int) *initDrill {
 		"--services", fmt.Sprintf("10.%d.0.0/16", 66+number), "--masters", "1", "--nodes", "2")
 	d.env = append(d.env, "BERTH_BACKUP_PASSPHRASE="+drillPassphrase)
 	d.patience = 2 * time.Minute
-	d.debian("docker.io/library/postgres:18-trixie", "postgresql")
+	d.must(0, "image", "import", officialPostgres18.archive(t, "docker.io/library/postgres:18-trixie"))
 	for _, store := range []string{"nightly", "hourly"} {
 		noError(t, os.Mkdir(filepath.Join(d.stores, store), 0o700))
 	}

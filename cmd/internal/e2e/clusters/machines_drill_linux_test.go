@@ -101,7 +101,7 @@ func (s *sshSite) maintainUnderLoad() {
 
 // deployWithDatabase uses Debian's PostgreSQL in place of the official image. Imports, exec and logs pass through SSH.
 func (s *sshSite) deployWithDatabase() {
-	image := once(s.t, e2e.Root, "go", "run", "./examples/database/image", "-tag", "docker.io/library/postgres:18-trixie", "postgresql")
+	image := officialPostgres18.archive(s.t, "docker.io/library/postgres:18-trixie")
 	s.workstation.Upload(image, "postgres.tar")
 	s.workstation.Run("berth image import postgres.tar; sed -i s/10Gi/512Mi/ shop/postgresql.hcl")
 	s.berth("apply --auto-approve --pin-images cluster")

@@ -15,16 +15,17 @@ const (
 	floatingImage = "lab.test/floating-address:1"
 )
 
+var patroniPackages = []string{"patroni", "python3-etcd", "etcd-server", "pgbackrest", "postgresql-17-cron", "postgresql-17-pgvector"}
+
 func patroniArchive(t *testing.T) string {
 	t.Helper()
-	return debian13Archive(t, patroniImage, "postgresql-17", "sed", "patroni", "python3-etcd", "etcd-server", "pgbackrest", "postgresql-17-cron", "postgresql-17-pgvector")
+	return officialPostgres17.archive(t, patroniImage, patroniPackages...)
 }
 
 func floatingArchive(t *testing.T, packages ...string) string {
 	t.Helper()
-	base := []string{"bash", "coreutils", "grep", "libc-bin", "sed", "util-linux"}
 	installed := []string{"keepalived", "libperl5.40", "iproute2", "iptables", "curl"}
-	return debian13Archive(t, floatingImage, slices.Concat(base, installed, packages)...)
+	return officialDebian.archive(t, floatingImage, slices.Concat(installed, packages)...)
 }
 
 // debian13Archive returns the path of an image archive with some packages. It is cached beside the lab's systems.

@@ -49,8 +49,8 @@ func TestPatroniDrill(t *testing.T) {
 
 // checkAccess connects from a client, before and after the user adds a policy that allows the whole namespace.
 func (d *patroniDrill) checkAccess() {
-	d.awaitWriter(`psql "${URL/pg-primary/pg-replicas}" -c 'SHOW in_hot_standby'`, " on\n")
-	d.awaitWriter(`psql "${URL/pg-primary/pg-2.pg,pg-1.pg,pg-0.pg}&target_session_attrs=read-write" -c 'SHOW in_hot_standby'`, " off\n")
+	d.awaitWriter(`psql "$URL&host=pg-replicas" -c 'SHOW in_hot_standby'`, " on\n")
+	d.awaitWriter(`psql "$URL&host=pg-2.pg,pg-1.pg,pg-0.pg&target_session_attrs=read-write" -c 'SHOW in_hot_standby'`, " off\n")
 	d.awaitWriter(`psql "$URL&user=postgres" -l`, "password authentication failed")
 	d.contains(d.shell("pg-0", "psql -Atc 'SELECT user, current_catalog'"), "app|app")
 
@@ -175,7 +175,7 @@ func (d *patroniDrill) outrunWAL(primary string) {
 func (d *patroniDrill) restartPrimaryAlone() {
 	primary, replicas := d.roles()
 	for _, replica := range replicas {
-		d.shell(replica, `kill -STOP $(pidof patroni); pg_ctl stop`)
+		d.shell(replica, `kill -STOP $(pidof -x patroni); pg_ctl stop`)
 	}
 	d.awaitExec("(*)", primary, "--", "psql", "-c", "SHOW synchronous_standby_names")
 	node := d.nodeOf(primary)
@@ -187,7 +187,7 @@ func (d *patroniDrill) restartPrimaryAlone() {
 		d.t.Errorf("the primary has confirmed %d rows without a replica", rows)
 	}
 	for _, replica := range replicas {
-		d.shell(replica, `kill -CONT $(pidof patroni)`)
+		d.shell(replica, `kill -CONT $(pidof -x patroni)`)
 	}
 }
 

@@ -209,7 +209,7 @@ func (d *patroniDrill) shrink() {
 func TestMajorUpgradeDrill(t *testing.T) {
 	const former = "lab.test/postgres:15"
 	d := startPatroniDrill(t, 2)
-	d.debian(former, "-suite", "bookworm", "postgresql-15", "sed")
+	d.must(0, "image", "import", officialPostgres15.archive(t, former))
 	d.callModule("postgresql", "berth:postgresql")
 	d.set("major_version", "15", "image", `"`+former+`"`)
 	d.startWriters("postgresql")

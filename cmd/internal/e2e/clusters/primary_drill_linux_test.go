@@ -105,7 +105,7 @@ func deploySentinel(t *testing.T, l *lab.Lab) {
 		m.Run("sed -i 's/1Gi/64Mi/; s,redis:7,lab.test/redis:1,' site/main.hcl")
 	}
 	n1 := l.Machines[0]
-	n1.Upload(once(t, e2e.Root, "go", "run", "./examples/database/image", "-tag", "lab.test/redis:1", "redis-server"), "redis.tar")
+	n1.Upload(officialRedis7.archive(t, "lab.test/redis:1"), "redis.tar")
 	n1.Run("berth image import redis.tar")
 	t.Cleanup(func() {
 		if t.Failed() {
