@@ -259,32 +259,6 @@ func TestDumpDrill(t *testing.T) {
 	d.wantRows("default", "10")
 }
 
-// TestDumpRecoveryDrill recovers the replicated example from its dumps, after the loss of all machines.
-//
-//tier:drill 2m
-func TestDumpRecoveryDrill(t *testing.T) {
-	restictest.Require(t)
-	shareMachine(t)
-	d := startLossDrill(t, "database", 8)
-	d.must(0, "-C", d.config, "apply", "--auto-approve", "--var", "image=shop/postgres:1", "--var", "size=512Mi", "--var", "dump=true")
-	firstAnswer(d.realCluster, "default", "db-0", "postgres", "CREATE TABLE dumped AS SELECT generate_series(1, 1000)")
-	d.awaitReplication()
-	d.do("nightly")
-	d.must(0, "backup", "verify", "-n", "ops", "nightly")
-	for _, host := range append([]string{"m1"}, drillNodes...) {
-		d.must(0, d.dev("stop", host, "--kill")...)
-		d.ok(os.RemoveAll(filepath.Join(d.dir, host)))
-	}
-	d.gone = drillNodes
-	d.recoverMaster()
-	d.addNodes()
-	for pod, want := range map[string]string{"db-0": "1000|f", "db-1": "1000|t"} {
-		if got := firstAnswer(d.realCluster, "default", pod, "postgres", "SELECT count(*), pg_is_in_recovery() FROM dumped"); got != want {
-			t.Errorf("%s answers %q, want %q", pod, got, want)
-		}
-	}
-}
-
 // TestDumpMemory measures how much a dump of DUMP_SIZE random bytes adds to the resident memory of the agent.
 func TestDumpMemory(t *testing.T) {
 	var size object.Bytes

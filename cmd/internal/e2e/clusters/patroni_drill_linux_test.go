@@ -257,6 +257,7 @@ func (d *patroniDrill) replaceMachines(nodes ...string) {
 
 func (d *patroniDrill) recoverEverything() {
 	d.returnToBackup(func() {
+		d.must(0, "backup", "verify", "-n", "ops", "nightly")
 		d.destroy("m1", "n1", "n2", "n3")
 		d.must(0, "cluster", "recover", "--from", filepath.Join(d.stores, "nightly"), "--lost-nodes", "n1,n2,n3", "--auto-approve",
 			"--no-service", "--name", "m1", "--advertise", d.subnet+"11", "--master-data", filepath.Join(d.dir, "m1"))
@@ -273,4 +274,7 @@ func (d *patroniDrill) recoverEverything() {
 		d.awaitWrites()
 		d.must(0, "node", "uncordon", late)
 	})
+	if primary, _ := d.roles(); primary != "pg-0" {
+		d.t.Errorf("the primary is %s, although pg-0 has loaded the dump", primary)
+	}
 }

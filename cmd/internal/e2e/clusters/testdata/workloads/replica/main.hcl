@@ -32,11 +32,6 @@ variable "size" {
   default = "10Gi"
 }
 
-variable "dump" { # whether backups run pg_dump on the database postgres, instead of stopping each member
-  type    = bool
-  default = false
-}
-
 secret "db" {
   data = { password = var.password }
 }
@@ -65,17 +60,7 @@ stateful_set "db" {
       mount "data" { path = "/data" }
     }
 
-    volume "data" {
-      size = var.size
-
-      dynamic "backup" {
-        for_each = var.dump ? [1] : []
-        content {
-          dump = ["/bin/sh", "-c", "exec /usr/lib/postgresql/*/bin/pg_dump -h localhost -U postgres -Fc -Z0"]
-          load = ["/bin/sh", "-c", "exec /usr/lib/postgresql/*/bin/pg_restore -h localhost -U postgres -d postgres"]
-        }
-      }
-    }
+    volume "data" { size = var.size }
   }
 }
 
