@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/runtime/container"
 )
 
 // scripted answers attempts from a function of the time since the start.
@@ -312,4 +313,28 @@ func TestTry(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A command that the node cannot run, for example while runc is being replaced, is no failure of the container.
+func TestUnavailableRuntimeIsNoFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		start := time.Now()
+		exec := func(context.Context, []string) error {
+			switch at := time.Since(start); {
+			case at < 10*time.Second:
+				return nil
+			case at < time.Minute:
+				return fmt.Errorf("check: %w", &container.UnavailableError{Message: "runc is not installed"})
+			}
+			return errors.New("exit code 1")
+		}
+		var got []string
+		spec := object.Probe{Period: object.Duration(time.Second), Failure: 1, Exec: &object.ExecProbe{Command: []string{"check"}}}
+		New(0).WatchLife(ctx, "pod/c", "", spec, exec, func(good bool, why string) { got = append(got, fmt.Sprint(good, " ", why)) })
+		if diff := cmp.Diff([]string{"true ", "false exit code 1"}, got); diff != "" {
+			t.Error(diff)
+		}
+	})
 }
