@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -169,25 +170,59 @@ func (c cgroups) hierarchies() []string {
 	return out
 }
 
+// containers returns the ids of the containers that have a group.
+func (c cgroups) containers() ([]string, error) {
+	entries, err := os.ReadDir(c.file("pids", "", ""))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("cannot list the control groups of the containers: %w", err)
+	}
+	var ids []string
+	for _, e := range entries {
+		if e.IsDir() {
+			ids = append(ids, e.Name())
+		}
+	}
+	return ids, nil
+}
+
 // processes returns the processes in a container's group; an empty id means all containers of this
 // node.
 func (c cgroups) processes(id string) []int {
 	var out []int
 	for _, h := range c.hierarchies() {
-		_ = filepath.WalkDir(filepath.Join(h, c.parent, id), func(path string, d os.DirEntry, err error) error {
-			if err != nil || d.Name() != "cgroup.procs" {
-				return nil
-			}
-			b, _ := os.ReadFile(path)
-			for _, f := range strings.Fields(string(b)) {
-				if pid, err := strconv.Atoi(f); err == nil && pid > 0 && !slices.Contains(out, pid) {
-					out = append(out, pid)
-				}
-			}
-			return nil
-		})
+		pids, _ := processesBelow(filepath.Join(h, c.parent, id)) // isEmpty takes errors into account
+		out = append(out, pids...)
 	}
-	return out
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// isEmpty reports whether a container's group is known to have no processes.
+func (c cgroups) isEmpty(id string) bool {
+	pids, err := processesBelow(c.file("pids", id, ""))
+	return err == nil && len(pids) == 0
+}
+
+// processesBelow returns the processes of a group and of the groups below it, as far as it can read them.
+func processesBelow(group string) (pids []int, failure error) {
+	_ = filepath.WalkDir(group, func(path string, d os.DirEntry, err error) error {
+		var list []byte
+		if err == nil && d.Name() == "cgroup.procs" {
+			list, err = os.ReadFile(path)
+		}
+		removed := errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENODEV)
+		threaded := errors.Is(err, unix.EOPNOTSUPP) // a group above it lists its processes
+		if !removed && !threaded {
+			failure = errors.Join(failure, err)
+		}
+		for _, f := range strings.Fields(string(list)) {
+			if pid, err := strconv.Atoi(f); err == nil && pid > 0 {
+				pids = append(pids, pid)
+			}
+		}
+		return nil
+	})
+	return pids, failure
 }
 
 // remove removes the groups of a container, which must be empty; an empty id means all groups of this

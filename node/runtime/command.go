@@ -65,6 +65,9 @@ func (r *Runtime) run(ctx context.Context, id string, c container.Command, how s
 	if len(c.Args) == 0 {
 		return -1, errors.New("no command given")
 	}
+	if err := r.ensureRuntimeOf(id); err != nil {
+		return -1, err
+	}
 	ctx = r.ns(ctx)
 	// The command must not outlive this call, even if ctx has ended: it is created completely and
 	// then killed.
@@ -99,6 +102,9 @@ func (r *Runtime) run(ctx context.Context, id string, c container.Command, how s
 		p.IO().Cancel()
 		if errdefs.IsUnavailable(err) || errdefs.IsDeadlineExceeded(err) || m.snapshot().State != container.Running {
 			return -1, r.execError(m, c.Args, err)
+		}
+		if err := r.ensureRuntimeOf(id); err != nil { // it was removed during the call
+			return -1, err
 		}
 		return notStarted(c, err), nil
 	}

@@ -51,7 +51,7 @@ func (r *Runtime) protectSubmounts(spec *oci.Spec) (notes []string) {
 		if m.Type != "bind" || !slices.Contains(m.Options, "ro") {
 			continue
 		}
-		if !r.recursiveReadOnly {
+		if !r.oci.Load().recursiveReadOnly {
 			return []string{"file systems that are mounted below a read-only mount stay writable, since this node lacks Linux 5.12 or runc 1.1"}
 		}
 		spec.Mounts[i].Options = append(spec.Mounts[i].Options, "rro")

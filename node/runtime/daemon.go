@@ -3,7 +3,6 @@ package runtime
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -34,9 +33,8 @@ const (
 // daemon is a private containerd. It survives if this process is killed, and the next agent
 // replaces it. That does not disturb containers, which belong to their shims.
 type daemon struct {
-	cfg  Config
-	path string
-	log  *slog.Logger
+	cfg Config
+	log *slog.Logger
 	// before is called before each start, while no containerd is running.
 	before func()
 	// launched are the programs as they were at the last start.
@@ -57,14 +55,10 @@ func (c Config) daemonLog() string    { return filepath.Join(c.Root, "containerd
 func (c Config) daemonState() string  { return filepath.Join(c.State, "containerd") }
 
 func startDaemon(ctx context.Context, cfg Config, before func()) (*daemon, error) {
-	path, err := exec.LookPath(cfg.Containerd)
-	if err != nil {
-		return nil, &container.UnavailableError{Message: "containerd is not installed", Err: err, Hint: installHint}
+	if _, err := cfg.installed(); err != nil {
+		return nil, err
 	}
-	if _, err := exec.LookPath(shimProgram); err != nil {
-		return nil, &container.UnavailableError{Message: "containerd's shim is not installed", Err: err, Hint: installHint}
-	}
-	d := &daemon{cfg: cfg, path: path, log: cfg.Logger, before: before, stopping: make(chan struct{}), ended: make(chan struct{})}
+	d := &daemon{cfg: cfg, log: cfg.Logger, before: before, stopping: make(chan struct{}), ended: make(chan struct{})}
 	if err := os.MkdirAll(cfg.daemonState(), 0o711); err != nil {
 		return nil, err
 	}
@@ -159,14 +153,18 @@ func ourDaemon(pid int, cfg Config) bool {
 
 func (d *daemon) launch() error {
 	d.before()
-	d.launched = d.installed()
+	installed, err := d.cfg.installed()
+	if err != nil {
+		return err
+	}
+	d.launched = installed
 	d.trimLog()
 	logFile, err := os.OpenFile(d.cfg.daemonLog(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return fmt.Errorf("containerd's log: %w", err)
 	}
 	defer logFile.Close()
-	cmd := exec.Command(d.path, "--config", d.cfg.daemonConfig(), "--log-level", "warn")
+	cmd := exec.Command(installed.daemon.path, "--config", d.cfg.daemonConfig(), "--log-level", "warn")
 	cmd.Stdout, cmd.Stderr = logFile, logFile
 	// In a session of its own it does not get Ctrl-C from the agent's terminal.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -265,6 +263,9 @@ func (d *daemon) relaunch() error {
 		}
 	}()
 	if err := d.launch(); err != nil {
+		d.mu.Lock()
+		d.err = err
+		d.mu.Unlock()
 		return err // exit is still closed, so supervise tries again
 	}
 	err := d.await(ctx)
@@ -279,6 +280,13 @@ func (d *daemon) process() *os.Process {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.cmd.Process
+}
+
+// program returns the path of the containerd that was started last.
+func (d *daemon) program() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.cmd.Path
 }
 
 func (d *daemon) health() error {
@@ -320,19 +328,4 @@ func lastLine(path string) string {
 	}
 	lines := strings.Split(strings.TrimSpace(string(b)), "\n")
 	return lines[len(lines)-1]
-}
-
-// findRuntimeBinary returns an error if the OCI runtime is not installed. The shim gets its
-// absolute path: another containerd may have another PATH, and find another program than isRunc has
-// checked.
-func (r *Runtime) findRuntimeBinary() error {
-	path, err := exec.LookPath(r.cfg.RuntimeBinary)
-	if err == nil {
-		path, err = filepath.Abs(path)
-	}
-	if err != nil {
-		return &container.UnavailableError{Message: r.cfg.RuntimeBinary + " is not installed", Err: errors.Unwrap(err), Hint: installHint}
-	}
-	r.binary = path
-	return nil
 }

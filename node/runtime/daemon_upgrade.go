@@ -1,12 +1,16 @@
 package runtime
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"os/exec"
-	"slices"
+	"path/filepath"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/berthdev/berth/node/runtime/container"
 )
 
 // containerd runs the shim from PATH for each new pod, and may not understand the shim of another release. A package
@@ -18,22 +22,39 @@ const (
 	programsSettle = time.Second // for how long replaced files must stay unchanged
 )
 
-// programs identifies the files of containerd and its shim. A missing file has the zero value.
-type programs [2]programFile
+// programs identifies the files of containerd and its shim.
+type programs struct{ daemon, shim programFile }
 
+// programFile identifies one version of a program in one place.
 type programFile struct {
+	path    string
 	inode   uint64
 	changed unix.Timespec
 }
 
-func (d *daemon) installed() (p programs) {
-	for i, name := range []string{d.path, shimProgram} {
-		var s unix.Stat_t
-		if path, err := exec.LookPath(name); err == nil && unix.Stat(path, &s) == nil {
-			p[i] = programFile{s.Ino, s.Ctim}
-		}
+// findProgram returns the file that a name or a path leads to now, or else an *container.UnavailableError.
+func findProgram(name string) (programFile, error) {
+	var s unix.Stat_t
+	path, err := exec.LookPath(name)
+	if err == nil {
+		path, err = filepath.Abs(path)
 	}
-	return p
+	if err == nil {
+		err = unix.Stat(path, &s)
+	}
+	if err != nil {
+		return programFile{}, &container.UnavailableError{Message: name + " is not installed", Err: errors.Unwrap(err), Hint: installHint}
+	}
+	return programFile{path: path, inode: s.Ino, changed: s.Ctim}, nil
+}
+
+// installed returns the current programs, or an error if containerd must not be started. That includes a missing OCI
+// runtime, without which containerd 1.7 would take all running containers for ended ones.
+func (c Config) installed() (programs, error) {
+	daemon, daemonErr := findProgram(c.Containerd)
+	shim, shimErr := findProgram(shimProgram)
+	_, runtimeErr := findProgram(c.RuntimeBinary)
+	return programs{daemon: daemon, shim: shim}, cmp.Or(daemonErr, shimErr, runtimeErr)
 }
 
 // awaitEnd returns when containerd has ended or the daemon is stopping. If the programs are replaced by usable ones, it
@@ -49,24 +70,24 @@ func (d *daemon) awaitEnd() (replaced bool) {
 		case <-time.After(pause):
 		}
 		d.trimLog()
-		current := d.installed()
+		current, missing := d.cfg.installed()
 		if pause = programsPeriod; current != previous && current != d.launched {
 			pause = programsSettle
 		}
-		complete := current == previous && !slices.Contains(current[:], programFile{}) // files are replaced one by one
+		complete := current == previous && missing == nil // files are replaced one by one
 		if previous = current; !complete || current == d.launched {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), daemonStop)
-		err := CheckContainerd(ctx, d.path)
+		err := CheckContainerd(ctx, current.daemon.path)
 		cancel()
 		if err == nil {
-			d.log.Info("containerd was replaced; restarting it", "path", d.path)
+			d.log.Info("containerd was replaced; restarting it", "path", current.daemon.path)
 			d.end()
 			return true
 		}
 		if current != refused {
-			d.log.Error("containerd was replaced by a program that cannot be used; the old one keeps running", "path", d.path, "error", err)
+			d.log.Error("containerd was replaced by a program that cannot be used; the old one keeps running", "path", current.daemon.path, "error", err)
 		}
 		refused = current
 	}

@@ -14,6 +14,8 @@ import (
 	taskapi "github.com/containerd/containerd/api/runtime/task/v3"
 	"github.com/containerd/containerd/api/types/task"
 	"github.com/containerd/ttrpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 // Since 1.7, containerd deletes all tasks at its start whose process has ended meanwhile, and their
@@ -33,6 +35,13 @@ type exitListener struct {
 	mu      sync.Mutex
 	bundles string          // directory of our containers' bundles; empty if not known yet
 	busy    map[string]bool // containers whose shim is being asked
+}
+
+// directory returns the directory of our containers' bundles, or "" if it is not known yet.
+func (l *exitListener) directory() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.bundles
 }
 
 // reserve returns the bundle of a container unless its shim is being asked already; end must be
@@ -81,10 +90,7 @@ func (r *Runtime) findBundles(pid int) {
 // listenAll asks the shims of all containers that may be running, and returns when each has
 // answered. In the background it goes on waiting for their exits.
 func (r *Runtime) listenAll() {
-	r.words.mu.Lock()
-	dir := r.words.bundles
-	r.words.mu.Unlock()
-	entries, err := os.ReadDir(dir)
+	entries, err := os.ReadDir(r.words.directory())
 	if err != nil {
 		return // no container is running
 	}
@@ -160,8 +166,14 @@ type shim struct {
 	service string
 }
 
+// call falls back to the older protocol. If a container restarts after an upgrade to containerd 2, its bundle names the new
+// version, but it joins the pod's old shim.
 func (s *shim) call(ctx context.Context, method string, ask, answer any) error {
-	return s.Call(ctx, s.service, method, ask, answer)
+	err := s.Call(ctx, s.service, method, ask, answer)
+	if status.Code(err) == codes.Unimplemented {
+		return s.Call(ctx, "containerd.task.v2.Task", method, ask, answer)
+	}
+	return err
 }
 
 // dialShim connects to the shim of a bundle. The two versions of its protocol differ only in the

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -12,7 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/containerd/containerd/api/types/runc/options"
 	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/core/containers"
 	"github.com/containerd/containerd/v2/core/snapshots"
@@ -36,7 +37,8 @@ var validName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]*$`)
 // StartContainer creates a container and starts its process. The image must be on the node. If this
 // attempt is already running, for example because the caller crashed after an earlier call, it is
 // left alone; if it has ended, that is an error. After an error nothing is left, or, if containerd
-// is not reachable, the rest is removed before the next attempt and with the pod.
+// is not reachable, the rest is removed before the next attempt and with the pod. Processes of other
+// attempts are killed first, and the container does not start while any of them is left.
 func (r *Runtime) StartContainer(ctx context.Context, s container.Spec) (container.Started, error) {
 	for _, n := range []string{s.Name, s.Pod.Name, s.Pod.Namespace} {
 		if !validName.MatchString(n) {
@@ -68,7 +70,13 @@ func (r *Runtime) StartContainer(ctx context.Context, s container.Spec) (contain
 			return container.Started{}, fmt.Errorf("container %s of pod %s: attempt %d has ended already; start the next one", s.Name, s.Pod, s.Attempt)
 		}
 	}
+	if err := r.findRuntime(); err != nil {
+		return container.Started{}, err
+	}
 	if err := r.eraseIncomplete(ctx, s); err != nil {
+		return container.Started{}, err
+	}
+	if err := r.endPredecessors(s); err != nil {
 		return container.Started{}, err
 	}
 	img, conf, err := r.image(ctx, s.Pod.Namespace, s.Image)
@@ -219,11 +227,6 @@ func (r *Runtime) prepare(ctx context.Context, m *monitor, s container.Spec, img
 		return nil, nil, "", err
 	}
 	return notes, exits, fifo, nil
-}
-
-// withRuntime selects the shim and the OCI runtime of a new container.
-func (r *Runtime) withRuntime() containerd.NewContainerOpts {
-	return containerd.WithRuntime(shimRuntime, &options.Options{BinaryName: r.binary, Root: r.cfg.runcRoot(), NoNewKeyring: true})
 }
 
 // startHint shortens an error of runc to the part that helps users, and adds a hint.
@@ -404,8 +407,8 @@ func (r *Runtime) kill(ctx context.Context, m *monitor, sig syscall.Signal) erro
 	m.mu.Lock()
 	task := m.task
 	m.mu.Unlock()
-	if task == nil {
-		return nil
+	if task == nil || r.ensureRuntimeOf(m.id) != nil {
+		return r.signalDirectly(m.snapshot(), sig)
 	}
 	if err := task.Kill(r.ns(ctx), sig); err != nil && !errdefs.IsNotFound(err) {
 		return r.unavailable(err)
@@ -466,24 +469,16 @@ func (r *Runtime) RemovePod(ctx context.Context, p container.Pod) error {
 // erase removes all parts of a container that exist: task, container, control groups, snapshot and
 // record. The pod must be locked.
 func (r *Runtime) erase(ctx context.Context, id string) error {
-	c, err := r.client.LoadContainer(ctx, id)
-	switch {
-	case err == nil:
-		task, err := c.Task(ctx, nil)
-		if err == nil {
-			_, err = task.Delete(ctx, containerd.WithProcessKill)
-		}
-		if err != nil && !errdefs.IsNotFound(err) {
-			return r.unavailable(fmt.Errorf("cannot remove container %s: %w", id, err))
-		}
-		if err := c.Delete(ctx); err != nil && !errdefs.IsNotFound(err) {
-			return r.unavailable(fmt.Errorf("cannot remove container %s: %w", id, err))
-		}
-	case !errdefs.IsNotFound(err):
-		return r.unavailable(err)
+	// The processes end even if containerd fails, and before the container that identifies them is deleted.
+	taskErr := r.eraseTask(ctx, id)
+	if err := errors.Join(taskErr, r.endLeftovers(id)); err != nil {
+		return r.unavailable(fmt.Errorf("cannot remove container %s: %w", id, err))
 	}
-	// A containerd that was killed during the creation knows neither the processes nor their groups.
-	if err := errors.Join(endProcesses(func() []int { return r.cgroups.processes(id) }), r.cgroups.remove(id)); err != nil {
+	if err := r.client.ContainerService().Delete(ctx, id); err != nil && !errdefs.IsNotFound(err) {
+		return r.unavailable(fmt.Errorf("cannot remove container %s: %w", id, err))
+	}
+	// The OCI runtime still has the state of a task that containerd has lost, and would refuse to use its ID again.
+	if err := os.RemoveAll(filepath.Join(r.cfg.runcRoot(), r.cfg.Namespace, id)); err != nil {
 		return fmt.Errorf("cannot remove container %s: %w", id, err)
 	}
 	if err := r.client.SnapshotService(r.snapshotter).Remove(ctx, id); err != nil && !errdefs.IsNotFound(err) {
@@ -493,6 +488,25 @@ func (r *Runtime) erase(ctx context.Context, id string) error {
 	delete(r.monitors, id)
 	r.mu.Unlock()
 	return r.records.remove(id)
+}
+
+// eraseTask kills and deletes the task of a container, if containerd has one.
+func (r *Runtime) eraseTask(ctx context.Context, id string) error {
+	var task containerd.Task
+	c, err := r.client.LoadContainer(ctx, id)
+	if err == nil {
+		task, err = c.Task(ctx, nil)
+	}
+	if err == nil {
+		err = r.ensureRuntimeOf(id)
+	}
+	if err == nil {
+		_, err = task.Delete(ctx, containerd.WithProcessKill)
+	}
+	if errdefs.IsNotFound(err) {
+		return nil
+	}
+	return r.unavailable(err)
 }
 
 // Stats returns the resource counters of a running container.

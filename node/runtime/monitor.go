@@ -99,6 +99,9 @@ func (r *Runtime) adopt(ctx context.Context) error {
 			return fmt.Errorf("cannot take over container %s: %w", c.ID(), err)
 		}
 	}
+	if err := r.endUnknown(); err != nil {
+		return err
+	}
 	r.endCommands(ctx)
 	r.unpinAll()
 	r.endLonePauses(ctx)
@@ -156,8 +159,7 @@ func (r *Runtime) adoptOne(ctx context.Context, c containerd.Container) error {
 		if task, err := c.Task(r.ns(ctx), nil); err == nil {
 			m.task = task
 		}
-		r.work.Go(func() { r.cleanUp(m, rec, false) })
-		m.apply(rec)
+		r.adoptExit(m, rec)
 		return nil
 	}
 	task, err := c.Task(r.ns(ctx), nil)
@@ -269,8 +271,21 @@ func (r *Runtime) end(m *monitor, code int, at time.Time, announce bool) {
 		r.cleanUp(m, rec, true)
 		return
 	}
-	m.apply(rec) // so that List shows it at once
-	r.work.Go(func() { r.cleanUp(m, rec, false) })
+	r.adoptExit(m, rec)
+}
+
+// adoptExit takes over a container that has ended according to containerd or its record. List shows that at once, unless
+// processes remain. Then the container counts as running until cleanUp has ended them and sent the event.
+func (r *Runtime) adoptExit(m *monitor, rec record) {
+	hasProcesses := !r.cgroups.isEmpty(m.id)
+	if hasProcesses {
+		m.mu.Lock()
+		m.status.State = container.Running
+		m.mu.Unlock()
+	} else {
+		m.apply(rec)
+	}
+	r.work.Go(func() { r.cleanUp(m, rec, hasProcesses) })
 }
 
 func (m *monitor) apply(rec record) {
@@ -284,7 +299,8 @@ func (m *monitor) apply(rec record) {
 func (r *Runtime) cleanUp(m *monitor, rec record, announce bool) {
 	s := m.snapshot()
 	for {
-		err := r.deleteTask(r.ctx, m, s.Pod)
+		taskErr := r.deleteTask(r.ctx, m, s.Pod)
+		err := errors.Join(taskErr, r.endLeftovers(m.id))
 		if err == nil {
 			break
 		}
@@ -321,6 +337,9 @@ func (r *Runtime) deleteTask(ctx context.Context, m *monitor, p container.Pod) e
 		return err
 	}
 	defer unlock()
+	if err := r.ensureRuntimeOf(m.id); err != nil {
+		return err
+	}
 	if _, err := task.Delete(r.ns(ctx), containerd.WithProcessKill); err != nil && !errdefs.IsNotFound(err) {
 		return r.unavailable(err)
 	}

@@ -83,7 +83,7 @@ func Sweep(cfg Config) error {
 func sweep(cfg Config, c cgroups) error {
 	var errs []error
 	errs = append(errs, endProcesses(func() []int { return c.processes("") }))
-	errs = append(errs, cfg.leaseHost().Purge())
+	errs = append(errs, cfg.leaseHost().Purge(), cfg.programLinks().retain(nil))
 	if cfg.Socket == "" {
 		sockets := shimSockets(cfg)
 		errs = append(errs, endProcesses(func() []int { return shims(cfg) }))

@@ -64,25 +64,24 @@ type Config struct {
 
 // Runtime runs containers on this machine. Its methods can be called concurrently.
 type Runtime struct {
-	cfg               Config
-	log               *slog.Logger
-	lock              *os.File
-	daemon            *daemon // nil if containerd is not ours
-	client            *containerd.Client
-	snapshotter       string
-	imageDisk         string     // a directory on the file system with the images
-	binary            string     // path of the OCI runtime
-	runc              bool       // it is runc: see start.go
-	recursiveReadOnly bool       // see protectSubmounts
-	profile           sync.Mutex // see withAppArmor
-	cgroups           cgroups
-	limits            limits
-	records           records
-	logs              *logStore
-	events            *eventQueue
-	words             exitListener
-	rateLimits        rateLimits
-	restricting       sync.Mutex // see markPrivate
+	cfg         Config
+	log         *slog.Logger
+	lock        *os.File
+	daemon      *daemon // nil if containerd is not ours
+	client      *containerd.Client
+	snapshotter string
+	imageDisk   string                     // a directory on the file system with the images
+	oci         atomic.Pointer[ociRuntime] // see findRuntime
+	linking     sync.Mutex                 // see linkMovedPrograms
+	profile     sync.Mutex                 // see withAppArmor
+	cgroups     cgroups
+	limits      limits
+	records     records
+	logs        *logStore
+	events      *eventQueue
+	words       exitListener
+	rateLimits  rateLimits
+	restricting sync.Mutex // see markPrivate
 
 	diskWrite  atomic.Pointer[time.Time] // when the unfinished write of watchDisk began
 	unanswered chan struct{}             // wakes watchDaemon
@@ -157,7 +156,7 @@ func (r *Runtime) open(ctx context.Context) (err error) {
 			r.log.Warn("cannot keep containerd's state in memory; containers start more slowly", "error", err)
 		}
 		r.words.bundles = filepath.Join(r.cfg.daemonState(), shimBundle, r.cfg.Namespace)
-		if r.daemon, err = startDaemon(ctx, r.cfg, r.listenAll); err != nil {
+		if r.daemon, err = startDaemon(ctx, r.cfg, r.beforeDaemon); err != nil {
 			return err
 		}
 	}
@@ -169,10 +168,9 @@ func (r *Runtime) open(ctx context.Context) (err error) {
 			Hint: "start it, or install it with: apt-get install containerd runc",
 		}
 	}
-	if err := r.findRuntimeBinary(); err != nil {
+	if err := r.findRuntime(); err != nil {
 		return err
 	}
-	r.runc, r.recursiveReadOnly = isRunc(ctx, r.binary), supportsRecursiveReadOnly(ctx, r.binary)
 	if err := r.checkVersion(ctx); err != nil {
 		return err
 	}
@@ -188,6 +186,12 @@ func (r *Runtime) open(ctx context.Context) (err error) {
 		r.work.Go(r.watchDaemon)
 	}
 	return nil
+}
+
+// beforeDaemon keeps a starting containerd from losing containers or their exit codes.
+func (r *Runtime) beforeDaemon() {
+	r.linkMovedPrograms()
+	r.listenAll()
 }
 
 // Close stops watching the containers and stops a private containerd. Containers keep running and

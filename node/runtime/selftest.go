@@ -3,7 +3,6 @@ package runtime
 import (
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
 
 	containerd "github.com/containerd/containerd/v2/client"
@@ -25,10 +24,14 @@ func (r *Runtime) SelfTest(ctx context.Context) error {
 	if err := r.Health(); err != nil {
 		return err
 	}
+	r.linkMovedPrograms()
+	if err := r.findRuntime(); err != nil {
+		return err
+	}
 	// The program only has to exist, because it is never executed. Pods can opt out of seccomp and AppArmor.
 	s := container.Spec{
 		Pod: selfTestPod, Name: selfTestName, Unconfined: true, NoAppArmor: true,
-		Command: []string{"/program"}, Mounts: []container.Mount{{Source: r.binary, Target: "/program", ReadOnly: true}},
+		Command: []string{"/program"}, Mounts: []container.Mount{{Source: r.oci.Load().path, Target: "/program", ReadOnly: true}},
 	}
 	unlock, err := r.lockPod(ctx, s.Pod)
 	if err != nil {
@@ -66,13 +69,8 @@ func (r *Runtime) freeAttempt(ctx context.Context, s container.Spec) (int, error
 
 // hasBundle reports whether containerd is known to have the bundle of a container.
 func (r *Runtime) hasBundle(id string) bool {
-	r.words.mu.Lock()
-	defer r.words.mu.Unlock()
-	if r.words.bundles == "" {
-		return false
-	}
-	_, err := os.Stat(filepath.Join(r.words.bundles, id))
-	return err == nil
+	bundles := r.words.directory()
+	return bundles != "" && exists(filepath.Join(bundles, id))
 }
 
 // createEmpty creates a container with an empty file system, up to the point where its program would be executed.

@@ -37,7 +37,7 @@ func isRunc(ctx context.Context, binary string) bool {
 
 // startFile returns the FIFO of a created container; empty if the OCI runtime has to start it.
 func (r *Runtime) startFile(id string) string {
-	if !r.runc {
+	if !r.oci.Load().runc {
 		return ""
 	}
 	path := filepath.Join(r.cfg.runcRoot(), r.cfg.Namespace, id, startFIFO)

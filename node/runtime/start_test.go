@@ -63,7 +63,7 @@ func TestInterruptedStart(t *testing.T) {
 	c := testConfig(t)
 	r := open(t, c)
 	runtimetest.NewWorld(t, r)
-	if !r.runc {
+	if !r.oci.Load().runc {
 		t.Fatal("the OCI runtime is not known to be runc")
 	}
 	pids := map[string]int{}

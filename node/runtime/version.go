@@ -15,7 +15,7 @@ import (
 )
 
 // oldestContainerd is the oldest release series that passes the whole test suite;
-// docs/decisions/026-containerd-releases.md lists all of them.
+// docs/decisions/026-containerd-releases.md says which are tested.
 var oldestContainerd = release{1, 6}
 
 // release is a release series of containerd, such as 1.7.
@@ -68,7 +68,7 @@ func (r *Runtime) checkVersion(ctx context.Context) error {
 	}
 	where := "at " + r.cfg.address()
 	if r.daemon != nil {
-		where = r.daemon.path
+		where = r.daemon.program()
 	}
 	if err := newEnough(v.Version, where); err != nil {
 		return err
