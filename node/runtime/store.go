@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/berthdev/berth/cluster/durable"
@@ -72,17 +73,20 @@ type record struct {
 
 // records stores a file for each container. They need not survive a power failure, since the
 // containers do not either; if a record is missing, the exit is unknown.
-type records struct{ dir string }
+type records struct {
+	dir    string
+	saving sync.Mutex // containerd and a shim can report the same exit at once, and both saves use one temporary file
+}
 
-func (s records) file(id string) string { return filepath.Join(s.dir, id+".json") }
+func (s *records) file(id string) string { return filepath.Join(s.dir, id+".json") }
 
-func (s records) load(id string) (record, bool) {
+func (s *records) load(id string) (record, bool) {
 	var r record
 	b, err := os.ReadFile(s.file(id))
 	return r, err == nil && json.Unmarshal(b, &r) == nil
 }
 
-func (s records) save(id string, r record) error {
+func (s *records) save(id string, r record) error {
 	b, err := json.Marshal(r)
 	if err != nil {
 		return err
@@ -90,6 +94,8 @@ func (s records) save(id string, r record) error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return err
 	}
+	s.saving.Lock()
+	defer s.saving.Unlock()
 	if err := durable.Swap(s.file(id), s.file(id)+".new", b, 0o600, nil); err != nil {
 		return fmt.Errorf("record of container %s: %w", id, err)
 	}
@@ -97,7 +103,7 @@ func (s records) save(id string, r record) error {
 }
 
 // all returns the ids of the containers with a record.
-func (s records) all() ([]string, error) {
+func (s *records) all() ([]string, error) {
 	entries, err := os.ReadDir(s.dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -111,7 +117,7 @@ func (s records) all() ([]string, error) {
 	return out, err
 }
 
-func (s records) remove(id string) error {
+func (s *records) remove(id string) error {
 	if err := os.Remove(s.file(id)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

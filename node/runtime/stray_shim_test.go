@@ -1,11 +1,16 @@
 package runtime
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	bootapi "github.com/containerd/containerd/api/runtime/bootstrap/v1"
+	"github.com/containerd/containerd/v2/pkg/protobuf/proto"
 
 	"github.com/berthdev/berth/node/runtime/container"
 )
@@ -26,7 +31,9 @@ func TestRemovePodEndsAShimThatContainerdHasLost(t *testing.T) {
 			}
 		}
 		start := exec.Command("containerd-shim-runc-v2", "-namespace", r.cfg.Namespace, "-address", r.cfg.address(), "-id", p.Name, "start")
-		start.Dir, start.Env = bundle, append(os.Environ(), "TTRPC_ADDRESS="+r.cfg.address()+".ttrpc")
+		start.Dir = bundle
+		start.Env = append(os.Environ(), "GRPC_ADDRESS="+r.cfg.address(), "TTRPC_ADDRESS="+r.cfg.address()+".ttrpc")
+		start.Stdin = shimParameters(t, r, p.Name)
 		if out, err := start.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
@@ -43,4 +50,21 @@ func TestRemovePodEndsAShimThatContainerdHasLost(t *testing.T) {
 			t.Errorf("the socket of %s is left", p)
 		}
 	}
+}
+
+// shimParameters returns what containerd writes to the input of a new shim. Before release 2.3, shims read the same values
+// from their arguments and their environment.
+func shimParameters(t *testing.T, r *Runtime, id string) io.Reader {
+	t.Helper()
+	if line, _ := parseRelease(r.Attributes()["containerd"]); line.before(release{2, 3}) {
+		return nil
+	}
+	encoded, err := proto.Marshal(&bootapi.BootstrapParams{
+		InstanceID: id, Namespace: r.cfg.Namespace,
+		ContainerdGrpcAddress: r.cfg.address(), ContainerdTtrpcAddress: r.cfg.address() + ".ttrpc",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return bytes.NewReader(encoded)
 }

@@ -66,6 +66,7 @@ func TestPickSnapshotter(t *testing.T) {
 func TestPluginsOfAPrivateContainerd(t *testing.T) {
 	r := open(t, testConfig(t))
 	defer r.Close()
+	t.Log("ran with containerd", r.Attributes()["containerd"]) // make test-containerd checks this line
 	list, err := r.client.IntrospectionService().Plugins(t.Context())
 	if err != nil {
 		t.Fatal(err)

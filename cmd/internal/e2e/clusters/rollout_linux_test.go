@@ -19,6 +19,9 @@ import (
 //tier:basic
 func TestSmallCluster(t *testing.T) {
 	c := startReal(t, "bsm", "10.233.81.0/24", "10.182.0.0/16", "--services", "10.183.0.0/16", "--masters", "1", "--nodes", "2")
+	for _, n := range get[object.Node](c, "nodes") {
+		t.Log("ran with containerd", n.Status.Attributes["containerd"]) // make test-containerd checks this line
+	}
 	c.image("1", "")
 	c.image("2", "")
 	c.image("3", "-X main.broken=yes")
