@@ -98,7 +98,7 @@ func (m *MachineFlags) flags(role object.Role, more ...string) []string {
 
 // needs returns what this machine needs to serve roles. A service that runs has what it needs.
 func (m *MachineFlags) needs(ctx context.Context, roles ...object.Role) preflight.Needs {
-	needs := preflight.Needs{Systemd: true, Dir: m.Data}
+	needs := preflight.Needs{Systemd: true, Dir: m.Data, Runtime: m.service(object.RoleNode).value("--runtime")}
 	for _, role := range roles {
 		switch {
 		case m.service(role).active(ctx):

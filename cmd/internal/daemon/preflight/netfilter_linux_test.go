@@ -23,7 +23,7 @@ func TestIPTablesWithoutExtension(t *testing.T) {
 	t.Setenv("PATH", bin)
 	for _, extension := range []string{"comment", "conntrack", "addrtype", "statistic", "MASQUERADE", "REJECT"} {
 		write(t, filepath.Join(bin, "iptables"), "#!/bin/sh\ncase $* in *"+extension+"*) echo not supported; exit 4; esac\n")
-		e := checkPrograms(t.Context(), true).Err("be a node")
+		e := checkPrograms(t.Context(), "", true).Err("be a node")
 		if e == nil {
 			t.Fatalf("without %s, there is no problem", extension)
 		}

@@ -14,8 +14,9 @@ import (
 
 // Needs describes a job.
 type Needs struct {
-	Systemd    bool // services are installed
-	Containers bool // a node runs
+	Systemd    bool   // services are installed
+	Containers bool   // a node runs
+	Runtime    string // the OCI runtime that the node is configured with, if it is not runc
 	Ports      []Port
 	Ranges     []Range
 	Dir        string // where the data will be; it need not exist

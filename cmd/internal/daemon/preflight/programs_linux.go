@@ -11,6 +11,8 @@ import (
 	"github.com/berthdev/berth/node/runtime/container"
 )
 
+const shim = "containerd-shim-runc-v2"
+
 // installHint returns the fix that installs packages, by their names on Debian and on Fedora.
 func installHint(debs, rpms []string) string {
 	switch {
@@ -50,12 +52,19 @@ func find(name string) string {
 	return ""
 }
 
-func checkPrograms(ctx context.Context, privileged bool) (r Report) {
+func checkPrograms(ctx context.Context, ociRuntime string, privileged bool) (r Report) {
 	var found, missing, debs, rpms []string
 	for _, p := range programs {
-		if find(p.Name) != "" {
+		isChosen := p.Name == "runc" && ociRuntime != ""
+		if isChosen {
+			p.Name = ociRuntime
+		}
+		switch {
+		case find(p.Name) != "":
 			found = append(found, p.Name)
-		} else {
+		case isChosen:
+			r = append(r, Result{"programs", Problem, "not found: " + p.Name + ", which the node's --runtime names", "Install it, or change that flag."})
+		default:
 			missing, debs, rpms = append(missing, p.Name), append(debs, p.Deb), append(rpms, p.RPM)
 		}
 	}
@@ -63,6 +72,9 @@ func checkPrograms(ctx context.Context, privileged bool) (r Report) {
 		r = append(r, Result{"programs", Problem, "not found: " + strings.Join(missing, ", "), installHint(debs, rpms)})
 	}
 	if path := find("containerd"); path != "" {
+		if find(shim) == "" {
+			r = append(r, Result{"programs", Problem, "not found: " + shim, "Reinstall the package of containerd, which contains it."})
+		}
 		if old := new(container.UnavailableError); errors.As(runtime.CheckContainerd(ctx, path), &old) {
 			r = append(r, Result{"programs", Problem, old.Message, "Install a newer release of containerd."})
 		}

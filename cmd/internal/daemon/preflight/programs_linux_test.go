@@ -1,6 +1,8 @@
 package preflight
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -17,5 +19,21 @@ func TestProgramsOfFeaturesOnlyWarn(t *testing.T) {
 		if got := strings.Join(missing, " "); got != want {
 			t.Errorf("node = %v: warned of %q, want %q", node, got, want)
 		}
+	}
+}
+
+// A node cannot start containers without the shim, or without the runtime that its flags name.
+func TestProgramsThatTheNodeRuns(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"containerd", "runc", "iptables", "ip", "mkfs.ext4"} {
+		if err := os.Symlink("/bin/true", filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("PATH", dir)
+	moved := filepath.Join(dir, "sbin", "runc")
+	problems := checkPrograms(t.Context(), moved, false).With(Problem)
+	if len(problems) != 2 || !strings.Contains(problems[0].Detail, moved) || !strings.Contains(problems[1].Detail, shim) {
+		t.Errorf("the problems are %v", problems)
 	}
 }

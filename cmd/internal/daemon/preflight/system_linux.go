@@ -39,7 +39,7 @@ func checkSystem(ctx context.Context, n Needs) (r Report) {
 			namespaces := inNewNamespaces(checkLinks)
 			r, privileged = append(r, namespaces), namespaces.Status == OK
 		}
-		r = append(r, checkPrograms(ctx, privileged)...)
+		r = append(r, checkPrograms(ctx, n.Runtime, privileged)...)
 		r = append(r, checkBridgeFilter(ctx, bridgeSettings)...)
 	}
 	r = append(r, checkFeaturePrograms(n.Containers)...)
