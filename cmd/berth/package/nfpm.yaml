@@ -24,6 +24,7 @@ contents:
   - {src: cmd/internal/cli/machine/units/berth-master.service, dst: /usr/lib/systemd/system/berth-master.service, file_info: {mode: 0644}, packager: rpm}
   - {src: cmd/internal/cli/machine/units/berth-node.service, dst: /lib/systemd/system/berth-node.service, file_info: {mode: 0644}, packager: deb}
   - {src: cmd/internal/cli/machine/units/berth-node.service, dst: /usr/lib/systemd/system/berth-node.service, file_info: {mode: 0644}, packager: rpm}
+  - {src: cmd/internal/cli/machine/units/needrestart.conf, dst: /etc/needrestart/conf.d/berth.conf, type: "config|noreplace", file_info: {mode: 0644}}
   - {src: dist/berth/completion/berth.bash, dst: /usr/share/bash-completion/completions/berth, file_info: {mode: 0644}}
   - {src: dist/berth/completion/berth.zsh, dst: /usr/share/zsh/vendor-completions/_berth, file_info: {mode: 0644}, packager: deb}
   - {src: dist/berth/completion/berth.zsh, dst: /usr/share/zsh/site-functions/_berth, file_info: {mode: 0644}, packager: rpm}

@@ -39,6 +39,11 @@ func (c *ClusterConfigureCmd) Run(s *cli.Session) error {
 			return err
 		}
 	}
+	if services.service(object.RoleNode).configured() {
+		if err := systemNeedrestart.exemptNode(); err != nil {
+			return err
+		}
+	}
 	for _, role := range rolesAmong(c.SetFlags) {
 		run := services.service(role)
 		own := slices.DeleteFunc(run.flags(), func(flag string) bool { return !serviceflags.IsOwn(role, flag) })

@@ -185,6 +185,9 @@ func (l *leaving) leaveAsNode() error {
 	if node.HasVolumes() && !l.DestroyData {
 		fmt.Fprintf(l.s.Stdout, "The data of its volumes stays in %s.\n", node.VolumeDir())
 	}
+	if err := systemNeedrestart.forgetNode(); err != nil {
+		return err
+	}
 	return l.erase(object.RoleNode, func() error { return node.Erase(l.DestroyData) })
 }
 

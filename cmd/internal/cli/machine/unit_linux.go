@@ -111,6 +111,11 @@ func (u unit) start(ctx context.Context) error {
 			return err
 		}
 	}
+	if u.role == object.RoleNode {
+		if err := systemNeedrestart.exemptNode(); err != nil {
+			return err
+		}
+	}
 	_, err := systemctl(ctx, "enable", "--now", u.name())
 	return err
 }

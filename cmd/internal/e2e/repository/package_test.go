@@ -57,6 +57,9 @@ func TestPackage(t *testing.T) {
 			t.Error(err)
 		}
 	}
+	if settings, _ := os.ReadFile(filepath.Join(dir, "DEBIAN/conffiles")); strings.TrimSpace(string(settings)) != "/etc/needrestart/conf.d/berth.conf" {
+		t.Errorf("the configuration files of the package are %q, want the exemption from needrestart", settings)
+	}
 	if depends := strings.TrimSpace(output("dpkg-deb", "--field", made, "Depends")); depends != "restic (>= 0.14), rsync" {
 		t.Errorf("the package depends on %q; what only nodes need must be recommended", depends)
 	}
