@@ -1,5 +1,5 @@
 // Command writer appends its identity to a log a hundred times a second, and serves that identity over HTTP. It records
-// its stop signal and continues, so only a kill ends it.
+// its stop signal and continues, so only a kill ends it. With the argument "check", it only exits, for command probes.
 package main
 
 import (
@@ -13,6 +13,9 @@ import (
 )
 
 func main() {
+	if os.Args[1] == "check" {
+		return
+	}
 	identity := fmt.Sprintf("%s/%d", os.Getenv("BERTH_NODE"), time.Now().UnixNano())
 	file, err := os.OpenFile(os.Args[1], os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
