@@ -84,6 +84,7 @@ func (c *Conn) forwardError(s *Session, addr string, logged int64) error {
 	reason := errors.New(Printable(failed[1]))
 	switch {
 	case strings.HasPrefix(failed[1], "administratively prohibited"):
+		c.EndSharing()
 		return c.host.Failure(object.CodeForbidden, fmt.Errorf("%w to %s", ErrNoForwarding, addr), "", forwardingHint)
 	case strings.HasSuffix(failed[1], "Connection refused"):
 		reason = errPortClosed

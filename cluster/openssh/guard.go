@@ -61,7 +61,7 @@ func (g *guard) start(master *exec.Cmd) error {
 // keep has the guard offer the login to later processes, before it ends it.
 func (g *guard) keep() { g.order("keep") }
 
-// discard has it end a master process that another process has started.
+// discard has it end the master process, which another process may have started.
 func (g *guard) discard() { g.order("discard") }
 
 // forget is for a master process that has ended, whose ID may be given to another process.

@@ -29,7 +29,7 @@ func (c *Conn) startMaster() error {
 	exited := exitOf(cmd)
 	loggedIn := c.awaitLogin(exited)
 	if loggedIn && c.options.Persist > 0 {
-		g.keep()
+		c.offer(g)
 	}
 	go c.supervise(g, exited)
 	if !loggedIn {
@@ -78,8 +78,10 @@ func (c *Conn) supervise(g *guard, exited <-chan struct{}) {
 	defer c.cleanUp()
 	select {
 	case <-exited:
+		c.settleOffer()
 		g.forget()
 	case <-c.life.Done():
+		c.settleOffer()
 	}
 	if kept := g.release(); kept {
 		return

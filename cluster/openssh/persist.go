@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -28,10 +29,70 @@ func idlePrefix(ctx context.Context, host Host, options Options) (string, error)
 
 func (c *Conn) idleDir() string { return c.idlePrefix + filepath.Base(c.dir) }
 
+// idleLogins returns the directories of the logins that earlier processes have left.
+func idleLogins(prefix string) []string {
+	idle, _ := filepath.Glob(prefix + "*") // The pattern is valid.
+	return slices.DeleteFunc(idle, func(dir string) bool { return !isPrivateDir(dir) })
+}
+
+// offered has the guards of the open connections that are to outlive this process. Its mutex also protects these guards.
+var offered = struct {
+	sync.Mutex
+	guards map[*Conn]*guard
+}{guards: map[*Conn]*guard{}}
+
+// offer has the guard keep the login for later processes.
+func (c *Conn) offer(g *guard) {
+	offered.Lock()
+	defer offered.Unlock()
+	g.keep()
+	offered.guards[c] = g
+}
+
+// settleOffer keeps EndSharing from using the guard of a connection that is ending.
+func (c *Conn) settleOffer() {
+	offered.Lock()
+	defer offered.Unlock()
+	delete(offered.guards, c)
+}
+
+// EndSharing makes the next process log in to the host again. The connection itself stays usable.
+//
+// Call it after a failure that a new login could cure. sshd reads its configuration, the options of the key and the
+// user's groups and shell only once for each login, so all existing logins would fail again after the user has corrected these.
+func (c *Conn) EndSharing() {
+	if c.idlePrefix == "" {
+		return
+	}
+	offered.Lock()
+	defer offered.Unlock()
+	for other, g := range offered.guards {
+		if other.idlePrefix == c.idlePrefix {
+			g.discard()
+		}
+	}
+	for _, idle := range idleLogins(c.idlePrefix) {
+		endIdleLogin(idle)
+	}
+}
+
+// endIdleLogin ends a login, unless another process takes it first.
+func endIdleLogin(idle string) {
+	dir, err := claimDir(idle)
+	if err != nil {
+		return
+	}
+	g, err := startGuard(dir, idle, 0)
+	if err != nil {
+		return
+	}
+	g.discard()
+	g.release()
+}
+
 // resume returns a login that an earlier process has left, or nil if there is none that works.
 func resume(ctx context.Context, host Host, options Options, prefix string) *Conn {
-	idle, _ := filepath.Glob(prefix + "*") // The pattern is valid.
-	for _, dir := range slices.DeleteFunc(idle, func(dir string) bool { return !isPrivateDir(dir) }) {
+	for _, dir := range idleLogins(prefix) {
 		c := newConn(host, options, prefix)
 		if c.takeOver(ctx, dir) == nil {
 			return c
@@ -54,7 +115,7 @@ func (c *Conn) takeOver(ctx context.Context, idle string) (err error) {
 		g.release()
 		return err
 	}
-	g.keep()
+	c.offer(g)
 	exited := make(chan struct{})
 	go func() {
 		defer close(exited)

@@ -41,6 +41,32 @@ func TestCommandsShareALogin(t *testing.T) {
 	sshtest.Await(t, "the idle login has ended", func() bool { return s.Open.Load() == 0 })
 }
 
+func TestRefusedForwardingEndsSharedLogins(t *testing.T) {
+	s, addr := sshtest.Start(t), echoServer(t)
+	keys := filepath.Join(s.Dir, "etc/authorized_keys")
+	key, _ := os.ReadFile(keys)
+	os.WriteFile(keys, append([]byte("no-port-forwarding "), key...), 0o644)
+
+	// One command can have several logins at a host, and all of them have the restriction.
+	idle, unused, failing := connect(t, s, time.Minute), connect(t, s, time.Minute), connect(t, s, time.Minute)
+	idle.Close()
+	if _, err := failing.Dial(t.Context(), "tcp", addr); !errors.Is(err, ErrNoForwarding) {
+		t.Fatalf("with the restricted key: %v", err)
+	}
+	failing.Close()
+	unused.Close()
+
+	os.WriteFile(keys, key, 0o644)
+	next := connect(t, s, time.Second)
+	forwarded, err := next.Dial(t.Context(), "tcp", addr)
+	if err != nil {
+		t.Fatalf("with the repaired key: %v", err)
+	}
+	forwarded.Close()
+	next.Close()
+	sshtest.Await(t, "all logins have ended", func() bool { return s.Open.Load() == 0 })
+}
+
 func TestHangingLoginIsReplaced(t *testing.T) {
 	s := sshtest.Start(t)
 	connect(t, s, time.Minute).Close()

@@ -78,6 +78,26 @@ func TestSudoErrors(t *testing.T) {
 	sshtest.Await(t, "sudo logs a single attempt", func() bool { return strings.Contains(readRun(s, "sudo.log"), "1 incorrect password") })
 }
 
+func TestRepairedAccountWorksAtOnce(t *testing.T) {
+	s := sshtest.Start(t)
+	login := func(persist time.Duration) error {
+		client := &Client{Config: s.Config, Persist: persist}
+		defer client.Close()
+		_, err := client.Connect(t.Context(), Host{Destination: "ops@" + s.Addr})
+		return err
+	}
+	passwd := filepath.Join(s.Dir, "etc/passwd")
+	accounts, _ := os.ReadFile(passwd)
+	os.WriteFile(passwd, []byte(strings.ReplaceAll(string(accounts), "/bin/sh", "/bin/false")), 0o644)
+	if err := login(time.Minute); !errors.Is(err, ErrNoSudo) {
+		t.Fatalf("without a shell: %v", err)
+	}
+	os.WriteFile(passwd, accounts, 0o644)
+	if err := login(time.Second); err != nil {
+		t.Errorf("with a shell: %v", err)
+	}
+}
+
 func TestRunLimits(t *testing.T) {
 	conn := connect(t, sshtest.Start(t), "root")
 	run := func(c Command) error {

@@ -62,6 +62,9 @@ func (c *Conn) openShell(ctx context.Context, stdout io.Writer) (*openssh.Sessio
 	}
 	if err := c.awaitRoot(ctx, shell, output.begun); err != nil {
 		shell.Stdin.Close()
+		if ctx.Err() == nil {
+			c.EndSharing() // For example, a corrected shell or group of the account applies only to a new login.
+		}
 		return nil, err
 	}
 	return shell, nil
