@@ -29,7 +29,7 @@ func (i *Image) Open(ctx context.Context, known map[string]object.ImageBlob) (io
 	for _, v := range i.variants {
 		if err := a.export(ctx, v); err != nil {
 			a.discard()
-			return nil, fmt.Errorf("cannot export the built image: %w", err)
+			return nil, i.builder.explain(fmt.Errorf("cannot export the built image: %w", err))
 		}
 	}
 	r, w := io.Pipe()

@@ -69,6 +69,7 @@ const (
 	localRepository = "localhost/berth-build"
 	ignoreSuffix    = ".dockerignore"
 	cleanupTimeout  = time.Minute
+	buildKitHint    = "Install Docker's buildx plugin, or set " + choiceVariable + " to podman or buildah."
 )
 
 // Build builds an image. The caller must close it.
@@ -122,11 +123,11 @@ func (b *Builder) checkSecrets(secrets map[string]string) error {
 	if len(secrets) == 0 {
 		return nil
 	}
-	if b.program == docker && !b.buildKit {
+	if b.isLegacy() {
 		return &object.Error{
 			Code:    object.CodeInvalid,
 			Message: "build secrets need BuildKit, and this Docker has only its legacy builder",
-			Hint:    "Install Docker's buildx plugin, or set " + choiceVariable + " to podman or buildah.",
+			Hint:    buildKitHint,
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(secrets)) {
@@ -188,11 +189,24 @@ func (b *Builder) build(ctx context.Context, r Request, v variant, flags ...stri
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil && v.platform != "":
-		return fmt.Errorf("%s build failed for %s: %w", b.program, v.platform, err)
+		return b.explain(fmt.Errorf("%s build failed for %s: %w", b.program, v.platform, err))
 	case err != nil:
-		return fmt.Errorf("%s build failed: %w", b.program, err)
+		return b.explain(fmt.Errorf("%s build failed: %w", b.program, err))
 	}
 	return nil
+}
+
+// isLegacy reports whether builds use Docker without BuildKit.
+func (b *Builder) isLegacy() bool { return b.program == docker && !b.buildKit }
+
+// explain adds a hint to a failure of Docker's legacy builder, whose own messages rarely name the missing plugin.
+func (b *Builder) explain(err error) error {
+	if !b.isLegacy() {
+		return err
+	}
+	e := object.Errorf(object.CodeInvalid, object.Ref{}, "%w", err)
+	e.Hint = "This Docker has only its legacy builder, which lacks RUN --mount and $BUILDPLATFORM, and may fail for other architectures. " + buildKitHint
+	return e
 }
 
 // reusedOtherPlatform reports whether a build has the wrong architecture. For a stage that begins with FROM scratch,
