@@ -130,8 +130,8 @@ func (s *Server) postImages(w http.ResponseWriter, r *http.Request) error {
 	archive, err := imagearchive.Read(r.Body, imagearchive.Options{Dir: s.Spool, Known: imports.Known(s.Cluster.Snapshot(), namespace), Admit: func(size object.Bytes) error {
 		all := s.spooling.Add(int64(size) - reserved)
 		reserved = int64(size)
-		s.makeRoom(ctx, object.Bytes(all))
-		return s.checkSpool(object.Bytes(all))
+		s.makeRoom(ctx, namespace, object.Bytes(all))
+		return s.checkSpool(namespace, object.Bytes(all))
 	}})
 	if s.spooling.Add(-reserved); err != nil {
 		return err
@@ -146,12 +146,12 @@ func (s *Server) postImages(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// makeRoom deletes the builds of old releases from the node on this machine, while an upload would not fit.
-func (s *Server) makeRoom(ctx context.Context, size object.Bytes) {
+// makeRoom deletes the images of old releases from the node on this machine, while an upload would not fit.
+func (s *Server) makeRoom(ctx context.Context, namespace string, size object.Bytes) {
 	// Besides the spooled copy, that node stores a layer packed, and unpacked at about twice the size.
 	const copies = 4
 	for range s.Cluster.Snapshot().Count(object.KindImageRecord) {
-		if s.checkSpool(copies*size) == nil {
+		if s.checkSpool(namespace, copies*size) == nil {
 			return
 		}
 		if found, err := s.imports("images").Evict(ctx, s.Name); !found || err != nil {
@@ -161,9 +161,11 @@ func (s *Server) makeRoom(ctx context.Context, size object.Bytes) {
 }
 
 // checkSpool returns an error if further bytes would fill the disk of this master.
-func (s *Server) checkSpool(size object.Bytes) error {
+func (s *Server) checkSpool(namespace string, size object.Bytes) error {
 	if disk, err := diskusage.At(cmp.Or(s.Spool, os.TempDir())); err == nil && disk.Free < size+spoolReserve {
-		return &object.Error{Code: object.CodeTooLarge, Hint: "Free space in the master's data directory, or extend its disk.",
+		hint := "Free space in the master's data directory, or extend its disk. If the machine is also a node, list the images with " +
+			"berth get image_records, and delete those that you no longer need: " + imports.Command("remove", namespace) + " NAME"
+		return &object.Error{Code: object.CodeTooLarge, Hint: hint,
 			Message: fmt.Sprintf("the disk of master %s is too full for the upload: it has %s free, and needs %s", s.Name, disk.Free.Human(), (size + spoolReserve).Human())}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -24,21 +25,33 @@ func isCrowded(d object.DiskUsage) bool {
 	return lacksBytes || d.InodePercent() > crowdedPercent
 }
 
-// expendable returns the builds of old releases, the oldest first. Unlike other imports, they can be made again from their
-// commits. It leaves out what runs, what a revert or a plain rollback would run, and what has not been applied yet.
+// expendable returns the images of old releases, the oldest first. It leaves out what runs, what a revert, a plain
+// rollback or the next apply would run, and what has not been applied yet.
 func expendable(v *state.Snapshot) (list []*object.ImageRecord) {
+	imported := plan.NewImportedImages(v.ImportedImages())
+	if imported.Empty() {
+		return nil
+	}
+	applied := appliedImports(v, imported)
 	for r := range v.ImportedImages() {
-		if r.Spec.Used && isBuilt(r.Spec) {
+		if r.Spec.Used || applied[r.Ref()] {
 			list = append(list, r)
 		}
 	}
 	if len(list) == 0 {
 		return nil
 	}
-	kept, imported := map[string]bool{}, plan.NewImportedImages(v.ImportedImages())
+	kept := map[string]bool{}
 	for _, use := range slices.AppendSeq(previousReleases(v), Uses(v)) {
-		r := cmp.Or(v.ImageRecord(use.By.Namespace, use.Image), imported.Find(use.By.Namespace, use.Image))
-		if r != nil && !use.Rollback {
+		if use.Rollback {
+			continue
+		}
+		if r := cmp.Or(v.ImageRecord(use.By.Namespace, use.Image), imported.Find(use.By.Namespace, use.Image)); r != nil {
+			kept[r.Spec.Digest] = true
+		}
+		// After a revert, the tag means another image than the pinned one. Without it, a plan would ask a registry.
+		tag, _, _ := strings.Cut(use.Image, "@")
+		if r := imported.Find(use.By.Namespace, tag); r != nil {
 			kept[r.Spec.Digest] = true
 		}
 	}
@@ -48,6 +61,30 @@ func expendable(v *state.Snapshot) (list []*object.ImageRecord) {
 	list = slices.DeleteFunc(list, func(r *object.ImageRecord) bool { return kept[r.Spec.Digest] })
 	slices.SortFunc(list, func(a, b *object.ImageRecord) int { return cmp.Compare(a.Created, b.Created) })
 	return list
+}
+
+// appliedImports returns the imports that a retained revision has used. Unlike builds, they do not have the mark Used,
+// which would also make them expire with their last revision.
+func appliedImports(v *state.Snapshot, imported plan.ImportedImages) map[object.Ref]bool {
+	applied := map[object.Ref]bool{}
+	for revision := range state.All[*object.Revision](v, object.KindRevision) {
+		for _, change := range revision.Spec.Changes {
+			for _, image := range slices.Concat(object.ImagesOf(change.Before.Object), object.ImagesOf(change.After.Object)) {
+				r := imported.Find(change.Ref.Namespace, image)
+				if r != nil && !isBuilt(r.Spec) && followsImport(revision, r) {
+					applied[r.Ref()] = true
+				}
+			}
+		}
+	}
+	return applied
+}
+
+// followsImport reports whether a revision was made after the last import of an image. A user who imports an old release
+// again is about to apply it. The time of a record without tags is when it lost them, and says nothing about an import.
+func followsImport(revision *object.Revision, r *object.ImageRecord) bool {
+	importedAgain := len(r.Spec.Import.Tags) > 0 && r.Spec.Time.After(revision.Spec.Time)
+	return revision.Created > r.Created && !importedAgain
 }
 
 // previousReleases returns the images to which berth rollback would take each stack.
@@ -76,7 +113,7 @@ func previousReleases(v *state.Snapshot) (uses []Use) {
 	return uses
 }
 
-// Evict deletes the oldest expendable build from a node, and reports whether there was one. If that is one of the recorded
+// Evict deletes the oldest expendable image from a node, and reports whether there was one. If that is one of the recorded
 // copies, the image leaves the cluster, because the copy would otherwise be replaced.
 func (s *Service) Evict(ctx context.Context, node string) (bool, error) {
 	var chosen *object.ImageRecord
@@ -113,7 +150,7 @@ func oldestOn(v *state.Snapshot, node string) *object.ImageRecord {
 	return nil
 }
 
-// keepRoom evicts old builds from crowded disks until ctx ends.
+// keepRoom evicts old images from crowded disks until ctx ends.
 func (k Keeper) keepRoom(ctx context.Context) {
 	for pause := collectPeriod; ; {
 		select {
@@ -128,7 +165,7 @@ func (k Keeper) keepRoom(ctx context.Context) {
 	}
 }
 
-// relieve evicts one build from each crowded disk, and reports whether there was any.
+// relieve evicts one image from each crowded disk, and reports whether there was any.
 func (k Keeper) relieve(ctx context.Context) (evicted bool) {
 	if len(expendable(k.State())) == 0 {
 		return false

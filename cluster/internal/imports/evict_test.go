@@ -2,10 +2,13 @@ package imports
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
 )
 
 func digestOf(build rune) string { return "sha256:" + strings.Repeat(string(build), 64) }
@@ -67,6 +70,72 @@ func TestOldBuildsGiveWay(t *testing.T) {
 		}
 		if got != x.want || (w.dropped != "") != isCrowded(x.disk) {
 			t.Errorf("%s: the cluster has %s, want %s; a node has dropped an image of %q", name, got, x.want, w.dropped)
+		}
+	}
+}
+
+// Each step imports an image under a tag, applies what a tag means, or applies it and is reverted.
+func TestOldImportsGiveWay(t *testing.T) {
+	for name, x := range map[string]struct{ steps, want string }{
+		"each release has its tag":         {"import:1:v1 apply:v1 import:2:v2 apply:v2 import:3:v3 apply:v3 import:4:v4 apply:v4", "34"},
+		"the releases share a tag":         {"import:1:main apply:main import:2:main apply:main import:3:main apply:main", "23"},
+		"some imports were never applied":  {"import:1:main import:2:other import:3:main apply:main import:4:main apply:main import:5:main", "12345"},
+		"a reverted release was replaced":  {"import:1:main apply:main import:2:main fail:main import:3:main apply:main", "13"},
+		"a reverted release holds the tag": {"import:1:main apply:main import:2:main fail:main", "12"},
+		"an old release is imported again": {"import:1:v1 apply:v1 import:2:v2 apply:v2 import:3:v3 apply:v3 import:1:v1", "123"},
+		"a rollout may still be reverted":  {"import:1:v1 apply:v1 import:2:v2 apply:v2 import:3:v3 apply:v3 import:4:v4 begin:v4", "34"},
+	} {
+		for _, namespace := range []string{"default", ""} {
+			w := newWorld(t, "a")
+			var running object.Object
+			revise := func(next object.Object, cause string, phase object.RevisionPhase) {
+				r := revisionOf(next, phase, w.now)
+				r.Spec.Number, r.Spec.Cause = w.State().Count(object.KindRevision)+1, cause
+				r.Name = object.RevisionName("a", r.Spec.Number)
+				r.Spec.Changes[0].Op, r.Spec.Changes[0].Before.Object = object.OpUpdate, running
+				w.create(r)
+				running = next
+			}
+			digests := map[string]string{} // by tag
+			for step := range strings.FieldsSeq(x.steps) {
+				w.now = w.now.Add(time.Minute)
+				words := strings.Split(step, ":")
+				tag := "localhost/web:" + words[len(words)-1]
+				previous, next := running, deploymentOf("default", tag+"@"+digests[tag])
+				switch words[0] {
+				case "import":
+					digests[tag] = digestOf(rune(words[1][0]))
+					content := &object.ImageImport{Repository: "localhost/web", Tags: []string{tag}, Nodes: []string{"n1"}}
+					images := []object.ImageRecordSpec{{Namespace: namespace, Digest: digests[tag], Import: content}}
+					w.write(func(v *state.Snapshot, c *object.Changeset) { Record(v, c, images) })
+					w.report("n1", func(s *object.NodeStatus) {
+						s.Images = slices.Sorted(slices.Values(append(s.Images, object.PresentImage(digests[tag]))))
+					})
+				case "apply":
+					revise(next, "apply", object.RevisionHealthy)
+				case "begin":
+					revise(next, "apply", object.RevisionRunning)
+				case "fail":
+					revise(next, "apply", object.RevisionReverted)
+					revise(previous, object.CauseRevert, object.RevisionHealthy)
+				}
+			}
+			w.create(running)
+
+			for range 9 {
+				if _, err := w.Evict(t.Context(), "n1"); err != nil {
+					t.Fatal(err)
+				}
+			}
+			got := ""
+			for _, release := range "12345" {
+				if _, exists := w.State().Get(object.ImageRecordOf(namespace, digestOf(release))); exists {
+					got += string(release)
+				}
+			}
+			if got != x.want {
+				t.Errorf("%s: the namespace %q has the images %s, want %s", name, namespace, got, x.want)
+			}
 		}
 	}
 }

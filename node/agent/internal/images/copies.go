@@ -36,7 +36,7 @@ func (m *Manager) storeImport(ctx context.Context, c object.ImageCopy, sent io.R
 	image.Fetch = func(b container.Blob, write func(io.Reader) error) error {
 		reserve += unpacked[b.Digest]
 		if free, _, err := m.cfg.Disk(); err == nil && int64(free) < b.Size+reserve {
-			return &container.ImageError{Ref: c.Image.Names()[0], Fault: container.ImageNoSpace, Hint: "Free space in the node's data directory, or extend its disk.",
+			return &container.ImageError{Ref: c.Image.Names()[0], Fault: container.ImageNoSpace, Hint: roomHint(c.Image.Namespace),
 				Err: fmt.Errorf("%s are free, and %s are needed", free.Human(), object.Bytes(b.Size+reserve).Human())}
 		}
 		at := slices.IndexFunc(c.Sent, func(x object.ImageBlob) bool { return x.Digest == b.Digest })
@@ -83,4 +83,14 @@ func (m *Manager) repairImport(ctx context.Context, namespace, image, blob strin
 	if err != nil {
 		m.cfg.Log.Warn("cannot repair an imported image", "image", image, "error", err)
 	}
+}
+
+// roomHint says how to make room for an image of a namespace, which is empty for the whole cluster.
+func roomHint(namespace string) string {
+	remove := "berth image remove NAME"
+	if namespace != "" {
+		remove = "berth image remove -n " + namespace + " NAME"
+	}
+	return "Free space in the node's data directory, or extend its disk. You can also list the images with " +
+		"berth get image_records, and delete those that you no longer need: " + remove
 }
