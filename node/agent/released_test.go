@@ -53,6 +53,7 @@ func TestReleasedCheckpoint(t *testing.T) {
 	t.Run("format 3", func(t *testing.T) { resumeReleased(t, "764d9572", 10, 5, 1) })
 	t.Run("format 4", func(t *testing.T) { resumeReleased(t, "2c9ac99f", 12, 5, 2) })
 	t.Run("format 5", func(t *testing.T) { resumeReleased(t, "ef38018e", 12, 5, 3) })
+	t.Run("format 6", func(t *testing.T) { resumeReleased(t, "154a64ea", 13, 6, 6) })
 }
 
 func resumeReleased(t *testing.T, commit string, pods, services, ingresses int) {

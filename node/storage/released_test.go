@@ -20,7 +20,7 @@ import (
 // TestReleasedVolume opens a volume that a node of each release has stored, with a snapshot beside it,
 // and the archive that berth volume snapshot --to has written. Each has another day in a file.
 func TestReleasedVolume(t *testing.T) {
-	for _, commit := range []string{"e9513fc4", "764d9572", "2c9ac99f", "ef38018e"} {
+	for _, commit := range []string{"e9513fc4", "764d9572", "2c9ac99f", "ef38018e", "154a64ea"} {
 		t.Run(commit, func(t *testing.T) { openReleasedVolume(t, commit) })
 	}
 }

@@ -15,8 +15,12 @@ import (
 	"github.com/berthdev/berth/cmd/internal/e2e"
 )
 
-// initSince is the first format whose init writes a configuration.
-const initSince = 5
+const (
+	// initSince is the first format whose init writes a configuration.
+	initSince = 5
+	// pinnedSince is the first format whose init pins the included modules in a lock file, instead of copying them.
+	pinnedSince = 6
+)
 
 // TestReleasedInit plans the projects that each release has generated. They must still declare the same objects, with the
 // same image tags, so that an upgrade neither rebuilds nor restarts anything.
@@ -28,9 +32,9 @@ func TestReleasedInit(t *testing.T) {
 	if _, err := cluster.Client().Put(t.Context(), network); err != nil {
 		t.Fatal(err)
 	}
-	for _, commit := range e2e.Releases[initSince-1:] {
+	for i, commit := range e2e.Releases[initSince-1:] {
 		t.Run(commit, func(t *testing.T) {
-			c := &storedCluster{t: t, dir: t.TempDir()}
+			c := &storedCluster{t: t, format: initSince + i, dir: t.TempDir()}
 			if out, err := exec.Command("tar", "-xpzf", "testdata/"+commit+".init.tgz", "-C", c.dir).CombinedOutput(); err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
@@ -42,6 +46,9 @@ func TestReleasedInit(t *testing.T) {
 			if len(plans) == 0 {
 				t.Fatal("the archive has no plans")
 			}
+			if c.format >= pinnedSince {
+				c.installPinnedModules()
+			}
 			for _, plan := range plans {
 				c.samePlan(strings.TrimSuffix(filepath.Base(plan), ".json"))
 			}
@@ -49,6 +56,20 @@ func TestReleasedInit(t *testing.T) {
 			c.upgradeModules()
 		})
 	}
+}
+
+// installPinnedModules expects that this program has each module version of the release, with the hash in its lock files.
+func (c *storedCluster) installPinnedModules() {
+	var pinned string
+	for _, project := range []string{"single", "replicated", "django"} {
+		lock := string(c.read(project + "/.berth.lock.hcl"))
+		c.berth(cli.ExitOK, "-C", c.path(project), "init")
+		if now := string(c.read(project + "/.berth.lock.hcl")); now != lock {
+			c.t.Errorf("the lock file of %s has changed:\n%s", project, now)
+		}
+		pinned += lock
+	}
+	c.contains(pinned, "berth:floating-address", "berth:mariadb", "berth:postgresql", "berth:redis")
 }
 
 func (c *storedCluster) samePlan(project string) {
@@ -67,13 +88,21 @@ func (c *storedCluster) samePlan(project string) {
 
 // upgradeModules expects that unedited copies are replaced, whatever their line endings are, and that their sets stay.
 func (c *storedCluster) upgradeModules() {
-	const edited, converted = "single/modules/redis/main.hcl", "single/modules/postgresql/main.hcl"
-	c.check(os.WriteFile(c.path(edited), append(c.read(edited), "# edited\n"...), 0o600))
-	c.check(os.WriteFile(c.path(converted), []byte(strings.ReplaceAll(string(c.read(converted)), "\n", "\r\n")), 0o600))
-	for project, want := range map[string][]string{
+	withCopies := "single"
+	wants := map[string][]string{
 		"single":     {"1 module pinned", "postgresql-0 ->"},
 		"replicated": {"2 modules pinned", "pg-2 ->"},
-	} {
+	}
+	if c.format >= pinnedSince {
+		withCopies = "copied"
+		wants["copied"] = wants["single"]
+		wants["single"] = []string{"postgresql-0 ->"}
+		wants["replicated"] = []string{"pg-2 ->"}
+	}
+	edited, converted := withCopies+"/modules/redis/main.hcl", withCopies+"/modules/postgresql/main.hcl"
+	c.check(os.WriteFile(c.path(edited), append(c.read(edited), "# edited\n"...), 0o600))
+	c.check(os.WriteFile(c.path(converted), []byte(strings.ReplaceAll(string(c.read(converted)), "\n", "\r\n")), 0o600))
+	for project, want := range wants {
 		out := c.berth(cli.ExitOK, "-C", c.path(project), "init", "--upgrade")
 		out += c.berth(cli.ExitOK, "-C", c.path(project), "plan", "--var-file", c.path(project+".hclvars"), "--pin-images", "off")
 		for _, text := range want {

@@ -1,7 +1,7 @@
 # What make.sh and record.sh share. They set $here and $berth first.
 # shellcheck shell=bash
 tmp=/tmp/berth-released # revisions and plans name the directory
-mkdir "$tmp" && cp -r "$here"/{world,canary,store,tenant,modules,fleet,disk,edge,pull,crowd,alarm} "$tmp"
+mkdir "$tmp" && cp -r "$here"/{world,canary,store,tenant,modules,fleet,disk,edge,pull,crowd,alarm,front} "$tmp"
 format=$("$berth" version --json | jq -r '.format // 1')
 if ((format >= 2)); then # an apply now waits for the end of a pod that is restarted only on failure
   sed -i 's/"on_failure"/"always"/' "$tmp/world/main.hcl"
@@ -11,11 +11,20 @@ if ((format >= 4)); then # the nodes store and report their WireGuard keys
   export SSL_CERT_FILE=$tmp/pebble.crt
   openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=pebble -addext subjectAltName=IP:10.237.0.1 -keyout "$tmp/pebble.key" -out "$SSL_CERT_FILE" 2>/dev/null
 fi
+if ((format >= 6)); then # fields of objects that exist only once
+  sed -i 's/{ mode = "wireguard" }/{\n  mode          = "wireguard"\n  proxy_headers = "client"\n}/' "$tmp/world/main.hcl"
+  sed -i 's|  volumes  = .*|&\n  except   = ["shop/ledger"]|' "$tmp/fleet/vault/main.hcl"
+fi
 out=$tmp/out dev=$tmp/dev client=$tmp/out/client
 export BERTH_CONFIG=$tmp/config BERTH_PIN_IMAGES=cluster NO_COLOR=1
 trap 'jobs -pr | xargs -r kill; "$berth" dev --dir "$dev" down >/dev/null; rm -rf "$tmp"' EXIT
 pid() { "$berth" dev --dir "$dev" status --json | jq -r ".hosts[] | select(.name == \"$1\").process.pid"; }
 until_says() { for _ in $(seq 150); do "${@:2}" 2>&1 | grep -q "$1" && return; sleep 0.2; done; echo "never said: $1"; "${@:2}"; exit 1; }
+
+# api HOST PATH [ARGUMENT...] sends a request with curl.
+api() {
+  curl -sS --fail --noproxy '*' --cacert "$dev/m1/admin/ca.crt" --cert "$dev/m1/admin/tls.pem" -H "Berth-Format: $format" "https://10.237.0.$1:7400$2" "${@:3}"
+}
 
 up() {
   "$berth" dev --dir "$dev" --name rel up "$@" --nodes 2 --subnet 10.237.0.0/24 --pods 10.238.0.0/16 --services 10.239.0.0/16 --resolv-conf /dev/null --node-timeout 5m
@@ -51,6 +60,16 @@ apply_edge() {
   commit "$tmp/edge"
   "$berth" -C "$tmp/edge" apply --all --environment edge --release-into "$out/release.json" --auto-approve
   until_says serial "$berth" get ingress/site -n shop --json
+}
+
+# apply_front releases a site twice from a repository, and sends it requests that succeed and fail.
+apply_front() {
+  cp "$tmp/pebble.crt" "$tmp/front/origin.crt" && cp "$tmp/pebble.key" "$tmp/front/origin.key"
+  commit "$tmp/front"
+  "$berth" -C "$tmp/front" apply --auto-approve
+  "$berth" -C "$tmp/front" apply --auto-approve --var release=2
+  for path in / /stock /missing; do curl -sS --noproxy '*' -H 'Host: front.test' "http://10.237.0.101$path"; done
+  until_says /stock api 11 /v1/namespaces/shop/ingresses/front/paths
 }
 
 # start_pull leaves a rollout that waits for its image.

@@ -69,6 +69,12 @@ if ((format >= 5)); then
   "$berth" -C "$tmp/alarm" apply --auto-approve
 fi
 
+# What came with format 6: its fields, and the statistics of paths.
+if ((format >= 6)); then
+  apply_front
+  cp -r "$tmp/front" "$out"
+fi
+
 # A restored snapshot leaves one on the disk of the master, and the log goes on after it.
 "$berth" snapshot save "$tmp/early.snapshot"
 "$berth" snapshot restore "$tmp/early.snapshot" --auto-approve

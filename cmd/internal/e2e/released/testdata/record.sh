@@ -21,10 +21,6 @@ if [ ! -x "$berth" ]; then (
 ) fi
 
 . "$here/cluster.sh"
-# api HOST PATH [ARGUMENT...] sends a request with curl.
-api() {
-  curl -sS --fail --noproxy '*' --cacert "$dev/m1/admin/ca.crt" --cert "$dev/m1/admin/tls.pem" -H "Berth-Format: $format" "https://10.237.0.$1:7400$2" "${@:3}"
-}
 export WIRETAP=$out/wire
 mkdir -p "$WIRETAP"
 up --masters 3
@@ -96,6 +92,13 @@ if ((format >= 5)); then
   "$berth" cert renew -n shop ingress/site
   "$berth" plan node-loss n2 || [ $? = 6 ]
   api 11 '/v1/namespaces/shop/statistics?kind=ingress&name=notice'
+fi
+if ((format >= 6)); then
+  apply_front
+  api 11 /v1/namespaces/shop/ingresses/front/resolve -X POST
+  "$berth" run -n shop --with-entrypoint deployment/front -- check /web </dev/null
+  "$berth" plan node-loss n2 --namespace shop || [ $? = 6 ]
+  "$berth" top nodes
 fi
 
 # The tests start m1 alone on the final state, on which the last plan was made.
