@@ -312,21 +312,23 @@ var machineReport = sync.OnceValue(func() preflight.Report {
 	return preflight.Run(context.Background(), preflight.Needs{Containers: true, Dir: os.TempDir()})
 })
 
-// rangeOwners has the name of the cluster for each address range that a test has used.
-var rangeOwners sync.Map
-
-// claimRanges fails if another cluster has used one of the ranges among some arguments. Otherwise, two tests with the
-// same range would fail only when they happen to run at the same time.
-func claimRanges(t *testing.T, cluster string, arguments ...string) {
+// claimRanges waits until no other test on this machine uses one of the address ranges among some arguments, and keeps
+// them until the test ends. Drills run in separate processes, so each range has a lock file.
+func claimRanges(t *testing.T, arguments ...string) {
 	t.Helper()
-	for _, argument := range arguments {
+	cache, err := os.UserCacheDir()
+	noError(t, err)
+	dir := filepath.Join(cache, "berth", "ranges")
+	noError(t, os.MkdirAll(dir, 0o700))
+	for _, argument := range slices.Sorted(slices.Values(arguments)) { // The common order prevents deadlocks.
 		prefix, err := netip.ParsePrefix(argument)
 		if err != nil {
 			continue
 		}
-		if owner, _ := rangeOwners.LoadOrStore(prefix, cluster); owner != cluster {
-			t.Fatalf("the clusters %s and %s both use %s; give one of them another range", owner, cluster, prefix)
-		}
+		lock, err := os.Create(filepath.Join(dir, prefix.Addr().String()))
+		noError(t, err)
+		t.Cleanup(func() { lock.Close() })
+		noError(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
 	}
 }
 
@@ -334,7 +336,7 @@ func claimRanges(t *testing.T, cluster string, arguments ...string) {
 func startRealOf(t *testing.T, tree, name, subnet, pods string, up ...string) *realCluster {
 	t.Helper()
 	needContainers(t)
-	claimRanges(t, name, append([]string{subnet, pods}, up...)...)
+	claimRanges(t, append([]string{subnet, pods}, up...)...)
 	e2e.DependOn(t, e2e.Root+"/examples", "testdata/workloads")
 	tmp := t.TempDir()
 	c := &realCluster{t: t, name: name, bin: berthOf(t, tree), dir: filepath.Join(tmp, "dev"), tree: tree}
