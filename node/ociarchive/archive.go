@@ -105,6 +105,7 @@ func Write(w io.Writer, name, binary string, c Config) error {
 func layer(target string, program []byte, c Config) ([]byte, digest.Digest, error) {
 	var out bytes.Buffer
 	zip := gzip.NewWriter(&out)
+	zip.ModTime = time.Unix(0, 0) // The header then has no time.
 	sum := sha256.New()
 	a := archive{tar: tar.NewWriter(io.MultiWriter(zip, sum))}
 	content := map[string][]byte{}

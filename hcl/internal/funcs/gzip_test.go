@@ -17,9 +17,9 @@ func TestCompressedValuesAreStable(t *testing.T) {
 		fmt.Fprintf(&long, "server %d weight=%d\n", i*i, i%7)
 	}
 	for text, want := range map[string]string{
-		"":            "b04bef4738e1f54a",
-		"web":         "e54724d612a2f2c0",
-		long.String(): "d30c0ea1fa1b33ff",
+		"":            "8dc73ccdd1e4888c",
+		"web":         "3ed048145baf4284",
+		long.String(): "7bd9a720a842b1e7",
 	} {
 		value, err := base64GzipFunc.Call([]cty.Value{cty.StringVal(text)})
 		if err != nil {

@@ -99,6 +99,7 @@ var urlDecodeFunc = texts([]string{"str"}, cty.String, func(a []string) (cty.Val
 var base64GzipFunc = texts([]string{"str"}, cty.String, func(a []string) (cty.Value, error) {
 	var b bytes.Buffer
 	w := gzip.NewWriter(&b)
+	w.ModTime = time.Unix(0, 0) // The header then has no time. The library would write a nonsensical one.
 	if _, err := io.WriteString(w, a[0]); err != nil {
 		return cty.UnknownVal(cty.String), err
 	}
