@@ -73,10 +73,15 @@ stateful_set "members" {
 
       mount "files" { path = "/files" }
       mount "data" { path = "/data" }
+      mount "unused" { path = "/var/lib/postgresql/data" } # the image's VOLUME
     }
 
     volume "files" { config_map = config_map.files.name }
     volume "data" { size = var.size }
+
+    volume "unused" {
+      empty_dir {}
+    }
   }
 }
 

@@ -22,7 +22,7 @@ elif [ "$index" != "$primary" ] || [ "$(cat /files/created)" = true ] || [ "$BER
   until copy; do sleep 1; done
 else
   rm -rf /data/new
-  echo "$PGPASSWORD" >/tmp/password
+  printf '%s\n' "$PGPASSWORD" >/tmp/password
   initdb -D /data/new -U postgres -A scram-sha-256 --pwfile /tmp/password -E UTF8 --locale C
   mv /data/new $db
 fi
@@ -30,7 +30,8 @@ fi
 if [ ! -e $db/standby.signal ] && [ "$index" != "$primary" ]; then
   echo "former primary" >$db/standby.signal
 elif [ ! -e $db/standby.signal ]; then # the password may have changed
-  echo "ALTER ROLE postgres PASSWORD '$(echo "$PGPASSWORD" | sed "s/'/''/g")'" | postgres --single -D $db -c synchronous_commit=local postgres >/dev/null
+  quoted=$(printf %s "$PGPASSWORD" | sed "s/'/''/g")
+  printf "ALTER ROLE postgres PASSWORD '%s'\n" "$quoted" | postgres --single -D $db -c synchronous_commit=local postgres >/dev/null
 fi
 
 # A former primary neither writes nor follows, until the operator promotes it or has its data replaced.

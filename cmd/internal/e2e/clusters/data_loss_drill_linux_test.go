@@ -99,6 +99,9 @@ type lossDrill struct {
 
 var drillNodes = []string{"n1", "n2", "n3"}
 
+// lossPasswords has the password of each example. The echo of the official image's shell would change a backslash.
+var lossPasswords = map[string]string{"database": "twelve knots", "operator": `twelve\tknot's`}
+
 func startLossDrill(t *testing.T, example string, number int) *lossDrill {
 	subnet := fmt.Sprintf("10.233.%d.", 200+number)
 	d := &lossDrill{example: example, config: filepath.Join(t.TempDir(), example), stores: t.TempDir(), master: subnet + "11"}
@@ -116,7 +119,7 @@ func startLossDrill(t *testing.T, example string, number int) *lossDrill {
 	d.must(0, "-C", d.stores, "apply", "--auto-approve", "--var", "stores="+d.stores)
 	d.importImages()
 	d.apply()
-	d.client = startRowWriter(d.realCluster)
+	d.client = startRowWriter(d)
 	d.awaitReplication()
 	return d
 }
@@ -129,7 +132,7 @@ func (d *lossDrill) ok(err error) {
 }
 
 func (d *lossDrill) importImages() {
-	d.debian("shop/postgres:1", "-user", "999:999", "-signal", "SIGINT", "postgresql")
+	d.must(0, "image", "import", officialPostgres17.archive(d.t, "shop/postgres:1"))
 	if d.example == "operator" {
 		archive := filepath.Join(d.t.TempDir(), "operator.tar")
 		d.must(0, "image", "pack", d.build("", "./examples/operator"), "--tag", "examples/operator:1", "--out", archive)
@@ -138,11 +141,14 @@ func (d *lossDrill) importImages() {
 }
 
 func (d *lossDrill) apply() {
-	args := []string{"-C", d.config, "apply", "--auto-approve", "--var", "image=shop/postgres:1"}
+	args := []string{"-C", d.config, "apply", "--auto-approve", "--var", "image=shop/postgres:1", "--var", "password=" + lossPasswords[d.example]}
 	if d.example == "database" {
 		args = append(args, "--var", "size=512Mi")
 	}
-	d.must(0, args...)
+	out := d.must(0, args...)
+	if d.example == "operator" && strings.Contains(out.stdout+out.stderr, "declares VOLUME") {
+		d.t.Errorf("the example leaves a VOLUME of its image without a mount:\n%s%s", out.stdout, out.stderr)
+	}
 }
 
 // do carries out one of drillSteps.

@@ -23,7 +23,7 @@ var rowText = regexp.MustCompile(`drill-row-\d{7}`)
 
 // rowWriter adds rows to any member that accepts them, and records those that are confirmed.
 type rowWriter struct {
-	c    *realCluster
+	c    *lossDrill
 	stop func()
 	sent int
 
@@ -32,7 +32,7 @@ type rowWriter struct {
 	last object.Pod // that has confirmed a row
 }
 
-func startRowWriter(c *realCluster) *rowWriter {
+func startRowWriter(c *lossDrill) *rowWriter {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var done sync.WaitGroup
 	w := &rowWriter{c: c, stop: func() { cancel(); done.Wait() }}
@@ -89,11 +89,11 @@ func (c *realCluster) members() []object.Pod {
 }
 
 // connectTo connects to PostgreSQL in a pod, from the pod's node.
-func (c *realCluster) connectTo(ctx context.Context, p object.Pod) (*pgx.Conn, error) {
+func (d *lossDrill) connectTo(ctx context.Context, p object.Pod) (*pgx.Conn, error) {
 	if p.Status.Address == "" || !p.Status.Ready || p.Spec.Stop {
 		return nil, fmt.Errorf("%s is not ready: %s %s", p.Name, p.Status.Reason, p.Status.Message)
 	}
-	return (&witnesses{c: c}).connect(ctx, p.Spec.Node, p.Status.Address)
+	return (&witnesses{c: d.realCluster, password: lossPasswords[d.example]}).connect(ctx, p.Spec.Node, p.Status.Address)
 }
 
 // rowsOf returns the sorted rows of a member.

@@ -3,6 +3,7 @@
 package clusters
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -132,10 +133,11 @@ func (c *realCluster) processes(pod string) []int {
 // witnesses write to a database from every node, through its service, as the pods there would, and
 // ask each member that runs beside them whether it is a primary.
 type witnesses struct {
-	c       *realCluster
-	service string // address of the database
-	stop    context.CancelFunc
-	done    sync.WaitGroup
+	c        *realCluster
+	service  string // address of the database
+	password string // if it is not the default of the examples
+	stop     context.CancelFunc
+	done     sync.WaitGroup
 
 	mu      sync.Mutex
 	members map[string]string // addresses by node, as last known
@@ -239,6 +241,7 @@ func (w *witnesses) connect(ctx context.Context, node, address string) (*pgx.Con
 	if err != nil {
 		return nil, err
 	}
+	config.Password = cmp.Or(w.password, config.Password)
 	config.DialFunc = func(ctx context.Context, network, address string) (conn net.Conn, err error) {
 		done := make(chan struct{})
 		go func() {

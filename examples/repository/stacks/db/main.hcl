@@ -31,7 +31,7 @@ stateful_set "db" {
       user    = "999:999"
       command = ["/bin/sh", "-c", file("${path.module}/start.sh")]
       env = {
-        PGDATA            = "/data/db"
+        PGDATA            = "/var/lib/postgresql/data/db"
         POSTGRES_USER     = "shop"
         POSTGRES_PASSWORD = secret.db.data.password
       }
@@ -47,7 +47,7 @@ stateful_set "db" {
         exec { command = ["pg_isready", "-h", "127.0.0.1"] }
       }
 
-      mount "data" { path = "/data" }
+      mount "data" { path = "/var/lib/postgresql/data" }
     }
 
     volume "data" { size = "1Gi" }
