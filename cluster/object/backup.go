@@ -40,7 +40,7 @@ type BackupS3 struct {
 	Endpoint string `json:"endpoint" hcl:"endpoint,required" host:"*" doc:"URL of the S3 service, such as \"https://s3.example\". The masters and the nodes connect to it."`
 	Bucket   string `json:"bucket" hcl:"bucket,required" doc:"Name of the bucket."`
 	Prefix   string `json:"prefix,omitempty" hcl:"prefix" doc:"Path within the bucket, such as \"production\"."`
-	Region   string `json:"region,omitempty" hcl:"region" doc:"Region of the bucket, if the service requires one."`
+	Region   string `json:"region,omitempty" hcl:"region" doc:"Region of the bucket. Default: the region that the endpoint or the bucket names."`
 	CA       string `json:"ca,omitempty" hcl:"ca" doc:"PEM certificate of the CA that issued the service's certificate. Default: the CAs that the machine trusts."`
 }
 

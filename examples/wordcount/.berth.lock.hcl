@@ -3,5 +3,5 @@
 
 module "berth:postgresql" {
   version = "2"
-  hash    = "h1:5+Zj6nUQks4WKcABeLcMtdEY2IEW6VVP8CcdnIr7O5w="
+  hash    = "h1:TMJQpeAYJn9XZhz85xjwrXJ9baYFnryx2scU0/reZ+w="
 }

@@ -23,7 +23,7 @@ type ClusterRecoverCmd struct {
 	Backup         string `placeholder:"ID" help:"Backup of the store to use. Default: the newest."`
 	PassphraseFile string `type:"existingfile" placeholder:"FILE" help:"File that contains the passphrase of the store. Default: BERTH_BACKUP_PASSPHRASE, or a prompt."`
 	S3KeysFile     string `name:"s3-keys-file" type:"existingfile" placeholder:"FILE" group:"s3" help:"File with the lines AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=…. Default: these environment variables, or a prompt."`
-	S3Region       string `name:"s3-region" placeholder:"REGION" group:"s3" help:"Region of the bucket, if the service requires one."`
+	S3Region       string `name:"s3-region" placeholder:"REGION" group:"s3" help:"Region of the bucket. Default: the region that the endpoint or the bucket names."`
 	S3CA           string `name:"s3-ca" type:"existingfile" placeholder:"FILE" group:"s3" help:"PEM certificate of the CA that issued the certificate of the S3 service."`
 	Snapshot       string `xor:"source" type:"existingfile" placeholder:"FILE" group:"snapshots" help:"Recover from a snapshot file."`
 	Keys           string `type:"existingdir" placeholder:"DIR" group:"snapshots" help:"Directory that holds a master's keys and pki directories, for --snapshot. Default: the data directory of this machine's master."`

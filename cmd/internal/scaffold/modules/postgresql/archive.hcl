@@ -14,17 +14,53 @@ locals {
 
   archive_env = local.archive == null ? {} : merge({
     ARCHIVES                        = tostring(local.archives)
+    ARCHIVE_ENDPOINT                = trimsuffix(local.archive.endpoint, "/")
+    ARCHIVE_REGION                  = local.archive.region
     ARCHIVE_ROOT                    = local.archive_root
     PGBACKREST_CONFIG               = "/module/pgbackrest.conf"
+    PGBACKREST_CONFIG_PATH          = "/tmp/archive" # for the settings that archive/region.py writes
     PGBACKREST_PG1_PATH             = local.env.PGDATA
     PGBACKREST_PG1_SOCKET_PATH      = local.env.PGHOST
     PGBACKREST_PG1_USER             = "postgres"
     PGBACKREST_REPO1_PATH           = "${local.archive_root}/${berth.namespace}/${var.name}-${local.volume}"
     PGBACKREST_REPO1_RETENTION_FULL = tostring(local.archive.keep_days)
     PGBACKREST_REPO1_S3_BUCKET      = local.archive.bucket
-    PGBACKREST_REPO1_S3_ENDPOINT    = trimsuffix(local.archive.endpoint, "/")
-    PGBACKREST_REPO1_S3_REGION      = coalesce(local.archive.region, "us-east-1")
   }, local.archive.ca == "" ? {} : { PGBACKREST_REPO1_STORAGE_CA_FILE = "/module/archive-ca.pem" })
+}
+
+# An apply runs this job before it restarts the database with a new archive or image, and is reverted if the job fails.
+job "access" {
+  enabled = local.archives
+  name    = "${var.name}-bucket-test"
+  timeout = "2m"
+  retries = 2
+  history = 1
+
+  pod {
+    grace = "1s"
+
+    container "access" {
+      image   = local.image
+      user    = "postgres"
+      command = ["sh", "/module/access.sh"]
+      env     = local.archive_env
+
+      env_from {
+        secret = local.archive.secret
+        prefix = "PGBACKREST_REPO1_"
+      }
+
+      mount "files" { path = "/module" }
+
+      resources {
+        cpu    = "1m"
+        memory = "1Mi"
+        limits { memory = "256Mi" }
+      }
+    }
+
+    volume "files" { config_map = config_map.archive.name }
+  }
 }
 
 # This job fails, and so raises a problem, unless the bucket has recent WAL and a backup to which it applies.

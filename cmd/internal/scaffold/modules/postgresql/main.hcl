@@ -88,7 +88,7 @@ stateful_set "server" {
   replicas   = var.members
   replicated = local.replicated
   start      = "together"
-  depends_on = [network_policy.clients, job.trial]
+  depends_on = [network_policy.clients, job.trial, job.access]
 
   dynamic "update" {
     for_each = local.upgrades

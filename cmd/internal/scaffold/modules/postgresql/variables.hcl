@@ -103,7 +103,7 @@ variable "image" {
 }
 
 variable "archive" {
-  description = "S3 bucket for continuous archiving. secret names a secret with the keys CIPHER_PASS, S3_KEY and S3_KEY_SECRET."
+  description = "S3 bucket for continuous archiving. secret names a secret with the keys CIPHER_PASS, S3_KEY and S3_KEY_SECRET. Without region, the module asks the bucket for it."
   default     = null
 
   type = object({

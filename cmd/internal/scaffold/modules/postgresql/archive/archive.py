@@ -5,9 +5,12 @@ history, and a failover does not. A stanza is named START-LINEAGE, and holds the
 """
 
 import datetime
+import html
 import json
 import re
 import subprocess
+
+import region
 
 DAY = 24 * 60 * 60
 REPLAY_ID = "replay-id"  # a file in the data directory, which distinguishes the data from its source
@@ -20,10 +23,17 @@ class Failure(Exception):
 def run(*command):
     result = subprocess.run(command, capture_output=True, text=True)
     if result.returncode != 0:
-        output = result.stderr + result.stdout
-        cause = output[max(0, output.find("ERROR")):]
-        raise Failure(f"{command[0]} has failed: {' '.join(cause.split())[:250]}")
+        raise Failure(f"{command[0]} has failed: {cause_in(result.stderr + result.stdout)}")
     return result.stdout.strip()
+
+
+def cause_in(output):
+    """Returns the error in a program's output. pgBackRest prints the message of an S3 service after all headers."""
+    if refusal := re.search(r"<Code>(\w+)</Code>\s*<Message>([^<]+)</Message>", output):
+        cause = f"{html.unescape(refusal[2])} ({refusal[1]})."
+    else:
+        cause = output[max(0, output.find("ERROR")):]
+    return " ".join(cause.split())[:250]
 
 
 def query(sql):
@@ -38,6 +48,7 @@ def entries(path):
 
 def stanzas():
     """Returns the names of all stanzas, the oldest first."""
+    region.configure()  # the archiver, the check and the replay all begin here
     return sorted(name for name in entries("backup") if re.fullmatch(r"\d{10}-\w+", name))
 
 
@@ -49,7 +60,7 @@ def describe(stanza):
     info = json.loads(run("pgbackrest", "info", "--output=json", f"--stanza={stanza}"))[0]
     for repository in info["repo"]:
         if repository["status"]["code"] == 99:
-            raise Failure(f"The archive is unreadable: {repository['status']['message'][:250]}")
+            raise Failure(f"The archive is unreadable: {cause_in(repository['status']['message'])}")
     return info
 
 

@@ -1,0 +1,40 @@
+"""Fails unless pgBackRest can write to the bucket. It creates a stanza for an empty database, and deletes it again."""
+
+import contextlib
+import os
+import sys
+import uuid
+
+import archive
+import region
+from archive import Failure
+
+
+def write_stanza():
+    name = f"access-{uuid.uuid4().hex}"  # archive.stanzas ignores this name
+    stanza = f"--stanza={name}"
+    archive.describe(name)  # other commands begin with a HEAD request, whose refusal gives no reason
+
+    os.environ["PGBACKREST_PG1_PATH"] = "/tmp/empty"
+    archive.run("initdb", "--no-sync", "/tmp/empty")
+    archive.run("pgbackrest", "stanza-create", "--no-online", stanza)
+    print("The bucket accepts the archive.")
+
+    with contextlib.suppress(Failure):  # keys that cannot delete still protect the data
+        archive.run("pgbackrest", "stop", stanza)
+        archive.run("pgbackrest", "stanza-delete", stanza)
+
+
+def main():
+    response = region.configure()
+    try:
+        write_stanza()
+    except Failure as failure:
+        cause = str(failure)
+        if "<Error>" in response:  # wrong keys, for example, would otherwise look like a wrong region
+            cause = f"The service refuses to name the region: {archive.cause_in(response)}\nWith {region.DEFAULT} instead: {failure}"
+        sys.exit(f"The test of the bucket has failed. {cause}\nCheck the archive's endpoint, bucket, keys and region.")
+
+
+if __name__ == "__main__":
+    main()
