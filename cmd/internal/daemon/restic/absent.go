@@ -45,6 +45,11 @@ func (r Repository) confirmAbsent(ctx context.Context) error {
 	if minio.ToErrorResponse(err).StatusCode == http.StatusUnauthorized {
 		return r.fail(Denied, "401 Unauthorized: "+err.Error())
 	}
+	if answer := minio.ToErrorResponse(err); answer.Code == minio.AuthorizationHeaderMalformed && answer.Region != "" {
+		failure := r.fail(Denied, err.Error())
+		failure.Hint = "Correct the region, or leave it out, so that Berth takes it from the endpoint or the bucket."
+		return failure
+	}
 	if meansAbsent(minio.ToErrorResponse(err).Code) {
 		return nil
 	}

@@ -7,9 +7,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"net/url"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -19,6 +16,7 @@ import (
 	"time"
 
 	"github.com/berthdev/berth/cmd/internal/cli"
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 )
 
 var (
@@ -29,6 +27,8 @@ var (
 // archiveDrill is a database that archives to an S3 server.
 type archiveDrill struct {
 	*patroniDrill
+	store       *restictest.S3
+	bucket      string // the module's input archive
 	unreachable atomic.Bool
 	releases    int
 }
@@ -39,11 +39,13 @@ type archiveDrill struct {
 func TestArchiveDrill(t *testing.T) {
 	d := &archiveDrill{patroniDrill: startPatroniDrill(t, 3)}
 	d.callModule("postgresql", "berth:postgresql")
-	d.set("archive", "merge({ queue_mib = 128 }, "+d.startBucket()+")")
+	d.bucket = "merge({ queue_mib = 128 }, " + d.startBucket() + ")"
+	d.set("archive", d.bucket)
 	d.startWriters("postgresql")
 	d.awaitArchive()
 	d.backUp()
 	d.runCases(func() { d.checkRows(patroniPrimary) }, []drillCase{
+		{"access", d.checkBucketAccess},
 		{"before-revision", d.restoreBeforeRevision},
 		{"again", d.restoreBeforeRevision},
 		{"undo", d.undoReplay},
@@ -54,22 +56,18 @@ func TestArchiveDrill(t *testing.T) {
 	})
 }
 
-const archiveSecret = `secret "archive" { data = { CIPHER_PASS = "passphrase of the archive", S3_KEY = "berth", S3_KEY_SECRET = "key-of-the-store" } }`
+const archiveSecret = `secret "archive" { data = { CIPHER_PASS = "passphrase of the archive", S3_KEY = %q, S3_KEY_SECRET = %q } }`
 
-// startBucket runs rclone behind a proxy that can stop answering, and returns the input archive.
+// startBucket runs the S3 server behind a proxy that can stop answering, and returns the input archive.
 func (d *archiveDrill) startBucket() string {
-	dir, host := d.t.TempDir(), d.subnet+"1"
-	noError(d.t, os.Mkdir(filepath.Join(dir, "wal"), 0o700))
-	server := exec.CommandContext(d.t.Context(), serverProgram(d.t, "rclone"), "serve", "s3", dir, "--addr", host+":9000", "--config", "", "--etag-hash", "", "--auth-key", "berth,key-of-the-store")
-	noError(d.t, server.Start())
-	d.t.Cleanup(func() { _ = server.Wait() }) // the end of the test kills it
-
+	d.store = restictest.StartS3(d.t, "127.0.0.1:0")
+	host := d.subnet + "1"
 	pair := selfSigned(d.t, host, time.Hour)
 	certificate, err := tls.X509KeyPair([]byte(pair.Chain), []byte(pair.Key))
 	noError(d.t, err)
 	listener, err := tls.Listen("tcp", net.JoinHostPort(host, "0"), &tls.Config{Certificates: []tls.Certificate{certificate}})
 	noError(d.t, err)
-	store := proxyTo(&url.URL{Scheme: "http", Host: host + ":9000"}, &http.Transport{})
+	store := proxyToStore(d.t, d.store, nil)
 	proxy := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if d.unreachable.Load() {
 			<-r.Context().Done()
@@ -79,14 +77,36 @@ func (d *archiveDrill) startBucket() string {
 	})}
 	go func() { _ = proxy.Serve(listener) }() // it returns an error when it is closed
 	d.t.Cleanup(func() { _ = proxy.Close() })
-	writeFile(d.t, filepath.Join(d.config, "archive.hcl"), archiveSecret)
-	return fmt.Sprintf(`{ endpoint = "https://%s", bucket = "wal", secret = secret.archive.name, ca = %q }`, listener.Addr(), pair.Chain)
+	writeFile(d.t, filepath.Join(d.config, "archive.hcl"), fmt.Sprintf(archiveSecret, d.store.AccessKeyID, d.store.SecretAccessKey))
+	return fmt.Sprintf(`{ endpoint = "https://%s", bucket = %q, secret = secret.archive.name, ca = %q }`, listener.Addr(), d.store.Bucket, pair.Chain)
 }
 
 // awaitArchive waits until pgBackRest has a backup of the present data.
 func (d *archiveDrill) awaitArchive() {
 	d.t.Helper()
 	d.awaitExec("full backup", patroniPrimary, "--", "sh", "-c", `sleep 1; pgbackrest info --stanza="$(cat /tmp/stanza)"`)
+}
+
+// checkBucketAccess expects that an apply fails for an archive that cannot work, before it restarts the database. Other
+// releases do not need the bucket.
+func (d *archiveDrill) checkBucketAccess() {
+	if left, _ := filepath.Glob(filepath.Join(d.store.Dir, d.store.Bucket, "postgresql/*/*/*/access-*/*")); len(left) > 0 {
+		d.t.Errorf("the test of the bucket has left %v", left)
+	}
+	started := d.sql("pg-0", "SELECT pg_postmaster_start_time()")
+	d.set("archive", "merge("+d.bucket+`, { region = "us-east-1" })`)
+	refusal := d.apply(cli.ExitFailed)
+	d.contains(refusal, "the region 'us-east-1' is wrong; expecting '"+restictest.Region+"'")
+	d.contains(refusal, "was reverted")
+	d.set("archive", "merge("+d.bucket+`, { bucket = "absent" })`)
+	d.contains(d.apply(cli.ExitFailed), "NoSuchBucket")
+	d.contains(d.sql("pg-0", "SELECT pg_postmaster_start_time()"), started)
+
+	d.unreachable.Store(true)
+	defer d.unreachable.Store(false)
+	d.set("archive", d.bucket, "parameters", `{ work_mem = "8MB" }`)
+	d.apply(0)
+	d.contains(d.sql("pg-0", "SHOW work_mem"), "8MB")
 }
 
 const deletingJob = `

@@ -8,9 +8,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 	"github.com/berthdev/berth/cmd/internal/e2e"
 	"github.com/berthdev/berth/cmd/internal/e2e/lab"
 )
@@ -18,22 +20,24 @@ import (
 const (
 	checklistFiles = "testdata/checklist"
 	checklistURL   = "https://site.test"
-	checklistKey   = "key-of-the-store"
+	checklistKey   = restictest.SecretAccessKey
 )
 
 // checklistSite is a lab that is set up as the production checklist demands.
 type checklistSite struct {
 	*drillSite
 	admin *lab.Machine
-	// office is outside the cluster. It runs the S3 store, the ACME CA and Prometheus, and its root is logged in as a
+	// office is outside the cluster. It runs the ACME CA and Prometheus, and its root is logged in as a
 	// developer with a grant for the site's namespace.
 	office *lab.Machine
 	trust  *tls.Config // of the client
 	pager  *pager
+	// denied makes the S3 store refuse all requests.
+	denied atomic.Bool
 }
 
 func startChecklistSite(t *testing.T) *checklistSite {
-	rclone, prometheus := serverProgram(t, "rclone"), serverProgram(t, "prometheus")
+	store, prometheus := restictest.StartS3(t, "127.0.0.1:0"), serverProgram(t, "prometheus")
 	installing <- struct{}{}
 	defer func() { <-installing }()
 	e2e.DependOn(t, checklistFiles)
@@ -47,7 +51,7 @@ func startChecklistSite(t *testing.T) *checklistSite {
 	s.nameMachines()
 	s.pager = startPager(t, s.Lab)
 	s.startCA()
-	s.startStore(rclone)
+	s.Serve(9000, nil, proxyToStore(t, store, &s.denied))
 	s.installCluster()
 	t.Cleanup(s.report)
 	s.applyPlatform()
@@ -76,7 +80,7 @@ func (s *checklistSite) program(pkg string) string {
 
 func (s *checklistSite) nameMachines() {
 	all := append([]*lab.Machine{s.Balancer, s.office}, s.Machines...)
-	hosts := s.Balancer.Address() + " site.test"
+	hosts := s.Balancer.Address() + " site.test\n" + lab.InternetAddress + " store.test"
 	for _, m := range all {
 		hosts += fmt.Sprintf("\n%s %s.test", m.Address(), m.Name)
 	}
@@ -99,12 +103,6 @@ func (s *checklistSite) startCA() {
 	s.office.Run("systemd-run --same-dir --setenv PEBBLE_VA_NOSLEEP=1 ./pebble -config pebble.json")
 	s.office.Await("curl -fsS --insecure -o root.pem https://localhost:15000/roots/0")
 	s.trust.RootCAs.AppendCertsFromPEM([]byte(s.office.Run("cat root.pem")))
-}
-
-func (s *checklistSite) startStore(rclone string) {
-	s.office.Upload(rclone, "rclone")
-	s.office.Run("mkdir -p /var/store/backups")
-	s.office.Run("systemd-run --unit store ./rclone serve s3 /var/store --addr :9000 --config '' --etag-hash '' --auth-key berth," + checklistKey)
 }
 
 func (s *checklistSite) installCluster() {

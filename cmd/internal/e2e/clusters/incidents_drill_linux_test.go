@@ -102,7 +102,7 @@ func (s *checklistSite) crashAndFailBackup() {
 
 	s.pager.refuse(2)
 	s.get("/crash")
-	s.office.Run("mount --bind -o ro /var/store /var/store")
+	s.denied.Store(true)
 	s.admin.Run("! berth backup run -n ops all")
 	problems := []string{"A process of deployment.web", "deployment.web in shop is in a crash loop", "The last run of backup.all"}
 	for _, title := range problems {
@@ -110,7 +110,7 @@ func (s *checklistSite) crashAndFailBackup() {
 	}
 	s.leader().Run("systemctl restart berth-master")
 
-	s.office.Run("umount /var/store; systemctl restart store")
+	s.denied.Store(false)
 	s.office.Run("berth rollback 1 --stack site --auto-approve")
 	s.admin.Run("berth backup run -n ops all")
 	for _, title := range problems {

@@ -2,8 +2,6 @@ package clusters
 
 import (
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
 	"sync/atomic"
 
@@ -60,16 +58,7 @@ func (s *sshSite) replaceDatabaseServer() {
 // addBackup declares a backup to an S3 store outside the cluster, which refuses all requests while denied is set.
 func (s *sshSite) addBackup(denied *atomic.Bool) *restictest.S3 {
 	store := restictest.StartS3(s.t, "127.0.0.1:0")
-	endpoint, err := url.Parse(store.Endpoint)
-	noError(s.t, err)
-	proxy := proxyTo(endpoint, &http.Transport{})
-	s.Serve(9000, nil, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if denied != nil && denied.Load() {
-			w.WriteHeader(http.StatusForbidden)
-			return
-		}
-		proxy.ServeHTTP(w, r)
-	}))
+	s.Serve(9000, nil, proxyToStore(s.t, store, denied))
 	s.workstation.WriteFile("shop/backup.hcl", fmt.Sprintf(shopBackup, shopPassphrase, store.AccessKeyID, store.SecretAccessKey, lab.InternetAddress, store.Bucket))
 	return store
 }

@@ -52,7 +52,9 @@ func (r *tutorialReader) followServerTutorial() {
 
 	r.items = append(r.items, r.addItem())
 	r.followThrough("berth backup run")
-	r.Balancer.Run("find /var/store/backups -path '*/snapshots/*' | grep .")
+	if saved, _ := filepath.Glob(filepath.Join(r.store.Dir, r.store.Bucket, "*/snapshots/*")); len(saved) == 0 {
+		r.t.Fatal("the bucket has no backup")
+	}
 	unsaved := r.addItem()
 	r.followThrough("berth notification test")
 	r.pager.await(time.Time{}, "this is a test message")

@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/static"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
+	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
 	"github.com/berthdev/berth/cmd/internal/e2e"
 	"github.com/berthdev/berth/cmd/internal/e2e/lab"
 	"github.com/berthdev/berth/node/runtime/registrytest"
@@ -26,8 +27,8 @@ import (
 var tutorialSecrets = map[string]string{
 	"api_key":                  "key-of-the-application",
 	"backup_passphrase":        drillPassphrase,
-	"backup_access_key_id":     "berth",
-	"backup_secret_access_key": "key-of-the-store",
+	"backup_access_key_id":     restictest.AccessKeyID,
+	"backup_secret_access_key": restictest.SecretAccessKey,
 	"notification_url":         "https://chat.example/hook",
 }
 
@@ -36,6 +37,7 @@ var tutorialSecrets = map[string]string{
 type tutorialSite struct {
 	*sshSite
 	hub      *registrytest.Registry
+	store    *restictest.S3
 	pager    *pager
 	ca       *pebble
 	entrance string // where the site's domain leads
@@ -83,12 +85,14 @@ type standIn struct {
 func startBlankSite(t *testing.T, servers lab.Options, further ...standIn) *tutorialSite {
 	s := &tutorialSite{sshSite: &sshSite{t: t}, hub: registrytest.Start(t), pager: &pager{t: t}}
 	s.ca = s.startCA()
+	s.store = restictest.StartS3(t, "127.0.0.1:0")
 	s.Lab = lab.New(t, servers)
+	s.Balancer.Run("systemctl stop haproxy") // the domain leads straight to a server
 	s.workstation = s.AddWorkstation()
 	s.workstation.Upload(berthOf(t, e2e.Root), lab.Program)
 
 	hub := proxyTo(&url.URL{Scheme: "http", Host: s.hub.Host}, &http.Transport{})
-	services := map[string]http.Handler{"index.docker.io": hub, "registry-1.docker.io": hub, "s3.example": s.startStore(), "chat.example": s.pager}
+	services := map[string]http.Handler{"index.docker.io": hub, "registry-1.docker.io": hub, "s3.example": proxyToStore(t, s.store, nil), "chat.example": s.pager}
 	for _, other := range further {
 		services[other.host] = other.handler
 	}
@@ -104,15 +108,6 @@ func startBlankSite(t *testing.T, servers lab.Options, further ...standIn) *tuto
 	}
 	s.pointDomainTo(s.Machines[0].Address())
 	return s
-}
-
-// startStore runs the S3 store on the lab's balancer, for which the tutorials have no other use.
-func (s *tutorialSite) startStore() http.Handler {
-	keys := tutorialSecrets["backup_access_key_id"] + "," + tutorialSecrets["backup_secret_access_key"]
-	s.Balancer.Upload(serverProgram(s.t, "rclone"), "rclone")
-	s.Balancer.Run("systemctl stop haproxy; mkdir -p /var/store/backups")
-	s.Balancer.Run("systemd-run ./rclone serve s3 /var/store --addr :9000 --config '' --etag-hash '' --auth-key " + keys)
-	return proxyTo(&url.URL{Scheme: "http", Host: s.Balancer.Address() + ":9000"}, s.Client.HTTP.Transport)
 }
 
 // publishImage pushes an archive of Debian packages to the stand-in for Docker Hub.

@@ -4,6 +4,9 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"net"
+	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,7 +18,13 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 )
 
-// S3 is a running rclone serve s3 with one empty bucket.
+// These are the keys of every server.
+const (
+	AccessKeyID     = "test-access-key"
+	SecretAccessKey = "test-secret-key"
+)
+
+// S3 is a running server with one empty bucket in Region. It is rclone serve s3 behind a proxy that checks the region.
 type S3 struct {
 	Endpoint        string // http://HOST:PORT
 	Bucket          string
@@ -69,8 +78,8 @@ func LaunchS3(address, dir, home string) (*S3, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &S3{Bucket: "backups", AccessKeyID: "test-access-key", SecretAccessKey: "test-secret-key", Dir: dir}
-	cmd := exec.Command(program, "serve", "s3", "--addr", address, "--config", "", "--cache-dir", home, "--dir-cache-time", "1s", "--etag-hash", "", dir)
+	s := &S3{Bucket: "backups", AccessKeyID: AccessKeyID, SecretAccessKey: SecretAccessKey, Dir: dir}
+	cmd := exec.Command(program, "serve", "s3", "--addr", "127.0.0.1:0", "--config", "", "--cache-dir", home, "--dir-cache-time", "1s", "--etag-hash", "", dir)
 	cmd.Env = []string{`RCLONE_AUTH_KEY="` + s.AccessKeyID + "," + s.SecretAccessKey + `"`, "HOME=" + home}
 	if err := os.MkdirAll(filepath.Join(dir, s.Bucket), 0o700); err != nil {
 		return nil, err
@@ -86,16 +95,38 @@ func LaunchS3(address, dir, home string) (*S3, error) {
 	var log []string
 	for lines := bufio.NewScanner(stderr); lines.Scan(); log = append(log, lines.Text()) {
 		if m := listening.FindStringSubmatch(lines.Text()); m != nil {
-			s.Endpoint = m[1]
 			go func() {
 				for lines.Scan() { // the server would block on a full pipe
 				}
 			}()
-			return s, nil
+			return s, s.serve(address, m[1])
 		}
 	}
 	s.Stop()
 	return nil, fmt.Errorf("rclone serve s3 did not start:\n%s", strings.Join(log, "\n"))
+}
+
+// serve starts the proxy before a running rclone, or stops rclone if it cannot.
+func (s *S3) serve(address, backend string) error {
+	stopBackend := s.Stop
+	target, err := url.Parse(backend)
+	if err != nil {
+		stopBackend()
+		return err
+	}
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		stopBackend()
+		return err
+	}
+	proxy := &http.Server{Handler: checkRegion(target)}
+	go func() { _ = proxy.Serve(listener) }() // it returns an error when it is closed
+	s.Endpoint = "http://" + listener.Addr().String()
+	s.Stop = func() {
+		proxy.Close()
+		stopBackend()
+	}
+	return nil
 }
 
 // rclone returns a program that can serve S3, from PATH or from bin/tools/bin of the repository.

@@ -40,7 +40,7 @@ grant "prometheus" {
 }
 
 secret "backup" {
-  data = { passphrase = var.store_key, access_key_id = "berth", secret_access_key = var.store_key }
+  data = { passphrase = var.store_key, access_key_id = "test-access-key", secret_access_key = var.store_key }
 }
 
 backup "all" {
@@ -51,7 +51,7 @@ backup "all" {
   secret          = secret.backup.name
 
   s3 {
-    endpoint = "http://office.test:9000"
+    endpoint = "http://store.test:9000"
     bucket   = "backups"
   }
 }
