@@ -63,7 +63,7 @@ var (
 
 	officialPython = officialImage{
 		suite:    "trixie",
-		packages: []string{"python3", "python-is-python3"},
+		packages: []string{"python3", "python-is-python3", "ca-certificates"},
 		config:   v1.Config{Cmd: []string{"python3"}},
 	}
 

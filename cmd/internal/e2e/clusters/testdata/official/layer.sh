@@ -30,6 +30,7 @@ if [ ! -e etc/passwd ]; then
 	ln -s which.debianutils usr/bin/which
 	rm -rf var/run
 	ln -s /run var/run
+	[ ! -d usr/share/ca-certificates ] || cat usr/share/ca-certificates/*/*.crt >etc/ssl/certs/ca-certificates.crt
 fi
 
 if [ -n "$ACCOUNT" ]; then
