@@ -3,5 +3,5 @@
 
 module "berth:postgresql" {
   version = "2"
-  hash    = "h1:TMJQpeAYJn9XZhz85xjwrXJ9baYFnryx2scU0/reZ+w="
+  hash    = "h1:nCthn34gGz9p7yf+koqqapl42CWJ5LkPbxxwXkPZRe4="
 }

@@ -215,7 +215,11 @@ func TestMajorUpgradeDrill(t *testing.T) {
 	d.startWriters("postgresql")
 	upgrade := func(code int, options string) string {
 		d.set("major_version", "17", "image", `"`+patroniImage+`"`, "upgrade", fmt.Sprintf("{ from = 15, image = %q, %s }", former, options))
-		return d.apply(code)
+		out := d.apply(code)
+		if strings.Contains(out, "Image volume has no mount") {
+			d.t.Errorf("the upgrade has a false warning:\n%s", out)
+		}
+		return out
 	}
 	d.runCases(func() { d.checkRows(patroniPrimary) }, []drillCase{
 		{"trial", func() {

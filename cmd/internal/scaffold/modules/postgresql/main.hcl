@@ -218,8 +218,9 @@ stateful_set "server" {
           exec { command = ["postgres", "--version"] }
         }
 
+        # Nothing writes to the image's VOLUME, but a plan warns if it has no mount.
         dynamic "mount" {
-          for_each = merge(local.upgrade_mounts, { files = "/module" })
+          for_each = merge(local.upgrade_mounts, { files = "/module", unused = "/var/lib/postgresql" })
           labels   = [mount.key]
           content { path = mount.value }
         }
@@ -236,7 +237,7 @@ stateful_set "server" {
     }
 
     dynamic "volume" {
-      for_each = var.upgrade == null ? ["shm"] : ["shm", "upgrade"]
+      for_each = var.upgrade == null ? ["shm"] : ["shm", "upgrade", "unused"]
       labels   = [volume.value]
 
       content {
