@@ -12,7 +12,7 @@ import (
 func TestDjango(t *testing.T) {
 	shareMachineFirst(t)
 	s := startFrameworkSite(t)
-	s.publishPostgreSQLFrom(officialPostgres18.archive(t, "lab.test/postgres:18", "pgbackrest", "python3"), skipApt)
+	s.publishPostgreSQL()
 	s.publishImage(djangoBase, djangoArchive(t))
 	s.generateIn(djangoBase, "django")
 	s.run(0, "git init -q; git config user.name a; git config user.email a@shop.example; git add .; git commit -qm 'Start the shop'")

@@ -46,13 +46,13 @@ type tutorialSite struct {
 func startTutorialSite(t *testing.T) *tutorialSite {
 	shareMachine(t)
 	s := startBlankSite(t, lab.Options{})
-	s.publishPostgreSQLFrom(patroniArchive(t), skipApt)
-	s.publishImage("library/python:3.13-slim", debian13Archive(t, "lab.test/python:3", "python3-flask", "python3-gunicorn", "python3-psycopg"))
+	s.publishPostgreSQLFrom(officialPostgres18.archive(t, "lab.test/patroni:18", patroniPackages...), skipApt)
+	s.publishImage("library/python:3.13-slim", officialPython.archive(t, "lab.test/python:3", "python3-flask", "python3-gunicorn", "python3-psycopg"))
 	return s
 }
 
 func (s *tutorialSite) publishPostgreSQL() {
-	s.publishPostgreSQLFrom(debian13Archive(s.t, "lab.test/postgres:17", "postgresql-17", "sed", "pgbackrest", "python3"), skipApt)
+	s.publishPostgreSQLFrom(officialPostgres18.archive(s.t, "lab.test/postgres:18", "pgbackrest", "python3"), skipApt)
 }
 
 // skipApt is for an image that already has the module's packages. TestFirstYearDrill installs them with apt.
@@ -111,11 +111,11 @@ func startBlankSite(t *testing.T, servers lab.Options, further ...standIn) *tuto
 }
 
 // publishImage pushes an archive of Debian packages to the stand-in for Docker Hub.
-func (s *tutorialSite) publishImage(tag, archive string, changes ...func(*v1.Config)) {
-	s.hub.Push(s.t, tag, s.imageIn(archive, changes...))
+func (s *tutorialSite) publishImage(tag, archive string) {
+	s.hub.Push(s.t, tag, s.imageIn(archive))
 }
 
-func (s *tutorialSite) imageIn(archive string, changes ...func(*v1.Config)) v1.Image {
+func (s *tutorialSite) imageIn(archive string) v1.Image {
 	dir := s.t.TempDir()
 	noError(s.t, exec.CommandContext(s.t.Context(), "tar", "-xf", archive, "-C", dir).Run())
 	index, err := layout.ImageIndexFromPath(dir)
@@ -123,15 +123,6 @@ func (s *tutorialSite) imageIn(archive string, changes ...func(*v1.Config)) v1.I
 	contents, err := index.IndexManifest()
 	noError(s.t, err)
 	image, err := index.Image(contents.Manifests[0].Digest)
-	noError(s.t, err)
-	file, err := image.ConfigFile()
-	noError(s.t, err)
-	file.Config.Entrypoint = nil
-	for _, change := range changes {
-		change(&file.Config)
-	}
-	file.History = []v1.History{{}} // Buildah cannot add layers to an image without a history
-	image, err = mutate.ConfigFile(image, file)
 	noError(s.t, err)
 	return image
 }
