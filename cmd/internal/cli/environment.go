@@ -64,21 +64,61 @@ func (s *Session) EnvironmentNamed(name string) (*Environment, error) {
 	return e, nil
 }
 
-const fixSyntax = "Correct the file, because it determines what --environment selects."
+const fixSyntax = "Correct the file, because it determines what --environment selects. You can also name the target with --stack or --namespace instead."
 
-// SelectsGroup reports whether the name of an environment stands for a group of stacks, which --all has applied. In a
-// directory with a configuration, it does so only if that stack is a member. Otherwise, a command that is meant for one
-// project's staging would reach another project's stacks.
+// SelectsGroup reports whether the name of an environment stands for a group of stacks, which --all has applied. Within
+// a project, it does so only if that project's stack is a member. Otherwise, a command that is meant for one project's
+// staging would reach another project's stacks.
 func (s *Session) SelectsGroup(name string) (bool, error) {
-	if _, hasFiles := hcl.IsStack(s.Flags.Chdir); !hasFiles {
+	if _, hasFiles := hcl.IsStack(s.Flags.Chdir); hasFiles {
+		return s.isMember(s.Flags.Chdir, name)
+	}
+	project := enclosingStack(s.Flags.Chdir)
+	if project == "" {
 		return true, nil
 	}
-	if err := s.CheckSyntax(fixSyntax); err != nil {
+	member, err := s.isMember(project, name)
+	if err != nil || member {
+		return member, err
+	}
+	return false, &object.Error{
+		Code:    object.CodeInvalid,
+		Message: fmt.Sprintf("this directory is inside the configuration in %s, which is not a member of a group named %s", project, name),
+		Hint:    "Run the command in the directory of that configuration. " + groupHint,
+	}
+}
+
+const groupHint = "To address a group of other stacks, run the command outside of any configuration."
+
+// enclosingStack returns the nearest directory above dir whose configuration has a berth block, or "". It does not look
+// beyond the top of a git repository.
+func enclosingStack(dir string) string {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return ""
+	}
+	for {
+		_, err := os.Stat(filepath.Join(dir, ".git"))
+		isTop := err == nil || dir == filepath.Dir(dir)
+		if isTop {
+			return ""
+		}
+		dir = filepath.Dir(dir)
+		if is, hasFiles := hcl.IsStack(dir); is && hasFiles {
+			return dir
+		}
+	}
+}
+
+// isMember reports whether the stack of the configuration in a directory belongs to a group.
+func (s *Session) isMember(dir, name string) (bool, error) {
+	there := &Session{Flags: &Globals{Chdir: dir}}
+	if err := there.CheckSyntax(fixSyntax); err != nil {
 		return false, err
 	}
-	id := s.identifyEnvironment(name).Identity
+	id := there.identifyEnvironment(name).Identity
 	if id.StackErr != nil {
-		return false, s.Undetermined("stack", id.StackErr, "To address a group of stacks, run the command in a directory without a configuration.")
+		return false, there.Undetermined("stack", id.StackErr, groupHint)
 	}
 	cl, err := s.Connect()
 	if err != nil {
@@ -97,8 +137,7 @@ func (s *Session) SelectsGroup(name string) (bool, error) {
 func errNoCopies(s *Session, name, why string) error {
 	return &object.Error{Code: object.CodeNotFound, Message: fmt.Sprintf("the configuration in %s has no environment %s, because %s", s.Flags.Chdir, name, why),
 		Hint: "To print the edit that adds environments, run: berth init --environment " + name +
-			"\nWith --all, the flag deploys no copy, and only names the group of the selected stacks." +
-			"\nTo destroy or roll back a group that does not include this stack, run the command in a directory without a configuration."}
+			"\nWith --all, the flag deploys no copy, and only names the group of the selected stacks.\n" + groupHint}
 }
 
 func (s *Session) identifyEnvironment(name string) *Environment {

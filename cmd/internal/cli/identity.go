@@ -3,9 +3,11 @@ package cli
 import (
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cmd/internal/view/display"
 	"github.com/berthdev/berth/hcl"
 )
 
@@ -28,12 +30,10 @@ func (s *Session) CheckSyntax(hint string) error {
 	if _, parsed := hcl.IdentityOf(s.Flags.Chdir); parsed {
 		return nil
 	}
-	return &object.Error{
-		Code:        object.CodeInvalid,
-		Message:     "cannot read the configuration in " + s.Flags.Chdir,
-		Hint:        hint,
-		Diagnostics: hcl.Check(s.Flags.Chdir, hcl.Options{}),
-	}
+	e := &object.Error{Code: object.CodeInvalid, Message: "cannot read the configuration in " + s.Flags.Chdir, Hint: hint}
+	// An error with diagnostics is printed as these alone, so the hint becomes the last of them.
+	e.Diagnostics = slices.Concat(hcl.Check(s.Flags.Chdir, hcl.Options{}), display.ErrorDiagnostics(e))
+	return e
 }
 
 // Undetermined returns the error for an attribute of the berth block that has no value. how says

@@ -30,7 +30,7 @@ func FindEnvironment(s *cli.Session, name string) (*cli.Environment, error) {
 // CheckGroupName refuses to treat a configuration with copies as a group that has the name of another copy.
 func CheckGroupName(s *cli.Session, all AllFlag, name string) error {
 	root := &cli.Session{Flags: &cli.Globals{Chdir: all.Root(s)}}
-	if err := root.CheckSyntax("Correct the file, or run the command without --all in a directory that has no configuration."); err != nil {
+	if err := root.CheckSyntax("Correct the file, or run the command without --all outside of any configuration."); err != nil {
 		return err
 	}
 	id, _ := root.Identity()
