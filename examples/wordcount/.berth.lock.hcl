@@ -3,5 +3,5 @@
 
 module "berth:postgresql" {
   version = "2"
-  hash    = "h1:nCthn34gGz9p7yf+koqqapl42CWJ5LkPbxxwXkPZRe4="
+  hash    = "h1:XJnnJuB0EMfQFNwA29Y+vLMj8R7iS7hnFA7m83cvWOE="
 }

@@ -99,7 +99,9 @@ func (d *archiveDrill) checkBucketAccess() {
 	d.contains(refusal, "the region 'us-east-1' is wrong; expecting '"+restictest.Region+"'")
 	d.contains(refusal, "was reverted")
 	d.set("archive", "merge("+d.bucket+`, { bucket = "absent" })`)
-	d.contains(d.apply(cli.ExitFailed), "NoSuchBucket")
+	if refusal := d.apply(cli.ExitFailed); !strings.Contains(refusal, "NoSuchBucket") || strings.Contains(refusal, "is wrong; expecting") {
+		d.t.Errorf("want the missing bucket as the only cause:\n%s", refusal)
+	}
 	d.contains(d.sql("pg-0", "SELECT pg_postmaster_start_time()"), started)
 
 	d.unreachable.Store(true)

@@ -30,10 +30,11 @@ def main():
     try:
         write_stanza()
     except Failure as failure:
-        cause = str(failure)
-        if "<Error>" in response:  # wrong keys, for example, would otherwise look like a wrong region
-            cause = f"The service refuses to name the region: {archive.cause_in(response)}\nWith {region.DEFAULT} instead: {failure}"
-        sys.exit(f"The test of the bucket has failed. {cause}\nCheck the archive's endpoint, bucket, keys and region.")
+        # After a wrong key or bucket, pgBackRest has signed for the default region, and would blame that. AccessDenied
+        # says only that the keys may not ask for the region.
+        explains = "<Error>" in response and "AccessDenied" not in response
+        cause = archive.cause_in(response) if explains else failure
+        sys.exit(f"The test of the bucket has failed. {cause}\nCorrect the archive's settings. To change a key, run: berth secret set --replace VARIABLE")
 
 
 if __name__ == "__main__":
