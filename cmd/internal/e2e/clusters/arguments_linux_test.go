@@ -43,7 +43,7 @@ stateful_set "db" {
 // TestArgumentsAndMemberNamesDrill runs a stateful set whose members get a secret as an argument, and find each other
 // by their full host names. A one-off command then runs in a pod of its own.
 //
-//tier:drill 1m
+//tier:drill 40s
 func TestArgumentsAndMemberNamesDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")

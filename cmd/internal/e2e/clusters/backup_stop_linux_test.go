@@ -57,7 +57,7 @@ exec %s "$@"
 
 // TestMaxStopWithoutAMasterDrill kills the only master while a backup that hangs has stopped a pod.
 //
-//tier:drill 1m
+//tier:drill 20s
 func TestMaxStopWithoutAMasterDrill(t *testing.T) {
 	restictest.Require(t)
 	needContainers(t)

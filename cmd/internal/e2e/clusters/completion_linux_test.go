@@ -47,7 +47,7 @@ deployment "program" {
 
 // TestProgramsThatMayCompleteDrill counts the starts of a task, a server, and a client that fails four times.
 //
-//tier:drill 1m
+//tier:drill 20s
 func TestProgramsThatMayCompleteDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")

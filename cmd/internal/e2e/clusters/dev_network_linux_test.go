@@ -161,7 +161,7 @@ job "fetch" {
 // TestDevClusterBehindAFirewallDrill runs dev up on a computer whose firewall drops what Docker and ufw drop. Its
 // router, one hop away, has a registry and a name server, and no route to the cluster.
 //
-//tier:drill 1m
+//tier:drill 20s
 func TestDevClusterBehindAFirewallDrill(t *testing.T) {
 	if testing.Short() || !machine.Privileged() {
 		t.Skip("network namespaces and containers need root")

@@ -121,7 +121,7 @@ func (n ingressNode) requireClosed() {
 // TestAgentsRestartUnderLoadDrill restarts each agent while clients use all its ports, the second one while the master
 // does not answer. No request may fail, and the clients must be served even while no agent runs.
 //
-//tier:drill 1m
+//tier:drill 40s
 func TestAgentsRestartUnderLoadDrill(t *testing.T) {
 	shareMachine(t)
 	c := startReal(t, "enr", "10.233.60.0/24", "10.130.0.0/16", "--services", "10.131.0.0/16", "--masters", "1", "--nodes", "2")

@@ -63,7 +63,7 @@ func djangoArchive(t *testing.T) string {
 	return officialPython.archive(t, "lab.test/django:4", "python3-django", "python3-gunicorn", "python3-whitenoise", "python3-dj-database-url", "python3-psycopg")
 }
 
-//tier:drill 8m
+//tier:drill 6m
 func TestRailsDrill(t *testing.T) {
 	shareMachine(t)
 	const image = "library/ruby:3.3-slim"
@@ -129,7 +129,7 @@ func startNodeSite(t *testing.T, application string) *frameworkSite {
 	return s
 }
 
-//tier:drill 6m
+//tier:drill 4m
 func TestSocketIODrill(t *testing.T) {
 	shareMachine(t)
 	s := startNodeSite(t, "socketio")
@@ -145,7 +145,7 @@ func TestSocketIODrill(t *testing.T) {
 
 // The old pod has to stop before the new one starts, so the requests in between wait.
 //
-//tier:drill 4m
+//tier:drill 100s
 func TestUnsharedVolumeDrill(t *testing.T) {
 	shareMachine(t)
 	s := startNodeSite(t, "socketio")

@@ -13,7 +13,7 @@ import (
 // TestGitHubDrill takes the Django site from the end of the second tutorial to staging, previews and deployments from
 // GitHub Actions. It edits no generated line, except to give the server less memory.
 //
-//tier:drill 12m
+//tier:drill 10m
 func TestGitHubDrill(t *testing.T) {
 	site, _ := startForgeSite(t, 1)
 	s := teamSite{site}

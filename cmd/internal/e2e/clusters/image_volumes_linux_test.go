@@ -55,7 +55,7 @@ stateful_set "app" {
 }
 `
 
-//tier:drill 1m
+//tier:drill 10s
 func TestImageVolumesAndCopiesDrill(t *testing.T) {
 	shareMachine(t)
 	c := startReal(t, "biv", "10.233.152.0/24", "10.72.0.0/16", "--services", "10.73.0.0/16", "--masters", "1", "--nodes", "1")

@@ -150,7 +150,7 @@ func (c *realCluster) blobFile(node, digest string) string {
 
 // TestImportedImagesDrill follows a team that releases without a registry, while nodes join, fail and damage their copies.
 //
-//tier:drill 1m
+//tier:drill 50s
 func TestImportedImagesDrill(t *testing.T) {
 	if _, err := exec.LookPath("buildah"); err != nil {
 		t.Skip("needs buildah")

@@ -16,7 +16,7 @@ import (
 // node: a release waits for its migration, one whose migration fails is put back whole, and
 // the nightly dump runs by hand. Seven pods of busybox share a piece of work.
 //
-//tier:drill 1m
+//tier:drill 40s
 func TestJobsOfProgramsDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")

@@ -155,7 +155,7 @@ func cutSilently(t *testing.T, l *lab.Lab, victim, neighbor *lab.Machine) {
 
 // TestLabMachinesDrill checks what each operation keeps of a machine.
 //
-//tier:drill 1m
+//tier:drill 20s
 func TestLabMachinesDrill(t *testing.T) {
 	shareMachine(t)
 	l := lab.New(t, lab.Options{Network: lab.Rented})

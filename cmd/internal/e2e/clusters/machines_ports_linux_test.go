@@ -10,7 +10,7 @@ import (
 
 // TestPathsDrill founds a cluster behind firewalls, and then moves its site to another server.
 //
-//tier:drill 5m
+//tier:drill 3m
 func TestPathsDrill(t *testing.T) {
 	shareMachine(t)
 	s := startSSHSite(t, lab.Options{}, "checklist/guestbook")

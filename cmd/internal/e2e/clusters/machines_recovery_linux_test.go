@@ -13,7 +13,7 @@ import (
 // TestLostServersDrill destroys three servers, and recovers their cluster at other addresses with one command.
 // TestTutorialsDrill recovers a single server.
 //
-//tier:drill 9m
+//tier:drill 6m
 func TestLostServersDrill(t *testing.T) {
 	shareMachine(t)
 	startSSHSite(t, lab.Options{Machines: 3, Network: lab.Rented}, "checklist/guestbook").loseAllServers()

@@ -135,7 +135,7 @@ deployment "web" {
 // TestMountsOfARealClusterDrill uses every form of a mount at once, then reloads the config map and restores the
 // volume.
 //
-//tier:drill 1m
+//tier:drill 30s
 func TestMountsOfARealClusterDrill(t *testing.T) {
 	shareMachine(t)
 	c := startReal(t, "bmo", "10.233.52.0/24", "10.172.0.0/16", "--services", "10.173.0.0/16", "--masters", "1", "--nodes", "1")

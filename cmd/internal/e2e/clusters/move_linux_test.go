@@ -127,7 +127,7 @@ func (c *movingCluster) copies(node string) []string {
 
 // TestVolumeMovesDrill moves PostgreSQL to another node and to another class while a client writes.
 //
-//tier:drill 1m
+//tier:drill 40s
 func TestVolumeMovesDrill(t *testing.T) {
 	shareMachine(t)
 	c := startMoving(t, 256<<20)

@@ -16,7 +16,7 @@ import (
 // TestNamesAndPortsDrill runs a stateful set whose members need their service's name and aliases to start, and
 // reaches it through TCP and UDP ports of the ingress.
 //
-//tier:drill 1m
+//tier:drill 20s
 func TestNamesAndPortsDrill(t *testing.T) {
 	shareMachine(t)
 	c := startReal(t, "bnp", "10.233.53.0/24", "10.176.0.0/16", "--services", "10.177.0.0/16", "--masters", "1", "--nodes", "2")

@@ -20,7 +20,7 @@ const payload = "Welcome to the shop"
 // TestCloudSubnetDrill installs with the default flags in a subnet that checks addresses, inside a route to 10.0.0.0/8.
 // Then it switches to WireGuard and back under load.
 //
-//tier:drill 1m
+//tier:drill 40s
 func TestCloudSubnetDrill(t *testing.T) {
 	shareMachine(t)
 	c := newModel(t, "wa", "cloud")
@@ -75,7 +75,7 @@ func (c *modelCluster) underLoad() (stop func()) {
 
 // TestHomeRoutersDrill has a rented server with a firewall, and two nodes in different homes.
 //
-//tier:drill 1m
+//tier:drill 30s
 func TestHomeRoutersDrill(t *testing.T) {
 	shareMachine(t)
 	c := newModel(t, "wb", "homes; firewall n1; firewall n2")

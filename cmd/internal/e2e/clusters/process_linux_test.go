@@ -76,7 +76,7 @@ devices:
 
 // TestProcessesAndDevicesDrill runs a pod with the settings that Compose files and manifests give their processes.
 //
-//tier:drill 1m
+//tier:drill 20s
 func TestProcessesAndDevicesDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")

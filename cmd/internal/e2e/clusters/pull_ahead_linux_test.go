@@ -76,7 +76,7 @@ deployment "web" {
 
 // TestPodsServeWhileImagesArriveDrill updates, moves and drains a pod while its registry stalls or refuses.
 //
-//tier:drill 1m
+//tier:drill 40s
 func TestPodsServeWhileImagesArriveDrill(t *testing.T) {
 	shareMachine(t)
 	registry := registrytest.Start(t)

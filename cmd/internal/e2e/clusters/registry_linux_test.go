@@ -77,7 +77,7 @@ func installScript(t *testing.T, path, script string) {
 
 // TestRegistriesAndContainerdDrill runs a node whose registries fail in several ways, and whose containerd is replaced.
 //
-//tier:drill 1m
+//tier:drill 40s
 func TestRegistriesAndContainerdDrill(t *testing.T) {
 	needContainers(t)
 	private, public := registrytest.Start(t), registrytest.Start(t)

@@ -13,7 +13,7 @@ import (
 // TestReleaseOfThreeStacksDrill changes the labels, the ports and the name of a service while requests pass through all
 // three stacks and their network policies. The first release succeeds, and the second fails in its last stack.
 //
-//tier:drill 1m
+//tier:drill 30s
 func TestReleaseOfThreeStacksDrill(t *testing.T) {
 	c := startReal(t, "b3", "10.233.20.0/24", "10.216.0.0/16", "--services", "10.217.0.0/16", "--masters", "1", "--nodes", "3")
 	c.image("1", "")

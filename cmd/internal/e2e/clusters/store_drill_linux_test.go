@@ -48,7 +48,7 @@ backup "production" {
 // TestSecondClusterDrill backs up and verifies a volume whose sparse files are longer than its enforced size. Another
 // cluster then restores it from a read-only mount of the store, as docs/backups.md describes.
 //
-//tier:drill 1m
+//tier:drill 40s
 func TestSecondClusterDrill(t *testing.T) {
 	shareMachine(t)
 	const passphrase, readerKey = "seven brown owls", "only the volumes"

@@ -33,7 +33,7 @@ func TestBackups(t *testing.T) { runBackupScripts(t, "testdata/backups/*.txtar")
 
 // TestPassphraseDrill changes the passphrase of a store. It is slow because restic creates real keys.
 //
-//tier:drill 1m
+//tier:drill 50s
 func TestPassphraseDrill(t *testing.T) { runBackupScripts(t, "testdata/drills/passphrase.txtar") }
 
 func runBackupScripts(t *testing.T, pattern string) {
