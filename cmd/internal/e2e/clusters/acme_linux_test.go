@@ -164,8 +164,12 @@ func TestIngressNodesShareOneCertificate(t *testing.T) {
 	c.servers[lost].stop()
 	c.Node(lost).Stop()
 	c.awaitColumn("ADDRESSES", lost+" is lost")
-	c.permit() // for the order with replaces, which the CA refuses from another account
-	c.permit()
+	// The CA refuses the order with replaces from another account, and a plain order follows. If the serial number needs
+	// a leading zero in DER, Pebble does not find the certificate and answers 500, so the first order is sent three times.
+	const mostOrders = 4
+	for range mostOrders {
+		c.permit()
+	}
 	c.awaitCertificate(first)
 }
 
