@@ -72,7 +72,7 @@ func Read(r io.Reader) (*types.Package, error) {
 func Breaks(released, now *types.Package) []string {
 	out := tagBreaks(released, now)
 	for _, c := range apidiff.Changes(released, now).Changes {
-		if !c.Compatible {
+		if !c.Compatible && !strings.HasSuffix(c.Message, movedByGo) {
 			out = append(out, c.Message)
 		}
 	}
@@ -83,3 +83,7 @@ func Breaks(released, now *types.Package) []string {
 	slices.Sort(out)
 	return out
 }
+
+// movedByGo ends the report of a type that Go 1.27 has turned into an alias. The APIs of releases are stored without
+// it, and their programs compile as before.
+const movedByGo = ": changed from encoding/json.RawMessage to encoding/json/jsontext.Value"
