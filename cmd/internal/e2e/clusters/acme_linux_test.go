@@ -164,10 +164,11 @@ func TestIngressNodesShareOneCertificate(t *testing.T) {
 	c.servers[lost].stop()
 	c.Node(lost).Stop()
 	c.awaitColumn("ADDRESSES", lost+" is lost")
-	// The CA refuses the order with replaces from another account, and a plain order follows. If the serial number needs
-	// a leading zero in DER, Pebble does not find the certificate and answers 500, so the first order is sent three times.
-	const mostOrders = 4
-	for range mostOrders {
+	orders := 2 // The CA refuses the order with replaces from another account, and a plain order follows.
+	if pebbleMisses(first) {
+		orders += 2 // The client repeats the first order twice after status 500.
+	}
+	for range orders {
 		c.permit()
 	}
 	c.awaitCertificate(first)

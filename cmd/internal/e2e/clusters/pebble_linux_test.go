@@ -118,6 +118,10 @@ func startPebble(t *testing.T, host string, lifetime time.Duration) *pebble {
 	return p
 }
 
+// pebbleMisses reports whether Pebble answers 500 to an order that replaces a certificate. It stores a serial number without
+// the leading zero that DER adds before a high bit, but looks it up with that zero. This affects one certificate in 256.
+func pebbleMisses(serial string) bool { return len(serial)%2 == 0 && serial[0] >= '8' }
+
 // nowhere is a target that cannot be dialed.
 const nowhere = "127.0.0.1:0"
 
