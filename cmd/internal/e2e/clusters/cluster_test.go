@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -312,36 +311,17 @@ var machineReport = sync.OnceValue(func() preflight.Report {
 	return preflight.Run(context.Background(), preflight.Needs{Containers: true, Dir: os.TempDir()})
 })
 
-// claimRanges waits until no other test on this machine uses one of the address ranges among some arguments, and keeps
-// them until the test ends. Drills run in separate processes, so each range has a lock file.
-func claimRanges(t *testing.T, arguments ...string) {
-	t.Helper()
-	cache, err := os.UserCacheDir()
-	noError(t, err)
-	dir := filepath.Join(cache, "berth", "ranges")
-	noError(t, os.MkdirAll(dir, 0o700))
-	for _, argument := range slices.Sorted(slices.Values(arguments)) { // The common order prevents deadlocks.
-		prefix, err := netip.ParsePrefix(argument)
-		if err != nil {
-			continue
-		}
-		lock, err := os.Create(filepath.Join(dir, prefix.Addr().String()))
-		noError(t, err)
-		t.Cleanup(func() { lock.Close() })
-		noError(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
-	}
-}
-
 // startRealOf is startReal with the programs of another source tree.
 func startRealOf(t *testing.T, tree, name, subnet, pods string, up ...string) *realCluster {
 	t.Helper()
 	needContainers(t)
-	claimRanges(t, append([]string{subnet, pods}, up...)...)
+	locks := claimRanges(t, append([]string{subnet, pods}, up...)...)
 	e2e.DependOn(t, e2e.Root+"/examples", "testdata/workloads")
 	tmp := t.TempDir()
 	c := &realCluster{t: t, name: name, bin: berthOf(t, tree), dir: filepath.Join(tmp, "dev"), tree: tree}
 	c.env = append(os.Environ(), "BERTH_CONFIG="+filepath.Join(tmp, "config"), "HOME="+tmp, "NO_COLOR=1", "BERTH_CLUSTER=", "BERTH_ADDR=", "BERTH_PIN_IMAGES=cluster")
 	c.shop, _ = filepath.Abs(filepath.Join(e2e.Root, "examples/shop"))
+	c.deleteAfterInterruption(locks)
 	t.Cleanup(func() {
 		c.t = t
 		if out := c.run(c.dev("down")...); out.code != 0 {
