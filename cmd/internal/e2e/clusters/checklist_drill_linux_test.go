@@ -24,11 +24,11 @@ import (
 //
 //tier:drill 4m
 func TestChecklistDrill(t *testing.T) {
-	s := startChecklistSite(t)
+	s := startChecklistSite(t, 3)
 	s.inspect()
 
 	const startTime = "SELECT pg_postmaster_start_time()"
-	started := s.sql("db-0", startTime)
+	started := s.sql(checklistPrimary, startTime)
 	writes := s.startWrites("routine work")
 	s.admin.Run("berth -C platform apply --auto-approve --var 'schedule=* * * * *'")
 	s.rotateAPIKey()
@@ -46,12 +46,12 @@ func TestChecklistDrill(t *testing.T) {
 	if failed := results.Failed(); len(failed) > 0 {
 		t.Errorf("routine work has lost %d of %d requests", len(failed), len(results))
 	}
-	if now := s.sql("db-0", startTime); now != started {
+	if now := s.sql(checklistPrimary, startTime); now != started {
 		t.Errorf("PostgreSQL has restarted at %s", now)
 	}
 
 	s.inMaintenance(func() {
-		s.office.Run("berth backup restore -n shop db-0-data --auto-approve --allow-outage")
+		s.office.Run("berth backup restore -n shop db-0-v17 --auto-approve --allow-outage")
 		s.office.Run("berth backup restore -n shop uploads --auto-approve")
 		s.office.Run("berth wait -n shop stateful_set/db")
 	})
@@ -74,9 +74,9 @@ func (s *checklistSite) inspect() {
 			s.t.Errorf("want an outage of the route only for the node with the uploads:\n%s", forecast)
 		}
 	}
-	s.admin.Run(`test "$(berth get volumes -A --json | grep -c '"enforced": true')" = 3`)
-	s.office.Run("berth exec -n shop db-0 -- busybox grep ' /data ext4 ' /proc/mounts")
-	s.office.Run("berth logs -n shop db-0 2>&1 | grep 'ready to accept connections'")
+	s.admin.Run(`test "$(berth get volumes -A --json | grep -c '"enforced": true')" = 4`)
+	s.office.Run("berth exec -n shop db-0 -- grep ' /var/lib/postgresql ext4 ' /proc/mounts")
+	s.office.Run("berth logs -n shop db-0 2>&1 | grep 'ready to accept'")
 	s.admin.Run("berth audit --who kim | grep apply")
 
 	ci := "berth -C site --token " + s.admin.Run("berth token create --role planner")
@@ -86,6 +86,11 @@ func (s *checklistSite) inspect() {
 
 func (s *checklistSite) nodeOf(volume string) string {
 	return s.admin.Run("berth get -n shop volume/" + volume + " --jq '.items[0].spec.node'")
+}
+
+// primary returns the name of the database's pod that accepts writes.
+func (s *checklistSite) primary() string {
+	return s.office.Run("berth exec -n shop " + checklistPrimary + " -- uname -n")
 }
 
 func (s *checklistSite) startWrites(name string) *lab.Recording {
@@ -145,7 +150,7 @@ func (s *checklistSite) certificateOf(m *lab.Machine) *x509.Certificate {
 
 // drainSpareNode drains a node that has neither the primary nor the uploads.
 func (s *checklistSite) drainSpareNode() {
-	needed := []string{s.nodeOf("db-0-data"), s.nodeOf("uploads")}
+	needed := []string{s.nodeOf(s.primary() + "-v17"), s.nodeOf("uploads")}
 	i := slices.IndexFunc(s.Machines, func(m *lab.Machine) bool { return !slices.Contains(needed, m.Name) })
 	node := s.Machines[i].Name
 	s.note(node + " is drained")
@@ -214,8 +219,11 @@ func (s *checklistSite) inMaintenance(work func()) {
 
 // checkRestored expects the items from before the backup. Those from after it must be gone, or nothing was restored.
 func (s *checklistSite) checkRestored(saved, later []string) {
-	replica := strings.Fields(s.sql("db-1", "SELECT name FROM items"))
-	for name, found := range map[string][]string{"rows": s.get("/rows"), "files": s.get("/files"), "rows of the replica": replica} {
+	places := map[string][]string{"rows": s.get("/rows"), "files": s.get("/files")}
+	for _, member := range []string{"db-0", "db-1", "db-2"} {
+		places["rows of "+member] = strings.Fields(s.sql(member, "SELECT name FROM items"))
+	}
+	for name, found := range places {
 		isFound := func(item string) bool { return slices.Contains(found, item) }
 		if missing := slices.DeleteFunc(slices.Clone(saved), isFound); len(missing) > 0 {
 			s.t.Errorf("the %s lack %d of %d items, such as %s", name, len(missing), len(saved), missing[0])

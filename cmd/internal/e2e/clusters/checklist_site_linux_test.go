@@ -18,9 +18,10 @@ import (
 )
 
 const (
-	checklistFiles = "testdata/checklist"
-	checklistURL   = "https://site.test"
-	checklistKey   = restictest.SecretAccessKey
+	checklistFiles   = "testdata/checklist"
+	checklistURL     = "https://site.test"
+	checklistPrimary = "service/db-primary"
+	checklistKey     = restictest.SecretAccessKey
 )
 
 // checklistSite is a lab that is set up as the production checklist demands.
@@ -36,7 +37,8 @@ type checklistSite struct {
 	denied atomic.Bool
 }
 
-func startChecklistSite(t *testing.T) *checklistSite {
+// startChecklistSite installs the site with a number of database members.
+func startChecklistSite(t *testing.T, members int) *checklistSite {
 	store, prometheus := restictest.StartS3(t, "127.0.0.1:0"), serverProgram(t, "prometheus")
 	installing <- struct{}{}
 	defer func() { <-installing }()
@@ -57,7 +59,7 @@ func startChecklistSite(t *testing.T) *checklistSite {
 	s.applyPlatform()
 	s.startPrometheus(prometheus)
 	s.importImages()
-	s.deploySite()
+	s.deploySite(members)
 	s.Balancer.Upload(checklistFiles+"/haproxy.cfg", "/etc/haproxy/haproxy.cfg")
 	s.Balancer.Run("systemctl restart haproxy")
 	s.AwaitBalanced()
@@ -155,28 +157,27 @@ func (s *checklistSite) startPrometheus(program string) {
 }
 
 func (s *checklistSite) importImages() {
-	postgres := once(s.t, e2e.Root, "go", "run", "./examples/database/image", "-tag", "lab.test/postgres:1", "-user", "999:999", "-signal", "SIGINT", "postgresql")
-	s.admin.Upload(postgres, "postgres.tar")
+	s.admin.Upload(patroniArchive(s.t), "postgres.tar")
 	s.admin.Upload(s.program("./cmd/internal/e2e/clusters/"+checklistFiles+"/guestbook"), "guestbook")
 	s.admin.Run(`berth image pack guestbook --tag lab.test/guestbook:1 --out guestbook.tar
 		berth image import guestbook.tar
 		berth image import postgres.tar`)
 }
 
-func (s *checklistSite) deploySite() {
+func (s *checklistSite) deploySite(members int) {
 	s.logIn("--name kim", "")
 	bought := selfSigned(s.t, "site.test", time.Hour)
 	s.trust.RootCAs.AppendCertsFromPEM([]byte(bought.Chain))
 	s.office.WriteFile("site/certificate.pem", bought.Chain)
 	s.office.Upload(checklistFiles+"/site/main.hcl", "site/main.hcl")
-	for _, script := range []string{"postgres.sh", "ready.sh"} {
-		s.office.Upload(replicaWorkload+"/"+script, "site/"+script)
-	}
+	s.office.Run("berth -C site init")
+	setVariable(s.office, "site", "members", fmt.Sprint("echo ", members))
+	setVariable(s.office, "site", "db_image", "echo "+patroniImage)
 	setVariable(s.office, "site", "cluster", printClusterID)
 	setVariable(s.office, "site", "tls_key", encrypting(bought.Key, "shop", "tls"))
-	setVariable(s.office, "site", "db_password", encrypting("twelve knots", "shop", "app"))
+	setVariable(s.office, "site", "db_password", encrypting("twelve-knots", "shop", "db"))
 	s.release("api_key", encrypting("first-key", "shop", "app"))
-	s.sql("db-0", "CREATE TABLE items (name text PRIMARY KEY)")
+	s.sql(checklistPrimary, "CREATE TABLE items (name text PRIMARY KEY)")
 }
 
 // release sets a variable of the site to the output of a command, and applies a saved plan that has no warning.
@@ -189,5 +190,5 @@ func (s *checklistSite) release(variable, command string) {
 }
 
 func (s *checklistSite) sql(member, statement string) string {
-	return s.office.Run(fmt.Sprintf(`berth exec -n shop %s -- sh -c '/usr/lib/postgresql/*/bin/psql -XAt -h localhost -U postgres -c "%s"'`, member, statement))
+	return s.office.Run(fmt.Sprintf(`berth exec -n shop %s -- psql -XAt -c '%s'`, member, statement))
 }

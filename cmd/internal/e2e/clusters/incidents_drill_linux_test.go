@@ -26,7 +26,7 @@ func TestIncidentsDrill(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := startChecklistSite(t)
+			s := startChecklistSite(t, 1) // A failover would hide the loss of the database.
 			s.admin.Await("berth status")
 			incident(s)
 			s.compareWithAlerts()
@@ -125,7 +125,7 @@ func (s *checklistSite) crashAndFailBackup() {
 
 func (s *checklistSite) loseServers() {
 	reads := s.Client.StartReads(checklistURL + "/rows")
-	victim := s.machine(s.nodeOf("db-0-data"))
+	victim := s.machine(s.nodeOf("db-0-v17"))
 	cut := s.note(victim.Name + " loses its power")
 	victim.CutPower()
 	m := s.pager.await(cut, "(?s)Critical: Node "+victim.Name+" is lost.*ingress.site in shop answers with errors")

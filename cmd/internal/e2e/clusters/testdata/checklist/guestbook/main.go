@@ -2,7 +2,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,7 +78,7 @@ func files(*http.Request) (contents []string, _ error) {
 
 // query neither keeps its connection nor retries, so that the client sees each outage of the database.
 func query(ctx context.Context, sql string, args ...any) ([]string, error) {
-	db, err := pgx.Connect(ctx, cmp.Or(os.Getenv("DATABASE_URL"), "host=db-0.db user=postgres sslmode=disable"))
+	db, err := pgx.Connect(ctx, os.Getenv("DATABASE_URL"))
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-# The site of the checklist drill. The scripts of the database come from workloads/replica.
+# The site of the checklist drill.
 
 berth {
   stack     = "site"
@@ -8,6 +8,8 @@ berth {
 
 variable "cluster" {}
 variable "fault" { default = "" }
+variable "members" { type = number }
+variable "db_image" {}
 variable "db_password" { sensitive = true }
 variable "api_key" { sensitive = true }
 variable "tls_key" { sensitive = true }
@@ -23,7 +25,7 @@ variable "maintenance" {
 }
 
 secret "app" {
-  data = { db_password = var.db_password, api_key = var.api_key }
+  data = { api_key = var.api_key }
 }
 
 secret "tls" {
@@ -33,57 +35,16 @@ secret "tls" {
   data = { certificate = file("certificate.pem"), key = var.tls_key }
 }
 
-stateful_set "db" {
-  replicas   = 2
-  replicated = true
-
-  disruption_budget { max_unavailable = 1 }
-
-  pod {
-    labels = { app = "db" }
-
-    spread { over = "node" }
-
-    container "postgres" {
-      image   = "lab.test/postgres:1"
-      pull    = "never"
-      command = ["/bin/sh", "-c", file("postgres.sh")]
-      env     = { NAME = self.name, PGPASSWORD = secret.app.data.db_password }
-
-      port "sql" { port = 5432 }
-      mount "data" { path = "/data" }
-
-      readiness {
-        period  = "2s"
-        timeout = "10s"
-        exec { command = ["/bin/sh", "-c", file("ready.sh")] }
-      }
-
-      resources {
-        cpu    = "500m"
-        memory = "256Mi"
-        limits { memory = "512Mi" }
-      }
-    }
-
-    volume "data" {
-      size = "512Mi"
-
-      backup {
-        dump = ["/bin/sh", "-c", "exec /usr/lib/postgresql/*/bin/pg_dump -h localhost -U postgres -Fc"]
-        load = ["/bin/sh", "-c", "exec /usr/lib/postgresql/*/bin/pg_restore -h localhost -U postgres -d postgres"]
-      }
-    }
-  }
-}
-
-network_policy "db" {
-  selector = { app = "db" }
-
-  ingress {
-    from { selector = { app = "web" } }
-    from { selector = { app = "db" } }
-  }
+module "db" {
+  source        = "berth:postgresql"
+  name          = "db"
+  major_version = 17
+  members       = var.members
+  image         = var.db_image
+  password      = var.db_password
+  clients       = { app = "web" }
+  size          = "1Gi"
+  memory_mib    = 256
 }
 
 volume "uploads" {
@@ -108,7 +69,7 @@ deployment "web" {
     container "web" {
       image = "lab.test/guestbook:1"
       pull  = "never"
-      env   = { PGPASSWORD = secret.app.data.db_password, API_KEY = secret.app.data.api_key, FAULT = var.fault }
+      env   = { DATABASE_URL = module.db.url, API_KEY = secret.app.data.api_key, FAULT = var.fault }
 
       port "http" { port = 8080 }
       mount "uploads" { path = "/uploads" }
