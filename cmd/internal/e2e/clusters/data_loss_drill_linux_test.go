@@ -14,7 +14,6 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/daemon/restic/restictest"
-	"github.com/berthdev/berth/cmd/internal/e2e"
 )
 
 const drillPassphrase = "seven brown owls"
@@ -39,9 +38,9 @@ backup "store" {
 }
 `
 
-// TestDataLossDrill runs the two examples of PostgreSQL while a client writes. After backups, moves, renames and
+// TestDataLossDrill runs three configurations of PostgreSQL while a client writes. After backups, moves, renames and
 // failovers in a random order, it loses machines and follows docs/recovery.md. Each confirmed row that is still on
-// a disk or in a store must then be in both members. DRILL_SEED repeats the steps of an earlier run.
+// a disk or in a store must then be in all members. DRILL_SEED repeats the steps of an earlier run.
 //
 //tier:drill 7m
 func TestDataLossDrill(t *testing.T) {
@@ -51,9 +50,9 @@ func TestDataLossDrill(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, example := range []string{"database", "operator"} {
+	for i, example := range lossExamples {
 		for j, loss := range []string{"node", "masters", "both", "all"} {
-			t.Run(example+"/"+loss, func(t *testing.T) {
+			t.Run(example.name+"/"+loss, func(t *testing.T) {
 				shareMachine(t)
 				number := 4*i + j
 				steps := drillSteps(rand.New(rand.NewPCG(seed, uint64(number))))
@@ -85,7 +84,7 @@ func drillSteps(r *rand.Rand) []string {
 // lossDrill is a cluster that runs one of the examples.
 type lossDrill struct {
 	*realCluster
-	example string
+	example lossExample
 	config  string // the directory with a copy of the example
 	stores  string
 	master  string   // its address
@@ -99,19 +98,18 @@ type lossDrill struct {
 
 var drillNodes = []string{"n1", "n2", "n3"}
 
-// lossPasswords has the password of each example. The echo of the official image's shell would change a backslash.
-var lossPasswords = map[string]string{"database": "twelve knots", "operator": `twelve\tknot's`}
-
-func startLossDrill(t *testing.T, example string, number int) *lossDrill {
+func startLossDrill(t *testing.T, example lossExample, number int) *lossDrill {
 	subnet := fmt.Sprintf("10.233.%d.", 200+number)
-	d := &lossDrill{example: example, config: filepath.Join(t.TempDir(), example), stores: t.TempDir(), master: subnet + "11"}
-	d.realCluster = startReal(t, fmt.Sprint("bx", number), subnet+"0/24", fmt.Sprintf("10.%d.0.0/16", 100+number),
-		"--services", fmt.Sprintf("10.%d.0.0/16", 110+number), "--masters", "1", "--nodes", "3")
+	d := &lossDrill{example: example, config: filepath.Join(t.TempDir(), example.name), stores: t.TempDir(), master: subnet + "11"}
+	d.realCluster = startReal(t, fmt.Sprint("bx", number), subnet+"0/24", fmt.Sprintf("10.%d.0.0/16", 80+number),
+		"--services", fmt.Sprintf("10.%d.0.0/16", 100+number), "--masters", "1", "--nodes", "3")
 	d.patience = 5 * time.Minute
 	d.env = append(d.env, "BERTH_BACKUP_PASSPHRASE="+drillPassphrase)
 	t.Cleanup(d.explainFailure)
-	sources := map[string]string{"database": replicaWorkload, "operator": e2e.Root + "/examples/operator"}
-	d.ok(os.CopyFS(d.config, os.DirFS(sources[example])))
+	d.ok(os.CopyFS(d.config, os.DirFS(example.source)))
+	if example.name == "module" {
+		d.must(0, "-C", d.config, "init")
+	}
 	for _, store := range []string{"nightly", "hourly"} {
 		d.ok(os.Mkdir(filepath.Join(d.stores, store), 0o700))
 	}
@@ -133,7 +131,7 @@ func (d *lossDrill) ok(err error) {
 
 func (d *lossDrill) importImages() {
 	d.must(0, "image", "import", officialPostgres17.archive(d.t, "shop/postgres:1"))
-	if d.example == "operator" {
+	if d.example.name == "operator" {
 		archive := filepath.Join(d.t.TempDir(), "operator.tar")
 		d.must(0, "image", "pack", d.build("", "./examples/operator"), "--tag", "examples/operator:1", "--out", archive)
 		d.must(0, "image", "import", archive)
@@ -141,12 +139,12 @@ func (d *lossDrill) importImages() {
 }
 
 func (d *lossDrill) apply() {
-	args := []string{"-C", d.config, "apply", "--auto-approve", "--var", "image=shop/postgres:1", "--var", "password=" + lossPasswords[d.example]}
-	if d.example == "database" {
+	args := []string{"-C", d.config, "apply", "--auto-approve", "--var", "image=shop/postgres:1", "--var", "password=" + d.example.password}
+	if d.example.name == "database" {
 		args = append(args, "--var", "size=512Mi")
 	}
 	out := d.must(0, args...)
-	if d.example == "operator" && strings.Contains(out.stdout+out.stderr, "declares VOLUME") {
+	if d.example.name == "operator" && strings.Contains(out.stdout+out.stderr, "declares VOLUME") {
 		d.t.Errorf("the example leaves a VOLUME of its image without a mount:\n%s%s", out.stdout, out.stderr)
 	}
 }
@@ -170,15 +168,18 @@ func (d *lossDrill) do(step string) {
 		})
 		d.must(0, "volume", "move", "-n", primary.Namespace, primary.Spec.Volumes[0].Volume, "--to", drillNodes[free], "--auto-approve")
 	case "rename":
-		file, kind := filepath.Join(d.config, "main.hcl"), map[string]string{"database": "stateful_set", "operator": "resource.postgres"}[d.example]
+		file := filepath.Join(d.config, "main.hcl")
 		text, err := os.ReadFile(file)
 		d.ok(err)
-		renamed := strings.NewReplacer(`stateful_set "db"`, `stateful_set "orders"`, `"postgres" "db"`, `"postgres" "orders"`, kind+".db", kind+".orders").Replace(string(text))
-		writeFile(d.t, file, fmt.Sprintf("%s\nmoved {\n  from = %s.db\n  to = %[2]s.orders\n}\n", renamed, kind))
+		renamed := d.example.rename(string(text))
+		if renamed == string(text) {
+			d.t.Fatal("the rename has not changed the configuration")
+		}
+		writeFile(d.t, file, renamed)
 		d.apply()
 	case "failover": // without an operator, the client waits for the primary
 		d.must(0, d.dev("stop", primary.Spec.Node, "--kill")...)
-		if d.example == "operator" {
+		if d.example.name == "operator" {
 			d.eventually("the replica has taken over", func() (string, bool) { return primary.Name, d.client.primary().Name != primary.Name })
 		}
 		d.must(0, d.dev("start", primary.Spec.Node)...)

@@ -93,7 +93,7 @@ func (d *lossDrill) connectTo(ctx context.Context, p object.Pod) (*pgx.Conn, err
 	if p.Status.Address == "" || !p.Status.Ready || p.Spec.Stop {
 		return nil, fmt.Errorf("%s is not ready: %s %s", p.Name, p.Status.Reason, p.Status.Message)
 	}
-	return (&witnesses{c: d.realCluster, password: lossPasswords[d.example]}).connect(ctx, p.Spec.Node, p.Status.Address)
+	return (&witnesses{c: d.realCluster, role: d.example.role, password: d.example.password}).connect(ctx, p.Spec.Node, p.Status.Address)
 }
 
 // rowsOf returns the sorted rows of a member.
@@ -109,14 +109,14 @@ func (d *lossDrill) rowsOf(p object.Pod) ([]string, error) {
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
-// awaitReplication waits until new rows have reached both members, and an operator would let the replica take over.
+// awaitReplication waits until new rows have reached all members, and an operator would let the replica take over.
 func (d *lossDrill) awaitReplication() {
 	d.t.Helper()
 	next := len(d.client.confirmed()) + 20
-	d.eventually("new rows reach both members", func() (string, bool) {
+	d.eventually("new rows reach all members", func() (string, bool) {
 		delay(d.t.Context(), time.Second)
 		confirmed, members := d.client.confirmed(), d.members()
-		if len(confirmed) <= next || len(members) != 2 {
+		if len(confirmed) <= next || len(members) != d.example.members {
 			return fmt.Sprintf("%d of %d rows, and %d members", len(confirmed), next, len(members)), false
 		}
 		for _, p := range members {
@@ -124,7 +124,7 @@ func (d *lossDrill) awaitReplication() {
 				return fmt.Sprintf("%s has %d rows: %v", p.Name, len(rows), err), false
 			}
 		}
-		if d.example != "operator" {
+		if d.example.name != "operator" {
 			return "", true
 		}
 		vars := get[object.Instance](d.realCluster, "postgres", "-A")[0].Spec.Controlled
@@ -150,7 +150,8 @@ func (d *lossDrill) noteSurvivors() {
 		})
 	}
 	onDisks := len(found)
-	if onDisks == 0 && len(d.gone) < len(drillNodes) {
+	hasSurvivor := d.example.members > 1 && len(d.gone) < len(drillNodes)
+	if onDisks == 0 && hasSurvivor {
 		d.t.Fatal("a member has survived, but no disk has a row")
 	}
 	repositories, _ := filepath.Glob(filepath.Join(d.stores, "*", "volumes"))
@@ -178,7 +179,7 @@ func (d *lossDrill) checkRows() {
 	d.t.Helper()
 	want := slices.Concat(d.survived, d.client.confirmed()[d.lastLoss:])
 	d.awaitReplication()
-	d.eventually("both members answer", func() (string, bool) {
+	d.eventually("all members answer", func() (string, bool) {
 		members := d.members()
 		for _, p := range members {
 			rows, err := d.rowsOf(p)
@@ -192,15 +193,15 @@ func (d *lossDrill) checkRows() {
 		if len(members) == 2 && members[0].Spec.Node == members[1].Spec.Node {
 			d.t.Fatalf("both members are on %s", members[0].Spec.Node)
 		}
-		return fmt.Sprint(len(members), " members"), len(members) == 2
+		return fmt.Sprint(len(members), " members"), len(members) == d.example.members
 	})
 }
 
-// checkEqual stops the client, and waits until both members have the same rows.
+// checkEqual stops the client, and waits until all members have the same rows.
 func (d *lossDrill) checkEqual() {
 	d.t.Helper()
 	d.client.stop()
-	d.eventually("both members have the same rows", func() (string, bool) {
+	d.eventually("all members have the same rows", func() (string, bool) {
 		var all [][]string
 		for _, p := range d.members() {
 			rows, err := d.rowsOf(p)
@@ -209,6 +210,6 @@ func (d *lossDrill) checkEqual() {
 			}
 			all = append(all, rows)
 		}
-		return "they differ", len(all) == 2 && slices.Equal(all[0], all[1])
+		return "they differ", len(all) == d.example.members && slices.Equal(all[0], all[len(all)-1])
 	})
 }

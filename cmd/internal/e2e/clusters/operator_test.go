@@ -135,6 +135,7 @@ func (c *realCluster) processes(pod string) []int {
 type witnesses struct {
 	c        *realCluster
 	service  string // address of the database
+	role     string // and its database, if it is not postgres
 	password string // if it is not the default of the examples
 	stop     context.CancelFunc
 	done     sync.WaitGroup
@@ -241,6 +242,8 @@ func (w *witnesses) connect(ctx context.Context, node, address string) (*pgx.Con
 	if err != nil {
 		return nil, err
 	}
+	config.User = cmp.Or(w.role, config.User)
+	config.Database = config.User
 	config.Password = cmp.Or(w.password, config.Password)
 	config.DialFunc = func(ctx context.Context, network, address string) (conn net.Conn, err error) {
 		done := make(chan struct{})
