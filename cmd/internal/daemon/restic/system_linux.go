@@ -67,14 +67,21 @@ func allocationOf(info fs.FileInfo) (allocated int64, id fileID) {
 	return s.Blocks * 512, id
 }
 
-// spareRoom returns how much can be written to a directory for a while without putting its disk under pressure:
-// half of what is free beyond a fifth of the disk.
+// spareRoom returns how much can be written to a directory for a while without putting its disk under pressure.
 func spareRoom(dir string) object.Bytes {
 	var s unix.Statfs_t
 	if unix.Statfs(dir, &s) != nil {
 		return 0
 	}
-	return max(0, object.Bytes(s.Bavail)-object.Bytes(s.Blocks/5)) / 2 * object.Bytes(s.Bsize)
+	block := object.Bytes(s.Bsize)
+	return spareOf(object.Bytes(s.Bavail)*block, object.Bytes(s.Blocks)*block)
+}
+
+// spareOf returns half of what is free beyond a reserve. The reserve is a fifth of the disk, but at most 20 GiB, which is
+// also where images of old releases begin to give way.
+func spareOf(free, capacity object.Bytes) object.Bytes {
+	reserve := min(capacity/5, 20<<30)
+	return max(0, free-reserve) / 2
 }
 
 // changeTime returns when a file was last created, renamed or changed.
