@@ -24,7 +24,7 @@ import (
 //
 //tier:drill 4m
 func TestChecklistDrill(t *testing.T) {
-	s := startChecklistSite(t, 3)
+	s := startChecklistSite(t)
 	s.inspect()
 
 	const startTime = "SELECT pg_postmaster_start_time()"

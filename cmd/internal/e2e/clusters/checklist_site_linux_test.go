@@ -37,8 +37,7 @@ type checklistSite struct {
 	denied atomic.Bool
 }
 
-// startChecklistSite installs the site with a number of database members.
-func startChecklistSite(t *testing.T, members int) *checklistSite {
+func startChecklistSite(t *testing.T) *checklistSite {
 	store, prometheus := restictest.StartS3(t, "127.0.0.1:0"), serverProgram(t, "prometheus")
 	installing <- struct{}{}
 	defer func() { <-installing }()
@@ -59,7 +58,7 @@ func startChecklistSite(t *testing.T, members int) *checklistSite {
 	s.applyPlatform()
 	s.startPrometheus(prometheus)
 	s.importImages()
-	s.deploySite(members)
+	s.deploySite()
 	s.Balancer.Upload(checklistFiles+"/haproxy.cfg", "/etc/haproxy/haproxy.cfg")
 	s.Balancer.Run("systemctl restart haproxy")
 	s.AwaitBalanced()
@@ -164,14 +163,13 @@ func (s *checklistSite) importImages() {
 		berth image import postgres.tar`)
 }
 
-func (s *checklistSite) deploySite(members int) {
+func (s *checklistSite) deploySite() {
 	s.logIn("--name kim", "")
 	bought := selfSigned(s.t, "site.test", time.Hour)
 	s.trust.RootCAs.AppendCertsFromPEM([]byte(bought.Chain))
 	s.office.WriteFile("site/certificate.pem", bought.Chain)
 	s.office.Upload(checklistFiles+"/site/main.hcl", "site/main.hcl")
 	s.office.Run("berth -C site init")
-	setVariable(s.office, "site", "members", fmt.Sprint("echo ", members))
 	setVariable(s.office, "site", "db_image", "echo "+patroniImage)
 	setVariable(s.office, "site", "cluster", printClusterID)
 	setVariable(s.office, "site", "tls_key", encrypting(bought.Key, "shop", "tls"))

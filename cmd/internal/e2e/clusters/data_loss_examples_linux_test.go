@@ -20,7 +20,7 @@ type lossExample struct {
 var lossExamples = []lossExample{
 	{name: "database", source: replicaWorkload, members: 2, role: "postgres", password: "twelve knots", rename: renameBlock("stateful_set", "stateful_set")},
 	{name: "operator", source: e2e.Root + "/examples/operator", members: 2, role: "postgres", password: `twelve\tknot's`, rename: renameBlock(`"postgres"`, "resource.postgres")},
-	{name: "module", source: "testdata/workloads/module", members: 1, role: "app", password: `twelve\tknot's`, rename: strings.NewReplacer(`= "db"`, `= "orders"`).Replace},
+	{name: "module", source: "testdata/data_loss", members: 1, role: "app", password: `twelve\tknot's`, rename: strings.NewReplacer(`= "db"`, `= "orders"`).Replace},
 }
 
 // renameBlock returns a function that changes the label of a block from db to orders.

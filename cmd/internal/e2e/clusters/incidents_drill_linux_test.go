@@ -26,7 +26,7 @@ func TestIncidentsDrill(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := startChecklistSite(t, 1) // A failover would hide the loss of the database.
+			s := startChecklistSite(t)
 			s.admin.Await("berth status")
 			incident(s)
 			s.compareWithAlerts()
@@ -123,13 +123,20 @@ func (s *checklistSite) crashAndFailBackup() {
 	}
 }
 
+// loseServers begins with the node that has the uploads, because the database would fail over.
 func (s *checklistSite) loseServers() {
-	reads := s.Client.StartReads(checklistURL + "/rows")
-	victim := s.machine(s.nodeOf("db-0-v17"))
+	reads := s.Client.StartReads(checklistURL + "/files")
+	victim := s.machine(s.nodeOf("uploads"))
 	cut := s.note(victim.Name + " loses its power")
 	victim.CutPower()
-	m := s.pager.await(cut, "(?s)Critical: Node "+victim.Name+" is lost.*ingress.site in shop answers with errors")
-	s.t.Logf("The message came %s after the power cut. berth status shows:\n%s", m.at.Sub(cut), s.office.Run("! berth --config berth/config status"))
+	title := "(?s)Critical: Node " + victim.Name + " is lost"
+	m := s.pager.await(cut, title+".*Service web has no ready pod")
+	s.t.Logf("The message came %s after the power cut.", m.at.Sub(cut))
+	// The errors need a minute of requests, so they may follow the message. They must not become a second problem.
+	withErrors := regexp.MustCompile(title + ".*\n  ingress.site in shop answers with errors.*\n1 problem needs attention")
+	withinMinutes(s.t, "berth status names the errors as a consequence", func() bool {
+		return withErrors.MatchString(s.leader().Run("! berth status"))
+	})
 	withinMinutes(s.t, "Prometheus has the alert", func() bool { return slices.Contains(s.firedAlerts(), "BerthNodeLost") })
 
 	s.office.Run("! timeout 10 berth logs ingress/shop/site --tail 1 2>errors; grep 'has been lost' errors")

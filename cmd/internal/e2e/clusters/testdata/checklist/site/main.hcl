@@ -8,7 +8,6 @@ berth {
 
 variable "cluster" {}
 variable "fault" { default = "" }
-variable "members" { type = number }
 variable "db_image" {}
 variable "db_password" { sensitive = true }
 variable "api_key" { sensitive = true }
@@ -39,7 +38,7 @@ module "db" {
   source        = "berth:postgresql"
   name          = "db"
   major_version = 17
-  members       = var.members
+  members       = 3
   image         = var.db_image
   password      = var.db_password
   clients       = { app = "web" }
