@@ -11,6 +11,18 @@ import (
 
 // Lose returns a volume as one that has lost its data and waits for a source.
 func Lose(v *state.Snapshot, x *object.PersistentVolume, now time.Time) *object.PersistentVolume {
+	return lose(v, x, isMissing(x), now)
+}
+
+// LoseOutdated is Lose for a volume whose location in a recovered state proves to be outdated.
+func LoseOutdated(v *state.Snapshot, x *object.PersistentVolume, now time.Time) *object.PersistentVolume {
+	return lose(v, x, true, now)
+}
+
+// lose also records which members have shared the volume's node, because only those may share its next one. wasAbsent says
+// that the node did not really have the data. For example, a recovered state has db-0 on n3, but n3 has since been
+// reinstalled and has taken db-1. The two members were never together, so they stay apart.
+func lose(v *state.Snapshot, x *object.PersistentVolume, wasAbsent bool, now time.Time) *object.PersistentVolume {
 	if x.AwaitsSource() {
 		after := x.Clone().(*object.PersistentVolume)
 		after.Spec.Restoration = new(*x.Spec.Restoration)
@@ -26,7 +38,9 @@ func Lose(v *state.Snapshot, x *object.PersistentVolume, now time.Time) *object.
 		r.Backup = x.NewestBackup()
 	}
 	for _, y := range membersOf(v, x) {
-		if x.OnDisk() != "" && y.OnDisk() == x.OnDisk() && y.Spec.Member != x.Spec.Member && !slices.Contains(r.Beside, y.Spec.Member) {
+		hasSameNode := x.OnDisk() != "" && y.OnDisk() == x.OnDisk() && y.Spec.Member != x.Spec.Member
+		cameAfterwards := wasAbsent && hasArrivedWithout(y, x)
+		if hasSameNode && !cameAfterwards && !slices.Contains(r.Beside, y.Spec.Member) {
 			r.Beside = append(r.Beside, y.Spec.Member)
 		}
 	}
@@ -36,6 +50,14 @@ func Lose(v *state.Snapshot, x *object.PersistentVolume, now time.Time) *object.
 	}
 	after.Spec.Restoration, after.Spec.Task = r, after.RefillTask(object.BackupCopy{}, now)
 	return after
+}
+
+// hasArrivedWithout reports whether the data of y has turned up on its node, without a user's choice, from another node
+// that it did not share with x.
+func hasArrivedWithout(y, x *object.PersistentVolume) bool {
+	from := y.Spec.Restoration
+	hasArrived := from != nil && from.Node != "" && from.Node != y.OnDisk() && !isMissing(y)
+	return hasArrived && from.Target == "" && !slices.Contains(from.Beside, x.Spec.Member)
 }
 
 // isMissing reports whether the node of a volume does not find its data. Nodes of all releases report that in these

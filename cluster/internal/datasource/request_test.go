@@ -137,9 +137,7 @@ func TestPlanIsOutdatedWhenDataGoesMissing(t *testing.T) {
 		return datasource.Describe(d).Digest
 	}
 	before := digest()
-	c.write(func(_ *state.Snapshot, changes *object.Changeset) {
-		changes.SetStatus(c.volume(0), &object.PersistentVolumeStatus{InUse: midnight, Data: object.VolumeData{Trouble: "its data is missing on its node"}})
-	})
+	c.reportMissing(0)
 	if digest() == before {
 		t.Error("the plan has the same digest")
 	}

@@ -42,7 +42,7 @@ func compareScan(v *state.Snapshot, c *object.Changeset, node string, found []ob
 				continue
 			}
 			if after == nil {
-				after = loseOutdated(v, x, c.Time)
+				after = datasource.LoseOutdated(v, x, c.Time)
 				if isLate(v, data, x) {
 					after.Spec.Restoration.Lost = x.Spec.Restoration.Lost
 				}

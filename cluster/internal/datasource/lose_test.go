@@ -1,0 +1,51 @@
+package datasource_test
+
+import (
+	"testing"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/cluster/state"
+)
+
+// The state has both members on n0, which does not find the data of the first. It may return there only if they were together.
+func TestMissingMemberStaysApartFromOneThatArrivedLater(t *testing.T) {
+	for name, tc := range map[string]struct {
+		arrival     *object.Restoration // of the second member
+		bothMissing bool
+		together    bool
+	}{
+		"its data was found there":    {arrival: &object.Restoration{Node: "n1"}},
+		"it has always been there":    {together: true},
+		"a user has put it there":     {arrival: &object.Restoration{Node: "n1", Target: "n0"}, together: true},
+		"both came from one node":     {arrival: &object.Restoration{Node: "n1", Beside: []int{0}}, together: true},
+		"the node has lost them both": {arrival: &object.Restoration{Node: "n1"}, bothMissing: true, together: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, true)
+			c.saved("/nightly", 3, data(0, 0, 0))
+			c.write(func(_ *state.Snapshot, changes *object.Changeset) {
+				second := c.volume(1).Clone().(*object.PersistentVolume)
+				second.Spec.Node, second.Spec.Restoration = "n0", tc.arrival
+				changes.Update(c.volume(1), second)
+			})
+			c.reportMissing(0)
+			if tc.bothMissing {
+				c.reportMissing(1)
+			}
+			if err := c.request(plan.DataRequest{}); err != nil {
+				t.Fatal(err)
+			}
+			if beside := c.volume(0).Spec.Restoration.Beside; (len(beside) > 0) != tc.together {
+				t.Errorf("the first member may share a node with the members %v, but together is %t", beside, tc.together)
+			}
+		})
+	}
+}
+
+func (c *cluster) reportMissing(member int) {
+	c.write(func(_ *state.Snapshot, changes *object.Changeset) {
+		status := &object.PersistentVolumeStatus{InUse: midnight, Data: object.VolumeData{Trouble: "its data is missing on its node"}}
+		changes.SetStatus(c.volume(member), status)
+	})
+}
