@@ -55,7 +55,7 @@ func TestDataLossDrill(t *testing.T) {
 			t.Run(example.name+"/"+loss, func(t *testing.T) {
 				shareMachine(t)
 				number := 4*i + j
-				steps := drillSteps(rand.New(rand.NewPCG(seed, uint64(number))))
+				steps := drillSteps(rand.New(rand.NewPCG(seed, uint64(number))), example.members)
 				t.Logf("DRILL_SEED=%d: %s", seed, strings.Join(steps, ", "))
 				d := startLossDrill(t, example, number)
 				for _, step := range steps {
@@ -74,11 +74,12 @@ func TestDataLossDrill(t *testing.T) {
 	}
 }
 
-// drillSteps draws what happens before the loss. The state is saved early, so that it misses most of it.
-func drillSteps(r *rand.Rand) []string {
+// drillSteps draws what happens before the loss. The state is saved early, so that it misses most of it. A single
+// member is saved before anything else, because no row would survive its replacement.
+func drillSteps(r *rand.Rand, members int) []string {
 	steps := []string{"hourly", "move", "rename", "failover", "replace"}
 	r.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
-	return slices.Insert(steps[:2+r.IntN(3)], r.IntN(2), "nightly")
+	return slices.Insert(steps[:2+r.IntN(3)], r.IntN(members), "nightly")
 }
 
 // lossDrill is a cluster that runs one of the examples.
@@ -90,6 +91,7 @@ type lossDrill struct {
 	master  string   // its address
 	gone    []string // the nodes that are lost
 	unsaved []string // those that were already lost when the state was saved
+	renewed []string // the nodes that blank machines have replaced since then
 	client  *rowWriter
 
 	survived []string // the confirmed rows that a loss has left on a disk or in a store
@@ -157,6 +159,7 @@ func (d *lossDrill) do(step string) {
 		d.must(0, "backup", "run", "-n", "ops", step)
 		if step == "nightly" {
 			d.unsaved = slices.Clone(d.gone)
+			d.renewed = nil
 		}
 	case "move":
 		if len(d.gone) > 0 {
@@ -229,23 +232,30 @@ func (d *lossDrill) recoverMaster() {
 
 // addNodes joins new machines under the names of the lost ones.
 func (d *lossDrill) addNodes() {
+	d.renewed = append(d.renewed, d.gone...)
 	d.gone = nil
 	d.must(0, d.dev("up")...)
 	d.nodesReady()
 	d.importImages()
 }
 
-// decide waits until each volume has a source. Like a user, it chooses the newest for one that keeps waiting.
+// decide waits until each volume has a source, and the members work. Like a user of docs/backups.md, it restores a volume
+// that keeps waiting. That includes one which the recovered state expects on a node that has since got a blank disk,
+// because Berth cannot tell that disk from one that is not mounted.
 func (d *lossDrill) decide() {
-	since := map[string]time.Time{}
+	since, confirmed := map[string]time.Time{}, len(d.client.confirmed())
 	d.eventually("each volume has a source", func() (string, bool) {
 		delay(d.t.Context(), time.Second)
 		waits := ""
 		for _, x := range get[object.PersistentVolume](d.realCluster, "volumes", "-A") {
-			if !x.AwaitsSource() {
+			switch {
+			case x.AwaitsSource():
+				waits = x.Name + ": " + x.Spec.Restoration.Waits
+			case slices.Contains(d.renewed, x.Spec.Node) && strings.Contains(x.Status.Data.Trouble, "its data is missing"):
+				waits = x.Name + ": its data is missing"
+			default:
 				continue
 			}
-			waits = x.Name + ": " + x.Spec.Restoration.Waits
 			if since[waits].IsZero() {
 				since[waits] = time.Now()
 			} else if time.Since(since[waits]) > time.Minute {
@@ -253,7 +263,10 @@ func (d *lossDrill) decide() {
 				break
 			}
 		}
-		return waits, waits == ""
+		if waits != "" {
+			return waits, false
+		}
+		return d.replicatesAfter(confirmed)
 	})
 }
 

@@ -109,27 +109,32 @@ func (d *lossDrill) rowsOf(p object.Pod) ([]string, error) {
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
-// awaitReplication waits until new rows have reached all members, and an operator would let the replica take over.
 func (d *lossDrill) awaitReplication() {
 	d.t.Helper()
-	next := len(d.client.confirmed()) + 20
+	confirmed := len(d.client.confirmed())
 	d.eventually("new rows reach all members", func() (string, bool) {
 		delay(d.t.Context(), time.Second)
-		confirmed, members := d.client.confirmed(), d.members()
-		if len(confirmed) <= next || len(members) != d.example.members {
-			return fmt.Sprintf("%d of %d rows, and %d members", len(confirmed), next, len(members)), false
-		}
-		for _, p := range members {
-			if rows, err := d.rowsOf(p); !slices.Contains(rows, confirmed[max(next, len(confirmed)-20)]) {
-				return fmt.Sprintf("%s has %d rows: %v", p.Name, len(rows), err), false
-			}
-		}
-		if d.example.name != "operator" {
-			return "", true
-		}
-		vars := get[object.Instance](d.realCluster, "postgres", "-A")[0].Spec.Controlled
-		return fmt.Sprint(vars), vars["ready"] == "true" && vars["synced"] != "" && vars["synced"] != "-1"
+		return d.replicatesAfter(confirmed)
 	})
+}
+
+// replicatesAfter reports whether rows beyond a number have reached all members, and an operator would let the replica take over.
+func (d *lossDrill) replicatesAfter(earlier int) (seen string, replicates bool) {
+	next := earlier + 20
+	confirmed, members := d.client.confirmed(), d.members()
+	if len(confirmed) <= next || len(members) != d.example.members {
+		return fmt.Sprintf("%d of %d rows, and %d members", len(confirmed), next, len(members)), false
+	}
+	for _, p := range members {
+		if rows, err := d.rowsOf(p); !slices.Contains(rows, confirmed[max(next, len(confirmed)-20)]) {
+			return fmt.Sprintf("%s has %d rows: %v", p.Name, len(rows), err), false
+		}
+	}
+	if d.example.name != "operator" {
+		return "", true
+	}
+	vars := get[object.Instance](d.realCluster, "postgres", "-A")[0].Spec.Controlled
+	return fmt.Sprint(vars), vars["ready"] == "true" && vars["synced"] != "" && vars["synced"] != "-1"
 }
 
 // noteSurvivors searches the remaining disks and all backups for confirmed rows, without the help of Berth.
