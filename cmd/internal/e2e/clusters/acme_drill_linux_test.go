@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -55,6 +56,16 @@ func (d *certificateDrill) deploy(code int, stack string, blocks ...string) stri
 	writeFile(d.t, filepath.Join(dir, "main.hcl"), strings.Join(blocks, ""))
 	r := d.must(code, "-C", dir, "apply", "-auto-approve")
 	return r.stdout + r.stderr
+}
+
+// awaitKnownCertificate waits until the leader has seen a certificate. Until then, about 0.1 s after its first apply, a site
+// counts as new, and a change need not keep it working.
+func (d *certificateDrill) awaitKnownCertificate() {
+	d.t.Helper()
+	d.eventually("an ingress has the status of its certificate", func() (string, bool) {
+		ingresses := get[object.Ingress](d.realCluster, "ingresses")
+		return "", slices.ContainsFunc(ingresses, func(in object.Ingress) bool { return in.Status.Certificate.Serial != "" })
+	})
 }
 
 // visit requests a URL on a new connection and follows redirects. It returns the server's public key, or "" without TLS.
@@ -143,6 +154,7 @@ func TestCertificateDrill(t *testing.T) {
 	const label = `node "n2" { labels = { "berth/ingress" = "%t" } }`
 	d.deploy(0, "nodes", fmt.Sprintf(label, false))
 	d.deploy(0, "site", d.secret, siteBlock("old", "site.test", `secret = secret.tls.name`), siteBlock("http", "plain.test", ""), siteBlock("any", "", ""))
+	d.awaitKnownCertificate()
 	urls := []string{"https://site.test", "http://plain.test", "http://named.test"}
 	stop1 := d.keepVisiting(n1, urls...)
 	key := d.awaitKey(n1, urls[0], "")
@@ -236,6 +248,7 @@ func TestReleasedNodeCertificateDrill(t *testing.T) {
 		return serial
 	}
 	d.deploy(0, "site", d.secret, site(`secret = secret.tls.name`))
+	d.awaitKnownCertificate()
 	first := awaitSerial("")
 	d.requireText(d.deploy(4, "site", site(acmeBlock(d.ca.directory))), "n1 runs an older release")
 	if awaitSerial("") != first {
