@@ -38,9 +38,8 @@ func lose(v *state.Snapshot, x *object.PersistentVolume, wasAbsent bool, now tim
 		r.Backup = x.NewestBackup()
 	}
 	for _, y := range membersOf(v, x) {
-		hasSameNode := x.OnDisk() != "" && y.OnDisk() == x.OnDisk() && y.Spec.Member != x.Spec.Member
 		cameAfterwards := wasAbsent && hasArrivedWithout(y, x)
-		if hasSameNode && !cameAfterwards && !slices.Contains(r.Beside, y.Spec.Member) {
+		if sharesNode(x, y) && !cameAfterwards && !slices.Contains(r.Beside, y.Spec.Member) {
 			r.Beside = append(r.Beside, y.Spec.Member)
 		}
 	}
@@ -50,6 +49,11 @@ func lose(v *state.Snapshot, x *object.PersistentVolume, wasAbsent bool, now tim
 	}
 	after.Spec.Restoration, after.Spec.Task = r, after.RefillTask(object.BackupCopy{}, now)
 	return after
+}
+
+// sharesNode reports whether the volumes of two different members are on the disk of one node.
+func sharesNode(x, y *object.PersistentVolume) bool {
+	return x.OnDisk() != "" && y.OnDisk() == x.OnDisk() && y.Spec.Member != x.Spec.Member
 }
 
 // hasArrivedWithout reports whether the data of y has turned up on its node, without a user's choice, from another node

@@ -36,8 +36,10 @@ func TestMissingMemberStaysApartFromOneThatArrivedLater(t *testing.T) {
 			if err := c.request(plan.DataRequest{}); err != nil {
 				t.Fatal(err)
 			}
-			if beside := c.volume(0).Spec.Restoration.Beside; (len(beside) > 0) != tc.together {
-				t.Errorf("the first member may share a node with the members %v, but together is %t", beside, tc.together)
+			first := c.volume(0).Spec
+			stays, mayShare := first.Node == "n0", len(first.Restoration.Beside) > 0
+			if stays != tc.together || mayShare != tc.together {
+				t.Errorf("staying on the node is %t, and permission to share one is %t; want %t", stays, mayShare, tc.together)
 			}
 		})
 	}

@@ -1,6 +1,7 @@
 package datasource
 
 import (
+	"slices"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -121,7 +122,7 @@ func (d *Decision) restored(c *choice) *object.PersistentVolume {
 		if source.Enforced {
 			after.Spec.Size = max(after.Spec.Size, disk.Spec.Size)
 		}
-	} else if s.hasData(x) {
+	} else if s.hasData(x) && !s.mustLeave(x, r) {
 		after.Spec.Node = x.Spec.Node
 	} else if class, ok := s.class(x); ok && r.Node == "" { // it has never had a place in this state
 		*source = class.NewSource(source.ID)
@@ -148,6 +149,13 @@ func (d *Decision) restored(c *choice) *object.PersistentVolume {
 		}
 	}
 	return after
+}
+
+// mustLeave reports whether the node of a volume has a member from which it has to stay apart.
+func (s *Sources) mustLeave(x *object.PersistentVolume, r *object.Restoration) bool {
+	return slices.ContainsFunc(membersOf(s.v, x), func(y *object.PersistentVolume) bool {
+		return sharesNode(x, y) && !slices.Contains(r.Beside, y.Spec.Member)
+	})
 }
 
 // nextHistory returns the time that marks a history after that of a version, also if the clock is behind.

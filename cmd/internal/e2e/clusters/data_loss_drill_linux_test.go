@@ -248,10 +248,11 @@ func (d *lossDrill) decide() {
 		delay(d.t.Context(), time.Second)
 		waits := ""
 		for _, x := range get[object.PersistentVolume](d.realCluster, "volumes", "-A") {
+			isOnBlankDisk := !x.Destroyed() && slices.Contains(d.renewed, x.Spec.Node)
 			switch {
 			case x.AwaitsSource():
 				waits = x.Name + ": " + x.Spec.Restoration.Waits
-			case slices.Contains(d.renewed, x.Spec.Node) && strings.Contains(x.Status.Data.Trouble, "its data is missing"):
+			case isOnBlankDisk && strings.Contains(x.Status.Data.Trouble, "its data is missing"):
 				waits = x.Name + ": its data is missing"
 			default:
 				continue
