@@ -135,6 +135,8 @@ ipv6() {
 nat() {
 	for n in 1 2 3; do
 		site $n "10.204.$n" 1500 "n$n"
+		# A real card completes checksums before the router. Linux 6.18 corrupts incomplete ones when it translates VXLAN.
+		at "n$n" ethtool --offload eth0 tx off >/dev/null
 		at world ip route add "203.0.113.1$n" via "203.0.113.10$n"
 		at "r$n" sh -c 'echo 0 >/proc/sys/net/bridge/bridge-nf-call-iptables'
 		at "r$n" iptables -t nat -A PREROUTING -d "203.0.113.1$n" -j DNAT --to-destination "10.204.$n.1$n"
