@@ -3,6 +3,7 @@ package datasource_test
 import (
 	"testing"
 
+	"github.com/berthdev/berth/cluster/internal/datasource"
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
@@ -33,9 +34,14 @@ func TestMissingMemberStaysApartFromOneThatArrivedLater(t *testing.T) {
 			if tc.bothMissing {
 				c.reportMissing(1)
 			}
-			if err := c.request(plan.DataRequest{}); err != nil {
+			d, err := datasource.New(c.store.Snapshot(), c.survey, at(13)).Choose(c.volume(0), &plan.DataRequest{Volume: c.volume(0).Ref()})
+			if err != nil {
 				t.Fatal(err)
 			}
+			if node := datasource.Describe(d).Volumes[0].Node; (node == "n0") != tc.together {
+				t.Errorf("the plan names the node %q", node)
+			}
+			c.write(func(_ *state.Snapshot, changes *object.Changeset) { d.Write(changes) })
 			first := c.volume(0).Spec
 			stays, mayShare := first.Node == "n0", len(first.Restoration.Beside) > 0
 			if stays != tc.together || mayShare != tc.together {

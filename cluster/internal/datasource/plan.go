@@ -38,7 +38,7 @@ func (d *Decision) describe(c *choice) plan.VolumeData {
 	out := plan.VolumeData{Volume: x.Ref(), From: plan.FromUnknown, Backup: c.from.backup, Time: c.from.time, Waits: d.waits(c), Replaces: d.s.hasData(x), InPlace: d.InPlace() != nil}
 	out.Unconfirmed = d.unconfirmed(c)
 	out.Stages, out.Undo, out.Replay = d.canStage(c), d.undo(c), d.replayOf(c)
-	if out.Replaces {
+	if d.s.keepsNode(x) {
 		out.Node = x.Spec.Node
 	}
 	switch {

@@ -122,7 +122,7 @@ func (d *Decision) restored(c *choice) *object.PersistentVolume {
 		if source.Enforced {
 			after.Spec.Size = max(after.Spec.Size, disk.Spec.Size)
 		}
-	} else if s.hasData(x) && !s.mustLeave(x, r) {
+	} else if s.keepsNode(x) {
 		after.Spec.Node = x.Spec.Node
 	} else if class, ok := s.class(x); ok && r.Node == "" { // it has never had a place in this state
 		*source = class.NewSource(source.ID)
@@ -151,10 +151,14 @@ func (d *Decision) restored(c *choice) *object.PersistentVolume {
 	return after
 }
 
-// mustLeave reports whether the node of a volume has a member from which it has to stay apart.
-func (s *Sources) mustLeave(x *object.PersistentVolume, r *object.Restoration) bool {
-	return slices.ContainsFunc(membersOf(s.v, x), func(y *object.PersistentVolume) bool {
-		return sharesNode(x, y) && !slices.Contains(r.Beside, y.Spec.Member)
+// keepsNode reports whether a restore leaves a volume on its node. If its data is missing, a member from which it has to
+// stay apart may have taken that node.
+func (s *Sources) keepsNode(x *object.PersistentVolume) bool {
+	if !s.hasData(x) {
+		return false
+	}
+	return !isMissing(x) || !slices.ContainsFunc(membersOf(s.v, x), func(y *object.PersistentVolume) bool {
+		return sharesNode(x, y) && hasArrivedWithout(y, x)
 	})
 }
 
