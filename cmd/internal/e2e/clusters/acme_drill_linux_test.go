@@ -147,7 +147,7 @@ func (d *certificateDrill) keys(n ingressNode) []string {
 
 // TestCertificateDrill moves sites to ACME while the CA cannot reach them, and then renews and changes their certificates.
 //
-//tier:drill 1m
+//tier:drill 50s
 func TestCertificateDrill(t *testing.T) {
 	d := startCertificateDrill(t, "2")
 	n1, n2 := d.nodes[0], d.nodes[1]
@@ -226,7 +226,7 @@ func TestCertificateDrill(t *testing.T) {
 
 // TestReleasedNodeCertificateDrill changes to ACME on a node of format 4, which does not keep the former certificate.
 //
-//tier:drill 3m
+//tier:drill 30s
 func TestReleasedNodeCertificateDrill(t *testing.T) {
 	d := startCertificateDrill(t, "1")
 	n1 := d.nodes[0]

@@ -35,7 +35,7 @@ type archiveDrill struct {
 
 // TestArchiveDrill restores from pgBackRest's archive while clients write.
 //
-//tier:drill 20m
+//tier:drill 15m
 func TestArchiveDrill(t *testing.T) {
 	d := &archiveDrill{patroniDrill: startPatroniDrill(t, 3)}
 	d.callModule("postgresql", "berth:postgresql")

@@ -85,7 +85,7 @@ var scaledFronts = []struct {
 // TestAutoscalingDrill triples the load at the ingresses and takes it back. Then it releases a crashing and a good
 // version without any load. With AUTOSCALE_SPEED, which make bench sets, it also limits the time to the first new pod.
 //
-//tier:drill 1m alone
+//tier:drill 1m20s alone
 func TestAutoscalingDrill(t *testing.T) {
 	c := startReal(t, "bas", "10.233.80.0/24", "10.180.0.0/16", "--services", "10.181.0.0/16", "--masters", "1", "--nodes", "2")
 	program := c.image("1", "-X main.abrupt=yes")

@@ -25,7 +25,7 @@ import (
 
 const buildSecret = "the-key-of-the-build"
 
-//tier:drill 90s
+//tier:drill 1m30s
 func TestBuiltImagesDrill(t *testing.T) {
 	needContainers(t)
 	if _, err := exec.LookPath("apt-cache"); err != nil {

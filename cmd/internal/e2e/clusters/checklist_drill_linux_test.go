@@ -22,7 +22,7 @@ import (
 // A lab has one clock, no identity provider and no log collector. So it runs no time service, CI has
 // a token, and logs and alerts are only queried. Recoveries and upgrades have tests of their own.
 //
-//tier:drill 4m
+//tier:drill 5m
 func TestChecklistDrill(t *testing.T) {
 	s := startChecklistSite(t)
 	s.inspect()

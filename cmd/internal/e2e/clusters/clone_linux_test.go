@@ -11,7 +11,7 @@ import (
 // TestClonedMachineDrill boots a copy of the machine that has the site's data, while a client writes. The copy stays on
 // while the original is rebooted with a new address, which is its best chance to take over.
 //
-//tier:drill 90s
+//tier:drill 1m30s
 func TestClonedMachineDrill(t *testing.T) {
 	shareMachine(t)
 	l := startLab(t, lab.Options{})

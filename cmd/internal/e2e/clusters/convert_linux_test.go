@@ -19,7 +19,7 @@ import (
 // both without an edit. Each request passes nginx and the application, writes to a table that the migration
 // has created in PostgreSQL, and counts in Redis.
 //
-//tier:drill 70s
+//tier:drill 1m10s
 func TestConvertedApplicationsDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")

@@ -42,7 +42,7 @@ backup "store" {
 // failovers in a random order, it loses machines and follows docs/recovery.md. Each confirmed row that is still on
 // a disk or in a store must then be in all members. DRILL_SEED repeats the steps of an earlier run.
 //
-//tier:drill 7m
+//tier:drill 31m
 func TestDataLossDrill(t *testing.T) {
 	restictest.Require(t)
 	t.Parallel()
@@ -241,7 +241,7 @@ func (d *lossDrill) addNodes() {
 
 // decide waits until each volume has a source, and the members work. Like a user of docs/backups.md, it restores a volume
 // that keeps waiting. That includes one which the recovered state expects on a node that has since got a blank disk,
-// because Berth cannot tell that disk from one that is not mounted.
+// because that disk looks like one that is not mounted.
 func (d *lossDrill) decide() {
 	since, confirmed := map[string]time.Time{}, len(d.client.confirmed())
 	d.eventually("each volume has a source", func() (string, bool) {

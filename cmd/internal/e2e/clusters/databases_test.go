@@ -219,7 +219,7 @@ const patience = e2e.Patience
 // again for longer than patience. nginx beside them cuts no request. At last the directory
 // becomes a volume, with all that is in it.
 //
-//tier:drill 140s
+//tier:drill 2m20s
 func TestStatefulSoftwareDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the images are made of Debian's packages")

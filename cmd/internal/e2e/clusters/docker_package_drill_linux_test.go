@@ -22,7 +22,7 @@ type dockerPackageDrill struct {
 // TestDockerPackageDrill installs Docker's package over Debian's containerd and runc, and then returns to Debian's. The
 // containerd of Debian 13 loses its containers if it starts while they cannot find runc.
 //
-//tier:drill 3m
+//tier:drill 2m50s
 func TestDockerPackageDrill(t *testing.T) {
 	shareMachine(t)
 	l := lab.New(t, lab.Options{Machines: 1, Debian: 13, Packages: "needrestart"})

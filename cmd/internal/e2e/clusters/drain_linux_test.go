@@ -46,7 +46,7 @@ stateful_set "db" {
 
 // TestRebootsKeepAMajorityDrill reboots each node as soon as its drain succeeds, without waiting for anything else.
 //
-//tier:drill 80s
+//tier:drill 1m20s
 func TestRebootsKeepAMajorityDrill(t *testing.T) {
 	shareMachine(t)
 	c := startReal(t, "bdr", "10.233.91.0/24", "10.160.0.0/16", "--services", "10.161.0.0/16", "--masters", "1", "--nodes", "3")

@@ -27,7 +27,7 @@ ingress "site" {
 // TestEntranceDrill carries one certificate from the release through an upgrade and a downgrade, and then stops an
 // agent for good.
 //
-//tier:drill 3m
+//tier:drill 2m50s
 func TestEntranceDrill(t *testing.T) {
 	next := berthOf(t, e2e.Root)
 	c := startRealOf(t, releasedSource(t, e2e.Releases[2]), "end", "10.233.62.0/24", "10.132.0.0/16", "--services", "10.133.0.0/16", "--masters", "1", "--nodes", "2")

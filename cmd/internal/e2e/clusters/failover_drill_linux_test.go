@@ -22,7 +22,7 @@ const (
 // TestFailoverDrill takes machines away from examples/failover and from weaker sites, and compares what clients see with
 // the verdicts of plan node-loss.
 //
-//tier:drill 22m
+//tier:drill 41m
 func TestFailoverDrill(t *testing.T) {
 	for _, scenario := range []struct {
 		name string
@@ -48,7 +48,7 @@ func TestFailoverDrill(t *testing.T) {
 // TestPowerCutsDrill measures how long examples/failover takes to serve again after the loss of each machine. The
 // benchmarks repeat it with 20 cuts.
 //
-//tier:drill 8m alone
+//tier:drill 10m alone
 func TestPowerCutsDrill(t *testing.T) { startFailoverSite(t).cutEachInTurn() }
 
 func startFailoverSite(t *testing.T) *failoverSite {

@@ -16,7 +16,7 @@ import (
 
 // TestFloatingProviderDrill lets Hetzner's client move a route through a mock of its API.
 //
-//tier:drill 3m
+//tier:drill 8m
 func TestFloatingProviderDrill(t *testing.T) {
 	const address = "198.51.100.80"
 	s := startFloatingSite(t, lab.Rented, address, "hcloud-cli")
@@ -139,7 +139,7 @@ func providerError(w http.ResponseWriter, status int, code string) {
 
 // TestFloatingRecordDrill lets nsupdate change a record in BIND, which curl resolves through Unbound.
 //
-//tier:drill 4m
+//tier:drill 6m
 func TestFloatingRecordDrill(t *testing.T) {
 	const name, ttl = "entrance.shop.test", 20 // longer than the default drain_delay
 	s := startFloatingSite(t, lab.Rented, name, "bind9-dnsutils")

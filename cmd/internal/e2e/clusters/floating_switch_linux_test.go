@@ -93,7 +93,7 @@ func (s *floatingSite) followNewMachine() {
 
 // TestFloatingFailuresDrill breaks the holder of an address on a switch.
 //
-//tier:drill 7m alone
+//tier:drill 8m alone
 func TestFloatingFailuresDrill(t *testing.T) {
 	s := startSwitchedSite(t)
 	s.killPrograms()

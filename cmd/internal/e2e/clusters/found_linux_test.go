@@ -29,7 +29,7 @@ stateful_set "db" {
 // TestForgottenMoveDrill restores a state from before a move, after which the pod gets the moved data. Then
 // the node with the data misses a rotation of the CA, and joins again.
 //
-//tier:drill 1m
+//tier:drill 1m40s
 func TestForgottenMoveDrill(t *testing.T) {
 	c := startReal(t, "bfo", "10.233.41.0/24", "10.190.0.0/16", "--services", "10.191.0.0/16", "--masters", "1", "--nodes", "2")
 	c.image("1", "")

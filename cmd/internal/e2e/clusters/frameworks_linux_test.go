@@ -145,7 +145,7 @@ func TestSocketIODrill(t *testing.T) {
 
 // The old pod has to stop before the new one starts, so the requests in between wait.
 //
-//tier:drill 100s
+//tier:drill 1m40s
 func TestUnsharedVolumeDrill(t *testing.T) {
 	shareMachine(t)
 	s := startNodeSite(t, "socketio")

@@ -81,7 +81,7 @@ var halfAliveCells = []struct {
 // TestHalfAliveDrill breaks one of three machines during a release, and repairs it afterwards. Clients request the site
 // through the balancer, and through its service on the other machines. Each cell has its own lab.
 //
-//tier:drill 12m alone
+//tier:drill 15m alone
 func TestHalfAliveDrill(t *testing.T) {
 	for _, cell := range halfAliveCells {
 		t.Run(cell.target.name+"/"+cell.name, func(t *testing.T) {

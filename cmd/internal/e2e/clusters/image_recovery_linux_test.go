@@ -59,7 +59,7 @@ backup "all" {
 // TestImageRecoveryDrill imports and backs up images while a node hangs, and then wipes all machines. The store is away
 // when the recovered cluster starts.
 //
-//tier:drill 2m
+//tier:drill 1m40s
 func TestImageRecoveryDrill(t *testing.T) {
 	if _, err := exec.LookPath("buildah"); err != nil {
 		t.Skip("needs buildah")

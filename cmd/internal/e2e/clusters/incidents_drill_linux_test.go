@@ -17,7 +17,7 @@ import (
 // TestIncidentsDrill breaks the site of the production checklist. A webhook outside the cluster must learn of each incident
 // and of its end, and the evidence must outlast it.
 //
-//tier:drill 17m
+//tier:drill 19m
 func TestIncidentsDrill(t *testing.T) {
 	for name, incident := range map[string]func(*checklistSite){
 		"errors":  (*checklistSite).releaseErrors,

@@ -22,7 +22,7 @@ import (
 
 // TestInitDrill takes examples/wordcount from its Dockerfile through good and bad releases, and through a recovery.
 //
-//tier:drill 8m
+//tier:drill 9m
 func TestInitDrill(t *testing.T) {
 	d := &wordcountDrill{initDrill: startInitDrill(t, 1)}
 	d.deploy()

@@ -37,7 +37,7 @@ deployment "client" {
 
 // TestDatabaseModulesDrill follows docs/databases.md, and asks psql and redis-cli for their data after each step.
 //
-//tier:drill 3m
+//tier:drill 4m
 func TestDatabaseModulesDrill(t *testing.T) {
 	d := startInitDrill(t, 0)
 	d.must(0, "image", "import", officialRedis8.archive(t, "docker.io/library/redis:8"))

@@ -127,7 +127,7 @@ func (x droppedImage) survivesDrain() {
 
 // TestDroppedImageDrill loses the only node that has run an image, and then starts the image on nodes without a copy.
 //
-//tier:drill 3m
+//tier:drill 6m
 func TestDroppedImageDrill(t *testing.T) {
 	shareMachine(t)
 	registry := registrytest.Start(t)

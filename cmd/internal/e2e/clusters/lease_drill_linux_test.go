@@ -21,7 +21,7 @@ const (
 // TestLeaseDrill disturbs the node of a single writer in several ways. The writer's log must never interleave with that
 // of its replacement, and the pods on the other nodes must keep running.
 //
-//tier:drill 5m alone
+//tier:drill 4m alone
 func TestLeaseDrill(t *testing.T) {
 	const (
 		start = "systemctl start berth-node"

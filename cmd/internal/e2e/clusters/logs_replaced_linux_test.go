@@ -38,7 +38,7 @@ deployment "web" {
 
 // TestReplacedLogsDrill reads every line of a program after a rollout, a revert, reboots, the loss of a node and a destroy.
 //
-//tier:drill 1m
+//tier:drill 1m20s
 func TestReplacedLogsDrill(t *testing.T) {
 	c := startReal(t, "rlog", "10.233.187.0/24", "10.52.0.0/16", "--services", "10.53.0.0/16", "--masters", "1", "--nodes", "2")
 	c.debian("t/busybox:1", "busybox")

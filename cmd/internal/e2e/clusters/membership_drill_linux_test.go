@@ -23,7 +23,7 @@ const (
 	rolesOfMachine = `berth cluster facts --jq '.roles | join(",")'`
 )
 
-//tier:drill 3m
+//tier:drill 2m20s
 func TestMembershipDrill(t *testing.T) {
 	l := lab.New(t, lab.Options{})
 	d := membershipDrill{l, t, l.Machines[0], l.Machines[1], l.Machines[2]}

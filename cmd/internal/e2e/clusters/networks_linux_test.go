@@ -131,7 +131,7 @@ func (c *modelCluster) useAllOfNodes() {
 
 // TestNetworkDrill covers the other topologies. Each works with the default flags, or Berth says what repairs it.
 //
-//tier:drill 3m
+//tier:drill 8m
 func TestNetworkDrill(t *testing.T) {
 	for i, x := range []struct {
 		name, topology, master, advertise, mode string

@@ -55,7 +55,7 @@ backup "hourly" {
 // volume has had a backup in another store, one has moved to the surviving node, and one has been created. That store
 // fails between the plan of the recovery and its approval.
 //
-//tier:drill 80s
+//tier:drill 1m20s
 func TestRecoveryWithAFailingStoreDrill(t *testing.T) {
 	shareMachine(t)
 	needContainers(t)

@@ -40,7 +40,7 @@ const (
 
 // TestNextDrill runs a Next.js site behind a CDN from its first apply, and then without it.
 //
-//tier:drill 12m
+//tier:drill 23m
 func TestNextDrill(t *testing.T) {
 	shareMachine(t)
 	s := startNodeSite(t, "next")

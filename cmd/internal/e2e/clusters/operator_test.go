@@ -31,7 +31,7 @@ import (
 // With FAILOVERS=20 it does so and everything else that can happen to a primary, 20 times in all.
 // There are never two primaries, and no confirmed row is lost. With FAILOVERS, another member must write within 40 s.
 //
-//tier:drill 90s
+//tier:drill 1m30s
 func TestOperatorDrill(t *testing.T) {
 	if _, err := exec.LookPath("apt-cache"); err != nil {
 		t.Skip("the image is made of Debian's packages")

@@ -19,7 +19,7 @@ var databaseMiB = flag.Int("postgresql.mib", 100, "size of the database that gro
 
 // TestPostgreSQLDrill takes the single server of ef38018e to the current module and to three members, while clients write.
 //
-//tier:drill 12m
+//tier:drill 9m
 func TestPostgreSQLDrill(t *testing.T) {
 	d := startPatroniDrill(t, 1)
 	d.addReleasedModule("single", "postgresql")
@@ -205,7 +205,7 @@ func (d *patroniDrill) shrink() {
 // TestMajorUpgradeDrill upgrades a single server from the PostgreSQL of Debian 12 to that of Debian 13. For three members,
 // only the version number changes, because Debian 12 lacks Patroni 4.
 //
-//tier:drill 8m
+//tier:drill 4m
 func TestMajorUpgradeDrill(t *testing.T) {
 	const former = "lab.test/postgres:15"
 	d := startPatroniDrill(t, 2)

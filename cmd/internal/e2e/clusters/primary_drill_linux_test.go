@@ -40,7 +40,7 @@ daemon_set "client" {
 
 // TestSentinelDrill moves the primary of examples/sentinel in several ways, and checks what redis-cli sees.
 //
-//tier:drill 4m
+//tier:drill 7m
 func TestSentinelDrill(t *testing.T) {
 	shareMachine(t)
 	needLoopDevices(t)

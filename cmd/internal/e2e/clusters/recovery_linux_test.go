@@ -54,7 +54,7 @@ service "web" {
 // TestRecoveryDrill follows docs/recovery.md after the loss of two of three masters, after the loss of
 // all masters with an older snapshot, and after a change of all addresses. No container may restart.
 //
-//tier:drill 2m
+//tier:drill 1m20s
 func TestRecoveryDrill(t *testing.T) {
 	shareMachine(t)
 	const oldNet, newNet = "10.233.14.", "10.233.15."

@@ -160,7 +160,7 @@ func (c *realCluster) awaitJob(job string, code int) string {
 
 // TestRunDrill runs one-off commands through releases, signals, lost connections and a destroy.
 //
-//tier:drill 1m
+//tier:drill 1m10s
 func TestRunDrill(t *testing.T) {
 	stack := t.TempDir()
 	writeFile(t, filepath.Join(stack, "main.hcl"), runStack)

@@ -13,7 +13,7 @@ import (
 
 // TestSmallServerDrill does to one server with ufw, 1 GB of memory and a small disk what a year would.
 //
-//tier:drill 12m alone
+//tier:drill 8m alone
 func TestSmallServerDrill(t *testing.T) {
 	shareMachine(t)
 	s := startSSHSite(t, lab.Options{Machines: 1, Disk: "/var/lib/berth", Network: lab.Rented}, "checklist/guestbook")

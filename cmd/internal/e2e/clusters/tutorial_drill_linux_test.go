@@ -21,7 +21,7 @@ var onlyTutorialLab = flag.Bool("tutorial.blank", false, "end TestTutorialsDrill
 // The commands, files and edits come from the pages. The test adds what they leave to the reader, and visits the
 // site from outside.
 //
-//tier:drill 11m
+//tier:drill 14m
 func TestTutorialsDrill(t *testing.T) {
 	r := &tutorialReader{tutorialSite: startTutorialSite(t), dir: "application/"}
 	r.workstation.Run("ssh ops@n1 'sudo -n true && ! command -v berth && ! command -v containerd'")

@@ -87,7 +87,7 @@ ingress "site" {
 
 // TestWildcardDrill gets certificates from Pebble, which asks the delayed one of two BIND servers.
 //
-//tier:drill 80s
+//tier:drill 1m20s
 func TestWildcardDrill(t *testing.T) {
 	shareMachine(t)
 	s := &frameworkSite{tutorialSite: startBlankSite(t, lab.Options{Machines: 1})}

@@ -47,7 +47,7 @@ func TestArm64Drill(t *testing.T) {
 
 // TestWindowsDrill runs the Windows client against a master on Linux.
 //
-//tier:drill 6m alone
+//tier:drill 3m alone
 func TestWindowsDrill(t *testing.T) {
 	run(t, root, ".ci/install", "wine", "/usr/lib/wine/wine64:wine64", "x86_64-w64-mingw32-ld:binutils-mingw-w64-x86-64")
 	program := filepath.Join(t.TempDir(), "berth.exe")
