@@ -39,10 +39,9 @@ func claimRanges(t *testing.T, arguments ...string) (locks []*os.File) {
 // deleteAfterInterruption starts a process that deletes the cluster if the test ends without its clean-up, such as after
 // Ctrl-C or a timeout. That process shares the locks, so the next run waits until the name and the ranges are free.
 func (c *realCluster) deleteAfterInterruption(locks []*os.File) {
-	const script = `directory=$1; shift; read -r _; "$@" && rm -rf "$directory"`
-	arguments := []string{"-c", script, "sh", filepath.Dir(c.dir), c.bin}
-	cmd := exec.Command("sh", append(arguments, c.dev("down")...)...)
-	cmd.Env = c.env
+	// The directory is not among the arguments, where tests look for the processes that a cluster has left.
+	cmd := exec.Command("sh", "-c", `read -r _; "$program" dev --dir "$dir" --name "$name" down && rm -rf "${dir%/*}"`)
+	cmd.Env = slices.Concat(c.env, []string{"program=" + c.bin, "dir=" + c.dir, "name=" + c.name})
 	cmd.ExtraFiles = locks
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C does not reach another session.
 	_, err := cmd.StdinPipe()                            // The kernel closes it when the test's process ends.
