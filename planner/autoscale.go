@@ -7,6 +7,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/planner/internal/words"
 )
 
 // assumeReplicas gives the desired workloads whose number of pods is not declared the number that they have now. It
@@ -53,7 +54,7 @@ func (d *differ) keepHold(x *plan.Object, hold *object.ScaleHold) {
 	}
 	if hold != nil {
 		d.warn(x, "Number of pods is held", fmt.Sprintf("%s is held at %s, whatever its configuration says. To end the hold, run: berth scale %s --release",
-			x.Address, counted(hold.Replicas, "pod"), object.Named(x.Object.(object.Workload))))
+			x.Address, words.Counted(hold.Replicas, "pod"), object.Named(x.Object.(object.Workload))))
 	}
 }
 
@@ -81,20 +82,6 @@ func withConfiguredReplicas(o object.Object, newestFirst []*object.Revision) obj
 		*r.Replicas, _ = strconv.Atoi(edits[i].Before) // an empty text stands for 0
 	}
 	return next
-}
-
-// warnOfNoReplicas warns of workloads that lose their autoscale block while they have no pods.
-func (c *check) warnOfNoReplicas(p *object.Plan) {
-	for i := range p.Changes {
-		x := &p.Changes[i]
-		w, ok := x.After.Object.(object.Workload)
-		if !ok || object.AutoscaleOf(x.Before.Object) == nil {
-			continue
-		}
-		if r, _ := w.Rollout(); r.Autoscale == nil && *r.KeepsReplicas && *r.Replicas == 0 {
-			c.warn(x.Ref, "", "Workload stays without pods", "Autoscaling has removed all of its pods, and without the autoscale block it keeps that number. To start pods, set replicas.")
-		}
-	}
 }
 
 // withReplicas returns a stored object with the number of pods that it has now in its specification.

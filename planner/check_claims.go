@@ -5,6 +5,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/query"
 )
 
 // checkAliases refuses DNS names that two services of a namespace claim.
@@ -29,7 +30,7 @@ func (c *check) checkIngressPorts(p *object.Plan) {
 // checkNodePortQuotas refuses node ports beyond the quota of their namespace.
 func (c *check) checkNodePortQuotas(v *state.Snapshot, p *object.Plan) {
 	before, checked := func(k object.Kind) iter.Seq[object.Object] { return v.List(k) }, map[string]bool{}
-	for o, x := range writtenBy[object.Object](p) {
+	for o, x := range query.WrittenBy[object.Object](p) {
 		if object.CountNodePorts(o) == 0 || checked[x.Ref.Namespace] {
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/planner/internal/words"
 )
 
 // claimedObject is a declared object that belongs to another stack.
@@ -32,6 +33,6 @@ func (d *differ) refuseClaimed() {
 		refs[c.owner] = append(refs[c.owner], c.declared.Object.Ref().String())
 	}
 	for _, owner := range slices.Sorted(maps.Keys(refs)) {
-		d.fail(first[owner], "", "Claimed by two stacks", fmt.Sprintf(claimedDetail, d.r.Stack, owner, firstOf(refs[owner], ", "), refs[owner][0]))
+		d.fail(first[owner], "", "Claimed by two stacks", fmt.Sprintf(claimedDetail, d.r.Stack, owner, words.FirstOf(refs[owner], ", "), refs[owner][0]))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
 )
 
 // checkCredentials finds secrets that checks send as credentials and that will not exist. It only
@@ -50,4 +51,14 @@ func (d *differ) describeCheckUsers(secret object.Ref) string {
 		return ""
 	}
 	return "; checks of " + strings.Join(by, ", ") + " use it from their next measurement"
+}
+
+// describePulls says what the change of a secret does if pods pull their images with it.
+func (d *differ) describePulls(secret object.Ref) string {
+	for r := range d.v.Readers(secret, object.KindTemplate) {
+		if t, ok := state.Find[*object.Template](d.v, r); ok && t.Spec.OnlyPullsWith(secret) {
+			return "; nodes use it from their next pull"
+		}
+	}
+	return ""
 }

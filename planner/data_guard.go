@@ -9,6 +9,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/query"
 )
 
 // A plan is refused if a path that has data would get an empty volume. The rule compares what pods mount
@@ -209,7 +210,7 @@ func (d *dataRules) startsElsewhere(o object.Object, v *object.Volume, h heldDat
 	case v.HostPath == "" || o.Ref().Kind.PerNode():
 		return false
 	}
-	return slices.ContainsFunc(nodesFor(d.v, o), func(n *object.Node) bool { return n.Name != h.node }) // the directory is on one node only
+	return slices.ContainsFunc(query.NodesFor(d.v, o), func(n *object.Node) bool { return n.Name != h.node }) // the directory is on one node only
 }
 
 // volumeAt returns the volume that a workload has after the plan, in the pod that takes the place of the one

@@ -100,7 +100,7 @@ func (d *dataRules) ownVolumesAs(o object.Object, v *object.Volume) (out []*obje
 			expect(member, "")
 		}
 	case *object.DaemonSet:
-		for _, n := range nodesFor(d.v, set) {
+		for _, n := range query.NodesFor(d.v, set) {
 			expect(0, n.Name)
 		}
 	}
@@ -109,7 +109,7 @@ func (d *dataRules) ownVolumesAs(o object.Object, v *object.Volume) (out []*obje
 
 // directoryData returns a directory once for each pod that writes it, with the pod's node.
 func (d *dataRules) directoryData(h heldData) (out []heldData) {
-	for _, p := range podsIn(d.v, h.workload.Ref()) {
+	for _, p := range query.PodsIn(d.v, h.workload.Ref()) {
 		if query.Live(p) && p.Spec.Node != "" {
 			if h.member, h.node = len(out), p.Spec.Node; p.Owner.Kind == object.KindStatefulSet {
 				h.member = p.Spec.Ordinal

@@ -7,6 +7,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/planner/internal/query"
 )
 
 // refuseOutdatedData refuses a plan in which kept volumes would take the place of a database's current data.
@@ -48,8 +49,8 @@ func (d *dataRules) refuseFormerVolume(x *plan.Object, before, after *object.Sta
 // refuseFormerReplicas refuses to add the members of an earlier replicated set to a server that has run alone since.
 // They could elect one of themselves.
 func (d *dataRules) refuseFormerReplicas(x *plan.Object, before, after *object.StatefulSet) {
-	ranAlone := before.Replicas() == 1 && !before.Spec.Replicated && !hasPrimaryProbe(before) && before.Status.Rollout.Phase == object.RolloutStable
-	if !ranAlone || !after.Spec.Replicated || !hasPrimaryProbe(after) {
+	ranAlone := before.Replicas() == 1 && !before.Spec.Replicated && !query.HasPrimaryProbe(before) && before.Status.Rollout.Phase == object.RolloutStable
+	if !ranAlone || !after.Spec.Replicated || !query.HasPrimaryProbe(after) {
 		return
 	}
 	var blocks []string

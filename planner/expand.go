@@ -8,6 +8,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/words"
 )
 
 // Expander adds to desired states what their instances of resource types make.
@@ -209,7 +210,7 @@ func (d *differ) keepUsedType(o object.Object) {
 		if d.r.Cause == object.CauseRestore { // each stack may be reverted on its own, and would then need the type
 			cure = "Restore their stacks first, with --stack, and then the others."
 		}
-		d.fail(&plan.Object{Address: t.DeclaredAt()}, "", "Type has instances", fmt.Sprintf("%s cannot be removed while it has instances: %s. %s", t.Name, firstThree(left), cure))
+		d.fail(&plan.Object{Address: t.DeclaredAt()}, "", "Type has instances", fmt.Sprintf("%s cannot be removed while it has instances: %s. %s", t.Name, words.FirstThree(left), cure))
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/overlay"
+	"github.com/berthdev/berth/planner/internal/review"
 )
 
 // Planner makes plans for one state at one time. The masters and berth test plan with it, and differ
@@ -116,26 +118,17 @@ func (m *Planner) check(p *object.Plan, whole bool) error {
 	return m.checkChanges(p, whole)
 }
 
-// forecast adds the forecast, and the warnings that follow from it.
+// forecast adds the forecast, and the findings that follow from it.
 func (m *Planner) forecast(p *object.Plan) (err error) {
-	if p.Forecast, err = m.forecastWithRevert(p); err == nil {
-		m.warnOfCrowdedMembers(p)
-		m.warnOfMovedHostPorts(p)
-		m.reviewBackups(p)
-		m.warnOfLostDatabases(p)
-		m.warnOfGaps(p)
-		m.announceSwitchovers(p)
-		m.warnOfShrinking(p)
-		m.warnOfClosedServices(p)
-		m.reviewDeniedConnections(p)
-		m.warnOfDegraded(p)
-		m.warnOfSlowPods(p)
-		m.warnOfRestores(p)
-		m.warnOfFailingRevert(p)
-		m.announceRevertFloors(p)
-		err = m.refuseUnsearchedVolumes(p)
+	if p.Forecast, err = m.forecastWithRevert(p); err != nil {
+		return err
 	}
-	return err
+	f, after := &p.Forecast, overlay.Of(m.State, p)
+	p.Warnings = append(p.Warnings, review.Forecast(after, p, m.reads)...)
+	f.Degraded, f.TooSlow, f.Revert = nil, "", object.RevertForecast{} // they are part of a plan only as findings
+	review.MarkUnusedConnections(after, f)
+	m.hideVolumes(f)
+	return m.refuseUnsearchedVolumes(p)
 }
 
 // checkChanges evaluates the changes of a plan against the whole cluster.
@@ -150,7 +143,8 @@ func (m *Planner) checkChanges(p *object.Plan, whole bool) error {
 	if p.Empty() && !(whole && e.Drops()) {
 		return nil // it is not applied
 	}
-	addEffects(p, readableEffects(e, m.reads))
+	p.Effects = readableEffects(e, m.reads)
+	p.Warnings = append(p.Warnings, review.Effects(m.State, p)...)
 	warnOfWaiting(m.State, p, m.reads)
 	return nil
 }

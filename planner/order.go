@@ -7,6 +7,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/query"
 )
 
 // inOrder returns the stacks of a plan in the order in which they roll, and for each the names of those that it depends
@@ -165,7 +166,7 @@ func interleave(parts []object.Plan, stacks stackOrder) {
 		}
 	}
 	for i := range parts {
-		for after, c := range writtenBy[object.Object](&parts[i]) {
+		for after, c := range query.WrittenBy[object.Object](&parts[i]) {
 			for _, r := range after.Head().After {
 				o.add(cmp.Or(writer[r], at[c]), at[c])
 			}
@@ -186,7 +187,7 @@ func interleave(parts []object.Plan, stacks stackOrder) {
 		}
 	}
 	for i := range parts { // routes switch when their services exist and have their new pods
-		for in, c := range writtenBy[*object.Ingress](&parts[i]) {
+		for in, c := range query.WrittenBy[*object.Ingress](&parts[i]) {
 			for _, to := range in.Destinations() {
 				o.add(cmp.Or(writer[to.Service], at[c]), at[c])
 			}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/planner/internal/words"
 )
 
 // findRemedy forecasts a failing plan again with further concessions, so that only flags that work are advised.
@@ -42,37 +43,13 @@ func (m *Planner) findRemedy(p *object.Plan) error {
 	return nil
 }
 
-// warnOfDegraded names the workloads that a successful plan leaves degraded.
-func (m *Planner) warnOfDegraded(p *object.Plan) {
-	var list []string
-	for _, x := range p.Forecast.Degraded {
-		if m.reads(x.Workload) {
-			list = append(list, fmt.Sprintf("%s will have %d of %s ready and up to date", x.Workload.Address(), x.Ready, counted(x.Want, "pod")))
-		}
-	}
-	if p.Forecast.Degraded = nil; len(list) > 0 {
-		p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Workloads stay degraded", Detail: firstOf(list, "; ") + "."})
-	}
-}
-
-// warnOfSlowPods says how a rollout fails if the times of earlier pods hold.
-func (m *Planner) warnOfSlowPods(p *object.Plan) {
-	if p.Forecast.TooSlow == "" {
-		return
-	}
-	detail := "If the new pods take as long as earlier ones, the rollout fails: " + strings.TrimSuffix(p.Forecast.TooSlow, ".") + "." +
-		"\nThe forecast assumes that they are faster. To allow more time, raise progress_deadline, or the timeout or deadline of a job."
-	p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Rollout may time out", Detail: detail})
-	p.Forecast.TooSlow = ""
-}
-
 // CheckPlacement returns an error if a plan would leave pods without a node, unless the request allows that.
 func CheckPlacement(r *object.ApplyRequest) error {
 	p, u := &r.Plan, r.Plan.Forecast.Unplaced
 	if len(u) == 0 || r.AllowUnplaced {
 		return nil
 	}
-	e := object.Errorf(object.CodeUnplaceable, object.Ref{}, "%s would fit on no node: %s", counted(len(u), "pod"), u[0].Reason)
+	e := object.Errorf(object.CodeUnplaceable, object.Ref{}, "%s would fit on no node: %s", words.Counted(len(u), "pod"), u[0].Reason)
 	if e.Hint = u[0].Advice() + ", or apply anyway with --allow-unplaced."; fails(p) {
 		e.Hint = cmp.Or(p.Remedy, u[0].Advice()+", or leave the workload out of this change.")
 	}

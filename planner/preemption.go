@@ -4,11 +4,13 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/planner/internal/query"
+	"github.com/berthdev/berth/planner/internal/words"
 )
 
 // checkPriorities refuses workloads whose priority is above the limit of their namespace.
 func (c *check) checkPriorities(p *object.Plan) {
-	for _, x := range writtenBy[object.Workload](p) {
+	for _, x := range query.WrittenBy[object.Workload](p) {
 		ns, _ := c.after.Get(object.Ref{Kind: object.KindNamespace, Name: x.Ref.Namespace}).(*object.Namespace)
 		if why := object.PriorityExcess(ns, x.Before.Object, x.After.Object); why != "" {
 			c.fail(x.Ref, "pod.priority", "Priority is too high", "%s %s. %s", x.Address, why, object.PriorityAdvice)
@@ -28,10 +30,10 @@ func MayPreempt(p *object.Plan) bool {
 // or could no longer make the room that it needs.
 func ExceedsPreemptions(p *object.Plan, now *object.Forecast, reads func(object.Ref) bool) *object.Error {
 	if now.Preemptions > p.Forecast.Preemptions {
-		return staleError("the plan would now preempt %s, and it shows %d", counted(now.Preemptions, "pod"), p.Forecast.Preemptions)
+		return staleError("the plan would now preempt %s, and it shows %d", words.Counted(now.Preemptions, "pod"), p.Forecast.Preemptions)
 	}
 	if p.Forecast.Preemptions > now.Preemptions && len(p.Forecast.Unplaced) == 0 && len(now.Unplaced) > 0 {
-		return staleError("the plan would now preempt %s instead of %d, and not all of its pods would fit", counted(now.Preemptions, "pod"), p.Forecast.Preemptions)
+		return staleError("the plan would now preempt %s instead of %d, and not all of its pods would fit", words.Counted(now.Preemptions, "pod"), p.Forecast.Preemptions)
 	}
 	shown := map[object.Ref]int{}
 	for _, x := range p.Forecast.Preempted {

@@ -13,6 +13,7 @@ import (
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner/internal/overlay"
+	"github.com/berthdev/berth/planner/internal/query"
 )
 
 // references finds the references that a plan breaks.
@@ -35,7 +36,7 @@ func brokenReferences(v *state.Snapshot, p *object.Plan) []object.BrokenReferenc
 	}
 	x := references{before: v, after: overlay.Of(v, p), gone: map[object.Ref]string{}, hosts: map[string]object.Ref{}}
 	x.selected, x.aliases = x.after.Selector(), map[[2]string]bool{}
-	for s := range writtenBy[*object.Service](p) {
+	for s := range query.WrittenBy[*object.Service](p) {
 		for _, name := range s.Spec.AliasNames() {
 			x.aliases[[2]string{s.Namespace, name}] = true
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner/internal/query"
+	"github.com/berthdev/berth/planner/internal/words"
 )
 
 // Committed returns an error if a sealed plan has been committed before.
@@ -128,7 +129,7 @@ func (s staleness) ofStack(part *object.Plan) *object.Error {
 		return staleBy(rev, "%s, and the %s would not take it back", since, part.Cause)
 	}
 	if left := len(rev.Unwritten()); left > 0 && !rev.Status.Phase.Final() {
-		e := unfinished(rev, "%s, and has %s left that this plan would drop", since, counted(left, "change"))
+		e := unfinished(rev, "%s, and has %s left that this plan would drop", since, words.Counted(left, "change"))
 		e.Hint += " To replace it instead, make a new plan."
 		return e
 	}
@@ -246,8 +247,8 @@ func (s staleness) ofInstances() *object.Error {
 
 // ofConflicts repeats the checks against the whole cluster, which the plan has passed once.
 func (s staleness) ofConflicts() *object.Error {
-	_, found := Check(s.v, s.p)
-	found = slices.DeleteFunc(found, func(d object.Diagnostic) bool { return d.Severity != object.SeverityError })
+	c, _ := findConflicts(s.v, s.p)
+	found := slices.DeleteFunc(c.diags, func(d object.Diagnostic) bool { return d.Severity != object.SeverityError })
 	if len(found) == 0 {
 		return nil
 	}

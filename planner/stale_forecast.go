@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/planner/internal/words"
 )
 
 // ExceedsForecast returns an error if a saved plan would now have a worse result than it shows: it would fail, leave
@@ -29,7 +30,7 @@ func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref
 	unplaced := slices.DeleteFunc(slices.Clone(now.Unplaced), func(x object.Unplaced) bool { return !reads(x.Pod) })
 	switch {
 	case len(unplaced) > len(was.Unplaced):
-		return staleError("the %s would now leave %s without a node: %s", what, counted(len(unplaced), "pod"), unplaced[0].Reason)
+		return staleError("the %s would now leave %s without a node: %s", what, words.Counted(len(unplaced), "pod"), unplaced[0].Reason)
 	case was.Outcome != OutcomeHealthy && p.Operation == nil:
 		return nil // its forecast ends before its rollout does
 	}
@@ -53,7 +54,7 @@ func ExceedsForecast(p *object.Plan, now *object.Forecast, reads func(object.Ref
 		return staleError("the %s would now not succeed: %s", what, now.Reason)
 	}
 	if wider && now.Stop > was.Stop+added {
-		return staleError("the %s would now stop %s, and the plan shows %d", what, counted(now.Stop, "pod"), was.Stop)
+		return staleError("the %s would now stop %s, and the plan shows %d", what, words.Counted(now.Stop, "pod"), was.Stop)
 	}
 	return nil
 }

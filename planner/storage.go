@@ -10,6 +10,8 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner/internal/overlay"
+	"github.com/berthdev/berth/planner/internal/query"
+	"github.com/berthdev/berth/planner/internal/words"
 )
 
 // checkStorage refuses two pods that would write one volume, references to missing volumes and
@@ -40,7 +42,6 @@ func (c *check) checkStorage(v *state.Snapshot, p *object.Plan) {
 			}
 		}
 		c.checkMovedServer(v, x)
-		c.warnOfTakenVolumeNames(v, x)
 		if (x.Ref.Kind == object.KindStatefulSet || x.Ref.Kind == object.KindDaemonSet) && (x.Before.IsZero() || x.Before.Head().Stack == x.Stack()) {
 			c.refuseForeignData(v, x)
 		}
@@ -74,28 +75,7 @@ func (c *check) checkRoom(v *state.Snapshot, p *object.Plan) {
 func (c *check) checkMovedServer(v *state.Snapshot, x *object.PlannedChange) {
 	if class, ok := x.After.Object.(*object.VolumeClass); ok {
 		if pods := v.PodsOnMovedServer(class); len(pods) > 0 {
-			c.fail(x.Ref, "nfs", "Volumes are mounted", "Pods would keep writing to the old location, and their replacements would not see that data: %s. Stop them first, for example with replicas = 0, then copy the data, and then change the class.", describePods(pods))
-		}
-	}
-}
-
-// warnOfTakenVolumeNames warns of a new member whose volume cannot get its usual name, because that of a
-// renamed set still has it. Whatever mounts that name does not get the new member's data.
-func (c *check) warnOfTakenVolumeNames(v *state.Snapshot, x *object.PlannedChange) {
-	set, ok := x.After.Object.(*object.StatefulSet)
-	if !ok || x.Op() != object.OpCreate {
-		return
-	}
-	for i := range set.Spec.Pod.Volumes {
-		own := &set.Spec.Pod.Volumes[i]
-		for member := 0; own.Size != 0 && member < set.Replicas() && !c.hasMemberVolume(set.Ref(), member, own.Name); member++ {
-			name := object.NewMemberVolume(set.Ref(), member, own).Ref()
-			if have, ok := state.Find[*object.PersistentVolume](v, name); ok && have.Spec.Of != set.Ref() && c.after.Get(have.Spec.Of) != nil {
-				c.warn(x.Ref, "", "Volume name is taken", "%s is the data of %s, so the volume of the new member gets a name with a suffix. "+
-					"Workloads that mount %q, such as backup jobs, do not get the new member's data. After the apply, berth volume list shows its name.",
-					name.Address(), have.Spec.Of.Address(), name.Name)
-				break
-			}
+			c.fail(x.Ref, "nfs", "Volumes are mounted", "Pods would keep writing to the old location, and their replacements would not see that data: %s. Stop them first, for example with replicas = 0, then copy the data, and then change the class.", words.DescribePods(pods))
 		}
 	}
 }
@@ -105,7 +85,7 @@ func (c *check) warnOfTakenVolumeNames(v *state.Snapshot, x *object.PlannedChang
 // the sets that it backs up, so that their volumes are created on one node.
 func (c *check) expectMemberVolumes(p *object.Plan) {
 	missing, former := map[object.Ref]bool{}, map[object.Ref]object.Ref{}
-	for w, x := range writtenBy[object.Workload](p) {
+	for w, x := range query.WrittenBy[object.Workload](p) {
 		former[x.Ref] = x.From
 		for _, r := range object.StorageRefs(w) {
 			if _, planned := c.after.Changed[r]; r.Kind == object.KindVolume && !planned && c.after.Get(r) == nil {
@@ -121,23 +101,12 @@ func (c *check) expectMemberVolumes(p *object.Plan) {
 		for i := range set.Spec.Pod.Volumes {
 			v := &set.Spec.Pod.Volumes[i]
 			for member := 0; v.Size != 0 && member < set.Replicas(); member++ {
-				if x := object.NewMemberVolume(set.Ref(), member, v); missing[x.Ref()] && !c.hasMemberVolume(cmp.Or(former[set.Ref()], set.Ref()), member, v.Name) {
+				if x := object.NewMemberVolume(set.Ref(), member, v); missing[x.Ref()] && !query.HasMemberVolume(c.after.Base, cmp.Or(former[set.Ref()], set.Ref()), member, v.Name) {
 					c.after.Changed[x.Ref()] = x
 				}
 			}
 		}
 	}
-}
-
-// hasMemberVolume reports whether a member has a volume already. After a rename, that volume still
-// has the name of the former set.
-func (c *check) hasMemberVolume(set object.Ref, member int, as string) bool {
-	for x := range c.after.Base.VolumesOf(set) {
-		if x.Spec.Member == member && x.Spec.As == as && !x.Destroyed() {
-			return true
-		}
-	}
-	return false
 }
 
 // deletesClass reports whether the plan deletes a volume class; checkClass reports the error.
@@ -316,6 +285,6 @@ func (c *check) checkClass(r object.Ref) {
 		}
 	}
 	if len(used) > 0 {
-		c.fail(r, "", "Class is in use", "Volumes of %s still exist: %s. Keep the class until they are deleted.", r.Address(), firstThree(used))
+		c.fail(r, "", "Class is in use", "Volumes of %s still exist: %s. Keep the class until they are deleted.", r.Address(), words.FirstThree(used))
 	}
 }

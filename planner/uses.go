@@ -8,6 +8,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/words"
 )
 
 // checkUses compares the outputs that stacks read from each other with those that they have after a plan.
@@ -125,7 +126,7 @@ func changeOfUsedOutput(part *object.Plan, name string, readers []string) object
 	d := object.Diagnostic{Severity: object.SeverityWarning, Address: "output." + name}
 	who := "the stack " + readers[0] + " reads"
 	if len(readers) > 1 {
-		who = "the stacks " + firstOf(readers, ", ") + " read"
+		who = "the stacks " + words.FirstOf(readers, ", ") + " read"
 	}
 	if after, stays := part.Outputs[name]; stays && !after.Sensitive {
 		d.Summary = "Other stacks keep the old value of an output"

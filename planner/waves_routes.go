@@ -14,23 +14,15 @@ import (
 // cannot express that, because the configuration no longer mentions the former backend. Where they demand the opposite
 // order, they win.
 func (d *differ) orderRoutes(g graph) {
-	growing := slices.DeleteFunc(slices.Clone(d.made), func(c *object.PlannedChange) bool { return resizeOf(c) <= 0 })
+	growing := slices.DeleteFunc(slices.Clone(d.made), func(c *object.PlannedChange) bool { return query.ResizeOf(c) <= 0 })
 	for _, c := range d.made {
 		d.switchAfterGrowth(g, c, growing)
 	}
 	for _, c := range d.made {
-		if c.Op() == object.OpUpdate && resizeOf(c) < 0 {
+		if c.Op() == object.OpUpdate && query.ResizeOf(c) < 0 {
 			d.shrinkAfterRoutes(g, c)
 		}
 	}
-}
-
-// resizeOf returns how many pods a change adds to a workload that can be a backend.
-func resizeOf(c *object.PlannedChange) int {
-	if !c.Ref.Kind.Rolls() {
-		return 0
-	}
-	return query.DesiredPods(c.After.Object) - query.DesiredPods(c.Before.Object)
 }
 
 // switchAfterGrowth delays the change of an ingress until the workloads that gain its traffic have grown. A new site
@@ -44,7 +36,7 @@ func (d *differ) switchAfterGrowth(g graph, c *object.PlannedChange, growing []*
 	for _, ref := range after.ServicesGainedSince(before) {
 		service := d.afterPlan(ref)
 		for _, workload := range growing {
-			if selectsPodsOf(service, workload.After.Object) {
+			if query.SelectsPodsOf(service, workload.After.Object) {
 				g.addUnlessCycle(c.Ref, workload.Ref)
 			}
 		}
@@ -66,7 +58,7 @@ func (d *differ) servesHost(host string) bool {
 func (d *differ) shrinkAfterRoutes(g graph, workload *object.PlannedChange) {
 	isBackend := func(service object.Ref) bool {
 		s, _ := d.v.Get(service)
-		return selectsPodsOf(s, workload.Before.Object)
+		return query.SelectsPodsOf(s, workload.Before.Object)
 	}
 	for before := range state.All[*object.Ingress](d.v, object.KindIngress, state.InNamespace(workload.Ref.Namespace)) {
 		after, _ := d.afterPlan(before.Ref()).(*object.Ingress)
@@ -107,14 +99,6 @@ func (d *differ) isAwaited(g graph, workload object.Ref) bool {
 	return slices.ContainsFunc(d.made, func(c *object.PlannedChange) bool {
 		return c.Ref != workload && c.Ref.Kind.HasPods() && c.Op() != object.OpDelete && g.waitsFor(c.Ref, workload)
 	})
-}
-
-func selectsPodsOf(service, workload object.Object) bool {
-	s, ok := service.(*object.Service)
-	if !ok || s.Namespace != workload.Head().Namespace {
-		return false
-	}
-	return len(s.Spec.Selector) > 0 && object.HasLabels(controller.PodLabels(workload), s.Spec.Selector)
 }
 
 // onlyStopsPods reports whether a workload shrinks without starting pods or changing their labels.

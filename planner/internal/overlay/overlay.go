@@ -164,3 +164,8 @@ func (o State) list(k object.Kind, today iter.Seq[object.Object], keep func(obje
 		}
 	}
 }
+
+// Template returns the pod template of a workload; nil if the workload does not exist.
+func (o State) Template(r object.Ref) *object.PodTemplate {
+	return object.TemplateOf(o.Base.WithTemplate(o.Get(r)))
+}

@@ -1,4 +1,4 @@
-package planner
+package review
 
 import (
 	"fmt"
@@ -10,28 +10,27 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
-	"github.com/berthdev/berth/planner/internal/overlay"
 )
 
 // warnOfLostDatabases names the SQLite files outside the volumes of the pods that a plan stops, once for each
 // container of a workload.
-func (m *Planner) warnOfLostDatabases(p *object.Plan) {
+func (rv *reviewer) warnOfLostDatabases(v *state.Snapshot, p *object.Plan) {
 	type container struct {
 		workload object.Ref
 		name     string
 	}
 	warned := map[container]bool{}
-	after := overlay.Of(m.State, p)
-	for _, pod := range stoppedPods(m.State, p) {
+	after := rv.after
+	for _, pod := range stoppedPods(v, p) {
 		for _, c := range pod.Status.Containers {
-			if len(c.Databases) == 0 || !m.reads(pod.Ref()) {
+			if len(c.Databases) == 0 || !rv.reads(pod.Ref()) {
 				continue
 			}
-			key := container{m.State.WorkloadOf(pod), c.Name}
+			key := container{v.WorkloadOf(pod), c.Name}
 			files := object.UnmountedPaths(c.Databases, temporaryPaths(after.Changed[key.workload], c.Name))
 			if len(files) > 0 && !warned[key] {
 				warned[key] = true
-				p.Warnings = append(p.Warnings, lostDatabases(key.workload, pod, c.Name, files))
+				rv.add(lostDatabases(key.workload, pod, c.Name, files))
 			}
 		}
 	}
@@ -84,7 +83,7 @@ func lostDatabases(workload object.Ref, pod *object.Pod, container string, files
 	if strings.ContainsFunc(dir, needsShellQuoting) { // the container has chosen the name
 		dir = "DIRECTORY"
 	}
-	return object.Diagnostic{Severity: object.SeverityWarning, Address: workload.Address(), Summary: "A SQLite database will be deleted",
+	return object.Diagnostic{Address: workload.Address(), Summary: "A SQLite database will be deleted",
 		Detail: fmt.Sprintf(lostDatabaseText, container, pod.Name, strings.Join(quoted, ", "), pod.Namespace, dir)}
 }
 

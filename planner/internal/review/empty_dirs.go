@@ -1,4 +1,4 @@
-package planner
+package review
 
 import (
 	"cmp"
@@ -17,7 +17,11 @@ const writtenFormat = 2
 
 // warnOfLostData warns of what replaced or moved pods have written to their empty directories, in
 // one line for each workload: the pods that replace them start without it.
-func warnOfLostData(v *state.Snapshot, pods []*object.Pod) object.Diagnostics {
+func (rv *reviewer) warnOfLostData(v *state.Snapshot, p *object.Plan) {
+	pods := replacedPods(v, p)
+	if p.Operation != nil {
+		pods = movedPods(v, p.Operation)
+	}
 	type loss struct {
 		pods    []string
 		written object.Bytes
@@ -43,7 +47,7 @@ func warnOfLostData(v *state.Snapshot, pods []*object.Pod) object.Diagnostics {
 		l.pods, l.written, l.unknown = append(l.pods, p.Name), l.written+p.Status.Written, l.unknown || unknown
 	}
 	if len(losses) == 0 {
-		return nil
+		return
 	}
 	var lines []string
 	for _, r := range slices.SortedFunc(maps.Keys(losses), object.Ref.Compare) {
@@ -58,15 +62,15 @@ func warnOfLostData(v *state.Snapshot, pods []*object.Pod) object.Diagnostics {
 		}
 		lines = append(lines, fmt.Sprintf("%s written %s to %s will be lost.", who, what, its))
 	}
-	return object.Diagnostics{{Severity: object.SeverityWarning, Summary: "Data in empty_dir volumes will be lost", Detail: strings.Join(lines, "\n")}}
+	rv.add(object.Diagnostic{Summary: "Data in empty_dir volumes will be lost", Detail: strings.Join(lines, "\n")})
 }
 
 // replacedPods returns the pods that a plan replaces.
 func replacedPods(v *state.Snapshot, p *object.Plan) []*object.Pod {
 	var out []*object.Pod
-	for _, x := range writtenBy[object.Workload](p) {
-		if replacesPods(x) {
-			out = append(out, podsIn(v, cmp.Or(x.From, x.Ref))...)
+	for _, x := range query.WrittenBy[object.Workload](p) {
+		if query.ReplacesPods(x) {
+			out = append(out, query.PodsIn(v, cmp.Or(x.From, x.Ref))...)
 		}
 	}
 	return out
@@ -80,21 +84,13 @@ func movedPods(v *state.Snapshot, o *object.Operation) []*object.Pod {
 		case r.Kind == object.KindNode:
 			for p := range v.PodsOn(r.Name) {
 				isOther := func(n *object.Node) bool { return n.Name != r.Name }
-				if t := v.Template(p); !p.Owner.IsZero() && !p.Owner.Kind.PerNode() && !p.ForCheck() && t != nil && (len(t.Constraints) == 0 || slices.ContainsFunc(nodesFor(v, v.Expand(p)), isOther)) {
+				if t := v.Template(p); !p.Owner.IsZero() && !p.Owner.Kind.PerNode() && !p.ForCheck() && t != nil && (len(t.Constraints) == 0 || slices.ContainsFunc(query.NodesFor(v, v.Expand(p)), isOther)) {
 					out = append(out, p)
 				}
 			}
 		case o.Name == object.OperationRestart, o.Name == object.OperationRebalance:
-			out = append(out, podsIn(v, r)...)
+			out = append(out, query.PodsIn(v, r)...)
 		}
 	}
 	return out
-}
-
-// podsIn returns a pod itself, or the pods of a workload without those of checks.
-func podsIn(v *state.Snapshot, r object.Ref) []*object.Pod {
-	if p, ok := state.Find[*object.Pod](v, r); ok {
-		return []*object.Pod{p}
-	}
-	return slices.DeleteFunc(slices.Collect(v.PodsFor(r)), (*object.Pod).ForCheck)
 }

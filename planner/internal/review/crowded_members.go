@@ -1,4 +1,4 @@
-package planner
+package review
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 )
 
 // warnOfCrowdedMembers warns if a drain puts so many members of a stateful set on one node that the others are no majority.
-func (m *Planner) warnOfCrowdedMembers(p *object.Plan) {
+func (rv *reviewer) warnOfCrowdedMembers(v *state.Snapshot, p *object.Plan) {
 	if p.Operation == nil || p.Operation.Name != object.OperationDrain {
 		return
 	}
@@ -22,22 +22,22 @@ func (m *Planner) warnOfCrowdedMembers(p *object.Plan) {
 		targets[x.Workload][x.Pod] = x.Node
 	}
 	for _, ref := range slices.SortedFunc(maps.Keys(targets), object.Ref.Compare) {
-		set, ok := state.Find[*object.StatefulSet](m.State, ref)
-		if !ok || !m.reads(ref) {
+		set, ok := state.Find[*object.StatefulSet](v, ref)
+		if !ok || !rv.reads(ref) {
 			continue
 		}
 		members := map[string]int{} // on the nodes that get one
 		for _, node := range targets[ref] {
 			members[node]++
 		}
-		for pod := range m.State.PodsOf(ref) {
+		for pod := range v.PodsOf(ref) {
 			if targets[ref][pod.Ref()] == "" && members[pod.Spec.Node] > 0 {
 				members[pod.Spec.Node]++
 			}
 		}
 		for _, node := range slices.Sorted(maps.Keys(members)) {
 			if n := members[node]; n > 1 && 2*n >= set.Replicas() {
-				p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: "Members will share a node", Address: ref.Address(),
+				rv.add(object.Diagnostic{Summary: "Members will share a node", Address: ref.Address(),
 					Detail: fmt.Sprintf("%d of the %d members of %s will run on %s. If that node fails, the set has no majority. Members do not move back by themselves.", n, set.Replicas(), ref, node)})
 			}
 		}

@@ -1,9 +1,11 @@
-package planner
+package review
 
 import (
 	"fmt"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/query"
 )
 
 const lenientProbeText = `This probe accepts a release that answers every visitor with a status from 400 to 499. If the application redirects to HTTPS, it also misses server errors. Replace allow_4xx and headers with these lines:
@@ -12,8 +14,8 @@ const lenientProbeText = `This probe accepts a release that answers every visito
   headers    = { Host = %q, X-Forwarded-Proto = "https" }`
 
 // warnOfLenientProbes recognizes the readiness probe that berth init wrote up to format 5.
-func (c *check) warnOfLenientProbes(p *object.Plan) {
-	for d := range writtenBy[*object.Deployment](p) {
+func (rv *reviewer) warnOfLenientProbes(_ *state.Snapshot, p *object.Plan) {
+	for d := range query.WrittenBy[*object.Deployment](p) {
 		for i := range d.Spec.Pod.Containers {
 			container := &d.Spec.Pod.Containers[i]
 			if container.Readiness == nil || container.Readiness.HTTP == nil {
@@ -23,7 +25,7 @@ func (c *check) warnOfLenientProbes(p *object.Plan) {
 			sendsOnlyHost := len(h.Headers) == 1 && h.Headers["Host"] != ""
 			if h.Allow4xx && !h.FrontPage && sendsOnlyHost {
 				path := fmt.Sprintf("pod.container[%q].readiness.http.allow_4xx", container.Name)
-				c.warn(d.Ref(), path, "The probe accepts a broken site", lenientProbeText, h.Headers["Host"])
+				rv.warn(d.Ref(), path, "The probe accepts a broken site", lenientProbeText, h.Headers["Host"])
 			}
 		}
 	}

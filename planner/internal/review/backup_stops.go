@@ -1,4 +1,4 @@
-package planner
+package review
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/planner/internal/overlay"
 	"github.com/berthdev/berth/planner/internal/query"
+	"github.com/berthdev/berth/planner/internal/words"
 )
 
 // backupBlocks has the lines that let a volume be saved without a stop.
@@ -21,20 +22,19 @@ For a database, with its own commands:
 
 // backupReview finds the backups that would interrupt a service after a plan, or could never run.
 type backupReview struct {
-	*Planner
+	*reviewer
+	State    *state.Snapshot
 	plan     *object.Plan
-	after    overlay.State
 	selected func(namespace string, selector map[string]string) []object.Workload
 	services map[object.Ref][]*object.Service // by the workloads that they select; filled on demand
 	warned   map[string]bool
 }
 
-func (m *Planner) warnOfBlockedBackups(p *object.Plan) {
-	if m.State.Count(object.KindBackup) == 0 && len(p.Forecast.Backups) == 0 {
+func (rv *reviewer) warnOfBlockedBackups(v *state.Snapshot, p *object.Plan) {
+	if v.Count(object.KindBackup) == 0 && len(p.Forecast.Backups) == 0 {
 		return
 	}
-	after := overlay.Of(m.State, p)
-	r := &backupReview{Planner: m, plan: p, after: after, selected: after.Selector(), warned: map[string]bool{}}
+	r := &backupReview{reviewer: rv, State: v, plan: p, selected: rv.after.Selector(), warned: map[string]bool{}}
 	for _, f := range slices.Concat(p.Forecast.Backups, r.affected()) {
 		f.Writers = slices.DeleteFunc(slices.Clone(f.Writers), func(w object.Ref) bool { return !r.shows(w) || object.TemplateOf(r.workload(w)) == nil })
 		switch f.Method {
@@ -62,7 +62,7 @@ func (r *backupReview) shows(ref object.Ref) bool {
 func (r *backupReview) warn(summary, detail string) {
 	if !r.warned[detail] {
 		r.warned[detail] = true
-		r.plan.Warnings = append(r.plan.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: summary, Detail: detail})
+		r.add(object.Diagnostic{Summary: summary, Detail: detail})
 	}
 }
 
@@ -72,7 +72,7 @@ func (r *backupReview) affected() (out []object.BackupForecast) {
 	for i := range r.plan.Changes {
 		namespaces[r.plan.Changes[i].Ref.Namespace] = true
 	}
-	for s := range writtenBy[*object.Service](r.plan) {
+	for s := range query.WrittenBy[*object.Service](r.plan) {
 		for _, w := range r.selected(s.Namespace, s.Spec.Selector) {
 			served[w.Ref()] = true
 		}
@@ -140,7 +140,7 @@ func (r *backupReview) checkStop(f object.BackupForecast) {
 			r.warn("Budget blocks every backup", fmt.Sprintf("%s, but its disruption budget requires %d to stay ready. %s", stop, budget.Least(pods), advice))
 		default:
 			if emptied := r.emptied(ref, f); len(emptied) > 0 {
-				r.warn("Requests would fail during each backup", fmt.Sprintf("%s, so %s would have no ready pod. %s", stop, firstThree(emptied), advice))
+				r.warn("Requests would fail during each backup", fmt.Sprintf("%s, so %s would have no ready pod. %s", stop, words.FirstThree(emptied), advice))
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-package planner
+package review
 
 import (
 	"slices"
@@ -8,13 +8,13 @@ import (
 )
 
 // warnOfStoppedCommands names the running one-off jobs from which a plan takes their workload or a volume.
-func (c *check) warnOfStoppedCommands(v *state.Snapshot, p *object.Plan) {
+func (rv *reviewer) warnOfStoppedCommands(v *state.Snapshot, p *object.Plan) {
 	for i := range p.Changes {
 		x := &p.Changes[i]
 		for job := range v.OneOffJobs(x.Ref) {
 			ends := x.After.IsZero() || x.Replaces() || stopsSharing(x, job)
 			if ends && job.Status.Phase == object.JobRunning {
-				c.warn(x.Ref, "", "A one-off command will be stopped", "job/%s still runs %q, and cannot continue after this change.", job.Name, job.Spec.OneOff.Program)
+				rv.warn(x.Ref, "", "A one-off command will be stopped", "job/%s still runs %q, and cannot continue after this change.", job.Name, job.Spec.OneOff.Program)
 			}
 		}
 	}

@@ -1,0 +1,63 @@
+package review
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/overlay"
+)
+
+// reviewer collects the findings about one plan.
+type reviewer struct {
+	after     overlay.State
+	reads     func(object.Ref) bool // whether a finding may name an object that the plan does not change
+	isRefused bool                  // the plan conflicts with the cluster, so it writes nothing
+	addresses map[object.Ref]string // of what the plan changes
+	found     object.Diagnostics
+}
+
+// Changes returns the findings about the changes of a plan. isRefused is set if they conflict with the cluster.
+func Changes(after overlay.State, p *object.Plan, isRefused bool) object.Diagnostics {
+	rv := &reviewer{after: after, isRefused: isRefused, addresses: make(map[object.Ref]string, len(p.Changes))}
+	for i := range p.Changes {
+		rv.addresses[p.Changes[i].Ref] = p.Changes[i].Address
+	}
+	return rv.run(ofChanges, after.Base, p)
+}
+
+// Operation returns the findings about an operation, which has no changes.
+func Operation(v *state.Snapshot, o *object.Operation) object.Diagnostics {
+	return new(reviewer).run(ofOperation, v, &object.Plan{Operation: o})
+}
+
+// Effects returns the findings about what a plan does to objects that it does not change.
+func Effects(v *state.Snapshot, p *object.Plan) object.Diagnostics {
+	return new(reviewer).run(ofEffects, v, p)
+}
+
+// Forecast returns the findings about the forecast of a plan. They name only the objects that its author reads.
+func Forecast(after overlay.State, p *object.Plan, reads func(object.Ref) bool) object.Diagnostics {
+	rv := &reviewer{after: after, reads: reads}
+	return rv.run(ofForecast, after.Base, p)
+}
+
+func (rv *reviewer) run(at stage, v *state.Snapshot, p *object.Plan) object.Diagnostics {
+	for _, row := range table {
+		if row.stage&at != 0 {
+			row.find(rv, v, p)
+		}
+	}
+	return rv.found
+}
+
+func (rv *reviewer) add(d object.Diagnostic) {
+	d.Severity = object.SeverityWarning
+	rv.found = append(rv.found, d)
+}
+
+// warn adds a finding about a path of an object.
+func (rv *reviewer) warn(r object.Ref, path, summary, detail string, args ...any) {
+	rv.add(object.Diagnostic{Summary: summary, Detail: fmt.Sprintf(detail, args...), Address: cmp.Or(rv.addresses[r], r.Address()), Path: path})
+}

@@ -1,0 +1,70 @@
+package review
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/state"
+	"github.com/berthdev/berth/planner/internal/query"
+	"github.com/berthdev/berth/planner/internal/words"
+)
+
+// announceSwitchovers names the services and routes that pause while a primary hands over its role. No plan knows where
+// the role goes, so it also names the members that a drain would then restart.
+func (rv *reviewer) announceSwitchovers(v *state.Snapshot, p *object.Plan) {
+	var list []string
+	for _, gap := range p.Forecast.Gaps {
+		if gap.Switchover && rv.reads(gap.Ref) {
+			list = append(list, gap.String())
+		}
+	}
+	for set, node := range drainedReplicas(v, p) {
+		if rv.reads(set) {
+			list = append(list, fmt.Sprintf("if a member of %s on %s becomes the primary, the drain may restart it to hand over the role", set, node))
+		}
+	}
+	if len(list) > 0 {
+		rv.add(object.Diagnostic{Summary: "Switchover", Detail: words.FirstOf(slices.Compact(list), "; ") + "."})
+	}
+}
+
+// drainedReplicas yields the set and the node of each replica that stays on a drained node, if a plan drains that node
+// or restarts the set.
+func drainedReplicas(v *state.Snapshot, p *object.Plan) iter.Seq2[object.Ref, string] {
+	sets, stays := map[object.Ref]*object.StatefulSet{}, map[object.Ref]bool{} // the sets after the plan, by their present names
+	add := func(r object.Ref) {
+		if r.Kind == object.KindStatefulSet {
+			sets[r], _ = state.Find[*object.StatefulSet](v, r)
+		}
+	}
+	for _, x := range p.Forecast.Stays {
+		add(x.Workload)
+		stays[x.Pod] = true
+	}
+	for _, x := range p.Forecast.Lowest {
+		add(x.Workload)
+	}
+	for set, c := range query.WrittenBy[*object.StatefulSet](p) {
+		if _, restarts := sets[c.Ref]; restarts {
+			sets[cmp.Or(c.From, c.Ref)] = set
+		}
+	}
+	return func(yield func(object.Ref, string) bool) {
+		for _, name := range slices.SortedFunc(maps.Keys(sets), object.Ref.Compare) {
+			set := sets[name]
+			if set == nil || !query.HasPrimaryProbe(set) {
+				continue
+			}
+			for pod := range v.PodsOf(name) {
+				drained := stays[pod.Ref()] || pod.Tied() && v.IsDrained(pod.Spec.Node)
+				if drained && !pod.IsPrimary() && !yield(set.Ref(), pod.Spec.Node) {
+					return
+				}
+			}
+		}
+	}
+}
