@@ -6,6 +6,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/planner/internal/loss"
+	"github.com/berthdev/berth/planner/internal/review"
 )
 
 // LossCluster has the facts about a cluster that AddLoss needs, and that the state does not store.
@@ -13,9 +14,6 @@ type LossCluster = loss.Cluster
 
 // LossMaster is a voting master.
 type LossMaster = loss.Master
-
-// requestsFail is the summary of the warning about the gaps of a forecast.
-const requestsFail = "Requests would fail"
 
 // AddLoss adds the verdicts to a finished plan of a node-loss, and checks them against its limit. They take the place of
 // the warning about gaps. It gives up when stopped returns an error.
@@ -27,11 +25,11 @@ func (m *Planner) AddLoss(stopped func() error, p *object.Plan, c LossCluster) (
 	if len(p.Operation.On) > 0 && len(p.Loss.Scenarios) == 1 {
 		loss.Correct(&p.Forecast, &p.Loss.Scenarios[0])
 	}
-	p.Warnings = slices.DeleteFunc(p.Warnings, func(d object.Diagnostic) bool { return d.Summary == requestsFail })
+	p.Warnings = slices.DeleteFunc(p.Warnings, func(d object.Diagnostic) bool { return d.Finding == review.RequestsFail })
 	switch options := p.Operation.Loss; {
 	case options == nil: // the client is too old to show verdicts
 		if text := loss.Exceeding(p.Loss, 0); text != "" {
-			p.Warnings = append(p.Warnings, object.Diagnostic{Severity: object.SeverityWarning, Summary: requestsFail, Detail: text})
+			p.Warnings = append(p.Warnings, review.Finding(review.RequestsFail, object.Diagnostic{Summary: "Requests would fail", Detail: text}))
 		}
 	case options.MaxOutage != nil:
 		if text := loss.Exceeding(p.Loss, options.MaxOutage.D()); text != "" {

@@ -18,6 +18,16 @@ const (
 	SeverityWarning Severity = "warning"
 )
 
+// FindingClass is the kind of harm that a finding about a plan describes.
+type FindingClass string
+
+// The classes of findings.
+const (
+	FindingData   FindingClass = "data"   // data is deleted or given up
+	FindingOutage FindingClass = "outage" // requests fail
+	FindingNotice FindingClass = "notice" // the plan does neither
+)
+
 // Position is a place in a file; lines and columns count from 1.
 type Position struct {
 	Line   int `json:"line"`
@@ -45,6 +55,10 @@ type Diagnostic struct {
 
 	// SnippetStart is the column of the snippet's first character, less one.
 	SnippetStart int `json:"snippet_start,omitempty"`
+
+	// Finding is the stable code of a finding about a plan, and Class the harm that it describes.
+	Finding string       `json:"finding,omitempty" older:"omit"`
+	Class   FindingClass `json:"class,omitempty" older:"omit"`
 
 	// Cause is the error that the diagnostic passes on, if it does.
 	Cause error `json:"-"`

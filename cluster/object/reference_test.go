@@ -38,8 +38,9 @@ func TestReferenceIsCurrent(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, f := range files {
-			// The tests of cli/root and hcl generate these two files. The directories have the pages of commands, and hand-written ones.
-			if name := f.Name(); !f.IsDir() && pages[name] == "" && name != "commands.md" && name != "functions.md" {
+			// The tests of other packages generate these files. The directories have the pages of commands, and hand-written ones.
+			ofOthers := []string{"commands.md", "findings.md", "functions.md"}
+			if name := f.Name(); !f.IsDir() && pages[name] == "" && !slices.Contains(ofOthers, name) {
 				t.Errorf("%s/%s belongs to no kind; remove it", dir, name)
 			}
 		}

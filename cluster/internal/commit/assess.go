@@ -8,8 +8,8 @@ import (
 	"github.com/berthdev/berth/cluster/internal/edit"
 	"github.com/berthdev/berth/cluster/internal/environment"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
-	"github.com/berthdev/berth/planner"
 )
 
 // Assess adds to a plan with its forecast what the rules would say of it: the guards that it breaks, the
@@ -19,7 +19,7 @@ func (m *Committer) Assess(r caller.Reader, p *object.Plan) (err error) {
 	var c object.Changeset // of an operation
 	if p.Operation == nil {
 		if checkSequences(v, p) != nil { // it takes the place of no rollout
-			p.Warnings = slices.DeleteFunc(p.Warnings, func(d object.Diagnostic) bool { return d.Summary == planner.ReplacesRollout })
+			p.Warnings = slices.DeleteFunc(p.Warnings, func(d object.Diagnostic) bool { return d.Finding == plan.FindingReplacesRollout })
 		}
 		p.Warnings = append(p.Warnings, may.Diagnostics(sequenceWarnings(v, p))...)
 	} else if c, err = edit.Operation(v, p); err != nil {

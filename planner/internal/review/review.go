@@ -15,6 +15,7 @@ type reviewer struct {
 	reads     func(object.Ref) bool // whether a finding may name an object that the plan does not change
 	isRefused bool                  // the plan conflicts with the cluster, so it writes nothing
 	addresses map[object.Ref]string // of what the plan changes
+	row       row                   // that is being evaluated
 	found     object.Diagnostics
 }
 
@@ -45,7 +46,8 @@ func Forecast(after overlay.State, p *object.Plan, reads func(object.Ref) bool) 
 
 func (rv *reviewer) run(at stage, v *state.Snapshot, p *object.Plan) object.Diagnostics {
 	for _, row := range table {
-		if row.stage&at != 0 {
+		if row.stage&at != 0 && row.find != nil {
+			rv.row = row
 			row.find(rv, v, p)
 		}
 	}
@@ -53,8 +55,7 @@ func (rv *reviewer) run(at stage, v *state.Snapshot, p *object.Plan) object.Diag
 }
 
 func (rv *reviewer) add(d object.Diagnostic) {
-	d.Severity = object.SeverityWarning
-	rv.found = append(rv.found, d)
+	rv.found = append(rv.found, rv.row.label(d))
 }
 
 // warn adds a finding about a path of an object.

@@ -1,7 +1,10 @@
 package review
 
 import (
+	"slices"
+
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/plan"
 	"github.com/berthdev/berth/cluster/state"
 )
 
@@ -15,53 +18,200 @@ const (
 	ofForecast
 )
 
+// RequestsFail is the code of the finding about the gaps of a forecast.
+const RequestsFail = "requests_fail"
+
+// row is one finding. Programs depend on its code, so a released code never changes.
 type row struct {
-	stage stage
-	find  func(*reviewer, *state.Snapshot, *object.Plan)
+	code    string
+	class   object.FindingClass
+	meaning string // for the reference
+	stage   stage
+	find    func(*reviewer, *state.Snapshot, *object.Plan) // nil if only Finding reports it
 }
 
 // table has all findings, in the order in which plans show them.
 var table = []row{
-	{ofChanges, (*reviewer).warnOfExhaustedRanges},
-	{ofChanges, (*reviewer).warnOfSelectors},
-	{ofChanges, (*reviewer).warnOfUnservedIngresses},
-	{ofChanges, (*reviewer).warnOfPlainPasswords},
-	{ofChanges, (*reviewer).warnOfAbsentSchedulers},
-	{ofChanges, (*reviewer).warnOfAmbiguousLogins},
-	{ofChanges, (*reviewer).warnOfShortLeases},
-	{ofChanges, (*reviewer).warnOfChangedPassphrases},
-	{ofChanges, (*reviewer).warnOfPassphraseReaders},
-	{ofChanges, (*reviewer).warnOfRivalWriters},
-	{ofChanges, (*reviewer).warnOfCrowding},
-	{ofChanges, (*reviewer).announceStopsFirst},
-	{ofChanges, (*reviewer).warnOfTakenVolumeNames},
-	{ofChanges, (*reviewer).warnOfOldContent},
-	{ofChanges, (*reviewer).warnOfIdleDaemonSets},
-	{ofChanges, (*reviewer).warnOfAwaitedNodes},
-	{ofChanges, (*reviewer).warnOfNoReplicas},
-	{ofChanges, (*reviewer).warnOfLenientProbes},
-	{ofChanges, (*reviewer).warnOfArchiveRegions},
-	{ofChanges, (*reviewer).warnOfStoppedCommands},
-	{ofChanges, (*reviewer).warnOfUnplacedPods},
-	{ofChanges | ofOperation, (*reviewer).warnOfLostData},
-	{ofEffects, (*reviewer).warnOfRestarts},
-	{ofEffects, (*reviewer).warnOfBrokenReferences},
-	{ofEffects, (*reviewer).warnOfSuperseded},
-	{ofForecast, (*reviewer).warnOfCrowdedMembers},
-	{ofForecast, (*reviewer).warnOfMovedHostPorts},
-	{ofForecast, (*reviewer).warnOfEndedBackups},
-	{ofForecast, (*reviewer).warnOfBlockedBackups},
-	{ofForecast, (*reviewer).warnOfFoundCopies},
-	{ofForecast, (*reviewer).warnOfEmptyEntries},
-	{ofForecast, (*reviewer).warnOfLostDatabases},
-	{ofForecast, (*reviewer).warnOfGaps},
-	{ofForecast, (*reviewer).announceSwitchovers},
-	{ofForecast, (*reviewer).warnOfShrinking},
-	{ofForecast, (*reviewer).warnOfClosedServices},
-	{ofForecast, (*reviewer).warnOfDeniedConnections},
-	{ofForecast, (*reviewer).warnOfDegraded},
-	{ofForecast, (*reviewer).warnOfSlowPods},
-	{ofForecast, (*reviewer).warnOfRestores},
-	{ofForecast, (*reviewer).warnOfFailingRevert},
-	{ofForecast, (*reviewer).announceRevertFloors},
+	{
+		code: plan.FindingWritesGivenUp, class: object.FindingData,
+		meaning: "A `removed` block lets a stateful set run on older data.",
+	},
+	{
+		code: "pod_ranges_exhausted", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfExhaustedRanges,
+		meaning: "Some nodes cannot run pods, because the network has no pod addresses left for them.",
+	},
+	{
+		code: "service_without_target", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfSelectors,
+		meaning: "A service selects no pod, no pod with its target port, or no single set with a primary.",
+	},
+	{
+		code: "no_ingress_node", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfUnservedIngresses,
+		meaning: "The cluster has no node that could serve an ingress.",
+	},
+	{
+		code: "password_over_http", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfPlainPasswords,
+		meaning: "An ingress accepts passwords over HTTP, although its site redirects to HTTPS.",
+	},
+	{
+		code: "scheduler_unavailable", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfAbsentSchedulers,
+		meaning: "Pods name a scheduler that does not exist or has no identity.",
+	},
+	{
+		code: "registry_secret_ambiguous", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfAmbiguousLogins,
+		meaning: "A registry secret does not say which of a pod's registries it is for.",
+	},
+	{
+		code: "lease_too_short", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfShortLeases,
+		meaning: "A value of `stop_when_cut_off` is rounded up.",
+	},
+	{
+		code: "backup_passphrase_changes", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfChangedPassphrases,
+		meaning: "A backup gets a passphrase that its store may not know.",
+	},
+	{
+		code: "backup_passphrase_readable", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfPassphraseReaders,
+		meaning: "Users who are not administrators can read the passphrase of a cluster-wide backup.",
+	},
+	{
+		code: "directory_shared_by_workloads", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfRivalWriters,
+		meaning: "Two workloads can write the same directory of a node.",
+	},
+	{
+		code: "directory_shared_by_pods", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfCrowding,
+		meaning: "Several pods of a workload write the same directory of a node.",
+	},
+	{
+		code: "stops_first", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).announceStopsFirst,
+		meaning: "A pod stops before its successor starts, because only one may write their data.",
+	},
+	{
+		code: "volume_name_taken", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfTakenVolumeNames,
+		meaning: "The volume of a new member gets a suffix, because a renamed set has its usual name.",
+	},
+	{
+		code: "readers_keep_old_content", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfOldContent,
+		meaning: "Pods without a rollout keep the former content of a config map or secret.",
+	},
+	{
+		code: "daemon_set_without_nodes", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfIdleDaemonSets,
+		meaning: "The constraints of a daemon set exclude all nodes.",
+	},
+	{
+		code: "members_wait_for_node", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfAwaitedNodes,
+		meaning: "Members of a changed set are on a lost node.",
+	},
+	{
+		code: "workload_without_pods", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfNoReplicas,
+		meaning: "A workload loses its `autoscale` block while it has no pods.",
+	},
+	{
+		code: "probe_accepts_broken_site", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfLenientProbes,
+		meaning: "A readiness probe accepts a site that answers every visitor with an error.",
+	},
+	{
+		code: "archive_region_wrong", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfArchiveRegions,
+		meaning: "Version 1 of the PostgreSQL module signs its requests for the wrong region.",
+	},
+	{
+		code: "one_off_command_stops", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfStoppedCommands,
+		meaning: "A command of `berth run` loses its workload or volume.",
+	},
+	{
+		code: "pod_already_unschedulable", class: object.FindingNotice, stage: ofChanges, find: (*reviewer).warnOfUnplacedPods,
+		meaning: "A pod had no node before the plan.",
+	},
+	{
+		code: "empty_dir_lost", class: object.FindingNotice, stage: ofChanges | ofOperation, find: (*reviewer).warnOfLostData,
+		meaning: "Pods are replaced that have written to an `empty_dir`, which is temporary.",
+	},
+	{
+		code: "restarts_other_workloads", class: object.FindingNotice, stage: ofEffects, find: (*reviewer).warnOfRestarts,
+		meaning: "The plan restarts workloads that it does not change.",
+	},
+	{
+		code: "breaks_references", class: object.FindingNotice, stage: ofEffects, find: (*reviewer).warnOfBrokenReferences,
+		meaning: "Objects that the plan does not change lose what they refer to.",
+	},
+	{
+		code: plan.FindingReplacesRollout, class: object.FindingNotice, stage: ofEffects, find: (*reviewer).warnOfSuperseded,
+		meaning: "The plan takes the place of an unfinished revision.",
+	},
+	{
+		code: "members_share_node", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).warnOfCrowdedMembers,
+		meaning: "A drain puts so many members on one node that the others are no majority.",
+	},
+	{
+		code: "host_port_moves", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).warnOfMovedHostPorts,
+		meaning: "A host port moves to another node.",
+	},
+	{
+		code: "backup_ends", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).warnOfEndedBackups,
+		meaning: "No backup covers a volume any longer.",
+	},
+	{
+		code: "backup_blocked", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).warnOfBlockedBackups,
+		meaning: "A backup cannot run, or would interrupt a service each time.",
+	},
+	{
+		code: "found_data_unused", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).warnOfFoundCopies,
+		meaning: "A volume starts empty, although a recovery has found data with its name.",
+	},
+	{
+		code: "backup_entry_empty", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).warnOfEmptyEntries,
+		meaning: "An entry of a backup matches no volume.",
+	},
+	{
+		code: "written_files_lost", class: object.FindingData, stage: ofForecast, find: (*reviewer).warnOfLostDatabases,
+		meaning: "A pod stops that has written a SQLite database outside its volumes.",
+	},
+	{
+		code: RequestsFail, class: object.FindingOutage, stage: ofForecast, find: (*reviewer).warnOfGaps,
+		meaning: "A service or a route has no ready pod for some time.",
+	},
+	{
+		code: "switchover", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).announceSwitchovers,
+		meaning: "Clients wait while a primary hands over its role.",
+	},
+	{
+		code: "scale_down_outage", class: object.FindingOutage, stage: ofForecast, find: (*reviewer).warnOfShrinking,
+		meaning: "A scale-down removes the primary or the majority of a replicated set. It needs `--allow-outage`.",
+	},
+	{
+		code: "nodes_lose_access", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).warnOfClosedServices,
+		meaning: "Network policies close a service to the programs on the nodes.",
+	},
+	{
+		code: "connections_denied", class: object.FindingOutage, stage: ofForecast, find: (*reviewer).warnOfDeniedConnections,
+		meaning: "A network policy denies a connection that a workload is configured to make.",
+	},
+	{
+		code: "stays_degraded", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).warnOfDegraded,
+		meaning: "A workload still lacks ready pods after the plan.",
+	},
+	{
+		code: "rollout_may_time_out", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).warnOfSlowPods,
+		meaning: "The rollout fails if its pods start as slowly as earlier ones.",
+	},
+	{
+		code: "restore_in_progress", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).warnOfRestores,
+		meaning: "A volume in an affected namespace is being restored.",
+	},
+	{
+		code: "revert_would_fail", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).warnOfFailingRevert,
+		meaning: "Berth could not revert the plan.",
+	},
+	{
+		code: "revert_stops_ready_pods", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).announceRevertFloors,
+		meaning: "A revert may have to stop ready pods to free capacity.",
+	},
+}
+
+// Finding returns a diagnostic as the finding with a code. It is for callers that know more than the state and the plan.
+func Finding(code string, d object.Diagnostic) object.Diagnostic {
+	return table[slices.IndexFunc(table, func(r row) bool { return r.code == code })].label(d)
+}
+
+func (r row) label(d object.Diagnostic) object.Diagnostic {
+	d.Severity, d.Finding, d.Class = object.SeverityWarning, r.code, r.class
+	return d
 }
