@@ -213,7 +213,7 @@ func result(status int, n *note) string {
 	switch {
 	case n.stream:
 		return object.AuditEnded
-	case slices.ContainsFunc([]object.Code{object.CodeUnauthorized, object.CodeForbidden, object.CodePolicy, object.CodeFrozen}, func(c object.Code) bool { return status == Status(c) }):
+	case slices.ContainsFunc([]object.Code{object.CodeUnauthorized, object.CodeForbidden, object.CodePolicy, object.CodeFrozen, object.CodeGuard}, func(c object.Code) bool { return status == Status(c) }):
 		return object.AuditRefused
 	case status == 0, status == Status(object.CodeTimeout):
 		return object.AuditUnknown
