@@ -186,6 +186,9 @@ func (m *Planner) checkOperation(p *object.Plan) error {
 	if err != nil {
 		return err
 	}
+	if err := checkOlderData(m.State, &c); err != nil {
+		return err
+	}
 	p.Expect = make([]object.Expectation, len(c.Changes))
 	for i, x := range c.Changes {
 		p.Expect[i] = expectationOf(m.State, x.Ref)

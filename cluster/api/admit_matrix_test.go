@@ -178,6 +178,10 @@ func ruleRows(w *world) map[string]ruleRow {
 	limited := &object.Namespace{Meta: object.Meta{Kind: object.KindNamespace, Name: "default"}, Spec: object.NamespaceSpec{Quota: &object.Quota{Storage: 1 << 20}}}
 	members := object.Complete(&object.StatefulSet{Meta: inDefault(object.KindStatefulSet, "db"), Spec: object.StatefulSetSpec{Replicas: 1, Pod: template}}).(*object.StatefulSet)
 	members.Spec.Pod.Volumes = []object.Volume{{Name: "own", Size: 1 << 20}}
+	failedOver := changed(members, func(s *object.StatefulSet) { s.Spec.Replicas, s.Status.LastPrimary = 3, 2 })
+	ofPrimary := changed(dataOn("n1"), func(x *object.PersistentVolume) {
+		x.Spec.Of, x.Spec.Member, x.Spec.As, x.Status.InUse = members.Ref(), 2, "own", time.Now()
+	})
 	small := changed(node, func(n *object.Node) { n.Status.Room = map[string]object.Bytes{object.ClassName(""): 2 << 30} })
 	copied := changed(dataOn("n1"), func(x *object.PersistentVolume) { x.Status.Data.Snapshots = []object.SnapshotOfData{{Name: "monday"}} })
 	external := &object.Service{Meta: inDefault(object.KindService, "s"), Spec: object.ServiceSpec{Type: "external", ExternalName: "db.example.com", Affinity: "none"}}
@@ -312,6 +316,11 @@ func ruleRows(w *world) map[string]ruleRow {
 			{want: "its quota is 1Mi of storage", stored: objects{limited, members}, operation: &object.Operation{Name: object.OperationScale, On: []object.Ref{members.Ref()}, Replicas: []int{3}}, only: only("operation")},
 			{want: "would grow by 2Gi", stored: objects{small, dataOn("n1")}, put: changed(dataOn("n1"), func(x *object.PersistentVolume) { x.Spec.Size = 3 << 30 })},
 		}, map[string]string{"delete": onlyDeletes, "abort revoke": fixedWrite}},
+		"older-data": {[]violation{
+			{want: "removes its last primary", stored: objects{failedOver, ofPrimary}, put: members, only: only(planRoutes + " put changeset operation"),
+				operation: &object.Operation{Name: object.OperationScale, On: []object.Ref{members.Ref()}, Replicas: []int{1}}},
+			{want: "removes its last primary", stored: objects{changed(failedOver, func(s *object.StatefulSet) { s.Instance = controlled }), ofPrimary}, put: members, made: true, only: only("result")},
+		}, map[string]string{"post": "a new set has no data", "delete": onlyDeletes, "abort revoke": fixedWrite}},
 		"snapshot-names": {[]violation{
 			{want: "already has a snapshot monday", stored: objects{copied}, only: only("put changeset"), put: changed(copied, func(x *object.PersistentVolume) {
 				x.Spec.Task = &object.VolumeTask{Do: object.VolumeSnapshot, Snapshot: "monday"}

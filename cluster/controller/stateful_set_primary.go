@@ -35,6 +35,18 @@ func (m *statefulSetReconciler) noteVacancy() {
 	}
 }
 
+// noteLastPrimary records which member has the latest writes. A set that works without that member has taken them over.
+func (m *statefulSetReconciler) noteLastPrimary() {
+	isRemoved := m.status.LastPrimary >= m.set.Replicas() && m.status.LastPrimary > m.highest
+	works := m.set.Replicas() > 0 && m.status.Rollout.Ready > 0
+	switch {
+	case m.primary != nil:
+		m.status.LastPrimary = m.primary.Spec.Ordinal
+	case isRemoved && works:
+		m.status.LastPrimary = 0
+	}
+}
+
 func (m *statefulSetReconciler) allReadyHaveProbes() bool {
 	for range m.pods.Like(state.PodReady, func(p *object.Pod) bool { return !m.State.HasRoles(p) }) {
 		return false

@@ -44,6 +44,7 @@ func (m *statefulSetReconciler) reconcileMembers(problem *reconcile.Failure) {
 	st, want := &m.status.Rollout, m.set.Replicas()
 	r := m.surveyMembers()
 	m.noteVacancy()
+	m.noteLastPrimary()
 	mayPass := slices.Contains([]string{object.ReasonConfig, object.ReasonUnplaceable, object.ReasonVolume}, st.Reason) ||
 		st.Reason == object.ReasonQuota && len(r.missing) == 0
 	if mayPass && problem == nil && r.bad == nil && r.excused == nil && !revision.WaitsForWave(m.State, m.set) {

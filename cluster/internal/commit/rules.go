@@ -90,6 +90,7 @@ var rules = []rule{
 	{"storage-room", onChanges, pure(admission.StorageRoom)},
 	{"snapshot-names", onChanges, pure(admission.SnapshotNames)},
 	{"backup-stores", onChanges, pure(admission.BackupStores)},
+	{"older-data", onChanges, (*Committer).checkOlderData},
 	{"node-formats", onChanges, (*Committer).checkWrittenFormats},
 	// These come late: they can be overridden, which is of no use if another rule refuses.
 	{"freezes", onChanges, (*Committer).checkFreezes},

@@ -19,10 +19,12 @@ func (a *reconciler) failWave(g gate) {
 	st.Object, st.Reason, st.Message, st.LastLog = g.object, g.Reason, g.Message+a.roomAdvice(g)+a.revertAdvice(g), g.Log
 	mayPause := a.rev.Spec.Cause != object.CauseRevert && g.Reason != object.ReasonAborted
 	pauses := g.kind == gatePaused || a.rev.Spec.OnFailure == health.OnPause
-	if set := a.setWithMovedData(g.object); set != nil && mayPause && !pauses {
-		pauses = true
-		st.Reason = object.ReasonDataMoved
-		st.Message += "; a revert would return " + set.Ref().Address() + " to a volume with outdated data"
+	if mayPause && !pauses {
+		if set := a.setWithNewerData(g.object); set != nil {
+			pauses = true
+			st.Reason = object.ReasonDataMoved
+			st.Message += "; a revert would return " + set.Ref().Address() + " to a volume with outdated data"
+		}
 	}
 	if mayPause && pauses {
 		if first {
@@ -56,7 +58,8 @@ func (a *reconciler) abort() {
 // is nothing to put back.
 func (a *reconciler) revert() *object.Revision {
 	open, old := openHistory(a.State, a.stack)
-	back, target, known := a.revertChanges(historyOf(open)), a.stack.Status.Healthy, old != nil
+	back := a.keepNewerData(a.revertChanges(historyOf(open)))
+	target, known := a.stack.Status.Healthy, old != nil
 	if known && old.Spec.Cause != object.CauseRevert {
 		target = old.Spec.Number
 	}

@@ -31,6 +31,7 @@ func TestPostgreSQLDrill(t *testing.T) {
 		{"extensions", d.restoreExtensions},
 		{"growth", d.grow},
 		{"scale-down", d.refuseScaleDown},
+		{"scale-down-after-failover", d.refuseScaleDownAfterFailover},
 		{"failed-restore", d.failRestore},
 		{"undo", d.undoRestore},
 		{"shrink", d.shrink},
@@ -153,6 +154,28 @@ func (d *patroniDrill) refuseScaleDown() {
 	d.contains(d.berth(cli.ExitPolicy, "scale", "stateful_set/pg=2", "--auto-approve"), "primary, pg-2")
 }
 
+// refuseScaleDownAfterFailover tries to return to the first member while it lacks the rows since its loss of power.
+func (d *patroniDrill) refuseScaleDownAfterFailover() {
+	d.switchTo("pg-0")
+	node := d.nodeOf("pg-0")
+	d.powerOff(node)
+	d.eventually("another member is the primary", func() (string, bool) {
+		for _, member := range patroniMembers[1:] {
+			if pod := d.pod(member); pod.IsPrimary() {
+				return "", true
+			}
+		}
+		return "", false
+	})
+	d.awaitWrites()
+	d.set("members", "1")
+	d.contains(d.berth(cli.ExitPolicy, "apply", "--auto-approve", "--allow-outage"), "Volume has outdated data")
+	d.contains(d.berth(cli.ExitPolicy, "scale", "stateful_set/pg=1", "--auto-approve", "--allow-outage"), "its last primary")
+	d.set("members", "3")
+	d.powerOn(node)
+	d.roles()
+}
+
 // failRestore has a schema that works, but whose dump cannot be loaded, because a dump clears the search path.
 func (d *patroniDrill) failRestore() {
 	d.contains(d.sql(patroniPrimary, `CREATE EXTENSION unaccent;
@@ -247,9 +270,41 @@ func TestMajorUpgradeDrill(t *testing.T) {
 		}},
 		{"replicated", func() {
 			d.set("major_version", "18", "upgrade", fmt.Sprintf("{ from = 17, image = %q }", patroniImage))
+			d.abortAfterUpgrade()
 			d.apply(0)
 			d.roles()
 			d.checkRows(patroniMembers...)
 		}},
 	})
+}
+
+const crashingClient = `
+deployment "client" {
+  depends_on = [module.postgresql]
+  pod {
+    container "client" {
+      image   = %q
+      command = ["false"]
+    }
+  }
+}
+`
+
+// abortAfterUpgrade releases a major upgrade together with a client that crashes, and aborts that release.
+func (d *patroniDrill) abortAfterUpgrade() {
+	file := filepath.Join(d.config, "client.hcl")
+	writeFile(d.t, file, fmt.Sprintf(crashingClient, patroniImage))
+	d.contains(d.apply(cli.ExitFailed), "Nothing was reverted")
+	d.awaitWrites()
+	d.berth(0, "rollout", "abort", "--stack", "wordcount")
+	d.eventually("the release is reverted", func() (string, bool) {
+		out := d.berth(cli.ExitFailed, "rollout", "status", "--stack", "wordcount")
+		return out, strings.Contains(out, "The other changes were reverted")
+	})
+	if pods := d.berth(0, "get", "pods"); strings.Contains(pods, "client-") {
+		d.t.Errorf("the abort has kept the client:\n%s", pods)
+	}
+	d.awaitWrites()
+	d.checkRows(patroniPrimary)
+	noError(d.t, os.Remove(file))
 }

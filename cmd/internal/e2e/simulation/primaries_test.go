@@ -1,7 +1,9 @@
 package simulation
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
 	"testing"
 	"time"
 
@@ -138,8 +140,23 @@ func (a actor) stopAgent() bool {
 	return true
 }
 
+var adviceToGiveUp = regexp.MustCompile(`To give up its writes instead, add: (removed \{.*\})`)
+
+// plan plans the configuration. If that would lose the writes of the last primary, it adds the block that the refusal shows.
 func (db *database) plan(a actor) *proposal {
-	return a.planFiles("berth apply", a.config.stack, files{"main.hcl": fmt.Sprintf("berth { stack = %q }\n", a.config.stack) + db.render()}, "")
+	text := fmt.Sprintf("berth { stack = %q }\n", a.config.stack) + db.render()
+	if p := a.planFiles("berth apply", a.config.stack, files{"main.hcl": text}, ""); p != nil || a.failure != nil {
+		return p
+	}
+	advice := adviceToGiveUp.FindStringSubmatch(a.steps[len(a.steps)-1])
+	if advice == nil {
+		return nil
+	}
+	p := a.planFiles("berth apply", a.config.stack, files{"main.hcl": text + "\n" + advice[1] + "\n"}, "")
+	if last := a.steps[len(a.steps)-1]; adviceToGiveUp.MatchString(last) {
+		a.require("the advice of a refusal resolves it", errors.New(last))
+	}
+	return p
 }
 
 func (db *database) render() string {

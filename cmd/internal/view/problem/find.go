@@ -37,7 +37,8 @@ func Find(c *Cluster) []Problem { return FindIn(c, survey.New(c.Objects, c.Now))
 
 // FindIn is Find for callers that have surveyed the objects.
 func FindIn(c *Cluster, s *survey.Survey) []Problem {
-	x := &finder{Cluster: c, Survey: s, found: map[string]Problem{}, mounted: map[object.Ref]bool{}}
+	x := &finder{Cluster: c, Survey: s, found: map[string]Problem{}, mounted: map[object.Ref]bool{},
+		sets: map[object.Ref]*object.StatefulSet{}, volumesOf: map[object.Ref][]*object.PersistentVolume{}}
 	x.findOutages()
 	x.examine()
 	return slices.SortedFunc(maps.Values(x.found), byUrgency)
@@ -46,10 +47,12 @@ func FindIn(c *Cluster, s *survey.Survey) []Problem {
 type finder struct {
 	*Cluster
 	*survey.Survey
-	found    map[string]Problem // by key
-	outages  []outage
-	mounted  map[object.Ref]bool   // the volumes of pods
-	refusals map[object.Ref]string // by workload, see uncreated
+	found     map[string]Problem // by key
+	outages   []outage
+	mounted   map[object.Ref]bool // the volumes of pods
+	sets      map[object.Ref]*object.StatefulSet
+	volumesOf map[object.Ref][]*object.PersistentVolume // by their workloads
+	refusals  map[object.Ref]string                     // by workload, see uncreated
 }
 
 // has reports whether an object has a problem of its own.
@@ -122,6 +125,10 @@ func (x *finder) examine() {
 			backups = append(backups, o)
 		case *object.Certificate:
 			expiries.Add(o)
+		case *object.StatefulSet:
+			x.sets[o.Ref()] = o
+		case *object.PersistentVolume:
+			x.volumesOf[o.Spec.Of] = append(x.volumesOf[o.Spec.Of], o)
 		case *object.Pod:
 			for _, m := range o.Spec.Volumes {
 				x.mounted[object.Ref{Kind: object.KindVolume, Namespace: o.Namespace, Name: m.Volume}] = true

@@ -2,6 +2,7 @@ package problem
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/berthdev/berth/cluster/monitor"
 	"github.com/berthdev/berth/cluster/object"
@@ -29,11 +30,30 @@ func (x *finder) volume(v *object.PersistentVolume) {
 		t.Title = survey.Called(v.Ref()) + " is kept without a pod"
 		t.Deliberate = true
 		t.Why = "Its data stays until a configuration declares it again, or it is destroyed."
-		t.Ways = []Way{{"Destroy it; it can be recovered for some time", x.command("delete %s", v.Ref())}}
+		if x.hasLatestWrites(v) {
+			t.Why = "It has writes that the volumes in use lack. " + t.Why
+		} else {
+			t.Ways = []Way{{"Destroy it; it can be recovered for some time", x.command("delete %s", v.Ref())}}
+		}
 	default:
 		return
 	}
 	x.add(v.Ref().String(), t)
+}
+
+// hasLatestWrites reports whether a kept volume belongs to the last primary of its set, or is newer than the volume from
+// which its member's database now runs.
+func (x *finder) hasLatestWrites(kept *object.PersistentVolume) bool {
+	set := x.sets[kept.Spec.Of]
+	if set == nil {
+		return false
+	}
+	if kept.Spec.Member > 0 && kept.Spec.Member == set.Status.LastPrimary {
+		return slices.ContainsFunc(set.Spec.Pod.Volumes, func(v object.Volume) bool { return v.Name == kept.Spec.As })
+	}
+	return slices.ContainsFunc(x.volumesOf[set.Ref()], func(used *object.PersistentVolume) bool {
+		return used.DeclaredBackup(set).Dumps() && kept.IsNewerThan(used)
+	})
 }
 
 // failedMove adds the problem of a volume whose last move has failed recently.

@@ -248,11 +248,20 @@ func Failure(rev *object.Revision) object.Diagnostic {
 		if !FailedItself(rev) {
 			d.Summary = fmt.Sprintf("Revision %d of %s was reverted with the other stacks of its release", rev.Spec.Number, rev.Spec.Stack)
 		}
-		if st.RevertedBy == 0 {
+		keepsSet := st.Reason == object.ReasonAborted && st.Object.Kind == object.KindStatefulSet
+		switch {
+		case keepsSet && st.RevertedBy == 0:
+			detail += "\nIt had changed nothing else."
+		case keepsSet:
+			detail += fmt.Sprintf("\nThe other changes were reverted by revision %d%s.", st.RevertedBy, took)
+		case st.RevertedBy == 0:
 			detail += "\nIt had changed nothing yet."
+		default:
+			detail += fmt.Sprintf("\nAll changes were reverted by revision %d%s.", st.RevertedBy, took)
+		}
+		if st.RevertedBy == 0 {
 			break
 		}
-		detail += fmt.Sprintf("\nAll changes were reverted by revision %d%s.", st.RevertedBy, took)
 		for i := range rev.Spec.Changes {
 			if c := &rev.Spec.Changes[i]; c.Runs && c.Wave <= st.Wave {
 				detail += " Data that " + c.Title() + " wrote to a database or a volume is not reverted."
