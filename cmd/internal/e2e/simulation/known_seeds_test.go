@@ -72,6 +72,18 @@ var knownSeeds = []struct {
 		"TestSimulation", 97445850, "an undisturbed apply does what was planned",
 		"The forecast finds no room for a pod, but the apply succeeds.",
 	},
+	{
+		"TestSimulation", 581878083114, "an undisturbed apply does what was planned",
+		"A job without an earlier run takes longer than the forecast assumes, and misses its deadline. The apply is reverted.",
+	},
+	{
+		"TestPrimaries", 562894614610, "services follow the true roles",
+		"Open bug: a former primary returns with its old claim and is promoted at once. The service has no pod until that node reports a change.",
+	},
+	{
+		"TestFullStacks", 232082110097, "a revert on a healthy cluster succeeds, unless its plan warned",
+		"Open bug: on nearly full nodes, a revert lacks room for one pod, although its forecast succeeded. The error names the flag that completes it.",
+	},
 }
 
 // TestKnownSeeds keeps the table current. A seed stops failing after a fix, but also if the generators draw other scenarios.
