@@ -36,7 +36,7 @@ func ending(image string, began, now time.Time, st *object.PodStatus, c *object.
 			}
 			return end, true
 		}
-		c.State, c.Finished, st.Since = "exited", end, end
+		c.State, c.Started, c.Finished, st.Since = "exited", began, end, end
 		switch part[0] {
 		case "works":
 			st.Phase = object.PodSucceeded

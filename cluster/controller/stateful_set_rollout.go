@@ -337,6 +337,10 @@ func (m *statefulSetReconciler) majorityHold() (holder string, resumed bool) {
 // checkDeadline fails a rollout that has made no progress for too long.
 func (m *statefulSetReconciler) checkDeadline() {
 	st, u := &m.status.Rollout, &m.set.Spec.Update
+	if f := serverErrors(st, m.membersOf(st.Set), u.ProgressDeadline.D() > defaultSetDeadline); f != nil {
+		m.fail(f)
+		return
+	}
 	limit, since := u.ProgressDeadline.D()+u.MinReadyTime.D(), st.Progress
 	if m.atStep() { // while it pauses only the members that it has reached count, from when they were ready last
 		since = time.Time{}

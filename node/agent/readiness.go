@@ -17,6 +17,8 @@ const (
 	explainAfter = 4 * time.Second
 	// statusEvery limits the reports of a page that alternates between status codes.
 	statusEvery = 10 * time.Second
+	// serverErrorsAfter is how long a probe has to get the status code 500 before the masters learn of it.
+	serverErrorsAfter = 15 * time.Second
 	// mostListeners is how many addresses the reason of a failed attempt lists.
 	mostListeners = 5
 )
@@ -38,6 +40,9 @@ type readinessWatch struct {
 	reportedStatus int
 	reportedAt     time.Time // zero before the first verdict
 	explained      bool      // a failure has been reported before that verdict
+
+	errorsSince   time.Time // the first of an uninterrupted series of attempts that got the status code 500
+	reportsErrors bool
 }
 
 // watchReadiness runs the readiness probe until ctx ends.
@@ -47,7 +52,7 @@ func (r *runner) watchReadiness(ctx context.Context, id string, declared *object
 		return
 	}
 	r.w.mu.Lock()
-	x := &readinessWatch{r: r, ctx: ctx, probe: probe, began: time.Now(), status: r.status.HTTPStatus}
+	x := &readinessWatch{r: r, ctx: ctx, probe: probe, began: time.Now(), status: r.status.HTTPStatus, reportsErrors: r.status.ServerErrors}
 	r.w.mu.Unlock()
 	key := r.w.id + "/" + r.c.Name + "/readiness"
 	exec := r.exec(id, r.programOf("readiness.exec.command"))
@@ -59,7 +64,8 @@ func (r *runner) watchReadiness(ctx context.Context, id string, declared *object
 }
 
 func (x *readinessWatch) review(status int, err error) error {
-	if status >= http.StatusBadRequest && x.needsWorkingPage() {
+	x.noteServerErrors(status)
+	if err == nil && status >= http.StatusBadRequest && x.needsWorkingPage() {
 		err = fmt.Errorf("GET %s answered %d %s, but works in the previous version (if that is intended, add allow_4xx = true to the probe for this release)",
 			x.probe.HTTP.Path, status, http.StatusText(status))
 	}
@@ -72,6 +78,20 @@ func (x *readinessWatch) review(status int, err error) error {
 		x.change(x.reportStatus)
 	}
 	return nil
+}
+
+// noteServerErrors reports a program that keeps answering 500. One that is still starting refuses connections, or answers 503.
+func (x *readinessWatch) noteServerErrors(status int) {
+	if status != http.StatusInternalServerError {
+		x.errorsSince = time.Time{}
+	} else if x.errorsSince.IsZero() {
+		x.errorsSince = time.Now()
+	}
+	persists := !x.errorsSince.IsZero() && time.Since(x.errorsSince) >= serverErrorsAfter
+	if persists != x.reportsErrors {
+		x.reportsErrors = persists
+		x.change(func() { x.r.status.ServerErrors = persists })
+	}
 }
 
 // needsWorkingPage holds only until the first success. A front page that is deleted later must not take the whole site down.

@@ -3,6 +3,7 @@ package agent_test
 import (
 	"context"
 	"errors"
+	"net/http"
 	"net/netip"
 	"strings"
 	"sync/atomic"
@@ -22,10 +23,14 @@ type pageProber struct {
 func (p *pageProber) WatchReviewed(ctx context.Context, key, address string, x object.Probe, _ probe.Exec, review func(int, error) error, verdict func(bool, string)) {
 	x.HTTP, x.Exec = nil, &object.ExecProbe{Command: []string{"get"}}
 	get := func(context.Context, []string) error {
-		if status := p.status.Load(); status != 0 {
-			return review(int(status), nil)
+		switch status := int(p.status.Load()); {
+		case status == 0:
+			return review(0, errors.New("connection refused"))
+		case status >= http.StatusInternalServerError:
+			return review(status, errors.New(http.StatusText(status)))
+		default:
+			return review(status, nil)
 		}
-		return review(0, errors.New("connection refused"))
 	}
 	p.Watch(ctx, key, address, x, get, verdict)
 }
@@ -93,5 +98,26 @@ func TestFirstReadinessOutlastsLapses(t *testing.T) {
 				t.Errorf("the pod was ready at %s, but reports %s", first, s.FirstReady)
 			}
 		}
+	})
+}
+
+func TestServerErrorsAreReportedWhileTheyLast(t *testing.T) {
+	inBubble(t, nil, func(w *world) {
+		page := &pageProber{Prober: probe.New(0)}
+		page.status.Store(http.StatusInternalServerError)
+		w.stop()
+		w.prober = page
+		w.start()
+		template := one("web")
+		template.Containers[0].Readiness = &object.Probe{HTTP: &object.HTTPProbe{Port: "80", Path: "/", FrontPage: true}}
+		began := time.Now()
+		pod := w.m.create("web", template, func(p *object.Pod) { p.Spec.NeedsFrontPage = true })
+		hasErrors := func(s object.PodStatus) bool { return len(s.Containers) > 0 && s.Containers[0].ServerErrors }
+		status := w.m.wait(w.t, pod, 28*time.Second, "server errors", hasErrors)
+		if took := time.Since(began); took < 15*time.Second || strings.Contains(status.Containers[0].Message, "allow_4xx") {
+			w.t.Errorf("after %s, the status is %+v", took, status)
+		}
+		page.status.Store(http.StatusServiceUnavailable)
+		w.m.wait(w.t, pod, time.Minute, "no server errors", func(s object.PodStatus) bool { return !hasErrors(s) })
 	})
 }

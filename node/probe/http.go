@@ -132,9 +132,9 @@ func tryHTTP(ctx context.Context, address string, h *object.HTTPProbe) (int, err
 	if resp.StatusCode < 200 || resp.StatusCode > highest {
 		first, _, _ := strings.Cut(strings.TrimSpace(string(body)), "\n")
 		if first != "" {
-			return 0, fmt.Errorf("GET %s answered %s: %s", u, resp.Status, first)
+			return resp.StatusCode, fmt.Errorf("GET %s answered %s: %s", u, resp.Status, first)
 		}
-		return 0, fmt.Errorf("GET %s answered %s", u, resp.Status)
+		return resp.StatusCode, fmt.Errorf("GET %s answered %s", u, resp.Status)
 	}
 	return resp.StatusCode, nil
 }

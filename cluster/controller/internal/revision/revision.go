@@ -272,6 +272,9 @@ func (a *reconciler) isWaveHealthy() bool {
 			g = restarted
 		}
 	}
+	if g.kind == gateOpen {
+		g = a.crashHealth()
+	}
 	if c := a.podToRestore(); c != nil && g.kind > gateWaits { // a revert that fails now would leave the pod deleted
 		g = a.blockedHealth(c)
 		g.object = c.Ref
