@@ -30,6 +30,7 @@ func TestFailoverDrill(t *testing.T) {
 	}{
 		{"maintenance", (*failoverSite).rebootAndShutDown},
 		{"storage", func(s *failoverSite) {
+			s.checkStorageIsPrivate()
 			s.createWatchedDirectories()
 			s.readListedFile()
 			s.loseMountAndAllPower()

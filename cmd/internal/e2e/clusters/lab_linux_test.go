@@ -3,7 +3,6 @@ package clusters
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cmd/internal/e2e"
 	"github.com/berthdev/berth/cmd/internal/e2e/lab"
 )
@@ -52,9 +50,10 @@ func deployLedger(t *testing.T, l *lab.Lab) {
 	n1.Run("berth -C site apply --auto-approve")
 }
 
-// TestLab takes blank servers to HTTPS with two commands, upgrades them, and cuts the power of one under examples/failover.
+// TestLab takes blank servers to HTTPS with two commands, shares them with a colleague, and upgrades them. It
+// then checks that the lab's power cuts, on which the failover drills rely, are silent.
 func TestLab(t *testing.T) {
-	shareMachineFirst(t)
+	shareMachine(t)
 	s := startSSHSite(t, lab.Options{}, "ledger")
 	s.berth(initArguments(s.Machines...))
 	s.deploy()
@@ -67,33 +66,7 @@ func TestLab(t *testing.T) {
 	s.checkUpgraded(s.Machines...)
 	s.awaitShop()
 
-	site := deployFailoverSite(s)
-	site.checkStorageIsPrivate()
-	site.survivePowerCut()
-}
-
-// survivePowerCut cuts the power of the primary's machine. It sets no limit on the seconds, unlike TestFailoverDrill.
-func (s *failoverSite) survivePowerCut() {
-	v := s.visit(exampleSite)
-	s.awaitRedundancy()
-	var victim *lab.Machine
-	s.Eventually("the plan expects the site to return after the loss of the primary", func() error {
-		victim = s.primary() // on a busy host, the role can move at any time
-		if verdict := s.verdicts(victim.Name)[v.host]; verdict.Outcome != object.LossBack {
-			return fmt.Errorf("the verdict for %s is %+v", victim.Name, verdict)
-		}
-		return nil
-	})
-
-	cutSilently(s.t, s.Lab, victim, s.Balancer)
-	s.awaitServed(v)
-	victim.Boot()
-	s.awaitRedundancy()
-	s.awaitServed(v)
-	v.leave()
-	writes := v.writes.Results()
-	s.t.Logf("%d writes are confirmed, with a longest pause of %s.", len(writes.Confirmed()), writes.LongestPause())
-	s.checkItems(v, victim)
+	cutSilently(t, s.Lab, s.Machines[0], s.Balancer)
 }
 
 // ledgerMachine returns the machine that has the site's data, and another one.
