@@ -31,6 +31,31 @@ func TestNoKillBeforeTheNumbersSay(t *testing.T) {
 	}
 }
 
+func TestHangingContainerIsProbedInEachPeriod(t *testing.T) {
+	const period = 5 * time.Second
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		hangsFrom := time.Now().Add(time.Minute)
+		prober := New(0)
+		prober.try = func(ctx context.Context, _ string, _ *object.Probe, _ Exec) error {
+			if time.Now().After(hangsFrom) {
+				<-ctx.Done()
+			}
+			return ctx.Err()
+		}
+		p := object.Probe{Period: object.Duration(period), Timeout: object.Duration(period), Failure: 3}
+		prober.WatchLife(ctx, "pod/c", "", p, nil, func(good bool, _ string) {
+			if !good {
+				cancel()
+			}
+		})
+		if took := time.Since(hangsFrom); took < 3*period || took > 4*period {
+			t.Errorf("the container is killed after %s, want three to four periods of %s", took, period)
+		}
+	})
+}
+
 func TestRedirectsWithinThePod(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.Handle("/moved", http.RedirectHandler("/missing", http.StatusFound))
