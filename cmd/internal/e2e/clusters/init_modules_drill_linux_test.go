@@ -93,7 +93,7 @@ func TestDatabaseModulesDrill(t *testing.T) {
 	hasData("saved")
 
 	t.Log("the network policy")
-	d.edit("postgresql.hcl", "= {}", `= { app = "other" }`)
+	d.edit("postgresql.hcl", "= 19", "= 19\nclients = { app = \"other\" }")
 	d.apply(0)
 	d.awaitClient("psql", `"$URL&connect_timeout=2" -l`, "timeout expired")
 }
