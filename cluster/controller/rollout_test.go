@@ -213,6 +213,31 @@ func TestScaleInTheMiddle(t *testing.T) {
 	w.assertIdle()
 }
 
+func TestScalingDownKeepsThePodOfAnAnsweringNode(t *testing.T) {
+	for i := range 3 {
+		w := started(t, web("ok:1", 3))
+		var pods []*object.Pod
+		for _, name := range w.livePods("web")["ok:1"] {
+			pods = append(pods, w.pod(name))
+		}
+		answers := pods[i].Spec.Node
+		for n := range state.All[*object.Node](w.view(), object.KindNode) {
+			if n.Name != answers {
+				silent := n.Clone().(*object.Node)
+				silent.Status.SilentSince = w.now
+				var c object.Changeset
+				c.UpdateStatus(n, silent)
+				w.apply(c)
+			}
+		}
+		edit(w, ref(object.KindDeployment, "web"), func(d *object.Deployment) { d.Spec.Replicas = 1 })
+		w.reconcile()
+		if left := w.livePods("web")["ok:1"]; len(left) != 1 || w.pod(left[0]).Spec.Node != answers {
+			t.Errorf("only %s answers, but these pods are left: %v\n%s", answers, left, w.dump())
+		}
+	}
+}
+
 func TestRecreate(t *testing.T) {
 	recreate := func(d *object.Deployment) { d.Spec.Update.Strategy = "recreate" }
 	w := started(t, web("ok:1", 3, recreate))

@@ -10,8 +10,8 @@ import (
 )
 
 // LeastWanted yields the staying pods of a replica set, in the order in which the set
-// removes them: first those without a node, then those that are not ready, then the younger ones, then
-// those that share a node with the most others of the set.
+// removes them: first those without a node, then those that are not ready, then those whose node
+// does not answer, then the younger ones, then those that share a node with the most others of the set.
 func (s PodSet) LeastWanted() iter.Seq[*object.Pod] {
 	return func(yield func(*object.Pod) bool) {
 		var open candidates
@@ -42,7 +42,7 @@ func (s PodSet) LeastWanted() iter.Seq[*object.Pod] {
 // rankedPod is a pod with what decides its position in LeastWanted.
 type rankedPod struct {
 	pod   *object.Pod
-	class int32 // 0 without a node, 1 if it is not ready, 2 otherwise
+	class int32 // 0 without a node, 1 if it is not ready, 2 if its node is unheard, 3 otherwise
 	crowd int32 // its position among the ready ones on its node, oldest first
 }
 
@@ -63,9 +63,11 @@ func rankPlace(entries []podEntry, add func(rankedPod)) {
 			add(rankedPod{pod: e.pod})
 		case e.flags&PodReady == 0:
 			add(rankedPod{pod: e.pod, class: 1})
+		case e.flags&podIrregular != 0:
+			add(rankedPod{pod: e.pod, class: 2})
 		default:
 			ready++
-			add(rankedPod{pod: e.pod, class: 2, crowd: ready})
+			add(rankedPod{pod: e.pod, class: 3, crowd: ready})
 		}
 	}
 }

@@ -316,9 +316,11 @@ func checkReplicas(t *testing.T, v *Snapshot, owner object.Ref) {
 		case p.Spec.Node == "":
 		case !p.Status.Ready:
 			class[p] = 1
+		case v.factsFor(p).unheard:
+			class[p] = 2
 		default:
 			on[p.Spec.Node]++
-			class[p], crowd[p] = 2, on[p.Spec.Node]
+			class[p], crowd[p] = 3, on[p.Spec.Node]
 		}
 	}
 	slices.SortStableFunc(pods, func(a, b *object.Pod) int {
