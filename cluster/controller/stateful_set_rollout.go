@@ -28,7 +28,7 @@ func (m *statefulSetReconciler) startRollout() {
 			m.status.From = 0
 		}
 	}
-	if m.recreates() { // also if the rollout began with another strategy
+	if m.set.Spec.Update.Strategy == "recreate" || m.growsFromSingleServer() { // also if the rollout began with another strategy
 		m.status.From = 0
 	}
 	if u := &m.set.Spec.Update; len(u.Steps) == 0 || u.Strategy == "recreate" || concessionsOf(st).SkipSteps {
@@ -93,6 +93,12 @@ func (m *statefulSetReconciler) recreates() bool {
 	if m.set.Spec.Update.Strategy == "recreate" {
 		return true
 	}
+	// A set of two also has only one pod for a moment, while its second member is replaced. Its first is not yet reached.
+	return m.isReached(0) && m.growsFromSingleServer()
+}
+
+// growsFromSingleServer reports whether the only pod has no primary probe, and is to become one of several members with roles.
+func (m *statefulSetReconciler) growsFromSingleServer() bool {
 	growsFromOne := m.highest == 0 && m.set.Replicas() > 1
 	if !growsFromOne || !m.set.Spec.Replicated || !m.hasRoles() {
 		return false
