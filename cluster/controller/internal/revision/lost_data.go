@@ -45,6 +45,10 @@ func (a *reconciler) awaitedVolume(workload object.Ref) *object.PersistentVolume
 			if !exists || x.Created > a.rev.Created || x.Spec.Found || p.Spec.Stop {
 				continue
 			}
+			// A restore begins when a pod gives its volume a node, so a pod that fits nowhere would wait in vain.
+			if p.Status.Reason == object.ReasonUnplaceable && x.Spec.Node == "" && !x.AwaitsSource() {
+				continue
+			}
 			if x.Refilling() || m.Refill && p.Status.Reason == object.ReasonVolume && x.Status.Data.Trouble == "" {
 				return x
 			}
