@@ -73,6 +73,10 @@ var knownSeeds = []struct {
 		"A job without an earlier run takes longer than the forecast assumes, and misses its deadline. The apply is reverted.",
 	},
 	{
+		"TestHarms", 102224785311, "a command without consent that succeeds has harmed nothing",
+		"A manual scale returns to the number that was last applied. The next configuration asks for another number, and gets it.",
+	},
+	{
 		"TestPrimaries", 562894614610, "services follow the true roles",
 		"Open bug: a former primary returns with its old claim and is promoted at once. The service has no pod until that node reports a change.",
 	},
@@ -83,6 +87,10 @@ var knownSeeds = []struct {
 	{
 		"TestFullStacks", 334418533890, "a revert on a healthy cluster succeeds, unless its plan warned",
 		"Open bug: a revert follows no start order, so on nearly full nodes of different speeds it can fragment the room. One pod fits nowhere, and the plan has not warned.",
+	},
+	{
+		"TestFullStacks", 184192202417, "a revert on a healthy cluster succeeds, unless its plan warned",
+		"Open bug: as above, after a release that has lowered the requests of two deployments.",
 	},
 }
 
