@@ -213,28 +213,43 @@ func TestScaleInTheMiddle(t *testing.T) {
 	w.assertIdle()
 }
 
+// silenceAllBut makes all nodes silent, except for that of one pod of web. It returns this pod's name.
+func (w *world) silenceAllBut(index int) string {
+	reachable := w.pod(w.livePods("web")["ok:1"][index])
+	for n := range state.All[*object.Node](w.view(), object.KindNode) {
+		if n.Name != reachable.Spec.Node {
+			silent := n.Clone().(*object.Node)
+			silent.Status.SilentSince = w.now
+			var c object.Changeset
+			c.UpdateStatus(n, silent)
+			w.apply(c)
+		}
+	}
+	return reachable.Name
+}
+
 func TestScalingDownKeepsThePodOfAnAnsweringNode(t *testing.T) {
 	for i := range 3 {
 		w := started(t, web("ok:1", 3))
-		var pods []*object.Pod
-		for _, name := range w.livePods("web")["ok:1"] {
-			pods = append(pods, w.pod(name))
-		}
-		answers := pods[i].Spec.Node
-		for n := range state.All[*object.Node](w.view(), object.KindNode) {
-			if n.Name != answers {
-				silent := n.Clone().(*object.Node)
-				silent.Status.SilentSince = w.now
-				var c object.Changeset
-				c.UpdateStatus(n, silent)
-				w.apply(c)
-			}
-		}
+		reachable := w.silenceAllBut(i)
 		edit(w, ref(object.KindDeployment, "web"), func(d *object.Deployment) { d.Spec.Replicas = 1 })
 		w.reconcile()
-		if left := w.livePods("web")["ok:1"]; len(left) != 1 || w.pod(left[0]).Spec.Node != answers {
-			t.Errorf("only %s answers, but these pods are left: %v\n%s", answers, left, w.dump())
+		if left := w.livePods("web")["ok:1"]; !slices.Equal(left, []string{reachable}) {
+			t.Errorf("only %s is reachable, but these pods are left: %v\n%s", reachable, left, w.dump())
 		}
+	}
+}
+
+func TestRolloutReplacesThePodOfAnAnsweringNodeLast(t *testing.T) {
+	for i := range 3 {
+		w := started(t, web("ok:1", 3))
+		reachable := w.silenceAllBut(i)
+		w.watch = func(*state.Snapshot) {
+			if old := w.livePods("web")["ok:1"]; len(old) > 0 && !slices.Contains(old, reachable) {
+				t.Fatalf("only %s is reachable, but it stops before %v:\n%s", reachable, old, w.dump())
+			}
+		}
+		w.waitForPhase(w.commit(one(web("ok:2", 3))), object.RevisionHealthy)
 	}
 }
 
