@@ -11,27 +11,48 @@ import (
 // The tests in this file generate an application with its framework's own tools, deploy it to a blank server with one
 // init and one apply, and use it in Chromium. Images of Debian packages stand in for the official ones.
 
-func TestDjango(t *testing.T) {
-	shareMachineFirst(t)
+func startDjangoSite(t *testing.T) *frameworkSite {
 	s := startFrameworkSite(t)
 	s.publishPostgreSQL()
 	s.publishImage(djangoBase, djangoArchive(t))
 	s.generateIn(djangoBase, "django")
+	return s
+}
+
+// logInToDjango creates the visitor's account with a one-off command, and logs the browser in.
+func (s *frameworkSite) logInToDjango() {
+	s.run(0, "berth run --with-entrypoint web -- sh -ec 'test $PREPARED; test ! -e .env; DJANGO_SUPERUSER_PASSWORD="+visitorPassword+" python3 manage.py createsuperuser --noinput --email a@shop.example --username "+visitorName+"'")
+	s.browser.open("/admin/login/?next=/")
+	s.browser.fill("username", visitorName, "password", visitorPassword)
+	s.browser.submit("username", greeting)
+}
+
+func TestDjango(t *testing.T) {
+	shareMachineFirst(t)
+	s := startDjangoSite(t)
 	s.run(0, "git init -q; git config user.name a; git config user.email a@shop.example; git add .; git commit -qm 'Start the shop'")
 	s.initialize("Django", "--with", "postgresql")
 	s.plansWithin(80, "https://"+shopHost+" (new)", "not committed")
 	s.run(0, "git add .; git commit -qm 'Deploy with Berth'; git clone -q . ../stale")
 	s.goLive()
-	s.run(0, "berth run --with-entrypoint web -- sh -ec 'test $PREPARED; test ! -e .env; DJANGO_SUPERUSER_PASSWORD="+visitorPassword+" python3 manage.py createsuperuser --noinput --email a@shop.example --username "+visitorName+"'")
-	s.browser.open("/admin/login/?next=/")
-	s.browser.fill("username", visitorName, "password", visitorPassword)
-	s.browser.submit("username", greeting)
+	s.logInToDjango()
 	s.addNote("saved")
 
 	s.run(0, `for n in 1 2 3 4; do echo "# $n" >>manage.py; git commit -qam "Edit $n"; done; touch debug.py`)
 	s.plansWithin(30, "adds 4 commits", "Edit 4", "1 not committed: debug.py", "runs to completion")
 	s.releaseEdit("notes/templates/front.html")
 	s.run(cli.ExitPolicy, "cd ../stale; "+applyNow, "Checkout lacks the running commit")
+}
+
+//tier:drill 9m
+func TestDjangoMishapsDrill(t *testing.T) {
+	shareMachine(t)
+	s := startDjangoSite(t)
+	s.deploy("Django", "--with", "postgresql")
+	s.logInToDjango()
+	s.addNote("saved")
+
+	t.Log("a broken release is reverted, and a backup brings back a deleted upload")
 	s.losesNoRequest(func() {
 		s.releaseBroken("shop/settings.py", `$a ALLOWED_HOSTS = ["other.example"]`, "answered 400", "allow_4xx = true", "2 old pods still serving")
 	})
@@ -66,10 +87,7 @@ func TestDjango(t *testing.T) {
 func TestNewNameDrill(t *testing.T) {
 	shareMachine(t)
 	const newHost = "store." + shopHost
-	s := startFrameworkSite(t)
-	s.publishPostgreSQL()
-	s.publishImage(djangoBase, djangoArchive(t))
-	s.generateIn(djangoBase, "django")
+	s := startDjangoSite(t)
 	s.deploy("Django", "--with", "postgresql")
 	s.setRecord(newHost, s.entrance)
 	visit := func(host string) *lab.Recording {
