@@ -53,6 +53,14 @@ var knownSeeds = []struct {
 		"Two lost members return at once. The service follows the only reported claim, before the elected member has reported its own.",
 	},
 	{
+		"TestPrimaries", 540565998974, "clients see no gap that the plan did not show",
+		"A manual switchover begins just before a rollback. The old primary reports before the new one, which also causes a gap without the rollback.",
+	},
+	{
+		"TestSimulation", 288321815436, "a ready pod stops only if it can be spared",
+		"A snapshot has stopped one member when that of a shared volume stops the others. The second snapshot alone would also stop all members.",
+	},
+	{
 		"TestSimulation", 737160725530, "a ready pod stops only if it can be spared",
 		"A recovery stops the pod of a removed node, while a later pod with the same name runs on a surviving one.",
 	},
