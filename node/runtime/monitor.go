@@ -379,8 +379,10 @@ func (r *Runtime) unavailable(err error) error {
 	if err == nil || errors.As(err, &u) {
 		return err
 	}
-	// Some calls of the client return gRPC errors.
-	if native := errgrpc.ToNative(err); !errdefs.IsUnavailable(native) && !errdefs.IsDeadlineExceeded(native) {
+	// Most calls of the client convert their gRPC errors, but some do not. A second conversion loses the error's class.
+	native := errgrpc.ToNative(err)
+	isUnreachable := errdefs.IsUnavailable(err) || errdefs.IsUnavailable(native)
+	if !isUnreachable && !errdefs.IsDeadlineExceeded(native) {
 		return err
 	}
 	u = &container.UnavailableError{Message: "containerd does not answer at " + r.cfg.address(), Err: err}
