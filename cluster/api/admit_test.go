@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/berthdev/berth/cluster/api"
 	"github.com/berthdev/berth/cluster/client"
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -78,21 +77,16 @@ func TestReleasedClientsRemoveNodes(t *testing.T) {
 	}
 }
 
-// atFormat2 is a cluster in which some master still runs the release of format 2.
-type atFormat2 struct{ api.Cluster }
-
-func (atFormat2) Format() int { return 2 }
-
 func TestAWriterThatIsBoundBeforeTheCommitKeepsItsNode(t *testing.T) {
 	w := newWorld(t, "m1")
-	ctx, admin, node, s := t.Context(), w.admin(), readyNode("n1", "127.0.0.1:1"), w.servers["m1"]
-	for _, cluster := range []api.Cluster{s.Cluster, atFormat2{s.Cluster}} {
-		s.Cluster = cluster
+	ctx, admin, node := t.Context(), w.admin(), readyNode("n1", "127.0.0.1:1")
+	for _, format := range []int{object.Format, 2} {
+		w.shared.format.Store(int64(format))
 		w.reset(node)
 		w.shared.mu.Lock()
 		w.shared.before = func(c object.Changeset) {
-			if need := object.Needs(object.Changeset{ExpectWithin: c.ExpectWithin}); need.Format > cluster.Format() {
-				t.Errorf("format %d cannot store %s", cluster.Format(), need.What)
+			if need := object.Needs(object.Changeset{ExpectWithin: c.ExpectWithin}); need.Format > format {
+				t.Errorf("format %d cannot store %s", format, need.What)
 			}
 			w.write(writerOn("n1"))
 		}

@@ -18,8 +18,7 @@ func TestOutputsOfOtherStacksNeedUpgradedMasters(t *testing.T) {
 	if _, err := w.admin().MakePlan(t.Context(), r, nil); err != nil {
 		t.Fatal(err)
 	}
-	s := w.servers["m1"]
-	s.Cluster = atFormat2{s.Cluster}
+	w.shared.format.Store(2)
 	if _, err := w.admin().MakePlan(t.Context(), r, nil); err == nil || !strings.Contains(err.Error(), `data "stack"`) {
 		t.Errorf("with a master of format 2, the error is %v", err)
 	}

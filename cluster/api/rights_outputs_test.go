@@ -50,8 +50,7 @@ func TestOutputTypesChangeOnlyIfAllMastersStoreThem(t *testing.T) {
 	if p, err := w.admin().MakePlan(t.Context(), r, nil); err != nil || p.Empty() {
 		t.Errorf("a new type is no change; the error is %v", err)
 	}
-	s := w.servers["m1"]
-	s.Cluster = atFormat2{s.Cluster}
+	w.shared.format.Store(2)
 	if p, err := w.admin().MakePlan(t.Context(), r, nil); err != nil || !p.Empty() {
 		t.Errorf("a type that cannot be stored is a change; the error is %v", err)
 	}
