@@ -123,6 +123,10 @@ func (l *leadership) measure(ctx context.Context) {
 // problems lists the problems of a snapshot.
 func (l *leadership) problems(v *state.Snapshot, now time.Time) []problem.Problem {
 	c := problem.Cluster{Now: now, Status: l.cluster.Status(), Usage: slices.Collect(maps.Values(l.usage))}
+	c.Whole = func(revision object.Ref) *object.Revision {
+		r, _ := state.Find[*object.Revision](v, revision)
+		return r
+	}
 	for _, kind := range problem.Kinds(object.Format) {
 		c.Objects = slices.AppendSeq(c.Objects, v.List(kind))
 	}

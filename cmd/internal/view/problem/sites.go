@@ -35,6 +35,16 @@ func (x *finder) siteErrors(in *object.Ingress) {
 		subject: name, sort: "sites answer with errors", cause: x.outageBefore(in.Namespace, errors.Since, last),
 	}
 	x.since(&t, errors.Since)
+	if x.hasJustEndedMaintenance(in) {
+		t.Health, t.Rank, t.sort, t.cause = Pending, rankWaits, "sites have just shown their maintenance pages", ""
+		t.Title = name + " has just shown its maintenance page"
+		t.Why = "Its responses count as errors until the site has worked for a minute."
+		x.add(in.Ref().String()+aspect+"errors", t)
+		return
+	}
+	if hasMaintenancePage(in) {
+		t.Title = name + " shows its maintenance page"
+	}
 	if restored := x.recentRestore(in.Namespace, errors.Since); restored != nil {
 		t.Health, t.Rank, t.sort = Pending, rankWaits, "sites have had errors during a restore"
 		t.Why += "\nThese errors began with the restore of " + restored.Ref().Address() + "."
@@ -46,7 +56,6 @@ func (x *finder) siteErrors(in *object.Ingress) {
 	}
 	switch {
 	case hasMaintenancePage(in):
-		t.Title = name + " shows its maintenance page"
 		t.Why = "The response block of a path has a 5xx status."
 		t.Rank, t.cause = rankFailing, ""
 	case t.cause == "" && last != nil && errors.Since.Sub(last.Spec.Time) <= blameTime:
@@ -114,6 +123,26 @@ func hasMaintenancePage(in *object.Ingress) bool {
 	return slices.ContainsFunc(in.Spec.Paths, func(p object.IngressPath) bool {
 		return p.Response != nil && p.Response.Status >= http.StatusInternalServerError
 	})
+}
+
+// hasJustEndedMaintenance reports whether the errors of an ingress come from a maintenance page that its last revision has
+// removed. They outlast the page by a good minute, during which the site would otherwise look like a new outage.
+func (x *finder) hasJustEndedMaintenance(in *object.Ingress) bool {
+	const recoveryTime = 2 * time.Minute
+	r := x.lastRevision([]object.Ref{in.Ref()}, time.Time{})
+	if r == nil || hasMaintenancePage(in) {
+		return false
+	}
+	removed := cmp.Or(r.Status.Ended, r.Status.Since, r.Spec.Time)
+	if x.Now.Sub(removed) >= recoveryTime || in.Status.Errors.Since.After(removed) {
+		return false
+	}
+	change := x.change(r, in.Ref())
+	if change == nil {
+		return false
+	}
+	before, existed := change.Before.Object.(*object.Ingress)
+	return existed && hasMaintenancePage(before)
 }
 
 // lastRevision returns the newest revision before a time that has changed more of one of the objects than its name, or nil.

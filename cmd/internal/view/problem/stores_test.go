@@ -59,3 +59,17 @@ func TestErrorsDuringARestoreAreNoAlarm(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreBehindAMaintenancePage(t *testing.T) {
+	now := time.Now()
+	site := &object.Ingress{Meta: object.Meta{Kind: object.KindIngress, Namespace: "shop", Name: "web"}}
+	site.Spec.Paths = []object.IngressPath{{Path: "/", Response: &object.FixedResponse{Status: 503}}}
+	site.Status.Errors.Since = now.Add(-time.Minute)
+	database := &object.PersistentVolume{Meta: object.Meta{Kind: object.KindVolume, Namespace: "shop", Name: "db"}}
+	database.Spec.Source.Restored = now.Add(-time.Minute)
+	found := Find(&Cluster{Now: now, Objects: []object.Object{site, database}})
+	i := slices.IndexFunc(found, func(p Problem) bool { return strings.HasSuffix(p.Key, "errors") })
+	if i < 0 || found[i].Health != Pending || !strings.HasSuffix(found[i].Title, "shows its maintenance page") {
+		t.Errorf("got %+v, want the maintenance page without an alarm", found)
+	}
+}
