@@ -377,3 +377,25 @@ func TestUnavailableRuntimeIsNoFailure(t *testing.T) {
 		}
 	})
 }
+
+// The runtime notices that containerd hangs only after the probe's timeout.
+func TestHungRuntimeIsNoFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		start := time.Now()
+		exec := func(ctx context.Context, _ []string) error {
+			<-ctx.Done()
+			if time.Since(start) < time.Minute {
+				return &container.UnavailableError{Message: "containerd does not answer"}
+			}
+			return ctx.Err()
+		}
+		var failed time.Duration
+		spec := object.Probe{Timeout: object.Duration(time.Second), Failure: 1, Exec: &object.ExecProbe{Command: []string{"check"}}}
+		New(0).WatchLife(ctx, "pod/c", "", spec, exec, func(bool, string) { failed = time.Since(start) })
+		if failed < time.Minute {
+			t.Errorf("the probe has failed after %s, want a failure once the command itself hangs", failed)
+		}
+	})
+}

@@ -21,13 +21,18 @@ var execNumber atomic.Uint64
 
 // Exec runs a command in a running container, with the container's user and environment, and
 // returns when it has ended. After timeout it kills the command and returns
-// context.DeadlineExceeded. If the program does not exist or is not executable, the exit code is
-// 127 or 126, as in a shell.
+// context.DeadlineExceeded, or an *container.UnavailableError if containerd is what hangs. If the
+// program does not exist or is not executable, the exit code is 127 or 126, as in a shell.
 func (r *Runtime) Exec(ctx context.Context, id string, argv []string, timeout time.Duration) (container.ExecResult, error) {
 	var stdout, stderr headBuffer
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	code, err := r.run(limited, id, container.Command{Args: argv, Stdout: &stdout, Stderr: &stderr}, stopOptions{rest: execRest})
+	if errors.Is(err, context.DeadlineExceeded) {
+		if away := r.containerdHealth(); away != nil {
+			return container.ExecResult{ExitCode: code}, away
+		}
+	}
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		err = fmt.Errorf("command %q did not end within %s: %w", argv[0], timeout, context.DeadlineExceeded)
 	}

@@ -221,6 +221,11 @@ func (r *Runtime) Health() error {
 	if err := r.diskHealth(); err != nil {
 		return err
 	}
+	return r.containerdHealth()
+}
+
+// containerdHealth returns an *container.UnavailableError unless containerd responds.
+func (r *Runtime) containerdHealth() error {
 	if r.daemon != nil {
 		if err := r.daemon.health(); err != nil {
 			return err

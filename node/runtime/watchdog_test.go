@@ -1,6 +1,8 @@
 package runtime
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -31,6 +33,34 @@ func TestHungContainerdIsRestarted(t *testing.T) {
 	}
 	if !alive(stays.PID) {
 		t.Error("the restart has ended a container")
+	}
+}
+
+// A probe must be able to tell a slow command from a containerd that hangs, which is no fault of the container.
+func TestCommandThatWaitsForHungContainerd(t *testing.T) {
+	t.Parallel()
+	c := testConfig(t)
+	c.checkEvery = time.Hour // like a containerd that the agent does not own, it is not restarted
+	r := open(t, c)
+	t.Cleanup(func() { r.Close() })
+	p := runtimetest.NewWorld(t, r).For(t)
+	s := p.Start(p.Spec("web", "wait"))
+	command := []string{"/program", "wait"}
+	var away *container.UnavailableError
+	if _, err := r.Exec(t.Context(), s.ID, command, time.Second); !errors.Is(err, context.DeadlineExceeded) || errors.As(err, &away) {
+		t.Errorf("a slow command returned %v, want a timeout", err)
+	}
+
+	daemon := r.daemon.process()
+	if err := daemon.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	_, err := r.Exec(t.Context(), s.ID, command, time.Second)
+	if !errors.As(err, &away) {
+		t.Errorf("a command without containerd returned %v, want an UnavailableError", err)
+	}
+	if err := daemon.Signal(syscall.SIGCONT); err != nil {
+		t.Fatal(err)
 	}
 }
 
