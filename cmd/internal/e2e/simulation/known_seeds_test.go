@@ -89,6 +89,10 @@ var knownSeeds = []struct {
 		"Open bug: a former primary returns with its old claim and is promoted at once. The service has no pod until that node reports a change.",
 	},
 	{
+		"TestPrimaries", 707332519285, "clients see no gap that the plan did not show",
+		"Open bug: a release removes the primary, and one of two remaining members is elected while the other restarts. The replicas' service has no pod for a second.",
+	},
+	{
 		"TestFullStacks", 232082110097, "a revert on a healthy cluster succeeds, unless its plan warned",
 		"Open bug: on nearly full nodes, a revert lacks room for one pod, although its forecast succeeded. The error names the flag that completes it.",
 	},
