@@ -36,7 +36,7 @@ func TestHungContainerdIsRestarted(t *testing.T) {
 	}
 }
 
-// A probe must be able to tell a slow command from a containerd that hangs, which is no fault of the container.
+// A probe must distinguish a slow command from a containerd that hangs, which is no fault of the container.
 func TestCommandThatWaitsForHungContainerd(t *testing.T) {
 	t.Parallel()
 	c := testConfig(t)
