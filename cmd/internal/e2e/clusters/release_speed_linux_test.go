@@ -93,7 +93,7 @@ func (s releaseBench) measureIdleCheck() {
 // checkFirstVisitor expects that the short check reverts a release whose errors a visitor has seen during it.
 func (s releaseBench) checkFirstVisitor() {
 	s.run(0, `echo 'urlpatterns += [path("broken", lambda request: 1 / 0)]' >>shop/urls.py`)
-	apply := s.start("apply --auto-approve")
+	apply := s.start("apply --auto-approve --full") // a folded log omits states that last less than three seconds
 	if !apply.RunsUntil(func() bool { return strings.Contains(apply.Output(), "0 of 2 passed") }) {
 		s.t.Fatalf("the apply has ended without a check:\n%s", apply.Output())
 	}
