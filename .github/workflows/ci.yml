@@ -19,7 +19,7 @@ jobs:
     # The tests install Debian's packages and build images from them. They create network namespaces and run
     # containers, whose overlay file systems need directories that are not on an overlay themselves.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --cgroupns=host --shm-size=2g # Chromium needs more than the default of 64 MB
       volumes:
         - /tmp
@@ -32,6 +32,9 @@ jobs:
         with:
           fetch-depth: 0 # the upgrade test builds the newest release from the history
           persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: .ci/run
 
   # The next two jobs run the commands of the README as a newcomer would. With CI=true, a skipped test would fail them.
@@ -99,6 +102,9 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - id: pages
         uses: actions/configure-pages@v5
       - run: make site

@@ -20,7 +20,6 @@ jobs:
       fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-26.04, ubuntu-24.04-arm]
-        go: [stable, oldstable]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 45
     steps:
@@ -29,7 +28,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: ${{ matrix.go }}
+          go-version: stable
           cache: false
       - run: sudo make demo test
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
+	"github.com/cenkalti/backoff/v7"
 
 	"github.com/berthdev/berth/cluster/object"
 )
@@ -96,6 +96,7 @@ func Connect(ctx context.Context, host Host, options Options) (*Conn, error) {
 	}, backoff.WithMaxTries(7), backoff.WithMaxElapsedTime(LoginTimeout), backoff.WithBackOff(&backoff.ExponentialBackOff{
 		InitialInterval: 200 * time.Millisecond, Multiplier: 1.5, RandomizationFactor: 0.5, MaxInterval: 2 * time.Second,
 	}))
+	err = backoff.LastError(err)
 	if options.Prompt && needsPrompt(err) {
 		return WithTerminal(ctx, func() (*Conn, error) { return login(ctx, host, options) })
 	}

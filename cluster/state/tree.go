@@ -27,7 +27,8 @@ type cursor[T any] interface {
 }
 
 // defaultDegree suits trees that are read more often than they are written. A write copies one path of
-// nodes, each with up to twice as many items as the degree.
+// nodes, each with up to twice as many items as the degree. Version 2 of the library fixes a node at 63 items,
+// which makes such a write twice as slow, so this package uses version 1.
 const defaultDegree = 16
 
 func newTree[T any](degree int, less func(a, b T) bool) tree[T] {

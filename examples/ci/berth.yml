@@ -49,7 +49,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
-        with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
+        with: { go-version: "1.27", cache-dependency-path: .berth-version }
       - name: Install berth
         run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
       - name: Check
@@ -121,7 +121,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
-        with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
+        with: { go-version: "1.27", cache-dependency-path: .berth-version }
       - name: Install berth
         run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
       - name: Fetch the reviewed plan
@@ -195,7 +195,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
-        with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
+        with: { go-version: "1.27", cache-dependency-path: .berth-version }
       - name: Install berth
         run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
       - name: Log in

@@ -24,7 +24,7 @@ jobs:
       - uses: actions/checkout@v5
         with: { fetch-depth: 0 }
       - uses: actions/setup-go@v6
-        with: { go-version: "1.26.6", cache-dependency-path: .berth-version }
+        with: { go-version: "1.27", cache-dependency-path: .berth-version }
       - name: Install berth
         run: GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"
       - name: Install the SSH key

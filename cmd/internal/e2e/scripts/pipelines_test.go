@@ -13,13 +13,14 @@ import (
 )
 
 // TestExampleInstallsBerth checks that every job of examples/ci installs a pinned version, with the Go that go.mod requires.
+// The jobs name no patch release, so that they get the security fixes of Go.
 func TestExampleInstallsBerth(t *testing.T) {
 	const install = `GOTOOLCHAIN=auto go install "github.com/berthdev/berth/cmd/berth@$(cat .berth-version)"`
 	module := readFromRoot(t, "go.mod")
 	if regexp.MustCompile(`(?m)^(replace|exclude) `).Match(module) {
 		t.Error("go install refuses a module with replace or exclude directives")
 	}
-	goVersion := string(regexp.MustCompile(`(?m)^go (\S+)`).FindSubmatch(module)[1])
+	goVersion := string(regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindSubmatch(module)[1])
 	for name, job := range readWorkflow(t, "examples/ci/berth.yml").Jobs {
 		i := slices.IndexFunc(job.Steps, func(s workflowStep) bool { return s.Run == install })
 		if i < 1 || job.Steps[i-1].With["go-version"] != goVersion {

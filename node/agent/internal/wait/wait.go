@@ -6,7 +6,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
+	"github.com/cenkalti/backoff/v7"
 )
 
 // Doubling returns delays that begin at first and double up to most, without jitter.
