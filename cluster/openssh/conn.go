@@ -179,7 +179,7 @@ func (c *Conn) knownHosts() string { return filepath.Join(c.dir, "known_hosts") 
 
 // testLogin checks that later processes can log in without a master.
 func (c *Conn) testLogin() error {
-	defer context.AfterFunc(c.life, c.cleanUp)
+	defer func() { context.AfterFunc(c.life, c.cleanUp) }()
 	if c.host.Key == "" {
 		defer os.RemoveAll(c.dir) // No guard does that if the process ends without Close.
 	}

@@ -46,6 +46,7 @@ func ParsePublicKey(text string) (PublicKey, error) {
 		return PublicKey{}, errors.New("this is not the public key of a cluster, which is one line that begins with " + publicKeyStart)
 	}
 	if m := publicKeyForm.FindStringSubmatch(lines[0]); m != nil {
+		//nolint:staticcheck // Released public keys and ciphertexts use X25519.
 		if recipient, err := age.ParseX25519Recipient(m[2]); err == nil {
 			return PublicKey{m[1], recipient}, nil
 		}
