@@ -32,8 +32,8 @@ func (p *ReplacedPod) Workload() Ref {
 	case "":
 		return Ref{Kind: KindPod, Namespace: p.Namespace, Name: p.Name}
 	case KindReplicaSet: // it is named DEPLOYMENT-DIGEST
-		if i := strings.LastIndexByte(p.Owner.Name, '-'); i > 0 {
-			return Ref{Kind: KindDeployment, Namespace: p.Namespace, Name: p.Owner.Name[:i]}
+		if deployment, _, ok := strings.CutLast(p.Owner.Name, "-"); ok && deployment != "" {
+			return Ref{Kind: KindDeployment, Namespace: p.Namespace, Name: deployment}
 		}
 	}
 	return p.Owner

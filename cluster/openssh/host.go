@@ -60,8 +60,8 @@ func (h Host) Split() (user, name, port string, err error) {
 	malformed := object.Errorf(object.CodeInvalid, object.Ref{}, "%.100q is not an SSH destination", h.Destination)
 	malformed.Hint = "Write HOST, USER@HOST or USER@HOST:PORT. For other options, define an alias in ~/.ssh/config."
 	name = strings.TrimPrefix(h.Destination, "ssh://")
-	if at := strings.LastIndex(name, "@"); at >= 0 {
-		user, name = name[:at], name[at+1:]
+	if before, after, ok := strings.CutLast(name, "@"); ok {
+		user, name = before, after
 		if !userForm().MatchString(user) {
 			return "", "", "", malformed
 		}

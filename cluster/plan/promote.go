@@ -98,8 +98,8 @@ func unpromoted(p *object.Plan, images []string, digests map[string]string) obje
 
 // repository returns an image reference without its tag.
 func repository(image string) string {
-	if i := strings.LastIndex(image, ":"); i > strings.LastIndex(image, "/") {
-		return image[:i]
+	if repository, tag, ok := strings.CutLast(image, ":"); ok && !strings.Contains(tag, "/") {
+		return repository
 	}
 	return image
 }

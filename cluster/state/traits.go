@@ -37,8 +37,8 @@ func aboutTrait(r object.Ref) object.Ref { return object.Ref{Kind: "about", Name
 // ImageName returns an image's name without its tag and digest.
 func ImageName(image string) string {
 	image, _, _ = strings.Cut(image, "@")
-	if i := strings.LastIndexByte(image, ':'); i > strings.LastIndexByte(image, '/') {
-		image = image[:i]
+	if repository, tag, ok := strings.CutLast(image, ":"); ok && !strings.Contains(tag, "/") {
+		return repository
 	}
 	return image
 }

@@ -59,8 +59,8 @@ func newUpstream(k upstreamKey) *upstream {
 // the pod's name.
 func revisionOf(pod string) string {
 	name := pod[strings.IndexByte(pod, '/')+1:]
-	if i := strings.LastIndexByte(name, '-'); i > 0 && strings.Trim(name[i+1:], "0123456789") == "" {
-		return name[:i]
+	if owner, ordinal, _ := strings.CutLast(name, "-"); owner != "" && strings.Trim(ordinal, "0123456789") == "" {
+		return owner
 	}
 	return name
 }

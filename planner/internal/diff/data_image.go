@@ -14,8 +14,8 @@ const imagePathsPrefix = "the VOLUME paths of "
 
 func imagePaths(c *object.Container) string {
 	repository, _, _ := strings.Cut(c.Image, "@")
-	if i := strings.LastIndex(repository, ":"); i > strings.LastIndex(repository, "/") {
-		repository = repository[:i]
+	if name, tag, ok := strings.CutLast(repository, ":"); ok && !strings.Contains(tag, "/") {
+		repository = name
 	}
 	return imagePathsPrefix + repository
 }

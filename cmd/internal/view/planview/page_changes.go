@@ -104,8 +104,8 @@ func firstField(c *object.PlannedChange) string {
 
 // lastName returns the last element of a path: image for pod.container["web"].image.
 func lastName(path string) string {
-	if i := strings.LastIndexByte(path, '.'); i >= 0 && !strings.Contains(path[i:], `"`) {
-		return path[i+1:]
+	if _, field, ok := strings.CutLast(path, "."); ok && !strings.Contains(field, `"`) {
+		return field
 	}
 	return path
 }
