@@ -91,7 +91,7 @@ func TestMistakes(t *testing.T) {
 		{compose("services:\n  web: {ports: [80]}\n"), "compose.yaml:2: Missing image: overrides another"},
 		{append(compose(service), file(".env", "A=1\nB='hunter2\n")), ".env:3: Invalid environment file: NAME=VALUE"},
 		{compose("name: \xe9\n" + service), "compose.yaml:1: Invalid encoding: UTF-8"},
-		{compose(service + "    secrets: [{target: null}]\n"), "compose.yaml:0: Invalid Compose file: docker compose config"},
+		{compose(service + "    secrets: [{target: null}]\n"), "compose.yaml:4: Invalid Compose file: services.web.secrets"},
 		{compose(""), "compose.yaml:0: Empty input: no content"},
 		{compose("web:\n  image: nginx\n"), "compose.yaml:1: Unknown format: the key services"},
 		{manifests(strings.Replace(manifest, "name: web", "name: {{ .Release.Name }}", 1)), "a.yaml:4: Unrendered Helm template: helm template"},
