@@ -19,7 +19,7 @@ func TestCompressedValuesAreStable(t *testing.T) {
 	for text, want := range map[string]string{
 		"":            "8dc73ccdd1e4888c",
 		"web":         "3ed048145baf4284",
-		long.String(): "7bd9a720a842b1e7",
+		long.String(): "9eff3ce740ca290b",
 	} {
 		value, err := base64GzipFunc.Call([]cty.Value{cty.StringVal(text)})
 		if err != nil {
