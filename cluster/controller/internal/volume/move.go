@@ -16,9 +16,6 @@ import (
 // startPatience is how long pods may take to become ready after the switch.
 const startPatience = 10 * time.Minute
 
-// returnGrace is how long a target that was lost gets to report its pods, and to stop those that were replaced.
-const returnGrace = time.Minute
-
 // mover takes the next step of a move, for all of its volumes in one changeset. The old data is never
 // written or deleted until the pods work on the copy, so every failure can end the move on the old data.
 type mover struct {
@@ -293,25 +290,16 @@ func relocate(x *object.PersistentVolume, to *object.VolumeLocation) {
 
 // awaitStart ends the move when the pods work on the copy, or returns to the old data if they fail.
 func (m *mover) awaitStart() {
-	if target := m.move.To.OnDisk(); target != "" {
-		n := m.node(target)
-		bound := m.isShared() || slices.ContainsFunc(m.pods, func(p *object.Pod) bool { return p.Spec.Node != "" })
-		switch {
-		case n == nil:
-			m.beginReturn("node " + target + " was removed")
-			return
-		case n.Status.Condition != object.NodeLost:
-		case !bound && !m.hasNewWriter():
-			m.beginReturn("node " + target + " does not answer")
-			return
-		case bound: // they may be writing the copy
-			m.move.Message = fmt.Sprintf("waits for node %s, which may be running the pods. If it is permanently off, this returns to the old data: %s", target, object.GiveUpNode(target, false))
-			m.write(nil)
-			return
-		}
+	if why := m.lossOfTarget(); why != "" {
+		m.beginReturn(why)
+		return
 	}
 	works, failure := m.surveyStart()
-	if failure != "" && !works && m.targetWasAway() {
+	if host := m.lostHost(); host != "" && !works && m.mayBeWritten() {
+		m.awaitHost(host)
+		return
+	}
+	if failure != "" && !works && m.hostWasAway() {
 		failure = "" // it may be of the time without the node
 	}
 	m.move.Cancel = !works && m.isCancelled() && !slices.ContainsFunc(m.volumes, m.State.HasStartedOnCopy)
@@ -337,7 +325,7 @@ func (m *mover) surveyStart() (works bool, failure string) {
 	patient := m.WaitsUntil(end)
 	for _, p := range m.pods {
 		t := m.State.Template(p)
-		if t == nil || p.IsRun() {
+		if t == nil || p.IsRun() || isLost(m.node(p.Spec.Node)) {
 			continue
 		}
 		ok, from := health.Available(m.Work, p, t.MinReadyTime())
@@ -359,24 +347,6 @@ func (m *mover) surveyStart() (works bool, failure string) {
 		return false, ""
 	}
 	return works, failure
-}
-
-// targetWasAway reports whether the target is lost, or has returned during the move and less than returnGrace ago.
-func (m *mover) targetWasAway() bool {
-	n := m.node(m.move.To.OnDisk())
-	if n == nil || n.Status.Condition == object.NodeLost {
-		return n != nil
-	}
-	return n.Status.Since.After(m.move.Asked) && m.WaitsUntil(n.Status.Since.Add(returnGrace))
-}
-
-// startDeadline returns until when the pods have to be ready. A target that was lost gets the whole time again.
-func (m *mover) startDeadline() time.Time {
-	since := m.move.Since
-	if n := m.node(m.move.To.OnDisk()); n != nil && n.Status.Condition == object.NodeReady && n.Status.Since.After(since) {
-		since = n.Status.Since
-	}
-	return m.StartDeadlineAfter(since, startPatience)
 }
 
 func (m *mover) hasNewWriter() bool {
@@ -439,7 +409,7 @@ func (m *mover) goBack() {
 	switch {
 	case !m.canReturn():
 		m.complete(true)
-	case m.isShared() && m.targetWasAway(): // it may still run them
+	case m.isShared() && m.hostWasAway(): // it may still run them
 	case !m.stopAll(m.volumes[0].Ref().Address()+" returns to "+m.move.From.Node, spare.Revert):
 		m.expectVolumes()
 		m.fail(m.move.Message)

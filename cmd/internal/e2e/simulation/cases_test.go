@@ -28,7 +28,7 @@ import (
 //	forget STACK OBJECT      release an object, as berth state rm does
 //	scale WORKLOAD REPLICAS  a deployment by its name, or stateful_set/default/db
 //	save OPERATION OBJECT    make a plan of an operation: drain node/n1
-//	move VOLUME NODE [CLASS] [&]
+//	move VOLUME NODE [CLASS] [&]  the node - stands for none
 //	plan STACK DIR           make a plan of the files below DIR
 //	saved                    apply the saved plan
 //	refused TEXT             the masters refuse the saved plan with the text
@@ -183,7 +183,8 @@ func (s *script) do(command string, args []string) error {
 		s.saved = append(s.saved, s.last)
 	case "move":
 		on := []object.Ref{{Kind: object.KindVolume, Namespace: object.DefaultNamespace, Name: args[0]}}
-		s.commit(s.plan("volume move "+text, fixed(plan.Request{Operation: &object.Operation{Name: object.OperationMove, On: on, To: args[1], Class: strings.Join(args[2:], "")}})))
+		to := strings.TrimPrefix(args[1], "-")
+		s.commit(s.plan("volume move "+text, fixed(plan.Request{Operation: &object.Operation{Name: object.OperationMove, On: on, To: to, Class: strings.Join(args[2:], "")}})))
 	case "plan":
 		s.last = s.planFiles("plan "+text, args[0], s.filesIn(args[1]), "")
 		s.saved = append(s.saved, s.last)
