@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"time"
+
 	"github.com/berthdev/berth/cluster/controller/internal/health"
 	"github.com/berthdev/berth/cluster/controller/internal/reconcile"
 	"github.com/berthdev/berth/cluster/controller/internal/revision"
@@ -38,6 +40,15 @@ func takeBaseline(v *state.Snapshot, w object.Workload, st *object.RolloutStatus
 	}
 	b.HostPortNodes = hostPortNodes(v, w, st)
 	st.Baseline = &b
+}
+
+// resetLowestIfStable is for a workload whose phase is about to change. A revert may go as low as Lowest, so that number
+// must not remain from an earlier rollout, such as the first one, which began without any pod.
+func resetLowestIfStable(st *object.RolloutStatus, now time.Time) {
+	if st.Phase == object.RolloutStable {
+		st.Lowest = st.Ready
+		st.LowestAt = now
+	}
 }
 
 // isBeingCreated reports whether an unfinished apply has created a workload. The revert of another stack may restart

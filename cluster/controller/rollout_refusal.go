@@ -46,6 +46,7 @@ func (c failsWhenRefused) Reconcile(v *state.Snapshot, key object.Ref, now time.
 
 // markRolloutFailed sets a workload's rollout to failed, or to paused if on_failure says so.
 func markRolloutFailed(w *reconcile.Work, o object.Workload, st *object.RolloutStatus, f *reconcile.Failure) {
+	resetLowestIfStable(st, w.Now)
 	st.Phase = object.RolloutFailed
 	if r, _ := o.Rollout(); r.Update.OnFailure == health.OnPause {
 		st.Phase = object.RolloutPaused

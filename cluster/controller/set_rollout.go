@@ -27,6 +27,7 @@ func (s *setRollout) restart(pods int, how string) (isNew bool) {
 	st := s.rollout
 	spec, _ := s.of.Rollout()
 	takeBaseline(s.State, s.of, st, s.version)
+	resetLowestIfStable(st, s.Now)
 	if isNew = st.Set != s.version && !*spec.Paused; isNew {
 		if st.Set != "" {
 			s.RecordEvent(s.of.Ref(), reconcile.LevelInfo, "rolling", "rolling out another version, %s", how)
