@@ -33,6 +33,10 @@ var knownSeeds = []struct {
 		"The move of a primary's volume waits for a paused release.",
 	},
 	{
+		"TestSimulation", 819366734268, "every move ends",
+		"The move of a primary's volume waits for that of a replica, which a disruption budget forbids. Both plans say so.",
+	},
+	{
 		"TestPrimaries", 355189862778, "clients see the verdict of a plan",
 		"A second node of three fails while a broken release is unfinished. The verdict misses a gap of a service that the release was to delete.",
 	},
