@@ -9,6 +9,7 @@ import (
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/plan"
+	"github.com/berthdev/berth/planner/internal/query"
 	"github.com/berthdev/berth/planner/internal/review"
 )
 
@@ -69,7 +70,7 @@ func (d *dataRules) describeHiddenData(x *plan.Object, m object.Mount, h heldDat
 func droppedImageVolumes(t, next *object.PodTemplate) (out []object.Mount) {
 	for _, c := range slices.Concat(t.Init, t.Containers) {
 		if c.ImageVolumes != "" && len(next.Persistent()) == 0 {
-			out = append(out, object.Mount{Volume: c.ImageVolumes, Path: imagePaths(&c)})
+			out = append(out, object.Mount{Volume: c.ImageVolumes, Path: query.ImagePaths(&c)})
 		}
 	}
 	return out

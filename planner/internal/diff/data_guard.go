@@ -99,7 +99,7 @@ func (d *dataRules) lossesOfKeptData() (out []dataLoss) {
 		if t == nil || exists && heir.Current == now {
 			continue
 		}
-		writtenMounts(t, func(path string, v *object.Volume) {
+		query.WrittenMounts(t, func(path string, v *object.Volume) {
 			if v.Size == 0 {
 				return
 			}
@@ -131,7 +131,7 @@ func (d *dataRules) createdByPath() map[string][]*plan.Object {
 	for _, x := range d.order {
 		t := object.TemplateOf(x.Object)
 		if _, exists := d.currentObject(x.Object.Ref()); t != nil && !exists {
-			writtenMounts(t, func(path string, _ *object.Volume) { out[path] = append(out[path], x) })
+			query.WrittenMounts(t, func(path string, _ *object.Volume) { out[path] = append(out[path], x) })
 		}
 	}
 	return out
@@ -159,7 +159,7 @@ func (d *dataRules) lossOf(h heldData, heirs []*plan.Object, gone bool) (first d
 		}
 		loss, empty, filled := dataLoss{heldData: h, heir: heir, gone: gone}, false, false
 		kept := false
-		writtenMounts(object.TemplateOf(heir.Object), func(path string, v *object.Volume) {
+		query.WrittenMounts(object.TemplateOf(heir.Object), func(path string, v *object.Volume) {
 			if !overlap(path, h.path) {
 				return
 			}
@@ -348,7 +348,7 @@ func (d *dataRules) refuseMovedData() {
 		if c := d.changes[x.Object.Ref()]; !ok || c == nil || !c.Before.IsZero() || slices.ContainsFunc(d.diags, func(e object.Diagnostic) bool { return e.Address == x.Address }) {
 			continue
 		}
-		writtenMounts(&set.Spec.Pod, func(path string, v *object.Volume) {
+		query.WrittenMounts(&set.Spec.Pod, func(path string, v *object.Volume) {
 			data, ok := state.Find[*object.PersistentVolume](d.v, object.NewOwnVolume(set.Ref(), 0, "", v).Ref())
 			if ok && v.Size != 0 && !data.Destroyed() && !data.Unclaimed() && data.Spec.Stack != d.r.Stack && data.Spec.Of != set.Ref() && hasBeenUsed(data) {
 				d.refuseEmptyStart(x, fmt.Sprintf("%s would have an empty volume at %s, because %s belongs to the stack %s now.\n\n"+

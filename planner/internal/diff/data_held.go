@@ -1,8 +1,6 @@
 package diff
 
 import (
-	pathpkg "path"
-	"slices"
 	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -23,24 +21,10 @@ type heldData struct {
 // isExpected reports whether the volume has no data yet, but may get some before the plan takes effect.
 func (h *heldData) isExpected() bool { return h.volume != nil && !hasBeenUsed(h.volume) }
 
-// writtenMounts calls f for each path at which a template writes a volume.
-func writtenMounts(t *object.PodTemplate, f func(path string, v *object.Volume)) {
-	for _, c := range slices.Concat(t.Init, t.Containers) {
-		if i := slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == c.ImageVolumes }); i >= 0 {
-			f(imagePaths(&c), &t.Volumes[i])
-		}
-		for _, m := range c.Mounts {
-			if i := slices.IndexFunc(t.Volumes, func(v object.Volume) bool { return v.Name == m.Volume }); i >= 0 && !m.ReadOnly {
-				f(pathpkg.Clean(m.Path), &t.Volumes[i])
-			}
-		}
-	}
-}
-
 // overlap reports whether two clean paths are equal, or one is below the other. The VOLUME paths of any
 // two images may overlap.
 func overlap(a, b string) bool {
-	return strings.HasPrefix(a+"/", b+"/") || strings.HasPrefix(b+"/", a+"/") || isImagePaths(a) && isImagePaths(b)
+	return strings.HasPrefix(a+"/", b+"/") || strings.HasPrefix(b+"/", a+"/") || query.IsImagePaths(a) && query.IsImagePaths(b)
 }
 
 // hasBeenUsed reports whether a volume may have data.
@@ -56,7 +40,7 @@ func (d *dataRules) dataOf(o object.Object) (out []heldData) {
 		return nil
 	}
 	directories := t.WritesDirectories()
-	writtenMounts(t, func(path string, v *object.Volume) {
+	query.WrittenMounts(t, func(path string, v *object.Volume) {
 		switch {
 		case v.Volume != "":
 			if x, ok := state.Find[*object.PersistentVolume](d.v, object.Ref{Kind: object.KindVolume, Namespace: o.Head().Namespace, Name: v.Volume}); ok && (hasBeenUsed(x) || !x.Destroyed() && startsPods(o)) {

@@ -2,25 +2,9 @@ package diff
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/berthdev/berth/cluster/object"
 )
-
-// The data rules run before a plan pins its images, so they treat the VOLUME paths of a container with
-// image_volumes as a single path, which is named after the repository. The real paths of a running
-// image matter only when a new mount hides one of them.
-const imagePathsPrefix = "the VOLUME paths of "
-
-func imagePaths(c *object.Container) string {
-	repository, _, _ := strings.Cut(c.Image, "@")
-	if name, tag, ok := strings.CutLast(repository, ":"); ok && !strings.Contains(tag, "/") {
-		repository = name
-	}
-	return imagePathsPrefix + repository
-}
-
-func isImagePaths(path string) bool { return strings.HasPrefix(path, imagePathsPrefix) }
 
 // currentTemplate returns the template of a current workload for the data rules. It has no image_volumes
 // where the image is known to store nothing, and has an ordinary mount for each stored VOLUME path

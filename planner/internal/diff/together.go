@@ -39,7 +39,7 @@ func Together(v *state.Snapshot, stacks []*plan.Desired, inSequence bool) (parts
 			_, exists := v.Get(ref)
 			renames := func(m plan.Move) bool { _, found := v.Get(m.From); return m.To == ref && found }
 			if template := object.TemplateOf(x.Object); template != nil && !exists && !slices.ContainsFunc(d.Moves, renames) {
-				writtenMounts(template, func(path string, _ *object.Volume) { t.created[path] = append(t.created[path], x) })
+				query.WrittenMounts(template, func(path string, _ *object.Volume) { t.created[path] = append(t.created[path], x) })
 			}
 		}
 	}

@@ -208,29 +208,6 @@ func (s staleness) ofReferences() *object.Error {
 	return nil
 }
 
-// ofVolumes finds data that a new workload would take over, or that has the name of a volume, although
-// the plan shows new volumes.
-func (s staleness) ofVolumes() *object.Error {
-	for _, c := range s.p.Forecast.Data {
-		x, ok := state.Find[*object.PersistentVolume](s.v, c.Volume)
-		if ok && c.What == object.DataNew && x.Created > s.p.Index && !x.Destroyed() && x.Spec.Of != c.Of {
-			return s.ifNewer(c.Volume, "the plan shows a new volume of that name")
-		}
-	}
-	for i := range s.p.Changes {
-		c := &s.p.Changes[i]
-		if !c.Ref.Kind.HasPods() || !c.Before.IsZero() {
-			continue
-		}
-		for x := range s.v.VolumesOf(c.Ref) {
-			if x.Created > s.p.Index && !x.Destroyed() {
-				return s.ifNewer(x.Ref(), c.Address+" would use its data")
-			}
-		}
-	}
-	return nil
-}
-
 // ofInstances finds newer instances that a new version of their resource type would miss. A revision
 // has what the type made when it was planned.
 func (s staleness) ofInstances() *object.Error {
