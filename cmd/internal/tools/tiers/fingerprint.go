@@ -30,8 +30,8 @@ func git(args ...string) (string, error) {
 }
 
 // fingerprint identifies everything in the working tree that can change the result of a drill, including uncommitted
-// edits. It leaves out prose, the declared durations of drills, and the list of releases. The commit that removes "-dev"
-// from the version therefore keeps the passes that have justified it.
+// edits. It leaves out prose, the test files that no drill compiles, the declared durations of drills, and the list of
+// releases. The commit that removes "-dev" from the version therefore keeps the passes that have justified it.
 func fingerprint() (string, error) {
 	list, err := git("ls-files", "-z", "--cached", "--others", "--exclude-standard")
 	if err != nil {
@@ -39,6 +39,9 @@ func fingerprint() (string, error) {
 	}
 	names := strings.FieldsFunc(list, func(r rune) bool { return r == 0 })
 	slices.Sort(names)
+	if names, err = withoutOtherTests(names); err != nil {
+		return "", err
+	}
 	all := sha256.New()
 	for _, name := range names {
 		var content strings.Builder
@@ -51,6 +54,27 @@ func fingerprint() (string, error) {
 		}
 	}
 	return fmt.Sprintf("%.8x", all.Sum(nil)), nil
+}
+
+var drillDirective = regexp.MustCompile(`(?m)^//tier:drill `)
+
+// withoutOtherTests removes the test files of the packages that have no drill. Go compiles them for no other package.
+func withoutOtherTests(names []string) ([]string, error) {
+	isTest := func(name string) bool { return strings.HasSuffix(name, "_test.go") }
+	hasDrill := map[string]bool{}
+	for _, name := range names {
+		if !isTest(name) {
+			continue
+		}
+		text, err := os.ReadFile(name)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		if drillDirective.Match(text) {
+			hasDrill[path.Dir(name)] = true
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return isTest(name) && !hasDrill[path.Dir(name)] }), nil
 }
 
 // writeSignificant writes the part of a file that matters to drills.
