@@ -145,6 +145,18 @@ func TestServicesFollowThePrimary(t *testing.T) {
 	d.assertServed("primary", "db-2")
 }
 
+// The probe of db-0 passes all the time, so its node has no change to report when it is promoted again.
+func TestHeartbeatReturnsTheRoleToAStandingClaim(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-0")
+	d.unaware = "db-0"
+	d.promote("db-1")
+	d.assertServed("primary", "db-1")
+
+	d.promote("db-0")
+	d.passTime(5 * time.Second)
+	d.assertServed("primary", "db-0")
+}
+
 func TestUpdateReplacesThePrimaryLast(t *testing.T) {
 	for _, c := range []struct{ primary, stopped, promoted string }{
 		{"db-0", "db-2 db-1 db-0", "db-2"},

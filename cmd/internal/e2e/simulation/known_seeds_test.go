@@ -90,7 +90,7 @@ var knownSeeds = []struct {
 	},
 	{
 		"TestPrimaries", 562894614610, "services follow the true roles",
-		"Open bug: a former primary returns with its old claim and is promoted at once. The service has no pod until that node reports a change.",
+		"A former primary returns with its old claim and is promoted at once. It gets the role with its node's next heartbeat, which simulated nodes do not send.",
 	},
 	{
 		"TestPrimaries", 707332519285, "clients see no gap that the plan did not show",
