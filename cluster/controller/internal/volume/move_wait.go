@@ -68,10 +68,13 @@ func (m *mover) awaitedPause() string {
 			return "waits until pod " + p.Name + " has run to completion"
 		}
 	}
+	if why := AwaitedStop(m.State, m.volumes, m.pods); why != "" { // a user may have to act on this, so it comes first
+		return why
+	}
 	if p := m.awaitedReplica(); p != nil {
 		return "waits until " + p.Name + " has moved: the primary of a set moves last"
 	}
-	return AwaitedStop(m.State, m.volumes, m.pods)
+	return ""
 }
 
 // awaitedStart names a pod whose restarts keep the move from ending, or returns "".

@@ -29,14 +29,6 @@ var knownSeeds = []struct {
 		"A new volume has the name of data that another stack has left. The refused plan names the import block.",
 	},
 	{
-		"TestPrimaries", 563957718113, "every move ends",
-		"The move of a primary's volume waits for a paused release.",
-	},
-	{
-		"TestSimulation", 819366734268, "every move ends",
-		"The move of a primary's volume waits for that of a replica, which a disruption budget forbids. Both plans say so.",
-	},
-	{
 		"TestPrimaries", 355189862778, "clients see the verdict of a plan",
 		"A second node of three fails while a broken release is unfinished. The verdict misses a gap of a service that the release was to delete.",
 	},
@@ -87,6 +79,30 @@ var knownSeeds = []struct {
 	{
 		"TestHarms", 102224785311, "a command without consent that succeeds has harmed nothing",
 		"A manual scale returns to the number that was last applied. The next configuration asks for another number, and gets it.",
+	},
+	{
+		"TestSimulation", 209971110450, "a fix, a rollback and more pods get through",
+		"A release that declares a lost volume again is reverted. A fix of its reader alone is then refused, and the error names the volume.",
+	},
+	{
+		"TestSimulation", 974837787986, "a fix, a rollback and more pods get through",
+		"A paused release has given up a deployment. Another stack cannot import it until that release ends, and the error says so.",
+	},
+	{
+		"TestSimulation", 974837783660, "an update switches over exactly once",
+		"Pods of a higher priority preempt all members of a set, as their plan shows. That is not an update.",
+	},
+	{
+		"TestSimulation", 960071944883, "an undisturbed apply does what was planned",
+		"After the loss of a node, a pod waits to preempt others. It does so just after another stack's apply, when their disruption budget allows it.",
+	},
+	{
+		"TestSimulation", 960071957259, "every revision ends",
+		"A paused revision stays paused while the pod that it has waited for is starting.",
+	},
+	{
+		"TestPrimaries", 191258871020, "a drained node holds no primary",
+		"A drain begins while the primary is stopping for a rename. The program elects a member on the same node, and the set reports the failed handover.",
 	},
 	{
 		"TestPrimaries", 562894614610, "services follow the true roles",
