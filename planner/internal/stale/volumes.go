@@ -32,7 +32,11 @@ func (s staleness) ofOwnVolumes(c *object.PlannedChange) *object.Error {
 	if !c.Ref.Kind.HasPods() {
 		return nil
 	}
-	for x := range s.v.VolumesOf(cmp.Or(c.From, c.Ref)) {
+	owner := c.Ref
+	if !c.Before.IsZero() {
+		owner = cmp.Or(c.From, c.Ref)
+	}
+	for x := range s.v.VolumesOf(owner) {
 		if x.Created <= s.p.Index || x.Destroyed() {
 			continue
 		}

@@ -23,7 +23,8 @@ func (m *mover) hosts() (nodes []*object.Node) {
 	for _, p := range m.pods {
 		names = append(names, p.Spec.Node)
 	}
-	if m.isShared() && m.move.To.Source.Remote { // a node may still run a pod that was replaced
+	mayRunAnywhere := m.isShared() && m.move.To.Source.Remote && m.move.Ready > 0
+	if mayRunAnywhere { // a node may still run a pod that was replaced
 		for n := range state.All[*object.Node](m.State, object.KindNode) {
 			if n.Status.Since.After(m.move.Asked) {
 				names = append(names, n.Name)
