@@ -105,6 +105,10 @@ var knownSeeds = []struct {
 		"A drain begins while the primary is stopping for a rename. The program elects a member on the same node, and the set reports the failed handover.",
 	},
 	{
+		"TestSimulation", 385182184016, "a drain restarts a primary only once",
+		"The cluster is recovered during a drain, and then restarts the primary on the drained node a second time.",
+	},
+	{
 		"TestPrimaries", 562894614610, "services follow the true roles",
 		"A former primary returns with its old claim and is promoted at once. It gets the role with its node's next heartbeat, which simulated nodes do not send.",
 	},
