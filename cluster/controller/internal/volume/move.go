@@ -67,7 +67,8 @@ func advanceMove(w *reconcile.Work, x *object.PersistentVolume) {
 // movingKeys returns all moving volumes for an event that may let one of them go on.
 func movingKeys(v *state.Snapshot, e state.Event) (keys []object.Ref) {
 	for x := range v.MovingVolumes() {
-		if e.Ref.Kind != object.KindNode || x.Concerns(e.Ref.Name) || x.Spec.Shared {
+		concernsAllNodes := x.Spec.Shared || x.Spec.Source.Remote
+		if e.Ref.Kind != object.KindNode || concernsAllNodes || x.Concerns(e.Ref.Name) {
 			keys = append(keys, x.Ref())
 		}
 	}
@@ -295,7 +296,7 @@ func (m *mover) awaitStart() {
 		return
 	}
 	works, failure := m.surveyStart()
-	if host := m.lostHost(); host != "" && !works && m.mayBeWritten() {
+	if host := m.unheardHost(); host != "" && !works && m.mayBeWritten() {
 		m.awaitHost(host)
 		return
 	}
@@ -325,7 +326,7 @@ func (m *mover) surveyStart() (works bool, failure string) {
 	patient := m.WaitsUntil(end)
 	for _, p := range m.pods {
 		t := m.State.Template(p)
-		if t == nil || p.IsRun() || isLost(m.node(p.Spec.Node)) {
+		if t == nil || p.IsRun() || isUnheard(m.node(p.Spec.Node)) {
 			continue
 		}
 		ok, from := health.Available(m.Work, p, t.MinReadyTime())

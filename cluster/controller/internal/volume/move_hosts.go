@@ -15,7 +15,10 @@ import (
 // returnGrace is how long a host that was lost gets to report its pods, and to stop those that were replaced.
 const returnGrace = time.Minute
 
-func isLost(n *object.Node) bool { return n != nil && n.Status.Condition == object.NodeLost }
+// isUnheard reports whether a node, which may be nil, is lost or has missed its heartbeat. The statuses of its pods may be outdated.
+func isUnheard(n *object.Node) bool {
+	return n != nil && (n.Status.Condition == object.NodeLost || !n.Status.SilentSince.IsZero())
+}
 
 // hosts returns the nodes on which pods may use the copy. If it is on a disk, that is the target.
 func (m *mover) hosts() (nodes []*object.Node) {
@@ -39,10 +42,10 @@ func (m *mover) hosts() (nodes []*object.Node) {
 	return nodes
 }
 
-// lostHost returns the name of a host that is lost, or "".
-func (m *mover) lostHost() string {
+// unheardHost returns the name of a host that does not answer, or "".
+func (m *mover) unheardHost() string {
 	for _, n := range m.hosts() {
-		if isLost(n) {
+		if isUnheard(n) {
 			return n.Name
 		}
 	}
@@ -63,13 +66,13 @@ func (m *mover) lossOfTarget() string {
 	switch n := m.node(target); {
 	case n == nil:
 		return "node " + target + " was removed"
-	case isLost(n) && !m.mayBeWritten() && !m.hasNewWriter():
+	case n.Status.Condition == object.NodeLost && !m.mayBeWritten() && !m.hasNewWriter():
 		return "node " + target + " does not answer"
 	}
 	return ""
 }
 
-// awaitHost records that the move waits for a lost host, and how to end that wait.
+// awaitHost records that the move waits for a host, and how to end that wait.
 func (m *mover) awaitHost(host string) {
 	result := "returns to the old data"
 	if m.move.To.Source.Remote {
@@ -79,10 +82,10 @@ func (m *mover) awaitHost(host string) {
 	m.write(nil)
 }
 
-// hostWasAway reports whether a host is lost, or has returned during the move and less than returnGrace ago.
+// hostWasAway reports whether a host does not answer, or has returned during the move and less than returnGrace ago.
 func (m *mover) hostWasAway() bool {
 	return slices.ContainsFunc(m.hosts(), func(n *object.Node) bool {
-		return isLost(n) || n.Status.Since.After(m.move.Asked) && m.WaitsUntil(n.Status.Since.Add(returnGrace))
+		return isUnheard(n) || n.Status.Since.After(m.move.Asked) && m.WaitsUntil(n.Status.Since.Add(returnGrace))
 	})
 }
 

@@ -18,7 +18,7 @@ import (
 // MoveArgs say which volume moves, and where to.
 type MoveArgs struct {
 	lookup.VolumeArg
-	To    string `complete:"node" placeholder:"NODE" help:"Node to move the volume to. Default: the node that the scheduler prefers, or with --class the node on which its pods run."`
+	To    string `complete:"node" placeholder:"NODE" help:"Node to move the volume to. Default: the node that the scheduler prefers, or with a local --class the node on which its pods run."`
 	Class string `placeholder:"CLASS" help:"Volume class to move the volume to. Default: its current class."`
 }
 
