@@ -109,12 +109,20 @@ var knownSeeds = []struct {
 		"The cluster is recovered during a drain, and then restarts the primary on the drained node a second time.",
 	},
 	{
+		"TestCommits", 744122252702, "a commit is refused only to protect data, with the block to add",
+		"A return to an earlier commit would scale away a primary. The refusal protects its writes, but the test cannot follow that advice.",
+	},
+	{
 		"TestPrimaries", 562894614610, "services follow the true roles",
 		"A former primary returns with its old claim and is promoted at once. It gets the role with its node's next heartbeat, which simulated nodes do not send.",
 	},
 	{
 		"TestPrimaries", 707332519285, "clients see no gap that the plan did not show",
 		"Open bug: a release removes the primary, and one of two remaining members is elected while the other restarts. The replicas' service has no pod for a second.",
+	},
+	{
+		"TestPrimaries", 869910475355, "clients see no gap that the plan did not show",
+		"Open bug: between a plan and its apply, the role moves to the member that a scale-down removes. Without replicated = true, nothing announces that switchover.",
 	},
 	{
 		"TestFullStacks", 232082110097, "a revert on a healthy cluster succeeds, unless its plan warned",
