@@ -97,6 +97,10 @@ var knownSeeds = []struct {
 		"After the loss of a node, a pod waits to preempt others. It does so just after another stack's apply, when their disruption budget allows it.",
 	},
 	{
+		"TestSimulation", 819366745239, "an undisturbed apply does what was planned",
+		"A scale-down makes room for another stack's waiting pod, which preempts a third. The apply ends before its replacement starts as planned, and reports it as missing.",
+	},
+	{
 		"TestSimulation", 960071957259, "every revision ends",
 		"A paused revision stays paused while the pod that it has waited for is starting.",
 	},
