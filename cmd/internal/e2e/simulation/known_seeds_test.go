@@ -98,7 +98,7 @@ var knownSeeds = []struct {
 	},
 	{
 		"TestSimulation", 819366745239, "an undisturbed apply does what was planned",
-		"A scale-down makes room for another stack's waiting pod, which preempts a third. The apply ends before its replacement starts as planned, and reports it as missing.",
+		"A scale-down lets another stack's waiting pod preempt a pod. The apply ends first, and reports the preempted pod's replacement as missing. It then starts as planned.",
 	},
 	{
 		"TestSimulation", 960071957259, "every revision ends",
