@@ -20,9 +20,11 @@ func (m *statefulSetReconciler) electionPatience() time.Duration {
 	return time.Minute
 }
 
-// hasRoles reports whether the wanted version has a primary probe, or an earlier one still has a primary.
+// hasRoles reports whether the wanted version has a primary probe, or the members of an earlier one still have a primary
+// or can elect one.
 func (m *statefulSetReconciler) hasRoles() bool {
-	return m.set.Spec.Pod.PrimaryProbe() != nil || m.primary != nil
+	canElect := m.pods.Count(state.PodReady) > 0 && m.allReadyHaveProbes()
+	return m.set.Spec.Pod.PrimaryProbe() != nil || m.primary != nil || canElect
 }
 
 // noteVacancy records since when the ready members have had no primary. One without the probe may be the primary.

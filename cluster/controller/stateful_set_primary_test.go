@@ -335,3 +335,49 @@ func TestBackupDumpsOnlyThePrimary(t *testing.T) {
 		}
 	}
 }
+
+// The member without the probe returns after the rollout has ended. It is the only pod while the other one is recreated.
+func TestReturningMemberIsNotASingleServer(t *testing.T) {
+	replicated := func(s *object.StatefulSet) { s.Spec.Replicated = true }
+	d := &database{world: newWorld(t, 3)}
+	d.program = d.step
+	d.waitForPhase(d.commit(one(db("ok:1", 2, replicated))), object.RevisionHealthy)
+	d.setNodeLost("n1", true)
+	d.passTime(time.Minute)
+	d.waitForPhase(d.commit(one(db("ok:2", 2, replicated, withPrimary))), object.RevisionHealthy)
+
+	d.watch = func(v *state.Snapshot) {
+		if first := v.PodSet(d.set().Ref()).Member(0); first != nil && first.Spec.Stop && v.PodSet(first.Owner).Count(state.PodReady) == 0 {
+			t.Fatalf("the last member was stopped:\n%s", d.dump())
+		}
+	}
+	d.put(d.pod("db-1").Stopped(object.StopRequested))
+	d.setNodeLost("n1", false)
+	d.waitForMembers("0 ok:2 n1, 1 ok:2 n2")
+}
+
+func TestRemovalOfTheProbeWaitsForAnElection(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-2")
+	d.only = "none"
+	update := d.commit(one(db("ok:2", 2)))
+	d.passTime(40 * time.Second)
+	d.assertHistory("db-2", "")
+	d.only = "db-1"
+	d.waitForPhase(update, object.RevisionHealthy)
+	if want := []string{"db-2", "db-0", "db-1"}; !slices.Equal(d.stopped, want) {
+		t.Errorf("stopped %v, want %v", d.stopped, want)
+	}
+}
+
+func TestScaleDownKeepsThePrimaryWhileAMemberStarts(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-2")
+	d.watch = func(v *state.Snapshot) {
+		members := v.PodSet(d.set().Ref())
+		if primary := members.Member(2); primary != nil && primary.Spec.Stop && members.Count(state.PodReady) < 2 {
+			t.Fatalf("the primary was stopped while a remaining member was not ready:\n%s", d.dump())
+		}
+	}
+	d.put(d.pod("db-1").Stopped(object.StopRequested))
+	d.waitForPhase(d.commit(one(db("ok:1", 2, withPrimary))), object.RevisionHealthy)
+	d.waitForMembers("0 ok:1 n1, 1 ok:1 n2")
+}

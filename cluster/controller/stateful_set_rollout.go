@@ -28,8 +28,10 @@ func (m *statefulSetReconciler) startRollout() {
 			m.status.From = 0
 		}
 	}
-	if m.set.Spec.Update.Strategy == "recreate" || m.growsFromSingleServer() { // also if the rollout began with another strategy
+	if m.set.Spec.Update.Strategy == "recreate" { // also if the rollout began with another strategy
 		m.status.From = 0
+	} else if m.growsFromSingleServer() {
+		m.status.From, m.status.Early = 1, []int{0}
 	}
 	if u := &m.set.Spec.Update; len(u.Steps) == 0 || u.Strategy == "recreate" || concessionsOf(st).SkipSteps {
 		st.Canary = nil
@@ -93,8 +95,9 @@ func (m *statefulSetReconciler) recreates() bool {
 	if m.set.Spec.Update.Strategy == "recreate" {
 		return true
 	}
-	// A set of two also has only one pod for a moment, while its second member is replaced. Its first is not yet reached.
-	return m.isReached(0) && m.growsFromSingleServer()
+	// A set of two also has only one pod for a moment, while its second member is replaced. So it matters whether the
+	// rollout has begun with a single server, which startRollout records by reaching that member first.
+	return slices.Contains(m.status.Early, 0) && m.growsFromSingleServer()
 }
 
 // growsFromSingleServer reports whether the only pod has no primary probe, and is to become one of several members with roles.
