@@ -32,8 +32,8 @@ func (rv *reviewer) announceSwitchovers(v *state.Snapshot, p *object.Plan) {
 	}
 }
 
-// drainedReplicas yields the set and the node of each replica that stays on a drained node, if a plan drains that node
-// or restarts the set.
+// drainedReplicas yields each set and drained node on which a replica stays or is added, if a plan drains that node or
+// restarts the set.
 func drainedReplicas(v *state.Snapshot, p *object.Plan) iter.Seq2[object.Ref, string] {
 	sets, stays := map[object.Ref]*object.StatefulSet{}, map[object.Ref]bool{} // the sets after the plan, by their present names
 	add := func(r object.Ref) {
@@ -53,18 +53,42 @@ func drainedReplicas(v *state.Snapshot, p *object.Plan) iter.Seq2[object.Ref, st
 			sets[cmp.Or(c.From, c.Ref)] = set
 		}
 	}
+	starts := addedOnDrainedNodes(v, p)
 	return func(yield func(object.Ref, string) bool) {
 		for _, name := range slices.SortedFunc(maps.Keys(sets), object.Ref.Compare) {
 			set := sets[name]
 			if set == nil || !query.HasPrimaryProbe(set) {
 				continue
 			}
+			nodes := slices.Clone(starts[set.Ref()])
 			for pod := range v.PodsOf(name) {
 				drained := stays[pod.Ref()] || pod.Tied() && v.IsDrained(pod.Spec.Node)
-				if drained && !pod.IsPrimary() && !yield(set.Ref(), pod.Spec.Node) {
+				if drained && !pod.IsPrimary() {
+					nodes = append(nodes, pod.Spec.Node)
+				}
+			}
+			slices.Sort(nodes)
+			for _, node := range slices.Compact(nodes) {
+				if !yield(set.Ref(), node) {
 					return
 				}
 			}
 		}
 	}
+}
+
+// addedOnDrainedNodes returns the drained nodes on which a forecast starts pods that do not exist yet, by workload. A
+// member that was scaled away returns to such a node if its volume is there.
+func addedOnDrainedNodes(v *state.Snapshot, p *object.Plan) map[object.Ref][]string {
+	nodes := map[object.Ref][]string{}
+	for i := range p.Forecast.Steps {
+		step := &p.Forecast.Steps[i]
+		if step.Op != object.StepStart || !v.IsDrained(step.Node) {
+			continue
+		}
+		if _, exists := v.Get(step.Ref); !exists {
+			nodes[step.Workload] = append(nodes[step.Workload], step.Node)
+		}
+	}
+	return nodes
 }
