@@ -34,3 +34,22 @@ func TestUpdateKeepsMembersThatMissTheReplacedOne(t *testing.T) {
 		t.Fatalf("a further apply does not replace db-0: %s", w.dump())
 	}
 }
+
+func TestUpdateKeepsWaitingWhenASecondNodeIsLost(t *testing.T) {
+	w := startedSet(t)
+	w.setNodeLost("n2", true)
+	w.passTime(time.Minute)
+	update := w.commit(one(db("ok:2", 3)))
+	w.passTime(time.Minute)
+
+	first := w.pod("db-0")
+	w.setNodeLost("n3", true)
+	w.passTime(10 * time.Minute)
+	if now := w.pod("db-0"); now.Spec.Stop || now.Created != first.Created {
+		t.Fatalf("the update has stopped the last member: %s", w.dump())
+	}
+
+	w.setNodeLost("n2", false)
+	w.setNodeLost("n3", false)
+	w.waitForPhase(update, object.RevisionHealthy)
+}

@@ -217,6 +217,8 @@ func (t *tally) noteMissing(p *object.Pod, away bool) {
 	t.Away = t.Away || away
 	if t.v.AwaitedNode(p) == "" {
 		t.Expected = cmp.Or(t.Expected, p.Name)
+	} else {
+		t.Lost++
 	}
 }
 

@@ -26,7 +26,7 @@ type majorityRule int
 
 const (
 	never majorityRule = iota
-	// The next two rules do not hold up a set that has already lost its majority, so that it can be repaired.
+	// The next two rules do not hold up a set whose majority has already failed, so that it can be repaired.
 	ifMemberIsAway    // a member waits for a node that does not answer
 	ifMemberIsMissing // a member is not ready for any reason, or is about to stop
 	unlessBudgeted    // always, unless the set has a disruption budget

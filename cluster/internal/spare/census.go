@@ -24,6 +24,7 @@ type Census struct {
 	Missing  string // the name of a member that neither stays ready nor is part of the stop
 	Expected string // the name of such a member that is not waiting for a lost node, and so should be back soon
 	Away     bool   // a missing member waits for a node that does not answer
+	Lost     int    // the members that wait for lost nodes
 }
 
 // Minimum is a number of ready pods that a workload has to keep.
@@ -84,12 +85,13 @@ func (c Census) keepsMajority(rule majorityRule) bool {
 		return false
 	}
 	// Unheard members count here, because more silence must never allow a stop that less silence forbids.
-	mayHaveMajority := c.Members.Stopping+c.Members.Staying+c.Members.Pausing+c.Members.Unheard >= majority
+	mayBeReady := c.Members.Stopping + c.Members.Staying + c.Members.Pausing + c.Members.Unheard
 	switch rule {
 	case ifMemberIsAway:
-		return c.Away && mayHaveMajority
+		// So do lost ones, which no update can repair. One that waits for a node keeps waiting if a second one fails.
+		return c.Away && mayBeReady+c.Lost >= majority
 	case ifMemberIsMissing:
-		return c.Missing != "" && mayHaveMajority
+		return c.Missing != "" && mayBeReady >= majority
 	case unlessBudgeted:
 		return object.BudgetOf(c.Workload) == nil
 	}
