@@ -121,10 +121,6 @@ var knownSeeds = []struct {
 		"A former primary returns with its old claim and is promoted at once. It gets the role with its node's next heartbeat, which simulated nodes do not send.",
 	},
 	{
-		"TestPrimaries", 707332519285, "clients see no gap that the plan did not show",
-		"Open bug: a release removes the primary, and one of two remaining members is elected while the other restarts. The replicas' service has no pod for a second.",
-	},
-	{
 		"TestPrimaries", 869910475355, "clients see no gap that the plan did not show",
 		"Open bug: between a plan and its apply, the role moves to the member that a scale-down removes. Without replicated = true, nothing announces that switchover.",
 	},
