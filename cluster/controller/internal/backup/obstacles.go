@@ -46,6 +46,9 @@ func (r *reconciler) obstacleOf(x *object.PersistentVolume) obstacle {
 	if x.Busy() {
 		return obstacle{why: "its node is doing other work on its data", patience: longestWait}
 	}
+	if r.isHeldByOtherRun(x) {
+		return obstacle{why: "another backup is saving it", patience: longestWait}
+	}
 	if r.State.HasSecondName(x) {
 		o := obstacle{why: "a rollout that gives its data another name has not ended", patience: longestWait}
 		if rev, ok := r.State.NewestRevision(x.Spec.Stack); ok && (rev.Status.Phase == object.RevisionPaused || rev.Status.Phase.Final()) {
@@ -83,6 +86,18 @@ func (r *reconciler) obstacleOf(x *object.PersistentVolume) obstacle {
 		}
 	}
 	return obstacle{}
+}
+
+// isHeldByOtherRun reports whether the run of another backup still needs the result of a volume's task. For example, that
+// run has made its first pass, and waits for a good moment to stop the writer. A new task would make it repeat the pass
+// and the wait, so two runs could displace each other without end.
+func (r *reconciler) isHeldByOtherRun(x *object.PersistentVolume) bool {
+	t := x.Spec.Task
+	if t == nil || t.Backup == nil || t.Backup.Backup == r.backup.Ref() {
+		return false
+	}
+	other, ok := state.Find[*object.Backup](r.State, t.Backup.Backup)
+	return ok && other.Status.Run.Active() && other.Status.Run.Task == t.ID
 }
 
 // hasOnlyRuns reports whether no pod writes a volume, apart from those of jobs.
