@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
@@ -34,9 +35,31 @@ func (s *volumeState) hasSpare(n *object.Node, x *object.PersistentVolume) bool 
 	return false
 }
 
-// awaitsData returns why a pod cannot start on a volume that has lost its data, or "".
+// foundNamesake returns found data of another volume that has had the name of an unwritten volume of a recovered state,
+// or nil. For example, the state was saved before db-0 first started. Its volume was then deleted, created again under
+// another ID, and written. A node refuses to start a pod without its data only if the state says that there is some.
+func (s *volumeState) foundNamesake(x *object.PersistentVolume) *object.PersistentVolume {
+	startsEmpty := x.Status.InUse.IsZero() && !x.Spec.Source.Imported && !x.Spec.Source.Rejoin
+	if !startsEmpty || !s.v.Recovery().Follows(&x.Meta) {
+		return nil
+	}
+	for y := range state.All[*object.PersistentVolume](s.v, object.KindVolume, state.InNamespace(x.Namespace)) {
+		name, isCopy := y.CopyOf()
+		foundLater := y.Created > x.Created // earlier data was already listed when the volume was declared
+		if isCopy && name == x.Name && foundLater && y.Spec.Source.DataID() != x.Spec.Source.DataID() {
+			return y
+		}
+	}
+	return nil
+}
+
+// awaitsData returns why a pod cannot start on a volume that lacks its data, or "".
 func (s *volumeState) awaitsData(x *object.PersistentVolume) string {
 	if x.Spec.Restoration == nil {
+		if found := s.foundNamesake(x); found != nil {
+			return fmt.Sprintf("waits until you choose the data of %s: it may be empty, and other data with its name was found on %s. To use that data: %s. To discard it: berth delete -n %s volume/%s",
+				x.Ref().Address(), found.Spec.Node, object.UseCopy(found.Ref(), x.Name), found.Namespace, found.Name)
+		}
 		return ""
 	}
 	if x.AwaitsSource() {
