@@ -17,7 +17,7 @@ func ClosedToNodes(v *state.Snapshot, p *object.Plan) (services []object.Ref) {
 	}
 	r := newReach(after, p)
 	for target, is := range r.is.targets {
-		was := r.was.targets[target]
+		was := r.placeBefore(target)
 		if was == nil || is.deleted {
 			continue
 		}

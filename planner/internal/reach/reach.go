@@ -50,7 +50,7 @@ func Add(v *state.Snapshot, p *object.Plan, f *object.Forecast) {
 
 // newReach returns the workloads, policies and services before and after a plan.
 func newReach(after overlay.State, p *object.Plan) *reach {
-	r := &reach{keys: map[string]bool{}}
+	r := &reach{keys: map[string]bool{}, former: map[object.Ref]object.Ref{}}
 	r.was, r.is = newReachWorld(overlay.State{Base: after.Base}), newReachWorld(after)
 	for _, w := range []*reachWorld{r.was, r.is} {
 		for _, policy := range w.set.Policies {
@@ -66,7 +66,11 @@ func newReach(after overlay.State, p *object.Plan) *reach {
 	}
 	var deleted []object.Object // their clients may use them until the last wave
 	for i := range p.Changes {
-		if c := &p.Changes[i]; c.Ref.Kind == object.KindService && c.After.IsZero() {
+		c := &p.Changes[i]
+		if c.Moved() {
+			r.former[c.Ref] = c.From
+		}
+		if c.Ref.Kind == object.KindService && c.After.IsZero() {
 			deleted = append(deleted, c.Before.Object)
 		}
 	}
@@ -331,6 +335,17 @@ func (w *reachWorld) evaluate(from *reachClass, to *reachPlace, protocol string)
 type reach struct {
 	keys    map[string]bool
 	was, is *reachWorld
+	former  map[object.Ref]object.Ref // the names before the plan, by those that it gives to renamed objects
+}
+
+// nameBefore returns the name that an object has before the plan. A renamed service or workload is not new: if a policy
+// of the same plan closes a renamed service, its clients lose a connection that they have now.
+func (r *reach) nameBefore(ref object.Ref) object.Ref { return cmp.Or(r.former[ref], ref) }
+
+// placeBefore returns what is behind a target before the plan, or nil if the target is new.
+func (r *reach) placeBefore(t reachTarget) *reachPlace {
+	t.to = r.nameBefore(t.to)
+	return r.was.targets[t]
 }
 
 type callers struct {
@@ -446,7 +461,7 @@ func (r *reach) compareVerdicts(c *callers, t *places) (reachDiff, bool) {
 func (r *reach) callers() (out []*callers) {
 	groups := map[[2]*reachClass]*callers{}
 	for _, ref := range slices.SortedFunc(maps.Keys(r.is.workloads), object.Ref.Compare) {
-		was, is := r.was.workloads[ref], r.is.workloads[ref]
+		was, is := r.was.workloads[r.nameBefore(ref)], r.is.workloads[ref]
 		key := [2]*reachClass{was, is}
 		if groups[key] == nil {
 			groups[key] = &callers{was: was, is: is, still: was.same(is)}
@@ -463,7 +478,7 @@ func (r *reach) places() (out []*places) {
 	for _, t := range slices.SortedFunc(maps.Keys(r.is.targets), func(a, b reachTarget) int {
 		return cmp.Or(a.to.Compare(b.to), cmp.Compare(a.port, b.port), cmp.Compare(a.protocol, b.protocol))
 	}) {
-		was, is := r.was.targets[t], r.is.targets[t]
+		was, is := r.placeBefore(t), r.is.targets[t]
 		key := [2]string{cmp.Or(was, &reachPlace{}).key, is.key}
 		if groups[key] == nil {
 			groups[key] = &places{was: was, is: is, still: was.same(is)}

@@ -335,3 +335,25 @@ func TestReachabilityOfARenamedPolicy(t *testing.T) {
 		t.Errorf("the plan does not say that api loses its access: %+v", f.Reach)
 	}
 }
+
+// A plan renames a service and its client, and closes the service. Neither is new, so the plan breaks a connection.
+func TestReachabilityFollowsRenames(t *testing.T) {
+	db, service, client := deployment("db", "db:1", 1), serving("db", 5432), deployment("web", "web:1", 1)
+	renamedService, renamedClient := service.Clone(), client.Clone()
+	renamedService.Head().Name, renamedClient.Head().Name = "postgres", "site"
+	v := world(t, db, service, client).Snapshot()
+	r := request(db, renamedService, renamedClient, policy("db", object.NetworkPolicySpec{Selector: map[string]string{"app": "db"}, Ingress: only("db", "5432")}))
+	r.Moves = []plan.Move{{From: service.Ref(), To: renamedService.Ref()}, {From: client.Ref(), To: renamedClient.Ref()}}
+	p, diags := planner.Diff(v, r)
+	if diags.HasErrors() {
+		t.Fatal(diags)
+	}
+	var f object.Forecast
+	reach.Add(v, &p, &f)
+	if len(f.Reach) != 1 || f.Reach[0].From != renamedClient.Ref() || f.Reach[0].Allowed || f.Reach[0].New {
+		t.Errorf("the plan does not say that the client loses its access: %+v", f.Reach)
+	}
+	if closed := reach.ClosedToNodes(v, &p); !slices.Equal(closed, []object.Ref{renamedService.Ref()}) {
+		t.Errorf("closed to nodes: %v", closed)
+	}
+}
