@@ -215,8 +215,12 @@ func (r *release) showsDenial(v *state.Snapshot, at object.Ref) bool {
 			after, _ := c.After.Object.(*object.Namespace)
 			return before != nil && after != nil && after.Name == at.Namespace && len(after.Spec.Isolate) > len(before.Spec.Isolate)
 		})
-		warns := strings.Contains(warningOf(p, "Nodes lose access"), at.Address())
-		return isolates || warns || slices.ContainsFunc(p.Forecast.Reach, func(x object.ReachChange) bool { return x.To == at && !x.Allowed })
+		name := at
+		if i := slices.IndexFunc(p.Changes, func(c object.PlannedChange) bool { return c.From == at }); i >= 0 {
+			name = p.Changes[i].Ref
+		}
+		warns := strings.Contains(warningOf(p, "Nodes lose access"), name.Address())
+		return isolates || warns || slices.ContainsFunc(p.Forecast.Reach, func(x object.ReachChange) bool { return x.To == name && !x.Allowed })
 	})
 }
 
