@@ -236,6 +236,7 @@ func (l *clientLog) note(key entryKey, now condition, at time.Duration) bool {
 		e.gap = &object.Gap{Ref: key.ref, Route: key.route, At: object.Duration(at), Switchover: true}
 	}
 	if e.gap != nil {
+		at = max(at, e.since) // the end of a revision may precede what was recorded, such as an election
 		if e.gap.Lasting {
 			e.gap.For += object.Duration(at - e.since)
 		}
@@ -271,7 +272,7 @@ func (l *clientLog) addTo(after *state.Snapshot, f *object.Forecast) {
 			continue
 		}
 		if e.gap.Lasting {
-			l.note(key, down, max(e.since, f.Duration.D()))
+			l.note(key, down, f.Duration.D())
 		}
 		f.Gaps = append(f.Gaps, *e.gap)
 	}
