@@ -346,11 +346,7 @@ func TestReturningMemberIsNotASingleServer(t *testing.T) {
 	d.passTime(time.Minute)
 	d.waitForPhase(d.commit(one(db("ok:2", 2, replicated, withPrimary))), object.RevisionHealthy)
 
-	d.watch = func(v *state.Snapshot) {
-		if first := v.PodSet(d.set().Ref()).Member(0); first != nil && first.Spec.Stop && v.PodSet(first.Owner).Count(state.PodReady) == 0 {
-			t.Fatalf("the last member was stopped:\n%s", d.dump())
-		}
-	}
+	d.watch = d.assertFirstMemberIsSpare
 	d.put(d.pod("db-1").Stopped(object.StopRequested))
 	d.setNodeLost("n1", false)
 	d.waitForMembers("0 ok:2 n1, 1 ok:2 n2")
@@ -380,4 +376,33 @@ func TestScaleDownKeepsThePrimaryWhileAMemberStarts(t *testing.T) {
 	d.put(d.pod("db-1").Stopped(object.StopRequested))
 	d.waitForPhase(d.commit(one(db("ok:1", 2, withPrimary))), object.RevisionHealthy)
 	d.waitForMembers("0 ok:1 n1, 1 ok:1 n2")
+}
+
+// The specification changes just after the second member has ended, before the set has created its successor.
+func TestSetOfTwoWithOnePodIsNotASingleServer(t *testing.T) {
+	replicated := func(s *object.StatefulSet) { s.Spec.Replicated = true }
+	d := &database{world: newWorld(t, 3)}
+	d.program = d.step
+	d.waitForPhase(d.commit(one(db("ok:1", 2, replicated))), object.RevisionHealthy)
+
+	d.watch = d.assertFirstMemberIsSpare
+	set := d.set()
+	next := set.Clone().(*object.StatefulSet)
+	next.Spec.Pod = db("ok:2", 2, withPrimary).Spec.Pod
+	c := object.Changeset{Author: "ann"}
+	c.Delete(d.pod("db-1"))
+	c.Update(set, next)
+	d.apply(c)
+	d.passTime(5 * time.Minute)
+	if !d.view().HasRoles(d.pod("db-0")) {
+		t.Fatalf("the rollout has not ended:\n%s", d.dump())
+	}
+}
+
+// assertFirstMemberIsSpare fails if the first member is being stopped while no other one is ready.
+func (d *database) assertFirstMemberIsSpare(v *state.Snapshot) {
+	members := v.PodSet(d.set().Ref())
+	if first := members.Member(0); first != nil && first.Spec.Stop && members.Count(state.PodReady) == 0 {
+		d.t.Fatalf("the last member was stopped:\n%s", d.dump())
+	}
 }

@@ -30,7 +30,7 @@ func (m *statefulSetReconciler) startRollout() {
 	}
 	if m.set.Spec.Update.Strategy == "recreate" { // also if the rollout began with another strategy
 		m.status.From = 0
-	} else if m.growsFromSingleServer() {
+	} else if m.wasSingleServer() && m.growsFromSingleServer() {
 		m.status.From, m.status.Early = 1, []int{0}
 	}
 	if u := &m.set.Spec.Update; len(u.Steps) == 0 || u.Strategy == "recreate" || concessionsOf(st).SkipSteps {
@@ -98,6 +98,12 @@ func (m *statefulSetReconciler) recreates() bool {
 	// A set of two also has only one pod for a moment, while its second member is replaced. So it matters whether the
 	// rollout has begun with a single server, which startRollout records by reaching that member first.
 	return slices.Contains(m.status.Early, 0) && m.growsFromSingleServer()
+}
+
+// wasSingleServer reports whether the set had one member before this change, or before a rollout that has not ended.
+func (m *statefulSetReconciler) wasSingleServer() bool {
+	stored := &m.set.Status
+	return stored.Rollout.Sized <= 1 || slices.Contains(stored.Early, 0)
 }
 
 // growsFromSingleServer reports whether the only pod has no primary probe, and is to become one of several members with roles.
