@@ -14,7 +14,7 @@ import (
 )
 
 // announceSwitchovers names the services and routes that pause while a primary hands over its role. No plan knows where
-// the role goes, so it also names the members that a drain would then restart.
+// the role goes, so it also names the members that a drain would then restart, and the replicas that the plan removes.
 func (rv *reviewer) announceSwitchovers(v *state.Snapshot, p *object.Plan) {
 	var list []string
 	for _, gap := range p.Forecast.Gaps {
@@ -25,6 +25,11 @@ func (rv *reviewer) announceSwitchovers(v *state.Snapshot, p *object.Plan) {
 	for set, node := range drainedReplicas(v, p) {
 		if rv.reads(set) {
 			list = append(list, fmt.Sprintf("if a member of %s on %s becomes the primary, the drain may restart it to hand over the role", set, node))
+		}
+	}
+	for _, pod := range removedReplicas(v, p) {
+		if rv.reads(pod.Owner) {
+			list = append(list, fmt.Sprintf("if %s becomes the primary before it is removed, its stop causes a switchover", pod.Ref()))
 		}
 	}
 	if len(list) > 0 {
@@ -91,4 +96,20 @@ func addedOnDrainedNodes(v *state.Snapshot, p *object.Plan) map[object.Ref][]str
 		}
 	}
 	return nodes
+}
+
+// removedReplicas returns the replicas that a plan scales away from sets that keep other members.
+func removedReplicas(v *state.Snapshot, p *object.Plan) (replicas []*object.Pod) {
+	for set, c := range query.WrittenBy[*object.StatefulSet](p) {
+		if set.Replicas() == 0 {
+			continue
+		}
+		for pod := range v.PodsOf(cmp.Or(c.From, c.Ref)) {
+			isRemoved := pod.Spec.Ordinal >= set.Replicas() && !pod.Spec.Stop
+			if isRemoved && v.HasRoles(pod) && !pod.IsPrimary() {
+				replicas = append(replicas, pod)
+			}
+		}
+	}
+	return replicas
 }

@@ -121,10 +121,6 @@ var knownSeeds = []struct {
 		"A former primary returns with its old claim and is promoted at once. It gets the role with its node's next heartbeat, which simulated nodes do not send.",
 	},
 	{
-		"TestPrimaries", 869910475355, "clients see no gap that the plan did not show",
-		"Open bug: between a plan and its apply, the role moves to the member that a scale-down removes. Without replicated = true, nothing announces that switchover.",
-	},
-	{
 		"TestFullStacks", 232082110097, "a revert on a healthy cluster succeeds, unless its plan warned",
 		"Open bug: on nearly full nodes, a revert lacks room for one pod, although its forecast succeeded. The error names the flag that completes it.",
 	},

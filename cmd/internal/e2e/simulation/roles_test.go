@@ -36,6 +36,7 @@ func (w *world) followRoles(events []state.Event) {
 				w.renameProgram(was.Owner, x.Owner)
 			} else if ok && !was.Spec.Stop && x.Spec.Stop {
 				w.noteHandover(x)
+				w.noteRemovedPrimary(x)
 			}
 		}
 	}
@@ -68,6 +69,17 @@ func (w *world) noteHandover(p *object.Pod) {
 	w.counts["handover"]++
 	if x := w.watch; x != nil && strings.Contains(warningOf(x.plan, "Switchover"), fmt.Sprintf("%s on %s becomes", h.set, h.node)) {
 		x.disturbed = true // by the choice of the program, as the plan has warned
+	}
+}
+
+// noteRemovedPrimary treats the stop of a primary like a switchover during the release, if its plan has warned that
+// the role may move to a member that it removes.
+func (w *world) noteRemovedPrimary(p *object.Pod) {
+	warned := func(plan *object.Plan) bool {
+		return strings.Contains(warningOf(plan, "Switchover"), fmt.Sprintf("if %s becomes the primary before it is removed", p.Ref()))
+	}
+	if r := w.release; r != nil && p.IsPrimary() && slices.ContainsFunc(r.plans, warned) {
+		r.disturbed = true
 	}
 }
 
