@@ -138,7 +138,7 @@ var knownSeeds = []struct {
 	},
 	{
 		"TestSimulation", 301192119686, "a ready pod stops only if it can be spared",
-		"A recovery stops the pods of a node that it was told is lost. The invariant's table has no rule for that.",
+		"A recovery stops the pods of a node that --lost-nodes names. The invariant's table has no rule for that.",
 	},
 	{
 		"TestSimulation", 583177605778, "an undisturbed apply does what was planned",
