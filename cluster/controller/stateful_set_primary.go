@@ -128,8 +128,9 @@ func (m *statefulSetReconciler) lacksPrimary() bool {
 // example if only the agent is down, so its absence says nothing about the version. Another lost member may have been
 // promoted unnoticed. That excuses only a revert, because no service leads there, and a new version may be at fault.
 func (m *statefulSetReconciler) primaryIsAway() bool {
-	for p := range m.membersWith(state.PodEnded) {
-		if p.Holds() && (p.Status.PrimaryIndex > 0 || m.isReverted()) {
+	for p := range m.membersWith(state.PodEnded | state.PodStopped) {
+		isWanted := p.Spec.Ordinal < m.set.Replicas() // a set that removes its primary needs another one
+		if p.Holds() && isWanted && (p.Status.PrimaryIndex > 0 || m.isReverted()) {
 			return true
 		}
 	}

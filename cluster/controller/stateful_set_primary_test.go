@@ -406,3 +406,19 @@ func (d *database) assertFirstMemberIsSpare(v *state.Snapshot) {
 		d.t.Fatalf("the last member was stopped:\n%s", d.dump())
 	}
 }
+
+// The lost primary still serves, so the members elect no other. Its stop waits for its node, and the revert must not.
+func TestRevertSucceedsWhileAStoppedPrimaryIsAway(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-2")
+	d.only = "none"
+	d.setNodeLost("n3", true)
+	d.passTime(time.Minute)
+	d.commit(one(db("ok:2", 2, withPrimary)))
+	d.until("the revert has ended", func(v *state.Snapshot) bool {
+		rev, _ := v.NewestRevision("shop")
+		return rev.Spec.Cause == object.CauseRevert && rev.Status.Phase.Final()
+	})
+	if rev, _ := d.view().NewestRevision("shop"); rev.Status.Phase != object.RevisionHealthy {
+		t.Fatalf("the revert has failed:\n%s", d.dump())
+	}
+}
