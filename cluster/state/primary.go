@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/timing"
 )
 
 // PrimaryOf returns the member of a stateful set that has the primary role, or nil.
@@ -86,9 +87,30 @@ func (a roleAssignment) decideClaim(stored *object.Pod) {
 // start with its old role, and a node that was silent may report a promotion of long ago. Such claims do not count
 // against a primary whose node still reports.
 func (a roleAssignment) displaces(stored, primary *object.Pod) bool {
-	isNew := !stored.Status.Primary
-	doubtful := stored.Status.Superseded || a.v.factsFor(stored).unheard
-	return isNew && (!doubtful || a.v.factsFor(primary).unheard)
+	switch {
+	case stored.Status.Primary:
+		return false // the claim is not new
+	case a.v.factsFor(primary).unheard:
+		return true
+	case stored.Status.Superseded:
+		return false
+	case a.v.factsFor(stored).unheard:
+		return a.returnTogether(stored, primary)
+	}
+	return true
+}
+
+// returnTogether reports whether the node of the primary has only just returned from an absence that it shared with
+// the node of a claimant. The primary's claim then proves nothing either. For example, both were cut off from the
+// masters, and the claimant was promoted meanwhile. It gets the role whichever node reports first.
+func (a roleAssignment) returnTogether(claimant, primary *object.Pod) bool {
+	silent, hasClaimant := Find[*object.Node](a.v, nodeRef(claimant.Spec.Node))
+	back, hasPrimary := Find[*object.Node](a.v, nodeRef(primary.Spec.Node))
+	if !hasClaimant || !hasPrimary {
+		return false
+	}
+	returned := back.Status.Since
+	return returned.After(silent.Status.SilentSince) && a.c.Time.Sub(returned) < timing.NodeTimeout
 }
 
 func (a roleAssignment) supersede(p *object.Pod) {

@@ -43,7 +43,10 @@ func (m members) apply(c object.Changeset) {
 }
 
 // write returns the changes of a step such as "a claims".
-func (m members) write(step string) (c object.Changeset) {
+func (m members) write(step string) object.Changeset { return m.writeAt(step, time.Time{}) }
+
+func (m members) writeAt(step string, now time.Time) object.Changeset {
+	c := object.Changeset{Time: now}
 	v := m.store.Snapshot()
 	name, action, _ := strings.Cut(step, " ")
 	pod, _ := v.Get(object.Ref{Kind: object.KindPod, Namespace: "default", Name: name})
@@ -114,4 +117,44 @@ func TestSimultaneousClaimsLeaveOnePrimary(t *testing.T) {
 	if got := m.primary(); got != "" {
 		t.Errorf("%s has got the role without a report", got)
 	}
+}
+
+// Both nodes were lost. Meanwhile, b was promoted, and a has not noticed that yet.
+func TestPrimaryRoleAfterTwoNodesReturn(t *testing.T) {
+	lost := time.Unix(1000, 0)
+	returned := lost.Add(time.Hour)
+	for name, test := range map[string]struct {
+		first, second string
+		delay         time.Duration
+		want          string
+	}{
+		"the successor reports first":      {"b", "a", time.Second, "b"},
+		"the former primary reports first": {"a", "b", time.Second, "b"},
+		"the primary has kept its claim":   {"a", "b", time.Minute, "a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMembers(t)
+			m.apply(m.write("a claims"))
+			m.lose("a", lost)
+			m.lose("b", lost)
+			m.apply(m.writeAt(test.first+" claims", returned))
+			m.apply(m.writeAt(test.second+" claims", returned.Add(test.delay)))
+			if got := m.primary(); got != test.want {
+				t.Errorf("the primary is %q, want %q", got, test.want)
+			}
+		})
+	}
+}
+
+// lose marks a node and its member as lost, as the masters do.
+func (m members) lose(name string, since time.Time) {
+	v := m.store.Snapshot()
+	node, _ := v.Get(object.Ref{Kind: object.KindNode, Name: name})
+	pod, _ := state.Find[*object.Pod](v, object.Ref{Kind: object.KindPod, Namespace: "default", Name: name})
+	status := pod.Status
+	status.Phase, status.Ready = object.PodLost, false
+	var c object.Changeset
+	c.SetStatus(node, &object.NodeStatus{Condition: object.NodeLost, Since: since, SilentSince: since})
+	c.SetStatus(pod, &status)
+	m.apply(c)
 }
